@@ -30,7 +30,7 @@ var jobSet = upstream{
 	name: "jobset", module: "sigs.k8s.io/jobset",
 	// The program reads its certificate from the default path, regardless of the configuration.
 	fixes:    []edit{{"pkg/util/cert/cert.go", "CertDir:        certDir,", "CertDir:        cfg.Webhook.CertDir,"}},
-	sharding: sharded("jobset", "main.go", "ctx", "pkg/controllers/jobset_controller.go", "pkg/controllers/pod_controller.go"),
+	sharding: sharded("jobset", "main.go", "pkg/controllers/jobset_controller.go", "pkg/controllers/pod_controller.go"),
 	steps: []step{
 		{"create.yaml", [][]string{
 			{"jobsets", "-l=outcome=completed", "--for=condition=Completed"},
@@ -47,8 +47,9 @@ var jobSet = upstream{
 
 var leaderWorkerSet = upstream{
 	name: "lws", module: "sigs.k8s.io/lws", main: "/cmd",
-	sharding: sharded("lws", "cmd/main.go", "ctrl.SetupSignalHandler()", "pkg/controllers/leaderworkerset_controller.go",
-		"pkg/controllers/pod_controller.go", "pkg/controllers/disaggregatedset/disaggregatedset_controller.go"),
+	fixes: append(upgradeWebhook("pkg/webhooks/leaderworkerset_webhook.go"), upgradeWebhook("pkg/webhooks/pod_webhook.go")...),
+	sharding: sharded("lws", "cmd/main.go", "pkg/controllers/leaderworkerset_controller.go",
+		"pkg/controllers/pod_controller.go"),
 	steps: []step{
 		{"create.yaml", [][]string{{"leaderworkersets", "--all", "--for=condition=Available"}}},
 		{"update.yaml", [][]string{

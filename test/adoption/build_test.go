@@ -24,7 +24,8 @@ type upstream struct {
 	name   string // of its WatchGroup, and the prefix of its objects' names in the cluster
 	module string
 	main   string // the folder of its main package
-	// fixes are needed to run several replicas on one machine. They are made in the unsharded program, too.
+	// fixes are needed to build the program with Drover's version of controller-runtime, or to run several replicas on
+	// one machine. They are made in the unsharded program, too.
 	fixes []edit
 	// sharding are the lines that docs/sharded-controller.md adds or changes.
 	sharding []edit
@@ -37,20 +38,28 @@ type step struct {
 	outcomes [][]string
 }
 
-// sharded returns the edits of docs/sharded-controller.md: in main.go, and in the files that build controllers.
-func sharded(group, main, context string, controllers ...string) []edit {
+// sharded returns the five lines of docs/sharded-controller.md: in main.go, and in the files that build controllers.
+func sharded(group, main string, controllers ...string) []edit {
 	const imported = `ctrl "sigs.k8s.io/controller-runtime"`
 	const added = imported + "\n\t" + `"github.com/drover-sh/drover/controllers/sharded"`
 	edits := []edit{
 		{main, imported, added},
 		{main, "mgr, err := ctrl.NewManager(", "shards := sharded.New(sharded.Options{WatchGroup: \"" + group + "\"})\n" +
 			"\toptions.NewCache, options.NewClient = shards.NewCache, shards.NewClient\n\tmgr, err := ctrl.NewManager("},
-		{main, "mgr.Start(" + context + ")", "mgr.Start(shards.LeaveOn(" + context + "))"},
 	}
 	for _, file := range controllers {
 		edits = append(edits, edit{file, imported, added}, edit{file, "ctrl.NewControllerManagedBy(", "sharded.ControllerManagedBy("})
 	}
 	return edits
+}
+
+// upgradeWebhook returns the edits for the webhook builder of controller-runtime, whose API changed in v0.23.
+func upgradeWebhook(file string) []edit {
+	return []edit{
+		{file, "NewWebhookManagedBy(mgr).\n\t\tFor(", "NewWebhookManagedBy(mgr, "},
+		{file, "WithDefaulter(", "WithCustomDefaulter("},
+		{file, "WithValidator(", "WithCustomValidator("},
+	}
 }
 
 // A build is an upstream's source and its two programs.

@@ -114,3 +114,6 @@ require (
 )
 
 replace github.com/drover-sh/drover => ../..
+
+// Kueue, which Drover requires, would select a later version.
+replace sigs.k8s.io/lws => sigs.k8s.io/lws v0.8.0

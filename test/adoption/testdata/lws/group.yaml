@@ -5,8 +5,8 @@ metadata:
   name: drover-coordinator-lws
   labels: {loadbalance.k8s.io/aggregate-to-coordinator: "true"}
 rules:
-- apiGroups: [disaggregatedset.x-k8s.io, leaderworkerset.x-k8s.io, apps, ""]
-  resources: [disaggregatedsets, leaderworkersets, statefulsets, controllerrevisions, services, pods]
+- apiGroups: [leaderworkerset.x-k8s.io, apps, ""]
+  resources: [leaderworkersets, statefulsets, controllerrevisions, services, pods]
   verbs: [get, list, watch, patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -21,7 +21,6 @@ kind: WatchGroup
 metadata: {namespace: lws-system, name: lws}
 spec:
   resources:
-  - {group: disaggregatedset.x-k8s.io, resource: disaggregatedsets}
   - {group: leaderworkerset.x-k8s.io, resource: leaderworkersets}
   - {group: apps, resource: statefulsets, optIn: Owned}
   - {group: apps, resource: controllerrevisions, optIn: Owned}
