@@ -53,17 +53,19 @@ func (p *pass) advance() {
 		}
 	}
 	for i, s := range p.seats {
-		if s.old == nil {
-			continue
-		}
-		if s.over {
+		switch {
+		case s.old == nil:
+		case !s.over:
+			p.clean(i, grants.to(i))
+			s.drain(drain[i].set.Union(p.surplus[i].Minus(draining[i])), p.epoch)
+			s.prefetch(incoming[i].set, p.epoch)
+			s.grant(grants.of[i])
+		case slices.ContainsFunc(p.cells, func(c cell) bool { return c.holder == i && c.free != nobody }):
+			// First remove earlier releases. Otherwise the next owner could get their versions, and would not list.
+			p.clean(i, nil)
+		default:
 			p.vacate(i)
-			continue
 		}
-		p.clean(i, grants.to(i))
-		s.drain(drain[i].set.Union(p.surplus[i].Minus(draining[i])), p.epoch)
-		s.prefetch(incoming[i].set, p.epoch)
-		s.grant(grants.of[i])
 	}
 }
 

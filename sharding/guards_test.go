@@ -2,6 +2,8 @@ package sharding
 
 import (
 	"errors"
+	"maps"
+	"slices"
 	"testing"
 )
 
@@ -46,6 +48,30 @@ func TestDrainWaitsUntilAnOldReleaseIsRemoved(t *testing.T) {
 		}
 		if w.Slice.Member == "a" && len(w.Slice.Draining) > 0 {
 			t.Errorf("a's old release stays: %+v", w.Slice)
+		}
+	}
+}
+
+// a and b have each released a Virtual Node to the other, and crashed. Whichever write of a step fails, c gets the
+// Virtual Nodes without the versions of these releases.
+func TestAnOldReleaseIsNotUsedAfterACrash(t *testing.T) {
+	crashed := func(id string, owned, released VirtualNode) Slice {
+		return sliceOf(id, func(s *Slice) {
+			s.Owned, s.Draining = SetOf(owned), []Order{{3, SetOf(released)}}
+			s.Status.Released = []Release{{3, SetOf(released), &Versions{"r": "10"}}}
+		})
+	}
+	for _, failing := range []string{"a", "b"} {
+		all := map[string]Slice{"a": crashed("a", 0, 1), "b": crashed("b", 1, 0), "c": sliceOf("c", func(*Slice) {})}
+		for step := range 5 {
+			for _, w := range coordinatorOf(2).Step(Observation{Members: servingMembers("c"), Slices: slices.Collect(maps.Values(all))}) {
+				if step > 0 || w.Slice.Member != failing {
+					all[w.Slice.Member] = w.Slice
+				}
+			}
+		}
+		if c := all["c"]; c.Owned.Len() != 2 || slices.ContainsFunc(c.Grants, func(g Grant) bool { return g.Known != nil }) {
+			t.Errorf("after a failed write of %s: c has %+v, want both Virtual Nodes without versions", failing, c)
 		}
 	}
 }
