@@ -43,21 +43,25 @@ func (e *Member) HandledByAll(ctx context.Context, r sharding.Resource) (handled
 	return handled, nil
 }
 
-// annotateHandled writes the versions to the member's Lease. After the member has owned nothing for a while, it removes
+// annotateHandled writes the versions to the member's Lease. After its slice was empty for a while, it removes
 // them: until then, other members may read them before they take over from an earlier session.
 func (k *leaseKeeper) annotateHandled(lease *coordinationv1.Lease) {
 	if k.caches == nil {
 		return
 	}
 	var versions sharding.Versions
-	k.DoWork(func(m *sharding.Member) { versions = k.caches.Handled(m) })
+	k.DoWork(func(m *sharding.Member) {
+		// Without a slice, as after an outage, the objects of an earlier session may have no new owner yet.
+		if versions = k.caches.Handled(m); versions != nil || m.Slice().Session == "" || m.Moving() {
+			k.idleSince = Now()
+		}
+	})
 	if versions == nil {
-		if Now()-k.owned > 2*k.Policy.LeaseDuration {
+		if Now()-k.idleSince > 2*k.Policy.LeaseDuration {
 			delete(lease.Annotations, lbv1alpha1.AnnotationHandled)
 		}
 		return
 	}
-	k.owned = Now()
 	text, err := json.Marshal(versions)
 	if err != nil {
 		return // a map of strings has no error

@@ -26,7 +26,8 @@ type leaseKeeper struct {
 	place string
 	watch sharding.LeaseWatch
 	lease *coordinationv1.Lease // as last written by this session; nil before
-	owned sharding.Instant      // when the member has last owned something; at first the start
+	// idleSince is the time since which the member's slice is empty.
+	idleSince sharding.Instant
 }
 
 func (k *leaseKeeper) run(ctx context.Context) {

@@ -259,7 +259,7 @@ func (e *Member) startSession(name string) {
 // Run runs the member until ctx ends. Then the member leaves: Run returns when other members own its Virtual Nodes,
 // or after Options.LeaveTimeout. It is called once.
 func (e *Member) Run(ctx context.Context) error {
-	k := &leaseKeeper{Member: e, place: string(uuid.NewUUID()), owned: Now()}
+	k := &leaseKeeper{Member: e, place: string(uuid.NewUUID())}
 	if pod := e.options.Pod; pod.UID != "" {
 		k.place = strings.TrimSuffix(pod.UID+"."+pod.Container, ".")
 	}
