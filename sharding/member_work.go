@@ -27,6 +27,7 @@ type object struct {
 // the deletion, which only the watch has.
 type deletion struct {
 	vn    VirtualNode
+	after Version // the member saw this version before, so the deletion has a later one
 	sent  int     // pending requests
 	until Instant // when to stop waiting for the watch; 0 before the first success
 }
@@ -48,6 +49,14 @@ func (m *Member) Begin(vn VirtualNode, now Instant) (Ticket, error) {
 	}
 	m.at(vn).reconciles++
 	return Ticket{vn, m.session}, nil
+}
+
+// Retain keeps the Virtual Node of a ticket from being released until one more call of End. It is for writes that may
+// end after their reconcile.
+func (m *Member) Retain(t Ticket) {
+	if t.session == m.session {
+		m.at(t.VN).reconciles++
+	}
 }
 
 // End returns a ticket.
@@ -124,6 +133,7 @@ func (m *Member) Deleting(t Ticket, r Resource, key string) {
 		d = &deletion{vn: t.VN}
 		m.deletions[object{r, key}] = d
 	}
+	d.after = m.at(t.VN).seen[r]
 	d.sent++
 }
 
@@ -146,6 +156,9 @@ func (m *Member) Deleted(r Resource, key string, version Version) {
 	if d := m.deletions[object{r, key}]; d != nil {
 		delete(m.deletions, object{r, key})
 		m.Saw(d.vn, r, version)
+		if n, err := m.compare(version, d.after); err == nil && n <= 0 {
+			m.at(d.vn).uncertain = true // the event is of an earlier change, or of an earlier object with this key
+		}
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/util/flowcontrol"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
@@ -88,37 +89,46 @@ func (g *guard) do(ctx context.Context, w write) error {
 
 // send sends a write of an object, and reports its version.
 func (j *job) send(ctx context.Context, k *kind, obj client.Object, w write) error {
-	seen := w.deletes && k != nil && k.seesDeletion(obj)
-	report := func(f func(*sharding.Member)) { j.caches.DoWork(f) }
-	err := j.Send(context.WithValue(ctx, jobKey{}, j), func(ctx context.Context) error {
-		if seen {
-			report(func(m *sharding.Member) { m.Deleting(j.Ticket, k.resource, keyOf(obj)) })
-		}
-		return w.send(ctx)
-	})
-	switch {
-	case k == nil:
-	case seen:
-		report(func(m *sharding.Member) {
-			m.DeletionAnswered(j.Ticket, k.resource, keyOf(obj), err == nil, membership.Now())
-		})
-	case err != nil:
-	default:
-		var version sharding.Version
-		if answer, err := w.object(); err == nil && !w.noVersion {
-			version = sharding.Version(answer.GetResourceVersion())
-			j.found(answer)
-		}
-		report(func(m *sharding.Member) { m.Wrote(j.Ticket, k.resource, version) })
+	ctx = context.WithValue(ctx, jobKey{}, j)
+	report := j.caches.DoWork
+	// The reconciler may return before a goroutine that writes.
+	report(func(m *sharding.Member) { m.Retain(j.Ticket) })
+	defer j.End()
+	if k == nil {
+		return j.Send(ctx, w.send)
 	}
-	return err
+	key := keyOf(obj)
+	cached, wasCached := k.store.get(key)
+	if w.deletes && wasCached && cached.GetDeletionTimestamp() == nil { // the watch will report the deletion
+		report(func(m *sharding.Member) { m.Deleting(j.Ticket, k.resource, key) })
+		err := j.Send(ctx, w.send)
+		report(func(m *sharding.Member) { m.DeletionAnswered(j.Ticket, k.resource, key, err == nil, membership.Now()) })
+		return err
+	}
+	if err := j.Send(ctx, w.send); err != nil {
+		return err
+	}
+	response, err := w.object()
+	if err != nil || w.noVersion || finalized(response) && (!wasCached || cached.GetUID() != response.GetUID()) {
+		report(func(m *sharding.Member) { m.Wrote(j.Ticket, k.resource, "") })
+		return nil
+	}
+	j.found(response)
+	report(func(m *sharding.Member) {
+		m.Wrote(j.Ticket, k.resource, sharding.Version(response.GetResourceVersion()))
+		if now, ok := k.store.get(key); ok && finalized(response) && now.GetUID() == response.GetUID() {
+			m.Deleting(j.Ticket, k.resource, key)
+			m.DeletionAnswered(j.Ticket, k.resource, key, true, membership.Now())
+		}
+	})
+	return nil
 }
 
-// seesDeletion reports whether the watch will report a deletion of obj. It will not if obj is not cached, or is being
-// deleted already.
-func (k *kind) seesDeletion(obj client.Object) bool {
-	cached, ok := k.store.get(keyOf(obj))
-	return ok && cached.GetDeletionTimestamp() == nil
+// finalized reports whether a write has deleted an object by removing its last finalizer. The response then has the
+// version from before the write.
+func finalized(response client.Object) bool {
+	return response.GetDeletionTimestamp() != nil && len(response.GetFinalizers()) == 0 &&
+		ptr.Deref(response.GetDeletionGracePeriodSeconds(), 0) == 0
 }
 
 // kindOf returns the kind of an object, nil if it is not in the group.
