@@ -3,6 +3,7 @@ package sharded
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/go-logr/logr"
 	"k8s.io/utils/ptr"
@@ -21,15 +22,18 @@ import (
 )
 
 // A Builder builds a controller as controller-runtime's Builder does, with the same methods. If the manager's cache is
-// not that of a Group, or the kind of For is not in the WatchGroup, the result is an ordinary controller. Controllers
-// may be built before and after the manager starts.
+// not that of a Group, or the kind of For is not in the WatchGroup, the result is an ordinary controller, which cannot
+// watch kinds of the group. Controllers may be built before and after the manager starts.
 type Builder struct {
 	inner   *builder.Builder
 	mgr     manager.Manager
 	root    client.Object
 	owned   []client.Object
+	watched []client.Object
 	keys    *Keys
 	options controller.Options
+	// byObject is set by Build if the kind of For is in the group.
+	byObject bool
 }
 
 // ControllerManagedBy replaces controller-runtime's function of that name.
@@ -53,39 +57,51 @@ func (b *Builder) Owns(obj client.Object, opts ...builder.OwnsOption) *Builder {
 }
 
 // Watches is builder.Builder.Watches. For a kind of the group, the handler is called for objects that this member
-// owns. Its lists return only objects that this member owns, as in a reconcile: requests for others would be dropped.
+// owns. If the kind of For is in the group, requests for objects of other members are dropped, so the handler's lists
+// return only objects that this member owns.
 func (b *Builder) Watches(obj client.Object, h handler.EventHandler, opts ...builder.WatchesOption) *Builder {
-	b.inner.Watches(obj, localHandler{h}, opts...)
+	b.watched = append(b.watched, obj)
+	b.inner.Watches(obj, localHandler{h, b}, opts...)
 	return b
 }
 
 // WatchesMetadata is builder.Builder.WatchesMetadata.
 func (b *Builder) WatchesMetadata(obj client.Object, h handler.EventHandler, opts ...builder.WatchesOption) *Builder {
-	b.inner.WatchesMetadata(obj, localHandler{h}, opts...)
+	b.watched = append(b.watched, obj)
+	b.inner.WatchesMetadata(obj, localHandler{h, b}, opts...)
 	return b
 }
 
-// A localHandler calls a handler with a context in which lists return the objects that this member owns.
-type localHandler struct{ inner handler.EventHandler }
+// A localHandler calls a handler with a context in which lists return the objects that this member owns, if the kind of
+// For is in the group.
+type localHandler struct {
+	inner   handler.EventHandler
+	builder *Builder
+}
 
 type localKey struct{}
 
-func local(ctx context.Context) context.Context { return context.WithValue(ctx, localKey{}, true) }
+func (h localHandler) local(ctx context.Context) context.Context {
+	if !h.builder.byObject {
+		return ctx
+	}
+	return context.WithValue(ctx, localKey{}, true)
+}
 
 func (h localHandler) Create(ctx context.Context, e event.CreateEvent, q requestQueue) {
-	h.inner.Create(local(ctx), e, q)
+	h.inner.Create(h.local(ctx), e, q)
 }
 
 func (h localHandler) Update(ctx context.Context, e event.UpdateEvent, q requestQueue) {
-	h.inner.Update(local(ctx), e, q)
+	h.inner.Update(h.local(ctx), e, q)
 }
 
 func (h localHandler) Delete(ctx context.Context, e event.DeleteEvent, q requestQueue) {
-	h.inner.Delete(local(ctx), e, q)
+	h.inner.Delete(h.local(ctx), e, q)
 }
 
 func (h localHandler) Generic(ctx context.Context, e event.GenericEvent, q requestQueue) {
-	h.inner.Generic(local(ctx), e, q)
+	h.inner.Generic(h.local(ctx), e, q)
 }
 
 // WatchesRawSource is builder.Builder.WatchesRawSource. Lists of its handlers return all objects.
@@ -142,27 +158,47 @@ func (b *Builder) Build(r reconcile.Reconciler) (controller.Controller, error) {
 // guard returns the reconciler of a sharded controller, nil if the controller is not sharded.
 func (b *Builder) guard(r reconcile.Reconciler) (reconcile.Reconciler, error) {
 	c, ok := b.mgr.GetCache().(*groupCache)
-	if ok && b.keys != nil {
-		return b.buildByKey(c, r)
-	}
-	if !ok || b.root == nil {
+	switch {
+	case !ok:
 		return nil, nil
+	case b.keys != nil:
+		return b.buildByKey(c, r)
+	case b.root == nil:
+		return nil, b.checkUnsharded(c)
 	}
 	k, err := c.kindOf(b.root)
 	switch {
-	case err != nil || k == nil:
+	case err != nil:
 		return nil, err
+	case k == nil:
+		return nil, b.checkUnsharded(c)
 	case k.caches.byUID() && len(b.owned) > 0:
-		return nil, fmt.Errorf("controller of %s: Owns(%T): WatchGroup %s has spec.shardKey %q, by which what an object owns is "+
-			"another member's: it needs %q, or labels", k.resource, b.owned[0], c.caches.Group(), sharding.ShardByUID,
+		return nil, fmt.Errorf("controller of %s: Owns(%T): WatchGroup %s has spec.shardKey %q, so a parent and its children can "+
+			"belong to different members: use %q, or labels", k.resource, b.owned[0], c.caches.Group(), sharding.ShardByUID,
 			sharding.ShardByNamespace)
 	}
+	b.byObject = true
 	guarded := &guardedReconciler{inner: r, kind: k}
 	b.inner.WatchesRawSource(source.Func(func(_ context.Context, q requestQueue) error {
 		c.caches.track(&guarded.progress, k, q)
 		return nil
 	}))
 	return guarded, nil
+}
+
+// checkUnsharded returns an error if a controller that is not sharded watches a kind of the group.
+func (b *Builder) checkUnsharded(c *groupCache) error {
+	for _, obj := range slices.Concat(b.owned, b.watched) {
+		k, err := c.kindOf(obj)
+		if err != nil {
+			return err
+		}
+		if k != nil {
+			return fmt.Errorf("the controller watches %s, and would miss the events of other members of WatchGroup %s: "+
+				"it needs For with a kind of the group, and has For(%T)", k.resource, c.caches.Group(), b.root)
+		}
+	}
+	return nil
 }
 
 // kindOf returns the kind of an object, nil if it is not in the group.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"k8s.io/client-go/util/workqueue"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
@@ -12,15 +13,17 @@ import (
 )
 
 // marker is a request without an object. When it leaves a queue, all requests that were added before it have left the
-// queue, too.
+// queue, too, except for those with a delay or a lower priority.
 var marker reconcile.Request
+
+type requestQueue = workqueue.TypedRateLimitingInterface[reconcile.Request]
 
 // progress is how far one controller has processed its queue.
 type progress struct {
 	kind  *kind
 	queue requestQueue
-	// sent has the versions of the caches when the last marker was added, passing those of the marker before, and
-	// handled those of the one before that. The delay leaves time for event handlers that were still running.
+	// The versions of the caches at the last three markers, newest first. Only the oldest is reported, because event
+	// handlers may still be running.
 	sent, passing, handled sharding.Versions
 	passed                 bool // the last marker has left the queue
 	// running has the number of running reconciles, by the number of markers that had left the queue when they began.

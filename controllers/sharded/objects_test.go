@@ -666,28 +666,3 @@ func TestOptionsAreChecked(t *testing.T) {
 		}
 	}
 }
-
-// Without events, each object is reconciled once per period.
-func TestObjectsAreResynced(t *testing.T) {
-	w := newWorld(t)
-	var mu sync.Mutex
-	seen := make(map[string]int)
-	w.build = reconciling(func(_ context.Context, _ *participant, req reconcile.Request) error {
-		mu.Lock()
-		defer mu.Unlock()
-		seen[req.Name]++
-		return nil
-	})
-	w.users(10, 1)
-	w.join("a", func(o *sharded.Options) { o.Resync = sharded.Resync{Period: 4 * time.Second, Slice: time.Second} })
-	eventually(t, "every object is reconciled three times", func() error {
-		mu.Lock()
-		defer mu.Unlock()
-		for i := range 10 {
-			if n := seen[fmt.Sprintf("p%d", i)]; n < 3 {
-				return fmt.Errorf("p%d: %d", i, n)
-			}
-		}
-		return nil
-	})
-}

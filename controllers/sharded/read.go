@@ -244,7 +244,7 @@ func (r *reader) objects(ctx context.Context, k *kind, o *client.ListOptions) (f
 	r.caches.Look(func(*sharding.Member) { indexers = maps.Clone(k.store.indexer.GetIndexers()) })
 	indexer := toolscache.NewIndexer(toolscache.MetaNamespaceKeyFunc, indexers)
 	for _, obj := range all {
-		_ = indexer.Add(obj) // fails only for objects without metadata
+		_ = indexer.Add(k.transformed(obj)) // fails only for objects without metadata
 	}
 	return match(indexer, o, func(client.Object) bool { return true })
 }

@@ -4,15 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/wait"
-	"k8s.io/client-go/util/workqueue"
-	"k8s.io/utils/ptr"
-	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/controller/priorityqueue"
-	"sigs.k8s.io/controller-runtime/pkg/handler"
-	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/drover-sh/drover/sharding"
 )
@@ -54,7 +49,7 @@ func (r Resync) validate(field string) error {
 
 func (r Resync) slicing() sharding.Resync { return sharding.Resync{Period: r.Period, Slice: r.Slice} }
 
-// resync enqueues objects that are due, until ctx ends. Every member computes the same times, so an object keeps its
+// resync calls event handlers for objects that are due, until ctx ends. Every member computes the same times, so an object keeps its
 // time when it moves to another member.
 func (c *caches) resync(ctx context.Context, when Resync) {
 	if when.Period < 0 {
@@ -63,28 +58,27 @@ func (c *caches) resync(ctx context.Context, when Resync) {
 	var last time.Time
 	wait.UntilWithContext(ctx, func(context.Context) {
 		due := when.slicing().Tick(last, time.Now())
-		var controllers []*progress
-		var served sharding.Set
-		c.Look(func(m *sharding.Member) { controllers, served = c.progress, m.Served() })
-		for _, p := range controllers {
-			for _, obj := range p.kind.store.within(served) {
-				if due.Has(keyOf(obj)) {
-					enqueueLow(p.queue, client.ObjectKeyFromObject(obj))
-				}
-			}
+		for _, k := range c.kinds {
+			keys := slices.DeleteFunc(k.store.indexer.ListKeys(), func(key string) bool { return !due.Has(key) })
+			c.Look(func(m *sharding.Member) { k.resync(keys, m.Served()) })
 		}
 		last = due.Done(last)
 	}, when.Tick)
 }
 
-type requestQueue = workqueue.TypedRateLimitingInterface[reconcile.Request]
-
-// enqueueLow adds a request at low priority, if the queue has priorities.
-func enqueueLow(q requestQueue, key client.ObjectKey) {
-	req := reconcile.Request{NamespacedName: key}
-	if p, ok := q.(priorityqueue.PriorityQueue[reconcile.Request]); ok {
-		p.AddWithOpts(priorityqueue.AddOpts{Priority: ptr.To(handler.LowPriority)}, req)
+// resync reports objects as updated without a change, as an informer does. Controllers apply their predicates, and queue
+// the requests at low priority. Kinds without a controller are skipped, so that children do not enqueue their parents again.
+func (k *kind) resync(keys []string, served sharding.Set) {
+	if !slices.ContainsFunc(k.caches.progress, func(p *progress) bool { return p.kind == k }) {
 		return
 	}
-	q.Add(req)
+	var notices []notice
+	for _, key := range keys {
+		if obj, ok := k.store.get(key); ok {
+			if vn, err := k.caches.mapping.of(obj); err == nil && served.Has(vn) {
+				notices = append(notices, notice{old: obj, object: obj})
+			}
+		}
+	}
+	k.notifier.notify(notices)
 }

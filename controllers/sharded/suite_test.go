@@ -17,6 +17,7 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/utils/ptr"
 	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	ctrlconfig "sigs.k8s.io/controller-runtime/pkg/config"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
@@ -55,7 +56,8 @@ var eventually = members.Eventually
 type world struct {
 	*members.Group
 	build  func(*participant) error // adds the controllers of a member
-	spaces []string                 // the namespaces of the parents
+	cache  cache.Options
+	spaces []string // the namespaces of the parents
 }
 
 func newWorld(t *testing.T) *world { return newWorldOn(t, members.Shared(t), nil) }
@@ -100,6 +102,7 @@ func (w *world) join(name string, change func(*sharded.Options)) *participant {
 		Scheme: members.Scheme(), NewCache: p.group.NewCache, NewClient: p.group.NewClient, Metrics: metricsserver.Options{BindAddress: "0"},
 		// The priority queue of controller-runtime v0.24 may deadlock when it is shut down.
 		Controller:              ctrlconfig.Controller{SkipNameValidation: ptr.To(true), UsePriorityQueue: ptr.To(false)},
+		Cache:                   w.cache,
 		GracefulShutdownTimeout: ptr.To(2 * members.Patience),
 	})
 	if err != nil {

@@ -194,7 +194,7 @@ func (c *caches) event(m *sharding.Member, k *kind, w sharding.Watch, q query, e
 	switch {
 	case err != nil || !news:
 	case event == watch.Deleted:
-		c.remove(m, k, obj, version, false)
+		c.remove(m, k, k.transformed(obj), version, false)
 	default:
 		c.put(m, k, vn, obj)
 	}
@@ -208,14 +208,7 @@ func (c *caches) put(m *sharding.Member, k *kind, vn sharding.VirtualNode, obj c
 	if had && !older(sharding.Version(old.GetResourceVersion()), version) {
 		return
 	}
-	if k.transform != nil {
-		out, err := k.transform(obj)
-		if transformed, ok := out.(client.Object); ok && err == nil {
-			obj = transformed
-		} else {
-			c.Log.Error(err, "object not transformed", "resource", k.resource, "object", keyOf(obj), "type", fmt.Sprintf("%T", out))
-		}
-	}
+	obj = k.transformed(obj)
 	k.store.put(obj)
 	if obj.GetDeletionTimestamp() != nil {
 		m.Deleted(k.resource, keyOf(obj), version)
@@ -223,6 +216,19 @@ func (c *caches) put(m *sharding.Member, k *kind, vn sharding.VirtualNode, obj c
 	if m.Served().Has(vn) {
 		c.notify(k, notice{old: old, object: obj, vn: vn, version: version})
 	}
+}
+
+// transformed applies the transform of the cache's options. If that fails, it returns obj.
+func (k *kind) transformed(obj client.Object) client.Object {
+	if k.transform == nil {
+		return obj
+	}
+	out, err := k.transform(obj)
+	if transformed, ok := out.(client.Object); ok && err == nil {
+		return transformed
+	}
+	k.caches.Log.Error(err, "object not transformed", "resource", k.resource, "object", keyOf(obj), "type", fmt.Sprintf("%T", out))
+	return obj
 }
 
 // remove removes a deleted object from the cache. obj is its last state, and version that of the
