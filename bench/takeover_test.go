@@ -50,7 +50,7 @@ func BenchmarkTakeover(b *testing.B) {
 	b.ReportMetric(0, "ns/op")
 }
 
-// takeovers returns the milliseconds of each take-over, by how the leader ended.
+// takeovers returns the milliseconds of each takeover, by how the leader ended.
 func (p *peers) takeovers(b *testing.B) map[string][]float64 {
 	b.Helper()
 	r := &peerRound{b: b, peers: p, dir: b.TempDir(), running: map[string]*process.Process{}}
