@@ -65,10 +65,8 @@ type rule struct {
 // noTemplate checks that for the profile as a whole.
 var rules = map[string][]rule{
 	// The scheduler's own PreFilterResults come from node names in affinity and from local volumes, which are checked before. Other plugins
-	// and extenders may exclude new nodes as well. VNAffinity does not: it assigns new nodes to one of several active schedulers.
+	// and extenders may exclude new nodes as well.
 	"": {
-		{contains: "didn't satisfy plugin VNAffinity", effect: helps},
-		{contains: "didn't satisfy plugin(s) [VNAffinity]", effect: helps},
 		{contains: "didn't satisfy plugin", effect: unchanged, reason: ReasonNodesExcluded,
 			advice: "a scheduler plugin allows only certain existing nodes"},
 		{contains: "filtered out by the prefilter result", effect: unchanged, reason: ReasonNodesExcluded,

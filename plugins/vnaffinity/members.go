@@ -38,10 +38,7 @@ type limit struct {
 	share float64
 }
 
-var (
-	_ filterer = &members{}
-	_ scorer   = &members{}
-)
+var _ scorer = &members{}
 
 func newMembers(
 	args *configv1alpha1.VNAffinityMembers, handle fwk.Handle, groups *groups, logger logr.Logger,
@@ -260,22 +257,6 @@ func (m *members) prepare(ctx context.Context, state fwk.CycleState, pod *corev1
 	return nil
 }
 
-func (m *members) preFilter(
-	ctx context.Context, state fwk.CycleState, pod *corev1.Pod, _ []fwk.NodeInfo,
-) (*fwk.PreFilterResult, *fwk.Status) {
-	return nil, m.prepare(ctx, state, pod)
-}
-
-func (m *members) addPod(state fwk.CycleState, pod *corev1.Pod, added fwk.PodInfo, node fwk.NodeInfo) *fwk.Status {
-	m.count(state, pod, added.GetPod(), node, 1)
-	return nil
-}
-
-func (m *members) removePod(state fwk.CycleState, pod *corev1.Pod, removed fwk.PodInfo, node fwk.NodeInfo) *fwk.Status {
-	m.count(state, pod, removed.GetPod(), node, -1)
-	return nil
-}
-
 func (m *members) count(state fwk.CycleState, pod, other *corev1.Pod, node fwk.NodeInfo, by int) {
 	s := spreadOf(state)
 	group, _ := groupOf(pod)
@@ -288,7 +269,7 @@ func (m *members) count(state fwk.CycleState, pod, other *corev1.Pod, node fwk.N
 }
 
 // filter rejects nodes in domains that would exceed a limit. The status is Unschedulable, as preemption of another member can help.
-func (m *members) filter(_ context.Context, state fwk.CycleState, pod *corev1.Pod, node fwk.NodeInfo) *fwk.Status {
+func (m *members) filter(state fwk.CycleState, pod *corev1.Pod, node fwk.NodeInfo) *fwk.Status {
 	s := spreadOf(state)
 	if s == nil {
 		return nil

@@ -43,21 +43,10 @@ type VNAffinity struct {
 	members *members // nil: disabled
 	objects *objects // nil: disabled
 
-	filters []filterer
 	scorers []scorer
 
 	stopped sync.WaitGroup
 	stop    context.CancelFunc
-}
-
-// filterer is a role that can reject nodes. Its methods are those of the framework's interfaces. If preFilter skips, filter has to accept
-// all nodes.
-type filterer interface {
-	preFilter(context.Context, fwk.CycleState, *corev1.Pod, []fwk.NodeInfo) (*fwk.PreFilterResult, *fwk.Status)
-	addPod(state fwk.CycleState, pod *corev1.Pod, added fwk.PodInfo, node fwk.NodeInfo) *fwk.Status
-	removePod(state fwk.CycleState, pod *corev1.Pod, removed fwk.PodInfo, node fwk.NodeInfo) *fwk.Status
-	filter(context.Context, fwk.CycleState, *corev1.Pod, fwk.NodeInfo) *fwk.Status
-	events() []fwk.ClusterEventWithHint
 }
 
 // scorer is a role that prefers nodes. A pod is scored by the first role that does not skip it.
@@ -126,9 +115,6 @@ func (p *VNAffinity) addRoles(
 		if p.members, err = newMembers(args.Members, handle, groups, logger); err != nil {
 			return err
 		}
-		if len(p.members.limits) > 0 {
-			p.filters = append(p.filters, p.members)
-		}
 		p.scorers = append(p.scorers, p.members)
 	}
 	if args.Objects != nil {
@@ -152,27 +138,19 @@ func (p *VNAffinity) Close() error {
 	return nil
 }
 
-// PreFilter calls all roles that can reject nodes. It skips if all of them do.
+// hasLimits returns whether the plugin can reject nodes.
+func (p *VNAffinity) hasLimits() bool {
+	return p.members != nil && len(p.members.limits) > 0
+}
+
+// PreFilter reads the spread of a member's group. It skips other pods, and all pods if there are no limits.
 func (p *VNAffinity) PreFilter(
-	ctx context.Context, state fwk.CycleState, pod *corev1.Pod, nodes []fwk.NodeInfo,
+	ctx context.Context, state fwk.CycleState, pod *corev1.Pod, _ []fwk.NodeInfo,
 ) (*fwk.PreFilterResult, *fwk.Status) {
-	var result *fwk.PreFilterResult
-	concerned := false
-	for _, role := range p.filters {
-		r, status := role.preFilter(ctx, state, pod, nodes)
-		switch {
-		case status.IsSkip():
-		case !status.IsSuccess():
-			return nil, status
-		default:
-			concerned = true
-			result = result.Merge(r)
-		}
-	}
-	if !concerned {
+	if !p.hasLimits() {
 		return nil, fwk.NewStatus(fwk.Skip)
 	}
-	return result, nil
+	return nil, p.members.prepare(ctx, state, pod)
 }
 
 // PreFilterExtensions returns AddPod and RemovePod.
@@ -184,10 +162,8 @@ func (p *VNAffinity) PreFilterExtensions() fwk.PreFilterExtensions {
 func (p *VNAffinity) AddPod(
 	_ context.Context, state fwk.CycleState, pod *corev1.Pod, added fwk.PodInfo, node fwk.NodeInfo,
 ) *fwk.Status {
-	for _, role := range p.filters {
-		if status := role.addPod(state, pod, added, node); !status.IsSuccess() {
-			return status
-		}
+	if p.hasLimits() {
+		p.members.count(state, pod, added.GetPod(), node, 1)
 	}
 	return nil
 }
@@ -196,20 +172,16 @@ func (p *VNAffinity) AddPod(
 func (p *VNAffinity) RemovePod(
 	_ context.Context, state fwk.CycleState, pod *corev1.Pod, removed fwk.PodInfo, node fwk.NodeInfo,
 ) *fwk.Status {
-	for _, role := range p.filters {
-		if status := role.removePod(state, pod, removed, node); !status.IsSuccess() {
-			return status
-		}
+	if p.hasLimits() {
+		p.members.count(state, pod, removed.GetPod(), node, -1)
 	}
 	return nil
 }
 
-// Filter rejects a node if any role does.
-func (p *VNAffinity) Filter(ctx context.Context, state fwk.CycleState, pod *corev1.Pod, node fwk.NodeInfo) *fwk.Status {
-	for _, role := range p.filters {
-		if status := role.filter(ctx, state, pod, node); !status.IsSuccess() {
-			return status
-		}
+// Filter rejects a node whose domain would exceed a limit.
+func (p *VNAffinity) Filter(_ context.Context, state fwk.CycleState, pod *corev1.Pod, node fwk.NodeInfo) *fwk.Status {
+	if p.hasLimits() {
+		return p.members.filter(state, pod, node)
 	}
 	return nil
 }
@@ -282,9 +254,8 @@ func (p *VNAffinity) SignPod(_ context.Context, pod *corev1.Pod) ([]fwk.SignFrag
 
 // EventsToRegister returns the events after which a rejected pod may fit.
 func (p *VNAffinity) EventsToRegister(context.Context) ([]fwk.ClusterEventWithHint, error) {
-	var events []fwk.ClusterEventWithHint
-	for _, role := range p.filters {
-		events = append(events, role.events()...)
+	if !p.hasLimits() {
+		return nil, nil
 	}
-	return events, nil
+	return p.members.events(), nil
 }
