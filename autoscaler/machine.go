@@ -66,7 +66,7 @@ type machine struct {
 	Interrupted bool
 	// interruptedAt is when that was announced, or the last restart of the autoscaler.
 	interruptedAt time.Time
-	// Replaced is why it is replaced although there is demand for it; empty: it is not.
+	// Replaced is the reason for replacing a machine that is still needed, or empty.
 	Replaced string
 	// Released: it has failed, and the provider has confirmed that it does not exist.
 	Released bool

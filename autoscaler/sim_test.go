@@ -57,7 +57,7 @@ type operator struct {
 	needs    []capacity.Need
 	quotas   []capacity.Quota
 	silent   bool
-	// nodes are the Ready ones, and ending those that it drains, by machine.
+	// nodes has the Ready nodes, and drain the draining nodes, by machine.
 	nodes map[string]bool
 	drain map[string]string
 	// refuse returns why a machine cannot be given back.

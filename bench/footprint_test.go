@@ -18,7 +18,7 @@ import (
 //   - cache-MB: the heap minus that of a member without objects;
 //   - watch-kB, events: bytes and events of the watches for the changes.
 //
-// cache-ratio-9 and watch-ratio-9 compare one of one member with one of nine. The expected value is nine.
+// cache-ratio-9 and watch-ratio-9 compare a single member with one member of a group of nine. The expected value is nine.
 func BenchmarkFootprint(b *testing.B) {
 	objects := size("DROVER_BENCH_OBJECTS", 10_000)
 	r := startSharded(b, rigOptions{virtualNodes: 1000})

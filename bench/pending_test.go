@@ -18,7 +18,7 @@ import (
 	"github.com/drover-sh/drover/examples/parentchild/recording"
 )
 
-// BenchmarkPendingAtCrash kills one of three members while 40 of its 3,000/3 Parents have a change that it has not handled. Each
+// BenchmarkPendingAtCrash kills one of three members while 40 of its about 1,000 Parents have a change that it has not handled. Each
 // reconcile takes 20 ms, and a user keeps the other members busy: they always have changed Parents to handle, besides those that
 // they take over. The result is the time from the change until the last of the 40 Children is up to date, minus the Lease of 6 s:
 // the maximum of all rounds. It should be at most 2,000 ms.

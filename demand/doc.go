@@ -1,7 +1,7 @@
 // Package demand writes a CapacityRequest for each pod that failed to schedule. The scheduler plugin CapacityRequest and the pod back-stop
 // both use it.
 //
-// Enqueue, Settled and Forget never block. The goroutines of Run write the requests, at a limited rate.
+// Enqueue, Handled and Forget never block. The goroutines of Run write the requests, at a limited rate.
 //
 // A pod never gets two requests, even from two processes: the name of the request depends on the pod only (see Name). The pod owns its
 // request, so that the garbage collector deletes it.

@@ -10,7 +10,7 @@ import (
 
 const (
 	namePrefix = "cr-"
-	// maxNameLength is that of label values, so that a name can be one.
+	// maxNameLength keeps names valid as label values.
 	maxNameLength = 63
 	// hashLength is 50 bits. The probability that two of 100,000 pods with the same shortened name have the same hash is 1 in 200,000.
 	hashLength = 10

@@ -216,14 +216,14 @@ func (o *order) Pop() (uid types.UID) {
 	return uid
 }
 
-// Settled reports whether the pod's request is queued or up to date. Then there is no need to call Enqueue. It is fast. The scheduler plugin
+// Handled reports whether the pod's request is queued or up to date. Then there is no need to call Enqueue. It is fast. The scheduler plugin
 // has to call it at every attempt, so that Options.Yield works.
-func (w *Writer) Settled(pod *corev1.Pod) bool {
+func (w *Writer) Handled(pod *corev1.Pod) bool {
 	w.observeScheduler()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s := w.pods[pod.UID]
-	return s != nil && w.settled(s, pod)
+	return s != nil && w.handled(s, pod)
 }
 
 func (w *Writer) observeScheduler() {
@@ -232,14 +232,14 @@ func (w *Writer) observeScheduler() {
 	}
 }
 
-func (w *Writer) settled(s *podState, pod *corev1.Pod) bool {
+func (w *Writer) handled(s *podState, pod *corev1.Pod) bool {
 	if s.generation != pod.Generation {
 		return false
 	}
 	return s.wanted || !s.written.IsZero() && w.opts.Clock.Since(s.written) < w.opts.RewritePeriod
 }
 
-// Enqueue queues a pod that failed to schedule, with the scheduler's reasons, if known. It does nothing if the pod is settled. The pod must
+// Enqueue queues a pod that failed to schedule, with the scheduler's reasons, if known. It does nothing if the pod is handled. The pod must
 // not be changed afterwards.
 //
 // If no new node could help the pod, it gets an event instead, one per reason. An existing request is not deleted.
@@ -258,7 +258,7 @@ func (w *Writer) Enqueue(pod *corev1.Pod, rejections []capacity.Rejection) {
 			}
 		}
 	}
-	if w.settled(s, pod) {
+	if w.handled(s, pod) {
 		return
 	}
 	s.pod, s.rejections, s.generation = pod, rejections, pod.Generation

@@ -174,8 +174,8 @@ func TestRapidRepeatedAttemptsMakeOneWrite(t *testing.T) {
 	}
 	work(t, w)
 	for range 1000 {
-		if !w.Settled(pod("web-0")) {
-			t.Fatal("a pod whose request is written is not settled")
+		if !w.Handled(pod("web-0")) {
+			t.Fatal("a pod whose request is written is not handled")
 		}
 		w.Enqueue(pod("web-0"), nil)
 	}
@@ -189,8 +189,8 @@ func TestTwoWritersMakeOneRequest(t *testing.T) {
 		w := newTestWriter(t, api, nil)
 		w.Enqueue(pod("web-0"), nil)
 		work(t, w)
-		if !w.Settled(pod("web-0")) {
-			t.Error("the pod is not settled")
+		if !w.Handled(pod("web-0")) {
+			t.Error("the pod is not handled")
 		}
 	}
 	wantVerbs(t, api, "create", "create", "get")
@@ -222,8 +222,8 @@ func TestResizedPodUpdatesItsRequest(t *testing.T) {
 	work(t, w)
 
 	resized := pod("web-0", cpu("3", 2))
-	if w.Settled(resized) {
-		t.Error("a resized pod is settled")
+	if w.Handled(resized) {
+		t.Error("a resized pod is handled")
 	}
 	w.Enqueue(resized, nil)
 	work(t, w)
@@ -356,8 +356,8 @@ func TestPodThatNoNodeHelpsGetsOneEventPerReason(t *testing.T) {
 		o.Decide = decide(first, first, first, capacity.Decision{Reason: "NodeNameSet", Message: "names a node"})
 	})
 	for range 100 {
-		if w.Settled(pod("web-0")) {
-			t.Fatal("a pod without a request is settled, though the reason may change")
+		if w.Handled(pod("web-0")) {
+			t.Fatal("a pod without a request is handled, though the reason may change")
 		}
 		w.Enqueue(pod("web-0"), nil)
 		work(t, w)
@@ -427,7 +427,7 @@ func TestHangingAPIServerBlocksNoCaller(t *testing.T) {
 	for i := range 10_000 { // would block if one of them waited for the API server
 		p := pod(fmt.Sprint("web-", i))
 		w.Enqueue(p, nil)
-		w.Settled(p)
+		w.Handled(p)
 		if i%2 == 0 {
 			w.Forget(p.UID)
 		}
@@ -482,7 +482,7 @@ func TestWritesYieldToTheScheduler(t *testing.T) {
 		return delays
 	}
 	const ms = time.Millisecond
-	w.Settled(pod("a"))
+	w.Handled(pod("a"))
 	if diff := cmp.Diff([]time.Duration{0, 250 * ms, 500 * ms, 750 * ms}, delays(4)); diff != "" {
 		t.Errorf("while pods are tried, writes wait for a tenth of 40/s, without burst (-want +got):\n%s", diff)
 	}

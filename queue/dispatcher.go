@@ -214,8 +214,8 @@ func (d *Dispatcher) Pass(ctx context.Context) (next time.Time, err error) {
 	return next, nil
 }
 
-// read fills ready with due entries, by priority and time. While some of them are left, it is called again after ten times its duration at the
-// earliest, so that it takes at most a tenth of the time.
+// read fills ready with due entries, by priority and time. While ready has entries, the next read waits at least ten times as long
+// as this read took.
 func (d *Dispatcher) read(ctx context.Context, now time.Time) error {
 	d.ready, d.nextDue, d.more = nil, time.Time{}, false
 	inGroup := map[string]int{}

@@ -36,7 +36,7 @@ func (p *pass) advance() {
 				incoming[t].add(c.Range)
 			}
 		case p.seats[h].over:
-			// vacate removes it from its slice, or grants it again there. The target gets it after that was observed.
+			// The holder's session has ended. The target gets the cell in a later step, after vacate.
 			if c.promised == t {
 				incoming[t].add(c.Range)
 			}

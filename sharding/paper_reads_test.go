@@ -11,7 +11,7 @@ import (
 // reading returns where to read each resource in vn from.
 func reading(m *Member, vn VirtualNode) map[Resource]Source {
 	from := make(map[Resource]Source)
-	for _, r := range m.resources {
+	for _, r := range []Resource{"parents", "children"} {
 		from[r] = m.Read(r, vn)
 	}
 	return from

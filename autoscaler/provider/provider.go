@@ -133,6 +133,6 @@ type Interface interface {
 	// Launched event until the machine no longer exists, and excludes it after its Terminated event.
 	List(ctx context.Context, cluster string) ([]Instance, error)
 
-	// Offerings returns the current offerings. It is called often, so it must not make calls.
+	// Offerings returns the current offerings. It is called often, so it must not send network requests.
 	Offerings(ctx context.Context) ([]Offering, error)
 }

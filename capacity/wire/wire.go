@@ -78,7 +78,7 @@ func NeedFromProto(in *pb.CapacityNeed) (capacity.Need, error) {
 	case in.GetPending() > in.GetCount():
 		return none, fmt.Errorf("pending: %d: must not exceed count, which is %d", in.GetPending(), in.GetCount())
 	case in.GetHeadroom() < 0 || in.GetHeadroom() > in.GetCount()-in.GetPending():
-		return none, fmt.Errorf("headroom: %d: must be from 0 to %d, which is count less pending", in.GetHeadroom(), in.GetCount()-in.GetPending())
+		return none, fmt.Errorf("headroom: %d: must be from 0 to %d, which is count minus pending", in.GetHeadroom(), in.GetCount()-in.GetPending())
 	case len(in.GetId()) > maxID || strings.Contains(in.GetId(), "/"):
 		return none, fmt.Errorf("id: %.40q: must be at most %d bytes without a slash", in.GetId(), maxID)
 	}

@@ -67,8 +67,8 @@ func TestPluginAndBackstopTogetherMakeOneRequestPerPod(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	stop()
 	plugin.Run(ctx) // writes the same requests at the same time as the back-stop
-	if plugin.Settled(builders.Pod(ns, "other").UID("other").Obj()) {
-		t.Error("a pod that was not enqueued is settled")
+	if plugin.Handled(builders.Pod(ns, "other").UID("other").Obj()) {
+		t.Error("a pod that was not enqueued is handled")
 	}
 
 	owners := map[string]int{}
@@ -364,7 +364,7 @@ func TestReconcile(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := r.Writer.Settled(c.pod); got != c.asks {
+			if got := r.Writer.Handled(c.pod); got != c.asks {
 				t.Errorf("asks: %v, want %v", got, c.asks)
 			}
 			if diff := cmp.Diff(ctrl.Result{RequeueAfter: c.after}, result); diff != "" {
@@ -389,7 +389,7 @@ func TestBoundAndDeletedPodsAreForgotten(t *testing.T) {
 			r := unit(t, configv1alpha1.BackstopConfig{}, time.Unix(1, 0), pod)
 			r.Writer.Enqueue(pod, nil)
 			seen(r)
-			if r.Writer.Settled(pod) {
+			if r.Writer.Handled(pod) {
 				t.Error("the pod is still remembered")
 			}
 		})

@@ -43,8 +43,8 @@ func (e *Member) HandledByAll(ctx context.Context, r sharding.Resource) (handled
 	return handled, nil
 }
 
-// annotateHandled writes the versions to the member's Lease. After its slice was empty for a while, it removes
-// them: until then, other members may read them before they take over from an earlier session.
+// annotateHandled writes the versions to the member's Lease. The annotation stays for two Lease durations after the
+// member's slice has become empty, so that the next owners can read it.
 func (k *leaseKeeper) annotateHandled(lease *coordinationv1.Lease) {
 	if k.caches == nil {
 		return

@@ -46,7 +46,7 @@ type kind struct {
 	// The member's lock guards the fields below.
 	endWatch  context.CancelFunc // of the running one
 	listDelay time.Duration      // after failed lists
-	handled   sharding.Version   // up to which all members had handled all events at the last list, "" if unknown
+	handled   sharding.Version   // at the last list, all members had handled all events up to this version; "" if unknown
 }
 
 func newCaches(m *membership.Member, by mapping, kinds []*kind) *caches {

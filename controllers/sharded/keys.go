@@ -98,7 +98,7 @@ func (k *keyedReconciler) Reconcile(ctx context.Context, req reconcile.Request) 
 // follow enqueues the requests of new Virtual Nodes, and calls Lost for those that the member has lost, until ctx
 // ends.
 func (k *keyedReconciler) follow(ctx context.Context, q requestQueue) {
-	var before, listed []sharding.Order // listed is before, without Virtual Nodes whose requests are not enqueued yet
+	var before, listed []sharding.Order // the shares of the last iteration, and those whose requests are enqueued
 	delay := time.Duration(0)
 	for {
 		var now []sharding.Order

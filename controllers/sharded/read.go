@@ -115,7 +115,7 @@ func (r *reader) getLive(ctx context.Context, k *kind, key client.ObjectKey, own
 	vn, unlabelled := r.caches.mapping.of(out)
 	switch {
 	case !missing && unlabelled == nil && j.isElsewhere(k, key, vn):
-		return j.leave()
+		return j.drop()
 	case !missing && j != nil:
 		j.found(out)
 	}

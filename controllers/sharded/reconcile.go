@@ -149,8 +149,8 @@ func (j *job) isElsewhere(k *kind, key client.ObjectKey, vn sharding.VirtualNode
 	return j != nil && j.kind == k && j.key == nameOf(key) && vn != j.Ticket.VN
 }
 
-// leave ends the reconcile. The request is then dropped, as the owner of the other Virtual Node has it, too.
-func (j *job) leave() error {
+// drop ends the reconcile. The request is then dropped, as the owner of the other Virtual Node has it, too.
+func (j *job) drop() error {
 	j.caches.DoWork(func(*sharding.Member) {
 		j.elsewhere = true
 		j.kind.store.deleted.Delete(j.key)

@@ -17,8 +17,8 @@ const (
 	virtualNodeIndex = "drover.sh/virtual-node"
 	// ownerIndex finds objects by their controller owner, if its kind is in the group.
 	ownerIndex = "drover.sh/owner"
-	// deletedFor is how long the Virtual Node of a deleted object is kept for its reconciles, as each controller has
-	// its own. It is longer than the longest back-off of a queue.
+	// deletedFor is how long the store keeps the Virtual Node of a deleted object, because controllers may still
+	// reconcile the object. It is longer than the longest back-off of a queue.
 	deletedFor = time.Hour
 )
 

@@ -142,7 +142,7 @@ func (s *stock) refuse(set *PodSet, matching []*Hint) (d Decision, refused bool)
 		return d, false
 	}
 	message := fmt.Sprintf("needs %s at the same time; no matching offering supports atomic provisioning", asks(set))
-	if s.w.Config.AtomicProvisioning == fleetv1alpha1.AtomicReject && s.world.settled() {
+	if s.w.Config.AtomicProvisioning == fleetv1alpha1.AtomicReject && s.world.hintsComplete() {
 		return Decision{State: kueue.CheckStateRejected, Reason: ReasonNotAtomic, Message: message}, true
 	}
 	return wait(s.w, s.world, ReasonNotAtomic, message), true
@@ -157,21 +157,21 @@ func (s *stock) together(set *PodSet, h *Hint) bool {
 	return onOne >= set.Count
 }
 
-// catalogSettles is how long the hints may be incomplete after one was created or deleted, as they are written one by one.
-const catalogSettles = 10 * time.Second
+// hintsDelay is how long the hints may be incomplete after one was created or deleted, as they are written one by one.
+const hintsDelay = 10 * time.Second
 
-// settledAt returns when the hints are complete. Before that, workloads are not rejected.
-func (w *World) settledAt() time.Time {
+// hintsCompleteAt returns when the hints are complete. Before that, workloads are not rejected.
+func (w *World) hintsCompleteAt() time.Time {
 	last := w.Shrunk
 	for i := range w.Hints {
 		if created := w.Hints[i].Created; created.After(last) {
 			last = created
 		}
 	}
-	return last.Add(catalogSettles)
+	return last.Add(hintsDelay)
 }
 
-func (w *World) settled() bool { return !w.settledAt().After(w.Now) }
+func (w *World) hintsComplete() bool { return !w.hintsCompleteAt().After(w.Now) }
 
 // trivial decides about workloads that need no capacity.
 func trivial(w *Workload) (Decision, bool) {
@@ -224,7 +224,7 @@ func Backoff(config fleetv1alpha1.CapacityCheckConfigSpec, retries int32, random
 // tooLarge returns a message if a pod of the set can never run in its flavor, and otherwise an empty string. This is certain
 // only if every matching hint is fresh and the hints are complete.
 func tooLarge(set *PodSet, matching, fresh []*Hint, world World) string {
-	if len(matching) != len(fresh) || !world.settled() {
+	if len(matching) != len(fresh) || !world.hintsComplete() {
 		return ""
 	}
 	var largest *Hint

@@ -152,7 +152,7 @@ func TestNoRejectionWithIncompleteHints(t *testing.T) {
 	d.clock.SetTime(now.Add(10 * time.Second))
 	d.pass()
 	if s := d.workload("w").Status.AdmissionChecks[0]; s.State != kueue.CheckStateRejected {
-		t.Errorf("%s, want Rejected: the catalog has settled: %s", s.State, s.Message)
+		t.Errorf("%s, want Rejected: the hints are complete: %s", s.State, s.Message)
 	}
 }
 

@@ -99,7 +99,7 @@ func (p *Pass) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, erro
 		if d.State == kueue.CheckStatePending {
 			next = sooner(next, now.Add(it.w.Config.CheckPeriod.Duration))
 			next = sooner(next, it.w.Reserved.Add(it.w.Config.Timeout.Duration))
-			if t := world.settledAt(); t.After(now) {
+			if t := world.hintsCompleteAt(); t.After(now) {
 				next = sooner(next, t)
 			}
 		}

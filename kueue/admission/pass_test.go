@@ -487,7 +487,7 @@ func TestAWaitingGangRequestsNothing(t *testing.T) {
 	for _, c := range []struct {
 		after time.Duration
 		want  int
-	}{{0, 2}, {catalogSettles, 0}} {
+	}{{0, 2}, {hintsDelay, 0}} {
 		d.clock.SetTime(now.Add(c.after))
 		d.pass()
 		d.expect("w", kueue.CheckStatePending, "no matching offering supports atomic provisioning")

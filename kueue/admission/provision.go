@@ -40,7 +40,7 @@ func (p *Pass) provision(ctx context.Context, c *cluster, it *item, world World)
 	if !placement.Complete() {
 		for _, set := range sets {
 			if d, refused := stock.refuse(set, stock.matching(set)); refused {
-				if !world.settled() {
+				if !world.hintsComplete() {
 					return d, nil // another offering may be added soon
 				}
 				return d, provisioning.Release(ctx, p.client, c.Requests[w.Key])
@@ -102,7 +102,7 @@ func (p *Pass) updateRequests(ctx context.Context, c *cluster, q *queue) error {
 	}
 	for _, it := range q.passed {
 		if len(c.Requests[it.w.Key]) > 0 {
-			errs = append(errs, provisioning.IgnoreStale(it.booking(c).HandOver(ctx, p.client)))
+			errs = append(errs, provisioning.IgnoreStale(it.booking(c).TransferToPods(ctx, p.client)))
 			needed[it.w.Key] = it.waits
 		}
 	}

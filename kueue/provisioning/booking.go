@@ -210,9 +210,9 @@ func (b *Booking) Outstanding(missing bool) []PodSet {
 	return Outstanding(b.PodSets, b.slots(missing), b.pods)
 }
 
-// HandOver makes each new pod of the booking the owner of one request. The object stays the same, so it remains in the same
+// TransferToPods makes each new pod of the booking the owner of one request. The object stays the same, so it remains in the same
 // row of the roll-up.
-func (b *Booking) HandOver(ctx context.Context, c client.Client) error {
+func (b *Booking) TransferToPods(ctx context.Context, c client.Client) error {
 	pods, before := Match(b.PodSets, b.slots(false), b.pods), maps.Clone(b.requests)
 	for name, pod := range pods {
 		after := before[name].DeepCopy()
@@ -225,7 +225,7 @@ func (b *Booking) HandOver(ctx context.Context, c client.Client) error {
 		if err := c.Patch(ctx, b.requests[name], ChangeOf(before[name])); err != nil {
 			return fmt.Errorf("handing CapacityRequest %s/%s over to pod %s: %w", b.namespace, name, pods[name].Name, err)
 		}
-		handovers.Inc()
+		transfers.Inc()
 		mu.Lock()
 		defer mu.Unlock()
 		b.written.Add(before[name], b.requests[name])

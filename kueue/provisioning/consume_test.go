@@ -42,7 +42,7 @@ func TestMatch(t *testing.T) {
 				got[slot] = pod.Name
 			}
 			if diff := cmp.Diff(c.want, got); diff != "" {
-				t.Errorf("handovers (-want +got):\n%s", diff)
+				t.Errorf("transfers (-want +got):\n%s", diff)
 			}
 		})
 	}

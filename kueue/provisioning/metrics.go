@@ -24,7 +24,7 @@ var (
 		Name: "drover_kueue_provisioning_held_pods",
 		Help: "Pods for which bookings hold a CapacityRequest that no pod has taken over.",
 	})
-	handovers = prometheus.NewCounter(prometheus.CounterOpts{
+	transfers = prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "drover_kueue_provisioning_handovers_total",
 		Help: "CapacityRequests that went from a booking to a pod.",
 	})
@@ -32,7 +32,7 @@ var (
 
 // registerMetrics registers the package's metrics. It may be called repeatedly.
 func registerMetrics(reg prometheus.Registerer) error {
-	for _, c := range []prometheus.Collector{conditionsSet, waitSeconds, activeBookings, heldPods, handovers} {
+	for _, c := range []prometheus.Collector{conditionsSet, waitSeconds, activeBookings, heldPods, transfers} {
 		var again prometheus.AlreadyRegisteredError
 		if err := reg.Register(c); err != nil && !errors.As(err, &again) {
 			return err

@@ -188,7 +188,7 @@ func (r *Reconciler) observe(ctx context.Context, p *pass, e *entry) (o Observat
 		o.Invalid = "spec.podSets: " + what
 	}
 	if !ended(e.pr.Status.Conditions) {
-		if err := e.HandOver(ctx, r.Client); err != nil {
+		if err := e.TransferToPods(ctx, r.Client); err != nil {
 			return o, err
 		}
 	}

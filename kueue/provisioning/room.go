@@ -152,7 +152,7 @@ func fill(nodes []*fit.Node, sets []PodSet) (shares []share, placed int32) {
 				places = append(places, place{n, min(room, left)})
 			}
 		}
-		// Use the nodes with least room first, to keep large free rooms.
+		// Fill the fullest nodes first, to keep room for large pods.
 		slices.SortStableFunc(places, func(a, b place) int { return cmp.Compare(a.room, b.room) })
 		for _, pl := range places {
 			if left == 0 {

@@ -1,4 +1,4 @@
-# The replicas of the autoscaler divide the clusters among them. The group has no resources: a cluster's id decides.
+# The replicas of the autoscaler divide the clusters among them. The group has no resources: the hash key is a cluster's id.
 apiVersion: loadbalance.k8s.io/v1alpha1
 kind: WatchGroup
 metadata:

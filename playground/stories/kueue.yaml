@@ -1,4 +1,4 @@
-# A queue with quota for 96 GPUs, whose workloads are admitted when the fleet can carry them, and three jobs of 32 GPUs.
+# A queue with quota for 96 GPUs, whose workloads are admitted when the fleet has capacity for them, and three jobs of 32 GPUs.
 apiVersion: fleet.lucy.sh/v1alpha1
 kind: CapacityCheckConfig
 metadata:

@@ -1,4 +1,4 @@
-# A node of the cluster's own, as every cluster has some. Drover never drains or deletes it.
+# A static node. Drover never drains or deletes it.
 apiVersion: v1
 kind: Node
 metadata:

@@ -1,4 +1,4 @@
-# What can be had in a playground. `up` copies this file into the playground's folder, where it is read again when it changes.
+# The playground's offerings. `up` copies this file into the playground's folder, where it is read again when it changes.
 apiVersion: config.drover.sh/v1alpha1
 kind: OfferingList
 offerings:

@@ -1,4 +1,4 @@
-# 3 pods, one in each zone. Their scheduler is the stock one, which has no plugin of Drover's.
+# 3 pods, one in each zone. They use kube-scheduler, without Drover's plugins.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

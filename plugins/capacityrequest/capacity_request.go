@@ -252,7 +252,7 @@ func (p *CapacityRequest) PostFilter(
 	case p.namespaces.Len() > 0 && !p.namespaces.Has(pod.Namespace):
 	case pod.Spec.NodeName != "", pod.DeletionTimestamp != nil:
 		// The scheduler also calls this for the resize of bound pods.
-	case p.writer.Settled(pod):
+	case p.writer.Handled(pod):
 	case p.isPreempting(pod, statuses):
 	default:
 		p.enqueue(pod, RejectionsOf(statuses, p.nodes()))

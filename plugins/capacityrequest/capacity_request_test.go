@@ -209,8 +209,8 @@ func (r *rig) fail(t *testing.T, pod *corev1.Pod, statuses fwk.NodeToStatusReade
 	return r.framework.RunPostFilterPlugins(t.Context(), state, pod, statuses)
 }
 
-// settle waits until all requests are written.
-func (r *rig) settle(t *testing.T) {
+// waitForWrites waits until all requests are written.
+func (r *rig) waitForWrites(t *testing.T) {
 	t.Helper()
 	for r.plugin.gangs.queue.Len() > 0 {
 		r.plugin.gangs.next()
@@ -326,7 +326,7 @@ func TestPostFilter(t *testing.T) {
 			if result != nil || status.Code() != fwk.Unschedulable || status.Message() != "" {
 				t.Errorf("answered (%v, %v %q), want (nil, Unschedulable)", result, status.Code(), status.Message())
 			}
-			r.settle(t)
+			r.waitForWrites(t)
 			if diff := cmp.Diff(append([]string{}, c.want...), r.api.podNames()); diff != "" {
 				t.Errorf("pods with a request (-want +got):\n%s", diff)
 			}
@@ -372,7 +372,7 @@ func TestOrderWithPreemption(t *testing.T) {
 			if got != c.nominated {
 				t.Errorf("nominated %q, want %q", got, c.nominated)
 			}
-			r.settle(t)
+			r.waitForWrites(t)
 			if diff := cmp.Diff(c.want, r.api.podNames()); diff != "" {
 				t.Errorf("pods with a request (-want +got):\n%s", diff)
 			}
@@ -424,7 +424,7 @@ func TestPodThatWaitsForPreemptedPodsGetsNoRequest(t *testing.T) {
 				statuses := on(o.nodes, full(fwk.UnschedulableAndUnresolvable))
 				statuses.Set("a", c.status)
 				r.fail(t, pod, statuses)
-				r.settle(t)
+				r.waitForWrites(t)
 				if got := len(r.api.requests) > 0; got != c.asks {
 					t.Errorf("asks: %v, want %v", got, c.asks)
 				}
@@ -439,10 +439,10 @@ func TestRepeatedAttemptsMakeOneWrite(t *testing.T) {
 	for range 1000 {
 		r.fail(t, pod, on(nodes, noCPU()))
 	}
-	r.settle(t)
+	r.waitForWrites(t)
 	for range 1000 {
 		r.fail(t, pod, on(nodes, noCPU()))
-		if r.plugin.gangs.queue.Len() > 0 || !r.plugin.writer.Settled(pod) {
+		if r.plugin.gangs.queue.Len() > 0 || !r.plugin.writer.Handled(pod) {
 			t.Fatal("a pod that has its request is handed over again")
 		}
 	}
@@ -456,7 +456,7 @@ func TestLeaderChangeMakesNoSecondRequest(t *testing.T) {
 	for range 2 {
 		r := newRig(t, rigOptions{pods: []*corev1.Pod{pod}, nodes: nodes, api: api})
 		r.fail(t, pod, on(nodes, noCPU()))
-		r.settle(t)
+		r.waitForWrites(t)
 	}
 	if diff := cmp.Diff([]string{"p"}, api.podNames()); diff != "" {
 		t.Errorf("pods with a request (-want +got):\n%s", diff)
@@ -477,7 +477,7 @@ func TestNothingIsRequestedBeforeAllNodesAreTried(t *testing.T) {
 	if _, status := r.plugin.PostFilter(t.Context(), state, pod, on(nodes, noCPU())); status.Code() != fwk.Unschedulable {
 		t.Errorf("%v", status)
 	}
-	r.settle(t)
+	r.waitForWrites(t)
 	if got := r.api.podNames(); len(got) > 0 {
 		t.Errorf("asked for %v", got)
 	}
@@ -509,8 +509,8 @@ func TestBoundPodIsForgotten(t *testing.T) {
 	pod, nodes := pending("p").Obj(), []*corev1.Node{node("a").Obj()}
 	r := newRig(t, rigOptions{pods: []*corev1.Pod{pod}, nodes: nodes})
 	r.fail(t, pod, on(nodes, noCPU()))
-	if !r.plugin.writer.Settled(pod) {
-		t.Fatal("the pod is not settled")
+	if !r.plugin.writer.Handled(pod) {
+		t.Fatal("the pod is not handled")
 	}
 	bound := pod.DeepCopy()
 	bound.Spec.NodeName = "a"
@@ -520,7 +520,7 @@ func TestBoundPodIsForgotten(t *testing.T) {
 	} {
 		r.fail(t, pod, on(nodes, noCPU()))
 		forget()
-		if r.plugin.writer.Settled(pod) {
+		if r.plugin.writer.Handled(pod) {
 			t.Error("the pod is still remembered")
 		}
 	}

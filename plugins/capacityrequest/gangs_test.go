@@ -118,7 +118,7 @@ func TestGang(t *testing.T) {
 				c.statuses = on(nodes, noCPU())
 			}
 			r.plugin.PostFilter(t.Context(), nil, c.pods[0], c.statuses)
-			r.settle(t)
+			r.waitForWrites(t)
 			if diff := cmp.Diff(c.want, r.api.podNames()); diff != "" {
 				t.Errorf("pods with a request (-want +got):\n%s", diff)
 			}
@@ -137,7 +137,7 @@ func TestGangIsOneGroup(t *testing.T) {
 		groups: groupTable{"train": {MinCount: 2, TopologyKey: "zone"}},
 	})
 	r.plugin.PostFilter(t.Context(), nil, pods[0], on(nodes, noCPU()))
-	r.settle(t)
+	r.waitForWrites(t)
 	got := map[string]fleetv1alpha1.Group{}
 	for _, request := range r.api.requests {
 		got[request.OwnerReferences[0].Name] = *request.Spec.Group

@@ -23,7 +23,7 @@ func (p *CapacityRequest) PodGroupPostFilter(
 	done := sets.New[string]()
 	for _, pod := range group.GetUnscheduledPods() { // a composite group has several gangs
 		key := podgroups.KeyOf(pod)
-		if done.Has(key) || p.writer.Settled(pod) {
+		if done.Has(key) || p.writer.Handled(pod) {
 			continue
 		}
 		p.PostFilter(ctx, nil, pod, unknownStatuses{})

@@ -94,7 +94,7 @@ func TestPodGroupPostFilter(t *testing.T) {
 			if result != nil || !status.IsRejected() {
 				t.Errorf("got %v, %v; want a rejection without a result", result, status)
 			}
-			r.settle(t)
+			r.waitForWrites(t)
 			if diff := cmp.Diff(c.want, r.api.podNames()); diff != "" {
 				t.Errorf("pods with a request (-want +got):\n%s", diff)
 			}

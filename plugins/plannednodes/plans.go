@@ -572,7 +572,7 @@ func (c *plans) assume(uid types.UID, node string) {
 	}
 }
 
-// assign assigns the pod to the node, and to a place of its need, if there is one. Otherwise more pods of the need may fit without one.
+// assign assigns the pod to the node, and to an open place of its need. If no place is open, other pods of the need may fit there, too.
 func (c *plans) assign(p *pod, node string) {
 	if p.assumed {
 		return

@@ -135,8 +135,8 @@ func ShardRanges(spec lbv1alpha1.WatchGroupSpec) (sharding.HashRanges, bool, err
 		return ranges, false, fmt.Errorf("spec.assignment: %q %s, as it scatters Virtual Nodes over more ranges than a selector "+
 			"may have", spec.Assignment, with)
 	case spec.ShardKey == lbv1alpha1.ShardKeyUID && len(spec.Resources) != 1:
-		return ranges, false, fmt.Errorf("spec.resources: %d resources do not go with spec.shardKey UID, as an object and what "+
-			"it owns have different UIDs", len(spec.Resources))
+		return ranges, false, fmt.Errorf("spec.resources: %d resources do not go with spec.shardKey UID, as a parent and its "+
+			"children have different UIDs", len(spec.Resources))
 	}
 	for i, r := range spec.Resources {
 		if r.OptIn != lbv1alpha1.OptInAll {

@@ -1,4 +1,4 @@
-// Package provider has the TracerProvider of a program. Package tracing does not, as it should not depend on an exporter.
+// Package provider has the TracerProvider of a program. It is separate, so that package tracing needs no exporter.
 package provider
 
 import (
