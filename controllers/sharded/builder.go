@@ -164,14 +164,14 @@ func (b *Builder) guard(r reconcile.Reconciler) (reconcile.Reconciler, error) {
 	case b.keys != nil:
 		return b.buildByKey(c, r)
 	case b.root == nil:
-		return nil, b.checkUnsharded(c)
+		return nil, b.checkWatches(c)
 	}
 	k, err := c.kindOf(b.root)
 	switch {
 	case err != nil:
 		return nil, err
 	case k == nil:
-		return nil, b.checkUnsharded(c)
+		return nil, b.checkWatches(c)
 	case k.caches.byUID() && len(b.owned) > 0:
 		return nil, fmt.Errorf("controller of %s: Owns(%T): WatchGroup %s has spec.shardKey %q, so a parent and its children can "+
 			"belong to different members: use %q, or labels", k.resource, b.owned[0], c.caches.Group(), sharding.ShardByUID,
@@ -186,8 +186,9 @@ func (b *Builder) guard(r reconcile.Reconciler) (reconcile.Reconciler, error) {
 	return guarded, nil
 }
 
-// checkUnsharded returns an error if a controller that is not sharded watches a kind of the group.
-func (b *Builder) checkUnsharded(c *groupCache) error {
+// checkWatches returns an error if the controller watches a kind of the group. It is for controllers whose kind of For is
+// not in the group.
+func (b *Builder) checkWatches(c *groupCache) error {
 	for _, obj := range slices.Concat(b.owned, b.watched) {
 		k, err := c.kindOf(obj)
 		if err != nil {

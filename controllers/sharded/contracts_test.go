@@ -61,6 +61,7 @@ func TestAControllerThatIsNotShardedCannotWatchTheGroup(t *testing.T) {
 		for name, b := range map[string]*sharded.Builder{
 			"Owns":            pods().Owns(&corev1.Secret{}),
 			"WatchesMetadata": pods().WatchesMetadata(&corev1.Secret{}, enqueue),
+			"ByKey":           pods().Owns(&corev1.Secret{}).ByKey(sharded.Keys{}),
 			"without For":     sharded.ControllerManagedBy(p.mgr).Named("other").Watches(&corev1.Secret{}, enqueue),
 		} {
 			if err := b.Complete(r); err == nil || !strings.Contains(err.Error(), "watches secrets") {

@@ -15,7 +15,7 @@ import (
 
 // Keys divide the requests of a controller among the members by keys that the controller computes. Use them for
 // objects that are not labelled, and for requests that one member has to reconcile although their objects have no
-// common owner. The kinds need not be in the WatchGroup.
+// common owner. The kinds are not in the WatchGroup.
 //
 // Each key has one owner at any time, and writes with the context of Reconcile fail once the member may not write.
 // But every member caches all objects in the stock cache, which may not have the last writes of the previous owner
@@ -37,7 +37,7 @@ type Keys struct {
 // takeoverRetry is the requeue delay while Takeover returns false.
 const takeoverRetry = 50 * time.Millisecond
 
-// ByKey divides the controller's requests by keys. The kind of For, if there is one, must not be in the group, and
+// ByKey divides the controller's requests by keys. The kinds of For, Owns and Watches must not be in the group, and
 // the group's handoff must be Exclusive.
 func (b *Builder) ByKey(keys Keys) *Builder {
 	b.keys = &keys
@@ -57,6 +57,9 @@ func (b *Builder) buildByKey(c *groupCache, r reconcile.Reconciler) (reconcile.R
 			return nil, fmt.Errorf("controller of %s: its kind is in WatchGroup %s, which divides it by labels, not by keys",
 				k.resource, c.caches.Group())
 		}
+	}
+	if err := b.checkWatches(c); err != nil {
+		return nil, err
 	}
 	keyed := &keyedReconciler{inner: r, caches: c.caches, keys: *b.keys}
 	b.inner.WatchesRawSource(source.Func(func(ctx context.Context, q requestQueue) error {
