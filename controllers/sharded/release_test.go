@@ -125,7 +125,10 @@ func TestAReleaseWaitsForAWriteThatEndsAfterItsReconcile(t *testing.T) {
 	paused, resume := context.WithCancel(t.Context())
 	defer resume()
 	sending, result := make(chan struct{}), make(chan error, 1)
-	w.build = reconciling(func(ctx context.Context, p *participant, _ reconcile.Request) error {
+	w.build = reconciling(func(ctx context.Context, p *participant, req reconcile.Request) error {
+		if req.Namespace != w.Namespace {
+			return nil
+		}
 		go func() {
 			patch := slowPatch{func() { close(sending); <-paused.Done() }}
 			result <- p.mgr.GetClient().Patch(context.WithoutCancel(ctx), &corev1.ConfigMap{ObjectMeta: w.metaOf("p0")}, patch)
