@@ -53,7 +53,7 @@ func TestConsumerModuleBuilds(t *testing.T) {
 	env := []string{
 		"GOPROXY=file://" + proxy + "," + upstream,
 		"GONOSUMDB=" + modulePath,
-		"GOFLAGS=-mod=mod -modcacherw",
+		"GOFLAGS=-mod=mod -modcacherw " + os.Getenv("GOFLAGS"), // with -trimpath, to use the build cache of make
 		"GOWORK=off",
 	}
 	run(t, dir, env, "go", "get", modulePath+"@"+version)
