@@ -28,9 +28,9 @@ binaries: ## Build the scheduler, the manager, the autoscaler, the coordinator, 
 
 GOTESTSUM := $(TOOLS)/gotestsum --format pkgname --format-hide-empty-pkg --hide-summary skipped --
 
-# CLUSTERS run two at a time, because each starts whole clusters. UNITS run in parallel.
-CLUSTERS := ./test/... ./playground/...
-UNITS     = $(shell $(GO) list ./... | grep -v -e /drover/test/ -e /drover/playground)
+UNITS = $(shell $(GO) list ./... | grep -v -e /drover/test/ -e /drover/playground)
+# SUITES start whole clusters, so only two run at a time, the longest first. `make test WITH_KIND=1` adds test-kind.
+SUITES := $(if $(WITH_KIND),test-kind) suite-integration suite-playground suite-others suite-adoption
 
 # Programs that tests need.
 .PHONY: programs
@@ -41,7 +41,16 @@ test: programs ## Vet, unit tests and integration tests
 	$(GO) vet ./...
 	$(GOTESTSUM) -timeout 20m $(UNITS)
 	cd hack/tools && $(GOTESTSUM) ./images
-	$(GOTESTSUM) -timeout 40m -p 2 $(CLUSTERS)
+	$(MAKE) --no-print-directory -j 2 -o control-plane -o binaries $(SUITES)
+
+.PHONY: suite-integration suite-playground suite-others suite-adoption
+suite-integration:
+	$(GOTESTSUM) -timeout 60m ./test/integration
+suite-playground:
+	$(GOTESTSUM) -timeout 40m ./playground/...
+suite-others:
+	$(GOTESTSUM) -timeout 40m -p 1 $$($(GO) list ./test/... | grep -v '/test/integration$$')
+suite-adoption:
 	cd test/adoption && $(GO) vet . && $(GOTESTSUM) -timeout 20m .
 
 # The next minor version of Kubernetes, and of controller-runtime.
