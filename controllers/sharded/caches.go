@@ -90,8 +90,7 @@ func (c *caches) Proceed(next sharding.Ready) {
 	c.inherit()
 	for _, k := range c.kinds {
 		var notices []notice
-		for _, obj := range k.store.within(next.Serve) {
-			vn, _ := c.mapping.of(obj)
+		for vn, obj := range k.store.within(next.Serve) {
 			notices = append(notices, notice{object: obj, vn: vn, version: sharding.Version(obj.GetResourceVersion()), initial: k.initial(obj)})
 		}
 		c.notify(k, notices...)

@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/drover-sh/drover/controllers/sharded"
+	"github.com/drover-sh/drover/sharding"
 )
 
 // Without events, each object is reconciled once per period.
@@ -128,4 +129,17 @@ func TestTransformsApplyToLiveListsAndDeletions(t *testing.T) {
 			t.Errorf("the %s object was not transformed", name)
 		}
 	}
+}
+
+func TestAnObjectWithANewLabelStaysWhenItsOldVirtualNodeMoves(t *testing.T) {
+	f := follow(t)
+	f.write(parents, "p0", 0, false)
+	f.grant(sharding.Span(0, 2), nil)
+	f.settled()
+	if err := f.Client.Update(t.Context(), &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: f.Namespace, Name: "p0", Labels: labelsOf(1)}}); err != nil {
+		t.Fatal(err)
+	}
+	f.settled()
+	f.drain(sharding.SetOf(0))
+	f.settled()
 }

@@ -1,6 +1,7 @@
 package sharded
 
 import (
+	"iter"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -13,8 +14,6 @@ import (
 )
 
 const (
-	// virtualNodeIndex finds objects by the number of their Virtual Node.
-	virtualNodeIndex = "drover.sh/virtual-node"
 	// ownerIndex finds objects by their controller owner, if its kind is in the group.
 	ownerIndex = "drover.sh/owner"
 	// deletedFor is how long the store keeps the Virtual Node of a deleted object, because controllers may still
@@ -22,24 +21,20 @@ const (
 	deletedFor = time.Hour
 )
 
-// A store has the objects of one kind in the Virtual Nodes that this member owns or is about to own. Reads need no
-// lock. Writes hold the member's lock, so that the store is consistent with the sharding.Member.
+// A store has the objects of one kind in the Virtual Nodes that this member owns or is about to own. Reads of the
+// indexer need no lock. Everything else holds the member's lock, so that the store is consistent with the sharding.Member.
 type store struct {
 	mapping mapping
 	indexer toolscache.Indexer
+	// byVN has the same objects by Virtual Node and key. It is faster than an index, and a handoff waits for it.
+	byVN    map[sharding.VirtualNode]map[string]client.Object
 	deleted *expiring.Expiring // the Virtual Nodes of deleted objects, by key
 }
 
 func newStore(c *caches) *store {
-	return &store{mapping: c.mapping, deleted: expiring.NewExpiring(), indexer: toolscache.NewIndexer(toolscache.MetaNamespaceKeyFunc, toolscache.Indexers{
+	s := &store{mapping: c.mapping, byVN: make(map[sharding.VirtualNode]map[string]client.Object), deleted: expiring.NewExpiring()}
+	s.indexer = toolscache.NewIndexer(toolscache.MetaNamespaceKeyFunc, toolscache.Indexers{
 		toolscache.NamespaceIndex: toolscache.MetaNamespaceIndexFunc,
-		virtualNodeIndex: func(obj any) ([]string, error) {
-			vn, err := c.mapping.of(obj.(client.Object))
-			if err != nil {
-				return nil, nil // put does not store such objects
-			}
-			return []string{vn.LabelValue()}, nil
-		},
 		ownerIndex: func(obj any) ([]string, error) {
 			o := obj.(client.Object)
 			owner := metav1.GetControllerOf(o)
@@ -56,7 +51,8 @@ func newStore(c *caches) *store {
 			}
 			return []string{k.ownerKey(nameOf(key))}, nil
 		},
-	})}
+	})
+	return s
 }
 
 // ownerKey is the value of ownerIndex for an owner of this kind.
@@ -80,43 +76,55 @@ func (s *store) get(key string) (client.Object, bool) {
 	return obj.(client.Object), true
 }
 
-func (s *store) put(obj client.Object) {
-	_ = s.indexer.Update(obj) // fails only for what has no metadata
-	s.deleted.Delete(keyOf(obj))
+func (s *store) put(obj client.Object, vn sharding.VirtualNode) {
+	key := keyOf(obj)
+	if old, ok := s.get(key); ok {
+		if before, err := s.mapping.of(old); err == nil && before != vn {
+			delete(s.byVN[before], key)
+		}
+	}
+	if s.byVN[vn] == nil {
+		s.byVN[vn] = make(map[string]client.Object)
+	}
+	s.byVN[vn][key] = obj
+	_ = s.indexer.Update(obj) // fails only for objects without metadata
+	s.deleted.Delete(key)
 }
 
 func (s *store) remove(obj client.Object, vn sharding.VirtualNode) {
+	if delete(s.byVN[vn], keyOf(obj)); len(s.byVN[vn]) == 0 {
+		delete(s.byVN, vn)
+	}
 	_ = s.indexer.Delete(obj)
 	s.deleted.Set(keyOf(obj), vn, deletedFor)
 }
 
 // forget removes the objects of vns from the store. They were not deleted.
 func (s *store) forget(vns sharding.Set) {
-	for _, obj := range s.within(vns) {
-		_ = s.indexer.Delete(obj)
+	for vn := range vns.All() {
+		for _, obj := range s.byVN[vn] {
+			_ = s.indexer.Delete(obj)
+		}
+		delete(s.byVN, vn)
 	}
 }
 
-func (s *store) clear() { _ = s.indexer.Replace(nil, "") }
+func (s *store) clear() {
+	clear(s.byVN)
+	_ = s.indexer.Replace(nil, "")
+}
 
-// within returns the objects of vns.
-func (s *store) within(vns sharding.Set) []client.Object {
-	var found []client.Object
-	if vns.Len() > 64 { // one pass over all objects is cheaper
-		for _, obj := range s.indexer.List() {
-			if vn, err := s.mapping.of(obj.(client.Object)); err == nil && vns.Has(vn) {
-				found = append(found, obj.(client.Object))
+// within returns the objects of vns, with their Virtual Nodes. The caller may remove objects while it iterates.
+func (s *store) within(vns sharding.Set) iter.Seq2[sharding.VirtualNode, client.Object] {
+	return func(yield func(sharding.VirtualNode, client.Object) bool) {
+		for vn := range vns.All() {
+			for _, obj := range s.byVN[vn] {
+				if !yield(vn, obj) {
+					return
+				}
 			}
 		}
-		return found
 	}
-	for vn := range vns.All() {
-		objs, _ := s.indexer.ByIndex(virtualNodeIndex, vn.LabelValue()) // fails only for an unknown index
-		for _, obj := range objs {
-			found = append(found, obj.(client.Object))
-		}
-	}
-	return found
 }
 
 // locate returns the Virtual Node of an object: from the object, from its key if that is enough, from its last state

@@ -209,7 +209,7 @@ func (c *caches) put(m *sharding.Member, k *kind, vn sharding.VirtualNode, obj c
 		return
 	}
 	obj = k.transformed(obj)
-	k.store.put(obj)
+	k.store.put(obj, vn)
 	if obj.GetDeletionTimestamp() != nil {
 		m.Deleted(k.resource, keyOf(obj), version)
 	}
