@@ -60,14 +60,14 @@ NEXT := 1.37.3 0.25.3
 test-next: ## The scheduler plugin with the next version of Kubernetes
 	hack/kubernetes.sh $(NEXT) test ./plugins/capacityrequest
 
-# Packages with goroutines.
-RACE := ./api/... ./capacity/... ./sharding/... ./queue/... ./internal/objects/... ./demand/... ./transport/... ./autoscaler/... ./controllers/... \
+# Packages with goroutines. api, capacity and sharding have none. `make test` runs vet.
+RACE := ./queue/... ./internal/objects/... ./demand/... ./transport/... ./autoscaler/... ./controllers/... \
 	./internal/process/... ./internal/link/... ./internal/manager/... ./internal/coordinator/... ./internal/kubectl/... ./kueue/admission/... ./kueue/provisioning/... ./plugins/... ./examples/...
 
 .PHONY: test-race
 test-race: control-plane objectstore $(TOOLS)/gotestsum ## The packages with goroutines under the race detector
 	@command -v gcc >/dev/null || { echo "installing gcc, which the race detector needs"; apt-get update -qq && apt-get install -y -qq gcc libc6-dev; }
-	CGO_ENABLED=1 $(GOTESTSUM) -race -timeout 30m $(RACE)
+	CGO_ENABLED=1 $(GOTESTSUM) -race -vet=off -timeout 30m $(RACE)
 
 .PHONY: test-kind
 test-kind: control-plane binaries helm $(TOOLS)/kind $(TOOLS)/images $(TOOLS)/gotestsum ## Install on a kind cluster, and run the integration tests there
