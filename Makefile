@@ -29,8 +29,8 @@ binaries: ## Build the scheduler, the manager, the autoscaler, the coordinator, 
 GOTESTSUM := $(TOOLS)/gotestsum --format pkgname --format-hide-empty-pkg --hide-summary skipped --
 
 UNITS = $(shell $(GO) list ./... | grep -v -e /drover/test/ -e /drover/playground)
-# SUITES start whole clusters, so only two run at a time, the longest first. `make test WITH_KIND=1` adds test-kind.
-SUITES := $(if $(WITH_KIND),test-kind) suite-integration suite-playground suite-others suite-adoption
+# SUITES start whole clusters, so only two run at a time, the longest first. ALSO adds targets, such as test-kind.
+SUITES := $(ALSO) suite-integration suite-playground suite-others suite-adoption
 
 # Programs that tests need.
 .PHONY: programs
