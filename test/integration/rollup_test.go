@@ -88,10 +88,12 @@ func TestStoryRollUpOfTenThousand(t *testing.T) {
 	// Read the manager's metric first, because listing ten thousand objects repeatedly is slow.
 	const writes = `drover_rollup_acknowledgements_total{result="success"}`
 	token := scraperToken(t)
-	eventually(t, "as many acknowledgements are written", func(ctx context.Context) (bool, string) {
-		value, _, err := f.metric(ctx, "manager", token, writes)
-		return value >= total, fmt.Sprint(value, err)
-	})
+	for want := 1000; want <= total; want += 1000 { // in steps, so that a slow machine does not time out
+		eventually(t, fmt.Sprint(want, " acknowledgements are written"), func(ctx context.Context) (bool, string) {
+			value, _, err := f.metric(ctx, "manager", token, writes)
+			return value >= float64(want), fmt.Sprint(value, err)
+		})
+	}
 	var all fleetv1alpha1.CapacityRequestList
 	if failure := list(t.Context(), &all, client.InNamespace(ns)); failure != "" || len(all.Items) != total {
 		t.Fatalf("%d requests %s", len(all.Items), failure)
