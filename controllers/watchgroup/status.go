@@ -3,6 +3,8 @@ package watchgroup
 import (
 	"context"
 	"fmt"
+	"slices"
+	"time"
 
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -13,6 +15,10 @@ import (
 	"github.com/drover-sh/drover/sharding"
 	"github.com/drover-sh/drover/sharding/wire"
 )
+
+// statusDelay is how long the status is not written after a member starts to drain. Most drains are shorter. A write during one would delay
+// the grant to the next owner, and no member reconciles the objects until then.
+const statusDelay = 200 * time.Millisecond
 
 // A summary has the totals of the slices of a view.
 type summary struct {
@@ -50,6 +56,15 @@ func summarize(v *view, virtualNodes int) summary {
 
 // report writes the group's status, if it has changed, and the metrics.
 func (r *Reconciler) report(ctx context.Context, group *lbv1alpha1.WatchGroup, t *tracker, v *view) error {
+	if !slices.ContainsFunc(v.observation.Slices, func(s sharding.Slice) bool { return len(s.Draining) > 0 }) {
+		t.statusAfter = 0
+	} else if t.statusAfter == 0 {
+		t.statusAfter = v.timer.now + statusDelay
+	}
+	if v.timer.now < t.statusAfter {
+		v.timer.at(t.statusAfter)
+		return nil
+	}
 	sum := summarize(v, int(group.Spec.WithDefaults().VirtualNodes))
 	unownedObjects := r.countUnowned(ctx, group, t, v, sum.unowned)
 	var withoutWebhook string

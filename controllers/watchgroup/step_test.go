@@ -259,6 +259,40 @@ func TestWithoutReturnGraceVirtualNodesMoveImmediately(t *testing.T) {
 	d.wantOwned("b has stopped", map[string]int{"a": 100})
 }
 
+// The status is not written at the start of a drain, but it does report a drain that takes long.
+func TestTheStatusIsDelayedDuringADrain(t *testing.T) {
+	d := newStepper(t, slowLease)
+	reported := func() bool {
+		if err := d.c.Get(t.Context(), client.ObjectKeyFromObject(d.group), d.group); err != nil {
+			t.Fatal(err)
+		}
+		return d.group.Status.Epoch >= int64(d.slice("a").Epoch)
+	}
+	members := []string{"a"}
+	d.setLease("a", "a1", nil)
+	d.settle("a")
+	for _, joins := range []string{"b", "c"} {
+		d.setLease(joins, joins+"1", nil)
+		for range 2 { // the member accepts its slice, and then fills its cache
+			d.mustReconcile()
+			d.handleOrders(joins, nil)
+		}
+		d.requeuesWithin(statusDelay)
+		if len(d.slice("a").Draining) == 0 {
+			t.Fatalf("%s joins: a does not drain", joins)
+		}
+		if reported() {
+			t.Errorf("%s joins: the status was written at the start of the drain", joins)
+		}
+		d.now += statusDelay
+		if d.mustReconcile(); !reported() {
+			t.Errorf("%s joins: the status was not written after %s", joins, statusDelay)
+		}
+		members = append(members, joins)
+		d.settle(members...)
+	}
+}
+
 func TestAMembersShareFollowsItsWeight(t *testing.T) {
 	d := newStepper(t, nil)
 	d.setLease("a", "a1", map[string]string{lbv1alpha1.AnnotationWeight: "3"})

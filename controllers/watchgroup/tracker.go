@@ -39,6 +39,8 @@ type tracker struct {
 	idle    map[string]sharding.Instant
 	// counted is when the objects without an owner were counted last, zero if they were not.
 	counted sharding.Instant
+	// statusAfter is the earliest time for the next write of the group's status, zero unless a member is draining.
+	statusAfter sharding.Instant
 
 	claim string
 	// decided is set when the coordinator has written slices under its claim. lost counts how often another coordinator has replaced the
