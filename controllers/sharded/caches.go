@@ -89,7 +89,7 @@ func (c *caches) Proceed(next sharding.Ready) {
 	}
 	c.inherit()
 	for _, k := range c.kinds {
-		var notices []notice
+		notices := make([]notice, 0, k.store.count(next.Serve))
 		for vn, obj := range k.store.within(next.Serve) {
 			notices = append(notices, notice{object: obj, vn: vn, version: sharding.Version(obj.GetResourceVersion()), initial: k.initial(obj)})
 		}

@@ -114,6 +114,14 @@ func (s *store) clear() {
 	_ = s.indexer.Replace(nil, "")
 }
 
+// count returns the number of objects in vns.
+func (s *store) count(vns sharding.Set) (n int) {
+	for vn := range vns.All() {
+		n += len(s.byVN[vn])
+	}
+	return n
+}
+
 // within returns the objects of vns, with their Virtual Nodes. The caller may remove objects while it iterates.
 func (s *store) within(vns sharding.Set) iter.Seq2[sharding.VirtualNode, client.Object] {
 	return func(yield func(sharding.VirtualNode, client.Object) bool) {
