@@ -29,8 +29,8 @@ binaries: ## Build the scheduler, the manager, the autoscaler, the coordinator, 
 GOTESTSUM := $(TOOLS)/gotestsum --format pkgname --format-hide-empty-pkg --hide-summary skipped --
 
 UNITS = $(shell $(GO) list ./... | grep -v -e /drover/test/ -e /drover/playground)
-# SUITES start whole clusters, so only two run at a time, the longest first. ALSO adds targets, such as test-kind.
-SUITES := $(ALSO) suite-integration suite-playground suite-others suite-adoption
+# SUITES start whole clusters, so only two run at a time, the longest first.
+SUITES := suite-integration suite-playground suite-others suite-adoption
 
 # Programs that tests need.
 .PHONY: programs
@@ -41,7 +41,7 @@ test: programs ## Vet, unit tests and integration tests
 	$(GO) vet ./...
 	$(GOTESTSUM) -timeout 20m $(UNITS)
 	cd hack/tools && $(GOTESTSUM) ./images
-	$(MAKE) --no-print-directory -j 2 -o control-plane -o binaries $(SUITES)
+	$(MAKE) --no-print-directory -j 2 $(SUITES)
 
 .PHONY: suite-integration suite-playground suite-others suite-adoption
 suite-integration:
