@@ -14,6 +14,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
@@ -67,6 +68,25 @@ func TestMembersJoinAndLeaveGracefully(t *testing.T) {
 		}
 		return ""
 	})
+}
+
+// A patch that is computed from a stale group can leave a wrong status. The coordinator corrects it without another event.
+func TestAWrongStatusIsCorrected(t *testing.T) {
+	c, ns := api(t)
+	g := newGroup(t, c, ns, nil)
+	start(t, apiServer, coordinate)
+	for range 10 { // more often than a new group is requeued
+		if err := c.Status().Patch(t.Context(), g, client.RawPatch(types.MergePatchType, []byte(`{"status":{"moving":50}}`))); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, "the status is corrected", func() string {
+			var now lbv1alpha1.WatchGroup
+			if err := c.Get(t.Context(), client.ObjectKeyFromObject(g), &now); err != nil || now.Status.Moving != 0 {
+				return fmt.Sprintf("moving is %d, error %v", now.Status.Moving, err)
+			}
+			return ""
+		})
+	}
 }
 
 func TestACrashedMemberIsReplacedWhenItsLeaseExpires(t *testing.T) {

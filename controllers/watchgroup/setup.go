@@ -112,7 +112,8 @@ func (r *Reconciler) setup(mgr manager.Manager, changes <-chan event.GenericEven
 	return b.
 		Named("watchgroup").
 		Watches(&lbv1alpha1.WatchGroup{}, onGroups, specChanged).
-		Watches(&lbv1alpha1.WatchGroup{}, &handler.EnqueueRequestForObject{}, specChanged).
+		// Changes of the status count, too: the last reconcile may have compared it with a stale one.
+		Watches(&lbv1alpha1.WatchGroup{}, &handler.EnqueueRequestForObject{}).
 		Watches(&lbv1alpha1.VirtualNodeSlice{}, handler.EnqueueRequestsFromMapFunc(groupByName), builder.WithPredicates(r.sliceEvents())).
 		Watches(&coordinationv1.Lease{}, handler.EnqueueRequestsFromMapFunc(groupByName), builder.WithPredicates(r.leaseEvents())).
 		Watches(&corev1.Pod{}, handler.EnqueueRequestsFromMapFunc(groupByLabel), builder.WithPredicates(r.podEvents())).

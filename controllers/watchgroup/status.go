@@ -16,8 +16,8 @@ import (
 	"github.com/drover-sh/drover/sharding/wire"
 )
 
-// statusDelay is how long the status is not written after a member starts to drain. Most drains are shorter. A write during one would delay
-// the grant to the next owner, and no member reconciles the objects until then.
+// statusDelay postpones updates of the status and the metrics when the first member starts to drain. Most drains are shorter. An update
+// would delay the grant to the next owner, and no member reconciles the objects until then.
 const statusDelay = 200 * time.Millisecond
 
 // A summary has the totals of the slices of a view.
