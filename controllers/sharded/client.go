@@ -220,15 +220,15 @@ func (g *guard) guarded(reads client.WithWatch) client.Client {
 	})
 }
 
-// deleteAllOf deletes, in a reconcile, only objects of the reconcile's Virtual Node. Other reconciles and members may
+// deleteAllOf deletes objects of a kind of the group only in one Virtual Node. Other reconciles and members may
 // be working on the others.
 func (g *guard) deleteAllOf(ctx context.Context, obj client.Object, opts ...client.DeleteAllOfOption) error {
 	var o client.DeleteAllOfOptions
 	o.ApplyOptions(opts)
 	w := write{verb: "delete all of", object: of(obj), noVersion: true}
 	w.vn, w.placed = g.caches.mapping.at(client.ObjectKey{Namespace: o.Namespace})
-	if j := jobFrom(ctx); j != nil && j.kind != nil && g.kindOf(obj) != nil && ctx.Value(unguardedKey{}) == nil {
-		if _, ok := g.caches.mapping.(byLabel); ok {
+	if j := jobFrom(ctx); g.kindOf(obj) != nil && ctx.Value(unguardedKey{}) == nil {
+		if _, ok := g.caches.mapping.(byLabel); ok && j.reconciles() {
 			w.vn, w.placed = j.Ticket.VN, true
 			own := labels.SelectorFromSet(labels.Set{sharding.LabelVirtualNode: w.vn.LabelValue()})
 			if o.LabelSelector != nil {
@@ -237,7 +237,7 @@ func (g *guard) deleteAllOf(ctx context.Context, obj client.Object, opts ...clie
 			}
 			opts = append(opts[:len(opts):len(opts)], client.MatchingLabelsSelector{Selector: own})
 		} else if !w.placed {
-			return fmt.Errorf("%s %T: the API server cannot select the objects of the reconcile's Virtual Node: %w", w.verb, obj, ErrNotOwned)
+			return fmt.Errorf("%s %T: the request cannot be limited to one Virtual Node: %w", w.verb, obj, ErrNotOwned)
 		}
 	}
 	w.send = func(ctx context.Context) error { return g.writer.DeleteAllOf(ctx, obj, opts...) }

@@ -2,6 +2,7 @@ package sharded_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -142,4 +143,35 @@ func TestAnObjectWithANewLabelStaysWhenItsOldVirtualNodeMoves(t *testing.T) {
 	f.settled()
 	f.drain(sharding.SetOf(0))
 	f.settled()
+}
+
+// DeleteAllOf is refused if it could delete objects of other members. The API server ignores the labels of its argument.
+func TestDeleteAllOfNeedsAVirtualNode(t *testing.T) {
+	w := newWorld(t)
+	deleteAll := func(ctx context.Context, p *participant, labels map[string]string) error {
+		return p.mgr.GetClient().DeleteAllOf(ctx, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Labels: labels}}, client.InNamespace(w.Namespace))
+	}
+	byKey := make(chan error, 1)
+	var once sync.Once
+	w.build = func(p *participant) error {
+		return sharded.ControllerManagedBy(p.mgr).For(&corev1.ServiceAccount{}).ByKey(sharded.Keys{
+			Of: reconcile.Request.String,
+			List: func(context.Context) ([]reconcile.Request, error) {
+				return []reconcile.Request{{NamespacedName: client.ObjectKey{Name: "key"}}}, nil
+			},
+		}).Complete(reconcile.Func(func(ctx context.Context, _ reconcile.Request) (reconcile.Result, error) {
+			once.Do(func() { byKey <- deleteAll(ctx, p, nil) })
+			return reconcile.Result{}, nil
+		}))
+	}
+	a := w.join("a", nil)
+	w.shared(a)
+	for where, err := range map[string]error{
+		"in a reconcile by key":  <-byKey,
+		"outside of a reconcile": deleteAll(t.Context(), a, map[string]string{sharding.LabelVirtualNode: sharding.VirtualNode(1).LabelValue()}),
+	} {
+		if !errors.Is(err, sharded.ErrNotOwned) {
+			t.Errorf("%s: %v, want ErrNotOwned", where, err)
+		}
+	}
 }
