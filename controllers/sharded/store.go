@@ -26,7 +26,7 @@ const (
 type store struct {
 	mapping mapping
 	indexer toolscache.Indexer
-	// byVN has the same objects by Virtual Node and key. It is faster than an index, and a handoff waits for it.
+	// byVN has the same objects by Virtual Node and key. Handoffs read it, because it is faster than an index.
 	byVN    map[sharding.VirtualNode]map[string]client.Object
 	deleted *expiring.Expiring // the Virtual Nodes of deleted objects, by key
 }
@@ -80,7 +80,7 @@ func (s *store) put(obj client.Object, vn sharding.VirtualNode) {
 	key := keyOf(obj)
 	if old, ok := s.get(key); ok {
 		if before, err := s.mapping.of(old); err == nil && before != vn {
-			delete(s.byVN[before], key)
+			s.removeFromVN(before, key)
 		}
 	}
 	if s.byVN[vn] == nil {
@@ -92,11 +92,16 @@ func (s *store) put(obj client.Object, vn sharding.VirtualNode) {
 }
 
 func (s *store) remove(obj client.Object, vn sharding.VirtualNode) {
-	if delete(s.byVN[vn], keyOf(obj)); len(s.byVN[vn]) == 0 {
-		delete(s.byVN, vn)
-	}
+	s.removeFromVN(vn, keyOf(obj))
 	_ = s.indexer.Delete(obj)
 	s.deleted.Set(keyOf(obj), vn, deletedFor)
+}
+
+func (s *store) removeFromVN(vn sharding.VirtualNode, key string) {
+	delete(s.byVN[vn], key)
+	if len(s.byVN[vn]) == 0 {
+		delete(s.byVN, vn)
+	}
 }
 
 // forget removes the objects of vns from the store. They were not deleted.
