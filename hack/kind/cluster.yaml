@@ -19,6 +19,17 @@ kubeadmConfigPatches:
   apiServer:
     extraVolumes:
     - {name: audit, hostPath: /audit, mountPath: /audit, pathType: Directory}
+    extraEnvs: [{name: GOGC, value: "300"}]
+  etcd:
+    local:
+      extraEnvs: [{name: ETCD_UNSAFE_NO_FSYNC, value: "true"}]
+# On a busy machine, the API server may need more than the default of one minute to start.
+- |
+  kind: InitConfiguration
+  timeouts: {kubernetesAPICall: 5m}
+- |
+  kind: JoinConfiguration
+  timeouts: {kubernetesAPICall: 5m}
 # The tests have simulated nodes and thousands of pods, on few processors.
 kubeadmConfigPatchesJSON6902:
 - group: kubeadm.k8s.io
@@ -33,3 +44,4 @@ kubeadmConfigPatchesJSON6902:
     - {op: add, path: /controllerManager/extraArgs/-, value: {name: kube-api-burst, value: "1000"}}
     - {op: add, path: /controllerManager/extraArgs/-, value: {name: concurrent-gc-syncs, value: "20"}}
     - {op: add, path: /controllerManager/extraArgs/-, value: {name: concurrent-job-syncs, value: "10"}}
+    - {op: add, path: /controllerManager/extraArgs/-, value: {name: leader-elect, value: "false"}}
