@@ -41,9 +41,10 @@ test: programs ## Vet, unit tests and integration tests
 	$(GO) vet ./...
 	$(GOTESTSUM) -timeout 20m $(UNITS)
 	cd hack/tools && $(GOTESTSUM) ./images
-	$(MAKE) --no-print-directory -j 2 $(SUITES)
+	$(MAKE) --no-print-directory -k -j 2 -o programs $(SUITES)
 
-.PHONY: suite-integration suite-playground suite-others suite-adoption
+.PHONY: $(SUITES)
+$(SUITES): programs
 suite-integration:
 	$(GOTESTSUM) -timeout 60m ./test/integration
 suite-playground:
