@@ -26,7 +26,8 @@ control-plane: ## Build etcd, the API server and the rest of the control plane (
 binaries: ## Build the scheduler, the manager, the autoscaler, the coordinator, the sample controller, kubectl drover and the playground into bin/
 	@$(GO) run ./hack/controlplane -own
 
-GOTESTSUM := $(TOOLS)/gotestsum --format pkgname --format-hide-empty-pkg --hide-summary skipped --
+# Without the checks of vet in `go test`: `make test` runs all of vet.
+GOTESTSUM := $(TOOLS)/gotestsum --format pkgname --format-hide-empty-pkg --hide-summary skipped -- -vet=off
 
 UNITS = $(shell $(GO) list ./... | grep -v -e /drover/test/ -e /drover/playground)
 # SUITES start whole clusters, so only two run at a time, the longest first.
@@ -40,7 +41,7 @@ programs: control-plane binaries helm promtool objectstore machines $(TOOLS)/got
 test: programs ## Vet, unit tests and integration tests
 	$(GO) vet ./...
 	$(GOTESTSUM) -timeout 20m $(UNITS)
-	cd hack/tools && $(GOTESTSUM) ./images
+	cd hack/tools && $(GO) vet ./images && $(GOTESTSUM) ./images
 	$(MAKE) --no-print-directory -k -j 2 -o programs $(SUITES)
 
 .PHONY: $(SUITES)
@@ -61,14 +62,14 @@ NEXT := 1.37.3 0.25.3
 test-next: ## The scheduler plugin with the next version of Kubernetes
 	hack/kubernetes.sh $(NEXT) test ./plugins/capacityrequest
 
-# Packages with goroutines. api, capacity and sharding have none. `make test` runs vet.
+# Packages with goroutines. api, capacity and sharding have none.
 RACE := ./queue/... ./internal/objects/... ./demand/... ./transport/... ./autoscaler/... ./controllers/... \
 	./internal/process/... ./internal/link/... ./internal/manager/... ./internal/coordinator/... ./internal/kubectl/... ./kueue/admission/... ./kueue/provisioning/... ./plugins/... ./examples/...
 
 .PHONY: test-race
 test-race: control-plane objectstore $(TOOLS)/gotestsum ## The packages with goroutines under the race detector
 	@command -v gcc >/dev/null || { echo "installing gcc, which the race detector needs"; apt-get update -qq && apt-get install -y -qq gcc libc6-dev; }
-	CGO_ENABLED=1 $(GOTESTSUM) -race -vet=off -timeout 30m $(RACE)
+	CGO_ENABLED=1 $(GOTESTSUM) -race -timeout 30m $(RACE)
 
 .PHONY: test-kind
 test-kind: control-plane binaries helm $(TOOLS)/kind $(TOOLS)/images $(TOOLS)/gotestsum ## Install on a kind cluster, and run the integration tests there

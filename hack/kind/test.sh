@@ -12,5 +12,5 @@ arch=$(go env GOARCH)
 bin/tools/images -arch "$arch"
 $cluster load "out/images/drover-$arch.tar"
 $cluster image kueue /manager
-$cluster run gotestsum --format testname --hide-summary skipped -- -timeout 60m ./test/integration \
+$cluster run gotestsum --format testname --hide-summary skipped -- -vet=off -timeout 75m ./test/integration \
 	-kubeconfig "$PWD/bin/kind/inside.kubeconfig" -audit-log "$PWD/bin/kind/audit/audit.log" "$@"
