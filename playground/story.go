@@ -120,8 +120,6 @@ func (s *StoryRun) read() *Snapshot {
 
 // Await waits until the condition holds, and returns the snapshot for which it does.
 func (s *StoryRun) Await(expected string, condition func(w *Snapshot) bool) *Snapshot {
-	tick := time.NewTicker(200 * time.Millisecond)
-	defer tick.Stop()
 	for begin := time.Now(); s.err == nil; {
 		w := s.read()
 		if w == nil {
@@ -136,7 +134,7 @@ func (s *StoryRun) Await(expected string, condition func(w *Snapshot) bool) *Sna
 			break
 		}
 		select {
-		case <-tick.C:
+		case <-time.After(200 * time.Millisecond):
 		case <-s.ctx.Done():
 			s.err = context.Cause(s.ctx)
 		}

@@ -237,7 +237,7 @@ func eventually(t *testing.T, p *process, what string, holds func(ctx context.Co
 func poll(t *testing.T, what string, holds func(ctx context.Context) (bool, error)) {
 	t.Helper()
 	var last error
-	err := wait.PollUntilContextTimeout(t.Context(), 50*time.Millisecond, timeout, true,
+	err := wait.PollUntilContextTimeout(t.Context(), 100*time.Millisecond, timeout, true,
 		func(ctx context.Context) (done bool, err error) {
 			done, last = holds(ctx)
 			return done && last == nil, nil

@@ -306,7 +306,7 @@ func eventually(t *testing.T, holds func() error) {
 		select {
 		case <-t.Context().Done():
 			t.Fatal(t.Context().Err())
-		case <-time.After(10 * time.Millisecond):
+		case <-time.After(40 * time.Millisecond):
 		}
 	}
 	t.Fatalf("not within %s: %v", waitLimit, last)

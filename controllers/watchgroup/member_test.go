@@ -120,8 +120,6 @@ func (m *member) readLease() *coordinationv1.Lease {
 // run renews the Lease and handles the slice until ctx ends.
 func (m *member) run(ctx context.Context) {
 	defer close(m.done)
-	ticks := time.NewTicker(10 * time.Millisecond)
-	defer ticks.Stop()
 	var renewed sharding.Instant
 	var lease *coordinationv1.Lease
 	for first := true; ; first = false {
@@ -140,7 +138,7 @@ func (m *member) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-ticks.C:
+		case <-time.After(50 * time.Millisecond):
 		}
 	}
 }

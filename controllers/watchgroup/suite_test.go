@@ -276,8 +276,6 @@ func startCut(t *testing.T, config *rest.Config, o Options, cut func(*http.Reque
 func eventually(t *testing.T, what string, check func() string) {
 	t.Helper()
 	deadline := time.Now().Add(patience)
-	ticks := time.NewTicker(20 * time.Millisecond)
-	defer ticks.Stop()
 	for {
 		last := check()
 		if last == "" {
@@ -286,6 +284,6 @@ func eventually(t *testing.T, what string, check func() string) {
 		if time.Now().After(deadline) {
 			t.Fatalf("%s: %s", what, last)
 		}
-		<-ticks.C
+		<-time.After(50 * time.Millisecond)
 	}
 }

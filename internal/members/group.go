@@ -41,10 +41,13 @@ const (
 // Patience is how long to wait for a condition on a slow machine.
 const Patience = 2 * time.Minute
 
+// pollInterval is long enough that polls do not keep the API server busy.
+const pollInterval = 40 * time.Millisecond
+
 // Eventually waits until ok returns no error.
 func Eventually(t testing.TB, what string, ok func() error) {
 	t.Helper()
-	for deadline := time.Now().Add(Patience); ; time.Sleep(2 * time.Millisecond) {
+	for deadline := time.Now().Add(Patience); ; time.Sleep(pollInterval) {
 		err := ok()
 		if err == nil {
 			return
@@ -191,7 +194,7 @@ func New(t testing.TB, s *Server, change func(*lbv1alpha1.WatchGroupSpec)) *Grou
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		for membership.Sleep(ctx, 5*time.Millisecond) {
+		for membership.Sleep(ctx, pollInterval) {
 			if err := g.step(ctx); err != nil && ctx.Err() == nil && !apierrors.IsConflict(err) && !apierrors.IsAlreadyExists(err) {
 				t.Logf("coordinator: %v", err)
 			}

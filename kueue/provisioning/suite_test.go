@@ -199,7 +199,7 @@ func (w *world) clean() {
 	}
 	// A Job's pods are deleted after its controller has removed the finalizer, and use the room of nodes until then.
 	var left corev1.PodList
-	if err := wait.PollUntilContextTimeout(ctx, 20*time.Millisecond, patience, true, func(ctx context.Context) (bool, error) {
+	if err := wait.PollUntilContextTimeout(ctx, 100*time.Millisecond, patience, true, func(ctx context.Context) (bool, error) {
 		err := w.List(ctx, &left, client.InNamespace(w.ns))
 		return err == nil && len(left.Items) == 0, nil
 	}); err != nil {
@@ -222,7 +222,7 @@ func (w *world) eventually(what string, holds func(ctx context.Context) (string,
 		last, err = holds(ctx)
 		return last == "", err
 	}
-	err := wait.PollUntilContextTimeout(w.t.Context(), 20*time.Millisecond, patience, true, poll)
+	err := wait.PollUntilContextTimeout(w.t.Context(), 100*time.Millisecond, patience, true, poll)
 	if err != nil {
 		w.t.Fatalf("%s: %v; it was: %s", what, err, last)
 	}

@@ -38,8 +38,6 @@ func eventually(t *testing.T, what string, check func(context.Context) (done boo
 }
 
 func poll(ctx context.Context, check func(context.Context) (bool, string)) (state string, ok bool) {
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
 	for {
 		done, now := check(ctx)
 		if done {
@@ -51,7 +49,7 @@ func poll(ctx context.Context, check func(context.Context) (bool, string)) (stat
 		select {
 		case <-ctx.Done():
 			return state, false
-		case <-tick.C:
+		case <-time.After(100 * time.Millisecond):
 		}
 	}
 }
