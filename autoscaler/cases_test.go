@@ -379,7 +379,6 @@ func TestDemandThatEndsBeforeItsMachinesAreLaunched(t *testing.T) {
 
 // Case 20.
 func TestARequestWithoutAPodKeepsItsNode(t *testing.T) {
-	longSimulation(t)
 	w := newWorld(t, testPolicy(), small(100))
 	w.demand("east", cpuNeed(10, 1))
 	w.advance(2 * time.Hour)
@@ -589,7 +588,6 @@ func (p absent) List(ctx context.Context, cluster string) (out []provider.Instan
 }
 
 func TestTheProviderIsUnreachableForAnHour(t *testing.T) {
-	longSimulation(t)
 	w, away := newWorld(t, testPolicy(), small(20)), false
 	w.wrap = func(p provider.Interface) provider.Interface { return absent{p, &away} }
 	w.start()

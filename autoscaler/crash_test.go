@@ -101,14 +101,6 @@ func (p mortalProvider) Terminate(ctx context.Context, r provider.Ref) error {
 // stride is 1 to try a fault at every step. The race detector takes ten times as long, so it tries fewer steps.
 var stride = 1
 
-// longSimulation skips a test under the race detector. It is for tests that step the runner from one goroutine, through a long simulated time.
-func longSimulation(t *testing.T) {
-	t.Helper()
-	if stride > 1 {
-		t.Skip("too slow under the race detector; make test runs it")
-	}
-}
-
 // TestAKillAtAnyStepIsHarmless repeats a scenario and kills the process at another step each time: nothing is launched twice, no machine is
 // left over, and the result is the same as without a kill. The queue has many writes, so only some of them are tried.
 func TestAKillAtAnyStepIsHarmless(t *testing.T) {

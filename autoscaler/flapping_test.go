@@ -38,7 +38,6 @@ func restless(_ []capacity.Offering, clusters []*plan.Cluster) []plan.Plan {
 // If machines are given back and needed again at constant demand, reclaims are delayed more and more, whatever the cause.
 // After a long time without that the delay is reset.
 func TestFlappingDelaysReclaims(t *testing.T) {
-	longSimulation(t)
 	w := newWorld(t, testPolicy(), small(100))
 	w.plan = restless
 	w.start()

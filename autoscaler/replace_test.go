@@ -88,7 +88,6 @@ func (w *world) slowly(most *int, count int) {
 }
 
 func TestExpiredMachinesAreReplacedAFewAtATime(t *testing.T) {
-	longSimulation(t)
 	policy := testPolicy()
 	policy.ExpireAfter = time.Hour
 	w := newWorld(t, policy, small(100))
@@ -271,7 +270,6 @@ func TestATemplateAppliesOnlyToItsCluster(t *testing.T) {
 
 // Draining any of its nodes would restart the work of the whole gang.
 func TestANewTemplateInterruptsNoGang(t *testing.T) {
-	longSimulation(t)
 	policy := testPolicy()
 	policy.ExpireAfter = 3 * time.Hour
 	w := newWorld(t, policy, small(100))
@@ -303,7 +301,6 @@ func TestBudgetsApplyToReplacements(t *testing.T) {
 }
 
 func TestAMachineWhoseNodeStaysUnreadyIsReplaced(t *testing.T) {
-	longSimulation(t)
 	for _, test := range []struct {
 		name string
 		// This many of 10 machines are not Ready for this many minutes. The cluster reports it only in the first of these minutes.
@@ -391,7 +388,6 @@ func TestMachinesOfAnAtomicOfferingAreAGroup(t *testing.T) {
 
 // 2,170 machines that are out of stock must not cause as many calls, and the next place is tried at once.
 func TestAStockOutCausesFewCalls(t *testing.T) {
-	longSimulation(t)
 	w := newWorld(t, testPolicy(), offering("small", 16, 1.3, map[string]int32{"a": 5000}), offering("other", 16, 1.4, map[string]int32{"a": 100}))
 	asked := map[string]int{}
 	w.cloud.Fail = func(r provider.Request) string {
