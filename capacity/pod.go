@@ -7,6 +7,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/component-helpers/storage/ephemeral"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 )
 
 // Annotations of other autoscalers that forbid moving a pod.
@@ -50,6 +52,13 @@ func IsReady(node *corev1.Node) bool {
 	return slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
 		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
 	})
+}
+
+// IsManaged reports whether a node with these labels belongs to the autoscaler. Pods may be bound to a node before the manager has set
+// LabelMachine, so the provider's label counts, too.
+func IsManaged(labels map[string]string) bool {
+	_, provisioned := labels[fleetv1alpha1.LabelProvisioned]
+	return provisioned || labels[fleetv1alpha1.LabelMachine] != ""
 }
 
 // ClaimOf returns the name of the PersistentVolumeClaim of a pod's volume; empty if it has none.

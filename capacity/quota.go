@@ -7,8 +7,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
-	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 )
 
 const (
@@ -68,7 +66,7 @@ func (q *Quota) Count(nodes []corev1.Node) (used corev1.ResourceList) {
 			sum := used[name]
 			sum.Add(has)
 			used[name] = sum
-			if node.Labels[fleetv1alpha1.LabelMachine] != "" {
+			if IsManaged(node.Labels) {
 				managed[name] = addCapped(managed[name], amount(name, usable))
 			}
 		}

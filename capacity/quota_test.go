@@ -58,3 +58,14 @@ func TestAQuotaCountsTheNodesThatItSelects(t *testing.T) {
 		t.Errorf("a negative limit gives the error %v", err)
 	}
 }
+
+// The autoscaler counts a machine from its request on, so its Node must not count again.
+func TestAQuotaDoesNotCountANewNodeTwice(t *testing.T) {
+	q, err := QuotaOf("q", nil, builders.Resources("nodes", "1"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if q.Count([]corev1.Node{*builders.Node("new").Provisioned().Obj()}); len(q.Used) > 0 {
+		t.Errorf("other nodes use %v, want nothing", q.Used)
+	}
+}

@@ -27,7 +27,7 @@ const (
 // DaemonSets, in any order and any number of times, and the result is always the same as a count from scratch. A change costs O(1), unless
 // a node becomes managed or stops being managed: then it costs O(pods of the node). A Snapshot costs O(profiles).
 //
-// A node is managed while it has the label fleet.lucy.sh/machine. In mode Total, a request that is owned by a Pod counts while the pod
+// IsManaged defines which nodes are managed. In mode Total, a request that is owned by a Pod counts while the pod
 // exists, has not ended, is not terminating, and has no node or a managed one. A request without such an owner counts until it is deleted.
 // A bound pod without a request counts with its own profile while its node is managed. Mirror pods and DaemonSet pods never count.
 //
@@ -150,15 +150,14 @@ type owner struct {
 }
 
 type node struct {
-	name    string
-	known   bool
-	machine string // the autoscaler's ID of it; empty if the node is not managed
-	labels  map[string]string
-	taints  []corev1.Taint
-	pods    map[types.NamespacedName]*pod
+	name   string
+	known  bool
+	labels map[string]string
+	taints []corev1.Taint
+	pods   map[types.NamespacedName]*pod
 }
 
-func (n *node) managed() bool { return n != nil && n.machine != "" }
+func (n *node) managed() bool { return n != nil && IsManaged(n.labels) }
 
 // contribution is what an object has added to a row, so that exactly that can be subtracted again.
 type contribution struct {
@@ -323,17 +322,16 @@ func (r *Rollup) DeleteNode(name string) {
 }
 
 func (r *Rollup) setNode(n *node, labels map[string]string, taints []corev1.Taint) {
-	managed := n.managed()
-	n.machine = labels[fleetv1alpha1.LabelMachine]
+	managed, changed := n.managed(), !maps.Equal(n.labels, labels) || !slices.Equal(n.taints, taints)
+	n.labels, n.taints = labels, taints
 	if managed != n.managed() {
 		for _, p := range n.pods {
 			r.recount(p.owner)
 		}
 	}
-	if (!maps.Equal(n.labels, labels) || !slices.Equal(n.taints, taints)) && r.listsDomains() {
+	if changed && r.listsDomains() {
 		r.version++
 	}
-	n.labels, n.taints = labels, taints
 }
 
 // UpsertQuota adds or updates a ResourceQuota.

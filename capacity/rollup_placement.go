@@ -8,6 +8,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 )
 
 // UpsertBudget adds or updates a PodDisruptionBudget. Only budgets that require all of their pods are stored, as these never
@@ -31,7 +33,8 @@ func (r *Rollup) Standing() map[string]map[string]int32 {
 	blocked := r.budgetBlocks()
 	out := map[string]map[string]int32{}
 	for _, n := range r.nodes {
-		if n.machine == "" {
+		machine := n.labels[fleetv1alpha1.LabelMachine]
+		if machine == "" {
 			continue
 		}
 		pods := map[string]int32{}
@@ -52,7 +55,7 @@ func (r *Rollup) Standing() map[string]map[string]int32 {
 				pods[""]++
 			}
 		}
-		out[n.machine] = pods
+		out[machine] = pods
 	}
 	return out
 }

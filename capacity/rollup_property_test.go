@@ -54,7 +54,7 @@ func (w *world) limited() bool {
 
 func (w *world) managed(pod *corev1.Pod) bool {
 	node := w.nodes[pod.Spec.NodeName]
-	return node != nil && node.Labels[fleetv1alpha1.LabelMachine] != ""
+	return node != nil && IsManaged(node.Labels)
 }
 
 func ended(pod *corev1.Pod) bool { return pod.DeletionTimestamp != nil || IsTerminal(pod) }
@@ -156,7 +156,7 @@ func (w *world) elsewhere(row *Need) map[string]map[string]int32 {
 	out := map[string]map[string]int32{}
 	for _, node := range w.nodes {
 		zone := node.Labels[corev1.LabelTopologyZone]
-		if zone == "" || node.Labels[fleetv1alpha1.LabelMachine] != "" {
+		if zone == "" || IsManaged(node.Labels) {
 			continue
 		}
 		if out[corev1.LabelTopologyZone] == nil {
@@ -216,6 +216,9 @@ func checkRollup(t *rapid.T, mode DemandMode) {
 			b := builders.Node(name("node", 3))
 			if rapid.Bool().Draw(t, "managed") {
 				b.Machine("m")
+			}
+			if rapid.Bool().Draw(t, "provisioned") {
+				b.Provisioned()
 			}
 			if zone := rapid.SampledFrom([]string{"", "a", "b"}).Draw(t, "zone"); zone != "" {
 				b.Label(corev1.LabelTopologyZone, zone)

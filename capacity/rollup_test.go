@@ -55,6 +55,8 @@ func TestCounts(t *testing.T) {
 		"unbound, request":                 {web("p").Obj(), true, waits, waits},
 		"on a managed node, no request":    {web("p").Node("managed").Obj(), false, own, none},
 		"on a managed node, request":       {web("p").Node("managed").Obj(), true, asked, asked},
+		"on a new node, no request":        {web("p").Node("new").Obj(), false, own, none},
+		"on a new node, request":           {web("p").Node("new").Obj(), true, asked, asked},
 		"on a static node, no request":     {web("p").Node("static").Obj(), false, none, none},
 		"on a static node, request":        {web("p").Node("static").Obj(), true, none, asked},
 		"on an unknown node, no request":   {web("p").Node("unknown").Obj(), false, none, none},
@@ -73,6 +75,7 @@ func TestCounts(t *testing.T) {
 			for mode, want := range map[DemandMode]counts{DemandTotal: tc.total, DemandRequestsOnly: tc.only} {
 				r := NewRollup(mode)
 				r.UpsertNode(builders.Node("managed").Machine("m-1").Obj())
+				r.UpsertNode(builders.Node("new").Provisioned().Obj()) // the manager does not know its machine yet
 				r.UpsertNode(builders.Node("static").Obj())
 				switch {
 				case tc.pod != nil && tc.request:

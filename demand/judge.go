@@ -214,7 +214,7 @@ func (j *Judge) nodesOf(pods []*corev1.Pod) (nodes []*corev1.Node, static bool) 
 	for name := range names {
 		if node, err := j.Node(name); err == nil {
 			nodes = append(nodes, node)
-			static = static || node.Labels[fleetv1alpha1.LabelMachine] == ""
+			static = static || !capacity.IsManaged(node.Labels)
 		}
 	}
 	return nodes, static

@@ -338,6 +338,7 @@ func TestRequirementsFromAffinityToItself(t *testing.T) {
 	nodes := table[corev1.Node]{
 		"static":  {ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"zone": "b"}}},
 		"managed": {ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"zone": "c", fleetv1alpha1.LabelMachine: "m"}}},
+		"new":     {ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"zone": "c", fleetv1alpha1.LabelProvisioned: ""}}},
 	}
 	for _, c := range []struct {
 		name string
@@ -346,6 +347,7 @@ func TestRequirementsFromAffinityToItself(t *testing.T) {
 	}{
 		{"no pod is bound", nil, nil},
 		{"a pod is bound to a node of the autoscaler", []*corev1.Pod{bound("managed")}, nil},
+		{"a pod is bound to a node whose machine is not known yet", []*corev1.Pod{bound("new")}, nil},
 		{"a pod is bound to a static node", []*corev1.Pod{bound("static")}, []capacity.Requirement{in("zone", "b")}},
 		{"pods are bound to both", []*corev1.Pod{bound("static"), bound("managed")}, []capacity.Requirement{in("zone", "b", "c")}},
 	} {

@@ -37,7 +37,12 @@ func (b *NodeBuilder) Annotation(key, value string) *NodeBuilder {
 	return b
 }
 
-// Machine sets the label of the autoscaler's nodes.
+// Provisioned sets the label that a provider's nodes have when they register.
+func (b *NodeBuilder) Provisioned() *NodeBuilder {
+	return b.Label(fleetv1alpha1.LabelProvisioned, "true")
+}
+
+// Machine sets the label with the ID of the node's machine.
 func (b *NodeBuilder) Machine(id string) *NodeBuilder { return b.Label(fleetv1alpha1.LabelMachine, id) }
 
 // Zone sets the zone label.

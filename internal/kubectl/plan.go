@@ -281,6 +281,7 @@ func (c *comparison) rollUp() {
 		if c.kept[node.Name] != "" {
 			static := node.DeepCopy()
 			delete(static.Labels, fleetv1alpha1.LabelMachine)
+			delete(static.Labels, fleetv1alpha1.LabelProvisioned)
 			c.rollup.UpsertNode(static)
 		}
 	}

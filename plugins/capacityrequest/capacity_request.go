@@ -318,11 +318,7 @@ func (p *CapacityRequest) static(nodeName string) bool {
 		return false
 	}
 	info, err := p.nodes().Get(nodeName)
-	if err != nil || info.Node() == nil {
-		return false
-	}
-	_, managed := info.Node().Labels[fleetv1alpha1.LabelMachine]
-	return !managed
+	return err == nil && info.Node() != nil && !capacity.IsManaged(info.Node().Labels)
 }
 
 func (p *CapacityRequest) nodes() fwk.NodeInfoLister {

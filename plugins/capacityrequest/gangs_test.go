@@ -49,7 +49,8 @@ func inTreeMember(name string, claims ...string) *corev1.Pod {
 }
 
 func TestGang(t *testing.T) {
-	nodes := []*corev1.Node{node("static").Obj(), node("managed").Label(fleetv1alpha1.LabelMachine, "m-1").Obj()}
+	nodes := []*corev1.Node{node("static").Obj(), node("managed").Label(fleetv1alpha1.LabelMachine, "m-1").Obj(),
+		node("new").Label(fleetv1alpha1.LabelProvisioned, "true").Obj()}
 	on1 := func(p *corev1.Pod, node string) *corev1.Pod { p.Spec.NodeName = node; return p }
 	for _, c := range []struct {
 		name     string
@@ -76,9 +77,9 @@ func TestGang(t *testing.T) {
 		},
 		{
 			name:    "members that wait on a static node are left out, those on a managed one are not",
-			pods:    []*corev1.Pod{member("m0").Obj(), member("m1").Obj(), member("m2").Obj()},
-			waiting: map[string]string{"m1": "static", "m2": "managed"},
-			want:    []string{"m0", "m2"},
+			pods:    []*corev1.Pod{member("m0").Obj(), member("m1").Obj(), member("m2").Obj(), member("m3").Obj()},
+			waiting: map[string]string{"m1": "static", "m2": "managed", "m3": "new"},
+			want:    []string{"m0", "m2", "m3"},
 		},
 		{
 			name:     "a gang below its minimum gets no requests, and the unhelpable member an event",

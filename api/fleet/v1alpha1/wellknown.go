@@ -9,7 +9,7 @@ const (
 	LabelProvisioned = "fleet.lucy.sh/provisioned"
 
 	// LabelMachine is set by the manager on Nodes of the autoscaler. Its value is the machine's id, which is also the name of the UpcomingNode.
-	// Pods on Nodes without this label do not count as demand.
+	// Pods count as demand on Nodes with this label or with LabelProvisioned.
 	LabelMachine = "fleet.lucy.sh/machine"
 
 	// LabelOffering is set by users on a MachineDeployment or MachinePool of Cluster API. Its value is the offering whose machines are created
