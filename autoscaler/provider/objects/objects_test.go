@@ -2,16 +2,19 @@ package objects
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
 	"github.com/go-logr/logr"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/dynamic/fake"
+	clienttesting "k8s.io/client-go/testing"
 	"k8s.io/utils/clock"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -146,5 +149,36 @@ func TestALaunchFailsWhenItsObjectIsDeleted(t *testing.T) {
 	p.seen(object, true)
 	if e := next(t, events); e.Type != provider.LaunchFailed || e.Message != "no stock" {
 		t.Errorf("the last event is %+v, want that the launch has failed", e)
+	}
+}
+
+// The API server checks finalizers first and deletes later. If Karpenter adds its finalizer in between, it launches an instance
+// whose NodeClaim is gone. Only a precondition on the resource version prevents that.
+func TestADeletionConflictsWithANewFinalizer(t *testing.T) {
+	object := &unstructured.Unstructured{}
+	object.SetGroupVersionKind(things.GroupVersion().WithKind("Thing"))
+	object.SetName("one")
+	object.SetResourceVersion("1")
+	object.SetAnnotations(map[string]string{annotationRequest: `{"ID":"one","Cluster":"east"}`})
+	client := fake.NewSimpleDynamicClient(runtime.NewScheme(), object)
+	deletions := 0
+	client.PrependReactor("delete", things.Resource, func(action clienttesting.Action) (bool, runtime.Object, error) {
+		if deletions++; deletions > 1 {
+			return false, nil, nil
+		}
+		if p := action.(clienttesting.DeleteAction).GetDeleteOptions().Preconditions; p == nil || p.ResourceVersion == nil {
+			t.Error("the deletion ignores a finalizer that is added at the same time")
+		}
+		return true, nil, apierrors.NewConflict(things.GroupResource(), "one", errors.New("it has a finalizer now"))
+	})
+	p, err := New(Options{Kind: thing{client}, Client: client, Resource: things, Namespaces: map[string]string{"east": ""}, Clock: clock.RealClock{}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.queue.ShutDown()
+	p.seen(object, false)
+	ref := provider.Ref{ID: "one", Cluster: "east"}
+	if err := errors.Join(p.Terminate(t.Context(), ref), p.reconcile(t.Context(), ref)); err != nil || deletions != 2 {
+		t.Errorf("%d deletions, error %v; want a second one after the conflict", deletions, err)
 	}
 }

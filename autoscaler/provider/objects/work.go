@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/dynamic"
+	"k8s.io/utils/ptr"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -84,8 +85,7 @@ func (p *Provider) reconcile(ctx context.Context, ref provider.Ref) error {
 			}
 		}
 	case m.terminating || m.failed != "":
-		uid := m.object.GetUID()
-		err := p.objects(ref).Delete(ctx, ref.ID, metav1.DeleteOptions{Preconditions: &metav1.Preconditions{UID: &uid}})
+		err := deleteObject(ctx, p.objects(ref), m.object)
 		if apierrors.IsNotFound(err) {
 			p.seen(m.object, true) // the informer may be behind
 		} else if err != nil {
@@ -104,6 +104,25 @@ func (p *Provider) reconcile(ctx context.Context, ref provider.Ref) error {
 
 func (p *Provider) objects(ref provider.Ref) dynamic.ResourceInterface {
 	return p.Client.Resource(p.Resource).Namespace(p.Namespaces[ref.Cluster])
+}
+
+// deleteObject deletes an object, which may be stale. Without a precondition on the resource version, the API server ignores a first finalizer
+// that is added at the same time. Its controller would then launch an instance that nobody terminates.
+func deleteObject(ctx context.Context, client dynamic.ResourceInterface, object *unstructured.Unstructured) error {
+	name, uid := object.GetName(), object.GetUID()
+	for {
+		preconditions := &metav1.Preconditions{UID: &uid}
+		if len(object.GetFinalizers()) == 0 {
+			preconditions.ResourceVersion = ptr.To(object.GetResourceVersion())
+		}
+		err := client.Delete(ctx, name, metav1.DeleteOptions{Preconditions: preconditions})
+		if !apierrors.IsConflict(err) || preconditions.ResourceVersion == nil || object.GetUID() != uid {
+			return err
+		}
+		if object, err = client.Get(ctx, name, metav1.GetOptions{}); err != nil {
+			return err
+		}
+	}
 }
 
 // read reads a machine's object from the API server; nil if there is none.
