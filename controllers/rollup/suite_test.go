@@ -159,7 +159,7 @@ func (w *writes) wrap(next http.RoundTripper) http.RoundTripper {
 		}
 		w.mu.Lock()
 		fail := w.fail != nil && w.fail(req)
-		if !fail {
+		if !fail && req.Context().Err() == nil { // a cancelled request is not sent
 			w.count[req.Method+" "+req.URL.Path]++
 		}
 		w.mu.Unlock()
