@@ -43,6 +43,8 @@ type world struct {
 	// onTurn is called after each turn.
 	onTurn func()
 	notes  []string
+	// started counts the plans, writes and provider calls of the runner.
+	started int
 	// name is the name of the replica, and other the world of another one.
 	name  string
 	other *world
@@ -129,7 +131,7 @@ func (w *world) start() {
 	}
 	engine := NewEngine(w.policy, plan, func() string { w.ids++; return fmt.Sprintf("%010d", w.ids) })
 	r := NewRunner(engine, w.store, through, w.clock, logr.Discard(), prometheus.NewRegistry())
-	r.start = func(f func()) { f() }
+	r.start = func(f func()) { w.started++; f() }
 	r.dispatcher.Start = r.start
 	if w.replicas != nil {
 		r.join(w.replicas)
@@ -282,9 +284,10 @@ func (w *world) beat() {
 	}
 }
 
-// settle runs engine, provider and operators a few times without advancing the clock.
+// settle runs engine, provider and operators without advancing the clock, until nothing happens, and four times at most.
 func (w *world) settle() {
 	for range 4 {
+		before := w.started + len(w.notes)
 		w.turn()
 		w.cloud.Tick()
 		w.decide()
@@ -294,6 +297,9 @@ func (w *world) settle() {
 			}
 		}
 		w.decide()
+		if w.started+len(w.notes) == before {
+			return
+		}
 	}
 }
 
