@@ -417,13 +417,20 @@ func TestHoldersSeeEachOther(t *testing.T) {
 
 // A workload is not admitted for nodes of the fleet before the autoscaler has acknowledged the demand: it could reclaim them as surplus.
 func TestProvisionWaitsForTheAcknowledgement(t *testing.T) {
-	d := newMemoryPass(t, append(theCheck(provisionMode, 0), h100("n1"), reservedFor("w", 1, time.Minute))...)
-	d.pass()
-	d.pass()
-	d.expect("w", kueue.CheckStatePending, "Ready nodes have room, and the autoscaler has acknowledged 0 of 1 requests")
-	d.acknowledge()
-	d.pass()
-	d.expect("w", kueue.CheckStateReady, "1 nodes are Ready and have room: n1")
+	for _, label := range []string{fleetv1alpha1.LabelMachine, fleetv1alpha1.LabelProvisioned} {
+		t.Run(label, func(t *testing.T) {
+			node := h100("n1")
+			delete(node.Labels, fleetv1alpha1.LabelMachine)
+			node.Labels[label] = "n1"
+			d := newMemoryPass(t, append(theCheck(provisionMode, 0), node, reservedFor("w", 1, time.Minute))...)
+			d.pass()
+			d.pass()
+			d.expect("w", kueue.CheckStatePending, "Ready nodes have room, and the autoscaler has acknowledged 0 of 1 requests")
+			d.acknowledge()
+			d.pass()
+			d.expect("w", kueue.CheckStateReady, "1 nodes are Ready and have room: n1")
+		})
+	}
 }
 
 // A workload that is admitted again with fewer pods or another flavor requests what it needs now.

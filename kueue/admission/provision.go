@@ -14,6 +14,7 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/kueue/provisioning"
 )
 
@@ -62,7 +63,7 @@ func (p *Pass) provision(ctx context.Context, c *cluster, it *item, world World)
 	}
 	// Until the autoscaler has acknowledged the demand, it may reclaim these nodes as surplus.
 	if acknowledged < placement.Wanted && slices.ContainsFunc(c.Nodes(), func(n *corev1.Node) bool {
-		return n.Labels[fleetv1alpha1.LabelMachine] != "" && slices.Contains(placement.Nodes, n.Name)
+		return capacity.IsManaged(n.Labels) && slices.Contains(placement.Nodes, n.Name)
 	}) {
 		return wait(w, world, ReasonProvisioning, fmt.Sprintf("needs %s; Ready nodes have room, and %s", asks(sets[0]), taken)), nil
 	}

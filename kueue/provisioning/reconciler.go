@@ -258,7 +258,7 @@ func (r *Reconciler) room(ctx context.Context, p *pass, except *entry, which fun
 	if err != nil {
 		return nil, err
 	}
-	room := p.Room(func(n *corev1.Node) bool { return isManaged(n) && which(n) })
+	room := p.Room(func(n *corev1.Node) bool { return hasMachine(n) && which(n) })
 	for _, h := range append(p.holdings(except), others...) {
 		room.Hold(h)
 	}

@@ -89,7 +89,7 @@ func SetupWithManager(mgr ctrl.Manager, opts Options) error {
 		Watches(&autoscalingv1.ProvisioningRequest{}, OneRequest, builder.WithPredicates(predicate.NewPredicateFuncs(isOurs))).
 		Watches(&fleetv1alpha1.CapacityRequest{}, OneRequest, builder.WithPredicates(predicate.NewPredicateFuncs(isOurs))).
 		Watches(&corev1.Pod{}, OneRequest, builder.WithPredicates(active, PodMoved(consumes))).
-		Watches(&corev1.Node{}, OneRequest, builder.WithPredicates(active, predicate.NewPredicateFuncs(isManaged), NodeChanged())).
+		Watches(&corev1.Node{}, OneRequest, builder.WithPredicates(active, predicate.NewPredicateFuncs(hasMachine), NodeChanged())).
 		WithOptions(OnePass())
 	if devices.Class != nil {
 		for _, object := range []client.Object{&resourcev1.ResourceSlice{}, &resourcev1.DeviceClass{}} {
@@ -148,8 +148,8 @@ func consumedRequest(o client.Object) string {
 	return a[autoscalingv1.ProvisioningRequestPodAnnotationKey]
 }
 
-// isManaged reports whether a node belongs to the fleet.
-func isManaged(o client.Object) bool { return o.GetLabels()[fleetv1alpha1.LabelMachine] != "" }
+// hasMachine reports whether the manager has matched a node with a machine of the autoscaler.
+func hasMachine(o client.Object) bool { return o.GetLabels()[fleetv1alpha1.LabelMachine] != "" }
 
 // quotaMoved selects updates of workloads that get or lose their quota.
 func quotaMoved() predicate.Predicate {
