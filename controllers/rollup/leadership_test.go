@@ -57,8 +57,8 @@ func TestAnOperatorThatLosesItsLeaseStops(t *testing.T) {
 	first := operateAs(t, conn, testConfig(), withLeaderElection(5*time.Second))
 	eventually(t, func() error {
 		return is(autoscaler.rollupCount() > 0 && autoscaler.subscribers() == 1 && autoscaler.hasReported("m-00", stateDraining) &&
-			first.writes.of("/eviction") > 0, "not in the midst of everything yet: %d roll-ups, %d subscribers, %v, %v evictions",
-			autoscaler.rollupCount(), autoscaler.subscribers(), autoscaler.reported("m-00"), first.writes.of("/eviction"))
+			first.metric("drover_rollup_evictions_total") > 0, "not in the midst of everything yet: %d roll-ups, %d subscribers, %v, %v evictions",
+			autoscaler.rollupCount(), autoscaler.subscribers(), autoscaler.reported("m-00"), first.metric("drover_rollup_evictions_total"))
 	})
 	first.writes.mu.Lock()
 	first.writes.fail = func(r *http.Request) bool { return strings.Contains(r.URL.Path, "/leases/") }
@@ -70,6 +70,9 @@ func TestAnOperatorThatLosesItsLeaseStops(t *testing.T) {
 	eventually(t, func() error { return is(autoscaler.subscribers() == 0, "it is still subscribed") })
 	// Count requests, not results: an eviction that was in flight may return at any time.
 	sent, evictions := autoscaler.rollupCount(), first.writes.of("/eviction")
+	if evictions == 0 {
+		t.Fatal("no eviction request was counted")
+	}
 	create(t, c, builders.CapacityRequest("default", "late").Requests("cpu", "7").Obj())
 	if err := c.Delete(t.Context(), budget); err != nil {
 		t.Fatal(err)
