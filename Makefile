@@ -30,7 +30,7 @@ binaries: ## Build the scheduler, the manager, the autoscaler, the coordinator, 
 GOTESTSUM := $(TOOLS)/gotestsum --format pkgname --format-hide-empty-pkg --hide-summary skipped -- -vet=off
 
 UNITS = $(shell $(GO) list ./... | grep -v -e /drover/test/ -e /drover/playground)
-# SUITES start whole clusters, so only two run at a time. The playground is last: in CI, it gets too little CPU time beside the kind cluster.
+# SUITES start whole clusters, so only two run at a time.
 SUITES := suite-integration suite-others suite-adoption suite-playground
 
 # Programs that tests need.

@@ -114,7 +114,6 @@ func (p *Playground) configure() ([]*program, error) {
 		Provider: p.providerConfig(),
 		Policy: configv1alpha1.PolicyConfig{
 			ConsolidationDelay: seconds(2), MaxReclaimsPerMinute: 1000, CollapseHold: seconds(3), KeptBackoff: seconds(5),
-			SettleTime: seconds(15), // two processors may need more than a few seconds to bind 64 pods
 		},
 	}
 	coordinator := &configv1alpha1.CoordinatorConfiguration{

@@ -92,7 +92,7 @@ func (m *machines) Create(ctx context.Context, claim *v1.NodeClaim) (*v1.NodeCla
 	created.Labels = maps.Clone(created.Labels)
 	created.Labels[v1.NodePoolLabelKey] = claim.Labels[v1.NodePoolLabelKey]
 	// The kwok cloud provider creates the Node, which is the instance, in the background.
-	return created, wait.PollUntilContextTimeout(ctx, time.Millisecond, time.Minute, true, func(context.Context) (bool, error) {
+	return created, wait.PollUntilContextTimeout(ctx, 20*time.Millisecond, time.Minute, true, func(context.Context) (bool, error) {
 		_, err := m.Get(ctx, created.Status.ProviderID)
 		return err == nil, nil
 	})
