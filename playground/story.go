@@ -134,7 +134,7 @@ func (s *StoryRun) Await(expected string, condition func(w *Snapshot) bool) *Sna
 			break
 		}
 		select {
-		case <-time.After(200 * time.Millisecond):
+		case <-time.After(500 * time.Millisecond):
 		case <-s.ctx.Done():
 			s.err = context.Cause(s.ctx)
 		}
