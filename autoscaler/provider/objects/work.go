@@ -106,8 +106,8 @@ func (p *Provider) objects(ref provider.Ref) dynamic.ResourceInterface {
 	return p.Client.Resource(p.Resource).Namespace(p.Namespaces[ref.Cluster])
 }
 
-// deleteObject deletes an object, which may be stale. Without a precondition on the resource version, the API server ignores a first finalizer
-// that is added at the same time. Its controller would then launch an instance that nobody terminates.
+// deleteObject deletes an object, which may be stale. If the object has no finalizer, the deletion requires its resource version. Without
+// this precondition, the API server could ignore a finalizer that is added concurrently, and the instance would leak.
 func deleteObject(ctx context.Context, client dynamic.ResourceInterface, object *unstructured.Unstructured) error {
 	name, uid := object.GetName(), object.GetUID()
 	for {
