@@ -84,6 +84,9 @@ func (c *cluster) state(namespace string) state {
 			o.SetName(o.GetGenerateName())
 		}
 		o.Object = normal(o.Object, namespace).(map[string]any)
+		if o.GetKind() == "LeaderWorkerSet" {
+			keepTrueConditions(o.Object)
+		}
 		key := o.GetKind() + " " + o.GetName()
 		state[key] = append(state[key], o.Object)
 	}
@@ -96,6 +99,23 @@ func (c *cluster) state(namespace string) state {
 		}
 	}
 	return state
+}
+
+// keepTrueConditions removes the history from the conditions of a LeaderWorkerSet. Its controller appends a condition when it first
+// sees it true, and later sets it to False. So whether there is a False one, and the order, depend on the intermediate states that
+// a reconcile happened to see, also without sharding.
+func keepTrueConditions(object map[string]any) {
+	status, _ := object["status"].(map[string]any)
+	conditions, _ := status["conditions"].([]any)
+	current := map[string]any{}
+	for _, c := range conditions {
+		if c, ok := c.(map[string]any); ok && c["status"] != "False" {
+			current[fmt.Sprint(c["type"])] = c
+		}
+	}
+	if status != nil {
+		status["conditions"] = current
+	}
 }
 
 // random matches UIDs, times, IP addresses, names of volumes with tokens, hashes of names with their namespace, and the hashes of
