@@ -5,12 +5,17 @@ import (
 	"bufio"
 	"bytes"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
+	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/simulate"
 )
 
@@ -18,8 +23,8 @@ import (
 //
 //	# expect: FIGURE OPERATOR NUMBER
 //
-// FIGURE is a path in the JSON result, such as launches or clusters.east.nodes. A missing one counts as 0. Lines that begin with
-// "# expect-later: " are not checked: they are expectations that Drover does not meet yet.
+// FIGURE is a path in the JSON result, such as launches or clusters.east.nodes. An unknown figure is an error, and so is
+// a misspelled "# expect: ".
 func TestScenarios(t *testing.T) {
 	files, err := filepath.Glob("*.yaml")
 	if err != nil || len(files) == 0 {
@@ -42,9 +47,12 @@ func TestScenarios(t *testing.T) {
 			}
 			expected := 0
 			for lines := bufio.NewScanner(bytes.NewReader(data)); lines.Scan(); {
-				if rule, ok := strings.CutPrefix(lines.Text(), "# expect: "); ok {
-					expected++
-					hold(t, result, rule)
+				if !expectation.MatchString(lines.Text()) {
+					continue
+				}
+				expected++
+				if err := check(scenario, result, lines.Text()); err != nil {
+					t.Errorf("%s: %v", lines.Text(), err)
 				}
 			}
 			if expected == 0 {
@@ -59,56 +67,111 @@ func TestScenarios(t *testing.T) {
 	}
 }
 
-func hold(t *testing.T, result *simulate.Result, rule string) {
-	t.Helper()
-	fields := strings.Fields(rule)
-	if len(fields) != 3 {
-		t.Fatalf("%q: must be FIGURE OPERATOR NUMBER", rule)
-	}
-	want, err := strconv.ParseFloat(fields[2], 64)
-	if err != nil {
-		t.Fatalf("%q: %v", rule, err)
-	}
-	got := figure(t, result, fields[0])
-	holds, known := map[string]bool{
-		"==": got == want, "<=": got <= want, ">=": got >= want,
-	}[fields[1]]
-	if !known {
-		t.Fatalf("%q: the operator must be ==, <= or >=", rule)
-	}
-	if !holds {
-		t.Errorf("expected %s, got %v", rule, got)
+func TestAMistakeInAnExpectationIsAnError(t *testing.T) {
+	scenario := &simulate.Scenario{Offerings: []configv1alpha1.Offering{{Name: "m5.large"}, {Name: "unused"}}}
+	scenario.Offerings[0].Domains = []configv1alpha1.OfferingDomain{{Name: "a/rack-1"}, {Name: "b"}}
+	figures := simulate.Figures{Nodes: 2, Offerings: map[string]int{"m5.large": 2}, Zones: map[string]int{"b": 2},
+		TimeToBound: simulate.Percentiles{Max: "50s"}}
+	result := &simulate.Result{Figures: figures, Clusters: map[string]simulate.Figures{"east": figures}}
+	for line, want := range map[string]string{ // part of the error; "": no error
+		"# expect: pending == 0":                        "",
+		"# expect: timeToBound.max <= 50":               "",
+		"# expect: offerings.m5.large == 2":             "",
+		"# expect: clusters.east.offerings.unused == 0": "",
+		"# expect: zones.a == 0":                        "",
+		"# expect: nodes >= 3":                          "got 2",
+		"# expect: pendng == 0":                         "no figure pendng",
+		"# expect: timeToBound.p95 <= 60":               "no figure timeToBound.p95",
+		"# expect: timeToBound.p50 <= 60":               "no figure timeToBound.p50", // it has no value
+		"# expect: clusters.west.pending == 0":          "no figure clusters.west.pending",
+		"# expect: offerings.unsued == 0":               "no figure offerings.unsued",
+		"# expect: zones.c == 0":                        "no figure zones.c",
+		"# expect: pending = 0":                         "operator",
+		"# expect: pending == none":                     `"none"`,
+		"#expect: pending == 0":                         "must be",
+		"  # Expects: pending == 0":                     "must be",
+	} {
+		if !expectation.MatchString(line) {
+			t.Errorf("%q is not checked", line)
+		}
+		if err := check(scenario, result, line); (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%q: got error %v, want %q", line, err, want)
+		}
 	}
 }
 
-func figure(t *testing.T, result *simulate.Result, path string) float64 {
-	t.Helper()
+// expectation matches comments that are meant as an expectation, also those with a mistake.
+var expectation = regexp.MustCompile(`(?i)^\s*#\s*expect\S*:`)
+
+// check returns an error if the line is invalid, or if the result does not meet it.
+func check(scenario *simulate.Scenario, result *simulate.Result, line string) error {
+	rule, ok := strings.CutPrefix(line, "# expect: ")
+	fields := strings.Fields(rule)
+	if !ok || len(fields) != 3 {
+		return errors.New(`must be "# expect: FIGURE OPERATOR NUMBER"`)
+	}
+	want, err := strconv.ParseFloat(fields[2], 64)
+	if err != nil {
+		return err
+	}
+	figures, err := figuresOf(scenario, result)
+	if err != nil {
+		return err
+	}
+	got, known := figures[fields[0]]
+	if !known {
+		return fmt.Errorf("the result has no figure %s", fields[0])
+	}
+	holds, known := map[string]bool{"==": got == want, "<=": got <= want, ">=": got >= want}[fields[1]]
+	if !known {
+		return errors.New("the operator must be ==, <= or >=")
+	}
+	if !holds {
+		return fmt.Errorf("got %v", got)
+	}
+	return nil
+}
+
+// figuresOf returns the numbers of the JSON result by their paths, and durations in seconds. The result omits offerings and zones
+// without nodes: those of the scenario are 0.
+func figuresOf(scenario *simulate.Scenario, result *simulate.Result) (map[string]float64, error) {
+	figures := map[string]float64{}
+	prefixes := []string{""}
+	for id := range result.Clusters {
+		prefixes = append(prefixes, "clusters."+id+".")
+	}
+	for _, prefix := range prefixes {
+		for _, o := range scenario.Offerings {
+			figures[prefix+"offerings."+o.Name] = 0
+			for _, d := range o.Domains {
+				zone, _, _ := strings.Cut(d.Name, "/")
+				figures[prefix+"zones."+zone] = 0
+			}
+		}
+	}
 	data, err := json.Marshal(result)
 	if err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
-	var at any
-	if err := json.Unmarshal(data, &at); err != nil {
-		t.Fatal(err)
+	var tree any
+	if err := json.Unmarshal(data, &tree); err != nil {
+		return nil, err
 	}
-	for _, key := range strings.Split(path, ".") {
-		object, ok := at.(map[string]any)
-		if !ok {
-			t.Fatalf("%s: the result has no such figure", path)
+	flatten(figures, nil, tree)
+	return figures, nil
+}
+
+func flatten(figures map[string]float64, path []string, value any) {
+	switch v := value.(type) {
+	case map[string]any:
+		for key, child := range v {
+			flatten(figures, append(slices.Clone(path), key), child)
 		}
-		if at, ok = object[key]; !ok {
-			return 0
-		}
-	}
-	switch v := at.(type) {
 	case float64:
-		return v
-	case string: // a duration
-		seconds, err := strconv.ParseFloat(strings.TrimSuffix(v, "s"), 64)
-		if err == nil {
-			return seconds
+		figures[strings.Join(path, ".")] = v
+	case string:
+		if seconds, err := strconv.ParseFloat(strings.TrimSuffix(v, "s"), 64); err == nil {
+			flatten(figures, path, seconds)
 		}
 	}
-	t.Fatalf("%s: %v is no number", path, at)
-	return 0
 }
