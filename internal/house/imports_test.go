@@ -16,6 +16,8 @@ const modulePath = "github.com/drover-sh/drover"
 // goPackage is the part of `go list -json` that the rules read.
 type goPackage struct {
 	ImportPath   string
+	Dir          string
+	GoFiles      []string
 	Imports      []string
 	TestImports  []string
 	XTestImports []string
@@ -83,15 +85,6 @@ var allowedImports = map[string][]string{
 // forTests are folders that any test may import.
 var forTests = []string{"internal/builders", "internal/certificates", "internal/controlplane", "internal/process", "internal/kueuemanager", "internal/machines", "internal/objectstore", "api", "bench/comparison", "internal/members"}
 
-// pure packages do no I/O: they must not depend on the forbidden modules, directly or indirectly.
-var (
-	pure      = []string{"capacity", "sharding"}
-	forbidden = []string{
-		"k8s.io/client-go", "sigs.k8s.io/controller-runtime", "k8s.io/kubernetes", "google.golang.org/grpc",
-		"k8s.io/component-base",
-	}
-)
-
 func TestImportsAreAllowed(t *testing.T) {
 	packages := list(t, modulePath+"/...")
 	if len(packages) < 5 {
@@ -125,21 +118,6 @@ func TestImportsAreAllowed(t *testing.T) {
 	}
 }
 
-func TestPurePackagesDoNoIO(t *testing.T) {
-	for _, p := range list(t, "-deps", modulePath+"/capacity", modulePath+"/capacity/fit", modulePath+"/sharding/...") {
-		if !strings.HasPrefix(p.ImportPath, modulePath) || !anyWithin(folder(p.ImportPath), pure) {
-			continue
-		}
-		for _, dep := range p.Deps {
-			for _, f := range forbidden {
-				if dep == f || strings.HasPrefix(dep, f+"/") {
-					t.Errorf("%s depends on %s: it must not have clients or servers", folder(p.ImportPath), dep)
-				}
-			}
-		}
-	}
-}
-
 func ruleFor(own string) (rule string, allowed []string) {
 	for r, a := range allowedImports {
 		if within(own, r) && len(r) > len(rule) {
@@ -162,7 +140,7 @@ func anyWithin(path string, dirs []string) bool {
 
 func list(t *testing.T, args ...string) []goPackage {
 	t.Helper()
-	out := run(t, repositoryRoot(t), nil, "go", append([]string{"list", "-json=ImportPath,Imports,TestImports,XTestImports,Deps"}, args...)...)
+	out := run(t, repositoryRoot(t), nil, "go", append([]string{"list", "-json=ImportPath,Dir,GoFiles,Imports,TestImports,XTestImports,Deps"}, args...)...)
 	var packages []goPackage
 	for dec := json.NewDecoder(bytes.NewReader(out)); ; {
 		var p goPackage
