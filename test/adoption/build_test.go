@@ -103,7 +103,7 @@ func (u upstream) build(t *testing.T) build {
 		for _, e := range program.edits {
 			e.apply(t, b.source)
 		}
-		goCommand(t, "build", "-modfile="+modfile, "-buildvcs=false", "-o", program.path, u.module+u.main)
+		goCommand(t, "build", "-modfile="+modfile, "-buildvcs=false", "-ldflags=-s -w", "-o", program.path, u.module+u.main)
 	}
 	return b
 }

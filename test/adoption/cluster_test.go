@@ -318,7 +318,11 @@ webhook: {bindAddress: %q, certFile: %q, keyFile: %q}
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	if _, err := c.group.Start(process.Spec{Name: "coordinator", Path: filepath.Join(c.root, "bin", "drover-coordinator"),
+	program, err := controlplane.Program("drover-coordinator")
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	if _, err := c.group.Start(process.Spec{Name: "coordinator", Path: program,
 		Args: []string{"--config=" + file, "--kubeconfig=" + kubeconfig}}); err != nil {
 		c.t.Fatal(err)
 	}

@@ -37,9 +37,9 @@ type settings struct {
 	seed    uint64
 }
 
-func settingsOf(t *testing.T, length time.Duration) settings {
+func settingsOf(t *testing.T) settings {
 	t.Helper()
-	s := settings{length: length, parents: 500, seed: rand.Uint64()}
+	s := settings{length: 2 * time.Minute, parents: 500, seed: rand.Uint64()}
 	for name, parse := range map[string]func(string) error{
 		"DROVER_CHAOS":         func(v string) (err error) { s.length, err = time.ParseDuration(v); return err },
 		"DROVER_CHAOS_PARENTS": func(v string) (err error) { s.parents, err = strconv.Atoi(v); return err },
@@ -57,7 +57,7 @@ func settingsOf(t *testing.T, length time.Duration) settings {
 
 // With the exclusive handoff, no fault violates an invariant, and in the end each Parent has its Child.
 func TestChaosExclusive(t *testing.T) {
-	s := settingsOf(t, 2*time.Minute)
+	s := settingsOf(t)
 	c := start(t, options{handoff: lbv1alpha1.HandoffExclusive, members: 5, coordinators: 2})
 	c.injectFaults(s)
 	c.quiet()
@@ -79,18 +79,30 @@ func (c *cluster) report(records []history.Record, violations []history.Violatio
 	}
 }
 
-// With the eventual handoff, two members work on an object at the same time for a moment, and the checker finds it.
+// With the eventual handoff, a new member starts on objects that the previous owner still reconciles, and the checker finds it.
+// Otherwise it would also miss an overlap in TestChaosExclusive. The reconciles do not end, so the overlap does not depend on timing.
 func TestChaosEventualOverlaps(t *testing.T) {
-	s := settingsOf(t, time.Minute)
-	c := start(t, options{handoff: lbv1alpha1.HandoffEventual, members: 5, coordinators: 2})
-	count := make(map[history.Invariant]int)
-	c.injectFaults(s)
-	for _, v := range check(c.history()) {
-		count[v.Invariant]++
+	const objects = 64 // about half of them move
+	c := start(t, options{handoff: lbv1alpha1.HandoffEventual, members: 1, coordinators: 1, work: time.Hour, workers: objects})
+	reconciles := func(m *member, least int) func(context.Context) error {
+		return func(context.Context) error {
+			lines, err := recording.Load(m.record(m.life()))
+			if n := countOf(lines, history.Started); err == nil && n < least {
+				return fmt.Errorf("%s has started %d reconciles", m.name, n)
+			}
+			return err
+		}
 	}
-	t.Logf("violations: %v", count)
-	if count[history.I1] == 0 {
-		t.Errorf("no overlap after %s of faults: the checker would also miss one in TestChaosExclusive", s.length)
+	newUsers(c, 1).create(objects)
+	c.eventually("the first member reconciles all Parents", reconciles(c.members[0], objects))
+	c.members = append(c.members, c.newMember(1))
+	c.eventually("the second member reconciles a Parent", reconciles(c.members[1], 1))
+
+	violations := check(c.history())
+	if !slices.ContainsFunc(violations, func(v history.Violation) bool {
+		return v.Invariant == history.I1 && strings.Contains(v.Message, "has been reconciling since")
+	}) {
+		t.Errorf("the checker has not found that two members reconcile one Parent; it found: %v", violations[:min(10, len(violations))])
 	}
 }
 

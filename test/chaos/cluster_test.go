@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -45,43 +44,20 @@ const (
 
 func TestMain(m *testing.M) {
 	ctrl.SetLogger(logr.Discard())
-	var err error
-	if binaries, err = os.MkdirTemp("", "drover-chaos-bin-"); err != nil {
-		fmt.Fprintln(os.Stderr, "chaos:", err)
-		os.Exit(1)
-	}
-	code := m.Run()
-	os.RemoveAll(binaries)
-	os.Exit(code)
+	os.Exit(m.Run())
 }
-
-// binaries is the directory of the programs.
-var binaries string
-
-// programs builds the programs once.
-var programs = sync.OnceValues(func() (string, error) {
-	root, err := controlplane.RepositoryRoot()
-	if err != nil {
-		return "", err
-	}
-	build := exec.Command("go", "build", "-o", binaries+"/", "./cmd/coordinator", "./examples/parentchild")
-	build.Dir = root
-	if out, err := build.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("building the programs: %w\n%s", err, out)
-	}
-	return binaries, nil
-})
 
 // A cluster is a control plane with coordinators and members.
 type cluster struct {
 	t      *testing.T
 	dir    string
-	bin    string
 	cp     *controlplane.ControlPlane
 	group  *process.Group
 	store  *store
 	user   *recording.Recorder
 	client client.Client // of the test
+
+	coordinatorPath, samplePath string
 
 	admission    admission
 	members      []*member
@@ -89,6 +65,7 @@ type cluster struct {
 	coordinator  string        // the kubeconfig of all coordinators
 	controller   string        // the kubeconfig of all members, without the address
 	work         time.Duration // of a reconcile, besides its requests
+	workers      int           // of each member
 	ending       atomic.Bool
 	begun        time.Time // when the roles were created
 }
@@ -99,14 +76,18 @@ type options struct {
 	coordinators int
 	apiServer    map[string][]string
 	work         time.Duration
+	workers      int           // of each member; default: 5
 	lease        time.Duration // of members; default: leaseDuration
 }
 
 func start(t *testing.T, o options) *cluster {
 	t.Helper()
-	c := &cluster{t: t, work: o.work}
+	c := &cluster{t: t, work: o.work, workers: cmp.Or(o.workers, 5)}
 	var err error
-	if c.bin, err = programs(); err != nil {
+	if c.coordinatorPath, err = controlplane.Program("drover-coordinator"); err != nil {
+		t.Fatal(err)
+	}
+	if c.samplePath, err = controlplane.Program("parentchild"); err != nil {
 		t.Fatal(err)
 	}
 	if c.dir, err = os.MkdirTemp("", "drover-chaos-"); err != nil {

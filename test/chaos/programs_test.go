@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/url"
 	"os"
-	"path/filepath"
 	"sync"
 	"syscall"
 	"time"
@@ -111,7 +110,7 @@ leaderElection: {leaseDuration: 4s, renewDeadline: 3s, retryPeriod: 500ms}
 		c.t.Fatal(err)
 	}
 	p := &program{c: c, name: name, spec: func(int) process.Spec {
-		return process.Spec{Name: name, Path: filepath.Join(c.bin, "coordinator"),
+		return process.Spec{Name: name, Path: c.coordinatorPath,
 			Args: []string{"--config", c.path(name + ".yaml"), "--kubeconfig", c.coordinator, "-v", "1"}}
 	}}
 	p.start()
@@ -146,9 +145,10 @@ func (c *cluster) newMember(i int) *member {
 		c.t.Fatal(err)
 	}
 	m.program = &program{c: c, name: name, spec: func(life int) process.Spec {
-		return process.Spec{Name: name, Path: filepath.Join(c.bin, "parentchild"), Args: []string{
+		return process.Spec{Name: name, Path: c.samplePath, Args: []string{
 			"controller", "--kubeconfig", kubeconfig, "--watch-group", groupName, "--namespace", namespace, "--member", name,
 			"--record", m.record(life), "--qps", "-1", "--leave-timeout", "10s", "--work", c.work.String(),
+			"--workers", fmt.Sprint(c.workers),
 		}}
 	}}
 	m.start()

@@ -5,7 +5,6 @@ import (
 	"encoding/csv"
 	"fmt"
 	"os"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -26,7 +25,7 @@ func TestScraperReportsProgress(t *testing.T) {
 	c := start(t, options{members: 2, coordinators: 1, handoff: lbv1alpha1.HandoffExclusive})
 	c.gate(false)
 	run := func(name string, args ...string) *process.Process {
-		return c.launch(process.Spec{Name: name, Path: filepath.Join(c.bin, "parentchild"),
+		return c.launch(process.Spec{Name: name, Path: c.samplePath,
 			Args: append([]string{name, "--kubeconfig", c.cp.Kubeconfig()}, args...)})
 	}
 	run("creation", "--qps", "-1")
