@@ -81,8 +81,11 @@ func startFleet(t *testing.T, o fleetOptions) *fleet {
 	f := newFleet(t, o)
 	for _, name := range []string{"autoscaler", "manager", "scheduler"} {
 		if !slices.Contains(o.without, name) {
-			f.start(name)
+			f.launch(name)
 		}
+	}
+	for name := range f.running {
+		f.waitReady(name)
 	}
 	return f
 }
@@ -109,7 +112,11 @@ func newFleet(t *testing.T, o fleetOptions) *fleet {
 		args: map[string][]string{}, ready: map[string]string{}, metrics: map[string]string{},
 		running: map[string]*process.Process{},
 	}
-	t.Cleanup(func() { emptyCluster(t) })
+	began := time.Now()
+	t.Cleanup(func() {
+		expectNoRefusals(t, began)
+		emptyCluster(t)
+	})
 	t.Cleanup(func() {
 		if err := group.Stop(20 * time.Second); err != nil {
 			t.Errorf("stopping the programs: %v", err)

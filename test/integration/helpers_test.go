@@ -3,6 +3,7 @@ package integration
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,11 +12,15 @@ import (
 	"testing"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	autoscalingv1beta1 "github.com/drover-sh/drover/api/autoscaling/v1beta1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 )
 
@@ -150,35 +155,47 @@ func nodeReady(n *corev1.Node) bool {
 	})
 }
 
-// namespace creates a namespace and deletes it after the test.
+// namespace creates a namespace and deletes it after the test. If an earlier test has used the name, it waits until that namespace
+// is gone.
 func namespace(t *testing.T, name string) string {
 	t.Helper()
-	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}}
-	if err := env.client.Create(t.Context(), ns); err != nil {
-		t.Fatal(err)
-	}
+	eventually(t, "namespace "+name+" is created", func(ctx context.Context) (bool, string) {
+		err := env.client.Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}})
+		if err != nil && !apierrors.IsAlreadyExists(err) {
+			t.Fatal(err)
+		}
+		return err == nil, fmt.Sprint(err)
+	})
 	t.Cleanup(func() { removeNamespace(t, name) })
 	return name
 }
 
+// removeNamespace deletes a namespace, and waits only until the objects that cause demand are gone. kube-controller-manager
+// deletes the rest five seconds later, during the next test.
 func removeNamespace(t *testing.T, name string) {
 	t.Helper()
 	ctx, cancel := cleanupContext()
 	defer cancel()
-	// Force deletion: no kubelet confirms the end of a pod whose node is gone.
-	if err := env.client.DeleteAllOf(ctx, &corev1.Pod{}, client.InNamespace(name),
-		client.GracePeriodSeconds(0)); err != nil {
-		t.Errorf("removing the pods of namespace %s: %v", name, err)
-	}
-	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}}
-	if err := client.IgnoreNotFound(env.client.Delete(ctx, ns)); err != nil {
+	// From now on, the API server rejects new objects in it.
+	if err := env.client.Delete(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}}); client.IgnoreNotFound(err) != nil {
 		t.Errorf("removing namespace %s: %v", name, err)
 		return
 	}
+	in := client.InNamespace(name)
 	if state, ok := poll(ctx, func(ctx context.Context) (bool, string) {
-		err := env.client.Get(ctx, client.ObjectKeyFromObject(ns), ns)
-		return apierrors.IsNotFound(err), fmt.Sprintf("%v %v", err, ns.Status.Conditions)
+		var errs []error
+		for _, kind := range []client.Object{&appsv1.Deployment{}, &appsv1.ReplicaSet{}, &appsv1.DaemonSet{}, &batchv1.Job{},
+			&autoscalingv1beta1.CapacityBuffer{}, &corev1.Pod{}, &fleetv1alpha1.CapacityRequest{}} {
+			// Without a grace period: no kubelet confirms the end of a pod whose node is gone.
+			err := env.client.DeleteAllOf(ctx, kind, in, client.GracePeriodSeconds(0), client.PropagationPolicy(metav1.DeletePropagationBackground))
+			if !apierrors.IsNotFound(err) && !meta.IsNoMatchError(err) { // a test may have uninstalled the chart
+				errs = append(errs, err)
+			}
+		}
+		var pods corev1.PodList
+		err := errors.Join(append(errs, env.client.List(ctx, &pods, in))...)
+		return err == nil && len(pods.Items) == 0, fmt.Sprintf("%d pods, error: %v", len(pods.Items), err)
 	}); !ok {
-		t.Errorf("namespace %s is not deleted: %s\n%s", name, state, dump())
+		t.Errorf("namespace %s is not empty: %s\n%s", name, state, dump())
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/controlplane"
 )
 
 // slowOfferings has nodes that start slowly, and no stock of GPU nodes.
@@ -105,7 +106,7 @@ var (
 // expectOutput runs kubectl drover until it prints the text, in which TIME replaces durations and ID generated names.
 func expectOutput(t *testing.T, want string, args ...string) {
 	t.Helper()
-	path, err := buildProgram("kubectl-drover", "./cmd/kubectl-drover")
+	path, err := controlplane.Program("kubectl-drover")
 	if err != nil {
 		t.Fatal(err)
 	}

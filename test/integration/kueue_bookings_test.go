@@ -27,7 +27,7 @@ import (
 // TestKueueBookings tests how a booking ends, with the real Kueue manager and its ProvisioningRequest check. There is no
 // autoscaler: the test creates and deletes nodes.
 func TestKueueBookings(t *testing.T) {
-	all := startKueueAlone(t, "kueue-bookings")
+	all := startKueueAlone(t)
 
 	t.Run("an unused booking expires, and Kueue retries", func(t *testing.T) {
 		k := all.in(t, "kueue-expired")

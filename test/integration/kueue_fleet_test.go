@@ -17,8 +17,7 @@ import (
 
 // TestKueueOnTheFleet tests Kueue and the admission check together with the scheduler and the autoscaler.
 func TestKueueOnTheFleet(t *testing.T) {
-	began := time.Now()
-	all := startKueueWithout(t, "kueue-fleet")
+	all := startKueueWithout(t)
 	onFleet := func(j *batchv1.Job) { j.Spec.Template.Spec.SchedulerName = "drover-scheduler" }
 
 	// The check reserves nodes, the pods request them, and the reservation ends when AvailableCapacity has fallen by these nodes.
@@ -71,11 +70,8 @@ func TestKueueOnTheFleet(t *testing.T) {
 
 	t.Run("a ProvisioningRequest gets nodes in one rack", func(t *testing.T) { all.in(t, "kueue-topology").scalesUpIntoOneRack() })
 
-	t.Run("the manager has no missing and no unused permissions", func(t *testing.T) {
-		used, refused := readAudit(t, began)
-		if len(refused) > 0 {
-			t.Errorf("the API server rejected requests for lack of a permission:\n  %s", strings.Join(refused, "\n  "))
-		}
+	t.Run("the manager has no unused permissions", func(t *testing.T) {
+		used := usedRights(t)
 		const role = "drover-manager-kueue"
 		objects := build(t, "kueue")
 		expectUsed(t, role, used["drover-manager"], grantedTo(t, role, kindOf[rbacv1.ClusterRole](t, objects, "ClusterRole"),

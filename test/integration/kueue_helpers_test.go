@@ -2,6 +2,7 @@ package integration
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -41,7 +42,7 @@ type kueueCluster struct {
 // startKueue starts Kueue and the manager without an autoscaler: the test itself writes AvailableCapacity.
 func startKueue(t *testing.T, ns string) *kueueCluster {
 	t.Helper()
-	return startKueueAlone(t, ns).in(t, ns)
+	return startKueueAlone(t).in(t, ns)
 }
 
 // in creates a namespace for a test, and deletes its objects afterwards.
@@ -57,13 +58,13 @@ func (k *kueueCluster) in(t *testing.T, ns string) *kueueCluster {
 const deviceClass = "kueue-devices"
 
 // startKueueAlone starts the programs for several tests, each of which calls in.
-func startKueueAlone(t *testing.T, name string) *kueueCluster {
+func startKueueAlone(t *testing.T) *kueueCluster {
 	t.Helper()
-	return startKueueWithout(t, name, "autoscaler", "scheduler")
+	return startKueueWithout(t, "autoscaler", "scheduler")
 }
 
 // startKueueWithout does not start the given programs.
-func startKueueWithout(t *testing.T, name string, without ...string) *kueueCluster {
+func startKueueWithout(t *testing.T, without ...string) *kueueCluster {
 	t.Helper()
 	scheme := kueuemanager.Scheme()
 	if err := fleetv1alpha1.AddToScheme(scheme); err != nil {
@@ -74,26 +75,7 @@ func startKueueWithout(t *testing.T, name string, without ...string) *kueueClust
 		t.Fatal(err)
 	}
 	k := &kueueCluster{t: t, client: c}
-	m, err := kueuemanager.Start(t.Context(), env.cp, kueuemanager.Options{
-		Dir: filepath.Join(env.dir, "kueue", name),
-		// Kueue rejects workloads with devices of an unknown class.
-		Configuration: map[string]any{"resources": map[string]any{"deviceClassMappings": []any{
-			map[string]any{"name": "nvidia.com/gpu", "deviceClassNames": []string{deviceClass}},
-		}}},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		ctx, cancel := cleanupContext()
-		defer cancel()
-		if err := m.Stop(); err != nil {
-			t.Error(err)
-		}
-		if err := kueuemanager.Uninstall(ctx, env.cp); err != nil {
-			t.Error(err)
-		}
-	})
+	runKueue(t)
 	if out, err := kubectl(t.Context(), "apply", "--server-side", "-f", filepath.Join(env.root, chart.Dir, "kueue")); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
@@ -102,6 +84,40 @@ func startKueueWithout(t *testing.T, name string, without ...string) *kueueClust
 		manager: func(c *configv1alpha1.ManagerConfiguration) { c.Kueue.Enabled = true },
 	})
 	return k
+}
+
+// kueueManager is nil until a test needs Kueue. Then it runs until stopKueue.
+var kueueManager *kueuemanager.Manager
+
+// runKueue installs and starts Kueue, unless an earlier test has.
+func runKueue(t *testing.T) {
+	t.Helper()
+	if kueueManager != nil {
+		return
+	}
+	var err error
+	kueueManager, err = kueuemanager.Start(t.Context(), env.cp, kueuemanager.Options{
+		Dir: filepath.Join(env.dir, "kueue"),
+		// Kueue rejects workloads with devices of an unknown class.
+		Configuration: map[string]any{"resources": map[string]any{"deviceClassMappings": []any{
+			map[string]any{"name": "nvidia.com/gpu", "deviceClassNames": []string{deviceClass}},
+		}}},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// stopKueue stops Kueue, if it runs, and removes its webhooks.
+func stopKueue() error {
+	if kueueManager == nil {
+		return nil
+	}
+	ctx, cancel := cleanupContext()
+	defer cancel()
+	err := kueueManager.Stop()
+	kueueManager = nil
+	return errors.Join(err, kueuemanager.Uninstall(ctx, env.cp))
 }
 
 // clean deletes the objects while Kueue runs and can remove its finalizers.

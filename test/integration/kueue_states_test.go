@@ -24,7 +24,7 @@ import (
 // TestKueueStates tests all state changes of a workload with the check, on the real Kueue manager. Each ends in the right state,
 // without a reservation that is left over.
 func TestKueueStates(t *testing.T) {
-	all := startKueueAlone(t, "kueue-states")
+	all := startKueueAlone(t)
 
 	t.Run("a gang waits for atomic provisioning, or is rejected, by configuration", func(t *testing.T) {
 		k := all.in(t, "kueue-gang")

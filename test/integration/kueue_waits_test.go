@@ -31,7 +31,7 @@ func shortTimeouts() fleetv1alpha1.CapacityCheckConfigSpec {
 
 // TestKueueWaits tests workloads for which there are no nodes, on the real Kueue manager.
 func TestKueueWaits(t *testing.T) {
-	all := startKueueAlone(t, "kueue-waits")
+	all := startKueueAlone(t)
 
 	t.Run("a waiting workload releases its quota, and the next one runs", func(t *testing.T) {
 		k := all.in(t, "kueue-timeout")

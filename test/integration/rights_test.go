@@ -1,18 +1,13 @@
 package integration
 
 import (
-	"bufio"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	authenticationv1 "k8s.io/api/authentication/v1"
 	authorizationv1 "k8s.io/api/authorization/v1"
@@ -22,7 +17,6 @@ import (
 	storagev1 "k8s.io/api/storage/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -52,14 +46,11 @@ var usedByChance = map[string]string{
 	"drover-coordinator: patch events in fleet-system":                   "increases the count of a repeated event",
 }
 
-// TestRBAC runs a story that uses all functions, and compares the audit log with the roles: no request was rejected, and each
-// permission was used.
+// TestRBAC runs a story that uses all functions, and compares the audit log with the roles: each permission was used. That no
+// request was rejected is checked for the fleet of every test.
 func TestRBAC(t *testing.T) {
 	playEverything(t)
-	used, refused := readAudit(t, time.Time{})
-	if len(refused) > 0 {
-		t.Errorf("the API server rejected requests for lack of a permission:\n  %s", strings.Join(refused, "\n  "))
-	}
+	used := usedRights(t)
 	objects := build(t, "default")
 	for _, name := range []string{"drover-scheduler", "drover-manager", "drover-autoscaler"} {
 		t.Run(name, func(t *testing.T) {
@@ -247,68 +238,6 @@ func grantedTo(t *testing.T, name string, clusterRoles []rbacv1.ClusterRole, rol
 		}
 	}
 	return granted
-}
-
-// readAudit returns the requests of each ServiceAccount, and the requests that were rejected since a time. (A test that deletes
-// roles before its programs causes many of these.)
-func readAudit(t *testing.T, since time.Time) (used map[string][]right, refused []string) {
-	t.Helper()
-	file, err := os.Open(auditLog())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer file.Close()
-	seen := map[string]map[right]bool{}
-	reader := bufio.NewReaderSize(file, 1<<20)
-	for {
-		line, err := reader.ReadBytes('\n')
-		if errors.Is(err, io.EOF) {
-			break // an incomplete line is read next time
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		var event auditv1.Event
-		if err := json.Unmarshal(line, &event); err != nil {
-			t.Fatalf("audit log: %v", err)
-		}
-		account, ours := strings.CutPrefix(event.User.Username, "system:serviceaccount:")
-		namespace, user, _ := strings.Cut(account, ":")
-		if !ours || event.ObjectRef == nil || namespace != system && !strings.HasPrefix(namespace, "story-") {
-			continue
-		}
-		ref := event.ObjectRef
-		use := right{event.Verb, ref.APIGroup, ref.Resource, ref.Namespace, ref.Name}
-		if ref.Subresource != "" {
-			use.resource += "/" + ref.Subresource
-		}
-		if event.ResponseStatus != nil && event.ResponseStatus.Code == 403 &&
-			event.Annotations["authorization.k8s.io/decision"] == "forbid" {
-			if event.RequestReceivedTimestamp.Time.Before(since) {
-				continue
-			}
-			use.name = ""
-			line := user + ": " + use.String()
-			if !slices.Contains(refused, line) {
-				refused = append(refused, line)
-			}
-			continue
-		}
-		if seen[user] == nil {
-			seen[user] = map[right]bool{}
-		}
-		if !strings.HasPrefix(use.name, "drover-") {
-			use.name = "" // no role has names for this resource
-		}
-		seen[user][use] = true
-	}
-	used = map[string][]right{}
-	for user, rights := range seen {
-		for use := range rights {
-			used[user] = append(used[user], use)
-		}
-	}
-	return used, refused
 }
 
 var scraper struct {
@@ -507,8 +436,7 @@ func waitForClaims(t *testing.T, ns string) {
 		"persistentvolumeclaims", "persistentvolumes", "storageclasses.storage.k8s.io", "resourceclaims.resource.k8s.io",
 	} {
 		eventually(t, "the manager watches "+resource, func(context.Context) (bool, string) {
-			used, _ := readAudit(t, time.Now())
-			return slices.ContainsFunc(used["drover-manager"], func(r right) bool {
+			return slices.ContainsFunc(usedRights(t)["drover-manager"], func(r right) bool {
 				return r.String() == "watch "+resource
 			}), ""
 		})

@@ -29,8 +29,7 @@ import (
 // TestShardedControllerUsesItsRights runs three replicas of the sample controller, and the coordinator with its webhook, with
 // their roles. Replicas start, stop and are killed. No request is rejected, and each permission is used.
 func TestShardedControllerUsesItsRights(t *testing.T) {
-	began := time.Now()
-	s := startSample(t, "story-sharding") // readAudit reads only namespaces with this prefix
+	s := startSample(t, "story-sharding") // testdata/audit-policy.yaml names this namespace
 	s.createParents("early", 10)          // labelled by the backfill
 	parent := &examplev1alpha1.Parent{}
 	s.get("early-0", parent)
@@ -87,10 +86,7 @@ func TestShardedControllerUsesItsRights(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 
-	used, refused := readAudit(t, began)
-	if len(refused) > 0 {
-		t.Errorf("the API server rejected requests for lack of a permission:\n  %s", strings.Join(refused, "\n  "))
-	}
+	used := usedRights(t)
 	objects := build(t, "watchgroup")
 	clusterRoles := kindOf[rbacv1.ClusterRole](t, objects, "ClusterRole")
 	for _, dir := range []string{"controller", "coordinator"} {

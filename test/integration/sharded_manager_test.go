@@ -189,10 +189,7 @@ func (s *shardedFleet) expectNoLabels(t *testing.T, ns string) {
 
 // usesItsRights: the additional permissions of a member are needed and used.
 func (s *shardedFleet) usesItsRights(t *testing.T) {
-	used, refused := readAudit(t, s.began)
-	for _, r := range refused {
-		t.Errorf("the API server rejected requests for lack of a permission: %s", r)
-	}
+	used := usedRights(t)
 	const role = "drover-watchgroup-member"
 	for _, r := range kindOf[rbacv1.ClusterRole](t, build(t, "watchgroup"), "ClusterRole") {
 		if r.Name != role {
@@ -219,14 +216,13 @@ type shardedFleet struct {
 	kueue *kueueCluster
 	// client supports workloads and VirtualNodeSlices, and can watch.
 	client client.WithWatch
-	began  time.Time
 }
 
 // startSharded starts Kueue, the coordinator, and managers with these names.
 func startSharded(t *testing.T, members ...string) *shardedFleet {
 	t.Helper()
-	k := startKueueWithout(t, "sharded", "autoscaler", "scheduler", "manager")
-	s := &shardedFleet{fleet: k.fleet, kueue: k, began: time.Now()}
+	k := startKueueWithout(t, "autoscaler", "scheduler", "manager")
+	s := &shardedFleet{fleet: k.fleet, kueue: k}
 	if err := lbv1alpha1.AddToScheme(k.client.Scheme()); err != nil {
 		t.Fatal(err)
 	}

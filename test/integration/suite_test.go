@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -135,7 +134,8 @@ func runSuite(m *testing.M) (code int, err error) {
 	if err := deploy(ctx); err != nil {
 		return 0, err
 	}
-	return m.Run(), nil
+	code = m.Run()
+	return code, stopKueue()
 }
 
 // moduleFile returns the path of a file in a required module.
@@ -239,38 +239,21 @@ func kubectlWithInput(ctx context.Context, input string, args ...string) (string
 	return stdout.String(), nil
 }
 
-// programs builds each program once, and returns its path.
-var programs = func() map[string]func() (string, error) {
-	builds := map[string]func() (string, error){}
-	for _, name := range []string{"scheduler", "manager", "autoscaler", "coordinator"} {
-		builds[name] = sync.OnceValues(func() (string, error) { return buildProgram("drover-"+name, "./cmd/"+name) })
-	}
-	return builds
-}()
-
-func buildProgram(name, pkg string) (string, error) {
-	path := filepath.Join(env.root, "bin", name)
-	build := exec.Command("go", "build", "-o", path, pkg)
-	build.Dir = env.root
-	if out, err := build.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("building %s: %w\n%s", pkg, err, out)
-	}
-	return path, nil
-}
-
-// sample builds the sample controller and returns its path.
+// sample returns the path of the sample controller.
 func sample(t *testing.T) string {
 	t.Helper()
-	path, err := buildProgram("parentchild", "./examples/parentchild")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return path
+	return built(t, "parentchild")
 }
 
+// program returns the path of drover-NAME.
 func program(t *testing.T, name string) string {
 	t.Helper()
-	path, err := programs[name]()
+	return built(t, "drover-"+name)
+}
+
+func built(t *testing.T, name string) string {
+	t.Helper()
+	path, err := controlplane.Program(name)
 	if err != nil {
 		t.Fatal(err)
 	}
