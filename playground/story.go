@@ -54,6 +54,10 @@ func (p *Playground) play(ctx context.Context, story Story) error {
 	s := &StoryRun{ctx: ctx, p: p, namespace: "story-" + story.Name, begin: time.Now(), seen: map[types.UID]bool{}}
 	p.Console.Line("\n%s  %s", story.Name, story.Title)
 	s.try(func() error {
+		// The namespace may still exist if the story has just been played.
+		if _, err := p.kubectl(ctx, "wait", "--for=delete", "namespace", s.namespace, "--timeout="+stepTimeout.String()); err != nil {
+			return err
+		}
 		return p.client.Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: s.namespace}})
 	})
 	story.Play(s)
@@ -249,8 +253,7 @@ func (s *StoryRun) cleanUp() {
 		return s.p.client.DeleteAllOf(s.ctx, &corev1.Pod{}, client.InNamespace(s.namespace), client.GracePeriodSeconds(0))
 	})
 	s.try(func() error {
-		_, err := s.p.kubectl(s.ctx, "delete", "namespace", s.namespace, "--timeout="+stepTimeout.String())
-		return err
+		return s.p.client.Delete(s.ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: s.namespace}})
 	})
 	s.try(func() error { return s.p.setRacks() })
 }
