@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"testing"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 )
 
@@ -34,7 +36,11 @@ func TestKill(t *testing.T) {
 	}
 	for _, victim := range []string{"scheduler", "manager", "autoscaler"} {
 		t.Run(victim, func(t *testing.T) {
-			f := startFleet(t, fleetOptions{})
+			f := startFleet(t, fleetOptions{autoscaler: func(c *configv1alpha1.AutoscalerConfiguration) {
+				// If no scheduler binds pods for the settle time, the autoscaler plans more nodes. The result must not depend on
+				// how fast the scheduler restarts.
+				c.Policy.SettleTime = &metav1.Duration{Duration: waitTimeout}
+			}})
 			ns := namespace(t, "kill-"+victim)
 			seen := record(t)
 			staticNode(t, "kill-"+victim, "cpu", "1")
