@@ -21,7 +21,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
@@ -63,23 +62,6 @@ profiles:
 		t.Fatal(err)
 	}
 	return path
-}
-
-// fastClient returns a client with a higher rate limit.
-func fastClient(t *testing.T) (client.Client, string) {
-	t.Helper()
-	slow, ns := newClient(t)
-	cfg := rest.CopyConfig(plane.Config())
-	cfg.QPS, cfg.Burst = 5000, 5000
-	scheme := slow.Scheme()
-	if err := lbv1alpha1.AddToScheme(scheme); err != nil {
-		t.Fatal(err)
-	}
-	c, err := client.New(cfg, client.Options{Scheme: scheme})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c, ns
 }
 
 // inParallel calls do for 0 to n-1.
@@ -171,7 +153,7 @@ func waitForPods(t *testing.T, c client.Client, p *process, ns, scheduler string
 // a zone has to be close to the optimum.
 func TestMembersSpreadByVirtualNodes(t *testing.T) {
 	owned := []int{30, 150, 40, 80, 130, 20, 110, 60, 120, 70, 100, 90} // of 1000
-	c, ns := fastClient(t)
+	c, ns := newClient(t)
 	p := startScheduler(t, affinityConfig(t, "members: {}", "drover-scheduler"))
 	defer p.stop(t)
 	zone := func(i int) string { return []string{"large", "large", "large", "small-1", "small-2"}[i%5] }
@@ -251,7 +233,7 @@ func optimum(sizes []int, n int) int {
 // TestCacheLocality of the plugin, pods are created while it runs.
 func TestPodsOfOneKeyShareARack(t *testing.T) {
 	const pods, keys, perRack = 1000, 500, 10
-	c, ns := fastClient(t)
+	c, ns := newClient(t)
 	rack := func(i int) string { return fmt.Sprintf("rack-%02d", i/perRack) }
 	node := func(i int) string { return fmt.Sprintf("%s-%d", rack(i), i%perRack) }
 	label := func(i int) map[string]string { return map[string]string{"example.com/rack": rack(i)} }
@@ -311,7 +293,7 @@ func TestPodsOfOneKeyShareARack(t *testing.T) {
 // role.
 func TestBatchingOfPodsWithoutARole(t *testing.T) {
 	const pods = 20
-	c, ns := fastClient(t)
+	c, ns := newClient(t)
 	addNodes(t, c, 2*pods, func(i int) string { return fmt.Sprintf("batch-%02d", i) }, func(int) map[string]string { return nil })
 	for _, scheduler := range []string{"stock", "drover-scheduler"} {
 		for i := range pods { // before the scheduler starts, so that they follow each other

@@ -27,6 +27,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/internal/controlplane"
 )
 
@@ -143,13 +144,15 @@ func newClient(t *testing.T) (client.Client, string) {
 	t.Helper()
 	scheme := runtime.NewScheme()
 	for _, add := range []func(*runtime.Scheme) error{
-		clientgoscheme.AddToScheme, fleetv1alpha1.AddToScheme, apiextensionsv1.AddToScheme,
+		clientgoscheme.AddToScheme, fleetv1alpha1.AddToScheme, lbv1alpha1.AddToScheme, apiextensionsv1.AddToScheme,
 	} {
 		if err := add(scheme); err != nil {
 			t.Fatal(err)
 		}
 	}
-	c, err := client.New(plane.Config(), client.Options{Scheme: scheme})
+	config := plane.Config()
+	config.QPS = -1 // no limit
+	c, err := client.New(config, client.Options{Scheme: scheme})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -157,9 +160,14 @@ func newClient(t *testing.T) (client.Client, string) {
 	create(t, c, ns)
 	// A pending pod could use the node of another test.
 	t.Cleanup(func() {
-		if err := c.DeleteAllOf(context.Background(), &corev1.Pod{}, client.InNamespace(ns.Name), client.GracePeriodSeconds(0)); err != nil {
-			t.Error(err)
+		var pods corev1.PodList
+		if err := c.List(context.Background(), &pods, client.InNamespace(ns.Name)); err != nil {
+			t.Fatal(err)
 		}
+		// One request for each pod: a single one for a thousand pods can exceed the API server's time-out.
+		inParallel(t, len(pods.Items), func(i int) error {
+			return client.IgnoreNotFound(c.Delete(context.Background(), &pods.Items[i], client.GracePeriodSeconds(0)))
+		})
 	})
 	return c, ns.Name
 }
