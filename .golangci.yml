@@ -4,6 +4,8 @@ run:
   modules-download-mode: readonly
 linters:
   default: standard
+  disable:
+    - govet # `make test` runs it
   enable:
     - bodyclose
     - copyloopvar

@@ -5,10 +5,16 @@ BIN    := $(CURDIR)/bin
 TOOLS  := $(BIN)/tools
 export PATH := $(TOOLS):$(PATH)
 
-# Programs are static, as in the images. To use the same build cache in your own go commands, run
-# `go env -w CGO_ENABLED=0 GOFLAGS=-trimpath`.
+# Programs are static and have no debug information, as in the images. To use the same build cache in your own go commands, run
+# `go env -w CGO_ENABLED=0 GOFLAGS='-trimpath -gcflags=all=-dwarf=false'`.
+FLAGS := -trimpath -gcflags=all=-dwarf=false
 export CGO_ENABLED := 0
-export GOFLAGS     := $(strip $(filter-out -trimpath,$(GOFLAGS)) -trimpath)
+export GOFLAGS     := $(strip $(filter-out $(FLAGS),$(GOFLAGS)) $(FLAGS))
+BUILD := $(GO) build -ldflags='-s -w'
+
+# Fewer garbage collections in all Go processes. The compiler needs about a quarter less CPU time.
+export GOGC       ?= 300
+export GOMEMLIMIT ?= 4GiB
 
 .PHONY: help
 help: ## Show this help
@@ -26,54 +32,85 @@ control-plane: ## Build etcd, the API server and the rest of the control plane (
 binaries: ## Build the scheduler, the manager, the autoscaler, the coordinator, the sample controller, kubectl drover and the playground into bin/
 	@$(GO) run ./hack/controlplane -own
 
-# Without the checks of vet in `go test`: `make test` runs all of vet.
-GOTESTSUM := $(TOOLS)/gotestsum --format pkgname --format-hide-empty-pkg --hide-summary skipped -- -vet=off
+# Tests are in tiers, and each test is in one. Each tier builds the programs that it needs.
 
-UNITS = $(shell $(GO) list ./... | grep -v -e /drover/test/ -e /drover/playground)
-# SUITES start whole clusters, so only two run at a time.
-SUITES := suite-integration suite-others suite-adoption suite-playground
+# GOTEST writes the results of a target to RESULTS, from which .ci/run takes the slowest tests. Results are not cached, as go test does
+# not know the programs that tests start.
+export TEST_RESULTS ?= $(CURDIR)/out/tests
+GOTEST = mkdir -p $(TEST_RESULTS) && DROVER_PROGRAMS_BUILT=1 AWS_EC2_METADATA_DISABLED=true $(TOOLS)/gotestsum --format pkgname \
+	--format-hide-empty-pkg --hide-summary skipped --jsonfile $(TEST_RESULTS)/$@.json -- -vet=off -count=1 $(TESTFLAGS)
 
-# Programs that tests need.
+# The suites that start whole clusters.
+E2E := ./test/integration ./test/chaos ./test/replicas ./playground
+# The packages with goroutines. api, capacity and sharding have none.
+RACE := ./queue/... ./internal/objects/... ./demand/... ./transport/... ./autoscaler/... ./controllers/... \
+	./internal/process/... ./internal/link/... ./internal/manager/... ./internal/coordinator/... ./internal/kubectl/... ./kueue/admission/... ./kueue/provisioning/... ./plugins/... ./examples/...
+# With WITHOUT_RACE_PACKAGES=1, `make test` leaves these to `make test-race`. The exceptions are the packages with a race_test.go: they
+# try fewer cases under the race detector.
+RACE_ONLY = $(shell $(GO) list -f '{{.ImportPath}} {{.IgnoredGoFiles}}' $(RACE) | grep -vw race_test.go | cut -d ' ' -f 1)
+PACKAGES  = $(filter-out $(shell $(GO) list $(E2E)) $(if $(WITHOUT_RACE_PACKAGES),$(RACE_ONLY)),$(shell $(GO) list ./...))
+STORY := ^TestStory$$/^training$$
+
+CLUSTER := control-plane binaries helm $(TOOLS)/gotestsum
+
 .PHONY: programs
-programs: control-plane binaries helm promtool objectstore machines $(TOOLS)/gotestsum
+programs: $(CLUSTER) promtool objectstore machines ## Build all programs that tests need
 
-.PHONY: test
-test: programs ## Vet, unit tests and integration tests
+.PHONY: test vet test-packages test-story
+test: programs ## Vet, tests of all packages, scenarios, docs, and one story from end to end
+	@$(MAKE) --no-print-directory -k -j 2 $(addprefix -o ,$(CLUSTER) programs) test-packages test-story
+vet:
 	$(GO) vet ./...
-	$(GOTESTSUM) -timeout 20m $(UNITS)
-	cd hack/tools && $(GO) vet ./images && $(GOTESTSUM) ./images
-	$(MAKE) --no-print-directory -k -j 2 -o programs $(SUITES)
+	$(GO) -C hack/tools vet ./images
+	$(GO) -C test/adoption vet .
+test-packages: programs
+	@$(GOTEST) -p 3 -timeout 20m $(PACKAGES)
+test-story: $(CLUSTER) vet
+	@$(GOTEST) -run '$(STORY)' ./test/integration
+	@cd hack/tools && $(subst $@.json,images.json,$(GOTEST)) ./images
 
-.PHONY: $(SUITES)
-$(SUITES): programs
-suite-integration:
-	$(GOTESTSUM) -timeout 60m ./test/integration
-suite-playground:
-	$(GOTESTSUM) -timeout 40m ./playground/...
-suite-others:
-	$(GOTESTSUM) -timeout 40m -p 1 $$($(GO) list ./test/... | grep -v '/test/integration$$')
-suite-adoption:
-	cd test/adoption && $(GO) vet . && $(GOTESTSUM) -timeout 20m .
+# The suites of test-e2e, the longest first. Each has its own control planes. They mostly wait, so JOBS of them run at a time.
+SUITES := suite-kueue suite-playground suite-stories suite-chaos suite-rest suite-adoption suite-replicas
+JOBS   ?= 3
+KUEUE   := Kueue|^TestShardedManagers$$
+STORIES := ^TestStory|^TestKill$$
 
-# The next minor version of Kubernetes, and of controller-runtime.
+.PHONY: test-e2e $(SUITES)
+test-e2e: $(CLUSTER) objectstore machines ## The suites with whole clusters
+	@$(MAKE) --no-print-directory -k -j $(JOBS) $(addprefix -o ,$^) $(SUITES)
+suite-kueue: $(CLUSTER)
+	@$(GOTEST) -timeout 20m -run '$(KUEUE)' ./test/integration
+suite-stories: $(CLUSTER)
+	@$(GOTEST) -timeout 20m -run '$(STORIES)' -skip '$(STORY)' ./test/integration
+suite-rest: $(CLUSTER)
+	@$(GOTEST) -timeout 20m -skip '$(KUEUE)|$(STORIES)' ./test/integration
+suite-playground: $(CLUSTER) objectstore machines
+	@$(GOTEST) -timeout 40m ./playground
+suite-chaos: $(CLUSTER)
+	@$(GOTEST) -timeout 40m ./test/chaos
+suite-replicas: $(CLUSTER) objectstore
+	@$(GOTEST) -timeout 20m ./test/replicas
+suite-adoption: $(CLUSTER)
+	@cd test/adoption && $(GOTEST) -timeout 20m .
+
+# The next minor version of Kubernetes, and of controller-runtime. They are compiled for one short test, so without optimisation.
 NEXT := 1.37.3 0.25.3
 
 .PHONY: test-next
 test-next: ## The scheduler plugin with the next version of Kubernetes
-	hack/kubernetes.sh $(NEXT) test ./plugins/capacityrequest
-
-# Packages with goroutines. api, capacity and sharding have none.
-RACE := ./queue/... ./internal/objects/... ./demand/... ./transport/... ./autoscaler/... ./controllers/... \
-	./internal/process/... ./internal/link/... ./internal/manager/... ./internal/coordinator/... ./internal/kubectl/... ./kueue/admission/... ./kueue/provisioning/... ./plugins/... ./examples/...
+	hack/kubernetes.sh $(NEXT) test -vet=off -gcflags='all=-dwarf=false -N -l' ./plugins/capacityrequest
 
 .PHONY: test-race
-test-race: control-plane objectstore $(TOOLS)/gotestsum ## The packages with goroutines under the race detector
+test-race: control-plane binaries objectstore machines $(TOOLS)/gotestsum ## The packages with goroutines under the race detector
 	@command -v gcc >/dev/null || { echo "installing gcc, which the race detector needs"; apt-get update -qq && apt-get install -y -qq gcc libc6-dev; }
-	CGO_ENABLED=1 $(GOTESTSUM) -race -timeout 30m $(RACE)
+	@export CGO_ENABLED=1 && $(GOTEST) -race -timeout 30m $(RACE)
+
+# KIND_TESTS selects tests, as for -run.
+KIND_TESTS ?= .
 
 .PHONY: test-kind
-test-kind: control-plane binaries helm $(TOOLS)/kind $(TOOLS)/images $(TOOLS)/gotestsum ## Install on a kind cluster, and run the integration tests there
-	hack/kind/test.sh
+test-kind: $(CLUSTER) $(TOOLS)/kind $(TOOLS)/images ## Install on a kind cluster, and run the integration tests there
+	DROVER_PROGRAMS_BUILT=1 hack/kind/test.sh -run '$(KIND_TESTS)'
 
 .PHONY: bench
 bench: control-plane binaries ## Benchmarks; figures are ratios measured in one run
@@ -94,7 +131,7 @@ machines: $(BIN)/machines/karpenter $(BIN)/machines/core $(BIN)/machines/infrast
 $(BIN)/machines/%: hack/machines/go.mod hack/machines/go.sum $(wildcard hack/machines/*/*.go)
 	@mkdir -p $(@D)
 	@echo "building $(@F) (once; it takes some minutes)"
-	@cd hack/machines && $(GO) build -o $@ $(if $(filter core,$(@F)),sigs.k8s.io/cluster-api/core,./$(@F))
+	@cd hack/machines && $(BUILD) -o $@ $(if $(filter core,$(@F)),sigs.k8s.io/cluster-api/core,./$(@F))
 
 .PHONY: lint
 lint: $(TOOLS)/golangci-lint ## golangci-lint
@@ -142,7 +179,7 @@ $(TOOLS)/selectors: PACKAGE := ./selectors
 $(TOOLS)/promtool $(TOOLS)/selectors: hack/prometheus/go.mod hack/prometheus/go.sum hack/prometheus/selectors/main.go
 	@mkdir -p $(@D)
 	@echo "building $(@F) (once; the first build takes some minutes)"
-	@cd hack/prometheus && $(GO) build -tags remove_all_sd -o $@ $(PACKAGE)
+	@cd hack/prometheus && $(BUILD) -tags remove_all_sd -o $@ $(PACKAGE)
 
 .PHONY: objectstore
 objectstore: $(TOOLS)/versitygw ## Build an S3-compatible server into bin/tools, for tests with object storage
@@ -150,7 +187,7 @@ objectstore: $(TOOLS)/versitygw ## Build an S3-compatible server into bin/tools,
 $(TOOLS)/versitygw: hack/objectstore/go.mod hack/objectstore/go.sum
 	@mkdir -p $(@D)
 	@echo "building $(@F) (once; the first build takes two minutes)"
-	@cd hack/objectstore && $(GO) build -o $@ github.com/versity/versitygw/cmd/versitygw
+	@cd hack/objectstore && $(BUILD) -o $@ github.com/versity/versitygw/cmd/versitygw
 
 CLUSTER_ID ?= cluster-1
 
@@ -170,15 +207,18 @@ TOOL_gotestsum          := gotest.tools/gotestsum
 TOOL_protoc-gen-go      := google.golang.org/protobuf/cmd/protoc-gen-go
 TOOL_protoc-gen-go-grpc := google.golang.org/grpc/cmd/protoc-gen-go-grpc
 TOOL_controller-gen     := sigs.k8s.io/controller-tools/cmd/controller-gen
-TOOL_helm               := helm.sh/helm/v4/cmd/helm
 TOOL_images             := ./images
 
+$(TOOLS)/helm: hack/helm/go.mod hack/helm/go.sum
+	@echo "building $(@F) (once; it takes a minute)"
+	@cd hack/helm && $(BUILD) -o $@ helm.sh/helm/v4/cmd/helm
+
 $(TOOLS)/kind: hack/kind/go.mod hack/kind/go.sum
-	@cd hack/kind && $(GO) build -o $@ sigs.k8s.io/kind
+	@cd hack/kind && $(BUILD) -o $@ sigs.k8s.io/kind
 
 $(TOOLS)/images: $(wildcard hack/tools/images/*.go)
 
 $(TOOLS)/%: hack/tools/go.mod hack/tools/go.sum
 	@mkdir -p $(TOOLS)
 	@echo "building $* (once; the first build takes a while)"
-	@cd hack/tools && $(GO) build -o $@ $(TOOL_$*)
+	@cd hack/tools && $(BUILD) -o $@ $(TOOL_$*)
