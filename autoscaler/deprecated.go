@@ -1,0 +1,14 @@
+package autoscaler
+
+import "context"
+
+// Survey lists the machines of every known cluster, and compares them with the records. It logs the lists that fail.
+//
+// Deprecated: Use Run, which does this once in each Policy.SurveyPeriod.
+func (r *Runner) Survey(ctx context.Context) {
+	for key := range r.clusters(ctx) {
+		if err := r.list(ctx, clusterOf(key)); err != nil && ctx.Err() == nil {
+			r.log.Error(err, "Surveying a cluster", "cluster", clusterOf(key))
+		}
+	}
+}

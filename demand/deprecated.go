@@ -1,0 +1,44 @@
+package demand
+
+import (
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	eventsclient "k8s.io/client-go/kubernetes/typed/events/v1"
+	"k8s.io/client-go/rest"
+
+	"github.com/drover-sh/drover/capacity"
+)
+
+// Describer determines what a pod needs of a node, including its volumes and its PodGroup.
+//
+// Deprecated: Use Judge, which has the same fields.
+type Describer struct {
+	Groups  Groups // may be nil
+	Volumes Volumes
+}
+
+// Profile returns the pod's canonical profile.
+//
+// Deprecated: Use Judge.Profile.
+func (d Describer) Profile(pod *corev1.Pod) capacity.Profile {
+	return (&Judge{Groups: d.Groups, Volumes: d.Volumes}).Profile(pod)
+}
+
+// Settled reports whether the pod's request is queued or up to date.
+//
+// Deprecated: Use Handled.
+func (w *Writer) Settled(pod *corev1.Pod) bool { return w.Handled(pod) }
+
+// EventsClient returns a client of events with its own rate limit. It does not change cfg.
+//
+// Deprecated: Use NewEvents, which builds this client itself.
+func EventsClient(cfg *rest.Config, qps float64, burst int) (eventsclient.EventsGetter, error) {
+	own := rest.CopyConfig(cfg)
+	own.QPS, own.Burst, own.RateLimiter = float32(qps), burst, nil
+	client, err := eventsclient.NewForConfig(own)
+	if err != nil {
+		return nil, fmt.Errorf("building a client of events: %w", err)
+	}
+	return client, nil
+}

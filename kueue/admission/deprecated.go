@@ -1,0 +1,47 @@
+package admission
+
+import (
+	"maps"
+
+	"github.com/drover-sh/drover/capacity"
+)
+
+// NodeShape has the labels and the allocatable resources of a node that exists.
+//
+// Deprecated: Use capacity.Template.
+type NodeShape = capacity.Template
+
+// Get returns the promise with the key.
+//
+// Deprecated: Use Keys, Promised or Totals.
+func (l *Ledger) Get(key string) (Promise, bool) {
+	if p := l.promises[key]; p != nil {
+		return *p, true
+	}
+	return Promise{}, false
+}
+
+// End takes the nodes from a promise, and keeps the promise.
+//
+// Deprecated: Use Follow with a promise without nodes, or Release.
+func (l *Ledger) End(key string) {
+	if p := l.promises[key]; p != nil {
+		p.Nodes = map[string]int32{}
+	}
+}
+
+// Keep releases all promises except those with the keys.
+//
+// Deprecated: Use Follow.
+func (l *Ledger) Keep(live map[string]bool) {
+	maps.DeleteFunc(l.promises, func(key string, _ *Promise) bool { return !live[key] })
+}
+
+// Admitted records that Kueue has admitted the workload of a promise.
+//
+// Deprecated: Use Follow, and set Promise.Admitted.
+func (l *Ledger) Admitted(key string) {
+	if p := l.promises[key]; p != nil {
+		p.Admitted = true
+	}
+}

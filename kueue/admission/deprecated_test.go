@@ -1,0 +1,43 @@
+package admission
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/drover-sh/drover/capacity"
+)
+
+// A NodeShape is still a node of the World.
+var _ = World{Nodes: []NodeShape{{Labels: map[string]string{}, Allocatable: capacity.Resources{}}}}
+
+func TestDeprecatedMethodsChangeOnlyTheirPromise(t *testing.T) {
+	l := NewLedger()
+	ended := promise("ended", 1, 0, false)
+	for _, p := range []Promise{ended, promise("admitted", 2, 0, false), promise("waiting", 4, 0, false), promise("gone", 8, 0, false)} {
+		l.Promise(p)
+	}
+	l.End("ended")
+	l.Admitted("admitted")
+	l.End("unknown")
+	l.Admitted("unknown")
+	l.Keep(map[string]bool{"ended": true, "admitted": true, "waiting": true})
+
+	type state struct {
+		known, admitted bool
+		nodes           int32
+	}
+	for key, want := range map[string]state{
+		"ended": {known: true}, "admitted": {true, true, 2}, "waiting": {true, false, 4}, "gone": {}, "unknown": {},
+	} {
+		p, known := l.Get(key)
+		if got := (state{known, p.Admitted, p.Nodes["a"]}); got != want {
+			t.Errorf("%s: %+v, want %+v", key, got, want)
+		}
+	}
+	if got := l.Keys(); !slices.Equal(got, []string{"admitted", "waiting"}) {
+		t.Errorf("promises with nodes: %v", got)
+	}
+	if ended.Nodes["a"] != 1 {
+		t.Error("End has changed the caller's map")
+	}
+}

@@ -1,0 +1,38 @@
+package playground
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/drover-sh/drover/internal/process"
+)
+
+func TestDeprecatedFunctionsReturnTheirStories(t *testing.T) {
+	for name, story := range map[string]Story{
+		"training": Training(), "packing": Packing(), "stockout": Stockout(), "withdrawal": Withdrawal(),
+		"scale-from-zero": ScaleFromZero(), "kueue": KueueHint(), "sharding": Sharding(),
+	} {
+		if story.Name != name || story.Play == nil {
+			t.Errorf("story %q, want %q with its steps", story.Name, name)
+		}
+	}
+}
+
+func TestDeprecatedNamesDescribeThePlayground(t *testing.T) {
+	p := &Playground{Options: Options{Dir: t.TempDir(), Kueue: true}}
+	if !p.HasKueue() || new(Playground).HasKueue() {
+		t.Error("HasKueue differs from Options.Kueue")
+	}
+	group, err := process.NewGroup(p.Dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer group.Stop(0)
+	if _, err := group.Start(process.Spec{Name: Manager, Path: "/bin/sh", Args: []string{"-c", "true"}}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(filepath.Join(p.LogDir(), Manager+".log")); err != nil {
+		t.Error(err)
+	}
+}
