@@ -29,6 +29,7 @@ import (
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/version"
 	tracingprovider "github.com/drover-sh/drover/tracing/provider"
 	"github.com/drover-sh/drover/transport"
 )
@@ -62,7 +63,7 @@ func Serve(ctx context.Context, cfg *configv1alpha1.AutoscalerConfiguration, con
 	defer func() { _ = store.Close() }()
 
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), version.Metric())
 	clk := clock.RealClock{}
 	engine := NewEngine(PolicyFrom(cfg.Policy), plan.Fleet, RandomID)
 	runner := NewRunner(engine, store, p, clk, log, registry)

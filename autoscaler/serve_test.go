@@ -210,6 +210,7 @@ func TestServeWithMutualTLS(t *testing.T) {
 		get(cfg.HealthProbeBindAddress, "/readyz")
 		text := get(cfg.MetricsBindAddress, "/metrics")
 		for _, line := range []string{
+			`drover_build_info{commit=`,
 			`drover_autoscaler_rollups_total{result="stored"} 1`,
 			`drover_autoscaler_machines{cluster="east",state="Launched"} 2`,
 			`drover_autoscaler_offering_available{domain="a",offering="small"} 8`,

@@ -8,6 +8,7 @@ cd "$(dirname "$0")/.."
 
 : "${VERSION:?the version to release, such as v0.1.0}"
 : "${PLATFORMS:=linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64}"
+ldflags="-s -w $(hack/ldflags.sh "$VERSION")"
 out=out/krew
 mkdir -p "$out"
 
@@ -31,7 +32,7 @@ for platform in $PLATFORMS; do
 	[ "$os" = windows ] && bin=kubectl-drover.exe
 	archive=kubectl-drover_${os}_$arch.tar.gz
 	work=$(mktemp -d)
-	CGO_ENABLED=0 GOOS=$os GOARCH=$arch go build -trimpath -ldflags="-s -w" -o "$work/$bin" ./cmd/kubectl-drover
+	CGO_ENABLED=0 GOOS=$os GOARCH=$arch go build -trimpath -ldflags="$ldflags" -o "$work/$bin" ./cmd/kubectl-drover
 	cp LICENSE "$work"
 	tar -czf "$out/$archive" -C "$work" "$bin" LICENSE
 	rm -r "$work"

@@ -21,6 +21,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider/karpenter"
 	"github.com/drover-sh/drover/autoscaler/provider/kwok"
 	"github.com/drover-sh/drover/autoscaler/replicas"
+	"github.com/drover-sh/drover/internal/version"
 )
 
 func main() {
@@ -59,6 +60,7 @@ restart.`,
 	if err := command.MarkFlagRequired("config"); err != nil {
 		panic(err)
 	}
+	version.AddFlag(command)
 	command.AddCommand(newSimulate(), newOfferings())
 	if err := command.Execute(); err != nil {
 		fmt.Fprintln(os.Stderr, "drover-autoscaler:", err)

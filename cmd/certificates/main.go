@@ -16,6 +16,7 @@ import (
 
 	"github.com/drover-sh/drover/internal/certificates"
 	"github.com/drover-sh/drover/internal/component"
+	"github.com/drover-sh/drover/internal/version"
 )
 
 func main() { component.Execute(command()) }
@@ -54,6 +55,7 @@ func command() *cobra.Command {
 	cmd.Flags().StringVar(&kubeconfig, "kubeconfig", "", "kubeconfig file; empty: the pod's service account")
 	cmd.Flags().StringVar(&probes, "health-probe-bind-address", ":8081", "host:port of /healthz and /readyz")
 	cmd.PersistentFlags().StringVar(&namespace, "namespace", "fleet-system", "namespace of the Secrets")
+	version.AddFlag(cmd)
 	cmd.AddCommand(filesCommand(&namespace))
 	return cmd
 }

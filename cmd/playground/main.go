@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	ctrllog "sigs.k8s.io/controller-runtime/pkg/log"
 
+	"github.com/drover-sh/drover/internal/version"
 	"github.com/drover-sh/drover/playground"
 )
 
@@ -64,6 +65,7 @@ func command() *cobra.Command {
 	root := &cobra.Command{
 		Use: "playground", Short: "Start a cluster with Drover on this machine and play stories on it", SilenceUsage: true, SilenceErrors: true,
 	}
+	version.AddFlag(root)
 	root.AddCommand(run, up, &cobra.Command{
 		Use: "demo", Short: "Start a playground, play all stories, clean up", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

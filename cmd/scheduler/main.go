@@ -9,15 +9,20 @@ import (
 
 	"github.com/spf13/cobra"
 	"k8s.io/component-base/cli"
+	"k8s.io/component-base/metrics/legacyregistry"
 	_ "k8s.io/component-base/metrics/prometheus/clientgo" // metrics of the API client
 	_ "k8s.io/component-base/metrics/prometheus/version"  // metric with the build's version
+	"k8s.io/component-base/version/verflag"
 	"k8s.io/kubernetes/cmd/kube-scheduler/app"
 
+	"github.com/drover-sh/drover/internal/version"
 	"github.com/drover-sh/drover/plugins/capacityrequest"
 	"github.com/drover-sh/drover/plugins/plannednodes"
 	"github.com/drover-sh/drover/plugins/untriedfirst"
 	"github.com/drover-sh/drover/plugins/vnaffinity"
 )
+
+func init() { legacyregistry.Registerer().MustRegister(version.Metric()) }
 
 func main() {
 	os.Exit(cli.Run(newCommand()))
@@ -37,10 +42,15 @@ func newCommand() *cobra.Command {
 		app.WithPlugin(vnaffinity.Name, vnaffinity.Factory(configFile)),
 	)...)
 	command.Use = "drover-scheduler"
-	// Errors of kube-scheduler about its configuration do not name the file.
 	run := command.RunE
 	command.RunE = func(c *cobra.Command, args []string) error {
+		// The flag is kube-scheduler's, which handles its other values, such as raw.
+		if c.Flag("version").Value.String() == string(verflag.VersionTrue) {
+			_, err := fmt.Fprintln(c.OutOrStdout(), c.Name(), "version", version.Get())
+			return err
+		}
 		err := run(c, args)
+		// Errors of kube-scheduler about its configuration do not name the file.
 		if file := configFile(); err != nil && file != "" && !strings.Contains(err.Error(), file) {
 			return fmt.Errorf("running with configuration file %s: %w", file, err)
 		}

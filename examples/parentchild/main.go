@@ -17,6 +17,7 @@ import (
 	"k8s.io/klog/v2"
 	"k8s.io/klog/v2/textlogger"
 	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/metrics"
 	"sigs.k8s.io/controller-runtime/pkg/metrics/server"
 
 	"github.com/drover-sh/drover/controllers/sharded"
@@ -25,10 +26,12 @@ import (
 	"github.com/drover-sh/drover/examples/parentchild/creation"
 	"github.com/drover-sh/drover/examples/parentchild/recording"
 	"github.com/drover-sh/drover/examples/parentchild/scrape"
+	"github.com/drover-sh/drover/internal/version"
 	"github.com/drover-sh/drover/sharding/history"
 )
 
 func main() {
+	metrics.Registry.MustRegister(version.Metric())
 	if err := command().ExecuteContext(ctrl.SetupSignalHandler()); err != nil {
 		fmt.Fprintln(os.Stderr, "parentchild:", err)
 		os.Exit(1)
@@ -74,6 +77,7 @@ func command() *cobra.Command {
 		Use: "parentchild", Short: "The sample controller and what measures it",
 		SilenceUsage: true, SilenceErrors: true,
 	}
+	version.AddFlag(cmd)
 	cmd.AddCommand(controllerCommand(), creationCommand(), scrape.Command())
 	return cmd
 }

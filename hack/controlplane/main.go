@@ -108,11 +108,16 @@ func runOwn(ctx context.Context, dir string, screen *screen) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
+	flags, err := ownFlags(ctx)
+	if err != nil {
+		return err
+	}
 	builder := builder{dir: dir, screen: screen, start: time.Now()}
 	for _, p := range ownPrograms {
 		builder.totalWeight += p.weight
 	}
 	for i, p := range ownPrograms {
+		p.flags = flags
 		if err := builder.build(ctx, p, i+1, len(ownPrograms)); err != nil {
 			return err
 		}

@@ -18,7 +18,7 @@ type program struct {
 	weight float64
 	// asset: a KUBEBUILDER_ASSETS directory usually contains the program.
 	asset bool
-	// version and ldflags are set by findStale.
+	// version and flags are set by findStale, or by runOwn.
 	version, flags string
 	// incremental builds replace the file directly, so that the go command skips them if nothing has changed.
 	incremental bool
@@ -54,9 +54,21 @@ var ownPrograms = []program{
 	{name: "drover-manager", pkg: "./cmd/manager", incremental: true, weight: 20},
 	{name: "drover-autoscaler", pkg: "./cmd/autoscaler", incremental: true, weight: 20},
 	{name: "drover-coordinator", pkg: "./cmd/coordinator", incremental: true, weight: 10},
+	{name: "drover-certificates", pkg: "./cmd/certificates", incremental: true, weight: 5},
 	{name: "kubectl-drover", pkg: "./cmd/kubectl-drover", incremental: true, weight: 10},
 	{name: "parentchild", pkg: "./examples/parentchild", incremental: true, weight: 5},
 	{name: "playground", pkg: "./cmd/playground", incremental: true, weight: 20},
+}
+
+// ownFlags returns the linker flags that set the version and the commit of Drover's programs.
+func ownFlags(ctx context.Context) (string, error) {
+	cmd := exec.CommandContext(ctx, "hack/ldflags.sh")
+	cmd.Stderr = os.Stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("running hack/ldflags.sh: %w", err)
+	}
+	return strings.TrimSpace(string(out)), nil
 }
 
 // stampKubernetes returns the variables for all programs: Kubernetes' client library sends its version in the user agent.

@@ -18,11 +18,15 @@ import (
 	"k8s.io/klog/v2/textlogger"
 	ctrl "sigs.k8s.io/controller-runtime"
 	ctrlconfig "sigs.k8s.io/controller-runtime/pkg/config"
+	ctrlmetrics "sigs.k8s.io/controller-runtime/pkg/metrics"
 	"sigs.k8s.io/controller-runtime/pkg/metrics/filters"
 	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/internal/version"
 )
+
+func init() { ctrlmetrics.Registry.MustRegister(version.Metric()) }
 
 // ShutdownGrace is how long reconciles may continue after a signal.
 const ShutdownGrace = 10 * time.Second
@@ -74,6 +78,7 @@ func Command[C configv1alpha1.Configuration](
 	cmd.Flags().StringVar(&kubeconfig, "kubeconfig", "", "kubeconfig file; empty: the pod's service account")
 	cmd.Flags().IntVarP(&verbosity, "verbosity", "v", 0, "log level; 1 adds "+verbose)
 	_ = cmd.MarkFlagRequired("config")
+	version.AddFlag(cmd)
 	return cmd
 }
 

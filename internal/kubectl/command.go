@@ -18,6 +18,8 @@ import (
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	"github.com/drover-sh/drover/internal/version"
 )
 
 // command has the common parts of the plugin's commands.
@@ -55,6 +57,7 @@ func newCommand(flags *genericclioptions.ConfigFlags, cluster cluster, clock clo
 	flags.Namespace = namespace
 	root.PersistentFlags().StringVarP(&c.output, "output", "o", "", "json or yaml; empty: text")
 	_ = root.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp))
+	version.AddFlag(root)
 	root.AddCommand(c.plan(), pricesCommand(), c.why(), c.status())
 	return root
 }

@@ -25,6 +25,7 @@ import (
 	_ "github.com/drover-sh/drover/controllers/sharded"
 	"github.com/drover-sh/drover/controllers/watchgroup"
 	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/version"
 )
 
 const root = "../../"
@@ -81,6 +82,7 @@ func run(t *testing.T, stdin []byte, name string, args ...string) []byte {
 func registered(t *testing.T) map[string][]string {
 	t.Helper()
 	registry := prometheus.NewRegistry()
+	registry.MustRegister(version.Metric())
 	autoscaler.NewRunner(nil, autoscaler.NewStore(memblob.OpenBucket(nil)), nil, nil, logr.Discard(), registry)
 	if _, err := rollup.NewMetrics(registry); err != nil {
 		t.Fatal(err)

@@ -167,3 +167,16 @@ func TestPushedImageHasBothArchitectures(t *testing.T) {
 		}
 	}
 }
+
+func TestTheTagIsTheVersionUnlessItIsLatest(t *testing.T) {
+	t.Chdir("../../..")
+	for tag, isVersion := range map[string]bool{"v2": true, latest: false} {
+		flags, err := linkerFlags(t.Context(), tag)
+		if err != nil || strings.Contains(flags, ".linkedVersion="+tag+" ") != isVersion {
+			t.Errorf("tag %s: flags %q, %v", tag, flags, err)
+		}
+	}
+	if _, err := linkerFlags(t.Context(), "v 2"); err == nil || !strings.Contains(err.Error(), `"v 2"`) {
+		t.Errorf("a tag with a space: error %v, want one with the tag", err)
+	}
+}

@@ -22,6 +22,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 )
 
+const latest = "latest"
+
 var (
 	programs      = []string{"scheduler", "manager", "autoscaler", "coordinator", "certificates"}
 	architectures = []string{"amd64", "arm64"}
@@ -30,7 +32,7 @@ var (
 func main() {
 	dir := flag.String("dir", filepath.Join("out", "images"), "directory of the archives and the SBOMs")
 	push := flag.String("push", "", "registry and path to push the images to; empty: do not push")
-	tag := flag.String("tag", "latest", "tag of the images")
+	tag := flag.String("tag", latest, "tag of the images; except for latest, also the version that the programs print")
 	arch := flag.String("arch", strings.Join(architectures, ","), "architectures of the images")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
@@ -42,13 +44,17 @@ func main() {
 }
 
 func run(ctx context.Context, dir, push, tag string, architectures []string, out io.Writer) error {
+	ldflags, err := linkerFlags(ctx, tag)
+	if err != nil {
+		return err
+	}
 	byProgram := map[string][]v1.Image{}
 	for _, arch := range architectures {
 		var images []tagged
 		for _, program := range programs {
 			binary := filepath.Join(dir, arch, "drover-"+program)
 			fmt.Fprintln(out, binary)
-			if err := build(ctx, "./cmd/"+program, binary, arch); err != nil {
+			if err := build(ctx, "./cmd/"+program, binary, arch, ldflags); err != nil {
 				return err
 			}
 			image, sbom, err := imageOf(binary, arch)
@@ -97,9 +103,26 @@ func pushImages(ctx context.Context, to string, images []v1.Image) (string, erro
 	return fmt.Sprintf("%s@%s", tag, digest), err
 }
 
-// build builds a static program that does not depend on where it is built.
-func build(ctx context.Context, pkg, path, arch string) error {
-	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-ldflags=-s -w", "-o", path, pkg)
+// linkerFlags returns the flags that remove symbol tables, and set the commit and the version. The version is the tag of the
+// images, unless that is latest.
+func linkerFlags(ctx context.Context, tag string) (string, error) {
+	if tag == latest {
+		tag = ""
+	}
+	cmd := exec.CommandContext(ctx, "hack/ldflags.sh", tag)
+	var stderr strings.Builder
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("running hack/ldflags.sh for -tag: %w\n%s", err, stderr.String())
+	}
+	return "-s -w " + strings.TrimSpace(string(out)), nil
+}
+
+// build builds a static program that does not depend on where it is built. The compiler's flags are those of the Makefile, so
+// that both use the same build cache.
+func build(ctx context.Context, pkg, path, arch, ldflags string) error {
+	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-gcflags=all=-dwarf=false", "-ldflags="+ldflags, "-o", path, pkg)
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS=linux", "GOARCH="+arch, "GOAMD64=v1", "GOARM64=v8.0", "GOFLAGS=")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("building %s for %s: %w\n%s", pkg, arch, err, out)

@@ -1,0 +1,45 @@
+package docs
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"testing"
+)
+
+// TestEveryProgramPrintsItsVersion runs the programs that `make binaries` has built.
+func TestEveryProgramPrintsItsVersion(t *testing.T) {
+	root, _ := pagesOf(t)
+	page, err := os.ReadFile(filepath.Join(root, "docs/versions.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	kubernetes := regexp.MustCompile(`\| Kubernetes \| ([\d.]+) \|`).FindSubmatch(page)
+	if kubernetes == nil {
+		t.Fatal("docs/versions.md has no version of Kubernetes")
+	}
+	commit := `[0-9a-f]{40,}(-dirty)?`
+	if _, err := os.Stat(filepath.Join(root, ".git")); err != nil {
+		commit = "unknown"
+	}
+	want := regexp.MustCompile(`^[a-z -]+ version (devel|v\S+), commit ` + commit + `, Kubernetes v` + regexp.QuoteMeta(string(kubernetes[1])) + `\n$`)
+
+	commands, err := os.ReadDir(filepath.Join(root, "cmd"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	names := []string{"parentchild"}
+	for _, command := range commands {
+		names = append(names, command.Name())
+	}
+	for _, name := range names {
+		path := filepath.Join(root, "bin", "drover-"+name)
+		if _, err := os.Stat(path); err != nil {
+			path = filepath.Join(root, "bin", name)
+		}
+		if out, err := exec.CommandContext(t.Context(), path, "--version").Output(); err != nil || !want.Match(out) {
+			t.Errorf("%s --version: %q, %v, want %s; run `make binaries`", path, out, err, want)
+		}
+	}
+}
