@@ -196,13 +196,15 @@ func (n Need) Fits(other *Need) bool { return true }
 
 func TestOnlyANewReleaseAcceptsACommittedBreak(t *testing.T) {
 	r := newRepository(t)
-	r.apply(edit{groups, "gone:", "went:"})
+	r.apply(edit{manager, `"config"`, `"config-file"`})
 	commit := r.commit()
-	if text, passed := r.gate("CRD"); passed {
-		t.Errorf("before the release: %s", text)
+	for _, cache := range []string{"empty", "filled"} {
+		if text, passed := r.gate("flag"); passed || !strings.Contains(text, "--config: removed") {
+			t.Errorf("before the release, with the cache %s: %s", cache, text)
+		}
 	}
 	r.write(releasedFile, commit)
-	if text, passed := r.gate("CRD"); !passed {
+	if text, passed := r.gate("flag"); !passed {
 		t.Errorf("after the release: %s", text)
 	}
 }

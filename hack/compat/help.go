@@ -7,21 +7,23 @@ import (
 
 // help is what --help says about a command, with cobra or with the package flag.
 type help struct {
-	flags       map[string]option // by name, with two dashes
-	subcommands []string
-	aliases     []string
+	Flags   map[string]option // by name, with two dashes
+	Aliases []string
+	// The text has only the names of the subcommands, and does not say which flags are required: command.describe adds both.
+	Subcommands map[string]help
+	Required    []string
 }
 
 // option is a flag.
 type option struct {
-	short string // with its dash
-	kind  string // empty for bool
-	value string // the default; empty for the zero value
+	Short string // with its dash
+	Kind  string // empty for bool
+	Value string // the default; empty for the zero value
 }
 
 // isCobra tells whether the help is that of cobra, which lists its own flag --help.
 func (h help) isCobra() bool {
-	_, ok := h.flags["--help"]
+	_, ok := h.Flags["--help"]
 	return ok
 }
 
@@ -33,7 +35,7 @@ var (
 )
 
 func parseHelp(text string) help {
-	h := help{flags: map[string]option{}}
+	h := help{Flags: map[string]option{}, Subcommands: map[string]help{}}
 	pattern, section, flag := cobraFlag, "", ""
 	if strings.HasPrefix(text, "Usage of ") {
 		pattern, section = standardFlag, "flags:"
@@ -49,17 +51,17 @@ func parseHelp(text string) help {
 		case strings.HasSuffix(section, "flags:"):
 			if m := pattern.FindStringSubmatch(line); m != nil {
 				flag = "--" + m[2]
-				h.flags[flag] = option{short: m[1], kind: m[3]}
+				h.Flags[flag] = option{Short: m[1], Kind: m[3]}
 			}
 			// The default ends the description, which can have several lines.
 			if m := defaultValue.FindStringSubmatch(line); m != nil && flag != "" {
-				h.flags[flag] = option{short: h.flags[flag].short, kind: h.flags[flag].kind, value: m[1]}
+				h.Flags[flag] = option{Short: h.Flags[flag].Short, Kind: h.Flags[flag].Kind, Value: m[1]}
 			}
 		case section == "aliases:":
-			h.aliases = strings.Split(strings.TrimSpace(line), ", ")
+			h.Aliases = strings.Split(strings.TrimSpace(line), ", ")
 		case strings.HasSuffix(section, "commands:") && strings.HasPrefix(line, "  "):
 			if name := strings.Fields(line)[0]; name != "help" && name != "completion" {
-				h.subcommands = append(h.subcommands, name)
+				h.Subcommands[name] = help{}
 			}
 		}
 	}

@@ -73,7 +73,7 @@ func run(root string, checks []check, out io.Writer) error {
 	if err := extract(root, commit, dir); err != nil {
 		return err
 	}
-	released, current := newTree(dir, filepath.Join(root, "bin/compat/released")), newTree(root, filepath.Join(root, "bin/compat/current"))
+	released, current := newTree(dir, commit), newTree(root, "")
 
 	var errs []error
 	broken := 0

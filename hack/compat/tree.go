@@ -18,14 +18,14 @@ const modulePath = "github.com/drover-sh/drover"
 
 // tree is one version of the repository.
 type tree struct {
-	dir string
-	bin string // for its programs
+	dir    string
+	commit string // empty for the work tree
 	// load reads the Go packages once.
 	load func() (map[string]*packages.Package, error)
 }
 
-func newTree(dir, bin string) *tree {
-	return &tree{dir: dir, bin: bin, load: sync.OnceValues(func() (map[string]*packages.Package, error) { return load(dir) })}
+func newTree(dir, commit string) *tree {
+	return &tree{dir: dir, commit: commit, load: sync.OnceValues(func() (map[string]*packages.Package, error) { return load(dir) })}
 }
 
 // packages returns the packages of the root module, by their path in it.
