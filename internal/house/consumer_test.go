@@ -14,9 +14,6 @@ import (
 	"golang.org/x/mod/zip"
 )
 
-// consumed are packages that other modules import.
-var consumed = []string{"api/fleet/v1alpha1", "api/rpc/fleet/v1alpha1", "capacity", "autoscaler/provider/grpc", "transport", "controllers/sharded"}
-
 func TestGoModHasNoReplace(t *testing.T) {
 	path := filepath.Join(repositoryRoot(t), "go.mod")
 	data, err := os.ReadFile(path)
@@ -33,6 +30,7 @@ func TestGoModHasNoReplace(t *testing.T) {
 }
 
 // TestConsumerModuleBuilds publishes this work tree to a module proxy in a directory, and builds another module that requires it with `go get`.
+// That module, testdata/consumer, calls what a user's own controller, provider, scheduler and queue call.
 func TestConsumerModuleBuilds(t *testing.T) {
 	root := repositoryRoot(t)
 	// The module cache never replaces a version, so each run has its own version, and removes it at the end.
@@ -42,12 +40,13 @@ func TestConsumerModuleBuilds(t *testing.T) {
 	publish(t, root, proxy, version)
 
 	dir := t.TempDir()
-	var imports strings.Builder
-	for _, p := range consumed {
-		fmt.Fprintf(&imports, "\t_ %q\n", modulePath+"/"+p)
+	add := func(name string) {
+		if err := os.CopyFS(filepath.Join(dir, name), os.DirFS(filepath.Join("testdata/consumer", name))); err != nil {
+			t.Fatal(err)
+		}
 	}
 	write(t, filepath.Join(dir, "go.mod"), "module example.test/consumer\n\ngo 1.26.0\n")
-	write(t, filepath.Join(dir, "main.go"), "package main\n\nimport (\n"+imports.String()+")\n\nfunc main() {}\n")
+	add("library")
 
 	upstream := strings.TrimSpace(string(run(t, root, nil, "go", "env", "GOPROXY")))
 	env := []string{
@@ -58,7 +57,6 @@ func TestConsumerModuleBuilds(t *testing.T) {
 	}
 	run(t, dir, env, "go", "get", modulePath+"@"+version)
 	run(t, dir, env, "go", "mod", "tidy", "-e")
-	run(t, dir, env, "go", "build", "./...")
 
 	data, err := os.ReadFile(filepath.Join(dir, "go.mod"))
 	if err != nil {
@@ -69,13 +67,18 @@ func TestConsumerModuleBuilds(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got, limit := len(f.Require), 80; got > limit {
-		t.Errorf("a consumer of %v requires %d modules, want at most %d:\n%s", consumed, got, limit, data)
+		t.Errorf("testdata/consumer/library requires %d modules, want at most %d:\n%s", got, limit, data)
 	}
 	for _, r := range f.Require {
 		if want := requiredVersion(t, "k8s.io/api"); r.Mod.Path == "k8s.io/api" && r.Mod.Version != want {
 			t.Errorf("a consumer resolves k8s.io/api to %s, want %s", r.Mod.Version, want)
 		}
 	}
+
+	// The scheduler and the queue need more modules, which the build adds. Drover's packages are new to the build cache in each run, and
+	// compile faster without optimizations and debug information.
+	add("others")
+	run(t, dir, env, "go", "build", "-gcflags="+modulePath+"/...=-N -l -dwarf=false", "./...")
 }
 
 // requiredVersion returns the version of a module in go.mod.
