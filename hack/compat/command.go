@@ -51,6 +51,7 @@ func (c command) ask(args ...string) (string, error) {
 	defer cancel()
 	cmd := exec.CommandContext(ctx, c[0], c.with(args...)[1:]...)
 	cmd.Dir = os.TempDir()
+	cmd.Env = []string{"HOME=/home/user", "GOMAXPROCS=1"} // some defaults depend on these
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		err = fmt.Errorf("%s: %w: %s", strings.Join(c.with(args...), " "), err, out)
