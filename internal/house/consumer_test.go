@@ -75,9 +75,10 @@ func TestConsumerModuleBuilds(t *testing.T) {
 		}
 	}
 
-	// The scheduler and the queue need more modules, which the build adds. Drover's packages are new to the build cache in each run, and
-	// compile faster without optimizations and debug information.
-	add("others")
+	// The version is part of the keys of the build cache. With a constant one for the downloaded files, only changed packages are compiled.
+	downloaded := strings.TrimSpace(string(run(t, dir, env, "go", "list", "-m", "-f", "{{.Dir}}", modulePath)))
+	run(t, dir, env, "go", "mod", "edit", "-require", modulePath+"@v0.0.1", "-replace", modulePath+"="+downloaded)
+	add("others") // the build adds the modules that the scheduler and the queue need
 	run(t, dir, env, "go", "build", "-gcflags="+modulePath+"/...=-N -l -dwarf=false", "./...")
 }
 
