@@ -29,7 +29,7 @@ control-plane: ## Build etcd, the API server and the rest of the control plane (
 	@$(GO) run ./hack/controlplane
 
 .PHONY: binaries
-binaries: ## Build the scheduler, the manager, the autoscaler, the coordinator, the sample controller, kubectl drover and the playground into bin/
+binaries: ## Build Drover's programs, the sample controller and the playground into bin/
 	@$(GO) run ./hack/controlplane -own
 
 # Tests are in tiers, and each test is in one. Each tier builds the programs that it needs.
@@ -56,18 +56,20 @@ CLUSTER := control-plane binaries helm $(TOOLS)/gotestsum
 .PHONY: programs
 programs: $(CLUSTER) promtool objectstore machines ## Build all programs that tests need
 
-.PHONY: test vet test-packages test-story
+.PHONY: test vet test-packages test-story test-images
 test: programs ## Vet, tests of all packages, scenarios, docs, and one story from end to end
-	@$(MAKE) --no-print-directory -k -j 2 $(addprefix -o ,$(CLUSTER) programs) test-packages test-story
+	@$(MAKE) --no-print-directory -k -j 2 $(addprefix -o ,$(CLUSTER) programs) test-packages test-story test-images
 vet:
 	$(GO) vet ./...
 	$(GO) -C hack/tools vet ./images
+	$(GO) -C hack/compat vet .
 	$(GO) -C test/adoption vet .
 test-packages: programs
 	@$(GOTEST) -p 3 -timeout 20m $(PACKAGES)
 test-story: $(CLUSTER) vet
 	@$(GOTEST) -run '$(STORY)' ./test/integration
-	@cd hack/tools && $(subst $@.json,images.json,$(GOTEST)) ./images
+test-images: $(TOOLS)/gotestsum
+	@cd hack/tools && $(GOTEST) ./images
 
 # The suites of test-e2e, the longest first. Each has its own control planes. They mostly wait, so JOBS of them run at a time.
 SUITES := suite-kueue suite-playground suite-stories suite-chaos suite-rest suite-adoption suite-replicas
@@ -136,13 +138,17 @@ $(BIN)/machines/%: hack/machines/go.mod hack/machines/go.sum $(wildcard hack/mac
 .PHONY: lint
 lint: $(TOOLS)/golangci-lint ## golangci-lint
 	$(TOOLS)/golangci-lint run ./...
+	cd hack/compat && $(TOOLS)/golangci-lint run ./...
+	cd hack/tools && $(TOOLS)/golangci-lint run ./images
+	cd test/adoption && $(TOOLS)/golangci-lint run ./...
 
 .PHONY: vuln
 vuln: $(TOOLS)/govulncheck ## Check for known vulnerabilities; requires access to the vulnerability database
 	$(TOOLS)/govulncheck ./...
 
 .PHONY: verify
-verify: tools ## Fail when generated files, go.mod or formatting are stale
+verify: tools $(TOOLS)/gotestsum ## Fail if generated files, go.mod or formatting are stale, or if a change breaks the released API
+	@cd hack/compat && $(GOTEST) .
 	hack/verify.sh
 
 .PHONY: generate

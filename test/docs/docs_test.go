@@ -192,14 +192,12 @@ func check(t *testing.T, root, makefile, built string, args []string) error {
 		return nil // filesExist has checked the packages
 	case strings.HasPrefix(program, "bin/control-plane/"), strings.HasPrefix(program, "bin/tools/"):
 		return nil
-	default: // bin/playground is ./cmd/playground, bin/parentchild ./examples/parentchild
-		name := strings.TrimPrefix(program, "bin/")
-		for _, dir := range []string{"./cmd/", "./examples/"} {
-			if _, err := os.Stat(filepath.Join(root, dir, name)); err == nil {
-				return help(build(t, root, built, dir+name), args[1:])
-			}
+	default:
+		path, err := controlplane.Program(strings.TrimPrefix(program, "bin/"))
+		if err != nil {
+			return err
 		}
-		return fmt.Errorf("program %s has no source", program)
+		return help(path, args[1:])
 	}
 }
 

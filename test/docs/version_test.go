@@ -1,11 +1,14 @@
 package docs
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"testing"
+
+	"github.com/drover-sh/drover/internal/controlplane"
 )
 
 // TestEveryProgramPrintsItsVersion runs the programs that `make binaries` has built.
@@ -34,12 +37,15 @@ func TestEveryProgramPrintsItsVersion(t *testing.T) {
 		names = append(names, command.Name())
 	}
 	for _, name := range names {
-		path := filepath.Join(root, "bin", "drover-"+name)
-		if _, err := os.Stat(path); err != nil {
-			path = filepath.Join(root, "bin", name)
+		path, err := controlplane.Program("drover-" + name)
+		if errors.Is(err, os.ErrNotExist) {
+			path, err = controlplane.Program(name)
+		}
+		if err != nil {
+			t.Fatal(err)
 		}
 		if out, err := exec.CommandContext(t.Context(), path, "--version").Output(); err != nil || !want.Match(out) {
-			t.Errorf("%s --version: %q, %v, want %s; run `make binaries`", path, out, err, want)
+			t.Errorf("%s --version: %q, %v, want %s", path, out, err, want)
 		}
 	}
 }

@@ -172,9 +172,12 @@ func deploy(ctx context.Context) error {
 	if err := installChart(ctx); err != nil {
 		return err
 	}
-	certs := exec.CommandContext(ctx, "go", "run", "./cmd/certificates", "files", "--dir", certDir(),
+	program, err := controlplane.Program("drover-certificates")
+	if err != nil {
+		return err
+	}
+	certs := exec.CommandContext(ctx, program, "files", "--dir", certDir(),
 		"--cluster", ownCluster, "--cluster", otherCluster, "--host", "127.0.0.1")
-	certs.Dir = env.root
 	if out, err := certs.CombinedOutput(); err != nil {
 		return fmt.Errorf("making certificates: %w\n%s", err, out)
 	}

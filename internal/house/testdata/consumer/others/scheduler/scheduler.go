@@ -23,5 +23,6 @@ func Plugins(configFile func() string) runtime.Registry {
 
 // PlainPlugins do not know the configuration file.
 var PlainPlugins = runtime.Registry{
-	vnaffinity.Name: vnaffinity.New,
+	capacityrequest.Name: capacityrequest.New,
+	vnaffinity.Name:      vnaffinity.New,
 }
