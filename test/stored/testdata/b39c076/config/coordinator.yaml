@@ -1,0 +1,12 @@
+apiVersion: config.drover.sh/v1alpha1
+kind: CoordinatorConfiguration
+webhook:
+  bindAddress: ":9443"
+  certFile: /etc/drover-tls/tls.crt
+  keyFile: /etc/drover-tls/tls.key
+  # Leave this out where somebody else writes the caBundle, such as cert-manager.
+  caFile: /etc/drover-tls/ca.crt
+backfill:
+  qps: 100
+metricsBindAddress: ":8443"
+healthProbeBindAddress: ":8081"
