@@ -16,7 +16,8 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-// recordVersion is increased when earlier versions could misread a Record.
+// recordVersion is increased with every change of the stored form of a Record. Record.UnmarshalJSON converts the earlier forms, and
+// test/stored has a fixture of each.
 const recordVersion = 1
 
 // Record is the stored state of a cluster besides its roll-up.
@@ -31,6 +32,9 @@ type Record struct {
 	Setbacks []setback       `json:"setbacks,omitempty"`
 	// Former are the replaced sessions. Their roll-ups are ignored.
 	Former []string `json:"former,omitempty"`
+
+	// flat is set if the record was read from the flat form.
+	flat *flatRecord
 }
 
 type shapeRecord struct {
@@ -101,9 +105,6 @@ func decodeRecord(cluster string, data []byte) (*Record, error) {
 	var r Record
 	if err := json.Unmarshal(data, &r); err != nil {
 		return nil, err
-	}
-	if r.Version != recordVersion {
-		return nil, fmt.Errorf("version: %d: this program reads version %d", r.Version, recordVersion)
 	}
 	if r.Cluster != cluster {
 		return nil, fmt.Errorf("cluster: %q: must be %q", r.Cluster, cluster)
@@ -178,6 +179,9 @@ func (e *Engine) Restore(now time.Time, saved Saved) {
 				break
 			}
 			e.restoreMachine(now, c, record.Shapes[stored.Shape], stored)
+		}
+		if record.flat != nil {
+			e.restoreFlat(now, c, record.flat)
 		}
 		e.dropClaims(now, c)
 		e.wake(now, c)

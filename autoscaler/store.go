@@ -21,6 +21,7 @@ import (
 	"k8s.io/utils/clock"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity/wire"
 	"github.com/drover-sh/drover/internal/objects"
 	"github.com/drover-sh/drover/queue"
 )
@@ -328,7 +329,19 @@ func decodeRollUp(cluster string, data []byte) (*RollUp, error) {
 	if r, err := RollUpFromProto(&message); err == nil {
 		return r, nil
 	}
-	// It was stored by a version with higher limits. Nothing is reclaimed from the cluster before its next roll-up.
+	// It was stored by a version with higher limits. The machines of the valid needs keep their plans, and nothing is reclaimed from the
+	// cluster before its next roll-up.
+	message.Needs = slices.DeleteFunc(message.Needs, func(n *fleetpb.CapacityNeed) bool {
+		_, err := wire.NeedFromProto(n)
+		return err != nil
+	})
+	message.Daemons = slices.DeleteFunc(message.Daemons, func(d *fleetpb.DaemonOverhead) bool {
+		_, err := wire.DaemonFromProto(d)
+		return err != nil
+	})
+	if r, err := RollUpFromProto(&message); err == nil {
+		return r, nil
+	}
 	message.Needs, message.Daemons, message.Quotas = nil, nil, nil
 	return RollUpFromProto(&message)
 }

@@ -1,0 +1,265 @@
+package autoscaler
+
+import (
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+// fixtures has the state that each release has written. Its README says how.
+const fixtures = "../test/stored/testdata"
+
+// releaseOfVersion names the fixture with every field for each version of the record.
+var releaseOfVersion = map[int]string{1: "afa68fa"}
+
+// onEveryState runs a test for the states of the releases that match a pattern. Each state is read from a directory and from a bucket,
+// wherever it was written.
+func onEveryState(t *testing.T, releases string, test func(t *testing.T, w *world)) {
+	dirs, err := filepath.Glob(filepath.Join(fixtures, releases, "state", "*"))
+	if err != nil || len(dirs) < 2 {
+		t.Fatalf("states %v: %v", dirs, err)
+	}
+	for _, dir := range dirs {
+		for name, address := range map[string]string{"directory": "file://" + t.TempDir(), "bucket": "mem://"} {
+			t.Run(strings.TrimPrefix(dir, fixtures+"/")+" in a "+name, func(t *testing.T) { test(t, resume(t, storeWith(t, address, dir))) })
+		}
+	}
+}
+
+// storeWith returns a store with the files of a directory.
+func storeWith(t *testing.T, address, dir string) *BlobStore {
+	t.Helper()
+	store, err := OpenStore(t.Context(), address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = store.Close() })
+	files := os.DirFS(dir)
+	if err := fs.WalkDir(files, ".", func(key string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		data, err := fs.ReadFile(files, key)
+		if err != nil {
+			return err
+		}
+		return store.bucket.Lossy().Write(t.Context(), key, data)
+	}); err != nil {
+		t.Fatal(err)
+	}
+	return store
+}
+
+// resume starts an autoscaler with a store, and gives the cloud and the clusters the machines and pods that the store describes.
+func resume(t *testing.T, store *BlobStore) *world {
+	t.Helper()
+	w := newWorld(t, testPolicy(), small(100))
+	w.store, w.ids = store, 1000
+	w.clock.Step(10 * time.Minute)
+	w.start()
+	for id, c := range w.runner.engine.clusters {
+		if c.corrupt != nil {
+			t.Fatal(c.corrupt)
+		}
+		o := w.operator(id)
+		o.needs, o.sequence = slices.Clone(c.rollUp.Needs), c.rollUp.Sequence
+		for _, m := range c.machines {
+			if m.State != Active && m.State != Reclaiming {
+				continue
+			}
+			if err := w.cloud.Provider().Launch(t.Context(), m.Request); err != nil {
+				t.Fatal(err)
+			}
+			o.nodes[m.ID] = true
+			if m.State == Reclaiming {
+				o.drain[m.ID] = m.Reclaim
+			}
+		}
+	}
+	w.cloud.Tick()
+	return w
+}
+
+func (w *world) allotments(cluster string) map[string]plan.Allotment {
+	out := map[string]plan.Allotment{}
+	for id, m := range w.runner.engine.clusters[cluster].machines {
+		out[id] = m.Allotment
+	}
+	return out
+}
+
+func (w *world) machineIDs(cluster string) []string {
+	return slices.Sorted(maps.Keys(w.allotments(cluster)))
+}
+
+func TestMachinesOfEveryReleaseKeepTheirPlans(t *testing.T) {
+	onEveryState(t, "*", func(t *testing.T, w *world) {
+		want := map[string]plan.Allotment{}
+		for _, id := range w.machineIDs("steady") {
+			want[id] = plan.Allotment{Pods: map[string]int32{cpuNeed(12, 0).ID: 1, cpuNeed(2, 0).ID: 2}}
+		}
+		check := func(when string) {
+			t.Helper()
+			w.want("steady", states{Active: 18})
+			if diff := cmp.Diff(want, w.allotments("steady")); diff != "" {
+				t.Errorf("plans %s (-want +got):\n%s", when, diff)
+			}
+		}
+		check("as they are loaded")
+		w.advance(2 * time.Minute)
+		check("two minutes later")
+		if drains := len(w.operator("steady").drainedAt); drains > 0 {
+			t.Errorf("%d machines were drained", drains)
+		}
+		if err := w.store.SaveRecord(t.Context(), w.runner.engine.clusters["steady"].record()); err != nil {
+			t.Fatal(err)
+		}
+		w.start()
+		check("after a save and a restart")
+	})
+}
+
+func TestWorkInProgressOfEveryReleaseIsFinished(t *testing.T) {
+	onEveryState(t, "*", func(t *testing.T, w *world) {
+		w.want("draining", states{Active: 3, Reclaiming: 1})
+		w.want("failed", states{Failed: 1})
+		w.want("launching 1%", states{Requested: 3})
+		w.want("refused", states{Requested: 1})
+		before := map[string][]string{}
+		for _, cluster := range []string{"draining", "launching 1%", "refused"} {
+			before[cluster] = w.machineIDs(cluster)
+		}
+		before["draining"] = slices.DeleteFunc(before["draining"], func(id string) bool { return w.operator("draining").drain[id] != "" })
+		w.advance(2 * time.Minute)
+		for cluster, ids := range before {
+			w.want(cluster, states{Active: len(ids)})
+			if got := w.machineIDs(cluster); !slices.Equal(got, ids) {
+				t.Errorf("cluster %s has %v, want %v", cluster, got, ids)
+			}
+		}
+		if got := w.states("failed")[Active]; got != 1 {
+			t.Errorf("%d machines replace the failed one", got)
+		}
+	})
+}
+
+// Release b39c076 kept what it had learned about pending pods in the allotments.
+func TestMarksOfFlatAllotmentsAreConverted(t *testing.T) {
+	onEveryState(t, "b39c076", func(t *testing.T, w *world) {
+		tight, stuck := cpuNeed(4, 0).ID, cpuNeed(12, 0).ID
+		ids := w.machineIDs("tight")
+		if diff := cmp.Diff(map[string]plan.Allotment{
+			ids[0]: {Pods: map[string]int32{tight: 3}, Full: []string{tight}},
+			ids[1]: {Pods: map[string]int32{tight: 1}},
+		}, w.allotments("tight")); diff != "" {
+			t.Errorf("plans (-want +got):\n%s", diff)
+		}
+		for _, when := range []string{"as they are loaded", "after a restart"} {
+			for cluster, want := range map[string]plan.Setback{"tight": {Need: tight}, "stuck": {Need: stuck, Closed: true}} {
+				if got := w.runner.engine.clusters[cluster].setbacks(w.clock.Now()); !slices.Equal(got, []plan.Setback{want}) {
+					t.Errorf("%s, cluster %s has the setbacks %+v, want %+v", when, cluster, got, want)
+				}
+			}
+			w.decide()
+			w.start()
+		}
+	})
+}
+
+func TestARecordThatCannotBeReadWholeIsRefused(t *testing.T) {
+	const machine = `{"version":1,"cluster":"east","shapes":[{}],"machines":[{"id":"m","state":"Active","allotment":%s}]}`
+	for _, test := range []struct {
+		name, record string
+		want         []string
+	}{
+		{"later version", `{"version":2,"cluster":"east","machines":{"m":{}}}`, []string{"version: 2", "reads version 1"}},
+		{"no version", `{"cluster":"east"}`, []string{"version: 0"}},
+		{"unknown field", `{"version":1,"cluster":"east","grants":[{"until":1}]}`, []string{"grants[0].until"}},
+		{"both forms", fmt.Sprintf(machine, `{"pods":{"a":1},"b":2}`), []string{"machines[0].allotment", `"b":2`}},
+		{"unknown field of an allotment", fmt.Sprintf(machine, `{"pods":{},"held":[]}`), []string{"machines[0].allotment", "held"}},
+		{"unknown mark", fmt.Sprintf(machine, `{"a":1,"a/empty":1}`), []string{"machines[0].allotment", `key "a/empty"`}},
+		{"no number", fmt.Sprintf(machine, `{"a":"many"}`), []string{"machines[0].allotment", "many"}},
+	} {
+		_, err := decodeRecord("east", []byte(test.record))
+		for _, part := range test.want {
+			if err == nil || !strings.Contains(err.Error(), part) {
+				t.Errorf("%s: got the error %v, want one with %s", test.name, err, part)
+			}
+		}
+	}
+}
+
+// Release b39c076 had higher limits for a need.
+func TestAStoredNeedAboveTheLimitsCostsNoOtherNeedItsPlan(t *testing.T) {
+	r, err := decodeRollUp("east", []byte(`{"clusterId":"east","session":"s","needs":[
+		{"id":"long","count":1,"tolerations":[{"key":"k","value":"`+strings.Repeat("v", 100)+`"}]},
+		{"id":"valid","count":2,"resources":{"cpu":"1"}}]}`))
+	if err != nil || len(r.Needs) != 1 || r.Needs[0].ID != "valid" {
+		t.Errorf("got %+v, %v, want the valid need", r, err)
+	}
+}
+
+// The fixtures have a value in every field. So a field that is added is empty after decoding, and any other change shows in the encoding.
+func TestAChangeOfTheStoredFormNeedsANewVersion(t *testing.T) {
+	const todo = "raise recordVersion, convert the earlier versions when they are read, and add a fixture: see test/stored/README.md"
+	read := func(version int, name string, into any) []byte {
+		t.Helper()
+		data, err := os.ReadFile(filepath.Join(fixtures, releaseOfVersion[version], name))
+		if err == nil {
+			err = json.Unmarshal(data, into)
+		}
+		if err != nil {
+			t.Fatalf("%s of version %d: %v: %s", name, version, err, todo)
+		}
+		return data
+	}
+	for name, form := range map[string]reflect.Type{
+		"record.json": reflect.TypeFor[Record](), "share.json": reflect.TypeFor[Share](), "request.json": reflect.TypeFor[provider.Request](),
+	} {
+		for version := 1; version < recordVersion; version++ {
+			read(version, name, reflect.New(form).Interface())
+		}
+		value := reflect.New(form)
+		stored := read(recordVersion, name, value.Interface())
+		if written, err := json.Marshal(value.Interface()); err != nil || string(written) != string(stored) {
+			t.Errorf("%s: %s\nversion %d: %s\nwritten:   %s %v", name, todo, recordVersion, stored, written, err)
+		}
+		if added := emptyFields(form.Name(), value.Elem()); len(added) > 0 {
+			t.Errorf("%s: version %d has no %v: %s", name, recordVersion, added, todo)
+		}
+	}
+}
+
+// emptyFields returns the paths of the stored fields that have no value.
+func emptyFields(path string, v reflect.Value) (empty []string) {
+	switch t := v.Type(); {
+	case v.IsZero():
+		return []string{path}
+	case t.Kind() == reflect.Pointer:
+		return emptyFields(path, v.Elem())
+	case t.Kind() == reflect.Slice:
+		return emptyFields(path, v.Index(0))
+	case t.Kind() == reflect.Map:
+		return emptyFields(path, v.MapIndex(v.MapKeys()[0]))
+	case t.Kind() == reflect.Struct:
+		for i := range t.NumField() {
+			if f := t.Field(i); (f.IsExported() || f.Anonymous) && f.Tag.Get("json") != "-" {
+				empty = append(empty, emptyFields(path+"."+f.Name, v.Field(i))...)
+			}
+		}
+	}
+	return empty
+}
