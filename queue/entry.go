@@ -32,6 +32,9 @@ func (p Priority) String() string {
 	return strconv.Itoa(int(p))
 }
 
+// formVersion is increased with every change of the names or the content of the objects. test/stored has a fixture of each version.
+const formVersion = 1
+
 const (
 	duePrefix        = "due/"
 	queuedPrefix     = "queued/"
@@ -73,7 +76,9 @@ func (e entry) name() string {
 
 // parseEntry parses the name of an entry's object.
 func parseEntry(name string) (entry, error) {
-	wrong := func() (entry, error) { return entry{}, fmt.Errorf("object %q: not an entry of a queue", name) }
+	wrong := func() (entry, error) {
+		return entry{}, fmt.Errorf("object %q: not an entry of a queue of version %d", name, formVersion)
+	}
 	rank, rest, _ := strings.Cut(strings.TrimPrefix(name, duePrefix), "/")
 	if len(rest) <= len(timeLayout) {
 		return wrong()
