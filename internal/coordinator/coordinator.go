@@ -57,6 +57,11 @@ func build(restConfig *rest.Config, config *configv1alpha1.CoordinatorConfigurat
 		if err := checkFiles(config.Webhook); err != nil {
 			return nil, &component.ConfigError{Err: err}
 		}
+		if file := config.Webhook.CAFile; file != "" {
+			log.Info("The coordinator does not write webhook.caFile into the webhook's configuration: run the command when the authority or the "+
+				"resources of a WatchGroup change", "command",
+				"kubectl get watchgroups -A -o yaml | drover-coordinator webhook --ca-file "+file+" | kubectl apply -f -")
+		}
 	}
 	watches.Retry(restConfig)
 	o := component.Options(LeaseName, &config.ComponentConfig, Scheme(), log)

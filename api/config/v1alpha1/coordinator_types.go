@@ -25,6 +25,9 @@ type LabelWebhookConfig struct {
 	// /etc/drover-tls/tls.key.
 	CertFile string `json:"certFile,omitempty"`
 	KeyFile  string `json:"keyFile,omitempty"`
+	// CAFile is the authority of the certificate, in files of release b39c076. The coordinator may no longer write it into the
+	// MutatingWebhookConfiguration: it logs the command that does, and the condition LabelledLate of a WatchGroup says when that is needed.
+	CAFile string `json:"caFile,omitempty"`
 }
 
 // BackfillConfig configures the backfill, which labels objects that the webhook has not labelled.

@@ -30,7 +30,7 @@ type Configuration interface {
 }
 
 // Load reads the YAML file at path into c, sets defaults and validates it. Unknown fields, duplicate fields and a wrong apiVersion or kind
-// are errors, too. Errors name the file, the field and the value.
+// are errors, too. Errors name the file, the field and the value. Files of earlier releases are converted.
 func Load(path string, c Configuration) error {
 	data, err := os.ReadFile(path)
 	if err != nil {
@@ -54,20 +54,24 @@ func Decode(data []byte, c Configuration) error {
 	if want := c.Kind(); meta.Kind != want {
 		return field.Invalid(field.NewPath("kind"), meta.Kind, "must be "+want)
 	}
+	data, err := yaml.YAMLToJSONStrict(data)
+	if err != nil {
+		return err
+	}
+	data, from, err := convert(data, c)
+	if err != nil {
+		return err
+	}
 	if err := unmarshalStrict(data, c); err != nil {
 		return err
 	}
 	c.Default()
-	return c.Validate().ToAggregate()
+	return from.restore(c.Validate()).ToAggregate()
 }
 
 // unmarshalStrict refuses unknown and duplicate fields. Their names are case-sensitive, as in the API server.
 func unmarshalStrict(data []byte, c Configuration) error {
-	converted, err := yaml.YAMLToJSONStrict(data)
-	if err != nil {
-		return err
-	}
-	strict, err := json.UnmarshalStrict(converted, c)
+	strict, err := json.UnmarshalStrict(data, c)
 	if err != nil {
 		return err
 	}

@@ -116,7 +116,8 @@ func (t *ServerTLS) validate(path *field.Path) (errs field.ErrorList) {
 	return slices.Concat(
 		required(path.Child("certFile"), t.CertFile, "a server needs a certificate, or insecure: true"),
 		required(path.Child("keyFile"), t.KeyFile, "a server needs its certificate's key, or insecure: true"),
-		required(path.Child("clientCAFile"), t.ClientCAFile, "without client certificates any caller could act as any cluster"),
+		required(path.Child("clientCAFile"), t.ClientCAFile, "without client certificates any caller could act as any cluster: "+
+			"set it to the authority of the managers' certificates, and set autoscaler.tls.certFile and keyFile of each manager"),
 		check(path.Child("trustDomain"), t.TrustDomain, validation.IsDNS1123Subdomain))
 }
 
