@@ -5,8 +5,9 @@
 // It stores no state. After a restart it finds its machines in the annotations of the Nodes, and in the requests that the
 // autoscaler repeats.
 //
-// Each Node has the label fleet.lucy.sh/provisioned with the machine's ID. The provider never changes a Node without it, and
-// never sets the label fleet.lucy.sh/machine, which belongs to the manager.
+// Each Node has the label fleet.lucy.sh/provisioned with the machine's ID; Nodes of release b39c076 have
+// fleet.lucy.sh/kwok-machine instead. The provider never changes a Node without one of them, and never sets the label
+// fleet.lucy.sh/machine, which belongs to the manager.
 //
 // Start reading at Provider.
 package kwok

@@ -1,6 +1,7 @@
 package kwok
 
 import (
+	"cmp"
 	"maps"
 	"time"
 
@@ -16,6 +17,9 @@ const (
 	// labelType is the label of the nodes that kwok manages, if it selects nodes by label.
 	labelType, typeKWOK = "type", "kwok"
 
+	// labelEarlier has the machine's ID on Nodes of release b39c076, in place of LabelProvisioned.
+	labelEarlier = "fleet.lucy.sh/kwok-machine"
+
 	// annotationFake is the annotation of the nodes that kwok keeps Ready.
 	annotationFake = "kwok.x-k8s.io/node"
 	// Annotations with the request, for a restart.
@@ -29,6 +33,11 @@ const (
 func ProviderID(ref provider.Ref) string { return "kwok://" + ref.Cluster + "/" + ref.ID }
 
 func nodeName(ref provider.Ref) string { return ref.ID }
+
+// idOf returns the ID of a Node's machine; empty if the Node has none of the provider's labels.
+func idOf(n *corev1.Node) string {
+	return cmp.Or(n.Labels[labelEarlier], n.Labels[fleetv1alpha1.LabelProvisioned])
+}
 
 // node returns a machine's Node like a kubelet would register it: with its resources, and not Ready yet.
 func node(request provider.Request) *corev1.Node {
@@ -70,7 +79,7 @@ func requestOf(cluster string, n *corev1.Node) provider.Request {
 		requestedAt = n.CreationTimestamp.Time
 	}
 	return provider.Request{
-		Ref:      provider.Ref{ID: n.Labels[fleetv1alpha1.LabelProvisioned], Cluster: cluster},
+		Ref:      provider.Ref{ID: idOf(n), Cluster: cluster},
 		Offering: n.Annotations[annotationOffering], Domain: n.Annotations[annotationDomain],
 		Labels: n.Labels, Allocatable: capacity.ResourcesOf(n.Status.Allocatable), Taints: n.Spec.Taints,
 		RequestedAt: requestedAt, Template: n.Annotations[annotationTemplate],

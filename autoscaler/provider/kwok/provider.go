@@ -13,7 +13,6 @@ import (
 
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/informers"
 	"k8s.io/client-go/kubernetes"
@@ -22,7 +21,6 @@ import (
 	"k8s.io/utils/clock"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
-	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/autoscaler/provider/objects"
 )
@@ -147,13 +145,15 @@ func New(options Options) (*Provider, error) {
 		c.queue = workqueue.NewTypedRateLimitingQueueWithConfig(
 			workqueue.NewTypedItemExponentialFailureRateLimiter[provider.Ref](100*time.Millisecond, 30*time.Second),
 			workqueue.TypedRateLimitingQueueConfig[provider.Ref]{Name: "kwok-" + id, Clock: options.Clock})
-		c.factory = informers.NewSharedInformerFactoryWithOptions(client, 0,
-			informers.WithTweakListOptions(func(o *metav1.ListOptions) { o.LabelSelector = fleetv1alpha1.LabelProvisioned }),
-			informers.WithTransform(strip))
+		// The informer has no selector, as none matches the Nodes with either of the provider's two labels.
+		c.factory = informers.NewSharedInformerFactoryWithOptions(client, 0, informers.WithTransform(strip))
 		c.informer = c.factory.Core().V1().Nodes().Informer()
-		registration, err := c.informer.AddEventHandler(cache.ResourceEventHandlerFuncs{
-			AddFunc:    func(obj any) { p.nodeSeen(c, obj) },
-			DeleteFunc: func(obj any) { p.nodeGone(c, obj) },
+		registration, err := c.informer.AddEventHandler(cache.FilteringResourceEventHandler{
+			FilterFunc: func(obj any) bool { return ownNode(obj) != nil },
+			Handler: cache.ResourceEventHandlerFuncs{
+				AddFunc:    func(obj any) { p.nodeSeen(c, ownNode(obj)) },
+				DeleteFunc: func(obj any) { p.nodeGone(c, ownNode(obj)) },
+			},
 		})
 		if err != nil {
 			return nil, fmt.Errorf("watching the nodes of cluster %q: %w", id, err)
@@ -162,6 +162,17 @@ func New(options Options) (*Provider, error) {
 		p.clusters[id] = c
 	}
 	return p, nil
+}
+
+// ownNode returns the Node of an informer's event, or nil if the provider has not created it.
+func ownNode(obj any) *corev1.Node {
+	if stale, is := obj.(cache.DeletedFinalStateUnknown); is {
+		obj = stale.Obj
+	}
+	if n, is := obj.(*corev1.Node); is && n.Name == nodeName(provider.Ref{ID: idOf(n)}) {
+		return n
+	}
+	return nil
 }
 
 // strip removes what requestOf does not need.

@@ -12,9 +12,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
-	"k8s.io/client-go/tools/cache"
 
-	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
 )
 
@@ -156,9 +154,9 @@ func (p *Provider) register(ctx context.Context, c *cluster, m *machine, request
 
 // find reads a machine's Node from the API server; nil if there is none.
 func (c *cluster) find(ctx context.Context, ref provider.Ref) (*corev1.Node, error) {
-	list, err := c.client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: fleetv1alpha1.LabelProvisioned + "=" + ref.ID,
+	list, err := c.client.CoreV1().Nodes().List(ctx, metav1.ListOptions{
 		FieldSelector: fields.OneTermEqualSelector("metadata.name", nodeName(ref)).String()})
-	if err != nil || len(list.Items) == 0 {
+	if err != nil || len(list.Items) == 0 || idOf(&list.Items[0]) != ref.ID {
 		return nil, err
 	}
 	return &list.Items[0], nil
@@ -208,11 +206,7 @@ func (p *Provider) deleteNode(ctx context.Context, c *cluster, m *machine) error
 }
 
 // nodeSeen adds a machine whose Node exists after a restart.
-func (p *Provider) nodeSeen(c *cluster, obj any) {
-	n, is := obj.(*corev1.Node)
-	if !is || n.Name != nodeName(provider.Ref{ID: n.Labels[fleetv1alpha1.LabelProvisioned], Cluster: c.id}) {
-		return // not created by the provider
-	}
+func (p *Provider) nodeSeen(c *cluster, n *corev1.Node) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	request := requestOf(c.id, n)
@@ -230,17 +224,10 @@ func (p *Provider) nodeSeen(c *cluster, obj any) {
 }
 
 // nodeGone terminates a machine whose Node was deleted by others.
-func (p *Provider) nodeGone(c *cluster, obj any) {
-	if stale, is := obj.(cache.DeletedFinalStateUnknown); is {
-		obj = stale.Obj
-	}
-	n, is := obj.(*corev1.Node)
-	if !is {
-		return
-	}
+func (p *Provider) nodeGone(c *cluster, n *corev1.Node) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	ref := provider.Ref{ID: n.Labels[fleetv1alpha1.LabelProvisioned], Cluster: c.id}
+	ref := provider.Ref{ID: idOf(n), Cluster: c.id}
 	if m := p.machines[ref]; m != nil && m.registered && m.uid == n.UID {
 		m.terminating = true
 		c.queue.Add(ref)
