@@ -85,8 +85,13 @@ func (b *Backfill) reportChanges() {
 // reportObjects sets the conditions Unlabelled and Empty, and the numbers that belong to them.
 func (r *Reconciler) reportObjects(group *lbv1alpha1.WatchGroup, s *lbv1alpha1.WatchGroupStatus) {
 	resources := group.Spec.WithDefaults().Resources
-	if len(resources) == 0 {
+	if len(resources) == 0 || group.Spec.OptIn == lbv1alpha1.OptInNone {
 		meta.RemoveStatusCondition(&s.Conditions, lbv1alpha1.ConditionEmpty)
+	}
+	if group.Spec.OptIn == lbv1alpha1.OptInNone {
+		s.UnlabelledObjects, s.OldestUnlabelled = 0, nil
+		setProblem(group, s, lbv1alpha1.ConditionUnlabelled, lbv1alpha1.ReasonNoLabels, "")
+		return
 	}
 	if r.Backfill == nil || byRange(group) {
 		return
@@ -121,6 +126,9 @@ func (r *Reconciler) reportObjects(group *lbv1alpha1.WatchGroup, s *lbv1alpha1.W
 	setProblem(group, s, lbv1alpha1.ConditionUnlabelled, reason, message)
 	if len(resources) > 0 {
 		reason, message = whyEmpty(resources, all)
+		if reason == lbv1alpha1.ReasonNotOptedIn && group.Spec.OptIn == lbv1alpha1.OptInAnnotated {
+			message += "; set spec.optIn to All, too: Annotated applies to all resources"
+		}
 		setProblem(group, s, lbv1alpha1.ConditionEmpty, reason, message)
 	}
 }
@@ -153,7 +161,7 @@ func whyEmpty(resources []lbv1alpha1.Resource, all map[schema.GroupResource]stat
 // countUnowned returns how many objects are in Virtual Nodes without an owner. It counts them when the Virtual Nodes have been without
 // an owner for unownedGrace, and again after countPeriod. In between it returns the number in the status.
 func (r *Reconciler) countUnowned(ctx context.Context, group *lbv1alpha1.WatchGroup, t *tracker, v *view, unowned sharding.Set) int32 {
-	if unowned.Empty() || r.Backfill == nil {
+	if unowned.Empty() || r.Backfill == nil || group.Spec.OptIn == lbv1alpha1.OptInNone {
 		t.counted = 0
 		return 0
 	}

@@ -60,8 +60,8 @@ func schemes(groups []lbv1alpha1.WatchGroup) (map[schema.GroupResource]scheme, m
 			refused[name(g)] = r
 			continue
 		}
-		if byRange(g) {
-			continue // its objects are not labelled
+		if !labelsObjects(g) {
+			continue
 		}
 		resources := g.Spec.WithDefaults().Resources
 		for _, res := range resources {
@@ -86,7 +86,7 @@ func refuse(g *lbv1alpha1.WatchGroup, accepted map[schema.GroupResource]scheme) 
 	if _, err := wire.Coordinator("check", g.Spec); err != nil {
 		return &refusal{lbv1alpha1.ReasonInvalid, err.Error()}
 	}
-	if byRange(g) {
+	if !labelsObjects(g) {
 		return nil // its objects have no labels on which groups could disagree
 	}
 	buckets := wire.Buckets(g.Spec)
@@ -98,6 +98,11 @@ func refuse(g *lbv1alpha1.WatchGroup, accepted map[schema.GroupResource]scheme) 
 		}
 	}
 	return nil
+}
+
+// labelsObjects reports whether the objects of the group's resources get labels.
+func labelsObjects(g *lbv1alpha1.WatchGroup) bool {
+	return !byRange(g) && g.Spec.OptIn != lbv1alpha1.OptInNone
 }
 
 func name(g *lbv1alpha1.WatchGroup) string { return g.Namespace + "/" + g.Name }

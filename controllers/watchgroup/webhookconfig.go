@@ -84,7 +84,7 @@ func WebhookConfiguration(groups []lbv1alpha1.WatchGroup, to admissionregistrati
 
 // reportWebhook sets the condition that says whether the API server calls the webhook for all resources of the group.
 func (r *Reconciler) reportWebhook(group *lbv1alpha1.WatchGroup, s *lbv1alpha1.WatchGroupStatus, why string) {
-	if r.WebhookCertFile == "" || byRange(group) || len(group.Spec.Resources) == 0 {
+	if r.WebhookCertFile == "" || !labelsObjects(group) || len(group.Spec.Resources) == 0 {
 		meta.RemoveStatusCondition(&s.Conditions, lbv1alpha1.ConditionLabelledLate)
 		return
 	}

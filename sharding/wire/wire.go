@@ -131,6 +131,8 @@ func ShardRanges(spec lbv1alpha1.WatchGroupSpec) (sharding.HashRanges, bool, err
 	case spec.ShardKey != lbv1alpha1.ShardKeyUID && spec.ShardKey != lbv1alpha1.ShardKeyNamespace:
 		return ranges, false, fmt.Errorf("spec.shardKey: %q is neither %q nor %q", spec.ShardKey, lbv1alpha1.ShardKeyUID,
 			lbv1alpha1.ShardKeyNamespace)
+	case spec.OptIn != "" && spec.OptIn != lbv1alpha1.OptInAll:
+		return ranges, false, fmt.Errorf("spec.optIn: %q %s, which selects every object", spec.OptIn, with)
 	case spec.Assignment != lbv1alpha1.AssignmentBalanced:
 		return ranges, false, fmt.Errorf("spec.assignment: %q %s, as it scatters Virtual Nodes over more ranges than a selector "+
 			"may have", spec.Assignment, with)

@@ -43,8 +43,6 @@ const (
 
 // OptInPolicy selects the objects of a resource that take part. Only these get a label, and are reconciled by the
 // members.
-//
-// +kubebuilder:validation:Enum=All;Annotated;Owned
 type OptInPolicy string
 
 const (
@@ -56,6 +54,8 @@ const (
 	// OptInOwned selects only objects whose controller owner takes part. The owner is an object of the group's resources,
 	// and may itself be Owned.
 	OptInOwned OptInPolicy = "Owned"
+	// OptInNone selects no object. It is only valid in WatchGroupSpec.OptIn. In new groups, leave out the resources instead.
+	OptInNone OptInPolicy = "None"
 )
 
 // SelectorMode is how members select the objects of their Virtual Nodes.
@@ -105,6 +105,9 @@ const (
 // +kubebuilder:validation:XValidation:rule="self.selector != 'ShardRange' || self.assignment == 'Balanced'",fieldPath=".assignment",message="assignment ConsistentHash does not go with selector ShardRange, as it scatters Virtual Nodes over more ranges than a selector may have: it must be Balanced"
 // +kubebuilder:validation:XValidation:rule="self.selector != 'ShardRange' || (has(self.resources) && size(self.resources) > 0)",fieldPath=".resources",message="selector ShardRange is for groups with resources: members that divide keys need no selector"
 // +kubebuilder:validation:XValidation:rule="!has(self.shardKey) || self.shardKey != 'UID' || (has(self.resources) && size(self.resources) == 1)",fieldPath=".resources",message="several resources do not go with shardKey UID, as an object and what it owns have different UIDs: there must be one"
+// +kubebuilder:validation:XValidation:rule="!has(self.optIn) || self.optIn == 'All' || self.selector != 'ShardRange'",fieldPath=".optIn",messageExpression="self.optIn + ' does not go with selector ShardRange, which selects every object: leave it out'"
+// +kubebuilder:validation:XValidation:rule="!has(self.optIn) || self.optIn == 'All' || !has(self.resources) || self.resources.all(r, r.optIn == 'All') || self.resources.all(r, r.optIn == self.optIn)",fieldPath=".optIn",messageExpression="self.optIn + ' applies to all resources, and does not go with another optIn of a resource: remove spec.optIn in the same change, or set it to All'"
+// +kubebuilder:validation:XValidation:rule="!has(oldSelf.optIn) || oldSelf.optIn == 'All' || has(self.optIn) || !has(self.resources) || size(self.resources) == 0 || self.resources.exists(r, r.optIn != 'All')",fieldPath=".optIn",messageExpression="'without the stored value ' + oldSelf.optIn + ', every object would take part: keep it, or set it to All if you want that'"
 type WatchGroupSpec struct {
 	// VirtualNodes is the number of partitions of the objects. It is immutable. With at least ten for each member, no member has
 	// more than 1.1 times the mean.
@@ -151,6 +154,12 @@ type WatchGroupSpec struct {
 	// +kubebuilder:validation:MaxItems=64
 	Resources []Resource `json:"resources,omitempty"`
 
+	// OptIn is the policy for all resources, in groups of release b39c076. It applies in place of the default of the resources' optIn.
+	// With None, no object is labelled. In new groups, set optIn of each resource instead.
+	// +optional
+	// +kubebuilder:validation:Enum=All;Annotated;None
+	OptIn OptInPolicy `json:"optIn,omitempty"`
+
 	// Lease has the durations of the members' Leases.
 	// +optional
 	// +kubebuilder:default={leaseDuration:"15s",renewDeadline:"9s",retryPeriod:"2s",requestTimeout:"5s"}
@@ -192,6 +201,7 @@ type Resource struct {
 	// part until it is deleted. With selector ShardRange, OptIn must be All.
 	// +optional
 	// +kubebuilder:default=All
+	// +kubebuilder:validation:Enum=All;Annotated;Owned
 	OptIn OptInPolicy `json:"optIn,omitempty"`
 }
 
@@ -232,7 +242,8 @@ type LeaseParameters struct {
 	RequestTimeout *metav1.Duration `json:"requestTimeout,omitempty"`
 }
 
-// WithDefaults returns the spec with every field filled, as the API server fills it.
+// WithDefaults returns the spec with every field filled, as the API server fills it. If the group's OptIn is Annotated, the resources
+// get that policy.
 func (s WatchGroupSpec) WithDefaults() WatchGroupSpec {
 	fill := func(d **metav1.Duration, fallback time.Duration) {
 		if *d == nil {
@@ -258,6 +269,10 @@ func (s WatchGroupSpec) WithDefaults() WatchGroupSpec {
 	for i := range s.Resources {
 		if s.Resources[i].OptIn == "" {
 			s.Resources[i].OptIn = OptInAll
+		}
+		// The API server fills in All when it reads a group of release b39c076.
+		if s.OptIn == OptInAnnotated && s.Resources[i].OptIn == OptInAll {
+			s.Resources[i].OptIn = OptInAnnotated
 		}
 	}
 	fill(&s.Lease.LeaseDuration, DefaultLeaseDuration)

@@ -179,6 +179,15 @@ spec:
                 x-kubernetes-validations:
                 - message: must not be negative
                   rule: duration(self) >= duration('0s')
+              optIn:
+                description: |-
+                  OptIn is the policy for all resources, in groups of release b39c076. It applies in place of the default of the resources' optIn.
+                  With None, no object is labelled. In new groups, set optIn of each resource instead.
+                enum:
+                - All
+                - Annotated
+                - None
+                type: string
               resources:
                 description: |-
                   Resources are those that the members reconcile, and those that they own. An object has one Virtual Node, so
@@ -306,6 +315,25 @@ spec:
                 and what it owns have different UIDs: there must be one'
               rule: '!has(self.shardKey) || self.shardKey != ''UID'' || (has(self.resources)
                 && size(self.resources) == 1)'
+            - fieldPath: .optIn
+              messageExpression: 'self.optIn + '' does not go with selector ShardRange,
+                which selects every object: leave it out'''
+              rule: '!has(self.optIn) || self.optIn == ''All'' || self.selector !=
+                ''ShardRange'''
+            - fieldPath: .optIn
+              messageExpression: 'self.optIn + '' applies to all resources, and does
+                not go with another optIn of a resource: remove spec.optIn in the
+                same change, or set it to All'''
+              rule: '!has(self.optIn) || self.optIn == ''All'' || !has(self.resources)
+                || self.resources.all(r, r.optIn == ''All'') || self.resources.all(r,
+                r.optIn == self.optIn)'
+            - fieldPath: .optIn
+              messageExpression: '''without the stored value '' + oldSelf.optIn +
+                '', every object would take part: keep it, or set it to All if you
+                want that'''
+              rule: '!has(oldSelf.optIn) || oldSelf.optIn == ''All'' || has(self.optIn)
+                || !has(self.resources) || size(self.resources) == 0 || self.resources.exists(r,
+                r.optIn != ''All'')'
           status:
             description: WatchGroupStatus is the last state that the coordinator has
               observed. No decision depends on it.
