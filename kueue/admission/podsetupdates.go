@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -131,7 +132,7 @@ func writePromise(us []kueue.PodSetUpdate, check string, w *Workload, nodes map[
 // readPromise is the inverse of writePromise. made is false if there is no annotation of the check.
 func readPromise(us []kueue.PodSetUpdate, check string) (nodes map[string]int32, made bool) {
 	for _, u := range us {
-		m, ok := readMark(u.Annotations[promiseAnnotation(check)])
+		m, ok := readMark(cmp.Or(u.Annotations[promiseAnnotation(check)], u.Annotations[earlierPromiseAnnotation(check)]))
 		made = made || ok
 		if maps.DeleteFunc(m.Nodes, func(_ string, n int32) bool { return n <= 0 }); len(m.Nodes) > 0 {
 			nodes = m.Nodes

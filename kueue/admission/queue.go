@@ -83,6 +83,7 @@ func (q *queue) findPods(pods []*corev1.Pod, now time.Time) {
 	passed := map[string]*item{} // by annotation and workload
 	for _, it := range q.passed {
 		passed[promiseAnnotation(it.check)+"/"+string(it.w.UID)] = it
+		passed[earlierPromiseAnnotation(it.check)+"/"+string(it.w.UID)] = it
 		it.missing = map[string]int32{}
 		for _, set := range it.w.concerned() {
 			it.missing[set.Name] = set.Count

@@ -80,12 +80,13 @@ func NewBooking(c *Cluster, namespace string, owner metav1.OwnerReference, check
 	if b.TooMany() != "" {
 		return b
 	}
-	stem := stemOf(owner.Name, check+string(owner.UID)+round)
+	prefix := "booking-" + stemOf(owner.Name, check+string(owner.UID)+round)
 	for i, set := range sets {
 		for n := range set.Count {
-			b.names[fmt.Sprintf("booking-%s-%d-%d", stem, i, n)] = i
+			b.names[fmt.Sprintf("%s-%d-%d", prefix, i, n)] = i
 		}
 	}
+	b.adopt(prefix)
 	return b
 }
 

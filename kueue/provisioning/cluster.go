@@ -48,6 +48,7 @@ func ReadCluster(ctx context.Context, reader client.Reader, namespace string, de
 		upcoming       fleetv1alpha1.UpcomingNodeList
 		available      fleetv1alpha1.AvailableCapacityList
 		requests       fleetv1alpha1.CapacityRequestList
+		earlier        fleetv1alpha1.CapacityRequestList
 		resourceSlices resourcev1.ResourceSliceList
 		classes        resourcev1.DeviceClassList
 	)
@@ -62,6 +63,9 @@ func ReadCluster(ctx context.Context, reader client.Reader, namespace string, de
 		return nil, err
 	}
 	if err := List(ctx, reader, []client.ObjectList{&requests}, client.HasLabels{LabelBooking}); err != nil {
+		return nil, err
+	}
+	if err := List(ctx, reader, []client.ObjectList{&earlier}, client.HasLabels{labelWorkload, LabelCheck}); err != nil {
 		return nil, err
 	}
 	c := &Cluster{
@@ -91,10 +95,10 @@ func ReadCluster(ctx context.Context, reader client.Reader, namespace string, de
 		c.Pods = append(c.Pods, c.Devices.WithDevices(pod))
 	}
 	seen := map[types.UID]bool{}
-	for _, cr := range pointers(requests.Items) {
+	for _, cr := range append(pointers(requests.Items), pointers(earlier.Items)...) {
 		seen[cr.UID] = true
 		cr = c.written.Newest(cr)
-		key := KeyOf(cr.Labels[LabelCheck], types.UID(cr.Labels[LabelBooking]))
+		key := bookingOf(cr)
 		if c.Requests[key] == nil {
 			c.Requests[key] = map[string]*fleetv1alpha1.CapacityRequest{}
 		}
