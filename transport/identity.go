@@ -56,8 +56,8 @@ func identityOf(info credentials.TLSInfo, trustDomain string) identity {
 		}
 		id := strings.TrimPrefix(uri.Path, clusterPath)
 		if id == "" || strings.Contains(id, "/") || uri.String() != ClusterURI(trustDomain, id).String() {
-			return identity{TLSInfo: info, err: fmt.Errorf("client certificate's URI SAN %q: must be spiffe://%s%s<cluster id>", uri,
-				trustDomain, clusterPath)}
+			return identity{TLSInfo: info, err: fmt.Errorf("client certificate's URI SAN %q: must be spiffe://%s%s<cluster id>; "+
+				"the server's tls.trustDomain sets the trust domain", uri, trustDomain, clusterPath)}
 		}
 		out.cluster = id
 	}

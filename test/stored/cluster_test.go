@@ -46,6 +46,7 @@ func TestAnUpgradedCluster(t *testing.T) {
 	t.Run("the coordinator labels the same objects", c.coordinatorLabelsTheSameObjects)
 	t.Run("an edit does not change the policy of a group unnoticed", c.editsKeepThePolicy)
 	t.Run("nodes remain machines", c.nodesRemainMachines)
+	t.Run("the policies allow to drain and delete these nodes", c.policiesAcceptTheNodes)
 }
 
 func upgraded(t *testing.T) *cluster {

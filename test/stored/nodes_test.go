@@ -3,15 +3,19 @@ package stored
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -77,5 +81,52 @@ func (c *cluster) nodesRemainMachines(t *testing.T) {
 			must(t, c.Delete(ctx, nodes[1]))
 			listed()
 		})
+	}
+}
+
+// as returns a client with the chart's role and policy for a ServiceAccount.
+func (c *cluster) as(t *testing.T, account string, files ...string) client.Client {
+	for _, file := range files {
+		for _, o := range objectsIn(t, filepath.Join(chart, file)) {
+			if o.GetNamespace() == "" {
+				must(t, c.Create(t.Context(), o))
+			}
+		}
+	}
+	config := rest.CopyConfig(c.config)
+	config.Impersonate.UserName = "system:serviceaccount:fleet-system:" + account
+	as, err := client.New(config, client.Options{Scheme: c.Scheme(), Mapper: c.RESTMapper(), DryRun: new(true)})
+	must(t, err)
+	return as
+}
+
+func (c *cluster) policiesAcceptTheNodes(t *testing.T) {
+	autoscaler := c.as(t, "drover-autoscaler", "kwok/role.yaml", "autoscaler/role_bindings.yaml", "autoscaler/policy.yaml")
+	manager := c.as(t, "drover-manager", "manager/role.yaml", "manager/role_bindings.yaml", "manager/policy.yaml")
+	foreign := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "foreign"}}
+	must(t, c.Create(t.Context(), foreign))
+	var nodes []*corev1.Node
+	for _, release := range releases {
+		nodes = append(nodes, c.createNodes(t, release)...)
+	}
+	for policy, change := range map[string]func(*corev1.Node) error{
+		"drover-autoscaler-nodes": func(n *corev1.Node) error { return autoscaler.Delete(t.Context(), n) },
+		"drover-manager-nodes": func(n *corev1.Node) error {
+			cordoned := n.DeepCopy()
+			cordoned.Spec.Unschedulable = true
+			return manager.Patch(t.Context(), cordoned, client.MergeFrom(n))
+		},
+	} {
+		eventually(t, func() error {
+			if err := change(foreign); !apierrors.IsForbidden(err) || !strings.Contains(err.Error(), policy) {
+				return errors.Join(fmt.Errorf("policy %s does not protect other nodes", policy), err)
+			}
+			return nil
+		})
+		for _, n := range nodes {
+			if err := change(n); err != nil {
+				t.Errorf("node %s: %v", n.Name, err)
+			}
+		}
 	}
 }

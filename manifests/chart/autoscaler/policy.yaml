@@ -1,5 +1,5 @@
 # The autoscaler's role allows it to create and delete all nodes, NodeClaims of Karpenter, and Machines of Cluster API. This policy restricts it to
-# those with the label fleet.lucy.sh/provisioned, which the provider sets.
+# those with the label fleet.lucy.sh/provisioned, which the provider sets. Simulated nodes of release b39c076 have fleet.lucy.sh/kwok-machine instead.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -28,7 +28,9 @@ spec:
   validations:
   - expression: >-
       'fleet.lucy.sh/provisioned' in
-      (request.operation == 'DELETE' ? oldObject : object).metadata.?labels.orValue({})
+      (request.operation == 'DELETE' ? oldObject : object).metadata.?labels.orValue({}) ||
+      request.operation == 'DELETE' && request.resource.resource == 'nodes' &&
+      'fleet.lucy.sh/kwok-machine' in oldObject.metadata.?labels.orValue({})
     message: the autoscaler may create and delete only nodes, NodeClaims and Machines with the label fleet.lucy.sh/provisioned
     reason: Forbidden
 ---

@@ -27,7 +27,8 @@ spec:
       'free': dyn(['fleet.lucy.sh/cordoned-by-reclaim'])},
       {'before': dyn(oldObject.spec), 'after': dyn(object.spec), 'free': dyn(['taints', 'unschedulable'])}]
   validations:
-  - expression: "'fleet.lucy.sh/provisioned' in oldObject.metadata.?labels.orValue({})"
+  # Simulated nodes of release b39c076 have the second label.
+  - expression: "['fleet.lucy.sh/provisioned', 'fleet.lucy.sh/kwok-machine'].exists(l, l in oldObject.metadata.?labels.orValue({}))"
     message: the manager may change only nodes with the label fleet.lucy.sh/provisioned, which their provider sets
     reason: Forbidden
   - expression: >-
