@@ -34,7 +34,7 @@ binaries: ## Build Drover's programs, the sample controller and the playground i
 
 # Tests are in tiers, and each test is in one. Each tier builds the programs that it needs.
 
-# GOTEST writes the results of a target to RESULTS, from which .ci/run takes the slowest tests. Results are not cached, as go test does
+# GOTEST writes the results of a target to TEST_RESULTS, from which .ci/run takes the slowest tests. Results are not cached, as go test does
 # not know the programs that tests start.
 export TEST_RESULTS ?= $(CURDIR)/out/tests
 GOTEST = mkdir -p $(TEST_RESULTS) && DROVER_PROGRAMS_BUILT=1 AWS_EC2_METADATA_DISABLED=true $(TOOLS)/gotestsum --format pkgname \
@@ -58,7 +58,7 @@ programs: $(CLUSTER) promtool objectstore machines ## Build all programs that te
 
 .PHONY: test vet test-packages test-story test-images
 test: programs ## Vet, tests of all packages, scenarios, docs, and one story from end to end
-	@$(MAKE) --no-print-directory -k -j 2 $(addprefix -o ,$(CLUSTER) programs) test-packages test-story test-images
+	@$(MAKE) --no-print-directory -k -j 2 $(addprefix -o ,$(CLUSTER) programs) test-packages vet test-story test-images
 vet:
 	$(GO) vet ./...
 	$(GO) -C hack/tools vet ./images
@@ -66,7 +66,7 @@ vet:
 	$(GO) -C test/adoption vet .
 test-packages: programs
 	@$(GOTEST) -p 3 -timeout 20m $(PACKAGES)
-test-story: $(CLUSTER) vet
+test-story: $(CLUSTER)
 	@$(GOTEST) -run '$(STORY)' ./test/integration
 test-images: $(TOOLS)/gotestsum
 	@cd hack/tools && $(GOTEST) ./images
