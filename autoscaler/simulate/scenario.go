@@ -3,7 +3,6 @@ package simulate
 import (
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"reflect"
@@ -20,10 +19,10 @@ import (
 	corev1defaults "k8s.io/kubernetes/pkg/apis/core/v1"
 	corevalidation "k8s.io/kubernetes/pkg/apis/core/validation"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	kjson "sigs.k8s.io/json"
 	"sigs.k8s.io/yaml"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/internal/decoding"
 )
 
 // Scenario is one simulation.
@@ -138,15 +137,7 @@ func Parse(data []byte) (*Scenario, error) {
 		return nil, err
 	}
 	var s Scenario
-	strict, err := kjson.UnmarshalStrict(converted, &s)
-	if err != nil {
-		var content any
-		return nil, cmp.Or(json.Unmarshal(converted, &content), wrongValue(nil, content, func(value any) error {
-			data, err := json.Marshal(value)
-			return cmp.Or(err, json.Unmarshal(data, &Scenario{}))
-		}), err)
-	}
-	if err := errors.Join(strict...); err != nil {
+	if err := decoding.Strict(converted, &s); err != nil {
 		return nil, err
 	}
 	// Use the defaults and rules of the kwok provider's file.
@@ -158,31 +149,6 @@ func Parse(data []byte) (*Scenario, error) {
 	}
 	errs := append(offerings.Validate(), s.Policy.Validate(field.NewPath("policy"))...)
 	return &s, append(errs, s.validate()...).ToAggregate()
-}
-
-// wrongValue returns an error with the path of the value that decode rejects, as errors about durations and quantities do not include it.
-func wrongValue(path *field.Path, value any, decode func(any) error) error {
-	err := decode(value)
-	if err == nil {
-		return nil
-	}
-	switch v := value.(type) {
-	case map[string]any:
-		for _, key := range slices.Sorted(maps.Keys(v)) {
-			alone := func(value any) error { return decode(map[string]any{key: value}) }
-			if decode(map[string]any{}) == nil && alone(v[key]) != nil {
-				return wrongValue(path.Child(key), v[key], alone)
-			}
-		}
-	case []any:
-		for i := range v {
-			alone := func(value any) error { return decode([]any{value}) }
-			if decode([]any{}) == nil && alone(v[i]) != nil {
-				return wrongValue(path.Index(i), v[i], alone)
-			}
-		}
-	}
-	return field.Invalid(path, value, err.Error())
 }
 
 func (s *Scenario) validate() field.ErrorList {

@@ -39,7 +39,9 @@ func TestKill(t *testing.T) {
 			f := startFleet(t, fleetOptions{autoscaler: func(c *configv1alpha1.AutoscalerConfiguration) {
 				// If no scheduler binds pods for the settle time, the autoscaler plans more nodes. The result must not depend on
 				// how fast the scheduler restarts.
-				c.Policy.SettleTime = &metav1.Duration{Duration: waitTimeout}
+				if victim == "scheduler" {
+					c.Policy.SettleTime = &metav1.Duration{Duration: waitTimeout}
+				}
 			}})
 			ns := namespace(t, "kill-"+victim)
 			seen := record(t)

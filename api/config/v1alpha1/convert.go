@@ -106,9 +106,9 @@ func convertOffering(path *field.Path, offering object, from origins) (errs fiel
 		return nil
 	}
 	if len(today) > 0 {
-		return field.ErrorList{field.Invalid(earlier[0].path, earlier[0].value, fmt.Sprintf("must not be combined with %s: an offering "+
+		return field.ErrorList{field.Invalid(earlier[0].path, earlier[0].value, fmt.Sprintf("must not be combined with %s (%v): an offering "+
 			"has either allocatable, taints as objects and domains with name and stock, or resources, taints as text and domains "+
-			"with zone, rack and count", today[0].path))}
+			"with zone, rack and count", today[0].path, today[0].value))}
 	}
 	rename(path, offering, "resources", "allocatable", from)
 	taints := listOf(offering["taints"])
@@ -145,7 +145,10 @@ func convertDomain(path *field.Path, domain object, from origins) (errs field.Er
 		}
 	}
 	name, rack := part("zone"), part("rack")
-	if name != "" && rack != "" {
+	if domain["zone"] == nil || domain["zone"] == "" {
+		errs = append(errs, field.Required(path.Child("zone"), "the name of a zone"))
+	}
+	if rack != "" {
 		name += "/" + rack
 	}
 	delete(domain, "rack")

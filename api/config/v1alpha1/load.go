@@ -9,8 +9,9 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/validation/field"
-	"sigs.k8s.io/json"
 	"sigs.k8s.io/yaml"
+
+	"github.com/drover-sh/drover/internal/decoding"
 )
 
 // GroupVersion is the apiVersion of every configuration file: config.drover.sh/v1alpha1.
@@ -62,18 +63,12 @@ func Decode(data []byte, c Configuration) error {
 	if err != nil {
 		return err
 	}
-	if err := unmarshalStrict(data, c); err != nil {
+	if err := decoding.Strict(data, c); err != nil {
+		if wrong, is := errors.AsType[*field.Error](err); is {
+			return from.restore(field.ErrorList{wrong}).ToAggregate()
+		}
 		return err
 	}
 	c.Default()
 	return from.restore(c.Validate()).ToAggregate()
-}
-
-// unmarshalStrict refuses unknown and duplicate fields. Their names are case-sensitive, as in the API server.
-func unmarshalStrict(data []byte, c Configuration) error {
-	strict, err := json.UnmarshalStrict(data, c)
-	if err != nil {
-		return err
-	}
-	return errors.Join(strict...)
 }
