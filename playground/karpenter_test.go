@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
@@ -58,7 +59,9 @@ func TestKarpenterBesideDrover(t *testing.T) {
 	look := func(ctx context.Context) (pods map[string][]string, pools map[string]int, err error) {
 		var podList corev1.PodList
 		var nodeList corev1.NodeList
-		if err := errors.Join(p.client.List(ctx, &nodeList), p.client.List(ctx, &podList, client.InNamespace("default"))); err != nil {
+		// Without the hundreds of pending pods, whose lists would slow the API server down.
+		running := client.MatchingFields{"status.phase": string(corev1.PodRunning)}
+		if err := errors.Join(p.client.List(ctx, &nodeList), p.client.List(ctx, &podList, client.InNamespace("default"), running)); err != nil {
 			return nil, nil, err
 		}
 		poolOf := map[string]string{}
@@ -71,7 +74,7 @@ func TestKarpenterBesideDrover(t *testing.T) {
 			pools[poolOf[n.Name]]++
 		}
 		for _, pod := range podList.Items {
-			if pod.Status.Phase == corev1.PodRunning && pod.DeletionTimestamp == nil {
+			if pod.DeletionTimestamp == nil {
 				pods[pod.Labels["app"]] = append(pods[pod.Labels["app"]], poolOf[pod.Spec.NodeName])
 			}
 		}
@@ -128,7 +131,8 @@ func TestKarpenterBesideDrover(t *testing.T) {
 	})
 	await("all pods have a request", func(map[string][]string, map[string]int) bool {
 		var requests fleetv1alpha1.CapacityRequestList
-		return p.client.List(t.Context(), &requests, client.InNamespace("default")) == nil && len(requests.Items) >= waiting
+		return p.client.List(t.Context(), &requests, client.InNamespace("default"), client.Limit(1)) == nil &&
+			int64(len(requests.Items))+ptr.Deref(requests.RemainingItemCount, 0) >= waiting
 	})
 	run("scale", "deployment", "stock", "drover", "--replicas=40")
 	await("pods without GPUs get their nodes during a stock-out", func(pods map[string][]string, pools map[string]int) bool {

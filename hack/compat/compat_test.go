@@ -90,6 +90,7 @@ func TestEachBreakFails(t *testing.T) {
 		{edit{provider, "a:1", "a:2"}, `flag: examples/provider --listen: default changed from "a:1" to "a:2"`},
 
 		{edit{status, `"pods"`, `"count"`}, "JSON output: internal/kubectl.Status.rows[].pods: removed"},
+		{edit{status, "map[string]string", "struct{ CPU string }"}, "JSON output: internal/kubectl.Status.rows[].sizes: additionalProperties changed"},
 		{edit{status, "Total int", "Total float64"}, `JSON output: internal/kubectl.Status.total: type changed from "integer" to "number"`},
 		{edit{status, `"phase"`, `"phase,omitempty"`}, "JSON output: internal/kubectl.Status.rows[].phase: always printed changed from true to false"},
 		{edit{status, "Why struct {\n\tSubject string `json:\"subject", "Reason struct {\n\tSubject string `json:\"about"}, "JSON output: internal/kubectl.Why: removed"},

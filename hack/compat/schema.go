@@ -45,7 +45,8 @@ func compareKeyword(name, keyword string, before, now schema) []change {
 	case "items":
 		return compareSchemas(name+"[]", object(was), object(is))
 	case "additionalProperties":
-		if broken = is == false; !broken && was != false {
+		// Without the keyword, a map has become an object with fixed fields.
+		if broken = is == false || is == nil && object(was) != nil; !broken && was != false {
 			return compareSchemas(name+".*", object(was), object(is))
 		}
 	case "enum":

@@ -13,6 +13,7 @@ import (
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/wait"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
@@ -45,6 +46,7 @@ type cluster struct {
 	client   client.Client
 	ports    map[string]int // of the replicas' webhooks
 	running  map[string]*process.Process
+	served   []*metav1.APIResourceList
 }
 
 func start(t *testing.T, u upstream, source string) *cluster {
@@ -355,7 +357,7 @@ func (c *cluster) shared(members int32) {
 func (c *cluster) eventually(what string, check func(context.Context) error) {
 	c.t.Helper()
 	var last error
-	err := wait.PollUntilContextTimeout(c.t.Context(), 200*time.Millisecond, patience, true, func(ctx context.Context) (bool, error) {
+	err := wait.PollUntilContextTimeout(c.t.Context(), 500*time.Millisecond, patience, true, func(ctx context.Context) (bool, error) {
 		last = check(ctx)
 		return last == nil, nil
 	})

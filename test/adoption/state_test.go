@@ -17,16 +17,17 @@ import (
 // objects returns all objects of a namespace, except events, and EndpointSlices, which depend on the Pods.
 func (c *cluster) objects(namespace string) []unstructured.Unstructured {
 	c.t.Helper()
-	d, err := discovery.NewDiscoveryClientForConfig(c.plane.Config())
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	served, err := discovery.ServerPreferredNamespacedResources(d)
-	if err != nil {
-		c.t.Fatal(err)
+	if c.served == nil {
+		d, err := discovery.NewDiscoveryClientForConfig(c.plane.Config())
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		if c.served, err = discovery.ServerPreferredNamespacedResources(d); err != nil {
+			c.t.Fatal(err)
+		}
 	}
 	var objects []unstructured.Unstructured
-	for _, group := range discovery.FilteredBy(discovery.SupportsAllVerbs{Verbs: []string{"list"}}, served) {
+	for _, group := range discovery.FilteredBy(discovery.SupportsAllVerbs{Verbs: []string{"list"}}, c.served) {
 		for _, r := range group.APIResources {
 			if r.Name == "events" || r.Name == "endpoints" || r.Name == "endpointslices" {
 				continue

@@ -23,7 +23,7 @@ type faults struct {
 	counts map[string]int
 
 	lagging  atomic.Int32
-	restarts []time.Time // begin and end of each restart of the API server
+	restarts []restart // of the API server
 }
 
 func newFaults(c *cluster, seed uint64) *faults {
@@ -137,11 +137,11 @@ func (f *faults) inject(kind string) bool {
 		return f.on("kube-apiserver", kind, func() {
 			ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 			defer cancel()
-			f.restarts = append(f.restarts, time.Now()) // one at a time
+			begin := time.Now()
 			if err := f.c.cp.RestartAPIServer(ctx); err != nil {
 				f.c.t.Errorf("%v", err)
 			}
-			f.restarts = append(f.restarts, time.Now())
+			f.restarts = append(f.restarts, restart{begin, time.Now()}) // one at a time
 		})
 	}
 }

@@ -68,11 +68,14 @@ func (c *cluster) authorize(root string) {
 // denial matches the message of the API server for a missing permission.
 var denial = regexp.MustCompile(`cannot [a-z]+ resource \\?"`)
 
-// started is how long an API server may need after its start to load the roles.
+// A restart is the time in which an API server does not have the roles yet.
+type restart struct{ begin, ready time.Time }
+
+// started is how long after that requests may still be logged as rejected.
 const started = 15 * time.Second
 
 // denied returns the rejected requests for lack of a permission, except during the start of an API server.
-func (c *cluster) denied(restarts []time.Time) []string {
+func (c *cluster) denied(restarts []restart) []string {
 	c.t.Helper()
 	var found []string
 	logs, _ := filepath.Glob(filepath.Join(c.group.LogDir(), "*.log"))
@@ -90,7 +93,7 @@ func (c *cluster) denied(restarts []time.Time) []string {
 	return found
 }
 
-func duringRestart(line string, restarts []time.Time) bool {
+func duringRestart(line string, restarts []restart) bool {
 	if len(line) < 21 {
 		return false
 	}
@@ -100,7 +103,7 @@ func duringRestart(line string, restarts []time.Time) bool {
 		return false
 	}
 	for _, r := range restarts {
-		if at.After(r) && at.Before(r.Add(started)) {
+		if at.After(r.begin) && at.Before(r.ready.Add(started)) {
 			return true
 		}
 	}

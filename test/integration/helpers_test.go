@@ -42,8 +42,10 @@ func eventually(t *testing.T, what string, check func(context.Context) (done boo
 	}
 }
 
+// poll calls check until it returns true. It pauses longer after a slow check, so that its own requests do not keep the API server busy.
 func poll(ctx context.Context, check func(context.Context) (bool, string)) (state string, ok bool) {
 	for {
+		began := time.Now()
 		done, now := check(ctx)
 		if done {
 			return now, true
@@ -54,7 +56,7 @@ func poll(ctx context.Context, check func(context.Context) (bool, string)) (stat
 		select {
 		case <-ctx.Done():
 			return state, false
-		case <-time.After(100 * time.Millisecond):
+		case <-time.After(min(max(100*time.Millisecond, 3*time.Since(began)), 2*time.Second)):
 		}
 	}
 }
