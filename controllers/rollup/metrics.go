@@ -23,6 +23,9 @@ type Metrics struct {
 	CurrentAt prometheus.Gauge
 	LeftOut   prometheus.Gauge
 
+	// LastSuccess is when the autoscaler last took a roll-up. Unlike CurrentAt, it also grows while the cache is stale.
+	LastSuccess prometheus.Gauge
+
 	Acknowledgements *prometheus.CounterVec // result
 
 	FeedConnected prometheus.Gauge
@@ -58,6 +61,7 @@ func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 		CurrentAt: gauge("demand_timestamp_seconds",
 			"The time up to which the last roll-up that the autoscaler took has the cluster's changes."),
 		LeftOut:          gauge("left_out_objects", "Invalid objects, and namespaces beyond their share, in the last roll-up."),
+		LastSuccess:      gauge("last_success_timestamp_seconds", "When the autoscaler last took a roll-up."),
 		Acknowledgements: counterVec("acknowledgements_total", "Writes of phase Acknowledged, by result.", "result"),
 		FeedConnected:    gauge("feed_connected", "1 while the autoscaler's feed is open and has delivered a state."),
 		FeedStates:       counterVec("feed_states_total", "States received from the feed: applied, late or foreign.", "result"),
@@ -73,10 +77,11 @@ func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 	return m, errors.Join(errs...)
 }
 
-func (m *Metrics) sent(rows, bytes int, currentAt time.Time) {
+func (m *Metrics) sent(rows, bytes int, currentAt, now time.Time) {
 	m.Rows.Set(float64(rows))
 	m.Bytes.Set(float64(bytes))
 	m.CurrentAt.Set(float64(currentAt.UnixNano()) / float64(time.Second))
+	m.LastSuccess.Set(float64(now.UnixNano()) / float64(time.Second))
 }
 
 // showMachines sets the number of upcoming nodes.

@@ -137,7 +137,7 @@ func (s *sender) send(ctx context.Context) error {
 	if !answer.GetAcknowledged() {
 		return fmt.Errorf("sending roll-up %d of %d rows: the autoscaler did not acknowledge it", s.sequence, len(msg.Needs))
 	}
-	s.metrics.sent(len(msg.Needs), proto.Size(msg), current)
+	s.metrics.sent(len(msg.Needs), proto.Size(msg), current, s.clock.Now())
 	for _, key := range included {
 		s.acks.Add(key)
 	}
