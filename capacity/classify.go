@@ -19,6 +19,10 @@ type Rejection struct {
 	Reason string
 	// Nodes is how many nodes were rejected for this reason.
 	Nodes int32
+	// Unresolvable has no effect, and Drover does not set it.
+	//
+	// Deprecated: Delete it. Classify decides by Plugin and Reason.
+	Unresolvable bool
 }
 
 // VolumeState is the state of a PersistentVolumeClaim.

@@ -1,6 +1,7 @@
 package capacity_test
 
 import (
+	"reflect"
 	"slices"
 	"testing"
 
@@ -40,6 +41,20 @@ func TestDeprecatedStatesConvertToThoseOfThePlanner(t *testing.T) {
 	} {
 		if plan.VerdictState(old) != want {
 			t.Errorf("verdict state %s, want %s", old, want)
+		}
+	}
+}
+
+func TestDeprecatedUnresolvableChangesNoDecision(t *testing.T) {
+	pod := &corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "main"}}}}
+	for _, r := range []capacity.Rejection{
+		{Plugin: "NodeResourcesFit", Reason: "Insufficient cpu", Nodes: 2},
+		{Plugin: "VolumeBinding", Reason: "pod has unbound immediate PersistentVolumeClaims", Nodes: 2},
+	} {
+		want := capacity.Classify(pod, capacity.Facts{Rejections: []capacity.Rejection{r}})
+		r.Unresolvable = true
+		if got := capacity.Classify(pod, capacity.Facts{Rejections: []capacity.Rejection{r}}); !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: %+v, want %+v", r.Plugin, got, want)
 		}
 	}
 }

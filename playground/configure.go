@@ -217,6 +217,10 @@ func (p *Playground) setRacks(stock ...int32) error {
 	for i, n := range stock {
 		list.Offerings[1].Domains[i].Stock = n
 	}
+	return p.writeOfferings(list)
+}
+
+func (p *Playground) writeOfferings(list configv1alpha1.OfferingList) error {
 	if p.machines != nil {
 		if err := p.machines.SetStock(list.Offerings); err != nil {
 			return err

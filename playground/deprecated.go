@@ -3,6 +3,10 @@ package playground
 import (
 	"path/filepath"
 	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 )
 
 // Names of Drover's programs, and of their logs.
@@ -28,6 +32,16 @@ func (p *Playground) HasKueue() bool { return p.Kueue }
 //
 // Deprecated: Use the directory logs in Options.Dir.
 func (p *Playground) LogDir() string { return filepath.Join(p.Dir, "logs") }
+
+// SetOfferings replaces the provider's offerings. The autoscaler reads them without a restart.
+//
+// Deprecated: Use StoryRun.SetRacks, or edit playground/stories/offerings.yaml.
+func (p *Playground) SetOfferings(offerings []configv1alpha1.Offering) error {
+	return p.writeOfferings(configv1alpha1.OfferingList{
+		TypeMeta:  metav1.TypeMeta{APIVersion: configv1alpha1.GroupVersion.String(), Kind: "OfferingList"},
+		Offerings: offerings,
+	})
+}
 
 // Training returns the story about a job whose nodes have to share a rack.
 //

@@ -3,8 +3,10 @@ package playground
 import (
 	"os"
 	"path/filepath"
+	"reflect"
 	"testing"
 
+	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/internal/process"
 )
 
@@ -34,5 +36,27 @@ func TestDeprecatedNamesDescribeThePlayground(t *testing.T) {
 	}
 	if _, err := os.Stat(filepath.Join(p.LogDir(), Manager+".log")); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestDeprecatedSetOfferingsReplacesTheProvidersFile(t *testing.T) {
+	p := &Playground{Options: Options{Dir: t.TempDir()}, root: ".."}
+	if err := p.setRacks(); err != nil {
+		t.Fatal(err)
+	}
+	all, err := p.readOfferings()
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := all.Offerings[1:2]
+	if err := p.SetOfferings(want); err != nil {
+		t.Fatal(err)
+	}
+	var got configv1alpha1.OfferingList
+	if err := configv1alpha1.Load(p.offerings(), &got); err != nil {
+		t.Fatal(err)
+	}
+	if len(got.Offerings) != 1 || got.Offerings[0].Name != want[0].Name || !reflect.DeepEqual(got.Offerings[0].Domains, want[0].Domains) {
+		t.Errorf("offerings: %+v, want %+v", got.Offerings, want)
 	}
 }

@@ -45,3 +45,12 @@ func (l *Ledger) Admitted(key string) {
 		p.Admitted = true
 	}
 }
+
+// PromisedNodes returns how many nodes are promised, by offering.
+//
+// Deprecated: Use the metric drover_kueue_promised_nodes, or Ledger.Totals.
+func (p *Pass) PromisedNodes() map[string]int32 {
+	p.claims.Lock()
+	defer p.claims.Unlock()
+	return p.ledger.Totals()
+}

@@ -1,10 +1,12 @@
 package admission
 
 import (
+	"maps"
 	"slices"
 	"testing"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/kueue/provisioning"
 )
 
 // A NodeShape is still a node of the World.
@@ -39,5 +41,18 @@ func TestDeprecatedMethodsChangeOnlyTheirPromise(t *testing.T) {
 	}
 	if ended.Nodes["a"] != 1 {
 		t.Error("End has changed the caller's map")
+	}
+}
+
+func TestDeprecatedPromisedNodesAreACopyOfTheTotals(t *testing.T) {
+	p := newPass(t, nil, nil, provisioning.NewClaims())
+	if got := p.PromisedNodes(); len(got) != 0 {
+		t.Errorf("without promises: %v", got)
+	}
+	p.ledger.Promise(Promise{Key: "first", Nodes: map[string]int32{"a": 1, "b": 4}})
+	p.ledger.Promise(Promise{Key: "second", Nodes: map[string]int32{"a": 2}})
+	clear(p.PromisedNodes())
+	if got, want := p.PromisedNodes(), map[string]int32{"a": 3, "b": 4}; !maps.Equal(got, want) {
+		t.Errorf("promised nodes: %v, want %v", got, want)
 	}
 }
