@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/util/sets"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
@@ -78,17 +79,25 @@ rules:
 		if n := c.store.writesSince(revision); n != 0 {
 			t.Errorf("%s: %d writes of Parents and Children, want none", change.what, n)
 		}
-		count := make(map[string]int)
+		count, distinct := map[string]int{}, map[string]sets.Set[string]{}
 		for _, l := range listsOf(t, log)[listed:] {
-			count[l.resource] += l.virtualNodes
+			if l.virtualNodes == nil {
+				t.Errorf("%s: a member has listed all %s", change.what, l.resource)
+			}
+			count[l.resource] += len(l.virtualNodes)
+			distinct[l.resource] = distinct[l.resource].Union(sets.New(l.virtualNodes...))
 		}
 		t.Logf("%s: %d Virtual Nodes moved, listed: %v", change.what, moved, count)
 		if moved == 0 {
 			t.Errorf("%s: no Virtual Node moved, so this tests nothing", change.what)
 		}
 		for _, resource := range []string{"parents", "children"} {
-			if count[resource] != moved {
-				t.Errorf("%s: %s of %d Virtual Nodes were listed, and %d moved", change.what, resource, count[resource], moved)
+			if n := distinct[resource].Len(); n != moved {
+				t.Errorf("%s: %s of %d Virtual Nodes were listed, and %d moved", change.what, resource, n, moved)
+			}
+			// A member lists a Virtual Node again if its watch is late for the version that the previous owner has reported.
+			if again := count[resource] - distinct[resource].Len(); again > moved/10 {
+				t.Errorf("%s: %s of %d Virtual Nodes were listed again, of %d that moved", change.what, resource, again, moved)
 			}
 		}
 	}
@@ -97,10 +106,10 @@ rules:
 // A listing is a list request of a member.
 type listing struct {
 	resource     string
-	virtualNodes int
+	virtualNodes []string // of its selector
 }
 
-// listsOf reads the members' list requests from the audit log. A request without a selector for Virtual Nodes lists all of them.
+// listsOf reads the members' list requests from the audit log.
 func listsOf(t *testing.T, log string) []listing {
 	t.Helper()
 	f, err := os.Open(log)
@@ -124,11 +133,11 @@ func listsOf(t *testing.T, log string) []listing {
 			request.Query().Get("continue") != "" || !slices.Contains([]string{"parents", "children"}, e.ObjectRef.Resource) {
 			continue
 		}
-		l := listing{e.ObjectRef.Resource, virtualNodes}
+		l := listing{resource: e.ObjectRef.Resource}
 		if requirements, err := labels.ParseToRequirements(request.Query().Get("labelSelector")); err == nil {
 			for _, r := range requirements {
 				if r.Key() == sharding.LabelVirtualNode || r.Key() == sharding.LabelBucket {
-					l.virtualNodes = r.Values().Len()
+					l.virtualNodes = r.ValuesUnsorted()
 				}
 			}
 		}
