@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"context"
 	"encoding/json"
 	"maps"
 	"os"
@@ -11,6 +12,8 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
@@ -80,6 +83,55 @@ func TestAWaitingWorkloadOfEveryReleaseKeepsItsRequests(t *testing.T) {
 		d.wantOwners("when a pod has come", map[string]int{"Workload": 1, "Pod": 1})
 		d.clock.SetTime(now.Add(time.Hour))
 		d.wantOwners("after the promise's time-out", map[string]int{"Pod": 1})
+	})
+}
+
+// Requests of release b39c076 have no host ports, so they are replaced.
+func TestReplacedRequestsOfEveryReleaseNeverCountTwice(t *testing.T) {
+	onEveryRelease(t, "waiting", func(t *testing.T, d *memoryPass) {
+		wl := d.workload("w")
+		d.update(wl, func() { wl.Spec.PodSets[0].Template.Spec.Containers[0].Ports = []corev1.ContainerPort{{HostPort: 80}} })
+		live := d.client.(client.WithWatch)
+		list := func() *fleetv1alpha1.CapacityRequestList {
+			var l fleetv1alpha1.CapacityRequestList
+			if err := live.List(t.Context(), &l); err != nil {
+				t.Error(err)
+			}
+			return &l
+		}
+		var cached *fleetv1alpha1.CapacityRequestList
+		d.client = interceptor.NewClient(live, interceptor.Funcs{
+			List: func(ctx context.Context, c client.WithWatch, l client.ObjectList, opts ...client.ListOption) error {
+				if requests, is := l.(*fleetv1alpha1.CapacityRequestList); is {
+					cached.DeepCopyInto(requests)
+					return nil
+				}
+				return c.List(ctx, l, opts...)
+			},
+			Create: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.CreateOption) error {
+				err := c.Create(ctx, o, opts...)
+				if n := len(list().Items); n > 2 {
+					t.Errorf("with %s there are %d requests for 2 pods", o.GetName(), n)
+				}
+				return err
+			},
+		})
+		cached = list()
+		changed := cached.Items[0].DeepCopy()
+		d.update(changed, func() { changed.Labels["changed"] = "true" })
+		d.pass() // the cache is behind a change
+		cached = list()
+		d.pass()
+		d.pass() // it does not show the deletion
+		cached = &fleetv1alpha1.CapacityRequestList{}
+		d.pass() // it does not show the replacements
+		d.client = live
+		d.wantOwners("when the cache has caught up", map[string]int{"Workload": 2})
+		for name, cr := range d.requests() {
+			if len(cr.Spec.AntiAffinity) != 1 {
+				t.Errorf("request %s has no host port: %+v", name, cr.Spec)
+			}
+		}
 	})
 }
 

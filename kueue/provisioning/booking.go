@@ -67,6 +67,8 @@ type Booking struct {
 	requests map[string]*fleetv1alpha1.CapacityRequest
 	written  Written[*fleetv1alpha1.CapacityRequest]
 	pods     []*corev1.Pod
+	// adopted has today's name for each name of an earlier release in names.
+	adopted map[string]string
 }
 
 // NewBooking returns a booking with its existing requests. check distinguishes several bookings of a Workload, and round those of its
@@ -265,6 +267,9 @@ func (b *Booking) Write(ctx context.Context, c client.Client) error {
 			obsolete[name] = cr
 			delete(b.requests, name)
 		}
+	}
+	if err := b.releaseAdopted(ctx, c, obsolete); err != nil {
+		return err
 	}
 	if err := Release(ctx, c, obsolete); err != nil {
 		return err

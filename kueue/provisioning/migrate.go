@@ -1,12 +1,18 @@
 package provisioning
 
 import (
+	"context"
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
+	"sync"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 )
@@ -38,6 +44,7 @@ func bookingOf(cr *fleetv1alpha1.CapacityRequest) string {
 // leaves out requests that pods of an earlier admission own. It also leaves out those that have a duplicate in today's form: Write
 // deletes them.
 func (b *Booking) adopt(prefix string) {
+	b.adopted = map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(b.requests)) {
 		match := earlierName.FindStringSubmatch(name)
 		if match == nil {
@@ -48,7 +55,48 @@ func (b *Booking) adopt(prefix string) {
 		current := pod == "" || slices.ContainsFunc(b.pods, func(p *corev1.Pod) bool { return p.UID == pod })
 		if announced && current && b.requests[today] == nil {
 			delete(b.names, today)
-			b.names[name] = podSet
+			b.names[name], b.adopted[name] = podSet, today
+		}
+	}
+}
+
+// releaseAdopted deletes the adopted requests among the obsolete ones, and takes them out of obsolete. Their replacements get today's
+// names, which a pass also writes if its cache shows neither. A request that has changed meanwhile stays, and so gets no replacement.
+func (b *Booking) releaseAdopted(ctx context.Context, c client.Client, obsolete map[string]*fleetv1alpha1.CapacityRequest) error {
+	adopted := maps.Clone(obsolete)
+	maps.DeleteFunc(adopted, func(name string, _ *fleetv1alpha1.CapacityRequest) bool { return b.adopted[name] == "" })
+	var mu sync.Mutex
+	return forEach(slices.Collect(maps.Keys(adopted)), func(name string) error {
+		cr := adopted[name]
+		err := c.Delete(ctx, cr, client.Preconditions{UID: &cr.UID, ResourceVersion: &cr.ResourceVersion})
+		if IgnoreStale(err) != nil {
+			return fmt.Errorf("deleting CapacityRequest %s/%s: %w", cr.Namespace, name, err)
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		delete(obsolete, name)
+		if !apierrors.IsConflict(err) {
+			b.names[b.adopted[name]] = b.names[name]
+			delete(b.names, name)
+		}
+		return nil
+	})
+}
+
+// keepGroupNames gives the pod sets of a ProvisioningRequest the group names of release b39c076 if existing requests have them, so that a
+// gang stays one group. That release shortened a long name together with its prefix. pods are those given to PodSetsOf.
+func (b *Booking) keepGroupNames(pods []*corev1.Pod) {
+	existing := map[string]bool{}
+	for _, cr := range b.requests {
+		if g := cr.Spec.Group; g != nil {
+			existing[g.Name] = true
+		}
+	}
+	for i, pod := range pods {
+		group, together := b.PodSets[i].Profile.Group, pod.Annotations[annotationPodSetGroup]
+		stem, is := strings.CutSuffix(group.Name, "group-"+Short(together, maxStem))
+		if name := stem + Short("group-"+together, maxStem); is && existing[name] {
+			group.Name = name
 		}
 	}
 }

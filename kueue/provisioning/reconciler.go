@@ -360,6 +360,7 @@ func (r *Reconciler) readTemplates(ctx context.Context, e *entry, devices demand
 		}
 	}
 	e.PodSets = PodSetsOf(e.pr, pods)
+	e.keepGroupNames(pods)
 	return "", nil
 }
 
