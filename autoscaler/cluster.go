@@ -17,6 +17,8 @@ type cluster struct {
 
 	// rollUp is the last roll-up; nil if there was none.
 	rollUp *RollUp
+	// plannedRollUp is the roll-up of the machines' plans, if the needs have changed since.
+	plannedRollUp *RollUp
 	// trace is that of the last roll-up, and spans is how many spans were added to it.
 	trace trace.SpanContext
 	spans int

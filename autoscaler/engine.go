@@ -241,6 +241,9 @@ func (e *Engine) RollUp(now time.Time, r *RollUp) bool {
 	} else if !c.due && c.planned == 0 {
 		c.trace = trace.SpanContext{}
 	}
+	if !same && c.plannedRollUp == nil {
+		c.plannedRollUp = c.rollUp
+	}
 	c.rollUp = r
 	c.demand.set(now, r.pods())
 	if !same || moved || !c.reported {

@@ -10,8 +10,10 @@ import (
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	strictjson "sigs.k8s.io/json"
 
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
@@ -127,4 +129,87 @@ func (e *Engine) restoreFlat(now time.Time, c *cluster, f *flatRecord) {
 			e.call(m)
 		}
 	}
+}
+
+// The manager of release b39c076 ignored some rules of pods. After its upgrade, it reports these pods under other needs. A new plan
+// for them may take more nodes than they run on.
+
+// carryPlans gives the places of pods that a need has lost to new needs that differ from it only in those rules.
+func (c *cluster) carryPlans() {
+	before := c.plannedRollUp
+	if c.plannedRollUp = nil; before == nil {
+		return
+	}
+	lost := make(map[string]int32, len(before.Needs))
+	for i := range before.Needs {
+		lost[before.Needs[i].ID] = before.Needs[i].Count
+	}
+	var added []*capacity.Need
+	for i := range c.rollUp.Needs {
+		n := &c.rollUp.Needs[i]
+		if _, known := lost[n.ID]; known {
+			lost[n.ID] -= n.Count
+		} else if n.Headroom == 0 {
+			added = append(added, n)
+		}
+	}
+	heirs := map[string][]*capacity.Need{}
+	for _, n := range added {
+		for _, id := range earlierIDs(n.Profile) {
+			heirs[id] = append(heirs[id], n)
+		}
+	}
+	moved := map[string]int32{}
+	for i := 0; i < len(before.Needs) && len(heirs) > 0; i++ {
+		if old := &before.Needs[i]; lost[old.ID] > 0 && old.Headroom == 0 {
+			for _, n := range heirs[old.Profile.ID()] {
+				pods := c.movePlaces(old.ID, n.ID, min(lost[old.ID], n.Count-moved[n.ID]))
+				lost[old.ID] -= pods
+				moved[n.ID] += pods
+			}
+		}
+	}
+}
+
+// earlierIDs returns the other IDs that the profile's pods may have had. A profile does not say which of its soft spread constraints
+// come from preferred anti-affinity, so there is an ID for each subset of the first four.
+func earlierIDs(p capacity.Profile) (ids []string) {
+	own, spreads := p.ID(), [][]capacity.Spread{nil}
+	p.Preferences = nil
+	p.AntiAffinity = slices.DeleteFunc(slices.Clone(p.AntiAffinity), func(a capacity.AntiAffinity) bool {
+		return strings.HasPrefix(a.Set, capacity.PortSet)
+	})
+	for _, s := range p.Spread {
+		s.HonorTaints = false
+		optional := s.WhenUnsatisfiable == corev1.ScheduleAnyway && s.MaxSkew == 1 && len(spreads) < 1<<4
+		for i, without := range spreads {
+			if spreads[i] = append(slices.Clone(without), s); optional {
+				spreads = append(spreads, without)
+			}
+		}
+	}
+	for _, p.Spread = range spreads {
+		if id := p.Canonical().ID(); id != own {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// movePlaces gives up to want places of a need to another, and returns how many. It takes one of each machine in turn, as pods with a
+// host port run on different nodes.
+func (c *cluster) movePlaces(from, to string, want int32) (moved int32) {
+	for machines := slices.Clone(c.sorted()); moved < want && len(machines) > 0; {
+		machines = slices.DeleteFunc(machines, func(m *machine) bool { return m.Allotment.Pods[from] <= 0 })
+		for _, m := range machines[:min(len(machines), int(want-moved))] {
+			pods := maps.Clone(m.Allotment.Pods) // a record that is being saved may share the map
+			pods[to]++
+			if pods[from]--; pods[from] == 0 {
+				delete(pods, from)
+			}
+			m.Allotment.Pods, c.recordDirty = pods, true
+			moved++
+		}
+	}
+	return moved
 }

@@ -80,6 +80,7 @@ func (e *Engine) Begin(now time.Time) (b Batch, more bool) {
 			continue
 		}
 		c.planned = len(c.machines) + 1
+		c.carryPlans()
 		e.expire(now, c)
 		e.endFlapping(now, c)
 		c.held = e.heldReason(now, c)

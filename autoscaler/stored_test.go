@@ -14,8 +14,12 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
@@ -154,6 +158,121 @@ func TestWorkInProgressOfEveryReleaseIsFinished(t *testing.T) {
 			t.Errorf("%d machines replace the failed one", got)
 		}
 	})
+}
+
+// A profile has more fields than in release b39c076, so the upgraded manager reports the same pods with other IDs.
+func TestMachinesStayIfTheUpgradedManagerChangesTheIDsOfNeeds(t *testing.T) {
+	apart := func(key string) func(*corev1.Pod) {
+		return func(p *corev1.Pod) {
+			p.Labels = map[string]string{"app": p.Spec.Containers[0].Resources.Requests.Cpu().String()}
+			p.Spec.Affinity = &corev1.Affinity{PodAntiAffinity: &corev1.PodAntiAffinity{
+				PreferredDuringSchedulingIgnoredDuringExecution: []corev1.WeightedPodAffinityTerm{{Weight: 1, PodAffinityTerm: corev1.PodAffinityTerm{
+					TopologyKey: key, LabelSelector: &metav1.LabelSelector{MatchLabels: p.Labels},
+				}}},
+			}}
+		}
+	}
+	for name, change := range map[string]func(*corev1.Pod){
+		"host port": func(p *corev1.Pod) {
+			if c := &p.Spec.Containers[0]; c.Resources.Requests.Cpu().Value() > 8 { // these have a node each
+				c.Ports = []corev1.ContainerPort{{HostPort: 80}}
+			}
+		},
+		"preferred node affinity": func(p *corev1.Pod) {
+			p.Spec.Affinity = &corev1.Affinity{NodeAffinity: &corev1.NodeAffinity{
+				PreferredDuringSchedulingIgnoredDuringExecution: []corev1.PreferredSchedulingTerm{{Weight: 1, Preference: corev1.NodeSelectorTerm{
+					MatchExpressions: []corev1.NodeSelectorRequirement{{Key: corev1.LabelTopologyZone, Operator: "In", Values: []string{"b"}}},
+				}}},
+			}}
+		},
+		"preferred anti-affinity": apart(corev1.LabelTopologyZone),
+		"spread that honors taints": func(p *corev1.Pod) {
+			p.Spec.TopologySpreadConstraints = []corev1.TopologySpreadConstraint{{TopologyKey: corev1.LabelTopologyZone, MaxSkew: 1,
+				WhenUnsatisfiable: corev1.DoNotSchedule, NodeTaintsPolicy: new(corev1.NodeInclusionPolicyHonor)}}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onEveryState(t, "b39c076", func(t *testing.T, w *world) {
+				before, changed := map[string][]string{}, 0
+				for _, cluster := range []string{"steady", "launching 1%", "refused"} {
+					before[cluster] = w.machineIDs(cluster)
+					needs := slices.Clone(w.operator(cluster).needs)
+					for i := range needs {
+						n := &needs[i]
+						pod := &corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{Resources: corev1.ResourceRequirements{
+							Requests: corev1.ResourceList{"cpu": *resource.NewMilliQuantity(n.Profile.Resources["cpu"], resource.DecimalSI)},
+						}}}}}
+						change(pod)
+						if p := capacity.ProfileOfPod(pod); p.ID() != n.ID {
+							n.ID, n.Profile = p.ID(), p
+							changed++
+						}
+					}
+					w.demand(cluster, needs...)
+				}
+				if changed == 0 {
+					t.Fatal("no need has another ID")
+				}
+				w.onTurn = func() {
+					for cluster, ids := range before {
+						if got, in := w.machineIDs(cluster), w.states(cluster); !slices.Equal(got, ids) || in[Reclaiming] > 0 {
+							t.Fatalf("cluster %s has %v %v, want %v\n%s", cluster, got, in, ids, strings.Join(w.notes, "\n"))
+						}
+					}
+				}
+				w.advance(2 * time.Minute)
+				for cluster, ids := range before {
+					w.want(cluster, states{Active: len(ids)})
+					planned, want := map[string]int32{}, map[string]int32{}
+					for _, a := range w.allotments(cluster) {
+						for need, pods := range a.Pods {
+							planned[need] += pods
+						}
+					}
+					for _, n := range w.operator(cluster).needs {
+						want[n.ID] = n.Count
+					}
+					if !maps.Equal(planned, want) {
+						t.Errorf("cluster %s has plans for %v, want %v", cluster, planned, want)
+					}
+				}
+			})
+		})
+	}
+}
+
+// Pods that came one after another fill their nodes. A new plan for all of them would take more nodes.
+func TestATightPlanSurvivesNewIDsOfItsNeeds(t *testing.T) {
+	w := newWorld(t, testPolicy(), small(100))
+	o := w.operator("east")
+	o.silent = true // the simulated scheduler would bind the pods anew
+	run := func(d time.Duration, needs ...capacity.Need) {
+		o.needs = needs
+		w.send("east")
+		w.advance(d)
+	}
+	for n := range int32(6) {
+		run(5*time.Second, cpuNeed(6, n+1), cpuNeed(5, 2*(n+1)))
+	}
+	w.want("east", states{Active: 6})
+	before := w.machineIDs("east")
+	upgraded := func(cores int64, count, port int32) capacity.Need {
+		n := cpuNeed(cores, count)
+		n.Profile.AntiAffinity = capacity.AntiAffinityOf(&corev1.Pod{Spec: corev1.PodSpec{
+			Containers: []corev1.Container{{Ports: []corev1.ContainerPort{{HostPort: port}}}},
+		}})
+		n.ID = n.Profile.ID()
+		return n
+	}
+	preferring := cpuNeed(5, 10)
+	preferring.Profile.Spread = []capacity.Spread{{TopologyKey: corev1.LabelTopologyZone, MaxSkew: 1, WhenUnsatisfiable: corev1.ScheduleAnyway}}
+	preferring.ID = preferring.Profile.ID()
+	// The pods of five cores had one need, and now have two.
+	run(20*time.Second, upgraded(6, 6, 80), upgraded(5, 2, 81), preferring)
+	if got := w.machineIDs("east"); !slices.Equal(got, before) {
+		t.Errorf("the machines are %v, want %v", got, before)
+	}
+	w.want("east", states{Active: 6})
 }
 
 // Release b39c076 kept what it had learned about pending pods in the allotments.
