@@ -1,7 +1,7 @@
 #!/bin/sh
 # Creates and deletes the kind cluster `drover`, with two workers. Needs docker or podman; without either, it installs podman from Debian.
 # Its kubeconfig is bin/kind/kubeconfig; for `run` it is bin/kind/inside.kubeconfig.
-# usage: cluster.sh up | down | load ARCHIVE
+# usage: cluster.sh up | down | load ARCHIVE...
 #        cluster.sh image PROGRAM PATH      loads localhost/PROGRAM:test, with a program of bin/control-plane at that path
 #        cluster.sh exec NODE COMMAND...    runs a command in the container of a node
 #        cluster.sh run COMMAND...          runs a command here, but in the network of the control plane's node
@@ -28,7 +28,10 @@ fi
 
 create() {
 	down
+	rm -rf "$dir/volumes"
+	for n in 1 2 3 4 5 6; do mkdir -p "$dir/volumes/$n" && chmod 0777 "$dir/volumes/$n"; done
 	kind create cluster --name drover --image "$1" --config "$dir/cluster.yaml" --wait 180s || return 1
+	kubectl apply -f hack/kind/volumes.yaml > /dev/null || return 1
 	kind get kubeconfig --name drover --internal | sed 's#https://drover-control-plane:#https://127.0.0.1:#' > "$dir/inside.kubeconfig"
 }
 
@@ -40,7 +43,7 @@ up() {
 	mkdir -p "$dir/audit" /lib/modules # kind mounts the second
 	cp test/integration/testdata/audit-policy.yaml "$dir/audit/policy.yaml"
 	: > "$dir/audit/audit.log"
-	sed "s#AUDIT#$dir/audit#" hack/kind/cluster.yaml > "$dir/cluster.yaml"
+	sed "s#DIR/#$dir/#" hack/kind/cluster.yaml > "$dir/cluster.yaml"
 	version=$(go list -m -f '{{.Version}}' k8s.io/kubernetes)
 	if ! $engine image inspect "localhost/kindnode:$version" > /dev/null 2>&1; then
 		# The image that kind v0.33.0 names for this minor version.
@@ -48,22 +51,33 @@ up() {
 		echo "No cluster from the public image: building a node image. This takes some minutes."
 		[ "$engine" = podman ] || { echo "this needs podman, without a running docker" >&2; exit 1; }
 		install mmdebstrap mmdebstrap
-		go run ./hack/controlplane -node
-		(cd hack/kind && go build -o ../../bin/control-plane/coredns ./coredns)
-		hack/kind/node-image.sh "$version" bin/control-plane
+		hack/kind/node-image.sh "$version"
 	fi
 	create "localhost/kindnode:$version"
+}
+
+# load imports archives on all nodes. Unlike with `kind load`, a node unpacks an image only when it runs it.
+load() {
+	for archive; do
+		for node in drover-control-plane drover-worker drover-worker2; do
+			$engine exec --interactive $node ctr --namespace k8s.io images import --no-unpack - < "$archive" > /dev/null
+		done
+	done
 }
 
 case ${1-} in
 up) up ;;
 down) down ;;
-load) kind load image-archive --name drover "$2" ;;
+load)
+	shift
+	load "$@"
+	;;
 image)
-	printf 'FROM scratch\nCOPY %s %s\nUSER 65532\n' "$2" "$3" | $engine build --quiet --tag "localhost/$2:test" --file - bin/control-plane
-	$engine save --output "$dir/$2.tar" "localhost/$2:test"
-	kind load image-archive --name drover "$dir/$2.tar"
-	rm "$dir/$2.tar"
+	work=$(mktemp -d)
+	trap 'rm -rf "$work"' EXIT
+	command install -D "bin/control-plane/$2" "$work/files/$3"
+	hack/kind/archive.sh "localhost/$2:test" "$work/files" '{"User": "65532"}' > "$work/image.tar"
+	load "$work/image.tar"
 	;;
 exec)
 	shift

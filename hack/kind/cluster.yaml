@@ -2,16 +2,21 @@ kind: Cluster
 apiVersion: kind.x-k8s.io/v1alpha4
 featureGates: {GenericWorkload: true}
 runtimeConfig: {scheduling.k8s.io/v1alpha2: "true"}
-nodes:
+nodes: # cluster.sh fills in DIR
 - role: control-plane
   extraMounts:
-  - {hostPath: AUDIT, containerPath: /audit} # cluster.sh fills in the folder
+  - {hostPath: DIR/audit, containerPath: /audit}
+  - {hostPath: DIR/volumes, containerPath: /var/lib/pv}
 - role: worker
+  extraMounts: [{hostPath: DIR/volumes, containerPath: /var/lib/pv}]
 - role: worker
+  extraMounts: [{hostPath: DIR/volumes, containerPath: /var/lib/pv}]
 kubeadmConfigPatches:
 - |
   kind: KubeletConfiguration
   failCgroupV1: false
+  # With each sync, the kubelet updates a pod's ConfigMaps and Secrets, and probes its containers if they are not ready.
+  syncFrequency: 3s
   shutdownGracePeriod: 30s
   shutdownGracePeriodCriticalPods: 15s
 - |

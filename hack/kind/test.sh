@@ -1,16 +1,22 @@
 #!/bin/sh
-# Installs Drover on a kind cluster, tests there what needs kubelets, runs the integration tests, and deletes the cluster.
-# usage: test.sh [FLAGS OF GO TEST]     such as -run TestRelease
+# Creates a kind cluster, runs the integration tests there, and deletes the cluster. Only TestRelease needs its kubelets: it installs
+# the released commit, upgrades it to the working tree, and tests the installed chart.
+# usage: test.sh [FLAGS OF GO TEST]     such as -run '^TestRelease$'
 set -eu
 cd "$(dirname "$0")/../.."
-cluster=hack/kind/cluster.sh
-trap '$cluster down' EXIT
+cluster=hack/kind/cluster.sh results=${TEST_RESULTS:-out/tests}
+trap 'wait; $cluster down' EXIT
 trap 'exit 130' INT TERM HUP
 
-$cluster up
-arch=$(go env GOARCH)
-bin/tools/images -arch "$arch"
-$cluster load "out/images/drover-$arch.tar"
+# The images are built while the cluster starts.
+$cluster up &
+up=$!
+released=$(hack/kind/images.sh released)
+current=$(hack/kind/images.sh current)
+wait $up
+$cluster load "$released/images.tar" "$current"
 $cluster image kueue /manager
-$cluster run gotestsum --format testname --hide-summary skipped -- -vet=off -timeout 75m ./test/integration \
+
+mkdir -p "$results"
+$cluster run gotestsum --format testname --hide-summary skipped --jsonfile "$results/kind.json" -- -vet=off -timeout 75m ./test/integration \
 	-kubeconfig "$PWD/bin/kind/inside.kubeconfig" -audit-log "$PWD/bin/kind/audit/audit.log" "$@"
