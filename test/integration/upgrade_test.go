@@ -2,85 +2,47 @@ package integration
 
 import (
 	"context"
-	"crypto/tls"
 	"fmt"
-	"os"
-	"os/exec"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
-	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
-	policyv1 "k8s.io/api/policy/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/intstr"
-	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+	"sigs.k8s.io/yaml"
 
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/chart"
-	"github.com/drover-sh/drover/sharding"
+	"github.com/drover-sh/drover/internal/kueuemanager"
+	"github.com/drover-sh/drover/internal/pages"
 )
 
-// The workers of the kind cluster.
-const (
-	firstWorker  = "drover-worker"
-	secondWorker = "drover-worker2"
-)
-
-// releaseValues shorten delays, and have an offering for the second worker.
-const releaseValues = `
-coordinator: {enabled: true}
-autoscaler:
-  config:
-    provider: {kwok: {launchLatency: 100ms, registerLatency: 100ms}}
-    policy: {consolidationDelay: 3s, collapseHold: 5s, settleTime: 10s}
-  offerings:
-  - name: gpu-h100
-    instanceType: a3-highgpu-8g # that of the examples for Kueue
-    allocatable: {cpu: "208", memory: 1872Gi, nvidia.com/gpu: "8"}
-    taints: [{key: nvidia.com/gpu, value: present, effect: NoSchedule}]
-    cost: 30
-    domains: [{name: zone-a, stock: 10}]
-  - name: worker
-    allocatable: {cpu: "1", memory: 1Gi}
-    cost: 10
-    domains: [{name: zone-a, stock: 1}]
-  - name: cheaper-worker
-    allocatable: {cpu: "1", memory: 1Gi}
-    cost: 1
-    domains: [{name: zone-a, stock: 0}]
-`
-
-// TestRelease installs the chart on a kind cluster, and tests what needs real kubelets. `make test-kind` runs it. It must be the
-// last test: it uninstalls Drover and deletes the workers.
+// TestRelease installs the chart and the images of the commit in hack/released on a kind cluster, upgrades them to today's, and
+// tests what needs real kubelets. `make test-kind` runs it. It must be the last test, and so in the last file: it uninstalls
+// Drover and deletes the workers.
 func TestRelease(t *testing.T) {
 	if !env.given {
 		t.Skip("needs a cluster with kubelets: make test-kind")
 	}
-	values := filepath.Join(t.TempDir(), "values.yaml")
-	if err := os.WriteFile(values, []byte(releaseValues), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	must(t, "taint", "nodes", firstWorker, secondWorker, "test-")
-	helm(t, "uninstall", "drover", "--wait")
-	must(t, "delete", "-f", filepath.Join(env.root, chart.Dir, "vnaffinity"), "--ignore-not-found") // applied by deploy
-	helm(t, "install", "drover", previousChart(t), "--wait", "--timeout=3m", "-f", values)
-
+	r := &release{chart: filepath.Join(kindScript(t, "images.sh", "released"), "chart")}
 	for _, step := range []struct {
 		name string
 		run  func(*testing.T)
 	}{
-		{"a pod gets a node", func(t *testing.T) { podGetsNode(t, "first") }},
-		{"rolling upgrade", func(t *testing.T) { rollingUpgrade(t, values) }},
+		{"install the released commit", r.install},
+		{"upgrade", r.upgrade},
 		{"leader change", leaderChange},
 		{"renewed certificates", renewedCertificates},
 		{"webhook through its Service", webhookThroughService},
-		{"Kueue", kueueAdmits},
 		{"node shutdown", nodeShutdown},
-		{"machines with kubelets", func(t *testing.T) { machinesWithKubelets(t, values) }},
+		{"old manager and new autoscaler", r.oldManager},
+		{"new manager and old autoscaler", r.oldAutoscaler},
+		{"machines with kubelets", machinesWithKubelets},
 		{"uninstall", uninstall},
 	} {
 		if !t.Run(step.name, step.run) {
@@ -91,362 +53,268 @@ func TestRelease(t *testing.T) {
 	}
 }
 
-func must(t *testing.T, args ...string) string {
-	t.Helper()
-	out, err := kubectl(t.Context(), args...)
-	if err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	return out
+// release has the steps that use the released commit.
+type release struct {
+	// chart is the directory of the released chart.
+	chart string
+	// released and current are the ids of the images, by program.
+	released, current map[string]string
 }
 
-func helm(t *testing.T, args ...string) {
-	t.Helper()
-	if _, err := chart.Helm(t.Context(), append(args, "--kubeconfig", env.cp.Kubeconfig())...); err != nil {
-		state, _ := kubectl(t.Context(), "get", "pods", "-A", "-o", "wide")
-		t.Fatalf("%v\n%s", err, state)
+// install replaces the suite's installation by Kueue's own chart and the released chart.
+func (r *release) install(t *testing.T) {
+	if err := stopKueue(); err != nil { // that other tests have started on the host
+		t.Fatal(err)
 	}
-}
+	must(t, "taint", "nodes", firstWorker, secondWorker, "test-")
+	helm(t, "uninstall", "drover", "--wait")
+	// Other tests have applied these.
+	must(t, "delete", "--ignore-not-found", "-f", filepath.Join(env.root, chart.Dir, "vnaffinity"), "-f", filepath.Join(env.root, chart.Dir, "kueue"))
 
-// onNode runs a command in the container of a node.
-func onNode(t *testing.T, node string, command ...string) string {
-	t.Helper()
-	cmd := exec.CommandContext(t.Context(), filepath.Join(env.root, "hack/kind/cluster.sh"), append([]string{"exec", node}, command...)...)
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("%s: %s: %v\n%s", node, strings.Join(command, " "), err, out)
-	}
-	return string(out)
-}
-
-// previousChart returns the chart of the previous commit, or the present one if git does not have it.
-func previousChart(t *testing.T) string {
-	t.Helper()
-	dir := t.TempDir()
-	script := fmt.Sprintf("git archive HEAD~1 %s | tar -x -C %s", chart.Dir, dir)
-	cmd := exec.CommandContext(t.Context(), "bash", "-c", "set -o pipefail; "+script)
-	cmd.Dir = env.root
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Logf("upgrading from the present chart: %s: %v\n%s", script, err, out)
-		return chart.Dir
-	}
-	return filepath.Join(dir, chart.Dir)
-}
-
-// podGetsNode creates a pod that needs a new node, and waits until it runs there.
-func podGetsNode(t *testing.T, name string) {
-	t.Helper()
-	ns := namespace(t, "release-"+name)
-	p := pod(t, ns, name, requests("nvidia.com/gpu", "8"), tolerateGPU)
-	waitRunning(t, ns, p.Name, 1)
-}
-
-// droverPods returns the pods of Drover by name.
-func droverPods(ctx context.Context, t *testing.T) map[string]corev1.Pod {
-	t.Helper()
-	var pods corev1.PodList
-	if failure := list(ctx, &pods, client.InNamespace(system)); failure != "" {
-		t.Fatal(failure)
-	}
-	found := map[string]corev1.Pod{}
-	for _, p := range pods.Items {
-		found[p.Name] = p
-	}
-	return found
-}
-
-// An upgrade replaces all of Drover's pods. Other running pods keep their nodes, and a pending pod gets one.
-func rollingUpgrade(t *testing.T, values string) {
-	seen := record(t)
-	ns := namespace(t, "release-upgrade")
-	pod(t, ns, "before", requests("nvidia.com/gpu", "8"), tolerateGPU)
-	before := waitRunning(t, ns, "before", 1)[0]
-	old := droverPods(t.Context(), t)
-	pod(t, ns, "meanwhile", requests("nvidia.com/gpu", "8"), tolerateGPU)
-	helm(t, "upgrade", "drover", chart.Dir, "--wait", "--timeout=3m", "-f", values, "--set", "pod.terminationGracePeriodSeconds=29")
-	waitRunning(t, ns, "meanwhile", 1)
-	eventually(t, "all pods are replaced", func(ctx context.Context) (bool, string) {
-		for name, p := range droverPods(ctx, t) {
-			if old[name].UID == p.UID {
-				return false, name
-			}
-		}
-		return true, ""
-	})
-	if after := waitRunning(t, ns, "before", 1)[0]; after.UID != before.UID {
-		t.Errorf("the upgrade has replaced pod %s", before.Name)
-	}
-	seen.expectNodes(t, 2)
-}
-
-// leader returns the name of the pod that holds a Lease.
-func leader(ctx context.Context, lease string) (string, error) {
-	var l coordinationv1.Lease
-	if err := env.client.Get(ctx, client.ObjectKey{Namespace: system, Name: lease}, &l); err != nil {
-		return "", err
-	}
-	pod, _, _ := strings.Cut(ptr.Deref(l.Spec.HolderIdentity, ""), "_")
-	return pod, nil
-}
-
-// waitOtherLeader waits until another pod is the leader.
-func waitOtherLeader(t *testing.T, lease, old string) {
-	t.Helper()
-	eventually(t, "another replica leads "+lease, func(ctx context.Context) (bool, string) {
-		now, err := leader(ctx, lease)
-		return err == nil && now != "" && now != old, fmt.Sprint(now, err)
-	})
-}
-
-func leaderChange(t *testing.T) {
-	for _, lease := range []string{"drover-manager", "drover-scheduler"} {
-		old, err := leader(t.Context(), lease)
-		if err != nil {
-			t.Fatal(err)
-		}
-		must(t, "delete", "pod", "-n", system, old, "--wait=false")
-		waitOtherLeader(t, lease, old)
-	}
-	podGetsNode(t, "leader")
-}
-
-// Programs use new certificates, also from a new CA, without a restart.
-func renewedCertificates(t *testing.T) {
-	serial := func(ctx context.Context) (string, error) {
-		var s corev1.Service
-		if err := env.client.Get(ctx, client.ObjectKey{Namespace: system, Name: "drover-autoscaler"}, &s); err != nil {
-			return "", err
-		}
-		// This client has no certificate, so the server rejects it after the handshake. The test needs only the server's
-		// certificate.
-		conn, err := (&tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2"}}}).DialContext(ctx, "tcp", s.Spec.ClusterIP+":9443")
-		if err != nil {
-			return "", err
-		}
-		defer conn.Close()
-		return conn.(*tls.Conn).ConnectionState().PeerCertificates[0].SerialNumber.String(), nil
-	}
-	old, err := serial(t.Context())
+	kueueChart, err := moduleFile(t.Context(), "sigs.k8s.io/kueue", "charts/kueue")
 	if err != nil {
 		t.Fatal(err)
 	}
-	must(t, "delete", "secret", "-n", system, "drover-ca", "drover-autoscaler-tls", "drover-manager-tls", "drover-coordinator-tls")
-	must(t, "rollout", "restart", "-n", system, "deployment/drover-certificates") // otherwise it checks once a minute
-	must(t, "rollout", "status", "-n", system, "deployment/drover-certificates", "--timeout=2m")
-	before := droverPods(t.Context(), t)
-	eventually(t, "the autoscaler serves the new certificate", func(ctx context.Context) (bool, string) {
-		now, err := serial(ctx)
-		return err == nil && now != old, fmt.Sprint(now, err)
-	})
-	podGetsNode(t, "certificates")
-	for name, p := range droverPods(t.Context(), t) {
-		if before[name].UID != p.UID || p.Status.ContainerStatuses[0].RestartCount != before[name].Status.ContainerStatuses[0].RestartCount {
-			t.Errorf("pod %s is new or was restarted", name)
-		}
-	}
-}
-
-// The API server calls the coordinator's webhook through its Service, so an object is labelled when it is created.
-func webhookThroughService(t *testing.T) {
-	ns := namespace(t, "release-webhook")
-	apply := func(manifest string) {
-		t.Helper()
-		if out, err := kubectlWithInput(t.Context(), manifest, "apply", "-f", "-"); err != nil {
-			t.Fatalf("%v\n%s", err, out)
-		}
-	}
-	apply(`
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRole
-metadata:
-  name: drover-coordinator-configmaps
-  labels: {loadbalance.k8s.io/aggregate-to-coordinator: "true"}
-rules:
-- {apiGroups: [""], resources: [configmaps], verbs: [get, list, watch, patch]}
----
-apiVersion: loadbalance.k8s.io/v1alpha1
-kind: WatchGroup
-metadata: {namespace: release-webhook, name: configmaps}
-spec: {virtualNodes: 10, resources: [{resource: configmaps}]}
-`)
-	t.Cleanup(func() {
-		ctx, cancel := cleanupContext()
-		defer cancel()
-		if out, err := kubectl(ctx, "delete", "clusterrole", "drover-coordinator-configmaps"); err != nil {
-			t.Errorf("%v\n%s", err, out)
-		}
-	})
-	ca := filepath.Join(t.TempDir(), "ca.crt")
-	text := must(t, "get", "secret", "-n", system, "drover-coordinator-tls", "-o", `go-template={{index .data "ca.crt" | base64decode}}`)
-	if err := os.WriteFile(ca, []byte(text), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	hook := exec.CommandContext(t.Context(), program(t, "coordinator"), "webhook", "--ca-file", ca)
-	hook.Stdin = strings.NewReader(must(t, "get", "watchgroups", "-A", "-o", "yaml"))
-	out, err := hook.Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	apply(string(out))
-	eventually(t, "an object is created with its label", func(ctx context.Context) (bool, string) {
-		m := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: ns, GenerateName: "m-",
-			Annotations: map[string]string{sharding.AnnotationHashKey: "m"}}}
-		err := env.client.Create(ctx, m)
-		return m.Labels[sharding.LabelVirtualNode] != "", fmt.Sprint(m.Labels, err)
-	})
-}
-
-// Kueue's own chart is installed, and Kueue uses Drover's admission check for the Job of the example.
-func kueueAdmits(t *testing.T) {
-	root, err := moduleFile(t.Context(), "sigs.k8s.io/kueue", "charts/kueue")
-	if err != nil {
-		t.Fatal(err)
-	}
-	helm(t, "install", "kueue", root, "-n", "kueue-system", "--create-namespace", "--wait", "--timeout=3m",
+	// Kueue starts at the same time as Drover. With only Jobs enabled, its webhooks do not block the creation of Drover's pods.
+	helm(t, "install", "kueue", kueueChart, "-n", "kueue-system", "--create-namespace",
 		"--take-ownership", "--force-conflicts", // for objects of other tests
-		"--set", "controllerManager.manager.image.repository=localhost/kueue,controllerManager.manager.image.tag=test",
-		"--set", "controllerManager.manager.image.pullPolicy=IfNotPresent,controllerManager.manager.resources.requests.cpu=100m")
+		"-f", "test/integration/testdata/kueue-values.yaml")
+	helm(t, "install", "drover", r.chart, "--wait", "--timeout=3m", "-f", releaseValues, "--set", "image.tag="+releasedTag)
+	must(t, "rollout", "status", "-n", "kueue-system", "deployment/kueue-controller-manager", "--timeout=3m")
+	r.released = waitImages(t, func(string) string { return releasedTag })
+}
+
+// An upgrade replaces all of Drover's programs, and nothing else. Pods keep running on their nodes, a launch in flight completes,
+// and a workload of Kueue waits until there is capacity for it.
+func (r *release) upgrade(t *testing.T) {
+	ns := namespace(t, "release-upgrade")
+	seen := watchFleet(t, ns)
+
+	// Of the stock of six nodes, three have pods, and one is being launched. The workload needs four. Two are missing, because the
+	// check also counts a Ready node whose pod is not bound yet.
+	replicas(t, ns, "running", 2, wholeNode)
+	pod(t, ns, "ends", wholeNode)
+	staying, ending := waitRunning(t, ns, "running", 2), waitRunning(t, ns, "ends", 1)
+	allowNodes := refuseNodes(t)
+	pod(t, ns, "in-flight", wholeNode)
+	launch := waitLaunchInFlight(t)
+	k := submitExampleJob(t)
+	workload := waitForCapacity(t, k, 2)
+
+	helm(t, append(documentedUpgrade(t), "--set", "image.tag="+currentTag, "--wait", "--timeout=3m")...)
+	r.current = waitImages(t, func(string) string { return currentTag })
+	for program, id := range r.current {
+		if id == r.released[program] {
+			t.Errorf("%s still runs the released image %s", program, id)
+		}
+	}
+
+	if now := waitLaunchInFlight(t); now.UID != launch.UID {
+		t.Errorf("UpcomingNode %s is replaced by %s", launch.Name, now.Name)
+	}
+	allowNodes()
+	arrived := waitRunning(t, ns, "in-flight", 1)
+	if node := arrived[0].Spec.NodeName; node != launch.Name {
+		t.Errorf("the pending pod runs on %s, want %s, which the released autoscaler has launched for it", node, launch.Name)
+	}
+	staying = append(staying, arrived...)
+
+	// The new programs launch a node. The new number in the message shows that the new manager has checked the workload.
+	pod(t, ns, "after", wholeNode)
+	ending = append(ending, waitRunning(t, ns, "after", 1)...)
+	waitForCapacity(t, k, 1)
+	seen.expect(t, slices.Concat(staying, ending), nil)
+
+	// They reclaim a node of the released autoscaler and one of their own.
+	for _, p := range ending {
+		remove(t, &p)
+	}
+	seen.expect(t, staying, ending)
+	if now := waitForCapacity(t, k, 3); now.UID != workload.UID || !quotaTime(now).Equal(quotaTime(workload)) {
+		t.Errorf("the workload has lost its quota: conditions %v, were %v", now.Status.Conditions, workload.Status.Conditions)
+	}
+
+	helm(t, "upgrade", "drover", chart.Dir, "-f", releaseValues, "--set", "image.tag="+currentTag+",autoscaler.offerings[0].domains[0].stock=10")
+	k.admitted(1, 1)
+	var trainers corev1.PodList
+	eventually(t, "the four pods of the workload run", func(ctx context.Context) (bool, string) {
+		failure := list(ctx, &trainers, client.InNamespace(k.ns), client.MatchingFields{"status.phase": "Running"})
+		return len(trainers.Items) == 4, fmt.Sprintf("%d run %s", len(trainers.Items), failure)
+	})
+	seen.expect(t, slices.Concat(staying, trainers.Items), ending)
+}
+
+// documentedUpgrade returns the arguments of `helm upgrade` in docs/install.md.
+func documentedUpgrade(t *testing.T) []string {
+	t.Helper()
+	commands := commandsOf(t, "docs/install.md", "Upgrade")
+	i := slices.IndexFunc(commands, func(c pages.Command) bool { return strings.HasPrefix(strings.Join(c.Args, " "), "helm upgrade ") })
+	if i < 0 {
+		t.Fatalf("no helm upgrade among %v", commands)
+	}
+	return commands[i].Args[1:]
+}
+
+// A cluster that is not upgraded yet works with the fleet's upgraded autoscaler.
+func (r *release) oldManager(t *testing.T) {
+	replaceProgram(t, "drover-manager", r.chart, "image.tag="+releasedTag)
+	r.worksWithOld(t, "drover-manager")
+}
+
+// An upgraded cluster works with the fleet's autoscaler that is not upgraded yet.
+func (r *release) oldAutoscaler(t *testing.T) {
+	replaceProgram(t, "drover-manager", chart.Dir, "image.tag="+currentTag)
+	// It starts with an empty state: a release does not have to read what a later one has stored.
+	replaceProgram(t, "drover-autoscaler", r.chart, "image.tag="+releasedTag+",autoscaler.config.state=file:///tmp")
+	r.worksWithOld(t, "drover-autoscaler")
+}
+
+// worksWithOld waits until only this program runs its released image. Then a pod gets one node, and the node is reclaimed.
+func (r *release) worksWithOld(t *testing.T, old string) {
+	t.Helper()
+	want := maps.Clone(r.current)
+	want[old] = r.released[old]
+	if got := waitImages(t, func(program string) string {
+		if program == old {
+			return releasedTag
+		}
+		return currentTag
+	}); !maps.Equal(got, want) {
+		t.Fatalf("images %v, want %v", got, want)
+	}
+	waitQuiet(t)
+	ns := namespace(t, "release-old-"+old)
+	seen := watchFleet(t, ns)
+	p := pod(t, ns, "mixed", wholeNode)
+	pods := waitRunning(t, ns, p.Name, 1)
+	seen.expect(t, pods, nil)
+	remove(t, p)
+	waitQuiet(t)
+	seen.expect(t, nil, pods)
+}
+
+// replaceProgram applies a program's objects of a chart: its workload, configuration, roles and policies. Helm stays the manager
+// of their fields, so that it can upgrade them later.
+func replaceProgram(t *testing.T, program, dir, values string) {
+	t.Helper()
+	var own []string
+	for text := range strings.SplitSeq(helm(t, "template", "drover", dir, "-f", releaseValues, "--set", values), "\n---\n") {
+		var object metav1.PartialObjectMetadata
+		if err := yaml.Unmarshal([]byte(text), &object); err != nil {
+			t.Fatalf("%v\n%s", err, text)
+		}
+		if strings.HasPrefix(object.Name, program) {
+			own = append(own, text)
+		}
+	}
+	mustApply(t, strings.Join(own, "\n---\n"), "--server-side", "--field-manager=helm")
+}
+
+// waitImages waits until all of Drover's pods are ready, and have the tag for their program. Then no pod with another tag is left,
+// not even a terminating one. It returns the ids of the images that the kubelets run, by program.
+func waitImages(t *testing.T, tag func(program string) string) map[string]string {
+	t.Helper()
+	var ids map[string]string
+	eventually(t, "all programs run the expected images", func(context.Context) (bool, string) {
+		ids = map[string]string{}
+		for name, p := range droverPods(t) {
+			program := p.Labels["app.kubernetes.io/name"]
+			image, status := p.Spec.Containers[0].Image, p.Status.ContainerStatuses
+			if image != program+":"+tag(program) || len(status) == 0 || !status[0].Ready {
+				return false, fmt.Sprintf("%s has image %s and status %v", name, image, status)
+			}
+			ids[program] = status[0].ImageID
+		}
+		return len(ids) >= 5, fmt.Sprint(ids) // scheduler, manager, autoscaler, coordinator and certificates
+	})
+	return ids
+}
+
+// refuseNodes makes the API server refuse new nodes until allow is called. So a launch stays in flight. The simulated provider
+// stores nothing, and then only the autoscaler's state has the machine.
+func refuseNodes(t *testing.T) (allow func()) {
+	t.Helper()
+	const refusal = "the test holds this launch"
+	mustApply(t, `
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {name: refuse-nodes}
+spec:
+  matchConstraints:
+    resourceRules: [{apiGroups: [""], apiVersions: [v1], resources: [nodes], operations: [CREATE]}]
+  validations: [{expression: "false", message: `+refusal+`}]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: {name: refuse-nodes}
+spec: {policyName: refuse-nodes, validationActions: [Deny]}
+`)
+	eventually(t, "the API server refuses nodes", func(ctx context.Context) (bool, string) {
+		err := env.client.Create(ctx, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "refused"}}, client.DryRunAll)
+		return strings.Contains(fmt.Sprint(err), refusal), fmt.Sprint(err)
+	})
+	return func() {
+		must(t, "delete", "validatingadmissionpolicybinding,validatingadmissionpolicy", "refuse-nodes")
+	}
+}
+
+// waitLaunchInFlight waits until there is one UpcomingNode, whose machine is launched and has no Node.
+func waitLaunchInFlight(t *testing.T) fleetv1alpha1.UpcomingNode {
+	t.Helper()
+	var upcoming fleetv1alpha1.UpcomingNodeList
+	eventually(t, "one launch is in flight", func(ctx context.Context) (bool, string) {
+		upcoming = fleetv1alpha1.UpcomingNodeList{}
+		failure := list(ctx, &upcoming)
+		return len(upcoming.Items) == 1 && upcoming.Items[0].Status.Phase == fleetv1alpha1.UpcomingNodeLaunched,
+			fmt.Sprintf("%d upcoming nodes %s", len(upcoming.Items), failure)
+	})
+	return upcoming.Items[0]
+}
+
+// submitExampleJob creates the queue and the Job of the examples for Kueue, and deletes them after the test.
+func submitExampleJob(t *testing.T) *kueueCluster {
+	t.Helper()
+	c, err := client.New(env.cp.Config(), client.Options{Scheme: kueuemanager.Scheme()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	queue := filepath.Join(env.root, "manifests/kueue/examples/capacity-check.yaml")
+	must(t, "apply", "-f", queue)
 	t.Cleanup(func() {
 		ctx, cancel := cleanupContext()
 		defer cancel()
-		for _, what := range [][]string{{"jobs", "-n", "default", "--all"}, {"-f", filepath.Join(env.root, "manifests/kueue/examples/capacity-check.yaml")}} {
+		for _, what := range [][]string{{"jobs", "-n", "default", "--all"}, {"-f", queue}} {
 			if out, err := kubectl(ctx, append([]string{"delete"}, what...)...); err != nil {
 				t.Errorf("%v\n%s", err, out)
 			}
 		}
-		// With Kueue enabled, the manager does not start without Kueue's CRDs.
-		if _, err := chart.Helm(ctx, "upgrade", "drover", chart.Dir, "--reset-then-reuse-values", "--set", "kueue.enabled=false", "--wait",
-			"--kubeconfig", env.cp.Kubeconfig()); err != nil {
-			t.Error(err)
-		}
-		if _, err := chart.Helm(ctx, "uninstall", "kueue", "-n", "kueue-system", "--wait", "--kubeconfig", env.cp.Kubeconfig()); err != nil {
-			t.Error(err)
-		}
 	})
-	helm(t, "upgrade", "drover", chart.Dir, "--reset-then-reuse-values", "--set", "kueue.enabled=true", "--wait", "--timeout=3m",
-		"--take-ownership", "--force-conflicts") // for objects of other tests
-	must(t, "apply", "-f", filepath.Join(env.root, "manifests/kueue/examples/capacity-check.yaml"))
 	must(t, "wait", "--for=condition=Active", "--timeout=2m", "admissioncheck/fleet-capacity")
 	must(t, "create", "-f", filepath.Join(env.root, "manifests/kueue/examples/job.yaml"))
-	must(t, "wait", "--for=jsonpath={.spec.suspend}=false", "--timeout=2m", "jobs", "-n", "default", "--all") // Kueue has admitted it
+	return &kueueCluster{t: t, client: c, ns: "default"}
 }
 
-// The node of the manager's leader shuts down, and a replica on another node takes over.
-func nodeShutdown(t *testing.T) {
-	var old corev1.Pod
-	eventually(t, "a manager leads", func(ctx context.Context) (bool, string) {
-		old = corev1.Pod{} // decoding does not clear missing fields
-		name, err := leader(ctx, "drover-manager")
-		if err == nil {
-			err = env.client.Get(ctx, client.ObjectKey{Namespace: system, Name: name}, &old)
-		}
-		return err == nil && old.DeletionTimestamp == nil, fmt.Sprint(name, err) // not an old pod of the upgrade
-	})
-	node := old.Spec.NodeName
-	shutdown := func(active string) {
-		// What systemd-logind sends to the kubelet.
-		onNode(t, node, "busctl", "emit", "/org/freedesktop/login1", "org.freedesktop.login1.Manager", "PrepareForShutdown", "b", active)
-	}
-	shutdown("true")
-	eventually(t, "the node's pods have ended", func(ctx context.Context) (bool, string) {
-		p := &corev1.Pod{}
-		err := env.client.Get(ctx, client.ObjectKeyFromObject(&old), p)
-		return apierrors.IsNotFound(err) || p.Status.Phase == corev1.PodFailed || p.Status.Phase == corev1.PodSucceeded, fmt.Sprint(p.Status.Phase, err)
-	})
-	waitOtherLeader(t, "drover-manager", old.Name)
-	podGetsNode(t, "shutdown")
-	shutdown("false")
-	must(t, "wait", "node", node, "--for=condition=Ready", "--timeout=2m")
-	must(t, "delete", "pods", "-n", system, "--field-selector=status.phase=Failed")
-}
-
-// Both workers join the cluster again as machines of the autoscaler. When the second, cheaper one is available, the first is
-// drained: its pods are evicted within their budget, and run on the second.
-func machinesWithKubelets(t *testing.T, values string) {
-	waitQuiet(t)
-	upgrade := func(cheaper int) {
-		t.Helper()
-		helm(t, "upgrade", "drover", chart.Dir, "--wait", "--timeout=3m", "-f", values, "--set-json", `pod={
-			"nodeSelector": {"node-role.kubernetes.io/control-plane": ""},
-			"tolerations": [{"operator": "Exists"}]}`,
-			"--set", fmt.Sprintf("autoscaler.offerings[2].domains[0].stock=%d", cheaper))
-	}
-	upgrade(0)
-	for _, worker := range []string{firstWorker, secondWorker} {
-		must(t, "drain", worker, "--ignore-daemonsets", "--delete-emptydir-data", "--timeout=2m")
-		onNode(t, worker, "kubeadm", "reset", "--force")
-		must(t, "delete", "node", worker)
-	}
-	if err := env.cp.StopKWOK(); err != nil { // so that it does not simulate the pods of the new nodes
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		ctx, cancel := cleanupContext()
-		defer cancel()
-		if err := env.cp.StartKWOK(ctx); err != nil {
-			t.Error(err)
-		}
-	})
-
-	ns := namespace(t, "release-machines")
-	web := replicas(t, ns, "web", 2, requests("cpu", "100m"), func(s *corev1.PodSpec) {
-		s.Containers[0].Image = pauseImage(t)
-		s.TerminationGracePeriodSeconds = ptr.To[int64](3)
-	})
-	create(t, &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "web"}, Spec: policyv1.PodDisruptionBudgetSpec{
-		MinAvailable: ptr.To(intstr.FromInt32(1)), Selector: web.Spec.Selector,
-	}})
-	machine := waitNodes(t, 1)[0].Name
-	joinAs(t, secondWorker, machine)
-	if on := hostsOf(waitRunning(t, ns, "web", 2)); on[machine] != 2 {
-		t.Fatalf("pods by node: %v, want both on %s", on, machine)
-	}
-
-	upgrade(1)
-	must(t, "annotate", "pod", "-n", system, "drover-autoscaler-0", "test=now") // makes the kubelet update the volumes at once
-	both := waitNodes(t, 2)
-	cheaper := both[slices.IndexFunc(both, func(n corev1.Node) bool { return n.Name != machine })].Name
-	joinAs(t, firstWorker, cheaper)
-	eventually(t, "the more expensive machine is reclaimed", func(ctx context.Context) (bool, string) {
-		found, failure := nodes(ctx)
-		pods, more := running(ctx, ns, "web")
-		if failure+more == "" && len(pods) == 0 {
-			t.Error("no pod runs, in violation of the budget")
-		}
-		return failure == "" && len(found) == 1 && found[0].Name == cheaper, fmt.Sprintf("%d nodes, pods on %v %s", len(found), hostsOf(pods), failure+more)
-	})
-	if on := hostsOf(waitRunning(t, ns, "web", 2)); on[cheaper] != 2 {
-		t.Errorf("pods by node: %v, want both on %s", on, cheaper)
-	}
-}
-
-// pauseImage returns an image that all nodes have.
-func pauseImage(t *testing.T) string {
+// waitForCapacity waits until the only workload has quota, is not admitted, and its check reports so many available nodes.
+func waitForCapacity(t *testing.T, k *kueueCluster, available int) *kueue.Workload {
 	t.Helper()
-	names := strings.Fields(must(t, "get", "node", "drover-control-plane", "-o", "jsonpath={.status.images[*].names[*]}"))
-	i := slices.IndexFunc(names, func(name string) bool { return strings.Contains(name, "/pause:") })
-	if i < 0 {
-		t.Fatalf("no pause image among %v", names)
-	}
-	return names[i]
-}
-
-// joinAs starts the kubelet of a worker for an existing Node.
-func joinAs(t *testing.T, worker, node string) {
-	t.Helper()
-	join := strings.Fields(onNode(t, "drover-control-plane", "kubeadm", "token", "create", "--print-join-command"))
-	onNode(t, worker, append(join, "--node-name="+node, "--ignore-preflight-errors=all")...)
-}
-
-func uninstall(t *testing.T) {
-	helm(t, "uninstall", "drover", "--wait", "--timeout=3m")
-	eventually(t, "nothing is left", func(ctx context.Context) (bool, string) {
-		kinds, err := kubectl(ctx, "api-resources", "--verbs=list", "-o", "name")
-		if err != nil {
-			return false, err.Error()
+	var found *kueue.Workload
+	eventually(t, fmt.Sprintf("the workload waits, and %d nodes are available", available), func(ctx context.Context) (bool, string) {
+		workloads, err := k.workloads(ctx)
+		if err != nil || len(workloads) != 1 {
+			return false, fmt.Sprint(err, summary(workloads))
 		}
-		out, err := kubectl(ctx, "get", "-A", "-o", "name", "-l", "app.kubernetes.io/part-of=drover", strings.Join(strings.Fields(kinds), ","))
-		named := strings.Contains(kinds, "lucy.sh") || strings.Contains(kinds, "loadbalance.k8s.io")
-		return err == nil && !named && strings.TrimSpace(out) == "", fmt.Sprint(out, err)
+		found = slices.Collect(maps.Values(workloads))[0]
+		if is(found, kueue.WorkloadAdmitted) {
+			t.Fatalf("the workload is admitted without capacity: %s", summary(workloads))
+		}
+		checks := found.Status.AdmissionChecks
+		return is(found, kueue.WorkloadQuotaReserved) && len(checks) == 1 && checks[0].State == kueue.CheckStatePending &&
+			strings.Contains(checks[0].Message, fmt.Sprintf("; %d available", available)), summary(workloads)
 	})
+	return found
+}
+
+// quotaTime returns when a workload that has quota got it.
+func quotaTime(w *kueue.Workload) *metav1.Time {
+	return &apimeta.FindStatusCondition(w.Status.Conditions, kueue.WorkloadQuotaReserved).LastTransitionTime
 }
