@@ -7,7 +7,7 @@
 #        cluster.sh run COMMAND...          runs a command here, but in the network of the control plane's node
 set -eu
 cd "$(dirname "$0")/../.."
-dir=$PWD/bin/kind
+dir=$PWD/bin/kind nodes="drover-control-plane drover-worker drover-worker2"
 export PATH=$dir:$PWD/bin/tools:$PWD/bin/control-plane:$PATH KUBECONFIG=$dir/kubeconfig
 
 # install PROGRAM PACKAGE... installs Debian's packages where the program is missing.
@@ -36,6 +36,7 @@ create() {
 }
 
 down() {
+	$engine kill $nodes > /dev/null 2>&1 || true # otherwise the engine waits until they have shut down
 	kind delete cluster --name drover
 }
 
@@ -59,7 +60,7 @@ up() {
 # load imports archives on all nodes. Unlike with `kind load`, a node unpacks an image only when it runs it.
 load() {
 	for archive; do
-		for node in drover-control-plane drover-worker drover-worker2; do
+		for node in $nodes; do
 			$engine exec --interactive $node ctr --namespace k8s.io images import --no-unpack - < "$archive" > /dev/null
 		done
 	done
