@@ -6,21 +6,8 @@
 set -eu
 cd "$(dirname "$0")/../.."
 root=$PWD arch=$(go env GOARCH)
-mkdir -p bin/kind
-work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
-
-# The command images may clear GOFLAGS for the go command. Other compiler flags would compile all of Kubernetes again, so the flags
-# are also passed in a copy of the go command's configuration file.
-keep_flags() {
-	flags="$(go env GOFLAGS) $*"
-	[ ! -f "$(go env GOENV)" ] || cp "$(go env GOENV)" "$work/go.env"
-	export GOENV="$work/go.env" GOFLAGS="$flags"
-	go env -w GOFLAGS="$flags"
-}
 
 current() {
-	keep_flags
 	bin/tools/images -arch "$arch" -tag current -dir bin/kind/current >&2
 	echo "$root/bin/kind/current/drover-$arch.tar"
 }
@@ -32,11 +19,17 @@ released() {
 	out=$root/bin/kind/released/$commit-$arch
 	# images.tar is moved there last, so an interrupted build is repeated.
 	if [ ! -f "$out/images.tar" ]; then
+		work=$(mktemp -d)
+		trap 'rm -rf "$work"' EXIT
 		git archive --output "$work/source.tar" --prefix source/ "$commit"
 		tar -xf "$work/source.tar" -C "$work"
 		go -C "$work/source/hack/tools" build -o "$work/images" ./images
-		# No file has this tag, but the programs record it. So they differ from today's, even if no code has changed since the release.
-		keep_flags -tags=released
+		# The command images clears GOFLAGS, and other compiler flags would compile all of Kubernetes again. So the flags are passed
+		# in a copy of the go command's configuration file.
+		[ ! -f "$(go env GOENV)" ] || cp "$(go env GOENV)" "$work/go.env"
+		flags=$(go env GOFLAGS)
+		export GOENV="$work/go.env"
+		go env -w GOFLAGS="$flags"
 		(cd "$work/source" && "$work/images" -arch "$arch" -tag released >&2)
 		rm -rf "$root/bin/kind/released"
 		mkdir -p "$out"
