@@ -65,15 +65,15 @@ vet:
 	$(GO) -C hack/compat vet .
 	$(GO) -C test/adoption vet .
 test-packages: programs
-	@$(GOTEST) -p 3 -timeout 20m $(PACKAGES)
+	@$(GOTEST) -p 4 -timeout 20m $(PACKAGES)
 test-story: $(CLUSTER)
 	@$(GOTEST) -run '$(STORY)' ./test/integration
 test-images: $(TOOLS)/gotestsum
 	@cd hack/tools && $(GOTEST) ./images
 
 # The suites of test-e2e, the longest first. Each has its own control planes. They mostly wait, so JOBS of them run at a time.
-SUITES := suite-kueue suite-playground suite-stories suite-chaos suite-rest suite-adoption suite-replicas
-JOBS   ?= 3
+SUITES := suite-playground suite-chaos suite-kueue suite-stories suite-rest suite-adoption suite-replicas
+JOBS   ?= 4
 KUEUE   := Kueue|^TestShardedManagers$$
 STORIES := ^TestStory|^TestKill$$
 
@@ -105,7 +105,7 @@ test-next: ## The scheduler plugin with the next version of Kubernetes
 .PHONY: test-race
 test-race: control-plane binaries objectstore machines $(TOOLS)/gotestsum ## The packages with goroutines under the race detector
 	@command -v gcc >/dev/null || { echo "installing gcc, which the race detector needs"; apt-get update -qq && apt-get install -y -qq gcc libc6-dev; }
-	@export CGO_ENABLED=1 && $(GOTEST) -race -timeout 30m $(RACE)
+	@export CGO_ENABLED=1 && $(GOTEST) -race -p 3 -timeout 30m $(RACE)
 
 # KIND_TESTS selects tests, as for -run.
 KIND_TESTS ?= .

@@ -157,40 +157,53 @@ func documentedUpgrade(t *testing.T) []string {
 
 // A cluster that is not upgraded yet works with the fleet's upgraded autoscaler.
 func (r *release) oldManager(t *testing.T) {
-	replaceProgram(t, "drover-manager", r.chart, "image.tag="+releasedTag)
-	r.worksWithOld(t, "drover-manager")
+	r.mix(t, "drover-manager", func() { replaceProgram(t, "drover-manager", r.chart, "image.tag="+releasedTag) })
 }
 
 // An upgraded cluster works with the fleet's autoscaler that is not upgraded yet.
 func (r *release) oldAutoscaler(t *testing.T) {
-	replaceProgram(t, "drover-manager", chart.Dir, "image.tag="+currentTag)
 	// It starts with an empty state: a release does not have to read what a later one has stored.
 	replaceProgram(t, "drover-autoscaler", r.chart, "image.tag="+releasedTag+",autoscaler.config.state=file:///tmp")
-	r.worksWithOld(t, "drover-autoscaler")
+	r.waitOld(t, "drover-autoscaler", "drover-manager")
+	r.mix(t, "drover-autoscaler", func() { replaceProgram(t, "drover-manager", chart.Dir, "image.tag="+currentTag) })
 }
 
-// worksWithOld waits until only this program runs its released image. Then a pod gets one node, and the node is reclaimed.
-func (r *release) worksWithOld(t *testing.T, old string) {
+// mix calls replace while a pod runs. After it, only the program old runs its released image. The pod keeps its node, another pod
+// gets one node, and both nodes are reclaimed when their pods end.
+func (r *release) mix(t *testing.T, old string, replace func()) {
+	t.Helper()
+	waitQuiet(t)
+	ns := namespace(t, "release-old-"+old)
+	seen := watchFleet(t, ns)
+	pod(t, ns, "before", wholeNode)
+	pods := waitRunning(t, ns, "before", 1)
+	replace()
+	r.waitOld(t, old)
+	pod(t, ns, "after", wholeNode)
+	pods = append(pods, waitRunning(t, ns, "after", 1)...)
+	seen.expect(t, pods, nil)
+	for _, p := range pods {
+		remove(t, &p)
+	}
+	waitQuiet(t)
+	seen.expect(t, nil, pods)
+}
+
+// waitOld waits until these programs run their released images, and the others today's.
+func (r *release) waitOld(t *testing.T, old ...string) {
 	t.Helper()
 	want := maps.Clone(r.current)
-	want[old] = r.released[old]
+	for _, program := range old {
+		want[program] = r.released[program]
+	}
 	if got := waitImages(t, func(program string) string {
-		if program == old {
+		if slices.Contains(old, program) {
 			return releasedTag
 		}
 		return currentTag
 	}); !maps.Equal(got, want) {
 		t.Fatalf("images %v, want %v", got, want)
 	}
-	waitQuiet(t)
-	ns := namespace(t, "release-old-"+old)
-	seen := watchFleet(t, ns)
-	p := pod(t, ns, "mixed", wholeNode)
-	pods := waitRunning(t, ns, p.Name, 1)
-	seen.expect(t, pods, nil)
-	remove(t, p)
-	waitQuiet(t)
-	seen.expect(t, nil, pods)
 }
 
 // replaceProgram applies a program's objects of a chart: its workload, configuration, roles and policies. Helm stays the manager
