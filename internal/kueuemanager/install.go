@@ -75,7 +75,7 @@ func installCRDs(config *rest.Config, hooks hooks) error {
 			crds = append(crds, crd)
 		}
 	}
-	if _, err := envtest.InstallCRDs(config, envtest.CRDInstallOptions{CRDs: crds}); err != nil {
+	if _, err := envtest.InstallCRDs(config, envtest.CRDInstallOptions{CRDs: crds, MaxTime: startTimeout}); err != nil {
 		return fmt.Errorf("installing Kueue's CRDs: %w", err)
 	}
 	return nil

@@ -34,6 +34,8 @@ const (
 	serviceName = "kueue-webhook-service"
 	secretName  = "kueue-webhook-server-cert"
 	stopGrace   = 10 * time.Second
+	// startTimeout limits Start.
+	startTimeout = 2 * time.Minute
 	// attempts is how often Start tries with new ports, in case they have come into use.
 	attempts = 3
 )
@@ -88,7 +90,7 @@ func Start(ctx context.Context, cluster Cluster, o Options) (_ *Manager, err err
 			err = errors.Join(err, m.Stop())
 		}
 	}()
-	ctx, cancel := context.WithTimeoutCause(ctx, 2*time.Minute, errors.New("timeout after two minutes"))
+	ctx, cancel := context.WithTimeoutCause(ctx, startTimeout, fmt.Errorf("timeout after %s", startTimeout))
 	defer cancel()
 	for attempt := 1; ; attempt++ {
 		if err = m.start(ctx, cluster, o, binary); err == nil {

@@ -126,7 +126,7 @@ func (c *cluster) injectFaults(s settings) {
 
 	c.eventually("the Virtual Nodes are evenly assigned again", func(ctx context.Context) error { return c.settled(ctx, len(c.members)) })
 	c.eventually("every Parent has exactly one Child", c.complete)
-	for i, line := range c.denied(append(f.restarts, restart{c.begun, c.begun})) {
+	for i, line := range c.denied(f.restarts) {
 		if i < 5 {
 			c.t.Errorf("missing permission: %s", line)
 		}

@@ -67,7 +67,6 @@ type cluster struct {
 	work         time.Duration // of a reconcile, besides its requests
 	workers      int           // of each member
 	ending       atomic.Bool
-	begun        time.Time // when the roles were created
 }
 
 type options struct {
@@ -126,7 +125,6 @@ func start(t *testing.T, o options) *cluster {
 	c.setUp(o)
 	c.admit(root, o.coordinators)
 	c.authorize(root)
-	c.begun = time.Now()
 	for i := range o.coordinators {
 		c.coordinators = append(c.coordinators, c.newCoordinator(i))
 	}

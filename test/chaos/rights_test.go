@@ -1,12 +1,15 @@
 package chaos
 
 import (
+	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"time"
 
+	authorizationv1 "k8s.io/api/authorization/v1"
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -54,6 +57,16 @@ func (c *cluster) authorize(root string) {
 			Labels: map[string]string{"loadbalance.k8s.io/aggregate-to-coordinator": "true"}},
 		Rules: []rbacv1.PolicyRule{{APIGroups: []string{v1alpha1.GroupVersion.Group}, Resources: []string{"parents", "children"},
 			Verbs: []string{"get", "list", "watch", "patch"}}},
+	})
+	c.eventually("kube-controller-manager has aggregated the coordinator's role", func(ctx context.Context) error {
+		review := &authorizationv1.SubjectAccessReview{Spec: authorizationv1.SubjectAccessReviewSpec{
+			User:               "system:serviceaccount:" + system + ":drover-coordinator",
+			ResourceAttributes: &authorizationv1.ResourceAttributes{Verb: "watch", Group: v1alpha1.GroupVersion.Group, Resource: "parents"},
+		}}
+		if err := c.client.Create(ctx, review); err != nil || review.Status.Allowed {
+			return err
+		}
+		return errors.New("the coordinator cannot watch Parents")
 	})
 	for file, account := range map[*string][2]string{
 		&c.coordinator: {system, "drover-coordinator"}, &c.controller: {namespace, account},
