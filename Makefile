@@ -32,7 +32,7 @@ control-plane: ## Build etcd, the API server and the rest of the control plane (
 binaries: ## Build Drover's programs, the sample controller and the playground into bin/
 	@$(GO) run ./hack/controlplane -own
 
-# Tests are in tiers, and each test is in one. Each tier builds the programs that it needs.
+# Tests are in tiers. Each tier builds the programs that it needs.
 
 # GOTEST writes the results of a target to TEST_RESULTS, from which .ci/run takes the slowest tests. Results are not cached, as go test does
 # not know the programs that tests start.
@@ -65,7 +65,7 @@ vet:
 	$(GO) -C hack/compat vet .
 	$(GO) -C test/adoption vet .
 test-packages: programs
-	@$(GOTEST) -p 4 -timeout 20m $(PACKAGES)
+	@$(GOTEST) -p 3 -timeout 20m $(PACKAGES)
 test-story: $(CLUSTER)
 	@$(GOTEST) -run '$(STORY)' ./test/integration
 test-images: $(TOOLS)/gotestsum
@@ -73,7 +73,7 @@ test-images: $(TOOLS)/gotestsum
 
 # The suites of test-e2e, the longest first. Each has its own control planes. They mostly wait, so JOBS of them run at a time.
 SUITES := suite-playground suite-chaos suite-kueue suite-stories suite-rest suite-adoption suite-replicas
-JOBS   ?= 4
+JOBS   ?= 3
 KUEUE   := Kueue|^TestShardedManagers$$
 STORIES := ^TestStory|^TestKill$$
 
