@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -40,6 +41,9 @@ const (
 // By default, the suite starts a control plane. `-kubeconfig FILE` uses an existing cluster instead. Use one that is only for
 // tests: the suite deletes nodes, Leases and CustomResourceDefinitions. (controller-runtime defines the flag.)
 var auditFlag = flag.String("audit-log", "", "with -kubeconfig: the API server's audit log, written by testdata/audit-policy.yaml")
+
+// onlyRelease matches values of -run that select only TestRelease. It installs its own charts, and would first remove the suite's.
+var onlyRelease = regexp.MustCompile(`^\^?TestRelease\$?$`)
 
 // env is shared by all tests.
 var env struct {
@@ -131,8 +135,10 @@ func runSuite(m *testing.M) (code int, err error) {
 			return 0, err
 		}
 	}
-	if err := deploy(ctx); err != nil {
-		return 0, err
+	if !onlyRelease.MatchString(flag.Lookup("test.run").Value.String()) {
+		if err := deploy(ctx); err != nil {
+			return 0, err
+		}
 	}
 	code = m.Run()
 	return code, stopKueue()
