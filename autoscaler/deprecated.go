@@ -6,8 +6,11 @@ import "context"
 //
 // Deprecated: Use Run, which does this once in each Policy.SurveyPeriod.
 func (r *Runner) Survey(ctx context.Context) {
-	for key := range r.clusters(ctx) {
-		if err := r.list(ctx, clusterOf(key)); err != nil && ctx.Err() == nil {
+	for key, err := range r.clusters(ctx) {
+		if err == nil {
+			err = r.list(ctx, clusterOf(key))
+		}
+		if err != nil && ctx.Err() == nil {
 			r.log.Error(err, "Surveying a cluster", "cluster", clusterOf(key))
 		}
 	}
