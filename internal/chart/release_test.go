@@ -77,6 +77,7 @@ func startCluster(t *testing.T) *cluster {
 			t.Error(err)
 		}
 	})
+	go RetryCRDDeletions(t.Context(), plane.Config())
 	clients, err := plane.Clientset()
 	if err != nil {
 		t.Fatal(err)

@@ -140,6 +140,9 @@ func runSuite(m *testing.M) (code int, err error) {
 			return 0, err
 		}
 	}
+	running, stop := context.WithCancel(context.Background())
+	defer stop()
+	go chart.RetryCRDDeletions(running, env.cp.Config())
 	code = m.Run()
 	return code, stopKueue()
 }
