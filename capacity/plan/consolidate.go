@@ -22,8 +22,9 @@ const (
 )
 
 // consolidate looks for machines whose pods can move to free room or to cheaper machines. It starts from where the pods run
-// and decides about all machines at once. Machines to give back are marked as leaving, and the others are marked to keep
-// their pods. There is no further consolidation until the last leaving machine is gone, so that no pod moves twice.
+// and decides about all machines at once. Machines to give back are marked as leaving. The others are marked to keep
+// their pods, except those that it could not consider and that get no pods. There is no further consolidation until the last
+// leaving machine is gone, so that no pod moves twice.
 //
 // It starts only if no machine is on its way or being drained, and no pending pod waits for a place that the plan has. If
 // Cluster.Consolidate is not set, it only reports in Plan.Wasteful whether it would save enough.
@@ -50,6 +51,13 @@ func (p *planner) consolidate(plan *Plan) {
 		return
 	}
 	mark, before := p.mark(), p.price()
+	// later has the pods of hosts that this consolidation may not consider. Unless they get more pods, the next one can give them back.
+	later := map[*host]int64{}
+	for _, h := range p.hosts {
+		if p.in.MaxMoves > 0 || h.mustWait() {
+			later[h] = h.pods
+		}
+	}
 	p.effort = min(p.effort, maxSearch)
 	p.vacateAll(false)
 	p.vacateAll(true)
@@ -62,19 +70,15 @@ func (p *planner) consolidate(plan *Plan) {
 		p.undo(mark)
 		return
 	}
-	had := map[*host]int64{}
 	if p.in.MaxMoves > 0 {
 		p.undo(mark)
-		for _, h := range p.hosts {
-			had[h] = h.pods // hosts that get no more pods may be given back next time
-		}
 		p.moves, p.effort = p.in.MaxMoves, maxSearch
 		p.vacateAll(false)
 		p.vacateAll(true)
 	}
 	p.repack(spareRoom)
 	for _, h := range p.hosts {
-		if !h.leaving && h.pods > had[h] {
+		if !h.leaving && h.pods > later[h] {
 			h.keeps = max(h.keeps, h.used, 1)
 		}
 	}
@@ -89,6 +93,9 @@ func (p *planner) price() (sum float64) {
 	}
 	return sum
 }
+
+// mustWait reports whether the host cannot be given back yet: it is not settled, has a pod that must not move, or was refused.
+func (h *host) mustWait() bool { return !h.settled() || h.fixed || h.machine.ReclaimRefused }
 
 // worth is the least that the host's pods would cost on other nodes.
 func (h *host) worth() (sum float64) {
@@ -147,7 +154,7 @@ func (p *planner) vacateAll(launch bool) {
 	}
 	var sources []source
 	for _, h := range p.hosts {
-		if !h.settled() || h.pods == 0 || h.keeps > 0 || h.fixed || h.machine.ReclaimRefused ||
+		if h.mustWait() || h.pods == 0 || h.keeps > 0 ||
 			slices.ContainsFunc(h.loads, func(l load) bool { return !l.demand.movable() }) {
 			continue
 		}

@@ -172,6 +172,35 @@ func TestPodsEndDuringAConsolidation(t *testing.T) {
 	}
 }
 
+// A consolidation begins while the pods of some machines may not move yet. They move in the next one.
+func TestMachinesThatAConsolidationCouldNotConsiderAreGivenBackLater(t *testing.T) {
+	for why, hinder := range map[string]func(*Machine){
+		"not settled": func(m *Machine) { m.Settled = false },
+		"refused":     func(m *Machine) { m.ReclaimRefused = true },
+	} {
+		t.Run(why, func(t *testing.T) {
+			offerings, first := sparseCluster(4, 2, 1, 1)
+			for i := range 3 {
+				hinder(&first.Machines[i])
+			}
+			plan := Make(offerings[:1], first)
+			if len(plan.Reclaims) != 1 || !slices.Equal(plan.Reclaims[0].Surplus, []string{"m3"}) {
+				t.Fatalf("reclaims %v, want m3", plan.Reclaims)
+			}
+			_, later := sparseCluster(5, 2, 1)
+			for i := range later.Machines {
+				later.Machines[i].Allotment = plan.Allotments[later.Machines[i].ID]
+			}
+			if later.Machines[0].Allotment.Keeps == 0 {
+				t.Error("the pod that has moved to m0 may move again")
+			}
+			if plan = Make(offerings[:1], later); len(plan.Reclaims) != 1 || !slices.Equal(plan.Reclaims[0].Surplus, []string{"m1", "m2"}) {
+				t.Errorf("later: reclaims %v, want m1 and m2", plan.Reclaims)
+			}
+		})
+	}
+}
+
 // A pod stays pending for a reason that the planner does not know. Other machines are still given back.
 func TestAPendingPodDoesNotPreventConsolidation(t *testing.T) {
 	offerings, c := sparseCluster(8, 5, 2)
