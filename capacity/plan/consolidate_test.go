@@ -174,14 +174,15 @@ func TestPodsEndDuringAConsolidation(t *testing.T) {
 
 // A consolidation begins while the pods of some machines may not move yet. They move in the next one.
 func TestMachinesThatAConsolidationCouldNotConsiderAreGivenBackLater(t *testing.T) {
-	for why, hinder := range map[string]func(*Machine){
-		"not settled": func(m *Machine) { m.Settled = false },
-		"refused":     func(m *Machine) { m.ReclaimRefused = true },
+	for why, hinder := range map[string]func(*Cluster, *Machine){
+		"not settled":              func(_ *Cluster, m *Machine) { m.Settled = false },
+		"refused":                  func(_ *Cluster, m *Machine) { m.ReclaimRefused = true },
+		"a pod that must not move": func(c *Cluster, m *Machine) { c.Standing[m.ID]["not in the demand"] = 1 },
 	} {
 		t.Run(why, func(t *testing.T) {
 			offerings, first := sparseCluster(4, 2, 1, 1)
 			for i := range 3 {
-				hinder(&first.Machines[i])
+				hinder(first, &first.Machines[i])
 			}
 			plan := Make(offerings[:1], first)
 			if len(plan.Reclaims) != 1 || !slices.Equal(plan.Reclaims[0].Surplus, []string{"m3"}) {
