@@ -188,10 +188,11 @@ func differ(t *testing.T, before, after []string, l12, l13 locality, most float6
 	}
 }
 
-// placeKeys schedules 5,000 pods with 500 keys on n racks of 10 nodes, and returns the rack of each pod. If trickle is set, each pod is
+// placeKeys schedules 10 pods for each key on n racks of 10 nodes, and returns the rack of each pod. If trickle is set, each pod is
 // created after the previous one was scheduled.
-func placeKeys(t *testing.T, n int, trickle bool) []string {
-	const pods, keys, perRack = 5000, 500, 10
+func placeKeys(t *testing.T, keys, n int, trickle bool) []string {
+	const perKey, perRack = 10, 10
+	pods := perKey * keys
 	var nodes []*corev1.Node
 	for rack := range n {
 		for i := range perRack {
@@ -223,12 +224,12 @@ func TestCacheLocality(t *testing.T) {
 		t.Skip("-short: 20,000 scheduling cycles")
 	}
 	if underRace {
-		placeKeys(t, 12, true) // one round is enough for the race detector
+		placeKeys(t, 50, 12, true) // a small round runs the same code; the figures are checked without the race detector
 		return
 	}
 	for name, trickle := range map[string]bool{"all pods are there before": false, "pods trickle in": true} {
 		t.Run(name, func(t *testing.T) {
-			before, after := placeKeys(t, 12, trickle), placeKeys(t, 13, trickle)
+			before, after := placeKeys(t, 500, 12, trickle), placeKeys(t, 500, 13, trickle)
 			differ(t, before, after, localityOf(before, 500, 12), localityOf(after, 500, 13), 0.12)
 		})
 	}

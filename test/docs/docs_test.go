@@ -250,7 +250,7 @@ func build(t *testing.T, root, dir, pkg string) string {
 	if _, err := os.Stat(path); err == nil {
 		return path
 	}
-	compile := exec.Command("go", "build", "-o", path, pkg)
+	compile := exec.Command("go", "build", "-ldflags=-s -w", "-o", path, pkg)
 	compile.Dir = root
 	if out, err := compile.CombinedOutput(); err != nil {
 		t.Fatalf("building %s: %v\n%s", pkg, err, out)
