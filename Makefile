@@ -224,7 +224,9 @@ $(TOOLS)/kind: hack/kind/go.mod hack/kind/go.sum
 
 $(TOOLS)/images: $(wildcard hack/tools/images/*.go)
 
+# These two take minutes to compile. With micromamba, they come from conda-forge if it has the version in hack/tools/go.mod.
+$(TOOLS)/buf $(TOOLS)/golangci-lint: FROM_CONDA = hack/download.sh $@ $(TOOL_$*) ||
+
 $(TOOLS)/%: hack/tools/go.mod hack/tools/go.sum
 	@mkdir -p $(TOOLS)
-	@echo "building $* (once; the first build takes a while)"
-	@cd hack/tools && $(BUILD) -o $@ $(TOOL_$*)
+	@$(FROM_CONDA) { echo "building $* (once; the first build takes a while)" && cd hack/tools && $(BUILD) -o $@ $(TOOL_$*); }
