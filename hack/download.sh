@@ -5,7 +5,7 @@
 set -eu
 file=$1 name=${1##*/}
 command -v micromamba > /dev/null || exit 1
-version=$(go -C "$(dirname "$0")/tools" list -find -f '{{.Module.Version}}' "$2")
+version=$(go -C "$(dirname "$0")/tools" list -m -f '{{.Version}}' "${2%/cmd/*}")
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 echo "downloading $name $version from conda-forge"
