@@ -103,11 +103,10 @@ NEXT := 1.37.3 0.25.3
 test-next: ## The scheduler plugin with the next version of Kubernetes
 	hack/kubernetes.sh $(NEXT) test -vet=off -gcflags='all=-dwarf=false -N -l' -gcflags=std=-dwarf=false ./plugins/capacityrequest
 
-# -race also checks conversions of unsafe pointers. That is turned off: only libraries and generated code have any.
 .PHONY: test-race
 test-race: control-plane binaries objectstore machines $(TOOLS)/gotestsum ## The packages with goroutines under the race detector
 	@command -v gcc >/dev/null || { echo "installing gcc, which the race detector needs"; apt-get update -qq && apt-get install -y -qq gcc libc6-dev; }
-	@export CGO_ENABLED=1 && $(GOTEST) -race -gcflags='all=-dwarf=false -d=checkptr=0' -p 3 -timeout 30m $(RACE)
+	@export CGO_ENABLED=1 && $(GOTEST) -race -p 3 -timeout 30m $(RACE)
 
 # KIND_TESTS selects tests, as for -run.
 KIND_TESTS ?= .
