@@ -33,7 +33,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/autoscaler/provider/fake"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/process"
+	"github.com/drover-sh/drover/internal/harness/process"
 	"github.com/drover-sh/drover/transport"
 )
 

@@ -28,8 +28,8 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/bench/comparison"
 	"github.com/drover-sh/drover/demand"
-	"github.com/drover-sh/drover/internal/controlplane"
-	"github.com/drover-sh/drover/internal/process"
+	"github.com/drover-sh/drover/internal/harness/controlplane"
+	"github.com/drover-sh/drover/internal/harness/process"
 )
 
 // Higher rate limits: with the default of 50 requests per second, the benchmark would measure the limit.

@@ -22,8 +22,8 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/bench/comparison"
-	"github.com/drover-sh/drover/internal/machines"
-	"github.com/drover-sh/drover/internal/process"
+	"github.com/drover-sh/drover/internal/harness/machines"
+	"github.com/drover-sh/drover/internal/harness/process"
 )
 
 const (

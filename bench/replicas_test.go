@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/autoscalers"
+	"github.com/drover-sh/drover/internal/harness/autoscalers"
 )
 
 // BenchmarkReplicas runs one replica of the autoscaler for all clusters, and then three. The results are, for each of the three,

@@ -10,7 +10,7 @@ import (
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/controllers/watchgroup"
-	"github.com/drover-sh/drover/internal/process"
+	"github.com/drover-sh/drover/internal/harness/process"
 )
 
 // admit installs the webhook of the manifests with another address, and returns its part of the coordinator's configuration.

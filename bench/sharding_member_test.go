@@ -37,8 +37,8 @@ import (
 	v1alpha1 "github.com/drover-sh/drover/examples/parentchild/api/v1alpha1"
 	"github.com/drover-sh/drover/examples/parentchild/controller"
 	"github.com/drover-sh/drover/examples/parentchild/recording"
-	"github.com/drover-sh/drover/internal/autoscalers"
 	"github.com/drover-sh/drover/internal/coordinator"
+	"github.com/drover-sh/drover/internal/harness/autoscalers"
 	"github.com/drover-sh/drover/sharding"
 	"github.com/drover-sh/drover/sharding/history"
 )

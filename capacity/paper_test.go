@@ -15,7 +15,7 @@ import (
 	pb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/wire"
-	"github.com/drover-sh/drover/internal/builders"
+	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
 // The tests in this file each prove a statement of "Fleet-Scale Kubernetes: An Operating Model for Homogeneous

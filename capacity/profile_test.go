@@ -11,7 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/builders"
+	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
 const (

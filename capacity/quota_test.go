@@ -8,7 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/drover-sh/drover/internal/builders"
+	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
 func TestAQuotaCountsTheNodesThatItSelects(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 	"pgregory.net/rapid"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/builders"
+	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
 // world holds the existing objects and counts them from scratch, by the documented rules.

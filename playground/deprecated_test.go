@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
-	"github.com/drover-sh/drover/internal/process"
+	"github.com/drover-sh/drover/internal/harness/process"
 )
 
 func TestDeprecatedFunctionsReturnTheirStories(t *testing.T) {

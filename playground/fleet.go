@@ -14,9 +14,9 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
-	"github.com/drover-sh/drover/internal/link"
-	"github.com/drover-sh/drover/internal/objectstore/server"
-	"github.com/drover-sh/drover/internal/process"
+	"github.com/drover-sh/drover/internal/harness/link"
+	"github.com/drover-sh/drover/internal/harness/objectstore/server"
+	"github.com/drover-sh/drover/internal/harness/process"
 	"github.com/drover-sh/drover/sharding"
 	"github.com/drover-sh/drover/sharding/wire"
 )

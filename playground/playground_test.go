@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
-	"github.com/drover-sh/drover/internal/controlplane"
+	"github.com/drover-sh/drover/internal/harness/controlplane"
 )
 
 func TestParseRollUp(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
-	"github.com/drover-sh/drover/internal/machines"
+	"github.com/drover-sh/drover/internal/harness/machines"
 )
 
 // Providers are the node providers that a playground supports.

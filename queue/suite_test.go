@@ -17,8 +17,8 @@ import (
 	"k8s.io/utils/clock"
 	clocktesting "k8s.io/utils/clock/testing"
 
+	"github.com/drover-sh/drover/internal/harness/objectstore"
 	"github.com/drover-sh/drover/internal/objects"
-	"github.com/drover-sh/drover/internal/objectstore"
 )
 
 // backends are the kinds of object storage for the suite. If requests are slow, TestFaults tests only every stride-th request.

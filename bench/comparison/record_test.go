@@ -12,7 +12,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/bench/comparison"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/builders"
+	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
 func owned(uid types.UID, node string) *corev1.Pod {

@@ -24,7 +24,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
-	programs "github.com/drover-sh/drover/internal/process"
+	programs "github.com/drover-sh/drover/internal/harness/process"
 	"github.com/drover-sh/drover/sharding"
 )
 

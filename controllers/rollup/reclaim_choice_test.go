@@ -14,7 +14,7 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
-	"github.com/drover-sh/drover/internal/builders"
+	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
 var noon = time.Date(2026, 4, 14, 12, 0, 0, 0, time.UTC)

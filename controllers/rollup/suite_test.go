@@ -36,7 +36,7 @@ import (
 	autoscalingv1beta1 "github.com/drover-sh/drover/api/autoscaling/v1beta1"
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/controlplane"
+	"github.com/drover-sh/drover/internal/harness/controlplane"
 )
 
 // waitLimit is how long a test waits for a condition before it fails.

@@ -17,7 +17,7 @@ import (
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/controllers/membership"
-	"github.com/drover-sh/drover/internal/members"
+	"github.com/drover-sh/drover/internal/harness/members"
 	"github.com/drover-sh/drover/sharding"
 	"github.com/drover-sh/drover/sharding/history"
 )

@@ -26,7 +26,7 @@ import (
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/controllers/sharded"
-	"github.com/drover-sh/drover/internal/members"
+	"github.com/drover-sh/drover/internal/harness/members"
 )
 
 func byNamespace(s *lbv1alpha1.WatchGroupSpec) {

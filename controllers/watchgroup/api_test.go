@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
-	"github.com/drover-sh/drover/internal/controlplane"
+	"github.com/drover-sh/drover/internal/harness/controlplane"
 )
 
 // The API server rejects invalid specs, and names the field.

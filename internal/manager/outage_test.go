@@ -26,8 +26,8 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/builders"
-	"github.com/drover-sh/drover/internal/process"
+	"github.com/drover-sh/drover/internal/harness/builders"
+	"github.com/drover-sh/drover/internal/harness/process"
 )
 
 // asManager is the manager's configuration file. If it is set, the test binary runs the manager.

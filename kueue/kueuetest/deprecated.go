@@ -8,7 +8,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/runtime"
 
-	"github.com/drover-sh/drover/internal/kueuemanager"
+	"github.com/drover-sh/drover/internal/harness/kueuemanager"
 )
 
 // Options configure Kueue.

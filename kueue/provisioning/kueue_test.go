@@ -18,8 +18,8 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/builders"
-	"github.com/drover-sh/drover/internal/kueuemanager"
+	"github.com/drover-sh/drover/internal/harness/builders"
+	"github.com/drover-sh/drover/internal/harness/kueuemanager"
 )
 
 // kueueWorld is a world with the real Kueue manager and one queue, whose check is Kueue's own for ProvisioningRequests of our class.

@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/builders"
+	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
 // shapes has the CPUs of pods.

@@ -6,7 +6,7 @@ import (
 
 	fwk "k8s.io/kube-scheduler/framework"
 
-	"github.com/drover-sh/drover/internal/builders"
+	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
 // The plugin adds nothing to the signature of a pod without a role. Pods with a role get no signature.

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	_ "github.com/drover-sh/drover/controllers/sharded" // the edited programs import it
-	"github.com/drover-sh/drover/internal/controlplane"
+	"github.com/drover-sh/drover/internal/harness/controlplane"
 )
 
 // An edit replaces a text that must be in the file exactly once.

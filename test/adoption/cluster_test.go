@@ -23,9 +23,9 @@ import (
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/controllers/watchgroup"
-	"github.com/drover-sh/drover/internal/controlplane"
-	"github.com/drover-sh/drover/internal/link"
-	"github.com/drover-sh/drover/internal/process"
+	"github.com/drover-sh/drover/internal/harness/controlplane"
+	"github.com/drover-sh/drover/internal/harness/link"
+	"github.com/drover-sh/drover/internal/harness/process"
 )
 
 // patience is the limit of each wait. It only detects hangs.

@@ -10,8 +10,8 @@ import (
 
 	"k8s.io/client-go/tools/clientcmd"
 
-	"github.com/drover-sh/drover/internal/link"
-	"github.com/drover-sh/drover/internal/process"
+	"github.com/drover-sh/drover/internal/harness/link"
+	"github.com/drover-sh/drover/internal/harness/process"
 )
 
 // A program is a replica of the coordinator or the controller. Like kubelet, it restarts the process when it exits, except during

@@ -3,7 +3,7 @@ package chaos
 import (
 	"testing"
 
-	"github.com/drover-sh/drover/internal/link"
+	"github.com/drover-sh/drover/internal/harness/link"
 )
 
 // newLink returns a link that lasts as long as the test.

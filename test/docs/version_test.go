@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/drover-sh/drover/internal/controlplane"
+	"github.com/drover-sh/drover/internal/harness/controlplane"
 )
 
 // TestEveryProgramPrintsItsVersion runs the programs that `make binaries` has built.

@@ -13,7 +13,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/controlplane"
+	"github.com/drover-sh/drover/internal/harness/controlplane"
 )
 
 // slowOfferings has nodes that start slowly, and no stock of GPU nodes.

@@ -21,9 +21,9 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/builders"
-	"github.com/drover-sh/drover/internal/chart"
-	"github.com/drover-sh/drover/internal/kueuemanager"
+	"github.com/drover-sh/drover/internal/harness/builders"
+	"github.com/drover-sh/drover/internal/harness/chart"
+	"github.com/drover-sh/drover/internal/harness/kueuemanager"
 	"github.com/drover-sh/drover/kueue/admission"
 )
 

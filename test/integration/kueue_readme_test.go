@@ -16,8 +16,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
-	"github.com/drover-sh/drover/internal/chart"
-	"github.com/drover-sh/drover/internal/pages"
+	"github.com/drover-sh/drover/internal/harness/chart"
+	"github.com/drover-sh/drover/internal/harness/pages"
 )
 
 // TestReadmeEnablesTheKueueCheck runs the commands of the README, at most five. Then a workload is admitted.

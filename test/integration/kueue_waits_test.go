@@ -17,7 +17,7 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/builders"
+	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
 func of(d time.Duration) *metav1.Duration { return &metav1.Duration{Duration: d} }

@@ -24,9 +24,9 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/controllers/watchgroup"
-	"github.com/drover-sh/drover/internal/chart"
 	"github.com/drover-sh/drover/internal/coordinator"
-	"github.com/drover-sh/drover/internal/pages"
+	"github.com/drover-sh/drover/internal/harness/chart"
+	"github.com/drover-sh/drover/internal/harness/pages"
 )
 
 // build renders the chart with one of the combinations of values.

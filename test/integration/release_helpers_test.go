@@ -9,7 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/drover-sh/drover/internal/chart"
+	"github.com/drover-sh/drover/internal/harness/chart"
 )
 
 // The workers of the kind cluster.

@@ -20,7 +20,7 @@ import (
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/drover-sh/drover/internal/chart"
+	"github.com/drover-sh/drover/internal/harness/chart"
 	"github.com/drover-sh/drover/sharding"
 )
 

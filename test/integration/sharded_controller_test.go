@@ -22,8 +22,8 @@ import (
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/controllers/watchgroup"
 	examplev1alpha1 "github.com/drover-sh/drover/examples/parentchild/api/v1alpha1"
-	"github.com/drover-sh/drover/internal/chart"
-	"github.com/drover-sh/drover/internal/process"
+	"github.com/drover-sh/drover/internal/harness/chart"
+	"github.com/drover-sh/drover/internal/harness/process"
 )
 
 // TestShardedControllerUsesItsRights runs three replicas of the sample controller, and the coordinator with its webhook, with

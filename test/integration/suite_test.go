@@ -25,8 +25,8 @@ import (
 
 	autoscalingv1beta1 "github.com/drover-sh/drover/api/autoscaling/v1beta1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/chart"
-	"github.com/drover-sh/drover/internal/controlplane"
+	"github.com/drover-sh/drover/internal/harness/chart"
+	"github.com/drover-sh/drover/internal/harness/controlplane"
 )
 
 // system is the namespace that the manifests deploy to.

@@ -17,9 +17,9 @@ import (
 	"sigs.k8s.io/yaml"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/chart"
-	"github.com/drover-sh/drover/internal/kueuemanager"
-	"github.com/drover-sh/drover/internal/pages"
+	"github.com/drover-sh/drover/internal/harness/chart"
+	"github.com/drover-sh/drover/internal/harness/kueuemanager"
+	"github.com/drover-sh/drover/internal/harness/pages"
 )
 
 // TestRelease installs the chart and the images of the commit in hack/released on a kind cluster, upgrades them to today's, and

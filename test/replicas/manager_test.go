@@ -8,7 +8,7 @@ import (
 	"time"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/autoscalers"
+	"github.com/drover-sh/drover/internal/harness/autoscalers"
 )
 
 // manager sends the roll-up of a cluster repeatedly. A response means that a replica plans for the cluster. After an error, it

@@ -16,7 +16,7 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 
 	"github.com/drover-sh/drover/autoscaler"
-	"github.com/drover-sh/drover/internal/autoscalers"
+	"github.com/drover-sh/drover/internal/harness/autoscalers"
 )
 
 const (

@@ -17,8 +17,8 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/autoscaler/provider/objects/objectstest"
 	"github.com/drover-sh/drover/autoscaler/provider/providertest"
-	"github.com/drover-sh/drover/internal/controlplane"
-	"github.com/drover-sh/drover/internal/machines"
+	"github.com/drover-sh/drover/internal/harness/controlplane"
+	"github.com/drover-sh/drover/internal/harness/machines"
 )
 
 // env has the management cluster, which is its own workload cluster.

@@ -24,8 +24,8 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/autoscaler/provider/objects/objectstest"
 	"github.com/drover-sh/drover/autoscaler/provider/providertest"
-	"github.com/drover-sh/drover/internal/machines"
-	"github.com/drover-sh/drover/internal/process"
+	"github.com/drover-sh/drover/internal/harness/machines"
+	"github.com/drover-sh/drover/internal/harness/process"
 )
 
 // Type and zone of Karpenter's kwok cloud provider.

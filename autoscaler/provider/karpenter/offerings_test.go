@@ -13,7 +13,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
-	"github.com/drover-sh/drover/internal/machines"
+	"github.com/drover-sh/drover/internal/harness/machines"
 )
 
 const metrics = `

@@ -1,0 +1,176 @@
+package house
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"io"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+const modulePath = "github.com/drover-sh/drover"
+
+// goPackage is the part of `go list -json` that the rules read.
+type goPackage struct {
+	ImportPath   string
+	Dir          string
+	GoFiles      []string
+	Imports      []string
+	TestImports  []string
+	XTestImports []string
+	Deps         []string
+}
+
+// folder returns the path of a package in the module, and "" for the root.
+func folder(importPath string) string {
+	return strings.TrimPrefix(strings.TrimPrefix(importPath, modulePath), "/")
+}
+
+// allowedImports maps a folder to the other folders that its packages may import. Folders include their subfolders. The longest key that contains a
+// package applies to it.
+var allowedImports = map[string][]string{
+	"api/fleet":                {},
+	"api/loadbalance":          {},
+	"api/autoscaling":          {},
+	"api/config":               {"api/fleet", "internal/decoding"},
+	"api/rpc":                  {},
+	"capacity":                 {"api/fleet", "api/config"},
+	"capacity/fit":             {"capacity"},
+	"capacity/wire":            {"capacity", "api"},
+	"sharding":                 {},
+	"sharding/wire":            {"sharding", "api"},
+	"queue":                    {"sharding", "api", "internal/objects"},
+	"internal/objects":         {},
+	"tracing":                  {"api"},
+	"demand":                   {"capacity", "api", "tracing"},
+	"transport":                {"api"},
+	"plugins/capacityrequest":  {"demand", "capacity", "api", "tracing"},
+	"plugins/plannednodes":     {"demand", "capacity", "api"},
+	"plugins/untriedfirst":     {},
+	"plugins/vnaffinity":       {"demand", "capacity", "sharding", "api"},
+	"kueue/admission":          {"demand", "capacity", "sharding", "api", "controllers/sharded", "kueue/provisioning"},
+	"kueue/kueuetest":          {"internal/harness/kueuemanager"},
+	"kueue/provisioning":       {"demand", "capacity", "sharding", "api", "controllers/sharded"},
+	"controllers/membership":   {"sharding", "api"},
+	"internal/harness/members": {"controllers/membership", "sharding", "api", "internal/harness/controlplane"},
+	"controllers/sharded":      {"sharding", "api", "controllers/membership"},
+	"controllers/watchgroup":   {"sharding", "api"},
+	"controllers/backstop":     {"demand", "capacity", "sharding", "api", "controllers/sharded"},
+	"controllers/rollup":       {"demand", "capacity", "api", "controllers/sharded", "transport", "tracing", "internal/drain", "internal/removal"},
+	"autoscaler":               {"capacity", "sharding", "api", "transport", "tracing", "queue", "internal/objects", "internal/version", "internal/removal"},
+	"autoscaler/replicas":      {"autoscaler", "sharding", "api", "controllers/membership"},
+	"autoscaler/provider/objects/objectstest": {"autoscaler/provider", "capacity", "api", "internal"},
+	"autoscaler/simulate":                     {"autoscaler", "capacity", "api", "demand", "controllers/rollup", "plugins", "internal/decoding", "internal/drain", "internal/removal"},
+	"playground":                              {"api", "capacity", "sharding", "internal"},
+	"cmd":                                     {"api", "capacity", "sharding", "demand", "transport", "plugins", "kueue", "controllers", "autoscaler", "playground", "internal"},
+	"examples":                                {"api", "sharding", "controllers/sharded", "internal/version"},
+	"examples/provider":                       {"api", "capacity", "transport", "autoscaler/provider"},
+	"internal":                                {"api", "capacity", "sharding", "demand", "transport", "controllers", "kueue", "tracing"},
+	"internal/harness/controlplane":           {"internal/certificates", "internal/harness/process"},
+	"internal/kubectl":                        {"api", "capacity", "demand", "autoscaler/provider", "internal/version"},
+	"internal/harness/kueuemanager":           {"internal/harness/controlplane", "internal/harness/process"},
+	"internal/harness/process":                {},
+	"internal/harness/objectstore":            {"internal/harness/controlplane", "internal/harness/process", "internal/objects"},
+	"internal/version":                        {},
+	"internal/harness/link":                   {},
+	"internal/harness/autoscalers":            {"api", "autoscaler", "capacity", "sharding", "transport", "internal"},
+	"internal/harness/builders":               {"api"},
+	"internal/harness/house":                  {},
+	"internal/removal":                        {"capacity"},
+	"internal/drain":                          {"capacity", "api", "internal/removal"},
+	"hack":                                    {},
+	"test":                                    {"api", "capacity", "sharding", "demand", "transport", "plugins", "kueue", "controllers", "autoscaler", "examples", "internal", "tracing"},
+	"bench":                                   {"api", "capacity", "sharding", "demand", "transport", "plugins", "kueue", "controllers", "autoscaler", "examples", "internal", "queue"},
+}
+
+// forTests are folders that any test may import.
+var forTests = []string{"internal/harness/builders", "internal/certificates", "internal/harness/controlplane", "internal/harness/process", "internal/harness/kueuemanager", "internal/harness/machines", "internal/harness/objectstore", "api", "bench/comparison", "internal/harness/members"}
+
+func TestImportsAreAllowed(t *testing.T) {
+	packages := list(t, modulePath+"/...")
+	if len(packages) < 5 {
+		t.Fatalf("go list found only %d packages", len(packages))
+	}
+	for _, p := range packages {
+		own := folder(p.ImportPath)
+		rule, allowed := ruleFor(own)
+		if rule == "" {
+			t.Errorf("%s is in no folder of allowedImports: add it, with the folders that it may import", own)
+			continue
+		}
+		check := func(imports []string, extra []string) {
+			for _, i := range imports {
+				if !strings.HasPrefix(i, modulePath) {
+					continue
+				}
+				to := folder(i)
+				switch {
+				case within(to, "cmd"):
+					t.Errorf("%s imports %s: nothing imports cmd", own, to)
+				case within(to, rule), anyWithin(to, allowed), anyWithin(to, extra):
+				default:
+					t.Errorf("%s imports %s: packages of %s may import %v only", own, to, rule, allowed)
+				}
+			}
+		}
+		check(p.Imports, nil)
+		check(p.TestImports, forTests)
+		check(p.XTestImports, forTests)
+	}
+}
+
+func ruleFor(own string) (rule string, allowed []string) {
+	for r, a := range allowedImports {
+		if within(own, r) && len(r) > len(rule) {
+			rule, allowed = r, a
+		}
+	}
+	return rule, allowed
+}
+
+func within(path, dir string) bool { return path == dir || strings.HasPrefix(path, dir+"/") }
+
+func anyWithin(path string, dirs []string) bool {
+	for _, d := range dirs {
+		if within(path, d) {
+			return true
+		}
+	}
+	return false
+}
+
+func list(t *testing.T, args ...string) []goPackage {
+	t.Helper()
+	out := run(t, repositoryRoot(t), nil, "go", append([]string{"list", "-json=ImportPath,Dir,GoFiles,Imports,TestImports,XTestImports,Deps"}, args...)...)
+	var packages []goPackage
+	for dec := json.NewDecoder(bytes.NewReader(out)); ; {
+		var p goPackage
+		if err := dec.Decode(&p); errors.Is(err, io.EOF) {
+			return packages
+		} else if err != nil {
+			t.Fatalf("reading go list: %v", err)
+		}
+		packages = append(packages, p)
+	}
+}
+
+func repositoryRoot(t *testing.T) string {
+	t.Helper()
+	return filepath.Dir(strings.TrimSpace(string(run(t, ".", nil, "go", "env", "GOMOD"))))
+}
+
+func run(t *testing.T, dir string, env []string, name string, args ...string) []byte {
+	t.Helper()
+	cmd := exec.Command(name, args...)
+	cmd.Dir = dir
+	cmd.Env = append(cmd.Environ(), env...)
+	var stdout, stderr bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	if err := cmd.Run(); err != nil {
+		t.Fatalf("%s %s: %v\n%s", name, strings.Join(args, " "), err, stderr.String())
+	}
+	return stdout.Bytes()
+}
