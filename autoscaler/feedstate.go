@@ -41,7 +41,16 @@ func (e *Engine) feedWith(now time.Time, clusterID string, stock []capacity.Offe
 	e.machineRows(c, out, shapeOf)
 	for _, r := range c.Reclaims {
 		draining, free := c.candidates(r, now)
-		row := &fleetpb.Reclaim{Id: r.ID, Reason: r.Reason, Count: int32(len(draining)), Below: r.Below}
+		row := &fleetpb.Reclaim{Id: r.ID, Reason: r.Reason, Count: int32(len(draining)), Below: r.Below,
+			Cause: string(cmp.Or(r.set.Cause, capacity.RemovalSurplus)), Targets: wire.StandingToProto(r.set.Targets)}
+		switch m := c.machines[r.Machine]; {
+		case m != nil && m.Interrupted:
+			row.Cause, row.Forced = string(capacity.RemovalInterrupted), r.Below != nil
+		case m != nil:
+			row.Cause = string(capacity.RemovalReplaced)
+		case r.Below != nil:
+			row.Cause = string(capacity.RemovalPreempted)
+		}
 		for _, m := range draining {
 			row.Candidates = append(row.Candidates, m.ID)
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"time"
 
@@ -26,6 +27,8 @@ type reclaim struct {
 	Below *int32 `json:"below,omitempty"`
 	// Machine is the only candidate, because it is replaced. Empty: the cluster selects.
 	Machine string `json:"machine,omitempty"`
+
+	set plan.ReclaimSet
 }
 
 // includes reports whether a machine of the place may be a candidate.
@@ -198,6 +201,10 @@ func (e *Engine) reclaimPass(now time.Time, c *cluster, sets []plan.ReclaimSet) 
 // adjust reduces r.Want to the surplus of the plan, and increases it by machines that have been surplus for long enough,
 // within the cluster's allowance.
 func (e *Engine) adjust(now time.Time, c *cluster, r *reclaim, set plan.ReclaimSet) {
+	if set.Count > 0 {
+		c.feedDirty = c.feedDirty || set.Cause != r.set.Cause || !reflect.DeepEqual(set.Targets, r.set.Targets)
+		r.set = set
+	}
 	_, free := c.candidates(r, now)
 	spare := min(int(set.Count), len(free))
 	at := place{r.Offering, r.Domain}

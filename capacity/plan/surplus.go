@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math"
 	"slices"
+
+	"github.com/drover-sh/drover/capacity"
 )
 
 // movableShare is how full a new node may be for emptyNewHosts to try it. The pods of fuller nodes rarely fit on others.
@@ -206,7 +208,10 @@ func (p *planner) giveBack(plan *Plan) {
 		set := ReclaimSet{
 			Offering: at.offering, Domain: at.domain,
 			Candidates: candidates[at], Surplus: surplus[at], Count: int32(len(surplus[at])),
-			Reason: fmt.Sprintf("no pod needs %d of %d machines", len(surplus[at]), active[at]),
+			Reason: fmt.Sprintf("no pod needs %d of %d machines", len(surplus[at]), active[at]), Cause: capacity.RemovalSurplus,
+		}
+		if chosen[at] {
+			set.Cause = capacity.RemovalConsolidated
 		}
 		if !p.in.Held {
 			plan.Reclaims = append(plan.Reclaims, set)

@@ -162,6 +162,10 @@ type ReclaimSet struct {
 	Surplus          []string
 	Count            int32
 	Reason           string
+	// Cause is RemovalSurplus or RemovalConsolidated. Empty counts as RemovalSurplus.
+	Cause capacity.RemovalCause
+	// Targets are the machines that get the pods of a consolidation, each with all pods that the plan has there, by need.
+	Targets map[string]map[string]int32
 }
 
 // VerdictState is the summary of a Verdict.

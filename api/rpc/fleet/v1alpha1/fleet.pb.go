@@ -1488,7 +1488,15 @@ type Reclaim struct {
 	Reason     string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	// If set, pods of a higher priority in another cluster get the machines: they go even if their own pods have no other place. A pod with
 	// this priority or a higher one keeps its machine.
-	Below         *int32 `protobuf:"varint,6,opt,name=below,proto3,oneof" json:"below,omitempty"`
+	Below *int32 `protobuf:"varint,6,opt,name=below,proto3,oneof" json:"below,omitempty"`
+	// Why the machines are removed: Surplus | Consolidated | Replaced | Preempted | Interrupted. If it is empty or unknown, an instruction
+	// counts as Preempted with `below`, and otherwise as Surplus.
+	Cause string `protobuf:"bytes,7,opt,name=cause,proto3" json:"cause,omitempty"`
+	// The provider is about to end the machine: the operator evicts every pod that it can, at once. For operators that do not know this
+	// field, `below` is then the highest priority, which has the same effect.
+	Forced bool `protobuf:"varint,8,opt,name=forced,proto3" json:"forced,omitempty"`
+	// For Consolidated: the machines that get the evicted pods, each with all pods that the plan has there.
+	Targets       []*MachinePods `protobuf:"bytes,9,rep,name=targets,proto3" json:"targets,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1556,6 +1564,27 @@ func (x *Reclaim) GetBelow() int32 {
 		return *x.Below
 	}
 	return 0
+}
+
+func (x *Reclaim) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
+func (x *Reclaim) GetForced() bool {
+	if x != nil {
+		return x.Forced
+	}
+	return false
+}
+
+func (x *Reclaim) GetTargets() []*MachinePods {
+	if x != nil {
+		return x.Targets
+	}
+	return nil
 }
 
 // Verdict is the autoscaler's answer to one need.
@@ -1989,7 +2018,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\favailability\x18\x05 \x01(\tR\favailability\x12\x12\n" +
 	"\x04cost\x18\x06 \x01(\x01R\x04cost\x12@\n" +
 	"\x1csupports_atomic_provisioning\x18\a \x01(\bR\x1asupportsAtomicProvisioning\x12Y\n" +
-	"\x1bestimated_provisioning_time\x18\b \x01(\v2\x19.google.protobuf.DurationR\x19estimatedProvisioningTime\"\x92\x01\n" +
+	"\x1bestimated_provisioning_time\x18\b \x01(\v2\x19.google.protobuf.DurationR\x19estimatedProvisioningTime\"\xff\x01\n" +
 	"\aReclaim\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1e\n" +
 	"\n" +
@@ -1997,7 +2026,10 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"candidates\x12\x14\n" +
 	"\x05count\x18\x03 \x01(\x05R\x05count\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x19\n" +
-	"\x05below\x18\x06 \x01(\x05H\x00R\x05below\x88\x01\x01B\b\n" +
+	"\x05below\x18\x06 \x01(\x05H\x00R\x05below\x88\x01\x01\x12\x14\n" +
+	"\x05cause\x18\a \x01(\tR\x05cause\x12\x16\n" +
+	"\x06forced\x18\b \x01(\bR\x06forced\x12=\n" +
+	"\atargets\x18\t \x03(\v2#.fleet.lucy.sh.v1alpha1.MachinePodsR\atargetsB\b\n" +
 	"\x06_belowJ\x04\b\x05\x10\x06\"\xc0\x01\n" +
 	"\aVerdict\x12\x17\n" +
 	"\aneed_id\x18\x01 \x01(\tR\x06needId\x12\x14\n" +
@@ -2122,19 +2154,20 @@ var file_fleet_v1alpha1_fleet_proto_depIdxs = []int32{
 	33, // 36: fleet.lucy.sh.v1alpha1.UpcomingMachine.plan:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
 	6,  // 37: fleet.lucy.sh.v1alpha1.Offering.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
 	36, // 38: fleet.lucy.sh.v1alpha1.Offering.estimated_provisioning_time:type_name -> google.protobuf.Duration
-	22, // 39: fleet.lucy.sh.v1alpha1.MachineReport.machines:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation
-	34, // 40: fleet.lucy.sh.v1alpha1.MachineObservation.allocatable:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
-	0,  // 41: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:input_type -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
-	14, // 42: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:input_type -> fleet.lucy.sh.v1alpha1.SubscribeRequest
-	21, // 43: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:input_type -> fleet.lucy.sh.v1alpha1.MachineReport
-	7,  // 44: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
-	15, // 45: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:output_type -> fleet.lucy.sh.v1alpha1.FeedState
-	23, // 46: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:output_type -> fleet.lucy.sh.v1alpha1.MachineReportAck
-	44, // [44:47] is the sub-list for method output_type
-	41, // [41:44] is the sub-list for method input_type
-	41, // [41:41] is the sub-list for extension type_name
-	41, // [41:41] is the sub-list for extension extendee
-	0,  // [0:41] is the sub-list for field type_name
+	2,  // 39: fleet.lucy.sh.v1alpha1.Reclaim.targets:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
+	22, // 40: fleet.lucy.sh.v1alpha1.MachineReport.machines:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation
+	34, // 41: fleet.lucy.sh.v1alpha1.MachineObservation.allocatable:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
+	0,  // 42: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:input_type -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
+	14, // 43: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:input_type -> fleet.lucy.sh.v1alpha1.SubscribeRequest
+	21, // 44: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:input_type -> fleet.lucy.sh.v1alpha1.MachineReport
+	7,  // 45: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
+	15, // 46: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:output_type -> fleet.lucy.sh.v1alpha1.FeedState
+	23, // 47: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:output_type -> fleet.lucy.sh.v1alpha1.MachineReportAck
+	45, // [45:48] is the sub-list for method output_type
+	42, // [42:45] is the sub-list for method input_type
+	42, // [42:42] is the sub-list for extension type_name
+	42, // [42:42] is the sub-list for extension extendee
+	0,  // [0:42] is the sub-list for field type_name
 }
 
 func init() { file_fleet_v1alpha1_fleet_proto_init() }

@@ -1,0 +1,18 @@
+package capacity
+
+// RemovalCause is why a node is removed.
+type RemovalCause string
+
+// Causes of a removal.
+const (
+	// RemovalSurplus: the demand has fallen, and no pod needs the node.
+	RemovalSurplus RemovalCause = "Surplus"
+	// RemovalConsolidated: the node's pods move to other nodes, which costs less.
+	RemovalConsolidated RemovalCause = "Consolidated"
+	// RemovalReplaced: the node is too old, has an outdated template, or is not Ready.
+	RemovalReplaced RemovalCause = "Replaced"
+	// RemovalPreempted: pods of a higher priority in another cluster get the machine's stock.
+	RemovalPreempted RemovalCause = "Preempted"
+	// RemovalInterrupted: the provider has announced that it will end the machine.
+	RemovalInterrupted RemovalCause = "Interrupted"
+)

@@ -1,0 +1,69 @@
+// Package removal has the table that says which brakes apply to which cause of a node's removal. The autoscaler and the manager both
+// read it. The package does not evaluate brakes: the side that has their state does.
+package removal
+
+import (
+	"slices"
+
+	"github.com/drover-sh/drover/capacity"
+)
+
+// Brake is a rule that can delay or prevent the removal of a node.
+type Brake int
+
+// Brakes of the autoscaler.
+const (
+	// Disabled: the policy has dryRun or disableReclaim.
+	Disabled Brake = iota
+	// Hold: the demand cannot be trusted. There was no roll-up since the start, the demand has collapsed, or planning has failed.
+	Hold
+	// Silence: the cluster sends no roll-ups.
+	Silence
+	// Delay: the saving has not lasted for consolidationDelay, which is longer after flapping.
+	Delay
+	// Rate: maxReclaimsPerMinute.
+	Rate
+	// Budget: the disruption budgets of the policy.
+	Budget
+	// Replacements: replacement.maxNodes, and a pause after there was no other place for the pods.
+	Replacements
+	// Refusal: the manager has recently refused to drain the node.
+	Refusal
+)
+
+// Brakes of the manager.
+const (
+	// Room: the node's pods have to fit on other nodes, and no pending pod may need the node.
+	Room Brake = Refusal + 1 + iota
+	// Priority: the node's pods have to have a lower priority than those that get its stock.
+	Priority
+	// Protection: annotations forbid to drain the node or to evict one of its pods.
+	Protection
+	// Concurrency: maxConcurrentDrains.
+	Concurrency
+	// WholeNode: pods are evicted only if all of them can be, and the drain is given up at its deadline.
+	WholeNode
+)
+
+// Removal is the cause of a removal, with its urgency.
+type Removal struct {
+	Cause capacity.RemovalCause
+	// Forced: the provider is about to end the machine, so nothing is gained by waiting.
+	Forced bool
+}
+
+// brakes has the brakes of each removal. docs/concepts.md shows the same table.
+var brakes = map[Removal][]Brake{
+	{Cause: capacity.RemovalSurplus}:                   {Disabled, Hold, Delay, Rate, Budget, Refusal, Room, Protection, Concurrency, WholeNode},
+	{Cause: capacity.RemovalConsolidated}:              {Disabled, Hold, Delay, Rate, Budget, Refusal, Room, Protection, Concurrency, WholeNode},
+	{Cause: capacity.RemovalReplaced}:                  {Disabled, Hold, Silence, Budget, Replacements, Refusal, Room, Protection, Concurrency, WholeNode},
+	{Cause: capacity.RemovalPreempted}:                 {Disabled, Hold, Silence, Rate, Budget, Refusal, Priority, Protection, Concurrency, WholeNode},
+	{Cause: capacity.RemovalInterrupted}:               {Disabled, Refusal, Room, Protection, Concurrency, WholeNode},
+	{Cause: capacity.RemovalInterrupted, Forced: true}: {Disabled},
+}
+
+// Known reports whether the table has the removal.
+func (r Removal) Known() bool { return brakes[r] != nil }
+
+// Obeys reports whether a brake applies to the removal.
+func (r Removal) Obeys(b Brake) bool { return slices.Contains(brakes[r], b) }
