@@ -53,17 +53,6 @@ type Volume struct {
 	AnyOf [][]Requirement
 }
 
-// WithVolumes returns the profile with the requirements of the pod's volumes added, in canonical form.
-func (p Profile) WithVolumes(volumes []Volume) Profile {
-	for _, v := range volumes {
-		if len(v.Requirements) > 0 {
-			p = p.WithRequirements(v.Requirements...)
-		}
-		p = p.WithAnyOf(v.AnyOf...)
-	}
-	return p
-}
-
 // Affinity describes the pods that one term of a pod's required affinity selects.
 type Affinity struct {
 	// Matched: at least one such pod has a node.

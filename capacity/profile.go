@@ -256,6 +256,17 @@ func (p Profile) WithAnyOf(sets ...[]Requirement) Profile {
 	return p.Canonical()
 }
 
+// WithVolumes returns the profile with the requirements of the pod's volumes added, in canonical form.
+func (p Profile) WithVolumes(volumes []Volume) Profile {
+	for _, v := range volumes {
+		if len(v.Requirements) > 0 {
+			p = p.WithRequirements(v.Requirements...)
+		}
+		p = p.WithAnyOf(v.AnyOf...)
+	}
+	return p
+}
+
 // satisfiable reports whether a node can meet a canonical set. It cannot if two In requirements for a label have no value in
 // common: canonicalRequirements merges all others.
 func satisfiable(set []Requirement) bool {
@@ -285,4 +296,19 @@ func (p Profile) WithSame() Profile {
 			append(slices.Clone(p.Requirements), Requirement{Key: p.Group.TopologyKey, Operator: OperatorSame}))
 	}
 	return p
+}
+
+// domainKeys returns the topology keys of hard spread constraints and of anti-affinity, except the host name.
+func (p *Profile) domainKeys() (keys []string) {
+	for _, s := range p.Spread {
+		if s.WhenUnsatisfiable != corev1.ScheduleAnyway && s.TopologyKey != corev1.LabelHostname {
+			keys = append(keys, s.TopologyKey)
+		}
+	}
+	for _, a := range p.AntiAffinity {
+		if a.TopologyKey != corev1.LabelHostname {
+			keys = append(keys, a.TopologyKey)
+		}
+	}
+	return keys
 }

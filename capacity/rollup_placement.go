@@ -3,7 +3,6 @@ package capacity
 import (
 	"slices"
 
-	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -135,19 +134,4 @@ func (r *Rollup) elsewhere(w *row) map[string]map[string]int32 {
 		}
 	}
 	return out
-}
-
-// domainKeys returns the topology keys of hard spread constraints and of anti-affinity, except the host name.
-func (p *Profile) domainKeys() (keys []string) {
-	for _, s := range p.Spread {
-		if s.WhenUnsatisfiable != corev1.ScheduleAnyway && s.TopologyKey != corev1.LabelHostname {
-			keys = append(keys, s.TopologyKey)
-		}
-	}
-	for _, a := range p.AntiAffinity {
-		if a.TopologyKey != corev1.LabelHostname {
-			keys = append(keys, a.TopologyKey)
-		}
-	}
-	return keys
 }
