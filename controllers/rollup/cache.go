@@ -15,6 +15,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/drain"
 )
 
 // annotationPrefixes are the prefixes of annotations that the manager reads. The cache drops the others, which can be large.
@@ -30,7 +31,7 @@ var annotationPrefixes = []string{
 	volume.AnnSelectedNode,            // of claims
 	capacity.AnnotationSafeToEvict,
 	capacity.AnnotationDoNotDisrupt,
-	annotationNoScaleDown,
+	drain.AnnotationNoScaleDown,
 }
 
 // CacheOptions returns the options of the manager's cache, which drops all fields that the manager does not read. Therefore, objects of this

@@ -9,8 +9,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/drain"
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
+
+var noon = time.Date(2026, 4, 14, 12, 0, 0, 0, time.UTC)
 
 // The profile, and whether a pod can be evicted, do not depend on the stripped fields.
 func TestStrippedPodsHaveTheSameProfile(t *testing.T) {
@@ -51,7 +54,7 @@ func TestStrippedPodsHaveTheSameProfile(t *testing.T) {
 			if diff := cmp.Diff(capacity.ProfileOfPod(pod), capacity.ProfileOfPod(got)); diff != "" {
 				t.Errorf("the profile changed (-whole +stripped):\n%s", diff)
 			}
-			if evictable(pod) != evictable(got) || unmovableReason(pod, noon) != unmovableReason(got, noon) {
+			if drain.Evictable(pod) != drain.Evictable(got) || drain.UnmovableReason(pod, noon) != drain.UnmovableReason(got, noon) {
 				t.Error("a different answer to whether the pod may be evicted")
 			}
 			if diff := cmp.Diff(capacity.AntiAffinityOf(pod), capacity.AntiAffinityOf(got)); diff != "" {

@@ -18,6 +18,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/drain"
 )
 
 // drainState is the state of the drain of a node.
@@ -60,7 +61,7 @@ func (r *reclaimer) drain(ctx context.Context, req ctrl.Request) (ctrl.Result, e
 		return ctrl.Result{RequeueAfter: cacheLag}, nil // the node may be back in service
 	}
 	d, seen := r.drainOf(req.Name)
-	taint := reclaimTaint(&node)
+	taint := drain.ReclaimTaint(&node)
 	tainted := err == nil && taint != nil && node.DeletionTimestamp == nil
 	if tainted != seen {
 		r.mu.Lock()
@@ -95,7 +96,7 @@ func (r *reclaimer) drain(ctx context.Context, req ctrl.Request) (ctrl.Result, e
 	if len(left) == 0 {
 		return r.confirmDrained(ctx, &node, taint, d.startedAt)
 	}
-	ends := endsSoon(instruction.below)
+	ends := drain.EndsSoon(instruction.below)
 	if reason := blockingPod(left, r.clock.Now()); reason != "" && !ends {
 		return ctrl.Result{}, r.abortDrain(ctx, &node, reason)
 	}
@@ -122,13 +123,13 @@ func (r *reclaimer) drain(ctx context.Context, req ctrl.Request) (ctrl.Result, e
 
 // evictablePods returns the pods that a drain has to evict. It modifies the slice.
 func evictablePods(pods []*corev1.Pod) []*corev1.Pod {
-	return slices.DeleteFunc(pods, func(pod *corev1.Pod) bool { return !evictable(pod) })
+	return slices.DeleteFunc(pods, func(pod *corev1.Pod) bool { return !drain.Evictable(pod) })
 }
 
 // blockingPod returns a message if a pod must not be evicted. It was scheduled after the node was chosen.
 func blockingPod(left []*corev1.Pod, now time.Time) string {
 	for _, pod := range left {
-		if reason := unmovableReason(pod, now); reason != "" && pod.DeletionTimestamp == nil {
+		if reason := drain.UnmovableReason(pod, now); reason != "" && pod.DeletionTimestamp == nil {
 			return fmt.Sprintf("pod %s/%s %s", pod.Namespace, pod.Name, reason)
 		}
 	}
@@ -138,7 +139,7 @@ func blockingPod(left []*corev1.Pod, now time.Time) string {
 // reportDrain reports the state of a drain. It returns false if nothing changed.
 func (r *reclaimer) reportDrain(node *corev1.Node, state string) bool {
 	return r.reports.report(&fleetpb.MachineObservation{
-		Id: node.Labels[fleetv1alpha1.LabelMachine], State: state, NodeName: node.Name, ReclaimId: reclaimOf(node)})
+		Id: node.Labels[fleetv1alpha1.LabelMachine], State: state, NodeName: node.Name, ReclaimId: drain.ReclaimOf(node)})
 }
 
 // confirmDrained reports a node as drained after it was cordoned for SettleTime, so that no scheduler is still binding a pod to it, and
@@ -161,7 +162,7 @@ func (r *reclaimer) confirmDrained(ctx context.Context, node *corev1.Node, taint
 	if err != nil {
 		return ctrl.Result{}, fmt.Errorf("checking that node %s is empty: %w", node.Name, err)
 	}
-	if slices.ContainsFunc(list.Items, func(pod corev1.Pod) bool { return evictable(&pod) }) {
+	if slices.ContainsFunc(list.Items, func(pod corev1.Pod) bool { return drain.Evictable(&pod) }) {
 		return ctrl.Result{RequeueAfter: time.Second}, nil
 	}
 	if r.reportDrain(node, stateDrained) {
@@ -277,7 +278,7 @@ func (r *reclaimer) withdraw(ctx context.Context, node *corev1.Node, d drainStat
 		return ctrl.Result{}, err
 	}
 	r.metrics.Reclaims.WithLabelValues("withdrawn").Inc()
-	ctrl.LoggerFrom(ctx).Info("Uncordoned a node: its reclaim was withdrawn", "reclaim", reclaimOf(node))
+	ctrl.LoggerFrom(ctx).Info("Uncordoned a node: its reclaim was withdrawn", "reclaim", drain.ReclaimOf(node))
 	return ctrl.Result{}, nil
 }
 
@@ -289,6 +290,6 @@ func (r *reclaimer) abortDrain(ctx context.Context, node *corev1.Node, reason st
 	}
 	host := &Host{Machine: node.Labels[fleetv1alpha1.LabelMachine]}
 	host.Name = node.Name
-	r.reportKept(ctx, Kept{host, reason}, reclaimOf(node))
+	r.reportKept(ctx, Kept{Host: host, Reason: reason}, drain.ReclaimOf(node))
 	return nil
 }

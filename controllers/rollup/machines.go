@@ -13,13 +13,13 @@ import (
 	resourcev1 "k8s.io/api/resource/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/utils/clock"
-	"k8s.io/utils/ptr"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/drain"
 )
 
 // phaseOrder ranks phases: the phase of an UpcomingNode never goes back. Ready and Failed are both final.
@@ -78,7 +78,7 @@ func (r *machineReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ct
 	case node == nil || result.RequeueAfter > 0:
 	case m != nil && capacity.IsReady(node):
 		result.RequeueAfter = UnusableFor(node, &m.spec, r.clock.Now())
-	case m == nil && !capacity.IsReady(node) && reclaimOf(node) == "":
+	case m == nil && !capacity.IsReady(node) && drain.ReclaimOf(node) == "":
 		result.RequeueAfter = r.refreshReport(id)
 	}
 	return result, err
@@ -174,7 +174,7 @@ func (r *machineReconciler) label(ctx context.Context, id string, node *corev1.N
 
 // reportNode reports the state of the node. The reporter sends only changes.
 func (r *machineReconciler) reportNode(id string, m *machine, node *corev1.Node) {
-	if reclaimOf(node) != "" {
+	if drain.ReclaimOf(node) != "" {
 		return // drain reports it
 	}
 	observation := &fleetpb.MachineObservation{Id: id, NodeName: node.Name}
@@ -198,7 +198,7 @@ const startupLimit = 5 * time.Minute
 // taints, which are all that are not in spec, or while devices in spec are not allocatable.
 func UnusableFor(node *corev1.Node, spec *fleetv1alpha1.UpcomingNodeSpec, now time.Time) time.Duration {
 	startup := slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool {
-		return t.Effect != corev1.TaintEffectPreferNoSchedule && !ofReclaim(t) &&
+		return t.Effect != corev1.TaintEffectPreferNoSchedule && !drain.OfReclaim(t) &&
 			!slices.ContainsFunc(spec.Taints, func(known corev1.Taint) bool { return known.MatchTaint(&t) })
 	})
 	for name := range spec.Resources {
@@ -273,18 +273,6 @@ func laterPhase(now, next fleetv1alpha1.UpcomingNodePhase) fleetv1alpha1.Upcomin
 		return next
 	}
 	return now
-}
-
-// reclaimOf returns the id of the reclaim that the node is drained for; empty if there is none.
-func reclaimOf(node *corev1.Node) string { return ptr.Deref(reclaimTaint(node), corev1.Taint{}).Value }
-
-func reclaimTaint(node *corev1.Node) *corev1.Taint {
-	for i := range node.Spec.Taints {
-		if node.Spec.Taints[i].Key == fleetv1alpha1.TaintReclaiming {
-			return &node.Spec.Taints[i]
-		}
-	}
-	return nil
 }
 
 // machinesOf returns the ids of the machines that a Node may belong to.

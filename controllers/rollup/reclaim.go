@@ -26,6 +26,7 @@ import (
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/demand/read"
+	"github.com/drover-sh/drover/internal/drain"
 )
 
 // annotationCordoned marks a node that this operator cordoned. Other nodes stay cordoned when a reclaim is withdrawn.
@@ -166,7 +167,7 @@ func (r *reclaimer) newPass(ctx context.Context, state *feedState) (*pass, error
 		return hosts
 	}
 	for i := range nodes.Items {
-		node := &passNode{Node: &nodes.Items[i], reclaim: reclaimOf(&nodes.Items[i])}
+		node := &passNode{Node: &nodes.Items[i], reclaim: drain.ReclaimOf(&nodes.Items[i])}
 		id := node.Labels[fleetv1alpha1.LabelMachine]
 		node.drained = state.terminating[id] || r.reports.latest(id).GetState() == stateDrained
 		if r.written.wait(node.Name, node.Node) > 0 {
@@ -183,7 +184,7 @@ func (r *reclaimer) newPass(ctx context.Context, state *feedState) (*pass, error
 		if len(pod.Status.Conditions) == 0 {
 			limit = untriedFor
 		}
-		if evictable(pod) && pod.DeletionTimestamp == nil && len(pod.Spec.SchedulingGates) == 0 &&
+		if drain.Evictable(pod) && pod.DeletionTimestamp == nil && len(pod.Spec.SchedulingGates) == 0 &&
 			r.clock.Since(pod.CreationTimestamp.Time) < limit {
 			pending := ResidentOf(pod, p.fit, p.now)
 			pending.Pending = true
@@ -227,7 +228,7 @@ func (r *reclaimer) startDrains(ctx context.Context, p *pass) error {
 	running, cluster := 0, p.cluster
 	cluster.Pending = slices.Clone(cluster.Pending)
 	for _, node := range p.nodes {
-		if node.reclaim == "" || reclaimOf(node.Node) == "" { // if cordoned in this pass, it starts in the next one
+		if node.reclaim == "" || drain.ReclaimOf(node.Node) == "" { // if cordoned in this pass, it starts in the next one
 			continue
 		}
 		pods := evictablePods(p.pods(node.Name))
@@ -236,7 +237,7 @@ func (r *reclaimer) startDrains(ctx context.Context, p *pass) error {
 		}
 		if d, _ := r.drainOf(node.Name); d.startedAt.IsZero() {
 			host := p.host(node)
-			if !host.ends() {
+			if !drain.EndsSoon(host.Below) {
 				waiting = append(waiting, host)
 				continue
 			}
@@ -300,13 +301,13 @@ func (r *reclaimer) fulfil(ctx context.Context, p *pass, instruction *reclaim) (
 			// The node may have been deleted while there was no leader. Without a report, the autoscaler would wait for it forever. It is not
 			// reported as gone, as it may exist without its label.
 			if !p.state.terminating[id] && r.reports.latest(id).GetState() != stateGone {
-				r.reportKept(ctx, Kept{&Host{Machine: id}, "the cluster has no node that is labelled as this machine"}, instruction.id)
+				r.reportKept(ctx, Kept{Host: &Host{Machine: id}, Reason: "the cluster has no node that is labelled as this machine"}, instruction.id)
 			}
 		case node == nil || node.DeletionTimestamp != nil:
 			// The node is not registered yet, or is terminating.
 		case node.reclaim == instruction.id:
 			under = append(under, node)
-		case node.reclaim == "" && reclaimOf(node.Node) != "":
+		case node.reclaim == "" && drain.ReclaimOf(node.Node) != "":
 			// The node was uncordoned in this pass.
 		case node.reclaim == "" && !p.state.terminating[id]:
 			if _, undrainable := r.undrainable.Get(node.Name); !undrainable {

@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/drain"
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
@@ -45,7 +46,7 @@ func marked(t *testing.T, c client.Client) (names []string) {
 		t.Fatal(err)
 	}
 	for i := range list.Items {
-		if reclaimOf(&list.Items[i]) != "" {
+		if drain.ReclaimOf(&list.Items[i]) != "" {
 			if !list.Items[i].Spec.Unschedulable {
 				t.Errorf("node %s is tainted and not cordoned", list.Items[i].Name)
 			}

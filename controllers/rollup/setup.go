@@ -39,6 +39,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/drain"
 )
 
 // Permissions in all namespaces.
@@ -307,7 +308,7 @@ func (o *operator) addControllers(mgr manager.Manager) error {
 			WithOptions(optionsFor(o.reclaims.chooseKeys, 1)).Complete(reconcile.Func(o.reclaims.choose)),
 		builder.ControllerManagedBy(mgr).Named("drain").
 			Watches(&corev1.Node{}, onEvents(func(node *corev1.Node) []string {
-				if _, known := o.reclaims.drainOf(node.Name); !known && reclaimOf(node) == "" {
+				if _, known := o.reclaims.drainOf(node.Name); !known && drain.ReclaimOf(node) == "" {
 					return nil
 				}
 				return []string{node.Name}
@@ -375,7 +376,7 @@ func (o *operator) onState(state, before *feedState, newSession bool) {
 		!reflect.DeepEqual(state.terminating, before.terminating) {
 		o.reclaims.chooseKeys.add(passKey)
 		o.each(&corev1.NodeList{}, func(node client.Object) {
-			if reclaimOf(node.(*corev1.Node)) != "" {
+			if drain.ReclaimOf(node.(*corev1.Node)) != "" {
 				o.reclaims.drainKeys.add(node.GetName())
 			}
 		})

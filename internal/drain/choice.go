@@ -1,4 +1,4 @@
-package rollup
+package drain
 
 import (
 	"cmp"
@@ -11,43 +11,6 @@ import (
 
 	"github.com/drover-sh/drover/capacity/fit"
 )
-
-// Resident is a pod that needs a place on another node if its node is drained.
-type Resident struct {
-	fit.Pod
-	// Name is namespace/name, for messages.
-	Name string
-	// ProfileID is Profile.ID().
-	ProfileID string
-	// Zonal pods have volumes, and have to stay in their zone.
-	Zonal bool
-	// Unmovable is why the pod must not be evicted; empty if it may be.
-	Unmovable string
-	// Pending pods have no node yet.
-	Pending bool
-}
-
-// Host is a node with the pods that a drain evicts.
-type Host struct {
-	fit.Node
-	Machine   string // value of the machine label; empty for a static node
-	Residents []Resident
-	// Closed hosts take no pods: they are cordoned, not ready, or being drained.
-	Closed bool
-	// Below is set if pods of another cluster get the machine. Then the node is drained even if its pods fit on no other node, unless one
-	// of them has this priority or a higher one.
-	Below *int32
-	// Unmovable is why the node must not be drained; empty if it may be.
-	Unmovable string
-	// Reclaiming hosts are closed only because they are being drained.
-	Reclaiming bool
-}
-
-// ends reports whether the provider terminates the node's machine in any case.
-func (h *Host) ends() bool { return endsSoon(h.Below) }
-
-// endsSoon reports whether a reclaim is for a machine that its provider terminates: Below is then the highest priority.
-func endsSoon(below *int32) bool { return below != nil && *below == math.MaxInt32 }
 
 // Kept is a node that cannot be drained, with the reason.
 type Kept struct {

@@ -1,4 +1,4 @@
-package rollup
+package drain
 
 import (
 	"fmt"
@@ -234,9 +234,9 @@ func TestChoose(t *testing.T) {
 			rule:  "an annotation of a node keeps it, even if it is empty",
 			count: 3,
 			candidates: []*Host{hosting(worker("a").Annotation(capacity.AnnotationDoNotDisrupt, "true")),
-				hosting(worker("b").Annotation(annotationNoScaleDown, "true")), hosting(worker("c").Annotation(annotationNoScaleDown, "false"))},
+				hosting(worker("b").Annotation(AnnotationNoScaleDown, "true")), hosting(worker("c").Annotation(AnnotationNoScaleDown, "false"))},
 			want: "c",
-			kept: map[string]string{"a": capacity.AnnotationDoNotDisrupt, "b": annotationNoScaleDown},
+			kept: map[string]string{"a": capacity.AnnotationDoNotDisrupt, "b": AnnotationNoScaleDown},
 		},
 		{
 			rule:  "no annotation keeps a node that its provider terminates",

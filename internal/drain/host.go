@@ -1,0 +1,139 @@
+package drain
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/fit"
+)
+
+// Resident is a pod that needs a place on another node if its node is drained.
+type Resident struct {
+	fit.Pod
+	// Name is namespace/name, for messages.
+	Name string
+	// ProfileID is Profile.ID().
+	ProfileID string
+	// Zonal pods have volumes, and have to stay in their zone.
+	Zonal bool
+	// Unmovable is why the pod must not be evicted; empty if it may be.
+	Unmovable string
+	// Pending pods have no node yet.
+	Pending bool
+}
+
+// Host is a node with the pods that a drain evicts.
+type Host struct {
+	fit.Node
+	Machine   string // value of the machine label; empty for a static node
+	Residents []Resident
+	// Closed hosts take no pods: they are cordoned, not ready, or being drained.
+	Closed bool
+	// Below is set if pods of another cluster get the machine. Then the node is drained even if its pods fit on no other node, unless one
+	// of them has this priority or a higher one.
+	Below *int32
+	// Unmovable is why the node must not be drained; empty if it may be.
+	Unmovable string
+	// Reclaiming hosts are closed only because they are being drained.
+	Reclaiming bool
+}
+
+// ends reports whether the provider terminates the node's machine in any case.
+func (h *Host) ends() bool { return EndsSoon(h.Below) }
+
+// EndsSoon reports whether a reclaim is for a machine that its provider terminates: Below is then the highest priority.
+func EndsSoon(below *int32) bool { return below != nil && *below == math.MaxInt32 }
+
+// Evictable reports whether a drain has to evict the pod: not if it is a DaemonSet pod, a mirror pod, or has terminated.
+func Evictable(pod *corev1.Pod) bool {
+	return !capacity.IsDaemonPod(pod) && !capacity.IsMirrorPod(pod) && !capacity.IsTerminal(pod)
+}
+
+// HostOf describes a node and its pods for Choose.
+func HostOf(node *corev1.Node, pods []*corev1.Pod, in fit.Cluster, now time.Time) *Host {
+	h := &Host{
+		Node:      in.Node(node, slices.DeleteFunc(slices.Clone(pods), Evictable)),
+		Machine:   node.Labels[fleetv1alpha1.LabelMachine],
+		Closed:    closed(node),
+		Unmovable: undrainableReason(node),
+	}
+	h.Taints = slices.DeleteFunc(slices.Clone(h.Taints), OfReclaim)
+	for _, pod := range pods {
+		if !Evictable(pod) {
+			continue
+		}
+		resident := ResidentOf(pod, in, now)
+		if pod.DeletionTimestamp == nil {
+			h.Residents = append(h.Residents, resident)
+		} else {
+			resident.AntiAffinity = nil // its replacement can take its place
+		}
+		h.Take(&resident.Pod, 1)
+	}
+	return h
+}
+
+// AnnotationNoScaleDown is Cluster Autoscaler's annotation for nodes that must not be drained. Karpenter's is the same for nodes and pods.
+const AnnotationNoScaleDown = "cluster-autoscaler.kubernetes.io/scale-down-disabled"
+
+// undrainableReason returns why the node must not be drained; empty if it may be.
+func undrainableReason(node *corev1.Node) string {
+	for _, key := range []string{AnnotationNoScaleDown, capacity.AnnotationDoNotDisrupt} {
+		if node.Annotations[key] == "true" {
+			return "the node carries " + key + ": true"
+		}
+	}
+	return ""
+}
+
+// UnmovableReason returns why the pod must not be evicted now; empty if it may be. The value of Karpenter's annotation can be a duration since
+// the pod's start.
+func UnmovableReason(pod *corev1.Pod, now time.Time) string {
+	if reason := capacity.DoNotEvictReason(pod); reason != "" {
+		return reason
+	}
+	value := pod.Annotations[capacity.AnnotationDoNotDisrupt]
+	period, err := time.ParseDuration(value)
+	if err != nil || pod.Status.StartTime == nil || !now.Before(pod.Status.StartTime.Add(period)) {
+		return ""
+	}
+	return "carries " + capacity.AnnotationDoNotDisrupt + ": " + value
+}
+
+// ResidentOf describes a pod for Choose.
+func ResidentOf(pod *corev1.Pod, in fit.Cluster, now time.Time) Resident {
+	p := in.Pod(pod)
+	return Resident{
+		Pod: p, Name: pod.Namespace + "/" + pod.Name, ProfileID: p.ID(), Unmovable: UnmovableReason(pod, now),
+		Zonal: len(pod.Spec.Volumes) > 0, // the cache has only volumes with a claim
+	}
+}
+
+// OfReclaim reports whether a taint is removed when a reclaim ends. Host.Closed replaces these taints.
+func OfReclaim(t corev1.Taint) bool {
+	return t.Key == fleetv1alpha1.TaintReclaiming || t.Key == corev1.TaintNodeUnschedulable
+}
+
+// closed reports whether no pods can be scheduled to the node.
+func closed(node *corev1.Node) bool {
+	return node.Spec.Unschedulable || node.DeletionTimestamp != nil || !capacity.IsReady(node) || ReclaimOf(node) != ""
+}
+
+// ReclaimOf returns the id of the reclaim that the node is drained for; empty if there is none.
+func ReclaimOf(node *corev1.Node) string { return ptr.Deref(ReclaimTaint(node), corev1.Taint{}).Value }
+
+// ReclaimTaint returns the taint of a node that is drained; nil if it has none.
+func ReclaimTaint(node *corev1.Node) *corev1.Taint {
+	for i := range node.Spec.Taints {
+		if node.Spec.Taints[i].Key == fleetv1alpha1.TaintReclaiming {
+			return &node.Spec.Taints[i]
+		}
+	}
+	return nil
+}
