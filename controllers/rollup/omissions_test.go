@@ -15,7 +15,7 @@ import (
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
-func drain(recorder *events.FakeRecorder) (texts []string) {
+func takeEvents(recorder *events.FakeRecorder) (texts []string) {
 	for len(recorder.Events) > 0 {
 		texts = append(texts, <-recorder.Events)
 	}
@@ -31,7 +31,7 @@ func TestOmittedObjectsGetAnEvent(t *testing.T) {
 	send := func() (capacity.Snapshot, []string) {
 		snapshot, _, _, left := d.snapshot()
 		o.announce(left)
-		return snapshot, drain(recorder)
+		return snapshot, takeEvents(recorder)
 	}
 	bad := builders.CapacityRequest("attacker", "bad").Obj()
 	bad.Spec.Tolerations = []corev1.Toleration{{Key: "a", Operator: "Like"}}
@@ -96,7 +96,7 @@ func TestANamespaceBeyondItsShareGetsAnEvent(t *testing.T) {
 		t.Errorf("%d requests would be acknowledged, of %d that are sent", len(included), len(snapshot.Needs))
 	}
 	o.announce(left)
-	if texts := drain(recorder); len(texts) != 1 || !strings.Contains(texts[0], "share") {
+	if texts := takeEvents(recorder); len(texts) != 1 || !strings.Contains(texts[0], "share") {
 		t.Errorf("events %q, want one", texts)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/internal/removal"
 )
 
 // Kept is a node that cannot be drained, with the reason.
@@ -46,7 +47,7 @@ func Choose(count int, candidates []*Host, cluster Cluster) (chosen []*Host, kep
 		if len(chosen) >= count {
 			break
 		}
-		if host.Unmovable != "" && !host.ends() {
+		if host.Unmovable != "" && host.obeys(removal.Protection) {
 			kept = append(kept, Kept{Host: host, Reason: host.Unmovable})
 			continue
 		}
@@ -142,7 +143,7 @@ func (s *simulation) admit(pending []Resident) (needed []Kept) {
 			continue
 		}
 		i := slices.IndexFunc(s.order, func(r *simulatedHost) bool {
-			if !r.Reclaiming || !r.closed || r.Below != nil {
+			if !r.Reclaiming || !r.closed || !r.obeys(removal.Room) {
 				return false
 			}
 			r.closed = false
@@ -189,10 +190,10 @@ func (s *simulation) move(host *Host) (reason string) {
 		return "the node does not exist"
 	}
 	for _, p := range from.pods {
-		if p.Unmovable != "" && !host.ends() {
+		if p.Unmovable != "" && host.obeys(removal.Protection) {
 			return fmt.Sprintf("pod %s %s", p.Name, p.Unmovable)
 		}
-		if host.Below != nil && p.Priority >= *host.Below {
+		if host.obeys(removal.Priority) && p.Priority >= *host.Below {
 			return fmt.Sprintf("pod %s has priority %d", p.Name, p.Priority)
 		}
 	}
@@ -203,7 +204,7 @@ func (s *simulation) move(host *Host) (reason string) {
 	for _, p := range pods {
 		from.node.Release(&p.Pod, 1)
 		to, why := s.place(from, p)
-		if to == nil && host.Below != nil {
+		if to == nil && !host.obeys(removal.Room) {
 			continue
 		}
 		if to == nil {

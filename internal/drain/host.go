@@ -11,6 +11,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/internal/removal"
 )
 
 // Resident is a pod that needs a place on another node if its node is drained.
@@ -42,10 +43,18 @@ type Host struct {
 	Unmovable string
 	// Reclaiming hosts are closed only because they are being drained.
 	Reclaiming bool
+
+	// instruction is the one that the host is a candidate of, or is drained for. Callers of package rollup set only Below.
+	instruction *Instruction
 }
 
-// ends reports whether the provider terminates the node's machine in any case.
-func (h *Host) ends() bool { return EndsSoon(h.Below) }
+// obeys reports whether a brake applies to the removal of the host.
+func (h *Host) obeys(b removal.Brake) bool {
+	if h.instruction != nil {
+		return h.instruction.Obeys(b)
+	}
+	return RemovalOf(removal.Removal{}, h.Below).Obeys(b)
+}
 
 // EndsSoon reports whether a reclaim is for a machine that its provider terminates: Below is then the highest priority.
 func EndsSoon(below *int32) bool { return below != nil && *below == math.MaxInt32 }

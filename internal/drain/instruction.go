@@ -1,0 +1,36 @@
+package drain
+
+import (
+	"math"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/removal"
+)
+
+// Instruction is the autoscaler's request to drain the nodes of Count of the Candidates, which are ids of machines.
+type Instruction struct {
+	ID         string
+	Candidates []string
+	Count      int
+	removal.Removal
+	// Reason is for people.
+	Reason string
+	// Below is the priority of the pods that get the stock of a preempted machine.
+	Below *int32
+	// Targets are the machines that get the pods of a consolidation, each with all pods that the plan has there, by need.
+	Targets map[string]map[string]int32
+}
+
+// RemovalOf returns the removal that an instruction stands for. If its cause is missing, unknown or incomplete, the removal follows from
+// below, which is all that older autoscalers send.
+func RemovalOf(stated removal.Removal, below *int32) removal.Removal {
+	switch {
+	case stated.Known() && (below != nil || !stated.Obeys(removal.Priority)):
+		return stated
+	case below == nil:
+		return removal.Removal{Cause: capacity.RemovalSurplus}
+	case *below == math.MaxInt32:
+		return removal.Removal{Cause: capacity.RemovalInterrupted, Forced: true}
+	}
+	return removal.Removal{Cause: capacity.RemovalPreempted}
+}
