@@ -46,6 +46,8 @@ type Host struct {
 
 	// instruction is the one that the host is a candidate of, or is drained for. Callers of package rollup set only Below.
 	instruction *Instruction
+	// target has the pods that a consolidation plans for the host, by need. See Instruction.Targets.
+	target map[string]int32
 }
 
 // obeys reports whether a brake applies to the removal of the host.

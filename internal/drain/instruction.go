@@ -13,6 +13,8 @@ type Instruction struct {
 	Candidates []string
 	Count      int
 	removal.Removal
+	// Stated: the autoscaler has sent the cause. Otherwise it follows from Below.
+	Stated bool
 	// Reason is for people.
 	Reason string
 	// Below is the priority of the pods that get the stock of a preempted machine.
