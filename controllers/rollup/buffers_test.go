@@ -6,107 +6,19 @@ import (
 	"testing"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/testutil"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	clocktesting "k8s.io/utils/clock/testing"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
 	autoscalingv1beta1 "github.com/drover-sh/drover/api/autoscaling/v1beta1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
-	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
-
-func TestReplicasOfABuffer(t *testing.T) {
-	type spec = autoscalingv1beta1.CapacityBufferSpec
-	requests := capacity.Resources{"cpu": 2000, "memory": 4 << 30}
-	for name, test := range map[string]struct {
-		spec   spec
-		scaled *int32
-		want   int32
-		err    string
-	}{
-		"a number":                                         {spec: spec{Replicas: ptr.To[int32](5)}, want: 5},
-		"a part, rounded up":                               {spec: spec{Percentage: ptr.To[int32](20)}, scaled: ptr.To[int32](11), want: 3},
-		"the larger one counts":                            {spec: spec{Replicas: ptr.To[int32](5), Percentage: ptr.To[int32](80)}, scaled: ptr.To[int32](10), want: 8},
-		"a workload without replicas":                      {spec: spec{Percentage: ptr.To[int32](80)}, scaled: ptr.To[int32](0)},
-		"as many as fit into the limits":                   {spec: spec{Limits: builders.Resources("cpu", "20", "memory", "12Gi")}, want: 3},
-		"limits hold for a number, too":                    {spec: spec{Replicas: ptr.To[int32](5), Limits: builders.Resources("cpu", "5")}, want: 2},
-		"a limit of nothing":                               {spec: spec{Replicas: ptr.To[int32](5), Limits: builders.Resources("cpu", "0")}},
-		"more than an int32":                               {spec: spec{Limits: builders.Resources("cpu", "1e10")}, want: math.MaxInt32},
-		"nothing":                                          {err: "replicas: "},
-		"a part of no workload":                            {spec: spec{Percentage: ptr.To[int32](80)}, err: "replicas: "},
-		"limits of resources that the pods do not request": {spec: spec{Replicas: ptr.To[int32](5), Limits: builders.Resources("nvidia.com/gpu", "8")}, err: "limits: "},
-	} {
-		t.Run(name, func(t *testing.T) {
-			got, err := replicasOf(&test.spec, test.scaled, requests)
-			if got != test.want || (err == nil) != (test.err == "") || err != nil && !strings.HasPrefix(err.Error(), test.err) {
-				t.Errorf("%d, %v; want %d, %q", got, err, test.want, test.err)
-			}
-		})
-	}
-}
-
-func TestBuffersShareTheRemainingQuota(t *testing.T) {
-	quota := func(namespace, name string, scopes []corev1.ResourceQuotaScope, hard, used corev1.ResourceList) *corev1.ResourceQuota {
-		return &corev1.ResourceQuota{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name},
-			Spec: corev1.ResourceQuotaSpec{Hard: hard, Scopes: scopes}, Status: corev1.ResourceQuotaStatus{Used: used}}
-	}
-	rests, err := remainingQuotas(t.Context(), fake.NewClientBuilder().WithObjects(
-		quota("a", "cores", nil, builders.Resources("requests.cpu", "20", "limits.cpu", "1"), builders.Resources("requests.cpu", "4", "limits.cpu", "1")),
-		quota("a", "pods", nil, builders.Resources("pods", "10"), builders.Resources("pods", "1")),
-		quota("a", "best-effort", []corev1.ResourceQuotaScope{corev1.ResourceQuotaScopeBestEffort}, builders.Resources("pods", "0"), nil),
-		quota("b", "full", nil, builders.Resources("cpu", "1"), builders.Resources("cpu", "2"))).Build())
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, step := range []struct {
-		namespace string
-		cores     int64
-		replicas  int32
-		allowed   int32
-		by        string
-	}{
-		{"a", 2000, 5, 5, ""},
-		{"a", 2000, 5, 3, "cores"},
-		{"a", 0, 5, 1, "pods"},
-		{"a", 0, 5, 0, "pods"},
-		{"b", 1000, 5, 0, "full"},
-		{"b", 0, 5, 5, ""},
-		{"c", 1000, 5, 5, ""},
-	} {
-		allowed, by := withinQuotas(rests[step.namespace], capacity.Resources{"cpu": step.cores}, step.replicas)
-		if allowed != step.allowed || by != step.by {
-			t.Errorf("%+v: %d are allowed by %q", step, allowed, by)
-		}
-	}
-}
-
-// The alert DroverCapacityShort is about pods that need nodes.
-func TestShortHeadroomIsNotInTheVerdictMetric(t *testing.T) {
-	metrics, err := NewMetrics(prometheus.NewRegistry())
-	if err != nil {
-		t.Fatal(err)
-	}
-	d := newDemand(capacity.DemandTotal)
-	need, err := d.rollup.UpsertHeadroom(types.NamespacedName{Namespace: "a", Name: "web"}, capacity.Profile{Resources: capacity.Resources{"cpu": 1000}}, 5)
-	if err != nil {
-		t.Fatal(err)
-	}
-	metrics.showVerdicts(&feedState{verdicts: map[string]verdict{need: {state: plan.VerdictShort}, "pods": {state: plan.VerdictShort}}}, d)
-	if short := testutil.ToFloat64(metrics.NeedVerdicts.WithLabelValues(string(plan.VerdictShort))); short != 1 {
-		t.Errorf("%v needs are short, want that of pods", short)
-	}
-}
 
 // installAutoscalingCRDs installs the CRDs of CapacityBuffers and CapacityQuotas for one test.
 func installAutoscalingCRDs(t *testing.T) {
@@ -184,7 +96,7 @@ func TestACapacityBufferBecomesHeadroom(t *testing.T) {
 		capacityBuffer("standby", autoscalingv1beta1.CapacityBufferSpec{Replicas: ptr.To[int32](7), ProvisioningStrategy: ptr.To("buffer.gke.io/standby-capacity"),
 			PodTemplateRef: &autoscalingv1beta1.LocalObjectRef{Name: "two-cores"}}))
 	autoscaler, conn := newFakeAutoscaler(t)
-	operate(t, conn, testConfig())
+	startManager(t, conn, testConfig())
 
 	// The first roll-up is complete.
 	eventually(t, func() error { return is(autoscaler.rollupCount() > 0, "no roll-up yet") })
@@ -240,7 +152,7 @@ func TestCapacityQuotasAreSentWithTheirUsage(t *testing.T) {
 		quota("team-a", &metav1.LabelSelector{MatchLabels: map[string]string{"team": "a"}}),
 		quota("wrong", &metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{{Key: "team", Operator: "Near"}}}))
 	autoscaler, conn := newFakeAutoscaler(t)
-	operate(t, conn, testConfig())
+	startManager(t, conn, testConfig())
 	eventually(t, func() error { return is(autoscaler.rollupCount() > 0, "no roll-up yet") })
 	autoscaler.mu.Lock()
 	sent := autoscaler.rollups[0].Quotas
@@ -269,7 +181,7 @@ func TestBuffersCountOnceTheirCRDIsInstalled(t *testing.T) {
 	c := api(t)
 	autoscaler, conn := newFakeAutoscaler(t)
 	clock := clocktesting.NewFakeClock(time.Now())
-	operate(t, conn, testConfig(), func(o *Options) { o.Clock = clock })
+	startManager(t, conn, testConfig(), func(o *Options) { o.Clock = clock })
 	eventually(t, func() error {
 		clock.Step(time.Second)
 		return is(autoscaler.rollupCount() > 0, "no roll-up without the CRD")

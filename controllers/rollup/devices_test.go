@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/controllers/rollup/internal/connection"
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
@@ -18,7 +19,7 @@ import (
 func TestDevicesReachTheAutoscaler(t *testing.T) {
 	c := api(t)
 	autoscaler, conn := newFakeAutoscaler(t)
-	operate(t, conn, testConfig())
+	startManager(t, conn, testConfig())
 	shape := shapes()
 	shape[0].Resources["example.com/gpu"] = "2"
 	autoscaler.sendState(&fleetpb.FeedState{Shapes: shape, Machines: []*fleetpb.UpcomingMachine{machineAt("m-1", "Launched")}})
@@ -35,7 +36,7 @@ func TestDevicesReachTheAutoscaler(t *testing.T) {
 		})
 	}
 	counted("")
-	wantReported(t, autoscaler, "m-1", stateRegistered)
+	wantReported(t, autoscaler, "m-1", connection.Registered)
 
 	claim := &resourcev1.ResourceClaim{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "gpu"}}
 	claim.Spec.Devices.Requests = []resourcev1.DeviceRequest{{Name: "r", Exactly: &resourcev1.ExactDeviceRequest{DeviceClassName: "gpu"}}}
@@ -51,14 +52,14 @@ func TestDevicesReachTheAutoscaler(t *testing.T) {
 	create(t, c, &resourcev1.DeviceClass{ObjectMeta: metav1.ObjectMeta{Name: "gpu"},
 		Spec: resourcev1.DeviceClassSpec{ExtendedResourceName: ptr.To("example.com/gpu")}})
 	counted("1")
-	if slices.Contains(autoscaler.reported("m-1"), stateReady) {
+	if slices.Contains(autoscaler.reported("m-1"), connection.Ready) {
 		t.Error("the machine was reported Ready before its devices were there")
 	}
 	create(t, c, &resourcev1.ResourceSlice{ObjectMeta: metav1.ObjectMeta{Name: "gpus"}, Spec: resourcev1.ResourceSliceSpec{
 		Driver: "gpu.example.com", NodeName: &node.Name, Devices: []resourcev1.Device{{Name: "a"}, {Name: "b"}},
 		Pool: resourcev1.ResourcePool{Name: node.Name, Generation: 1, ResourceSliceCount: 1},
 	}})
-	wantReported(t, autoscaler, "m-1", stateReady)
+	wantReported(t, autoscaler, "m-1", connection.Ready)
 	autoscaler.mu.Lock()
 	last := autoscaler.reports[len(autoscaler.reports)-1]
 	autoscaler.mu.Unlock()

@@ -1,15 +1,15 @@
-// Package rollup connects one cluster to the infrastructure autoscaler.
+// Package rollup connects one cluster to the infrastructure autoscaler. Each of its jobs is a package in internal/, and imports only those
+// above it in this list:
 //
-//   - It sends the cluster's demand: informers keep a capacity.Rollup up to date, and sender sends it after changes and periodically.
-//     The acknowledger then sets the phase of the CapacityRequests in it to Acknowledged.
-//   - It applies the autoscaler's feed to the cluster: it writes UpcomingNodes and AvailableCapacity, nominates pods for the nodes that
-//     are launched for them, and drains nodes that the autoscaler reclaims.
+//   - connection receives the autoscaler's feed, and sends reports about machines.
+//   - sending counts the cluster's demand, sends it, and acknowledges the CapacityRequests in it.
+//   - buffers adds CapacityBuffers and CapacityQuotas to the demand.
+//   - mirrors writes UpcomingNodes and AvailableCapacity, and labels the Nodes of machines.
+//   - nominations nominates pods for the nodes that are launched for them.
+//   - drains drains the nodes that the autoscaler reclaims.
 //
 // Each message replaces the previous one completely, so nothing is queued while the autoscaler is down. State that has to survive a
 // restart is stored in Nodes: the machine's id in a label, a drain in a taint.
 //
-// The package does not decide how much capacity the cluster gets, deletes no Node and calls no provider.
-//
-// Start reading at Setup, then sender, feed, machineReconciler and reclaimer. The pure functions Choose and nominate decide which nodes
-// are drained and which pods are nominated.
+// The package does not decide how much capacity the cluster gets, deletes no Node and calls no provider. Start reading at Setup.
 package rollup

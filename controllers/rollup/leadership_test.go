@@ -17,6 +17,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/controllers/rollup/internal/connection"
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
@@ -37,9 +38,9 @@ func expireLease(t *testing.T, c client.Client) {
 	}
 }
 
-// An operator that cannot renew its lease stops, also during a burst and a drain: it sends nothing and evicts no pods any more. The next
+// A manager that cannot renew its lease stops, also during a burst and a drain: it sends nothing and evicts no pods any more. The next
 // leader sends the changes and finishes the drain.
-func TestAnOperatorThatLosesItsLeaseStops(t *testing.T) {
+func TestAManagerThatLosesItsLeaseStops(t *testing.T) {
 	c := api(t)
 	budget := &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "all"}, Spec: policyv1.PodDisruptionBudgetSpec{
 		MinAvailable: ptr.To(intstr.FromString("100%")), Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "held"}}}}
@@ -54,9 +55,9 @@ func TestAnOperatorThatLosesItsLeaseStops(t *testing.T) {
 	autoscaler, conn := newFakeAutoscaler(t)
 	autoscaler.sendState(&fleetpb.FeedState{Reclaims: []*fleetpb.Reclaim{{Id: "r-1", Candidates: []string{"m-00"}, Count: 1}}})
 	expireLease(t, c)
-	first := operateAs(t, conn, testConfig(), withLeaderElection(5*time.Second))
+	first := startManagerAs(t, conn, testConfig(), withLeaderElection(5*time.Second))
 	eventually(t, func() error {
-		return is(autoscaler.rollupCount() > 0 && autoscaler.subscribers() == 1 && autoscaler.hasReported("m-00", stateDraining) &&
+		return is(autoscaler.rollupCount() > 0 && autoscaler.subscribers() == 1 && autoscaler.hasReported("m-00", connection.Draining) &&
 			first.metric("drover_rollup_evictions_total") > 0, "not in the midst of everything yet: %d roll-ups, %d subscribers, %v, %v evictions",
 			autoscaler.rollupCount(), autoscaler.subscribers(), autoscaler.reported("m-00"), first.metric("drover_rollup_evictions_total"))
 	})
@@ -64,7 +65,7 @@ func TestAnOperatorThatLosesItsLeaseStops(t *testing.T) {
 	first.writes.fail = func(r *http.Request) bool { return strings.Contains(r.URL.Path, "/leases/") }
 	first.writes.mu.Unlock()
 	if err := <-first.done; err == nil || !strings.Contains(err.Error(), "leader election lost") {
-		t.Fatalf("the operator ended with %v", err)
+		t.Fatalf("the manager ended with %v", err)
 	}
 	first.done = nil
 	eventually(t, func() error { return is(autoscaler.subscribers() == 0, "it is still subscribed") })
@@ -83,8 +84,8 @@ func TestAnOperatorThatLosesItsLeaseStops(t *testing.T) {
 	}
 
 	expireLease(t, c)
-	operateAs(t, conn, testConfig(), withLeaderElection(time.Minute))
-	wantReported(t, autoscaler, "m-00", stateDrained)
+	startManagerAs(t, conn, testConfig(), withLeaderElection(time.Minute))
+	wantReported(t, autoscaler, "m-00", connection.Drained)
 	eventually(t, func() error {
 		last := autoscaler.lastRollup()
 		for _, n := range last.GetNeeds() {
@@ -102,6 +103,6 @@ func TestAnOperatorThatLosesItsLeaseStops(t *testing.T) {
 		return is(cr.Status.Phase == fleetv1alpha1.CapacityRequestAcknowledged, "the phase is %q", cr.Status.Phase)
 	})
 	if got := first.writes.of("/eviction"); got != evictions {
-		t.Errorf("the first operator made %v evictions after its end", got-evictions)
+		t.Errorf("the first manager made %v evictions after its end", got-evictions)
 	}
 }

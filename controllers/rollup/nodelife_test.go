@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"testing"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -14,6 +13,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/controllers/rollup/internal/connection"
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
@@ -55,10 +55,10 @@ func wantReported(t *testing.T, s *fakeAutoscaler, machine, state string) {
 func TestANodeThatIsNoLongerReadyIsReported(t *testing.T) {
 	c := api(t)
 	autoscaler, conn := newFakeAutoscaler(t)
-	operate(t, conn, testConfig())
+	startManager(t, conn, testConfig())
 	autoscaler.sendState(&fleetpb.FeedState{Shapes: shapes(), Machines: []*fleetpb.UpcomingMachine{machineAt("m-1", "Launched")}})
 	create(t, c, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "node-1"}, Spec: corev1.NodeSpec{ProviderID: "fake://m-1"}})
-	wantReported(t, autoscaler, "m-1", stateRegistered)
+	wantReported(t, autoscaler, "m-1", connection.Registered)
 	last := func(want string) {
 		t.Helper()
 		eventually(t, func() error {
@@ -67,23 +67,23 @@ func TestANodeThatIsNoLongerReadyIsReported(t *testing.T) {
 		})
 	}
 	setReady(t, c, "node-1")
-	last(stateReady)
+	last(connection.Ready)
 	autoscaler.sendState(&fleetpb.FeedState{Shapes: shapes()}) // the autoscaler knows that it is Ready
 	wantUpcoming(t, c, "")
 	setCondition(t, c, "node-1", corev1.ConditionUnknown)
-	last(stateRegistered)
+	last(connection.Registered)
 	setReady(t, c, "node-1")
-	last(stateReady)
+	last(connection.Ready)
 }
 
 // An UpcomingNode goes through all phases, and is deleted when the autoscaler has acknowledged Ready. A restart at any step changes nothing.
 func TestUpcomingNodeLifecycle(t *testing.T) {
 	c := api(t)
 	autoscaler, conn := newFakeAutoscaler(t)
-	op := operate(t, conn, testConfig())
+	mgr := startManager(t, conn, testConfig())
 	restart := func() {
-		op.stop()
-		op = operate(t, conn, testConfig())
+		mgr.stop()
+		mgr = startManager(t, conn, testConfig())
 	}
 	listed := func(phase string) *fleetpb.FeedState {
 		return &fleetpb.FeedState{Shapes: shapes(), Machines: []*fleetpb.UpcomingMachine{machineAt("m-1", phase)}}
@@ -96,7 +96,7 @@ func TestUpcomingNodeLifecycle(t *testing.T) {
 	create(t, c, builders.Node("static").ProviderID("fake://other").Ready().Obj())
 	create(t, c, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "node-1"}, Spec: corev1.NodeSpec{ProviderID: "fake://m-1"}})
 	wantUpcoming(t, c, "m-1=Registered")
-	wantReported(t, autoscaler, "m-1", stateRegistered)
+	wantReported(t, autoscaler, "m-1", connection.Registered)
 	if got := node(t, c, "node-1").Labels[fleetv1alpha1.LabelMachine]; got != "m-1" {
 		t.Errorf("the node's machine label is %q, want m-1", got)
 	}
@@ -117,7 +117,7 @@ func TestUpcomingNodeLifecycle(t *testing.T) {
 	restart()
 	wantUpcoming(t, c, "m-1=Ready")
 	autoscaler.set(func(s *fakeAutoscaler) { s.onReport = nil })
-	wantReported(t, autoscaler, "m-1", stateReady)
+	wantReported(t, autoscaler, "m-1", connection.Ready)
 	wantUpcoming(t, c, "")
 	autoscaler.mu.Lock()
 	last := autoscaler.reports[len(autoscaler.reports)-1]
@@ -152,20 +152,20 @@ func TestUpcomingNodeLifecycle(t *testing.T) {
 	eventually(t, func() error {
 		return is(node(t, c, "node-1").Labels[fleetv1alpha1.LabelMachine] == "m-1", "the label is not back")
 	})
-	if slices.Contains(autoscaler.reported("m-1"), stateGone) {
+	if slices.Contains(autoscaler.reported("m-1"), connection.Gone) {
 		t.Error("a machine whose node exists was reported gone")
 	}
 	if err := c.Delete(t.Context(), n); err != nil {
 		t.Fatal(err)
 	}
-	wantReported(t, autoscaler, "m-1", stateGone)
+	wantReported(t, autoscaler, "m-1", connection.Gone)
 }
 
 // The UpcomingNode has the plan before the Node registers, and its changes.
 func TestThePlanIsInTheUpcomingNode(t *testing.T) {
 	c := api(t)
 	autoscaler, conn := newFakeAutoscaler(t)
-	operate(t, conn, testConfig())
+	startManager(t, conn, testConfig())
 	for _, plan := range []map[string]int32{{"a": 3}, {"a": 2, "b": 40}, nil} {
 		m := machineAt("m-1", "Provisioning")
 		m.Plan = plan
@@ -181,55 +181,17 @@ func TestThePlanIsInTheUpcomingNode(t *testing.T) {
 func TestNodeIsRecognisedByName(t *testing.T) {
 	c := api(t)
 	autoscaler, conn := newFakeAutoscaler(t)
-	operate(t, conn, testConfig())
+	startManager(t, conn, testConfig())
 	byName := machineAt("m-1", "Launched")
 	byName.ProviderId, byName.NodeName = "", "node-1"
 	mismatch := machineAt("m-2", "Launched")
 	mismatch.NodeName = "node-2"
 	create(t, c, builders.Node("node-1").Ready().Obj(), builders.Node("node-2").ProviderID("fake://somebody").Ready().Obj())
 	autoscaler.sendState(&fleetpb.FeedState{Shapes: shapes(), Machines: []*fleetpb.UpcomingMachine{byName, mismatch}})
-	wantReported(t, autoscaler, "m-1", stateReady)
+	wantReported(t, autoscaler, "m-1", connection.Ready)
 	wantUpcoming(t, c, "m-2=Launched")
 	if got := node(t, c, "node-2").Labels[fleetv1alpha1.LabelMachine]; got != "" {
 		t.Errorf("a node with another provider's id was labelled %q", got)
-	}
-}
-
-func TestUnusableFor(t *testing.T) {
-	now := time.Now()
-	taint := func(key string, effect corev1.TaintEffect) corev1.Taint {
-		return corev1.Taint{Key: key, Effect: effect}
-	}
-	spec := &fleetv1alpha1.UpcomingNodeSpec{
-		Resources: fleetv1alpha1.ResourceList(builders.Resources("cpu", "16", "nvidia.com/gpu", "8")),
-		Taints:    []corev1.Taint{taint("nvidia.com/gpu", corev1.TaintEffectNoSchedule)},
-	}
-	for _, test := range []struct {
-		rule  string
-		since time.Duration // the node became Ready
-		gpus  string
-		taint corev1.Taint
-		want  time.Duration
-	}{
-		{rule: "taints in the spec are permanent", gpus: "8", taint: spec.Taints[0]},
-		{rule: "a startup taint keeps pods away", gpus: "8", taint: taint("driver", corev1.TaintEffectNoSchedule), want: startupLimit},
-		{rule: "a taint that stays for too long is permanent", gpus: "8", taint: taint("driver", corev1.TaintEffectNoSchedule), since: startupLimit},
-		{rule: "PreferNoSchedule keeps no pods away", gpus: "8", taint: taint("driver", corev1.TaintEffectPreferNoSchedule)},
-		{rule: "the taint of a drain is no startup taint", gpus: "8", taint: taint(fleetv1alpha1.TaintReclaiming, corev1.TaintEffectNoSchedule)},
-		{rule: "missing devices are awaited", gpus: "0", since: time.Minute, want: startupLimit - time.Minute},
-		{rule: "fewer devices than expected are accepted", gpus: "7"},
-	} {
-		t.Run(test.rule, func(t *testing.T) {
-			n := builders.Node("n").Allocatable("cpu", "15", "nvidia.com/gpu", test.gpus).Obj()
-			n.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue,
-				LastTransitionTime: metav1.NewTime(now.Add(-test.since))}}
-			if test.taint.Key != "" {
-				n.Spec.Taints = []corev1.Taint{test.taint}
-			}
-			if got := UnusableFor(n, spec, now); got != test.want {
-				t.Errorf("got %s, want %s", got, test.want)
-			}
-		})
 	}
 }
 
@@ -237,15 +199,15 @@ func TestUnusableFor(t *testing.T) {
 func TestANodeIsReadyWhenItsStartupTaintsAreGone(t *testing.T) {
 	c := api(t)
 	autoscaler, conn := newFakeAutoscaler(t)
-	operate(t, conn, testConfig())
+	startManager(t, conn, testConfig())
 	autoscaler.sendState(&fleetpb.FeedState{Shapes: shapes(), Machines: []*fleetpb.UpcomingMachine{machineAt("m-1", "Launched")}})
 	n := builders.Node("node-1").ProviderID("fake://m-1").Ready().Obj()
 	n.Status.Conditions[0].LastTransitionTime = metav1.Now()
 	n.Spec.Taints = []corev1.Taint{{Key: "driver", Effect: corev1.TaintEffectNoSchedule}}
 	create(t, c, n)
 	wantUpcoming(t, c, "m-1=Registered")
-	wantReported(t, autoscaler, "m-1", stateRegistered)
-	if slices.Contains(autoscaler.reported("m-1"), stateReady) {
+	wantReported(t, autoscaler, "m-1", connection.Registered)
+	if slices.Contains(autoscaler.reported("m-1"), connection.Ready) {
 		t.Error("the machine was reported Ready while its node had a startup taint")
 	}
 	before := node(t, c, "node-1")
@@ -254,7 +216,7 @@ func TestANodeIsReadyWhenItsStartupTaintsAreGone(t *testing.T) {
 	if err := c.Patch(t.Context(), after, client.MergeFrom(before)); err != nil {
 		t.Fatal(err)
 	}
-	wantReported(t, autoscaler, "m-1", stateReady)
+	wantReported(t, autoscaler, "m-1", connection.Ready)
 	wantUpcoming(t, c, "")
 }
 
@@ -262,7 +224,7 @@ func TestANodeIsReadyWhenItsStartupTaintsAreGone(t *testing.T) {
 func TestManyMachines(t *testing.T) {
 	c := api(t)
 	autoscaler, conn := newFakeAutoscaler(t)
-	op := operate(t, conn, testConfig())
+	mgr := startManager(t, conn, testConfig())
 	const n = 100
 	state := &fleetpb.FeedState{Shapes: shapes()}
 	for i := range n {
@@ -276,7 +238,7 @@ func TestManyMachines(t *testing.T) {
 	}
 	eventually(t, func() error { got := len(upcoming(t, c)); return is(got == 0, "%d UpcomingNodes are left", got) })
 	// Create, status, label, one or two more status updates, delete.
-	if got := op.writes.all(); got > 7*n {
+	if got := mgr.writes.all(); got > 7*n {
 		t.Errorf("%d writes for %d machines", got, n)
 	}
 }

@@ -79,7 +79,7 @@ func TestPodsAreNominatedForTheirMachines(t *testing.T) {
 	for i := range 3 {
 		create(t, c, waiting(fmt.Sprint("small-", i), "1", 0))
 	}
-	op := operate(t, conn, testConfig())
+	mgr := startManager(t, conn, testConfig())
 	say := func(machines ...*fleetpb.UpcomingMachine) {
 		autoscaler.sendState(&fleetpb.FeedState{Shapes: shapes(), Machines: machines})
 	}
@@ -89,8 +89,8 @@ func TestPodsAreNominatedForTheirMachines(t *testing.T) {
 		return is(autoscaler.lastRollup().GetIgnoresPlans(), "ignores_plans is not set")
 	})
 
-	op.stop()
-	op = operate(t, conn, testConfig())
+	mgr.stop()
+	mgr = startManager(t, conn, testConfig())
 
 	// A nomination by preemption is not changed. The next nomination shows that the new process has seen the plan.
 	preemptor := waiting("preemptor", "12", 0)
@@ -101,7 +101,7 @@ func TestPodsAreNominatedForTheirMachines(t *testing.T) {
 	create(t, c, created)
 	say(launchedFor("m-1", large), launchedFor("m-2", preemptor, created))
 	wantNominated(t, c, map[string]string{"large": "m-1", "preemptor": "static", "second": "m-2"})
-	if n := op.writes.of("/pods/large/status"); n > 0 {
+	if n := mgr.writes.of("/pods/large/status"); n > 0 {
 		t.Errorf("the new process has written the nomination %d times, though it stood there", n)
 	}
 
@@ -132,7 +132,7 @@ func TestNominationsAreRateLimited(t *testing.T) {
 		machines = append(machines, launchedFor(fmt.Sprint("m-", i), pod))
 	}
 	create(t, c, waiting("small", "1", 0))
-	operate(t, conn, config, func(o *Options) { o.Clock = clock })
+	startManager(t, conn, config, func(o *Options) { o.Clock = clock })
 	autoscaler.sendState(&fleetpb.FeedState{Shapes: shapes(), Machines: machines})
 	// The largest pods are first, two per second.
 	for _, want := range []string{

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
@@ -13,6 +14,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/controllers/rollup/internal/connection"
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
@@ -74,21 +76,21 @@ func TestANodeWithAProtectedPodIsKept(t *testing.T) {
 		}
 	})
 	admit(t, c, "pods/eviction", admissionregistrationv1.Create, "request.namespace != 'kube-system'", func() error {
-		return evictPod(t.Context(), c, dns, waitLimit, client.DryRunAll)
+		return c.SubResource("eviction").Create(t.Context(), dns.DeepCopy(), &policyv1.Eviction{}, client.DryRunAll)
 	})
 	kubelet(t, c)
 	autoscaler, conn := newFakeAutoscaler(t)
-	op := operate(t, conn, testConfig())
+	mgr := startManager(t, conn, testConfig())
 	autoscaler.sendState(&fleetpb.FeedState{Reclaims: []*fleetpb.Reclaim{{Id: "r-1", Candidates: candidates(2), Count: 1}}})
-	wantReported(t, autoscaler, "m-01", stateDrained)
-	if kept := autoscaler.report("m-00", stateKept); !strings.Contains(kept.GetMessage(), "kube-system/dns") ||
+	wantReported(t, autoscaler, "m-01", connection.Drained)
+	if kept := autoscaler.report("m-00", connection.Kept); !strings.Contains(kept.GetMessage(), "kube-system/dns") ||
 		!strings.Contains(kept.GetMessage(), "not allowed by the test") {
 		t.Errorf("the report is %v, want one that names the pod and the policy's message", kept)
 	}
 	if got := podNames(t, c); got != "a dns" {
 		t.Errorf("pods are %q, want those of node-00", got)
 	}
-	if n := op.writes.of("PATCH /api/v1/nodes/node-00"); n != 0 {
+	if n := mgr.writes.of("PATCH /api/v1/nodes/node-00"); n != 0 {
 		t.Errorf("%d writes to the node that is kept", n)
 	}
 }
@@ -106,7 +108,7 @@ func TestUpcomingNodeShowsWhyItsNodeCannotBeLabelled(t *testing.T) {
 		"object.metadata.name != 'unmarked' || 'fleet.lucy.sh/provisioned' in object.metadata.labels",
 		func() error { return mark(client.DryRunAll) })
 	autoscaler, conn := newFakeAutoscaler(t)
-	operate(t, conn, testConfig())
+	startManager(t, conn, testConfig())
 	autoscaler.sendState(&fleetpb.FeedState{Shapes: shapes(), Machines: []*fleetpb.UpcomingMachine{machineAt("m-1", "Launched")}})
 	eventually(t, func() error {
 		var un fleetv1alpha1.UpcomingNode
@@ -122,5 +124,5 @@ func TestUpcomingNodeShowsWhyItsNodeCannotBeLabelled(t *testing.T) {
 	if err := c.Patch(t.Context(), unmarked, client.MergeFrom(before)); err != nil {
 		t.Fatal(err)
 	}
-	wantReported(t, autoscaler, "m-1", stateReady)
+	wantReported(t, autoscaler, "m-1", connection.Ready)
 }

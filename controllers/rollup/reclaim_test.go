@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/controllers/rollup/internal/connection"
 	"github.com/drover-sh/drover/internal/drain"
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
@@ -110,12 +111,12 @@ func TestOnlyEmptyNodesAreReclaimed(t *testing.T) {
 	}
 	ids = candidates(74)
 	autoscaler, conn := newFakeAutoscaler(t)
-	op := operate(t, conn, testConfig())
+	mgr := startManager(t, conn, testConfig())
 	autoscaler.sendState(&fleetpb.FeedState{Reclaims: []*fleetpb.Reclaim{{Id: "r-1", Candidates: ids, Count: 64}}})
 	eventually(t, func() error {
 		n := 0
 		for _, id := range ids[:64] {
-			if autoscaler.hasReported(id, stateDrained) {
+			if autoscaler.hasReported(id, connection.Drained) {
 				n++
 			}
 		}
@@ -124,11 +125,11 @@ func TestOnlyEmptyNodesAreReclaimed(t *testing.T) {
 	if got := marked(t, c); len(got) != 64 || got[63] != "node-63" {
 		t.Errorf("the nodes under reclaim are %v, want the 64 empty ones", got)
 	}
-	if got := op.writes.of("/eviction"); got != 0 {
+	if got := mgr.writes.of("/eviction"); got != 0 {
 		t.Errorf("%d pods were evicted, want none", got)
 	}
 	for _, id := range ids[64:] {
-		if autoscaler.hasReported(id, stateDraining) || autoscaler.hasReported(id, stateKept) {
+		if autoscaler.hasReported(id, connection.Draining) || autoscaler.hasReported(id, connection.Kept) {
 			t.Errorf("machine %s was reported %v; it was never needed", id, autoscaler.reported(id))
 		}
 	}
@@ -168,25 +169,25 @@ func TestDrainRespectsBudgets(t *testing.T) {
 	allow(0)
 	kubelet(t, c)
 	autoscaler, conn := newFakeAutoscaler(t)
-	op := operate(t, conn, testConfig())
+	mgr := startManager(t, conn, testConfig())
 	autoscaler.sendState(&fleetpb.FeedState{Reclaims: []*fleetpb.Reclaim{{Id: "r-1", Candidates: candidates(3), Count: 1}}})
-	wantReported(t, autoscaler, "m-01", stateDraining)
+	wantReported(t, autoscaler, "m-01", connection.Draining)
 	eventually(t, func() error {
-		return is(op.metric("drover_rollup_evictions_total") >= 3, "the eviction was hardly tried again")
+		return is(mgr.metric("drover_rollup_evictions_total") >= 3, "the eviction was hardly tried again")
 	})
 	if got, want := podNames(t, c), "a-0 a-1 agent b-0 c-0 c-1 c-2 done static"; got != want {
 		t.Errorf("pods are %q, want %q: the budget allows no disruption", got, want)
 	}
-	op.stop()
-	op = operate(t, conn, testConfig())
+	mgr.stop()
+	mgr = startManager(t, conn, testConfig())
 	eventually(t, func() error {
-		return is(op.metric("drover_rollup_evictions_total") >= 1, "the next process does not go on")
+		return is(mgr.metric("drover_rollup_evictions_total") >= 1, "the next process does not go on")
 	})
-	if autoscaler.hasReported("m-01", stateDrained) {
+	if autoscaler.hasReported("m-01", connection.Drained) {
 		t.Error("a node with a pod was reported drained")
 	}
 	allow(1)
-	wantReported(t, autoscaler, "m-01", stateDrained)
+	wantReported(t, autoscaler, "m-01", connection.Drained)
 	if got, want := podNames(t, c), "a-0 a-1 agent c-0 c-1 c-2 done static"; got != want {
 		t.Errorf("pods are %q, want %q", got, want)
 	}
@@ -199,9 +200,9 @@ func TestDrainRespectsBudgets(t *testing.T) {
 	if err := c.Delete(t.Context(), node(t, c, "node-01")); err != nil {
 		t.Fatal(err)
 	}
-	wantReported(t, autoscaler, "m-01", stateGone)
-	if slices.Contains(autoscaler.reported("m-01"), stateReady) && slices.Index(autoscaler.reported("m-01"), stateReady) >
-		slices.Index(autoscaler.reported("m-01"), stateDrained) {
+	wantReported(t, autoscaler, "m-01", connection.Gone)
+	if slices.Contains(autoscaler.reported("m-01"), connection.Ready) && slices.Index(autoscaler.reported("m-01"), connection.Ready) >
+		slices.Index(autoscaler.reported("m-01"), connection.Drained) {
 		t.Errorf("reports are %v: Ready after Drained", autoscaler.reported("m-01"))
 	}
 }
@@ -228,17 +229,17 @@ func TestNoPodIsEvictedWhileABudgetBlocksTheDrain(t *testing.T) {
 	}
 	kubelet(t, c)
 	autoscaler, conn := newFakeAutoscaler(t)
-	op := operate(t, conn, testConfig())
+	mgr := startManager(t, conn, testConfig())
 	autoscaler.sendState(&fleetpb.FeedState{Reclaims: []*fleetpb.Reclaim{{Id: "r-1", Candidates: candidates(1), Count: 1}}})
 	eventually(t, func() error {
-		return is(op.metric("drover_rollup_evictions_total") >= 3, "the eviction was hardly tried again")
+		return is(mgr.metric("drover_rollup_evictions_total") >= 3, "the eviction was hardly tried again")
 	})
 	if got, want := podNames(t, c), "a-victim b-holds c-victim"; got != want {
 		t.Errorf("pods are %q, want %q", got, want)
 	}
 }
 
-// When a reclaim is withdrawn, the nodes are uncordoned and reported as Ready, also if the operator was not running at that time. Nodes
+// When a reclaim is withdrawn, the nodes are uncordoned and reported as Ready, also if the manager was not running at that time. Nodes
 // that were cordoned before stay cordoned.
 func TestWithdrawnReclaim(t *testing.T) {
 	for _, restart := range []bool{false, true} {
@@ -257,27 +258,27 @@ func TestWithdrawnReclaim(t *testing.T) {
 			autoscaler, conn := newFakeAutoscaler(t)
 			config := testConfig()
 			config.Reclaim.SettleTime.Duration = time.Hour // no drain ends by itself
-			op := operate(t, conn, config)
+			mgr := startManager(t, conn, config)
 			autoscaler.sendState(&fleetpb.FeedState{Reclaims: []*fleetpb.Reclaim{{Id: "r-1", Candidates: candidates(2), Count: 2}}})
-			wantReported(t, autoscaler, "m-00", stateDraining)
-			wantReported(t, autoscaler, "m-01", stateDraining)
+			wantReported(t, autoscaler, "m-00", connection.Draining)
+			wantReported(t, autoscaler, "m-01", connection.Draining)
 			if got := marked(t, c); len(got) != 2 {
 				t.Fatalf("nodes under reclaim are %v, want both", got)
 			}
 			if restart {
-				op.stop()
+				mgr.stop()
 				autoscaler.sendState(&fleetpb.FeedState{})
-				operate(t, conn, config)
+				startManager(t, conn, config)
 			} else {
 				autoscaler.sendState(&fleetpb.FeedState{})
 			}
 			eventually(t, func() error { got := marked(t, c); return is(len(got) == 0, "still under reclaim: %v", got) })
 			eventually(t, func() error {
 				got := autoscaler.reported("m-00")
-				return is(len(got) > 0 && got[len(got)-1] == stateReady, "machine m-00 was reported %v, want Ready last", got)
+				return is(len(got) > 0 && got[len(got)-1] == connection.Ready, "machine m-00 was reported %v, want Ready last", got)
 			})
 			if node(t, c, "node-00").Spec.Unschedulable {
-				t.Error("the operator's own cordon is still there")
+				t.Error("the manager's own cordon is still there")
 			}
 			if len(node(t, c, "node-00").Annotations) != 0 {
 				t.Errorf("annotations are left: %v", node(t, c, "node-00").Annotations)
@@ -298,7 +299,7 @@ func TestReclaimShrinks(t *testing.T) {
 	autoscaler, conn := newFakeAutoscaler(t)
 	config := testConfig()
 	config.Reclaim.SettleTime.Duration = time.Hour
-	operate(t, conn, config)
+	startManager(t, conn, config)
 	say := func(count int32) {
 		autoscaler.sendState(&fleetpb.FeedState{Reclaims: []*fleetpb.Reclaim{{Id: "r-1", Candidates: candidates(4), Count: count}}})
 	}
@@ -318,17 +319,17 @@ func TestNodeIsKeptWhileItsPodsFitNowhere(t *testing.T) {
 	create(t, c, replica("a", "node-00").Obj(), replica("b", "node-00").Obj())
 	kubelet(t, c)
 	autoscaler, conn := newFakeAutoscaler(t)
-	op := operate(t, conn, testConfig())
+	mgr := startManager(t, conn, testConfig())
 	autoscaler.sendState(&fleetpb.FeedState{Reclaims: []*fleetpb.Reclaim{{Id: "r-1", Candidates: candidates(1), Count: 1}}})
-	wantReported(t, autoscaler, "m-00", stateKept)
-	if kept := autoscaler.report("m-00", stateKept); kept.ReclaimId != "r-1" || !strings.Contains(kept.Message, "default/b fits on no other node: 1 have too little free") {
+	wantReported(t, autoscaler, "m-00", connection.Kept)
+	if kept := autoscaler.report("m-00", connection.Kept); kept.ReclaimId != "r-1" || !strings.Contains(kept.Message, "default/b fits on no other node: 1 have too little free") {
 		t.Errorf("the report is %v, want the instruction and the pod that cannot move", kept)
 	}
-	if got := op.writes.of("PATCH /api/v1/nodes"); got != 0 {
+	if got := mgr.writes.of("PATCH /api/v1/nodes"); got != 0 {
 		t.Errorf("%d writes to nodes", got)
 	}
 	create(t, c, builders.Node("room").Allocatable("cpu", "8", "pods", "110").Ready().Obj())
-	wantReported(t, autoscaler, "m-00", stateDrained)
+	wantReported(t, autoscaler, "m-00", connection.Drained)
 }
 
 func TestNodeIsKeptWhileNoOtherCanAttachItsVolume(t *testing.T) {
@@ -344,10 +345,10 @@ func TestNodeIsKeptWhileNoOtherCanAttachItsVolume(t *testing.T) {
 	create(t, c, volume, full, managed(0), builders.Node("full").Allocatable("cpu", "8", "pods", "110").Ready().Obj())
 	create(t, c, replica("db", "node-00").Claim("data").Obj())
 	autoscaler, conn := newFakeAutoscaler(t)
-	operate(t, conn, testConfig())
+	startManager(t, conn, testConfig())
 	autoscaler.sendState(&fleetpb.FeedState{Reclaims: []*fleetpb.Reclaim{{Id: "r-1", Candidates: candidates(1), Count: 1}}})
-	wantReported(t, autoscaler, "m-00", stateKept)
-	if kept := autoscaler.report("m-00", stateKept); !strings.Contains(kept.Message, "1 attach no more volumes") {
+	wantReported(t, autoscaler, "m-00", connection.Kept)
+	if kept := autoscaler.report("m-00", connection.Kept); !strings.Contains(kept.Message, "1 attach no more volumes") {
 		t.Errorf("the report is %v, want the volume as the reason", kept)
 	}
 }
@@ -369,10 +370,10 @@ func TestDrainDeadline(t *testing.T) {
 	autoscaler, conn := newFakeAutoscaler(t)
 	config := testConfig()
 	config.Reclaim.DrainDeadline.Duration = 4 * time.Second // long enough for the drain to start on a slow machine
-	operate(t, conn, config)
+	startManager(t, conn, config)
 	autoscaler.sendState(&fleetpb.FeedState{Reclaims: []*fleetpb.Reclaim{{Id: "r-1", Candidates: []string{"m-00"}, Count: 1}}})
-	wantReported(t, autoscaler, "m-00", stateDraining)
-	wantReported(t, autoscaler, "m-00", stateKept)
+	wantReported(t, autoscaler, "m-00", connection.Draining)
+	wantReported(t, autoscaler, "m-00", connection.Kept)
 	eventually(t, func() error { got := marked(t, c); return is(len(got) == 0, "still under reclaim: %v", got) })
 }
 
@@ -401,7 +402,7 @@ func TestDrainsAreBounded(t *testing.T) {
 	autoscaler, conn := newFakeAutoscaler(t)
 	config := testConfig()
 	config.Reclaim.MaxConcurrentDrains = 2
-	operate(t, conn, config)
+	startManager(t, conn, config)
 	autoscaler.sendState(&fleetpb.FeedState{Reclaims: []*fleetpb.Reclaim{{Id: "r-1", Candidates: candidates(6), Count: 6}}})
 	eventually(t, func() error { // count pods, as one may be evicted twice before the cache shows that it is terminating
 		n := len(terminating(t, c))
@@ -414,7 +415,7 @@ func TestDrainsAreBounded(t *testing.T) {
 	eventually(t, func() error {
 		n := 0
 		for _, id := range candidates(6) {
-			if autoscaler.hasReported(id, stateDrained) {
+			if autoscaler.hasReported(id, connection.Drained) {
 				n++
 			}
 		}
@@ -431,13 +432,13 @@ func TestANodeThatAPendingPodNeedsIsUncordoned(t *testing.T) {
 	autoscaler, conn := newFakeAutoscaler(t)
 	config := testConfig()
 	config.Reclaim.SettleTime.Duration = time.Hour // no drain ends by itself
-	operate(t, conn, config)
+	startManager(t, conn, config)
 	autoscaler.sendState(&fleetpb.FeedState{Reclaims: []*fleetpb.Reclaim{{Id: "r-1", Candidates: candidates(1), Count: 1}}})
 	eventually(t, func() error { got := podNames(t, c); return is(got == "", "pods %s are left", got) })
 	create(t, c, builders.Pod("default", "large").Requests("cpu", "2").Owner("ReplicaSet", "web").Condition(corev1.PodCondition{
 		Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: corev1.PodReasonUnschedulable}).Obj())
-	wantReported(t, autoscaler, "m-00", stateKept)
-	if kept := autoscaler.report("m-00", stateKept); !strings.Contains(kept.Message, "default/large is pending and fits on no other") {
+	wantReported(t, autoscaler, "m-00", connection.Kept)
+	if kept := autoscaler.report("m-00", connection.Kept); !strings.Contains(kept.Message, "default/large is pending and fits on no other") {
 		t.Errorf("the report is %v, want the pod that needs the node", kept)
 	}
 }
@@ -451,7 +452,7 @@ func TestTheRollUpHasThePodsThatABudgetProtects(t *testing.T) {
 		Spec: policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "db"}}}}
 	create(t, c, budget)
 	autoscaler, conn := newFakeAutoscaler(t)
-	operate(t, conn, testConfig())
+	startManager(t, conn, testConfig())
 	autoscaler.sendState(&fleetpb.FeedState{Survey: true})
 	for _, desired := range []int32{0, 1, 0} {
 		before := budget.DeepCopy()
@@ -474,7 +475,7 @@ func TestTheRollUpHasThePodsOfMachinesOnRequest(t *testing.T) {
 	create(t, c, managed(0))
 	create(t, c, replica("a", "node-00").Obj(), replica("b", "node-00").Obj())
 	autoscaler, conn := newFakeAutoscaler(t)
-	operate(t, conn, testConfig())
+	startManager(t, conn, testConfig())
 	for _, asked := range []bool{false, true, false} {
 		autoscaler.sendState(&fleetpb.FeedState{Survey: asked})
 		eventually(t, func() error {

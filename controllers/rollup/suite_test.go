@@ -141,7 +141,7 @@ func clean(t *testing.T, c client.Client) {
 	}
 }
 
-// writes counts the operator's write requests, by "verb path", and can fail some.
+// writes counts the manager's write requests, by "verb path", and can fail some.
 type writes struct {
 	mu    sync.Mutex
 	count map[string]int
@@ -209,7 +209,7 @@ func testConfig() *configv1alpha1.ManagerConfiguration {
 	return c
 }
 
-// running is an operator that is running in this process.
+// running is a manager that is running in this process.
 type running struct {
 	t      *testing.T
 	cancel context.CancelFunc
@@ -218,14 +218,14 @@ type running struct {
 	gather prometheus.Gatherer
 }
 
-// operate starts an operator, and stops it at the end of the test.
-func operate(t *testing.T, conn *grpc.ClientConn, config *configv1alpha1.ManagerConfiguration, change ...func(*Options)) *running {
+// startManager starts a manager, and stops it at the end of the test.
+func startManager(t *testing.T, conn *grpc.ClientConn, config *configv1alpha1.ManagerConfiguration, change ...func(*Options)) *running {
 	t.Helper()
-	return operateAs(t, conn, config, func(*ctrl.Options) {}, change...)
+	return startManagerAs(t, conn, config, func(*ctrl.Options) {}, change...)
 }
 
-// operateAs is operate with other options of the manager.
-func operateAs(t *testing.T, conn *grpc.ClientConn, config *configv1alpha1.ManagerConfiguration, as func(*ctrl.Options),
+// startManagerAs is startManager with other options of the manager.
+func startManagerAs(t *testing.T, conn *grpc.ClientConn, config *configv1alpha1.ManagerConfiguration, as func(*ctrl.Options),
 	change ...func(*Options)) *running {
 	t.Helper()
 	w := &writes{count: map[string]int{}}
@@ -264,14 +264,14 @@ func operateAs(t *testing.T, conn *grpc.ClientConn, config *configv1alpha1.Manag
 	return r
 }
 
-// stop stops the operator and waits until it has ended. It may be called twice.
+// stop stops the manager and waits until it has ended. It may be called twice.
 func (r *running) stop() {
 	r.cancel()
 	if r.done == nil {
 		return
 	}
 	if err := <-r.done; err != nil {
-		r.t.Errorf("the operator ended with %v", err)
+		r.t.Errorf("the manager ended with %v", err)
 	}
 	r.done = nil
 }

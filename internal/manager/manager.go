@@ -99,7 +99,7 @@ func build(ctx context.Context, restConfig *rest.Config, config *configv1alpha1.
 	}
 	if err := rollup.Setup(ctx, mgr, rollup.Options{Config: config, Conn: conn, Tracer: traces.rollUps,
 		CurrentAt: watches.CurrentAt}); err != nil {
-		return nil, fmt.Errorf("setting up the roll-up operator: %w", err)
+		return nil, fmt.Errorf("setting up the controllers of package rollup: %w", err)
 	}
 	if err := backstop.SetupWithManager(mgr, backstop.Options{
 		Config: config.Backstop, NoPlugin: config.Nominations.SchedulerNames, Namespace: config.Namespace, Demand: config.Demand,

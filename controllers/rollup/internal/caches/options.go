@@ -1,0 +1,115 @@
+// Package caches configures and reads the manager's cache: its fields, its indexes, and whether it has the manager's own writes yet. It
+// never writes to the API server. Start reading at Options.
+package caches
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	resourcev1 "k8s.io/api/resource/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/component-helpers/storage/volume"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/drain"
+)
+
+// annotationPrefixes are the prefixes of annotations that the manager reads. The cache drops the others, which can be large.
+var annotationPrefixes = []string{
+	"kubernetes.io/config.mirror",
+	"kubernetes.io/config.source",
+	"scheduling.k8s.io/",
+	"scheduling.x-k8s.io/",
+	"kueue.x-k8s.io/",
+	"autoscaling.x-k8s.io/",
+	"fleet.lucy.sh/",
+	corev1.BetaStorageClassAnnotation, // of claims
+	volume.AnnSelectedNode,            // of claims
+	capacity.AnnotationSafeToEvict,
+	capacity.AnnotationDoNotDisrupt,
+	drain.AnnotationNoScaleDown,
+}
+
+// Options implements rollup.CacheOptions.
+func Options(namespace string) cache.Options {
+	inNamespace := cache.ByObject{Namespaces: map[string]cache.Config{namespace: {}}}
+	return cache.Options{
+		DefaultTransform: strip,
+		ByObject: map[client.Object]cache.ByObject{
+			&fleetv1alpha1.UpcomingNode{}:      inNamespace,
+			&fleetv1alpha1.AvailableCapacity{}: inNamespace,
+		},
+	}
+}
+
+// strip drops the fields that no controller reads. It is one transform for all kinds, as an entry in cache.Options.ByObject fails if the API
+// server does not have the kind.
+func strip(obj any) (any, error) {
+	switch o := obj.(type) {
+	case *corev1.Pod:
+		stripPod(o)
+	case *corev1.Node:
+		// Images and volumes make up most of a real node.
+		o.Status = corev1.NodeStatus{Capacity: o.Status.Capacity, Allocatable: o.Status.Allocatable, Conditions: o.Status.Conditions}
+	case *appsv1.DaemonSet:
+		template := &o.Spec.Template.Spec
+		stripContainers(template.Containers)
+		stripContainers(template.InitContainers)
+		template.Volumes = nil
+		o.Status = appsv1.DaemonSetStatus{DesiredNumberScheduled: o.Status.DesiredNumberScheduled,
+			UpdatedNumberScheduled: o.Status.UpdatedNumberScheduled, NumberUnavailable: o.Status.NumberUnavailable}
+	case *resourcev1.ResourceClaim:
+		o.Spec.Devices.Config, o.Spec.Devices.Constraints, o.Status.Devices = nil, nil, nil
+		if o.Status.Allocation != nil {
+			o.Status.Allocation.Devices.Config = nil
+		}
+	case *resourcev1.ResourceSlice:
+		o.Spec.SharedCounters = nil
+		if o.Spec.NodeName == nil {
+			o.Spec.Devices = nil
+		}
+		for i, d := range o.Spec.Devices {
+			o.Spec.Devices[i] = resourcev1.Device{Attributes: d.Attributes, Capacity: d.Capacity,
+				AllowMultipleAllocations: d.AllowMultipleAllocations}
+		}
+	}
+	if o, ok := obj.(metav1.Object); ok {
+		o.SetManagedFields(nil)
+		annotations := o.GetAnnotations()
+		maps.DeleteFunc(annotations, func(key, _ string) bool {
+			return !slices.ContainsFunc(annotationPrefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
+		})
+		if len(annotations) == 0 {
+			o.SetAnnotations(nil)
+		}
+	}
+	return obj, nil
+}
+
+// stripPod drops the fields that neither the pod's profile, nor the reason why it is pending, nor its eviction depends on.
+func stripPod(pod *corev1.Pod) {
+	spec, status := &pod.Spec, &pod.Status
+	stripContainers(spec.Containers)
+	stripContainers(spec.InitContainers)
+	// Keep only volumes with a claim. The copy frees the memory of the others.
+	spec.Volumes = slices.Clone(slices.DeleteFunc(spec.Volumes, func(v corev1.Volume) bool {
+		return v.PersistentVolumeClaim == nil && v.Ephemeral == nil
+	}))
+	spec.EphemeralContainers, spec.ImagePullSecrets, spec.HostAliases = nil, nil, nil
+	spec.SecurityContext, spec.DNSConfig, spec.ReadinessGates = nil, nil, nil
+	status.ContainerStatuses, status.InitContainerStatuses, status.EphemeralContainerStatuses = nil, nil, nil
+	status.PodIPs, status.HostIPs = nil, nil
+}
+
+// stripContainers keeps the resources and host ports of containers, and whether they are sidecars.
+func stripContainers(containers []corev1.Container) {
+	for i, c := range containers {
+		containers[i] = corev1.Container{Name: c.Name, Resources: c.Resources, Ports: c.Ports, RestartPolicy: c.RestartPolicy}
+	}
+}

@@ -1,0 +1,214 @@
+package connection
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/util/validation"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/capacity/wire"
+	"github.com/drover-sh/drover/controllers/rollup/internal/control"
+)
+
+// State is a validated message of the feed. It is immutable.
+type State struct {
+	Machines map[string]*Machine
+	// ByProviderID and ByNodeName have machine ids, to identify nodes without the machine label.
+	ByProviderID, ByNodeName map[string]string
+	Offerings                map[string]*fleetv1alpha1.AvailableCapacitySpec
+	Reclaims                 map[string]*Reclaim
+	Verdicts                 map[string]Verdict
+	// Terminating has the machines that are being terminated. Their nodes stay cordoned.
+	Terminating map[string]bool
+	// Survey is set if the autoscaler wants to know the pods on each machine.
+	Survey     bool
+	ReceivedAt time.Time
+}
+
+// Machine is a machine whose node is upcoming.
+type Machine struct {
+	ID, NodeName string
+	Spec         fleetv1alpha1.UpcomingNodeSpec
+	Status       fleetv1alpha1.UpcomingNodeStatus
+}
+
+// PhaseOrder ranks phases: the phase of an UpcomingNode never goes back. Ready and Failed are both final.
+var PhaseOrder = map[fleetv1alpha1.UpcomingNodePhase]int{
+	fleetv1alpha1.UpcomingNodeProvisioning: 1,
+	fleetv1alpha1.UpcomingNodeLaunched:     2,
+	fleetv1alpha1.UpcomingNodeRegistered:   3,
+	fleetv1alpha1.UpcomingNodeReady:        4,
+	fleetv1alpha1.UpcomingNodeFailed:       4,
+}
+
+// Reclaim is the autoscaler's instruction to drain the nodes of Count of the Candidates, which are ids of machines.
+type Reclaim struct {
+	ID         string
+	Candidates []string
+	Count      int
+	Reason     string
+	Below      *int32 // see drain.Host.Below
+}
+
+// Lists reports whether the machine is a candidate.
+func (r *Reclaim) Lists(machine string) bool { return slices.Contains(r.Candidates, machine) }
+
+// Verdict is the autoscaler's answer to a need.
+type Verdict struct {
+	State           plan.VerdictState
+	Short           int32
+	Reason, Nearest string
+}
+
+// NewState validates a message. problems are the errors of invalid entries, which are ignored. If the previous state has a valid entry of
+// that machine or offering, it is kept, so that an invalid entry deletes no object. before may be nil.
+func NewState(msg *fleetpb.FeedState, before *State, now time.Time) (s *State, problems []error) {
+	before = cmp.Or(before, &State{})
+	s = &State{
+		Machines: map[string]*Machine{}, ByProviderID: map[string]string{}, ByNodeName: map[string]string{},
+		Offerings: map[string]*fleetv1alpha1.AvailableCapacitySpec{}, Reclaims: map[string]*Reclaim{}, Verdicts: map[string]Verdict{},
+		Terminating: map[string]bool{}, Survey: msg.GetSurvey(), ReceivedAt: now,
+	}
+	check := func(kind string, index int, name string, err error) {
+		if err != nil {
+			problems = append(problems, fmt.Errorf("%s[%d] (%q): %w", kind, index, name, err))
+		}
+	}
+	for i, m := range msg.GetMachines() {
+		known, err := machineFromProto(m, msg.GetShapes())
+		check("machines", i, m.GetId(), err)
+		if known = cmp.Or(known, before.Machines[m.GetId()]); known != nil {
+			s.Machines[known.ID], s.ByProviderID[known.Status.ProviderID], s.ByNodeName[known.NodeName] = known, known.ID, known.ID
+		}
+	}
+	delete(s.ByProviderID, "") // of machines that have none yet
+	delete(s.ByNodeName, "")
+	for i, o := range msg.GetOfferings() {
+		spec, err := offeringFromProto(o, msg.GetShapes())
+		check("offerings", i, o.GetName(), err)
+		if spec = cmp.Or(spec, before.Offerings[o.GetName()]); spec != nil {
+			s.Offerings[o.GetName()] = spec
+		}
+	}
+	for i, r := range msg.GetReclaims() {
+		// The id becomes a taint's value.
+		if errs := validation.IsValidLabelValue(r.GetId()); r.GetId() == "" || len(errs) > 0 {
+			check("reclaims", i, r.GetId(), errors.Join(errors.New("id: must be a label value and not empty"), joined(errs)))
+			continue
+		}
+		s.Reclaims[r.GetId()] = &Reclaim{
+			ID: r.GetId(), Candidates: r.GetCandidates(), Count: int(max(r.GetCount(), 0)), Reason: r.GetReason(), Below: r.Below,
+		}
+	}
+	for _, id := range msg.GetTerminating() {
+		s.Terminating[id] = true
+	}
+	for _, v := range msg.GetVerdicts() {
+		s.Verdicts[v.GetNeedId()] = Verdict{plan.VerdictState(v.GetState()), v.GetShort(), v.GetReason(), v.GetNearestOffering()}
+	}
+	return s, problems
+}
+
+func joined(messages []string) error { return errors.New(strings.Join(messages, "; ")) }
+
+// shapeAt returns the content of a shape, which machines and offerings refer to by its index.
+func shapeAt(shapes []*fleetpb.NodeShape, index int32) (spec fleetv1alpha1.UpcomingNodeSpec, err error) {
+	if index < 0 || int(index) >= len(shapes) {
+		return spec, fmt.Errorf("shape: index %d is outside of the %d shapes", index, len(shapes))
+	}
+	shape := shapes[index]
+	parsed, err := capacity.ParseResources(shape.GetResources())
+	if err == nil {
+		spec.Taints, err = wire.TaintsFromProto(shape.GetTaints())
+	}
+	if err != nil {
+		return spec, fmt.Errorf("shape: %w", err)
+	}
+	spec.Labels, spec.Resources = maps.Clone(shape.GetLabels()), fleetv1alpha1.ResourceList(parsed.List())
+	return spec, nil
+}
+
+// maxPlan is the longest plan that the CRD of UpcomingNode allows.
+const maxPlan = 1024
+
+func machineFromProto(m *fleetpb.UpcomingMachine, shapes []*fleetpb.NodeShape) (*Machine, error) {
+	if errs := validation.IsDNS1123Label(m.GetId()); len(errs) > 0 {
+		return nil, fmt.Errorf("id: %w", joined(errs))
+	}
+	phase := fleetv1alpha1.UpcomingNodePhase(m.GetPhase())
+	if _, known := PhaseOrder[phase]; !known {
+		return nil, fmt.Errorf("phase: %q is unknown", m.GetPhase())
+	}
+	spec, err := shapeAt(shapes, m.GetShape())
+	if err != nil {
+		return nil, err
+	}
+	if len(m.GetLabels()) > 0 {
+		spec.Labels = labels.Merge(spec.Labels, m.GetLabels())
+	}
+	if n := len(m.GetPlan()); n > 0 && n <= maxPlan { // the node is useful without its plan, too
+		spec.Plan = maps.Clone(m.GetPlan())
+	}
+	return &Machine{ID: m.GetId(), NodeName: m.GetNodeName(), Spec: spec, Status: fleetv1alpha1.UpcomingNodeStatus{
+		Phase: phase, ProviderID: m.GetProviderId(), Message: control.Truncate(m.GetMessage()),
+		ProvisioningStartTime: timeOf(m.GetProvisioningStartTime()), EstimatedReadyTime: timeOf(m.GetEstimatedReadyTime()),
+	}}, nil
+}
+
+// timeOf returns a time in whole seconds, as Kubernetes stores it: fractions would always differ from the stored object.
+func timeOf(t *timestamppb.Timestamp) *metav1.Time {
+	if !t.IsValid() {
+		return nil
+	}
+	return &metav1.Time{Time: t.AsTime().Truncate(time.Second)}
+}
+
+func offeringFromProto(o *fleetpb.Offering, shapes []*fleetpb.NodeShape) (*fleetv1alpha1.AvailableCapacitySpec, error) {
+	if errs := validation.IsDNS1123Subdomain(o.GetName()); len(errs) > 0 {
+		return nil, fmt.Errorf("name: %w", joined(errs))
+	}
+	shape, err := shapeAt(shapes, o.GetShape())
+	if err != nil {
+		return nil, err
+	}
+	availability := fleetv1alpha1.Availability(o.GetAvailability())
+	switch availability {
+	case fleetv1alpha1.AvailabilityHigh, fleetv1alpha1.AvailabilityMedium, fleetv1alpha1.AvailabilityLow,
+		fleetv1alpha1.AvailabilityNone:
+	default:
+		return nil, fmt.Errorf("availability: %q is unknown", o.GetAvailability())
+	}
+	if cost := o.GetCost(); math.IsNaN(cost) || math.IsInf(cost, 0) || cost < 0 {
+		return nil, fmt.Errorf("cost: %v: must be a number that is not negative", cost)
+	}
+	profile := capacity.Profile{Requirements: wire.RequirementsFromProto(o.GetRequirements())}
+	if err := profile.Check(); err != nil {
+		return nil, err
+	}
+	spec := &fleetv1alpha1.AvailableCapacitySpec{
+		Requirements:               profile.RequestSpec().Requirements,
+		Resources:                  shape.Resources,
+		AvailableCount:             max(o.GetAvailableCount(), 0),
+		Availability:               availability,
+		Cost:                       o.GetCost(),
+		SupportsAtomicProvisioning: o.GetSupportsAtomicProvisioning(),
+		NodeTemplate:               fleetv1alpha1.NodeTemplate{Labels: shape.Labels, Taints: shape.Taints},
+	}
+	if d := o.GetEstimatedProvisioningTime(); d.IsValid() && d.AsDuration() > 0 {
+		spec.EstimatedProvisioningTime = &metav1.Duration{Duration: d.AsDuration()}
+	}
+	return spec, nil
+}

@@ -1,0 +1,83 @@
+// Package metrics declares the metrics drover_rollup_* of the manager. The packages that do the work set them.
+package metrics
+
+import (
+	"errors"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// Values of the label result.
+const (
+	Success = "success"
+	Error   = "error"
+)
+
+// Metrics are the metrics drover_rollup_*.
+type Metrics struct {
+	Rows      prometheus.Gauge
+	Bytes     prometheus.Gauge
+	Sends     *prometheus.CounterVec // result
+	CurrentAt prometheus.Gauge
+	LeftOut   prometheus.Gauge
+
+	// LastSuccess is when the autoscaler last took a roll-up. Unlike CurrentAt, it also grows while the cache is stale.
+	LastSuccess prometheus.Gauge
+
+	Acknowledgements *prometheus.CounterVec // result
+
+	FeedConnected prometheus.Gauge
+	FeedStates    *prometheus.CounterVec // result: applied, late, foreign
+	FeedInvalid   prometheus.Counter
+	Reports       *prometheus.CounterVec // result
+
+	UpcomingNodes *prometheus.GaugeVec   // phase
+	NeedVerdicts  *prometheus.GaugeVec   // state
+	Reclaims      *prometheus.CounterVec // result: draining, drained, withdrawn, kept
+	Evictions     *prometheus.CounterVec // result: evicted, refused, gone, error
+	Nominations   *prometheus.CounterVec // result: success, conflict, error
+}
+
+// New registers the metrics with reg.
+func New(reg prometheus.Registerer) (*Metrics, error) {
+	var errs []error
+	gaugeVec := func(name, help string, labels ...string) *prometheus.GaugeVec {
+		v := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "drover_rollup_" + name, Help: help}, labels)
+		errs = append(errs, reg.Register(v))
+		return v
+	}
+	gauge := func(name, help string) prometheus.Gauge { return gaugeVec(name, help).WithLabelValues() }
+	counterVec := func(name, help string, labels ...string) *prometheus.CounterVec {
+		v := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "drover_rollup_" + name, Help: help}, labels)
+		errs = append(errs, reg.Register(v))
+		return v
+	}
+	m := &Metrics{
+		Rows:  gauge("rows", "Rows of the last roll-up that the autoscaler took."),
+		Bytes: gauge("bytes", "Size on the wire of the last roll-up that the autoscaler took."),
+		Sends: counterVec("sends_total", "Roll-ups sent, by result.", "result"),
+		CurrentAt: gauge("demand_timestamp_seconds",
+			"The time up to which the last roll-up that the autoscaler took has the cluster's changes."),
+		LeftOut:          gauge("left_out_objects", "Invalid objects, and namespaces beyond their share, in the last roll-up."),
+		LastSuccess:      gauge("last_success_timestamp_seconds", "When the autoscaler last took a roll-up."),
+		Acknowledgements: counterVec("acknowledgements_total", "Writes of phase Acknowledged, by result.", "result"),
+		FeedConnected:    gauge("feed_connected", "1 while the autoscaler's feed is open and has delivered a state."),
+		FeedStates:       counterVec("feed_states_total", "States received from the feed: applied, late or foreign.", "result"),
+		FeedInvalid: counterVec("feed_invalid_total",
+			"Entries of feed states that were left out because they are invalid.").WithLabelValues(),
+		Reports:       counterVec("reports_total", "Machine reports sent, by result.", "result"),
+		UpcomingNodes: gaugeVec("upcoming_nodes", "Machines on their way in the last feed state, by phase.", "phase"),
+		NeedVerdicts:  gaugeVec("need_verdict", "Rows of the roll-up by the autoscaler's verdict.", "state"),
+		Reclaims:      counterVec("reclaims_total", "Nodes under reclaim: draining, drained, withdrawn or kept.", "result"),
+		Evictions:     counterVec("evictions_total", "Evictions asked for: evicted, refused, gone or error.", "result"),
+		Nominations:   counterVec("nominations_total", "Writes of status.nominatedNodeName of pods: success, conflict or error.", "result"),
+	}
+	return m, errors.Join(errs...)
+}
+
+// SetCounts sets a gauge with one label to the count of each of the label's values.
+func SetCounts[K ~string](gauge *prometheus.GaugeVec, counts map[K]int, values ...K) {
+	for _, value := range values {
+		gauge.WithLabelValues(string(value)).Set(float64(counts[value]))
+	}
+}

@@ -1,0 +1,155 @@
+package mirrors
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"time"
+
+	"github.com/go-logr/logr"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/client-go/tools/events"
+	"k8s.io/utils/clock"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/controllers/rollup/internal/connection"
+	"github.com/drover-sh/drover/controllers/rollup/internal/control"
+	"github.com/drover-sh/drover/controllers/rollup/internal/metrics"
+)
+
+// minEventInterval is the shortest time between two events about a need, for verdicts that change often.
+const minEventInterval = time.Minute
+
+// repeatShort is how often the event of a need that stays short is repeated. API servers delete events after an hour.
+const repeatShort = 30 * time.Minute
+
+// verdicts logs each change of the autoscaler's verdicts, and writes an event on the oldest request of a need when it becomes short or is no
+// longer short. While a need is short, one of its requests always has a recent event with the reason, which kubectl drover shows.
+type verdicts struct {
+	client   client.Client
+	recorder events.EventRecorder
+	clock    clock.PassiveClock
+	log      logr.Logger
+
+	shown map[string]shownVerdict
+}
+
+type shownVerdict struct {
+	verdict   connection.Verdict
+	short     bool // at the last event
+	announced time.Time
+	on        client.ObjectKey // the request with the event; empty if the need had no request
+}
+
+// show logs and announces the changes of a new state.
+func (v *verdicts) show(ctx context.Context, state *connection.State) {
+	changed := map[string]connection.Verdict{}
+	for id, now := range state.Verdicts {
+		shown := v.shown[id]
+		if now != shown.verdict {
+			v.log.Info("Verdict", "need", id, "state", now.State, "short", now.Short, "reason", now.Reason,
+				"nearestOffering", now.Nearest)
+			shown.verdict = now
+		}
+		short := now.State == plan.VerdictShort
+		since := v.clock.Since(shown.announced)
+		if since >= minEventInterval && (short != shown.short || short && (since >= repeatShort || v.isGone(ctx, shown.on))) {
+			changed[id] = now
+			shown.short, shown.announced = short, v.clock.Now()
+		}
+		v.shown[id] = shown
+	}
+	maps.DeleteFunc(v.shown, func(id string, _ shownVerdict) bool {
+		_, listed := state.Verdicts[id]
+		return !listed
+	})
+	if len(changed) > 0 {
+		v.announce(ctx, changed)
+	}
+}
+
+// isGone reports whether the request does not exist.
+func (v *verdicts) isGone(ctx context.Context, request client.ObjectKey) bool {
+	return request.Name == "" || apierrors.IsNotFound(v.client.Get(ctx, request, &fleetv1alpha1.CapacityRequest{}))
+}
+
+// announce writes one event on the oldest request of each changed need.
+func (v *verdicts) announce(ctx context.Context, changed map[string]connection.Verdict) {
+	var requests fleetv1alpha1.CapacityRequestList
+	if err := v.client.List(ctx, &requests, client.UnsafeDisableDeepCopy); err != nil {
+		v.log.Error(err, "Listing CapacityRequests to write an event")
+		return
+	}
+	oldest := map[string]*fleetv1alpha1.CapacityRequest{}
+	for i := range requests.Items {
+		cr := &requests.Items[i]
+		profile, err := capacity.ProfileOf(cr)
+		if err != nil {
+			continue // it is not in the roll-up
+		}
+		id := profile.ID()
+		if _, ok := changed[id]; !ok {
+			continue
+		}
+		if was := oldest[id]; was == nil || older(cr, was) {
+			oldest[id] = cr
+		}
+	}
+	for id, cr := range oldest {
+		now, shown := changed[id], v.shown[id]
+		shown.on = client.ObjectKeyFromObject(cr)
+		v.shown[id] = shown
+		if now.State != plan.VerdictShort {
+			v.recorder.Eventf(cr.DeepCopy(), nil, corev1.EventTypeNormal, "CapacityFound", "Plan",
+				"The autoscaler has capacity for this need (%s)", now.State)
+			continue
+		}
+		pods := "pods"
+		if now.Short == 1 {
+			pods = "pod"
+		}
+		note := fmt.Sprintf("The autoscaler cannot serve %d %s of this shape: %s", now.Short, pods, now.Reason)
+		if now.Nearest != "" {
+			note += "; the nearest offering is " + now.Nearest
+		}
+		if message := v.schedulerMessage(ctx, cr); message != "" {
+			note += "; the scheduler says: " + message
+		}
+		v.recorder.Eventf(cr.DeepCopy(), nil, corev1.EventTypeWarning, "CapacityShort", "Plan", "%s", control.Truncate(note))
+	}
+}
+
+// schedulerMessage returns the message of the pod's condition PodScheduled.
+func (v *verdicts) schedulerMessage(ctx context.Context, cr *fleetv1alpha1.CapacityRequest) string {
+	var pod corev1.Pod
+	if len(cr.OwnerReferences) == 0 ||
+		v.client.Get(ctx, client.ObjectKey{Namespace: cr.Namespace, Name: cr.OwnerReferences[0].Name}, &pod) != nil {
+		return ""
+	}
+	for _, c := range pod.Status.Conditions {
+		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
+			return c.Message
+		}
+	}
+	return ""
+}
+
+func older(a, b *fleetv1alpha1.CapacityRequest) bool {
+	return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.UID, b.UID)) < 0
+}
+
+// countVerdicts sets the metric of verdicts. Headroom does not count, as no pod waits for it.
+func countVerdicts(m *metrics.Metrics, state *connection.State, rollup *capacity.Rollup) {
+	states := map[plan.VerdictState]int{}
+	for need, v := range state.Verdicts {
+		if !rollup.IsHeadroom(need) {
+			states[v.State]++
+		}
+	}
+	metrics.SetCounts(m.NeedVerdicts, states, plan.VerdictMet, plan.VerdictInFlight, plan.VerdictShort)
+}

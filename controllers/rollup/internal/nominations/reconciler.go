@@ -1,0 +1,332 @@
+// Package nominations nominates pending pods for the nodes that were launched for them. It never binds a pod, and never changes a
+// nomination of a scheduler. Start reading at the pure function nominate, then reconciler.
+package nominations
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/time/rate"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/util/workqueue"
+	"k8s.io/utils/clock"
+	"k8s.io/utils/ptr"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/controllers/rollup/internal/caches"
+	"github.com/drover-sh/drover/controllers/rollup/internal/connection"
+	"github.com/drover-sh/drover/controllers/rollup/internal/control"
+	"github.com/drover-sh/drover/controllers/rollup/internal/metrics"
+	"github.com/drover-sh/drover/controllers/rollup/internal/mirrors"
+	"github.com/drover-sh/drover/controllers/rollup/internal/sending"
+)
+
+// +kubebuilder:rbac:groups="",resources=pods/status,verbs=patch
+
+const (
+	indexPodPending = "drover.rollup/pending"
+	// nominateDebounce is the delay between an event and a pass. After a slow pass it is ten times the pass's duration, up to
+	// nominateDebounceMax.
+	nominateDebounce, nominateDebounceMax = 50 * time.Millisecond, 2 * time.Second
+	nominateWorkers                       = 16
+	// planHold is how long the plan of a machine counts after the feed has dropped it, as its node became Ready and pods are being bound.
+	planHold = time.Minute
+	// A nomination that the scheduler has cleared is written again immediately, then with exponential back-off between these.
+	renominateBase, renominateMax = 100 * time.Millisecond, 30 * time.Second
+)
+
+// reconciler writes status.nominatedNodeName of pending pods, for schedulers that do not read the plans of UpcomingNodes. The
+// function nominate decides which.
+//
+// kube-scheduler clears the nomination when it fails to schedule the pod, and each change makes it retry other pods. Therefore a cleared
+// nomination is written again with back-off.
+type reconciler struct {
+	client     client.Client
+	reports    *connection.Reporter
+	state      func() *connection.State
+	demand     *sending.Demand
+	schedulers []string
+	limiter    *rate.Limiter
+	clock      clock.PassiveClock
+	metrics    *metrics.Metrics
+	debounce   atomic.Int64 // in nanoseconds
+
+	// planned has the machines with a plan, by id, until planHold after the feed has dropped them.
+	planned map[string]*plannedMachine
+	// own has the nominations that this process wrote, for pending pods.
+	own map[types.UID]*ownNomination
+}
+
+type plannedMachine struct {
+	*connection.Machine
+	droppedAt time.Time // zero while the feed has it
+}
+
+type ownNomination struct {
+	node  string // empty if there is none any more
+	write caches.Write
+	// cleared is the node of the last nomination that the scheduler has cleared. It may be written again after notBefore.
+	cleared   string
+	notBefore time.Time
+	pause     time.Duration
+}
+
+// Setup adds the controller. Its passes start with every state of the feed, and with the events of pods and nodes.
+func Setup(ctx context.Context, env control.Env, feed *connection.Feed, reports *connection.Reporter, demand *sending.Demand) error {
+	cfg := env.Config.Nominations
+	if len(cfg.SchedulerNames) == 0 {
+		return nil
+	}
+	r := &reconciler{client: env.GetClient(), reports: reports, state: feed.Current, demand: demand, schedulers: cfg.SchedulerNames,
+		limiter: rate.NewLimiter(rate.Limit(cfg.QPS), int(math.Ceil(cfg.QPS))), clock: env.Clock, metrics: env.Metrics,
+		planned: map[string]*plannedMachine{}, own: map[types.UID]*ownNomination{}}
+	r.debounce.Store(int64(nominateDebounce))
+	keys := control.NewKeys("nominate")
+	feed.OnChange(func(connection.Change) { keys.Enqueue(control.PassKey) })
+	soon := func(client.Object) { keys.AddAfter(control.Request(control.PassKey), time.Duration(r.debounce.Load())) }
+	return errors.Join(caches.AddIndex(ctx, env, &corev1.Pod{}, indexPodPending, schedulerOfPending), keys.Controller(env, 1).
+		Watches(&corev1.Node{}, control.OnEvents(soon)).
+		Watches(&corev1.Pod{}, control.OnEvents(func(pod *corev1.Pod) {
+			if slices.Contains(r.schedulers, schedulerOfPending(pod)) {
+				soon(pod)
+			}
+		})).
+		Complete(r))
+}
+
+// schedulerOfPending returns the scheduler name of a pending pod; empty if the pod is not pending.
+func schedulerOfPending(pod *corev1.Pod) string {
+	if pod.Spec.NodeName != "" || pod.DeletionTimestamp != nil || capacity.IsTerminal(pod) || len(pod.Spec.SchedulingGates) > 0 {
+		return ""
+	}
+	return pod.Spec.SchedulerName
+}
+
+func (r *reconciler) needOf(pod *corev1.Pod) (id string, profile capacity.Profile) {
+	r.demand.Use(func(rollup *capacity.Rollup) { id, profile = rollup.NeedOf(client.ObjectKeyFromObject(pod)) })
+	return id, profile
+}
+
+// Reconcile implements reconcile.Reconciler.
+func (r *reconciler) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, error) {
+	state := r.state()
+	if state == nil {
+		return ctrl.Result{}, nil
+	}
+	now := r.clock.Now()
+	nodes, err := r.nodes(ctx, state, now)
+	if err != nil {
+		return ctrl.Result{}, err
+	}
+	if len(nodes) == 0 && len(r.own) == 0 {
+		return ctrl.Result{}, nil
+	}
+	pods, needs, err := r.pods(ctx, nodes, now)
+	if err != nil {
+		return ctrl.Result{}, err
+	}
+	changes := nominate(nodes, pods, needs)
+	r.debounce.Store(int64(min(max(10*r.clock.Since(now), nominateDebounce), nominateDebounceMax)))
+	return r.write(ctx, changes, now)
+}
+
+// nodes returns the nodes of planned machines, with the rest of their plans.
+func (r *reconciler) nodes(ctx context.Context, state *connection.State, now time.Time) (nodes []*plannedNode, err error) {
+	for id, m := range state.Machines {
+		if m.Status.Phase == fleetv1alpha1.UpcomingNodeFailed || len(m.Spec.Plan) == 0 {
+			delete(r.planned, id)
+			continue
+		}
+		r.planned[id] = &plannedMachine{Machine: m}
+	}
+	for id, m := range r.planned {
+		if state.Machines[id] == nil && m.droppedAt.IsZero() {
+			m.droppedAt = now
+		}
+		node, err := mirrors.FindNode(ctx, r.client, r.reports, id, m.Machine)
+		if err != nil {
+			return nil, err
+		}
+		dropped := !m.droppedAt.IsZero()
+		if dropped && (node == nil || now.Sub(m.droppedAt) > planHold) {
+			delete(r.planned, id)
+			continue
+		}
+		planned := &plannedNode{name: m.NodeName, labels: m.Spec.Labels, taints: m.Spec.Taints,
+			allocatable: capacity.ResourcesOf(corev1.ResourceList(m.Spec.Resources)), plan: m.Spec.Plan}
+		planned.free = planned.allocatable
+		if node != nil {
+			if node.Spec.Unschedulable || node.DeletionTimestamp != nil {
+				continue
+			}
+			planned.name, planned.exists = node.Name, true
+			if err := r.subtractBound(ctx, planned); err != nil {
+				return nil, err
+			}
+		}
+		if planned.name != "" {
+			nodes = append(nodes, planned)
+		}
+	}
+	return nodes, nil
+}
+
+// subtractBound subtracts the pods that are bound to the node from its plan and its free resources.
+func (r *reconciler) subtractBound(ctx context.Context, node *plannedNode) error {
+	bound, err := caches.PodsOn(ctx, r.client, node.name)
+	if err != nil {
+		return err
+	}
+	node.plan = maps.Clone(node.plan)
+	for _, pod := range bound {
+		if capacity.IsTerminal(pod) {
+			continue
+		}
+		if need, profile := r.needOf(pod); need != "" {
+			node.plan[need]--
+			node.free = node.free.Sub(profile.Resources)
+		} else {
+			node.free = node.free.Sub(capacity.RequestsOf(&pod.Spec))
+		}
+	}
+	return nil
+}
+
+// pods returns the pending pods of the schedulers, with the profiles of their needs.
+func (r *reconciler) pods(ctx context.Context, nodes []*plannedNode, now time.Time) (
+	pending []*pendingPod, needs map[string]capacity.Profile, err error) {
+	needs = map[string]capacity.Profile{}
+	upcoming := map[string]bool{}
+	for _, node := range nodes {
+		upcoming[node.name] = !node.exists
+	}
+	own := map[types.UID]*ownNomination{}
+	for _, scheduler := range r.schedulers {
+		var pods corev1.PodList
+		by := client.MatchingFields{indexPodPending: scheduler}
+		if err := r.client.List(ctx, &pods, by, client.UnsafeDisableDeepCopy); err != nil {
+			return nil, nil, fmt.Errorf("listing the pending pods of %s: %w", scheduler, err)
+		}
+		for i := range pods.Items {
+			pod := &pods.Items[i]
+			need, profile := r.needOf(pod)
+			if need == "" {
+				continue
+			}
+			needs[need] = profile
+			p := &pendingPod{key: client.ObjectKeyFromObject(pod), uid: pod.UID, version: pod.ResourceVersion, need: need,
+				nominated: pod.Status.NominatedNodeName}
+			last := r.own[pod.UID]
+			if last == nil && upcoming[p.nominated] {
+				// This process wrote it before a restart: schedulers nominate only existing nodes.
+				last = &ownNomination{node: p.nominated}
+			}
+			if last != nil {
+				own[pod.UID] = last
+				r.compare(last, pod, p, now)
+				p.cleared = last.cleared
+			}
+			if p.nominated != "" && !upcoming[p.nominated] {
+				p.keep = last == nil || last.node != p.nominated
+				if !p.keep {
+					if p.keep, err = r.preempts(ctx, p.nominated, profile.Priority); err != nil {
+						return nil, nil, err
+					}
+				}
+			}
+			pending = append(pending, p)
+		}
+	}
+	r.own = own
+	return pending, needs, nil
+}
+
+// compare updates the last own nomination of a pod from the cache.
+func (r *reconciler) compare(last *ownNomination, pod *corev1.Pod, p *pendingPod, now time.Time) {
+	switch {
+	case last.write.Wait(pod, now) > 0:
+		p.nominated = last.node
+	case last.node != "" && p.nominated == "":
+		// The scheduler failed to schedule the pod.
+		if last.cleared != last.node {
+			last.cleared, last.pause = last.node, 0
+		}
+		last.node, last.notBefore = "", now.Add(last.pause)
+		last.pause = min(max(2*last.pause, renominateBase), renominateMax)
+	}
+}
+
+// preempts reports whether the scheduler is preempting pods on the node for a pod of this priority.
+func (r *reconciler) preempts(ctx context.Context, node string, priority int32) (bool, error) {
+	pods, err := caches.PodsOn(ctx, r.client, node)
+	return slices.ContainsFunc(pods, func(pod *corev1.Pod) bool {
+		return pod.DeletionTimestamp != nil && ptr.Deref(pod.Spec.Priority, math.MinInt32) < priority &&
+			slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+				return c.Type == corev1.DisruptionTarget && c.Status == corev1.ConditionTrue && c.Reason == corev1.PodReasonPreemptionByScheduler
+			})
+	}), err
+}
+
+// write writes as many nominations as the rate limit allows, and returns when the next ones are due.
+func (r *reconciler) write(ctx context.Context, changes []nomination, now time.Time) (ctrl.Result, error) {
+	next := planHold // there is no event when a plan stops to count
+	var due []nomination
+	for _, change := range changes {
+		if last := r.own[change.pod.uid]; last != nil && last.cleared == change.node && now.Before(last.notBefore) {
+			next = min(next, last.notBefore.Sub(now))
+			continue
+		}
+		if !r.limiter.AllowN(now, 1) {
+			next = min(next, time.Duration(float64(time.Second)/float64(r.limiter.Limit())))
+			break
+		}
+		due = append(due, change)
+	}
+	var mu sync.Mutex
+	var errs []error
+	workqueue.ParallelizeUntil(ctx, nominateWorkers, len(due), func(i int) {
+		version, err := r.patch(ctx, due[i])
+		mu.Lock()
+		defer mu.Unlock()
+		result := metrics.Success
+		switch {
+		case apierrors.IsNotFound(err), apierrors.IsConflict(err):
+			result = "conflict" // the pod's event starts the next pass
+		case err != nil:
+			result = metrics.Error
+			errs = append(errs, err)
+		default:
+			uid := due[i].pod.uid
+			if r.own[uid] == nil {
+				r.own[uid] = &ownNomination{}
+			}
+			r.own[uid].node, r.own[uid].write = due[i].node, caches.Write{At: r.clock.Now(), Version: version}
+		}
+		r.metrics.Nominations.WithLabelValues(result).Inc()
+	})
+	return ctrl.Result{RequeueAfter: next}, errors.Join(errs...)
+}
+
+// patch writes a nomination, unless the pod has changed since it was read. It returns the new resourceVersion.
+func (r *reconciler) patch(ctx context.Context, change nomination) (version string, err error) {
+	pod := &corev1.Pod{Status: corev1.PodStatus{NominatedNodeName: change.pod.nominated}}
+	pod.Namespace, pod.Name, pod.ResourceVersion = change.pod.key.Namespace, change.pod.key.Name, change.pod.version
+	patch := client.MergeFromWithOptions(pod.DeepCopy(), client.MergeFromWithOptimisticLock{})
+	pod.Status.NominatedNodeName = change.node
+	if err := r.client.Status().Patch(ctx, pod, patch); err != nil {
+		return "", fmt.Errorf("nominating node %q for pod %s: %w", change.node, change.pod.key, err)
+	}
+	return pod.ResourceVersion, nil
+}

@@ -1,0 +1,91 @@
+package sending
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/tools/events"
+	"k8s.io/utils/clock"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/controllers/rollup/internal/control"
+)
+
+// omission is an object that is not in the roll-up.
+type omission struct {
+	object client.Object // shared with the cache: read only
+	reason string
+}
+
+const (
+	// omissionEvents bounds the events about omissions per namespace and omissionPeriod.
+	omissionEvents = 10
+	omissionPeriod = time.Minute
+)
+
+// omissions writes an event for each omitted object, once per reason.
+type omissions struct {
+	recorder events.EventRecorder
+	clock    clock.PassiveClock
+
+	announced map[types.UID]string
+	written   map[string]int // events since then, by namespace
+	since     time.Time
+}
+
+// announce writes the events. list has all omissions of the current roll-up.
+func (o *omissions) announce(list []omission) {
+	if now := o.clock.Now(); now.Sub(o.since) >= omissionPeriod {
+		o.since, o.written = now, map[string]int{}
+	}
+	slices.SortFunc(list, func(a, b omission) int {
+		return cmp.Or(cmp.Compare(a.object.GetNamespace(), b.object.GetNamespace()), cmp.Compare(a.object.GetName(), b.object.GetName()))
+	})
+	announced := make(map[types.UID]string, len(list))
+	for _, omitted := range list {
+		uid, ns := omitted.object.GetUID(), omitted.object.GetNamespace()
+		if o.announced[uid] != omitted.reason {
+			if o.written[ns] >= omissionEvents {
+				continue // with a later roll-up
+			}
+			o.written[ns]++
+			o.recorder.Eventf(omitted.object, nil, corev1.EventTypeWarning, "CapacityNotRequested", "RollUp",
+				"Left out of the cluster's demand: %s", control.Truncate(omitted.reason))
+		}
+		announced[uid] = omitted.reason
+	}
+	o.announced = announced
+}
+
+// recordInvalid records that an object is invalid; or valid, if err is nil. The caller holds the lock.
+func (d *Demand) recordInvalid(o client.Object, err error) {
+	if err == nil {
+		delete(d.invalid, o.GetUID())
+	} else if d.invalid[o.GetUID()].reason != err.Error() {
+		d.invalid[o.GetUID()] = omission{o, err.Error()}
+		d.signal() // the next roll-up writes the event
+	}
+}
+
+// omitted returns the invalid objects, and one request for each namespace that exceeds its share of the roll-up. left has the number of
+// omitted rows by namespace. The caller holds the lock.
+func (d *Demand) omitted(left map[string]int) []omission {
+	list := slices.Collect(maps.Values(d.invalid))
+	first := map[string]*fleetv1alpha1.CapacityRequest{}
+	for name, r := range d.unacknowledged {
+		if known := first[name.Namespace]; left[name.Namespace] > 0 && !d.rollup.Counted(name) && (known == nil || name.Name < known.Name) {
+			first[name.Namespace] = r.object
+		}
+	}
+	for ns, cr := range first {
+		list = append(list, omission{cr, fmt.Sprintf("namespace %s has more pods of different shapes than its share of a roll-up allows; "+
+			"shapes with running pods are sent first, then those of higher priority", ns)})
+	}
+	return list
+}
