@@ -5,7 +5,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"time"
 
 	"github.com/drover-sh/drover/capacity"
 )
@@ -13,28 +12,22 @@ import (
 // maxRounds bounds how often Fleet divides the stock again because clusters want other machines than before.
 const maxRounds = 8
 
-// place identifies a stock: an offering in a domain.
-type place struct{ offering, domain string }
-
 // Fleet plans for clusters that share the stock of the offerings. Each cluster is planned separately. If together they want
 // more machines than available, the stock is divided, and clusters that get less are planned again with their share.
 func Fleet(offerings []capacity.Offering, clusters []*Cluster) []Plan {
-	f := &fleet{offerings: offerings, clusters: clusters, plans: make([]Plan, len(clusters)), wanted: map[place]map[int]map[int32]int32{},
-		shares: make([]map[place]int32, len(clusters))}
+	f := &fleet{
+		offerings: offerings, clusters: clusters, plans: make([]Plan, len(clusters)),
+		wanted: map[poolName]map[int32][]int32{}, shares: map[poolName][]int32{},
+	}
 	for i, c := range clusters {
 		f.plans[i] = Make(offerings, c)
 	}
 	if len(clusters) == 1 {
 		return f.plans
 	}
-	for range maxRounds {
-		if !f.share() {
-			break
-		}
-	}
-	for range maxRounds {
-		if !f.finish() {
-			break
+	for _, repeat := range []func() bool{f.share, f.finish} {
+		for round := 0; round < maxRounds && repeat(); {
+			round++
 		}
 	}
 	return f.plans
@@ -44,128 +37,104 @@ type fleet struct {
 	offerings []capacity.Offering
 	clusters  []*Cluster
 	plans     []Plan
-	// wanted is the most machines that each cluster has wanted in a scarce place, by cluster and priority.
-	wanted map[place]map[int]map[int32]int32
-	// shares are how many machines each cluster may launch in scarce places.
-	shares []map[place]int32
+	// wanted is the most machines that were wanted in each scarce pool, by priority and cluster.
+	wanted map[poolName]map[int32][]int32
+	// shares are how many machines may be launched in each scarce pool, by cluster.
+	shares map[poolName][]int32
 }
 
 // left returns what remains of the stock after all plans. It is negative where they want too much.
-func (f *fleet) left() map[place]int64 {
-	left := map[place]int64{}
+func (f *fleet) left() map[poolName]int64 {
+	left := map[poolName]int64{}
 	for i := range f.offerings {
 		for _, d := range f.offerings[i].Domains {
-			left[place{f.offerings[i].Name, d.Name}] = int64(max(d.Available, 0))
+			left[poolName{f.offerings[i].Name, d.Name}] = int64(max(d.Available, 0))
 		}
 	}
 	for i := range f.plans {
 		for _, l := range f.plans[i].Launches {
-			left[place{l.Offering, l.Domain}]--
+			left[l.at()]--
 		}
 	}
 	return left
 }
 
-// share divides the stock of places where the plans want too much. It reports whether there are any.
+// share divides the stock of pools where the plans want too much. It reports whether there are any.
 func (f *fleet) share() bool {
 	again := make([]bool, len(f.clusters))
-	scarce := false
-	for at, left := range f.left() {
-		if left >= 0 {
+	for at, stock := range f.left() {
+		if stock >= 0 {
 			continue
 		}
-		scarce = true
-		stock := left
-		for i := range f.plans {
-			if n := f.recordWanted(at, i); n > 0 {
-				stock += int64(n)
-			}
+		launches := make([]int32, len(f.clusters))
+		for i := range f.clusters {
+			launches[i] = f.recordWanted(at, i)
+			stock += int64(launches[i])
 		}
-		for i, n := range f.divide(at, saturate(stock)) {
-			if f.shares[i] == nil {
-				f.shares[i] = map[place]int32{}
-			}
-			f.shares[i][at] = n
-			again[i] = again[i] || f.launches(at, i) > n
+		f.shares[at] = f.divide(at, saturate(stock))
+		for i, n := range f.shares[at] {
+			again[i] = again[i] || launches[i] > n
 		}
 	}
 	for i, c := range f.clusters {
 		if again[i] {
-			f.plans[i] = Make(f.stockFor(func(at place, available int32) int32 {
-				if n, shared := f.shares[i][at]; shared {
-					return n
+			f.plans[i] = Make(f.stockFor(func(at poolName, available int32) int32 {
+				if shares := f.shares[at]; shares != nil {
+					return shares[i]
 				}
 				return available
 			}), c)
 		}
 	}
-	return scarce
+	return slices.Contains(again, true)
 }
 
-func (f *fleet) launches(at place, i int) (n int32) {
-	for _, l := range f.plans[i].Launches {
-		if l.Offering == at.offering && l.Domain == at.domain {
-			n++
-		}
-	}
-	return n
-}
-
-// recordWanted updates f.wanted for a cluster's plan, and returns how many machines the plan wants in the place.
-func (f *fleet) recordWanted(at place, i int) int32 {
+// recordWanted updates f.wanted for a cluster's plan, and returns how many machines the plan wants in the pool.
+func (f *fleet) recordWanted(at poolName, i int) (total int32) {
 	priorities := map[string]int32{}
 	for j := range f.clusters[i].Needs {
 		priorities[f.clusters[i].Needs[j].ID] = f.clusters[i].Needs[j].Profile.Priority
 	}
-	wants, total := map[int32]int32{}, int32(0)
+	wants := map[int32]int32{}
 	for _, l := range f.plans[i].Launches {
-		if l.Offering != at.offering || l.Domain != at.domain {
-			continue
+		if l.at() == at {
+			priority := int32(math.MinInt32)
+			for id := range l.Allotment.Pods {
+				priority = max(priority, priorities[id])
+			}
+			wants[priority]++
+			total++
 		}
-		priority := int32(math.MinInt32)
-		for id := range l.Allotment.Pods {
-			priority = max(priority, priorities[id])
-		}
-		wants[priority]++
-		total++
 	}
 	if f.wanted[at] == nil {
-		f.wanted[at] = map[int]map[int32]int32{}
-	}
-	if f.wanted[at][i] == nil {
-		f.wanted[at][i] = map[int32]int32{}
+		f.wanted[at] = map[int32][]int32{}
 	}
 	for priority, n := range wants {
-		f.wanted[at][i][priority] = max(f.wanted[at][i][priority], n)
+		if f.wanted[at][priority] == nil {
+			f.wanted[at][priority] = make([]int32, len(f.clusters))
+		}
+		f.wanted[at][priority][i] = max(f.wanted[at][priority][i], n)
 	}
 	return total
 }
 
-// divide divides the stock of a place, highest priority first. It returns the number of machines by cluster.
-func (f *fleet) divide(at place, stock int32) map[int]int32 {
-	got := map[int]int32{}
-	byPriority := map[int32][]claim{}
-	for i, wants := range f.wanted[at] {
-		got[i] = 0
-		has := int32(0)
-		for j := range f.clusters[i].Machines {
-			if m := &f.clusters[i].Machines[j]; m.Offering == at.offering && m.Domain == at.domain {
-				has++
+// divide divides the stock of a pool, highest priority first. It returns the number of machines by cluster.
+func (f *fleet) divide(at poolName, stock int32) []int32 {
+	got, has := make([]int32, len(f.clusters)), make([]int32, len(f.clusters))
+	for i, c := range f.clusters {
+		for j := range c.Machines {
+			if m := &c.Machines[j]; m.Offering == at.offeringName && m.Domain == at.domain {
+				has[i]++
 			}
 		}
-		for priority, n := range wants {
-			byPriority[priority] = append(byPriority[priority], claim{index: i, cluster: f.clusters[i], has: has, want: n})
-		}
 	}
-	priorities := sorted(byPriority)
-	slices.Reverse(priorities)
-	for _, priority := range priorities {
-		claims := byPriority[priority]
-		for i := range claims {
-			claims[i].has += got[claims[i].index]
+	claims := make([]claim, len(f.clusters))
+	for _, priority := range slices.Backward(sorted(f.wanted[at])) {
+		for i, n := range f.wanted[at][priority] {
+			claims[i] = claim{cluster: f.clusters[i], has: has[i] + got[i], want: n}
 		}
 		for i, n := range shareOut(stock, claims) {
-			got[claims[i].index] += n
+			got[i] += n
 			stock -= n
 		}
 	}
@@ -179,19 +148,18 @@ func (f *fleet) finish() (changed bool) {
 	for i, c := range f.clusters {
 		short := slices.ContainsFunc(f.plans[i].Verdicts, func(v Verdict) bool { return v.Short > 0 })
 		again := false
-		for at := range f.shares[i] {
+		for at := range f.shares {
 			again = again || short && left[at] > 0
 		}
-		own := map[place]int64{}
+		own := map[poolName]int64{}
 		for _, l := range f.plans[i].Launches {
-			at := place{l.Offering, l.Domain}
-			own[at]++
-			again = again || left[at] < 0
+			own[l.at()]++
+			again = again || left[l.at()] < 0
 		}
 		if !again {
 			continue
 		}
-		f.plans[i] = Make(f.stockFor(func(at place, _ int32) int32 { return saturate(max(left[at]+own[at], 0)) }), c)
+		f.plans[i] = Make(f.stockFor(func(at poolName, _ int32) int32 { return saturate(max(left[at]+own[at], 0)) }), c)
 		before := left
 		left = f.left()
 		changed = changed || !maps.Equal(before, left)
@@ -200,14 +168,14 @@ func (f *fleet) finish() (changed bool) {
 }
 
 // stockFor returns the offerings with a different stock.
-func (f *fleet) stockFor(stock func(at place, available int32) int32) []capacity.Offering {
+func (f *fleet) stockFor(stock func(at poolName, available int32) int32) []capacity.Offering {
 	offerings := slices.Clone(f.offerings)
 	for i := range offerings {
 		o := &offerings[i]
 		o.Domains = slices.Clone(o.Domains)
 		for j := range o.Domains {
 			d := &o.Domains[j]
-			d.Available = stock(place{o.Name, d.Name}, d.Available)
+			d.Available = stock(poolName{o.Name, d.Name}, d.Available)
 		}
 	}
 	return offerings
@@ -215,7 +183,6 @@ func (f *fleet) stockFor(stock func(at place, available int32) int32) []capacity
 
 // claim is what a cluster wants of a scarce stock for pods of one priority.
 type claim struct {
-	index   int
 	cluster *Cluster
 	has     int32 // machines that the cluster already has there
 	want    int32 // further machines
@@ -254,7 +221,7 @@ func shareOut(stock int32, claims []claim) []int32 {
 	}
 	slices.SortFunc(order, func(a, b int) int {
 		x, y := claims[a].cluster, claims[b].cluster
-		return cmp.Or(compareSince(x.ShortSince, y.ShortSince), cmp.Compare(x.ID, y.ID))
+		return cmp.Or(trueFirst(!x.ShortSince.IsZero(), !y.ShortSince.IsZero()), x.ShortSince.Compare(y.ShortSince), cmp.Compare(x.ID, y.ID))
 	})
 	for _, i := range order {
 		if rest > 0 && got[i] < claims[i].want {
@@ -270,12 +237,4 @@ func (c *Cluster) weight() float64 {
 		return c.Weight
 	}
 	return 1
-}
-
-// compareSince sorts by time, with zero times last.
-func compareSince(a, b time.Time) int {
-	if a.IsZero() != b.IsZero() {
-		return -a.Compare(b)
-	}
-	return a.Compare(b)
 }

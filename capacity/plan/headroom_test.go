@@ -155,7 +155,7 @@ func TestPodsComeBeforeHeadroomWithinALimit(t *testing.T) {
 				test.limit.Left = left
 				for _, m := range c.Machines {
 					i := slices.IndexFunc(offerings, func(o capacity.Offering) bool { return o.Name == m.Offering })
-					test.limit.Left -= test.limit.returned(&slot{offering: &offerings[i]})
+					test.limit.Left -= test.limit.returned(&pool{offering: &offerings[i]})
 				}
 				c.Limits = []Limit{test.limit}
 				plan := Make(offerings, c)

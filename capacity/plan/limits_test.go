@@ -34,7 +34,7 @@ func TestVisitsAreLimited(t *testing.T) {
 		Domains: []capacity.Domain{{Name: "a", Available: 1}}}}, large)
 	p.visits = 5000
 	p.serve()
-	first, last := p.byID[large.Needs[99].ID].why, p.byID[large.Needs[0].ID].why
+	first, last := p.reasons[p.byID[large.Needs[99].ID].index].why, p.reasons[p.byID[large.Needs[0].ID].index].why
 	if strings.Contains(first, tooManyKinds) || !strings.Contains(last, tooManyKinds) {
 		t.Errorf("the highest priority is short because %q, the lowest because %q", first, last)
 	}

@@ -68,8 +68,8 @@ func TestTheSearchForACheaperPlanIsBounded(t *testing.T) {
 		t.Errorf("effort left: %d, want it spent and not exceeded by far", p.effort)
 	}
 	for _, d := range p.demands {
-		if d.missing() > 0 {
-			t.Fatalf("%d pods of need %s have no place", d.missing(), d.ID)
+		if p.missing(d) > 0 {
+			t.Fatalf("%d pods of need %s have no place", p.missing(d), d.ID)
 		}
 	}
 }

@@ -93,3 +93,15 @@ func TestAGroupWithoutAMinimumMovesUntilAMemberRuns(t *testing.T) {
 		})
 	}
 }
+
+func TestAReasonNamesTheOfferingOfNodesThatThePlanAddsForOtherPods(t *testing.T) {
+	offerings := []capacity.Offering{{Name: "cpu", Cost: 1, Allocatable: capacity.Resources{"cpu": 8000},
+		Domains: []capacity.Domain{{Name: "a", Available: 1, Labels: map[string]string{"rack": "a"}}}}}
+	first, set := cpuNeedOf(4, 1), cpuNeedOf(1, 9)
+	first.ID, first.Profile.Priority = "first", 1
+	set.ID, set.Profile.Group = "set", &capacity.Group{Name: "set", TopologyKey: "rack"}
+	got := Make(offerings, &Cluster{Needs: []capacity.Need{first, set}}).Verdicts[1].Reason
+	if want := "needs room for 9 pods in one rack; the largest has room for 4 (offering cpu, a)"; got != want {
+		t.Errorf("the reason is %q, want %q", got, want)
+	}
+}

@@ -1,81 +1,252 @@
 package plan
 
 import (
-	"cmp"
+	"maps"
 	"slices"
 )
 
-// placement is a number of pods on a host.
+// placement is the plan while it is made: which hosts there are, which pods they have, and what is left of stock and limits.
+// The steps of planning move pods and nodes only through the methods in this file, so that try can undo it.
 type placement struct {
-	host *host
-	load load
+	*problem
+	budget
+	// hosts are the cluster's machines, followed by the nodes that this plan adds.
+	hosts   []*host
+	inZone  []int32   // number of hosts, by zone
+	stock   []int32   // by pool.index
+	left    []float64 // of each of the cluster's limits
+	tallies []tally   // by demand.index
+	// anti counts the pods of each set of anti-affinity in each domain.
+	anti map[antiDomain]int32
+	// members counts the pods of units that have to share a domain, by shape.together.
+	members map[*unit]map[string]int32
+	// noNewHeadroom: no nodes are launched for headroom, as pods need the rest of a limit.
+	noNewHeadroom bool
+	// journal has the changes of the running calls of try, and tries has the index at which each of them begins.
+	journal []change
+	tries   []int
 }
 
-// placeObserved replaces the planned places of pods by those where they run, except on machines on their way. It returns
-// pods that run where the plan has no room for them, for example because a taint was added.
-func (p *planner) placeObserved() (beyond []placement) {
+// tally is the state of a demand.
+type tally struct {
+	placed int32
+	// counts are its pods by spread key and domain, including those on nodes that the autoscaler does not own.
+	counts map[string]map[string]int32
+	setbacks
+}
+
+type antiDomain struct{ key, set, value string }
+
+// change is pods that were placed or removed, or else something that revert undoes.
+type change struct {
+	hostLoad
+	revert func()
+}
+
+// newPlacement returns the cluster's machines without any pods.
+func newPlacement(in *problem) *placement {
+	p := &placement{
+		problem: in, budget: budget{effort: maxEffort, visits: maxVisits}, inZone: make([]int32, len(in.zones)),
+		tallies: make([]tally, len(in.demands)), anti: map[antiDomain]int32{}, members: map[*unit]map[string]int32{},
+	}
+	for _, n := range p.machines {
+		p.hosts = append(p.hosts, &host{node: n, free: slices.Clone(n.shape.room)})
+		p.inZone[n.zone]++
+	}
+	for _, pl := range p.pools {
+		p.stock = append(p.stock, pl.available)
+	}
+	for _, l := range p.in.Limits {
+		p.left = append(p.left, l.Left)
+	}
+	for _, d := range p.demands {
+		if len(d.spreadKeys) > 0 {
+			p.of(d).counts = map[string]map[string]int32{}
+		}
+		for _, key := range d.spreadKeys {
+			p.of(d).counts[key] = map[string]int32{}
+			maps.Copy(p.of(d).counts[key], d.Elsewhere[key])
+		}
+		for _, a := range d.domainAnti {
+			for domain, pods := range d.Elsewhere[a.TopologyKey] {
+				p.anti[antiDomain{a.TopologyKey, a.Set, domain}] += pods
+			}
+		}
+		if len(d.unit.same) > 0 {
+			p.members[d.unit] = map[string]int32{}
+		}
+	}
+	return p
+}
+
+func (p *placement) of(d *demand) *tally { return &p.tallies[d.index] }
+
+// try undoes the changes of attempt if it returns false, and returns its result. Calls may be nested. The budget stays spent.
+func (p *placement) try(attempt func() bool) bool {
+	start := len(p.journal)
+	p.tries = append(p.tries, start)
+	ok := attempt()
+	p.tries = p.tries[:len(p.tries)-1]
+	for i := len(p.journal) - 1; i >= start && !ok; i-- {
+		if c := p.journal[i]; c.revert != nil {
+			c.revert()
+		} else {
+			p.count(c.host, c.demand, -c.pods)
+		}
+	}
+	if !ok || len(p.tries) == 0 {
+		p.journal = p.journal[:start]
+	}
+	return ok
+}
+
+// suppose calls look, and then undoes its changes.
+func (p *placement) suppose(look func()) { p.try(func() bool { look(); return false }) }
+
+// tried returns the changes of the innermost running try. Those that place no pods have an empty load.
+func (p *placement) tried() []change { return p.journal[p.tries[len(p.tries)-1]:] }
+
+func (p *placement) record(c change) {
+	if len(p.tries) > 0 {
+		p.journal = append(p.journal, c)
+	}
+}
+
+// place puts n pods of d on a host; a negative n removes them.
+func (p *placement) place(h *host, d *demand, n int32) {
+	if n != 0 {
+		p.count(h, d, n)
+		p.record(change{hostLoad: hostLoad{h, load{d, n}}})
+	}
+}
+
+func (p *placement) count(h *host, d *demand, n int32) {
+	h.put(d, n)
+	t := p.of(d)
+	t.placed += n
+	for _, key := range d.spreadKeys {
+		t.counts[key][h.shape.labels[key]] += n
+	}
+	for _, a := range d.domainAnti {
+		p.anti[antiDomain{a.TopologyKey, a.Set, h.shape.labels[a.TopologyKey]}] += n
+	}
+	if len(d.unit.same) > 0 {
+		p.members[d.unit][h.shape.together(d.unit)] += n
+	}
+}
+
+// empty removes all pods from a host, and returns them.
+func (p *placement) empty(h *host) []load {
+	loads := slices.Clone(h.loads)
+	for _, l := range loads {
+		p.place(h, l.demand, -l.pods)
+	}
+	return loads
+}
+
+func (p *placement) placeLoads(h *host, loads []load) {
+	for _, l := range loads {
+		p.place(h, l.demand, l.pods)
+	}
+}
+
+// withdraw removes the unit's members from the hosts for which off returns true.
+func (p *placement) withdraw(u *unit, off func(*host) bool) {
 	for _, h := range p.hosts {
-		if h.state() == MachineActive {
-			for _, l := range slices.Clone(h.loads) {
-				p.place(h, l.demand, -l.pods)
+		for _, d := range u.demands {
+			if n := h.podsOf(d); n > 0 && off(h) {
+				p.place(h, d, -n)
+				p.set(&h.shrunk)
 			}
 		}
 	}
-	for _, h := range p.hosts {
-		if h.state() != MachineActive || h.leaving {
-			continue
-		}
-		pods := p.in.Standing[h.machine.ID]
-		for _, id := range sorted(pods) {
-			d := p.byID[id]
-			if d == nil {
-				h.fixed = true
-				continue
-			}
-			n := max(0, pods[id])
-			fit := min(n, p.capacity(h, d))
-			p.place(h, d, fit)
-			if n > fit {
-				beyond = append(beyond, placement{h, load{d, n - fit}})
-			}
-		}
-	}
-	return beyond
 }
 
-// observed reports whether the pods on each active machine are known.
-func (p *planner) observed() bool {
-	return !slices.ContainsFunc(p.hosts, func(h *host) bool {
-		_, known := p.in.Standing[h.machine.ID]
-		return !known && h.state() == MachineActive
+// giveUp removes the places of a gang that cannot be completed. It does nothing if a member runs, as its machines are in use.
+func (p *placement) giveUp(u *unit) bool {
+	if p.placed(u) == 0 || p.runs(u) {
+		return false
+	}
+	p.withdraw(u, everyHost)
+	return true
+}
+
+// set sets a flag of a host.
+func (p *placement) set(flag *bool) {
+	if !*flag {
+		*flag = true
+		p.record(change{revert: func() { *flag = false }})
+	}
+}
+
+// buy takes nodes for the hosts from the stock and the limits. With n = -1 it returns them.
+func (p *placement) buy(n int32, hosts ...*host) {
+	for _, h := range hosts {
+		p.charge(h.pool, n)
+		p.record(change{revert: func() { p.charge(h.pool, -n) }})
+	}
+}
+
+func (p *placement) charge(pl *pool, n int32) {
+	p.stock[pl.index] -= n
+	p.inZone[pl.zone] += n
+	for j, part := range pl.uses {
+		p.left[j] -= float64(n) * part
+	}
+}
+
+// raiseLimit adds to what is left of a limit.
+func (p *placement) raiseLimit(j int, amount float64) {
+	before := p.left[j]
+	p.left[j] += amount
+	p.record(change{revert: func() { p.left[j] = before }})
+}
+
+// add adds a node of the pool to the plan.
+func (p *placement) add(pl *pool) *host {
+	h := newHost(pl)
+	p.charge(pl, 1)
+	p.hosts = append(p.hosts, h)
+	p.record(change{revert: func() {
+		p.charge(pl, -1)
+		p.hosts = p.hosts[:len(p.hosts)-1]
+	}})
+	return h
+}
+
+// substitute replaces the added host with index i by a node of another pool, with the same pods.
+func (p *placement) substitute(i int, pl *pool) {
+	old := p.hosts[i]
+	p.hosts[i] = newHost(pl)
+	p.record(change{revert: func() { p.hosts[i] = old }})
+	p.buy(-1, old)
+	p.buy(1, p.hosts[i])
+	p.placeLoads(p.hosts[i], p.empty(old))
+}
+
+// exchangeAll replaces added hosts by copies of drafts, which have the same pods in total and are not part of the plan.
+func (p *placement) exchangeAll(replaced, drafts []*host) {
+	for _, h := range replaced {
+		p.empty(h)
+	}
+	p.dropEmpty()
+	for _, draft := range drafts {
+		h := p.add(draft.pool)
+		h.chosen = true
+		p.placeLoads(h, draft.loads)
+	}
+}
+
+// dropEmpty returns added hosts without pods to the stock. It reports whether there were any.
+func (p *placement) dropEmpty() bool {
+	before := p.hosts
+	p.hosts = slices.DeleteFunc(slices.Clone(before), func(h *host) bool {
+		drop := h.added() && h.pods == 0
+		if drop {
+			p.buy(-1, h)
+		}
+		return drop
 	})
-}
-
-// correct adjusts the plan if the scheduler has placed pods elsewhere. Pods that are pending or have to move keep their
-// places as far as there is room. The others get new places.
-func (p *planner) correct() {
-	var planned []placement
-	p.needsStanding = p.needsStanding || len(p.lastHeadroom) > 0 // running pods may use the room of headroom
-	for _, h := range p.hosts {
-		// The cluster could not give back this machine although the plan has no pods there, so other pods run on it.
-		p.needsStanding = p.needsStanding || h.pods == 0 && h.state() == MachineActive && h.machine.ReclaimRefused
-		for _, l := range h.loads {
-			if h.state() == MachineActive {
-				planned = append(planned, placement{h, l})
-				p.needsStanding = p.needsStanding || l.demand.Pending > 0
-			}
-		}
-	}
-	if !p.in.Correct || !p.needsStanding || !p.observed() {
-		return
-	}
-	p.placeObserved()
-	slices.SortStableFunc(planned, func(a, b placement) int { return cmp.Compare(a.load.demand.index, b.load.demand.index) })
-	for _, e := range planned {
-		d := e.load.demand
-		if len(d.hard) > 0 || d.hostSkew > 0 {
-			continue // serve finds places that respect the constraint
-		}
-		p.place(e.host, d, max(0, min(e.load.pods-e.host.podsOf(d), d.missing(), p.capacity(e.host, d))))
-	}
+	p.record(change{revert: func() { p.hosts = before }})
+	return len(p.hosts) < len(before)
 }

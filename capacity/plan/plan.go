@@ -1,17 +1,17 @@
 // Package plan decides which machines a cluster needs to run its pods at the lowest price. It plans by profile, not by pod,
 // and it has no client, no clock and no randomness.
 //
-// Start reading at Make, then Fleet.
+// Start reading at Make, then Fleet. A problem is the prepared input, and does not change. A placement is the plan while it
+// is made. Make runs the steps that change it, and a step that may fail uses placement.try.
 package plan
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/drover-sh/drover/capacity"
 )
 
-// Make decides which machines to launch for a cluster and which to give back. Domain.Available of the offerings is how many
+// Make decides which machines to launch for a cluster and which to reclaim. Domain.Available of the offerings is how many
 // machines the cluster may launch.
 //
 // # What the caller has to do
@@ -27,9 +27,9 @@ import (
 // pods. If pods are still pending although settled machines have room for them, the packing was too tight for the scheduler.
 // So the caller always has to pass the latest roll-up.
 //
-// # Giving back
+// # Reclaiming
 //
-// A ReclaimSet lists the Active machines of an offering in a domain, and how many of them to give back. The cluster may
+// A ReclaimSet lists the Active machines of an offering in a domain, and how many of them to reclaim. The cluster may
 // choose any of them: the next plan moves the pods planned there to the others. Machines with pods that a consolidation has
 // moved there are not listed. If a consolidation takes the pods off certain machines, only these are listed. Machines in
 // state Reclaiming are never listed and do not count as capacity. If Plan.Allotments has pods for one of them, the demand is
@@ -42,53 +42,29 @@ import (
 // fewer members in this demand, because others run on other nodes, all of these need room. A gang that can no longer be
 // completed loses its places, unless a member runs.
 func Make(offerings []capacity.Offering, cluster *Cluster) Plan {
-	p := newPlanner(offerings, cluster)
-	p.keepPlaced()
-	p.journal = p.journal[:0]
+	p, plan := newPlanner(offerings, cluster), Plan{Allotments: make(map[string]Allotment, len(cluster.Machines))}
+	p.lastHeadroom = keepLastPlan(p.placement, &plan)
 	p.serve()
-	if cluster.IgnoresPlans && p.useOneOffering() {
+	if cluster.IgnoresPlans && useOneOffering(p.placement) {
 		p.serve() // the stock has changed
 	}
-	plan := Plan{Allotments: map[string]Allotment{}}
-	p.consolidate(&plan)
-	p.journal = p.journal[:0]
-	p.giveBack(&plan)
-	plan.Setbacks, plan.NeedsStanding = p.newSetbacks, p.needsStanding
+	consolidation{p.placer}.run(&plan)
+	reclaimSurplus(p.placement, &plan)
 	for _, h := range p.hosts {
-		if h.machine != nil {
-			plan.Allotments[h.machine.ID] = h.allotment()
-			continue
-		}
-		sl := p.slots[h.slot]
-		if sl.occupied != nil {
-			claim := *sl.occupied
+		switch {
+		case h.claimed():
+			claim := *h.pool.occupied
 			claim.Machines = 1
 			plan.Claims = append(plan.Claims, claim)
-			continue
+		case h.added():
+			plan.Launches = append(plan.Launches, Launch{Offering: h.pool.offeringName, Domain: h.pool.domain, Allotment: h.allotment()})
+		default:
+			plan.Allotments[h.machine.ID] = h.allotment()
 		}
-		plan.Launches = append(plan.Launches, Launch{Offering: sl.offering.Name, Domain: sl.domain.Name, Allotment: h.allotment()})
 	}
-	slices.SortStableFunc(plan.Launches, func(a, b Launch) int {
-		return cmp.Or(cmp.Compare(a.Offering, b.Offering), cmp.Compare(a.Domain, b.Domain))
-	})
-	plan.Verdicts = p.verdicts()
-	slices.Sort(plan.Cancel)
+	slices.SortStableFunc(plan.Launches, func(a, b Launch) int { return a.at().compare(b.at()) })
+	plan.Verdicts = verdicts(p.placement, p.reasons)
 	return plan
 }
 
-// allotment returns what the caller stores with the machine.
-func (h *host) allotment() Allotment {
-	a := Allotment{Keeps: h.keeps}
-	for _, l := range h.loads {
-		if a.Pods == nil {
-			a.Pods = make(map[string]int32, len(h.loads))
-		}
-		a.Pods[l.demand.ID] = l.pods
-	}
-	for _, d := range h.full {
-		a.Full = append(a.Full, d.ID)
-	}
-	slices.Sort(a.Full)
-	a.Leaving = h.leaving && h.state() == MachineActive
-	return a
-}
+func (l *Launch) at() poolName { return poolName{l.Offering, l.Domain} }

@@ -9,7 +9,7 @@ import (
 // packing searches for the cheapest nodes for given pods. It solves the linear program of the cutting-stock problem by column generation: a
 // pattern is a set of pods that fits on one node, and the current prices of pods show which further pattern would save most.
 type packing struct {
-	p      *planner
+	p      *placement
 	spare  float64 // part of each node to leave free
 	pods   []*portion
 	kinds  []*kind
@@ -25,12 +25,11 @@ type packing struct {
 	// hosts are the nodes of the result, and cost is their total cost.
 	hosts []*host
 	cost  float64
-	zones []int // number of the cluster's nodes in each zone
 }
 
 // kind is an offering in domains that accept the same pods.
 type kind struct {
-	slots   []int
+	pools   []*pool
 	room    vector
 	cost    float64
 	accepts []bool
@@ -65,7 +64,7 @@ const maxPortions = 64
 
 // repack replaces nodes that the plan adds by cheaper ones for the same pods, and leaves the part spare of them free. It
 // reports whether it has replaced any.
-func (p *planner) repack(spare float64) (changed bool) {
+func repack(p *placement, spare float64) (changed bool) {
 	if p.in.IgnoresPlans {
 		return false // the scheduler would not place the pods like this
 	}
@@ -82,8 +81,8 @@ func (p *planner) repack(spare float64) (changed bool) {
 		replaced, k = nil, &packing{p: p, spare: spare}
 		clear(known)
 	}
-	for _, h := range slices.Clone(p.hosts) {
-		if h.machine != nil || h.pods == 0 || p.slots[h.slot].occupied != nil || slices.ContainsFunc(h.loads, func(l load) bool { return !l.demand.divisible() }) {
+	for _, h := range slices.Clone(p.addedHosts()) {
+		if h.pods == 0 || h.claimed() || h.has(func(d *demand) bool { return !p.interchangeable(d) || p.of(d).need != nil }) {
 			continue
 		}
 		if len(k.pods) >= maxPortions {
@@ -95,10 +94,7 @@ func (p *planner) repack(spare float64) (changed bool) {
 			for _, spread := range l.demand.soft { // keep pods in their domains
 				w = w.with(spread.TopologyKey, h.shape.labels[spread.TopologyKey])
 			}
-			at := domains{demand: l.demand}
-			for _, label := range w.labels {
-				at.values += label.value + "\x00"
-			}
+			at := domains{l.demand, join(w.labels, "\x00", func(l label) string { return l.value })}
 			if known[at] == nil {
 				known[at] = &portion{demand: l.demand, within: w}
 				k.pods = append(k.pods, known[at])
@@ -112,49 +108,38 @@ func (p *planner) repack(spare float64) (changed bool) {
 }
 
 // replace replaces added hosts by cheaper ones for the same pods, if there are any.
-func (k *packing) replace(hosts []*host) bool {
+func (k *packing) replace(hosts []*host) (found bool) {
 	cost := 0.0
-	k.zones = make([]int, len(k.p.zones))
-	for _, h := range k.p.hosts {
-		k.zones[h.zone]++
-	}
 	for _, h := range hosts {
 		cost += h.cost
-		k.zones[h.zone]--
 	}
-	k.p.restock(hosts, 1)
-	found := k.solve(cost)
-	k.p.restock(found, 1)
-	k.p.restock(hosts, -1)
-	if found == nil {
-		return false
+	k.p.suppose(func() {
+		k.p.buy(-1, hosts...)
+		found = k.solve(cost)
+	})
+	if found {
+		k.p.exchangeAll(hosts, k.hosts)
 	}
-	k.p.exchangeAll(hosts, found)
-	return true
-}
-
-// divisible reports whether pods of d may be distributed over the nodes of their domains in any way.
-func (d *demand) divisible() bool {
-	return !d.unit.sameHost && d.setback == nil && len(d.setbacks)+len(d.Profile.Preferences) == 0 && d.hostSkew == 0 && len(d.hostAnti)+len(d.domainAnti) == 0
+	return found
 }
 
 // addKinds lists the nodes that can be launched for the pods.
 func (k *packing) addKinds() {
-	for i, sl := range k.p.slots {
-		if k.p.stock(i) == 0 || sl.occupied != nil {
+	for _, pl := range k.p.pools {
+		if k.p.launchable(pl) == 0 || pl.occupied != nil {
 			continue
 		}
-		room := slices.Clone(sl.shape.room)
+		room := slices.Clone(pl.shape.room)
 		room.reduce(k.spare, room)
 		accepts, any := make([]bool, len(k.pods)), false
 		for j, l := range k.pods {
-			accepts[j] = l.accepts(sl.shape) && fitCount(room, l.demand) > 0
+			accepts[j] = l.accepts(pl.shape) && fitCount(room, l.demand) > 0
 			any = any || accepts[j]
 		}
-		if last := len(k.kinds) - 1; last >= 0 && k.p.slots[k.kinds[last].slots[0]].offering == sl.offering && slices.Equal(k.kinds[last].accepts, accepts) {
-			k.kinds[last].slots = append(k.kinds[last].slots, i)
+		if last := len(k.kinds) - 1; last >= 0 && k.kinds[last].pools[0].offering == pl.offering && slices.Equal(k.kinds[last].accepts, accepts) {
+			k.kinds[last].pools = append(k.kinds[last].pools, pl)
 		} else if any {
-			k.kinds = append(k.kinds, &kind{slots: []int{i}, room: room, cost: sl.cost, accepts: accepts, fractions: k.fractions(room)})
+			k.kinds = append(k.kinds, &kind{pools: []*pool{pl}, room: room, cost: pl.cost, accepts: accepts, fractions: k.fractions(room)})
 		}
 	}
 }
@@ -337,13 +322,13 @@ func (k *packing) enter(next pattern, saving float64) {
 // goodEnough: if a node's pods are worth more than this part of its cost, other kinds are not tried.
 const goodEnough = 0.95
 
-// solve returns nodes for all pods that cost less than limit in total, or nil. The nodes are taken from the stock.
-func (k *packing) solve(limit float64) []*host {
+// solve reports whether it has found nodes for all pods that cost less than limit in total. It takes them from the stock.
+func (k *packing) solve(limit float64) bool {
 	k.addKinds()
 	if !k.start() {
-		return nil
+		return false
 	}
-	k.values, k.taken, k.free = make([]float64, len(k.pods)), make([]int32, len(k.pods)), make(vector, len(k.p.largest))
+	k.values, k.taken, k.free = make([]float64, len(k.pods)), make([]int32, len(k.pods)), make(vector, len(k.p.space.names))
 	k.sortKinds()
 	k.improve()
 	for i, next := range k.basis {
@@ -355,11 +340,11 @@ func (k *packing) solve(limit float64) []*host {
 		}
 	}
 	k.fillGaps()
-	for slices.ContainsFunc(k.pods, func(l *portion) bool { return l.left > 0 }) {
+	for k.podsLeft() {
 		var best pattern
 		ratio := 0.0
 		for _, t := range k.kinds {
-			if k.slot(t) < 0 {
+			if k.pool(t) == nil {
 				continue
 			}
 			if next, worth := k.fill(t, ratio*t.cost); worth > 0 {
@@ -373,11 +358,11 @@ func (k *packing) solve(limit float64) []*host {
 		}
 		k.add(best, max(1, k.times(best)))
 	}
-	if compareCosts(k.cost, limit) >= 0 || slices.ContainsFunc(k.pods, func(l *portion) bool { return l.left > 0 }) {
-		k.p.restock(k.hosts, 1)
-		return nil
-	}
-	return k.hosts
+	return compareCosts(k.cost, limit) < 0 && !k.podsLeft()
+}
+
+func (k *packing) podsLeft() bool {
+	return slices.ContainsFunc(k.pods, func(l *portion) bool { return l.left > 0 })
 }
 
 // times returns how many nodes with the pattern the remaining pods fill.
@@ -392,39 +377,29 @@ func (k *packing) times(next pattern) int {
 // add adds up to n nodes with the pattern, as long as there are stock and pods for them.
 func (k *packing) add(next pattern, n int) {
 	for range n {
-		slot := k.slot(next.kind)
-		if slot < 0 {
+		pl := k.pool(next.kind)
+		if pl == nil {
 			return
 		}
-		h := k.p.newHost(slot)
-		h.chosen, h.free = true, slices.Clone(next.room)
+		h := newHost(pl)
+		copy(h.free, next.room)
 		for _, l := range next.parts {
 			k.pods[l.of].put(h, l.pods)
 		}
-		if len(h.loads) == 0 {
-			k.p.buy(slot, -1)
+		if h.pods == 0 {
 			return
 		}
-		k.zones[h.zone]++
-		k.cost += h.cost
-		k.hosts = append(k.hosts, h)
+		k.p.buy(1, h)
+		k.cost, k.hosts = k.cost+h.cost, append(k.hosts, h)
 	}
 }
 
 // put places up to n of the remaining pods on a node.
 func (l *portion) put(h *host, n int32) {
-	if n = min(n, l.left, fitCount(h.free, l.demand)); n == 0 {
-		return
+	if n = min(n, l.left, fitCount(h.free, l.demand)); n > 0 {
+		l.left -= n
+		h.put(l.demand, n)
 	}
-	l.left -= n
-	take(h.free, l.demand, n)
-	for i := range h.loads {
-		if h.loads[i].demand == l.demand {
-			h.loads[i].pods += n
-			return
-		}
-	}
-	h.loads = append(h.loads, load{l.demand, n})
 }
 
 // fillGaps places remaining pods on nodes with free room, as some patterns were not filled completely.
@@ -438,12 +413,11 @@ func (k *packing) fillGaps() {
 	}
 }
 
-// slot returns the slot for the next node of a kind, in the zone with fewest nodes; -1 if there is no stock.
-func (k *packing) slot(t *kind) int {
-	best, fewest := -1, 0
-	for _, i := range t.slots {
-		if n := k.zones[k.p.slots[i].zone]; k.p.stock(i) > 0 && (best < 0 || n < fewest) {
-			best, fewest = i, n
+// pool returns the pool for the next node of a kind, in the zone with fewest nodes; nil if there is no stock.
+func (k *packing) pool(t *kind) (best *pool) {
+	for _, pl := range t.pools {
+		if k.p.launchable(pl) > 0 && (best == nil || k.p.inZone[pl.zone] < k.p.inZone[best.zone]) {
+			best = pl
 		}
 	}
 	return best

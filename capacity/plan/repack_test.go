@@ -48,8 +48,8 @@ func TestReplacedNodesReturnToTheStock(t *testing.T) {
 	p.serve()
 	zones := map[string]int{}
 	left, added := int32(0), int32(0)
-	for _, sl := range p.slots {
-		left += sl.stock
+	for _, stock := range p.stock {
+		left += stock
 	}
 	for _, h := range p.hosts {
 		if h.machine == nil {
@@ -73,7 +73,7 @@ func TestCheaperNodesKeepASoftSpread(t *testing.T) {
 	p := newPlanner(offerings, c)
 	p.serve()
 	for _, d := range p.demands {
-		if pods := d.counts[corev1.LabelTopologyZone]; pods["a"] != 8 || pods["b"] != 8 || pods["c"] != 8 {
+		if pods := p.of(d).counts[corev1.LabelTopologyZone]; pods["a"] != 8 || pods["b"] != 8 || pods["c"] != 8 {
 			t.Errorf("the zones have %v pods, want 8 in each", pods)
 		}
 	}

@@ -2,164 +2,142 @@ package plan
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
 
-// readSetbacks reads the setbacks that earlier plans have found.
-func (p *planner) readSetbacks() {
-	for i := range p.in.Setbacks {
-		b := &p.in.Setbacks[i]
-		d := p.byID[b.Need]
-		if d == nil {
-			continue
-		}
-		if b.Offering == "" {
-			d.setback = b
-		}
-		p.addSetback(d, b)
-	}
+// setbacks are those of one demand.
+type setbacks struct {
+	need  *Setback // for all launches
+	pools map[poolName]*Setback
+	// refused: the scheduler has had time to place the pods on every settled machine, and some are still pending.
+	refused bool
 }
 
-// addSetback adds a setback to every slot of its offering and domain.
-func (p *planner) addSetback(d *demand, b *Setback) {
-	for i, sl := range p.slots {
-		if sl.offering.Name == b.Offering && sl.domain.Name == b.Domain {
-			if d.setbacks == nil {
-				d.setbacks = map[int]*Setback{}
-			}
-			d.setbacks[i] = b
+func (s *setbacks) add(b *Setback) {
+	if b.Offering == "" {
+		s.need = b
+		return
+	}
+	if s.pools == nil {
+		s.pools = map[poolName]*Setback{}
+	}
+	s.pools[poolName{b.Offering, b.Domain}] = b
+}
+
+// limit returns how many of per pods a new node of the pool may get.
+func (s *setbacks) limit(pl *pool, per int32) int32 {
+	if b := s.pools[pl.poolName]; b != nil && (b.Pods > 0 || b.Closed) {
+		return min(per, max(b.Pods, 0))
+	}
+	return per
+}
+
+// whyClosed returns why no node at all is launched for d; empty if nodes may be launched.
+func (s *setbacks) whyClosed(d *demand) string {
+	if s.need == nil || !s.need.Closed {
+		return ""
+	}
+	var tried []string
+	for _, at := range slices.SortedFunc(maps.Keys(s.pools), poolName.compare) {
+		if s.pools[at].Pods == 0 {
+			tried = append(tried, at.offeringName+" in "+at.domain)
+		}
+	}
+	if len(tried) == 0 {
+		tried = []string{"new nodes"}
+	}
+	return fmt.Sprintf("%d pod(s) stay pending although there was room for them on %s", d.Pending, strings.Join(tried, ", "))
+}
+
+// readSetbacks reads the setbacks that earlier plans have found.
+func readSetbacks(p *placement) {
+	for _, b := range p.in.Setbacks {
+		if d := p.byID[b.Need]; d != nil && (b.Offering == "" || p.offered[poolName{b.Offering, b.Domain}] != nil) {
+			p.of(d).add(&b)
 		}
 	}
 }
 
 // findSetbacks looks for pods that are still pending although the scheduler has had time to place them where the plan has
-// room. It removes them from these machines, and adds setbacks for what to expect of other nodes.
-func (p *planner) findSetbacks() {
-	if !p.in.Correct || !p.observed() || slices.ContainsFunc(p.hosts, func(h *host) bool { return h.leaving }) {
-		return
+// room. It removes them from these machines, and adds and returns setbacks for what to expect of other nodes.
+func findSetbacks(p *placement) []Setback {
+	if !p.in.Correct || !surveyed(p) || slices.ContainsFunc(p.hosts, func(h *host) bool { return h.leaving }) {
+		return nil
 	}
 	refused := map[*demand]int32{}
 	for _, h := range p.hosts {
-		if !h.settled() {
+		if !h.settled() || !mayDiffer(h) {
 			continue
 		}
 		for _, l := range slices.Clone(h.loads) {
 			d := l.demand
-			n := min(l.pods-p.in.Standing[h.machine.ID][d.ID], d.Pending-refused[d])
-			if n <= 0 {
-				continue
-			}
-			p.place(h, d, -n)
-			refused[d] += n
-			if !h.fullFor(d) {
-				h.full = append(h.full, d)
+			if n := min(l.pods-p.in.Standing[h.machine.ID][d.ID], d.Pending-refused[d]); n > 0 {
+				p.place(h, d, -n)
+				if refused[d] += n; !slices.Contains(h.full, d) {
+					h.full = append(h.full, d)
+				}
 			}
 		}
 	}
+	f := setbackFinder{placement: p}
 	for _, d := range p.demands {
-		switch {
-		case refused[d] == 0:
-			continue
-		case d.unit.gang():
+		if p.of(d).refused = refused[d] > 0; refused[d] > 0 && d.unit.gang() {
 			// Some members may fit and wait for the others, so this shows nothing about single nodes.
 			p.giveUp(d.unit)
-			p.addNeedSetback(d)
-		default:
-			p.addSlotSetbacks(d)
+			f.addForNeed(d)
+		} else if refused[d] > 0 {
+			f.addForPools(d)
 		}
-		d.refused = true
 	}
+	return f.found
 }
 
-// addSlotSetbacks limits the pods of d on nodes of each slot where the scheduler has placed fewer than planned. It adds no
-// limit if other nodes of the slot have more: then the cause is the single node.
-func (p *planner) addSlotSetbacks(d *demand) {
-	most, refusing := map[int]int32{}, map[int]int32{}
-	for _, h := range p.hosts {
-		if h.slot < 0 || !h.settled() {
-			continue
-		}
-		n := h.podsOf(d)
-		if most[h.slot] = max(most[h.slot], n); h.fullFor(d) {
-			refusing[h.slot] = max(refusing[h.slot], n)
+// setbackFinder adds setbacks to a placement, and collects them for the caller of Make.
+type setbackFinder struct {
+	*placement
+	found []Setback
+}
+
+// addForPools limits the pods of d on nodes of each pool where the scheduler has placed fewer than planned. It adds no
+// limit if other nodes of the pool have more: then the cause is the single node.
+func (f *setbackFinder) addForPools(d *demand) {
+	most, refusing := map[*pool]int32{}, map[*pool]int32{}
+	for _, h := range f.hosts {
+		if n := h.podsOf(d); h.settled() {
+			if most[h.pool] = max(most[h.pool], n); slices.Contains(h.full, d) {
+				refusing[h.pool] = max(refusing[h.pool], n)
+			}
 		}
 	}
-	for i, sl := range p.slots {
-		n, refused := refusing[i]
-		last := d.setbacks[i]
-		if !refused || n < most[i] || last != nil && last.Pods == n && (n > 0 || last.Closed) {
+	for _, pl := range f.pools {
+		n, refused := refusing[pl]
+		last := f.of(d).pools[pl.poolName]
+		if !refused || n < most[pl] || last != nil && last.Pods == n && (n > 0 || last.Closed) {
 			continue
 		}
 		// If a node got no pod, one more is tried, as the node may be broken.
-		b := &Setback{Need: d.ID, Offering: sl.offering.Name, Domain: sl.domain.Name, Pods: n, Closed: n == 0 && last != nil}
-		p.addSetback(d, b)
-		p.newSetbacks = append(p.newSetbacks, *b)
+		f.report(d, Setback{Need: d.ID, Offering: pl.offeringName, Domain: pl.domain, Pods: n, Closed: n == 0 && last != nil})
 		if n == 0 {
-			p.addNeedSetback(d)
+			f.addForNeed(d)
 		}
 	}
 }
 
-// addNeedSetback records that new nodes have not helped the need. From then on only one node at a time is launched, or as
-// many as a gang needs, and after another failure none.
-func (p *planner) addNeedSetback(d *demand) {
-	if d.setback == nil || !d.setback.Closed {
-		port := slices.ContainsFunc(p.hosts, func(h *host) bool {
-			_, suspected := h.shape.portTaken(d)
+// addForNeed records that new nodes have not helped the need. From then on only one node at a time is launched, or as many
+// as a gang needs, and after another failure none.
+func (f *setbackFinder) addForNeed(d *demand) {
+	if last := f.of(d).need; last == nil || !last.Closed {
+		port := slices.ContainsFunc(f.hosts, func(h *host) bool {
+			_, suspected := f.portTaken(h.shape, d)
 			return suspected && h.settled()
 		})
-		d.setback = &Setback{Need: d.ID, HostPort: port, Closed: !port && d.setback != nil}
-		p.newSetbacks = append(p.newSetbacks, *d.setback)
+		f.report(d, Setback{Need: d.ID, HostPort: port, Closed: !port && last != nil})
 	}
 }
 
-// limit returns how many of per pods of d a new node of the slot may get. It returns false if no node may be launched there.
-func (d *demand) limit(slot int, per int32) (int32, bool) {
-	switch b := d.setbacks[slot]; {
-	case b == nil:
-		return per, true
-	case b.Pods > 0:
-		return min(per, b.Pods), true
-	default:
-		return per, !b.Closed
-	}
-}
-
-// probing reports whether a node for d would be launched only to test if it helps, and whether such a test is running. Gangs
-// are not tested like this, as one node is not enough for them.
-func (p *planner) probing(d *demand, slot int) (probe, running bool) {
-	if d.unit.gang() {
-		return false, false
-	}
-	b := d.setbacks[slot]
-	_, suspected := p.slots[slot].shape.portTaken(d)
-	single := d.setback != nil || suspected
-	if !single && (b == nil || b.Pods > 0) {
-		return false, false
-	}
-	return true, slices.ContainsFunc(p.hosts, func(h *host) bool {
-		return !h.settled() && h.podsOf(d) > 0 && (single || h.slot >= 0 && p.slots[h.slot].domain == p.slots[slot].domain)
-	})
-}
-
-// launchBlocked returns why no node is launched for d; empty if nodes may be launched.
-func (p *planner) launchBlocked(d *demand) string {
-	if p.noNewHeadroom && d.Headroom > 0 {
-		return "a limit is reached, and pods come first"
-	}
-	if d.setback == nil || !d.setback.Closed {
-		return ""
-	}
-	var tried []string
-	for _, slot := range sorted(d.setbacks) {
-		if d.setbacks[slot].Pods == 0 {
-			tried = append(tried, p.slots[slot].offering.Name+" in "+p.slots[slot].domain.Name)
-		}
-	}
-	where := "new nodes"
-	if len(tried) > 0 {
-		where = strings.Join(slices.Compact(tried), ", ")
-	}
-	return fmt.Sprintf("%d pod(s) stay pending although there was room for them on %s", d.Pending, where)
+func (f *setbackFinder) report(d *demand, b Setback) {
+	f.of(d).add(&b)
+	f.found = append(f.found, b)
 }

@@ -2,69 +2,15 @@ package plan
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/drover-sh/drover/capacity"
 )
 
-// label is a node label.
-type label struct{ key, value string }
-
-// where restricts placement to nodes with all the labels, or to one host.
-type where struct {
-	labels []label
-	host   *host
-}
-
-func (w where) with(key, value string) where {
-	return where{labels: append(slices.Clone(w.labels), label{key, value}), host: w.host}
-}
-
-func (w where) fixes(key string) bool {
-	return slices.ContainsFunc(w.labels, func(l label) bool { return l.key == key })
-}
-
-func (w where) allows(sh *shape) bool {
-	for _, l := range w.labels {
-		if sh.labels[l.key] != l.value {
-			return false
-		}
-	}
-	return true
-}
-
-// put places up to want pods of d within w, and returns how many it has placed. It uses free room first, then machines that
-// are being given back, then new nodes.
-func (p *planner) put(d *demand, want int32, w where) int32 {
-	if want <= 0 {
-		return 0
-	}
-	if p.visits <= 0 {
-		d.why = tooManyKinds
-		return 0
-	}
-	if p.visits--; w.host == nil {
-		p.visits -= len(p.hosts) + len(p.slots)
-	}
-	for _, spread := range d.hard {
-		if !w.fixes(spread.TopologyKey) {
-			return p.putSpread(d, want, w, spread)
-		}
-	}
-	if d.hostSkew > 0 {
-		return p.putEven(d, want, w)
-	}
-	n := p.fill(d, want, w, false)
-	n += p.fill(d, want-n, w, true)
-	if w.host == nil {
-		n += p.launch(d, want-n, w)
-	}
-	return n
-}
-
 // putSpread distributes pods over the domains of a DoNotSchedule constraint. It counts all domains with a node for d or
 // where one could be launched, as the scheduler applies the skew as soon as there is a node.
-func (p *planner) putSpread(d *demand, want int32, w where, spread capacity.Spread) int32 {
+func (p *placer) putSpread(d *demand, want int32, w where, spread capacity.Spread) int32 {
 	key := spread.TopologyKey
 	values := p.domains(d, w, key)
 	if len(values) == 0 {
@@ -72,22 +18,22 @@ func (p *planner) putSpread(d *demand, want int32, w where, spread capacity.Spre
 	}
 	lo, owned, hi := make([]int64, len(values)), make([]int64, len(values)), make([]int64, len(values))
 	for i, v := range values {
-		mark := p.mark()
-		lo[i] = int64(d.counts[key][v])
-		hi[i] = lo[i] + int64(p.put(d, want, w.with(key, v)))
+		lo[i] = int64(p.of(d).counts[key][v])
 		owned[i] = lo[i]
-		for _, c := range p.journal[mark:] {
-			if c.kind == changePlace && c.host.machine != nil {
-				owned[i] += int64(c.n)
+		p.suppose(func() {
+			hi[i] = lo[i] + int64(p.put(d, want, w.with(key, v)))
+			for _, c := range p.tried() {
+				if c.pods != 0 && !c.host.added() {
+					owned[i] += int64(c.pods)
+				}
 			}
-		}
-		p.undo(mark)
+		})
 	}
-	few := int(spread.MinDomains) > len(values)
-	mark := p.mark()
-	for range values {
-		target := levels(lo, owned, hi, int64(want), int64(spread.MaxSkew), few)
-		placed, exact := int32(0), true
+	few, placed := int(spread.MinDomains) > len(values), int32(0)
+	// The domains compete for limits, so together they may have less room than each had alone.
+	exact := func() bool {
+		target, exact := levels(lo, owned, hi, int64(want), int64(spread.MaxSkew), few), true
+		placed = 0
 		for i, v := range values {
 			n := int32(target[i] - lo[i])
 			got := p.put(d, n, w.with(key, v))
@@ -95,36 +41,26 @@ func (p *planner) putSpread(d *demand, want int32, w where, spread capacity.Spre
 				hi[i], exact = lo[i]+int64(got), false
 			}
 		}
-		if exact {
-			if placed < want {
-				p.explainSpread(d, spread, values, hi, few)
-			}
-			return placed
+		return exact
+	}
+	for range values {
+		if !p.try(exact) {
+			continue
 		}
-		p.undo(mark)
+		if least := slices.Index(hi, slices.Min(hi)); placed < want && few {
+			p.reasons[d.index].why = fmt.Sprintf("spread over %s wants %d domains and there are %d", key, spread.MinDomains, len(values))
+		} else if placed < want {
+			p.reasons[d.index].why = fmt.Sprintf("spread over %s with a skew of at most %d: %s has room for %d in total",
+				key, spread.MaxSkew, values[least], p.in.round(saturate(hi[least])))
+		}
+		return placed
 	}
 	return 0
 }
 
-func (p *planner) explainSpread(d *demand, spread capacity.Spread, values []string, hi []int64, few bool) {
-	if few {
-		d.why = fmt.Sprintf("spread over %s wants %d domains and there are %d",
-			spread.TopologyKey, spread.MinDomains, len(values))
-		return
-	}
-	least := 0
-	for i := range hi {
-		if hi[i] < hi[least] {
-			least = i
-		}
-	}
-	d.why = fmt.Sprintf("spread over %s with a skew of at most %d: %s has room for %d in total",
-		spread.TopologyKey, spread.MaxSkew, values[least], p.roundForReason(saturate(hi[least])))
-}
-
 // domains returns the values of the topology key on nodes where pods of d could run within w, and on existing nodes that the
 // pods' labels select: the scheduler counts those whatever their taints and size.
-func (p *planner) domains(d *demand, w where, key string) []string {
+func (p *placer) domains(d *demand, w where, key string) []string {
 	honor := slices.ContainsFunc(d.hard, func(s capacity.Spread) bool { return s.TopologyKey == key && s.HonorTaints })
 	values := map[string]bool{}
 	if len(w.labels) == 0 {
@@ -143,9 +79,9 @@ func (p *planner) domains(d *demand, w where, key string) []string {
 		if soldOut && len(values) > 1 {
 			break
 		}
-		for _, sl := range p.slots {
-			sh := sl.shape
-			if v, ok := sh.labels[key]; ok && (sl.offered || soldOut) && w.allows(sh) && sh.acceptsPods(d) && fitCount(sh.room, d) > 0 {
+		for _, pl := range p.pools {
+			sh, offered := pl.shape, pl.occupied == nil && pl.available > 0
+			if v, ok := sh.labels[key]; ok && (offered || soldOut) && w.allows(sh) && sh.acceptsPods(d) && fitCount(sh.room, d) > 0 {
 				values[v] = true
 			}
 		}
@@ -157,13 +93,10 @@ func (p *planner) domains(d *demand, w where, key string) []string {
 // hi[i] pods with additional nodes. The result is as even as possible, adds at most want pods in total, and exceeds the domain with fewest
 // pods by at most skew. If some domains get one pod more than others, those with room on existing machines come first.
 func levels(lo, owned, hi []int64, want, skew int64, few bool) []int64 {
-	floor, top := int64(0), int64(0)
-	for i := range hi {
-		if i == 0 || hi[i] < floor {
-			floor = hi[i]
-		}
-		top = max(top, hi[i])
+	if len(hi) == 0 {
+		return nil
 	}
+	floor, top := slices.Min(hi), slices.Max(hi)
 	if few {
 		floor = 0
 	}
@@ -200,35 +133,30 @@ func levels(lo, owned, hi []int64, want, skew int64, few bool) []int64 {
 
 // putEven distributes pods over nodes with a DoNotSchedule constraint by host name. Nodes that are full of other pods count
 // as domains too and limit the others.
-func (p *planner) putEven(d *demand, want int32, w where) int32 {
+func (p *placer) putEven(d *demand, want int32, w where) int32 {
 	var lo, hi []int64
 	var hosts, spare []*host
-	for _, h := range p.hosts {
-		if h.reclaiming() && p.room(h, d) > 0 && w.allows(h.shape) && (w.host == nil || w.host == h) {
+	for _, h := range w.among(p.hosts) {
+		if h.reclaiming() && p.room(h, d) > 0 && w.allows(h.shape) {
 			spare = append(spare, h)
 		}
 	}
-	kept := 0
+	kept, skew, floor := 0, int64(d.hostSpread.MaxSkew), int64(0)
 	total := func() (sum int64, few bool) {
 		p.visits -= len(p.hosts)
-		floor := int64(-1)
-		hosts, lo, hi = hosts[:0], lo[:0], hi[:0]
-		for _, h := range p.hosts {
-			if h.reclaiming() && !slices.Contains(spare[:kept], h) && h.podsOf(d) == 0 || !w.allows(h.shape) || w.host != nil && w.host != h || !h.shape.acceptsPods(d) {
+		hosts, lo, hi, floor = hosts[:0], lo[:0], hi[:0], math.MaxInt32
+		for _, h := range w.among(p.hosts) {
+			if h.reclaiming() && !slices.Contains(spare[:kept], h) && h.podsOf(d) == 0 || !w.allows(h.shape) || !h.shape.acceptsPods(d) {
 				continue
 			}
 			has, room := int64(h.podsOf(d)), int64(p.room(h, d))
-			hosts, lo, hi = append(hosts, h), append(lo, has), append(hi, has+room)
-			if floor < 0 || has+room < floor {
-				floor = has + room
-			}
+			hosts, lo, hi, floor = append(hosts, h), append(lo, has), append(hi, has+room), min(floor, has+room)
 		}
-		few = int(d.hostMin) > len(hosts)
-		if few {
+		if few = int(d.hostSpread.MinDomains) > len(hosts); few {
 			floor = 0
 		}
 		for i := range hosts {
-			sum += max(0, min(hi[i], floor+int64(d.hostSkew))-lo[i])
+			sum += max(0, min(hi[i], floor+skew)-lo[i])
 		}
 		return sum, few
 	}
@@ -237,32 +165,28 @@ func (p *planner) putEven(d *demand, want int32, w where) int32 {
 		kept++
 	}
 	for w.host == nil && (sum < int64(want) || few) {
-		per := int32(-1)
+		per := manyPods
 		if !few {
-			per = int32(min(int64(manyPods), slices.Min(append(slices.Clone(hi), int64(manyPods)))+int64(d.hostSkew)))
+			per = int32(min(int64(manyPods), floor+skew))
 		}
 		o, ok := p.choose(d, max(1, want-saturate(sum)), w, per)
 		if !ok {
 			break
 		}
-		n := o.nodes
 		if few {
-			n = 1
+			o.nodes = 1
 		}
-		for range n {
-			p.add(o.slot)
+		for range o.nodes {
+			p.add(o.pool)
 		}
 		sum, few = total()
 	}
-	target := levels(lo, hi, hi, int64(want), int64(d.hostSkew), few)
+	target := levels(lo, hi, hi, int64(want), skew, few)
 	placed := int32(0)
 	for i, h := range hosts {
-		n := int32(target[i] - lo[i])
-		if n > 0 {
-			n = min(n, p.room(h, d))
-			p.place(h, d, n)
-			placed += n
-		}
+		n := min(int32(target[i]-lo[i]), p.room(h, d))
+		p.place(h, d, n)
+		placed += n
 	}
 	return placed
 }

@@ -36,7 +36,7 @@ type Machine struct {
 	Allotment Allotment
 	// Settled: the machine has been Active for long enough that the scheduler has placed pods on it.
 	Settled bool
-	// ReclaimRefused: the cluster has recently refused to give it back.
+	// ReclaimRefused: the cluster has recently refused to reclaim it.
 	ReclaimRefused bool
 }
 
@@ -46,7 +46,7 @@ type Allotment struct {
 	Pods map[string]int32 `json:"pods,omitempty"`
 	// Full are the IDs of needs of which the scheduler has placed fewer pods here than planned. It is cleared when pods leave the machine.
 	Full []string `json:"full,omitempty"`
-	// Leaving: the pods will move, and the machine will be given back.
+	// Leaving: the pods will move, and the machine will be reclaimed.
 	Leaving bool `json:"leaving,omitempty"`
 	// Keeps is set while pods that a consolidation has moved here must not move again. Its value is the highest worth that
 	// the machine's pods have had since then, in thousandths of the machine's cost.
@@ -84,7 +84,7 @@ type Cluster struct {
 	Setbacks []Setback
 	// Weight is the cluster's weight when scarce stock is divided. 0 is treated as 1.
 	Weight float64
-	// Guaranteed is how many machines of each scarce place it gets before other clusters get more for the same priority.
+	// Guaranteed is how many machines of each scarce pool it gets before other clusters get more for the same priority.
 	Guaranteed int32
 	// ShortSince is when it became short of machines.
 	ShortSince time.Time
@@ -127,7 +127,7 @@ type Unit string
 // Units of a Limit.
 const (
 	UnitMachines Unit = "machines"
-	// UnitLaunches counts launches. Giving back a machine does not reduce the count.
+	// UnitLaunches counts launches. Reclaiming a machine does not reduce the count.
 	UnitLaunches Unit = "launches"
 	UnitResource Unit = "resource"
 	UnitCost     Unit = "costPerHour"
@@ -154,7 +154,7 @@ type Launch struct {
 	Allotment        Allotment
 }
 
-// ReclaimSet asks the cluster to give back Count of the Candidates, which are machines of one offering in one domain.
+// ReclaimSet asks the cluster to reclaim Count of the Candidates, which are machines of one offering in one domain.
 // Surplus are the machines without planned pods; the cluster may choose others.
 type ReclaimSet struct {
 	Offering, Domain string

@@ -1,8 +1,6 @@
 package plan
 
 import (
-	"cmp"
-	"maps"
 	"math"
 	"slices"
 
@@ -25,12 +23,10 @@ const manyPods = int32(1) << 24
 const (
 	podsIndex = iota
 	unofferedIndex
-	firstIndex
 )
 
 type resourceSpace struct {
 	names []corev1.ResourceName
-	index map[corev1.ResourceName]int
 }
 
 func newResourceSpace(offerings []capacity.Offering, in *Cluster) *resourceSpace {
@@ -45,21 +41,15 @@ func newResourceSpace(offerings []capacity.Offering, in *Cluster) *resourceSpace
 			exists[name] = true
 		}
 	}
-	s := &resourceSpace{names: []corev1.ResourceName{corev1.ResourcePods, ""}}
-	s.index = map[corev1.ResourceName]int{corev1.ResourcePods: podsIndex}
+	requested := map[corev1.ResourceName]bool{}
 	for i := range in.Needs {
 		for name, v := range in.Needs[i].Profile.Resources {
-			if _, known := s.index[name]; !known && v > 0 && exists[name] {
-				s.index[name] = -1
-				s.names = append(s.names, name)
+			if v > 0 && exists[name] && name != corev1.ResourcePods {
+				requested[name] = true
 			}
 		}
 	}
-	slices.Sort(s.names[firstIndex:])
-	for i, name := range s.names[firstIndex:] {
-		s.index[name] = firstIndex + i
-	}
-	return s
+	return &resourceSpace{names: append([]corev1.ResourceName{corev1.ResourcePods, ""}, sorted(requested)...)}
 }
 
 // request returns what one pod takes of a node, including its place in "pods". It also returns the first requested resource
@@ -70,7 +60,7 @@ func (s *resourceSpace) request(r capacity.Resources) (v vector, unoffered corev
 		if amount <= 0 {
 			continue
 		}
-		if i, ok := s.index[name]; ok {
+		if i := slices.Index(s.names, name); i >= 0 && i != unofferedIndex {
 			v[i] = amount
 		} else if unoffered == "" || name < unoffered {
 			unoffered = name
@@ -116,28 +106,24 @@ func fitCount(free vector, d *demand) int32 {
 	return int32(n)
 }
 
+// subtract subtracts a request. The amounts are capped to avoid an overflow.
+func (v vector) subtract(request vector) {
+	for i := range v {
+		v[i] = max(v[i]-min(request[i], unlimited), -unlimited)
+	}
+}
+
 func (v vector) reduce(part float64, of vector) {
 	for i := range v {
 		v[i] -= int64(part * float64(of[i]))
 	}
 }
 
-// take subtracts n pods of d from free; a negative n gives them back.
+// take subtracts n pods of d from free; a negative n returns them.
 func take(free vector, d *demand, n int32) {
 	for _, i := range d.dims {
 		free[i] -= int64(n) * d.request[i]
 	}
-}
-
-// share returns the used part of room, from 0 to 1, of the resource that is used most.
-func share(room, free vector) float64 {
-	used := 0.0
-	for i := range room {
-		if room[i] > 0 && room[i] < unlimited/2 {
-			used = max(used, 1-float64(free[i])/float64(room[i]))
-		}
-	}
-	return used
 }
 
 // size returns how much of the largest node one pod takes, of the resource that it takes most of.
@@ -154,23 +140,3 @@ func size(request, largest vector) float64 {
 	}
 	return part
 }
-
-// ceilDiv returns n / per rounded up, for a positive n, without an overflow.
-func ceilDiv(n, per int32) int32 { return (n-1)/per + 1 }
-
-// maxCost is more than any node costs. Sums of it are still precise.
-const maxCost = 1e12
-
-// price returns the cost of a node for comparisons. It is never zero, so that nodes without a cost are used sparingly too,
-// and NaN counts as the highest cost.
-func price(cost float64) float64 {
-	if math.IsNaN(cost) {
-		return maxCost
-	}
-	return min(max(cost, 1e-6), maxCost)
-}
-
-// saturate converts to an int32, and caps the value.
-func saturate(n int64) int32 { return int32(min(n, math.MaxInt32)) }
-
-func sorted[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }

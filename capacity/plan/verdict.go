@@ -11,65 +11,61 @@ import (
 )
 
 // verdicts returns the verdict for each need of the cluster, sorted by ID.
-func (p *planner) verdicts() []Verdict {
-	met, inFlight, occupied := make([]int32, len(p.demands)), make([]int32, len(p.demands)), make([]int32, len(p.demands))
+func verdicts(p *placement, reasons []reason) []Verdict {
+	list, claimed := make([]Verdict, len(p.demands)), make([]int32, len(p.demands))
 	for _, h := range p.hosts {
 		for _, l := range h.loads {
-			if h.machine == nil && p.slots[h.slot].occupied != nil {
-				occupied[l.demand.index] += l.pods
-			} else if h.state() == MachineInFlight {
-				inFlight[l.demand.index] += l.pods
-			} else {
-				met[l.demand.index] += l.pods
+			switch i := l.demand.index; {
+			case h.claimed():
+				claimed[i] += l.pods
+			case h.state() == MachineInFlight:
+				list[i].InFlight += l.pods
+			default:
+				list[i].Met += l.pods
 			}
 		}
 	}
-	verdicts := make([]Verdict, 0, len(p.demands))
-	for _, id := range sorted(p.byID) {
-		d := p.byID[id]
-		v := Verdict{
-			NeedID: id, Met: met[d.index], InFlight: inFlight[d.index], Short: d.missing() + occupied[d.index],
-		}
+	for i, d := range p.demands {
+		v := &list[i]
+		v.NeedID, v.Short = d.ID, p.missing(d)+claimed[i]
 		switch {
-		case occupied[d.index] > 0:
-			v.State = VerdictShort
-			v.Reason = fmt.Sprintf("%d pods wait for nodes that are still in use", occupied[d.index])
+		case claimed[i] > 0:
+			v.State, v.Reason = VerdictShort, fmt.Sprintf("%d pods wait for nodes that are still in use", claimed[i])
 		case v.Short > 0:
-			v.State = VerdictShort
-			p.explainShort(d, &v)
+			why, nearest := shortage{p, d}.explain()
+			v.State, v.Reason, v.Nearest = VerdictShort, cmp.Or(reasons[i].why, why), cmp.Or(reasons[i].nearest, nearest)
 		case v.InFlight > 0:
-			v.State = VerdictInFlight
-			v.Reason = fmt.Sprintf("%d of %d pods wait for nodes on their way", v.InFlight, d.Count)
+			v.State, v.Reason = VerdictInFlight, fmt.Sprintf("%d of %d pods wait for nodes on their way", v.InFlight, d.Count)
 		default:
-			v.State = VerdictMet
-			v.Reason = "all pods have a place on nodes that are up"
+			v.State, v.Reason = VerdictMet, "all pods have a place on nodes that are up"
 		}
-		verdicts = append(verdicts, v)
 	}
-	return verdicts
+	slices.SortFunc(list, func(a, b Verdict) int { return cmp.Compare(a.NeedID, b.NeedID) })
+	return list
 }
 
-// explainShort sets the reason and the offering that almost fits: the one that passes most of the checks.
-func (p *planner) explainShort(d *demand, v *Verdict) {
-	v.Reason, v.Nearest = d.why, d.nearest
-	best := obstacle{}
-	for _, sl := range p.slots {
-		f := p.obstacle(d, sl)
-		if best.slot == nil || f.stage > best.stage || f.stage == best.stage && f.closer(best) {
+// shortage explains why no nodes are launched for a demand.
+type shortage struct {
+	p *placement
+	d *demand
+}
+
+// explain returns the reason, and the offering that almost fits: the one that passes most of the checks.
+func (s shortage) explain() (why, nearest string) {
+	if len(s.p.pools) == 0 {
+		return "there is no offering", ""
+	}
+	var best obstacle
+	for i, pl := range s.p.pools {
+		f := s.obstacle(pl)
+		if i == 0 || cmp.Or(cmp.Compare(best.stage, f.stage), cmp.Compare(f.lack, best.lack), cmp.Compare(pl.cost, best.pool.cost)) < 0 {
 			best = f
 		}
 	}
-	if best.slot == nil {
-		v.Reason = cmp.Or(v.Reason, "there is no offering")
-		return
+	if best.stage == stageStock {
+		best.why = s.outOfStock()
 	}
-	v.Nearest = cmp.Or(v.Nearest, best.slot.offering.Name)
-	if v.Reason == "" {
-		v.Reason = best.why
-	}
-	if best.stage == stageStock && d.why == "" {
-		v.Reason = p.outOfStock(d)
-	}
+	return best.why, best.pool.offeringName
 }
 
 // The checks of an offering, in their order.
@@ -82,73 +78,58 @@ const (
 	stageStock
 )
 
+// obstacle is the first check that a pool fails, and by how much.
 type obstacle struct {
-	slot  *slot
+	pool  *pool
 	stage int
 	lack  float64
 	why   string
 }
 
-func (f obstacle) closer(o obstacle) bool {
-	return cmp.Or(cmp.Compare(f.lack, o.lack), cmp.Compare(f.slot.cost, o.slot.cost)) < 0
-}
-
-func (p *planner) obstacle(d *demand, sl *slot) obstacle {
-	f, sh := obstacle{slot: sl}, sl.shape
-	name := sl.offering.Name
+func (s shortage) obstacle(pl *pool) obstacle {
+	d, sh, name := s.d, pl.shape, pl.offeringName
 	if !d.Profile.MatchesLabels(sh.labels) {
 		unmet := slices.DeleteFunc(slices.Clone(d.Profile.Requirements), func(r capacity.Requirement) bool { return r.Matches(sh.labels) })
-		f.stage, f.lack = stageRequirements, float64(len(unmet))
-		f.why = fmt.Sprintf("no offering meets the requirements; %s fails %s", name, join(unmet, ", ", capacity.Requirement.String))
-		return f
+		why := fmt.Sprintf("no offering meets the requirements; %s fails %s", name, join(unmet, ", ", capacity.Requirement.String))
+		return obstacle{pl, stageRequirements, float64(len(unmet)), why}
 	}
 	if t := capacity.FirstUntolerated(d.Profile.Tolerations, sh.taints); t != nil {
-		f.stage = stageTaints
-		f.why = fmt.Sprintf("the pods do not tolerate the taint %s of %s", t.ToString(), name)
-		return f
+		return obstacle{pool: pl, stage: stageTaints, why: fmt.Sprintf("the pods do not tolerate the taint %s of %s", t.ToString(), name)}
 	}
 	if !sh.hasKeys(d) {
-		f.stage = stageTopology
-		f.why = fmt.Sprintf("nodes of %s do not have the topology labels that the pods ask for", name)
-		return f
+		return obstacle{pool: pl, stage: stageTopology, why: fmt.Sprintf("nodes of %s do not have the topology labels that the pods ask for", name)}
 	}
-	if taken, suspected := sh.portTaken(d); taken || suspected {
-		f.stage = stagePort
-		f.why = fmt.Sprintf("a DaemonSet on nodes of %s has a host port that the pods ask for", name)
-		return f
+	if taken, suspected := s.p.portTaken(sh, d); taken || suspected {
+		return obstacle{pool: pl, stage: stagePort, why: fmt.Sprintf("a DaemonSet on nodes of %s has a host port that the pods ask for", name)}
 	}
 	if fitCount(sh.room, d) == 0 {
-		f.stage = stageSize
-		f.lack, f.why = p.tooLarge(d, name, sh)
-		return f
+		return s.tooLarge(pl)
 	}
-	f.stage = stageStock
-	return f
+	return obstacle{pool: pl, stage: stageStock}
 }
 
-// tooLarge returns the reason for the resource that an empty node lacks most of.
-func (p *planner) tooLarge(d *demand, name string, sh *shape) (lack float64, why string) {
+// tooLarge returns the obstacle for the resource that an empty node lacks most of.
+func (s shortage) tooLarge(pl *pool) obstacle {
+	d, sh, f := s.d, pl.shape, obstacle{pool: pl, stage: stageSize}
 	for _, i := range d.dims {
-		has := max(0, sh.room[i])
-		part := 1 - float64(has)/float64(d.request[i])
-		if part <= lack {
+		lack := 1 - float64(max(0, sh.room[i]))/float64(d.request[i])
+		if lack <= f.lack {
 			continue
 		}
-		lack = part
-		resource := p.space.names[i]
+		resource := s.p.space.names[i]
 		if i == unofferedIndex {
 			resource = d.unoffered
 		}
 		text := func(v int64) string { return capacity.Resources{resource: v}.Strings()[string(resource)] }
-		if sh.capacity[i] >= d.request[i] {
-			why = fmt.Sprintf("a pod asks for %s of %s; %s has %s but DaemonSets take %s of it",
-				text(d.request[i]), resource, name, text(sh.capacity[i]), text(sh.capacity[i]-sh.room[i]))
+		if f.lack = lack; sh.capacity[i] >= d.request[i] {
+			f.why = fmt.Sprintf("a pod asks for %s of %s; %s has %s but DaemonSets take %s of it",
+				text(d.request[i]), resource, pl.offeringName, text(sh.capacity[i]), text(sh.capacity[i]-sh.room[i]))
 		} else {
-			why = fmt.Sprintf("a pod asks for %s of %s; %s, the largest that fits otherwise, has %s",
-				text(d.request[i]), resource, name, cmp.Or(text(sh.capacity[i]), "none"))
+			f.why = fmt.Sprintf("a pod asks for %s of %s; %s, the largest that fits otherwise, has %s",
+				text(d.request[i]), resource, pl.offeringName, cmp.Or(text(sh.capacity[i]), "none"))
 		}
 	}
-	return lack, why
+	return f
 }
 
 // Coarse rounds a number of free nodes down to three significant bits: 1000 and 995 both become 896. So clusters that share
@@ -158,52 +139,56 @@ func Coarse(n int64) int64 {
 	return n >> shift << shift
 }
 
-// roundForReason rounds a number for a reason, if other clusters use the same stock.
-func (p *planner) roundForReason(n int32) int32 {
-	if !p.in.SharesStock {
+// round rounds a number for a reason, if other clusters use the same stock.
+func (c *Cluster) round(n int32) int32 {
+	if !c.SharesStock {
 		return n
 	}
 	return int32(Coarse(int64(n)))
 }
 
-// outOfStock returns why no node can be launched for d although some offerings fit, with the names of those offerings.
-func (p *planner) outOfStock(d *demand) string {
-	domains := map[string][]string{}
-	for i, sl := range p.slots {
-		sh := sl.shape
-		if sl.open(d.Profile.Priority) && sh.acceptsPods(d) && sh.perNode(d, sh.room) > 0 {
-			if p.taken(d, sh) {
-				return "anti-affinity allows one pod of its set in each domain, and every domain has one"
-			}
-			if _, running := p.probing(d, i); running {
-				return "earlier nodes did not help: one more is tried before others follow"
-			}
-			if sl.stock > 0 {
-				for _, l := range p.limits {
-					if part := l.part(sl); part > 0 && l.Left+tiny < part {
-						return "limit reached: " + l.Text
-					}
-				}
-			}
-			if sl.occupied == nil {
-				domains[sl.offering.Name] = append(domains[sl.offering.Name], sl.domain.Name)
+// outOfStock returns why no node can be launched although some offerings fit, with the names of those offerings.
+func (s shortage) outOfStock() string {
+	p, d, domains := s.p, s.d, map[string][]string{}
+	for _, pl := range p.pools {
+		if !pl.open(d.Profile.Priority) || p.perNode(pl.shape, d, pl.shape.room) == 0 {
+			continue
+		}
+		if p.domainTaken(pl.shape, d) {
+			return "anti-affinity allows one pod of its set in each domain, and every domain has one"
+		}
+		if _, running := p.probing(d, pl); running {
+			return "earlier nodes did not help: one more is tried before others follow"
+		}
+		for j, part := range pl.uses {
+			if p.stock[pl.index] > 0 && part > 0 && p.left[j]+tiny < part {
+				return "limit reached: " + p.in.Limits[j].Text
 			}
 		}
+		if pl.occupied == nil {
+			domains[pl.offeringName] = append(domains[pl.offeringName], pl.domain)
+		}
 	}
+	texts := sorted(domains)
+	for i, name := range texts {
+		texts[i] = fmt.Sprintf("%s (%s)", name, firstFew(domains[name], " "))
+	}
+	return "no stock left of " + firstFew(texts, ", ")
+}
+
+// firstFew lists the first texts, followed by the separator and the number of the others.
+func firstFew(texts []string, separator string) string {
 	const listed = 3
-	names := sorted(domains)
-	texts := make([]string, 0, listed+1)
-	for i, name := range names {
-		if i == listed {
-			texts = append(texts, fmt.Sprintf("and %d more", len(names)-listed))
-			break
-		}
-		at := domains[name]
-		text := strings.Join(at[:min(len(at), listed)], ", ")
-		if len(at) > listed {
-			text += fmt.Sprintf(" and %d more", len(at)-listed)
-		}
-		texts = append(texts, fmt.Sprintf("%s (%s)", name, text))
+	if len(texts) <= listed {
+		return strings.Join(texts, ", ")
 	}
-	return "no stock left of " + strings.Join(texts, ", ")
+	return fmt.Sprintf("%s%sand %d more", strings.Join(texts[:listed], ", "), separator, len(texts)-listed)
+}
+
+func join[T any](list []T, separator string, text func(T) string) string {
+	texts := make([]string, len(list))
+	for i := range list {
+		texts[i] = text(list[i])
+	}
+	return strings.Join(texts, separator)
 }

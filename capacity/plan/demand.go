@@ -1,0 +1,178 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/capacity"
+)
+
+// hostnameKey is the topology key with one domain for each node.
+const hostnameKey = corev1.LabelHostname
+
+// demand is a Need, prepared for planning.
+type demand struct {
+	capacity.Need
+	index     int // in problem.demands
+	unit      *unit
+	request   vector
+	unoffered corev1.ResourceName // a requested resource that no node has
+	dims      []int               // the indexes of the requested resources
+	size      float64
+	// price is the least cost of one pod.
+	price float64
+	// hard and soft are the spread constraints by domain, and spreadKeys their topology keys.
+	hard, soft []capacity.Spread
+	spreadKeys []string
+	// hostSpread is the strictest combination of the hard spread constraints by host name; nil if there is none.
+	hostSpread *capacity.Spread
+	hostAnti   []string                // sets
+	domainAnti []capacity.AntiAffinity // by other topology keys
+}
+
+func newDemand(n *capacity.Need, space *resourceSpace, largest vector) *demand {
+	d := &demand{Need: *n, dims: make([]int, 0, len(largest))}
+	d.Count = max(0, d.Count)
+	d.Pending = min(max(0, d.Pending), d.Count)
+	d.Headroom = min(max(0, d.Headroom), d.Count-d.Pending)
+	if d.request, d.unoffered = space.request(n.Profile.Resources); d.unoffered != "" {
+		d.request[unofferedIndex] = n.Profile.Resources[d.unoffered]
+	}
+	for i, v := range d.request {
+		if v > 0 {
+			d.dims = append(d.dims, i)
+		}
+	}
+	d.size = size(d.request, largest)
+	for _, spread := range n.Profile.Spread {
+		d.addSpread(spread)
+	}
+	for _, a := range n.Profile.AntiAffinity {
+		if a.TopologyKey == hostnameKey {
+			d.hostAnti = append(d.hostAnti, a.Set)
+		} else {
+			d.domainAnti = append(d.domainAnti, a)
+		}
+	}
+	return d
+}
+
+func (d *demand) addSpread(spread capacity.Spread) {
+	spread.MaxSkew = max(1, spread.MaxSkew)
+	switch hard := spread.WhenUnsatisfiable != corev1.ScheduleAnyway; {
+	case spread.TopologyKey == hostnameKey:
+		if hard { // a soft one is ignored: packing decides how many pods share a node
+			last := cmp.Or(d.hostSpread, &spread)
+			d.hostSpread = &capacity.Spread{MaxSkew: min(last.MaxSkew, spread.MaxSkew), MinDomains: max(last.MinDomains, spread.MinDomains)}
+		}
+		return
+	case hard:
+		d.hard = append(d.hard, spread)
+	default:
+		d.soft = append(d.soft, spread)
+	}
+	if !slices.Contains(d.spreadKeys, spread.TopologyKey) {
+		d.spreadKeys = append(d.spreadKeys, spread.TopologyKey)
+	}
+}
+
+// perNode returns how many pods of d fit on a node with this room that has none yet.
+func (d *demand) perNode(room vector) int32 {
+	if len(d.hostAnti)+len(d.domainAnti) > 0 {
+		return min(fitCount(room, d), 1)
+	}
+	return fitCount(room, d)
+}
+
+// domainsOf returns the domains of h in which pods of d have to stay, because of a spread constraint or their group.
+func (d *demand) domainsOf(h *host) (w where) {
+	for _, spread := range d.hard {
+		w = w.with(spread.TopologyKey, h.shape.labels[spread.TopologyKey])
+	}
+	for _, r := range d.unit.same {
+		w = w.with(r.Key, h.shape.labels[r.Key])
+	}
+	return w
+}
+
+// unit is a set of needs that are placed together: those of a group, or a single need.
+type unit struct {
+	id       string
+	demands  []*demand
+	same     []capacity.Requirement
+	sameHost bool
+	total    int32
+	minCount int32
+	priority int32
+	size     float64
+}
+
+// newUnits returns a unit for each group, and for each need without one. They are sorted by priority, then gangs first, as
+// they have the fewest possible places, then by size.
+func newUnits(demands map[string]*demand) (units []*unit) {
+	groups := map[string]*unit{}
+	for _, id := range sorted(demands) {
+		d := demands[id]
+		g := d.Profile.Group
+		if g != nil {
+			d.unit = groups[g.Name]
+		}
+		if d.unit == nil {
+			d.unit = &unit{id: id, priority: d.Profile.Priority}
+			units = append(units, d.unit)
+		}
+		if g != nil {
+			groups[g.Name] = d.unit
+		}
+		d.unit.add(d)
+	}
+	for _, u := range units {
+		slices.SortStableFunc(u.demands, func(a, b *demand) int { return cmp.Compare(b.size, a.size) })
+	}
+	slices.SortFunc(units, func(a, b *unit) int {
+		return cmp.Or(cmp.Compare(b.priority, a.priority), trueFirst(a.gang(), b.gang()), cmp.Compare(b.size, a.size), cmp.Compare(a.id, b.id))
+	})
+	return units
+}
+
+func (u *unit) add(d *demand) {
+	if g := d.Profile.Group; g != nil {
+		u.minCount = max(u.minCount, g.MinCount)
+		if g.TopologyKey != "" {
+			u.addSame(capacity.Requirement{Key: g.TopologyKey, Operator: capacity.OperatorSame})
+		}
+	}
+	for _, r := range d.Profile.Requirements {
+		if r.Operator == capacity.OperatorSame {
+			u.addSame(r)
+		}
+	}
+	u.priority, u.size, u.total = max(u.priority, d.Profile.Priority), max(u.size, d.size), saturate(int64(u.total)+int64(d.Count))
+	u.demands = append(u.demands, d)
+}
+
+func (u *unit) addSame(r capacity.Requirement) {
+	switch i := slices.IndexFunc(u.same, func(s capacity.Requirement) bool { return s.Key == r.Key }); {
+	case r.Key == hostnameKey:
+		u.sameHost = true
+	case i < 0:
+		u.same = append(u.same, r)
+	case len(u.same[i].Values) == 0:
+		u.same[i].Values = r.Values
+	case len(r.Values) > 0:
+		u.same[i].Values = slices.DeleteFunc(slices.Clone(u.same[i].Values), func(v string) bool { return !slices.Contains(r.Values, v) })
+		if len(u.same[i].Values) == 0 {
+			u.same[i].Values = []string{""} // no node has it: two needs of the group contradict each other
+		}
+	}
+}
+
+func (u *unit) gang() bool { return u.minCount > 0 || len(u.same) > 0 || u.sameHost }
+
+func (u *unit) isHeadroom() bool { return u.demands[0].Headroom > 0 }
+
+// required is how many members need a place before any of them gets one. Members that run elsewhere are not part of the
+// demand, so a gang can be smaller than its minimum here.
+func (u *unit) required() int32 { return min(u.minCount, u.total) }

@@ -1,0 +1,170 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+)
+
+// node is what does not change about a host.
+type node struct {
+	machine *Machine // nil for a node that this plan adds
+	pool    *pool    // nil for a machine whose pool is not offered any more
+	zone    int      // in problem.zones
+	shape   *shape
+	cost    float64
+}
+
+func (n *node) added() bool { return n.machine == nil }
+
+// claimed reports whether another cluster has to give up the node first.
+func (n *node) claimed() bool { return n.added() && n.pool.occupied != nil }
+
+func (n *node) at() poolName {
+	if n.added() {
+		return n.pool.poolName
+	}
+	return poolName{n.machine.Offering, n.machine.Domain}
+}
+
+func (n *node) state() MachineState {
+	if n.added() {
+		return MachineInFlight
+	}
+	return n.machine.State
+}
+
+func (n *node) active() bool { return n.state() == MachineActive }
+
+func (n *node) settled() bool { return n.active() && n.machine.Settled }
+
+// host is a machine, or a node that this plan adds, with the pods that are planned there.
+type host struct {
+	node
+	free  vector
+	loads []load
+	pods  int64
+	// full and keeps: see Allotment
+	full  []*demand
+	keeps int32
+	// chosen: the offering was selected for many nodes together, and is not replaced.
+	chosen bool
+	// shrunk: pods were removed from this machine, so earlier "full" marks are no longer valid.
+	shrunk bool
+	// leaving: the machine will be reclaimed, and its pods have places elsewhere.
+	leaving bool
+	// fixed: a pod here cannot move.
+	fixed bool
+	// noHeadroom: headroom is not placed here, as pods need the machine's part of a limit.
+	noHeadroom bool
+}
+
+// newHost returns a node of the pool that is not part of the plan yet.
+func newHost(pl *pool) *host {
+	return &host{node: node{pool: pl, zone: pl.zone, shape: pl.shape, cost: pl.cost}, free: slices.Clone(pl.shape.room)}
+}
+
+// load is a number of pods of one demand.
+type load struct {
+	demand *demand
+	pods   int32
+}
+
+// byDemand sorts loads in the order in which their demands are served.
+func byDemand(a, b load) int { return cmp.Compare(a.demand.index, b.demand.index) }
+
+// hostLoad is a load on a host.
+type hostLoad struct {
+	host *host
+	load
+}
+
+// put adds n pods of d; a negative n removes them. Only placement may call it for a host that is part of the plan.
+func (h *host) put(d *demand, n int32) {
+	take(h.free, d, n)
+	h.pods += int64(n)
+	if i := slices.IndexFunc(h.loads, func(l load) bool { return l.demand == d }); i < 0 {
+		h.loads = append(h.loads, load{d, n})
+	} else if h.loads[i].pods += n; h.loads[i].pods == 0 {
+		h.loads = slices.Delete(h.loads, i, i+1)
+	}
+}
+
+// reclaiming reports whether the machine is or will be reclaimed. It gets pods only if that saves a launch.
+func (h *host) reclaiming() bool { return h.leaving || h.state() == MachineReclaiming }
+
+func (h *host) podsOf(d *demand) int32 {
+	for _, l := range h.loads {
+		if l.demand == d {
+			return l.pods
+		}
+	}
+	return 0
+}
+
+func (h *host) membersOf(u *unit) (n int64) {
+	for _, l := range h.loads {
+		if l.demand.unit == u {
+			n += int64(l.pods)
+		}
+	}
+	return n
+}
+
+// has reports whether the host has pods of a demand for which is returns true.
+func (h *host) has(is func(*demand) bool) bool {
+	return slices.ContainsFunc(h.loads, func(l load) bool { return is(l.demand) })
+}
+
+// used returns the used part of the host, from 0 to 1, of the resource that is used most.
+func (h *host) used() (part float64) {
+	for i, room := range h.shape.room {
+		if room > 0 && room < unlimited/2 {
+			part = max(part, 1-float64(h.free[i])/float64(room))
+		}
+	}
+	return part
+}
+
+// allotment returns what the caller stores with the machine.
+func (h *host) allotment() Allotment {
+	a := Allotment{Keeps: h.keeps, Leaving: h.leaving && h.active()}
+	if len(h.loads) > 0 {
+		a.Pods = make(map[string]int32, len(h.loads))
+	}
+	for _, l := range h.loads {
+		a.Pods[l.demand.ID] = l.pods
+	}
+	for _, d := range h.full {
+		a.Full = append(a.Full, d.ID)
+	}
+	slices.Sort(a.Full)
+	return a
+}
+
+// ranked is a host with a figure to sort by.
+type ranked struct {
+	*host
+	rank float64
+}
+
+// rank returns the hosts for which keep returns true, each with its figure, in the order of compare.
+func rank(hosts []*host, keep func(*host) bool, figure func(*host) float64, compare func(a, b ranked) int) (list []ranked) {
+	for _, h := range hosts {
+		if keep(h) {
+			list = append(list, ranked{h, figure(h)})
+		}
+	}
+	slices.SortStableFunc(list, compare)
+	return list
+}
+
+// fullestFirst returns hosts in the order in which they get pods: Ready machines, then those on their way, then added
+// nodes; the fullest first, so that empty hosts stay empty.
+func fullestFirst(hosts []*host, keep func(*host) bool) []ranked {
+	return rank(hosts, keep, (*host).used, func(a, b ranked) int {
+		return cmp.Or(trueFirst(b.added(), a.added()), trueFirst(b.state() == MachineInFlight, a.state() == MachineInFlight),
+			cmp.Compare(b.rank, a.rank), cmp.Compare(a.shape.key, b.shape.key))
+	})
+}
+
+func everyHost(*host) bool { return true }

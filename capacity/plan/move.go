@@ -1,0 +1,153 @@
+package plan
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// minExchange is the least part of a machine's cost that has to be saved if new machines replace it.
+const minExchange = 0.1
+
+// mover moves all pods off hosts.
+type mover struct {
+	*placer
+	// to are the hosts at the beginning, in the order in which they get pods.
+	to []ranked
+}
+
+func newMover(p *placer) *mover { return &mover{p, fullestFirst(p.hosts, everyHost)} }
+
+// vacate moves all pods off a host and marks it as leaving. It does nothing if the pods do not fit on others in the same
+// domains, or if that saves too little. If launch is set, it also adds nodes for them.
+func (m *mover) vacate(from *host, launch bool) {
+	m.try(func() bool {
+		if !m.spend(len(from.loads)) {
+			return false
+		}
+		before, saved := len(m.hosts), m.priceFor(from.cost, from.shape, from.loads...)
+		loads := slices.SortedFunc(slices.Values(from.loads), byDemand)
+		for _, l := range loads {
+			m.place(from, l.demand, -l.pods)
+		}
+		m.set(&from.leaving)
+		for _, l := range loads {
+			if l.demand.hostSpread != nil || l.demand.unit.sameHost {
+				return false
+			}
+			w := l.demand.domainsOf(from)
+			rest, cost := m.moveToFreeRoom(l, w)
+			if saved -= cost; rest > 0 && (!launch || m.effort <= 0 || m.launch(l.demand, rest, w) < rest) {
+				return false
+			}
+		}
+		for _, h := range m.hosts[before:] {
+			saved -= h.cost
+		}
+		return saved >= minExchange*from.cost
+	})
+}
+
+// moveToFreeRoom places the load on hosts within w. It returns how many pods have no room, and the cost of the hosts that
+// had no pods, as these would otherwise be reclaimed.
+func (m *mover) moveToFreeRoom(l load, w where) (rest int32, cost float64) {
+	rest = l.pods
+	for i := 0; i < len(m.hosts) && rest > 0 && m.spend(1); i++ {
+		h := m.hosts[i]
+		if i < len(m.to) {
+			h = m.to[i].host // the remaining hosts were added later
+		}
+		n := min(rest, m.room(h, l.demand))
+		if n == 0 || h.reclaiming() || !w.allows(h.shape) {
+			continue
+		}
+		if h.pods == 0 {
+			cost += h.cost
+		}
+		m.place(h, l.demand, n)
+		rest -= n
+	}
+	return rest, cost
+}
+
+// exchange moves all pods of a host to one cheaper new node, if there is one, and marks it as leaving. This does not change
+// how evenly pods are spread over nodes.
+func (m *mover) exchange(from *host) {
+	if pl := cheaperPool(m.placement, from, (1-minExchange)*from.cost); pl != nil {
+		m.placeLoads(m.add(pl), m.empty(from))
+		m.set(&from.leaving)
+	}
+}
+
+// movableShare is how full a new node may be for emptyAddedHosts to try it. The pods of fuller nodes rarely fit on others.
+const movableShare = 0.5
+
+// emptyAddedHosts moves the pods of little used new nodes to other hosts. Free room only becomes less, so each node is tried once.
+func emptyAddedHosts(p *placer) {
+	movable := func(h *host) bool { return !h.chosen && h.pods > 0 && h.used() <= movableShare }
+	sources := rank(p.addedHosts(), movable, (*host).used, func(a, b ranked) int {
+		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(b.cost, a.cost), cmp.Compare(a.shape.key, b.shape.key))
+	})
+	m := newMover(p)
+	for _, h := range sources {
+		if movable(h.host) {
+			m.vacate(h.host, false)
+		}
+	}
+}
+
+// downsizeAddedHosts replaces each new node by a cheaper one for the same pods, if there is one. It reports whether there was any.
+func downsizeAddedHosts(p *placement) (changed bool) {
+	for i, h := range p.hosts {
+		if !h.added() || h.chosen {
+			continue
+		}
+		var pl *pool
+		p.suppose(func() {
+			p.buy(-1, h)
+			pl = cheaperPool(p, h, h.cost)
+		})
+		if pl != nil {
+			p.substitute(i, pl)
+			changed = true
+		}
+	}
+	return changed
+}
+
+// cheaperPool returns the pool with the cheapest nodes that can run the pods of h in the same domains; nil if none costs
+// less than h and at most limit.
+func cheaperPool(p *placement, h *host, limit float64) (best *pool) {
+	least, priority := p.priceFor(h.cost, h.shape, h.loads...), int32(math.MinInt32)
+	for _, l := range h.loads {
+		priority = max(priority, l.demand.Profile.Priority)
+	}
+	for _, pl := range p.pools {
+		if pl.cost > limit || p.launchable(pl) == 0 || !pl.open(priority) {
+			continue
+		}
+		if c := p.priceFor(pl.cost, pl.shape, h.loads...); c < least && carries(p, pl.shape, h) {
+			best, least = pl, c
+		}
+	}
+	return best
+}
+
+// carries reports whether a new node of the shape has room for the pods of h, and is in the same domains for them.
+func carries(p *placement, sh *shape, h *host) bool {
+	free := slices.Clone(sh.room)
+	differs := func(key string) bool { return sh.labels[key] != h.shape.labels[key] }
+	for _, l := range h.loads {
+		d := l.demand
+		if p.perNode(sh, d, free) < l.pods || sh.together(d.unit) != h.shape.together(d.unit) || slices.ContainsFunc(d.spreadKeys, differs) {
+			return false
+		}
+		for _, a := range d.domainAnti {
+			if differs(a.TopologyKey) {
+				return false
+			}
+		}
+		take(free, d, l.pods)
+	}
+	return true
+}

@@ -1,0 +1,112 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/drover-sh/drover/capacity"
+)
+
+// pool is an offering in one of its domains, from which nodes can be launched.
+type pool struct {
+	poolName
+	index    int // in problem.pools
+	offering *capacity.Offering
+	labels   []map[string]string // later ones override earlier ones
+	zone     int                 // in problem.zones
+	capacity vector
+	shape    *shape
+	cost     float64
+	// available is the stock before the plan.
+	available int32
+	// uses is how much of each of the cluster's limits a node uses.
+	uses []float64
+	// occupied is set if the nodes belong to other clusters, which have to give them up first.
+	occupied *Occupied
+}
+
+type poolName struct{ offeringName, domain string }
+
+func (a poolName) compare(b poolName) int {
+	return cmp.Or(cmp.Compare(a.offeringName, b.offeringName), cmp.Compare(a.domain, b.domain))
+}
+
+// newHostname is the host name label of nodes that do not exist yet. No existing node has this name.
+var newHostname = map[string]string{hostnameKey: "~new"}
+
+// occupiedFactor makes nodes of other clusters cost more than any free ones. The cost also grows with the priority of their pods.
+const occupiedFactor = 1000
+
+// addPools adds the pools without their shapes, and returns the most that any node has of each resource.
+func (p *problem) addPools(offerings []capacity.Offering) (largest vector) {
+	largest, p.offered = make(vector, len(p.space.names)), map[poolName]*pool{}
+	dearest := 0.0
+	for i := range offerings {
+		o := &offerings[i]
+		allocatable, differs := p.in.Allocatable[o.Name]
+		if !differs {
+			allocatable = o.Allocatable
+		}
+		capacity, cost := p.space.capacity(allocatable), price(o.Cost)+p.nodePrice
+		dearest = max(dearest, cost)
+		for j, v := range capacity {
+			largest[j] = max(largest[j], v)
+		}
+		for _, d := range o.Domains {
+			pl := &pool{poolName: poolName{o.Name, d.Name}, offering: o, capacity: capacity, cost: cost}
+			pl.labels = []map[string]string{newHostname, o.Labels, d.Labels}
+			pl.zone = p.zoneOf(pl.labels...)
+			if !slices.Contains(p.in.Closed[o.Name], d.Name) {
+				pl.available = max(0, d.Available)
+			}
+			for j := range p.in.Limits {
+				pl.uses = append(pl.uses, p.in.Limits[j].usedBy(pl))
+			}
+			p.pools, p.offered[pl.poolName] = append(p.pools, pl), pl
+		}
+	}
+	p.addOccupied(dearest)
+	slices.SortStableFunc(p.pools, func(a, b *pool) int { return a.compare(b.poolName) })
+	for i, pl := range p.pools {
+		pl.index = i
+	}
+	return largest
+}
+
+// addOccupied adds a pool for each entry of Cluster.Occupied. dearest is the highest cost of a free node.
+func (p *problem) addOccupied(dearest float64) {
+	var priorities []int32
+	for _, o := range p.in.Occupied {
+		priorities = append(priorities, o.Priority)
+	}
+	slices.Sort(priorities)
+	priorities = slices.Compact(priorities)
+	for _, o := range p.in.Occupied {
+		if free := p.offered[poolName{o.Offering, o.Domain}]; free != nil && !slices.Contains(p.in.Closed[o.Offering], o.Domain) {
+			pl := *free
+			pl.occupied, pl.available = &o, o.Machines
+			pl.cost += dearest * occupiedFactor * float64(1+slices.Index(priorities, o.Priority))
+			p.pools = append(p.pools, &pl)
+		}
+	}
+}
+
+// open reports whether pods of a priority may get nodes of the pool.
+func (pl *pool) open(priority int32) bool {
+	return pl.occupied == nil || pl.occupied.Priority < priority
+}
+
+// usedBy returns how much of the limit a node of the pool uses.
+func (l *Limit) usedBy(pl *pool) float64 {
+	switch {
+	case l.Offering != "" && l.Offering != pl.offering.Name:
+		return 0
+	case len(l.Requirements) > 0 && !capacity.MatchesAll(l.Requirements, mergeLabels(pl.labels)):
+		return 0
+	case l.Unit == UnitResource:
+		return float64(pl.offering.Allocatable[l.Resource])
+	case l.Unit == UnitCost:
+		return price(pl.offering.Cost)
+	}
+	return 1
+}

@@ -1,0 +1,146 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/capacity"
+)
+
+// problem is the input of one plan, prepared for planning. Planning does not change it.
+type problem struct {
+	in    *Cluster
+	space *resourceSpace
+	// nodePrice is added to the cost of each node.
+	nodePrice float64
+	pools     []*pool // sorted by name
+	// offered has the pools by name, without those of occupied machines.
+	offered  map[poolName]*pool
+	machines []node    // the Active ones first, then those on their way, each sorted by ID
+	demands  []*demand // in the order in which they are served
+	units    []*unit
+	byID     map[string]*demand
+	// zones are numbered, so that counting nodes by zone is fast.
+	zones []string
+}
+
+func newProblem(offerings []capacity.Offering, in *Cluster) *problem {
+	p := &problem{in: in, space: newResourceSpace(offerings, in), nodePrice: nodePrice(offerings, in), byID: make(map[string]*demand, len(in.Needs))}
+	largest := p.addPools(offerings)
+	for i := range in.Needs {
+		if n := &in.Needs[i]; p.byID[n.ID] == nil {
+			p.byID[n.ID] = newDemand(n, p.space, largest)
+		}
+	}
+	p.units = newUnits(p.byID)
+	for _, u := range p.units {
+		for _, d := range u.demands {
+			d.index = len(p.demands)
+			p.demands = append(p.demands, d)
+		}
+	}
+	shapes := newShapes(p.space, p.demands, in.Daemons)
+	for _, pl := range p.pools {
+		pl.shape = shapes.of(pl.offering.Taints, pl.capacity, pl.labels...)
+	}
+	// Otherwise a user who may create DaemonSets could keep all others from getting nodes.
+	if slices.ContainsFunc(p.demands, p.excludedByExpected) {
+		shapes.ignoreExpected()
+	}
+	for _, d := range p.demands {
+		d.price = p.lowestPrice(d)
+	}
+	p.addMachines(shapes)
+	return p
+}
+
+// nodePrice returns the cost of a node besides its offering's price; by default the lowest price of one core. It covers the
+// kubelet, DaemonSets, addresses, image pulls, and the load on the scheduler and the API server.
+func nodePrice(offerings []capacity.Offering, in *Cluster) (core float64) {
+	if in.NodeCost != nil {
+		return price(*in.NodeCost)
+	}
+	for i := range offerings {
+		if cores := float64(offerings[i].Allocatable[corev1.ResourceCPU]) / 1000; cores >= 1 {
+			if c := price(offerings[i].Cost) / cores; core == 0 || c < core {
+				core = c
+			}
+		}
+	}
+	return core
+}
+
+// zoneOf returns the number of the zone of nodes with these labels. Nodes without a zone share one number.
+func (p *problem) zoneOf(labels ...map[string]string) int {
+	zone, _ := lookUp(labels, corev1.LabelTopologyZone)
+	if !slices.Contains(p.zones, zone) {
+		p.zones = append(p.zones, zone)
+	}
+	return slices.Index(p.zones, zone)
+}
+
+func (p *problem) addMachines(shapes *shapes) {
+	p.machines = make([]node, len(p.in.Machines))
+	for i := range p.machines {
+		p.machines[i].machine = &p.in.Machines[i]
+	}
+	states := []MachineState{MachineActive, MachineInFlight, MachineReclaiming}
+	slices.SortStableFunc(p.machines, func(a, b node) int {
+		return cmp.Or(cmp.Compare(slices.Index(states, a.state()), slices.Index(states, b.state())), cmp.Compare(a.machine.ID, b.machine.ID))
+	})
+	var labels []map[string]string
+	name := map[string]string{}
+	for i := range p.machines {
+		n := &p.machines[i]
+		m, capacity := n.machine, vector(nil)
+		n.pool, n.zone, n.cost, labels = p.offered[n.at()], p.zoneOf(m.Labels), price(m.Cost), labels[:0]
+		if n.pool != nil {
+			n.cost, capacity, labels = max(n.cost, n.pool.cost), n.pool.capacity, append(labels, n.pool.labels...)
+		}
+		if labels = append(labels, m.Labels); m.Labels[hostnameKey] == "" {
+			name[hostnameKey] = m.ID
+			labels = append(labels, name)
+		}
+		if len(m.Allocatable) > 0 || n.pool == nil {
+			capacity = p.space.capacity(m.Allocatable)
+		}
+		n.shape = shapes.of(m.Taints, capacity, labels...)
+	}
+}
+
+// excludedByExpected reports whether pods of d fit on no offering only because of Expected DaemonSets.
+func (p *problem) excludedByExpected(d *demand) (excluded bool) {
+	for _, pl := range p.pools {
+		if sh := pl.shape; sh.acceptsPods(d) {
+			if fitCount(sh.room, d) > 0 {
+				return false
+			}
+			excluded = excluded || fitCount(sh.certain, d) > 0
+		}
+	}
+	return excluded
+}
+
+// lowestPrice returns the least cost of a pod: that of a node divided by the pods that fit on it.
+func (p *problem) lowestPrice(d *demand) (price float64) {
+	for _, pl := range p.pools {
+		if taken, _ := pl.shape.portUsers(d); taken || !pl.shape.acceptsPods(d) {
+			continue
+		}
+		if n := d.perNode(pl.shape.room); n > 0 && (price == 0 || pl.cost/float64(n) < price) {
+			price = pl.cost / float64(n)
+		}
+	}
+	return price
+}
+
+// priceFor returns the cost for comparing a node with others for the same pods. If some of the pods prefer the node, the cost is reduced by
+// what the preference may cost and a little more, so that the preference decides between nodes of equal cost.
+func (p *problem) priceFor(cost float64, sh *shape, loads ...load) float64 {
+	if slices.ContainsFunc(loads, func(l load) bool { return sh.match(l.demand) == preferred }) {
+		return (p.nodePrice + (cost-p.nodePrice)/(1+p.in.PreferenceShare)) * (1 - 1e-6)
+	}
+	return cost
+}

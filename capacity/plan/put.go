@@ -1,0 +1,116 @@
+package plan
+
+import "slices"
+
+// placer places pods of one demand at a time.
+type placer struct {
+	*placement
+	// reasons say why pods got no place, by demand.index. They remain if the attempt is undone.
+	reasons []reason
+	// options and rests are buffers of choose.
+	options []option
+	rests   []rest
+}
+
+// reason is why a need is short, and the offering that almost fits. Each is empty if it is not known.
+type reason struct{ why, nearest string }
+
+func newPlacer(p *placement) *placer {
+	return &placer{placement: p, reasons: make([]reason, len(p.demands))}
+}
+
+// budget bounds the time of one plan.
+type budget struct {
+	effort int // how many more needs and hosts may be examined in search of a cheaper plan
+	visits int // how many more hosts and offerings may be examined to place needs
+}
+
+// maxEffort bounds the search for lower costs. Without further search a plan may use more nodes than necessary.
+const maxEffort = 100_000_000
+
+// maxVisits bounds how often the plan of one cluster may examine a host or an offering to place a need. 10,000 shapes of
+// pods on 10,000 machines take far less. Needs that remain then get no place; they have the lowest priority.
+const maxVisits = 1_000_000_000
+
+const tooManyKinds = "the cluster has too many kinds of pods and machines for one plan; those of higher priority were served first"
+
+// spend subtracts n from the effort. It returns false if nothing was left.
+func (b *budget) spend(n int) bool {
+	if b.effort <= 0 {
+		return false
+	}
+	b.effort -= n
+	return true
+}
+
+// label is a node label.
+type label struct{ key, value string }
+
+// where restricts placement to nodes with all the labels, or to one host.
+type where struct {
+	labels []label
+	host   *host
+}
+
+func (w where) with(key, value string) where {
+	return where{labels: append(slices.Clip(w.labels), label{key, value}), host: w.host}
+}
+
+func (w where) allows(sh *shape) bool {
+	return !slices.ContainsFunc(w.labels, func(l label) bool { return sh.labels[l.key] != l.value })
+}
+
+// among returns those of the hosts that w may allow.
+func (w where) among(hosts []*host) []*host {
+	if w.host != nil {
+		return []*host{w.host}
+	}
+	return hosts
+}
+
+func (w where) text() string { return join(w.labels, "/", func(l label) string { return l.value }) }
+
+// put places up to want pods of d within w, and returns how many it has placed. It uses free room first, then machines that
+// are being reclaimed, then new nodes.
+func (p *placer) put(d *demand, want int32, w where) int32 {
+	if want <= 0 {
+		return 0
+	}
+	if p.visits <= 0 {
+		p.reasons[d.index].why = tooManyKinds
+		return 0
+	}
+	if p.visits--; w.host == nil {
+		p.visits -= len(p.hosts) + len(p.pools)
+	}
+	for _, spread := range d.hard {
+		if !slices.ContainsFunc(w.labels, func(l label) bool { return l.key == spread.TopologyKey }) {
+			return p.putSpread(d, want, w, spread)
+		}
+	}
+	if d.hostSpread != nil {
+		return p.putEven(d, want, w)
+	}
+	n := p.fill(d, want, w, false)
+	n += p.fill(d, want-n, w, true)
+	if w.host == nil {
+		n += p.launch(d, want-n, w)
+	}
+	return n
+}
+
+// fill places pods of d on hosts with free room. If reclaiming is set, it uses machines that are being reclaimed instead.
+func (p *placer) fill(d *demand, want int32, w where, reclaiming bool) (placed int32) {
+	if want <= 0 {
+		return 0
+	}
+	open := func(h *host) bool { return h.reclaiming() == reclaiming && p.room(h, d) > 0 && w.allows(h.shape) }
+	for _, h := range fullestFirst(w.among(p.hosts), open) {
+		n := min(want-placed, p.room(h.host, d))
+		p.place(h.host, d, n)
+		if placed += n; placed == want {
+			break
+		}
+	}
+	return placed
+}

@@ -1,0 +1,81 @@
+package plan
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/drover-sh/drover/capacity"
+)
+
+// reclaimSurplus adds reclaims for machines without pods, and cancels those on their way. Offerings that the plan launches
+// are not reclaimed at the same time.
+func reclaimSurplus(p *placement, plan *Plan) {
+	launched := map[string]bool{}
+	chosen := map[poolName]bool{} // the plan has selected certain machines
+	waits := false                // machines that pods will move to are not Ready yet
+	for _, h := range p.hosts {
+		waits = waits || h.keeps > 0 && h.state() == MachineInFlight
+		if h.added() {
+			launched[h.pool.offeringName] = true
+		} else if h.leaving {
+			chosen[h.at()] = true
+		}
+	}
+	surplus, candidates, active := map[poolName][]string{}, map[poolName][]string{}, map[poolName]int{}
+	for _, h := range p.hosts[:len(p.machines)] {
+		m, at := h.machine, h.at()
+		if launched[m.Offering] && !h.leaving || m.State == MachineReclaiming {
+			continue
+		}
+		free := h.pods == 0
+		if free && h.keeps != 0 && h.active() {
+			free, plan.NeedsStanding = !keepsMovedPods(p.problem, h), true
+		}
+		if m.State == MachineInFlight {
+			if free && !p.in.Held {
+				plan.Cancel = append(plan.Cancel, m.ID)
+			}
+			continue
+		}
+		if active[at]++; !free && (chosen[at] || h.keeps > 0) || h.leaving && waits {
+			continue
+		}
+		if candidates[at] = append(candidates[at], m.ID); free {
+			surplus[at] = append(surplus[at], m.ID)
+		}
+	}
+	for _, at := range slices.SortedFunc(maps.Keys(surplus), poolName.compare) {
+		set := ReclaimSet{
+			Offering: at.offeringName, Domain: at.domain,
+			Candidates: candidates[at], Surplus: surplus[at], Count: int32(len(surplus[at])),
+			Reason: fmt.Sprintf("no pod needs %d of %d machines", len(surplus[at]), active[at]), Cause: capacity.RemovalSurplus,
+		}
+		if chosen[at] {
+			set.Cause = capacity.RemovalConsolidated
+		}
+		if !p.in.Held {
+			plan.Reclaims = append(plan.Reclaims, set)
+			continue
+		}
+		if set.Reason += "; held"; p.in.HeldReason != "" {
+			set.Reason += ": " + p.in.HeldReason
+		}
+		plan.Withheld = append(plan.Withheld, set)
+	}
+}
+
+// keepsMovedPods reports whether pods that a consolidation has moved to the machine still run there, although the plan has them elsewhere
+// now. They stay until the machine has lost enough of its pods. If it is unknown which pods run there, a later plan decides.
+func keepsMovedPods(p *problem, h *host) bool {
+	pods, known := p.in.Standing[h.machine.ID]
+	worth := 0.0
+	for _, id := range sorted(pods) {
+		d := p.byID[id]
+		if d == nil {
+			return true // the pod must not move
+		}
+		worth += float64(pods[id]) * d.price
+	}
+	return !known || len(pods) > 0 && !h.lostEnough(h.usedBy(worth))
+}

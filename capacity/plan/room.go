@@ -1,0 +1,144 @@
+package plan
+
+import (
+	"math"
+	"slices"
+)
+
+// The methods in this file read a placement, and change nothing.
+
+func (p *placement) missing(d *demand) int32 { return d.Count - p.of(d).placed }
+
+func (p *placement) placed(u *unit) int32 {
+	n := int64(0)
+	for _, d := range u.demands {
+		n += int64(p.of(d).placed)
+	}
+	return saturate(n)
+}
+
+// runs reports whether a member certainly runs: not all are pending, and some have places on Active machines.
+func (p *placement) runs(u *unit) bool {
+	return slices.ContainsFunc(u.demands, func(d *demand) bool { return d.Count > d.Pending }) &&
+		slices.ContainsFunc(p.hosts, func(h *host) bool { return h.active() && h.membersOf(u) > 0 })
+}
+
+// mainHost returns the host with most members of the unit, or nil if none has a place.
+func (p *placement) mainHost(u *unit) (best *host) {
+	most := int64(0)
+	for _, h := range p.hosts {
+		if n := h.membersOf(u); n > most {
+			best, most = h, n
+		}
+	}
+	return best
+}
+
+// mainDomain returns the domain with most members of the unit, the first by name if they are equal, and how many it has.
+func (p *placement) mainDomain(u *unit) (best string, most int32) {
+	for value, n := range p.members[u] {
+		if n > most || n == most && value < best {
+			best, most = value, n
+		}
+	}
+	return best, most
+}
+
+// addedHosts returns the nodes that this plan adds.
+func (p *placement) addedHosts() []*host { return p.hosts[len(p.machines):] }
+
+// launchable returns how many more nodes of a pool the stock and the limits allow.
+func (p *placement) launchable(pl *pool) int32 {
+	n := p.stock[pl.index]
+	for j, part := range pl.uses {
+		if part > 0 {
+			n = min(n, int32(min(max(p.left[j]/part+tiny, 0), math.MaxInt32)))
+		}
+	}
+	return n
+}
+
+// room returns how many more pods of d the host may get.
+func (p *placement) room(h *host, d *demand) int32 {
+	n, t := p.capacity(h, d), p.of(d)
+	if n == 0 || slices.Contains(h.full, d) || t.refused && h.settled() || h.noHeadroom && d.Headroom > 0 {
+		return 0
+	}
+	if taken, _ := p.portTaken(h.shape, d); taken {
+		return 0
+	}
+	if b := t.pools[h.at()]; b != nil && (b.Pods > 0 || b.Closed || h.settled()) {
+		n = min(n, max(b.Pods-h.podsOf(d), 0))
+	}
+	return n
+}
+
+// capacity is like room, but for pods that run on the host already: it ignores "full" marks and the host ports of DaemonSets.
+func (p *placement) capacity(h *host, d *demand) int32 {
+	n := fitCount(h.free, d)
+	if n == 0 || !h.shape.acceptsPods(d) || p.domainTaken(h.shape, d) {
+		return 0
+	}
+	for _, set := range d.hostAnti {
+		if h.has(func(other *demand) bool { return slices.Contains(other.hostAnti, set) }) {
+			return 0
+		}
+		n = 1
+	}
+	for _, a := range d.domainAnti {
+		if _, applies := h.shape.labels[a.TopologyKey]; applies {
+			n = 1
+		}
+	}
+	return n
+}
+
+// domainTaken reports whether anti-affinity by another topology key than the host name excludes pods of d from the shape's
+// domain. A term does not apply to nodes without its label.
+func (p *placement) domainTaken(sh *shape, d *demand) bool {
+	for _, a := range d.domainAnti {
+		if value, ok := sh.labels[a.TopologyKey]; ok && p.anti[antiDomain{a.TopologyKey, a.Set, value}] > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// portTaken reports whether a DaemonSet uses a host port that pods of d need. An Expected DaemonSet may never run, so it
+// counts as taken only after a node has not helped. Before that it is suspected, unless pods of d run.
+func (p *placement) portTaken(sh *shape, d *demand) (taken, suspected bool) {
+	certain, expected := sh.portUsers(d)
+	return certain || expected && p.of(d).need != nil && p.of(d).need.HostPort, expected && d.Pending == d.Count
+}
+
+// perNode returns how many pods of d a new node of the shape may get, if it has this room.
+func (p *placement) perNode(sh *shape, d *demand, room vector) int32 {
+	if taken, _ := p.portTaken(sh, d); taken || !sh.acceptsPods(d) {
+		return 0
+	}
+	return d.perNode(room)
+}
+
+// probing reports whether a node for d would be launched only to test if it helps, and whether such a test is running. Gangs
+// are not tested like this, as one node is not enough for them.
+func (p *placement) probing(d *demand, pl *pool) (probe, running bool) {
+	_, suspected := p.portTaken(pl.shape, d)
+	b, single := p.of(d).pools[pl.poolName], p.of(d).need != nil || suspected
+	if d.unit.gang() || !single && (b == nil || b.Pods > 0) {
+		return false, false
+	}
+	return true, slices.ContainsFunc(p.hosts, func(h *host) bool { return !h.settled() && h.podsOf(d) > 0 && (single || h.at() == pl.poolName) })
+}
+
+// launchBlocked returns why no node is launched for d; empty if nodes may be launched.
+func (p *placement) launchBlocked(d *demand) string {
+	if p.noNewHeadroom && d.Headroom > 0 {
+		return "a limit is reached, and pods come first"
+	}
+	return p.of(d).whyClosed(d)
+}
+
+// interchangeable reports whether nothing ties pods of d to certain nodes of a domain, or limits their number on a node.
+func (p *placement) interchangeable(d *demand) bool {
+	return !d.unit.sameHost && d.hostSpread == nil && len(p.of(d).pools)+len(d.Profile.Preferences)+len(d.hostAnti)+len(d.domainAnti) == 0
+}

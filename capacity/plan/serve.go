@@ -1,0 +1,117 @@
+package plan
+
+import (
+	"fmt"
+
+	"github.com/drover-sh/drover/capacity"
+)
+
+// planner finds places for the pods that have none, unit by unit.
+type planner struct {
+	*placer
+	// lastHeadroom is where the last plan had headroom.
+	lastHeadroom []hostLoad
+	// repacked: repack was called for the added nodes.
+	repacked bool
+}
+
+func newPlanner(offerings []capacity.Offering, in *Cluster) *planner {
+	return &planner{placer: newPlacer(newPlacement(newProblem(offerings, in)))}
+}
+
+// attempts bounds how often needs that came short are tried again because stock became free.
+const attempts = 8
+
+// serve places all units, highest priority first, until no more pods can be placed.
+func (p *planner) serve() {
+	// A unit that came short is tried again only if the placement has changed since.
+	version, servedAt := 0, map[*unit]int{}
+	for attempt := range attempts {
+		before, yielded := version, attempt > 0 && !p.noNewHeadroom
+		for _, u := range p.units {
+			if at, served := servedAt[u]; p.placed(u) >= u.total || served && at == version {
+				continue
+			}
+			if u.isHeadroom() && !yielded {
+				p.withdrawHeadroom()
+				yielded = true
+			}
+			p.try(func() bool {
+				if p.serveUnit(u); len(p.tried()) > 0 {
+					version++
+				}
+				return true
+			})
+			servedAt[u] = version
+		}
+		if p.reduceCost() {
+			version++
+		}
+		if version == before {
+			return
+		}
+	}
+}
+
+func (p *planner) serveUnit(u *unit) {
+	for _, d := range u.demands {
+		p.reasons[d.index] = reason{}
+	}
+	switch p.visits -= len(p.hosts); {
+	case p.visits <= 0:
+		p.explain(u, tooManyKinds)
+	case u.sameHost:
+		p.placeOnOneHost(u)
+	case len(u.same) > 0:
+		p.placeTogether(u)
+	default:
+		if placed, ok := p.placeRequired(u, where{}, p.lastHeadroom); !ok {
+			p.giveUp(u)
+			p.explain(u, fmt.Sprintf("group needs %d members at once and there is room for %d", u.required(), p.in.round(placed)))
+		}
+	}
+}
+
+// placeRequired places the unit within w, unless fewer members than required have room. Its headroom first returns to the
+// given places. It returns how many members have room.
+func (p *planner) placeRequired(u *unit, w where, headroom []hostLoad) (placed int32, ok bool) {
+	ok = p.try(func() bool {
+		for _, d := range u.demands {
+			restoreHeadroom(p.placement, d, headroom)
+		}
+		placed = p.placeAll(u, w)
+		return placed >= u.required()
+	})
+	return placed, ok
+}
+
+// placeAll places as many of the unit's pods as there is room for within w, and returns how many have a place then.
+func (p *planner) placeAll(u *unit, w where) int32 {
+	for _, d := range u.demands {
+		p.put(d, p.missing(d), w)
+	}
+	return p.placed(u)
+}
+
+// explain sets the reason of the unit's needs that are short, followed by their own reason if they have one.
+func (p *planner) explain(u *unit, why string) {
+	for _, d := range u.demands {
+		if r := &p.reasons[d.index]; p.missing(d) > 0 && r.why != "" {
+			r.why = why + "; " + r.why
+		} else if p.missing(d) > 0 {
+			r.why = why
+		}
+	}
+}
+
+// reduceCost drops added nodes without pods, moves pods that fit on other nodes, and replaces nodes by cheaper ones. It
+// reports whether this has freed any stock.
+func (p *planner) reduceCost() (freed bool) {
+	if len(p.addedHosts()) == 0 {
+		return false
+	}
+	freed, p.repacked = !p.repacked && repack(p.placement, 0), true
+	emptyAddedHosts(p.placer)
+	freed = p.dropEmpty() || freed
+	return downsizeAddedHosts(p.placement) || freed
+}
