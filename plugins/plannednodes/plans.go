@@ -1,6 +1,7 @@
 package plannednodes
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"sync"
@@ -646,6 +647,12 @@ func (c *plans) release(now time.Time) []*corev1.Pod {
 		}
 		probe := roomChanged || n.foundRoom
 		n.foundRoom = false
+		if open > 0 || probe {
+			// The oldest pods get the places. With the order of the maps, a simulation could not be repeated.
+			slices.SortFunc(pods, func(a, b *pod) int {
+				return cmp.Or(a.pod.CreationTimestamp.Compare(b.pod.CreationTimestamp.Time), cmp.Compare(a.pod.UID, b.pod.UID))
+			})
+		}
 		for _, p := range pods {
 			switch {
 			case !p.released.IsZero():
