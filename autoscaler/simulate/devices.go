@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	fwk "k8s.io/kube-scheduler/framework"
+	"k8s.io/utils/ptr"
 
 	"github.com/drover-sh/drover/demand"
 )
@@ -35,8 +36,8 @@ func (t claimTracker) SignalClaimPendingAllocation(_ types.UID, claim *resourcev
 
 // publishDevices moves the node's amount of a DeviceClass's resource to a ResourceSlice, like its driver. The driver's name
 // is that of the class.
-func (c *cluster) publishDevices(n *node) {
-	for _, class := range list[*resourcev1.DeviceClass](c.objects) {
+func publishDevices(o *objects, n *node) {
+	for _, class := range list[*resourcev1.DeviceClass](o) {
 		name := demand.ResourceOf(class)
 		amount, ok := n.Status.Allocatable[name]
 		if !ok {
@@ -51,73 +52,67 @@ func (c *cluster) publishDevices(n *node) {
 			slice.Spec.Devices = append(slice.Spec.Devices, resourcev1.Device{Name: fmt.Sprintf("device-%d", i)})
 		}
 		n.devices = append(n.devices, slice)
-		c.objects.set(slice)
+		o.set(slice)
 	}
 }
 
-// withDevices returns the node with its devices as resources, like Drover's manager sees it.
-func (c *cluster) withDevices(n *node) *corev1.Node {
-	return demand.NodeWithDevices(n.Node, n.devices, list[*resourcev1.DeviceClass](c.objects))
-}
-
-// makeClaims creates the pod's ResourceClaims from their templates.
-func (c *cluster) makeClaims(pod *corev1.Pod) {
-	for _, ref := range pod.Spec.ResourceClaims {
-		for _, template := range list[*resourcev1.ResourceClaimTemplate](c.objects) {
-			if ref.ResourceClaimTemplateName == nil || template.Name != *ref.ResourceClaimTemplateName {
-				continue
-			}
+// makeDeviceClaims creates the pod's ResourceClaims from their templates.
+func makeDeviceClaims(o *objects, p *pod) {
+	for _, ref := range p.Spec.ResourceClaims {
+		if ref.ResourceClaimName != nil {
+			p.claims = append(p.claims, *ref.ResourceClaimName)
+		}
+		if template, ok := get[*resourcev1.ResourceClaimTemplate](o, p.Namespace, ptr.Deref(ref.ResourceClaimTemplateName, "")); ok {
 			claim := &resourcev1.ResourceClaim{ObjectMeta: *template.Spec.ObjectMeta.DeepCopy(), Spec: *template.Spec.Spec.DeepCopy()}
-			claim.Namespace, claim.Name = pod.Namespace, pod.Name+"-"+ref.Name
+			claim.Namespace, claim.Name = p.Namespace, string(p.UID)+"-"+ref.Name
 			claim.UID = types.UID("resourceclaim/" + claim.Name)
-			claim.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(pod, corev1.SchemeGroupVersion.WithKind("Pod"))}
-			c.objects.set(claim)
-			pod.Status.ResourceClaimStatuses = append(pod.Status.ResourceClaimStatuses,
+			claim.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(p, podKind)}
+			o.set(claim)
+			p.claims = append(p.claims, claim.Name)
+			p.Status.ResourceClaimStatuses = append(p.Status.ResourceClaimStatuses,
 				corev1.PodResourceClaimStatus{Name: ref.Name, ResourceClaimName: &claim.Name})
 		}
 	}
 }
 
-// useClaims adds the pod to the users of its claims, and stores the devices that the scheduler has just allocated.
-func (c *cluster) useClaims(p *pod) {
-	for _, claim := range c.scheduler.allocated {
+// useDeviceClaims stores the claims that the scheduler has just allocated, and adds the pod to the users of its claims.
+func useDeviceClaims(o *objects, p *pod, allocated []*resourcev1.ResourceClaim) {
+	for _, claim := range allocated {
 		if metav1.IsControlledBy(claim, p) && claim.GenerateName != "" { // for an extended resource
 			claim.Name = claim.GenerateName + "1"
+			p.claims = append(p.claims, claim.Name)
 		}
-		c.objects.set(claim)
+		o.set(claim)
 	}
-	c.scheduler.allocated = nil
-	for _, claim := range list[*resourcev1.ResourceClaim](c.objects) {
-		if metav1.IsControlledBy(claim, p) || slices.ContainsFunc(p.Spec.ResourceClaims, func(ref corev1.PodResourceClaim) bool {
-			return ref.ResourceClaimName != nil && *ref.ResourceClaimName == claim.Name
-		}) {
+	for _, name := range p.claims {
+		if claim, ok := get[*resourcev1.ResourceClaim](o, p.Namespace, name); ok {
 			claim = claim.DeepCopy()
 			claim.Status.ReservedFor = append(claim.Status.ReservedFor,
 				resourcev1.ResourceClaimConsumerReference{Resource: "pods", Name: p.Name, UID: p.UID})
-			c.objects.set(claim)
+			o.set(claim)
 		}
 	}
 }
 
-// releaseClaims deletes the claims that were created for the pod, and removes the pod from the users of others.
-func (c *cluster) releaseClaims(p *pod) {
-	for _, claim := range list[*resourcev1.ResourceClaim](c.objects) {
-		if metav1.IsControlledBy(claim, p) {
-			c.objects.remove(claim)
-			continue
-		}
-		at := slices.IndexFunc(claim.Status.ReservedFor, func(r resourcev1.ResourceClaimConsumerReference) bool { return r.UID == p.UID })
-		if at < 0 {
-			continue
-		}
-		claim = claim.DeepCopy()
-		claim.Status.ReservedFor = slices.Delete(claim.Status.ReservedFor, at, at+1)
-		if len(claim.Status.ReservedFor) == 0 {
-			claim.Status.Allocation = nil
-		}
-		c.objects.set(claim)
-		for _, user := range claim.Status.ReservedFor {
-			c.change(c.pods[user.UID], func(*corev1.Pod) {}) // the devices may count for this pod now
+// releaseDeviceClaims deletes the claims that were created for the pod, and removes the pod from the users of others. It returns the
+// remaining users of these.
+func releaseDeviceClaims(o *objects, p *pod) (users []types.NamespacedName) {
+	for _, name := range p.claims {
+		switch claim, ok := get[*resourcev1.ResourceClaim](o, p.Namespace, name); {
+		case ok && metav1.IsControlledBy(claim, p):
+			o.remove(claim)
+		case ok && p.node != nil:
+			claim = claim.DeepCopy()
+			claim.Status.ReservedFor = slices.DeleteFunc(claim.Status.ReservedFor,
+				func(r resourcev1.ResourceClaimConsumerReference) bool { return r.UID == p.UID })
+			if len(claim.Status.ReservedFor) == 0 {
+				claim.Status.Allocation = nil
+			}
+			o.set(claim)
+			for _, user := range claim.Status.ReservedFor {
+				users = append(users, types.NamespacedName{Namespace: p.Namespace, Name: user.Name})
+			}
 		}
 	}
+	return users
 }

@@ -11,6 +11,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler"
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/internal/drain"
 )
@@ -168,13 +169,10 @@ func (c *cluster) drain() (news []autoscaler.Observation) {
 			c.reopen(n)
 			continue
 		}
-		held := func(p *pod) bool { return !c.budgetAllows(p) }
+		held := func(p *pod) bool { return c.evict(p, "", true) != nil }
 		if left := n.evictable(); !n.evicting.IsZero() && !slices.ContainsFunc(left, held) {
 			for _, p := range left {
-				if !held(p) {
-					c.removePod(p)
-					c.record(func(f *figures) { f.Evictions++; f.act(c.now()) })
-				}
+				_ = c.evict(p, c.causeOf(n), false) // the next attempt repeats it
 			}
 		}
 		if len(n.evictable()) == 0 {
@@ -193,4 +191,13 @@ func (n *node) evictable() []*pod {
 // draining reports whether a drain is in progress.
 func (c *cluster) draining() bool {
 	return slices.ContainsFunc(c.sortedNodes(), func(n *node) bool { return n.reclaim != "" && !n.drained })
+}
+
+func (c *cluster) causeOf(n *node) capacity.RemovalCause {
+	for _, r := range c.feed.GetReclaims() {
+		if r.GetId() == n.reclaim {
+			return capacity.RemovalCause(r.GetCause())
+		}
+	}
+	return capacity.RemovalSurplus
 }

@@ -15,7 +15,9 @@ import (
 	resourcev1 "k8s.io/api/resource/v1"
 	schedulingv1alpha2 "k8s.io/api/scheduling/v1alpha2"
 	storagev1 "k8s.io/api/storage/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/client-go/informers"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/kubernetes/scheme"
@@ -74,6 +76,10 @@ func decode(raw []byte) (client.Object, error) {
 		resourcev1defaults.SetObjectDefaults_ResourceClaim(o)
 	case *resourcev1.ResourceClaimTemplate:
 		resourcev1defaults.SetObjectDefaults_ResourceClaimTemplate(o)
+	case *policyv1.PodDisruptionBudget:
+		if err := validateBudget(field.NewPath("spec"), &o.Spec).ToAggregate(); err != nil {
+			return nil, err
+		}
 	}
 	object.SetUID(cmp.Or(object.GetUID(), types.UID(fmt.Sprintf("%T/%s", object, client.ObjectKeyFromObject(object)))))
 	return object, nil
@@ -96,9 +102,7 @@ func (o *objects) set(object client.Object) {
 	object.SetResourceVersion(strconv.Itoa(o.changes)) // the scheduler ignores older versions
 	i := o.kinds[reflect.TypeOf(object)]
 	before, exists, err := i.indexer.Get(object)
-	if err := cmp.Or(err, i.indexer.Update(object)); err != nil {
-		panic(err) // every object has a name
-	}
+	must(cmp.Or(err, i.indexer.Update(object)))
 	for _, h := range i.handlers {
 		if exists {
 			h.OnUpdate(before, object)
@@ -108,22 +112,51 @@ func (o *objects) set(object client.Object) {
 	}
 }
 
+// apply stores an object of the scenario. A claim that exists keeps its volume or its devices.
+func (o *objects) apply(object client.Object) {
+	switch claim := object.(type) {
+	case *corev1.PersistentVolumeClaim:
+		if before, ok := get[*corev1.PersistentVolumeClaim](o, claim.Namespace, claim.Name); ok && before.Spec.VolumeName != "" {
+			claim.Spec.VolumeName, claim.Status = before.Spec.VolumeName, before.Status
+			claim.Annotations = labels.Merge(before.Annotations, claim.Annotations)
+		}
+	case *resourcev1.ResourceClaim:
+		if before, ok := get[*resourcev1.ResourceClaim](o, claim.Namespace, claim.Name); ok {
+			claim.Status = before.Status
+		}
+	}
+	o.set(object)
+}
+
+// remove removes the object of that kind and name, if there is one.
 func (o *objects) remove(object client.Object) {
 	i := o.kinds[reflect.TypeOf(object)]
-	if err := i.indexer.Delete(object); err != nil {
-		panic(err)
+	last, exists, err := i.indexer.Get(object)
+	if must(err); !exists {
+		return
 	}
+	o.changes++
+	must(i.indexer.Delete(last))
 	for _, h := range i.handlers {
-		h.OnDelete(object)
+		h.OnDelete(last)
 	}
 }
 
-// list returns all objects of a kind, unsorted.
+func get[T client.Object](o *objects, namespace, name string) (T, bool) {
+	stored, _, _ := o.kinds[reflect.TypeFor[T]()].indexer.GetByKey(cache.NewObjectName(namespace, name).String())
+	object, exists := stored.(T)
+	return object, exists
+}
+
+// list returns all objects of a kind, sorted by name.
 func list[T client.Object](o *objects) []T {
 	var out []T
 	for _, object := range o.kinds[reflect.TypeFor[T]()].indexer.List() {
 		out = append(out, object.(T))
 	}
+	slices.SortFunc(out, func(a, b T) int {
+		return cmp.Or(cmp.Compare(a.GetName(), b.GetName()), cmp.Compare(a.GetNamespace(), b.GetNamespace()))
+	})
 	return out
 }
 

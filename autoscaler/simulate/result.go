@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"text/tabwriter"
-	"time"
 )
 
 // Result is the result of a simulation.
@@ -36,6 +35,18 @@ type Figures struct {
 	Reclaims  int     `json:"reclaims"`
 	Evictions int     `json:"evictions"`
 	CostTotal float64 `json:"costTotal"`
+	// BoundTotal is the lower bound of the price, integrated over time like CostTotal.
+	BoundTotal float64 `json:"boundTotal"`
+	// PodDays is the time for which pods were Ready, except those of DaemonSets.
+	PodDays float64 `json:"podDays"`
+	// EvictionsOfJobs counts the evictions of Job pods that Drover chose: not those for interruptions and preemption. LostWork is the
+	// price of the work that these pods had done.
+	EvictionsOfJobs int     `json:"evictionsOfJobs"`
+	LostWork        float64 `json:"lostWork"`
+	// OutageSeconds is the time for which Deployments and StatefulSets had no Ready pod, after Drover chose to evict the last one.
+	OutageSeconds float64 `json:"outageSeconds"`
+	// ShortLivedNodes counts the machines that ended less than ten minutes after their launch.
+	ShortLivedNodes int `json:"shortLivedNodes"`
 	// TimeToBound is the time from the creation of a pod until it had a node.
 	TimeToBound Percentiles `json:"timeToBound"`
 	// ActionsInLastHalf counts launches, reclaims and evictions in the second half of the time after the last event.
@@ -60,58 +71,16 @@ type Decision struct {
 	Why     string `json:"why"`
 }
 
-// figures are the Figures while the simulation runs.
-type figures struct {
-	Figures
-	bound []time.Duration
-	// quietFrom is the beginning of the second half of the time after the last event.
-	quietFrom time.Time
-}
-
-func newFigures(quietFrom time.Time) figures {
-	return figures{quietFrom: quietFrom, Figures: Figures{
-		PendingReasons: map[string]int{}, Zones: map[string]int{}, Offerings: map[string]int{},
-	}}
-}
-
-// recorder changes the figures of a cluster and those of all.
-type recorder func(func(*figures))
-
-// act counts a launch, reclaim or eviction.
-func (f *figures) act(now time.Time) {
-	if !now.Before(f.quietFrom) {
-		f.ActionsInLastHalf++
-	}
-}
-
-func (f *figures) result() Figures {
-	slices.Sort(f.bound)
-	at := func(share float64) string {
-		if len(f.bound) == 0 {
-			return ""
-		}
-		return fmt.Sprintf("%.0fs", f.bound[int(share*float64(len(f.bound)-1))].Seconds())
-	}
-	f.TimeToBound = Percentiles{at(0.5), at(0.99), at(1)}
-	return f.Figures
-}
-
 // Print writes the result as text.
 func (r *Result) Print(out io.Writer) {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "CLUSTER\tPENDING\tNODES\tEMPTY\tCOST/H\tBOUND/H\tPEAK\tLAUNCHES\tFAILED\tRECLAIMS\tEVICTIONS\tTOTAL COST\tP50 TO BOUND\tMAX\t")
-	row := func(name string, f Figures) {
-		fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%.2f\t%.2f\t%d\t%d\t%d\t%d\t%d\t%.2f\t%s\t%s\t\n", name, f.Pending, f.Nodes, f.EmptyNodes, f.CostPerHour,
-			f.BoundPerHour, f.PeakNodes, f.Launches, f.FailedLaunches, f.Reclaims, f.Evictions, f.CostTotal, f.TimeToBound.P50,
-			f.TimeToBound.Max)
-	}
-	for _, id := range slices.Sorted(maps.Keys(r.Clusters)) {
-		row(id, r.Clusters[id])
-	}
-	if len(r.Clusters) > 1 {
-		row("all", r.Figures)
-	}
-	_ = w.Flush()
+	r.table(out, "PENDING\tNODES\tEMPTY\tCOST/H\tBOUND/H\tPEAK\tLAUNCHES\tFAILED\tRECLAIMS\tEVICTIONS\tTOTAL COST\tP50 TO BOUND\tMAX", func(f Figures) string {
+		return fmt.Sprintf("%d\t%d\t%d\t%.2f\t%.2f\t%d\t%d\t%d\t%d\t%d\t%.2f\t%s\t%s", f.Pending, f.Nodes, f.EmptyNodes, f.CostPerHour,
+			f.BoundPerHour, f.PeakNodes, f.Launches, f.FailedLaunches, f.Reclaims, f.Evictions, f.CostTotal, f.TimeToBound.P50, f.TimeToBound.Max)
+	})
+	fmt.Fprintln(out)
+	r.table(out, "TOTAL BOUND\tPOD DAYS\tJOB EVICTIONS\tLOST WORK\tOUTAGE\tSHORT-LIVED NODES", func(f Figures) string {
+		return fmt.Sprintf("%.2f\t%.2f\t%d\t%.2f\t%.0fs\t%d", f.BoundTotal, f.PodDays, f.EvictionsOfJobs, f.LostWork, f.OutageSeconds, f.ShortLivedNodes)
+	})
 	for _, counts := range []struct {
 		title string
 		of    map[string]int
@@ -124,7 +93,7 @@ func (r *Result) Print(out io.Writer) {
 		}
 	}
 	fmt.Fprintln(out, "\nDecisions:")
-	w = tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	for i := 0; i < len(r.Timeline); {
 		// Equal decisions for several machines at the same time share a line.
 		d, n := r.Timeline[i], 1
@@ -137,6 +106,19 @@ func (r *Result) Print(out io.Writer) {
 		}
 		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\n", d.Time, d.Cluster, what, d.Why)
 		i += n
+	}
+	_ = w.Flush()
+}
+
+// table writes a row for each cluster, and one for all if there are several.
+func (r *Result) table(out io.Writer, titles string, row func(Figures) string) {
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprintf(w, "CLUSTER\t%s\n", titles)
+	for _, id := range slices.Sorted(maps.Keys(r.Clusters)) {
+		fmt.Fprintf(w, "%s\t%s\n", id, row(r.Clusters[id]))
+	}
+	if len(r.Clusters) > 1 {
+		fmt.Fprintf(w, "all\t%s\n", row(r.Figures))
 	}
 	_ = w.Flush()
 }

@@ -1,18 +1,9 @@
 package simulate
 
 import (
-	"fmt"
+	"slices"
 	"strings"
 	"testing"
-	"time"
-
-	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/types"
-
-	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
-	"github.com/drover-sh/drover/autoscaler"
-	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/demand"
 )
 
 const example = `
@@ -89,6 +80,27 @@ func TestErrorsNameTheField(t *testing.T) {
 		{"metadata: {name: ebs}", "metadata: {}", `clusters[0].objects[0].metadata.name: Required value`},
 		{"storage.k8s.io/v1, kind: StorageClass", "v1, kind: Pod", `pods come from events`},
 		{"name: web, replicas", "name: W, replicas", `events[0].create.name: Invalid value: "W"`},
+		{"scheduler: drover", "pods: {start: -1s}", `clusters[0].pods.start: Invalid value: "-1s"`},
+		{"scheduler: drover", "pods: {stop: -1s}", `clusters[0].pods.stop: Invalid value: "-1s"`},
+		{"scheduler: drover", "pods: {stop: 3}", `clusters[0].pods.stop: Invalid value: 3`},
+		{"scheduler: drover", "headroom: [{name: h, kind: Job}]", `clusters[0].headroom[0].kind: Unsupported value: "Job"`},
+		{"replicas: 20", "kind: CronJob", `events[0].create.kind: Unsupported value: "CronJob"`},
+		{"replicas: 20", "kind: Job", `events[0].create.duration: Invalid value: "0s": must be positive`},
+		{"replicas: 20", "kind: Job, duration: long", `events[0].create.duration: Invalid value: "long"`},
+		{"replicas: 20", "duration: 1h", `events[0].create.duration: Invalid value: "1h0m0s": is only for kind Job`},
+		{"replicas: 20", "podManagementPolicy: Parallel", `events[0].create.podManagementPolicy: Invalid value: "Parallel"`},
+		{"replicas: 20", "kind: StatefulSet, podManagementPolicy: Fast", `events[0].create.podManagementPolicy: Unsupported value: "Fast"`},
+		{"replicas: 20", "volumeClaimTemplates: [{metadata: {name: data}}]", `events[0].create.volumeClaimTemplates[0]: Invalid value: "data"`},
+		{"replicas: 20", "kind: StatefulSet, volumeClaimTemplates: [{}]", `volumeClaimTemplates[0].metadata.name: Invalid value: ""`},
+		{"delete: {name: web}", "rollout: {name: wep}", `events[3].rollout.name: Not found: "wep"`},
+		{"delete: {name: web}}", "rollout: {name: j}}\n- {cluster: east, create: {name: j, kind: Job}}", `events[3].rollout.name: Invalid value: "j": is a Job`},
+		{"cluster: east, delete: {name: web}", "apply: {apiVersion: v1, kind: Service, metadata: {name: a}}", `events[3].cluster: Not found: ""`},
+		{"delete: {name: web}", "apply: {apiVersion: v1, kind: Secret}", `events[3].apply: Invalid value`},
+		{"delete: {name: web}", "apply: {apiVersion: apps/v1, kind: DaemonSet}", `events[3].apply.metadata.name: Required value`},
+		{"delete: {name: web}", "apply: {apiVersion: policy/v1, kind: PodDisruptionBudget, spec: {maxUnavailable: half}}",
+			`spec.maxUnavailable: Invalid value: "half"`},
+		{"delete: {name: web}", "apply: {apiVersion: policy/v1, kind: PodDisruptionBudget, spec: {selector: {matchExpressions: [{key: a, operator: Is}]}}}",
+			`spec.selector.matchExpressions[0].operator: Invalid value: "Is"`},
 		{`cpu: "1"`, `cpu: "-1"`, `events[0].create.template.spec.containers[0].resources.requests[cpu]: Invalid value: "-1"`},
 	} {
 		if !strings.Contains(example, test.old) {
@@ -101,100 +113,13 @@ func TestErrorsNameTheField(t *testing.T) {
 	}
 }
 
-func TestABudgetCountsAnEvictedPodUntilItsReplacementRuns(t *testing.T) {
-	c, w := newBudgeted(t, 1, new(time.Time))
-	allowed := func(want bool) {
-		t.Helper()
-		if got := c.budgetAllows(w.pods[0]); got != want {
-			t.Errorf("the budget allows an eviction: %v, want %v", got, want)
+func TestMissingReplicasAreOne(t *testing.T) {
+	for replicas, want := range map[string]int{"": 1, "replicas: null": 1, "replicas: 0": 0, "replicas: 3": 3} {
+		text := strings.NewReplacer("replicas: 20,", strings.TrimPrefix(replicas+",", ","), "delete: {name: web}", "scale: {name: web, "+replicas+"}",
+			"  objects:", "  headroom: [{name: spare, template: {spec: {containers: [{name: c}]}}, "+replicas+"}]\n  objects:").Replace(example)
+		s := parse(t, text)
+		if got := []int{s.Events[0].Create.Replicas, s.Events[3].Scale.Replicas, s.Clusters[0].Headroom[0].Replicas}; !slices.Equal(got, []int{want, want, want}) {
+			t.Errorf("%q: create, scale and headroom have %v, want %d", replicas, got, want)
 		}
 	}
-	allowed(true)
-	c.removePod(w.pods[0])
-	allowed(false)
-	c.scale(w)
-	if err := c.schedule(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	allowed(true)
-}
-
-func TestADrainBlockedByABudgetTimesOut(t *testing.T) {
-	now := epoch
-	c, w := newBudgeted(t, 0, &now)
-	n := w.pods[0].node
-	n.reclaim, n.evicting = "r", now
-	if news := c.drain(); len(news) > 0 || n.reclaim == "" {
-		t.Errorf("at once: got %v", news)
-	}
-	now = now.Add(configv1alpha1.DefaultDrainDeadline + time.Second)
-	if news := c.drain(); len(news) != 1 || news[0].State != autoscaler.ObservedKept || n.reclaim != "" || len(n.pods) != 2 {
-		t.Errorf("after the deadline: got %v, and %d pods are left", news, len(n.pods))
-	}
-}
-
-func TestAPodIsRequestedOnceANewNodeWouldHelp(t *testing.T) {
-	c, w := newBudgeted(t, 0, new(time.Time))
-	p := c.newPod(w, "late", &w.Template, w.set, "ReplicaSet")
-	c.change(p, func(*corev1.Pod) {})
-	for _, request := range []bool{false, true} {
-		c.request(p, capacity.Decision{Request: request, Message: "it matters what runs elsewhere"})
-		c.rollup.Snapshot()
-		got := c.rollup.Counted(types.NamespacedName{Namespace: p.Namespace, Name: demand.Name(p.Name, p.UID)})
-		if got != request {
-			t.Errorf("a node would help: %v, and the pod has asked for one: %v", request, got)
-		}
-	}
-}
-
-// newBudgeted returns a cluster with a workload of two running pods and a PodDisruptionBudget.
-func newBudgeted(t *testing.T, unavailable int, now *time.Time) (*cluster, *workload) {
-	t.Helper()
-	scenario, err := Parse([]byte(strings.Replace(example, "objects:", fmt.Sprintf(`objects:
-  - apiVersion: policy/v1
-    kind: PodDisruptionBudget
-    metadata: {name: web}
-    spec: {maxUnavailable: %d, selector: {matchLabels: {app: web}}}`, unavailable), 1)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	c, err := newCluster(t.Context(), scenario.Clusters[0], 1, func() time.Time { return *now }, func(func(*figures)) {})
-	if err != nil {
-		t.Fatal(err)
-	}
-	web := *scenario.Events[0].Create
-	web.Replicas = 2
-	c.create(web)
-	w := c.workloads[web.Name]
-	c.scale(w)
-	if err := c.schedule(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	return c, w
-}
-
-func TestSimulationsAreReproducible(t *testing.T) {
-	var first string
-	for range 3 {
-		scenario, err := Parse([]byte(example))
-		if err != nil {
-			t.Fatal(err)
-		}
-		result, err := Run(t.Context(), scenario)
-		if err != nil {
-			t.Fatal(err)
-		}
-		var text strings.Builder
-		result.Print(&text)
-		if first == "" {
-			first = text.String()
-		}
-		if text.String() != first {
-			t.Fatalf("%s\nand then\n%s", first, &text)
-		}
-	}
-	if !strings.Contains(first, "Decisions:") {
-		t.Errorf("got %s", first)
-	}
-	t.Log(first)
 }

@@ -1,20 +1,23 @@
 package simulate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	resourcev1 "k8s.io/api/resource/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/tools/cache"
 	resourceslicetracker "k8s.io/dynamic-resource-allocation/resourceslice/tracker"
 	"k8s.io/klog/v2"
 	fwk "k8s.io/kube-scheduler/framework"
 	schedulerconfig "k8s.io/kubernetes/pkg/scheduler/apis/config"
 	"k8s.io/kubernetes/pkg/scheduler/apis/config/latest"
+	configscheme "k8s.io/kubernetes/pkg/scheduler/apis/config/scheme"
 	internalcache "k8s.io/kubernetes/pkg/scheduler/backend/cache"
 	"k8s.io/kubernetes/pkg/scheduler/framework"
 	"k8s.io/kubernetes/pkg/scheduler/framework/plugins"
@@ -24,19 +27,25 @@ import (
 	"k8s.io/kubernetes/pkg/scheduler/metrics"
 	"k8s.io/kubernetes/pkg/scheduler/util/assumecache"
 	"k8s.io/utils/clock"
+	"k8s.io/utils/ptr"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/manifests"
+	"github.com/drover-sh/drover/plugins/capacityrequest"
 	"github.com/drover-sh/drover/plugins/plannednodes"
+	"github.com/drover-sh/drover/plugins/untriedfirst"
 )
 
-// scheduler places pods with the default plugins of kube-scheduler, but without preemption.
+// scheduler places pods with the plugins of kube-scheduler, but without preemption.
 type scheduler struct {
 	framework framework.Framework
 	cache     internalcache.Cache
 	snapshot  *internalcache.Snapshot
 	logger    klog.Logger
 	random    *rand.Rand
+	// percentage of the nodes that have to be feasible for the search to end; 0: it depends on their number, as in kube-scheduler.
+	percentage int
 	// next is the node at which the search for the next pod starts.
 	next int
 	// devices allocates devices to claims. allocated has these claims until the pod is bound.
@@ -44,47 +53,68 @@ type scheduler struct {
 	allocated []*resourcev1.ResourceClaim
 	// planned is Drover's plugin PlannedNodes; nil for a stock kube-scheduler.
 	planned *plannednodes.PlannedNodes
+	// reservation is how long that plugin keeps the room of a plan.
+	reservation time.Duration
 	// activated: the plugin has requested another attempt.
 	activated bool
-	// refuses returns why a node rejects the pod for a reason that no plugin knows; empty if it does not.
-	refuses func(node *corev1.Node, pod *corev1.Pod) string
+	// refuses reports whether a node rejects the pod for a reason that no plugin knows.
+	refuses func(node *corev1.Node, pod *corev1.Pod) bool
 }
 
-func newScheduler(ctx context.Context, o *objects, random *rand.Rand, planned bool, clock clock.WithTicker) (*scheduler, error) {
-	metrics.Register() // the cache counts
-	config, err := latest.Default()
-	if err != nil {
-		return nil, fmt.Errorf("reading kube-scheduler's defaults: %w", err)
+// configOf returns the configuration of a scheduler: kube-scheduler's defaults, or the file of the chart.
+func configOf(name string) (*schedulerconfig.KubeSchedulerConfiguration, error) {
+	if name != schedulerDrover {
+		return latest.Default()
 	}
+	config := &schedulerconfig.KubeSchedulerConfiguration{}
+	if err := runtime.DecodeInto(configscheme.Codecs.UniversalDecoder(), manifests.SchedulerConfig(), config); err != nil {
+		return nil, err
+	}
+	// This plugin writes to the API server. cluster.request takes its place, with the same Judge.
+	postFilter := &config.Profiles[0].Plugins.PostFilter
+	postFilter.Enabled = slices.DeleteFunc(postFilter.Enabled, func(p schedulerconfig.Plugin) bool { return p.Name == capacityrequest.Name })
+	return config, nil
+}
+
+func newScheduler(ctx context.Context, name string, o *objects, random *rand.Rand, clock clock.WithTicker) (*scheduler, error) {
+	metrics.Register() // the cache counts
+	config, err := configOf(name)
+	if err != nil {
+		return nil, fmt.Errorf("reading the configuration of scheduler %s: %w", name, err)
+	}
+	registry, profile := plugins.NewInTreeRegistry(), &config.Profiles[0]
 	s := &scheduler{cache: internalcache.New(ctx, nil, false), snapshot: internalcache.NewEmptySnapshot(), random: random,
-		logger: klog.FromContext(ctx)}
-	slices, err := resourceslicetracker.StartTracker(ctx, resourceslicetracker.Options{SliceInformer: o.factory.Resource().V1().ResourceSlices()})
+		logger: klog.FromContext(ctx), percentage: int(ptr.Deref(cmp.Or(profile.PercentageOfNodesToScore, config.PercentageOfNodesToScore), 0))}
+	tracker, err := resourceslicetracker.StartTracker(ctx, resourceslicetracker.Options{SliceInformer: o.factory.Resource().V1().ResourceSlices()})
 	if err != nil {
 		return nil, fmt.Errorf("watching ResourceSlices: %w", err)
 	}
 	claims := assumecache.NewAssumeCache(s.logger, o.factory.Resource().V1().ResourceClaims().Informer(), "ResourceClaim", "", nil)
-	dra := dynamicresources.NewDRAManager(ctx, claims, slices, o.factory)
+	dra := dynamicresources.NewDRAManager(ctx, claims, tracker, o.factory)
 	if byResource, ok := dra.DeviceClassResolver().(cache.ResourceEventHandler); ok {
 		if _, err := o.factory.Resource().V1().DeviceClasses().Informer().AddEventHandler(byResource); err != nil {
 			return nil, fmt.Errorf("watching DeviceClasses: %w", err)
 		}
 	}
-	registry, profile := plugins.NewInTreeRegistry(), &config.Profiles[0]
 	newDevices := registry[dynamicresources.Name]
 	registry[dynamicresources.Name] = func(ctx context.Context, args runtime.Object, handle fwk.Handle) (fwk.Plugin, error) {
 		plugin, err := newDevices(ctx, args, handle)
 		s.devices, _ = plugin.(fwk.ReservePlugin)
 		return plugin, err
 	}
-	if planned {
-		registry[plannednodes.Name] = func(ctx context.Context, _ runtime.Object, handle fwk.Handle) (fwk.Plugin, error) {
-			s.planned, err = plannednodes.NewPlugin(ctx, handle, configv1alpha1.DefaultReservationTime, clock)
-			return s.planned, err
+	registry[untriedfirst.Name] = untriedfirst.New
+	registry[plannednodes.Name] = func(ctx context.Context, raw runtime.Object, handle fwk.Handle) (fwk.Plugin, error) {
+		args, err := configv1alpha1.DecodeArgs[configv1alpha1.PlannedNodesArgs](raw)
+		if err != nil {
+			return nil, err
 		}
-		profile.Plugins.MultiPoint.Enabled = append(profile.Plugins.MultiPoint.Enabled, schedulerconfig.Plugin{Name: plannednodes.Name})
+		s.reservation = args.ReservationTime.Duration
+		s.planned, err = plannednodes.NewPlugin(ctx, handle, s.reservation, clock)
+		return s.planned, err
 	}
 	s.framework, err = frameworkruntime.NewFramework(ctx, registry, profile,
 		frameworkruntime.WithPodActivator(s),
+		frameworkruntime.WithParallelism(1),
 		frameworkruntime.WithInformerFactory(o.factory),
 		frameworkruntime.WithSnapshotSharedLister(s.snapshot),
 		frameworkruntime.WithSharedDRAManager(draManager{dra, func(c *resourcev1.ResourceClaim) { s.allocated = append(s.allocated, c) }}),
@@ -108,71 +138,83 @@ func (s *scheduler) held(ctx context.Context, pod *corev1.Pod) bool {
 // place selects a node for the pod like kube-scheduler. If there is none, it returns why each node was rejected, or nil if
 // the next attempt tries other nodes.
 func (s *scheduler) place(ctx context.Context, pod *corev1.Pod) (node string, statuses *framework.NodeToStatus, err error) {
-	if err := s.cache.UpdateSnapshot(s.logger, s.snapshot); err != nil {
-		return "", nil, err
-	}
 	state := framework.NewCycleState()
-	defer func() {
-		if node != "" {
-			err = s.devices.Reserve(ctx, state, pod, node).AsError()
-		}
-		switch _, none := state.Read(capacity.NodesLeftKey); {
-		case node != "" && s.planned != nil:
-			s.planned.Reserve(ctx, state, pod, node)
-		case node == "" && none == nil:
+	feasible, statuses, err := s.filter(ctx, state, pod)
+	if len(feasible) == 0 {
+		if _, missing := state.Read(capacity.NodesLeftKey); missing == nil {
 			statuses = nil
 		}
-	}()
-	statuses = framework.NewDefaultNodeToStatus()
-	nodes, err := s.snapshot.NodeInfos().List()
-	if err != nil {
+		return "", statuses, err
+	}
+	if node, err = s.best(ctx, state, pod, feasible); err != nil {
 		return "", nil, err
 	}
-	result, status, _ := s.framework.RunPreFilterPlugins(ctx, state, pod)
+	if s.planned != nil {
+		s.planned.Reserve(ctx, state, pod, node)
+	}
+	return node, nil, s.devices.Reserve(ctx, state, pod, node).AsError()
+}
+
+// filter returns as many feasible nodes as kube-scheduler looks for. If there is none, it returns why each node was rejected.
+func (s *scheduler) filter(ctx context.Context, state fwk.CycleState, pod *corev1.Pod) ([]fwk.NodeInfo, *framework.NodeToStatus, error) {
+	updateErr := s.cache.UpdateSnapshot(s.logger, s.snapshot)
+	nodes, err := s.snapshot.NodeInfos().List()
+	if err := cmp.Or(updateErr, err); err != nil {
+		return nil, nil, err
+	}
+	statuses := framework.NewDefaultNodeToStatus()
+	only, status, _ := s.framework.RunPreFilterPlugins(ctx, state, pod)
 	if !status.IsSuccess() {
 		statuses.SetAbsentNodesStatus(status)
-		return "", statuses, nil
+		return nil, statuses, nil
 	}
-	var only sets.Set[string]
-	if !result.AllNodes() {
-		only = result.NodeNames
+	if !only.AllNodes() {
 		statuses.SetAbsentNodesStatus(fwk.NewStatus(fwk.UnschedulableAndUnresolvable, "node(s) were left out by a plugin"))
 	}
-	var feasible []fwk.NodeInfo
-	enough, seen := feasibleNodes(len(nodes)), 0
-	for ; seen < len(nodes) && len(feasible) < enough; seen++ {
-		info := nodes[(s.next+seen)%len(nodes)]
-		if only != nil && !only.Has(info.Node().Name) {
-			continue
-		}
-		status := s.framework.RunFilterPlugins(ctx, state, pod, info)
-		if why := s.refuses(info.Node(), pod); status.IsSuccess() && why != "" {
-			status = fwk.NewStatus(fwk.Unschedulable, why).WithPlugin("Unknown")
-		}
-		if status.IsSuccess() {
-			feasible = append(feasible, info)
-		} else {
+	var feasible, full []fwk.NodeInfo
+	try := func(info fwk.NodeInfo) {
+		switch status := s.framework.RunFilterPlugins(ctx, state, pod, info); {
+		case !status.IsSuccess():
 			statuses.Set(info.Node().Name, status)
+		case s.refuses(info.Node(), pod):
+			statuses.Set(info.Node().Name, fwk.NewStatus(fwk.Unschedulable, "node(s) cannot run the pod").WithPlugin("Unknown"))
+		default:
+			feasible = append(feasible, info)
 		}
 	}
-	if len(nodes) > 0 {
-		s.next = (s.next + seen) % len(nodes)
-	}
-	if len(feasible) < 2 {
-		if len(feasible) == 1 {
-			node = feasible[0].Node().Name
+	requests := capacity.RequestsOf(&pod.Spec)
+	cpu, memory := requests[corev1.ResourceCPU], requests[corev1.ResourceMemory]
+	enough := max(100, len(nodes)*cmp.Or(s.percentage, max(5, 50-len(nodes)/125))/100)
+	for seen := 0; seen < len(nodes) && len(feasible) < enough; seen++ {
+		info := nodes[s.next%len(nodes)]
+		s.next = (s.next + 1) % len(nodes)
+		switch all, used := info.GetAllocatable(), info.GetRequested(); {
+		case !only.AllNodes() && !only.NodeNames.Has(info.Node().Name):
+		case cpu > 0 && cpu > all.GetMilliCPU()-used.GetMilliCPU(), memory > 0 && memory > all.GetMemory()-used.GetMemory():
+			full = append(full, info)
+		default:
+			try(info)
 		}
-		return node, statuses, nil
+	}
+	// Most nodes are full. The plugins would reject them, too, but are much slower. Their reasons matter only if no node is feasible.
+	if len(feasible) == 0 {
+		for _, info := range full {
+			try(info)
+		}
+	}
+	return feasible, statuses, nil
+}
+
+// best returns one of the nodes with the highest score.
+func (s *scheduler) best(ctx context.Context, state fwk.CycleState, pod *corev1.Pod, feasible []fwk.NodeInfo) (node string, err error) {
+	if len(feasible) == 1 {
+		return feasible[0].Node().Name, nil
 	}
 	if status := s.framework.RunPreScorePlugins(ctx, state, pod, feasible); !status.IsSuccess() {
-		return "", nil, status.AsError()
+		return "", status.AsError()
 	}
 	scores, status := s.framework.RunScorePlugins(ctx, state, pod, feasible)
-	if !status.IsSuccess() {
-		return "", nil, status.AsError()
-	}
-	best := int64(-1)
-	var equal int
+	best, equal := int64(-1), 0
 	for _, score := range scores {
 		switch {
 		case score.TotalScore > best:
@@ -183,8 +225,5 @@ func (s *scheduler) place(ctx context.Context, pod *corev1.Pod) (node string, st
 			}
 		}
 	}
-	return node, statuses, nil
+	return node, status.AsError()
 }
-
-// feasibleNodes returns how many feasible nodes kube-scheduler looks for among n.
-func feasibleNodes(n int) int { return max(100, n*max(5, 50-n/125)/100) }

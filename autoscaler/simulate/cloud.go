@@ -1,0 +1,168 @@
+package simulate
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler"
+	"github.com/drover-sh/drover/autoscaler/provider"
+)
+
+// cloud is the provider. Its machines become Nodes of the clusters.
+type cloud struct {
+	agenda    *agenda
+	ledger    *ledger
+	clusters  map[string]*cluster
+	notify    func(provider.Event)
+	offerings []provider.Offering
+	// behaviours by offering; "" is for all others.
+	behaviours map[string]*NodeBehaviour
+	machines   map[string]*machine
+	// running counts the machines of each pool.
+	running map[pool]int32
+}
+
+type pool struct{ offering, domain string }
+
+// machine exists or is being launched.
+type machine struct {
+	provider.Request
+	running  bool
+	launched time.Time
+}
+
+func newCloud(scenario *Scenario, agenda *agenda, ledger *ledger, clusters map[string]*cluster) (*cloud, error) {
+	cl := &cloud{agenda: agenda, ledger: ledger, clusters: clusters, behaviours: map[string]*NodeBehaviour{"": {}},
+		machines: map[string]*machine{}, running: map[pool]int32{}}
+	for i := range scenario.Offerings {
+		o, err := provider.OfferingFrom(&scenario.Offerings[i])
+		if err != nil {
+			return nil, err
+		}
+		cl.offerings = append(cl.offerings, o)
+	}
+	for i, b := range scenario.Nodes {
+		cl.behaviours[b.Offering] = &scenario.Nodes[i]
+	}
+	ledger.setPrices(cl.offerings)
+	return cl, nil
+}
+
+// sell changes the price or the stock of an offering.
+func (cl *cloud) sell(e *Event) {
+	cl.offerings = slices.Clone(cl.offerings) // the engine keeps the last ones
+	o := &cl.offerings[slices.IndexFunc(cl.offerings, func(o provider.Offering) bool { return o.Name == e.Offering })]
+	if e.Cost != nil {
+		o.Cost = *e.Cost
+	}
+	o.Domains = slices.Clone(o.Domains)
+	for i := range o.Domains {
+		if stock, changed := e.Stock[o.Domains[i].Name]; changed {
+			o.Domains[i].Available = stock
+		}
+	}
+	cl.ledger.setPrices(cl.offerings)
+}
+
+// interrupt announces the end of machines, and ends them after the notice period.
+func (cl *cloud) interrupt(c *cluster, i *Interrupt) {
+	var found []*machine
+	for _, id := range slices.Sorted(maps.Keys(cl.machines)) {
+		if m := cl.machines[id]; m.Cluster == c.ID && m.Offering == i.Offering && m.running {
+			found = append(found, m)
+		}
+	}
+	c.random.Shuffle(len(found), func(a, b int) { found[a], found[b] = found[b], found[a] })
+	for _, m := range found[:min(len(found), i.Count)] {
+		cl.notify(provider.Event{Type: provider.Interrupted, Ref: m.Ref})
+		cl.later(m, i.Notice.Duration, func() { cl.terminate(m.Ref) })
+	}
+}
+
+// later calls do after a time, if the machine still exists.
+func (cl *cloud) later(m *machine, d time.Duration, do func()) {
+	cl.agenda.after(d, func() {
+		if cl.machines[m.ID] == m {
+			do()
+		}
+	})
+}
+
+func (cl *cloud) launch(r provider.Request) {
+	if cl.machines[r.ID] != nil {
+		return
+	}
+	m, c, in := &machine{Request: r}, cl.clusters[r.Cluster], pool{r.Offering, r.Domain}
+	cl.machines[r.ID] = m
+	b := cmp.Or(cl.behaviours[r.Offering], cl.behaviours[""])
+	cl.later(m, b.Launch.Duration, func() {
+		if why := provider.Refusal(cl.offerings, &m.Request, cl.running[in], 1); why != "" {
+			delete(cl.machines, r.ID)
+			c.record(func(f *figures) { f.FailedLaunches++ })
+			cl.notify(provider.Event{Type: provider.LaunchFailed, Ref: r.Ref, Message: why})
+			return
+		}
+		m.running, m.launched = true, cl.agenda.now
+		cl.running[in]++
+		c.record(func(f *figures) { f.Launches++; f.act(cl.agenda.now); f.countMachine(m, 1) })
+		cl.notify(provider.Event{Type: provider.Launched, Ref: r.Ref, NodeName: r.ID})
+		cl.later(m, b.Register.Duration, func() { cl.register(m, b) })
+	})
+}
+
+// register adds the machine's Node as Ready. It becomes usable later.
+func (cl *cloud) register(m *machine, b *NodeBehaviour) {
+	c := cl.clusters[m.Cluster]
+	n := &node{machine: m.ID, offering: m.Offering, behaviour: b, Node: &corev1.Node{
+		ObjectMeta: metav1.ObjectMeta{Name: m.ID,
+			Labels: labels.Merge(m.Labels, labels.Set{fleetv1alpha1.LabelProvisioned: m.ID, fleetv1alpha1.LabelMachine: m.ID})},
+		Spec:   corev1.NodeSpec{Taints: slices.Concat(m.Taints, b.StartupTaints), ProviderID: "simulated://" + m.ID},
+		Status: corev1.NodeStatus{Allocatable: m.Allocatable.List()},
+	}}
+	if b.Usable.Duration > 0 {
+		// A device plugin adds these resources when it has started.
+		maps.DeleteFunc(n.Status.Allocatable, func(name corev1.ResourceName, _ resource.Quantity) bool { return strings.Contains(string(name), "/") })
+		cl.later(m, b.Usable.Duration, func() {
+			c.changeNode(n, func(node *corev1.Node) {
+				node.Status.Allocatable = m.Allocatable.List()
+				node.Spec.Taints = slices.DeleteFunc(node.Spec.Taints, func(t corev1.Taint) bool {
+					return slices.ContainsFunc(b.StartupTaints, func(startup corev1.Taint) bool { return startup.MatchTaint(&t) })
+				})
+			})
+		})
+	}
+	c.addNode(n)
+}
+
+// shortLife is the age below which a terminated machine counts in Figures.ShortLivedNodes.
+const shortLife = 10 * time.Minute
+
+func (cl *cloud) terminate(ref provider.Ref) {
+	c, m := cl.clusters[ref.Cluster], cl.machines[ref.ID]
+	delete(cl.machines, ref.ID)
+	if m != nil && m.running {
+		cl.running[pool{m.Offering, m.Domain}]--
+		c.record(func(f *figures) {
+			f.countMachine(m, -1)
+			if cl.agenda.now.Sub(m.launched) < shortLife {
+				f.ShortLivedNodes++
+			}
+		})
+	}
+	if n := c.nodes[ref.ID]; n != nil {
+		if n.reported.State == autoscaler.ObservedDrained {
+			c.record(func(f *figures) { f.Reclaims++; f.act(cl.agenda.now) })
+		}
+		c.removeNode(n)
+	}
+	cl.agenda.after(0, func() { cl.notify(provider.Event{Type: provider.Terminated, Ref: ref}) })
+}

@@ -1,0 +1,136 @@
+package simulate
+
+import (
+	"slices"
+
+	appsv1 "k8s.io/api/apps/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/kubernetes/pkg/controller/daemon"
+	daemonutil "k8s.io/kubernetes/pkg/controller/daemon/util"
+	"k8s.io/utils/ptr"
+)
+
+var daemonSetKind = appsv1.SchemeGroupVersion.WithKind("DaemonSet")
+
+// daemons is the controller of DaemonSets.
+type daemons struct {
+	c    *cluster
+	sets []*daemonSet
+	// unbound has the pods for nodes that existed before them. They wait until their node has room.
+	unbound []*pod
+}
+
+type daemonSet struct {
+	*appsv1.DaemonSet
+	revision *revision
+	pods     map[*node]*pod
+	// outdated has the nodes with a pod of an earlier template, and updating those on which it is being replaced.
+	outdated, updating []*node
+}
+
+// startOn starts the missing pods on a node. They are there before any other pod, so they need no scheduler.
+func (d *daemons) startOn(n *node) {
+	for _, s := range d.sets {
+		if s.pods[n] != nil {
+			continue
+		}
+		if run, _ := daemon.NodeShouldRunDaemonPod(d.c.scheduler.logger, n.Node, s.DaemonSet); run {
+			s.pods[n] = d.c.newPod(nil, s.revision, "")
+			d.c.bind(s.pods[n], n)
+			d.publish(s)
+		}
+	}
+}
+
+// forget removes the pods of a node that is removed.
+func (d *daemons) forget(n *node) {
+	for _, s := range d.sets {
+		if p := s.pods[n]; p != nil {
+			d.c.removePod(p)
+			delete(s.pods, n)
+			d.publish(s)
+		}
+	}
+}
+
+// publish informs the roll-up of a DaemonSet and the number of its pods.
+func (d *daemons) publish(s *daemonSet) {
+	s.Status = appsv1.DaemonSetStatus{DesiredNumberScheduled: int32(len(s.pods))}
+	_ = d.c.rollup.UpsertDaemonSet(s.DaemonSet) // invalid ones do not count, as in production
+}
+
+// apply creates or changes a DaemonSet.
+func (d *daemons) apply(object *appsv1.DaemonSet) {
+	at := slices.IndexFunc(d.sets, func(s *daemonSet) bool { return s.Namespace == object.Namespace && s.Name == object.Name })
+	if at < 0 {
+		at, d.sets = len(d.sets), append(d.sets, &daemonSet{DaemonSet: &appsv1.DaemonSet{}, pods: map[*node]*pod{}})
+	}
+	s := d.sets[at]
+	changed := !equality.Semantic.DeepEqual(s.Spec.Template, object.Spec.Template)
+	s.DaemonSet = object
+	defer d.publish(s)
+	if !changed {
+		return
+	}
+	s.revision, s.outdated = newRevision(object, daemonSetKind, &object.Spec.Template, nil), nil
+	for _, n := range d.c.sortedNodes() {
+		run, stay := daemon.NodeShouldRunDaemonPod(d.c.scheduler.logger, n.Node, object)
+		switch p := s.pods[n]; {
+		case p != nil && !stay:
+			d.c.deletePod(p)
+			delete(s.pods, n)
+		case p != nil && p.phase == unbound:
+			d.c.deletePod(p)
+			d.enqueue(s, n)
+		case p != nil:
+			s.outdated = append(s.outdated, n)
+		case run:
+			d.enqueue(s, n)
+		}
+	}
+}
+
+// enqueue creates a pod that the scheduler has to place on the node.
+func (d *daemons) enqueue(s *daemonSet, n *node) {
+	r := &revision{s.revision.template.DeepCopy()}
+	daemonutil.AddOrUpdateDaemonPodTolerations(&r.template.Spec)
+	r.template.Spec.Affinity = daemonutil.ReplaceDaemonSetPodNodeNameNodeAffinity(r.template.Spec.Affinity, n.Name)
+	s.pods[n] = d.c.newPod(nil, r, "")
+	d.unbound = append(d.unbound, s.pods[n])
+}
+
+// pending returns the pods that wait for room on their node.
+func (d *daemons) pending() []*pod {
+	d.unbound = slices.DeleteFunc(d.unbound, func(p *pod) bool { return p.phase != unbound })
+	return d.unbound
+}
+
+// roll takes a step of each rolling update: the old pod of a node stops, and then the new one starts.
+func (d *daemons) roll() {
+	for _, s := range d.sets {
+		s.updating = slices.DeleteFunc(s.updating, func(n *node) bool {
+			if p := s.pods[n]; p != nil && p.phase == gone {
+				d.enqueue(s, n)
+			}
+			return s.pods[n] == nil || s.pods[n].phase == ready
+		})
+		for len(s.outdated) > 0 && len(s.updating) < s.maxUnavailable() {
+			if n := s.outdated[0]; s.pods[n] != nil {
+				d.c.deletePod(s.pods[n])
+				s.updating = append(s.updating, n)
+			}
+			s.outdated = s.outdated[1:]
+		}
+	}
+}
+
+// maxUnavailable returns on how many nodes the pod is replaced at a time.
+func (s *daemonSet) maxUnavailable() int {
+	if s.Spec.UpdateStrategy.Type == appsv1.OnDeleteDaemonSetStrategyType {
+		return 0
+	}
+	most := ptr.Deref(s.Spec.UpdateStrategy.RollingUpdate, appsv1.RollingUpdateDaemonSet{}).MaxUnavailable
+	n, _ := intstr.GetScaledValueFromIntOrPercent(most, len(s.pods), true) // 0 if it is not set
+	return max(n, 1)
+}

@@ -1,0 +1,132 @@
+package simulate
+
+import (
+	"cmp"
+	"slices"
+
+	appsv1 "k8s.io/api/apps/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+)
+
+// deployment is the controller of a Deployment with the default strategy, and of its ReplicaSets.
+type deployment struct {
+	w *workload
+	// sets has the ReplicaSets, the newest last. There are several during a rolling update.
+	sets     []*replicaSet
+	rollouts int
+	// replicas is the workload's number at the last sync.
+	replicas int
+}
+
+type replicaSet struct {
+	*revision
+	object          *appsv1.ReplicaSet
+	replicas, ready int
+}
+
+func newDeployment(w *workload) *deployment {
+	d := &deployment{w: w}
+	// A scenario may describe a single ReplicaSet, and select its pods by this label.
+	d.add(cmp.Or(w.Template.Labels[appsv1.DefaultDeploymentUniqueLabelKey], revisionHash(w.Name, 0)))
+	return d
+}
+
+func (d *deployment) rollOut() {
+	d.rollouts++
+	d.add(revisionHash(d.w.Name, d.rollouts))
+}
+
+func (d *deployment) add(hash string) {
+	object := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: d.w.Name + "-" + hash}}
+	r := newRevision(object, appsv1.SchemeGroupVersion.WithKind("ReplicaSet"), &d.w.Template,
+		labels.Set{appsv1.DefaultDeploymentUniqueLabelKey: hash})
+	object.Spec.Selector = &metav1.LabelSelector{MatchLabels: r.template.Labels}
+	d.w.c.objects.set(object)
+	d.sets = append(d.sets, &replicaSet{revision: r, object: object})
+}
+
+func (d *deployment) remove() {
+	for _, s := range d.sets {
+		d.w.c.objects.remove(s.object)
+	}
+}
+
+func (d *deployment) sync() {
+	newest := d.sets[len(d.sets)-1]
+	if len(d.sets) == 1 {
+		newest.replicas = d.w.Replicas
+	} else {
+		if d.replicas != d.w.Replicas {
+			d.resize()
+		}
+		d.roll()
+	}
+	d.replicas = d.w.Replicas
+	d.sets = slices.DeleteFunc(d.sets, func(s *replicaSet) bool {
+		d.w.scale(s.revision, s.replicas)
+		if s == newest || s.replicas > 0 {
+			return false
+		}
+		d.w.c.objects.remove(s.object)
+		d.w.touch()
+		return true
+	})
+}
+
+// limits returns how many pods may exist during a rolling update, and how many have to be Ready. maxSurge is 25% rounded up, and
+// maxUnavailable 25% rounded down.
+func (d *deployment) limits() (most, least int) {
+	n := d.w.Replicas
+	return n + (n+3)/4, n - n/4
+}
+
+func (d *deployment) total() (replicas int) {
+	for _, s := range d.sets {
+		replicas += s.replicas
+	}
+	return replicas
+}
+
+// resize scales the ReplicaSets in proportion to their sizes, if the Deployment is scaled during a rolling update.
+func (d *deployment) resize() {
+	before := d.total()
+	if before == 0 {
+		return
+	}
+	after, _ := d.limits()
+	largest := slices.MaxFunc(d.sets, func(a, b *replicaSet) int { return a.replicas - b.replicas })
+	if largest.replicas == before {
+		after = d.w.Replicas // the update has not begun
+	}
+	for _, s := range d.sets {
+		s.replicas = s.replicas * after / before
+	}
+	largest.replicas += after - d.total()
+}
+
+// roll takes a step of a rolling update: the newest ReplicaSet grows and the others shrink, as far as the limits allow.
+func (d *deployment) roll() {
+	old, newest := d.sets[:len(d.sets)-1], d.sets[len(d.sets)-1]
+	most, least := d.limits()
+	newest.replicas = min(d.w.Replicas, newest.replicas+max(0, most-d.total()))
+	spare := -least // Ready pods that may be deleted
+	for _, s := range d.sets {
+		s.ready = 0
+		for _, p := range d.w.pods {
+			s.ready += count(p.revision == s.revision && p.phase == ready)
+		}
+		s.ready = min(s.ready, s.replicas)
+		spare += s.ready
+	}
+	// Old pods that are not Ready go first, but only as many as new pods have become Ready.
+	allowed := d.total() - least - (newest.replicas - newest.ready)
+	for _, s := range old {
+		n := max(0, min(allowed, s.replicas-s.ready))
+		s.replicas, allowed = s.replicas-n, allowed-n
+	}
+	for _, s := range old {
+		n := max(0, min(spare, s.replicas))
+		s.replicas, spare = s.replicas-n, spare-n
+	}
+}

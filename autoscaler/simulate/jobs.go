@@ -1,0 +1,53 @@
+package simulate
+
+import (
+	batchv1 "k8s.io/api/batch/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/drover-sh/drover/capacity"
+)
+
+// job is the controller of a Job. The workload's replicas are its parallelism and its completions. There is no limit of retries.
+type job struct {
+	w         *workload
+	revision  *revision
+	succeeded int
+}
+
+func newJob(w *workload) *job {
+	object := &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: w.Name}}
+	return &job{w: w, revision: newRevision(object, batchv1.SchemeGroupVersion.WithKind(kindJob), &w.Template,
+		labels.Set{batchv1.JobNameLabel: w.Name, "job-name": w.Name})}
+}
+
+func (j *job) sync()    { j.w.scale(j.revision, max(0, j.w.Replicas-j.succeeded)) }
+func (j *job) rollOut() {} // Parse rejects it: the template of a Job cannot change
+func (j *job) remove()  {} // nothing reads the Job, so it is not stored
+
+// run lets a pod work that has just become Ready. When it has finished, its room is free at once.
+func (j *job) run(p *pod) {
+	j.w.c.agenda.after(j.w.Duration.Duration, func() {
+		if p.phase == ready {
+			j.succeeded++
+			j.w.c.removePod(p)
+		}
+	})
+}
+
+// lose counts the eviction of a pod. Its work has cost the largest share that the pod has of a resource of its node.
+func (j *job) lose(p *pod) {
+	var hours, share float64
+	if p.phase == ready {
+		hours = j.w.c.now().Sub(p.since).Hours()
+		for name, amount := range capacity.ResourcesOf(j.w.c.withDevices(p.node).Status.Allocatable) {
+			if amount > 0 {
+				share = max(share, float64(p.requests[name])/float64(amount))
+			}
+		}
+	}
+	j.w.c.record(func(f *figures) {
+		f.EvictionsOfJobs++
+		f.LostWork += hours * share * f.prices.cost[p.node.offering]
+	})
+}

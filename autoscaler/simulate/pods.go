@@ -1,0 +1,218 @@
+package simulate
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/demand"
+)
+
+// phase is a step in the life of a pod. A pod may skip phases, but never goes back.
+type phase int
+
+const (
+	unbound phase = iota
+	starting
+	ready
+	stopping
+	gone
+)
+
+type pod struct {
+	*corev1.Pod
+	workload *workload // nil: of a DaemonSet
+	revision *revision
+	node     *node
+	phase    phase
+	// created is when the pod was created, and since when it entered its phase.
+	created, since time.Time
+	// requests is what the pod adds to the lower bound of the price.
+	requests capacity.Resources
+	budgets  []*budget
+	// claims has the names of its ResourceClaims.
+	claims []string
+	// why it has no node, according to the scheduler or Drover's plugin.
+	why string
+	// hopeless: no new node would help.
+	hopeless bool
+	// requested: it has a CapacityRequest.
+	requested bool
+}
+
+// pod returns the pod of that name; nil if there is none.
+func (c *cluster) pod(key types.NamespacedName) *pod { return c.pods[key] }
+
+// newPod creates a pod and its claims. Without a name, it gets one that no pod of a StatefulSet can have.
+func (c *cluster) newPod(w *workload, r *revision, name string) *pod {
+	c.created++
+	object := *r.template
+	object.UID, object.Name = types.UID(fmt.Sprintf("%s-p%d", r.template.Name, c.created)), name
+	if name == "" {
+		object.Name = string(object.UID)
+	}
+	object.CreationTimestamp = metav1.NewTime(c.now())
+	p := &pod{Pod: &object, workload: w, revision: r, created: c.now()}
+	c.pods[client.ObjectKeyFromObject(p)] = p
+	makeDeviceClaims(c.objects, p)
+	makeVolumeClaims(c.objects, p)
+	c.budgets.add(p)
+	c.change(p, func(*corev1.Pod) {})
+	if w != nil {
+		w.pods, c.waiting = append(w.pods, p), append(c.waiting, p)
+	}
+	c.retry = true
+	return p
+}
+
+// change stores a new version of the pod. It shares its maps and slices with other pods: replace them, and never write to them.
+func (c *cluster) change(p *pod, change func(*corev1.Pod)) {
+	p.Pod = ptr.To(*p.Pod)
+	change(p.Pod)
+	c.objects.set(p.Pod)
+	whole := c.judge.Devices.WithDevices(p.Pod)
+	if err := c.rollup.UpsertPod(whole); err != nil {
+		p.why, p.hopeless = err.Error(), true
+	}
+	if p.workload == nil || p.phase >= stopping {
+		return
+	}
+	if id, _ := c.rollup.NeedOf(client.ObjectKeyFromObject(p)); id != "" {
+		c.needs[id] = p.workload.Name
+	}
+	if p.requests == nil || len(p.claims) > 0 {
+		c.count(p, capacity.RequestsOf(&whole.Spec).Add(capacity.Resources{corev1.ResourcePods: 1}))
+	}
+}
+
+func (c *cluster) count(p *pod, requests capacity.Resources) {
+	more := requests.Sub(p.requests)
+	p.requests = requests
+	c.record(func(f *figures) { f.request(more) })
+}
+
+// enter moves the pod to a later phase, and informs those who count pods.
+func (c *cluster) enter(p *pod, next phase) {
+	last := p.phase
+	p.phase, p.since = next, c.now()
+	c.budgets.update(p)
+	if next >= stopping && p.requests != nil {
+		c.count(p, nil)
+	}
+	if p.workload != nil {
+		p.workload.observe(p, last)
+	}
+	c.wake()
+}
+
+// bind binds the pod to a node, provisions its volumes, and starts it.
+func (c *cluster) bind(p *pod, n *node) {
+	p.node, n.pods = n, append(n.pods, p)
+	useDeviceClaims(c.objects, p, c.scheduler.allocated)
+	c.scheduler.allocated = nil
+	c.enter(p, starting)
+	c.change(p, func(pod *corev1.Pod) {
+		pod.Spec.NodeName, pod.Status.Phase, pod.Status.StartTime = n.Name, corev1.PodRunning, ptr.To(metav1.NewTime(c.now()))
+		pod.Status.Conditions = conditions(c.Pods.Start.Duration == 0)
+	})
+	must(c.scheduler.cache.AddPod(c.scheduler.logger, p.Pod))
+	provisionVolumes(c.objects, p)
+	if p.workload != nil {
+		c.record(func(f *figures) { f.bound = append(f.bound, c.now().Sub(p.created)) })
+		if c.watch.bound != nil {
+			c.watch.bound(p)
+		}
+	}
+	if c.Pods.Start.Duration == 0 {
+		c.enter(p, ready)
+		return
+	}
+	c.agenda.after(c.Pods.Start.Duration, func() {
+		if p.phase == starting {
+			c.enter(p, ready)
+			c.change(p, func(pod *corev1.Pod) { pod.Status.Conditions = conditions(true) })
+		}
+	})
+}
+
+// conditions returns the conditions of a pod that has a node.
+func conditions(isReady bool) []corev1.PodCondition {
+	status := corev1.ConditionFalse
+	if isReady {
+		status = corev1.ConditionTrue
+	}
+	return []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionTrue}, {Type: corev1.PodReady, Status: status}}
+}
+
+// evict evicts a pod like the API server, and returns its error if a PodDisruptionBudget forbids that.
+func (c *cluster) evict(p *pod, cause capacity.RemovalCause, dryRun bool) error {
+	if p.phase >= stopping {
+		return nil
+	}
+	if err := allowEviction(p); err != nil || dryRun {
+		return err
+	}
+	if c.watch.evicted != nil {
+		c.watch.evicted(p)
+	}
+	c.record(func(f *figures) { f.Evictions++; f.act(c.now()) })
+	if p.workload != nil && cause != capacity.RemovalInterrupted && cause != capacity.RemovalPreempted {
+		p.workload.disrupt(p)
+	}
+	c.deletePod(p)
+	return nil
+}
+
+// deletePod deletes a pod. If it has a node, it keeps its room there until it has stopped.
+func (c *cluster) deletePod(p *pod) {
+	stop := c.Pods.Stop.Duration
+	switch {
+	case p.phase >= stopping:
+	case p.phase == unbound || stop == 0:
+		c.removePod(p)
+	default:
+		c.enter(p, stopping)
+		before := p.Pod
+		c.change(p, func(pod *corev1.Pod) {
+			pod.DeletionTimestamp = ptr.To(metav1.NewTime(c.now().Add(stop)))
+			pod.DeletionGracePeriodSeconds = ptr.To(int64(stop / time.Second))
+			pod.Status.Conditions = conditions(false)
+		})
+		must(c.scheduler.cache.UpdatePod(c.scheduler.logger, before, p.Pod)) // topology spread does not count it any more
+		c.retry = true
+		c.agenda.after(stop, func() { c.removePod(p) })
+	}
+}
+
+// removePod removes a pod at once, with the claims that were created for it.
+func (c *cluster) removePod(p *pod) {
+	if p.phase == gone {
+		return
+	}
+	c.enter(p, gone)
+	key := client.ObjectKeyFromObject(p)
+	delete(c.pods, key)
+	removeVolumeClaims(c.objects, p)
+	for _, user := range releaseDeviceClaims(c.objects, p) {
+		c.change(c.pods[user], func(*corev1.Pod) {}) // the devices may count for this pod now
+	}
+	c.objects.remove(p.Pod)
+	c.rollup.DeletePod(key)
+	if p.requested {
+		c.rollup.DeleteRequest(types.NamespacedName{Namespace: p.Namespace, Name: demand.Name(p.Name, p.UID)})
+	}
+	if p.node != nil {
+		p.node.pods = slices.DeleteFunc(p.node.pods, isGone)
+		must(c.scheduler.cache.RemovePod(c.scheduler.logger, p.Pod))
+		c.retry = true
+	}
+}
+
+func isGone(p *pod) bool { return p.phase == gone }

@@ -1,0 +1,116 @@
+package simulate
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	corev1helpers "k8s.io/component-helpers/scheduling/corev1"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/plugins/capacityrequest"
+)
+
+// maxAttempts bounds how often pods are tried at the same virtual time.
+const maxAttempts = 10
+
+// schedule tries to place the waiting pods, if the cluster has changed since the last time.
+func (c *cluster) schedule(ctx context.Context) error {
+	if c.scheduler.planned != nil {
+		c.scheduler.planned.Release()
+	}
+	for attempt := 1; c.retry || c.scheduler.activated && attempt <= maxAttempts; attempt++ {
+		c.retry, c.scheduler.activated = false, false
+		slices.SortStableFunc(c.waiting, func(a, b *pod) int {
+			return cmp.Compare(corev1helpers.PodPriority(b.Pod), corev1helpers.PodPriority(a.Pod))
+		})
+		// Pods of a revision are equal: if one fails, do not try the others.
+		failed := map[*revision]capacity.Decision{}
+		for _, p := range slices.Concat(c.daemons.pending(), c.waiting) {
+			if c.scheduler.held(ctx, p.Pod) {
+				continue
+			}
+			decision, known := failed[p.revision]
+			if !known {
+				name, statuses, err := c.scheduler.place(ctx, p.Pod)
+				switch {
+				case err != nil:
+					return fmt.Errorf("scheduling pod %s: %w", p.Name, err)
+				case name != "":
+					c.bind(p, c.nodes[name])
+					continue
+				case statuses == nil:
+					c.retry = attempt < maxAttempts
+					continue
+				}
+				decision = c.decide(p, capacityrequest.RejectionsOf(statuses, c.scheduler.snapshot.NodeInfos()))
+				failed[p.revision] = decision
+			}
+			c.request(p, decision)
+		}
+		// Pods with affinity to a pod that was just bound may fit now.
+		c.retry = c.trimWaiting() && slices.ContainsFunc(c.waiting, func(p *pod) bool {
+			return p.Spec.Affinity != nil && p.Spec.Affinity.PodAffinity != nil
+		}) || c.retry
+	}
+	return nil
+}
+
+// trimWaiting removes the pods that were bound or deleted from the waiting ones, and reports whether there were any.
+func (c *cluster) trimWaiting() bool {
+	before := len(c.waiting)
+	c.waiting = slices.DeleteFunc(c.waiting, func(p *pod) bool { return p.phase != unbound })
+	return len(c.waiting) < before
+}
+
+// decide returns whether a new node could help the pod. If so, the message says how many nodes were rejected for each reason.
+func (c *cluster) decide(p *pod, rejections []capacity.Rejection) capacity.Decision {
+	decision := c.judge.Decide(p.Pod, rejections)
+	if decision.Request {
+		var parts []string
+		for _, r := range rejections {
+			parts = append(parts, fmt.Sprint(r.Nodes, " ", r.Reason))
+		}
+		slices.Sort(parts)
+		decision.Message = strings.Join(parts, ", ")
+	}
+	return decision
+}
+
+// request creates the CapacityRequest of an unschedulable pod, if a new node could help.
+func (c *cluster) request(p *pod, decision capacity.Decision) {
+	if len(p.Status.Conditions) == 0 {
+		c.change(p, func(pod *corev1.Pod) {
+			pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse,
+				Reason: corev1.PodReasonUnschedulable}}
+		})
+	}
+	p.why, p.hopeless = decision.Message, !decision.Request
+	if !decision.Request || p.requested || p.workload == nil {
+		return
+	}
+	p.requested = true
+	profile := c.judge.Profile(p.Pod)
+	if len(decision.ExtraRequirements) > 0 {
+		profile = profile.WithRequirements(decision.ExtraRequirements...)
+	}
+	c.needs[profile.ID()] = p.workload.Name
+	request := demand.RequestFor(p.Pod, profile)
+	if err := c.rollup.UpsertRequest(request); err != nil {
+		p.why, p.hopeless = err.Error(), true
+	}
+	if c.scheduler.planned != nil {
+		c.scheduler.planned.Requested(request)
+	}
+}
+
+// refuses reports whether the scenario makes the node reject the pod.
+func (c *cluster) refuses(n *corev1.Node, pod *corev1.Pod) bool {
+	rejects := c.nodes[n.Name].behaviour.Rejects
+	return len(rejects) > 0 && labels.SelectorFromSet(rejects).Matches(labels.Set(pod.Labels))
+}

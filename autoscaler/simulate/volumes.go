@@ -1,0 +1,84 @@
+package simulate
+
+import (
+	"maps"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+
+	"github.com/drover-sh/drover/capacity"
+)
+
+// csiNodeOf returns the object with the node's limits for volumes.
+func csiNodeOf(n *node) *storagev1.CSINode {
+	csi := &storagev1.CSINode{ObjectMeta: metav1.ObjectMeta{Name: n.Name}}
+	for _, driver := range slices.Sorted(maps.Keys(n.behaviour.AttachLimits)) {
+		csi.Spec.Drivers = append(csi.Spec.Drivers, storagev1.CSINodeDriver{Name: driver, NodeID: n.Name,
+			Allocatable: &storagev1.VolumeNodeResources{Count: ptr.To(n.behaviour.AttachLimits[driver])}})
+	}
+	return csi
+}
+
+// makeVolumeClaims creates the claims of the pod's ephemeral volumes.
+func makeVolumeClaims(o *objects, p *pod) {
+	for i := range p.Spec.Volumes {
+		if v := &p.Spec.Volumes[i]; v.Ephemeral != nil {
+			template := v.Ephemeral.VolumeClaimTemplate.DeepCopy()
+			claim := &corev1.PersistentVolumeClaim{ObjectMeta: template.ObjectMeta, Spec: template.Spec}
+			claim.Namespace, claim.Name, claim.Status.Phase = p.Namespace, capacity.ClaimOf(p.Pod, v), corev1.ClaimPending
+			claim.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(p, podKind)}
+			o.set(claim)
+		}
+	}
+}
+
+var podKind = corev1.SchemeGroupVersion.WithKind("Pod")
+
+func volumeClaimsOf(o *objects, p *pod) (claims []*corev1.PersistentVolumeClaim) {
+	for i := range p.Spec.Volumes {
+		if claim, ok := get[*corev1.PersistentVolumeClaim](o, p.Namespace, capacity.ClaimOf(p.Pod, &p.Spec.Volumes[i])); ok {
+			claims = append(claims, claim)
+		}
+	}
+	return claims
+}
+
+// removeVolumeClaims removes the pod's ephemeral volumes and their claims.
+func removeVolumeClaims(o *objects, p *pod) {
+	for _, claim := range volumeClaimsOf(o, p) {
+		if metav1.IsControlledBy(claim, p) {
+			o.remove(claim)
+			o.remove(&corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "pv-" + claim.Name}})
+		}
+	}
+}
+
+// provisionVolumes creates the missing volumes of a pod in the zone of its node.
+func provisionVolumes(o *objects, p *pod) {
+	for _, claim := range volumeClaimsOf(o, p) {
+		if claim.Spec.VolumeName != "" {
+			continue
+		}
+		claim = claim.DeepCopy()
+		volume := &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "pv-" + claim.Name}}
+		volume.Spec.StorageClassName = ptr.Deref(claim.Spec.StorageClassName, "")
+		volume.Spec.ClaimRef = &corev1.ObjectReference{Namespace: claim.Namespace, Name: claim.Name, UID: claim.UID}
+		volume.Spec.Capacity, volume.Spec.AccessModes = claim.Spec.Resources.Requests, claim.Spec.AccessModes
+		if class, ok := get[*storagev1.StorageClass](o, "", volume.Spec.StorageClassName); ok {
+			volume.Spec.CSI = &corev1.CSIPersistentVolumeSource{Driver: class.Provisioner, VolumeHandle: volume.Name}
+		}
+		if zone := p.node.Labels[corev1.LabelTopologyZone]; zone != "" {
+			volume.Spec.NodeAffinity = &corev1.VolumeNodeAffinity{Required: &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{{
+				MatchExpressions: []corev1.NodeSelectorRequirement{{Key: corev1.LabelTopologyZone, Operator: corev1.NodeSelectorOpIn,
+					Values: []string{zone}}}}}}}
+		}
+		volume.Status.Phase = corev1.VolumeBound
+		claim.Spec.VolumeName, claim.Status.Phase = volume.Name, corev1.ClaimBound
+		metav1.SetMetaDataAnnotation(&claim.ObjectMeta, "pv.kubernetes.io/bind-completed", "yes")
+		o.set(volume)
+		o.set(claim)
+	}
+}

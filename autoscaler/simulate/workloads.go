@@ -1,0 +1,163 @@
+package simulate
+
+import (
+	"cmp"
+	"slices"
+)
+
+// workloads has the Deployments, StatefulSets and Jobs of a cluster.
+type workloads struct {
+	c      *cluster
+	byName map[string]*workload
+	// changed has those that their controller has to look at.
+	changed []*workload
+}
+
+type workload struct {
+	Workload
+	c          *cluster
+	controller controller
+	// pods may include some that are gone, until the next sync.
+	pods []*pod
+	// ready counts the Ready pods. down: there is none, because of an eviction that Drover chose.
+	ready   int
+	down    bool
+	changed bool
+}
+
+// controller creates and deletes the pods of a workload.
+type controller interface {
+	// sync takes the next step towards the workload's replicas.
+	sync()
+	// rollOut starts to replace all pods by those of a new revision.
+	rollOut()
+	// remove removes the objects that own the pods.
+	remove()
+}
+
+func (ws *workloads) create(in Workload) {
+	w := &workload{Workload: in, c: ws.c}
+	switch in.Kind {
+	case kindJob:
+		w.controller = newJob(w)
+	case kindStatefulSet:
+		w.controller = newStatefulSet(w)
+	default:
+		w.controller = newDeployment(w)
+	}
+	ws.byName[in.Name] = w
+	w.touch()
+}
+
+func (ws *workloads) scale(name string, replicas int) {
+	ws.byName[name].Replicas = replicas
+	ws.byName[name].touch()
+}
+
+func (ws *workloads) rollOut(name string) {
+	ws.byName[name].controller.rollOut()
+	ws.byName[name].touch()
+}
+
+func (ws *workloads) delete(name string) {
+	w := ws.byName[name]
+	delete(ws.byName, name)
+	w.Replicas = 0
+	w.setDown(false)
+	for _, p := range w.pods {
+		ws.c.deletePod(p)
+	}
+	w.controller.remove()
+	ws.c.trimWaiting()
+}
+
+// sync runs the controllers of the workloads that have changed.
+func (ws *workloads) sync() {
+	changed := ws.changed
+	ws.changed = nil
+	slices.SortStableFunc(changed, func(a, b *workload) int { return cmp.Compare(a.Name, b.Name) })
+	for _, w := range changed {
+		w.changed, w.pods = false, slices.DeleteFunc(w.pods, isGone)
+		switch current := ws.byName[w.Name]; {
+		case current == w:
+			w.setDown(w.down && w.Replicas > 0)
+			w.controller.sync()
+		case current != nil:
+			current.touch() // a new StatefulSet waits for the pods of a deleted one with its name
+		}
+	}
+	ws.c.trimWaiting()
+}
+
+func (w *workload) touch() {
+	if !w.changed {
+		w.changed, w.c.workloads.changed = true, append(w.c.workloads.changed, w)
+	}
+	w.c.wake()
+}
+
+// observe counts a pod that has left the phase last.
+func (w *workload) observe(p *pod, last phase) {
+	w.touch()
+	switch {
+	case p.phase == ready:
+		w.ready++
+		w.c.record(func(f *figures) { f.running++ })
+		w.setDown(false)
+		if j, ok := w.controller.(*job); ok {
+			j.run(p)
+		}
+	case last == ready:
+		w.ready--
+		w.c.record(func(f *figures) { f.running-- })
+	}
+}
+
+// disrupt counts the harm of an eviction that Drover chose. The pod is deleted next.
+func (w *workload) disrupt(p *pod) {
+	if j, ok := w.controller.(*job); ok {
+		j.lose(p)
+	} else if p.phase == ready && w.ready == 1 {
+		w.setDown(w.Replicas > 0)
+	}
+}
+
+func (w *workload) setDown(down bool) {
+	if down != w.down {
+		w.c.record(func(f *figures) { f.down += count(down) - count(w.down) })
+		w.down = down
+	}
+}
+
+func count(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
+}
+
+// scale creates or deletes pods of a revision until it has the number of replicas. Like the ReplicaSet controller, it deletes pods
+// without a node first, then those that are not Ready, then those on nodes with several pods of the workload.
+func (w *workload) scale(r *revision, replicas int) {
+	var own []*pod
+	beside := map[*node]int{}
+	for _, p := range w.pods {
+		if p.phase < stopping {
+			beside[p.node]++
+			if p.revision == r {
+				own = append(own, p)
+			}
+		}
+	}
+	for range replicas - len(own) {
+		w.c.newPod(w, r, "")
+	}
+	if len(own) <= replicas {
+		return
+	}
+	w.c.random.Shuffle(len(own), func(i, j int) { own[i], own[j] = own[j], own[i] })
+	slices.SortStableFunc(own, func(a, b *pod) int { return cmp.Or(cmp.Compare(a.phase, b.phase), beside[b.node]-beside[a.node]) })
+	for _, p := range own[:len(own)-replicas] {
+		w.c.deletePod(p)
+	}
+}
