@@ -1,12 +1,15 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"os"
+	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/term"
 
 	"github.com/drover-sh/drover/autoscaler/simulate"
 )
@@ -33,7 +36,7 @@ It needs no cluster and no configuration. docs/simulate.md describes the file.`,
 			if err != nil {
 				return fmt.Errorf("scenario %s: %w", file, err)
 			}
-			result, err := simulate.Run(cmd.Context(), scenario)
+			result, err := simulateWithProgress(cmd.Context(), scenario, cmd.ErrOrStderr())
 			if err != nil {
 				return fmt.Errorf("scenario %s: %w", file, err)
 			}
@@ -50,6 +53,42 @@ It needs no cluster and no configuration. docs/simulate.md describes the file.`,
 		panic(err)
 	}
 	return command
+}
+
+// simulateWithProgress runs a scenario, and shows its progress if out is a terminal.
+func simulateWithProgress(ctx context.Context, scenario *simulate.Scenario, out io.Writer) (*simulate.Result, error) {
+	if file, ok := out.(*os.File); !ok || !term.IsTerminal(int(file.Fd())) {
+		return simulate.Run(ctx, scenario)
+	}
+	line := &progressLine{out: out, total: scenario.Until.Duration, started: time.Now()}
+	defer line.clear()
+	return simulate.RunWithProgress(ctx, scenario, func(simulated time.Duration) { line.show(time.Now(), simulated) })
+}
+
+// progressLine is a line on a terminal that is written again each second. A run of less than a second shows nothing.
+type progressLine struct {
+	out     io.Writer
+	total   time.Duration
+	started time.Time
+	// shown is the age of the run in the line, in whole seconds.
+	shown time.Duration
+}
+
+// eraseLine moves the cursor of a terminal to the start of its line, and erases the line.
+const eraseLine = "\r\x1b[K"
+
+func (p *progressLine) show(now time.Time, simulated time.Duration) {
+	if age := now.Sub(p.started).Truncate(time.Second); age > p.shown {
+		p.shown = age
+		fmt.Fprintf(p.out, "%ssimulated %s of %s (%.0f%%) in %s", eraseLine, simulated.Truncate(time.Second), p.total,
+			100*simulated.Seconds()/p.total.Seconds(), age)
+	}
+}
+
+func (p *progressLine) clear() {
+	if p.shown > 0 {
+		fmt.Fprint(p.out, eraseLine)
+	}
 }
 
 func read(file string, in io.Reader) ([]byte, error) {
