@@ -21,10 +21,11 @@ import (
 
 // TestScenarios runs each file and compares the result with its lines of the form
 //
-//	# expect: FIGURE OPERATOR NUMBER
+//	# expect: FIGURE OPERATOR VALUE
+//	# expect: FIGURE OPERATOR VALUE or FIGURE OPERATOR VALUE
 //
-// FIGURE is a path in the JSON result, such as launches or clusters.east.nodes. An unknown figure is an error, and so is
-// a misspelled "# expect: ".
+// FIGURE is a path in the JSON result, such as launches or clusters.east.nodes. With a * at its end, it is the sum of the figures that
+// begin so. VALUE is a number or a figure. An unknown figure is an error, and so is a misspelled "# expect: ".
 func TestScenarios(t *testing.T) {
 	files, err := filepath.Glob("*.yaml")
 	if err != nil || len(files) == 0 {
@@ -79,6 +80,12 @@ func TestAMistakeInAnExpectationIsAnError(t *testing.T) {
 		"# expect: offerings.m5.large == 2":             "",
 		"# expect: clusters.east.offerings.unused == 0": "",
 		"# expect: zones.a == 0":                        "",
+		"# expect: offerings.* == nodes":                "",
+		"# expect: nodes == 1 or pending == 0":          "",
+		"# expect: nodes == 1 or pending == 1":          "got 2 and 0",
+		"# expect: nodes == 2 or pendng == 0":           "no figure pendng",
+		"# expect: nodes == pending":                    "got 2",
+		"# expect: offerings.c5* == 0":                  "no figure offerings.c5*",
 		"# expect: nodes >= 3":                          "got 2",
 		"# expect: pendng == 0":                         "no figure pendng",
 		"# expect: timeToBound.p95 <= 60":               "no figure timeToBound.p95",
@@ -106,30 +113,47 @@ var expectation = regexp.MustCompile(`(?i)^\s*#\s*expect\S*:`)
 // check returns an error if the line is invalid, or if the result does not meet it.
 func check(scenario *simulate.Scenario, result *simulate.Result, line string) error {
 	rule, ok := strings.CutPrefix(line, "# expect: ")
-	fields := strings.Fields(rule)
-	if !ok || len(fields) != 3 {
-		return errors.New(`must be "# expect: FIGURE OPERATOR NUMBER"`)
-	}
-	want, err := strconv.ParseFloat(fields[2], 64)
-	if err != nil {
-		return err
-	}
 	figures, err := figuresOf(scenario, result)
 	if err != nil {
 		return err
 	}
-	got, known := figures[fields[0]]
-	if !known {
-		return fmt.Errorf("the result has no figure %s", fields[0])
+	met, seen := false, []string{}
+	for comparison := range strings.SplitSeq(rule, " or ") {
+		fields := strings.Fields(comparison)
+		if !ok || len(fields) != 3 {
+			return errors.New(`must be "# expect: FIGURE OPERATOR VALUE"`)
+		}
+		got, err := valueOf(figures, fields[0])
+		if err != nil {
+			return err
+		}
+		want, err := strconv.ParseFloat(fields[2], 64)
+		if err != nil {
+			if want, err = valueOf(figures, fields[2]); err != nil {
+				return fmt.Errorf("%q is no number, and %w", fields[2], err)
+			}
+		}
+		holds, known := map[string]bool{"==": got == want, "<=": got <= want, ">=": got >= want}[fields[1]]
+		if !known {
+			return errors.New("the operator must be ==, <= or >=")
+		}
+		met, seen = met || holds, append(seen, fmt.Sprint(got))
 	}
-	holds, known := map[string]bool{"==": got == want, "<=": got <= want, ">=": got >= want}[fields[1]]
-	if !known {
-		return errors.New("the operator must be ==, <= or >=")
-	}
-	if !holds {
-		return fmt.Errorf("got %v", got)
+	if !met {
+		return fmt.Errorf("got %s", strings.Join(seen, " and "))
 	}
 	return nil
+}
+
+func valueOf(figures map[string]float64, name string) (sum float64, err error) {
+	err = fmt.Errorf("the result has no figure %s", name)
+	prefix, several := strings.CutSuffix(name, "*")
+	for path, value := range figures {
+		if path == name || several && strings.HasPrefix(path, prefix) {
+			sum, err = sum+value, nil
+		}
+	}
+	return sum, err
 }
 
 // figuresOf returns the numbers of the JSON result by their paths, and durations in seconds. The result omits offerings and zones
