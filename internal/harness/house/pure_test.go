@@ -36,7 +36,7 @@ const messages = modulePath + "/api/rpc"
 
 func TestPurePackagesDoNoIO(t *testing.T) {
 	all := map[string]goPackage{}
-	for _, p := range list(t, "-deps", modulePath+"/capacity/...", modulePath+"/sharding/...", modulePath+"/internal/drain") {
+	for _, p := range list(t, "-deps", modulePath+"/capacity/...", modulePath+"/sharding/...", modulePath+"/internal/drain/...") {
 		all[p.ImportPath] = p
 	}
 	if _, ok := all[modulePath+"/capacity/plan"]; !ok {
@@ -48,7 +48,7 @@ func TestPurePackagesDoNoIO(t *testing.T) {
 			continue
 		}
 		for _, i := range p.Imports {
-			if own == "capacity/wire" && within(i, messages) {
+			if path.Base(own) == "wire" && (within(i, messages) || folder(i) == "capacity/wire") {
 				continue
 			}
 			deps := append([]string{i}, all[i].Deps...)

@@ -1,0 +1,116 @@
+package drain
+
+import (
+	"errors"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/capacity/fit"
+)
+
+// Feed is the part of the autoscaler's feed that concerns drains. It must not be changed after a step has got it.
+type Feed struct {
+	// Instructions are sorted by their ids.
+	Instructions []*Instruction
+	// Upcoming has the machines whose nodes may not have registered yet.
+	Upcoming map[string]bool
+	// Terminating has the machines that are being terminated. Their nodes stay cordoned.
+	Terminating map[string]bool
+}
+
+// View reads the cluster. Lists may be in any order, and a step changes neither them nor their objects. Each step calls Tainted. The
+// other methods are called only if there is an instruction or a tainted node, and the last three only in a pass.
+type View interface {
+	// Tainted returns the nodes whose ReclaimOf is not empty.
+	Tainted() []*corev1.Node
+	// PodsOn returns the pods that are bound to a node, with their devices as requests.
+	PodsOn(node string) []*corev1.Pod
+	// Pending does the same for the pods without a node.
+	Pending() []*corev1.Pod
+	Nodes() []*corev1.Node
+	// WithDevices returns the node with its devices as allocatable resources.
+	WithDevices(node *corev1.Node) *corev1.Node
+	Fit() fit.Cluster
+}
+
+// Output is what a step has decided.
+type Output struct {
+	// Actions may be carried out in any order, and concurrently. A later step has to get the Result of each.
+	Actions []Action
+	// Reports are for the autoscaler. Later steps repeat those that are still true.
+	Reports []Report
+	// Next is when to step again, even if nothing changes. It is zero if no rule waits for a time.
+	Next time.Time
+}
+
+// Verb is what an Action does.
+type Verb int
+
+// Verbs of an action. An eviction of a pod that is gone counts as a success.
+const (
+	// Cordon makes a dry run of the evictions of Pods, and fails if one is forbidden. Otherwise it applies MarkCordoned to the node.
+	Cordon Verb = iota
+	// Uncordon applies MarkUncordoned to the node.
+	Uncordon
+	// DryRun makes a dry run of the evictions of Pods, until one fails.
+	DryRun
+	// EvictAll evicts Pods, until an eviction fails.
+	EvictAll
+	// EvictEach tries to evict each of Pods.
+	EvictEach
+	// Confirm reads the node's pods without a cache, and fails with ErrNotEmpty if one is Evictable.
+	Confirm
+)
+
+// ErrNotEmpty is the result of Confirm for a node with pods.
+var ErrNotEmpty = errors.New("the node is not empty")
+
+// Action is a request to the API server, or several for the pods of one node.
+type Action struct {
+	Verb Verb
+	// Node is the version that the decision was based on.
+	Node        *corev1.Node
+	Pods        []*corev1.Pod
+	Instruction *Instruction
+	// Refusal is why the node of an Uncordon cannot be drained. Without one, the autoscaler has withdrawn the node.
+	Refusal string
+
+	drain *drain
+}
+
+// Result is the end of an action. After Cordon and Uncordon, it must not be passed on before the View shows the change.
+type Result struct {
+	Action
+	// Err is, or wraps, the error of the API server.
+	Err error
+}
+
+// State is the state of a Report. The values are those of the protocol.
+type State string
+
+// States of a report.
+const (
+	StateDraining State = "Draining"
+	StateDrained  State = "Drained"
+	StateKept     State = "Kept"
+)
+
+// Report is the answer to an instruction for one machine.
+type Report struct {
+	State       State
+	Machine     string
+	Instruction *Instruction
+	// Node is nil if the machine has none.
+	Node *corev1.Node
+	// Refusal is why the node is kept.
+	Refusal string
+}
+
+// NodeName returns the name of the machine's node; empty if it has none.
+func (r Report) NodeName() string {
+	if r.Node == nil {
+		return ""
+	}
+	return r.Node.Name
+}

@@ -1,0 +1,187 @@
+package drain
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/internal/removal"
+)
+
+// pass makes the decisions that depend on the whole cluster: which nodes are drained, which return to service, and which drains start.
+// It reads the pods of a node only when a decision needs them.
+type pass struct {
+	s         *step
+	byMachine map[string]*corev1.Node
+	hosts     map[string]*Host // by name; see host
+	fit       func() fit.Cluster
+	cluster   Cluster
+}
+
+func newPass(s *step) *pass {
+	p := &pass{s: s, byMachine: map[string]*corev1.Node{}, hosts: map[string]*Host{}, fit: sync.OnceValue(s.view.Fit)}
+	nodes := slices.SortedFunc(slices.Values(s.view.Nodes()), func(a, b *corev1.Node) int { return cmp.Compare(a.Name, b.Name) })
+	for _, node := range nodes {
+		if machine := machineOf(node); machine != "" {
+			p.byMachine[machine] = node
+		}
+	}
+	p.cluster.Hosts = func() []*Host {
+		hosts := make([]*Host, len(nodes))
+		for i, node := range nodes {
+			hosts[i] = p.host(node)
+		}
+		return hosts
+	}
+	for _, pod := range evictablePods(s.view.Pending()) {
+		if waitsForRoom(pod, s.now) {
+			pending := ResidentOf(pod, p.fit(), s.now)
+			pending.Pending = true
+			p.cluster.Pending = append(p.cluster.Pending, pending)
+		}
+	}
+	return p
+}
+
+// host returns the Host of a node, with the decisions of this pass so far.
+func (p *pass) host(node *corev1.Node) *Host {
+	h := p.hosts[node.Name]
+	if h == nil {
+		h = HostOf(p.s.view.WithDevices(node), sortedPods(p.s.view.PodsOn(node.Name)), p.fit(), p.s.now)
+		for _, instruction := range p.s.feed.Instructions {
+			if target, planned := instruction.Targets[h.Machine]; planned {
+				h.target = target
+			}
+		}
+		p.hosts[node.Name] = h
+	}
+	if dr := p.s.drains[node.Name]; dr != nil {
+		h.Closed, h.Reclaiming = true, dr.reversible()
+		h.instruction, h.Below = dr.instruction, dr.instruction.Below
+	}
+	return h
+}
+
+func (p *pass) run(drains []*drain) {
+	maps.DeleteFunc(p.s.refusedUntil, func(_ string, until time.Time) bool { return !p.s.now.Before(until) })
+	if slices.ContainsFunc(drains, (*drain).reversible) {
+		p.returnToService(Needed(p.cluster))
+	}
+	for _, instruction := range p.s.feed.Instructions {
+		p.fulfil(instruction)
+	}
+	p.start(drains)
+}
+
+func (p *pass) returnToService(kept []Kept) {
+	for _, k := range kept {
+		p.s.uncordon(p.s.drains[k.Host.Name], k.Reason)
+	}
+}
+
+// fulfil cordons or releases nodes until as many are drained for an instruction as it asks for. Candidates whose node is gone count, too.
+func (p *pass) fulfil(instruction *Instruction) {
+	var free []*corev1.Node
+	var releasable []*drain
+	missing := instruction.Count
+	for _, machine := range instruction.Candidates {
+		node, ending := p.byMachine[machine], p.s.feed.Terminating[machine]
+		if node == nil && !p.s.feed.Upcoming[machine] {
+			missing--
+			// The node may have been deleted while there was no leader. Without a report, the autoscaler would wait for it forever. It is not
+			// reported as gone, as it may exist without its label.
+			if !ending {
+				p.s.out.Reports = append(p.s.out.Reports, Report{State: StateKept, Machine: machine, Instruction: instruction,
+					Refusal: "the cluster has no node that is labelled as this machine"})
+			}
+		}
+		if node == nil || node.DeletionTimestamp != nil {
+			continue
+		}
+		_, refused := p.s.refusedUntil[node.Name]
+		switch dr := p.s.drains[node.Name]; {
+		case dr != nil && dr.write != nil: // this pass has decided on it
+		case ReclaimOf(node) == instruction.ID:
+			missing--
+			if dr != nil && dr.reversible() {
+				releasable = append(releasable, dr)
+			}
+		case dr == nil && ReclaimOf(node) == "" && !ending && (!refused || !instruction.Obeys(removal.Refusal)):
+			free = append(free, node)
+		}
+	}
+	if missing > 0 {
+		p.cordon(instruction, free, missing)
+		return
+	}
+	// The nodes with the most pods are released first.
+	slices.SortStableFunc(releasable, func(a, b *drain) int { return len(b.running()) - len(a.running()) })
+	for _, dr := range releasable[:min(-missing, len(releasable))] {
+		p.s.uncordon(dr, "")
+	}
+}
+
+// cordon chooses count of the free candidates.
+func (p *pass) cordon(instruction *Instruction, free []*corev1.Node, count int) {
+	candidates := make([]*Host, len(free))
+	for i, node := range free {
+		candidates[i] = p.host(node)
+		candidates[i].instruction, candidates[i].Below = instruction, instruction.Below
+	}
+	chosen, kept := Choose(count, candidates, p.cluster)
+	for _, host := range chosen {
+		dr := &drain{phase: cordoned, node: p.byMachine[host.Machine], instruction: instruction}
+		dr.pods = evictablePods(p.s.view.PodsOn(host.Name))
+		p.s.drains[host.Name] = dr
+		action := Action{Verb: Cordon}
+		if instruction.Obeys(removal.WholeNode) {
+			// One pod of each namespace is enough for the dry run, as admission policies see only a pod's name and namespace.
+			action.Pods = slices.CompactFunc(dr.running(), func(a, b *corev1.Pod) bool { return a.Namespace == b.Namespace })
+		}
+		p.s.act(dr, action)
+	}
+	for _, k := range kept {
+		p.s.report(StateKept, p.byMachine[k.Host.Machine], instruction, k.Reason)
+	}
+	if len(chosen) < count {
+		p.s.passIn(p.s.config.RetryPeriod.Duration) // then the pods of other candidates may fit elsewhere
+	}
+}
+
+// start starts the drains of nodes that were cordoned before this pass, of a bounded number at a time. It checks again that their pods
+// fit elsewhere, next to those of the running drains.
+func (p *pass) start(drains []*drain) {
+	var waiting []*Host
+	running, cluster := 0, p.cluster
+	cluster.Pending = slices.Clone(cluster.Pending)
+	for _, dr := range drains {
+		if !dr.reversible() || len(dr.pods) == 0 {
+			continue
+		}
+		if dr.phase != evicting && dr.instruction.Obeys(removal.Concurrency) {
+			dr.phase = queued
+			waiting = append(waiting, p.host(dr.node))
+			continue
+		}
+		dr.start(p.s.now)
+		running++
+		for _, pod := range dr.pods {
+			if needsPlace(pod, p.s.now) {
+				cluster.Pending = append(cluster.Pending, ResidentOf(pod, p.fit(), p.s.now))
+			}
+		}
+	}
+	chosen, kept := Begin(int(p.s.config.MaxConcurrentDrains), running, waiting, cluster)
+	for _, host := range chosen {
+		p.s.drains[host.Name].start(p.s.now)
+	}
+	p.returnToService(kept)
+	if len(chosen)+len(kept) < len(waiting) {
+		p.s.passIn(p.s.config.RetryPeriod.Duration) // there may be room before a running drain ends
+	}
+}
