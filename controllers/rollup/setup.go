@@ -31,6 +31,7 @@ import (
 	"github.com/drover-sh/drover/controllers/rollup/internal/mirrors"
 	"github.com/drover-sh/drover/controllers/rollup/internal/nominations"
 	"github.com/drover-sh/drover/controllers/rollup/internal/sending"
+	"github.com/drover-sh/drover/internal/drain"
 )
 
 // Permissions for the demand, which other jobs use, too. The markers of the others are in their packages.
@@ -91,7 +92,7 @@ func Setup(ctx context.Context, mgr manager.Manager, opts Options) (err error) {
 	}
 	return errors.Join(
 		caches.AddIndex(ctx, mgr, &corev1.Pod{}, caches.IndexPodNode, caches.NodeOf),
-		drains.Setup(env, feed, reports, cmp.Or(opts.HoldDrained, time.Minute)),
+		drains.Setup(ctx, env, feed, reports, cmp.Or(opts.HoldDrained, drain.DefaultHold)),
 		nominations.Setup(ctx, env, feed, reports, demand),
 		buffers.Setup(env, feed, demand),
 		mirrors.Setup(ctx, env, feed, reports, demand),

@@ -1,7 +1,6 @@
 package drain
 
 import (
-	"math"
 	"slices"
 	"time"
 
@@ -57,9 +56,6 @@ func (h *Host) obeys(b removal.Brake) bool {
 	}
 	return RemovalOf(removal.Removal{}, h.Below).Obeys(b)
 }
-
-// EndsSoon reports whether a reclaim is for a machine that its provider terminates: Below is then the highest priority.
-func EndsSoon(below *int32) bool { return below != nil && *below == math.MaxInt32 }
 
 // Evictable reports whether a drain has to evict the pod: not if it is a DaemonSet pod, a mirror pod, or has terminated.
 func Evictable(pod *corev1.Pod) bool {

@@ -101,8 +101,8 @@ func TestInvalidFeedEntriesAreIgnored(t *testing.T) {
 	if s.Offerings["a"] == nil || s.Offerings["d"] == nil || len(s.Offerings) != 2 {
 		t.Errorf("offerings are %v, want a as it was before and d", s.Offerings)
 	}
-	if r := s.Reclaims["r-1"]; r == nil || r.Count != 0 || len(s.Reclaims) != 1 {
-		t.Errorf("reclaims are %v, want r-1 with count 0", s.Reclaims)
+	if r := s.Drains.Instructions; len(r) != 1 || r[0].ID != "r-1" || r[0].Count != 0 {
+		t.Errorf("reclaims are %v, want r-1 with count 0", r)
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"slices"
 	"strings"
 	"time"
 
@@ -21,6 +20,8 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/capacity/wire"
 	"github.com/drover-sh/drover/controllers/rollup/internal/control"
+	"github.com/drover-sh/drover/internal/drain"
+	drainwire "github.com/drover-sh/drover/internal/drain/wire"
 )
 
 // State is a validated message of the feed. It is immutable.
@@ -29,10 +30,8 @@ type State struct {
 	// ByProviderID and ByNodeName have machine ids, to identify nodes without the machine label.
 	ByProviderID, ByNodeName map[string]string
 	Offerings                map[string]*fleetv1alpha1.AvailableCapacitySpec
-	Reclaims                 map[string]*Reclaim
 	Verdicts                 map[string]Verdict
-	// Terminating has the machines that are being terminated. Their nodes stay cordoned.
-	Terminating map[string]bool
+	Drains                   drain.Feed
 	// Survey is set if the autoscaler wants to know the pods on each machine.
 	Survey     bool
 	ReceivedAt time.Time
@@ -54,18 +53,6 @@ var PhaseOrder = map[fleetv1alpha1.UpcomingNodePhase]int{
 	fleetv1alpha1.UpcomingNodeFailed:       4,
 }
 
-// Reclaim is the autoscaler's instruction to drain the nodes of Count of the Candidates, which are ids of machines.
-type Reclaim struct {
-	ID         string
-	Candidates []string
-	Count      int
-	Reason     string
-	Below      *int32 // see drain.Host.Below
-}
-
-// Lists reports whether the machine is a candidate.
-func (r *Reclaim) Lists(machine string) bool { return slices.Contains(r.Candidates, machine) }
-
 // Verdict is the autoscaler's answer to a need.
 type Verdict struct {
 	State           plan.VerdictState
@@ -79,9 +66,10 @@ func NewState(msg *fleetpb.FeedState, before *State, now time.Time) (s *State, p
 	before = cmp.Or(before, &State{})
 	s = &State{
 		Machines: map[string]*Machine{}, ByProviderID: map[string]string{}, ByNodeName: map[string]string{},
-		Offerings: map[string]*fleetv1alpha1.AvailableCapacitySpec{}, Reclaims: map[string]*Reclaim{}, Verdicts: map[string]Verdict{},
-		Terminating: map[string]bool{}, Survey: msg.GetSurvey(), ReceivedAt: now,
+		Offerings: map[string]*fleetv1alpha1.AvailableCapacitySpec{}, Verdicts: map[string]Verdict{},
+		Survey: msg.GetSurvey(), ReceivedAt: now,
 	}
+	s.Drains, problems = drainwire.FeedFromProto(msg)
 	check := func(kind string, index int, name string, err error) {
 		if err != nil {
 			problems = append(problems, fmt.Errorf("%s[%d] (%q): %w", kind, index, name, err))
@@ -102,19 +90,6 @@ func NewState(msg *fleetpb.FeedState, before *State, now time.Time) (s *State, p
 		if spec = cmp.Or(spec, before.Offerings[o.GetName()]); spec != nil {
 			s.Offerings[o.GetName()] = spec
 		}
-	}
-	for i, r := range msg.GetReclaims() {
-		// The id becomes a taint's value.
-		if errs := validation.IsValidLabelValue(r.GetId()); r.GetId() == "" || len(errs) > 0 {
-			check("reclaims", i, r.GetId(), errors.Join(errors.New("id: must be a label value and not empty"), joined(errs)))
-			continue
-		}
-		s.Reclaims[r.GetId()] = &Reclaim{
-			ID: r.GetId(), Candidates: r.GetCandidates(), Count: int(max(r.GetCount(), 0)), Reason: r.GetReason(), Below: r.Below,
-		}
-	}
-	for _, id := range msg.GetTerminating() {
-		s.Terminating[id] = true
 	}
 	for _, v := range msg.GetVerdicts() {
 		s.Verdicts[v.GetNeedId()] = Verdict{plan.VerdictState(v.GetState()), v.GetShort(), v.GetReason(), v.GetNearestOffering()}

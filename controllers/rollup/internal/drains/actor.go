@@ -1,0 +1,187 @@
+package drains
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/tools/events"
+	"k8s.io/client-go/util/workqueue"
+	"k8s.io/utils/clock"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/controllers/rollup/internal/caches"
+	"github.com/drover-sh/drover/controllers/rollup/internal/control"
+	"github.com/drover-sh/drover/controllers/rollup/internal/metrics"
+	"github.com/drover-sh/drover/internal/drain"
+)
+
+const (
+	// evictionTimeout bounds one call of the Eviction API.
+	evictionTimeout = 5 * time.Second
+	// dryRunTimeout bounds the dry run before a cordon. It is enough for admission policies, which come first. The call takes longer if a
+	// PodDisruptionBudget was not observed yet, which does not matter there.
+	dryRunTimeout = time.Second
+	// evictWorkers is how many pods of a node are evicted at the same time. Evictions with the same PodDisruptionBudget conflict, which
+	// delays them.
+	evictWorkers = 4
+	// cachePoll is how often the cache is read until it has a write.
+	cachePoll = 5 * time.Millisecond
+)
+
+// actor carries out actions. It is safe for concurrent use.
+type actor struct {
+	client client.Client
+	// live reads without a cache.
+	live            client.Reader
+	recorder        events.EventRecorder
+	clock           clock.PassiveClock
+	metrics         *metrics.Metrics
+	evictionTimeout time.Duration
+}
+
+// carryOut returns when the action has ended. It logs the error.
+func (c *actor) carryOut(ctx context.Context, a *drain.Action) (err error) {
+	log := ctrl.LoggerFrom(ctx).WithValues("node", a.Node.Name, "machine", a.Node.Labels[fleetv1alpha1.LabelMachine], "reclaim", a.Instruction.ID)
+	ctx = ctrl.LoggerInto(ctx, log)
+	switch a.Verb {
+	case drain.Cordon:
+		err = c.cordon(ctx, a)
+	case drain.Uncordon:
+		err = c.uncordon(ctx, a)
+	case drain.Confirm:
+		err = c.confirm(ctx, a.Node.Name)
+	default:
+		err = c.evict(ctx, a)
+	}
+	switch {
+	case err == nil || ctx.Err() != nil:
+	case refusedForNow(err) || apierrors.IsConflict(err) || apierrors.IsNotFound(err) || errors.Is(err, drain.ErrNotEmpty):
+		log.V(1).Info("A step of a drain has to wait", "reason", err.Error())
+	default:
+		log.Error(err, "A step of a drain has failed")
+	}
+	return err
+}
+
+func (c *actor) cordon(ctx context.Context, a *drain.Action) error {
+	for _, pod := range a.Pods {
+		if err := evictPod(ctx, c.client, pod, dryRunTimeout, client.DryRunAll); apierrors.IsForbidden(err) {
+			return err
+		}
+	}
+	if err := c.patch(ctx, a.Node, func(node *corev1.Node) { drain.MarkCordoned(node, a.Instruction.ID, c.clock.Now()) }); err != nil {
+		return fmt.Errorf("cordoning node %s for reclaim %s: %w", a.Node.Name, a.Instruction.ID, err)
+	}
+	c.metrics.Reclaims.WithLabelValues("draining").Inc()
+	ctrl.LoggerFrom(ctx).Info("Cordoned a node, to drain it", "cause", a.Instruction.Cause, "forced", a.Instruction.Forced, "reason", a.Instruction.Reason)
+	c.event(a.Node, string(a.Instruction.Cause), "The node is drained to be removed (cause %s): %s", a.Instruction.Cause, a.Instruction.Reason)
+	return nil
+}
+
+func (c *actor) uncordon(ctx context.Context, a *drain.Action) error {
+	if err := c.patch(ctx, a.Node, drain.MarkUncordoned); err != nil {
+		return fmt.Errorf("uncordoning node %s: %w", a.Node.Name, err)
+	}
+	if a.Refusal == "" { // otherwise a report follows
+		c.metrics.Reclaims.WithLabelValues("withdrawn").Inc()
+		ctrl.LoggerFrom(ctx).Info("Uncordoned a node: its reclaim was withdrawn")
+		c.event(a.Node, "DrainWithdrawn", "The node is not removed: the autoscaler has withdrawn it from reclaim %s", a.Instruction.ID)
+	}
+	return nil
+}
+
+// patch changes a node, and waits until the cache has the change. It fails if the node was changed since it was read, as a patch replaces
+// all of its taints.
+func (c *actor) patch(ctx context.Context, read *corev1.Node, change func(*corev1.Node)) error {
+	node := read.DeepCopy()
+	change(node)
+	if err := c.client.Patch(ctx, node, client.MergeFromWithOptions(read, client.MergeFromWithOptimisticLock{})); err != nil {
+		return err
+	}
+	write := caches.Write{At: time.Now(), Version: node.ResourceVersion}
+	return wait.PollUntilContextCancel(ctx, cachePoll, true, func(ctx context.Context) (bool, error) {
+		var cached corev1.Node
+		err := c.client.Get(ctx, client.ObjectKeyFromObject(node), &cached)
+		return write.Wait(&cached, time.Now()) == 0, err
+	})
+}
+
+func (c *actor) event(node *corev1.Node, reason, note string, args ...any) {
+	c.recorder.Eventf(node.DeepCopy(), nil, corev1.EventTypeNormal, reason, "Drain", "%s", control.Truncate(fmt.Sprintf(note, args...)))
+}
+
+func (c *actor) confirm(ctx context.Context, node string) error {
+	var list corev1.PodList
+	if err := c.live.List(ctx, &list, client.MatchingFields{"spec.nodeName": node}); err != nil {
+		return fmt.Errorf("checking that node %s is empty: %w", node, err)
+	}
+	if slices.ContainsFunc(list.Items, func(pod corev1.Pod) bool { return drain.Evictable(&pod) }) {
+		return drain.ErrNotEmpty
+	}
+	return nil
+}
+
+// evict carries out DryRun, EvictAll and EvictEach. It returns the first error.
+func (c *actor) evict(ctx context.Context, a *drain.Action) error {
+	var opts []client.SubResourceCreateOption
+	if a.Verb == drain.DryRun {
+		opts = append(opts, client.DryRunAll)
+	}
+	untilFailure, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	until := untilFailure
+	if a.Verb == drain.EvictEach {
+		until = ctx
+	}
+	workqueue.ParallelizeUntil(until, evictWorkers, len(a.Pods), func(i int) {
+		err := evictPod(ctx, c.client, a.Pods[i], c.evictionTimeout, opts...)
+		gone := apierrors.IsNotFound(err) || apierrors.IsConflict(err) // a conflict means that another pod has its name
+		result := "evicted"
+		switch {
+		case a.Verb == drain.DryRun && (err == nil || gone):
+			return // of a dry run, only failures count
+		case err == nil:
+			ctrl.LoggerFrom(ctx).Info("Evicted a pod", "pod", client.ObjectKeyFromObject(a.Pods[i]))
+		case gone:
+			result = "gone"
+		case refusedForNow(err):
+			result = "refused"
+			fail(err)
+		default:
+			result = metrics.Error
+			fail(err)
+		}
+		c.metrics.Evictions.WithLabelValues(result).Inc()
+	})
+	return context.Cause(untilFailure)
+}
+
+// refusedForNow reports whether an eviction may succeed later: a PodDisruptionBudget does not allow it, or was not observed yet.
+func refusedForNow(err error) bool {
+	return apierrors.IsTooManyRequests(err) || errors.Is(err, context.DeadlineExceeded)
+}
+
+// evictPod evicts a pod. Without the timeout, the client would retry for minutes while the API server responds with Retry-After, as it does
+// for a PodDisruptionBudget that was not observed yet.
+func evictPod(ctx context.Context, c client.Client, pod *corev1.Pod, timeout time.Duration, opts ...client.SubResourceCreateOption) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	err := c.SubResource("eviction").Create(ctx, pod.DeepCopy(), &policyv1.Eviction{
+		ObjectMeta:    metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name},
+		DeleteOptions: &metav1.DeleteOptions{Preconditions: metav1.NewUIDPreconditions(string(pod.UID))},
+	}, opts...)
+	if err != nil && !apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) { // then the pod is deleted anyway
+		return fmt.Errorf("evicting pod %s/%s from node %s: %w", pod.Namespace, pod.Name, pod.Spec.NodeName, err)
+	}
+	return nil
+}

@@ -1,0 +1,120 @@
+package drains
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/tools/events"
+	"k8s.io/utils/clock"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
+
+	"github.com/drover-sh/drover/controllers/rollup/internal/metrics"
+	"github.com/drover-sh/drover/internal/drain"
+	"github.com/drover-sh/drover/internal/harness/builders"
+)
+
+// actorFor returns an actor, and an action for its only node with a number of pods.
+func actorFor(t *testing.T, verb drain.Verb, pods int, funcs interceptor.Funcs) (*actor, *drain.Action) {
+	t.Helper()
+	m, err := metrics.New(prometheus.NewRegistry())
+	if err != nil {
+		t.Fatal(err)
+	}
+	a := &drain.Action{Verb: verb, Node: builders.Node("node").Obj(), Instruction: &drain.Instruction{ID: "r-1"}}
+	for i := range pods {
+		a.Pods = append(a.Pods, builders.Pod("default", fmt.Sprint("p-", i)).Node("node").Obj())
+	}
+	c := fake.NewClientBuilder().WithInterceptorFuncs(funcs).Build()
+	if err := c.Create(t.Context(), a.Node); err != nil {
+		t.Fatal(err)
+	}
+	return &actor{client: c, recorder: events.NewFakeRecorder(10), clock: clock.RealClock{}, metrics: m, evictionTimeout: time.Minute}, a
+}
+
+func onEviction(answer func(ctx context.Context, pod string, dryRun bool) error) interceptor.Funcs {
+	return interceptor.Funcs{
+		SubResourceCreate: func(ctx context.Context, _ client.Client, _ string, pod, _ client.Object, opts ...client.SubResourceCreateOption) error {
+			return answer(ctx, pod.GetName(), len(opts) > 0)
+		}}
+}
+
+func TestTheResultsOfEvictions(t *testing.T) {
+	budget := apierrors.NewTooManyRequests("a budget", 0)
+	twoBudgets := apierrors.NewInternalError(errors.New("more than one budget"))
+	policy := apierrors.NewForbidden(corev1.Resource("pods"), "p-0", errors.New("a policy"))
+	namespaceEnds := apierrors.NewForbidden(corev1.Resource("pods"), "p-0", errors.New("the namespace is being terminated"))
+	namespaceEnds.ErrStatus.Details.Causes = []metav1.StatusCause{{Type: corev1.NamespaceTerminatingCause}}
+	const pods = 4 * evictWorkers
+	for _, c := range []struct {
+		rule         string
+		verb         drain.Verb
+		answer, want error // for the first pod, and of the action
+		evicted      int32
+	}{
+		{"a dry run fails if one pod cannot be evicted", drain.DryRun, twoBudgets, twoBudgets, 0},
+		{"EvictEach evicts the other pods", drain.EvictEach, budget, budget, pods - 1},
+		{"a pod that is gone is no failure", drain.EvictAll, apierrors.NewNotFound(corev1.Resource("pods"), "p-0"), nil, pods - 1},
+		{"a pod of a terminating namespace is no failure", drain.EvictAll, namespaceEnds, nil, pods - 1},
+		{"a policy prevents a cordon", drain.Cordon, policy, policy, 0},
+		{"a budget does not", drain.Cordon, budget, nil, 0},
+	} {
+		t.Run(c.rule, func(t *testing.T) {
+			var evicted atomic.Int32
+			actor, action := actorFor(t, c.verb, pods, onEviction(func(_ context.Context, pod string, dryRun bool) error {
+				if pod == "p-0" {
+					return c.answer
+				}
+				if !dryRun {
+					evicted.Add(1)
+				}
+				return nil
+			}))
+			if err := actor.carryOut(t.Context(), action); !errors.Is(err, c.want) || evicted.Load() != c.evicted {
+				t.Errorf("%d pods are evicted with the error %v, want %d and %v", evicted.Load(), err, c.evicted, c.want)
+			}
+		})
+	}
+}
+
+// An eviction that the API server delays counts as one that it rejects.
+func TestASlowEvictionDoesNotBlockTheWorker(t *testing.T) {
+	actor, action := actorFor(t, drain.EvictAll, 1, onEviction(func(ctx context.Context, _ string, _ bool) error {
+		<-ctx.Done()
+		return fmt.Errorf("waiting to try again: %w", ctx.Err())
+	}))
+	actor.evictionTimeout = time.Millisecond
+	if err := actor.carryOut(t.Context(), action); !refusedForNow(err) {
+		t.Errorf("got %v, want a refusal for now", err)
+	}
+}
+
+// Otherwise the next step would see the node as it was, and cordon or drain it again.
+func TestAWriteEndsWhenTheCacheHasIt(t *testing.T) {
+	var stale *corev1.Node
+	reads := 0
+	actor, action := actorFor(t, drain.Cordon, 0, interceptor.Funcs{
+		Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, obj client.Object, _ ...client.GetOption) error {
+			if reads++; reads < 3 {
+				stale.DeepCopyInto(obj.(*corev1.Node))
+				return nil
+			}
+			return c.Get(ctx, key, obj)
+		}})
+	stale = action.Node
+	if err := actor.carryOut(t.Context(), action); err != nil || reads != 3 {
+		t.Errorf("got %v after %d reads, want success after the third", err, reads)
+	}
+	if err := actor.carryOut(t.Context(), action); !apierrors.IsConflict(err) {
+		t.Errorf("a write that is based on the old node has the result %v, want a conflict", err)
+	}
+}

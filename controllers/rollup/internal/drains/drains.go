@@ -1,0 +1,155 @@
+// Package drains runs the state machine of package drain in the manager: it shows it the cache, carries out its actions, and passes its
+// reports to the autoscaler and to the events of the Nodes. It decides nothing, and deletes no Node. Start reading at stepper.Reconcile.
+package drains
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/controller"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/controllers/rollup/internal/caches"
+	"github.com/drover-sh/drover/controllers/rollup/internal/connection"
+	"github.com/drover-sh/drover/controllers/rollup/internal/control"
+	"github.com/drover-sh/drover/internal/drain"
+)
+
+// +kubebuilder:rbac:groups="",resources=pods/eviction,verbs=create
+// +kubebuilder:rbac:groups="",resources=persistentvolumes,verbs=list;watch
+// +kubebuilder:rbac:groups=storage.k8s.io,resources=csinodes,verbs=list;watch
+
+// stepper calls the state machine. It never waits for the API server: other controllers carry out the actions.
+type stepper struct {
+	env     control.Env
+	feed    *connection.Feed
+	reports *connection.Reporter
+	actor   *actor
+	hold    time.Duration
+	drainer *drain.Drainer
+
+	keys control.Keys
+	// Evictions can be slow, so they have their own queue and workers.
+	evictions, others control.Queue[*drain.Action]
+	// tainted has the names of the tainted nodes in the last step.
+	tainted atomic.Pointer[map[string]bool]
+
+	mu      sync.Mutex
+	results []drain.Result // since the last step
+}
+
+// Setup adds the controllers. hold is rollup.Options.HoldDrained.
+func Setup(ctx context.Context, env control.Env, feed *connection.Feed, reports *connection.Reporter, hold time.Duration) error {
+	s := &stepper{env: env, feed: feed, reports: reports, hold: hold, drainer: drain.New(env.Config.Reclaim, hold),
+		actor: &actor{client: env.GetClient(), live: env.GetAPIReader(), recorder: env.GetEventRecorder(control.EventSource),
+			clock: env.Clock, metrics: env.Metrics, evictionTimeout: evictionTimeout},
+		keys: control.NewKeys("reclaim"), evictions: control.NewQueue[*drain.Action]("drain"), others: control.NewQueue[*drain.Action]("cordon")}
+	s.tainted.Store(&map[string]bool{})
+	feed.OnChange(s.onFeed)
+	return errors.Join(
+		caches.AddIndex(ctx, env, &corev1.Node{}, indexTainted, taintedIndex),
+		s.addWorkers(s.evictions, int(env.Config.Reclaim.MaxConcurrentDrains)+control.Workers), // forced drains exceed the limit
+		s.addWorkers(s.others, control.Workers),
+		s.keys.Controller(env, 1).
+			Watches(&corev1.Node{}, control.OnEvents(func(node *corev1.Node) {
+				if drain.ReclaimOf(node) != "" {
+					s.keys.Enqueue(control.PassKey)
+				}
+			})).
+			Watches(&corev1.Pod{}, control.OnEvents(func(pod *corev1.Pod) {
+				if tainted := *s.tainted.Load(); tainted[pod.Spec.NodeName] || len(tainted) > 0 && drain.Unschedulable(pod) {
+					s.keys.Enqueue(control.PassKey)
+				}
+			})).
+			Complete(s))
+}
+
+// onFeed requests a step. A machine that is a candidate again later has its refusal reported again.
+func (s *stepper) onFeed(c connection.Change) {
+	candidates := map[string]bool{}
+	for _, instruction := range c.Drains.Instructions {
+		for _, machine := range instruction.Candidates {
+			candidates[machine] = true
+		}
+	}
+	s.reports.ForgetKept(func(machine string) bool { return candidates[machine] })
+	s.keys.Enqueue(control.PassKey)
+}
+
+// addWorkers adds the controller that carries out the actions of a queue. It repeats none: the state machine decides that.
+func (s *stepper) addWorkers(queue control.Queue[*drain.Action], workers int) error {
+	options := queue.Options(workers)
+	options.Reconciler = reconcile.TypedFunc[*drain.Action](func(ctx context.Context, a *drain.Action) (ctrl.Result, error) {
+		err := s.actor.carryOut(ctx, a)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.results = append(s.results, drain.Result{Action: *a, Err: err})
+		s.keys.Enqueue(control.PassKey)
+		return ctrl.Result{}, nil
+	})
+	_, err := controller.NewTyped(queue.Name, s.env, options)
+	return err
+}
+
+// Reconcile implements reconcile.Reconciler: it makes one step.
+func (s *stepper) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, error) {
+	state := s.feed.Current()
+	if state == nil {
+		return ctrl.Result{}, nil // the first state requests a step
+	}
+	s.mu.Lock()
+	results := s.results
+	s.results = nil
+	s.mu.Unlock()
+	v := &view{ctx: ctx, cache: s.env.GetClient(), devices: s.env.Devices, tainted: &s.tainted}
+	out := s.drainer.Step(s.env.Clock.Now(), state.Drains, v, results)
+	if v.err != nil {
+		// The step has seen only a part of the cluster. Drop its decisions, and continue as after a restart.
+		s.drainer = drain.New(s.env.Config.Reclaim, s.hold)
+		return ctrl.Result{}, v.err
+	}
+	for _, r := range out.Reports {
+		s.report(ctx, r)
+	}
+	for _, a := range out.Actions {
+		switch a.Verb {
+		case drain.DryRun, drain.EvictAll, drain.EvictEach:
+			s.evictions.Add(&a)
+		default:
+			s.others.Add(&a)
+		}
+	}
+	if out.Next.IsZero() {
+		return ctrl.Result{}, nil
+	}
+	return ctrl.Result{RequeueAfter: max(out.Next.Sub(s.env.Clock.Now()), time.Nanosecond)}, nil
+}
+
+// report sends a report, and shows it to users, unless it repeats the last one or the node has been deleted.
+func (s *stepper) report(ctx context.Context, r drain.Report) {
+	if r.State == drain.StateKept && s.reports.Latest(r.Machine).GetState() == connection.Gone {
+		return
+	}
+	if !s.reports.Report(&fleetpb.MachineObservation{Id: r.Machine, State: string(r.State), NodeName: r.NodeName(),
+		ReclaimId: r.Instruction.ID, Message: control.Truncate(r.Refusal)}) {
+		return
+	}
+	log := ctrl.LoggerFrom(ctx).WithValues("node", r.NodeName(), "machine", r.Machine, "reclaim", r.Instruction.ID)
+	switch r.State {
+	case drain.StateDrained:
+		s.env.Metrics.Reclaims.WithLabelValues("drained").Inc()
+		log.Info("Drained a node")
+	case drain.StateKept:
+		s.env.Metrics.Reclaims.WithLabelValues("kept").Inc()
+		log.Info("A node cannot be drained", "reason", r.Refusal)
+		if r.Node != nil {
+			s.actor.event(r.Node, "DrainRefused", "The node cannot be removed (cause %s): %s", r.Instruction.Cause, r.Refusal)
+		}
+	}
+}

@@ -1,0 +1,84 @@
+package drains
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+	"sync/atomic"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/controllers/rollup/internal/caches"
+	"github.com/drover-sh/drover/demand/read"
+	"github.com/drover-sh/drover/internal/drain"
+)
+
+// indexTainted indexes nodes by whether they are being drained.
+const indexTainted = "drover.rollup/tainted"
+
+func taintedIndex(node *corev1.Node) string { return strconv.FormatBool(drain.ReclaimOf(node) != "") }
+
+// view implements drain.View with the manager's cache, for one step.
+type view struct {
+	ctx     context.Context
+	cache   client.Reader
+	devices caches.Devices
+	// tainted gets the names of the tainted nodes before their pods are read, so that every later change of a pod requests a step.
+	tainted *atomic.Pointer[map[string]bool]
+	err     error // the first one
+}
+
+func (v *view) list(list client.ObjectList, opts ...client.ListOption) {
+	if err := v.cache.List(v.ctx, list, append(opts, client.UnsafeDisableDeepCopy)...); err != nil {
+		v.err = cmp.Or(v.err, fmt.Errorf("reading a %T: %w", list, err))
+	}
+}
+
+func (v *view) Tainted() []*corev1.Node {
+	var list corev1.NodeList
+	v.list(&list, client.MatchingFields{indexTainted: "true"})
+	names := map[string]bool{}
+	for i := range list.Items {
+		names[list.Items[i].Name] = true
+	}
+	v.tainted.Store(&names)
+	return read.Pointers(list.Items)
+}
+
+func (v *view) Nodes() []*corev1.Node {
+	var list corev1.NodeList
+	v.list(&list)
+	return read.Pointers(list.Items)
+}
+
+func (v *view) PodsOn(node string) []*corev1.Pod {
+	pods, err := caches.PodsOn(v.ctx, v.cache, node)
+	v.err = cmp.Or(v.err, err)
+	for i := range pods {
+		pods[i] = v.devices.WithDevices(pods[i])
+	}
+	return pods
+}
+
+func (v *view) Pending() []*corev1.Pod { return v.PodsOn(caches.NoNode) }
+
+func (v *view) WithDevices(node *corev1.Node) *corev1.Node {
+	whole, err := v.devices.Of(v.ctx, node)
+	v.err = cmp.Or(v.err, err)
+	return cmp.Or(whole, node)
+}
+
+func (v *view) Fit() fit.Cluster {
+	var daemons appsv1.DaemonSetList
+	var volumes corev1.PersistentVolumeList
+	var limits storagev1.CSINodeList
+	for _, list := range []client.ObjectList{&daemons, &volumes, &limits} {
+		v.list(list)
+	}
+	return fit.Cluster{Daemons: fit.DaemonsOf(daemons.Items, len(v.Nodes()))}.WithVolumes(volumes.Items, limits.Items)
+}

@@ -1,0 +1,57 @@
+package rollup
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/harness/builders"
+)
+
+// wantEvents waits until the events of a node are exactly these, each as "reason: message". A wanted text is the start of one.
+func wantEvents(t *testing.T, c client.Client, name string, want ...string) {
+	t.Helper()
+	selector := client.MatchingFields{"involvedObject.kind": "Node", "involvedObject.uid": string(node(t, c, name).UID)}
+	eventually(t, func() error {
+		var list corev1.EventList
+		if err := c.List(t.Context(), &list, selector); err != nil {
+			return err
+		}
+		slices.SortFunc(list.Items, func(a, b corev1.Event) int { return a.EventTime.Compare(b.EventTime.Time) })
+		var got []string
+		for _, e := range list.Items {
+			got = append(got, e.Reason+": "+e.Message)
+			if e.Series != nil {
+				got = append(got, "repeated")
+			}
+		}
+		return is(slices.EqualFunc(got, want, strings.HasPrefix), "node %s has the events %q, want %q", name, got, want)
+	})
+}
+
+func TestNodesGetEventsWithTheCause(t *testing.T) {
+	c := api(t)
+	create(t, c, managed(0), managed(1), managed(2), builders.Pod("default", "bare").Node("node-02").Obj())
+	autoscaler, conn := newFakeAutoscaler(t)
+	config := testConfig()
+	config.Reclaim.SettleTime.Duration = time.Hour // no drain ends by itself
+	startManager(t, conn, config)
+	refused := &fleetpb.Reclaim{Id: "r-2", Candidates: []string{"m-02"}, Count: 1, Cause: "Replaced", Reason: "it is too old"}
+	autoscaler.sendState(&fleetpb.FeedState{Reclaims: []*fleetpb.Reclaim{refused,
+		{Id: "r-0", Candidates: []string{"m-00"}, Count: 1, Cause: "Consolidated", Reason: "a smaller node costs 50% less"},
+		{Id: "r-1", Candidates: []string{"m-01"}, Count: 1}, // of an autoscaler that sends no cause
+	}})
+	consolidated := "Consolidated: The node is drained to be removed (cause Consolidated): a smaller node costs 50% less"
+	wantEvents(t, c, "node-00", consolidated)
+	wantEvents(t, c, "node-01", "Surplus: The node is drained to be removed (cause Surplus)")
+
+	autoscaler.sendState(&fleetpb.FeedState{Reclaims: []*fleetpb.Reclaim{refused}})
+	wantEvents(t, c, "node-00", consolidated, "DrainWithdrawn: ")
+	// Several passes have refused this node by now.
+	wantEvents(t, c, "node-02", "DrainRefused: The node cannot be removed (cause Replaced): pod default/bare has no controller")
+}
