@@ -1,8 +1,8 @@
 package scaledown
 
 import (
-	"cmp"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -16,10 +16,10 @@ import (
 	"github.com/drover-sh/drover/autoscaler"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/capacity/wire"
-	"github.com/drover-sh/drover/controllers/rollup"
+	"github.com/drover-sh/drover/internal/drain"
+	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
 const (
@@ -28,21 +28,22 @@ const (
 	gibi      = int64(1) << 30
 	// launchTime is how long a node takes to be Ready.
 	launchTime = 5 * time.Second
-	drainTime  = 3 * time.Second
 )
 
 // shape is a type of pod.
 type shape struct {
-	profile capacity.Profile
-	id      string
-	share   int // of 500 pods
+	template *corev1.Pod
+	profile  capacity.Profile
+	id       string
+	share    int // of 500 pods
 }
 
 func shapeOf(milliCPU, mebibytes int64, share int) shape {
-	p := capacity.Profile{Resources: capacity.Resources{
-		corev1.ResourceCPU: milliCPU, corev1.ResourceMemory: mebibytes * mebi, corev1.ResourcePods: 1,
-	}}.Canonical()
-	return shape{profile: p, id: p.ID(), share: share}
+	// With "pods" as a request, the scheduler below needs no other rule for a node's limit of pods.
+	pod := builders.Pod("default", "").Requests("cpu", fmt.Sprint(milliCPU, "m"), "memory", fmt.Sprint(mebibytes, "Mi"), "pods", "1").
+		Owner("ReplicaSet", "web").Obj()
+	p := capacity.ProfileOfPod(pod)
+	return shape{template: pod, profile: p, id: p.ID(), share: share}
 }
 
 // shapes are many small pods and a few large ones, with much memory or many cores.
@@ -83,12 +84,11 @@ func offerings() (list []provider.Offering) {
 }
 
 type pod struct {
-	name  string
-	shape int
-	node  *node
-	moves []string  // machines and times of its evictions
-	since time.Time // pending since
-	wait  time.Duration
+	object *corev1.Pod
+	shape  int
+	node   *node
+	moves  []string // machines and times of its evictions
+	wait   time.Duration
 }
 
 type node struct {
@@ -96,21 +96,19 @@ type node struct {
 	cost    float64
 	plan    map[string]int32 // what the machine was launched for
 	readyAt time.Time
-	ready   bool
+	object  *corev1.Node
 	free    capacity.Resources
-	pods    map[*pod]bool
-	// reclaim is the instruction for which the node is cordoned.
-	reclaim  string
-	cordoned time.Time
-	evicting bool
-	drained  bool
+	pods    map[string]*pod
 }
+
+func (n *node) ready() bool { return capacity.IsReady(n.object) }
 
 // cluster simulates everything except for the engine.
 type cluster struct {
 	t        testing.TB
 	now      time.Time
 	engine   *autoscaler.Engine
+	drainer  *drain.Drainer
 	random   *rand.Rand
 	pods     []*pod
 	nodes    map[string]*node
@@ -131,6 +129,9 @@ func newCluster(t testing.TB, seed uint64) *cluster {
 		c.ids++
 		return fmt.Sprintf("%010d", c.ids)
 	})
+	var manager configv1alpha1.ManagerConfiguration
+	manager.Default()
+	c.drainer = drain.New(manager.Reclaim, drain.DefaultHold)
 	sold := offerings()
 	for _, o := range sold {
 		c.prices[o.Name] = o.Cost
@@ -148,7 +149,9 @@ func (c *cluster) create(pods int) {
 	for i, s := range shapes {
 		sum += s.share
 		for ; given < sum*pods/500; given++ {
-			c.pods = append(c.pods, &pod{name: fmt.Sprintf("p%05d", given), shape: i, since: c.now})
+			object := s.template.DeepCopy()
+			object.Name, object.CreationTimestamp.Time = fmt.Sprintf("p%05d", given), c.now
+			c.pods = append(c.pods, &pod{object: object, shape: i})
 		}
 	}
 }
@@ -164,14 +167,14 @@ func (c *cluster) remove(share float64) {
 }
 
 func (c *cluster) bind(p *pod, n *node) {
-	p.node, n.pods[p] = n, true
-	p.wait = max(p.wait, c.now.Sub(p.since))
+	p.node, n.pods[p.object.Name] = n, p
+	p.wait = max(p.wait, c.now.Sub(p.object.CreationTimestamp.Time))
 	n.free = n.free.Sub(shapes[p.shape].profile.Resources)
 }
 
 func (c *cluster) unbind(p *pod) {
 	if n := p.node; n != nil {
-		delete(n.pods, p)
+		delete(n.pods, p.object.Name)
 		n.free = n.free.Add(shapes[p.shape].profile.Resources)
 		p.node = nil
 	}
@@ -195,7 +198,7 @@ func (c *cluster) schedule() {
 		var best *node
 		score := -1.0
 		for _, n := range c.order {
-			if !n.ready || n.reclaim != "" || !s.profile.Resources.Fits(n.free) {
+			if !n.ready() || n.object.Spec.Unschedulable || !s.profile.Resources.Fits(n.free) {
 				continue
 			}
 			used := 0.0
@@ -236,7 +239,7 @@ func (c *cluster) rollUp() {
 		standing := map[string]map[string]int32{}
 		for _, n := range c.order {
 			standing[n.ID] = map[string]int32{}
-			for p := range n.pods {
+			for _, p := range n.pods {
 				standing[n.ID][shapes[p.shape].id]++
 			}
 		}
@@ -299,150 +302,13 @@ func (c *cluster) launch(r provider.Request) {
 		return
 	}
 	n := &node{Request: r, cost: c.prices[r.Offering], readyAt: c.now.Add(launchTime), free: r.Allocatable.Clone(),
-		pods: map[*pod]bool{}, plan: map[string]int32{}}
+		pods: map[string]*pod{}, plan: map[string]int32{}, object: builders.Node(r.ID).Machine(r.ID).Obj()}
+	maps.Copy(n.object.Labels, r.Labels)
+	n.object.Status.Allocatable = r.Allocatable.List()
 	c.nodes[r.ID] = n
 	c.order = append(c.order, n)
 	c.launched++
 	c.engine.Event(c.now, provider.Event{Type: provider.Launched, Ref: r.Ref, ProviderID: r.ID, NodeName: r.ID})
-}
-
-func (c *cluster) report(n *node, state string) {
-	o := autoscaler.Observation{ID: n.ID, State: state, NodeName: n.ID, ReclaimID: n.reclaim}
-	if state == autoscaler.ObservedReady {
-		o.Allocatable = n.Allocatable
-	}
-	c.engine.Report(c.now, clusterID, []autoscaler.Observation{o})
-}
-
-func (p *pod) resident() rollup.Resident {
-	return rollup.Resident{Name: p.name, Pod: fit.Pod{Profile: shapes[p.shape].profile}, ProfileID: shapes[p.shape].id}
-}
-
-// host describes a node as the manager does.
-func (n *node) host() *rollup.Host {
-	h := &rollup.Host{Node: fit.Node{Name: n.ID, Labels: n.Labels, Free: n.free}, Machine: n.ID, Closed: !n.ready || n.reclaim != "",
-		Reclaiming: n.reclaim != "" && !n.drained}
-	for p := range n.pods {
-		h.Residents = append(h.Residents, p.resident())
-	}
-	slices.SortFunc(h.Residents, func(a, b rollup.Resident) int { return cmp.Compare(a.Name, b.Name) })
-	return h
-}
-
-// operate processes the feed like the manager.
-func (c *cluster) operate() {
-	feed := c.engine.Feed(c.now, clusterID)
-	for _, m := range feed.Machines {
-		if n := c.nodes[m.Id]; n != nil && !n.ready {
-			n.plan = map[string]int32{}
-			for id, pods := range m.Plan {
-				n.plan[id] = pods
-			}
-			if !n.readyAt.After(c.now) {
-				n.ready = true
-				c.report(n, autoscaler.ObservedRegistered)
-				c.report(n, autoscaler.ObservedReady)
-			}
-		}
-	}
-	for _, r := range feed.Reclaims {
-		c.answer(r)
-	}
-	for _, n := range c.order {
-		if n.reclaim != "" && !slices.ContainsFunc(feed.Reclaims, func(r *fleetpb.Reclaim) bool {
-			return r.Id == n.reclaim && slices.Contains(r.Candidates, n.ID)
-		}) && !slices.Contains(feed.Terminating, n.ID) {
-			c.release(n)
-		}
-	}
-	c.drain()
-}
-
-func (c *cluster) release(n *node) {
-	n.reclaim, n.evicting, n.drained = "", false, false
-}
-
-const maxDrains = 10
-
-// drain evicts the pods of a few nodes at a time.
-func (c *cluster) drain() {
-	for _, k := range rollup.Needed(c.cluster()) {
-		c.keep(k, c.nodes[k.Host.Name].reclaim)
-	}
-	running := 0
-	var waiting []*rollup.Host
-	for _, n := range c.order {
-		if n.reclaim != "" && !n.drained && len(n.pods) == 0 && n.evicting {
-			running++
-		}
-		if n.reclaim != "" && !n.drained && len(n.pods) > 0 {
-			waiting = append(waiting, n.host())
-		}
-	}
-	begin, kept := rollup.Begin(maxDrains, running, waiting, c.cluster())
-	for _, k := range kept {
-		c.keep(k, c.nodes[k.Host.Name].reclaim)
-	}
-	for _, h := range begin {
-		n := c.nodes[h.Name]
-		for p := range n.pods {
-			p.moves = append(p.moves, c.now.Sub(epoch).String()+" "+n.ID)
-			c.unbind(p)
-			p.since = c.now
-			c.evictions++
-		}
-		n.cordoned, n.evicting = c.now, true
-	}
-	for _, n := range c.order {
-		if n.reclaim != "" && !n.drained && len(n.pods) == 0 && c.now.Sub(n.cordoned) >= drainTime {
-			n.drained = true
-			c.report(n, autoscaler.ObservedDrained)
-		}
-	}
-}
-
-func (c *cluster) keep(k rollup.Kept, reclaim string) {
-	c.release(c.nodes[k.Host.Name])
-	c.engine.Report(c.now, clusterID, []autoscaler.Observation{{ID: k.Host.Machine, State: autoscaler.ObservedKept,
-		ReclaimID: reclaim, Message: k.Reason}})
-}
-
-func (c *cluster) cluster() rollup.Cluster {
-	out := rollup.Cluster{Hosts: func() (hosts []*rollup.Host) {
-		for _, n := range c.order {
-			hosts = append(hosts, n.host())
-		}
-		return hosts
-	}}
-	for _, p := range c.pending() {
-		out.Pending = append(out.Pending, p.resident())
-	}
-	return out
-}
-
-func (c *cluster) answer(r *fleetpb.Reclaim) {
-	missing := int(r.Count)
-	var free []*rollup.Host
-	for _, id := range r.Candidates {
-		switch n := c.nodes[id]; {
-		case n == nil, n.reclaim == r.Id:
-			missing--
-		case n.reclaim == "" && n.ready:
-			free = append(free, n.host())
-		}
-	}
-	if missing <= 0 {
-		return
-	}
-	chosen, kept := rollup.Choose(missing, free, c.cluster())
-	for _, h := range chosen {
-		n := c.nodes[h.Name]
-		n.reclaim, n.cordoned = r.Id, c.now
-		c.report(n, autoscaler.ObservedDraining)
-	}
-	for _, k := range kept {
-		c.keep(k, r.Id)
-	}
 }
 
 // run advances the time.
@@ -451,7 +317,7 @@ func (c *cluster) run(d time.Duration) {
 		c.schedule()
 		c.rollUp()
 		c.autoscale()
-		c.operate()
+		c.manage()
 		c.autoscale()
 	}
 }

@@ -28,7 +28,7 @@ func TestScaleDown(t *testing.T) {
 				}
 				for _, p := range c.pods {
 					if p.node == nil || len(p.moves) > 1 || p.wait > launchTime {
-						t.Errorf("pod %s was evicted from %v, waited for %s, is on a node: %v", p.name, p.moves, p.wait, p.node != nil)
+						t.Errorf("pod %s was evicted from %v, waited for %s, is on a node: %v", p.object.Name, p.moves, p.wait, p.node != nil)
 					}
 				}
 				launched, reclaimed, evictions := c.launched, c.reclaimed, c.evictions
