@@ -59,6 +59,7 @@ type cluster struct {
 	daemons   daemons
 	budgets   budgets
 	manager   manager
+	drains    drains
 	rollup    *capacity.Rollup
 	feed      *fleetpb.FeedState
 	// needs has the names of the workloads by the IDs of their needs.
@@ -75,13 +76,6 @@ type node struct {
 	// reported is the last report to the autoscaler, and allocatable the last size in one.
 	reported    autoscaler.Observation
 	allocatable capacity.Resources
-
-	// reclaim is the ID of the instruction for which it is drained. evicting is when the eviction of its pods started; zero: not yet.
-	reclaim  string
-	evicting time.Time
-	drained  bool
-	// refusedUntil is until when it is not drained again.
-	refusedUntil time.Time
 }
 
 func newCluster(ctx context.Context, in Cluster, seed uint64, agenda *agenda, record recorder) (*cluster, error) {
@@ -92,6 +86,7 @@ func newCluster(ctx context.Context, in Cluster, seed uint64, agenda *agenda, re
 	}
 	c.workloads = workloads{c: c, byName: map[string]*workload{}}
 	c.daemons = daemons{c: c}
+	c.drains = newDrains(c)
 	c.manager = manager{c: c, changed: map[string]*node{}}
 	var err error
 	if c.scheduler, err = newScheduler(ctx, in.Scheduler, c.objects, c.random, agenda); err != nil {

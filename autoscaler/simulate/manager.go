@@ -44,6 +44,7 @@ func (m *manager) reconnect() {
 // receive takes a new state of the feed, and informs the scheduler of the machines on their way and their planned pods.
 func (m *manager) receive(feed *fleetpb.FeedState) {
 	m.c.feed = feed
+	m.c.drains.receive(feed)
 	before := m.upcoming
 	m.upcoming = map[string]*fleetv1alpha1.UpcomingNode{}
 	// Without the offerings and verdicts, which would be parsed for nothing.

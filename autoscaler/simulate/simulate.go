@@ -15,7 +15,6 @@ import (
 	"fmt"
 	"time"
 
-	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 )
 
 // heartbeat is how often a cluster repeats its roll-up.
@@ -99,11 +98,7 @@ func (s *simulation) beat(c *cluster) {
 
 // react runs each controller of a cluster once, and passes the manager's messages to the autoscaler.
 func (s *simulation) react(ctx context.Context, c *cluster) error {
-	news := append(c.manager.observe(), c.reclaim()...)
-	news = append(news, c.drain()...)
-	if c.draining() {
-		c.wakeAfter(configv1alpha1.DefaultEvictionRetry)
-	}
+	news := append(c.manager.observe(), c.drains.step()...)
 	c.daemons.roll()
 	c.workloads.sync()
 	if err := c.schedule(ctx); err != nil {
