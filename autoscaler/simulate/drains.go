@@ -24,7 +24,7 @@ type drains struct {
 	feed    drain.Feed
 	// tainted has the names of the nodes that are being drained, and of some that are gone.
 	tainted map[string]bool
-	results []drain.Result // for the next step
+	done    []*drain.Action // for the next step
 }
 
 func newDrains(c *cluster) drains {
@@ -44,20 +44,20 @@ func (d *drains) receive(msg *fleetpb.FeedState) {
 // see the pods that replace the evicted ones.
 func (d *drains) step() (news []autoscaler.Observation) {
 	for {
-		out, evicted := d.drainer.Step(d.c.now(), d.feed, d, d.results), false
-		d.results = nil
+		out, evicted := d.drainer.Step(d.c.now(), d.feed, d, d.done), false
+		d.done = out.Actions
 		for _, r := range out.Reports {
-			news = append(news, autoscaler.Observation{ID: r.Machine, State: string(r.State), NodeName: r.NodeName(),
+			news = append(news, autoscaler.Observation{ID: r.Machine, State: string(r.State), NodeName: r.Node.Name,
 				ReclaimID: r.Instruction.ID, Message: r.Refusal})
 		}
 		for _, a := range out.Actions {
-			d.results = append(d.results, drain.Result{Action: a, Err: d.carryOut(a)})
+			a.Err = d.carryOut(a)
 			evicted = evicted || a.Verb == drain.EvictAll || a.Verb == drain.EvictEach
 		}
 		switch {
 		case evicted:
 			d.c.wake()
-		case len(d.results) > 0:
+		case len(d.done) > 0:
 			continue
 		case !out.Next.IsZero():
 			d.c.wakeAfter(out.Next.Sub(d.c.now()))
@@ -67,7 +67,7 @@ func (d *drains) step() (news []autoscaler.Observation) {
 }
 
 // carryOut carries out an action. A simulated cluster has no admission policies, and no cache that Confirm would bypass.
-func (d *drains) carryOut(a drain.Action) (err error) {
+func (d *drains) carryOut(a *drain.Action) (err error) {
 	switch n := d.c.nodes[a.Node.Name]; a.Verb {
 	case drain.Cordon:
 		d.tainted[n.Name] = true
@@ -115,7 +115,9 @@ func (d *drains) withDevices(pods []*pod) []*corev1.Pod {
 	return objects
 }
 
-func (d *drains) WithDevices(node *corev1.Node) *corev1.Node { return d.c.withDevices(d.c.nodes[node.Name]) }
+func (d *drains) WithDevices(node *corev1.Node) *corev1.Node {
+	return d.c.withDevices(d.c.nodes[node.Name])
+}
 
 func (d *drains) Fit() fit.Cluster {
 	return fit.Cluster{Daemons: fit.DaemonsOf(values(list[*appsv1.DaemonSet](d.c.objects)), len(d.c.nodes))}.

@@ -14,7 +14,6 @@ import (
 	"context"
 	"fmt"
 	"time"
-
 )
 
 // heartbeat is how often a cluster repeats its roll-up.

@@ -9,16 +9,6 @@ import (
 	"github.com/drover-sh/drover/capacity/fit"
 )
 
-// Feed is the part of the autoscaler's feed that concerns drains. It must not be changed after a step has got it.
-type Feed struct {
-	// Instructions are sorted by their ids.
-	Instructions []*Instruction
-	// Upcoming has the machines whose nodes may not have registered yet.
-	Upcoming map[string]bool
-	// Terminating has the machines that are being terminated. Their nodes stay cordoned.
-	Terminating map[string]bool
-}
-
 // View reads the cluster. Lists may be in any order, and a step changes neither them nor their objects. Each step calls Tainted. The
 // other methods are called only if there is an instruction or a tainted node, and the last three only in a pass.
 type View interface {
@@ -36,8 +26,9 @@ type View interface {
 
 // Output is what a step has decided.
 type Output struct {
-	// Actions may be carried out in any order, and concurrently. A later step has to get the Result of each.
-	Actions []Action
+	// Actions may be carried out in any order, and concurrently. A later step has to get each of them back, with its Err. After Cordon
+	// and Uncordon, the View of that step has to show the change.
+	Actions []*Action
 	// Reports are for the autoscaler. Later steps repeat those that are still true.
 	Reports []Report
 	// Next is when to step again, even if nothing changes. It is zero if no rule waits for a time.
@@ -75,15 +66,10 @@ type Action struct {
 	Instruction *Instruction
 	// Refusal is why the node of an Uncordon cannot be drained. Without one, the autoscaler has withdrawn the node.
 	Refusal string
+	// Err is set by the caller. It is, or wraps, the error of the API server.
+	Err error
 
 	drain *drain
-}
-
-// Result is the end of an action. After Cordon and Uncordon, it must not be passed on before the View shows the change.
-type Result struct {
-	Action
-	// Err is, or wraps, the error of the API server.
-	Err error
 }
 
 // State is the state of a Report. The values are those of the protocol.
@@ -101,16 +87,8 @@ type Report struct {
 	State       State
 	Machine     string
 	Instruction *Instruction
-	// Node is nil if the machine has none.
+	// Node has no name if the machine has no node.
 	Node *corev1.Node
 	// Refusal is why the node is kept.
 	Refusal string
-}
-
-// NodeName returns the name of the machine's node; empty if it has none.
-func (r Report) NodeName() string {
-	if r.Node == nil {
-		return ""
-	}
-	return r.Node.Name
 }

@@ -27,8 +27,6 @@ type Drainer struct {
 	hold   time.Duration
 
 	feed Feed
-	// listed has the instructions of the feed, for each of their candidates.
-	listed map[listing]*Instruction
 	// drains has the nodes that are tainted or are being cordoned, by name.
 	drains map[string]*drain
 	// refusedUntil has the nodes that could not be drained, with the time until which they are not chosen again.
@@ -40,8 +38,6 @@ type Drainer struct {
 	unschedulable map[types.UID]bool
 	unchecked     bool
 }
-
-type listing struct{ instruction, machine string }
 
 // New returns a Drainer. config must have its defaults. For hold, see DefaultHold.
 func New(config configv1alpha1.ReclaimConfig, hold time.Duration) *Drainer {
@@ -56,13 +52,16 @@ type step struct {
 	out  Output
 }
 
-// Step takes the results of earlier actions, and decides what to do. Call it when the feed, a tainted node or one of its pods has changed,
-// when a pod is Unschedulable while a node is tainted, when there is a result, and at Output.Next. Further calls are cheap.
-func (d *Drainer) Step(now time.Time, feed Feed, view View, results []Result) Output {
+// Step takes the actions that have ended, and decides what to do. Call it when the feed, a tainted node or one of its pods has changed,
+// when a pod is Unschedulable while a node is tainted, when an action has ended, and at Output.Next. Further calls are cheap.
+func (d *Drainer) Step(now time.Time, feed Feed, view View, done []*Action) Output {
 	s := &step{Drainer: d, now: now, view: view}
-	s.readFeed(feed)
-	for _, result := range results {
-		s.finish(result)
+	if !reflect.DeepEqual(feed.Instructions, d.feed.Instructions) || !maps.Equal(feed.Terminating, d.feed.Terminating) {
+		s.passIn(0)
+	}
+	d.feed = feed
+	for _, a := range done {
+		s.finish(a)
 	}
 	drains := s.readNodes()
 	for _, dr := range drains {
@@ -72,38 +71,22 @@ func (d *Drainer) Step(now time.Time, feed Feed, view View, results []Result) Ou
 	}
 	s.readPending(drains)
 	// A pass needs a view that shows all cordons.
-	if !d.nextPass.IsZero() && !s.anyWrite(Cordon, Uncordon) && s.reached(d.nextPass) {
+	if !d.nextPass.IsZero() && !s.writing() && s.reached(d.nextPass) {
 		d.lastPass, d.nextPass, d.unchecked = now, time.Time{}, false
 		if len(feed.Instructions) > 0 {
 			newPass(s).run(drains)
 		}
 	}
-	cordoning := s.anyWrite(Cordon)
+	writing := s.writing()
 	for _, dr := range drains {
-		if dr.listed && dr.write == nil {
-			s.advance(dr, cordoning)
+		if dr.listed && !dr.writing {
+			s.advance(dr, writing)
 		}
 	}
 	if d.nextPass.After(now) {
 		s.out.Next = earliest(s.out.Next, d.nextPass)
 	}
 	return s.out
-}
-
-// readFeed requests a pass if the feed has news.
-func (s *step) readFeed(feed Feed) {
-	before := s.feed
-	s.feed = feed
-	if reflect.DeepEqual(feed.Instructions, before.Instructions) && maps.Equal(feed.Terminating, before.Terminating) {
-		return
-	}
-	s.passIn(0)
-	s.listed = map[listing]*Instruction{}
-	for _, instruction := range feed.Instructions {
-		for _, machine := range instruction.Candidates {
-			s.listed[listing{instruction.ID, machine}] = instruction
-		}
-	}
 }
 
 // readNodes updates the drains from the tainted nodes. It returns them by name, except those whose node is being written.
@@ -115,7 +98,7 @@ func (s *step) readNodes() (drains []*drain) {
 		}
 		current[node.Name] = true
 		dr, id := s.drains[node.Name], ReclaimOf(node)
-		if dr != nil && dr.write != nil {
+		if dr != nil && dr.writing {
 			continue
 		}
 		if dr == nil || dr.instruction.ID != id {
@@ -123,14 +106,14 @@ func (s *step) readNodes() (drains []*drain) {
 			s.drains[node.Name] = dr
 			s.passIn(0)
 		}
-		dr.update(node, evictablePods(s.view.PodsOn(node.Name)), s.listed[listing{id, machineOf(node)}])
+		dr.update(node, evictablePods(s.view.PodsOn(node.Name)), s.feed.Instructions)
 		if dr.listed && dr.phase == cordoned && len(dr.pods) > 0 {
 			s.passIn(0)
 		}
 		drains = append(drains, dr)
 	}
 	for name, dr := range s.drains {
-		if !current[name] && dr.write == nil {
+		if !current[name] && !dr.writing {
 			delete(s.drains, name)
 			s.passIn(0)
 		}
@@ -159,14 +142,9 @@ func (s *step) readPending(drains []*drain) {
 	}
 }
 
-// anyWrite reports whether a write of a node with one of the verbs has no result yet.
-func (s *step) anyWrite(verbs ...Verb) bool {
-	for _, dr := range s.drains {
-		if dr.write != nil && slices.Contains(verbs, dr.write.Verb) {
-			return true
-		}
-	}
-	return false
+// writing reports whether a Cordon or an Uncordon has no result yet.
+func (s *step) writing() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(s.drains)), func(dr *drain) bool { return dr.writing })
 }
 
 // passIn requests a pass, at the latest after the delay.

@@ -2,12 +2,23 @@ package drain
 
 import (
 	"math"
+	"slices"
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/removal"
 )
 
-// Instruction is the autoscaler's request to drain the nodes of Count of the Candidates, which are ids of machines.
+// Feed is the part of the autoscaler's feed that concerns drains. It must not be changed after a step has got it.
+type Feed struct {
+	// Instructions are fulfilled in this order.
+	Instructions []*Instruction
+	// Upcoming has the machines whose nodes may not have registered yet.
+	Upcoming map[string]bool
+	// Terminating has the machines that are being terminated. Their nodes stay cordoned.
+	Terminating map[string]bool
+}
+
+// Instruction is the autoscaler's request to drain the nodes of Count of the Candidates, which are sorted ids of machines.
 type Instruction struct {
 	ID         string
 	Candidates []string
@@ -21,6 +32,12 @@ type Instruction struct {
 	Below *int32
 	// Targets are the machines that get the pods of a consolidation, each with all pods that the plan has there, by need.
 	Targets map[string]map[string]int32
+}
+
+// Lists reports whether the machine is a candidate.
+func (i *Instruction) Lists(machine string) bool {
+	_, found := slices.BinarySearch(i.Candidates, machine)
+	return found
 }
 
 // RemovalOf returns the removal that an instruction stands for. If its cause is missing, unknown or incomplete, the removal follows from

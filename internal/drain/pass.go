@@ -96,7 +96,7 @@ func (p *pass) fulfil(instruction *Instruction) {
 			// The node may have been deleted while there was no leader. Without a report, the autoscaler would wait for it forever. It is not
 			// reported as gone, as it may exist without its label.
 			if !ending {
-				p.s.out.Reports = append(p.s.out.Reports, Report{State: StateKept, Machine: machine, Instruction: instruction,
+				p.s.out.Reports = append(p.s.out.Reports, Report{State: StateKept, Machine: machine, Node: &corev1.Node{}, Instruction: instruction,
 					Refusal: "the cluster has no node that is labelled as this machine"})
 			}
 		}
@@ -105,7 +105,7 @@ func (p *pass) fulfil(instruction *Instruction) {
 		}
 		_, refused := p.s.refusedUntil[node.Name]
 		switch dr := p.s.drains[node.Name]; {
-		case dr != nil && dr.write != nil: // this pass has decided on it
+		case dr != nil && dr.writing: // this pass has decided on it
 		case ReclaimOf(node) == instruction.ID:
 			missing--
 			if dr != nil && dr.reversible() {

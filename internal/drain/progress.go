@@ -38,13 +38,11 @@ type drain struct {
 	instruction *Instruction
 	listed      bool
 
-	// write is the Cordon or Uncordon that has no result yet. busy: another action has none.
-	write *Action
-	busy  bool
+	// writing: a Cordon or an Uncordon has no result yet. busy: another action has none.
+	writing, busy bool
 	// allowed are the pods whose dry run has just succeeded.
-	allowed []*corev1.Pod
-	// forbidden is why an admission policy has rejected the last eviction.
-	forbidden error
+	allowed  []*corev1.Pod
+	evictErr error // of the last eviction or dry run
 
 	startedAt   time.Time // when the phase became evicting
 	withdrawnAt time.Time // since when the node is not listed
@@ -52,13 +50,13 @@ type drain struct {
 	retryAt     time.Time // no Uncordon or Confirm before
 }
 
-// update takes the node's current state. instruction is nil if none lists the node.
-func (dr *drain) update(node *corev1.Node, pods []*corev1.Pod, instruction *Instruction) {
-	dr.node, dr.pods, dr.listed = node, pods, instruction != nil
-	if !dr.listed {
+// update takes the node's current state.
+func (dr *drain) update(node *corev1.Node, pods []*corev1.Pod, instructions []*Instruction) {
+	at := slices.IndexFunc(instructions, func(i *Instruction) bool { return i.ID == dr.instruction.ID && i.Lists(machineOf(node)) })
+	if dr.node, dr.pods, dr.listed = node, pods, at >= 0; !dr.listed {
 		return
 	}
-	dr.instruction, dr.withdrawnAt = instruction, time.Time{}
+	dr.instruction, dr.withdrawnAt = instructions[at], time.Time{}
 	if dr.phase == found || dr.phase == drained && len(pods) > 0 {
 		dr.phase = cordoned
 	}
@@ -77,12 +75,12 @@ func (dr *drain) running() []*corev1.Pod {
 }
 
 // reversible reports whether the node is being drained, and can still return to service.
-func (dr *drain) reversible() bool { return dr.listed && dr.phase != drained && dr.write == nil }
+func (dr *drain) reversible() bool { return dr.listed && dr.phase != drained && !dr.writing }
 
-// advance takes the next step for a node that its instruction lists. cordoning: other nodes are being cordoned.
-func (s *step) advance(dr *drain, cordoning bool) {
+// advance takes the next step for a node that its instruction lists. writing: other nodes may be about to be cordoned.
+func (s *step) advance(dr *drain, writing bool) {
 	if refusal := s.obstacle(dr); refusal != "" {
-		s.refusedUntil[dr.node.Name] = s.now.Add(s.config.DrainDeadline.Duration)
+		s.refuse(dr.node, s.config.DrainDeadline.Duration)
 		s.uncordon(dr, refusal)
 		return
 	}
@@ -96,7 +94,7 @@ func (s *step) advance(dr *drain, cordoning bool) {
 	case len(dr.pods) == 0:
 		s.confirm(dr)
 	case dr.phase != evicting:
-	case cordoning && dr.evictAt.IsZero():
+	case writing && dr.evictAt.IsZero():
 		// The first eviction waits, or the pod could be scheduled to one of those nodes and be evicted again.
 	default:
 		s.evict(dr)
@@ -116,8 +114,8 @@ func (s *step) obstacle(dr *drain) string {
 	if dr.phase != evicting || len(dr.pods) == 0 || !dr.instruction.Obeys(removal.WholeNode) {
 		return ""
 	}
-	if dr.forbidden != nil {
-		return dr.forbidden.Error()
+	if apierrors.IsForbidden(dr.evictErr) {
+		return dr.evictErr.Error() // the pod or the admission policy is newer than the choice of the node
 	}
 	if deadline := s.config.DrainDeadline.Duration; s.reached(dr.startedAt.Add(deadline)) {
 		return fmt.Sprintf("%d pods did not leave within %s, among them %s/%s: a PodDisruptionBudget or a finalizer holds them",
@@ -174,74 +172,64 @@ func (s *step) uncordon(dr *drain, refusal string) {
 func (s *step) act(dr *drain, a Action) {
 	a.drain, a.Node, a.Instruction = dr, dr.node, dr.instruction
 	if a.Verb == Cordon || a.Verb == Uncordon {
-		dr.write = &a
+		dr.writing = true
 	} else {
 		dr.busy, dr.allowed = true, nil
 	}
-	s.out.Actions = append(s.out.Actions, a)
+	s.out.Actions = append(s.out.Actions, &a)
 }
 
-// finish takes the result of an action.
-func (s *step) finish(r Result) {
-	dr := r.drain
-	if s.drains[r.Node.Name] != dr {
+// finish takes the result of an action. One that has failed is not repeated, but decided again after a pause.
+func (s *step) finish(a *Action) {
+	dr := a.drain
+	if s.drains[a.Node.Name] != dr {
 		return // the drain has ended in the meantime
 	}
 	pause := s.config.EvictionRetry.Duration
-	if apierrors.IsConflict(r.Err) || errors.Is(r.Err, ErrNotEmpty) {
+	if apierrors.IsConflict(a.Err) || errors.Is(a.Err, ErrNotEmpty) {
 		pause = shortPause
 	}
-	if r.Verb == Cordon || r.Verb == Uncordon {
-		s.finishWrite(r, pause)
+	if a.Verb == Cordon || a.Verb == Uncordon {
+		s.finishWrite(a, pause)
 		return
 	}
 	dr.busy = false
 	switch {
-	case r.Verb == Confirm && r.Err != nil:
+	case a.Verb == Confirm && a.Err != nil:
 		dr.retryAt = s.now.Add(pause)
-	case r.Verb == Confirm:
+	case a.Verb == Confirm:
 		dr.phase = drained
 		s.passIn(0) // to start the next drain
-	case r.Verb == DryRun && r.Err == nil:
-		dr.allowed = r.Pods
-	case apierrors.IsForbidden(r.Err):
-		dr.forbidden = r.Err // the pod or the admission policy is newer than the choice of the node
-		fallthrough
+	case a.Verb == DryRun && a.Err == nil:
+		dr.allowed = a.Pods
 	default:
-		// Also after a success, as the view may not show yet that the pods are terminating.
-		dr.evictAt = s.now.Add(pause)
+		// The pause also follows a success, as the view may not show yet that the pods are terminating.
+		dr.evictAt, dr.evictErr = s.now.Add(pause), a.Err
 	}
 }
 
-// finishWrite takes the result of Cordon or Uncordon. A write that has failed is not repeated, but decided again after the pause.
-func (s *step) finishWrite(r Result, pause time.Duration) {
-	dr, name := r.drain, r.Node.Name
-	dr.write = nil
-	if r.Err == nil {
+func (s *step) finishWrite(a *Action, pause time.Duration) {
+	if a.Err == nil {
 		pause = 0
 	}
 	s.passIn(pause)
+	a.drain.writing, a.drain.retryAt = false, s.now.Add(pause)
+	if tainted := (a.Verb == Cordon) == (a.Err == nil); !tainted {
+		delete(s.drains, a.Node.Name)
+	}
 	switch {
-	case r.Verb == Uncordon && r.Err != nil:
-		dr.retryAt = s.now.Add(pause)
-	case r.Verb == Uncordon:
-		delete(s.drains, name)
-		if r.Refusal != "" {
-			// The instruction lists the node until the autoscaler has the report.
-			s.refuse(r.Action, r.Refusal, s.config.RetryPeriod.Duration)
-		}
-	case r.Err != nil:
-		delete(s.drains, name)
-		if apierrors.IsForbidden(r.Err) {
-			s.refuse(r.Action, r.Err.Error(), s.config.DrainDeadline.Duration)
-		}
+	case a.Verb == Uncordon && a.Err == nil && a.Refusal != "":
+		s.refuse(a.Node, s.config.RetryPeriod.Duration) // the instruction lists the node until the autoscaler has the report
+		s.report(StateKept, a.Node, a.Instruction, a.Refusal)
+	case a.Verb == Cordon && apierrors.IsForbidden(a.Err):
+		s.refuse(a.Node, s.config.DrainDeadline.Duration)
+		s.report(StateKept, a.Node, a.Instruction, a.Err.Error())
 	}
 }
 
-// refuse reports the node of an action as kept, and does not choose it for at least the period.
-func (s *step) refuse(a Action, refusal string, period time.Duration) {
-	if until := s.now.Add(period); until.After(s.refusedUntil[a.Node.Name]) {
-		s.refusedUntil[a.Node.Name] = until
+// refuse prevents that the node is chosen, for at least the period.
+func (s *step) refuse(node *corev1.Node, period time.Duration) {
+	if until := s.now.Add(period); until.After(s.refusedUntil[node.Name]) {
+		s.refusedUntil[node.Name] = until
 	}
-	s.report(StateKept, a.Node, a.Instruction, refusal)
 }

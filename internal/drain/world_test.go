@@ -39,7 +39,7 @@ type world struct {
 	// errs has the errors of actions, by "verb node". Actions in slow have no effect and no result until finish is called.
 	errs    map[string]error
 	slow    map[string]bool
-	running []drain.Action
+	running []*drain.Action
 	// lingers: evicted pods stay, as terminating.
 	lingers bool
 
@@ -86,7 +86,7 @@ func (w *world) send(instructions ...*drain.Instruction) {
 }
 
 // step steps until no action has a result.
-func (w *world) step(results ...drain.Result) {
+func (w *world) step(results ...*drain.Action) {
 	if w.drainer == nil {
 		w.drainer = drain.New(w.config, drain.DefaultHold)
 	}
@@ -121,15 +121,15 @@ func (w *world) step(results ...drain.Result) {
 	w.t.Fatalf("the steps do not end:\n%s", strings.Join(w.lines, "\n"))
 }
 
-func keyOf(a drain.Action) string { return verbs[a.Verb] + " " + a.Node.Name }
+func keyOf(a *drain.Action) string { return verbs[a.Verb] + " " + a.Node.Name }
 
 func (w *world) note(line string) {
 	w.lines = append(w.lines, fmt.Sprintf("%s %s", w.now.Sub(start), line))
 }
 
-func (w *world) carryOut(a drain.Action) drain.Result {
-	if err := w.errs[keyOf(a)]; err != nil {
-		return drain.Result{Action: a, Err: err}
+func (w *world) carryOut(a *drain.Action) *drain.Action {
+	if a.Err = w.errs[keyOf(a)]; a.Err != nil {
+		return a
 	}
 	node := w.nodes[a.Node.Name].DeepCopy()
 	switch a.Verb {
@@ -147,12 +147,12 @@ func (w *world) carryOut(a drain.Action) drain.Result {
 		}
 	}
 	w.nodes[node.Name] = node
-	return drain.Result{Action: a}
+	return a
 }
 
 // finish ends the slow actions. Later ones are quick.
 func (w *world) finish() {
-	var results []drain.Result
+	var results []*drain.Action
 	for _, a := range w.running {
 		results = append(results, w.carryOut(a))
 	}

@@ -36,22 +36,21 @@ func (c *cluster) drain(msg *fleetpb.FeedState) {
 	if len(problems) > 0 {
 		c.t.Fatal(problems)
 	}
-	var results []drain.Result
-	for first := true; first || len(results) > 0; first = false {
-		out := c.drainer.Step(c.now, feed, view{c}, results)
-		results = nil
+	var done []*drain.Action
+	for first := true; first || len(done) > 0; first = false {
+		out := c.drainer.Step(c.now, feed, view{c}, done)
+		done = out.Actions
 		for _, a := range out.Actions {
 			c.carryOut(a)
-			results = append(results, drain.Result{Action: a})
 		}
 		for _, r := range out.Reports {
-			c.engine.Report(c.now, clusterID, []autoscaler.Observation{{ID: r.Machine, State: string(r.State), NodeName: r.NodeName(),
+			c.engine.Report(c.now, clusterID, []autoscaler.Observation{{ID: r.Machine, State: string(r.State), NodeName: r.Node.Name,
 				ReclaimID: r.Instruction.ID, Message: r.Refusal}})
 		}
 	}
 }
 
-func (c *cluster) carryOut(a drain.Action) {
+func (c *cluster) carryOut(a *drain.Action) {
 	switch n := c.nodes[a.Node.Name]; a.Verb {
 	case drain.Cordon:
 		drain.MarkCordoned(n.object, a.Instruction.ID, c.now)

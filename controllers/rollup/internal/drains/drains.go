@@ -5,6 +5,7 @@ package drains
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -40,8 +41,8 @@ type stepper struct {
 	// tainted has the names of the tainted nodes in the last step.
 	tainted atomic.Pointer[map[string]bool]
 
-	mu      sync.Mutex
-	results []drain.Result // since the last step
+	mu   sync.Mutex
+	done []*drain.Action // since the last step
 }
 
 // Setup adds the controllers. hold is rollup.Options.HoldDrained.
@@ -51,7 +52,13 @@ func Setup(ctx context.Context, env control.Env, feed *connection.Feed, reports 
 			clock: env.Clock, metrics: env.Metrics, evictionTimeout: evictionTimeout},
 		keys: control.NewKeys("reclaim"), evictions: control.NewQueue[*drain.Action]("drain"), others: control.NewQueue[*drain.Action]("cordon")}
 	s.tainted.Store(&map[string]bool{})
-	feed.OnChange(s.onFeed)
+	feed.OnChange(func(c connection.Change) {
+		// So a machine that becomes a candidate again has its refusal reported again.
+		reports.ForgetKept(func(machine string) bool {
+			return slices.ContainsFunc(c.Drains.Instructions, func(i *drain.Instruction) bool { return i.Lists(machine) })
+		})
+		s.keys.Enqueue(control.PassKey)
+	})
 	return errors.Join(
 		caches.AddIndex(ctx, env, &corev1.Node{}, indexTainted, taintedIndex),
 		s.addWorkers(s.evictions, int(env.Config.Reclaim.MaxConcurrentDrains)+control.Workers), // forced drains exceed the limit
@@ -70,26 +77,14 @@ func Setup(ctx context.Context, env control.Env, feed *connection.Feed, reports 
 			Complete(s))
 }
 
-// onFeed requests a step. A machine that is a candidate again later has its refusal reported again.
-func (s *stepper) onFeed(c connection.Change) {
-	candidates := map[string]bool{}
-	for _, instruction := range c.Drains.Instructions {
-		for _, machine := range instruction.Candidates {
-			candidates[machine] = true
-		}
-	}
-	s.reports.ForgetKept(func(machine string) bool { return candidates[machine] })
-	s.keys.Enqueue(control.PassKey)
-}
-
 // addWorkers adds the controller that carries out the actions of a queue. It repeats none: the state machine decides that.
 func (s *stepper) addWorkers(queue control.Queue[*drain.Action], workers int) error {
 	options := queue.Options(workers)
 	options.Reconciler = reconcile.TypedFunc[*drain.Action](func(ctx context.Context, a *drain.Action) (ctrl.Result, error) {
-		err := s.actor.carryOut(ctx, a)
+		a.Err = s.actor.carryOut(ctx, a)
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.results = append(s.results, drain.Result{Action: *a, Err: err})
+		s.done = append(s.done, a)
 		s.keys.Enqueue(control.PassKey)
 		return ctrl.Result{}, nil
 	})
@@ -104,11 +99,11 @@ func (s *stepper) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, e
 		return ctrl.Result{}, nil // the first state requests a step
 	}
 	s.mu.Lock()
-	results := s.results
-	s.results = nil
+	done := s.done
+	s.done = nil
 	s.mu.Unlock()
 	v := &view{ctx: ctx, cache: s.env.GetClient(), devices: s.env.Devices, tainted: &s.tainted}
-	out := s.drainer.Step(s.env.Clock.Now(), state.Drains, v, results)
+	out := s.drainer.Step(s.env.Clock.Now(), state.Drains, v, done)
 	if v.err != nil {
 		// The step has seen only a part of the cluster. Drop its decisions, and continue as after a restart.
 		s.drainer = drain.New(s.env.Config.Reclaim, s.hold)
@@ -120,9 +115,9 @@ func (s *stepper) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, e
 	for _, a := range out.Actions {
 		switch a.Verb {
 		case drain.DryRun, drain.EvictAll, drain.EvictEach:
-			s.evictions.Add(&a)
+			s.evictions.Add(a)
 		default:
-			s.others.Add(&a)
+			s.others.Add(a)
 		}
 	}
 	if out.Next.IsZero() {
@@ -136,11 +131,11 @@ func (s *stepper) report(ctx context.Context, r drain.Report) {
 	if r.State == drain.StateKept && s.reports.Latest(r.Machine).GetState() == connection.Gone {
 		return
 	}
-	if !s.reports.Report(&fleetpb.MachineObservation{Id: r.Machine, State: string(r.State), NodeName: r.NodeName(),
+	if !s.reports.Report(&fleetpb.MachineObservation{Id: r.Machine, State: string(r.State), NodeName: r.Node.Name,
 		ReclaimId: r.Instruction.ID, Message: control.Truncate(r.Refusal)}) {
 		return
 	}
-	log := ctrl.LoggerFrom(ctx).WithValues("node", r.NodeName(), "machine", r.Machine, "reclaim", r.Instruction.ID)
+	log := ctrl.LoggerFrom(ctx).WithValues("node", r.Node.Name, "machine", r.Machine, "reclaim", r.Instruction.ID)
 	switch r.State {
 	case drain.StateDrained:
 		s.env.Metrics.Reclaims.WithLabelValues("drained").Inc()
@@ -148,7 +143,7 @@ func (s *stepper) report(ctx context.Context, r drain.Report) {
 	case drain.StateKept:
 		s.env.Metrics.Reclaims.WithLabelValues("kept").Inc()
 		log.Info("A node cannot be drained", "reason", r.Refusal)
-		if r.Node != nil {
+		if r.Node.Name != "" {
 			s.actor.event(r.Node, "DrainRefused", "The node cannot be removed (cause %s): %s", r.Instruction.Cause, r.Refusal)
 		}
 	}
