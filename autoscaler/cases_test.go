@@ -12,7 +12,6 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/capacity/plan"
 )
 
 // These tests run the scenarios of capacity/plan/sim_test.go with engine, store, provider and the real planner.
@@ -70,10 +69,10 @@ func TestAfterARestartOnlyReportingClustersAreReclaimed(t *testing.T) {
 	w.advance(10 * time.Minute)
 	w.want("a", states{Active: 3})
 	w.want("b", states{Active: 4})
-	if !w.runner.engine.clusters["b"].silent {
+	if !w.engine().Status("b").Silent {
 		t.Error("cluster b is silent and not flagged")
 	}
-	if w.runner.engine.clusters["a"].silent {
+	if w.engine().Status("a").Silent {
 		t.Error("cluster a is flagged as silent")
 	}
 	if n := len(w.cloud.Launched()); n != 8 {
@@ -111,7 +110,7 @@ func TestLaunchTimesAreMeasured(t *testing.T) {
 	w.demand("east", cpuNeed(10, 2))
 	w.advance(time.Minute)
 	var got dto.Metric
-	if err := w.runner.metrics.launches.Write(&got); err != nil {
+	if err := w.runner.Metrics.Launches.Write(&got); err != nil {
 		t.Fatal(err)
 	}
 	if h := got.GetHistogram(); h.GetSampleCount() != 2 || h.GetSampleSum() != 60 {
@@ -283,9 +282,7 @@ func TestReclaimsPerMinuteAreLimited(t *testing.T) {
 				// Passes as often as possible.
 				for range 5 {
 					w.send("east")
-					w.runner.mu.Lock()
-					w.runner.engine.Pass(w.clock.Now())
-					w.runner.mu.Unlock()
+					w.engine().Pass(w.clock.Now())
 				}
 				w.advance(time.Second)
 				if w.clock.Now().Sub(begun) == 90*time.Second {
@@ -477,46 +474,6 @@ func TestMachinesAreRecoveredWithoutTheStateStore(t *testing.T) {
 	}
 }
 
-func TestLateRollUpsAreIgnored(t *testing.T) {
-	e := NewEngine(testPolicy(), plan.Fleet, func() string { return "x" })
-	roll := func(session string, sequence uint64, count int32) bool {
-		return e.RollUp(epoch, &RollUp{Cluster: "east", Session: session, Sequence: sequence,
-			Needs: []capacity.Need{cpuNeed(1, count)}})
-	}
-	for _, step := range []struct {
-		session  string
-		sequence uint64
-		taken    bool
-		count    int32
-	}{
-		{"s", 5, true, 5}, {"s", 4, false, 5}, {"s", 5, true, 5}, {"s", 6, true, 6}, {"t", 1, true, 1}, {"", 0, true, 9},
-		{"", 0, true, 8},
-	} {
-		count := step.count
-		if !step.taken {
-			count = 99
-		}
-		if got := roll(step.session, step.sequence, count); got != step.taken {
-			t.Errorf("session %q sequence %d: taken %v, want %v", step.session, step.sequence, got, step.taken)
-		}
-		if got := e.clusters["east"].rollUp.pods(); got != int64(step.count) {
-			t.Errorf("session %q sequence %d: the demand is %d, want %d", step.session, step.sequence, got, step.count)
-		}
-	}
-}
-
-func TestMachineIDsAreLabels(t *testing.T) {
-	for _, name := range []string{"a", strings.Repeat("a", 63), strings.Repeat("a", 49) + "-" + "b"} {
-		id := machineID(name, RandomID())
-		if len(id) > 63 || strings.Contains(id, "--") {
-			t.Errorf("%s is no good id", id)
-		}
-	}
-	if a, b := RandomID(), RandomID(); a == b || len(a) != 10 || strings.ToLower(a) != a {
-		t.Errorf("%q and %q are no random ids", a, b)
-	}
-}
-
 func TestAClusterUnknownToTheProvider(t *testing.T) {
 	w := newWorld(t, testPolicy(), small(30))
 	w.cloud.Unknown = map[string]bool{"typo": true}
@@ -630,17 +587,16 @@ func TestTheStockInAFeedIsRounded(t *testing.T) {
 func TestAllFeedsHaveTheStock(t *testing.T) {
 	w := newWorld(t, testPolicy(), small(10))
 	w.active("west", 1)
-	w.runner.engine.clusters["west"].feedDirty = false
+	if work, _ := w.engine().Ready(w.clock.Now()); len(work) > 0 {
+		t.Fatalf("there is work left: %v", work)
+	}
 	w.demand("east", cpuNeed(10, 5))
 	heard := false
-	w.onTurn = func() {}
 	for range 3 {
 		w.clock.Step(time.Second)
-		w.runner.mu.Lock()
-		if w.runner.engine.Pass(w.clock.Now()); w.runner.engine.clusters["west"].feedDirty {
-			heard = true
-		}
-		w.runner.mu.Unlock()
+		w.engine().Pass(w.clock.Now())
+		work, _ := w.engine().Ready(w.clock.Now())
+		heard = heard || slices.ContainsFunc(work, func(w Work) bool { return w.Cluster == "west" && w.Feed })
 	}
 	if !heard {
 		t.Error("west's feed still shows a stock that east has taken")

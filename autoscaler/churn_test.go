@@ -12,6 +12,9 @@ import (
 	"gocloud.dev/blob/memblob"
 	"k8s.io/utils/clock"
 
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/autoscaler/provider/fake"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -78,13 +81,20 @@ func TestKillsUnderChurn(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, m := range cloud.Machines() {
-			if !slices.ContainsFunc(saved.Records, func(r *Record) bool {
-				return r.Cluster == m.Cluster && slices.ContainsFunc(r.Machines, func(o machineRecord) bool { return o.ID == m.ID })
-			}) {
+			if !slices.ContainsFunc(saved.Records, func(r *Record) bool { return r.Cluster == m.Cluster && records(r, m.ID) }) {
 				t.Errorf("life %d: machine %s of cluster %s exists and is not recorded", life, m.ID, m.Cluster)
 			}
 		}
 	}
+}
+
+func records(r *Record, machine string) bool {
+	for _, m := range r.Machines {
+		if m.ID == machine {
+			return true
+		}
+	}
+	return false
 }
 
 func (k *killer) isDead() bool {
@@ -94,25 +104,21 @@ func (k *killer) isDead() bool {
 }
 
 // served reports whether each cluster has exactly count machines, in the cloud and in the engine.
-func (r *Runner) served(cloud *fake.Cloud, clusters []string, count int) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, m := range cloud.Machines() {
-		if c := r.engine.owner[m.ID]; c == nil || c.id != m.Cluster {
-			return false
-		}
-	}
-	return len(cloud.Machines()) == count*len(clusters) && !slices.ContainsFunc(clusters, func(id string) bool {
-		return len(r.engine.clusters[id].machines) != count
+func (r *Runner) served(cloud *fake.Cloud, clusters []string, count int) (served bool) {
+	r.inner.Read(func(_ time.Time, e engine.Control) {
+		machines := cloud.Machines()
+		served = len(machines) == count*len(clusters) &&
+			!slices.ContainsFunc(machines, func(m provider.Request) bool { return !records(e.Record(m.Cluster), m.ID) }) &&
+			!slices.ContainsFunc(clusters, func(id string) bool { return len(e.Record(id).Machines) != count })
 	})
+	return served
 }
 
 // obey gives back the machines of all instructions, and reports every launched machine as Ready.
 func (r *Runner) obey(clusters []string) {
 	for _, cluster := range clusters {
-		r.mu.Lock()
-		feed := r.engine.Feed(r.clock.Now(), cluster)
-		r.mu.Unlock()
+		var feed *fleetpb.FeedState
+		r.inner.Read(func(now time.Time, e engine.Control) { feed = e.Feed(now, cluster) })
 		var seen []Observation
 		for _, m := range feed.Machines {
 			if m.Phase == "Launched" || m.Phase == "Registered" {
@@ -124,6 +130,6 @@ func (r *Runner) obey(clusters []string) {
 				seen = append(seen, Observation{ID: id, State: ObservedDrained, ReclaimID: reclaim.Id})
 			}
 		}
-		_ = r.report(context.Background(), cluster, seen)
+		_ = r.inner.Report(context.Background(), cluster, seen)
 	}
 }

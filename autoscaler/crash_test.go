@@ -2,7 +2,6 @@ package autoscaler
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -114,7 +113,7 @@ func TestAKillAtAnyStepIsHarmless(t *testing.T) {
 			w := newWorld(t, testPolicy(), small(100))
 			store := mortalStore{Store: w.store, k: k}
 			if test.queue {
-				store.queue = w.store.(*BlobStore).bucket.Sub("queue/")
+				store.queue = objects.New(w.bucket).Sub("queue/")
 			}
 			w.store = store
 			w.wrap = func(p provider.Interface) provider.Interface { return mortalProvider{p, k} }
@@ -224,7 +223,7 @@ func TestADirectoryIsPersistent(t *testing.T) {
 	if got := len(w.cloud.Launched()); got != 3 {
 		t.Errorf("launched %d machines, want 3", got)
 	}
-	record, _, err := store.bucket.Read(ctx, store.version(recordPrefix, "a cluster: west").key())
+	record, err := os.ReadFile(filepath.Join(dir, "v1/machines/a%20cluster:%20west.json"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -247,7 +246,7 @@ func (s stoppedStore) SaveRecord(ctx context.Context, r *Record) error {
 // The next process makes the calls at once, not only after listing the machines.
 func TestTheCallsOfAStoredRecordAreQueuedAtAShutdown(t *testing.T) {
 	w := newWorld(t, testPolicy(), small(100))
-	bucket := w.store.(*BlobStore).bucket
+	bucket := objects.New(w.bucket)
 	ctx, stop := context.WithCancel(t.Context())
 	w.store = stoppedStore{w.store, stop}
 	w.start()
@@ -275,16 +274,15 @@ func TestTheStateOfEarlierReleasesIsKept(t *testing.T) {
 	w.demand("east", cpuNeed(10, 3))
 	w.advance(5 * time.Second)
 	w.want("east", states{Requested: 3})
-	before := w.store.(*BlobStore)
-	w.store = NewStore(memblob.OpenBucket(nil))
-	after := w.store.(*BlobStore)
+	after := memblob.OpenBucket(nil)
+	w.store = NewStore(after)
 	defer func() { _ = after.Close() }()
-	for _, prefix := range []string{recordPrefix, rollUpPrefix} {
-		data, exists, err := before.bucket.Read(ctx, before.version(prefix, "east").key())
-		if err != nil || !exists {
-			t.Fatal(exists, err)
+	for _, prefix := range []string{"v1/machines/", "v1/rollups/"} {
+		data, err := w.bucket.ReadAll(ctx, w.key(prefix+"east/"))
+		if err != nil {
+			t.Fatal(err)
 		}
-		if err := after.bucket.Write(ctx, prefix+"east.json", data); err != nil {
+		if err := after.WriteAll(ctx, prefix+"east.json", data, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -296,86 +294,7 @@ func TestTheStateOfEarlierReleasesIsKept(t *testing.T) {
 	if got := len(w.cloud.Launched()); got != 3 {
 		t.Errorf("launched %d machines, want 3", got)
 	}
-	if _, exists, err := after.bucket.Read(ctx, recordPrefix+"east.json"); exists || err != nil {
+	if exists, err := after.Exists(ctx, "v1/machines/east.json"); exists || err != nil {
 		t.Errorf("the object of the earlier release is still there: %t, %v", exists, err)
-	}
-}
-
-// A process that has lost a cluster can no longer save its state, even if it had not saved anything.
-func TestAnEarlierOwnerCannotSave(t *testing.T) {
-	ctx := t.Context()
-	bucket := memblob.OpenBucket(nil)
-	defer func() { _ = bucket.Close() }()
-	record := func(grants int32) *Record {
-		return &Record{Version: recordVersion, Cluster: "east", Grants: []grant{{Count: grants}}}
-	}
-	save := func(s *BlobStore, grants int32, want error) {
-		t.Helper()
-		if err := s.SaveRecord(ctx, record(grants)); !errors.Is(err, want) {
-			t.Fatalf("got %v, want %v", err, want)
-		}
-	}
-	load := func(s *BlobStore, want int32) {
-		t.Helper()
-		saved, err := s.Load(ctx, func(cluster string) bool { return cluster == "east" })
-		if err != nil || len(saved.Records) != 1 || saved.Records[0].Grants[0].Count != want {
-			t.Fatalf("loaded %v, %v, want %d grants", saved.Records, err, want)
-		}
-	}
-	first, second := NewStore(bucket), NewStore(bucket)
-	save(first, 1, nil)
-	save(second, 2, ErrLost)
-	load(second, 1)
-	save(first, 3, ErrLost)
-	save(second, 4, nil)
-	save(second, 5, nil)
-	load(first, 5)
-	save(second, 6, ErrLost)
-	for range 3 {
-		save(first, 5, nil)
-		save(second, 6, ErrLost)
-	}
-
-	// A write whose response was lost does not count as that of another owner.
-	first.setVersion(stored{recordPrefix, "east", first.version(recordPrefix, "east").version - 1})
-	save(first, 7, nil)
-	load(second, 7)
-	if saved, err := second.Load(ctx, func(string) bool { return false }); err != nil || len(saved.Records) != 0 {
-		t.Errorf("loaded %v, %v, want nothing of other clusters", saved.Records, err)
-	}
-}
-
-// State may be copied from object storage to a directory.
-func TestStateCanBeCopiedToADirectory(t *testing.T) {
-	ctx := t.Context()
-	address := "file://" + t.TempDir()
-	open := func(want int32) *BlobStore {
-		t.Helper()
-		store, err := OpenStore(ctx, address)
-		if err != nil {
-			t.Fatal(err)
-		}
-		saved, err := store.Load(ctx, nil)
-		if err != nil || want > 0 && (len(saved.Records) != 1 || saved.Records[0].Grants[0].Count != want) {
-			t.Fatalf("loaded %v, %v, want %d grants", saved.Records, err, want)
-		}
-		return store
-	}
-	store := open(0)
-	if err := store.bucket.Write(ctx, "v1/machines/east/000000000007.json", []byte(`{"version":1,"cluster":"east","grants":[{"count":7}]}`)); err != nil {
-		t.Fatal(err)
-	}
-	if err := store.Close(); err != nil {
-		t.Fatal(err)
-	}
-	store = open(7)
-	if err := store.SaveRecord(ctx, &Record{Version: recordVersion, Cluster: "east", Grants: []grant{{Count: 8}}}); err != nil {
-		t.Fatal(err)
-	}
-	if err := store.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if err := open(8).Close(); err != nil {
-		t.Fatal(err)
 	}
 }

@@ -39,10 +39,10 @@ func TestDeprecatedSurveyFindsLostMachinesOfEveryClusterThatCanBeListed(t *testi
 	}
 	w.clock.Step(time.Second)
 	down = "north"
-	w.runner.Survey(t.Context())
+	(&Runner{w.runner}).Survey(t.Context())
 	for cluster, want := range map[string]bool{"east": false, "north": true, "west": false} {
-		m := w.runner.engine.clusters[cluster].machines[lost[cluster]]
-		if active := m != nil && m.State == Active; active != want {
+		state, _, _ := w.machine(cluster, lost[cluster])
+		if active := state == Active; active != want {
 			t.Errorf("%s: the lost machine is Active: %t, want %t", cluster, active, want)
 		}
 	}

@@ -1,21 +1,15 @@
 // Package autoscaler is the reference infrastructure autoscaler. It receives the total demand of each cluster, plans for all clusters
-// together, launches and gives back machines through a provider, and reports to each cluster which machines are on their way.
+// together, launches and reclaims machines through a provider, and reports to each cluster which machines are on their way.
 //
 // Engine is a state machine without I/O, clock and goroutines. Its inputs are roll-ups, reports, provider events and lists of machines. Its
 // output for each cluster is a Work: records to store, provider calls to make, and a feed to publish. Runner carries this out, and Server
 // is the gRPC interface. A crash does no harm because Runner stores the records before it acknowledges a roll-up or calls the provider.
 //
-// Each provider call is an item in a durable queue (package queue), with the machine as its key. So is the periodic list of
-// a cluster's machines. To process an item, the runner asks the engine for the machine's desired state. Calls are
-// idempotent, and are repeated until the provider accepts them.
+// Clusters share only the stock of the offerings. Otherwise the input and the failures of one cluster do not affect the others. Several
+// replicas can divide the clusters among them, with a state store in object storage and an implementation of Replicas.
 //
-// Clusters share only the stock of the offerings. Otherwise the input and the failures of one cluster do not affect the others.
-//
-// Several replicas can divide the clusters among them, with a state store in object storage and an implementation of Replicas. Runner loads
-// the clusters that its replica gets, and removes those that it loses. Server forwards calls to the replica that owns the cluster.
-//
-// The package never reads pods or nodes, never evicts pods, and never selects the nodes to give back: it sends candidates
+// The package never reads pods or nodes, never evicts pods, and never selects the nodes to reclaim: it sends candidates
 // and a count, and the manager in the cluster selects.
 //
-// Start reading at Engine, then pass.go, then Runner.
+// The code is in the packages engine, store, replica, runner and server under internal/, each of which uses only earlier ones. Start reading at engine.
 package autoscaler

@@ -35,11 +35,25 @@ func restless(_ []capacity.Offering, clusters []*plan.Cluster) []plan.Plan {
 	return plans
 }
 
+// wantNoFlapping fails unless the machines of the cluster are reclaimed after the policy's delay, once the demand has ended.
+func (w *world) wantNoFlapping() {
+	w.t.Helper()
+	if w.states("east")[Active] == 0 {
+		w.t.Fatal("there is no machine to reclaim")
+	}
+	w.policy.CollapseHold = 0
+	w.runner.SetPolicy(w.policy)
+	w.demand("east")
+	w.advance(w.policy.ConsolidationDelay + 10*time.Second)
+	w.want("east", states{})
+}
+
 // If machines are given back and needed again at constant demand, reclaims are delayed more and more, whatever the cause.
 // After a long time without that the delay is reset.
 func TestFlappingDelaysReclaims(t *testing.T) {
 	w := newWorld(t, testPolicy(), small(100))
-	w.plan = restless
+	planner := restless
+	w.plan = func(o []capacity.Offering, c []*plan.Cluster) []plan.Plan { return planner(o, c) }
 	w.start()
 	w.demand("east", cpuNeed(1, 2))
 	w.advance(2 * time.Hour)
@@ -52,12 +66,9 @@ func TestFlappingDelaysReclaims(t *testing.T) {
 	if late == 0 {
 		t.Error("the planner of this test is not restless, and the test proves nothing")
 	}
-	w.plan = nil
-	w.runner.engine.plan = plan.Fleet
+	planner = plan.Fleet
 	w.advance(2 * time.Hour)
-	if got := w.runner.engine.clusters["east"].flapping.level; got != 0 {
-		t.Errorf("after a calm of two hours the flapping is still %d", got)
-	}
+	w.wantNoFlapping()
 }
 
 // Periodic jobs are not flapping: their machines are given back without a delay.
@@ -70,7 +81,5 @@ func TestPeriodicJobsAreNotFlapping(t *testing.T) {
 		w.advance(3 * time.Minute)
 		w.want("east", states{Active: 1})
 	}
-	if got := w.runner.engine.clusters["east"].flapping.level; got != 0 {
-		t.Errorf("the flapping is %d", got)
-	}
+	w.wantNoFlapping()
 }

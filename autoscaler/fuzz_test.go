@@ -12,6 +12,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/autoscaler/internal/store"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -84,7 +86,7 @@ func FuzzRollUp(f *testing.F) {
 			engine.Ready(now)
 			if stored, err := protojson.Marshal(&message); err != nil {
 				t.Errorf("what was accepted cannot be stored: %v", err)
-			} else if _, err := decodeRollUp(rollUp.Cluster, stored); err != nil {
+			} else if _, err := store.DecodeRollUp(rollUp.Cluster, stored); err != nil {
 				t.Errorf("what was stored cannot be read: %v", err)
 			}
 		})
@@ -169,7 +171,7 @@ func FuzzReport(f *testing.F) {
 			if proto.Unmarshal(data, &report) != nil {
 				return
 			}
-			observations, err := observationsFromProto(&report)
+			observations, err := engine.ObservationsFromProto(&report)
 			if err != nil {
 				return
 			}

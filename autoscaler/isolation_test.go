@@ -3,7 +3,6 @@ package autoscaler
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math"
 	"strings"
 	"testing"
@@ -15,9 +14,11 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/runner"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/objects"
 )
 
 // In these tests something fails for the cluster east, and the other clusters must not be affected.
@@ -65,7 +66,7 @@ func TestFailedWritesAffectOnlyTheirCluster(t *testing.T) {
 func TestOnlyRollUpsThatAreNotStoredFail(t *testing.T) {
 	l := startLive(t, fastPolicy())
 	broken := "east"
-	l.runner.store = brokenFor{l.runner.store, &broken}
+	l.runner.Store = brokenFor{l.runner.Store, &broken}
 	if _, err := l.needs.UpdateClusterNeeds(t.Context(), needMessage(2)); status.Code(err) != codes.Unavailable ||
 		!strings.Contains(err.Error(), errNoSpace.Error()) {
 		t.Errorf("got %v, want Unavailable with the reason", err)
@@ -79,14 +80,13 @@ func TestOnlyRollUpsThatAreNotStoredFail(t *testing.T) {
 
 // Without the corrupt object, all of its machines could be launched again, so its cluster is held. The others start.
 func TestACorruptStateAffectsOnlyItsCluster(t *testing.T) {
-	for _, prefix := range []string{recordPrefix, rollUpPrefix} {
+	for _, prefix := range []string{"v1/machines/", "v1/rollups/"} {
 		for repair, end := range map[string]string{"restored": "", "removed": "removed"} {
 			t.Run(prefix+" "+repair, func(t *testing.T) {
 				w := newWorld(t, testPolicy(), small(7))
 				w.active("east", 3)
 				w.active("west", 1)
-				store := w.store.(*BlobStore)
-				bucket, key := store.bucket, store.version(prefix, "east").key()
+				bucket, key := objects.New(w.bucket), w.key(prefix+"east/")
 				good, exists, err := bucket.Read(t.Context(), key)
 				if err != nil || !exists {
 					t.Fatal(exists, err)
@@ -95,7 +95,7 @@ func TestACorruptStateAffectsOnlyItsCluster(t *testing.T) {
 					t.Fatal(err)
 				}
 				w.start()
-				err = w.runner.report(t.Context(), "east", nil)
+				err = w.runner.Report(t.Context(), "east", nil)
 				if err == nil || !strings.Contains(err.Error(), key) {
 					t.Errorf("got %v, want an error that names %s", err, key)
 				}
@@ -128,23 +128,6 @@ func TestACorruptStateAffectsOnlyItsCluster(t *testing.T) {
 	}
 }
 
-// While two clusters have a record of the same machine, the second one is restored repeatedly.
-func TestRestoringTwiceAddsNothing(t *testing.T) {
-	machines := []machineRecord{{ID: "m", State: Active}}
-	saved := Saved{Records: []*Record{{Cluster: "east", Shapes: []shapeRecord{{}}, Machines: machines},
-		{Cluster: "west", Shapes: []shapeRecord{{}}, Machines: machines, Reclaims: []reclaim{{ID: "r"}}}}}
-	e := NewEngine(testPolicy(), plan.Fleet, RandomID)
-	for range 2 {
-		e.Restore(epoch, saved)
-	}
-	if e.refuses("east") != nil || e.refuses("west") == nil {
-		t.Errorf("east is refused with %v, west with %v, want west only", e.refuses("east"), e.refuses("west"))
-	}
-	if got := len(e.clusters["west"].Reclaims); got != 1 {
-		t.Errorf("%d reclaims, want 1", got)
-	}
-}
-
 // A manager that was paused while another one took over may still send its last messages, with any sequence.
 func TestRollUpsOfAReplacedSessionAreLate(t *testing.T) {
 	w := newWorld(t, testPolicy(), small(100))
@@ -156,12 +139,16 @@ func TestRollUpsOfAReplacedSessionAreLate(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w.runner.engine.RollUp(w.clock.Now(), rollUp)
+		w.engine().RollUp(w.clock.Now(), rollUp)
 		w.turn()
 	}
 	want := func(when string, pods int64) {
 		t.Helper()
-		if got := w.runner.engine.clusters["east"].rollUp.pods(); got != pods {
+		saved, err := w.store.Load(t.Context(), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := podsOf(saved.RollUps[0]); got != pods {
 			t.Errorf("%s the demand is %d pods, want %d", when, got, pods)
 		}
 	}
@@ -177,7 +164,7 @@ func TestRollUpsOfAReplacedSessionAreLate(t *testing.T) {
 	for range 100 {
 		send(RandomID(), 1, 4)
 	}
-	if got := len(w.runner.engine.clusters["east"].former); got > maxFormer {
+	if got := len(w.engine().Record("east").Former); got > 16 {
 		t.Errorf("%d sessions are remembered", got)
 	}
 }
@@ -254,24 +241,13 @@ func TestSubscriptionsOfAClusterAreLimited(t *testing.T) {
 	for range 100 {
 		streams = append(streams, subscribe("east"))
 	}
-	for _, stream := range streams[:len(streams)-maxSubscribers] {
+	for _, stream := range streams[:len(streams)-runner.MaxSubscribers] {
 		if _, err := stream.Recv(); status.Code(err) != codes.ResourceExhausted {
 			t.Fatalf("got %v, want ResourceExhausted", err)
 		}
 	}
-	if got := l.runner.hub.subscribers(); got != maxSubscribers+1 {
-		t.Errorf("%d subscriptions are open, want %d of east and one of west", got, maxSubscribers)
-	}
-}
-
-// Without TLS a caller can send any cluster ID. New clusters above a limit are rejected, and known ones still work.
-func TestTheNumberOfClustersIsLimited(t *testing.T) {
-	e := NewEngine(testPolicy(), plan.Fleet, RandomID)
-	for i := 0; e.refuses(fmt.Sprint(i)) == nil; i++ {
-		e.RollUp(epoch, &RollUp{Cluster: fmt.Sprint(i)})
-	}
-	if len(e.clusters) != maxClusters || e.refuses("0") != nil {
-		t.Errorf("%d clusters are known, want %d; a known one gets %v", len(e.clusters), maxClusters, e.refuses("0"))
+	if got := l.runner.Hub.Subscribers(); got != runner.MaxSubscribers+1 {
+		t.Errorf("%d subscriptions are open, want %d of east and one of west", got, runner.MaxSubscribers)
 	}
 }
 

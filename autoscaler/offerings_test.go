@@ -1,6 +1,8 @@
 package autoscaler
 
 import (
+	"encoding/json"
+	"fmt"
 	"math"
 	"strings"
 	"testing"
@@ -16,7 +18,7 @@ import (
 func (w *world) reportsCores(cluster string, cores ...int64) {
 	w.t.Helper()
 	o := w.operator(cluster)
-	for i, m := range w.runner.engine.clusters[cluster].sorted() {
+	for i, m := range w.engine().Record(cluster).Machines {
 		w.report(o, Observation{ID: m.ID, State: ObservedReady, NodeName: m.ID,
 			Allocatable: capacity.Resources{corev1.ResourceCPU: cores[i] * 1000, corev1.ResourcePods: 110}})
 	}
@@ -87,8 +89,8 @@ func TestAWrongOfferingCausesFewLaunches(t *testing.T) {
 	w.demand("east", cpuNeed(15, 1))
 	for range 60 {
 		w.advance(time.Minute)
-		if n := len(w.cloud.Machines()); n != requiredNodes {
-			t.Fatalf("there are %d machines, want %d", n, requiredNodes)
+		if n := len(w.cloud.Machines()); n != 2 {
+			t.Fatalf("there are %d machines, want %d", n, 2)
 		}
 	}
 	if v := w.feed("east").Verdicts[0]; v.Short != 1 || !strings.Contains(v.Reason, "has 14") {
@@ -148,7 +150,7 @@ func TestEventsOfOtherClustersAreIgnored(t *testing.T) {
 		w.runner.Event(provider.Event{Type: kind, Ref: provider.Ref{ID: id, Cluster: "west"}, ProviderID: "stolen"})
 	}
 	w.want("east", states{Active: 1})
-	if got := w.runner.engine.clusters["east"].machines[id].ProviderID; got == "stolen" {
+	if _, got, _ := w.machine("east", id); got == "stolen" {
 		t.Error("the event changed the machine")
 	}
 }
@@ -174,8 +176,11 @@ func TestStoredTimesInTheFutureDelayNothing(t *testing.T) {
 	w.operator("east").joins = nil
 	w.advance(time.Minute)
 	w.want("east", states{Active: 4, Failed: 1})
-	w.runner.engine.clusters["east"].Grants = []grant{{At: w.clock.Now().Add(24 * time.Hour), Count: 100}}
-	if err := w.store.SaveRecord(t.Context(), w.runner.engine.clusters["east"].record()); err != nil {
+	record := w.engine().Record("east")
+	if err := json.Unmarshal(fmt.Appendf(nil, `[{"at":%q,"count":100}]`, w.clock.Now().Add(24*time.Hour).Format(time.RFC3339)), &record.Grants); err != nil {
+		t.Fatal(err)
+	}
+	if err := w.store.SaveRecord(t.Context(), record); err != nil {
 		t.Fatal(err)
 	}
 	w.start()

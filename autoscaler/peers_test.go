@@ -28,7 +28,7 @@ func (w *world) exchange() {
 	w.t.Helper()
 	now := w.clock.Now()
 	for _, r := range []*world{w, w.other} {
-		if err := w.store.SaveShare(w.t.Context(), r.runner.engine.Share(now, r.name)); err != nil {
+		if err := w.store.SaveShare(w.t.Context(), r.engine().Share(now, r.name)); err != nil {
 			w.t.Fatal(err)
 		}
 	}
@@ -36,8 +36,8 @@ func (w *world) exchange() {
 	if err != nil || len(shares) != 2 {
 		w.t.Fatalf("%d shares, %v, want 2", len(shares), err)
 	}
-	w.runner.engine.SetPeers(now, []Share{shares[1]})
-	w.other.runner.engine.SetPeers(now, []Share{shares[0]})
+	w.engine().SetPeers(now, []Share{shares[1]})
+	w.other.engine().SetPeers(now, []Share{shares[0]})
 }
 
 // Several replicas share stock and preempt like a single one.
@@ -100,7 +100,7 @@ func TestAFailedReplicasClustersAreCountedOnce(t *testing.T) {
 	w.exchange()
 
 	// The first replica takes over the cluster.
-	last := failing.runner.engine.Share(w.clock.Now(), failing.name)
+	last := failing.engine().Share(w.clock.Now(), failing.name)
 	if len(last.Clusters["shop"].Used) != 1 {
 		t.Fatalf("the failed replica's last share is %v", last)
 	}
@@ -109,11 +109,11 @@ func TestAFailedReplicasClustersAreCountedOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.runner.engine.Restore(w.clock.Now(), saved)
+	w.engine().Restore(w.clock.Now(), saved)
 	w.operators["shop"] = failing.operators["shop"]
 	w.cloud.Provider().Connect(w.runner.Event)
 	for range 60 {
-		w.runner.engine.SetPeers(w.clock.Now(), []Share{last})
+		w.engine().SetPeers(w.clock.Now(), []Share{last})
 		w.advance(5 * time.Second)
 	}
 	w.want("shop", states{Active: 6})

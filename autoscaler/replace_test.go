@@ -2,6 +2,7 @@ package autoscaler
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -57,15 +58,15 @@ func TestAnInterruptedMachineIsDrainedBeforeItEnds(t *testing.T) {
 	w.update(4, 100)
 	w.advance(5 * time.Second)
 	var id string
-	for _, m := range w.runner.engine.clusters["east"].sorted() {
+	for _, m := range w.engine().Record("east").Machines {
 		if m.State == Reclaiming {
 			id = m.ID
 		}
 	}
 	w.cloud.Interrupt(id)
-	w.advance(noticeTime + time.Second)
+	w.advance(76 * time.Second)
 	for _, r := range w.feed("east").Reclaims {
-		if slices.Contains(r.Candidates, id) && r.Below != nil {
+		if slices.Contains(r.Candidates, id) && r.Forced && r.Cause == "Interrupted" && r.GetBelow() == math.MaxInt32 {
 			return
 		}
 	}
@@ -172,7 +173,7 @@ func TestADowngradeKeepsMachinesThatAreReplaced(t *testing.T) {
 	w.update(10, 100)
 	w.advance(5 * time.Second)
 	replaced := 0
-	for _, m := range w.runner.engine.clusters["east"].record().Machines {
+	for _, m := range w.engine().Record("east").Machines {
 		if m.Replaced != "" {
 			replaced++
 		}
@@ -194,8 +195,8 @@ func TestDisablingReclaimCancelsReplacements(t *testing.T) {
 	policy.DisableReclaim = true
 	w.runner.SetPolicy(policy)
 	w.advance(5 * time.Second)
-	for _, m := range w.runner.engine.clusters["east"].sorted() {
-		if m.Leaving {
+	for _, m := range w.engine().Record("east").Machines {
+		if m.Leaving || m.Replaced != "" {
 			t.Errorf("no pod is planned on %s, which stays", m.ID)
 		}
 	}

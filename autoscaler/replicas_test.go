@@ -23,6 +23,9 @@ import (
 	"k8s.io/utils/clock"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/autoscaler/internal/runner"
+	"github.com/drover-sh/drover/autoscaler/internal/server"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/autoscaler/provider/fake"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -102,17 +105,15 @@ func (s seat) Do(ctx context.Context, _ string, ownership uint64, work func(cont
 type shift struct {
 	*world
 	roster    *roster
-	bucket    *blob.Bucket
-	runners   map[string]*Runner
+	runners   map[string]*runner.Runner
 	gone      map[string]bool // killed, or cut off from store and provider
 	fault     string
 	at, steps int
 }
 
 func newShift(t *testing.T, fault string, at int) *shift {
-	s := &shift{world: newWorld(t, testPolicy(), small(100)), roster: newRoster("a"), bucket: memblob.OpenBucket(nil),
-		runners: map[string]*Runner{}, gone: map[string]bool{}, fault: fault, at: at}
-	t.Cleanup(func() { _ = s.bucket.Close() })
+	s := &shift{world: newWorld(t, testPolicy(), small(100)), roster: newRoster("a"),
+		runners: map[string]*runner.Runner{}, gone: map[string]bool{}, fault: fault, at: at}
 	s.begin("b")
 	s.begin("a")
 	s.cloud.Provider().Connect(func(event provider.Event) {
@@ -218,7 +219,7 @@ func TestAFaultOfAReplicaAtAnyStepIsHarmless(t *testing.T) {
 					total = s.steps
 				}
 				b := s.runners["b"]
-				if err := b.Restore(t.Context()); err != nil || len(b.engine.clusters) > 0 {
+				if err := b.Restore(t.Context()); err != nil || len(b.Clusters()) > 0 {
 					t.Fatalf("at step %d: the other replica still knows the cluster: %v", at, err)
 				}
 			}
@@ -251,7 +252,7 @@ func TestAReplicaCannotWriteForALostCluster(t *testing.T) {
 func TestAClusterThatAnotherProcessHasSavedIsLoadedAgain(t *testing.T) {
 	w := newWorld(t, testPolicy(), small(100))
 	w.active("east", 2)
-	if _, err := newStore(w.store.(*BlobStore).bucket).Load(t.Context(), nil); err != nil {
+	if _, err := NewStore(w.bucket).Load(t.Context(), nil); err != nil {
 		t.Fatal(err)
 	}
 	w.demand("east", cpuNeed(10, 4))
@@ -259,53 +260,14 @@ func TestAClusterThatAnotherProcessHasSavedIsLoadedAgain(t *testing.T) {
 	if got := len(w.cloud.Launched()); got != 2 {
 		t.Errorf("%d machines were launched, want 2: the others are not stored", got)
 	}
-	if err := w.runner.report(t.Context(), "east", nil); !errors.Is(err, errNotOwned) {
-		t.Errorf("got %v, want %v", err, errNotOwned)
+	if err := w.runner.Report(t.Context(), "east", nil); !errors.Is(err, engine.ErrNotOwned) {
+		t.Errorf("got %v, want %v", err, engine.ErrNotOwned)
 	}
 	if err := w.runner.Restore(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	w.advance(time.Minute)
 	w.want("east", states{Active: 4})
-}
-
-// TestForgetRemovesAllState: an engine that has removed a cluster is like one that never had it.
-func TestForgetRemovesAllState(t *testing.T) {
-	policy := testPolicy()
-	policy.Preemption = true
-	w := newWorld(t, policy, offering("cpu-4", 4, 1, map[string]int32{"a": 4}))
-	w.demand("west", nodes(0, 4, false))
-	w.advance(2 * time.Minute)
-	w.operator("west").slow = true
-	w.demand("east", nodes(1000, 3, false))
-	w.advance(5 * time.Second)
-	e := w.runner.engine
-	if len(e.clusters["east"].claims) == 0 {
-		t.Fatal("east claims nothing of west")
-	}
-	c := e.clusters["west"]
-	c.planned = 1
-	if e.Forget(w.clock.Now(), "west") {
-		t.Error("forgotten while it is planned")
-	}
-	c.planned = 0
-	for _, id := range []string{"west", "east", "never known"} {
-		if !e.Forget(w.clock.Now(), id) {
-			t.Errorf("%s is not forgotten", id)
-		}
-	}
-	for name, n := range map[string]int{"clusters": len(e.clusters), "owner": len(e.owner), "used": len(e.used), "touched": len(e.touched),
-		"due": len(e.due), "timers": len(e.timers), "short": len(e.short)} {
-		if n > 0 {
-			t.Errorf("%d entries are left in %s", n, name)
-		}
-	}
-	for _, c := range slices.Concat(e.timers[:cap(e.timers)], timers(e.due[:cap(e.due)])) {
-		if c != nil {
-			t.Errorf("%s stays in memory", c.id)
-		}
-	}
-	w.turn()
 }
 
 // Clients may call any replica.
@@ -374,7 +336,7 @@ func TestReplicasForwardCallsToTheOwner(t *testing.T) {
 			t.Errorf("replicas send feeds of sessions %v, want that of the owner", sessions)
 		}
 		other := map[string]string{"a": "b", "b": "a"}[owner]
-		marked := metadata.AppendToOutgoingContext(ctx, headerForwarded, "true")
+		marked := metadata.AppendToOutgoingContext(ctx, "drover-forwarded", "true")
 		if _, err := replicas[other].needs.UpdateClusterNeeds(marked, needMessage(1)); status.Code(err) != codes.Unavailable {
 			t.Errorf("a call was forwarded twice: %v", err)
 		}
@@ -391,41 +353,17 @@ func TestReplicasForwardCallsToTheOwner(t *testing.T) {
 	}
 }
 
-// Unused connections are closed, maybe just before a call. As the caller has not cancelled it, it has to retry.
-func TestACallOnAClosedConnectionIsUnavailable(t *testing.T) {
-	const address = "127.0.0.1:1"
-	roster := newRoster("b")
-	roster.addresses["b"] = address
-	w := newWorld(t, testPolicy(), small(1))
-	w.runner.join(seat{roster, "a"})
-	server := NewServer(w.runner, w.clock, 0, time.Minute)
-	server.others = &connections{credentials: insecure.NewCredentials(), conns: map[string]*grpc.ClientConn{}}
-	conn, err := server.others.to(address)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := conn.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := server.UpdateClusterNeeds(t.Context(), needMessage(1)); status.Code(err) != codes.Unavailable {
-		t.Errorf("got %v, want Unavailable", err)
-	}
-}
-
 func startReplica(t *testing.T, bucket *blob.Bucket, s seat) string {
 	t.Helper()
 	clk := clock.RealClock{}
-	r := NewRunner(NewEngine(fastPolicy(), plan.Fleet, RandomID), NewStore(bucket), fake.NewCloud(clk, small(100)).Provider(), clk,
+	r := runner.New(NewEngine(fastPolicy(), plan.Fleet, RandomID), NewStore(bucket), fake.NewCloud(clk, small(100)).Provider(), s, clk,
 		logr.Discard(), prometheus.NewRegistry())
-	r.join(s)
-	server := NewServer(r, clk, time.Millisecond, time.Minute)
-	server.others = &connections{credentials: insecure.NewCredentials(), conns: map[string]*grpc.ClientConn{}}
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	g := grpc.NewServer()
-	server.Register(g)
+	server.New(r, clk, time.Millisecond, time.Minute, insecure.NewCredentials()).Register(g)
 	go func() { _ = g.Serve(listener) }()
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
@@ -437,7 +375,6 @@ func startReplica(t *testing.T, bucket *blob.Bucket, s seat) string {
 		cancel()
 		<-done
 		g.Stop()
-		server.others.close()
 	})
 	return listener.Addr().String()
 }

@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -19,11 +17,11 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/test/bufconn"
-	"google.golang.org/protobuf/types/known/timestamppb"
 	"k8s.io/utils/clock"
-	clocktesting "k8s.io/utils/clock/testing"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/runner"
+	"github.com/drover-sh/drover/autoscaler/internal/server"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/autoscaler/provider/fake"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -33,6 +31,8 @@ import (
 type countingStore struct {
 	Store
 	writes atomic.Int64
+	// pods is the demand of the last roll-up that was saved.
+	pods   atomic.Int64
 	broken atomic.Bool
 }
 
@@ -41,13 +41,21 @@ func (s *countingStore) SaveRollUp(ctx context.Context, r *RollUp) error {
 		return errCrash
 	}
 	s.writes.Add(1)
+	s.pods.Store(podsOf(r))
 	return s.Store.SaveRollUp(ctx, r)
+}
+
+func podsOf(r *RollUp) (pods int64) {
+	for _, n := range r.Needs {
+		pods += int64(n.Count)
+	}
+	return pods
 }
 
 // live is a running autoscaler with a gRPC server and the fake cloud.
 type live struct {
 	store  *countingStore
-	runner *Runner
+	runner *runner.Runner
 	needs  fleetpb.InfrastructureAutoscalerClient
 	feed   fleetpb.CapacityFeedClient
 }
@@ -58,12 +66,12 @@ func startLive(t testing.TB, policy Policy, wrap ...func(provider.Interface) pro
 	l := &live{store: &countingStore{Store: NewStore(bucket)}}
 	clk := clock.RealClock{}
 	cloud := fake.NewCloud(clk, small(100))
-	engine := NewEngine(policy, plan.Fleet, RandomID)
+	e := NewEngine(policy, plan.Fleet, RandomID)
 	var p provider.Interface = cloud.Provider()
 	for _, f := range wrap {
 		p = f(p)
 	}
-	l.runner = NewRunner(engine, l.store, p, clk, logr.Discard(), prometheus.NewRegistry())
+	l.runner = NewRunner(e, l.store, p, clk, logr.Discard(), prometheus.NewRegistry()).inner
 	if err := l.runner.Restore(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -74,9 +82,9 @@ func startLive(t testing.TB, policy Policy, wrap ...func(provider.Interface) pro
 		_ = l.runner.Run(ctx)
 	}()
 	listener := bufconn.Listen(1 << 20)
-	server := grpc.NewServer(grpc.MaxRecvMsgSize(maxMessage))
-	NewServer(l.runner, clk, time.Millisecond, time.Minute).Register(server)
-	go func() { _ = server.Serve(listener) }()
+	g := grpc.NewServer(grpc.MaxRecvMsgSize(server.MaxMessage))
+	NewServer(&Runner{l.runner}, clk, time.Millisecond, time.Minute).Register(g)
+	go func() { _ = g.Serve(listener) }()
 	conn, err := grpc.NewClient("passthrough:///live", grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return listener.DialContext(ctx) }))
 	if err != nil {
@@ -86,7 +94,7 @@ func startLive(t testing.TB, policy Policy, wrap ...func(provider.Interface) pro
 		_ = conn.Close()
 		cancel()
 		<-done
-		server.Stop()
+		g.Stop()
 		_ = bucket.Close()
 	})
 	l.needs, l.feed = fleetpb.NewInfrastructureAutoscalerClient(conn), fleetpb.NewCapacityFeedClient(conn)
@@ -193,9 +201,7 @@ func TestInvalidRollUpsAreRejected(t *testing.T) {
 			}
 		}
 	}
-	l.runner.mu.Lock()
-	defer l.runner.mu.Unlock()
-	if got := l.runner.engine.clusters["east"].rollUp.pods(); got != 2 {
+	if got := l.store.pods.Load(); got != 2 {
 		t.Errorf("the demand is %d pods, want 2 as before", got)
 	}
 }
@@ -219,9 +225,7 @@ func TestARepeatedRollUpIsNotStoredAgain(t *testing.T) {
 	}
 	late := needMessage(7)
 	send(late) // sequence 7 is before the last of those that repeated
-	l.runner.mu.Lock()
-	pods := l.runner.engine.clusters["east"].rollUp.pods()
-	l.runner.mu.Unlock()
+	pods := l.store.pods.Load()
 	if pods != 2 {
 		t.Errorf("a late roll-up changed the demand to %d pods", pods)
 	}
@@ -230,9 +234,7 @@ func TestARepeatedRollUpIsNotStoredAgain(t *testing.T) {
 	back := needMessage(70)
 	back.Sequence = 72
 	send(back)
-	l.runner.mu.Lock()
-	pods = l.runner.engine.clusters["east"].rollUp.pods()
-	l.runner.mu.Unlock()
+	pods = l.store.pods.Load()
 	if pods != 70 {
 		t.Errorf("the demand is %d pods, want 70: what returns to an earlier content is no repetition", pods)
 	}
@@ -348,42 +350,6 @@ func TestFromRollUpToReclaim(t *testing.T) {
 	})
 }
 
-func TestTheWholeStateIsSent(t *testing.T) {
-	state := &fleetpb.FeedState{ClusterId: "east", Survey: true, Terminating: []string{"m-1"}, Shapes: []*fleetpb.NodeShape{{}},
-		Machines: []*fleetpb.UpcomingMachine{{Id: "m-2"}}, Offerings: []*fleetpb.Offering{{Name: "small"}},
-		Reclaims: []*fleetpb.Reclaim{{Id: "r-1"}}, Verdicts: []*fleetpb.Verdict{{NeedId: "n"}}}
-	clk := clocktesting.NewFakeClock(time.Unix(1000, 0))
-	s := NewServer(nil, clk, 0, 0)
-	clk.Step(time.Second)
-	sent := s.message(state).ProtoReflect()
-	for i := range sent.Descriptor().Fields().Len() {
-		if field := sent.Descriptor().Fields().Get(i); !sent.Has(field) {
-			t.Errorf("%s is not sent", field.Name())
-		}
-	}
-}
-
-func TestASlowSubscriberGetsTheLatestStateOnly(t *testing.T) {
-	h := newHub()
-	s := h.subscribe("east")
-	for i := range 1000 {
-		h.publish(&fleetpb.FeedState{ClusterId: "east", Sequence: uint64(i)})
-	}
-	<-s.changed
-	if got := h.take(s).Sequence; got != 999 {
-		t.Errorf("took state %d, want the latest", got)
-	}
-	select {
-	case <-s.changed:
-		t.Error("there is more to take than the latest state")
-	default:
-	}
-	h.unsubscribe(s)
-	if h.subscribed("east") || len(h.topics) != 0 {
-		t.Error("a topic without subscribers stays")
-	}
-}
-
 func TestTheStreamEndsWhenTheAutoscalerStops(t *testing.T) {
 	l := startLive(t, fastPolicy())
 	stream, err := l.feed.Subscribe(t.Context(), &fleetpb.SubscribeRequest{ClusterId: "east"})
@@ -393,7 +359,7 @@ func TestTheStreamEndsWhenTheAutoscalerStops(t *testing.T) {
 	if _, err := stream.Recv(); err != nil {
 		t.Fatal(err)
 	}
-	l.runner.hub.close()
+	l.runner.Hub.Close()
 	for err == nil {
 		_, err = stream.Recv()
 	}
@@ -402,69 +368,9 @@ func TestTheStreamEndsWhenTheAutoscalerStops(t *testing.T) {
 	}
 }
 
-func TestThePolicyFollowsItsFile(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "config.yaml")
-	write := func(policy string) {
-		t.Helper()
-		text := fmt.Sprintf("apiVersion: config.drover.sh/v1alpha1\nkind: AutoscalerConfiguration\ntls: {insecure: true}\n"+
-			"provider: {kwok: {offeringsFile: x, clusters: [{id: east}]}}\npolicy: %s\n", policy)
-		if err := os.WriteFile(path+".new", []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.Rename(path+".new", path); err != nil {
-			t.Fatal(err)
-		}
-	}
-	write("{}")
-	clk := &stepClock{steps: make(chan func() bool)}
-	policies := make(chan Policy, 1)
-	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		_ = watchPolicy(ctx, path, clk, logr.Discard(), func(p Policy) { policies <- p })
-	}()
-	look := func() { clk.steps <- nil }
-	look()
-	look() // unchanged
-	write("{dryRun: true}")
-	look()
-	if p := <-policies; !p.DryRun {
-		t.Error("dryRun is not set")
-	}
-	write("{dryRun: perhaps}")
-	look()
-	write("{disableReclaim: true}")
-	look()
-	if p := <-policies; !p.DisableReclaim || p.DryRun {
-		t.Error("the policy is not the file's")
-	}
-	cancel()
-	<-done
-	if len(policies) > 0 {
-		t.Error("a file that is not valid changed the policy")
-	}
-}
-
-// stepClock is a clock whose After ends when the test wants.
-type stepClock struct {
-	clock.RealClock
-	steps chan func() bool
-}
-
-func (c *stepClock) After(time.Duration) <-chan time.Time {
-	out := make(chan time.Time)
-	go func() {
-		if _, open := <-c.steps; open {
-			out <- time.Time{}
-		}
-	}()
-	return out
-}
-
 func BenchmarkRepeatedRollUp(b *testing.B) {
 	l := startLive(b, fastPolicy())
-	server := NewServer(l.runner, clock.RealClock{}, 0, time.Minute)
+	server := NewServer(&Runner{l.runner}, clock.RealClock{}, 0, time.Minute)
 	m := &fleetpb.ClusterCapacityNeeds{ClusterId: "east", Session: "s", Sequence: 1}
 	for i := range 20 {
 		m.Needs = append(m.Needs, &fleetpb.CapacityNeed{Count: 500,
@@ -492,9 +398,7 @@ func TestSubscribersWithoutARollUpLeaveNoState(t *testing.T) {
 	if state, err := stream.Recv(); err != nil || len(state.Offerings) != 1 {
 		t.Fatalf("received %v, %v, want the offerings", state, err)
 	}
-	l.runner.mu.Lock()
-	known := len(l.runner.engine.clusters)
-	l.runner.mu.Unlock()
+	known := len(l.runner.Clusters())
 	if known != 0 {
 		t.Errorf("%d clusters are remembered", known)
 	}
@@ -509,52 +413,5 @@ func TestSubscribersWithoutARollUpLeaveNoState(t *testing.T) {
 		if len(state.Verdicts) == 1 {
 			return
 		}
-	}
-}
-
-// A new subscriber gets the last state. An equal state is not published, as the time of its message would reveal changes of others.
-func TestOnlyChangesArePublished(t *testing.T) {
-	h := newHub()
-	first := h.subscribe("east")
-	h.publish(&fleetpb.FeedState{ClusterId: "east"})
-	<-first.changed
-	h.publish(&fleetpb.FeedState{ClusterId: "east"})
-	if len(first.changed) > 0 {
-		t.Error("an unchanged state was published")
-	}
-	if second := h.subscribe("east"); len(second.changed) == 0 {
-		t.Error("a new subscriber does not get the state that is there")
-	}
-}
-
-// Where pods run and what quotas allow may change without a change of the needs. Such a roll-up is not a repetition.
-func TestOnlyARollUpWithTheSameContentIsARepetition(t *testing.T) {
-	digests := map[digest]bool{}
-	add := func(change func(m *fleetpb.ClusterCapacityNeeds)) {
-		m := needMessage(1)
-		change(m)
-		d, err := digestOf(m)
-		if err != nil {
-			t.Fatal(err)
-		}
-		digests[d] = true
-	}
-	add(func(m *fleetpb.ClusterCapacityNeeds) {})
-	add(func(m *fleetpb.ClusterCapacityNeeds) { m.Standing = []*fleetpb.MachinePods{{Machine: "m"}} })
-	add(func(m *fleetpb.ClusterCapacityNeeds) {
-		m.Standing = []*fleetpb.MachinePods{{Machine: "m", Pods: map[string]int32{"a": 1}}}
-	})
-	add(func(m *fleetpb.ClusterCapacityNeeds) { m.Quotas = []*fleetpb.CapacityQuota{{Name: "q"}} })
-	add(func(m *fleetpb.ClusterCapacityNeeds) {
-		m.Quotas = []*fleetpb.CapacityQuota{{Name: "q", Limits: map[string]string{"nodes": "1"}}}
-	})
-	if len(digests) != 5 {
-		t.Errorf("%d digests, want one for each of 5 roll-ups", len(digests))
-	}
-	add(func(m *fleetpb.ClusterCapacityNeeds) {
-		m.Session, m.Sequence, m.Timestamp = "other", 7, timestamppb.Now()
-	})
-	if len(digests) != 5 {
-		t.Error("a repetition has another digest")
 	}
 }

@@ -12,12 +12,15 @@ import (
 
 	"github.com/go-logr/logr"
 	"github.com/prometheus/client_golang/prometheus"
+	"gocloud.dev/blob"
 	"gocloud.dev/blob/memblob"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	clocktesting "k8s.io/utils/clock/testing"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/autoscaler/internal/runner"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/autoscaler/provider/fake"
 	"github.com/drover-sh/drover/capacity"
@@ -31,9 +34,10 @@ type world struct {
 	t      testing.TB
 	clock  *clocktesting.FakeClock
 	cloud  *fake.Cloud
+	bucket *blob.Bucket
 	store  Store
 	policy Policy
-	runner *Runner
+	runner *runner.Runner
 	// wrap may wrap the provider for the runner.
 	wrap func(provider.Interface) provider.Interface
 	// plan is the planner; nil: the real one.
@@ -58,6 +62,8 @@ type operator struct {
 	sequence uint64
 	needs    []capacity.Need
 	quotas   []capacity.Quota
+	// standing is what its roll-ups say about where pods run.
+	standing map[string]map[string]int32
 	silent   bool
 	// nodes has the Ready nodes, and drain the draining nodes, by machine.
 	nodes map[string]bool
@@ -110,7 +116,7 @@ func newWorld(t testing.TB, policy Policy, offerings ...provider.Offering) *worl
 	bucket := memblob.OpenBucket(nil)
 	t.Cleanup(func() { _ = bucket.Close() })
 	clk := clocktesting.NewFakeClock(epoch)
-	w := &world{t: t, clock: clk, cloud: fake.NewCloud(clk, offerings...), store: NewStore(bucket), policy: policy,
+	w := &world{t: t, clock: clk, cloud: fake.NewCloud(clk, offerings...), bucket: bucket, store: NewStore(bucket), policy: policy,
 		operators: map[string]*operator{}}
 	w.start()
 	return w
@@ -129,19 +135,42 @@ func (w *world) start() {
 	if w.plan != nil {
 		plan = w.plan
 	}
-	engine := NewEngine(w.policy, plan, func() string { w.ids++; return fmt.Sprintf("%010d", w.ids) })
-	r := NewRunner(engine, w.store, through, w.clock, logr.Discard(), prometheus.NewRegistry())
-	r.start = func(f func()) { w.started++; f() }
-	r.dispatcher.Start = r.start
-	if w.replicas != nil {
-		r.join(w.replicas)
-	}
+	e := NewEngine(w.policy, plan, func() string { w.ids++; return fmt.Sprintf("%010d", w.ids) })
+	r := runner.New(e, w.store, through, w.replicas, w.clock, logr.Discard(), prometheus.NewRegistry())
+	r.Start = func(f func()) { w.started++; f() }
+	r.Dispatcher.Start = r.Start
 	if err := r.Restore(context.Background()); err != nil {
 		w.t.Fatal(err)
 	}
-	r.note = func(n Note) { w.notes = append(w.notes, fmt.Sprintf("%s %s", w.clock.Now().Sub(epoch), n)) }
+	r.Note = func(n Note) { w.notes = append(w.notes, fmt.Sprintf("%s %s", w.clock.Now().Sub(epoch), n)) }
 	w.runner = r
 	p.Connect(r.Event)
+}
+
+// engine returns the runner's engine. Nothing runs in the background, so it needs no lock.
+func (w *world) engine() (out engine.Control) {
+	w.runner.Read(func(_ time.Time, e engine.Control) { out = e })
+	return out
+}
+
+// machine returns a machine as it is stored. found is false if there is none.
+func (w *world) machine(cluster, id string) (state MachineState, providerID string, found bool) {
+	for _, m := range w.engine().Record(cluster).Machines {
+		if m.ID == id {
+			return m.State, m.ProviderID, true
+		}
+	}
+	return "", "", false
+}
+
+// key returns the key of the store's first object with a prefix.
+func (w *world) key(prefix string) string {
+	w.t.Helper()
+	object, err := w.bucket.List(&blob.ListOptions{Prefix: prefix}).Next(w.t.Context())
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return object.Key
 }
 
 func (w *world) operator(id string) *operator {
@@ -216,6 +245,7 @@ func (w *world) bind(o *operator) (changed bool) {
 func (o *operator) message() *fleetpb.ClusterCapacityNeeds {
 	o.sequence++
 	m := wire.SnapshotToProto(capacity.Snapshot{Needs: o.needs, Quotas: o.quotas})
+	m.Standing = wire.StandingToProto(o.standing)
 	m.ClusterId, m.Session, m.Sequence = o.id, "operator-of-"+o.id, o.sequence
 	return m
 }
@@ -226,17 +256,15 @@ func (w *world) send(cluster string) {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	w.runner.mu.Lock()
-	defer w.runner.mu.Unlock()
-	if w.runner.engine.refuses(cluster) == nil {
-		w.runner.engine.RollUp(w.clock.Now(), rollUp)
+	if w.engine().Refuses(cluster) == nil {
+		w.engine().RollUp(w.clock.Now(), rollUp)
 	}
 }
 
 // turn runs one turn, and makes the provider calls that are due.
 func (w *world) turn() {
 	w.decide()
-	if _, err := w.runner.dispatcher.Pass(context.Background()); err != nil && !errors.Is(err, errCrash) {
+	if _, err := w.runner.Dispatcher.Pass(context.Background()); err != nil && !errors.Is(err, errCrash) {
 		w.t.Fatal(err)
 	}
 }
@@ -274,7 +302,7 @@ func (w *world) advance(d time.Duration) {
 
 func (w *world) beat() {
 	seconds := int(w.clock.Now().Sub(epoch) / time.Second)
-	if err := w.runner.tick(context.Background()); err != nil && !errors.Is(err, errCrash) {
+	if err := w.runner.QueueLists(context.Background()); err != nil && !errors.Is(err, errCrash) {
 		w.t.Fatal(err)
 	}
 	for _, o := range w.operators {
@@ -313,15 +341,11 @@ func (w *world) sortedOperators() []*operator {
 }
 
 func (w *world) feed(cluster string) *fleetpb.FeedState {
-	w.runner.mu.Lock()
-	defer w.runner.mu.Unlock()
-	return w.runner.engine.Feed(w.clock.Now(), cluster)
+	return w.engine().Feed(w.clock.Now(), cluster)
 }
 
 func (w *world) report(o *operator, observations ...Observation) {
-	w.runner.mu.Lock()
-	defer w.runner.mu.Unlock()
-	w.runner.engine.Report(w.clock.Now(), o.id, observations)
+	w.engine().Report(w.clock.Now(), o.id, observations)
 }
 
 // act processes the operator's feed: it reports nodes and drains machines.
@@ -390,13 +414,10 @@ func (w *world) answer(o *operator, r *fleetpb.Reclaim) {
 }
 
 func (w *world) states(cluster string) map[MachineState]int {
-	out := map[MachineState]int{}
-	if c := w.runner.engine.clusters[cluster]; c != nil {
-		for _, m := range c.machines {
-			out[m.State]++
-		}
+	if !w.engine().Knows(cluster) {
+		return nil
 	}
-	return out
+	return w.engine().Status(cluster).Machines
 }
 
 // want fails unless a cluster's machines are in exactly these states.

@@ -1,19 +1,17 @@
 package autoscaler
 
 import (
-	"encoding/json"
-	"fmt"
 	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"gocloud.dev/blob/memblob"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -26,9 +24,6 @@ import (
 // fixtures has the state that each release has written. Its README says how.
 const fixtures = "../test/stored/testdata"
 
-// releaseOfVersion names the fixture with every field for each version of the record.
-var releaseOfVersion = map[int]string{1: "afa68fa"}
-
 // onEveryState runs a test for the states of the releases that match a pattern. Each state is read from a directory and from a bucket,
 // wherever it was written.
 func onEveryState(t *testing.T, releases string, test func(t *testing.T, w *world)) {
@@ -37,21 +32,32 @@ func onEveryState(t *testing.T, releases string, test func(t *testing.T, w *worl
 		t.Fatalf("states %v: %v", dirs, err)
 	}
 	for _, dir := range dirs {
-		for name, address := range map[string]string{"directory": "file://" + t.TempDir(), "bucket": "mem://"} {
-			t.Run(strings.TrimPrefix(dir, fixtures+"/")+" in a "+name, func(t *testing.T) { test(t, resume(t, storeWith(t, address, dir))) })
+		for name, open := range map[string]func(*testing.T, string) *BlobStore{"directory": directoryWith, "bucket": bucketWith} {
+			t.Run(strings.TrimPrefix(dir, fixtures+"/")+" in a "+name, func(t *testing.T) { test(t, resume(t, open(t, dir))) })
 		}
 	}
 }
 
-// storeWith returns a store with the files of a directory.
-func storeWith(t *testing.T, address, dir string) *BlobStore {
+// directoryWith returns a store in a copy of a directory.
+func directoryWith(t *testing.T, dir string) *BlobStore {
 	t.Helper()
-	store, err := OpenStore(t.Context(), address)
+	copied := t.TempDir()
+	if err := os.CopyFS(copied, os.DirFS(dir)); err != nil {
+		t.Fatal(err)
+	}
+	store, err := OpenStore(t.Context(), "file://"+copied)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = store.Close() })
-	files := os.DirFS(dir)
+	return store
+}
+
+// bucketWith returns a store in a bucket with the files of a directory.
+func bucketWith(t *testing.T, dir string) *BlobStore {
+	t.Helper()
+	bucket, files := memblob.OpenBucket(nil), os.DirFS(dir)
+	t.Cleanup(func() { _ = bucket.Close() })
 	if err := fs.WalkDir(files, ".", func(key string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
@@ -60,11 +66,11 @@ func storeWith(t *testing.T, address, dir string) *BlobStore {
 		if err != nil {
 			return err
 		}
-		return store.bucket.Lossy().Write(t.Context(), key, data)
+		return bucket.WriteAll(t.Context(), key, data, nil)
 	}); err != nil {
 		t.Fatal(err)
 	}
-	return store
+	return NewStore(bucket)
 }
 
 // resume starts an autoscaler with a store, and gives the cloud and the clusters the machines and pods that the store describes.
@@ -74,17 +80,27 @@ func resume(t *testing.T, store *BlobStore) *world {
 	w.store, w.ids = store, 1000
 	w.clock.Step(10 * time.Minute)
 	w.start()
-	for id, c := range w.runner.engine.clusters {
-		if c.corrupt != nil {
-			t.Fatal(c.corrupt)
+	saved, err := store.Load(t.Context(), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, r := range saved.RollUps {
+		o := w.operator(r.Cluster)
+		o.needs, o.sequence = r.Needs, r.Sequence
+	}
+	for _, id := range w.engine().Clusters() {
+		if err := w.engine().Refuses(id); err != nil {
+			t.Fatal(err)
 		}
-		o := w.operator(id)
-		o.needs, o.sequence = slices.Clone(c.rollUp.Needs), c.rollUp.Sequence
-		for _, m := range c.machines {
+		o, record := w.operator(id), w.engine().Record(id)
+		for _, m := range record.Machines {
 			if m.State != Active && m.State != Reclaiming {
 				continue
 			}
-			if err := w.cloud.Provider().Launch(t.Context(), m.Request); err != nil {
+			shape := record.Shapes[m.Shape]
+			request := provider.Request{Ref: provider.Ref{ID: m.ID, Cluster: id}, Offering: shape.Offering, Domain: shape.Domain,
+				Labels: shape.Labels, Allocatable: shape.Allocatable, Taints: shape.Taints, RequestedAt: m.RequestedAt}
+			if err := w.cloud.Provider().Launch(t.Context(), request); err != nil {
 				t.Fatal(err)
 			}
 			o.nodes[m.ID] = true
@@ -99,8 +115,8 @@ func resume(t *testing.T, store *BlobStore) *world {
 
 func (w *world) allotments(cluster string) map[string]plan.Allotment {
 	out := map[string]plan.Allotment{}
-	for id, m := range w.runner.engine.clusters[cluster].machines {
-		out[id] = m.Allotment
+	for _, m := range w.engine().Record(cluster).Machines {
+		out[m.ID] = m.Allotment
 	}
 	return out
 }
@@ -128,7 +144,7 @@ func TestMachinesOfEveryReleaseKeepTheirPlans(t *testing.T) {
 		if drains := len(w.operator("steady").drainedAt); drains > 0 {
 			t.Errorf("%d machines were drained", drains)
 		}
-		if err := w.store.SaveRecord(t.Context(), w.runner.engine.clusters["steady"].record()); err != nil {
+		if err := w.store.SaveRecord(t.Context(), w.engine().Record("steady")); err != nil {
 			t.Fatal(err)
 		}
 		w.start()
@@ -288,7 +304,12 @@ func TestMarksOfFlatAllotmentsAreConverted(t *testing.T) {
 		}
 		for _, when := range []string{"as they are loaded", "after a restart"} {
 			for cluster, want := range map[string]plan.Setback{"tight": {Need: tight}, "stuck": {Need: stuck, Closed: true}} {
-				if got := w.runner.engine.clusters[cluster].setbacks(w.clock.Now()); !slices.Equal(got, []plan.Setback{want}) {
+				var got []plan.Setback
+				for _, b := range w.engine().Record(cluster).Setbacks {
+					got = append(got, plan.Setback{Need: b.Need, Offering: b.Offering, Domain: b.Domain, Pods: b.Pods,
+						Closed: b.Until.After(w.clock.Now()), HostPort: b.PortUntil.After(w.clock.Now())})
+				}
+				if !slices.Equal(got, []plan.Setback{want}) {
 					t.Errorf("%s, cluster %s has the setbacks %+v, want %+v", when, cluster, got, want)
 				}
 			}
@@ -296,89 +317,4 @@ func TestMarksOfFlatAllotmentsAreConverted(t *testing.T) {
 			w.start()
 		}
 	})
-}
-
-func TestARecordThatCannotBeReadWholeIsRefused(t *testing.T) {
-	const machine = `{"version":1,"cluster":"east","shapes":[{}],"machines":[{"id":"m","state":"Active","allotment":%s}]}`
-	for _, test := range []struct {
-		name, record string
-		want         []string
-	}{
-		{"later version", `{"version":2,"cluster":"east","machines":{"m":{}}}`, []string{"version: 2", "reads version 1"}},
-		{"no version", `{"cluster":"east"}`, []string{"version: 0"}},
-		{"unknown field", `{"version":1,"cluster":"east","grants":[{"until":1}]}`, []string{"grants[0].until"}},
-		{"both forms", fmt.Sprintf(machine, `{"pods":{"a":1},"b":2}`), []string{"machines[0].allotment", `"b":2`}},
-		{"unknown field of an allotment", fmt.Sprintf(machine, `{"pods":{},"held":[]}`), []string{"machines[0].allotment", "held"}},
-		{"unknown mark", fmt.Sprintf(machine, `{"a":1,"a/empty":1}`), []string{"machines[0].allotment", `key "a/empty"`}},
-		{"no number", fmt.Sprintf(machine, `{"a":"many"}`), []string{"machines[0].allotment", "many"}},
-	} {
-		_, err := decodeRecord("east", []byte(test.record))
-		for _, part := range test.want {
-			if err == nil || !strings.Contains(err.Error(), part) {
-				t.Errorf("%s: got the error %v, want one with %s", test.name, err, part)
-			}
-		}
-	}
-}
-
-// Release b39c076 had higher limits for a need.
-func TestAStoredNeedAboveTheLimitsCostsNoOtherNeedItsPlan(t *testing.T) {
-	r, err := decodeRollUp("east", []byte(`{"clusterId":"east","session":"s","needs":[
-		{"id":"long","count":1,"tolerations":[{"key":"k","value":"`+strings.Repeat("v", 100)+`"}]},
-		{"id":"valid","count":2,"resources":{"cpu":"1"}}]}`))
-	if err != nil || len(r.Needs) != 1 || r.Needs[0].ID != "valid" {
-		t.Errorf("got %+v, %v, want the valid need", r, err)
-	}
-}
-
-// The fixtures have a value in every field. So a field that is added is empty after decoding, and any other change shows in the encoding.
-func TestAChangeOfTheStoredFormNeedsANewVersion(t *testing.T) {
-	const todo = "raise recordVersion, convert the earlier versions when they are read, and add a fixture: see test/stored/README.md"
-	read := func(version int, name string, into any) []byte {
-		t.Helper()
-		data, err := os.ReadFile(filepath.Join(fixtures, releaseOfVersion[version], name))
-		if err == nil {
-			err = json.Unmarshal(data, into)
-		}
-		if err != nil {
-			t.Fatalf("%s of version %d: %v: %s", name, version, err, todo)
-		}
-		return data
-	}
-	for name, form := range map[string]reflect.Type{
-		"record.json": reflect.TypeFor[Record](), "share.json": reflect.TypeFor[Share](), "request.json": reflect.TypeFor[provider.Request](),
-	} {
-		for version := 1; version < recordVersion; version++ {
-			read(version, name, reflect.New(form).Interface())
-		}
-		value := reflect.New(form)
-		stored := read(recordVersion, name, value.Interface())
-		if written, err := json.Marshal(value.Interface()); err != nil || string(written) != string(stored) {
-			t.Errorf("%s: %s\nversion %d: %s\nwritten:   %s %v", name, todo, recordVersion, stored, written, err)
-		}
-		if added := emptyFields(form.Name(), value.Elem()); len(added) > 0 {
-			t.Errorf("%s: version %d has no %v: %s", name, recordVersion, added, todo)
-		}
-	}
-}
-
-// emptyFields returns the paths of the stored fields that have no value.
-func emptyFields(path string, v reflect.Value) (empty []string) {
-	switch t := v.Type(); {
-	case v.IsZero():
-		return []string{path}
-	case t.Kind() == reflect.Pointer:
-		return emptyFields(path, v.Elem())
-	case t.Kind() == reflect.Slice:
-		return emptyFields(path, v.Index(0))
-	case t.Kind() == reflect.Map:
-		return emptyFields(path, v.MapIndex(v.MapKeys()[0]))
-	case t.Kind() == reflect.Struct:
-		for i := range t.NumField() {
-			if f := t.Field(i); (f.IsExported() || f.Anonymous) && f.Tag.Get("json") != "-" {
-				empty = append(empty, emptyFields(path+"."+f.Name, v.Field(i))...)
-			}
-		}
-	}
-	return empty
 }

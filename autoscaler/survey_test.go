@@ -40,12 +40,12 @@ func TestAMachineMissingInOneListIsNotTerminated(t *testing.T) {
 	}
 	w.clock.Step(time.Second)
 	hidden = busy
-	if err := w.runner.list(t.Context(), "east"); err != nil {
+	if err := w.runner.List(t.Context(), "east"); err != nil {
 		t.Fatal(err)
 	}
 	hidden = ""
 	w.turn()
-	if w.runner.engine.clusters["east"].machines[busy] != nil {
+	if _, _, found := w.machine("east", busy); found {
 		t.Fatal("the machine that is not listed still counts, and the test proves nothing")
 	}
 	w.advance(10 * time.Minute)
@@ -65,7 +65,7 @@ func TestAnEmptyListDoesNotReplaceAllMachines(t *testing.T) {
 	for range 2 {
 		w.clock.Step(time.Second)
 		hidden = all
-		if err := w.runner.list(t.Context(), "east"); err != nil {
+		if err := w.runner.List(t.Context(), "east"); err != nil {
 			t.Fatal(err)
 		}
 		hidden = ""

@@ -11,6 +11,8 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
+const maxSpans = 100
+
 func TestTheTraceOfARollUpHasItsPlanAndLaunches(t *testing.T) {
 	for name, test := range map[string]struct {
 		pods, launches int
@@ -19,7 +21,7 @@ func TestTheTraceOfARollUpHasItsPlanAndLaunches(t *testing.T) {
 			spans := tracetest.NewSpanRecorder()
 			w := newWorld(t, testPolicy(), small(1000))
 			w.cloud.Latency = time.Second
-			w.runner.tracer = sdktrace.NewTracerProvider(sdktrace.WithSpanProcessor(spans)).Tracer("")
+			w.runner.Tracer = sdktrace.NewTracerProvider(sdktrace.WithSpanProcessor(spans)).Tracer("")
 			o := w.operator("east")
 			o.needs = []capacity.Need{cpuNeed(10, int32(test.pods))}
 			w.bind(o)
@@ -29,7 +31,7 @@ func TestTheTraceOfARollUpHasItsPlanAndLaunches(t *testing.T) {
 			}
 			rollUp.Trace = trace.NewSpanContext(trace.SpanContextConfig{TraceID: trace.TraceID{1}, SpanID: trace.SpanID{1},
 				TraceFlags: trace.FlagsSampled})
-			w.runner.engine.RollUp(w.clock.Now(), rollUp)
+			w.engine().RollUp(w.clock.Now(), rollUp)
 			w.send("east") // a later roll-up, which is not traced, changes nothing
 			w.advance(2 * time.Minute)
 			w.want("east", states{Active: test.pods})

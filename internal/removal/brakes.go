@@ -25,8 +25,10 @@ const (
 	Rate
 	// Budget: the disruption budgets of the policy.
 	Budget
-	// Replacements: replacement.maxNodes, and a pause after there was no other place for the pods.
+	// Replacements: replacement.maxNodes.
 	Replacements
+	// NoStock: a replacement was recently given up, as there was no other place for the pods.
+	NoStock
 	// Refusal: the manager has recently refused to drain the node.
 	Refusal
 )
@@ -48,7 +50,7 @@ const (
 // Removal is the cause of a removal, with its urgency.
 type Removal struct {
 	Cause capacity.RemovalCause
-	// Forced: the provider is about to end the machine, so nothing is gained by waiting.
+	// Forced: nothing is gained by waiting for the pods, as the provider is about to end the machine, or its Node is not Ready.
 	Forced bool
 }
 
@@ -56,7 +58,8 @@ type Removal struct {
 var brakes = map[Removal][]Brake{
 	{Cause: capacity.RemovalSurplus}:                   {Disabled, Hold, Delay, Rate, Budget, Refusal, Room, Protection, Concurrency, WholeNode},
 	{Cause: capacity.RemovalConsolidated}:              {Disabled, Hold, Delay, Rate, Budget, Refusal, Room, Protection, Concurrency, WholeNode},
-	{Cause: capacity.RemovalReplaced}:                  {Disabled, Hold, Silence, Budget, Replacements, Refusal, Room, Protection, Concurrency, WholeNode},
+	{Cause: capacity.RemovalReplaced}:                  {Disabled, Hold, Silence, Budget, Replacements, NoStock, Refusal, Room, Protection, Concurrency, WholeNode},
+	{Cause: capacity.RemovalReplaced, Forced: true}:    {Disabled, Hold, Silence, Replacements},
 	{Cause: capacity.RemovalPreempted}:                 {Disabled, Hold, Silence, Rate, Budget, Refusal, Priority, Protection, Concurrency, WholeNode},
 	{Cause: capacity.RemovalInterrupted}:               {Disabled, Refusal, Room, Protection, Concurrency, WholeNode},
 	{Cause: capacity.RemovalInterrupted, Forced: true}: {Disabled},

@@ -1,0 +1,147 @@
+package engine
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/robfig/cron/v3"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/removal"
+)
+
+func removalOf(cause capacity.RemovalCause) removal.Removal { return removal.Removal{Cause: cause} }
+
+var surplusRemoval = removalOf(capacity.RemovalSurplus)
+
+// unlimited is how many machines a brake allows if it does not apply.
+const unlimited = math.MaxInt32
+
+// brakes evaluates the autoscaler's brakes for a cluster. The table in package removal says which of them apply to a removal. A brake
+// that waits for a time says so with scope.before.
+type brakes struct {
+	*scope
+	demand   *demand
+	flapping *flapping
+	machines *machines
+	reclaims *reclaims
+	// held is why the last pass found the brake Disabled or Hold applied; empty if it did not.
+	held   string
+	grants []grant
+	// noStockUntil is the end of the brake NoStock.
+	noStockUntil time.Time
+}
+
+// grant is a number of reclaims at a time, for the brake Rate.
+type grant struct {
+	At    time.Time `json:"at"`
+	Count int32     `json:"count"`
+}
+
+// reclaimWindow is the unit of time of Policy.MaxReclaimsPerMinute.
+const reclaimWindow = time.Minute
+
+// disabled returns why the policy allows no removal; empty if it does.
+func (b *brakes) disabled() string {
+	switch {
+	case b.policy.DryRun:
+		return "dry run"
+	case b.policy.DisableReclaim:
+		return "reclaim is disabled"
+	}
+	return ""
+}
+
+func (b *brakes) updateHold(now time.Time) {
+	reason, until := b.demand.history.collapsed(now, b.policy.CollapseHold, b.policy.CollapseFraction)
+	b.before(now, until)
+	if reason = cmp.Or(b.demand.blocked(now), reason); !b.demand.reported {
+		reason = "no roll-up since the autoscaler started"
+	}
+	b.held = cmp.Or(b.disabled(), reason)
+}
+
+// stop reports whether a brake stops every step of a removal. The other brakes apply only to its start.
+func (b *brakes) stop(r removal.Removal) bool {
+	return r.Obeys(removal.Disabled) && b.disabled() != "" || r.Obeys(removal.Hold) && b.held != "" || r.Obeys(removal.Silence) && b.demand.silent
+}
+
+// allow returns how many more removals of a kind may start now.
+func (b *brakes) allow(now time.Time, r removal.Removal) int32 {
+	if b.stop(r) || r.Obeys(removal.NoStock) && b.before(now, b.noStockUntil) {
+		return 0
+	}
+	return min(b.rate(now, r), b.budget(now, r), b.replacements(r))
+}
+
+// started records the start of n removals.
+func (b *brakes) started(now time.Time, r removal.Removal, n int32) {
+	if r.Obeys(removal.Rate) {
+		b.grants = append(b.grants, grant{now, n})
+		b.changed()
+	}
+}
+
+// delayed reports whether a saving that exists since a time is too young.
+func (b *brakes) delayed(now time.Time, r removal.Removal, since time.Time) bool {
+	return r.Obeys(removal.Delay) && b.before(now, since.Add(b.flapping.delay()))
+}
+
+// rate returns how many removals the limit per minute allows.
+func (b *brakes) rate(now time.Time, r removal.Removal) int32 {
+	if !r.Obeys(removal.Rate) {
+		return unlimited
+	}
+	b.grants = slices.DeleteFunc(b.grants, func(g grant) bool { return !b.before(now, g.At.Add(reclaimWindow)) })
+	left := b.policy.MaxReclaimsPerMinute
+	for _, g := range b.grants {
+		left -= g.Count
+	}
+	return max(left, 0)
+}
+
+// budget returns how many removals the disruption budgets allow.
+func (b *brakes) budget(now time.Time, r removal.Removal) int32 {
+	left := int32(unlimited)
+	if !r.Obeys(removal.Budget) {
+		return left
+	}
+	for _, budget := range b.policy.DisruptionBudgets {
+		if budget.Schedule != "" {
+			schedule, err := cron.ParseStandard(budget.Schedule)
+			if err != nil || budget.Duration == nil {
+				continue // cannot happen: the configuration is validated
+			}
+			b.before(now, schedule.Next(now.UTC()))
+			began := schedule.Next(now.UTC().Add(-budget.Duration.Duration))
+			if began.IsZero() || began.After(now) || !b.before(now, began.Add(budget.Duration.Duration)) {
+				continue
+			}
+		}
+		if n, err := intstr.GetScaledValueFromIntOrPercent(&budget.Nodes, b.machines.count((*machine).up), true); err == nil {
+			left = max(0, min(left, int32(n)-b.reclaims.wanted()))
+		}
+	}
+	return left
+}
+
+// replacements returns how many removals Policy.MaxReplacements allows.
+func (b *brakes) replacements(r removal.Removal) int32 {
+	if !r.Obeys(removal.Replacements) {
+		return unlimited
+	}
+	limit, replaced := b.maxReplacements()
+	return int32(max(limit-replaced, 0))
+}
+
+// maxReplacements returns how many machines may be replaced at a time, and how many are. The new machines may exist already, so a percentage
+// is that of the others.
+func (b *brakes) maxReplacements() (limit, replaced int) {
+	replaced = b.machines.count(func(m *machine) bool { return m.Replaced != "" })
+	// The configuration is validated, and an error would allow none.
+	limit, _ = intstr.GetScaledValueFromIntOrPercent(&b.policy.MaxReplacements, max(b.machines.count((*machine).up)-replaced, 1), true)
+	return limit, replaced
+}

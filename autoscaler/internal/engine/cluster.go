@@ -1,0 +1,132 @@
+package engine
+
+import (
+	"time"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+// cluster is the engine's state of a cluster. Each part owns its state, and uses only the parts above it.
+type cluster struct {
+	*scope
+	demand   *demand
+	flapping *flapping
+	machines *machines
+	setbacks *setbacks
+	verdicts *verdicts
+	launcher launcher
+	reclaims *reclaims
+	brakes   *brakes
+	surplus  *surplus
+	replacer replacer
+	claims   claims
+	// halted is why nothing is planned, launched, terminated or stored for the cluster: its stored state cannot be read, or
+	// another replica gets the cluster.
+	halted error
+}
+
+func newCluster(all *shared, id string, now time.Time) *cluster {
+	s := &scope{shared: all, id: id, pending: pending{calls: map[string]bool{}}}
+	c := &cluster{scope: s, demand: &demand{scope: s, heardAt: now}, flapping: &flapping{scope: s}, claims: claims{claimant: id}}
+	c.machines = &machines{scope: s, flapping: c.flapping, byID: map[string]*machine{}, backoffs: backoffs{s, map[pool]*backoff{}}}
+	c.setbacks = &setbacks{scope: s, demand: c.demand}
+	c.verdicts = &verdicts{scope: s, demand: c.demand, setbacks: c.setbacks, backoffs: c.machines.backoffs}
+	c.launcher = launcher{s, c.demand, c.flapping, c.machines, c.setbacks}
+	c.reclaims = &reclaims{scope: s, demand: c.demand, machines: c.machines}
+	c.brakes = &brakes{scope: s, demand: c.demand, flapping: c.flapping, machines: c.machines, reclaims: c.reclaims}
+	c.surplus = &surplus{scope: s, flapping: c.flapping, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes}
+	c.replacer = replacer{s, c.demand, c.machines, c.reclaims, c.brakes}
+	return c
+}
+
+// begin applies the rules that depend only on time, and returns the input for the planner.
+func (c *cluster) begin(now time.Time) *plan.Cluster {
+	carryPlans(c.demand.takePlanned(), c.demand.last, c.machines)
+	if c.demand.fallsSilent(now) {
+		c.replacer.cancel("the cluster is silent")
+	}
+	c.machines.expire(now)
+	c.flapping.expire(now)
+	c.brakes.updateHold(now)
+	c.replacer.start(now)
+
+	in := &plan.Cluster{ID: c.id, Held: c.brakes.held != "", HeldReason: c.brakes.held, Allocatable: c.machines.expectedSizes(),
+		Closed: c.machines.backoffs.closed(now), Limits: limits(now, c.machines, c.demand.last), Setbacks: c.setbacks.current(now),
+		ShortSince: c.verdicts.shortSince, NodeCost: c.policy.NodeCostPerHour, PreferenceShare: c.policy.PreferenceShare}
+	in.Consolidate, in.MaxMoves = c.surplus.consolidates(now)
+	for _, s := range c.policy.Shares {
+		if s.Cluster == c.id {
+			in.Weight, in.Guaranteed = s.Weight, s.Guaranteed
+		}
+	}
+	if r := c.demand.last; r != nil && c.demand.blocked(now) == "" {
+		in.Needs, in.Daemons, in.Standing = r.Needs, r.Daemons, r.Standing
+		in.IgnoresPlans, in.Correct = c.demand.ignoresPlans, c.demand.corrects(now)
+	}
+	for _, m := range c.machines.sorted() {
+		if state, isCapacity := plannerStates[m.State]; isCapacity && !m.leaving() {
+			in.Machines = append(in.Machines, plan.Machine{ID: m.ID, Offering: m.Offering, Domain: m.Domain, State: state, Labels: m.Labels,
+				Allocatable: m.allocatable(), Taints: m.Taints, Cost: m.Cost, Allotment: m.Allotment,
+				Settled:        m.State == Reclaiming || m.State == Active && c.demand.settled(now, m.plannedAt()),
+				ReclaimRefused: m.State == Active && c.before(now, m.doNotMoveUntil)})
+		}
+	}
+	return in
+}
+
+// plannerStates has the states in which a machine is capacity.
+var plannerStates = map[MachineState]plan.MachineState{Requested: plan.MachineInFlight, Launched: plan.MachineInFlight,
+	Registered: plan.MachineInFlight, Active: plan.MachineActive, Reclaiming: plan.MachineReclaiming}
+
+// carryOut carries out the plan for the input of begin.
+func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *plan.Cluster, p *plan.Plan) {
+	c.surplus.setWasteful(now, p.Wasteful, in.Consolidate)
+	c.setbacks.add(now, p.Setbacks)
+	c.verdicts.set(now, p.Verdicts)
+	survey := p.NeedsStanding
+	if !c.policy.DryRun {
+		c.launcher.allot(now, p.Allotments)
+		c.launcher.launch(now, offerings, in.Allocatable, p)
+		c.flapping.remember(now, c.demand.last, p.Verdicts)
+		if !c.brakes.stop(surplusRemoval) && !c.launcher.cancel(now, p.Cancel) {
+			survey = true
+		}
+		c.reclaims.withdrawNeeded(now, in, p.Allotments)
+	}
+	c.demand.setSurvey(now, survey)
+	if why := c.brakes.disabled(); why != "" {
+		c.reclaims.withdrawAll(now, why)
+		c.surplus.ages = nil
+		return
+	}
+	if !c.brakes.stop(surplusRemoval) {
+		c.surplus.reclaim(now, p.Reclaims)
+	} else if c.demand.reported { // the surplus gets older, and drains in progress continue
+		c.surplus.track(now, p.Withheld)
+	}
+	c.reclaims.removeFinished(now)
+	c.replacer.instruct(now)
+	for _, m := range c.machines.sorted() {
+		if m.State == Reclaiming && m.Drained && !c.brakes.stop(removalOf(m.cause)) {
+			c.machines.terminate(now, m, "drained")
+			c.flapping.removed(now, m.cause)
+		}
+	}
+	c.reclaims.removeFinished(now)
+}
+
+// observe processes what the cluster reports about a machine.
+func (c *cluster) observe(now time.Time, m *machine, o Observation) {
+	c.machines.observe(now, m, o)
+	switch r := c.reclaims.byID(o.ReclaimID); {
+	case r == nil:
+	case o.State == ObservedKept:
+		c.reclaims.refused(now, r, m, o.Message)
+	case o.State == ObservedDraining || o.State == ObservedDrained:
+		if c.reclaims.progress(now, r, m, o.State == ObservedDrained) && r.Machine == "" {
+			c.surplus.selected(m.pool())
+			c.verdicts.lost(m, r.Cause)
+		}
+	}
+}

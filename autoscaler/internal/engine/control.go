@@ -1,0 +1,109 @@
+package engine
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+// Control is an Engine with the methods that only its runner needs. The methods of Engine itself are public, through an alias.
+type Control struct{ *Engine }
+
+// MaxClusters bounds the number of clusters: without TLS, a caller may send any number of IDs.
+const MaxClusters = 100_000
+
+// Policy returns the current policy.
+func (e Control) Policy() Policy { return e.policy }
+
+// Planner returns the engine's planner.
+func (e Control) Planner() Planner { return e.plan }
+
+// Stock returns the offerings with the stock that is left. The caller must not change them.
+func (e Control) Stock() []capacity.Offering { return e.stock.remaining() }
+
+// Clusters returns the sorted IDs of all clusters.
+func (e Control) Clusters() []string { return slices.Sorted(maps.Keys(e.clusters)) }
+
+// Knows reports whether the engine has the cluster.
+func (e Control) Knows(id string) bool { return e.clusters[id] != nil }
+
+// Span returns the parent for another span in the trace of a known cluster's last roll-up.
+func (e Control) Span(id string) trace.SpanContext { return e.clusters[id].demand.span() }
+
+// Record returns the record of a known cluster.
+func (e Control) Record(id string) *Record { return e.clusters[id].record() }
+
+// Publish schedules the feed of a known cluster.
+func (e Control) Publish(id string) { e.clusters[id].publish() }
+
+// Stored reports whether the whole state of a cluster is stored.
+func (e Control) Stored(id string) bool {
+	c := e.clusters[id]
+	return c == nil || !c.pending.working && !c.pending.record && !c.pending.rollUp
+}
+
+// Refuses returns an error if calls of the cluster have to be rejected.
+func (e Control) Refuses(id string) error {
+	switch c := e.clusters[id]; {
+	case c == nil && len(e.clusters) >= MaxClusters:
+		return fmt.Errorf("cluster_id %q: %d other clusters are known, which is the limit", id, len(e.clusters))
+	case c != nil && c.halted != nil:
+		return fmt.Errorf("cluster %q is held, and nothing is launched or ended for it: %w", id, c.halted)
+	}
+	return nil
+}
+
+// FailPlan replaces Finish for a cluster for which the planner has failed. It is planned again after a pause.
+func (e Control) FailPlan(now time.Time, id string) {
+	c := e.clusters[id]
+	c.turn.planning = false
+	c.demand.block(now, "planning failed for the cluster's needs: see the autoscaler's log")
+	c.wake(now)
+}
+
+// Repeat adds a call to the cluster's next Work, after a pause.
+func (e Control) Repeat(now time.Time, call Call) {
+	for _, r := range call.Requests {
+		if c, m := e.find(r.Ref); m != nil {
+			c.pending.notBefore = now.Add(storeRetry)
+			c.machines.call(m)
+		}
+	}
+}
+
+// Status is the state of a cluster, for metrics.
+type Status struct {
+	Machines map[MachineState]int
+	// Pods is the demand without headroom, by verdict.
+	Pods                 map[plan.VerdictState]int64
+	Held, Silent, Halted bool
+	// Reclaims is how many machines the cluster has to drain, selected or not.
+	Reclaims int32
+}
+
+// Status returns the state of a known cluster.
+func (e Control) Status(id string) Status {
+	c := e.clusters[id]
+	s := Status{map[MachineState]int{}, map[plan.VerdictState]int64{}, c.brakes.held != "", c.demand.silent, c.halted != nil, c.reclaims.wanted()}
+	for _, m := range c.machines.sorted() {
+		s.Machines[m.State]++
+	}
+	headroom := map[string]bool{}
+	for _, n := range c.demand.needs() {
+		headroom[n.ID] = n.Headroom > 0 && n.Headroom == n.Count
+	}
+	for _, v := range c.verdicts.all {
+		if !headroom[v.NeedID] {
+			s.Pods[plan.VerdictMet] += int64(v.Met)
+			s.Pods[plan.VerdictInFlight] += int64(v.InFlight)
+			s.Pods[plan.VerdictShort] += int64(v.Short)
+		}
+	}
+	return s
+}

@@ -1,0 +1,207 @@
+package engine
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"time"
+
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/drover-sh/drover/capacity"
+)
+
+const (
+	// maxFormer bounds the former sessions that are stored for a cluster.
+	maxFormer = 16
+	// maxSpans bounds the spans of plans and launches in the trace of a roll-up.
+	maxSpans = 100
+	// correctDelay is how long after its last binding a scheduler has probably tried all pending pods. It is also the time
+	// between two corrections for a scheduler that does not read plans.
+	correctDelay = 2 * time.Second
+	// busyFactor multiplies the settle time while the scheduler is binding pods, as it may not have tried all nodes yet.
+	busyFactor = 5
+)
+
+// demand is what a cluster's roll-ups have said.
+type demand struct {
+	*scope
+	// last is the last roll-up; nil if there was none. planned is that of the machines' plans, if the needs have changed since.
+	last, planned *RollUp
+	// former are the sessions before that of last, the latest last. Their roll-ups are ignored.
+	former  []string
+	history demandHistory
+	// reported: there was a roll-up since the process started. silent: there was none for Policy.SilentAfter.
+	reported, silent bool
+	heardAt          time.Time
+	// boundAt is when the number of pods with a node last increased, and correctedAt when a plan was last adjusted to where pods run.
+	boundAt, correctedAt time.Time
+	// ignoresPlans is from the last roll-up with pending pods: only those say which scheduler the cluster uses.
+	ignoresPlans bool
+	// survey: roll-ups have to say which pods run on which machines.
+	survey bool
+	// blockedReason is why nothing is launched for the demand until blockedUntil.
+	blockedReason string
+	blockedUntil  time.Time
+	// trace is that of the last roll-up, and spans is how many spans were added to it.
+	trace trace.SpanContext
+	spans int
+}
+
+// update implements Engine.RollUp.
+func (d *demand) update(now time.Time, r *RollUp) bool {
+	d.heard(now)
+	if r.late(d.last) || slices.Contains(d.former, r.Session) {
+		return false
+	}
+	last := d.last
+	if last != nil && last.Session != "" && last.Session != r.Session {
+		d.former = slices.Concat(d.former[max(0, len(d.former)+1-maxFormer):], []string{last.Session})
+		d.store()
+	}
+	same := last != nil && reflect.DeepEqual(last.Needs, r.Needs) && reflect.DeepEqual(last.Daemons, r.Daemons) && reflect.DeepEqual(last.Quotas, r.Quotas)
+	// A new sequence without new content need not be stored, as a late message with the same content does no harm.
+	if !same || last.Session != r.Session {
+		d.pending.rollUp, d.touched[d.id] = true, true
+	}
+	if last == nil || !same && r.boundMore(last) {
+		d.boundAt = now
+	}
+	if r.Trace.IsSampled() {
+		d.trace, d.spans = r.Trace, 0
+	} else if !d.turn.due && !d.turn.planning {
+		d.trace = trace.SpanContext{}
+	}
+	if !same && d.planned == nil {
+		d.planned = last
+	}
+	if !same || !d.reported || !reflect.DeepEqual(last.Standing, r.Standing) {
+		d.wake(now)
+	}
+	if slices.ContainsFunc(r.Needs, func(n capacity.Need) bool { return n.Pending > 0 }) {
+		d.ignoresPlans = r.Message.GetIgnoresPlans()
+	}
+	d.last, d.reported = r, true
+	d.history.set(now, r.pods())
+	return true
+}
+
+// heard records that the cluster is not silent.
+func (d *demand) heard(now time.Time) {
+	if d.heardAt = now; d.silent {
+		d.silent = false
+		d.note("", "roll-ups are received again")
+		d.publish()
+		d.wake(now)
+	}
+}
+
+// fallsSilent reports whether the cluster has just become silent.
+func (d *demand) fallsSilent(now time.Time) bool {
+	if d.last == nil || d.silent || d.before(now, d.heardAt.Add(d.policy.SilentAfter)) {
+		return false
+	}
+	d.silent = true
+	d.note("", fmt.Sprintf("silent: no roll-up for %s; its machines stay", d.policy.SilentAfter))
+	d.publish()
+	return true
+}
+
+// block pauses all launches for the cluster.
+func (d *demand) block(now time.Time, reason string) {
+	d.blockedReason, d.blockedUntil = reason, now.Add(d.policy.BackoffMax)
+}
+
+// blocked returns why launches are paused; empty if they are not.
+func (d *demand) blocked(now time.Time) string {
+	if d.before(now, d.blockedUntil) {
+		return d.blockedReason
+	}
+	return ""
+}
+
+// takePlanned returns the roll-up of the last plan, if the needs have changed since.
+func (d *demand) takePlanned() (planned *RollUp) {
+	planned, d.planned = d.planned, nil
+	return planned
+}
+
+// settled reports whether the scheduler has had enough time to place pods that were planned at a time.
+func (d *demand) settled(now, plannedAt time.Time) bool {
+	if d.before(now, plannedAt.Add(d.policy.SettleTime)) {
+		return false
+	}
+	latest := plannedAt.Add(busyFactor * d.policy.SettleTime)
+	return !d.before(now, earliest(latest, d.boundAt.Add(correctDelay)))
+}
+
+// corrects reports whether the next plan is adjusted to pods that run elsewhere than planned. While a scheduler that reads
+// plans is binding pods, pending pods are still expected on the machines that were launched for them.
+func (d *demand) corrects(now time.Time) bool {
+	if now.Before(d.nextCorrection()) {
+		return false
+	}
+	d.correctedAt = now
+	return true
+}
+
+func (d *demand) nextCorrection() time.Time {
+	if d.last != nil && d.last.Message.GetIgnoresPlans() && d.correctedAt.Before(d.boundAt) {
+		return d.correctedAt.Add(correctDelay)
+	}
+	return d.boundAt.Add(correctDelay)
+}
+
+// setSurvey sets whether roll-ups have to say where pods run. If so, the cluster is planned again as soon as a plan can be adjusted to that.
+func (d *demand) setSurvey(now time.Time, survey bool) {
+	if survey != d.survey {
+		d.survey = survey
+		d.publish()
+	}
+	if survey {
+		d.before(now, d.nextCorrection())
+	}
+}
+
+// needs returns the needs of the last roll-up.
+func (d *demand) needs() []capacity.Need {
+	if d.last == nil {
+		return nil
+	}
+	return d.last.Needs
+}
+
+// standing returns how many pods of each need run on each machine, or nil if unknown.
+func (d *demand) standing() map[string]map[string]int32 {
+	if d.last == nil {
+		return nil
+	}
+	return d.last.Standing
+}
+
+// running returns how many pods of each need have a node.
+func (d *demand) running() map[string]int32 {
+	out := make(map[string]int32, len(d.needs()))
+	for i := range d.needs() {
+		n := &d.last.Needs[i]
+		out[n.ID] = n.Count - n.Pending
+	}
+	return out
+}
+
+// priorities returns the priority of each need.
+func (d *demand) priorities() map[string]int32 {
+	out := make(map[string]int32, len(d.needs()))
+	for i := range d.needs() {
+		out[d.last.Needs[i].ID] = d.last.Needs[i].Profile.Priority
+	}
+	return out
+}
+
+// span returns the parent for another span. It is invalid if there is no trace, or if the trace has maxSpans.
+func (d *demand) span() trace.SpanContext {
+	if d.spans++; d.spans > maxSpans {
+		return trace.SpanContext{}
+	}
+	return d.trace
+}

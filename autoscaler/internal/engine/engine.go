@@ -1,0 +1,172 @@
+// Package engine decides which machines the autoscaler launches and removes. It has no I/O, no clock and no goroutines, and the same
+// inputs give the same outputs.
+//
+// Start reading at Engine, then pass.go and cluster.go. The life of a machine is in machines.go, and its removal in brakes.go and reclaims.go.
+package engine
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"time"
+
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+// Engine is the state machine of the autoscaler. Its inputs are RollUp, Report, Event, Survey, SetOfferings and SetPolicy,
+// each with the current time. At PassDue, call Begin, make the plans, and call Finish; Pass does all three. Then carry out
+// the Work that Ready returns, and call Done. It is not safe for concurrent use.
+//
+// A crash does no harm if the records of a Work are stored before the rest of it is carried out.
+type Engine struct {
+	*shared
+	outbox
+	*preemption
+	plan     Planner
+	clusters map[string]*cluster
+}
+
+// Planner is the type of plan.Fleet, which tests replace. It must not change the offerings.
+type Planner func(offerings []capacity.Offering, clusters []*plan.Cluster) []plan.Plan
+
+// New returns an engine without any state. newID returns unique strings of ten lower-case letters and digits.
+func New(policy Policy, planner Planner, newID func() string) *Engine {
+	s := &shared{policy: policy, newID: newID, touched: map[string]bool{}, owner: map[string]string{}, tombstones: map[string]time.Time{},
+		stock: stock{sizes: map[string]offeredSize{}, used: map[pool]int32{}}, agenda: agenda{short: map[string]*scope{}}}
+	clusters := map[string]*cluster{}
+	return &Engine{s, outbox{s.touched, clusters}, &preemption{fleet: s, own: clusters, foreign: map[string]*foreign{}}, planner, clusters}
+}
+
+// cluster returns the cluster with this ID, and adds it if it is new.
+func (e *Engine) cluster(id string, now time.Time) *cluster {
+	c := e.clusters[id]
+	if c == nil {
+		c = newCluster(e.shared, id, now)
+		e.clusters[id] = c
+		c.publish()
+		e.foreignToOwn(c)
+	}
+	return c
+}
+
+// sharesStock reports whether other clusters than this one use the stock.
+func (e *Engine) sharesStock(id string) bool {
+	return len(e.foreign) > 0 || len(e.clusters) > 1 || len(e.clusters) == 1 && e.clusters[id] == nil
+}
+
+// RollUp updates the demand of a cluster. It returns false for a late message, which is ignored: it has a lower sequence
+// than an earlier one of its session, or another session has replaced its session.
+func (e *Engine) RollUp(now time.Time, r *RollUp) bool {
+	c := e.cluster(r.Cluster, now)
+	if !c.demand.update(now, r) {
+		return false
+	}
+	// The report that a Node exists may arrive after a roll-up with its pods.
+	for _, m := range c.machines.sorted() {
+		if _, exists := r.Standing[m.ID]; exists && m.inFlight() {
+			c.machines.registered(now, m)
+		}
+	}
+	return true
+}
+
+// Seen records a roll-up that is equal to the last one.
+func (e *Engine) Seen(at time.Time, clusterID string, sequence uint64) {
+	if c := e.clusters[clusterID]; c != nil && c.demand.last != nil {
+		c.demand.heard(at)
+		c.demand.last.Sequence = max(c.demand.last.Sequence, sequence)
+	}
+}
+
+// Report processes the observations of a cluster. Reports may be repeated or late: observations without news, or about
+// machines that the cluster does not have, are ignored.
+func (e *Engine) Report(now time.Time, clusterID string, observations []Observation) {
+	for _, o := range observations {
+		if c := e.clusters[clusterID]; c != nil && c.machines.byID[o.ID] != nil {
+			c.observe(now, c.machines.byID[o.ID], o)
+		}
+	}
+}
+
+// Event processes a provider's event, which may be late, repeated or out of order. Events for the machine's ID from another
+// cluster are ignored.
+func (e *Engine) Event(now time.Time, event provider.Event) {
+	if c := e.clusters[event.Cluster]; c != nil && c.machines.byID[event.ID] != nil {
+		c.machines.event(now, c.machines.byID[event.ID], event)
+	}
+}
+
+// Survey compares the records of a cluster with the provider's list, which was requested at started. It compensates for lost
+// events and a lost state store: a machine without a record gets one, and can be reclaimed like any other.
+func (e *Engine) Survey(now, started time.Time, clusterID string, instances []provider.Instance) {
+	c := e.cluster(clusterID, now)
+	if found := c.machines.compare(now, started, instances); found > 0 {
+		c.demand.history.push(level{now, found}) // the demand for these machines is unknown, so hold reclaims for a while
+	}
+}
+
+// SetOfferings updates the provider's offerings. Their Available is the total stock. Invalid ones are ignored: a price of
+// NaN, for example, would compare as the lowest.
+func (e *Engine) SetOfferings(now time.Time, offerings []provider.Offering) {
+	if !reflect.DeepEqual(e.stock.received, offerings) {
+		e.notes = append(e.notes, e.stock.set(now, offerings)...)
+		e.publishAll()
+		e.wakeAll(now)
+	}
+}
+
+// SetPolicy changes the policy.
+func (e *Engine) SetPolicy(now time.Time, policy Policy) {
+	if !reflect.DeepEqual(policy, e.policy) {
+		e.policy = policy
+		e.wakeAll(now)
+	}
+}
+
+func (e *Engine) wakeAll(now time.Time) {
+	for _, id := range slices.Sorted(maps.Keys(e.clusters)) {
+		e.clusters[id].wake(now)
+	}
+}
+
+func (e *Engine) publishAll() {
+	for _, c := range e.clusters {
+		c.publish()
+	}
+}
+
+// Notes returns the notes since the last call.
+func (e *Engine) Notes() []Note {
+	notes := e.notes
+	e.notes = nil
+	return notes
+}
+
+// Note is a decision or observation for the log.
+type Note struct {
+	Cluster  string
+	Subject  string // a machine, an instruction, or empty
+	From, To MachineState
+	Why      string
+	// Took is the time from the request of a machine until its Node was Ready, or until the launch failed. In other notes it is 0.
+	Took time.Duration
+	// Trace is that of the roll-up for which the machine was requested.
+	Trace trace.SpanContext
+}
+
+func (n Note) String() string {
+	head := n.Cluster
+	if n.Subject != "" {
+		head += "/" + n.Subject
+	}
+	if n.From == n.To {
+		return fmt.Sprintf("%s: %s", head, n.Why)
+	}
+	return fmt.Sprintf("%s: %s -> %s: %s", head, cmp.Or(n.From, "-"), cmp.Or(n.To, "-"), n.Why)
+}

@@ -1,0 +1,119 @@
+package engine
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+var epoch = time.Date(2026, 4, 14, 10, 30, 0, 0, time.UTC)
+
+func testPolicy() Policy { return PolicyFrom(configv1alpha1.PolicyConfig{}) }
+
+func newEngine(policy Policy) *Engine {
+	ids := 0
+	return New(policy, plan.Fleet, func() string { ids++; return fmt.Sprintf("%010d", ids) })
+}
+
+func TestLateRollUpsAreIgnored(t *testing.T) {
+	e := newEngine(testPolicy())
+	roll := func(session string, sequence uint64, count int32) bool {
+		return e.RollUp(epoch, &RollUp{Cluster: "east", Session: session, Sequence: sequence,
+			Needs: []capacity.Need{{ID: "n", Count: count}}})
+	}
+	for _, step := range []struct {
+		session  string
+		sequence uint64
+		taken    bool
+		count    int32
+	}{
+		{"s", 5, true, 5}, {"s", 4, false, 5}, {"s", 5, true, 5}, {"s", 6, true, 6}, {"t", 1, true, 1}, {"", 0, true, 9},
+		{"", 0, true, 8},
+	} {
+		count := step.count
+		if !step.taken {
+			count = 99
+		}
+		if got := roll(step.session, step.sequence, count); got != step.taken {
+			t.Errorf("session %q sequence %d: taken %v, want %v", step.session, step.sequence, got, step.taken)
+		}
+		if got := e.clusters["east"].demand.last.pods(); got != int64(step.count) {
+			t.Errorf("session %q sequence %d: the demand is %d, want %d", step.session, step.sequence, got, step.count)
+		}
+	}
+}
+
+// Without TLS a caller can send any cluster ID. New clusters above a limit are rejected, and known ones still work.
+func TestTheNumberOfClustersIsLimited(t *testing.T) {
+	e := Control{newEngine(testPolicy())}
+	for i := 0; e.Refuses(fmt.Sprint(i)) == nil; i++ {
+		e.RollUp(epoch, &RollUp{Cluster: fmt.Sprint(i)})
+	}
+	if len(e.clusters) != MaxClusters || e.Refuses("0") != nil {
+		t.Errorf("%d clusters are known, want %d; a known one gets %v", len(e.clusters), MaxClusters, e.Refuses("0"))
+	}
+}
+
+func TestMachineIDsAreLabels(t *testing.T) {
+	for _, name := range []string{"a", strings.Repeat("a", 63), strings.Repeat("a", 49) + "-" + "b"} {
+		if id := machineID(name, "0123456789"); len(id) > 63 || strings.Contains(id, "--") {
+			t.Errorf("%s is no good id", id)
+		}
+	}
+}
+
+// An engine that has removed a cluster is like one that never had it.
+func TestForgetRemovesAllState(t *testing.T) {
+	policy := testPolicy()
+	policy.Preemption = true
+	e, now := newEngine(policy), epoch
+	cores := capacity.Resources{"cpu": 4000}
+	e.SetOfferings(now, []provider.Offering{{Offering: capacity.Offering{Name: "cpu-4", Cost: 1,
+		Allocatable: capacity.Resources{"cpu": 4000, "pods": 10}, Domains: []capacity.Domain{{Name: "a", Available: 4}}}}})
+	e.RollUp(now, &RollUp{Cluster: "west", Needs: []capacity.Need{{ID: "low", Profile: capacity.Profile{Resources: cores}, Count: 4}}})
+	e.Pass(now)
+	for id := range e.owner {
+		e.Report(now, "west", []Observation{{ID: id, State: ObservedReady}})
+	}
+	e.RollUp(now, &RollUp{Cluster: "east", Needs: []capacity.Need{{ID: "high", Profile: capacity.Profile{Resources: cores, Priority: 1000}, Count: 3, Pending: 3}}})
+	e.Pass(now)
+	e.Pass(now)
+	if len(e.clusters["east"].claims.here) == 0 {
+		t.Fatal("east claims nothing of west")
+	}
+	e.wakeAll(now)
+	b, _ := e.Begin(now)
+	if e.Forget(now, "west") {
+		t.Error("forgotten while it is planned")
+	}
+	e.Finish(now, b, plan.Fleet(b.Offerings, b.Clusters))
+	e.wakeAll(now)
+	for _, id := range []string{"west", "east", "never known"} {
+		if !e.Forget(now, id) {
+			t.Errorf("%s is not forgotten", id)
+		}
+	}
+	a := &e.agenda
+	for name, n := range map[string]int{"clusters": len(e.clusters), "owner": len(e.owner), "used": len(e.stock.used), "touched": len(e.touched),
+		"due": len(a.due), "timers": len(a.timers), "short": len(a.short)} {
+		if n > 0 {
+			t.Errorf("%d entries are left in %s", n, name)
+		}
+	}
+	for _, s := range slices.Concat(a.timers[:cap(a.timers)], a.due[:cap(a.due)]) {
+		if s != nil {
+			t.Errorf("%s stays in memory", s.id)
+		}
+	}
+	e.Pass(now)
+	if work, _ := e.Ready(now); len(work) > 0 {
+		t.Errorf("there is work: %v", work)
+	}
+}

@@ -1,0 +1,189 @@
+package engine
+
+import (
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/capacity/wire"
+)
+
+// maxFailedShown bounds the failed machines in a feed, the latest first, as an offering may fail for hours.
+const maxFailedShown = 100
+
+// Feed returns the feed of a cluster; the sender sets session, sequence and time. The only information about other clusters
+// in it is the remaining stock, which is rounded by plan.Coarse.
+func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
+	c := e.clusters[clusterID]
+	if c == nil {
+		c = newCluster(e.shared, clusterID, now)
+	}
+	out := &fleetpb.FeedState{ClusterId: clusterID, Survey: c.demand.survey}
+	f := feed{out, &e.stock, map[string]int32{}}
+	f.addOfferings(c.machines.expectedSizes(), c.machines.backoffs.closed(now), e.sharesStock(clusterID))
+	f.addMachines(c.machines.sorted())
+	for _, r := range c.reclaims.all {
+		draining, free := c.reclaims.candidates(now, r)
+		row := &fleetpb.Reclaim{Id: r.ID, Reason: r.Reason, Count: int32(len(draining)), Below: r.below(), Cause: string(r.Cause), Forced: r.Forced,
+			Targets: wire.StandingToProto(r.targets)}
+		if r.Want > 0 {
+			row.Count += min(r.Want, int32(len(free)))
+			draining = append(draining, free...)
+		}
+		for _, m := range draining {
+			row.Candidates = append(row.Candidates, m.ID)
+		}
+		if row.Count > 0 {
+			out.Reclaims = append(out.Reclaims, row)
+		}
+	}
+	for _, v := range c.verdicts.all {
+		out.Verdicts = append(out.Verdicts, &fleetpb.Verdict{NeedId: v.NeedID, State: string(v.State), Met: v.Met,
+			InFlight: v.InFlight, Short: v.Short, Reason: v.Reason, NearestOffering: v.Nearest})
+	}
+	return out
+}
+
+// feed builds the rows of a feed that refer to shapes.
+type feed struct {
+	out   *fleetpb.FeedState
+	stock *stock
+	// shapeOf has the indexes of the shapes by offering.
+	shapeOf map[string]int32
+}
+
+// addShape adds the shape of an offering, and returns its index.
+func (f feed) addShape(offering string, labels map[string]string, allocatable capacity.Resources, taints []corev1.Taint) int32 {
+	f.shapeOf[offering] = int32(len(f.out.Shapes))
+	f.out.Shapes = append(f.out.Shapes, &fleetpb.NodeShape{Labels: labels, Resources: allocatable.Strings(), Taints: wire.TaintsToProto(taints)})
+	return f.shapeOf[offering]
+}
+
+func (f feed) addOfferings(expected map[string]capacity.Resources, closed map[string][]string, coarse bool) {
+	for i, o := range f.stock.remaining() {
+		allocatable := o.Allocatable
+		if less := expected[o.Name]; less != nil {
+			allocatable = less
+		}
+		index := f.addShape(o.Name, o.Labels, allocatable, o.Taints)
+		var available, total int64
+		for j, d := range o.Domains {
+			if !slices.Contains(closed[o.Name], d.Name) {
+				available += int64(d.Available)
+			}
+			total += int64(f.stock.offerings[i].Domains[j].Available)
+		}
+		if coarse {
+			available = plan.Coarse(available)
+		}
+		row := &fleetpb.Offering{
+			Name: o.Name, Shape: index, AvailableCount: int32(min(available, math.MaxInt32)), Cost: o.Cost,
+			SupportsAtomicProvisioning: o.Atomic,
+			Availability:               availability(f.stock.offerings[i].Availability, available, total),
+			Requirements:               requirements(f.stock.offerings[i].InstanceType, o.Domains),
+		}
+		if o.ProvisioningTime > 0 {
+			row.EstimatedProvisioningTime = durationpb.New(o.ProvisioningTime)
+		}
+		f.out.Offerings = append(f.out.Offerings, row)
+	}
+}
+
+// availability lowers the provider's hint if little stock is left: at most Low for a tenth, and at most Medium for a quarter.
+func availability(hint string, available, total int64) string {
+	levels := []string{string(fleetv1alpha1.AvailabilityNone), string(fleetv1alpha1.AvailabilityLow),
+		string(fleetv1alpha1.AvailabilityMedium), string(fleetv1alpha1.AvailabilityHigh)}
+	limit := 3
+	switch {
+	case available == 0:
+		limit = 0
+	case available*10 <= total:
+		limit = 1
+	case available*4 <= total:
+		limit = 2
+	}
+	at := slices.Index(levels, hint)
+	if at < 0 {
+		at = 3
+	}
+	return levels[min(at, limit)]
+}
+
+// requirements returns the requirements that nodes of an offering meet: the instance type, and the values of the domains' labels.
+func requirements(instanceType string, domains []capacity.Domain) []*fleetpb.NodeSelectorRequirement {
+	values := map[string]map[string]bool{}
+	if instanceType != "" {
+		values[corev1.LabelInstanceTypeStable] = map[string]bool{instanceType: true}
+	}
+	for _, d := range domains {
+		for key, value := range d.Labels {
+			if values[key] == nil {
+				values[key] = map[string]bool{}
+			}
+			values[key][value] = true
+		}
+	}
+	var out []*fleetpb.NodeSelectorRequirement
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		out = append(out, &fleetpb.NodeSelectorRequirement{Key: key, Operator: string(corev1.NodeSelectorOpIn),
+			Values: slices.Sorted(maps.Keys(values[key]))})
+	}
+	return out
+}
+
+// phases of an UpcomingMachine by state. Machines in other states are not listed.
+var phases = map[MachineState]fleetv1alpha1.UpcomingNodePhase{
+	Requested:  fleetv1alpha1.UpcomingNodeProvisioning,
+	Launched:   fleetv1alpha1.UpcomingNodeLaunched,
+	Registered: fleetv1alpha1.UpcomingNodeRegistered,
+	Failed:     fleetv1alpha1.UpcomingNodeFailed,
+}
+
+// addMachines adds the machines on their way, and those that have failed recently.
+func (f feed) addMachines(machines []*machine) {
+	var failed []*machine
+	for _, m := range machines {
+		if m.State == Terminating {
+			f.out.Terminating = append(f.out.Terminating, m.ID)
+		} else if m.State == Failed {
+			failed = append(failed, m)
+		} else if _, shown := phases[m.State]; shown {
+			f.addMachine(m)
+		}
+	}
+	slices.SortStableFunc(failed, func(a, b *machine) int { return b.Since.Compare(a.Since) })
+	for _, m := range failed[:min(len(failed), maxFailedShown)] {
+		f.addMachine(m)
+	}
+}
+
+func (f feed) addMachine(m *machine) {
+	index, found := f.shapeOf[m.Offering]
+	if !found { // the offering does not exist any more, so its first machine defines the shape
+		index = f.addShape(m.Offering, nil, m.Allocatable, m.Taints)
+	}
+	row := &fleetpb.UpcomingMachine{Id: m.ID, Shape: index, Labels: map[string]string{}, Phase: string(phases[m.State]),
+		NodeName: m.NodeName, ProviderId: m.ProviderID, Message: m.Message, Plan: m.Allotment.Pods}
+	for key, value := range m.Labels {
+		if f.out.Shapes[index].Labels[key] != value {
+			row.Labels[key] = value
+		}
+	}
+	if !m.RequestedAt.IsZero() {
+		row.ProvisioningStartTime = timestamppb.New(m.RequestedAt)
+		if o := f.stock.offering(m.Offering); o != nil && o.ProvisioningTime > 0 {
+			row.EstimatedReadyTime = timestamppb.New(m.RequestedAt.Add(o.ProvisioningTime))
+		}
+	}
+	f.out.Machines = append(f.out.Machines, row)
+}

@@ -1,0 +1,141 @@
+package engine
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+// launcher carries out the part of a plan that adds capacity.
+type launcher struct {
+	*scope
+	demand   *demand
+	flapping *flapping
+	machines *machines
+	setbacks *setbacks
+}
+
+// allot stores the planned pods of each machine.
+func (s launcher) allot(now time.Time, allotments map[string]plan.Allotment) {
+	for id, next := range allotments {
+		m := s.machines.byID[id]
+		if m == nil || reflect.DeepEqual(m.Allotment, next) {
+			continue
+		}
+		for need, pods := range next.Pods {
+			if pods > max(m.Allotment.Pods[need], s.demand.standing()[id][need]) {
+				m.grownAt = now
+				s.after(now, s.policy.SettleTime)
+			}
+		}
+		m.Allotment = next
+		if s.store(); m.inFlight() { // the feed has the plans of machines on their way
+			s.publish()
+		}
+	}
+}
+
+// launch adds new machines. The provider is called after they are stored.
+func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected map[string]capacity.Resources, p *plan.Plan) {
+	groups := map[string]string{} // the first machine of each
+	trials := s.machines.trials()
+	for _, l := range p.Launches {
+		gang, at := s.gang(l), pool{l.Offering, l.Domain}
+		if trying, failed := trials[at]; failed && gang == "" {
+			if trials[at] = true; trying {
+				continue // wait for the result of the first launch
+			}
+		}
+		i := slices.IndexFunc(offerings, func(o capacity.Offering) bool { return o.Name == l.Offering })
+		if i < 0 {
+			continue
+		}
+		m := s.request(now, &offerings[i], l.Domain)
+		m.Allotment, m.Learned = l.Allotment, expected[l.Offering]
+		if offerings[i].Atomic && gang != "" {
+			groups[gang] = cmp.Or(groups[gang], m.ID)
+			m.Group = groups[gang]
+		}
+		// A consolidation launches machines without new demand, and so does a test of a setback.
+		if !p.Wasteful && !slices.ContainsFunc(s.setbacks.all, func(b setback) bool { return l.Allotment.Pods[b.Need] > 0 }) {
+			s.flapping.launched(now, l, s.demand.last)
+		}
+		s.machines.add(m)
+		s.machines.call(m)
+		s.machines.noteState(m, "", Requested, "for "+describe(l))
+		s.changed()
+		s.after(now, s.policy.RegistrationDeadline)
+		if slices.ContainsFunc(p.Verdicts, isShort) {
+			s.after(now, launchWindow)
+		}
+	}
+}
+
+// machineIDRoom bounds the offering's name in a machine's ID, which has to be a DNS label.
+const machineIDRoom = 50
+
+func machineID(offering, random string) string {
+	if len(offering) > machineIDRoom {
+		offering = strings.TrimRight(offering[:machineIDRoom], "-")
+	}
+	return offering + "-" + random
+}
+
+// request returns a new machine of a pool.
+func (s launcher) request(now time.Time, o *capacity.Offering, domain string) *machine {
+	m := &machine{Cost: o.Cost, State: Requested, Since: now, trace: s.demand.span(), Request: provider.Request{
+		Ref: provider.Ref{ID: machineID(o.Name, s.newID())}, Offering: o.Name, Domain: domain,
+		Labels: map[string]string{}, Allocatable: o.Allocatable, Taints: slices.Clone(o.Taints), RequestedAt: now}}
+	if offered := s.stock.offering(o.Name); offered != nil {
+		m.Template = offered.TemplateFor(s.id)
+	}
+	maps.Copy(m.Labels, o.Labels)
+	for _, d := range o.Domains {
+		if d.Name == domain {
+			maps.Copy(m.Labels, d.Labels)
+		}
+	}
+	return m
+}
+
+// gang identifies the pods of a launch that have to start together, and the pool; empty: there are none.
+func (s launcher) gang(l plan.Launch) string {
+	needs := s.demand.needs()
+	for i := range needs {
+		if n := &needs[i]; n.Profile.Group != nil && l.Allotment.Pods[n.ID] > 0 {
+			return n.ID + " " + l.Offering + " " + l.Domain
+		}
+	}
+	return ""
+}
+
+func describe(l plan.Launch) string {
+	var parts []string
+	for _, id := range slices.Sorted(maps.Keys(l.Allotment.Pods)) {
+		parts = append(parts, fmt.Sprintf("%d pods of %s", l.Allotment.Pods[id], id))
+	}
+	return strings.Join(parts, ", ") + " in " + l.Domain
+}
+
+// cancel terminates machines that are not needed and not launched yet. Launched ones are reclaimed later, as pods may be placed there at
+// any moment. The news of a launch may be late, so all running pods have to be known to be elsewhere. It returns false if that takes a survey.
+func (s launcher) cancel(now time.Time, ids []string) bool {
+	located := s.demand.last == nil
+	for _, id := range ids {
+		if m := s.machines.byID[id]; m != nil && m.State == Requested {
+			if located = located || s.demand.last.locatesAllPods(); !located {
+				return false
+			}
+			s.machines.terminate(now, m, "it is not needed any more")
+		}
+	}
+	return true
+}

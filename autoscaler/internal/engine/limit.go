@@ -1,0 +1,89 @@
+package engine
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+// launchWindow is the unit of time of a limit's launchesPerMinute.
+const launchWindow = time.Minute
+
+// limits returns the remaining limits for a cluster, from the policy and from the cluster's quotas.
+func limits(now time.Time, s *machines, r *RollUp) (out []plan.Limit) {
+	for _, l := range s.policy.Limits {
+		if l.Cluster != "" && l.Cluster != s.id {
+			continue
+		}
+		var machines, millicores, cost, launches float64
+		for _, m := range s.sorted() {
+			if l.Offering != "" && l.Offering != m.Offering {
+				continue
+			}
+			if l.LaunchesPerMinute > 0 && s.before(now, m.RequestedAt.Add(launchWindow)) {
+				launches++
+			}
+			if m.usesStock() {
+				machines++
+				millicores += float64(m.Allocatable[corev1.ResourceCPU])
+				cost += m.Cost
+			}
+		}
+		add := func(name string, value, left float64, limit plan.Limit) {
+			if value == 0 {
+				return
+			}
+			limit.Text, limit.Offering, limit.Left = fmt.Sprintf("%s %v", name, value), l.Offering, left
+			if l.Offering != "" {
+				limit.Text += " of offering " + l.Offering
+			}
+			out = append(out, limit)
+		}
+		add("machines", float64(l.Machines), float64(l.Machines)-machines, plan.Limit{Unit: plan.UnitMachines})
+		add("cores", float64(l.Cores), float64(l.Cores)*1000-millicores, plan.Limit{Unit: plan.UnitResource, Resource: corev1.ResourceCPU})
+		add("costPerHour", l.CostPerHour, l.CostPerHour-cost, plan.Limit{Unit: plan.UnitCost})
+		add("launchesPerMinute", float64(l.LaunchesPerMinute), float64(l.LaunchesPerMinute)-launches, plan.Limit{Unit: plan.UnitLaunches})
+	}
+	if r != nil {
+		for i := range r.Quotas {
+			out = append(out, quotaLimits(s, &r.Quotas[i])...)
+		}
+	}
+	return out
+}
+
+func quotaLimits(s *machines, q *capacity.Quota) (out []plan.Limit) {
+	used := map[corev1.ResourceName]float64{}
+	for _, m := range s.sorted() {
+		if !m.usesStock() || !capacity.MatchesAll(q.Requirements, m.Labels) {
+			continue
+		}
+		for name := range q.Limits {
+			amount, reported := m.Learned[name]
+			if !reported {
+				amount = m.Allocatable[name]
+			}
+			if name == capacity.ResourceNodes {
+				amount = 1
+			}
+			used[name] += float64(amount)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(q.Limits)) {
+		value := cmp.Or(q.Limits.Strings()[string(name)], "0")
+		limit := plan.Limit{Text: fmt.Sprintf("%s %s of CapacityQuota %s", name, value, q.Name), Requirements: q.Requirements,
+			Unit: plan.UnitResource, Resource: name, Left: float64(q.Limits[name]) - float64(q.Used[name]) - used[name]}
+		if name == capacity.ResourceNodes {
+			limit.Unit = plan.UnitMachines
+		}
+		out = append(out, limit)
+	}
+	return out
+}

@@ -1,0 +1,82 @@
+package engine
+
+import (
+	"time"
+
+	"github.com/drover-sh/drover/autoscaler/provider"
+)
+
+// compare implements Engine.Survey. It returns how many machines had no record.
+func (s *machines) compare(now, started time.Time, instances []provider.Instance) (found int64) {
+	listed := make(map[string]bool, len(instances))
+	for _, instance := range instances {
+		listed[instance.ID] = true
+		m, unrecorded := s.byID[instance.ID], machine{Request: instance.Request, ProviderID: instance.ProviderID, NodeName: instance.NodeName}
+		switch {
+		case m == nil && !s.tombstones[instance.ID].IsZero():
+			// It was terminated. Either the list is old, or the machine exists again.
+			m = new(unrecorded)
+			s.add(m)
+			s.terminate(now, m, "it was terminated before and is listed again")
+		case m == nil && s.owner[instance.ID] == "":
+			s.adopt(now, new(unrecorded), instance.Launched)
+			found++
+		case m == nil: // the provider's list is wrong
+			s.note(instance.ID, "listed here, but it belongs to cluster "+s.owner[instance.ID])
+		case m.ending():
+			s.call(m)
+		case instance.Launched:
+			s.launched(now, m, instance.ProviderID, instance.NodeName)
+			if instance.Interrupted {
+				s.interrupted(now, m)
+			}
+		}
+	}
+	// If most machines are missing, the provider may have lost its state temporarily. Replacing all machines would launch them twice.
+	expected := func(m *machine) bool { return m.up() && m.Since.Before(started) }
+	lost := s.count(func(m *machine) bool { return expected(m) && !listed[m.ID] })
+	if s.listIncomplete = !s.listIncomplete && lost > 1 && 2*lost > s.count(expected); s.listIncomplete {
+		s.note("", "most machines are missing in the provider's list: they count as lost if they are missing in the next one too")
+		return found
+	}
+	for _, m := range s.sorted() {
+		if !listed[m.ID] {
+			s.missing(now, started, m)
+		}
+	}
+	return found
+}
+
+// missing handles a machine that is not in the list. Unless it is up, the list counts only if the provider had accepted the machine's call
+// before. So after a restart the call is repeated once.
+func (s *machines) missing(now, started time.Time, m *machine) {
+	accepted := !m.acceptedAt.IsZero() && m.acceptedAt.Before(started)
+	switch {
+	case m.State == Terminating && accepted:
+		s.removeDeleted(now, m, "the provider no longer lists it")
+	case m.State == Failed && accepted:
+		s.release(now, m)
+	case m.State == Requested && m.Message != "": // the call was refused, and the queue repeats it
+	case m.Since.Before(started) && (m.up() || accepted && m.State != Requested):
+		s.remove(now, m, "the provider has lost it")
+	case m.inFlight() || m.ending():
+		s.call(m)
+	}
+}
+
+// adopt adds a machine that the provider lists.
+func (s *machines) adopt(now time.Time, m *machine, launched bool) {
+	m.State, m.Since, m.acceptedAt = Requested, now, now
+	if m.RequestedAt.IsZero() { // unknown to the provider
+		m.RequestedAt = now
+	}
+	if launched {
+		m.State, m.LaunchedAt = Launched, now
+	}
+	if offering := s.stock.offering(m.Offering); offering != nil {
+		m.Cost = offering.Cost
+	}
+	s.add(m)
+	s.noteState(m, "", m.State, "the provider lists it and there was no record of it")
+	s.updated(now)
+}

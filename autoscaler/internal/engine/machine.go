@@ -1,0 +1,153 @@
+package engine
+
+import (
+	"maps"
+	"time"
+
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+// MachineState is the state in a machine's life cycle:
+//
+//	Requested -> Launched -> Registered -> Active -> Reclaiming -> Terminating -> gone
+//
+// Machines may fail in any state before Active, and be lost by the provider in any state.
+type MachineState string
+
+// States of a machine.
+const (
+	// Requested: recorded, and requested from the provider or about to be.
+	Requested MachineState = "Requested"
+	// Launched: the provider reports that it exists.
+	Launched MachineState = "Launched"
+	// Registered: the cluster has a Node for it.
+	Registered MachineState = "Registered"
+	// Active: its Node is Ready.
+	Active MachineState = "Active"
+	// Reclaiming: the cluster drains it.
+	Reclaiming MachineState = "Reclaiming"
+	// Terminating: the provider has to terminate it.
+	Terminating MachineState = "Terminating"
+	// Failed: it was not launched, or never became Ready. It is terminated, and remains visible for a while.
+	Failed MachineState = "Failed"
+)
+
+// States are all states of a machine.
+var States = []MachineState{Requested, Launched, Registered, Active, Reclaiming, Terminating, Failed}
+
+// machine is the state of a machine. Fields with capital letters are stored.
+type machine struct {
+	provider.Request
+	departure
+
+	Cost  float64
+	State MachineState
+	// Since is when State was entered, and LaunchedAt starts the registration deadline.
+	Since, LaunchedAt    time.Time
+	ProviderID, NodeName string
+	// Message is why it failed or is late.
+	Message   string
+	Allotment plan.Allotment
+	// Learned are the allocatable resources that its Node has reported, or before that, earlier nodes of the cluster.
+	Learned capacity.Resources
+	// Released: it has failed, and the provider has confirmed that it does not exist.
+	Released bool
+
+	// offered: the last plan allows the cluster to select it for a reclaim.
+	offered bool
+	// keptUntil is until when it is no candidate, as the cluster has refused to drain it.
+	keptUntil time.Time
+	// refusals is how often the cluster has refused. No plan moves its pods before doNotMoveUntil. As each
+	// attempt may have launched another machine in vain, this pause is doubled each time.
+	refusals       int
+	doNotMoveUntil time.Time
+	// unreadySince is when its Node was first reported not Ready, and unreadyAt when it was last reported.
+	unreadySince, unreadyAt time.Time
+	// acceptedAt is when the provider accepted the call for the current state; zero: not since the start of the process.
+	acceptedAt time.Time
+	// grownAt is when the plan last added pods to it, or the last restart.
+	grownAt time.Time
+	// trace is that of the roll-up for which it was requested, if there is one.
+	trace trace.SpanContext
+}
+
+// departure is why a machine leaves, and how far it has got. It is zero while the machine stays.
+type departure struct {
+	cause capacity.RemovalCause
+	// causedAt is when the replacement or the interruption began, or the last restart.
+	causedAt time.Time
+	// Replaced is the reason for a replacement.
+	Replaced string
+	// Reclaim is the ID of the instruction for which it is drained. Drained: the cluster has reported the end of the drain.
+	Reclaim string
+	Drained bool
+}
+
+// leaving reports whether the machine is removed whatever the demand, so that no pods are planned there.
+func (d *departure) leaving() bool {
+	return d.cause == capacity.RemovalReplaced || d.cause == capacity.RemovalPreempted || d.cause == capacity.RemovalInterrupted
+}
+
+// cancel cancels the drain. Only an interruption remains.
+func (d *departure) cancel() {
+	if d.cause == capacity.RemovalInterrupted {
+		*d = departure{cause: d.cause, causedAt: d.causedAt}
+	} else {
+		*d = departure{}
+	}
+}
+
+func (m *machine) pool() pool { return pool{m.Offering, m.Domain} }
+
+// inFlight reports whether it is on its way.
+func (m *machine) inFlight() bool {
+	return m.State == Requested || m.State == Launched || m.State == Registered
+}
+
+// up reports whether its Node has become Ready, and it is not terminated yet.
+func (m *machine) up() bool { return m.State == Active || m.State == Reclaiming }
+
+// ending reports whether the provider has to terminate it.
+func (m *machine) ending() bool { return m.State == Terminating || m.State == Failed && !m.Released }
+
+// usesStock reports whether it uses the stock of its pool.
+func (m *machine) usesStock() bool { return m.State != Failed || !m.Released }
+
+// reportPeriod is how long a report of an unready Node is valid. The cluster repeats it every 30 seconds.
+const reportPeriod = 2 * time.Minute
+
+// unready reports whether the machine's Node is not Ready, according to a recent report.
+func (m *machine) unready(now time.Time) bool {
+	return m.State == Active && !m.unreadySince.IsZero() && now.Before(m.unreadyAt.Add(reportPeriod))
+}
+
+// allocatable returns the resources that the node has reported. Those that it has not reported are taken from the offering,
+// as a device plugin may report its devices some time after the node is Ready.
+func (m *machine) allocatable() capacity.Resources {
+	if len(m.Learned) == 0 {
+		return m.Allocatable
+	}
+	out := maps.Clone(m.Allocatable)
+	maps.Copy(out, m.Learned)
+	return out
+}
+
+// plannedAt returns since when the scheduler can place the planned pods.
+func (m *machine) plannedAt() time.Time {
+	if m.grownAt.After(m.Since) {
+		return m.grownAt
+	}
+	return m.Since
+}
+
+// pods returns how many pods are planned on the machine.
+func (m *machine) pods() (n int64) {
+	for _, count := range m.Allotment.Pods {
+		n += int64(count)
+	}
+	return n
+}

@@ -1,0 +1,207 @@
+package engine
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+// machines are the machines of a cluster. Only its methods change their states.
+type machines struct {
+	*scope
+	flapping *flapping
+	backoffs backoffs
+	byID     map[string]*machine
+	// order and pools are indexes. They are rebuilt after a machine was added or removed.
+	order []*machine
+	pools map[pool][]*machine
+	// listIncomplete: most machines were missing in the provider's last list.
+	listIncomplete bool
+}
+
+// sorted returns the machines sorted by ID. The slice is not modified later.
+func (s *machines) sorted() []*machine {
+	if s.order == nil {
+		s.order = slices.SortedFunc(maps.Values(s.byID), func(a, b *machine) int { return strings.Compare(a.ID, b.ID) })
+		s.pools = map[pool][]*machine{}
+		for _, m := range s.order {
+			s.pools[m.pool()] = append(s.pools[m.pool()], m)
+		}
+	}
+	return s.order
+}
+
+// in returns the machines of a pool, sorted by ID.
+func (s *machines) in(p pool) []*machine {
+	s.sorted()
+	return s.pools[p]
+}
+
+func (s *machines) count(is func(*machine) bool) (n int) {
+	for _, m := range s.sorted() {
+		if is(m) {
+			n++
+		}
+	}
+	return n
+}
+
+func (s *machines) add(m *machine) {
+	m.Cluster = s.id
+	s.byID[m.ID], s.owner[m.ID], s.order = m, s.id, nil
+	if m.usesStock() {
+		s.stock.use(m.pool(), 1)
+	}
+}
+
+// drop is the reverse of add.
+func (s *machines) drop(now time.Time, m *machine) {
+	if m.usesStock() {
+		s.freeStock(now, m)
+	}
+	delete(s.byID, m.ID)
+	delete(s.owner, m.ID)
+	s.order = nil
+}
+
+func (s *machines) freeStock(now time.Time, m *machine) {
+	s.stock.use(m.pool(), -1)
+	s.agenda.stockFreed(now.Add(s.policy.PassDebounce))
+}
+
+// remark notes something about a machine that keeps its state.
+func (s *machines) remark(m *machine, why string) { s.noteState(m, m.State, m.State, why) }
+
+func (s *machines) noteState(m *machine, from, to MachineState, why string) {
+	s.notes = append(s.notes, Note{Cluster: s.id, Subject: m.ID, From: from, To: to, Why: why})
+}
+
+// updated schedules storing, publishing and planning after a change of a machine.
+func (s *machines) updated(now time.Time) {
+	s.changed()
+	s.wake(now)
+}
+
+func (s *machines) enter(now time.Time, m *machine, to MachineState, why string) {
+	s.noteState(m, m.State, to, why)
+	if note := &s.notes[len(s.notes)-1]; m.inFlight() && (to == Active || to == Failed) {
+		note.Took, note.Trace = now.Sub(m.RequestedAt), m.trace
+	}
+	m.State, m.Since = to, now
+	s.updated(now)
+}
+
+// call schedules the provider call that the machine's state requires, after the state is stored.
+func (s *machines) call(m *machine) {
+	m.acceptedAt = time.Time{}
+	s.pending.calls[m.ID], s.touched[s.id] = true, true
+}
+
+// terminate starts to terminate a machine, whatever its state.
+func (s *machines) terminate(now time.Time, m *machine, why string) {
+	s.enter(now, m, Terminating, why)
+	m.Reclaim = ""
+	s.call(m)
+}
+
+// fail terminates a machine that never became Ready. It remains visible for a while.
+func (s *machines) fail(now time.Time, m *machine, why string) {
+	m.Message, m.Allotment = why, plan.Allotment{}
+	s.flapping.expectLaunch()
+	s.enter(now, m, Failed, why)
+	s.call(m)
+}
+
+// leave records that a machine has to be replaced.
+func (s *machines) leave(now time.Time, m *machine, cause capacity.RemovalCause, why string) {
+	m.cause, m.causedAt = cause, now
+	s.flapping.expectLaunch()
+	s.remark(m, why)
+	s.changed()
+}
+
+// remove removes a machine that the provider does not list. It was not terminated: if it is listed again, it is added, as pods may run there.
+func (s *machines) remove(now time.Time, m *machine, why string) {
+	s.noteState(m, m.State, "", why)
+	s.drop(now, m)
+	s.updated(now)
+}
+
+// removeDeleted removes a machine that no longer exists. If the provider lists it again, it is terminated.
+func (s *machines) removeDeleted(now time.Time, m *machine, why string) {
+	s.remove(now, m, why)
+	s.tombstones[m.ID] = now
+}
+
+// expire ends the states that have a time limit.
+func (s *machines) expire(now time.Time) {
+	s.backoffs.expire(now, s.trials())
+	limit := s.policy.RegistrationDeadline
+	for _, m := range s.sorted() {
+		switch {
+		case m.State == Requested && s.backoffs.abandons(now, m):
+			s.terminate(now, m, "another machine that was requested there at the same time could not be launched")
+		case m.State == Requested && !s.before(now, m.RequestedAt.Add(limit)):
+			s.fail(now, m, fmt.Sprintf("the provider has not launched it within %s", limit))
+		case (m.State == Launched || m.State == Registered) && !s.before(now, m.LaunchedAt.Add(limit)):
+			s.fail(now, m, fmt.Sprintf("no Ready node within %s of its launch", limit))
+		}
+		switch {
+		case m.State != Failed || s.before(now, m.Since.Add(s.policy.FailedRetention)):
+		case m.Released:
+			s.removeDeleted(now, m, "failed long enough ago")
+		default:
+			s.terminate(now, m, "failed long enough ago")
+		}
+	}
+}
+
+// trials returns the pools where launches have failed and one is being tried again.
+func (s *machines) trials() map[pool]bool {
+	out := map[pool]bool{}
+	for at := range s.backoffs.of {
+		out[at] = slices.ContainsFunc(s.in(at), func(m *machine) bool { return m.State == Requested })
+	}
+	return out
+}
+
+// requiredNodes is how many of a cluster's newest nodes of an offering must have less than the offering before new nodes are
+// expected to have less too. A single node may have a broken device.
+const requiredNodes = 2
+
+// expectedSizes returns the allocatable resources of new nodes, for offerings whose newest nodes in the cluster have less than
+// the offering. Nodes of other clusters do not count.
+func (s *machines) expectedSizes() map[string]capacity.Resources {
+	newest := map[string][]*machine{}
+	for _, m := range s.sorted() {
+		if m.State == Active && !m.RequestedAt.Before(s.stock.sizes[m.Offering].since) {
+			nodes := append(newest[m.Offering], m)
+			slices.SortStableFunc(nodes, func(a, b *machine) int { return b.RequestedAt.Compare(a.RequestedAt) })
+			newest[m.Offering] = nodes[:min(len(nodes), requiredNodes)]
+		}
+	}
+	out := map[string]capacity.Resources{}
+	for _, o := range s.stock.offerings {
+		if len(newest[o.Name]) < requiredNodes {
+			continue
+		}
+		for name, promised := range o.Allocatable {
+			most := int64(0)
+			for _, m := range newest[o.Name] {
+				most = max(most, m.allocatable()[name])
+			}
+			if most < promised {
+				if out[o.Name] == nil {
+					out[o.Name] = maps.Clone(o.Allocatable)
+				}
+				out[o.Name][name] = most
+			}
+		}
+	}
+	return out
+}

@@ -1,0 +1,115 @@
+package engine
+
+import (
+	"maps"
+	"time"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+// Batch is the input of one call of the planner: clusters, and the stock that they share.
+type Batch struct {
+	Offerings []capacity.Offering
+	Clusters  []*plan.Cluster
+}
+
+// manyNeeds: clusters with at least this many needs are planned separately, as their plan may take a second.
+const manyNeeds = 1000
+
+// MaxDue bounds the clusters in one call of Begin or Finish, as the engine is locked meanwhile.
+const MaxDue = 16
+
+// Pass plans for the clusters that are due and carries out the plans. The next Ready returns the resulting work.
+func (e *Engine) Pass(now time.Time) {
+	for _, b := range Batches(func() (Batch, bool) { return e.Begin(now) }) {
+		e.Finish(now, b, e.plan(b.Offerings, b.Clusters))
+	}
+}
+
+// Batches calls begin until there is no more, and joins the batches, except clusters with many needs.
+func Batches(begin func() (Batch, bool)) (out []Batch) {
+	common := Batch{}
+	for more := true; more; {
+		var next Batch
+		next, more = begin()
+		common.Offerings = next.Offerings
+		for _, c := range next.Clusters {
+			if len(c.Needs) < manyNeeds {
+				common.Clusters = append(common.Clusters, c)
+			} else {
+				out = append(out, Batch{next.Offerings, []*plan.Cluster{c}})
+			}
+		}
+	}
+	if len(common.Clusters) > 0 {
+		out = append(out, common)
+	}
+	return out
+}
+
+// PassDue returns when the next pass is due; zero: not before another input.
+func (e *Engine) PassDue() time.Time {
+	due := earliest(e.agenda.passAt, e.stock.publishAt)
+	if len(e.agenda.timers) > 0 {
+		due = earliest(due, e.agenda.timers[0].turn.timer)
+	}
+	return due
+}
+
+const (
+	// replanPeriod is the longest time between two plans for a cluster, as cheaper machines may have become free.
+	replanPeriod = 10 * time.Minute
+	// tombstoneLife is longer than any list of machines takes.
+	tombstoneLife = 10 * time.Minute
+)
+
+// Begin returns clusters to plan now, and whether there are more. The engine may get other inputs while the plans are made.
+// Pass the plans to Finish.
+func (e *Engine) Begin(now time.Time) (b Batch, more bool) {
+	maps.DeleteFunc(e.tombstones, func(_ string, at time.Time) bool { return now.Sub(at) >= tombstoneLife })
+	if at := e.stock.publishAt; !at.IsZero() && !now.Before(at) {
+		e.publishStock(now)
+	}
+	for _, s := range e.agenda.take(now, MaxDue) {
+		if c := e.clusters[s.id]; c.halted == nil {
+			c.turn.planning, c.turn.machinesAtBegin, c.turn.deadline = true, len(c.machines.byID), now.Add(replanPeriod)
+			in := c.begin(now)
+			in.SharesStock, in.Occupied = e.sharesStock(c.id), e.occupied(now, c)
+			b.Clusters = append(b.Clusters, in)
+			c.turn.again = false
+		}
+	}
+	b.Offerings = e.stock.remaining()
+	return b, len(e.agenda.due) > 0
+}
+
+// Finish carries out the plans of a batch. A plan is dropped and made again if the stock is no longer sufficient, if the
+// cluster has got more machines since, or if it cannot replace machines now.
+func (e *Engine) Finish(now time.Time, b Batch, plans []plan.Plan) {
+	for i, in := range b.Clusters {
+		c, p := e.clusters[in.ID], &plans[i]
+		valid := len(c.machines.byID) <= c.turn.machinesAtBegin && e.stock.affords(p.Launches) && !c.replacer.postpone(now, in.Needs, p.Verdicts)
+		if c.turn.planning = false; c.halted != nil {
+			continue
+		}
+		if valid {
+			before := c.verdicts.shortPriority()
+			c.carryOut(now, b.Offerings, in, p)
+			e.claim(now, &c.claims, p.Claims)
+			// The next plan may use machines of other clusters.
+			c.turn.again = c.turn.again || e.preempts() && c.verdicts.shortPriority() > before
+			e.agenda.setTimer(c.scope, c.turn.deadline)
+		}
+		if c.turn.again || !valid {
+			c.wake(now)
+		}
+	}
+	e.publishStock(now)
+}
+
+func (e *Engine) publishStock(now time.Time) {
+	if e.stock.outdated(now, len(e.clusters), len(e.clusters) > 1 || len(e.foreign) > 0) {
+		e.publishAll()
+	}
+}

@@ -1,0 +1,159 @@
+package engine
+
+import (
+	"maps"
+	"math"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+const (
+	// PeerLife is how long the clusters of a replica count after its last share. After that, other replicas own them.
+	PeerLife = 15 * time.Second
+	// claimPause is the pause between two times that a cluster's claims are processed: its replica has to see the machines
+	// that were given up, plan, and write its remaining claims.
+	claimPause = 10 * time.Second
+)
+
+// Share is what a replica's clusters use of the stock that all replicas share, and which machines they give up for clusters
+// of other replicas.
+type Share struct {
+	Replica string `json:"replica"`
+	// Renewal is a new text each time the share is written.
+	Renewal  string                  `json:"renewal"`
+	Clusters map[string]clusterShare `json:"clusters,omitempty"`
+}
+
+// clusterShare is the share of one cluster.
+type clusterShare struct {
+	// Used are machines that use the stock. Their priorities are not set.
+	Used []plan.Occupied `json:"used,omitempty"`
+	// Offers are those of Used that clusters of other replicas may claim. Given are those that are being drained for other
+	// clusters, by cluster.
+	Offers []plan.Occupied            `json:"offers,omitempty"`
+	Given  map[string][]plan.Occupied `json:"given,omitempty"`
+	// Claims are machines of other replicas' clusters that it needs.
+	Claims []plan.Occupied `json:"claims,omitempty"`
+}
+
+// foreign is a cluster of another replica. It counts until its next owner reports it, or until PeerLife after the last report.
+type foreign struct {
+	clusterShare
+	replica string
+	// seenAt is when it was last reported, and claimedAt when its claims were last processed.
+	seenAt, claimedAt time.Time
+	claims            claims
+}
+
+// Share returns the share of this replica.
+func (p *preemption) Share(now time.Time, replica string) Share {
+	out := Share{Replica: replica, Clusters: map[string]clusterShare{}}
+	for id, c := range p.own {
+		if part := p.shareOf(now, c); !reflect.DeepEqual(part, clusterShare{}) {
+			out.Clusters[id] = part
+		}
+	}
+	return out
+}
+
+func (p *preemption) shareOf(now time.Time, c *cluster) clusterShare {
+	rows := func(priority int32, counts func(*machine) bool) []plan.Occupied {
+		machines := map[plan.Occupied]int32{}
+		for _, m := range c.machines.sorted() {
+			if counts(m) {
+				machines[victim{c, m, priority}.occupied()]++
+			}
+		}
+		return occupiedRows(machines)
+	}
+	part := clusterShare{Used: rows(0, (*machine).usesStock), Claims: c.claims.elsewhere}
+	if !p.preempts() {
+		return part
+	}
+	part.Offers = occupiedRows(countVictims(victimsIn(now, c, &claims{}, math.MaxInt32)))
+	for id, f := range p.foreign {
+		if given := rows(priorityEnding, f.claims.drains); given != nil {
+			if part.Given == nil {
+				part.Given = map[string][]plan.Occupied{}
+			}
+			part.Given[id] = given
+		}
+	}
+	return part
+}
+
+// SetPeers processes the shares of all other replicas.
+func (p *preemption) SetPeers(now time.Time, shares []Share) {
+	last, changed := p.peers, false
+	p.peers = map[string]Share{}
+	for _, s := range shares {
+		p.peers[s.Replica] = s
+		for _, id := range slices.Sorted(maps.Keys(s.Clusters)) {
+			f, part := p.foreign[id], s.Clusters[id]
+			_, before := last[s.Replica].Clusters[id]
+			switch {
+			case p.own[id] != nil:
+				continue // this replica owns it now
+			case f == nil:
+				f = &foreign{claims: claims{claimant: id}}
+				p.foreign[id] = f
+			case f.replica != s.Replica && before:
+				continue // another replica owns it now
+			}
+			changed = changed || !reflect.DeepEqual(f.clusterShare, part)
+			f.clusterShare, f.replica, f.seenAt = part, s.Replica, now
+			if now.Sub(f.claimedAt) >= claimPause && len(part.Claims)+len(f.claims.here) > 0 {
+				f.claimedAt = now
+				p.claim(now, &f.claims, part.Claims)
+			}
+		}
+	}
+	for id, f := range p.foreign {
+		if now.Sub(f.seenAt) >= PeerLife {
+			p.claim(now, &f.claims, nil)
+			delete(p.foreign, id)
+			changed = true
+		}
+	}
+	if changed {
+		p.reserve()
+		p.fleet.stock.publishAt = now
+		p.fleet.agenda.stockFreed(now.Add(p.fleet.policy.PassDebounce))
+	}
+}
+
+// reserve counts the stock that clusters of other replicas use or claim.
+func (p *preemption) reserve() {
+	reserved := map[pool]int32{}
+	for _, f := range p.foreign {
+		for _, o := range slices.Concat(f.Used, f.Claims) {
+			reserved[pool{o.Offering, o.Domain}] += o.Machines
+		}
+	}
+	p.fleet.stock.reserved, p.fleet.stock.left = reserved, nil
+}
+
+// foreignToOwn records that this replica now owns a cluster of another one.
+func (p *preemption) foreignToOwn(c *cluster) {
+	if f := p.foreign[c.id]; f != nil {
+		c.claims.here = f.claims.here
+		delete(p.foreign, c.id)
+		p.reserve()
+	}
+}
+
+// ownToForeign records that another replica will own a cluster of this one. Its instructions go with it.
+func (p *preemption) ownToForeign(now time.Time, c *cluster) {
+	p.foreign[c.id] = &foreign{clusterShare: p.shareOf(now, c), seenAt: now, claims: c.claims}
+	p.reserve()
+	gone := func(l claimed) bool { return l.cluster == c.id }
+	for _, other := range p.own {
+		other.claims.here = slices.DeleteFunc(other.claims.here, gone)
+	}
+	for _, f := range p.foreign {
+		f.claims.here = slices.DeleteFunc(f.claims.here, gone)
+	}
+}

@@ -1,0 +1,208 @@
+package engine
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+// preemption moves stock between clusters: the cause Preempted. It also knows the clusters of other replicas.
+type preemption struct {
+	fleet *shared
+	own   map[string]*cluster
+	// peers are the last shares of the other replicas, and foreign their clusters by ID.
+	peers   map[string]Share
+	foreign map[string]*foreign
+}
+
+// claims are the machines that other clusters give up for one cluster.
+type claims struct {
+	claimant string
+	// here are the instructions to clusters of this replica, and elsewhere the machines that it claims from those of other replicas.
+	here      []claimed
+	elsewhere []plan.Occupied
+}
+
+type claimed struct{ cluster, reclaim string }
+
+// drains reports whether a machine is being drained for the claimant.
+func (c *claims) drains(m *machine) bool {
+	return m.State == Reclaiming && slices.Contains(c.here, claimed{m.Cluster, m.Reclaim})
+}
+
+// victim is a machine whose stock another cluster may get, with the highest priority of its pods.
+type victim struct {
+	cluster  *cluster
+	machine  *machine
+	priority int32
+}
+
+const (
+	// priorityEnding is the priority of a machine that will end even without preemption.
+	priorityEnding = int32(math.MinInt32)
+	// priorityNoPods is the priority of a machine without pods.
+	priorityNoPods = priorityEnding + 1
+
+	preemptedReason = "pods of a higher priority in another cluster need it"
+)
+
+var preempted = removalOf(capacity.RemovalPreempted)
+
+func (v victim) occupied() plan.Occupied {
+	return plan.Occupied{Offering: v.machine.Offering, Domain: v.machine.Domain, Priority: v.priority}
+}
+
+// priorityOf returns the highest priority of the pods that run on a machine or are planned there.
+func priorityOf(m *machine, d *demand, priorities map[string]int32) int32 {
+	highest := priorityNoPods
+	for _, pods := range []map[string]int32{m.Allotment.Pods, d.standing()[m.ID]} {
+		for id, n := range pods {
+			if p, known := priorities[id]; known && n > 0 {
+				highest = max(highest, p)
+			}
+		}
+	}
+	return highest
+}
+
+func (p *preemption) preempts() bool {
+	return p.fleet.policy.Preemption && !p.fleet.policy.DryRun && !p.fleet.policy.DisableReclaim
+}
+
+// victims returns the machines whose stock a claimant may get: those that end anyway or are being drained for it, and those of other clusters whose
+// pods have a lower priority. Machines that are being launched are left out, as they may have pods before their cluster reports it.
+func (p *preemption) victims(now time.Time, c *claims, priority int32) (out []victim) {
+	for _, id := range slices.Sorted(maps.Keys(p.own)) {
+		out = append(out, victimsIn(now, p.own[id], c, priority)...)
+	}
+	return out
+}
+
+func victimsIn(now time.Time, v *cluster, c *claims, priority int32) (out []victim) {
+	priorities, spared := v.demand.priorities(), v.id == c.claimant || v.halted != nil || v.brakes.stop(preempted)
+	for _, m := range v.machines.sorted() {
+		switch {
+		case m.State == Terminating, c.drains(m):
+			out = append(out, victim{v, m, priorityEnding})
+		case spared || m.leaving() || v.reclaims.kept(now, preempted, m):
+		case m.State == Requested || m.State == Active:
+			if p := priorityOf(m, v.demand, priorities); p < priority {
+				out = append(out, victim{v, m, p})
+			}
+		}
+	}
+	return out
+}
+
+// occupied returns the machines of other clusters that the planner may use, if needs of c were short in the last plan.
+func (p *preemption) occupied(now time.Time, c *cluster) []plan.Occupied {
+	if !p.preempts() || c.verdicts.shortSince.IsZero() || c.demand.silent {
+		return nil
+	}
+	c.after(now, reclaimWindow) // the brakes of other clusters may allow more then
+	priority := c.verdicts.shortPriority()
+	machines := countVictims(p.victims(now, &c.claims, priority))
+	for _, f := range p.foreign {
+		for _, o := range slices.Concat(f.Offers, f.Given[c.id]) {
+			if n := o.Machines; o.Priority < priority {
+				o.Machines = 0
+				machines[o] += n
+			}
+		}
+	}
+	return occupiedRows(machines)
+}
+
+// claim instructs other clusters to give up the machines that a plan claims, and withdraws earlier instructions.
+// Machines that clusters of this replica do not give up are claimed from those of other replicas.
+func (p *preemption) claim(now time.Time, c *claims, planned []plan.Occupied) {
+	// A free machine is claimed until it is used. Otherwise the cluster that has given it up would use it again.
+	want, free := map[plan.Occupied]int32{}, map[plan.Occupied]int32{}
+	for _, o := range planned {
+		n := o.Machines
+		if o.Machines = 0; o.Priority == priorityEnding {
+			free[o] += n
+		} else if p.preempts() {
+			want[o] += n
+		}
+	}
+	c.here = slices.DeleteFunc(c.here, func(l claimed) bool {
+		v := p.own[l.cluster]
+		r := v.reclaims.byID(l.reclaim)
+		if r == nil {
+			return true
+		}
+		o := plan.Occupied{Offering: r.pool.offering, Domain: r.pool.domain, Priority: r.Below - 1}
+		if r.Want > want[o] {
+			r.Want = want[o]
+			v.changed()
+			v.reclaims.removeFinished(now)
+		}
+		want[o] -= r.Want
+		return false
+	})
+	if len(occupiedRows(want)) > 0 {
+		victims := p.victims(now, c, math.MaxInt32)
+		slices.SortStableFunc(victims, func(a, b victim) int {
+			return cmp.Or(capacity.CompareBools(b.machine.State == Requested, a.machine.State == Requested), cmp.Compare(a.machine.pods(), b.machine.pods()))
+		})
+		for _, v := range victims {
+			if o := v.occupied(); want[o] > 0 && c.preempt(now, v) {
+				want[o]--
+			}
+		}
+	}
+	maps.Copy(free, want)
+	c.elsewhere = occupiedRows(free)
+}
+
+// preempt makes a cluster give up a machine, within its brakes. A machine that is not launched yet is terminated, which disrupts no pod.
+// Otherwise the cluster drains it, or another machine of the pool whose pods have no higher priority.
+func (c *claims) preempt(now time.Time, victim victim) bool {
+	v, m, below := victim.cluster, victim.machine, victim.priority+1
+	if v.brakes.rate(now, preempted) == 0 || m.State != Requested && v.brakes.allow(now, preempted) == 0 {
+		return false
+	}
+	if v.brakes.started(now, preempted, 1); m.State == Requested {
+		v.verdicts.lost(m, preempted.Cause)
+		v.machines.terminate(now, m, preemptedReason)
+		return true
+	}
+	r := v.reclaims.find(func(r *instruction) bool {
+		return r.Below == below && r.pool == m.pool() && slices.Contains(c.here, claimed{v.id, r.ID})
+	})
+	if r == nil {
+		r = &instruction{Removal: preempted, Reason: preemptedReason, pool: m.pool(), Below: below}
+		v.reclaims.add(r, fmt.Sprintf("%s in %s", m.Offering, m.Domain))
+		c.here = append(c.here, claimed{v.id, r.ID})
+	}
+	r.Want++
+	return true
+}
+
+func countVictims(victims []victim) map[plan.Occupied]int32 {
+	machines := map[plan.Occupied]int32{}
+	for _, v := range victims {
+		machines[v.occupied()]++
+	}
+	return machines
+}
+
+// occupiedRows returns sorted rows with their number of machines. It leaves out rows without any.
+func occupiedRows(machines map[plan.Occupied]int32) (out []plan.Occupied) {
+	for o, n := range machines {
+		if o.Machines = n; n > 0 {
+			out = append(out, o)
+		}
+	}
+	slices.SortFunc(out, func(a, b plan.Occupied) int {
+		return cmp.Or(cmp.Compare(a.Offering, b.Offering), cmp.Compare(a.Domain, b.Domain), cmp.Compare(a.Priority, b.Priority))
+	})
+	return out
+}

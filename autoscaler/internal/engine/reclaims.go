@@ -1,0 +1,184 @@
+package engine
+
+import (
+	"slices"
+	"time"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/removal"
+)
+
+// instruction asks a cluster to drain machines of one pool. It ends when all of them are being terminated, or when the demand is back. The
+// selected machines are in state Reclaiming and have its ID.
+type instruction struct {
+	removal.Removal
+	ID, Reason string
+	pool       pool
+	// Want is how many machines the cluster still has to select.
+	Want int32
+	// Excluded machines are no longer candidates, as their drain was cancelled or refused. Otherwise a late report could
+	// start the drain again.
+	Excluded map[string]bool
+	// Machine is the only candidate, for the causes Replaced and Interrupted.
+	Machine string
+	// Below is for the cause Preempted: candidates are machines whose pods have a lower priority.
+	Below int32
+	// targets are for the cause Consolidated, as in plan.ReclaimSet.
+	targets map[string]map[string]int32
+}
+
+// fromPlan reports whether the instruction is for the surplus of a plan.
+func (r *instruction) fromPlan() bool {
+	return r.Cause == capacity.RemovalSurplus || r.Cause == capacity.RemovalConsolidated
+}
+
+// covers reports whether the cluster may select a machine.
+func (r *instruction) covers(m *machine) bool {
+	return m.State == Active && m.pool() == r.pool && (r.Machine == "" || r.Machine == m.ID) && !r.Excluded[m.ID]
+}
+
+// reclaims are the instructions of a cluster. It follows their drains; other parts decide when to add one.
+type reclaims struct {
+	*scope
+	demand   *demand
+	machines *machines
+	all      []*instruction
+}
+
+// find returns the first instruction that matches; nil if none does.
+func (s *reclaims) find(matches func(*instruction) bool) *instruction {
+	if i := slices.IndexFunc(s.all, matches); i >= 0 {
+		return s.all[i]
+	}
+	return nil
+}
+
+func (s *reclaims) byID(id string) *instruction {
+	return s.find(func(r *instruction) bool { return r.ID == id })
+}
+
+// add adds an instruction. what describes its machines.
+func (s *reclaims) add(r *instruction, what string) {
+	r.ID, r.Excluded = "r-"+s.newID(), map[string]bool{}
+	s.all = append(s.all, r)
+	s.note(r.ID, "reclaiming "+what+": "+r.Reason)
+	s.changed()
+}
+
+func (s *reclaims) remove(matches func(*instruction) bool) {
+	before := len(s.all)
+	if s.all = slices.DeleteFunc(s.all, matches); len(s.all) != before {
+		s.changed()
+	}
+}
+
+func (s *reclaims) removeFinished(now time.Time) {
+	s.remove(func(r *instruction) bool {
+		draining, free := s.candidates(now, r)
+		return len(draining) == 0 && (r.Want == 0 || len(free) == 0)
+	})
+}
+
+// wanted returns how many machines the cluster has to drain, selected or not.
+func (s *reclaims) wanted() int32 {
+	n := int32(s.machines.count(func(m *machine) bool { return m.State == Reclaiming }))
+	for _, r := range s.all {
+		n += r.Want
+	}
+	return n
+}
+
+// kept evaluates the brake Refusal for a machine.
+func (s *reclaims) kept(now time.Time, r removal.Removal, m *machine) bool {
+	return r.Obeys(removal.Refusal) && s.before(now, m.keptUntil)
+}
+
+// candidates returns the machines that the cluster may select: those that it is draining already, and the others.
+func (s *reclaims) candidates(now time.Time, r *instruction) (draining, free []*machine) {
+	suits := func(m *machine) bool { return m.offered || !r.fromPlan() }
+	if r.Cause == capacity.RemovalPreempted {
+		priorities := s.demand.priorities()
+		suits = func(m *machine) bool { return priorityOf(m, s.demand, priorities) < r.Below }
+	}
+	for _, m := range s.machines.in(r.pool) {
+		switch {
+		case m.State == Reclaiming && m.Reclaim == r.ID:
+			draining = append(draining, m)
+		case !s.kept(now, r.Removal, m) && r.covers(m) && suits(m):
+			free = append(free, m)
+		}
+	}
+	return draining, free
+}
+
+// progress processes the report that a machine is being drained, or is drained. It returns true if the cluster has just selected it.
+func (s *reclaims) progress(now time.Time, r *instruction, m *machine, drained bool) (selected bool) {
+	if selected = r.covers(m) && r.Want > 0; selected {
+		r.Want--
+		if m.Reclaim = r.ID; !m.leaving() {
+			m.cause = r.Cause
+		}
+		s.machines.enter(now, m, Reclaiming, "the cluster drains it")
+	}
+	if drained && m.State == Reclaiming && m.Reclaim == r.ID && !m.Drained {
+		m.Drained = true
+		s.machines.updated(now)
+	}
+	return selected
+}
+
+// maxRefusals bounds how often the pause until doNotMoveUntil is doubled: one minute becomes 17 hours.
+const maxRefusals = 10
+
+// refused processes the report that the cluster cannot drain a machine. The machine is no candidate for a while.
+func (s *reclaims) refused(now time.Time, r *instruction, m *machine, message string) {
+	if !m.up() || r.Excluded[m.ID] {
+		return
+	}
+	pause, why := s.policy.KeptBackoff, "the cluster cannot drain it: "+message
+	if m.keptUntil = now.Add(pause); m.cause == capacity.RemovalInterrupted {
+		m.keptUntil = now.Add(min(pause, noticeTime/10))
+	}
+	// The pods of a machine that is replaced may wait for their new node.
+	if !m.awaitsReplacement() || !now.Before(m.causedAt.Add(s.policy.RegistrationDeadline)) {
+		m.doNotMoveUntil = now.Add(pause << min(m.refusals, maxRefusals))
+		m.refusals++
+		if m.State == Reclaiming {
+			s.withdraw(now, m, why)
+			return
+		}
+		m.cancel()
+	}
+	r.Excluded[m.ID] = true
+	s.machines.remark(m, why)
+	s.machines.updated(now)
+}
+
+// withdraw cancels the drain of a machine.
+func (s *reclaims) withdraw(now time.Time, m *machine, why string) {
+	if r := s.byID(m.Reclaim); r != nil {
+		r.Excluded[m.ID] = true
+	}
+	m.cancel()
+	s.machines.enter(now, m, Active, why)
+}
+
+// withdrawNeeded cancels the drains of machines that the plan needs again.
+func (s *reclaims) withdrawNeeded(now time.Time, in *plan.Cluster, planned map[string]plan.Allotment) {
+	for i := range in.Machines {
+		m := s.machines.byID[in.Machines[i].ID]
+		if m != nil && m.State == Reclaiming && in.Machines[i].State == plan.MachineReclaiming && len(planned[m.ID].Pods) > 0 {
+			s.withdraw(now, m, "the demand has returned")
+		}
+	}
+}
+
+func (s *reclaims) withdrawAll(now time.Time, why string) {
+	for _, m := range s.machines.sorted() {
+		if m.State == Reclaiming || m.State == Active && m.Replaced != "" {
+			s.withdraw(now, m, why)
+		}
+	}
+	s.remove(func(*instruction) bool { return true })
+}

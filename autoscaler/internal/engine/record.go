@@ -1,0 +1,146 @@
+package engine
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math"
+	"reflect"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+// recordVersion is increased with every change of the stored form of a Record. Record.UnmarshalJSON converts the earlier forms, and
+// test/stored has a fixture of each.
+const recordVersion = 1
+
+// Record is the stored state of a cluster besides its roll-up.
+type Record struct {
+	Version int    `json:"version"`
+	Cluster string `json:"cluster"`
+	// Shapes are the fields that many machines share.
+	Shapes   []shapeRecord   `json:"shapes,omitempty"`
+	Machines []machineRecord `json:"machines,omitempty"`
+	Reclaims []reclaim       `json:"reclaims,omitempty"`
+	Grants   []grant         `json:"grants,omitempty"`
+	Setbacks []setback       `json:"setbacks,omitempty"`
+	// Former are the replaced sessions. Their roll-ups are ignored.
+	Former []string `json:"former,omitempty"`
+
+	// flat is set if the record was read from the flat form.
+	flat *flatRecord
+}
+
+type shapeRecord struct {
+	Offering    string             `json:"offering"`
+	Domain      string             `json:"domain"`
+	Labels      map[string]string  `json:"labels,omitempty"`
+	Allocatable capacity.Resources `json:"allocatable,omitempty"`
+	Taints      []corev1.Taint     `json:"taints,omitempty"`
+	Cost        float64            `json:"cost,omitempty"`
+	Template    string             `json:"template,omitempty"`
+}
+
+type machineRecord struct {
+	ID          string             `json:"id"`
+	Shape       int                `json:"shape"`
+	State       MachineState       `json:"state"`
+	Since       time.Time          `json:"since"`
+	RequestedAt time.Time          `json:"requestedAt,omitzero"`
+	LaunchedAt  time.Time          `json:"launchedAt,omitzero"`
+	ProviderID  string             `json:"providerID,omitempty"`
+	NodeName    string             `json:"nodeName,omitempty"`
+	Message     string             `json:"message,omitempty"`
+	Allotment   plan.Allotment     `json:"allotment,omitzero"`
+	Reclaim     string             `json:"reclaim,omitempty"`
+	Drained     bool               `json:"drained,omitempty"`
+	Released    bool               `json:"released,omitempty"`
+	Leaving     bool               `json:"leaving,omitempty"`
+	Interrupted bool               `json:"interrupted,omitempty"`
+	Replaced    string             `json:"replaced,omitempty"`
+	Group       string             `json:"group,omitempty"`
+	Learned     capacity.Resources `json:"learned,omitempty"`
+}
+
+// reclaim is the stored form of an instruction. Its cause follows from the other fields, and from the machine.
+type reclaim struct {
+	ID       string          `json:"id"`
+	Offering string          `json:"offering"`
+	Domain   string          `json:"domain"`
+	Want     int32           `json:"want"`
+	Excluded map[string]bool `json:"excluded,omitempty"`
+	Reason   string          `json:"reason,omitempty"`
+	Below    *int32          `json:"below,omitempty"`
+	Machine  string          `json:"machine,omitempty"`
+}
+
+// below returns the field of that name in the record and in the feed. There, a forced removal is a preemption by the highest priority.
+func (r *instruction) below() *int32 {
+	switch {
+	case r.Forced:
+		return new(int32(math.MaxInt32))
+	case r.Cause == capacity.RemovalPreempted:
+		return new(r.Below)
+	}
+	return nil
+}
+
+// record returns a copy of the state to store, so that it can be written while the engine continues.
+func (c *cluster) record() *Record {
+	out := &Record{Version: recordVersion, Cluster: c.id, Grants: slices.Clone(c.brakes.grants), Former: c.demand.former,
+		Setbacks: slices.Clone(c.setbacks.all)}
+	shapes := map[pool][]int{}
+	for _, m := range c.machines.sorted() {
+		shape := shapeRecord{m.Offering, m.Domain, m.Labels, m.Allocatable, m.Taints, m.Cost, m.Template}
+		index := -1
+		for _, i := range shapes[m.pool()] {
+			if reflect.DeepEqual(out.Shapes[i], shape) {
+				index = i
+			}
+		}
+		if index < 0 {
+			index = len(out.Shapes)
+			out.Shapes = append(out.Shapes, shape)
+			shapes[m.pool()] = append(shapes[m.pool()], index)
+		}
+		out.Machines = append(out.Machines, machineRecord{
+			ID: m.ID, Shape: index, State: m.State, Since: m.Since, RequestedAt: m.RequestedAt, LaunchedAt: m.LaunchedAt,
+			ProviderID: m.ProviderID, NodeName: m.NodeName, Message: m.Message, Allotment: m.Allotment, Reclaim: m.Reclaim,
+			Drained: m.Drained, Released: m.Released, Leaving: m.leaving() && m.Replaced == "", Learned: m.Learned,
+			Interrupted: m.cause == capacity.RemovalInterrupted, Replaced: m.Replaced, Group: m.Group,
+		})
+	}
+	for _, r := range c.reclaims.all {
+		stored := reclaim{r.ID, r.pool.offering, r.pool.domain, r.Want, nil, r.Reason, r.below(), r.Machine}
+		if len(r.Excluded) > 0 {
+			stored.Excluded = maps.Clone(r.Excluded)
+		}
+		out.Reclaims = append(out.Reclaims, stored)
+	}
+	return out
+}
+
+// DecodeRecord reads and validates the stored record of a cluster.
+func DecodeRecord(cluster string, data []byte) (*Record, error) {
+	var r Record
+	if err := json.Unmarshal(data, &r); err != nil {
+		return nil, err
+	}
+	if r.Cluster != cluster {
+		return nil, fmt.Errorf("cluster: %q: must be %q", r.Cluster, cluster)
+	}
+	for i, m := range r.Machines {
+		if m.Shape < 0 || m.Shape >= len(r.Shapes) {
+			return nil, fmt.Errorf("machines[%d].shape: %d: there are %d shapes", i, m.Shape, len(r.Shapes))
+		}
+		if !slices.Contains(States, m.State) {
+			return nil, fmt.Errorf("machines[%d].state: %q: not a state", i, m.State)
+		}
+	}
+	return &r, nil
+}

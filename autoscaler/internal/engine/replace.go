@@ -1,0 +1,148 @@
+package engine
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/removal"
+)
+
+// replacer removes machines whose pods need other ones: the causes Replaced and Interrupted.
+type replacer struct {
+	*scope
+	demand   *demand
+	machines *machines
+	reclaims *reclaims
+	brakes   *brakes
+}
+
+var (
+	replacement = removalOf(capacity.RemovalReplaced)
+	// repair is the replacement of a machine whose Node is not Ready.
+	repair = removal.Removal{Cause: capacity.RemovalReplaced, Forced: true}
+)
+
+// awaitsReplacement reports whether the machine will be replaced, and its drain has not started.
+func (m *machine) awaitsReplacement() bool {
+	return m.State == Active && m.cause == capacity.RemovalReplaced
+}
+
+// start selects the machines to replace. Machines whose Node is not Ready are terminated. The others get no more pods, and are drained
+// once their pods fit elsewhere.
+func (s replacer) start(now time.Time) {
+	var unready, expired []*machine
+	for _, m := range s.machines.sorted() {
+		if m.unready(now) {
+			unready = append(unready, m)
+		} else if m.State == Active && !m.leaving() && s.expired(now, m) != "" && !s.before(now, m.doNotMoveUntil) {
+			expired = append(expired, m)
+		}
+	}
+	// If more are not Ready than may be replaced, the cause is probably the network or the control plane.
+	if limit, _ := s.brakes.maxReplacements(); len(unready) <= limit && !s.brakes.stop(repair) {
+		for _, m := range unready {
+			if !s.before(now, m.unreadySince.Add(s.policy.UnreadyAfter)) && (m.Replaced != "" || s.brakes.allow(now, repair) > 0) {
+				m.cause, m.Replaced = repair.Cause, fmt.Sprintf("its Node has not been Ready for %s", s.policy.UnreadyAfter)
+				s.machines.terminate(now, m, m.Replaced)
+			}
+		}
+	}
+	if len(expired) == 0 {
+		return
+	}
+	// Machines that the cluster has refused to drain come last.
+	slices.SortStableFunc(expired, func(a, b *machine) int { return cmp.Compare(a.refusals, b.refusals) })
+	for _, m := range expired[:min(len(expired), int(s.brakes.allow(now, replacement)))] {
+		m.Replaced = s.expired(now, m)
+		s.machines.leave(now, m, replacement.Cause, "it is replaced: "+m.Replaced)
+	}
+}
+
+// expired returns why a machine has to be replaced although its Node is Ready; empty if it does not.
+func (s replacer) expired(now time.Time, m *machine) string {
+	if age := s.policy.ExpireAfter; age > 0 && !s.before(now, m.RequestedAt.Add(age)) {
+		return fmt.Sprintf("it is older than %s", age)
+	}
+	if m.Template == "" {
+		return ""
+	}
+	// A new template does not interrupt gangs: if one of their pods is evicted, all of them start again.
+	inGang := func(n capacity.Need) bool {
+		return n.Profile.Group != nil && n.Profile.Group.MinCount > 1 && m.Allotment.Pods[n.ID] > 0
+	}
+	if o := s.stock.offering(m.Offering); o != nil {
+		if template := o.TemplateFor(s.id); template != "" && template != m.Template && !slices.ContainsFunc(s.demand.needs(), inGang) {
+			return fmt.Sprintf("it was created from %s, and the offering now has %s", m.Template, template)
+		}
+	}
+	return ""
+}
+
+// postpone cancels replacements if running pods have no other place in the plan, because of the stock or a limit. Other
+// clusters must not give up machines for that. It reports whether it has cancelled any.
+func (s replacer) postpone(now time.Time, needs []capacity.Need, verdicts []plan.Verdict) bool {
+	if s.machines.count((*machine).awaitsReplacement) == 0 {
+		return false
+	}
+	pending := map[string]int32{}
+	for i := range needs {
+		if n := &needs[i]; n.Headroom == 0 {
+			pending[n.ID] = n.Pending
+		}
+	}
+	if !slices.ContainsFunc(verdicts, func(v plan.Verdict) bool { n, known := pending[v.NeedID]; return known && v.Short > n }) {
+		return false
+	}
+	s.cancel("there is no other place for its pods")
+	s.brakes.noStockUntil = now.Add(replanPeriod)
+	return true
+}
+
+// cancel cancels the replacements whose drain has not started.
+func (s replacer) cancel(why string) {
+	for _, m := range s.machines.sorted() {
+		if m.awaitsReplacement() {
+			m.cancel()
+			s.reclaims.remove(func(r *instruction) bool { return r.Machine == m.ID })
+			s.machines.remark(m, "it is not replaced now: "+why)
+			s.changed()
+		}
+	}
+}
+
+const (
+	// noticeTime is how long pods of an interrupted machine may wait for another place. Clouds end such a machine after 30
+	// seconds to two minutes.
+	noticeTime        = 75 * time.Second
+	interruptedReason = "the provider will end it"
+)
+
+// instruct asks the cluster to drain the machines that are replaced or interrupted. It does so once their pods have another place, and for an
+// interrupted machine in any case before it ends.
+func (s replacer) instruct(now time.Time) {
+	for _, m := range s.machines.sorted() {
+		want, reason := removalOf(m.cause), m.Replaced
+		if m.cause == capacity.RemovalInterrupted {
+			want.Forced, reason = !s.before(now, m.causedAt.Add(noticeTime)), interruptedReason
+		}
+		if reason == "" || !m.up() || m.Drained || s.brakes.stop(want) {
+			continue
+		}
+		// An instruction for several machines cannot be forced.
+		if r := s.reclaims.byID(m.Reclaim); want.Forced && m.State == Reclaiming && (r == nil || r.fromPlan()) {
+			s.reclaims.withdraw(now, m, "it may end before the drain does")
+		}
+		switch r := s.reclaims.find(func(r *instruction) bool { return r.Machine == m.ID }); {
+		case r == nil && m.State == Active && !s.reclaims.kept(now, want, m):
+			s.reclaims.add(&instruction{Removal: want, Reason: reason, pool: m.pool(), Machine: m.ID, Want: 1}, m.ID)
+		case r != nil && r.Removal != want && !r.Forced: // a restart begins the notice time again
+			r.Removal, r.Reason = want, reason
+			s.note(r.ID, "reclaiming "+m.ID+": "+reason)
+			s.changed()
+		}
+	}
+}

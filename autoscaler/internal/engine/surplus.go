@@ -1,0 +1,148 @@
+package engine
+
+import (
+	"fmt"
+	"reflect"
+	"time"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+// surplus removes the machines that the plans of a cluster do not need: the causes Surplus and Consolidated.
+type surplus struct {
+	*scope
+	flapping *flapping
+	machines *machines
+	reclaims *reclaims
+	brakes   *brakes
+	// ages has, for each pool, the times since when there is each surplus machine, the oldest first. They are not assigned to machines: the
+	// surplus does not become younger if other machines of the pool become the surplus ones.
+	ages map[pool][]time.Time
+	// wastefulSince is since when moving pods would save enough; zero: it would not.
+	wastefulSince time.Time
+}
+
+var consolidation = removalOf(capacity.RemovalConsolidated)
+
+// setWasteful records whether a plan could save enough by moving pods, and whether it was allowed to.
+func (s *surplus) setWasteful(now time.Time, wasteful, moves bool) {
+	switch {
+	case !wasteful && !s.wastefulSince.IsZero() && !moves:
+		s.flapping.used(now, 1) // the demand is back before the delay is over
+		fallthrough
+	case !wasteful:
+		s.wastefulSince = time.Time{}
+	case s.wastefulSince.IsZero():
+		s.wastefulSince = now
+		s.after(now, s.flapping.delay())
+	}
+}
+
+// consolidates returns Consolidate and MaxMoves for the planner.
+func (s *surplus) consolidates(now time.Time) (allowed bool, moves int32) {
+	allowed = !s.wastefulSince.IsZero() && !s.brakes.delayed(now, consolidation, s.wastefulSince)
+	if moves = s.brakes.budget(now, consolidation); moves == unlimited {
+		return allowed, 0
+	}
+	return allowed && moves > 0, moves
+}
+
+// resized returns the ages of n machines: new ones start now, and the youngest are removed first.
+func resized(ages []time.Time, n int, now time.Time) []time.Time {
+	for len(ages) < n {
+		ages = append(ages, now)
+	}
+	return ages[:n]
+}
+
+// track updates the ages while nothing may be reclaimed.
+func (s *surplus) track(now time.Time, sets []plan.ReclaimSet) {
+	ages := map[pool][]time.Time{}
+	for _, set := range sets {
+		at := pool{set.Offering, set.Domain}
+		ages[at] = resized(s.ages[at], int(set.Count), now)
+	}
+	s.ages = ages
+}
+
+// selected records that the cluster has selected a machine of a pool. It counts as the oldest.
+func (s *surplus) selected(at pool) {
+	if len(s.ages[at]) > 0 {
+		s.ages[at] = s.ages[at][1:]
+	}
+}
+
+// reclaim updates the instructions for a new plan.
+func (s *surplus) reclaim(now time.Time, sets []plan.ReclaimSet) {
+	for _, m := range s.machines.sorted() {
+		m.offered = false
+	}
+	wanted := map[pool]plan.ReclaimSet{}
+	for _, r := range s.reclaims.all {
+		if r.fromPlan() {
+			wanted[r.pool] = plan.ReclaimSet{}
+		}
+	}
+	for at := range s.ages {
+		wanted[at] = plan.ReclaimSet{}
+	}
+	for _, set := range sets {
+		wanted[pool{set.Offering, set.Domain}] = set
+		for _, id := range set.Candidates {
+			if m := s.machines.byID[id]; m != nil { // it may be removed already
+				m.offered = true
+			}
+		}
+	}
+	ages := map[pool][]time.Time{}
+	for _, at := range sortedPools(wanted) {
+		if left := s.adjust(now, at, wanted[at]); len(left) > 0 {
+			ages[at] = left
+		}
+	}
+	s.ages = ages
+}
+
+// adjust reduces the instruction of a pool to the surplus of the plan, and increases it as far as the brakes allow. It returns the new ages.
+func (s *surplus) adjust(now time.Time, at pool, set plan.ReclaimSet) []time.Time {
+	r := s.reclaims.find(func(r *instruction) bool { return r.fromPlan() && r.pool == at })
+	if r == nil {
+		r = &instruction{Removal: surplusRemoval, pool: at}
+	}
+	if set.Count > 0 && (r.Cause != causeOf(set) || !reflect.DeepEqual(r.targets, set.Targets)) {
+		r.Cause, r.targets = causeOf(set), set.Targets
+		s.publish()
+	}
+	_, free := s.reclaims.candidates(now, r)
+	spare := min(int(set.Count), len(free))
+	s.flapping.used(now, len(s.ages[at])-spare)
+	ages := resized(s.ages[at], spare, now)
+	if int(r.Want) > spare {
+		r.Want = int32(spare)
+		s.changed()
+	}
+	ripe := r.Want
+	for int(ripe) < spare && !s.brakes.delayed(now, r.Removal, ages[ripe]) {
+		ripe++
+	}
+	// After a start the brakes are asked once more, so that they set the deadline for the rest.
+	for ripe > r.Want {
+		more := min(ripe-r.Want, s.brakes.allow(now, r.Removal))
+		if more == 0 {
+			break
+		}
+		r.Want, r.Reason = r.Want+more, set.Reason
+		if s.brakes.started(now, r.Removal, more); r.ID == "" {
+			s.reclaims.add(r, fmt.Sprintf("%d of %s in %s", r.Want, at.offering, at.domain))
+		}
+	}
+	return ages
+}
+
+func causeOf(set plan.ReclaimSet) capacity.RemovalCause {
+	if set.Cause == capacity.RemovalConsolidated {
+		return set.Cause
+	}
+	return capacity.RemovalSurplus
+}

@@ -1,0 +1,76 @@
+package engine
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+// verdicts are the answers of the last plan to a cluster's needs.
+type verdicts struct {
+	*scope
+	demand   *demand
+	setbacks *setbacks
+	backoffs backoffs
+	all      []plan.Verdict
+	// shortSince is when the cluster became short of machines. preempted describes what it has given up for other clusters.
+	shortSince time.Time
+	preempted  string
+}
+
+func isShort(v plan.Verdict) bool { return v.Short > 0 }
+
+// set stores the verdicts. If a need is short, it adds reasons that the planner does not know, such as failed launches.
+func (s *verdicts) set(now time.Time, all []plan.Verdict) {
+	if reason := s.demand.blocked(now); reason != "" {
+		for _, need := range s.demand.needs() {
+			all = append(all, plan.Verdict{NeedID: need.ID, State: plan.VerdictShort, Short: need.Count, Reason: reason})
+		}
+	}
+	for i := range all {
+		v := &all[i]
+		if v.Short > 0 {
+			reasons := []string{v.Reason, s.setbacks.nextTry(now, v.NeedID), s.preempted, s.backoffs.describe(now, v.Nearest)}
+			v.Reason = strings.Join(slices.DeleteFunc(reasons, func(r string) bool { return r == "" }), "; ")
+		}
+		if s.policy.DryRun {
+			v.Reason = strings.TrimSuffix("dry run: "+v.Reason, ": ")
+		}
+	}
+	if !slices.ContainsFunc(all, isShort) {
+		delete(s.agenda.short, s.id)
+		s.shortSince, s.preempted = time.Time{}, ""
+	} else if s.agenda.short[s.id] = s.scope; s.shortSince.IsZero() {
+		s.shortSince = now
+	}
+	if !slices.Equal(s.all, all) {
+		s.all = all
+		s.publish()
+	}
+}
+
+// lost records that a machine is removed.
+func (s *verdicts) lost(m *machine, cause capacity.RemovalCause) {
+	if cause == capacity.RemovalPreempted {
+		s.preempted = fmt.Sprintf("machines of %s went to pods of a higher priority in another cluster", m.Offering)
+	}
+}
+
+// shortPriority returns the highest priority of the needs that are short.
+func (s *verdicts) shortPriority() int32 {
+	highest := priorityEnding
+	if s.shortSince.IsZero() {
+		return highest
+	}
+	priorities := s.demand.priorities()
+	for _, v := range s.all {
+		if p, known := priorities[v.NeedID]; known && v.Short > 0 {
+			highest = max(highest, p)
+		}
+	}
+	return highest
+}

@@ -1,0 +1,188 @@
+package engine
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/drover-sh/drover/autoscaler/provider"
+)
+
+// Work is what has to be done for one cluster, in this order: store, acknowledge, then the rest. A cluster gets its next
+// Work after Done, so that a slow or failing one does not delay others.
+type Work struct {
+	Cluster string
+	// Record and RollUp have to be stored, in this order; nil: unchanged.
+	Record *Record
+	RollUp *RollUp
+	// Feed: the cluster's feed may have changed.
+	Feed bool
+	// Calls have to be made to the provider, and repeated until it accepts them. Report each result with Accepted.
+	Calls []Call
+}
+
+// Call is a provider call: Launch for all machines that wait for one in a pool, or Terminate for one machine.
+type Call struct {
+	Launch   bool
+	Requests []provider.Request
+}
+
+// pending is the content of a cluster's next Work.
+type pending struct {
+	rollUp, record, feed bool
+	// calls are the machines with a provider call in the next Work, and storing those of the Work in progress.
+	calls, storing map[string]bool
+	// working: a Work is in progress.
+	working bool
+	// notBefore delays the next Work after a failure.
+	notBefore time.Time
+}
+
+const (
+	// maxWork bounds the result of Ready, as the engine is locked meanwhile.
+	maxWork = 256
+	// storeRetry is the pause after a failed write to the state store.
+	storeRetry = time.Second
+)
+
+// outbox hands out the Work of clusters, and takes its results.
+type outbox struct {
+	// mayWork is shared.touched.
+	mayWork map[string]bool
+	of      map[string]*cluster
+}
+
+// Ready returns the work that is due, and when to call it again for delayed work; zero: none is delayed.
+func (o outbox) Ready(now time.Time) (out []Work, next time.Time) {
+	for _, id := range slices.Sorted(maps.Keys(o.mayWork)) {
+		c := o.of[id]
+		p := &c.pending
+		switch {
+		case p.working || c.halted != nil || !p.rollUp && !p.record && !p.feed && len(p.calls) == 0:
+			delete(o.mayWork, id) // Done and Restore add it again
+			continue
+		case len(out) == maxWork:
+			return out, now
+		case now.Before(p.notBefore):
+			next = earliest(next, p.notBefore)
+			continue
+		}
+		called := p.calls
+		p.calls = map[string]bool{}
+		w := Work{Cluster: id, Feed: p.feed, Calls: o.callsFor(c, called)}
+		if p.record {
+			w.Record = c.record()
+		}
+		if p.rollUp {
+			w.RollUp = c.demand.last
+		}
+		p.rollUp, p.record, p.feed, p.working, p.storing = false, false, false, true, called
+		out = append(out, w)
+	}
+	return out, next
+}
+
+// callsFor returns the calls that some machines of a cluster need.
+func (o outbox) callsFor(c *cluster, machines map[string]bool) (calls []Call) {
+	launched := map[pool]bool{}
+	for _, id := range slices.Sorted(maps.Keys(machines)) {
+		call := o.Terminate(c.id, id)
+		if m := c.machines.byID[id]; m != nil && m.inFlight() && !launched[m.pool()] {
+			call, launched[m.pool()] = o.Launch(c.id, m.Offering, m.Domain), true
+		}
+		if len(call.Requests) > 0 {
+			calls = append(calls, call)
+		}
+	}
+	return calls
+}
+
+// Done completes a Work except for its calls. With err, it could not be stored and nothing else of it was done; all of it is
+// repeated after a pause.
+func (o outbox) Done(now time.Time, w Work, err error) {
+	c := o.of[w.Cluster]
+	p := &c.pending
+	if err == nil {
+		p.notBefore = time.Time{}
+	} else {
+		if p.notBefore.IsZero() {
+			c.note("", "nothing is acknowledged or done for the cluster until its state can be stored: "+err.Error())
+		}
+		maps.Copy(p.calls, p.storing)
+		p.record, p.rollUp, p.feed, p.notBefore = p.record || w.Record != nil, p.rollUp || w.RollUp != nil, p.feed || w.Feed, now.Add(storeRetry)
+	}
+	p.working, p.storing, o.mayWork[c.id] = false, nil, true
+}
+
+// Launch returns the call that launches a cluster's machines in a pool. It leaves out machines that are not stored yet: a
+// later Work has a call for them.
+func (o outbox) Launch(cluster, offering, domain string) Call {
+	call, c := Call{Launch: true}, o.of[cluster]
+	if c == nil || c.halted != nil {
+		return call
+	}
+	// A machine without a group is a group by itself.
+	wanted, unstored := map[string]bool{}, map[string]bool{}
+	machines := c.machines.in(pool{offering, domain})
+	for _, m := range machines {
+		group := cmp.Or(m.Group, m.ID)
+		wanted[group] = wanted[group] || m.inFlight() && m.acceptedAt.IsZero()
+		unstored[group] = unstored[group] || c.pending.calls[m.ID] || c.pending.storing[m.ID]
+	}
+	for _, m := range machines {
+		if group := cmp.Or(m.Group, m.ID); m.inFlight() && wanted[group] && !unstored[group] {
+			call.Requests = append(call.Requests, m.Request)
+		}
+	}
+	return call
+}
+
+// Terminate returns the call that terminates a machine. It has no request if the machine must not be terminated, or if its
+// state is not stored yet.
+func (o outbox) Terminate(cluster, id string) (call Call) {
+	if c, m := o.find(provider.Ref{ID: id, Cluster: cluster}); m != nil && c.halted == nil && m.ending() && !c.pending.calls[id] && !c.pending.storing[id] {
+		call.Requests = []provider.Request{m.Request}
+	}
+	return call
+}
+
+// find returns a machine and its cluster; nil if there is no such machine.
+func (o outbox) find(ref provider.Ref) (*cluster, *machine) {
+	if c := o.of[ref.Cluster]; c != nil {
+		return c, c.machines.byID[ref.ID]
+	}
+	return nil, nil
+}
+
+// Accepted records that the provider has accepted a call, or has refused it with err.
+func (o outbox) Accepted(now time.Time, call Call, err error) {
+	noted := err == nil
+	for _, r := range call.Requests {
+		c, m := o.find(r.Ref)
+		if m == nil || call.Launch != m.inFlight() {
+			continue // the state of the machine has changed
+		}
+		if !noted {
+			noted = true
+			c.machines.remark(m, "the provider did not accept the call: "+err.Error())
+		}
+		message := ""
+		switch {
+		case errors.Is(err, provider.ErrUnknownCluster) && call.Launch:
+			// The machine does not exist, and a retry would not help.
+			c.demand.block(now, err.Error())
+			c.machines.removeDeleted(now, m, "not launched: "+err.Error())
+			continue
+		case err != nil:
+			message = "the provider does not answer: " + err.Error()
+		case m.acceptedAt.IsZero():
+			m.acceptedAt = now
+		}
+		if call.Launch && m.Message != message {
+			m.Message = message
+			c.publish()
+		}
+	}
+}

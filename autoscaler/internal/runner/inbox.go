@@ -1,0 +1,174 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"go.opentelemetry.io/otel/trace"
+
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine"
+)
+
+// Inbox takes the calls of clusters, and answers each once its effect is stored. The engine's lock guards its maps.
+type Inbox struct {
+	*env
+	Hub   *Hub
+	cache *rollUpCache
+	// waiters by cluster.
+	waiters map[string][]*waiter
+	// unknown are clusters that have a subscriber, but have never sent a roll-up.
+	unknown map[string]bool
+}
+
+// waiter is a call that is not answered yet.
+type waiter struct {
+	entry *cachedRollUp
+	done  chan error
+}
+
+// ErrStopping is the error of calls that end because of a shutdown.
+var ErrStopping = errors.New("the autoscaler is shutting down")
+
+// InvalidError is the error of a message that the autoscaler will never accept.
+type InvalidError struct{ error }
+
+func newInbox(e *env) *Inbox {
+	return &Inbox{e, NewHub(), newRollUpCache(), map[string][]*waiter{}, map[string]bool{}}
+}
+
+// RollUp gives a roll-up to the engine, and returns once it is stored.
+func (in *Inbox) RollUp(ctx context.Context, message *fleetpb.ClusterCapacityNeeds) error {
+	count := func(result string) { in.Metrics.RollUps.WithLabelValues(result).Inc() }
+	digest, err := digestOf(message)
+	if err == nil && in.cache.repeats(in.clock.Now(), message, digest) {
+		count("unchanged")
+		return nil
+	}
+	rollUp, invalid := engine.RollUpFromProto(message)
+	if err = errors.Join(invalid, err); err != nil {
+		count("invalid")
+		return InvalidError{err}
+	}
+	rollUp.Trace = trace.SpanContextFromContext(ctx)
+	err = in.await(ctx, rollUp.Cluster, "roll-up", func(now time.Time, w *waiter) {
+		if in.cache.drain(in.engine.Seen); in.engine.RollUp(now, rollUp) {
+			w.entry = in.cache.enter(rollUp, digest)
+			return
+		}
+		count("late")
+		in.Log.V(1).Info("Ignoring a late roll-up", "cluster", rollUp.Cluster, "session", rollUp.Session, "sequence", rollUp.Sequence)
+	})
+	count(outcome(err, "stored", "unavailable"))
+	return err
+}
+
+// Report gives observations to the engine, and returns once their effect is stored.
+func (in *Inbox) Report(ctx context.Context, cluster string, observations []engine.Observation) error {
+	err := in.await(ctx, cluster, "report", func(now time.Time, _ *waiter) { in.engine.Report(now, cluster, observations) })
+	in.Metrics.Reports.WithLabelValues(outcome(err, "stored", "unavailable")).Inc()
+	return err
+}
+
+// admit calls f with the locked engine, unless calls of the cluster have to be rejected.
+func (in *Inbox) admit(cluster string, f func(now time.Time)) (err error) {
+	in.With(func(now time.Time, e engine.Control) {
+		if !in.Replicas.Loaded(cluster) {
+			err = engine.ErrNotOwned
+		} else if err = e.Refuses(cluster); err == nil {
+			f(now)
+		}
+	})
+	return err
+}
+
+// await gives an input of a cluster to the engine with apply, and returns once its effect is stored. what describes the input in errors.
+func (in *Inbox) await(ctx context.Context, cluster, what string, apply func(time.Time, *waiter)) error {
+	w := &waiter{done: make(chan error, 1)}
+	if err := in.admit(cluster, func(now time.Time) {
+		apply(now, w)
+		in.waiters[cluster] = append(in.waiters[cluster], w)
+	}); err != nil {
+		return err
+	}
+	select {
+	case err := <-w.done:
+		return err
+	case <-in.Hub.open.Done():
+		return ErrStopping
+	case <-ctx.Done():
+		return fmt.Errorf("waiting for the %s to be stored: %w", what, ctx.Err())
+	}
+}
+
+// Subscribe adds a subscriber and schedules the cluster's feed. It adds no state for a cluster that has never sent a roll-up.
+func (in *Inbox) Subscribe(cluster string) (sub *Subscriber, err error) {
+	err = in.admit(cluster, func(time.Time) {
+		if sub = in.Hub.Subscribe(cluster); in.engine.Knows(cluster) {
+			in.engine.Publish(cluster)
+		} else {
+			in.unknown[cluster] = true
+		}
+	})
+	return sub, err
+}
+
+// job is a cluster's Work, the calls that wait for it, and the feed to publish; nil if the cluster has no subscriber.
+type job struct {
+	engine.Work
+	waiters []*waiter
+	feed    *fleetpb.FeedState
+}
+
+// jobs returns a job for each work. It also answers waiting calls of clusters whose state is stored already, and publishes
+// the offerings to unknown clusters. The caller holds the lock.
+func (in *Inbox) jobs(now time.Time, work []engine.Work) (jobs []job) {
+	for _, w := range work {
+		j := job{Work: w, waiters: in.waiters[w.Cluster]}
+		if w.Feed && in.Hub.subscribed(w.Cluster) {
+			j.feed = in.engine.Feed(now, w.Cluster)
+		} else if w.Record == nil && w.RollUp == nil && len(w.Calls) == 0 {
+			in.engine.Done(now, w, nil)
+			continue
+		}
+		delete(in.waiters, w.Cluster)
+		jobs = append(jobs, j)
+	}
+	for id := range in.unknown {
+		if in.engine.Knows(id) || !in.Hub.subscribed(id) {
+			delete(in.unknown, id)
+		} else {
+			in.Hub.Publish(in.engine.Feed(now, id))
+		}
+	}
+	in.answerIf(in.engine.Stored, nil)
+	return jobs
+}
+
+// dropUnowned ends the calls of clusters that the replica has lost. The caller holds the lock.
+func (in *Inbox) dropUnowned() {
+	gone := func(id string) bool { return !in.Replicas.Loaded(id) }
+	in.answerIf(gone, engine.ErrNotOwned)
+	in.cache.forget(gone)
+	in.Hub.end(gone, engine.ErrNotOwned)
+}
+
+func (in *Inbox) answerIf(due func(cluster string) bool, err error) {
+	for id, waiters := range in.waiters {
+		if due(id) {
+			in.answer(waiters, err)
+			delete(in.waiters, id)
+		}
+	}
+}
+
+func (in *Inbox) answer(waiters []*waiter, err error) {
+	for _, w := range waiters {
+		if err == nil && w.entry != nil {
+			w.entry.stored.Store(true)
+		}
+		w.done <- err
+	}
+}

@@ -1,0 +1,97 @@
+package runner
+
+import (
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+// Metrics of the autoscaler; all names begin with drover_autoscaler_.
+type Metrics struct {
+	RollUps, Reports, events, lists, calls *prometheus.CounterVec
+	storeErrors                            prometheus.Counter
+	passes, Launches                       prometheus.Histogram
+}
+
+func newMetrics(registry prometheus.Registerer, env *env, hub *Hub) *Metrics {
+	counter := func(name, help string, labels ...string) *prometheus.CounterVec {
+		return prometheus.NewCounterVec(prometheus.CounterOpts{Namespace: "drover", Subsystem: "autoscaler", Name: name, Help: help}, labels)
+	}
+	m := &Metrics{
+		RollUps: counter("rollups_total", "Roll-ups by result: stored, unchanged, late, invalid, unavailable.", "result"),
+		Reports: counter("machine_reports_total", "Machine reports by result: stored, invalid, unavailable.", "result"),
+		events:  counter("provider_events_total", "Provider events by type.", "type"),
+		lists:   counter("provider_surveys_total", "Listings of the provider's machines by result: ok, error.", "result"),
+		calls:   counter("provider_calls_total", "Provider calls by verb and result: accepted, refused.", "verb", "result"),
+		storeErrors: prometheus.NewCounter(prometheus.CounterOpts{Namespace: "drover", Subsystem: "autoscaler",
+			Name: "store_errors_total", Help: "Failed writes to the state store."}),
+		passes: prometheus.NewHistogram(prometheus.HistogramOpts{Namespace: "drover", Subsystem: "autoscaler",
+			Name: "pass_duration_seconds", Help: "Time of one planning pass over all clusters.",
+			Buckets: prometheus.ExponentialBuckets(0.0001, 4, 9)}),
+		Launches: prometheus.NewHistogram(prometheus.HistogramOpts{Namespace: "drover", Subsystem: "autoscaler",
+			Name: "launch_duration_seconds", Help: "Time from the request of a machine until its Node was Ready.",
+			Buckets: prometheus.ExponentialBuckets(1, 2, 12)}),
+	}
+	registry.MustRegister(m.RollUps, m.Reports, m.events, m.lists, m.calls, m.storeErrors, m.passes, m.Launches, gauges{env, hub})
+	return m
+}
+
+// gauges is a collector that reads the engine when it is scraped. It keeps nothing, so a cluster that has moved to another replica has no series.
+type gauges struct {
+	env *env
+	hub *Hub
+}
+
+// Describe implements prometheus.Collector. It describes nothing, as the series depend on the clusters.
+func (gauges) Describe(chan<- *prometheus.Desc) {}
+
+// Collect implements prometheus.Collector.
+func (g gauges) Collect(ch chan<- prometheus.Metric) {
+	gauge := func(name, help string, labels ...string) *prometheus.GaugeVec {
+		return prometheus.NewGaugeVec(prometheus.GaugeOpts{Namespace: "drover", Subsystem: "autoscaler", Name: name, Help: help}, labels)
+	}
+	machines := gauge("machines", "Machines by cluster and state.", "cluster", "state")
+	pods := gauge("pods", "Demand in pods by cluster and verdict: Met, InFlight, Short.", "cluster", "verdict")
+	held := gauge("cluster_held", "1 while only interrupted machines are reclaimed from the cluster.", "cluster")
+	silent := gauge("cluster_silent", "1 while the cluster's roll-ups have stopped.", "cluster")
+	halted := gauge("cluster_state_corrupt", "1 while the cluster's stored state cannot be read: nothing is launched, ended or acknowledged.", "cluster")
+	reclaims := gauge("reclaims_wanted", "Machines that the cluster is asked to drain, chosen or not.", "cluster")
+	available := gauge("offering_available", "Machines of an offering that can still be launched, by domain.", "offering", "domain")
+	feeds := gauge("feed_subscribers", "Open feed subscriptions.")
+	one := map[bool]float64{true: 1}
+	g.env.Read(func(_ time.Time, e engine.Control) {
+		for _, id := range e.Clusters() {
+			s := e.Status(id)
+			for _, state := range engine.States {
+				machines.WithLabelValues(id, string(state)).Set(float64(s.Machines[state]))
+			}
+			for _, verdict := range []plan.VerdictState{plan.VerdictMet, plan.VerdictInFlight, plan.VerdictShort} {
+				pods.WithLabelValues(id, string(verdict)).Set(float64(s.Pods[verdict]))
+			}
+			held.WithLabelValues(id).Set(one[s.Held])
+			silent.WithLabelValues(id).Set(one[s.Silent])
+			halted.WithLabelValues(id).Set(one[s.Halted])
+			reclaims.WithLabelValues(id).Set(float64(s.Reclaims))
+		}
+		for _, o := range e.Stock() {
+			for _, d := range o.Domains {
+				available.WithLabelValues(o.Name, d.Name).Set(float64(d.Available))
+			}
+		}
+	})
+	feeds.WithLabelValues().Set(float64(g.hub.Subscribers()))
+	for _, v := range []*prometheus.GaugeVec{machines, pods, held, silent, halted, reclaims, available, feeds} {
+		v.Collect(ch)
+	}
+}
+
+// outcome returns the value of the label "result" for an error.
+func outcome(err error, success, failure string) string {
+	if err != nil {
+		return failure
+	}
+	return success
+}

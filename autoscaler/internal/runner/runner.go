@@ -1,0 +1,294 @@
+// Package runner carries out what an engine decides: it plans, stores, acknowledges, publishes and calls the provider. It decides nothing
+// about machines, and knows no transport.
+//
+// Start reading at Runner.Turn, then inbox.go and calls.go.
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/go-logr/logr"
+	"github.com/prometheus/client_golang/prometheus"
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/trace"
+	"go.opentelemetry.io/otel/trace/noop"
+	"golang.org/x/sync/errgroup"
+	"k8s.io/utils/clock"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/autoscaler/internal/replica"
+	"github.com/drover-sh/drover/autoscaler/internal/store"
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/tracing"
+)
+
+// callTimeout bounds a call of the provider, and a write to the state store.
+const callTimeout = 10 * time.Second
+
+// Runner carries out the Work of an engine, separately for each cluster. Set its fields before it runs.
+type Runner struct {
+	*Inbox
+	*Calls
+	*env
+	Store  store.Store
+	Tracer trace.Tracer
+	// Note receives the notes of the engine; by default they are logged.
+	Note func(engine.Note)
+	// Start runs the work for one cluster; by default in a goroutine, which running counts.
+	Start   func(func())
+	running sync.WaitGroup
+
+	writes    chan struct{}
+	restoring sync.Mutex
+}
+
+// env is what the parts of a runner share.
+type env struct {
+	Log      logr.Logger
+	Metrics  *Metrics
+	Replicas *replica.Table
+	provider provider.Interface
+	clock    clock.Clock
+	// kick wakes the loop.
+	kick chan struct{}
+
+	mu     sync.Mutex
+	engine engine.Control
+}
+
+// Read calls f with the locked engine.
+func (e *env) Read(f func(now time.Time, e engine.Control)) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	f(e.clock.Now(), e.engine)
+}
+
+// With is Read for inputs: it wakes the loop.
+func (e *env) With(f func(now time.Time, e engine.Control)) {
+	e.Read(f)
+	signal(e.kick)
+}
+
+// signal puts an element into a channel of capacity 1, unless it has one.
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// New returns a runner that registers its metrics in registry. Without replicas, it owns all clusters.
+func New(e *engine.Engine, s store.Store, p provider.Interface, replicas replica.Replicas, c clock.Clock, log logr.Logger, registry prometheus.Registerer) *Runner {
+	env := &env{Log: log, Replicas: replica.NewTable(replicas, log), provider: p, clock: c, kick: make(chan struct{}, 1), engine: engine.Control{Engine: e}}
+	r := &Runner{env: env, Inbox: newInbox(env), Store: s, Tracer: noop.Tracer{}, writes: make(chan struct{}, store.Concurrency)}
+	r.Metrics, r.Calls, r.Start = newMetrics(registry, env, r.Hub), newCalls(env, s.Queue(c), r.Restore), r.running.Go
+	r.Note = func(n engine.Note) {
+		if n.From == n.To {
+			log.Info("Decision", "cluster", n.Cluster, "subject", n.Subject, "reason", n.Why)
+		} else {
+			log.Info("Machine changed state", "cluster", n.Cluster, "machine", n.Subject, "from", n.From, "to", n.To, "reason", n.Why)
+		}
+	}
+	return r
+}
+
+// Run works until ctx ends.
+func (r *Runner) Run(ctx context.Context) error {
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error { return r.provider.Run(ctx, r.Event) })
+	group.Go(func() error { return r.turns(ctx) })
+	group.Go(func() error { return r.Dispatcher.Run(ctx) })
+	group.Go(func() error { return r.listPeriodically(ctx) })
+	group.Go(func() error { return r.Replicas.Follow(ctx, r.clock, r.Restore) })
+	if r.Replicas.Member() != "" {
+		group.Go(func() error { return r.Replicas.ExchangeShares(ctx, r.clock, r.Store, r.With) })
+	}
+	err := group.Wait()
+	r.running.Wait()
+	r.Hub.Close()
+	if errors.Is(err, context.Canceled) {
+		return nil
+	}
+	return err
+}
+
+func (r *Runner) turns(ctx context.Context) error {
+	for {
+		var timer <-chan time.Time
+		if next := r.Turn(ctx); !next.IsZero() {
+			timer = r.clock.After(max(next.Sub(r.clock.Now()), time.Millisecond))
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-r.kick:
+		case <-timer:
+		}
+	}
+}
+
+// Event processes a provider's event.
+func (r *Runner) Event(event provider.Event) {
+	r.Metrics.events.WithLabelValues(string(event.Type)).Inc()
+	r.With(func(now time.Time, e engine.Control) { e.Event(now, event) })
+}
+
+// SetPolicy changes the policy.
+func (r *Runner) SetPolicy(p engine.Policy) {
+	r.With(func(now time.Time, e engine.Control) { e.SetPolicy(now, p) })
+}
+
+// Restore loads the clusters that the replica has got or whose state could not be read before, and removes those that it has lost.
+func (r *Runner) Restore(ctx context.Context) error {
+	r.restoring.Lock()
+	defer r.restoring.Unlock()
+	owned, _ := r.Replicas.Owned()
+	var change replica.Change
+	r.Read(func(now time.Time, e engine.Control) {
+		change = r.Replicas.Release(now, owned, e)
+		r.dropUnowned()
+	})
+	if change.Empty() {
+		return nil
+	}
+	saved, err := r.Store.Load(ctx, change.Has)
+	if err != nil {
+		return err
+	}
+	for cluster, err := range saved.Corrupt {
+		r.Log.Error(err, "Nothing is launched, ended or acknowledged for the cluster until its state can be read", "cluster", cluster)
+	}
+	r.With(func(now time.Time, e engine.Control) {
+		e.Restore(now, saved)
+		r.Replicas.Add(change)
+		r.Dispatcher.Wake()
+	})
+	return nil
+}
+
+// Turn starts all work that is due, and returns when to call it again; zero: after the next input.
+func (r *Runner) Turn(ctx context.Context) (next time.Time) {
+	offerings, err := r.provider.Offerings(ctx)
+	if err != nil {
+		r.Log.Error(err, "Reading the provider's offerings; the last ones remain valid")
+	}
+	var due bool
+	r.Read(func(now time.Time, e engine.Control) {
+		if err == nil {
+			e.SetOfferings(now, offerings)
+		}
+		r.cache.drain(e.Seen)
+		due = !e.PassDue().IsZero() && !e.PassDue().After(now)
+	})
+	if due {
+		for _, b := range engine.Batches(r.begin) {
+			r.Start(func() { r.plan(b) })
+		}
+	}
+	var notes []engine.Note
+	var jobs []job
+	r.Read(func(now time.Time, e engine.Control) {
+		var work []engine.Work
+		work, next = e.Ready(now)
+		if due := e.PassDue(); next.IsZero() || !due.IsZero() && due.Before(next) {
+			next = due
+		}
+		notes, jobs = e.Notes(), r.jobs(now, work)
+	})
+	for _, n := range notes {
+		if now := r.clock.Now(); n.Took > 0 {
+			if n.To == engine.Active {
+				r.Metrics.Launches.Observe(n.Took.Seconds())
+			}
+			tracing.Record(r.Tracer, n.Trace, "Launch machine", now.Add(-n.Took), now, trace.WithAttributes(
+				attribute.String("drover.machine", n.Subject), attribute.String("drover.state", string(n.To)), attribute.String("drover.reason", n.Why)))
+		}
+		r.Note(n)
+	}
+	for _, j := range jobs {
+		r.Start(func() { r.do(ctx, j) })
+	}
+	return next
+}
+
+func (r *Runner) begin() (b engine.Batch, more bool) {
+	r.Read(func(now time.Time, e engine.Control) { b, more = e.Begin(now) })
+	return b, more
+}
+
+// plan makes the plans of a batch. If the planner panics, each cluster is planned separately, and those for which it panics
+// again are paused.
+func (r *Runner) plan(b engine.Batch) {
+	started := time.Now()
+	plans, err := r.tryPlan(b)
+	r.Metrics.passes.Observe(time.Since(started).Seconds())
+	switch {
+	case err != nil && len(b.Clusters) > 1:
+		for one := range slices.Chunk(b.Clusters, 1) {
+			r.plan(engine.Batch{Offerings: b.Offerings, Clusters: one})
+		}
+	case err != nil:
+		r.Log.Error(err, "Planning failed; nothing is launched for the cluster", "cluster", b.Clusters[0].ID)
+		r.With(func(now time.Time, e engine.Control) { e.FailPlan(now, b.Clusters[0].ID) })
+	default:
+		for clusters := range slices.Chunk(b.Clusters, engine.MaxDue) {
+			r.With(func(now time.Time, e engine.Control) {
+				for i, c := range clusters {
+					if n := len(plans[i].Launches); n > 0 {
+						tracing.Record(r.Tracer, e.Span(c.ID), "Plan", started, time.Now(), trace.WithAttributes(attribute.Int("drover.launches", n)))
+					}
+				}
+				e.Finish(now, engine.Batch{Offerings: b.Offerings, Clusters: clusters}, plans)
+			})
+			plans = plans[len(clusters):]
+		}
+	}
+}
+
+func (r *Runner) tryPlan(b engine.Batch) (plans []plan.Plan, err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("planning: %v\n%s", p, debug.Stack())
+		}
+	}()
+	return r.engine.Planner()(b.Offerings, b.Clusters), nil
+}
+
+// do stores a cluster's state, and then carries out the rest of the job.
+func (r *Runner) do(ctx context.Context, j job) {
+	err := r.Replicas.Work(ctx, j.Cluster, func(ctx context.Context) error { return r.save(ctx, j.Work) })
+	r.answer(j.waiters, err)
+	if err != nil {
+		r.Metrics.storeErrors.Inc()
+	} else if j.feed != nil {
+		r.Hub.Publish(j.feed)
+	}
+	r.With(func(now time.Time, e engine.Control) { e.Done(now, j.Work, err) })
+	if err == nil {
+		r.enqueue(context.WithoutCancel(ctx), j.Calls) // also at a shutdown, for the next process
+	}
+}
+
+func (r *Runner) save(ctx context.Context, w engine.Work) (err error) {
+	if w.Record == nil && w.RollUp == nil {
+		return nil
+	}
+	r.writes <- struct{}{}
+	defer func() { <-r.writes }()
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	if w.Record != nil {
+		err = r.Store.SaveRecord(ctx, w.Record)
+	}
+	if w.RollUp != nil && err == nil {
+		err = r.Store.SaveRollUp(ctx, w.RollUp)
+	}
+	return err
+}

@@ -1,0 +1,107 @@
+package server
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc/encoding"
+	"google.golang.org/grpc/mem"
+	corev1 "k8s.io/api/core/v1"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/wire"
+	"github.com/drover-sh/drover/internal/harness/builders"
+)
+
+// An empty row has two bytes in a message, but needs two hundred in memory.
+func TestMessagesWithTooManyElementsAreRejected(t *testing.T) {
+	codec := boundedCodec{encoding.GetCodecV2("proto")}
+	row := &fleetpb.CapacityNeed{Requirements: []*fleetpb.NodeSelectorRequirement{{}}}
+	encoded, err := codec.Marshal(&fleetpb.ClusterCapacityNeeds{Needs: []*fleetpb.CapacityNeed{row}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, rows := range [][]byte{{3<<3 | 2, 0}, encoded.Materialize()} {
+		var got fleetpb.ClusterCapacityNeeds
+		data := mem.BufferSlice{mem.SliceBuffer(bytes.Repeat(rows, MaxMessage/len(rows)))}
+		if err := codec.Unmarshal(data, &got); err == nil || !strings.Contains(err.Error(), "ClusterCapacityNeeds") {
+			t.Errorf("got %v, want an error that names the message", err)
+		}
+		if len(got.GetNeeds()) > 0 {
+			t.Errorf("%d rows were decoded", len(got.GetNeeds()))
+		}
+	}
+}
+
+func TestTheLargestReportIsDecoded(t *testing.T) {
+	codec := boundedCodec{encoding.GetCodecV2("proto")}
+	report := &fleetpb.MachineReport{}
+	for i := range engine.MaxObservations {
+		report.Machines = append(report.Machines, &fleetpb.MachineObservation{Id: fmt.Sprint(i),
+			Allocatable: map[string]string{"cpu": "1", "memory": "1Gi", "pods": "1", "nvidia.com/gpu": "8"}})
+	}
+	data, err := codec.Marshal(report)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var received fleetpb.MachineReport
+	if err := codec.Unmarshal(data, &received); err != nil || len(received.Machines) != engine.MaxObservations {
+		t.Errorf("decoded %d observations: %v", len(received.Machines), err)
+	}
+}
+
+// The autoscaler accepts every roll-up that is within the namespaces' shares.
+func TestTheLargestRollUpsAreAccepted(t *testing.T) {
+	requirements := func(n int, key, operator string, values ...string) (out []fleetv1alpha1.NodeSelectorRequirement) {
+		for i := range n {
+			out = append(out, fleetv1alpha1.NodeSelectorRequirement{Key: fmt.Sprintf("%s%02d", key, i),
+				Operator: corev1.NodeSelectorOperator(operator), Values: values})
+		}
+		return out
+	}
+	var values []string
+	for i := range 90 {
+		values = append(values, fmt.Sprintf("%02d", i))
+	}
+	for name, spec := range map[string]fleetv1alpha1.CapacityRequestSpec{
+		"short values": {Requirements: requirements(13, "", "In", values...)},
+		"short keys":   {Requirements: requirements(63, "", "Exists"), Group: &fleetv1alpha1.Group{Name: "g", TopologyKey: "rack"}},
+		"long keys": {Requirements: requirements(63, strings.Repeat("k", 315), "Exists"),
+			Group: &fleetv1alpha1.Group{Name: "g", TopologyKey: strings.Repeat("t", 317)}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			rollup := capacity.NewRollup(capacity.DemandTotal)
+			left := 0
+			for i := 0; left == 0; i++ {
+				for _, ns := range []string{"a", "b"} {
+					for j := range 100 {
+						cr := builders.CapacityRequest(ns, fmt.Sprint(i, "-", j)).Spec(spec).Requests("cpu", fmt.Sprint(100*i+j+1)).Obj()
+						if err := rollup.UpsertRequest(cr); err != nil {
+							t.Fatal(err)
+						}
+					}
+				}
+				left = len(rollup.Snapshot().Omitted)
+			}
+			message := wire.SnapshotToProto(rollup.Snapshot())
+			message.ClusterId = "east"
+			codec := boundedCodec{encoding.GetCodecV2("proto")}
+			data, err := codec.Marshal(message)
+			if err != nil {
+				t.Fatal(err)
+			}
+			var received fleetpb.ClusterCapacityNeeds
+			if err := codec.Unmarshal(data, &received); err != nil || data.Len() > MaxMessage {
+				t.Fatalf("%d bytes: %v", data.Len(), err)
+			}
+			if _, err := engine.RollUpFromProto(&received); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}

@@ -1,0 +1,154 @@
+// Package server is the gRPC interface of the autoscaler, and the process around it. It validates calls, and gives them to the runner or
+// forwards them to the replica that owns the cluster. It keeps no state of clusters.
+//
+// Start reading at Serve, then Server.
+package server
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/timestamppb"
+	"k8s.io/utils/clock"
+
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/autoscaler/internal/runner"
+)
+
+// Server is the gRPC server of a Runner. The interceptors of package transport check for which clusters a caller may make calls.
+type Server struct {
+	fleetpb.UnimplementedInfrastructureAutoscalerServer
+	fleetpb.UnimplementedCapacityFeedServer
+
+	inbox            *runner.Inbox
+	others           *forwarder
+	clock            clock.Clock
+	debounce, period time.Duration
+	session          string
+	// started: sequences are the time since then, as a counter would reveal how many messages other clusters get.
+	started time.Time
+}
+
+// New returns a server that delays changes of a feed by debounce, and repeats feeds every period. It connects to other replicas with creds.
+func New(r *runner.Runner, c clock.Clock, debounce, period time.Duration, creds credentials.TransportCredentials) *Server {
+	return &Server{inbox: r.Inbox, others: &forwarder{replicas: r.Replicas, credentials: creds, conns: map[string]*grpc.ClientConn{}},
+		clock: c, debounce: debounce, period: period, session: RandomID(), started: c.Now()}
+}
+
+// RandomID returns ten random lower-case letters and digits.
+func RandomID() string { return strings.ToLower(rand.Text()[:10]) }
+
+// Register adds both services to s.
+func (s *Server) Register(r grpc.ServiceRegistrar) {
+	fleetpb.RegisterInfrastructureAutoscalerServer(r, s)
+	fleetpb.RegisterCapacityFeedServer(r, s)
+}
+
+// statusOf returns the status for an error of the runner. The caller retries, unless its message is invalid or its own deadline is exceeded.
+func statusOf(err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.As(err, &runner.InvalidError{}):
+		return status.Error(codes.InvalidArgument, err.Error())
+	case errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded):
+		return status.FromContextError(err).Err()
+	}
+	return status.Error(codes.Unavailable, err.Error())
+}
+
+// UpdateClusterNeeds implements fleetpb.InfrastructureAutoscalerServer.
+func (s *Server) UpdateClusterNeeds(ctx context.Context, in *fleetpb.ClusterCapacityNeeds) (answer *fleetpb.Acknowledgement, err error) {
+	if err := engine.CheckClusterID(in.GetClusterId()); err != nil {
+		s.inbox.Metrics.RollUps.WithLabelValues("invalid").Inc()
+		return nil, status.Error(codes.InvalidArgument, err.Error())
+	}
+	if !s.inbox.Replicas.Owns(ctx, in.GetClusterId()) {
+		err = s.others.forward(ctx, in.GetClusterId(), func(ctx context.Context, c *grpc.ClientConn) (err error) {
+			answer, err = fleetpb.NewInfrastructureAutoscalerClient(c).UpdateClusterNeeds(ctx, in)
+			return err
+		})
+	} else if err = statusOf(s.inbox.RollUp(ctx, in)); err == nil {
+		answer = &fleetpb.Acknowledgement{Acknowledged: true}
+	}
+	return answer, err
+}
+
+// ReportMachines implements fleetpb.CapacityFeedServer. It returns once the effect of the report is stored.
+func (s *Server) ReportMachines(ctx context.Context, in *fleetpb.MachineReport) (answer *fleetpb.MachineReportAck, err error) {
+	observations, err := engine.ObservationsFromProto(in)
+	if err != nil {
+		s.inbox.Metrics.Reports.WithLabelValues("invalid").Inc()
+		return nil, status.Error(codes.InvalidArgument, err.Error())
+	}
+	if !s.inbox.Replicas.Owns(ctx, in.GetClusterId()) {
+		err = s.others.forward(ctx, in.GetClusterId(), func(ctx context.Context, c *grpc.ClientConn) (err error) {
+			answer, err = fleetpb.NewCapacityFeedClient(c).ReportMachines(ctx, in)
+			return err
+		})
+	} else if err = statusOf(s.inbox.Report(ctx, in.GetClusterId(), observations)); err == nil {
+		answer = &fleetpb.MachineReportAck{Acknowledged: true}
+	}
+	return answer, err
+}
+
+// Subscribe implements fleetpb.CapacityFeedServer. It sends the feed after a change, delayed by debounce unless it is the first, and
+// after each period without one.
+func (s *Server) Subscribe(in *fleetpb.SubscribeRequest, stream grpc.ServerStreamingServer[fleetpb.FeedState]) error {
+	ctx, cluster := stream.Context(), in.GetClusterId()
+	if err := engine.CheckClusterID(cluster); err != nil {
+		return status.Error(codes.InvalidArgument, err.Error())
+	}
+	if !s.inbox.Replicas.Owns(ctx, cluster) {
+		return s.others.forward(ctx, cluster, func(ctx context.Context, c *grpc.ClientConn) error { return relay(ctx, c, in, stream) })
+	}
+	sub, err := s.inbox.Subscribe(cluster)
+	if err != nil {
+		return statusOf(err)
+	}
+	defer s.inbox.Hub.Unsubscribe(sub)
+	s.inbox.Log.Info("Subscribed", "cluster", cluster)
+	changed, due, debounce := sub.Changed, s.clock.After(s.period), time.Duration(0)
+	for {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-sub.Done():
+			if errors.Is(context.Cause(sub), runner.ErrTooManySubscribers) {
+				return status.Errorf(codes.ResourceExhausted, "cluster_id %q: %d newer subscriptions are open", cluster, runner.MaxSubscribers)
+			}
+			return statusOf(context.Cause(sub))
+		case <-changed:
+			if debounce > 0 {
+				changed, due = nil, s.clock.After(debounce)
+				continue
+			}
+		case <-due:
+		}
+		if !s.inbox.Replicas.Owns(ctx, cluster) { // it may have lost its connection
+			return statusOf(engine.ErrNotOwned)
+		}
+		if state := s.inbox.Hub.Take(sub); state != nil {
+			if err := stream.Send(s.message(state)); err != nil {
+				return err
+			}
+		}
+		changed, due, debounce = sub.Changed, s.clock.After(s.period), s.debounce
+	}
+}
+
+// message returns a copy of the state to send now.
+func (s *Server) message(state *fleetpb.FeedState) *fleetpb.FeedState {
+	m := proto.CloneOf(state)
+	m.Session, m.Sequence, m.Timestamp = s.session, uint64(s.clock.Since(s.started)), timestamppb.New(s.clock.Now())
+	return m
+}
