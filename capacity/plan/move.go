@@ -14,9 +14,19 @@ type mover struct {
 	*placer
 	// to are the hosts at the beginning, in the order in which they get pods.
 	to []ranked
+	// free has at least their free room, so no host that stays may lose pods while the mover is used.
+	free roomTree
+	// visited are the indexes of hosts whose entries in free may be too high.
+	visited []int
 }
 
-func newMover(p *placer) *mover { return &mover{p, fullestFirst(p.hosts, everyHost)} }
+func newMover(p *placer) *mover {
+	m := &mover{placer: p, to: fullestFirst(p.hosts, everyHost), free: newRoomTree(len(p.hosts), len(p.space.names))}
+	for i, h := range m.to {
+		m.free.set(i, h.host)
+	}
+	return m
+}
 
 // vacate moves all pods off a host and marks it as leaving. It does nothing if the pods do not fit on others in the same
 // domains, or if that saves too little. If launch is set, it also adds nodes for them.
@@ -46,16 +56,27 @@ func (m *mover) vacate(from *host, launch bool) {
 		}
 		return saved >= minExchange*from.cost
 	})
+	for _, i := range m.visited {
+		m.free.set(i, m.to[i].host)
+	}
+	m.visited = m.visited[:0]
 }
 
 // moveToFreeRoom places the load on hosts within w. It returns how many pods have no room, and the cost of the hosts that
 // had no pods, as these would otherwise be reclaimed.
 func (m *mover) moveToFreeRoom(l load, w where) (rest int32, cost float64) {
 	rest = l.pods
-	for i := 0; i < len(m.hosts) && rest > 0 && m.spend(1); i++ {
-		h := m.hosts[i]
+	for i := 0; rest > 0; i++ {
 		if i < len(m.to) {
-			h = m.to[i].host // the remaining hosts were added later
+			next := m.free.next(i, l.demand.request)
+			m.effort, i = m.effort-(next-i), next
+		}
+		if i == len(m.hosts) || !m.spend(1) {
+			break
+		}
+		h := m.hosts[i]
+		if i < len(m.to) { // the remaining hosts were added later
+			h, m.visited = m.to[i].host, append(m.visited, i)
 		}
 		n := min(rest, m.room(h, l.demand))
 		if n == 0 || h.reclaiming() || !w.allows(h.shape) {
@@ -88,6 +109,9 @@ func emptyAddedHosts(p *placer) {
 	sources := rank(p.addedHosts(), movable, (*host).used, func(a, b ranked) int {
 		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(b.cost, a.cost), cmp.Compare(a.shape.key, b.shape.key))
 	})
+	if len(sources) == 0 {
+		return
+	}
 	m := newMover(p)
 	for _, h := range sources {
 		if movable(h.host) {

@@ -39,7 +39,7 @@ const occupiedFactor = 1000
 
 // addPools adds the pools without their shapes, and returns the most that any node has of each resource.
 func (p *problem) addPools(offerings []capacity.Offering) (largest vector) {
-	largest, p.offered = make(vector, len(p.space.names)), map[poolName]*pool{}
+	largest, p.offered = make(vector, len(p.space.names)), make(map[poolName]*pool, 3*len(offerings))
 	dearest := 0.0
 	for i := range offerings {
 		o := &offerings[i]

@@ -41,7 +41,7 @@ func newProblem(offerings []capacity.Offering, in *Cluster) *problem {
 			p.demands = append(p.demands, d)
 		}
 	}
-	shapes := newShapes(p.space, p.demands, in.Daemons)
+	shapes := newShapes(p.space, p.demands, in.Daemons, len(p.pools))
 	for _, pl := range p.pools {
 		pl.shape = shapes.of(pl.offering.Taints, pl.capacity, pl.labels...)
 	}
@@ -49,9 +49,7 @@ func newProblem(offerings []capacity.Offering, in *Cluster) *problem {
 	if slices.ContainsFunc(p.demands, p.excludedByExpected) {
 		shapes.ignoreExpected()
 	}
-	for _, d := range p.demands {
-		d.price = p.lowestPrice(d)
-	}
+	p.setPrices()
 	p.addMachines(shapes)
 	return p
 }
@@ -123,17 +121,29 @@ func (p *problem) excludedByExpected(d *demand) (excluded bool) {
 	return excluded
 }
 
-// lowestPrice returns the least cost of a pod: that of a node divided by the pods that fit on it.
-func (p *problem) lowestPrice(d *demand) (price float64) {
-	for _, pl := range p.pools {
-		if taken, _ := pl.shape.portUsers(d); taken || !pl.shape.acceptsPods(d) {
-			continue
+// setPrices sets the least cost of a pod of each demand: that of a node divided by the pods that fit on it.
+func (p *problem) setPrices() {
+	for rest := p.pools; len(rest) > 0; {
+		// The domains of an offering mostly have the same room, and are examined together.
+		cost, room, n := rest[0].cost, rest[0].shape.room, 1
+		for n < len(rest) && rest[n].cost == cost && slices.Equal(rest[n].shape.room, room) {
+			n++
 		}
-		if n := d.perNode(pl.shape.room); n > 0 && (price == 0 || pl.cost/float64(n) < price) {
-			price = pl.cost / float64(n)
+		for _, d := range p.demands {
+			// Most offerings are too dear for one of the resources, which shows without slow divisions.
+			if d.price > 0 && slices.ContainsFunc(d.dims, func(r int) bool { return cost*float64(d.request[r]) > d.price*float64(room[r])*(1+tiny) }) {
+				continue
+			}
+			usable := func(pl *pool) bool {
+				taken, _ := pl.shape.portUsers(d)
+				return !taken && pl.shape.acceptsPods(d)
+			}
+			if pods := float64(d.perNode(room)); pods > 0 && (d.price == 0 || cost/pods < d.price) && slices.ContainsFunc(rest[:n], usable) {
+				d.price = cost / pods
+			}
 		}
+		rest = rest[n:]
 	}
-	return price
 }
 
 // priceFor returns the cost for comparing a node with others for the same pods. If some of the pods prefer the node, the cost is reduced by

@@ -13,12 +13,19 @@ import (
 
 // shape is what the cluster's pods can distinguish about a node. Nodes with equal shapes share one object.
 type shape struct {
-	key    string
-	labels map[string]string
-	taints []corev1.Taint
+	*class
+	key string
 	// capacity is before DaemonSets are subtracted, and room after. For certain, only DaemonSets that are not Expected are subtracted.
 	capacity, room, certain vector
-	matches                 []match // a cache, by demand.index
+}
+
+// class is the part of a shape that does not depend on the size of the node. Most offerings share a few classes.
+type class struct {
+	labels  map[string]string
+	taints  []corev1.Taint
+	matches []match // a cache, by demand.index
+	// running and expected are the requests of its DaemonSets.
+	running, expected []vector
 	// ports are the host ports of its DaemonSets, as sets of anti-affinity. The value is false if the DaemonSet is only Expected.
 	ports map[string]bool
 }
@@ -39,14 +46,15 @@ type shapes struct {
 	daemons []capacity.Daemon
 	demands int
 	// keys are the label keys that a need or a DaemonSet uses. Shapes ignore all others.
-	keys  []string
-	known map[string]*shape
+	keys    []string
+	known   map[string]*shape
+	classes map[string]*class
 	// certainOnly: DaemonSets that are only Expected are ignored.
 	certainOnly bool
 	buffer      []byte
 }
 
-func newShapes(space *resourceSpace, demands []*demand, daemons []capacity.Daemon) *shapes {
+func newShapes(space *resourceSpace, demands []*demand, daemons []capacity.Daemon, pools int) *shapes {
 	keys := map[string]bool{}
 	add := func(sets ...[]capacity.Requirement) {
 		for _, set := range sets {
@@ -71,7 +79,10 @@ func newShapes(space *resourceSpace, demands []*demand, daemons []capacity.Daemo
 	for i := range daemons {
 		add(daemons[i].NodeAffinity...)
 	}
-	return &shapes{space: space, daemons: daemons, demands: len(demands), keys: sorted(keys), known: map[string]*shape{}}
+	return &shapes{
+		space: space, daemons: daemons, demands: len(demands), keys: sorted(keys),
+		known: make(map[string]*shape, pools), classes: map[string]*class{},
+	}
 }
 
 // of returns the shape of nodes with these taints, resources and labels. Later layers of labels override earlier ones.
@@ -88,50 +99,61 @@ func (s *shapes) of(taints []corev1.Taint, capacity vector, layers ...map[string
 		b = append(append(append(b, t.Key...), 1), t.Value...)
 		b = append(append(append(b, 1), t.Effect...), 0)
 	}
+	c := s.classes[string(b)]
+	if c == nil {
+		c = s.newClass(mergeLabels(layers), taints)
+		s.classes[string(b)] = c
+	}
 	for _, v := range capacity {
 		b = binary.AppendVarint(b, v)
 	}
 	s.buffer = b
 	sh := s.known[string(b)]
 	if sh == nil {
-		sh = &shape{key: string(b), labels: mergeLabels(layers), taints: taints, capacity: capacity, matches: make([]match, s.demands)}
+		sh = &shape{class: c, key: string(b), capacity: capacity}
 		s.subtractDaemons(sh)
 		s.known[sh.key] = sh
 	}
 	return sh
 }
 
-// subtractDaemons sets the shape's room. DaemonSets that are only Expected get at most half of a node, the smallest first,
-// as a quota may refuse their pods.
-func (s *shapes) subtractDaemons(sh *shape) {
-	var expected []vector
-	sh.certain = slices.Clone(sh.capacity)
-	for i := range s.daemons {
-		d := &s.daemons[i]
-		if !d.RunsOn(sh.labels, sh.taints) {
+func (s *shapes) newClass(labels map[string]string, taints []corev1.Taint) *class {
+	c := &class{labels: labels, taints: taints, matches: make([]match, s.demands), ports: map[string]bool{}}
+	for _, d := range s.daemons {
+		if !d.RunsOn(labels, taints) {
 			continue
 		}
 		for _, a := range d.AntiAffinity {
-			if sh.ports == nil {
-				sh.ports = map[string]bool{}
-			}
 			if a.TopologyKey == hostnameKey {
-				sh.ports[a.Set] = sh.ports[a.Set] || !d.Expected
+				c.ports[a.Set] = c.ports[a.Set] || !d.Expected
 			}
 		}
-		if request, _ := s.space.request(d.Resources); !d.Expected {
-			sh.certain.subtract(request)
-		} else if !s.certainOnly {
-			expected = append(expected, request)
+		if request, _ := s.space.request(d.Resources); d.Expected {
+			c.expected = append(c.expected, request)
+		} else {
+			c.running = append(c.running, request)
 		}
 	}
-	slices.SortFunc(expected, func(a, b vector) int { return cmp.Compare(size(a, sh.capacity), size(b, sh.capacity)) })
+	return c
+}
+
+// subtractDaemons sets the shape's room. DaemonSets that are only Expected get at most half of a node, the smallest first,
+// as a quota may refuse their pods.
+func (s *shapes) subtractDaemons(sh *shape) {
+	sh.certain = slices.Clone(sh.capacity)
+	for _, request := range sh.running {
+		sh.certain.subtract(request)
+	}
+	if sh.room = sh.certain; s.certainOnly || len(sh.expected) == 0 {
+		return
+	}
 	sh.room = slices.Clone(sh.certain)
 	half := slices.Clone(sh.capacity)
 	for i := range half {
 		half[i] /= 2
 	}
-	for _, request := range expected {
+	smallestFirst := func(a, b vector) int { return cmp.Compare(size(a, sh.capacity), size(b, sh.capacity)) }
+	for _, request := range slices.SortedFunc(slices.Values(sh.expected), smallestFirst) {
 		if request.within(half) {
 			half.subtract(request)
 			sh.room.subtract(request)

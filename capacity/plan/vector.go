@@ -96,11 +96,13 @@ func (v vector) within(free vector) bool {
 
 // fitCount returns how many pods of d fit into free, by resources.
 func fitCount(free vector, d *demand) int32 {
-	n := int64(manyPods)
 	for _, i := range d.dims {
 		if free[i] < d.request[i] {
-			return 0
+			return 0 // most hosts are full, and divisions are slow
 		}
+	}
+	n := int64(manyPods)
+	for _, i := range d.dims {
 		n = min(n, free[i]/d.request[i])
 	}
 	return int32(n)

@@ -1,0 +1,75 @@
+package plan_test
+
+import (
+	"fmt"
+	"math/rand"
+	"slices"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+// services returns a cluster that has grown in twenty steps, on 80 offerings in three zones. Each service has about ten pods.
+func services(n int) *fleet {
+	f, random := &fleet{}, rand.New(rand.NewSource(1))
+	for generation := range 4 {
+		for _, o := range catalogue(10_000) {
+			o.Name, o.Cost = fmt.Sprint(o.Name, "-g", generation), o.Cost*(1+0.03*float64(generation))
+			if o.Allocatable[corev1.ResourceCPU] > 8000 {
+				o.Cost *= 1.5 // so that the cluster has many small machines
+			}
+			o.Allocatable[corev1.ResourceMemory] -= int64(generation) << 26
+			f.offerings = append(f.offerings, o)
+		}
+	}
+	c := f.cluster("c")
+	c.Daemons = daemons()
+	for i := range n {
+		need := capacity.Need{ID: fmt.Sprint("service-", i), Count: 5 + random.Int31n(11)}
+		need.Profile.Resources = capacity.Resources{corev1.ResourceCPU: 50 * (1 + random.Int63n(20)), corev1.ResourceMemory: (1 + random.Int63n(24)) << 27}
+		if i%4 == 0 {
+			need.Profile.Spread = []capacity.Spread{{TopologyKey: corev1.LabelTopologyZone, MaxSkew: 1, WhenUnsatisfiable: corev1.DoNotSchedule}}
+		}
+		c.Needs = append(c.Needs, need)
+		if (i+1)%(n/20) == 0 {
+			f.apply(makePlan(f.input()))
+			f.settle()
+		}
+	}
+	return f
+}
+
+// BenchmarkPlanOnePod: one service of a steady cluster gets or loses a pod. After the demand has fallen by a quarter, each
+// plan without a pending pod also looks for a consolidation.
+func BenchmarkPlanOnePod(b *testing.B) {
+	for _, needs := range []int{40, 400} {
+		f := services(needs)
+		for _, percent := range []int32{100, 75} {
+			for i := range needs {
+				n := &f.clusters[0].Needs[i]
+				n.Count = n.Count * percent / 100
+			}
+			f.clusters[0].Standing = nil
+			f.apply(makePlan(f.input()))
+			f.stand()
+			c := f.clusters[0]
+			c.Needs, c.Consolidate, c.Correct = slices.Clone(c.Needs), false, false
+			b.Run(fmt.Sprintf("needs=%d/demand=%d%%", needs, percent), func(b *testing.B) {
+				for i := 0; b.Loop(); i++ {
+					n := &c.Needs[i/2%needs]
+					if i%2 == 0 {
+						n.Count, n.Pending = n.Count+1, 1
+					} else {
+						n.Count--
+					}
+					plan.Make(f.offerings, &c)
+					*n = f.clusters[0].Needs[i/2%needs]
+				}
+				b.ReportMetric(float64(len(c.Machines)), "machines")
+			})
+		}
+	}
+}
