@@ -75,17 +75,17 @@ func (p *problem) addPools(offerings []capacity.Offering) (largest vector) {
 
 // addOccupied adds a pool for each entry of Cluster.Occupied. dearest is the highest cost of a free node.
 func (p *problem) addOccupied(dearest float64) {
-	var priorities []int32
-	for _, o := range p.in.Occupied {
-		priorities = append(priorities, o.Priority)
-	}
-	slices.Sort(priorities)
-	priorities = slices.Compact(priorities)
-	for _, o := range p.in.Occupied {
+	occupied := slices.SortedFunc(slices.Values(p.in.Occupied), func(a, b Occupied) int {
+		return cmp.Or(cmp.Compare(a.Priority, b.Priority), cmp.Compare(a.Machines, b.Machines))
+	})
+	priorities := 0 // how many different ones there were so far
+	for i, o := range occupied {
+		if i == 0 || o.Priority != occupied[i-1].Priority {
+			priorities++
+		}
 		if free := p.offered[poolName{o.Offering, o.Domain}]; free != nil && !slices.Contains(p.in.Closed[o.Offering], o.Domain) {
 			pl := *free
-			pl.occupied, pl.available = &o, o.Machines
-			pl.cost += dearest * occupiedFactor * float64(1+slices.Index(priorities, o.Priority))
+			pl.occupied, pl.available, pl.cost = &o, o.Machines, pl.cost+dearest*occupiedFactor*float64(priorities)
 			p.pools = append(p.pools, &pl)
 		}
 	}

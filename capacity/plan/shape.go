@@ -152,7 +152,9 @@ func (s *shapes) subtractDaemons(sh *shape) {
 	for i := range half {
 		half[i] /= 2
 	}
-	smallestFirst := func(a, b vector) int { return cmp.Compare(size(a, sh.capacity), size(b, sh.capacity)) }
+	smallestFirst := func(a, b vector) int {
+		return cmp.Or(cmp.Compare(size(a, sh.capacity), size(b, sh.capacity)), slices.Compare(a, b))
+	}
 	for _, request := range slices.SortedFunc(slices.Values(sh.expected), smallestFirst) {
 		if request.within(half) {
 			half.subtract(request)
