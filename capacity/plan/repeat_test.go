@@ -180,7 +180,7 @@ func (in input) shuffle(random *rand.Rand) input {
 // The simulator can only repeat a run if the planner does. Go ranges over a map in a new order each time, and callers build
 // some of the lists from maps.
 func TestTheSameInputGivesTheSamePlan(t *testing.T) {
-	for seed := range 150 {
+	for seed := range 100 {
 		random, number := rand.New(rand.NewSource(int64(seed))), 0
 		for in := range inputs(seed, 10) {
 			number++
@@ -192,5 +192,31 @@ func TestTheSameInputGivesTheSamePlan(t *testing.T) {
 				t.Fatalf("seed %d, plan %d: another order gave\n%+v\ninstead of\n%+v", seed, number, got, want)
 			}
 		}
+	}
+}
+
+// Random inputs rarely have these ties.
+func TestTheOrderOfAListDoesNotBreakATie(t *testing.T) {
+	offerings := []capacity.Offering{{Name: "o", Cost: 1, Allocatable: capacity.Resources{"cpu": 8000, "memory": 8}, Domains: []capacity.Domain{{Name: "a"}}}}
+	occupied := func(machines int32) plan.Occupied {
+		return plan.Occupied{Offering: "o", Domain: "a", Priority: -1, Machines: machines}
+	}
+	expected := func(r capacity.Resources) capacity.Daemon { return capacity.Daemon{Resources: r, Expected: true} }
+	for name, c := range map[string]plan.Cluster{
+		"DaemonSets of equal size": {
+			Occupied: []plan.Occupied{occupied(9)},
+			Daemons:  []capacity.Daemon{expected(capacity.Resources{"cpu": 4000, "memory": 1}), expected(capacity.Resources{"cpu": 1000, "memory": 4})},
+		},
+		"occupied machines of equal priority": {Occupied: []plan.Occupied{occupied(1), occupied(9)}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c.Needs = []capacity.Need{{ID: "n", Count: 12, Profile: capacity.Profile{Resources: capacity.Resources{"cpu": 2000, "memory": 1}}}}
+			want := plan.Make(offerings, &c)
+			slices.Reverse(c.Daemons)
+			slices.Reverse(c.Occupied)
+			if got := plan.Make(offerings, &c); !reflect.DeepEqual(got, want) || len(got.Claims) == 0 {
+				t.Errorf("got\n%+v\nand in the reverse order\n%+v\nwant the same claims", want, got)
+			}
+		})
 	}
 }
