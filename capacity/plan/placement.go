@@ -37,9 +37,10 @@ type tally struct {
 
 type antiDomain struct{ key, set, value string }
 
-// change is pods that were placed or removed, or else something that revert undoes.
+// change is pods that were placed on a host or removed, or a host that was bought or returned, or else what revert undoes.
 type change struct {
 	hostLoad
+	bought int32
 	revert func()
 }
 
@@ -83,16 +84,22 @@ func (p *placement) of(d *demand) *tally { return &p.tallies[d.index] }
 
 // try undoes the changes of attempt if it returns false, and returns its result. Calls may be nested. The budget stays spent.
 func (p *placement) try(attempt func() bool) bool {
-	start := len(p.journal)
+	start, hosts := len(p.journal), p.hosts
 	p.tries = append(p.tries, start)
 	ok := attempt()
 	p.tries = p.tries[:len(p.tries)-1]
-	for i := len(p.journal) - 1; i >= start && !ok; i-- {
-		if c := p.journal[i]; c.revert != nil {
-			c.revert()
-		} else {
-			p.count(c.host, c.demand, -c.pods)
+	if !ok {
+		for _, c := range slices.Backward(p.journal[start:]) {
+			switch {
+			case c.pods != 0:
+				p.count(c.host, c.demand, -c.pods)
+			case c.bought != 0:
+				p.charge(c.host.pool, -c.bought)
+			default:
+				c.revert()
+			}
 		}
+		p.hosts = hosts
 	}
 	if !ok || len(p.tries) == 0 {
 		p.journal = p.journal[:start]
@@ -183,7 +190,7 @@ func (p *placement) set(flag *bool) {
 func (p *placement) buy(n int32, hosts ...*host) {
 	for _, h := range hosts {
 		p.charge(h.pool, n)
-		p.record(change{revert: func() { p.charge(h.pool, -n) }})
+		p.record(change{hostLoad: hostLoad{host: h}, bought: n})
 	}
 }
 
@@ -205,23 +212,19 @@ func (p *placement) raiseLimit(j int, amount float64) {
 // add adds a node of the pool to the plan.
 func (p *placement) add(pl *pool) *host {
 	h := newHost(pl)
-	p.charge(pl, 1)
+	p.buy(1, h)
 	p.hosts = append(p.hosts, h)
-	p.record(change{revert: func() {
-		p.charge(pl, -1)
-		p.hosts = p.hosts[:len(p.hosts)-1]
-	}})
 	return h
 }
 
 // substitute replaces the added host with index i by a node of another pool, with the same pods.
 func (p *placement) substitute(i int, pl *pool) {
-	old := p.hosts[i]
-	p.hosts[i] = newHost(pl)
-	p.record(change{revert: func() { p.hosts[i] = old }})
+	entry, old := &p.hosts[i], p.hosts[i]
+	*entry = newHost(pl)
+	p.record(change{revert: func() { *entry = old }})
 	p.buy(-1, old)
-	p.buy(1, p.hosts[i])
-	p.placeLoads(p.hosts[i], p.empty(old))
+	p.buy(1, *entry)
+	p.placeLoads(*entry, p.empty(old))
 }
 
 // exchangeAll replaces added hosts by copies of drafts, which have the same pods in total and are not part of the plan.
@@ -239,7 +242,7 @@ func (p *placement) exchangeAll(replaced, drafts []*host) {
 
 // dropEmpty returns added hosts without pods to the stock. It reports whether there were any.
 func (p *placement) dropEmpty() bool {
-	before := p.hosts
+	before := p.hosts // try may return to it
 	p.hosts = slices.DeleteFunc(slices.Clone(before), func(h *host) bool {
 		drop := h.added() && h.pods == 0
 		if drop {
@@ -247,6 +250,5 @@ func (p *placement) dropEmpty() bool {
 		}
 		return drop
 	})
-	p.record(change{revert: func() { p.hosts = before }})
 	return len(p.hosts) < len(before)
 }

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"math"
+	"math/bits"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -102,8 +103,10 @@ func fitCount(free vector, d *demand) int32 {
 		}
 	}
 	n := int64(manyPods)
-	for _, i := range d.dims {
-		n = min(n, free[i]/d.request[i])
+	for _, i := range slices.Backward(d.dims) { // the number of pods is rarely the limit
+		if high, low := bits.Mul64(uint64(n), uint64(d.request[i])); high > 0 || low > uint64(free[i]) {
+			n = free[i] / d.request[i]
+		}
 	}
 	return int32(n)
 }
