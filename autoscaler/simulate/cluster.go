@@ -48,6 +48,8 @@ type cluster struct {
 	nodes   map[string]*node
 	pods    map[types.NamespacedName]*pod
 	created int
+	// moves counts the changes that a survey may show.
+	moves int
 	// waiting has the pods of workloads without a node, in the order in which the scheduler tries them.
 	waiting []*pod
 	// retry: the cluster has changed since the waiting pods were last tried.
@@ -141,10 +143,18 @@ func (c *cluster) wakeAfter(d time.Duration) {
 	}
 }
 
-// reschedule makes the scheduler try the waiting pods again.
+// reschedule makes the scheduler try the waiting pods again, after a node or another object has changed.
 func (c *cluster) reschedule() {
+	c.moves++
 	c.retry = true
 	c.wake()
+}
+
+// reconcile runs the controllers of Kubernetes once.
+func (c *cluster) reconcile(ctx context.Context) error {
+	c.daemons.roll()
+	c.workloads.sync()
+	return c.schedule(ctx)
 }
 
 // apply creates or changes an object.

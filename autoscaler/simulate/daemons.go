@@ -56,7 +56,7 @@ func (d *daemons) forget(n *node) {
 
 // publish informs the roll-up of a DaemonSet and the number of its pods.
 func (d *daemons) publish(s *daemonSet) {
-	s.Status = appsv1.DaemonSetStatus{DesiredNumberScheduled: int32(len(s.pods))}
+	s.Status = appsv1.DaemonSetStatus{DesiredNumberScheduled: int32(len(s.pods)), UpdatedNumberScheduled: int32(len(s.pods))}
 	_ = d.c.rollup.UpsertDaemonSet(s.DaemonSet) // invalid ones do not count, as in production
 }
 

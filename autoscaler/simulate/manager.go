@@ -31,8 +31,8 @@ type manager struct {
 type content struct {
 	demand uint64
 	survey bool
-	// changes counts the changes of the cluster's objects, if there is a survey.
-	changes int
+	// moves is cluster.moves, if there is a survey.
+	moves int
 }
 
 // reconnect makes the manager send its roll-up to a new autoscaler.
@@ -93,7 +93,7 @@ func (m *manager) send(engine *autoscaler.Engine, news []autoscaler.Observation)
 	engine.Report(c.now(), c.ID, news)
 	current := content{demand: c.rollup.Version(), survey: c.feed.GetSurvey()}
 	if current.survey {
-		current.changes = c.objects.changes
+		current.moves = c.moves
 	}
 	if m.heard && current == m.sent {
 		return nil

@@ -135,7 +135,6 @@ func (o *objects) remove(object client.Object) {
 	if must(err); !exists {
 		return
 	}
-	o.changes++
 	must(i.indexer.Delete(last))
 	for _, h := range i.handlers {
 		h.OnDelete(last)

@@ -103,6 +103,9 @@ func (c *cluster) enter(p *pod, next phase) {
 	last := p.phase
 	p.phase, p.since = next, c.now()
 	c.budgets.update(p)
+	if next != ready && last != stopping {
+		c.moves++
+	}
 	if next >= stopping && p.requests != nil {
 		c.count(p, nil)
 	}

@@ -98,9 +98,7 @@ func (s *simulation) beat(c *cluster) {
 // react runs each controller of a cluster once, and passes the manager's messages to the autoscaler.
 func (s *simulation) react(ctx context.Context, c *cluster) error {
 	news := append(c.manager.observe(), c.drains.step()...)
-	c.daemons.roll()
-	c.workloads.sync()
-	if err := c.schedule(ctx); err != nil {
+	if err := c.reconcile(ctx); err != nil {
 		return fmt.Errorf("cluster %s: %w", c.ID, err)
 	}
 	if err := c.manager.send(s.runner.engine, news); err != nil {

@@ -118,3 +118,35 @@ func TestProgressGrowsToTheEnd(t *testing.T) {
 		t.Errorf("got %v", steps)
 	}
 }
+
+func TestFiguresAddUpOverTimeAndClusters(t *testing.T) {
+	const pod = `template: {spec: {containers: [{name: c, resources: {requests: {cpu: "6"}}}]}}`
+	result, err := Run(t.Context(), parse(t, `
+until: 24h
+offerings: [{name: cpu, allocatable: {cpu: "8"}, cost: 1, domains: [{name: a, stock: 9}]}]
+clusters: [{id: east}, {id: west}]
+events:
+- {at: 0s, cluster: east, create: {name: web, replicas: 2, `+pod+`}}
+- {at: 0s, cluster: west, create: {name: job, kind: Job, duration: 4m, `+pod+`}}
+- {at: 12h, offering: cpu, cost: 2}
+`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, test := range []struct {
+		figures Figures
+		want    string
+	}{
+		{result.Clusters["east"], "bound 54.00, 2.000 pod days, 0 short-lived"},
+		{result.Clusters["west"], "bound 0.05, 0.003 pod days, 1 short-lived"},
+		{result.Figures, "bound 54.05, 2.003 pod days, 1 short-lived"},
+	} {
+		f := test.figures
+		if got := fmt.Sprintf("bound %.2f, %.3f pod days, %d short-lived", f.BoundTotal, f.PodDays, f.ShortLivedNodes); got != test.want {
+			t.Errorf("got %s, want %s", got, test.want)
+		}
+	}
+	if east := result.Clusters["east"]; east.CostPerHour != 4 || fmt.Sprintf("%.2f", east.CostTotal) != "72.00" {
+		t.Errorf("got %v an hour and %v in total, want 4 and 72", east.CostPerHour, east.CostTotal)
+	}
+}
