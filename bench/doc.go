@@ -24,6 +24,8 @@
 //
 // BenchmarkParkedKeys measures the cost of waiting keys for the dispatcher of a queue. It needs no cluster.
 //
+// BenchmarkSimulator measures the CPU time of a simulation with ten times the services, and the engine's share of it. It needs no cluster.
+//
 // BenchmarkPeers compares Drover with Karpenter and takes hours: `make bench-peers`. docs/benchmarks.md explains the results.
 //
 // The environment variables DROVER_BENCH_OBJECTS, _ROUNDS, _SECONDS and _BUDGET change the size of the sharding benchmarks.

@@ -1,0 +1,168 @@
+package bench
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"runtime"
+	"runtime/pprof"
+	"slices"
+	"strings"
+	"testing"
+
+	pprofile "github.com/google/pprof/profile"
+
+	"github.com/drover-sh/drover/autoscaler/simulate"
+)
+
+// BenchmarkSimulator measures how the CPU time of a simulation grows with the cluster: it simulates the same hours of 40 and of 400
+// services. The ratio should be at most 12. It also reports which share of each time is the engine's, with its planner.
+func BenchmarkSimulator(b *testing.B) {
+	const hours = 4
+	for b.Loop() {
+		few, many := simulationCost(b, 40, hours), simulationCost(b, 400, hours)
+		b.ReportMetric(0, "ns/op")
+		b.ReportMetric(few.seconds, "cpu-s-40")
+		b.ReportMetric(many.seconds, "cpu-s-400")
+		b.ReportMetric(many.seconds/few.seconds, "ratio")
+		b.ReportMetric(100*few.engine, "engine-%-40")
+		b.ReportMetric(100*many.engine, "engine-%-400")
+		b.ReportMetric(many.seconds*many.engine/(few.seconds*few.engine), "engine-ratio")
+	}
+}
+
+// cost is the CPU time of a simulation, and the engine's share of it.
+type cost struct{ seconds, engine float64 }
+
+func simulationCost(b *testing.B, services, hours int) cost {
+	file := webScenario(services, hours)
+	var samples bytes.Buffer
+	runtime.GC()
+	if err := pprof.StartCPUProfile(&samples); err != nil {
+		b.Fatal(err)
+	}
+	defer pprof.StopCPUProfile()
+	before := cpuTime(b)
+	scenario, err := simulate.Parse(file)
+	if err != nil {
+		b.Fatal(err)
+	}
+	result, err := simulate.Run(b.Context(), scenario)
+	if err != nil {
+		b.Fatal(err)
+	}
+	used := cpuTime(b) - before
+	pprof.StopCPUProfile()
+	b.Logf("%d services: %d events, %.0f pods on average, at most %d nodes, %d launches, %d evictions",
+		services, len(scenario.Events), result.PodDays*24/float64(hours), result.PeakNodes, result.Launches, result.Evictions)
+	if dir := os.Getenv("DROVER_BENCH_PROFILES"); dir != "" {
+		if err := os.WriteFile(filepath.Join(dir, fmt.Sprintf("simulator-%d.pprof", services)), samples.Bytes(), 0o600); err != nil {
+			b.Fatal(err)
+		}
+	}
+	return cost{used.Seconds(), engineShare(b, samples.Bytes())}
+}
+
+// engineShare returns the share of the simulator's samples in which it has called the autoscaler. Background work of the garbage collector
+// belongs to neither.
+func engineShare(b *testing.B, samples []byte) float64 {
+	parsed, err := pprofile.ParseData(samples)
+	if err != nil {
+		b.Fatal(err)
+	}
+	var engine, all int64
+	for _, sample := range parsed.Sample {
+		in := func(prefix string) bool {
+			return slices.ContainsFunc(sample.Location, func(l *pprofile.Location) bool {
+				return slices.ContainsFunc(l.Line, func(line pprofile.Line) bool { return strings.HasPrefix(line.Function.Name, prefix) })
+			})
+		}
+		const autoscaler = "github.com/drover-sh/drover/autoscaler"
+		if in(autoscaler+".") || in(autoscaler+"/internal/") {
+			engine += sample.Value[0]
+		}
+		if !in("runtime.gcBgMarkWorker") && !in("runtime.bgsweep") {
+			all += sample.Value[0]
+		}
+	}
+	return float64(engine) / float64(all)
+}
+
+// webScenario returns a cluster of services. Four of five follow a daily load with noise, like with a HorizontalPodAutoscaler. Each has a
+// PodDisruptionBudget and is updated every third day, and there is a CronJob for every ten.
+func webScenario(services, hours int) []byte {
+	var out bytes.Buffer
+	fmt.Fprintf(&out, "seed: 1\nuntil: %dh\nnodes: [{offering: '', launch: 10s, register: 50s}]\nofferings:\n", hours)
+	for maker, discount := range []float64{1, 0.9, 0.85} {
+		for gibPerCore := 2; gibPerCore <= 8; gibPerCore *= 2 {
+			for _, cores := range []int{2, 4, 8, 16, 32, 48, 64, 96} {
+				fmt.Fprintf(&out, "- {name: g%d-%dx%d, cost: %.4f, allocatable: {cpu: %dm, memory: %dMi, pods: '%d'}, domains: "+
+					"[{name: a, stock: 1000}, {name: b, stock: 1000}, {name: c, stock: 1000}]}\n", maker, cores, gibPerCore,
+					discount*float64(cores)*(0.034+0.0035*float64(gibPerCore)), cores*995-60, cores*gibPerCore*920, min(15*cores, 234))
+			}
+		}
+	}
+	template := func(app string, milliCores, mib int) string {
+		return fmt.Sprintf("template: {metadata: {labels: {app: %s}}, spec: {containers: [{name: c, resources: {requests: {cpu: %dm, memory: %dMi}}}]}}",
+			app, milliCores, mib)
+	}
+	out.WriteString("clusters:\n- id: c\n  scheduler: drover\n  pods: {start: 10s, stop: 10s}\n  objects:\n")
+	for _, name := range []string{"logs", "metrics"} {
+		fmt.Fprintf(&out, "  - {apiVersion: apps/v1, kind: DaemonSet, metadata: {name: %s}, spec: {%s}}\n", name, template(name, 100, 200))
+	}
+	for i := range services {
+		fmt.Fprintf(&out, "  - {apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: s%d}, spec: "+
+			"{maxUnavailable: 25%%, selector: {matchLabels: {app: s%[1]d}}}}\n", i)
+	}
+	out.WriteString("events:\n")
+	event := func(second int, format string, args ...any) {
+		fmt.Fprintf(&out, "- {at: %ds, cluster: c, %s}\n", second, fmt.Sprintf(format, args...))
+	}
+	for i := range services {
+		random := rand.New(rand.NewPCG(1, uint64(i)))
+		milliCores := []int{100, 250, 250, 500, 500, 1000, 1000, 2000}[random.IntN(8)]
+		event(0, "create: {name: s%d, %s}", i, template(fmt.Sprint("s", i), milliCores, milliCores*[]int{1, 2, 2, 4, 4, 8}[random.IntN(6)]))
+		if minute := 1 + random.IntN(3*24*60); minute < hours*60 {
+			event(minute*60, "rollout: {name: s%d}", i)
+		}
+		if i%5 == 4 {
+			continue
+		}
+		last := 1
+		for minute, replicas := range dailyReplicas(random, hours*60) {
+			if replicas != last {
+				event(minute*60+min(minute, 1)*(i%4)*15, "scale: {name: s%d, replicas: %d}", i, replicas) // the controller's period is 15 s
+			}
+			last = replicas
+		}
+	}
+	for i := range services / 10 {
+		job := []struct{ period, pods, milliCores, seconds int }{{300, 1, 500, 120}, {900, 3, 1000, 240}, {3600, 8, 2000, 900}, {86400, 20, 4000, 7200}}[i%4]
+		for second := 60 * (2 + 7*i) % min(job.period, hours*3600); second < hours*3600; second += job.period {
+			event(second, "create: {name: job%d-%d, kind: Job, replicas: %d, duration: %ds, %s}", i, second, job.pods, job.seconds,
+				template("job", job.milliCores, 2*job.milliCores))
+		}
+	}
+	return out.Bytes()
+}
+
+// dailyReplicas returns the replicas of a service in each minute, from noon: around its peak. Like a HorizontalPodAutoscaler, it ignores
+// changes of less than 10%, and scales down only after five minutes.
+func dailyReplicas(random *rand.Rand, minutes int) []int {
+	peak, peakHour := min(80, 3+math.Exp(2.4+0.8*random.NormFloat64())), 14+1.5*random.NormFloat64()
+	wanted, replicas := make([]int, minutes), make([]int, minutes)
+	noise, current := 0.0, 1
+	for minute := range minutes {
+		noise = 0.95*noise + 0.025*random.NormFloat64()
+		load := peak * (0.65 + 0.35*math.Cos((12+float64(minute)/60-peakHour)*math.Pi/12)) * math.Exp(noise)
+		if wanted[minute] = current; math.Abs(load/float64(current)-1) > 0.1 {
+			wanted[minute] = max(2, int(math.Ceil(load)))
+		}
+		current = max(wanted[minute], min(current, slices.Max(wanted[max(0, minute-4):minute+1])))
+		replicas[minute] = current
+	}
+	return replicas
+}
