@@ -2,7 +2,6 @@ package plan
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -16,18 +15,13 @@ import (
 // It solves the dual of the linear program with the simplex method: the highest prices of resources at which no node costs
 // less than its resources.
 func LowerBound(offerings []capacity.Offering, need capacity.Resources) float64 {
-	var names []corev1.ResourceName
 	largest := map[corev1.ResourceName]float64{}
 	for name := range need {
 		for i := range offerings {
 			largest[name] = max(largest[name], float64(offerings[i].Allocatable[name]))
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(largest)) {
-		if largest[name] > 0 {
-			names = append(names, name)
-		}
-	}
+	names := slices.DeleteFunc(sorted(largest), func(name corev1.ResourceName) bool { return largest[name] == 0 })
 	// The variables are the prices of resources. The unit of a resource is what the largest node has.
 	prices, values := newProgram(len(offerings), len(names)), make([]float64, len(names))
 	for j, name := range names {

@@ -23,13 +23,14 @@ type demand struct {
 	size      float64
 	// price is the least cost of one pod.
 	price float64
-	// hard and soft are the spread constraints by domain, and spreadKeys their topology keys.
+	// hard and soft are the spread constraints by domain.
 	hard, soft []capacity.Spread
-	spreadKeys []string
 	// hostSpread is the strictest combination of the hard spread constraints by host name; nil if there is none.
 	hostSpread *capacity.Spread
 	hostAnti   []string                // sets
 	domainAnti []capacity.AntiAffinity // by other topology keys
+	// domainKeys are the topology keys of hard, soft and domainAnti, each once.
+	domainKeys []string
 }
 
 func newDemand(n *capacity.Need, space *resourceSpace, largest vector) *demand {
@@ -53,9 +54,11 @@ func newDemand(n *capacity.Need, space *resourceSpace, largest vector) *demand {
 		if a.TopologyKey == hostnameKey {
 			d.hostAnti = append(d.hostAnti, a.Set)
 		} else {
-			d.domainAnti = append(d.domainAnti, a)
+			d.domainAnti, d.domainKeys = append(d.domainAnti, a), append(d.domainKeys, a.TopologyKey)
 		}
 	}
+	slices.Sort(d.domainKeys)
+	d.domainKeys = slices.Compact(d.domainKeys)
 	return d
 }
 
@@ -73,9 +76,7 @@ func (d *demand) addSpread(spread capacity.Spread) {
 	default:
 		d.soft = append(d.soft, spread)
 	}
-	if !slices.Contains(d.spreadKeys, spread.TopologyKey) {
-		d.spreadKeys = append(d.spreadKeys, spread.TopologyKey)
-	}
+	d.domainKeys = append(d.domainKeys, spread.TopologyKey)
 }
 
 // perNode returns how many pods of d fit on a node with this room that has none yet.
@@ -99,7 +100,6 @@ func (d *demand) domainsOf(h *host) (w where) {
 
 // unit is a set of needs that are placed together: those of a group, or a single need.
 type unit struct {
-	id       string
 	demands  []*demand
 	same     []capacity.Requirement
 	sameHost bool
@@ -110,7 +110,7 @@ type unit struct {
 }
 
 // newUnits returns a unit for each group, and for each need without one. They are sorted by priority, then gangs first, as
-// they have the fewest possible places, then by size.
+// they have the fewest possible places, then by size, then by ID.
 func newUnits(demands map[string]*demand) (units []*unit) {
 	groups := map[string]*unit{}
 	for _, id := range sorted(demands) {
@@ -120,7 +120,7 @@ func newUnits(demands map[string]*demand) (units []*unit) {
 			d.unit = groups[g.Name]
 		}
 		if d.unit == nil {
-			d.unit = &unit{id: id, priority: d.Profile.Priority}
+			d.unit = &unit{priority: d.Profile.Priority}
 			units = append(units, d.unit)
 		}
 		if g != nil {
@@ -131,8 +131,8 @@ func newUnits(demands map[string]*demand) (units []*unit) {
 	for _, u := range units {
 		slices.SortStableFunc(u.demands, func(a, b *demand) int { return cmp.Compare(b.size, a.size) })
 	}
-	slices.SortFunc(units, func(a, b *unit) int {
-		return cmp.Or(cmp.Compare(b.priority, a.priority), trueFirst(a.gang(), b.gang()), cmp.Compare(b.size, a.size), cmp.Compare(a.id, b.id))
+	slices.SortStableFunc(units, func(a, b *unit) int {
+		return cmp.Or(cmp.Compare(b.priority, a.priority), trueFirst(a.gang(), b.gang()), cmp.Compare(b.size, a.size))
 	})
 	return units
 }

@@ -15,12 +15,9 @@ const maxRounds = 8
 // Fleet plans for clusters that share the stock of the offerings. Each cluster is planned separately. If together they want
 // more machines than available, the stock is divided, and clusters that get less are planned again with their share.
 func Fleet(offerings []capacity.Offering, clusters []*Cluster) []Plan {
-	f := &fleet{
-		offerings: offerings, clusters: clusters, plans: make([]Plan, len(clusters)),
-		wanted: map[poolName]map[int32][]int32{}, shares: map[poolName][]int32{},
-	}
+	f := &fleet{offerings: offerings, clusters: clusters, wanted: map[poolName]map[int32][]int32{}, plans: make([]Plan, len(clusters))}
 	for i, c := range clusters {
-		f.plans[i] = Make(offerings, c)
+		f.plans[i], f.shares = Make(offerings, c), append(f.shares, map[poolName]int64{})
 	}
 	if len(clusters) == 1 {
 		return f.plans
@@ -39,8 +36,8 @@ type fleet struct {
 	plans     []Plan
 	// wanted is the most machines that were wanted in each scarce pool, by priority and cluster.
 	wanted map[poolName]map[int32][]int32
-	// shares are how many machines may be launched in each scarce pool, by cluster.
-	shares map[poolName][]int32
+	// shares are how many machines may be launched by each cluster, by scarce pool.
+	shares []map[poolName]int64
 }
 
 // left returns what remains of the stock after all plans. It is negative where they want too much.
@@ -71,19 +68,14 @@ func (f *fleet) share() bool {
 			launches[i] = f.recordWanted(at, i)
 			stock += int64(launches[i])
 		}
-		f.shares[at] = f.divide(at, saturate(stock))
-		for i, n := range f.shares[at] {
+		for i, n := range f.divide(at, saturate(stock)) {
+			f.shares[i][at] = int64(n)
 			again[i] = again[i] || launches[i] > n
 		}
 	}
 	for i, c := range f.clusters {
 		if again[i] {
-			f.plans[i] = Make(f.stockFor(func(at poolName, available int32) int32 {
-				if shares := f.shares[at]; shares != nil {
-					return shares[i]
-				}
-				return available
-			}), c)
+			f.plans[i] = Make(withStock(f.offerings, f.shares[i]), c)
 		}
 	}
 	return slices.Contains(again, true)
@@ -148,18 +140,17 @@ func (f *fleet) finish() (changed bool) {
 	for i, c := range f.clusters {
 		short := slices.ContainsFunc(f.plans[i].Verdicts, func(v Verdict) bool { return v.Short > 0 })
 		again := false
-		for at := range f.shares {
+		for at := range f.shares[i] {
 			again = again || short && left[at] > 0
 		}
-		own := map[poolName]int64{}
 		for _, l := range f.plans[i].Launches {
-			own[l.at()]++
 			again = again || left[l.at()] < 0
 		}
 		if !again {
 			continue
 		}
-		f.plans[i] = Make(f.stockFor(func(at poolName, _ int32) int32 { return saturate(max(left[at]+own[at], 0)) }), c)
+		f.plans[i] = Plan{} // its launches return to the stock
+		f.plans[i] = Make(withStock(f.offerings, f.left()), c)
 		before := left
 		left = f.left()
 		changed = changed || !maps.Equal(before, left)
@@ -167,15 +158,15 @@ func (f *fleet) finish() (changed bool) {
 	return changed
 }
 
-// stockFor returns the offerings with a different stock.
-func (f *fleet) stockFor(stock func(at poolName, available int32) int32) []capacity.Offering {
-	offerings := slices.Clone(f.offerings)
-	for i := range offerings {
-		o := &offerings[i]
-		o.Domains = slices.Clone(o.Domains)
-		for j := range o.Domains {
-			d := &o.Domains[j]
-			d.Available = stock(poolName{o.Name, d.Name}, d.Available)
+// withStock returns the offerings with a different stock in the listed pools.
+func withStock(offerings []capacity.Offering, stock map[poolName]int64) []capacity.Offering {
+	offerings = slices.Clone(offerings)
+	for i, o := range offerings {
+		offerings[i].Domains = slices.Clone(o.Domains)
+		for j, d := range o.Domains {
+			if n, listed := stock[poolName{o.Name, d.Name}]; listed {
+				offerings[i].Domains[j].Available = saturate(max(n, 0))
+			}
 		}
 	}
 	return offerings

@@ -63,28 +63,24 @@ func (p *planner) withdrawHeadroom() {
 
 // beyondLimits returns how much more of each limit the units need, if the idle machines are reclaimed.
 func (p *planner) beyondLimits(units []*unit, idle []*host) []float64 {
-	taken := make([]float64, len(p.left))
+	left, missing := slices.Clone(p.left), make([]float64, len(p.left))
 	p.suppose(func() {
 		for j := range p.left {
 			for _, h := range idle {
 				p.raiseLimit(j, p.in.Limits[j].returned(h.pool))
 			}
 		}
-		copy(taken, p.left)
+		raised := slices.Clone(p.left)
 		trial := &planner{placer: newPlacer(p.placement), lastHeadroom: p.lastHeadroom} // its reasons are not for the verdicts
 		for _, u := range units {
 			trial.serveUnit(u)
 		}
-		for j := range taken {
-			taken[j] -= p.left[j]
+		for j := range missing {
+			if taken := raised[j] - p.left[j]; taken > tiny {
+				missing[j] = taken - left[j]
+			}
 		}
 	})
-	missing := make([]float64, len(taken))
-	for j := range missing {
-		if taken[j] > tiny {
-			missing[j] = taken[j] - p.left[j]
-		}
-	}
 	return missing
 }
 

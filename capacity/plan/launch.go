@@ -15,12 +15,6 @@ type option struct {
 	crowding int32   // pods in the domain of a soft spread constraint, or else nodes in the zone
 }
 
-// rest is a node that the last pods could run on.
-type rest struct {
-	per  int32
-	cost float64
-}
-
 // launch adds nodes for up to want pods of d, and returns how many pods it has placed on them.
 func (p *placer) launch(d *demand, want int32, w where) (placed int32) {
 	for placed < want {
@@ -79,7 +73,7 @@ func (p *placer) choose(d *demand, want int32, w where, limit int32) (best optio
 	return best, len(p.options) > 0
 }
 
-// listOptions sets the options, each with the cost of one node, and the different rests.
+// listOptions sets the options, each with the cost of one node, and the rests: their different sizes and costs.
 func (p *placer) listOptions(d *demand, want int32, w where, limit int32) {
 	p.options, p.rests = p.options[:0], p.rests[:0]
 	for _, pl := range p.pools {
@@ -97,7 +91,7 @@ func (p *placer) listOptions(d *demand, want int32, w where, limit int32) {
 			o.nodes = 1
 		}
 		p.options = append(p.options, o)
-		if r := (rest{per, o.cost}); !slices.Contains(p.rests, r) {
+		if r := (option{per: per, cost: o.cost}); !slices.Contains(p.rests, r) {
 			p.rests = append(p.rests, r)
 		}
 	}

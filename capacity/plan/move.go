@@ -163,13 +163,8 @@ func carries(p *placement, sh *shape, h *host) bool {
 	differs := func(key string) bool { return sh.labels[key] != h.shape.labels[key] }
 	for _, l := range h.loads {
 		d := l.demand
-		if p.perNode(sh, d, free) < l.pods || sh.together(d.unit) != h.shape.together(d.unit) || slices.ContainsFunc(d.spreadKeys, differs) {
+		if p.perNode(sh, d, free) < l.pods || sh.together(d.unit) != h.shape.together(d.unit) || slices.ContainsFunc(d.domainKeys, differs) {
 			return false
-		}
-		for _, a := range d.domainAnti {
-			if differs(a.TopologyKey) {
-				return false
-			}
 		}
 		take(free, d, l.pods)
 	}

@@ -30,7 +30,7 @@ type placement struct {
 // tally is the state of a demand.
 type tally struct {
 	placed int32
-	// counts are its pods by spread key and domain, including those on nodes that the autoscaler does not own.
+	// counts are its pods by topology key and domain, including those on nodes that the autoscaler does not own.
 	counts map[string]map[string]int32
 	setbacks
 }
@@ -61,10 +61,10 @@ func newPlacement(in *problem) *placement {
 		p.left = append(p.left, l.Left)
 	}
 	for _, d := range p.demands {
-		if len(d.spreadKeys) > 0 {
+		if len(d.domainKeys) > 0 {
 			p.of(d).counts = map[string]map[string]int32{}
 		}
-		for _, key := range d.spreadKeys {
+		for _, key := range d.domainKeys {
 			p.of(d).counts[key] = map[string]int32{}
 			maps.Copy(p.of(d).counts[key], d.Elsewhere[key])
 		}
@@ -131,7 +131,7 @@ func (p *placement) count(h *host, d *demand, n int32) {
 	h.put(d, n)
 	t := p.of(d)
 	t.placed += n
-	for _, key := range d.spreadKeys {
+	for _, key := range d.domainKeys {
 		t.counts[key][h.shape.labels[key]] += n
 	}
 	for _, a := range d.domainAnti {

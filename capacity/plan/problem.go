@@ -45,12 +45,14 @@ func newProblem(offerings []capacity.Offering, in *Cluster) *problem {
 	for _, pl := range p.pools {
 		pl.shape = shapes.of(pl.offering.Taints, pl.capacity, pl.labels...)
 	}
-	// Otherwise a user who may create DaemonSets could keep all others from getting nodes.
+	p.addMachines(shapes)
+	// Expected DaemonSets make no need impossible, or a user who may create DaemonSets could keep all others from getting nodes.
 	if slices.ContainsFunc(p.demands, p.excludedByExpected) {
-		shapes.ignoreExpected()
+		for _, sh := range shapes.known {
+			sh.room = sh.certain
+		}
 	}
 	p.setPrices()
-	p.addMachines(shapes)
 	return p
 }
 

@@ -8,8 +8,7 @@ type placer struct {
 	// reasons say why pods got no place, by demand.index. They remain if the attempt is undone.
 	reasons []reason
 	// options and rests are buffers of choose.
-	options []option
-	rests   []rest
+	options, rests []option
 }
 
 // reason is why a need is short, and the offering that almost fits. Each is empty if it is not known.

@@ -21,9 +21,9 @@ type packing struct {
 	taken  []int32
 	open   []int
 	free   vector
-	// hosts are the nodes of the result, and cost is their total cost.
-	hosts []*host
-	cost  float64
+	// replaced are the nodes before, which cost limit in total. hosts are those of the result, with their total cost.
+	replaced, hosts []*host
+	limit, cost     float64
 }
 
 // kind is an offering in domains that accept the same pods.
@@ -67,57 +67,44 @@ func repack(p *placement, spare float64) (changed bool) {
 	if p.in.IgnoresPlans {
 		return false // the scheduler would not place the pods like this
 	}
-	type domains struct {
-		demand *demand
-		values string
-	}
-	var replaced []*host
-	known, k := map[domains]*portion{}, &packing{p: p, spare: spare}
-	next := func() {
-		if len(replaced) > 1 {
-			changed = k.replace(replaced) || changed
-		}
-		replaced, k = nil, &packing{p: p, spare: spare}
-		clear(known)
-	}
+	k := &packing{p: p, spare: spare}
 	for _, h := range slices.Clone(p.addedHosts()) {
 		if h.pods == 0 || h.claimed() || h.has(func(d *demand) bool { return !p.interchangeable(d) || p.of(d).need != nil }) {
 			continue
 		}
 		if len(k.pods) >= maxPortions {
-			next()
+			changed, k = k.replace() || changed, &packing{p: p, spare: spare}
 		}
-		replaced = append(replaced, h)
-		for _, l := range h.loads {
-			w := l.demand.domainsOf(h)
-			for _, spread := range l.demand.soft { // keep pods in their domains
-				w = w.with(spread.TopologyKey, h.shape.labels[spread.TopologyKey])
-			}
-			at := domains{l.demand, join(w.labels, "\x00", func(l label) string { return l.value })}
-			if known[at] == nil {
-				known[at] = &portion{demand: l.demand, within: w}
-				k.pods = append(k.pods, known[at])
-			}
-			known[at].pods += l.pods
-			known[at].left += l.pods
-		}
+		k.include(h)
 	}
-	next()
-	return changed
+	return k.replace() || changed
 }
 
-// replace replaces added hosts by cheaper ones for the same pods, if there are any.
-func (k *packing) replace(hosts []*host) (found bool) {
-	cost := 0.0
-	for _, h := range hosts {
-		cost += h.cost
+// include adds a host to those that are replaced, and its pods to the portions.
+func (k *packing) include(h *host) {
+	k.replaced, k.limit = append(k.replaced, h), k.limit+h.cost
+	for _, l := range h.loads {
+		w := l.demand.domainsOf(h)
+		for _, spread := range l.demand.soft { // keep pods in their domains
+			w = w.with(spread.TopologyKey, h.shape.labels[spread.TopologyKey])
+		}
+		i := slices.IndexFunc(k.pods, func(o *portion) bool { return o.demand == l.demand && slices.Equal(o.within.labels, w.labels) })
+		if i < 0 {
+			i, k.pods = len(k.pods), append(k.pods, &portion{demand: l.demand, within: w})
+		}
+		k.pods[i].pods += l.pods
+		k.pods[i].left += l.pods
 	}
+}
+
+// replace replaces the included hosts by cheaper ones for the same pods, if there are any.
+func (k *packing) replace() (found bool) {
 	k.p.suppose(func() {
-		k.p.buy(-1, hosts...)
-		found = k.solve(cost)
+		k.p.buy(-1, k.replaced...)
+		found = len(k.replaced) > 1 && k.solve()
 	})
 	if found {
-		k.p.exchangeAll(hosts, k.hosts)
+		k.p.exchangeAll(k.replaced, k.hosts)
 	}
 	return found
 }
@@ -130,14 +117,13 @@ func (k *packing) addKinds() {
 		}
 		room := slices.Clone(pl.shape.room)
 		room.reduce(k.spare, room)
-		accepts, any := make([]bool, len(k.pods)), false
+		accepts := make([]bool, len(k.pods))
 		for j, l := range k.pods {
 			accepts[j] = l.accepts(pl.shape) && fitCount(room, l.demand) > 0
-			any = any || accepts[j]
 		}
 		if last := len(k.kinds) - 1; last >= 0 && k.kinds[last].pools[0].offering == pl.offering && slices.Equal(k.kinds[last].accepts, accepts) {
 			k.kinds[last].pools = append(k.kinds[last].pools, pl)
-		} else if any {
+		} else if slices.Contains(accepts, true) {
 			k.kinds = append(k.kinds, &kind{pools: []*pool{pl}, room: room, cost: pl.cost, accepts: accepts, fractions: k.fractions(room)})
 		}
 	}
@@ -146,8 +132,8 @@ func (k *packing) addKinds() {
 // goodEnough: if a node's pods are worth more than this part of its cost, other kinds are not tried.
 const goodEnough = 0.95
 
-// solve reports whether it has found nodes for all pods that cost less than limit in total. It takes them from the stock.
-func (k *packing) solve(limit float64) bool {
+// solve reports whether it has found nodes for all pods that cost less than those before. It takes them from the stock.
+func (k *packing) solve() bool {
 	k.addKinds()
 	if !k.start() {
 		return false
@@ -177,12 +163,12 @@ func (k *packing) solve(limit float64) bool {
 				}
 			}
 		}
-		if ratio == 0 || k.cost >= limit {
+		if ratio == 0 || k.cost >= k.limit {
 			break
 		}
 		k.add(best, max(1, k.times(best)))
 	}
-	return compareCosts(k.cost, limit) < 0 && !k.podsLeft()
+	return compareCosts(k.cost, k.limit) < 0 && !k.podsLeft()
 }
 
 func (k *packing) podsLeft() bool {

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,15 +16,15 @@ type setbacks struct {
 	refused bool
 }
 
-func (s *setbacks) add(b *Setback) {
+func (s *setbacks) add(b Setback) Setback {
 	if b.Offering == "" {
-		s.need = b
-		return
+		s.need = &b
+	} else if at := (poolName{b.Offering, b.Domain}); s.pools == nil {
+		s.pools = map[poolName]*Setback{at: &b}
+	} else {
+		s.pools[at] = &b
 	}
-	if s.pools == nil {
-		s.pools = map[poolName]*Setback{}
-	}
-	s.pools[poolName{b.Offering, b.Domain}] = b
+	return b
 }
 
 // limit returns how many of per pods a new node of the pool may get.
@@ -45,24 +46,21 @@ func (s *setbacks) whyClosed(d *demand) string {
 			tried = append(tried, at.offeringName+" in "+at.domain)
 		}
 	}
-	if len(tried) == 0 {
-		tried = []string{"new nodes"}
-	}
-	return fmt.Sprintf("%d pod(s) stay pending although there was room for them on %s", d.Pending, strings.Join(tried, ", "))
+	return fmt.Sprintf("%d pod(s) stay pending although there was room for them on %s", d.Pending, cmp.Or(strings.Join(tried, ", "), "new nodes"))
 }
 
 // readSetbacks reads the setbacks that earlier plans have found.
 func readSetbacks(p *placement) {
 	for _, b := range p.in.Setbacks {
 		if d := p.byID[b.Need]; d != nil && (b.Offering == "" || p.offered[poolName{b.Offering, b.Domain}] != nil) {
-			p.of(d).add(&b)
+			p.of(d).add(b)
 		}
 	}
 }
 
 // findSetbacks looks for pods that are still pending although the scheduler has had time to place them where the plan has
 // room. It removes them from these machines, and adds and returns setbacks for what to expect of other nodes.
-func findSetbacks(p *placement) []Setback {
+func findSetbacks(p *placement) (found []Setback) {
 	if !p.in.Correct || !surveyed(p) || slices.ContainsFunc(p.hosts, func(h *host) bool { return h.leaving }) {
 		return nil
 	}
@@ -81,63 +79,54 @@ func findSetbacks(p *placement) []Setback {
 			}
 		}
 	}
-	f := setbackFinder{placement: p}
 	for _, d := range p.demands {
 		if p.of(d).refused = refused[d] > 0; refused[d] > 0 && d.unit.gang() {
 			// Some members may fit and wait for the others, so this shows nothing about single nodes.
 			p.giveUp(d.unit)
-			f.addForNeed(d)
+			found = append(found, addNeedSetback(p, d)...)
 		} else if refused[d] > 0 {
-			f.addForPools(d)
+			found = append(found, addPoolSetbacks(p, d)...)
 		}
 	}
-	return f.found
+	return found
 }
 
-// setbackFinder adds setbacks to a placement, and collects them for the caller of Make.
-type setbackFinder struct {
-	*placement
-	found []Setback
-}
-
-// addForPools limits the pods of d on nodes of each pool where the scheduler has placed fewer than planned. It adds no
+// addPoolSetbacks limits the pods of d on nodes of each pool where the scheduler has placed fewer than planned. It adds no
 // limit if other nodes of the pool have more: then the cause is the single node.
-func (f *setbackFinder) addForPools(d *demand) {
+func addPoolSetbacks(p *placement, d *demand) (added []Setback) {
 	most, refusing := map[*pool]int32{}, map[*pool]int32{}
-	for _, h := range f.hosts {
+	for _, h := range p.hosts {
 		if n := h.podsOf(d); h.settled() {
 			if most[h.pool] = max(most[h.pool], n); slices.Contains(h.full, d) {
 				refusing[h.pool] = max(refusing[h.pool], n)
 			}
 		}
 	}
-	for _, pl := range f.pools {
+	for _, pl := range p.pools {
 		n, refused := refusing[pl]
-		last := f.of(d).pools[pl.poolName]
+		last := p.of(d).pools[pl.poolName]
 		if !refused || n < most[pl] || last != nil && last.Pods == n && (n > 0 || last.Closed) {
 			continue
 		}
 		// If a node got no pod, one more is tried, as the node may be broken.
-		f.report(d, Setback{Need: d.ID, Offering: pl.offeringName, Domain: pl.domain, Pods: n, Closed: n == 0 && last != nil})
+		added = append(added, p.of(d).add(Setback{Need: d.ID, Offering: pl.offeringName, Domain: pl.domain, Pods: n, Closed: n == 0 && last != nil}))
 		if n == 0 {
-			f.addForNeed(d)
+			added = append(added, addNeedSetback(p, d)...)
 		}
 	}
+	return added
 }
 
-// addForNeed records that new nodes have not helped the need. From then on only one node at a time is launched, or as many
+// addNeedSetback records that new nodes have not helped the need. From then on only one node at a time is launched, or as many
 // as a gang needs, and after another failure none.
-func (f *setbackFinder) addForNeed(d *demand) {
-	if last := f.of(d).need; last == nil || !last.Closed {
-		port := slices.ContainsFunc(f.hosts, func(h *host) bool {
-			_, suspected := f.portTaken(h.shape, d)
-			return suspected && h.settled()
-		})
-		f.report(d, Setback{Need: d.ID, HostPort: port, Closed: !port && last != nil})
+func addNeedSetback(p *placement, d *demand) []Setback {
+	last := p.of(d).need
+	if last != nil && last.Closed {
+		return nil
 	}
-}
-
-func (f *setbackFinder) report(d *demand, b Setback) {
-	f.of(d).add(&b)
-	f.found = append(f.found, b)
+	port := slices.ContainsFunc(p.hosts, func(h *host) bool {
+		_, suspected := p.portTaken(h.shape, d)
+		return suspected && h.settled()
+	})
+	return []Setback{p.of(d).add(Setback{Need: d.ID, HostPort: port, Closed: !port && last != nil})}
 }

@@ -49,9 +49,7 @@ type shapes struct {
 	keys    []string
 	known   map[string]*shape
 	classes map[string]*class
-	// certainOnly: DaemonSets that are only Expected are ignored.
-	certainOnly bool
-	buffer      []byte
+	buffer  []byte
 }
 
 func newShapes(space *resourceSpace, demands []*demand, daemons []capacity.Daemon, pools int) *shapes {
@@ -69,11 +67,8 @@ func newShapes(space *resourceSpace, demands []*demand, daemons []capacity.Daemo
 		add(d.Profile.Requirements, d.unit.same)
 		add(d.Profile.Alternatives...)
 		add(d.Profile.Preferences...)
-		for _, key := range d.spreadKeys {
+		for _, key := range d.domainKeys {
 			keys[key] = true
-		}
-		for _, a := range d.domainAnti {
-			keys[a.TopologyKey] = true
 		}
 	}
 	for i := range daemons {
@@ -111,7 +106,7 @@ func (s *shapes) of(taints []corev1.Taint, capacity vector, layers ...map[string
 	sh := s.known[string(b)]
 	if sh == nil {
 		sh = &shape{class: c, key: string(b), capacity: capacity}
-		s.subtractDaemons(sh)
+		sh.subtractDaemons()
 		s.known[sh.key] = sh
 	}
 	return sh
@@ -139,12 +134,12 @@ func (s *shapes) newClass(labels map[string]string, taints []corev1.Taint) *clas
 
 // subtractDaemons sets the shape's room. DaemonSets that are only Expected get at most half of a node, the smallest first,
 // as a quota may refuse their pods.
-func (s *shapes) subtractDaemons(sh *shape) {
+func (sh *shape) subtractDaemons() {
 	sh.certain = slices.Clone(sh.capacity)
 	for _, request := range sh.running {
 		sh.certain.subtract(request)
 	}
-	if sh.room = sh.certain; s.certainOnly || len(sh.expected) == 0 {
+	if sh.room = sh.certain; len(sh.expected) == 0 {
 		return
 	}
 	sh.room = slices.Clone(sh.certain)
@@ -163,45 +158,28 @@ func (s *shapes) subtractDaemons(sh *shape) {
 	}
 }
 
-// ignoreExpected gives the room of Expected DaemonSets to other pods, in all shapes.
-func (s *shapes) ignoreExpected() {
-	s.certainOnly = true
-	for _, sh := range s.known {
-		sh.room = sh.certain
-	}
-}
-
 func (sh *shape) acceptsPods(d *demand) bool { return sh.match(d) >= accepted }
 
 func (sh *shape) match(d *demand) match {
-	if sh.matches[d.index] == notComputed {
-		sh.matches[d.index] = sh.computeMatch(d)
+	switch m := &sh.matches[d.index]; {
+	case *m != notComputed:
+	case !d.Profile.MatchesLabels(sh.labels) || !capacity.Tolerates(d.Profile.Tolerations, sh.taints) || !sh.hasKeys(d):
+		*m = rejected
+	case slices.ContainsFunc(d.Profile.Preferences, func(set []capacity.Requirement) bool { return capacity.MatchesAll(set, sh.labels) }):
+		*m = preferred
+	default:
+		*m = accepted
 	}
 	return sh.matches[d.index]
 }
 
-func (sh *shape) computeMatch(d *demand) match {
-	switch {
-	case !d.Profile.MatchesLabels(sh.labels) || !capacity.Tolerates(d.Profile.Tolerations, sh.taints) || !sh.hasKeys(d):
-		return rejected
-	case slices.ContainsFunc(d.Profile.Preferences, func(set []capacity.Requirement) bool { return capacity.MatchesAll(set, sh.labels) }):
-		return preferred
-	}
-	return accepted
-}
-
 func (sh *shape) hasKeys(d *demand) bool {
-	for _, spread := range d.hard {
-		if _, ok := sh.labels[spread.TopologyKey]; !ok {
-			return false
-		}
+	lacks := func(key string, values ...string) bool {
+		v, ok := sh.labels[key]
+		return !ok || len(values) > 0 && !slices.Contains(values, v)
 	}
-	for _, r := range d.unit.same {
-		if v, ok := sh.labels[r.Key]; !ok || len(r.Values) > 0 && !slices.Contains(r.Values, v) {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(d.hard, func(s capacity.Spread) bool { return lacks(s.TopologyKey) }) &&
+		!slices.ContainsFunc(d.unit.same, func(r capacity.Requirement) bool { return lacks(r.Key, r.Values...) })
 }
 
 // portUsers reports which DaemonSets use a host port that pods of d need: one that certainly runs, or an Expected one.

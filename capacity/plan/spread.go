@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sort"
 
 	"github.com/drover-sh/drover/capacity"
 )
@@ -13,9 +14,6 @@ import (
 func (p *placer) putSpread(d *demand, want int32, w where, spread capacity.Spread) int32 {
 	key := spread.TopologyKey
 	values := p.domains(d, w, key)
-	if len(values) == 0 {
-		return 0
-	}
 	lo, owned, hi := make([]int64, len(values)), make([]int64, len(values)), make([]int64, len(values))
 	for i, v := range values {
 		lo[i] = int64(p.of(d).counts[key][v])
@@ -107,14 +105,8 @@ func levels(lo, owned, hi []int64, want, skew int64, few bool) []int64 {
 		}
 		return sum
 	}
-	low, high := int64(0), min(top, floor+skew)
-	for low < high {
-		if mid := (low + high + 1) / 2; need(mid) <= want {
-			low = mid
-		} else {
-			high = mid - 1
-		}
-	}
+	// low is the highest level that want pods can reach.
+	low := int64(sort.Search(int(saturate(min(top, floor+skew))), func(level int) bool { return need(int64(level)+1) > want }))
 	target := make([]int64, len(lo))
 	for i := range target {
 		target[i] = at(i, low)
@@ -133,7 +125,7 @@ func levels(lo, owned, hi []int64, want, skew int64, few bool) []int64 {
 
 // putEven distributes pods over nodes with a DoNotSchedule constraint by host name. Nodes that are full of other pods count
 // as domains too and limit the others.
-func (p *placer) putEven(d *demand, want int32, w where) int32 {
+func (p *placer) putEven(d *demand, want int32, w where) (placed int32) {
 	var lo, hi []int64
 	var hosts, spare []*host
 	for _, h := range w.among(p.hosts) {
@@ -167,7 +159,7 @@ func (p *placer) putEven(d *demand, want int32, w where) int32 {
 	for w.host == nil && (sum < int64(want) || few) {
 		per := manyPods
 		if !few {
-			per = int32(min(int64(manyPods), floor+skew))
+			per = saturate(floor + skew)
 		}
 		o, ok := p.choose(d, max(1, want-saturate(sum)), w, per)
 		if !ok {
@@ -182,7 +174,6 @@ func (p *placer) putEven(d *demand, want int32, w where) int32 {
 		sum, few = total()
 	}
 	target := levels(lo, hi, hi, int64(want), skew, few)
-	placed := int32(0)
 	for i, h := range hosts {
 		n := min(int32(target[i]-lo[i]), p.room(h, d))
 		p.place(h, d, n)

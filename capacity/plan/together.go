@@ -13,7 +13,7 @@ import (
 func (p *planner) placeTogether(u *unit) {
 	domains := p.sharedDomains(u)
 	keys := join(u.same, " and ", func(r capacity.Requirement) string { return r.Key })
-	if at, placed := p.mainDomain(u); placed > 0 {
+	if at, members := p.mainDomain(u); members > 0 {
 		w, known := domains[at]
 		placed, enough := p.placed(u), p.placed(u) >= u.required()
 		if known {
