@@ -16,10 +16,11 @@ import (
 // wantEvents waits until the events of a node are exactly these, each as "reason: message". A wanted text is the start of one.
 func wantEvents(t *testing.T, c client.Client, name string, want ...string) {
 	t.Helper()
-	selector := client.MatchingFields{"involvedObject.kind": "Node", "involvedObject.uid": string(node(t, c, name).UID)}
+	selector := client.MatchingFields{"involvedObject.kind": "Node", "reportingComponent": "drover-rollup",
+		"involvedObject.uid": string(node(t, c, name).UID)}
 	eventually(t, func() error {
 		var list corev1.EventList
-		if err := c.List(t.Context(), &list, selector); err != nil {
+		if err := c.List(t.Context(), &list, selector, client.InNamespace("default")); err != nil {
 			return err
 		}
 		slices.SortFunc(list.Items, func(a, b corev1.Event) int { return a.EventTime.Compare(b.EventTime.Time) })
