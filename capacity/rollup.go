@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -54,10 +55,8 @@ type Rollup struct {
 	headroom map[types.NamespacedName]*headroom
 	// headroomPods counts the replicas of headroom by namespace.
 	headroomPods counter[string]
-	// daemons has an entry for each DaemonSet that exists. daemonSets also has those of which only pods are known.
-	daemons    map[types.NamespacedName]*daemonSet
-	daemonSets map[objectID]*daemonSet
-	version    uint64
+	daemons      daemons
+	version      uint64
 }
 
 // objectID identifies a pod or DaemonSet. It includes the namespace, as owner references are valid only within one.
@@ -192,9 +191,7 @@ func NewRollup(mode DemandMode) *Rollup {
 		quotas:   map[string]sets.Set[string]{},
 		budgets:  map[types.NamespacedName]*metav1.LabelSelector{},
 		headroom: map[types.NamespacedName]*headroom{}, headroomPods: counter[string]{},
-
-		daemons:    map[types.NamespacedName]*daemonSet{},
-		daemonSets: map[objectID]*daemonSet{},
+		daemons: daemons{byName: map[types.NamespacedName]*daemonSet{}, byID: map[objectID]*daemonSet{}},
 	}
 }
 
@@ -275,7 +272,11 @@ func (r *Rollup) UpsertPod(p *corev1.Pod) error {
 	known.ended, known.doNotEvict = p.DeletionTimestamp != nil || IsTerminal(p), DoNotEvictReason(p) != ""
 	known.scheduler, known.labels = p.Spec.SchedulerName, p.Labels
 	known.waits, known.unschedulable = schedulingState(p)
-	r.countDaemonPod(known, p)
+	last := known.daemon
+	if known.daemon = (daemonPod{}); !known.ended {
+		known.daemon = r.daemons.add(p)
+	}
+	r.daemons.remove(last)
 	var err error
 	old := known.row
 	known.row, known.ofNode = nil, IsDaemonPod(p) || IsMirrorPod(p)
@@ -295,7 +296,7 @@ func (r *Rollup) DeletePod(key types.NamespacedName) {
 		return
 	}
 	delete(r.pods, key)
-	r.countDaemonPod(p, nil)
+	r.daemons.remove(p.daemon)
 	r.count(&p.counted, contribution{})
 	r.list(&p.listed, listing{})
 	r.bind(p, "")
@@ -334,6 +335,12 @@ func (r *Rollup) setNode(n *node, labels map[string]string, taints []corev1.Tain
 	}
 }
 
+// UpsertDaemonSet adds or updates a DaemonSet. It returns a *FieldError if the DaemonSet is invalid: it does not count then.
+func (r *Rollup) UpsertDaemonSet(ds *appsv1.DaemonSet) error { return r.daemons.upsert(ds) }
+
+// DeleteDaemonSet removes a DaemonSet if it is known.
+func (r *Rollup) DeleteDaemonSet(key types.NamespacedName) { r.daemons.delete(key) }
+
 // UpsertQuota adds or updates a ResourceQuota.
 func (r *Rollup) UpsertQuota(q *corev1.ResourceQuota) {
 	_, limits := q.Spec.Hard[requestCount]
@@ -348,14 +355,10 @@ func (r *Rollup) setQuota(key types.NamespacedName, limits bool) {
 	switch {
 	case limits == quotas.Has(key.Name):
 		return // usually only the status has changed
-	case !limits && quotas.Len() == 1:
+	case limits:
+		r.quotas[key.Namespace] = quotas.Clone().Insert(key.Name)
+	case quotas.Delete(key.Name).Len() == 0:
 		delete(r.quotas, key.Namespace)
-	case !limits:
-		quotas.Delete(key.Name)
-	case quotas == nil:
-		r.quotas[key.Namespace] = sets.New(key.Name)
-	default:
-		quotas.Insert(key.Name)
 	}
 	for _, w := range r.rows {
 		for q := range w.queues {
@@ -395,11 +398,11 @@ func (r *Rollup) PendingOf(schedulers []string) (n int32) {
 }
 
 // Version changes whenever a Snapshot would change, and sometimes if it would not.
-func (r *Rollup) Version() uint64 { return r.version }
+func (r *Rollup) Version() uint64 { return r.version + r.daemons.version }
 
 // Snapshot returns the rows with a count. It shares the profiles' slices and maps with the roll-up, which never changes them.
 func (r *Rollup) Snapshot() Snapshot {
-	s := Snapshot{Daemons: r.daemonRows()}
+	s := Snapshot{Daemons: r.daemons.rows()}
 	var rows []*row
 	for _, row := range r.rows {
 		if row.count > 0 {

@@ -177,10 +177,6 @@ func (r *Rollup) node(name string) *node {
 	return entryOf(r.nodes, name, node{name: name, pods: map[types.NamespacedName]*pod{}})
 }
 
-func (r *Rollup) daemonSet(id objectID) *daemonSet {
-	return entryOf(r.daemonSets, id, daemonSet{id: id, pods: counter[*row]{}})
-}
-
 func (r *Rollup) forget(o *owner) {
 	if o.pod == nil && len(o.requests) == 0 {
 		delete(r.byUID, o.id)

@@ -12,6 +12,15 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
+// daemons is the part of a Rollup that knows what new nodes have to reserve for DaemonSets.
+type daemons struct {
+	// byName has an entry for each DaemonSet that exists. byID also has those of which only pods are known.
+	byName map[types.NamespacedName]*daemonSet
+	byID   map[objectID]*daemonSet
+	// version grows whenever the result of rows changes.
+	version uint64
+}
+
 // daemonSet connects a DaemonSet and its pods by UID. Either of them may be known first. The pods may request less than the
 // template: a quota may refuse new pods, or an update may never replace the old ones.
 type daemonSet struct {
@@ -19,29 +28,36 @@ type daemonSet struct {
 	known    bool
 	template Daemon
 	desired  int32 // nodes that should run one of its pods
-	// pods counts the pods with a node, by a row with what they take of it.
-	pods counter[*row]
+	// sizes counts the pods with a node, by the ID of what they take of it.
+	sizes map[string]*daemonSize
+}
+
+// daemonSize is what some pods of a DaemonSet take of their nodes.
+type daemonSize struct {
+	id      string
+	profile Profile
+	pods    int32
 }
 
 // provenPods is how many nodes have to run a DaemonSet before its requests are certain. Otherwise a user with a small quota
 // could create a DaemonSet that makes all new nodes seem too small for other pods.
 const provenPods = 3
 
-// daemonPod is a DaemonSet pod with a node. The row has what the pod takes of the node.
+// daemonPod is where a DaemonSet pod with a node is counted.
 type daemonPod struct {
-	set *daemonSet
-	row *row
+	set  *daemonSet
+	size *daemonSize
 }
 
 // daemon returns what new nodes have to reserve for the DaemonSet. It returns false if most of its pods do not run: then
 // nothing is reserved.
 func (s *daemonSet) daemon() (Daemon, bool) {
 	var pods int32
-	var most *row
-	for w, n := range s.pods {
-		pods += n
-		if most == nil || cmp.Or(cmp.Compare(n, s.pods[most]), cmp.Compare(w.id, most.id)) > 0 {
-			most = w
+	var most *daemonSize
+	for _, size := range s.sizes {
+		pods += size.pods
+		if most == nil || cmp.Or(cmp.Compare(size.pods, most.pods), cmp.Compare(size.id, most.id)) > 0 {
+			most = size
 		}
 	}
 	if !s.known || 2*pods < s.desired {
@@ -55,75 +71,86 @@ func (s *daemonSet) daemon() (Daemon, bool) {
 	return d, true
 }
 
-// UpsertDaemonSet adds or updates a DaemonSet. It returns a *FieldError if the DaemonSet is invalid: it does not count then.
-func (r *Rollup) UpsertDaemonSet(ds *appsv1.DaemonSet) error {
+func (d *daemons) set(id objectID) *daemonSet {
+	return entryOf(d.byID, id, daemonSet{id: id, sizes: map[string]*daemonSize{}})
+}
+
+func (d *daemons) upsert(ds *appsv1.DaemonSet) error {
 	key := types.NamespacedName{Namespace: ds.Namespace, Name: ds.Name}
 	id := objectID{ds.Namespace, uidOf(ds)}
-	if known := r.daemons[key]; known != nil && known.id != id {
-		r.DeleteDaemonSet(key)
+	if known := d.byName[key]; known != nil && known.id != id {
+		d.delete(key)
 	}
 	template := DaemonOf(ds)
 	err := template.Check()
-	s := r.daemonSet(id)
-	r.daemons[key] = s
-	r.changeDaemon(s, func() {
-		s.known, s.template, s.desired = err == nil, template, ds.Status.DesiredNumberScheduled
-	})
+	s := d.set(id)
+	d.byName[key] = s
+	d.change(s, func() { s.known, s.template, s.desired = err == nil, template, ds.Status.DesiredNumberScheduled })
 	return err
 }
 
-// DeleteDaemonSet removes a DaemonSet if it is known.
-func (r *Rollup) DeleteDaemonSet(key types.NamespacedName) {
-	s := r.daemons[key]
-	if s == nil {
+func (d *daemons) delete(key types.NamespacedName) {
+	if s := d.byName[key]; s != nil {
+		delete(d.byName, key)
+		d.change(s, func() { s.known = false })
+		d.forget(s)
+	}
+}
+
+// add counts a pod if it belongs to a DaemonSet and has a node. Pods without a node do not count, as they may never run.
+func (d *daemons) add(pod *corev1.Pod) daemonPod {
+	if pod.Spec.NodeName == "" || !IsDaemonPod(pod) {
+		return daemonPod{}
+	}
+	takes := Profile{Resources: RequestsOf(&pod.Spec), AntiAffinity: daemonPorts(&pod.Spec)}
+	if takes.Check() != nil {
+		return daemonPod{}
+	}
+	id, s := takes.id(), d.set(objectID{pod.Namespace, metav1.GetControllerOfNoCopy(pod).UID})
+	p := daemonPod{set: s}
+	d.change(s, func() {
+		p.size = entryOf(s.sizes, id, daemonSize{id: id, profile: takes})
+		p.size.pods++
+	})
+	return p
+}
+
+// remove undoes add.
+func (d *daemons) remove(p daemonPod) {
+	if p.set == nil {
 		return
 	}
-	delete(r.daemons, key)
-	r.changeDaemon(s, func() { s.known = false })
-	r.forgetDaemon(s)
-}
-
-// countDaemonPod counts a DaemonSet pod if it has a node; with nil it stops counting it. Pods without a node do not count,
-// as they may never run.
-func (r *Rollup) countDaemonPod(p *pod, of *corev1.Pod) {
-	last := p.daemon
-	p.daemon = daemonPod{}
-	if of != nil && !p.ended && of.Spec.NodeName != "" && IsDaemonPod(of) {
-		if w, err := r.acquire(Profile{Resources: RequestsOf(&of.Spec), AntiAffinity: daemonPorts(&of.Spec)}); err == nil {
-			p.daemon = daemonPod{r.daemonSet(objectID{of.Namespace, metav1.GetControllerOfNoCopy(of).UID}), w}
-			r.changeDaemon(p.daemon.set, func() { p.daemon.set.pods.add(w, 1) })
+	d.change(p.set, func() {
+		if p.size.pods--; p.size.pods == 0 {
+			delete(p.set.sizes, p.size.id)
 		}
-	}
-	if last.set != nil {
-		r.changeDaemon(last.set, func() { last.set.pods.add(last.row, -1) })
-		r.release(last.row)
-		r.forgetDaemon(last.set)
+	})
+	d.forget(p.set)
+}
+
+func (d *daemons) forget(s *daemonSet) {
+	if !s.known && len(s.sizes) == 0 {
+		delete(d.byID, s.id)
 	}
 }
 
-func (r *Rollup) forgetDaemon(s *daemonSet) {
-	if !s.known && len(s.pods) == 0 {
-		delete(r.daemonSets, s.id)
-	}
-}
-
-// changeDaemon calls f and changes the version if a Snapshot would change.
-func (r *Rollup) changeDaemon(s *daemonSet, f func()) {
+// change calls f, and changes the version if the result of rows would change.
+func (d *daemons) change(s *daemonSet, f func()) {
 	before, counted := s.daemon()
 	f()
 	if after, counts := s.daemon(); counts != counted || !reflect.DeepEqual(before, after) {
-		r.version++
+		d.version++
 	}
 }
 
-// daemonRows returns what new nodes reserve for DaemonSets, sorted by name, within the share of each namespace.
-func (r *Rollup) daemonRows() (out []Daemon) {
+// rows returns what new nodes reserve for DaemonSets, sorted by name, within the share of each namespace.
+func (d *daemons) rows() (out []Daemon) {
 	var rows []Daemon
 	var entries []entry
-	for _, key := range slices.SortedFunc(maps.Keys(r.daemons), compareNames) {
-		if d, counts := r.daemons[key].daemon(); counts {
-			rows = append(rows, d)
-			entries = append(entries, entry{d.Size(), []string{key.Namespace}})
+	for _, key := range slices.SortedFunc(maps.Keys(d.byName), compareNames) {
+		if row, counts := d.byName[key].daemon(); counts {
+			rows = append(rows, row)
+			entries = append(entries, entry{row.Size(), []string{key.Namespace}})
 		}
 	}
 	for i, keep := range withinShares(entries, MaxDaemonsSize) {

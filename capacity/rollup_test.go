@@ -370,10 +370,10 @@ func expectEmpty(t interface {
 	Errorf(string, ...any)
 }, r *Rollup) {
 	t.Helper()
-	if n := len(r.rows) + len(r.requests) + len(r.pods) + len(r.byUID) + len(r.nodes) + len(r.daemons) + len(r.daemonSets) +
+	if n := len(r.rows) + len(r.requests) + len(r.pods) + len(r.byUID) + len(r.nodes) + len(r.daemons.byName) + len(r.daemons.byID) +
 		len(r.quotas) + len(r.headroom); n > 0 {
 		t.Errorf("left over: %d rows, %d requests, %d pods, %d owners, %d nodes, %d and %d DaemonSets, %d quotas, %d headroom",
-			len(r.rows), len(r.requests), len(r.pods), len(r.byUID), len(r.nodes), len(r.daemons), len(r.daemonSets), len(r.quotas),
+			len(r.rows), len(r.requests), len(r.pods), len(r.byUID), len(r.nodes), len(r.daemons.byName), len(r.daemons.byID), len(r.quotas),
 			len(r.headroom))
 	}
 }
