@@ -1,6 +1,7 @@
 package rollup
 
 import (
+	"k8s.io/client-go/rest"
 	"net/http"
 	"strings"
 	"testing"
@@ -22,8 +23,8 @@ import (
 )
 
 // withLeaderElection enables leader election with a renew deadline.
-func withLeaderElection(renewDeadline time.Duration) func(*ctrl.Options) {
-	return func(o *ctrl.Options) {
+func withLeaderElection(renewDeadline time.Duration) func(*rest.Config, *ctrl.Options) {
+	return func(_ *rest.Config, o *ctrl.Options) {
 		o.LeaderElection, o.LeaderElectionID, o.LeaderElectionNamespace = true, "rollup-test", fleetv1alpha1.SystemNamespace
 		o.LeaseDuration, o.RenewDeadline, o.RetryPeriod = ptr.To(2*renewDeadline), &renewDeadline, ptr.To(100*time.Millisecond)
 	}

@@ -221,11 +221,11 @@ type running struct {
 // startManager starts a manager, and stops it at the end of the test.
 func startManager(t *testing.T, conn *grpc.ClientConn, config *configv1alpha1.ManagerConfiguration, change ...func(*Options)) *running {
 	t.Helper()
-	return startManagerAs(t, conn, config, func(*ctrl.Options) {}, change...)
+	return startManagerAs(t, conn, config, func(*rest.Config, *ctrl.Options) {}, change...)
 }
 
-// startManagerAs is startManager with other options of the manager.
-func startManagerAs(t *testing.T, conn *grpc.ClientConn, config *configv1alpha1.ManagerConfiguration, as func(*ctrl.Options),
+// startManagerAs is startManager with another configuration of the client, or other options of the manager.
+func startManagerAs(t *testing.T, conn *grpc.ClientConn, config *configv1alpha1.ManagerConfiguration, as func(*rest.Config, *ctrl.Options),
 	change ...func(*Options)) *running {
 	t.Helper()
 	w := &writes{count: map[string]int{}}
@@ -243,7 +243,7 @@ func startManagerAs(t *testing.T, conn *grpc.ClientConn, config *configv1alpha1.
 		Metrics:    metricsserver.Options{BindAddress: "0"},
 		Controller: ctrlconfig.Controller{SkipNameValidation: ptr.To(true), UsePriorityQueue: ptr.To(false)},
 	}
-	as(&options)
+	as(restConfig, &options)
 	mgr, err := ctrl.NewManager(restConfig, options)
 	if err != nil {
 		t.Fatal(err)

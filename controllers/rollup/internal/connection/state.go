@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/validation"
@@ -27,8 +28,8 @@ import (
 // State is a validated message of the feed. It is immutable.
 type State struct {
 	Machines map[string]*Machine
-	// ByProviderID and ByNodeName have machine ids, to identify nodes without the machine label.
-	ByProviderID, ByNodeName map[string]string
+	// byProviderID and byNodeName identify nodes without the machine label.
+	byProviderID, byNodeName map[string]*Machine
 	Offerings                map[string]*fleetv1alpha1.AvailableCapacitySpec
 	Verdicts                 map[string]Verdict
 	Drains                   drain.Feed
@@ -42,6 +43,29 @@ type Machine struct {
 	ID, NodeName string
 	Spec         fleetv1alpha1.UpcomingNodeSpec
 	Status       fleetv1alpha1.UpcomingNodeStatus
+}
+
+// Owns reports whether an unlabelled node belongs to the machine: by the provider ID, or by the name if either has no provider ID.
+func (m *Machine) Owns(node *corev1.Node) bool {
+	switch {
+	case m == nil || node.DeletionTimestamp != nil:
+		return false
+	case node.Spec.ProviderID != "" && m.Status.ProviderID != "":
+		return node.Spec.ProviderID == m.Status.ProviderID
+	}
+	return node.Name == m.NodeName
+}
+
+// OwnerOf returns the id of the machine that an unlabelled node belongs to; empty if there is none, or no state yet.
+func (s *State) OwnerOf(node *corev1.Node) string {
+	if s != nil {
+		for _, m := range []*Machine{s.byProviderID[node.Spec.ProviderID], s.byNodeName[node.Name]} {
+			if m.Owns(node) {
+				return m.ID
+			}
+		}
+	}
+	return ""
 }
 
 // PhaseOrder ranks phases: the phase of an UpcomingNode never goes back. Ready and Failed are both final.
@@ -65,7 +89,7 @@ type Verdict struct {
 func NewState(msg *fleetpb.FeedState, before *State, now time.Time) (s *State, problems []error) {
 	before = cmp.Or(before, &State{})
 	s = &State{
-		Machines: map[string]*Machine{}, ByProviderID: map[string]string{}, ByNodeName: map[string]string{},
+		Machines: map[string]*Machine{}, byProviderID: map[string]*Machine{}, byNodeName: map[string]*Machine{},
 		Offerings: map[string]*fleetv1alpha1.AvailableCapacitySpec{}, Verdicts: map[string]Verdict{},
 		Survey: msg.GetSurvey(), ReceivedAt: now,
 	}
@@ -79,11 +103,9 @@ func NewState(msg *fleetpb.FeedState, before *State, now time.Time) (s *State, p
 		known, err := machineFromProto(m, msg.GetShapes())
 		check("machines", i, m.GetId(), err)
 		if known = cmp.Or(known, before.Machines[m.GetId()]); known != nil {
-			s.Machines[known.ID], s.ByProviderID[known.Status.ProviderID], s.ByNodeName[known.NodeName] = known, known.ID, known.ID
+			s.Machines[known.ID], s.byProviderID[known.Status.ProviderID], s.byNodeName[known.NodeName] = known, known, known
 		}
 	}
-	delete(s.ByProviderID, "") // of machines that have none yet
-	delete(s.ByNodeName, "")
 	for i, o := range msg.GetOfferings() {
 		spec, err := offeringFromProto(o, msg.GetShapes())
 		check("offerings", i, o.GetName(), err)

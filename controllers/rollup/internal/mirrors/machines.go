@@ -213,21 +213,10 @@ func FindNode(ctx context.Context, c client.Reader, reports *connection.Reporter
 		}
 		for i := range nodes.Items {
 			node := &nodes.Items[i]
-			if label := node.Labels[fleetv1alpha1.LabelMachine]; label == id || label == "" && (node.Name == reported || isNodeOf(node, m)) {
+			if label := node.Labels[fleetv1alpha1.LabelMachine]; label == id || label == "" && (node.Name == reported || m.Owns(node)) {
 				return node, nil
 			}
 		}
 	}
 	return nil, nil
-}
-
-// isNodeOf reports whether an unlabelled node belongs to the machine: by the provider ID, or by the name if either has no provider ID.
-func isNodeOf(node *corev1.Node, m *connection.Machine) bool {
-	if node.DeletionTimestamp != nil {
-		return false
-	}
-	if node.Spec.ProviderID != "" && m.Status.ProviderID != "" {
-		return node.Spec.ProviderID == m.Status.ProviderID
-	}
-	return node.Name == m.NodeName
 }

@@ -3,6 +3,7 @@
 package mirrors
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"reflect"
@@ -60,11 +61,7 @@ func setupMachines(ctx context.Context, env control.Env, feed *connection.Feed, 
 	machineOf := func(node client.Object) string { return node.GetLabels()[fleetv1alpha1.LabelMachine] }
 	onUpcoming := func(un client.Object) { keys.Enqueue(un.GetName()) }
 	onNode := func(node client.Object) {
-		if id, state := machineOf(node), feed.Current(); id != "" {
-			keys.Enqueue(id)
-		} else if state != nil {
-			keys.Enqueue(state.ByProviderID[node.(*corev1.Node).Spec.ProviderID], state.ByNodeName[node.GetName()])
-		}
+		keys.Enqueue(cmp.Or(machineOf(node), feed.Current().OwnerOf(node.(*corev1.Node))))
 	}
 	reports.OnAcknowledged = keys.Enqueue
 	feed.OnChange(func(c connection.Change) {

@@ -8,7 +8,6 @@ import (
 	"reflect"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -25,6 +24,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/wire"
 	"github.com/drover-sh/drover/controllers/rollup/internal/caches"
+	"github.com/drover-sh/drover/controllers/rollup/internal/connection"
 	"github.com/drover-sh/drover/controllers/rollup/internal/control"
 )
 
@@ -34,7 +34,9 @@ type Demand struct {
 
 	mu     sync.Mutex
 	rollup *capacity.Rollup
+	nodes  nodes
 	quotas []capacity.Quota
+	feed   *connection.State // empty before the first
 	// unacknowledged has every request whose phase in the cache is not Acknowledged.
 	unacknowledged map[types.NamespacedName]*request
 	// invalid has the invalid objects, by UID. They do not count.
@@ -42,19 +44,14 @@ type Demand struct {
 	// hasSynced has a function per kind; see cache.ResourceEventHandlerRegistration.
 	hasSynced []func() bool
 
-	// survey is set if the autoscaler wants to know the pods on each machine.
-	survey atomic.Bool
 	// changed holds one token after a change of the roll-up.
 	changed chan struct{}
 }
 
 func newDemand(mode capacity.DemandMode) *Demand {
-	return &Demand{
-		rollup:         capacity.NewRollup(mode),
-		unacknowledged: map[types.NamespacedName]*request{},
-		invalid:        map[types.UID]omission{},
-		changed:        make(chan struct{}, 1),
-	}
+	rollup := capacity.NewRollup(mode)
+	return &Demand{rollup: rollup, nodes: newNodes(rollup), feed: &connection.State{}, unacknowledged: map[types.NamespacedName]*request{},
+		invalid: map[types.UID]omission{}, changed: make(chan struct{}, 1)}
 }
 
 // watch adds event handlers to the informers of all kinds that affect the roll-up.
@@ -62,15 +59,15 @@ func (d *Demand) watch(ctx context.Context, informers cache.Informers) error {
 	r := d.rollup
 	handlers := map[client.Object]toolscache.ResourceEventHandler{
 		&fleetv1alpha1.CapacityRequest{}: follow(d, d.upsertRequest, d.deleteRequest),
-		&corev1.Pod{}:                    follow(d, d.countPod, r.DeletePod),
-		&corev1.Node{}:                   follow(d, valid(r.UpsertNode), func(key types.NamespacedName) { r.DeleteNode(key.Name) }),
-		&corev1.ResourceQuota{}:          follow(d, valid(r.UpsertQuota), r.DeleteQuota),
-		&policyv1.PodDisruptionBudget{}:  follow(d, valid(r.UpsertBudget), r.DeleteBudget),
-		&appsv1.DaemonSet{}:              follow(d, r.UpsertDaemonSet, r.DeleteDaemonSet),
+		&corev1.Pod{}:                    follow(d, d.countPod, d.deletePod),
+		&corev1.Node{}:                   follow(d, d.upsertNode, d.nodes.delete),
+		&corev1.ResourceQuota{}:          follow(d, r.UpsertQuota, r.DeleteQuota),
+		&policyv1.PodDisruptionBudget{}:  follow(d, r.UpsertBudget, r.DeleteBudget),
+		&appsv1.DaemonSet{}:              follow(d, func(ds *appsv1.DaemonSet) { d.recordInvalid(ds, r.UpsertDaemonSet(ds)) }, r.DeleteDaemonSet),
 	}
 	if d.devices.Reader != nil {
-		handlers[&resourcev1.ResourceClaim{}] = handlerFor(d.claimChanged, func(*resourcev1.ResourceClaim) {})
-		handlers[&resourcev1.DeviceClass{}] = handlerFor(d.classChanged, d.classChanged)
+		handlers[&resourcev1.ResourceClaim{}] = follow(d, d.claimChanged, func(types.NamespacedName) {})
+		handlers[&resourcev1.DeviceClass{}] = follow(d, d.classChanged, func(types.NamespacedName) { d.classChanged(nil) })
 	}
 	for object, handler := range handlers {
 		informer, err := informers.GetInformer(ctx, object)
@@ -86,89 +83,90 @@ func (d *Demand) watch(ctx context.Context, informers cache.Informers) error {
 	return nil
 }
 
-// follow returns a handler that adds the objects of a kind to the roll-up and removes them.
-func follow[T client.Object](d *Demand, upsert func(T) error, remove func(types.NamespacedName)) toolscache.ResourceEventHandler {
-	return handlerFor(
-		func(o T) { d.Use(func(*capacity.Rollup) { d.recordInvalid(o, upsert(o)) }) },
-		func(o T) {
-			d.Use(func(*capacity.Rollup) {
-				remove(client.ObjectKeyFromObject(o))
-				delete(d.invalid, o.GetUID())
-			})
-		})
-}
-
-// valid adapts an upsert that cannot fail.
-func valid[T client.Object](upsert func(T)) func(T) error {
-	return func(o T) error {
-		upsert(o)
-		return nil
+// follow returns a handler that adds the objects of a kind to the roll-up and removes them. It calls both functions with the lock held.
+func follow[T client.Object](d *Demand, upsert func(T), remove func(types.NamespacedName)) toolscache.ResourceEventHandler {
+	forget := func(o T) {
+		remove(client.ObjectKeyFromObject(o))
+		delete(d.invalid, o.GetUID())
 	}
-}
-
-// countPod counts a pod with its devices. The caller holds the lock, so the last call used the newest state of the cache.
-func (d *Demand) countPod(p *corev1.Pod) error { return d.rollup.UpsertPod(d.devices.WithDevices(p)) }
-
-// claimChanged recounts the pods that own or use a claim.
-func (d *Demand) claimChanged(claim *resourcev1.ResourceClaim) {
-	names := map[string]bool{}
-	if owner := metav1.GetControllerOfNoCopy(claim); owner != nil && owner.Kind == "Pod" {
-		names[owner.Name] = true
-	}
-	for _, user := range claim.Status.ReservedFor {
-		if user.Resource == "pods" {
-			names[user.Name] = true
-		}
-	}
-	d.Use(func(*capacity.Rollup) {
-		for name := range names {
-			var pod corev1.Pod
-			if d.devices.Reader.Get(context.Background(), client.ObjectKey{Namespace: claim.Namespace, Name: name}, &pod) == nil {
-				d.recordInvalid(&pod, d.countPod(&pod))
-			}
-		}
-	})
-}
-
-// classChanged recounts all pods with devices.
-func (d *Demand) classChanged(*resourcev1.DeviceClass) {
-	d.Use(func(*capacity.Rollup) {
-		var pods corev1.PodList
-		if d.devices.Reader.List(context.Background(), &pods, client.UnsafeDisableDeepCopy) != nil {
-			return // the cache is being stopped
-		}
-		for i := range pods.Items {
-			if len(pods.Items[i].Spec.ResourceClaims) > 0 {
-				d.recordInvalid(&pods.Items[i], d.countPod(&pods.Items[i]))
-			}
-		}
-	})
-}
-
-// handlerFor turns informer events into upserts and deletes of one kind.
-func handlerFor[T client.Object](upsert, remove func(T)) toolscache.ResourceEventHandler {
 	return toolscache.ResourceEventHandlerFuncs{
-		AddFunc: func(obj any) {
-			if o, ok := obj.(T); ok {
-				upsert(o)
-			}
-		},
+		AddFunc: func(obj any) { d.Use(func(*capacity.Rollup) { upsert(obj.(T)) }) },
 		UpdateFunc: func(before, obj any) {
-			if o, ok := obj.(T); ok {
-				if old, ok := before.(T); ok && old.GetUID() != o.GetUID() {
-					remove(old) // its deletion was missed
+			d.Use(func(*capacity.Rollup) {
+				if before.(T).GetUID() != obj.(T).GetUID() {
+					forget(before.(T)) // its deletion was missed
 				}
-				upsert(o)
-			}
+				upsert(obj.(T))
+			})
 		},
 		DeleteFunc: func(obj any) {
 			if gone, ok := obj.(toolscache.DeletedFinalStateUnknown); ok {
 				obj = gone.Obj
 			}
 			if o, ok := obj.(T); ok {
-				remove(o)
+				d.Use(func(*capacity.Rollup) { forget(o) })
 			}
 		},
+	}
+}
+
+// countPod counts a pod with its devices. The caller holds the lock, so the last call used the newest state of the cache.
+func (d *Demand) countPod(p *corev1.Pod) {
+	if !d.nodes.holds(p) {
+		d.recordInvalid(p, d.rollup.UpsertPod(d.devices.WithDevices(p)))
+	}
+}
+
+func (d *Demand) deletePod(key types.NamespacedName) {
+	d.nodes.early.Delete(key.String())
+	d.rollup.DeletePod(key)
+}
+
+func (d *Demand) upsertNode(node *corev1.Node) {
+	for _, pod := range d.nodes.upsert(node, d.feed) {
+		d.countPod(pod.(*corev1.Pod))
+	}
+}
+
+// onFeed takes a new state of the feed.
+func (d *Demand) onFeed(c connection.Change) {
+	d.Use(func(*capacity.Rollup) {
+		if c.Survey != d.feed.Survey {
+			d.signal()
+		}
+		d.feed = c.State
+		d.nodes.identify(c.State)
+	})
+}
+
+// claimChanged recounts the pods that own or use a claim.
+func (d *Demand) claimChanged(claim *resourcev1.ResourceClaim) {
+	recount := func(name string) {
+		var pod corev1.Pod
+		if d.devices.Reader.Get(context.Background(), client.ObjectKey{Namespace: claim.Namespace, Name: name}, &pod) == nil {
+			d.countPod(&pod)
+		}
+	}
+	if owner := metav1.GetControllerOfNoCopy(claim); owner != nil && owner.Kind == "Pod" {
+		recount(owner.Name)
+	}
+	for _, user := range claim.Status.ReservedFor {
+		if user.Resource == "pods" {
+			recount(user.Name)
+		}
+	}
+}
+
+// classChanged recounts all pods with devices.
+func (d *Demand) classChanged(*resourcev1.DeviceClass) {
+	var pods corev1.PodList
+	if d.devices.Reader.List(context.Background(), &pods, client.UnsafeDisableDeepCopy) != nil {
+		return // the cache is being stopped
+	}
+	for _, pod := range pods.Items {
+		if len(pod.Spec.ResourceClaims) > 0 {
+			d.countPod(&pod)
+		}
 	}
 }
 
@@ -213,7 +211,7 @@ func (d *Demand) snapshot(unplanned []string) (msg *fleetpb.ClusterCapacityNeeds
 	snapshot := d.rollup.Snapshot()
 	snapshot.Quotas = d.quotas
 	var standing map[string]map[string]int32
-	if d.survey.Load() {
+	if d.feed.Survey {
 		standing = d.rollup.Standing()
 	}
 	ignoresPlans := 2*d.rollup.PendingOf(unplanned) > d.rollup.Pending()

@@ -105,16 +105,15 @@ func TestANamespaceBeyondItsShareGetsAnEvent(t *testing.T) {
 // If an object was replaced during a disconnect, the informer has only an update.
 func TestAnInvalidObjectThatWasReplacedIsForgotten(t *testing.T) {
 	d := newDemand(capacity.DemandTotal)
-	handler := follow(d, func(pod *corev1.Pod) error {
+	pods := follow(d, func(pod *corev1.Pod) {
 		if pod.UID == "old" {
-			return errors.New("invalid")
+			d.recordInvalid(pod, errors.New("invalid"))
 		}
-		return nil
 	}, d.rollup.DeletePod)
 	before, after := builders.Pod("a", "p").Obj(), builders.Pod("a", "p").Obj()
 	before.UID, after.UID = "old", "new"
-	handler.OnAdd(before, false)
-	handler.OnUpdate(before, after)
+	pods.OnAdd(before, false)
+	pods.OnUpdate(before, after)
 	if len(d.invalid) > 0 {
 		t.Errorf("%v is left", d.invalid)
 	}

@@ -26,7 +26,7 @@ type request struct {
 }
 
 // upsertRequest counts a request, and keeps it until it is acknowledged. The caller holds the lock.
-func (d *Demand) upsertRequest(cr *fleetv1alpha1.CapacityRequest) error {
+func (d *Demand) upsertRequest(cr *fleetv1alpha1.CapacityRequest) {
 	key := client.ObjectKeyFromObject(cr)
 	if cr.Status.Phase == fleetv1alpha1.CapacityRequestAcknowledged {
 		d.forgetRequest(key)
@@ -34,7 +34,7 @@ func (d *Demand) upsertRequest(cr *fleetv1alpha1.CapacityRequest) error {
 		d.unacknowledged[key] = &request{object: cr}
 		d.signal() // even if no row changes, as its pod was counted before: the request has to be acknowledged
 	}
-	return d.rollup.UpsertRequest(cr)
+	d.recordInvalid(cr, d.rollup.UpsertRequest(cr))
 }
 
 func (d *Demand) deleteRequest(key types.NamespacedName) {

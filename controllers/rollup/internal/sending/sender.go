@@ -65,11 +65,7 @@ func Setup(ctx context.Context, env control.Env, conn grpc.ClientConnInterface, 
 	currentAt func() time.Time) (*Demand, error) {
 	cfg, d, acks := env.Config.RollUp, newDemand(env.Config.Demand), control.NewQueue[*request]("acknowledge")
 	d.devices = env.Devices
-	feed.OnChange(func(c connection.Change) {
-		if d.survey.Swap(c.Survey) != c.Survey {
-			d.signal()
-		}
-	})
+	feed.OnChange(d.onFeed)
 	options := acks.Options(int(cfg.AcknowledgeConcurrency))
 	options.Reconciler = acknowledger{env.GetClient(), env.Metrics}
 	_, err := controller.NewTyped(acks.Name, env, options)

@@ -1,0 +1,73 @@
+package sending
+
+import (
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
+	toolscache "k8s.io/client-go/tools/cache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/controllers/rollup/internal/caches"
+	"github.com/drover-sh/drover/controllers/rollup/internal/connection"
+)
+
+// nodes keeps a pod in the demand while the manager's view of its Node is behind. Pods and Nodes have separate watches, and a roll-up counts
+// a bound pod only on a Node with the autoscaler's labels. A smaller demand would make the autoscaler remove machines that are needed.
+type nodes struct {
+	rollup *capacity.Rollup
+	seen   map[string]*corev1.Node // shared with the cache: read only
+	// launched has the names of Nodes that have no label yet, but belong to a machine that the feed has listed.
+	launched sets.Set[string]
+	// early has the bound pods whose Node was not seen. They count as they did before their binding.
+	early toolscache.ThreadSafeStore
+}
+
+func newNodes(rollup *capacity.Rollup) nodes {
+	byNode := func(pod any) ([]string, error) { return []string{pod.(*corev1.Pod).Spec.NodeName}, nil }
+	return nodes{rollup, map[string]*corev1.Node{}, sets.New[string](),
+		toolscache.NewThreadSafeStore(toolscache.Indexers{caches.IndexPodNode: byNode}, toolscache.Indices{})}
+}
+
+// holds reports whether the pod's change has to wait for its Node. If the Node never appears, Kubernetes deletes the pod.
+func (n nodes) holds(pod *corev1.Pod) bool {
+	key := client.ObjectKeyFromObject(pod).String()
+	if pod.Spec.NodeName == "" || n.seen[pod.Spec.NodeName] != nil || pod.DeletionTimestamp != nil || capacity.IsTerminal(pod) {
+		n.early.Delete(key)
+		return false
+	}
+	n.early.Add(key, pod)
+	return true
+}
+
+// upsert passes a Node to the roll-up, and returns the pods that have waited for it.
+func (n nodes) upsert(node *corev1.Node, state *connection.State) (pods []any) {
+	n.seen[node.Name] = node
+	if !capacity.IsManaged(node.Labels) && (n.launched.Has(node.Name) || state.OwnerOf(node) != "") {
+		n.launched.Insert(node.Name)
+		node = node.DeepCopy()
+		metav1.SetMetaDataLabel(&node.ObjectMeta, fleetv1alpha1.LabelProvisioned, "")
+	} else {
+		n.launched.Delete(node.Name)
+	}
+	n.rollup.UpsertNode(node)
+	pods, _ = n.early.ByIndex(caches.IndexPodNode, node.Name) // it fails only for an unknown index
+	return pods
+}
+
+// identify finds the Nodes of machines that the feed lists for the first time.
+func (n nodes) identify(state *connection.State) {
+	for name, node := range n.seen {
+		if !capacity.IsManaged(node.Labels) && !n.launched.Has(name) && state.OwnerOf(node) != "" {
+			n.upsert(node, state)
+		}
+	}
+}
+
+func (n nodes) delete(key types.NamespacedName) {
+	delete(n.seen, key.Name)
+	n.launched.Delete(key.Name)
+	n.rollup.DeleteNode(key.Name)
+}
