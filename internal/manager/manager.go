@@ -5,10 +5,13 @@ package manager
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/go-logr/logr"
 	"google.golang.org/grpc"
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	autoscalingv1 "k8s.io/autoscaler/cluster-autoscaler/apis/provisioningrequest/autoscaling.x-k8s.io/v1"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
@@ -26,6 +29,7 @@ import (
 	"github.com/drover-sh/drover/controllers/rollup"
 	"github.com/drover-sh/drover/controllers/sharded"
 	"github.com/drover-sh/drover/internal/component"
+	"github.com/drover-sh/drover/internal/crds"
 	"github.com/drover-sh/drover/kueue/admission"
 	"github.com/drover-sh/drover/kueue/provisioning"
 	"github.com/drover-sh/drover/transport/watches"
@@ -115,11 +119,25 @@ func build(ctx context.Context, restConfig *rest.Config, config *configv1alpha1.
 	return mgr, nil
 }
 
-// setupKueue adds the controllers for Kueue. Without Kueue's CRDs it returns an error, because the caches would never sync.
+// setupKueue adds the controllers for Kueue. Without Kueue's CRDs it returns an error, because the caches would never sync. If their
+// objects cannot be listed, the manager runs without these controllers: the pod of Kueue's conversion webhook may be waiting for a node.
 func setupKueue(ctx context.Context, mgr ctrlmanager.Manager, config *configv1alpha1.ManagerConfiguration) error {
-	kind := kueuev1beta2.SchemeGroupVersion.WithKind("Workload")
+	kueue := kueuev1beta2.SchemeGroupVersion.WithKind
+	kind := kueue("Workload")
 	if _, err := mgr.GetRESTMapper().RESTMapping(kind.GroupKind(), kind.Version); err != nil {
 		return fmt.Errorf("kueue.enabled is true, but the cluster does not serve %s: %w", kind, err)
+	}
+	for _, kind := range []schema.GroupVersionKind{kind, kueue("AdmissionCheck"), kueue("ResourceFlavor"), kueue("ClusterQueue"),
+		autoscalingv1.SchemeGroupVersion.WithKind("ProvisioningRequest")} {
+		if err := crds.Check(ctx, mgr.GetAPIReader(), kind); err != nil && !meta.IsNoMatchError(err) {
+			return crds.Await(mgr, clock.RealClock{}, kind, func(err error) time.Duration {
+				mgr.GetLogger().Error(err, "The controllers for Kueue do not run until their kinds can be listed")
+				return 10 * time.Second
+			}, func() error {
+				// They cannot be added to a running manager: they share their promises, so none may start before all are set up.
+				return fmt.Errorf("%s can be listed again: the manager ends, to be restarted with the controllers for Kueue", kind.Kind)
+			})
+		}
 	}
 	claims := provisioning.NewClaims()
 	if config.Sharding.Enabled {

@@ -110,4 +110,6 @@ func TestManagerLeadsAndStops(t *testing.T) {
 	if cr.Status.Phase == fleetv1alpha1.CapacityRequestAcknowledged {
 		t.Error("a request is Acknowledged that the autoscaler has not received")
 	}
+	// This shares the API server, which takes long to start.
+	t.Run("without permission to list Workloads and PodGroups", func(t *testing.T) { runsWithoutForbiddenKinds(t, cp, c) })
 }

@@ -85,9 +85,8 @@ func (r *rollUps) sent() int {
 	return r.count
 }
 
-// While the API server is unavailable, the manager sends the last demand again, and the demand's timestamp does not change.
-func TestAPIServerOutage(t *testing.T) {
-	cp, c := startAPIServer(t)
+func startAutoscaler(t *testing.T) (_ *rollUps, address string) {
+	t.Helper()
 	autoscaler := &rollUps{}
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -97,7 +96,14 @@ func TestAPIServerOutage(t *testing.T) {
 	fleetpb.RegisterInfrastructureAutoscalerServer(server, autoscaler)
 	go func() { _ = server.Serve(listener) }()
 	t.Cleanup(server.Stop)
-	demandTimestamp := startManager(t, cp.Kubeconfig(), listener.Addr().String())
+	return autoscaler, listener.Addr().String()
+}
+
+// While the API server is unavailable, the manager sends the last demand again, and the demand's timestamp does not change.
+func TestAPIServerOutage(t *testing.T) {
+	cp, c := startAPIServer(t)
+	autoscaler, address := startAutoscaler(t)
+	demandTimestamp := startManager(t, cp.Kubeconfig(), address)
 
 	if err := c.Create(t.Context(), builders.CapacityRequest("default", "before").Requests("cpu", "1").Obj()); err != nil {
 		t.Fatal(err)
@@ -123,24 +129,21 @@ func TestAPIServerOutage(t *testing.T) {
 	eventually(t, "the metric changes again", func() bool { return demandTimestamp() > stale })
 }
 
-// startManager runs a manager, and returns a function that reads drover_rollup_demand_timestamp_seconds.
-func startManager(t *testing.T, kubeconfig, autoscaler string) (demandTimestamp func() float64) {
+// managerCommand returns the command that runs a manager in a process of its own.
+func managerCommand(t *testing.T, kubeconfig, autoscaler string, change func(*configv1alpha1.ManagerConfiguration)) *exec.Cmd {
 	t.Helper()
-	port, err := process.FreePort()
-	if err != nil {
-		t.Fatal(err)
-	}
 	config := &configv1alpha1.ManagerConfiguration{
 		TypeMeta:  metav1.TypeMeta{APIVersion: configv1alpha1.GroupVersion.String(), Kind: "ManagerConfiguration"},
 		ClusterID: "cluster-1",
 		ComponentConfig: configv1alpha1.ComponentConfig{
-			MetricsBindAddress: fmt.Sprintf("127.0.0.1:%d", port), MetricsInsecure: true, HealthProbeBindAddress: "0",
+			MetricsBindAddress: "0", MetricsInsecure: true, HealthProbeBindAddress: "0",
 			// A leader exits when it cannot renew its Lease.
 			LeaderElection: configv1alpha1.LeaderElectionConfig{LeaderElect: ptr.To(false)},
 		},
 	}
 	config.Autoscaler.Address, config.Autoscaler.TLS.Insecure = autoscaler, true
 	config.RollUp.Period = &metav1.Duration{Duration: 100 * time.Millisecond}
+	change(config)
 	data, err := yaml.Marshal(config)
 	if err != nil {
 		t.Fatal(err)
@@ -153,9 +156,21 @@ func startManager(t *testing.T, kubeconfig, autoscaler string) (demandTimestamp 
 	if err != nil {
 		t.Fatal(err)
 	}
-	var log bytes.Buffer
 	manager := exec.Command(self)
 	manager.Env = append(os.Environ(), asManager+"="+file, "KUBECONFIG="+kubeconfig)
+	return manager
+}
+
+// startManager runs a manager, and returns a function that reads drover_rollup_demand_timestamp_seconds.
+func startManager(t *testing.T, kubeconfig, autoscaler string) (demandTimestamp func() float64) {
+	t.Helper()
+	port, err := process.FreePort()
+	if err != nil {
+		t.Fatal(err)
+	}
+	metrics := fmt.Sprintf("127.0.0.1:%d", port)
+	manager := managerCommand(t, kubeconfig, autoscaler, func(c *configv1alpha1.ManagerConfiguration) { c.MetricsBindAddress = metrics })
+	var log bytes.Buffer
 	manager.Stdout, manager.Stderr = &log, &log
 	if err := manager.Start(); err != nil {
 		t.Fatal(err)
@@ -167,7 +182,7 @@ func startManager(t *testing.T, kubeconfig, autoscaler string) (demandTimestamp 
 		}
 	})
 	return func() float64 {
-		response, err := http.Get("http://" + config.MetricsBindAddress + "/metrics")
+		response, err := http.Get("http://" + metrics + "/metrics")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -14,14 +14,14 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	apiequality "k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 	ctrl "sigs.k8s.io/controller-runtime"
-	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	autoscalingv1beta1 "github.com/drover-sh/drover/api/autoscaling/v1beta1"
@@ -47,18 +47,16 @@ const (
 
 // buffers adds the CapacityBuffers to the roll-up as headroom, and writes their status.
 type buffers struct {
-	optionalController
-	client client.Client
-	live   client.Reader // for workloads, which are not cached
-	demand *sending.Demand
-	state  func() *connection.State
-	known  map[types.NamespacedName]*buffer
+	optional
+	state func() *connection.State
+	known map[types.NamespacedName]*buffer
 }
 
 // buffer is a resolved CapacityBuffer.
 type buffer struct {
 	need     string // the id of its need; empty if err is set
 	template *corev1.PodTemplate
+	profile  capacity.Profile
 	replicas int32
 	// quota is the name of the ResourceQuota that limits the replicas, if any.
 	quota string
@@ -67,87 +65,61 @@ type buffer struct {
 
 // Setup adds the controllers.
 func Setup(env control.Env, feed *connection.Feed, demand *sending.Demand) error {
-	if err := setupQuotas(env, demand); err != nil || env.Config.Demand == capacity.DemandRequestsOnly {
+	q := &quotas{optional{Env: env, demand: demand, kind: "CapacityQuota", limits: []string{"spec", "limits", "resources"}}}
+	if err := q.add(q, &corev1.Node{}, quotaPause); err != nil || env.Config.Demand == capacity.DemandRequestsOnly {
 		return err // buffers are not supported in this mode, as bound pods do not count
 	}
-	b := &buffers{optionalController: optionalController{keys: control.NewKeys("capacitybuffer")}, client: env.GetClient(), live: env.GetAPIReader(),
-		demand: demand, state: feed.Current}
-	demand.Await(b.synced.Load)
+	b := &buffers{optional: optional{Env: env, demand: demand, kind: "CapacityBuffer", limits: []string{"spec", "limits"}}, state: feed.Current}
 	feed.OnChange(func(c connection.Change) {
 		if !maps.Equal(c.Verdicts, c.Before.Verdicts) {
 			b.keys.Enqueue(verdictKey)
 		}
 	})
-	return b.add(env, env.Clock, &autoscalingv1beta1.CapacityBuffer{}, func(with *builder.Builder) *builder.Builder {
-		all := control.OnEvents(func(client.Object) { b.keys.Enqueue(control.PassKey) })
-		return with.Watches(&autoscalingv1beta1.CapacityBuffer{}, all).Watches(&corev1.PodTemplate{}, all)
-	}, b)
+	return b.add(b, &corev1.PodTemplate{}, 0)
 }
 
 // Reconcile implements reconcile.Reconciler.
 func (b *buffers) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
-	var list autoscalingv1beta1.CapacityBufferList
-	err := b.client.List(ctx, &list)
+	list, invalid, err := listOf[autoscalingv1beta1.CapacityBuffer](ctx, &b.optional)
 	if err != nil {
-		return ctrl.Result{}, fmt.Errorf("reading CapacityBuffers: %w", err)
+		return ctrl.Result{}, err
 	}
 	if req.Name == control.PassKey {
-		err = b.count(ctx, list.Items)
-		b.synced.Store(true)
+		err = b.count(ctx, list, invalid)
+		b.settled.Store(true)
 	}
-	again := len(list.Items) > 0 && req.Name == control.PassKey
-	for i := range list.Items {
-		cb := &list.Items[i]
-		if known := b.known[client.ObjectKeyFromObject(cb)]; known != nil && b.leads.Load() {
-			err = errors.Join(err, b.writeStatus(ctx, cb, known))
+	for i := range list {
+		if known := b.known[client.ObjectKeyFromObject(&list[i])]; known != nil {
+			err = errors.Join(err, b.writeStatus(ctx, &list[i], known))
 		}
 	}
-	if err != nil || !again {
+	if err != nil || len(list) == 0 || req.Name != control.PassKey {
 		return ctrl.Result{}, err
 	}
 	return ctrl.Result{RequeueAfter: workloadPeriod}, nil
 }
 
 // count updates the headroom of the roll-up. A buffer whose template cannot be read at the moment keeps its headroom.
-func (b *buffers) count(ctx context.Context, list []autoscalingv1beta1.CapacityBuffer) error {
-	quotas, err := remainingQuotas(ctx, b.client)
+func (b *buffers) count(ctx context.Context, list []autoscalingv1beta1.CapacityBuffer, undecoded map[types.UID]error) error {
+	quotas, err := remainingQuotas(ctx, b.GetClient())
 	if err != nil {
 		return err
 	}
 	last := b.known
 	b.known = map[types.NamespacedName]*buffer{}
-	profiles := map[types.NamespacedName]capacity.Profile{}
-	slices.SortFunc(list, func(a, b autoscalingv1beta1.CapacityBuffer) int { // a fixed order, so that the same buffers get the remaining quota each time
-		return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name))
-	})
 	for i := range list {
 		cb, key := &list[i], client.ObjectKeyFromObject(&list[i])
 		if cmp.Or(ptr.Deref(cb.Spec.ProvisioningStrategy, ""), autoscalingv1beta1.ActiveCapacity) != autoscalingv1beta1.ActiveCapacity {
 			continue // for another controller
 		}
 		template, scaled, readErr := b.templateOf(ctx, cb)
-		if invalid := (*capacity.FieldError)(nil); readErr != nil && !errors.As(readErr, &invalid) {
-			err = errors.Join(err, readErr)
-			if last[key] != nil {
-				b.known[key] = last[key]
-				continue
-			}
+		known := &buffer{template: template, err: cmp.Or(undecoded[cb.UID], readErr)}
+		if _, invalid := errors.AsType[*capacity.FieldError](readErr); readErr != nil && !invalid {
+			err, known = errors.Join(err, readErr), cmp.Or(last[key], known)
+		} else if known.err == nil {
+			known.err = known.resolve(cb, scaled, quotas[cb.Namespace])
 		}
-		known := &buffer{template: template, err: readErr}
 		b.known[key] = known
-		if readErr != nil {
-			continue
-		}
-		if len(template.Template.Spec.ResourceClaims) > 0 {
-			known.err = errors.New("the pod template has resourceClaims, which are not supported here: request an extended resource instead")
-			continue
-		}
-		profile := capacity.ProfileOfPod(poddemand.PodOf(cb.Namespace, &template.Template, poddemand.Devices{}))
-		if known.replicas, known.err = replicasOf(&cb.Spec, scaled, profile.Resources); known.err != nil {
-			continue
-		}
-		known.replicas, known.quota = withinQuotas(quotas[cb.Namespace], profile.Resources, known.replicas)
-		profiles[key] = profile
 	}
 	b.demand.Use(func(rollup *capacity.Rollup) {
 		for key := range last {
@@ -157,12 +129,22 @@ func (b *buffers) count(ctx context.Context, list []autoscalingv1beta1.CapacityB
 		}
 		for i := range list {
 			key := client.ObjectKeyFromObject(&list[i])
-			if profile, valid := profiles[key]; valid {
-				known := b.known[key]
-				known.need, known.err = rollup.UpsertHeadroom(key, profile, known.replicas)
+			if known := b.known[key]; known != nil && known.err == nil {
+				known.need, known.err = rollup.UpsertHeadroom(key, known.profile, known.replicas)
 			}
 		}
 	})
+	return err
+}
+
+// resolve sets the profile and the replicas from the template, and subtracts the replicas from the quotas.
+func (b *buffer) resolve(cb *autoscalingv1beta1.CapacityBuffer, scaled *int32, quotas []remainingQuota) error {
+	if len(b.template.Template.Spec.ResourceClaims) > 0 {
+		return errors.New("the pod template has resourceClaims, which are not supported here: request an extended resource instead")
+	}
+	b.profile = capacity.ProfileOfPod(poddemand.PodOf(cb.Namespace, &b.template.Template, poddemand.Devices{}))
+	wanted, err := replicasOf(&cb.Spec, scaled, b.profile.Resources)
+	b.replicas, b.quota = withinQuotas(quotas, b.profile.Resources, wanted)
 	return err
 }
 
@@ -176,7 +158,7 @@ func (b *buffers) templateOf(ctx context.Context, cb *autoscalingv1beta1.Capacit
 			return &capacity.FieldError{Field: field, Problem: fmt.Sprintf("%q: there is no such object in the namespace", name)}
 		}
 		if err != nil {
-			return fmt.Errorf("reading %T %s/%s: %w", object, cb.Namespace, name, err)
+			return fmt.Errorf("reading %s %q of CapacityBuffer %s/%s: %w", field, name, cb.Namespace, cb.Name, err)
 		}
 		return nil
 	}
@@ -185,27 +167,19 @@ func (b *buffers) templateOf(ctx context.Context, cb *autoscalingv1beta1.Capacit
 		if cb.Spec.PodTemplateRef == nil {
 			return nil, nil, &capacity.FieldError{Field: "podTemplateRef", Problem: "must be set, or scalableRef"}
 		}
-		return t, nil, read(b.client, "podTemplateRef.name", cb.Spec.PodTemplateRef.Name, t)
+		return t, nil, read(b.GetClient(), "podTemplateRef.name", cb.Spec.PodTemplateRef.Name, t)
 	}
-	const field = "scalableRef.name"
-	switch ref.APIGroup + "/" + ref.Kind {
-	case "apps/Deployment":
-		var o appsv1.Deployment
-		err = read(b.live, field, ref.Name, &o)
-		t.Template, scaled = o.Spec.Template, o.Spec.Replicas
-	case "apps/ReplicaSet":
-		var o appsv1.ReplicaSet
-		err = read(b.live, field, ref.Name, &o)
-		t.Template, scaled = o.Spec.Template, o.Spec.Replicas
-	case "apps/StatefulSet":
-		var o appsv1.StatefulSet
-		err = read(b.live, field, ref.Name, &o)
-		t.Template, scaled = o.Spec.Template, o.Spec.Replicas
-	default:
-		err = &capacity.FieldError{Field: "scalableRef.kind",
+	if ref.APIGroup != "apps" || !slices.Contains([]string{"Deployment", "ReplicaSet", "StatefulSet"}, ref.Kind) {
+		return nil, nil, &capacity.FieldError{Field: "scalableRef.kind",
 			Problem: fmt.Sprintf("%q of group %q: must be Deployment, ReplicaSet or StatefulSet of group \"apps\"", ref.Kind, ref.APIGroup)}
 	}
-	return t, scaled, err
+	workload := &unstructured.Unstructured{}
+	workload.SetGroupVersionKind(appsv1.SchemeGroupVersion.WithKind(ref.Kind))
+	var common appsv1.ReplicaSet // all three kinds have its template and replicas
+	if err = read(b.GetAPIReader(), "scalableRef.name", ref.Name, workload); err == nil {
+		err = runtime.DefaultUnstructuredConverter.FromUnstructured(workload.Object, &common)
+	}
+	return &corev1.PodTemplate{Template: common.Spec.Template}, common.Spec.Replicas, err
 }
 
 // replicasOf returns the number of pods in a buffer.
@@ -269,11 +243,5 @@ func (b *buffers) writeStatus(ctx context.Context, cb *autoscalingv1beta1.Capaci
 			set(autoscalingv1beta1.ConditionProvisioning, v.State != plan.VerdictShort, string(v.State), v.Reason)
 		}
 	}
-	if apiequality.Semantic.DeepEqual(before.Status, cb.Status) {
-		return nil
-	}
-	if err := b.client.Status().Patch(ctx, cb, client.MergeFrom(before)); client.IgnoreNotFound(err) != nil {
-		return fmt.Errorf("writing the status of CapacityBuffer %s/%s: %w", cb.Namespace, cb.Name, err)
-	}
-	return nil
+	return b.patchStatus(ctx, before, cb)
 }

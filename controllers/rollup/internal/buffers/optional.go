@@ -1,88 +1,150 @@
 package buffers
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
+	apiequality "k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/api/meta"
-	"k8s.io/utils/clock"
-	"k8s.io/utils/ptr"
-	"sigs.k8s.io/controller-runtime/pkg/builder"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/json"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
+	autoscalingv1beta1 "github.com/drover-sh/drover/api/autoscaling/v1beta1"
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/controllers/rollup/internal/control"
+	"github.com/drover-sh/drover/controllers/rollup/internal/sending"
+	"github.com/drover-sh/drover/internal/crds"
 )
 
-// crdPeriod is how often the manager looks for a CRD that was not installed when it started.
-const crdPeriod = time.Minute
+const (
+	// crdPeriod is how often the manager looks for a CRD that is not installed, or cannot be listed.
+	crdPeriod = time.Minute
+	// A manager that starts waits this long for a list, and tries it every listRetry. Without its buffers or quotas, a roll-up could cause the
+	// removal or the launch of machines.
+	listPatience, listRetry = 30 * time.Second, 2 * time.Second
+)
 
-// optionalController handles all objects of a kind in one pass. The kind's CRD may not be installed. The controller runs on every replica,
-// as the roll-up depends on it, but only the leader writes.
-type optionalController struct {
-	keys  control.Keys
+// optional runs a controller that handles all objects of a kind in one pass, as soon as the kind can be listed. It runs on every replica, as
+// the roll-up depends on it, but only the leader writes.
+//
+// The cache has the objects as unstructured ones. Otherwise one object that cannot be decoded would fail the list of all.
+type optional struct {
+	control.Env
+	demand *sending.Demand
+	keys   control.Keys
+	kind   string
+	// limits is the path of the quantities in an object.
+	limits []string
+
 	leads atomic.Bool
-	// synced: the first pass is done, or the CRD is not installed.
-	synced atomic.Bool
+	// settled is set after the first pass, or when the roll-up does not wait for it any longer.
+	settled atomic.Bool
+}
+
+// add adds the controller. Events of the other kind cause a pass after a delay.
+func (o *optional) add(r reconcile.Reconciler, other client.Object, delay time.Duration) error {
+	o.keys = control.NewKeys(strings.ToLower(o.kind))
+	o.demand.Await(o.settled.Load)
+	options := o.keys.Options(1)
+	options.NeedLeaderElection = new(false)
+	b := o.keys.Controller(o.Manager, 1).WithOptions(options).
+		Watches(o.object(), control.OnEvents(func(client.Object) { o.keys.Enqueue(control.PassKey) })).
+		Watches(other, control.OnEvents(func(client.Object) { o.keys.AddAfter(control.Request(control.PassKey), delay) }))
+	o.keys.Enqueue(control.PassKey)
+	patientUntil := o.Clock.Now().Add(listPatience)
+	failed := func(err error) time.Duration {
+		if !meta.IsNoMatchError(err) {
+			if o.Clock.Now().Before(patientUntil) {
+				return listRetry
+			}
+			o.GetLogger().Error(err, "The demand is sent without the objects of a kind, until they can be listed")
+		}
+		o.settled.Store(true)
+		return crdPeriod
+	}
+	return errors.Join(crds.Await(o.Manager, o.Clock, o.object().GroupVersionKind(), failed, func() error { return b.Complete(r) }),
+		o.Add(manager.RunnableFunc(func(context.Context) error {
+			o.leads.Store(true)
+			o.keys.Enqueue(control.PassKey)
+			return nil
+		})))
+}
+
+func (o *optional) object() *unstructured.Unstructured {
+	object := &unstructured.Unstructured{}
+	object.SetGroupVersionKind(autoscalingv1beta1.GroupVersion.WithKind(o.kind))
+	return object
+}
+
+// listOf returns the objects in a fixed order, so that the same ones are within a limit each time. invalid has the errors of those that cannot
+// be decoded, by UID.
+func listOf[T any](ctx context.Context, o *optional) (items []T, invalid map[types.UID]error, err error) {
+	var list unstructured.UnstructuredList
+	list.SetGroupVersionKind(autoscalingv1beta1.GroupVersion.WithKind(o.kind + "List"))
+	if err := o.GetCache().List(ctx, &list); err != nil {
+		return nil, nil, fmt.Errorf("reading the objects of kind %s: %w", o.kind, err)
+	}
+	slices.SortFunc(list.Items, func(a, b unstructured.Unstructured) int {
+		return cmp.Or(cmp.Compare(a.GetNamespace(), b.GetNamespace()), cmp.Compare(a.GetName(), b.GetName()))
+	})
+	items, invalid = make([]T, len(list.Items)), map[types.UID]error{}
+	for i, u := range list.Items {
+		invalid[u.GetUID()] = decode(u.Object, o.limits, &items[i])
+	}
+	return items, invalid, nil
+}
+
+// decode converts as much of an object as it can. It bounds the quantities at the path limits first, as a large exponent would take hours to
+// parse.
+func decode(object map[string]any, limits []string, into any) (invalid error) {
+	field, _, _ := unstructured.NestedFieldNoCopy(object, limits...)
+	quantities, _ := field.(map[string]any)
+	for _, name := range slices.Sorted(maps.Keys(quantities)) {
+		text := strings.TrimSpace(fmt.Sprint(quantities[name]))
+		quantity, err := fleetv1alpha1.ParseQuantity(text)
+		if err != nil {
+			invalid = fmt.Errorf("%s[%q]: %q: %w", strings.Join(limits, "."), name, text, err)
+		}
+		quantities[name] = quantity.AsDec().String()
+	}
+	data, err := json.Marshal(object)
+	return cmp.Or(invalid, err, json.Unmarshal(data, into))
+}
+
+// patchStatus writes the difference between two versions of an object, if this replica is the leader.
+func (o *optional) patchStatus(ctx context.Context, before, after client.Object) error {
+	if !o.leads.Load() || apiequality.Semantic.DeepEqual(before, after) {
+		return nil
+	}
+	response := o.object() // it may not be possible to decode it
+	response.SetNamespace(after.GetNamespace())
+	response.SetName(after.GetName())
+	patch, err := client.MergeFrom(before).Data(after)
+	if err == nil {
+		err = o.GetClient().Status().Patch(ctx, response, client.RawPatch(types.MergePatchType, patch))
+	}
+	if client.IgnoreNotFound(err) != nil {
+		return fmt.Errorf("writing the status of %s %s: %w", o.kind, client.ObjectKeyFromObject(after), err)
+	}
+	return nil
 }
 
 // specProblem returns the message of a condition for an invalid object.
 func specProblem(err error) string {
-	if invalid := (*capacity.FieldError)(nil); errors.As(err, &invalid) {
+	if invalid, ok := errors.AsType[*capacity.FieldError](err); ok {
 		return control.Truncate("spec." + invalid.Error())
 	}
 	return control.Truncate(err.Error())
-}
-
-// everyReplica is a runnable that does not wait for leader election.
-type everyReplica struct{ manager.RunnableFunc }
-
-// NeedLeaderElection implements manager.LeaderElectionRunnable.
-func (everyReplica) NeedLeaderElection() bool { return false }
-
-// add adds the controller, if necessary as soon as the CRD is installed.
-func (p *optionalController) add(mgr manager.Manager, clk clock.Clock, kind client.Object, watch func(*builder.Builder) *builder.Builder,
-	r reconcile.Reconciler) error {
-	gvk, err := apiutil.GVKForObject(kind, mgr.GetScheme())
-	if err != nil {
-		return fmt.Errorf("adding a controller: %w", err)
-	}
-	start := func() error {
-		options := p.keys.Options(1)
-		options.NeedLeaderElection = ptr.To(false)
-		p.keys.Enqueue(control.PassKey)
-		return watch(p.keys.Controller(mgr, 1)).WithOptions(options).Complete(r)
-	}
-	lead := manager.RunnableFunc(func(context.Context) error {
-		p.leads.Store(true)
-		p.keys.Enqueue(control.PassKey)
-		return nil
-	})
-	_, err = mgr.GetRESTMapper().RESTMapping(gvk.GroupKind(), gvk.Version)
-	if err == nil {
-		err = start()
-	} else if meta.IsNoMatchError(err) {
-		p.synced.Store(true)
-		err = mgr.Add(everyReplica{func(ctx context.Context) error {
-			for control.Sleep(ctx, clk, crdPeriod) {
-				if _, err := mgr.GetRESTMapper().RESTMapping(gvk.GroupKind(), gvk.Version); err == nil {
-					return start()
-				}
-			}
-			return nil
-		}})
-	}
-	if err == nil {
-		err = mgr.Add(lead)
-	}
-	if err != nil {
-		return fmt.Errorf("adding the controller of %s: %w", gvk.Kind, err)
-	}
-	return nil
 }
