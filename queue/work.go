@@ -8,6 +8,7 @@ import (
 	randv2 "math/rand/v2"
 	"time"
 
+	"github.com/drover-sh/drover/internal/backoff"
 	"github.com/drover-sh/drover/internal/objects"
 )
 
@@ -194,11 +195,7 @@ func (d *Dispatcher) failed(e entry, failure error) step {
 
 // pause returns the back-off after a number of consecutive failures.
 func (d *Dispatcher) pause(failures int) time.Duration {
-	pause := d.Backoff
-	for ; failures > 1 && pause < d.MaxBackoff; failures-- {
-		pause *= 2
-	}
-	return jitter(min(pause, d.MaxBackoff))
+	return jitter(backoff.Doubled(d.Backoff, failures-1, d.MaxBackoff))
 }
 
 // jitter extends a pause by up to a half.

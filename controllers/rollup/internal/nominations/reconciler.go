@@ -31,6 +31,7 @@ import (
 	"github.com/drover-sh/drover/controllers/rollup/internal/metrics"
 	"github.com/drover-sh/drover/controllers/rollup/internal/mirrors"
 	"github.com/drover-sh/drover/controllers/rollup/internal/sending"
+	"github.com/drover-sh/drover/internal/backoff"
 )
 
 // +kubebuilder:rbac:groups="",resources=pods/status,verbs=patch
@@ -80,7 +81,7 @@ type ownNomination struct {
 	// cleared is the node of the last nomination that the scheduler has cleared. It may be written again after notBefore.
 	cleared   string
 	notBefore time.Time
-	pause     time.Duration
+	repeats   int // how often the scheduler has cleared it again
 }
 
 // Setup adds the controller. Its passes start with every state of the feed, and with the events of pods and nodes.
@@ -260,11 +261,13 @@ func (r *reconciler) compare(last *ownNomination, pod *corev1.Pod, p *pendingPod
 		p.nominated = last.node
 	case last.node != "" && p.nominated == "":
 		// The scheduler failed to schedule the pod.
-		if last.cleared != last.node {
-			last.cleared, last.pause = last.node, 0
+		if last.cleared == last.node {
+			last.notBefore = now.Add(backoff.Doubled(renominateBase, last.repeats, renominateMax))
+			last.repeats++
+		} else {
+			last.notBefore, last.repeats = now, 0
 		}
-		last.node, last.notBefore = "", now.Add(last.pause)
-		last.pause = min(max(2*last.pause, renominateBase), renominateMax)
+		last.cleared, last.node = last.node, ""
 	}
 }
 

@@ -1,0 +1,29 @@
+package backoff
+
+import (
+	"math"
+	"testing"
+	"time"
+)
+
+func TestAPauseDoublesUpToItsLimit(t *testing.T) {
+	for _, test := range []struct {
+		base        time.Duration
+		times       int
+		limit, want time.Duration
+	}{
+		{3, -1, 100, 3},
+		{3, 0, 100, 3},
+		{3, 5, 100, 96},
+		{3, 5, 96, 96},
+		{3, 5, 95, 95},
+		{3, 0, 2, 2},
+		{0, 70, 100, 0},
+		{time.Hour, 40, math.MaxInt64, math.MaxInt64},
+		{time.Second, math.MaxInt, time.Minute, time.Minute},
+	} {
+		if got := Doubled(test.base, test.times, test.limit); got != test.want {
+			t.Errorf("%+v: got %d", test, got)
+		}
+	}
+}
