@@ -138,7 +138,7 @@ type pod struct {
 	waits, unschedulable bool
 	counted              contribution
 	listed               listing
-	daemon               daemonPod
+	daemon               *daemonSize // nil unless it counts for a DaemonSet
 }
 
 // owner connects a pod and its requests by UID. Either of them may be known first.
@@ -273,9 +273,7 @@ func (r *Rollup) UpsertPod(p *corev1.Pod) error {
 	known.scheduler, known.labels = p.Spec.SchedulerName, p.Labels
 	known.waits, known.unschedulable = schedulingState(p)
 	last := known.daemon
-	if known.daemon = (daemonPod{}); !known.ended {
-		known.daemon = r.daemons.add(p)
-	}
+	known.daemon = r.daemons.add(p)
 	r.daemons.remove(last)
 	var err error
 	old := known.row

@@ -34,6 +34,7 @@ type daemonSet struct {
 
 // daemonSize is what some pods of a DaemonSet take of their nodes.
 type daemonSize struct {
+	set     *daemonSet
 	id      string
 	profile Profile
 	pods    int32
@@ -42,12 +43,6 @@ type daemonSize struct {
 // provenPods is how many nodes have to run a DaemonSet before its requests are certain. Otherwise a user with a small quota
 // could create a DaemonSet that makes all new nodes seem too small for other pods.
 const provenPods = 3
-
-// daemonPod is where a DaemonSet pod with a node is counted.
-type daemonPod struct {
-	set  *daemonSet
-	size *daemonSize
-}
 
 // daemon returns what new nodes have to reserve for the DaemonSet. It returns false if most of its pods do not run: then
 // nothing is reserved.
@@ -97,35 +92,32 @@ func (d *daemons) delete(key types.NamespacedName) {
 	}
 }
 
-// add counts a pod if it belongs to a DaemonSet and has a node. Pods without a node do not count, as they may never run.
-func (d *daemons) add(pod *corev1.Pod) daemonPod {
-	if pod.Spec.NodeName == "" || !IsDaemonPod(pod) {
-		return daemonPod{}
+// add counts a pod if it belongs to a DaemonSet, has a node and has not ended; otherwise it returns nil.
+// Pods without a node do not count, as they may never run.
+func (d *daemons) add(pod *corev1.Pod) *daemonSize {
+	if pod.Spec.NodeName == "" || !IsDaemonPod(pod) || pod.DeletionTimestamp != nil || IsTerminal(pod) {
+		return nil
 	}
 	takes := Profile{Resources: RequestsOf(&pod.Spec), AntiAffinity: daemonPorts(&pod.Spec)}
 	if takes.Check() != nil {
-		return daemonPod{}
+		return nil
 	}
 	id, s := takes.id(), d.set(objectID{pod.Namespace, metav1.GetControllerOfNoCopy(pod).UID})
-	p := daemonPod{set: s}
-	d.change(s, func() {
-		p.size = entryOf(s.sizes, id, daemonSize{id: id, profile: takes})
-		p.size.pods++
-	})
-	return p
+	d.change(s, func() { entryOf(s.sizes, id, daemonSize{set: s, id: id, profile: takes}).pods++ })
+	return s.sizes[id]
 }
 
 // remove undoes add.
-func (d *daemons) remove(p daemonPod) {
-	if p.set == nil {
+func (d *daemons) remove(size *daemonSize) {
+	if size == nil {
 		return
 	}
-	d.change(p.set, func() {
-		if p.size.pods--; p.size.pods == 0 {
-			delete(p.set.sizes, p.size.id)
+	d.change(size.set, func() {
+		if size.pods--; size.pods == 0 {
+			delete(size.set.sizes, size.id)
 		}
 	})
-	d.forget(p.set)
+	d.forget(size.set)
 }
 
 func (d *daemons) forget(s *daemonSet) {

@@ -1,6 +1,7 @@
 package connection
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"time"
@@ -46,6 +47,9 @@ func Dial(cfg configv1alpha1.AutoscalerClient, more ...grpc.DialOption) (*grpc.C
 	}
 	return conn, nil
 }
+
+// ErrNotAcknowledged is the error of a call whose response has no acknowledgement.
+var ErrNotAcknowledged = errors.New("the autoscaler did not acknowledge it")
 
 // Outage handles consecutive failures of calls to the autoscaler: it logs the first one as an error, and returns the back-off after each. It is
 // not safe for concurrent use.

@@ -123,19 +123,18 @@ func (f *Feed) apply(msg *fleetpb.FeedState) bool {
 		f.metrics.FeedStates.WithLabelValues("late").Inc()
 		return true
 	}
-	before := f.Current()
-	state, problems := NewState(msg, before, f.clock.Now())
+	state, problems := NewState(msg, f.Current(), f.clock.Now())
 	for _, problem := range problems {
 		f.metrics.FeedInvalid.Inc()
 		f.outage.Log.Error(problem, "Ignoring an invalid entry of the feed", "sequence", msg.GetSequence())
 	}
-	f.state.Store(state)
+	change := Change{State: state, NewSession: newSession, Before: f.state.Swap(state)}
 	f.metrics.FeedStates.WithLabelValues("applied").Inc()
 	if newSession {
-		before = &State{}
+		change.Before = &State{}
 	}
 	for _, listener := range f.listeners {
-		listener(Change{State: state, Before: before, NewSession: newSession})
+		listener(change)
 	}
 	return true
 }

@@ -3,7 +3,6 @@ package connection
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -44,7 +43,7 @@ type Reporter struct {
 	OnAcknowledged func(ids ...string)
 
 	mu           sync.Mutex
-	observations map[reportKey]*Observation
+	observations map[reportKey]Observation
 	wake         chan struct{} // has a token if there is something to send
 }
 
@@ -72,13 +71,13 @@ func (r *Reporter) Report(o *fleetpb.MachineObservation) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	key := keyOf(o)
-	if known := r.observations[key]; known != nil && proto.Equal(known.MachineObservation, o) {
+	if proto.Equal(r.observations[key].MachineObservation, o) {
 		return false
 	}
 	if r.observations == nil {
-		r.observations = map[reportKey]*Observation{}
+		r.observations = map[reportKey]Observation{}
 	}
-	r.observations[key] = &Observation{MachineObservation: o}
+	r.observations[key] = Observation{MachineObservation: o}
 	control.Signal(r.wake)
 	return true
 }
@@ -87,10 +86,7 @@ func (r *Reporter) Report(o *fleetpb.MachineObservation) bool {
 func (r *Reporter) Latest(machine string) Observation {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if known := r.observations[reportKey{machine: machine}]; known != nil {
-		return *known
-	}
-	return Observation{}
+	return r.observations[reportKey{machine: machine}]
 }
 
 // Repeat sends the latest state of a machine again.
@@ -104,7 +100,7 @@ func (r *Reporter) repeat(selects func(reportKey) bool) {
 	for key, known := range r.observations {
 		if selects(key) {
 			// A copy, so that the response to a send in flight does not acknowledge it.
-			r.observations[key] = &Observation{MachineObservation: proto.CloneOf(known.MachineObservation)}
+			r.observations[key] = Observation{MachineObservation: proto.CloneOf(known.MachineObservation)}
 		}
 	}
 	control.Signal(r.wake)
@@ -114,7 +110,7 @@ func (r *Reporter) repeat(selects func(reportKey) bool) {
 func (r *Reporter) ForgetKept(isCandidate func(machine string) bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	maps.DeleteFunc(r.observations, func(key reportKey, _ *Observation) bool { return key.kept && !isCandidate(key.machine) })
+	maps.DeleteFunc(r.observations, func(key reportKey, _ Observation) bool { return key.kept && !isCandidate(key.machine) })
 }
 
 // Start implements manager.Runnable.
@@ -155,36 +151,23 @@ func (r *Reporter) unacknowledged() (batch []*fleetpb.MachineObservation) {
 }
 
 func (r *Reporter) send(ctx context.Context, batch []*fleetpb.MachineObservation) error {
-	err := r.call(ctx, batch)
-	if status.Code(errors.Unwrap(err)) == codes.InvalidArgument {
-		// An invalid observation must not block the others.
-		if len(batch) > 1 {
-			for i := range batch {
-				if err := r.send(ctx, batch[i:i+1]); err != nil {
-					return err
-				}
-			}
-			return nil
-		}
-		r.outage.Log.Error(err, "The autoscaler rejected a report; it is dropped", "machine", batch[0].GetId(), "state", batch[0].GetState())
-		err = nil
-	}
-	if err == nil {
-		r.markAcknowledged(batch)
-	}
-	return err
-}
-
-func (r *Reporter) call(ctx context.Context, batch []*fleetpb.MachineObservation) error {
-	ctx, cancel := context.WithTimeout(ctx, r.timeout)
+	limited, cancel := context.WithTimeout(ctx, r.timeout)
 	defer cancel()
-	answer, err := r.client.ReportMachines(ctx, &fleetpb.MachineReport{ClusterId: r.clusterID, Machines: batch})
-	if err != nil {
-		return fmt.Errorf("reporting %d machines: %w", len(batch), err)
+	answer, err := r.client.ReportMachines(limited, &fleetpb.MachineReport{ClusterId: r.clusterID, Machines: batch})
+	switch rejected := status.Code(err) == codes.InvalidArgument; {
+	case rejected && len(batch) > 1: // an invalid observation must not block the others
+		for i := range batch {
+			if err := r.send(ctx, batch[i:i+1]); err != nil {
+				return err
+			}
+		}
+		return nil
+	case rejected:
+		r.outage.Log.Error(err, "The autoscaler rejected a report; it is dropped", "machine", batch[0].GetId(), "state", batch[0].GetState())
+	case !answer.GetAcknowledged():
+		return fmt.Errorf("reporting %d machines: %w", len(batch), cmp.Or(err, ErrNotAcknowledged))
 	}
-	if !answer.GetAcknowledged() {
-		return fmt.Errorf("reporting %d machines: the autoscaler did not acknowledge", len(batch))
-	}
+	r.markAcknowledged(batch)
 	return nil
 }
 
@@ -194,16 +177,14 @@ func (r *Reporter) markAcknowledged(batch []*fleetpb.MachineObservation) {
 	var ids []string
 	for _, o := range batch {
 		key := keyOf(o)
-		known := r.observations[key]
-		if known == nil || known.MachineObservation != o {
+		if r.observations[key].MachineObservation != o {
 			continue
 		}
 		ids = append(ids, o.GetId())
+		r.observations[key] = Observation{o, r.clock.Now()}
 		if o.GetState() == Gone {
 			delete(r.observations, key)
-			continue
 		}
-		known.Acknowledged = r.clock.Now()
 	}
 	r.mu.Unlock()
 	r.OnAcknowledged(ids...)

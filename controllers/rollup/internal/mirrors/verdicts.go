@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"time"
 
 	"github.com/go-logr/logr"
@@ -36,7 +35,7 @@ type verdicts struct {
 	clock    clock.PassiveClock
 	log      logr.Logger
 
-	shown map[string]shownVerdict
+	shown map[string]*shownVerdict
 }
 
 type shownVerdict struct {
@@ -48,9 +47,10 @@ type shownVerdict struct {
 
 // show logs and announces the changes of a new state.
 func (v *verdicts) show(ctx context.Context, state *connection.State) {
-	changed := map[string]connection.Verdict{}
+	last, changed := v.shown, map[string]*shownVerdict{}
+	v.shown = make(map[string]*shownVerdict, len(state.Verdicts))
 	for id, now := range state.Verdicts {
-		shown := v.shown[id]
+		shown := cmp.Or(last[id], &shownVerdict{})
 		if now != shown.verdict {
 			v.log.Info("Verdict", "need", id, "state", now.State, "short", now.Short, "reason", now.Reason,
 				"nearestOffering", now.Nearest)
@@ -59,15 +59,11 @@ func (v *verdicts) show(ctx context.Context, state *connection.State) {
 		short := now.State == plan.VerdictShort
 		since := v.clock.Since(shown.announced)
 		if since >= minEventInterval && (short != shown.short || short && (since >= repeatShort || v.isGone(ctx, shown.on))) {
-			changed[id] = now
+			changed[id] = shown
 			shown.short, shown.announced = short, v.clock.Now()
 		}
 		v.shown[id] = shown
 	}
-	maps.DeleteFunc(v.shown, func(id string, _ shownVerdict) bool {
-		_, listed := state.Verdicts[id]
-		return !listed
-	})
 	if len(changed) > 0 {
 		v.announce(ctx, changed)
 	}
@@ -79,7 +75,7 @@ func (v *verdicts) isGone(ctx context.Context, request client.ObjectKey) bool {
 }
 
 // announce writes one event on the oldest request of each changed need.
-func (v *verdicts) announce(ctx context.Context, changed map[string]connection.Verdict) {
+func (v *verdicts) announce(ctx context.Context, changed map[string]*shownVerdict) {
 	var requests fleetv1alpha1.CapacityRequestList
 	if err := v.client.List(ctx, &requests, client.UnsafeDisableDeepCopy); err != nil {
 		v.log.Error(err, "Listing CapacityRequests to write an event")
@@ -92,18 +88,13 @@ func (v *verdicts) announce(ctx context.Context, changed map[string]connection.V
 		if err != nil {
 			continue // it is not in the roll-up
 		}
-		id := profile.ID()
-		if _, ok := changed[id]; !ok {
-			continue
-		}
-		if was := oldest[id]; was == nil || older(cr, was) {
+		if id := profile.ID(); changed[id] != nil && (oldest[id] == nil || older(cr, oldest[id])) {
 			oldest[id] = cr
 		}
 	}
 	for id, cr := range oldest {
-		now, shown := changed[id], v.shown[id]
-		shown.on = client.ObjectKeyFromObject(cr)
-		v.shown[id] = shown
+		now := changed[id].verdict
+		changed[id].on = client.ObjectKeyFromObject(cr)
 		if now.State != plan.VerdictShort {
 			v.recorder.Eventf(cr.DeepCopy(), nil, corev1.EventTypeNormal, "CapacityFound", "Plan",
 				"The autoscaler has capacity for this need (%s)", now.State)

@@ -3,13 +3,13 @@
 package nominations
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"math"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -287,7 +287,8 @@ func (r *reconciler) write(ctx context.Context, changes []nomination, now time.T
 	next := planHold // there is no event when a plan stops to count
 	var due []nomination
 	for _, change := range changes {
-		if last := r.own[change.pod.uid]; last != nil && last.cleared == change.node && now.Before(last.notBefore) {
+		last := cmp.Or(r.own[change.pod.uid], &ownNomination{})
+		if last.cleared == change.node && now.Before(last.notBefore) {
 			next = min(next, last.notBefore.Sub(now))
 			continue
 		}
@@ -295,41 +296,32 @@ func (r *reconciler) write(ctx context.Context, changes []nomination, now time.T
 			next = min(next, time.Duration(float64(time.Second)/float64(r.limiter.Limit())))
 			break
 		}
-		due = append(due, change)
+		r.own[change.pod.uid], due = last, append(due, change)
 	}
-	var mu sync.Mutex
-	var errs []error
+	errs := make([]error, len(due))
 	workqueue.ParallelizeUntil(ctx, nominateWorkers, len(due), func(i int) {
-		version, err := r.patch(ctx, due[i])
-		mu.Lock()
-		defer mu.Unlock()
 		result := metrics.Success
-		switch {
+		switch err := r.patch(ctx, due[i]); {
 		case apierrors.IsNotFound(err), apierrors.IsConflict(err):
 			result = "conflict" // the pod's event starts the next pass
 		case err != nil:
-			result = metrics.Error
-			errs = append(errs, err)
-		default:
-			uid := due[i].pod.uid
-			if r.own[uid] == nil {
-				r.own[uid] = &ownNomination{}
-			}
-			r.own[uid].node, r.own[uid].write = due[i].node, caches.Write{At: r.clock.Now(), Version: version}
+			result, errs[i] = metrics.Error, err
 		}
 		r.metrics.Nominations.WithLabelValues(result).Inc()
 	})
 	return ctrl.Result{RequeueAfter: next}, errors.Join(errs...)
 }
 
-// patch writes a nomination, unless the pod has changed since it was read. It returns the new resourceVersion.
-func (r *reconciler) patch(ctx context.Context, change nomination) (version string, err error) {
+// patch writes a nomination, unless the pod has changed since it was read. It may be called for several pods at a time.
+func (r *reconciler) patch(ctx context.Context, change nomination) error {
 	pod := &corev1.Pod{Status: corev1.PodStatus{NominatedNodeName: change.pod.nominated}}
 	pod.Namespace, pod.Name, pod.ResourceVersion = change.pod.key.Namespace, change.pod.key.Name, change.pod.version
 	patch := client.MergeFromWithOptions(pod.DeepCopy(), client.MergeFromWithOptimisticLock{})
 	pod.Status.NominatedNodeName = change.node
 	if err := r.client.Status().Patch(ctx, pod, patch); err != nil {
-		return "", fmt.Errorf("nominating node %q for pod %s: %w", change.node, change.pod.key, err)
+		return fmt.Errorf("nominating node %q for pod %s: %w", change.node, change.pod.key, err)
 	}
-	return pod.ResourceVersion, nil
+	own := r.own[change.pod.uid]
+	own.node, own.write = change.node, caches.Write{At: r.clock.Now(), Version: pod.ResourceVersion}
+	return nil
 }

@@ -11,6 +11,7 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/controllers/rollup/internal/control"
 	"github.com/drover-sh/drover/controllers/rollup/internal/metrics"
 )
 
@@ -23,8 +24,8 @@ func TestLastSuccessIsTheTimeOfTheLastAcknowledgedRollUp(t *testing.T) {
 	clock := clocktesting.NewFakeClock(time.Unix(1000, 0))
 	client := &sends{calls: make(chan *fleetpb.ClusterCapacityNeeds, 3), answers: make(chan error, 1)}
 	s := &sender{
-		clusterID: testCluster, session: "s", demand: newDemand(capacity.DemandTotal), client: client, clock: clock, metrics: m,
-		timeout: time.Hour, currentAt: func() time.Time { return time.Unix(900, 0) }, // a stale cache
+		Env: control.Env{Config: testConfig(), Clock: clock, Metrics: m}, session: "s", demand: newDemand(capacity.DemandTotal), client: client,
+		currentAt: func() time.Time { return time.Unix(900, 0) }, // a stale cache
 		omissions: &omissions{recorder: events.NewFakeRecorder(100), clock: clock},
 	}
 	for _, step := range []struct {

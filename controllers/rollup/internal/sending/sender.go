@@ -3,6 +3,7 @@
 package sending
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,8 +16,6 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 	"k8s.io/apimachinery/pkg/util/uuid"
-	"k8s.io/client-go/util/workqueue"
-	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
@@ -29,72 +28,63 @@ import (
 
 // sender sends the complete roll-up after changes, debounced, and periodically. At most one send is in flight.
 type sender struct {
-	clusterID string
-	session   string
-	demand    *Demand
-	client    fleetpb.InfrastructureAutoscalerClient
+	control.Env
+	session string
+	demand  *Demand
+	client  fleetpb.InfrastructureAutoscalerClient
 	// acks is the acknowledger's queue.
-	acks workqueue.TypedInterface[*request]
-	// unplanned are the schedulers that do not read the plans of UpcomingNodes.
-	unplanned []string
+	acks      control.Queue[*request]
 	omissions *omissions
-	clock     clock.Clock
 	currentAt func() time.Time
 	outage    connection.Outage
-	metrics   *metrics.Metrics
 	tracer    trace.Tracer
-
-	debounce, burstDelay, period, timeout time.Duration
 
 	sequence uint64
 	// pending is the number of pending pods at the last send.
 	pending int32
 }
 
-// maxTraces bounds the links of a roll-up's span. It is OpenTelemetry's default limit.
-const maxTraces = 128
-
-// burstPause is how long the number of pending pods must not grow for a burst to end.
-const burstPause = 500 * time.Millisecond
-
-// syncPoll is how often the sender checks at its start whether the caches have synced.
-const syncPoll = 50 * time.Millisecond
+const (
+	// maxTraces bounds the links of a roll-up's span. It is OpenTelemetry's default limit.
+	maxTraces = 128
+	// burstPause is how long the number of pending pods must not grow for a burst to end.
+	burstPause = 500 * time.Millisecond
+	// syncPoll is how often the sender checks at its start whether the caches have synced.
+	syncPoll = 50 * time.Millisecond
+)
 
 // Setup adds the sender to the manager, and returns the demand that it sends. tracer and currentAt are those of rollup.Options.
 func Setup(ctx context.Context, env control.Env, conn grpc.ClientConnInterface, feed *connection.Feed, tracer trace.Tracer,
 	currentAt func() time.Time) (*Demand, error) {
-	cfg, d, acks := env.Config.RollUp, newDemand(env.Config.Demand), control.NewQueue[*request]("acknowledge")
+	d, acks := newDemand(env.Config.Demand), control.NewQueue[*request]("acknowledge")
 	d.devices = env.Devices
 	feed.OnChange(d.onFeed)
-	options := acks.Options(int(cfg.AcknowledgeConcurrency))
+	options := acks.Options(int(env.Config.RollUp.AcknowledgeConcurrency))
 	options.Reconciler = acknowledger{env.GetClient(), env.Metrics}
 	_, err := controller.NewTyped(acks.Name, env, options)
 	return d, errors.Join(err, d.watch(ctx, env.GetCache()), env.AddReadyzCheck("rollup", d.ready), env.Add(&sender{
-		clusterID: env.Config.ClusterID, session: string(uuid.NewUUID()), demand: d,
-		client: fleetpb.NewInfrastructureAutoscalerClient(conn), acks: acks, clock: env.Clock, currentAt: currentAt,
-		unplanned: env.Config.Nominations.SchedulerNames, tracer: tracer,
+		Env: env, session: string(uuid.NewUUID()), demand: d, client: fleetpb.NewInfrastructureAutoscalerClient(conn), acks: acks,
+		currentAt: currentAt, tracer: tracer, outage: connection.NewOutage(env.Config.Autoscaler, env.GetLogger().WithName("rollup")),
 		omissions: &omissions{recorder: env.GetEventRecorder(control.EventSource), clock: env.Clock},
-		outage:    connection.NewOutage(env.Config.Autoscaler, env.GetLogger().WithName("rollup")), metrics: env.Metrics,
-		debounce: cfg.Debounce.Duration, burstDelay: cfg.BurstDelay.Duration, period: cfg.Period.Duration, timeout: cfg.Timeout.Duration,
 	}))
 }
 
 // Start implements manager.Runnable.
 func (s *sender) Start(ctx context.Context) error {
 	for s.demand.ready(nil) != nil {
-		if !control.Sleep(ctx, s.clock, syncPoll) {
+		if !control.Sleep(ctx, s.Clock, syncPoll) {
 			return nil
 		}
 	}
 	s.demand.signal()
-	pause := s.debounce
+	pause := s.Config.RollUp.Debounce.Duration
 	for s.await(ctx, pause) {
 		if err := s.send(ctx); err == nil {
-			s.metrics.Sends.WithLabelValues(metrics.Success).Inc()
+			s.Metrics.Sends.WithLabelValues(metrics.Success).Inc()
 			s.outage.Succeeded()
-			pause = s.debounce
+			pause = s.Config.RollUp.Debounce.Duration
 		} else if ctx.Err() == nil {
-			s.metrics.Sends.WithLabelValues(metrics.Error).Inc()
+			s.Metrics.Sends.WithLabelValues(metrics.Error).Inc()
 			pause = s.outage.Failed(err, "the demand is sent when it is back")
 			s.demand.signal() // send again even if nothing changes
 		}
@@ -104,16 +94,13 @@ func (s *sender) Start(ctx context.Context) error {
 
 // await waits until a roll-up is due: some time after a change, or at the end of the period. It returns false if ctx ended.
 func (s *sender) await(ctx context.Context, pause time.Duration) bool {
-	period := s.clock.NewTimer(s.period)
+	period := s.Clock.NewTimer(s.Config.RollUp.Period.Duration)
 	defer period.Stop()
 	select {
 	case <-ctx.Done():
-		return false
 	case <-period.C():
 	case <-s.demand.changed:
-		if !control.Sleep(ctx, s.clock, pause) || !s.awaitBurst(ctx) {
-			return false
-		}
+		s.awaitBurst(ctx, pause)
 	}
 	// The next snapshot has all changes up to here.
 	select {
@@ -123,44 +110,37 @@ func (s *sender) await(ctx context.Context, pause time.Duration) bool {
 	return ctx.Err() == nil
 }
 
-// awaitBurst waits while the number of pending pods grows, for at most burstDelay. It returns false if ctx ended.
-func (s *sender) awaitBurst(ctx context.Context) bool {
-	grown := func() bool {
+// awaitBurst waits for the pause, and then while the number of pending pods grows, for at most burstDelay.
+func (s *sender) awaitBurst(ctx context.Context, pause time.Duration) {
+	for left := s.Config.RollUp.BurstDelay.Duration; control.Sleep(ctx, s.Clock, pause); left, pause = left-burstPause, burstPause {
 		last := s.pending
 		s.demand.Use(func(r *capacity.Rollup) { s.pending = r.Pending() })
-		return s.pending > last
-	}
-	for waited := burstPause; grown() && waited <= s.burstDelay; waited += burstPause {
-		if !control.Sleep(ctx, s.clock, burstPause) {
-			return false
+		if s.pending <= last || left < burstPause {
+			return
 		}
 	}
-	return true
 }
 
 func (s *sender) send(ctx context.Context) error {
 	current := s.currentAt()
-	msg, included, omitted := s.demand.snapshot(s.unplanned)
+	msg, included, omitted := s.demand.snapshot(s.Config.Nominations.SchedulerNames)
 	s.omissions.announce(omitted)
-	s.metrics.LeftOut.Set(float64(len(omitted)))
+	s.Metrics.LeftOut.Set(float64(len(omitted)))
 	s.sequence++
-	msg.ClusterId = s.clusterID
-	msg.Session, msg.Sequence, msg.Timestamp = s.session, s.sequence, timestamppb.New(s.clock.Now())
-	ctx, cancel := context.WithTimeout(ctx, s.timeout)
+	msg.ClusterId = s.Config.ClusterID
+	msg.Session, msg.Sequence, msg.Timestamp = s.session, s.sequence, timestamppb.New(s.Clock.Now())
+	ctx, cancel := context.WithTimeout(ctx, s.Config.RollUp.Timeout.Duration)
 	defer cancel()
 	ctx, traced := s.trace(ctx, included, len(msg.Needs))
 	answer, err := s.client.UpdateClusterNeeds(ctx, msg)
 	traced(err)
-	if err != nil {
-		return fmt.Errorf("sending roll-up %d of %d rows: %w", s.sequence, len(msg.Needs), err)
-	}
 	if !answer.GetAcknowledged() {
-		return fmt.Errorf("sending roll-up %d of %d rows: the autoscaler did not acknowledge it", s.sequence, len(msg.Needs))
+		return fmt.Errorf("sending roll-up %d of %d rows: %w", s.sequence, len(msg.Needs), cmp.Or(err, connection.ErrNotAcknowledged))
 	}
-	s.metrics.Rows.Set(float64(len(msg.Needs)))
-	s.metrics.Bytes.Set(float64(proto.Size(msg)))
-	s.metrics.CurrentAt.Set(float64(current.UnixNano()) / float64(time.Second))
-	s.metrics.LastSuccess.Set(float64(s.clock.Now().UnixNano()) / float64(time.Second))
+	s.Metrics.Rows.Set(float64(len(msg.Needs)))
+	s.Metrics.Bytes.Set(float64(proto.Size(msg)))
+	s.Metrics.CurrentAt.Set(float64(current.UnixNano()) / float64(time.Second))
+	s.Metrics.LastSuccess.Set(float64(s.Clock.Now().UnixNano()) / float64(time.Second))
 	for _, r := range included {
 		r.sent = true
 		s.acks.Add(r)
@@ -182,11 +162,11 @@ func (s *sender) trace(ctx context.Context, included []*request, rows int) (cont
 	if len(links) == 0 {
 		return ctx, func(error) {}
 	}
-	start := s.clock.Now()
+	start := s.Clock.Now()
 	ctx, span := s.tracer.Start(ctx, "Send roll-up", trace.WithTimestamp(start), trace.WithLinks(links...),
 		trace.WithAttributes(attribute.Int("drover.rows", rows), attribute.Int("drover.requests", len(included))))
 	return ctx, func(err error) {
-		now := s.clock.Now()
+		now := s.Clock.Now()
 		defer span.End(trace.WithTimestamp(now))
 		if err != nil {
 			span.SetStatus(codes.Error, err.Error())

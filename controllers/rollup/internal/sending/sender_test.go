@@ -10,10 +10,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/tools/events"
 	clocktesting "k8s.io/utils/clock/testing"
 
+	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
@@ -60,6 +62,13 @@ type senderTest struct {
 	synced chan struct{}
 }
 
+func testConfig() *configv1alpha1.ManagerConfiguration {
+	seconds := func(n time.Duration) *metav1.Duration { return &metav1.Duration{Duration: n * time.Second} }
+	c := &configv1alpha1.ManagerConfiguration{ClusterID: testCluster}
+	c.RollUp.Debounce, c.RollUp.BurstDelay, c.RollUp.Period, c.RollUp.Timeout = seconds(1), seconds(5), seconds(10), seconds(3600)
+	return c
+}
+
 // newSenderTest starts a sender with a debounce of 1s, a burst delay of 5s, a period of 10s and a back-off from 2s to 8s without jitter.
 func newSenderTest(t *testing.T) *senderTest {
 	t.Helper()
@@ -81,10 +90,10 @@ func newSenderTest(t *testing.T) *senderTest {
 		}
 	}}
 	s := &sender{
-		clusterID: testCluster, session: "s", demand: st.demand, client: st.sends, clock: st.clock, metrics: m,
-		acks:     control.NewQueue[*request](""),
-		outage:   connection.Outage{Backoff: wait.Backoff{Duration: 2 * time.Second, Factor: 2, Steps: 10, Cap: 8 * time.Second}},
-		debounce: time.Second, burstDelay: 5 * time.Second, period: 10 * time.Second, timeout: time.Hour, currentAt: st.clock.Now,
+		Env: control.Env{Config: testConfig(), Clock: st.clock, Metrics: m}, session: "s", demand: st.demand, client: st.sends,
+		acks:      control.NewQueue[*request](""),
+		outage:    connection.Outage{Backoff: wait.Backoff{Duration: 2 * time.Second, Factor: 2, Steps: 10, Cap: 8 * time.Second}},
+		currentAt: st.clock.Now,
 		omissions: &omissions{recorder: events.NewFakeRecorder(100), clock: st.clock},
 	}
 	ctx, cancel := context.WithCancel(t.Context())
