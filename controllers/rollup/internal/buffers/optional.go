@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -63,10 +64,10 @@ func (o *optional) add(r reconcile.Reconciler, other client.Object, delay time.D
 		Watches(o.object(), control.OnEvents(func(client.Object) { o.keys.Enqueue(control.PassKey) })).
 		Watches(other, control.OnEvents(func(client.Object) { o.keys.AddAfter(control.Request(control.PassKey), delay) }))
 	o.keys.Enqueue(control.PassKey)
-	patientUntil := o.Clock.Now().Add(listPatience)
+	firstFailure := sync.OnceValue(o.Clock.Now)
 	failed := func(err error) time.Duration {
 		if !meta.IsNoMatchError(err) {
-			if o.Clock.Now().Before(patientUntil) {
+			if o.Clock.Since(firstFailure()) < listPatience {
 				return listRetry
 			}
 			o.GetLogger().Error(err, "The demand is sent without the objects of a kind, until they can be listed")
