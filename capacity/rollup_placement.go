@@ -62,6 +62,9 @@ func (r *Rollup) Standing() map[string]map[string]int32 {
 // budgetBlocks returns a function that reports whether a PodDisruptionBudget never allows the eviction of a pod. As there
 // may be a budget for each pod, it finds selectors by one of their labels.
 func (r *Rollup) budgetBlocks() func(*pod) bool {
+	if len(r.budgets) == 0 {
+		return func(*pod) bool { return false }
+	}
 	type label struct{ namespace, key, value string }
 	selectors := map[label][]labels.Selector{}
 	for budget, b := range r.budgets {
