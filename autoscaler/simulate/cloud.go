@@ -13,7 +13,6 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/autoscaler"
 	"github.com/drover-sh/drover/autoscaler/provider"
 )
 
@@ -159,7 +158,7 @@ func (cl *cloud) terminate(ref provider.Ref) {
 		})
 	}
 	if n := c.nodes[ref.ID]; n != nil {
-		if n.reported.State == autoscaler.ObservedDrained {
+		if n.drained {
 			c.record(func(f *figures) { f.Reclaims++; f.act(cl.agenda.now) })
 		}
 		c.removeNode(n)

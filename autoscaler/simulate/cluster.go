@@ -19,7 +19,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
-	"github.com/drover-sh/drover/autoscaler"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/plugins/capacityrequest"
@@ -75,9 +74,9 @@ type node struct {
 	behaviour         *NodeBehaviour
 	devices           []*resourcev1.ResourceSlice
 	pods              []*pod
-	// reported is the last report to the autoscaler, and allocatable the last size in one.
-	reported    autoscaler.Observation
+	// allocatable and drained are what the manager has last reported.
 	allocatable capacity.Resources
+	drained     bool
 }
 
 func newCluster(ctx context.Context, in Cluster, seed uint64, agenda *agenda, record recorder) (*cluster, error) {

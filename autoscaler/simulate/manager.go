@@ -4,14 +4,13 @@ import (
 	"maps"
 	"slices"
 
-	corev1 "k8s.io/api/core/v1"
-
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/wire"
 	"github.com/drover-sh/drover/controllers/rollup"
+	"github.com/drover-sh/drover/internal/drain"
 )
 
 // manager is the part of Drover's manager that talks to the autoscaler. Its drains are in drains.go.
@@ -73,8 +72,7 @@ func (m *manager) observe() (news []autoscaler.Observation) {
 			continue
 		}
 		delete(m.changed, name)
-		draining := slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == fleetv1alpha1.TaintReclaiming })
-		if allocatable := capacity.ResourcesOf(whole.Status.Allocatable); !draining && !maps.Equal(n.allocatable, allocatable) {
+		if allocatable := capacity.ResourcesOf(whole.Status.Allocatable); drain.ReclaimOf(n.Node) == "" && !maps.Equal(n.allocatable, allocatable) {
 			n.allocatable = allocatable
 			news = append(news, autoscaler.Observation{ID: n.machine, State: autoscaler.ObservedReady, NodeName: n.Name, Allocatable: allocatable})
 		}
@@ -87,7 +85,7 @@ func (m *manager) send(engine *autoscaler.Engine, news []autoscaler.Observation)
 	c := m.c
 	for _, o := range news {
 		if n := c.nodes[o.ID]; n != nil {
-			n.reported = o
+			n.drained = o.State == autoscaler.ObservedDrained
 		}
 	}
 	engine.Report(c.now(), c.ID, news)

@@ -204,7 +204,9 @@ func (c *cluster) removePod(p *pod) {
 	delete(c.pods, key)
 	removeVolumeClaims(c.objects, p)
 	for _, user := range releaseDeviceClaims(c.objects, p) {
-		c.change(c.pods[user], func(*corev1.Pod) {}) // the devices may count for this pod now
+		if other := c.pod(user); other != nil { // the scenario may have named any user
+			c.change(other, func(*corev1.Pod) {}) // the devices may count for this pod now
+		}
 	}
 	c.objects.remove(p.Pod)
 	c.rollup.DeletePod(key)
