@@ -3,6 +3,7 @@ package simulate
 import (
 	"cmp"
 	"errors"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -30,7 +31,11 @@ type drains struct {
 func newDrains(c *cluster) drains {
 	var config configv1alpha1.ManagerConfiguration
 	config.Default()
-	return drains{c: c, drainer: drain.New(config.Reclaim, drain.DefaultHold), tainted: map[string]bool{}}
+	drainer := drain.New(config.Reclaim, drain.DefaultHold)
+	drainer.Describe = func(object *corev1.Pod, in fit.Cluster, now time.Time) drain.Resident {
+		return c.pod(client.ObjectKeyFromObject(object)).revision.describe(object, in, now)
+	}
+	return drains{c: c, drainer: drainer, tainted: map[string]bool{}}
 }
 
 // receive takes a new state of the feed.
@@ -110,7 +115,9 @@ func (d *drains) Pending() []*corev1.Pod { return d.withDevices(d.c.waiting) }
 func (d *drains) withDevices(pods []*pod) []*corev1.Pod {
 	objects := make([]*corev1.Pod, len(pods))
 	for i, p := range pods {
-		objects[i] = d.c.judge.Devices.WithDevices(p.Pod)
+		if objects[i] = p.Pod; len(p.claims) > 0 {
+			objects[i] = d.c.judge.Devices.WithDevices(p.Pod)
+		}
 	}
 	return objects
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -11,11 +12,29 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	corev1defaults "k8s.io/kubernetes/pkg/apis/core/v1"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/internal/drain"
 )
 
 // revision is a template for equal pods.
-type revision struct{ template *corev1.Pod }
+type revision struct {
+	template *corev1.Pod
+	// resident describes one of the pods for a drain; nil until a drain has asked.
+	resident *drain.Resident
+}
+
+// describe is drain.ResidentOf for a pod of the revision. A drain asks for every pod of the cluster, and most are equal.
+func (r *revision) describe(pod *corev1.Pod, in fit.Cluster, now time.Time) drain.Resident {
+	if r.resident == nil || len(pod.Spec.Volumes)+len(pod.Spec.ResourceClaims) > 0 { // claims may differ
+		r.resident = ptr.To(drain.ResidentOf(pod, in, now))
+	}
+	resident := *r.resident
+	resident.Name, resident.Unmovable = pod.Namespace+"/"+pod.Name, drain.UnmovableReason(pod, now)
+	return resident
+}
 
 // newRevision applies the template of an owner as its controller and the API server do. The extra labels are the controller's.
 func newRevision(owner client.Object, kind schema.GroupVersionKind, template *corev1.PodTemplateSpec, extra labels.Set) *revision {
@@ -28,7 +47,7 @@ func newRevision(owner client.Object, kind schema.GroupVersionKind, template *co
 	p.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(owner, kind)}
 	corev1defaults.SetObjectDefaults_Pod(p)
 	mergeLabelKeys(p)
-	return &revision{p}
+	return &revision{template: p}
 }
 
 // mergeLabelKeys adds matchLabelKeys and mismatchLabelKeys to the selectors of a pod, like the API server. With these a pod refers only

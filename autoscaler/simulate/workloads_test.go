@@ -2,6 +2,7 @@ package simulate
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"testing"
 	"time"
@@ -10,6 +11,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/internal/drain"
 )
 
 // hashes returns the distinct values of the label of revisions.
@@ -139,4 +142,26 @@ func TestThePodOfAStatefulSetStaysInTheZoneOfItsVolume(t *testing.T) {
 	r.changeNode(p.node, func(n *corev1.Node) { n.Spec.Unschedulable = false })
 	r.run(time.Minute)
 	r.has(0, 0, 1, 0)
+}
+
+func TestARevisionDescribesEachPodAsTheManagerDoes(t *testing.T) {
+	r := newRig(t)
+	w := r.create("")
+	w.Template.Annotations = map[string]string{capacity.AnnotationDoNotDisrupt: "90s"}
+	r.workloads.rollOut("w")
+	r.run(time.Minute)
+	r.workloads.scale("w", 2)
+	r.run(time.Minute)
+	r.has(0, 0, 2, 0)
+	protected := 0
+	for _, p := range r.in(ready) {
+		got, want := p.revision.describe(p.Pod, fit.Cluster{}, r.now()), drain.ResidentOf(p.Pod, fit.Cluster{}, r.now())
+		if !reflect.DeepEqual(got, want) {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+		protected += count(got.Unmovable != "")
+	}
+	if protected != 1 {
+		t.Errorf("%d pods are protected, want only the younger one", protected)
+	}
 }

@@ -23,6 +23,9 @@ const shortPause = time.Second
 // Drainer is the state machine of a cluster's drains. What has to survive a restart is in the taints of the nodes, so a new Drainer
 // continues the drains of an earlier one. It is not safe for concurrent use.
 type Drainer struct {
+	// Describe is ResidentOf. A caller that knows which pods are equal may replace it by a faster function with the same results.
+	Describe describer
+
 	config configv1alpha1.ReclaimConfig
 	hold   time.Duration
 
@@ -41,7 +44,7 @@ type Drainer struct {
 
 // New returns a Drainer. config must have its defaults. For hold, see DefaultHold.
 func New(config configv1alpha1.ReclaimConfig, hold time.Duration) *Drainer {
-	return &Drainer{config: config, hold: hold, drains: map[string]*drain{}, refusedUntil: map[string]time.Time{}}
+	return &Drainer{Describe: ResidentOf, config: config, hold: hold, drains: map[string]*drain{}, refusedUntil: map[string]time.Time{}}
 }
 
 // step is one call of Step.

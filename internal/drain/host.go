@@ -1,6 +1,7 @@
 package drain
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -64,25 +65,40 @@ func Evictable(pod *corev1.Pod) bool {
 
 // HostOf describes a node and its pods for Choose.
 func HostOf(node *corev1.Node, pods []*corev1.Pod, in fit.Cluster, now time.Time) *Host {
+	return hostOf(node, pods, in, now, ResidentOf)
+}
+
+func hostOf(node *corev1.Node, pods []*corev1.Pod, in fit.Cluster, now time.Time, describe describer) *Host {
 	h := &Host{
+		Residents: make([]Resident, 0, len(pods)),
 		Node:      in.Node(node, slices.DeleteFunc(slices.Clone(pods), Evictable)),
 		Machine:   node.Labels[fleetv1alpha1.LabelMachine],
 		Closed:    closed(node),
 		Unmovable: undrainableReason(node),
 	}
 	h.Taints = slices.DeleteFunc(slices.Clone(h.Taints), OfReclaim)
+	// Take copies the free resources, so pods that have only requests are taken together.
+	plain := capacity.Resources{}
 	for _, pod := range pods {
 		if !Evictable(pod) {
 			continue
 		}
-		resident := ResidentOf(pod, in, now)
+		resident := describe(pod, in, now)
 		if pod.DeletionTimestamp == nil {
 			h.Residents = append(h.Residents, resident)
 		} else {
 			resident.AntiAffinity = nil // its replacement can take its place
 		}
-		h.Take(&resident.Pod, 1)
+		if len(resident.AntiAffinity)+len(resident.Volumes) > 0 || resident.Resources[corev1.ResourcePods] > 0 {
+			h.Take(&resident.Pod, 1)
+			continue
+		}
+		plain[corev1.ResourcePods]++
+		for name, amount := range resident.Resources {
+			plain[name] += min(amount, math.MaxInt64-plain[name])
+		}
 	}
+	h.Free = h.Free.Sub(plain)
 	return h
 }
 
@@ -112,6 +128,8 @@ func UnmovableReason(pod *corev1.Pod, now time.Time) string {
 	}
 	return "carries " + capacity.AnnotationDoNotDisrupt + ": " + value
 }
+
+type describer = func(*corev1.Pod, fit.Cluster, time.Time) Resident
 
 // ResidentOf describes a pod for Choose.
 func ResidentOf(pod *corev1.Pod, in fit.Cluster, now time.Time) Resident {

@@ -52,7 +52,7 @@ func newPass(s *step) *pass {
 func (p *pass) host(node *corev1.Node) *Host {
 	h := p.hosts[node.Name]
 	if h == nil {
-		h = HostOf(p.s.view.WithDevices(node), sortedPods(p.s.view.PodsOn(node.Name)), p.fit(), p.s.now)
+		h = hostOf(p.s.view.WithDevices(node), sortedPods(p.s.view.PodsOn(node.Name)), p.fit(), p.s.now, p.s.Describe)
 		for _, instruction := range p.s.feed.Instructions {
 			if target, planned := instruction.Targets[h.Machine]; planned {
 				h.target = target
