@@ -54,6 +54,9 @@ type machine struct {
 	// expires is the end of the plan; zero until the Node is ready.
 	expires time.Time
 	expired bool
+	// begun: the time of the plan runs, as a pod for it was seen or it has waited until waitsUntil.
+	begun      bool
+	waitsUntil time.Time
 }
 
 // place has the places of a need on a machine.
@@ -129,6 +132,9 @@ const (
 	probePeriod = time.Second
 	// releaseTimeout is after how long another pod is released if an activated one was not tried.
 	releaseTimeout = 10 * time.Second
+	// maxWait is how long a plan waits for its first pod. The pods of a consolidation are evicted only when all of its new nodes are
+	// ready, and after a delay.
+	maxWait = 30 * time.Minute
 )
 
 func newPlans(reservation time.Duration) *plans {
@@ -675,9 +681,26 @@ func (c *plans) release(now time.Time) []*corev1.Pod {
 	return out
 }
 
+// await postpones the end of a plan until there is a pod for it.
+func (c *plans) await(m *machine, now time.Time) {
+	for id, p := range m.places {
+		m.begun = m.begun || p.placed > 0 || c.needs[needID{profile: id}] != nil || c.needs[needID{profile: id, refused: true}] != nil
+	}
+	if m.expires.IsZero() {
+		return
+	}
+	if m.waitsUntil.IsZero() {
+		m.waitsUntil = now.Add(maxWait)
+	}
+	m.expires, m.begun = now.Add(c.reservation), m.begun || !now.Before(m.waitsUntil)
+}
+
 func (c *plans) expire(now time.Time) {
 	ended := false
 	for id, m := range c.machines {
+		if !m.begun {
+			c.await(m, now)
+		}
 		if m.expires.IsZero() || now.Before(m.expires) {
 			continue
 		}

@@ -47,6 +47,23 @@ func TestPods(t *testing.T) {
 			w.create(small, large)
 			expect(t, w, "small", "b", "large", "a")
 		}},
+		{"go to their place if they are evicted long after the node became ready", func(t *testing.T, w *world) {
+			w.announce("a", large, 1)
+			w.announce("b", small, 1)
+			w.node("a", "8")
+			w.node("b", "1")
+			w.wait(5 * reservation)
+			w.create(small)
+			expect(t, w, "small", "b")
+		}},
+		{"ignore a plan that has waited too long for them", func(t *testing.T, w *world) {
+			w.node("a", "8")
+			w.announce("b", small, 1)
+			w.node("b", "1")
+			w.wait(maxWait + reservation)
+			w.create(small)
+			expect(t, w, "small", "a")
+		}},
 		{"do not use resources that are reserved for others", func(t *testing.T, w *world) {
 			w.ignore(elsewhere)
 			w.announce("a", elsewhere, 1)
