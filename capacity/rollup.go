@@ -31,6 +31,7 @@ const (
 // IsManaged defines which nodes are managed. In mode Total, a request that is owned by a Pod counts while the pod
 // exists, has not ended, is not terminating, and has no node or a managed one. A request without such an owner counts until it is deleted.
 // A bound pod without a request counts with its own profile while its node is managed. Mirror pods and DaemonSet pods never count.
+// The pod of a StatefulSet that is evicted from a reclaimed node counts until it is gone.
 //
 // Requests are written at a limited rate, so the autoscaler would see a burst of pods in parts. Therefore, once one pod has
 // a request, pods without one count too if they have the same profile, namespace and scheduler, and the scheduler could not
@@ -130,7 +131,7 @@ type pod struct {
 	ofNode     bool  // a mirror or DaemonSet pod
 	row        *row  // nil if ofNode, or if the profile is invalid
 	node       *node // nil while unbound
-	ended      bool  // terminal or terminating
+	ended      bool  // terminal, or terminating; but see node.awaits
 	doNotEvict bool
 	labels     map[string]string
 	scheduler  string
@@ -269,7 +270,7 @@ func (r *Rollup) UpsertPod(p *corev1.Pod) error {
 		o.pod = known
 		r.pods[key] = known
 	}
-	known.ended, known.doNotEvict = p.DeletionTimestamp != nil || IsTerminal(p), DoNotEvictReason(p) != ""
+	known.ended, known.doNotEvict = IsTerminal(p) || p.DeletionTimestamp != nil && !r.nodes[p.Spec.NodeName].awaits(p), DoNotEvictReason(p) != ""
 	known.scheduler, known.labels = p.Spec.SchedulerName, p.Labels
 	known.waits, known.unschedulable = schedulingState(p)
 	last := known.daemon

@@ -64,7 +64,7 @@ func (r *Rollup) list(last *listing, next listing) {
 		case l.row == nil:
 		case l.static == nil:
 			r.countWaiting(l.row, l.queue)
-		case l.row.listsDomains():
+		case len(l.row.profile.domainKeys()) > 0:
 			r.version++
 		}
 	}

@@ -3,6 +3,7 @@ package capacity
 import (
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -59,6 +60,14 @@ func (r *Rollup) Standing() map[string]map[string]int32 {
 	return out
 }
 
+// awaits reports whether a terminating pod stands for its replacement: its node is reclaimed, and its StatefulSet creates the next
+// pod only when this one is gone. Without it the demand would fall, and the node that was launched for the pod would be reclaimed.
+func (n *node) awaits(p *corev1.Pod) bool {
+	owner := metav1.GetControllerOfNoCopy(p)
+	return n != nil && owner != nil && owner.Kind == "StatefulSet" &&
+		slices.ContainsFunc(n.taints, func(t corev1.Taint) bool { return t.Key == fleetv1alpha1.TaintReclaiming })
+}
+
 // budgetBlocks returns a function that reports whether a PodDisruptionBudget never allows the eviction of a pod. As there
 // may be a budget for each pod, it finds selectors by one of their labels.
 func (r *Rollup) budgetBlocks() func(*pod) bool {
@@ -94,8 +103,11 @@ func (r *Rollup) budgetBlocks() func(*pod) bool {
 	}
 }
 
-// listsDomains reports whether the row has to list domains in Need.Elsewhere, so that it depends on nodes.
-func (w *row) listsDomains() bool { return w.pending > 0 && len(w.profile.domainKeys()) > 0 }
+// listsDomains reports whether the row has to list domains in Need.Elsewhere, so that it depends on nodes. Without pending
+// pods, a consolidation needs them to know to which domains the scheduler may move a pod.
+func (w *row) listsDomains() bool {
+	return (w.pending > 0 || len(w.static) > 0) && len(w.profile.domainKeys()) > 0
+}
 
 func (r *Rollup) listsDomains() bool {
 	for _, w := range r.rows {
@@ -117,7 +129,7 @@ func (r *Rollup) elsewhere(w *row) map[string]map[string]int32 {
 	}
 	keys := w.profile.domainKeys()
 	honor := slices.ContainsFunc(w.profile.Spread, func(s Spread) bool { return s.HonorTaints })
-	out := map[string]map[string]int32{}
+	out, matters := map[string]map[string]int32{}, w.pending > 0
 	for _, n := range r.nodes {
 		if !n.known || n.managed() || !w.profile.MatchesLabels(n.labels) || honor && !Tolerates(w.profile.Tolerations, n.taints) {
 			continue
@@ -128,8 +140,12 @@ func (r *Rollup) elsewhere(w *row) map[string]map[string]int32 {
 					out[key] = map[string]int32{}
 				}
 				out[key][domain] += w.static[n]
+				matters = matters || w.static[n] > 0
 			}
 		}
+	}
+	if !matters {
+		return nil
 	}
 	for key, domains := range out {
 		if len(domains) > maxDomains {

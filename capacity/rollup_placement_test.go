@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"maps"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
@@ -89,5 +91,46 @@ func TestPodsWhoseBudgetNeverAllowsEvictionMustNotMove(t *testing.T) {
 	r.DeleteBudget(types.NamespacedName{Namespace: "ns", Name: "budget"})
 	if got := r.Standing()["m"][""]; got != 0 {
 		t.Errorf("%d pods stay for a budget that is gone", got)
+	}
+}
+
+func TestAnEvictedPodCountsUntilItsStatefulSetCanReplaceIt(t *testing.T) {
+	for _, test := range []struct {
+		owner, node string
+		needs       int
+	}{
+		{"StatefulSet", "reclaimed", 1},
+		{"ReplicaSet", "reclaimed", 0},
+		{"StatefulSet", "other", 0},
+	} {
+		r := capacity.NewRollup(capacity.DemandTotal)
+		r.UpsertNode(builders.Node("reclaimed").Machine("m-1").Taint(fleetv1alpha1.TaintReclaiming, "r-1", corev1.TaintEffectNoSchedule).Obj())
+		r.UpsertNode(builders.Node("other").Machine("m-2").Obj())
+		pod := builders.Pod("ns", "db-0").Requests("cpu", "1").Owner(test.owner, "db").Node(test.node).Terminating(time.Unix(1, 0))
+		if err := r.UpsertPod(pod.Obj()); err != nil {
+			t.Fatal(err)
+		}
+		if got := len(r.Snapshot().Needs); got != test.needs {
+			t.Errorf("a terminating pod of a %s on node %s: %d needs, want %d", test.owner, test.node, got, test.needs)
+		}
+	}
+}
+
+func TestSpreadPodsOnStaticNodesAreListedWithoutPendingPods(t *testing.T) {
+	r := capacity.NewRollup(capacity.DemandTotal)
+	r.UpsertNode(builders.Node("static").Zone("a").Obj())
+	r.UpsertNode(builders.Node("managed").Zone("b").Machine("m-1").Obj())
+	for _, node := range []string{"managed", "static"} {
+		pod := builders.Pod("ns", node).Requests("cpu", "1").Spread(corev1.LabelTopologyZone, 1, corev1.DoNotSchedule).Node(node)
+		if err := r.UpsertPod(pod.Obj()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := r.Snapshot().Needs[0].Elsewhere[corev1.LabelTopologyZone]; !maps.Equal(got, map[string]int32{"a": 1}) {
+		t.Errorf("got %v, want one pod in zone a", got)
+	}
+	before := r.Version()
+	if r.DeletePod(types.NamespacedName{Namespace: "ns", Name: "static"}); r.Version() == before {
+		t.Error("the version is the same without the pod on the static node")
 	}
 }

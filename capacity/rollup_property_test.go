@@ -148,12 +148,12 @@ func (w *world) snapshot() (Snapshot, map[string]bool) {
 	return s, counted
 }
 
-// elsewhere counts a pending need's pods by zone if they are spread over zones.
+// elsewhere counts a need's pods on static nodes by zone, if they are spread over zones, and if there are any or some are pending.
 func (w *world) elsewhere(row *Need) map[string]map[string]int32 {
-	if row.Pending == 0 || len(row.Profile.Spread) == 0 {
+	if len(row.Profile.Spread) == 0 {
 		return nil
 	}
-	out := map[string]map[string]int32{}
+	out, total := map[string]map[string]int32{}, row.Pending
 	for _, node := range w.nodes {
 		zone := node.Labels[corev1.LabelTopologyZone]
 		if zone == "" || IsManaged(node.Labels) {
@@ -169,6 +169,10 @@ func (w *world) elsewhere(row *Need) map[string]map[string]int32 {
 			}
 		}
 		out[corev1.LabelTopologyZone][zone] += n
+		total += n
+	}
+	if total == 0 {
+		return nil
 	}
 	return out
 }

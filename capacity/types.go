@@ -76,7 +76,7 @@ type Need struct {
 	// Headroom is the part of Count that is not pods, but room to keep free for future pods. It is never part of Pending.
 	Headroom int32
 	// Elsewhere counts the need's pods on nodes that the autoscaler does not own, by topology key and domain. Domains without such pods are
-	// listed too. It covers the keys of hard spread constraints and of anti-affinity, and is set only while pods are pending.
+	// listed too. It covers the keys of hard spread constraints and of anti-affinity, and is set only while pods are pending or run on such nodes.
 	Elsewhere map[string]map[string]int32
 }
 
