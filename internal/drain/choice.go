@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/internal/removal"
 )
@@ -29,7 +30,8 @@ type Cluster struct {
 
 // Choose returns up to count of the candidates to be drained: empty ones first, then by the highest priority among their pods, then by the
 // number of pods. All pods of a chosen candidate fit on the remaining hosts, next to the pending pods and those of the other chosen
-// candidates, unless it has Below. kept are the candidates that were examined and cannot be drained.
+// candidates, unless it has Below. Pods are tried on the targets of a consolidation first. kept are the candidates that were examined and
+// cannot be drained.
 //
 // Spread constraints, groups and volumes are simplified so that Choose may keep a node unnecessarily, but does not drain one wrongly. It
 // does not change the Hosts.
@@ -107,6 +109,8 @@ type simulatedHost struct {
 type simulation struct {
 	order  []*simulatedHost // in which they are tried: the candidates last, the first of them at the end
 	byName map[string]*simulatedHost
+	// targets are the hosts that get the pods of a consolidation.
+	targets []*simulatedHost
 }
 
 func newSimulation(hosts, candidates []*Host) *simulation {
@@ -123,6 +127,9 @@ func newSimulation(hosts, candidates []*Host) *simulation {
 		r := &simulatedHost{Host: hosts[i], node: node, pods: slices.Clone(hosts[i].Residents), closed: hosts[i].Closed}
 		s.byName[r.Name] = r
 		s.order = append(s.order, r)
+		if r.target != nil {
+			s.targets = append(s.targets, r)
+		}
 	}
 	slices.SortStableFunc(s.order, func(a, b *simulatedHost) int {
 		return cmp.Or(cmp.Compare(rank[a.Name], rank[b.Name]), cmp.Compare(a.Name, b.Name))
@@ -226,14 +233,22 @@ func (s *simulation) move(host *Host) (reason string) {
 	return ""
 }
 
-// place puts p on the first host where it fits. If there is none, it returns the reasons, with the number of hosts.
+// place puts p on a host where a consolidation has planned it, or else on the first where it fits. If there is none, it returns the
+// reasons, with the number of hosts.
 func (s *simulation) place(from *simulatedHost, p Resident) (to *simulatedHost, why string) {
+	for _, r := range s.targets {
+		// The plan has considered spread constraints, with pods that move to other domains.
+		if planned := r.target[p.ProfileID]; planned > 0 && int(planned) > countProfile(r, p) && r.refuses(from, p) == "" {
+			r.put(p)
+			return r, ""
+		}
+	}
 	refusals := map[string]int{}
 	for _, r := range s.order {
 		if r == from {
 			continue
 		}
-		if refusal := r.refuses(from, p); refusal != "" {
+		if refusal := cmp.Or(r.refuses(from, p), r.worsens(from, p)); refusal != "" {
 			refusals[refusal]++
 			continue
 		}
@@ -274,6 +289,17 @@ func (r *simulatedHost) refuses(from *simulatedHost, p Resident) string {
 	if g := p.Group; g != nil && g.TopologyKey != "" && r.Labels[g.TopologyKey] != from.Labels[g.TopologyKey] {
 		return "are in another " + g.TopologyKey + " than its group"
 	}
+	return ""
+}
+
+// worsens returns what gets worse if p moves to r although no plan has it there; empty if nothing does.
+func (r *simulatedHost) worsens(from *simulatedHost, p Resident) string {
+	if from == nil {
+		return ""
+	}
+	if from.savesCost() && r.Machine != "" && len(r.Residents) == 0 && r.target == nil {
+		return "are empty and should go first"
+	}
 	for _, s := range p.Spread {
 		if s.WhenUnsatisfiable != corev1.DoNotSchedule {
 			continue
@@ -291,6 +317,12 @@ func (r *simulatedHost) refuses(from *simulatedHost, p Resident) string {
 		}
 	}
 	return ""
+}
+
+// savesCost reports whether the host is removed only to save cost, by an autoscaler that names the empty nodes that it wants to fill.
+func (h *Host) savesCost() bool {
+	i := h.instruction
+	return i != nil && i.Stated && (i.Cause == capacity.RemovalSurplus || i.Cause == capacity.RemovalConsolidated)
 }
 
 func countProfile(r *simulatedHost, p Resident) (n int) {

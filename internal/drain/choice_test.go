@@ -15,6 +15,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/internal/harness/builders"
+	"github.com/drover-sh/drover/internal/removal"
 )
 
 var noon = time.Date(2026, 4, 14, 12, 0, 0, 0, time.UTC)
@@ -468,5 +469,59 @@ func BenchmarkNeeded(b *testing.B) {
 	}
 	for b.Loop() {
 		Needed(cluster)
+	}
+}
+
+// A consolidation moves a large pod and a smaller one with a GPU. The first node with room for the large pod has the only GPU.
+func TestPodsAreCheckedOnTheirTargetsFirst(t *testing.T) {
+	large, gpu := web("large").Requests("cpu", "4"), web("gpu").Requests("cpu", "2", "nvidia.com/gpu", "1")
+	plan := func(pod *builders.PodBuilder) map[string]int32 {
+		return map[string]int32{ResidentOf(pod.Obj(), fit.Cluster{}, noon).ProfileID: 1}
+	}
+	for _, c := range []struct {
+		rule   string
+		a, b   map[string]int32
+		closed bool
+		want   string
+	}{
+		{rule: "without targets, the first node that fits gets a pod"},
+		{rule: "the targets have room", a: plan(gpu), b: plan(large), want: "from"},
+		{rule: "a target is checked, not believed", a: plan(gpu), b: plan(large), closed: true},
+	} {
+		from := hosting(worker("from").Allocatable("cpu", "8", "nvidia.com/gpu", "1", "pods", "10"), large, gpu)
+		a, b := hosting(worker("a").Allocatable("cpu", "4", "nvidia.com/gpu", "1", "pods", "10")), hosting(worker("b"))
+		a.target, b.target, b.Closed = c.a, c.b, c.closed
+		if chosen, kept := Choose(1, []*Host{from}, Cluster{Hosts: func() []*Host { return []*Host{from, a, b} }}); names(chosen) != c.want {
+			t.Errorf("%s: chosen are %q, want %q; kept: %v", c.rule, names(chosen), c.want, kept)
+		}
+	}
+}
+
+func TestAnEmptyNodeGetsPodsOnlyForAReason(t *testing.T) {
+	pod := web("p").Spread(corev1.LabelTopologyZone, 1, corev1.DoNotSchedule)
+	target := map[string]int32{ResidentOf(pod.Obj(), fit.Cluster{}, noon).ProfileID: 1}
+	for _, c := range []struct {
+		rule           string
+		cause          capacity.RemovalCause
+		guessed, moves bool
+		change         func(to *Host)
+	}{
+		{rule: "not for a surplus", cause: capacity.RemovalSurplus},
+		{rule: "not for a consolidation that has no pods for it", cause: capacity.RemovalConsolidated},
+		{rule: "it is a target", cause: capacity.RemovalConsolidated, moves: true, change: func(to *Host) { to.target = target }},
+		{rule: "also in another domain of a spread", cause: capacity.RemovalConsolidated, moves: true,
+			change: func(to *Host) { to.target, to.Labels[corev1.LabelTopologyZone] = target, "z2" }},
+		{rule: "it is a static node", cause: capacity.RemovalSurplus, moves: true, change: func(to *Host) { to.Machine = "" }},
+		{rule: "the pod's node is replaced", cause: capacity.RemovalReplaced, moves: true},
+		{rule: "an older autoscaler sends no targets", cause: capacity.RemovalSurplus, guessed: true, moves: true},
+	} {
+		from, to := hosting(worker("from").Zone("z1"), pod), hosting(worker("to").Zone("z1"))
+		from.instruction = &Instruction{Removal: removal.Removal{Cause: c.cause}, Stated: !c.guessed}
+		if c.change != nil {
+			c.change(to)
+		}
+		if chosen, kept := Choose(1, []*Host{from}, Cluster{Hosts: func() []*Host { return []*Host{from, to} }}); (len(chosen) == 1) != c.moves {
+			t.Errorf("%s: chosen are %q; kept: %v", c.rule, names(chosen), kept)
+		}
 	}
 }
