@@ -22,7 +22,7 @@ const (
 
 // consolidation looks for machines whose pods can move to free room or to cheaper machines. It starts from where the pods run
 // and decides about all machines at once. Machines to reclaim are marked as leaving. The others are marked to keep
-// their pods, except those that it could not consider and that get no pods. There is no further consolidation until the last
+// their pods, except those that it could not consider or had to leave out, and that get no pods. There is no further consolidation until the last
 // leaving machine is gone, so that no pod moves twice.
 type consolidation struct{ *placer }
 
@@ -44,8 +44,7 @@ func (c consolidation) run(plan *Plan) {
 		!surveyed(c.placement) || !c.try(c.startFromSurvey) {
 		return
 	}
-	// later has the pods of hosts that this consolidation may not consider. Unless they get more pods, the next one can reclaim them.
-	later, used := map[*host]int64{}, make(map[*host]int32, len(c.hosts))
+	before, used := make(map[*host]int64, len(c.hosts)), make(map[*host]int32, len(c.hosts))
 	limited, allowed := c.in.MaxMoves > 0, c.in.Consolidate && !c.in.Held
 	for _, h := range c.hosts {
 		if used[h] = h.usedBy(h.worth()); h.lostEnough(used[h]) {
@@ -56,15 +55,12 @@ func (c consolidation) run(plan *Plan) {
 		if len(h.loads) > 1 {
 			h.free.reduce(spareRoom, h.shape.room)
 		}
-		if limited || h.mustWait() {
-			later[h] = h.pods
-		}
+		before[h] = h.pods
 	}
 	c.effort = min(c.effort, maxSearch)
+	complete := false
 	c.try(func() bool {
-		before := c.price()
-		c.vacateAll(math.MaxInt32)
-		plan.Wasteful = before-c.price() >= minSaving*before
+		plan.Wasteful, complete = c.search(math.MaxInt32, (1-minSaving)*c.price())
 		return plan.Wasteful && allowed && !limited
 	})
 	if !plan.Wasteful || !allowed {
@@ -72,11 +68,12 @@ func (c consolidation) run(plan *Plan) {
 	}
 	if limited {
 		c.effort = maxSearch
-		c.vacateAll(c.in.MaxMoves)
+		c.search(c.in.MaxMoves, c.price())
 	}
-	repack(c.placement, spareRoom)
+	c.try(func() bool { return repack(c.placement, spareRoom) && newRehearsal(c.placement).succeeds() })
 	for _, h := range c.hosts {
-		if !h.leaving && h.pods > later[h] {
+		considered := complete && !limited && !h.mustWait()
+		if !h.leaving && h.pods > 0 && (considered || h.pods > before[h]) {
 			h.keeps = max(h.keeps, used[h], 1)
 		}
 	}
@@ -113,18 +110,27 @@ func (c consolidation) startFromSurvey() bool {
 	return true
 }
 
-// vacateAll moves the pods off up to most machines, starting with those whose cost is highest compared with their pods. It
-// first uses only free room, and then also new machines that are cheaper.
-func (c consolidation) vacateAll(most int32) {
-	share := func(h *host) float64 { return h.worth() / h.cost }
-	movable := func(h *host) bool {
-		return !h.mustWait() && h.pods > 0 && h.keeps <= 0 && !h.has(func(d *demand) bool { return d.unit.gang() }) && share(h) <= 1-minSaving
+// search moves the pods off up to most machines, and reports whether the price is then within the limit. If the scheduler may
+// fail to place the pods, it starts again with vacateRehearsed, which may leave out machines: then complete is false.
+func (c consolidation) search(most int32, limit float64) (saves, complete bool) {
+	complete = c.try(func() bool {
+		c.vacateAll(most)
+		saves = c.price() <= limit
+		return !saves || newRehearsal(c.placement).succeeds()
+	})
+	if !complete {
+		c.vacateRehearsed(most)
+		saves = c.price() <= limit
 	}
+	return saves, complete
+}
+
+// vacateAll starts with the machines whose cost is highest compared with their pods. It first uses only free room, and then also
+// new machines that are cheaper.
+func (c consolidation) vacateAll(most int32) {
 	for _, launch := range []bool{false, true} {
 		m := newMover(c.placer)
-		for _, h := range rank(c.hosts, movable, share, func(a, b ranked) int {
-			return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.shape.key, b.shape.key))
-		}) {
+		for _, h := range c.sources(func(h *host) float64 { return h.worth() / h.cost }) {
 			if launch && h.has(func(d *demand) bool { return d.hostSpread != nil }) {
 				m.exchange(h.host)
 			} else {
@@ -137,6 +143,31 @@ func (c consolidation) vacateAll(most int32) {
 			}
 		}
 	}
+}
+
+// vacateRehearsed rehearses the move of each machine together with those before it. It starts with the machines that waste most,
+// as the moves may exclude each other.
+func (c consolidation) vacateRehearsed(most int32) {
+	m, r := newMover(c.placer), newRehearsal(c.placement)
+	ways := []func(*host){func(h *host) { m.vacate(h, true) }, m.exchange}
+	for _, h := range c.sources(func(h *host) float64 { return h.worth() - h.cost }) {
+		for _, move := range ways {
+			if most > 0 && c.effort > 0 && c.try(func() bool { move(h.host); return h.leaving && r.succeeds() }) {
+				most--
+				break
+			}
+		}
+	}
+}
+
+// sources returns the hosts whose pods may move, sorted by a figure.
+func (c consolidation) sources(figure func(*host) float64) []ranked {
+	movable := func(h *host) bool {
+		return !h.mustWait() && h.pods > 0 && h.keeps <= 0 && !h.has(func(d *demand) bool { return d.unit.gang() }) && h.worth() <= (1-minSaving)*h.cost
+	}
+	return rank(c.hosts, movable, figure, func(a, b ranked) int {
+		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.shape.key, b.shape.key))
+	})
 }
 
 // mustWait reports whether the host cannot be reclaimed yet: it is not settled, has a pod that must not move, or was refused.

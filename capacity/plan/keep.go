@@ -14,7 +14,15 @@ func keepLastPlan(p *placement, plan *Plan) (headroom []hostLoad) {
 	}
 	// Running pods may use the room of headroom.
 	plan.NeedsStanding = len(headroom) > 0 || slices.ContainsFunc(p.hosts, mayDiffer)
-	if p.in.Correct && plan.NeedsStanding && surveyed(p) {
+	// A target that has lost its own pods since the consolidation began is reclaimed instead. New machines have keeps of 1.
+	emptied := emptyMachines(p, func(h *host) bool { return h.keeps > 1 && shouldRunPods(h) })
+	for _, h := range p.hosts {
+		if h.leaving && mayMoveTo(p, h, emptied) {
+			h.leaving, plan.NeedsStanding = false, true
+		}
+	}
+	// An empty machine is reason enough, as pods would be evicted to it.
+	if plan.NeedsStanding && surveyed(p) && (p.in.Correct || len(emptyMachines(p, shouldRunPods)) > 0) {
 		correct(p)
 	}
 	for _, u := range p.units {
@@ -22,6 +30,7 @@ func keepLastPlan(p *placement, plan *Plan) (headroom []hostLoad) {
 	}
 	for _, d := range p.demands {
 		shrink(p, d)
+		placeRunning(p, d)
 	}
 	plan.Setbacks = findSetbacks(p)
 	for _, h := range p.hosts {

@@ -28,8 +28,8 @@ func newMover(p *placer) *mover {
 	return m
 }
 
-// vacate moves all pods off a host and marks it as leaving. It does nothing if the pods do not fit on others in the same
-// domains, or if that saves too little. If launch is set, it also adds nodes for them.
+// vacate moves all pods off a host and marks it as leaving. It does nothing if the pods do not fit on others in the domains
+// that they may use, or if that saves too little. If launch is set, it also adds nodes for them.
 func (m *mover) vacate(from *host, launch bool) {
 	m.try(func() bool {
 		if !m.spend(len(from.loads)) {
@@ -45,10 +45,13 @@ func (m *mover) vacate(from *host, launch bool) {
 			if l.demand.hostSpread != nil || l.demand.unit.sameHost {
 				return false
 			}
-			w := l.demand.domainsOf(from)
-			rest, cost := m.moveToFreeRoom(l, w)
-			if saved -= cost; rest > 0 && (!launch || m.effort <= 0 || m.launch(l.demand, rest, w) < rest) {
-				return false
+			for l.pods > 0 {
+				part, w := m.destination(from, l)
+				rest, cost := m.moveToFreeRoom(part, w)
+				if saved -= cost; rest > 0 && (!launch || m.effort <= 0 || m.launch(l.demand, rest, w) < rest) {
+					return false
+				}
+				l.pods -= part.pods
 			}
 		}
 		for _, h := range m.hosts[before:] {
@@ -60,6 +63,22 @@ func (m *mover) vacate(from *host, launch bool) {
 		m.free.set(i, m.to[i].host)
 	}
 	m.visited = m.visited[:0]
+}
+
+// destination returns the domains for the next pods of a load that has left a host. They stay in their domains as far as a hard spread
+// constraint allows it. That is not always so: a controller that scales down ignores the skew.
+func (m *mover) destination(from *host, l load) (load, where) {
+	d, w := l.demand, l.demand.domainsOf(from)
+	for i := 0; i < len(d.hard) && !from.added(); i++ {
+		m.spend(len(m.hosts))
+		own, counts := &w.labels[i], m.of(d).counts[d.hard[i].TopologyKey]
+		least := slices.MinFunc(append(m.domains(d, where{}, own.key), own.value), func(a, b string) int { return cmp.Compare(counts[a], counts[b]) })
+		if counts[own.value] >= counts[least]+d.hard[i].MaxSkew {
+			own.value = least
+		}
+		l.pods = 1
+	}
+	return l, w
 }
 
 // moveToFreeRoom places the load on hosts within w. It returns how many pods have no room, and the cost of the hosts that

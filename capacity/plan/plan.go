@@ -36,6 +36,8 @@ import (
 // back and its drain should be cancelled. Plan.Cancel lists machines on their way that are not needed. If the cluster is
 // Held, Plan.Withheld has the reclaims with the reason, and Reclaims and Cancel are empty.
 //
+// Without Cluster.Standing, the plan has to guess which pods have ended. So it sets NeedsStanding while it has a surplus.
+//
 // # Gangs
 //
 // Needs of one Group are placed together. If fewer members than MinCount have room, none gets a place. If the group has

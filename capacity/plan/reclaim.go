@@ -14,6 +14,7 @@ func reclaimSurplus(p *placement, plan *Plan) {
 	launched := map[string]bool{}
 	chosen := map[poolName]bool{} // the plan has selected certain machines
 	waits := false                // machines that pods will move to are not Ready yet
+	empty := emptyMachines(p, func(h *host) bool { return h.pods == 0 && !h.machine.ReclaimRefused })
 	for _, h := range p.hosts {
 		waits = waits || h.keeps > 0 && h.state() == MachineInFlight
 		if h.added() {
@@ -29,8 +30,8 @@ func reclaimSurplus(p *placement, plan *Plan) {
 			continue
 		}
 		free := h.pods == 0
-		if free && h.keeps != 0 && h.active() {
-			free, plan.NeedsStanding = !keepsMovedPods(p.problem, h), true
+		if free && h.active() {
+			free, plan.NeedsStanding = h.keeps == 0 || !keepsMovedPods(p.problem, h), true
 		}
 		if m.State == MachineInFlight {
 			if free && !p.in.Held {
@@ -38,7 +39,7 @@ func reclaimSurplus(p *placement, plan *Plan) {
 			}
 			continue
 		}
-		if active[at]++; !free && (chosen[at] || h.keeps > 0) || h.leaving && waits {
+		if active[at]++; !free && (chosen[at] || h.keeps > 0) || h.leaving && (waits || mayMoveTo(p, h, empty)) {
 			continue
 		}
 		if candidates[at] = append(candidates[at], m.ID); free {
@@ -52,7 +53,7 @@ func reclaimSurplus(p *placement, plan *Plan) {
 			Reason: fmt.Sprintf("no pod needs %d of %d machines", len(surplus[at]), active[at]), Cause: capacity.RemovalSurplus,
 		}
 		if chosen[at] {
-			set.Cause = capacity.RemovalConsolidated
+			set.Cause, set.Targets = capacity.RemovalConsolidated, targets(p, set.Surplus)
 		}
 		if !p.in.Held {
 			plan.Reclaims = append(plan.Reclaims, set)
@@ -63,6 +64,21 @@ func reclaimSurplus(p *placement, plan *Plan) {
 		}
 		plan.Withheld = append(plan.Withheld, set)
 	}
+}
+
+// targets returns the planned pods of the machines that have a free place for a need whose pods run on one of the sources.
+func targets(p *placement, sources []string) map[string]map[string]int32 {
+	moving, out := map[string]int32{}, map[string]map[string]int32{}
+	for _, id := range sources {
+		maps.Copy(moving, p.in.Standing[id])
+	}
+	for _, h := range p.hosts[:len(p.machines)] {
+		running := p.in.Standing[h.machine.ID]
+		if h.has(func(d *demand) bool { return moving[d.ID] > 0 && h.podsOf(d) > running[d.ID] }) {
+			out[h.machine.ID] = h.allotment().Pods
+		}
+	}
+	return out
 }
 
 // keepsMovedPods reports whether pods that a consolidation has moved to the machine still run there, although the plan has them elsewhere

@@ -5,9 +5,14 @@ import "slices"
 // Cluster.Standing is the survey: the pods on each machine. The functions in this file bring the plan in line with it.
 
 // mayDiffer reports whether other pods than planned may run on the host: pods that are planned there are pending, or the
-// cluster could not reclaim it although the plan has no pods there.
+// plan has no pods there, which may be a wrong guess about the pods that have ended.
 func mayDiffer(h *host) bool {
-	return h.active() && (h.pods == 0 && h.machine.ReclaimRefused || h.has(func(d *demand) bool { return d.Pending > 0 }))
+	return h.active() && (h.pods == 0 && !h.leaving || h.has(func(d *demand) bool { return d.Pending > 0 }))
+}
+
+// shouldRunPods reports whether the plan has pods on the host, and the scheduler has had time to place them.
+func shouldRunPods(h *host) bool {
+	return h.settled() && h.pods > 0 && !h.has(func(d *demand) bool { return d.Pending > 0 })
 }
 
 // surveyed reports whether the pods on each active machine are known.
@@ -55,9 +60,44 @@ func correct(p *placement) {
 	planned, _ := placeSurveyed(p)
 	slices.SortStableFunc(planned, func(a, b hostLoad) int { return byDemand(a.load, b.load) })
 	for _, e := range planned {
-		// With a hard spread constraint, serve finds places that respect it.
-		if d := e.demand; len(d.hard) == 0 && d.hostSpread == nil {
+		// For pending pods with a hard spread constraint, serve finds places that respect it.
+		if d := e.demand; d.Pending == 0 || len(d.hard) == 0 && d.hostSpread == nil {
 			p.place(e.host, d, max(0, min(e.pods-e.host.podsOf(d), p.missing(d), p.capacity(e.host, d))))
 		}
 	}
+}
+
+// placeRunning gives pods that run but have no place the one that the survey shows. Any other could keep a machine from being reclaimed.
+func placeRunning(p *placement, d *demand) {
+	for i := 0; i < len(p.hosts) && len(p.in.Standing) > 0 && p.missing(d) > d.Pending+d.Headroom && !d.unit.gang(); i++ {
+		if h := p.hosts[i]; h.active() && !h.leaving {
+			p.place(h, d, max(0, min(p.in.Standing[h.machine.ID][d.ID]-h.podsOf(d), p.missing(d)-d.Pending, p.capacity(h, d))))
+		}
+	}
+}
+
+// emptyMachines returns, for each shape, the dearest Active machine without pods in the survey for which is returns true.
+func emptyMachines(p *placement, is func(*host) bool) map[*shape]*host {
+	empty := map[*shape]*host{}
+	for _, h := range p.hosts {
+		if !h.active() || !is(h) {
+			continue
+		}
+		if pods, known := p.in.Standing[h.machine.ID]; known && len(pods) == 0 && (empty[h.shape] == nil || empty[h.shape].cost < h.cost) {
+			empty[h.shape] = h
+		}
+	}
+	return empty
+}
+
+// mayMoveTo reports whether the scheduler could move a pod of h to one of the empty machines that is no cheaper. That one has to go first.
+func mayMoveTo(p *placement, h *host, empty map[*shape]*host) bool {
+	for sh, to := range empty {
+		for id := range p.in.Standing[h.machine.ID] {
+			if d := p.byID[id]; d != nil && to.cost >= h.cost && p.perNode(sh, d, sh.room) > 0 {
+				return true
+			}
+		}
+	}
+	return false
 }

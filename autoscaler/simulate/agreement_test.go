@@ -1,0 +1,120 @@
+package simulate
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/drover-sh/drover/autoscaler"
+)
+
+// randomClusters is how many clusters TestPlannerAndManagerAgree tries, unless DROVER_CLUSTERS has another number.
+var randomClusters = 200
+
+// The planner, the manager and the scheduler each decide where pods go. If they disagree, nodes are launched in vain, or pods
+// are evicted for nothing. A failure prints the scenario file.
+func TestPlannerAndManagerAgree(t *testing.T) {
+	clusters := randomClusters
+	if value := os.Getenv("DROVER_CLUSTERS"); value != "" {
+		var err error
+		if clusters, err = strconv.Atoi(value); err != nil {
+			t.Fatalf("DROVER_CLUSTERS: %v", err)
+		}
+	}
+	var ran, consolidated, evictions int
+	var cost float64
+	for seed := range uint64(clusters) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			file := randomCluster(seed)
+			scenario, err := Parse([]byte(file))
+			if err != nil {
+				t.Fatalf("%v in\n%s", err, file)
+			}
+			moves := &moves{costs: map[string]float64{}, open: map[string][]eviction{}}
+			for _, o := range scenario.Offerings {
+				moves.costs[o.Name] = o.Cost
+			}
+			result, err := runWith(t.Context(), scenario, watch{evicted: moves.evicted, bound: moves.bound})
+			if err != nil {
+				t.Fatalf("%v in\n%s", err, file)
+			}
+			ran, consolidated, evictions, cost = ran+1, consolidated+min(result.Evictions, 1), evictions+result.Evictions, cost+result.CostPerHour
+			faults := append(abandoned(result), moves.useless...)
+			if len(faults) > 0 {
+				var timeline strings.Builder
+				result.Print(&timeline)
+				t.Errorf("%s\n\n%s\n%s", strings.Join(faults, "\n"), file, &timeline)
+			}
+		})
+	}
+	t.Logf("%d of %d clusters moved pods, with %d evictions; they cost %.2f an hour at the end", consolidated, ran, evictions, cost)
+	if ran >= randomClusters && consolidated < ran/5 {
+		t.Error("too few clusters were consolidated, so the test shows little")
+	}
+}
+
+// abandoned describes the reclaims that the manager has refused or the autoscaler has withdrawn at constant demand.
+func abandoned(result *Result) (faults []string) {
+	active := map[string]bool{}
+	for _, d := range result.Timeline {
+		machine, state, changed := strings.Cut(d.What, ": ")
+		at, _ := time.ParseDuration(d.Time)
+		if at > constantFrom && active[machine] && (!changed || state == string(autoscaler.Active)) {
+			faults = append(faults, fmt.Sprintf("at %s, %s stays: %s", d.Time, machine, d.Why))
+		}
+		active[machine] = active[machine] || state == string(autoscaler.Active)
+	}
+	return faults
+}
+
+// moves follows evicted pods to the nodes of their replacements.
+type moves struct {
+	costs map[string]float64 // by offering
+	// open has the evictions without a replacement, by workload, those from the cheapest node first.
+	open    map[string][]eviction
+	useless []string
+}
+
+type eviction struct {
+	from *node
+	// used are the nodes that had pods at the time.
+	used map[*node]bool
+}
+
+func (m *moves) evicted(p *pod) {
+	e := eviction{from: p.node, used: map[*node]bool{}}
+	for _, n := range p.workload.c.nodes {
+		e.used[n] = slices.ContainsFunc(n.pods, func(p *pod) bool { return p.workload != nil })
+	}
+	open := m.open[p.workload.Name]
+	m.open[p.workload.Name] = slices.Insert(open, m.firstDearer(open, p.node), e)
+}
+
+// bound matches a pod with an eviction. The pods of a workload are equal, so it may replace any of them.
+func (m *moves) bound(p *pod) {
+	open := m.open[p.workload.Name]
+	if len(open) == 0 {
+		return
+	}
+	i := 0
+	if p.node.machine != "" && !open[0].used[p.node] {
+		if i = m.firstDearer(open, p.node); i == len(open) {
+			i--
+			m.useless = append(m.useless, fmt.Sprintf("a pod of %s is evicted from %s to %s, which was empty and is no cheaper",
+				p.workload.Name, open[i].from.Name, p.node.Name))
+		}
+	}
+	m.open[p.workload.Name] = slices.Delete(open, i, i+1)
+}
+
+// firstDearer returns the number of evictions from nodes that cost at most as much as n.
+func (m *moves) firstDearer(open []eviction, n *node) (i int) {
+	for i < len(open) && m.costs[open[i].from.offering] <= m.costs[n.offering] {
+		i++
+	}
+	return i
+}

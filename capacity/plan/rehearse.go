@@ -1,0 +1,182 @@
+package plan
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"math/rand/v2"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/capacity"
+)
+
+const (
+	// maxRehearsed is the most pods of a consolidation that is rehearsed. With more, some run nearly always fails, although a
+	// misplaced pod keeps only one of many machines. Smaller steps would cost more, and move pods twice.
+	maxRehearsed = 64
+	// maxRuns is how often a consolidation is rehearsed, as far as rehearsalEffort, in pairs of a pod and a host, allows it.
+	maxRuns         = 48
+	rehearsalEffort = 50_000
+)
+
+// rehearsal checks a consolidation against the scheduler, which gets the evicted pods in any order and does not follow the plan:
+// it reads at most the plans of new nodes. The rehearsal places the pods several times, as different schedulers would.
+type rehearsal struct {
+	plan *placement
+	// stage has the pods where they run. Its hosts have the same indexes as those of the plan.
+	stage *placement
+}
+
+// evicted is a pod, with the cost of the machine that it leaves.
+type evicted struct {
+	*demand
+	cost float64
+}
+
+// seat is a host of the stage that gets pods.
+type seat struct {
+	*host
+	empty bool // before the evictions
+	// places are the pods that the scheduler sends here, as the node was launched for them.
+	places []load
+}
+
+func newRehearsal(plan *placement) rehearsal {
+	stage := newPlacement(plan.problem)
+	placeSurveyed(stage)
+	for _, d := range stage.demands {
+		shrink(stage, d)
+	}
+	return rehearsal{plan, stage}
+}
+
+// succeeds reports whether in every run all pods of the leaving hosts get a node, and none an empty one that is no cheaper than its own.
+func (r rehearsal) succeeds() (ok bool) {
+	r.stage.suppose(func() {
+		loads, seats := r.evict()
+		count := 0
+		for _, l := range loads {
+			count += int(l.pods)
+		}
+		if ok = true; count > maxRehearsed {
+			return
+		}
+		work := max(1, count*len(r.stage.hosts))
+		var pods []evicted
+		for _, l := range loads {
+			pods = append(pods, slices.Repeat([]evicted{{l.demand, l.host.cost}}, int(l.pods))...)
+		}
+		for run := 0; ok && run < min(maxRuns, rehearsalEffort/work); run++ {
+			r.plan.spend(work)
+			r.stage.suppose(func() { ok = r.run(run, slices.Clone(pods), seats) })
+		}
+	})
+	return ok
+}
+
+// evict takes the pods off the leaving hosts, and adds the new nodes. Hosts without planned pods are no seats, as they are reclaimed first.
+func (r rehearsal) evict() (loads []hostLoad, seats []seat) {
+	for i, planned := range r.plan.hosts {
+		var places []load
+		if planned.added() {
+			if r.stage.add(planned.pool); !r.plan.in.IgnoresPlans {
+				places = planned.loads
+			}
+		}
+		if h := r.stage.hosts[i]; planned.leaving {
+			r.stage.set(&h.leaving)
+			for _, l := range r.stage.empty(h) {
+				loads = append(loads, hostLoad{h, l})
+			}
+		} else if planned.pods > 0 {
+			seats = append(seats, seat{h, h.pods == 0, places})
+		}
+	}
+	return loads, seats
+}
+
+// run places the pods once. The runs take turns in preferring full nodes, empty nodes, and any. The result depends only on the arguments.
+func (r rehearsal) run(number int, pods []evicted, seats []seat) bool {
+	random := rand.New(rand.NewPCG(uint64(number), 0)) //nolint:gosec // the seed is fixed, so that plans repeat
+	fullness := []float64{10, -10, 0}[number%3]
+	random.Shuffle(len(pods), func(i, j int) { pods[i], pods[j] = pods[j], pods[i] })
+	if number%2 == 0 { // the worst order for large pods
+		slices.SortStableFunc(pods, func(a, b evicted) int { return cmp.Compare(a.size, b.size) })
+	}
+	// A pod that a spread constraint holds back is tried again after the others.
+	for failed := 0; failed < len(pods); pods = pods[1:] {
+		pod, best, most := pods[0], seat{}, math.Inf(-1)
+		allowed := r.withinSkew(pod.demand)
+		for _, s := range seats {
+			own, reserved := s.open(pod.demand)
+			if reserved && !own || r.stage.capacity(s.host, pod.demand) == 0 || !allowed(s.host) {
+				continue
+			}
+			s.put(pod.demand, 1)
+			score := fullness*s.used() + random.Float64()
+			if s.put(pod.demand, -1); own {
+				score += 100
+			}
+			if score > most {
+				best, most = s, score
+			}
+		}
+		switch {
+		case best.host == nil:
+			pods, failed = append(pods, pod), failed+1
+		case best.empty && best.cost >= pod.cost:
+			return false
+		default:
+			r.stage.place(best.host, pod.demand, 1)
+			failed = 0
+		}
+	}
+	return len(pods) == 0
+}
+
+// open reports whether the seat has a free place for pods of d, and whether it has one for any pods.
+func (s seat) open(d *demand) (own, reserved bool) {
+	for _, l := range s.places {
+		if s.podsOf(l.demand) < l.pods {
+			own, reserved = own || l.demand == d, true
+		}
+	}
+	return own, reserved
+}
+
+// withinSkew returns a function that reports whether the hard spread constraints of d allow one more pod on a host. Like the
+// scheduler, it counts the zones of cordoned nodes, too.
+func (r rehearsal) withinSkew(d *demand) func(*host) bool {
+	var closed []*host
+	for _, s := range d.Profile.Spread {
+		if s.WhenUnsatisfiable == corev1.ScheduleAnyway {
+			continue
+		}
+		counts, domains := map[any]int32{}, map[*host]any{}
+		for v, pods := range d.Elsewhere[s.TopologyKey] {
+			counts[v] = pods
+		}
+		for _, h := range r.stage.hosts {
+			v, labelled := h.shape.labels[s.TopologyKey]
+			if domains[h] = v; s.TopologyKey == hostnameKey {
+				domains[h], labelled = h, !h.leaving // pods that a leaving host holds back follow when it is gone
+			}
+			if labelled && d.Profile.MatchesLabels(h.shape.labels) &&
+				(!s.HonorTaints || !h.leaving && capacity.Tolerates(d.Profile.Tolerations, h.shape.taints)) {
+				counts[domains[h]] += h.podsOf(d)
+			}
+		}
+		floor := int32(0)
+		if len(counts) >= max(1, int(s.MinDomains)) {
+			floor = slices.Min(slices.Collect(maps.Values(counts)))
+		}
+		for h, v := range domains {
+			if counts[v] >= floor+max(1, s.MaxSkew) {
+				closed = append(closed, h)
+			}
+		}
+	}
+	return func(h *host) bool { return !slices.Contains(closed, h) }
+}
