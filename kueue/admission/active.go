@@ -8,11 +8,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/tools/events"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/kueue/provisioning"
+	"github.com/drover-sh/drover/kueue/internal/lag"
 )
 
 // Reasons of the condition Active.
@@ -68,15 +69,17 @@ func active(k *check, hints []Hint, now time.Time) (cond metav1.Condition, until
 	return cond, until
 }
 
-func (p *Pass) updateActive(ctx context.Context, k *check, hints []Hint, now time.Time) (until time.Time, err error) {
+// updateActive writes the condition Active if it has changed, and returns when it may change without an event.
+func (k *check) updateActive(ctx context.Context, c client.Client, recorder events.EventRecorder, hints []Hint, now time.Time,
+) (until time.Time, err error) {
 	cond, until := active(k, hints, now)
 	after := k.object.DeepCopy()
 	cond.LastTransitionTime = metav1.NewTime(now)
 	if !apimeta.SetStatusCondition(&after.Status.Conditions, cond) {
 		return until, nil
 	}
-	if err := p.client.Status().Patch(ctx, after, provisioning.ChangeOf(k.object), client.FieldOwner(ControllerName)); err != nil {
-		if provisioning.IgnoreStale(err) == nil {
+	if err := c.Status().Patch(ctx, after, lag.ChangeOf(k.object), client.FieldOwner(ControllerName)); err != nil {
+		if lag.IgnoreStale(err) == nil {
 			return until, nil
 		}
 		return until, fmt.Errorf("writing condition Active of AdmissionCheck %s: %w", k.object.Name, err)
@@ -86,7 +89,7 @@ func (p *Pass) updateActive(ctx context.Context, k *check, hints []Hint, now tim
 		if cond.Status == metav1.ConditionFalse {
 			kind = corev1.EventTypeWarning
 		}
-		p.recorder.Eventf(k.object, nil, kind, cond.Reason, "AdmissionCheckActive", "%s", cond.Message)
+		recorder.Eventf(k.object, nil, kind, cond.Reason, "AdmissionCheckActive", "%s", cond.Message)
 	}
 	return until, nil
 }

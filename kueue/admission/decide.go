@@ -15,7 +15,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
-	"github.com/drover-sh/drover/kueue/provisioning"
+	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
 // Reasons of a Decision, for metrics and Events.
@@ -55,7 +55,7 @@ type World struct {
 	// Nodes are the existing nodes. They are used only to avoid a wrong rejection.
 	Nodes []capacity.Template
 	// Room is the free room on Ready nodes, without what others hold; nil: none.
-	Room   *provisioning.Room
+	Room   *room.Room
 	Ledger *Ledger
 	Now    time.Time
 	// Random returns numbers in [0, 1) for jitter.
@@ -262,7 +262,7 @@ type stock struct {
 	// nodes is how many nodes this workload takes, by hint.
 	nodes map[string]int32
 	// taken is the room that this workload takes on existing nodes.
-	taken []provisioning.Placement
+	taken []room.Placement
 }
 
 // alike is a number of nodes with the same free room.

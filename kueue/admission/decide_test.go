@@ -14,7 +14,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
-	"github.com/drover-sh/drover/kueue/provisioning"
+	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
 var now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -263,7 +263,7 @@ func TestDecide(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			world := World{Hints: c.hints, Nodes: c.nodes, Ledger: NewLedger(), Now: now, Random: func() float64 { return 0.5 },
-				Room: provisioning.NewRoom(c.room)}
+				Room: room.New(c.room)}
 			for _, p := range c.promises {
 				world.Ledger.Promise(p)
 			}

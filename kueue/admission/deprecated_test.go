@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/kueue/provisioning"
+	"github.com/drover-sh/drover/kueue/internal/booking"
 )
 
 // A NodeShape is still a node of the World.
@@ -45,7 +45,7 @@ func TestDeprecatedMethodsChangeOnlyTheirPromise(t *testing.T) {
 }
 
 func TestDeprecatedPromisedNodesAreACopyOfTheTotals(t *testing.T) {
-	p := newPass(t, nil, nil, provisioning.NewClaims())
+	p := newPass(t, nil, nil, booking.NewClaims())
 	if got := p.PromisedNodes(); len(got) != 0 {
 		t.Errorf("without promises: %v", got)
 	}

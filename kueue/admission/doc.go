@@ -9,5 +9,5 @@
 // evicted, finished or without quota. AvailableCapacity is not a reservation: promises are known only to this check.
 //
 // Decide and Ledger are pure; start reading at Decide. Pass reads the cluster, calls them, and writes the results. In mode
-// Provision it requests nodes with a provisioning.Booking.
+// Provision it requests nodes with a booking.Booking.
 package admission

@@ -12,7 +12,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
-	"github.com/drover-sh/drover/kueue/provisioning"
+	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
 // Hint is the part of an AvailableCapacity that decisions depend on.
@@ -97,13 +97,13 @@ type PodSet struct {
 }
 
 // onNodes returns the pod set for placement on existing nodes.
-func (p *PodSet) onNodes(policy fleetv1alpha1.AtomicProvisioningPolicy) provisioning.PodSet {
+func (p *PodSet) onNodes(policy fleetv1alpha1.AtomicProvisioningPolicy) room.PodSet {
 	profile := p.Profile
 	profile.Tolerations = slices.Concat(profile.Tolerations, p.Extra)
 	if profile.Group != nil && policy != fleetv1alpha1.AtomicWaive {
 		profile = profile.WithMinCount(p.Count)
 	}
-	return provisioning.PodSet{Profile: profile.Canonical(), Count: p.Count}
+	return room.PodSet{Profile: profile.Canonical(), Count: p.Count}
 }
 
 // onHint returns a pod of the set for placement on nodes of a matching hint.

@@ -19,7 +19,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/controllers/sharded"
-	"github.com/drover-sh/drover/kueue/provisioning"
+	"github.com/drover-sh/drover/kueue/internal/booking"
 	"github.com/drover-sh/drover/sharding"
 )
 
@@ -72,7 +72,7 @@ func newMember(t *testing.T, d *memoryPass) *aMember {
 			return c.List(ctx, l, opts...)
 		},
 	})
-	claims := provisioning.NewClaims()
+	claims := booking.NewClaims()
 	claims.Shard(memberManager{member: m})
 	m.Pass = newPass(t, lagging, d.clock, claims)
 	m.keys = claims.Keys()

@@ -19,7 +19,9 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
-	"github.com/drover-sh/drover/kueue/provisioning"
+	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/lag"
+	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
 // maxMessage is the limit of Kueue's schema and of an Event's note.
@@ -34,21 +36,46 @@ type Pass struct {
 	devices   demand.Devices
 	namespace string // of AvailableCapacity
 	// claims are shared with the ProvisioningRequest class. Their lock guards the following fields.
-	claims *provisioning.Claims
+	claims *booking.Claims
 	clock  clock.PassiveClock
 	random func() float64 // numbers in [0, 1) for jitter
 
-	ledger  *Ledger
-	written provisioning.Written[*kueue.Workload]
-	shrunk  time.Time // when a hint was last deleted
+	ledger    *Ledger
+	workloads *workloadStore
+	shrunk    time.Time // when a hint was last deleted
 }
 
 var _ reconcile.Reconciler = &Pass{}
 
+// claimant is the name of the check as a holder of claims.
+const claimant = "kueue-capacity-check"
+
+// claim registers the pass as a holder of claims.
+func (p *Pass) claim() {
+	p.reset()
+	p.claims.Register(claimant, booking.Holder{Held: p.held, Reset: p.reset, Writes: []lag.Scope{
+		{List: &kueue.WorkloadList{}},
+		{List: &fleetv1alpha1.CapacityRequestList{}, Options: []client.ListOption{client.HasLabels{booking.LabelCheck}}},
+	}})
+}
+
+// held returns what the check holds, for other holders.
+func (p *Pass) held(ctx context.Context, in *booking.Cluster) ([]room.Holding, error) {
+	c, err := readCluster(ctx, p.client, in)
+	if err != nil {
+		return nil, err
+	}
+	q, err := p.workloads.queue(ctx, c, p.clock.Now())
+	if err != nil {
+		return nil, err
+	}
+	return q.holdings(), nil
+}
+
 // reset removes all state, like a restart: promises are read back from the workloads. Otherwise, observations from before
 // another member's turn could reduce a promise twice.
 func (p *Pass) reset() {
-	p.ledger, p.written = NewLedger(), provisioning.Written[*kueue.Workload]{}
+	p.ledger, p.workloads = NewLedger(), &workloadStore{client: p.client, written: lag.Written[*kueue.Workload]{}}
 	p.shrunk = time.Time{}
 	p.metrics.show(p.ledger, nil, nil)
 }
@@ -58,15 +85,15 @@ func (p *Pass) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, erro
 	p.claims.Lock()
 	defer p.claims.Unlock()
 	now := p.clock.Now()
-	inCluster, err := provisioning.ReadCluster(ctx, p.client, p.namespace, p.devices, p.claims)
+	inCluster, err := booking.ReadCluster(ctx, p.client, p.namespace, p.devices, p.claims)
 	if err != nil {
 		return ctrl.Result{}, err
 	}
-	c, err := p.read(ctx, inCluster)
+	c, err := readCluster(ctx, p.client, inCluster)
 	if err != nil {
 		return ctrl.Result{}, err
 	}
-	q, err := p.queue(ctx, c, now)
+	q, err := p.workloads.queue(ctx, c, now)
 	if err != nil {
 		return ctrl.Result{}, err
 	}
@@ -75,10 +102,10 @@ func (p *Pass) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, erro
 		p.shrunk = now
 	}
 
-	next, err := p.requeueExpired(ctx, now)
+	next, err := p.workloads.requeueExpired(ctx, now)
 	errs := []error{err}
 	for _, check := range c.checks {
-		until, err := p.updateActive(ctx, check, c.hints, now)
+		until, err := check.updateActive(ctx, p.client, p.recorder, c.hints, now)
 		errs = append(errs, err)
 		next = sooner(next, until)
 	}
@@ -87,7 +114,7 @@ func (p *Pass) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, erro
 			next = sooner(next, it.until()) // its promise ends then, even without an event
 		}
 	}
-	errs = append(errs, p.updateRequests(ctx, c, q))
+	errs = append(errs, provisioner{p.client, c}.updateRequests(ctx, q))
 
 	world, err := p.world(ctx, c, q, now)
 	if err != nil {
@@ -124,7 +151,7 @@ func (p *Pass) world(ctx context.Context, c *cluster, q *queue, now time.Time) (
 	if err != nil {
 		return w, err
 	}
-	w.Room = c.Room(provisioning.IsReady)
+	w.Room = c.Room(booking.IsReady)
 	for _, h := range append(q.holdings(), others...) {
 		w.Room.Hold(h)
 	}
@@ -141,7 +168,7 @@ func (p *Pass) decide(ctx context.Context, c *cluster, it *item, world World) (d
 	case check.problem != "":
 		d = wait(&it.w, world, reasonBadParameters, "the admission check is not active: "+check.problem)
 	case it.w.Config.Mode == fleetv1alpha1.CapacityCheckProvision:
-		d, err = p.provision(ctx, c, it, world)
+		d, err = provisioner{p.client, c}.provision(ctx, it, world)
 	default:
 		d = Decide(&it.w, world)
 	}
@@ -180,14 +207,14 @@ func (p *Pass) write(ctx context.Context, it *item, d Decision, now time.Time) e
 	var err error
 	if d.State == kueue.CheckStateRetry && saidBefore(it.state.Message, d.Message) {
 		after = it.object // deactivating it has failed before; another message would trigger the next pass immediately
-	} else if err = p.client.Status().Patch(ctx, after, provisioning.ChangeOf(it.object), client.FieldOwner(ControllerName)); err == nil {
-		p.written.Add(it.object, after)
+	} else {
+		err = p.workloads.patchStatus(ctx, it.object, after)
 	}
 	if err == nil && d.State == kueue.CheckStateRetry {
-		err = p.sendBack(ctx, after, d, it.w.Retries+1, now)
+		err = p.workloads.sendBack(ctx, after, d, it.w.Retries+1, now)
 	}
 	if err != nil {
-		if provisioning.IgnoreStale(err) == nil {
+		if lag.IgnoreStale(err) == nil {
 			return nil
 		}
 		return fmt.Errorf("writing check %s of workload %s: %w", it.check, it.w.Name, err)

@@ -32,7 +32,8 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/internal/harness/builders"
-	"github.com/drover-sh/drover/kueue/provisioning"
+	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
 // memoryPass is a Pass for objects in memory. It simulates errors and a stale cache, which a real API server cannot do on demand.
@@ -80,11 +81,11 @@ func newMemoryPass(t *testing.T, objects ...client.Object) *memoryPass {
 				return c.List(ctx, l, opts...)
 			},
 		}).Build()
-	d.Pass = newPass(t, c, d.clock, provisioning.NewClaims())
+	d.Pass = newPass(t, c, d.clock, booking.NewClaims())
 	return d
 }
 
-func newPass(t *testing.T, c client.Client, clock clock.PassiveClock, claims *provisioning.Claims) *Pass {
+func newPass(t *testing.T, c client.Client, clock clock.PassiveClock, claims *booking.Claims) *Pass {
 	t.Helper()
 	metrics, err := NewMetrics(prometheus.NewRegistry())
 	if err != nil {
@@ -393,9 +394,9 @@ func TestRoomIsHeldUntilThePodsHaveNodes(t *testing.T) {
 // The check and the ProvisioningRequest class do not promise one node twice.
 func TestHoldersSeeEachOther(t *testing.T) {
 	d := newMemoryPass(t, append(theCheck(provisionMode, 0), h100("n1"), h100("n2"), reservedFor("w", 1, time.Minute))...)
-	gpus := provisioning.PodSet{Count: 1, Profile: capacity.Profile{Resources: capacity.Resources{"nvidia.com/gpu": 8}}}
-	other := []provisioning.Holding{{PodSets: []provisioning.PodSet{gpus}, Nodes: []string{"n1"}}, {PodSets: []provisioning.PodSet{gpus}, Nodes: []string{"n2"}}}
-	d.claims.Register("other", provisioning.Holder{Held: func(context.Context, *provisioning.Cluster) ([]provisioning.Holding, error) {
+	gpus := room.PodSet{Count: 1, Profile: capacity.Profile{Resources: capacity.Resources{"nvidia.com/gpu": 8}}}
+	other := []room.Holding{{PodSets: []room.PodSet{gpus}, Nodes: []string{"n1"}}, {PodSets: []room.PodSet{gpus}, Nodes: []string{"n2"}}}
+	d.claims.Register("other", booking.Holder{Held: func(context.Context, *booking.Cluster) ([]room.Holding, error) {
 		return other, nil
 	}})
 	d.pass()
@@ -405,7 +406,7 @@ func TestHoldersSeeEachOther(t *testing.T) {
 	other = other[:1]
 	d.pass()
 	d.expect("w", kueue.CheckStateReady, "n2")
-	c, err := provisioning.ReadCluster(t.Context(), d.client, d.namespace, d.devices, provisioning.NewClaims())
+	c, err := booking.ReadCluster(t.Context(), d.client, d.namespace, d.devices, booking.NewClaims())
 	if err != nil {
 		t.Fatal(err)
 	}

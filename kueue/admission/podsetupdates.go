@@ -11,7 +11,7 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/kueue/provisioning"
+	"github.com/drover-sh/drover/kueue/internal/booking"
 )
 
 // annotationPromise is the prefix of an annotation on the pods of a workload with its promise, followed by the check's ID. A new leader
@@ -93,7 +93,7 @@ func tolerationsFor(hints []*Hint, have []corev1.Toleration) []corev1.Toleration
 func promiseAnnotation(check string) string { return annotationPromise + checkID(check) }
 
 // checkID returns the name of a check, shortened to fit into a label's value and an annotation's name.
-func checkID(check string) string { return provisioning.Short(check, 44) }
+func checkID(check string) string { return booking.Short(check, 44) }
 
 // mark is the value of the annotation. Reserved is when the workload got its quota, as the creation time of a pod may be
 // earlier: Kueue gates pods without a controller. Only the first pod set has the promised nodes.

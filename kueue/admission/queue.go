@@ -15,8 +15,31 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
-	"github.com/drover-sh/drover/kueue/provisioning"
+	"github.com/drover-sh/drover/kueue/internal/lag"
+	"github.com/drover-sh/drover/kueue/internal/room"
 )
+
+// workloadStore reads workloads from the cache and writes them. It reads its own writes back, even if the cache does not show them yet.
+type workloadStore struct {
+	client  client.Client
+	written lag.Written[*kueue.Workload]
+}
+
+func (s *workloadStore) patch(ctx context.Context, before, after *kueue.Workload) error {
+	err := s.client.Patch(ctx, after, lag.ChangeOf(before), client.FieldOwner(ControllerName))
+	if err == nil {
+		s.written.Add(before, after)
+	}
+	return err
+}
+
+func (s *workloadStore) patchStatus(ctx context.Context, before, after *kueue.Workload) error {
+	err := s.client.Status().Patch(ctx, after, lag.ChangeOf(before), client.FieldOwner(ControllerName))
+	if err == nil {
+		s.written.Add(before, after)
+	}
+	return err
+}
 
 // queue has the workloads of the checks: the waiting ones in the order of decision, and those that have passed.
 type queue struct{ waiting, passed []*item }
@@ -36,18 +59,18 @@ type item struct {
 }
 
 // queue returns the workloads of the checks that have quota.
-func (p *Pass) queue(ctx context.Context, c *cluster, now time.Time) (*queue, error) {
+func (s *workloadStore) queue(ctx context.Context, c *cluster, now time.Time) (*queue, error) {
 	q, seen := &queue{}, map[types.UID]bool{}
 	for _, check := range c.checks {
 		var workloads kueue.WorkloadList
-		if err := p.client.List(ctx, &workloads, client.MatchingFields{indexCheck: check.object.Name}); err != nil {
+		if err := s.client.List(ctx, &workloads, client.MatchingFields{indexCheck: check.object.Name}); err != nil {
 			return nil, fmt.Errorf("listing workloads of check %s: %w", check.object.Name, err)
 		}
 		for i := range workloads.Items {
-			wl := p.written.Newest(&workloads.Items[i])
+			wl := s.written.Newest(&workloads.Items[i])
 			seen[wl.UID] = true
-			j := slices.IndexFunc(wl.Status.AdmissionChecks, func(s kueue.AdmissionCheckState) bool {
-				return string(s.Name) == check.object.Name
+			j := slices.IndexFunc(wl.Status.AdmissionChecks, func(state kueue.AdmissionCheckState) bool {
+				return string(state.Name) == check.object.Name
 			})
 			if j < 0 || !reserved(wl) {
 				continue
@@ -62,7 +85,7 @@ func (p *Pass) queue(ctx context.Context, c *cluster, now time.Time) (*queue, er
 			}
 		}
 	}
-	p.written.Keep(seen)
+	s.written.Keep(seen)
 	slices.SortStableFunc(q.waiting, func(a, b *item) int {
 		return cmp.Or(cmp.Compare(b.w.Priority, a.w.Priority), a.w.Queued.Compare(b.w.Queued), cmp.Compare(a.w.Name, b.w.Name))
 	})
@@ -141,8 +164,8 @@ func (q *queue) promises() (promises []Promise, waiting map[string]bool) {
 
 // holdings returns the pods without a node of workloads that have passed. They name no nodes, as the scheduler may choose
 // others than those that had room.
-func (q *queue) holdings() []provisioning.Holding {
-	var out []provisioning.Holding
+func (q *queue) holdings() []room.Holding {
+	var out []room.Holding
 	for _, it := range q.passed {
 		if !it.holds {
 			continue
@@ -151,27 +174,14 @@ func (q *queue) holdings() []provisioning.Holding {
 		for i, set := range it.w.concerned() {
 			sets[i].Count = it.missing[set.Name]
 		}
-		out = append(out, provisioning.Holding{PodSets: sets})
+		out = append(out, room.Holding{PodSets: sets})
 	}
 	return out
 }
 
-// held returns what the check holds, for other holders.
-func (p *Pass) held(ctx context.Context, in *provisioning.Cluster) ([]provisioning.Holding, error) {
-	c, err := p.read(ctx, in)
-	if err != nil {
-		return nil, err
-	}
-	q, err := p.queue(ctx, c, p.clock.Now())
-	if err != nil {
-		return nil, err
-	}
-	return q.holdings(), nil
-}
-
 // podSets returns the workload's pod sets for placement on nodes.
-func (it *item) podSets() []provisioning.PodSet {
-	var out []provisioning.PodSet
+func (it *item) podSets() []room.PodSet {
+	var out []room.PodSet
 	for _, set := range it.w.concerned() {
 		out = append(out, set.onNodes(it.w.Config.AtomicProvisioning))
 	}

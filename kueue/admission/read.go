@@ -16,7 +16,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
-	"github.com/drover-sh/drover/kueue/provisioning"
+	"github.com/drover-sh/drover/kueue/internal/booking"
 )
 
 // check is an AdmissionCheck of our controller with its parameters.
@@ -29,7 +29,7 @@ type check struct {
 
 // cluster is the input of one pass.
 type cluster struct {
-	*provisioning.Cluster
+	*booking.Cluster
 	checks  []*check
 	hints   []Hint
 	flavors map[string]*kueue.ResourceFlavor
@@ -41,13 +41,14 @@ func (c *cluster) check(name string) *check {
 	return c.checks[i]
 }
 
-func (p *Pass) read(ctx context.Context, in *provisioning.Cluster) (*cluster, error) {
+// readCluster adds the checks, hints, flavors and queues to what both controllers read.
+func readCluster(ctx context.Context, reader client.Reader, in *booking.Cluster) (*cluster, error) {
 	var (
 		checks  kueue.AdmissionCheckList
 		flavors kueue.ResourceFlavorList
 		queues  kueue.ClusterQueueList
 	)
-	if err := provisioning.List(ctx, p.client, []client.ObjectList{&checks, &flavors, &queues}); err != nil {
+	if err := booking.List(ctx, reader, []client.ObjectList{&checks, &flavors, &queues}); err != nil {
 		return nil, err
 	}
 	c := &cluster{Cluster: in, flavors: map[string]*kueue.ResourceFlavor{}, queues: map[string]*kueue.ClusterQueue{}}
@@ -57,7 +58,7 @@ func (p *Pass) read(ctx context.Context, in *provisioning.Cluster) (*cluster, er
 		}
 		k := &check{object: &checks.Items[i]}
 		var err error
-		if k.config, k.problem, err = p.parameters(ctx, k.object.Spec.Parameters); err != nil {
+		if k.config, k.problem, err = readParameters(ctx, reader, k.object.Spec.Parameters); err != nil {
 			return nil, fmt.Errorf("reading the parameters of AdmissionCheck %s: %w", k.object.Name, err)
 		}
 		c.checks = append(c.checks, k)
@@ -76,8 +77,8 @@ func (p *Pass) read(ctx context.Context, in *provisioning.Cluster) (*cluster, er
 	return c, nil
 }
 
-// parameters reads a check's configuration. An invalid reference is returned as a problem of the check, not as an error of the pass.
-func (p *Pass) parameters(ctx context.Context, ref *kueue.AdmissionCheckParametersReference,
+// readParameters reads a check's configuration. An invalid reference is returned as a problem of the check, not as an error of the pass.
+func readParameters(ctx context.Context, reader client.Reader, ref *kueue.AdmissionCheckParametersReference,
 ) (spec fleetv1alpha1.CapacityCheckConfigSpec, problem string, err error) {
 	var config fleetv1alpha1.CapacityCheckConfig
 	switch {
@@ -86,7 +87,7 @@ func (p *Pass) parameters(ctx context.Context, ref *kueue.AdmissionCheckParamete
 		problem = fmt.Sprintf("parameters: %s %q of group %q is not a CapacityCheckConfig of group %s",
 			ref.Kind, ref.Name, ref.APIGroup, fleetv1alpha1.GroupName)
 	default:
-		err = p.client.Get(ctx, client.ObjectKey{Name: ref.Name}, &config)
+		err = reader.Get(ctx, client.ObjectKey{Name: ref.Name}, &config)
 		if apierrors.IsNotFound(err) {
 			problem, err = fmt.Sprintf("parameters: there is no CapacityCheckConfig %q", ref.Name), nil
 		}
@@ -96,7 +97,7 @@ func (p *Pass) parameters(ctx context.Context, ref *kueue.AdmissionCheckParamete
 
 func (c *cluster) workload(wl *kueue.Workload, k *check, state *kueue.AdmissionCheckState) Workload {
 	w := Workload{
-		Key: provisioning.KeyOf(checkID(k.object.Name), wl.UID), UID: wl.UID, Name: wl.Namespace + "/" + wl.Name,
+		Key: booking.KeyOf(checkID(k.object.Name), wl.UID), UID: wl.UID, Name: wl.Namespace + "/" + wl.Name,
 		Priority: ptr.Deref(wl.Spec.Priority, 0), Queued: wl.CreationTimestamp.Time,
 		Retries: max(ptr.Deref(state.RetryCount, 0), retriesOf(wl)), Config: k.config,
 		Running: apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadAdmitted),

@@ -13,7 +13,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/kueue/provisioning"
+	"github.com/drover-sh/drover/kueue/internal/booking"
 )
 
 // A workload is written to only while it has quota and has not ended: if a state was written to an evicted one, it would
@@ -54,7 +54,7 @@ func TestOnlyReservedWorkloadsAreWrittenTo(t *testing.T) {
 // count, limits replace missing requests, and only the usage has the overhead of a RuntimeClass.
 func TestPodSetsAreReadWithTheirFlavors(t *testing.T) {
 	c := &cluster{
-		Cluster: &provisioning.Cluster{},
+		Cluster: &booking.Cluster{},
 		flavors: map[string]*kueue.ResourceFlavor{
 			"gpu": {Spec: kueue.ResourceFlavorSpec{
 				NodeLabels:  map[string]string{"type": "h100"},

@@ -12,7 +12,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
-	"github.com/drover-sh/drover/kueue/provisioning"
+	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
 // Rejected is final until a user changes the workload. So for any state of the fleet, a rejected workload either has a pod
@@ -24,7 +24,7 @@ func TestRejectedWorkloadsCanNeverRun(t *testing.T) {
 		types := []string{"h100", "a100"}
 		var world World
 		world.Now, world.Ledger, world.Random = now, NewLedger(), func() float64 { return 0 }
-		var room []fit.Node
+		var free []fit.Node
 		for i := range rapid.IntRange(0, 4).Draw(t, "hints") {
 			h := gpuHint(fmt.Sprintf("h%d", i), rapid.Int32Range(0, 4).Draw(t, "count"), ofType(rapid.SampledFrom(types).Draw(t, "type")))
 			h.Template.Allocatable = capacity.Resources{"cpu": 96000, "nvidia.com/gpu": rapid.SampledFrom([]int64{1, 4, 8}).Draw(t, "gpus")}
@@ -41,10 +41,10 @@ func TestRejectedWorkloadsCanNeverRun(t *testing.T) {
 			n.Free["nvidia.com/gpu"] = rapid.SampledFrom([]int64{1, 8, 16}).Draw(t, "node gpus")
 			world.Nodes = append(world.Nodes, capacity.Template{Labels: n.Labels, Allocatable: n.Free.Clone()})
 			if rapid.Bool().Draw(t, "free") {
-				room = append(room, n)
+				free = append(free, n)
 			}
 		}
-		world.Room = provisioning.NewRoom(room)
+		world.Room = room.New(free)
 		var sets []PodSet
 		for i := range rapid.IntRange(1, 3).Draw(t, "sets") {
 			s := pods(fmt.Sprintf("s%d", i), rapid.Int32Range(1, 4).Draw(t, "pods"), rapid.SampledFrom([]int64{1, 8, 9, 16}).Draw(t, "asks"))

@@ -12,7 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
-	"github.com/drover-sh/drover/kueue/provisioning"
+	"github.com/drover-sh/drover/kueue/internal/lag"
 )
 
 // Annotations of a workload after a Retry: when it is queued again, and how many retries there were.
@@ -24,7 +24,7 @@ const (
 // sendBack deactivates the workload (spec.active) until its back-off has expired, which releases its quota immediately. The check state
 // Retry does not: Kueue v0.17 evicts the workload only at requeueState.requeueAt and queues it again immediately, so that it would always
 // hold its quota. An annotation has the time to activate the workload again. If a user removes the annotation, the workload stays inactive.
-func (p *Pass) sendBack(ctx context.Context, wl *kueue.Workload, d Decision, retries int32, now time.Time) error {
+func (s *workloadStore) sendBack(ctx context.Context, wl *kueue.Workload, d Decision, retries int32, now time.Time) error {
 	after := wl.DeepCopy()
 	after.Spec.Active = ptr.To(false)
 	if after.Annotations == nil {
@@ -32,28 +32,20 @@ func (p *Pass) sendBack(ctx context.Context, wl *kueue.Workload, d Decision, ret
 	}
 	after.Annotations[annotationQueuedAgain] = now.Add(d.RequeueAfter).UTC().Format(time.RFC3339)
 	after.Annotations[annotationRetries] = strconv.Itoa(int(retries))
-	return p.patch(ctx, wl, after)
-}
-
-func (p *Pass) patch(ctx context.Context, before, after *kueue.Workload) error {
-	if err := p.client.Patch(ctx, after, provisioning.ChangeOf(before), client.FieldOwner(ControllerName)); err != nil {
-		return err
-	}
-	p.written.Add(before, after)
-	return nil
+	return s.patch(ctx, wl, after)
 }
 
 // requeueExpired activates workloads whose back-off has expired and whose quota is released, even if their check was
 // deleted. It returns when the next one is due. It removes the annotations of active workloads, so that one that a user
 // deactivates later stays inactive, and the retries of admitted workloads, so that their next back-off is short again.
-func (p *Pass) requeueExpired(ctx context.Context, now time.Time) (next time.Time, err error) {
+func (s *workloadStore) requeueExpired(ctx context.Context, now time.Time) (next time.Time, err error) {
 	var workloads kueue.WorkloadList
-	if err := p.client.List(ctx, &workloads, client.MatchingFields{indexSentBack: "true"}); err != nil {
+	if err := s.client.List(ctx, &workloads, client.MatchingFields{indexSentBack: "true"}); err != nil {
 		return next, fmt.Errorf("listing workloads that were sent back: %w", err)
 	}
 	var errs []error
 	for i := range workloads.Items {
-		wl := p.written.Newest(&workloads.Items[i])
+		wl := s.written.Newest(&workloads.Items[i])
 		is := func(condition string) bool { return apimeta.IsStatusConditionTrue(wl.Status.Conditions, condition) }
 		after := wl.DeepCopy()
 		due, err := time.Parse(time.RFC3339, wl.Annotations[annotationQueuedAgain])
@@ -77,7 +69,7 @@ func (p *Pass) requeueExpired(ctx context.Context, now time.Time) (next time.Tim
 		if len(after.Annotations) == len(wl.Annotations) {
 			continue
 		}
-		if err := p.patch(ctx, wl, after); provisioning.IgnoreStale(err) != nil {
+		if err := s.patch(ctx, wl, after); lag.IgnoreStale(err) != nil {
 			errs = append(errs, fmt.Errorf("queueing workload %s/%s again: %w", wl.Namespace, wl.Name, err))
 		}
 	}

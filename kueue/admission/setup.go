@@ -19,7 +19,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/controllers/sharded"
-	"github.com/drover-sh/drover/kueue/provisioning"
+	"github.com/drover-sh/drover/kueue/internal/booking"
 )
 
 // The check writes its own state to a workload's status, its condition to the status of an AdmissionCheck, and
@@ -44,14 +44,15 @@ const indexCheck = "drover.kueue/check"
 const indexSentBack = "drover.kueue/sent-back"
 
 // SetupWithManager adds the check to mgr. The manager's scheme must have Kueue's v1beta2, the built-in types and fleet.lucy.sh, and Kueue's
-// CRDs must be installed, or the manager will not start. AvailableCapacity is in the namespace. The claims are shared with the
-// ProvisioningRequest class; if they are sharded, the check runs on the member that owns provisioning.HashKey.
-func SetupWithManager(ctx context.Context, mgr manager.Manager, namespace string, claims *provisioning.Claims) error {
+// CRDs must be installed, or the manager will not start. AvailableCapacity is in the namespace. The claims, from
+// provisioning.NewClaims, are shared with the ProvisioningRequest class; if they are sharded, the check runs on the member that owns
+// provisioning.HashKey.
+func SetupWithManager(ctx context.Context, mgr manager.Manager, namespace string, claims *booking.Claims) error {
 	metrics, err := NewMetrics(ctrlmetrics.Registry)
 	if err != nil {
 		return fmt.Errorf("registering metrics: %w", err)
 	}
-	devices, err := provisioning.NewDevices(mgr)
+	devices, err := booking.NewDevices(mgr)
 	if err != nil {
 		return err
 	}
@@ -66,7 +67,7 @@ func SetupWithManager(ctx context.Context, mgr manager.Manager, namespace string
 		namespace: namespace, claims: claims, clock: clock.RealClock{}, random: rand.Float64,
 	}
 	p.claim()
-	all, changed := provisioning.OneRequest, builder.WithPredicates(predicate.GenerationChangedPredicate{})
+	all, changed := booking.OneRequest, builder.WithPredicates(predicate.GenerationChangedPredicate{})
 	b := sharded.ControllerManagedBy(mgr)
 	if claims.Sharded() {
 		b = b.ByKey(claims.Keys())
@@ -78,7 +79,7 @@ func SetupWithManager(ctx context.Context, mgr manager.Manager, namespace string
 	}
 	return b.
 		Named(claimant).
-		WithOptions(provisioning.OnePass()).
+		WithOptions(booking.OnePass()).
 		Watches(&kueue.Workload{}, all).
 		Watches(&kueue.AdmissionCheck{}, all).
 		Watches(&kueue.ResourceFlavor{}, all, changed).
@@ -87,23 +88,11 @@ func SetupWithManager(ctx context.Context, mgr manager.Manager, namespace string
 		Watches(&fleetv1alpha1.AvailableCapacity{}, all).
 		Watches(&fleetv1alpha1.UpcomingNode{}, all, changed).
 		Watches(&fleetv1alpha1.CapacityRequest{}, all, builder.WithPredicates(predicate.NewPredicateFuncs(
-			func(o client.Object) bool { return o.GetLabels()[provisioning.LabelCheck] != "" }))).
-		Watches(&corev1.Node{}, all, builder.WithPredicates(provisioning.NodeChanged())).
-		Watches(&corev1.Pod{}, all, builder.WithPredicates(provisioning.PodMoved(promised))).
+			func(o client.Object) bool { return o.GetLabels()[booking.LabelCheck] != "" }))).
+		Watches(&corev1.Node{}, all, builder.WithPredicates(booking.NodeChanged())).
+		Watches(&corev1.Pod{}, all, builder.WithPredicates(booking.PodMoved(promised))).
 		Watches(&appsv1.DaemonSet{}, all, changed).
 		Complete(p)
-}
-
-// claimant is the name of the check as a holder of claims.
-const claimant = "kueue-capacity-check"
-
-// claim registers the pass as a holder of claims.
-func (p *Pass) claim() {
-	p.reset()
-	p.claims.Register(claimant, provisioning.Holder{Held: p.held, Reset: p.reset, Writes: []provisioning.Scope{
-		{List: &kueue.WorkloadList{}},
-		{List: &fleetv1alpha1.CapacityRequestList{}, Options: []client.ListOption{client.HasLabels{provisioning.LabelCheck}}},
-	}})
 }
 
 func checksOf(obj client.Object) []string {

@@ -5,19 +5,18 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	autoscalingv1 "k8s.io/autoscaler/cluster-autoscaler/apis/provisioningrequest/autoscaling.x-k8s.io/v1"
 
-	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/kueue/internal/booking"
 )
 
 // AnnotationBooking has the name of the ProvisioningRequest on a CapacityRequest that Booking.Request returns. The manager does
 // not set it.
 //
 // Deprecated: Use LabelBooking, which has the UID of the ProvisioningRequest.
-const AnnotationBooking = "fleet.lucy.sh/booking-name"
+const AnnotationBooking = booking.AnnotationBooking
 
 // The manager's defaults for Options.Terms.
 //
@@ -61,15 +60,6 @@ func NodeOf(n *corev1.Node, pods []corev1.Pod, daemons []Daemon) Node {
 	return fit.Cluster{Daemons: daemons}.Node(n, bound)
 }
 
-// Promise subtracts room that was promised on the named nodes, as far as it is still free.
-//
-// Deprecated: Use Hold.
-func (r *Room) Promise(sets []PodSet, nodes []string) {
-	if len(nodes) > 0 { // Hold would use any node
-		r.Hold(Holding{PodSets: sets, Nodes: nodes})
-	}
-}
-
 // PodTemplate is the template of a pod set.
 //
 // Deprecated: Use a corev1.Pod with its priority, as PodSetsOf does.
@@ -92,7 +82,9 @@ func BookingOf(pr *autoscalingv1.ProvisioningRequest, templates []PodTemplate) B
 			pods[i].Spec.Priority = &t.Priority
 		}
 	}
-	return *bookingWithoutRequests(pr, PodSetsOf(pr, pods))
+	b := booking.ForRequest(&Cluster{}, pr, nil)
+	b.SetTemplates(pods)
+	return *b.Booking
 }
 
 // Slots returns the names of the CapacityRequests of a booking, each with the index of its pod set. It returns none if there
@@ -100,26 +92,5 @@ func BookingOf(pr *autoscalingv1.ProvisioningRequest, templates []PodTemplate) B
 //
 // Deprecated: Use Booking.Write, which creates the requests.
 func Slots(pr *autoscalingv1.ProvisioningRequest) map[string]int {
-	sets := make([]PodSet, len(pr.Spec.PodSets))
-	for i := range sets {
-		sets[i].Count = pr.Spec.PodSets[i].Count
-	}
-	return bookingWithoutRequests(pr, sets).names
-}
-
-// Request returns a CapacityRequest for one pod of a pod set. The owner of the booking owns it.
-//
-// Deprecated: Use Write, which creates the requests.
-func (b Booking) Request(name string, podSet int) *fleetv1alpha1.CapacityRequest {
-	b.names = map[string]int{name: podSet}
-	cr := b.request(name)
-	cr.Annotations = map[string]string{AnnotationBooking: b.owner.Name}
-	return cr
-}
-
-func bookingWithoutRequests(pr *autoscalingv1.ProvisioningRequest, sets []PodSet) *Booking {
-	owner := metav1.OwnerReference{
-		APIVersion: autoscalingv1.SchemeGroupVersion.String(), Kind: "ProvisioningRequest", Name: pr.Name, UID: pr.UID,
-	}
-	return NewBooking(&Cluster{}, pr.Namespace, owner, "", "", sets, nil)
+	return booking.ForRequest(&Cluster{}, pr, nil).Names()
 }

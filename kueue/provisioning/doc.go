@@ -13,5 +13,6 @@
 // The decisions are pure functions: PodSetsOf returns what is requested, Room where it fits, Match which pod takes over which request, and
 // Decide the next step. Start reading at Decide; Reconciler carries out its decisions for all requests in one pass.
 //
-// The admission check (kueue/admission) uses the same Cluster and Booking, and shares the Claims.
+// Cluster, Booking, Room and Claims are shared with the admission check (kueue/admission). Their code is in kueue/internal, and library.go
+// has their public names.
 package provisioning

@@ -24,6 +24,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/builders"
+	"github.com/drover-sh/drover/kueue/internal/booking"
 )
 
 // inMemory returns a reconciler for objects in memory, one minute after the epoch.
@@ -32,7 +33,7 @@ func inMemory(t *testing.T, objects ...client.Object) *Reconciler {
 	c := fake.NewClientBuilder().WithScheme(scheme()).WithObjects(objects...).
 		WithStatusSubresource(&autoscalingv1.ProvisioningRequest{}, &fleetv1alpha1.CapacityRequest{}).Build()
 	return &Reconciler{
-		Client: c, Live: c, Namespace: fleetv1alpha1.SystemNamespace, Claims: NewClaims(), Devices: devicesOf(c),
+		Client: c, Live: c, Namespace: fleetv1alpha1.SystemNamespace, Claims: NewClaims(), Devices: booking.DevicesOf(c),
 		Defaults: Terms{ProvisionTimeout: 15 * time.Minute, BookingTTL: 10 * time.Minute},
 		Clock:    clocktesting.NewFakePassiveClock(epoch.Add(time.Minute)), Recorder: &events.FakeRecorder{},
 		written: Written[*autoscalingv1.ProvisioningRequest]{},
@@ -95,15 +96,14 @@ func TestGatedPodConsumesItsBooking(t *testing.T) {
 		Type: corev1.PodScheduled, Status: corev1.ConditionTrue, LastTransitionTime: metav1.Time{Time: epoch.Add(time.Minute)},
 	}}
 	r := inMemory(t, pr, pod)
-	c, err := ReadCluster(t.Context(), r.Client, r.Namespace, r.Devices, r.Claims)
-	if err != nil {
-		t.Fatal(err)
+	for name, podSet := range Slots(pr) {
+		cr := BookingOf(pr, []PodTemplate{{Template: corev1.PodTemplateSpec{Spec: pod.Spec}}}).Request(name, podSet)
+		if err := r.Client.Create(t.Context(), cr); err != nil {
+			t.Fatal(err)
+		}
 	}
-	p, err := r.read(t.Context(), c)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(p.entries) != 1 || len(p.entries[0].pods) != 1 {
+	r.pass(t)
+	if requests := r.acknowledge(t); len(requests) != 1 || requests[0].OwnerReferences[0].Name != pod.Name {
 		t.Errorf("the pod that consumes the booking is not seen: the booking keeps asking for a second node until it expires")
 	}
 }
@@ -186,18 +186,18 @@ func TestRequeueForDeadlines(t *testing.T) {
 	if err := r.Client.Delete(t.Context(), soon); err != nil {
 		t.Fatal(err)
 	}
-	if got := r.pass(t).RequeueAfter; got != review {
-		t.Errorf("the pass comes again after %s, want %s", got, review)
+	if got := r.pass(t).RequeueAfter; got != booking.Review {
+		t.Errorf("the pass comes again after %s, want %s", got, booking.Review)
 	}
 }
 
 // A CapacityRequest that a quota rejects must not delay the deadlines of others.
 func TestErrorsDoNotDelayDeadlines(t *testing.T) {
 	var pause time.Duration
-	for limiter := OnePass().RateLimiter; pause < review; {
+	for limiter := OnePass().RateLimiter; pause < booking.Review; {
 		next := limiter.When(ctrl.Request{})
-		if next <= pause || next > review {
-			t.Fatalf("after a pause of %s the next is %s, want a longer one of at most %s", pause, next, review)
+		if next <= pause || next > booking.Review {
+			t.Fatalf("after a pause of %s the next is %s, want a longer one of at most %s", pause, next, booking.Review)
 		}
 		pause = next
 	}

@@ -4,6 +4,8 @@ import (
 	"errors"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/drover-sh/drover/kueue/internal/booking"
 )
 
 var (
@@ -24,15 +26,11 @@ var (
 		Name: "drover_kueue_provisioning_held_pods",
 		Help: "Pods for which bookings hold a CapacityRequest that no pod has taken over.",
 	})
-	transfers = prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "drover_kueue_provisioning_handovers_total",
-		Help: "CapacityRequests that went from a booking to a pod.",
-	})
 )
 
 // registerMetrics registers the package's metrics. It may be called repeatedly.
 func registerMetrics(reg prometheus.Registerer) error {
-	for _, c := range []prometheus.Collector{conditionsSet, waitSeconds, activeBookings, heldPods, transfers} {
+	for _, c := range []prometheus.Collector{conditionsSet, waitSeconds, activeBookings, heldPods, booking.Transfers} {
 		var again prometheus.AlreadyRegisteredError
 		if err := reg.Register(c); err != nil && !errors.As(err, &again) {
 			return err

@@ -18,14 +18,14 @@ func TestAGangOfEveryReleaseStaysOneGroup(t *testing.T) {
 		for release, part := range map[string]string{"b39c076": Short("group-"+together, 32), "afa68fa": "group-" + Short(together, 32)} {
 			t.Run(fmt.Sprint(release, "/", length), func(t *testing.T) {
 				pr := created(request("train", 2, 1))
-				pod := gpus("8").Annotation(capacity.AnnotationRequiredTopology, rackKey).Annotation(annotationPodSetGroup, together)
+				pod := gpus("8").Annotation(capacity.AnnotationRequiredTopology, rackKey).Annotation("kueue.x-k8s.io/podset-group-name", together)
 				stored := podTemplate(pod.Obj().Spec)
 				stored.Template = template(pod)
-				r, b := inMemory(t, pr, stored), book(pr, pod, pod)
-				stem := stemOf(pr.Name, string(pr.UID))
+				r, b := inMemory(t, pr, stored), BookingOf(pr, []PodTemplate{{Template: stored.Template}, {Template: stored.Template}})
+				stem := strings.Split(b.PodSets[0].Profile.Group.Name, "/")[2]
 				group := "ns/provisioning/" + stem + "/" + part
 				for n := range 2 {
-					cr := b.request(fmt.Sprintf("booking-%s-0-%d", stem, n))
+					cr := b.Request(fmt.Sprintf("booking-%s-0-%d", stem, n), 0)
 					cr.Spec.Group.Name = group
 					if n == 0 {
 						cr.OwnerReferences = []metav1.OwnerReference{{APIVersion: "v1", Kind: "Pod", Name: "p", UID: "p"}}

@@ -29,10 +29,9 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/lag"
 )
-
-// review is how often bookings are checked without an event while one is active.
-const review = 30 * time.Second
 
 // Reconciler processes all ProvisioningRequests of our class in one pass, the oldest first, so that no room is promised
 // twice. It has a single key.
@@ -51,7 +50,7 @@ type Reconciler struct {
 
 	// workloads: Kueue is installed in the cluster.
 	workloads bool
-	written   Written[*autoscalingv1.ProvisioningRequest]
+	written   lag.Written[*autoscalingv1.ProvisioningRequest]
 	// active: nodes and pods have to be watched. It is true during a pass, so that no event is lost.
 	active atomic.Bool
 }
@@ -67,7 +66,7 @@ type pass struct {
 // entry is a ProvisioningRequest with what it has booked.
 type entry struct {
 	pr *autoscalingv1.ProvisioningRequest
-	*Booking
+	booking.OfRequest
 }
 
 // reset removes all state when another member takes over or this one does: the cache is up to date by then, and the other
@@ -83,7 +82,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result
 	r.Claims.Lock()
 	defer r.Claims.Unlock()
 	r.active.Store(true)
-	c, err := ReadCluster(ctx, r.Client, r.Namespace, r.Devices, r.Claims)
+	c, err := booking.ReadCluster(ctx, r.Client, r.Namespace, r.Devices, r.Claims)
 	if err != nil {
 		return ctrl.Result{}, err
 	}
@@ -97,14 +96,14 @@ func (r *Reconciler) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result
 	for _, e := range p.entries {
 		o, err := r.observe(ctx, p, e)
 		if err != nil {
-			errs = append(errs, IgnoreStale(err))
+			errs = append(errs, lag.IgnoreStale(err))
 			continue
 		}
 		d := Decide(o)
-		errs = append(errs, IgnoreStale(r.act(ctx, e, o, d)))
+		errs = append(errs, lag.IgnoreStale(r.act(ctx, e, o, d)))
 		if d.Active {
 			active, held = active+1, held+o.Held
-			result.RequeueAfter = min(cmp.Or(result.RequeueAfter, review), cmp.Or(d.Again, review))
+			result.RequeueAfter = min(cmp.Or(result.RequeueAfter, booking.Review), cmp.Or(d.Again, booking.Review))
 		}
 	}
 	r.active.Store(slices.ContainsFunc(p.entries, func(e *entry) bool { return !ended(e.pr.Status.Conditions) }))
@@ -119,11 +118,11 @@ func (r *Reconciler) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result
 // read returns the requests of the class that are not completed or still hold room, the oldest first.
 func (r *Reconciler) read(ctx context.Context, c *Cluster) (*pass, error) {
 	var list autoscalingv1.ProvisioningRequestList
-	if err := List(ctx, r.Client, []client.ObjectList{&list}); err != nil {
+	if err := booking.List(ctx, r.Client, []client.ObjectList{&list}); err != nil {
 		return nil, err
 	}
 	p := &pass{Cluster: c}
-	p.free = sync.OnceValues(func() (*Room, error) { return r.room(ctx, p, nil, IsReady) })
+	p.free = sync.OnceValues(func() (*Room, error) { return r.room(ctx, p, nil, booking.IsReady) })
 	consumers := map[string][]*corev1.Pod{}
 	for _, pod := range c.Pods {
 		if name := consumedRequest(pod); name != "" && pod.DeletionTimestamp == nil {
@@ -131,28 +130,15 @@ func (r *Reconciler) read(ctx context.Context, c *Cluster) (*pass, error) {
 		}
 	}
 	seen := map[types.UID]bool{}
-	for _, cached := range pointers(list.Items) {
-		seen[cached.UID] = true
-		pr := r.written.Newest(cached)
-		owner := metav1.OwnerReference{
-			APIVersion: autoscalingv1.SchemeGroupVersion.String(), Kind: "ProvisioningRequest", Name: pr.Name, UID: pr.UID,
-		}
+	for i := range list.Items {
+		pr := r.written.Newest(&list.Items[i])
+		seen[pr.UID] = true
 		if !isOurs(pr) || pr.DeletionTimestamp != nil ||
-			ended(pr.Status.Conditions) && len(c.Requests[KeyOf("", pr.UID)]) == 0 {
+			ended(pr.Status.Conditions) && len(c.Requests[booking.KeyOf("", pr.UID)]) == 0 {
 			continue
 		}
-		sets := make([]PodSet, len(pr.Spec.PodSets))
-		for i := range sets {
-			sets[i].Count = pr.Spec.PodSets[i].Count
-		}
 		pods := slices.DeleteFunc(consumers[pr.Namespace+"/"+pr.Name], func(pod *corev1.Pod) bool { return earlier(pod, pr) })
-		b := NewBooking(c, pr.Namespace, owner, "", "", sets, pods)
-		for name, cr := range b.requests {
-			if i, known := b.names[name]; known && sets[i].Profile.Resources == nil {
-				sets[i].Profile = capacity.ProfileOfRequest(&cr.Spec)
-			}
-		}
-		p.entries = append(p.entries, &entry{pr, b})
+		p.entries = append(p.entries, &entry{pr, booking.ForRequest(c, pr, pods)})
 	}
 	r.written.Keep(seen)
 	slices.SortStableFunc(p.entries, func(a, b *entry) int { return a.pr.CreationTimestamp.Compare(b.pr.CreationTimestamp.Time) })
@@ -180,7 +166,7 @@ func earlier(pod *corev1.Pod, pr *autoscalingv1.ProvisioningRequest) bool {
 // observe hands over CapacityRequests to new pods, and returns the input for Decide.
 func (r *Reconciler) observe(ctx context.Context, p *pass, e *entry) (o Observation, err error) {
 	o = Observation{
-		Now: r.Clock.Now(), Created: e.pr.CreationTimestamp.Time, Conditions: e.pr.Status.Conditions, Total: int32(len(e.names)),
+		Now: r.Clock.Now(), Created: e.pr.CreationTimestamp.Time, Conditions: e.pr.Status.Conditions, Total: int32(len(e.Names())),
 	}
 	if o.Terms, err = termsOf(e.pr, r.Defaults); err != nil {
 		o.Invalid = err.Error()
@@ -247,7 +233,7 @@ func (r *Reconciler) act(ctx context.Context, e *entry, o Observation, d Decisio
 		return err
 	}
 	if d.Release {
-		return Release(ctx, r.Client, e.requests)
+		return e.Release(ctx, r.Client)
 	}
 	return nil
 }
@@ -289,12 +275,12 @@ func (p *pass) holdings(except *entry) []Holding {
 }
 
 // upcoming counts the nodes on their way on which pods of the sets fit.
-func (c *Cluster) upcoming(sets []PodSet) (count int) {
-	for _, u := range c.Upcoming {
+func (p *pass) upcoming(sets []PodSet) (count int) {
+	for _, u := range p.Upcoming {
 		if u.Status.Phase == fleetv1alpha1.UpcomingNodeReady || u.Status.Phase == fleetv1alpha1.UpcomingNodeFailed {
 			continue
 		}
-		node := c.New(u.Name, u.Spec.Labels, u.Spec.Taints, capacity.ResourcesOf(corev1.ResourceList(u.Spec.Resources)))
+		node := p.New(u.Name, u.Spec.Labels, u.Spec.Taints, capacity.ResourcesOf(corev1.ResourceList(u.Spec.Resources)))
 		if slices.ContainsFunc(sets, func(s PodSet) bool {
 			pods, _ := node.Fits(&fit.Pod{Profile: s.Profile})
 			return pods > 0
@@ -335,7 +321,7 @@ func hasQuota(wl *kueue.Workload) bool {
 // readTemplates reads what the pods need. Once all CapacityRequests are written, these are used instead, so that templates
 // may be changed or deleted. It returns the first object that does not exist.
 func (r *Reconciler) readTemplates(ctx context.Context, e *entry, devices demand.Devices) (missing string, err error) {
-	if len(e.slots(false)) == len(e.names) {
+	if held, handedOver, _ := e.Count(); int(held+handedOver) == len(e.Names()) {
 		return "", nil
 	}
 	pods := make([]*corev1.Pod, len(e.pr.Spec.PodSets))
@@ -359,8 +345,7 @@ func (r *Reconciler) readTemplates(ctx context.Context, e *entry, devices demand
 			pods[i].Spec.Priority = &pc.Value
 		}
 	}
-	e.PodSets = PodSetsOf(e.pr, pods)
-	e.keepGroupNames(pods)
+	e.SetTemplates(pods)
 	return "", nil
 }
 
@@ -380,7 +365,7 @@ func (r *Reconciler) setStatus(ctx context.Context, pr *autoscalingv1.Provisioni
 	if equality.Semantic.DeepEqual(pr.Status, now.Status) {
 		return nil
 	}
-	if err := r.Client.Status().Patch(ctx, now, ChangeOf(pr)); err != nil {
+	if err := r.Client.Status().Patch(ctx, now, lag.ChangeOf(pr)); err != nil {
 		return fmt.Errorf("writing the status of ProvisioningRequest %s/%s: %w", pr.Namespace, pr.Name, err)
 	}
 	r.written.Add(pr, now)

@@ -1,29 +1,25 @@
 package provisioning
 
 import (
-	"context"
 	"fmt"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	resourcev1 "k8s.io/api/resource/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	autoscalingv1 "k8s.io/autoscaler/cluster-autoscaler/apis/provisioningrequest/autoscaling.x-k8s.io/v1"
-	"k8s.io/client-go/util/workqueue"
 	"k8s.io/utils/clock"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/event"
-	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/metrics"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
-	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/controllers/sharded"
+	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/lag"
 )
 
 // +kubebuilder:rbac:groups=autoscaling.x-k8s.io,resources=provisioningrequests,verbs=list;watch
@@ -36,6 +32,9 @@ import (
 // +kubebuilder:rbac:groups=scheduling.k8s.io,resources=priorityclasses,verbs=get
 // +kubebuilder:rbac:groups=events.k8s.io,resources=events,verbs=create;patch
 // +kubebuilder:rbac:groups=fleet.lucy.sh,namespace=fleet-system,resources=upcomingnodes;availablecapacities,verbs=list;watch
+
+// ClassName is the provisioningClassName of this package. The API requires a DNS subdomain, so it has no slash.
+const ClassName = "capacity.fleet.lucy.sh"
 
 const controllerName = "kueue-provisioning"
 
@@ -71,29 +70,29 @@ func SetupWithManager(mgr ctrl.Manager, opts Options) error {
 	if err := registerMetrics(metrics.Registry); err != nil {
 		return fmt.Errorf("registering metrics: %w", err)
 	}
-	devices, err := NewDevices(mgr)
+	devices, err := booking.NewDevices(mgr)
 	if err != nil {
 		return err
 	}
 	r := &Reconciler{
 		Client: mgr.GetClient(), Live: mgr.GetAPIReader(), Namespace: opts.Namespace,
 		Defaults: opts.Terms, Clock: opts.Clock, Recorder: mgr.GetEventRecorder(controllerName), Claims: opts.Claims, Devices: devices,
-		written: Written[*autoscalingv1.ProvisioningRequest]{},
+		written: lag.Written[*autoscalingv1.ProvisioningRequest]{},
 	}
-	opts.Claims.Register(controllerName, Holder{Held: r.held, Reset: r.reset, Writes: []Scope{
+	opts.Claims.Register(controllerName, Holder{Held: r.held, Reset: r.reset, Writes: []lag.Scope{
 		{List: &autoscalingv1.ProvisioningRequestList{}},
 		{List: &fleetv1alpha1.CapacityRequestList{}, Options: []client.ListOption{client.HasLabels{LabelBooking}}},
 	}})
 	active := predicate.NewPredicateFuncs(func(client.Object) bool { return r.active.Load() })
 	b := sharded.ControllerManagedBy(mgr).Named(controllerName).
-		Watches(&autoscalingv1.ProvisioningRequest{}, OneRequest, builder.WithPredicates(predicate.NewPredicateFuncs(isOurs))).
-		Watches(&fleetv1alpha1.CapacityRequest{}, OneRequest, builder.WithPredicates(predicate.NewPredicateFuncs(isOurs))).
-		Watches(&corev1.Pod{}, OneRequest, builder.WithPredicates(active, PodMoved(consumes))).
-		Watches(&corev1.Node{}, OneRequest, builder.WithPredicates(active, predicate.NewPredicateFuncs(hasMachine), NodeChanged())).
-		WithOptions(OnePass())
+		Watches(&autoscalingv1.ProvisioningRequest{}, booking.OneRequest, builder.WithPredicates(predicate.NewPredicateFuncs(isOurs))).
+		Watches(&fleetv1alpha1.CapacityRequest{}, booking.OneRequest, builder.WithPredicates(predicate.NewPredicateFuncs(isOurs))).
+		Watches(&corev1.Pod{}, booking.OneRequest, builder.WithPredicates(active, booking.PodMoved(consumes))).
+		Watches(&corev1.Node{}, booking.OneRequest, builder.WithPredicates(active, predicate.NewPredicateFuncs(hasMachine), booking.NodeChanged())).
+		WithOptions(booking.OnePass())
 	if devices.Class != nil {
 		for _, object := range []client.Object{&resourcev1.ResourceSlice{}, &resourcev1.DeviceClass{}} {
-			b = b.Watches(object, OneRequest, builder.WithPredicates(active, predicate.GenerationChangedPredicate{}))
+			b = b.Watches(object, booking.OneRequest, builder.WithPredicates(active, predicate.GenerationChangedPredicate{}))
 		}
 	}
 	if opts.Claims.Sharded() {
@@ -104,7 +103,7 @@ func SetupWithManager(mgr ctrl.Manager, opts Options) error {
 	switch _, err := mgr.GetRESTMapper().RESTMapping(workload.GroupKind(), workload.Version); {
 	case err == nil:
 		r.workloads = true
-		b = b.Watches(&kueue.Workload{}, OneRequest, builder.WithPredicates(quotaMoved()))
+		b = b.Watches(&kueue.Workload{}, booking.OneRequest, builder.WithPredicates(quotaMoved()))
 	case !meta.IsNoMatchError(err):
 		return fmt.Errorf("finding %s: %w", workload, err)
 	}
@@ -112,20 +111,6 @@ func SetupWithManager(mgr ctrl.Manager, opts Options) error {
 		return fmt.Errorf("building controller %s: %w", controllerName, err)
 	}
 	return nil
-}
-
-// OneRequest enqueues the single request of a controller that processes all objects in one pass.
-var OneRequest = handler.EnqueueRequestsFromMapFunc(func(context.Context, client.Object) []reconcile.Request {
-	return []reconcile.Request{{}}
-})
-
-// OnePass returns the options of such a controller. After an error the next pass comes within review, as the deadlines of
-// all objects depend on it.
-func OnePass() controller.Options {
-	return controller.Options{
-		MaxConcurrentReconciles: 1,
-		RateLimiter:             workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](20*time.Millisecond, review),
-	}
 }
 
 // isOurs reports whether an object is a ProvisioningRequest of our class, or a CapacityRequest of its booking.

@@ -1,4 +1,4 @@
-package provisioning
+package booking
 
 import (
 	"cmp"
@@ -8,35 +8,30 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
-	autoscalingv1 "k8s.io/autoscaler/cluster-autoscaler/apis/provisioningrequest/autoscaling.x-k8s.io/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/kueue/internal/lag"
+	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
 const (
-	// ClassName is the provisioningClassName of this package. The API requires a DNS subdomain, so it has no slash.
-	ClassName = "capacity.fleet.lucy.sh"
-
 	// LabelBooking is on every CapacityRequest of a booking, even after a pod has taken it over. Its value is the UID of the
 	// booking's owner.
 	LabelBooking = "fleet.lucy.sh/booking"
 	// LabelCheck is also on those of an admission check's booking for a Workload. Its value is the name of the check.
 	LabelCheck = "fleet.lucy.sh/admission-check"
-
-	// annotationPodSetGroup is Kueue's annotation for pod sets of a workload that have to share one domain.
-	annotationPodSetGroup = "kueue.x-k8s.io/podset-group-name"
 
 	// maxStem bounds the owner's name in a CapacityRequest's name, which has at most 63 characters.
 	maxStem = 32
@@ -47,16 +42,15 @@ const (
 // MaxPods is how many pods a booking may have. There is an object for each, and users choose the number of a Job's pods.
 const MaxPods = 100_000
 
-// PodSet is a number of equal pods.
-type PodSet struct {
-	// Profile is what each pod needs of a node, including the booking's group.
-	Profile capacity.Profile
-	Count   int32
-}
+// Transfers counts the requests that pods have taken over. kueue/provisioning registers it.
+var Transfers = prometheus.NewCounter(prometheus.CounterOpts{
+	Name: "drover_kueue_provisioning_handovers_total",
+	Help: "CapacityRequests that went from a booking to a pod.",
+})
 
 // Booking requests capacity for pods that do not exist yet, with a CapacityRequest for each. A new pod takes over one of them.
 type Booking struct {
-	PodSets []PodSet
+	PodSets []room.PodSet
 
 	namespace string
 	// owner is the ProvisioningRequest or Workload. The requests that no pod has taken over are deleted with it.
@@ -65,15 +59,15 @@ type Booking struct {
 	// names has the pod set of every request of the booking by name. It is empty if there are too many pods.
 	names    map[string]int
 	requests map[string]*fleetv1alpha1.CapacityRequest
-	written  Written[*fleetv1alpha1.CapacityRequest]
+	written  lag.Written[*fleetv1alpha1.CapacityRequest]
 	pods     []*corev1.Pod
 	// adopted has today's name for each name of an earlier release in names.
 	adopted map[string]string
 }
 
-// NewBooking returns a booking with its existing requests. check distinguishes several bookings of a Workload, and round those of its
+// New returns a booking with its existing requests. check distinguishes several bookings of a Workload, and round those of its
 // admissions, as ended pods keep the requests of an earlier admission. pods are the existing pods of the booking.
-func NewBooking(c *Cluster, namespace string, owner metav1.OwnerReference, check, round string, sets []PodSet, pods []*corev1.Pod) *Booking {
+func New(c *Cluster, namespace string, owner metav1.OwnerReference, check, round string, sets []room.PodSet, pods []*corev1.Pod) *Booking {
 	owner.Controller = new(true)
 	b := &Booking{
 		PodSets: sets, namespace: namespace, owner: owner, check: check, names: map[string]int{}, pods: pods,
@@ -105,34 +99,6 @@ func (b *Booking) TooMany() string {
 		return ""
 	}
 	return fmt.Sprintf("%d pods: must be at most %d", total, MaxPods)
-}
-
-// PodSetsOf returns the pod sets of a ProvisioningRequest. pods has a pod for each of their templates, in order.
-//
-// Pod sets that require one topology domain (kueue.x-k8s.io/podset-required-topology, or required affinity to themselves) are a group each,
-// or one group if Kueue places them together. All others are one group. The capacity of a group is provisioned completely or not at all.
-func PodSetsOf(pr *autoscalingv1.ProvisioningRequest, pods []*corev1.Pod) []PodSet {
-	var sets []PodSet
-	members := map[string]int32{}
-	for i, pod := range pods {
-		p := capacity.ProfileOfPod(pod)
-		part, key := "all", ""
-		if p.Group != nil && p.Group.TopologyKey != "" {
-			part, key = "set-"+strconv.Itoa(i), p.Group.TopologyKey
-			if together := pod.Annotations[annotationPodSetGroup]; together != "" {
-				part = "group-" + Short(together, maxStem)
-			}
-		}
-		p.Group = &capacity.Group{
-			Name: pr.Namespace + "/provisioning/" + stemOf(pr.Name, string(pr.UID)) + "/" + part, TopologyKey: key,
-		}
-		members[p.Group.Name] += pr.Spec.PodSets[i].Count
-		sets = append(sets, PodSet{Profile: p.Canonical(), Count: pr.Spec.PodSets[i].Count})
-	}
-	for i := range sets {
-		sets[i].Profile = sets[i].Profile.WithMinCount(members[sets[i].Profile.Group.Name])
-	}
-	return sets
 }
 
 // stemOf returns a part of names that identifies a booking: the shortened name of its owner and a hash.
@@ -209,7 +175,7 @@ func (b *Booking) Count() (held, handedOver, acknowledged int32) {
 
 // Outstanding returns the pods that still need room, like the function Outstanding. With missing set, requests that are not
 // written yet count too.
-func (b *Booking) Outstanding(missing bool) []PodSet {
+func (b *Booking) Outstanding(missing bool) []room.PodSet {
 	return Outstanding(b.PodSets, b.slots(missing), b.pods)
 }
 
@@ -225,10 +191,10 @@ func (b *Booking) TransferToPods(ctx context.Context, c client.Client) error {
 	}
 	var mu sync.Mutex
 	return forEach(slices.Collect(maps.Keys(pods)), func(name string) error {
-		if err := c.Patch(ctx, b.requests[name], ChangeOf(before[name])); err != nil {
+		if err := c.Patch(ctx, b.requests[name], lag.ChangeOf(before[name])); err != nil {
 			return fmt.Errorf("handing CapacityRequest %s/%s over to pod %s: %w", b.namespace, name, pods[name].Name, err)
 		}
-		transfers.Inc()
+		Transfers.Inc()
 		mu.Lock()
 		defer mu.Unlock()
 		b.written.Add(before[name], b.requests[name])
@@ -300,7 +266,7 @@ func Release(ctx context.Context, c client.Client, requests map[string]*fleetv1a
 	return forEach(held, func(name string) error {
 		cr := requests[name]
 		err := c.Delete(ctx, cr, client.Preconditions{UID: &cr.UID, ResourceVersion: &cr.ResourceVersion})
-		if IgnoreStale(err) != nil {
+		if lag.IgnoreStale(err) != nil {
 			return fmt.Errorf("deleting CapacityRequest %s/%s: %w", cr.Namespace, cr.Name, err)
 		}
 		return nil

@@ -1,4 +1,6 @@
-package provisioning
+// Package room computes where sets of pods fit on existing nodes, besides the room that was promised to others. It does no I/O, and it
+// never chooses the node of a real pod: the scheduler does. Start reading at Room.Place.
+package room
 
 import (
 	"cmp"
@@ -7,16 +9,31 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
 )
+
+// PodSet is a number of equal pods.
+type PodSet struct {
+	// Profile is what each pod needs of a node, including the booking's group.
+	Profile capacity.Profile
+	Count   int32
+}
+
+// Holding is room on existing nodes that was promised to pods without a node.
+type Holding struct {
+	PodSets []PodSet
+	// Nodes with the promised room; empty: any node.
+	Nodes []string
+}
 
 // Room is the free room on a set of nodes. Placed pods and promises are subtracted. Volumes and topology spread are ignored.
 type Room struct {
 	nodes []*fit.Node
 }
 
-// NewRoom returns the room on nodes, in any order.
-func NewRoom(nodes []fit.Node) *Room {
+// New returns the room on nodes, in any order.
+func New(nodes []fit.Node) *Room {
 	r := &Room{nodes: fit.Together(nodes)}
 	slices.SortFunc(r.nodes, func(a, b *fit.Node) int { return cmp.Compare(a.Name, b.Name) })
 	return r

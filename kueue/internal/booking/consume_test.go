@@ -1,4 +1,4 @@
-package provisioning
+package booking
 
 import (
 	"testing"
@@ -6,6 +6,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
 func consumer(name, gpu string) *corev1.Pod {
@@ -15,7 +17,7 @@ func consumer(name, gpu string) *corev1.Pod {
 }
 
 func TestMatch(t *testing.T) {
-	sets := []PodSet{set(2, "g", "", gpus("8")), set(1, "g", "", gpus("1"))}
+	sets := []room.PodSet{set(2, "g", "", gpus("8")), set(1, "g", "", gpus("1"))}
 	all := []Slot{{Name: "0-0", PodSet: 0}, {Name: "0-1", PodSet: 0}, {Name: "1-0", PodSet: 1}}
 	for _, c := range []struct {
 		name  string
@@ -49,7 +51,7 @@ func TestMatch(t *testing.T) {
 }
 
 func TestOutstandingCountsEveryPodOnce(t *testing.T) {
-	sets := []PodSet{set(4, "g", "", gpus("8"))}
+	sets := []room.PodSet{set(4, "g", "", gpus("8"))}
 	slots := []Slot{{Name: "held"}, {Name: "gated", Pod: "a"}, {Name: "bound", Pod: "b"}, {Name: "left", Pod: "c"}}
 	bound := consumer("b", "8")
 	bound.Spec.NodeName = "n"

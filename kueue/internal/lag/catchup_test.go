@@ -1,4 +1,4 @@
-package provisioning
+package lag
 
 import (
 	"context"
@@ -6,10 +6,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/log"
+
+	"github.com/drover-sh/drover/internal/harness/controlplane"
 )
 
 func TestAwaited(t *testing.T) {
@@ -74,25 +78,42 @@ func (l *laggard) List(_ context.Context, out client.ObjectList, _ ...client.Lis
 }
 
 func TestCatchUpWaitsForWritesOfOthers(t *testing.T) {
-	w := newWorld(t, Options{})
+	if testing.Short() {
+		t.Skip("needs an API server")
+	}
+	log.SetLogger(logr.Discard())
+	cp, err := controlplane.Start(t.Context(), controlplane.Options{Dir: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := cp.Stop(); err != nil {
+			t.Error(err)
+		}
+	})
+	live, err := client.New(cp.Config(), client.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const ns = metav1.NamespaceDefault
 	write := func(name string, n int) {
 		t.Helper()
-		cm := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: w.ns, Name: name}}
+		cm := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: name}}
 		if n == 0 {
-			if err := w.Create(t.Context(), cm); err != nil {
+			if err := live.Create(t.Context(), cm); err != nil {
 				t.Fatal(err)
 			}
 		}
 		before := cm.DeepCopy()
 		cm.Data = map[string]string{"n": fmt.Sprint(n)}
-		if err := w.Patch(t.Context(), cm, client.MergeFrom(before)); err != nil {
+		if err := live.Patch(t.Context(), cm, client.MergeFrom(before)); err != nil {
 			t.Fatal(err)
 		}
 	}
 	cached := &laggard{}
 	see := func() {
 		t.Helper()
-		if err := w.List(t.Context(), &cached.list, client.InNamespace(w.ns)); err != nil {
+		if err := live.List(t.Context(), &cached.list, client.InNamespace(ns)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -101,7 +122,7 @@ func TestCatchUpWaitsForWritesOfOthers(t *testing.T) {
 	see()
 	write("b", 1) // by the owner before
 	now := time.Unix(0, 0)
-	c := NewCatchUp(scheme(), w.Client, cached, Scope{List: &corev1.ConfigMapList{}, Options: []client.ListOption{client.InNamespace(w.ns)}})
+	c := NewCatchUp(live.Scheme(), live, cached, Scope{List: &corev1.ConfigMapList{}, Options: []client.ListOption{client.InNamespace(ns)}})
 	c.now = func() time.Time { now = now.Add(time.Second); return now }
 	done := func(want bool, when string) {
 		t.Helper()

@@ -1,4 +1,4 @@
-package provisioning
+package booking
 
 import (
 	"context"
@@ -23,10 +23,11 @@ func NewDevices(mgr manager.Manager) (demand.Devices, error) {
 	} else if err != nil {
 		return demand.Devices{}, fmt.Errorf("finding %s: %w", kind, err)
 	}
-	return devicesOf(mgr.GetClient()), nil
+	return DevicesOf(mgr.GetClient()), nil
 }
 
-func devicesOf(reader client.Reader) demand.Devices {
+// DevicesOf returns Devices that read from a cache.
+func DevicesOf(reader client.Reader) demand.Devices {
 	class := getter[resourcev1.DeviceClass](reader)
 	return demand.Devices{
 		Claim:    getter[resourcev1.ResourceClaim](reader),

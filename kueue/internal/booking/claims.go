@@ -1,4 +1,4 @@
-package provisioning
+package booking
 
 import (
 	"context"
@@ -8,38 +8,33 @@ import (
 	"sync"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/kueue/internal/lag"
+	"github.com/drover-sh/drover/kueue/internal/room"
 )
-
-// Holding is room on existing nodes that was promised to pods without a node.
-type Holding struct {
-	PodSets []PodSet
-	// Nodes with the promised room; empty: any node.
-	Nodes []string
-}
 
 // Holder is a controller that promises room on existing nodes.
 type Holder struct {
 	// Held returns what the holder currently holds. It is called with the lock held, reads only caches, and also works right after a start.
-	Held func(context.Context, *Cluster) ([]Holding, error)
+	Held func(context.Context, *Cluster) ([]room.Holding, error)
 	// Reset removes the holder's state. It is called with the lock held, when this member starts or stops to decide.
 	Reset func()
 	// Writes are the objects in which the holder stores its promises.
-	Writes []Scope
+	Writes []lag.Scope
 }
 
-// Claims prevents its holders, this package and kueue/admission, from promising the same room. A holder keeps the lock from
+// Claims prevents its holders, kueue/provisioning and kueue/admission, from promising the same room. A holder keeps the lock from
 // reading the free room until its promises are part of the result of Held.
 type Claims struct {
 	sync.Mutex
 	holders map[string]Holder
 	// requests are the CapacityRequests that were written last.
-	requests Written[*fleetv1alpha1.CapacityRequest]
+	requests lag.Written[*fleetv1alpha1.CapacityRequest]
 	shard    *shard // nil if the leader decides
 }
 
 // NewClaims returns Claims without holders.
 func NewClaims() *Claims {
-	return &Claims{holders: map[string]Holder{}, requests: Written[*fleetv1alpha1.CapacityRequest]{}}
+	return &Claims{holders: map[string]Holder{}, requests: lag.Written[*fleetv1alpha1.CapacityRequest]{}}
 }
 
 // Register adds a holder. Call it before the first pass.
@@ -50,8 +45,8 @@ func (c *Claims) Register(name string, h Holder) {
 }
 
 // Others returns what all holders except the named one hold. The caller has the lock.
-func (c *Claims) Others(ctx context.Context, name string, in *Cluster) ([]Holding, error) {
-	var out []Holding
+func (c *Claims) Others(ctx context.Context, name string, in *Cluster) ([]room.Holding, error) {
+	var out []room.Holding
 	for _, other := range slices.Sorted(maps.Keys(c.holders)) {
 		if other == name {
 			continue

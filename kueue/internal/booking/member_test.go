@@ -1,15 +1,17 @@
-package provisioning
+package booking
 
 import (
 	"context"
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	autoscalingv1 "k8s.io/autoscaler/cluster-autoscaler/apis/provisioningrequest/autoscaling.x-k8s.io/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
+	"github.com/drover-sh/drover/kueue/internal/lag"
 	"github.com/drover-sh/drover/sharding"
 )
 
@@ -38,12 +40,16 @@ func (r *reader) List(_ context.Context, out client.ObjectList, _ ...client.List
 // state of an earlier turn.
 func TestTakeoverStartsWithoutState(t *testing.T) {
 	live, cached := &reader{}, &reader{}
+	scheme := runtime.NewScheme()
+	if err := autoscalingv1.AddToScheme(scheme); err != nil {
+		t.Fatal(err)
+	}
 	c := NewClaims()
-	c.shard = &shard{catchUp: func(scopes ...Scope) *CatchUp {
-		return NewCatchUp(scheme(), live, cached, scopes...)
+	c.shard = &shard{catchUp: func(scopes ...lag.Scope) *lag.CatchUp {
+		return lag.NewCatchUp(scheme, live, cached, scopes...)
 	}}
 	resets := 0
-	c.Register("holder", Holder{Reset: func() { resets++ }, Writes: []Scope{{List: &autoscalingv1.ProvisioningRequestList{}}}})
+	c.Register("holder", Holder{Reset: func() { resets++ }, Writes: []lag.Scope{{List: &autoscalingv1.ProvisioningRequestList{}}}})
 	keys := c.Keys()
 	mine := func(reconcile.Request) bool { return true }
 	takeOver := func(turn sharding.Epoch) bool {

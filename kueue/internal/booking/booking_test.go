@@ -1,4 +1,4 @@
-package provisioning
+package booking
 
 import (
 	"strings"
@@ -13,13 +13,28 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/internal/harness/builders"
+	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
-// request returns a ProvisioningRequest of our class with pod sets of these sizes.
+const rackKey = "topology.kubernetes.io/rack"
+
+// set returns a pod set of pods like pod. group and key may be empty.
+func set(count int32, group, key string, pod *builders.PodBuilder) room.PodSet {
+	p := capacity.ProfileOfPod(pod.Obj())
+	if group != "" {
+		p.Group = &capacity.Group{Name: group, TopologyKey: key}
+	}
+	return room.PodSet{Profile: p.Canonical(), Count: count}
+}
+
+func gpus(n string) *builders.PodBuilder {
+	return builders.Pod("ns", "p").Requests("nvidia.com/gpu", n)
+}
+
+// request returns a ProvisioningRequest with pod sets of these sizes.
 func request(name string, counts ...int32) *autoscalingv1.ProvisioningRequest {
 	pr := &autoscalingv1.ProvisioningRequest{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: name, UID: types.UID("uid-" + name)},
-		Spec:       autoscalingv1.ProvisioningRequestSpec{ProvisioningClassName: ClassName},
 	}
 	for _, n := range counts {
 		set := autoscalingv1.PodSet{Count: n, PodTemplateRef: autoscalingv1.Reference{Name: "t"}}
@@ -41,7 +56,7 @@ func book(pr *autoscalingv1.ProvisioningRequest, pods ...*builders.PodBuilder) *
 		made = append(made, demand.PodOf(pr.Namespace, &t, demand.Devices{}))
 	}
 	owner := metav1.OwnerReference{Kind: "ProvisioningRequest", Name: pr.Name, UID: pr.UID}
-	return NewBooking(&Cluster{}, pr.Namespace, owner, "", "", PodSetsOf(pr, made), nil)
+	return New(&Cluster{}, pr.Namespace, owner, "", "", PodSetsOf(pr, made), nil)
 }
 
 func TestPodSetsHaveGroups(t *testing.T) {

@@ -1,4 +1,4 @@
-package provisioning
+package booking
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/kueue/internal/lag"
 )
 
 // The admission check of release b39c076 gave its CapacityRequests other labels and names. A booking takes them over. Otherwise it
@@ -69,7 +70,7 @@ func (b *Booking) releaseAdopted(ctx context.Context, c client.Client, obsolete 
 	return forEach(slices.Collect(maps.Keys(adopted)), func(name string) error {
 		cr := adopted[name]
 		err := c.Delete(ctx, cr, client.Preconditions{UID: &cr.UID, ResourceVersion: &cr.ResourceVersion})
-		if IgnoreStale(err) != nil {
+		if lag.IgnoreStale(err) != nil {
 			return fmt.Errorf("deleting CapacityRequest %s/%s: %w", cr.Namespace, name, err)
 		}
 		mu.Lock()
@@ -85,7 +86,7 @@ func (b *Booking) releaseAdopted(ctx context.Context, c client.Client, obsolete 
 
 // keepGroupNames gives the pod sets of a ProvisioningRequest the group names of release b39c076 if existing requests have them, so that a
 // gang stays one group. That release shortened a long name together with its prefix. pods are those given to PodSetsOf.
-func (b *Booking) keepGroupNames(pods []*corev1.Pod) {
+func (b OfRequest) keepGroupNames(pods []*corev1.Pod) {
 	existing := map[string]bool{}
 	for _, cr := range b.requests {
 		if g := cr.Spec.Group; g != nil {

@@ -1,4 +1,4 @@
-package provisioning
+package booking
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
 // Slot is a CapacityRequest of a booking.
@@ -23,7 +24,7 @@ type Slot struct {
 
 // Match returns which pod takes over which request, by the request's name. A pod gets a request with exactly its own resources, else one
 // with enough, else any other. A pod never gets a second request. If no request is left for a pod, it counts as additional demand.
-func Match(sets []PodSet, slots []Slot, pods []*corev1.Pod) map[string]*corev1.Pod {
+func Match(sets []room.PodSet, slots []Slot, pods []*corev1.Pod) map[string]*corev1.Pod {
 	served := map[types.UID]bool{}
 	var held []Slot
 	for _, s := range slots {
@@ -65,7 +66,7 @@ func Match(sets []PodSet, slots []Slot, pods []*corev1.Pod) map[string]*corev1.P
 
 // Outstanding returns the pods that still need room: those that do not exist yet or have no node. The room of bound pods is
 // not free any more.
-func Outstanding(sets []PodSet, slots []Slot, pods []*corev1.Pod) []PodSet {
+func Outstanding(sets []room.PodSet, slots []Slot, pods []*corev1.Pod) []room.PodSet {
 	unbound := map[types.UID]bool{}
 	for _, p := range pods {
 		unbound[p.UID] = p.Spec.NodeName == "" && !capacity.IsTerminal(p)

@@ -1,4 +1,4 @@
-package provisioning
+package room
 
 import (
 	"testing"
@@ -141,7 +141,7 @@ func TestPlace(t *testing.T) {
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if diff := cmp.Diff(c.want, NewRoom(c.nodes).Place(c.sets), cmpopts.IgnoreUnexported(Placement{})); diff != "" {
+			if diff := cmp.Diff(c.want, New(c.nodes).Place(c.sets), cmpopts.IgnoreUnexported(Placement{})); diff != "" {
 				t.Errorf("placement (-want +got):\n%s", diff)
 			}
 		})
@@ -149,7 +149,7 @@ func TestPlace(t *testing.T) {
 }
 
 func TestRoomIsUsedOnce(t *testing.T) {
-	room := NewRoom([]fit.Node{node("a", "r1", "8"), node("b", "r1", "8")})
+	room := New([]fit.Node{node("a", "r1", "8"), node("b", "r1", "8")})
 	two := []PodSet{set(2, "g", "", gpus("8"))}
 	if p := room.Place([]PodSet{set(3, "g", "", gpus("8"))}); p.Complete() {
 		t.Fatalf("three pods on two nodes: %+v", p)
@@ -164,7 +164,7 @@ func TestRoomIsUsedOnce(t *testing.T) {
 
 func TestPromisedRoomIsNotGivenAway(t *testing.T) {
 	nodes := []fit.Node{node("a", "r1", "8"), node("b", "r1", "8")}
-	room := NewRoom(nodes)
+	room := New(nodes)
 	room.Hold(Holding{PodSets: []PodSet{set(1, "g", "", gpus("8"))}, Nodes: []string{"b", "gone"}})
 	if got := room.Place([]PodSet{set(1, "h", "", gpus("8"))}); !cmp.Equal(got.Nodes, []string{"a"}) {
 		t.Errorf("placed on %v, want a", got.Nodes)
@@ -172,7 +172,7 @@ func TestPromisedRoomIsNotGivenAway(t *testing.T) {
 	if got := room.Place([]PodSet{set(1, "i", "", gpus("1"))}); got.Complete() {
 		t.Errorf("placed on %v, which is promised", got.Nodes)
 	}
-	if got := NewRoom(nodes).Place([]PodSet{set(2, "j", "", gpus("8"))}); !got.Complete() {
+	if got := New(nodes).Place([]PodSet{set(2, "j", "", gpus("8"))}); !got.Complete() {
 		t.Error("room changed the nodes that it was made of")
 	}
 }
@@ -184,17 +184,17 @@ func TestHostPortsAreTakenOnce(t *testing.T) {
 	a := fit.Cluster{}.Node(builders.Node("a").Allocatable("nvidia.com/gpu", "8").Obj(), []*corev1.Pod{port})
 	b := node("b", "r1", "8")
 	want := PodSet{Profile: capacity.ProfileOfPod(port), Count: 2}
-	if got := NewRoom([]fit.Node{a, b}).Fit(want); got.Placed != 1 {
+	if got := New([]fit.Node{a, b}).Fit(want); got.Placed != 1 {
 		t.Errorf("%d pods of one host port on two nodes, of which one has the port taken", got.Placed)
 	}
-	if got := NewRoom([]fit.Node{a}).Fit(set(1, "g", "", gpus("1"))); got.Placed != 1 {
+	if got := New([]fit.Node{a}).Fit(set(1, "g", "", gpus("1"))); got.Placed != 1 {
 		t.Error("a pod without host ports was kept off")
 	}
 }
 
 // If a holding no longer fits completely, it keeps the remaining room for its other pods.
 func TestHoldKeepsWhatIsLeft(t *testing.T) {
-	room := NewRoom([]fit.Node{node("a", "r1", "8"), node("b", "r1", "8")})
+	room := New([]fit.Node{node("a", "r1", "8"), node("b", "r1", "8")})
 	room.Hold(Holding{PodSets: []PodSet{set(3, "g", "", gpus("8"))}})
 	if p := room.Fit(set(1, "h", "", gpus("8"))); p.Placed != 0 {
 		t.Error("room of a workload that has lost one of three nodes was given away")
@@ -202,7 +202,7 @@ func TestHoldKeepsWhatIsLeft(t *testing.T) {
 }
 
 func TestFitGivesBack(t *testing.T) {
-	room := NewRoom([]fit.Node{node("a", "r1", "8"), node("b", "r2", "8")})
+	room := New([]fit.Node{node("a", "r1", "8"), node("b", "r2", "8")})
 	if p := room.Fit(set(2, "g", rackKey, gpus("8"))); p.Placed != 0 {
 		t.Errorf("%d of two pods that have to share a rack were placed", p.Placed)
 	}
@@ -213,20 +213,5 @@ func TestFitGivesBack(t *testing.T) {
 	p.GiveBack()
 	if p := room.Fit(set(2, "g", "", gpus("8"))); !p.Complete() {
 		t.Error("room that was given back is gone")
-	}
-}
-
-func TestIsReady(t *testing.T) {
-	for name, c := range map[string]struct {
-		node *corev1.Node
-		want bool
-	}{
-		"ready":    {builders.Node("n").Ready().Obj(), true},
-		"silent":   {builders.Node("n").Obj(), false},
-		"cordoned": {builders.Node("n").Ready().Unschedulable().Obj(), false},
-	} {
-		if got := IsReady(c.node); got != c.want {
-			t.Errorf("%s: got %v", name, got)
-		}
 	}
 }

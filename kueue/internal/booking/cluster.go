@@ -1,4 +1,4 @@
-package provisioning
+package booking
 
 import (
 	"context"
@@ -8,17 +8,16 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	resourcev1 "k8s.io/api/resource/v1"
-	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/event"
-	"sigs.k8s.io/controller-runtime/pkg/predicate"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/kueue/internal/lag"
+	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
 // Cluster is the state of nodes, pods and bookings in the cache. It is read once for each pass. The objects belong to the
@@ -36,7 +35,7 @@ type Cluster struct {
 	Available []fleetv1alpha1.AvailableCapacity
 	// Requests are the CapacityRequests of bookings, by KeyOf and name.
 	Requests map[string]map[string]*fleetv1alpha1.CapacityRequest
-	written  Written[*fleetv1alpha1.CapacityRequest]
+	written  lag.Written[*fleetv1alpha1.CapacityRequest]
 }
 
 // ReadCluster reads the cluster. UpcomingNodes and AvailableCapacity are in the namespace. The caller holds the lock of claims.
@@ -109,7 +108,7 @@ func ReadCluster(ctx context.Context, reader client.Reader, namespace string, de
 }
 
 // Room returns the free room on the selected nodes.
-func (c *Cluster) Room(which func(*corev1.Node) bool) *Room {
+func (c *Cluster) Room(which func(*corev1.Node) bool) *room.Room {
 	onNode := map[string][]*corev1.Pod{}
 	for _, pod := range c.Pods {
 		if pod.Spec.NodeName != "" {
@@ -122,7 +121,7 @@ func (c *Cluster) Room(which func(*corev1.Node) bool) *Room {
 			nodes = append(nodes, c.Node(n, onNode[n.Name]))
 		}
 	}
-	return NewRoom(nodes)
+	return room.New(nodes)
 }
 
 // List fills lists from the cache without copying the objects.
@@ -146,31 +145,4 @@ func pointers[T any](items []T) []*T {
 // IsReady reports whether new pods can start on the node: it is Ready and not cordoned.
 func IsReady(n *corev1.Node) bool {
 	return !n.Spec.Unschedulable && n.DeletionTimestamp == nil && capacity.IsReady(n)
-}
-
-// NodeChanged selects updates that affect where pods can run, but not heartbeats.
-func NodeChanged() predicate.Predicate {
-	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
-		before, after := e.ObjectOld.(*corev1.Node), e.ObjectNew.(*corev1.Node)
-		return IsReady(before) != IsReady(after) ||
-			!equality.Semantic.DeepEqual(before.Labels, after.Labels) ||
-			!equality.Semantic.DeepEqual(before.Spec.Taints, after.Spec.Taints) ||
-			!equality.Semantic.DeepEqual(before.Status.Allocatable, after.Status.Allocatable)
-	}}
-}
-
-// PodMoved selects events of pods that free room on their node. For expected pods it also selects creation and binding.
-func PodMoved(expected func(client.Object) bool) predicate.Predicate {
-	return predicate.Funcs{
-		CreateFunc: func(e event.CreateEvent) bool { return expected(e.Object) },
-		DeleteFunc: func(e event.DeleteEvent) bool {
-			pod := e.Object.(*corev1.Pod)
-			return pod.Spec.NodeName != "" && !capacity.IsTerminal(pod)
-		},
-		UpdateFunc: func(e event.UpdateEvent) bool {
-			before, after := e.ObjectOld.(*corev1.Pod), e.ObjectNew.(*corev1.Pod)
-			return expected(after) && (!expected(before) || before.Spec.NodeName != after.Spec.NodeName) ||
-				after.Spec.NodeName != "" && capacity.IsTerminal(after) && !capacity.IsTerminal(before)
-		},
-	}
 }

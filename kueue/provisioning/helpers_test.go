@@ -1,0 +1,44 @@
+package provisioning
+
+import (
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	autoscalingv1 "k8s.io/autoscaler/cluster-autoscaler/apis/provisioningrequest/autoscaling.x-k8s.io/v1"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/harness/builders"
+)
+
+// request returns a ProvisioningRequest of our class with pod sets of these sizes.
+func request(name string, counts ...int32) *autoscalingv1.ProvisioningRequest {
+	pr := &autoscalingv1.ProvisioningRequest{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: name, UID: types.UID("uid-" + name)},
+		Spec:       autoscalingv1.ProvisioningRequestSpec{ProvisioningClassName: ClassName},
+	}
+	for _, n := range counts {
+		set := autoscalingv1.PodSet{Count: n, PodTemplateRef: autoscalingv1.Reference{Name: "t"}}
+		pr.Spec.PodSets = append(pr.Spec.PodSets, set)
+	}
+	return pr
+}
+
+func template(b *builders.PodBuilder) corev1.PodTemplateSpec {
+	pod := b.Obj()
+	return corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: pod.Labels, Annotations: pod.Annotations}, Spec: pod.Spec}
+}
+
+const rackKey = "topology.kubernetes.io/rack"
+
+// set returns a pod set of pods like pod. group and key may be empty.
+func set(count int32, group, key string, pod *builders.PodBuilder) PodSet {
+	p := capacity.ProfileOfPod(pod.Obj())
+	if group != "" {
+		p.Group = &capacity.Group{Name: group, TopologyKey: key}
+	}
+	return PodSet{Profile: p.Canonical(), Count: count}
+}
+
+func gpus(n string) *builders.PodBuilder {
+	return builders.Pod("ns", "p").Requests("nvidia.com/gpu", n)
+}
