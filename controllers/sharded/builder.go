@@ -172,7 +172,7 @@ func (b *Builder) guard(r reconcile.Reconciler) (reconcile.Reconciler, error) {
 		return nil, err
 	case k == nil:
 		return nil, b.checkWatches(c)
-	case k.caches.byUID() && len(b.owned) > 0:
+	case k.caches.mapping.byUID() && len(b.owned) > 0:
 		return nil, fmt.Errorf("controller of %s: Owns(%T): WatchGroup %s has spec.shardKey %q, so a parent and its children can "+
 			"belong to different members: use %q, or labels", k.resource, b.owned[0], c.caches.Group(), sharding.ShardByUID,
 			sharding.ShardByNamespace)

@@ -12,8 +12,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
-
-	"github.com/drover-sh/drover/sharding"
 )
 
 var _ cache.Cache = (*groupCache)(nil)
@@ -105,12 +103,6 @@ func (c *groupCache) RemoveInformer(ctx context.Context, obj client.Object) erro
 		return fmt.Errorf("remove informer of %s: it is in WatchGroup %s", k.resource, c.caches.Group())
 	}
 	return c.Cache.RemoveInformer(ctx, obj)
-}
-
-// addIndexers adds indexes. It locks the member, as reads copy the indexers.
-func (k *kind) addIndexers(indexers toolscache.Indexers) (err error) {
-	k.caches.DoWork(func(*sharding.Member) { err = k.store.indexer.AddIndexers(indexers) })
-	return err
 }
 
 // IndexField implements client.FieldIndexer.

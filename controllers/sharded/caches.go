@@ -2,13 +2,9 @@ package sharded
 
 import (
 	"cmp"
-	"context"
 	"slices"
-	"time"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	toolscache "k8s.io/client-go/tools/cache"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/drover-sh/drover/controllers/membership"
 	"github.com/drover-sh/drover/sharding"
@@ -30,31 +26,12 @@ type caches struct {
 	progress []*progress // of the controllers
 }
 
-// A kind is one resource of the group.
-type kind struct {
-	resource   sharding.Resource
-	gvk        schema.GroupVersionKind
-	namespaced bool
-	source     client.WithWatch
-	newList    func() client.ObjectList
-	transform  toolscache.TransformFunc // nil for none
-
-	caches   *caches
-	store    *store
-	notifier *notifier
-
-	// The member's lock guards the fields below.
-	endWatch  context.CancelFunc // of the running one
-	listDelay time.Duration      // after failed lists
-	handled   sharding.Version   // at the last list, all members had handled all events up to this version; "" if unknown
-}
-
 func newCaches(m *membership.Member, by mapping, kinds []*kind) *caches {
 	c := &caches{Member: m, mapping: by, metrics: newMetrics(m.Group().Name, m.Name()), kinds: kinds, byKind: make(map[schema.GroupKind]*kind)}
 	slices.SortFunc(kinds, func(a, b *kind) int { return cmp.Compare(a.resource, b.resource) })
 	for _, k := range kinds {
 		c.byKind[k.gvk.GroupKind()] = k
-		k.caches, k.store, k.endWatch = c, newStore(c), func() {}
+		k.caches, k.store = c, newStore(c)
 		k.notifier = &notifier{kind: k, listeners: make(map[*listener]bool)}
 	}
 	m.Use(c)
@@ -72,17 +49,10 @@ func (c *caches) Proceed(next sharding.Ready) {
 		c.Record(history.Record{Kind: history.Dropped, Resource: r, VNs: vns})
 	}
 	for _, l := range next.Lists {
-		go c.list(c.Session(), c.kind(l.Resource), l)
+		go c.kind(l.Resource).listWatch.fill(c.Session(), l)
 	}
 	for _, w := range next.Watches {
-		k := c.kind(w.Resource)
-		k.endWatch()
-		if !w.VNs.Empty() {
-			ctx, cancel := context.WithCancel(c.Session())
-			k.endWatch = cancel
-			go c.watch(ctx, k, w)
-		}
-		c.metrics.watched(string(w.Resource)).Set(float64(w.VNs.Len()))
+		c.kind(w.Resource).listWatch.rewatch(w)
 	}
 	if next.Serve.Empty() {
 		return
@@ -93,7 +63,7 @@ func (c *caches) Proceed(next sharding.Ready) {
 		for vn, obj := range k.store.within(next.Serve) {
 			notices = append(notices, notice{object: obj, vn: vn, version: sharding.Version(obj.GetResourceVersion()), initial: k.initial(obj)})
 		}
-		c.notify(k, notices...)
+		k.notify(notices...)
 	}
 }
 
@@ -101,21 +71,6 @@ func (c *caches) Proceed(next sharding.Ready) {
 func (c *caches) Clear() {
 	for _, k := range c.kinds {
 		k.store.clear()
-		k.listDelay = 0
-	}
-}
-
-// notify calls the event handlers of a kind.
-func (c *caches) notify(k *kind, notices ...notice) {
-	k.notifier.notify(notices)
-	if !c.Recording() {
-		return
-	}
-	for _, n := range notices {
-		obj := n.object
-		if obj == nil {
-			obj = n.old
-		}
-		c.Record(history.Record{Kind: history.Delivered, Resource: k.resource, Object: keyOf(obj), VN: n.vn, Version: n.version})
+		k.listWatch.listDelay = 0
 	}
 }

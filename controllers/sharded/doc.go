@@ -24,6 +24,6 @@
 //
 // Read sharding.Member first: it decides what to list, watch, reconcile and write. Package membership renews the Lease,
 // exchanges the slice with the coordinator, and handles the Member's Ready. In this package, caches.go and watch.go fill
-// the caches, informer.go calls event handlers, handled.go sets the priority of objects that have moved, reconcile.go drops
-// requests for objects of other members, read.go handles reads, and client.go checks writes.
+// the caches of kind.go, informer.go calls event handlers, handled.go sets the priority of objects that have moved,
+// reconcile.go drops requests for objects of other members, read.go handles reads, and client.go checks writes.
 package sharded

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"k8s.io/client-go/util/workqueue"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/drover-sh/drover/controllers/membership"
@@ -78,12 +77,6 @@ func (c *caches) inherit() {
 	for _, p := range c.progress {
 		p.handled, p.passing, p.sent = nil, nil, nil
 	}
-}
-
-// initial reports whether to report a newly served object as one of an initial list. Controllers queue these at low
-// priority, so objects that the previous owner has not handled are not initial.
-func (k *kind) initial(obj client.Object) bool {
-	return k.handled != "" && !older(k.handled, sharding.Version(obj.GetResourceVersion()))
 }
 
 // track starts to track the progress of a controller.

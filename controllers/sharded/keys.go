@@ -82,7 +82,7 @@ type keyedReconciler struct {
 func (k *keyedReconciler) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
 	w, err := k.caches.Begin(k.keys.Of(req))
 	if err != nil {
-		return k.caches.refuse(ctx, err)
+		return refuse(ctx, err, k.caches.Policy.RetryPeriod)
 	}
 	return (&job{Work: w, caches: k.caches}).run(ctx, func(ctx context.Context) (reconcile.Result, error) {
 		if k.keys.Takeover != nil {

@@ -42,7 +42,7 @@ func kindsOf(config *rest.Config, m *membership.Member, by mapping, opts cache.O
 			return nil, fmt.Errorf("WatchGroup %s: spec.resources[%d]: %q is cluster-scoped: its objects have no namespace, as "+
 				"spec.shardKey %q needs", m.Group(), i, gr, hash.ranges.Key)
 		}
-		k.source, k.newList = c, listOf(opts.Scheme, k.gvk)
+		k.listWatch, k.newList = &listWatch{kind: k, source: c, endWatch: func() {}}, listOf(opts.Scheme, k.gvk)
 		kinds = append(kinds, k)
 	}
 	return kinds, nil

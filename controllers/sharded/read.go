@@ -60,7 +60,7 @@ func (r *reader) get(ctx context.Context, k *kind, key client.ObjectKey, out cli
 	var cached client.Object
 	owned := false
 	err := r.wait(ctx, func(m *sharding.Member) bool {
-		obj, vn, known := r.caches.locate(k, key)
+		obj, vn, known := k.locate(key)
 		if !known && j != nil {
 			vn, known = j.Ticket.VN, true // most reads of a reconcile are in its own Virtual Node
 		}

@@ -75,21 +75,21 @@ func (g *guardedReconciler) Reconcile(ctx context.Context, req reconcile.Request
 		g.kind.caches.pass(&g.progress)
 		return reconcile.Result{}, nil
 	}
-	j, err := g.kind.begin(req.NamespacedName, &g.progress)
+	j, err := g.begin(req.NamespacedName)
 	if err != nil {
-		return g.kind.caches.refuse(ctx, err)
+		return refuse(ctx, err, g.kind.caches.Policy.RetryPeriod)
 	}
 	return j.run(ctx, func(ctx context.Context) (reconcile.Result, error) { return g.inner.Reconcile(ctx, req) })
 }
 
 // begin begins the reconcile of an object.
-func (k *kind) begin(key client.ObjectKey, p *progress) (j *job, err error) {
+func (g *guardedReconciler) begin(key client.ObjectKey) (j *job, err error) {
+	k, c, p := g.kind, g.kind.caches, &g.progress
 	if !k.namespaced {
 		key.Namespace = ""
 	}
-	c := k.caches
 	c.DoWork(func(*sharding.Member) {
-		_, vn, ok := c.locate(k, key)
+		_, vn, ok := k.locate(key)
 		if !ok {
 			err = ErrNotOwned
 			return
@@ -159,10 +159,10 @@ func (j *job) drop() error {
 }
 
 // refuse returns the result of a request that cannot be reconciled here and now.
-func (c *caches) refuse(ctx context.Context, err error) (reconcile.Result, error) {
+func refuse(ctx context.Context, err error, retry time.Duration) (reconcile.Result, error) {
 	if errors.Is(err, ErrFenced) {
 		// The first renewal of the Lease may be pending. If the session ends, the request is dropped later.
-		return reconcile.Result{RequeueAfter: c.Policy.RetryPeriod}, nil
+		return reconcile.Result{RequeueAfter: retry}, nil
 	}
 	ctrllog.FromContext(ctx).V(1).Info("request dropped", "reason", err.Error())
 	return reconcile.Result{}, nil

@@ -26,6 +26,8 @@ type mapping interface {
 	at(key client.ObjectKey) (sharding.VirtualNode, bool)
 	// needs names the field that determines the Virtual Node of an object, for errors.
 	needs() string
+	// byUID reports whether that field is the UID.
+	byUID() bool
 	// query selects vns.
 	query(vns sharding.Set) (query, error)
 }
@@ -66,6 +68,8 @@ func (m byLabel) of(obj client.Object) (sharding.VirtualNode, error) {
 
 func (byLabel) needs() string { return "label " + sharding.LabelVirtualNode }
 
+func (byLabel) byUID() bool { return false }
+
 func (byLabel) at(client.ObjectKey) (sharding.VirtualNode, bool) { return 0, false }
 
 func (m byLabel) query(vns sharding.Set) (query, error) {
@@ -84,7 +88,7 @@ type byHash struct {
 
 func (m byHash) of(obj client.Object) (sharding.VirtualNode, error) {
 	value := obj.GetNamespace()
-	if m.ranges.Key == sharding.ShardByUID {
+	if m.byUID() {
 		value = string(obj.GetUID())
 	}
 	if value == "" {
@@ -94,6 +98,8 @@ func (m byHash) of(obj client.Object) (sharding.VirtualNode, error) {
 }
 
 func (m byHash) needs() string { return string(m.ranges.Key) }
+
+func (m byHash) byUID() bool { return m.ranges.Key == sharding.ShardByUID }
 
 func (m byHash) at(key client.ObjectKey) (sharding.VirtualNode, bool) {
 	if m.ranges.Key != sharding.ShardByNamespace || key.Namespace == "" {
@@ -114,41 +120,41 @@ func (m byHash) query(vns sharding.Set) (query, error) {
 // objects. That only costs traffic, and is reported to the operator.
 
 // probe checks whether the API server supports shard selectors, with one that selects nothing.
-func (k *kind) probe(ctx context.Context) {
-	hash, ok := k.caches.mapping.(byHash)
+func (lw *listWatch) probe(ctx context.Context) {
+	hash, ok := lw.kind.caches.mapping.(byHash)
 	if !ok {
 		return
 	}
-	list, nothing := k.newList(), query{}
+	list, nothing := lw.kind.newList(), query{}
 	nothing.shard, _ = hash.ranges.Selector(nil)
-	if err := k.source.List(ctx, list, nothing.options(metav1.ListOptions{Limit: 1})); err != nil {
+	if err := lw.source.List(ctx, list, nothing.options(metav1.ListOptions{Limit: 1})); err != nil {
 		return // the next watch probes again
 	}
-	k.caches.Do(func(m *sharding.Member) {
+	lw.kind.caches.Do(func(m *sharding.Member) {
 		if ctx.Err() == nil {
-			k.unfiltered(m, meta.LenList(list) > 0)
+			lw.unfiltered(m, meta.LenList(list) > 0)
 		}
 	})
 }
 
 // sawObject reports an object in vn that the API server has sent.
-func (k *kind) sawObject(m *sharding.Member, q query, vn sharding.VirtualNode) {
+func (lw *listWatch) sawObject(m *sharding.Member, q query, vn sharding.VirtualNode) {
 	if q.shard != "" && !q.selected.Has(vn) {
-		k.unfiltered(m, true)
+		lw.unfiltered(m, true)
 	}
 }
 
-func (k *kind) unfiltered(m *sharding.Member, is bool) {
-	if !m.SetUnfiltered(k.resource, is) {
+func (lw *listWatch) unfiltered(m *sharding.Member, is bool) {
+	if !m.SetUnfiltered(lw.kind.resource, is) {
 		return
 	}
 	value := 0.0
 	if is {
 		value = 1
-		k.caches.Log.Info("the API server sends objects that were not selected: its feature gate ShardedListAndWatch is off, or it has none",
-			"resource", k.resource)
+		lw.kind.caches.Log.Info("the API server sends objects that were not selected: its feature gate ShardedListAndWatch is off, or it has none",
+			"resource", lw.kind.resource)
 	}
-	k.caches.metrics.unfiltered(string(k.resource)).Set(value)
+	lw.kind.caches.metrics.unfiltered(string(lw.kind.resource)).Set(value)
 }
 
 // checkShard returns an error if the API server has used another selector than the requested one.

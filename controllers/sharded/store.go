@@ -55,9 +55,6 @@ func newStore(c *caches) *store {
 	return s
 }
 
-// ownerKey is the value of ownerIndex for an owner of this kind.
-func (k *kind) ownerKey(name string) string { return string(k.resource) + "/" + name }
-
 // nameOf returns the store's key: "namespace/name", or "name" of a cluster-scoped object.
 func nameOf(key client.ObjectKey) string {
 	if key.Namespace == "" {
@@ -138,29 +135,4 @@ func (s *store) within(vns sharding.Set) iter.Seq2[sharding.VirtualNode, client.
 			}
 		}
 	}
-}
-
-// locate returns the Virtual Node of an object: from the object, from its key if that is enough, from its last state
-// before a deletion, or from its children, which are in the same Virtual Node.
-func (c *caches) locate(k *kind, key client.ObjectKey) (client.Object, sharding.VirtualNode, bool) {
-	name := nameOf(key)
-	if obj, ok := k.store.get(name); ok {
-		vn, err := c.mapping.of(obj)
-		return obj, vn, err == nil
-	}
-	if vn, ok := c.mapping.at(key); ok {
-		return nil, vn, true
-	}
-	if vn, ok := k.store.deleted.Get(name); ok {
-		return nil, vn.(sharding.VirtualNode), true
-	}
-	for _, child := range c.kinds {
-		objs, _ := child.store.indexer.ByIndex(ownerIndex, k.ownerKey(name))
-		for _, obj := range objs {
-			if vn, err := c.mapping.of(obj.(client.Object)); err == nil {
-				return nil, vn, true
-			}
-		}
-	}
-	return nil, 0, false
 }

@@ -7,21 +7,14 @@ import (
 
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-
-	"github.com/drover-sh/drover/sharding"
 )
 
 // With shardKey UID, an object that is deleted and created again with the same name is in another Virtual Node. The
 // owner of the first object may still have a request for the name, and must not write to the second object.
 
-func (c *caches) byUID() bool {
-	hash, ok := c.mapping.(byHash)
-	return ok && hash.ranges.Key == sharding.ShardByUID
-}
-
 // guardsUID reports whether a write of obj must fail for another object with the same name.
 func (g *guard) guardsUID(ctx context.Context, obj client.Object) bool {
-	return g.caches.byUID() && obj.GetUID() != "" && ctx.Value(unguardedKey{}) == nil && g.kindOf(obj) != nil
+	return g.caches.mapping.byUID() && obj.GetUID() != "" && ctx.Value(unguardedKey{}) == nil && g.kindOf(obj) != nil
 }
 
 // sameObject makes a patch of obj fail for another object with the same name.

@@ -19,10 +19,21 @@ import (
 // pageSize limits the responses of a list, to save memory.
 const pageSize = 5000
 
-// list lists some Virtual Nodes of a kind into its cache.
-func (c *caches) list(session context.Context, k *kind, l sharding.List) {
+// A listWatch lists and watches the objects of a kind, and passes them to the kind.
+type listWatch struct {
+	kind   *kind
+	source client.WithWatch
+
+	// The member's lock guards the fields below.
+	endWatch  context.CancelFunc // of the running one
+	listDelay time.Duration      // after failed lists
+}
+
+// fill lists some Virtual Nodes into the cache.
+func (lw *listWatch) fill(session context.Context, l sharding.List) {
+	k, c := lw.kind, lw.kind.caches
 	var delay time.Duration
-	c.Look(func(*sharding.Member) { delay = k.listDelay })
+	c.Look(func(*sharding.Member) { delay = lw.listDelay })
 	if !membership.Sleep(session, delay) {
 		return
 	}
@@ -36,7 +47,7 @@ func (c *caches) list(session context.Context, k *kind, l sharding.List) {
 	if unknown != nil {
 		c.LogRetry(unknown, "pending objects are not known, so all are queued at normal priority", "resource", k.resource)
 	}
-	objs, version, err := k.list(session, l.VNs)
+	objs, version, err := lw.list(session, l.VNs)
 	c.Do(func(m *sharding.Member) {
 		if session.Err() != nil {
 			return
@@ -54,20 +65,20 @@ func (c *caches) list(session context.Context, k *kind, l sharding.List) {
 		if err != nil {
 			c.LogRetry(err, "list failed", "resource", k.resource)
 			c.Record(history.Record{Kind: history.Lost, Resource: k.resource, VNs: l.VNs})
-			k.listDelay = membership.Longer(k.listDelay)
+			lw.listDelay = membership.Longer(lw.listDelay)
 			return
 		}
-		k.listDelay = 0
+		lw.listDelay = 0
 		found := make(map[string]bool, len(objs))
 		for _, obj := range objs {
 			if vn, err := c.mapping.of(obj); err == nil && vns.Has(vn) {
 				found[keyOf(obj)] = true
-				c.put(m, k, vn, obj)
+				k.put(m, vn, obj)
 			}
 		}
 		for _, old := range k.store.within(vns) {
 			if !found[keyOf(old)] {
-				c.remove(m, k, old, version, true)
+				k.remove(m, old, version, true)
 			}
 		}
 		if !vns.Empty() {
@@ -78,14 +89,14 @@ func (c *caches) list(session context.Context, k *kind, l sharding.List) {
 
 // list returns all objects of some Virtual Nodes. The list is consistent: a response from a watch cache could miss
 // the last writes of the previous owner.
-func (k *kind) list(ctx context.Context, vns sharding.Set) (all []client.Object, version sharding.Version, err error) {
-	q, err := k.caches.mapping.query(vns)
+func (lw *listWatch) list(ctx context.Context, vns sharding.Set) (all []client.Object, version sharding.Version, err error) {
+	q, err := lw.kind.caches.mapping.query(vns)
 	if err != nil {
 		return nil, "", err
 	}
 	for token := ""; ; {
-		list := k.newList()
-		if err := k.source.List(ctx, list, q.options(metav1.ListOptions{Limit: pageSize, Continue: token})); err != nil {
+		list := lw.kind.newList()
+		if err := lw.source.List(ctx, list, q.options(metav1.ListOptions{Limit: pageSize, Continue: token})); err != nil {
 			return nil, "", err
 		}
 		if err := checkShard(q, list); err != nil {
@@ -119,9 +130,22 @@ func objectsOf(list client.ObjectList) ([]client.Object, error) {
 	return objs, nil
 }
 
+// rewatch replaces the running watch. The caller holds the member's lock.
+func (lw *listWatch) rewatch(w sharding.Watch) {
+	c := lw.kind.caches
+	lw.endWatch()
+	if !w.VNs.Empty() {
+		ctx, cancel := context.WithCancel(c.Session())
+		lw.endWatch = cancel
+		go lw.watch(ctx, w)
+	}
+	c.metrics.watched(string(w.Resource)).Set(float64(w.VNs.Len()))
+}
+
 // watch watches the objects of some Virtual Nodes until ctx ends, or until the watch cannot continue. client-go's
 // RetryWatcher would reconnect for us, but does not return bookmarks.
-func (c *caches) watch(ctx context.Context, k *kind, w sharding.Watch) {
+func (lw *listWatch) watch(ctx context.Context, w sharding.Watch) {
+	k, c := lw.kind, lw.kind.caches
 	q, err := c.mapping.query(w.VNs)
 	if err != nil {
 		c.Log.Error(err, "cannot watch", "resource", k.resource)
@@ -129,9 +153,9 @@ func (c *caches) watch(ctx context.Context, k *kind, w sharding.Watch) {
 	}
 	from := w.From
 	for delay := time.Duration(0); membership.Sleep(ctx, delay); {
-		k.probe(ctx)
+		lw.probe(ctx)
 		began := from
-		err := k.follow(ctx, w, q, &from)
+		err := lw.follow(ctx, w, q, &from)
 		switch {
 		case ctx.Err() != nil:
 			return
@@ -153,8 +177,9 @@ func (c *caches) watch(ctx context.Context, k *kind, w sharding.Watch) {
 }
 
 // follow opens one watch and reports its events until it ends. from is the version of the last one.
-func (k *kind) follow(ctx context.Context, w sharding.Watch, q query, from *sharding.Version) error {
-	stream, err := k.source.Watch(ctx, k.newList(), q.options(metav1.ListOptions{ResourceVersion: string(*from), AllowWatchBookmarks: true}))
+func (lw *listWatch) follow(ctx context.Context, w sharding.Watch, q query, from *sharding.Version) error {
+	k := lw.kind
+	stream, err := lw.source.Watch(ctx, k.newList(), q.options(metav1.ListOptions{ResourceVersion: string(*from), AllowWatchBookmarks: true}))
 	if err != nil {
 		return err
 	}
@@ -169,7 +194,7 @@ func (k *kind) follow(ctx context.Context, w sharding.Watch, q query, from *shar
 		}
 		k.caches.DoWork(func(m *sharding.Member) {
 			if ctx.Err() == nil {
-				err = k.caches.event(m, k, w, q, event.Type, obj)
+				err = lw.event(m, w, q, event.Type, obj)
 			}
 		})
 		if err != nil {
@@ -182,74 +207,21 @@ func (k *kind) follow(ctx context.Context, w sharding.Watch, q query, from *shar
 	return nil
 }
 
-func (c *caches) event(m *sharding.Member, k *kind, w sharding.Watch, q query, event watch.EventType, obj client.Object) error {
+func (lw *listWatch) event(m *sharding.Member, w sharding.Watch, q query, event watch.EventType, obj client.Object) error {
 	vn, version := sharding.VirtualNode(-1), sharding.Version(obj.GetResourceVersion())
 	if event != watch.Bookmark {
-		if found, err := c.mapping.of(obj); err == nil {
+		if found, err := lw.kind.caches.mapping.of(obj); err == nil {
 			vn = found
-			k.sawObject(m, q, vn)
+			lw.sawObject(m, q, vn)
 		}
 	}
 	news, err := m.Event(w, vn, version)
 	switch {
 	case err != nil || !news:
 	case event == watch.Deleted:
-		c.remove(m, k, k.transformed(obj), version, false)
+		lw.kind.remove(m, lw.kind.transformed(obj), version, false)
 	default:
-		c.put(m, k, vn, obj)
+		lw.kind.put(m, vn, obj)
 	}
 	return err
-}
-
-// put caches an object, unless a newer one is cached, and calls event handlers if it is served.
-func (c *caches) put(m *sharding.Member, k *kind, vn sharding.VirtualNode, obj client.Object) {
-	version := sharding.Version(obj.GetResourceVersion())
-	old, had := k.store.get(keyOf(obj))
-	if had && !older(sharding.Version(old.GetResourceVersion()), version) {
-		return
-	}
-	obj = k.transformed(obj)
-	k.store.put(obj, vn)
-	if obj.GetDeletionTimestamp() != nil {
-		m.Deleted(k.resource, keyOf(obj), version)
-	}
-	if m.Served().Has(vn) {
-		c.notify(k, notice{old: old, object: obj, vn: vn, version: version})
-	}
-}
-
-// transformed applies the transform of the cache's options. If that fails, it returns obj.
-func (k *kind) transformed(obj client.Object) client.Object {
-	if k.transform == nil {
-		return obj
-	}
-	out, err := k.transform(obj)
-	if transformed, ok := out.(client.Object); ok && err == nil {
-		return transformed
-	}
-	k.caches.Log.Error(err, "object not transformed", "resource", k.resource, "object", keyOf(obj), "type", fmt.Sprintf("%T", out))
-	return obj
-}
-
-// remove removes a deleted object from the cache. obj is its last state, and version that of the
-// deletion or of a list without it.
-func (c *caches) remove(m *sharding.Member, k *kind, obj client.Object, version sharding.Version, unseen bool) {
-	old, had := k.store.get(keyOf(obj))
-	if !had || !older(sharding.Version(old.GetResourceVersion()), version) {
-		return
-	}
-	vn, err := c.mapping.of(old)
-	if err != nil {
-		return
-	}
-	k.store.remove(old, vn)
-	m.Deleted(k.resource, keyOf(obj), version)
-	if m.Served().Has(vn) {
-		c.notify(k, notice{old: obj, vn: vn, version: version, unseen: unseen})
-	}
-}
-
-func older(a, b sharding.Version) bool {
-	n, err := membership.Compare(a, b)
-	return err != nil || n < 0
 }
