@@ -378,7 +378,7 @@ func TestLabelsAreReplacedAfterAGroupIsCreatedAgain(t *testing.T) {
 func TestANewCoordinatorKeepsTheStatus(t *testing.T) {
 	c, ns := api(t)
 	group := newGroup(t, c, ns, family)
-	r := &Reconciler{Backfill: &Backfill{}}
+	r := &reporter{backfill: &Backfill{}}
 	status := lbv1alpha1.WatchGroupStatus{UnlabelledObjects: 3}
 	set(group, &status, metav1.Condition{Type: lbv1alpha1.ConditionUnlabelled, Status: metav1.ConditionTrue,
 		Reason: lbv1alpha1.ReasonBackfill})

@@ -83,7 +83,7 @@ func (b *Backfill) reportChanges() {
 }
 
 // reportObjects sets the conditions Unlabelled and Empty, and the numbers that belong to them.
-func (r *Reconciler) reportObjects(group *lbv1alpha1.WatchGroup, s *lbv1alpha1.WatchGroupStatus) {
+func (r *reporter) reportObjects(group *lbv1alpha1.WatchGroup, s *lbv1alpha1.WatchGroupStatus) {
 	resources := group.Spec.WithDefaults().Resources
 	if len(resources) == 0 || group.Spec.OptIn == lbv1alpha1.OptInNone {
 		meta.RemoveStatusCondition(&s.Conditions, lbv1alpha1.ConditionEmpty)
@@ -93,10 +93,10 @@ func (r *Reconciler) reportObjects(group *lbv1alpha1.WatchGroup, s *lbv1alpha1.W
 		setProblem(group, s, lbv1alpha1.ConditionUnlabelled, lbv1alpha1.ReasonNoLabels, "")
 		return
 	}
-	if r.Backfill == nil || byRange(group) {
+	if r.backfill == nil || byRange(group) {
 		return
 	}
-	all, buckets, known := r.Backfill.states(time.Now()), wire.Buckets(group.Spec), true
+	all, buckets, known := r.backfill.states(time.Now()), wire.Buckets(group.Spec), true
 	var sum state
 	for _, res := range resources {
 		one := all[res.GroupResource()]
@@ -160,8 +160,8 @@ func whyEmpty(resources []lbv1alpha1.Resource, all map[schema.GroupResource]stat
 
 // countUnowned returns how many objects are in Virtual Nodes without an owner. It counts them when the Virtual Nodes have been without
 // an owner for unownedGrace, and again after countPeriod. In between it returns the number in the status.
-func (r *Reconciler) countUnowned(ctx context.Context, group *lbv1alpha1.WatchGroup, t *tracker, v *view, unowned sharding.Set) int32 {
-	if unowned.Empty() || r.Backfill == nil || group.Spec.OptIn == lbv1alpha1.OptInNone {
+func (r *reporter) countUnowned(ctx context.Context, group *lbv1alpha1.WatchGroup, t *tracker, v *view, unowned sharding.Set) int32 {
+	if unowned.Empty() || r.backfill == nil || group.Spec.OptIn == lbv1alpha1.OptInNone {
 		t.counted = 0
 		return 0
 	}
@@ -178,7 +178,7 @@ func (r *Reconciler) countUnowned(ctx context.Context, group *lbv1alpha1.WatchGr
 		v.timer.at(next)
 		return group.Status.UnownedObjects
 	}
-	n, err := r.Backfill.countIn(ctx, group, unowned)
+	n, err := r.backfill.countIn(ctx, group, unowned)
 	if err != nil {
 		log.FromContext(ctx).Error(err, "Counting the objects without an owner")
 		return group.Status.UnownedObjects

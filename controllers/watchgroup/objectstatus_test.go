@@ -46,7 +46,7 @@ func TestTheAgeOfTheOldestUnlabelledObject(t *testing.T) {
 	} {
 		b.setPending(b.feeds[it.resource], it.object, now.Add(-age))
 	}
-	r := &Reconciler{Backfill: b}
+	r := &reporter{backfill: b}
 	metrics, err := NewMetrics(prometheus.NewRegistry())
 	if err != nil {
 		t.Fatal(err)
@@ -147,7 +147,7 @@ func TestUnownedObjectsAreCountedWhenTheGraceIsOver(t *testing.T) {
 		{"long, counted a period ago", time.Hour, now - countPeriod, true, countPeriod},
 	} {
 		t.Run(test.what, func(t *testing.T) {
-			r := &Reconciler{Backfill: &Backfill{}}
+			r := &reporter{backfill: &Backfill{}}
 			group := &lbv1alpha1.WatchGroup{}
 			group.Status.UnownedObjects = 7
 			group.Status.Conditions = []metav1.Condition{{Type: lbv1alpha1.ConditionUnowned, Status: metav1.ConditionTrue,

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/tools/events"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -44,60 +45,71 @@ func (m *memberView) mayWork() bool {
 	return m.slice != nil && (!m.slice.Held().Empty() || len(m.slice.Draining) > 0)
 }
 
+// An observer reads the state of one group, and maintains the Leases of its members.
+type observer struct {
+	client   client.Client
+	live     client.Reader
+	recorder events.EventRecorder
+	metrics  *Metrics
+	now      func() sharding.Instant
+	group    *lbv1alpha1.WatchGroup
+	tracker  *tracker
+}
+
 // observe reads slices, then Leases, then Pods. Before it returns, it clears the
 // holder of each Lease whose session has ended. After that, the member cannot renew this Lease.
-func (r *Reconciler) observe(ctx context.Context, group *lbv1alpha1.WatchGroup, t *tracker) (*view, error) {
+func (o *observer) observe(ctx context.Context) (*view, error) {
 	v := &view{members: make(map[string]*memberView)}
-	if err := r.readSlices(ctx, group, t, v); err != nil {
+	if err := o.readSlices(ctx, v); err != nil {
 		return nil, err
 	}
-	if err := r.readLeases(ctx, group, t, v); err != nil {
+	if err := o.readLeases(ctx, v); err != nil {
 		return nil, err
 	}
-	pods, err := r.readPods(ctx, group)
+	pods, err := o.readPods(ctx)
 	if err != nil {
 		return nil, err
 	}
-	v.timer.now = r.Now()
+	v.timer.now = o.now()
 	for id, m := range v.members {
-		if m.state, err = r.memberState(ctx, group, t, v, pods, id); err != nil {
+		if m.state, err = o.memberState(ctx, v, pods, id); err != nil {
 			return nil, err
 		}
 		v.observation.Members = append(v.observation.Members, m.state)
 	}
-	if at, ok := t.nextExpiry(v.timer.now); ok {
+	if at, ok := o.tracker.nextExpiry(v.timer.now); ok {
 		v.timer.at(at)
 	}
-	t.prune(v)
+	o.tracker.prune(v)
 	return v, nil
 }
 
 // readSlices lists the slices. The list contains at least all writes of this coordinator and all events that it has received. A list of
 // the current state would take 100 ms on a quiet resource, because the API server's watch cache has to wait for etcd. It is not necessary:
 // another coordinator that has written slices since has also changed their claim, and then the API server refuses writes of this one.
-func (r *Reconciler) readSlices(ctx context.Context, group *lbv1alpha1.WatchGroup, t *tracker, v *view) error {
+func (o *observer) readSlices(ctx context.Context, v *view) error {
 	var list lbv1alpha1.VirtualNodeSliceList
 	options := []client.ListOption{
-		client.InNamespace(group.Namespace), client.MatchingFields{lbv1alpha1.FieldWatchGroup: group.Name},
+		client.InNamespace(o.group.Namespace), client.MatchingFields{lbv1alpha1.FieldWatchGroup: o.group.Name},
 	}
-	if floor := t.slicesFrom(); floor != "" {
+	if floor := o.tracker.slicesFrom(); floor != "" {
 		options = append(options, &client.ListOptions{Raw: &metav1.ListOptions{
 			ResourceVersion: floor, ResourceVersionMatch: metav1.ResourceVersionMatchNotOlderThan,
 		}})
 	}
-	if err := r.Live.List(ctx, &list, options...); err != nil {
-		t.forgetSlices()
-		return fmt.Errorf("listing the slices of %s: %w", name(group), err)
+	if err := o.live.List(ctx, &list, options...); err != nil {
+		o.tracker.forgetSlices()
+		return fmt.Errorf("listing the slices of %s: %w", name(o.group), err)
 	}
-	t.sawSlices(list.ResourceVersion)
+	o.tracker.sawSlices(list.ResourceVersion)
 	for i := range list.Items {
-		o := &list.Items[i]
-		s, err := wire.Slice(o)
+		object := &list.Items[i]
+		s, err := wire.Slice(object)
 		if err != nil {
 			return &sliceError{err}
 		}
 		m := v.member(s.Member)
-		m.object, m.slice = o, &s
+		m.object, m.slice = object, &s
 		v.observation.Slices = append(v.observation.Slices, s)
 	}
 	return nil
@@ -114,24 +126,24 @@ func (e *sliceError) Unwrap() error { return e.error }
 // A Lease is a member's if it has the label of the group, or if there is a slice of its name. The name alone is not enough: Leases of
 // leader elections may be called "name.example.com". If the Lease of a slice has been deleted, the member may still be working, so the
 // coordinator waits as long as for a Lease that expires.
-func (r *Reconciler) readLeases(ctx context.Context, group *lbv1alpha1.WatchGroup, t *tracker, v *view) error {
+func (o *observer) readLeases(ctx context.Context, v *view) error {
 	var list coordinationv1.LeaseList
-	if err := r.Client.List(ctx, &list, client.InNamespace(group.Namespace)); err != nil {
-		return fmt.Errorf("listing the Leases of %s: %w", name(group), err)
+	if err := o.client.List(ctx, &list, client.InNamespace(o.group.Namespace)); err != nil {
+		return fmt.Errorf("listing the Leases of %s: %w", name(o.group), err)
 	}
 	for i := range list.Items {
 		lease := &list.Items[i]
-		if id, ok := memberOf(group.Name, lease.Name); ok && (v.members[id] != nil || isMembers(lease, group.Name, id)) {
+		if id, ok := memberOf(o.group.Name, lease.Name); ok && (v.members[id] != nil || isMembers(lease, o.group.Name, id)) {
 			v.member(id).lease = lease
 		}
 	}
 	for id, m := range v.members {
-		if m.slice == nil || m.lease != nil && holder(m.lease) == m.slice.Session && !t.outdated(id, m.lease) {
+		if m.slice == nil || m.lease != nil && holder(m.lease) == m.slice.Session && !o.tracker.outdated(id, m.lease) {
 			continue
 		}
 		lease := &coordinationv1.Lease{}
-		key := client.ObjectKey{Namespace: group.Namespace, Name: lbv1alpha1.MemberName(group.Name, id)}
-		switch err := r.Live.Get(ctx, key, lease); {
+		key := client.ObjectKey{Namespace: o.group.Namespace, Name: lbv1alpha1.MemberName(o.group.Name, id)}
+		switch err := o.live.Get(ctx, key, lease); {
 		case err == nil:
 			m.lease = lease
 		case apierrors.IsNotFound(err):
@@ -140,12 +152,12 @@ func (r *Reconciler) readLeases(ctx context.Context, group *lbv1alpha1.WatchGrou
 			return fmt.Errorf("reading Lease %s: %w", key, err)
 		}
 	}
-	now, duration := r.Now(), leaseDuration(group)
+	now, duration := o.now(), leaseDuration(o.group)
 	for id, m := range v.members {
 		if m.lease != nil {
-			t.saw(recordOf(id, m.lease, duration), now)
+			o.tracker.saw(recordOf(id, m.lease, duration), now)
 		} else if m.slice.Session != "" && m.mayWork() {
-			t.saw(sharding.LeaseRecord{Member: id, Session: m.slice.Session, Duration: duration}, now)
+			o.tracker.saw(sharding.LeaseRecord{Member: id, Session: m.slice.Session, Duration: duration}, now)
 		}
 	}
 	return nil
@@ -156,11 +168,11 @@ func leaseDuration(group *lbv1alpha1.WatchGroup) time.Duration {
 }
 
 // readPods reads the members' Pods from the cache, by name. They show the end of a member sooner than its Lease.
-func (r *Reconciler) readPods(ctx context.Context, group *lbv1alpha1.WatchGroup) (map[string]*corev1.Pod, error) {
+func (o *observer) readPods(ctx context.Context) (map[string]*corev1.Pod, error) {
 	var list corev1.PodList
-	if err := r.Client.List(ctx, &list, client.InNamespace(group.Namespace), client.UnsafeDisableDeepCopy,
-		client.MatchingLabels{lbv1alpha1.LabelWatchGroup: group.Name}); err != nil {
-		return nil, fmt.Errorf("listing the Pods of %s: %w", name(group), err)
+	if err := o.client.List(ctx, &list, client.InNamespace(o.group.Namespace), client.UnsafeDisableDeepCopy,
+		client.MatchingLabels{lbv1alpha1.LabelWatchGroup: o.group.Name}); err != nil {
+		return nil, fmt.Errorf("listing the Pods of %s: %w", name(o.group), err)
 	}
 	pods := make(map[string]*corev1.Pod, len(list.Items))
 	for i := range list.Items {
@@ -169,49 +181,48 @@ func (r *Reconciler) readPods(ctx context.Context, group *lbv1alpha1.WatchGroup)
 	return pods, nil
 }
 
-func (r *Reconciler) memberState(ctx context.Context, group *lbv1alpha1.WatchGroup, t *tracker, v *view,
-	pods map[string]*corev1.Pod, id string) (sharding.MemberState, error) {
+func (o *observer) memberState(ctx context.Context, v *view, pods map[string]*corev1.Pod, id string) (sharding.MemberState, error) {
 	state, m := sharding.MemberState{ID: id}, v.members[id]
-	facts := sharding.MemberFacts{Session: t.session(id, v.timer.now)}
+	facts := sharding.MemberFacts{Session: o.tracker.session(id, v.timer.now)}
 	if m.lease != nil {
 		state.Weight = weightOf(m.lease)
-		pod := podOf(m.lease, pods, t.endedPods())
+		pod := podOf(m.lease, pods, o.tracker.endedPods())
 		facts.Terminated = facts.Session != "" && terminated(pod, m.lease)
 		facts.Unready = unready(pod, m.lease)
 		if holder(m.lease) != "" && (facts.Session == "" || facts.Terminated) {
-			if err := r.revoke(ctx, group, t, v, id, facts.Terminated); err != nil {
+			if err := o.revoke(ctx, v, id, facts.Terminated); err != nil {
 				return state, err
 			}
 			facts.Session, facts.Terminated = "", false
 		}
 	} else if facts.Session == "" && m.mayWork() {
-		if err := r.createEmptyLease(ctx, group, id, m); err != nil {
+		if err := o.createEmptyLease(ctx, id, m); err != nil {
 			return state, err
 		}
 	}
 	facts.LeaveAsked = m.slice != nil && m.slice.Status.Leaving && m.slice.Status.Session == facts.Session
-	r.setGraces(group, t, v, id, &facts)
+	o.setGraces(v, id, &facts)
 	state.Session, state.Phase = facts.Session, facts.Phase()
 	return state, nil
 }
 
 // setGraces sets whether the group waits for a member to return, and whether the member is new.
-func (r *Reconciler) setGraces(group *lbv1alpha1.WatchGroup, t *tracker, v *view, id string, facts *sharding.MemberFacts) {
-	spec, m, now := group.Spec.WithDefaults(), v.members[id], v.timer.now
+func (o *observer) setGraces(v *view, id string, facts *sharding.MemberFacts) {
+	spec, m, now := o.group.Spec.WithDefaults(), v.members[id], v.timer.now
 	if facts.Session == "" {
-		if end := first(t.stopped, id, now) + spec.ReturnGrace.Duration; now < end && m.mayWork() {
+		if end := first(o.tracker.stopped, id, now) + spec.ReturnGrace.Duration; now < end && m.mayWork() {
 			facts.ReturnGrace = true
 			v.timer.at(end)
 		}
 		return
 	}
-	delete(t.stopped, id)
-	delete(t.idle, id)
-	if _, ok := t.since[facts.Session]; !ok && m.slice != nil && m.slice.Session == facts.Session && !m.slice.Owned.Empty() {
+	delete(o.tracker.stopped, id)
+	delete(o.tracker.idle, id)
+	if _, ok := o.tracker.since[facts.Session]; !ok && m.slice != nil && m.slice.Session == facts.Session && !m.slice.Owned.Empty() {
 		// The session is older than this coordinator.
-		t.since[facts.Session] = now - spec.NewcomerGrace.Duration
+		o.tracker.since[facts.Session] = now - spec.NewcomerGrace.Duration
 	}
-	if end := first(t.since, facts.Session, now) + spec.NewcomerGrace.Duration; now < end {
+	if end := first(o.tracker.since, facts.Session, now) + spec.NewcomerGrace.Duration; now < end {
 		facts.NewcomerGrace = true
 		v.timer.at(end)
 	}
@@ -219,34 +230,34 @@ func (r *Reconciler) setGraces(group *lbv1alpha1.WatchGroup, t *tracker, v *view
 
 // revoke removes a session that has ended from its Lease, if the Lease has not changed since it was read. If the member has renewed it
 // meanwhile, the update fails. A member whose session has been removed has to start a new one.
-func (r *Reconciler) revoke(ctx context.Context, group *lbv1alpha1.WatchGroup, t *tracker, v *view, id string, terminated bool) error {
+func (o *observer) revoke(ctx context.Context, v *view, id string, terminated bool) error {
 	lease := v.members[id].lease.DeepCopy()
 	session := holder(lease)
 	lease.Spec.HolderIdentity = ptr.To("")
-	if err := r.write(ctx, func(ctx context.Context) error { return r.Client.Update(ctx, lease) }); err != nil {
+	if err := write(ctx, func(ctx context.Context) error { return o.client.Update(ctx, lease) }); err != nil {
 		return fmt.Errorf("removing session %q from Lease %s/%s: %w", session, lease.Namespace, lease.Name, err)
 	}
 	v.members[id].lease = lease
-	t.saw(recordOf(id, lease, leaseDuration(group)), v.timer.now)
+	o.tracker.saw(recordOf(id, lease, leaseDuration(o.group)), v.timer.now)
 	why := "its Lease has expired"
 	if terminated {
 		why = "its container has ended"
 	}
-	r.Recorder.Eventf(group, nil, corev1.EventTypeWarning, "MemberStopped", "Revoke", "Member %s stopped: %s", id, why)
-	r.Metrics.Revocations.WithLabelValues(group.Namespace, group.Name).Inc()
+	o.recorder.Eventf(o.group, nil, corev1.EventTypeWarning, "MemberStopped", "Revoke", "Member %s stopped: %s", id, why)
+	o.metrics.Revocations.WithLabelValues(o.group.Namespace, o.group.Name).Inc()
 	return nil
 }
 
 // createEmptyLease replaces a Lease that has been deleted. If its member still runs, it finds that its session has ended.
-func (r *Reconciler) createEmptyLease(ctx context.Context, group *lbv1alpha1.WatchGroup, id string, m *memberView) error {
+func (o *observer) createEmptyLease(ctx context.Context, id string, m *memberView) error {
 	lease := &coordinationv1.Lease{
 		ObjectMeta: metav1.ObjectMeta{
-			Namespace: group.Namespace, Name: lbv1alpha1.MemberName(group.Name, id),
-			Labels: map[string]string{lbv1alpha1.LabelWatchGroup: group.Name},
+			Namespace: o.group.Namespace, Name: lbv1alpha1.MemberName(o.group.Name, id),
+			Labels: map[string]string{lbv1alpha1.LabelWatchGroup: o.group.Name},
 		},
 		Spec: coordinationv1.LeaseSpec{HolderIdentity: ptr.To("")},
 	}
-	err := r.write(ctx, func(ctx context.Context) error { return r.Client.Create(ctx, lease) })
+	err := write(ctx, func(ctx context.Context) error { return o.client.Create(ctx, lease) })
 	if apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) {
 		// The member cannot create a Lease either, so its session ends as well. An error would keep the slices, and with them the
 		// namespace, forever.
@@ -260,21 +271,21 @@ func (r *Reconciler) createEmptyLease(ctx context.Context, group *lbv1alpha1.Wat
 }
 
 // deleteLeases deletes Leases without a holder that no slice needs. It waits for the duration of a Lease, in which the member may come back.
-func (r *Reconciler) deleteLeases(ctx context.Context, group *lbv1alpha1.WatchGroup, t *tracker, v *view) error {
+func (o *observer) deleteLeases(ctx context.Context, v *view) error {
 	for id, m := range v.members {
 		if m.lease == nil {
 			continue
 		}
 		if m.state.Session != "" || holder(m.lease) != "" || m.mayWork() {
-			delete(t.idle, id)
+			delete(o.tracker.idle, id)
 			continue
 		}
-		end := first(t.idle, id, v.timer.now) + leaseDuration(group)
-		if v.timer.now < end && group.DeletionTimestamp == nil {
+		end := first(o.tracker.idle, id, v.timer.now) + leaseDuration(o.group)
+		if v.timer.now < end && o.group.DeletionTimestamp == nil {
 			v.timer.at(end)
 			continue
 		}
-		err := r.Client.Delete(ctx, m.lease, client.Preconditions{UID: &m.lease.UID, ResourceVersion: &m.lease.ResourceVersion})
+		err := o.client.Delete(ctx, m.lease, client.Preconditions{UID: &m.lease.UID, ResourceVersion: &m.lease.ResourceVersion})
 		if client.IgnoreNotFound(err) != nil && !apierrors.IsConflict(err) {
 			return fmt.Errorf("deleting Lease %s/%s, which has no holder: %w", m.lease.Namespace, m.lease.Name, err)
 		}

@@ -47,9 +47,9 @@ func TestAnOutdatedCacheEndsNoSession(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &Reconciler{
-		Live: c, Now: MonotonicClock(),
-		Client: interceptor.NewClient(api, interceptor.Funcs{
+	o := &observer{
+		live: c, now: MonotonicClock(), group: group, tracker: newTracker(),
+		client: interceptor.NewClient(api, interceptor.Funcs{
 			List: func(ctx context.Context, c client.WithWatch, list client.ObjectList, opts ...client.ListOption) error {
 				if leases, ok := list.(*coordinationv1.LeaseList); ok {
 					leases.Items = []coordinationv1.Lease{*behind}
@@ -59,7 +59,7 @@ func TestAnOutdatedCacheEndsNoSession(t *testing.T) {
 			},
 		}),
 	}
-	v, err := r.observe(t.Context(), group, newTracker())
+	v, err := o.observe(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,11 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/events"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -44,8 +42,7 @@ type Reconciler struct {
 	// Now reads a monotonic clock.
 	Now func() sharding.Instant
 
-	mu       sync.Mutex
-	trackers map[types.NamespacedName]*tracker
+	trackers trackers
 }
 
 var _ reconcile.Reconciler = &Reconciler{}
@@ -60,45 +57,23 @@ func MonotonicClock() func() sharding.Instant {
 	return func() sharding.Instant { return time.Since(start) }
 }
 
-// tracker returns the tracker of a group, and creates it if there is none.
-func (r *Reconciler) tracker(key types.NamespacedName) *tracker {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.trackers[key] == nil {
-		if r.trackers == nil {
-			r.trackers = make(map[types.NamespacedName]*tracker)
-		}
-		r.trackers[key] = newTracker()
-	}
-	return r.trackers[key]
-}
-
-// known returns the tracker of a group, nil if there is none.
-func (r *Reconciler) known(key types.NamespacedName) *tracker {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.trackers[key]
-}
-
-func (r *Reconciler) forget(key types.NamespacedName) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	delete(r.trackers, key)
-	r.Metrics.forget(key)
-}
-
 // Reconcile writes slices until the next step is a member's, and then the group's status.
 func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 	group := &lbv1alpha1.WatchGroup{}
 	if err := r.Client.Get(ctx, req.NamespacedName, group); err != nil {
 		if client.IgnoreNotFound(err) == nil {
-			r.forget(req.NamespacedName)
+			r.trackers.forget(req.NamespacedName)
+			r.Metrics.forget(req.NamespacedName)
 		}
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
+	status := &reporter{
+		client: r.Client, recorder: r.Recorder, metrics: r.Metrics, backfill: r.Backfill,
+		webhook: webhookCheck{client: r.Client, certFile: r.WebhookCertFile},
+	}
 	if group.DeletionTimestamp == nil {
-		if why, err := r.refusal(ctx, group); err != nil || why != nil {
-			return ctrl.Result{}, errors.Join(err, r.reportRefusal(ctx, group, why))
+		if why, err := refusalOf(ctx, r.Client, group); err != nil || why != nil {
+			return ctrl.Result{}, errors.Join(err, status.reportRefusal(ctx, group, why))
 		}
 		if before := group.DeepCopy(); controllerutil.AddFinalizer(group, lbv1alpha1.Finalizer) {
 			if err := r.Client.Patch(ctx, group, client.MergeFrom(before)); err != nil {
@@ -106,36 +81,39 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 			}
 		}
 	}
-	t := r.tracker(req.NamespacedName)
-	v, err := r.step(ctx, group, t)
+	t := r.trackers.of(req.NamespacedName)
+	in := &observer{client: r.Client, live: r.Live, recorder: r.Recorder, metrics: r.Metrics, now: r.Now, group: group, tracker: t}
+	out := &sliceWriter{client: r.Client, metrics: r.Metrics, group: group, tracker: t}
+	v, err := step(ctx, in, out)
 	if unreadable := (*sliceError)(nil); errors.As(err, &unreadable) {
-		return ctrl.Result{}, errors.Join(err, r.reportRefusal(ctx, group, &refusal{lbv1alpha1.ReasonInvalid, err.Error()}))
+		return ctrl.Result{}, errors.Join(err, status.reportRefusal(ctx, group, &refusal{lbv1alpha1.ReasonInvalid, err.Error()}))
 	}
 	if err != nil {
 		return ctrl.Result{}, err
 	}
-	if err := r.deleteLeases(ctx, group, t, v); err != nil {
+	if err := in.deleteLeases(ctx, v); err != nil {
 		return ctrl.Result{}, err
 	}
 	if group.DeletionTimestamp != nil {
-		if done, err := r.finalize(ctx, group, v); done || err != nil {
+		if done, err := r.finalize(ctx, group, out, v); done || err != nil {
 			return ctrl.Result{}, err
 		}
 	}
-	if err := r.report(ctx, group, t, v); err != nil {
+	if err := status.report(ctx, group, t, v); err != nil {
 		return ctrl.Result{}, err
 	}
 	return ctrl.Result{RequeueAfter: v.timer.next}, nil
 }
 
 // step writes slices until sharding.Coordinator has no more writes, and returns the last view.
-func (r *Reconciler) step(ctx context.Context, group *lbv1alpha1.WatchGroup, t *tracker) (*view, error) {
+func step(ctx context.Context, in *observer, out *sliceWriter) (*view, error) {
+	t := in.tracker
 	for conflicts := 0; ; {
-		c, err := wire.Coordinator(t.claim, group.Spec)
+		c, err := wire.Coordinator(t.claim, in.group.Spec)
 		if err != nil {
 			return nil, err
 		}
-		v, err := r.observe(ctx, group, t)
+		v, err := in.observe(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -149,7 +127,7 @@ func (r *Reconciler) step(ctx context.Context, group *lbv1alpha1.WatchGroup, t *
 			return v, nil
 		}
 		log.FromContext(ctx).V(1).Info("Moving Virtual Nodes", "writes", len(writes), "epoch", writes[0].Slice.Epoch)
-		err = r.apply(ctx, group, t, v, writes)
+		err = out.apply(ctx, v, writes)
 		switch {
 		case errors.Is(err, errUnknown):
 			// The write may still succeed at any time. Decisions under the same claim would rely on its failure.
@@ -168,7 +146,7 @@ func (r *Reconciler) step(ctx context.Context, group *lbv1alpha1.WatchGroup, t *
 
 // finalize deletes the slices of a group that is being deleted, and removes its finalizer, when no member runs any more. Until then it
 // returns false, and the group goes on as before.
-func (r *Reconciler) finalize(ctx context.Context, group *lbv1alpha1.WatchGroup, v *view) (bool, error) {
+func (r *Reconciler) finalize(ctx context.Context, group *lbv1alpha1.WatchGroup, out *sliceWriter, v *view) (bool, error) {
 	for _, m := range v.members {
 		if m.state.Session != "" {
 			return false, nil
@@ -181,7 +159,7 @@ func (r *Reconciler) finalize(ctx context.Context, group *lbv1alpha1.WatchGroup,
 		if m.object == nil {
 			continue
 		}
-		if err := r.remove(ctx, m.object); err != nil {
+		if err := out.remove(ctx, m.object); err != nil {
 			return false, fmt.Errorf("deleting the slice of member %s: %w", id, err)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/sharding"
@@ -107,15 +108,15 @@ func labelsObjects(g *lbv1alpha1.WatchGroup) bool {
 
 func name(g *lbv1alpha1.WatchGroup) string { return g.Namespace + "/" + g.Name }
 
-// refusal returns why the group cannot be accepted, nil if it can.
-func (r *Reconciler) refusal(ctx context.Context, group *lbv1alpha1.WatchGroup) (*refusal, error) {
+// refusalOf returns why the group cannot be accepted, nil if it can.
+func refusalOf(ctx context.Context, c client.Client, group *lbv1alpha1.WatchGroup) (*refusal, error) {
 	var list lbv1alpha1.WatchGroupList
-	if err := r.Client.List(ctx, &list); err != nil {
+	if err := c.List(ctx, &list); err != nil {
 		return nil, fmt.Errorf("listing WatchGroups: %w", err)
 	}
 	_, refused := schemes(list.Items)
 	if why := refused[name(group)]; why != nil {
 		return why, nil
 	}
-	return scopeRefusal(ctx, r.Client.RESTMapper(), group.Spec), nil
+	return scopeRefusal(ctx, c.RESTMapper(), group.Spec), nil
 }

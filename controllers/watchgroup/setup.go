@@ -14,6 +14,7 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
@@ -114,9 +115,9 @@ func (r *Reconciler) setup(mgr manager.Manager, changes <-chan event.GenericEven
 		Watches(&lbv1alpha1.WatchGroup{}, onGroups, specChanged).
 		// Changes of the status count, too: the last reconcile may have compared it with a stale one.
 		Watches(&lbv1alpha1.WatchGroup{}, &handler.EnqueueRequestForObject{}).
-		Watches(&lbv1alpha1.VirtualNodeSlice{}, handler.EnqueueRequestsFromMapFunc(groupByName), builder.WithPredicates(r.sliceEvents())).
-		Watches(&coordinationv1.Lease{}, handler.EnqueueRequestsFromMapFunc(groupByName), builder.WithPredicates(r.leaseEvents())).
-		Watches(&corev1.Pod{}, handler.EnqueueRequestsFromMapFunc(groupByLabel), builder.WithPredicates(r.podEvents())).
+		Watches(&lbv1alpha1.VirtualNodeSlice{}, handler.EnqueueRequestsFromMapFunc(groupByName), builder.WithPredicates(r.trackers.sliceEvents())).
+		Watches(&coordinationv1.Lease{}, handler.EnqueueRequestsFromMapFunc(groupByName), builder.WithPredicates(r.trackers.leaseEvents(r.Now))).
+		Watches(&corev1.Pod{}, handler.EnqueueRequestsFromMapFunc(groupByLabel), builder.WithPredicates(r.trackers.podEvents())).
 		WatchesRawSource(source.Channel(changes, onGroups)).
 		WithOptions(controller.Options{
 			MaxConcurrentReconciles: 4,
@@ -124,4 +125,17 @@ func (r *Reconciler) setup(mgr manager.Manager, changes <-chan event.GenericEven
 				20*time.Millisecond, 5*time.Second),
 		}).
 		Complete(r)
+}
+
+// allGroups returns all groups if one of them changes: which groups are refused depends on all.
+func (r *Reconciler) allGroups(ctx context.Context, _ client.Object) []reconcile.Request {
+	var list lbv1alpha1.WatchGroupList
+	if err := r.Client.List(ctx, &list, client.UnsafeDisableDeepCopy); err != nil {
+		return nil
+	}
+	requests := make([]reconcile.Request, 0, len(list.Items))
+	for i := range list.Items {
+		requests = append(requests, request(list.Items[i].Namespace, list.Items[i].Name))
+	}
+	return requests
 }

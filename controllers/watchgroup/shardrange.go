@@ -56,7 +56,7 @@ func mappingOf(mapper meta.RESTMapper, gr schema.GroupResource) (*meta.RESTMappi
 }
 
 // reportRanges sets the conditions of a group whose objects have no labels.
-func (r *Reconciler) reportRanges(group *lbv1alpha1.WatchGroup, s *lbv1alpha1.WatchGroupStatus, v *view) {
+func (r *reporter) reportRanges(group *lbv1alpha1.WatchGroup, s *lbv1alpha1.WatchGroupStatus, v *view) {
 	s.UnlabelledObjects, s.OldestUnlabelled = 0, nil
 	setProblem(group, s, lbv1alpha1.ConditionUnlabelled, lbv1alpha1.ReasonNoLabels, "")
 	message := unfiltered(v)
@@ -65,7 +65,7 @@ func (r *Reconciler) reportRanges(group *lbv1alpha1.WatchGroup, s *lbv1alpha1.Wa
 		return
 	}
 	if !meta.IsStatusConditionTrue(s.Conditions, lbv1alpha1.ConditionUnfiltered) {
-		r.Recorder.Eventf(group, nil, corev1.EventTypeWarning, lbv1alpha1.ReasonNotFiltered, "Watch", "%s", message)
+		r.recorder.Eventf(group, nil, corev1.EventTypeWarning, lbv1alpha1.ReasonNotFiltered, "Watch", "%s", message)
 	}
 	setProblem(group, s, lbv1alpha1.ConditionUnfiltered, lbv1alpha1.ReasonNotFiltered, message)
 }

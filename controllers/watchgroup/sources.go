@@ -21,6 +21,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
+	"github.com/drover-sh/drover/sharding"
 )
 
 // CacheOptions returns the options of the coordinator's cache. Of Leases and Pods, it has only those of members, which have the group's
@@ -71,19 +72,6 @@ func request(namespace, group string) reconcile.Request {
 	return reconcile.Request{NamespacedName: types.NamespacedName{Namespace: namespace, Name: group}}
 }
 
-// allGroups returns all groups if one of them changes: which groups are refused depends on all.
-func (r *Reconciler) allGroups(ctx context.Context, _ client.Object) []reconcile.Request {
-	var list lbv1alpha1.WatchGroupList
-	if err := r.Client.List(ctx, &list, client.UnsafeDisableDeepCopy); err != nil {
-		return nil
-	}
-	requests := make([]reconcile.Request, 0, len(list.Items))
-	for i := range list.Items {
-		requests = append(requests, request(list.Items[i].Namespace, list.Items[i].Name))
-	}
-	return requests
-}
-
 // groupByName returns the group of a Lease or a slice, and groupByLabel that of a Pod.
 func groupByName(_ context.Context, o client.Object) []reconcile.Request {
 	if group := groupOf(o.GetName()); group != "" {
@@ -98,9 +86,9 @@ func groupByLabel(_ context.Context, o client.Object) []reconcile.Request {
 
 // The following predicates also record what the tracker has to know of an event.
 
-func (r *Reconciler) sliceEvents() predicate.Predicate {
+func (ts *trackers) sliceEvents() predicate.Predicate {
 	return predicate.NewPredicateFuncs(func(o client.Object) bool {
-		if t := r.known(request(o.GetNamespace(), groupOf(o.GetName())).NamespacedName); t != nil {
+		if t := ts.known(request(o.GetNamespace(), groupOf(o.GetName())).NamespacedName); t != nil {
 			t.sawSlice(o.GetResourceVersion())
 		}
 		return true
@@ -108,16 +96,16 @@ func (r *Reconciler) sliceEvents() predicate.Predicate {
 }
 
 // leaseEvents ignores renewals.
-func (r *Reconciler) leaseEvents() predicate.Predicate {
+func (ts *trackers) leaseEvents(now func() sharding.Instant) predicate.Predicate {
 	record := func(o client.Object) *coordinationv1.Lease {
 		lease, ok := o.(*coordinationv1.Lease)
 		if !ok {
 			return nil
 		}
 		key := request(lease.GetNamespace(), groupOf(lease.GetName())).NamespacedName
-		if t := r.known(key); t != nil {
+		if t := ts.known(key); t != nil {
 			member, _ := memberOf(key.Name, lease.Name)
-			t.saw(recordOf(member, lease, lbv1alpha1.DefaultLeaseDuration), r.Now())
+			t.saw(recordOf(member, lease, lbv1alpha1.DefaultLeaseDuration), now())
 		}
 		return lease
 	}
@@ -135,7 +123,7 @@ func (r *Reconciler) leaseEvents() predicate.Predicate {
 
 // podEvents ignores updates that change neither the status nor whether the Pod is being deleted. The cache has only the part of the status
 // that counts.
-func (r *Reconciler) podEvents() predicate.Predicate {
+func (ts *trackers) podEvents() predicate.Predicate {
 	return predicate.Funcs{
 		UpdateFunc: func(e event.UpdateEvent) bool {
 			before, ok := e.ObjectOld.(*corev1.Pod)
@@ -145,7 +133,7 @@ func (r *Reconciler) podEvents() predicate.Predicate {
 		},
 		DeleteFunc: func(e event.DeleteEvent) bool {
 			pod, ok := e.Object.(*corev1.Pod)
-			if t := r.known(request(e.Object.GetNamespace(), e.Object.GetLabels()[lbv1alpha1.LabelWatchGroup]).NamespacedName); ok && t != nil {
+			if t := ts.known(request(e.Object.GetNamespace(), e.Object.GetLabels()[lbv1alpha1.LabelWatchGroup]).NamespacedName); ok && t != nil {
 				t.sawEnd(pod)
 			}
 			return true

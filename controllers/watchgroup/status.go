@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/tools/events"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
@@ -54,8 +55,17 @@ func summarize(v *view, virtualNodes int) summary {
 	return s
 }
 
+// A reporter writes the status of groups, and the metrics that repeat it.
+type reporter struct {
+	client   client.Client
+	recorder events.EventRecorder
+	metrics  *Metrics
+	backfill *Backfill // nil: objects are not counted
+	webhook  webhookCheck
+}
+
 // report writes the group's status, if it has changed, and the metrics.
-func (r *Reconciler) report(ctx context.Context, group *lbv1alpha1.WatchGroup, t *tracker, v *view) error {
+func (r *reporter) report(ctx context.Context, group *lbv1alpha1.WatchGroup, t *tracker, v *view) error {
 	if !slices.ContainsFunc(v.observation.Slices, func(s sharding.Slice) bool { return len(s.Draining) > 0 }) {
 		t.statusAfter = 0
 	} else if t.statusAfter == 0 {
@@ -68,9 +78,9 @@ func (r *Reconciler) report(ctx context.Context, group *lbv1alpha1.WatchGroup, t
 	sum := summarize(v, int(group.Spec.WithDefaults().VirtualNodes))
 	unownedObjects := r.countUnowned(ctx, group, t, v, sum.unowned)
 	var withoutWebhook string
-	if r.WebhookCertFile != "" {
+	if r.webhook.certFile != "" {
 		var err error
-		if withoutWebhook, err = r.withoutWebhook(ctx, group); err != nil {
+		if withoutWebhook, err = r.webhook.problem(ctx, group); err != nil {
 			return err
 		}
 		v.timer.at(v.timer.now + certificatePeriod)
@@ -102,7 +112,7 @@ func (r *Reconciler) report(ctx context.Context, group *lbv1alpha1.WatchGroup, t
 				fmt.Sprintf("%d Virtual Nodes move to another member", sum.moving.Len()))
 		}
 		r.reportObjects(group, s)
-		r.reportWebhook(group, s, withoutWebhook)
+		r.webhook.report(group, s, withoutWebhook)
 		if byRange(group) {
 			r.reportRanges(group, s, v)
 		}
@@ -110,7 +120,7 @@ func (r *Reconciler) report(ctx context.Context, group *lbv1alpha1.WatchGroup, t
 }
 
 // reportRefusal writes why the group is not accepted. The members keep what they have.
-func (r *Reconciler) reportRefusal(ctx context.Context, group *lbv1alpha1.WatchGroup, why *refusal) error {
+func (r *reporter) reportRefusal(ctx context.Context, group *lbv1alpha1.WatchGroup, why *refusal) error {
 	if why == nil {
 		return nil
 	}
@@ -135,16 +145,16 @@ func setProblem(group *lbv1alpha1.WatchGroup, s *lbv1alpha1.WatchGroupStatus, co
 }
 
 // patchStatus changes the status, and writes it if it is different.
-func (r *Reconciler) patchStatus(ctx context.Context, group *lbv1alpha1.WatchGroup,
+func (r *reporter) patchStatus(ctx context.Context, group *lbv1alpha1.WatchGroup,
 	change func(*lbv1alpha1.WatchGroupStatus)) error {
 	before := group.DeepCopy()
 	group.Status.ObservedGeneration = group.Generation
 	change(&group.Status)
-	r.Metrics.record(group)
+	r.metrics.record(group)
 	if equality.Semantic.DeepEqual(before.Status, group.Status) {
 		return nil
 	}
-	if err := r.Client.Status().Patch(ctx, group, client.MergeFrom(before)); client.IgnoreNotFound(err) != nil {
+	if err := r.client.Status().Patch(ctx, group, client.MergeFrom(before)); client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("status of WatchGroup %s: %w", name(group), err)
 	}
 	return nil

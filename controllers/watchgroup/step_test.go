@@ -173,7 +173,7 @@ func (d *stepper) setStatus(member string, status sharding.SliceStatus) {
 		d.t.Fatal(err)
 	}
 	// The coordinator's event handler records the event before the next reconcile. Otherwise the list could be stale.
-	if t := d.r.known(client.ObjectKeyFromObject(d.group)); t != nil {
+	if t := d.r.trackers.known(client.ObjectKeyFromObject(d.group)); t != nil {
 		t.sawSlice(o.ResourceVersion)
 	}
 }
@@ -593,7 +593,7 @@ func TestAWriteWithAnUnknownResultEndsTheClaim(t *testing.T) {
 			d := newStepper(t, nil)
 			d.setLease("a", "a1", nil)
 			d.settle("a")
-			claim := d.r.tracker(client.ObjectKeyFromObject(d.group)).claim
+			claim := d.r.trackers.of(client.ObjectKeyFromObject(d.group)).claim
 			if got := d.slice("a").Claim; got != claim {
 				t.Fatalf("a's slice has claim %q, want %q", got, claim)
 			}
@@ -620,7 +620,7 @@ func TestACoordinatorBacksOffWhileAnotherOneIsActive(t *testing.T) {
 	first := d.r
 	d.restart()
 	d.mustReconcile()
-	second := d.r.tracker(client.ObjectKeyFromObject(d.group)).claim
+	second := d.r.trackers.of(client.ObjectKeyFromObject(d.group)).claim
 	if got := d.slice("a").Claim; got != second {
 		t.Fatalf("the slice has claim %q, want %q, so that nothing is taken over", got, second)
 	}
@@ -630,7 +630,7 @@ func TestACoordinatorBacksOffWhileAnotherOneIsActive(t *testing.T) {
 	if s := d.slice("a"); s.Claim != second || s.Version != version {
 		t.Errorf("the first coordinator has written the slice, which has claim %q, want %q", s.Claim, second)
 	}
-	d.now = first.tracker(client.ObjectKeyFromObject(d.group)).until
+	d.now = first.trackers.of(client.ObjectKeyFromObject(d.group)).until
 	d.setLease("a", "a1", nil)
 	d.mustReconcile()
 	if got := d.slice("a").Claim; got == second {
@@ -654,7 +654,7 @@ func TestStoppedMembersAreForgotten(t *testing.T) {
 		d.mustReconcile() // collects the Lease
 		d.mustReconcile()
 	}
-	tr := d.r.tracker(client.ObjectKeyFromObject(d.group))
+	tr := d.r.trackers.of(client.ObjectKeyFromObject(d.group))
 	if len(tr.renewals) != 1 || len(tr.since) != 1 || len(tr.stopped) != 0 || len(tr.idle) != 0 {
 		t.Errorf("of members that are gone it knows renewals %v, since %v, stopped %v, idle %v", tr.renewals, tr.since, tr.stopped,
 			tr.idle)

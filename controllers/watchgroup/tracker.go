@@ -61,6 +61,38 @@ func newTracker() *tracker {
 	}
 }
 
+// trackers has the tracker of each group. Reconciles and event handlers use it concurrently.
+type trackers struct {
+	mu      sync.Mutex
+	byGroup map[types.NamespacedName]*tracker
+}
+
+// of returns the tracker of a group, and creates it if there is none.
+func (ts *trackers) of(key types.NamespacedName) *tracker {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	if ts.byGroup[key] == nil {
+		if ts.byGroup == nil {
+			ts.byGroup = make(map[types.NamespacedName]*tracker)
+		}
+		ts.byGroup[key] = newTracker()
+	}
+	return ts.byGroup[key]
+}
+
+// known returns the tracker of a group, nil if there is none.
+func (ts *trackers) known(key types.NamespacedName) *tracker {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	return ts.byGroup[key]
+}
+
+func (ts *trackers) forget(key types.NamespacedName) {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	delete(ts.byGroup, key)
+}
+
 // newClaim returns a name that no coordinator has used before.
 func newClaim() string { return string(uuid.NewUUID()) }
 

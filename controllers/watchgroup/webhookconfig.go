@@ -82,9 +82,15 @@ func WebhookConfiguration(groups []lbv1alpha1.WatchGroup, to admissionregistrati
 	return config, errors.Join(errs...)
 }
 
-// reportWebhook sets the condition that says whether the API server calls the webhook for all resources of the group.
-func (r *Reconciler) reportWebhook(group *lbv1alpha1.WatchGroup, s *lbv1alpha1.WatchGroupStatus, why string) {
-	if r.WebhookCertFile == "" || !labelsObjects(group) || len(group.Spec.Resources) == 0 {
+// A webhookCheck finds out whether the API server calls the webhook.
+type webhookCheck struct {
+	client   client.Reader
+	certFile string // "" if no webhook is served
+}
+
+// report sets the condition that says whether the API server calls the webhook for all resources of the group.
+func (w webhookCheck) report(group *lbv1alpha1.WatchGroup, s *lbv1alpha1.WatchGroupStatus, why string) {
+	if w.certFile == "" || !labelsObjects(group) || len(group.Spec.Resources) == 0 {
 		meta.RemoveStatusCondition(&s.Conditions, lbv1alpha1.ConditionLabelledLate)
 		return
 	}
@@ -95,10 +101,10 @@ func (r *Reconciler) reportWebhook(group *lbv1alpha1.WatchGroup, s *lbv1alpha1.W
 	setProblem(group, s, lbv1alpha1.ConditionLabelledLate, reason, why)
 }
 
-// withoutWebhook returns why the API server does not call the webhook for all of the group's resources, "" if it does.
-func (r *Reconciler) withoutWebhook(ctx context.Context, group *lbv1alpha1.WatchGroup) (string, error) {
+// problem returns why the API server does not call the webhook for all of the group's resources, "" if it does.
+func (w webhookCheck) problem(ctx context.Context, group *lbv1alpha1.WatchGroup) (string, error) {
 	config := &admissionregistrationv1.MutatingWebhookConfiguration{}
-	err := r.Client.Get(ctx, client.ObjectKey{Name: WebhookConfigurationName}, config)
+	err := w.client.Get(ctx, client.ObjectKey{Name: WebhookConfigurationName}, config)
 	if err != nil && !apierrors.IsNotFound(err) {
 		return "", fmt.Errorf("reading the webhook's configuration: %w", err)
 	}
@@ -110,7 +116,7 @@ func (r *Reconciler) withoutWebhook(ctx context.Context, group *lbv1alpha1.Watch
 			missing = append(missing, gr.String())
 			continue
 		}
-		if err := trusted(r.WebhookCertFile, hook.ClientConfig.CABundle); err != nil {
+		if err := trusted(w.certFile, hook.ClientConfig.CABundle); err != nil {
 			return fmt.Sprintf("the API server does not trust the webhook's certificate: %v", err), nil
 		}
 	}

@@ -26,7 +26,7 @@ const writeTimeout = 10 * time.Second
 var errUnknown = errors.New("the outcome of the write is not known")
 
 // write makes one request. It wraps errors with errUnknown if the write may have succeeded.
-func (r *Reconciler) write(ctx context.Context, do func(context.Context) error) error {
+func write(ctx context.Context, do func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
 	err := do(ctx)
@@ -49,8 +49,16 @@ func refused(err error) bool {
 // maxWrites bounds how many slices of a group are written at the same time.
 const maxWrites = 16
 
+// A sliceWriter writes the slices of one group.
+type sliceWriter struct {
+	client  client.Client
+	metrics *Metrics
+	group   *lbv1alpha1.WatchGroup
+	tracker *tracker
+}
+
 // apply makes the writes of one step in parallel: their order does not matter, and any of them may fail. It returns all errors.
-func (r *Reconciler) apply(ctx context.Context, group *lbv1alpha1.WatchGroup, t *tracker, v *view, writes []sharding.Write) error {
+func (sw *sliceWriter) apply(ctx context.Context, v *view, writes []sharding.Write) error {
 	versions, errs := make([]string, len(writes)), make([]error, len(writes))
 	limit := make(chan struct{}, maxWrites)
 	var wait sync.WaitGroup
@@ -60,82 +68,81 @@ func (r *Reconciler) apply(ctx context.Context, group *lbv1alpha1.WatchGroup, t 
 		wait.Go(func() {
 			defer func() { <-limit }()
 			var err error
-			if versions[i], err = r.applyOne(ctx, group, object, w); err != nil {
+			if versions[i], err = sw.applyOne(ctx, object, w); err != nil {
 				errs[i] = fmt.Errorf("%s of the slice of member %s at epoch %d: %w", w.Op, w.Slice.Member, w.Slice.Epoch, err)
 				return
 			}
-			r.Metrics.Writes.WithLabelValues(group.Namespace, group.Name, string(w.Op)).Inc()
+			sw.metrics.Writes.WithLabelValues(sw.group.Namespace, sw.group.Name, string(w.Op)).Inc()
 		})
 	}
 	wait.Wait()
 	for _, version := range versions {
-		t.sawSlices(version)
+		sw.tracker.sawSlices(version)
 	}
 	if slices.Contains(versions, "") {
-		t.forgetSlices()
+		sw.tracker.forgetSlices()
 	}
 	return errors.Join(errs...)
 }
 
 // applyOne returns the slice's new resourceVersion, "" if that is not known.
-func (r *Reconciler) applyOne(ctx context.Context, group *lbv1alpha1.WatchGroup, read *lbv1alpha1.VirtualNodeSlice,
-	w sharding.Write) (version string, err error) {
+func (sw *sliceWriter) applyOne(ctx context.Context, read *lbv1alpha1.VirtualNodeSlice, w sharding.Write) (version string, err error) {
 	switch w.Op {
 	case sharding.Create:
 		o := &lbv1alpha1.VirtualNodeSlice{
 			ObjectMeta: metav1.ObjectMeta{
-				Namespace: group.Namespace, Name: lbv1alpha1.MemberName(group.Name, w.Slice.Member),
+				Namespace: sw.group.Namespace, Name: lbv1alpha1.MemberName(sw.group.Name, w.Slice.Member),
 			},
 		}
-		r.fill(o, group, w.Slice)
-		if err := r.write(ctx, func(ctx context.Context) error { return r.Client.Create(ctx, o) }); err != nil {
+		sw.fill(o, w.Slice)
+		if err := write(ctx, func(ctx context.Context) error { return sw.client.Create(ctx, o) }); err != nil {
 			return "", err
 		}
 		return o.ResourceVersion, nil
 	case sharding.Update:
 		o := read.DeepCopy()
-		r.fill(o, group, w.Slice)
+		sw.fill(o, w.Slice)
 		o.ResourceVersion = w.Slice.Version
-		if err := r.write(ctx, func(ctx context.Context) error { return r.Client.Update(ctx, o) }); err != nil {
+		if err := write(ctx, func(ctx context.Context) error { return sw.client.Update(ctx, o) }); err != nil {
 			return "", err
 		}
 		return o.ResourceVersion, nil
 	case sharding.Delete:
-		return "", r.remove(ctx, read)
+		return "", sw.remove(ctx, read)
 	default:
 		return "", fmt.Errorf("unknown operation %q", w.Op)
 	}
 }
 
 // fill sets the fields of the object that the coordinator writes.
-func (r *Reconciler) fill(o *lbv1alpha1.VirtualNodeSlice, group *lbv1alpha1.WatchGroup, s sharding.Slice) {
+func (sw *sliceWriter) fill(o *lbv1alpha1.VirtualNodeSlice, s sharding.Slice) {
 	if o.DeletionTimestamp == nil {
 		controllerutil.AddFinalizer(o, lbv1alpha1.Finalizer)
 	}
 	if o.Labels == nil {
 		o.Labels = make(map[string]string, 1)
 	}
-	o.Labels[lbv1alpha1.LabelWatchGroup] = group.Name
+	o.Labels[lbv1alpha1.LabelWatchGroup] = sw.group.Name
 	o.OwnerReferences = []metav1.OwnerReference{{
-		APIVersion: lbv1alpha1.GroupVersion.String(), Kind: "WatchGroup", Name: group.Name, UID: group.UID,
+		APIVersion: lbv1alpha1.GroupVersion.String(), Kind: "WatchGroup", Name: sw.group.Name, UID: sw.group.UID,
 	}}
-	o.Spec = wire.SliceSpec(group.Name, s)
+	o.Spec = wire.SliceSpec(sw.group.Name, s)
 }
 
 // remove removes the finalizer of a slice, and then deletes the slice. Both requests fail if the slice has changed since it was read. If the
 // coordinator stops after the first request, the next coordinator sends the second one.
-func (r *Reconciler) remove(ctx context.Context, read *lbv1alpha1.VirtualNodeSlice) error {
+func (sw *sliceWriter) remove(ctx context.Context, read *lbv1alpha1.VirtualNodeSlice) error {
 	o := read.DeepCopy()
 	if controllerutil.RemoveFinalizer(o, lbv1alpha1.Finalizer) {
-		if err := r.write(ctx, func(ctx context.Context) error { return r.Client.Update(ctx, o) }); err != nil {
+		if err := write(ctx, func(ctx context.Context) error { return sw.client.Update(ctx, o) }); err != nil {
 			return err
 		}
 	}
 	if o.DeletionTimestamp != nil {
 		return nil
 	}
-	return r.write(ctx, func(ctx context.Context) error {
-		return client.IgnoreNotFound(r.Client.Delete(ctx, o,
+	return write(ctx, func(ctx context.Context) error {
+		return client.IgnoreNotFound(sw.client.Delete(ctx, o,
 			client.Preconditions{UID: &o.UID, ResourceVersion: &o.ResourceVersion}))
 	})
 }
