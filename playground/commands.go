@@ -13,7 +13,7 @@ func Play(ctx context.Context, console *Console, stories []Story, provider strin
 	kueue := slices.ContainsFunc(stories, func(s Story) bool { return s.Kueue })
 	return with(ctx, Options{Console: console, Provider: provider, Kueue: kueue}, func(p *Playground) error {
 		for _, story := range stories {
-			if err := p.play(ctx, story); err != nil {
+			if err := story.play(ctx, p); err != nil {
 				return fmt.Errorf("story %s: %w", story.Name, err)
 			}
 		}

@@ -1,13 +1,11 @@
 package playground
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"time"
 
@@ -111,7 +109,7 @@ func (p *Playground) configure() ([]*program, error) {
 		},
 		HealthProbeBindAddress: address(), MetricsBindAddress: address(),
 		State:    "file://" + filepath.ToSlash(filepath.Join(p.Dir, "state")) + "?create_dir=true",
-		Provider: p.providerConfig(),
+		Provider: p.provider.config(p.cluster, p.Kubeconfig),
 		Policy: configv1alpha1.PolicyConfig{
 			ConsolidationDelay: seconds(2), MaxReclaimsPerMinute: 1000, CollapseHold: seconds(3), KeptBackoff: seconds(5),
 		},
@@ -124,32 +122,7 @@ func (p *Playground) configure() ([]*program, error) {
 	p.autoscaler = &program{Spec: spec("drover-autoscaler"), config: autoscaler, ready: "http://" + autoscaler.HealthProbeBindAddress + "/readyz"}
 	programs = append(programs, p.autoscaler,
 		&program{Spec: spec("drover-coordinator", kubeconfig), config: coordinator, ready: "http://" + coordinator.HealthProbeBindAddress + "/readyz"})
-	return programs, errors.Join(append(errs, p.setRacks())...)
-}
-
-// run writes the configurations, starts the programs, and waits until all are ready.
-func (p *Playground) run(ctx context.Context, group *process.Group, programs ...*program) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, stepTimeout, fmt.Errorf("%s have passed", stepTimeout))
-	defer cancel()
-	for _, program := range programs {
-		spec, path := program.Spec, filepath.Join(p.Dir, program.Name+".yaml")
-		if err := writeYAML(path, program.config); err != nil {
-			return err
-		}
-		spec.Args = append(slices.Clip(spec.Args), "--config="+path)
-		started, err := p.start(group, spec)
-		if err != nil {
-			return err
-		}
-		program.process = started
-	}
-	for _, program := range programs {
-		p.Console.Status("starting %s ...", program.Name)
-		if err := program.process.WaitReady(ctx, program.ready); err != nil {
-			return err
-		}
-	}
-	return nil
+	return programs, errors.Join(append(errs, p.provider.setRacks())...)
 }
 
 // schedulerConfig has a second profile for the default scheduler's name, so that a user's manifests run unchanged.
@@ -203,34 +176,6 @@ func (p *Playground) writeCertificates() error {
 		}
 	}
 	return nil
-}
-
-func (p *Playground) offerings() string { return filepath.Join(p.Dir, "offerings.yaml") }
-
-// setRacks writes the offerings of stories/offerings.yaml with this stock of GPU nodes in the racks. The autoscaler reads the file again
-// when it changes.
-func (p *Playground) setRacks(stock ...int32) error {
-	list, err := p.readOfferings()
-	if err != nil {
-		return err
-	}
-	for i, n := range stock {
-		list.Offerings[1].Domains[i].Stock = n
-	}
-	return p.writeOfferings(list)
-}
-
-func (p *Playground) writeOfferings(list configv1alpha1.OfferingList) error {
-	if p.machines != nil {
-		if err := p.machines.SetStock(list.Offerings); err != nil {
-			return err
-		}
-	}
-	return writeYAML(p.offerings(), &list)
-}
-
-func (p *Playground) readOfferings() (list configv1alpha1.OfferingList, err error) {
-	return list, configv1alpha1.Load(filepath.Join(p.root, "playground/stories/offerings.yaml"), &list)
 }
 
 // writeYAML replaces a file atomically, as programs read it at any time.

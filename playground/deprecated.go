@@ -37,7 +37,7 @@ func (p *Playground) LogDir() string { return filepath.Join(p.Dir, "logs") }
 //
 // Deprecated: Use StoryRun.SetRacks, or edit playground/stories/offerings.yaml.
 func (p *Playground) SetOfferings(offerings []configv1alpha1.Offering) error {
-	return p.writeOfferings(configv1alpha1.OfferingList{
+	return p.provider.writeOfferings(configv1alpha1.OfferingList{
 		TypeMeta:  metav1.TypeMeta{APIVersion: configv1alpha1.GroupVersion.String(), Kind: "OfferingList"},
 		Offerings: offerings,
 	})

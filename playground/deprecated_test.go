@@ -40,11 +40,11 @@ func TestDeprecatedNamesDescribeThePlayground(t *testing.T) {
 }
 
 func TestDeprecatedSetOfferingsReplacesTheProvidersFile(t *testing.T) {
-	p := &Playground{Options: Options{Dir: t.TempDir()}, root: ".."}
-	if err := p.setRacks(); err != nil {
+	p := newPlayground(Options{Dir: t.TempDir()}, clusterID, "..")
+	if err := p.provider.setRacks(); err != nil {
 		t.Fatal(err)
 	}
-	all, err := p.readOfferings()
+	all, err := p.provider.readOfferings()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,7 +53,7 @@ func TestDeprecatedSetOfferingsReplacesTheProvidersFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	var got configv1alpha1.OfferingList
-	if err := configv1alpha1.Load(p.offerings(), &got); err != nil {
+	if err := configv1alpha1.Load(p.provider.offerings(), &got); err != nil {
 		t.Fatal(err)
 	}
 	if len(got.Offerings) != 1 || got.Offerings[0].Name != want[0].Name || !reflect.DeepEqual(got.Offerings[0].Domains, want[0].Domains) {

@@ -83,9 +83,8 @@ func fleet(s *StoryRun) {
 
 // join starts another cluster, which uses the autoscaler of the playground. It is stopped at the end of the story.
 func (s *StoryRun) join(cluster string) *Playground {
-	p := &Playground{
-		Options: Options{Dir: filepath.Join(s.p.Dir, cluster), Console: s.p.Console}, cluster: cluster, root: s.p.root, service: s.p.service,
-	}
+	p := newPlayground(Options{Dir: filepath.Join(s.p.Dir, cluster), Console: s.p.Console}, cluster, s.p.root)
+	p.service = s.p.service
 	s.try(func() error {
 		s.atEnd = append(s.atEnd, func(context.Context) error { return p.Stop() })
 		return p.startCluster(s.ctx)

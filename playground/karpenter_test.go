@@ -111,14 +111,14 @@ func TestKarpenterBesideDrover(t *testing.T) {
 	run("delete", "deployment", "anywhere")
 
 	// A NodeClaim that cannot launch would block Karpenter's provisioning until it is deleted.
-	list, err := p.readOfferings()
+	list, err := p.provider.readOfferings()
 	if err != nil {
 		t.Fatal(err)
 	}
 	for i := range list.Offerings[1].Domains {
 		list.Offerings[1].Domains[i].Stock = 0
 	}
-	if err := p.machines.SetStock(list.Offerings); err != nil { // only the simulated cloud knows; the autoscaler still plans with the old stock
+	if err := p.provider.machines.SetStock(list.Offerings); err != nil { // only the simulated cloud knows; the autoscaler still plans with the old stock
 		t.Fatal(err)
 	}
 	const waiting = 500

@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -17,7 +20,6 @@ import (
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
 	"github.com/drover-sh/drover/internal/harness/kueuemanager"
-	"github.com/drover-sh/drover/internal/harness/machines"
 	"github.com/drover-sh/drover/internal/harness/process"
 )
 
@@ -54,8 +56,12 @@ type Playground struct {
 	kueue      *kueuemanager.Manager
 	group      *process.Group
 	service    *service
-	autoscaler *program              // nil if this cluster uses the autoscaler of another playground
-	machines   *machines.Controllers // nil with the provider kwok
+	autoscaler *program // nil if this cluster uses the autoscaler of another playground
+	provider   provider
+}
+
+func newPlayground(o Options, cluster, root string) *Playground {
+	return &Playground{Options: o, cluster: cluster, root: root, provider: provider{name: o.Provider, root: root, dir: o.Dir}}
 }
 
 // Start returns when all programs are ready. ctx limits only the start. On error it stops everything that it has started.
@@ -65,7 +71,7 @@ func Start(ctx context.Context, o Options) (*Playground, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Playground{Options: o, cluster: clusterID, root: root}
+	p := newPlayground(o, clusterID, root)
 	if err := p.startCluster(ctx); err != nil {
 		return nil, errors.Join(err, p.Stop())
 	}
@@ -78,7 +84,7 @@ func (p *Playground) startCluster(ctx context.Context) (err error) {
 	if p.group, err = process.NewGroup(p.Dir); err != nil {
 		return err
 	}
-	crds, err := p.providerCRDs()
+	crds, err := p.provider.crds()
 	if err != nil {
 		return err
 	}
@@ -110,7 +116,7 @@ func (p *Playground) startCluster(ctx context.Context) (err error) {
 	if err := p.client.Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: fleetv1alpha1.SystemNamespace}}); err != nil {
 		return err
 	}
-	if err := p.startProvider(ctx); err != nil {
+	if err := p.provider.start(ctx, p); err != nil {
 		return err
 	}
 	programs, err := p.configure()
@@ -124,6 +130,31 @@ func (p *Playground) startCluster(ctx context.Context) (err error) {
 	return err
 }
 
+// run writes the configurations, starts the programs, and waits until all are ready.
+func (p *Playground) run(ctx context.Context, group *process.Group, programs ...*program) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, stepTimeout, fmt.Errorf("%s have passed", stepTimeout))
+	defer cancel()
+	for _, program := range programs {
+		spec, path := program.Spec, filepath.Join(p.Dir, program.Name+".yaml")
+		if err := writeYAML(path, program.config); err != nil {
+			return err
+		}
+		spec.Args = append(slices.Clip(spec.Args), "--config="+path)
+		started, err := p.start(group, spec)
+		if err != nil {
+			return err
+		}
+		program.process = started
+	}
+	for _, program := range programs {
+		p.Console.Status("starting %s ...", program.Name)
+		if err := program.process.WaitReady(ctx, program.ready); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // start starts a program. spec.Path is relative to the repository's bin.
 func (p *Playground) start(group *process.Group, spec process.Spec) (*process.Process, error) {
 	program := spec.Path
@@ -132,6 +163,23 @@ func (p *Playground) start(group *process.Group, spec process.Spec) (*process.Pr
 		return nil, fmt.Errorf("program %s: not built yet: run `make binaries` (%w)", program, err)
 	}
 	return group.Start(spec)
+}
+
+// kubectl runs kubectl as administrator and returns its output.
+func (p *Playground) kubectl(ctx context.Context, args ...string) (string, error) {
+	path, err := controlplane.Binary("kubectl")
+	if err != nil {
+		return "", err
+	}
+	cmd := exec.CommandContext(ctx, path, append([]string{"--kubeconfig=" + p.Kubeconfig}, args...)...)
+	cmd.Dir = p.root
+	var stderr strings.Builder
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("kubectl %s: %w\n%s", strings.Join(args, " "), err, stderr.String())
+	}
+	return string(out), nil
 }
 
 // Stop ends all processes.

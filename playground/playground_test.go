@@ -82,7 +82,8 @@ func TestConfigurationsAreValid(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &Playground{Options: Options{Dir: t.TempDir(), Kueue: true}, Kubeconfig: "/kubeconfig", cluster: clusterID, root: root}
+	p := newPlayground(Options{Dir: t.TempDir(), Kueue: true}, clusterID, root)
+	p.Kubeconfig = "/kubeconfig"
 	programs, err := p.configure()
 	if err != nil {
 		t.Fatal(err)

@@ -14,9 +14,16 @@ import (
 // Providers are the node providers that a playground supports.
 var Providers = []string{"kwok", "karpenter", "clusterapi"}
 
-// providerCRDs returns the directories of the provider's CustomResourceDefinitions.
-func (p *Playground) providerCRDs() (crds []string, err error) {
-	switch p.Provider {
+// provider is the node provider of a playground, with its offerings.
+type provider struct {
+	name      string                // one of Providers, or empty for kwok
+	root, dir string                // of the repository and of the playground
+	machines  *machines.Controllers // nil with kwok
+}
+
+// crds returns the directories of the provider's CustomResourceDefinitions.
+func (p *provider) crds() (crds []string, err error) {
+	switch p.name {
 	case "karpenter":
 		_, crds, err = machines.KarpenterModule(p.root)
 	case "clusterapi":
@@ -25,56 +32,84 @@ func (p *Playground) providerCRDs() (crds []string, err error) {
 	return crds, err
 }
 
-// startProvider starts the controllers of the provider.
-func (p *Playground) startProvider(ctx context.Context) error {
-	if p.Provider == "" || p.Provider == "kwok" {
+// start starts the controllers of the provider in a playground.
+func (p *provider) start(ctx context.Context, in *Playground) error {
+	if p.name == "" || p.name == "kwok" {
 		return nil
 	}
-	p.Console.Status("starting %s ...", p.Provider)
+	in.Console.Status("starting %s ...", p.name)
 	list, err := p.readOfferings()
 	if err != nil {
 		return err
 	}
-	if p.Provider == "clusterapi" {
-		p.machines, err = machines.NewClusterAPI(p.root, p.group, p.Kubeconfig)
+	if p.name == "clusterapi" {
+		p.machines, err = machines.NewClusterAPI(p.root, in.group, in.Kubeconfig)
 	} else {
-		p.machines, err = p.newKarpenter(ctx, list.Offerings)
+		p.machines, err = p.newKarpenter(ctx, in, list.Offerings)
 	}
 	if err != nil {
 		return err
 	}
-	if err := p.machines.Start(ctx); err != nil || p.Provider != "clusterapi" {
+	if err := p.machines.Start(ctx); err != nil || p.name != "clusterapi" {
 		return err
 	}
-	return machines.AddCluster(ctx, p.Kubeconfig, p.Kubeconfig, metav1.NamespaceDefault, p.cluster, list.Offerings)
+	return machines.AddCluster(ctx, in.Kubeconfig, in.Kubeconfig, metav1.NamespaceDefault, in.cluster, list.Offerings)
 }
 
-func (p *Playground) newKarpenter(ctx context.Context, offerings []configv1alpha1.Offering) (*machines.Controllers, error) {
-	if _, err := p.kubectl(ctx, "apply", "-f", "playground/stories/karpenter.yaml"); err != nil {
+func (p *provider) newKarpenter(ctx context.Context, in *Playground, offerings []configv1alpha1.Offering) (*machines.Controllers, error) {
+	if _, err := in.kubectl(ctx, "apply", "-f", "playground/stories/karpenter.yaml"); err != nil {
 		return nil, err
 	}
-	types := filepath.Join(p.Dir, "instance-types.json")
+	types := filepath.Join(p.dir, "instance-types.json")
 	if err := machines.WriteInstanceTypes(types, offerings); err != nil {
 		return nil, err
 	}
-	return machines.NewKarpenter(p.root, p.group, p.Kubeconfig, types)
+	return machines.NewKarpenter(p.root, in.group, in.Kubeconfig, types)
 }
 
-// providerConfig returns the autoscaler's configuration of the provider.
-func (p *Playground) providerConfig() configv1alpha1.ProviderConfig {
-	switch p.Provider {
+// config returns the autoscaler's configuration of the provider for a cluster.
+func (p *provider) config(cluster, kubeconfig string) configv1alpha1.ProviderConfig {
+	switch p.name {
 	case "clusterapi":
-		return configv1alpha1.ProviderConfig{ClusterAPI: &configv1alpha1.ClusterAPIProvider{Kubeconfig: p.Kubeconfig, OfferingsFile: p.offerings(),
-			Clusters: []configv1alpha1.ClusterAPICluster{{ID: p.cluster, Namespace: metav1.NamespaceDefault, Name: p.cluster}}}}
+		return configv1alpha1.ProviderConfig{ClusterAPI: &configv1alpha1.ClusterAPIProvider{Kubeconfig: kubeconfig, OfferingsFile: p.offerings(),
+			Clusters: []configv1alpha1.ClusterAPICluster{{ID: cluster, Namespace: metav1.NamespaceDefault, Name: cluster}}}}
 	case "karpenter":
 		return configv1alpha1.ProviderConfig{Karpenter: &configv1alpha1.KarpenterProvider{
-			Cluster: p.cluster, Kubeconfig: p.Kubeconfig, OfferingsFile: p.offerings(),
+			Cluster: cluster, Kubeconfig: kubeconfig, OfferingsFile: p.offerings(),
 			NodeClass:              configv1alpha1.NodeClassReference{Group: "karpenter.kwok.sh", Kind: "KWOKNodeClass", Name: "default"},
 			TerminationGracePeriod: &metav1.Duration{Duration: time.Minute},
 		}}
 	}
 	return configv1alpha1.ProviderConfig{KWOK: &configv1alpha1.KWOKProvider{
-		OfferingsFile: p.offerings(), Clusters: []configv1alpha1.KWOKCluster{{ID: p.cluster, Kubeconfig: p.Kubeconfig}},
+		OfferingsFile: p.offerings(), Clusters: []configv1alpha1.KWOKCluster{{ID: cluster, Kubeconfig: kubeconfig}},
 		LaunchLatency: seconds(4), RegisterLatency: seconds(1),
 	}}
+}
+
+func (p *provider) offerings() string { return filepath.Join(p.dir, "offerings.yaml") }
+
+// setRacks writes the offerings of stories/offerings.yaml with this stock of GPU nodes in the racks. The autoscaler reads the file again
+// when it changes.
+func (p *provider) setRacks(stock ...int32) error {
+	list, err := p.readOfferings()
+	if err != nil {
+		return err
+	}
+	for i, n := range stock {
+		list.Offerings[1].Domains[i].Stock = n
+	}
+	return p.writeOfferings(list)
+}
+
+func (p *provider) writeOfferings(list configv1alpha1.OfferingList) error {
+	if p.machines != nil {
+		if err := p.machines.SetStock(list.Offerings); err != nil {
+			return err
+		}
+	}
+	return writeYAML(p.offerings(), &list)
+}
+
+func (p *provider) readOfferings() (list configv1alpha1.OfferingList, err error) {
+	return list, configv1alpha1.Load(filepath.Join(p.root, "playground/stories/offerings.yaml"), &list)
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os/exec"
 	"slices"
 	"strings"
 	"time"
@@ -16,7 +15,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/harness/controlplane"
 	"github.com/drover-sh/drover/internal/kubectl"
 )
 
@@ -49,8 +47,8 @@ type StoryRun struct {
 	atEnd   []func(context.Context) error // called before that, the last one first
 }
 
-// play plays a story and deletes its objects.
-func (p *Playground) play(ctx context.Context, story Story) error {
+// play plays the story and deletes its objects.
+func (story Story) play(ctx context.Context, p *Playground) error {
 	s := &StoryRun{ctx: ctx, p: p, namespace: "story-" + story.Name, begin: time.Now(), seen: map[types.UID]bool{}}
 	p.Console.Line("\n%s  %s", story.Name, story.Title)
 	s.try(func() error {
@@ -158,7 +156,7 @@ func (s *StoryRun) AwaitRunning(n int) *Snapshot {
 
 // SetRacks changes the stock of GPU nodes in the racks, and waits until AvailableCapacity shows it.
 func (s *StoryRun) SetRacks(stock ...int32) {
-	s.try(func() error { return s.p.setRacks(stock...) })
+	s.try(func() error { return s.p.provider.setRacks(stock...) })
 	var sum, free int32
 	for _, n := range stock {
 		sum += n
@@ -217,23 +215,6 @@ func (s *StoryRun) AwaitNothing() {
 	s.Step("no pod, no request, no node")
 }
 
-// kubectl runs kubectl as administrator and returns its output.
-func (p *Playground) kubectl(ctx context.Context, args ...string) (string, error) {
-	path, err := controlplane.Binary("kubectl")
-	if err != nil {
-		return "", err
-	}
-	cmd := exec.CommandContext(ctx, path, append([]string{"--kubeconfig=" + p.Kubeconfig}, args...)...)
-	cmd.Dir = p.root
-	var stderr strings.Builder
-	cmd.Stderr = &stderr
-	out, err := cmd.Output()
-	if err != nil {
-		return "", fmt.Errorf("kubectl %s: %w\n%s", strings.Join(args, " "), err, stderr.String())
-	}
-	return string(out), nil
-}
-
 // cleanUp stops the story's processes. After a success it also deletes its objects, as the next story needs an empty cluster.
 func (s *StoryRun) cleanUp() {
 	ctx, cancel := context.WithTimeoutCause(context.WithoutCancel(s.ctx), stepTimeout, fmt.Errorf("cleaning up: %s have passed", stepTimeout))
@@ -255,5 +236,5 @@ func (s *StoryRun) cleanUp() {
 	s.try(func() error {
 		return s.p.client.Delete(s.ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: s.namespace}})
 	})
-	s.try(func() error { return s.p.setRacks() })
+	s.try(func() error { return s.p.provider.setRacks() })
 }
