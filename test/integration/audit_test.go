@@ -22,7 +22,9 @@ var audited = struct {
 	bytes   int64
 	used    map[string]map[right]bool // by the name of the ServiceAccount
 	refused map[string]time.Time      // the last time that a request was rejected, by ServiceAccount and permission
-}{used: map[string]map[right]bool{}, refused: map[string]time.Time{}}
+	// evicted counts the evictions that were carried out, and delayed the attempts that a PodDisruptionBudget has refused, by namespace.
+	evicted, delayed map[string]int
+}{used: map[string]map[right]bool{}, refused: map[string]time.Time{}, evicted: map[string]int{}, delayed: map[string]int{}}
 
 // usedRights returns the permissions that each ServiceAccount has used.
 func usedRights(t *testing.T) map[string][]right {
@@ -84,6 +86,14 @@ func recordRequest(event *auditv1.Event) {
 	use := right{verb: event.Verb, group: ref.APIGroup, resource: ref.Resource, namespace: ref.Namespace}
 	if ref.Subresource != "" {
 		use.resource += "/" + ref.Subresource
+	}
+	if ref.Subresource == "eviction" && event.ResponseStatus != nil {
+		switch code := event.ResponseStatus.Code; {
+		case code == http.StatusTooManyRequests:
+			audited.delayed[ref.Namespace]++
+		case code == http.StatusCreated && !strings.Contains(event.RequestURI, "dryRun="):
+			audited.evicted[ref.Namespace]++
+		}
 	}
 	if event.ResponseStatus != nil && event.ResponseStatus.Code == http.StatusForbidden &&
 		event.Annotations["authorization.k8s.io/decision"] == "forbid" {
