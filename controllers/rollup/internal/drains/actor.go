@@ -26,8 +26,10 @@ import (
 )
 
 const (
-	// evictionTimeout bounds one call of the Eviction API.
-	evictionTimeout = 5 * time.Second
+	// evictionTimeout bounds one call of the Eviction API. It has to be longer than the API server's own retries after conflicts on a
+	// PodDisruptionBudget, which take about 11 seconds. An eviction that the client gives up meanwhile uses the budget for two minutes,
+	// and does not delete the pod.
+	evictionTimeout = 30 * time.Second
 	// dryRunTimeout bounds the dry run before a cordon. It is enough for admission policies, which come first. The call takes longer if a
 	// PodDisruptionBudget was not observed yet, which does not matter there.
 	dryRunTimeout = time.Second
