@@ -15,6 +15,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/internal/backoff"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
@@ -207,11 +208,8 @@ func wait(w *Workload, world World, reason, why string) Decision {
 // Backoff returns the pause before a workload is queued again. It is doubled with each retry, up to the configured maximum,
 // with a jitter of up to a fifth.
 func Backoff(config fleetv1alpha1.CapacityCheckConfigSpec, retries int32, random func() float64) time.Duration {
-	base, most := config.BackoffBase.Duration, config.BackoffMax.Duration
-	d := most
-	if retries < 32 && base < most>>retries {
-		d = base << retries
-	}
+	most := config.BackoffMax.Duration
+	d := backoff.Doubled(config.BackoffBase.Duration, int(retries), most)
 	jitter := time.Duration(0.2 * random() * float64(d))
 	if d > most-jitter {
 		d = most - jitter
