@@ -18,19 +18,13 @@ import (
 // maxMethodFiles is in how many files a type may have methods. A type with more has several jobs.
 const maxMethodFiles = 4
 
-// oversized are the types that still exceed maxMethodFiles. Do not add to them.
-var oversized = []string{
-	"autoscaler.Engine", "autoscaler.Runner", "autoscaler.cluster", "capacity.Rollup",
-	"capacity/plan.demand", "capacity/plan.host", "capacity/plan.planner",
-}
-
 func TestNoTypeHasMethodsInMoreThanFourFiles(t *testing.T) {
 	files := methodFiles(t, os.DirFS(repositoryRoot(t)))
 	if len(files["sharding.Member"]) == 0 {
 		t.Fatal("the methods of sharding.Member were not found")
 	}
 	for _, name := range slices.Sorted(maps.Keys(files)) {
-		if in := files[name]; len(in) > maxMethodFiles && !slices.Contains(oversized, name) {
+		if in := files[name]; len(in) > maxMethodFiles {
 			t.Errorf("%s has methods in %d files (%s), at most %d are allowed: give a part of its state and methods to another type",
 				name, len(in), strings.Join(in, ", "), maxMethodFiles)
 		}
