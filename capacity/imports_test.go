@@ -11,13 +11,14 @@ import (
 	"k8s.io/kubernetes/pkg/scheduler/framework/plugins/names"
 )
 
-// The core has no client, no clock and no source of randomness.
+// The core has no client, no clock and no source of randomness. It may get times as arguments: TestPurePackagesDoNoIO checks that it
+// reads no clock.
 func TestTheCoreDoesNoIO(t *testing.T) {
 	allowed := []string{
 		"github.com/drover-sh/drover/api/", "github.com/drover-sh/drover/capacity",
 		"k8s.io/api/", "k8s.io/apimachinery/", "k8s.io/component-helpers/",
 	}
-	forbidden := []string{"time", "math/rand", "math/rand/v2", "crypto/rand", "os", "net", "net/http", "context"}
+	forbidden := []string{"math/rand", "math/rand/v2", "crypto/rand", "os", "net", "net/http", "context"}
 	files, err := filepath.Glob("*.go")
 	if err != nil {
 		t.Fatal(err)
@@ -39,8 +40,7 @@ func TestTheCoreDoesNoIO(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			// time.Duration is needed for Offering.ProvisioningTime.
-			if hasAny(path, forbidden) && (path != "time" || file != "types.go") {
+			if hasAny(path, forbidden) {
 				t.Errorf("%s imports %s", file, path)
 			}
 			if external := strings.Contains(strings.Split(path, "/")[0], "."); external && !hasPrefix(path, allowed) {

@@ -2,6 +2,7 @@ package capacity
 
 import (
 	"slices"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -16,6 +17,29 @@ const (
 	AnnotationSafeToEvict  = "cluster-autoscaler.kubernetes.io/safe-to-evict"
 	AnnotationDoNotDisrupt = "karpenter.sh/do-not-disrupt"
 )
+
+// AnnotationNoScaleDown is Cluster Autoscaler's annotation for nodes that must not be drained. Karpenter's is the same for nodes and pods.
+const AnnotationNoScaleDown = "cluster-autoscaler.kubernetes.io/scale-down-disabled"
+
+// DoNotDrainReason returns why the node must not be drained to save a machine. It is empty if the node may be drained.
+func DoNotDrainReason(node *corev1.Node) string {
+	for _, key := range []string{AnnotationNoScaleDown, AnnotationDoNotDisrupt} {
+		if node.Annotations[key] == "true" {
+			return "the node carries " + key + ": true"
+		}
+	}
+	return ""
+}
+
+// ProtectedUntil returns until when the pod must not be evicted, if AnnotationDoNotDisrupt is a duration since its start. Otherwise it is zero.
+func ProtectedUntil(pod *corev1.Pod) time.Time {
+	if value := pod.Annotations[AnnotationDoNotDisrupt]; value != "" && pod.Status.StartTime != nil {
+		if period, err := time.ParseDuration(value); err == nil {
+			return pod.Status.StartTime.Add(period)
+		}
+	}
+	return time.Time{}
+}
 
 // DoNotEvictReason returns why the pod must not be evicted to save a machine. It is empty if the pod may be evicted.
 func DoNotEvictReason(pod *corev1.Pod) string {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -133,6 +134,7 @@ type pod struct {
 	node       *node // nil while unbound
 	ended      bool  // terminal, or terminating; but see node.awaits
 	doNotEvict bool
+	protected  time.Time // see ProtectedUntil
 	labels     map[string]string
 	scheduler  string
 	// see schedulingState
@@ -150,11 +152,12 @@ type owner struct {
 }
 
 type node struct {
-	name   string
-	known  bool
-	labels map[string]string
-	taints []corev1.Taint
-	pods   map[types.NamespacedName]*pod
+	name       string
+	known      bool
+	doNotDrain bool
+	labels     map[string]string
+	taints     []corev1.Taint
+	pods       map[types.NamespacedName]*pod
 }
 
 func (n *node) managed() bool { return n != nil && IsManaged(n.labels) }
@@ -271,7 +274,7 @@ func (r *Rollup) UpsertPod(p *corev1.Pod) error {
 		r.pods[key] = known
 	}
 	known.ended, known.doNotEvict = IsTerminal(p) || p.DeletionTimestamp != nil && !r.nodes[p.Spec.NodeName].awaits(p), DoNotEvictReason(p) != ""
-	known.scheduler, known.labels = p.Spec.SchedulerName, p.Labels
+	known.scheduler, known.labels, known.protected = p.Spec.SchedulerName, p.Labels, ProtectedUntil(p)
 	known.waits, known.unschedulable = schedulingState(p)
 	last := known.daemon
 	known.daemon = r.daemons.add(p)
@@ -308,7 +311,7 @@ func (r *Rollup) DeletePod(key types.NamespacedName) {
 // UpsertNode adds or updates a node. It reads only labels and taints.
 func (r *Rollup) UpsertNode(n *corev1.Node) {
 	known := r.node(n.Name)
-	known.known = true
+	known.known, known.doNotDrain = true, DoNotDrainReason(n) != ""
 	r.setNode(known, n.Labels, n.Spec.Taints)
 }
 

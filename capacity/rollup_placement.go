@@ -2,6 +2,7 @@ package capacity
 
 import (
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -26,10 +27,17 @@ func (r *Rollup) UpsertBudget(b *policyv1.PodDisruptionBudget) {
 // DeleteBudget removes a PodDisruptionBudget if it is known.
 func (r *Rollup) DeleteBudget(key types.NamespacedName) { delete(r.budgets, key) }
 
-// Standing returns how many pods run on each machine, by machine and need. It counts the pods that the last Snapshot
-// included. The need "" counts pods that must not be moved: they forbid it themselves, a PodDisruptionBudget never allows
-// their eviction, or the Snapshot did not include them.
+// Standing is StandingAt for callers without a clock. Pods that are protected for a time count as movable.
 func (r *Rollup) Standing() map[string]map[string]int32 {
+	return r.standing(func(time.Time) bool { return false })
+}
+
+// StandingAt returns how many pods run on each machine, by machine and need. It counts the pods that the last Snapshot
+// included. The need "" counts pods that must not be moved: they or their node forbid it, a PodDisruptionBudget never allows
+// their eviction, or the Snapshot did not include them.
+func (r *Rollup) StandingAt(now time.Time) map[string]map[string]int32 { return r.standing(now.Before) }
+
+func (r *Rollup) standing(inFuture func(time.Time) bool) map[string]map[string]int32 {
 	blocked := r.budgetBlocks()
 	out := map[string]map[string]int32{}
 	for _, n := range r.nodes {
@@ -51,7 +59,7 @@ func (r *Rollup) Standing() map[string]map[string]int32 {
 			if counted != nil {
 				pods[counted.id]++
 			}
-			if !p.ended && !p.ofNode && (counted == nil || p.doNotEvict || blocked(p)) {
+			if !p.ended && !p.ofNode && (counted == nil || p.doNotEvict || inFuture(p.protected) || n.doNotDrain || blocked(p)) {
 				pods[""]++
 			}
 		}

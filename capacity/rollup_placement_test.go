@@ -47,6 +47,36 @@ func TestStanding(t *testing.T) {
 	}
 }
 
+// The survey has to agree with the manager's drains, or nodes are launched for pods that are never evicted.
+func TestProtectedPodsMustNotMove(t *testing.T) {
+	start := time.Unix(1000, 0)
+	for _, test := range []struct {
+		rule      string
+		pod, node map[string]string
+		after     time.Duration
+		stay      int32
+	}{
+		{rule: "not without an annotation"},
+		{rule: "within the time of do-not-disrupt", pod: map[string]string{capacity.AnnotationDoNotDisrupt: "1h"}, after: 59 * time.Minute, stay: 1},
+		{rule: "not after it", pod: map[string]string{capacity.AnnotationDoNotDisrupt: "1h"}, after: time.Hour},
+		{rule: "on a node with do-not-disrupt", node: map[string]string{capacity.AnnotationDoNotDisrupt: "true"}, stay: 1},
+		{rule: "on a node with scale-down-disabled", node: map[string]string{capacity.AnnotationNoScaleDown: "true"}, stay: 1},
+	} {
+		r := capacity.NewRollup(capacity.DemandTotal)
+		r.UpsertNode(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "one", Annotations: test.node,
+			Labels: map[string]string{fleetv1alpha1.LabelProvisioned: "m", fleetv1alpha1.LabelMachine: "m"}}})
+		pod := builders.Pod("ns", "a").Requests("cpu", "1").Owner("ReplicaSet", "web").Node("one").Obj()
+		pod.Annotations, pod.Status.StartTime = test.pod, &metav1.Time{Time: start}
+		if err := r.UpsertPod(pod); err != nil {
+			t.Fatal(err)
+		}
+		r.Snapshot()
+		if got := r.StandingAt(start.Add(test.after))["m"][""]; got != test.stay {
+			t.Errorf("%s: %d pods must not move, want %d", test.rule, got, test.stay)
+		}
+	}
+}
+
 func TestPodsWhoseBudgetNeverAllowsEvictionMustNotMove(t *testing.T) {
 	app := func(name string) *metav1.LabelSelector {
 		return &metav1.LabelSelector{MatchLabels: map[string]string{"app": name}}

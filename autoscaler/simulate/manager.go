@@ -103,7 +103,7 @@ func (m *manager) send(engine *autoscaler.Engine, news []autoscaler.Observation)
 	message.IgnoresPlans = c.scheduler.planned == nil && len(c.waiting) > 0
 	if current.survey {
 		c.budgets.publish(c.rollup)
-		message.Standing = wire.StandingToProto(c.rollup.Standing())
+		message.Standing = wire.StandingToProto(c.rollup.StandingAt(c.now()))
 	}
 	rollUp, err := autoscaler.RollUpFromProto(message)
 	if err == nil {

@@ -127,6 +127,9 @@ func (c *cluster) bind(p *pod, n *node) {
 	})
 	must(c.scheduler.cache.AddPod(c.scheduler.logger, p.Pod))
 	provisionVolumes(c.objects, p)
+	if until := capacity.ProtectedUntil(p.Pod); until.After(c.now()) { // the manager would see it with its next periodic roll-up
+		c.agenda.after(until.Sub(c.now()), func() { c.moves++; c.wake() })
+	}
 	if p.workload != nil {
 		c.record(func(f *figures) { f.bound = append(f.bound, c.now().Sub(p.created)) })
 		if c.watch.bound != nil {

@@ -235,9 +235,9 @@ func TestChoose(t *testing.T) {
 			rule:  "an annotation of a node keeps it, even if it is empty",
 			count: 3,
 			candidates: []*Host{hosting(worker("a").Annotation(capacity.AnnotationDoNotDisrupt, "true")),
-				hosting(worker("b").Annotation(AnnotationNoScaleDown, "true")), hosting(worker("c").Annotation(AnnotationNoScaleDown, "false"))},
+				hosting(worker("b").Annotation(capacity.AnnotationNoScaleDown, "true")), hosting(worker("c").Annotation(capacity.AnnotationNoScaleDown, "false"))},
 			want: "c",
-			kept: map[string]string{"a": capacity.AnnotationDoNotDisrupt, "b": AnnotationNoScaleDown},
+			kept: map[string]string{"a": capacity.AnnotationDoNotDisrupt, "b": capacity.AnnotationNoScaleDown},
 		},
 		{
 			rule:  "no annotation keeps a node that its provider terminates",

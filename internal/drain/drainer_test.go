@@ -409,7 +409,7 @@ func TestTheCauseSelectsTheBrakes(t *testing.T) {
 		{"forced drains ignore protection and MaxConcurrentDrains", func(w *world) {
 			w.config.MaxConcurrentDrains = 1
 			w.node("a", 4, "a1")
-			w.nodes["a"].Annotations = map[string]string{drain.AnnotationNoScaleDown: "true"}
+			w.nodes["a"].Annotations = map[string]string{capacity.AnnotationNoScaleDown: "true"}
 			w.node("b", 4)
 			w.add(builders.Pod("ns", "bare").Node("b"))
 			w.send(reclaim("r", forced, 1, "a"), reclaim("s", forced, 1, "b"))

@@ -74,7 +74,7 @@ func hostOf(node *corev1.Node, pods []*corev1.Pod, in fit.Cluster, now time.Time
 		Node:      in.Node(node, slices.DeleteFunc(slices.Clone(pods), Evictable)),
 		Machine:   node.Labels[fleetv1alpha1.LabelMachine],
 		Closed:    closed(node),
-		Unmovable: undrainableReason(node),
+		Unmovable: capacity.DoNotDrainReason(node),
 	}
 	h.Taints = slices.DeleteFunc(slices.Clone(h.Taints), OfReclaim)
 	// Take copies the free resources, so pods that have only requests are taken together.
@@ -102,31 +102,15 @@ func hostOf(node *corev1.Node, pods []*corev1.Pod, in fit.Cluster, now time.Time
 	return h
 }
 
-// AnnotationNoScaleDown is Cluster Autoscaler's annotation for nodes that must not be drained. Karpenter's is the same for nodes and pods.
-const AnnotationNoScaleDown = "cluster-autoscaler.kubernetes.io/scale-down-disabled"
-
-// undrainableReason returns why the node must not be drained; empty if it may be.
-func undrainableReason(node *corev1.Node) string {
-	for _, key := range []string{AnnotationNoScaleDown, capacity.AnnotationDoNotDisrupt} {
-		if node.Annotations[key] == "true" {
-			return "the node carries " + key + ": true"
-		}
-	}
-	return ""
-}
-
-// UnmovableReason returns why the pod must not be evicted now; empty if it may be. The value of Karpenter's annotation can be a duration since
-// the pod's start.
+// UnmovableReason returns why the pod must not be evicted now; empty if it may be.
 func UnmovableReason(pod *corev1.Pod, now time.Time) string {
 	if reason := capacity.DoNotEvictReason(pod); reason != "" {
 		return reason
 	}
-	value := pod.Annotations[capacity.AnnotationDoNotDisrupt]
-	period, err := time.ParseDuration(value)
-	if err != nil || pod.Status.StartTime == nil || !now.Before(pod.Status.StartTime.Add(period)) {
+	if !now.Before(capacity.ProtectedUntil(pod)) {
 		return ""
 	}
-	return "carries " + capacity.AnnotationDoNotDisrupt + ": " + value
+	return "carries " + capacity.AnnotationDoNotDisrupt + ": " + pod.Annotations[capacity.AnnotationDoNotDisrupt]
 }
 
 type describer = func(*corev1.Pod, fit.Cluster, time.Time) Resident

@@ -1,5 +1,7 @@
-# A job has do-not-disrupt for 24 hours. After ten hours a cheaper node would do, but the job must not be evicted.
+# A job has do-not-disrupt for 24 hours. After ten hours a cheaper node would do, but the job must not be evicted, and no node is
+# launched for it.
 # expect: evictions == 0
+# expect: launches == 1
 until: 11h
 offerings:
 - {name: g4dn-2xlarge, allocatable: {cpu: 7910m, memory: 29636Mi, nvidia.com/gpu: "1"}, cost: 0.752, domains: [{name: a, stock: 9}]}

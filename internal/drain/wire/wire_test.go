@@ -30,7 +30,7 @@ func TestEachInstructionGetsAKnownRemoval(t *testing.T) {
 		{"no cause, with the highest below", &fleetpb.Reclaim{Below: highest}, capacity.RemovalInterrupted, true, false},
 		{"an unknown cause", &fleetpb.Reclaim{Cause: "Moved"}, capacity.RemovalSurplus, false, false},
 		{"an unknown cause, with below", &fleetpb.Reclaim{Cause: "Moved", Below: low}, capacity.RemovalPreempted, false, false},
-		{"a cause that cannot be forced", &fleetpb.Reclaim{Cause: "Replaced", Forced: true}, capacity.RemovalSurplus, false, false},
+		{"a cause that cannot be forced", &fleetpb.Reclaim{Cause: "Consolidated", Forced: true}, capacity.RemovalSurplus, false, false},
 		{"a preemption without a priority", &fleetpb.Reclaim{Cause: "Preempted"}, capacity.RemovalSurplus, false, false},
 	} {
 		c.sent.Id = "r"

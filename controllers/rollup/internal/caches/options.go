@@ -17,7 +17,6 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/drain"
 )
 
 // annotationPrefixes are the prefixes of annotations that the manager reads. The cache drops the others, which can be large.
@@ -33,7 +32,7 @@ var annotationPrefixes = []string{
 	volume.AnnSelectedNode,            // of claims
 	capacity.AnnotationSafeToEvict,
 	capacity.AnnotationDoNotDisrupt,
-	drain.AnnotationNoScaleDown,
+	capacity.AnnotationNoScaleDown,
 }
 
 // Options implements rollup.CacheOptions.

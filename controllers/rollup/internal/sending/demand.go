@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -206,13 +207,13 @@ func (d *Demand) SetQuotas(quotas []capacity.Quota) {
 
 // snapshot returns the roll-up, the unacknowledged requests in it, and the objects that it omits. unplanned are the schedulers that do not
 // read the plans of UpcomingNodes.
-func (d *Demand) snapshot(unplanned []string) (msg *fleetpb.ClusterCapacityNeeds, included []*request, omitted []omission) {
+func (d *Demand) snapshot(now time.Time, unplanned []string) (msg *fleetpb.ClusterCapacityNeeds, included []*request, omitted []omission) {
 	d.mu.Lock()
 	snapshot := d.rollup.Snapshot()
 	snapshot.Quotas = d.quotas
 	var standing map[string]map[string]int32
 	if d.feed.Survey {
-		standing = d.rollup.Standing()
+		standing = d.rollup.StandingAt(now)
 	}
 	ignoresPlans := 2*d.rollup.PendingOf(unplanned) > d.rollup.Pending()
 	for name, r := range d.unacknowledged {

@@ -123,7 +123,7 @@ func (s *sender) awaitBurst(ctx context.Context, pause time.Duration) {
 
 func (s *sender) send(ctx context.Context) error {
 	current := s.currentAt()
-	msg, included, omitted := s.demand.snapshot(s.Config.Nominations.SchedulerNames)
+	msg, included, omitted := s.demand.snapshot(s.Clock.Now(), s.Config.Nominations.SchedulerNames)
 	s.omissions.announce(omitted)
 	s.Metrics.LeftOut.Set(float64(len(omitted)))
 	s.sequence++
