@@ -158,6 +158,8 @@ type node struct {
 	labels     map[string]string
 	taints     []corev1.Taint
 	pods       map[types.NamespacedName]*pod
+	// survey is its part of the last StandingAt. It is nil after a change, and if it depends on the time.
+	survey map[string]int32
 }
 
 func (n *node) managed() bool { return n != nil && IsManaged(n.labels) }
@@ -311,7 +313,7 @@ func (r *Rollup) DeletePod(key types.NamespacedName) {
 // UpsertNode adds or updates a node. It reads only labels and taints.
 func (r *Rollup) UpsertNode(n *corev1.Node) {
 	known := r.node(n.Name)
-	known.known, known.doNotDrain = true, DoNotDrainReason(n) != ""
+	known.known, known.doNotDrain, known.survey = true, DoNotDrainReason(n) != "", nil
 	r.setNode(known, n.Labels, n.Spec.Taints)
 }
 
@@ -419,6 +421,9 @@ func (r *Rollup) Snapshot() Snapshot {
 		entries[i] = entry{row.size, slices.Collect(maps.Keys(row.namespaces))}
 	}
 	for i, keep := range withinShares(entries, MaxNeedsSize) {
+		if rows[i].omitted == keep {
+			r.forgetSurvey()
+		}
 		if rows[i].omitted = !keep; keep {
 			s.Needs = append(s.Needs, r.need(rows[i]))
 			continue

@@ -28,6 +28,9 @@ func (r *Rollup) recount(o *owner) {
 	if p == nil {
 		return
 	}
+	if p.node != nil {
+		p.node.survey = nil
+	}
 	var counted contribution
 	var listed listing
 	requested := len(o.requests) > 0
@@ -196,7 +199,7 @@ func (r *Rollup) bind(p *pod, name string) {
 		return
 	}
 	if old != nil {
-		p.node = nil
+		p.node, old.survey = nil, nil
 		delete(old.pods, p.key)
 		r.dropNode(old)
 	}

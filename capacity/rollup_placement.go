@@ -1,6 +1,8 @@
 package capacity
 
 import (
+	"maps"
+	"reflect"
 	"slices"
 	"time"
 
@@ -21,11 +23,19 @@ func (r *Rollup) UpsertBudget(b *policyv1.PodDisruptionBudget) {
 		r.DeleteBudget(key)
 		return
 	}
-	r.budgets[key] = b.Spec.Selector
+	if !reflect.DeepEqual(r.budgets[key], b.Spec.Selector) {
+		r.budgets[key] = b.Spec.Selector
+		r.forgetSurvey()
+	}
 }
 
 // DeleteBudget removes a PodDisruptionBudget if it is known.
-func (r *Rollup) DeleteBudget(key types.NamespacedName) { delete(r.budgets, key) }
+func (r *Rollup) DeleteBudget(key types.NamespacedName) {
+	if r.budgets[key] != nil {
+		delete(r.budgets, key)
+		r.forgetSurvey()
+	}
+}
 
 // Standing is StandingAt for callers without a clock. Pods that are protected for a time count as movable.
 func (r *Rollup) Standing() map[string]map[string]int32 {
@@ -45,8 +55,13 @@ func (r *Rollup) standing(inFuture func(time.Time) bool) map[string]map[string]i
 		if machine == "" {
 			continue
 		}
-		pods := map[string]int32{}
+		if n.survey != nil {
+			out[machine] = maps.Clone(n.survey)
+			continue
+		}
+		pods, timed := map[string]int32{}, false
 		for _, p := range n.pods {
+			timed = timed || !p.protected.IsZero()
 			counted := p.counted.row
 			for _, req := range p.owner.requests {
 				if counted == nil {
@@ -63,9 +78,18 @@ func (r *Rollup) standing(inFuture func(time.Time) bool) map[string]map[string]i
 				pods[""]++
 			}
 		}
-		out[machine] = pods
+		if out[machine] = pods; !timed {
+			n.survey = maps.Clone(pods)
+		}
 	}
 	return out
+}
+
+// forgetSurvey is for a change that may affect the pods of any node.
+func (r *Rollup) forgetSurvey() {
+	for _, n := range r.nodes {
+		n.survey = nil
+	}
 }
 
 // awaits reports whether a terminating pod stands for its replacement: its node is reclaimed, and its StatefulSet creates the next

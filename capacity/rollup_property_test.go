@@ -217,9 +217,10 @@ func checkRollup(t *rapid.T, mode DemandMode) {
 			r.DeleteRequest(key(n))
 		},
 		"upsert a node": func(t *rapid.T) {
-			b := builders.Node(name("node", 3))
+			n := name("node", 3)
+			b := builders.Node(n)
 			if rapid.Bool().Draw(t, "managed") {
-				b.Machine("m")
+				b.Machine("m-" + n)
 			}
 			if rapid.Bool().Draw(t, "provisioned") {
 				b.Provisioned()
@@ -274,6 +275,11 @@ func checkRollup(t *rapid.T, mode DemandMode) {
 		got := r.Snapshot()
 		if diff := cmp.Diff(want, got, sortNeeds, sortDaemons, cmpopts.EquateEmpty()); diff != "" {
 			t.Fatalf("roll-up (-from scratch +incremental):\n%s", diff)
+		}
+		survey := r.Standing()
+		r.forgetSurvey()
+		if diff := cmp.Diff(r.Standing(), survey); diff != "" {
+			t.Fatalf("survey (-from scratch +incremental):\n%s", diff)
 		}
 		for name := range w.requests {
 			if r.Counted(key(name)) != counted[name] {
