@@ -2,7 +2,7 @@
 # scheduler would prefer the GPU node for the CPU pod.
 # expect: launches == 3
 # expect: evictions == 2
-# expect: costPerHour <= 2.8
+# expect: costPerHour <= 3.6
 # expect: pending == 0
 # expect: actionsInLastHalf == 0
 seed: 1
@@ -10,7 +10,7 @@ until: 2h
 policy: {consolidationDelay: 5m}
 offerings:
 - {name: gpu-64, allocatable: {cpu: "64", memory: 64Gi, nvidia.com/gpu: "1"}, cost: 6.4, domains: [{name: a, stock: 9}]}
-- {name: gpu-8, allocatable: {cpu: "8", memory: 64Gi, nvidia.com/gpu: "1"}, cost: 1.2, domains: [{name: a, stock: 9}]}
+- {name: gpu-8, allocatable: {cpu: "8", memory: 64Gi, nvidia.com/gpu: "1"}, cost: 2.0, domains: [{name: a, stock: 9}]}
 - {name: cpu-16, allocatable: {cpu: "16", memory: 64Gi}, cost: 1.6, domains: [{name: a, stock: 9}]}
 nodes: [{offering: "", launch: 10s, register: 50s}]
 clusters: [{id: c, scheduler: drover}]
