@@ -17,7 +17,7 @@ const (
 	// misplaced pod keeps only one of many machines. Smaller steps would cost more, and move pods twice.
 	maxRehearsed = 64
 	// maxRuns is how often a consolidation is rehearsed, as far as rehearsalEffort, in pairs of a pod and a host, allows it.
-	maxRuns         = 48
+	maxRuns         = 192
 	rehearsalEffort = 50_000
 )
 
@@ -102,8 +102,15 @@ func (r rehearsal) run(number int, pods []evicted, seats []seat) bool {
 	random := rand.New(rand.NewPCG(uint64(number), 0)) //nolint:gosec // the seed is fixed, so that plans repeat
 	fullness := []float64{10, -10, 0}[number%3]
 	random.Shuffle(len(pods), func(i, j int) { pods[i], pods[j] = pods[j], pods[i] })
-	if number%2 == 0 { // the worst order for large pods
+	switch number % 4 {
+	case 0: // the worst order for large pods
 		slices.SortStableFunc(pods, func(a, b evicted) int { return cmp.Compare(a.size, b.size) })
+	case 1, 2: // one controller after the other
+		turn := map[*demand]int{}
+		for _, pod := range pods {
+			turn[pod.demand] = random.Int()
+		}
+		slices.SortStableFunc(pods, func(a, b evicted) int { return cmp.Compare(turn[a.demand], turn[b.demand]) })
 	}
 	// A pod that a spread constraint holds back is tried again after the others.
 	for failed := 0; failed < len(pods); pods = pods[1:] {
