@@ -12,6 +12,8 @@ const (
 	// spareRoom is the part of a machine that a consolidation leaves free if it has several kinds of pods: the scheduler may
 	// place them in another order than planned.
 	spareRoom = 0.05
+	// maxSpareNodes is how many more nodes than its pods need may replace a machine, if the scheduler may fail to pack them tightly.
+	maxSpareNodes = 3
 	// lostShare is the part of its pods, by cost, that a machine has to lose before pods that a consolidation has moved
 	// there may move again.
 	lostShare = 0.2
@@ -150,9 +152,12 @@ func (c consolidation) vacateAll(most int32) {
 func (c consolidation) vacateRehearsed(most int32) {
 	m, r := newMover(c.placer), newRehearsal(c.placement)
 	ways := []func(*host){func(h *host) { m.vacate(h, true) }, m.exchange}
+	for spare := 1; spare <= maxSpareNodes; spare++ {
+		ways = append(ways, func(h *host) { m.vacateWithSpareNodes(h, spare) })
+	}
 	for _, h := range c.sources(func(h *host) float64 { return h.worth() - h.cost }) {
 		for _, move := range ways {
-			if most > 0 && c.effort > 0 && c.try(func() bool { move(h.host); return h.leaving && r.succeeds() }) {
+			if most > 0 && c.effort > 0 && m.try(func() bool { move(h.host); return h.leaving && r.succeeds() }) {
 				most--
 				break
 			}

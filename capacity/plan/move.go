@@ -16,8 +16,9 @@ type mover struct {
 	to []ranked
 	// free has at least their free room, so no host that stays may lose pods while the mover is used.
 	free roomTree
-	// visited are the indexes of hosts whose entries in free may be too high.
+	// visited are the indexes of hosts whose entries in free may be wrong at the end of a try. depth is how many tries are open.
 	visited []int
+	depth   int
 }
 
 func newMover(p *placer) *mover {
@@ -26,6 +27,20 @@ func newMover(p *placer) *mover {
 		m.free.set(i, h.host)
 	}
 	return m
+}
+
+// try is placement.try. Every try around a move has to be this one, as the entries in free have to follow what is undone.
+func (m *mover) try(f func() bool) bool {
+	start := len(m.visited)
+	m.depth++
+	ok := m.placer.try(f)
+	for _, i := range m.visited[start:] {
+		m.free.set(i, m.to[i].host)
+	}
+	if m.depth--; m.depth == 0 {
+		m.visited = m.visited[:0]
+	}
+	return ok
 }
 
 // vacate moves all pods off a host and marks it as leaving. It does nothing if the pods do not fit on others in the domains
@@ -59,10 +74,28 @@ func (m *mover) vacate(from *host, launch bool) {
 		}
 		return saved >= minExchange*from.cost
 	})
-	for _, i := range m.visited {
-		m.free.set(i, m.to[i].host)
-	}
-	m.visited = m.visited[:0]
+}
+
+// vacateWithSpareNodes is vacate with launches, and with n more nodes like the cheapest of them that has several pods. Each gets one pod.
+func (m *mover) vacateWithSpareNodes(from *host, n int) {
+	m.try(func() bool {
+		before, cost := len(m.hosts), 0.0
+		m.vacate(from, true)
+		for range n {
+			shared := slices.DeleteFunc(slices.Clone(m.hosts[before:]), func(h *host) bool { return h.pods < 2 || m.launchable(h.pool) == 0 })
+			if len(shared) == 0 {
+				return false
+			}
+			h := slices.MinFunc(shared, func(a, b *host) int { return cmp.Compare(a.cost, b.cost) })
+			d := h.loads[0].demand
+			m.place(h, d, -1)
+			m.place(m.add(h.pool), d, 1)
+		}
+		for _, h := range m.hosts[before:] {
+			cost += h.cost
+		}
+		return cost <= (1-minExchange)*from.cost
+	})
 }
 
 // destination returns the domains for the next pods of a load that has left a host. They stay in their domains as far as a hard spread

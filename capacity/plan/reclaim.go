@@ -54,6 +54,7 @@ func reclaimSurplus(p *placement, plan *Plan) {
 		}
 		if chosen[at] {
 			set.Cause, set.Targets = capacity.RemovalConsolidated, targets(p, set.Surplus)
+			set.Reason = fmt.Sprintf("moving the pods off %d of %d machines costs less", len(surplus[at]), active[at])
 		}
 		if !p.in.Held {
 			plan.Reclaims = append(plan.Reclaims, set)
