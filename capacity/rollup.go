@@ -132,7 +132,7 @@ type pod struct {
 	ofNode     bool  // a mirror or DaemonSet pod
 	row        *row  // nil if ofNode, or if the profile is invalid
 	node       *node // nil while unbound
-	ended      bool  // terminal, or terminating; but see node.awaits
+	ended      bool  // terminal, or terminating; but see awaitsReplacement
 	doNotEvict bool
 	protected  time.Time // see ProtectedUntil
 	labels     map[string]string
@@ -275,7 +275,7 @@ func (r *Rollup) UpsertPod(p *corev1.Pod) error {
 		o.pod = known
 		r.pods[key] = known
 	}
-	known.ended, known.doNotEvict = IsTerminal(p) || p.DeletionTimestamp != nil && !r.nodes[p.Spec.NodeName].awaits(p), DoNotEvictReason(p) != ""
+	known.ended, known.doNotEvict = IsTerminal(p) || p.DeletionTimestamp != nil && !awaitsReplacement(p), DoNotEvictReason(p) != ""
 	known.scheduler, known.labels, known.protected = p.Spec.SchedulerName, p.Labels, ProtectedUntil(p)
 	known.waits, known.unschedulable = schedulingState(p)
 	last := known.daemon

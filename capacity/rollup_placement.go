@@ -92,12 +92,11 @@ func (r *Rollup) forgetSurvey() {
 	}
 }
 
-// awaits reports whether a terminating pod stands for its replacement: its node is reclaimed, and its StatefulSet creates the next
-// pod only when this one is gone. Without it the demand would fall, and the node that was launched for the pod would be reclaimed.
-func (n *node) awaits(p *corev1.Pod) bool {
+// awaitsReplacement reports whether a terminating pod stands for its replacement, as its StatefulSet creates the next pod only when this one
+// is gone. Without it the demand would fall during a drain or a rolling update, and the node that the next pod needs would be reclaimed.
+func awaitsReplacement(p *corev1.Pod) bool {
 	owner := metav1.GetControllerOfNoCopy(p)
-	return n != nil && owner != nil && owner.Kind == "StatefulSet" &&
-		slices.ContainsFunc(n.taints, func(t corev1.Taint) bool { return t.Key == fleetv1alpha1.TaintReclaiming })
+	return p.Spec.NodeName != "" && owner != nil && owner.Kind == "StatefulSet"
 }
 
 // budgetBlocks returns a function that reports whether a PodDisruptionBudget never allows the eviction of a pod. As there

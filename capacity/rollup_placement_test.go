@@ -124,14 +124,14 @@ func TestPodsWhoseBudgetNeverAllowsEvictionMustNotMove(t *testing.T) {
 	}
 }
 
-func TestAnEvictedPodCountsUntilItsStatefulSetCanReplaceIt(t *testing.T) {
+func TestATerminatingPodCountsUntilItsStatefulSetCanReplaceIt(t *testing.T) {
 	for _, test := range []struct {
 		owner, node string
 		needs       int
 	}{
 		{"StatefulSet", "reclaimed", 1},
 		{"ReplicaSet", "reclaimed", 0},
-		{"StatefulSet", "other", 0},
+		{"StatefulSet", "other", 1},
 	} {
 		r := capacity.NewRollup(capacity.DemandTotal)
 		r.UpsertNode(builders.Node("reclaimed").Machine("m-1").Taint(fleetv1alpha1.TaintReclaiming, "r-1", corev1.TaintEffectNoSchedule).Obj())
