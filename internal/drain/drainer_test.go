@@ -483,3 +483,18 @@ func TestStepsReadLittle(t *testing.T) {
 		}
 	})
 }
+
+func TestAnUncordonThatHasFailedIsDecidedAgain(t *testing.T) {
+	check(t, []rule{
+		{"also if another pass comes before the end of the pause", func(w *world) {
+			w.errs["try a"], w.errs["uncordon a"] = errBudget, errServer
+			draining(w, surplus)
+			w.send(reclaim("r", surplus, 0, "a"))
+			w.wait(time.Second)
+			w.send(reclaim("r", surplus, 0, "a"), reclaim("s", surplus, 0))
+			delete(w.errs, "uncordon a")
+			w.skip()
+			w.wait(8 * time.Second)
+		}, "5s uncordon a"},
+	})
+}

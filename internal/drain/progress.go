@@ -166,6 +166,8 @@ func (s *step) withdraw(dr *drain) {
 func (s *step) uncordon(dr *drain, refusal string) {
 	if s.reached(dr.retryAt) {
 		s.act(dr, Action{Verb: Uncordon, Refusal: refusal})
+	} else if dr.listed {
+		s.passIn(dr.retryAt.Sub(s.now)) // the decision may be that of a pass, which has to make it again
 	}
 }
 
