@@ -19,35 +19,60 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider"
 )
 
-// The types are documented where they are defined.
 type (
-	Engine       = engine.Engine
-	Policy       = engine.Policy
-	Planner      = engine.Planner
-	RollUp       = engine.RollUp
-	Observation  = engine.Observation
-	Batch        = engine.Batch
-	Work         = engine.Work
-	Call         = engine.Call
-	Note         = engine.Note
+	// Engine is the state machine of the autoscaler.
+	Engine = engine.Engine
+	// Policy has the settings of an Engine.
+	Policy = engine.Policy
+	// Planner is the type of plan.Fleet.
+	Planner = engine.Planner
+	// RollUp is a validated roll-up of a cluster.
+	RollUp = engine.RollUp
+	// Observation is what a cluster reports about a machine.
+	Observation = engine.Observation
+	// Batch is the input of one call of the Planner.
+	Batch = engine.Batch
+	// Work is what has to be done for one cluster.
+	Work = engine.Work
+	// Call is a call of the provider.
+	Call = engine.Call
+	// Note is a decision or observation for the log.
+	Note = engine.Note
+	// MachineState is the state in a machine's life cycle.
 	MachineState = engine.MachineState
-	Record       = engine.Record
-	Saved        = engine.Saved
-	Share        = engine.Share
-	Store        = store.Store
-	BlobStore    = store.BlobStore
-	Replicas     = replica.Replicas
-	Ownership    = replica.Ownership
-	Server       = server.Server
+	// Record is the stored state of a cluster besides its roll-up.
+	Record = engine.Record
+	// Saved is the content of a Store.
+	Saved = engine.Saved
+	// Share is what a replica's clusters use of the stock.
+	Share = engine.Share
+	// Store stores the engine's records.
+	Store = store.Store
+	// BlobStore is a Store in a directory or in object storage.
+	BlobStore = store.BlobStore
+	// Replicas divides the clusters among several autoscalers.
+	Replicas = replica.Replicas
+	// Ownership is a set of clusters that a replica has owned since the same time.
+	Ownership = replica.Ownership
+	// Server is the gRPC server of a Runner.
+	Server = server.Server
 )
 
 // States of a machine, and of an Observation.
 const (
-	Requested, Launched, Registered, Active = engine.Requested, engine.Launched, engine.Registered, engine.Active
-	Reclaiming, Terminating, Failed         = engine.Reclaiming, engine.Terminating, engine.Failed
-
-	ObservedRegistered, ObservedReady, ObservedGone = engine.ObservedRegistered, engine.ObservedReady, engine.ObservedGone
-	ObservedDraining, ObservedDrained, ObservedKept = engine.ObservedDraining, engine.ObservedDrained, engine.ObservedKept
+	Requested          = engine.Requested
+	Launched           = engine.Launched
+	Registered         = engine.Registered
+	Active             = engine.Active
+	Reclaiming         = engine.Reclaiming
+	Terminating        = engine.Terminating
+	Failed             = engine.Failed
+	ObservedRegistered = engine.ObservedRegistered
+	ObservedReady      = engine.ObservedReady
+	ObservedDraining   = engine.ObservedDraining
+	ObservedDrained    = engine.ObservedDrained
+	ObservedKept       = engine.ObservedKept
+	ObservedGone       = engine.ObservedGone
 )
 
 // ErrLost is returned by a Store if another process has loaded the cluster later.

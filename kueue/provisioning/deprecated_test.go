@@ -39,7 +39,7 @@ func TestDeprecatedRoomIsWhatPodsDaemonSetsAndPromisesLeave(t *testing.T) {
 		want     int32
 	}{"on the node": {[]string{"a"}, 8}, "on another node": {[]string{"b"}, 13}, "on no node": {nil, 13}} {
 		room := NewRoom([]Node{NodeOf(node, pods, daemons)})
-		room.Promise([]PodSet{{Profile: oneCore, Count: 5}}, c.promised)
+		room.Promise([]PodSet{{Profile: oneCore, Count: 5}}, c.promised) //nolint:staticcheck // the deprecated method has to keep working
 		if got := room.Fit(PodSet{Profile: oneCore, Count: 100}).Placed; got != c.want {
 			t.Errorf("a promise %s: %d cores are free, want %d", name, got, c.want)
 		}
@@ -59,7 +59,7 @@ func TestDeprecatedBookingHasARequestForEachPod(t *testing.T) {
 	})
 	byPriority := map[int32]int{}
 	for name, podSet := range Slots(pr) {
-		cr := booking.Request(name, podSet)
+		cr := booking.Request(name, podSet) //nolint:staticcheck // the deprecated method has to keep working
 		p := capacity.ProfileOfRequest(&cr.Spec)
 		byPriority[p.Priority]++
 		if cr.Namespace != "ns" || cr.Name != name || !metav1.IsControlledBy(cr, pr) ||

@@ -97,7 +97,7 @@ func TestGatedPodConsumesItsBooking(t *testing.T) {
 	}}
 	r := inMemory(t, pr, pod)
 	for name, podSet := range Slots(pr) {
-		cr := BookingOf(pr, []PodTemplate{{Template: corev1.PodTemplateSpec{Spec: pod.Spec}}}).Request(name, podSet)
+		cr := BookingOf(pr, []PodTemplate{{Template: corev1.PodTemplateSpec{Spec: pod.Spec}}}).Request(name, podSet) //nolint:staticcheck // the deprecated method has to keep working
 		if err := r.Client.Create(t.Context(), cr); err != nil {
 			t.Fatal(err)
 		}

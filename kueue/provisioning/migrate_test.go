@@ -25,7 +25,7 @@ func TestAGangOfEveryReleaseStaysOneGroup(t *testing.T) {
 				stem := strings.Split(b.PodSets[0].Profile.Group.Name, "/")[2]
 				group := "ns/provisioning/" + stem + "/" + part
 				for n := range 2 {
-					cr := b.Request(fmt.Sprintf("booking-%s-0-%d", stem, n), 0)
+					cr := b.Request(fmt.Sprintf("booking-%s-0-%d", stem, n), 0) //nolint:staticcheck // the deprecated method has to keep working
 					cr.Spec.Group.Name = group
 					if n == 0 {
 						cr.OwnerReferences = []metav1.OwnerReference{{APIVersion: "v1", Kind: "Pod", Name: "p", UID: "p"}}

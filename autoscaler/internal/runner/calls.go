@@ -17,9 +17,9 @@ import (
 )
 
 const (
-	// callConcurrency bounds concurrent calls of the provider, and ClusterConcurrency those for one cluster, so that calls
+	// callConcurrency bounds concurrent calls of the provider, and clusterConcurrency those for one cluster, so that calls
 	// without an answer for one cluster do not delay others.
-	callConcurrency, ClusterConcurrency = 128, 16
+	callConcurrency, clusterConcurrency = 128, 16
 	// callRetryMax bounds the pause before a refused call is repeated.
 	callRetryMax = 30 * time.Second
 )
@@ -36,7 +36,7 @@ type Calls struct {
 func newCalls(e *env, q *queue.Queue, restore func(context.Context) error) *Calls {
 	c := &Calls{env: e, restore: restore}
 	c.Dispatcher = &queue.Dispatcher{Queue: q, Reconciler: queue.Func(c.reconcile), Name: cmp.Or(e.Replicas.Member(), "autoscaler"),
-		Concurrency: callConcurrency, Group: clusterOf, GroupConcurrency: ClusterConcurrency, Timeout: callTimeout, MaxAttempts: -1,
+		Concurrency: callConcurrency, Group: clusterOf, GroupConcurrency: clusterConcurrency, Timeout: callTimeout, MaxAttempts: -1,
 		MaxBackoff: callRetryMax, Log: e.Log.WithName("queue")}
 	if e.Replicas.Member() != "" {
 		c.Dispatcher.Owns = func(key string) bool { return e.Replicas.Loaded(clusterOf(key)) }
@@ -63,7 +63,7 @@ func clusterOf(key string) string {
 // enqueue adds provider calls to the queue. If that fails, the call is in the cluster's next Work again.
 func (c *Calls) enqueue(ctx context.Context, calls []engine.Call) {
 	var adds errgroup.Group
-	adds.SetLimit(ClusterConcurrency)
+	adds.SetLimit(clusterConcurrency)
 	for _, call := range calls {
 		adds.Go(func() error {
 			if err := c.Dispatcher.Queue.Add(ctx, queue.Item{Key: keyOf(call), Priority: queue.High}); err != nil {
