@@ -1,6 +1,7 @@
 package autoscaler
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +12,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
 )
 
 // causes returns the causes of a cluster's instructions.
@@ -160,5 +163,67 @@ func TestMorePassesDecideNothingEarlier(t *testing.T) {
 		if !strings.Contains(strings.Join(lazy, "\n"), part) {
 			t.Errorf("the story has no decision with %q", part)
 		}
+	}
+}
+
+// The manager counts an empty node as room only if it is a target. Without its targets, it would refuse a drain that has to wait.
+func TestAConsolidationKeepsItsTargetsWhileItsMachinesAreDrained(t *testing.T) {
+	w := newWorld(t, testPolicy(), small(100))
+	w.active("east", 3)
+	ids, o := w.existing(), w.operator("east")
+	o.slow = true
+	pods := map[string]int32{o.needs[0].ID: 1}
+	set := plan.ReclaimSet{Offering: "small", Domain: "a", Candidates: ids[:1], Count: 1, Cause: capacity.RemovalConsolidated,
+		Targets: map[string]map[string]int32{ids[2]: pods}}
+	w.plan = func([]capacity.Offering, []*plan.Cluster) []plan.Plan {
+		return []plan.Plan{{Reclaims: []plan.ReclaimSet{set}, Allotments: map[string]plan.Allotment{ids[2]: {Pods: pods, Keeps: 1}}}}
+	}
+	w.start()
+	check := func(when string, draining int, cause string) {
+		t.Helper()
+		w.advance(time.Minute)
+		w.want("east", states{Active: 3 - draining, Reclaiming: draining})
+		r := w.feed("east").Reclaims[0]
+		if len(r.Targets) != 1 || r.Targets[0].Machine != ids[2] || !maps.Equal(r.Targets[0].Pods, pods) || r.Cause != cause {
+			t.Errorf("%s the instruction is %v", when, r)
+		}
+	}
+	check("at first", 1, "Consolidated")
+	set = plan.ReclaimSet{Offering: "small", Domain: "a", Candidates: ids[1:2], Count: 1}
+	w.demand("east", cpuNeed(10, 2))
+	check("with a surplus in the same pool", 2, "Consolidated")
+	w.start()
+	check("after a restart", 2, "Surplus")
+}
+
+func TestARefusedForcedDrainIsRepeatedAfterAPause(t *testing.T) {
+	w := newWorld(t, testPolicy(), small(100))
+	w.active("east", 2)
+	refusals := 0
+	w.operator("east").refuse = func(string) string { refusals++; return "the cordon is forbidden" }
+	w.cloud.Interrupt(w.existing()[0])
+	w.advance(80 * time.Second)
+	refusals = 0
+	if w.advance(40 * time.Second); refusals < 4 || refusals > 6 {
+		t.Errorf("%d attempts in 40 s, want one every 7.5 s", refusals)
+	}
+}
+
+func TestAnInterruptionIsForcedDuringAPreemption(t *testing.T) {
+	policy := testPolicy()
+	policy.Preemption = true
+	w := newWorld(t, policy, offering("cpu-4", 4, 1, map[string]int32{"a": 1}))
+	w.demand("west", nodes(0, 1, false))
+	w.advance(2 * time.Minute)
+	w.operator("west").slow = true
+	w.demand("east", nodes(1000, 1, false))
+	w.advance(5 * time.Second)
+	if got := w.causes("west"); !slices.Equal(got, []string{"Preempted"}) {
+		t.Fatalf("the causes are %v", got)
+	}
+	w.cloud.Interrupt(w.existing()[0])
+	w.advance(80 * time.Second)
+	if got := w.feed("west").Reclaims; len(got) != 1 || !got[0].Forced {
+		t.Errorf("the instructions are %v, want a forced one", got)
 	}
 }

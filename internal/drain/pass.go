@@ -111,7 +111,7 @@ func (p *pass) fulfil(instruction *Instruction) {
 			if dr != nil && dr.reversible() {
 				releasable = append(releasable, dr)
 			}
-		case dr == nil && ReclaimOf(node) == "" && !ending && (!refused || !instruction.Obeys(removal.Refusal)):
+		case dr == nil && ReclaimOf(node) == "" && !ending && (!refused || !instruction.Obeys(removal.FailedDrain)):
 			free = append(free, node)
 		}
 	}

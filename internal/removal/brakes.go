@@ -35,8 +35,10 @@ const (
 
 // Brakes of the manager.
 const (
+	// FailedDrain: the node has recently returned to service, as it could not be drained.
+	FailedDrain Brake = Refusal + 1 + iota
 	// Room: the node's pods have to fit on other nodes, and no pending pod may need the node.
-	Room Brake = Refusal + 1 + iota
+	Room
 	// Priority: the node's pods have to have a lower priority than those that get its stock.
 	Priority
 	// Protection: annotations forbid to drain the node or to evict one of its pods.
@@ -56,13 +58,13 @@ type Removal struct {
 
 // brakes has the brakes of each removal. docs/concepts.md shows the same table.
 var brakes = map[Removal][]Brake{
-	{Cause: capacity.RemovalSurplus}:                   {Disabled, Hold, Delay, Rate, Budget, Refusal, Room, Protection, Concurrency, WholeNode},
-	{Cause: capacity.RemovalConsolidated}:              {Disabled, Hold, Delay, Rate, Budget, Refusal, Room, Protection, Concurrency, WholeNode},
-	{Cause: capacity.RemovalReplaced}:                  {Disabled, Hold, Silence, Budget, Replacements, NoStock, Refusal, Room, Protection, Concurrency, WholeNode},
+	{Cause: capacity.RemovalSurplus}:                   {Disabled, Hold, Delay, Rate, Budget, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode},
+	{Cause: capacity.RemovalConsolidated}:              {Disabled, Hold, Delay, Rate, Budget, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode},
+	{Cause: capacity.RemovalReplaced}:                  {Disabled, Hold, Silence, Budget, Replacements, NoStock, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode},
 	{Cause: capacity.RemovalReplaced, Forced: true}:    {Disabled, Hold, Silence, Replacements},
-	{Cause: capacity.RemovalPreempted}:                 {Disabled, Hold, Silence, Rate, Budget, Refusal, Priority, Protection, Concurrency, WholeNode},
-	{Cause: capacity.RemovalInterrupted}:               {Disabled, Refusal, Room, Protection, Concurrency, WholeNode},
-	{Cause: capacity.RemovalInterrupted, Forced: true}: {Disabled},
+	{Cause: capacity.RemovalPreempted}:                 {Disabled, Hold, Silence, Rate, Budget, Refusal, FailedDrain, Priority, Protection, Concurrency, WholeNode},
+	{Cause: capacity.RemovalInterrupted}:               {Disabled, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode},
+	{Cause: capacity.RemovalInterrupted, Forced: true}: {Disabled, Refusal},
 }
 
 // Known reports whether the table has the removal.

@@ -19,7 +19,7 @@ func TestTheDocsShowTheTableOfBrakes(t *testing.T) {
 	lines := strings.Split("| brake |"+table, "\n")
 	cells := func(line string) []string { return strings.Split(strings.Trim(line, "|"), "|") }
 	named := map[string]Brake{"Disabled": Disabled, "Hold": Hold, "Silence": Silence, "Delay": Delay, "Rate": Rate, "Budget": Budget,
-		"Replacements": Replacements, "NoStock": NoStock, "Refusal": Refusal, "Room": Room, "Priority": Priority, "Protection": Protection,
+		"Replacements": Replacements, "NoStock": NoStock, "Refusal": Refusal, "FailedDrain": FailedDrain, "Room": Room, "Priority": Priority, "Protection": Protection,
 		"Concurrency": Concurrency, "WholeNode": WholeNode}
 	columns := cells(lines[0])[2:]
 	if len(columns) != len(brakes) {

@@ -69,7 +69,7 @@ func (e *Engine) RollUp(now time.Time, r *RollUp) bool {
 	}
 	// The report that a Node exists may arrive after a roll-up with its pods.
 	for _, m := range c.machines.sorted() {
-		if _, exists := r.Standing[m.ID]; exists && m.inFlight() {
+		if _, exists := r.Standing[m.ID]; exists {
 			c.machines.registered(now, m)
 		}
 	}

@@ -113,6 +113,7 @@ func (s *machines) launched(now time.Time, m *machine, providerID, nodeName stri
 func (s *machines) interrupted(now time.Time, m *machine) {
 	if m.cause != capacity.RemovalInterrupted && (m.inFlight() || m.up()) {
 		s.leave(now, m, capacity.RemovalInterrupted, interruptedReason)
+		m.keptUntil = time.Time{} // that refusal was for another cause
 		s.wake(now)
 	}
 }

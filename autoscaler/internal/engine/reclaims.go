@@ -139,6 +139,9 @@ func (s *reclaims) refused(now time.Time, r *instruction, m *machine, message st
 	pause, why := s.policy.KeptBackoff, "the cluster cannot drain it: "+message
 	if m.keptUntil = now.Add(pause); m.cause == capacity.RemovalInterrupted {
 		m.keptUntil = now.Add(min(pause, noticeTime/10))
+		if forcedAt := m.causedAt.Add(noticeTime); !r.Forced {
+			m.keptUntil = earliest(m.keptUntil, forcedAt)
+		}
 	}
 	// The pods of a machine that is replaced may wait for their new node.
 	if !m.awaitsReplacement() || !now.Before(m.causedAt.Add(s.policy.RegistrationDeadline)) {

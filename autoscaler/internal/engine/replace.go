@@ -133,7 +133,7 @@ func (s replacer) instruct(now time.Time) {
 			continue
 		}
 		// An instruction for several machines cannot be forced.
-		if r := s.reclaims.byID(m.Reclaim); want.Forced && m.State == Reclaiming && (r == nil || r.fromPlan()) {
+		if r := s.reclaims.byID(m.Reclaim); want.Forced && m.State == Reclaiming && (r == nil || r.Machine == "") {
 			s.reclaims.withdraw(now, m, "it may end before the drain does")
 		}
 		switch r := s.reclaims.find(func(r *instruction) bool { return r.Machine == m.ID }); {

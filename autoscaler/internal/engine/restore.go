@@ -58,7 +58,12 @@ func (c *cluster) restore(now time.Time, record *Record) {
 	for i, g := range record.Grants {
 		record.Grants[i].At = notAfter(now, g.At)
 	}
+	// The targets of a consolidation are not stored, but they are among the machines that keep their pods.
+	targets := map[string]map[string]int32{}
 	for _, stored := range record.Machines {
+		if stored.Allotment.Keeps > 0 {
+			targets[stored.ID] = stored.Allotment.Pods
+		}
 		if other := c.owner[stored.ID]; other != "" && other != c.id {
 			c.halted = fmt.Errorf("machine %q is also recorded for cluster %q", stored.ID, other)
 			break
@@ -80,6 +85,8 @@ func (c *cluster) restore(now time.Time, record *Record) {
 			r.Removal = replacement
 		} else if stored.Below != nil {
 			continue // which cluster gets the machines is not stored, and it claims them again
+		} else {
+			r.targets = targets
 		}
 		c.reclaims.all = append(c.reclaims.all, r)
 	}

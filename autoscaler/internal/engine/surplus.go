@@ -2,6 +2,7 @@ package engine
 
 import (
 	"fmt"
+	"maps"
 	"reflect"
 	"time"
 
@@ -110,11 +111,10 @@ func (s *surplus) adjust(now time.Time, at pool, set plan.ReclaimSet) []time.Tim
 	if r == nil {
 		r = &instruction{Removal: surplusRemoval, pool: at}
 	}
-	if set.Count > 0 && (r.Cause != causeOf(set) || !reflect.DeepEqual(r.targets, set.Targets)) {
-		r.Cause, r.targets = causeOf(set), set.Targets
+	draining, free := s.reclaims.candidates(now, r)
+	if set.Count > 0 && r.follow(set, len(draining) > 0) {
 		s.publish()
 	}
-	_, free := s.reclaims.candidates(now, r)
 	spare := min(int(set.Count), len(free))
 	s.flapping.used(now, len(s.ages[at])-spare)
 	ages := resized(s.ages[at], spare, now)
@@ -140,9 +140,18 @@ func (s *surplus) adjust(now time.Time, at pool, set plan.ReclaimSet) []time.Tim
 	return ages
 }
 
-func causeOf(set plan.ReclaimSet) capacity.RemovalCause {
-	if set.Cause == capacity.RemovalConsolidated {
-		return set.Cause
+// follow takes the cause and the targets of a plan, and reports whether they have changed. Plans leave out machines that are being drained, so
+// while there are any, a consolidation keeps its cause and its earlier targets.
+func (r *instruction) follow(set plan.ReclaimSet, draining bool) (changed bool) {
+	cause, targets := capacity.RemovalSurplus, map[string]map[string]int32{}
+	if draining {
+		cause = r.Cause
+		maps.Copy(targets, r.targets)
 	}
-	return capacity.RemovalSurplus
+	if maps.Copy(targets, set.Targets); set.Cause == capacity.RemovalConsolidated {
+		cause = set.Cause
+	}
+	changed = cause != r.Cause || !reflect.DeepEqual(targets, r.targets)
+	r.Cause, r.targets = cause, targets
+	return changed
 }
