@@ -58,8 +58,8 @@ func decode(raw []byte) (client.Object, error) {
 	is := func(kind client.Object) bool { return reflect.TypeOf(kind) == reflect.TypeOf(decoded) }
 	object, _ := decoded.(client.Object)
 	switch {
-	case is(&corev1.Pod{}):
-		return nil, errors.New("kind: Pod: pods come from events")
+	case is(&corev1.Pod{}), is(&appsv1.Deployment{}), is(&appsv1.StatefulSet{}):
+		return nil, errors.New("kind: pods come from events, such as create")
 	case is(&corev1.Node{}):
 		return nil, errors.New("kind: Node: nodes of the cluster's own are staticNodes")
 	case slices.ContainsFunc(namespaced, is):

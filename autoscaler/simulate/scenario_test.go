@@ -54,7 +54,7 @@ func TestErrorsNameTheField(t *testing.T) {
 		{"replicas: 20", "replicas: -20", `events[0].create.replicas: Invalid value: -20`},
 		{"containers: [{name", "containers: [{nam", `unknown field "events[0].create.template.spec.containers[0].nam"`},
 		{"delete: {name: web}", "delete: {name: wep}", `events[3].delete.name: Not found: "wep"`},
-		{"delete: {name: web}", "", `events[3]: Invalid value: "30m0s": must have exactly one of`},
+		{"delete: {name: web}", "", `events[3]: Invalid value: "0 actions at 30m0s": must have exactly one of`},
 		{"restart: autoscaler", "restart: etcd", `events[2].restart: Unsupported value: "etcd"`},
 		{"cluster: east, delete", "cluster: west, delete", `events[3].cluster: Not found: "west"`},
 		{"stock: {a: 5}", "stock: {b: 5}", `events[4].stock[b]: Not found: "b"`},

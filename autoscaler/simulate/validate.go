@@ -166,7 +166,11 @@ func validateObjects(path *field.Path, objects []json.RawMessage) (errs field.Er
 func validateObject(path *field.Path, raw json.RawMessage) (object client.Object, errs field.ErrorList) {
 	object, err := decode(raw)
 	if err != nil {
-		return nil, field.ErrorList{field.Invalid(path, string(raw), err.Error())}
+		var head metav1.PartialObjectMetadata
+		if json.Unmarshal(raw, &head) != nil || head.Kind == "" {
+			return nil, field.ErrorList{field.Invalid(path, string(raw), err.Error())}
+		}
+		return nil, field.ErrorList{field.Invalid(path, head.Kind+"/"+head.Name, err.Error())}
 	}
 	if object.GetName() == "" {
 		errs = append(errs, field.Required(path.Child("metadata", "name"), "the object's name"))
@@ -315,7 +319,7 @@ func (e *Event) validate(
 		errs = append(errs, e.validateOffering(path, offerings[e.Offering])...)
 	}
 	if kinds != 1 {
-		errs = append(errs, field.Invalid(path, e.At.Duration.String(),
+		errs = append(errs, field.Invalid(path, fmt.Sprintf("%d actions at %s", kinds, e.At.Duration),
 			"must have exactly one of create, scale, rollout, delete, apply, interrupt, restart and offering"))
 	}
 	if (inCluster || e.Cluster != "") && !clusters[e.Cluster] {
