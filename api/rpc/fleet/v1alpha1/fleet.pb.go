@@ -289,8 +289,7 @@ type CapacityNeed struct {
 	Pending int32 `protobuf:"varint,10,opt,name=pending,proto3" json:"pending,omitempty"`
 	// The canonical profile's id; the receiver computes it where it is empty. Verdicts name it.
 	Id string `protobuf:"bytes,11,opt,name=id,proto3" json:"id,omitempty"`
-	// Where pods of the profile stand on nodes that are not the autoscaler's, while some are pending: a hard spread and anti-affinity
-	// count them.
+	// Where pods of the profile stand on nodes that are not the autoscaler's: a hard spread and anti-affinity count them.
 	Elsewhere []*DomainPods `protobuf:"bytes,12,rep,name=elsewhere,proto3" json:"elsewhere,omitempty"`
 	// A node that meets one of the sets is preferred if it costs little more.
 	Preferences []*RequirementSet `protobuf:"bytes,13,rep,name=preferences,proto3" json:"preferences,omitempty"`
