@@ -45,46 +45,61 @@ type gauges struct {
 	hub *Hub
 }
 
-// Describe implements prometheus.Collector. It describes nothing, as the series depend on the clusters.
-func (gauges) Describe(chan<- *prometheus.Desc) {}
+// gaugeSet has the gauges of one scrape.
+type gaugeSet struct {
+	machines, pods, held, silent, halted, reclaims, available, feeds *prometheus.GaugeVec
+	all                                                              []*prometheus.GaugeVec
+}
+
+func newGaugeSet() (v gaugeSet) {
+	gauge := func(name, help string, labels ...string) *prometheus.GaugeVec {
+		v.all = append(v.all, prometheus.NewGaugeVec(prometheus.GaugeOpts{Namespace: "drover", Subsystem: "autoscaler", Name: name, Help: help}, labels))
+		return v.all[len(v.all)-1]
+	}
+	v.machines = gauge("machines", "Machines by cluster and state.", "cluster", "state")
+	v.pods = gauge("pods", "Demand in pods by cluster and verdict: Met, InFlight, Short.", "cluster", "verdict")
+	v.held = gauge("cluster_held", "1 while only interrupted machines are reclaimed from the cluster.", "cluster")
+	v.silent = gauge("cluster_silent", "1 while the cluster's roll-ups have stopped.", "cluster")
+	v.halted = gauge("cluster_state_corrupt", "1 while the cluster's stored state cannot be read: nothing is launched, ended or acknowledged.", "cluster")
+	v.reclaims = gauge("reclaims_wanted", "Machines that the cluster is asked to drain, chosen or not.", "cluster")
+	v.available = gauge("offering_available", "Machines of an offering that can still be launched, by domain.", "offering", "domain")
+	v.feeds = gauge("feed_subscribers", "Open feed subscriptions.")
+	return v
+}
+
+// Describe implements prometheus.Collector.
+func (gauges) Describe(ch chan<- *prometheus.Desc) {
+	for _, gauge := range newGaugeSet().all {
+		gauge.Describe(ch)
+	}
+}
 
 // Collect implements prometheus.Collector.
 func (g gauges) Collect(ch chan<- prometheus.Metric) {
-	gauge := func(name, help string, labels ...string) *prometheus.GaugeVec {
-		return prometheus.NewGaugeVec(prometheus.GaugeOpts{Namespace: "drover", Subsystem: "autoscaler", Name: name, Help: help}, labels)
-	}
-	machines := gauge("machines", "Machines by cluster and state.", "cluster", "state")
-	pods := gauge("pods", "Demand in pods by cluster and verdict: Met, InFlight, Short.", "cluster", "verdict")
-	held := gauge("cluster_held", "1 while only interrupted machines are reclaimed from the cluster.", "cluster")
-	silent := gauge("cluster_silent", "1 while the cluster's roll-ups have stopped.", "cluster")
-	halted := gauge("cluster_state_corrupt", "1 while the cluster's stored state cannot be read: nothing is launched, ended or acknowledged.", "cluster")
-	reclaims := gauge("reclaims_wanted", "Machines that the cluster is asked to drain, chosen or not.", "cluster")
-	available := gauge("offering_available", "Machines of an offering that can still be launched, by domain.", "offering", "domain")
-	feeds := gauge("feed_subscribers", "Open feed subscriptions.")
-	one := map[bool]float64{true: 1}
+	v, one := newGaugeSet(), map[bool]float64{true: 1}
 	g.env.Read(func(_ time.Time, e engine.Control) {
 		for _, id := range e.Clusters() {
 			s := e.Status(id)
 			for _, state := range engine.States {
-				machines.WithLabelValues(id, string(state)).Set(float64(s.Machines[state]))
+				v.machines.WithLabelValues(id, string(state)).Set(float64(s.Machines[state]))
 			}
 			for _, verdict := range []plan.VerdictState{plan.VerdictMet, plan.VerdictInFlight, plan.VerdictShort} {
-				pods.WithLabelValues(id, string(verdict)).Set(float64(s.Pods[verdict]))
+				v.pods.WithLabelValues(id, string(verdict)).Set(float64(s.Pods[verdict]))
 			}
-			held.WithLabelValues(id).Set(one[s.Held])
-			silent.WithLabelValues(id).Set(one[s.Silent])
-			halted.WithLabelValues(id).Set(one[s.Halted])
-			reclaims.WithLabelValues(id).Set(float64(s.Reclaims))
+			v.held.WithLabelValues(id).Set(one[s.Held])
+			v.silent.WithLabelValues(id).Set(one[s.Silent])
+			v.halted.WithLabelValues(id).Set(one[s.Halted])
+			v.reclaims.WithLabelValues(id).Set(float64(s.Reclaims))
 		}
 		for _, o := range e.Stock() {
 			for _, d := range o.Domains {
-				available.WithLabelValues(o.Name, d.Name).Set(float64(d.Available))
+				v.available.WithLabelValues(o.Name, d.Name).Set(float64(d.Available))
 			}
 		}
 	})
-	feeds.WithLabelValues().Set(float64(g.hub.Subscribers()))
-	for _, v := range []*prometheus.GaugeVec{machines, pods, held, silent, halted, reclaims, available, feeds} {
-		v.Collect(ch)
+	v.feeds.WithLabelValues().Set(float64(g.hub.Subscribers()))
+	for _, gauge := range v.all {
+		gauge.Collect(ch)
 	}
 }
 
