@@ -24,7 +24,7 @@ var start = time.Date(2026, 4, 14, 12, 0, 0, 0, time.UTC)
 var verbs = map[drain.Verb]string{drain.Cordon: "cordon", drain.Uncordon: "uncordon", drain.DryRun: "try", drain.EvictAll: "evict",
 	drain.EvictEach: "evict-each", drain.Confirm: "confirm"}
 
-// world is a cluster without controllers around a Drainer. It steps only when the contract of Step says so, and lists objects in random
+// world is a cluster without controllers around a Drainer. It calls Step only after the events that Step lists, and lists objects in random
 // order. A machine has the name of its node.
 type world struct {
 	t       testing.TB

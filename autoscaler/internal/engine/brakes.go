@@ -21,7 +21,7 @@ var surplusRemoval = removalOf(capacity.RemovalSurplus)
 const unlimited = math.MaxInt32
 
 // brakes evaluates the autoscaler's brakes for a cluster. The table in package removal says which of them apply to a removal. A brake
-// that waits for a time says so with scope.before.
+// compares times with scope.before, which schedules the cluster's next plan.
 type brakes struct {
 	*scope
 	demand   *demand

@@ -79,7 +79,7 @@ func (l *laggard) List(_ context.Context, out client.ObjectList, _ ...client.Lis
 
 func TestCatchUpWaitsForWritesOfOthers(t *testing.T) {
 	if testing.Short() {
-		t.Skip("needs an API server")
+		t.Skip("-short: needs an API server")
 	}
 	log.SetLogger(logr.Discard())
 	cp, err := controlplane.Start(t.Context(), controlplane.Options{Dir: t.TempDir()})

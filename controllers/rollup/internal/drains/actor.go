@@ -102,7 +102,7 @@ func (c *actor) uncordon(ctx context.Context, a *drain.Action) error {
 	return nil
 }
 
-// patch changes a node, and waits until the cache has the change. It fails if the node was changed since it was read, as a patch replaces
+// patch changes a node, and waits until the cache has the change. It fails if the API server has a newer version, as a patch replaces
 // all of its taints.
 func (c *actor) patch(ctx context.Context, read *corev1.Node, change func(*corev1.Node)) error {
 	node := read.DeepCopy()
