@@ -39,6 +39,32 @@ func expireLease(t *testing.T, c client.Client) {
 	}
 }
 
+// A replica that is not the leader neither calls the autoscaler nor writes. One roll-up of it would start a new session, and the
+// autoscaler would ignore the leader from then on.
+func TestOnlyTheLeaderSendsAndWrites(t *testing.T) {
+	c := api(t)
+	expireLease(t, c)
+	ofLeader, conn := newFakeAutoscaler(t)
+	leader := startManagerAs(t, conn, testConfig(), withLeaderElection(time.Minute))
+	eventually(t, func() error { return is(ofLeader.subscribers() == 1, "there is no leader") })
+
+	ofStandby, conn := newFakeAutoscaler(t)
+	standby := startManagerAs(t, conn, testConfig(), withLeaderElection(time.Minute))
+	create(t, c, managed(0), builders.CapacityRequest("default", "waits").Requests("cpu", "1").Obj())
+	// Both replicas have the same period.
+	enough := ofLeader.rollupCount() + 6
+	eventually(t, func() error { return is(ofLeader.rollupCount() >= enough, "the leader does not repeat its roll-up") })
+	if sent, subscribed, writes := ofStandby.rollupCount(), ofStandby.subscribers(), standby.writes.all(); sent+subscribed+writes > 0 {
+		t.Fatalf("the other replica has made %d roll-ups, %d subscriptions and %d writes", sent, subscribed, writes)
+	}
+
+	leader.stop()
+	expireLease(t, c)
+	eventually(t, func() error {
+		return is(len(ofStandby.lastRollup().GetNeeds()) == 1, "the last roll-up of the next leader is %v", ofStandby.lastRollup())
+	})
+}
+
 // A manager that cannot renew its lease stops, also during a burst and a drain: it sends nothing and evicts no pods any more. The next
 // leader sends the changes and finishes the drain.
 func TestAManagerThatLosesItsLeaseStops(t *testing.T) {

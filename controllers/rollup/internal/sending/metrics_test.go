@@ -24,7 +24,7 @@ func TestLastSuccessIsTheTimeOfTheLastAcknowledgedRollUp(t *testing.T) {
 	clock := clocktesting.NewFakeClock(time.Unix(1000, 0))
 	client := &sends{calls: make(chan *fleetpb.ClusterCapacityNeeds, 3), answers: make(chan error, 1)}
 	s := &sender{
-		Env: control.Env{Config: testConfig(), Clock: clock, Metrics: m}, session: "s", demand: newDemand(capacity.DemandTotal), client: client,
+		env: control.Env{Config: testConfig(), Clock: clock, Metrics: m}, session: "s", demand: newDemand(capacity.DemandTotal), client: client,
 		currentAt: func() time.Time { return time.Unix(900, 0) }, // a stale cache
 		omissions: &omissions{recorder: events.NewFakeRecorder(100), clock: clock},
 	}

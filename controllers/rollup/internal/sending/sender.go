@@ -28,7 +28,8 @@ import (
 
 // sender sends the complete roll-up after changes, debounced, and periodically. At most one send is in flight.
 type sender struct {
-	control.Env
+	// env is not embedded: controller-runtime would take the sender for a cache, and start it on every replica.
+	env     control.Env
 	session string
 	demand  *Demand
 	client  fleetpb.InfrastructureAutoscalerClient
@@ -63,7 +64,7 @@ func Setup(ctx context.Context, env control.Env, conn grpc.ClientConnInterface, 
 	options.Reconciler = acknowledger{env.GetClient(), env.Metrics}
 	_, err := controller.NewTyped(acks.Name, env, options)
 	return d, errors.Join(err, d.watch(ctx, env.GetCache()), env.AddReadyzCheck("rollup", d.ready), env.Add(&sender{
-		Env: env, session: string(uuid.NewUUID()), demand: d, client: fleetpb.NewInfrastructureAutoscalerClient(conn), acks: acks,
+		env: env, session: string(uuid.NewUUID()), demand: d, client: fleetpb.NewInfrastructureAutoscalerClient(conn), acks: acks,
 		currentAt: currentAt, tracer: tracer, outage: connection.NewOutage(env.Config.Autoscaler, env.GetLogger().WithName("rollup")),
 		omissions: &omissions{recorder: env.GetEventRecorder(control.EventSource), clock: env.Clock},
 	}))
@@ -72,19 +73,19 @@ func Setup(ctx context.Context, env control.Env, conn grpc.ClientConnInterface, 
 // Start implements manager.Runnable.
 func (s *sender) Start(ctx context.Context) error {
 	for s.demand.ready(nil) != nil {
-		if !control.Sleep(ctx, s.Clock, syncPoll) {
+		if !control.Sleep(ctx, s.env.Clock, syncPoll) {
 			return nil
 		}
 	}
 	s.demand.signal()
-	pause := s.Config.RollUp.Debounce.Duration
+	pause := s.env.Config.RollUp.Debounce.Duration
 	for s.await(ctx, pause) {
 		if err := s.send(ctx); err == nil {
-			s.Metrics.Sends.WithLabelValues(metrics.Success).Inc()
+			s.env.Metrics.Sends.WithLabelValues(metrics.Success).Inc()
 			s.outage.Succeeded()
-			pause = s.Config.RollUp.Debounce.Duration
+			pause = s.env.Config.RollUp.Debounce.Duration
 		} else if ctx.Err() == nil {
-			s.Metrics.Sends.WithLabelValues(metrics.Error).Inc()
+			s.env.Metrics.Sends.WithLabelValues(metrics.Error).Inc()
 			pause = s.outage.Failed(err, "the demand is sent when it is back")
 			s.demand.signal() // send again even if nothing changes
 		}
@@ -94,7 +95,7 @@ func (s *sender) Start(ctx context.Context) error {
 
 // await waits until a roll-up is due: some time after a change, or at the end of the period. It returns false if ctx ended.
 func (s *sender) await(ctx context.Context, pause time.Duration) bool {
-	period := s.Clock.NewTimer(s.Config.RollUp.Period.Duration)
+	period := s.env.Clock.NewTimer(s.env.Config.RollUp.Period.Duration)
 	defer period.Stop()
 	select {
 	case <-ctx.Done():
@@ -112,7 +113,7 @@ func (s *sender) await(ctx context.Context, pause time.Duration) bool {
 
 // awaitBurst waits for the pause, and then while the number of pending pods grows, for at most burstDelay.
 func (s *sender) awaitBurst(ctx context.Context, pause time.Duration) {
-	for left := s.Config.RollUp.BurstDelay.Duration; control.Sleep(ctx, s.Clock, pause); left, pause = left-burstPause, burstPause {
+	for left := s.env.Config.RollUp.BurstDelay.Duration; control.Sleep(ctx, s.env.Clock, pause); left, pause = left-burstPause, burstPause {
 		last := s.pending
 		s.demand.Use(func(r *capacity.Rollup) { s.pending = r.Pending() })
 		if s.pending <= last || left < burstPause {
@@ -123,13 +124,13 @@ func (s *sender) awaitBurst(ctx context.Context, pause time.Duration) {
 
 func (s *sender) send(ctx context.Context) error {
 	current := s.currentAt()
-	msg, included, omitted := s.demand.snapshot(s.Clock.Now(), s.Config.Nominations.SchedulerNames)
+	msg, included, omitted := s.demand.snapshot(s.env.Clock.Now(), s.env.Config.Nominations.SchedulerNames)
 	s.omissions.announce(omitted)
-	s.Metrics.LeftOut.Set(float64(len(omitted)))
+	s.env.Metrics.LeftOut.Set(float64(len(omitted)))
 	s.sequence++
-	msg.ClusterId = s.Config.ClusterID
-	msg.Session, msg.Sequence, msg.Timestamp = s.session, s.sequence, timestamppb.New(s.Clock.Now())
-	ctx, cancel := context.WithTimeout(ctx, s.Config.RollUp.Timeout.Duration)
+	msg.ClusterId = s.env.Config.ClusterID
+	msg.Session, msg.Sequence, msg.Timestamp = s.session, s.sequence, timestamppb.New(s.env.Clock.Now())
+	ctx, cancel := context.WithTimeout(ctx, s.env.Config.RollUp.Timeout.Duration)
 	defer cancel()
 	ctx, traced := s.trace(ctx, included, len(msg.Needs))
 	answer, err := s.client.UpdateClusterNeeds(ctx, msg)
@@ -137,10 +138,10 @@ func (s *sender) send(ctx context.Context) error {
 	if !answer.GetAcknowledged() {
 		return fmt.Errorf("sending roll-up %d of %d rows: %w", s.sequence, len(msg.Needs), cmp.Or(err, connection.ErrNotAcknowledged))
 	}
-	s.Metrics.Rows.Set(float64(len(msg.Needs)))
-	s.Metrics.Bytes.Set(float64(proto.Size(msg)))
-	s.Metrics.CurrentAt.Set(float64(current.UnixNano()) / float64(time.Second))
-	s.Metrics.LastSuccess.Set(float64(s.Clock.Now().UnixNano()) / float64(time.Second))
+	s.env.Metrics.Rows.Set(float64(len(msg.Needs)))
+	s.env.Metrics.Bytes.Set(float64(proto.Size(msg)))
+	s.env.Metrics.CurrentAt.Set(float64(current.UnixNano()) / float64(time.Second))
+	s.env.Metrics.LastSuccess.Set(float64(s.env.Clock.Now().UnixNano()) / float64(time.Second))
 	for _, r := range included {
 		r.sent = true
 		s.acks.Add(r)
@@ -162,11 +163,11 @@ func (s *sender) trace(ctx context.Context, included []*request, rows int) (cont
 	if len(links) == 0 {
 		return ctx, func(error) {}
 	}
-	start := s.Clock.Now()
+	start := s.env.Clock.Now()
 	ctx, span := s.tracer.Start(ctx, "Send roll-up", trace.WithTimestamp(start), trace.WithLinks(links...),
 		trace.WithAttributes(attribute.Int("drover.rows", rows), attribute.Int("drover.requests", len(included))))
 	return ctx, func(err error) {
-		now := s.Clock.Now()
+		now := s.env.Clock.Now()
 		defer span.End(trace.WithTimestamp(now))
 		if err != nil {
 			span.SetStatus(codes.Error, err.Error())

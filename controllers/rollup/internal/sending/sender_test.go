@@ -90,7 +90,7 @@ func newSenderTest(t *testing.T) *senderTest {
 		}
 	}}
 	s := &sender{
-		Env: control.Env{Config: testConfig(), Clock: st.clock, Metrics: m}, session: "s", demand: st.demand, client: st.sends,
+		env: control.Env{Config: testConfig(), Clock: st.clock, Metrics: m}, session: "s", demand: st.demand, client: st.sends,
 		acks:      control.NewQueue[*request](""),
 		outage:    connection.Outage{Backoff: wait.Backoff{Duration: 2 * time.Second, Factor: 2, Steps: 10, Cap: 8 * time.Second}},
 		currentAt: st.clock.Now,

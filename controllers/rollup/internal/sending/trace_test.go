@@ -28,7 +28,7 @@ func TestARollUpIsLinkedWithTheTracesOfItsRequests(t *testing.T) {
 		t.Fatal(err)
 	}
 	client := &sends{calls: make(chan *fleetpb.ClusterCapacityNeeds, 3), answers: make(chan error, 1)}
-	s := &sender{Env: control.Env{Config: testConfig(), Clock: clock.RealClock{}, Metrics: m}, demand: newDemand(capacity.DemandTotal), client: client,
+	s := &sender{env: control.Env{Config: testConfig(), Clock: clock.RealClock{}, Metrics: m}, demand: newDemand(capacity.DemandTotal), client: client,
 		currentAt: time.Now, acks: control.NewQueue[*request](""), omissions: &omissions{clock: clock.RealClock{}},
 		tracer: sdktrace.NewTracerProvider(sdktrace.WithSpanProcessor(spans)).Tracer("")}
 	for i := range maxTraces + 10 {
