@@ -136,6 +136,9 @@ $(BIN)/machines/%: hack/machines/go.mod hack/machines/go.sum $(wildcard hack/mac
 	@echo "building $(@F) (once; it takes some minutes)"
 	@cd hack/machines && $(BUILD) -o $@ $(if $(filter core,$(@F)),sigs.k8s.io/cluster-api/core,./$(@F))
 
+# The linter's cache has the paths of files. With the results of another clone, it would not find their `nolint` comments.
+lint: export GOLANGCI_LINT_CACHE := $(CURDIR)/.cache/lint
+
 .PHONY: lint
 lint: $(TOOLS)/golangci-lint ## golangci-lint
 	$(TOOLS)/golangci-lint run ./...
