@@ -1,0 +1,184 @@
+package plannednodes
+
+import (
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	corev1helpers "k8s.io/component-helpers/scheduling/corev1"
+
+	"github.com/drover-sh/drover/capacity"
+)
+
+// needID identifies a need by its profile. refused: the pods did not fit on the nodes with places for them. As plans have no such needs,
+// these pods are treated like pods without a plan.
+type needID struct {
+	profile string
+	refused bool
+}
+
+// need has the pending pods with the same profile.
+type need struct {
+	needID
+	priority int32
+	requests capacity.Resources
+	// grouped: the pods are members of one group.
+	grouped bool
+	pods    map[types.UID]*pod // pending
+	waiting map[types.UID]*pod // of these, the ones that need a call of release
+	failed  map[types.UID]*pod // of these, the ones that kube-scheduler's queue retries
+	// foundRoom: one of the pods was scheduled without a place, so another one may fit, too.
+	foundRoom bool
+}
+
+// pod is a pending pod, or one that is assumed on a node and not yet bound.
+type pod struct {
+	pod  *corev1.Pod
+	need *need
+	// requested: the pod has a CapacityRequest.
+	requested bool
+	// waits is why the pod is not being tried. released is when it was activated; zero after the attempt.
+	waits    reason
+	released time.Time
+	// assumed: the pod has a node. on is its place there, if any.
+	assumed bool
+	on      *place
+}
+
+// reason is why a pod is not being tried. kube-scheduler's queue retries pods by itself only if the reason is failed.
+type reason int
+
+const (
+	none         reason = iota
+	failed              // the pod fitted on no node
+	held                // PreEnqueue keeps the pod out of the queue until the machine with its place is ready
+	heldForOther        // PreEnqueue keeps the pod out of the queue, as another pod of the need is retried
+	restricted          // the last attempt was restricted to the nodes that have a place for the pod
+	rejected            // Filter rejected a node for the pod
+)
+
+// podLeftNode handles the deletion of a bound pod.
+func (c *plans) podLeftNode() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.roomChanged()
+}
+
+// roomChanged makes release retry pods, as resources became free. They are retried twice, as the scheduler's cache may be behind this plugin.
+func (c *plans) roomChanged() { c.probes = 2 }
+
+// setPod handles a new or changed pod.
+func (c *plans) setPod(p *corev1.Pod) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	known := c.pods[p.UID]
+	switch {
+	case p.Spec.NodeName != "":
+		if known != nil {
+			c.assign(known, p.Spec.NodeName)
+			delete(c.pods, p.UID)
+		}
+	case p.DeletionTimestamp != nil, capacity.IsTerminal(p), capacity.IsDaemonPod(p), len(p.Spec.SchedulingGates) > 0:
+		c.forget(known)
+	case known != nil && known.assumed: // if it fails, unassume handles it
+	case known != nil && known.pod.Generation == p.Generation:
+		known.pod = p
+	default: // new or, for example, resized
+		if known == nil {
+			known = &pod{}
+			c.pods[p.UID] = known
+		}
+		known.pod, known.requested = p, false
+		profile := capacity.ProfileOfPod(p)
+		c.setNeed(known, needID{profile: profile.ID()}, profile.Group != nil)
+	}
+}
+
+// deletePod handles the deletion of a pod.
+func (c *plans) deletePod(uid types.UID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.forget(c.pods[uid])
+}
+
+func (c *plans) forget(p *pod) {
+	if p != nil {
+		c.removePending(p)
+		c.freePlace(p)
+		delete(c.pods, p.pod.UID)
+	}
+}
+
+// removePending removes the pod from the pending pods of its need, for which resources are reserved.
+func (c *plans) removePending(p *pod) {
+	n := p.need
+	if n == nil || n.pods[p.pod.UID] == nil {
+		return // it is new, or assumed
+	}
+	delete(n.pods, p.pod.UID)
+	delete(n.waiting, p.pod.UID)
+	delete(n.failed, p.pod.UID)
+	if len(n.pods) == 0 {
+		delete(c.needs, n.needID)
+	}
+	c.roomChanged()
+}
+
+// addPending is the opposite of removePending.
+func (c *plans) addPending(p *pod) {
+	if known := c.needs[p.need.needID]; known != nil {
+		p.need = known
+	}
+	c.needs[p.need.needID] = p.need
+	p.need.pods[p.pod.UID] = p
+	p.list()
+}
+
+// wait records why the pod is not being tried.
+func (p *pod) wait(why reason) {
+	p.waits, p.released = why, time.Time{}
+	if !p.assumed {
+		p.list()
+	}
+}
+
+func (p *pod) list() {
+	delete(p.need.waiting, p.pod.UID)
+	delete(p.need.failed, p.pod.UID)
+	switch p.waits {
+	case none:
+	case failed:
+		p.need.failed[p.pod.UID] = p
+	default:
+		p.need.waiting[p.pod.UID] = p
+	}
+}
+
+func (c *plans) setNeed(p *pod, id needID, grouped bool) {
+	if p.need != nil && p.need.needID == id {
+		return
+	}
+	c.removePending(p)
+	if p.need = c.needs[id]; p.need == nil {
+		p.need = &need{
+			needID: id, priority: corev1helpers.PodPriority(p.pod), requests: capacity.RequestsOf(&p.pod.Spec),
+			grouped: grouped, pods: map[types.UID]*pod{}, waiting: map[types.UID]*pod{}, failed: map[types.UID]*pod{},
+		}
+	}
+	if !p.assumed {
+		c.addPending(p)
+	}
+}
+
+// setRequested records that the pod has a CapacityRequest with this profile. It can differ from the profile of the pod alone, as it depends
+// on volumes, PodGroups and other pods, too.
+func (c *plans) setRequested(uid types.UID, profile capacity.Profile) {
+	id := needID{profile: profile.ID()}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if p := c.pods[uid]; p != nil && !p.assumed {
+		id.refused = p.need.refused
+		c.setNeed(p, id, profile.Group != nil)
+		p.requested = true
+	}
+}
