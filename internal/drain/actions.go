@@ -38,7 +38,8 @@ type Output struct {
 // Verb is what an Action does.
 type Verb int
 
-// Verbs of an action. An eviction of a pod that is gone counts as a success.
+// Verbs of an action. An eviction of a pod that is gone counts as a success. No eviction starts after the node has lost the taint of the
+// action's instruction.
 const (
 	// Cordon makes a dry run of the evictions of Pods, and fails if one is forbidden. Otherwise it applies MarkCordoned to the node.
 	Cordon Verb = iota

@@ -146,6 +146,9 @@ func (c *actor) evict(ctx context.Context, a *drain.Action) error {
 		until = ctx
 	}
 	workqueue.ParallelizeUntil(until, evictWorkers, len(a.Pods), func(i int) {
+		if reclaimOf(ctx, c.client, a.Node.Name) != a.Instruction.ID {
+			return // the drain has ended while the action waited for a worker, or for other evictions
+		}
 		err := evictPod(ctx, c.client, a.Pods[i], c.evictionTimeout, opts...)
 		gone := apierrors.IsNotFound(err) || apierrors.IsConflict(err) // a conflict means that another pod has its name
 		result := "evicted"

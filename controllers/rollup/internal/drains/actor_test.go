@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -31,6 +32,9 @@ func actorFor(t *testing.T, verb drain.Verb, pods int, funcs interceptor.Funcs) 
 		t.Fatal(err)
 	}
 	a := &drain.Action{Verb: verb, Node: builders.Node("node").Obj(), Instruction: &drain.Instruction{ID: "r-1"}}
+	if verb != drain.Cordon {
+		drain.MarkCordoned(a.Node, a.Instruction.ID, time.Now())
+	}
 	for i := range pods {
 		a.Pods = append(a.Pods, builders.Pod("default", fmt.Sprint("p-", i)).Node("node").Obj())
 	}
@@ -116,5 +120,43 @@ func TestAWriteEndsWhenTheCacheHasIt(t *testing.T) {
 	}
 	if err := actor.carryOut(t.Context(), action); !apierrors.IsConflict(err) {
 		t.Errorf("a write that is based on the old node has the result %v, want a conflict", err)
+	}
+}
+
+// An action may wait for a worker, and each of its evictions may be slow. Meanwhile the node can return to service.
+func TestNoPodIsEvictedAfterItsDrainHasEnded(t *testing.T) {
+	const pods = 4 * evictWorkers
+	for _, c := range []struct {
+		rule   string
+		verb   drain.Verb
+		change func(*corev1.Node)
+		during bool // the node changes with the first eviction, not before the action
+		most   int32
+	}{
+		{"the node is uncordoned while the action waits", drain.EvictAll, drain.MarkUncordoned, false, 0},
+		{"the same for EvictEach", drain.EvictEach, drain.MarkUncordoned, false, 0},
+		{"the node is drained for another instruction", drain.EvictAll, func(n *corev1.Node) { n.Spec.Taints[0].Value = "r-2" }, false, 0},
+		{"only the evictions in flight go on", drain.EvictAll, drain.MarkUncordoned, true, evictWorkers},
+	} {
+		t.Run(c.rule, func(t *testing.T) {
+			var evicted atomic.Int32
+			var end func()
+			actor, action := actorFor(t, c.verb, pods, onEviction(func(context.Context, string, bool) error {
+				end()
+				evicted.Add(1)
+				return nil
+			}))
+			end = sync.OnceFunc(func() {
+				if err := actor.patch(t.Context(), action.Node, c.change); err != nil {
+					t.Error(err)
+				}
+			})
+			if !c.during {
+				end()
+			}
+			if err := actor.carryOut(t.Context(), action); err != nil || evicted.Load() > c.most {
+				t.Errorf("%d pods are evicted with the error %v, want at most %d and no error", evicted.Load(), err, c.most)
+			}
+		})
 	}
 }

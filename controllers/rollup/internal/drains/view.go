@@ -23,6 +23,15 @@ const indexTainted = "drover.rollup/tainted"
 
 func taintedIndex(node *corev1.Node) string { return strconv.FormatBool(drain.ReclaimOf(node) != "") }
 
+// reclaimOf is drain.ReclaimOf for a node in the cache. It is empty if the node does not exist.
+func reclaimOf(ctx context.Context, cache client.Reader, name string) string {
+	var node corev1.Node
+	if cache.Get(ctx, client.ObjectKey{Name: name}, &node, client.UnsafeDisableDeepCopy) != nil {
+		return ""
+	}
+	return drain.ReclaimOf(&node)
+}
+
 // view implements drain.View with the manager's cache, for one step.
 type view struct {
 	ctx     context.Context
