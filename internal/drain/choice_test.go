@@ -525,3 +525,23 @@ func TestAnEmptyNodeGetsPodsOnlyForAReason(t *testing.T) {
 		}
 	}
 }
+
+// The manager's cache drops the other volumes, but the simulator and callers of package rollup pass whole pods.
+func TestOnlyAVolumeWithAClaimKeepsAPodInItsZone(t *testing.T) {
+	for name, c := range map[string]struct {
+		source corev1.VolumeSource
+		moves  bool
+	}{
+		"emptyDir":  {corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}, true},
+		"configMap": {corev1.VolumeSource{ConfigMap: &corev1.ConfigMapVolumeSource{}}, true},
+		"claim":     {corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data"}}, false},
+		"ephemeral": {corev1.VolumeSource{Ephemeral: &corev1.EphemeralVolumeSource{}}, false},
+	} {
+		pod := web("p").Obj()
+		pod.Spec.Volumes = []corev1.Volume{{Name: "v", VolumeSource: c.source}}
+		hosts := []*Host{HostOf(worker("a").Zone("z1").Obj(), []*corev1.Pod{pod}, fit.Cluster{}, noon), hosting(worker("b").Zone("z2"))}
+		if chosen, kept := Choose(1, hosts[:1], Cluster{Hosts: func() []*Host { return hosts }}); (len(chosen) == 1) != c.moves {
+			t.Errorf("%s: %d nodes are chosen and %v kept; the pod may move to another zone: %v", name, len(chosen), kept, c.moves)
+		}
+	}
+}

@@ -21,7 +21,7 @@ type Resident struct {
 	Name string
 	// ProfileID is Profile.ID().
 	ProfileID string
-	// Zonal pods have volumes, and have to stay in their zone.
+	// Zonal pods have volumes with a claim, and have to stay in their zone.
 	Zonal bool
 	// Unmovable is why the pod must not be evicted; empty if it may be.
 	Unmovable string
@@ -120,7 +120,7 @@ func ResidentOf(pod *corev1.Pod, in fit.Cluster, now time.Time) Resident {
 	p := in.Pod(pod)
 	return Resident{
 		Pod: p, Name: pod.Namespace + "/" + pod.Name, ProfileID: p.ID(), Unmovable: UnmovableReason(pod, now),
-		Zonal: len(pod.Spec.Volumes) > 0, // the cache has only volumes with a claim
+		Zonal: slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil || v.Ephemeral != nil }),
 	}
 }
 
