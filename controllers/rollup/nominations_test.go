@@ -3,7 +3,9 @@ package rollup
 import (
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -117,6 +119,36 @@ func TestPodsAreNominatedForTheirMachines(t *testing.T) {
 	failed.Phase = "Failed"
 	say(launchedFor("m-2", created), failed)
 	wantNominated(t, c, map[string]string{"preemptor": "static", "second": "m-2"})
+}
+
+// The API server may have applied a write whose response was lost. The nomination is still the manager's, which has to remove it.
+func TestANominationWhoseResponseWasLostIsRemoved(t *testing.T) {
+	c := api(t)
+	autoscaler, conn := newFakeAutoscaler(t)
+	large := waiting("large", "12", 0)
+	create(t, c, large, waiting("small", "1", 0))
+	mgr := startManager(t, conn, testConfig())
+	failWrites := func(fail func(*http.Request) bool) {
+		mgr.writes.mu.Lock()
+		defer mgr.writes.mu.Unlock()
+		mgr.writes.fail = fail
+	}
+	say := func(machines ...*fleetpb.UpcomingMachine) {
+		autoscaler.sendState(&fleetpb.FeedState{Shapes: shapes(), Machines: machines})
+	}
+	failWrites(func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/pods/large/status") })
+	say(launchedFor("m-1", large))
+	eventually(t, func() error { return is(mgr.metric("drover_rollup_nominations_total") > 0, "no write was tried") })
+	setNomination(t, c, "large", "m-1")
+
+	// The nomination of a newer pod shows that a pass has seen the first.
+	second := waiting("second", "8", 0)
+	create(t, c, second)
+	say(launchedFor("m-1", large), launchedFor("m-2", second))
+	wantNominated(t, c, map[string]string{"large": "m-1", "second": "m-2"})
+	failWrites(nil)
+	say(launchedFor("m-2", second))
+	wantNominated(t, c, map[string]string{"second": "m-2"})
 }
 
 func TestNominationsAreRateLimited(t *testing.T) {

@@ -229,14 +229,11 @@ func (r *reconciler) pods(ctx context.Context, nodes []*plannedNode, now time.Ti
 			needs[need] = profile
 			p := &pendingPod{key: client.ObjectKeyFromObject(pod), uid: pod.UID, version: pod.ResourceVersion, need: need,
 				nominated: pod.Status.NominatedNodeName}
-			last := r.own[pod.UID]
-			if last == nil && upcoming[p.nominated] {
-				// This process wrote it before a restart: schedulers nominate only existing nodes.
-				last = &ownNomination{node: p.nominated}
-			}
-			if last != nil {
+			last, known := r.own[pod.UID]
+			if known || upcoming[p.nominated] {
+				last = cmp.Or(last, &ownNomination{})
 				own[pod.UID] = last
-				r.compare(last, pod, p, now)
+				p.nominated = last.update(pod, upcoming[p.nominated], now)
 				p.cleared = last.cleared
 			}
 			if p.nominated != "" && !upcoming[p.nominated] {
@@ -254,12 +251,17 @@ func (r *reconciler) pods(ctx context.Context, nodes []*plannedNode, now time.Ti
 	return pending, needs, nil
 }
 
-// compare updates the last own nomination of a pod from the cache.
-func (r *reconciler) compare(last *ownNomination, pod *corev1.Pod, p *pendingPod, now time.Time) {
+// update takes the pod from the cache, and returns the node that it is nominated for. upcoming is set if the cache has it nominated for a
+// node that does not exist yet.
+func (last *ownNomination) update(pod *corev1.Pod, upcoming bool, now time.Time) (nominated string) {
+	nominated = pod.Status.NominatedNodeName
 	switch {
 	case last.write.Wait(pod, now) > 0:
-		p.nominated = last.node
-	case last.node != "" && p.nominated == "":
+		return last.node
+	case upcoming:
+		// Schedulers nominate only existing nodes. So the manager wrote it: before a restart, or with a request whose response was lost.
+		last.node = nominated
+	case last.node != "" && nominated == "":
 		// The scheduler failed to schedule the pod.
 		if last.cleared == last.node {
 			last.notBefore = now.Add(backoff.Doubled(renominateBase, last.repeats, renominateMax))
@@ -269,6 +271,7 @@ func (r *reconciler) compare(last *ownNomination, pod *corev1.Pod, p *pendingPod
 		}
 		last.cleared, last.node = last.node, ""
 	}
+	return nominated
 }
 
 // preempts reports whether the scheduler is preempting pods on the node for a pod of this priority.
