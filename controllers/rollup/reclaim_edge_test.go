@@ -1,11 +1,13 @@
 package rollup
 
 import (
+	"net/http"
 	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
+	ctrlmetrics "sigs.k8s.io/controller-runtime/pkg/metrics"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
@@ -120,5 +122,44 @@ func TestANodeForAnotherClusterIsDrainedThoughItsPodsFitNowhere(t *testing.T) {
 	wantReported(t, autoscaler, "m-01", connection.Kept)
 	if got, want := podNames(t, c), "high large-too"; got != want {
 		t.Errorf("pods are %q, want %q", got, want)
+	}
+}
+
+// No metric of the manager's own counts failed writes of nodes, so alerts use the one of controller-runtime.
+func TestAFailedStepOfADrainCountsAsAReconcileError(t *testing.T) {
+	c := api(t)
+	create(t, c, managed(0))
+	failures := func() (sum float64) {
+		families, err := ctrlmetrics.Registry.Gather()
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, family := range families {
+			for _, m := range family.GetMetric() {
+				if family.GetName() == "controller_runtime_reconcile_errors_total" && m.GetLabel()[0].GetValue() == "cordon" {
+					sum += m.GetCounter().GetValue()
+				}
+			}
+		}
+		return sum
+	}
+	autoscaler, conn := newFakeAutoscaler(t)
+	before := failures()
+	mgr := startManager(t, conn, testConfig())
+	patches := 0
+	mgr.writes.mu.Lock()
+	mgr.writes.fail = func(r *http.Request) bool {
+		if !strings.HasSuffix(r.URL.Path, "/nodes/node-00") {
+			return false
+		}
+		patches++
+		return patches <= 2
+	}
+	mgr.writes.mu.Unlock()
+	autoscaler.sendState(&fleetpb.FeedState{Reclaims: []*fleetpb.Reclaim{{Id: "r-1", Candidates: candidates(1), Count: 1}}})
+	wantReported(t, autoscaler, "m-00", connection.Drained)
+	mgr.stop()
+	if got := failures() - before; got != 2 {
+		t.Errorf("%v errors are counted, want the 2 failed cordons", got)
 	}
 }

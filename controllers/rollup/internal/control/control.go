@@ -59,6 +59,16 @@ func (q Queue[K]) Options(workers int) controller.TypedOptions[K] {
 		NewQueue: func(string, workqueue.TypedRateLimiter[K]) workqueue.TypedRateLimitingInterface[K] { return q }}
 }
 
+// AddWorkers adds the controller of a queue that no watch fills.
+func (q Queue[K]) AddWorkers(mgr manager.Manager, workers int, work func(context.Context, K) error) error {
+	options := q.Options(workers)
+	options.Reconciler = reconcile.TypedFunc[K](func(ctx context.Context, key K) (reconcile.Result, error) {
+		return reconcile.Result{}, work(ctx, key)
+	})
+	_, err := controller.NewTyped(q.Name, mgr, options)
+	return err
+}
+
 // Keys is the queue of a controller whose keys are names.
 type Keys struct{ Queue[reconcile.Request] }
 

@@ -51,28 +51,19 @@ type actor struct {
 	evictionTimeout time.Duration
 }
 
-// carryOut returns when the action has ended. It logs the error.
-func (c *actor) carryOut(ctx context.Context, a *drain.Action) (err error) {
+// carryOut returns when the action has ended.
+func (c *actor) carryOut(ctx context.Context, a *drain.Action) error {
 	log := ctrl.LoggerFrom(ctx).WithValues("node", a.Node.Name, "machine", a.Node.Labels[fleetv1alpha1.LabelMachine], "reclaim", a.Instruction.ID)
 	ctx = ctrl.LoggerInto(ctx, log)
 	switch a.Verb {
 	case drain.Cordon:
-		err = c.cordon(ctx, a)
+		return c.cordon(ctx, a)
 	case drain.Uncordon:
-		err = c.uncordon(ctx, a)
+		return c.uncordon(ctx, a)
 	case drain.Confirm:
-		err = c.confirm(ctx, a.Node.Name)
-	default:
-		err = c.evict(ctx, a)
+		return c.confirm(ctx, a.Node.Name)
 	}
-	switch {
-	case err == nil || ctx.Err() != nil:
-	case refusedForNow(err) || apierrors.IsConflict(err) || apierrors.IsNotFound(err) || errors.Is(err, drain.ErrNotEmpty):
-		log.V(1).Info("A step of a drain has to wait", "reason", err.Error())
-	default:
-		log.Error(err, "A step of a drain has failed")
-	}
-	return err
+	return c.evict(ctx, a)
 }
 
 func (c *actor) cordon(ctx context.Context, a *drain.Action) error {

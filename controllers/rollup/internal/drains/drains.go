@@ -11,8 +11,8 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	ctrl "sigs.k8s.io/controller-runtime"
-	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
@@ -61,8 +61,8 @@ func Setup(ctx context.Context, env control.Env, feed *connection.Feed, reports 
 	})
 	return errors.Join(
 		caches.AddIndex(ctx, env, &corev1.Node{}, indexTainted, taintedIndex),
-		s.addWorkers(s.evictions, int(env.Config.Reclaim.MaxConcurrentDrains)+control.Workers), // forced drains exceed the limit
-		s.addWorkers(s.others, control.Workers),
+		s.evictions.AddWorkers(env, int(env.Config.Reclaim.MaxConcurrentDrains)+control.Workers, s.work), // forced drains exceed the limit
+		s.others.AddWorkers(env, control.Workers, s.work),
 		s.keys.Controller(env, 1).
 			Watches(&corev1.Node{}, control.OnEvents(func(node *corev1.Node) {
 				if drain.ReclaimOf(node) != "" {
@@ -77,19 +77,22 @@ func Setup(ctx context.Context, env control.Env, feed *connection.Feed, reports 
 			Complete(s))
 }
 
-// addWorkers adds the controller that carries out the actions of a queue. It repeats none: the state machine decides that.
-func (s *stepper) addWorkers(queue control.Queue[*drain.Action], workers int) error {
-	options := queue.Options(workers)
-	options.Reconciler = reconcile.TypedFunc[*drain.Action](func(ctx context.Context, a *drain.Action) (ctrl.Result, error) {
-		a.Err = s.actor.carryOut(ctx, a)
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.done = append(s.done, a)
-		s.keys.Enqueue(control.PassKey)
-		return ctrl.Result{}, nil
-	})
-	_, err := controller.NewTyped(queue.Name, s.env, options)
-	return err
+// work carries out an action, and passes it to the next step. It returns a failure for controller-runtime to log and count, but not to
+// repeat: the state machine decides that.
+func (s *stepper) work(ctx context.Context, a *drain.Action) error {
+	err := s.actor.carryOut(ctx, a)
+	s.mu.Lock()
+	a.Err, s.done = err, append(s.done, a)
+	s.mu.Unlock()
+	s.keys.Enqueue(control.PassKey)
+	switch {
+	case err == nil || ctx.Err() != nil:
+	case refusedForNow(err) || apierrors.IsConflict(err) || apierrors.IsNotFound(err) || errors.Is(err, drain.ErrNotEmpty):
+		ctrl.LoggerFrom(ctx).V(1).Info("A step of a drain has to wait", "node", a.Node.Name, "reason", err.Error())
+	default:
+		return reconcile.TerminalError(err)
+	}
+	return nil
 }
 
 // Reconcile implements reconcile.Reconciler: it makes one step.

@@ -8,7 +8,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/controllers/rollup/internal/metrics"
@@ -49,31 +48,24 @@ func (d *Demand) forgetRequest(key types.NamespacedName) {
 	}
 }
 
-// acknowledger sets the phase of requests to Acknowledged after the sender has sent them. After a restart, the next send enqueues the remaining
-// ones again.
-type acknowledger struct {
-	client  client.Client
-	metrics *metrics.Metrics
-}
-
-// Reconcile implements reconcile.TypedReconciler.
-func (a acknowledger) Reconcile(ctx context.Context, r *request) (reconcile.Result, error) {
+// acknowledge sets the phase of a request that was sent to Acknowledged. After a restart, the next send enqueues the remaining requests again.
+func (r *request) acknowledge(ctx context.Context, c client.Client, m *metrics.Metrics) error {
 	if r.done.Load() {
-		return reconcile.Result{}, nil
+		return nil
 	}
 	cr := &fleetv1alpha1.CapacityRequest{}
 	cr.Namespace, cr.Name = r.object.Namespace, r.object.Name
 	// With the UID, the patch fails if another object has the name.
 	patch := fmt.Sprintf(`{"metadata":{"uid":%q},"status":{"phase":%q}}`, r.object.UID, fleetv1alpha1.CapacityRequestAcknowledged)
-	err := a.client.Status().Patch(ctx, cr, client.RawPatch(types.MergePatchType, []byte(patch)))
+	err := c.Status().Patch(ctx, cr, client.RawPatch(types.MergePatchType, []byte(patch)))
 	if apierrors.IsNotFound(err) || apierrors.IsConflict(err) {
-		return reconcile.Result{}, nil // the request was deleted
+		return nil // the request was deleted
 	}
 	if err != nil {
-		a.metrics.Acknowledgements.WithLabelValues(metrics.Error).Inc()
-		return reconcile.Result{}, fmt.Errorf("acknowledging CapacityRequest %s/%s: %w", cr.Namespace, cr.Name, err)
+		m.Acknowledgements.WithLabelValues(metrics.Error).Inc()
+		return fmt.Errorf("acknowledging CapacityRequest %s/%s: %w", cr.Namespace, cr.Name, err)
 	}
 	r.done.Store(true)
-	a.metrics.Acknowledgements.WithLabelValues(metrics.Success).Inc()
-	return reconcile.Result{}, nil
+	m.Acknowledgements.WithLabelValues(metrics.Success).Inc()
+	return nil
 }

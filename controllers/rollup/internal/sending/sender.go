@@ -16,7 +16,6 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 	"k8s.io/apimachinery/pkg/util/uuid"
-	"sigs.k8s.io/controller-runtime/pkg/controller"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
@@ -33,7 +32,7 @@ type sender struct {
 	session string
 	demand  *Demand
 	client  fleetpb.InfrastructureAutoscalerClient
-	// acks is the acknowledger's queue.
+	// acks has the requests to acknowledge.
 	acks      control.Queue[*request]
 	omissions *omissions
 	currentAt func() time.Time
@@ -60,9 +59,9 @@ func Setup(ctx context.Context, env control.Env, conn grpc.ClientConnInterface, 
 	d, acks := newDemand(env.Config.Demand), control.NewQueue[*request]("acknowledge")
 	d.devices = env.Devices
 	feed.OnChange(d.onFeed)
-	options := acks.Options(int(env.Config.RollUp.AcknowledgeConcurrency))
-	options.Reconciler = acknowledger{env.GetClient(), env.Metrics}
-	_, err := controller.NewTyped(acks.Name, env, options)
+	err := acks.AddWorkers(env, int(env.Config.RollUp.AcknowledgeConcurrency), func(ctx context.Context, r *request) error {
+		return r.acknowledge(ctx, env.GetClient(), env.Metrics)
+	})
 	return d, errors.Join(err, d.watch(ctx, env.GetCache()), env.AddReadyzCheck("rollup", d.ready), env.Add(&sender{
 		env: env, session: string(uuid.NewUUID()), demand: d, client: fleetpb.NewInfrastructureAutoscalerClient(conn), acks: acks,
 		currentAt: currentAt, tracer: tracer, outage: connection.NewOutage(env.Config.Autoscaler, env.GetLogger().WithName("rollup")),
