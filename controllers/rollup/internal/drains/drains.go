@@ -7,7 +7,6 @@ import (
 	"errors"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -38,8 +37,6 @@ type stepper struct {
 	keys control.Keys
 	// Evictions can be slow, so they have their own queue and workers.
 	evictions, others control.Queue[*drain.Action]
-	// tainted has the names of the tainted nodes in the last step.
-	tainted atomic.Pointer[map[string]bool]
 
 	mu   sync.Mutex
 	done []*drain.Action // since the last step
@@ -51,7 +48,6 @@ func Setup(ctx context.Context, env control.Env, feed *connection.Feed, reports 
 		actor: &actor{client: env.GetClient(), live: env.GetAPIReader(), recorder: env.GetEventRecorder(control.EventSource),
 			clock: env.Clock, metrics: env.Metrics, evictionTimeout: evictionTimeout},
 		keys: control.NewKeys("reclaim"), evictions: control.NewQueue[*drain.Action]("drain"), others: control.NewQueue[*drain.Action]("cordon")}
-	s.tainted.Store(&map[string]bool{})
 	feed.OnChange(func(c connection.Change) {
 		// So a machine that becomes a candidate again has its refusal reported again.
 		reports.ForgetKept(func(machine string) bool {
@@ -70,7 +66,8 @@ func Setup(ctx context.Context, env control.Env, feed *connection.Feed, reports 
 				}
 			})).
 			Watches(&corev1.Pod{}, control.OnEvents(func(pod *corev1.Pod) {
-				if tainted := *s.tainted.Load(); tainted[pod.Spec.NodeName] || len(tainted) > 0 && drain.Unschedulable(pod) {
+				// If the cache does not have the node's taint yet, the node's own event requests the step.
+				if drain.Unschedulable(pod) || reclaimOf(context.Background(), env.GetClient(), pod.Spec.NodeName) != "" {
 					s.keys.Enqueue(control.PassKey)
 				}
 			})).
@@ -105,7 +102,7 @@ func (s *stepper) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, e
 	done := s.done
 	s.done = nil
 	s.mu.Unlock()
-	v := &view{ctx: ctx, cache: s.env.GetClient(), devices: s.env.Devices, tainted: &s.tainted}
+	v := &view{ctx: ctx, cache: s.env.GetClient(), devices: s.env.Devices}
 	out := s.drainer.Step(s.env.Clock.Now(), state.Drains, v, done)
 	if v.err != nil {
 		// The step has seen only a part of the cluster. Drop its decisions, and continue as after a restart.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"strconv"
-	"sync/atomic"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -37,8 +36,6 @@ type view struct {
 	ctx     context.Context
 	cache   client.Reader
 	devices caches.Devices
-	// tainted gets the names of the tainted nodes before their pods are read, so that every later change of a pod requests a step.
-	tainted *atomic.Pointer[map[string]bool]
 	err     error // the first one
 }
 
@@ -51,11 +48,6 @@ func (v *view) list(list client.ObjectList, opts ...client.ListOption) {
 func (v *view) Tainted() []*corev1.Node {
 	var list corev1.NodeList
 	v.list(&list, client.MatchingFields{indexTainted: "true"})
-	names := map[string]bool{}
-	for i := range list.Items {
-		names[list.Items[i].Name] = true
-	}
-	v.tainted.Store(&names)
 	return read.Pointers(list.Items)
 }
 
