@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/drover-sh/drover/capacity"
 )
@@ -28,12 +27,9 @@ type plannedNode struct {
 
 // pendingPod is a pending pod of a scheduler that does not read plans.
 type pendingPod struct {
-	key types.NamespacedName
-	uid types.UID
-	// version is its resourceVersion.
-	version string
-	need    string
-	// nominated is its status.nominatedNodeName.
+	*corev1.Pod // shared with the cache: read only
+	need        string
+	// nominated is its status.nominatedNodeName, after the writes that the cache does not have yet.
 	nominated string
 	// keep: the nomination must not be changed, as another component wrote it.
 	keep bool
@@ -80,7 +76,7 @@ func nominate(nodes []*plannedNode, pods []*pendingPod, needs map[string]capacit
 	pods = slices.Clone(pods)
 	slices.SortFunc(pods, func(a, b *pendingPod) int {
 		return cmp.Or(cmp.Compare(sizes[b.need], sizes[a.need]), cmp.Compare(needs[b.need].Priority, needs[a.need].Priority),
-			cmp.Compare(a.key.Namespace, b.key.Namespace), cmp.Compare(a.key.Name, b.key.Name))
+			cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name))
 	})
 
 	left := maxNominated

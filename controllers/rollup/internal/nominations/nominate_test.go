@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
 func cores(cpu int64, priority int32) capacity.Profile {
@@ -36,7 +36,7 @@ func planned(name string, plan map[string]int32, change ...func(*plannedNode)) *
 // pendingOf returns count pods of a need. The first ones have the given nominations.
 func pendingOf(need string, count int, nominated ...string) (pods []*pendingPod) {
 	for i := range count {
-		p := &pendingPod{key: types.NamespacedName{Name: fmt.Sprintf("%s-%d", need, i)}, need: need}
+		p := &pendingPod{Pod: builders.Pod("ns", fmt.Sprintf("%s-%d", need, i)).Obj(), need: need}
 		if i < len(nominated) {
 			p.nominated = nominated[i]
 		}
@@ -62,7 +62,7 @@ func cleared(pods []*pendingPod) []*pendingPod {
 func describe(changes []nomination) string {
 	var lines []string
 	for _, c := range changes {
-		lines = append(lines, c.pod.key.Name+" -> "+c.node)
+		lines = append(lines, c.pod.Name+" -> "+c.node)
 	}
 	return strings.Join(lines, "; ")
 }

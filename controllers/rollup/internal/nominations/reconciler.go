@@ -227,8 +227,7 @@ func (r *reconciler) pods(ctx context.Context, nodes []*plannedNode, now time.Ti
 				continue
 			}
 			needs[need] = profile
-			p := &pendingPod{key: client.ObjectKeyFromObject(pod), uid: pod.UID, version: pod.ResourceVersion, need: need,
-				nominated: pod.Status.NominatedNodeName}
+			p := &pendingPod{Pod: pod, need: need, nominated: pod.Status.NominatedNodeName}
 			last, known := r.own[pod.UID]
 			if known || upcoming[p.nominated] {
 				last = cmp.Or(last, &ownNomination{})
@@ -290,7 +289,7 @@ func (r *reconciler) write(ctx context.Context, changes []nomination, now time.T
 	next := planHold // there is no event when a plan stops to count
 	var due []nomination
 	for _, change := range changes {
-		last := cmp.Or(r.own[change.pod.uid], &ownNomination{})
+		last := cmp.Or(r.own[change.pod.UID], &ownNomination{})
 		if last.cleared == change.node && now.Before(last.notBefore) {
 			next = min(next, last.notBefore.Sub(now))
 			continue
@@ -299,7 +298,7 @@ func (r *reconciler) write(ctx context.Context, changes []nomination, now time.T
 			next = min(next, time.Duration(float64(time.Second)/float64(r.limiter.Limit())))
 			break
 		}
-		r.own[change.pod.uid], due = last, append(due, change)
+		r.own[change.pod.UID], due = last, append(due, change)
 	}
 	errs := make([]error, len(due))
 	workqueue.ParallelizeUntil(ctx, nominateWorkers, len(due), func(i int) {
@@ -317,14 +316,12 @@ func (r *reconciler) write(ctx context.Context, changes []nomination, now time.T
 
 // patch writes a nomination, unless the pod has changed since it was read. It may be called for several pods at a time.
 func (r *reconciler) patch(ctx context.Context, change nomination) error {
-	pod := &corev1.Pod{Status: corev1.PodStatus{NominatedNodeName: change.pod.nominated}}
-	pod.Namespace, pod.Name, pod.ResourceVersion = change.pod.key.Namespace, change.pod.key.Name, change.pod.version
-	patch := client.MergeFromWithOptions(pod.DeepCopy(), client.MergeFromWithOptimisticLock{})
+	pod := change.pod.DeepCopy()
 	pod.Status.NominatedNodeName = change.node
-	if err := r.client.Status().Patch(ctx, pod, patch); err != nil {
-		return fmt.Errorf("nominating node %q for pod %s: %w", change.node, change.pod.key, err)
+	if err := r.client.Status().Patch(ctx, pod, client.MergeFromWithOptions(change.pod.Pod, client.MergeFromWithOptimisticLock{})); err != nil {
+		return fmt.Errorf("nominating node %q for pod %s/%s: %w", change.node, change.pod.Namespace, change.pod.Name, err)
 	}
-	own := r.own[change.pod.uid]
+	own := r.own[change.pod.UID]
 	own.node, own.write = change.node, caches.Write{At: r.clock.Now(), Version: pod.ResourceVersion}
 	return nil
 }
