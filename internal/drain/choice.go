@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -56,7 +57,7 @@ func Choose(count int, candidates []*Host, cluster Cluster) (chosen []*Host, kep
 		if sim == nil && len(cluster.Pending)+len(host.Residents) > 0 { // a pod needs a place
 			sim = newSimulation(cluster.Hosts(), ordered)
 			for _, c := range chosen {
-				sim.close(c)
+				sim.move(c) // it is empty, so this only closes it
 			}
 			sim.admit(cluster.Pending)
 		}
@@ -184,12 +185,6 @@ func largestFirst(pods []Resident) []Resident {
 	})
 }
 
-func (s *simulation) close(h *Host) {
-	if r := s.byName[h.Name]; r != nil {
-		r.closed = true
-	}
-}
-
 // move places all pods of host elsewhere and closes it. If that fails, it returns the reason and changes nothing.
 func (s *simulation) move(host *Host) (reason string) {
 	from := s.byName[host.Name]
@@ -255,16 +250,11 @@ func (s *simulation) place(from *simulatedHost, p Resident) (to *simulatedHost, 
 		r.put(p)
 		return r, ""
 	}
-	if len(refusals) == 0 {
-		return nil, "there is none"
-	}
+	var reasons []string
 	for _, refusal := range slices.Sorted(maps.Keys(refusals)) {
-		if why != "" {
-			why += ", "
-		}
-		why += fmt.Sprintf("%d %s", refusals[refusal], refusal)
+		reasons = append(reasons, fmt.Sprintf("%d %s", refusals[refusal], refusal))
 	}
-	return nil, why
+	return nil, cmp.Or(strings.Join(reasons, ", "), "there is none")
 }
 
 func (r *simulatedHost) put(p Resident) {

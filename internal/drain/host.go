@@ -6,7 +6,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/utils/ptr"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
@@ -135,14 +134,14 @@ func closed(node *corev1.Node) bool {
 }
 
 // ReclaimOf returns the id of the reclaim that the node is drained for; empty if there is none.
-func ReclaimOf(node *corev1.Node) string { return ptr.Deref(ReclaimTaint(node), corev1.Taint{}).Value }
+func ReclaimOf(node *corev1.Node) string { return reclaimTaint(node).Value }
 
-// ReclaimTaint returns the taint of a node that is drained; nil if it has none.
-func ReclaimTaint(node *corev1.Node) *corev1.Taint {
-	for i := range node.Spec.Taints {
-		if node.Spec.Taints[i].Key == fleetv1alpha1.TaintReclaiming {
-			return &node.Spec.Taints[i]
+// reclaimTaint returns the taint of a node that is drained; an empty one if it has none.
+func reclaimTaint(node *corev1.Node) corev1.Taint {
+	for _, taint := range node.Spec.Taints {
+		if taint.Key == fleetv1alpha1.TaintReclaiming {
+			return taint
 		}
 	}
-	return nil
+	return corev1.Taint{}
 }

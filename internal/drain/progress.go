@@ -143,7 +143,7 @@ func (s *step) evict(dr *drain) {
 // have become unschedulable are checked first, as they may need the node.
 func (s *step) confirm(dr *drain) {
 	since := dr.startedAt
-	if added := ReclaimTaint(dr.node).TimeAdded; added != nil && added.After(since) {
+	if added := reclaimTaint(dr.node).TimeAdded; added != nil && added.After(since) {
 		since = added.Time
 	}
 	if s.reached(since.Add(s.config.SettleTime.Duration)) && s.reached(dr.retryAt) && !s.unchecked {
