@@ -1,17 +1,25 @@
 package rollup
 
 import (
+	"context"
+	"errors"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/rest"
 	"k8s.io/utils/ptr"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 	ctrlmetrics "sigs.k8s.io/controller-runtime/pkg/metrics"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/controllers/rollup/internal/caches"
 	"github.com/drover-sh/drover/controllers/rollup/internal/connection"
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
@@ -161,5 +169,40 @@ func TestAFailedStepOfADrainCountsAsAReconcileError(t *testing.T) {
 	mgr.stop()
 	if got := failures() - before; got != 2 {
 		t.Errorf("%v errors are counted, want the 2 failed cordons", got)
+	}
+}
+
+// The step has already decided to cordon the first node when it fails. If the state machine waited for that cordon, it would drain no node again.
+func TestDrainsGoOnAfterAStepHasFailed(t *testing.T) {
+	for name, fail := range map[string]func() error{
+		"with an error": func() error { return errors.New("the test fails a read") },
+		"with a panic":  func() error { panic("the test fails a read") }, // controller-runtime recovers from it
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := api(t)
+			create(t, c, managed(0), managed(1))
+			var failed atomic.Bool
+			list := func(ctx context.Context, c client.WithWatch, list client.ObjectList, opts ...client.ListOption) error {
+				by := new(client.ListOptions).ApplyOptions(opts).FieldSelector
+				if by != nil && by.String() == caches.IndexPodNode+"=node-01" && !failed.Swap(true) {
+					return fail()
+				}
+				return c.List(ctx, list, opts...)
+			}
+			autoscaler, conn := newFakeAutoscaler(t)
+			startManagerAs(t, conn, testConfig(), func(_ *rest.Config, o *ctrl.Options) {
+				o.NewClient = func(config *rest.Config, options client.Options) (client.Client, error) {
+					c, err := client.NewWithWatch(config, options)
+					return interceptor.NewClient(c, interceptor.Funcs{List: list}), err
+				}
+			})
+			autoscaler.sendState(&fleetpb.FeedState{Reclaims: []*fleetpb.Reclaim{
+				{Id: "r-0", Candidates: []string{"m-00"}, Count: 1}, {Id: "r-1", Candidates: []string{"m-01"}, Count: 1}}})
+			wantReported(t, autoscaler, "m-00", connection.Drained)
+			wantReported(t, autoscaler, "m-01", connection.Drained)
+			if !failed.Load() {
+				t.Error("no read has failed")
+			}
+		})
 	}
 }

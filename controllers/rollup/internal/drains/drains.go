@@ -103,12 +103,15 @@ func (s *stepper) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, e
 	s.done = nil
 	s.mu.Unlock()
 	v := &view{ctx: ctx, cache: s.env.GetClient(), devices: s.env.Devices}
-	out := s.drainer.Step(s.env.Clock.Now(), state.Drains, v, done)
+	// If the step sees only a part of the cluster or panics, its decisions are dropped. Its Drainer would wait forever for their results,
+	// so the next step continues as after a restart.
+	drainer := s.drainer
+	s.drainer = drain.New(s.env.Config.Reclaim, s.hold)
+	out := drainer.Step(s.env.Clock.Now(), state.Drains, v, done)
 	if v.err != nil {
-		// The step has seen only a part of the cluster. Drop its decisions, and continue as after a restart.
-		s.drainer = drain.New(s.env.Config.Reclaim, s.hold)
 		return ctrl.Result{}, v.err
 	}
+	s.drainer = drainer
 	for _, r := range out.Reports {
 		s.report(ctx, r)
 	}
