@@ -28,7 +28,8 @@ type cluster struct {
 
 func newCluster(all *shared, id string, now time.Time) *cluster {
 	s := &scope{shared: all, id: id, pending: pending{calls: map[string]bool{}}}
-	c := &cluster{scope: s, demand: &demand{scope: s, heardAt: now}, flapping: &flapping{scope: s}, claims: claims{claimant: id}}
+	c := &cluster{scope: s, demand: &demand{scope: s, last: &RollUp{}, heardAt: now}, claims: claims{claimant: id}}
+	c.flapping = &flapping{scope: s, demand: c.demand}
 	c.machines = &machines{scope: s, flapping: c.flapping, byID: map[string]*machine{}, backoffs: backoffs{s, map[pool]*backoff{}}}
 	c.setbacks = &setbacks{scope: s, demand: c.demand}
 	c.verdicts = &verdicts{scope: s, demand: c.demand, setbacks: c.setbacks, backoffs: c.machines.backoffs}
@@ -42,7 +43,7 @@ func newCluster(all *shared, id string, now time.Time) *cluster {
 
 // begin applies the rules that depend only on time, and returns the input for the planner.
 func (c *cluster) begin(now time.Time) *plan.Cluster {
-	carryPlans(c.demand.takePlanned(), c.demand.last, c.machines)
+	carryPlans(c.demand.takePlanned(), c.demand.last.Needs, c.machines)
 	if c.demand.fallsSilent(now) {
 		c.replacer.cancel("the cluster is silent")
 	}
@@ -52,7 +53,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	c.replacer.start(now)
 
 	in := &plan.Cluster{ID: c.id, Held: c.brakes.held != "", HeldReason: c.brakes.held, Allocatable: c.machines.expectedSizes(),
-		Closed: c.machines.backoffs.closed(now), Limits: limits(now, c.machines, c.demand.last), Setbacks: c.setbacks.current(now),
+		Closed: c.machines.backoffs.closed(now), Limits: limits(now, c.machines, c.demand.last.Quotas), Setbacks: c.setbacks.current(now),
 		ShortSince: c.verdicts.shortSince, NodeCost: c.policy.NodeCostPerHour, PreferenceShare: c.policy.PreferenceShare}
 	in.Consolidate, in.MaxMoves = c.surplus.consolidates(now)
 	for _, s := range c.policy.Shares {
@@ -60,7 +61,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 			in.Weight, in.Guaranteed = s.Weight, s.Guaranteed
 		}
 	}
-	if r := c.demand.last; r != nil && c.demand.blocked(now) == "" {
+	if r := c.demand.last; c.demand.known && c.demand.blocked(now) == "" {
 		in.Needs, in.Daemons, in.Standing = r.Needs, r.Daemons, r.Standing
 		in.IgnoresPlans, in.Correct = c.demand.ignoresPlans, c.demand.corrects(now)
 	}
@@ -88,7 +89,7 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 	if !c.policy.DryRun {
 		c.launcher.allot(now, p.Allotments)
 		c.launcher.launch(now, offerings, in.Allocatable, p)
-		c.flapping.remember(now, c.demand.last, p.Verdicts)
+		c.flapping.remember(now, p.Verdicts)
 		if !c.brakes.stop(surplusRemoval) && !c.launcher.cancel(now, p.Cancel) {
 			survey = true
 		}

@@ -94,12 +94,8 @@ func (e Control) Status(id string) Status {
 	for _, m := range c.machines.sorted() {
 		s.Machines[m.State]++
 	}
-	headroom := map[string]bool{}
-	for _, n := range c.demand.needs() {
-		headroom[n.ID] = n.Headroom > 0 && n.Headroom == n.Count
-	}
 	for _, v := range c.verdicts.all {
-		if !headroom[v.NeedID] {
+		if n := c.demand.needs[v.NeedID]; n == nil || n.Headroom == 0 || n.Headroom != n.Count {
 			s.Pods[plan.VerdictMet] += int64(v.Met)
 			s.Pods[plan.VerdictInFlight] += int64(v.InFlight)
 			s.Pods[plan.VerdictShort] += int64(v.Short)

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"time"
@@ -26,8 +27,12 @@ const (
 // demand is what a cluster's roll-ups have said.
 type demand struct {
 	*scope
-	// last is the last roll-up; nil if there was none. planned is that of the machines' plans, if the needs have changed since.
-	last, planned *RollUp
+	// last is the last roll-up, and needs are its needs by ID. Both are empty unless known is set.
+	last  *RollUp
+	needs map[string]*capacity.Need
+	known bool
+	// planned are the needs for which the machines' plans were made, if the needs have changed since.
+	planned []capacity.Need
 	// former are the sessions before that of last, the latest last. Their roll-ups are ignored.
 	former  []string
 	history demandHistory
@@ -55,16 +60,16 @@ func (d *demand) update(now time.Time, r *RollUp) bool {
 		return false
 	}
 	last := d.last
-	if last != nil && last.Session != "" && last.Session != r.Session {
+	if last.Session != "" && last.Session != r.Session {
 		d.former = slices.Concat(d.former[max(0, len(d.former)+1-maxFormer):], []string{last.Session})
 		d.store()
 	}
-	same := last != nil && reflect.DeepEqual(last.Needs, r.Needs) && reflect.DeepEqual(last.Daemons, r.Daemons) && reflect.DeepEqual(last.Quotas, r.Quotas)
+	same := d.known && reflect.DeepEqual(last.Needs, r.Needs) && reflect.DeepEqual(last.Daemons, r.Daemons) && reflect.DeepEqual(last.Quotas, r.Quotas)
 	// A new sequence without new content need not be stored, as a late message with the same content does no harm.
 	if !same || last.Session != r.Session {
 		d.pending.rollUp, d.touched[d.id] = true, true
 	}
-	if last == nil || !same && r.boundMore(last) {
+	if !d.known || slices.ContainsFunc(r.Needs, func(n capacity.Need) bool { return n.Count-n.Pending > d.running(n.ID) }) {
 		d.boundAt = now
 	}
 	if r.Trace.IsSampled() {
@@ -73,7 +78,7 @@ func (d *demand) update(now time.Time, r *RollUp) bool {
 		d.trace = trace.SpanContext{}
 	}
 	if !same && d.planned == nil {
-		d.planned = last
+		d.planned = last.Needs
 	}
 	if !same || !d.reported || !reflect.DeepEqual(last.Standing, r.Standing) {
 		d.wake(now)
@@ -81,9 +86,18 @@ func (d *demand) update(now time.Time, r *RollUp) bool {
 	if slices.ContainsFunc(r.Needs, func(n capacity.Need) bool { return n.Pending > 0 }) {
 		d.ignoresPlans = r.Message.GetIgnoresPlans()
 	}
-	d.last, d.reported = r, true
-	d.history.set(now, r.pods())
+	d.set(now, r)
+	d.reported = true
 	return true
+}
+
+// set replaces the last roll-up.
+func (d *demand) set(now time.Time, r *RollUp) {
+	d.last, d.known, d.needs = r, true, make(map[string]*capacity.Need, len(r.Needs))
+	for i := range r.Needs {
+		d.needs[r.Needs[i].ID] = &r.Needs[i]
+	}
+	d.history.set(now, r.pods())
 }
 
 // heard records that the cluster is not silent.
@@ -98,7 +112,7 @@ func (d *demand) heard(now time.Time) {
 
 // fallsSilent reports whether the cluster has just become silent.
 func (d *demand) fallsSilent(now time.Time) bool {
-	if d.last == nil || d.silent || d.before(now, d.heardAt.Add(d.policy.SilentAfter)) {
+	if !d.known || d.silent || d.before(now, d.heardAt.Add(d.policy.SilentAfter)) {
 		return false
 	}
 	d.silent = true
@@ -120,8 +134,8 @@ func (d *demand) blocked(now time.Time) string {
 	return ""
 }
 
-// takePlanned returns the roll-up of the last plan, if the needs have changed since.
-func (d *demand) takePlanned() (planned *RollUp) {
+// takePlanned returns the needs of the last plan, if they have changed since.
+func (d *demand) takePlanned() (planned []capacity.Need) {
 	planned, d.planned = d.planned, nil
 	return planned
 }
@@ -146,7 +160,7 @@ func (d *demand) corrects(now time.Time) bool {
 }
 
 func (d *demand) nextCorrection() time.Time {
-	if d.last != nil && d.last.Message.GetIgnoresPlans() && d.correctedAt.Before(d.boundAt) {
+	if d.last.Message.GetIgnoresPlans() && d.correctedAt.Before(d.boundAt) {
 		return d.correctedAt.Add(correctDelay)
 	}
 	return d.boundAt.Add(correctDelay)
@@ -163,39 +177,35 @@ func (d *demand) setSurvey(now time.Time, survey bool) {
 	}
 }
 
-// needs returns the needs of the last roll-up.
-func (d *demand) needs() []capacity.Need {
-	if d.last == nil {
-		return nil
+// running returns how many pods of a need have a node.
+func (d *demand) running(id string) int32 {
+	if n := d.needs[id]; n != nil {
+		return n.Count - n.Pending
 	}
-	return d.last.Needs
+	return 0
 }
 
-// standing returns how many pods of each need run on each machine, or nil if unknown.
-func (d *demand) standing() map[string]map[string]int32 {
-	if d.last == nil {
-		return nil
+// needOf returns a need that has some of the pods and that matches; nil if there is none. If several do, it is the one with the lowest ID.
+func (d *demand) needOf(pods map[string]int32, matches func(*capacity.Need) bool) *capacity.Need {
+	for _, id := range slices.Sorted(maps.Keys(pods)) {
+		if n := d.needs[id]; n != nil && pods[id] > 0 && matches(n) {
+			return n
+		}
 	}
-	return d.last.Standing
+	return nil
 }
 
-// running returns how many pods of each need have a node.
-func (d *demand) running() map[string]int32 {
-	out := make(map[string]int32, len(d.needs()))
-	for i := range d.needs() {
-		n := &d.last.Needs[i]
-		out[n.ID] = n.Count - n.Pending
+// priority returns the highest priority of the pods that run on a machine or are planned there.
+func (d *demand) priority(m *machine) int32 {
+	highest := priorityNoPods
+	for _, pods := range []map[string]int32{m.Allotment.Pods, d.last.Standing[m.ID]} {
+		for id, count := range pods {
+			if n := d.needs[id]; n != nil && count > 0 {
+				highest = max(highest, n.Profile.Priority)
+			}
+		}
 	}
-	return out
-}
-
-// priorities returns the priority of each need.
-func (d *demand) priorities() map[string]int32 {
-	out := make(map[string]int32, len(d.needs()))
-	for i := range d.needs() {
-		out[d.last.Needs[i].ID] = d.last.Needs[i].Profile.Priority
-	}
-	return out
+	return highest
 }
 
 // span returns the parent for another span. It is invalid if there is no trace, or if the trace has maxSpans.

@@ -78,7 +78,7 @@ func (e *Engine) RollUp(now time.Time, r *RollUp) bool {
 
 // Seen records a roll-up that is equal to the last one.
 func (e *Engine) Seen(at time.Time, clusterID string, sequence uint64) {
-	if c := e.clusters[clusterID]; c != nil && c.demand.last != nil {
+	if c := e.clusters[clusterID]; c != nil && c.demand.known {
 		c.demand.heard(at)
 		c.demand.last.Sequence = max(c.demand.last.Sequence, sequence)
 	}

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/drover-sh/drover/capacity"
@@ -14,6 +13,7 @@ import (
 // longer, until there was no such launch for a while. It is not stored, so a restart resets it.
 type flapping struct {
 	*scope
+	demand   *demand
 	level    int
 	raisedAt time.Time
 	// peaks are the highest numbers of pods of each need within flappingWindow.
@@ -38,18 +38,15 @@ const (
 func (u *flapping) delay() time.Duration { return u.policy.ConsolidationDelay << u.level }
 
 // remember records the demand that a plan has met. Pods that were short, for example because of a limit, count as new when they get nodes.
-func (u *flapping) remember(now time.Time, r *RollUp, verdicts []plan.Verdict) {
-	if r == nil {
-		return
-	}
+func (u *flapping) remember(now time.Time, verdicts []plan.Verdict) {
 	short := map[string]int32{}
 	for i := range verdicts {
 		short[verdicts[i].NeedID] = verdicts[i].Short
 	}
 	last := u.peaks
-	u.peaks = make(map[string]peak, len(r.Needs))
-	for i := range r.Needs {
-		id, met := r.Needs[i].ID, r.Needs[i].Count-short[r.Needs[i].ID]
+	u.peaks = make(map[string]peak, len(u.demand.needs))
+	for id, n := range u.demand.needs {
+		met := n.Count - short[id]
 		if p := last[id]; p.pods > met && now.Sub(p.at) < flappingWindow {
 			u.peaks[id] = p
 		} else {
@@ -60,10 +57,10 @@ func (u *flapping) remember(now time.Time, r *RollUp, verdicts []plan.Verdict) {
 
 // grown reports whether a need that the launch is for has more pods than before. A launch for headroom may be caused by the
 // pods of any need.
-func (u *flapping) grown(l plan.Launch, r *RollUp) bool {
-	headroom := slices.ContainsFunc(r.Needs, func(n capacity.Need) bool { return n.Headroom > 0 && l.Allotment.Pods[n.ID] > 0 })
-	for i := range r.Needs {
-		if n := &r.Needs[i]; (headroom || l.Allotment.Pods[n.ID] > 0) && n.Count > u.peaks[n.ID].pods {
+func (u *flapping) grown(l plan.Launch) bool {
+	headroom := u.demand.needOf(l.Allotment.Pods, func(n *capacity.Need) bool { return n.Headroom > 0 }) != nil
+	for id, n := range u.demand.needs {
+		if (headroom || l.Allotment.Pods[id] > 0) && n.Count > u.peaks[id].pods {
 			return true
 		}
 	}
@@ -82,8 +79,8 @@ func (u *flapping) expectLaunch() { u.reclaimedAt = time.Time{} }
 
 // launched compares a launch with the last machine that was reclaimed: if the delay had lasted until now, the machine
 // would still be there. So it increases the delay.
-func (u *flapping) launched(now time.Time, l plan.Launch, r *RollUp) {
-	if u.reclaimedAt.IsZero() || r == nil || now.Sub(u.reclaimedAt) >= flappingWindow || u.grown(l, r) {
+func (u *flapping) launched(now time.Time, l plan.Launch) {
+	if u.reclaimedAt.IsZero() || now.Sub(u.reclaimedAt) >= flappingWindow || u.grown(l) {
 		return
 	}
 	surplus := now.Sub(u.reclaimedAt) + u.delay()

@@ -31,7 +31,7 @@ func (s launcher) allot(now time.Time, allotments map[string]plan.Allotment) {
 			continue
 		}
 		for need, pods := range next.Pods {
-			if pods > max(m.Allotment.Pods[need], s.demand.standing()[id][need]) {
+			if pods > max(m.Allotment.Pods[need], s.demand.last.Standing[id][need]) {
 				m.grownAt = now
 				s.after(now, s.policy.SettleTime)
 			}
@@ -66,7 +66,7 @@ func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected 
 		}
 		// A consolidation launches machines without new demand, and so does a test of a setback.
 		if !p.Wasteful && !slices.ContainsFunc(s.setbacks.all, func(b setback) bool { return l.Allotment.Pods[b.Need] > 0 }) {
-			s.flapping.launched(now, l, s.demand.last)
+			s.flapping.launched(now, l)
 		}
 		s.machines.add(m)
 		s.machines.call(m)
@@ -108,11 +108,8 @@ func (s launcher) request(now time.Time, o *capacity.Offering, domain string) *m
 
 // gang identifies the pods of a launch that have to start together, and the pool; empty: there are none.
 func (s launcher) gang(l plan.Launch) string {
-	needs := s.demand.needs()
-	for i := range needs {
-		if n := &needs[i]; n.Profile.Group != nil && l.Allotment.Pods[n.ID] > 0 {
-			return n.ID + " " + l.Offering + " " + l.Domain
-		}
+	if n := s.demand.needOf(l.Allotment.Pods, func(n *capacity.Need) bool { return n.Profile.Group != nil }); n != nil {
+		return n.ID + " " + l.Offering + " " + l.Domain
 	}
 	return ""
 }
@@ -128,7 +125,7 @@ func describe(l plan.Launch) string {
 // cancel terminates machines that are not needed and not launched yet. Launched ones are reclaimed later, as pods may be placed there at
 // any moment. The news of a launch may be late, so all running pods have to be known to be elsewhere. It returns false if that takes a survey.
 func (s launcher) cancel(now time.Time, ids []string) bool {
-	located := s.demand.last == nil
+	located := false
 	for _, id := range ids {
 		if m := s.machines.byID[id]; m != nil && m.State == Requested {
 			if located = located || s.demand.last.locatesAllPods(); !located {

@@ -17,7 +17,7 @@ import (
 const launchWindow = time.Minute
 
 // limits returns the remaining limits for a cluster, from the policy and from the cluster's quotas.
-func limits(now time.Time, s *machines, r *RollUp) (out []plan.Limit) {
+func limits(now time.Time, s *machines, quotas []capacity.Quota) (out []plan.Limit) {
 	for _, l := range s.policy.Limits {
 		if l.Cluster != "" && l.Cluster != s.id {
 			continue
@@ -51,10 +51,8 @@ func limits(now time.Time, s *machines, r *RollUp) (out []plan.Limit) {
 		add("costPerHour", l.CostPerHour, l.CostPerHour-cost, plan.Limit{Unit: plan.UnitCost})
 		add("launchesPerMinute", float64(l.LaunchesPerMinute), float64(l.LaunchesPerMinute)-launches, plan.Limit{Unit: plan.UnitLaunches})
 	}
-	if r != nil {
-		for i := range r.Quotas {
-			out = append(out, quotaLimits(s, &r.Quotas[i])...)
-		}
+	for i := range quotas {
+		out = append(out, quotaLimits(s, &quotas[i])...)
 	}
 	return out
 }

@@ -32,7 +32,7 @@ type RollUp struct {
 
 // late reports whether the same sender has sent a later message that was received before.
 func (r *RollUp) late(stored *RollUp) bool {
-	return stored != nil && r.Session != "" && r.Session == stored.Session && r.Sequence < stored.Sequence
+	return r.Session != "" && r.Session == stored.Session && r.Sequence < stored.Sequence
 }
 
 // pods returns the number of pods in the roll-up.
@@ -53,15 +53,6 @@ func (r *RollUp) locatesAllPods() bool {
 		}
 	}
 	return !slices.ContainsFunc(r.Needs, func(n capacity.Need) bool { return n.Count-n.Pending-n.Headroom > located[n.ID] })
-}
-
-// boundMore reports whether more pods of any need have a node than in the last roll-up.
-func (r *RollUp) boundMore(last *RollUp) bool {
-	bound := make(map[string]int32, len(last.Needs))
-	for i := range last.Needs {
-		bound[last.Needs[i].ID] = last.Needs[i].Count - last.Needs[i].Pending
-	}
-	return slices.ContainsFunc(r.Needs, func(n capacity.Need) bool { return n.Count-n.Pending > bound[n.ID] })
 }
 
 const (

@@ -118,7 +118,7 @@ func (f *flatRecord) allotment(flat map[string]int32) (out plan.Allotment, err e
 // restore completes the restored state of a cluster whose record was in the flat form.
 func (f *flatRecord) restore(now time.Time, c *cluster) {
 	// Setbacks have replaced the rounds. Without them, nodes would be launched again for pods that new nodes have not helped.
-	if c.demand.last != nil {
+	if c.demand.known {
 		for _, need := range slices.Sorted(maps.Keys(f.rounds)) {
 			c.setbacks.add(now, []plan.Setback{{Need: need, Closed: f.rounds[need] >= lastRound}})
 		}
@@ -135,17 +135,17 @@ func (f *flatRecord) restore(now time.Time, c *cluster) {
 // for them may take more nodes than they run on.
 
 // carryPlans gives the places of pods that a need has lost to new needs that differ from it only in those rules.
-func carryPlans(before, after *RollUp, s *machines) {
-	if before == nil {
+func carryPlans(before, after []capacity.Need, s *machines) {
+	if len(before) == 0 {
 		return
 	}
-	lost := make(map[string]int32, len(before.Needs))
-	for i := range before.Needs {
-		lost[before.Needs[i].ID] = before.Needs[i].Count
+	lost := make(map[string]int32, len(before))
+	for i := range before {
+		lost[before[i].ID] = before[i].Count
 	}
 	var added []*capacity.Need
-	for i := range after.Needs {
-		n := &after.Needs[i]
+	for i := range after {
+		n := &after[i]
 		if _, known := lost[n.ID]; known {
 			lost[n.ID] -= n.Count
 		} else if n.Headroom == 0 {
@@ -159,8 +159,8 @@ func carryPlans(before, after *RollUp, s *machines) {
 		}
 	}
 	moved := map[string]int32{}
-	for i := 0; i < len(before.Needs) && len(heirs) > 0; i++ {
-		if old := &before.Needs[i]; lost[old.ID] > 0 && old.Headroom == 0 {
+	for i := 0; i < len(before) && len(heirs) > 0; i++ {
+		if old := &before[i]; lost[old.ID] > 0 && old.Headroom == 0 {
 			for _, n := range heirs[old.Profile.ID()] {
 				pods := movePlaces(s, old.ID, n.ID, min(lost[old.ID], n.Count-moved[n.ID]))
 				lost[old.ID] -= pods

@@ -58,19 +58,6 @@ func (v victim) occupied() plan.Occupied {
 	return plan.Occupied{Offering: v.machine.Offering, Domain: v.machine.Domain, Priority: v.priority}
 }
 
-// priorityOf returns the highest priority of the pods that run on a machine or are planned there.
-func priorityOf(m *machine, d *demand, priorities map[string]int32) int32 {
-	highest := priorityNoPods
-	for _, pods := range []map[string]int32{m.Allotment.Pods, d.standing()[m.ID]} {
-		for id, n := range pods {
-			if p, known := priorities[id]; known && n > 0 {
-				highest = max(highest, p)
-			}
-		}
-	}
-	return highest
-}
-
 func (p *preemption) preempts() bool {
 	return p.fleet.policy.Preemption && !p.fleet.policy.DryRun && !p.fleet.policy.DisableReclaim
 }
@@ -85,14 +72,14 @@ func (p *preemption) victims(now time.Time, c *claims, priority int32) (out []vi
 }
 
 func victimsIn(now time.Time, v *cluster, c *claims, priority int32) (out []victim) {
-	priorities, spared := v.demand.priorities(), v.id == c.claimant || v.halted != nil || v.brakes.stop(preempted)
+	spared := v.id == c.claimant || v.halted != nil || v.brakes.stop(preempted)
 	for _, m := range v.machines.sorted() {
 		switch {
 		case m.State == Terminating, c.drains(m):
 			out = append(out, victim{v, m, priorityEnding})
 		case spared || m.leaving() || v.reclaims.kept(now, preempted, m):
 		case m.State == Requested || m.State == Active:
-			if p := priorityOf(m, v.demand, priorities); p < priority {
+			if p := v.demand.priority(m); p < priority {
 				out = append(out, victim{v, m, p})
 			}
 		}

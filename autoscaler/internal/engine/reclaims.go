@@ -96,20 +96,23 @@ func (s *reclaims) kept(now time.Time, r removal.Removal, m *machine) bool {
 
 // candidates returns the machines that the cluster may select: those that it is draining already, and the others.
 func (s *reclaims) candidates(now time.Time, r *instruction) (draining, free []*machine) {
-	suits := func(m *machine) bool { return m.offered || !r.fromPlan() }
-	if r.Cause == capacity.RemovalPreempted {
-		priorities := s.demand.priorities()
-		suits = func(m *machine) bool { return priorityOf(m, s.demand, priorities) < r.Below }
-	}
 	for _, m := range s.machines.in(r.pool) {
 		switch {
 		case m.State == Reclaiming && m.Reclaim == r.ID:
 			draining = append(draining, m)
-		case !s.kept(now, r.Removal, m) && r.covers(m) && suits(m):
+		case !s.kept(now, r.Removal, m) && r.covers(m) && s.suits(r, m):
 			free = append(free, m)
 		}
 	}
 	return draining, free
+}
+
+// suits reports whether the cause of an instruction applies to a machine.
+func (s *reclaims) suits(r *instruction, m *machine) bool {
+	if r.Cause == capacity.RemovalPreempted {
+		return s.demand.priority(m) < r.Below
+	}
+	return m.offered || !r.fromPlan()
 }
 
 // progress processes the report that a machine is being drained, or is drained. It returns true if the cluster has just selected it.

@@ -67,17 +67,14 @@ func (s replacer) expired(now time.Time, m *machine) string {
 	if age := s.policy.ExpireAfter; age > 0 && !s.before(now, m.RequestedAt.Add(age)) {
 		return fmt.Sprintf("it is older than %s", age)
 	}
-	if m.Template == "" {
+	o := s.stock.offering(m.Offering)
+	if o == nil || m.Template == "" {
 		return ""
 	}
 	// A new template does not interrupt gangs: if one of their pods is evicted, all of them start again.
-	inGang := func(n capacity.Need) bool {
-		return n.Profile.Group != nil && n.Profile.Group.MinCount > 1 && m.Allotment.Pods[n.ID] > 0
-	}
-	if o := s.stock.offering(m.Offering); o != nil {
-		if template := o.TemplateFor(s.id); template != "" && template != m.Template && !slices.ContainsFunc(s.demand.needs(), inGang) {
-			return fmt.Sprintf("it was created from %s, and the offering now has %s", m.Template, template)
-		}
+	isGang := func(n *capacity.Need) bool { return n.Profile.Group != nil && n.Profile.Group.MinCount > 1 }
+	if template := o.TemplateFor(s.id); template != "" && template != m.Template && s.demand.needOf(m.Allotment.Pods, isGang) == nil {
+		return fmt.Sprintf("it was created from %s, and the offering now has %s", m.Template, template)
 	}
 	return ""
 }

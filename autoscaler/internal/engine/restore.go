@@ -41,7 +41,8 @@ func (e *Engine) Restore(now time.Time, saved Saved) {
 	for _, r := range saved.RollUps {
 		if !skip[r.Cluster] {
 			c := e.cluster(r.Cluster, now)
-			c.demand.last, c.demand.history.current, c.demand.ignoresPlans = r, r.pods(), r.Message.GetIgnoresPlans()
+			c.demand.set(now, r)
+			c.demand.ignoresPlans = r.Message.GetIgnoresPlans()
 			c.publish()
 			c.wake(now)
 		}

@@ -44,19 +44,18 @@ type setbacks struct {
 
 // current returns the setbacks for a plan. It removes those of needs that are gone or have more running pods.
 func (s *setbacks) current(now time.Time) (out []plan.Setback) {
-	if s.demand.last == nil || len(s.all) == 0 {
+	if !s.demand.known {
 		return nil
 	}
-	running, before := s.demand.running(), len(s.all)
+	before := len(s.all)
 	s.all = slices.DeleteFunc(s.all, func(b setback) bool {
-		n, known := running[b.Need]
-		return !known || b.Pods == 0 && n > b.Running
+		return s.demand.needs[b.Need] == nil || b.Pods == 0 && s.demand.running(b.Need) > b.Running
 	})
 	if len(s.all) != before {
 		s.store()
 	}
 	for i, b := range s.all {
-		s.all[i].Running = min(b.Running, running[b.Need])
+		s.all[i].Running = min(b.Running, s.demand.running(b.Need))
 		if paused := s.before(now, b.Until); paused || b.Pods == 0 { // otherwise nodes there may run more pods now
 			out = append(out, plan.Setback{Need: b.Need, Offering: b.Offering, Domain: b.Domain, Pods: b.Pods, Closed: paused && b.Pods == 0,
 				HostPort: s.before(now, b.PortUntil)})
@@ -76,10 +75,6 @@ func (s *setbacks) nextTry(now time.Time, need string) string {
 }
 
 func (s *setbacks) add(now time.Time, learned []plan.Setback) {
-	if len(learned) == 0 {
-		return
-	}
-	running := s.demand.running()
 	for _, l := range learned {
 		i := slices.IndexFunc(s.all, func(b setback) bool {
 			return b.Need == l.Need && b.Offering == l.Offering && b.Domain == l.Domain
@@ -98,9 +93,7 @@ func (s *setbacks) add(now time.Time, learned []plan.Setback) {
 		if l.HostPort {
 			b.PortUntil = now.Add(retryMax)
 		}
-		if n, known := running[l.Need]; known {
-			b.Running = n
-		}
+		b.Running = s.demand.running(l.Need)
 		s.store()
 	}
 }

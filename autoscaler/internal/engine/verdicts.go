@@ -27,7 +27,7 @@ func isShort(v plan.Verdict) bool { return v.Short > 0 }
 // set stores the verdicts. If a need is short, it adds reasons that the planner does not know, such as failed launches.
 func (s *verdicts) set(now time.Time, all []plan.Verdict) {
 	if reason := s.demand.blocked(now); reason != "" {
-		for _, need := range s.demand.needs() {
+		for _, need := range s.demand.last.Needs {
 			all = append(all, plan.Verdict{NeedID: need.ID, State: plan.VerdictShort, Short: need.Count, Reason: reason})
 		}
 	}
@@ -63,13 +63,9 @@ func (s *verdicts) lost(m *machine, cause capacity.RemovalCause) {
 // shortPriority returns the highest priority of the needs that are short.
 func (s *verdicts) shortPriority() int32 {
 	highest := priorityEnding
-	if s.shortSince.IsZero() {
-		return highest
-	}
-	priorities := s.demand.priorities()
 	for _, v := range s.all {
-		if p, known := priorities[v.NeedID]; known && v.Short > 0 {
-			highest = max(highest, p)
+		if n := s.demand.needs[v.NeedID]; n != nil && v.Short > 0 {
+			highest = max(highest, n.Profile.Priority)
 		}
 	}
 	return highest
