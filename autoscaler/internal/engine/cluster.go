@@ -106,7 +106,7 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 	} else if c.demand.reported { // the surplus gets older, and drains in progress continue
 		c.surplus.track(now, p.Withheld)
 	}
-	c.reclaims.removeFinished(now)
+	c.reclaims.update(now)
 	c.replacer.instruct(now)
 	for _, m := range c.machines.sorted() {
 		if m.State == Reclaiming && m.Drained && !c.brakes.stop(removalOf(m.cause)) {
@@ -114,7 +114,7 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 			c.flapping.removed(now, m.cause)
 		}
 	}
-	c.reclaims.removeFinished(now)
+	c.reclaims.update(now)
 }
 
 // observe processes what the cluster reports about a machine.

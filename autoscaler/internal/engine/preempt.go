@@ -129,7 +129,7 @@ func (p *preemption) claim(now time.Time, c *claims, planned []plan.Occupied) {
 		if r.Want > want[o] {
 			r.Want = want[o]
 			v.changed()
-			v.reclaims.removeFinished(now)
+			v.reclaims.update(now)
 		}
 		want[o] -= r.Want
 		return false

@@ -26,6 +26,8 @@ type instruction struct {
 	Below int32
 	// targets are for the cause Consolidated, as in plan.ReclaimSet.
 	targets map[string]map[string]int32
+	// free are the machines that the cluster could select after the last pass.
+	free []*machine
 }
 
 // fromPlan reports whether the instruction is for the surplus of a plan.
@@ -73,9 +75,14 @@ func (s *reclaims) remove(matches func(*instruction) bool) {
 	}
 }
 
-func (s *reclaims) removeFinished(now time.Time) {
+// update removes the instructions that are finished. The candidates of the others change with the plan and the time, and are published then.
+func (s *reclaims) update(now time.Time) {
 	s.remove(func(r *instruction) bool {
 		draining, free := s.candidates(now, r)
+		if r.Want > 0 && !slices.Equal(free, r.free) {
+			r.free = free
+			s.publish()
+		}
 		return len(draining) == 0 && (r.Want == 0 || len(free) == 0)
 	})
 }

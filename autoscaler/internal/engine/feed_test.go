@@ -1,0 +1,53 @@
+package engine
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+// The manager selects from the candidates of its last feed. If they were outdated, it would drain a node that the plan needs.
+func TestAChangeOfOnlyTheCandidatesIsPublished(t *testing.T) {
+	for _, test := range []struct {
+		rule string
+		// first and then are the candidates of two plans. The manager refuses to drain a before the first one, if refused is set.
+		first, then []string
+		refused     bool
+	}{
+		{rule: "the plan offers another machine", first: []string{"a"}, then: []string{"b"}},
+		{rule: "the pause after a refusal ends", first: []string{"a", "b"}, then: []string{"a", "b"}, refused: true},
+	} {
+		t.Run(test.rule, func(t *testing.T) {
+			policy, offered := testPolicy(), test.first
+			policy.ConsolidationDelay = 0
+			e := New(policy, func([]capacity.Offering, []*plan.Cluster) []plan.Plan {
+				return []plan.Plan{{Reclaims: []plan.ReclaimSet{{Candidates: offered, Count: 1}}}}
+			}, func() string { return "id" })
+			e.Restore(epoch, Saved{Records: []*Record{{Cluster: "east", Shapes: []shapeRecord{{}},
+				Machines: []machineRecord{{ID: "a", State: Active}, {ID: "b", State: Active}}}}})
+			if test.refused {
+				e.clusters["east"].machines.byID["a"].keptUntil = epoch.Add(time.Minute)
+			}
+			var published []string
+			pass := func(now time.Time) {
+				e.RollUp(now, &RollUp{Cluster: "east"})
+				e.wakeAll(now)
+				e.Pass(now)
+				work, _ := e.Ready(now)
+				for _, w := range work {
+					if e.Done(now, w, nil); w.Feed {
+						published = e.Feed(now, "east").Reclaims[0].Candidates
+					}
+				}
+			}
+			pass(epoch)
+			offered = test.then
+			if pass(epoch.Add(time.Minute)); !slices.Equal(published, test.then) {
+				t.Errorf("the published candidates are %v, want %v", published, test.then)
+			}
+		})
+	}
+}
