@@ -17,16 +17,10 @@ type Inbox struct {
 	*env
 	Hub   *Hub
 	cache *rollUpCache
-	// waiters by cluster.
-	waiters map[string][]*waiter
+	// waiters get the answers to the calls that are not answered yet, by cluster.
+	waiters map[string][]chan error
 	// unknown are clusters that have a subscriber, but have never sent a roll-up.
 	unknown map[string]bool
-}
-
-// waiter is a call that is not answered yet.
-type waiter struct {
-	entry *cachedRollUp
-	done  chan error
 }
 
 // ErrStopping is the error of calls that end because of a shutdown.
@@ -36,7 +30,7 @@ var ErrStopping = errors.New("the autoscaler is shutting down")
 type InvalidError struct{ error }
 
 func newInbox(e *env) *Inbox {
-	return &Inbox{e, NewHub(), newRollUpCache(), map[string][]*waiter{}, map[string]bool{}}
+	return &Inbox{e, NewHub(), newRollUpCache(), map[string][]chan error{}, map[string]bool{}}
 }
 
 // RollUp gives a roll-up to the engine, and returns once it is stored.
@@ -53,21 +47,25 @@ func (in *Inbox) RollUp(ctx context.Context, message *fleetpb.ClusterCapacityNee
 		return InvalidError{err}
 	}
 	rollUp.Trace = trace.SpanContextFromContext(ctx)
-	err = in.await(ctx, rollUp.Cluster, "roll-up", func(now time.Time, w *waiter) {
+	var entry *cachedRollUp
+	err = in.await(ctx, rollUp.Cluster, "roll-up", func(now time.Time) {
 		if in.cache.drain(in.engine.Seen); in.engine.RollUp(now, rollUp) {
-			w.entry = in.cache.enter(rollUp, digest)
+			entry = in.cache.enter(rollUp, digest)
 			return
 		}
 		count("late")
 		in.Log.V(1).Info("Ignoring a late roll-up", "cluster", rollUp.Cluster, "session", rollUp.Session, "sequence", rollUp.Sequence)
 	})
+	if err == nil && entry != nil {
+		entry.stored.Store(true)
+	}
 	count(outcome(err, "stored", "unavailable"))
 	return err
 }
 
 // Report gives observations to the engine, and returns once their effect is stored.
 func (in *Inbox) Report(ctx context.Context, cluster string, observations []engine.Observation) error {
-	err := in.await(ctx, cluster, "report", func(now time.Time, _ *waiter) { in.engine.Report(now, cluster, observations) })
+	err := in.await(ctx, cluster, "report", func(now time.Time) { in.engine.Report(now, cluster, observations) })
 	in.Metrics.Reports.WithLabelValues(outcome(err, "stored", "unavailable")).Inc()
 	return err
 }
@@ -85,16 +83,16 @@ func (in *Inbox) admit(cluster string, f func(now time.Time)) (err error) {
 }
 
 // await gives an input of a cluster to the engine with apply, and returns once its effect is stored. what describes the input in errors.
-func (in *Inbox) await(ctx context.Context, cluster, what string, apply func(time.Time, *waiter)) error {
-	w := &waiter{done: make(chan error, 1)}
+func (in *Inbox) await(ctx context.Context, cluster, what string, apply func(time.Time)) error {
+	done := make(chan error, 1)
 	if err := in.admit(cluster, func(now time.Time) {
-		apply(now, w)
-		in.waiters[cluster] = append(in.waiters[cluster], w)
+		apply(now)
+		in.waiters[cluster] = append(in.waiters[cluster], done)
 	}); err != nil {
 		return err
 	}
 	select {
-	case err := <-w.done:
+	case err := <-done:
 		return err
 	case <-in.Hub.open.Done():
 		return ErrStopping
@@ -118,7 +116,7 @@ func (in *Inbox) Subscribe(cluster string) (sub *Subscriber, err error) {
 // job is a cluster's Work, the calls that wait for it, and the feed to publish; nil if the cluster has no subscriber.
 type job struct {
 	engine.Work
-	waiters []*waiter
+	waiters []chan error
 	feed    *fleetpb.FeedState
 }
 
@@ -158,17 +156,14 @@ func (in *Inbox) dropUnowned() {
 func (in *Inbox) answerIf(due func(cluster string) bool, err error) {
 	for id, waiters := range in.waiters {
 		if due(id) {
-			in.answer(waiters, err)
+			answer(waiters, err)
 			delete(in.waiters, id)
 		}
 	}
 }
 
-func (in *Inbox) answer(waiters []*waiter, err error) {
-	for _, w := range waiters {
-		if err == nil && w.entry != nil {
-			w.entry.stored.Store(true)
-		}
-		w.done <- err
+func answer(waiters []chan error, err error) {
+	for _, done := range waiters {
+		done <- err
 	}
 }

@@ -33,25 +33,21 @@ func digestOf(m *fleetpb.ClusterCapacityNeeds) (digest, error) {
 type rollUpCache struct {
 	mu      sync.Mutex
 	entries map[string]*cachedRollUp
-	seen    map[string]seen
+	// repeated are the entries with a repetition that the engine has to be informed of.
+	repeated map[string]*cachedRollUp
 }
 
 // cachedRollUp is the last roll-up of a cluster that was given to the engine. The next one gets a new entry.
 type cachedRollUp struct {
-	digest   digest
-	session  string
-	sequence uint64
-	stored   atomic.Bool
-}
-
-// seen is a repeated roll-up that the engine has to be informed of.
-type seen struct {
-	at       time.Time
-	sequence uint64
+	digest     digest
+	session    string
+	sequence   uint64
+	stored     atomic.Bool
+	repeatedAt time.Time
 }
 
 func newRollUpCache() *rollUpCache {
-	return &rollUpCache{entries: map[string]*cachedRollUp{}, seen: map[string]seen{}}
+	return &rollUpCache{entries: map[string]*cachedRollUp{}, repeated: map[string]*cachedRollUp{}}
 }
 
 // repeats reports whether an equal roll-up is stored already.
@@ -62,8 +58,8 @@ func (l *rollUpCache) repeats(now time.Time, m *fleetpb.ClusterCapacityNeeds, d 
 	if e == nil || !e.stored.Load() || e.digest != d || e.session != m.GetSession() {
 		return false
 	}
-	e.sequence = max(e.sequence, m.GetSequence())
-	l.seen[m.GetClusterId()] = seen{now, e.sequence}
+	e.sequence, e.repeatedAt = max(e.sequence, m.GetSequence()), now
+	l.repeated[m.GetClusterId()] = e
 	return true
 }
 
@@ -80,15 +76,15 @@ func (l *rollUpCache) forget(gone func(cluster string) bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	maps.DeleteFunc(l.entries, func(cluster string, _ *cachedRollUp) bool { return gone(cluster) })
-	maps.DeleteFunc(l.seen, func(cluster string, _ seen) bool { return gone(cluster) })
+	maps.DeleteFunc(l.repeated, func(cluster string, _ *cachedRollUp) bool { return gone(cluster) })
 }
 
 // drain calls f for each repeated roll-up.
 func (l *rollUpCache) drain(f func(at time.Time, cluster string, sequence uint64)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for cluster, s := range l.seen {
-		f(s.at, cluster, s.sequence)
+	for cluster, e := range l.repeated {
+		f(e.repeatedAt, cluster, e.sequence)
 	}
-	clear(l.seen)
+	clear(l.repeated)
 }

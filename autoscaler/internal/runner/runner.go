@@ -264,7 +264,7 @@ func (r *Runner) tryPlan(b engine.Batch) (plans []plan.Plan, err error) {
 // do stores a cluster's state, and then carries out the rest of the job.
 func (r *Runner) do(ctx context.Context, j job) {
 	err := r.Replicas.Work(ctx, j.Cluster, func(ctx context.Context) error { return r.save(ctx, j.Work) })
-	r.answer(j.waiters, err)
+	answer(j.waiters, err)
 	if err != nil {
 		r.Metrics.storeErrors.Inc()
 	} else if j.feed != nil {
