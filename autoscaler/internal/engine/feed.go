@@ -7,6 +7,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -121,22 +122,19 @@ func availability(hint string, available, total int64) string {
 
 // requirements returns the requirements that nodes of an offering meet: the instance type, and the values of the domains' labels.
 func requirements(instanceType string, domains []capacity.Domain) []*fleetpb.NodeSelectorRequirement {
-	values := map[string]map[string]bool{}
+	values := map[string][]string{}
 	if instanceType != "" {
-		values[corev1.LabelInstanceTypeStable] = map[string]bool{instanceType: true}
+		values[corev1.LabelInstanceTypeStable] = []string{instanceType}
 	}
 	for _, d := range domains {
 		for key, value := range d.Labels {
-			if values[key] == nil {
-				values[key] = map[string]bool{}
-			}
-			values[key][value] = true
+			values[key] = append(values[key], value)
 		}
 	}
 	var out []*fleetpb.NodeSelectorRequirement
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		out = append(out, &fleetpb.NodeSelectorRequirement{Key: key, Operator: string(corev1.NodeSelectorOpIn),
-			Values: slices.Sorted(maps.Keys(values[key]))})
+			Values: sets.List(sets.New(values[key]...))})
 	}
 	return out
 }

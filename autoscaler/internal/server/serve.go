@@ -140,29 +140,24 @@ func Serve(ctx context.Context, cfg *configv1alpha1.AutoscalerConfiguration, con
 		return nil
 	})
 	group.Go(func() error { return watchPolicy(ctx, configPath, clk, log, r.SetPolicy) })
-	group.Go(func() error {
-		return serveHTTP(ctx, "healthProbeBindAddress", cfg.HealthProbeBindAddress, probes(r.Replicas.Ready))
-	})
-	group.Go(func() error {
-		mux := http.NewServeMux()
-		mux.Handle("/metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
-		return serveHTTP(ctx, "metricsBindAddress", cfg.MetricsBindAddress, mux)
-	})
+	probes, metrics := http.NewServeMux(), http.NewServeMux()
+	probes.Handle("/healthz", probe(func() error { return nil }))
+	probes.Handle("/readyz", probe(r.Replicas.Ready))
+	metrics.Handle("/metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
+	group.Go(func() error { return serveHTTP(ctx, "healthProbeBindAddress", cfg.HealthProbeBindAddress, probes) })
+	group.Go(func() error { return serveHTTP(ctx, "metricsBindAddress", cfg.MetricsBindAddress, metrics) })
 	return group.Wait()
 }
 
-// probes serves /healthz, and /readyz according to ready.
-func probes(ready func() error) http.Handler {
-	mux := http.NewServeMux()
-	mux.HandleFunc("/healthz", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("ok\n")) })
-	mux.HandleFunc("/readyz", func(w http.ResponseWriter, _ *http.Request) {
-		if err := ready(); err != nil {
+// probe answers with the result of check.
+func probe(check func() error) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) {
+		if err := check(); err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 			return
 		}
 		_, _ = w.Write([]byte("ok\n"))
-	})
-	return mux
+	}
 }
 
 func serveHTTP(ctx context.Context, field, address string, handler http.Handler) error {
