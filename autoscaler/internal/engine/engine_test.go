@@ -117,3 +117,17 @@ func TestForgetRemovesAllState(t *testing.T) {
 		t.Errorf("there is work: %v", work)
 	}
 }
+
+// A provider's list need not have the resources of a machine, and a record leaves out empty ones.
+func TestAListedMachineWithoutResourcesGetsThoseOfItsNode(t *testing.T) {
+	var got capacity.Resources
+	e := New(testPolicy(), func(_ []capacity.Offering, clusters []*plan.Cluster) []plan.Plan {
+		got = clusters[0].Machines[0].Allocatable
+		return []plan.Plan{{}}
+	}, nil)
+	e.Survey(epoch, epoch, "east", []provider.Instance{{Request: provider.Request{Ref: provider.Ref{ID: "m"}}, Launched: true}})
+	e.Report(epoch, "east", []Observation{{ID: "m", State: ObservedReady, Allocatable: capacity.Resources{"cpu": 4000}}})
+	if e.Pass(epoch); got["cpu"] != 4000 {
+		t.Errorf("the planner gets the resources %v, want 4 cores", got)
+	}
+}

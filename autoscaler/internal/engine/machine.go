@@ -131,7 +131,8 @@ func (m *machine) allocatable() capacity.Resources {
 	if len(m.Learned) == 0 {
 		return m.Allocatable
 	}
-	out := maps.Clone(m.Allocatable)
+	out := make(capacity.Resources, len(m.Learned))
+	maps.Copy(out, m.Allocatable)
 	maps.Copy(out, m.Learned)
 	return out
 }
