@@ -22,6 +22,8 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/tools/cache"
+	"k8s.io/kubernetes/pkg/apis/policy"
+	policyvalidation "k8s.io/kubernetes/pkg/apis/policy/validation"
 	resourcev1defaults "k8s.io/kubernetes/pkg/apis/resource/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kjson "sigs.k8s.io/json"
@@ -77,8 +79,10 @@ func decode(raw []byte) (client.Object, error) {
 	case *resourcev1.ResourceClaimTemplate:
 		resourcev1defaults.SetObjectDefaults_ResourceClaimTemplate(o)
 	case *policyv1.PodDisruptionBudget:
-		if err := validateBudget(field.NewPath("spec"), &o.Spec).ToAggregate(); err != nil {
-			return nil, err
+		spec := policy.PodDisruptionBudgetSpec{MinAvailable: o.Spec.MinAvailable, MaxUnavailable: o.Spec.MaxUnavailable, Selector: o.Spec.Selector}
+		errs := policyvalidation.ValidatePodDisruptionBudgetSpec(spec, policyvalidation.PodDisruptionBudgetValidationOptions{}, field.NewPath("spec"))
+		if len(errs) > 0 {
+			return nil, errs.ToAggregate()
 		}
 	}
 	object.SetUID(cmp.Or(object.GetUID(), types.UID(fmt.Sprintf("%T/%s", object, client.ObjectKeyFromObject(object)))))

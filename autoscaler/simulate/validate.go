@@ -5,19 +5,16 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	metav1validation "k8s.io/apimachinery/pkg/apis/meta/v1/validation"
-	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	podapi "k8s.io/kubernetes/pkg/api/pod"
+	appsvalidation "k8s.io/kubernetes/pkg/apis/apps/validation"
 	"k8s.io/kubernetes/pkg/apis/core"
 	corev1defaults "k8s.io/kubernetes/pkg/apis/core/v1"
 	corevalidation "k8s.io/kubernetes/pkg/apis/core/validation"
@@ -26,91 +23,47 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 )
 
+const (
+	restartAutoscaler = "autoscaler"
+	// maxReplicas is more than a cluster supports.
+	maxReplicas = 1_000_000
+	// maxStaticNodes is more than a cluster supports. maxUntil limits a run to minutes.
+	maxStaticNodes = 20_000
+	maxUntil       = 31 * 24 * time.Hour
+)
+
+// validator collects the errors of a scenario. It has the things that later parts of the file may refer to.
+type validator struct {
+	errs      field.ErrorList
+	offerings map[string]*configv1alpha1.Offering
+	// workloads exist at the time of the event that is checked. The keys are the cluster and the name.
+	workloads map[[2]string]*Workload
+	// names has the scopes and names that unique has seen.
+	names map[[2]string]bool
+}
+
 func (s *Scenario) validate() field.ErrorList {
-	var errs field.ErrorList
-	if s.Until.Duration <= 0 || s.Until.Duration > maxUntil {
-		errs = append(errs, field.Invalid(field.NewPath("until"), s.Until.Duration.String(),
-			fmt.Sprintf("must be positive and at most %s", maxUntil)))
-	}
-	offerings := map[string]*configv1alpha1.Offering{}
+	v := &validator{offerings: map[string]*configv1alpha1.Offering{}, workloads: map[[2]string]*Workload{}, names: map[[2]string]bool{}}
+	until := s.Until.Duration
+	v.require(until > 0 && until <= maxUntil, field.NewPath("until"), until.String(), "must be positive and at most "+maxUntil.String())
 	for i := range s.Offerings {
-		offerings[s.Offerings[i].Name] = &s.Offerings[i]
+		v.offerings[s.Offerings[i].Name] = &s.Offerings[i]
 	}
-	known := func(path *field.Path, name string) {
-		if offerings[name] == nil {
-			errs = append(errs, field.NotFound(path, name))
-		}
-	}
-	behaviours := map[string]bool{}
-	for i, n := range s.Nodes {
-		path := field.NewPath("nodes").Index(i)
-		if n.Offering != "" {
-			known(path.Child("offering"), n.Offering)
-		}
-		if behaviours[n.Offering] {
-			errs = append(errs, field.Duplicate(path.Child("offering"), n.Offering))
-		}
-		behaviours[n.Offering] = true
-		errs = append(errs, nonNegative(path.Child("launch"), n.Launch)...)
-		errs = append(errs, nonNegative(path.Child("register"), n.Register)...)
-		errs = append(errs, nonNegative(path.Child("usable"), n.Usable)...)
-		errs = append(errs, validateTaints(path.Child("startupTaints"), n.StartupTaints)...)
-		if len(n.StartupTaints) > 0 && n.Usable.Duration == 0 {
-			errs = append(errs, field.Required(path.Child("usable"), "how long the startupTaints stay"))
-		}
-		for _, driver := range slices.Sorted(maps.Keys(n.AttachLimits)) {
-			if limit := n.AttachLimits[driver]; limit < 0 {
-				errs = append(errs, field.Invalid(path.Child("attachLimits").Key(driver), limit, "must not be negative"))
-			}
-		}
+	for i := range s.Nodes {
+		v.nodeBehaviour(field.NewPath("nodes").Index(i), &s.Nodes[i])
 	}
 	if len(s.Clusters) == 0 {
-		errs = append(errs, field.Required(field.NewPath("clusters"), "at least one cluster"))
+		v.add(field.Required(field.NewPath("clusters"), "at least one cluster"))
 	}
-	clusters := map[string]bool{}
-	for i, c := range s.Clusters {
-		path := field.NewPath("clusters").Index(i)
-		switch {
-		case c.ID == "":
-			errs = append(errs, field.Required(path.Child("id"), "the cluster's id in the fleet"))
-		case clusters[c.ID]:
-			errs = append(errs, field.Duplicate(path.Child("id"), c.ID))
-		}
-		clusters[c.ID] = true
-		for _, msg := range validation.IsDNS1123Subdomain(c.ID) {
-			errs = append(errs, field.Invalid(path.Child("id"), c.ID, msg))
-		}
-		if schedulers := []string{schedulerStock, schedulerDrover}; !slices.Contains(schedulers, c.Scheduler) {
-			errs = append(errs, field.NotSupported(path.Child("scheduler"), c.Scheduler, schedulers))
-		}
-		errs = append(errs, nonNegative(path.Child("pods", "start"), c.Pods.Start)...)
-		errs = append(errs, nonNegative(path.Child("pods", "stop"), c.Pods.Stop)...)
-		for j, n := range c.StaticNodes {
-			at := path.Child("staticNodes").Index(j)
-			if n.Count < 0 || n.Count > maxStaticNodes {
-				errs = append(errs, field.Invalid(at.Child("count"), n.Count, fmt.Sprintf("must be between 0 and %d", maxStaticNodes)))
-			}
-			errs = append(errs, validateTaints(at.Child("taints"), n.Taints)...)
-			for _, name := range slices.Sorted(maps.Keys(n.Allocatable)) {
-				if quantity := n.Allocatable[name]; quantity.Sign() < 0 {
-					errs = append(errs, field.Invalid(at.Child("allocatable").Key(string(name)), quantity.String(), "must not be negative"))
-				}
-			}
-		}
-		errs = append(errs, validateObjects(path.Child("objects"), c.Objects)...)
-		for j := range c.Headroom {
-			errs = append(errs, c.Headroom[j].validate(path.Child("headroom").Index(j), kindDeployment)...)
-		}
+	for i := range s.Clusters {
+		v.cluster(field.NewPath("clusters").Index(i), &s.Clusters[i])
 	}
-	workloads := map[[2]string]*Workload{}
 	for _, i := range s.order() {
-		path := field.NewPath("events").Index(i)
-		if at := s.Events[i].At.Duration; at >= s.Until.Duration && s.Until.Duration > 0 {
-			errs = append(errs, field.Invalid(path.Child("at"), at.String(), fmt.Sprintf("must be before the end, %s", s.Until.Duration)))
-		}
-		errs = append(errs, s.Events[i].validate(path, clusters, offerings, workloads)...)
+		path, at := field.NewPath("events").Index(i), s.Events[i].At.Duration
+		v.require(at < until || until <= 0, path.Child("at"), at.String(), "must be before the end, "+until.String())
+		v.event(path, &s.Events[i])
 	}
-	return errs
+	return v.errs
 }
 
 // order returns the indices of the events, sorted by time.
@@ -123,126 +76,149 @@ func (s *Scenario) order() []int {
 	return order
 }
 
-func nonNegative(path *field.Path, d metav1.Duration) (errs field.ErrorList) {
-	if d.Duration < 0 {
-		errs = append(errs, field.Invalid(path, d.Duration.String(), "must not be negative"))
+func (v *validator) add(errs ...*field.Error) { v.errs = append(v.errs, errs...) }
+
+// require adds an error unless the rule holds.
+func (v *validator) require(holds bool, path *field.Path, value any, rule string) {
+	if !holds {
+		v.add(field.Invalid(path, value, rule))
 	}
-	return errs
 }
 
-func validateTaints(path *field.Path, taints []corev1.Taint) (errs field.ErrorList) {
-	effects := []corev1.TaintEffect{corev1.TaintEffectNoSchedule, corev1.TaintEffectPreferNoSchedule, corev1.TaintEffectNoExecute}
+func (v *validator) duration(path *field.Path, d metav1.Duration) {
+	v.require(d.Duration >= 0, path, d.Duration.String(), "must not be negative")
+}
+
+func (v *validator) count(path *field.Path, n, most int) {
+	v.require(n >= 0 && n <= most, path, n, fmt.Sprintf("must be between 0 and %d", most))
+}
+
+// name checks a name with a function of Kubernetes, such as validation.IsDNS1123Label.
+func (v *validator) name(path *field.Path, name string, validate func(string) []string) {
+	for _, msg := range validate(name) {
+		v.add(field.Invalid(path, name, msg))
+	}
+}
+
+// unique checks that a name is used only once in a scope.
+func (v *validator) unique(path *field.Path, name, scope string) {
+	if v.names[[2]string{scope, name}] {
+		v.add(field.Duplicate(path, name))
+	}
+	v.names[[2]string{scope, name}] = true
+}
+
+func (v *validator) found(exists bool, path *field.Path, name string) bool {
+	if !exists {
+		v.add(field.NotFound(path, name))
+	}
+	return exists
+}
+
+func oneOf[T ~string](v *validator, path *field.Path, value T, supported ...T) {
+	if !slices.Contains(supported, value) {
+		v.add(field.NotSupported(path, value, supported))
+	}
+}
+
+func (v *validator) nodeBehaviour(path *field.Path, n *NodeBehaviour) {
+	v.found(n.Offering == "" || v.offerings[n.Offering] != nil, path.Child("offering"), n.Offering)
+	v.unique(path.Child("offering"), n.Offering, "nodes")
+	v.duration(path.Child("launch"), n.Launch)
+	v.duration(path.Child("register"), n.Register)
+	v.duration(path.Child("usable"), n.Usable)
+	v.taints(path.Child("startupTaints"), n.StartupTaints)
+	if len(n.StartupTaints) > 0 && n.Usable.Duration == 0 {
+		v.add(field.Required(path.Child("usable"), "how long the startupTaints stay"))
+	}
+	for _, driver := range slices.Sorted(maps.Keys(n.AttachLimits)) {
+		v.require(n.AttachLimits[driver] >= 0, path.Child("attachLimits").Key(driver), n.AttachLimits[driver], "must not be negative")
+	}
+}
+
+func (v *validator) taints(path *field.Path, taints []corev1.Taint) {
 	for i, t := range taints {
-		for _, msg := range validation.IsQualifiedName(t.Key) {
-			errs = append(errs, field.Invalid(path.Index(i).Child("key"), t.Key, msg))
-		}
-		if !slices.Contains(effects, t.Effect) {
-			errs = append(errs, field.NotSupported(path.Index(i).Child("effect"), t.Effect, effects))
-		}
+		v.name(path.Index(i).Child("key"), t.Key, validation.IsQualifiedName)
+		oneOf(v, path.Index(i).Child("effect"), t.Effect, corev1.TaintEffectNoSchedule, corev1.TaintEffectPreferNoSchedule, corev1.TaintEffectNoExecute)
 	}
-	return errs
 }
 
-func validateObjects(path *field.Path, objects []json.RawMessage) (errs field.ErrorList) {
-	type key struct {
-		kind reflect.Type
-		client.ObjectKey
+func (v *validator) cluster(path *field.Path, c *Cluster) {
+	if c.ID == "" {
+		v.add(field.Required(path.Child("id"), "the cluster's id in the fleet"))
 	}
-	known := map[key]bool{}
-	for i, raw := range objects {
-		object, invalid := validateObject(path.Index(i), raw)
-		if errs = append(errs, invalid...); len(invalid) > 0 {
-			continue
+	v.unique(path.Child("id"), c.ID, "clusters")
+	v.name(path.Child("id"), c.ID, validation.IsDNS1123Subdomain)
+	oneOf(v, path.Child("scheduler"), c.Scheduler, schedulerStock, schedulerDrover)
+	v.duration(path.Child("pods", "start"), c.Pods.Start)
+	v.duration(path.Child("pods", "stop"), c.Pods.Stop)
+	for i, n := range c.StaticNodes {
+		at := path.Child("staticNodes").Index(i)
+		v.count(at.Child("count"), n.Count, maxStaticNodes)
+		v.taints(at.Child("taints"), n.Taints)
+		for _, name := range slices.Sorted(maps.Keys(n.Allocatable)) {
+			quantity := n.Allocatable[name]
+			v.require(quantity.Sign() >= 0, at.Child("allocatable").Key(string(name)), quantity.String(), "must not be negative")
 		}
-		id := key{reflect.TypeOf(object), client.ObjectKeyFromObject(object)}
-		if known[id] {
-			errs = append(errs, field.Duplicate(path.Index(i).Child("metadata", "name"), id.Name))
-		}
-		known[id] = true
 	}
-	return errs
+	for i, raw := range c.Objects {
+		at := path.Child("objects").Index(i)
+		if object := v.object(at, raw); object != nil {
+			v.unique(at.Child("metadata", "name"), object.GetName(), fmt.Sprintf("%s/%T/%s", path, object, object.GetNamespace()))
+		}
+	}
+	for i := range c.Headroom {
+		v.workload(path.Child("headroom").Index(i), &c.Headroom[i], kindDeployment)
+	}
 }
 
-func validateObject(path *field.Path, raw json.RawMessage) (object client.Object, errs field.ErrorList) {
+// object checks an object, and returns it; nil if it cannot be decoded.
+func (v *validator) object(path *field.Path, raw json.RawMessage) client.Object {
 	object, err := decode(raw)
 	if err != nil {
-		var head metav1.PartialObjectMetadata
-		if json.Unmarshal(raw, &head) != nil || head.Kind == "" {
-			return nil, field.ErrorList{field.Invalid(path, string(raw), err.Error())}
+		value := string(raw)
+		if head := (metav1.PartialObjectMetadata{}); json.Unmarshal(raw, &head) == nil && head.Kind != "" {
+			value = head.Kind + "/" + head.Name
 		}
-		return nil, field.ErrorList{field.Invalid(path, head.Kind+"/"+head.Name, err.Error())}
+		v.add(field.Invalid(path, value, err.Error()))
+		return nil
 	}
 	if object.GetName() == "" {
-		errs = append(errs, field.Required(path.Child("metadata", "name"), "the object's name"))
+		v.add(field.Required(path.Child("metadata", "name"), "the object's name"))
 	}
 	if ds, ok := object.(*appsv1.DaemonSet); ok {
-		errs = append(errs, validateTemplate(path.Child("spec", "template"), &ds.Spec.Template)...)
-		if update := ds.Spec.UpdateStrategy.RollingUpdate; update != nil {
-			errs = append(errs, validateShare(path.Child("spec", "updateStrategy", "rollingUpdate", "maxUnavailable"), update.MaxUnavailable)...)
+		v.template(path.Child("spec", "template"), &ds.Spec.Template)
+		if update := ds.Spec.UpdateStrategy.RollingUpdate; update != nil && update.MaxUnavailable != nil {
+			v.add(appsvalidation.ValidatePositiveIntOrPercent(*update.MaxUnavailable, path.Child("spec", "updateStrategy", "rollingUpdate", "maxUnavailable"))...)
 		}
 	}
-	return object, errs
+	return object
 }
 
-func validateBudget(path *field.Path, spec *policyv1.PodDisruptionBudgetSpec) (errs field.ErrorList) {
-	if spec.MinAvailable != nil && spec.MaxUnavailable != nil {
-		errs = append(errs, field.Invalid(path.Child("minAvailable"), spec.MinAvailable.String(), "must not be set together with maxUnavailable"))
+// workload checks a workload, which may be of one of the kinds.
+func (v *validator) workload(path *field.Path, w *Workload, kinds ...string) {
+	v.name(path.Child("name"), w.Name, validation.IsDNS1123Subdomain)
+	oneOf(v, path.Child("kind"), cmp.Or(w.Kind, kindDeployment), kinds...)
+	if d := w.Duration.Duration; w.Kind == kindJob {
+		v.require(d > 0, path.Child("duration"), d.String(), "must be positive for a Job")
+	} else {
+		v.require(d == 0, path.Child("duration"), d.String(), "is only for kind Job")
 	}
-	return slices.Concat(errs,
-		validateShare(path.Child("minAvailable"), spec.MinAvailable), validateShare(path.Child("maxUnavailable"), spec.MaxUnavailable),
-		metav1validation.ValidateLabelSelector(spec.Selector, metav1validation.LabelSelectorValidationOptions{}, path.Child("selector")))
-}
-
-func validateShare(path *field.Path, share *intstr.IntOrString) (errs field.ErrorList) {
-	if n, err := intstr.GetScaledValueFromIntOrPercent(share, 100, true); share != nil && (err != nil || n < 0) {
-		errs = append(errs, field.Invalid(path, share.String(), "must be a number or a percentage, and not negative"))
-	}
-	return errs
-}
-
-// validate checks a workload, which may be of one of the kinds.
-func (w *Workload) validate(path *field.Path, kinds ...string) (errs field.ErrorList) {
-	for _, msg := range validation.IsDNS1123Subdomain(w.Name) {
-		errs = append(errs, field.Invalid(path.Child("name"), w.Name, msg))
-	}
-	if w.Kind != "" && !slices.Contains(kinds, w.Kind) {
-		errs = append(errs, field.NotSupported(path.Child("kind"), w.Kind, kinds))
-	}
-	switch at, d := path.Child("duration"), w.Duration.Duration; {
-	case w.Kind == kindJob && d <= 0:
-		errs = append(errs, field.Invalid(at, d.String(), "must be positive for a Job"))
-	case w.Kind != kindJob && d != 0:
-		errs = append(errs, field.Invalid(at, d.String(), "is only for kind Job"))
-	}
-	policies := []appsv1.PodManagementPolicyType{appsv1.OrderedReadyPodManagement, appsv1.ParallelPodManagement}
-	switch at, policy := path.Child("podManagementPolicy"), w.PodManagementPolicy; {
-	case policy != "" && w.Kind != kindStatefulSet:
-		errs = append(errs, field.Invalid(at, policy, "is only for kind StatefulSet"))
-	case policy != "" && !slices.Contains(policies, policy):
-		errs = append(errs, field.NotSupported(at, policy, policies))
+	if at, policy := path.Child("podManagementPolicy"), w.PodManagementPolicy; policy != "" {
+		v.require(w.Kind == kindStatefulSet, at, policy, "is only for kind StatefulSet")
+		oneOf(v, at, policy, appsv1.OrderedReadyPodManagement, appsv1.ParallelPodManagement)
 	}
 	for i, claim := range w.VolumeClaimTemplates {
 		at := path.Child("volumeClaimTemplates").Index(i)
-		if w.Kind != kindStatefulSet {
-			errs = append(errs, field.Invalid(at, claim.Name, "is only for kind StatefulSet"))
-		}
-		for _, msg := range validation.IsDNS1123Label(claim.Name) {
-			errs = append(errs, field.Invalid(at.Child("metadata", "name"), claim.Name, msg))
-		}
+		v.require(w.Kind == kindStatefulSet, at, claim.Name, "is only for kind StatefulSet")
+		v.name(at.Child("metadata", "name"), claim.Name, validation.IsDNS1123Label)
 	}
-	errs = append(errs, validateReplicas(path.Child("replicas"), w.Replicas)...)
-	return append(errs, validateTemplate(path.Child("template"), w.templateOf(w.Name))...)
+	v.count(path.Child("replicas"), w.Replicas, maxReplicas)
+	v.template(path.Child("template"), w.templateOf(w.Name))
 }
 
-func validateReplicas(path *field.Path, n int) (errs field.ErrorList) {
-	if n < 0 || n > maxReplicas {
-		errs = append(errs, field.Invalid(path, n, fmt.Sprintf("must be between 0 and %d", maxReplicas)))
-	}
-	return errs
-}
-
-// validateTemplate applies the API server's rules for pods, except that images may be missing.
-func validateTemplate(path *field.Path, template *corev1.PodTemplateSpec) field.ErrorList {
+// template applies the API server's rules for pods, except that images may be missing.
+func (v *validator) template(path *field.Path, template *corev1.PodTemplateSpec) {
 	pod := &corev1.Pod{ObjectMeta: template.ObjectMeta, Spec: *template.Spec.DeepCopy()}
 	for _, containers := range [][]corev1.Container{pod.Spec.InitContainers, pod.Spec.Containers} {
 		for i := range containers {
@@ -254,107 +230,65 @@ func validateTemplate(path *field.Path, template *corev1.PodTemplateSpec) field.
 	err := corev1defaults.Convert_v1_PodTemplateSpec_To_core_PodTemplateSpec(
 		&corev1.PodTemplateSpec{ObjectMeta: pod.ObjectMeta, Spec: pod.Spec}, &converted, nil)
 	if err != nil {
-		return field.ErrorList{field.Invalid(path, template.Name, err.Error())}
+		v.add(field.Invalid(path, template.Name, err.Error()))
+		return
 	}
-	return corevalidation.ValidatePodTemplateSpec(&converted, path, podapi.GetValidationOptionsFromPodTemplate(&converted, nil))
+	v.add(corevalidation.ValidatePodTemplateSpec(&converted, path, podapi.GetValidationOptionsFromPodTemplate(&converted, nil))...)
 }
 
-func (e *Event) validate(
-	path *field.Path, clusters map[string]bool, offerings map[string]*configv1alpha1.Offering, workloads map[[2]string]*Workload,
-) field.ErrorList {
-	var errs field.ErrorList
-	errs = append(errs, nonNegative(path.Child("at"), e.At)...)
-	kinds, inCluster := 0, false
-	is := func(set, needsCluster bool) bool {
-		if set {
-			kinds++
-			inCluster = inCluster || needsCluster
+func (v *validator) event(path *field.Path, e *Event) {
+	v.duration(path.Child("at"), e.At)
+	ofCluster := count(e.Create != nil, e.Scale != nil, e.Rollout != nil, e.Delete != nil, e.Apply != nil, e.Interrupt != nil)
+	actions := ofCluster + count(e.Restart != "", e.Offering != "")
+	v.require(actions == 1, path, fmt.Sprintf("%d actions at %s", actions, e.At.Duration),
+		"must have exactly one of create, scale, rollout, delete, apply, interrupt, restart and offering")
+	if ofCluster > 0 || e.Cluster != "" {
+		v.found(v.names[[2]string{"clusters", e.Cluster}], path.Child("cluster"), e.Cluster)
+	}
+	key := func(name string) [2]string { return [2]string{e.Cluster, name} }
+	switch {
+	case e.Create != nil:
+		if v.workloads[key(e.Create.Name)] != nil {
+			v.add(field.Duplicate(path.Child("create", "name"), e.Create.Name))
 		}
-		return set
-	}
-	exists := func(path *field.Path, name string) {
-		if workloads[[2]string{e.Cluster, name}] == nil {
-			errs = append(errs, field.NotFound(path, name))
+		v.workloads[key(e.Create.Name)] = e.Create
+		v.workload(path.Child("create"), e.Create, kindDeployment, kindStatefulSet, kindJob)
+	case e.Scale != nil:
+		v.found(v.workloads[key(e.Scale.Name)] != nil, path.Child("scale", "name"), e.Scale.Name)
+		v.count(path.Child("scale", "replicas"), e.Scale.Replicas, maxReplicas)
+	case e.Rollout != nil:
+		if at, w := path.Child("rollout", "name"), v.workloads[key(e.Rollout.Name)]; v.found(w != nil, at, e.Rollout.Name) {
+			v.require(w.Kind != kindJob, at, w.Name, "is a Job, which has no rolling update")
 		}
+	case e.Delete != nil:
+		v.found(v.workloads[key(e.Delete.Name)] != nil, path.Child("delete", "name"), e.Delete.Name)
+		delete(v.workloads, key(e.Delete.Name))
+	case e.Apply != nil:
+		v.object(path.Child("apply"), *e.Apply)
+	case e.Interrupt != nil:
+		v.found(v.offerings[e.Interrupt.Offering] != nil, path.Child("interrupt", "offering"), e.Interrupt.Offering)
+		v.require(e.Interrupt.Count > 0, path.Child("interrupt", "count"), e.Interrupt.Count, "must be positive")
+		v.duration(path.Child("interrupt", "notice"), e.Interrupt.Notice)
+	case e.Restart != "":
+		oneOf(v, path.Child("restart"), e.Restart, restartAutoscaler)
+	case e.Offering != "":
+		v.offeringChange(path, e)
 	}
-	if is(e.Create != nil, true) {
-		if workloads[[2]string{e.Cluster, e.Create.Name}] != nil {
-			errs = append(errs, field.Duplicate(path.Child("create", "name"), e.Create.Name))
-		}
-		workloads[[2]string{e.Cluster, e.Create.Name}] = e.Create
-		errs = append(errs, e.Create.validate(path.Child("create"), kindDeployment, kindStatefulSet, kindJob)...)
-	}
-	if is(e.Scale != nil, true) {
-		exists(path.Child("scale", "name"), e.Scale.Name)
-		errs = append(errs, validateReplicas(path.Child("scale", "replicas"), e.Scale.Replicas)...)
-	}
-	if is(e.Rollout != nil, true) {
-		exists(path.Child("rollout", "name"), e.Rollout.Name)
-		if w := workloads[[2]string{e.Cluster, e.Rollout.Name}]; w != nil && w.Kind == kindJob {
-			errs = append(errs, field.Invalid(path.Child("rollout", "name"), w.Name, "is a Job, which has no rolling update"))
-		}
-	}
-	if is(e.Apply != nil, true) {
-		_, invalid := validateObject(path.Child("apply"), *e.Apply)
-		errs = append(errs, invalid...)
-	}
-	if is(e.Delete != nil, true) {
-		exists(path.Child("delete", "name"), e.Delete.Name)
-		delete(workloads, [2]string{e.Cluster, e.Delete.Name})
-	}
-	if is(e.Interrupt != nil, true) {
-		at := path.Child("interrupt")
-		if offerings[e.Interrupt.Offering] == nil {
-			errs = append(errs, field.NotFound(at.Child("offering"), e.Interrupt.Offering))
-		}
-		if e.Interrupt.Count <= 0 {
-			errs = append(errs, field.Invalid(at.Child("count"), e.Interrupt.Count, "must be positive"))
-		}
-		errs = append(errs, nonNegative(at.Child("notice"), e.Interrupt.Notice)...)
-	}
-	if is(e.Restart != "", false) && e.Restart != restartAutoscaler {
-		errs = append(errs, field.NotSupported(path.Child("restart"), e.Restart, []string{restartAutoscaler}))
-	}
-	if is(e.Offering != "", false) {
-		errs = append(errs, e.validateOffering(path, offerings[e.Offering])...)
-	}
-	if kinds != 1 {
-		errs = append(errs, field.Invalid(path, fmt.Sprintf("%d actions at %s", kinds, e.At.Duration),
-			"must have exactly one of create, scale, rollout, delete, apply, interrupt, restart and offering"))
-	}
-	if (inCluster || e.Cluster != "") && !clusters[e.Cluster] {
-		errs = append(errs, field.NotFound(path.Child("cluster"), e.Cluster))
-	}
-	return errs
 }
 
-func (e *Event) validateOffering(path *field.Path, o *configv1alpha1.Offering) (errs field.ErrorList) {
-	if o == nil {
-		return field.ErrorList{field.NotFound(path.Child("offering"), e.Offering)}
+func (v *validator) offeringChange(path *field.Path, e *Event) {
+	o := v.offerings[e.Offering]
+	if !v.found(o != nil, path.Child("offering"), e.Offering) {
+		return
 	}
-	if e.Cost == nil && len(e.Stock) == 0 {
-		errs = append(errs, field.Required(path, "cost or stock: what changes"))
-	}
-	if e.Cost != nil && *e.Cost < 0 {
-		errs = append(errs, field.Invalid(path.Child("cost"), *e.Cost, "must not be negative"))
+	if e.Cost != nil {
+		v.require(*e.Cost >= 0, path.Child("cost"), *e.Cost, "must not be negative")
+	} else if len(e.Stock) == 0 {
+		v.add(field.Required(path, "cost or stock: what changes"))
 	}
 	for _, domain := range slices.Sorted(maps.Keys(e.Stock)) {
 		at := path.Child("stock").Key(domain)
-		if !slices.ContainsFunc(o.Domains, func(d configv1alpha1.OfferingDomain) bool { return d.Name == domain }) {
-			errs = append(errs, field.NotFound(at, domain))
-		}
-		if n := e.Stock[domain]; n < 0 {
-			errs = append(errs, field.Invalid(at, n, "must not be negative"))
-		}
+		v.found(slices.ContainsFunc(o.Domains, func(d configv1alpha1.OfferingDomain) bool { return d.Name == domain }), at, domain)
+		v.require(e.Stock[domain] >= 0, at, e.Stock[domain], "must not be negative")
 	}
-	return errs
 }
-
-const (
-	restartAutoscaler = "autoscaler"
-	// maxReplicas is more than a cluster supports.
-	maxReplicas = 1_000_000
-	// maxStaticNodes is more than a cluster supports. maxUntil limits a run to minutes.
-	maxStaticNodes = 20_000
-	maxUntil       = 31 * 24 * time.Hour
-)

@@ -129,11 +129,14 @@ func (w *workload) setDown(down bool) {
 	}
 }
 
-func count(b bool) int {
-	if b {
-		return 1
+// count returns how many of the conditions hold.
+func count(conditions ...bool) (n int) {
+	for _, holds := range conditions {
+		if holds {
+			n++
+		}
 	}
-	return 0
+	return n
 }
 
 // scale creates or deletes pods of a revision until it has the number of replicas. Like the ReplicaSet controller, it deletes pods
