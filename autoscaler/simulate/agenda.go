@@ -2,10 +2,10 @@ package simulate
 
 import (
 	"cmp"
-	"container/heap"
 	"time"
 
 	"k8s.io/utils/clock"
+	"k8s.io/utils/third_party/forked/golang/btree"
 )
 
 // epoch is the time at which simulations start.
@@ -15,31 +15,8 @@ var epoch = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 type agenda struct {
 	clock.WithTicker // the scheduler's plugins call only Now
 	now              time.Time
-	tasks            tasks
+	tasks            *btree.BTree[task]
 	added            int
-}
-
-// Now implements clock.PassiveClock.
-func (a *agenda) Now() time.Time { return a.now }
-
-func (a *agenda) after(d time.Duration, do func()) {
-	a.added++
-	heap.Push(&a.tasks, task{a.now.Add(d), a.added, do})
-}
-
-// advance moves the time to the next task, but no further than the limit.
-func (a *agenda) advance(limit time.Time) {
-	a.now = limit
-	if len(a.tasks) > 0 && a.tasks[0].at.Before(limit) {
-		a.now = a.tasks[0].at
-	}
-}
-
-// runDue runs the tasks for the current time, including those that they add.
-func (a *agenda) runDue() {
-	for len(a.tasks) > 0 && !a.tasks[0].at.After(a.now) {
-		heap.Pop(&a.tasks).(task).do()
-	}
 }
 
 type task struct {
@@ -48,18 +25,31 @@ type task struct {
 	do    func()
 }
 
-// tasks implements heap.Interface.
-type tasks []task
-
-func (t tasks) Len() int      { return len(t) }
-func (t tasks) Swap(i, j int) { t[i], t[j] = t[j], t[i] }
-func (t *tasks) Push(x any)   { *t = append(*t, x.(task)) }
-func (t tasks) Less(i, j int) bool {
-	return cmp.Or(t[i].at.Compare(t[j].at), cmp.Compare(t[i].order, t[j].order)) < 0
+func newAgenda() *agenda {
+	const degree = 16
+	return &agenda{now: epoch, tasks: btree.New(degree, func(a, b task) bool { return cmp.Or(a.at.Compare(b.at), a.order-b.order) < 0 })}
 }
 
-func (t *tasks) Pop() any {
-	last := (*t)[len(*t)-1]
-	*t = (*t)[:len(*t)-1]
-	return last
+// Now implements clock.PassiveClock.
+func (a *agenda) Now() time.Time { return a.now }
+
+func (a *agenda) after(d time.Duration, do func()) {
+	a.added++
+	a.tasks.ReplaceOrInsert(task{a.now.Add(d), a.added, do})
+}
+
+// advance moves the time to the next task, but no further than the limit.
+func (a *agenda) advance(limit time.Time) {
+	a.now = limit
+	if next, ok := a.tasks.Min(); ok && next.at.Before(limit) {
+		a.now = next.at
+	}
+}
+
+// runDue runs the tasks for the current time, including those that they add.
+func (a *agenda) runDue() {
+	for next, ok := a.tasks.Min(); ok && !next.at.After(a.now); next, ok = a.tasks.Min() {
+		a.tasks.DeleteMin()
+		next.do()
+	}
 }

@@ -1,9 +1,9 @@
 package simulate
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	policyv1 "k8s.io/api/policy/v1"
@@ -22,93 +22,56 @@ import (
 // budgets is the controller of PodDisruptionBudgets. It counts only the pods of workloads.
 type budgets struct {
 	byName map[types.NamespacedName]*budget
-	// byLabel finds budgets by one of the labels that they require, as there may be a budget for each workload.
-	byLabel map[label]sets.Set[*budget]
-	// changed has those that the roll-up does not know as they are.
-	changed sets.Set[*budget]
+	// version counts the calls of apply.
+	version int
 }
-
-// label is a label of the pods in a namespace. Every pod has the one with an empty key.
-type label struct{ namespace, key, value string }
 
 type budget struct {
 	*policyv1.PodDisruptionBudget
-	label    label
 	selector labels.Selector
-	pods     sets.Set[*pod]
 	// owners are the workloads of its pods. They stay, so that an evicted pod is expected before its replacement exists.
 	owners sets.Set[*workload]
 }
 
-func newBudgets() budgets {
-	return budgets{map[types.NamespacedName]*budget{}, map[label]sets.Set[*budget]{}, sets.New[*budget]()}
-}
-
-// apply creates or changes a budget.
-func (bs *budgets) apply(object *policyv1.PodDisruptionBudget, pods map[types.NamespacedName]*pod) {
+// apply creates or changes a budget, and returns it.
+func (bs *budgets) apply(object *policyv1.PodDisruptionBudget, pods map[types.NamespacedName]*pod) *budget {
 	key := client.ObjectKeyFromObject(object)
-	if old := bs.byName[key]; old != nil {
-		bs.byLabel[old.label].Delete(old)
-		bs.changed.Delete(old)
-		for p := range old.pods {
-			p.budgets = slices.DeleteFunc(p.budgets, func(b *budget) bool { return b == old })
-		}
-	}
-	b := &budget{PodDisruptionBudget: object, label: label{namespace: key.Namespace}, pods: sets.New[*pod](), owners: sets.New[*workload]()}
+	b := cmp.Or(bs.byName[key], &budget{})
+	b.PodDisruptionBudget, b.owners = object, sets.New[*workload]()
 	b.selector, _ = metav1.LabelSelectorAsSelector(object.Spec.Selector) // decode has checked it
-	if s := object.Spec.Selector; s != nil && len(s.MatchLabels) > 0 {
-		b.label.key = slices.Min(slices.Collect(maps.Keys(s.MatchLabels)))
-		b.label.value = s.MatchLabels[b.label.key]
-	}
-	if bs.byLabel[b.label] == nil {
-		bs.byLabel[b.label] = sets.New[*budget]()
-	}
 	bs.byName[key] = b
-	bs.byLabel[b.label].Insert(b)
-	bs.changed.Insert(b)
+	bs.version++
 	for _, p := range pods {
-		bs.match(b, p)
+		b.add(p)
 	}
+	return b
 }
 
-// add finds the budgets of a new pod.
+// add finds the budgets of a new pod. There may be a budget for each workload, so it looks only once for the equal pods of a revision.
 func (bs *budgets) add(p *pod) {
-	for b := range bs.byLabel[label{namespace: p.Namespace}] {
-		bs.match(b, p)
-	}
-	for key, value := range p.Labels {
-		for b := range bs.byLabel[label{p.Namespace, key, value}] {
-			bs.match(b, p)
+	if p.revision.budgetsVersion != bs.version {
+		p.revision.budgetsVersion = bs.version
+		for _, b := range bs.byName {
+			b.add(p)
 		}
 	}
 }
 
-func (bs *budgets) match(b *budget, p *pod) {
-	if p.workload != nil && p.Namespace == b.Namespace && b.selector.Matches(labels.Set(p.Labels)) {
-		p.budgets = append(p.budgets, b)
-		b.pods.Insert(p)
+func (b *budget) add(p *pod) {
+	if b.selects(p) {
 		b.owners.Insert(p.workload)
-		bs.changed.Insert(b)
+		p.workload.budgets.Insert(b)
 	}
 }
 
-// update handles a new phase of a pod.
-func (bs *budgets) update(p *pod) {
-	for _, b := range p.budgets {
-		bs.changed.Insert(b)
-		if isGone(p) {
-			b.pods.Delete(p)
-		}
-	}
+func (b *budget) selects(p *pod) bool {
+	return p.workload != nil && p.Namespace == b.Namespace && b.selector.Matches(labels.Set(p.Labels))
 }
 
-// publish informs the roll-up of the budgets that have changed.
-func (bs *budgets) publish(rollup *capacity.Rollup) {
-	for b := range bs.changed {
-		b.Status = b.status()
-		rollup.UpsertBudget(b.PodDisruptionBudget)
-	}
-	clear(bs.changed)
+// publish informs the roll-up of the budget's status.
+func (b *budget) publish(rollup *capacity.Rollup) {
+	b.Status = b.status()
+	rollup.UpsertBudget(b.PodDisruptionBudget)
 }
 
 // status returns the status that the disruption controller would set.
@@ -119,9 +82,9 @@ func (b *budget) status() policyv1.PodDisruptionBudgetStatus {
 		if j, ok := w.controller.(*job); ok {
 			expected -= min(j.succeeded, w.Replicas)
 		}
-	}
-	for p := range b.pods {
-		healthy += count(p.phase == ready)
+		for _, p := range w.pods {
+			healthy += count(p.phase == ready && b.selects(p))
+		}
 	}
 	if most := b.Spec.MaxUnavailable; most != nil {
 		n, _ := intstr.GetScaledValueFromIntOrPercent(most, expected, true)
@@ -135,13 +98,17 @@ func (b *budget) status() policyv1.PodDisruptionBudgetStatus {
 
 // allowEviction returns the error of the API server if the pod's budget forbids its eviction.
 func allowEviction(p *pod) error {
-	if len(p.budgets) == 0 {
+	if p.workload == nil {
 		return nil
 	}
-	if len(p.budgets) > 1 {
+	selecting := slices.DeleteFunc(p.workload.budgets.UnsortedList(), func(b *budget) bool { return !b.selects(p) })
+	if len(selecting) == 0 {
+		return nil
+	}
+	if len(selecting) > 1 {
 		return apierrors.NewInternalError(errors.New("the pod has more than one PodDisruptionBudget, which the eviction subresource does not support"))
 	}
-	b := p.budgets[0]
+	b := selecting[0]
 	status := b.status()
 	healthy := status.DesiredHealthy > 0 && status.CurrentHealthy >= status.DesiredHealthy
 	if status.DisruptionsAllowed > 0 || p.phase != ready && (healthy || ptr.Deref(b.Spec.UnhealthyPodEvictionPolicy, "") == policyv1.AlwaysAllow) {

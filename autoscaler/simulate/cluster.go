@@ -74,18 +74,23 @@ type node struct {
 	behaviour         *NodeBehaviour
 	devices           []*resourcev1.ResourceSlice
 	pods              []*pod
-	// allocatable and drained are what the manager has last reported.
+	// allocatable is what the manager has last reported.
 	allocatable capacity.Resources
-	drained     bool
+}
+
+// empty reports whether the node has only pods of DaemonSets.
+func (n *node) empty() bool {
+	return !slices.ContainsFunc(n.pods, func(p *pod) bool { return p.workload != nil })
 }
 
 func newCluster(ctx context.Context, in Cluster, seed uint64, agenda *agenda, record recorder) (*cluster, error) {
 	c := &cluster{
 		Cluster: in, agenda: agenda, record: record, objects: newObjects(), rollup: capacity.NewRollup(capacity.DemandTotal),
 		random: rand.New(rand.NewPCG(seed, uint64(len(in.ID)))), //nolint:gosec // a simulation has to be reproducible
-		pods:   map[types.NamespacedName]*pod{}, nodes: map[string]*node{}, needs: map[string]string{}, budgets: newBudgets(),
+		pods:   map[types.NamespacedName]*pod{}, nodes: map[string]*node{}, needs: map[string]string{},
 	}
 	c.workloads = workloads{c: c, byName: map[string]*workload{}}
+	c.budgets = budgets{byName: map[types.NamespacedName]*budget{}}
 	c.daemons = daemons{c: c}
 	c.drains = newDrains(c)
 	c.manager = manager{c: c, changed: map[string]*node{}}
@@ -167,7 +172,7 @@ func (c *cluster) apply(raw json.RawMessage) error {
 	case *appsv1.DaemonSet:
 		c.daemons.apply(o)
 	case *policyv1.PodDisruptionBudget:
-		c.budgets.apply(o, c.pods)
+		c.budgets.apply(o, c.pods).publish(c.rollup)
 	case *resourcev1.DeviceClass:
 		for _, n := range c.sortedNodes() {
 			c.changeNode(n, func(*corev1.Node) {}) // its driver takes over the devices

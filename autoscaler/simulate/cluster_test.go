@@ -36,7 +36,7 @@ clusters:
   - {count: 1, allocatable: {cpu: "8"}, labels: {topology.kubernetes.io/zone: a}}
   - {count: 1, allocatable: {cpu: "8"}, labels: {topology.kubernetes.io/zone: b}}
   objects: [`+strings.Join(objects, ", ")+"]")
-	agenda := &agenda{now: epoch}
+	agenda := newAgenda()
 	ledger := newLedger(agenda, epoch)
 	c, err := newCluster(t.Context(), scenario.Clusters[0], 1, agenda, ledger.open("c"))
 	if err != nil {

@@ -13,10 +13,9 @@ import (
 type deployment struct {
 	w *workload
 	// sets has the ReplicaSets, the newest last. There are several during a rolling update.
-	sets     []*replicaSet
-	rollouts int
-	// replicas is the workload's number at the last sync.
-	replicas int
+	sets []*replicaSet
+	// replicas and rollouts are the workload's numbers at the last sync.
+	replicas, rollouts int
 }
 
 type replicaSet struct {
@@ -32,27 +31,19 @@ func newDeployment(w *workload) *deployment {
 	return d
 }
 
-func (d *deployment) rollOut() {
-	d.rollouts++
-	d.add(revisionHash(d.w.Name, d.rollouts))
-}
-
 func (d *deployment) add(hash string) {
 	object := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: d.w.Name + "-" + hash}}
 	r := newRevision(object, appsv1.SchemeGroupVersion.WithKind("ReplicaSet"), &d.w.Template,
 		labels.Set{appsv1.DefaultDeploymentUniqueLabelKey: hash})
 	object.Spec.Selector = &metav1.LabelSelector{MatchLabels: r.template.Labels}
-	d.w.c.objects.set(object)
+	d.w.store(object)
 	d.sets = append(d.sets, &replicaSet{revision: r, object: object})
 }
 
-func (d *deployment) remove() {
-	for _, s := range d.sets {
-		d.w.c.objects.remove(s.object)
-	}
-}
-
 func (d *deployment) sync() {
+	if d.rollouts != d.w.rollouts {
+		d.add(revisionHash(d.w.Name, d.w.rollouts))
+	}
 	newest := d.sets[len(d.sets)-1]
 	if len(d.sets) == 1 {
 		newest.replicas = d.w.Replicas
@@ -62,7 +53,7 @@ func (d *deployment) sync() {
 		}
 		d.roll()
 	}
-	d.replicas = d.w.Replicas
+	d.replicas, d.rollouts = d.w.Replicas, d.w.rollouts
 	d.sets = slices.DeleteFunc(d.sets, func(s *replicaSet) bool {
 		d.w.scale(s.revision, s.replicas)
 		if s == newest || s.replicas > 0 {

@@ -21,9 +21,7 @@ func newJob(w *workload) *job {
 		labels.Set{batchv1.JobNameLabel: w.Name, "job-name": w.Name})}
 }
 
-func (j *job) sync()    { j.w.scale(j.revision, max(0, j.w.Replicas-j.succeeded)) }
-func (j *job) rollOut() {} // Parse rejects it: the template of a Job cannot change
-func (j *job) remove()  {} // nothing reads the Job, so it is not stored
+func (j *job) sync() { j.w.scale(j.revision, max(0, j.w.Replicas-j.succeeded)) }
 
 // run lets a pod work that has just become Ready. When it has finished, its room is free at once.
 func (j *job) run(p *pod) {

@@ -143,9 +143,7 @@ func (f *figures) act(now time.Time) {
 // countIdle adds a cluster's empty nodes and pending pods.
 func (f *figures) countIdle(c *cluster) {
 	for _, n := range c.nodes {
-		if n.machine != "" && !slices.ContainsFunc(n.pods, func(p *pod) bool { return p.workload != nil }) {
-			f.EmptyNodes++
-		}
+		f.EmptyNodes += count(n.machine != "" && n.empty())
 	}
 	verdicts := map[string]string{}
 	for _, v := range c.feed.GetVerdicts() {

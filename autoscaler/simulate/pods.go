@@ -36,7 +36,6 @@ type pod struct {
 	created, since time.Time
 	// requests is what the pod adds to the lower bound of the price.
 	requests capacity.Resources
-	budgets  []*budget
 	// claims has the names of its ResourceClaims.
 	claims []string
 	// why it has no node, according to the scheduler or Drover's plugin.
@@ -102,7 +101,6 @@ func (c *cluster) count(p *pod, requests capacity.Resources) {
 func (c *cluster) enter(p *pod, next phase) {
 	last := p.phase
 	p.phase, p.since = next, c.now()
-	c.budgets.update(p)
 	if next != ready && last != stopping {
 		c.moves++
 	}

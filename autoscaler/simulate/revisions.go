@@ -24,6 +24,8 @@ type revision struct {
 	template *corev1.Pod
 	// resident describes one of the pods for a drain; nil until a drain has asked.
 	resident *drain.Resident
+	// budgetsVersion is the version of the budgets that its pods were last compared with.
+	budgetsVersion int
 }
 
 // describe is drain.ResidentOf for a pod of the revision. A drain asks for every pod of the cluster, and most are equal.

@@ -49,7 +49,7 @@ func RunWithProgress(ctx context.Context, scenario *Scenario, progress func(simu
 func runWith(ctx context.Context, scenario *Scenario, watch watch) (*Result, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	s := &simulation{agenda: &agenda{now: epoch}, clusters: map[string]*cluster{}}
+	s := &simulation{agenda: newAgenda(), clusters: map[string]*cluster{}}
 	last := time.Duration(0)
 	for i := range scenario.Events {
 		e := &scenario.Events[i]

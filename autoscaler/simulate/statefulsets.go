@@ -15,10 +15,9 @@ import (
 
 // statefulSet is the controller of a StatefulSet. There is at most one pod of each ordinal, including one that is stopping.
 type statefulSet struct {
-	w        *workload
-	object   *appsv1.StatefulSet
-	pods     map[int]*pod
-	rollouts int
+	w      *workload
+	object *appsv1.StatefulSet
+	pods   map[int]*pod
 }
 
 func newStatefulSet(w *workload) *statefulSet {
@@ -26,17 +25,14 @@ func newStatefulSet(w *workload) *statefulSet {
 		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: w.Name},
 		Spec:       appsv1.StatefulSetSpec{Selector: &metav1.LabelSelector{MatchLabels: w.Template.Labels}},
 	}}
-	w.c.objects.set(s.object)
+	w.store(s.object)
 	return s
 }
-
-func (s *statefulSet) rollOut() { s.rollouts++ }
-func (s *statefulSet) remove()  { s.w.c.objects.remove(s.object) }
 
 // sync creates missing pods from the lowest ordinal. Then it deletes surplus ones, and then outdated ones, from the highest ordinal.
 func (s *statefulSet) sync() {
 	maps.DeleteFunc(s.pods, func(_ int, p *pod) bool { return isGone(p) })
-	ordered, hash, allReady := s.w.PodManagementPolicy != appsv1.ParallelPodManagement, revisionHash(s.w.Name, s.rollouts), true
+	ordered, hash, allReady := s.w.PodManagementPolicy != appsv1.ParallelPodManagement, revisionHash(s.w.Name, s.w.rollouts), true
 	for i := range s.w.Replicas {
 		if s.pods[i] == nil {
 			s.create(i, hash)

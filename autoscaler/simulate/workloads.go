@@ -2,7 +2,11 @@ package simulate
 
 import (
 	"cmp"
+	"maps"
 	"slices"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
 // workloads has the Deployments, StatefulSets and Jobs of a cluster.
@@ -17,6 +21,12 @@ type workload struct {
 	Workload
 	c          *cluster
 	controller controller
+	// rollouts is the number of its newest revision.
+	rollouts int
+	// objects own its pods. They are removed with the workload.
+	objects []client.Object
+	// budgets has those that select some of its pods, or once did.
+	budgets sets.Set[*budget]
 	// pods may include some that are gone, until the next sync.
 	pods []*pod
 	// ready counts the Ready pods. down: there is none, because of an eviction that Drover chose.
@@ -27,16 +37,12 @@ type workload struct {
 
 // controller creates and deletes the pods of a workload.
 type controller interface {
-	// sync takes the next step towards the workload's replicas.
+	// sync takes the next step towards the workload's replicas and its newest revision.
 	sync()
-	// rollOut starts to replace all pods by those of a new revision.
-	rollOut()
-	// remove removes the objects that own the pods.
-	remove()
 }
 
 func (ws *workloads) create(in Workload) {
-	w := &workload{Workload: in, c: ws.c}
+	w := &workload{Workload: in, c: ws.c, budgets: sets.New[*budget]()}
 	switch in.Kind {
 	case kindJob:
 		w.controller = newJob(w)
@@ -55,7 +61,7 @@ func (ws *workloads) scale(name string, replicas int) {
 }
 
 func (ws *workloads) rollOut(name string) {
-	ws.byName[name].controller.rollOut()
+	ws.byName[name].rollouts++
 	ws.byName[name].touch()
 }
 
@@ -67,15 +73,18 @@ func (ws *workloads) delete(name string) {
 	for _, p := range w.pods {
 		ws.c.deletePod(p)
 	}
-	w.controller.remove()
+	for _, object := range w.objects {
+		ws.c.objects.remove(object)
+	}
 	ws.c.trimWaiting()
 }
 
-// sync runs the controllers of the workloads that have changed.
+// sync runs the controllers of the workloads that have changed, and updates their PodDisruptionBudgets.
 func (ws *workloads) sync() {
 	changed := ws.changed
 	ws.changed = nil
 	slices.SortStableFunc(changed, func(a, b *workload) int { return cmp.Compare(a.Name, b.Name) })
+	budgets := sets.New[*budget]()
 	for _, w := range changed {
 		w.changed, w.pods = false, slices.DeleteFunc(w.pods, isGone)
 		switch current := ws.byName[w.Name]; {
@@ -85,8 +94,18 @@ func (ws *workloads) sync() {
 		case current != nil:
 			current.touch() // a new StatefulSet waits for the pods of a deleted one with its name
 		}
+		maps.Copy(budgets, w.budgets)
+	}
+	for b := range budgets {
+		b.publish(ws.c.rollup)
 	}
 	ws.c.trimWaiting()
+}
+
+// store stores an object that owns pods of the workload.
+func (w *workload) store(object client.Object) {
+	w.objects = append(w.objects, object)
+	w.c.objects.set(object)
 }
 
 func (w *workload) touch() {
