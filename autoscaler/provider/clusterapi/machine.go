@@ -2,12 +2,12 @@ package clusterapi
 
 import (
 	"fmt"
-	"maps"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -90,8 +90,8 @@ func machineOf(source *unstructured.Unstructured, request provider.Request, meta
 	machine.SetNamespace(meta.Namespace)
 	machine.SetName(meta.Name)
 	machine.SetFinalizers([]string{machineFinalizer})
-	machine.SetLabels(merged(machine.GetLabels(), request.Labels, meta.Labels))
-	machine.SetAnnotations(merged(machine.GetAnnotations(), meta.Annotations))
+	machine.SetLabels(labels.Merge(labels.Merge(machine.GetLabels(), request.Labels), meta.Labels))
+	machine.SetAnnotations(labels.Merge(machine.GetAnnotations(), meta.Annotations))
 	set := func(value any, field ...string) { _ = unstructured.SetNestedField(machine.Object, value, field...) }
 	if domain := failureDomain(machine, request.Labels[corev1.LabelTopologyZone]); domain != "" {
 		set(domain, "spec", "failureDomain")
@@ -116,14 +116,6 @@ func failureDomain(machine *unstructured.Unstructured, zone string) string {
 	return zone
 }
 
-func merged(all ...map[string]string) map[string]string {
-	out := map[string]string{}
-	for _, m := range all {
-		maps.Copy(out, m)
-	}
-	return out
-}
-
 // clone returns the machine's part for a template's object, and adds a reference to the machine.
 func (t *template) clone(object, machine *unstructured.Unstructured) *unstructured.Unstructured {
 	made := t.made()
@@ -139,8 +131,8 @@ func (t *template) clone(object, machine *unstructured.Unstructured) *unstructur
 	part.SetNamespace(machine.GetNamespace())
 	part.SetName(machine.GetName())
 	cluster, _, _ := unstructured.NestedString(machine.Object, "spec", "clusterName")
-	part.SetLabels(merged(part.GetLabels(), machine.GetLabels(), map[string]string{labelCluster: cluster}))
-	part.SetAnnotations(merged(part.GetAnnotations(), map[string]string{
+	part.SetLabels(labels.Merge(labels.Merge(part.GetLabels(), machine.GetLabels()), labels.Set{labelCluster: cluster}))
+	part.SetAnnotations(labels.Merge(part.GetAnnotations(), map[string]string{
 		"cluster.x-k8s.io/cloned-from-name": t.name, "cluster.x-k8s.io/cloned-from-groupkind": t.String()}))
 	return part
 }

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	dto "github.com/prometheus/client_model/go"
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 	corev1 "k8s.io/api/core/v1"
@@ -58,7 +57,7 @@ func FromMetrics(metrics io.Reader, selection Selection) ([]configv1alpha1.Offer
 			for _, l := range m.GetLabel() {
 				labels[l.GetName()] = l.GetValue()
 			}
-			f(labels, gauge(m))
+			f(labels, cmp.Or(m.GetGauge().GetValue(), m.GetUntyped().GetValue()))
 		}
 	}
 	types := map[string]*instanceType{}
@@ -94,13 +93,6 @@ func FromMetrics(metrics io.Reader, selection Selection) ([]configv1alpha1.Offer
 
 // arm matches the names of AWS's arm64 instance types, as the metrics do not have the architecture: they have a g after the generation.
 var arm = regexp.MustCompile(`^(a1|[a-z]+\d+g[a-z]*|p6e-gb\d+)\.`)
-
-func gauge(m *dto.Metric) float64 {
-	if m.GetGauge() != nil {
-		return m.GetGauge().GetValue()
-	}
-	return m.GetUntyped().GetValue()
-}
 
 // leftOfCores estimates the allocatable CPU: 6% of the first core are reserved, 1% of the second, and less of the others.
 func leftOfCores(cores float64) resource.Quantity {

@@ -17,11 +17,11 @@ import (
 	"k8s.io/client-go/informers"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/cache"
-	"k8s.io/client-go/util/workqueue"
 	"k8s.io/utils/clock"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/autoscaler/provider/internal/work"
 	"github.com/drover-sh/drover/autoscaler/provider/objects"
 )
 
@@ -60,25 +60,25 @@ type Provider struct {
 	chance    chance
 	clusters  map[string]*cluster
 	catalogue *provider.Catalogue
+	// sink is set by Run, before it starts the workers.
+	sink func(provider.Event)
 
 	mu sync.Mutex
 	// machines by ID and cluster. The key has the cluster because users may label nodes with any ID.
 	machines   map[provider.Ref]*machine
 	tombstones map[provider.Ref]time.Time
-	sink       func(provider.Event)
 }
 
 var _ provider.Interface = &Provider{}
 
 // cluster is an API server in which machines are created.
 type cluster struct {
-	id       string
-	client   kubernetes.Interface
-	factory  informers.SharedInformerFactory
-	informer cache.SharedIndexInformer
+	id      string
+	client  kubernetes.Interface
+	factory informers.SharedInformerFactory
 	// queue has the cluster's machines that need work. Each cluster has its own workers, so that an API server that does not
 	// respond does not delay other clusters.
-	queue workqueue.TypedRateLimitingInterface[provider.Ref]
+	queue work.Queue
 	// synced returns true once all existing Nodes were handled. This is later than the informer's HasSynced: before that,
 	// machines could be considered lost.
 	synced func() bool
@@ -90,8 +90,6 @@ type machine struct {
 	launchAt, registerAt time.Time
 	// launched, then registered: the instance exists, the Node exists.
 	launched, registered bool
-	// named: the event Named was sent.
-	named bool
 	// uid of its Node, if known.
 	uid types.UID
 	// lost: its Node will never register.
@@ -100,7 +98,8 @@ type machine struct {
 	failed string
 	// terminating: it has to be terminated.
 	terminating bool
-	// announce: its last event has to be repeated.
+	// sent is the type of the last event. announce: it has to be repeated.
+	sent     provider.EventType
 	announce bool
 }
 
@@ -134,21 +133,17 @@ func New(options Options) (*Provider, error) {
 	if options.Seed == 0 {
 		options.Seed = rand.Int64()
 	}
-	p := &Provider{options: options, chance: chance{options.Seed}, clusters: map[string]*cluster{},
+	p := &Provider{options: options, chance: chance{options.Seed}, clusters: map[string]*cluster{}, sink: func(provider.Event) {},
 		machines: map[provider.Ref]*machine{}, tombstones: map[provider.Ref]time.Time{}}
 	var err error
 	if p.catalogue, err = provider.ReadCatalogue(options.OfferingsFile, options.Clock, options.Log); err != nil {
 		return nil, err
 	}
 	for id, client := range options.Clusters {
-		c := &cluster{id: id, client: client}
-		c.queue = workqueue.NewTypedRateLimitingQueueWithConfig(
-			workqueue.NewTypedItemExponentialFailureRateLimiter[provider.Ref](100*time.Millisecond, 30*time.Second),
-			workqueue.TypedRateLimitingQueueConfig[provider.Ref]{Name: "kwok-" + id, Clock: options.Clock})
+		c := &cluster{id: id, client: client, queue: work.NewQueue("kwok-"+id, options.Clock)}
 		// The informer has no selector, as none matches the Nodes with either of the provider's two labels.
 		c.factory = informers.NewSharedInformerFactoryWithOptions(client, 0, informers.WithTransform(strip))
-		c.informer = c.factory.Core().V1().Nodes().Informer()
-		registration, err := c.informer.AddEventHandler(cache.FilteringResourceEventHandler{
+		registration, err := c.factory.Core().V1().Nodes().Informer().AddEventHandler(cache.FilteringResourceEventHandler{
 			FilterFunc: func(obj any) bool { return ownNode(obj) != nil },
 			Handler: cache.ResourceEventHandlerFuncs{
 				AddFunc:    func(obj any) { p.nodeSeen(c, ownNode(obj)) },
@@ -186,28 +181,15 @@ func strip(obj any) (any, error) {
 
 // Run implements provider.Interface.
 func (p *Provider) Run(ctx context.Context, sink func(provider.Event)) error {
-	p.mu.Lock()
 	p.sink = sink
-	p.mu.Unlock()
 	var running sync.WaitGroup
 	for _, c := range p.clusters {
 		c.factory.Start(ctx.Done())
-		for range workers {
-			running.Go(func() {
-				for p.work(ctx, c) {
-				}
-			})
-		}
+		defer c.factory.Shutdown()
+		running.Go(func() { c.queue.Run(ctx, workers, p.options.Log, c.synced, p.reconcile) })
 	}
-	running.Go(func() { p.catalogue.Run(ctx, func() { p.deliver(provider.Event{Type: provider.InventoryChanged}) }) })
-	<-ctx.Done()
-	for _, c := range p.clusters {
-		c.queue.ShutDown()
-	}
+	p.catalogue.Run(ctx, func() { sink(provider.Event{Type: provider.InventoryChanged}) })
 	running.Wait()
-	for _, c := range p.clusters {
-		c.factory.Shutdown()
-	}
 	return ctx.Err()
 }
 
@@ -278,10 +260,10 @@ func (p *Provider) List(_ context.Context, clusterID string) ([]provider.Instanc
 	defer p.mu.Unlock()
 	var out []provider.Instance
 	for _, m := range p.machines {
-		if m.Cluster != clusterID || m.failed != "" || m.terminating && !m.launched && !m.registered {
+		if m.Cluster != clusterID || m.failed != "" || m.terminating && !m.launched {
 			continue
 		}
-		instance := provider.Instance{Request: m.Request, Launched: m.launched || m.registered}
+		instance := provider.Instance{Request: m.Request, Launched: m.launched}
 		if instance.Launched {
 			instance.ProviderID, instance.NodeName = ProviderID(m.Ref), nodeName(m.Ref)
 		}

@@ -16,84 +16,57 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider"
 )
 
-// work processes one machine of the cluster's queue. It returns false at a shutdown.
-func (p *Provider) work(ctx context.Context, c *cluster) bool {
-	ref, shutdown := c.queue.Get()
-	if shutdown {
-		return false
-	}
-	defer c.queue.Done(ref)
-	again, err := p.reconcile(ctx, ref)
-	switch {
-	case err != nil && ctx.Err() == nil:
-		p.options.Log.Error(err, "Reconciling a machine, will retry", "machine", ref.ID, "cluster", ref.Cluster)
-		c.queue.AddRateLimited(ref)
-	case again > 0:
-		c.queue.Forget(ref)
-		c.queue.AddAfter(ref, again)
-	default:
-		c.queue.Forget(ref)
-	}
-	return true
-}
-
-// reconcile performs the next step for a machine, and returns when to call it again. Only one worker at a time processes a
-// machine; the lock protects it from other callers and the informer.
-func (p *Provider) reconcile(ctx context.Context, ref provider.Ref) (again time.Duration, err error) {
+// reconcile performs the next step for a machine. Only one worker at a time processes a machine; the lock protects it from other
+// callers and the informer.
+func (p *Provider) reconcile(ctx context.Context, ref provider.Ref) error {
+	c := p.clusters[ref.Cluster]
 	p.mu.Lock()
 	m := p.machines[ref]
 	if m == nil {
 		p.mu.Unlock()
-		return 0, nil
-	}
-	c := p.clusters[m.Cluster]
-	if !c.synced() {
-		p.mu.Unlock()
-		return 100 * time.Millisecond, nil
+		return nil
 	}
 	if m.terminating {
 		p.mu.Unlock()
-		return 0, p.terminate(ctx, c, m)
+		return p.terminate(ctx, c, m)
 	}
 	now := p.options.Clock.Now()
-	if wait := m.launchAt.Sub(now); !m.launched && wait > 0 {
-		named := m.named
-		m.named = true
-		p.mu.Unlock()
-		if !named {
-			p.emit(ctx, provider.Event{Type: provider.Named, Ref: ref, NodeName: nodeName(ref)})
-		}
-		return wait, nil
-	}
-	if !m.launched && m.failed == "" {
+	if !m.launched && m.failed == "" && !now.Before(m.launchAt) {
 		p.launch(c, m)
 	}
-	event := provider.Event{Type: provider.Launched, Ref: m.Ref, ProviderID: ProviderID(m.Ref), NodeName: nodeName(m.Ref)}
-	if m.failed != "" {
-		event = provider.Event{Type: provider.LaunchFailed, Ref: m.Ref, Message: m.failed}
-	}
-	announce := m.announce
-	m.announce = false
-	wait := m.registerAt.Sub(now)
-	done := m.failed != "" || m.lost || m.registered
-	request := m.Request
+	event, state := m.event(), *m // a copy, to read it without the lock
+	m.sent, m.announce = event.Type, false
 	p.mu.Unlock()
 
-	if announce {
+	if state.sent != event.Type || state.announce && event.Type != provider.Named {
 		p.emit(ctx, event)
 	}
 	switch {
-	case done:
-		return 0, nil
-	case wait > 0:
-		return wait, nil
+	case event.Type == provider.Named:
+		c.queue.AddAfter(ref, state.launchAt.Sub(now))
+	case state.failed != "" || state.lost || state.registered:
+	case now.Before(state.registerAt):
+		c.queue.AddAfter(ref, state.registerAt.Sub(now))
+	default:
+		return p.register(ctx, c, m, state.Request)
 	}
-	return 0, p.register(ctx, c, m, request)
+	return nil
+}
+
+// event returns the event that describes the machine's state.
+func (m *machine) event() provider.Event {
+	switch {
+	case m.failed != "":
+		return provider.Event{Type: provider.LaunchFailed, Ref: m.Ref, Message: m.failed}
+	case m.launched:
+		return provider.Event{Type: provider.Launched, Ref: m.Ref, ProviderID: ProviderID(m.Ref), NodeName: nodeName(m.Ref)}
+	}
+	return provider.Event{Type: provider.Named, Ref: m.Ref, NodeName: nodeName(m.Ref)}
 }
 
 // launch decides whether a machine and its group are launched. The caller holds the lock.
 func (p *Provider) launch(c *cluster, m *machine) {
-	group, begun := []*machine{m}, m.registered
+	group, begun := []*machine{m}, false
 	for _, other := range p.machines {
 		if m.Group != "" && other != m && other.Group == m.Group && other.Cluster == m.Cluster && !other.terminating {
 			begun = begun || other.launched
@@ -107,7 +80,7 @@ func (p *Provider) launch(c *cluster, m *machine) {
 		why = p.refusal(m, int32(len(group)))
 	}
 	for _, member := range group {
-		member.failed, member.launched, member.announce = why, why == "", true
+		member.failed, member.launched = why, why == ""
 		c.queue.Add(member.Ref)
 	}
 }
@@ -143,12 +116,8 @@ func (p *Provider) register(ctx context.Context, c *cluster, m *machine, request
 		return fmt.Errorf("creating node %s in cluster %q: %w", nodeName(request.Ref), c.id, err)
 	}
 	p.mu.Lock()
+	defer p.mu.Unlock()
 	m.registered, m.uid = true, made.UID
-	again := m.terminating
-	p.mu.Unlock()
-	if again {
-		c.queue.Add(m.Ref)
-	}
 	return nil
 }
 
@@ -246,21 +215,12 @@ func (p *Provider) emit(ctx context.Context, event provider.Event) {
 			select {
 			case <-ctx.Done():
 			case <-p.options.Clock.After(reorderDelay):
-				p.deliver(event)
+				p.sink(event)
 			}
 		}()
 		return
 	case p.chance.happens(faults.DuplicateEvent, event.ID, "double"+question):
-		p.deliver(event)
+		p.sink(event)
 	}
-	p.deliver(event)
-}
-
-func (p *Provider) deliver(event provider.Event) {
-	p.mu.Lock()
-	sink := p.sink
-	p.mu.Unlock()
-	if sink != nil {
-		sink(event)
-	}
+	p.sink(event)
 }

@@ -21,11 +21,11 @@ import (
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/dynamic/dynamicinformer"
 	"k8s.io/client-go/tools/cache"
-	"k8s.io/client-go/util/workqueue"
 	"k8s.io/utils/clock"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/autoscaler/provider/internal/work"
 )
 
 const (
@@ -77,12 +77,13 @@ type Options struct {
 type Provider struct {
 	Options
 	informer cache.SharedIndexInformer
-	queue    workqueue.TypedRateLimitingInterface[provider.Ref]
+	queue    work.Queue
 	// synced returns true once all existing objects were handled.
 	synced func() bool
+	// sink is set by Run, before it starts the workers.
+	sink func(provider.Event)
 
 	mu       sync.Mutex
-	sink     func(provider.Event)
 	machines map[provider.Ref]*machine
 	ended    map[provider.Ref]end
 }
@@ -113,9 +114,7 @@ type end struct {
 // New returns a provider.
 func New(options Options) (*Provider, error) {
 	p := &Provider{Options: options, machines: map[provider.Ref]*machine{}, ended: map[provider.Ref]end{}}
-	p.queue = workqueue.NewTypedRateLimitingQueueWithConfig(
-		workqueue.NewTypedItemExponentialFailureRateLimiter[provider.Ref](100*time.Millisecond, 30*time.Second),
-		workqueue.TypedRateLimitingQueueConfig[provider.Ref]{Name: options.Resource.Resource, Clock: options.Clock})
+	p.queue = work.NewQueue(options.Resource.Resource, options.Clock)
 	p.informer = dynamicinformer.NewFilteredDynamicInformer(options.Client, options.Resource, "", 0, cache.Indexers{},
 		func(o *metav1.ListOptions) { o.LabelSelector = fleetv1alpha1.LabelProvisioned }).Informer()
 	registration, err := p.informer.AddEventHandler(cache.ResourceEventHandlerFuncs{
@@ -137,20 +136,11 @@ func New(options Options) (*Provider, error) {
 
 // Run implements provider.Interface.
 func (p *Provider) Run(ctx context.Context, sink func(provider.Event)) error {
-	p.mu.Lock()
 	p.sink = sink
-	p.mu.Unlock()
 	var running sync.WaitGroup
 	running.Go(func() { p.informer.RunWithContext(ctx) })
 	running.Go(func() { p.Kind.Run(ctx, func() { sink(provider.Event{Type: provider.InventoryChanged}) }) })
-	for range workers {
-		running.Go(func() {
-			for p.work(ctx) {
-			}
-		})
-	}
-	<-ctx.Done()
-	p.queue.ShutDown()
+	p.queue.Run(ctx, workers, p.Log, p.synced, p.reconcile)
 	running.Wait()
 	return ctx.Err()
 }

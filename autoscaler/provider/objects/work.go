@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -18,30 +17,10 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider"
 )
 
-// work processes one machine of the queue. It returns false at a shutdown.
-func (p *Provider) work(ctx context.Context) bool {
-	ref, shutdown := p.queue.Get()
-	if shutdown {
-		return false
-	}
-	defer p.queue.Done(ref)
-	if !p.synced() {
-		p.queue.AddAfter(ref, 100*time.Millisecond)
-		return true
-	}
-	call, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	if err := p.reconcile(call, ref); err != nil && ctx.Err() == nil {
-		p.Log.Error(err, "Reconciling a machine, will retry", "machine", ref.ID, "cluster", ref.Cluster)
-		p.queue.AddRateLimited(ref)
-		return true
-	}
-	p.queue.Forget(ref)
-	return true
-}
-
 // reconcile performs the next step for a machine. The informer triggers it for every change of the object.
 func (p *Provider) reconcile(ctx context.Context, ref provider.Ref) error {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
 	p.mu.Lock()
 	now := p.Clock.Now()
 	maps.DeleteFunc(p.ended, func(_ provider.Ref, e end) bool { return now.Sub(e.at) > tombstoneLife })
@@ -213,9 +192,8 @@ func (p *Provider) remove(ref provider.Ref, event provider.Event) {
 	p.mu.Lock()
 	delete(p.machines, ref)
 	p.ended[ref] = end{p.Clock.Now(), event}
-	sink := p.sink
 	p.mu.Unlock()
-	sink(event)
+	p.sink(event)
 }
 
 // send sends an event, once for each call of Launch.
@@ -226,10 +204,9 @@ func (p *Provider) send(m *machine, event provider.Event) {
 	if again {
 		current.announce, current.sent = false, event.Type
 	}
-	sink := p.sink
 	p.mu.Unlock()
 	if again {
-		sink(event)
+		p.sink(event)
 	}
 }
 

@@ -13,8 +13,11 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -123,16 +126,9 @@ func (p *Process) has(kind provider.EventType, id string) bool {
 
 func (p *Process) eventually(what string, holds func() bool) {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for !holds() {
-		select {
-		case <-ctx.Done():
-			p.t.Fatalf("not within %s: %s", patience, what)
-		case <-tick.C:
-		}
+	done := func(context.Context) (bool, error) { return holds(), nil }
+	if wait.PollUntilContextTimeout(context.Background(), 20*time.Millisecond, patience, true, done) != nil {
+		p.t.Fatalf("not within %s: %s", patience, what)
 	}
 }
 
@@ -182,22 +178,24 @@ func (p *Process) waitGone(ref provider.Ref) {
 	})
 }
 
-var (
-	numberMu sync.Mutex
-	number   int
-)
+// requested counts the requests of all tests.
+var requested atomic.Int64
 
 func (s Subject) request() provider.Request {
-	numberMu.Lock()
-	defer numberMu.Unlock()
-	number++
 	labels := map[string]string{"conformance": "yes"}
 	maps.Copy(labels, s.Labels)
 	return provider.Request{
-		Ref:      provider.Ref{ID: fmt.Sprintf("conformance-%d-%d", time.Now().UnixNano()%1e9, number), Cluster: s.Cluster},
+		Ref:      provider.Ref{ID: fmt.Sprintf("conformance-%d-%d", time.Now().UnixNano()%1e9, requested.Add(1)), Cluster: s.Cluster},
 		Offering: s.Offering, Domain: s.Domain, Allocatable: s.Allocatable,
 		Labels: labels, RequestedAt: time.Now(),
 	}
+}
+
+func (s Subject) requests(n int) (requests []provider.Request) {
+	for range n {
+		requests = append(requests, s.request())
+	}
+	return requests
 }
 
 // launched returns a running provider and a machine that it has launched.
@@ -313,9 +311,8 @@ func terminatesUnknown(t *testing.T, s Subject) {
 }
 
 func notRelaunched(t *testing.T, s Subject) {
-	p, r, other := Start(t, s.New(t)), s.request(), s.request()
-	p.launch(r)
-	p.waitLaunched(r)
+	p, r := s.launched(t)
+	other := s.request()
 	s.cleanUp(p, r)
 	p.launch(r)
 	// When another machine was launched and terminated, the late launch was processed too.
@@ -358,10 +355,9 @@ func fails(t *testing.T, s Subject) {
 
 func sellsOut(t *testing.T, s Subject) {
 	p := Start(t, s.New(t))
-	var requests []provider.Request
-	for range s.Stock + 2 {
-		requests = append(requests, s.request())
-		p.launch(requests[len(requests)-1])
+	requests := s.requests(s.Stock + 2)
+	for _, r := range requests {
+		p.launch(r)
 	}
 	launched, failed := 0, 0
 	p.eventually("each launch has an end", func() bool {
@@ -417,11 +413,7 @@ func restartsEnding(t *testing.T, s Subject) {
 }
 
 func concurrent(t *testing.T, s Subject) {
-	p := Start(t, s.New(t))
-	var requests []provider.Request
-	for range s.Stock {
-		requests = append(requests, s.request())
-	}
+	p, requests := Start(t, s.New(t)), s.requests(s.Stock)
 	var calls sync.WaitGroup
 	for _, r := range slices.Concat(requests, requests) {
 		calls.Go(func() {
