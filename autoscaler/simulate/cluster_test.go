@@ -173,6 +173,24 @@ func TestAnAppliedBudgetReplacesTheOneOfItsName(t *testing.T) {
 	}
 }
 
+func TestABudgetCoversPodsThatAreCreatedAfterIt(t *testing.T) {
+	r := newRig(t, budgetOf("b", "maxUnavailable: 1"))
+	r.create("")
+	r.run(time.Minute)
+	r.workloads.scale("w", 0)
+	r.run(time.Minute)
+	r.applyYAML(budgetOf("b", "maxUnavailable: 0"))
+	r.workloads.scale("w", 2)
+	r.run(time.Minute)
+	r.applyYAML(strings.Replace(budgetOf("other", "maxUnavailable: 1"), "app: w", "app: other", 1))
+	if err := r.evict(r.in(ready)[0], capacity.RemovalSurplus, true); !apierrors.IsTooManyRequests(err) {
+		t.Errorf("got %v, want a refusal", err)
+	}
+	if got := r.budgets.byName[types.NamespacedName{Namespace: namespace, Name: "b"}].Status.ExpectedPods; got != 2 {
+		t.Errorf("the roll-up was told of %d expected pods, want 2", got)
+	}
+}
+
 func TestAPodIsRequestedOnceANewNodeWouldHelp(t *testing.T) {
 	r := newRig(t)
 	w := r.create("")
