@@ -98,18 +98,23 @@ func (m *mover) vacateWithSpareNodes(from *host, n int) {
 	})
 }
 
-// destination returns the domains for the next pods of a load that has left a host. They stay in their domains as far as a hard spread
-// constraint allows it. That is not always so: a controller that scales down ignores the skew.
+// destination returns the next pods of a load that has left a host, and their domains. They stay in their domains as far as a hard spread
+// constraint allows it. That is not always so: a controller that scales down ignores the skew. Pods that stay are returned together, so
+// that new nodes are chosen for all of them.
 func (m *mover) destination(from *host, l load) (load, where) {
 	d, w := l.demand, l.demand.domainsOf(from)
 	for i := 0; i < len(d.hard) && !from.added(); i++ {
 		m.spend(len(m.hosts))
 		own, counts := &w.labels[i], m.of(d).counts[d.hard[i].TopologyKey]
-		least := slices.MinFunc(append(m.domains(d, where{}, own.key), own.value), func(a, b string) int { return cmp.Compare(counts[a], counts[b]) })
-		if counts[own.value] >= counts[least]+d.hard[i].MaxSkew {
+		others := slices.DeleteFunc(m.domains(d, where{}, own.key), func(v string) bool { return v == own.value })
+		if len(others) == 0 {
+			continue
+		}
+		least := slices.MinFunc(others, func(a, b string) int { return cmp.Compare(counts[a], counts[b]) })
+		stay := int64(counts[least]) + int64(d.hard[i].MaxSkew) - int64(counts[own.value])
+		if l.pods = min(l.pods, saturate(max(stay, 1))); stay <= 0 {
 			own.value = least
 		}
-		l.pods = 1
 	}
 	return l, w
 }

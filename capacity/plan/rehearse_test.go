@@ -152,3 +152,17 @@ func TestATargetThatHasBecomeEmptyIsReclaimedInstead(t *testing.T) {
 		t.Errorf("reclaims %v, want m1", got)
 	}
 }
+
+// Nodes for single pods would cost more than m0, as a DaemonSet takes half of each.
+func TestSpreadPodsThatStayInTheirDomainShareANewNode(t *testing.T) {
+	spread := cpuNeedOf(1, 14)
+	spread.Profile.Spread = []capacity.Spread{{TopologyKey: corev1.LabelTopologyZone, MaxSkew: 1, WhenUnsatisfiable: corev1.DoNotSchedule}}
+	spread.ID = spread.Profile.ID()
+	offerings, c := clusterOf([]int64{2, 16}, running{24, "a", pods(spread)}, running{16, "b", pods(spread)})
+	c.NodeCost, c.Daemons = new(float64), []capacity.Daemon{{Resources: capacity.Resources{corev1.ResourceCPU: 1000}}}
+	c.Standing["m1"][""] = 1
+	plan := Make(offerings, c)
+	if len(plan.Launches) != 1 || plan.Launches[0].at() != (poolName{"cpu-16", "a"}) {
+		t.Errorf("launches %v, want one cpu-16 in a", plan.Launches)
+	}
+}
