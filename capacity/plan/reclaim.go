@@ -13,6 +13,7 @@ import (
 func reclaimSurplus(p *placement, plan *Plan) {
 	launched := map[string]bool{}
 	chosen := map[poolName]bool{} // the plan has selected certain machines
+	moves := map[poolName]bool{}  // the surplus includes one of them
 	waits := false                // machines that pods will move to are not Ready yet
 	empty := emptyMachines(p, func(h *host) bool { return h.pods == 0 && !h.machine.ReclaimRefused })
 	for _, h := range p.hosts {
@@ -43,7 +44,7 @@ func reclaimSurplus(p *placement, plan *Plan) {
 			continue
 		}
 		if candidates[at] = append(candidates[at], m.ID); free {
-			surplus[at] = append(surplus[at], m.ID)
+			surplus[at], moves[at] = append(surplus[at], m.ID), moves[at] || h.leaving
 		}
 	}
 	for _, at := range slices.SortedFunc(maps.Keys(surplus), poolName.compare) {
@@ -52,7 +53,7 @@ func reclaimSurplus(p *placement, plan *Plan) {
 			Candidates: candidates[at], Surplus: surplus[at], Count: int32(len(surplus[at])),
 			Reason: fmt.Sprintf("no pod needs %d of %d machines", len(surplus[at]), active[at]), Cause: capacity.RemovalSurplus,
 		}
-		if chosen[at] {
+		if moves[at] {
 			set.Cause, set.Targets = capacity.RemovalConsolidated, targets(p, set.Surplus)
 			set.Reason = fmt.Sprintf("moving the pods off %d of %d machines costs less", len(surplus[at]), active[at])
 		}

@@ -166,3 +166,14 @@ func TestSpreadPodsThatStayInTheirDomainShareANewNode(t *testing.T) {
 		t.Errorf("launches %v, want one cpu-16 in a", plan.Launches)
 	}
 }
+
+// A consolidation has planned the pod of m0 on m1. It waits for m2, which is in the same pool and has become empty.
+func TestAnEmptyMachineIsSurplusWhileAConsolidationWaits(t *testing.T) {
+	pod := cpuNeedOf(4, 1)
+	offerings, c := clusterOf([]int64{16}, running{16, "a", pods(pod)}, running{16, "a", pods(pod)}, running{16, "a", nil})
+	c.Machines[0].Allotment, c.Machines[1].Allotment.Pods[pod.ID] = Allotment{Leaving: true}, 2
+	sets := Make(offerings, c).Reclaims
+	if len(sets) != 1 || !slices.Equal(sets[0].Candidates, []string{"m2"}) || sets[0].Cause != capacity.RemovalSurplus {
+		t.Errorf("reclaims %+v, want m2 as surplus", sets)
+	}
+}
