@@ -2,7 +2,6 @@ package plan
 
 import (
 	"cmp"
-	"maps"
 	"math"
 	"slices"
 
@@ -31,7 +30,8 @@ type rehearsal struct {
 // evicted is a pod, with the cost of the machine that it leaves.
 type evicted struct {
 	*demand
-	cost float64
+	cost  float64
+	skews []skew
 }
 
 // seat is a host of the stage that gets pods.
@@ -59,13 +59,13 @@ func (r rehearsal) succeeds() (ok bool) {
 		for _, l := range loads {
 			count += int(l.pods)
 		}
-		if ok = true; count > maxRehearsed {
+		work := max(1, count*len(r.stage.hosts))
+		if ok = true; count > maxRehearsed || work > rehearsalEffort {
 			return
 		}
-		work := max(1, count*len(r.stage.hosts))
 		var pods []evicted
 		for _, l := range loads {
-			pods = append(pods, slices.Repeat([]evicted{{l.demand, l.host.cost}}, int(l.pods))...)
+			pods = append(pods, slices.Repeat([]evicted{{l.demand, l.host.cost, r.skews(l.demand)}}, int(l.pods))...)
 		}
 		for run := 0; ok && run < min(maxRuns, rehearsalEffort/work); run++ {
 			r.plan.spend(work)
@@ -124,13 +124,17 @@ func (r rehearsal) run(number int, pods []evicted, seats []seat) bool {
 		}
 		slices.SortStableFunc(pods, func(a, b evicted) int { return cmp.Compare(turn[a.demand], turn[b.demand]) })
 	}
+	allowed := make([]seat, 0, len(seats))
 	// A pod that a spread constraint holds back is tried again after the others.
 	for failed := 0; failed < len(pods); pods = pods[1:] {
 		pod, best, most := pods[0], seat{}, math.Inf(-1)
-		allowed := r.withinSkew(pod.demand)
-		for _, s := range seats {
+		allowed = append(allowed[:0], seats...)
+		for _, k := range pod.skews {
+			allowed = k.filter(allowed)
+		}
+		for _, s := range allowed {
 			own, reserved := s.open(pod.demand)
-			if reserved && !own || r.stage.capacity(s.host, pod.demand) == 0 || !allowed(s.host) {
+			if reserved && !own || r.stage.capacity(s.host, pod.demand) == 0 {
 				continue
 			}
 			s.put(pod.demand, 1)
@@ -165,37 +169,55 @@ func (s seat) open(d *demand) (own, reserved bool) {
 	return own, reserved
 }
 
-// withinSkew returns a function that reports whether the hard spread constraints of d allow one more pod on a host. Like the
-// scheduler, it counts the zones of cordoned nodes, too.
-func (r rehearsal) withinSkew(d *demand) func(*host) bool {
-	var closed []*host
+// skew is a hard spread constraint of a demand, for the hosts that the stage has during the runs.
+type skew struct {
+	maxSkew int32
+	podsAt  func(*host) int32 // in the domain of a host
+	domains []*host           // one host of each domain that counts
+	// floor is the fewest pods in a domain without such a host. It is 0 if there are too few domains, as for the scheduler.
+	floor int32
+}
+
+// skews returns the hard spread constraints of d. Like the scheduler, they count the zones of cordoned nodes, too.
+func (r rehearsal) skews(d *demand) (skews []skew) {
 	for _, s := range d.Profile.Spread {
 		if s.WhenUnsatisfiable == corev1.ScheduleAnyway {
 			continue
 		}
-		counts, domains := map[any]int32{}, map[*host]any{}
-		for v, pods := range d.Elsewhere[s.TopologyKey] {
-			counts[v] = pods
+		counts, seen := r.stage.of(d).counts[s.TopologyKey], map[any]bool{}
+		k := skew{maxSkew: max(1, s.MaxSkew), floor: math.MaxInt32, podsAt: func(h *host) int32 { return counts[h.shape.labels[s.TopologyKey]] }}
+		if s.TopologyKey == hostnameKey {
+			k.podsAt = func(h *host) int32 { return h.podsOf(d) }
 		}
 		for _, h := range r.stage.hosts {
 			v, labelled := h.shape.labels[s.TopologyKey]
-			if domains[h] = v; s.TopologyKey == hostnameKey {
-				domains[h], labelled = h, !h.leaving // pods that a leaving host holds back follow when it is gone
+			domain := any(v)
+			if s.TopologyKey == hostnameKey {
+				domain, labelled = h, !h.leaving // pods that a leaving host holds back follow when it is gone
 			}
-			if labelled && d.Profile.MatchesLabels(h.shape.labels) &&
+			if labelled && !seen[domain] && d.Profile.MatchesLabels(h.shape.labels) &&
 				(!s.HonorTaints || !h.leaving && capacity.Tolerates(d.Profile.Tolerations, h.shape.taints)) {
-				counts[domains[h]] += h.podsOf(d)
+				k.domains, seen[domain] = append(k.domains, h), true
 			}
 		}
-		floor := int32(0)
-		if len(counts) >= max(1, int(s.MinDomains)) {
-			floor = slices.Min(slices.Collect(maps.Values(counts)))
-		}
-		for h, v := range domains {
-			if counts[v] >= floor+max(1, s.MaxSkew) {
-				closed = append(closed, h)
+		for v, pods := range d.Elsewhere[s.TopologyKey] {
+			if !seen[v] {
+				k.floor, seen[v] = min(k.floor, pods), true
 			}
 		}
+		if len(seen) < max(1, int(s.MinDomains)) {
+			k.floor = 0
+		}
+		skews = append(skews, k)
 	}
-	return func(h *host) bool { return !slices.Contains(closed, h) }
+	return skews
+}
+
+// filter removes the seats on which one more pod would exceed the skew.
+func (k skew) filter(seats []seat) []seat {
+	floor := k.floor
+	for _, h := range k.domains {
+		floor = min(floor, k.podsAt(h))
+	}
+	return slices.DeleteFunc(seats, func(s seat) bool { return k.podsAt(s.host)-floor >= k.maxSkew })
 }

@@ -177,3 +177,27 @@ func TestAnEmptyMachineIsSurplusWhileAConsolidationWaits(t *testing.T) {
 		t.Errorf("reclaims %+v, want m2 as surplus", sets)
 	}
 }
+
+// The rehearsal places each pod 192 times, and every plan of a cluster that could save repeats it.
+func TestARehearsalDoesNotListTheDomainsForEachPod(t *testing.T) {
+	allocations := func(spread ...capacity.Spread) float64 {
+		pod := cpuNeedOf(1, 6)
+		pod.Profile.Spread = spread
+		full := pod
+		full.Count = 10
+		machines := append(slices.Repeat([]running{{16, "a", pods(full)}, {16, "b", pods(full)}}, 10), running{64, "a", pods(pod)}, running{64, "b", pods(pod)})
+		offerings, c := clusterOf([]int64{16}, machines...)
+		for _, m := range c.Machines[:20] {
+			c.Standing[m.ID][""] = 1
+		}
+		return testing.AllocsPerRun(1, func() {
+			if got := surplusOf(Make(offerings, c)); len(got) != 2 {
+				t.Errorf("reclaims %v, want the two large machines", got)
+			}
+		})
+	}
+	without, with := allocations(), allocations(capacity.Spread{TopologyKey: corev1.LabelTopologyZone, MaxSkew: 1})
+	if with > 2*without {
+		t.Errorf("%v allocations with a spread constraint and %v without, want at most twice as many", with, without)
+	}
+}
