@@ -16,9 +16,9 @@ type mover struct {
 	to []ranked
 	// free has at least their free room, so no host that stays may lose pods while the mover is used.
 	free roomTree
-	// visited are the indexes of hosts whose entries in free may be wrong at the end of a try. depth is how many tries are open.
+	// visited are the indexes of hosts that the last move has examined. Their entries in free are set when the next move begins,
+	// so a move may be undone only until then.
 	visited []int
-	depth   int
 }
 
 func newMover(p *placer) *mover {
@@ -29,23 +29,13 @@ func newMover(p *placer) *mover {
 	return m
 }
 
-// try is placement.try. Every try around a move has to be this one, as the entries in free have to follow what is undone.
-func (m *mover) try(f func() bool) bool {
-	start := len(m.visited)
-	m.depth++
-	ok := m.placer.try(f)
-	for _, i := range m.visited[start:] {
-		m.free.set(i, m.to[i].host)
-	}
-	if m.depth--; m.depth == 0 {
-		m.visited = m.visited[:0]
-	}
-	return ok
-}
-
 // vacate moves all pods off a host and marks it as leaving. It does nothing if the pods do not fit on others in the domains
 // that they may use, or if that saves too little. If launch is set, it also adds nodes for them.
 func (m *mover) vacate(from *host, launch bool) {
+	for _, i := range m.visited {
+		m.free.set(i, m.to[i].host)
+	}
+	m.visited = m.visited[:0]
 	m.try(func() bool {
 		if !m.spend(len(from.loads)) {
 			return false
