@@ -14,7 +14,6 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
-	"github.com/drover-sh/drover/internal/drain"
 )
 
 // cloud is the provider. Its machines become Nodes of the clusters.
@@ -159,7 +158,7 @@ func (cl *cloud) terminate(ref provider.Ref) {
 		})
 	}
 	if n := c.nodes[ref.ID]; n != nil {
-		if drain.ReclaimOf(n.Node) != "" && n.empty() {
+		if n.drained {
 			c.record(func(f *figures) { f.Reclaims++; f.act(cl.agenda.now) })
 		}
 		c.removeNode(n)

@@ -74,8 +74,9 @@ type node struct {
 	behaviour         *NodeBehaviour
 	devices           []*resourcev1.ResourceSlice
 	pods              []*pod
-	// allocatable is what the manager has last reported.
+	// allocatable and drained are what the manager has last reported.
 	allocatable capacity.Resources
+	drained     bool
 }
 
 // empty reports whether the node has only pods of DaemonSets.

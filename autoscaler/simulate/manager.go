@@ -83,6 +83,11 @@ func (m *manager) observe() (news []autoscaler.Observation) {
 // send reports the news, and sends a roll-up if it differs from the last one.
 func (m *manager) send(engine *autoscaler.Engine, news []autoscaler.Observation) error {
 	c := m.c
+	for _, o := range news {
+		if n := c.nodes[o.ID]; n != nil {
+			n.drained = o.State == autoscaler.ObservedDrained
+		}
+	}
 	engine.Report(c.now(), c.ID, news)
 	current := content{demand: c.rollup.Version(), survey: c.feed.GetSurvey()}
 	if current.survey {
