@@ -133,7 +133,7 @@ func TestANodeForAnotherClusterIsDrainedThoughItsPodsFitNowhere(t *testing.T) {
 	}
 }
 
-// No metric of the manager's own counts failed writes of nodes, so alerts use the one of controller-runtime.
+// No metric of the manager's own counts failed writes of nodes, so that of controller-runtime has to.
 func TestAFailedStepOfADrainCountsAsAReconcileError(t *testing.T) {
 	c := api(t)
 	create(t, c, managed(0))

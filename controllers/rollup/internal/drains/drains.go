@@ -5,6 +5,7 @@ package drains
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -87,7 +88,7 @@ func (s *stepper) work(ctx context.Context, a *drain.Action) error {
 	case refusedForNow(err) || apierrors.IsConflict(err) || apierrors.IsNotFound(err) || errors.Is(err, drain.ErrNotEmpty):
 		ctrl.LoggerFrom(ctx).V(1).Info("A step of a drain has to wait", "node", a.Node.Name, "reason", err.Error())
 	default:
-		return reconcile.TerminalError(err)
+		return reconcile.TerminalError(fmt.Errorf("node %s, reclaim %s: %w", a.Node.Name, a.Instruction.ID, err))
 	}
 	return nil
 }
