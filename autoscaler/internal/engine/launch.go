@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -27,7 +26,7 @@ type launcher struct {
 func (s launcher) allot(now time.Time, allotments map[string]plan.Allotment) {
 	for id, next := range allotments {
 		m := s.machines.byID[id]
-		if m == nil || reflect.DeepEqual(m.Allotment, next) {
+		if m == nil || sameAllotment(m.Allotment, next) {
 			continue
 		}
 		for need, pods := range next.Pods {
@@ -41,6 +40,11 @@ func (s launcher) allot(now time.Time, allotments map[string]plan.Allotment) {
 			s.publish()
 		}
 	}
+}
+
+// sameAllotment is called for each machine after each plan, so reflect.DeepEqual would take a tenth of the engine's time.
+func sameAllotment(a, b plan.Allotment) bool {
+	return a.Leaving == b.Leaving && a.Keeps == b.Keeps && slices.Equal(a.Full, b.Full) && maps.Equal(a.Pods, b.Pods)
 }
 
 // launch adds new machines. The provider is called after they are stored.
