@@ -21,9 +21,17 @@ import (
 // BenchmarkSimulator measures how the CPU time of a simulation grows with the cluster: it simulates the same hours of 40 and of 400
 // services. The ratio should be at most 12. It also reports which share of each time is the engine's, with its planner.
 func BenchmarkSimulator(b *testing.B) {
-	const hours = 4
+	const hours, smallRuns = 4, 10
 	for b.Loop() {
-		few, many := simulationCost(b, 40, hours), simulationCost(b, 400, hours)
+		// A machine's speed varies from second to second, so the small cluster is measured for as long as the large one, before and after it.
+		var few, many cost
+		for run := range smallRuns {
+			if run == smallRuns/2 {
+				many = simulationCost(b, 400, hours)
+			}
+			one := simulationCost(b, 40, hours)
+			few = cost{few.seconds + one.seconds/smallRuns, few.engine + one.engine/smallRuns}
+		}
 		b.ReportMetric(0, "ns/op")
 		b.ReportMetric(few.seconds, "cpu-s-40")
 		b.ReportMetric(many.seconds, "cpu-s-400")
