@@ -42,6 +42,21 @@ type Spread struct {
 	MinDomains        int32 // 0: unset
 	// HonorTaints: nodes with taints that the pods do not tolerate are not counted as domains.
 	HonorTaints bool
+	// IgnoreAffinity: nodes that the pods' node selector or affinity excludes are counted as domains, too.
+	IgnoreAffinity bool
+	// Set identifies the pods that are counted, as in a PodTerm. Without it, these are the pods of the need.
+	Set string
+}
+
+// PodTerm is a term of affinity or anti-affinity to a set of other pods.
+type PodTerm = fleetv1alpha1.PodTerm
+
+// Refusal describes new nodes that the scheduler's filters reject.
+type Refusal struct {
+	// Offerings are the names of the nodes' offerings. Without any, it applies to all offerings.
+	Offerings []string
+	// Requirements are ANDed. They select the nodes by their labels, such as the zone.
+	Requirements []Requirement
 }
 
 // AntiAffinity allows at most one pod of Set in each domain of TopologyKey.
@@ -65,6 +80,12 @@ type Profile struct {
 	Tolerations  []corev1.Toleration
 	AntiAffinity []AntiAffinity
 	Group        *Group
+	// Joins is the required affinity to other pods: the domain of each term has to have a pod of its set.
+	Joins []PodTerm
+	// Avoids is the required anti-affinity to other pods: the domain of each term must have no pod of its set.
+	Avoids []PodTerm
+	// Refusals are the nodes that the scheduler rejects for a rule that the other fields do not express.
+	Refusals []Refusal
 }
 
 // Need is a row of a roll-up: how many pods with one profile the cluster has to run.
@@ -75,9 +96,24 @@ type Need struct {
 	Pending int32 // pods without a node; 0 if the sender does not report it
 	// Headroom is the part of Count that is not pods, but room to keep free for future pods. It is never part of Pending.
 	Headroom int32
-	// Elsewhere counts the need's pods on nodes that the autoscaler does not own, by topology key and domain. Domains without such pods are
-	// listed too. It covers the keys of hard spread constraints and of anti-affinity, and is set only while pods are pending or run on such nodes.
+	// Sets are the sets that have pods of the need, sorted. The planner knows where the pods of a set are if they run on machines, and
+	// if their need is in the set completely. Elsewhere and Others count the remaining pods.
+	Sets []Membership
+	// Elsewhere counts the remaining pods of each hard spread constraint, by topology key and domain, on the nodes that the constraint
+	// counts. Domains of nodes that the autoscaler does not own are listed even without pods. The domain of a machine by host name is its ID.
+	// Without Sets, it also counts the need's pods for its AntiAffinity.
 	Elsewhere map[string]map[string]int32
+	// Others counts the remaining pods for the terms of AntiAffinity, Joins and Avoids, by domain as in Elsewhere.
+	Others map[PodTerm]map[string]int32
+	// Barred has, by topology key, the domains in which a pod outside of all needs has anti-affinity to all pending pods of this need.
+	Barred map[string][]string
+}
+
+// Membership is how many pods of a need are in a set.
+type Membership struct {
+	Set string
+	// Pods is a part of Need.Count, and Pending a part of Need.Pending.
+	Pods, Pending int32
 }
 
 // Quota limits the total capacity of a cluster's nodes, including those that the autoscaler does not own.
@@ -104,6 +140,9 @@ type Daemon struct {
 	AntiAffinity []AntiAffinity
 	// Expected: no nodes or only a few run the DaemonSet yet, and a quota may refuse its pods. It never makes a need impossible.
 	Expected bool
+	// Sets are the sets that have its pods, and Avoids is their required anti-affinity.
+	Sets   []string
+	Avoids []PodTerm
 }
 
 // Offering is a kind of node that a provider can launch, such as an instance type.

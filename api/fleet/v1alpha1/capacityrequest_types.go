@@ -149,6 +149,19 @@ type AntiAffinity struct {
 	Set string `json:"set,omitempty"`
 }
 
+// PodTerm is a term of affinity or anti-affinity to a set of other pods.
+type PodTerm struct {
+	// TopologyKey is the node label whose values are the domains.
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=317
+	TopologyKey string `json:"topologyKey"`
+
+	// Set identifies the pods that the term selects: a hash of namespaces and selector.
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=63
+	Set string `json:"set"`
+}
+
 // Group is a set of pods that have to start together, to share a topology domain, or both.
 type Group struct {
 	// Name is <namespace>/<name> with the request's namespace. Other names get this namespace as a prefix.
