@@ -81,13 +81,13 @@ func (p *placer) listOptions(d *demand, want int32, w where, limit int32) {
 		if stock == 0 || !pl.open(d.Profile.Priority) || !w.allows(sh) || p.domainTaken(sh, d) {
 			continue
 		}
-		per := p.of(d).limit(pl, min(limit, p.perNode(sh, d, sh.room)))
-		probe, running := p.probing(d, pl)
-		if per == 0 || running {
+		pods, nodes := p.expectedOf(pl, d)
+		per := min(limit, pods, p.perNode(sh, d, sh.room))
+		if per == 0 || nodes == 0 {
 			continue
 		}
-		o := option{pool: pl, nodes: max(1, min(want/per, stock)), per: per, cost: p.priceFor(pl.cost, sh, load{demand: d})}
-		if probe || len(d.domainAnti) > 0 {
+		o := option{pool: pl, nodes: max(1, min(want/per, stock, nodes)), per: per, cost: p.priceFor(pl.cost, sh, load{demand: d})}
+		if len(d.domainAnti) > 0 {
 			o.nodes = 1
 		}
 		p.options = append(p.options, o)

@@ -60,17 +60,11 @@ func (p *placement) launchable(pl *pool) int32 {
 
 // room returns how many more pods of d the host may get.
 func (p *placement) room(h *host, d *demand) int32 {
-	n, t := p.capacity(h, d), p.of(d)
-	if n == 0 || slices.Contains(h.full, d) || t.refused && h.settled() || h.noHeadroom && d.Headroom > 0 {
+	n := p.capacity(h, d)
+	if n == 0 || h.noHeadroom && d.Headroom > 0 {
 		return 0
 	}
-	if taken, _ := p.portTaken(h.shape, d); taken {
-		return 0
-	}
-	if b := t.pools[h.at()]; b != nil && (b.Pods > 0 || b.Closed || h.settled()) {
-		n = min(n, max(b.Pods-h.podsOf(d), 0))
-	}
-	return n
+	return min(n, p.expectedOn(h, d))
 }
 
 // capacity is like room, but for pods that run on the host already: it ignores "full" marks and the host ports of DaemonSets.
@@ -104,38 +98,12 @@ func (p *placement) domainTaken(sh *shape, d *demand) bool {
 	return false
 }
 
-// portTaken reports whether a DaemonSet uses a host port that pods of d need. An Expected DaemonSet may never run, so it
-// counts as taken only after a node has not helped. Before that it is suspected, unless pods of d run.
-func (p *placement) portTaken(sh *shape, d *demand) (taken, suspected bool) {
-	certain, expected := sh.portUsers(d)
-	return certain || expected && p.of(d).need != nil && p.of(d).need.HostPort, expected && d.Pending == d.Count
-}
-
 // perNode returns how many pods of d a new node of the shape may get, if it has this room.
 func (p *placement) perNode(sh *shape, d *demand, room vector) int32 {
 	if taken, _ := p.portTaken(sh, d); taken || !sh.acceptsPods(d) {
 		return 0
 	}
 	return d.perNode(room)
-}
-
-// probing reports whether a node for d would be launched only to test if it helps, and whether such a test is running. Gangs
-// are not tested like this, as one node is not enough for them.
-func (p *placement) probing(d *demand, pl *pool) (probe, running bool) {
-	_, suspected := p.portTaken(pl.shape, d)
-	b, single := p.of(d).pools[pl.poolName], p.of(d).need != nil || suspected
-	if d.unit.gang() || !single && (b == nil || b.Pods > 0) {
-		return false, false
-	}
-	return true, slices.ContainsFunc(p.hosts, func(h *host) bool { return !h.settled() && h.podsOf(d) > 0 && (single || h.at() == pl.poolName) })
-}
-
-// launchBlocked returns why no node is launched for d; empty if nodes may be launched.
-func (p *placement) launchBlocked(d *demand) string {
-	if p.noNewHeadroom && d.Headroom > 0 {
-		return "a limit is reached, and pods come first"
-	}
-	return p.of(d).whyClosed(d)
 }
 
 // interchangeable reports whether nothing ties pods of d to certain nodes of a domain, or limits their number on a node.
