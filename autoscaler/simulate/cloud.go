@@ -1,7 +1,6 @@
 package simulate
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -18,13 +17,12 @@ import (
 
 // cloud is the provider. Its machines become Nodes of the clusters.
 type cloud struct {
-	agenda    *agenda
-	ledger    *ledger
-	clusters  map[string]*cluster
-	notify    func(provider.Event)
-	offerings []provider.Offering
-	// behaviours by offering; "" is for all others.
-	behaviours map[string]*NodeBehaviour
+	agenda     *agenda
+	ledger     *ledger
+	clusters   map[string]*cluster
+	notify     func(provider.Event)
+	offerings  []provider.Offering
+	behaviours behaviours
 	machines   map[string]*machine
 	// running counts the machines of each pool.
 	running map[pool]int32
@@ -40,7 +38,7 @@ type machine struct {
 }
 
 func newCloud(scenario *Scenario, agenda *agenda, ledger *ledger, clusters map[string]*cluster) (*cloud, error) {
-	cl := &cloud{agenda: agenda, ledger: ledger, clusters: clusters, behaviours: map[string]*NodeBehaviour{"": {}},
+	cl := &cloud{agenda: agenda, ledger: ledger, clusters: clusters, behaviours: behavioursOf(scenario),
 		machines: map[string]*machine{}, running: map[pool]int32{}}
 	for i := range scenario.Offerings {
 		o, err := provider.OfferingFrom(&scenario.Offerings[i])
@@ -48,9 +46,6 @@ func newCloud(scenario *Scenario, agenda *agenda, ledger *ledger, clusters map[s
 			return nil, err
 		}
 		cl.offerings = append(cl.offerings, o)
-	}
-	for i, b := range scenario.Nodes {
-		cl.behaviours[b.Offering] = &scenario.Nodes[i]
 	}
 	ledger.setPrices(cl.offerings)
 	return cl, nil
@@ -102,7 +97,7 @@ func (cl *cloud) launch(r provider.Request) {
 	}
 	m, c, in := &machine{Request: r}, cl.clusters[r.Cluster], pool{r.Offering, r.Domain}
 	cl.machines[r.ID] = m
-	b := cmp.Or(cl.behaviours[r.Offering], cl.behaviours[""])
+	b := cl.behaviours.of(in)
 	cl.later(m, b.Launch.Duration, func() {
 		if why := provider.Refusal(cl.offerings, &m.Request, cl.running[in], 1); why != "" {
 			delete(cl.machines, r.ID)

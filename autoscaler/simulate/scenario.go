@@ -36,6 +36,8 @@ type Scenario struct {
 type NodeBehaviour struct {
 	// Offering that it applies to. Empty: all offerings without an entry.
 	Offering string `json:"offering"`
+	// Domain that it applies to: a domain of the offering, or a zone with all of its racks. Empty: all domains without an entry.
+	Domain string `json:"domain,omitempty"`
 	// Launch is the time until the machine exists, and Register the time from then until its Node is Ready.
 	Launch   metav1.Duration `json:"launch,omitempty"`
 	Register metav1.Duration `json:"register,omitempty"`

@@ -75,6 +75,7 @@ func TestErrorsNameTheField(t *testing.T) {
 		{`cpu: "4"`, `cpu: "-4"`, `clusters[0].staticNodes[0].allocatable[cpu]: Invalid value: "-4"`},
 		{"count: 1, allocatable", "count: 1, taints: [{key: a, effect: Never}], allocatable", `taints[0].effect: Unsupported value: "Never"`},
 		{"register: 20s}", "register: 20s}\n- {offering: cpu}", `nodes[1].offering: Duplicate value: "cpu"`},
+		{"offering: cpu, launch", "offering: cpu, domain: z, launch", `nodes[0].domain: Not found: "z"`},
 		{"register: 20s", "attachLimits: {ebs: -3}", `nodes[0].attachLimits[ebs]: Invalid value: -3`},
 		{"register: 20s", "startupTaints: [{key: a, effect: NoSchedule}]", `nodes[0].usable: Required value`},
 		{"metadata: {name: ebs}", "metadata: {}", `clusters[0].objects[0].metadata.name: Required value`},

@@ -123,7 +123,8 @@ func oneOf[T ~string](v *validator, path *field.Path, value T, supported ...T) {
 
 func (v *validator) nodeBehaviour(path *field.Path, n *NodeBehaviour) {
 	v.found(n.Offering == "" || v.offerings[n.Offering] != nil, path.Child("offering"), n.Offering)
-	v.unique(path.Child("offering"), n.Offering, "nodes")
+	v.unique(path.Child("offering"), n.Offering, "nodes in "+n.Domain)
+	v.found(n.Domain == "" || v.offers(n.Offering, n.Domain), path.Child("domain"), n.Domain)
 	v.duration(path.Child("launch"), n.Launch)
 	v.duration(path.Child("register"), n.Register)
 	v.duration(path.Child("usable"), n.Usable)
@@ -134,6 +135,18 @@ func (v *validator) nodeBehaviour(path *field.Path, n *NodeBehaviour) {
 	for _, driver := range slices.Sorted(maps.Keys(n.AttachLimits)) {
 		v.require(n.AttachLimits[driver] >= 0, path.Child("attachLimits").Key(driver), n.AttachLimits[driver], "must not be negative")
 	}
+}
+
+// offers reports whether the offering, or any if the name is empty, has a domain or a zone with this name.
+func (v *validator) offers(offering, domain string) bool {
+	for name, o := range v.offerings {
+		if (offering == "" || offering == name) && slices.ContainsFunc(o.Domains, func(d configv1alpha1.OfferingDomain) bool {
+			return d.Name == domain || zoneOf(d.Name) == domain
+		}) {
+			return true
+		}
+	}
+	return false
 }
 
 func (v *validator) taints(path *field.Path, taints []corev1.Taint) {
