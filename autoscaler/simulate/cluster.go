@@ -25,7 +25,7 @@ import (
 )
 
 const (
-	// namespace of the workloads.
+	// namespace of the workloads and objects that name none.
 	namespace = metav1.NamespaceDefault
 	// reaction is how long a cluster's controllers take to react to a change.
 	reaction = 250 * time.Millisecond
@@ -53,6 +53,8 @@ type cluster struct {
 	waiting []*pod
 	// retry: the cluster has changed since the waiting pods were last tried.
 	retry bool
+	// stalledUntil is the time before which the scheduler tries no pod.
+	stalledUntil time.Time
 
 	scheduler *scheduler
 	judge     *demand.Judge
@@ -101,7 +103,7 @@ func newCluster(ctx context.Context, in Cluster, seed uint64, agenda *agenda, re
 	}
 	c.scheduler.refuses = c.refuses
 	c.judge = capacityrequest.JudgeOf(c.scheduler.framework)
-	c.objects.set(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}})
+	c.objects.addNamespace(namespace)
 	for _, raw := range in.Objects {
 		if err := c.apply(raw); err != nil {
 			return nil, err
@@ -109,8 +111,8 @@ func newCluster(ctx context.Context, in Cluster, seed uint64, agenda *agenda, re
 	}
 	for i := range in.Headroom {
 		h := &in.Headroom[i]
-		profile := capacity.ProfileOfPod(demand.PodOf(namespace, &h.Template, demand.Devices{}))
-		need, err := c.rollup.UpsertHeadroom(types.NamespacedName{Namespace: namespace, Name: h.Name}, profile, int32(h.Replicas))
+		profile := capacity.ProfileOfPod(demand.PodOf(h.namespace(), &h.Template, demand.Devices{}))
+		need, err := c.rollup.UpsertHeadroom(types.NamespacedName{Namespace: h.namespace(), Name: h.Name}, profile, int32(h.Replicas))
 		if err != nil {
 			return nil, fmt.Errorf("headroom %s: %w", h.Name, err)
 		}
@@ -159,7 +161,18 @@ func (c *cluster) reschedule() {
 func (c *cluster) reconcile(ctx context.Context) error {
 	c.daemons.roll()
 	c.workloads.sync()
+	if left := c.stalledUntil.Sub(c.now()); left > 0 {
+		c.wakeAfter(left)
+		return nil
+	}
 	return c.schedule(ctx)
+}
+
+// stallScheduler makes the scheduler try no pod for a time.
+func (c *cluster) stallScheduler(d time.Duration) {
+	if until := c.now().Add(d); until.After(c.stalledUntil) {
+		c.stalledUntil = until
+	}
 }
 
 // apply creates or changes an object.

@@ -32,7 +32,7 @@ func newDeployment(w *workload) *deployment {
 }
 
 func (d *deployment) add(hash string) {
-	object := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: d.w.Name + "-" + hash}}
+	object := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: d.w.namespace(), Name: d.w.Name + "-" + hash}}
 	r := newRevision(object, appsv1.SchemeGroupVersion.WithKind("ReplicaSet"), &d.w.Template,
 		labels.Set{appsv1.DefaultDeploymentUniqueLabelKey: hash})
 	object.Spec.Selector = &metav1.LabelSelector{MatchLabels: r.template.Labels}

@@ -16,7 +16,7 @@ type job struct {
 }
 
 func newJob(w *workload) *job {
-	object := &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: w.Name}}
+	object := &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace(), Name: w.Name}}
 	return &job{w: w, revision: newRevision(object, batchv1.SchemeGroupVersion.WithKind(kindJob), &w.Template,
 		labels.Set{batchv1.JobNameLabel: w.Name, "job-name": w.Name})}
 }

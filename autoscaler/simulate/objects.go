@@ -15,6 +15,7 @@ import (
 	resourcev1 "k8s.io/api/resource/v1"
 	schedulingv1alpha2 "k8s.io/api/scheduling/v1alpha2"
 	storagev1 "k8s.io/api/storage/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -116,9 +117,21 @@ func (o *objects) set(object client.Object) {
 	}
 }
 
-// apply stores an object of the scenario. A claim that exists keeps its volume or its devices.
+// addNamespace creates a namespace, unless it exists.
+func (o *objects) addNamespace(name string) {
+	if _, exists := get[*corev1.Namespace](o, "", name); !exists {
+		o.apply(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}})
+	}
+}
+
+// apply stores an object of the scenario, and creates its namespace. A claim that exists keeps its volume or its devices.
 func (o *objects) apply(object client.Object) {
+	if name := object.GetNamespace(); name != "" {
+		o.addNamespace(name)
+	}
 	switch claim := object.(type) {
+	case *corev1.Namespace:
+		object.SetLabels(labels.Merge(object.GetLabels(), labels.Set{corev1.LabelMetadataName: object.GetName()})) // like the API server
 	case *corev1.PersistentVolumeClaim:
 		if before, ok := get[*corev1.PersistentVolumeClaim](o, claim.Namespace, claim.Name); ok && before.Spec.VolumeName != "" {
 			claim.Spec.VolumeName, claim.Status = before.Spec.VolumeName, before.Status

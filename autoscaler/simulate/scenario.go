@@ -82,7 +82,7 @@ type StaticNodes struct {
 	Allocatable corev1.ResourceList `json:"allocatable"`
 }
 
-// Event is a change at a time. Exactly one of Create, Scale, Rollout, Delete, Apply, Interrupt, Restart and Offering is set.
+// Event is a change at a time. Exactly one of Create, Scale, Rollout, Delete, Apply, Interrupt, StallScheduler, Restart and Offering is set.
 type Event struct {
 	At      metav1.Duration `json:"at"`
 	Cluster string          `json:"cluster,omitempty"`
@@ -95,6 +95,8 @@ type Event struct {
 	Rollout *Name `json:"rollout,omitempty"`
 	// Apply creates or changes an object like those of Cluster.Objects.
 	Apply *json.RawMessage `json:"apply,omitempty"`
+	// StallScheduler is a time for which the cluster's scheduler tries no pod.
+	StallScheduler *metav1.Duration `json:"stallScheduler,omitempty"`
 	// Restart names the component that is restarted: autoscaler.
 	Restart string `json:"restart,omitempty"`
 
@@ -106,7 +108,10 @@ type Event struct {
 
 // Workload is a Deployment, a StatefulSet or a Job.
 type Workload struct {
+	// Name is unique in the cluster, also among namespaces.
 	Name string `json:"name"`
+	// Namespace of its pods. Default: default.
+	Namespace string `json:"namespace,omitempty"`
 	// Kind is Deployment (the default), StatefulSet or Job.
 	Kind string `json:"kind,omitempty"`
 	// Replicas is the number of pods. Parse sets it to 1 if the file leaves it out.
@@ -118,6 +123,8 @@ type Workload struct {
 	PodManagementPolicy  appsv1.PodManagementPolicyType `json:"podManagementPolicy,omitempty"`
 	VolumeClaimTemplates []corev1.PersistentVolumeClaim `json:"volumeClaimTemplates,omitempty"`
 }
+
+func (w *Workload) namespace() string { return cmp.Or(w.Namespace, namespace) }
 
 // Kinds of workloads.
 const (

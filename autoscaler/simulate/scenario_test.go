@@ -55,6 +55,8 @@ func TestErrorsNameTheField(t *testing.T) {
 		{"containers: [{name", "containers: [{nam", `unknown field "events[0].create.template.spec.containers[0].nam"`},
 		{"delete: {name: web}", "delete: {name: wep}", `events[3].delete.name: Not found: "wep"`},
 		{"delete: {name: web}", "", `events[3]: Invalid value: "0 actions at 30m0s": must have exactly one of`},
+		{"delete: {name: web}", "stallScheduler: 0s", `events[3].stallScheduler: Invalid value: "0s"`},
+		{"replicas: 20", "namespace: Shop", `events[0].create.namespace: Invalid value: "Shop"`},
 		{"restart: autoscaler", "restart: etcd", `events[2].restart: Unsupported value: "etcd"`},
 		{"cluster: east, delete", "cluster: west, delete", `events[3].cluster: Not found: "west"`},
 		{"stock: {a: 5}", "stock: {b: 5}", `events[4].stock[b]: Not found: "b"`},

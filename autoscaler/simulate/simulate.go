@@ -34,6 +34,8 @@ type watch struct {
 	// evicted is called before the pod leaves its node, and bound once it has one.
 	evicted, bound func(*pod)
 	progress       func(simulated time.Duration)
+	// step is called after the tasks of each moment.
+	step func(*simulation)
 }
 
 // Run simulates a scenario.
@@ -86,6 +88,9 @@ func runWith(ctx context.Context, scenario *Scenario, watch watch) (*Result, err
 		if err := cmp.Or(s.err, ctx.Err()); err != nil {
 			return nil, err
 		}
+		if watch.step != nil {
+			watch.step(s)
+		}
 	}
 }
 
@@ -122,6 +127,8 @@ func (s *simulation) happen(ctx context.Context, e *Event) error {
 		return c.apply(*e.Apply)
 	case e.Interrupt != nil:
 		s.cloud.interrupt(c, e.Interrupt)
+	case e.StallScheduler != nil:
+		c.stallScheduler(e.StallScheduler.Duration)
 	case e.Restart != "":
 		return s.runner.restart(ctx)
 	default:

@@ -150,3 +150,21 @@ events:
 		t.Errorf("got %v an hour and %v in total, want 4 and 72", east.CostPerHour, east.CostTotal)
 	}
 }
+
+func TestAStalledSchedulerBindsNothing(t *testing.T) {
+	result, err := Run(t.Context(), parse(t, `
+until: 1h
+offerings: [{name: cpu, allocatable: {cpu: "8"}, cost: 1, domains: [{name: a, stock: 9}]}]
+clusters: [{id: c, staticNodes: [{count: 1, allocatable: {cpu: "8"}}]}]
+events:
+- {at: 0s, cluster: c, stallScheduler: 330s}
+- {at: 10s, cluster: c, stallScheduler: 1s}
+- {at: 30s, cluster: c, create: {name: web, template: {spec: {containers: [{name: c}]}}}}
+`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if result.TimeToBound.Max != "300s" {
+		t.Errorf("the pod has waited %s, want 300s", result.TimeToBound.Max)
+	}
+}

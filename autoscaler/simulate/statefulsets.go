@@ -22,7 +22,7 @@ type statefulSet struct {
 
 func newStatefulSet(w *workload) *statefulSet {
 	s := &statefulSet{w: w, pods: map[int]*pod{}, object: &appsv1.StatefulSet{
-		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: w.Name},
+		ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace(), Name: w.Name},
 		Spec:       appsv1.StatefulSetSpec{Selector: &metav1.LabelSelector{MatchLabels: w.Template.Labels}},
 	}}
 	w.store(s.object)
@@ -59,13 +59,13 @@ func (s *statefulSet) sync() {
 // create creates the pod of an ordinal and its missing claims, unless a pod of an earlier StatefulSet still has its name.
 func (s *statefulSet) create(ordinal int, hash string) {
 	c, name := s.w.c, fmt.Sprintf("%s-%d", s.w.Name, ordinal)
-	if c.pod(types.NamespacedName{Namespace: namespace, Name: name}) != nil {
+	if c.pod(types.NamespacedName{Namespace: s.object.Namespace, Name: name}) != nil {
 		return
 	}
 	for _, template := range s.w.VolumeClaimTemplates {
 		claim := template.DeepCopy()
-		claim.Namespace, claim.Name, claim.Status.Phase = namespace, template.Name+"-"+name, corev1.ClaimPending
-		if _, exists := get[*corev1.PersistentVolumeClaim](c.objects, namespace, claim.Name); !exists {
+		claim.Namespace, claim.Name, claim.Status.Phase = s.object.Namespace, template.Name+"-"+name, corev1.ClaimPending
+		if _, exists := get[*corev1.PersistentVolumeClaim](c.objects, claim.Namespace, claim.Name); !exists {
 			c.objects.set(claim)
 		}
 	}

@@ -211,6 +211,7 @@ func (v *validator) object(path *field.Path, raw json.RawMessage) client.Object 
 // workload checks a workload, which may be of one of the kinds.
 func (v *validator) workload(path *field.Path, w *Workload, kinds ...string) {
 	v.name(path.Child("name"), w.Name, validation.IsDNS1123Subdomain)
+	v.name(path.Child("namespace"), w.namespace(), validation.IsDNS1123Label)
 	oneOf(v, path.Child("kind"), cmp.Or(w.Kind, kindDeployment), kinds...)
 	if d := w.Duration.Duration; w.Kind == kindJob {
 		v.require(d > 0, path.Child("duration"), d.String(), "must be positive for a Job")
@@ -251,10 +252,10 @@ func (v *validator) template(path *field.Path, template *corev1.PodTemplateSpec)
 
 func (v *validator) event(path *field.Path, e *Event) {
 	v.duration(path.Child("at"), e.At)
-	ofCluster := count(e.Create != nil, e.Scale != nil, e.Rollout != nil, e.Delete != nil, e.Apply != nil, e.Interrupt != nil)
+	ofCluster := count(e.Create != nil, e.Scale != nil, e.Rollout != nil, e.Delete != nil, e.Apply != nil, e.Interrupt != nil, e.StallScheduler != nil)
 	actions := ofCluster + count(e.Restart != "", e.Offering != "")
 	v.require(actions == 1, path, fmt.Sprintf("%d actions at %s", actions, e.At.Duration),
-		"must have exactly one of create, scale, rollout, delete, apply, interrupt, restart and offering")
+		"must have exactly one of create, scale, rollout, delete, apply, interrupt, stallScheduler, restart and offering")
 	if ofCluster > 0 || e.Cluster != "" {
 		v.found(v.names[[2]string{"clusters", e.Cluster}], path.Child("cluster"), e.Cluster)
 	}
@@ -282,6 +283,8 @@ func (v *validator) event(path *field.Path, e *Event) {
 		v.found(v.offerings[e.Interrupt.Offering] != nil, path.Child("interrupt", "offering"), e.Interrupt.Offering)
 		v.require(e.Interrupt.Count > 0, path.Child("interrupt", "count"), e.Interrupt.Count, "must be positive")
 		v.duration(path.Child("interrupt", "notice"), e.Interrupt.Notice)
+	case e.StallScheduler != nil:
+		v.require(e.StallScheduler.Duration > 0, path.Child("stallScheduler"), e.StallScheduler.Duration.String(), "must be positive")
 	case e.Restart != "":
 		oneOf(v, path.Child("restart"), e.Restart, restartAutoscaler)
 	case e.Offering != "":

@@ -43,6 +43,7 @@ type controller interface {
 
 func (ws *workloads) create(in Workload) {
 	w := &workload{Workload: in, c: ws.c, budgets: sets.New[*budget]()}
+	ws.c.objects.addNamespace(in.namespace())
 	switch in.Kind {
 	case kindJob:
 		w.controller = newJob(w)
