@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"maps"
+	"math"
 	"slices"
 )
 
@@ -45,6 +46,13 @@ func (p Profile) id() string {
 		if s.HonorTaints { // encoded only if set, so that existing IDs stay the same
 			e.count(-1)
 		}
+		if s.IgnoreAffinity {
+			e.count(-2)
+		}
+		if s.Set != "" {
+			e.count(-3)
+			e.text(s.Set)
+		}
 	}
 	e.count(len(p.Tolerations))
 	for _, t := range p.Tolerations {
@@ -68,6 +76,15 @@ func (p Profile) id() string {
 			e.requirements(set)
 		}
 	}
+	if len(p.Joins)+len(p.Avoids)+len(p.Refusals) > 0 {
+		e.count(math.MinInt32) // differs from the number of preferences and from the length of a text
+		e.terms(p.Joins)
+		e.terms(p.Avoids)
+		for _, r := range p.Refusals {
+			e.texts(r.Offerings)
+			e.requirements(r.Requirements)
+		}
+	}
 	return e.sum()
 }
 
@@ -87,10 +104,22 @@ func (e *encoder) requirements(reqs []Requirement) {
 	for _, r := range reqs {
 		e.text(r.Key)
 		e.text(string(r.Operator))
-		e.count(len(r.Values))
-		for _, v := range r.Values {
-			e.text(v)
-		}
+		e.texts(r.Values)
+	}
+}
+
+func (e *encoder) texts(list []string) {
+	e.count(len(list))
+	for _, s := range list {
+		e.text(s)
+	}
+}
+
+func (e *encoder) terms(terms []PodTerm) {
+	e.count(len(terms))
+	for _, t := range terms {
+		e.text(t.TopologyKey)
+		e.text(t.Set)
 	}
 }
 

@@ -14,15 +14,19 @@ import (
 
 // Limits of one need. The schema of CapacityRequest has the same limits; a test compares them. Lengths are in bytes.
 const (
-	maxRequirements = 64
-	maxValues       = 256
-	maxAlternatives = 16
-	maxSpread       = 16
-	maxTolerations  = 64
-	maxAntiAffinity = 8
-	maxResources    = 15
-	maxName         = 317 // of a label key, a resource or a group: a DNS subdomain, a slash and a name
-	maxValue        = 63  // of a label
+	maxRequirements        = 64
+	maxValues              = 256
+	maxAlternatives        = 16
+	maxSpread              = 16
+	maxTolerations         = 64
+	maxAntiAffinity        = 8
+	maxTerms               = 16 // of Joins, and of Avoids
+	maxRefusals            = 64
+	maxRefusedOfferings    = 1024
+	maxRefusedRequirements = 16
+	maxResources           = 15
+	maxName                = 317 // of a label key, a resource or a group: a DNS subdomain, a slash and a name
+	maxValue               = 63  // of a label
 )
 
 // Limits of a whole roll-up, in units of Profile.Size.
@@ -96,7 +100,8 @@ func checkName(field, name string) error {
 func (p Profile) Check() error {
 	if err := cmp.Or(checkRequirements(p.Requirements, true), checkSets("alternatives", p.Alternatives, maxAlternatives),
 		checkSets("preferences", p.Preferences, maxAlternatives), checkCommon(p.Resources, p.Tolerations, p.AntiAffinity),
-		checkEach("topologySpread", maxSpread, p.Spread, (*Spread).check)); err != nil {
+		checkEach("topologySpread", maxSpread, p.Spread, (*Spread).check), checkTerms("joins", p.Joins), checkTerms("avoids", p.Avoids),
+		checkEach("refusals", maxRefusals, p.Refusals, checkRefusal)); err != nil {
 		return err
 	}
 	if g := p.Group; g != nil {
@@ -118,7 +123,29 @@ func (d Daemon) Check() error {
 	if n := d.Size(); n > MaxNeedSize {
 		return invalid("nodeAffinity", "the DaemonSet counts as %d bytes: must be at most %d", n, MaxNeedSize)
 	}
-	return cmp.Or(checkSets("nodeAffinity", d.NodeAffinity, 1+maxAlternatives), checkCommon(d.Resources, d.Tolerations, d.AntiAffinity))
+	return cmp.Or(checkSets("nodeAffinity", d.NodeAffinity, 1+maxAlternatives), checkCommon(d.Resources, d.Tolerations, d.AntiAffinity),
+		checkTerms("avoids", d.Avoids), checkTexts("sets", d.Sets))
+}
+
+func checkTerms(field string, terms []PodTerm) error {
+	return checkEach(field, maxTerms, terms, func(t *PodTerm) error {
+		return cmp.Or(checkName("topologyKey", t.TopologyKey), checkName("set", t.Set), checkText("set", t.Set, maxValue))
+	})
+}
+
+func checkRefusal(r *Refusal) error {
+	return cmp.Or(checkLength("offerings", len(r.Offerings), maxRefusedOfferings), checkTexts("offerings", r.Offerings),
+		checkLength("requirements", len(r.Requirements), maxRefusedRequirements), checkRequirements(r.Requirements, false))
+}
+
+// checkTexts checks texts that may be as long as the value of a label.
+func checkTexts(field string, texts []string) error {
+	for i, v := range texts {
+		if len(v) > maxValue || !utf8.ValidString(v) {
+			return checkText(fmt.Sprintf("%s[%d]", field, i), v, maxValue)
+		}
+	}
+	return nil
 }
 
 func checkSets(field string, sets [][]Requirement, limit int) error {
@@ -131,13 +158,8 @@ func checkRequirements(reqs []Requirement, same bool) error {
 
 // check accepts the operator Same only if same is set, as it applies to a need as a whole and not to one alternative.
 func (r *Requirement) check(same bool) error {
-	if err := cmp.Or(checkName("key", r.Key), checkLength("values", len(r.Values), maxValues)); err != nil {
+	if err := cmp.Or(checkName("key", r.Key), checkLength("values", len(r.Values), maxValues), checkTexts("values", r.Values)); err != nil {
 		return err
-	}
-	for i, v := range r.Values {
-		if len(v) > maxValue || !utf8.ValidString(v) {
-			return checkText(fmt.Sprintf("values[%d]", i), v, maxValue)
-		}
 	}
 	switch r.Operator {
 	case OperatorIn, OperatorNotIn:
@@ -210,7 +232,7 @@ func (s *Spread) check() error {
 	case s.MinDomains < 0:
 		return invalid("minDomains", "%d: must not be negative", s.MinDomains)
 	}
-	return checkName("topologyKey", s.TopologyKey)
+	return cmp.Or(checkName("topologyKey", s.TopologyKey), checkText("set", s.Set, maxValue))
 }
 
 // perEntry is the size of a list entry besides its text. It is more than the entry's size in a message, because memory and
@@ -232,7 +254,13 @@ func (p Profile) Size() int {
 		n += perEntry + len(a.TopologyKey) + len(a.Set)
 	}
 	for _, s := range p.Spread {
-		n += perEntry + len(s.TopologyKey) + len(s.WhenUnsatisfiable)
+		n += perEntry + len(s.TopologyKey) + len(s.WhenUnsatisfiable) + len(s.Set)
+	}
+	for _, t := range slices.Concat(p.Joins, p.Avoids) {
+		n += perEntry + len(t.TopologyKey) + len(t.Set)
+	}
+	for _, r := range p.Refusals {
+		n += sizeOfSets(r.Requirements) + sizeOfTexts(r.Offerings)
 	}
 	if p.Group != nil {
 		n += perEntry + len(p.Group.Name) + len(p.Group.TopologyKey)
@@ -240,19 +268,24 @@ func (p Profile) Size() int {
 	return max(n, minSize)
 }
 
-// Size is Profile.Size for a DaemonSet.
+// Size is Profile.Size for a DaemonSet. Sets are not counted: the rules of other pods must not push a DaemonSet over a limit.
 func (d Daemon) Size() int {
-	return Profile{Alternatives: d.NodeAffinity, Resources: d.Resources, Tolerations: d.Tolerations, AntiAffinity: d.AntiAffinity}.Size()
+	return Profile{Alternatives: d.NodeAffinity, Resources: d.Resources, Tolerations: d.Tolerations, AntiAffinity: d.AntiAffinity,
+		Avoids: d.Avoids}.Size()
+}
+
+func sizeOfTexts(texts []string) (n int) {
+	for _, text := range texts {
+		n += perEntry + len(text)
+	}
+	return n
 }
 
 func sizeOfSets(sets ...[]Requirement) (n int) {
 	for _, set := range sets {
 		n += perEntry
 		for i := range set {
-			n += perEntry + len(set[i].Key) + len(set[i].Operator)
-			for _, v := range set[i].Values {
-				n += perEntry + len(v)
-			}
+			n += perEntry + len(set[i].Key) + len(set[i].Operator) + sizeOfTexts(set[i].Values)
 		}
 	}
 	return n

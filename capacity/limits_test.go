@@ -55,12 +55,15 @@ func TestLimitsEqualTheSchema(t *testing.T) {
 		"preferences": maxAlternatives, "preferences.requirements": maxRequirements,
 		"alternatives.requirements": maxRequirements, "alternatives.requirements.values": maxValues,
 		"topologySpread": maxSpread, "tolerations": maxTolerations, "antiAffinity": maxAntiAffinity,
+		"joins": maxTerms, "avoids": maxTerms, "refusals": maxRefusals, "refusals.offerings": maxRefusedOfferings,
+		"refusals.requirements": maxRefusedRequirements,
 	} {
 		is(path, at(path).MaxItems, want)
 	}
 	for path, want := range map[string]int64{
 		"requirements.key": maxName, "alternatives.requirements.key": maxName, "topologySpread.topologyKey": maxName,
 		"antiAffinity.topologyKey": maxName, "antiAffinity.set": maxValue, "group.name": maxName, "group.topologyKey": maxName,
+		"topologySpread.set": maxValue, "joins.topologyKey": maxName, "joins.set": maxValue,
 	} {
 		is(path, at(path).MaxLength, want)
 	}

@@ -88,6 +88,11 @@ func profileOfRequest(spec *fleetv1alpha1.CapacityRequestSpec) Profile {
 		Tolerations:  spec.Tolerations,
 		AntiAffinity: spec.AntiAffinity,
 		Group:        spec.Group.DeepCopy(),
+		Joins:        spec.Joins,
+		Avoids:       spec.Avoids,
+	}
+	for _, r := range spec.Refusals {
+		p.Refusals = append(p.Refusals, Refusal{Offerings: r.Offerings, Requirements: requirementsFromAPI(r.Requirements)})
 	}
 	for _, set := range spec.Alternatives {
 		p.Alternatives = append(p.Alternatives, requirementsFromAPI(set.Requirements))
@@ -96,7 +101,8 @@ func profileOfRequest(spec *fleetv1alpha1.CapacityRequestSpec) Profile {
 		p.Preferences = append(p.Preferences, requirementsFromAPI(set.Requirements))
 	}
 	for _, s := range spec.TopologySpread {
-		c := Spread{TopologyKey: s.TopologyKey, MaxSkew: s.MaxSkew, WhenUnsatisfiable: s.WhenUnsatisfiable, HonorTaints: s.HonorTaints}
+		c := Spread{TopologyKey: s.TopologyKey, MaxSkew: s.MaxSkew, WhenUnsatisfiable: s.WhenUnsatisfiable, HonorTaints: s.HonorTaints,
+			IgnoreAffinity: s.IgnoreAffinity, Set: s.Set}
 		if s.MinDomains != nil {
 			c.MinDomains = *s.MinDomains
 		}
@@ -122,6 +128,11 @@ func (p Profile) RequestSpec() fleetv1alpha1.CapacityRequestSpec {
 		Tolerations:  p.Tolerations,
 		AntiAffinity: p.AntiAffinity,
 		Group:        p.Group,
+		Joins:        p.Joins,
+		Avoids:       p.Avoids,
+	}
+	for _, r := range p.Refusals {
+		spec.Refusals = append(spec.Refusals, fleetv1alpha1.Refusal{Offerings: r.Offerings, Requirements: requirementsToAPI(r.Requirements)})
 	}
 	if len(p.Resources) > 0 {
 		spec.Resources.Requests = fleetv1alpha1.ResourceList(p.Resources.List())
@@ -135,6 +146,7 @@ func (p Profile) RequestSpec() fleetv1alpha1.CapacityRequestSpec {
 	for _, s := range p.Spread {
 		t := fleetv1alpha1.TopologySpread{
 			TopologyKey: s.TopologyKey, MaxSkew: s.MaxSkew, WhenUnsatisfiable: s.WhenUnsatisfiable, HonorTaints: s.HonorTaints,
+			IgnoreAffinity: s.IgnoreAffinity, Set: s.Set,
 		}
 		if s.MinDomains > 0 {
 			t.MinDomains = new(s.MinDomains)
@@ -179,6 +191,7 @@ func (p Profile) Canonical() Profile {
 	c.Spread = canonicalSpread(p.Spread)
 	c.Tolerations = canonicalTolerations(p.Tolerations)
 	c.AntiAffinity = canonicalAntiAffinity(p.AntiAffinity)
+	c.Joins, c.Avoids, c.Refusals = canonicalTerms(p.Joins), canonicalTerms(p.Avoids), canonicalRefusals(p.Refusals)
 	if g := p.Group; g != nil && (g.Name != "" || g.TopologyKey != "") {
 		group := *g
 		c.Group = &group
@@ -207,6 +220,23 @@ func compareAntiAffinity(a, b AntiAffinity) int {
 	return cmp.Or(cmp.Compare(a.TopologyKey, b.TopologyKey), cmp.Compare(a.Set, b.Set))
 }
 
+func canonicalTerms(in []PodTerm) []PodTerm {
+	return slices.Compact(slices.SortedFunc(slices.Values(in), func(a, b PodTerm) int {
+		return compareAntiAffinity(AntiAffinity(a), AntiAffinity(b))
+	}))
+}
+
+func canonicalRefusals(in []Refusal) (out []Refusal) {
+	for _, r := range in {
+		out = append(out, Refusal{Offerings: sortedUnique(r.Offerings), Requirements: canonicalRequirements(r.Requirements)})
+	}
+	compare := func(a, b Refusal) int {
+		return cmp.Or(slices.Compare(a.Offerings, b.Offerings), compareRequirementSets(a.Requirements, b.Requirements))
+	}
+	slices.SortFunc(out, compare)
+	return slices.CompactFunc(out, func(a, b Refusal) bool { return compare(a, b) == 0 })
+}
+
 func canonicalSpread(in []Spread) []Spread {
 	out := append([]Spread(nil), in...)
 	slices.SortFunc(out, func(a, b Spread) int {
@@ -216,6 +246,8 @@ func canonicalSpread(in []Spread) []Spread {
 			cmp.Compare(a.MaxSkew, b.MaxSkew),
 			cmp.Compare(a.MinDomains, b.MinDomains),
 			CompareBools(a.HonorTaints, b.HonorTaints),
+			CompareBools(a.IgnoreAffinity, b.IgnoreAffinity),
+			cmp.Compare(a.Set, b.Set),
 		)
 	})
 	return slices.Compact(out)

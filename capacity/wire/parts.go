@@ -58,14 +58,31 @@ func antiAffinityFromProto(a *pb.AntiAffinity) capacity.AntiAffinity {
 	return capacity.AntiAffinity{TopologyKey: a.GetTopologyKey(), Set: a.GetSet()}
 }
 
+func termToProto(t capacity.PodTerm) *pb.PodTerm {
+	return &pb.PodTerm{TopologyKey: t.TopologyKey, Set: t.Set}
+}
+
+func termFromProto(t *pb.PodTerm) capacity.PodTerm {
+	return capacity.PodTerm{TopologyKey: t.GetTopologyKey(), Set: t.GetSet()}
+}
+
+func refusalToProto(r capacity.Refusal) *pb.Refusal {
+	return &pb.Refusal{Offerings: r.Offerings, Requirements: requirementsToProto(r.Requirements)}
+}
+
+func refusalFromProto(r *pb.Refusal) capacity.Refusal {
+	return capacity.Refusal{Offerings: r.GetOfferings(), Requirements: RequirementsFromProto(r.GetRequirements())}
+}
+
 func spreadToProto(s capacity.Spread) *pb.TopologySpread {
 	return &pb.TopologySpread{TopologyKey: s.TopologyKey, MaxSkew: s.MaxSkew, WhenUnsatisfiable: string(s.WhenUnsatisfiable),
-		MinDomains: s.MinDomains, HonorTaints: s.HonorTaints}
+		MinDomains: s.MinDomains, HonorTaints: s.HonorTaints, IgnoreAffinity: s.IgnoreAffinity, Set: s.Set}
 }
 
 func spreadFromProto(s *pb.TopologySpread) capacity.Spread {
 	return capacity.Spread{TopologyKey: s.GetTopologyKey(), MaxSkew: s.GetMaxSkew(), MinDomains: s.GetMinDomains(),
-		WhenUnsatisfiable: corev1.UnsatisfiableConstraintAction(s.GetWhenUnsatisfiable()), HonorTaints: s.GetHonorTaints()}
+		WhenUnsatisfiable: corev1.UnsatisfiableConstraintAction(s.GetWhenUnsatisfiable()), HonorTaints: s.GetHonorTaints(),
+		IgnoreAffinity: s.GetIgnoreAffinity(), Set: s.GetSet()}
 }
 
 // TaintsToProto converts taints without TimeAdded.

@@ -29,13 +29,14 @@ func NeedToProto(n capacity.Need) *pb.CapacityNeed {
 		Tolerations:  each(p.Tolerations, tolerationToProto),
 		AntiAffinity: each(p.AntiAffinity, antiAffinityToProto),
 		Id:           n.ID,
+		Joins:        each(p.Joins, termToProto),
+		Avoids:       each(p.Avoids, termToProto),
+		Refusals:     each(p.Refusals, refusalToProto),
 	}
 	if p.Group != nil {
 		out.Group = &pb.Group{Name: p.Group.Name, MinCount: p.Group.MinCount}
 	}
-	for _, key := range slices.Sorted(maps.Keys(n.Elsewhere)) {
-		out.Elsewhere = append(out.Elsewhere, &pb.DomainPods{TopologyKey: key, Pods: n.Elsewhere[key]})
-	}
+	neighborsToProto(&n, out)
 	return out
 }
 
@@ -54,6 +55,9 @@ func NeedFromProto(in *pb.CapacityNeed) (capacity.Need, error) {
 		Spread:       each(in.GetSpread(), spreadFromProto),
 		Tolerations:  each(in.GetTolerations(), tolerationFromProto),
 		AntiAffinity: each(in.GetAntiAffinity(), antiAffinityFromProto),
+		Joins:        each(in.GetJoins(), termFromProto),
+		Avoids:       each(in.GetAvoids(), termFromProto),
+		Refusals:     each(in.GetRefusals(), refusalFromProto),
 	}
 	if g := in.GetGroup(); g != nil {
 		p.Group = &capacity.Group{Name: g.GetName(), MinCount: g.GetMinCount()}
@@ -87,16 +91,8 @@ func NeedFromProto(in *pb.CapacityNeed) (capacity.Need, error) {
 	if need.ID == "" {
 		need.ID = p.ID()
 	}
-	for i, e := range in.GetElsewhere() {
-		for domain, n := range e.GetPods() {
-			if n < 0 {
-				return none, fmt.Errorf("elsewhere[%d].pods[%q]: %d: must not be negative", i, domain, n)
-			}
-		}
-		if need.Elsewhere == nil {
-			need.Elsewhere = map[string]map[string]int32{}
-		}
-		need.Elsewhere[e.GetTopologyKey()] = e.GetPods()
+	if err := neighborsFromProto(in, &need); err != nil {
+		return none, err
 	}
 	return need, nil
 }
@@ -126,6 +122,8 @@ func DaemonToProto(d capacity.Daemon) *pb.DaemonOverhead {
 		Resources:    d.Resources.Strings(),
 		AntiAffinity: each(d.AntiAffinity, antiAffinityToProto),
 		Expected:     d.Expected,
+		Sets:         d.Sets,
+		Avoids:       each(d.Avoids, termToProto),
 	}
 }
 
@@ -136,6 +134,8 @@ func DaemonFromProto(in *pb.DaemonOverhead) (capacity.Daemon, error) {
 		Tolerations:  each(in.GetTolerations(), tolerationFromProto),
 		AntiAffinity: each(in.GetAntiAffinity(), antiAffinityFromProto),
 		Expected:     in.GetExpected(),
+		Sets:         in.GetSets(),
+		Avoids:       each(in.GetAvoids(), termFromProto),
 	}
 	var err error
 	if d.Resources, err = capacity.ParseResources(in.GetResources()); err != nil {
@@ -183,6 +183,7 @@ func SnapshotFromProto(in *pb.ClusterCapacityNeeds) (capacity.Snapshot, error) {
 		}
 		known.Count, known.Pending = sum(known.Count, need.Count), sum(known.Pending, need.Pending)
 		known.Headroom = sum(known.Headroom, need.Headroom)
+		known.Sets = addedUp(append(known.Sets, need.Sets...))
 	}
 	size = 0
 	for i, row := range in.GetDaemons() {
@@ -247,10 +248,8 @@ func StandingFromProto(in []*pb.MachinePods) (map[string]map[string]int32, error
 	}
 	out := make(map[string]map[string]int32, len(in))
 	for i, m := range in {
-		for id, n := range m.GetPods() {
-			if n < 0 {
-				return nil, fmt.Errorf("standing[%d].pods[%q]: %d: must not be negative", i, id, n)
-			}
+		if err := checkPods("standing", i, m.GetPods()); err != nil {
+			return nil, err
 		}
 		out[m.GetMachine()] = m.GetPods()
 	}

@@ -77,6 +77,10 @@ func genAntiAffinity(t *rapid.T) []capacity.AntiAffinity {
 	}), 0, 2).Draw(t, "antiAffinity")
 }
 
+func genTerms(t *rapid.T) []capacity.PodTerm {
+	return rapid.SliceOfN(rapid.SampledFrom([]capacity.PodTerm{{TopologyKey: zone, Set: "s"}, {TopologyKey: rack, Set: "t"}}), 0, 2).Draw(t, "terms")
+}
+
 func genProfile(t *rapid.T) capacity.Profile {
 	p := capacity.Profile{
 		Requirements: genRequirements(t),
@@ -92,10 +96,18 @@ func genProfile(t *rapid.T) capacity.Profile {
 				WhenUnsatisfiable: rapid.SampledFrom([]corev1.UnsatisfiableConstraintAction{
 					corev1.DoNotSchedule, corev1.ScheduleAnyway,
 				}).Draw(t, "when"),
-				MinDomains: rapid.Int32Range(0, 3).Draw(t, "minDomains"),
+				MinDomains:     rapid.Int32Range(0, 3).Draw(t, "minDomains"),
+				IgnoreAffinity: rapid.Bool().Draw(t, "ignoreAffinity"),
+				Set:            rapid.SampledFrom([]string{"", "s"}).Draw(t, "set"),
 			}
 		}), 0, 2).Draw(t, "spread"),
 		AntiAffinity: genAntiAffinity(t),
+		Joins:        genTerms(t),
+		Avoids:       genTerms(t),
+		Refusals: rapid.SliceOfN(rapid.Custom(func(t *rapid.T) capacity.Refusal {
+			return capacity.Refusal{Offerings: rapid.SliceOfN(rapid.SampledFrom([]string{"m", "c"}), 0, 2).Draw(t, "offerings"),
+				Requirements: genRequirements(t)}
+		}), 0, 2).Draw(t, "refusals"),
 	}
 	if rapid.Bool().Draw(t, "hasGroup") {
 		p.Group = &capacity.Group{
@@ -119,6 +131,9 @@ func TestNeedsAreConvertedBothWays(t *testing.T) {
 		want.Headroom = rapid.Int32Range(0, count-want.Pending).Draw(t, "headroom")
 		if count > 0 {
 			want.Elsewhere = map[string]map[string]int32{corev1.LabelTopologyZone: {"a": count, "b": 0}}
+			want.Sets = []capacity.Membership{{Set: "s", Pods: count, Pending: want.Pending}, {Set: "t", Pods: 1}}
+			want.Others = map[capacity.PodTerm]map[string]int32{{TopologyKey: zone, Set: "s"}: {"a": 1}, {TopologyKey: zone, Set: "t"}: {"b": 2}}
+			want.Barred = map[string][]string{zone: {"a", "b"}}
 		}
 		got, err := NeedFromProto(overTheWire(t, NeedToProto(want), &pb.CapacityNeed{}))
 		if err != nil {
@@ -141,6 +156,8 @@ func TestDaemonsAreConvertedBothWays(t *testing.T) {
 			Resources:    genResources(t),
 			AntiAffinity: genAntiAffinity(t),
 			Expected:     rapid.Bool().Draw(t, "expected"),
+			Sets:         []string{"s", "t"},
+			Avoids:       genTerms(t),
 		}
 		got, err := DaemonFromProto(overTheWire(t, DaemonToProto(want), &pb.DaemonOverhead{}))
 		if err != nil {
@@ -206,6 +223,14 @@ func TestErrorsNameTheFieldOfARow(t *testing.T) {
 		"negative count elsewhere": {func(n *pb.CapacityNeed) {
 			n.Elsewhere = []*pb.DomainPods{{TopologyKey: "zone", Pods: map[string]int32{"a": -1}}}
 		}, `elsewhere[0].pods["a"]: -1`},
+		"negative count of others": {func(n *pb.CapacityNeed) { n.Others = []*pb.TermPods{{Pods: map[string]int32{"a": -1}}} }, `others[0].pods["a"]: -1`},
+		"members over count":       {func(n *pb.CapacityNeed) { n.Sets = []*pb.Membership{{Set: "s", Pods: 4}} }, `sets[0].pods: 4`},
+		"members over pending":     {func(n *pb.CapacityNeed) { n.Sets = []*pb.Membership{{Set: "s", Pods: 3, Pending: 2}} }, `sets[0].pending: 2`},
+		"a set twice":              {func(n *pb.CapacityNeed) { n.Sets = []*pb.Membership{{Set: "s"}, {Set: "s"}} }, `sets[1].set: "s"`},
+		"term without set":         {func(n *pb.CapacityNeed) { n.Joins = []*pb.PodTerm{{TopologyKey: zone}} }, `joins[0].set: ""`},
+		"term without key":         {func(n *pb.CapacityNeed) { n.Avoids = []*pb.PodTerm{{Set: "s"}} }, `avoids[0].topology_key: ""`},
+		"long offering": {func(n *pb.CapacityNeed) { n.Refusals = []*pb.Refusal{{Offerings: []string{strings.Repeat("o", 64)}}} },
+			`refusals[0].offerings[0]: "ooo`},
 		"negative pending":   {func(n *pb.CapacityNeed) { n.Pending = -1 }, `pending: -1`},
 		"pending over count": {func(n *pb.CapacityNeed) { n.Pending = 4 }, `pending: 4`},
 		"negative headroom":  {func(n *pb.CapacityNeed) { n.Headroom = -1 }, `headroom: -1`},
@@ -362,12 +387,16 @@ func TestTheTopologyKeyOfAGroupDoesNotDependOnTheOrder(t *testing.T) {
 func TestSplitRowsAreAddedUp(t *testing.T) {
 	a, b := good(), good()
 	b.Count, b.Pending = 5, 2
+	a.Sets, b.Sets = []*pb.Membership{{Set: "t", Pods: 3, Pending: 1}}, []*pb.Membership{{Set: "s", Pods: 1}, {Set: "t", Pods: 5, Pending: 2}}
 	s, err := SnapshotFromProto(&pb.ClusterCapacityNeeds{Needs: []*pb.CapacityNeed{a, b}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if len(s.Needs) != 1 || s.Needs[0].Count != 8 || s.Needs[0].Pending != 3 {
 		t.Errorf("needs %+v, want one row of 8 with 3 pending", s.Needs)
+	}
+	if want := []capacity.Membership{{Set: "s", Pods: 1}, {Set: "t", Pods: 8, Pending: 3}}; !slices.Equal(s.Needs[0].Sets, want) {
+		t.Errorf("sets %+v, want %+v", s.Needs[0].Sets, want)
 	}
 
 	b.Id = s.Needs[0].ID

@@ -47,7 +47,7 @@ type CapacityRequestSpec struct {
 	// +optional
 	Priority int32 `json:"priority,omitempty"`
 
-	// TopologySpread has the pod's topologySpreadConstraints, and its preferred anti-affinity over zones or racks.
+	// TopologySpread has the pod's topologySpreadConstraints, and its preferred anti-affinity to pods like itself.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=16
@@ -72,6 +72,40 @@ type CapacityRequestSpec struct {
 	// Group is set for pods that have to start together, or to share a topology domain.
 	// +optional
 	Group *Group `json:"group,omitempty"`
+
+	// Joins is the pod's required affinity to other pods: the domain of each term has to have a pod of its set.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=16
+	Joins []PodTerm `json:"joins,omitempty"`
+
+	// Avoids is the pod's required anti-affinity to other pods: the domain of each term must have no pod of its set.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=16
+	Avoids []PodTerm `json:"avoids,omitempty"`
+
+	// Refusals are the new nodes that the scheduler rejects for a rule that the other fields do not express. They are not launched for the pod.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=64
+	Refusals []Refusal `json:"refusals,omitempty"`
+}
+
+// Refusal describes new nodes that the scheduler's filters reject.
+type Refusal struct {
+	// Offerings are the names of the nodes' offerings. Without any, it applies to all offerings.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=1024
+	// +kubebuilder:validation:items:MaxLength=63
+	Offerings []string `json:"offerings,omitempty"`
+
+	// Requirements are ANDed. They select the nodes by their labels, such as the zone.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=16
+	Requirements []NodeSelectorRequirement `json:"requirements,omitempty"`
 }
 
 // NodeSelectorRequirement is a requirement on a node label.
@@ -111,7 +145,7 @@ type ResourceRequests struct {
 	Requests ResourceList `json:"requests,omitempty"`
 }
 
-// TopologySpread spreads pods with the same requirements over the domains of a topology key.
+// TopologySpread spreads a set of pods over the domains of a topology key.
 type TopologySpread struct {
 	// TopologyKey is the node label whose values are the domains.
 	// +kubebuilder:validation:MinLength=1
@@ -134,6 +168,15 @@ type TopologySpread struct {
 	// HonorTaints is true for nodeTaintsPolicy Honor: nodes whose taints the pod does not tolerate do not count.
 	// +optional
 	HonorTaints bool `json:"honorTaints,omitempty"`
+
+	// IgnoreAffinity is true if nodes count even if they do not meet the requirements, as for nodeAffinityPolicy Ignore.
+	// +optional
+	IgnoreAffinity bool `json:"ignoreAffinity,omitempty"`
+
+	// Set identifies the pods that are counted: a hash of namespace and selector. Without it, these are the pods with the same request.
+	// +optional
+	// +kubebuilder:validation:MaxLength=63
+	Set string `json:"set,omitempty"`
 }
 
 // AntiAffinity allows one pod of a set in each domain.

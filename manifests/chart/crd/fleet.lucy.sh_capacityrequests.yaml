@@ -162,6 +162,32 @@ spec:
                 maxItems: 8
                 type: array
                 x-kubernetes-list-type: atomic
+              avoids:
+                description: 'Avoids is the pod''s required anti-affinity to other
+                  pods: the domain of each term must have no pod of its set.'
+                items:
+                  description: PodTerm is a term of affinity or anti-affinity to a
+                    set of other pods.
+                  properties:
+                    set:
+                      description: 'Set identifies the pods that the term selects:
+                        a hash of namespaces and selector.'
+                      maxLength: 63
+                      minLength: 1
+                      type: string
+                    topologyKey:
+                      description: TopologyKey is the node label whose values are
+                        the domains.
+                      maxLength: 317
+                      minLength: 1
+                      type: string
+                  required:
+                  - set
+                  - topologyKey
+                  type: object
+                maxItems: 16
+                type: array
+                x-kubernetes-list-type: atomic
               group:
                 description: Group is set for pods that have to start together, or
                   to share a topology domain.
@@ -186,6 +212,32 @@ spec:
                 required:
                 - name
                 type: object
+              joins:
+                description: 'Joins is the pod''s required affinity to other pods:
+                  the domain of each term has to have a pod of its set.'
+                items:
+                  description: PodTerm is a term of affinity or anti-affinity to a
+                    set of other pods.
+                  properties:
+                    set:
+                      description: 'Set identifies the pods that the term selects:
+                        a hash of namespaces and selector.'
+                      maxLength: 63
+                      minLength: 1
+                      type: string
+                    topologyKey:
+                      description: TopologyKey is the node label whose values are
+                        the domains.
+                      maxLength: 317
+                      minLength: 1
+                      type: string
+                  required:
+                  - set
+                  - topologyKey
+                  type: object
+                maxItems: 16
+                type: array
+                x-kubernetes-list-type: atomic
               preferences:
                 description: |-
                   Preferences are sets of ANDed requirements: the terms of the pod's preferred node affinity with the highest weight. A node that meets one
@@ -254,6 +306,80 @@ spec:
                 description: Priority is the value of the pod's PriorityClass.
                 format: int32
                 type: integer
+              refusals:
+                description: Refusals are the new nodes that the scheduler rejects
+                  for a rule that the other fields do not express. They are not launched
+                  for the pod.
+                items:
+                  description: Refusal describes new nodes that the scheduler's filters
+                    reject.
+                  properties:
+                    offerings:
+                      description: Offerings are the names of the nodes' offerings.
+                        Without any, it applies to all offerings.
+                      items:
+                        maxLength: 63
+                        type: string
+                      maxItems: 1024
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    requirements:
+                      description: Requirements are ANDed. They select the nodes by
+                        their labels, such as the zone.
+                      items:
+                        description: NodeSelectorRequirement is a requirement on a
+                          node label.
+                        properties:
+                          key:
+                            description: Key is the label key.
+                            maxLength: 317
+                            minLength: 1
+                            type: string
+                          operator:
+                            description: Operator is one of In, NotIn, Exists, DoesNotExist,
+                              Gt, Lt.
+                            enum:
+                            - In
+                            - NotIn
+                            - Exists
+                            - DoesNotExist
+                            - Gt
+                            - Lt
+                            type: string
+                          values:
+                            description: Values that the operator compares with the
+                              label's value.
+                            items:
+                              maxLength: 63
+                              type: string
+                            maxItems: 256
+                            type: array
+                            x-kubernetes-list-type: atomic
+                        required:
+                        - key
+                        - operator
+                        type: object
+                        x-kubernetes-validations:
+                        - message: values must not be empty when operator is In or
+                            NotIn
+                          rule: 'self.operator in [''In'',''NotIn''] ? has(self.values)
+                            && size(self.values) > 0 : true'
+                        - message: values must be empty when operator is Exists or
+                            DoesNotExist
+                          rule: 'self.operator in [''Exists'',''DoesNotExist''] ?
+                            !has(self.values) || size(self.values) == 0 : true'
+                        - message: values must hold exactly one integer when operator
+                            is Gt or Lt
+                          rule: 'self.operator in [''Gt'',''Lt''] ? has(self.values)
+                            && size(self.values) == 1 && self.values[0].matches(''^-?[0-9]+$'')
+                            : true'
+                      maxItems: 16
+                      type: array
+                      x-kubernetes-list-type: atomic
+                  type: object
+                maxItems: 64
+                type: array
+                x-kubernetes-list-type: atomic
               requirements:
                 description: Requirements are ANDed requirements on node labels.
                 items:
@@ -388,14 +514,18 @@ spec:
                   rule: self.all(t, !has(t.value) || size(t.value) <= 63)
               topologySpread:
                 description: TopologySpread has the pod's topologySpreadConstraints,
-                  and its preferred anti-affinity over zones or racks.
+                  and its preferred anti-affinity to pods like itself.
                 items:
-                  description: TopologySpread spreads pods with the same requirements
-                    over the domains of a topology key.
+                  description: TopologySpread spreads a set of pods over the domains
+                    of a topology key.
                   properties:
                     honorTaints:
                       description: 'HonorTaints is true for nodeTaintsPolicy Honor:
                         nodes whose taints the pod does not tolerate do not count.'
+                      type: boolean
+                    ignoreAffinity:
+                      description: IgnoreAffinity is true if nodes count even if they
+                        do not meet the requirements, as for nodeAffinityPolicy Ignore.
                       type: boolean
                     maxSkew:
                       description: MaxSkew is the largest allowed difference between
@@ -410,6 +540,12 @@ spec:
                       format: int32
                       minimum: 1
                       type: integer
+                    set:
+                      description: 'Set identifies the pods that are counted: a hash
+                        of namespace and selector. Without it, these are the pods
+                        with the same request.'
+                      maxLength: 63
+                      type: string
                     topologyKey:
                       description: TopologyKey is the node label whose values are
                         the domains.

@@ -39,7 +39,8 @@ type ClusterCapacityNeeds struct {
 	// A random id of the sending process. Within one session a lower sequence is a late message and is ignored.
 	Session  string `protobuf:"bytes,7,opt,name=session,proto3" json:"session,omitempty"`
 	Sequence uint64 `protobuf:"varint,8,opt,name=sequence,proto3" json:"sequence,omitempty"`
-	// What stands on each machine, while the feed asks for it (FeedState.survey): one entry for every machine that has a Node.
+	// What stands on each machine, while the feed asks for it (FeedState.survey) or a need has a hard rule between pods: one entry for
+	// every machine that has a Node.
 	Standing []*MachinePods `protobuf:"bytes,9,rep,name=standing,proto3" json:"standing,omitempty"`
 	// Most pending pods have a scheduler that does not read the plans of machines (UpcomingMachine.plan).
 	IgnoresPlans bool `protobuf:"varint,10,opt,name=ignores_plans,json=ignoresPlans,proto3" json:"ignores_plans,omitempty"`
@@ -289,12 +290,26 @@ type CapacityNeed struct {
 	Pending int32 `protobuf:"varint,10,opt,name=pending,proto3" json:"pending,omitempty"`
 	// The canonical profile's id; the receiver computes it where it is empty. Verdicts name it.
 	Id string `protobuf:"bytes,11,opt,name=id,proto3" json:"id,omitempty"`
-	// Where pods of the profile stand on nodes that are not the autoscaler's: a hard spread and anti-affinity count them.
+	// The remaining pods (see `sets`) that each hard spread counts, on the nodes that it counts. Domains of nodes that are not the
+	// autoscaler's are listed even without pods. Without `sets`, it also counts the need's pods for its anti-affinity.
 	Elsewhere []*DomainPods `protobuf:"bytes,12,rep,name=elsewhere,proto3" json:"elsewhere,omitempty"`
 	// A node that meets one of the sets is preferred if it costs little more.
 	Preferences []*RequirementSet `protobuf:"bytes,13,rep,name=preferences,proto3" json:"preferences,omitempty"`
 	// How many of `count` are no pods, but room that is kept free for pods to come. They are never pending.
-	Headroom      int32 `protobuf:"varint,14,opt,name=headroom,proto3" json:"headroom,omitempty"`
+	Headroom int32 `protobuf:"varint,14,opt,name=headroom,proto3" json:"headroom,omitempty"`
+	// Required affinity to other pods: the domain of each term has to have a pod of its set.
+	Joins []*PodTerm `protobuf:"bytes,15,rep,name=joins,proto3" json:"joins,omitempty"`
+	// Required anti-affinity to other pods: the domain of each term must have no pod of its set.
+	Avoids []*PodTerm `protobuf:"bytes,16,rep,name=avoids,proto3" json:"avoids,omitempty"`
+	// New nodes that the scheduler rejects for a rule that the other fields do not express.
+	Refusals []*Refusal `protobuf:"bytes,17,rep,name=refusals,proto3" json:"refusals,omitempty"`
+	// The sets that have pods of the need, sorted. `standing` tells where the pods of a set are if they run on machines, and if their need
+	// is in the set completely. `elsewhere` and `others` count the remaining pods.
+	Sets []*Membership `protobuf:"bytes,18,rep,name=sets,proto3" json:"sets,omitempty"`
+	// The remaining pods for the terms of `anti_affinity`, `joins` and `avoids`.
+	Others []*TermPods `protobuf:"bytes,19,rep,name=others,proto3" json:"others,omitempty"`
+	// The domains in which a pod outside of all needs has anti-affinity to all pending pods of this need.
+	Barred        []*Domains `protobuf:"bytes,20,rep,name=barred,proto3" json:"barred,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -427,10 +442,326 @@ func (x *CapacityNeed) GetHeadroom() int32 {
 	return 0
 }
 
+func (x *CapacityNeed) GetJoins() []*PodTerm {
+	if x != nil {
+		return x.Joins
+	}
+	return nil
+}
+
+func (x *CapacityNeed) GetAvoids() []*PodTerm {
+	if x != nil {
+		return x.Avoids
+	}
+	return nil
+}
+
+func (x *CapacityNeed) GetRefusals() []*Refusal {
+	if x != nil {
+		return x.Refusals
+	}
+	return nil
+}
+
+func (x *CapacityNeed) GetSets() []*Membership {
+	if x != nil {
+		return x.Sets
+	}
+	return nil
+}
+
+func (x *CapacityNeed) GetOthers() []*TermPods {
+	if x != nil {
+		return x.Others
+	}
+	return nil
+}
+
+func (x *CapacityNeed) GetBarred() []*Domains {
+	if x != nil {
+		return x.Barred
+	}
+	return nil
+}
+
+// PodTerm is a term of affinity or anti-affinity to a set of other pods.
+type PodTerm struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	TopologyKey string                 `protobuf:"bytes,1,opt,name=topology_key,json=topologyKey,proto3" json:"topology_key,omitempty"`
+	// A hash of the namespaces and the selector.
+	Set           string `protobuf:"bytes,2,opt,name=set,proto3" json:"set,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PodTerm) Reset() {
+	*x = PodTerm{}
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PodTerm) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PodTerm) ProtoMessage() {}
+
+func (x *PodTerm) ProtoReflect() protoreflect.Message {
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PodTerm.ProtoReflect.Descriptor instead.
+func (*PodTerm) Descriptor() ([]byte, []int) {
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *PodTerm) GetTopologyKey() string {
+	if x != nil {
+		return x.TopologyKey
+	}
+	return ""
+}
+
+func (x *PodTerm) GetSet() string {
+	if x != nil {
+		return x.Set
+	}
+	return ""
+}
+
+type Refusal struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Names of offerings. Without any, it applies to all offerings.
+	Offerings []string `protobuf:"bytes,1,rep,name=offerings,proto3" json:"offerings,omitempty"`
+	// ANDed. They select the nodes by their labels.
+	Requirements  []*NodeSelectorRequirement `protobuf:"bytes,2,rep,name=requirements,proto3" json:"requirements,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Refusal) Reset() {
+	*x = Refusal{}
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Refusal) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Refusal) ProtoMessage() {}
+
+func (x *Refusal) ProtoReflect() protoreflect.Message {
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
+func (*Refusal) Descriptor() ([]byte, []int) {
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Refusal) GetOfferings() []string {
+	if x != nil {
+		return x.Offerings
+	}
+	return nil
+}
+
+func (x *Refusal) GetRequirements() []*NodeSelectorRequirement {
+	if x != nil {
+		return x.Requirements
+	}
+	return nil
+}
+
+type Membership struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Set   string                 `protobuf:"bytes,1,opt,name=set,proto3" json:"set,omitempty"`
+	// How many of the need's `count` and `pending` are in the set.
+	Pods          int32 `protobuf:"varint,2,opt,name=pods,proto3" json:"pods,omitempty"`
+	Pending       int32 `protobuf:"varint,3,opt,name=pending,proto3" json:"pending,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Membership) Reset() {
+	*x = Membership{}
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Membership) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Membership) ProtoMessage() {}
+
+func (x *Membership) ProtoReflect() protoreflect.Message {
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Membership.ProtoReflect.Descriptor instead.
+func (*Membership) Descriptor() ([]byte, []int) {
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *Membership) GetSet() string {
+	if x != nil {
+		return x.Set
+	}
+	return ""
+}
+
+func (x *Membership) GetPods() int32 {
+	if x != nil {
+		return x.Pods
+	}
+	return 0
+}
+
+func (x *Membership) GetPending() int32 {
+	if x != nil {
+		return x.Pending
+	}
+	return 0
+}
+
+type TermPods struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Term  *PodTerm               `protobuf:"bytes,1,opt,name=term,proto3" json:"term,omitempty"`
+	// By domain, as in DomainPods.
+	Pods          map[string]int32 `protobuf:"bytes,2,rep,name=pods,proto3" json:"pods,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TermPods) Reset() {
+	*x = TermPods{}
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TermPods) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TermPods) ProtoMessage() {}
+
+func (x *TermPods) ProtoReflect() protoreflect.Message {
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TermPods.ProtoReflect.Descriptor instead.
+func (*TermPods) Descriptor() ([]byte, []int) {
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *TermPods) GetTerm() *PodTerm {
+	if x != nil {
+		return x.Term
+	}
+	return nil
+}
+
+func (x *TermPods) GetPods() map[string]int32 {
+	if x != nil {
+		return x.Pods
+	}
+	return nil
+}
+
+type Domains struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	TopologyKey   string                 `protobuf:"bytes,1,opt,name=topology_key,json=topologyKey,proto3" json:"topology_key,omitempty"`
+	Domains       []string               `protobuf:"bytes,2,rep,name=domains,proto3" json:"domains,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Domains) Reset() {
+	*x = Domains{}
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Domains) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Domains) ProtoMessage() {}
+
+func (x *Domains) ProtoReflect() protoreflect.Message {
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Domains.ProtoReflect.Descriptor instead.
+func (*Domains) Descriptor() ([]byte, []int) {
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *Domains) GetTopologyKey() string {
+	if x != nil {
+		return x.TopologyKey
+	}
+	return ""
+}
+
+func (x *Domains) GetDomains() []string {
+	if x != nil {
+		return x.Domains
+	}
+	return nil
+}
+
 type DomainPods struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	TopologyKey string                 `protobuf:"bytes,1,opt,name=topology_key,json=topologyKey,proto3" json:"topology_key,omitempty"`
-	// By domain. Domains where none stands are listed, too.
+	// By domain. The domain of a machine by host name is its id.
 	Pods          map[string]int32 `protobuf:"bytes,2,rep,name=pods,proto3" json:"pods,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -438,7 +769,7 @@ type DomainPods struct {
 
 func (x *DomainPods) Reset() {
 	*x = DomainPods{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[4]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -450,7 +781,7 @@ func (x *DomainPods) String() string {
 func (*DomainPods) ProtoMessage() {}
 
 func (x *DomainPods) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[4]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -463,7 +794,7 @@ func (x *DomainPods) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DomainPods.ProtoReflect.Descriptor instead.
 func (*DomainPods) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{4}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *DomainPods) GetTopologyKey() string {
@@ -488,14 +819,18 @@ type TopologySpread struct {
 	// 0 when unset.
 	MinDomains int32 `protobuf:"varint,6,opt,name=min_domains,json=minDomains,proto3" json:"min_domains,omitempty"`
 	// Nodes whose taints the pods do not tolerate are in no domain.
-	HonorTaints   bool `protobuf:"varint,7,opt,name=honor_taints,json=honorTaints,proto3" json:"honor_taints,omitempty"`
+	HonorTaints bool `protobuf:"varint,7,opt,name=honor_taints,json=honorTaints,proto3" json:"honor_taints,omitempty"`
+	// Nodes count even if they do not meet the need's requirements.
+	IgnoreAffinity bool `protobuf:"varint,8,opt,name=ignore_affinity,json=ignoreAffinity,proto3" json:"ignore_affinity,omitempty"`
+	// The pods that are counted, as in a PodTerm. Without it, these are the pods of the need.
+	Set           string `protobuf:"bytes,9,opt,name=set,proto3" json:"set,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TopologySpread) Reset() {
 	*x = TopologySpread{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[5]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -507,7 +842,7 @@ func (x *TopologySpread) String() string {
 func (*TopologySpread) ProtoMessage() {}
 
 func (x *TopologySpread) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[5]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -520,7 +855,7 @@ func (x *TopologySpread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopologySpread.ProtoReflect.Descriptor instead.
 func (*TopologySpread) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{5}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *TopologySpread) GetTopologyKey() string {
@@ -558,6 +893,20 @@ func (x *TopologySpread) GetHonorTaints() bool {
 	return false
 }
 
+func (x *TopologySpread) GetIgnoreAffinity() bool {
+	if x != nil {
+		return x.IgnoreAffinity
+	}
+	return false
+}
+
+func (x *TopologySpread) GetSet() string {
+	if x != nil {
+		return x.Set
+	}
+	return ""
+}
+
 type NodeSelectorRequirement struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -569,7 +918,7 @@ type NodeSelectorRequirement struct {
 
 func (x *NodeSelectorRequirement) Reset() {
 	*x = NodeSelectorRequirement{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[6]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -581,7 +930,7 @@ func (x *NodeSelectorRequirement) String() string {
 func (*NodeSelectorRequirement) ProtoMessage() {}
 
 func (x *NodeSelectorRequirement) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[6]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -594,7 +943,7 @@ func (x *NodeSelectorRequirement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeSelectorRequirement.ProtoReflect.Descriptor instead.
 func (*NodeSelectorRequirement) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{6}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *NodeSelectorRequirement) GetKey() string {
@@ -627,7 +976,7 @@ type Acknowledgement struct {
 
 func (x *Acknowledgement) Reset() {
 	*x = Acknowledgement{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[7]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -639,7 +988,7 @@ func (x *Acknowledgement) String() string {
 func (*Acknowledgement) ProtoMessage() {}
 
 func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[7]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -652,7 +1001,7 @@ func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acknowledgement.ProtoReflect.Descriptor instead.
 func (*Acknowledgement) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{7}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Acknowledgement) GetAcknowledged() bool {
@@ -671,7 +1020,7 @@ type RequirementSet struct {
 
 func (x *RequirementSet) Reset() {
 	*x = RequirementSet{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[8]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -683,7 +1032,7 @@ func (x *RequirementSet) String() string {
 func (*RequirementSet) ProtoMessage() {}
 
 func (x *RequirementSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[8]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -696,7 +1045,7 @@ func (x *RequirementSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequirementSet.ProtoReflect.Descriptor instead.
 func (*RequirementSet) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{8}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RequirementSet) GetRequirements() []*NodeSelectorRequirement {
@@ -718,7 +1067,7 @@ type Toleration struct {
 
 func (x *Toleration) Reset() {
 	*x = Toleration{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[9]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -730,7 +1079,7 @@ func (x *Toleration) String() string {
 func (*Toleration) ProtoMessage() {}
 
 func (x *Toleration) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[9]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -743,7 +1092,7 @@ func (x *Toleration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Toleration.ProtoReflect.Descriptor instead.
 func (*Toleration) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{9}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Toleration) GetKey() string {
@@ -785,7 +1134,7 @@ type Taint struct {
 
 func (x *Taint) Reset() {
 	*x = Taint{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[10]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -797,7 +1146,7 @@ func (x *Taint) String() string {
 func (*Taint) ProtoMessage() {}
 
 func (x *Taint) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[10]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -810,7 +1159,7 @@ func (x *Taint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Taint.ProtoReflect.Descriptor instead.
 func (*Taint) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{10}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Taint) GetKey() string {
@@ -845,7 +1194,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[11]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -857,7 +1206,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[11]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -870,7 +1219,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{11}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Group) GetName() string {
@@ -898,7 +1247,7 @@ type AntiAffinity struct {
 
 func (x *AntiAffinity) Reset() {
 	*x = AntiAffinity{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[12]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -910,7 +1259,7 @@ func (x *AntiAffinity) String() string {
 func (*AntiAffinity) ProtoMessage() {}
 
 func (x *AntiAffinity) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[12]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -923,7 +1272,7 @@ func (x *AntiAffinity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AntiAffinity.ProtoReflect.Descriptor instead.
 func (*AntiAffinity) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{12}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *AntiAffinity) GetTopologyKey() string {
@@ -949,14 +1298,18 @@ type DaemonOverhead struct {
 	// Few nodes run a pod of the DaemonSet, or none, so a quota may refuse what it requests.
 	Expected bool `protobuf:"varint,4,opt,name=expected,proto3" json:"expected,omitempty"`
 	// Its host ports. A node that carries the DaemonSet takes no pods with the same ones.
-	AntiAffinity  []*AntiAffinity `protobuf:"bytes,5,rep,name=anti_affinity,json=antiAffinity,proto3" json:"anti_affinity,omitempty"`
+	AntiAffinity []*AntiAffinity `protobuf:"bytes,5,rep,name=anti_affinity,json=antiAffinity,proto3" json:"anti_affinity,omitempty"`
+	// The sets that have its pods.
+	Sets []string `protobuf:"bytes,6,rep,name=sets,proto3" json:"sets,omitempty"`
+	// The required anti-affinity of its pods.
+	Avoids        []*PodTerm `protobuf:"bytes,7,rep,name=avoids,proto3" json:"avoids,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DaemonOverhead) Reset() {
 	*x = DaemonOverhead{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[13]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -968,7 +1321,7 @@ func (x *DaemonOverhead) String() string {
 func (*DaemonOverhead) ProtoMessage() {}
 
 func (x *DaemonOverhead) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[13]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -981,7 +1334,7 @@ func (x *DaemonOverhead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DaemonOverhead.ProtoReflect.Descriptor instead.
 func (*DaemonOverhead) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{13}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *DaemonOverhead) GetNodeAffinity() []*RequirementSet {
@@ -1019,6 +1372,20 @@ func (x *DaemonOverhead) GetAntiAffinity() []*AntiAffinity {
 	return nil
 }
 
+func (x *DaemonOverhead) GetSets() []string {
+	if x != nil {
+		return x.Sets
+	}
+	return nil
+}
+
+func (x *DaemonOverhead) GetAvoids() []*PodTerm {
+	if x != nil {
+		return x.Avoids
+	}
+	return nil
+}
+
 type SubscribeRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId     string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
@@ -1028,7 +1395,7 @@ type SubscribeRequest struct {
 
 func (x *SubscribeRequest) Reset() {
 	*x = SubscribeRequest{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[14]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1040,7 +1407,7 @@ func (x *SubscribeRequest) String() string {
 func (*SubscribeRequest) ProtoMessage() {}
 
 func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[14]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1053,7 +1420,7 @@ func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeRequest.ProtoReflect.Descriptor instead.
 func (*SubscribeRequest) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{14}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SubscribeRequest) GetClusterId() string {
@@ -1089,7 +1456,7 @@ type FeedState struct {
 
 func (x *FeedState) Reset() {
 	*x = FeedState{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[15]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1101,7 +1468,7 @@ func (x *FeedState) String() string {
 func (*FeedState) ProtoMessage() {}
 
 func (x *FeedState) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[15]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1114,7 +1481,7 @@ func (x *FeedState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FeedState.ProtoReflect.Descriptor instead.
 func (*FeedState) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{15}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *FeedState) GetClusterId() string {
@@ -1206,7 +1573,7 @@ type NodeShape struct {
 
 func (x *NodeShape) Reset() {
 	*x = NodeShape{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[16]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1218,7 +1585,7 @@ func (x *NodeShape) String() string {
 func (*NodeShape) ProtoMessage() {}
 
 func (x *NodeShape) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[16]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1231,7 +1598,7 @@ func (x *NodeShape) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeShape.ProtoReflect.Descriptor instead.
 func (*NodeShape) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{16}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *NodeShape) GetLabels() map[string]string {
@@ -1278,7 +1645,7 @@ type UpcomingMachine struct {
 
 func (x *UpcomingMachine) Reset() {
 	*x = UpcomingMachine{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[17]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1290,7 +1657,7 @@ func (x *UpcomingMachine) String() string {
 func (*UpcomingMachine) ProtoMessage() {}
 
 func (x *UpcomingMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[17]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1303,7 +1670,7 @@ func (x *UpcomingMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpcomingMachine.ProtoReflect.Descriptor instead.
 func (*UpcomingMachine) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{17}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *UpcomingMachine) GetId() string {
@@ -1393,7 +1760,7 @@ type Offering struct {
 
 func (x *Offering) Reset() {
 	*x = Offering{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[18]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1405,7 +1772,7 @@ func (x *Offering) String() string {
 func (*Offering) ProtoMessage() {}
 
 func (x *Offering) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[18]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1418,7 +1785,7 @@ func (x *Offering) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offering.ProtoReflect.Descriptor instead.
 func (*Offering) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{18}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Offering) GetName() string {
@@ -1502,7 +1869,7 @@ type Reclaim struct {
 
 func (x *Reclaim) Reset() {
 	*x = Reclaim{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[19]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1514,7 +1881,7 @@ func (x *Reclaim) String() string {
 func (*Reclaim) ProtoMessage() {}
 
 func (x *Reclaim) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[19]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1527,7 +1894,7 @@ func (x *Reclaim) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reclaim.ProtoReflect.Descriptor instead.
 func (*Reclaim) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{19}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Reclaim) GetId() string {
@@ -1603,7 +1970,7 @@ type Verdict struct {
 
 func (x *Verdict) Reset() {
 	*x = Verdict{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[20]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1615,7 +1982,7 @@ func (x *Verdict) String() string {
 func (*Verdict) ProtoMessage() {}
 
 func (x *Verdict) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[20]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1628,7 +1995,7 @@ func (x *Verdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verdict.ProtoReflect.Descriptor instead.
 func (*Verdict) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{20}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Verdict) GetNeedId() string {
@@ -1690,7 +2057,7 @@ type MachineReport struct {
 
 func (x *MachineReport) Reset() {
 	*x = MachineReport{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[21]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1702,7 +2069,7 @@ func (x *MachineReport) String() string {
 func (*MachineReport) ProtoMessage() {}
 
 func (x *MachineReport) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[21]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1715,7 +2082,7 @@ func (x *MachineReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineReport.ProtoReflect.Descriptor instead.
 func (*MachineReport) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{21}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *MachineReport) GetClusterId() string {
@@ -1749,7 +2116,7 @@ type MachineObservation struct {
 
 func (x *MachineObservation) Reset() {
 	*x = MachineObservation{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[22]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1761,7 +2128,7 @@ func (x *MachineObservation) String() string {
 func (*MachineObservation) ProtoMessage() {}
 
 func (x *MachineObservation) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[22]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1774,7 +2141,7 @@ func (x *MachineObservation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineObservation.ProtoReflect.Descriptor instead.
 func (*MachineObservation) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{22}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *MachineObservation) GetId() string {
@@ -1828,7 +2195,7 @@ type MachineReportAck struct {
 
 func (x *MachineReportAck) Reset() {
 	*x = MachineReportAck{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[23]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1840,7 +2207,7 @@ func (x *MachineReportAck) String() string {
 func (*MachineReportAck) ProtoMessage() {}
 
 func (x *MachineReportAck) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[23]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1853,7 +2220,7 @@ func (x *MachineReportAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineReportAck.ProtoReflect.Descriptor instead.
 func (*MachineReportAck) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{23}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *MachineReportAck) GetAcknowledged() bool {
@@ -1896,7 +2263,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x04pods\x18\x02 \x03(\v2-.fleet.lucy.sh.v1alpha1.MachinePods.PodsEntryR\x04pods\x1a7\n" +
 	"\tPodsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"\xca\x06\n" +
+	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"\xa2\t\n" +
 	"\fCapacityNeed\x12S\n" +
 	"\frequirements\x18\x01 \x03(\v2/.fleet.lucy.sh.v1alpha1.NodeSelectorRequirementR\frequirements\x12Q\n" +
 	"\tresources\x18\x02 \x03(\v23.fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntryR\tresources\x12\x1a\n" +
@@ -1912,24 +2279,52 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x02id\x18\v \x01(\tR\x02id\x12@\n" +
 	"\telsewhere\x18\f \x03(\v2\".fleet.lucy.sh.v1alpha1.DomainPodsR\telsewhere\x12H\n" +
 	"\vpreferences\x18\r \x03(\v2&.fleet.lucy.sh.v1alpha1.RequirementSetR\vpreferences\x12\x1a\n" +
-	"\bheadroom\x18\x0e \x01(\x05R\bheadroom\x1a<\n" +
+	"\bheadroom\x18\x0e \x01(\x05R\bheadroom\x125\n" +
+	"\x05joins\x18\x0f \x03(\v2\x1f.fleet.lucy.sh.v1alpha1.PodTermR\x05joins\x127\n" +
+	"\x06avoids\x18\x10 \x03(\v2\x1f.fleet.lucy.sh.v1alpha1.PodTermR\x06avoids\x12;\n" +
+	"\brefusals\x18\x11 \x03(\v2\x1f.fleet.lucy.sh.v1alpha1.RefusalR\brefusals\x126\n" +
+	"\x04sets\x18\x12 \x03(\v2\".fleet.lucy.sh.v1alpha1.MembershipR\x04sets\x128\n" +
+	"\x06others\x18\x13 \x03(\v2 .fleet.lucy.sh.v1alpha1.TermPodsR\x06others\x127\n" +
+	"\x06barred\x18\x14 \x03(\v2\x1f.fleet.lucy.sh.v1alpha1.DomainsR\x06barred\x1a<\n" +
 	"\x0eResourcesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xaa\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\">\n" +
+	"\aPodTerm\x12!\n" +
+	"\ftopology_key\x18\x01 \x01(\tR\vtopologyKey\x12\x10\n" +
+	"\x03set\x18\x02 \x01(\tR\x03set\"|\n" +
+	"\aRefusal\x12\x1c\n" +
+	"\tofferings\x18\x01 \x03(\tR\tofferings\x12S\n" +
+	"\frequirements\x18\x02 \x03(\v2/.fleet.lucy.sh.v1alpha1.NodeSelectorRequirementR\frequirements\"L\n" +
+	"\n" +
+	"Membership\x12\x10\n" +
+	"\x03set\x18\x01 \x01(\tR\x03set\x12\x12\n" +
+	"\x04pods\x18\x02 \x01(\x05R\x04pods\x12\x18\n" +
+	"\apending\x18\x03 \x01(\x05R\apending\"\xb8\x01\n" +
+	"\bTermPods\x123\n" +
+	"\x04term\x18\x01 \x01(\v2\x1f.fleet.lucy.sh.v1alpha1.PodTermR\x04term\x12>\n" +
+	"\x04pods\x18\x02 \x03(\v2*.fleet.lucy.sh.v1alpha1.TermPods.PodsEntryR\x04pods\x1a7\n" +
+	"\tPodsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"F\n" +
+	"\aDomains\x12!\n" +
+	"\ftopology_key\x18\x01 \x01(\tR\vtopologyKey\x12\x18\n" +
+	"\adomains\x18\x02 \x03(\tR\adomains\"\xaa\x01\n" +
 	"\n" +
 	"DomainPods\x12!\n" +
 	"\ftopology_key\x18\x01 \x01(\tR\vtopologyKey\x12@\n" +
 	"\x04pods\x18\x02 \x03(\v2,.fleet.lucy.sh.v1alpha1.DomainPods.PodsEntryR\x04pods\x1a7\n" +
 	"\tPodsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"\xc1\x01\n" +
+	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"\xfc\x01\n" +
 	"\x0eTopologySpread\x12!\n" +
 	"\ftopology_key\x18\x01 \x01(\tR\vtopologyKey\x12\x19\n" +
 	"\bmax_skew\x18\x02 \x01(\x05R\amaxSkew\x12-\n" +
 	"\x12when_unsatisfiable\x18\x03 \x01(\tR\x11whenUnsatisfiable\x12\x1f\n" +
 	"\vmin_domains\x18\x06 \x01(\x05R\n" +
 	"minDomains\x12!\n" +
-	"\fhonor_taints\x18\a \x01(\bR\vhonorTaints\"_\n" +
+	"\fhonor_taints\x18\a \x01(\bR\vhonorTaints\x12'\n" +
+	"\x0fignore_affinity\x18\b \x01(\bR\x0eignoreAffinity\x12\x10\n" +
+	"\x03set\x18\t \x01(\tR\x03set\"_\n" +
 	"\x17NodeSelectorRequirement\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1a\n" +
 	"\boperator\x18\x02 \x01(\tR\boperator\x12\x16\n" +
@@ -1953,13 +2348,15 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\tmin_count\x18\x02 \x01(\x05R\bminCount\"C\n" +
 	"\fAntiAffinity\x12!\n" +
 	"\ftopology_key\x18\x01 \x01(\tR\vtopologyKey\x12\x10\n" +
-	"\x03set\x18\x02 \x01(\tR\x03set\"\x9d\x03\n" +
+	"\x03set\x18\x02 \x01(\tR\x03set\"\xea\x03\n" +
 	"\x0eDaemonOverhead\x12K\n" +
 	"\rnode_affinity\x18\x01 \x03(\v2&.fleet.lucy.sh.v1alpha1.RequirementSetR\fnodeAffinity\x12D\n" +
 	"\vtolerations\x18\x02 \x03(\v2\".fleet.lucy.sh.v1alpha1.TolerationR\vtolerations\x12S\n" +
 	"\tresources\x18\x03 \x03(\v25.fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntryR\tresources\x12\x1a\n" +
 	"\bexpected\x18\x04 \x01(\bR\bexpected\x12I\n" +
-	"\ranti_affinity\x18\x05 \x03(\v2$.fleet.lucy.sh.v1alpha1.AntiAffinityR\fantiAffinity\x1a<\n" +
+	"\ranti_affinity\x18\x05 \x03(\v2$.fleet.lucy.sh.v1alpha1.AntiAffinityR\fantiAffinity\x12\x12\n" +
+	"\x04sets\x18\x06 \x03(\tR\x04sets\x127\n" +
+	"\x06avoids\x18\a \x03(\v2\x1f.fleet.lucy.sh.v1alpha1.PodTermR\x06avoids\x1a<\n" +
 	"\x0eResourcesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"1\n" +
@@ -2073,100 +2470,116 @@ func file_fleet_v1alpha1_fleet_proto_rawDescGZIP() []byte {
 	return file_fleet_v1alpha1_fleet_proto_rawDescData
 }
 
-var file_fleet_v1alpha1_fleet_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
+var file_fleet_v1alpha1_fleet_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
 var file_fleet_v1alpha1_fleet_proto_goTypes = []any{
 	(*ClusterCapacityNeeds)(nil),    // 0: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
 	(*CapacityQuota)(nil),           // 1: fleet.lucy.sh.v1alpha1.CapacityQuota
 	(*MachinePods)(nil),             // 2: fleet.lucy.sh.v1alpha1.MachinePods
 	(*CapacityNeed)(nil),            // 3: fleet.lucy.sh.v1alpha1.CapacityNeed
-	(*DomainPods)(nil),              // 4: fleet.lucy.sh.v1alpha1.DomainPods
-	(*TopologySpread)(nil),          // 5: fleet.lucy.sh.v1alpha1.TopologySpread
-	(*NodeSelectorRequirement)(nil), // 6: fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	(*Acknowledgement)(nil),         // 7: fleet.lucy.sh.v1alpha1.Acknowledgement
-	(*RequirementSet)(nil),          // 8: fleet.lucy.sh.v1alpha1.RequirementSet
-	(*Toleration)(nil),              // 9: fleet.lucy.sh.v1alpha1.Toleration
-	(*Taint)(nil),                   // 10: fleet.lucy.sh.v1alpha1.Taint
-	(*Group)(nil),                   // 11: fleet.lucy.sh.v1alpha1.Group
-	(*AntiAffinity)(nil),            // 12: fleet.lucy.sh.v1alpha1.AntiAffinity
-	(*DaemonOverhead)(nil),          // 13: fleet.lucy.sh.v1alpha1.DaemonOverhead
-	(*SubscribeRequest)(nil),        // 14: fleet.lucy.sh.v1alpha1.SubscribeRequest
-	(*FeedState)(nil),               // 15: fleet.lucy.sh.v1alpha1.FeedState
-	(*NodeShape)(nil),               // 16: fleet.lucy.sh.v1alpha1.NodeShape
-	(*UpcomingMachine)(nil),         // 17: fleet.lucy.sh.v1alpha1.UpcomingMachine
-	(*Offering)(nil),                // 18: fleet.lucy.sh.v1alpha1.Offering
-	(*Reclaim)(nil),                 // 19: fleet.lucy.sh.v1alpha1.Reclaim
-	(*Verdict)(nil),                 // 20: fleet.lucy.sh.v1alpha1.Verdict
-	(*MachineReport)(nil),           // 21: fleet.lucy.sh.v1alpha1.MachineReport
-	(*MachineObservation)(nil),      // 22: fleet.lucy.sh.v1alpha1.MachineObservation
-	(*MachineReportAck)(nil),        // 23: fleet.lucy.sh.v1alpha1.MachineReportAck
-	nil,                             // 24: fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
-	nil,                             // 25: fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
-	nil,                             // 26: fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
-	nil,                             // 27: fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
-	nil,                             // 28: fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
-	nil,                             // 29: fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
-	nil,                             // 30: fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
-	nil,                             // 31: fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
-	nil,                             // 32: fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
-	nil,                             // 33: fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
-	nil,                             // 34: fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
-	(*timestamppb.Timestamp)(nil),   // 35: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),     // 36: google.protobuf.Duration
+	(*PodTerm)(nil),                 // 4: fleet.lucy.sh.v1alpha1.PodTerm
+	(*Refusal)(nil),                 // 5: fleet.lucy.sh.v1alpha1.Refusal
+	(*Membership)(nil),              // 6: fleet.lucy.sh.v1alpha1.Membership
+	(*TermPods)(nil),                // 7: fleet.lucy.sh.v1alpha1.TermPods
+	(*Domains)(nil),                 // 8: fleet.lucy.sh.v1alpha1.Domains
+	(*DomainPods)(nil),              // 9: fleet.lucy.sh.v1alpha1.DomainPods
+	(*TopologySpread)(nil),          // 10: fleet.lucy.sh.v1alpha1.TopologySpread
+	(*NodeSelectorRequirement)(nil), // 11: fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	(*Acknowledgement)(nil),         // 12: fleet.lucy.sh.v1alpha1.Acknowledgement
+	(*RequirementSet)(nil),          // 13: fleet.lucy.sh.v1alpha1.RequirementSet
+	(*Toleration)(nil),              // 14: fleet.lucy.sh.v1alpha1.Toleration
+	(*Taint)(nil),                   // 15: fleet.lucy.sh.v1alpha1.Taint
+	(*Group)(nil),                   // 16: fleet.lucy.sh.v1alpha1.Group
+	(*AntiAffinity)(nil),            // 17: fleet.lucy.sh.v1alpha1.AntiAffinity
+	(*DaemonOverhead)(nil),          // 18: fleet.lucy.sh.v1alpha1.DaemonOverhead
+	(*SubscribeRequest)(nil),        // 19: fleet.lucy.sh.v1alpha1.SubscribeRequest
+	(*FeedState)(nil),               // 20: fleet.lucy.sh.v1alpha1.FeedState
+	(*NodeShape)(nil),               // 21: fleet.lucy.sh.v1alpha1.NodeShape
+	(*UpcomingMachine)(nil),         // 22: fleet.lucy.sh.v1alpha1.UpcomingMachine
+	(*Offering)(nil),                // 23: fleet.lucy.sh.v1alpha1.Offering
+	(*Reclaim)(nil),                 // 24: fleet.lucy.sh.v1alpha1.Reclaim
+	(*Verdict)(nil),                 // 25: fleet.lucy.sh.v1alpha1.Verdict
+	(*MachineReport)(nil),           // 26: fleet.lucy.sh.v1alpha1.MachineReport
+	(*MachineObservation)(nil),      // 27: fleet.lucy.sh.v1alpha1.MachineObservation
+	(*MachineReportAck)(nil),        // 28: fleet.lucy.sh.v1alpha1.MachineReportAck
+	nil,                             // 29: fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
+	nil,                             // 30: fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
+	nil,                             // 31: fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
+	nil,                             // 32: fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
+	nil,                             // 33: fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
+	nil,                             // 34: fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
+	nil,                             // 35: fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
+	nil,                             // 36: fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
+	nil,                             // 37: fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
+	nil,                             // 38: fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
+	nil,                             // 39: fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
+	nil,                             // 40: fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
+	(*timestamppb.Timestamp)(nil),   // 41: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),     // 42: google.protobuf.Duration
 }
 var file_fleet_v1alpha1_fleet_proto_depIdxs = []int32{
-	35, // 0: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.timestamp:type_name -> google.protobuf.Timestamp
+	41, // 0: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.timestamp:type_name -> google.protobuf.Timestamp
 	3,  // 1: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.needs:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed
-	13, // 2: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.daemons:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead
+	18, // 2: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.daemons:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead
 	2,  // 3: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.standing:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
 	1,  // 4: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.quotas:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota
-	6,  // 5: fleet.lucy.sh.v1alpha1.CapacityQuota.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	24, // 6: fleet.lucy.sh.v1alpha1.CapacityQuota.limits:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
-	25, // 7: fleet.lucy.sh.v1alpha1.CapacityQuota.used:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
-	26, // 8: fleet.lucy.sh.v1alpha1.MachinePods.pods:type_name -> fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
-	6,  // 9: fleet.lucy.sh.v1alpha1.CapacityNeed.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	27, // 10: fleet.lucy.sh.v1alpha1.CapacityNeed.resources:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
-	5,  // 11: fleet.lucy.sh.v1alpha1.CapacityNeed.spread:type_name -> fleet.lucy.sh.v1alpha1.TopologySpread
-	9,  // 12: fleet.lucy.sh.v1alpha1.CapacityNeed.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
-	11, // 13: fleet.lucy.sh.v1alpha1.CapacityNeed.group:type_name -> fleet.lucy.sh.v1alpha1.Group
-	12, // 14: fleet.lucy.sh.v1alpha1.CapacityNeed.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
-	8,  // 15: fleet.lucy.sh.v1alpha1.CapacityNeed.alternatives:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	4,  // 16: fleet.lucy.sh.v1alpha1.CapacityNeed.elsewhere:type_name -> fleet.lucy.sh.v1alpha1.DomainPods
-	8,  // 17: fleet.lucy.sh.v1alpha1.CapacityNeed.preferences:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	28, // 18: fleet.lucy.sh.v1alpha1.DomainPods.pods:type_name -> fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
-	6,  // 19: fleet.lucy.sh.v1alpha1.RequirementSet.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	8,  // 20: fleet.lucy.sh.v1alpha1.DaemonOverhead.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	9,  // 21: fleet.lucy.sh.v1alpha1.DaemonOverhead.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
-	29, // 22: fleet.lucy.sh.v1alpha1.DaemonOverhead.resources:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
-	12, // 23: fleet.lucy.sh.v1alpha1.DaemonOverhead.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
-	35, // 24: fleet.lucy.sh.v1alpha1.FeedState.timestamp:type_name -> google.protobuf.Timestamp
-	16, // 25: fleet.lucy.sh.v1alpha1.FeedState.shapes:type_name -> fleet.lucy.sh.v1alpha1.NodeShape
-	17, // 26: fleet.lucy.sh.v1alpha1.FeedState.machines:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine
-	18, // 27: fleet.lucy.sh.v1alpha1.FeedState.offerings:type_name -> fleet.lucy.sh.v1alpha1.Offering
-	19, // 28: fleet.lucy.sh.v1alpha1.FeedState.reclaims:type_name -> fleet.lucy.sh.v1alpha1.Reclaim
-	20, // 29: fleet.lucy.sh.v1alpha1.FeedState.verdicts:type_name -> fleet.lucy.sh.v1alpha1.Verdict
-	30, // 30: fleet.lucy.sh.v1alpha1.NodeShape.labels:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
-	31, // 31: fleet.lucy.sh.v1alpha1.NodeShape.resources:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
-	10, // 32: fleet.lucy.sh.v1alpha1.NodeShape.taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
-	32, // 33: fleet.lucy.sh.v1alpha1.UpcomingMachine.labels:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
-	35, // 34: fleet.lucy.sh.v1alpha1.UpcomingMachine.provisioning_start_time:type_name -> google.protobuf.Timestamp
-	35, // 35: fleet.lucy.sh.v1alpha1.UpcomingMachine.estimated_ready_time:type_name -> google.protobuf.Timestamp
-	33, // 36: fleet.lucy.sh.v1alpha1.UpcomingMachine.plan:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
-	6,  // 37: fleet.lucy.sh.v1alpha1.Offering.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	36, // 38: fleet.lucy.sh.v1alpha1.Offering.estimated_provisioning_time:type_name -> google.protobuf.Duration
-	2,  // 39: fleet.lucy.sh.v1alpha1.Reclaim.targets:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
-	22, // 40: fleet.lucy.sh.v1alpha1.MachineReport.machines:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation
-	34, // 41: fleet.lucy.sh.v1alpha1.MachineObservation.allocatable:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
-	0,  // 42: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:input_type -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
-	14, // 43: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:input_type -> fleet.lucy.sh.v1alpha1.SubscribeRequest
-	21, // 44: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:input_type -> fleet.lucy.sh.v1alpha1.MachineReport
-	7,  // 45: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
-	15, // 46: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:output_type -> fleet.lucy.sh.v1alpha1.FeedState
-	23, // 47: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:output_type -> fleet.lucy.sh.v1alpha1.MachineReportAck
-	45, // [45:48] is the sub-list for method output_type
-	42, // [42:45] is the sub-list for method input_type
-	42, // [42:42] is the sub-list for extension type_name
-	42, // [42:42] is the sub-list for extension extendee
-	0,  // [0:42] is the sub-list for field type_name
+	11, // 5: fleet.lucy.sh.v1alpha1.CapacityQuota.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	29, // 6: fleet.lucy.sh.v1alpha1.CapacityQuota.limits:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
+	30, // 7: fleet.lucy.sh.v1alpha1.CapacityQuota.used:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
+	31, // 8: fleet.lucy.sh.v1alpha1.MachinePods.pods:type_name -> fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
+	11, // 9: fleet.lucy.sh.v1alpha1.CapacityNeed.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	32, // 10: fleet.lucy.sh.v1alpha1.CapacityNeed.resources:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
+	10, // 11: fleet.lucy.sh.v1alpha1.CapacityNeed.spread:type_name -> fleet.lucy.sh.v1alpha1.TopologySpread
+	14, // 12: fleet.lucy.sh.v1alpha1.CapacityNeed.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
+	16, // 13: fleet.lucy.sh.v1alpha1.CapacityNeed.group:type_name -> fleet.lucy.sh.v1alpha1.Group
+	17, // 14: fleet.lucy.sh.v1alpha1.CapacityNeed.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
+	13, // 15: fleet.lucy.sh.v1alpha1.CapacityNeed.alternatives:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	9,  // 16: fleet.lucy.sh.v1alpha1.CapacityNeed.elsewhere:type_name -> fleet.lucy.sh.v1alpha1.DomainPods
+	13, // 17: fleet.lucy.sh.v1alpha1.CapacityNeed.preferences:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	4,  // 18: fleet.lucy.sh.v1alpha1.CapacityNeed.joins:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	4,  // 19: fleet.lucy.sh.v1alpha1.CapacityNeed.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	5,  // 20: fleet.lucy.sh.v1alpha1.CapacityNeed.refusals:type_name -> fleet.lucy.sh.v1alpha1.Refusal
+	6,  // 21: fleet.lucy.sh.v1alpha1.CapacityNeed.sets:type_name -> fleet.lucy.sh.v1alpha1.Membership
+	7,  // 22: fleet.lucy.sh.v1alpha1.CapacityNeed.others:type_name -> fleet.lucy.sh.v1alpha1.TermPods
+	8,  // 23: fleet.lucy.sh.v1alpha1.CapacityNeed.barred:type_name -> fleet.lucy.sh.v1alpha1.Domains
+	11, // 24: fleet.lucy.sh.v1alpha1.Refusal.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	4,  // 25: fleet.lucy.sh.v1alpha1.TermPods.term:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	33, // 26: fleet.lucy.sh.v1alpha1.TermPods.pods:type_name -> fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
+	34, // 27: fleet.lucy.sh.v1alpha1.DomainPods.pods:type_name -> fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
+	11, // 28: fleet.lucy.sh.v1alpha1.RequirementSet.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	13, // 29: fleet.lucy.sh.v1alpha1.DaemonOverhead.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	14, // 30: fleet.lucy.sh.v1alpha1.DaemonOverhead.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
+	35, // 31: fleet.lucy.sh.v1alpha1.DaemonOverhead.resources:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
+	17, // 32: fleet.lucy.sh.v1alpha1.DaemonOverhead.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
+	4,  // 33: fleet.lucy.sh.v1alpha1.DaemonOverhead.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	41, // 34: fleet.lucy.sh.v1alpha1.FeedState.timestamp:type_name -> google.protobuf.Timestamp
+	21, // 35: fleet.lucy.sh.v1alpha1.FeedState.shapes:type_name -> fleet.lucy.sh.v1alpha1.NodeShape
+	22, // 36: fleet.lucy.sh.v1alpha1.FeedState.machines:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine
+	23, // 37: fleet.lucy.sh.v1alpha1.FeedState.offerings:type_name -> fleet.lucy.sh.v1alpha1.Offering
+	24, // 38: fleet.lucy.sh.v1alpha1.FeedState.reclaims:type_name -> fleet.lucy.sh.v1alpha1.Reclaim
+	25, // 39: fleet.lucy.sh.v1alpha1.FeedState.verdicts:type_name -> fleet.lucy.sh.v1alpha1.Verdict
+	36, // 40: fleet.lucy.sh.v1alpha1.NodeShape.labels:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
+	37, // 41: fleet.lucy.sh.v1alpha1.NodeShape.resources:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
+	15, // 42: fleet.lucy.sh.v1alpha1.NodeShape.taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
+	38, // 43: fleet.lucy.sh.v1alpha1.UpcomingMachine.labels:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
+	41, // 44: fleet.lucy.sh.v1alpha1.UpcomingMachine.provisioning_start_time:type_name -> google.protobuf.Timestamp
+	41, // 45: fleet.lucy.sh.v1alpha1.UpcomingMachine.estimated_ready_time:type_name -> google.protobuf.Timestamp
+	39, // 46: fleet.lucy.sh.v1alpha1.UpcomingMachine.plan:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
+	11, // 47: fleet.lucy.sh.v1alpha1.Offering.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	42, // 48: fleet.lucy.sh.v1alpha1.Offering.estimated_provisioning_time:type_name -> google.protobuf.Duration
+	2,  // 49: fleet.lucy.sh.v1alpha1.Reclaim.targets:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
+	27, // 50: fleet.lucy.sh.v1alpha1.MachineReport.machines:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation
+	40, // 51: fleet.lucy.sh.v1alpha1.MachineObservation.allocatable:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
+	0,  // 52: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:input_type -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
+	19, // 53: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:input_type -> fleet.lucy.sh.v1alpha1.SubscribeRequest
+	26, // 54: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:input_type -> fleet.lucy.sh.v1alpha1.MachineReport
+	12, // 55: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
+	20, // 56: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:output_type -> fleet.lucy.sh.v1alpha1.FeedState
+	28, // 57: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:output_type -> fleet.lucy.sh.v1alpha1.MachineReportAck
+	55, // [55:58] is the sub-list for method output_type
+	52, // [52:55] is the sub-list for method input_type
+	52, // [52:52] is the sub-list for extension type_name
+	52, // [52:52] is the sub-list for extension extendee
+	0,  // [0:52] is the sub-list for field type_name
 }
 
 func init() { file_fleet_v1alpha1_fleet_proto_init() }
@@ -2174,14 +2587,14 @@ func file_fleet_v1alpha1_fleet_proto_init() {
 	if File_fleet_v1alpha1_fleet_proto != nil {
 		return
 	}
-	file_fleet_v1alpha1_fleet_proto_msgTypes[19].OneofWrappers = []any{}
+	file_fleet_v1alpha1_fleet_proto_msgTypes[24].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fleet_v1alpha1_fleet_proto_rawDesc), len(file_fleet_v1alpha1_fleet_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   35,
+			NumMessages:   41,
 			NumExtensions: 0,
 			NumServices:   2,
 		},
