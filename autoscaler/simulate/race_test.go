@@ -2,4 +2,4 @@
 
 package simulate
 
-func init() { randomClusters = 30 }
+func init() { randomClusters, serviceClusters = 30, 4 }

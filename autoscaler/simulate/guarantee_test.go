@@ -1,0 +1,230 @@
+package simulate
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/autoscaler"
+)
+
+const (
+	// guaranteed is the longest time for which a pod may wait while a new node would take it, and prompt the time for most pods.
+	guaranteed, prompt = 3 * launchTime, launchTime + 15*time.Second
+	// reclaimTime is how long a node may be empty beyond the autoscaler's delay. It may be kept for pods that wait for other nodes.
+	reclaimTime = guaranteed
+)
+
+// serviceClusters is how many clusters TestNoPodWaitsForEver tries by default.
+var serviceClusters = 48
+
+// TestNoPodWaitsForEver checks the guarantee of docs/concepts.md in random clusters. docs/simulate.md describes its variables.
+func TestNoPodWaitsForEver(t *testing.T) {
+	if os.Getenv("DROVER_SEEDS")+os.Getenv("DROVER_FILES") == "" {
+		t.Skip("set DROVER_SEEDS")
+	}
+	var mutex sync.Mutex
+	tallies := map[string]*tally{}
+	clusters := clustersToJudge(t)
+	t.Run("cluster", func(t *testing.T) {
+		for _, name := range slices.Sorted(maps.Keys(clusters)) {
+			t.Run(name, func(t *testing.T) {
+				t.Parallel()
+				scenario, own := judgeCluster(t, name, clusters[name])
+				mutex.Lock()
+				defer mutex.Unlock()
+				for _, group := range []string{"all", scenario.Clusters[0].Scheduler} {
+					tallies[group] = cmp.Or(tallies[group], &tally{}).add(own)
+				}
+			})
+		}
+	})
+	for _, group := range slices.Sorted(maps.Keys(tallies)) {
+		t.Logf("%s: %s", group, tallies[group])
+	}
+	// A few clusters say nothing about shares.
+	if all := tallies["all"]; all != nil && all.clusters >= 40 && (100*all.slow > all.helpable || 20*all.unused > all.launched) {
+		t.Errorf("want at least 99%% of the pods prompt, and at most 5%% of the nodes without a pod; DROVER_LIST=1 lists the others")
+	}
+}
+
+// clustersToJudge returns scenario files by their names.
+func clustersToJudge(t *testing.T) map[string]string {
+	clusters := map[string]string{}
+	if pattern := os.Getenv("DROVER_FILES"); pattern != "" {
+		files, err := filepath.Glob(pattern)
+		if len(files) == 0 {
+			t.Fatalf("DROVER_FILES: %q matches no file: %v", pattern, err)
+		}
+		for _, file := range files {
+			data, err := os.ReadFile(file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			clusters[strings.TrimSuffix(filepath.Base(file), ".yaml")] = string(data)
+		}
+		return clusters
+	}
+	seeds := cmp.Or(os.Getenv("DROVER_SEEDS"), fmt.Sprint("0-", serviceClusters-1))
+	var first, last uint64
+	if n, _ := fmt.Sscanf(seeds+"-"+seeds, "%d-%d", &first, &last); n < 2 || last < first {
+		t.Fatalf("DROVER_SEEDS: %q is neither a number nor a range like 0-1999", seeds)
+	}
+	for seed := first; seed <= last; seed++ {
+		clusters[fmt.Sprintf("%04d", seed)] = randomServices(seed)
+	}
+	return clusters
+}
+
+func judgeCluster(t *testing.T, name, file string) (*Scenario, tally) {
+	write := func(name, text string) {
+		if dir := os.Getenv("DROVER_WRITE"); dir != "" {
+			if err := cmp.Or(os.MkdirAll(dir, 0o750), os.WriteFile(filepath.Join(dir, name+".yaml"), []byte(text), 0o600)); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	write(name, file)
+	scenario := parse(t, file)
+	r, result, err := observe(t.Context(), scenario)
+	if err != nil {
+		t.Fatal(err)
+	}
+	own, findings := r.sum(scenario, result)
+	for _, f := range findings {
+		if f.violates() {
+			t.Errorf("cluster %s (%s): %s: %s", name, scenario.Clusters[0].Scheduler, f.kind, f.text)
+		} else if os.Getenv("DROVER_LIST") != "" {
+			t.Logf("cluster %s (%s): %s: %s", name, scenario.Clusters[0].Scheduler, f.kind, f.text)
+		}
+	}
+	for _, kind := range strings.Split(os.Getenv("DROVER_SHRINK"), ",") {
+		if slices.ContainsFunc(findings, func(f finding) bool { return f.kind == kind }) {
+			write(name+"-"+kind, shrink(t, file, kind))
+		}
+	}
+	if t.Failed() && os.Getenv("DROVER_WRITE")+os.Getenv("DROVER_FILES") == "" {
+		t.Logf("DROVER_SEEDS=%s DROVER_WRITE=DIRECTORY writes the scenario file", name)
+	}
+	return scenario, own
+}
+
+// finding is a pod that has waited too long, or a node of little use.
+type finding struct{ kind, text string }
+
+// Kinds of findings.
+const (
+	podWaits, podSlow     = "WAITS", "slow"
+	nodeEmpty, nodeUnused = "EMPTY", "unused"
+)
+
+func (f finding) violates() bool { return f.kind == podWaits || f.kind == nodeEmpty }
+
+// tally counts the pods and nodes of some clusters.
+type tally struct {
+	clusters, violated int
+	// pods counts all, and late those that have waited longer than prompt.
+	pods, late int
+	// helpable counts the pods that got a node or could have, and slow those that a new node would have taken for longer than prompt.
+	helpable, slow   int
+	launched, unused int
+}
+
+func (t *tally) add(o tally) *tally {
+	return &tally{t.clusters + o.clusters, t.violated + o.violated, t.pods + o.pods, t.late + o.late, t.helpable + o.helpable, t.slow + o.slow,
+		t.launched + o.launched, t.unused + o.unused}
+}
+
+func (t *tally) String() string {
+	percent := func(part, whole int) float64 { return 100 * float64(part) / float64(max(whole, 1)) }
+	return fmt.Sprintf("%d of %d clusters fail; %.2f%% of %d pods wait at most %s while a new node would help (%.2f%% of all %d, for any reason); "+
+		"%.2f%% of %d nodes never get a pod", t.violated, t.clusters, percent(t.helpable-t.slow, t.helpable), t.helpable, prompt,
+		percent(t.pods-t.late, t.pods), t.pods, percent(t.unused, t.launched), t.launched)
+}
+
+// sum counts the pods and nodes. Of the pods of a workload, only the one with the longest wait of each kind is a finding.
+func (r *referee) sum(scenario *Scenario, result *Result) (t tally, findings []finding) {
+	t = tally{clusters: 1, pods: len(r.waits), launched: result.Launches, unused: result.Launches}
+	worst := map[[2]string][]*wait{}
+	for _, w := range r.waits {
+		t.late += count(w.total > prompt)
+		t.helpable += count(w.helpable > 0 || w.pod.node != nil)
+		if w.helpable > prompt {
+			t.slow++
+			key := [2]string{podSlow, w.pod.workload.Name}
+			if w.longest > guaranteed {
+				key[0] = podWaits
+			}
+			worst[key] = append(worst[key], w)
+		}
+	}
+	for key, waits := range worst {
+		w := slices.MaxFunc(waits, func(a, b *wait) int {
+			return cmp.Or(cmp.Compare(a.longest, b.longest), cmp.Compare(b.pod.Name, a.pod.Name))
+		})
+		findings = append(findings, finding{key[0], fmt.Sprintf("%d pods of %s; %s would have run on %s from %s to %s, and waited %s in all; rules: %s",
+			len(waits), key[1], w.pod.Name, w.lastHelper.Name, clockOf(w.end.Add(-w.longest)), clockOf(w.end), w.total.Round(time.Second), rulesOf(w.pod.Pod))})
+	}
+	mostEmpty := reclaimDelay(scenario, result) + reclaimTime
+	for _, u := range r.uses {
+		t.unused -= count(u.hadPod)
+		where := fmt.Sprintf("%s in %s", u.node.Name, u.node.Labels[zoneKey])
+		if u.longest > mostEmpty {
+			findings = append(findings, finding{nodeEmpty, fmt.Sprintf("%s has no pod from %s to %s", where, clockOf(u.end.Add(-u.longest)), clockOf(u.end))})
+		} else if i := slices.IndexFunc(result.Timeline, func(d Decision) bool { return strings.HasPrefix(d.What, u.node.Name) }); !u.hadPod && i >= 0 {
+			findings = append(findings, finding{nodeUnused, fmt.Sprintf("%s, requested at %s: %s", where, result.Timeline[i].Time, result.Timeline[i].Why)})
+		}
+	}
+	slices.SortFunc(findings, func(a, b finding) int { return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(a.text, b.text)) })
+	t.violated = count(slices.ContainsFunc(findings, finding.violates))
+	return t, findings
+}
+
+// reclaimDelay returns the longest time for which a machine had to be surplus. The autoscaler extends it after flapping.
+func reclaimDelay(scenario *Scenario, result *Result) time.Duration {
+	delay := autoscaler.PolicyFrom(scenario.Policy).ConsolidationDelay
+	for _, d := range result.Timeline {
+		_, text, _ := strings.Cut(d.Why, "has to be surplus for ")
+		if extended, err := time.ParseDuration(text); err == nil {
+			delay = max(delay, extended)
+		}
+	}
+	return delay
+}
+
+func clockOf(t time.Time) time.Duration { return t.Sub(epoch).Round(time.Second) }
+
+// rulesOf names the required rules of a pod.
+func rulesOf(p *corev1.Pod) string {
+	var rules []string
+	add := func(has bool, words ...string) {
+		if has {
+			rules = append(rules, strings.Join(words, ":"))
+		}
+	}
+	for _, s := range p.Spec.TopologySpreadConstraints {
+		add(s.WhenUnsatisfiable == corev1.DoNotSchedule, "spread", filepath.Base(s.TopologyKey))
+	}
+	terms := func(kind string, terms []corev1.PodAffinityTerm) {
+		for _, t := range terms {
+			selected := cmp.Or(t.LabelSelector.MatchLabels["app"], "team")
+			add(true, kind, filepath.Base(t.TopologyKey), strings.Replace(selected, p.Labels["app"], "self", 1))
+		}
+	}
+	a := cmp.Or(p.Spec.Affinity, &corev1.Affinity{})
+	terms("joins", cmp.Or(a.PodAffinity, &corev1.PodAffinity{}).RequiredDuringSchedulingIgnoredDuringExecution)
+	terms("avoids", cmp.Or(a.PodAntiAffinity, &corev1.PodAntiAffinity{}).RequiredDuringSchedulingIgnoredDuringExecution)
+	add(len(p.Spec.NodeSelector) > 0 || cmp.Or(a.NodeAffinity, &corev1.NodeAffinity{}).RequiredDuringSchedulingIgnoredDuringExecution != nil, "nodes")
+	add(len(p.Spec.Volumes) > 0, "volume")
+	add(len(p.Spec.Containers[0].Ports) > 0, "port")
+	return cmp.Or(strings.Join(rules, " "), "none")
+}
