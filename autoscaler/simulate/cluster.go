@@ -21,6 +21,7 @@ import (
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/nomination"
 	"github.com/drover-sh/drover/plugins/capacityrequest"
 )
 
@@ -56,15 +57,16 @@ type cluster struct {
 	// stalledUntil is the time before which the scheduler tries no pod.
 	stalledUntil time.Time
 
-	scheduler *scheduler
-	judge     *demand.Judge
-	workloads workloads
-	daemons   daemons
-	budgets   budgets
-	manager   manager
-	drains    drains
-	rollup    *capacity.Rollup
-	feed      *fleetpb.FeedState
+	scheduler   *scheduler
+	judge       *demand.Judge
+	workloads   workloads
+	daemons     daemons
+	budgets     budgets
+	manager     manager
+	drains      drains
+	nominations nominations
+	rollup      *capacity.Rollup
+	feed        *fleetpb.FeedState
 	// needs has the names of the workloads by the IDs of their needs.
 	needs map[string]string
 }
@@ -97,6 +99,7 @@ func newCluster(ctx context.Context, in Cluster, seed uint64, agenda *agenda, re
 	c.daemons = daemons{c: c}
 	c.drains = newDrains(c)
 	c.manager = manager{c: c, changed: map[string]*node{}}
+	c.nominations = nominations{c: c, planned: map[string]*plannedMachine{}, cleared: map[*pod]*nomination.Clearing{}}
 	var err error
 	if c.scheduler, err = newScheduler(ctx, in.Scheduler, c.objects, c.random, agenda); err != nil {
 		return nil, err
@@ -161,6 +164,7 @@ func (c *cluster) reschedule() {
 func (c *cluster) reconcile(ctx context.Context) error {
 	c.daemons.roll()
 	c.workloads.sync()
+	c.nominations.step()
 	if left := c.stalledUntil.Sub(c.now()); left > 0 {
 		c.wakeAfter(left)
 		return nil

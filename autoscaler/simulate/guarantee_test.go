@@ -13,6 +13,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
 
 	"github.com/drover-sh/drover/autoscaler"
 )
@@ -42,7 +43,7 @@ func TestNoPodWaitsForEver(t *testing.T) {
 				scenario, own := judgeCluster(t, name, clusters[name])
 				mutex.Lock()
 				defer mutex.Unlock()
-				for _, group := range []string{"all", scenario.Clusters[0].Scheduler} {
+				for _, group := range []string{"all", schedulerOf(scenario)} {
 					tallies[group] = cmp.Or(tallies[group], &tally{}).add(own)
 				}
 			})
@@ -102,9 +103,9 @@ func judgeCluster(t *testing.T, name, file string) (*Scenario, tally) {
 	own, findings := r.sum(scenario, result)
 	for _, f := range findings {
 		if f.violates() {
-			t.Errorf("cluster %s (%s): %s: %s", name, scenario.Clusters[0].Scheduler, f.kind, f.text)
+			t.Errorf("cluster %s (%s): %s: %s", name, schedulerOf(scenario), f.kind, f.text)
 		} else if os.Getenv("DROVER_LIST") != "" {
-			t.Logf("cluster %s (%s): %s: %s", name, scenario.Clusters[0].Scheduler, f.kind, f.text)
+			t.Logf("cluster %s (%s): %s: %s", name, schedulerOf(scenario), f.kind, f.text)
 		}
 	}
 	for _, kind := range strings.Split(os.Getenv("DROVER_SHRINK"), ",") {
@@ -116,6 +117,14 @@ func judgeCluster(t *testing.T, name, file string) (*Scenario, tally) {
 		t.Logf("DROVER_SEEDS=%s DROVER_WRITE=DIRECTORY writes the scenario file", name)
 	}
 	return scenario, own
+}
+
+func schedulerOf(scenario *Scenario) string {
+	c := &scenario.Clusters[0]
+	if !ptr.Deref(c.Nominations, true) {
+		return c.Scheduler + " without nominations"
+	}
+	return c.Scheduler
 }
 
 // finding is a pod that has waited too long, or a node of little use.

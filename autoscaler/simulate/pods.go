@@ -104,6 +104,9 @@ func (c *cluster) enter(p *pod, next phase) {
 	if next != ready && last != stopping {
 		c.moves++
 	}
+	if last == unbound {
+		c.nominations.withdraw(p)
+	}
 	if next >= stopping && p.requests != nil {
 		c.count(p, nil)
 	}

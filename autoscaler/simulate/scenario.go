@@ -55,6 +55,8 @@ type Cluster struct {
 	ID string `json:"id"`
 	// Scheduler that places the pods: stock for kube-scheduler with its defaults, or drover for the scheduler of the Helm chart.
 	Scheduler string `json:"scheduler,omitempty"`
+	// Nominations is whether the manager nominates the pods of kube-scheduler for the nodes that were launched for them. Default: true.
+	Nominations *bool `json:"nominations,omitempty"`
 	// Pods defines how long pods take to start and to stop.
 	Pods PodBehaviour `json:"pods,omitzero"`
 	// StaticNodes are nodes that the autoscaler does not own.

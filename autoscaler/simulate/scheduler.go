@@ -57,6 +57,8 @@ type scheduler struct {
 	reservation time.Duration
 	// activated: the plugin has requested another attempt.
 	activated bool
+	// nominated has the pods that the manager has nominated.
+	nominated nominated
 	// refuses reports whether a node rejects the pod for a reason that no plugin knows.
 	refuses func(node *corev1.Node, pod *corev1.Pod) bool
 }
@@ -114,6 +116,7 @@ func newScheduler(ctx context.Context, name string, o *objects, random *rand.Ran
 	}
 	s.framework, err = frameworkruntime.NewFramework(ctx, registry, profile,
 		frameworkruntime.WithPodActivator(s),
+		frameworkruntime.WithPodNominator(&s.nominated),
 		frameworkruntime.WithParallelism(1),
 		frameworkruntime.WithInformerFactory(o.factory),
 		frameworkruntime.WithSnapshotSharedLister(s.snapshot),
@@ -173,13 +176,24 @@ func (s *scheduler) filter(ctx context.Context, state fwk.CycleState, pod *corev
 	}
 	var feasible, full []fwk.NodeInfo
 	try := func(info fwk.NodeInfo) {
-		switch status := s.framework.RunFilterPlugins(ctx, state, pod, info); {
+		run := s.framework.RunFilterPlugins
+		if len(s.nominated.pods[info.Node().Name]) > 0 {
+			run = s.framework.RunFilterPluginsWithNominatedPods // it is slower
+		}
+		switch status := run(ctx, state, pod, info); {
 		case !status.IsSuccess():
 			statuses.Set(info.Node().Name, status)
 		case s.refuses(info.Node(), pod):
 			statuses.Set(info.Node().Name, fwk.NewStatus(fwk.Unschedulable, "node(s) cannot run the pod").WithPlugin("Unknown"))
 		default:
 			feasible = append(feasible, info)
+		}
+	}
+	if name, ok := s.nominated.nodes[pod.UID]; ok {
+		if info, err := s.snapshot.NodeInfos().Get(name); err == nil {
+			if try(info); len(feasible) > 0 {
+				return feasible, statuses, nil
+			}
 		}
 	}
 	requests := capacity.RequestsOf(&pod.Spec)

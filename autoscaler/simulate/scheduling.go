@@ -29,14 +29,14 @@ func (c *cluster) schedule(ctx context.Context) error {
 		slices.SortStableFunc(c.waiting, func(a, b *pod) int {
 			return cmp.Compare(corev1helpers.PodPriority(b.Pod), corev1helpers.PodPriority(a.Pod))
 		})
-		// Pods of a revision are equal: if one fails, do not try the others.
+		// Pods of a revision are equal: if one fails, do not try the others, unless they are nominated.
 		failed := map[*revision]capacity.Decision{}
 		for _, p := range slices.Concat(c.daemons.pending(), c.waiting) {
 			if c.scheduler.held(ctx, p.Pod) {
 				continue
 			}
 			decision, known := failed[p.revision]
-			if !known {
+			if !known || c.scheduler.nominated.nodes[p.UID] != "" {
 				name, statuses, err := c.scheduler.place(ctx, p.Pod)
 				switch {
 				case err != nil:
@@ -50,12 +50,13 @@ func (c *cluster) schedule(ctx context.Context) error {
 				}
 				decision = c.decide(p, capacityrequest.RejectionsOf(statuses, c.scheduler.snapshot.NodeInfos()))
 				failed[p.revision] = decision
+				c.nominations.clear(p)
 			}
 			c.request(p, decision)
 		}
-		// Pods with affinity to a pod that was just bound may fit now.
+		// A pod that was just bound may meet the affinity of others, or even out their spread.
 		c.retry = c.trimWaiting() && slices.ContainsFunc(c.waiting, func(p *pod) bool {
-			return p.Spec.Affinity != nil && p.Spec.Affinity.PodAffinity != nil
+			return p.Spec.Affinity != nil && p.Spec.Affinity.PodAffinity != nil || len(p.Spec.TopologySpreadConstraints) > 0
 		}) || c.retry
 	}
 	return nil

@@ -102,6 +102,9 @@ func (g *generator) offerings() {
 
 func (g *generator) cluster(seed uint64) {
 	g.line("clusters:\n- id: c\n  scheduler: %s", []string{schedulerDrover, schedulerStock}[seed%2])
+	if seed%8 == 7 {
+		g.line("  nominations: false")
+	}
 	g.line("  pods: %s", pick(g.Rand, "{}", "{start: 10s, stop: 5s}", "{start: 20s, stop: 30s}"))
 	if g.chance(25) {
 		g.line("  staticNodes:")

@@ -1,5 +1,5 @@
 // Package nominations nominates pending pods for the nodes that were launched for them. It never binds a pod, and never changes a
-// nomination of a scheduler. Start reading at the pure function nominate, then reconciler.
+// nomination of a scheduler. Start reading at package internal/nomination, then reconciler.
 package nominations
 
 import (
@@ -31,7 +31,7 @@ import (
 	"github.com/drover-sh/drover/controllers/rollup/internal/metrics"
 	"github.com/drover-sh/drover/controllers/rollup/internal/mirrors"
 	"github.com/drover-sh/drover/controllers/rollup/internal/sending"
-	"github.com/drover-sh/drover/internal/backoff"
+	"github.com/drover-sh/drover/internal/nomination"
 )
 
 // +kubebuilder:rbac:groups="",resources=pods/status,verbs=patch
@@ -42,17 +42,10 @@ const (
 	// nominateDebounceMax.
 	nominateDebounce, nominateDebounceMax = 50 * time.Millisecond, 2 * time.Second
 	nominateWorkers                       = 16
-	// planHold is how long the plan of a machine counts after the feed has dropped it, as its node became Ready and pods are being bound.
-	planHold = time.Minute
-	// A nomination that the scheduler has cleared is written again immediately, then with exponential back-off between these.
-	renominateBase, renominateMax = 100 * time.Millisecond, 30 * time.Second
 )
 
 // reconciler writes status.nominatedNodeName of pending pods, for schedulers that do not read the plans of UpcomingNodes. The
-// function nominate decides which.
-//
-// kube-scheduler clears the nomination when it fails to schedule the pod, and each change makes it retry other pods. Therefore a cleared
-// nomination is written again with back-off.
+// function nomination.Changes decides which.
 type reconciler struct {
 	client     client.Client
 	reports    *connection.Reporter
@@ -64,7 +57,7 @@ type reconciler struct {
 	metrics    *metrics.Metrics
 	debounce   atomic.Int64 // in nanoseconds
 
-	// planned has the machines with a plan, by id, until planHold after the feed has dropped them.
+	// planned has the machines with a plan, by id, until nomination.PlanHold after the feed has dropped them.
 	planned map[string]*plannedMachine
 	// own has the nominations that this process wrote, for pending pods.
 	own map[types.UID]*ownNomination
@@ -76,12 +69,9 @@ type plannedMachine struct {
 }
 
 type ownNomination struct {
-	node  string // empty if there is none any more
-	write caches.Write
-	// cleared is the node of the last nomination that the scheduler has cleared. It may be written again after notBefore.
-	cleared   string
-	notBefore time.Time
-	repeats   int // how often the scheduler has cleared it again
+	node    string // empty if there is none any more
+	write   caches.Write
+	cleared nomination.Clearing
 }
 
 // Setup adds the controller. Its passes start with every state of the feed, and with the events of pods and nodes.
@@ -138,13 +128,13 @@ func (r *reconciler) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result
 	if err != nil {
 		return ctrl.Result{}, err
 	}
-	changes := nominate(nodes, pods, needs)
+	changes := nomination.Changes(nodes, pods, needs)
 	r.debounce.Store(int64(min(max(10*r.clock.Since(now), nominateDebounce), nominateDebounceMax)))
 	return r.write(ctx, changes, now)
 }
 
 // nodes returns the nodes of planned machines, with the rest of their plans.
-func (r *reconciler) nodes(ctx context.Context, state *connection.State, now time.Time) (nodes []*plannedNode, err error) {
+func (r *reconciler) nodes(ctx context.Context, state *connection.State, now time.Time) (nodes []*nomination.Node, err error) {
 	for id, m := range state.Machines {
 		if m.Status.Phase == fleetv1alpha1.UpcomingNodeFailed || len(m.Spec.Plan) == 0 {
 			delete(r.planned, id)
@@ -161,23 +151,23 @@ func (r *reconciler) nodes(ctx context.Context, state *connection.State, now tim
 			return nil, err
 		}
 		dropped := !m.droppedAt.IsZero()
-		if dropped && (node == nil || now.Sub(m.droppedAt) > planHold) {
+		if dropped && (node == nil || now.Sub(m.droppedAt) > nomination.PlanHold) {
 			delete(r.planned, id)
 			continue
 		}
-		planned := &plannedNode{name: m.NodeName, labels: m.Spec.Labels, taints: m.Spec.Taints,
-			allocatable: capacity.ResourcesOf(corev1.ResourceList(m.Spec.Resources)), plan: m.Spec.Plan}
-		planned.free = planned.allocatable
+		planned := &nomination.Node{Name: m.NodeName, Labels: m.Spec.Labels, Taints: m.Spec.Taints,
+			Allocatable: capacity.ResourcesOf(corev1.ResourceList(m.Spec.Resources)), Plan: m.Spec.Plan}
+		planned.Free = planned.Allocatable
 		if node != nil {
 			if node.Spec.Unschedulable || node.DeletionTimestamp != nil {
 				continue
 			}
-			planned.name, planned.exists = node.Name, true
+			planned.Name, planned.Exists = node.Name, true
 			if err := r.subtractBound(ctx, planned); err != nil {
 				return nil, err
 			}
 		}
-		if planned.name != "" {
+		if planned.Name != "" {
 			nodes = append(nodes, planned)
 		}
 	}
@@ -185,33 +175,33 @@ func (r *reconciler) nodes(ctx context.Context, state *connection.State, now tim
 }
 
 // subtractBound subtracts the pods that are bound to the node from its plan and its free resources.
-func (r *reconciler) subtractBound(ctx context.Context, node *plannedNode) error {
-	bound, err := caches.PodsOn(ctx, r.client, node.name)
+func (r *reconciler) subtractBound(ctx context.Context, node *nomination.Node) error {
+	bound, err := caches.PodsOn(ctx, r.client, node.Name)
 	if err != nil {
 		return err
 	}
-	node.plan = maps.Clone(node.plan)
+	node.Plan = maps.Clone(node.Plan)
 	for _, pod := range bound {
 		if capacity.IsTerminal(pod) {
 			continue
 		}
 		if need, profile := r.needOf(pod); need != "" {
-			node.plan[need]--
-			node.free = node.free.Sub(profile.Resources)
+			node.Plan[need]--
+			node.Free = node.Free.Sub(profile.Resources)
 		} else {
-			node.free = node.free.Sub(capacity.RequestsOf(&pod.Spec))
+			node.Free = node.Free.Sub(capacity.RequestsOf(&pod.Spec))
 		}
 	}
 	return nil
 }
 
 // pods returns the pending pods of the schedulers, with the profiles of their needs.
-func (r *reconciler) pods(ctx context.Context, nodes []*plannedNode, now time.Time) (
-	pending []*pendingPod, needs map[string]capacity.Profile, err error) {
+func (r *reconciler) pods(ctx context.Context, nodes []*nomination.Node, now time.Time) (
+	pending []*nomination.Pod, needs map[string]capacity.Profile, err error) {
 	needs = map[string]capacity.Profile{}
 	upcoming := map[string]bool{}
 	for _, node := range nodes {
-		upcoming[node.name] = !node.exists
+		upcoming[node.Name] = !node.Exists
 	}
 	own := map[types.UID]*ownNomination{}
 	for _, scheduler := range r.schedulers {
@@ -227,18 +217,18 @@ func (r *reconciler) pods(ctx context.Context, nodes []*plannedNode, now time.Ti
 				continue
 			}
 			needs[need] = profile
-			p := &pendingPod{Pod: pod, need: need, nominated: pod.Status.NominatedNodeName}
+			p := &nomination.Pod{Pod: pod, Need: need, Nominated: pod.Status.NominatedNodeName}
 			last, known := r.own[pod.UID]
-			if known || upcoming[p.nominated] {
+			if known || upcoming[p.Nominated] {
 				last = cmp.Or(last, &ownNomination{})
 				own[pod.UID] = last
-				p.nominated = last.update(pod, upcoming[p.nominated], now)
-				p.cleared = last.cleared
+				p.Nominated = last.update(pod, upcoming[p.Nominated], now)
+				p.Cleared = last.cleared.Node
 			}
-			if p.nominated != "" && !upcoming[p.nominated] {
-				p.keep = last == nil || last.node != p.nominated
-				if !p.keep {
-					if p.keep, err = r.preempts(ctx, p.nominated, profile.Priority); err != nil {
+			if p.Nominated != "" && !upcoming[p.Nominated] {
+				p.Keep = last == nil || last.node != p.Nominated
+				if !p.Keep {
+					if p.Keep, err = r.preempts(ctx, p.Nominated, profile.Priority); err != nil {
 						return nil, nil, err
 					}
 				}
@@ -262,13 +252,8 @@ func (last *ownNomination) update(pod *corev1.Pod, upcoming bool, now time.Time)
 		last.node = nominated
 	case last.node != "" && nominated == "":
 		// The scheduler failed to schedule the pod.
-		if last.cleared == last.node {
-			last.notBefore = now.Add(backoff.Doubled(renominateBase, last.repeats, renominateMax))
-			last.repeats++
-		} else {
-			last.notBefore, last.repeats = now, 0
-		}
-		last.cleared, last.node = last.node, ""
+		last.cleared.Record(last.node, now)
+		last.node = ""
 	}
 	return nominated
 }
@@ -285,20 +270,20 @@ func (r *reconciler) preempts(ctx context.Context, node string, priority int32) 
 }
 
 // write writes as many nominations as the rate limit allows, and returns when the next ones are due.
-func (r *reconciler) write(ctx context.Context, changes []nomination, now time.Time) (ctrl.Result, error) {
-	next := planHold // there is no event when a plan stops to count
-	var due []nomination
+func (r *reconciler) write(ctx context.Context, changes []nomination.Change, now time.Time) (ctrl.Result, error) {
+	next := nomination.PlanHold // there is no event when a plan stops to count
+	var due []nomination.Change
 	for _, change := range changes {
-		last := cmp.Or(r.own[change.pod.UID], &ownNomination{})
-		if last.cleared == change.node && now.Before(last.notBefore) {
-			next = min(next, last.notBefore.Sub(now))
+		last := cmp.Or(r.own[change.Pod.UID], &ownNomination{})
+		if wait := last.cleared.Wait(change.Node, now); wait > 0 {
+			next = min(next, wait)
 			continue
 		}
 		if !r.limiter.AllowN(now, 1) {
 			next = min(next, time.Duration(float64(time.Second)/float64(r.limiter.Limit())))
 			break
 		}
-		r.own[change.pod.UID], due = last, append(due, change)
+		r.own[change.Pod.UID], due = last, append(due, change)
 	}
 	errs := make([]error, len(due))
 	workqueue.ParallelizeUntil(ctx, nominateWorkers, len(due), func(i int) {
@@ -315,13 +300,13 @@ func (r *reconciler) write(ctx context.Context, changes []nomination, now time.T
 }
 
 // patch writes a nomination, unless the pod has changed since it was read. It may be called for several pods at a time.
-func (r *reconciler) patch(ctx context.Context, change nomination) error {
-	pod := change.pod.DeepCopy()
-	pod.Status.NominatedNodeName = change.node
-	if err := r.client.Status().Patch(ctx, pod, client.MergeFromWithOptions(change.pod.Pod, client.MergeFromWithOptimisticLock{})); err != nil {
-		return fmt.Errorf("nominating node %q for pod %s/%s: %w", change.node, change.pod.Namespace, change.pod.Name, err)
+func (r *reconciler) patch(ctx context.Context, change nomination.Change) error {
+	pod := change.Pod.DeepCopy()
+	pod.Status.NominatedNodeName = change.Node
+	if err := r.client.Status().Patch(ctx, pod, client.MergeFromWithOptions(change.Pod.Pod, client.MergeFromWithOptimisticLock{})); err != nil {
+		return fmt.Errorf("nominating node %q for pod %s/%s: %w", change.Node, change.Pod.Namespace, change.Pod.Name, err)
 	}
-	own := r.own[change.pod.UID]
-	own.node, own.write = change.node, caches.Write{At: r.clock.Now(), Version: pod.ResourceVersion}
+	own := r.own[change.Pod.UID]
+	own.node, own.write = change.Node, caches.Write{At: r.clock.Now(), Version: pod.ResourceVersion}
 	return nil
 }
