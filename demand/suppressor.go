@@ -99,8 +99,9 @@ func (s *Suppressor) Hold(uid types.UID, profile capacity.Profile) (node string,
 	if c == nil {
 		c = &claim{pod: fit.Pod{Profile: profile}}
 		s.pods[uid] = c
-		// Pods with rules about other nodes always get a request.
-		if profile.Group != nil || len(profile.AntiAffinity)+len(profile.Spread) > 0 || !slices.ContainsFunc(s.nodes, c.place) {
+		// Pods with rules about other nodes, or that the scheduler refuses on some, always get a request.
+		rules := len(profile.AntiAffinity) + len(profile.Spread) + len(profile.Joins) + len(profile.Avoids) + len(profile.Refusals)
+		if profile.Group != nil || rules > 0 || !slices.ContainsFunc(s.nodes, c.place) {
 			c.requested = true
 			s.unplaced = append(s.unplaced, uid)
 		}

@@ -118,3 +118,18 @@ func TestEventsTakeTheirShareOfTheRateLimit(t *testing.T) {
 		t.Errorf("got %d events in a burst of 2", len(api.warnings))
 	}
 }
+
+func TestOnlyAWriterWithAnAnswerChangesRefusals(t *testing.T) {
+	api, refusals := newFakeAPI(), []capacity.Refusal{{Offerings: []string{"small"}}}
+	for i, step := range []struct {
+		answer *Answer // nil: the back-stop
+		want   int
+	}{{nil, 0}, {&Answer{Refusals: refusals}, 1}, {nil, 1}, {&Answer{}, 0}} {
+		w := newTestWriter(t, api, func(o *Options) { o.Answer = func(*corev1.Pod) *Answer { return step.answer } })
+		w.Enqueue(pod("web-0"), nil)
+		work(t, w)
+		if got := api.objects[Name("web-0", "uid-web-0")].Spec.Refusals; len(got) != step.want {
+			t.Errorf("step %d: %+v, want %d refusals", i, got, step.want)
+		}
+	}
+}

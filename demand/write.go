@@ -27,13 +27,16 @@ import (
 // +kubebuilder:rbac:groups=events.k8s.io,resources=events,verbs=create
 
 // write creates or updates the pod's request. extra are requirements that result from other objects. After an error it has to be called again.
-func (w *Writer) write(ctx context.Context, pod *corev1.Pod, extra []capacity.Requirement) (result string, err error) {
+func (w *Writer) write(ctx context.Context, pod *corev1.Pod, extra []capacity.Requirement, answer *Answer) (result string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, w.opts.Timeout)
 	defer cancel()
 
 	profile := w.opts.Describe(pod)
 	if len(extra) > 0 {
 		profile = profile.WithRequirements(extra...)
+	}
+	if answer != nil {
+		profile.Refusals = answer.Refusals
 	}
 	if node, held := w.hold(pod, profile); held {
 		w.opts.Logger.V(4).Info("The pod fits on an upcoming node", "pod", klog.KObj(pod), "upcomingNode", node)
@@ -48,10 +51,10 @@ func (w *Writer) write(ctx context.Context, pod *corev1.Pod, extra []capacity.Re
 		w.opts.Written(request)
 		return ResultCreated, nil
 	case apierrors.IsAlreadyExists(err):
-		return w.verify(ctx, pod, request)
+		return w.verify(ctx, pod, request, answer != nil)
 	case exceedsQuota(err):
 		// The API server checks the quota first, so the request may exist.
-		result, verifyErr := w.verify(ctx, pod, request)
+		result, verifyErr := w.verify(ctx, pod, request, answer != nil)
 		if apierrors.IsNotFound(verifyErr) {
 			return "", w.overQuota(ctx, pod, err)
 		}
@@ -104,8 +107,8 @@ func (w *Writer) waitsForQuota(pod *corev1.Pod) bool {
 	return s != nil && s.warned.Has(ReasonOverQuota) && w.opts.Clock.Now().Before(w.quotaFullUntil[pod.Namespace])
 }
 
-// verify updates the existing request, if necessary.
-func (w *Writer) verify(ctx context.Context, pod *corev1.Pod, want *fleetv1alpha1.CapacityRequest) (string, error) {
+// verify updates the existing request, if necessary. answered: this writer knows the refusals.
+func (w *Writer) verify(ctx context.Context, pod *corev1.Pod, want *fleetv1alpha1.CapacityRequest, answered bool) (string, error) {
 	have, err := w.opts.Requests.Get(ctx, want.Namespace, want.Name)
 	if err != nil {
 		return w.failed(ctx, pod, "reading", want, err)
@@ -118,6 +121,9 @@ func (w *Writer) verify(ctx context.Context, pod *corev1.Pod, want *fleetv1alpha
 	}
 	next := have.DeepCopy()
 	reviseSpec(&next.Spec, want.Spec)
+	if answered {
+		next.Spec.Refusals = want.Spec.Refusals
+	}
 	if have.DeletionTimestamp != nil || equality.Semantic.DeepEqual(have.Spec, next.Spec) {
 		w.opts.Written(have)
 		return ResultExisted, nil
@@ -172,7 +178,7 @@ func (w *Writer) warn(ctx context.Context, pod *corev1.Pod, reason, note string)
 		}
 	}
 	unhelpable.WithLabelValues(w.opts.Source, reason).Inc()
-	w.opts.Logger.V(2).Info("Not writing a CapacityRequest", "pod", klog.KObj(pod), "reason", reason, "note", note)
+	w.opts.Logger.V(2).Info("Warned about a pod", "pod", klog.KObj(pod), "reason", reason, "note", note)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s.warned.Insert(reason)

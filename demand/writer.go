@@ -41,6 +41,9 @@ type Options struct {
 	Decide func(*corev1.Pod, []capacity.Rejection) capacity.Decision
 	// Describe returns the profile of a pod. Default: capacity.ProfileOfPod.
 	Describe func(*corev1.Pod) capacity.Profile
+	// Answer returns what the scheduler's filters say about new nodes for a pod; nil if that is unknown. Then an existing request keeps its
+	// refusals. Default: unknown.
+	Answer func(*corev1.Pod) *Answer
 	// Pending returns whether the pod is still pending. Default: always.
 	Pending func(*corev1.Pod) bool
 	// Suppressor prevents requests for pods that fit on upcoming nodes. It is for demand mode RequestsOnly; nil in mode Total.
@@ -82,6 +85,9 @@ func (o *Options) setDefaults() error {
 	}
 	if o.Describe == nil {
 		o.Describe = capacity.ProfileOfPod
+	}
+	if o.Answer == nil {
+		o.Answer = func(*corev1.Pod) *Answer { return nil }
 	}
 	if o.Written == nil {
 		o.Written = func(*fleetv1alpha1.CapacityRequest) {}
@@ -420,10 +426,19 @@ func (w *Writer) act(ctx context.Context, s *podState) (result string, err error
 	if err := w.wait(ctx, s.first); err != nil {
 		return "", err
 	}
+	answer := w.opts.Answer(s.pod)
+	if answer != nil && answer.Warning != "" {
+		// The request must not wait for the event. If this fails, the next check of the request tries again.
+		defer func() {
+			if err := w.warn(ctx, s.pod, ReasonNewNodesRejected, answer.Warning); err != nil {
+				w.opts.Logger.Error(err, "Writing an event", "pod", klog.KObj(s.pod))
+			}
+		}()
+	}
 	ctx, s.span = w.opts.Tracer.Start(ctx, "Wait for capacity", trace.WithTimestamp(s.since), trace.WithAttributes(
 		attribute.String("k8s.namespace.name", s.pod.Namespace), attribute.String("k8s.pod.name", s.pod.Name),
 		attribute.String("k8s.pod.uid", string(s.pod.UID))))
-	return w.write(ctx, s.pod, decision.ExtraRequirements)
+	return w.write(ctx, s.pod, decision.ExtraRequirements, answer)
 }
 
 // finish records the result, unless the pod was forgotten or queued again since. was is the state before the write.

@@ -53,6 +53,8 @@ type scheduler struct {
 	allocated []*resourcev1.ResourceClaim
 	// planned is Drover's plugin PlannedNodes; nil for a stock kube-scheduler.
 	planned *plannednodes.PlannedNodes
+	// asking is nil for a stock kube-scheduler, too.
+	asking *asking
 	// reservation is how long that plugin keeps the room of a plan.
 	reservation time.Duration
 	// activated: the plugin has requested another attempt.
@@ -145,7 +147,10 @@ func (s *scheduler) place(ctx context.Context, pod *corev1.Pod) (node string, st
 	feasible, statuses, err := s.filter(ctx, state, pod)
 	if len(feasible) == 0 {
 		if _, missing := state.Read(capacity.NodesLeftKey); missing == nil {
-			statuses = nil
+			return "", nil, err
+		}
+		if err == nil {
+			s.asking.postFilter(ctx, state, pod, statuses)
 		}
 		return "", statuses, err
 	}
@@ -184,7 +189,7 @@ func (s *scheduler) filter(ctx context.Context, state fwk.CycleState, pod *corev
 		case !status.IsSuccess():
 			statuses.Set(info.Node().Name, status)
 		case s.refuses(info.Node(), pod):
-			statuses.Set(info.Node().Name, fwk.NewStatus(fwk.Unschedulable, "node(s) cannot run the pod").WithPlugin("Unknown"))
+			statuses.Set(info.Node().Name, rejectedByScenario())
 		default:
 			feasible = append(feasible, info)
 		}

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/labels"
 	corev1helpers "k8s.io/component-helpers/scheduling/corev1"
 
 	"github.com/drover-sh/drover/capacity"
@@ -49,8 +48,10 @@ func (c *cluster) schedule(ctx context.Context) error {
 					continue
 				}
 				decision = c.decide(p, capacityrequest.RejectionsOf(statuses, c.scheduler.snapshot.NodeInfos()))
-				failed[p.revision] = decision
 				c.nominations.clear(p)
+				if a := c.scheduler.asking; a == nil || !a.filtered { // otherwise each pod has to get its answer
+					failed[p.revision] = decision
+				}
 			}
 			c.request(p, decision)
 		}
@@ -92,11 +93,15 @@ func (c *cluster) request(p *pod, decision capacity.Decision) {
 		})
 	}
 	p.why, p.hopeless = decision.Message, !decision.Request
-	if !decision.Request || p.requested || p.workload == nil {
-		return
+	if decision.Request && !p.requested && p.workload != nil {
+		c.writeRequest(p, decision)
 	}
+}
+
+// writeRequest creates or updates the CapacityRequest of a pod.
+func (c *cluster) writeRequest(p *pod, decision capacity.Decision) {
 	p.requested = true
-	profile := c.judge.Profile(p.Pod)
+	profile := c.scheduler.asking.answered(p.Pod, c.judge.Profile(p.Pod))
 	if len(decision.ExtraRequirements) > 0 {
 		profile = profile.WithRequirements(decision.ExtraRequirements...)
 	}
@@ -112,6 +117,5 @@ func (c *cluster) request(p *pod, decision capacity.Decision) {
 
 // refuses reports whether the scenario makes the node reject the pod.
 func (c *cluster) refuses(n *corev1.Node, pod *corev1.Pod) bool {
-	rejects := c.nodes[n.Name].behaviour.Rejects
-	return len(rejects) > 0 && labels.SelectorFromSet(rejects).Matches(labels.Set(pod.Labels))
+	return c.nodes[n.Name].behaviour.rejects(pod)
 }

@@ -70,6 +70,7 @@ func runWith(ctx context.Context, scenario *Scenario, watch watch) (*Result, err
 			return nil, fmt.Errorf("clusters[%d]: %w", i, err)
 		}
 		s.clusters[in.ID] = c
+		startAsking(c, s.cloud)
 		c.watch, c.react = watch, func() { s.err = cmp.Or(s.err, s.react(ctx, c)) }
 		s.agenda.after(0, func() { s.beat(c) })
 	}

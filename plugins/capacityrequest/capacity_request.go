@@ -3,6 +3,11 @@
 // PostFilter only reads caches, and passes the pod to package demand, which writes the request in the background. It always returns
 // Unschedulable without a nominated node, so that it does not affect other plugins.
 //
+// # Rules that a profile does not express
+//
+// If the scheduler has such a rule for the pod, PostFilter also runs the filters on templates of new nodes. The rejected ones are the
+// refusals of the request. Package internal/refusals has the details.
+//
 // # Order
 //
 // The scheduler calls PostFilter plugins in order until one returns Success. After DefaultPreemption, the plugin is only called if
@@ -54,6 +59,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/demand/podgroups"
+	"github.com/drover-sh/drover/internal/refusals"
 	"github.com/drover-sh/drover/tracing/provider"
 )
 
@@ -71,6 +77,7 @@ type CapacityRequest struct {
 	namespaces sets.Set[string] // empty: all
 	writer     *demand.Writer
 	gangs      *gangs
+	asking     *asking
 	stopped    sync.WaitGroup
 	stop       context.CancelFunc
 }
@@ -124,7 +131,10 @@ func newFromArgs(
 		return nil, fmt.Errorf("args: tracing: %w", err)
 	}
 	var p *CapacityRequest
-	offers := newTemplates(client, args.CapacityNamespace, func() { p.writer.Recheck() })
+	offers := newTemplates(client, args.CapacityNamespace, func() {
+		p.asking.OfferingsChanged()
+		p.writer.Recheck()
+	})
 	p, err = newPlugin(args, handle, dependencies{
 		requests:  demand.NewRequests(client),
 		written:   written,
@@ -179,6 +189,11 @@ func newPlugin(args *configv1alpha1.CapacityRequestArgs, handle fwk.Handle, with
 	if !*args.Events {
 		with.events = nil
 	}
+	runner, ok := handle.(refusals.Framework)
+	if !ok {
+		return nil, fmt.Errorf("the scheduler's handle, a %T, does not list its plugins", handle)
+	}
+	asker := refusals.NewAsker(runner, with.templates, judge.Profile, with.clock)
 	options := demand.Options{
 		Source:        source,
 		Requests:      with.requests,
@@ -186,6 +201,7 @@ func newPlugin(args *configv1alpha1.CapacityRequestArgs, handle fwk.Handle, with
 		Events:        with.events,
 		Decide:        judge.Decide,
 		Describe:      judge.Profile,
+		Answer:        asker.Answer,
 		Pending:       pendingIn(pods.Lister()),
 		QPS:           args.QPS,
 		Burst:         int(args.Burst),
@@ -218,13 +234,14 @@ func newPlugin(args *configv1alpha1.CapacityRequestArgs, handle fwk.Handle, with
 		namespaces: sets.New(args.Namespaces...),
 		writer:     writer,
 		gangs:      newGangs(informer.GetIndexer(), with.groups, writer, judge.Decide),
+		asking:     &asking{Asker: asker, writer: writer, activator: handle, pending: options.Pending, clock: with.clock, logger: with.logger},
 	}, nil
 }
 
-// start starts the writer, the gangs and more goroutines.
+// start starts the writer, the gangs, the asking and more goroutines.
 func (p *CapacityRequest) start(ctx context.Context, more ...func(context.Context)) {
 	ctx, p.stop = context.WithCancel(ctx)
-	for _, run := range append(more, p.writer.Run, p.gangs.run) {
+	for _, run := range append(more, p.writer.Run, p.gangs.run, p.asking.run) {
 		p.stopped.Go(func() { run(ctx) })
 	}
 }
@@ -245,17 +262,18 @@ func (p *CapacityRequest) Close() error {
 
 // PostFilter passes the pod to the writer, with the scheduler's reasons. It is called after each failed attempt, also if the pod has a request.
 func (p *CapacityRequest) PostFilter(
-	_ context.Context, state fwk.CycleState, pod *corev1.Pod, statuses fwk.NodeToStatusReader,
+	ctx context.Context, state fwk.CycleState, pod *corev1.Pod, statuses fwk.NodeToStatusReader,
 ) (*fwk.PostFilterResult, *fwk.Status) {
 	switch {
 	case triedOnlySomeNodes(state):
 	case p.namespaces.Len() > 0 && !p.namespaces.Has(pod.Namespace):
 	case pod.Spec.NodeName != "", pod.DeletionTimestamp != nil:
 		// The scheduler also calls this for the resize of bound pods.
-	case p.writer.Handled(pod):
-	case p.isPreempting(pod, statuses):
 	default:
-		p.enqueue(pod, RejectionsOf(statuses, p.nodes()))
+		p.asking.ask(ctx, state, pod, statuses)
+		if !p.writer.Handled(pod) && !p.isPreempting(pod, statuses) {
+			p.enqueue(pod, RejectionsOf(statuses, p.nodes()))
+		}
 	}
 	return nil, fwk.NewStatus(fwk.Unschedulable)
 }

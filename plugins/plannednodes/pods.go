@@ -171,13 +171,18 @@ func (c *plans) setNeed(p *pod, id needID, grouped bool) {
 }
 
 // setRequested records that the pod has a CapacityRequest with this profile. It can differ from the profile of the pod alone, as it depends
-// on volumes, PodGroups and other pods, too.
+// on volumes, PodGroups, other pods and the scheduler's filters, too.
 func (c *plans) setRequested(uid types.UID, profile capacity.Profile) {
 	id := needID{profile: profile.ID()}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if p := c.pods[uid]; p != nil && !p.assumed {
-		id.refused = p.need.refused
+		// What the pod has shown about the nodes of one need says nothing about those of another.
+		if id.profile == p.need.profile {
+			id.refused = p.need.refused
+		} else if p.waits == restricted {
+			p.wait(rejected)
+		}
 		c.setNeed(p, id, profile.Group != nil)
 		p.requested = true
 	}
