@@ -133,10 +133,8 @@ func (c consolidation) vacateAll(most int32) {
 	for _, launch := range []bool{false, true} {
 		m := newMover(c.placer)
 		for _, h := range c.sources(func(h *host) float64 { return h.worth() / h.cost }) {
-			if launch && h.has(func(d *demand) bool { return d.hostSpread != nil }) {
+			if m.vacate(h.host, launch); launch && !h.leaving && h.has(func(d *demand) bool { return d.spreadHard() || len(d.soft) > 0 }) {
 				m.exchange(h.host)
-			} else {
-				m.vacate(h.host, launch)
 			}
 			if h.leaving {
 				if most--; most == 0 {

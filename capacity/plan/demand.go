@@ -23,13 +23,10 @@ type demand struct {
 	size      float64
 	// price is the least cost of one pod.
 	price float64
-	// hard and soft are the spread constraints by domain.
-	hard, soft []capacity.Spread
-	// hostSpread is the strictest combination of the hard spread constraints by host name; nil if there is none.
-	hostSpread *capacity.Spread
-	hostAnti   []string                // sets
-	domainAnti []capacity.AntiAffinity // by other topology keys
-	// domainKeys are the topology keys of hard, soft and domainAnti, each once.
+	rules
+	// soft are the topology keys of the soft spread constraints, except the host name. They include the zone if there is any constraint.
+	soft []string
+	// domainKeys are the topology keys of soft, of its rules, and of rules that count its pods, each once and without the host name.
 	domainKeys []string
 }
 
@@ -47,50 +44,29 @@ func newDemand(n *capacity.Need, space *resourceSpace, largest vector) *demand {
 		}
 	}
 	d.size = size(d.request, largest)
-	for _, spread := range n.Profile.Spread {
-		d.addSpread(spread)
-	}
-	for _, a := range n.Profile.AntiAffinity {
-		if a.TopologyKey == hostnameKey {
-			d.hostAnti = append(d.hostAnti, a.Set)
-		} else {
-			d.domainAnti, d.domainKeys = append(d.domainAnti, a), append(d.domainKeys, a.TopologyKey)
+	for _, s := range n.Profile.Spread {
+		for _, key := range []string{s.TopologyKey, corev1.LabelTopologyZone} {
+			if s.WhenUnsatisfiable == corev1.ScheduleAnyway && key != hostnameKey && !slices.Contains(d.soft, key) {
+				d.soft = append(d.soft, key)
+			}
 		}
 	}
-	slices.Sort(d.domainKeys)
-	d.domainKeys = slices.Compact(d.domainKeys)
+	d.domainKeys = slices.Clone(d.soft)
 	return d
-}
-
-func (d *demand) addSpread(spread capacity.Spread) {
-	spread.MaxSkew = max(1, spread.MaxSkew)
-	switch hard := spread.WhenUnsatisfiable != corev1.ScheduleAnyway; {
-	case spread.TopologyKey == hostnameKey:
-		if hard { // a soft one is ignored: packing decides how many pods share a node
-			last := cmp.Or(d.hostSpread, &spread)
-			d.hostSpread = &capacity.Spread{MaxSkew: min(last.MaxSkew, spread.MaxSkew), MinDomains: max(last.MinDomains, spread.MinDomains)}
-		}
-		return
-	case hard:
-		d.hard = append(d.hard, spread)
-	default:
-		d.soft = append(d.soft, spread)
-	}
-	d.domainKeys = append(d.domainKeys, spread.TopologyKey)
 }
 
 // perNode returns how many pods of d fit on a node with this room that has none yet.
 func (d *demand) perNode(room vector) int32 {
-	if len(d.hostAnti)+len(d.domainAnti) > 0 {
+	if len(d.Profile.AntiAffinity) > 0 {
 		return min(fitCount(room, d), 1)
 	}
 	return fitCount(room, d)
 }
 
-// domainsOf returns the domains of h in which pods of d have to stay, because of a spread constraint or their group.
-func (d *demand) domainsOf(h *host) (w where) {
-	for _, spread := range d.hard {
-		w = w.with(spread.TopologyKey, h.shape.labels[spread.TopologyKey])
+// domainsOf returns the domains of h for these topology keys, and those in which pods of d have to stay because of their group.
+func (d *demand) domainsOf(h *host, keys ...string) (w where) {
+	for _, key := range keys {
+		w = w.with(key, h.shape.labels[key])
 	}
 	for _, r := range d.unit.same {
 		w = w.with(r.Key, h.shape.labels[r.Key])

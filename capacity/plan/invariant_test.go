@@ -298,7 +298,7 @@ func checkSpread(in input, others map[string]int32, c plan.Cluster, carriers []c
 				}) {
 				continue
 			}
-			now, grew, soldOut := map[string]int32{}, map[string]int32{}, map[string]int32{}
+			now, grew := map[string]int32{}, map[string]int32{}
 			for _, o := range in.Offerings {
 				for _, d := range o.Domains {
 					l := maps.Clone(o.Labels)
@@ -308,8 +308,6 @@ func checkSpread(in input, others map[string]int32, c plan.Cluster, carriers []c
 						capacity.Tolerates(n.Profile.Tolerations, o.Taints) && n.Profile.Resources.Fits(o.Allocatable) {
 						if d.Available > others[o.Name+"/"+d.Name] {
 							now[v] = 0
-						} else {
-							soldOut[v] = 0
 						}
 					}
 				}
@@ -319,10 +317,6 @@ func checkSpread(in input, others map[string]int32, c plan.Cluster, carriers []c
 					now[v] += h.allotment[n.ID]
 					grew[v] += h.allotment[n.ID] - h.before[n.ID]
 				}
-			}
-			if len(now) < 2 {
-				maps.Copy(soldOut, now)
-				now = soldOut
 			}
 			least := slices.Min(append(slices.Collect(maps.Values(now)), 1<<30))
 			if int(s.MinDomains) > len(now) {

@@ -22,7 +22,8 @@ func keepLastPlan(p *placement, plan *Plan) (headroom []hostLoad) {
 		}
 	}
 	// An empty machine is reason enough, as pods would be evicted to it.
-	if plan.NeedsStanding && surveyed(p) && (p.in.Correct || len(emptyMachines(p, shouldRunPods)) > 0) {
+	// Rules between pods depend on where each pod runs, so with them the plan always follows the survey.
+	if surveyed(p) && (p.ruled || plan.NeedsStanding && (p.in.Correct || len(emptyMachines(p, shouldRunPods)) > 0)) {
 		correct(p)
 	}
 	for _, u := range p.units {
@@ -32,6 +33,7 @@ func keepLastPlan(p *placement, plan *Plan) (headroom []hostLoad) {
 		shrink(p, d)
 		placeRunning(p, d)
 	}
+	verify(p)
 	plan.Setbacks = findSetbacks(p)
 	for _, h := range p.hosts {
 		if h.shrunk {
@@ -82,29 +84,38 @@ func keepTogether(p *placement, u *unit) {
 	}
 }
 
-// shrink removes pods that the demand no longer has, from the least useful machines first, so that whole machines become free: machines on
-// their way before Ready ones, then the emptiest. With a hard spread constraint, the domain with most pods loses pods first.
+// shrink removes pods that the demand no longer has. If rules depend on where its pods run, it removes the open places first.
 func shrink(p *placement, d *demand) {
-	if p.missing(d) >= 0 {
-		return
+	if p.missing(d) < 0 && p.ruled && surveyed(p) {
+		shrinkBy(p, d, func(h *host) int32 { return p.open(h, d) })
 	}
-	queues := map[string][]*host{} // by domain of the first hard spread constraint
-	for _, h := range rank(p.hosts, func(h *host) bool { return h.podsOf(d) > 0 }, (*host).used, leastUsefulFirst) {
-		domain := ""
-		if len(d.hard) > 0 {
-			domain = h.shape.labels[d.hard[0].TopologyKey]
-		}
-		queues[domain] = append(queues[domain], h.host)
+	if p.missing(d) < 0 {
+		shrinkBy(p, d, func(h *host) int32 { return h.podsOf(d) })
 	}
-	for excess := -p.missing(d); excess > 0; excess = -p.missing(d) {
+}
+
+// shrinkBy removes spare pods from the least useful machines first, so that whole machines become free: machines on their way
+// before Ready ones, then the emptiest. With a hard spread constraint, the domain with most pods loses pods first.
+func shrinkBy(p *placement, d *demand, spare func(*host) int32) {
+	queues, key := map[string][]*host{}, "" // by domain of the first hard spread constraint
+	if len(d.spreads) > 0 {
+		key = d.spreads[0].key
+	}
+	for _, h := range rank(p.hosts, func(h *host) bool { return spare(h) > 0 }, (*host).used, leastUsefulFirst) {
+		queues[h.shape.labels[key]] = append(queues[h.shape.labels[key]], h.host)
+	}
+	for excess := -p.missing(d); excess > 0 && len(queues) > 0; excess = -p.missing(d) {
 		domain, limit := "", excess
-		if len(d.hard) > 0 {
-			domain, limit = fullestDomain(p.of(d).counts[d.hard[0].TopologyKey], queues)
+		if key != "" {
+			domain, limit = fullestDomain(p.of(d).counts[key], queues)
 		}
 		h := queues[domain][0]
-		p.place(h, d, -min(excess, limit, h.podsOf(d)))
-		if p.set(&h.shrunk); h.podsOf(d) == 0 {
-			queues[domain] = queues[domain][1:]
+		p.place(h, d, -min(excess, limit, spare(h)))
+		if p.set(&h.shrunk); spare(h) > 0 {
+			continue
+		}
+		if queues[domain] = queues[domain][1:]; len(queues[domain]) == 0 {
+			delete(queues, domain)
 		}
 	}
 }

@@ -12,7 +12,7 @@ type option struct {
 	nodes    int32   // how many nodes to add before choosing again
 	per      int32   // pods on each node
 	cost     float64 // for all wanted pods
-	crowding int32   // pods in the domain of a soft spread constraint, or else nodes in the zone
+	crowding int64   // compares the pods in the domains of soft spread constraints, and then the nodes in the zone
 }
 
 // launch adds nodes for up to want pods of d, and returns how many pods it has placed on them.
@@ -32,7 +32,7 @@ func (p *placer) launch(d *demand, want int32, w where) (placed int32) {
 }
 
 // choose selects the pool with the lowest total cost for want pods of d: that of full nodes, and of the cheapest node for the remaining
-// pods. If costs are equal, it selects the domain with fewest pods of a soft spread constraint, or else the zone with fewest nodes; then
+// pods. If costs are equal, it selects the domain with fewest pods of a soft spread constraint, then the zone with fewest nodes, then
 // the largest nodes, then the first by name. A node gets at most limit pods.
 func (p *placer) choose(d *demand, want int32, w where, limit int32) (best option, ok bool) {
 	if why := p.launchBlocked(d); why != "" {
@@ -50,11 +50,9 @@ func (p *placer) choose(d *demand, want int32, w where, limit int32) (best optio
 			}
 			o.cost += least
 		}
-		if len(d.soft) == 0 {
-			o.crowding = p.inZone[o.pool.zone]
-		}
-		for _, spread := range d.soft {
-			o.crowding += p.of(d).counts[spread.TopologyKey][o.pool.shape.labels[spread.TopologyKey]]
+		o.crowding = int64(p.inZone[o.pool.zone])
+		for _, key := range d.soft {
+			o.crowding += int64(p.of(d).counts[key][o.pool.shape.labels[key]]) << 20
 		}
 		if i == 0 || cmp.Or(compareCosts(o.cost, best.cost), cmp.Compare(o.crowding, best.crowding),
 			cmp.Compare(best.per, o.per), cmp.Compare(o.pool.cost, best.pool.cost)) < 0 {
@@ -87,7 +85,7 @@ func (p *placer) listOptions(d *demand, want int32, w where, limit int32) {
 			continue
 		}
 		o := option{pool: pl, nodes: max(1, min(want/per, stock, nodes)), per: per, cost: p.priceFor(pl.cost, sh, load{demand: d})}
-		if len(d.domainAnti) > 0 {
+		if slices.ContainsFunc(d.avoids, func(r rule) bool { return r.self && r.key != hostnameKey }) {
 			o.nodes = 1
 		}
 		p.options = append(p.options, o)

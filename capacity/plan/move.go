@@ -36,34 +36,37 @@ func (m *mover) vacate(from *host, launch bool) {
 		m.free.set(i, m.to[i].host)
 	}
 	m.visited = m.visited[:0]
-	m.try(func() bool {
-		if !m.spend(len(from.loads)) {
+	if !m.spend(len(from.loads)) {
+		return
+	}
+	loads := slices.SortedFunc(slices.Values(from.loads), byDemand)
+	m.try(func() bool { return m.keepsSpread(loads, func() bool { return m.moveAll(from, loads, launch) }) })
+}
+
+// moveAll is vacate, but does not undo a failure.
+func (m *mover) moveAll(from *host, loads []load, launch bool) bool {
+	before, saved := len(m.hosts), m.priceFor(from.cost, from.shape, loads...)
+	for _, l := range loads {
+		m.place(from, l.demand, -l.pods)
+	}
+	m.set(&from.leaving)
+	for _, l := range loads {
+		if l.demand.unit.sameHost {
 			return false
 		}
-		before, saved := len(m.hosts), m.priceFor(from.cost, from.shape, from.loads...)
-		loads := slices.SortedFunc(slices.Values(from.loads), byDemand)
-		for _, l := range loads {
-			m.place(from, l.demand, -l.pods)
+		move := m.move
+		if l.demand.spreadHard() {
+			move = m.moveSpread
 		}
-		m.set(&from.leaving)
-		for _, l := range loads {
-			if l.demand.hostSpread != nil || l.demand.unit.sameHost {
-				return false
-			}
-			for l.pods > 0 {
-				part, w := m.destination(from, l)
-				rest, cost := m.moveToFreeRoom(part, w)
-				if saved -= cost; rest > 0 && (!launch || m.effort <= 0 || m.launch(l.demand, rest, w) < rest) {
-					return false
-				}
-				l.pods -= part.pods
-			}
+		rest, cost := move(from, l, launch)
+		if saved -= cost; rest > 0 {
+			return false
 		}
-		for _, h := range m.hosts[before:] {
-			saved -= h.cost
-		}
-		return saved >= minExchange*from.cost
-	})
+	}
+	for _, h := range m.hosts[before:] {
+		saved -= h.cost
+	}
+	return saved >= minExchange*from.cost
 }
 
 // vacateWithSpareNodes is vacate with launches, and with n more nodes like the cheapest of them that has several pods. Each gets one pod.
@@ -88,25 +91,49 @@ func (m *mover) vacateWithSpareNodes(from *host, n int) {
 	})
 }
 
-// destination returns the next pods of a load that has left a host, and their domains. They stay in their domains as far as a hard spread
-// constraint allows it. That is not always so: a controller that scales down ignores the skew. Pods that stay are returned together, so
-// that new nodes are chosen for all of them.
-func (m *mover) destination(from *host, l load) (load, where) {
-	d, w := l.demand, l.demand.domainsOf(from)
-	for i := 0; i < len(d.hard) && !from.added(); i++ {
-		m.spend(len(m.hosts))
-		own, counts := &w.labels[i], m.of(d).counts[d.hard[i].TopologyKey]
-		others := slices.DeleteFunc(m.domains(d, where{}, own.key), func(v string) bool { return v == own.value })
-		if len(others) == 0 {
-			continue
+// move places a load that has left a host. It returns how many pods have no place, and the cost of the existing hosts that had no pods.
+func (m *mover) move(from *host, l load, launch bool) (rest int32, cost float64) {
+	w := l.demand.domainsOf(from)
+	if rest, cost = m.moveToFreeRoom(l, w); rest > 0 && launch && m.effort > 0 {
+		rest -= m.launch(l.demand, rest, w)
+	}
+	return rest, cost
+}
+
+// moveSpread is move for pods with hard spread constraints. A drained node counts for these until it is gone, with no pods. The pods
+// of an added host stay in their domains, as these were chosen for the constraints.
+func (m *mover) moveSpread(from *host, l load, launch bool) (rest int32, cost float64) {
+	if !m.spend(len(m.hosts)) {
+		return l.pods, 0
+	}
+	var empty []*host
+	var keys []string
+	if from.added() {
+		keys = l.demand.domainKeys
+	}
+	k := newDealer(m.placer, l.demand, l.demand.domainsOf(from, keys...), func(h *host) bool {
+		if h.pods == 0 && !h.reclaiming() {
+			empty = append(empty, h)
 		}
-		least := slices.MinFunc(others, func(a, b string) int { return cmp.Compare(counts[a], counts[b]) })
-		stay := int64(counts[least]) + int64(d.hard[i].MaxSkew) - int64(counts[own.value])
-		if l.pods = min(l.pods, saturate(max(stay, 1))); stay <= 0 {
-			own.value = least
+		return !h.reclaiming()
+	})
+	if k.byHost != nil && !from.added() {
+		k.byHost.hosts = append(k.byHost.hosts, from)
+		k.byHost.setFloor()
+	}
+	// With more pods than the skew by host name, one node would become several. exchange is cheaper.
+	if launch && (k.byHost == nil || l.pods <= k.byHost.MaxSkew) {
+		k.offerPools(l.pods, false)
+	}
+	before := m.of(l.demand).placed
+	k.deal(l.pods)
+	k.launch()
+	for _, h := range empty {
+		if h.pods > 0 {
+			cost += h.cost
 		}
 	}
-	return l, w
+	return l.pods - (m.of(l.demand).placed - before), cost
 }
 
 // moveToFreeRoom places the load on hosts within w. It returns how many pods have no room, and the cost of the hosts that
@@ -188,8 +215,16 @@ func downsizeAddedHosts(p *placement) (changed bool) {
 
 // cheaperPool returns the pool with the cheapest nodes that can run the pods of h in the same domains; nil if none costs
 // less than h and at most limit.
-func cheaperPool(p *placement, h *host, limit float64) (best *pool) {
-	least, priority := p.priceFor(h.cost, h.shape, h.loads...), int32(math.MinInt32)
+func cheaperPool(p *placement, h *host, limit float64) *pool {
+	if pl := cheapestPool(p, h, limit); pl != nil && p.priceFor(pl.cost, pl.shape, h.loads...) < p.priceFor(h.cost, h.shape, h.loads...) {
+		return pl
+	}
+	return nil
+}
+
+// cheapestPool is cheaperPool, whatever h costs.
+func cheapestPool(p *placement, h *host, limit float64) (best *pool) {
+	least, priority := math.Inf(1), int32(math.MinInt32)
 	for _, l := range h.loads {
 		priority = max(priority, l.demand.Profile.Priority)
 	}
@@ -210,6 +245,9 @@ func carries(p *placement, sh *shape, h *host) bool {
 	differs := func(key string) bool { return sh.labels[key] != h.shape.labels[key] }
 	for _, l := range h.loads {
 		d := l.demand
+		if len(d.avoids)+len(d.joins) > 0 && !slices.Equal(sh.sets, h.shape.sets) || len(d.within) > 0 && !slices.Equal(sh.avoids, h.shape.avoids) {
+			return false // other DaemonSets run there
+		}
 		if p.perNode(sh, d, free) < l.pods || sh.together(d.unit) != h.shape.together(d.unit) || slices.ContainsFunc(d.domainKeys, differs) {
 			return false
 		}

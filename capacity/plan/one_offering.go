@@ -13,7 +13,7 @@ func useOneOffering(p *placement) (changed bool) {
 	accepting := map[*demand][]byte{}
 	groups := map[string][]*host{}
 	for _, h := range p.addedHosts() {
-		if h.claimed() || h.has(func(d *demand) bool { return !p.interchangeable(d) || d.unit.gang() || len(d.hard) > 0 }) {
+		if h.claimed() || h.has(func(d *demand) bool { return !p.interchangeable(d) || d.unit.gang() || d.ruled() || len(d.counted) > 0 }) {
 			continue
 		}
 		pools := slices.Repeat([]byte{1}, len(p.pools)) // 1: accepts all pods

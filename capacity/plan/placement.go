@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"maps"
 	"slices"
 )
 
@@ -16,8 +15,8 @@ type placement struct {
 	stock   []int32   // by pool.index
 	left    []float64 // of each of the cluster's limits
 	tallies []tally   // by demand.index
-	// anti counts the pods of each set of anti-affinity in each domain.
-	anti map[antiDomain]int32
+	// inDomain counts the pods of each term of a rule in each domain.
+	inDomain map[domainOf]int32
 	// members counts the pods of units that have to share a domain, by shape.together.
 	members map[*unit]map[string]int32
 	// noNewHeadroom: no nodes are launched for headroom, as pods need the rest of a limit.
@@ -30,12 +29,15 @@ type placement struct {
 // tally is the state of a demand.
 type tally struct {
 	placed int32
-	// counts are its pods by topology key and domain, including those on nodes that the autoscaler does not own.
+	// counts are its pods by topology key and domain.
 	counts map[string]map[string]int32
 	setbacks
 }
 
-type antiDomain struct{ key, set, value string }
+type domainOf struct {
+	term
+	value string
+}
 
 // change is pods that were placed on a host or removed, or a host that was bought or returned, or else what revert undoes.
 type change struct {
@@ -48,7 +50,7 @@ type change struct {
 func newPlacement(in *problem) *placement {
 	p := &placement{
 		problem: in, budget: budget{effort: maxEffort, visits: maxVisits}, inZone: make([]int32, len(in.zones)),
-		tallies: make([]tally, len(in.demands)), anti: map[antiDomain]int32{}, members: map[*unit]map[string]int32{},
+		tallies: make([]tally, len(in.demands)), inDomain: map[domainOf]int32{}, members: map[*unit]map[string]int32{},
 	}
 	for _, n := range p.machines {
 		p.hosts = append(p.hosts, &host{node: n, free: slices.Clone(n.shape.room)})
@@ -66,12 +68,6 @@ func newPlacement(in *problem) *placement {
 		}
 		for _, key := range d.domainKeys {
 			p.of(d).counts[key] = map[string]int32{}
-			maps.Copy(p.of(d).counts[key], d.Elsewhere[key])
-		}
-		for _, a := range d.domainAnti {
-			for domain, pods := range d.Elsewhere[a.TopologyKey] {
-				p.anti[antiDomain{a.TopologyKey, a.Set, domain}] += pods
-			}
 		}
 		if len(d.unit.same) > 0 {
 			p.members[d.unit] = map[string]int32{}
@@ -134,8 +130,10 @@ func (p *placement) count(h *host, d *demand, n int32) {
 	for _, key := range d.domainKeys {
 		t.counts[key][h.shape.labels[key]] += n
 	}
-	for _, a := range d.domainAnti {
-		p.anti[antiDomain{a.TopologyKey, a.Set, h.shape.labels[a.TopologyKey]}] += n
+	for _, t := range d.counted {
+		if value, labelled := h.shape.labels[t.key]; labelled {
+			p.inDomain[domainOf{t, value}] += n
+		}
 	}
 	if len(d.unit.same) > 0 {
 		p.members[d.unit][h.shape.together(d.unit)] += n
@@ -241,14 +239,21 @@ func (p *placement) exchangeAll(replaced, drafts []*host) {
 }
 
 // dropEmpty returns added hosts without pods to the stock. It reports whether there were any.
-func (p *placement) dropEmpty() bool {
+func (p *placement) dropEmpty() bool { return p.dropEmptyFrom(len(p.machines)) }
+
+// dropEmptyFrom is dropEmpty for the hosts from an index on.
+func (p *placement) dropEmptyFrom(first int) bool {
+	if !slices.ContainsFunc(p.hosts[first:], func(h *host) bool { return h.pods == 0 }) {
+		return false
+	}
 	before := p.hosts // try may return to it
-	p.hosts = slices.DeleteFunc(slices.Clone(before), func(h *host) bool {
-		drop := h.added() && h.pods == 0
-		if drop {
+	p.hosts = append(make([]*host, 0, len(before)), before[:first]...)
+	for _, h := range before[first:] {
+		if h.pods == 0 {
 			p.buy(-1, h)
+		} else {
+			p.hosts = append(p.hosts, h)
 		}
-		return drop
-	})
-	return len(p.hosts) < len(before)
+	}
+	return true
 }

@@ -50,6 +50,7 @@ func Make(offerings []capacity.Offering, cluster *Cluster) Plan {
 	if cluster.IgnoresPlans && useOneOffering(p.placement) {
 		p.serve() // the stock has changed
 	}
+	spreadSoftly(p.placer)
 	consolidation{p.placer}.run(&plan)
 	reclaimSurplus(p.placement, &plan)
 	for _, h := range p.hosts {

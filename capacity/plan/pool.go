@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/drover-sh/drover/capacity"
 )
 
@@ -34,13 +36,17 @@ func (a poolName) compare(b poolName) int {
 // newHostname is the host name label of nodes that do not exist yet. No existing node has this name.
 var newHostname = map[string]string{hostnameKey: "~new"}
 
+// offeringKey is the label with the name of a node's offering, for Profile.Refusals. It is no valid label key, so no pod selects it.
+const offeringKey = "~offering"
+
 // occupiedFactor makes nodes of other clusters cost more than any free ones. The cost also grows with the priority of their pods.
 const occupiedFactor = 1000
 
 // addPools adds the pools without their shapes, and returns the most that any node has of each resource.
 func (p *problem) addPools(offerings []capacity.Offering) (largest vector) {
 	largest, p.offered = make(vector, len(p.space.names)), make(map[poolName]*pool, 3*len(offerings))
-	dearest := 0.0
+	p.geographic = map[string]bool{corev1.LabelTopologyZone: true}
+	dearest, named := 0.0, slices.ContainsFunc(p.in.Needs, func(n capacity.Need) bool { return len(n.Profile.Refusals) > 0 })
 	for i := range offerings {
 		o := &offerings[i]
 		allocatable, differs := p.in.Allocatable[o.Name]
@@ -55,6 +61,12 @@ func (p *problem) addPools(offerings []capacity.Offering) (largest vector) {
 		for _, d := range o.Domains {
 			pl := &pool{poolName: poolName{o.Name, d.Name}, offering: o, capacity: capacity, cost: cost}
 			pl.labels = []map[string]string{newHostname, o.Labels, d.Labels}
+			for key := range d.Labels {
+				p.geographic[key] = true
+			}
+			if named {
+				pl.labels = append(pl.labels, map[string]string{offeringKey: o.Name})
+			}
 			pl.zone = p.zoneOf(pl.labels...)
 			if !slices.Contains(p.in.Closed[o.Name], d.Name) {
 				pl.available = max(0, d.Available)

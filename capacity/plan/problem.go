@@ -24,6 +24,10 @@ type problem struct {
 	byID     map[string]*demand
 	// zones are numbered, so that counting nodes by zone is fast.
 	zones []string
+	// geographic has the topology keys of the offerings' domains, such as the zone and the rack.
+	geographic map[string]bool
+	// ruled: a demand has a required rule between pods, other than a host port.
+	ruled bool
 }
 
 func newProblem(offerings []capacity.Offering, in *Cluster) *problem {
@@ -41,6 +45,10 @@ func newProblem(offerings []capacity.Offering, in *Cluster) *problem {
 			p.demands = append(p.demands, d)
 		}
 	}
+	setRules(p.demands)
+	p.ruled = slices.ContainsFunc(p.demands, func(d *demand) bool {
+		return d.spreadHard() || len(d.Profile.Joins)+len(d.Profile.Avoids)+len(d.Sets) > 0
+	})
 	shapes := newShapes(p.space, p.demands, in.Daemons, len(p.pools))
 	for _, pl := range p.pools {
 		pl.shape = shapes.of(pl.offering.Taints, pl.capacity, pl.labels...)

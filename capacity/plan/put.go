@@ -82,18 +82,20 @@ func (p *placer) put(d *demand, want int32, w where) int32 {
 	if p.visits--; w.host == nil {
 		p.visits -= len(p.hosts) + len(p.pools)
 	}
-	for _, spread := range d.hard {
-		if !slices.ContainsFunc(w.labels, func(l label) bool { return l.key == spread.TopologyKey }) {
-			return p.putSpread(d, want, w, spread)
+	var n int32
+	if d.spreadHard() {
+		n = p.putSpread(d, want, w)
+	} else {
+		n = p.fill(d, want, w, false)
+		if n += p.fill(d, want-n, w, true); w.host == nil {
+			n += p.launch(d, want-n, w)
 		}
 	}
-	if d.hostSpread != nil {
-		return p.putEven(d, want, w)
+	if n < want && w.host == nil && slices.ContainsFunc(d.joins, func(r rule) bool { return r.key == hostnameKey }) {
+		n += p.joinAddedHosts(d, want-n, w)
 	}
-	n := p.fill(d, want, w, false)
-	n += p.fill(d, want-n, w, true)
-	if w.host == nil {
-		n += p.launch(d, want-n, w)
+	if n < want && p.reasons[d.index].why == "" && d.ruled() {
+		p.reasons[d.index].why = p.whyApart(d)
 	}
 	return n
 }

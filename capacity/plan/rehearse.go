@@ -4,10 +4,6 @@ import (
 	"cmp"
 	"math"
 	"slices"
-
-	corev1 "k8s.io/api/core/v1"
-
-	"github.com/drover-sh/drover/capacity"
 )
 
 const (
@@ -31,7 +27,7 @@ type rehearsal struct {
 type evicted struct {
 	*demand
 	cost  float64
-	skews []skew
+	skews []*skew
 }
 
 // seat is a host of the stage that gets pods.
@@ -64,12 +60,23 @@ func (r rehearsal) succeeds() (ok bool) {
 			return
 		}
 		var pods []evicted
+		var all []*skew
+		skews := map[*demand][]*skew{}
 		for _, l := range loads {
-			pods = append(pods, slices.Repeat([]evicted{{l.demand, l.host.cost, r.skews(l.demand)}}, int(l.pods))...)
+			if skews[l.demand] == nil {
+				skews[l.demand] = r.stage.skews(l.demand)
+				all = append(all, skews[l.demand]...)
+			}
+			pods = append(pods, slices.Repeat([]evicted{{l.demand, l.host.cost, skews[l.demand]}}, int(l.pods))...)
 		}
 		for run := 0; ok && run < min(maxRuns, rehearsalEffort/work); run++ {
 			r.plan.spend(work)
-			r.stage.suppose(func() { ok = r.run(run, slices.Clone(pods), seats) })
+			r.stage.suppose(func() {
+				ok = r.run(run, slices.Clone(pods), seats, all)
+				for _, c := range r.stage.tried() {
+					follow(all, hostLoad{c.host, load{c.demand, -c.pods}})
+				}
+			})
 		}
 	})
 	return ok
@@ -107,7 +114,7 @@ func (s *sequence) next() float64 {
 }
 
 // run places the pods once. The runs take turns in preferring full nodes, empty nodes, and any. The result depends only on the arguments.
-func (r rehearsal) run(number int, pods []evicted, seats []seat) bool {
+func (r rehearsal) run(number int, pods []evicted, seats []seat, skews []*skew) bool {
 	random := sequence(number)
 	fullness := []float64{10, -10, 0}[number%3]
 	for i := range pods {
@@ -124,17 +131,13 @@ func (r rehearsal) run(number int, pods []evicted, seats []seat) bool {
 		}
 		slices.SortStableFunc(pods, func(a, b evicted) int { return cmp.Compare(turn[a.demand], turn[b.demand]) })
 	}
-	allowed := make([]seat, 0, len(seats))
 	// A pod that a spread constraint holds back is tried again after the others.
 	for failed := 0; failed < len(pods); pods = pods[1:] {
 		pod, best, most := pods[0], seat{}, math.Inf(-1)
-		allowed = append(allowed[:0], seats...)
-		for _, k := range pod.skews {
-			allowed = k.filter(allowed)
-		}
-		for _, s := range allowed {
+		for _, s := range seats {
 			own, reserved := s.open(pod.demand)
-			if reserved && !own || r.stage.capacity(s.host, pod.demand) == 0 {
+			if reserved && !own || r.stage.capacity(s.host, pod.demand) == 0 || r.stage.allowed(s.host, pod.demand) == 0 ||
+				slackOn(s.host, pod.skews) <= 0 {
 				continue
 			}
 			s.put(pod.demand, 1)
@@ -153,6 +156,7 @@ func (r rehearsal) run(number int, pods []evicted, seats []seat) bool {
 			return false
 		default:
 			r.stage.place(best.host, pod.demand, 1)
+			follow(skews, hostLoad{best.host, load{pod.demand, 1}})
 			failed = 0
 		}
 	}
@@ -167,57 +171,4 @@ func (s seat) open(d *demand) (own, reserved bool) {
 		}
 	}
 	return own, reserved
-}
-
-// skew is a hard spread constraint of a demand, for the hosts that the stage has during the runs.
-type skew struct {
-	maxSkew int32
-	podsAt  func(*host) int32 // in the domain of a host
-	domains []*host           // one host of each domain that counts
-	// floor is the fewest pods in a domain without such a host. It is 0 if there are too few domains, as for the scheduler.
-	floor int32
-}
-
-// skews returns the hard spread constraints of d. Like the scheduler, they count the zones of cordoned nodes, too.
-func (r rehearsal) skews(d *demand) (skews []skew) {
-	for _, s := range d.Profile.Spread {
-		if s.WhenUnsatisfiable == corev1.ScheduleAnyway {
-			continue
-		}
-		counts, seen := r.stage.of(d).counts[s.TopologyKey], map[any]bool{}
-		k := skew{maxSkew: max(1, s.MaxSkew), floor: math.MaxInt32, podsAt: func(h *host) int32 { return counts[h.shape.labels[s.TopologyKey]] }}
-		if s.TopologyKey == hostnameKey {
-			k.podsAt = func(h *host) int32 { return h.podsOf(d) }
-		}
-		for _, h := range r.stage.hosts {
-			v, labelled := h.shape.labels[s.TopologyKey]
-			domain := any(v)
-			if s.TopologyKey == hostnameKey {
-				domain, labelled = h, !h.leaving // pods that a leaving host holds back follow when it is gone
-			}
-			if labelled && !seen[domain] && d.Profile.MatchesLabels(h.shape.labels) &&
-				(!s.HonorTaints || !h.leaving && capacity.Tolerates(d.Profile.Tolerations, h.shape.taints)) {
-				k.domains, seen[domain] = append(k.domains, h), true
-			}
-		}
-		for v, pods := range d.Elsewhere[s.TopologyKey] {
-			if !seen[v] {
-				k.floor, seen[v] = min(k.floor, pods), true
-			}
-		}
-		if len(seen) < max(1, int(s.MinDomains)) {
-			k.floor = 0
-		}
-		skews = append(skews, k)
-	}
-	return skews
-}
-
-// filter removes the seats on which one more pod would exceed the skew.
-func (k skew) filter(seats []seat) []seat {
-	floor := k.floor
-	for _, h := range k.domains {
-		floor = min(floor, k.podsAt(h))
-	}
-	return slices.DeleteFunc(seats, func(s seat) bool { return k.podsAt(s.host)-floor >= k.maxSkew })
 }

@@ -84,10 +84,7 @@ func repack(p *placement, spare float64) (changed bool) {
 func (k *packing) include(h *host) {
 	k.replaced, k.limit = append(k.replaced, h), k.limit+h.cost
 	for _, l := range h.loads {
-		w := l.demand.domainsOf(h)
-		for _, spread := range l.demand.soft { // keep pods in their domains
-			w = w.with(spread.TopologyKey, h.shape.labels[spread.TopologyKey])
-		}
+		w := l.demand.domainsOf(h, l.demand.domainKeys...)
 		i := slices.IndexFunc(k.pods, func(o *portion) bool { return o.demand == l.demand && slices.Equal(o.within.labels, w.labels) })
 		if i < 0 {
 			i, k.pods = len(k.pods), append(k.pods, &portion{demand: l.demand, within: w})

@@ -64,38 +64,16 @@ func (p *placement) room(h *host, d *demand) int32 {
 	if n == 0 || h.noHeadroom && d.Headroom > 0 {
 		return 0
 	}
-	return min(n, p.expectedOn(h, d))
+	return min(n, p.allowed(h, d), p.expectedOn(h, d))
 }
 
-// capacity is like room, but for pods that run on the host already: it ignores "full" marks and the host ports of DaemonSets.
+// capacity is like room, but for pods that run on the host already. The rules between pods do not apply to these, nor do setbacks.
 func (p *placement) capacity(h *host, d *demand) int32 {
 	n := fitCount(h.free, d)
-	if n == 0 || !h.shape.acceptsPods(d) || p.domainTaken(h.shape, d) {
+	if n == 0 || !h.shape.acceptsPods(d) {
 		return 0
 	}
-	for _, set := range d.hostAnti {
-		if h.has(func(other *demand) bool { return slices.Contains(other.hostAnti, set) }) {
-			return 0
-		}
-		n = 1
-	}
-	for _, a := range d.domainAnti {
-		if _, applies := h.shape.labels[a.TopologyKey]; applies {
-			n = 1
-		}
-	}
 	return n
-}
-
-// domainTaken reports whether anti-affinity by another topology key than the host name excludes pods of d from the shape's
-// domain. A term does not apply to nodes without its label.
-func (p *placement) domainTaken(sh *shape, d *demand) bool {
-	for _, a := range d.domainAnti {
-		if value, ok := sh.labels[a.TopologyKey]; ok && p.anti[antiDomain{a.TopologyKey, a.Set, value}] > 0 {
-			return true
-		}
-	}
-	return false
 }
 
 // perNode returns how many pods of d a new node of the shape may get, if it has this room.
@@ -108,5 +86,5 @@ func (p *placement) perNode(sh *shape, d *demand, room vector) int32 {
 
 // interchangeable reports whether nothing ties pods of d to certain nodes of a domain, or limits their number on a node.
 func (p *placement) interchangeable(d *demand) bool {
-	return !d.unit.sameHost && d.hostSpread == nil && len(p.of(d).pools)+len(d.Profile.Preferences)+len(d.hostAnti)+len(d.domainAnti) == 0
+	return !d.unit.sameHost && !d.tiedToHost && len(d.avoids) == 0 && len(p.of(d).pools)+len(d.Profile.Preferences) == 0
 }

@@ -47,6 +47,10 @@ func (p *planner) serve() {
 		if p.reduceCost() {
 			version++
 		}
+		if version != before && verify(p.placement) {
+			p.dropEmpty()
+			version++
+		}
 		if version == before {
 			return
 		}

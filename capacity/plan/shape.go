@@ -28,6 +28,8 @@ type class struct {
 	running, expected []vector
 	// ports are the host ports of its DaemonSets, as sets of anti-affinity. The value is false if the DaemonSet is only Expected.
 	ports map[string]bool
+	// sets have pods of its DaemonSets, and those of avoids are excluded by their anti-affinity.
+	sets, avoids []string
 }
 
 // match is whether labels, taints and topology keys allow pods on a node.
@@ -67,6 +69,10 @@ func newShapes(space *resourceSpace, demands []*demand, daemons []capacity.Daemo
 		add(d.Profile.Requirements, d.unit.same)
 		add(d.Profile.Alternatives...)
 		add(d.Profile.Preferences...)
+		for _, r := range d.Profile.Refusals {
+			add(r.Requirements)
+			keys[offeringKey] = true
+		}
 		for _, key := range d.domainKeys {
 			keys[key] = true
 		}
@@ -123,10 +129,15 @@ func (s *shapes) newClass(labels map[string]string, taints []corev1.Taint) *clas
 				c.ports[a.Set] = c.ports[a.Set] || !d.Expected
 			}
 		}
-		if request, _ := s.space.request(d.Resources); d.Expected {
+		c.sets = append(c.sets, d.Sets...)
+		request, _ := s.space.request(d.Resources)
+		if d.Expected {
 			c.expected = append(c.expected, request)
-		} else {
-			c.running = append(c.running, request)
+			continue
+		}
+		c.running = append(c.running, request)
+		for _, t := range d.Avoids {
+			c.avoids = append(c.avoids, t.Set)
 		}
 	}
 	return c
@@ -163,7 +174,7 @@ func (sh *shape) acceptsPods(d *demand) bool { return sh.match(d) >= accepted }
 func (sh *shape) match(d *demand) match {
 	switch m := &sh.matches[d.index]; {
 	case *m != notComputed:
-	case !d.Profile.MatchesLabels(sh.labels) || !capacity.Tolerates(d.Profile.Tolerations, sh.taints) || !sh.hasKeys(d):
+	case !d.Profile.MatchesLabels(sh.labels) || !capacity.Tolerates(d.Profile.Tolerations, sh.taints) || !sh.hasKeys(d) || sh.refuses(d):
 		*m = rejected
 	case slices.ContainsFunc(d.Profile.Preferences, func(set []capacity.Requirement) bool { return capacity.MatchesAll(set, sh.labels) }):
 		*m = preferred
@@ -174,18 +185,23 @@ func (sh *shape) match(d *demand) match {
 }
 
 func (sh *shape) hasKeys(d *demand) bool {
-	lacks := func(key string, values ...string) bool {
-		v, ok := sh.labels[key]
-		return !ok || len(values) > 0 && !slices.Contains(values, v)
-	}
-	return !slices.ContainsFunc(d.hard, func(s capacity.Spread) bool { return lacks(s.TopologyKey) }) &&
-		!slices.ContainsFunc(d.unit.same, func(r capacity.Requirement) bool { return lacks(r.Key, r.Values...) })
+	return sh.hasSpreadKeys(d) && !slices.ContainsFunc(d.unit.same, func(r capacity.Requirement) bool {
+		v, ok := sh.labels[r.Key]
+		return !ok || len(r.Values) > 0 && !slices.Contains(r.Values, v)
+	})
+}
+
+// refuses reports whether the scheduler has said that it rejects such nodes for pods of d.
+func (sh *shape) refuses(d *demand) bool {
+	return slices.ContainsFunc(d.Profile.Refusals, func(r capacity.Refusal) bool {
+		return (len(r.Offerings) == 0 || slices.Contains(r.Offerings, sh.labels[offeringKey])) && capacity.MatchesAll(r.Requirements, sh.labels)
+	})
 }
 
 // portUsers reports which DaemonSets use a host port that pods of d need: one that certainly runs, or an Expected one.
 func (sh *shape) portUsers(d *demand) (certain, expected bool) {
-	for _, set := range d.hostAnti {
-		if runs, has := sh.ports[set]; has {
+	for _, a := range d.Profile.AntiAffinity {
+		if runs, has := sh.ports[a.Set]; has && a.TopologyKey == hostnameKey {
 			certain, expected = certain || runs, expected || !runs
 		}
 	}

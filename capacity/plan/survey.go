@@ -60,10 +60,8 @@ func correct(p *placement) {
 	planned, _ := placeSurveyed(p)
 	slices.SortStableFunc(planned, func(a, b hostLoad) int { return byDemand(a.load, b.load) })
 	for _, e := range planned {
-		// For pending pods with a hard spread constraint, serve finds places that respect it.
-		if d := e.demand; d.Pending == 0 || len(d.hard) == 0 && d.hostSpread == nil {
-			p.place(e.host, d, max(0, min(e.pods-e.host.podsOf(d), p.missing(d), p.capacity(e.host, d))))
-		}
+		d := e.demand
+		p.place(e.host, d, max(0, min(e.pods-e.host.podsOf(d), p.missing(d), p.capacity(e.host, d))))
 	}
 }
 

@@ -14,8 +14,8 @@ import (
 
 // describeState returns all that try has to restore. The order of loads and counts of zero have no meaning.
 func describeState(p *placement) string {
-	anti := maps.Clone(p.anti)
-	maps.DeleteFunc(anti, func(_ antiDomain, n int32) bool { return n == 0 })
+	anti := maps.Clone(p.inDomain)
+	maps.DeleteFunc(anti, func(_ domainOf, n int32) bool { return n == 0 })
 	text := fmt.Sprintln(p.inZone, p.stock, p.left, anti)
 	for _, h := range p.hosts {
 		text += fmt.Sprintf("%p %v %d %v %t %t\n", h, h.free, h.pods, h.allotment(), h.leaving, h.shrunk)

@@ -1,0 +1,103 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/drover-sh/drover/capacity"
+)
+
+// allowed returns how many more pods of d its affinity and anti-affinity allow on the host.
+func (p *placement) allowed(h *host, d *demand) int32 {
+	n := manyPods
+	for i := range d.avoids {
+		r := &d.avoids[i]
+		if pods, applies := p.near(h, r); pods > 0 {
+			return 0
+		} else if applies && r.self {
+			n = 1
+		}
+	}
+	for i := range d.joins {
+		if pods, _ := p.near(h, &d.joins[i]); pods == 0 {
+			return 0
+		}
+	}
+	if slices.ContainsFunc(h.shape.avoids, func(set string) bool { return slices.Contains(d.within, set) }) {
+		return 0
+	}
+	return n
+}
+
+// near returns how many pods of the rule's set are in the host's domain. A rule does not apply to nodes without its label.
+func (p *placement) near(h *host, r *rule) (pods int32, applies bool) {
+	if r.key == hostnameKey {
+		pods = r.on(h)
+	} else if value, labelled := h.shape.labels[r.key]; labelled {
+		pods = p.inDomain[domainOf{r.term, value}] + r.others[value]
+	} else {
+		return 0, false
+	}
+	if r.name != "" && slices.Contains(h.shape.sets, r.name) {
+		pods++ // of a DaemonSet
+	}
+	return pods, true
+}
+
+// domainTaken reports whether affinity or anti-affinity keeps pods of d off a new node of the shape.
+func (p *placement) domainTaken(sh *shape, d *demand) bool {
+	return p.allowed(&host{node: node{shape: sh}}, d) == 0
+}
+
+// joinAddedHosts makes room for up to want pods of d beside the pods that they have to share a node with, if the plan adds
+// that node: it takes a larger one. It returns how many pods it has placed.
+func (p *placer) joinAddedHosts(d *demand, want int32, w where) (placed int32) {
+	for i := len(p.machines); i < len(p.hosts) && placed < want; i++ {
+		h := p.hosts[i]
+		if h.pods == 0 || !w.allows(h.shape) || !h.shape.acceptsPods(d) {
+			continue
+		}
+		for n := min(want-placed, p.allowed(h, d)); n > 0; n /= 2 {
+			var pl *pool
+			p.suppose(func() {
+				p.buy(-1, h)
+				p.place(h, d, n)
+				pl = cheapestPool(p.placement, h, maxCost)
+			})
+			if pl != nil {
+				p.substitute(i, pl)
+				p.place(p.hosts[i], d, n)
+				placed += n
+				break
+			}
+		}
+	}
+	return placed
+}
+
+// whyApart returns which affinity or anti-affinity keeps pods of d off all new nodes that would accept them otherwise; empty if there is none.
+func (p *placement) whyApart(d *demand) string {
+	var blocked *host
+	for _, pl := range p.pools {
+		if p.perNode(pl.shape, d, pl.shape.room) == 0 {
+			continue
+		}
+		if blocked = newHost(pl); p.allowed(blocked, d) > 0 {
+			return ""
+		}
+	}
+	if blocked == nil {
+		return ""
+	}
+	for i := range d.joins {
+		if pods, _ := p.near(blocked, &d.joins[i]); pods == 0 && d.joins[i].key == hostnameKey {
+			return "the pods have to run on the node of a pod that their affinity selects, and no such node has room"
+		} else if pods == 0 {
+			return fmt.Sprintf("the pods have to share %s with a pod that their affinity selects, and no new node would", d.joins[i].key)
+		}
+	}
+	if slices.ContainsFunc(d.Profile.AntiAffinity, func(a capacity.AntiAffinity) bool { return a.TopologyKey != hostnameKey }) && len(d.avoids) == len(d.Profile.AntiAffinity) {
+		return "anti-affinity allows one pod of its set in each domain, and every domain has one"
+	}
+	return "anti-affinity between these pods and others excludes every new node"
+}

@@ -1,0 +1,282 @@
+package plan
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+)
+
+// dealer places pods with hard spread constraints in an order in which the scheduler can bind them.
+type dealer struct {
+	*placer
+	demand *demand
+	within where
+	// byDomain are the constraints that define the cells. byHost is nil if there is none by host name.
+	byDomain []*skew
+	byHost   *skew
+	cells    []*cell
+	byName   map[string]*cell
+	// thrifty: new nodes are launched in the cheapest cells, even if these are further domains.
+	thrifty bool
+}
+
+// cell is the nodes that are in the same domain for each constraint.
+type cell struct {
+	where
+	values []string // in the order of dealer.byDomain
+	// hosts have room, in the order in which they get pods. Those before next can get none until a floor rises.
+	hosts []*host
+	next  int
+	// stock is for how many more pods nodes can be launched, and promised for how many they have to be. cost compares cells.
+	stock, promised int32
+	cost            float64
+	crowding        int32
+}
+
+// newDealer returns a dealer for the hosts within w for which use returns true.
+func newDealer(p *placer, d *demand, w where, use func(*host) bool) *dealer {
+	k := &dealer{placer: p, demand: d, within: w, byDomain: p.skews(d), byName: map[string]*cell{}}
+	if d.hostSpread != nil {
+		k.byDomain, k.byHost = k.byDomain[:len(d.spreads)], k.byDomain[len(d.spreads)]
+	}
+	p.visits -= len(p.hosts)
+	hosts := fullestFirst(w.among(p.hosts), func(h *host) bool { return use(h) && w.allows(h.shape) && p.room(h, d) > 0 })
+	for _, reclaiming := range []bool{false, true} {
+		for _, h := range hosts {
+			if h.reclaiming() == reclaiming {
+				c := k.cell(h.shape)
+				c.hosts = append(c.hosts, h.host)
+			}
+		}
+	}
+	return k
+}
+
+func (k *dealer) cell(sh *shape) *cell {
+	values := make([]string, len(k.byDomain))
+	for i, s := range k.byDomain {
+		values[i] = sh.labels[s.key]
+	}
+	name := strings.Join(values, "\x00")
+	if k.byName[name] == nil {
+		c := &cell{where: k.within, values: values}
+		for i, s := range k.byDomain {
+			c.where = c.with(s.key, values[i])
+		}
+		k.byName[name], k.cells = c, append(k.cells, c)
+	}
+	return k.byName[name]
+}
+
+// offerPools lets the dealer promise pods to new nodes. The scheduler counts only domains with a node. But a constraint is there to
+// spread pods, so all zones and racks with stock count, and at least two values of any other label.
+func (k *dealer) offerPools(want int32, thrifty bool) {
+	k.thrifty = thrifty
+	if why := k.launchBlocked(k.demand); why != "" {
+		k.reasons[k.demand.index].why = why
+		return
+	}
+	k.visits -= len(k.pools)
+	k.listOptions(k.demand, want, k.within, k.perNewNode(want))
+	share := want
+	for _, s := range k.byDomain {
+		share = ceilDiv(share, max(2, s.MinDomains))
+	}
+	offered := make([]map[string]bool, len(k.byDomain))
+	for i := range offered {
+		offered[i] = map[string]bool{}
+	}
+	for _, o := range k.options {
+		c, cost := k.cell(o.pool.shape), o.cost*float64(ceilDiv(share, o.per))
+		if c.stock == 0 || cost < c.cost {
+			c.cost, c.crowding = cost, k.inZone[o.pool.zone]
+		}
+		c.stock = saturate(int64(c.stock) + int64(o.per)*int64(k.launchable(o.pool)))
+		for i, v := range c.values {
+			offered[i][v] = offered[i][v] || o.pool.occupied == nil
+		}
+	}
+	for i, s := range k.byDomain {
+		all := maps.Clone(s.pods)
+		for v, free := range offered[i] {
+			if free {
+				all[v] += 0
+			}
+		}
+		if k.geographic[s.key] {
+			s.pods = all
+		}
+		s.minDomains = max(s.minDomains, min(2, len(all)))
+		s.setFloor()
+	}
+}
+
+// perNewNode returns how many of these pods a new node may get, if the hosts with fewest pods get no more.
+func (k *dealer) perNewNode(pods int32) int32 {
+	s := k.byHost
+	if s == nil || !s.self {
+		return manyPods
+	}
+	most := saturate(int64(s.least()) + int64(s.MaxSkew))
+	if lacking := s.minDomains - s.domains(); lacking > 0 {
+		most = min(most, max(s.MaxSkew, ceilDiv(pods, int32(lacking))))
+	}
+	return min(most, manyPods)
+}
+
+// deal places up to want pods on hosts, and returns how many. It promises a pod to a new node only if no host may get it.
+func (k *dealer) deal(want int32) (placed int32) {
+	for left := want; left > 0 && k.visits > 0; {
+		k.visits -= len(k.cells)
+		c, h := k.nextHost(false)
+		if c == nil && k.raiseHostFloor() {
+			continue
+		}
+		if c == nil {
+			c, h = k.nextHost(true)
+		}
+		if c == nil {
+			c = k.nextPromise()
+		}
+		if c == nil {
+			break
+		}
+		n := int32(1)
+		if len(k.byDomain) == 0 {
+			n = left
+		}
+		if h != nil {
+			n = min(n, k.roomOn(h))
+			k.place(h, k.demand, n)
+			placed += n
+		} else {
+			n = min(n, c.stock)
+			c.stock, c.promised = c.stock-n, c.promised+n
+		}
+		left -= n
+		for i, s := range k.byDomain {
+			before, known := s.pods[c.values[i]]
+			if s.pods[c.values[i]] = before; s.self {
+				s.pods[c.values[i]] += n
+			}
+			if !known || before == s.floor {
+				s.setFloor()
+			}
+		}
+	}
+	return placed
+}
+
+func (k *dealer) roomOn(h *host) int32 {
+	n := k.room(h, k.demand)
+	if k.byHost != nil && n > 0 {
+		n = min(n, k.byHost.slack(k.byHost.on(h)))
+	}
+	return n
+}
+
+// raiseHostFloor updates the floor by host name, and reports whether it has changed.
+func (k *dealer) raiseHostFloor() bool {
+	if k.byHost == nil {
+		return false
+	}
+	if k.visits -= len(k.byHost.hosts); !k.byHost.setFloor() {
+		return false
+	}
+	for _, c := range k.cells {
+		c.next = 0
+	}
+	return true
+}
+
+// state returns whether the constraints by domain allow another pod in the cell, how many pods its domains have, and how many of them are new.
+func (k *dealer) state(c *cell) (allowed bool, pods int64, unknown int) {
+	for i, s := range k.byDomain {
+		n, known := s.pods[c.values[i]]
+		if s.slack(n) <= 0 {
+			return false, 0, 0
+		}
+		if pods += int64(n); !known {
+			unknown++
+		}
+	}
+	return true, pods, unknown
+}
+
+// nextHost returns a host in the cell with fewest pods; nil if none may get a pod. It returns one that is being reclaimed only if reclaiming is set.
+func (k *dealer) nextHost(reclaiming bool) (best *cell, h *host) {
+	least := int64(math.MaxInt64)
+	for _, c := range k.cells {
+		for c.next < len(c.hosts) && k.roomOn(c.hosts[c.next]) <= 0 {
+			c.next++
+		}
+		if c.next == len(c.hosts) || c.hosts[c.next].reclaiming() && !reclaiming {
+			continue
+		}
+		allowed, pods, _ := k.state(c)
+		if allowed && (best == nil || cmp.Or(trueFirst(h.added(), c.hosts[c.next].added()), cmp.Compare(pods, least)) < 0) {
+			best, h, least = c, c.hosts[c.next], pods
+		}
+	}
+	return best, h
+}
+
+// nextPromise returns the cell in which a new node gets the next pod; nil if there is none.
+func (k *dealer) nextPromise() (best *cell) {
+	least, fewest := int64(0), 0
+	for _, c := range k.cells {
+		allowed, pods, unknown := k.state(c)
+		if !allowed || c.stock == 0 {
+			continue
+		}
+		if best != nil {
+			order := cmp.Or(cmp.Compare(unknown, fewest), cmp.Compare(pods, least), compareCosts(c.cost, best.cost))
+			if k.thrifty {
+				order = cmp.Or(compareCosts(c.cost, best.cost), order)
+			}
+			if cmp.Or(order, cmp.Compare(c.crowding, best.crowding), slices.Compare(c.values, best.values)) > 0 {
+				continue
+			}
+		}
+		best, least, fewest = c, pods, unknown
+	}
+	return best
+}
+
+func (k *dealer) promised() bool {
+	return slices.ContainsFunc(k.cells, func(c *cell) bool { return c.promised > 0 })
+}
+
+// launch adds nodes for the promised pods, and places them. The cells take turns, as they compete for the cluster's limits.
+func (k *dealer) launch() {
+	type turn struct {
+		*cell
+		option
+		left int32
+	}
+	var turns []*turn
+	total := int32(0)
+	for _, c := range k.cells {
+		if total += c.promised; c.promised > 0 {
+			turns = append(turns, &turn{cell: c, left: c.promised})
+		}
+	}
+	limit := k.perNewNode(total)
+	for len(turns) > 0 {
+		turns = slices.DeleteFunc(turns, func(t *turn) bool {
+			if t.nodes == 0 || k.launchable(t.pool) == 0 {
+				k.visits -= len(k.pools)
+				o, ok := k.choose(k.demand, t.left, t.where, limit)
+				if t.option = o; !ok {
+					return true
+				}
+			}
+			n := min(t.per, t.left)
+			k.place(k.add(t.pool), k.demand, n)
+			t.nodes, t.left = t.nodes-1, t.left-n
+			return t.left == 0
+		})
+	}
+}

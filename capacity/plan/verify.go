@@ -1,0 +1,88 @@
+package plan
+
+import "slices"
+
+// open returns how many places of d on the host have no pod yet. The survey has to be complete.
+func (p *placement) open(h *host, d *demand) int32 {
+	n := h.podsOf(d)
+	if n > 0 && h.active() && !h.leaving {
+		n -= p.in.Standing[h.machine.ID][d.ID]
+	}
+	return max(n, 0)
+}
+
+// verify removes the open places that a rule between pods forbids, and reports whether there were any. A place may have been right when it
+// was made: later pods and nodes change what the rules count, and so does a scheduler that departs from the plan. Gangs keep their places.
+func verify(p *placement) (changed bool) {
+	if !p.ruled || !surveyed(p) {
+		return false
+	}
+	places := map[*demand][]*host{} // the least useful first
+	for _, h := range slices.Backward(p.hosts) {
+		for _, l := range h.loads {
+			if d := l.demand; d.ruled() && !d.unit.gang() && h.state() != MachineReclaiming && p.open(h, d) > 0 {
+				places[d] = append(places[d], h)
+			}
+		}
+	}
+	for again := len(places) > 0; again && p.visits > 0; changed = changed || again {
+		again = false
+		for _, d := range slices.Backward(p.demands) {
+			if hosts := places[d]; len(hosts) > 0 {
+				placed := p.of(d).placed
+				verifyTerms(p, d, hosts)
+				verifySpreads(p, d, hosts)
+				again = again || p.of(d).placed < placed
+			}
+		}
+	}
+	return changed
+}
+
+func verifyTerms(p *placement, d *demand, hosts []*host) {
+	for _, h := range hosts {
+		n, allowed := p.open(h, d), int32(0)
+		p.suppose(func() {
+			p.place(h, d, -n)
+			allowed = p.allowed(h, d)
+		})
+		p.place(h, d, min(0, allowed-n))
+	}
+}
+
+// verifySpreads removes the pods that exceed a skew when all places are taken. With several constraints, each place may also wait for
+// another one to be taken first: if no pod can start, it removes them all.
+func verifySpreads(p *placement, d *demand, hosts []*host) {
+	if !d.spreadHard() {
+		return
+	}
+	p.visits -= len(p.hosts)
+	skews := p.skews(d)
+	for _, h := range hosts {
+		if n := min(p.open(h, d), -slackOn(h, skews)); n > 0 {
+			p.place(h, d, -n)
+			follow(skews, hostLoad{h, load{d, -n}})
+		}
+	}
+	if len(skews) < 2 || slices.ContainsFunc(skews, waitsForOthers) {
+		return
+	}
+	p.try(func() bool {
+		hosts = slices.DeleteFunc(slices.Clone(hosts), func(h *host) bool { return p.open(h, d) == 0 })
+		for _, h := range hosts {
+			p.place(h, d, -p.open(h, d))
+		}
+		skews = p.skews(d)
+		return !slices.ContainsFunc(hosts, func(h *host) bool { return slackOn(h, skews) > 0 })
+	})
+}
+
+// waitsForOthers reports whether the constraint counts pending pods of other needs, which may have to start first.
+func waitsForOthers(k *skew) bool {
+	for d := range k.demands {
+		if d != k.owner && d.Pending > 0 {
+			return true
+		}
+	}
+	return false
+}
