@@ -81,10 +81,11 @@ func (c *Clearing) Wait(node string, now time.Time) time.Duration {
 // a nominated pod, except for pods of higher priority. The largest pods come first, as the caller may write only some. After all are written,
 // Changes returns none.
 //
-// A pod is nominated only if others could take its resources: if pods of another need fit on the node, are smaller in a resource, and more of
-// them are pending than the node's plan has.
+// A pod is nominated only if pods of another need could take its place, or if it could take the place of pods with a required spread. Of those
+// only a few can be nominated: see skews.
 func Changes(nodes []*Node, pods []*Pod, needs map[string]capacity.Profile) (changes []Change) {
-	p := &nominator{places: map[string][]*place{}, pending: map[string]int32{}, needs: needs}
+	p := &nominator{places: map[string][]*place{}, pending: map[string]int32{}, needs: needs,
+		nominated: map[string][]*Pod{}, intruders: map[string]bool{}}
 	for _, pod := range pods {
 		p.pending[pod.Need]++
 	}
@@ -141,6 +142,10 @@ type nominator struct {
 	needs   map[string]capacity.Profile
 	pending map[string]int32
 	places  map[string][]*place // by need
+	// nominated has the pods that have a place, by node.
+	nominated map[string][]*Pod
+	// intruders has the results of intrudes.
+	intruders map[string]bool
 }
 
 // place is the part of a node's plan for one need.
@@ -150,24 +155,46 @@ type place struct {
 	left    int32 // pods
 }
 
-// contested reports whether pods of other needs could take the resources that the plan has for the need's pods on the node.
+// contested reports whether pods of other needs could take the places of the need's pods on the node.
 func (p *nominator) contested(need string, node *Node) bool {
-	own := p.needs[need]
-	for other, count := range p.pending {
-		profile := p.needs[other]
-		if other != need && count > node.Plan[other] && profile.Priority <= own.Priority && !own.Resources.Fits(profile.Resources) &&
-			profile.MatchesLabels(node.Labels) && capacity.Tolerates(profile.Tolerations, node.Taints) {
+	for other := range p.pending {
+		if p.displaces(other, need, node) {
 			return true
 		}
 	}
 	return false
 }
 
+// intrudes reports whether the need's pods could take the places of pods with a required spread.
+func (p *nominator) intrudes(need string) bool {
+	intrudes, known := p.intruders[need]
+	if known {
+		return intrudes
+	}
+	for other, places := range p.places {
+		intrudes = intrudes || hasHardSpread(p.needs[other]) &&
+			slices.ContainsFunc(places, func(at *place) bool { return p.displaces(need, other, at.node) })
+	}
+	p.intruders[need] = intrudes
+	return intrudes
+}
+
+// displaces reports whether pods of one need could run on the node beyond its plan, and then leave pods of another need without a node. They do
+// not if these can use the places that they have left.
+func (p *nominator) displaces(need, displaced string, node *Node) bool {
+	taker, owner := p.needs[need], p.needs[displaced]
+	if need == displaced || p.pending[need] <= node.Plan[need] || taker.Priority > owner.Priority {
+		return false
+	}
+	swap := owner.Resources.Fits(taker.Resources) && !hasRules(owner) && len(taker.AntiAffinity)+len(taker.Avoids) == 0
+	return !swap && taker.MatchesLabels(node.Labels) && capacity.Tolerates(taker.Tolerations, node.Taints)
+}
+
 // confirm reports whether the pod is nominated for a node that was launched for it. If so, it uses the place.
 func (p *nominator) confirm(pod *Pod) bool {
 	for _, at := range p.places[pod.Need] {
-		if at.node.Name == pod.Nominated && at.left > 0 {
-			at.use()
+		if at.node.Name == pod.Nominated && at.left > 0 && !skews(p.nominated[at.node.Name], pod) {
+			p.use(at, pod)
 			return true
 		}
 	}
@@ -180,17 +207,18 @@ func (p *nominator) take(pod *Pod) string {
 		if at.left <= 0 || !at.request.Fits(at.node.Free) || !at.node.Exists && at.node.Name == pod.Cleared {
 			continue
 		}
-		if !p.contested(pod.Need, at.node) {
+		if !p.contested(pod.Need, at.node) && !p.intrudes(pod.Need) || skews(p.nominated[at.node.Name], pod) {
 			at.left = 0 // do not check it again
 			continue
 		}
-		at.use()
+		p.use(at, pod)
 		return at.node.Name
 	}
 	return ""
 }
 
-func (at *place) use() {
+func (p *nominator) use(at *place, pod *Pod) {
+	p.nominated[at.node.Name] = append(p.nominated[at.node.Name], pod)
 	at.left--
 	at.node.Free = at.node.Free.Sub(at.request)
 }

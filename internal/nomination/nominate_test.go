@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/harness/builders"
@@ -20,6 +21,9 @@ func cores(cpu int64, priority int32) capacity.Profile {
 var nominateNeeds = map[string]capacity.Profile{
 	"large": cores(12, 0), "medium": cores(4, 0), "small": cores(1, 0), "urgent": cores(1, 10),
 	"tiny": {Resources: capacity.Resources{corev1.ResourceCPU: 100}},
+	"spread": {Resources: capacity.Resources{corev1.ResourceCPU: 1000},
+		Spread: []capacity.Spread{{TopologyKey: "zone", MaxSkew: 1, WhenUnsatisfiable: corev1.DoNotSchedule}}},
+	"alone": {Resources: capacity.Resources{corev1.ResourceCPU: 1000}, AntiAffinity: []capacity.AntiAffinity{{TopologyKey: corev1.LabelHostname}}},
 	"elsewhere": {Resources: capacity.Resources{corev1.ResourceCPU: 1000},
 		Requirements: []capacity.Requirement{{Key: "pool", Operator: capacity.OperatorIn, Values: []string{"b"}}}},
 }
@@ -41,6 +45,18 @@ func pendingOf(need string, count int, nominated ...string) (pods []*Pod) {
 			p.Nominated = nominated[i]
 		}
 		pods = append(pods, p)
+	}
+	return pods
+}
+
+// web puts the pods into a set. With a positive maxSkew, they are spread over zones by it.
+func web(maxSkew int32, pods []*Pod) []*Pod {
+	for _, p := range pods {
+		p.Labels = map[string]string{"app": "web"}
+		if maxSkew > 0 {
+			p.Spec.TopologySpreadConstraints = []corev1.TopologySpreadConstraint{{TopologyKey: "zone", MaxSkew: maxSkew,
+				WhenUnsatisfiable: corev1.DoNotSchedule, LabelSelector: &metav1.LabelSelector{MatchLabels: p.Labels}}}
+		}
 	}
 	return pods
 }
@@ -105,6 +121,17 @@ func TestNominate(t *testing.T) {
 			[][]*Pod{cleared(pendingOf("medium", 1)), pendingOf("large", 1), pendingOf("small", 9)}, ""},
 		{"a cleared nomination is repeated when the node exists", []*Node{planned("a", map[string]int32{"medium": 2}, func(n *Node) { n.Exists = true })},
 			[][]*Pod{cleared(pendingOf("medium", 1)), pendingOf("small", 9)}, "medium-0 -> a"},
+		{"pods of a spread would block each other, so one is nominated for each node, and those that could take their room",
+			[]*Node{planned("a", map[string]int32{"spread": 3}), planned("b", map[string]int32{"spread": 3}), planned("c", smalls)},
+			[][]*Pod{web(1, pendingOf("spread", 6)), pendingOf("small", 1)}, "small-0 -> c; spread-0 -> a; spread-1 -> b"},
+		{"a larger skew allows more", []*Node{planned("a", map[string]int32{"spread": 3})},
+			[][]*Pod{web(2, pendingOf("spread", 3, "a", "a", "a")), pendingOf("small", 1)}, "spread-2 -> "},
+		{"a spread counts the nominated pods of other needs", []*Node{planned("a", map[string]int32{"spread": 1, "medium": 1})},
+			[][]*Pod{web(1, pendingOf("spread", 1, "a")), web(0, pendingOf("medium", 1)), pendingOf("small", 1)}, ""},
+		{"a pod with anti-affinity cannot swap its place with one of its size", []*Node{planned("a", map[string]int32{"alone": 1})},
+			[][]*Pod{pendingOf("alone", 1), pendingOf("small", 1)}, "alone-0 -> a"},
+		{"a pod with anti-affinity can take a node from one of its size", []*Node{planned("a", map[string]int32{"small": 1})},
+			[][]*Pod{pendingOf("alone", 1), pendingOf("small", 1)}, "small-0 -> a"},
 		{"an existing node is first", []*Node{planned("a", map[string]int32{"large": 1}),
 			planned("b", map[string]int32{"large": 1}, func(n *Node) { n.Exists = true })},
 			[][]*Pod{pendingOf("large", 1), pendingOf("small", 9)}, "large-0 -> b"},
@@ -133,7 +160,7 @@ func TestOnlyTheLargestPodsAreNominated(t *testing.T) {
 // In any state, Changes exceeds no plan and does not change nominations of other components. After its changes are written, all at once or
 // step by step, it returns none.
 func TestNominateConverges(t *testing.T) {
-	kinds := []string{"large", "medium", "small", "urgent", "tiny", "elsewhere"}
+	kinds := []string{"large", "medium", "small", "urgent", "tiny", "elsewhere", "spread", "alone"}
 	for seed := range uint64(2000) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		names := []string{"a", "b", "c", "gone"}
@@ -150,6 +177,9 @@ func TestNominateConverges(t *testing.T) {
 			for _, p := range pendingOf(need, random.IntN(8)) {
 				if random.IntN(3) == 0 {
 					p.Nominated, p.Keep = names[random.IntN(len(names))], random.IntN(4) == 0
+				}
+				if need == "spread" {
+					web(1, []*Pod{p})
 				}
 				pods = append(pods, p)
 			}
