@@ -237,3 +237,51 @@ func rulesOf(p *corev1.Pod) string {
 	add(len(p.Spec.Containers[0].Ports) > 0, "port")
 	return cmp.Or(strings.Join(rules, " "), "none")
 }
+
+// Here the autoscaler launches or reclaims nothing, so the referee has to find each pod that a new node would take, and each empty node.
+func TestTheRefereeFindsViolations(t *testing.T) {
+	const (
+		spread = "topologySpreadConstraints: [{topologyKey: " + zoneKey + ", maxSkew: 1, whenUnsatisfiable: DoNotSchedule, " +
+			"labelSelector: {matchLabels: {app: web}}, nodeAffinityPolicy: Ignore}], "
+		inZoneA = "nodeSelector: {" + zoneKey + ": a}, "
+		agent   = ": {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: " + hostKey + ", labelSelector: {matchLabels: {app: agent}}}]}}, "
+	)
+	for name, test := range map[string]struct{ policy, rules, cpu, rejects, want string }{
+		"a new node would do":               {"dryRun", "", "3", "other", podWaits},
+		"the DaemonSet leaves too little":   {"dryRun", "", "3500m", "other", ""},
+		"the DaemonSet meets the affinity":  {"dryRun", "affinity: {podAffinity" + agent, "3", "other", podWaits},
+		"the DaemonSet is avoided":          {"dryRun", "affinity: {podAntiAffinity" + agent, "3", "other", ""},
+		"a new zone evens out the spread":   {"dryRun", spread, "3", "other", podWaits},
+		"a full node in zone b is a domain": {"dryRun", spread + inZoneA, "3", "other", ""},
+		"an unknown filter rejects the pod": {"dryRun", "", "3", "web", ""},
+		"a node is never reclaimed":         {"disableReclaim", "", "3", "other", nodeEmpty},
+	} {
+		scenario := parse(t, fmt.Sprintf(`
+until: 15m
+policy: {%s: true}
+offerings: [{name: cpu, allocatable: {cpu: "4"}, cost: 1, domains: [{name: a, stock: 9}, {name: c, stock: 9}]}]
+nodes: [{offering: "", rejects: {app: %s}}]
+clusters:
+- id: c
+  staticNodes: [{count: 1, allocatable: {cpu: "4"}, labels: {%[5]s: a}}, {count: 1, allocatable: {cpu: "1"}, labels: {%[5]s: b}}]
+  objects: [{apiVersion: apps/v1, kind: DaemonSet, metadata: {name: agent}, spec: {template: {metadata: {labels: {app: agent}},
+    spec: {containers: [{name: c, resources: {requests: {cpu: "1"}}}]}}}}]
+events:
+- {cluster: c, create: {name: web, replicas: 2, template: {metadata: {labels: {app: web}},
+    spec: {%[3]s containers: [{name: c, resources: {requests: {cpu: "%[4]s"}}}]}}}}
+- {at: 5m, cluster: c, delete: {name: web}}
+`, test.policy, test.rejects, test.rules, test.cpu, zoneKey))
+		r, result, err := observe(t.Context(), scenario)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var kinds []string
+		_, findings := r.sum(scenario, result)
+		for _, f := range findings {
+			kinds = append(kinds, f.kind)
+		}
+		if strings.Join(kinds, " ") != test.want {
+			t.Errorf("%s: found %v, want %q", name, findings, test.want)
+		}
+	}
+}

@@ -168,3 +168,26 @@ events:
 		t.Errorf("the pod has waited %s, want 300s", result.TimeToBound.Max)
 	}
 }
+
+func TestABoundPodEvensOutASpread(t *testing.T) {
+	create := func(name, namespace, zone string, replicas int) string {
+		return fmt.Sprintf(`
+- {cluster: c, create: {name: %s, namespace: %s, replicas: %d, template: {metadata: {labels: {app: web}}, spec: {nodeSelector: {zone: %s},
+    containers: [{name: c}], topologySpreadConstraints: [{topologyKey: zone, maxSkew: 1, whenUnsatisfiable: DoNotSchedule,
+      nodeAffinityPolicy: Ignore, labelSelector: {matchLabels: {app: web}}}]}}}}`, name, namespace, replicas, zone)
+	}
+	// The second pod in zone a fits when the pod in zone b is bound, unless that is in another namespace.
+	for namespace, pending := range map[string]int{"shop": 0, "other": 1} {
+		result, err := Run(t.Context(), parse(t, `
+until: 30s
+offerings: [{name: cpu, allocatable: {cpu: "8"}, cost: 1, domains: [{name: a, stock: 0}]}]
+clusters: [{id: c, staticNodes: [{count: 1, labels: {zone: a}, allocatable: {cpu: "8"}}, {count: 1, labels: {zone: b}, allocatable: {cpu: "8"}}]}]
+events:`+create("first", "shop", "a", 2)+create("second", namespace, "b", 1)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if result.Pending != pending {
+			t.Errorf("with the last pod in namespace %s, %d are pending, want %d", namespace, result.Pending, pending)
+		}
+	}
+}
