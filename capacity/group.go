@@ -3,12 +3,10 @@ package capacity
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 )
@@ -24,15 +22,14 @@ const (
 	annotationKueueSetGroup  = "kueue.x-k8s.io/podset-group-name"
 	labelKueuePodSet         = "kueue.x-k8s.io/podset"
 	labelKueuePodGroup       = "kueue.x-k8s.io/pod-group-name"
-	labelNamespaceName       = "kubernetes.io/metadata.name"
 	groupPrefixAffinity      = "affinity/"
 	groupPrefixKueueWorkload = "workload/"
 )
 
 // groupOf returns the gang or co-located set that a pod belongs to, or nil. The name is that of a PodGroup, else of Kueue's workload, else
 // it is derived from the pod's required affinity. The topology key is that of Kueue's annotation, else of the affinity.
-func groupOf(pod *corev1.Pod) *Group {
-	affinityKey, affinitySet := selfAffinityOf(pod)
+func groupOf(pod *corev1.Pod, rules *podRules) *Group {
+	affinityKey, affinitySet := selfAffinityOf(pod, rules.together)
 	topology := pod.Annotations[AnnotationRequiredTopology]
 	var name string
 	switch {
@@ -89,13 +86,9 @@ func workloadName(pod *corev1.Pod) string {
 
 // selfAffinityOf returns the topology key of a required affinity of the pod to pods like itself. With several keys it
 // returns the one with the smallest domains: nodes that share it usually share the others too.
-func selfAffinityOf(pod *corev1.Pod) (key, set string) {
-	terms := requiredAffinity(pod)
+func selfAffinityOf(pod *corev1.Pod, terms []corev1.PodAffinityTerm) (key, set string) {
 	for i := range terms {
-		if !SelectsItself(&terms[i], pod) {
-			continue
-		}
-		k, s := terms[i].TopologyKey, setOf(&terms[i], pod.Namespace)
+		k, s := terms[i].TopologyKey, selectorOf(&terms[i], &pod.ObjectMeta).set
 		if key == "" || cmp.Or(cmp.Compare(breadth(k), breadth(key)), cmp.Compare(k, key), cmp.Compare(s, set)) < 0 {
 			key, set = k, s
 		}
@@ -117,42 +110,6 @@ func breadth(key string) int {
 	default:
 		return 2
 	}
-}
-
-// AntiAffinityOf returns the pod's host ports and those of its required anti-affinity terms that match its own labels. Terms
-// against other pods do not affect how many nodes these pods need.
-func AntiAffinityOf(pod *corev1.Pod) []AntiAffinity {
-	out := hostPortsOf(&pod.Spec)
-	terms := podAntiAffinityOf(pod).RequiredDuringSchedulingIgnoredDuringExecution
-	for i := range terms {
-		if SelectsItself(&terms[i], pod) {
-			out = append(out, AntiAffinity{TopologyKey: terms[i].TopologyKey, Set: setOf(&terms[i], pod.Namespace)})
-		}
-	}
-	return out
-}
-
-func podAntiAffinityOf(pod *corev1.Pod) corev1.PodAntiAffinity {
-	if pod.Spec.Affinity == nil || pod.Spec.Affinity.PodAntiAffinity == nil {
-		return corev1.PodAntiAffinity{}
-	}
-	return *pod.Spec.Affinity.PodAntiAffinity
-}
-
-// preferredSpreadOf converts preferred anti-affinity between pods of the same kind to soft spread constraints, unless the
-// pod has a constraint for the topology key. Terms by host name are ignored.
-func preferredSpreadOf(pod *corev1.Pod) (out []Spread) {
-	constraints := pod.Spec.TopologySpreadConstraints
-	terms := podAntiAffinityOf(pod).PreferredDuringSchedulingIgnoredDuringExecution
-	for i := range terms {
-		term := &terms[i].PodAffinityTerm
-		if term.TopologyKey != corev1.LabelHostname && SelectsItself(term, pod) && !slices.ContainsFunc(constraints,
-			func(c corev1.TopologySpreadConstraint) bool { return c.TopologyKey == term.TopologyKey }) {
-			out = append(out, Spread{TopologyKey: term.TopologyKey, MaxSkew: 1, WhenUnsatisfiable: corev1.ScheduleAnyway})
-		}
-	}
-	out = canonicalSpread(out)
-	return out[:min(len(out), max(0, maxSpread-len(constraints)))]
 }
 
 // The AntiAffinity.Set of a host port is "port/TCP/80", or "port/TCP/80@10.0.0.1" if the port is used on one address only.
@@ -191,60 +148,4 @@ func hostPortsOf(spec *corev1.PodSpec) []AntiAffinity {
 	return out
 }
 
-// SelectsItself reports whether a term selects the pod that has it. A namespaceSelector is compared with the namespace's
-// name only, as its other labels are not known here.
-func SelectsItself(term *corev1.PodAffinityTerm, pod *corev1.Pod) bool {
-	selector, err := metav1.LabelSelectorAsSelector(term.LabelSelector)
-	if err != nil || !selector.Matches(labels.Set(pod.Labels)) {
-		return false
-	}
-	if len(term.Namespaces) == 0 && term.NamespaceSelector == nil {
-		return true
-	}
-	if slices.Contains(term.Namespaces, pod.Namespace) {
-		return true
-	}
-	namespaces, err := metav1.LabelSelectorAsSelector(term.NamespaceSelector)
-	return err == nil && namespaces.Matches(labels.Set{labelNamespaceName: pod.Namespace})
-}
-
-func setOf(term *corev1.PodAffinityTerm, namespace string) string {
-	var e encoder
-	e.selector(term.LabelSelector)
-	switch {
-	case term.NamespaceSelector != nil:
-		e.text("selected")
-		e.selector(term.NamespaceSelector)
-		fallthrough
-	case len(term.Namespaces) > 0:
-		for _, n := range sortedUnique(term.Namespaces) {
-			e.text(n)
-		}
-	default:
-		e.text(namespace)
-	}
-	return e.sum()
-}
-
-// selector encodes a selector independently of the order of its parts. A nil selector selects nothing and differs from an empty one.
-func (e *encoder) selector(s *metav1.LabelSelector) {
-	selector, err := metav1.LabelSelectorAsSelector(s)
-	if err != nil {
-		e.text(err.Error())
-		return
-	}
-	reqs, selectable := selector.Requirements()
-	if !selectable {
-		e.count(-1)
-		return
-	}
-	texts := make([]string, 0, len(reqs))
-	for i := range reqs {
-		texts = append(texts, reqs[i].String())
-	}
-	texts = sortedUnique(texts)
-	e.count(len(texts))
-	for _, t := range texts {
-		e.text(t)
-	}
-}
+func isPort(a AntiAffinity) bool { return strings.HasPrefix(a.Set, PortSet) }

@@ -328,10 +328,11 @@ func TestSection8_SameWithValuesKeepsThem(t *testing.T) {
 }
 
 func TestSection8_SpreadIsCopiedFromThePod(t *testing.T) {
-	pod := builders.Pod("ns", "p").Spread(zone, 2, corev1.DoNotSchedule).Spread(rack, 1, corev1.ScheduleAnyway).Obj()
+	pod := builders.Pod("ns", "p").Label("app", "web").Spread(zone, 2, corev1.DoNotSchedule).Spread(rack, 1, corev1.ScheduleAnyway).Obj()
+	const set = "c62f60abad12405d" // of its selector
 	want := []fleetv1alpha1.TopologySpread{
-		{TopologyKey: rack, MaxSkew: 1, WhenUnsatisfiable: corev1.ScheduleAnyway},
-		{TopologyKey: zone, MaxSkew: 2, WhenUnsatisfiable: corev1.DoNotSchedule},
+		{TopologyKey: rack, MaxSkew: 1, WhenUnsatisfiable: corev1.ScheduleAnyway, Set: set},
+		{TopologyKey: zone, MaxSkew: 2, WhenUnsatisfiable: corev1.DoNotSchedule, Set: set},
 	}
 	if diff := cmp.Diff(want, capacity.ProfileOfPod(pod).RequestSpec().TopologySpread); diff != "" {
 		t.Errorf("topology spread (-want +got):\n%s", diff)

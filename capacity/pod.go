@@ -119,13 +119,21 @@ func DaemonOf(ds *appsv1.DaemonSet) Daemon {
 		Tolerations:  canonicalTolerations(spec.Tolerations),
 		Resources:    RequestsOf(spec),
 		AntiAffinity: daemonPorts(spec),
+		Avoids:       atMost(maxTerms, daemonRules(ds).repels()),
 	}
+}
+
+// daemonRules returns the anti-affinity of a DaemonSet's pods.
+func daemonRules(ds *appsv1.DaemonSet) *podRules {
+	var r podRules
+	r.addAntiAffinity(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: ds.Namespace, Labels: ds.Spec.Template.Labels},
+		Spec: corev1.PodSpec{Affinity: ds.Spec.Template.Spec.Affinity}})
+	return &r
 }
 
 // daemonPorts returns the host ports of a DaemonSet's pods, up to the limit of a Daemon.
 func daemonPorts(spec *corev1.PodSpec) []AntiAffinity {
-	ports := canonicalAntiAffinity(hostPortsOf(spec))
-	return ports[:min(len(ports), maxAntiAffinity)]
+	return atMost(maxAntiAffinity, canonicalAntiAffinity(hostPortsOf(spec)))
 }
 
 // RunsOn reports whether the DaemonSet runs on a node with these labels and taints. Taints for the state of a node are

@@ -12,31 +12,28 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 )
 
-// ProfileOfPod returns what the pod needs of a node, in canonical form. It reads only the spec, so the profile is the same
+// ProfileOfPod returns what the pod needs of a node, in canonical form. It reads only the spec and the labels, so the profile is the same
 // before and after the pod is bound. Use WithVolumes to add the requirements of its volumes.
 //
 // Requests are counted like in the scheduler's plugin NodeResourcesFit.
 func ProfileOfPod(pod *corev1.Pod) Profile {
+	rules := rulesOf(pod)
+	return profileOf(pod, &rules)
+}
+
+func profileOf(pod *corev1.Pod, rules *podRules) Profile {
 	p := Profile{
 		Preferences:  preferencesOf(&pod.Spec),
 		Resources:    RequestsOf(&pod.Spec),
 		Priority:     corev1helpers.PodPriority(pod),
+		Spread:       rules.spread,
 		Tolerations:  pod.Spec.Tolerations,
-		AntiAffinity: AntiAffinityOf(pod),
-		Group:        groupOf(pod),
+		AntiAffinity: atMost(maxAntiAffinity, append(hostPortsOf(&pod.Spec), rules.apart...)),
+		Group:        groupOf(pod, rules),
+		Joins:        atMost(maxTerms, rules.joins),
+		Avoids:       atMost(maxTerms, rules.avoids),
 	}
 	p.setSets(canonicalSets(requirementSetsOf(&pod.Spec)))
-	p.AntiAffinity = p.AntiAffinity[:min(len(p.AntiAffinity), maxAntiAffinity)]
-	for i := range pod.Spec.TopologySpreadConstraints {
-		c := &pod.Spec.TopologySpreadConstraints[i]
-		s := Spread{TopologyKey: c.TopologyKey, MaxSkew: c.MaxSkew, WhenUnsatisfiable: c.WhenUnsatisfiable}
-		if c.MinDomains != nil {
-			s.MinDomains = *c.MinDomains
-		}
-		s.HonorTaints = c.NodeTaintsPolicy != nil && *c.NodeTaintsPolicy == corev1.NodeInclusionPolicyHonor
-		p.Spread = append(p.Spread, s)
-	}
-	p.Spread = append(p.Spread, preferredSpreadOf(pod)...)
 	return p.Canonical()
 }
 
@@ -289,12 +286,22 @@ func (p Profile) WithAnyOf(sets ...[]Requirement) Profile {
 }
 
 // WithVolumes returns the profile with the requirements of the pod's volumes added, in canonical form.
+//
+// Volumes do not narrow the nodes that a hard spread constraint counts. So if the pod has no other requirements, its constraints get
+// IgnoreAffinity.
 func (p Profile) WithVolumes(volumes []Volume) Profile {
+	unrestricted := len(p.Requirements) == 0
 	for _, v := range volumes {
 		if len(v.Requirements) > 0 {
 			p = p.WithRequirements(v.Requirements...)
 		}
 		p = p.WithAnyOf(v.AnyOf...)
+	}
+	if unrestricted && len(p.Requirements) > 0 {
+		for i, s := range p.Spread { // WithAnyOf has copied them
+			p.Spread[i].IgnoreAffinity = s.IgnoreAffinity || s.hard()
+		}
+		return p.Canonical()
 	}
 	return p
 }
@@ -328,19 +335,4 @@ func (p Profile) WithSame() Profile {
 			append(slices.Clone(p.Requirements), Requirement{Key: p.Group.TopologyKey, Operator: OperatorSame}))
 	}
 	return p
-}
-
-// domainKeys returns the topology keys of hard spread constraints and of anti-affinity, except the host name.
-func (p *Profile) domainKeys() (keys []string) {
-	for _, s := range p.Spread {
-		if s.WhenUnsatisfiable != corev1.ScheduleAnyway && s.TopologyKey != corev1.LabelHostname {
-			keys = append(keys, s.TopologyKey)
-		}
-	}
-	for _, a := range p.AntiAffinity {
-		if a.TopologyKey != corev1.LabelHostname {
-			keys = append(keys, a.TopologyKey)
-		}
-	}
-	return keys
 }

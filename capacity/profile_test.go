@@ -177,19 +177,22 @@ func TestPreferencesOfAPod(t *testing.T) {
 	}
 }
 
+// webSet is the set of the pods with app=web in the namespace ns. Requests store it, so it must not change.
+const webSet = "c62f60abad12405d"
+
 func TestPreferredAntiAffinityIsASoftSpread(t *testing.T) {
 	pod := func() *builders.PodBuilder { return builders.Pod("ns", "p").Label("app", "web") }
-	soft := Spread{TopologyKey: zone, MaxSkew: 1, WhenUnsatisfiable: corev1.ScheduleAnyway}
+	soft := Spread{TopologyKey: zone, MaxSkew: 1, WhenUnsatisfiable: corev1.ScheduleAnyway, Set: webSet}
 	for name, tc := range map[string]struct {
 		pod  *builders.PodBuilder
 		want []Spread
 	}{
 		"to pods like itself":    {pod().PrefersApart(zone, "app", "web").PrefersApart(zone, "app", "web"), []Spread{soft}},
 		"to other pods: ignored": {pod().PrefersApart(zone, "app", "db"), nil},
-		"by host name: ignored":  {pod().PrefersApart(corev1.LabelHostname, "app", "web"), nil},
+		"by host name":           {pod().PrefersApart(host, "app", "web"), []Spread{{TopologyKey: host, MaxSkew: 1, WhenUnsatisfiable: corev1.ScheduleAnyway, Set: webSet}}},
 		"a constraint for the same key replaces it": {
 			pod().PrefersApart(zone, "app", "web").Spread(zone, 3, corev1.DoNotSchedule),
-			[]Spread{{TopologyKey: zone, MaxSkew: 3, WhenUnsatisfiable: corev1.DoNotSchedule}},
+			[]Spread{{TopologyKey: zone, MaxSkew: 3, WhenUnsatisfiable: corev1.DoNotSchedule, Set: webSet}},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -468,9 +471,12 @@ func TestIDIsStable(t *testing.T) {
 	p := ProfileOfPod(builders.Pod("ml", "p").Requests("cpu", "96", "nvidia.com/gpu", "8").Priority(1000000).
 		NodeSelector(zone, "a").Tolerates("nvidia.com/gpu", corev1.TaintEffectNoSchedule).PodGroup("gang").
 		Spread(zone, 1, corev1.DoNotSchedule).Obj())
-	const want = "65f6472d49a0508e"
-	if got := p.ID(); got != want {
+	if got, want := p.ID(), "20cc230c7c73500c"; got != want {
 		t.Errorf("ID() = %q, want %q", got, want)
+	}
+	p.Spread[0].Set = "" // as in the requests of earlier releases
+	if got, want := p.ID(), "65f6472d49a0508e"; got != want {
+		t.Errorf("without a set, ID() = %q, want %q", got, want)
 	}
 }
 

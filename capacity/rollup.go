@@ -27,7 +27,8 @@ const (
 
 // Rollup adds up a cluster's demand to a few rows, one for each profile. The caller reports every change to requests, pods, nodes and
 // DaemonSets, in any order and any number of times, and the result is always the same as a count from scratch. A change costs O(1), unless
-// a node becomes managed or stops being managed: then it costs O(pods of the node). A Snapshot costs O(profiles).
+// a node becomes managed or stops being managed, or the first rule names a set or the last one goes: then it costs O(pods of the node or
+// set). A Snapshot costs O(profiles), plus the pods in sets that the planner cannot locate.
 //
 // IsManaged defines which nodes are managed. In mode Total, a request that is owned by a Pod counts while the pod
 // exists, has not ended, is not terminating, and has no node or a managed one. A request without such an owner counts until it is deleted.
@@ -58,7 +59,11 @@ type Rollup struct {
 	// headroomPods counts the replicas of headroom by namespace.
 	headroomPods counter[string]
 	daemons      daemons
-	version      uint64
+	sets         *podSets
+	views        views
+	// podsWithRules is the count of all rows that have a hard rule between pods.
+	podsWithRules int32
+	version       uint64
 }
 
 // objectID identifies a pod or DaemonSet. It includes the namespace, as owner references are valid only within one.
@@ -84,8 +89,14 @@ type row struct {
 	queues     map[queue]*waiting
 	// omitted: the last Snapshot did not include the row.
 	omitted bool
-	// static counts its pods on nodes that are not managed.
-	static counter[*node]
+	// hasRules: it has a hard rule between pods.
+	hasRules bool
+	// podless is the part of count whose labels are unknown: headroom, and requests without a pod.
+	podless int32
+	// shares counts its other pods by set.
+	shares counter[rowShare]
+	// origins counts its pods by the rows of their own profiles, if it has rules.
+	origins counter[*row]
 }
 
 // counter counts by key. Keys with a count of zero are removed.
@@ -113,8 +124,7 @@ type waiting struct {
 type listing struct {
 	row                                   *row
 	queue                                 queue
-	requested, unschedulable, unrequested bool  // see waiting
-	static                                *node // the pod's node, if that is not managed
+	requested, unschedulable, unrequested bool // see waiting
 }
 
 type request struct {
@@ -127,21 +137,24 @@ type request struct {
 }
 
 type pod struct {
-	key        types.NamespacedName
-	owner      *owner
-	ofNode     bool  // a mirror or DaemonSet pod
-	row        *row  // nil if ofNode, or if the profile is invalid
-	node       *node // nil while unbound
-	ended      bool  // terminal, or terminating; but see awaitsReplacement
-	doNotEvict bool
-	protected  time.Time // see ProtectedUntil
-	labels     map[string]string
-	scheduler  string
+	key                   types.NamespacedName
+	owner                 *owner
+	ofNode                bool  // a mirror or DaemonSet pod
+	row                   *row  // nil if ofNode, or if the profile is invalid
+	node                  *node // nil while unbound
+	ended                 bool  // terminal, or terminating; but see awaitsReplacement
+	terminal, terminating bool
+	daemonSet             objectID // the DaemonSet that controls it, if any
+	doNotEvict            bool
+	protected             time.Time // see ProtectedUntil
+	labels                map[string]string
+	scheduler             string
 	// see schedulingState
 	waits, unschedulable bool
 	counted              contribution
 	listed               listing
 	daemon               *daemonSize // nil unless it counts for a DaemonSet
+	member
 }
 
 // owner connects a pod and its requests by UID. Either of them may be known first.
@@ -155,6 +168,7 @@ type node struct {
 	name       string
 	known      bool
 	doNotDrain bool
+	draining   bool
 	labels     map[string]string
 	taints     []corev1.Taint
 	pods       map[types.NamespacedName]*pod
@@ -164,6 +178,8 @@ type node struct {
 
 func (n *node) managed() bool { return n != nil && IsManaged(n.labels) }
 
+func (n *node) static() bool { return n.known && !n.managed() }
+
 // contribution is what an object has added to a row, so that exactly that can be subtracted again.
 type contribution struct {
 	row       *row
@@ -171,6 +187,7 @@ type contribution struct {
 	pods      int32
 	pending   bool
 	headroom  bool
+	podless   bool
 	minCount  int32
 }
 
@@ -187,7 +204,7 @@ type Snapshot struct {
 
 // NewRollup returns an empty roll-up.
 func NewRollup(mode DemandMode) *Rollup {
-	return &Rollup{
+	r := &Rollup{
 		mode:     mode,
 		rows:     map[string]*row{},
 		requests: map[types.NamespacedName]*request{},
@@ -199,6 +216,9 @@ func NewRollup(mode DemandMode) *Rollup {
 		headroom: map[types.NamespacedName]*headroom{}, headroomPods: counter[string]{},
 		daemons: daemons{byName: map[types.NamespacedName]*daemonSet{}, byID: map[objectID]*daemonSet{}},
 	}
+	r.sets, r.views = newPodSets(r.pods), views{nodes: r.nodes, byID: map[string]*view{}}
+	r.daemons.sets = r.sets
+	return r
 }
 
 // UpsertRequest adds or updates a request. It returns a *FieldError if the request is invalid: neither the request nor its pod counts then.
@@ -232,7 +252,7 @@ func (r *Rollup) UpsertRequest(cr *fleetv1alpha1.CapacityRequest) error {
 	if req.owner != nil {
 		r.recount(req.owner)
 	} else {
-		r.count(&req.counted, contribution{row: req.row, namespace: cr.Namespace, pods: 1, minCount: req.minCount})
+		r.count(&req.counted, contribution{row: req.row, namespace: cr.Namespace, pods: 1, minCount: req.minCount, podless: true})
 	}
 	r.release(old)
 	return err
@@ -271,12 +291,19 @@ func (r *Rollup) UpsertPod(p *corev1.Pod) error {
 			r.DeletePod(o.pod.key)
 			o = r.ownerOf(id)
 		}
-		known = &pod{key: key, owner: o}
+		known = &pod{key: key, owner: o, labels: p.Labels}
 		o.pod = known
 		r.pods[key] = known
+		r.sets.add(known)
 	}
 	known.ended, known.doNotEvict = IsTerminal(p) || p.DeletionTimestamp != nil && !awaitsReplacement(p), DoNotEvictReason(p) != ""
-	known.scheduler, known.labels, known.protected = p.Spec.SchedulerName, p.Labels, ProtectedUntil(p)
+	known.scheduler, known.protected = p.Spec.SchedulerName, ProtectedUntil(p)
+	known.terminal, known.terminating, known.daemonSet = IsTerminal(p), p.DeletionTimestamp != nil, objectID{}
+	if IsDaemonPod(p) {
+		known.daemonSet = objectID{p.Namespace, metav1.GetControllerOfNoCopy(p).UID}
+	}
+	rules := rulesOf(p)
+	r.sets.update(known, p.Labels, &rules)
 	known.waits, known.unschedulable = schedulingState(p)
 	last := known.daemon
 	known.daemon = r.daemons.add(p)
@@ -285,7 +312,7 @@ func (r *Rollup) UpsertPod(p *corev1.Pod) error {
 	old := known.row
 	known.row, known.ofNode = nil, IsDaemonPod(p) || IsMirrorPod(p)
 	if !known.ofNode {
-		known.row, err = r.acquire(ProfileOfPod(p))
+		known.row, err = r.acquire(profileOf(p, &rules))
 	}
 	r.bind(known, p.Spec.NodeName)
 	r.recount(known.owner)
@@ -301,6 +328,7 @@ func (r *Rollup) DeletePod(key types.NamespacedName) {
 	}
 	delete(r.pods, key)
 	r.daemons.remove(p.daemon)
+	r.sets.remove(p)
 	r.count(&p.counted, contribution{})
 	r.list(&p.listed, listing{})
 	r.bind(p, "")
@@ -313,30 +341,38 @@ func (r *Rollup) DeletePod(key types.NamespacedName) {
 // UpsertNode adds or updates a node. It reads only labels and taints.
 func (r *Rollup) UpsertNode(n *corev1.Node) {
 	known := r.node(n.Name)
-	known.known, known.doNotDrain, known.survey = true, DoNotDrainReason(n) != "", nil
-	r.setNode(known, n.Labels, n.Spec.Taints)
+	known.doNotDrain, known.survey = DoNotDrainReason(n) != "", nil
+	r.setNode(known, true, n.Labels, n.Spec.Taints)
 }
 
 // DeleteNode removes a node if it is known. Pods that are still bound to it stop counting.
 func (r *Rollup) DeleteNode(name string) {
 	if n := r.nodes[name]; n != nil {
-		n.known = false
-		r.setNode(n, nil, nil)
+		r.setNode(n, false, nil, nil)
 		r.dropNode(n)
 	}
 }
 
-func (r *Rollup) setNode(n *node, labels map[string]string, taints []corev1.Taint) {
-	managed, changed := n.managed(), !maps.Equal(n.labels, labels) || !slices.Equal(n.taints, taints)
-	n.labels, n.taints = labels, taints
+func (r *Rollup) setNode(n *node, known bool, labels map[string]string, taints []corev1.Taint) {
+	managed, static := n.managed(), n.static()
+	changed := n.known != known || !maps.Equal(n.labels, labels) || !slices.EqualFunc(n.taints, taints, sameTaint)
+	n.known, n.labels, n.taints = known, labels, taints
+	n.draining = n.managed() && slices.ContainsFunc(taints, func(t corev1.Taint) bool { return t.Key == fleetv1alpha1.TaintReclaiming })
 	if managed != n.managed() {
 		for _, p := range n.pods {
 			r.recount(p.owner)
 		}
 	}
-	if changed && r.listsDomains() {
+	if changed && (static || n.static()) {
+		clear(r.views.byID)
+	}
+	if changed && (r.NeedsSurvey() || len(r.sets.byID) > 0) {
 		r.version++
 	}
+}
+
+func sameTaint(a, b corev1.Taint) bool {
+	return a.Key == b.Key && a.Value == b.Value && a.Effect == b.Effect
 }
 
 // UpsertDaemonSet adds or updates a DaemonSet. It returns a *FieldError if the DaemonSet is invalid: it does not count then.
@@ -402,12 +438,13 @@ func (r *Rollup) PendingOf(schedulers []string) (n int32) {
 }
 
 // Version changes whenever a Snapshot would change, and sometimes if it would not.
-func (r *Rollup) Version() uint64 { return r.version + r.daemons.version }
+func (r *Rollup) Version() uint64 { return r.version + r.daemons.version + r.sets.version }
 
 // Snapshot returns the rows with a count. It shares the profiles' slices and maps with the roll-up, which never changes them.
 func (r *Rollup) Snapshot() Snapshot {
-	s := Snapshot{Daemons: r.daemons.rows()}
-	var rows []*row
+	daemons, daemonSets := r.daemons.rows()
+	s := Snapshot{Daemons: daemons}
+	var rows, sent []*row
 	for _, row := range r.rows {
 		if row.count > 0 {
 			rows = append(rows, row)
@@ -425,7 +462,7 @@ func (r *Rollup) Snapshot() Snapshot {
 			r.forgetSurvey()
 		}
 		if rows[i].omitted = !keep; keep {
-			s.Needs = append(s.Needs, r.need(rows[i]))
+			s.Needs, sent = append(s.Needs, rows[i].need()), append(sent, rows[i])
 			continue
 		}
 		if s.Omitted == nil {
@@ -435,6 +472,7 @@ func (r *Rollup) Snapshot() Snapshot {
 			s.Omitted[ns]++
 		}
 	}
+	takeCensus(r.sets, &r.views, &s, sent, daemonSets)
 	slices.SortFunc(s.Needs, func(a, b Need) int {
 		return cmp.Or(cmp.Compare(b.Profile.Priority, a.Profile.Priority), cmp.Compare(a.ID, b.ID))
 	})
@@ -444,7 +482,7 @@ func (r *Rollup) Snapshot() Snapshot {
 // running reports whether a pod of the row has a node.
 func (w *row) running() bool { return w.count > w.pending+w.headroom }
 
-func (r *Rollup) need(w *row) Need {
+func (w *row) need() Need {
 	p := w.profile
 	if p.Group != nil {
 		var minCount int32
@@ -453,7 +491,7 @@ func (r *Rollup) need(w *row) Need {
 		}
 		p = p.WithMinCount(minCount).WithSame()
 	}
-	return Need{ID: w.id, Profile: p, Count: w.count, Pending: w.pending, Headroom: w.headroom, Elsewhere: r.elsewhere(w)}
+	return Need{ID: w.id, Profile: p, Count: w.count, Pending: w.pending, Headroom: w.headroom}
 }
 
 // Counted reports whether the last Snapshot included the request.

@@ -13,6 +13,7 @@ import (
 func (r *Rollup) recount(o *owner) {
 	p := o.pod
 	lives := p != nil && !p.ended
+	found := false // the request that stands for the pod
 	for i, req := range o.requests {
 		var counted contribution
 		var listed listing
@@ -20,9 +21,11 @@ func (r *Rollup) recount(o *owner) {
 			listed = listing{row: req.row, queue: p.queue(), requested: true}
 		}
 		if r.mode == DemandRequestsOnly || i == 0 && lives && (p.node == nil || p.node.managed()) {
-			counted = contribution{row: req.row, namespace: req.key.Namespace, pods: 1, pending: lives && p.node == nil, minCount: req.minCount}
+			counted = contribution{row: req.row, namespace: req.key.Namespace, pods: 1, pending: lives && p.node == nil, minCount: req.minCount,
+				podless: p == nil || found}
 		}
 		r.count(&req.counted, counted)
+		found = found || req.counted.row != nil
 		r.list(&req.listed, listed)
 	}
 	if p == nil {
@@ -41,11 +44,14 @@ func (r *Rollup) recount(o *owner) {
 	case p.node.managed() && total && !requested:
 		// A pod does not know how many members its gang needs.
 		counted = contribution{row: p.row, namespace: p.key.Namespace, pods: 1}
-	case p.node != nil && !p.node.managed():
-		listed = listing{row: p.row, static: p.node}
 	}
 	r.count(&p.counted, counted)
 	r.list(&p.listed, listed)
+	at := p.currentPresence()
+	if at != p.presence && r.NeedsSurvey() {
+		r.version++
+	}
+	r.sets.place(p, at)
 }
 
 func (p *pod) queue() queue { return queue{p.key.Namespace, p.scheduler} }
@@ -63,22 +69,14 @@ func (r *Rollup) list(last *listing, next listing) {
 	before.add(-1)
 	next.add(1)
 	for _, l := range []listing{before, next} {
-		switch {
-		case l.row == nil:
-		case l.static == nil:
+		if l.row != nil {
 			r.countWaiting(l.row, l.queue)
-		case len(l.row.profile.domainKeys()) > 0:
-			r.version++
 		}
 	}
 }
 
 func (l *listing) add(n int32) {
-	switch {
-	case l.row == nil:
-		return
-	case l.static != nil:
-		l.row.static.add(l.static, n)
+	if l.row == nil {
 		return
 	}
 	w := entryOf(l.row.queues, l.queue, waiting{})
@@ -119,8 +117,17 @@ func (r *Rollup) count(last *contribution, next contribution) {
 	}
 	last.add(-last.pods)
 	next.add(next.pods)
+	r.podsWithRules += next.withRules() - last.withRules()
 	*last = next
 	r.version++
+}
+
+// withRules returns the number of its pods if they have a hard rule between pods, else 0.
+func (c *contribution) withRules() int32 {
+	if c.row == nil || !c.row.hasRules {
+		return 0
+	}
+	return c.pods
 }
 
 // add adds n pods to the row.
@@ -134,6 +141,9 @@ func (c *contribution) add(n int32) {
 	}
 	if c.headroom {
 		c.row.headroom += n
+	}
+	if c.podless {
+		c.row.podless += n
 	}
 	c.row.namespaces.add(c.namespace, n)
 	c.row.minCounts.add(c.minCount, n)
@@ -150,7 +160,7 @@ func (r *Rollup) acquire(p Profile) (*row, error) {
 			return nil, err
 		}
 		w = &row{id: id, profile: p.WithMinCount(0), size: sent.Size(), minCounts: counter[int32]{}, namespaces: counter[string]{},
-			queues: map[queue]*waiting{}, static: counter[*node]{}}
+			queues: map[queue]*waiting{}, hasRules: p.hasHardRules(), shares: counter[rowShare]{}, origins: counter[*row]{}}
 		r.rows[id] = w
 	}
 	w.refs++

@@ -17,6 +17,7 @@ type daemons struct {
 	// byName has an entry for each DaemonSet that exists. byID also has those of which only pods are known.
 	byName map[types.NamespacedName]*daemonSet
 	byID   map[objectID]*daemonSet
+	sets   *podSets
 	// version grows whenever the result of rows changes.
 	version uint64
 }
@@ -27,7 +28,10 @@ type daemonSet struct {
 	id       objectID
 	known    bool
 	template Daemon
-	desired  int32 // nodes that should run one of its pods
+	// labels are those of its template, and named the sets that the template's rules name.
+	labels  map[string]string
+	named   []*podSet
+	desired int32 // nodes that should run one of its pods
 	// sizes counts the pods with a node, by the ID of what they take of it.
 	sizes map[string]*daemonSize
 }
@@ -81,6 +85,12 @@ func (d *daemons) upsert(ds *appsv1.DaemonSet) error {
 	s := d.set(id)
 	d.byName[key] = s
 	d.change(s, func() { s.known, s.template, s.desired = err == nil, template, ds.Status.DesiredNumberScheduled })
+	if !maps.Equal(s.labels, ds.Spec.Template.Labels) && len(d.sets.byID) > 0 {
+		d.version++
+	}
+	last := s.named
+	s.labels, s.named = ds.Spec.Template.Labels, d.sets.hold(daemonRules(ds).selectors)
+	d.sets.release(last)
 	return err
 }
 
@@ -88,6 +98,8 @@ func (d *daemons) delete(key types.NamespacedName) {
 	if s := d.byName[key]; s != nil {
 		delete(d.byName, key)
 		d.change(s, func() { s.known = false })
+		d.sets.release(s.named)
+		s.named = nil
 		d.forget(s)
 	}
 }
@@ -135,20 +147,21 @@ func (d *daemons) change(s *daemonSet, f func()) {
 	}
 }
 
-// rows returns what new nodes reserve for DaemonSets, sorted by name, within the share of each namespace.
-func (d *daemons) rows() (out []Daemon) {
+// rows returns what new nodes reserve for DaemonSets, sorted by name, within the share of each namespace. of has the DaemonSet of each row.
+func (d *daemons) rows() (out []Daemon, of []*daemonSet) {
 	var rows []Daemon
+	var all []*daemonSet
 	var entries []entry
 	for _, key := range slices.SortedFunc(maps.Keys(d.byName), compareNames) {
 		if row, counts := d.byName[key].daemon(); counts {
-			rows = append(rows, row)
+			rows, all = append(rows, row), append(all, d.byName[key])
 			entries = append(entries, entry{row.Size(), []string{key.Namespace}})
 		}
 	}
 	for i, keep := range withinShares(entries, MaxDaemonsSize) {
 		if keep {
-			out = append(out, rows[i])
+			out, of = append(out, rows[i]), append(of, all[i])
 		}
 	}
-	return out
+	return out, of
 }

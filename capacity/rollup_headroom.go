@@ -3,6 +3,7 @@ package capacity
 import (
 	"math"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 )
 
@@ -13,12 +14,26 @@ const MaxHeadroom = 100_000
 type headroom struct {
 	row     *row // nil if invalid
 	counted contribution
+	// named are the sets that the rules of its template name.
+	named []*podSet
 }
 
 // UpsertHeadroom keeps room free for this many pods of the profile, besides the pods that exist. It has the lowest priority: if pods use
 // the room, nodes are launched to replace it. It returns the ID of the need, or a *FieldError if it is invalid: nothing is kept free then.
 func (r *Rollup) UpsertHeadroom(key types.NamespacedName, p Profile, replicas int32) (need string, err error) {
+	return r.upsertHeadroom(key, p, nil, replicas)
+}
+
+// UpsertHeadroomFor is UpsertHeadroom for pods like this one. Unlike a profile, a pod tells which other pods its rules select.
+func (r *Rollup) UpsertHeadroomFor(key types.NamespacedName, template *corev1.Pod, replicas int32) (need string, err error) {
+	rules := rulesOf(template)
+	return r.upsertHeadroom(key, profileOf(template, &rules), rules.selectors, replicas)
+}
+
+func (r *Rollup) upsertHeadroom(key types.NamespacedName, p Profile, selectors []podSelector, replicas int32) (need string, err error) {
 	h := entryOf(r.headroom, key, headroom{})
+	defer r.sets.release(h.named)
+	h.named = r.sets.hold(selectors)
 	old := h.row
 	h.row = nil
 	others := r.headroomPods[key.Namespace] - h.counted.pods
@@ -28,7 +43,7 @@ func (r *Rollup) UpsertHeadroom(key types.NamespacedName, p Profile, replicas in
 		p.Priority, p.Group = math.MinInt32, nil
 		h.row, err = r.acquire(p)
 	}
-	r.count(&h.counted, contribution{row: h.row, namespace: key.Namespace, pods: replicas, headroom: true})
+	r.count(&h.counted, contribution{row: h.row, namespace: key.Namespace, pods: replicas, headroom: true, podless: true})
 	r.headroomPods.add(key.Namespace, others+h.counted.pods-r.headroomPods[key.Namespace])
 	r.release(old)
 	if err != nil {
@@ -44,6 +59,7 @@ func (r *Rollup) DeleteHeadroom(key types.NamespacedName) {
 		r.headroomPods.add(key.Namespace, -h.counted.pods)
 		r.count(&h.counted, contribution{})
 		r.release(h.row)
+		r.sets.release(h.named)
 	}
 }
 

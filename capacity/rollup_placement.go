@@ -3,13 +3,11 @@ package capacity
 import (
 	"maps"
 	"reflect"
-	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
@@ -62,12 +60,7 @@ func (r *Rollup) standing(inFuture func(time.Time) bool) map[string]map[string]i
 		pods, timed := map[string]int32{}, false
 		for _, p := range n.pods {
 			timed = timed || !p.protected.IsZero()
-			counted := p.counted.row
-			for _, req := range p.owner.requests {
-				if counted == nil {
-					counted = req.counted.row
-				}
-			}
+			counted := p.countedIn()
 			if counted != nil && counted.omitted {
 				counted = nil
 			}
@@ -99,34 +92,19 @@ func awaitsReplacement(p *corev1.Pod) bool {
 	return p.Spec.NodeName != "" && owner != nil && owner.Kind == "StatefulSet"
 }
 
-// budgetBlocks returns a function that reports whether a PodDisruptionBudget never allows the eviction of a pod. As there
-// may be a budget for each pod, it finds selectors by one of their labels.
+// budgetBlocks returns a function that reports whether a PodDisruptionBudget never allows the eviction of a pod.
 func (r *Rollup) budgetBlocks() func(*pod) bool {
 	if len(r.budgets) == 0 {
 		return func(*pod) bool { return false }
 	}
-	type label struct{ namespace, key, value string }
-	selectors := map[label][]labels.Selector{}
+	index := selectorIndex[*podSelector]{}
 	for budget, b := range r.budgets {
-		selector, err := metav1.LabelSelectorAsSelector(b)
-		if err != nil {
-			continue
-		}
-		rarest := label{namespace: budget.Namespace}
-		for key, value := range b.MatchLabels {
-			if l := (label{budget.Namespace, key, value}); rarest.key == "" || len(selectors[l]) < len(selectors[rarest]) {
-				rarest = l
-			}
-		}
-		selectors[rarest] = append(selectors[rarest], selector)
+		s := podSelector{clauses: []clause{{pods: parseSelector(b), namespaces: []string{budget.Namespace}}}}
+		index.add(&s, s)
 	}
 	return func(p *pod) bool {
-		selects := func(s labels.Selector) bool { return s.Matches(labels.Set(p.labels)) }
-		if slices.ContainsFunc(selectors[label{namespace: p.key.Namespace}], selects) {
-			return true
-		}
-		for key, value := range p.labels {
-			if slices.ContainsFunc(selectors[label{p.key.Namespace, key, value}], selects) {
+		for s := range index.candidates(p.key.Namespace, p.labels) {
+			if s.selects(p.key.Namespace, nil, p.labels) {
 				return true
 			}
 		}
@@ -134,54 +112,12 @@ func (r *Rollup) budgetBlocks() func(*pod) bool {
 	}
 }
 
-// listsDomains reports whether the row has to list domains in Need.Elsewhere, so that it depends on nodes. Without pending
-// pods, a consolidation needs them to know to which domains the scheduler may move a pod.
-func (w *row) listsDomains() bool {
-	return (w.pending > 0 || len(w.static) > 0) && len(w.profile.domainKeys()) > 0
-}
+// NeedsSurvey reports whether a row has a hard rule between pods. The planner then has to know where pods run, so every roll-up has to
+// be sent with StandingAt. Version then also changes if a pod moves to another node.
+func (r *Rollup) NeedsSurvey() bool { return r.podsWithRules > 0 }
 
-func (r *Rollup) listsDomains() bool {
-	for _, w := range r.rows {
-		if w.listsDomains() {
-			return true
-		}
-	}
-	return false
-}
+// UpsertNamespace adds or updates a namespace, whose labels a namespaceSelector may select. Unknown namespaces have only their name.
+func (r *Rollup) UpsertNamespace(ns *corev1.Namespace) { r.sets.setNamespace(ns.Name, ns.Labels) }
 
-// maxDomains bounds the domains that a need lists for one topology key. Keys with more domains are left out.
-const maxDomains = 256
-
-// elsewhere returns Need.Elsewhere. Like the scheduler, it counts the domains of all nodes that the pod's labels select,
-// whatever their taints.
-func (r *Rollup) elsewhere(w *row) map[string]map[string]int32 {
-	if !w.listsDomains() {
-		return nil
-	}
-	keys := w.profile.domainKeys()
-	honor := slices.ContainsFunc(w.profile.Spread, func(s Spread) bool { return s.HonorTaints })
-	out, matters := map[string]map[string]int32{}, w.pending > 0
-	for _, n := range r.nodes {
-		if !n.known || n.managed() || !w.profile.MatchesLabels(n.labels) || honor && !Tolerates(w.profile.Tolerations, n.taints) {
-			continue
-		}
-		for _, key := range keys {
-			if domain, ok := n.labels[key]; ok {
-				if out[key] == nil {
-					out[key] = map[string]int32{}
-				}
-				out[key][domain] += w.static[n]
-				matters = matters || w.static[n] > 0
-			}
-		}
-	}
-	if !matters {
-		return nil
-	}
-	for key, domains := range out {
-		if len(domains) > maxDomains {
-			delete(out, key)
-		}
-	}
-	return out
-}
+// DeleteNamespace removes a namespace if it is known.
+func (r *Rollup) DeleteNamespace(name string) { r.sets.setNamespace(name, nil) }

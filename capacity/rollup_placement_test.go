@@ -151,7 +151,7 @@ func TestSpreadPodsOnStaticNodesAreListedWithoutPendingPods(t *testing.T) {
 	r.UpsertNode(builders.Node("static").Zone("a").Obj())
 	r.UpsertNode(builders.Node("managed").Zone("b").Machine("m-1").Obj())
 	for _, node := range []string{"managed", "static"} {
-		pod := builders.Pod("ns", node).Requests("cpu", "1").Spread(corev1.LabelTopologyZone, 1, corev1.DoNotSchedule).Node(node)
+		pod := builders.Pod("ns", node).Label("app", "web").Requests("cpu", "1").Spread(corev1.LabelTopologyZone, 1, corev1.DoNotSchedule).Node(node)
 		if err := r.UpsertPod(pod.Obj()); err != nil {
 			t.Fatal(err)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"pgregory.net/rapid"
 
@@ -21,13 +22,14 @@ import (
 
 // world holds the existing objects and counts them from scratch, by the documented rules.
 type world struct {
-	mode     DemandMode
-	requests map[string]*fleetv1alpha1.CapacityRequest
-	pods     map[string]*corev1.Pod
-	nodes    map[string]*corev1.Node
-	daemons  map[string]*appsv1.DaemonSet
-	quotas   map[string]*corev1.ResourceQuota
-	headroom map[string]int32 // replicas of one core
+	mode      DemandMode
+	requests  map[string]*fleetv1alpha1.CapacityRequest
+	pods      map[string]*corev1.Pod
+	nodes     map[string]*corev1.Node
+	daemons   map[string]*appsv1.DaemonSet
+	quotas    map[string]*corev1.ResourceQuota
+	headroom  map[string]int32  // replicas of one core
+	namespace map[string]string // its labels
 }
 
 func newWorld(mode DemandMode) *world {
@@ -71,11 +73,15 @@ func (w *world) podByUID(uid types.UID) *corev1.Pod {
 func (w *world) snapshot() (Snapshot, map[string]bool) {
 	rows := map[string]*Need{}
 	counted := map[string]bool{}
-	add := func(p Profile, pending bool) {
+	census := recount{w, map[*corev1.Pod]*Need{}, map[types.UID]*Daemon{}, map[string]podSelector{}}
+	add := func(p Profile, pod *corev1.Pod, pending bool) {
 		row := rows[p.ID()]
 		if row == nil {
 			row = &Need{ID: p.ID(), Profile: p.WithMinCount(0)}
 			rows[p.ID()] = row
+		}
+		if pod != nil && census.needOf[pod] == nil {
+			census.needOf[pod] = row
 		}
 		row.Count++
 		if pending {
@@ -91,7 +97,7 @@ func (w *world) snapshot() (Snapshot, map[string]bool) {
 		uid := podOwner(cr)
 		if uid == "" {
 			counted[name] = true
-			add(ProfileOfRequest(&cr.Spec), false)
+			add(ProfileOfRequest(&cr.Spec), nil, false)
 			continue
 		}
 		pod := w.podByUID(uid)
@@ -102,7 +108,7 @@ func (w *world) snapshot() (Snapshot, map[string]bool) {
 		asked[uid] = true
 		if counts || w.mode == DemandRequestsOnly {
 			counted[name] = true
-			add(ProfileOfRequest(&cr.Spec), pod != nil && !ended(pod) && pod.Spec.NodeName == "")
+			add(ProfileOfRequest(&cr.Spec), pod, pod != nil && !ended(pod) && pod.Spec.NodeName == "")
 		}
 	}
 	if w.mode == DemandTotal {
@@ -120,61 +126,34 @@ func (w *world) snapshot() (Snapshot, map[string]bool) {
 			waits, _ := schedulingState(pod)
 			unplaced := pod.Spec.NodeName == "" && waits && refused[p.ID()+pod.Spec.SchedulerName]
 			if w.managed(pod) || unplaced && profiles[p.ID()+pod.Spec.SchedulerName] && !w.limited() {
-				add(p, pod.Spec.NodeName == "")
+				add(p, pod, pod.Spec.NodeName == "")
 			}
 		}
 	}
 	for _, n := range w.headroom {
 		p := Profile{Resources: Resources{"cpu": 1000}, Priority: math.MinInt32}
 		for range n {
-			add(p, false)
+			add(p, nil, false)
 			rows[p.ID()].Headroom++
 		}
 	}
-	var s Snapshot
 	for _, row := range rows {
-		if g := row.Profile.Group; g != nil && g.TopologyKey != "" {
-			row.Profile.Requirements = canonicalRequirements(append(slices.Clone(row.Profile.Requirements),
-				Requirement{Key: g.TopologyKey, Operator: OperatorSame}))
-		}
-		row.Elsewhere = w.elsewhere(row)
-		s.Needs = append(s.Needs, *row)
+		row.Profile = row.Profile.WithSame()
 	}
 	for _, ds := range w.daemons {
 		d := DaemonOf(ds)
-		d.Expected = true // none of them has a pod
-		s.Daemons = append(s.Daemons, d)
+		d.Expected = true // none of them has enough pods
+		census.daemonOf[ds.UID] = &d
+	}
+	census.fill(slices.Collect(maps.Values(rows)))
+	var s Snapshot
+	for _, row := range rows {
+		s.Needs = append(s.Needs, *row)
+	}
+	for _, name := range slices.Sorted(maps.Keys(w.daemons)) {
+		s.Daemons = append(s.Daemons, *census.daemonOf[w.daemons[name].UID])
 	}
 	return s, counted
-}
-
-// elsewhere counts a need's pods on static nodes by zone, if they are spread over zones, and if there are any or some are pending.
-func (w *world) elsewhere(row *Need) map[string]map[string]int32 {
-	if len(row.Profile.Spread) == 0 {
-		return nil
-	}
-	out, total := map[string]map[string]int32{}, row.Pending
-	for _, node := range w.nodes {
-		zone := node.Labels[corev1.LabelTopologyZone]
-		if zone == "" || IsManaged(node.Labels) {
-			continue
-		}
-		if out[corev1.LabelTopologyZone] == nil {
-			out[corev1.LabelTopologyZone] = map[string]int32{}
-		}
-		n := int32(0)
-		for _, pod := range w.pods {
-			if pod.Spec.NodeName == node.Name && !ended(pod) && !IsDaemonPod(pod) && !IsMirrorPod(pod) && ProfileOfPod(pod).ID() == row.ID {
-				n++
-			}
-		}
-		out[corev1.LabelTopologyZone][zone] += n
-		total += n
-	}
-	if total == 0 {
-		return nil
-	}
-	return out
 }
 
 // For any sequence of changes the roll-up equals a count from scratch, and it is empty when all objects are deleted.
@@ -208,6 +187,9 @@ func checkRollup(t *rapid.T, mode DemandMode) {
 		},
 		"upsert a request": func(t *rapid.T) {
 			cr := genRequest(t, name("cr", 5))
+			if pod := w.pods[name("pod", 8)]; pod != nil {
+				cr = builders.CapacityRequest("ns", cr.Name).For(pod).Spec(ProfileOfPod(pod).RequestSpec()).Obj()
+			}
 			w.requests[cr.Name] = cr
 			r.UpsertRequest(cr)
 		},
@@ -228,6 +210,9 @@ func checkRollup(t *rapid.T, mode DemandMode) {
 			if zone := rapid.SampledFrom([]string{"", "a", "b"}).Draw(t, "zone"); zone != "" {
 				b.Label(corev1.LabelTopologyZone, zone)
 			}
+			if taint := rapid.SampledFrom([]string{"", "", "team", fleetv1alpha1.TaintReclaiming}).Draw(t, "taint"); taint != "" {
+				b.Taint(taint, "x", corev1.TaintEffectNoSchedule)
+			}
 			w.nodes[b.Obj().Name] = b.Obj()
 			r.UpsertNode(b.Obj())
 		},
@@ -238,7 +223,7 @@ func checkRollup(t *rapid.T, mode DemandMode) {
 		},
 		"upsert a DaemonSet": func(t *rapid.T) {
 			cpu := rapid.SampledFrom([]string{"1", "2"}).Draw(t, "cpu")
-			ds := builders.DaemonSet("ns", name("ds", 2)).Requests("cpu", cpu).Obj()
+			ds := builders.DaemonSet("ns", name("ds", 2)).Requests("cpu", cpu).Template(func(b *builders.PodBuilder) { genRules(t, b) }).Obj()
 			w.daemons[ds.Name] = ds
 			r.UpsertDaemonSet(ds)
 		},
@@ -257,6 +242,10 @@ func checkRollup(t *rapid.T, mode DemandMode) {
 			delete(w.headroom, n)
 			r.DeleteHeadroom(key(n))
 		},
+		"label the namespace": func(t *rapid.T) {
+			w.namespace = map[string]string{"team": rapid.SampledFrom([]string{"a", "b"}).Draw(t, "team")}
+			r.UpsertNamespace(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "ns", Labels: w.namespace}})
+		},
 		"delete a quota": func(*rapid.T) {
 			n := name("quota", 2)
 			delete(w.quotas, n)
@@ -269,11 +258,12 @@ func checkRollup(t *rapid.T, mode DemandMode) {
 		},
 	}
 	var last Snapshot
+	var lastSurvey map[string]map[string]int32
 	var lastVersion uint64
 	actions[""] = func(t *rapid.T) {
 		want, counted := w.snapshot()
 		got := r.Snapshot()
-		if diff := cmp.Diff(want, got, sortNeeds, sortDaemons, cmpopts.EquateEmpty()); diff != "" {
+		if diff := cmp.Diff(want, got, sortNeeds, cmpopts.EquateEmpty()); diff != "" {
 			t.Fatalf("roll-up (-from scratch +incremental):\n%s", diff)
 		}
 		survey := r.Standing()
@@ -294,7 +284,23 @@ func checkRollup(t *rapid.T, mode DemandMode) {
 		if r.Version() == lastVersion && !cmp.Equal(last, got) {
 			t.Fatal("the snapshot changed and the version did not")
 		}
-		last, lastVersion = got, r.Version()
+		rules := slices.ContainsFunc(got.Needs, func(n Need) bool { return n.Profile.hasHardRules() })
+		if r.NeedsSurvey() != rules {
+			t.Fatalf("it needs the survey: %v, want %v", r.NeedsSurvey(), rules)
+		}
+		for machine, pods := range survey {
+			if delete(pods, ""); len(pods) == 0 {
+				delete(survey, machine)
+			}
+		}
+		if r.Version() == lastVersion && rules && !cmp.Equal(lastSurvey, survey) {
+			t.Fatal("pods have moved and the version did not change")
+		}
+		last, lastSurvey, lastVersion = got, survey, r.Version()
+	}
+	for range rapid.IntRange(0, 4).Draw(t, "start") { // so that most steps have pods on nodes
+		actions["upsert a node"](t)
+		actions["upsert a pod"](t)
 	}
 	t.Repeat(actions)
 
@@ -319,10 +325,7 @@ func checkRollup(t *rapid.T, mode DemandMode) {
 	expectEmpty(t, r)
 }
 
-var (
-	sortNeeds   = cmpopts.SortSlices(func(a, b Need) bool { return a.ID < b.ID })
-	sortDaemons = cmpopts.SortSlices(func(a, b Daemon) bool { return a.Resources["cpu"] < b.Resources["cpu"] })
-)
+var sortNeeds = cmpopts.SortSlices(func(a, b Need) bool { return a.ID < b.ID })
 
 func genRollupPod(t *rapid.T, name, node string) *corev1.Pod {
 	b := builders.Pod("ns", name).UID(string(uid(rapid.IntRange(1, 6).Draw(t, "uid")))).
@@ -338,7 +341,7 @@ func genRollupPod(t *rapid.T, name, node string) *corev1.Pod {
 	}
 	switch rapid.IntRange(0, 7).Draw(t, "kind") {
 	case 0:
-		b.Daemon("agent")
+		b.Daemon("ds1")
 	case 1:
 		b.Mirror()
 	case 2:
@@ -347,9 +350,8 @@ func genRollupPod(t *rapid.T, name, node string) *corev1.Pod {
 		b.Terminating(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
 	case 4:
 		b.PodGroup("gang").Label("a", "b").PodAffinity(rack, "a", "b")
-	case 5, 6:
-		b.Spread(corev1.LabelTopologyZone, 1, corev1.DoNotSchedule)
 	}
+	genRules(t, b)
 	return b.Obj()
 }
 

@@ -376,4 +376,7 @@ func expectEmpty(t interface {
 			len(r.rows), len(r.requests), len(r.pods), len(r.byUID), len(r.nodes), len(r.daemons.byName), len(r.daemons.byID), len(r.quotas),
 			len(r.headroom))
 	}
+	if x := r.sets; len(x.byID)+len(x.selectors)+len(x.pods.pods) > 0 || r.NeedsSurvey() {
+		t.Errorf("left over: %d sets, %d and %d anchors, %d pods with rules", len(x.byID), len(x.selectors), len(x.pods.pods), r.podsWithRules)
+	}
 }

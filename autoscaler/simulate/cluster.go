@@ -114,8 +114,8 @@ func newCluster(ctx context.Context, in Cluster, seed uint64, agenda *agenda, re
 	}
 	for i := range in.Headroom {
 		h := &in.Headroom[i]
-		profile := capacity.ProfileOfPod(demand.PodOf(h.namespace(), &h.Template, demand.Devices{}))
-		need, err := c.rollup.UpsertHeadroom(types.NamespacedName{Namespace: h.namespace(), Name: h.Name}, profile, int32(h.Replicas))
+		pod := demand.PodOf(h.namespace(), &h.Template, demand.Devices{})
+		need, err := c.rollup.UpsertHeadroomFor(types.NamespacedName{Namespace: h.namespace(), Name: h.Name}, pod, int32(h.Replicas))
 		if err != nil {
 			return nil, fmt.Errorf("headroom %s: %w", h.Name, err)
 		}

@@ -89,7 +89,7 @@ func (m *manager) send(engine *autoscaler.Engine, news []autoscaler.Observation)
 		}
 	}
 	engine.Report(c.now(), c.ID, news)
-	current := content{demand: c.rollup.Version(), survey: c.feed.GetSurvey()}
+	current := content{demand: c.rollup.Version(), survey: c.feed.GetSurvey() || c.rollup.NeedsSurvey()}
 	if current.survey {
 		current.moves = c.moves
 	}

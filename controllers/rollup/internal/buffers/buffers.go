@@ -56,7 +56,7 @@ type buffers struct {
 type buffer struct {
 	need     string // the id of its need; empty if err is set
 	template *corev1.PodTemplate
-	profile  capacity.Profile
+	pod      *corev1.Pod
 	replicas int32
 	// quota is the name of the ResourceQuota that limits the replicas, if any.
 	quota string
@@ -130,21 +130,22 @@ func (b *buffers) count(ctx context.Context, list []autoscalingv1beta1.CapacityB
 		for i := range list {
 			key := client.ObjectKeyFromObject(&list[i])
 			if known := b.known[key]; known != nil && known.err == nil {
-				known.need, known.err = rollup.UpsertHeadroom(key, known.profile, known.replicas)
+				known.need, known.err = rollup.UpsertHeadroomFor(key, known.pod, known.replicas)
 			}
 		}
 	})
 	return err
 }
 
-// resolve sets the profile and the replicas from the template, and subtracts the replicas from the quotas.
+// resolve sets the pod and the replicas from the template, and subtracts the replicas from the quotas.
 func (b *buffer) resolve(cb *autoscalingv1beta1.CapacityBuffer, scaled *int32, quotas []remainingQuota) error {
 	if len(b.template.Template.Spec.ResourceClaims) > 0 {
 		return errors.New("the pod template has resourceClaims, which are not supported here: request an extended resource instead")
 	}
-	b.profile = capacity.ProfileOfPod(poddemand.PodOf(cb.Namespace, &b.template.Template, poddemand.Devices{}))
-	wanted, err := replicasOf(&cb.Spec, scaled, b.profile.Resources)
-	b.replicas, b.quota = withinQuotas(quotas, b.profile.Resources, wanted)
+	b.pod = poddemand.PodOf(cb.Namespace, &b.template.Template, poddemand.Devices{})
+	resources := capacity.RequestsOf(&b.pod.Spec)
+	wanted, err := replicasOf(&cb.Spec, scaled, resources)
+	b.replicas, b.quota = withinQuotas(quotas, resources, wanted)
 	return err
 }
 

@@ -212,7 +212,7 @@ func (d *Demand) snapshot(now time.Time, unplanned []string) (msg *fleetpb.Clust
 	snapshot := d.rollup.Snapshot()
 	snapshot.Quotas = d.quotas
 	var standing map[string]map[string]int32
-	if d.feed.Survey {
+	if d.feed.Survey || d.rollup.NeedsSurvey() {
 		standing = d.rollup.StandingAt(now)
 	}
 	ignoresPlans := 2*d.rollup.PendingOf(unplanned) > d.rollup.Pending()

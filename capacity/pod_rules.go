@@ -1,0 +1,147 @@
+package capacity
+
+import (
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+// podRules are the rules between a pod and other pods, as a Profile has them, but without its limits.
+type podRules struct {
+	spread []Spread
+	// apart is the required anti-affinity that selects the pod itself.
+	apart         []AntiAffinity
+	joins, avoids []PodTerm
+	// together is the required affinity of a pod that matches all of its terms.
+	together []corev1.PodAffinityTerm
+	// selectors define the sets of the hard rules.
+	selectors []podSelector
+}
+
+func rulesOf(pod *corev1.Pod) (r podRules) {
+	r.addSpread(pod)
+	r.addAntiAffinity(pod)
+	r.addAffinity(pod)
+	return r
+}
+
+func (r *podRules) addSpread(pod *corev1.Pod) {
+	for i := range pod.Spec.TopologySpreadConstraints {
+		c := &pod.Spec.TopologySpreadConstraints[i]
+		selector := spreadSelectorOf(c, &pod.ObjectMeta)
+		s := Spread{TopologyKey: c.TopologyKey, MaxSkew: c.MaxSkew, WhenUnsatisfiable: c.WhenUnsatisfiable, Set: selector.set,
+			HonorTaints:    c.NodeTaintsPolicy != nil && *c.NodeTaintsPolicy == corev1.NodeInclusionPolicyHonor,
+			IgnoreAffinity: c.NodeAffinityPolicy != nil && *c.NodeAffinityPolicy == corev1.NodeInclusionPolicyIgnore}
+		if c.MinDomains != nil {
+			s.MinDomains = *c.MinDomains
+		}
+		if r.spread = append(r.spread, s); s.hard() {
+			r.selectors = append(r.selectors, selector)
+		}
+	}
+	r.spread = append(r.spread, preferredSpreadOf(pod)...)
+}
+
+func (s Spread) hard() bool { return s.WhenUnsatisfiable != corev1.ScheduleAnyway }
+
+// preferredSpreadOf converts preferred anti-affinity between pods of the same kind to soft spread constraints, unless the
+// pod has a constraint for the topology key.
+func preferredSpreadOf(pod *corev1.Pod) (out []Spread) {
+	constraints := pod.Spec.TopologySpreadConstraints
+	terms := podAntiAffinityOf(pod).PreferredDuringSchedulingIgnoredDuringExecution
+	for i := range terms {
+		term := &terms[i].PodAffinityTerm
+		if s := selectorOf(term, &pod.ObjectMeta); s.selects(pod.Namespace, nil, pod.Labels) && !slices.ContainsFunc(constraints,
+			func(c corev1.TopologySpreadConstraint) bool { return c.TopologyKey == term.TopologyKey }) {
+			out = append(out, Spread{TopologyKey: term.TopologyKey, MaxSkew: 1, WhenUnsatisfiable: corev1.ScheduleAnyway, Set: s.set})
+		}
+	}
+	return atMost(max(0, maxSpread-len(constraints)), canonicalSpread(out))
+}
+
+func (r *podRules) addAntiAffinity(pod *corev1.Pod) {
+	terms := podAntiAffinityOf(pod).RequiredDuringSchedulingIgnoredDuringExecution
+	for i := range terms {
+		s := selectorOf(&terms[i], &pod.ObjectMeta)
+		switch term := (PodTerm{TopologyKey: terms[i].TopologyKey, Set: s.set}); {
+		case s.set == setOfNothing:
+			continue
+		case s.selects(pod.Namespace, nil, pod.Labels):
+			r.apart = append(r.apart, AntiAffinity(term))
+		default:
+			r.avoids = append(r.avoids, term)
+		}
+		r.selectors = append(r.selectors, s)
+	}
+	r.avoids = canonicalTerms(r.avoids)
+}
+
+// addAffinity gives every term the same set, as the scheduler counts only pods that match all terms.
+func (r *podRules) addAffinity(pod *corev1.Pod) {
+	terms := requiredAffinity(pod)
+	if len(terms) == 0 {
+		return
+	}
+	switch s := selectorOfAll(terms, &pod.ObjectMeta); {
+	case s.selects(pod.Namespace, nil, pod.Labels):
+		r.together = terms
+	case s.maySelect(&pod.ObjectMeta):
+		// The pod may be the first of its kind, depending on the labels of its namespace. As Joins, the terms would keep it from any node.
+	default:
+		for i := range terms {
+			r.joins = append(r.joins, PodTerm{TopologyKey: terms[i].TopologyKey, Set: s.set})
+		}
+		r.joins, r.selectors = canonicalTerms(r.joins), append(r.selectors, s)
+	}
+}
+
+// repels returns all required anti-affinity.
+func (r *podRules) repels() []PodTerm { return repelling(r.apart, r.avoids) }
+
+// repelling returns the terms of both lists, without host ports.
+func repelling(apart []AntiAffinity, avoids []PodTerm) []PodTerm {
+	out := slices.Clone(avoids)
+	for _, a := range apart {
+		if !isPort(a) {
+			out = append(out, PodTerm(a))
+		}
+	}
+	return canonicalTerms(out)
+}
+
+// AntiAffinityOf returns the pod's host ports and those of its required anti-affinity terms that match its own labels. The other terms
+// are the Avoids of its profile.
+func AntiAffinityOf(pod *corev1.Pod) []AntiAffinity {
+	var r podRules
+	r.addAntiAffinity(pod)
+	return append(hostPortsOf(&pod.Spec), r.apart...)
+}
+
+func podAntiAffinityOf(pod *corev1.Pod) corev1.PodAntiAffinity {
+	if pod.Spec.Affinity == nil || pod.Spec.Affinity.PodAntiAffinity == nil {
+		return corev1.PodAntiAffinity{}
+	}
+	return *pod.Spec.Affinity.PodAntiAffinity
+}
+
+// hasHardRules reports whether the profile has a hard rule between pods other than a host port or a group.
+func (p *Profile) hasHardRules() bool {
+	return len(p.Joins) > 0 || slices.ContainsFunc(p.Spread, Spread.hard) || len(repelling(p.AntiAffinity, p.Avoids)) > 0
+}
+
+// ownSets returns the sets that usually have the profile's own pods: those of its hard spread constraints and of AntiAffinity.
+func (p *Profile) ownSets() (sets []string) {
+	for _, s := range p.Spread {
+		if s.hard() && s.Set != "" {
+			sets = append(sets, s.Set)
+		}
+	}
+	for _, a := range p.AntiAffinity {
+		if !isPort(a) && a.Set != "" {
+			sets = append(sets, a.Set)
+		}
+	}
+	return sortedUnique(sets)
+}
+
+func atMost[T any](n int, list []T) []T { return list[:min(len(list), n)] }
