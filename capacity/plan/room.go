@@ -61,7 +61,7 @@ func (p *placement) launchable(pl *pool) int32 {
 // room returns how many more pods of d the host may get.
 func (p *placement) room(h *host, d *demand) int32 {
 	n := p.capacity(h, d)
-	if n == 0 || h.noHeadroom && d.Headroom > 0 {
+	if n == 0 || !h.shape.acceptsPods(d) || h.noHeadroom && d.Headroom > 0 {
 		return 0
 	}
 	return min(n, p.allowed(h, d), p.expectedOn(h, d))
@@ -70,7 +70,7 @@ func (p *placement) room(h *host, d *demand) int32 {
 // capacity is like room, but for pods that run on the host already. The rules between pods do not apply to these, nor do setbacks.
 func (p *placement) capacity(h *host, d *demand) int32 {
 	n := fitCount(h.free, d)
-	if n == 0 || !h.shape.acceptsPods(d) {
+	if n == 0 || h.shape.match(d) == rejected {
 		return 0
 	}
 	return n

@@ -71,7 +71,7 @@ func findSetbacks(p *placement) (found []Setback) {
 		}
 		for _, l := range slices.Clone(h.loads) {
 			d := l.demand
-			if n := min(l.pods-p.in.Standing[h.machine.ID][d.ID], d.Pending-refused[d]); n > 0 {
+			if n := min(l.pods-p.in.Standing[h.machine.ID][d.ID], d.Pending-refused[d]); n > 0 && !p.waitsByRule(d) {
 				p.place(h, d, -n)
 				if refused[d] += n; !slices.Contains(h.full, d) {
 					h.full = append(h.full, d)

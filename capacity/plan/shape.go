@@ -38,6 +38,8 @@ type match int8
 const (
 	notComputed match = iota
 	rejected
+	// refused: the scheduler has said that it rejects such nodes. Pods that were bound before may run there.
+	refused
 	accepted
 	preferred
 )
@@ -174,8 +176,10 @@ func (sh *shape) acceptsPods(d *demand) bool { return sh.match(d) >= accepted }
 func (sh *shape) match(d *demand) match {
 	switch m := &sh.matches[d.index]; {
 	case *m != notComputed:
-	case !d.Profile.MatchesLabels(sh.labels) || !capacity.Tolerates(d.Profile.Tolerations, sh.taints) || !sh.hasKeys(d) || sh.refuses(d):
+	case !d.Profile.MatchesLabels(sh.labels) || !capacity.Tolerates(d.Profile.Tolerations, sh.taints) || !sh.hasKeys(d):
 		*m = rejected
+	case sh.refuses(d):
+		*m = refused
 	case slices.ContainsFunc(d.Profile.Preferences, func(set []capacity.Requirement) bool { return capacity.MatchesAll(set, sh.labels) }):
 		*m = preferred
 	default:
