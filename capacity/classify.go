@@ -57,9 +57,11 @@ type Volume struct {
 type Affinity struct {
 	// Matched: at least one such pod has a node.
 	Matched bool
-	// Domains are the values of the topology key on the nodes of these pods. It is empty if they are unknown, or if the pods
-	// belong to the same group as the pod: the group is then placed together anyway.
+	// Domains are the values of the topology key on the nodes of these pods. They become Decision.ExtraRequirements. Leave them
+	// empty if the roll-up tells the planner where the pods are: for Profile.Joins, and for a group on machines.
 	Domains []string
+	// Expected: a new node may get such a pod, as one is pending or belongs to a DaemonSet.
+	Expected bool
 }
 
 // Facts is the input of Classify besides the pod. A nil field is unknown and never decides against a new node.
@@ -286,7 +288,7 @@ func claimsForbid(facts Facts) *Decision {
 }
 
 // affinityForbids applies the scheduler's rule: a running pod has to match each term. Only if no pod matches any term, and
-// the pod matches all of its own terms, it may be the first.
+// the pod matches all of its own terms, it may be the first. The planner decides about pods that may still come.
 func affinityForbids(pod *corev1.Pod, known []Affinity) *Decision {
 	terms := requiredAffinity(pod)
 	if len(known) != len(terms) {
@@ -298,6 +300,7 @@ func affinityForbids(pod *corev1.Pod, known []Affinity) *Decision {
 	}
 	for i := range terms {
 		switch {
+		case known[i].Expected:
 		case !known[i].Matched && !first:
 			return no(ReasonNoMatchingPods, "the pod's required affinity on %s selects no running pod and not the pod "+
 				"itself: start the selected pods first, or correct the selector", terms[i].TopologyKey)

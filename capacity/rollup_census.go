@@ -79,7 +79,7 @@ func (c *census) use(lists ...[]PodTerm) {
 func (c *census) describe(needs []*Need, rows []*row) {
 	all := make([][]Membership, len(rows))
 	for i, w := range rows {
-		all[i] = w.memberships()
+		all[i] = c.memberships(w)
 		for _, m := range all[i] {
 			if c.used.Has(m.Set) {
 				c.members[w] = append(c.members[w], m)
@@ -114,12 +114,18 @@ func censusSize(n *Need) int {
 	return entries * perEntry
 }
 
-// memberships returns the sets that have pods of the row, and its own sets even if they have none, sorted.
-func (w *row) memberships() []Membership {
+// memberships returns the sets that have pods of the row, and its own sets even if they have none, sorted. Pods are in their own sets
+// unless their labels and the selector are known.
+func (c *census) memberships(w *row) []Membership {
 	bySet := map[string]*Membership{}
 	for _, set := range w.profile.ownSets() {
-		if bySet[set] = (&Membership{Set: set}); set != setOfNothing {
-			bySet[set].Pods = w.podless
+		switch {
+		case set == setOfNothing:
+			bySet[set] = &Membership{Set: set}
+		case c.sets.byID[set] == nil:
+			bySet[set] = &Membership{Set: set, Pods: w.count, Pending: w.pending}
+		default:
+			bySet[set] = &Membership{Set: set, Pods: w.podless}
 		}
 	}
 	for share, n := range w.shares {

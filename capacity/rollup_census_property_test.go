@@ -82,6 +82,9 @@ func (c recount) membership(n *Need, set string) Membership {
 	}
 	if set != setOfNothing && slices.Contains(n.Profile.ownSets(), set) {
 		m.Pods += podless
+		if _, known := c.selectors[set]; !known {
+			m.Pods, m.Pending = n.Count, n.Pending
+		}
 	}
 	return m
 }

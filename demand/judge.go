@@ -7,10 +7,8 @@ import (
 	"slices"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
-	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/utils/clock"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
@@ -42,9 +40,11 @@ type Judge struct {
 	// Freshness is the maximal age of observedTime. If one of the objects is older, the offerings are unknown.
 	Freshness time.Duration
 	// Pods lists a namespace's pods.
-	Pods  func(namespace string) ([]*corev1.Pod, error)
-	Node  func(name string) (*corev1.Node, error)
-	Clock clock.PassiveClock
+	Pods func(namespace string) ([]*corev1.Pod, error)
+	// DaemonSets lists a namespace's DaemonSets. If it is nil, only those that have a pod count. If it fails, any may exist.
+	DaemonSets func(namespace string) ([]*appsv1.DaemonSet, error)
+	Node       func(name string) (*corev1.Node, error)
+	Clock      clock.PassiveClock
 }
 
 // Decide returns whether a new node could help the pod. rejections are the scheduler's reasons, if known.
@@ -134,102 +134,4 @@ func (j *Judge) heldElsewhere(pod *corev1.Pod) bool {
 		return other.UID != pod.UID && other.Spec.NodeName != "" && !capacity.IsTerminal(other) &&
 			mounted(other).Intersection(single).Len() > 0
 	})
-}
-
-// affinity returns the domains of the pods that the pod's required affinity selects. As in the scheduler, these match all of its terms. It
-// returns nil if a term has a namespaceSelector, as namespaces are not read.
-//
-// If the pod matches its own terms, the result has domains only if one of the selected pods is on a static node: the autoscaler knows the
-// domains of its own nodes.
-func (j *Judge) affinity(pod *corev1.Pod) []capacity.Affinity {
-	if j.Pods == nil || pod.Spec.Affinity == nil || pod.Spec.Affinity.PodAffinity == nil {
-		return nil
-	}
-	terms := pod.Spec.Affinity.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution
-	selected, known := j.selected(pod, terms)
-	if !known {
-		return nil
-	}
-	nodes, static := j.nodesOf(selected)
-	out := make([]capacity.Affinity, len(terms))
-	for i := range terms {
-		out[i].Matched = len(selected) > 0
-		// The domains of other pods always matter, and so does the node itself.
-		if static || terms[i].TopologyKey == corev1.LabelHostname || !capacity.SelectsItself(&terms[i], pod) {
-			out[i].Domains = domains(nodes, terms[i].TopologyKey)
-		}
-	}
-	return out
-}
-
-// selected returns the bound pods that match all terms; false if unknown.
-func (j *Judge) selected(pod *corev1.Pod, terms []corev1.PodAffinityTerm) ([]*corev1.Pod, bool) {
-	var selectors []labels.Selector
-	var namespaces sets.Set[string]
-	for i := range terms {
-		selector, err := metav1.LabelSelectorAsSelector(terms[i].LabelSelector)
-		if err != nil || terms[i].NamespaceSelector != nil {
-			return nil, false
-		}
-		selectors = append(selectors, selector)
-		own := sets.New(terms[i].Namespaces...)
-		if own.Len() == 0 {
-			own.Insert(pod.Namespace)
-		}
-		if i > 0 {
-			own = own.Intersection(namespaces)
-		}
-		namespaces = own
-	}
-	var selected []*corev1.Pod
-	for _, ns := range sets.List(namespaces) {
-		pods, err := j.Pods(ns)
-		if err != nil {
-			return nil, false
-		}
-		for _, other := range pods {
-			if other.Spec.NodeName == "" || capacity.IsTerminal(other) || other.UID == pod.UID {
-				continue
-			}
-			if !slices.ContainsFunc(selectors, func(s labels.Selector) bool { return !s.Matches(labels.Set(other.Labels)) }) {
-				selected = append(selected, other)
-			}
-		}
-	}
-	return selected, true
-}
-
-// maxDomains bounds the values of a requirement. With more domains there is none.
-const maxDomains = 100
-
-// nodesOf returns the nodes of the pods. static: at least one of them is not the autoscaler's.
-func (j *Judge) nodesOf(pods []*corev1.Pod) (nodes []*corev1.Node, static bool) {
-	if j.Node == nil {
-		return nil, false
-	}
-	names := sets.New[string]()
-	for _, pod := range pods {
-		names.Insert(pod.Spec.NodeName)
-	}
-	for name := range names {
-		if node, err := j.Node(name); err == nil {
-			nodes = append(nodes, node)
-			static = static || !capacity.IsManaged(node.Labels)
-		}
-	}
-	return nodes, static
-}
-
-// domains returns the nodes' values of a label, sorted; nil if there are more than maxDomains.
-func domains(nodes []*corev1.Node, key string) []string {
-	values := sets.New[string]()
-	for _, node := range nodes {
-		if value, ok := node.Labels[key]; ok {
-			values.Insert(value)
-		}
-	}
-	if values.Len() > maxDomains {
-		return nil
-	}
-	return sets.List(values)
 }

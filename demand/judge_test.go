@@ -1,11 +1,13 @@
 package demand
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	resourcev1 "k8s.io/api/resource/v1"
 	storagev1 "k8s.io/api/storage/v1"
@@ -17,6 +19,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
 // table is a cache by name.
@@ -189,6 +192,8 @@ func TestJudge(t *testing.T) {
 		p.Labels, p.Spec.NodeName = map[string]string{"app": app}, "n"
 		return p
 	}
+	pending := func(name, app string) *corev1.Pod { return builders.Pod("ns", name).Label("app", app).Obj() }
+	agent := builders.DaemonSet("ns", "agent").Template(func(b *builders.PodBuilder) { b.Label("app", "agent") }).Obj()
 	single := claimOn("v", "")
 	single.Spec.AccessModes = []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOncePod}
 	volumes := storage(table[corev1.PersistentVolumeClaim]{"single": single},
@@ -235,6 +240,23 @@ func TestJudge(t *testing.T) {
 			name: "affinity to one node with pods that run", pod: pod("p", affinityTo("web", corev1.LabelHostname, true)),
 			others: []*corev1.Pod{running("web-0", "web")}, want: capacity.ReasonTiedToPods,
 		},
+		{
+			name: "affinity to pods that are pending", pod: pod("p", affinityTo("db", corev1.LabelHostname, false)),
+			others: []*corev1.Pod{running("db-0", "db"), pending("db-1", "db")}, want: capacity.ReasonNewNodeHelps,
+		},
+		{
+			name: "affinity to the node of other pods", pod: pod("p", affinityTo("db", corev1.LabelHostname, false)),
+			others: []*corev1.Pod{running("db-0", "db")}, want: capacity.ReasonTiedToPods,
+		},
+		{
+			name: "pending siblings do not free a pod from its node", pod: pod("p", affinityTo("web", corev1.LabelHostname, true)),
+			others: []*corev1.Pod{running("web-0", "web"), pending("web-1", "web")}, want: capacity.ReasonTiedToPods,
+		},
+		{
+			name: "affinity to the pod of a DaemonSet", pod: pod("p", affinityTo("logs", corev1.LabelHostname, false)),
+			others: []*corev1.Pod{builders.Pod("ns", "logs").Label("app", "logs").Daemon("logs").Node("n").Obj()}, want: capacity.ReasonNewNodeHelps,
+		},
+		{name: "affinity to a DaemonSet without pods", pod: pod("p", affinityTo("agent", corev1.LabelHostname, false)), want: capacity.ReasonNewNodeHelps},
 		{name: "a claim for one pod", pod: pod("p", mounts("single")), want: capacity.ReasonNewNodeHelps},
 		{
 			name: "a ReadWriteOncePod claim that another pod uses", pod: pod("p", mounts("single")),
@@ -245,10 +267,11 @@ func TestJudge(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			j := &Judge{
-				Volumes:   volumes,
-				Templates: func() []*fleetv1alpha1.AvailableCapacity { return c.templates },
-				Freshness: 10 * time.Minute,
-				Pods:      func(string) ([]*corev1.Pod, error) { return c.others, nil },
+				Volumes:    volumes,
+				Templates:  func() []*fleetv1alpha1.AvailableCapacity { return c.templates },
+				Freshness:  10 * time.Minute,
+				Pods:       func(string) ([]*corev1.Pod, error) { return c.others, nil },
+				DaemonSets: func(string) ([]*appsv1.DaemonSet, error) { return []*appsv1.DaemonSet{agent}, nil },
 				Node: func(name string) (*corev1.Node, error) {
 					return &corev1.Node{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{corev1.LabelHostname: name}}}, nil
 				},
@@ -269,7 +292,7 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-func TestRequirementsFromPodAffinity(t *testing.T) {
+func TestAffinityToOtherPodsAddsNoRequirements(t *testing.T) {
 	term := func(key string, selector map[string]string) corev1.PodAffinityTerm {
 		return corev1.PodAffinityTerm{TopologyKey: key, LabelSelector: &metav1.LabelSelector{MatchLabels: selector}}
 	}
@@ -298,25 +321,23 @@ func TestRequirementsFromPodAffinity(t *testing.T) {
 		on("db-2", "gone", map[string]string{"app": "db", "role": "primary"}), // its node does not exist
 	}
 	j := &Judge{Pods: func(string) ([]*corev1.Pod, error) { return pods, nil }, Node: nodes.get}
-	want := []capacity.Requirement{in("rack", "1"), in("zone", "a")}
-	if diff := cmp.Diff(want, j.Decide(follower, nil).ExtraRequirements); diff != "" {
-		t.Errorf("requirements (-want +got):\n%s", diff)
+	api := newFakeAPI()
+	w := newTestWriter(t, api, func(o *Options) { o.Decide = j.Decide })
+	w.Enqueue(follower, nil)
+	work(t, w)
+	if got := capacity.ProfileOfRequest(&api.objects[Name("p", follower.UID)].Spec); len(got.Requirements) > 0 || len(got.Joins) != 2 {
+		t.Errorf("profile %+v, want two terms in Joins and no requirement, as the pods may move", got)
 	}
-
-	t.Run("its request has the zones", func(t *testing.T) {
-		api := newFakeAPI()
-		w := newTestWriter(t, api, func(o *Options) { o.Decide = j.Decide })
-		w.Enqueue(follower, nil)
-		work(t, w)
-		got := capacity.ProfileOfRequest(&api.objects[Name("p", follower.UID)].Spec).Requirements
-		if diff := cmp.Diff(want, got); diff != "" {
-			t.Errorf("requirements (-want +got):\n%s", diff)
-		}
-	})
-	t.Run("no requirement if no pod matches all terms", func(t *testing.T) {
+	t.Run("no request if no pod matches all terms", func(t *testing.T) {
 		pods = pods[1:3]
 		if got := j.Decide(follower, nil); got.Reason != capacity.ReasonNoMatchingPods {
 			t.Errorf("decided %s, want %s", got.Reason, capacity.ReasonNoMatchingPods)
+		}
+	})
+	t.Run("a request if DaemonSets cannot be read", func(t *testing.T) {
+		j.DaemonSets = func(string) ([]*appsv1.DaemonSet, error) { return nil, errors.New("forbidden") }
+		if got := j.Decide(follower, nil); !got.Request {
+			t.Errorf("decided %+v, want a request", got)
 		}
 	})
 }

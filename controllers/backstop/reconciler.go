@@ -57,6 +57,10 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 		return ctrl.Result{}, r.warnWithoutNode(ctx, pod)
 	}
 	r.Writer.Enqueue(pod, capacity.RejectionsOfMessage(scheduled(pod).Message))
+	if a := pod.Spec.Affinity; a != nil && a.PodAffinity != nil && len(a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution) > 0 {
+		// The pods that it selects are often created a moment later.
+		return ctrl.Result{RequeueAfter: min(max(r.Clock.Since(since), recheckAffinity), r.again())}, nil
+	}
 	return ctrl.Result{RequeueAfter: r.again()}, nil
 }
 
@@ -82,6 +86,9 @@ func (r *Reconciler) warnWithoutNode(ctx context.Context, pod *corev1.Pod) error
 
 // recheck is the requeue delay of unschedulable pods. There are no events for them, as failed attempts do not change the pod.
 const recheck = time.Minute
+
+// recheckAffinity is the first such delay for pods with required affinity. It doubles up to recheck.
+const recheckAffinity = 2 * time.Second
 
 func (r *Reconciler) again() time.Duration { return max(recheck, r.Delay) }
 

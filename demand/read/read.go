@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	resourcev1 "k8s.io/api/resource/v1"
 	storagev1 "k8s.io/api/storage/v1"
@@ -45,6 +46,13 @@ func Judge(reader client.Reader, namespace string) *demand.Judge {
 		Freshness: configv1alpha1.DefaultTemplateFreshness,
 		Pods: func(namespace string) ([]*corev1.Pod, error) {
 			return Pods(reader, client.InNamespace(namespace))
+		},
+		DaemonSets: func(namespace string) ([]*appsv1.DaemonSet, error) {
+			ctx, cancel := context.WithTimeout(context.Background(), Timeout)
+			defer cancel()
+			var list appsv1.DaemonSetList
+			err := reader.List(ctx, &list, client.InNamespace(namespace), client.UnsafeDisableDeepCopy)
+			return Pointers(list.Items), err
 		},
 		Node: func(name string) (*corev1.Node, error) {
 			obj := &corev1.Node{}

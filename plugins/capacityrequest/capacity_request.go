@@ -33,6 +33,7 @@ package capacityrequest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -40,6 +41,7 @@ import (
 	"time"
 
 	"go.opentelemetry.io/otel/trace"
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	resourcev1 "k8s.io/api/resource/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -365,6 +367,11 @@ func JudgeOf(handle fwk.Handle) *demand.Judge {
 		},
 		Pods: func(namespace string) ([]*corev1.Pod, error) {
 			return pods.Pods(namespace).List(labels.Everything())
+		},
+		// So a pod with affinity to other pods always gets a request. That is right anyway: the scheduler does not try the pod again
+		// when a DaemonSet or a pending pod appears, and the autoscaler launches nothing until a node would help.
+		DaemonSets: func(string) ([]*appsv1.DaemonSet, error) {
+			return nil, errors.New("the scheduler may not read DaemonSets")
 		},
 		Node: nodes.Get,
 	}
