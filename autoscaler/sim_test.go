@@ -62,6 +62,7 @@ type operator struct {
 	sequence uint64
 	needs    []capacity.Need
 	quotas   []capacity.Quota
+	daemons  []capacity.Daemon
 	// standing is what its roll-ups say about where pods run.
 	standing map[string]map[string]int32
 	silent   bool
@@ -244,7 +245,7 @@ func (w *world) bind(o *operator) (changed bool) {
 
 func (o *operator) message() *fleetpb.ClusterCapacityNeeds {
 	o.sequence++
-	m := wire.SnapshotToProto(capacity.Snapshot{Needs: o.needs, Quotas: o.quotas})
+	m := wire.SnapshotToProto(capacity.Snapshot{Needs: o.needs, Quotas: o.quotas, Daemons: o.daemons})
 	m.Standing = wire.StandingToProto(o.standing)
 	m.ClusterId, m.Session, m.Sequence = o.id, "operator-of-"+o.id, o.sequence
 	return m

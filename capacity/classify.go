@@ -79,6 +79,8 @@ type Facts struct {
 	PendingClaim string
 	// UnclearClaim describes a request of a ResourceClaim that cannot be compared with offerings.
 	UnclearClaim string
+	// Node returns the node with a name. It is called for the pods of DaemonSets.
+	Node func(name string) (*corev1.Node, error)
 }
 
 // Decision is whether a new node could help a pod.
@@ -115,6 +117,9 @@ const (
 	ReasonNoMatchingPods = "NoMatchingPods"
 	ReasonNodesExcluded  = "NodesExcluded"
 
+	// ReasonNoRoomForDaemon: the node of a DaemonSet's pod has no room for it, and the autoscaler may replace the node.
+	ReasonNoRoomForDaemon = "NoRoomForDaemon"
+
 	// Storage or devices have to be changed first.
 	ReasonVolumeClaimMissing     = "VolumeClaimMissing"
 	ReasonVolumeClaimUnbound     = "VolumeClaimUnbound"
@@ -149,6 +154,7 @@ func Classify(pod *corev1.Pod, facts Facts) Decision {
 	profile := ProfileOfPod(pod).WithVolumes(facts.Volumes).WithRequirements(extra...)
 	if d := cmp.Or(
 		notWaiting(pod),
+		classifyDaemon(pod, facts),
 		tiedToNode(pod, profile),
 		volumesForbid(facts.Volumes),
 		claimsForbid(facts),

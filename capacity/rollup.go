@@ -214,7 +214,7 @@ func NewRollup(mode DemandMode) *Rollup {
 		quotas:   map[string]sets.Set[string]{},
 		budgets:  map[types.NamespacedName]*metav1.LabelSelector{},
 		headroom: map[types.NamespacedName]*headroom{}, headroomPods: counter[string]{},
-		daemons: daemons{byName: map[types.NamespacedName]*daemonSet{}, byID: map[objectID]*daemonSet{}},
+		daemons: daemons{byName: map[types.NamespacedName]*daemonSet{}, byID: map[objectID]*daemonSet{}, pending: pendingDaemons{}},
 	}
 	r.sets, r.views = newPodSets(r.pods), views{nodes: r.nodes, byID: map[string]*view{}}
 	r.daemons.sets = r.sets
@@ -307,7 +307,8 @@ func (r *Rollup) UpsertPod(p *corev1.Pod) error {
 	known.waits, known.unschedulable = schedulingState(p)
 	last := known.daemon
 	known.daemon = r.daemons.add(p)
-	r.daemons.remove(last)
+	r.daemons.remove(last, known.node)
+	r.daemons.changePending(r.daemons.pending.upsert(key, p))
 	var err error
 	old := known.row
 	known.row, known.ofNode = nil, IsDaemonPod(p) || IsMirrorPod(p)
@@ -327,7 +328,8 @@ func (r *Rollup) DeletePod(key types.NamespacedName) {
 		return
 	}
 	delete(r.pods, key)
-	r.daemons.remove(p.daemon)
+	r.daemons.remove(p.daemon, p.node)
+	r.daemons.changePending(r.daemons.pending.delete(key))
 	r.sets.remove(p)
 	r.count(&p.counted, contribution{})
 	r.list(&p.listed, listing{})
@@ -358,6 +360,7 @@ func (r *Rollup) setNode(n *node, known bool, labels map[string]string, taints [
 	changed := n.known != known || !maps.Equal(n.labels, labels) || !slices.EqualFunc(n.taints, taints, sameTaint)
 	n.known, n.labels, n.taints = known, labels, taints
 	n.draining = n.managed() && slices.ContainsFunc(taints, func(t corev1.Taint) bool { return t.Key == fleetv1alpha1.TaintReclaiming })
+	r.daemons.changePending(changed && len(r.daemons.pending) > 0)
 	if managed != n.managed() {
 		for _, p := range n.pods {
 			r.recount(p.owner)
@@ -442,7 +445,7 @@ func (r *Rollup) Version() uint64 { return r.version + r.daemons.version + r.set
 
 // Snapshot returns the rows with a count. It shares the profiles' slices and maps with the roll-up, which never changes them.
 func (r *Rollup) Snapshot() Snapshot {
-	daemons, daemonSets := r.daemons.rows()
+	daemons, daemonSets := r.daemons.rows(r.nodes)
 	s := Snapshot{Daemons: daemons}
 	var rows, sent []*row
 	for _, row := range r.rows {

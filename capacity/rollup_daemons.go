@@ -18,6 +18,8 @@ type daemons struct {
 	byName map[types.NamespacedName]*daemonSet
 	byID   map[objectID]*daemonSet
 	sets   *podSets
+	// pending has their pods for which a node has no room.
+	pending pendingDaemons
 	// version grows whenever the result of rows changes.
 	version uint64
 }
@@ -42,6 +44,8 @@ type daemonSize struct {
 	id      string
 	profile Profile
 	pods    int32
+	// nodes counts the pods by the name of their node.
+	nodes counter[string]
 }
 
 // provenPods is how many nodes have to run a DaemonSet before its requests are certain. Otherwise a user with a small quota
@@ -110,20 +114,24 @@ func (d *daemons) add(pod *corev1.Pod) *daemonSize {
 	if pod.Spec.NodeName == "" || !IsDaemonPod(pod) || pod.DeletionTimestamp != nil || IsTerminal(pod) {
 		return nil
 	}
-	takes := Profile{Resources: RequestsOf(&pod.Spec), AntiAffinity: daemonPorts(&pod.Spec)}
+	takes := takenBy(pod)
 	if takes.Check() != nil {
 		return nil
 	}
 	id, s := takes.id(), d.set(objectID{pod.Namespace, metav1.GetControllerOfNoCopy(pod).UID})
-	d.change(s, func() { entryOf(s.sizes, id, daemonSize{set: s, id: id, profile: takes}).pods++ })
+	d.change(s, func() {
+		entryOf(s.sizes, id, daemonSize{set: s, id: id, profile: takes, nodes: counter[string]{}}).pods++
+	})
+	s.sizes[id].nodes.add(pod.Spec.NodeName, 1)
 	return s.sizes[id]
 }
 
 // remove undoes add.
-func (d *daemons) remove(size *daemonSize) {
+func (d *daemons) remove(size *daemonSize, on *node) {
 	if size == nil {
 		return
 	}
+	size.nodes.add(on.name, -1)
 	d.change(size.set, func() {
 		if size.pods--; size.pods == 0 {
 			delete(size.set.sizes, size.id)
@@ -142,22 +150,32 @@ func (d *daemons) forget(s *daemonSet) {
 func (d *daemons) change(s *daemonSet, f func()) {
 	before, counted := s.daemon()
 	f()
-	if after, counts := s.daemon(); counts != counted || !reflect.DeepEqual(before, after) {
+	if after, counts := s.daemon(); counts != counted || !reflect.DeepEqual(before, after) || len(d.pending) > 0 {
+		d.version++
+	}
+}
+
+// changePending changes the version after a change that may affect a PendingDaemon.
+func (d *daemons) changePending(affected bool) {
+	if affected {
 		d.version++
 	}
 }
 
 // rows returns what new nodes reserve for DaemonSets, sorted by name, within the share of each namespace. of has the DaemonSet of each row.
-func (d *daemons) rows() (out []Daemon, of []*daemonSet) {
+func (d *daemons) rows(nodes map[string]*node) (out []Daemon, of []*daemonSet) {
+	pending := d.pending.bySet()
 	var rows []Daemon
 	var all []*daemonSet
 	var entries []entry
 	for _, key := range slices.SortedFunc(maps.Keys(d.byName), compareNames) {
-		if row, counts := d.byName[key].daemon(); counts {
-			rows, all = append(rows, row), append(all, d.byName[key])
+		s := d.byName[key]
+		if row, counts := s.withPending(pending[s.id], nodes); counts {
+			rows, all = append(rows, row), append(all, s)
 			entries = append(entries, entry{row.Size(), []string{key.Namespace}})
 		}
 	}
+	limitPending(rows, entries)
 	for i, keep := range withinShares(entries, MaxDaemonsSize) {
 		if keep {
 			out, of = append(out, rows[i]), append(of, all[i])

@@ -143,6 +143,8 @@ type Daemon struct {
 	// Sets are the sets that have its pods, and Avoids is their required anti-affinity.
 	Sets   []string
 	Avoids []PodTerm
+	// Pending is set if nodes have no room for some of its pods.
+	Pending *PendingDaemon
 }
 
 // Offering is a kind of node that a provider can launch, such as an instance type.

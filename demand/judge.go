@@ -61,6 +61,7 @@ func (j *Judge) Decide(pod *corev1.Pod, rejections []capacity.Rejection) capacit
 		MissingClaims: claimed.missing,
 		PendingClaim:  claimed.pending,
 		UnclearClaim:  claimed.unclear,
+		Node:          j.Node,
 	})
 }
 

@@ -418,6 +418,8 @@ func (w *Writer) act(ctx context.Context, s *podState) (result string, err error
 	switch {
 	case decision.Silent:
 		return ResultSilent, nil
+	case decision.Reason == capacity.ReasonNoRoomForDaemon:
+		return ResultRefused, w.warn(ctx, s.pod, decision.Reason, decision.Message)
 	case !decision.Request:
 		return ResultRefused, w.warn(ctx, s.pod, decision.Reason, "no new node can help the pod: "+decision.Message)
 	case w.waitsForQuota(s.pod):

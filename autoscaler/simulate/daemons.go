@@ -2,13 +2,20 @@ package simulate
 
 import (
 	"slices"
+	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/kubernetes/pkg/controller/daemon"
 	daemonutil "k8s.io/kubernetes/pkg/controller/daemon/util"
+	"k8s.io/kubernetes/pkg/scheduler/framework"
+	"k8s.io/kubernetes/pkg/scheduler/framework/plugins/nodeports"
+	"k8s.io/kubernetes/pkg/scheduler/framework/plugins/noderesources"
 	"k8s.io/utils/ptr"
+
+	"github.com/drover-sh/drover/capacity"
 )
 
 var daemonSetKind = appsv1.SchemeGroupVersion.WithKind("DaemonSet")
@@ -29,18 +36,33 @@ type daemonSet struct {
 	outdated, updating []*node
 }
 
-// startOn starts the missing pods on a node. They are there before any other pod, so they need no scheduler.
+// startOn starts the missing pods on a node. They are there before any other pod, so those with room need no scheduler.
 func (d *daemons) startOn(n *node) {
 	for _, s := range d.sets {
 		if s.pods[n] != nil {
 			continue
 		}
-		if run, _ := daemon.NodeShouldRunDaemonPod(d.c.scheduler.logger, n.Node, s.DaemonSet); run {
+		if run, _ := daemon.NodeShouldRunDaemonPod(d.c.scheduler.logger, n.Node, s.DaemonSet); !run {
+			continue
+		}
+		if hasRoom(n, s.revision.template) {
 			s.pods[n] = d.c.newPod(nil, s.revision, "")
 			d.c.bind(s.pods[n], n)
-			d.publish(s)
+		} else {
+			d.enqueue(s, n)
 		}
+		d.publish(s)
 	}
+}
+
+// hasRoom reports whether the node has the resources and host ports for a pod.
+func hasRoom(n *node, pod *corev1.Pod) bool {
+	info := framework.NewNodeInfo()
+	info.SetNode(n.Node)
+	for _, p := range n.pods {
+		info.AddPod(p.Pod)
+	}
+	return len(noderesources.Fits(pod, info, nil, noderesources.ResourceRequestsOptions{})) == 0 && nodeports.Fits(pod, info)
 }
 
 // forget removes the pods of a node that is removed.
@@ -98,6 +120,23 @@ func (d *daemons) enqueue(s *daemonSet, n *node) {
 	r.template.Spec.Affinity = daemonutil.ReplaceDaemonSetPodNodeNameNodeAffinity(r.template.Spec.Affinity, n.Name)
 	s.pods[n] = d.c.newPod(nil, r, "")
 	d.unbound = append(d.unbound, s.pods[n])
+}
+
+// reject writes the scheduler's reasons into the condition of a DaemonSet's pod, where the roll-up reads them.
+func (d *daemons) reject(p *pod, rejections []capacity.Rejection) {
+	if p.workload != nil {
+		return
+	}
+	var reasons []string
+	for _, r := range rejections {
+		reasons = append(reasons, r.Reason)
+	}
+	slices.Sort(reasons)
+	condition := corev1.PodCondition{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: corev1.PodReasonUnschedulable,
+		Message: strings.Join(reasons, ", ")}
+	if !slices.Contains(p.Status.Conditions, condition) {
+		d.c.change(p, func(pod *corev1.Pod) { pod.Status.Conditions = []corev1.PodCondition{condition} })
+	}
 }
 
 // pending returns the pods that wait for room on their node.

@@ -157,6 +157,7 @@ func (f *figures) countIdle(c *cluster) {
 			why = verdicts[id]
 		}
 		f.Pending++
+		f.PendingDaemonPods += count(p.workload == nil)
 		f.PendingReasons[why]++
 	}
 }

@@ -22,6 +22,8 @@ type Figures struct {
 	// Pending pods at the end, in total and by reason.
 	Pending        int            `json:"pending"`
 	PendingReasons map[string]int `json:"pendingReasons"`
+	// PendingDaemonPods is the part of Pending that belongs to DaemonSets.
+	PendingDaemonPods int `json:"pendingDaemonPods"`
 	// Nodes of the autoscaler at the end, and those of them without pods other than those of DaemonSets.
 	Nodes      int `json:"nodes"`
 	EmptyNodes int `json:"emptyNodes"`

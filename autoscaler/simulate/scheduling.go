@@ -72,6 +72,7 @@ func (c *cluster) trimWaiting() bool {
 
 // decide returns whether a new node could help the pod. If so, the message says how many nodes were rejected for each reason.
 func (c *cluster) decide(p *pod, rejections []capacity.Rejection) capacity.Decision {
+	c.daemons.reject(p, rejections)
 	decision := c.judge.Decide(p.Pod, rejections)
 	if decision.Request {
 		var parts []string

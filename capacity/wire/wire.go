@@ -124,6 +124,7 @@ func DaemonToProto(d capacity.Daemon) *pb.DaemonOverhead {
 		Expected:     d.Expected,
 		Sets:         d.Sets,
 		Avoids:       each(d.Avoids, termToProto),
+		Pending:      pendingDaemonToProto(d.Pending),
 	}
 }
 
@@ -143,6 +144,9 @@ func DaemonFromProto(in *pb.DaemonOverhead) (capacity.Daemon, error) {
 	}
 	if err := d.Check(); err != nil {
 		return capacity.Daemon{}, named(err)
+	}
+	if d.Pending, err = pendingDaemonFromProto(in.GetPending()); err != nil {
+		return capacity.Daemon{}, fmt.Errorf("pending.%w", err)
 	}
 	return d, nil
 }

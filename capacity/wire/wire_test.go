@@ -159,6 +159,10 @@ func TestDaemonsAreConvertedBothWays(t *testing.T) {
 			Sets:         []string{"s", "t"},
 			Avoids:       genTerms(t),
 		}
+		if rapid.Bool().Draw(t, "pending") {
+			want.Pending = &capacity.PendingDaemon{Resources: genResources(t), AntiAffinity: genAntiAffinity(t), Machines: []string{"a", "b"},
+				Running: []string{"c"}}
+		}
 		got, err := DaemonFromProto(overTheWire(t, DaemonToProto(want), &pb.DaemonOverhead{}))
 		if err != nil {
 			t.Fatal(err)
@@ -292,6 +296,7 @@ func TestErrorsNameTheFieldOfADaemonSet(t *testing.T) {
 			Requirements: []*pb.NodeSelectorRequirement{{Key: "k", Operator: "Same"}},
 		}}}, `node_affinity[0].requirements[0].operator: "Same"`},
 		{&pb.DaemonOverhead{AntiAffinity: []*pb.AntiAffinity{{Set: "s"}}}, `anti_affinity[0].topology_key: ""`},
+		{&pb.DaemonOverhead{Pending: &pb.PendingDaemon{Resources: map[string]string{"cpu": "x"}}}, `pending.resources["cpu"]: "x"`},
 		{&pb.DaemonOverhead{AntiAffinity: slices.Repeat([]*pb.AntiAffinity{{TopologyKey: "k"}}, 9)}, "anti_affinity: 9 entries"},
 	} {
 		_, err := SnapshotFromProto(&pb.ClusterCapacityNeeds{Daemons: []*pb.DaemonOverhead{tc.daemon}})

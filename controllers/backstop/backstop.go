@@ -166,7 +166,7 @@ func servesFor(c configv1alpha1.BackstopConfig) func(*corev1.Pod) bool {
 	return func(pod *corev1.Pod) bool {
 		return (len(names) == 0 || slices.Contains(names, pod.Spec.SchedulerName)) &&
 			(len(namespaces) == 0 || slices.Contains(namespaces, pod.Namespace)) &&
-			!capacity.IsMirrorPod(pod) && !capacity.IsDaemonPod(pod)
+			!capacity.IsMirrorPod(pod)
 	}
 }
 

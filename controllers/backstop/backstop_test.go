@@ -347,7 +347,7 @@ func TestReconcile(t *testing.T) {
 		},
 		{name: "a running pod whose node does not exist", pod: running(named("gone", now.Add(-time.Minute)))},
 		{name: "a terminated pod", pod: failed(func(p *corev1.Pod) { p.Status.Phase = corev1.PodFailed })},
-		{name: "a DaemonSet pod", pod: failed(func(p *corev1.Pod) {
+		{name: "a DaemonSet pod, which may need an event", asks: true, after: recheck, pod: failed(func(p *corev1.Pod) {
 			yes := true
 			p.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "DaemonSet", Name: "d", UID: "d", Controller: &yes}}
 		})},

@@ -8,7 +8,10 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/internal/removal"
 )
@@ -21,6 +24,8 @@ type pass struct {
 	hosts     map[string]*Host // by name; see host
 	fit       func() fit.Cluster
 	cluster   Cluster
+	// withoutRoom has, by node, the DaemonSets whose pod has no room there. Other pods may use what is free.
+	withoutRoom map[string][]types.UID
 }
 
 func newPass(s *step) *pass {
@@ -38,7 +43,14 @@ func newPass(s *step) *pass {
 		}
 		return hosts
 	}
-	for _, pod := range evictablePods(s.view.Pending()) {
+	unbound := s.view.Pending()
+	p.withoutRoom = map[string][]types.UID{}
+	for _, pod := range unbound {
+		if node := capacity.NodeWithoutRoom(pod); node != "" {
+			p.withoutRoom[node] = append(p.withoutRoom[node], metav1.GetControllerOfNoCopy(pod).UID)
+		}
+	}
+	for _, pod := range evictablePods(unbound) {
 		if waitsForRoom(pod, s.now) {
 			pending := ResidentOf(pod, p.fit(), s.now)
 			pending.Pending = true
@@ -52,7 +64,11 @@ func newPass(s *step) *pass {
 func (p *pass) host(node *corev1.Node) *Host {
 	h := p.hosts[node.Name]
 	if h == nil {
-		h = hostOf(p.s.view.WithDevices(node), sortedPods(p.s.view.PodsOn(node.Name)), p.fit(), p.s.now, p.s.Describe)
+		in := p.fit()
+		if sets := p.withoutRoom[node.Name]; sets != nil {
+			in.Daemons = slices.DeleteFunc(slices.Clone(in.Daemons), func(d fit.Daemon) bool { return slices.Contains(sets, d.UID) })
+		}
+		h = hostOf(p.s.view.WithDevices(node), sortedPods(p.s.view.PodsOn(node.Name)), in, p.s.now, p.s.Describe)
 		for _, instruction := range p.s.feed.Instructions {
 			if target, planned := instruction.Targets[h.Machine]; planned {
 				h.target = target

@@ -35,6 +35,7 @@ type world struct {
 	next    time.Time
 	nodes   map[string]*corev1.Node
 	pods    map[string]*corev1.Pod
+	daemons []fit.Daemon
 
 	// errs has the errors of actions, by "verb node". Actions in slow have no effect and no result until finish is called.
 	errs    map[string]error
@@ -189,4 +190,4 @@ func (w *world) PodsOn(node string) []*corev1.Pod {
 
 func (w *world) Pending() []*corev1.Pod                     { return w.PodsOn("") }
 func (w *world) WithDevices(node *corev1.Node) *corev1.Node { return node }
-func (w *world) Fit() fit.Cluster                           { return fit.Cluster{} }
+func (w *world) Fit() fit.Cluster                           { return fit.Cluster{Daemons: w.daemons} }

@@ -179,6 +179,8 @@ func (s *survey) explainPod(w *Why, pod *corev1.Pod) {
 	d := s.judge.Decide(pod, capacity.RejectionsOfMessage(condition.Message))
 	unread := s.unread[reflect.TypeFor[*fleetv1alpha1.CapacityRequest]()]
 	switch {
+	case d.Reason == capacity.ReasonNoRoomForDaemon:
+		s.explainDaemon(w, pod, d)
 	case d.Silent:
 		w.add("request", "There is none: %s.", d.Message)
 	case !d.Request:

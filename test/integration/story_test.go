@@ -28,6 +28,7 @@ func TestStory(t *testing.T) {
 	}{
 		{"training", trainingStory},
 		{"packing", packingStory},
+		{"a DaemonSet is added to a full node", addedDaemonSetStory},
 		{"withdrawal", withdrawalStory},
 		{"stockout", stockoutStory},
 		{"scale from zero over zones", scaleFromZeroStory},

@@ -36,6 +36,10 @@ func requests(pairs ...string) podOption {
 	}
 }
 
+func priorityClass(name string) podOption {
+	return func(s *corev1.PodSpec) { s.PriorityClassName = name }
+}
+
 func tolerateGPU(s *corev1.PodSpec) {
 	s.Tolerations = append(s.Tolerations, corev1.Toleration{Key: "nvidia.com/gpu", Operator: corev1.TolerationOpExists})
 }
@@ -145,12 +149,11 @@ func replicas(t *testing.T, ns, name string, n int32, options ...podOption) *app
 	return r
 }
 
-// daemonSet creates a DaemonSet whose pods can preempt others.
+// daemonSet creates a DaemonSet whose pods can preempt others, unless an option sets another priority.
 func daemonSet(t *testing.T, ns, name string, options ...podOption) *appsv1.DaemonSet {
 	t.Helper()
 	labels := map[string]string{"app": name}
-	spec := podSpec(options...)
-	spec.PriorityClassName = "system-node-critical"
+	spec := podSpec(slices.Insert(options, 0, priorityClass("system-node-critical"))...)
 	d := &appsv1.DaemonSet{
 		ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: name},
 		Spec: appsv1.DaemonSetSpec{

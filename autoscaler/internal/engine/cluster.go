@@ -37,7 +37,7 @@ func newCluster(all *shared, id string, now time.Time) *cluster {
 	c.reclaims = &reclaims{scope: s, demand: c.demand, machines: c.machines}
 	c.brakes = &brakes{scope: s, demand: c.demand, flapping: c.flapping, machines: c.machines, reclaims: c.reclaims}
 	c.surplus = &surplus{scope: s, flapping: c.flapping, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes}
-	c.replacer = replacer{s, c.demand, c.machines, c.reclaims, c.brakes}
+	c.replacer = replacer{s, c.demand, c.machines, c.reclaims, c.brakes, &pendingDaemons{scope: s, demand: c.demand, machines: c.machines}}
 	return c
 }
 
@@ -73,6 +73,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 				ReclaimRefused: m.State == Active && c.before(now, m.doNotMoveUntil)})
 		}
 	}
+	c.replacer.daemons.describe(in)
 	return in
 }
 
@@ -85,7 +86,7 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 	c.surplus.setWasteful(now, p.Wasteful, in.Consolidate)
 	c.setbacks.add(now, p.Setbacks)
 	c.verdicts.set(now, p.Verdicts)
-	survey := p.NeedsStanding
+	survey := p.NeedsStanding || c.replacer.daemons.needsSurvey()
 	if !c.policy.DryRun {
 		c.launcher.allot(now, p.Allotments)
 		c.launcher.launch(now, offerings, in.Allocatable, p)

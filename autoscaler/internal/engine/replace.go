@@ -18,6 +18,7 @@ type replacer struct {
 	machines *machines
 	reclaims *reclaims
 	brakes   *brakes
+	daemons  *pendingDaemons
 }
 
 var (
@@ -34,11 +35,17 @@ func (m *machine) awaitsReplacement() bool {
 // start selects the machines to replace. Machines whose Node is not Ready are terminated. The others get no more pods, and are drained
 // once their pods fit elsewhere.
 func (s replacer) start(now time.Time) {
+	s.daemons.update(now)
+	withoutRoom := s.daemons.due(now)
 	var unready, expired []*machine
 	for _, m := range s.machines.sorted() {
+		if m.awaitsReplacement() && m.Replaced == noRoomReason && s.demand.reported && !s.daemons.waitFor(m) {
+			s.keep(m, "no pod of a DaemonSet waits for room on it")
+		}
+		_, lacksRoom := withoutRoom[m]
 		if m.unready(now) {
 			unready = append(unready, m)
-		} else if m.State == Active && !m.leaving() && s.expired(now, m) != "" && !s.before(now, m.doNotMoveUntil) {
+		} else if m.State == Active && !m.leaving() && (lacksRoom || s.expired(now, m) != "") && !s.before(now, m.doNotMoveUntil) {
 			expired = append(expired, m)
 		}
 	}
@@ -57,7 +64,10 @@ func (s replacer) start(now time.Time) {
 	// Machines that the cluster has refused to drain come last.
 	slices.SortStableFunc(expired, func(a, b *machine) int { return cmp.Compare(a.refusals, b.refusals) })
 	for _, m := range expired[:min(len(expired), int(s.brakes.allow(now, replacement)))] {
-		m.Replaced = s.expired(now, m)
+		if m.Replaced = s.expired(now, m); m.Replaced == "" {
+			m.Replaced = noRoomReason
+			s.daemons.started(now, withoutRoom[m])
+		}
 		s.machines.leave(now, m, replacement.Cause, "it is replaced: "+m.Replaced)
 	}
 }
@@ -71,13 +81,14 @@ func (s replacer) expired(now time.Time, m *machine) string {
 	if o == nil || m.Template == "" {
 		return ""
 	}
-	// A new template does not interrupt gangs: if one of their pods is evicted, all of them start again.
-	isGang := func(n *capacity.Need) bool { return n.Profile.Group != nil && n.Profile.Group.MinCount > 1 }
 	if template := o.TemplateFor(s.id); template != "" && template != m.Template && s.demand.needOf(m.Allotment.Pods, isGang) == nil {
 		return fmt.Sprintf("it was created from %s, and the offering now has %s", m.Template, template)
 	}
 	return ""
 }
+
+// isGang reports whether all pods of the need start again if one is evicted. Neither a new template nor a DaemonSet is worth that.
+func isGang(n *capacity.Need) bool { return n.Profile.Group != nil && n.Profile.Group.MinCount > 1 }
 
 // postpone cancels replacements if running pods have no other place in the plan, because of the stock or a limit. Other
 // clusters must not give up machines for that. It reports whether it has cancelled any.
@@ -103,12 +114,17 @@ func (s replacer) postpone(now time.Time, needs []capacity.Need, verdicts []plan
 func (s replacer) cancel(why string) {
 	for _, m := range s.machines.sorted() {
 		if m.awaitsReplacement() {
-			m.cancel()
-			s.reclaims.remove(func(r *instruction) bool { return r.Machine == m.ID })
-			s.machines.remark(m, "it is not replaced now: "+why)
-			s.changed()
+			s.keep(m, why)
 		}
 	}
+}
+
+// keep cancels the replacement of a machine.
+func (s replacer) keep(m *machine, why string) {
+	m.cancel()
+	s.reclaims.remove(func(r *instruction) bool { return r.Machine == m.ID })
+	s.machines.remark(m, "it is not replaced now: "+why)
+	s.changed()
 }
 
 const (

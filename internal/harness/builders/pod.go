@@ -287,6 +287,12 @@ func (b *PodBuilder) Owner(kind, name string) *PodBuilder {
 // Daemon adds an owner reference to a DaemonSet.
 func (b *PodBuilder) Daemon(name string) *PodBuilder { return b.Owner("DaemonSet", name) }
 
+// ForNode requires the node with this name, as a DaemonSet does for its pods.
+func (b *PodBuilder) ForNode(name string) *PodBuilder {
+	return b.NodeAffinityTerm(corev1.NodeSelectorTerm{
+		MatchFields: []corev1.NodeSelectorRequirement{NodeExpr(metav1.ObjectNameField, corev1.NodeSelectorOpIn, name)}})
+}
+
 // Mirror makes the pod the mirror of a static pod.
 func (b *PodBuilder) Mirror() *PodBuilder {
 	return b.Annotation(corev1.MirrorPodAnnotationKey, "mirror")

@@ -1,0 +1,157 @@
+package engine
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/drover-sh/drover/capacity"
+)
+
+// noRoomReason is machine.Replaced for a machine on which the pod of a DaemonSet is pending.
+const noRoomReason = "it has no room for the pod of a DaemonSet"
+
+// maxPendingDaemons bounds the DaemonSets for which machines are replaced at a time, as each is compared with all needs and pools.
+const maxPendingDaemons = 16
+
+// pendingDaemons finds the machines that have to be replaced because the pod of a DaemonSet has no room on them. Nothing of it is stored: the
+// roll-up names the machines again after a restart.
+type pendingDaemons struct {
+	*scope
+	demand   *demand
+	machines *machines
+	// waits has an entry for each row of the roll-up with pending pods, by the ID of such a pod.
+	waits map[string]*daemonWait
+	// current has the rows with pending pods in this pass.
+	current []pendingDaemon
+}
+
+// daemonWait is what is kept about a DaemonSet while it has pending pods.
+type daemonWait struct {
+	// began is when the first of them was reported. since has that time for each machine.
+	began time.Time
+	since map[string]time.Time
+	trial daemonTrial
+}
+
+// pendingDaemon is a DaemonSet with pending pods.
+type pendingDaemon struct {
+	*daemonWait
+	// index is that of its row in the roll-up.
+	index int
+	row   *capacity.Daemon
+	// room is nil if no new node has room for its pod.
+	room *daemonRoom
+}
+
+func (d pendingDaemon) pendingOn(m *machine) bool {
+	_, found := slices.BinarySearch(d.row.Pending.Machines, m.ID)
+	return found
+}
+
+// usual reports whether most pods that run are like the pending ones.
+func (d pendingDaemon) usual() bool {
+	p := d.row.Pending
+	return maps.Equal(p.Resources, d.row.Resources) && slices.Equal(p.AntiAffinity, d.row.AntiAffinity)
+}
+
+// runsOn reports whether a machine runs a pod like the pending ones.
+func (d pendingDaemon) runsOn(m *machine) bool {
+	_, found := slices.BinarySearch(d.row.Pending.Running, m.ID)
+	return found || d.usual() && !d.pendingOn(m)
+}
+
+// update reads the last roll-up.
+func (s *pendingDaemons) update(now time.Time) {
+	rows, last, examined := s.demand.last.Daemons, s.waits, 0
+	s.waits, s.current = map[string]*daemonWait{}, nil
+	for i, row := range rows {
+		pending := row.Pending != nil
+		if !pending && (!row.Expected || len(last) == 0) {
+			continue
+		}
+		row.Pending = cmp.Or(row.Pending, &capacity.PendingDaemon{Resources: row.Resources, AntiAffinity: row.AntiAffinity})
+		id := capacity.Profile{Alternatives: row.NodeAffinity, Tolerations: row.Tolerations, Resources: row.Pending.Resources,
+			AntiAffinity: row.Pending.AntiAffinity}.ID()
+		for s.waits[id] != nil { // DaemonSets may be equal
+			id += "+"
+		}
+		d := pendingDaemon{daemonWait: cmp.Or(last[id], &daemonWait{began: now}), index: i, row: &row}
+		// A DaemonSet for which machines were replaced is followed until it is certain. Otherwise a consolidation would undo the replacements.
+		if !pending && !d.trial.begun() {
+			continue
+		}
+		d.follow(now, row.Pending.Machines)
+		if (len(d.since) > 0 || d.trial.begun()) && examined < maxPendingDaemons && fitsAnyOffering(row.Pending, s.stock.offerings) {
+			d.room = newDaemonRoom(rows, i, s.stock.offerings, s.machines.expectedSizes())
+			examined++
+		}
+		d.trial.examine(now, d, s.machines.sorted())
+		s.waits[id], s.current = d.daemonWait, append(s.current, d)
+	}
+}
+
+// follow sets the machines with a pending pod.
+func (w *daemonWait) follow(now time.Time, machines []string) {
+	last := w.since
+	w.since = make(map[string]time.Time, len(machines))
+	for _, id := range machines {
+		w.since[id] = earliest(last[id], now)
+	}
+}
+
+// waitFor reports whether a pod is pending on a machine for which a new node has room.
+func (s *pendingDaemons) waitFor(m *machine) bool {
+	return slices.ContainsFunc(s.current, func(d pendingDaemon) bool { return d.room != nil && d.pendingOn(m) })
+}
+
+// needsSurvey reports whether a machine may have to be replaced. That depends on its pods.
+func (s *pendingDaemons) needsSurvey() bool {
+	return slices.ContainsFunc(s.current, func(d pendingDaemon) bool { return d.room != nil && len(d.since) > 0 })
+}
+
+// due returns the machines that should be replaced now, each with the DaemonSet that needs it.
+func (s *pendingDaemons) due(now time.Time) map[*machine]pendingDaemon {
+	due := map[*machine]pendingDaemon{}
+	for _, d := range s.current {
+		if d.room == nil || s.before(now, d.trial.pausedUntil) {
+			continue
+		}
+		for _, id := range d.row.Pending.Machines {
+			// Pods that are terminating may free the room.
+			if m := s.machines.byID[id]; m != nil && !s.before(now, d.since[id].Add(s.policy.SettleTime)) && s.helps(d, m) {
+				due[m] = d
+			}
+		}
+	}
+	return due
+}
+
+// helps reports whether the pods of a machine may move, and whether new nodes have room for each of them and for the DaemonSet.
+func (s *pendingDaemons) helps(d pendingDaemon, m *machine) bool {
+	pods, surveyed := s.demand.last.Standing[m.ID]
+	if !surveyed || pods[""] > 0 {
+		return false
+	}
+	// A DaemonSet that requests a device would move all pods to nodes with that device.
+	has := m.allocatable()
+	for name := range d.row.Pending.Resources {
+		if has[name] == 0 {
+			return false
+		}
+	}
+	return s.demand.needOf(pods, func(n *capacity.Need) bool { return isGang(n) || !d.room.takes(n) }) == nil
+}
+
+// started records that a replacement for the DaemonSet begins. The plan starts from the survey then: the scheduler may have placed pods
+// elsewhere than planned, and the new nodes have to suit those that really leave.
+func (s *pendingDaemons) started(now time.Time, d pendingDaemon) {
+	d.trial.next(now)
+	for _, m := range s.machines.sorted() {
+		if pods, surveyed := s.demand.last.Standing[m.ID]; surveyed && m.State == Active && !m.Allotment.Leaving {
+			m.Allotment.Pods = maps.Clone(pods)
+			delete(m.Allotment.Pods, "")
+		}
+	}
+}

@@ -1,0 +1,158 @@
+package engine
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+// daemonRoom has empty nodes of the pools, to find out which pods fit beside the pending pod of a DaemonSet.
+type daemonRoom struct {
+	row *capacity.Daemon
+	// without has all pools, as if the DaemonSet did not exist. with has those that run its pod, and apart those that it is not for.
+	without, with, apart []fit.Node
+	// taken caches takes, by need.
+	taken map[string]bool
+}
+
+func fitsAnyOffering(p *capacity.PendingDaemon, offerings []provider.Offering) bool {
+	return slices.ContainsFunc(offerings, func(o provider.Offering) bool { return p.Resources.Fits(o.Allocatable) })
+}
+
+// newDaemonRoom returns the room for the row with this index, beside the other rows. It is nil if no new node would run its pod. sizes
+// override the allocatable resources of offerings.
+func newDaemonRoom(rows []capacity.Daemon, index int, offerings []provider.Offering, sizes map[string]capacity.Resources) *daemonRoom {
+	room := &daemonRoom{row: &rows[index], taken: map[string]bool{}}
+	for _, o := range offerings {
+		if less := sizes[o.Name]; less != nil {
+			o.Allocatable = less
+		}
+		for _, domain := range o.Domains {
+			labels := map[string]string{}
+			maps.Copy(labels, o.Labels)
+			maps.Copy(labels, domain.Labels)
+			node := fit.Cluster{}.New(o.Name, labels, o.Taints, o.Allocatable)
+			for i := range rows {
+				if i != index && rows[i].RunsOn(labels, o.Taints) {
+					startDaemon(&node, &rows[i])
+				}
+			}
+			room.without = append(room.without, *fit.Together([]fit.Node{node})[0])
+			if !room.row.RunsOn(labels, o.Taints) {
+				room.apart = append(room.apart, node)
+			} else if startDaemon(&node, room.row) {
+				room.with = append(room.with, node)
+			}
+		}
+	}
+	if len(room.with) == 0 {
+		return nil
+	}
+	return room
+}
+
+// startDaemon adds the pod that a new node gets of a DaemonSet, and reports whether it has room.
+func startDaemon(node *fit.Node, d *capacity.Daemon) bool {
+	pod := &fit.Pod{Profile: capacity.Profile{Resources: d.Resources, AntiAffinity: d.AntiAffinity,
+		Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}}}}
+	if d.Pending != nil {
+		pod.Resources, pod.AntiAffinity = d.Pending.Resources, d.Pending.AntiAffinity
+	}
+	room, _ := node.Fits(pod)
+	if room > 0 {
+		node.Take(pod, 1)
+	}
+	return room > 0
+}
+
+// takes reports whether a pod of the need fits on a new node.
+func (r *daemonRoom) takes(n *capacity.Need) bool {
+	if _, known := r.taken[n.ID]; !known {
+		r.taken[n.ID] = fitsAny(r.apart, n) || !avoid(r.row, n) && fitsAny(r.with, n)
+	}
+	return r.taken[n.ID]
+}
+
+// avoid reports whether there is a required anti-affinity between the pods of a DaemonSet and of a need.
+func avoid(d *capacity.Daemon, n *capacity.Need) bool {
+	return slices.ContainsFunc(n.Profile.Avoids, func(t capacity.PodTerm) bool { return slices.Contains(d.Sets, t.Set) }) ||
+		slices.ContainsFunc(n.Sets, func(m capacity.Membership) bool {
+			return m.Pods > 0 && slices.ContainsFunc(d.Avoids, func(t capacity.PodTerm) bool { return t.Set == m.Set })
+		})
+}
+
+// excludes reports whether a pod of the need fits on no new node only because of the DaemonSet.
+func (r *daemonRoom) excludes(n capacity.Need) bool { return !r.takes(&n) && fitsAny(r.without, &n) }
+
+func fitsAny(nodes []fit.Node, n *capacity.Need) bool {
+	pod := &fit.Pod{Profile: n.Profile}
+	return slices.ContainsFunc(nodes, func(node fit.Node) bool { room, _ := node.Fits(pod); return room > 0 })
+}
+
+// Values of the label with which describe tells the planner which pod of a DaemonSet a Ready machine has. New nodes do not have the label.
+const (
+	hasNoPod    = "none"
+	hasNewPod   = "new"
+	hasUsualPod = "usual"
+)
+
+// describe replaces each row with pending pods in the planner's input by one for each kind of node. With a single row, either new nodes would
+// be too small again, or the planner would launch nodes for pods that it wrongly takes to have no room where they run.
+func (s *pendingDaemons) describe(in *plan.Cluster) {
+	if len(s.current) == 0 || len(in.Daemons) == 0 {
+		return
+	}
+	in.Daemons = slices.Clone(in.Daemons)
+	for i := range in.Machines {
+		labels := make(map[string]string, len(in.Machines[i].Labels)+len(s.current))
+		maps.Copy(labels, in.Machines[i].Labels)
+		in.Machines[i].Labels = labels
+	}
+	replacing := s.machines.count(func(m *machine) bool { return m.Replaced == noRoomReason && m.up() }) > 0
+	for _, d := range s.current {
+		key := "pod of DaemonSet " + strconv.Itoa(d.index) // no node has such a label
+		for i := range in.Machines {
+			switch m, labels := s.machines.byID[in.Machines[i].ID], in.Machines[i].Labels; {
+			case d.pendingOn(m):
+				labels[key] = hasNoPod
+			case m.inFlight():
+			case d.runsOn(m):
+				labels[key] = hasNewPod
+			case m.Since.Before(d.began):
+				labels[key] = hasUsualPod
+			}
+		}
+		usual := *d.row
+		usual.Pending = nil
+		running := usual
+		running.Resources, running.AntiAffinity, running.Expected = d.row.Pending.Resources, d.row.Pending.AntiAffinity, false
+		// A pod that few nodes run is certain while machines are replaced for it, and afterwards if it is the usual one. It must make no need
+		// impossible.
+		next, wanted := running, d.room != nil && d.trial.begun() && (replacing || d.usual())
+		next.Expected = (d.row.Expected || !d.usual()) && (!wanted || slices.ContainsFunc(in.Needs, d.room.excludes))
+		in.Daemons[d.index] = onlyOn(next, capacity.Requirement{Key: key, Operator: capacity.OperatorDoesNotExist})
+		in.Daemons = append(in.Daemons,
+			onlyOn(running, capacity.Requirement{Key: key, Operator: capacity.OperatorIn, Values: []string{hasNewPod}}),
+			onlyOn(usual, capacity.Requirement{Key: key, Operator: capacity.OperatorIn, Values: []string{hasUsualPod}}))
+	}
+}
+
+// onlyOn returns the row for those of its nodes that meet a requirement.
+func onlyOn(d capacity.Daemon, r capacity.Requirement) capacity.Daemon {
+	sets := d.NodeAffinity
+	if len(sets) == 0 {
+		sets = [][]capacity.Requirement{nil}
+	}
+	d.NodeAffinity = nil
+	for _, set := range sets {
+		d.NodeAffinity = append(d.NodeAffinity, append(slices.Clip(set), r))
+	}
+	return d
+}
