@@ -120,8 +120,8 @@ bench: control-plane binaries ## Benchmarks; figures are ratios measured in one 
 	$(GO) test -run '^$$' -bench . -skip Peers -benchtime 1x -timeout 60m ./bench/...
 
 .PHONY: bench-peers
-bench-peers: control-plane binaries $(BIN)/machines/karpenter ## Compare with Karpenter, on clusters of simulated nodes; takes hours
-	$(GO) test -run '^$$' -bench Peers -benchtime 1x -timeout 24h ./bench
+bench-peers: control-plane binaries $(BIN)/machines/karpenter ## Compare with Karpenter, on clusters of simulated nodes; takes hours, unless PART selects one
+	$(GO) test -run '^$$' -bench 'Peers/$(PART)' -benchtime 1x -timeout 24h ./bench
 
 .PHONY: bench-plans
 bench-plans: $(BIN)/machines/plans ## Compare the nodes that Drover and Karpenter launch for the same pods; takes seconds

@@ -17,11 +17,17 @@ type peerColumn struct {
 	value  func(peerResult) float64
 }
 
+var (
+	boundColumn = peerColumn{"all bound", "%.0f s", "time", func(r peerResult) float64 { return r.seconds }}
+	nodesColumn = peerColumn{"nodes", "%.0f", "", func(r peerResult) float64 { return float64(r.bound.Nodes) }}
+	priceColumn = peerColumn{"$/h", "%.2f", "price", func(r peerResult) float64 { return r.bound.Price }}
+)
+
 var burstColumns = []peerColumn{
-	{"all bound", "%.0f s", "time", func(r peerResult) float64 { return r.seconds }},
+	boundColumn,
 	{"as planned", "%.1f%%", "", peerResult.planned},
-	{"nodes", "%.0f", "", func(r peerResult) float64 { return float64(r.bound.Nodes) }},
-	{"$/h", "%.2f", "price", func(r peerResult) float64 { return r.bound.Price }},
+	nodesColumn,
+	priceColumn,
 	{"$/h in the next minute", "%.2f", "settled-price", func(r peerResult) float64 { return r.settledPrice }},
 	{"$/h without waste", "%.2f", "", func(r peerResult) float64 { return r.least }},
 	{"nodes launched", "%.0f", "", func(r peerResult) float64 { return float64(r.settled.Launched) }},
@@ -71,11 +77,34 @@ func (p *peers) report(b *testing.B, pods int, sides []string, results map[strin
 	if p.scaleDown {
 		printTable(fmt.Sprint(deletedPercent, "% of them deleted"), scaleDownColumns, sides, results)
 	}
+	reportRatios(b, p.columns(), sides, results)
+}
+
+func reportRatios(b *testing.B, columns []peerColumn, sides []string, results map[string][]peerResult) {
 	for _, side := range sides {
-		for _, c := range p.columns() {
+		for _, c := range columns {
 			if c.metric != "" && side != "karpenter" && len(results["karpenter"]) > 0 {
 				b.ReportMetric(c.median(results[side])/c.median(results["karpenter"]), side+"-"+c.metric+"-ratio")
 			}
+		}
+	}
+}
+
+// checkRatio fails the benchmark if a side did not bind all pods, or if its figure exceeds a part of Karpenter's. There is nothing to compare
+// with if Karpenter has not run, or did not bind all pods.
+func checkRatio(b *testing.B, side string, c peerColumn, most float64, results map[string][]peerResult) {
+	b.Helper()
+	const rounding = 1e-9 // of sums of prices
+	finished := func(side string) bool {
+		return len(results[side]) > 0 && !math.IsInf(boundColumn.median(results[side]), 1)
+	}
+	switch {
+	case len(results[side]) == 0:
+	case !finished(side):
+		b.Errorf("%s, %s: pods stayed pending", side, c.title)
+	case finished("karpenter"):
+		if own, theirs := c.median(results[side]), c.median(results["karpenter"]); own > most*theirs+rounding {
+			b.Errorf("%s, %s: %.2f, want at most %g of Karpenter's %.2f", side, c.title, own, most, theirs)
 		}
 	}
 }

@@ -56,11 +56,19 @@ type peerRound struct {
 	record *comparison.Record
 }
 
-// round runs the pods with one side in a new cluster, deletes most of them, and stops everything.
+// round runs the pods with one side in a new cluster, and deletes most of them.
 func (p *peers) round(b *testing.B, side string, pods, n int) peerResult {
 	b.Helper()
+	return p.inNewCluster(b, side, fmt.Sprintf("%d-pods-%d-%s", pods, n+1, side), func(r *peerRound) peerResult {
+		return r.run(peerSides[side].scheduler, comparison.Counts(pods), uint64(n))
+	})
+}
+
+// inNewCluster starts a cluster with the programs of a side, calls run, and stops everything. name is that of the directory for the logs.
+func (p *peers) inNewCluster(b *testing.B, side, name string, run func(*peerRound) peerResult) peerResult {
+	b.Helper()
 	r := &peerRound{
-		b: b, peers: p, dir: roundDir(b, fmt.Sprintf("%d-pods-%d-%s", pods, n+1, side)), running: map[string]*process.Process{},
+		b: b, peers: p, dir: roundDir(b, name), running: map[string]*process.Process{},
 		record: comparison.NewRecord(p.market), began: time.Now(),
 	}
 	r.watching, r.stopWatching = context.WithCancel(b.Context())
@@ -70,7 +78,7 @@ func (p *peers) round(b *testing.B, side string, pods, n int) peerResult {
 		ControllerManagerArgs: []string{fmt.Sprint("--concurrent-replicaset-syncs=", replicaSetWorkers)},
 	})
 	peerSides[side].start(r)
-	return r.run(peerSides[side].scheduler, comparison.Counts(pods), uint64(n))
+	return run(r)
 }
 
 // roundDir returns the directory for the logs of a round.
@@ -138,21 +146,12 @@ func (r *peerRound) run(scheduler string, counts []int, seed uint64) peerResult 
 	defer prices.close()
 
 	total := sum(counts)
-	result := peerResult{seconds: math.Inf(1), least: comparison.LowerBound(r.peers.market, comparison.Requests(counts))}
+	result := peerResult{least: comparison.LowerBound(r.peers.market, comparison.Requests(counts))}
 	cpu := r.cpu()
 	r.beginPhase()
 	start := time.Now()
 	sets := r.createReplicaSets(scheduler, counts)
-	for time.Since(start) < phaseLimit {
-		result.bound = r.figures()
-		prices.add(result.bound, result.least)
-		if result.bound.Bound == total && result.bound.Pending == 0 {
-			result.seconds = time.Since(start).Seconds()
-			break
-		}
-		r.alive()
-		pause(100 * time.Millisecond)
-	}
+	result.bound, result.seconds = r.awaitBound(total, start, phaseLimit, result.least, prices)
 	result.cpu = r.cpu()
 	for name := range result.cpu {
 		result.cpu[name] -= cpu[name]
@@ -169,6 +168,19 @@ func (r *peerRound) run(scheduler string, counts []int, seed uint64) peerResult 
 	r.scale(sets, left)
 	result.after, result.afterPrice = r.observe(scaleDownTime, result.afterLeast, prices)
 	return result
+}
+
+// awaitBound logs the price until that many pods are bound. It returns the last figures, and the seconds since start, or +Inf after the limit.
+func (r *peerRound) awaitBound(pods int, start time.Time, limit time.Duration, least float64, prices *priceLog) (last comparison.Figures, seconds float64) {
+	for ; time.Since(start) < limit; pause(100 * time.Millisecond) {
+		last = r.figures()
+		prices.add(last, least)
+		if last.Bound == pods && last.Pending == 0 {
+			return last, time.Since(start).Seconds()
+		}
+		r.alive()
+	}
+	return last, math.Inf(1)
 }
 
 // observe logs the price for some time, and returns the last figures and the mean price.

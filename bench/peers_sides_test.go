@@ -119,7 +119,8 @@ func (r *peerRound) startKarpenter(objects string) {
 	metrics, health := r.port(), r.port()
 	r.launch(process.Spec{
 		Name: "karpenter", Path: filepath.Join(r.peers.root, karpenterProgram),
-		Env: []string{"KUBECONFIG=" + r.cp.Kubeconfig(), "SYSTEM_NAMESPACE=" + metav1.NamespaceSystem},
+		Env: []string{"KUBECONFIG=" + r.cp.Kubeconfig(), "SYSTEM_NAMESPACE=" + metav1.NamespaceSystem,
+			"INSTANCE_TYPES_FILE_PATH=" + r.peers.marketFile},
 		Args: []string{
 			"--disable-leader-election=true", fmt.Sprint("--metrics-port=", metrics), fmt.Sprint("--health-probe-port=", health),
 		},

@@ -27,6 +27,8 @@ const (
 	scaleDownTime = 5 * time.Minute
 	// deletedPercent is the percentage of pods that are deleted from each ReplicaSet.
 	deletedPercent = 70
+	// burstTimeRatio and burstPriceRatio are the most that a burst may take and cost, as parts of Karpenter's figures.
+	burstTimeRatio, burstPriceRatio = 0.8, 0.92
 )
 
 // peerZones are the zones of all nodes.
@@ -34,7 +36,7 @@ var peerZones = []string{"test-zone-a", "test-zone-b", "test-zone-c"}
 
 // BenchmarkPeers compares Drover with Karpenter, for the same pods, instance types, prices and start times of nodes. Each side
 // has its own control plane, one after the other. Only the nodes are simulated. `make bench-peers` builds Karpenter and runs the
-// benchmark. docs/benchmarks.md explains the results.
+// benchmark. It has a part for each of peerCases, and one for each burst of pods. docs/benchmarks.md explains the results.
 //
 // Environment variables:
 //
@@ -58,6 +60,9 @@ func BenchmarkPeers(b *testing.B) {
 		}
 	}
 	ctrllog.SetLogger(logr.Discard())
+	for _, c := range peerCases {
+		b.Run("case="+c.name, func(b *testing.B) { c.compare(b, root, sides) })
+	}
 	p := &peers{root: root, market: readMarket(b, root), scaleDown: os.Getenv("DROVER_BENCH_PEERS_SCALEDOWN") != "0"}
 	for _, text := range choice("DROVER_BENCH_PEERS_PODS", "500,2000,5000") {
 		pods, err := strconv.Atoi(text)
@@ -74,6 +79,8 @@ func BenchmarkPeers(b *testing.B) {
 				}
 			}
 			p.report(b, pods, sides, results)
+			checkRatio(b, "drover", boundColumn, burstTimeRatio, results)
+			checkRatio(b, "drover", priceColumn, burstPriceRatio, results)
 		})
 	}
 }
@@ -89,6 +96,8 @@ type peers struct {
 	root      string
 	market    []comparison.InstanceType
 	scaleDown bool
+	// marketFile has the instance types for Karpenter, if they are not those of its kwok provider.
+	marketFile string
 }
 
 // peerResult is the result of one round of one side.
