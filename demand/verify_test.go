@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	clocktesting "k8s.io/utils/clock/testing"
 
@@ -25,6 +26,13 @@ func TestRequestIsUpdated(t *testing.T) {
 	selects := func(labels map[string]string) func(*corev1.Pod) {
 		return func(p *corev1.Pod) { p.Spec.NodeSelector = labels }
 	}
+	avoidsWeb := func(app string) func(*corev1.Pod) {
+		return func(p *corev1.Pod) {
+			p.Labels = map[string]string{"app": app}
+			p.Spec.Affinity = &corev1.Affinity{PodAntiAffinity: &corev1.PodAntiAffinity{RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{{
+				TopologyKey: "zone", LabelSelector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}}}}}}
+		}
+	}
 	for _, c := range []struct {
 		name          string
 		before, after func(*corev1.Pod)
@@ -38,6 +46,7 @@ func TestRequestIsUpdated(t *testing.T) {
 			selects(map[string]string{"zone": "b"})},
 		{"a writer that does not know the zone does not remove it", selects(map[string]string{"zone": "a"}), selects(nil),
 			selects(map[string]string{"zone": "a"})},
+		{"its anti-affinity selects it no more", avoidsWeb("web"), avoidsWeb("api"), avoidsWeb("api")},
 		{"nothing has changed", selects(map[string]string{"zone": "a"}), selects(map[string]string{"zone": "a"}),
 			selects(map[string]string{"zone": "a"})},
 	} {

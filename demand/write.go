@@ -211,6 +211,8 @@ func reviseSpec(spec *fleetv1alpha1.CapacityRequestSpec, want fleetv1alpha1.Capa
 	if len(w.Tolerations) > len(h.Tolerations) { // tolerations can only be added to a pod
 		spec.Tolerations = want.Tolerations
 	}
+	// These depend on the pod's labels, which can change. A request of an older version lacks their sets.
+	spec.TopologySpread, spec.AntiAffinity, spec.Joins, spec.Avoids = want.TopologySpread, want.AntiAffinity, want.Joins, want.Avoids
 	if placesMoved(h, w) {
 		spec.Requirements, spec.Alternatives = want.Requirements, want.Alternatives
 	}

@@ -81,6 +81,10 @@ func TestAnswers(t *testing.T) {
 		{name: "default constraints", want: inZones("a"), args: map[string]runtime.Object{
 			names.PodTopologySpread: &schedulerconfig.PodTopologySpreadArgs{DefaultingType: schedulerconfig.ListDefaulting, DefaultConstraints: spread}}},
 		{name: "more terms than a profile has", pod: avoidsWeb(40), want: inZones("a")},
+		{name: "an affinity that depends on the labels of namespaces", want: inZones("b", "c"), pod: func(p *corev1.Pod) {
+			p.Spec.Affinity = &corev1.Affinity{PodAffinity: &corev1.PodAffinity{RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{{
+				TopologyKey: zone, LabelSelector: selectsWeb, NamespaceSelector: selectsWeb}}}}
+		}},
 		{name: "the pod's node selector is in its profile", rules: []rule{rejects(zone, "a")}, pod: inB, want: inZones("a")},
 		{name: "and so is its anti-affinity", rules: []rule{rejects(zone, "c")}, pod: avoidsWeb(1), want: inZones("c")},
 	} {
@@ -88,7 +92,8 @@ func TestAnswers(t *testing.T) {
 			o := crowded()
 			o.rules, o.args = c.rules, c.args
 			o.objects = []runtime.Object{&corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "web"},
-				Spec: corev1.ServiceSpec{Selector: selectsWeb.MatchLabels}}}
+				Spec: corev1.ServiceSpec{Selector: selectsWeb.MatchLabels}},
+				&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "ns", Labels: selectsWeb.MatchLabels}}}
 			pod := web("p")
 			if c.pod != nil {
 				c.pod(pod)

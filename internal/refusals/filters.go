@@ -67,8 +67,17 @@ const maxTerms = 8
 // expressesAffinity reports whether the pod's profile has all of its required affinity and anti-affinity to pods.
 func expressesAffinity(pod *corev1.Pod) bool {
 	a := pod.Spec.Affinity
-	return a == nil || (a.PodAffinity == nil || len(a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution) <= maxTerms) &&
-		(a.PodAntiAffinity == nil || len(a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution) <= maxTerms)
+	switch {
+	case a == nil:
+		return true
+	case a.PodAntiAffinity != nil && len(a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution) > maxTerms:
+		return false
+	case a.PodAffinity == nil || len(a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution) == 0:
+		return true
+	}
+	// A profile has no terms of which it depends on the labels of the namespace whether they select the pod itself.
+	p := capacity.ProfileOfPod(pod)
+	return len(a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution) <= maxTerms && (len(p.Joins) > 0 || p.Group != nil && p.Group.TopologyKey != "")
 }
 
 // hasAddedAffinity reports whether NodeAffinity rejects a template for a pod without rules. A plugin cannot read the arguments of another.
