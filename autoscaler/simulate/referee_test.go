@@ -28,7 +28,7 @@ type referee struct {
 	// cached has the objects in the judge's cache, and seen the counters of the cluster at the last look.
 	cachedNodes map[*corev1.Node]bool
 	cachedPods  map[*corev1.Pod]bool
-	seen        [2]int
+	seen        [3]int
 	looked      time.Time
 	// pending has the pods without a node at the last look.
 	pending []*wait
@@ -95,7 +95,7 @@ func (r *referee) step(s *simulation) {
 	if r.c == nil {
 		r.start(s)
 	}
-	counters := [2]int{r.c.moves, r.c.created}
+	counters := [3]int{r.c.moves, r.c.created, len(r.c.pods)}
 	if counters == r.seen {
 		return
 	}

@@ -78,8 +78,8 @@ func (c *Clearing) Wait(node string, now time.Time) time.Duration {
 }
 
 // Changes returns the nominations to write so that pods get the nodes that were launched for them: kube-scheduler reserves the resources of
-// a nominated pod, except for pods of higher priority. The largest pods come first, as the caller may write only some. After all are written,
-// Changes returns none.
+// a nominated pod, except for pods of higher priority. The largest pods come first, and of these the oldest, as the caller may write only some.
+// After all are written, Changes returns none.
 //
 // A pod is nominated only if pods of another need could take its place, or if it could take the place of pods with a required spread. Of those
 // only a few can be nominated: see skews.
@@ -111,7 +111,7 @@ func Changes(nodes []*Node, pods []*Pod, needs map[string]capacity.Profile) (cha
 	pods = slices.Clone(pods)
 	slices.SortFunc(pods, func(a, b *Pod) int {
 		return cmp.Or(cmp.Compare(sizes[b.Need], sizes[a.Need]), cmp.Compare(needs[b.Need].Priority, needs[a.Need].Priority),
-			cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name))
+			a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name))
 	})
 
 	left := maxNominated
@@ -204,14 +204,16 @@ func (p *nominator) confirm(pod *Pod) bool {
 // take uses a contested place for the pod, and returns its node; empty if there is none.
 func (p *nominator) take(pod *Pod) string {
 	for _, at := range p.places[pod.Need] {
-		if at.left <= 0 || !at.request.Fits(at.node.Free) || !at.node.Exists && at.node.Name == pod.Cleared {
+		if at.left <= 0 || !at.request.Fits(at.node.Free) {
 			continue
 		}
 		if !p.contested(pod.Need, at.node) && !p.intrudes(pod.Need) || skews(p.nominated[at.node.Name], pod) {
 			at.left = 0 // do not check it again
 			continue
 		}
-		p.use(at, pod)
+		if p.use(at, pod); !at.node.Exists && at.node.Name == pod.Cleared {
+			return "" // it keeps the place, or a younger pod would get it and this one a later node
+		}
 		return at.node.Name
 	}
 	return ""

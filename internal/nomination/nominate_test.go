@@ -61,6 +61,13 @@ func web(maxSkew int32, pods []*Pod) []*Pod {
 	return pods
 }
 
+func young(pods []*Pod) []*Pod {
+	for _, p := range pods {
+		p.CreationTimestamp = metav1.NewTime(p.CreationTimestamp.AddDate(1, 0, 0))
+	}
+	return pods
+}
+
 func kept(pods []*Pod) []*Pod {
 	for _, p := range pods {
 		p.Keep = true
@@ -119,6 +126,11 @@ func TestNominate(t *testing.T) {
 			[][]*Pod{pendingOf("large", 1), pendingOf("small", 9)}, ""},
 		{"a cleared nomination is not repeated before the node exists", []*Node{planned("a", map[string]int32{"medium": 2})},
 			[][]*Pod{cleared(pendingOf("medium", 1)), pendingOf("large", 1), pendingOf("small", 9)}, ""},
+		{"a pod whose nomination was cleared keeps its place",
+			[]*Node{planned("a", map[string]int32{"medium": 1}), planned("b", map[string]int32{"medium": 1})},
+			[][]*Pod{cleared(pendingOf("medium", 1)), pendingOf("medium", 2)[1:], pendingOf("small", 9)}, "medium-1 -> b"},
+		{"the oldest pod is first", []*Node{planned("a", map[string]int32{"medium": 1})},
+			[][]*Pod{young(pendingOf("medium", 1)), pendingOf("medium", 2)[1:], pendingOf("small", 9)}, "medium-1 -> a"},
 		{"a cleared nomination is repeated when the node exists", []*Node{planned("a", map[string]int32{"medium": 2}, func(n *Node) { n.Exists = true })},
 			[][]*Pod{cleared(pendingOf("medium", 1)), pendingOf("small", 9)}, "medium-0 -> a"},
 		{"pods of a spread would block each other, so one is nominated for each node, and those that could take their room",
