@@ -94,6 +94,23 @@ func TestAReplacementIsCancelledWhenTheDaemonSetGetsRoom(t *testing.T) {
 	}
 }
 
+func TestARefusedDrainBeginsWhenTheNewMachineRunsTheDaemonSet(t *testing.T) {
+	w := newDaemonWorld(t)
+	o, ready := w.operator("east"), false
+	o.joins = func(string) bool { return ready }
+	o.refuse = func(string) string {
+		if len(o.nodes) > len(w.before) {
+			return ""
+		}
+		return "the pods have no other place yet"
+	}
+	w.run(40 * time.Second)
+	ready = true
+	if w.run(30 * time.Second); len(o.drainedAt) == 0 {
+		t.Error("the drain waits for keptBackoff")
+	}
+}
+
 func TestANewMachineThatOtherPodsHaveFilledIsReplacedToo(t *testing.T) {
 	w := newDaemonWorld(t)
 	w.lacksRoom = func(machine string) bool {

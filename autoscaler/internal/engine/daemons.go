@@ -144,6 +144,22 @@ func (s *pendingDaemons) helps(d pendingDaemon, m *machine) bool {
 	return s.demand.needOf(pods, func(n *capacity.Need) bool { return isGang(n) || !d.room.takes(n) }) == nil
 }
 
+// prepared reports whether the machines that were launched to replace m have become Ready after a time, and run their DaemonSets.
+func (s *pendingDaemons) prepared(m *machine, after time.Time) (ready bool) {
+	for _, other := range s.machines.sorted() {
+		if other.RequestedAt.Before(m.causedAt) || !other.inFlight() && other.State != Active {
+			continue
+		}
+		if other.inFlight() || slices.ContainsFunc(s.current, func(d pendingDaemon) bool {
+			return d.room != nil && d.row.RunsOn(other.Labels, other.Taints) && !d.runsOn(other)
+		}) {
+			return false
+		}
+		ready = ready || other.Since.After(after)
+	}
+	return ready
+}
+
 // started records that a replacement for the DaemonSet begins. The plan starts from the survey then: the scheduler may have placed pods
 // elsewhere than planned, and the new nodes have to suit those that really leave.
 func (s *pendingDaemons) started(now time.Time, d pendingDaemon) {

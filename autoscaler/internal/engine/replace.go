@@ -145,6 +145,10 @@ func (s replacer) instruct(now time.Time) {
 		if reason == "" || !m.up() || m.Drained || s.brakes.stop(want) {
 			continue
 		}
+		// The cluster has refused the drain while the new machines were missing.
+		if reason == noRoomReason && now.Before(m.keptUntil) && s.daemons.prepared(m, m.keptUntil.Add(-s.policy.KeptBackoff)) {
+			m.keptUntil = now
+		}
 		// An instruction for several machines cannot be forced.
 		if r := s.reclaims.byID(m.Reclaim); want.Forced && m.State == Reclaiming && (r == nil || r.Machine == "") {
 			s.reclaims.withdraw(now, m, "it may end before the drain does")
