@@ -2,9 +2,9 @@ package kubectl
 
 import (
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/duration"
 
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/drain"
 )
 
 // explainDaemon explains the pod of a DaemonSet whose node may be replaced, and names what keeps the node.
@@ -18,10 +18,14 @@ func (s *survey) explainDaemon(w *Why, pod *corev1.Pod, d capacity.Decision) {
 		}
 	}
 	for _, other := range all[*corev1.Pod](s.objects) {
-		if name == "" || other.Spec.NodeName != name || !drain.Evictable(other) {
+		if name == "" || other.Spec.NodeName != name || isPerNode(other) || capacity.IsTerminal(other) {
 			continue
 		}
-		if why := drain.UnmovableReason(other, s.now); why != "" {
+		why := capacity.DoNotEvictReason(other)
+		if until := capacity.ProtectedUntil(other); why == "" && until.After(s.now) {
+			why = "is protected for another " + duration.HumanDuration(until.Sub(s.now))
+		}
+		if why != "" {
 			w.add("machine", "Node %s is not replaced: pod %s/%s %s.", name, other.Namespace, other.Name, why)
 			return
 		}
