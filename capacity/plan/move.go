@@ -94,7 +94,7 @@ func (m *mover) vacateWithSpareNodes(from *host, n int) {
 // move places a load that has left a host. It returns how many pods have no place, and the cost of the existing hosts that had no pods.
 func (m *mover) move(from *host, l load, launch bool) (rest int32, cost float64) {
 	w := l.demand.domainsOf(from)
-	if rest, cost = m.moveToFreeRoom(l, w); rest > 0 && launch && m.effort > 0 {
+	if rest, cost = m.moveToFreeRoom(from, l, w); rest > 0 && launch && m.effort > 0 {
 		rest -= m.launch(l.demand, rest, w)
 	}
 	return rest, cost
@@ -112,10 +112,10 @@ func (m *mover) moveSpread(from *host, l load, launch bool) (rest int32, cost fl
 		keys = l.demand.domainKeys
 	}
 	k := newDealer(m.placer, l.demand, l.demand.domainsOf(from, keys...), func(h *host) bool {
-		if h.pods == 0 && !h.reclaiming() {
+		if h.pods == 0 {
 			empty = append(empty, h)
 		}
-		return !h.reclaiming()
+		return h.takesPodsOf(from)
 	})
 	if k.byHost != nil && !from.added() {
 		k.byHost.hosts = append(k.byHost.hosts, from)
@@ -136,9 +136,14 @@ func (m *mover) moveSpread(from *host, l load, launch bool) (rest int32, cost fl
 	return l.pods - (m.of(l.demand).placed - before), cost
 }
 
+// takesPodsOf reports whether moving pods to the host can save anything. An empty host would be reclaimed, so it has to be cheaper.
+func (h *host) takesPodsOf(from *host) bool {
+	return !h.reclaiming() && (h.pods > 0 || h.cost < from.cost)
+}
+
 // moveToFreeRoom places the load on hosts within w. It returns how many pods have no room, and the cost of the hosts that
 // had no pods, as these would otherwise be reclaimed.
-func (m *mover) moveToFreeRoom(l load, w where) (rest int32, cost float64) {
+func (m *mover) moveToFreeRoom(from *host, l load, w where) (rest int32, cost float64) {
 	rest = l.pods
 	for i := 0; rest > 0; i++ {
 		if i < len(m.to) {
@@ -153,7 +158,7 @@ func (m *mover) moveToFreeRoom(l load, w where) (rest int32, cost float64) {
 			h, m.visited = m.to[i].host, append(m.visited, i)
 		}
 		n := min(rest, m.room(h, l.demand))
-		if n == 0 || h.reclaiming() || !w.allows(h.shape) {
+		if n == 0 || !h.takesPodsOf(from) || !w.allows(h.shape) {
 			continue
 		}
 		if h.pods == 0 {
