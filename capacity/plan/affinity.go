@@ -3,6 +3,7 @@ package plan
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/drover-sh/drover/capacity"
 )
@@ -19,7 +20,7 @@ func (p *placement) allowed(h *host, d *demand) int32 {
 		}
 	}
 	for i := range d.joins {
-		if pods, _ := p.near(h, &d.joins[i]); pods == 0 {
+		if pods, applies := p.near(h, &d.joins[i]); pods == 0 && (!applies || !p.first(&d.joins[i])) {
 			return 0
 		}
 	}
@@ -27,6 +28,41 @@ func (p *placement) allowed(h *host, d *demand) int32 {
 		return 0
 	}
 	return n
+}
+
+// first reports whether a pod with the affinity is the first of its set. The scheduler places that one anywhere.
+func (p *placement) first(r *rule) bool {
+	if !r.self || len(r.others) > 0 {
+		return false
+	}
+	for d := range r.demands {
+		if p.of(d).placed > 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// joinsItself reports whether the pods are a group only because of their affinity to pods like themselves.
+func joinsItself(p *capacity.Profile) bool {
+	return len(p.Joins) > 0 && p.Group != nil && p.Group.MinCount == 0 && strings.Contains(p.Group.Name, "/affinity/")
+}
+
+// dissolveGroups takes demands out of such a group if a pod of its set runs. The group selects a domain with room for all pods. That
+// choice is over then: the pods may run in each domain that has one.
+func dissolveGroups(demands map[string]*demand) {
+	running := map[string]bool{}
+	for _, d := range demands {
+		for _, m := range d.Sets {
+			running[m.Set] = running[m.Set] || m.Pods > m.Pending && d.Headroom == 0
+		}
+	}
+	for _, d := range demands {
+		if p := &d.Profile; joinsItself(p) && (running[p.Joins[0].Set] || len(d.Others[p.Joins[0]]) > 0) {
+			p.Group = nil
+			p.Requirements = slices.DeleteFunc(slices.Clone(p.Requirements), func(r capacity.Requirement) bool { return r.Operator == capacity.OperatorSame })
+		}
+	}
 }
 
 // near returns how many pods of the rule's set are in the host's domain. A rule does not apply to nodes without its label.

@@ -85,7 +85,8 @@ func (p *placer) listOptions(d *demand, want int32, w where, limit int32) {
 			continue
 		}
 		o := option{pool: pl, nodes: max(1, min(want/per, stock, nodes)), per: per, cost: p.priceFor(pl.cost, sh, load{demand: d})}
-		if slices.ContainsFunc(d.avoids, func(r rule) bool { return r.self && r.key != hostnameKey }) {
+		if slices.ContainsFunc(d.avoids, func(r rule) bool { return r.self && r.key != hostnameKey }) ||
+			slices.ContainsFunc(d.joins, func(r rule) bool { return r.key == hostnameKey && r.self }) {
 			o.nodes = 1
 		}
 		p.options = append(p.options, o)

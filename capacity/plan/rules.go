@@ -94,8 +94,10 @@ type ruleBook struct {
 	related map[setName][]*demand
 	// avoidedBy has the topology keys of all anti-affinity, by set.
 	avoidedBy map[string][]string
-	sets      map[setName]*set
-	terms     map[term]bool
+	// foreign has the terms that pods outside of their set have.
+	foreign map[capacity.PodTerm]bool
+	sets    map[setName]*set
+	terms   map[term]bool
 }
 
 type setName struct {
@@ -108,7 +110,7 @@ type setName struct {
 
 // setRules sets the rules of all demands.
 func setRules(demands []*demand) {
-	b := ruleBook{map[setName][]*demand{}, map[string][]string{}, map[setName]*set{}, map[term]bool{}}
+	b := ruleBook{map[setName][]*demand{}, map[string][]string{}, map[capacity.PodTerm]bool{}, map[setName]*set{}, map[term]bool{}}
 	selectedBy := make([][]capacity.Membership, len(demands))
 	for i, d := range demands {
 		selectedBy[i] = b.enter(d)
@@ -124,7 +126,7 @@ func setRules(demands []*demand) {
 }
 
 // enter records which sets have pods of d, and returns them. If the roll-up does not say otherwise, these include the sets
-// of its own spread constraints and anti-affinity.
+// of its own spread constraints, and of affinity and anti-affinity to itself.
 func (b ruleBook) enter(d *demand) []capacity.Membership {
 	relate := func(n setName) { b.related[n] = append(b.related[n], d) }
 	avoid := func(t capacity.PodTerm) {
@@ -149,7 +151,13 @@ func (b ruleBook) enter(d *demand) []capacity.Membership {
 		avoid(capacity.PodTerm(a))
 	}
 	for _, t := range d.Profile.Avoids {
+		b.foreign[t] = true
 		avoid(t)
+	}
+	for _, t := range d.Profile.Joins {
+		if joinsItself(&d.Profile) {
+			own(t.Set)
+		}
 	}
 	for _, m := range sets {
 		if m.Pods >= d.Count {
@@ -246,7 +254,7 @@ func (b ruleBook) addTerms(d *demand, selectedBy []capacity.Membership) {
 	for _, m := range selectedBy {
 		for _, key := range b.avoidedBy[m.Set] {
 			selects := slices.Contains(d.within, m.Set) || key == hostnameKey && m.Pods > 0
-			if selects && !slices.Contains(own, capacity.PodTerm{TopologyKey: key, Set: m.Set}) {
+			if t := (capacity.PodTerm{TopologyKey: key, Set: m.Set}); selects && (b.foreign[t] || !slices.Contains(own, t)) {
 				d.avoids = append(d.avoids, b.rule(d, term{b.set(d, setName{relation: owners, name: m.Set, key: key}), key}, nil))
 			}
 		}

@@ -49,7 +49,7 @@ func verify(p *placement) (changed bool) {
 	places := map[*demand][]*host{} // the least useful first
 	for _, h := range slices.Backward(p.hosts) {
 		for _, l := range h.loads {
-			if d := l.demand; d.ruled() && !d.unit.gang() && h.state() != MachineReclaiming && p.open(h, d) > 0 {
+			if d := l.demand; d.ruled() && d.unit.minCount == 0 && h.state() != MachineReclaiming && p.open(h, d) > 0 {
 				places[d] = append(places[d], h)
 			}
 		}
@@ -68,14 +68,18 @@ func verify(p *placement) (changed bool) {
 	return changed
 }
 
+// verifyTerms removes the open places of d, and adds those again that affinity and anti-affinity allow.
 func verifyTerms(p *placement, d *demand, hosts []*host) {
-	for _, h := range hosts {
-		n, allowed := p.open(h, d), int32(0)
-		p.suppose(func() {
-			p.place(h, d, -n)
-			allowed = p.allowed(h, d)
-		})
-		p.place(h, d, min(0, allowed-n))
+	if len(d.avoids)+len(d.joins) == 0 {
+		return
+	}
+	open := make([]int32, len(hosts))
+	for i, h := range hosts {
+		open[i] = p.open(h, d)
+		p.place(h, d, -open[i])
+	}
+	for i, h := range slices.Backward(hosts) {
+		p.place(h, d, min(open[i], p.allowed(h, d)))
 	}
 }
 
