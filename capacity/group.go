@@ -9,6 +9,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity/internal/digest"
+	"github.com/drover-sh/drover/capacity/internal/podset"
 )
 
 // Labels and annotations that other projects define. They are copied because this package must not import those projects.
@@ -53,9 +55,9 @@ func groupName(namespace, name string) string {
 	if len(full) <= maxName {
 		return full
 	}
-	var e encoder
-	e.text(full)
-	return strings.ToValidUTF8(full[:maxName-17], "") + "-" + e.sum()
+	var e digest.Encoder
+	e.Text(full)
+	return strings.ToValidUTF8(full[:maxName-17], "") + "-" + e.Sum()
 }
 
 // kueueGroupName returns the name of the pods that have to share a domain: a pod set of a workload, or several pod sets that
@@ -88,7 +90,7 @@ func workloadName(pod *corev1.Pod) string {
 // returns the one with the smallest domains: nodes that share it usually share the others too.
 func selfAffinityOf(pod *corev1.Pod, terms []corev1.PodAffinityTerm) (key, set string) {
 	for i := range terms {
-		k, s := terms[i].TopologyKey, selectorOf(&terms[i], &pod.ObjectMeta).set
+		k, s := terms[i].TopologyKey, podset.OfTerm(&terms[i], &pod.ObjectMeta).Set
 		if key == "" || cmp.Or(cmp.Compare(breadth(k), breadth(key)), cmp.Compare(k, key), cmp.Compare(s, set)) < 0 {
 			key, set = k, s
 		}

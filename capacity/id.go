@@ -1,12 +1,11 @@
 package capacity
 
 import (
-	"crypto/sha256"
-	"encoding/binary"
-	"encoding/hex"
 	"maps"
 	"math"
 	"slices"
+
+	"github.com/drover-sh/drover/capacity/internal/digest"
 )
 
 // ID returns 16 hex characters that are equal for equal needs, in all processes and versions with the same canonical form.
@@ -19,112 +18,88 @@ func (p Profile) ID() string {
 
 // id is ID for a canonical profile.
 func (p Profile) id() string {
-	e := encoder{buf: make([]byte, 0, 512)}
+	e := make(digest.Encoder, 0, 512)
 	var topology string
 	if p.Group != nil {
 		topology = p.Group.TopologyKey
 	}
-	e.requirements(slices.DeleteFunc(slices.Clone(p.Requirements), func(r Requirement) bool {
+	encodeRequirements(&e, slices.DeleteFunc(slices.Clone(p.Requirements), func(r Requirement) bool {
 		return topology != "" && r.Key == topology && r.Operator == OperatorSame && len(r.Values) == 0
 	}))
-	e.count(len(p.Alternatives))
+	e.Count(len(p.Alternatives))
 	for _, set := range p.Alternatives {
-		e.requirements(set)
+		encodeRequirements(&e, set)
 	}
-	e.count(len(p.Resources))
+	e.Count(len(p.Resources))
 	for _, name := range slices.Sorted(maps.Keys(p.Resources)) {
-		e.text(string(name))
-		e.number(p.Resources[name])
+		e.Text(string(name))
+		e.Number(p.Resources[name])
 	}
-	e.number(int64(p.Priority))
-	e.count(len(p.Spread))
+	e.Number(int64(p.Priority))
+	e.Count(len(p.Spread))
 	for _, s := range p.Spread {
-		e.text(s.TopologyKey)
-		e.text(string(s.WhenUnsatisfiable))
-		e.number(int64(s.MaxSkew))
-		e.number(int64(s.MinDomains))
+		e.Text(s.TopologyKey)
+		e.Text(string(s.WhenUnsatisfiable))
+		e.Number(int64(s.MaxSkew))
+		e.Number(int64(s.MinDomains))
 		if s.HonorTaints { // encoded only if set, so that existing IDs stay the same
-			e.count(-1)
+			e.Count(-1)
 		}
 		if s.IgnoreAffinity {
-			e.count(-2)
+			e.Count(-2)
 		}
 		if s.Set != "" {
-			e.count(-3)
-			e.text(s.Set)
+			e.Count(-3)
+			e.Text(s.Set)
 		}
 	}
-	e.count(len(p.Tolerations))
+	e.Count(len(p.Tolerations))
 	for _, t := range p.Tolerations {
-		e.text(t.Key)
-		e.text(string(t.Operator))
-		e.text(t.Value)
-		e.text(string(t.Effect))
+		e.Text(t.Key)
+		e.Text(string(t.Operator))
+		e.Text(t.Value)
+		e.Text(string(t.Effect))
 	}
-	e.count(len(p.AntiAffinity))
+	e.Count(len(p.AntiAffinity))
 	for _, a := range p.AntiAffinity {
-		e.text(a.TopologyKey)
-		e.text(a.Set)
+		e.Text(a.TopologyKey)
+		e.Text(a.Set)
 	}
 	if p.Group != nil {
-		e.text(p.Group.Name)
-		e.text(p.Group.TopologyKey)
+		e.Text(p.Group.Name)
+		e.Text(p.Group.TopologyKey)
 	}
 	if len(p.Preferences) > 0 { // encoded only if set, so that existing IDs stay the same
-		e.count(-len(p.Preferences)) // negative, so that it differs from the length of a text
+		e.Count(-len(p.Preferences)) // negative, so that it differs from the length of a text
 		for _, set := range p.Preferences {
-			e.requirements(set)
+			encodeRequirements(&e, set)
 		}
 	}
 	if len(p.Joins)+len(p.Avoids)+len(p.Refusals) > 0 {
-		e.count(math.MinInt32) // differs from the number of preferences and from the length of a text
-		e.terms(p.Joins)
-		e.terms(p.Avoids)
+		e.Count(math.MinInt32) // differs from the number of preferences and from the length of a text
+		encodeTerms(&e, p.Joins)
+		encodeTerms(&e, p.Avoids)
 		for _, r := range p.Refusals {
-			e.texts(r.Offerings)
-			e.requirements(r.Requirements)
+			e.Texts(r.Offerings)
+			encodeRequirements(&e, r.Requirements)
 		}
 	}
-	return e.sum()
+	return e.Sum()
 }
 
-// encoder encodes values unambiguously: each text is preceded by its length.
-type encoder struct{ buf []byte }
-
-func (e *encoder) number(n int64) { e.buf = binary.AppendVarint(e.buf, n) }
-func (e *encoder) count(n int)    { e.buf = binary.AppendVarint(e.buf, int64(n)) }
-
-func (e *encoder) text(s string) {
-	e.count(len(s))
-	e.buf = append(e.buf, s...)
-}
-
-func (e *encoder) requirements(reqs []Requirement) {
-	e.count(len(reqs))
+func encodeRequirements(e *digest.Encoder, reqs []Requirement) {
+	e.Count(len(reqs))
 	for _, r := range reqs {
-		e.text(r.Key)
-		e.text(string(r.Operator))
-		e.texts(r.Values)
+		e.Text(r.Key)
+		e.Text(string(r.Operator))
+		e.Texts(r.Values)
 	}
 }
 
-func (e *encoder) texts(list []string) {
-	e.count(len(list))
-	for _, s := range list {
-		e.text(s)
-	}
-}
-
-func (e *encoder) terms(terms []PodTerm) {
-	e.count(len(terms))
+func encodeTerms(e *digest.Encoder, terms []PodTerm) {
+	e.Count(len(terms))
 	for _, t := range terms {
-		e.text(t.TopologyKey)
-		e.text(t.Set)
+		e.Text(t.TopologyKey)
+		e.Text(t.Set)
 	}
-}
-
-// sum returns 16 hex characters.
-func (e *encoder) sum() string {
-	h := sha256.Sum256(e.buf)
-	return hex.EncodeToString(h[:8])
 }

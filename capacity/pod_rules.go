@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/capacity/internal/podset"
 )
 
 // podRules are the rules between a pod and other pods, as a Profile has them, but without its limits.
@@ -15,7 +17,7 @@ type podRules struct {
 	// together is the required affinity of a pod that matches all of its terms.
 	together []corev1.PodAffinityTerm
 	// selectors define the sets of the hard rules.
-	selectors []podSelector
+	selectors []podset.Selector
 }
 
 func rulesOf(pod *corev1.Pod) (r podRules) {
@@ -28,8 +30,8 @@ func rulesOf(pod *corev1.Pod) (r podRules) {
 func (r *podRules) addSpread(pod *corev1.Pod) {
 	for i := range pod.Spec.TopologySpreadConstraints {
 		c := &pod.Spec.TopologySpreadConstraints[i]
-		selector := spreadSelectorOf(c, &pod.ObjectMeta)
-		s := Spread{TopologyKey: c.TopologyKey, MaxSkew: c.MaxSkew, WhenUnsatisfiable: c.WhenUnsatisfiable, Set: selector.set,
+		selector := podset.OfSpread(c, &pod.ObjectMeta)
+		s := Spread{TopologyKey: c.TopologyKey, MaxSkew: c.MaxSkew, WhenUnsatisfiable: c.WhenUnsatisfiable, Set: selector.Set,
 			HonorTaints:    c.NodeTaintsPolicy != nil && *c.NodeTaintsPolicy == corev1.NodeInclusionPolicyHonor,
 			IgnoreAffinity: c.NodeAffinityPolicy != nil && *c.NodeAffinityPolicy == corev1.NodeInclusionPolicyIgnore}
 		if c.MinDomains != nil {
@@ -51,9 +53,9 @@ func preferredSpreadOf(pod *corev1.Pod) (out []Spread) {
 	terms := podAntiAffinityOf(pod).PreferredDuringSchedulingIgnoredDuringExecution
 	for i := range terms {
 		term := &terms[i].PodAffinityTerm
-		if s := selectorOf(term, &pod.ObjectMeta); s.selects(pod.Namespace, nil, pod.Labels) && !slices.ContainsFunc(constraints,
+		if s := podset.OfTerm(term, &pod.ObjectMeta); s.Selects(pod.Namespace, nil, pod.Labels) && !slices.ContainsFunc(constraints,
 			func(c corev1.TopologySpreadConstraint) bool { return c.TopologyKey == term.TopologyKey }) {
-			out = append(out, Spread{TopologyKey: term.TopologyKey, MaxSkew: 1, WhenUnsatisfiable: corev1.ScheduleAnyway, Set: s.set})
+			out = append(out, Spread{TopologyKey: term.TopologyKey, MaxSkew: 1, WhenUnsatisfiable: corev1.ScheduleAnyway, Set: s.Set})
 		}
 	}
 	return atMost(max(0, maxSpread-len(constraints)), canonicalSpread(out))
@@ -62,11 +64,11 @@ func preferredSpreadOf(pod *corev1.Pod) (out []Spread) {
 func (r *podRules) addAntiAffinity(pod *corev1.Pod) {
 	terms := podAntiAffinityOf(pod).RequiredDuringSchedulingIgnoredDuringExecution
 	for i := range terms {
-		s := selectorOf(&terms[i], &pod.ObjectMeta)
-		switch term := (PodTerm{TopologyKey: terms[i].TopologyKey, Set: s.set}); {
-		case s.set == setOfNothing:
+		s := podset.OfTerm(&terms[i], &pod.ObjectMeta)
+		switch term := (PodTerm{TopologyKey: terms[i].TopologyKey, Set: s.Set}); {
+		case s.Set == podset.Nothing:
 			continue
-		case s.selects(pod.Namespace, nil, pod.Labels):
+		case s.Selects(pod.Namespace, nil, pod.Labels):
 			r.apart = append(r.apart, AntiAffinity(term))
 		default:
 			r.avoids = append(r.avoids, term)
@@ -82,14 +84,14 @@ func (r *podRules) addAffinity(pod *corev1.Pod) {
 	if len(terms) == 0 {
 		return
 	}
-	switch s := selectorOfAll(terms, &pod.ObjectMeta); {
-	case s.selects(pod.Namespace, nil, pod.Labels):
+	switch s := podset.OfAll(terms, &pod.ObjectMeta); {
+	case s.Selects(pod.Namespace, nil, pod.Labels):
 		r.together = terms
-	case s.maySelect(&pod.ObjectMeta):
+	case s.MaySelect(&pod.ObjectMeta):
 		// The pod may be the first of its kind, depending on the labels of its namespace. As Joins, the terms would keep it from any node.
 	default:
 		for i := range terms {
-			r.joins = append(r.joins, PodTerm{TopologyKey: terms[i].TopologyKey, Set: s.set})
+			r.joins = append(r.joins, PodTerm{TopologyKey: terms[i].TopologyKey, Set: s.Set})
 		}
 		r.joins, r.selectors = canonicalTerms(r.joins), append(r.selectors, s)
 	}
@@ -145,3 +147,9 @@ func (p *Profile) ownSets() (sets []string) {
 }
 
 func atMost[T any](n int, list []T) []T { return list[:min(len(list), n)] }
+
+// SelectsItself reports whether a term selects the pod that has it. A namespaceSelector is compared with the namespace's
+// name only, as its other labels are not known here.
+func SelectsItself(term *corev1.PodAffinityTerm, pod *corev1.Pod) bool {
+	return podset.OfTerm(term, &pod.ObjectMeta).Selects(pod.Namespace, nil, pod.Labels)
+}

@@ -71,3 +71,43 @@ func BenchmarkProfileOfPod(b *testing.B) {
 		_ = ProfileOfPod(pods[i%20]).ID()
 	}
 }
+
+// services returns a roll-up of 5,000 nodes, half of them static, and 1,000 services of 50 pods. Each is spread over zones and hosts, and
+// avoids the next one. The pods have one label in common.
+func services() (*Rollup, []*corev1.Pod) {
+	const nodes = 5000
+	r := NewRollup(DemandTotal)
+	for i := range nodes {
+		node := builders.Node(fmt.Sprint("n", i)).Zone(fmt.Sprint("z", i%3))
+		if i%2 == 0 {
+			node.Machine(fmt.Sprint("m", i))
+		}
+		r.UpsertNode(node.Obj())
+	}
+	var pods []*corev1.Pod
+	for i := range 50_000 {
+		pod := of(fmt.Sprint("s", i/50), fmt.Sprint("p", i)).Label("a-team", "shop").Spread(zone, 1, corev1.DoNotSchedule).
+			Spread(host, 1, corev1.DoNotSchedule).PodAntiAffinity(host, "app", fmt.Sprint("s", i/50+1)).Node(fmt.Sprint("n", i%nodes)).Obj()
+		r.UpsertPod(pod)
+		pods = append(pods, pod)
+	}
+	return r, pods
+}
+
+func BenchmarkRollupWithRules(b *testing.B) {
+	r, pods := services()
+	b.Run("change", func(b *testing.B) {
+		for i := 0; b.Loop(); i++ {
+			pod := pods[i%len(pods)]
+			r.DeletePod(key(pod.Name))
+			r.UpsertPod(pod)
+		}
+	})
+	b.Run("snapshot", func(b *testing.B) {
+		for b.Loop() {
+			if s := r.Snapshot(); len(s.Needs) != 1000 || len(s.Needs[999].Elsewhere) != 2 {
+				b.Fatalf("%d rows, want 1000 with counts", len(s.Needs))
+			}
+		}
+	})
+}

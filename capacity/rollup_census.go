@@ -7,6 +7,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/drover-sh/drover/capacity/internal/podset"
 )
 
 // maxCensusSize bounds the bytes that Sets, Elsewhere, Others and Barred of all needs take in a message. Needs that exceed the share
@@ -54,8 +56,8 @@ func takeCensus(x *podSets, v *views, s *Snapshot, rows []*row, daemonSets []*da
 	for i, ds := range daemonSets {
 		c.daemons[ds.id] = &s.Daemons[i]
 		for _, set := range x.selecting(ds.id.namespace, ds.labels) {
-			if c.used.Has(set.set) {
-				s.Daemons[i].Sets = append(s.Daemons[i].Sets, set.set)
+			if c.used.Has(set.Set) {
+				s.Daemons[i].Sets = append(s.Daemons[i].Sets, set.Set)
 			}
 		}
 		slices.Sort(s.Daemons[i].Sets)
@@ -90,6 +92,11 @@ func (c *census) describe(needs []*Need, rows []*row) {
 	for i, w := range rows {
 		n := needs[i]
 		n.Sets, n.Elsewhere, n.Others, n.Barred = c.members[w], c.elsewhere(w), c.others(w), c.barred(w, all[i])
+		for _, a := range w.profile.AntiAffinity { // for an autoscaler of release afa68fa, which does not read Others
+			if a.TopologyKey != corev1.LabelHostname && !slices.ContainsFunc(w.profile.Spread, func(s Spread) bool { return s.hard() && s.TopologyKey == a.TopologyKey }) {
+				put(&n.Elsewhere, a.TopologyKey, n.Others[PodTerm(a)])
+			}
+		}
 		entries[i] = entry{censusSize(n), slices.Collect(maps.Keys(w.namespaces))}
 	}
 	for i, keep := range withinShares(entries, maxCensusSize) {
@@ -120,7 +127,7 @@ func (c *census) memberships(w *row) []Membership {
 	bySet := map[string]*Membership{}
 	for _, set := range w.profile.ownSets() {
 		switch {
-		case set == setOfNothing:
+		case set == podset.Nothing:
 			bySet[set] = &Membership{Set: set}
 		case c.sets.byID[set] == nil:
 			bySet[set] = &Membership{Set: set, Pods: w.count, Pending: w.pending}
@@ -132,7 +139,7 @@ func (c *census) memberships(w *row) []Membership {
 		if share.unrequested && w.queues[share.queue].counted.pods == 0 {
 			continue
 		}
-		m := entryOf(bySet, share.set.set, Membership{Set: share.set.set})
+		m := entryOf(bySet, share.set.Set, Membership{Set: share.set.Set})
 		if m.Pods += n; share.pending {
 			m.Pending += n
 		}

@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity/internal/podset"
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
@@ -23,19 +24,19 @@ type recount struct {
 	// needOf has the need that counts each pod, and daemonOf the row of each DaemonSet.
 	needOf    map[*corev1.Pod]*Need
 	daemonOf  map[types.UID]*Daemon
-	selectors map[string]podSelector
+	selectors map[string]podset.Selector
 }
 
 func (c recount) fill(needs []*Need) {
 	for _, pod := range c.pods {
 		for _, s := range rulesOf(pod).selectors {
-			c.selectors[s.set] = s
+			c.selectors[s.Set] = s
 		}
 	}
 	var used []string
 	for _, ds := range c.daemons {
 		for _, s := range daemonRules(ds).selectors {
-			c.selectors[s.set], used = s, append(used, s.set)
+			c.selectors[s.Set], used = s, append(used, s.Set)
 		}
 	}
 	for _, n := range needs {
@@ -60,12 +61,17 @@ func (c recount) fill(needs []*Need) {
 		c.fillElsewhere(n)
 		c.fillOthers(n)
 		c.fillBarred(n)
+		for _, a := range n.Profile.AntiAffinity { // these pods have no spread
+			if a.TopologyKey != host {
+				put(&n.Elsewhere, a.TopologyKey, n.Others[PodTerm(a)])
+			}
+		}
 	}
 }
 
 func (c recount) has(set string, labels map[string]string) bool {
 	s, known := c.selectors[set]
-	return known && s.selects("ns", c.namespace, labels)
+	return known && s.Selects("ns", c.namespace, labels)
 }
 
 func (c recount) membership(n *Need, set string) Membership {
@@ -80,7 +86,7 @@ func (c recount) membership(n *Need, set string) Membership {
 			}
 		}
 	}
-	if set != setOfNothing && slices.Contains(n.Profile.ownSets(), set) {
+	if set != podset.Nothing && slices.Contains(n.Profile.ownSets(), set) {
 		m.Pods += podless
 		if _, known := c.selectors[set]; !known {
 			m.Pods, m.Pending = n.Count, n.Pending

@@ -5,6 +5,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/drover-sh/drover/capacity/internal/podset"
 )
 
 // MaxHeadroom bounds the headroom of a namespace, in replicas, so that one namespace cannot use up the limits of a roll-up.
@@ -30,7 +32,7 @@ func (r *Rollup) UpsertHeadroomFor(key types.NamespacedName, template *corev1.Po
 	return r.upsertHeadroom(key, profileOf(template, &rules), rules.selectors, replicas)
 }
 
-func (r *Rollup) upsertHeadroom(key types.NamespacedName, p Profile, selectors []podSelector, replicas int32) (need string, err error) {
+func (r *Rollup) upsertHeadroom(key types.NamespacedName, p Profile, selectors []podset.Selector, replicas int32) (need string, err error) {
 	h := entryOf(r.headroom, key, headroom{})
 	defer r.sets.release(h.named)
 	h.named = r.sets.hold(selectors)

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity/internal/podset"
 )
 
 // UpsertBudget adds or updates a PodDisruptionBudget. Only budgets that require all of their pods are stored, as these never
@@ -97,14 +98,14 @@ func (r *Rollup) budgetBlocks() func(*pod) bool {
 	if len(r.budgets) == 0 {
 		return func(*pod) bool { return false }
 	}
-	index := selectorIndex[*podSelector]{}
+	index := podset.Index[*podset.Selector]{}
 	for budget, b := range r.budgets {
-		s := podSelector{clauses: []clause{{pods: parseSelector(b), namespaces: []string{budget.Namespace}}}}
-		index.add(&s, s)
+		s := podset.InNamespace(budget.Namespace, b)
+		index.Add(&s, s)
 	}
 	return func(p *pod) bool {
-		for s := range index.candidates(p.key.Namespace, p.labels) {
-			if s.selects(p.key.Namespace, nil, p.labels) {
+		for s := range index.Candidates(p.key.Namespace, p.labels) {
+			if s.Selects(p.key.Namespace, nil, p.labels) {
 				return true
 			}
 		}

@@ -17,6 +17,7 @@ import (
 	"pgregory.net/rapid"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity/internal/podset"
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
@@ -73,7 +74,7 @@ func (w *world) podByUID(uid types.UID) *corev1.Pod {
 func (w *world) snapshot() (Snapshot, map[string]bool) {
 	rows := map[string]*Need{}
 	counted := map[string]bool{}
-	census := recount{w, map[*corev1.Pod]*Need{}, map[types.UID]*Daemon{}, map[string]podSelector{}}
+	census := recount{w, map[*corev1.Pod]*Need{}, map[types.UID]*Daemon{}, map[string]podset.Selector{}}
 	add := func(p Profile, pod *corev1.Pod, pending bool) {
 		row := rows[p.ID()]
 		if row == nil {

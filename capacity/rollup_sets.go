@@ -6,12 +6,14 @@ import (
 
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/drover-sh/drover/capacity/internal/podset"
 )
 
 // podSets is the part of a Rollup that knows the sets of hard rules between pods: which pods they have, and where these are.
 type podSets struct {
 	byID      map[string]*podSet
-	selectors selectorIndex[*podSet]
+	selectors podset.Index[*podSet]
 	pods      podIndex
 	// namespaces has the labels of the namespaces that are known.
 	namespaces map[string]map[string]string
@@ -21,8 +23,8 @@ type podSets struct {
 
 // podSet exists while a rule of a pod or of a template names it.
 type podSet struct {
-	podSelector
-	anchors []anchor
+	podset.Selector
+	anchors []podset.Anchor
 	refs    int
 	// bound counts its pods by node.
 	bound map[party]counter[*node]
@@ -75,17 +77,17 @@ type member struct {
 }
 
 func newPodSets(pods map[types.NamespacedName]*pod) *podSets {
-	return &podSets{byID: map[string]*podSet{}, selectors: selectorIndex[*podSet]{}, namespaces: map[string]map[string]string{},
-		pods: podIndex{all: pods, indexed: sets.Set[anchorKind]{}, pods: map[anchor]sets.Set[*pod]{}}}
+	return &podSets{byID: map[string]*podSet{}, selectors: podset.Index[*podSet]{}, namespaces: map[string]map[string]string{},
+		pods: podIndex{all: pods, indexed: sets.Set[anchorKind]{}, pods: map[podset.Anchor]sets.Set[*pod]{}}}
 }
 
 // hold returns the sets of the selectors, and adds references that release removes. A new set costs O(its pods).
-func (x *podSets) hold(selectors []podSelector) (held []*podSet) {
+func (x *podSets) hold(selectors []podset.Selector) (held []*podSet) {
 	for _, selector := range selectors {
-		s := x.byID[selector.set]
+		s := x.byID[selector.Set]
 		if s == nil {
-			s = &podSet{podSelector: selector, bound: map[party]counter[*node]{}, repelling: map[repellent]counter[*node]{}}
-			x.byID[s.set], s.anchors = s, x.selectors.add(s, selector)
+			s = &podSet{Selector: selector, bound: map[party]counter[*node]{}, repelling: map[repellent]counter[*node]{}}
+			x.byID[s.Set], s.anchors = s, x.selectors.Add(s, selector)
 			x.eachPodOf(s, func(p *pod) {
 				p.in = append(p.in, s)
 				p.presence.add(s, 1)
@@ -106,8 +108,8 @@ func (x *podSets) release(held []*podSet) {
 			p.in = slices.DeleteFunc(p.in, func(other *podSet) bool { return other == s })
 			p.presence.add(s, -1)
 		})
-		x.selectors.remove(s, s.anchors)
-		delete(x.byID, s.set)
+		x.selectors.Remove(s, s.anchors)
+		delete(x.byID, s.Set)
 	}
 }
 
@@ -116,7 +118,7 @@ func (x *podSets) eachPodOf(s *podSet, f func(*pod)) {
 	x.version++
 	for _, a := range s.anchors {
 		for p := range x.pods.with(a) {
-			if s.selects(p.key.Namespace, x.namespaces[p.key.Namespace], p.labels) {
+			if s.Selects(p.key.Namespace, x.namespaces[p.key.Namespace], p.labels) {
 				f(p)
 			}
 		}
@@ -125,8 +127,8 @@ func (x *podSets) eachPodOf(s *podSet, f func(*pod)) {
 
 // selecting returns the sets that have pods with these labels.
 func (x *podSets) selecting(namespace string, labels map[string]string) (in []*podSet) {
-	for s := range x.selectors.candidates(namespace, labels) {
-		if s.selects(namespace, x.namespaces[namespace], labels) {
+	for s := range x.selectors.Candidates(namespace, labels) {
+		if s.Selects(namespace, x.namespaces[namespace], labels) {
 			in = append(in, s)
 		}
 	}
@@ -190,7 +192,7 @@ func (x *podSets) setNamespace(name string, labels map[string]string) {
 	}
 	if len(x.byID) > 0 {
 		x.version++ // the sets of a DaemonSet may change
-		for p := range x.pods.with(anchor{namespace: name}) {
+		for p := range x.pods.with(podset.Anchor{Namespace: name}) {
 			x.rematch(p)
 		}
 	}

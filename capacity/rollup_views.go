@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity/internal/digest"
 )
 
 // staticHost begins the domain of a static node by host name. The ID of a machine has no slash.
@@ -68,13 +69,13 @@ func (x *views) of(origin, p *Profile, s Spread) *view {
 			v.keys = append(v.keys, other.TopologyKey)
 		}
 	}
-	var e encoder
-	e.texts(v.keys)
-	e.texts([]string{s.TopologyKey, strconv.FormatBool(s.HonorTaints), v.nodes.id()})
-	known := x.byID[string(e.buf)]
+	var e digest.Encoder
+	e.Texts(v.keys)
+	e.Texts([]string{s.TopologyKey, strconv.FormatBool(s.HonorTaints), v.nodes.id()})
+	known := x.byID[string(e)]
 	if known == nil {
 		known, v.static = &v, x.staticDomains(&v)
-		x.byID[string(e.buf)] = known
+		x.byID[string(e)] = known
 	}
 	known.used = true
 	return known

@@ -101,7 +101,7 @@ type Need struct {
 	Sets []Membership
 	// Elsewhere counts the remaining pods of each hard spread constraint, by topology key and domain, on the nodes that the constraint
 	// counts. Domains of nodes that the autoscaler does not own are listed even without pods. The domain of a machine by host name is its ID.
-	// Without Sets, it also counts the need's pods for its AntiAffinity.
+	// For a key without such a constraint, it counts the pods for AntiAffinity, as peers without Sets and Others do.
 	Elsewhere map[string]map[string]int32
 	// Others counts the remaining pods for the terms of AntiAffinity, Joins and Avoids, by domain as in Elsewhere.
 	Others map[PodTerm]map[string]int32

@@ -189,6 +189,8 @@ func (c *cluster) apply(raw json.RawMessage) error {
 	switch o := object.(type) {
 	case *appsv1.DaemonSet:
 		c.daemons.apply(o)
+	case *corev1.Namespace:
+		c.rollup.UpsertNamespace(o)
 	case *policyv1.PodDisruptionBudget:
 		c.budgets.apply(o, c.pods).publish(c.rollup)
 	case *resourcev1.DeviceClass:

@@ -1,6 +1,6 @@
 // Package fit checks whether a pod fits on a node: an existing one, one on its way, or one that could be launched. Like the
 // scheduler's filters, it compares resources, the number of pods, attachable volumes, taints, labels, host ports and
-// anti-affinity. It does not check topology spread constraints and affinity to other pods.
+// anti-affinity in both directions. It does not check topology spread constraints and affinity to other pods.
 //
 // For speed, package plan compares vectors instead. TestFits checks this package, the scheduler and the planner with the same table.
 package fit
@@ -25,6 +25,8 @@ type Pod struct {
 	capacity.Profile
 	// Volumes are the pod's volumes that a CSI driver attaches to the node.
 	Volumes []Volume
+	// who is nil unless Cluster.Pod has read the pod. Then only the AntiAffinity of the profile applies.
+	who *identity
 }
 
 // Volume is a CSI volume. A node attaches it once for all of its pods.
@@ -77,7 +79,7 @@ func (c Cluster) WithVolumes(volumes []corev1.PersistentVolume, nodes []storagev
 
 // Pod reads a pod. The profile has all of its host ports, even more than a CapacityRequest can have.
 func (c Cluster) Pod(pod *corev1.Pod) Pod {
-	p := Pod{capacity.ProfileOfPod(pod), c.volumesOf(pod)}
+	p := Pod{capacity.ProfileOfPod(pod), c.volumesOf(pod), identityOf(pod)}
 	p.AntiAffinity = capacity.AntiAffinityOf(pod)
 	return p
 }
@@ -105,6 +107,9 @@ type Node struct {
 	limits map[[2]string]int64 // of the cluster
 	// attached counts volumes by driver.
 	attached map[string]int64
+	// guests is only appended to, as copies of the node share it. crowd is set by Together.
+	guests []guest
+	crowd  *crowd
 }
 
 // New returns an empty node, such as an UpcomingNode or a node of an offering, with the requests of DaemonSets subtracted.
@@ -141,7 +146,7 @@ func (c Cluster) Node(node *corev1.Node, pods []*corev1.Pod) Node {
 	n := c.New(node.Name, labels, node.Spec.Taints, allocatable)
 	for _, pod := range pods {
 		n.Take(&Pod{capacity.Profile{Resources: capacity.RequestsOf(&pod.Spec), AntiAffinity: capacity.AntiAffinityOf(pod)},
-			c.volumesOf(pod)}, 1)
+			c.volumesOf(pod), identityOf(pod)}, 1)
 	}
 	return n
 }
@@ -158,6 +163,7 @@ func Together(nodes []Node) []*Node {
 		n.Free, n.pods, n.attached = n.Free.Clone(), pods, maps.Clone(n.attached)
 		out[i] = &n
 	}
+	gather(out)
 	return out
 }
 
@@ -196,6 +202,9 @@ func (n *Node) Fits(p *Pod) (pods int32, why string) {
 			return 0, "already have a pod that it must not share a domain with"
 		}
 	}
+	if p.who != nil && n.repels(p.who) {
+		return 0, "already have a pod that it must not share a domain with"
+	}
 	more := map[string]int64{}
 	for _, v := range p.Volumes {
 		if n.pods[[3]string{v.Driver, n.Name, v.Handle}] == 0 {
@@ -216,6 +225,33 @@ func (n *Node) Take(p *Pod, pods int32) {
 	}
 	taken[corev1.ResourcePods] = slots(p) * count
 	n.Free = n.Free.Sub(taken)
+	n.note(p, count)
+}
+
+// TakeEach is Take for one of each of the pods. It is faster, as it copies Free only once.
+func (n *Node) TakeEach(pods []Pod) {
+	taken := capacity.Resources{}
+	add := func(name corev1.ResourceName, amount int64) { taken[name] += min(amount, math.MaxInt64-taken[name]) }
+	n.guests = slices.Grow(n.guests, len(pods))
+	for i := range pods {
+		for name, amount := range pods[i].Resources {
+			if name != corev1.ResourcePods {
+				add(name, amount)
+			}
+		}
+		add(corev1.ResourcePods, slots(&pods[i]))
+		n.note(&pods[i], 1)
+	}
+	n.Free = n.Free.Sub(taken)
+}
+
+// note counts what pods take of the node besides resources.
+func (n *Node) note(p *Pod, count int64) {
+	if p.who != nil {
+		if n.guests = append(n.guests, guest{p.who, count}); n.crowd != nil {
+			n.crowd.add(n, guest{p.who, count})
+		}
+	}
 	for _, a := range p.AntiAffinity {
 		if domain, ok := n.domain(a.TopologyKey); ok {
 			n.pods[[3]string{a.TopologyKey, domain, a.Set}] += count

@@ -99,6 +99,10 @@ func apart(key, app string) func(*corev1.Pod) {
 	}
 }
 
+func db(p *corev1.Pod) { p.Labels["app"] = "db" }
+
+const noSets = "only a roll-up tells it which needs a term selects"
+
 func tolerates(t corev1.Toleration) func(*corev1.Pod) {
 	return func(p *corev1.Pod) { p.Spec.Tolerations = append(p.Spec.Tolerations, t) }
 }
@@ -252,7 +256,17 @@ func rows() []row {
 			planner: "it keeps them apart there, too"},
 
 		{rule: "a pod that excludes pods of another kind", pod: pod("p", apart(corev1.LabelHostname, "db")), node: n,
-			on: on(pod("1", func(p *corev1.Pod) { p.Labels["app"] = "db" })), scheduler: "a profile speaks of one kind of pod"},
+			on: on(pod("1", db)), want: excluded, planner: noSets},
+		{rule: "a pod that pods of another kind exclude", pod: pod("p", db), node: n, on: on(pod("1", apart(corev1.LabelHostname, "db"))),
+			want: excluded, planner: noSets},
+		{rule: "not on another node", pod: pod("p", db), node: n, other: worker("m").Obj(), there: pod("1", apart(corev1.LabelHostname, "db"))},
+		{rule: "not in another namespace", pod: pod("p", apart(corev1.LabelHostname, "db")), node: n,
+			on: on(pod("1", db, func(p *corev1.Pod) { p.Namespace = "other" }))},
+		{rule: "a pod that excludes another kind from its zone", pod: pod("p", apart(zone, "db")), node: n, other: worker("m").Obj(),
+			there: pod("1", db), want: excluded, planner: noSets},
+		{rule: "a pod that another kind excludes from its zone", pod: pod("p", db), node: n, other: worker("m").Obj(),
+			there: pod("1", apart(zone, "db")), want: excluded, planner: noSets},
+		{rule: "not from another zone", pod: pod("p", db), node: n, other: worker("m").Zone("b").Obj(), there: pod("1", apart(zone, "db"))},
 
 		{rule: "a driver attaches one more volume", pod: pod("p", claims("c")), node: n, on: on(pod("1", claims("a")))},
 		{rule: "a driver attaches no more volumes", pod: pod("p", claims("c")), node: n, on: on(pod("1", claims("a", "b"))), want: attached,
@@ -439,6 +453,31 @@ func TestDaemonSetsWhosePodsDoNotRunAreIgnored(t *testing.T) {
 	} {
 		if daemons := DaemonsOf([]appsv1.DaemonSet{{Status: status}}, 10); len(daemons) > 0 {
 			t.Errorf("%s: it takes room", name)
+		}
+	}
+}
+
+func TestAntiAffinityBetweenWorkloadsFollowsPodsThatMove(t *testing.T) {
+	for _, key := range []string{corev1.LabelHostname, zone} {
+		for _, pods := range [][]*corev1.Pod{{pod("1", db), pod("2", apart(key, "db"))}, {pod("2", apart(key, "db")), pod("1", db)}} {
+			var c Cluster
+			original := []Node{c.Node(worker("a").Obj(), pods[:1]), c.Node(worker("b").Zone("b").Obj(), nil), c.Node(worker("c").Zone("b").Obj(), nil)}
+			nodes, moves, other := Together(original), c.Pod(pods[0]), c.Pod(pods[1])
+			fitting := func(nodes []*Node) (names string) {
+				for _, n := range nodes {
+					if pods, _ := n.Fits(&other); pods > 0 {
+						names += n.Name
+					}
+				}
+				return names
+			}
+			before := fitting(nodes)
+			nodes[0].Release(&moves, 1)
+			nodes[1].Take(&moves, 1)
+			want := map[string]string{corev1.LabelHostname: "ac", zone: "a"}[key]
+			if after, untouched := fitting(nodes), fitting(Together(original)); before != "bc" || after != want || untouched != "bc" {
+				t.Errorf("%s: pod %s fits on %s, after the move on %s, and on the originals %s; want bc, %s, bc", key, pods[1].Name, before, after, untouched, want)
+			}
 		}
 	}
 }

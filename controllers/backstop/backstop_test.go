@@ -328,6 +328,10 @@ func TestReconcile(t *testing.T) {
 			p.Status.Conditions[0].Message = "no nodes available to schedule pods"
 			p.Status.Conditions[0].LastTransitionTime = metav1.NewTime(now.Add(-2 * time.Second))
 		})},
+		{name: "a new pod with affinity is checked again soon", asks: true, after: 3 * time.Second, pod: failed(func(p *corev1.Pod) {
+			withAffinity(p, "app", "db").Spec.SchedulerName = "stock"
+			p.Status.Conditions[0].LastTransitionTime = metav1.NewTime(now.Add(-3 * time.Second))
+		})},
 		{name: "a gated pod", pod: failed(func(p *corev1.Pod) {
 			p.Status.Conditions[0].Reason = corev1.PodReasonSchedulingGated
 			p.Spec.SchedulingGates = []corev1.PodSchedulingGate{{Name: "x"}}

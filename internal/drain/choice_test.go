@@ -10,6 +10,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"pgregory.net/rapid"
 
 	"github.com/drover-sh/drover/capacity"
@@ -65,6 +66,18 @@ func TestChoose(t *testing.T) {
 		want       string
 		kept       map[string]string // node to a part of the reason
 	}{
+		{
+			rule: "anti-affinity between workloads applies in both directions", count: 2,
+			candidates: []*Host{hosting(worker("a"), web("p").PodAntiAffinity(corev1.LabelHostname, "app", "cache"))},
+			others: []*Host{hosting(worker("b"), web("q").Label("app", "cache")),
+				hosting(worker("c"), web("r").PodAntiAffinityTerm(corev1.PodAffinityTerm{TopologyKey: corev1.LabelHostname, LabelSelector: &metav1.LabelSelector{}}))},
+			kept: map[string]string{"a": "2 already have a pod that it must not share a domain with"},
+		},
+		{
+			rule: "but not to a pod that is terminating", count: 1, want: "a",
+			candidates: []*Host{hosting(worker("a"), web("p").PodAntiAffinity(corev1.LabelHostname, "app", "cache"))},
+			others:     []*Host{hosting(worker("b"), web("q").Label("app", "cache").Terminating(noon))},
+		},
 		{
 			rule:  "empty nodes go first, in order of name",
 			count: 2,

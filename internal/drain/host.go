@@ -1,7 +1,6 @@
 package drain
 
 import (
-	"math"
 	"slices"
 	"time"
 
@@ -76,8 +75,7 @@ func hostOf(node *corev1.Node, pods []*corev1.Pod, in fit.Cluster, now time.Time
 		Unmovable: capacity.DoNotDrainReason(node),
 	}
 	h.Taints = slices.DeleteFunc(slices.Clone(h.Taints), OfReclaim)
-	// Take copies the free resources, so pods that have only requests are taken together.
-	plain := capacity.Resources{}
+	taken := make([]fit.Pod, 0, len(pods))
 	for _, pod := range pods {
 		if !Evictable(pod) {
 			continue
@@ -86,18 +84,12 @@ func hostOf(node *corev1.Node, pods []*corev1.Pod, in fit.Cluster, now time.Time
 		if pod.DeletionTimestamp == nil {
 			h.Residents = append(h.Residents, resident)
 		} else {
-			resident.AntiAffinity = nil // its replacement can take its place
+			// Without its anti-affinity and labels, as its replacement can take its place.
+			resident.Pod = fit.Pod{Profile: capacity.Profile{Resources: resident.Resources}, Volumes: resident.Volumes}
 		}
-		if len(resident.AntiAffinity)+len(resident.Volumes) > 0 || resident.Resources[corev1.ResourcePods] > 0 {
-			h.Take(&resident.Pod, 1)
-			continue
-		}
-		plain[corev1.ResourcePods]++
-		for name, amount := range resident.Resources {
-			plain[name] += min(amount, math.MaxInt64-plain[name])
-		}
+		taken = append(taken, resident.Pod)
 	}
-	h.Free = h.Free.Sub(plain)
+	h.TakeEach(taken)
 	return h
 }
 

@@ -131,7 +131,7 @@ func (f *flatRecord) restore(now time.Time, c *cluster) {
 	}
 }
 
-// The manager of release b39c076 ignored some rules of pods. After its upgrade, it reports these pods under other needs. A new plan
+// The managers of earlier releases ignored some rules of pods. After its upgrade, a manager reports these pods under other needs. A new plan
 // for them may take more nodes than they run on.
 
 // carryPlans gives the places of pods that a need has lost to new needs that differ from it only in those rules.
@@ -170,16 +170,36 @@ func carryPlans(before, after []capacity.Need, s *machines) {
 	}
 }
 
-// earlierIDs returns the other IDs that the profile's pods may have had. A profile does not say which of its soft spread constraints
-// come from preferred anti-affinity, so there is an ID for each subset of the first four.
-func earlierIDs(p capacity.Profile) (ids []string) {
-	own, spreads := p.ID(), [][]capacity.Spread{nil}
+// earlierIDs returns the other IDs that the profile's pods may have had.
+func earlierIDs(p capacity.Profile) []string {
+	own := p.ID()
+	// Release afa68fa ignored selectors of spread constraints, nodeAffinityPolicy, and terms against other pods.
+	p.Joins, p.Avoids, p.Spread = nil, nil, slices.Clone(p.Spread)
+	for i := range p.Spread {
+		p.Spread[i].Set, p.Spread[i].IgnoreAffinity = "", false
+	}
+	ids := idsWithFewerSpreads(p)
+	// Release b39c076 also ignored preferences, host ports and nodeTaintsPolicy.
 	p.Preferences = nil
 	p.AntiAffinity = slices.DeleteFunc(slices.Clone(p.AntiAffinity), func(a capacity.AntiAffinity) bool {
 		return strings.HasPrefix(a.Set, capacity.PortSet)
 	})
+	for i := range p.Spread {
+		p.Spread[i].HonorTaints = false
+	}
+	for _, id := range idsWithFewerSpreads(p) {
+		if !slices.Contains(ids, id) {
+			ids = append(ids, id)
+		}
+	}
+	return slices.DeleteFunc(ids, func(id string) bool { return id == own })
+}
+
+// idsWithFewerSpreads returns the IDs of the profile with and without preferred anti-affinity. A profile does not say which of its soft
+// spread constraints come from that, so there is an ID for each subset of the first four.
+func idsWithFewerSpreads(p capacity.Profile) (ids []string) {
+	spreads := [][]capacity.Spread{nil}
 	for _, s := range p.Spread {
-		s.HonorTaints = false
 		optional := s.WhenUnsatisfiable == corev1.ScheduleAnyway && s.MaxSkew == 1 && len(spreads) < 1<<4
 		for i, without := range spreads {
 			if spreads[i] = append(slices.Clone(without), s); optional {
@@ -188,9 +208,7 @@ func earlierIDs(p capacity.Profile) (ids []string) {
 		}
 	}
 	for _, p.Spread = range spreads {
-		if id := p.Canonical().ID(); id != own {
-			ids = append(ids, id)
-		}
+		ids = append(ids, p.ID())
 	}
 	return ids
 }

@@ -119,6 +119,24 @@ func hash(s string) string {
 	return hex.EncodeToString(sum[:])[:10]
 }
 
+// specOf returns the spec for pods that do not exist yet. It has no affinity to other pods: without a pod, the roll-up does not know which
+// pods that selects, and no node would be launched.
+func specOf(p capacity.Profile) fleetv1alpha1.CapacityRequestSpec {
+	p.Joins = nil
+	return p.RequestSpec()
+}
+
+// essentialsOf returns the profile of a spec without the sets of rules between pods. An earlier release has not written them, and its CRD
+// drops them. That is no reason to replace a request.
+func essentialsOf(spec *fleetv1alpha1.CapacityRequestSpec) capacity.Profile {
+	p := capacity.ProfileOfRequest(spec)
+	p.Avoids = nil
+	for i := range p.Spread {
+		p.Spread[i].Set, p.Spread[i].IgnoreAffinity = "", false
+	}
+	return p.Canonical()
+}
+
 // request returns a new CapacityRequest. It counts as demand until it is deleted, or until the pod that takes it over has ended.
 func (b *Booking) request(name string) *fleetv1alpha1.CapacityRequest {
 	cr := &fleetv1alpha1.CapacityRequest{
@@ -126,7 +144,7 @@ func (b *Booking) request(name string) *fleetv1alpha1.CapacityRequest {
 			Namespace: b.namespace, Name: name, OwnerReferences: []metav1.OwnerReference{b.owner},
 			Labels: map[string]string{LabelBooking: string(b.owner.UID)},
 		},
-		Spec: b.PodSets[b.names[name]].Profile.RequestSpec(),
+		Spec: specOf(b.PodSets[b.names[name]].Profile),
 	}
 	if b.check != "" {
 		cr.Labels[LabelCheck] = b.check
@@ -223,13 +241,13 @@ func forEach(names []string, write func(name string) error) error {
 func (b *Booking) Write(ctx context.Context, c client.Client) error {
 	asked := make([]capacity.Profile, len(b.PodSets))
 	for i := range b.PodSets {
-		spec := b.PodSets[i].Profile.RequestSpec()
-		asked[i] = capacity.ProfileOfRequest(&spec)
+		spec := specOf(b.PodSets[i].Profile)
+		asked[i] = essentialsOf(&spec)
 	}
 	obsolete := map[string]*fleetv1alpha1.CapacityRequest{}
 	for name, cr := range b.requests {
 		podSet, announced := b.names[name]
-		if podOf(cr) == "" && (!announced || !equality.Semantic.DeepEqual(capacity.ProfileOfRequest(&cr.Spec), asked[podSet])) {
+		if podOf(cr) == "" && (!announced || !equality.Semantic.DeepEqual(essentialsOf(&cr.Spec), asked[podSet])) {
 			obsolete[name] = cr
 			delete(b.requests, name)
 		}

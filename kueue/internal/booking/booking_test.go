@@ -1,6 +1,7 @@
 package booking
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -10,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	autoscalingv1 "k8s.io/autoscaler/cluster-autoscaler/apis/provisioningrequest/autoscaling.x-k8s.io/v1"
 
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/internal/harness/builders"
@@ -136,6 +138,25 @@ func TestSlotNamesAreUnique(t *testing.T) {
 	for name := range namesOf(again) {
 		if seen[name] {
 			t.Errorf("a request of the same name made later shares the name %s", name)
+		}
+	}
+}
+
+func TestRequestsHaveTheRulesOfThePodsButNoAffinityToOthers(t *testing.T) {
+	const zone = corev1.LabelTopologyZone
+	pod := gpus("8").Label("app", "train").Spread(zone, 1, corev1.DoNotSchedule).PodAntiAffinity(zone, "app", "web").PodAffinity(zone, "app", "data")
+	b, own := book(request("train", 1), pod), capacity.ProfileOfPod(pod.Obj())
+	for name := range b.names {
+		spec := b.request(name).Spec
+		if p := capacity.ProfileOfRequest(&spec); !slices.Equal(p.Spread, own.Spread) || !slices.Equal(p.Avoids, own.Avoids) || len(p.Joins) > 0 {
+			t.Errorf("request %+v for pods %+v", p, own)
+		}
+		// An earlier release or its CRD leaves these fields out. Without a client, Write can neither delete nor create a request.
+		pruned := b.request(name)
+		pruned.Spec.Avoids, pruned.Spec.TopologySpread[0].Set = nil, ""
+		b.requests = map[string]*fleetv1alpha1.CapacityRequest{name: pruned}
+		if err := b.Write(t.Context(), nil); err != nil || b.requests[name] != pruned {
+			t.Errorf("the request was replaced: %v", err)
 		}
 	}
 }

@@ -7,14 +7,7 @@ rules:
 - apiGroups:
   - ""
   resources:
-  - nodes
-  verbs:
-  - list
-  - patch
-  - watch
-- apiGroups:
-  - ""
-  resources:
+  - namespaces
   - persistentvolumeclaims
   - persistentvolumes
   - pods
@@ -22,6 +15,14 @@ rules:
   - resourcequotas
   verbs:
   - list
+  - watch
+- apiGroups:
+  - ""
+  resources:
+  - nodes
+  verbs:
+  - list
+  - patch
   - watch
 - apiGroups:
   - ""

@@ -291,7 +291,7 @@ type CapacityNeed struct {
 	// The canonical profile's id; the receiver computes it where it is empty. Verdicts name it.
 	Id string `protobuf:"bytes,11,opt,name=id,proto3" json:"id,omitempty"`
 	// The remaining pods (see `sets`) that each hard spread counts, on the nodes that it counts. Domains of nodes that are not the
-	// autoscaler's are listed even without pods. Without `sets`, it also counts the need's pods for its anti-affinity.
+	// autoscaler's are listed even without pods. For a key without a hard spread, it counts the pods for `anti_affinity`.
 	Elsewhere []*DomainPods `protobuf:"bytes,12,rep,name=elsewhere,proto3" json:"elsewhere,omitempty"`
 	// A node that meets one of the sets is preferred if it costs little more.
 	Preferences []*RequirementSet `protobuf:"bytes,13,rep,name=preferences,proto3" json:"preferences,omitempty"`

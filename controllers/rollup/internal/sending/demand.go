@@ -62,6 +62,7 @@ func (d *Demand) watch(ctx context.Context, informers cache.Informers) error {
 		&fleetv1alpha1.CapacityRequest{}: follow(d, d.upsertRequest, d.deleteRequest),
 		&corev1.Pod{}:                    follow(d, d.countPod, d.deletePod),
 		&corev1.Node{}:                   follow(d, d.upsertNode, d.nodes.delete),
+		&corev1.Namespace{}:              follow(d, r.UpsertNamespace, func(key types.NamespacedName) { r.DeleteNamespace(key.Name) }),
 		&corev1.ResourceQuota{}:          follow(d, r.UpsertQuota, r.DeleteQuota),
 		&policyv1.PodDisruptionBudget{}:  follow(d, r.UpsertBudget, r.DeleteBudget),
 		&appsv1.DaemonSet{}:              follow(d, func(ds *appsv1.DaemonSet) { d.recordInvalid(ds, r.UpsertDaemonSet(ds)) }, r.DeleteDaemonSet),

@@ -1,4 +1,6 @@
-package capacity
+// Package podset selects pods like the scheduler does for spread constraints, affinity and anti-affinity, and names each selected set
+// by a hash. It never reads objects. Start reading at Selector.
+package podset
 
 import (
 	"cmp"
@@ -7,15 +9,17 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/drover-sh/drover/capacity/internal/digest"
 )
 
-// setOfNothing is the set of all selectors that can select no pod.
-const setOfNothing = "none"
+// Nothing is the set of all selectors that can select no pod.
+const Nothing = "none"
 
-// podSelector selects a set of pods: those that match all of its clauses.
-type podSelector struct {
-	// set is a hash of the clauses. It is the same for all kinds of rules.
-	set     string
+// Selector selects a set of pods: those that match all of its clauses.
+type Selector struct {
+	// Set is a hash of the clauses. It is the same for all kinds of rules.
+	Set     string
 	clauses []clause
 }
 
@@ -27,54 +31,59 @@ type clause struct {
 	byLabels labels.Selector
 }
 
-// selectorOf returns the selector of a term of the pod.
-func selectorOf(term *corev1.PodAffinityTerm, pod *metav1.ObjectMeta) podSelector {
+// OfTerm returns the selector of a term of the pod.
+func OfTerm(term *corev1.PodAffinityTerm, pod *metav1.ObjectMeta) Selector {
 	c := clause{pods: parseSelector(withLabelKeys(term, pod.Labels)), namespaces: sortedUnique(term.Namespaces)}
 	if _, selectable := c.pods.Requirements(); !selectable {
-		return podSelector{setOfNothing, []clause{c}}
+		return Selector{Nothing, []clause{c}}
 	}
-	var e encoder
-	e.selector(c.pods)
+	var e digest.Encoder
+	encode(&e, c.pods)
 	if term.NamespaceSelector != nil {
 		c.byLabels = parseSelector(term.NamespaceSelector)
-		e.text("selected")
-		e.selector(c.byLabels)
+		e.Text("selected")
+		encode(&e, c.byLabels)
 	} else if len(c.namespaces) == 0 {
 		c.namespaces = []string{pod.Namespace}
 	}
 	for _, n := range c.namespaces {
-		e.text(n)
+		e.Text(n)
 	}
-	return podSelector{e.sum(), []clause{c}}
+	return Selector{e.Sum(), []clause{c}}
 }
 
-// spreadSelectorOf returns the selector of a spread constraint. The scheduler counts no pods for an empty one.
-func spreadSelectorOf(c *corev1.TopologySpreadConstraint, pod *metav1.ObjectMeta) podSelector {
-	s := selectorOf(&corev1.PodAffinityTerm{LabelSelector: c.LabelSelector, MatchLabelKeys: c.MatchLabelKeys}, pod)
+// OfSpread returns the selector of a spread constraint. The scheduler counts no pods for an empty one.
+func OfSpread(c *corev1.TopologySpreadConstraint, pod *metav1.ObjectMeta) Selector {
+	s := OfTerm(&corev1.PodAffinityTerm{LabelSelector: c.LabelSelector, MatchLabelKeys: c.MatchLabelKeys}, pod)
 	if s.clauses[0].pods.Empty() {
-		return selectorOf(&corev1.PodAffinityTerm{}, pod)
+		return OfTerm(&corev1.PodAffinityTerm{}, pod)
 	}
 	return s
 }
 
-// selectorOfAll returns the selector of the pods that match all terms. There has to be at least one.
-func selectorOfAll(terms []corev1.PodAffinityTerm, pod *metav1.ObjectMeta) podSelector {
-	var each []podSelector
+// OfAll returns the selector of the pods that match all terms. There has to be at least one.
+func OfAll(terms []corev1.PodAffinityTerm, pod *metav1.ObjectMeta) Selector {
+	var each []Selector
 	for i := range terms {
-		each = append(each, selectorOf(&terms[i], pod))
+		each = append(each, OfTerm(&terms[i], pod))
 	}
-	slices.SortFunc(each, func(a, b podSelector) int { return cmp.Compare(a.set, b.set) })
-	if each = slices.CompactFunc(each, func(a, b podSelector) bool { return a.set == b.set }); len(each) == 1 {
+	slices.SortFunc(each, func(a, b Selector) int { return cmp.Compare(a.Set, b.Set) })
+	if each = slices.CompactFunc(each, func(a, b Selector) bool { return a.Set == b.Set }); len(each) == 1 {
 		return each[0]
 	}
-	var all podSelector
-	var e encoder
+	var all Selector
+	var e digest.Encoder
 	for _, s := range each {
-		e.text(s.set)
+		e.Text(s.Set)
 		all.clauses = append(all.clauses, s.clauses...)
 	}
-	all.set = e.sum()
+	all.Set = e.Sum()
 	return all
+}
+
+// InNamespace returns a selector of pods in one namespace. Its set has no name.
+func InNamespace(namespace string, s *metav1.LabelSelector) Selector {
+	return Selector{clauses: []clause{{pods: parseSelector(s), namespaces: []string{namespace}}}}
 }
 
 // withLabelKeys returns the term's selector with the pod's values of matchLabelKeys and mismatchLabelKeys. The API server adds them to
@@ -107,22 +116,22 @@ func parseSelector(s *metav1.LabelSelector) labels.Selector {
 	return selector
 }
 
-// selector encodes a selector independently of the order of its parts.
-func (e *encoder) selector(s labels.Selector) {
+// encode encodes a selector independently of the order of its parts.
+func encode(e *digest.Encoder, s labels.Selector) {
 	reqs, selectable := s.Requirements()
 	if !selectable {
-		e.count(-1)
+		e.Count(-1)
 		return
 	}
 	texts := make([]string, 0, len(reqs))
 	for i := range reqs {
 		texts = append(texts, reqs[i].String())
 	}
-	e.texts(sortedUnique(texts))
+	e.Texts(sortedUnique(texts))
 }
 
-// selects reports whether a pod is in the set. namespaceLabels is nil if they are unknown: then the namespace has only its name.
-func (s podSelector) selects(namespace string, namespaceLabels, podLabels map[string]string) bool {
+// Selects reports whether a pod is in the set. namespaceLabels is nil if they are unknown: then the namespace has only its name.
+func (s Selector) Selects(namespace string, namespaceLabels, podLabels map[string]string) bool {
 	for i := range s.clauses {
 		c := &s.clauses[i]
 		if !c.pods.Matches(labels.Set(podLabels)) {
@@ -144,11 +153,11 @@ func (s podSelector) selects(namespace string, namespaceLabels, podLabels map[st
 	return true
 }
 
-// maySelect reports whether the pod is in the set for some labels of its namespace.
-func (s podSelector) maySelect(pod *metav1.ObjectMeta) bool {
+// MaySelect reports whether the pod is in the set for some labels of its namespace.
+func (s Selector) MaySelect(pod *metav1.ObjectMeta) bool {
 	return !slices.ContainsFunc(s.clauses, func(c clause) bool {
 		return !c.pods.Matches(labels.Set(pod.Labels)) || !slices.Contains(c.namespaces, pod.Namespace) && !c.needsNamespaceLabels() &&
-			!podSelector{clauses: []clause{c}}.selects(pod.Namespace, nil, pod.Labels)
+			!Selector{clauses: []clause{c}}.Selects(pod.Namespace, nil, pod.Labels)
 	})
 }
 
@@ -161,8 +170,6 @@ func (c clause) needsNamespaceLabels() bool {
 	return slices.ContainsFunc(reqs, func(r labels.Requirement) bool { return r.Key() != corev1.LabelMetadataName })
 }
 
-// SelectsItself reports whether a term selects the pod that has it. A namespaceSelector is compared with the namespace's
-// name only, as its other labels are not known here.
-func SelectsItself(term *corev1.PodAffinityTerm, pod *corev1.Pod) bool {
-	return selectorOf(term, &pod.ObjectMeta).selects(pod.Namespace, nil, pod.Labels)
+func sortedUnique(values []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(values)))
 }

@@ -1,0 +1,154 @@
+package fit
+
+import (
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/internal/podset"
+)
+
+// identity is what anti-affinity between workloads depends on. A profile does not have it.
+type identity struct {
+	namespace string
+	labels    map[string]string
+	repels    []term
+}
+
+// term is a term of required anti-affinity.
+type term struct {
+	topologyKey string
+	podset.Selector
+}
+
+func identityOf(pod *corev1.Pod) *identity {
+	who := &identity{namespace: pod.Namespace, labels: pod.Labels}
+	if a := pod.Spec.Affinity; a != nil && a.PodAntiAffinity != nil {
+		for _, t := range a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
+			who.repels = append(who.repels, term{t.TopologyKey, podset.OfTerm(&t, &pod.ObjectMeta)})
+		}
+	}
+	return who
+}
+
+func (t *term) selects(who *identity) bool { return t.Selects(who.namespace, nil, who.labels) }
+
+// guest is an entry in the log of a node's pods. pods is negative if they have left.
+type guest struct {
+	*identity
+	pods int64
+}
+
+// repels reports whether anti-affinity of the pod, or that of a pod on or near the node, keeps the pod off it.
+func (n *Node) repels(who *identity) bool {
+	var conflicts int64
+	for _, g := range n.guests {
+		if n.keepsOut(g.identity, who) || n.keepsOut(who, g.identity) {
+			conflicts += g.pods
+		}
+	}
+	return conflicts > 0 || n.crowd != nil && n.crowd.repels(n, who)
+}
+
+// keepsOut reports whether a pod on the node has anti-affinity that applies to another one there.
+func (n *Node) keepsOut(owner, other *identity) bool {
+	for i := range owner.repels {
+		if _, applies := n.domain(owner.repels[i].topologyKey); applies && owner.repels[i].selects(other) {
+			return true
+		}
+	}
+	return false
+}
+
+// crowd counts the pods of nodes that are together, for terms whose domains are larger than a node.
+type crowd struct {
+	nodes  []*Node
+	byTerm map[capacity.PodTerm]*tally
+	index  podset.Index[*tally]
+}
+
+// tally counts by domain the pods that a term selects, and those that have the term.
+type tally struct {
+	term
+	selected, owners map[string]int64
+}
+
+// gather makes the nodes one crowd.
+func gather(nodes []*Node) {
+	c := &crowd{nodes: nodes, byTerm: map[capacity.PodTerm]*tally{}, index: podset.Index[*tally]{}}
+	for _, n := range nodes {
+		n.crowd, n.guests = c, slices.Clip(n.guests)
+		for _, g := range n.guests {
+			c.addOwners(n, g)
+		}
+	}
+}
+
+// tally returns the tally of a term. Its selected pods are counted when they are first asked for.
+func (c *crowd) tally(t *term) *tally {
+	key := capacity.PodTerm{TopologyKey: t.topologyKey, Set: t.Set}
+	if c.byTerm[key] == nil {
+		c.byTerm[key] = &tally{term: *t, owners: map[string]int64{}}
+		c.index.Add(c.byTerm[key], t.Selector)
+	}
+	return c.byTerm[key]
+}
+
+// wideDomain returns the node's domain of a term, unless that is the node itself.
+func (n *Node) wideDomain(t *term) (string, bool) {
+	value, has := n.Labels[t.topologyKey]
+	return value, has && t.topologyKey != corev1.LabelHostname
+}
+
+func (c *crowd) add(n *Node, g guest) {
+	c.addOwners(n, g)
+	for t := range c.index.Candidates(g.namespace, g.labels) {
+		if t.selected != nil {
+			t.add(n, g)
+		}
+	}
+}
+
+func (c *crowd) addOwners(n *Node, g guest) {
+	for i := range g.repels {
+		if domain, ok := n.wideDomain(&g.repels[i]); ok {
+			c.tally(&g.repels[i]).owners[domain] += g.pods
+		}
+	}
+}
+
+func (t *tally) add(n *Node, g guest) {
+	if t.selects(g.identity) {
+		if domain, ok := n.wideDomain(&t.term); ok {
+			t.selected[domain] += g.pods
+		}
+	}
+}
+
+func (c *crowd) selected(of *term) map[string]int64 {
+	t := c.tally(of)
+	if t.selected == nil {
+		t.selected = map[string]int64{}
+		for _, n := range c.nodes {
+			for _, g := range n.guests {
+				t.add(n, g)
+			}
+		}
+	}
+	return t.selected
+}
+
+func (c *crowd) repels(n *Node, who *identity) bool {
+	for i := range who.repels {
+		if domain, ok := n.wideDomain(&who.repels[i]); ok && c.selected(&who.repels[i])[domain] > 0 {
+			return true
+		}
+	}
+	for t := range c.index.Candidates(who.namespace, who.labels) {
+		if domain, ok := n.wideDomain(&t.term); ok && t.owners[domain] > 0 && t.selects(who) {
+			return true
+		}
+	}
+	return false
+}
