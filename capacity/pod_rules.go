@@ -87,7 +87,7 @@ func (r *podRules) addAffinity(pod *corev1.Pod) {
 	switch s := podset.OfAll(terms, &pod.ObjectMeta); {
 	case s.Selects(pod.Namespace, nil, pod.Labels):
 		r.together = terms
-	case s.MaySelect(&pod.ObjectMeta):
+	case s.MaySelect(pod.Namespace, pod.Labels):
 		// The pod may be the first of its kind, depending on the labels of its namespace. As Joins, the terms would keep it from any node.
 	default:
 		for i := range terms {

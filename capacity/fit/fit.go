@@ -1,6 +1,6 @@
 // Package fit checks whether a pod fits on a node: an existing one, one on its way, or one that could be launched. Like the
 // scheduler's filters, it compares resources, the number of pods, attachable volumes, taints, labels, host ports and
-// anti-affinity in both directions. It does not check topology spread constraints and affinity to other pods.
+// anti-affinity in both directions. Affinity to other pods is a separate check. It does not check topology spread constraints.
 //
 // For speed, package plan compares vectors instead. TestFits checks this package, the scheduler and the planner with the same table.
 package fit

@@ -5,34 +5,63 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/internal/podset"
 )
 
-// identity is what anti-affinity between workloads depends on. A profile does not have it.
+// identity is what affinity and anti-affinity between workloads depends on. A profile does not have it.
 type identity struct {
-	namespace string
-	labels    map[string]string
-	repels    []term
+	namespace     string
+	labels        map[string]string
+	repels, joins []term
 }
 
-// term is a term of required anti-affinity.
+// term is a term of required affinity or anti-affinity.
 type term struct {
 	topologyKey string
 	podset.Selector
+	affinity bool
 }
 
 func identityOf(pod *corev1.Pod) *identity {
 	who := &identity{namespace: pod.Namespace, labels: pod.Labels}
 	if a := pod.Spec.Affinity; a != nil && a.PodAntiAffinity != nil {
 		for _, t := range a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
-			who.repels = append(who.repels, term{t.TopologyKey, podset.OfTerm(&t, &pod.ObjectMeta)})
+			who.repels = append(who.repels, term{t.TopologyKey, podset.OfTerm(&t, &pod.ObjectMeta), false})
+		}
+	}
+	if a := pod.Spec.Affinity; a != nil && a.PodAffinity != nil {
+		terms := a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution
+		for _, t := range terms {
+			who.joins = append(who.joins, term{t.TopologyKey, podset.OfAll(terms, &pod.ObjectMeta), true})
 		}
 	}
 	return who
 }
 
-func (t *term) selects(who *identity) bool { return t.Selects(who.namespace, nil, who.labels) }
+// selects leaves terms that depend on the labels of namespaces to the scheduler: in doubt, it lets the pod fit.
+func (t *term) selects(who *identity) bool {
+	if t.affinity {
+		return t.MaySelect(who.namespace, who.labels)
+	}
+	return t.Selects(who.namespace, nil, who.labels)
+}
+
+// MeetsAffinity reports whether the node is near the pods that the pod's required affinity selects. Fits does not check that, as the
+// result depends on the order in which pods are placed. It is true unless the node is from Together and the pod from Cluster.Pod.
+func (n *Node) MeetsAffinity(p *Pod) bool {
+	if p.who == nil || n.crowd == nil {
+		return true
+	}
+	for i := range p.who.joins {
+		t := &p.who.joins[i]
+		domain, has := n.domain(t.topologyKey)
+		selected := n.crowd.selected(t)
+		if first := len(selected) == 0 && t.selects(p.who); !has || selected[domain] == 0 && !first {
+			return false
+		}
+	}
+	return true
+}
 
 // guest is an entry in the log of a node's pods. pods is negative if they have left.
 type guest struct {
@@ -61,11 +90,16 @@ func (n *Node) keepsOut(owner, other *identity) bool {
 	return false
 }
 
-// crowd counts the pods of nodes that are together, for terms whose domains are larger than a node.
+// crowd counts the pods of nodes that are together, for terms that depend on more than one node.
 type crowd struct {
 	nodes  []*Node
-	byTerm map[capacity.PodTerm]*tally
+	byTerm map[termID]*tally
 	index  podset.Index[*tally]
+}
+
+type termID struct {
+	topologyKey, set string
+	affinity         bool
 }
 
 // tally counts by domain the pods that a term selects, and those that have the term.
@@ -76,7 +110,7 @@ type tally struct {
 
 // gather makes the nodes one crowd.
 func gather(nodes []*Node) {
-	c := &crowd{nodes: nodes, byTerm: map[capacity.PodTerm]*tally{}, index: podset.Index[*tally]{}}
+	c := &crowd{nodes: nodes, byTerm: map[termID]*tally{}, index: podset.Index[*tally]{}}
 	for _, n := range nodes {
 		n.crowd, n.guests = c, slices.Clip(n.guests)
 		for _, g := range n.guests {
@@ -87,7 +121,7 @@ func gather(nodes []*Node) {
 
 // tally returns the tally of a term. Its selected pods are counted when they are first asked for.
 func (c *crowd) tally(t *term) *tally {
-	key := capacity.PodTerm{TopologyKey: t.topologyKey, Set: t.Set}
+	key := termID{t.topologyKey, t.Set, t.affinity}
 	if c.byTerm[key] == nil {
 		c.byTerm[key] = &tally{term: *t, owners: map[string]int64{}}
 		c.index.Add(c.byTerm[key], t.Selector)
@@ -120,8 +154,10 @@ func (c *crowd) addOwners(n *Node, g guest) {
 
 func (t *tally) add(n *Node, g guest) {
 	if t.selects(g.identity) {
-		if domain, ok := n.wideDomain(&t.term); ok {
-			t.selected[domain] += g.pods
+		if domain, ok := n.domain(t.topologyKey); ok {
+			if t.selected[domain] += g.pods; t.selected[domain] == 0 {
+				delete(t.selected, domain)
+			}
 		}
 	}
 }

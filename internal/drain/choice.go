@@ -174,10 +174,11 @@ func neededBy(p Resident) string {
 	return fmt.Sprintf("pod %s is pending and fits on no other node", p.Name)
 }
 
-// largestFirst sorts pods by size, as large ones fit on the fewest hosts.
+// largestFirst sorts pods by size, as large ones fit on the fewest hosts. Pods that have to join others come last.
 func largestFirst(pods []Resident) []Resident {
 	return slices.SortedStableFunc(slices.Values(pods), func(a, b Resident) int {
 		return cmp.Or(
+			capacity.CompareBools(len(a.Joins) > 0, len(b.Joins) > 0),
 			cmp.Compare(b.Resources[corev1.ResourceCPU], a.Resources[corev1.ResourceCPU]),
 			cmp.Compare(b.Resources[corev1.ResourceMemory], a.Resources[corev1.ResourceMemory]),
 			cmp.Compare(a.Name, b.Name),
@@ -232,7 +233,7 @@ func (s *simulation) move(host *Host) (reason string) {
 // reasons, with the number of hosts.
 func (s *simulation) place(from *simulatedHost, p Resident) (to *simulatedHost, why string) {
 	for _, r := range s.targets {
-		// The plan has considered spread constraints, with pods that move to other domains.
+		// The plan has considered spread constraints and affinity, with pods that move to other domains.
 		if planned := r.target[p.ProfileID]; planned > 0 && int(planned) > countProfile(r, p) && r.refuses(from, p) == "" {
 			r.put(p)
 			return r, ""
@@ -271,7 +272,7 @@ func (r *simulatedHost) refuses(from *simulatedHost, p Resident) string {
 		return why
 	}
 	if from == nil {
-		return ""
+		return r.lacksPartner(p)
 	}
 	if p.Zonal && r.Labels[corev1.LabelTopologyZone] != from.Labels[corev1.LabelTopologyZone] {
 		return "are in another zone than its volumes"
@@ -280,6 +281,14 @@ func (r *simulatedHost) refuses(from *simulatedHost, p Resident) string {
 		return "are in another " + g.TopologyKey + " than its group"
 	}
 	return ""
+}
+
+// lacksPartner returns a reason if the affinity of p keeps it off r.
+func (r *simulatedHost) lacksPartner(p Resident) string {
+	if r.node.MeetsAffinity(&p.Pod) {
+		return ""
+	}
+	return "are not near a pod that its affinity selects"
 }
 
 // worsens returns what gets worse if p moves to r although no plan has it there; empty if nothing does.
@@ -305,6 +314,9 @@ func (r *simulatedHost) worsens(from *simulatedHost, p Resident) string {
 		if countProfile(r, p)+1 > countProfile(from, p) {
 			return "would carry too many pods of its spread"
 		}
+	}
+	if len(p.Joins) > 0 {
+		return r.lacksPartner(p)
 	}
 	return ""
 }

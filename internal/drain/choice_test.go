@@ -74,7 +74,29 @@ func TestChoose(t *testing.T) {
 			kept: map[string]string{"a": "2 already have a pod that it must not share a domain with"},
 		},
 		{
-			rule: "but not to a pod that is terminating", count: 1, want: "a",
+			rule: "a pending pod needs no node that its affinity excludes", count: 1, want: "a",
+			candidates: []*Host{hosting(worker("a"))},
+			others:     []*Host{hosting(worker("b"), web("q").Label("app", "cache").Requests("cpu", "4"))},
+			pending: []*builders.PodBuilder{web("p").PodAffinity(corev1.LabelHostname, "app", "cache"),
+				web("sibling").Label("app", "cache").PodAffinity(corev1.LabelHostname, "app", "cache")},
+		},
+		{
+			rule: "but the first pod of its kind does", count: 1, candidates: []*Host{hosting(worker("a"))}, kept: map[string]string{"a": "is pending"},
+			pending: []*builders.PodBuilder{web("p").Label("app", "cache").PodAffinity(corev1.LabelHostname, "app", "cache")},
+		},
+		{
+			rule: "a pod moves only to a pod that its affinity selects", count: 1, kept: map[string]string{"a": "are not near a pod"},
+			candidates: []*Host{hosting(worker("a"), web("p").PodAffinity(corev1.LabelHostname, "app", "cache"))},
+			others:     []*Host{hosting(worker("b"), web("q"))},
+		},
+		{
+			rule: "which may move with it", count: 1, want: "a",
+			candidates: []*Host{hosting(worker("a"), web("p").Requests("cpu", "2").PodAffinity(corev1.LabelHostname, "app", "cache"),
+				web("target").Label("app", "cache"))},
+			others: []*Host{hosting(worker("b"), web("q"))},
+		},
+		{
+			rule: "anti-affinity does not apply to a pod that is terminating", count: 1, want: "a",
 			candidates: []*Host{hosting(worker("a"), web("p").PodAntiAffinity(corev1.LabelHostname, "app", "cache"))},
 			others:     []*Host{hosting(worker("b"), web("q").Label("app", "cache").Terminating(noon))},
 		},

@@ -153,12 +153,15 @@ func (s Selector) Selects(namespace string, namespaceLabels, podLabels map[strin
 	return true
 }
 
-// MaySelect reports whether the pod is in the set for some labels of its namespace.
-func (s Selector) MaySelect(pod *metav1.ObjectMeta) bool {
-	return !slices.ContainsFunc(s.clauses, func(c clause) bool {
-		return !c.pods.Matches(labels.Set(pod.Labels)) || !slices.Contains(c.namespaces, pod.Namespace) && !c.needsNamespaceLabels() &&
-			!Selector{clauses: []clause{c}}.Selects(pod.Namespace, nil, pod.Labels)
-	})
+// MaySelect is Selects for callers that do not know the labels of namespaces. A clause that depends on them applies to all namespaces.
+func (s Selector) MaySelect(namespace string, podLabels map[string]string) bool {
+	for i, c := range s.clauses {
+		if !c.pods.Matches(labels.Set(podLabels)) ||
+			!c.needsNamespaceLabels() && !(Selector{clauses: s.clauses[i : i+1]}).Selects(namespace, nil, podLabels) {
+			return false
+		}
+	}
+	return true
 }
 
 // needsNamespaceLabels reports whether the clause selects namespaces by other labels than their name.
