@@ -28,22 +28,21 @@ const (
 // leaving machine is gone, so that no pod moves twice.
 type consolidation struct{ *placer }
 
-// run starts only if no machine is on its way or being drained, and no pending pod waits for a place that the plan has. If
-// Cluster.Consolidate is not set, it only reports in Plan.Wasteful whether it would save enough.
+// run starts only if the cluster is quiet. If Cluster.Consolidate is not set, it only reports in Plan.Wasteful whether it would save enough.
 func (c consolidation) run(plan *Plan) {
 	price, worth := 0.0, 0.0
 	for _, h := range c.hosts {
 		h.leaving = h.leaving && h.pods == 0 // it is needed again if the demand has grown
-		price += h.cost - c.nodePrice
-		worth += h.worth()
+		if !h.onTrial() {
+			price += h.cost - c.nodePrice
+			worth += h.worth()
+		}
 	}
 	if price-worth < minSaving*price {
 		return
 	}
 	plan.NeedsStanding = true
-	if slices.ContainsFunc(c.demands, func(d *demand) bool { return d.Pending > c.missing(d) && c.launchBlocked(d) == "" }) ||
-		slices.ContainsFunc(c.hosts, func(h *host) bool { return !h.active() || h.leaving }) ||
-		!surveyed(c.placement) || !c.try(c.startFromSurvey) {
+	if !c.quiet() || !surveyed(c.placement) || !c.try(c.startFromSurvey) {
 		return
 	}
 	before, used := make(map[*host]int64, len(c.hosts)), make(map[*host]int32, len(c.hosts))
@@ -81,10 +80,27 @@ func (c consolidation) run(plan *Plan) {
 	}
 }
 
+// quiet reports whether no machine is on its way or being drained, and no pending pod waits for a place that the plan has. Pods
+// that the scheduler has refused do not count, nor do their machines, as they may wait for ever.
+func (c consolidation) quiet() bool {
+	refused := make([]bool, len(c.demands))
+	for _, h := range c.hosts {
+		if h.leaving || !h.active() && !h.onTrial() {
+			return false
+		}
+		for _, d := range h.full {
+			refused[d.index] = true
+		}
+	}
+	return !slices.ContainsFunc(c.demands, func(d *demand) bool {
+		return d.Pending > c.missing(d) && !refused[d.index] && c.of(d).need == nil && c.launchBlocked(d) == ""
+	})
+}
+
 // price is the cost of the machines with pods.
 func (c consolidation) price() (sum float64) {
 	for _, h := range c.hosts {
-		if h.pods > 0 {
+		if h.pods > 0 && !h.onTrial() {
 			sum += h.cost
 		}
 	}
@@ -96,6 +112,11 @@ func (c consolidation) price() (sum float64) {
 // places of some pods are unknown.
 func (c consolidation) startFromSurvey() bool {
 	planned, beyond := placeSurveyed(c.placement)
+	for _, e := range planned { // pending pods keep their places
+		if d := e.demand; d.Pending > 0 {
+			c.place(e.host, d, max(0, min(e.pods-e.host.podsOf(d), c.missing(d), c.capacity(e.host, d))))
+		}
+	}
 	headroom := slices.DeleteFunc(planned, func(e hostLoad) bool { return e.demand.Headroom == 0 })
 	for _, d := range c.demands {
 		shrink(c.placement, d)
@@ -133,7 +154,7 @@ func (c consolidation) vacateAll(most int32) {
 	for _, launch := range []bool{false, true} {
 		m := newMover(c.placer)
 		for _, h := range c.sources(func(h *host) float64 { return h.worth() / h.cost }) {
-			if m.vacate(h.host, launch); launch && !h.leaving && h.has(func(d *demand) bool { return d.spreadHard() || len(d.soft) > 0 }) {
+			if m.vacate(h.host, launch); launch && !h.leaving {
 				m.exchange(h.host)
 			}
 			if h.leaving {
@@ -173,8 +194,10 @@ func (c consolidation) sources(figure func(*host) float64) []ranked {
 	})
 }
 
-// mustWait reports whether the host cannot be reclaimed yet: it is not settled, has a pod that must not move, or was refused.
-func (h *host) mustWait() bool { return !h.settled() || h.fixed || h.machine.ReclaimRefused }
+// mustWait reports whether the host cannot be reclaimed yet: it is not settled, has a pod that must not move, was refused, or is a trial.
+func (h *host) mustWait() bool {
+	return !h.settled() || h.fixed || h.machine.ReclaimRefused || len(h.trial) > 0
+}
 
 // worth is the least that the host's pods would cost on other nodes.
 func (h *host) worth() (sum float64) {

@@ -5,15 +5,107 @@ import (
 	"slices"
 )
 
-// The methods in this file say what the setbacks of a demand allow. They change nothing.
+// The functions in this file say what the setbacks of a demand allow. They change nothing in the plan.
+
+// evidence is what the machines of a cluster show about the pools for a demand with setbacks.
+type evidence struct {
+	// runs are the pools in which its pods run.
+	runs map[poolName]bool
+	// suspect are the traits of failed pools that no pool with running pods has.
+	suspect map[label]bool
+}
+
+// traits returns what a rule of the scheduler may know about a node of the pool: its labels, and the two names under keys that no label has.
+func (pl *pool) traits() []label {
+	traits := []label{{"~domain", pl.domain}}
+	labels := mergeLabels(pl.labels)
+	labels[offeringKey] = pl.offeringName
+	for key, value := range labels {
+		traits = append(traits, label{key, value})
+	}
+	return traits
+}
+
+func weigh(p *placement, d *demand) evidence {
+	s, e := &p.of(d).setbacks, evidence{runs: map[poolName]bool{}, suspect: map[label]bool{}}
+	for _, h := range p.hosts {
+		if pods, known := p.in.Standing[h.machine.ID]; h.pool != nil && (pods[d.ID] > 0 || !known && h.settled() && h.podsOf(d) > 0) {
+			e.runs[h.at()] = true
+		}
+	}
+	for at := range s.pools {
+		if s.failed(at) {
+			for _, trait := range p.offered[at].traits() {
+				e.suspect[trait] = true
+			}
+		}
+	}
+	for at := range e.runs {
+		for _, trait := range p.offered[at].traits() {
+			delete(e.suspect, trait)
+		}
+	}
+	return e
+}
+
+// How doubtful it is that a new node of a pool gets pods. Each suspect trait adds one to doubtUntried.
+const (
+	doubtNone    = iota // pods run there
+	doubtMixed          // pods run there, but a node got none, which may be broken
+	doubtUntried        // nothing is known
+	doubtFailed  = math.MaxInt
+)
+
+func (s *setbacks) doubt(pl *pool) int {
+	switch runs, failed := s.runs[pl.poolName], s.failed(pl.poolName); {
+	case runs && failed:
+		return doubtMixed
+	case runs:
+		return doubtNone
+	case failed:
+		return doubtFailed
+	case len(s.suspect) == 0:
+		return doubtUntried
+	}
+	return doubtUntried + len(slices.DeleteFunc(pl.traits(), func(trait label) bool { return !s.suspect[trait] }))
+}
+
+// leastDoubtful keeps the options that are most likely to get pods of d. Unless pods wait for a search, an untried pool is as good as any.
+func (p *placement) leastDoubtful(d *demand, options []option) []option {
+	s := &p.of(d).setbacks
+	if s.need == nil && len(s.pools) == 0 {
+		return options
+	}
+	least := doubtFailed
+	for _, o := range options {
+		least = min(least, s.doubt(o.pool))
+	}
+	if s.need == nil {
+		least = max(least, doubtUntried)
+	}
+	return slices.DeleteFunc(options, func(o option) bool { return s.doubt(o.pool) > least })
+}
 
 // expectedOn returns how many more pods of d the scheduler can be expected to place on the host, if they fit.
 func (p *placement) expectedOn(h *host, d *demand) int32 {
-	t := p.of(d)
-	if taken, _ := p.portTaken(h.shape, d); taken || slices.Contains(h.full, d) || t.refused && h.settled() {
+	s := &p.of(d).setbacks
+	if taken, _ := p.portTaken(h.shape, d); taken || slices.Contains(h.full, d) || s.refused && h.settled() {
 		return 0
 	}
-	if b := t.pools[h.at()]; b != nil && (b.Pods > 0 || b.Closed || h.settled()) {
+	if len(h.trial) > 0 && d.Pending == 0 {
+		return 0 // the machine will probably not stay
+	}
+	if s.need == nil && len(s.pools) == 0 || h.pool == nil {
+		return math.MaxInt32
+	}
+	switch doubt := s.doubt(h.pool); {
+	case s.need == nil && doubt <= doubtUntried:
+	case h.added() && (h.pods == 0 || h.podsOf(d) > 0):
+	// The scheduler has tried the Ready machines. Other pods' machines would be trials that no search has chosen.
+	case h.state() != MachineInFlight || doubt > doubtMixed:
+		return 0
+	}
+	if b := s.pools[h.at()]; b != nil && (b.Pods > 0 || b.Closed) {
 		return max(b.Pods-h.podsOf(d), 0)
 	}
 	return math.MaxInt32
@@ -21,7 +113,13 @@ func (p *placement) expectedOn(h *host, d *demand) int32 {
 
 // expectedOf returns how many pods of d a new node of the pool may get at most, and how many such nodes may be added at once.
 func (p *placement) expectedOf(pl *pool, d *demand) (pods, nodes int32) {
-	pods = p.of(d).limit(pl, math.MaxInt32)
+	s, pods := &p.of(d).setbacks, int32(math.MaxInt32)
+	if b := s.pools[pl.poolName]; b != nil && (b.Pods > 0 || b.Closed) {
+		pods = max(b.Pods, 0)
+	}
+	if pods == 0 || d.Pending == 0 && len(s.runs) > 0 && s.doubt(pl) > doubtUntried {
+		return 0, 0 // no pod is evicted for a trial
+	}
 	switch probe, running := p.probing(d, pl); {
 	case running:
 		return 0, 0
@@ -29,6 +127,18 @@ func (p *placement) expectedOf(pl *pool, d *demand) (pods, nodes int32) {
 		return pods, 1
 	}
 	return pods, math.MaxInt32
+}
+
+// expectsAll reports whether a node of the pool is as likely as the host to get the host's pods.
+func (p *placement) expectsAll(pl *pool, h *host) bool {
+	return !slices.ContainsFunc(h.loads, func(l load) bool {
+		s := &p.of(l.demand).setbacks
+		if s.need == nil && len(s.pools) == 0 {
+			return false
+		}
+		pods, _ := p.expectedOf(pl, l.demand)
+		return s.need != nil || pods < l.pods || s.doubt(pl) > doubtUntried
+	})
 }
 
 // portTaken reports whether a DaemonSet uses a host port that pods of d need. An Expected DaemonSet may never run, so it
@@ -41,18 +151,31 @@ func (p *placement) portTaken(sh *shape, d *demand) (taken, suspected bool) {
 // probing reports whether a node for d would be launched only to test if it helps, and whether such a test is running. Gangs
 // are not tested like this, as one node is not enough for them.
 func (p *placement) probing(d *demand, pl *pool) (probe, running bool) {
+	s := &p.of(d).setbacks
 	_, suspected := p.portTaken(pl.shape, d)
-	b, single := p.of(d).pools[pl.poolName], p.of(d).need != nil || suspected
-	if d.unit.gang() || !single && (b == nil || b.Pods > 0) {
+	single := suspected || s.need != nil && !s.first && !s.runs[pl.poolName]
+	if d.unit.gang() || !single && (!s.failed(pl.poolName) || s.runs[pl.poolName]) {
 		return false, false
 	}
-	return true, slices.ContainsFunc(p.hosts, func(h *host) bool { return !h.settled() && h.podsOf(d) > 0 && (single || h.at() == pl.poolName) })
+	return true, slices.ContainsFunc(p.hosts, func(h *host) bool {
+		// putSpread adds its nodes before it places the pods.
+		return (h.awaits(d) || h.added() && h.pods == 0) && (single || h.at() == pl.poolName)
+	})
 }
 
-// launchBlocked returns why no node is launched for d; empty if nodes may be launched.
+// awaits reports whether it is still open if the host gets pods of d.
+func (h *host) awaits(d *demand) bool {
+	return slices.Contains(h.trial, d) || !h.settled() && h.podsOf(d) > 0 && (h.added() || !h.machine.Reused)
+}
+
+// launchBlocked returns why no node is launched for d; empty if nodes may be launched. During the pause of a search, the closed
+// pools say where. So a pool that was not tried yet is used as soon as it has stock.
 func (p *placement) launchBlocked(d *demand) string {
 	if p.noNewHeadroom && d.Headroom > 0 {
 		return "a limit is reached, and pods come first"
 	}
-	return p.of(d).whyClosed(d)
+	if s := &p.of(d).setbacks; s.need != nil && s.need.Closed && (d.unit.gang() || len(s.pools) == 0) {
+		return s.describe(d)
+	}
+	return ""
 }

@@ -43,9 +43,9 @@ type host struct {
 	free  vector
 	loads []load
 	pods  int64
-	// full and keeps: see Allotment
-	full  []*demand
-	keeps int32
+	// full and keeps: see Allotment. trial: see Launch.
+	full, trial []*demand
+	keeps       int32
 	// chosen: the offering was selected for many nodes together, and is not replaced.
 	chosen bool
 	// shrunk: pods were removed from this machine, so earlier "full" marks are no longer valid.
@@ -127,17 +127,13 @@ func (h *host) used() (part float64) {
 
 // allotment returns what the caller stores with the machine.
 func (h *host) allotment() Allotment {
-	a := Allotment{Keeps: h.keeps, Leaving: h.leaving && h.active()}
+	a := Allotment{Full: idsOf(h.full), Keeps: h.keeps, Leaving: h.leaving && h.active()}
 	if len(h.loads) > 0 {
 		a.Pods = make(map[string]int32, len(h.loads))
 	}
 	for _, l := range h.loads {
 		a.Pods[l.demand.ID] = l.pods
 	}
-	for _, d := range h.full {
-		a.Full = append(a.Full, d.ID)
-	}
-	slices.Sort(a.Full)
 	return a
 }
 

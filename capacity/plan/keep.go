@@ -121,6 +121,9 @@ func shrinkBy(p *placement, d *demand, spare func(*host) int32) {
 }
 
 func leastUsefulFirst(a, b ranked) int {
+	if a.added() || b.added() {
+		return trueFirst(a.added(), b.added())
+	}
 	return cmp.Or(trueFirst(!a.active(), !b.active()), cmp.Compare(a.rank, b.rank), cmp.Compare(b.cost, a.cost), cmp.Compare(b.machine.ID, a.machine.ID))
 }
 

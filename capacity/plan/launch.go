@@ -40,6 +40,7 @@ func (p *placer) choose(d *demand, want int32, w where, limit int32) (best optio
 		return best, false
 	}
 	p.listOptions(d, want, w, limit)
+	p.options = p.leastDoubtful(d, p.options)
 	for i := range p.options {
 		o := &p.options[i]
 		o.cost *= float64(o.nodes)

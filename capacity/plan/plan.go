@@ -51,7 +51,9 @@ func Make(offerings []capacity.Offering, cluster *Cluster) Plan {
 		p.serve() // the stock has changed
 	}
 	spreadSoftly(p.placer)
+	plan.Setbacks = append(plan.Setbacks, markTrials(p.placer)...)
 	consolidation{p.placer}.run(&plan)
+	addSpareTrials(p.placement)
 	reclaimSurplus(p.placement, &plan)
 	for _, h := range p.hosts {
 		switch {
@@ -60,9 +62,10 @@ func Make(offerings []capacity.Offering, cluster *Cluster) Plan {
 			claim.Machines = 1
 			plan.Claims = append(plan.Claims, claim)
 		case h.added():
-			plan.Launches = append(plan.Launches, Launch{Offering: h.pool.offeringName, Domain: h.pool.domain, Allotment: h.allotment()})
+			plan.Launches = append(plan.Launches, Launch{Offering: h.pool.offeringName, Domain: h.pool.domain, Allotment: h.allotment(), Trial: idsOf(h.trial)})
 		default:
 			plan.Allotments[h.machine.ID] = h.allotment()
+			plan.addTrial(h)
 		}
 	}
 	slices.SortStableFunc(plan.Launches, func(a, b Launch) int { return a.at().compare(b.at()) })

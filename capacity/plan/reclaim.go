@@ -9,7 +9,7 @@ import (
 )
 
 // reclaimSurplus adds reclaims for machines without pods, and cancels those on their way. Offerings that the plan launches
-// are not reclaimed at the same time.
+// are not reclaimed at the same time. Trials stay until their result is known.
 func reclaimSurplus(p *placement, plan *Plan) {
 	launched := map[string]bool{}
 	chosen := map[poolName]bool{} // the plan has selected certain machines
@@ -19,14 +19,21 @@ func reclaimSurplus(p *placement, plan *Plan) {
 	for _, h := range p.hosts {
 		waits = waits || h.keeps > 0 && h.state() == MachineInFlight
 		if h.added() {
+			// Refused pods may be those that a consolidation has moved.
+			waits = waits || len(h.trial) > 0 || h.has(func(d *demand) bool { return p.of(d).refused })
 			launched[h.pool.offeringName] = true
 		} else if h.leaving {
 			chosen[h.at()] = true
 		}
 	}
 	surplus, candidates, active := map[poolName][]string{}, map[poolName][]string{}, map[poolName]int{}
+	watched := witnesses(p)
 	for _, h := range p.hosts[:len(p.machines)] {
 		m, at := h.machine, h.at()
+		if len(h.trial) > 0 || watched[h] {
+			plan.NeedsStanding = true
+			continue
+		}
 		if launched[m.Offering] && !h.leaving || m.State == MachineReclaiming {
 			continue
 		}

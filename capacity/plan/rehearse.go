@@ -96,7 +96,7 @@ func (r rehearsal) evict() (loads []hostLoad, seats []seat) {
 			for _, l := range r.stage.empty(h) {
 				loads = append(loads, hostLoad{h, l})
 			}
-		} else if planned.pods > 0 {
+		} else if planned.pods > 0 && !planned.onTrial() {
 			seats = append(seats, seat{h, h.pods == 0, places})
 		}
 	}

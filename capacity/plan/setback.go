@@ -1,19 +1,20 @@
 package plan
 
-import (
-	"cmp"
-	"fmt"
-	"maps"
-	"slices"
-	"strings"
-)
+import "slices"
+
+// If pods stay pending where the plan has room, the scheduler has a rule that the planner does not know. This file learns from
+// that, expect.go says what follows for other nodes, and trial.go searches for a pool whose nodes get the pods.
 
 // setbacks are those of one demand.
 type setbacks struct {
-	need  *Setback // for all launches
+	// need is set while a pool is searched for its pending pods.
+	need  *Setback
 	pools map[poolName]*Setback
 	// refused: the scheduler has had time to place the pods on every settled machine, and some are still pending.
 	refused bool
+	// first: this plan has found a new machine without pods that was no trial. The pods get nodes of other pools at once.
+	first bool
+	evidence
 }
 
 func (s *setbacks) add(b Setback) Setback {
@@ -27,106 +28,168 @@ func (s *setbacks) add(b Setback) Setback {
 	return b
 }
 
-// limit returns how many of per pods a new node of the pool may get.
-func (s *setbacks) limit(pl *pool, per int32) int32 {
-	if b := s.pools[pl.poolName]; b != nil && (b.Pods > 0 || b.Closed) {
-		return min(per, max(b.Pods, 0))
-	}
-	return per
-}
+// failed reports whether a new node of the pool got no pod.
+func (s *setbacks) failed(at poolName) bool { return s.pools[at] != nil && s.pools[at].Pods == 0 }
 
-// whyClosed returns why no node at all is launched for d; empty if nodes may be launched.
-func (s *setbacks) whyClosed(d *demand) string {
-	if s.need == nil || !s.need.Closed {
-		return ""
-	}
-	var tried []string
-	for _, at := range slices.SortedFunc(maps.Keys(s.pools), poolName.compare) {
-		if s.pools[at].Pods == 0 {
-			tried = append(tried, at.offeringName+" in "+at.domain)
-		}
-	}
-	return fmt.Sprintf("%d pod(s) stay pending although there was room for them on %s", d.Pending, cmp.Or(strings.Join(tried, ", "), "new nodes"))
-}
-
-// readSetbacks reads the setbacks that earlier plans have found.
+// readSetbacks reads the setbacks that earlier plans have found, and the trials for pods that are still pending.
 func readSetbacks(p *placement) {
 	for _, b := range p.in.Setbacks {
 		if d := p.byID[b.Need]; d != nil && (b.Offering == "" || p.offered[poolName{b.Offering, b.Domain}] != nil) {
 			p.of(d).add(b)
 		}
 	}
+	for _, h := range p.hosts {
+		for _, id := range h.machine.Trial {
+			if d := p.byID[id]; d != nil && d.Pending > 0 && h.state() != MachineReclaiming {
+				h.trial = append(h.trial, d)
+			}
+		}
+	}
+}
+
+// refusal is a settled machine that has fewer pods of a demand than it should.
+type refusal struct {
+	*host
+	trial bool
 }
 
 // findSetbacks looks for pods that are still pending although the scheduler has had time to place them where the plan has
 // room. It removes them from these machines, and adds and returns setbacks for what to expect of other nodes.
 func findSetbacks(p *placement) (found []Setback) {
-	if !p.in.Correct || !surveyed(p) || slices.ContainsFunc(p.hosts, func(h *host) bool { return h.leaving }) {
-		return nil
-	}
-	refused := map[*demand]int32{}
-	for _, h := range p.hosts {
-		if !h.settled() || !mayDiffer(h) {
-			continue
-		}
-		for _, l := range slices.Clone(h.loads) {
-			d := l.demand
-			if n := min(l.pods-p.in.Standing[h.machine.ID][d.ID], d.Pending-refused[d]); n > 0 && !p.waitsByRule(d) {
-				p.place(h, d, -n)
-				if refused[d] += n; !slices.Contains(h.full, d) {
-					h.full = append(h.full, d)
-				}
-			}
-		}
+	var refusals map[*demand][]refusal
+	if p.in.Correct && surveyed(p) {
+		refusals = findRefusals(p)
 	}
 	for _, d := range p.demands {
-		if p.of(d).refused = refused[d] > 0; refused[d] > 0 && d.unit.gang() {
-			// Some members may fit and wait for the others, so this shows nothing about single nodes.
-			p.giveUp(d.unit)
-			found = append(found, addNeedSetback(p, d)...)
-		} else if refused[d] > 0 {
-			found = append(found, addPoolSetbacks(p, d)...)
+		s := &p.of(d).setbacks
+		if s.refused = len(refusals[d]) > 0; s.refused {
+			found = append(found, learn(p, d, refusals[d])...)
+		}
+		if s.need != nil || len(s.pools) > 0 {
+			s.evidence = weigh(p, d)
 		}
 	}
 	return found
 }
 
-// addPoolSetbacks limits the pods of d on nodes of each pool where the scheduler has placed fewer than planned. It adds no
-// limit if other nodes of the pool have more: then the cause is the single node.
-func addPoolSetbacks(p *placement, d *demand) (added []Setback) {
-	most, refusing := map[*pool]int32{}, map[*pool]int32{}
+// findRefusals removes the places that the scheduler does not use, marks their machines as full, and ends their trials.
+func findRefusals(p *placement) map[*demand][]refusal {
+	awaited, skewed := openPlaces(p)
+	refusals := map[*demand][]refusal{}
 	for _, h := range p.hosts {
-		if n := h.podsOf(d); h.settled() {
-			if most[h.pool] = max(most[h.pool], n); slices.Contains(h.full, d) {
-				refusing[h.pool] = max(refusing[h.pool], n)
+		if !h.settled() || len(h.trial) == 0 && !mayDiffer(h) {
+			continue
+		}
+		demands := slices.Clone(h.trial)
+		for _, l := range h.loads {
+			demands = including(demands, l.demand)
+		}
+		for _, d := range demands {
+			if skewed[d.index] && p.in.Standing[h.machine.ID][d.ID] > 0 {
+				continue
+			}
+			// Pending pods without any place say nothing about this one, which may be that of a pod that will move.
+			trial, n := slices.Contains(h.trial, d), min(p.open(h, d), d.Pending-awaited[d.index]-max(p.missing(d), 0))
+			if n > 0 {
+				p.place(h, d, -n)
+			}
+			// A trial needs no planned pods to show that its pool does not help.
+			if n > 0 || trial && h.podsOf(d) == 0 && d.Pending > awaited[d.index] && p.capacity(h, d) > 0 {
+				h.full, refusals[d] = including(h.full, d), append(refusals[d], refusal{h, trial})
+			} else if p.open(h, d) > 0 || h.podsOf(d) == 0 && awaited[d.index] > 0 {
+				continue // the result is not known yet
+			}
+			h.trial = slices.DeleteFunc(h.trial, func(other *demand) bool { return other == d })
+		}
+	}
+	return refusals
+}
+
+// openPlaces returns, by demand.index, how many pending pods wait for machines that are not settled: the open places on the others
+// may be those of pods that will move. skewed is set if a settled machine has none of its pods with a spread constraint. That
+// keeps them off other machines, too.
+func openPlaces(p *placement) (awaited []int32, skewed []bool) {
+	awaited, skewed = make([]int32, len(p.demands)), make([]bool, len(p.demands))
+	for _, h := range p.hosts {
+		for _, l := range h.loads {
+			switch d, open := l.demand, p.open(h, l.demand); {
+			case d.Pending == 0 || open == 0:
+			case h.settled():
+				skewed[d.index] = skewed[d.index] || d.spreadHard() && open == l.pods
+			case !h.active() && d.unit.gang(): // the other members cannot start before these
+				for _, member := range d.unit.demands {
+					awaited[member.index] = member.Pending
+				}
+			default:
+				awaited[d.index] += open
 			}
 		}
 	}
-	for _, pl := range p.pools {
-		n, refused := refusing[pl]
-		last := p.of(d).pools[pl.poolName]
-		if !refused || n < most[pl] || last != nil && last.Pods == n && (n > 0 || last.Closed) {
+	for _, d := range p.demands {
+		if d.Pending > 0 && p.waitsByRule(d) {
+			awaited[d.index] = d.Pending
+		}
+	}
+	return awaited, skewed
+}
+
+func including(demands []*demand, d *demand) []*demand {
+	if slices.Contains(demands, d) {
+		return demands
+	}
+	return append(demands, d)
+}
+
+// learn adds setbacks for the pools of the new machines among the refusals. An older machine shows nothing about its pool: it
+// may be cordoned, or have pods that the roll-up does not count.
+func learn(p *placement, d *demand, refusals []refusal) (added []Setback) {
+	s, most := &p.of(d).setbacks, map[*pool]int32{}
+	for _, h := range p.hosts {
+		if h.settled() {
+			most[h.pool] = max(most[h.pool], h.podsOf(d))
+		}
+	}
+	// The last machine that a search waits for is a trial, even if the caller has lost its mark.
+	last := s.need != nil && !slices.ContainsFunc(p.hosts, func(h *host) bool { return h.awaits(d) })
+	failed, port, learned := false, false, map[*pool]Setback{}
+	for _, r := range refusals {
+		if r.pool == nil || r.machine.Reused && !r.trial && !confirmsLimit(p, d, r.host) {
 			continue
 		}
-		// If a node got no pod, one more is tried, as the node may be broken.
-		added = append(added, p.of(d).add(Setback{Need: d.ID, Offering: pl.offeringName, Domain: pl.domain, Pods: n, Closed: n == 0 && last != nil}))
-		if n == 0 {
-			added = append(added, addNeedSetback(p, d)...)
+		b := Setback{Need: d.ID, Offering: r.pool.offeringName, Domain: r.pool.domain}
+		// Some members of a gang may fit and wait for the others, so their number shows nothing.
+		if n := r.podsOf(d); n == 0 || d.unit.gang() {
+			_, suspected := p.portTaken(r.shape, d)
+			b.Closed, failed, port = r.trial || last, true, port || suspected
+			s.first = s.first || !b.Closed
+		} else if b.Pods = n; n < most[r.pool] {
+			continue // other nodes of the pool have more, so the cause is this node
 		}
+		if other, known := learned[r.pool]; !known || b.Pods > other.Pods {
+			learned[r.pool] = b
+		}
+	}
+	for _, pl := range p.pools {
+		b, known := learned[pl]
+		if old := s.pools[pl.poolName]; known && (old == nil || old.Pods != b.Pods || b.Closed && !old.Closed) {
+			added = append(added, s.add(b))
+		}
+	}
+	if d.unit.gang() {
+		p.giveUp(d.unit)
+	}
+	// Each trial of a gang takes all of its nodes, so it pauses after a few pools.
+	if enough := d.unit.gang() && !s.first && len(s.pools) >= maxTrialPools; failed && (s.need == nil || port || enough) {
+		added = append(added, s.add(Setback{Need: d.ID, HostPort: port, Closed: enough}))
 	}
 	return added
 }
 
-// addNeedSetback records that new nodes have not helped the need. From then on only one node at a time is launched, or as many
-// as a gang needs, and after another failure none.
-func addNeedSetback(p *placement, d *demand) []Setback {
-	last := p.of(d).need
-	if last != nil && last.Closed {
-		return nil
-	}
-	port := slices.ContainsFunc(p.hosts, func(h *host) bool {
-		_, suspected := p.portTaken(h.shape, d)
-		return suspected && h.settled()
+// confirmsLimit reports whether the target of a consolidation is full with as many pods as another machine of its pool. Without a
+// setback, each machine that is launched for the evicted pods would be the next target.
+func confirmsLimit(p *placement, d *demand, target *host) bool {
+	n := target.podsOf(d)
+	return n > 0 && target.keeps > 0 && slices.ContainsFunc(p.hosts, func(h *host) bool {
+		return h != target && h.pool == target.pool && h.podsOf(d) == n && slices.Contains(h.full, d)
 	})
-	return []Setback{p.of(d).add(Setback{Need: d.ID, HostPort: port, Closed: !port && last != nil})}
 }

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/drover-sh/drover/capacity"
@@ -33,6 +34,23 @@ func TestAGangIsTriedTwice(t *testing.T) {
 			c.Standing[id] = map[string]int32{} // the scheduler puts nothing there
 			c.Machines = append(c.Machines, Machine{ID: id, Offering: l.Offering, Domain: l.Domain, State: MachineActive, Settled: true, Cost: 1,
 				Allocatable: capacity.Resources{"cpu": 8000}, Allotment: l.Allotment})
+		}
+	}
+}
+
+func TestAVerdictSaysWhatPendingPodsWaitFor(t *testing.T) {
+	offerings := []capacity.Offering{{Name: "cpu", Cost: 1, Allocatable: capacity.Resources{"cpu": 8000},
+		Domains: []capacity.Domain{{Name: "a", Available: 50}}}}
+	need := cpuNeedOf(8, 1)
+	refused := need
+	refused.Profile.Refusals = []capacity.Refusal{{Offerings: []string{"cpu"}}}
+	for want, c := range map[string]Cluster{
+		"1 of 1 pods wait for the scheduler": {Needs: []capacity.Need{need}, Machines: []Machine{{ID: "m", Offering: "cpu", Domain: "a", State: MachineActive}}},
+		"so these are trials":                {Needs: []capacity.Need{need}, Setbacks: []Setback{{Need: need.ID}}},
+		"the scheduler's filters reject new nodes of all offerings that fit, such as cpu in a": {Needs: []capacity.Need{refused}},
+	} {
+		if got := Make(offerings, &c).Verdicts[0].Reason; !strings.Contains(got, want) {
+			t.Errorf("the reason is %q, want one with %q", got, want)
 		}
 	}
 }

@@ -78,7 +78,7 @@ func placeRunning(p *placement, d *demand) {
 func emptyMachines(p *placement, is func(*host) bool) map[*shape]*host {
 	empty := map[*shape]*host{}
 	for _, h := range p.hosts {
-		if !h.active() || !is(h) {
+		if !h.active() || h.onTrial() || !is(h) {
 			continue
 		}
 		if pods, known := p.in.Standing[h.machine.ID]; known && len(pods) == 0 && (empty[h.shape] == nil || empty[h.shape].cost < h.cost) {

@@ -36,6 +36,11 @@ type Machine struct {
 	Allotment Allotment
 	// Settled: the machine has been Active for long enough that the scheduler has placed pods on it.
 	Settled bool
+	// Reused: pods have been expected here since a time long after it became Active. If they stay pending, the cause may be the
+	// machine's state, such as a cordon, so this shows nothing about its pool.
+	Reused bool
+	// Trial is that of its Launch, and then that of the last plan's Trials. It need not be stored.
+	Trial []string
 	// ReclaimRefused: the cluster has recently refused to reclaim it.
 	ReclaimRefused bool
 }
@@ -136,22 +141,27 @@ const (
 // Setback limits launches for a need whose pods stayed pending although the plan had room for them.
 type Setback struct {
 	Need string
-	// Offering and Domain of the nodes. Empty: it applies to all launches for the need.
+	// Offering and Domain of the nodes. Empty: other pools are searched for the need's pending pods.
 	Offering, Domain string
 	// Pods is the most pods of the need that a node there has had.
 	Pods int32
-	// Closed: no node may be launched there for the need. If it is not closed and Pods is 0, one node at a time may be
-	// launched to test whether it gets pods now.
+	// Closed: no node may be launched there for the need. If it is not closed and Pods is 0, other pools come first, and one
+	// node at a time may be launched to test whether it gets pods now. Without an Offering: the search pauses.
 	Closed bool
 	// HostPort: a node did not help, and an Expected DaemonSet uses a host port that the pods need. No further node is launched where the
 	// DaemonSet would run. As this may not be the cause, the caller clears the setback after a long pause.
 	HostPort bool
+	// Watch keeps one machine that got no pod. The caller sets it while the scheduler may have stalled, and forgets the need's
+	// setbacks if that machine gets a pod.
+	Watch bool
 }
 
 // Launch is a machine to launch.
 type Launch struct {
 	Offering, Domain string
 	Allotment        Allotment
+	// Trial are the IDs of needs for which the machine shows whether its pool gets their pods. It need not have planned pods.
+	Trial []string
 }
 
 // ReclaimSet asks the cluster to reclaim Count of the Candidates, which are machines of one offering in one domain.
@@ -202,7 +212,9 @@ type Plan struct {
 	Withheld []ReclaimSet
 	// Allotments is the new Machine.Allotment of every machine that existed, by machine id.
 	Allotments map[string]Allotment
-	Verdicts   []Verdict
+	// Trials is the new Machine.Trial, by machine ID.
+	Trials   map[string][]string
+	Verdicts []Verdict
 	// NeedsStanding: the next plan needs Standing, because the cluster costs more than necessary or pods run elsewhere than planned.
 	NeedsStanding bool
 	// Wasteful: moving pods would save enough. Pods move only if Cluster.Consolidate is set.

@@ -36,6 +36,12 @@ func verdicts(p *placement, reasons []reason) []Verdict {
 			v.State, v.Reason, v.Nearest = VerdictShort, cmp.Or(reasons[i].why, why), cmp.Or(reasons[i].nearest, nearest)
 		case v.InFlight > 0:
 			v.State, v.Reason = VerdictInFlight, fmt.Sprintf("%d of %d pods wait for nodes on their way", v.InFlight, d.Count)
+			if p.of(d).need != nil {
+				v.Reason += "; earlier nodes did not help, so these are trials"
+			}
+		case d.Pending > 0:
+			v.State, v.Reason = VerdictMet, fmt.Sprintf("%d of %d pods wait for the scheduler, which has room for them on nodes that are up; "+
+				"if it does not bind them, other nodes are launched", d.Pending, d.Count)
 		default:
 			v.State, v.Reason = VerdictMet, "all pods have a place on nodes that are up"
 		}
@@ -75,6 +81,7 @@ const (
 	stageTopology
 	stagePort
 	stageSize
+	stageFilters
 	stageStock
 )
 
@@ -104,6 +111,9 @@ func (s shortage) obstacle(pl *pool) obstacle {
 	}
 	if fitCount(sh.room, d) == 0 {
 		return s.tooLarge(pl)
+	}
+	if sh.refuses(d) {
+		return obstacle{pool: pl, stage: stageFilters, why: fmt.Sprintf("the scheduler's filters reject new nodes of all offerings that fit, such as %s in %s", name, pl.domain)}
 	}
 	return obstacle{pool: pl, stage: stageStock}
 }
@@ -151,11 +161,8 @@ func (c *Cluster) round(n int32) int32 {
 func (s shortage) outOfStock() string {
 	p, d, domains := s.p, s.d, map[string][]string{}
 	for _, pl := range p.pools {
-		if !pl.open(d.Profile.Priority) || p.perNode(pl.shape, d, pl.shape.room) == 0 {
+		if !pl.open(d.Profile.Priority) || p.perNode(pl.shape, d, pl.shape.room) == 0 || p.domainTaken(pl.shape, d) {
 			continue
-		}
-		if p.domainTaken(pl.shape, d) {
-			return "anti-affinity allows one pod of its set in each domain, and every domain has one"
 		}
 		if _, running := p.probing(d, pl); running {
 			return "earlier nodes did not help: one more is tried before others follow"
@@ -173,7 +180,11 @@ func (s shortage) outOfStock() string {
 	for i, name := range texts {
 		texts[i] = fmt.Sprintf("%s (%s)", name, firstFew(domains[name], " "))
 	}
-	return "no stock left of " + firstFew(texts, ", ")
+	why := "no stock left of " + firstFew(texts, ", ")
+	if len(d.Profile.Refusals) > 0 {
+		why += "; the scheduler's filters reject other nodes"
+	}
+	return why
 }
 
 // firstFew lists the first texts, followed by the separator and the number of the others.

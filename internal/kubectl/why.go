@@ -221,7 +221,8 @@ func (s *survey) explainRequest(w *Why, request *fleetv1alpha1.CapacityRequest) 
 	case len(machines) > 0:
 		w.add("verdict", "%s on the way, with room for %d of these pods.", count(len(machines), "node is", "nodes are"), pods)
 	default:
-		w.add("verdict", "No node is on the way for these pods, and none is missing: they have room on nodes that are ready, or the plan is being made.")
+		w.add("verdict", "No node is on the way for these pods yet. Drover waits for the scheduler to bind them to nodes that are ready. "+
+			"If they are still pending after policy.settleTime, it launches other nodes.")
 	}
 	if len(machines) == 0 {
 		return

@@ -31,7 +31,7 @@ func newCluster(all *shared, id string, now time.Time) *cluster {
 	c := &cluster{scope: s, demand: &demand{scope: s, last: &RollUp{}, heardAt: now}, claims: claims{claimant: id}}
 	c.flapping = &flapping{scope: s, demand: c.demand}
 	c.machines = &machines{scope: s, flapping: c.flapping, byID: map[string]*machine{}, backoffs: backoffs{s, map[pool]*backoff{}}}
-	c.setbacks = &setbacks{scope: s, demand: c.demand}
+	c.setbacks = &setbacks{scope: s, demand: c.demand, machines: c.machines}
 	c.verdicts = &verdicts{scope: s, demand: c.demand, setbacks: c.setbacks, backoffs: c.machines.backoffs}
 	c.launcher = launcher{s, c.demand, c.flapping, c.machines, c.setbacks}
 	c.reclaims = &reclaims{scope: s, demand: c.demand, machines: c.machines}
@@ -62,14 +62,17 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 		}
 	}
 	if r := c.demand.last; c.demand.known && c.demand.blocked(now) == "" {
-		in.Needs, in.Daemons, in.Standing = r.Needs, r.Daemons, r.Standing
+		in.Needs, in.Daemons, in.Standing = r.Needs, r.Daemons, c.demand.standing(now, c.machines)
 		in.IgnoresPlans, in.Correct = c.demand.ignoresPlans, c.demand.corrects(now)
 	}
 	for _, m := range c.machines.sorted() {
 		if state, isCapacity := plannerStates[m.State]; isCapacity && !m.leaving() {
+			settled, reused := m.State == Reclaiming, false
+			if m.State == Active {
+				settled, reused = c.demand.settling(now, m)
+			}
 			in.Machines = append(in.Machines, plan.Machine{ID: m.ID, Offering: m.Offering, Domain: m.Domain, State: state, Labels: m.Labels,
-				Allocatable: m.allocatable(), Taints: m.Taints, Cost: m.Cost, Allotment: m.Allotment,
-				Settled:        m.State == Reclaiming || m.State == Active && c.demand.settled(now, m.plannedAt()),
+				Allocatable: m.allocatable(), Taints: m.Taints, Cost: m.Cost, Allotment: m.Allotment, Settled: settled, Reused: reused, Trial: m.trial,
 				ReclaimRefused: m.State == Active && c.before(now, m.doNotMoveUntil)})
 		}
 	}
@@ -84,11 +87,13 @@ var plannerStates = map[MachineState]plan.MachineState{Requested: plan.MachineIn
 // carryOut carries out the plan for the input of begin.
 func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *plan.Cluster, p *plan.Plan) {
 	c.surplus.setWasteful(now, p.Wasteful, in.Consolidate)
+	if !c.policy.DryRun {
+		c.launcher.allot(now, p)
+	}
 	c.setbacks.add(now, p.Setbacks)
 	c.verdicts.set(now, p.Verdicts)
-	survey := p.NeedsStanding || c.replacer.daemons.needsSurvey()
+	survey := p.NeedsStanding || c.replacer.daemons.needsSurvey() || len(c.setbacks.stalls.last) > 0
 	if !c.policy.DryRun {
-		c.launcher.allot(now, p.Allotments)
 		c.launcher.launch(now, offerings, in.Allocatable, p)
 		c.flapping.remember(now, p.Verdicts)
 		if !c.brakes.stop(surplusRemoval) && !c.launcher.cancel(now, p.Cancel) {
@@ -103,7 +108,7 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 		return
 	}
 	if !c.brakes.stop(surplusRemoval) {
-		c.surplus.reclaim(now, p.Reclaims)
+		c.surplus.reclaim(now, p)
 	} else if c.demand.reported { // the surplus gets older, and drains in progress continue
 		c.surplus.track(now, p.Withheld)
 	}
@@ -112,7 +117,9 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 	for _, m := range c.machines.sorted() {
 		if m.State == Reclaiming && m.Drained && !c.brakes.stop(removalOf(m.cause)) {
 			c.machines.terminate(now, m, "drained")
-			c.flapping.removed(now, m.cause)
+			if !c.setbacks.tried(m) {
+				c.flapping.removed(now, m.cause)
+			}
 		}
 	}
 	c.reclaims.update(now)

@@ -20,8 +20,6 @@ const (
 	// correctDelay is how long after its last binding a scheduler has probably tried all pending pods. It is also the time
 	// between two corrections for a scheduler that does not read plans.
 	correctDelay = 2 * time.Second
-	// busyFactor multiplies the settle time while the scheduler is binding pods, as it may not have tried all nodes yet.
-	busyFactor = 5
 )
 
 // demand is what a cluster's roll-ups have said.
@@ -41,6 +39,10 @@ type demand struct {
 	heardAt          time.Time
 	// boundAt is when the number of pods with a node last increased, and correctedAt when a plan was last adjusted to where pods run.
 	boundAt, correctedAt time.Time
+	// dequeuedAt is like boundAt, but only for needs with pending pods. Pods that are bound at their first attempt show no backlog.
+	dequeuedAt time.Time
+	// pendingSince is since when each need has had pending pods without a break.
+	pendingSince map[string]time.Time
 	// ignoresPlans is from the last roll-up with pending pods: only those say which scheduler the cluster uses.
 	ignoresPlans bool
 	// survey: roll-ups have to say which pods run on which machines.
@@ -69,8 +71,15 @@ func (d *demand) update(now time.Time, r *RollUp) bool {
 	if !same || last.Session != r.Session {
 		d.pending.rollUp, d.touched[d.id] = true, true
 	}
-	if !d.known || slices.ContainsFunc(r.Needs, func(n capacity.Need) bool { return n.Count-n.Pending > d.running(n.ID) }) {
-		d.boundAt = now
+	if !d.known {
+		d.boundAt, d.dequeuedAt = now, now
+	}
+	for i := range r.Needs {
+		if n := &r.Needs[i]; n.Count-n.Pending > d.running(n.ID) {
+			if d.boundAt = now; !d.pendingSince[n.ID].IsZero() {
+				d.dequeuedAt = now
+			}
+		}
 	}
 	if r.Trace.IsSampled() {
 		d.trace, d.spans = r.Trace, 0
@@ -94,9 +103,14 @@ func (d *demand) update(now time.Time, r *RollUp) bool {
 // set replaces the last roll-up.
 func (d *demand) set(now time.Time, r *RollUp) {
 	d.last, d.known, d.needs = r, true, make(map[string]*capacity.Need, len(r.Needs))
+	pendingSince := map[string]time.Time{}
 	for i := range r.Needs {
-		d.needs[r.Needs[i].ID] = &r.Needs[i]
+		n := &r.Needs[i]
+		if d.needs[n.ID] = n; n.Pending > 0 {
+			pendingSince[n.ID] = earliest(d.pendingSince[n.ID], now)
+		}
 	}
+	d.pendingSince = pendingSince
 	d.history.set(now, r.pods())
 }
 
@@ -140,15 +154,6 @@ func (d *demand) takePlanned() (planned []capacity.Need) {
 	return planned
 }
 
-// settled reports whether the scheduler has had enough time to place pods that were planned at a time.
-func (d *demand) settled(now, plannedAt time.Time) bool {
-	if d.before(now, plannedAt.Add(d.policy.SettleTime)) {
-		return false
-	}
-	latest := plannedAt.Add(busyFactor * d.policy.SettleTime)
-	return !d.before(now, earliest(latest, d.boundAt.Add(correctDelay)))
-}
-
 // corrects reports whether the next plan is adjusted to pods that run elsewhere than planned. While a scheduler that reads
 // plans is binding pods, pending pods are still expected on the machines that were launched for them.
 func (d *demand) corrects(now time.Time) bool {
@@ -163,7 +168,19 @@ func (d *demand) nextCorrection() time.Time {
 	if d.last.Message.GetIgnoresPlans() && d.correctedAt.Before(d.boundAt) {
 		return d.correctedAt.Add(correctDelay)
 	}
-	return d.boundAt.Add(correctDelay)
+	if len(d.pendingSince) == 0 {
+		return d.boundAt.Add(correctDelay)
+	}
+	// Pods that the scheduler does not bind must not wait until it has nothing else to do.
+	return earliest(d.dequeuedAt.Add(correctDelay), latest(d.correctedAt, d.firstPending()).Add(busyFactor*d.policy.SettleTime))
+}
+
+// firstPending returns since when the cluster has had pending pods.
+func (d *demand) firstPending() (since time.Time) {
+	for _, at := range d.pendingSince {
+		since = earliest(since, at)
+	}
+	return since
 }
 
 // setSurvey sets whether roll-ups have to say where pods run. If so, the cluster is planned again as soon as a plan can be adjusted to that.

@@ -27,7 +27,7 @@ func (s *machines) observe(now time.Time, m *machine, o Observation) {
 		m.unreadySince = time.Time{}
 		s.learn(now, m, o.Allocatable)
 		if m.inFlight() {
-			m.Message = ""
+			m.Message, m.readyAt = "", now
 			s.advance(now, m, Active, "its Node is Ready")
 		}
 	case o.State == ObservedGone && (m.State == Registered || m.up()):

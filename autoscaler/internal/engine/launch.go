@@ -23,16 +23,19 @@ type launcher struct {
 }
 
 // allot stores the planned pods of each machine.
-func (s launcher) allot(now time.Time, allotments map[string]plan.Allotment) {
-	for id, next := range allotments {
+func (s launcher) allot(now time.Time, p *plan.Plan) {
+	for id, next := range p.Allotments {
 		m := s.machines.byID[id]
-		if m == nil || sameAllotment(m.Allotment, next) {
+		if m == nil {
 			continue
 		}
-		for need, pods := range next.Pods {
-			if pods > max(m.Allotment.Pods[need], s.demand.last.Standing[id][need]) {
-				m.grownAt = now
-				s.after(now, s.policy.SettleTime)
+		if m.trial = p.Trials[id]; sameAllotment(m.Allotment, next) {
+			continue
+		}
+		s.demand.allot(now, m, next.Pods)
+		for _, need := range next.Full {
+			if !slices.Contains(m.Allotment.Full, need) {
+				s.setbacks.stalls.refused(now, need, s.demand)
 			}
 		}
 		m.Allotment = next
@@ -63,13 +66,13 @@ func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected 
 			continue
 		}
 		m := s.request(now, &offerings[i], l.Domain)
-		m.Allotment, m.Learned = l.Allotment, expected[l.Offering]
+		m.Allotment, m.trial, m.Learned = l.Allotment, l.Trial, expected[l.Offering]
 		if offerings[i].Atomic && gang != "" {
 			groups[gang] = cmp.Or(groups[gang], m.ID)
 			m.Group = groups[gang]
 		}
 		// A consolidation launches machines without new demand, and so does a test of a setback.
-		if !p.Wasteful && !slices.ContainsFunc(s.setbacks.all, func(b setback) bool { return l.Allotment.Pods[b.Need] > 0 }) {
+		if !p.Wasteful && len(l.Trial) == 0 && !slices.ContainsFunc(s.setbacks.all, func(b setback) bool { return l.Allotment.Pods[b.Need] > 0 }) {
 			s.flapping.launched(now, l)
 		}
 		s.machines.add(m)
@@ -122,6 +125,9 @@ func describe(l plan.Launch) string {
 	var parts []string
 	for _, id := range slices.Sorted(maps.Keys(l.Allotment.Pods)) {
 		parts = append(parts, fmt.Sprintf("%d pods of %s", l.Allotment.Pods[id], id))
+	}
+	for _, id := range l.Trial {
+		parts = append(parts, "a trial with "+id)
 	}
 	return strings.Join(parts, ", ") + " in " + l.Domain
 }

@@ -69,8 +69,13 @@ type machine struct {
 	unreadySince, unreadyAt time.Time
 	// acceptedAt is when the provider accepted the call for the current state; zero: not since the start of the process.
 	acceptedAt time.Time
-	// grownAt is when the plan last added pods to it, or the last restart.
-	grownAt time.Time
+	// grownAt is when the plan last added pods to it, or the last restart. grownFrom are the pods that ran there then.
+	grownAt   time.Time
+	grownFrom map[string]int32
+	// trial is plan.Machine.Trial.
+	trial []string
+	// readyAt is when its Node first became Ready; zero if that was before the last restart.
+	readyAt time.Time
 	// trace is that of the roll-up for which it was requested, if there is one.
 	trace trace.SpanContext
 }
@@ -135,14 +140,6 @@ func (m *machine) allocatable() capacity.Resources {
 	maps.Copy(out, m.Allocatable)
 	maps.Copy(out, m.Learned)
 	return out
-}
-
-// plannedAt returns since when the scheduler can place the planned pods.
-func (m *machine) plannedAt() time.Time {
-	if m.grownAt.After(m.Since) {
-		return m.grownAt
-	}
-	return m.Since
 }
 
 // pods returns how many pods are planned on the machine.

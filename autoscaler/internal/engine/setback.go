@@ -7,24 +7,33 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-// setback is a plan.Setback with a time limit. Until then no node is launched or, if Pods is not 0, nodes get at most that many pods.
+// setback is a plan.Setback with a time limit.
+//
+//   - Without an offering, it lasts while pods of the need are pending. Until is the end of the search's pause.
+//   - With Pods, nodes of the pool get at most that many pods before Until.
+//   - Otherwise a node of the pool got no pod. The pool is avoided while the search lasts, and then before Until.
 type setback struct {
 	Need     string `json:"need"`
 	Offering string `json:"offering,omitempty"`
 	Domain   string `json:"domain,omitempty"`
 	Pods     int32  `json:"pods,omitempty"`
-	// Failures is how many times in a row nodes have not helped.
+	// Failures is how many times in a row nodes have not helped. If Pods is 0, a pool with failures is closed.
 	Failures int       `json:"failures,omitempty"`
 	Until    time.Time `json:"until,omitzero"`
 	// PortUntil is until when plan.Setback.HostPort is set.
 	PortUntil time.Time `json:"portUntil,omitzero"`
-	// Running is how many pods of the need had a node at that time. If there are more later, the setback ends.
+	// Running is how many pods of the need had a node at that time. If there are more later, the pause ends.
 	Running int32 `json:"running,omitempty"`
 }
+
+func (b *setback) isSearch() bool  { return b.Offering == "" }
+func (b *setback) isFailure() bool { return b.Offering != "" && b.Pods == 0 }
 
 const (
 	// retryFirst is the first pause before another node is tried. It is multiplied by retryFactor each time, up to retryMax.
 	retryFirst, retryFactor, retryMax = 10 * time.Minute, 6, 24 * time.Hour
+	// retryPools is how many closed pools are tried again after a pause.
+	retryPools = 4
 )
 
 func retryPause(failures int) time.Duration {
@@ -38,53 +47,136 @@ func retryPause(failures int) time.Duration {
 // setbacks are a cluster's limits for launches, because pods stayed pending in spite of new nodes.
 type setbacks struct {
 	*scope
-	demand *demand
-	all    []setback
+	demand   *demand
+	machines *machines
+	stalls   stalls
+	all      []setback
 }
 
-// current returns the setbacks for a plan. It removes those of needs that are gone or have more running pods.
+// current returns the setbacks for a plan, after it has removed those that are over or have turned out to be wrong.
 func (s *setbacks) current(now time.Time) (out []plan.Setback) {
 	if !s.demand.known {
 		return nil
 	}
-	before := len(s.all)
-	s.all = slices.DeleteFunc(s.all, func(b setback) bool {
-		return s.demand.needs[b.Need] == nil || b.Pods == 0 && s.demand.running(b.Need) > b.Running
-	})
-	if len(s.all) != before {
-		s.store()
+	s.forget(s.stalls.ended(s.demand, s.machines))
+	s.prune()
+	searching := map[string]bool{}
+	for i := range s.all {
+		if b := &s.all[i]; b.isSearch() {
+			searching[b.Need] = true
+			if running := s.demand.running(b.Need); b.Until.IsZero() || s.before(now, b.Until) && running <= b.Running {
+				b.Running = running
+			} else {
+				s.resume(b)
+			}
+		}
 	}
-	for i, b := range s.all {
-		s.all[i].Running = min(b.Running, s.demand.running(b.Need))
-		if paused := s.before(now, b.Until); paused || b.Pods == 0 { // otherwise nodes there may run more pods now
-			out = append(out, plan.Setback{Need: b.Need, Offering: b.Offering, Domain: b.Domain, Pods: b.Pods, Closed: paused && b.Pods == 0,
-				HostPort: s.before(now, b.PortUntil)})
+	for _, b := range s.all {
+		next := plan.Setback{Need: b.Need, Offering: b.Offering, Domain: b.Domain, Pods: b.Pods, Closed: b.isFailure() && b.Failures > 0}
+		if b.isSearch() {
+			next.Closed, next.HostPort = !b.Until.IsZero(), s.before(now, b.PortUntil)
+			next.Watch = !next.HostPort && s.before(now, s.stalls.possibleUntil(b.Need, s.demand))
+		}
+		if b.Pods == 0 && searching[b.Need] || s.before(now, b.Until) {
+			out = append(out, next)
 		}
 	}
 	return out
 }
 
+func (s *setbacks) remove(matches func(setback) bool) {
+	before := len(s.all)
+	if s.all = slices.DeleteFunc(s.all, matches); len(s.all) != before {
+		s.store()
+	}
+}
+
+// prune removes the setbacks of needs that are gone, searches without pending pods, and failures of pools whose trial has got a pod.
+func (s *setbacks) prune() {
+	if len(s.all) == 0 {
+		return
+	}
+	passed := map[setback]bool{}
+	for _, m := range s.machines.sorted() {
+		for _, need := range m.trial {
+			if s.demand.last.Standing[m.ID][need] > 0 {
+				passed[setback{Need: need, Offering: m.Offering, Domain: m.Domain}] = true
+			}
+		}
+	}
+	s.remove(func(b setback) bool {
+		n := s.demand.needs[b.Need]
+		return n == nil || b.isSearch() && n.Pending == 0 || b.isFailure() && passed[setback{Need: b.Need, Offering: b.Offering, Domain: b.Domain}]
+	})
+}
+
+// forget removes all that was learned about the needs.
+func (s *setbacks) forget(needs []string) {
+	if len(needs) == 0 {
+		return
+	}
+	forgotten := func(need string) bool { return slices.Contains(needs, need) }
+	s.remove(func(b setback) bool { return forgotten(b.Need) })
+	for _, m := range s.machines.sorted() {
+		// A plan or a record in progress may share the slices.
+		if m.trial = slices.DeleteFunc(slices.Clone(m.trial), forgotten); slices.ContainsFunc(m.Allotment.Full, forgotten) {
+			m.Allotment.Full = slices.DeleteFunc(slices.Clone(m.Allotment.Full), forgotten)
+			s.store()
+		}
+	}
+}
+
+// resume ends the pause of a search, and opens the pools that have been closed for longest.
+func (s *setbacks) resume(search *setback) {
+	var closed []*setback
+	for i := range s.all {
+		if b := &s.all[i]; b.Need == search.Need && b.isFailure() && b.Failures > 0 {
+			closed = append(closed, b)
+		}
+	}
+	slices.SortStableFunc(closed, func(a, b *setback) int { return a.Until.Compare(b.Until) })
+	for _, b := range closed[:min(len(closed), retryPools)] {
+		b.Failures = 0
+	}
+	search.Until = time.Time{}
+	s.store()
+}
+
 // nextTry describes when another node is launched for a need that the last ones have not helped.
 func (s *setbacks) nextTry(now time.Time, need string) string {
 	for _, b := range s.all {
-		if b.Need == need && b.Offering == "" && now.Before(b.Until) {
+		if b.Need == need && b.isSearch() && now.Before(b.Until) {
 			return "another node is tried after " + b.Until.UTC().Format(time.TimeOnly)
 		}
 	}
 	return ""
 }
 
+// add stores the setbacks of a plan, after its allotments.
 func (s *setbacks) add(now time.Time, learned []plan.Setback) {
 	for _, l := range learned {
 		i := slices.IndexFunc(s.all, func(b setback) bool {
 			return b.Need == l.Need && b.Offering == l.Offering && b.Domain == l.Domain
 		})
-		if i < 0 {
+		again := i >= 0
+		if !again {
 			i = len(s.all)
 			s.all = append(s.all, setback{Need: l.Need, Offering: l.Offering, Domain: l.Domain})
 		}
 		b := &s.all[i]
-		if b.Pods = l.Pods; l.Closed || l.Pods > 0 {
+		if (b.Pods == 0) != (l.Pods == 0) {
+			b.Failures, b.Until, again = 0, time.Time{}, false
+		}
+		switch b.Pods = l.Pods; {
+		case b.isFailure():
+			// A single node may be broken. If more fail, there is a rule, and consolidations must not evict pods to test it every few minutes.
+			if b.Until = s.after(now, retryFirst); again || l.Closed || s.emptyMachines(l.Need) > 1 {
+				b.Until = s.after(now, retryMax)
+			}
+			if l.Closed {
+				b.Failures++
+			}
+		case l.Closed || l.Pods > 0:
 			if !now.Before(b.Until) {
 				b.Failures++
 			}
@@ -94,6 +186,19 @@ func (s *setbacks) add(now time.Time, learned []plan.Setback) {
 			b.PortUntil = now.Add(retryMax)
 		}
 		b.Running = s.demand.running(l.Need)
+		s.stalls.refused(now, l.Need, s.demand)
 		s.store()
 	}
+}
+
+// tried reports whether a node of the machine's pool got no pod of a need that the machine has refused. Its reclaim says nothing about the load.
+func (s *setbacks) tried(m *machine) bool {
+	return slices.ContainsFunc(s.all, func(b setback) bool {
+		return b.isFailure() && m.pool() == pool{b.Offering, b.Domain} && slices.Contains(m.Allotment.Full, b.Need)
+	})
+}
+
+// emptyMachines returns how many machines have refused all pods of a need.
+func (s *setbacks) emptyMachines(need string) int {
+	return s.machines.count(func(m *machine) bool { return m.Allotment.Pods[need] == 0 && slices.Contains(m.Allotment.Full, need) })
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/drover-sh/drover/capacity"
@@ -74,8 +75,14 @@ func (s *surplus) selected(at pool) {
 	}
 }
 
-// reclaim updates the instructions for a new plan.
-func (s *surplus) reclaim(now time.Time, sets []plan.ReclaimSet) {
+// reclaim updates the instructions for a new plan. A plan reclaims nothing of an offering that it launches. If it does so for a
+// trial, the surplus is still there, so all stays as it is until the next plan.
+func (s *surplus) reclaim(now time.Time, p *plan.Plan) {
+	if slices.ContainsFunc(p.Launches, func(l plan.Launch) bool { return len(l.Trial) > 0 }) {
+		s.after(now, time.Second)
+		return
+	}
+	sets := p.Reclaims
 	for _, m := range s.machines.sorted() {
 		m.offered = false
 	}

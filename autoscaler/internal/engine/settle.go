@@ -1,0 +1,92 @@
+package engine
+
+import (
+	"maps"
+	"time"
+)
+
+// A machine is settled when the scheduler has had time to bind the pods that are planned there.
+
+const (
+	// busyFactor multiplies the settle time while the scheduler is binding pods that have waited, as it may not have tried all of them yet.
+	busyFactor = 5
+	// newFactor divides the launch time of a new machine to get its settle time. So a second launch ends within three launch times.
+	newFactor = 3
+)
+
+// settleTime returns how long the scheduler has to bind the first pods to a new machine. No terminating pod holds its room, so that
+// may be less than Policy.SettleTime.
+func (m *machine) settleTime(p Policy) time.Duration {
+	return min(max(m.readyAt.Sub(m.RequestedAt), p.SettleTime)/newFactor, p.SettleTime)
+}
+
+// settling returns Settled and Reused of plan.Machine for an Active machine.
+func (d *demand) settling(now time.Time, m *machine) (settled, reused bool) {
+	since := latest(m.Since, m.grownAt)
+	if len(d.pendingSince) > 0 {
+		for need, pods := range m.Allotment.Pods {
+			if pods > d.last.Standing[m.ID][need] {
+				since = latest(since, d.pendingSince[need])
+			}
+		}
+	}
+	wait := d.policy.SettleTime
+	// Without pending pods there is no hurry.
+	if reused = since.After(m.readyAt.Add(wait)); !reused && d.awaits(m) {
+		wait = m.settleTime(d.policy)
+	}
+	quietAt := earliest(since.Add(busyFactor*d.policy.SettleTime), d.dequeuedAt.Add(correctDelay))
+	return !d.before(now, since.Add(wait)) && !d.before(now, quietAt), reused
+}
+
+// awaits reports whether the machine is a trial, or has had places for pods that are pending.
+func (d *demand) awaits(m *machine) bool {
+	for need := range m.Allotment.Pods {
+		if !d.pendingSince[need].IsZero() {
+			return true
+		}
+	}
+	return len(m.trial)+len(m.Allotment.Full) > 0
+}
+
+// allot notes that a machine gets other planned pods. More pods start its settle time again, unless an earlier place is still
+// unused: otherwise a steady flow of other pods would keep a pending one waiting for ever.
+func (d *demand) allot(now time.Time, m *machine, next map[string]int32) {
+	running, known := d.last.Standing[m.ID]
+	grown, unused := false, false
+	for need, pods := range next {
+		last := m.Allotment.Pods[need]
+		grown = grown || pods > max(last, running[need])
+		unused = unused || known && !d.pendingSince[need].IsZero() && running[need] < min(last, pods) && running[need] <= m.grownFrom[need]
+	}
+	if grown && !unused {
+		m.grownAt, m.grownFrom = now, running
+		d.after(now, m.settleTime(d.policy))
+	}
+}
+
+func latest(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}
+
+// standing returns the survey for a plan. Pods with a spread constraint may wait until a drained node is gone, and the planner
+// expects that. So the survey leaves out drained nodes that linger, for example because their pods take long to stop.
+func (d *demand) standing(now time.Time, all *machines) map[string]map[string]int32 {
+	survey, copied := d.last.Standing, false
+	if len(d.pendingSince) == 0 {
+		return survey
+	}
+	for _, m := range all.sorted() {
+		pods, known := survey[m.ID]
+		if known && len(pods) == 0 && (m.State == Reclaiming || m.State == Terminating) && !d.before(now, m.Since.Add(2*d.policy.SettleTime)) {
+			if !copied {
+				survey, copied = maps.Clone(survey), true
+			}
+			delete(survey, m.ID)
+		}
+	}
+	return survey
+}
