@@ -237,7 +237,7 @@ func cheapestPool(p *placement, h *host, limit float64) (best *pool) {
 		if pl.cost > limit || p.launchable(pl) == 0 || !pl.open(priority) {
 			continue
 		}
-		if c := p.priceFor(pl.cost, pl.shape, h.loads...); c < least && carries(p, pl.shape, h) && p.expectsAll(pl, h) {
+		if c := p.priceFor(pl.cost, pl.shape, h.loads...); (c < least || c == least && pl.zone == h.zone && best.zone != h.zone) && carries(p, pl.shape, h) && p.expectsAll(pl, h) {
 			best, least = pl, c
 		}
 	}
