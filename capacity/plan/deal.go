@@ -37,7 +37,7 @@ type cell struct {
 
 // newDealer returns a dealer for the hosts within w for which use returns true.
 func newDealer(p *placer, d *demand, w where, use func(*host) bool) *dealer {
-	k := &dealer{placer: p, demand: d, within: w, byDomain: p.skews(d), byName: map[string]*cell{}}
+	k := &dealer{placer: p, demand: d, within: w, byDomain: newSkews(p.placement, d), byName: map[string]*cell{}}
 	if d.hostSpread != nil {
 		k.byDomain, k.byHost = k.byDomain[:len(d.spreads)], k.byDomain[len(d.spreads)]
 	}

@@ -179,3 +179,32 @@ func (p *placement) launchBlocked(d *demand) string {
 	}
 	return ""
 }
+
+// waitsByRule reports whether a rule may keep pending pods of d from their places for now: the pods that it counts wait for machines
+// that are not settled, or a drained node still counts as a domain. That such pods are pending says nothing about a machine.
+func (p *placement) waitsByRule(d *demand) bool {
+	counted := slices.Clone(d.joins)
+	for _, s := range d.allSpreads() {
+		counted = append(counted, s.rule)
+	}
+	if len(counted) == 0 {
+		return false
+	}
+	drained := 0 // the survey also has the machines that are being replaced or terminated
+	for _, pods := range p.in.Standing {
+		if len(pods) == 0 {
+			drained++
+		}
+	}
+	for _, h := range p.hosts[:len(p.machines)] {
+		if pods, known := p.in.Standing[h.machine.ID]; known && len(pods) == 0 && h.state() != MachineReclaiming {
+			drained--
+		}
+		if !h.settled() && h.has(func(other *demand) bool {
+			return p.open(h, other) > 0 && slices.ContainsFunc(counted, func(r rule) bool { return r.demands[other] })
+		}) {
+			return true
+		}
+	}
+	return drained > 0 && d.spreadHard()
+}

@@ -64,7 +64,7 @@ func (r rehearsal) succeeds() (ok bool) {
 		skews := map[*demand][]*skew{}
 		for _, l := range loads {
 			if skews[l.demand] == nil {
-				skews[l.demand] = r.stage.skews(l.demand)
+				skews[l.demand] = newSkews(r.stage, l.demand)
 				all = append(all, skews[l.demand]...)
 			}
 			pods = append(pods, slices.Repeat([]evicted{{l.demand, l.host.cost, skews[l.demand]}}, int(l.pods))...)

@@ -3,6 +3,8 @@ package plan
 import (
 	"math"
 	"slices"
+
+	corev1 "k8s.io/api/core/v1"
 )
 
 // The methods in this file read a placement, and change nothing.
@@ -87,4 +89,28 @@ func (p *placement) perNode(sh *shape, d *demand, room vector) int32 {
 // interchangeable reports whether nothing ties pods of d to certain nodes of a domain, or limits their number on a node.
 func (p *placement) interchangeable(d *demand) bool {
 	return !d.unit.sameHost && !d.tiedToHost && len(d.avoids) == 0 && len(p.of(d).pools)+len(d.Profile.Preferences) == 0
+}
+
+// open returns how many places of d on the host have no pod yet. The survey has to be complete.
+func (p *placement) open(h *host, d *demand) int32 {
+	n := h.podsOf(d)
+	if n > 0 && h.active() && !h.leaving {
+		n -= p.in.Standing[h.machine.ID][d.ID]
+	}
+	return max(n, 0)
+}
+
+// reach returns in how many zones the demand has places, and on how many hosts. Each is at most 2.
+func (p *placement) reach(d *demand) (zones, hosts int) {
+	for _, n := range p.of(d).counts[corev1.LabelTopologyZone] {
+		if n > 0 && zones < 2 {
+			zones++
+		}
+	}
+	for i := 0; i < len(p.hosts) && zones < 2 && hosts < 2; i++ {
+		if p.hosts[i].podsOf(d) > 0 {
+			hosts++
+		}
+	}
+	return zones, max(zones, hosts)
 }

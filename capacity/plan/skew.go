@@ -21,8 +21,8 @@ type skew struct {
 	minDomains int
 }
 
-// skews returns the states of the demand's spreads, in the order of allSpreads.
-func (p *placement) skews(d *demand) (skews []*skew) {
+// newSkews returns the states of the demand's spreads, in the order of allSpreads.
+func newSkews(p *placement, d *demand) (skews []*skew) {
 	for _, s := range d.allSpreads() {
 		k := &skew{spread: s, owner: d, pods: make(map[string]int32, len(s.others)), minDomains: int(s.MinDomains)}
 		maps.Copy(k.pods, s.others)

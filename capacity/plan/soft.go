@@ -8,21 +8,6 @@ import (
 
 // Pods with a soft spread constraint get at least two nodes and two zones, if that costs no more than Cluster.PreferenceShare.
 
-// reach returns in how many zones the demand has places, and on how many hosts. Each is at most 2.
-func (p *placement) reach(d *demand) (zones, hosts int) {
-	for _, n := range p.of(d).counts[corev1.LabelTopologyZone] {
-		if n > 0 && zones < 2 {
-			zones++
-		}
-	}
-	for i := 0; i < len(p.hosts) && zones < 2 && hosts < 2; i++ {
-		if p.hosts[i].podsOf(d) > 0 {
-			hosts++
-		}
-	}
-	return zones, max(zones, hosts)
-}
-
 // spreadSoftly changes nodes that the plan adds, for pods that would all be in one zone or on one node.
 func spreadSoftly(p *placer) {
 	for _, d := range p.demands {
@@ -102,26 +87,26 @@ func addCheapest(p *placer, loads []load, use func(*pool) bool) float64 {
 }
 
 // cheapToSpread reports whether two nodes for all pods of d would cost at most PreferenceShare more than one.
-func (p *placer) cheapToSpread(d *demand) bool {
+func (m *mover) cheapToSpread(d *demand) bool {
 	price := func(pods int32) float64 {
 		least := maxCost
-		for _, pl := range p.pools {
-			if p.perNode(pl.shape, d, pl.shape.room) >= pods {
-				least = min(least, pl.cost-p.nodePrice)
+		for _, pl := range m.pools {
+			if m.perNode(pl.shape, d, pl.shape.room) >= pods {
+				least = min(least, pl.cost-m.nodePrice)
 			}
 		}
 		return least
 	}
-	p.spend(len(p.pools))
-	return d.Count > 1 && price(d.Count/2)+price(d.Count-d.Count/2) <= (1+p.in.PreferenceShare)*price(d.Count)+tiny
+	m.spend(len(m.pools))
+	return d.Count > 1 && price(d.Count/2)+price(d.Count-d.Count/2) <= (1+m.in.PreferenceShare)*price(d.Count)+tiny
 }
 
 // keepsSpread calls move, and reports whether it succeeds without taking the second zone or node from pods of the loads that can have it cheaply.
-func (p *placer) keepsSpread(loads []load, move func() bool) bool {
+func (m *mover) keepsSpread(loads []load, move func() bool) bool {
 	before := map[*demand]int{}
 	for _, l := range loads {
 		if d := l.demand; len(d.soft) > 0 {
-			zones, hosts := p.reach(d)
+			zones, hosts := m.reach(d)
 			before[d] = zones + hosts
 		}
 	}
@@ -129,7 +114,7 @@ func (p *placer) keepsSpread(loads []load, move func() bool) bool {
 		if before[l.demand] <= 2 {
 			return false
 		}
-		zones, hosts := p.reach(l.demand)
-		return zones+hosts < before[l.demand] && p.cheapToSpread(l.demand)
+		zones, hosts := m.reach(l.demand)
+		return zones+hosts < before[l.demand] && m.cheapToSpread(l.demand)
 	})
 }

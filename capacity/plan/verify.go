@@ -2,44 +2,6 @@ package plan
 
 import "slices"
 
-// open returns how many places of d on the host have no pod yet. The survey has to be complete.
-func (p *placement) open(h *host, d *demand) int32 {
-	n := h.podsOf(d)
-	if n > 0 && h.active() && !h.leaving {
-		n -= p.in.Standing[h.machine.ID][d.ID]
-	}
-	return max(n, 0)
-}
-
-// waitsByRule reports whether a rule may keep pending pods of d from their places for now: the pods that it counts wait for machines
-// that are not settled, or a drained node still counts as a domain. That such pods are pending says nothing about a machine.
-func (p *placement) waitsByRule(d *demand) bool {
-	counted := slices.Clone(d.joins)
-	for _, s := range d.allSpreads() {
-		counted = append(counted, s.rule)
-	}
-	if len(counted) == 0 {
-		return false
-	}
-	drained := 0 // the survey also has the machines that are being replaced or terminated
-	for _, pods := range p.in.Standing {
-		if len(pods) == 0 {
-			drained++
-		}
-	}
-	for _, h := range p.hosts[:len(p.machines)] {
-		if pods, known := p.in.Standing[h.machine.ID]; known && len(pods) == 0 && h.state() != MachineReclaiming {
-			drained--
-		}
-		if !h.settled() && h.has(func(other *demand) bool {
-			return p.open(h, other) > 0 && slices.ContainsFunc(counted, func(r rule) bool { return r.demands[other] })
-		}) {
-			return true
-		}
-	}
-	return drained > 0 && d.spreadHard()
-}
-
 // verify removes the open places that a rule between pods forbids, and reports whether there were any. A place may have been right when it
 // was made: later pods and nodes change what the rules count, and so does a scheduler that departs from the plan. Gangs keep their places.
 func verify(p *placement) (changed bool) {
@@ -90,7 +52,7 @@ func verifySpreads(p *placement, d *demand, hosts []*host) {
 		return
 	}
 	p.visits -= len(p.hosts)
-	skews := p.skews(d)
+	skews := newSkews(p, d)
 	for _, h := range hosts {
 		if n := min(p.open(h, d), -slackOn(h, skews)); n > 0 {
 			p.place(h, d, -n)
@@ -105,7 +67,7 @@ func verifySpreads(p *placement, d *demand, hosts []*host) {
 		for _, h := range hosts {
 			p.place(h, d, -p.open(h, d))
 		}
-		skews = p.skews(d)
+		skews = newSkews(p, d)
 		return !slices.ContainsFunc(hosts, func(h *host) bool { return slackOn(h, skews) > 0 })
 	})
 }
