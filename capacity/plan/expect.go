@@ -163,11 +163,6 @@ func (p *placement) probing(d *demand, pl *pool) (probe, running bool) {
 	})
 }
 
-// awaits reports whether it is still open if the host gets pods of d.
-func (h *host) awaits(d *demand) bool {
-	return slices.Contains(h.trial, d) || !h.settled() && h.podsOf(d) > 0 && (h.added() || !h.machine.Reused)
-}
-
 // launchBlocked returns why no node is launched for d; empty if nodes may be launched. During the pause of a search, the closed
 // pools say where. So a pool that was not tried yet is used as soon as it has stock.
 func (p *placement) launchBlocked(d *demand) string {

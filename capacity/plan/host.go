@@ -115,6 +115,16 @@ func (h *host) has(is func(*demand) bool) bool {
 	return slices.ContainsFunc(h.loads, func(l load) bool { return is(l.demand) })
 }
 
+// awaits reports whether it is still open if the host gets pods of d.
+func (h *host) awaits(d *demand) bool {
+	return slices.Contains(h.trial, d) || !h.settled() && h.podsOf(d) > 0 && (h.added() || !h.machine.Reused)
+}
+
+// onTrial reports whether the host is there only for pods that the scheduler has refused. Nothing else in the cluster waits for it.
+func (h *host) onTrial() bool {
+	return len(h.trial)+len(h.full) > 0 && !h.leaving && !h.has(func(d *demand) bool { return !slices.Contains(h.trial, d) })
+}
+
 // used returns the used part of the host, from 0 to 1, of the resource that is used most.
 func (h *host) used() (part float64) {
 	for i, room := range h.shape.room {

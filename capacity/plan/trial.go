@@ -77,11 +77,6 @@ func (s *setbacks) describe(d *demand) string {
 	return fmt.Sprintf("%d pod(s) stay pending although there was room for them on %s", d.Pending, cmp.Or(firstFew(tried, " "), "new nodes"))
 }
 
-// onTrial reports whether the host is there only for pods that the scheduler has refused. Nothing else in the cluster waits for it.
-func (h *host) onTrial() bool {
-	return len(h.trial)+len(h.full) > 0 && !h.leaving && !h.has(func(d *demand) bool { return !slices.Contains(h.trial, d) })
-}
-
 // round is the part of a round for pods of a demand that have to be in the same domains.
 type round struct {
 	*placement
