@@ -5,9 +5,10 @@ import "slices"
 // Cluster.Standing is the survey: the pods on each machine. The functions in this file bring the plan in line with it.
 
 // mayDiffer reports whether other pods than planned may run on the host: pods that are planned there are pending, or the
-// plan has no pods there, which may be a wrong guess about the pods that have ended.
+// plan has no pods there, which may be a wrong guess about the pods that have ended. The pods of a new machine may have found
+// other room while it was launched.
 func mayDiffer(h *host) bool {
-	return h.active() && (h.pods == 0 && !h.leaving || h.has(func(d *demand) bool { return d.Pending > 0 }))
+	return h.active() && (h.pods == 0 && !h.leaving || !h.settled() || h.has(func(d *demand) bool { return d.Pending > 0 }))
 }
 
 // shouldRunPods reports whether the plan has pods on the host, and the scheduler has had time to place them.
