@@ -26,10 +26,10 @@ const (
 	caseSettleTime = 20 * time.Second
 )
 
-// peerCase is a few services with hard spread constraints, on nodes of one instance type.
+// peerCase is a few services with hard spread constraints, on nodes of one instance type. It is sold in all zones of Karpenter's NodePool:
+// otherwise Karpenter would lose time on a zone without offerings.
 type peerCase struct {
 	name  string
-	zones []string
 	steps []peerStep
 }
 
@@ -48,8 +48,8 @@ var (
 )
 
 var peerCases = []peerCase{
-	{"two-services", peerZones[:2], []peerStep{{"s0", 1, "3", overZones}, {"s1", 1, "3", overZones}, {name: "s0", replicas: 2}}},
-	{"zones-and-nodes", peerZones, []peerStep{{"big", 1, "3800m", nil}, {"web", 12, "500m", overZonesAndNodes}}},
+	{"two-services", []peerStep{{"s0", 1, "3", overZones}, {"s1", 1, "3", overZones}, {name: "s0", replicas: 2}}},
+	{"zones-and-nodes", []peerStep{{"big", 1, "3800m", nil}, {"web", 12, "500m", overZonesAndNodes}}},
 }
 
 var laterPriceColumn = peerColumn{"$/h 20 s later", "%.2f", "settled-price", func(r peerResult) float64 { return r.settled.Price }}
@@ -83,7 +83,7 @@ func (c peerCase) compare(b *testing.B, root string, sides []string) {
 func (c peerCase) market(b *testing.B) (types []comparison.InstanceType, file string) {
 	b.Helper()
 	var offerings []any
-	for _, zone := range c.zones {
+	for _, zone := range peerZones {
 		offerings = append(offerings, map[string]any{"Price": 0.192, "Available": true, "Requirements": []corev1.NodeSelectorRequirement{
 			builders.NodeExpr("karpenter.sh/capacity-type", corev1.NodeSelectorOpIn, "on-demand"),
 			builders.NodeExpr(corev1.LabelTopologyZone, corev1.NodeSelectorOpIn, zone),
@@ -95,7 +95,7 @@ func (c peerCase) market(b *testing.B) (types []comparison.InstanceType, file st
 		err = os.WriteFile(file, data, 0o600)
 	}
 	if err == nil {
-		types, err = comparison.ReadInstanceTypes(data, c.zones...)
+		types, err = comparison.ReadInstanceTypes(data, peerZones...)
 	}
 	if err != nil {
 		b.Fatalf("writing the instance type of %s: %v", c.name, err)

@@ -127,7 +127,7 @@ func (r *peerRound) startKarpenter(objects string) {
 	}, fmt.Sprintf("http://127.0.0.1:%d/readyz", health))
 }
 
-// startDrover starts the autoscaler and the manager with the configuration of manifests/.
+// startDrover starts the autoscaler and the manager with the configuration of manifests/, and for pods of kube-scheduler too.
 func (r *peerRound) startDrover(machines func(*configv1alpha1.ProviderConfig)) {
 	r.b.Helper()
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: fleetv1alpha1.SystemNamespace}}
@@ -156,6 +156,7 @@ func (r *peerRound) startDrover(machines func(*configv1alpha1.ProviderConfig)) {
 	manager.Autoscaler.Address, manager.Autoscaler.TLS = address, configv1alpha1.ClientTLS{Insecure: true}
 	manager.HealthProbeBindAddress, manager.MetricsBindAddress = fmt.Sprint("127.0.0.1:", r.port()), "0"
 	manager.LeaderElection.LeaderElect = ptr.To(false)
+	manager.Backstop.SchedulerNames = append(manager.Backstop.SchedulerNames, corev1.DefaultSchedulerName)
 
 	bin := filepath.Join(r.peers.root, "bin")
 	r.launch(process.Spec{
