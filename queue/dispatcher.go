@@ -187,7 +187,8 @@ func (d *Dispatcher) Pass(ctx context.Context) (next time.Time, err error) {
 	}
 	d.resume()
 	now := d.Queue.clock.Now()
-	if len(d.ready) == 0 || !now.Before(d.readAt) {
+	reads := len(d.ready) == 0 || !now.Before(d.readAt)
+	if reads {
 		if err := d.read(ctx, now); err != nil {
 			return time.Time{}, err
 		}
@@ -208,7 +209,8 @@ func (d *Dispatcher) Pass(ctx context.Context) (next time.Time, err error) {
 		}
 		d.Start(func() { d.work(t) })
 	}
-	if len(d.ready) > 0 {
+	// A pass without a read may have been called for a key that was just added.
+	if len(d.ready) > 0 || !reads {
 		next = earliest(next, d.readAt)
 	}
 	return next, nil

@@ -1,0 +1,37 @@
+package queue
+
+import (
+	"testing"
+
+	"github.com/drover-sh/drover/internal/objects"
+)
+
+// Run makes one pass for an added key. That pass may only start the entries of the last read.
+func TestAKeyThatIsAddedBetweenTwoReadsDoesNotWaitForThePoll(t *testing.T) {
+	storage, err := objects.Open(t.Context(), "mem://")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = storage.Close() }()
+	p := newWorld(t, storage.Lossy()).start("only", storage.Lossy())
+	var started []func()
+	p.dispatcher.Start = func(work func()) { started = append(started, work) }
+	for _, key := range []string{"a", "b", "c"} {
+		if key == "c" { // the last read has listed a again, as its work had not begun
+			for _, work := range started {
+				work()
+			}
+			p.dispatcher.Start = func(work func()) { work() }
+		}
+		if err := p.queue.Add(t.Context(), Item{Key: key}); err != nil {
+			t.Fatal(err)
+		}
+		next, err := p.dispatcher.Pass(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if key == "c" && p.done[key] == 0 && (next.IsZero() || next.Sub(p.clock.Now()) > minPause) {
+			t.Errorf("the next pass is at %v, want it within %s", next, minPause)
+		}
+	}
+}
