@@ -2,6 +2,7 @@ package capacity
 
 import (
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -84,17 +85,20 @@ func (r *podRules) addAffinity(pod *corev1.Pod) {
 	if len(terms) == 0 {
 		return
 	}
-	switch s := podset.OfAll(terms, &pod.ObjectMeta); {
+	s := podset.OfAll(terms, &pod.ObjectMeta)
+	switch {
 	case s.Selects(pod.Namespace, nil, pod.Labels):
-		r.together = terms
-	case s.MaySelect(pod.Namespace, pod.Labels):
-		// The pod may be the first of its kind, depending on the labels of its namespace. As Joins, the terms would keep it from any node.
-	default:
-		for i := range terms {
-			r.joins = append(r.joins, PodTerm{TopologyKey: terms[i].TopologyKey, Set: s.Set})
+		// The members of a gang have no Joins: the gang is placed as a whole.
+		if r.together = terms; !strings.Contains(groupOf(pod, r).Name, "/"+groupPrefixAffinity) {
+			return
 		}
-		r.joins, r.selectors = canonicalTerms(r.joins), append(r.selectors, s)
+	case s.MaySelect(pod.Namespace, pod.Labels):
+		return // The pod may be the first of its kind, depending on the labels of its namespace. As Joins, the terms would keep it from any node.
 	}
+	for i := range terms {
+		r.joins = append(r.joins, PodTerm{TopologyKey: terms[i].TopologyKey, Set: s.Set})
+	}
+	r.joins, r.selectors = canonicalTerms(r.joins), append(r.selectors, s)
 }
 
 // repels returns all required anti-affinity.

@@ -68,7 +68,8 @@ func TestAffinityIsAGroupOnlyIfThePodMatchesAllTerms(t *testing.T) {
 		group bool
 		joins int
 	}{
-		"all":                          {of("web", "p").PodAffinity(zone, "app", "web"), true, 0},
+		"all":                          {of("web", "p").PodAffinity(zone, "app", "web"), true, 1},
+		"all, in a gang":               {of("web", "p").Label(LabelPodGroup, "g").PodAffinity(zone, "app", "web"), true, 0},
 		"none":                         {of("web", "p").PodAffinity(zone, "app", "db"), false, 1},
 		"one of two":                   {of("web", "p").PodAffinity(zone, "app", "web").PodAffinity(rack, "role", "leader"), false, 2},
 		"it depends on the namespace":  {of("web", "p").PodAffinityTerm(byTeam), false, 0},
@@ -78,17 +79,6 @@ func TestAffinityIsAGroupOnlyIfThePodMatchesAllTerms(t *testing.T) {
 		if (p.Group != nil) != c.group || len(p.Joins) != c.joins || c.joins == 2 && p.Joins[0].Set != p.Joins[1].Set {
 			t.Errorf("%s: group %v, joins %v", rule, p.Group, p.Joins)
 		}
-	}
-}
-
-func TestVolumesDoNotNarrowTheDomainsOfASpread(t *testing.T) {
-	volume := []Volume{{Requirements: []Requirement{{Key: zone, Operator: OperatorIn, Values: []string{"a"}}}}}
-	pod := of("db", "p").Spread(zone, 1, corev1.DoNotSchedule)
-	if own := ProfileOfPod(pod.Obj()); !own.WithVolumes(volume).Spread[0].IgnoreAffinity || own.Spread[0].IgnoreAffinity {
-		t.Error("the constraint counts only the zone of the volume, or the original profile has changed")
-	}
-	if ProfileOfPod(pod.NodeSelector("disk", "ssd").Obj()).WithVolumes(volume).Spread[0].IgnoreAffinity {
-		t.Error("the constraint ignores the pod's own node selector")
 	}
 }
 

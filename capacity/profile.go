@@ -286,22 +286,12 @@ func (p Profile) WithAnyOf(sets ...[]Requirement) Profile {
 }
 
 // WithVolumes returns the profile with the requirements of the pod's volumes added, in canonical form.
-//
-// Volumes do not narrow the nodes that a hard spread constraint counts. So if the pod has no other requirements, its constraints get
-// IgnoreAffinity.
 func (p Profile) WithVolumes(volumes []Volume) Profile {
-	unrestricted := len(p.Requirements) == 0
 	for _, v := range volumes {
 		if len(v.Requirements) > 0 {
 			p = p.WithRequirements(v.Requirements...)
 		}
 		p = p.WithAnyOf(v.AnyOf...)
-	}
-	if unrestricted && len(p.Requirements) > 0 {
-		for i, s := range p.Spread { // WithAnyOf has copied them
-			p.Spread[i].IgnoreAffinity = s.IgnoreAffinity || s.hard()
-		}
-		return p.Canonical()
 	}
 	return p
 }

@@ -92,6 +92,10 @@ func (c *census) describe(needs []*Need, rows []*row) {
 	for i, w := range rows {
 		n := needs[i]
 		n.Sets, n.Elsewhere, n.Others, n.Barred = c.members[w], c.elsewhere(w), c.others(w), c.barred(w, all[i])
+		if own := w.origin().Sets(); slices.ContainsFunc(w.profile.Spread, Spread.hard) &&
+			slices.CompareFunc(own, w.profile.Sets(), compareRequirementSets) != 0 {
+			n.NodeAffinity = own
+		}
 		for _, a := range w.profile.AntiAffinity { // for an autoscaler of release afa68fa, which does not read Others
 			if a.TopologyKey != corev1.LabelHostname && !slices.ContainsFunc(w.profile.Spread, func(s Spread) bool { return s.hard() && s.TopologyKey == a.TopologyKey }) {
 				put(&n.Elsewhere, a.TopologyKey, n.Others[PodTerm(a)])
@@ -101,7 +105,7 @@ func (c *census) describe(needs []*Need, rows []*row) {
 	}
 	for i, keep := range withinShares(entries, maxCensusSize) {
 		if n := needs[i]; !keep {
-			n.Sets, n.Elsewhere, n.Others, n.Barred = nil, nil, nil, nil
+			n.Sets, n.Elsewhere, n.Others, n.Barred, n.NodeAffinity = nil, nil, nil, nil, nil
 		}
 	}
 }
@@ -118,7 +122,7 @@ func censusSize(n *Need) int {
 	for _, domains := range n.Barred {
 		entries += 1 + len(domains)
 	}
-	return entries * perEntry
+	return entries*perEntry + sizeOfSets(n.NodeAffinity...)
 }
 
 // memberships returns the sets that have pods of the row, and its own sets even if they have none, sorted. Pods are in their own sets

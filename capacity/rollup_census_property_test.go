@@ -137,6 +137,9 @@ func (c recount) fillElsewhere(n *Need) {
 	if len(origins) > 0 {
 		origin = slices.MinFunc(origins, func(a, b Profile) int { return cmp.Compare(a.ID(), b.ID()) })
 	}
+	if slices.ContainsFunc(n.Profile.Spread, Spread.hard) && slices.CompareFunc(origin.Sets(), n.Profile.Sets(), compareRequirementSets) != 0 {
+		n.NodeAffinity = origin.Sets()
+	}
 	for _, s := range n.Profile.Spread {
 		counts := func(node *corev1.Node) bool {
 			return (s.IgnoreAffinity || origin.MatchesLabels(node.Labels)) && (!s.HonorTaints || Tolerates(n.Profile.Tolerations, node.Spec.Taints)) &&

@@ -80,7 +80,8 @@ type Profile struct {
 	Tolerations  []corev1.Toleration
 	AntiAffinity []AntiAffinity
 	Group        *Group
-	// Joins is the required affinity to other pods: the domain of each term has to have a pod of its set.
+	// Joins is the required affinity: the domain of each term has to have a pod of its set. If the pods are in that set themselves, they
+	// are also a Group, and the first one may run anywhere.
 	Joins []PodTerm
 	// Avoids is the required anti-affinity to other pods: the domain of each term must have no pod of its set.
 	Avoids []PodTerm
@@ -107,6 +108,9 @@ type Need struct {
 	Others map[PodTerm]map[string]int32
 	// Barred has, by topology key, the domains in which a pod outside of all needs has anti-affinity to all pending pods of this need.
 	Barred map[string][]string
+	// NodeAffinity selects the nodes that the hard spread constraints count, if volumes or devices make the profile's requirements
+	// narrower than those of the pods. A node has to meet one of the sets.
+	NodeAffinity [][]Requirement
 }
 
 // Membership is how many pods of a need are in a set.

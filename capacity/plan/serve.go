@@ -19,14 +19,20 @@ func newPlanner(offerings []capacity.Offering, in *Cluster) *planner {
 	return &planner{placer: newPlacer(newPlacement(newProblem(offerings, in)))}
 }
 
-// attempts bounds how often needs that came short are tried again because stock became free.
-const attempts = 8
+const (
+	// attempts bounds how often needs that came short are tried again, unless that places more pods than before. Stock may have become
+	// free, or other pods may have got the places that a rule waits for.
+	attempts = 8
+	// verifiedAttempts bounds how often places are taken back because later ones break a rule. Pods that follow the others, because of their
+	// affinity, would do that for ever. The places that then remain are right in the order in which they were made.
+	verifiedAttempts = 5
+)
 
 // serve places all units, highest priority first, until no more pods can be placed.
 func (p *planner) serve() {
 	// A unit that came short is tried again only if the placement has changed since.
 	version, servedAt := 0, map[*unit]int{}
-	for attempt := range attempts {
+	for attempt, most, grew := 0, int64(0), false; attempt < attempts || grew; attempt++ {
 		before, yielded := version, attempt > 0 && !p.noNewHeadroom
 		for _, u := range p.units {
 			if at, served := servedAt[u]; p.placed(u) >= u.total || served && at == version {
@@ -47,13 +53,18 @@ func (p *planner) serve() {
 		if p.reduceCost() {
 			version++
 		}
-		if version != before && verify(p.placement) {
+		if version != before && attempt < verifiedAttempts && verify(p.placement) {
 			p.dropEmpty()
 			version++
 		}
 		if version == before {
 			return
 		}
+		placed := int64(0)
+		for _, u := range p.units {
+			placed += int64(p.placed(u))
+		}
+		most, grew = max(most, placed), placed > most
 	}
 }
 

@@ -71,6 +71,7 @@ func newShapes(space *resourceSpace, demands []*demand, daemons []capacity.Daemo
 		add(d.Profile.Requirements, d.unit.same)
 		add(d.Profile.Alternatives...)
 		add(d.Profile.Preferences...)
+		add(d.NodeAffinity...)
 		for _, r := range d.Profile.Refusals {
 			add(r.Requirements)
 			keys[offeringKey] = true

@@ -52,9 +52,10 @@ func newSkews(p *placement, d *demand) (skews []*skew) {
 
 // counts reports whether the constraint counts nodes of the shape. That does not depend on their size.
 func (k *skew) counts(sh *shape) bool {
-	p := &k.owner.Profile
-	return sh.acceptsPods(k.owner) || sh.hasSpreadKeys(k.owner) && (k.IgnoreAffinity || p.MatchesLabels(sh.labels)) &&
-		(!k.HonorTaints || capacity.Tolerates(p.Tolerations, sh.taints))
+	d := k.owner
+	selects := func(set []capacity.Requirement) bool { return capacity.MatchesAll(set, sh.labels) }
+	return sh.acceptsPods(d) || sh.hasSpreadKeys(d) && (!k.HonorTaints || capacity.Tolerates(d.Profile.Tolerations, sh.taints)) &&
+		(k.IgnoreAffinity || d.Profile.MatchesLabels(sh.labels) || slices.ContainsFunc(d.NodeAffinity, selects))
 }
 
 func (k *skew) domains() int { return len(k.pods) + len(k.hosts) }

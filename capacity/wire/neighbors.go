@@ -23,6 +23,7 @@ func neighborsToProto(n *capacity.Need, out *pb.CapacityNeed) {
 	}) {
 		out.Others = append(out.Others, &pb.TermPods{Term: termToProto(term), Pods: n.Others[term]})
 	}
+	out.NodeAffinity = each(n.NodeAffinity, setToProto)
 	for _, key := range slices.Sorted(maps.Keys(n.Barred)) {
 		out.Barred = append(out.Barred, &pb.Domains{TopologyKey: key, Domains: n.Barred[key]})
 	}
@@ -57,7 +58,8 @@ func neighborsFromProto(in *pb.CapacityNeed, n *capacity.Need) error {
 	for _, e := range in.GetBarred() {
 		put(&n.Barred, e.GetTopologyKey(), e.GetDomains())
 	}
-	return nil
+	n.NodeAffinity = each(in.GetNodeAffinity(), setFromProto)
+	return named(capacity.Daemon{NodeAffinity: n.NodeAffinity}.Check()) // the same field, with the same limits
 }
 
 func checkPods(list string, i int, pods map[string]int32) error {

@@ -309,7 +309,9 @@ type CapacityNeed struct {
 	// The remaining pods for the terms of `anti_affinity`, `joins` and `avoids`.
 	Others []*TermPods `protobuf:"bytes,19,rep,name=others,proto3" json:"others,omitempty"`
 	// The domains in which a pod outside of all needs has anti-affinity to all pending pods of this need.
-	Barred        []*Domains `protobuf:"bytes,20,rep,name=barred,proto3" json:"barred,omitempty"`
+	Barred []*Domains `protobuf:"bytes,20,rep,name=barred,proto3" json:"barred,omitempty"`
+	// The nodes that the hard spreads count, if volumes or devices make `requirements` narrower than the pods' own node affinity.
+	NodeAffinity  []*RequirementSet `protobuf:"bytes,21,rep,name=node_affinity,json=nodeAffinity,proto3" json:"node_affinity,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -480,6 +482,13 @@ func (x *CapacityNeed) GetOthers() []*TermPods {
 func (x *CapacityNeed) GetBarred() []*Domains {
 	if x != nil {
 		return x.Barred
+	}
+	return nil
+}
+
+func (x *CapacityNeed) GetNodeAffinity() []*RequirementSet {
+	if x != nil {
+		return x.NodeAffinity
 	}
 	return nil
 }
@@ -2344,7 +2353,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x04pods\x18\x02 \x03(\v2-.fleet.lucy.sh.v1alpha1.MachinePods.PodsEntryR\x04pods\x1a7\n" +
 	"\tPodsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"\xa2\t\n" +
+	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"\xef\t\n" +
 	"\fCapacityNeed\x12S\n" +
 	"\frequirements\x18\x01 \x03(\v2/.fleet.lucy.sh.v1alpha1.NodeSelectorRequirementR\frequirements\x12Q\n" +
 	"\tresources\x18\x02 \x03(\v23.fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntryR\tresources\x12\x1a\n" +
@@ -2366,7 +2375,8 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\brefusals\x18\x11 \x03(\v2\x1f.fleet.lucy.sh.v1alpha1.RefusalR\brefusals\x126\n" +
 	"\x04sets\x18\x12 \x03(\v2\".fleet.lucy.sh.v1alpha1.MembershipR\x04sets\x128\n" +
 	"\x06others\x18\x13 \x03(\v2 .fleet.lucy.sh.v1alpha1.TermPodsR\x06others\x127\n" +
-	"\x06barred\x18\x14 \x03(\v2\x1f.fleet.lucy.sh.v1alpha1.DomainsR\x06barred\x1a<\n" +
+	"\x06barred\x18\x14 \x03(\v2\x1f.fleet.lucy.sh.v1alpha1.DomainsR\x06barred\x12K\n" +
+	"\rnode_affinity\x18\x15 \x03(\v2&.fleet.lucy.sh.v1alpha1.RequirementSetR\fnodeAffinity\x1a<\n" +
 	"\x0eResourcesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\">\n" +
@@ -2633,48 +2643,49 @@ var file_fleet_v1alpha1_fleet_proto_depIdxs = []int32{
 	6,  // 21: fleet.lucy.sh.v1alpha1.CapacityNeed.sets:type_name -> fleet.lucy.sh.v1alpha1.Membership
 	7,  // 22: fleet.lucy.sh.v1alpha1.CapacityNeed.others:type_name -> fleet.lucy.sh.v1alpha1.TermPods
 	8,  // 23: fleet.lucy.sh.v1alpha1.CapacityNeed.barred:type_name -> fleet.lucy.sh.v1alpha1.Domains
-	11, // 24: fleet.lucy.sh.v1alpha1.Refusal.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	4,  // 25: fleet.lucy.sh.v1alpha1.TermPods.term:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	34, // 26: fleet.lucy.sh.v1alpha1.TermPods.pods:type_name -> fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
-	35, // 27: fleet.lucy.sh.v1alpha1.DomainPods.pods:type_name -> fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
-	11, // 28: fleet.lucy.sh.v1alpha1.RequirementSet.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	13, // 29: fleet.lucy.sh.v1alpha1.DaemonOverhead.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	14, // 30: fleet.lucy.sh.v1alpha1.DaemonOverhead.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
-	36, // 31: fleet.lucy.sh.v1alpha1.DaemonOverhead.resources:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
-	17, // 32: fleet.lucy.sh.v1alpha1.DaemonOverhead.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
-	4,  // 33: fleet.lucy.sh.v1alpha1.DaemonOverhead.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	19, // 34: fleet.lucy.sh.v1alpha1.DaemonOverhead.pending:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon
-	37, // 35: fleet.lucy.sh.v1alpha1.PendingDaemon.resources:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
-	17, // 36: fleet.lucy.sh.v1alpha1.PendingDaemon.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
-	43, // 37: fleet.lucy.sh.v1alpha1.FeedState.timestamp:type_name -> google.protobuf.Timestamp
-	22, // 38: fleet.lucy.sh.v1alpha1.FeedState.shapes:type_name -> fleet.lucy.sh.v1alpha1.NodeShape
-	23, // 39: fleet.lucy.sh.v1alpha1.FeedState.machines:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine
-	24, // 40: fleet.lucy.sh.v1alpha1.FeedState.offerings:type_name -> fleet.lucy.sh.v1alpha1.Offering
-	25, // 41: fleet.lucy.sh.v1alpha1.FeedState.reclaims:type_name -> fleet.lucy.sh.v1alpha1.Reclaim
-	26, // 42: fleet.lucy.sh.v1alpha1.FeedState.verdicts:type_name -> fleet.lucy.sh.v1alpha1.Verdict
-	38, // 43: fleet.lucy.sh.v1alpha1.NodeShape.labels:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
-	39, // 44: fleet.lucy.sh.v1alpha1.NodeShape.resources:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
-	15, // 45: fleet.lucy.sh.v1alpha1.NodeShape.taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
-	40, // 46: fleet.lucy.sh.v1alpha1.UpcomingMachine.labels:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
-	43, // 47: fleet.lucy.sh.v1alpha1.UpcomingMachine.provisioning_start_time:type_name -> google.protobuf.Timestamp
-	43, // 48: fleet.lucy.sh.v1alpha1.UpcomingMachine.estimated_ready_time:type_name -> google.protobuf.Timestamp
-	41, // 49: fleet.lucy.sh.v1alpha1.UpcomingMachine.plan:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
-	11, // 50: fleet.lucy.sh.v1alpha1.Offering.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	44, // 51: fleet.lucy.sh.v1alpha1.Offering.estimated_provisioning_time:type_name -> google.protobuf.Duration
-	2,  // 52: fleet.lucy.sh.v1alpha1.Reclaim.targets:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
-	28, // 53: fleet.lucy.sh.v1alpha1.MachineReport.machines:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation
-	42, // 54: fleet.lucy.sh.v1alpha1.MachineObservation.allocatable:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
-	0,  // 55: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:input_type -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
-	20, // 56: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:input_type -> fleet.lucy.sh.v1alpha1.SubscribeRequest
-	27, // 57: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:input_type -> fleet.lucy.sh.v1alpha1.MachineReport
-	12, // 58: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
-	21, // 59: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:output_type -> fleet.lucy.sh.v1alpha1.FeedState
-	29, // 60: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:output_type -> fleet.lucy.sh.v1alpha1.MachineReportAck
-	58, // [58:61] is the sub-list for method output_type
-	55, // [55:58] is the sub-list for method input_type
-	55, // [55:55] is the sub-list for extension type_name
-	55, // [55:55] is the sub-list for extension extendee
-	0,  // [0:55] is the sub-list for field type_name
+	13, // 24: fleet.lucy.sh.v1alpha1.CapacityNeed.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	11, // 25: fleet.lucy.sh.v1alpha1.Refusal.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	4,  // 26: fleet.lucy.sh.v1alpha1.TermPods.term:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	34, // 27: fleet.lucy.sh.v1alpha1.TermPods.pods:type_name -> fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
+	35, // 28: fleet.lucy.sh.v1alpha1.DomainPods.pods:type_name -> fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
+	11, // 29: fleet.lucy.sh.v1alpha1.RequirementSet.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	13, // 30: fleet.lucy.sh.v1alpha1.DaemonOverhead.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	14, // 31: fleet.lucy.sh.v1alpha1.DaemonOverhead.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
+	36, // 32: fleet.lucy.sh.v1alpha1.DaemonOverhead.resources:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
+	17, // 33: fleet.lucy.sh.v1alpha1.DaemonOverhead.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
+	4,  // 34: fleet.lucy.sh.v1alpha1.DaemonOverhead.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	19, // 35: fleet.lucy.sh.v1alpha1.DaemonOverhead.pending:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon
+	37, // 36: fleet.lucy.sh.v1alpha1.PendingDaemon.resources:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
+	17, // 37: fleet.lucy.sh.v1alpha1.PendingDaemon.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
+	43, // 38: fleet.lucy.sh.v1alpha1.FeedState.timestamp:type_name -> google.protobuf.Timestamp
+	22, // 39: fleet.lucy.sh.v1alpha1.FeedState.shapes:type_name -> fleet.lucy.sh.v1alpha1.NodeShape
+	23, // 40: fleet.lucy.sh.v1alpha1.FeedState.machines:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine
+	24, // 41: fleet.lucy.sh.v1alpha1.FeedState.offerings:type_name -> fleet.lucy.sh.v1alpha1.Offering
+	25, // 42: fleet.lucy.sh.v1alpha1.FeedState.reclaims:type_name -> fleet.lucy.sh.v1alpha1.Reclaim
+	26, // 43: fleet.lucy.sh.v1alpha1.FeedState.verdicts:type_name -> fleet.lucy.sh.v1alpha1.Verdict
+	38, // 44: fleet.lucy.sh.v1alpha1.NodeShape.labels:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
+	39, // 45: fleet.lucy.sh.v1alpha1.NodeShape.resources:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
+	15, // 46: fleet.lucy.sh.v1alpha1.NodeShape.taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
+	40, // 47: fleet.lucy.sh.v1alpha1.UpcomingMachine.labels:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
+	43, // 48: fleet.lucy.sh.v1alpha1.UpcomingMachine.provisioning_start_time:type_name -> google.protobuf.Timestamp
+	43, // 49: fleet.lucy.sh.v1alpha1.UpcomingMachine.estimated_ready_time:type_name -> google.protobuf.Timestamp
+	41, // 50: fleet.lucy.sh.v1alpha1.UpcomingMachine.plan:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
+	11, // 51: fleet.lucy.sh.v1alpha1.Offering.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	44, // 52: fleet.lucy.sh.v1alpha1.Offering.estimated_provisioning_time:type_name -> google.protobuf.Duration
+	2,  // 53: fleet.lucy.sh.v1alpha1.Reclaim.targets:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
+	28, // 54: fleet.lucy.sh.v1alpha1.MachineReport.machines:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation
+	42, // 55: fleet.lucy.sh.v1alpha1.MachineObservation.allocatable:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
+	0,  // 56: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:input_type -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
+	20, // 57: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:input_type -> fleet.lucy.sh.v1alpha1.SubscribeRequest
+	27, // 58: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:input_type -> fleet.lucy.sh.v1alpha1.MachineReport
+	12, // 59: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
+	21, // 60: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:output_type -> fleet.lucy.sh.v1alpha1.FeedState
+	29, // 61: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:output_type -> fleet.lucy.sh.v1alpha1.MachineReportAck
+	59, // [59:62] is the sub-list for method output_type
+	56, // [56:59] is the sub-list for method input_type
+	56, // [56:56] is the sub-list for extension type_name
+	56, // [56:56] is the sub-list for extension extendee
+	0,  // [0:56] is the sub-list for field type_name
 }
 
 func init() { file_fleet_v1alpha1_fleet_proto_init() }
