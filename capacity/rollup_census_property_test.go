@@ -137,8 +137,10 @@ func (c recount) fillElsewhere(n *Need) {
 	if len(origins) > 0 {
 		origin = slices.MinFunc(origins, func(a, b Profile) int { return cmp.Compare(a.ID(), b.ID()) })
 	}
-	if slices.ContainsFunc(n.Profile.Spread, Spread.hard) && slices.CompareFunc(origin.Sets(), n.Profile.Sets(), compareRequirementSets) != 0 {
-		n.NodeAffinity = origin.Sets()
+	spec := n.Profile.RequestSpec() // without Same
+	if own := origin.Sets(); len(origins) > 0 && slices.ContainsFunc(n.Profile.Spread, Spread.hard) &&
+		slices.CompareFunc(own, ProfileOfRequest(&spec).Sets(), compareRequirementSets) != 0 {
+		n.NodeAffinity = own
 	}
 	for _, s := range n.Profile.Spread {
 		counts := func(node *corev1.Node) bool {

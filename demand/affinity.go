@@ -15,8 +15,8 @@ import (
 // affinity describes the pods that the pod's required affinity selects. As in the scheduler, these match all of its terms. It returns nil
 // if a term has a namespaceSelector, as namespaces are not read.
 //
-// The result has domains only for the member of a gang that matches its own terms, if one of the selected pods is on a static node. The
-// autoscaler knows the domains of its own nodes, and gets those for Profile.Joins with each roll-up, as they may change.
+// The result has domains only if the pod matches its own terms and one of the selected pods is on a static node. The autoscaler knows the
+// domains of its own nodes, and gets those of other pods with each roll-up, as they may move.
 func (j *Judge) affinity(pod *corev1.Pod) []capacity.Affinity {
 	if j.Pods == nil || pod.Spec.Affinity == nil || pod.Spec.Affinity.PodAffinity == nil {
 		return nil
@@ -37,7 +37,7 @@ func (j *Judge) affinity(pod *corev1.Pod) []capacity.Affinity {
 	bound := slices.DeleteFunc(selected, func(other *corev1.Pod) bool { return other.Spec.NodeName == "" })
 	var nodes []*corev1.Node
 	var static bool
-	if itself && len(capacity.ProfileOfPod(pod).Joins) == 0 {
+	if itself {
 		nodes, static = j.nodesOf(bound)
 	}
 	out := make([]capacity.Affinity, len(terms))

@@ -32,7 +32,7 @@ func (w *Writer) write(ctx context.Context, pod *corev1.Pod, extra []capacity.Re
 	defer cancel()
 
 	profile := w.opts.Describe(pod)
-	if len(extra) > 0 {
+	if len(extra) > 0 && len(profile.Joins) == 0 { // for Joins, each roll-up has the current domains
 		profile = profile.WithRequirements(extra...)
 	}
 	if answer != nil {

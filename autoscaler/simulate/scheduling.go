@@ -103,7 +103,7 @@ func (c *cluster) request(p *pod, decision capacity.Decision) {
 func (c *cluster) writeRequest(p *pod, decision capacity.Decision) {
 	p.requested = true
 	profile := c.scheduler.asking.answered(p.Pod, c.judge.Profile(p.Pod))
-	if len(decision.ExtraRequirements) > 0 {
+	if len(decision.ExtraRequirements) > 0 && len(profile.Joins) == 0 {
 		profile = profile.WithRequirements(decision.ExtraRequirements...)
 	}
 	c.needs[profile.ID()] = p.workload.Name
