@@ -30,9 +30,6 @@ var serviceClusters = 48
 
 // TestNoPodWaitsForEver checks the guarantee of docs/concepts.md in random clusters. docs/simulate.md describes its variables.
 func TestNoPodWaitsForEver(t *testing.T) {
-	if os.Getenv("DROVER_SEEDS")+os.Getenv("DROVER_FILES") == "" {
-		t.Skip("set DROVER_SEEDS")
-	}
 	var mutex sync.Mutex
 	tallies := map[string]*tally{}
 	clusters := clustersToJudge(t)
