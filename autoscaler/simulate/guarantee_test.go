@@ -180,11 +180,16 @@ func (r *referee) sum(scenario *Scenario, result *Result) (t tally, findings []f
 		findings = append(findings, finding{key[0], fmt.Sprintf("%d pods of %s; %s would have run on %s from %s to %s, and waited %s in all; rules: %s",
 			len(waits), key[1], w.pod.Name, w.lastHelper.Name, clockOf(w.end.Add(-w.longest)), clockOf(w.end), w.total.Round(time.Second), rulesOf(w.pod.Pod))})
 	}
-	mostEmpty := reclaimDelay(scenario, result) + reclaimTime
+	// An empty node may become the target of a consolidation just before its reclaim, wait for the pods, and get none: three delays.
+	mostEmpty := 3*reclaimDelay(scenario, result) + reclaimTime
 	for _, u := range r.uses {
 		t.unused -= count(u.hadPod)
 		where := fmt.Sprintf("%s in %s", u.node.Name, u.node.Labels[zoneKey])
-		if u.longest > mostEmpty {
+		most := mostEmpty
+		if len(u.node.behaviour.Rejects) > 0 {
+			most += 10 * time.Minute // it stays to show whether the scheduler has only stalled
+		}
+		if u.longest > most {
 			findings = append(findings, finding{nodeEmpty, fmt.Sprintf("%s has no pod from %s to %s", where, clockOf(u.end.Add(-u.longest)), clockOf(u.end))})
 		} else if i := slices.IndexFunc(result.Timeline, func(d Decision) bool { return strings.HasPrefix(d.What, u.node.Name) }); !u.hadPod && i >= 0 {
 			findings = append(findings, finding{nodeUnused, fmt.Sprintf("%s, requested at %s: %s", where, result.Timeline[i].Time, result.Timeline[i].Why)})

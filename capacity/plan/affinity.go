@@ -48,17 +48,22 @@ func joinsItself(p *capacity.Profile) bool {
 	return len(p.Joins) > 0 && p.Group != nil && p.Group.MinCount == 0 && strings.Contains(p.Group.Name, "/affinity/")
 }
 
-// dissolveGroups takes demands out of such a group if a pod of its set runs. The group selects a domain with room for all pods. That
-// choice is over then: the pods may run in each domain that has one.
-func dissolveGroups(demands map[string]*demand) {
+// dissolveGroups takes demands out of such a group if a pod of its set runs, or if the group's first node has got none. The group selects a domain
+// with room for all pods. That choice is over then: the pods may run in each domain that has one, and the scheduler places the first.
+func dissolveGroups(demands map[string]*demand, in *Cluster) {
 	running := map[string]bool{}
+	begun := func(d *demand) bool {
+		return running[d.Profile.Joins[0].Set] || len(d.Others[d.Profile.Joins[0]]) > 0 ||
+			slices.ContainsFunc(in.Setbacks, func(b Setback) bool { return b.Need == d.ID }) ||
+			slices.ContainsFunc(in.Machines, func(m Machine) bool { return m.Settled && m.Allotment.Pods[d.ID] > 0 })
+	}
 	for _, d := range demands {
 		for _, m := range d.Sets {
 			running[m.Set] = running[m.Set] || m.Pods > m.Pending && d.Headroom == 0
 		}
 	}
 	for _, d := range demands {
-		if p := &d.Profile; joinsItself(p) && (running[p.Joins[0].Set] || len(d.Others[p.Joins[0]]) > 0) {
+		if p := &d.Profile; joinsItself(p) && begun(d) {
 			p.Group = nil
 			p.Requirements = slices.DeleteFunc(slices.Clone(p.Requirements), func(r capacity.Requirement) bool { return r.Operator == capacity.OperatorSame })
 		}

@@ -38,7 +38,7 @@ func newProblem(offerings []capacity.Offering, in *Cluster) *problem {
 			p.byID[n.ID] = newDemand(n, p.space, largest)
 		}
 	}
-	dissolveGroups(p.byID)
+	dissolveGroups(p.byID, in)
 	p.units = newUnits(p.byID)
 	for _, u := range p.units {
 		for _, d := range u.demands {

@@ -13,6 +13,8 @@ type planner struct {
 	lastHeadroom []hostLoad
 	// repacked: repack was called for the added nodes.
 	repacked bool
+	// corrected: verify has taken back places. Moving pods to save a node may have caused that, so no more pods are moved.
+	corrected bool
 }
 
 func newPlanner(offerings []capacity.Offering, in *Cluster) *planner {
@@ -55,6 +57,7 @@ func (p *planner) serve() {
 		}
 		if version != before && attempt < verifiedAttempts && verify(p.placement) {
 			p.dropEmpty()
+			p.corrected = true
 			version++
 		}
 		if version == before {
@@ -126,7 +129,9 @@ func (p *planner) reduceCost() (freed bool) {
 		return false
 	}
 	freed, p.repacked = !p.repacked && repack(p.placement, 0), true
-	emptyAddedHosts(p.placer)
+	if !p.corrected {
+		emptyAddedHosts(p.placer)
+	}
 	freed = p.dropEmpty() || freed
 	return downsizeAddedHosts(p.placement) || freed
 }
