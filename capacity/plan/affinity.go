@@ -20,14 +20,30 @@ func (p *placement) allowed(h *host, d *demand) int32 {
 		}
 	}
 	for i := range d.joins {
-		if pods, applies := p.near(h, &d.joins[i]); pods == 0 && (!applies || !p.first(&d.joins[i])) {
+		if !p.joined(h, &d.joins[i]) {
 			return 0
 		}
 	}
-	if slices.ContainsFunc(h.shape.avoids, func(set string) bool { return slices.Contains(d.within, set) }) {
+	if h.shape.repels(d) {
 		return 0
 	}
 	return n
+}
+
+// joined reports whether the host meets a term of affinity.
+func (p *placement) joined(h *host, r *rule) bool {
+	pods, applies := p.near(h, r)
+	return pods > 0 || applies && (slices.Contains(h.shape.daemons.sets, r.name) || p.first(r))
+}
+
+// repels reports whether there is anti-affinity between pods of d and a DaemonSet of the nodes.
+func (sh *shape) repels(d *demand) bool {
+	daemons := &sh.daemons
+	if d.onlyProvenDaemons {
+		daemons = &sh.proven
+	}
+	return slices.ContainsFunc(daemons.avoids, func(set string) bool { return slices.Contains(d.within, set) }) ||
+		len(daemons.sets) > 0 && slices.ContainsFunc(d.avoids, func(r rule) bool { return slices.Contains(daemons.sets, r.name) })
 }
 
 // first reports whether a pod with the affinity is the first of its set. The scheduler places that one anywhere.
@@ -46,6 +62,11 @@ func (p *placement) first(r *rule) bool {
 // joinsItself reports whether the pods are a group only because of their affinity to pods like themselves.
 func joinsItself(p *capacity.Profile) bool {
 	return len(p.Joins) > 0 && p.Group != nil && p.Group.MinCount == 0 && strings.Contains(p.Group.Name, "/affinity/")
+}
+
+// grouped reports whether the pods can move only together: the first one to be evicted would have to join the others.
+func (d *demand) grouped() bool {
+	return d.unit.gang() || slices.ContainsFunc(d.joins, func(r rule) bool { return r.self })
 }
 
 // dissolveGroups takes demands out of such a group if a pod of its set runs, or if the group's first node has got none. The group selects a domain
@@ -70,7 +91,7 @@ func dissolveGroups(demands map[string]*demand, in *Cluster) {
 	}
 }
 
-// near returns how many pods of the rule's set are in the host's domain. A rule does not apply to nodes without its label.
+// near returns how many pods of the rule's set are in the host's domain, without its DaemonSets. A rule does not apply to nodes without its label.
 func (p *placement) near(h *host, r *rule) (pods int32, applies bool) {
 	if r.key == hostnameKey {
 		pods = r.on(h)
@@ -78,9 +99,6 @@ func (p *placement) near(h *host, r *rule) (pods int32, applies bool) {
 		pods = p.inDomain[domainOf{r.term, value}] + r.others[value]
 	} else {
 		return 0, false
-	}
-	if r.name != "" && slices.Contains(h.shape.sets, r.name) {
-		pods++ // of a DaemonSet
 	}
 	return pods, true
 }
@@ -131,9 +149,9 @@ func (p *placement) whyApart(d *demand) string {
 		return ""
 	}
 	for i := range d.joins {
-		if pods, _ := p.near(blocked, &d.joins[i]); pods == 0 && d.joins[i].key == hostnameKey {
+		if joined := p.joined(blocked, &d.joins[i]); !joined && d.joins[i].key == hostnameKey {
 			return "the pods have to run on the node of a pod that their affinity selects, and no such node has room"
-		} else if pods == 0 {
+		} else if !joined {
 			return fmt.Sprintf("the pods have to share %s with a pod that their affinity selects, and no new node would", d.joins[i].key)
 		}
 	}

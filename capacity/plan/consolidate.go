@@ -187,7 +187,7 @@ func (c consolidation) vacateRehearsed(most int32) {
 // sources returns the hosts whose pods may move, sorted by a figure.
 func (c consolidation) sources(figure func(*host) float64) []ranked {
 	movable := func(h *host) bool {
-		return !h.mustWait() && h.pods > 0 && h.keeps <= 0 && !h.has(func(d *demand) bool { return d.unit.gang() }) && h.worth() <= (1-minSaving)*h.cost
+		return !h.mustWait() && h.pods > 0 && h.keeps <= 0 && !h.has((*demand).grouped) && h.worth() <= (1-minSaving)*h.cost
 	}
 	return rank(c.hosts, movable, figure, func(a, b ranked) int {
 		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.shape.key, b.shape.key))

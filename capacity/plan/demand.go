@@ -57,7 +57,7 @@ func newDemand(n *capacity.Need, space *resourceSpace, largest vector) *demand {
 
 // perNode returns how many pods of d fit on a node with this room that has none yet.
 func (d *demand) perNode(room vector) int32 {
-	if len(d.Profile.AntiAffinity) > 0 {
+	if slices.ContainsFunc(d.avoids, func(r rule) bool { return r.self }) {
 		return min(fitCount(room, d), 1)
 	}
 	return fitCount(room, d)

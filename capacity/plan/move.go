@@ -250,7 +250,7 @@ func carries(p *placement, sh *shape, h *host) bool {
 	differs := func(key string) bool { return sh.labels[key] != h.shape.labels[key] }
 	for _, l := range h.loads {
 		d := l.demand
-		if len(d.avoids)+len(d.joins) > 0 && !slices.Equal(sh.sets, h.shape.sets) || len(d.within) > 0 && !slices.Equal(sh.avoids, h.shape.avoids) {
+		if sh.repels(d) || len(d.joins) > 0 && !slices.Equal(sh.daemons.sets, h.shape.daemons.sets) {
 			return false // other DaemonSets run there
 		}
 		if p.perNode(sh, d, free) < l.pods || sh.together(d.unit) != h.shape.together(d.unit) || slices.ContainsFunc(d.domainKeys, differs) {

@@ -61,6 +61,11 @@ func newProblem(offerings []capacity.Offering, in *Cluster) *problem {
 			sh.room = sh.certain
 		}
 	}
+	for _, d := range p.demands {
+		d.onlyProvenDaemons = len(d.avoids)+len(d.within) > 0 && !slices.ContainsFunc(p.pools, func(pl *pool) bool {
+			return pl.shape.acceptsPods(d) && fitCount(pl.shape.room, d) > 0 && !pl.shape.repels(d)
+		})
+	}
 	p.setPrices()
 	return p
 }

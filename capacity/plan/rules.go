@@ -49,6 +49,8 @@ type rules struct {
 	counted []term
 	// tiedToHost: a rule by host name limits or counts its pods.
 	tiedToHost bool
+	// onlyProvenDaemons: anti-affinity does not apply to Expected DaemonSets, as it would leave no pool.
+	onlyProvenDaemons bool
 }
 
 // ruled reports whether the pods have a required rule.
@@ -126,7 +128,7 @@ func setRules(demands []*demand) {
 }
 
 // enter records which sets have pods of d, and returns them. If the roll-up does not say otherwise, these include the sets
-// of its own spread constraints, and of affinity and anti-affinity to itself.
+// of its own hard spread constraints, and of affinity and anti-affinity to itself.
 func (b ruleBook) enter(d *demand) []capacity.Membership {
 	relate := func(n setName) { b.related[n] = append(b.related[n], d) }
 	avoid := func(t capacity.PodTerm) {
@@ -142,7 +144,7 @@ func (b ruleBook) enter(d *demand) []capacity.Membership {
 		}
 	}
 	for _, s := range d.Profile.Spread {
-		if s.Set != "" {
+		if s.Set != "" && s.WhenUnsatisfiable != corev1.ScheduleAnyway {
 			own(s.Set)
 		}
 	}

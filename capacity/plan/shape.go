@@ -28,8 +28,18 @@ type class struct {
 	running, expected []vector
 	// ports are the host ports of its DaemonSets, as sets of anti-affinity. The value is false if the DaemonSet is only Expected.
 	ports map[string]bool
-	// sets have pods of its DaemonSets, and those of avoids are excluded by their anti-affinity.
-	sets, avoids []string
+	// daemons has the rules of all its DaemonSets, and proven those of the DaemonSets that are not Expected.
+	daemons, proven daemonRules
+}
+
+// daemonRules has the sets with pods of some DaemonSets, and the sets that the anti-affinity of these excludes.
+type daemonRules struct{ sets, avoids []string }
+
+func (r *daemonRules) add(d *capacity.Daemon) {
+	r.sets = append(r.sets, d.Sets...)
+	for _, t := range d.Avoids {
+		r.avoids = append(r.avoids, t.Set)
+	}
 }
 
 // match is whether labels, taints and topology keys allow pods on a node.
@@ -132,15 +142,12 @@ func (s *shapes) newClass(labels map[string]string, taints []corev1.Taint) *clas
 				c.ports[a.Set] = c.ports[a.Set] || !d.Expected
 			}
 		}
-		c.sets = append(c.sets, d.Sets...)
-		request, _ := s.space.request(d.Resources)
-		if d.Expected {
+		c.daemons.add(&d)
+		if request, _ := s.space.request(d.Resources); d.Expected {
 			c.expected = append(c.expected, request)
-			continue
-		}
-		c.running = append(c.running, request)
-		for _, t := range d.Avoids {
-			c.avoids = append(c.avoids, t.Set)
+		} else {
+			c.running = append(c.running, request)
+			c.proven.add(&d)
 		}
 	}
 	return c
