@@ -75,11 +75,11 @@ func (p Profile) id() string {
 			encodeRequirements(&e, set)
 		}
 	}
-	if len(p.Joins)+len(p.Avoids)+len(p.Refusals) > 0 {
+	if len(p.Joins)+len(p.Avoids)+len(p.Exclusions) > 0 {
 		e.Count(math.MinInt32) // differs from the number of preferences and from the length of a text
 		encodeTerms(&e, p.Joins)
 		encodeTerms(&e, p.Avoids)
-		for _, r := range p.Refusals {
+		for _, r := range p.Exclusions {
 			e.Texts(r.Offerings)
 			encodeRequirements(&e, r.Requirements)
 		}

@@ -21,7 +21,7 @@ const (
 	maxTolerations         = 64
 	maxAntiAffinity        = 8
 	maxTerms               = 16 // of Joins, and of Avoids
-	maxRefusals            = 64
+	maxExclusions          = 64
 	maxRefusedOfferings    = 1024
 	maxRefusedRequirements = 16
 	maxResources           = 15
@@ -101,7 +101,7 @@ func (p Profile) Check() error {
 	if err := cmp.Or(checkRequirements(p.Requirements, true), checkSets("alternatives", p.Alternatives, maxAlternatives),
 		checkSets("preferences", p.Preferences, maxAlternatives), checkCommon(p.Resources, p.Tolerations, p.AntiAffinity),
 		checkEach("topologySpread", maxSpread, p.Spread, (*Spread).check), checkTerms("joins", p.Joins), checkTerms("avoids", p.Avoids),
-		checkEach("refusals", maxRefusals, p.Refusals, checkRefusal)); err != nil {
+		checkEach("exclusions", maxExclusions, p.Exclusions, checkExclusion)); err != nil {
 		return err
 	}
 	if g := p.Group; g != nil {
@@ -133,7 +133,7 @@ func checkTerms(field string, terms []PodTerm) error {
 	})
 }
 
-func checkRefusal(r *Refusal) error {
+func checkExclusion(r *Exclusion) error {
 	return cmp.Or(checkLength("offerings", len(r.Offerings), maxRefusedOfferings), checkTexts("offerings", r.Offerings),
 		checkLength("requirements", len(r.Requirements), maxRefusedRequirements), checkRequirements(r.Requirements, false))
 }
@@ -259,7 +259,7 @@ func (p Profile) Size() int {
 	for _, t := range slices.Concat(p.Joins, p.Avoids) {
 		n += perEntry + len(t.TopologyKey) + len(t.Set)
 	}
-	for _, r := range p.Refusals {
+	for _, r := range p.Exclusions {
 		n += sizeOfSets(r.Requirements) + sizeOfTexts(r.Offerings)
 	}
 	if p.Group != nil {

@@ -55,8 +55,8 @@ func TestLimitsEqualTheSchema(t *testing.T) {
 		"preferences": maxAlternatives, "preferences.requirements": maxRequirements,
 		"alternatives.requirements": maxRequirements, "alternatives.requirements.values": maxValues,
 		"topologySpread": maxSpread, "tolerations": maxTolerations, "antiAffinity": maxAntiAffinity,
-		"joins": maxTerms, "avoids": maxTerms, "refusals": maxRefusals, "refusals.offerings": maxRefusedOfferings,
-		"refusals.requirements": maxRefusedRequirements,
+		"joins": maxTerms, "avoids": maxTerms, "exclusions": maxExclusions, "exclusions.offerings": maxRefusedOfferings,
+		"exclusions.requirements": maxRefusedRequirements,
 	} {
 		is(path, at(path).MaxItems, want)
 	}

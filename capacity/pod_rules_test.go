@@ -82,16 +82,16 @@ func TestAffinityIsAGroupOnlyIfThePodMatchesAllTerms(t *testing.T) {
 	}
 }
 
-func TestRulesAndRefusalsSurviveARequestAndChangeTheID(t *testing.T) {
+func TestRulesAndExclusionsSurviveARequestAndChangeTheID(t *testing.T) {
 	term, spread := []PodTerm{{TopologyKey: zone, Set: "s"}}, Spread{TopologyKey: zone, MaxSkew: 1, WhenUnsatisfiable: corev1.DoNotSchedule}
 	named, ignoring := spread, spread
 	named.Set, ignoring.IgnoreAffinity = "s", true
 	ids := map[string]bool{}
 	for _, p := range []Profile{
 		{}, {Joins: term}, {Avoids: term}, {Spread: []Spread{spread}}, {Spread: []Spread{named}}, {Spread: []Spread{ignoring}},
-		{Refusals: []Refusal{{}}}, {Refusals: []Refusal{{Offerings: []string{"m", "c"}}}},
-		{Refusals: []Refusal{{Offerings: []string{"m"}}, {Offerings: []string{"c"}}}},
-		{Refusals: []Refusal{{Requirements: []Requirement{{Key: zone, Operator: OperatorExists}}}}},
+		{Exclusions: []Exclusion{{}}}, {Exclusions: []Exclusion{{Offerings: []string{"m", "c"}}}},
+		{Exclusions: []Exclusion{{Offerings: []string{"m"}}, {Offerings: []string{"c"}}}},
+		{Exclusions: []Exclusion{{Requirements: []Requirement{{Key: zone, Operator: OperatorExists}}}}},
 	} {
 		spec := p.RequestSpec()
 		if diff := cmp.Diff(p.Canonical(), ProfileOfRequest(&spec)); diff != "" {

@@ -88,8 +88,8 @@ func profileOfRequest(spec *fleetv1alpha1.CapacityRequestSpec) Profile {
 		Joins:        spec.Joins,
 		Avoids:       spec.Avoids,
 	}
-	for _, r := range spec.Refusals {
-		p.Refusals = append(p.Refusals, Refusal{Offerings: r.Offerings, Requirements: requirementsFromAPI(r.Requirements)})
+	for _, r := range spec.Exclusions {
+		p.Exclusions = append(p.Exclusions, Exclusion{Offerings: r.Offerings, Requirements: requirementsFromAPI(r.Requirements)})
 	}
 	for _, set := range spec.Alternatives {
 		p.Alternatives = append(p.Alternatives, requirementsFromAPI(set.Requirements))
@@ -128,8 +128,8 @@ func (p Profile) RequestSpec() fleetv1alpha1.CapacityRequestSpec {
 		Joins:        p.Joins,
 		Avoids:       p.Avoids,
 	}
-	for _, r := range p.Refusals {
-		spec.Refusals = append(spec.Refusals, fleetv1alpha1.Refusal{Offerings: r.Offerings, Requirements: requirementsToAPI(r.Requirements)})
+	for _, r := range p.Exclusions {
+		spec.Exclusions = append(spec.Exclusions, fleetv1alpha1.Exclusion{Offerings: r.Offerings, Requirements: requirementsToAPI(r.Requirements)})
 	}
 	if len(p.Resources) > 0 {
 		spec.Resources.Requests = fleetv1alpha1.ResourceList(p.Resources.List())
@@ -188,7 +188,7 @@ func (p Profile) Canonical() Profile {
 	c.Spread = canonicalSpread(p.Spread)
 	c.Tolerations = canonicalTolerations(p.Tolerations)
 	c.AntiAffinity = canonicalAntiAffinity(p.AntiAffinity)
-	c.Joins, c.Avoids, c.Refusals = canonicalTerms(p.Joins), canonicalTerms(p.Avoids), canonicalRefusals(p.Refusals)
+	c.Joins, c.Avoids, c.Exclusions = canonicalTerms(p.Joins), canonicalTerms(p.Avoids), canonicalExclusions(p.Exclusions)
 	if g := p.Group; g != nil && (g.Name != "" || g.TopologyKey != "") {
 		group := *g
 		c.Group = &group
@@ -223,15 +223,15 @@ func canonicalTerms(in []PodTerm) []PodTerm {
 	}))
 }
 
-func canonicalRefusals(in []Refusal) (out []Refusal) {
+func canonicalExclusions(in []Exclusion) (out []Exclusion) {
 	for _, r := range in {
-		out = append(out, Refusal{Offerings: sortedUnique(r.Offerings), Requirements: canonicalRequirements(r.Requirements)})
+		out = append(out, Exclusion{Offerings: sortedUnique(r.Offerings), Requirements: canonicalRequirements(r.Requirements)})
 	}
-	compare := func(a, b Refusal) int {
+	compare := func(a, b Exclusion) int {
 		return cmp.Or(slices.Compare(a.Offerings, b.Offerings), compareRequirementSets(a.Requirements, b.Requirements))
 	}
 	slices.SortFunc(out, compare)
-	return slices.CompactFunc(out, func(a, b Refusal) bool { return compare(a, b) == 0 })
+	return slices.CompactFunc(out, func(a, b Exclusion) bool { return compare(a, b) == 0 })
 }
 
 func canonicalSpread(in []Spread) []Spread {

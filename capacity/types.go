@@ -51,8 +51,8 @@ type Spread struct {
 // PodTerm is a term of affinity or anti-affinity to a set of other pods.
 type PodTerm = fleetv1alpha1.PodTerm
 
-// Refusal describes new nodes that the scheduler's filters reject.
-type Refusal struct {
+// Exclusion describes new nodes that the scheduler's filters reject.
+type Exclusion struct {
 	// Offerings are the names of the nodes' offerings. Without any, it applies to all offerings.
 	Offerings []string
 	// Requirements are ANDed. They select the nodes by their labels, such as the zone.
@@ -85,8 +85,8 @@ type Profile struct {
 	Joins []PodTerm
 	// Avoids is the required anti-affinity to other pods: the domain of each term must have no pod of its set.
 	Avoids []PodTerm
-	// Refusals are the nodes that the scheduler rejects for a rule that the other fields do not express.
-	Refusals []Refusal
+	// Exclusions are the nodes that the scheduler rejects for a rule that the other fields do not express.
+	Exclusions []Exclusion
 }
 
 // Need is a row of a roll-up: how many pods with one profile the cluster has to run.

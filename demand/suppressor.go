@@ -100,7 +100,7 @@ func (s *Suppressor) Hold(uid types.UID, profile capacity.Profile) (node string,
 		c = &claim{pod: fit.Pod{Profile: profile}}
 		s.pods[uid] = c
 		// Pods with rules about other nodes, or that the scheduler refuses on some, always get a request.
-		rules := len(profile.AntiAffinity) + len(profile.Spread) + len(profile.Joins) + len(profile.Avoids) + len(profile.Refusals)
+		rules := len(profile.AntiAffinity) + len(profile.Spread) + len(profile.Joins) + len(profile.Avoids) + len(profile.Exclusions)
 		if profile.Group != nil || rules > 0 || !slices.ContainsFunc(s.nodes, c.place) {
 			c.requested = true
 			s.unplaced = append(s.unplaced, uid)

@@ -128,17 +128,17 @@ func TestEventsTakeTheirShareOfTheRateLimit(t *testing.T) {
 	}
 }
 
-func TestOnlyAWriterWithAnAnswerChangesRefusals(t *testing.T) {
-	api, refusals := newFakeAPI(), []capacity.Refusal{{Offerings: []string{"small"}}}
+func TestOnlyAWriterWithAnAnswerChangesExclusions(t *testing.T) {
+	api, exclusions := newFakeAPI(), []capacity.Exclusion{{Offerings: []string{"small"}}}
 	for i, step := range []struct {
 		answer *Answer // nil: the back-stop
 		want   int
-	}{{nil, 0}, {&Answer{Refusals: refusals}, 1}, {nil, 1}, {&Answer{}, 0}} {
+	}{{nil, 0}, {&Answer{Exclusions: exclusions}, 1}, {nil, 1}, {&Answer{}, 0}} {
 		w := newTestWriter(t, api, func(o *Options) { o.Answer = func(*corev1.Pod) *Answer { return step.answer } })
 		w.Enqueue(pod("web-0"), nil)
 		work(t, w)
-		if got := api.objects[Name("web-0", "uid-web-0")].Spec.Refusals; len(got) != step.want {
-			t.Errorf("step %d: %+v, want %d refusals", i, got, step.want)
+		if got := api.objects[Name("web-0", "uid-web-0")].Spec.Exclusions; len(got) != step.want {
+			t.Errorf("step %d: %+v, want %d exclusions", i, got, step.want)
 		}
 	}
 }

@@ -36,7 +36,7 @@ func (w *Writer) write(ctx context.Context, pod *corev1.Pod, extra []capacity.Re
 		profile = profile.WithRequirements(extra...)
 	}
 	if answer != nil {
-		profile.Refusals = answer.Refusals
+		profile.Exclusions = answer.Exclusions
 	}
 	if node, held := w.hold(pod, profile); held {
 		w.opts.Logger.V(4).Info("The pod fits on an upcoming node", "pod", klog.KObj(pod), "upcomingNode", node)
@@ -107,7 +107,7 @@ func (w *Writer) waitsForQuota(pod *corev1.Pod) bool {
 	return s != nil && s.warned.Has(ReasonOverQuota) && w.opts.Clock.Now().Before(w.quotaFullUntil[pod.Namespace])
 }
 
-// verify updates the existing request, if necessary. answered: this writer knows the refusals.
+// verify updates the existing request, if necessary. answered: this writer knows the exclusions.
 func (w *Writer) verify(ctx context.Context, pod *corev1.Pod, want *fleetv1alpha1.CapacityRequest, answered bool) (string, error) {
 	have, err := w.opts.Requests.Get(ctx, want.Namespace, want.Name)
 	if err != nil {
@@ -122,7 +122,7 @@ func (w *Writer) verify(ctx context.Context, pod *corev1.Pod, want *fleetv1alpha
 	next := have.DeepCopy()
 	reviseSpec(&next.Spec, want.Spec)
 	if answered {
-		next.Spec.Refusals = want.Spec.Refusals
+		next.Spec.Exclusions = want.Spec.Exclusions
 	}
 	if have.DeletionTimestamp != nil || equality.Semantic.DeepEqual(have.Spec, next.Spec) {
 		w.opts.Written(have)

@@ -42,7 +42,7 @@ type Options struct {
 	// Describe returns the profile of a pod. Default: capacity.ProfileOfPod.
 	Describe func(*corev1.Pod) capacity.Profile
 	// Answer returns what the scheduler's filters say about new nodes for a pod; nil if that is unknown. Then an existing request keeps its
-	// refusals. Default: unknown.
+	// exclusions. Default: unknown.
 	Answer func(*corev1.Pod) *Answer
 	// Pending returns whether the pod is still pending. Default: always.
 	Pending func(*corev1.Pod) bool

@@ -15,7 +15,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/wire"
-	"github.com/drover-sh/drover/internal/refusals"
+	"github.com/drover-sh/drover/internal/exclusions"
 )
 
 // unknownPlugin is the name of the filter that applies NodeBehaviour.Rejects.
@@ -36,7 +36,7 @@ func (b *NodeBehaviour) rejects(pod *corev1.Pod) bool {
 type asking struct {
 	c     *cluster
 	cloud *cloud
-	asker *refusals.Asker
+	asker *exclusions.Asker
 	// filtered: the scenario has a filter.
 	filtered bool
 }
@@ -48,11 +48,11 @@ func startAsking(c *cluster, cloud *cloud) {
 	}
 	a := &asking{c: c, cloud: cloud,
 		filtered: slices.ContainsFunc(slices.Collect(maps.Values(cloud.behaviours)), func(b *NodeBehaviour) bool { return len(b.Rejects) > 0 })}
-	a.asker = refusals.NewAsker(a, a.offered, c.judge.Profile, c.agenda)
+	a.asker = exclusions.NewAsker(a, a.offered, c.judge.Profile, c.agenda)
 	c.scheduler.asking = a
 }
 
-// ListPlugins implements refusals.Framework.
+// ListPlugins implements exclusions.Framework.
 func (a *asking) ListPlugins() *schedulerconfig.Plugins {
 	plugins := a.c.scheduler.framework.ListPlugins()
 	if a.filtered {
@@ -61,7 +61,7 @@ func (a *asking) ListPlugins() *schedulerconfig.Plugins {
 	return plugins
 }
 
-// RunFilterPlugins implements refusals.Framework.
+// RunFilterPlugins implements exclusions.Framework.
 func (a *asking) RunFilterPlugins(ctx context.Context, state fwk.CycleState, pod *corev1.Pod, info fwk.NodeInfo) *fwk.Status {
 	status := a.c.scheduler.framework.RunFilterPlugins(ctx, state, pod, info)
 	if status.IsSuccess() && a.filtered && !state.GetSkipFilterPlugins().Has(unknownPlugin) && a.cloud.behaviours.of(a.poolOf(info.Node())).rejects(pod) {
@@ -72,7 +72,7 @@ func (a *asking) RunFilterPlugins(ctx context.Context, state fwk.CycleState, pod
 
 // poolOf returns the pool of a template node. If its labels are those of no domain, the pool is that of its zone.
 func (a *asking) poolOf(node *corev1.Node) pool {
-	p, matched := pool{node.Annotations[refusals.AnnotationOffering], node.Labels[corev1.LabelTopologyZone]}, 0
+	p, matched := pool{node.Annotations[exclusions.AnnotationOffering], node.Labels[corev1.LabelTopologyZone]}, 0
 	for i := range a.cloud.offerings {
 		if o := &a.cloud.offerings[i]; o.Name == p.offering {
 			for _, d := range o.Domains {
@@ -116,13 +116,13 @@ func (a *asking) postFilter(ctx context.Context, state fwk.CycleState, failed *c
 	}
 }
 
-// answered returns the profile with the refusals for the pod, if they are known.
+// answered returns the profile with the exclusions for the pod, if they are known.
 func (a *asking) answered(pod *corev1.Pod, profile capacity.Profile) capacity.Profile {
 	if a == nil {
 		return profile
 	}
 	if answer := a.asker.Answer(pod); answer != nil {
-		profile.Refusals = answer.Refusals
+		profile.Exclusions = answer.Exclusions
 	}
 	return profile
 }

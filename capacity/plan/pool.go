@@ -36,7 +36,7 @@ func (a poolName) compare(b poolName) int {
 // newHostname is the host name label of nodes that do not exist yet. No existing node has this name.
 var newHostname = map[string]string{hostnameKey: "~new"}
 
-// offeringKey is the label with the name of a node's offering, for Profile.Refusals. It is no valid label key, so no pod selects it.
+// offeringKey is the label with the name of a node's offering, for Profile.Exclusions. It is no valid label key, so no pod selects it.
 const offeringKey = "~offering"
 
 // occupiedFactor makes nodes of other clusters cost more than any free ones. The cost also grows with the priority of their pods.
@@ -46,7 +46,7 @@ const occupiedFactor = 1000
 func (p *problem) addPools(offerings []capacity.Offering) (largest vector) {
 	largest, p.offered = make(vector, len(p.space.names)), make(map[poolName]*pool, 3*len(offerings))
 	p.geographic = map[string]bool{corev1.LabelTopologyZone: true}
-	dearest, named := 0.0, slices.ContainsFunc(p.in.Needs, func(n capacity.Need) bool { return len(n.Profile.Refusals) > 0 })
+	dearest, named := 0.0, slices.ContainsFunc(p.in.Needs, func(n capacity.Need) bool { return len(n.Profile.Exclusions) > 0 })
 	for i := range offerings {
 		o := &offerings[i]
 		allocatable, differs := p.in.Allocatable[o.Name]

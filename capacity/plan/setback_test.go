@@ -43,7 +43,7 @@ func TestAVerdictSaysWhatPendingPodsWaitFor(t *testing.T) {
 		Domains: []capacity.Domain{{Name: "a", Available: 50}}}}
 	need := cpuNeedOf(8, 1)
 	refused := need
-	refused.Profile.Refusals = []capacity.Refusal{{Offerings: []string{"cpu"}}}
+	refused.Profile.Exclusions = []capacity.Exclusion{{Offerings: []string{"cpu"}}}
 	for want, c := range map[string]Cluster{
 		"1 of 1 pods wait for the scheduler": {Needs: []capacity.Need{need}, Machines: []Machine{{ID: "m", Offering: "cpu", Domain: "a", State: MachineActive}}},
 		"so these are trials":                {Needs: []capacity.Need{need}, Setbacks: []Setback{{Need: need.ID}}},

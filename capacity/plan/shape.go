@@ -82,7 +82,7 @@ func newShapes(space *resourceSpace, demands []*demand, daemons []capacity.Daemo
 		add(d.Profile.Alternatives...)
 		add(d.Profile.Preferences...)
 		add(d.NodeAffinity...)
-		for _, r := range d.Profile.Refusals {
+		for _, r := range d.Profile.Exclusions {
 			add(r.Requirements)
 			keys[offeringKey] = true
 		}
@@ -205,7 +205,7 @@ func (sh *shape) hasKeys(d *demand) bool {
 
 // refuses reports whether the scheduler has said that it rejects such nodes for pods of d.
 func (sh *shape) refuses(d *demand) bool {
-	return slices.ContainsFunc(d.Profile.Refusals, func(r capacity.Refusal) bool {
+	return slices.ContainsFunc(d.Profile.Exclusions, func(r capacity.Exclusion) bool {
 		return (len(r.Offerings) == 0 || slices.Contains(r.Offerings, sh.labels[offeringKey])) && capacity.MatchesAll(r.Requirements, sh.labels)
 	})
 }

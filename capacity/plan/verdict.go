@@ -181,7 +181,7 @@ func (s shortage) outOfStock() string {
 		texts[i] = fmt.Sprintf("%s (%s)", name, firstFew(domains[name], " "))
 	}
 	why := "no stock left of " + firstFew(texts, ", ")
-	if len(d.Profile.Refusals) > 0 {
+	if len(d.Profile.Exclusions) > 0 {
 		why += "; the scheduler's filters reject other nodes"
 	}
 	return why

@@ -66,12 +66,12 @@ func termFromProto(t *pb.PodTerm) capacity.PodTerm {
 	return capacity.PodTerm{TopologyKey: t.GetTopologyKey(), Set: t.GetSet()}
 }
 
-func refusalToProto(r capacity.Refusal) *pb.Refusal {
-	return &pb.Refusal{Offerings: r.Offerings, Requirements: requirementsToProto(r.Requirements)}
+func exclusionToProto(r capacity.Exclusion) *pb.Exclusion {
+	return &pb.Exclusion{Offerings: r.Offerings, Requirements: requirementsToProto(r.Requirements)}
 }
 
-func refusalFromProto(r *pb.Refusal) capacity.Refusal {
-	return capacity.Refusal{Offerings: r.GetOfferings(), Requirements: RequirementsFromProto(r.GetRequirements())}
+func exclusionFromProto(r *pb.Exclusion) capacity.Exclusion {
+	return capacity.Exclusion{Offerings: r.GetOfferings(), Requirements: RequirementsFromProto(r.GetRequirements())}
 }
 
 func spreadToProto(s capacity.Spread) *pb.TopologySpread {

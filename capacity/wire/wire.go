@@ -31,7 +31,7 @@ func NeedToProto(n capacity.Need) *pb.CapacityNeed {
 		Id:           n.ID,
 		Joins:        each(p.Joins, termToProto),
 		Avoids:       each(p.Avoids, termToProto),
-		Refusals:     each(p.Refusals, refusalToProto),
+		Exclusions:   each(p.Exclusions, exclusionToProto),
 	}
 	if p.Group != nil {
 		out.Group = &pb.Group{Name: p.Group.Name, MinCount: p.Group.MinCount}
@@ -57,7 +57,7 @@ func NeedFromProto(in *pb.CapacityNeed) (capacity.Need, error) {
 		AntiAffinity: each(in.GetAntiAffinity(), antiAffinityFromProto),
 		Joins:        each(in.GetJoins(), termFromProto),
 		Avoids:       each(in.GetAvoids(), termFromProto),
-		Refusals:     each(in.GetRefusals(), refusalFromProto),
+		Exclusions:   each(in.GetExclusions(), exclusionFromProto),
 	}
 	if g := in.GetGroup(); g != nil {
 		p.Group = &capacity.Group{Name: g.GetName(), MinCount: g.GetMinCount()}

@@ -104,10 +104,10 @@ func genProfile(t *rapid.T) capacity.Profile {
 		AntiAffinity: genAntiAffinity(t),
 		Joins:        genTerms(t),
 		Avoids:       genTerms(t),
-		Refusals: rapid.SliceOfN(rapid.Custom(func(t *rapid.T) capacity.Refusal {
-			return capacity.Refusal{Offerings: rapid.SliceOfN(rapid.SampledFrom([]string{"m", "c"}), 0, 2).Draw(t, "offerings"),
+		Exclusions: rapid.SliceOfN(rapid.Custom(func(t *rapid.T) capacity.Exclusion {
+			return capacity.Exclusion{Offerings: rapid.SliceOfN(rapid.SampledFrom([]string{"m", "c"}), 0, 2).Draw(t, "offerings"),
 				Requirements: genRequirements(t)}
-		}), 0, 2).Draw(t, "refusals"),
+		}), 0, 2).Draw(t, "exclusions"),
 	}
 	if rapid.Bool().Draw(t, "hasGroup") {
 		p.Group = &capacity.Group{
@@ -233,8 +233,10 @@ func TestErrorsNameTheFieldOfARow(t *testing.T) {
 		"a set twice":              {func(n *pb.CapacityNeed) { n.Sets = []*pb.Membership{{Set: "s"}, {Set: "s"}} }, `sets[1].set: "s"`},
 		"term without set":         {func(n *pb.CapacityNeed) { n.Joins = []*pb.PodTerm{{TopologyKey: zone}} }, `joins[0].set: ""`},
 		"term without key":         {func(n *pb.CapacityNeed) { n.Avoids = []*pb.PodTerm{{Set: "s"}} }, `avoids[0].topology_key: ""`},
-		"long offering": {func(n *pb.CapacityNeed) { n.Refusals = []*pb.Refusal{{Offerings: []string{strings.Repeat("o", 64)}}} },
-			`refusals[0].offerings[0]: "ooo`},
+		"long offering": {func(n *pb.CapacityNeed) {
+			n.Exclusions = []*pb.Exclusion{{Offerings: []string{strings.Repeat("o", 64)}}}
+		},
+			`exclusions[0].offerings[0]: "ooo`},
 		"negative pending":   {func(n *pb.CapacityNeed) { n.Pending = -1 }, `pending: -1`},
 		"pending over count": {func(n *pb.CapacityNeed) { n.Pending = 4 }, `pending: 4`},
 		"negative headroom":  {func(n *pb.CapacityNeed) { n.Headroom = -1 }, `headroom: -1`},

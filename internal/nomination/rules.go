@@ -12,7 +12,7 @@ import (
 
 // hasRules reports whether a node with room may be of no use to the pods.
 func hasRules(p capacity.Profile) bool {
-	return len(p.Requirements)+len(p.AntiAffinity)+len(p.Joins)+len(p.Avoids)+len(p.Refusals) > 0 || hasHardSpread(p)
+	return len(p.Requirements)+len(p.AntiAffinity)+len(p.Joins)+len(p.Avoids)+len(p.Exclusions) > 0 || hasHardSpread(p)
 }
 
 func hasHardSpread(p capacity.Profile) bool {

@@ -11,15 +11,15 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
-	"github.com/drover-sh/drover/internal/refusals"
+	"github.com/drover-sh/drover/internal/exclusions"
 )
 
 // duePeriod is how often the pods with an outdated answer are activated.
 const duePeriod = 2 * time.Second
 
-// asking keeps the refusals in the requests of pending pods up to date.
+// asking keeps the exclusions in the requests of pending pods up to date.
 type asking struct {
-	*refusals.Asker
+	*exclusions.Asker
 	writer    *demand.Writer
 	activator fwk.PodActivator
 	pending   func(*corev1.Pod) bool

@@ -31,9 +31,9 @@ func (c closedZones) Filter(_ context.Context, _ fwk.CycleState, _ *corev1.Pod, 
 	return nil
 }
 
-func TestRequestsHaveTheRefusalsOfTheFilters(t *testing.T) {
-	in := func(zone string) []capacity.Refusal {
-		return []capacity.Refusal{{Requirements: []capacity.Requirement{{Key: corev1.LabelTopologyZone, Operator: capacity.OperatorIn, Values: []string{zone}}}}}
+func TestRequestsHaveTheExclusionsOfTheFilters(t *testing.T) {
+	in := func(zone string) []capacity.Exclusion {
+		return []capacity.Exclusion{{Requirements: []capacity.Requirement{{Key: corev1.LabelTopologyZone, Operator: capacity.OperatorIn, Values: []string{zone}}}}}
 	}
 	offered := []*fleetv1alpha1.AvailableCapacity{
 		builders.AvailableCapacity("cpu", 9).Resources("cpu", "8").Requires(corev1.LabelTopologyZone, capacity.OperatorIn, "a", "b").Obj()}
@@ -41,10 +41,10 @@ func TestRequestsHaveTheRefusalsOfTheFilters(t *testing.T) {
 		name     string
 		closed   closedZones
 		offered  []*fleetv1alpha1.AvailableCapacity
-		exists   bool // the requests, with the refusals had
-		had      []capacity.Refusal
+		exists   bool // the requests, with the exclusions had
+		had      []capacity.Exclusion
 		then     closedZones // replaces closed before the first pod fails again
-		want     []capacity.Refusal
+		want     []capacity.Exclusion
 		warnings []string
 	}{
 		{name: "a new request", closed: closedZones{"a": true}, offered: offered, want: in("a")},
@@ -59,7 +59,7 @@ func TestRequestsHaveTheRefusalsOfTheFilters(t *testing.T) {
 			nodes, pods, api := []*corev1.Node{node("full").Obj()}, []*corev1.Pod{pending("p").Obj(), pending("q").Obj()}, newMemory()
 			for _, pod := range pods {
 				if profile := capacity.ProfileOfPod(pod); c.exists {
-					profile.Refusals = c.had
+					profile.Exclusions = c.had
 					api.requests[demand.Name(pod.Name, pod.UID)] = demand.RequestFor(pod, profile)
 				}
 			}
@@ -79,9 +79,9 @@ func TestRequestsHaveTheRefusalsOfTheFilters(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, pod := range pods {
-				got := capacity.ProfileOfRequest(&api.requests[demand.Name(pod.Name, pod.UID)].Spec).Refusals
+				got := capacity.ProfileOfRequest(&api.requests[demand.Name(pod.Name, pod.UID)].Spec).Exclusions
 				if diff := cmp.Diff(c.want, got, cmpopts.EquateEmpty()); diff != "" {
-					t.Errorf("refusals of %s (-want +got):\n%s", pod.Name, diff)
+					t.Errorf("exclusions of %s (-want +got):\n%s", pod.Name, diff)
 				}
 			}
 			if diff := cmp.Diff(c.warnings, sorted(api.warnings), cmpopts.EquateEmpty()); diff != "" {

@@ -6,7 +6,7 @@
 // # Rules that a profile does not express
 //
 // If the scheduler has such a rule for the pod, PostFilter also runs the filters on templates of new nodes. The rejected ones are the
-// refusals of the request. Package internal/refusals has the details.
+// exclusions of the request. Package internal/exclusions has the details.
 //
 // # Order
 //
@@ -61,7 +61,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/demand/podgroups"
-	"github.com/drover-sh/drover/internal/refusals"
+	"github.com/drover-sh/drover/internal/exclusions"
 	"github.com/drover-sh/drover/tracing/provider"
 )
 
@@ -191,11 +191,11 @@ func newPlugin(args *configv1alpha1.CapacityRequestArgs, handle fwk.Handle, with
 	if !*args.Events {
 		with.events = nil
 	}
-	runner, ok := handle.(refusals.Framework)
+	runner, ok := handle.(exclusions.Framework)
 	if !ok {
 		return nil, fmt.Errorf("the scheduler's handle, a %T, does not list its plugins", handle)
 	}
-	asker := refusals.NewAsker(runner, with.templates, judge.Profile, with.clock)
+	asker := exclusions.NewAsker(runner, with.templates, judge.Profile, with.clock)
 	options := demand.Options{
 		Source:        source,
 		Requests:      with.requests,

@@ -69,10 +69,10 @@ func TestPodsRunAlthoughAnUnknownFilterRefusesAZone(t *testing.T) {
 	waitRunning(t, ns, "first", 1)
 	var all fleetv1alpha1.CapacityRequestList
 	failure := list(t.Context(), &all, client.InNamespace(ns))
-	want := []fleetv1alpha1.Refusal{{Requirements: []fleetv1alpha1.NodeSelectorRequirement{
+	want := []fleetv1alpha1.Exclusion{{Requirements: []fleetv1alpha1.NodeSelectorRequirement{
 		{Key: corev1.LabelTopologyZone, Operator: corev1.NodeSelectorOpIn, Values: []string{"zone-a"}}}}}
-	if len(all.Items) != 1 || !reflect.DeepEqual(all.Items[0].Spec.Refusals, want) {
-		t.Errorf("requests %+v %s, want one with the refusals %+v", all.Items, failure, want)
+	if len(all.Items) != 1 || !reflect.DeepEqual(all.Items[0].Spec.Exclusions, want) {
+		t.Errorf("requests %+v %s, want one with the exclusions %+v", all.Items, failure, want)
 	}
 
 	// With nodes it is asked before the first request.

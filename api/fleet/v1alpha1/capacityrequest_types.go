@@ -85,15 +85,15 @@ type CapacityRequestSpec struct {
 	// +kubebuilder:validation:MaxItems=16
 	Avoids []PodTerm `json:"avoids,omitempty"`
 
-	// Refusals are the new nodes that the scheduler rejects for a rule that the other fields do not express. They are not launched for the pod.
+	// Exclusions are the new nodes that the scheduler rejects for a rule that the other fields do not express. They are not launched for the pod.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=64
-	Refusals []Refusal `json:"refusals,omitempty"`
+	Exclusions []Exclusion `json:"exclusions,omitempty"`
 }
 
-// Refusal describes new nodes that the scheduler's filters reject.
-type Refusal struct {
+// Exclusion describes new nodes that the scheduler's filters reject.
+type Exclusion struct {
 	// Offerings are the names of the nodes' offerings. Without any, it applies to all offerings.
 	// +optional
 	// +listType=atomic

@@ -24,7 +24,7 @@ func TestEarlierIDsIncludeThoseOfEachRelease(t *testing.T) {
 			t.Errorf("the ID of release %s is missing", release)
 		}
 	}
-	if ids := earlierIDs(capacity.Profile{Refusals: []capacity.Refusal{{Offerings: []string{"m"}}}}); len(ids) > 0 {
-		t.Errorf("a need with refusals inherits the places of %v, which may be refused", ids)
+	if ids := earlierIDs(capacity.Profile{Exclusions: []capacity.Exclusion{{Offerings: []string{"m"}}}}); len(ids) > 0 {
+		t.Errorf("a need with exclusions inherits the places of %v, which may be refused", ids)
 	}
 }

@@ -188,6 +188,80 @@ spec:
                 maxItems: 16
                 type: array
                 x-kubernetes-list-type: atomic
+              exclusions:
+                description: Exclusions are the new nodes that the scheduler rejects
+                  for a rule that the other fields do not express. They are not launched
+                  for the pod.
+                items:
+                  description: Exclusion describes new nodes that the scheduler's
+                    filters reject.
+                  properties:
+                    offerings:
+                      description: Offerings are the names of the nodes' offerings.
+                        Without any, it applies to all offerings.
+                      items:
+                        maxLength: 63
+                        type: string
+                      maxItems: 1024
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    requirements:
+                      description: Requirements are ANDed. They select the nodes by
+                        their labels, such as the zone.
+                      items:
+                        description: NodeSelectorRequirement is a requirement on a
+                          node label.
+                        properties:
+                          key:
+                            description: Key is the label key.
+                            maxLength: 317
+                            minLength: 1
+                            type: string
+                          operator:
+                            description: Operator is one of In, NotIn, Exists, DoesNotExist,
+                              Gt, Lt.
+                            enum:
+                            - In
+                            - NotIn
+                            - Exists
+                            - DoesNotExist
+                            - Gt
+                            - Lt
+                            type: string
+                          values:
+                            description: Values that the operator compares with the
+                              label's value.
+                            items:
+                              maxLength: 63
+                              type: string
+                            maxItems: 256
+                            type: array
+                            x-kubernetes-list-type: atomic
+                        required:
+                        - key
+                        - operator
+                        type: object
+                        x-kubernetes-validations:
+                        - message: values must not be empty when operator is In or
+                            NotIn
+                          rule: 'self.operator in [''In'',''NotIn''] ? has(self.values)
+                            && size(self.values) > 0 : true'
+                        - message: values must be empty when operator is Exists or
+                            DoesNotExist
+                          rule: 'self.operator in [''Exists'',''DoesNotExist''] ?
+                            !has(self.values) || size(self.values) == 0 : true'
+                        - message: values must hold exactly one integer when operator
+                            is Gt or Lt
+                          rule: 'self.operator in [''Gt'',''Lt''] ? has(self.values)
+                            && size(self.values) == 1 && self.values[0].matches(''^-?[0-9]+$'')
+                            : true'
+                      maxItems: 16
+                      type: array
+                      x-kubernetes-list-type: atomic
+                  type: object
+                maxItems: 64
+                type: array
+                x-kubernetes-list-type: atomic
               group:
                 description: Group is set for pods that have to start together, or
                   to share a topology domain.
@@ -306,80 +380,6 @@ spec:
                 description: Priority is the value of the pod's PriorityClass.
                 format: int32
                 type: integer
-              refusals:
-                description: Refusals are the new nodes that the scheduler rejects
-                  for a rule that the other fields do not express. They are not launched
-                  for the pod.
-                items:
-                  description: Refusal describes new nodes that the scheduler's filters
-                    reject.
-                  properties:
-                    offerings:
-                      description: Offerings are the names of the nodes' offerings.
-                        Without any, it applies to all offerings.
-                      items:
-                        maxLength: 63
-                        type: string
-                      maxItems: 1024
-                      type: array
-                      x-kubernetes-list-type: atomic
-                    requirements:
-                      description: Requirements are ANDed. They select the nodes by
-                        their labels, such as the zone.
-                      items:
-                        description: NodeSelectorRequirement is a requirement on a
-                          node label.
-                        properties:
-                          key:
-                            description: Key is the label key.
-                            maxLength: 317
-                            minLength: 1
-                            type: string
-                          operator:
-                            description: Operator is one of In, NotIn, Exists, DoesNotExist,
-                              Gt, Lt.
-                            enum:
-                            - In
-                            - NotIn
-                            - Exists
-                            - DoesNotExist
-                            - Gt
-                            - Lt
-                            type: string
-                          values:
-                            description: Values that the operator compares with the
-                              label's value.
-                            items:
-                              maxLength: 63
-                              type: string
-                            maxItems: 256
-                            type: array
-                            x-kubernetes-list-type: atomic
-                        required:
-                        - key
-                        - operator
-                        type: object
-                        x-kubernetes-validations:
-                        - message: values must not be empty when operator is In or
-                            NotIn
-                          rule: 'self.operator in [''In'',''NotIn''] ? has(self.values)
-                            && size(self.values) > 0 : true'
-                        - message: values must be empty when operator is Exists or
-                            DoesNotExist
-                          rule: 'self.operator in [''Exists'',''DoesNotExist''] ?
-                            !has(self.values) || size(self.values) == 0 : true'
-                        - message: values must hold exactly one integer when operator
-                            is Gt or Lt
-                          rule: 'self.operator in [''Gt'',''Lt''] ? has(self.values)
-                            && size(self.values) == 1 && self.values[0].matches(''^-?[0-9]+$'')
-                            : true'
-                      maxItems: 16
-                      type: array
-                      x-kubernetes-list-type: atomic
-                  type: object
-                maxItems: 64
-                type: array
-                x-kubernetes-list-type: atomic
               requirements:
                 description: Requirements are ANDed requirements on node labels.
                 items:

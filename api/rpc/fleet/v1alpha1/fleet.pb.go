@@ -302,7 +302,7 @@ type CapacityNeed struct {
 	// Required anti-affinity to other pods: the domain of each term must have no pod of its set.
 	Avoids []*PodTerm `protobuf:"bytes,16,rep,name=avoids,proto3" json:"avoids,omitempty"`
 	// New nodes that the scheduler rejects for a rule that the other fields do not express.
-	Refusals []*Refusal `protobuf:"bytes,17,rep,name=refusals,proto3" json:"refusals,omitempty"`
+	Exclusions []*Exclusion `protobuf:"bytes,17,rep,name=exclusions,proto3" json:"exclusions,omitempty"`
 	// The sets that have pods of the need, sorted. `standing` tells where the pods of a set are if they run on machines, and if their need
 	// is in the set completely. `elsewhere` and `others` count the remaining pods.
 	Sets []*Membership `protobuf:"bytes,18,rep,name=sets,proto3" json:"sets,omitempty"`
@@ -458,9 +458,9 @@ func (x *CapacityNeed) GetAvoids() []*PodTerm {
 	return nil
 }
 
-func (x *CapacityNeed) GetRefusals() []*Refusal {
+func (x *CapacityNeed) GetExclusions() []*Exclusion {
 	if x != nil {
-		return x.Refusals
+		return x.Exclusions
 	}
 	return nil
 }
@@ -547,7 +547,7 @@ func (x *PodTerm) GetSet() string {
 	return ""
 }
 
-type Refusal struct {
+type Exclusion struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Names of offerings. Without any, it applies to all offerings.
 	Offerings []string `protobuf:"bytes,1,rep,name=offerings,proto3" json:"offerings,omitempty"`
@@ -557,20 +557,20 @@ type Refusal struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *Refusal) Reset() {
-	*x = Refusal{}
+func (x *Exclusion) Reset() {
+	*x = Exclusion{}
 	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *Refusal) String() string {
+func (x *Exclusion) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*Refusal) ProtoMessage() {}
+func (*Exclusion) ProtoMessage() {}
 
-func (x *Refusal) ProtoReflect() protoreflect.Message {
+func (x *Exclusion) ProtoReflect() protoreflect.Message {
 	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -582,19 +582,19 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
-func (*Refusal) Descriptor() ([]byte, []int) {
+// Deprecated: Use Exclusion.ProtoReflect.Descriptor instead.
+func (*Exclusion) Descriptor() ([]byte, []int) {
 	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{5}
 }
 
-func (x *Refusal) GetOfferings() []string {
+func (x *Exclusion) GetOfferings() []string {
 	if x != nil {
 		return x.Offerings
 	}
 	return nil
 }
 
-func (x *Refusal) GetRequirements() []*NodeSelectorRequirement {
+func (x *Exclusion) GetRequirements() []*NodeSelectorRequirement {
 	if x != nil {
 		return x.Requirements
 	}
@@ -2353,7 +2353,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x04pods\x18\x02 \x03(\v2-.fleet.lucy.sh.v1alpha1.MachinePods.PodsEntryR\x04pods\x1a7\n" +
 	"\tPodsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"\xef\t\n" +
+	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"\xf5\t\n" +
 	"\fCapacityNeed\x12S\n" +
 	"\frequirements\x18\x01 \x03(\v2/.fleet.lucy.sh.v1alpha1.NodeSelectorRequirementR\frequirements\x12Q\n" +
 	"\tresources\x18\x02 \x03(\v23.fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntryR\tresources\x12\x1a\n" +
@@ -2371,8 +2371,10 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\vpreferences\x18\r \x03(\v2&.fleet.lucy.sh.v1alpha1.RequirementSetR\vpreferences\x12\x1a\n" +
 	"\bheadroom\x18\x0e \x01(\x05R\bheadroom\x125\n" +
 	"\x05joins\x18\x0f \x03(\v2\x1f.fleet.lucy.sh.v1alpha1.PodTermR\x05joins\x127\n" +
-	"\x06avoids\x18\x10 \x03(\v2\x1f.fleet.lucy.sh.v1alpha1.PodTermR\x06avoids\x12;\n" +
-	"\brefusals\x18\x11 \x03(\v2\x1f.fleet.lucy.sh.v1alpha1.RefusalR\brefusals\x126\n" +
+	"\x06avoids\x18\x10 \x03(\v2\x1f.fleet.lucy.sh.v1alpha1.PodTermR\x06avoids\x12A\n" +
+	"\n" +
+	"exclusions\x18\x11 \x03(\v2!.fleet.lucy.sh.v1alpha1.ExclusionR\n" +
+	"exclusions\x126\n" +
 	"\x04sets\x18\x12 \x03(\v2\".fleet.lucy.sh.v1alpha1.MembershipR\x04sets\x128\n" +
 	"\x06others\x18\x13 \x03(\v2 .fleet.lucy.sh.v1alpha1.TermPodsR\x06others\x127\n" +
 	"\x06barred\x18\x14 \x03(\v2\x1f.fleet.lucy.sh.v1alpha1.DomainsR\x06barred\x12K\n" +
@@ -2382,8 +2384,8 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\">\n" +
 	"\aPodTerm\x12!\n" +
 	"\ftopology_key\x18\x01 \x01(\tR\vtopologyKey\x12\x10\n" +
-	"\x03set\x18\x02 \x01(\tR\x03set\"|\n" +
-	"\aRefusal\x12\x1c\n" +
+	"\x03set\x18\x02 \x01(\tR\x03set\"~\n" +
+	"\tExclusion\x12\x1c\n" +
 	"\tofferings\x18\x01 \x03(\tR\tofferings\x12S\n" +
 	"\frequirements\x18\x02 \x03(\v2/.fleet.lucy.sh.v1alpha1.NodeSelectorRequirementR\frequirements\"L\n" +
 	"\n" +
@@ -2577,7 +2579,7 @@ var file_fleet_v1alpha1_fleet_proto_goTypes = []any{
 	(*MachinePods)(nil),             // 2: fleet.lucy.sh.v1alpha1.MachinePods
 	(*CapacityNeed)(nil),            // 3: fleet.lucy.sh.v1alpha1.CapacityNeed
 	(*PodTerm)(nil),                 // 4: fleet.lucy.sh.v1alpha1.PodTerm
-	(*Refusal)(nil),                 // 5: fleet.lucy.sh.v1alpha1.Refusal
+	(*Exclusion)(nil),               // 5: fleet.lucy.sh.v1alpha1.Exclusion
 	(*Membership)(nil),              // 6: fleet.lucy.sh.v1alpha1.Membership
 	(*TermPods)(nil),                // 7: fleet.lucy.sh.v1alpha1.TermPods
 	(*Domains)(nil),                 // 8: fleet.lucy.sh.v1alpha1.Domains
@@ -2639,12 +2641,12 @@ var file_fleet_v1alpha1_fleet_proto_depIdxs = []int32{
 	13, // 17: fleet.lucy.sh.v1alpha1.CapacityNeed.preferences:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
 	4,  // 18: fleet.lucy.sh.v1alpha1.CapacityNeed.joins:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
 	4,  // 19: fleet.lucy.sh.v1alpha1.CapacityNeed.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	5,  // 20: fleet.lucy.sh.v1alpha1.CapacityNeed.refusals:type_name -> fleet.lucy.sh.v1alpha1.Refusal
+	5,  // 20: fleet.lucy.sh.v1alpha1.CapacityNeed.exclusions:type_name -> fleet.lucy.sh.v1alpha1.Exclusion
 	6,  // 21: fleet.lucy.sh.v1alpha1.CapacityNeed.sets:type_name -> fleet.lucy.sh.v1alpha1.Membership
 	7,  // 22: fleet.lucy.sh.v1alpha1.CapacityNeed.others:type_name -> fleet.lucy.sh.v1alpha1.TermPods
 	8,  // 23: fleet.lucy.sh.v1alpha1.CapacityNeed.barred:type_name -> fleet.lucy.sh.v1alpha1.Domains
 	13, // 24: fleet.lucy.sh.v1alpha1.CapacityNeed.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	11, // 25: fleet.lucy.sh.v1alpha1.Refusal.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	11, // 25: fleet.lucy.sh.v1alpha1.Exclusion.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
 	4,  // 26: fleet.lucy.sh.v1alpha1.TermPods.term:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
 	34, // 27: fleet.lucy.sh.v1alpha1.TermPods.pods:type_name -> fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
 	35, // 28: fleet.lucy.sh.v1alpha1.DomainPods.pods:type_name -> fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry

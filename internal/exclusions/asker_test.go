@@ -1,4 +1,4 @@
-package refusals
+package exclusions
 
 import (
 	"errors"
@@ -64,12 +64,12 @@ func TestAnswers(t *testing.T) {
 		rules   []rule
 		args    map[string]runtime.Object
 		pod     func(*corev1.Pod)
-		want    []capacity.Refusal
+		want    []capacity.Exclusion
 		warning string
 	}{
 		{name: "a filter rejects a zone", rules: []rule{rejects(zone, "a")}, want: inZones("a")},
 		{name: "two filters", rules: []rule{rejects(zone, "a"), rejects(zone, "c")}, want: inZones("a", "c")},
-		{name: "a filter rejects an offering", rules: []rule{rejects(instanceType, "small")}, want: []capacity.Refusal{{Offerings: []string{"small"}}}},
+		{name: "a filter rejects an offering", rules: []rule{rejects(instanceType, "small")}, want: []capacity.Exclusion{{Offerings: []string{"small"}}}},
 		{name: "a filter rejects every template", rules: []rule{unknownNode}, warning: "Rule0: no report of the node"},
 		{name: "and does not hide another one", rules: []rule{unknownNode, rejects(zone, "a")}, want: inZones("a"), warning: "Rule0: no report"},
 		{name: "a filter rejects all that the pod selects", rules: []rule{rejects(zone, "b")}, pod: inB, warning: "Rule0: not b"},
@@ -99,8 +99,8 @@ func TestAnswers(t *testing.T) {
 				c.pod(pod)
 			}
 			got, _ := newRig(t, o).fail(pod)
-			if diff := cmp.Diff(c.want, got.Refusals); diff != "" {
-				t.Errorf("refusals (-want +got):\n%s", diff)
+			if diff := cmp.Diff(c.want, got.Exclusions); diff != "" {
+				t.Errorf("exclusions (-want +got):\n%s", diff)
 			}
 			if (got.Warning == "") != (c.warning == "") || !strings.Contains(got.Warning, c.warning) {
 				t.Errorf("warning %q, want %q", got.Warning, c.warning)
@@ -121,7 +121,7 @@ func TestNothingIsAskedForRulesOfTheProfile(t *testing.T) {
 		runs int
 	}{{web("plain"), 0}, {spread, 0}, {apart, 0}, {selects, 6}, {selects, 6}} { // one search for an addedAffinity
 		r.wait(2 * maxAge)
-		if answer, changed := r.fail(c.pod); r.runs != c.runs || changed > 0 || answer == nil || answer.Refusals != nil {
+		if answer, changed := r.fail(c.pod); r.runs != c.runs || changed > 0 || answer == nil || answer.Exclusions != nil {
 			t.Errorf("%s: %d runs of filters, %d changes, answer %+v", c.pod.Name, r.runs, changed, answer)
 		}
 	}
@@ -140,7 +140,7 @@ func TestPodsOfOneTemplateShareAnAnswer(t *testing.T) {
 	}
 	for i := range 100 {
 		for _, avoid := range []string{"a", "b"} {
-			if got, _ := r.fail(member(i, avoid)); !cmp.Equal(got.Refusals, inZones(avoid)) {
+			if got, _ := r.fail(member(i, avoid)); !cmp.Equal(got.Exclusions, inZones(avoid)) {
 				t.Fatalf("pod %d that avoids %s: %+v", i, avoid, got)
 			}
 		}
@@ -148,7 +148,7 @@ func TestPodsOfOneTemplateShareAnAnswer(t *testing.T) {
 	if r.runs != 2*6 {
 		t.Errorf("%d runs of filters for two kinds of pods and six templates", r.runs)
 	}
-	if got := r.asker.Answer(member(100, "b")); !cmp.Equal(got.Refusals, inZones("b")) {
+	if got := r.asker.Answer(member(100, "b")); !cmp.Equal(got.Exclusions, inZones("b")) {
 		t.Errorf("a pod that was not tried has %+v", got)
 	}
 }
@@ -157,9 +157,9 @@ func TestAnswersAreRenewed(t *testing.T) {
 	closed := "a"
 	r := newRig(t, options{rules: []rule{func(pod *corev1.Pod, node *corev1.Node) *fwk.Status { return rejects(zone, closed)(pod, node) }}})
 	pending := func(*corev1.Pod) bool { return true }
-	expect := func(when string, want []capacity.Refusal, wantChanged int) {
+	expect := func(when string, want []capacity.Exclusion, wantChanged int) {
 		t.Helper()
-		if got, changed := r.fail(web("p")); !cmp.Equal(got.Refusals, want) || changed != wantChanged {
+		if got, changed := r.fail(web("p")); !cmp.Equal(got.Exclusions, want) || changed != wantChanged {
 			t.Errorf("%s: %+v and %d changes, want %+v and %d", when, got, changed, want, wantChanged)
 		}
 	}
@@ -186,14 +186,14 @@ func TestAnswersAreRenewed(t *testing.T) {
 	r.wait(maxAge)
 	expect("later", nil, 2)
 	r.wait(retryPeriod)
-	expectDue("without refusals", 0)
+	expectDue("without exclusions", 0)
 	expect("with the same answer", nil, 0)
 
 	r.offered = append(r.offered, offering("new", "4", "c", "d").Obj())
 	r.asker.OfferingsChanged()
 	expect("with another offering", inZones("d"), 2)
 	r.wait(retryPeriod)
-	expectDue("with old refusals", 2)
+	expectDue("with old exclusions", 2)
 	expectDue("a second time", 0)
 
 	r.asker.Due(func(*corev1.Pod) bool { return false })

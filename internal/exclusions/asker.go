@@ -1,10 +1,10 @@
-// Package refusals finds the new nodes that the scheduler rejects for a rule that a profile does not express. It runs the scheduler's Filter
-// plugins on a template node of each offering and domain, and describes the rejected ones as capacity.Refusal.
+// Package exclusions finds the new nodes that the scheduler rejects for a rule that a profile does not express. It runs the scheduler's Filter
+// plugins on a template node of each offering and domain, and describes the rejected ones as capacity.Exclusion.
 //
 // It never writes an object, and never calls extenders. The plugin CapacityRequest and the simulator write its answers into requests.
 //
 // Start reading at Asker.Ask.
-package refusals
+package exclusions
 
 import (
 	"context"
@@ -176,7 +176,7 @@ func (a *Asker) Due(pending func(*corev1.Pod) bool) map[string]*corev1.Pod {
 	defer a.mu.Unlock()
 	due := map[string]*corev1.Pod{}
 	for _, q := range a.byKey {
-		rejects := q.answer != nil && (len(q.answer.Refusals) > 0 || q.answer.Warning != "")
+		rejects := q.answer != nil && (len(q.answer.Exclusions) > 0 || q.answer.Warning != "")
 		retry := q.version != a.version || rejects && now.Sub(q.retried) >= retryPeriod && !now.Before(q.expires)
 		if retry {
 			q.version, q.retried, q.expires = a.version, now, now

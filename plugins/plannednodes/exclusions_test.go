@@ -7,7 +7,7 @@ import (
 	"github.com/drover-sh/drover/demand"
 )
 
-// The request of a pod that did not fit on its node gets refusals, and so belongs to another need. The pod has to follow the plans of that need.
+// The request of a pod that did not fit on its node gets exclusions, and so belongs to another need. The pod has to follow the plans of that need.
 func TestPodFollowsThePlanOfItsNewRequest(t *testing.T) {
 	for name, attempts := range map[string]int{"between the attempts on its own node and on all": 1, "after both attempts": 2} {
 		t.Run(name, func(t *testing.T) {
@@ -20,7 +20,7 @@ func TestPodFollowsThePlanOfItsNewRequest(t *testing.T) {
 				w.schedule(w.pods["p"])
 			}
 			profile := capacity.ProfileOfPod(pod.Obj())
-			profile.Refusals = []capacity.Refusal{{Offerings: []string{"first"}}}
+			profile.Exclusions = []capacity.Exclusion{{Offerings: []string{"first"}}}
 			w.plugin.Requested(demand.RequestFor(pod.Obj(), profile))
 			second := upcoming("second")
 			second.Spec.Plan[profile.ID()] = 1

@@ -1,4 +1,4 @@
-package refusals
+package exclusions
 
 import (
 	"context"
@@ -146,6 +146,6 @@ func web(name string) *corev1.Pod {
 	return pod
 }
 
-func inZones(zones ...string) []capacity.Refusal {
-	return []capacity.Refusal{{Requirements: []capacity.Requirement{{Key: zone, Operator: capacity.OperatorIn, Values: zones}}}}
+func inZones(zones ...string) []capacity.Exclusion {
+	return []capacity.Exclusion{{Requirements: []capacity.Requirement{{Key: zone, Operator: capacity.OperatorIn, Values: zones}}}}
 }

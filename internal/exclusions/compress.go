@@ -1,4 +1,4 @@
-package refusals
+package exclusions
 
 import (
 	"fmt"
@@ -17,18 +17,18 @@ const maxValues = 256
 type verdict struct {
 	template
 	rejected bool
-	// covered: a refusal has the node already.
+	// covered: an exclusion has the node already.
 	covered bool
 }
 
-// compress returns few and short refusals that have the rejected nodes and no other, the most general ones first.
-func compress(t *templates, rejected []bool) (out []capacity.Refusal) {
+// compress returns few and short exclusions that have the rejected nodes and no other, the most general ones first.
+func compress(t *templates, rejected []bool) (out []capacity.Exclusion) {
 	all := make([]verdict, len(t.nodes))
 	for i, node := range t.nodes {
 		all[i] = verdict{template: node, rejected: rejected[i]}
 	}
 	for _, set := range slices.Concat(wholeDomains(all, t.domainKeys), otherTypes(all)) {
-		out = append(out, capacity.Refusal{Requirements: set})
+		out = append(out, capacity.Exclusion{Requirements: set})
 	}
 	byRequirements := map[string]int{} // indexes of out
 	for len(all) > 0 {
@@ -41,7 +41,7 @@ func compress(t *templates, rejected []bool) (out []capacity.Refusal) {
 			at, found := byRequirements[text]
 			if !found {
 				at, byRequirements[text] = len(out), len(out)
-				out = append(out, capacity.Refusal{Requirements: set})
+				out = append(out, capacity.Exclusion{Requirements: set})
 			}
 			out[at].Offerings = append(out[at].Offerings, all[0].offering.Name)
 		}
@@ -60,7 +60,7 @@ func cover(nodes []verdict, r capacity.Requirement) []capacity.Requirement {
 	return []capacity.Requirement{r}
 }
 
-// valuesOf returns a label's values on the accepted nodes, and its other values on the nodes that still need a refusal.
+// valuesOf returns a label's values on the accepted nodes, and its other values on the nodes that still need an exclusion.
 func valuesOf(nodes []verdict, key string) (accepted, rejected sets.Set[string]) {
 	accepted, rejected = sets.New[string](), sets.New[string]()
 	for _, v := range nodes {
@@ -123,11 +123,11 @@ func ofOffering(nodes []verdict, keys []string) [][]capacity.Requirement {
 // reserve is the part of a need's size that is kept for requirements that the writer of a request adds.
 const reserve = 8 << 10
 
-// within returns as many of the refusals as a request with the profile can have. The autoscaler finds the other nodes by launching them.
-func within(profile capacity.Profile, refusals []capacity.Refusal) []capacity.Refusal {
-	for _, r := range refusals {
-		for before := profile.Refusals; ; r.Offerings = r.Offerings[:len(r.Offerings)*7/8] {
-			if profile.Refusals = append(before, r); profile.Size() <= capacity.MaxNeedSize-reserve && profile.Check() == nil {
+// within returns as many of the exclusions as a request with the profile can have. The autoscaler finds the other nodes by launching them.
+func within(profile capacity.Profile, exclusions []capacity.Exclusion) []capacity.Exclusion {
+	for _, r := range exclusions {
+		for before := profile.Exclusions; ; r.Offerings = r.Offerings[:len(r.Offerings)*7/8] {
+			if profile.Exclusions = append(before, r); profile.Size() <= capacity.MaxNeedSize-reserve && profile.Check() == nil {
 				break
 			}
 			if len(r.Offerings) <= 1 {
@@ -135,5 +135,5 @@ func within(profile capacity.Profile, refusals []capacity.Refusal) []capacity.Re
 			}
 		}
 	}
-	return profile.Refusals
+	return profile.Exclusions
 }

@@ -1,4 +1,4 @@
-package refusals
+package exclusions
 
 import (
 	"fmt"
@@ -25,7 +25,7 @@ func catalogue(n int, name string, racks ...string) (all []*fleetv1alpha1.Availa
 	return all
 }
 
-func TestRefusalsAreShortAndHaveOnlyRejectedNodes(t *testing.T) {
+func TestExclusionsAreShortAndHaveOnlyRejectedNodes(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	coin := func(map[string]string) bool { return random.IntN(2) == 0 }
 	aws, racks := catalogue(700, "m7i-flex-24xl"), catalogue(3, "gpu", "r1", "r2", "r3", "r4")
@@ -52,12 +52,12 @@ func TestRefusalsAreShortAndHaveOnlyRejectedNodes(t *testing.T) {
 			for _, node := range all.nodes {
 				rejected = append(rejected, c.rejects(node.labels()))
 			}
-			p := capacity.Profile{Refusals: within(capacity.Profile{}, compress(all, rejected))}
-			if err := p.Check(); err != nil || len(p.Refusals) == 0 || len(p.Refusals) > c.entries || p.Size() > c.size {
-				t.Errorf("%d entries of size %d: %v", len(p.Refusals), p.Size(), err)
+			p := capacity.Profile{Exclusions: within(capacity.Profile{}, compress(all, rejected))}
+			if err := p.Check(); err != nil || len(p.Exclusions) == 0 || len(p.Exclusions) > c.entries || p.Size() > c.size {
+				t.Errorf("%d entries of size %d: %v", len(p.Exclusions), p.Size(), err)
 			}
 			for i, node := range all.nodes {
-				refused := slices.ContainsFunc(p.Refusals, func(r capacity.Refusal) bool {
+				refused := slices.ContainsFunc(p.Exclusions, func(r capacity.Exclusion) bool {
 					return (len(r.Offerings) == 0 || slices.Contains(r.Offerings, node.offering.Name)) && capacity.MatchesAll(r.Requirements, node.labels())
 				})
 				if refused != rejected[i] && (refused || !c.partial) {

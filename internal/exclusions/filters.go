@@ -1,4 +1,4 @@
-package refusals
+package exclusions
 
 import (
 	"cmp"
@@ -125,7 +125,7 @@ func (f *filters) ask(
 	if leavesNone(refused) {
 		return &demand.Answer{Warning: warning(reasons)}
 	}
-	return &demand.Answer{Refusals: within(profile, compress(t, refused)), Warning: warning(ignored)}
+	return &demand.Answer{Exclusions: within(profile, compress(t, refused)), Warning: warning(ignored)}
 }
 
 func warning(reasons []string) string {

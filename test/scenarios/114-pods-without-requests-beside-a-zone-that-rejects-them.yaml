@@ -1,4 +1,4 @@
-# A filter rejects the web pods in zone a, where nodes are cheapest. Some of them find room at once, so they have no request with refusals.
+# A filter rejects the web pods in zone a, where nodes are cheapest. Some of them find room at once, so they have no request with exclusions.
 # The cluster has to come to rest all the same.
 # expect: pending == 0
 # expect: timeToBound.max <= 150
