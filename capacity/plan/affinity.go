@@ -149,10 +149,14 @@ func (p *placement) whyApart(d *demand) string {
 		return ""
 	}
 	for i := range d.joins {
-		if joined := p.joined(blocked, &d.joins[i]); !joined && d.joins[i].key == hostnameKey {
+		r := &d.joins[i]
+		if len(r.demands)+len(r.others) == 0 && !slices.ContainsFunc(p.in.Daemons, func(daemon capacity.Daemon) bool { return slices.Contains(daemon.Sets, r.name) }) {
+			return "the affinity of the pods selects no other pod: start the selected pods, or correct the selector"
+		}
+		if joined := p.joined(blocked, r); !joined && r.key == hostnameKey {
 			return "the pods have to run on the node of a pod that their affinity selects, and no such node has room"
 		} else if !joined {
-			return fmt.Sprintf("the pods have to share %s with a pod that their affinity selects, and no new node would", d.joins[i].key)
+			return fmt.Sprintf("the pods have to share %s with a pod that their affinity selects, and no new node would", r.key)
 		}
 	}
 	if slices.ContainsFunc(d.Profile.AntiAffinity, func(a capacity.AntiAffinity) bool { return a.TopologyKey != hostnameKey }) && len(d.avoids) == len(d.Profile.AntiAffinity) {

@@ -20,6 +20,8 @@ type dealer struct {
 	byName   map[string]*cell
 	// thrifty: new nodes are launched in the cheapest cells, even if these are further domains.
 	thrifty bool
+	// promises is how many more pods may be promised to new nodes.
+	promises int32
 }
 
 // cell is the nodes that are in the same domain for each constraint.
@@ -37,7 +39,7 @@ type cell struct {
 
 // newDealer returns a dealer for the hosts within w for which use returns true.
 func newDealer(p *placer, d *demand, w where, use func(*host) bool) *dealer {
-	k := &dealer{placer: p, demand: d, within: w, byDomain: newSkews(p.placement, d), byName: map[string]*cell{}}
+	k := &dealer{placer: p, demand: d, within: w, byDomain: newSkews(p.placement, d), byName: map[string]*cell{}, promises: math.MaxInt32}
 	if d.hostSpread != nil {
 		k.byDomain, k.byHost = k.byDomain[:len(d.spreads)], k.byDomain[len(d.spreads)]
 	}
@@ -137,7 +139,7 @@ func (k *dealer) deal(want int32) (placed int32) {
 		if c == nil {
 			c, h = k.nextHost(true)
 		}
-		if c == nil {
+		if c == nil && k.promises > 0 {
 			c = k.nextPromise()
 		}
 		if c == nil {
@@ -152,8 +154,8 @@ func (k *dealer) deal(want int32) (placed int32) {
 			k.place(h, k.demand, n)
 			placed += n
 		} else {
-			n = min(n, c.stock)
-			c.stock, c.promised = c.stock-n, c.promised+n
+			n = min(n, c.stock, k.promises)
+			c.stock, c.promised, k.promises = c.stock-n, c.promised+n, k.promises-n
 		}
 		left -= n
 		for i, s := range k.byDomain {
@@ -245,12 +247,9 @@ func (k *dealer) nextPromise() (best *cell) {
 	return best
 }
 
-func (k *dealer) promised() bool {
-	return slices.ContainsFunc(k.cells, func(c *cell) bool { return c.promised > 0 })
-}
-
-// launch adds nodes for the promised pods, and places them. The cells take turns, as they compete for the cluster's limits.
-func (k *dealer) launch() {
+// launch adds nodes for the promised pods, and places them. The cells take turns, as they compete for the cluster's limits. It reports
+// whether all pods have got a node.
+func (k *dealer) launch() (complete bool) {
 	type turn struct {
 		*cell
 		option
@@ -275,8 +274,9 @@ func (k *dealer) launch() {
 			}
 			n := min(t.per, t.left)
 			k.place(k.add(t.pool), k.demand, n)
-			t.nodes, t.left = t.nodes-1, t.left-n
+			t.nodes, t.left, total = t.nodes-1, t.left-n, total-n
 			return t.left == 0
 		})
 	}
+	return total == 0
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // maxDeals bounds how often the pods of a demand are dealt again because nodes were added for them.
-const maxDeals = 16
+const maxDeals = 32
 
 // putSpread is put for pods with hard spread constraints. It deals them one by one, as the scheduler does, and adds nodes for those that are left.
 // New nodes are new domains, and become Ready together. So it deals all pods again, until it needs no more nodes.
@@ -30,7 +30,7 @@ func (p *placer) putSpread(d *demand, want int32, w where) (placed int32) {
 }
 
 func (p *placer) dealAndLaunch(d *demand, want int32, w where, thrifty bool) (placed int32) {
-	before, why := len(p.hosts), ""
+	before, why, most := len(p.hosts), "", want
 	for deals, done := 1, false; !done; deals++ {
 		var added []*host
 		done = p.try(func() bool {
@@ -38,16 +38,19 @@ func (p *placer) dealAndLaunch(d *demand, want int32, w where, thrifty bool) (pl
 			if w.host == nil && deals < maxDeals {
 				k.offerPools(want, thrifty)
 			}
+			k.promises = most
 			placed, why = k.deal(want), k.why()
-			k.launch()
-			added = slices.Clone(p.hosts[hosts:])
-			return len(added) == 0 && !k.promised()
+			promised, complete := most-k.promises, k.launch()
+			if added = slices.Clone(p.hosts[hosts:]); !complete && promised > 1 && len(k.byDomain) > 0 {
+				// Some cells have used up a limit, and their nodes would wait for the others. Fewer pods may get nodes in all cells.
+				added, most = nil, promised/2
+			} else if len(added) == 0 {
+				most = 0
+			}
+			return promised == 0
 		})
 		for _, h := range added {
 			p.add(h.pool)
-		}
-		if !done && len(added) == 0 {
-			deals = maxDeals - 1
 		}
 	}
 	if p.dropEmptyFrom(before); placed < want && why != "" {
@@ -68,8 +71,35 @@ func (k *dealer) why() string {
 			}
 			values := sorted(s.pods)
 			least := values[slices.IndexFunc(values, func(v string) bool { return s.pods[v] == s.least() })]
-			return fmt.Sprintf("spread over %s with a skew of at most %d: %s has room for %d in total", s.key, s.MaxSkew, least, k.in.round(s.least()))
+			return fmt.Sprintf("spread over %s with a skew of at most %d: %s has room for %d in total%s", s.key, s.MaxSkew, least,
+				k.in.round(s.least()), k.whyNoNode(label{s.key, least}))
 		}
 	}
 	return ""
+}
+
+// whyNoNode returns the end of a sentence that says why no node is launched in a domain.
+func (k *dealer) whyNoNode(domain label) string {
+	why, d := ", and no offering there can run the pods", k.demand
+	for _, pl := range k.pools {
+		if pl.shape.labels[domain.key] != domain.value || pl.occupied != nil {
+			continue
+		}
+		if pl.shape.match(d) == refused {
+			why = ", and the scheduler's filters reject new nodes there"
+		}
+		if k.perNode(pl.shape, d, pl.shape.room) == 0 {
+			continue
+		}
+		if why = ", and no stock"; k.stock[pl.index] == 0 {
+			continue
+		}
+		for j, part := range pl.uses {
+			if k.left[j]+tiny < part {
+				return "; limit reached: " + k.in.Limits[j].Text
+			}
+		}
+		return ""
+	}
+	return why
 }

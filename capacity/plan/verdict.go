@@ -104,7 +104,13 @@ func (s shortage) obstacle(pl *pool) obstacle {
 		return obstacle{pool: pl, stage: stageTaints, why: fmt.Sprintf("the pods do not tolerate the taint %s of %s", t.ToString(), name)}
 	}
 	if !sh.hasKeys(d) {
-		return obstacle{pool: pl, stage: stageTopology, why: fmt.Sprintf("nodes of %s do not have the topology labels that the pods ask for", name)}
+		why := fmt.Sprintf("nodes of %s do not have the topology labels that the pods ask for", name)
+		for _, c := range d.spreads {
+			if _, labelled := sh.labels[c.key]; !labelled {
+				why = fmt.Sprintf("the pods spread over %s, and no offering that they could use has this label", c.key)
+			}
+		}
+		return obstacle{pool: pl, stage: stageTopology, why: why}
 	}
 	if taken, suspected := s.p.portTaken(sh, d); taken || suspected {
 		return obstacle{pool: pl, stage: stagePort, why: fmt.Sprintf("a DaemonSet on nodes of %s has a host port that the pods ask for", name)}

@@ -13,6 +13,7 @@
 //     retried. Only pods that have failed before and have a CapacityRequest are kept out.
 //   - PreFilter restricts the pod to the nodes with a place for it. If other filters reject all of them, the next attempt is on all nodes.
 //   - Filter reserves the resources of free places.
+//   - Score makes pods with several hard spread constraints take the places evenly.
 //   - Reserve and Unreserve take and free places.
 //
 // The plugin registers no events, as the scheduler would then check all pods that wait at each new node. Instead it activates pods itself: see

@@ -19,6 +19,7 @@ profiles:
     multiPoint:
       enabled:
       - name: PlannedNodes # reserves new nodes for the pods that they were launched for
+        weight: 10 # outweighs packing, but scores only pods with several hard spreads
     postFilter:
       enabled:
       - name: CapacityRequest # after DefaultPreemption: runs only if preemption does not help

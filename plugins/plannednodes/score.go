@@ -1,0 +1,79 @@
+package plannednodes
+
+import (
+	"context"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
+	fwk "k8s.io/kube-scheduler/framework"
+)
+
+var (
+	_ fwk.PreScorePlugin = &PlannedNodes{}
+	_ fwk.ScorePlugin    = &PlannedNodes{}
+)
+
+// preferredKey is the key of the nodes that Score prefers in the cycle's state.
+const preferredKey = Name + "/preferred"
+
+// PreScore selects nodes for a pod with several hard spread constraints by domain, such as zone and capacity type. If the places of one
+// combination of domains were taken first, a later pod could need just that one, and would wait beside free places. So the pod prefers the
+// combination with most open places. Other pods are not scored.
+func (p *PlannedNodes) PreScore(_ context.Context, state fwk.CycleState, pod *corev1.Pod, nodes []fwk.NodeInfo) *fwk.Status {
+	var keys []string
+	for i := range pod.Spec.TopologySpreadConstraints {
+		if c := &pod.Spec.TopologySpreadConstraints[i]; c.WhenUnsatisfiable == corev1.DoNotSchedule && c.TopologyKey != corev1.LabelHostname {
+			keys = append(keys, c.TopologyKey)
+		}
+	}
+	if len(keys) < 2 {
+		return fwk.NewStatus(fwk.Skip)
+	}
+	byNode, open, most := p.plans.openPlaces(pod.UID), map[string]int{}, 0
+	domains, values := make([]string, len(nodes)), make([]string, len(keys))
+	for i, info := range nodes {
+		for j, key := range keys {
+			values[j] = info.Node().Labels[key]
+		}
+		domains[i] = strings.Join(values, "/")
+		open[domains[i]] += byNode[info.Node().Name]
+		most = max(most, open[domains[i]])
+	}
+	if most == 0 {
+		return fwk.NewStatus(fwk.Skip)
+	}
+	preferred := sets.New[string]()
+	for i, info := range nodes {
+		if open[domains[i]] == most {
+			preferred.Insert(info.Node().Name)
+		}
+	}
+	state.Write(preferredKey, ownNodes{preferred})
+	return nil
+}
+
+// Score gives the nodes that PreScore has selected the highest score.
+func (p *PlannedNodes) Score(_ context.Context, state fwk.CycleState, _ *corev1.Pod, info fwk.NodeInfo) (int64, *fwk.Status) {
+	if preferred, err := state.Read(preferredKey); err == nil && preferred.(ownNodes).Has(info.Node().Name) {
+		return fwk.MaxNodeScore, nil
+	}
+	return 0, nil
+}
+
+// ScoreExtensions returns nil, as the scores need no normalization.
+func (p *PlannedNodes) ScoreExtensions() fwk.ScoreExtensions { return nil }
+
+// openPlaces returns how many open places each node has for the pod.
+func (c *plans) openPlaces(uid types.UID) map[string]int {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	open := map[string]int{}
+	if p := c.pods[uid]; p != nil && p.need != nil {
+		for _, place := range c.byNeed[needID{profile: p.need.profile}] {
+			open[place.machine.node] += max(0, place.open())
+		}
+	}
+	return open
+}
