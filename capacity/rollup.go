@@ -61,6 +61,7 @@ type Rollup struct {
 	daemons      daemons
 	sets         *podSets
 	views        views
+	attempts     attempts
 	// podsWithRules is the count of all rows that have a hard rule between pods.
 	podsWithRules int32
 	version       uint64
@@ -150,10 +151,11 @@ type pod struct {
 	labels                map[string]string
 	scheduler             string
 	// see schedulingState
-	waits, unschedulable bool
-	counted              contribution
-	listed               listing
-	daemon               *daemonSize // nil unless it counts for a DaemonSet
+	waits, unschedulable    bool
+	counted                 contribution
+	listed                  listing
+	daemon                  *daemonSize // nil unless it counts for a DaemonSet
+	attempt, countedAttempt *attempt
 	member
 }
 
@@ -200,12 +202,16 @@ type Snapshot struct {
 	// Omitted counts, by namespace, the rows that exceeded the namespace's share of MaxNeedsSize. Rows with running pods are
 	// included first, then those with higher priority.
 	Omitted map[string]int
+	// UntriedNodes is how many nodes were added since the scheduler last tried a pending pod. It is 0 unless a working scheduler would
+	// try each pending pod again for a new node.
+	UntriedNodes int32
 }
 
 // NewRollup returns an empty roll-up.
 func NewRollup(mode DemandMode) *Rollup {
 	r := &Rollup{
 		mode:     mode,
+		attempts: attempts{pods: counter[attempt]{}},
 		rows:     map[string]*row{},
 		requests: map[types.NamespacedName]*request{},
 		pods:     map[types.NamespacedName]*pod{},
@@ -305,6 +311,7 @@ func (r *Rollup) UpsertPod(p *corev1.Pod) error {
 	rules := rulesOf(p)
 	r.sets.update(known, p.Labels, &rules)
 	known.waits, known.unschedulable = schedulingState(p)
+	known.attempt = attemptOf(p)
 	last := known.daemon
 	known.daemon = r.daemons.add(p)
 	r.daemons.remove(last, known.node)
@@ -333,6 +340,7 @@ func (r *Rollup) DeletePod(key types.NamespacedName) {
 	r.sets.remove(p)
 	r.count(&p.counted, contribution{})
 	r.list(&p.listed, listing{})
+	r.attempts.count(p, false)
 	r.bind(p, "")
 	r.release(p.row)
 	p.owner.pod = nil
@@ -358,6 +366,7 @@ func (r *Rollup) DeleteNode(name string) {
 func (r *Rollup) setNode(n *node, known bool, labels map[string]string, taints []corev1.Taint) {
 	managed, static := n.managed(), n.static()
 	changed := n.known != known || !maps.Equal(n.labels, labels) || !slices.EqualFunc(n.taints, taints, sameTaint)
+	r.attempts.addNodes(int32(CompareBools(known, n.known)))
 	n.known, n.labels, n.taints = known, labels, taints
 	n.draining = n.managed() && slices.ContainsFunc(taints, func(t corev1.Taint) bool { return t.Key == fleetv1alpha1.TaintReclaiming })
 	r.daemons.changePending(changed && len(r.daemons.pending) > 0)
@@ -441,12 +450,14 @@ func (r *Rollup) PendingOf(schedulers []string) (n int32) {
 }
 
 // Version changes whenever a Snapshot would change, and sometimes if it would not.
-func (r *Rollup) Version() uint64 { return r.version + r.daemons.version + r.sets.version }
+func (r *Rollup) Version() uint64 {
+	return r.version + r.daemons.version + r.sets.version + r.attempts.version
+}
 
 // Snapshot returns the rows with a count. It shares the profiles' slices and maps with the roll-up, which never changes them.
 func (r *Rollup) Snapshot() Snapshot {
 	daemons, daemonSets := r.daemons.rows(r.nodes)
-	s := Snapshot{Daemons: daemons}
+	s := Snapshot{UntriedNodes: r.attempts.untriedNodes(), Daemons: daemons}
 	var rows, sent []*row
 	for _, row := range r.rows {
 		if row.count > 0 {

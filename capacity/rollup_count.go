@@ -47,6 +47,7 @@ func (r *Rollup) recount(o *owner) {
 	}
 	r.count(&p.counted, counted)
 	r.list(&p.listed, listed)
+	r.attempts.count(p, lives && requested)
 	at := p.currentPresence()
 	if at != p.presence && r.NeedsSurvey() {
 		r.version++

@@ -96,7 +96,7 @@ func (r *runner) call(launch bool, key provider.Request) {
 var needID = regexp.MustCompile(`[0-9a-f]{16,}`)
 
 func (r *runner) note(n autoscaler.Note) {
-	d := Decision{Time: r.agenda.now.Sub(epoch).String(), Cluster: n.Cluster, What: n.Subject, Why: n.Why}
+	d := Decision{Time: r.agenda.now.Sub(epoch).Round(time.Millisecond).String(), Cluster: n.Cluster, What: n.Subject, Why: n.Why}
 	if n.From != n.To {
 		d.What = fmt.Sprintf("%s: %s", n.Subject, cmp.Or(n.To, "Gone"))
 	}

@@ -29,7 +29,7 @@ func (c *cluster) schedule(ctx context.Context) error {
 			return cmp.Compare(corev1helpers.PodPriority(b.Pod), corev1helpers.PodPriority(a.Pod))
 		})
 		// Pods of a revision are equal: if one fails, do not try the others, unless they are nominated.
-		failed := map[*revision]capacity.Decision{}
+		failed, messages := map[*revision]capacity.Decision{}, map[*revision]string{}
 		for _, p := range slices.Concat(c.daemons.pending(), c.waiting) {
 			if c.scheduler.held(ctx, p.Pod) {
 				continue
@@ -47,11 +47,15 @@ func (c *cluster) schedule(ctx context.Context) error {
 					c.retry = attempt < maxAttempts
 					continue
 				}
-				decision = c.decide(p, capacityrequest.RejectionsOf(statuses, c.scheduler.snapshot.NodeInfos()))
+				rejections := capacityrequest.RejectionsOf(statuses, c.scheduler.snapshot.NodeInfos())
+				decision, messages[p.revision] = c.decide(p, rejections), unschedulableMessage(len(c.nodes), rejections)
+				c.markUnschedulable(p, messages[p.revision])
 				c.nominations.clear(p)
 				if a := c.scheduler.asking; a == nil || !a.filtered { // otherwise each pod has to get its answer
 					failed[p.revision] = decision
 				}
+			} else if len(p.Status.Conditions) == 0 {
+				c.markUnschedulable(p, messages[p.revision])
 			}
 			c.request(p, decision)
 		}
@@ -62,6 +66,9 @@ func (c *cluster) schedule(ctx context.Context) error {
 	}
 	return nil
 }
+
+// dropDeleted has the remaining pods tried again. Of equal pods only the first has the message of the last attempt, and it may be gone.
+func (c *cluster) dropDeleted() { c.retry = c.trimWaiting() || c.retry }
 
 // trimWaiting removes the pods that were bound or deleted from the waiting ones, and reports whether there were any.
 func (c *cluster) trimWaiting() bool {
@@ -75,24 +82,39 @@ func (c *cluster) decide(p *pod, rejections []capacity.Rejection) capacity.Decis
 	c.daemons.reject(p, rejections)
 	decision := c.judge.Decide(p.Pod, rejections)
 	if decision.Request {
-		var parts []string
-		for _, r := range rejections {
-			parts = append(parts, fmt.Sprint(r.Nodes, " ", r.Reason))
-		}
-		slices.Sort(parts)
-		decision.Message = strings.Join(parts, ", ")
+		decision.Message = countedReasons(rejections)
 	}
 	return decision
 }
 
-// request creates the CapacityRequest of an unschedulable pod, if a new node could help.
-func (c *cluster) request(p *pod, decision capacity.Decision) {
-	if len(p.Status.Conditions) == 0 {
+func countedReasons(rejections []capacity.Rejection) string {
+	var parts []string
+	for _, r := range rejections {
+		parts = append(parts, fmt.Sprint(r.Nodes, " ", r.Reason))
+	}
+	slices.Sort(parts)
+	return strings.Join(parts, ", ")
+}
+
+// unschedulableMessage returns the message that kube-scheduler writes. The manager reads from it whether the scheduler has stalled.
+func unschedulableMessage(nodes int, rejections []capacity.Rejection) string {
+	if nodes == 0 {
+		return "no nodes available to schedule pods"
+	}
+	return fmt.Sprintf("0/%d nodes are available: %s.", nodes, countedReasons(rejections))
+}
+
+func (c *cluster) markUnschedulable(p *pod, message string) {
+	if len(p.Status.Conditions) == 0 || p.Status.Conditions[0].Message != message {
 		c.change(p, func(pod *corev1.Pod) {
 			pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse,
-				Reason: corev1.PodReasonUnschedulable}}
+				Reason: corev1.PodReasonUnschedulable, Message: message}}
 		})
 	}
+}
+
+// request creates the CapacityRequest of an unschedulable pod, if a new node could help.
+func (c *cluster) request(p *pod, decision capacity.Decision) {
 	p.why, p.hopeless = decision.Message, !decision.Request
 	if decision.Request && !p.requested && p.workload != nil {
 		c.writeRequest(p, decision)

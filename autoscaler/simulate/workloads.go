@@ -77,7 +77,7 @@ func (ws *workloads) delete(name string) {
 	for _, object := range w.objects {
 		ws.c.objects.remove(object)
 	}
-	ws.c.trimWaiting()
+	ws.c.dropDeleted()
 }
 
 // sync runs the controllers of the workloads that have changed, and updates their PodDisruptionBudgets.
@@ -100,7 +100,7 @@ func (ws *workloads) sync() {
 	for b := range budgets {
 		b.publish(ws.c.rollup)
 	}
-	ws.c.trimWaiting()
+	ws.c.dropDeleted()
 }
 
 // store stores an object that owns pods of the workload.

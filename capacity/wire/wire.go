@@ -154,13 +154,16 @@ func DaemonFromProto(in *pb.DaemonOverhead) (capacity.Daemon, error) {
 // SnapshotToProto converts a roll-up. The caller sets the sender and the time.
 func SnapshotToProto(s capacity.Snapshot) *pb.ClusterCapacityNeeds {
 	return &pb.ClusterCapacityNeeds{Needs: each(s.Needs, NeedToProto), Daemons: each(s.Daemons, DaemonToProto),
-		Quotas: each(s.Quotas, quotaToProto)}
+		Quotas: each(s.Quotas, quotaToProto), UntriedNodes: s.UntriedNodes}
 }
 
 // SnapshotFromProto is the inverse of SnapshotToProto. It adds up rows with the same ID, as a sender may split a row. An
 // error names the row, for example needs[3].count.
 func SnapshotFromProto(in *pb.ClusterCapacityNeeds) (capacity.Snapshot, error) {
-	var s capacity.Snapshot
+	s := capacity.Snapshot{UntriedNodes: in.GetUntriedNodes()}
+	if s.UntriedNodes < 0 {
+		return capacity.Snapshot{}, fmt.Errorf("untried_nodes: %d: must not be negative", s.UntriedNodes)
+	}
 	at := map[string]int{}
 	size := 0
 	for i, row := range in.GetNeeds() {

@@ -1,7 +1,10 @@
-# The scheduler stalls from 10 s to 310 s, and all pools seem to reject the pods. Afterwards the pods wait for one launch, and a later
+# The scheduler stalls from 10 s to 310 s, and its messages show that. The first nodes stay, no trial is launched, and a later
 # burst is packed as in the cluster without a stall.
 # expect: pending == 0
-# expect: timeToBound.max <= 370
+# expect: timeToBound.max <= 310
+# expect: clusters.stock.launches <= clusters.calm.launches
+# expect: clusters.drover.launches <= clusters.calm.launches
+# expect: evictions == 0
 # expect: emptyNodes == 0
 # expect: clusters.stock.costPerHour <= clusters.calm.costPerHour
 # expect: clusters.drover.costPerHour <= clusters.calm.costPerHour

@@ -65,11 +65,12 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 		in.Needs, in.Daemons, in.Standing = r.Needs, r.Daemons, c.demand.standing(now, c.machines)
 		in.IgnoresPlans, in.Correct = c.demand.ignoresPlans, c.demand.corrects(now)
 	}
+	untried := untriedMachines(c.demand, c.machines)
 	for _, m := range c.machines.sorted() {
 		if state, isCapacity := plannerStates[m.State]; isCapacity && !m.leaving() {
 			settled, reused := m.State == Reclaiming, false
 			if m.State == Active {
-				settled, reused = c.demand.settling(now, m)
+				settled, reused = c.demand.settling(now, m, untried[m])
 			}
 			in.Machines = append(in.Machines, plan.Machine{ID: m.ID, Offering: m.Offering, Domain: m.Domain, State: state, Labels: m.Labels,
 				Allocatable: m.allocatable(), Taints: m.Taints, Cost: m.Cost, Allotment: m.Allotment, Settled: settled, Reused: reused, Trial: m.trial,

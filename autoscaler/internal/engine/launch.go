@@ -35,7 +35,7 @@ func (s launcher) allot(now time.Time, p *plan.Plan) {
 		s.demand.allot(now, m, next.Pods)
 		for _, need := range next.Full {
 			if !slices.Contains(m.Allotment.Full, need) {
-				s.setbacks.stalls.refused(now, need, s.demand)
+				s.setbacks.stalls.missed(now, need, s.demand)
 			}
 		}
 		m.Allotment = next

@@ -72,6 +72,9 @@ type machine struct {
 	// grownAt is when the plan last added pods to it, or the last restart. grownFrom are the pods that ran there then.
 	grownAt   time.Time
 	grownFrom map[string]int32
+	// stalled: it would be settled if the scheduler had tried a pod. resumedAt is when that ended.
+	stalled   bool
+	resumedAt time.Time
 	// trial is plan.Machine.Trial.
 	trial []string
 	// readyAt is when its Node first became Ready; zero if that was before the last restart.

@@ -24,6 +24,8 @@ type RollUp struct {
 	Quotas   []capacity.Quota
 	// Standing as in plan.Cluster.
 	Standing map[string]map[string]int32
+	// UntriedNodes as in capacity.Snapshot.
+	UntriedNodes int32
 	// Message is the received message, which is stored.
 	Message *fleetpb.ClusterCapacityNeeds
 	// Trace is the span of the call with the roll-up.
@@ -103,7 +105,7 @@ func RollUpFromProto(in *fleetpb.ClusterCapacityNeeds) (*RollUp, error) {
 		return nil, err
 	}
 	r := &RollUp{Cluster: in.GetClusterId(), Session: in.GetSession(), Sequence: in.GetSequence(),
-		Needs: snapshot.Needs, Daemons: snapshot.Daemons, Quotas: snapshot.Quotas, Standing: standing, Message: in}
+		Needs: snapshot.Needs, Daemons: snapshot.Daemons, Quotas: snapshot.Quotas, Standing: standing, UntriedNodes: snapshot.UntriedNodes, Message: in}
 	if pods := r.pods(); pods > maxPods {
 		return nil, fmt.Errorf("needs: %d pods in total: must be at most %d", pods, maxPods)
 	}

@@ -146,7 +146,7 @@ func (s *setbacks) resume(search *setback) {
 func (s *setbacks) nextTry(now time.Time, need string) string {
 	for _, b := range s.all {
 		if b.Need == need && b.isSearch() && now.Before(b.Until) {
-			return "another node is tried after " + b.Until.UTC().Format(time.TimeOnly)
+			return "another node is tried after " + b.Until.UTC().Format(time.TimeOnly) + " UTC"
 		}
 	}
 	return ""
@@ -186,19 +186,19 @@ func (s *setbacks) add(now time.Time, learned []plan.Setback) {
 			b.PortUntil = now.Add(retryMax)
 		}
 		b.Running = s.demand.running(l.Need)
-		s.stalls.refused(now, l.Need, s.demand)
+		s.stalls.missed(now, l.Need, s.demand)
 		s.store()
 	}
 }
 
-// tried reports whether a node of the machine's pool got no pod of a need that the machine has refused. Its reclaim says nothing about the load.
+// tried reports whether a node of the machine's pool got no pod of a need for which the machine counts as full. Its reclaim says nothing about the load.
 func (s *setbacks) tried(m *machine) bool {
 	return slices.ContainsFunc(s.all, func(b setback) bool {
 		return b.isFailure() && m.pool() == pool{b.Offering, b.Domain} && slices.Contains(m.Allotment.Full, b.Need)
 	})
 }
 
-// emptyMachines returns how many machines have refused all pods of a need.
+// emptyMachines returns how many machines got no pod of a need although they had room.
 func (s *setbacks) emptyMachines(need string) int {
 	return s.machines.count(func(m *machine) bool { return m.Allotment.Pods[need] == 0 && slices.Contains(m.Allotment.Full, need) })
 }

@@ -20,8 +20,8 @@ func (m *machine) settleTime(p Policy) time.Duration {
 	return min(max(m.readyAt.Sub(m.RequestedAt), p.SettleTime)/newFactor, p.SettleTime)
 }
 
-// settling returns Settled and Reused of plan.Machine for an Active machine.
-func (d *demand) settling(now time.Time, m *machine) (settled, reused bool) {
+// settling returns Settled and Reused of plan.Machine for an Active machine. untried: the scheduler has tried no pod since it was added.
+func (d *demand) settling(now time.Time, m *machine, untried bool) (settled, reused bool) {
 	since := latest(m.Since, m.grownAt)
 	if len(d.pendingSince) > 0 {
 		for need, pods := range m.Allotment.Pods {
@@ -35,8 +35,18 @@ func (d *demand) settling(now time.Time, m *machine) (settled, reused bool) {
 	if reused = since.After(m.readyAt.Add(wait)); !reused && d.awaits(m) {
 		wait = m.settleTime(d.policy)
 	}
-	quietAt := earliest(since.Add(busyFactor*d.policy.SettleTime), d.dequeuedAt.Add(correctDelay))
-	return !d.before(now, since.Add(wait)) && !d.before(now, quietAt), reused
+	if d.before(now, since.Add(wait)) {
+		return false, reused
+	}
+	if untried && d.awaits(m) && d.before(now, m.readyAt.Add(maxStall)) {
+		m.stalled = true
+		return false, reused
+	}
+	if m.stalled {
+		m.stalled, m.resumedAt = false, now
+	}
+	quietAt := earliest(latest(since, m.resumedAt).Add(busyFactor*d.policy.SettleTime), latest(d.dequeuedAt, m.resumedAt).Add(correctDelay))
+	return !d.before(now, quietAt), reused
 }
 
 // awaits reports whether the machine is a trial, or has had places for pods that are pending.

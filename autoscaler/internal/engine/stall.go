@@ -1,31 +1,53 @@
 package engine
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
-// stalls finds out whether the scheduler has refused pods, or has only not tried them. At first both look the same. But a
-// scheduler that continues binds the pods to machines that it seemed to refuse. It is not stored: after a restart, what a
-// stall has taught ends with its time limit.
-type stalls struct {
-	// last has the last refusal of each need that has had pending pods ever since.
-	last map[string]refusal
+// maxStall bounds how long a new machine waits for the scheduler to try a pod, as the roll-up may be wrong about that.
+const maxStall = 10 * time.Minute
+
+// untriedMachines returns the Ready machines that were added after the scheduler last tried or bound a pod. That they got no pod shows nothing.
+func untriedMachines(d *demand, machines *machines) map[*machine]bool {
+	if d.last.UntriedNodes == 0 {
+		return nil
+	}
+	// The roll-up has only their number. They are the newest nodes, and those that are not Ready yet are the newest of all.
+	n := int(d.last.UntriedNodes) - machines.count(func(m *machine) bool { return m.State == Registered })
+	ready := slices.DeleteFunc(slices.Clone(machines.sorted()), func(m *machine) bool { return !m.up() || !m.readyAt.After(d.boundAt) })
+	slices.SortStableFunc(ready, func(a, b *machine) int { return b.readyAt.Compare(a.readyAt) })
+	untried := map[*machine]bool{}
+	for _, m := range ready[:min(max(n, 0), len(ready))] {
+		untried[m] = true
+	}
+	return untried
 }
 
-// refusal is a time at which pods stayed pending although there was room, with the survey of that time.
-type refusal struct {
+// stalls notices a stall afterwards, if the roll-up has not shown it or it took longer than maxStall: a
+// scheduler that continues binds the pods to machines that it had left unused. It is not stored: after a restart, what a
+// stall has taught ends with its time limit.
+type stalls struct {
+	// last has the last miss of each need that has had pending pods ever since.
+	last map[string]miss
+}
+
+// miss is a time at which pods stayed pending although there was room, with the survey of that time.
+type miss struct {
 	at       time.Time
 	standing map[string]map[string]int32
 }
 
-func (s *stalls) refused(now time.Time, need string, d *demand) {
+func (s *stalls) missed(now time.Time, need string, d *demand) {
 	if s.last == nil {
-		s.last = map[string]refusal{}
+		s.last = map[string]miss{}
 	}
 	if len(d.last.Standing) > 0 {
-		s.last[need] = refusal{now, d.last.Standing}
+		s.last[need] = miss{now, d.last.Standing}
 	}
 }
 
-// ended returns the needs that have more pods than at their last refusal on a machine that the scheduler had had time to use.
+// ended returns the needs that have more pods than at their last miss on a machine that the scheduler had had time to use.
 func (s *stalls) ended(d *demand, machines *machines) (needs []string) {
 	for need, r := range s.last {
 		late := false

@@ -45,7 +45,9 @@ type ClusterCapacityNeeds struct {
 	// Most pending pods have a scheduler that does not read the plans of machines (UpcomingMachine.plan).
 	IgnoresPlans bool `protobuf:"varint,10,opt,name=ignores_plans,json=ignoresPlans,proto3" json:"ignores_plans,omitempty"`
 	// Limits on the cluster's nodes, those included that are not the autoscaler's.
-	Quotas        []*CapacityQuota `protobuf:"bytes,11,rep,name=quotas,proto3" json:"quotas,omitempty"`
+	Quotas []*CapacityQuota `protobuf:"bytes,11,rep,name=quotas,proto3" json:"quotas,omitempty"`
+	// How many nodes were added since the scheduler last tried a pending pod. 0 if the sender cannot tell.
+	UntriedNodes  int32 `protobuf:"varint,12,opt,name=untried_nodes,json=untriedNodes,proto3" json:"untried_nodes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -141,6 +143,13 @@ func (x *ClusterCapacityNeeds) GetQuotas() []*CapacityQuota {
 		return x.Quotas
 	}
 	return nil
+}
+
+func (x *ClusterCapacityNeeds) GetUntriedNodes() int32 {
+	if x != nil {
+		return x.UntriedNodes
+	}
+	return 0
 }
 
 // CapacityQuota limits the nodes that meet the requirements, all of them together.
@@ -2324,7 +2333,7 @@ var File_fleet_v1alpha1_fleet_proto protoreflect.FileDescriptor
 
 const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\n" +
-	"\x1afleet/v1alpha1/fleet.proto\x12\x16fleet.lucy.sh.v1alpha1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc8\x03\n" +
+	"\x1afleet/v1alpha1/fleet.proto\x12\x16fleet.lucy.sh.v1alpha1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xed\x03\n" +
 	"\x14ClusterCapacityNeeds\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x128\n" +
@@ -2336,7 +2345,8 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\bstanding\x18\t \x03(\v2#.fleet.lucy.sh.v1alpha1.MachinePodsR\bstanding\x12#\n" +
 	"\rignores_plans\x18\n" +
 	" \x01(\bR\fignoresPlans\x12=\n" +
-	"\x06quotas\x18\v \x03(\v2%.fleet.lucy.sh.v1alpha1.CapacityQuotaR\x06quotas\"\xfc\x02\n" +
+	"\x06quotas\x18\v \x03(\v2%.fleet.lucy.sh.v1alpha1.CapacityQuotaR\x06quotas\x12#\n" +
+	"\runtried_nodes\x18\f \x01(\x05R\funtriedNodes\"\xfc\x02\n" +
 	"\rCapacityQuota\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12S\n" +
 	"\frequirements\x18\x02 \x03(\v2/.fleet.lucy.sh.v1alpha1.NodeSelectorRequirementR\frequirements\x12I\n" +
