@@ -33,6 +33,13 @@ func TestRequestIsUpdated(t *testing.T) {
 				TopologyKey: "zone", LabelSelector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}}}}}}
 		}
 	}
+	joinsDB := func(labels map[string]string) func(*corev1.Pod) {
+		return func(p *corev1.Pod) {
+			p.Spec.NodeSelector = labels
+			p.Spec.Affinity = &corev1.Affinity{PodAffinity: &corev1.PodAffinity{RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{{
+				TopologyKey: "zone", LabelSelector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "db"}}}}}}
+		}
+	}
 	for _, c := range []struct {
 		name          string
 		before, after func(*corev1.Pod)
@@ -46,6 +53,9 @@ func TestRequestIsUpdated(t *testing.T) {
 			selects(map[string]string{"zone": "b"})},
 		{"a writer that does not know the zone does not remove it", selects(map[string]string{"zone": "a"}), selects(nil),
 			selects(map[string]string{"zone": "a"})},
+		{"an earlier release wrote the zone of its affinity", selects(map[string]string{"zone": "a"}), joinsDB(nil), joinsDB(nil)},
+		{"beside an affinity, the zone of a volume stays", joinsDB(map[string]string{"zone": "a"}), joinsDB(nil),
+			joinsDB(map[string]string{"zone": "a"})},
 		{"its anti-affinity selects it no more", avoidsWeb("web"), avoidsWeb("api"), avoidsWeb("api")},
 		{"nothing has changed", selects(map[string]string{"zone": "a"}), selects(map[string]string{"zone": "a"}),
 			selects(map[string]string{"zone": "a"})},

@@ -226,9 +226,16 @@ func reviseSpec(spec *fleetv1alpha1.CapacityRequestSpec, want fleetv1alpha1.Capa
 }
 
 // placesMoved reports whether the requirements on labels have other values or more keys: a volume was bound in a zone, or the pods of its
-// affinity run elsewhere. Fewer keys mean that this writer could not read an object.
+// affinity run elsewhere. Fewer keys mean that this writer could not read an object, except for the keys of Joins that the request
+// does not have yet: an earlier release has written their domains as requirements.
 func placesMoved(have, want capacity.Profile) bool {
-	return keysOf(want).IsSuperset(keysOf(have)) && !reflect.DeepEqual(have.Sets(), want.Sets())
+	known := keysOf(want)
+	if len(have.Joins) == 0 {
+		for _, t := range want.Joins {
+			known.Insert(t.TopologyKey)
+		}
+	}
+	return known.IsSuperset(keysOf(have)) && !reflect.DeepEqual(have.Sets(), want.Sets())
 }
 
 func keysOf(p capacity.Profile) sets.Set[string] {
