@@ -119,15 +119,17 @@ func DaemonOf(ds *appsv1.DaemonSet) Daemon {
 		Tolerations:  canonicalTolerations(spec.Tolerations),
 		Resources:    RequestsOf(spec),
 		AntiAffinity: daemonPorts(spec),
-		Avoids:       atMost(maxTerms, daemonRules(ds).repels()),
+		Avoids:       daemonRules(ds).avoids,
 	}
 }
 
-// daemonRules returns the anti-affinity of a DaemonSet's pods.
+// daemonRules returns the anti-affinity of a DaemonSet's pods, all of it in avoids.
 func daemonRules(ds *appsv1.DaemonSet) *podRules {
 	var r podRules
 	r.addAntiAffinity(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: ds.Namespace, Labels: ds.Spec.Template.Labels},
 		Spec: corev1.PodSpec{Affinity: ds.Spec.Template.Spec.Affinity}})
+	r.apart, r.avoids = nil, r.repels()
+	r.limit()
 	return &r
 }
 

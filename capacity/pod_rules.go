@@ -9,7 +9,7 @@ import (
 	"github.com/drover-sh/drover/capacity/internal/podset"
 )
 
-// podRules are the rules between a pod and other pods, as a Profile has them, but without its limits.
+// podRules are the rules between a pod and other pods, as a Profile has them.
 type podRules struct {
 	spread []Spread
 	// apart is the required anti-affinity that selects the pod itself.
@@ -25,7 +25,25 @@ func rulesOf(pod *corev1.Pod) (r podRules) {
 	r.addSpread(pod)
 	r.addAntiAffinity(pod)
 	r.addAffinity(pod)
+	r.limit()
 	return r
+}
+
+// limit removes the terms that a profile has no room for, and their selectors. The API server accepts thousands of terms in one pod.
+func (r *podRules) limit() {
+	if len(r.selectors) == 0 {
+		return
+	}
+	r.apart, r.joins, r.avoids = atMost(maxAntiAffinity, r.apart), atMost(maxTerms, r.joins), atMost(maxTerms, r.avoids)
+	kept := (&Profile{Spread: atMost(maxSpread, canonicalSpread(r.spread)), AntiAffinity: r.apart}).ownSets()
+	for _, t := range slices.Concat(r.joins, r.avoids) {
+		kept = append(kept, t.Set)
+	}
+	var selectors []podset.Selector
+	for _, set := range sortedUnique(kept) {
+		selectors = append(selectors, r.selectors[slices.IndexFunc(r.selectors, func(s podset.Selector) bool { return s.Set == set })])
+	}
+	r.selectors = selectors
 }
 
 func (r *podRules) addSpread(pod *corev1.Pod) {
@@ -89,7 +107,9 @@ func (r *podRules) addAffinity(pod *corev1.Pod) {
 	switch {
 	case s.Selects(pod.Namespace, nil, pod.Labels):
 		// The members of a gang have no Joins: the gang is placed as a whole.
-		if r.together = terms; !strings.Contains(groupOf(pod, r).Name, "/"+groupPrefixAffinity) {
+		// There is no group if a template, which the API server has not validated, has no topology key.
+		r.together = terms
+		if g := groupOf(pod, r); g != nil && !strings.Contains(g.Name, "/"+groupPrefixAffinity) {
 			return
 		}
 	case s.MaySelect(pod.Namespace, pod.Labels):

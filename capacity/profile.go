@@ -30,8 +30,8 @@ func profileOf(pod *corev1.Pod, rules *podRules) Profile {
 		Tolerations:  pod.Spec.Tolerations,
 		AntiAffinity: atMost(maxAntiAffinity, append(hostPortsOf(&pod.Spec), rules.apart...)),
 		Group:        groupOf(pod, rules),
-		Joins:        atMost(maxTerms, rules.joins),
-		Avoids:       atMost(maxTerms, rules.avoids),
+		Joins:        rules.joins,
+		Avoids:       rules.avoids,
 	}
 	p.setSets(canonicalSets(requirementSetsOf(&pod.Spec)))
 	return p.Canonical()

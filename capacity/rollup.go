@@ -28,7 +28,8 @@ const (
 // Rollup adds up a cluster's demand to a few rows, one for each profile. The caller reports every change to requests, pods, nodes and
 // DaemonSets, in any order and any number of times, and the result is always the same as a count from scratch. A change costs O(1), unless
 // a node becomes managed or stops being managed, or the first rule names a set or the last one goes: then it costs O(pods of the node or
-// set). A Snapshot costs O(profiles), plus the pods in sets that the planner cannot locate.
+// set). A Snapshot costs O(profiles), plus the pods in sets that the planner cannot locate. The order matters in one case: if the rules of
+// a namespace name more sets than its limit, the later ones are left out.
 //
 // IsManaged defines which nodes are managed. In mode Total, a request that is owned by a Pod counts while the pod
 // exists, has not ended, is not terminating, and has no node or a managed one. A request without such an owner counts until it is deleted.
@@ -92,8 +93,8 @@ type row struct {
 	omitted bool
 	// hasRules: it has a hard rule between pods.
 	hasRules bool
-	// podless is the part of count whose labels are unknown: headroom, and requests without a pod.
-	podless int32
+	// podless counts by namespace the part of count whose labels are unknown: headroom, and requests without a pod.
+	podless counter[string]
 	// shares counts its other pods by set.
 	shares counter[rowShare]
 	// origins counts its pods by the rows of their own profiles, if it has rules.

@@ -6,13 +6,12 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/drover-sh/drover/capacity/internal/podset"
 )
 
 // maxCensusSize bounds the bytes that Sets, Elsewhere, Others and Barred of all needs take in a message. Needs that exceed the share
-// of their namespace are sent without them: the planner then knows less, but the roll-up is not rejected.
+// of their namespace are sent without their counts: the planner then knows less, but the roll-up is not rejected.
 const maxCensusSize = 4 << 20
 
 // census works out, for one Snapshot, what the planner has to know for rules between pods besides the survey. It reads the counts of
@@ -20,8 +19,6 @@ const maxCensusSize = 4 << 20
 type census struct {
 	sets  *podSets
 	views *views
-	// used has the sets that hard rules of the needs and DaemonSets name.
-	used sets.Set[string]
 	// members has the Need.Sets of the rows that are sent.
 	members map[*row][]Membership
 	// daemons has the DaemonSets that are sent.
@@ -41,54 +38,48 @@ type question struct {
 
 // takeCensus completes the needs and DaemonSets of a snapshot. They belong to the rows and daemonSets with the same index.
 func takeCensus(x *podSets, v *views, s *Snapshot, rows []*row, daemonSets []*daemonSet) {
-	c := census{sets: x, views: v, used: sets.Set[string]{}, members: map[*row][]Membership{}, daemons: map[objectID]*Daemon{},
+	c := census{sets: x, views: v, members: map[*row][]Membership{}, daemons: map[objectID]*Daemon{},
 		counts: map[question]map[string]int32{}}
 	defer v.dropUnused()
-	for _, w := range rows {
-		if w.hasRules {
-			c.used.Insert(w.profile.ownSets()...)
-			c.use(w.profile.Joins, w.profile.Avoids)
-		}
-	}
-	for i := range s.Daemons {
-		c.use(s.Daemons[i].Avoids)
-	}
-	for i, ds := range daemonSets {
-		c.daemons[ds.id] = &s.Daemons[i]
-		for _, set := range x.selecting(ds.id.namespace, ds.labels) {
-			if c.used.Has(set.Set) {
-				s.Daemons[i].Sets = append(s.Daemons[i].Sets, set.Set)
-			}
-		}
-		slices.Sort(s.Daemons[i].Sets)
-	}
 	var needs []*Need
 	var described []*row
+	var all [][]Membership
+	costs := setCosts{}
 	for i, w := range rows {
 		if w.hasRules || len(w.shares) > 0 {
-			needs, described = append(needs, &s.Needs[i]), append(described, w)
+			in := c.memberships(w)
+			needs, described, all = append(needs, &s.Needs[i]), append(described, w), append(all, in)
+			costs.addRow(w, in)
 		}
 	}
-	c.describe(needs, described)
-}
-
-func (c *census) use(lists ...[]PodTerm) {
-	for _, t := range slices.Concat(lists...) {
-		c.used.Insert(t.Set)
+	for i, ds := range daemonSets {
+		d := &s.Daemons[i]
+		c.daemons[ds.id] = d
+		for _, set := range x.selecting(ds.id.namespace, ds.labels) {
+			d.Sets = append(d.Sets, set.Set)
+		}
+		costs.addDaemon(ds.id.namespace, d)
 	}
-}
-
-func (c *census) describe(needs []*Need, rows []*row) {
-	all := make([][]Membership, len(rows))
-	for i, w := range rows {
-		all[i] = c.memberships(w)
+	used := costs.withinShares()
+	for _, d := range c.daemons {
+		d.Sets = sortedUnique(slices.DeleteFunc(d.Sets, func(set string) bool { return !used.Has(set) }))
+	}
+	for i, w := range described {
+		own := w.profile.ownSets()
 		for _, m := range all[i] {
-			if c.used.Has(m.Set) {
+			if used.Has(m.Set) || slices.Contains(own, m.Set) {
 				c.members[w] = append(c.members[w], m)
 			}
 		}
 	}
-	entries := make([]entry, len(rows))
+	c.describe(needs, described, all)
+}
+
+// describe completes the needs. all has the memberships of their rows, including those that are not sent.
+func (c *census) describe(needs []*Need, rows []*row, all [][]Membership) {
+	counts, barred := make([]entry, len(rows)), make([]entry, len(rows))
+	// Only a request can name a set without a selector. Such a name can be long, and the planner assumes the membership anyway.
+	assumed := func(m Membership) bool { return c.sets.byID[m.Set] == nil }
 	for i, w := range rows {
 		n := needs[i]
 		n.Sets, n.Elsewhere, n.Others, n.Barred = c.members[w], c.elsewhere(w), c.others(w), c.barred(w, all[i])
@@ -101,11 +92,23 @@ func (c *census) describe(needs []*Need, rows []*row) {
 				put(&n.Elsewhere, a.TopologyKey, n.Others[PodTerm(a)])
 			}
 		}
-		entries[i] = entry{censusSize(n), slices.Collect(maps.Keys(w.namespaces))}
+		namespaces := slices.Collect(maps.Keys(w.namespaces))
+		counts[i] = entry{censusSize(&Need{Elsewhere: n.Elsewhere, Others: n.Others, NodeAffinity: n.NodeAffinity}), namespaces}
+		barred[i] = entry{censusSize(&Need{Barred: n.Barred}), namespaces}
+		for _, m := range n.Sets {
+			if assumed(m) {
+				counts[i].size += perEntry + len(m.Set)
+			}
+		}
 	}
-	for i, keep := range withinShares(entries, maxCensusSize) {
-		if n := needs[i]; !keep {
-			n.Sets, n.Elsewhere, n.Others, n.Barred, n.NodeAffinity = nil, nil, nil, nil, nil
+	// Barred comes last, as pods of other namespaces can cause it.
+	keep := withinShares(slices.Concat(counts, barred), maxCensusSize-maxMembersSize)
+	for i, n := range needs {
+		if !keep[i] {
+			n.Sets, n.Elsewhere, n.Others, n.NodeAffinity = slices.DeleteFunc(n.Sets, assumed), nil, nil, nil
+		}
+		if !keep[len(needs)+i] {
+			n.Barred = nil
 		}
 	}
 }
@@ -126,7 +129,7 @@ func censusSize(n *Need) int {
 }
 
 // memberships returns the sets that have pods of the row, and its own sets even if they have none, sorted. Pods are in their own sets
-// unless their labels and the selector are known.
+// unless their labels and the selector are known. A request can name any set, but is never in one that leaves out its namespace.
 func (c *census) memberships(w *row) []Membership {
 	bySet := map[string]*Membership{}
 	for _, set := range w.profile.ownSets() {
@@ -136,7 +139,12 @@ func (c *census) memberships(w *row) []Membership {
 		case c.sets.byID[set] == nil:
 			bySet[set] = &Membership{Set: set, Pods: w.count, Pending: w.pending}
 		default:
-			bySet[set] = &Membership{Set: set, Pods: w.podless}
+			bySet[set] = &Membership{Set: set}
+			for namespace, n := range w.podless {
+				if c.sets.byID[set].Covers(namespace, c.sets.namespaces[namespace]) {
+					bySet[set].Pods += n
+				}
+			}
 		}
 	}
 	for share, n := range w.shares {
@@ -227,9 +235,17 @@ func (c *census) locates(p party, q question) bool {
 	if d := c.daemons[p.daemon]; d != nil && q.TopologyKey == corev1.LabelHostname {
 		return slices.Contains(d.Sets, q.Set)
 	}
-	members := c.members[p.row]
-	at, found := slices.BinarySearchFunc(members, q.Set, func(m Membership, set string) int { return cmp.Compare(m.Set, set) })
-	return found && members[at].Pods == p.row.count
+	m, sent := c.member(p.row, q.Set)
+	return sent && m.Pods == p.row.count
+}
+
+// member returns the row's entry of Need.Sets for a set.
+func (c *census) member(w *row, set string) (m Membership, sent bool) {
+	at, sent := slices.BinarySearchFunc(c.members[w], set, func(m Membership, set string) int { return cmp.Compare(m.Set, set) })
+	if sent {
+		m = c.members[w][at]
+	}
+	return m, sent
 }
 
 // barred returns Need.Barred. Without pending pods, a rule has to select all pods of the row.
@@ -240,7 +256,7 @@ func (c *census) barred(w *row, memberships []Membership) (out map[string][]stri
 			continue
 		}
 		for r, nodes := range set.repelling {
-			if c.knowsRule(r.party, PodTerm{TopologyKey: r.topologyKey, Set: m.Set}) {
+			if _, sent := c.member(w, m.Set); sent && c.knowsRule(r.party, PodTerm{TopologyKey: r.topologyKey, Set: m.Set}) {
 				continue
 			}
 			for n := range nodes {

@@ -30,7 +30,9 @@ type recount struct {
 func (c recount) fill(needs []*Need) {
 	for _, pod := range c.pods {
 		for _, s := range rulesOf(pod).selectors {
-			c.selectors[s.Set] = s
+			if !IsTerminal(pod) {
+				c.selectors[s.Set] = s
+			}
 		}
 	}
 	var used []string
@@ -87,9 +89,10 @@ func (c recount) membership(n *Need, set string) Membership {
 		}
 	}
 	if set != podset.Nothing && slices.Contains(n.Profile.ownSets(), set) {
-		m.Pods += podless
-		if _, known := c.selectors[set]; !known {
+		if s, known := c.selectors[set]; !known {
 			m.Pods, m.Pending = n.Count, n.Pending
+		} else if s.Covers("ns", c.namespace) {
+			m.Pods += podless
 		}
 	}
 	return m

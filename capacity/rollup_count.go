@@ -144,7 +144,7 @@ func (c *contribution) add(n int32) {
 		c.row.headroom += n
 	}
 	if c.podless {
-		c.row.podless += n
+		c.row.podless.add(c.namespace, n)
 	}
 	c.row.namespaces.add(c.namespace, n)
 	c.row.minCounts.add(c.minCount, n)
@@ -161,7 +161,8 @@ func (r *Rollup) acquire(p Profile) (*row, error) {
 			return nil, err
 		}
 		w = &row{id: id, profile: p.WithMinCount(0), size: sent.Size(), minCounts: counter[int32]{}, namespaces: counter[string]{},
-			queues: map[queue]*waiting{}, hasRules: p.hasHardRules(), shares: counter[rowShare]{}, origins: counter[*row]{}}
+			queues: map[queue]*waiting{}, hasRules: p.hasHardRules(), shares: counter[rowShare]{}, origins: counter[*row]{},
+			podless: counter[string]{}}
 		r.rows[id] = w
 	}
 	w.refs++

@@ -93,8 +93,8 @@ func (d *daemons) upsert(ds *appsv1.DaemonSet) error {
 		d.version++
 	}
 	last := s.named
-	s.labels, s.named = ds.Spec.Template.Labels, d.sets.hold(daemonRules(ds).selectors)
-	d.sets.release(last)
+	s.labels, s.named = ds.Spec.Template.Labels, d.sets.hold(ds.Namespace, daemonRules(ds).selectors)
+	d.sets.release(ds.Namespace, last)
 	return err
 }
 
@@ -102,7 +102,7 @@ func (d *daemons) delete(key types.NamespacedName) {
 	if s := d.byName[key]; s != nil {
 		delete(d.byName, key)
 		d.change(s, func() { s.known = false })
-		d.sets.release(s.named)
+		d.sets.release(key.Namespace, s.named)
 		s.named = nil
 		d.forget(s)
 	}

@@ -34,8 +34,8 @@ func (r *Rollup) UpsertHeadroomFor(key types.NamespacedName, template *corev1.Po
 
 func (r *Rollup) upsertHeadroom(key types.NamespacedName, p Profile, selectors []podset.Selector, replicas int32) (need string, err error) {
 	h := entryOf(r.headroom, key, headroom{})
-	defer r.sets.release(h.named)
-	h.named = r.sets.hold(selectors)
+	defer r.sets.release(key.Namespace, h.named)
+	h.named = r.sets.hold(key.Namespace, selectors)
 	old := h.row
 	h.row = nil
 	others := r.headroomPods[key.Namespace] - h.counted.pods
@@ -61,7 +61,7 @@ func (r *Rollup) DeleteHeadroom(key types.NamespacedName) {
 		r.headroomPods.add(key.Namespace, -h.counted.pods)
 		r.count(&h.counted, contribution{})
 		r.release(h.row)
-		r.sets.release(h.named)
+		r.sets.release(key.Namespace, h.named)
 	}
 }
 

@@ -10,11 +10,36 @@ import (
 	"github.com/drover-sh/drover/capacity/internal/podset"
 )
 
+// Limits of the sets that the rules of one namespace name. Each set takes memory for all pods that it selects.
+const (
+	maxLocalSets = 4096
+	maxWideSets  = 256 // sets that can have pods of other namespaces
+)
+
+// allowance identifies one of these limits.
+type allowance struct {
+	namespace string
+	wide      bool
+}
+
+func allowanceFor(namespace string, s podset.Selector) allowance {
+	return allowance{namespace, !s.Within(namespace)}
+}
+
+func (a allowance) limit() int {
+	if a.wide {
+		return maxWideSets
+	}
+	return maxLocalSets
+}
+
 // podSets is the part of a Rollup that knows the sets of hard rules between pods: which pods they have, and where these are.
 type podSets struct {
 	byID      map[string]*podSet
 	selectors podset.Index[*podSet]
 	pods      podIndex
+	// held counts the references of each namespace, by set.
+	held map[allowance]counter[string]
 	// namespaces has the labels of the namespaces that are known.
 	namespaces map[string]map[string]string
 	// version grows whenever a count changes.
@@ -78,12 +103,18 @@ type member struct {
 
 func newPodSets(pods map[types.NamespacedName]*pod) *podSets {
 	return &podSets{byID: map[string]*podSet{}, selectors: podset.Index[*podSet]{}, namespaces: map[string]map[string]string{},
-		pods: podIndex{all: pods, indexed: sets.Set[anchorKind]{}, pods: map[podset.Anchor]sets.Set[*pod]{}}}
+		held: map[allowance]counter[string]{}, pods: podIndex{all: pods, indexed: sets.Set[anchorKind]{}, pods: map[podset.Anchor]sets.Set[*pod]{}}}
 }
 
 // hold returns the sets of the selectors, and adds references that release removes. A new set costs O(its pods).
-func (x *podSets) hold(selectors []podset.Selector) (held []*podSet) {
+// It leaves out sets above the limits of the namespace whose rules these are.
+func (x *podSets) hold(namespace string, selectors []podset.Selector) (held []*podSet) {
 	for _, selector := range selectors {
+		a := allowanceFor(namespace, selector)
+		if x.held[a][selector.Set] == 0 && len(x.held[a]) >= a.limit() {
+			continue
+		}
+		addTo(x.held, a, selector.Set, 1)
 		s := x.byID[selector.Set]
 		if s == nil {
 			s = &podSet{Selector: selector, bound: map[party]counter[*node]{}, repelling: map[repellent]counter[*node]{}}
@@ -99,8 +130,9 @@ func (x *podSets) hold(selectors []podset.Selector) (held []*podSet) {
 	return held
 }
 
-func (x *podSets) release(held []*podSet) {
+func (x *podSets) release(namespace string, held []*podSet) {
 	for _, s := range held {
+		addTo(x.held, allowanceFor(namespace, s.Selector), s.Set, -1)
 		if s.refs--; s.refs > 0 {
 			continue
 		}
@@ -150,14 +182,18 @@ func (x *podSets) update(p *pod, labels map[string]string, rules *podRules) {
 		x.rematch(p)
 	}
 	p.labels = labels // so that the previous version of the pod can be freed
+	if p.terminal {
+		rules = &podRules{} // the scheduler ignores the pod
+	}
 	last := p.named
-	p.named = x.hold(rules.selectors)
-	if repels := rules.repels(); !slices.Equal(repels, p.repels) {
+	p.named = x.hold(p.key.Namespace, rules.selectors)
+	repels := slices.DeleteFunc(rules.repels(), func(t PodTerm) bool { return !slices.Contains(p.named, x.byID[t.Set]) })
+	if !slices.Equal(repels, p.repels) {
 		x.count(p, -1)
 		p.repels = repels
 		x.count(p, 1)
 	}
-	x.release(last)
+	x.release(p.key.Namespace, last)
 }
 
 func (x *podSets) rematch(p *pod) {
@@ -170,7 +206,7 @@ func (x *podSets) rematch(p *pod) {
 func (x *podSets) remove(p *pod) {
 	x.count(p, -1)
 	x.pods.remove(p)
-	x.release(p.named)
+	x.release(p.key.Namespace, p.named)
 }
 
 // place replaces the presence of a pod.

@@ -134,23 +134,32 @@ func encode(e *digest.Encoder, s labels.Selector) {
 func (s Selector) Selects(namespace string, namespaceLabels, podLabels map[string]string) bool {
 	for i := range s.clauses {
 		c := &s.clauses[i]
-		if !c.pods.Matches(labels.Set(podLabels)) {
-			return false
-		}
-		if slices.Contains(c.namespaces, namespace) {
-			continue
-		}
-		if c.byLabels == nil {
-			return false
-		}
-		if namespaceLabels == nil {
-			namespaceLabels = map[string]string{corev1.LabelMetadataName: namespace}
-		}
-		if !c.byLabels.Matches(labels.Set(namespaceLabels)) {
+		if !c.pods.Matches(labels.Set(podLabels)) || !c.covers(namespace, namespaceLabels) {
 			return false
 		}
 	}
 	return true
+}
+
+// Covers reports whether pods of the namespace can be in the set. namespaceLabels is as in Selects.
+func (s Selector) Covers(namespace string, namespaceLabels map[string]string) bool {
+	return !slices.ContainsFunc(s.clauses, func(c clause) bool { return !c.covers(namespace, namespaceLabels) })
+}
+
+// Within reports whether the set can have only pods of the namespace, whatever the labels of namespaces are.
+func (s Selector) Within(namespace string) bool {
+	return s.Set == Nothing ||
+		slices.ContainsFunc(s.clauses, func(c clause) bool { return c.byLabels == nil && slices.Equal(c.namespaces, []string{namespace}) })
+}
+
+func (c clause) covers(namespace string, namespaceLabels map[string]string) bool {
+	if named := slices.Contains(c.namespaces, namespace); named || c.byLabels == nil {
+		return named
+	}
+	if namespaceLabels == nil {
+		namespaceLabels = map[string]string{corev1.LabelMetadataName: namespace}
+	}
+	return c.byLabels.Matches(labels.Set(namespaceLabels))
 }
 
 // MaySelect is Selects for callers that do not know the labels of namespaces. A clause that depends on them applies to all namespaces.
