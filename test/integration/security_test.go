@@ -187,6 +187,18 @@ func TestSecurityBuyerCannotAffectOthers(t *testing.T) {
 	apart := r.DeepCopy()
 	apart.Spec.AntiAffinity = []fleetv1alpha1.AntiAffinity{{TopologyKey: corev1.LabelTopologyZone, Set: "set-of-others"}}
 	refused(t, "taking a zone", policy, buyer.Update(t.Context(), apart))
+	others := []fleetv1alpha1.PodTerm{{TopologyKey: corev1.LabelTopologyZone, Set: "set-of-others"}}
+	avoids, joins, booked := r.DeepCopy(), r.DeepCopy(), gpuRequest(ns, "booked")
+	avoids.Spec.Avoids, joins.Spec.Joins, booked.Spec.Avoids, booked.Spec.Joins = others, others, others, others
+	refused(t, "keeping others from a zone", policy, buyer.Update(t.Context(), avoids))
+	refused(t, "joining others", policy, buyer.Update(t.Context(), joins))
+	if err := as(t, system, "drover-manager").Create(t.Context(), booked); err != nil {
+		t.Errorf("the manager, for pods with such rules: %v", err)
+	}
+	booked.Labels = map[string]string{"team": "a"}
+	if err := buyer.Update(t.Context(), booked); err != nil {
+		t.Errorf("labelling a request with such rules: %v", err)
+	}
 	r.Spec.Priority = math.MaxInt32
 	refused(t, "raising the priority of a request", policy, buyer.Update(t.Context(), r.DeepCopy()))
 	r.Name, r.ResourceVersion, r.UID = "first", "", ""

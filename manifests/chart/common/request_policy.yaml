@@ -2,6 +2,7 @@
 # - A priority above 0 requires the verb "prioritize" on capacityrequests, which no role of Drover has. The autoscaler serves higher
 #   priorities first.
 # - Requests without a pod may have anti-affinity only by node: one of them would exclude all pods of its set from a larger domain.
+#   The same holds for avoids. They have no joins, with which they could pass for pods that others have affinity to.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -36,6 +37,16 @@ spec:
       variables.own || object.spec.?antiAffinity.orValue([]).all(a, a.topologyKey == 'kubernetes.io/hostname') ||
       request.operation == 'UPDATE' && object.spec.?antiAffinity == oldObject.spec.?antiAffinity
     message: "spec.antiAffinity[].topologyKey: must be kubernetes.io/hostname in a request without a pod"
+    reason: Forbidden
+  - expression: >-
+      variables.own || object.spec.?avoids.orValue([]).all(a, a.topologyKey == 'kubernetes.io/hostname') ||
+      request.operation == 'UPDATE' && object.spec.?avoids == oldObject.spec.?avoids
+    message: "spec.avoids[].topologyKey: must be kubernetes.io/hostname in a request without a pod"
+    reason: Forbidden
+  - expression: >-
+      variables.own || object.spec.?joins.orValue([]).size() == 0 ||
+      request.operation == 'UPDATE' && object.spec.?joins == oldObject.spec.?joins
+    message: "spec.joins: must be empty in a request without a pod"
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
