@@ -13,6 +13,10 @@ type evidence struct {
 	runs map[poolName]bool
 	// suspect are the traits of failed pools that no pool with running pods has.
 	suspect map[label]bool
+	// long: poolsPerPause pools have failed, or more.
+	long bool
+	// price is that of the cheapest node that got no pod, or the least price of the pending pods if that is more.
+	price float64
 }
 
 // traits returns what a rule of the scheduler may know about a node of the pool: its labels, and the two names under keys that no label has.
@@ -33,8 +37,10 @@ func weigh(p *placement, d *demand) evidence {
 			e.runs[h.at()] = true
 		}
 	}
+	cheapest := math.Inf(1)
 	for at := range s.pools {
 		if s.failed(at) {
+			cheapest = min(cheapest, p.offered[at].cost)
 			for _, trait := range p.offered[at].traits() {
 				e.suspect[trait] = true
 			}
@@ -45,7 +51,18 @@ func weigh(p *placement, d *demand) evidence {
 			delete(e.suspect, trait)
 		}
 	}
+	e.long, e.price = s.failures() >= poolsPerPause, max(cheapest, float64(d.Pending)*d.price)
 	return e
+}
+
+// dear reports whether a search puts the pool off because of its price.
+func (s *setbacks) dear(pl *pool) bool {
+	return s.need != nil && !s.long && !s.runs[pl.poolName] && pl.cost > dearFactor*s.price
+}
+
+// paused reports whether the pool has to wait for the end of a pause. Unless many pools have failed, only the closed ones do.
+func (s *setbacks) paused(pl *pool) bool {
+	return s.need != nil && s.need.Closed && s.long && !s.runs[pl.poolName]
 }
 
 // How doubtful it is that a new node of a pool gets pods. Each suspect trait adds one to doubtUntried.
@@ -76,6 +93,9 @@ func (p *placement) leastDoubtful(d *demand, options []option) []option {
 	if s.need == nil && len(s.pools) == 0 {
 		return options
 	}
+	if slices.ContainsFunc(options, func(o option) bool { return !s.dear(o.pool) && s.doubt(o.pool) < doubtFailed }) {
+		options = slices.DeleteFunc(options, func(o option) bool { return s.dear(o.pool) })
+	}
 	least := doubtFailed
 	for _, o := range options {
 		least = min(least, s.doubt(o.pool))
@@ -89,7 +109,7 @@ func (p *placement) leastDoubtful(d *demand, options []option) []option {
 // expectedOn returns how many more pods of d the scheduler can be expected to place on the host, if they fit.
 func (p *placement) expectedOn(h *host, d *demand) int32 {
 	s := &p.of(d).setbacks
-	if taken, _ := p.portTaken(h.shape, d); taken || slices.Contains(h.full, d) || s.refused && h.settled() {
+	if taken, _ := p.portTaken(h.shape, d); taken || slices.Contains(h.full, d) || s.unused && h.settled() {
 		return 0
 	}
 	if len(h.trial) > 0 && d.Pending == 0 {
@@ -116,6 +136,9 @@ func (p *placement) expectedOf(pl *pool, d *demand) (pods, nodes int32) {
 	s, pods := &p.of(d).setbacks, int32(math.MaxInt32)
 	if b := s.pools[pl.poolName]; b != nil && (b.Pods > 0 || b.Closed) {
 		pods = max(b.Pods, 0)
+	}
+	if s.paused(pl) {
+		return 0, 0
 	}
 	if pods == 0 || d.Pending == 0 && len(s.runs) > 0 && s.doubt(pl) > doubtUntried {
 		return 0, 0 // no pod is evicted for a trial
@@ -164,7 +187,7 @@ func (p *placement) probing(d *demand, pl *pool) (probe, running bool) {
 }
 
 // launchBlocked returns why no node is launched for d; empty if nodes may be launched. During the pause of a search, the closed
-// pools say where. So a pool that was not tried yet is used as soon as it has stock.
+// pools say where. So a pool that was not tried yet may be used as soon as it has stock: see paused.
 func (p *placement) launchBlocked(d *demand) string {
 	if p.noNewHeadroom && d.Headroom > 0 {
 		return "a limit is reached, and pods come first"

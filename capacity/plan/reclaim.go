@@ -19,8 +19,8 @@ func reclaimSurplus(p *placement, plan *Plan) {
 	for _, h := range p.hosts {
 		waits = waits || h.keeps > 0 && h.state() == MachineInFlight
 		if h.added() {
-			// Refused pods may be those that a consolidation has moved.
-			waits = waits || len(h.trial) > 0 || h.has(func(d *demand) bool { return p.of(d).refused })
+			// Pods that stay pending may be those that a consolidation has moved.
+			waits = waits || len(h.trial) > 0 || h.has(func(d *demand) bool { return p.of(d).unused })
 			launched[h.pool.offeringName] = true
 		} else if h.leaving {
 			chosen[h.at()] = true

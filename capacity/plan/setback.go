@@ -10,8 +10,8 @@ type setbacks struct {
 	// need is set while a pool is searched for its pending pods.
 	need  *Setback
 	pools map[poolName]*Setback
-	// refused: the scheduler has had time to place the pods on every settled machine, and some are still pending.
-	refused bool
+	// unused: the scheduler has had time to place the pods on every settled machine, and some are still pending.
+	unused bool
 	// first: this plan has found a new machine without pods that was no trial. The pods get nodes of other pools at once.
 	first bool
 	evidence
@@ -31,6 +31,16 @@ func (s *setbacks) add(b Setback) Setback {
 // failed reports whether a new node of the pool got no pod.
 func (s *setbacks) failed(at poolName) bool { return s.pools[at] != nil && s.pools[at].Pods == 0 }
 
+// failures returns the number of failed pools.
+func (s *setbacks) failures() (n int) {
+	for at := range s.pools {
+		if s.failed(at) {
+			n++
+		}
+	}
+	return n
+}
+
 // readSetbacks reads the setbacks that earlier plans have found, and the trials for pods that are still pending.
 func readSetbacks(p *placement) {
 	for _, b := range p.in.Setbacks {
@@ -47,8 +57,8 @@ func readSetbacks(p *placement) {
 	}
 }
 
-// refusal is a settled machine that has fewer pods of a demand than it should.
-type refusal struct {
+// miss is a settled machine that has fewer pods of a demand than it should.
+type miss struct {
 	*host
 	trial bool
 }
@@ -56,14 +66,14 @@ type refusal struct {
 // findSetbacks looks for pods that are still pending although the scheduler has had time to place them where the plan has
 // room. It removes them from these machines, and adds and returns setbacks for what to expect of other nodes.
 func findSetbacks(p *placement) (found []Setback) {
-	var refusals map[*demand][]refusal
+	var misses map[*demand][]miss
 	if p.in.Correct && surveyed(p) {
-		refusals = findRefusals(p)
+		misses = findMisses(p)
 	}
 	for _, d := range p.demands {
 		s := &p.of(d).setbacks
-		if s.refused = len(refusals[d]) > 0; s.refused {
-			found = append(found, learn(p, d, refusals[d])...)
+		if s.unused = len(misses[d]) > 0; s.unused {
+			found = append(found, learn(p, d, misses[d])...)
 		}
 		if s.need != nil || len(s.pools) > 0 {
 			s.evidence = weigh(p, d)
@@ -72,10 +82,10 @@ func findSetbacks(p *placement) (found []Setback) {
 	return found
 }
 
-// findRefusals removes the places that the scheduler does not use, marks their machines as full, and ends their trials.
-func findRefusals(p *placement) map[*demand][]refusal {
+// findMisses removes the places that the scheduler does not use, marks their machines as full, and ends their trials.
+func findMisses(p *placement) map[*demand][]miss {
 	awaited, skewed := openPlaces(p)
-	refusals := map[*demand][]refusal{}
+	misses := map[*demand][]miss{}
 	for _, h := range p.hosts {
 		if !h.settled() || len(h.trial) == 0 && !mayDiffer(h) {
 			continue
@@ -95,14 +105,14 @@ func findRefusals(p *placement) map[*demand][]refusal {
 			}
 			// A trial needs no planned pods to show that its pool does not help.
 			if n > 0 || trial && h.podsOf(d) == 0 && d.Pending > awaited[d.index] && p.capacity(h, d) > 0 {
-				h.full, refusals[d] = including(h.full, d), append(refusals[d], refusal{h, trial})
+				h.full, misses[d] = including(h.full, d), append(misses[d], miss{h, trial})
 			} else if p.open(h, d) > 0 || h.podsOf(d) == 0 && awaited[d.index] > 0 {
 				continue // the result is not known yet
 			}
 			h.trial = slices.DeleteFunc(h.trial, func(other *demand) bool { return other == d })
 		}
 	}
-	return refusals
+	return misses
 }
 
 // openPlaces returns, by demand.index, how many pending pods wait for machines that are not settled: the open places on the others
@@ -140,9 +150,9 @@ func including(demands []*demand, d *demand) []*demand {
 	return append(demands, d)
 }
 
-// learn adds setbacks for the pools of the new machines among the refusals. An older machine shows nothing about its pool: it
+// learn adds setbacks for the pools of the new machines among the misses. An older machine shows nothing about its pool: it
 // may be cordoned, or have pods that the roll-up does not count.
-func learn(p *placement, d *demand, refusals []refusal) (added []Setback) {
+func learn(p *placement, d *demand, misses []miss) (added []Setback) {
 	s, most := &p.of(d).setbacks, map[*pool]int32{}
 	for _, h := range p.hosts {
 		if h.settled() {
@@ -152,7 +162,7 @@ func learn(p *placement, d *demand, refusals []refusal) (added []Setback) {
 	// The last machine that a search waits for is a trial, even if the caller has lost its mark.
 	last := s.need != nil && !slices.ContainsFunc(p.hosts, func(h *host) bool { return h.awaits(d) })
 	failed, port, learned := false, false, map[*pool]Setback{}
-	for _, r := range refusals {
+	for _, r := range misses {
 		if r.pool == nil || r.machine.Reused && !r.trial && !confirmsLimit(p, d, r.host) {
 			continue
 		}
@@ -169,6 +179,7 @@ func learn(p *placement, d *demand, refusals []refusal) (added []Setback) {
 			learned[r.pool] = b
 		}
 	}
+	before := s.failures()
 	for _, pl := range p.pools {
 		b, known := learned[pl]
 		if old := s.pools[pl.poolName]; known && (old == nil || old.Pods != b.Pods || b.Closed && !old.Closed) {
@@ -179,7 +190,8 @@ func learn(p *placement, d *demand, refusals []refusal) (added []Setback) {
 		p.giveUp(d.unit)
 	}
 	// Each trial of a gang takes all of its nodes, so it pauses after a few pools.
-	if enough := d.unit.gang() && !s.first && len(s.pools) >= maxTrialPools; failed && (s.need == nil || port || enough) {
+	enough := d.unit.gang() && !s.first && len(s.pools) >= maxTrialPools || before/poolsPerPause < s.failures()/poolsPerPause
+	if failed && (s.need == nil || port || enough) {
 		added = append(added, s.add(Setback{Need: d.ID, HostPort: port, Closed: enough}))
 	}
 	return added

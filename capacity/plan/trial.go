@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"github.com/drover-sh/drover/capacity"
 )
 
 // A search for a pool goes in rounds. The pending pods get places on new nodes of the least doubtful pool, as usual. Beside these,
@@ -18,6 +20,10 @@ const (
 	maxSpareTrials = 64
 	// maxTrialCost bounds the price of the room for all pods in further pools, as a multiple of the price of their planned nodes.
 	maxTrialCost = 32
+	// poolsPerPause is how many pools fail between two pauses of a search.
+	poolsPerPause = 32
+	// dearFactor is the multiple of the pods' usual price above which a node is dear. Before the first pause, dear pools come last.
+	dearFactor = 10
 )
 
 // markTrials marks the added nodes for pods with a search. If nothing is left to try for some pods, it returns the setback for a pause.
@@ -132,10 +138,10 @@ type candidate struct {
 }
 
 // extend adds up to most nodes in pools with the traits that the round lacks, and returns how many. Traits that many pools have come
-// first, such as a zone or a capacity type, and cheap pools before dear ones.
+// first, such as a zone or a capacity type, and so do pools in which few and cheap nodes have room for the pods.
 func (r *round) extend(most int32) (added int32) {
 	candidates, lacking := r.candidates()
-	budget := maxTrialCost * r.cost
+	s, budget := &r.of(r.demand).setbacks, maxTrialCost*r.cost
 	for range maxTrialPools - 1 {
 		best, gain := candidate{}, 0.0
 		for _, c := range candidates {
@@ -143,7 +149,9 @@ func (r *round) extend(most int32) (added int32) {
 			for _, trait := range c.traits {
 				sum += lacking[trait]
 			}
-			if g := float64(sum) / (float64(c.nodes)*c.cost + tiny); g > gain && r.launchable(c.pool) > 0 {
+			g := float64(sum) / (float64(c.nodes)*float64(c.nodes)*c.cost + tiny)
+			better := best.pool == nil || cmp.Or(capacity.CompareBools(s.dear(best.pool), s.dear(c.pool)), cmp.Compare(g, gain)) > 0
+			if sum > 0 && better && r.launchable(c.pool) > 0 {
 				best, gain = c, g
 			}
 		}
@@ -151,7 +159,7 @@ func (r *round) extend(most int32) (added int32) {
 			break
 		}
 		n := min(best.nodes, r.launchable(best.pool))
-		if !r.of(r.demand).first || n > most-added || float64(n)*best.cost > budget {
+		if !s.first || n > most-added || float64(n)*best.cost > budget {
 			n = 1
 		}
 		for range n {
@@ -173,7 +181,7 @@ func (r *round) candidates() (candidates []candidate, lacking map[label]int) {
 		if b := s.pools[pl.poolName]; b != nil {
 			per = min(per, b.Pods)
 		}
-		if per <= 0 || pl.occupied != nil || r.launchable(pl) == 0 || !r.within.allows(pl.shape) {
+		if per <= 0 || s.paused(pl) || pl.occupied != nil || r.launchable(pl) == 0 || !r.within.allows(pl.shape) {
 			continue
 		}
 		c := candidate{pl, pl.traits(), ceilDiv(r.pods, per)}

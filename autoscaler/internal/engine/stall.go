@@ -24,9 +24,8 @@ func untriedMachines(d *demand, machines *machines) map[*machine]bool {
 	return untried
 }
 
-// stalls notices a stall afterwards, if the roll-up has not shown it or it took longer than maxStall: a
-// scheduler that continues binds the pods to machines that it had left unused. It is not stored: after a restart, what a
-// stall has taught ends with its time limit.
+// stalls notices a stall afterwards, if the roll-up has not shown it or it took longer than maxStall: a scheduler that continues binds
+// the pods to machines that it had left unused. It is not stored: after a restart, what a stall has taught ends with its time limit.
 type stalls struct {
 	// last has the last miss of each need that has had pending pods ever since.
 	last map[string]miss
@@ -53,7 +52,8 @@ func (s *stalls) ended(d *demand, machines *machines) (needs []string) {
 		late := false
 		for _, m := range machines.sorted() {
 			before, known := r.standing[m.ID]
-			late = late || known && m.up() && d.last.Standing[m.ID][need] > before[need] && !m.Since.Add(m.settleTime(d.policy)).After(r.at)
+			overdue := m.stalled || known && !m.Since.Add(m.settleTime(d.policy)).After(r.at)
+			late = late || overdue && m.up() && d.last.Standing[m.ID][need] > before[need]
 		}
 		if late {
 			needs = append(needs, need)
