@@ -36,7 +36,7 @@ func attemptOf(pod *corev1.Pod) *attempt {
 		return &attempt{retried: message == noNodesMessage}
 	}
 	reasons, _, _ := strings.Cut(message, ". ") // the texts of PostFilter plugins follow
-	return &attempt{int32(count(head[1])), slices.ContainsFunc(retriedReasons, func(r string) bool { return strings.Contains(reasons, r) })}
+	return &attempt{count(head[1]), slices.ContainsFunc(retriedReasons, func(r string) bool { return strings.Contains(reasons, r) })}
 }
 
 // attempts finds out whether the scheduler has stalled: its messages then have fewer nodes than the cluster.

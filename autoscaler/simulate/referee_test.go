@@ -222,7 +222,7 @@ func (r *referee) add(n *node) (remove func()) {
 	for _, s := range r.c.daemons.sets {
 		if run, _ := daemon.NodeShouldRunDaemonPod(logger, n.Node, s.DaemonSet); run {
 			p := ptr.To(*s.revision.template)
-			p.UID, p.Spec.NodeName = types.UID("new/"+s.UID), n.Name
+			p.UID, p.Spec.NodeName = "new/"+s.UID, n.Name
 			must(cache.AddPod(logger, p))
 			pods = append(pods, p)
 		}

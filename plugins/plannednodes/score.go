@@ -57,7 +57,7 @@ func (p *PlannedNodes) PreScore(_ context.Context, state fwk.CycleState, pod *co
 // Score gives the nodes that PreScore has selected the highest score.
 func (p *PlannedNodes) Score(_ context.Context, state fwk.CycleState, _ *corev1.Pod, info fwk.NodeInfo) (int64, *fwk.Status) {
 	if preferred, err := state.Read(preferredKey); err == nil && preferred.(ownNodes).Has(info.Node().Name) {
-		return fwk.MaxNodeScore, nil
+		return fwk.MaxScore, nil
 	}
 	return 0, nil
 }
