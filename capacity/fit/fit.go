@@ -1,6 +1,6 @@
 // Package fit checks whether a pod fits on a node: an existing one, one on its way, or one that could be launched. Like the
 // scheduler's filters, it compares resources, the number of pods, attachable volumes, taints, labels, host ports and
-// anti-affinity in both directions. Affinity to other pods is a separate check. It does not check topology spread constraints.
+// anti-affinity in both directions. Affinity to other pods and topology spread constraints are separate checks.
 //
 // For speed, package plan compares vectors instead. TestFits checks this package, the scheduler and the planner with the same table.
 package fit
@@ -168,7 +168,7 @@ func Together(nodes []Node) []*Node {
 }
 
 // Fits returns how many more pods like p fit on the node. If there are none, it returns the reason as a predicate for
-// several nodes, such as "have too little free".
+// several nodes, such as "have too little free cpu".
 func (n *Node) Fits(p *Pod) (pods int32, why string) {
 	count := min(n.Free[corev1.ResourcePods]/slots(p), math.MaxInt32)
 	for name, v := range p.Resources {
@@ -178,7 +178,7 @@ func (n *Node) Fits(p *Pod) (pods int32, why string) {
 	}
 	switch {
 	case count <= 0:
-		return 0, "have too little free"
+		return 0, n.lacks(p)
 	case !capacity.Tolerates(p.Tolerations, n.Taints):
 		return 0, "have taints that it does not tolerate"
 	case !p.MatchesLabels(n.Labels):
@@ -215,6 +215,26 @@ func (n *Node) Fits(p *Pod) (pods int32, why string) {
 		}
 	}
 	return int32(count), ""
+}
+
+// lacks names the first resource by name of which the node has too little for p. Most checks in a full cluster end here, so it builds no
+// string for the usual resources.
+func (n *Node) lacks(p *Pod) string {
+	var first corev1.ResourceName
+	for name, v := range p.Resources {
+		if v > 0 && v > n.Free[name] && (first == "" || name < first) {
+			first = name
+		}
+	}
+	switch first {
+	case "", corev1.ResourcePods:
+		return "have too little free room for pods"
+	case corev1.ResourceCPU:
+		return "have too little free cpu"
+	case corev1.ResourceMemory:
+		return "have too little free memory"
+	}
+	return "have too little free " + string(first)
 }
 
 // Take adds pods like p to the node, even if they do not fit.

@@ -38,7 +38,7 @@ const zone = corev1.LabelTopologyZone
 
 // Reasons of Node.Fits.
 const (
-	small    = "have too little free"
+	small    = "have too little free "
 	tainted  = "have taints that it does not tolerate"
 	labels   = "do not match its node selector or affinity"
 	taken    = "have its host port in use"
@@ -156,36 +156,36 @@ func rows() []row {
 	}
 	return []row{
 		{rule: "what is free is enough", pod: pod("p"), node: n, on: on(pod("1"), pod("2"), pod("3"))},
-		{rule: "too little is free", pod: pod("p"), node: n, on: on(pod("1"), pod("2", asks("cpu", "2500m"))), want: small},
+		{rule: "too little is free", pod: pod("p"), node: n, on: on(pod("1"), pod("2", asks("cpu", "2500m"))), want: small + "cpu"},
 		{rule: "an ended pod takes nothing", pod: pod("p", asks("cpu", "4")), node: n,
 			on: on(pod("1", func(p *corev1.Pod) { p.Status.Phase = corev1.PodSucceeded }))},
 		{rule: "a pod that requests nothing fits a full node", pod: pod("p", asks()), node: n, on: on(pod("1", asks("cpu", "4")))},
 		{rule: "a request of zero needs no such resource", pod: pod("p", asks("nvidia.com/gpu", "0")), node: n},
-		{rule: "a resource that the node does not have", pod: pod("p", asks("nvidia.com/gpu", "1")), node: n, want: small},
+		{rule: "a resource that the node does not have", pod: pod("p", asks("nvidia.com/gpu", "1")), node: n, want: small + "nvidia.com/gpu"},
 		{rule: "devices are taken by pods", pod: pod("p", asks("nvidia.com/gpu", "4")),
 			node: worker("n").Allocatable("nvidia.com/gpu", "8").Obj(),
-			on:   on(pod("1", asks("nvidia.com/gpu", "5"))), want: small},
+			on:   on(pod("1", asks("nvidia.com/gpu", "5"))), want: small + "nvidia.com/gpu"},
 		{rule: "a place for one more pod", pod: pod("p", asks()), node: worker("n").Allocatable("pods", "2").Obj(), on: on(pod("1"))},
 		{rule: "no place for one more pod", pod: pod("p", asks()), node: worker("n").Allocatable("pods", "1").Obj(),
-			on: on(pod("1")), want: small},
-		{rule: "no place for any pod", pod: pod("p", asks()), node: worker("n").Allocatable("pods", "0").Obj(), want: small,
+			on: on(pod("1")), want: small + "room for pods"},
+		{rule: "no place for any pod", pod: pod("p", asks()), node: worker("n").Allocatable("pods", "0").Obj(), want: small + "room for pods",
 			planner: "it has no zero amounts, and a node without an amount of pods takes any number"},
-		{rule: "a DaemonSet takes its share before its pod is there", pod: pod("p", asks("cpu", "3500m")), node: n, daemon: agent(), want: small},
+		{rule: "a DaemonSet takes its share before its pod is there", pod: pod("p", asks("cpu", "3500m")), node: n, daemon: agent(), want: small + "cpu"},
 		{rule: "a DaemonSet takes a place among the pods", pod: pod("p", asks()), node: worker("n").Allocatable("pods", "1").Obj(),
-			daemon: agent(asks()), want: small},
+			daemon: agent(asks()), want: small + "room for pods"},
 		{rule: "a DaemonSet takes nothing of a node that it does not run on", pod: pod("p", asks("cpu", "4")), node: n,
 			daemon: agent(func(p *corev1.Pod) { p.Spec.NodeSelector = map[string]string{"gpu": "yes"} })},
 		{rule: "overhead counts", pod: pod("p", asks("cpu", "4"), func(p *corev1.Pod) { p.Spec.Overhead = builders.Resources("cpu", "1m") }),
-			node: n, want: small},
+			node: n, want: small + "cpu"},
 		{rule: "the largest init container counts alone", node: n, pod: pod("p", func(p *corev1.Pod) {
 			initOf(p).Resources.Requests = builders.Resources("cpu", "4")
 		})},
 		{rule: "a sidecar counts beside the containers", node: n, pod: pod("p", func(p *corev1.Pod) {
 			sidecarOf(p).Resources.Requests = builders.Resources("cpu", "3500m")
-		}), want: small},
+		}), want: small + "cpu"},
 		{rule: "requests of the pod stand for those of its containers", node: n, pod: pod("p", asks("cpu", "1"), func(p *corev1.Pod) {
 			p.Spec.Resources = &corev1.ResourceRequirements{Requests: builders.Resources("cpu", "5")}
-		}), want: small},
+		}), want: small + "cpu"},
 
 		{rule: "a host port is taken", pod: pod("p", port(mainOf, any, tcp)), node: n, on: on(pod("1", port(mainOf, any, tcp))), want: taken},
 		{rule: "a host port of another protocol", pod: pod("p", port(mainOf, any, udp)), node: n, on: on(pod("1", port(mainOf, any, tcp)))},

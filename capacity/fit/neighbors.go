@@ -8,11 +8,12 @@ import (
 	"github.com/drover-sh/drover/capacity/internal/podset"
 )
 
-// identity is what affinity and anti-affinity between workloads depends on. A profile does not have it.
+// identity is what rules between pods depend on. A profile does not have it.
 type identity struct {
 	namespace     string
 	labels        map[string]string
 	repels, joins []term
+	spreads       []corev1.TopologySpreadConstraint
 }
 
 // term is a term of required affinity or anti-affinity.
@@ -23,7 +24,7 @@ type term struct {
 }
 
 func identityOf(pod *corev1.Pod) *identity {
-	who := &identity{namespace: pod.Namespace, labels: pod.Labels}
+	who := &identity{namespace: pod.Namespace, labels: pod.Labels, spreads: pod.Spec.TopologySpreadConstraints}
 	if a := pod.Spec.Affinity; a != nil && a.PodAntiAffinity != nil {
 		for _, t := range a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
 			who.repels = append(who.repels, term{t.TopologyKey, podset.OfTerm(&t, &pod.ObjectMeta), false})

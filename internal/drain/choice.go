@@ -31,10 +31,10 @@ type Cluster struct {
 
 // Choose returns up to count of the candidates to be drained: empty ones first, then by the highest priority among their pods, then by the
 // number of pods. All pods of a chosen candidate fit on the remaining hosts, next to the pending pods and those of the other chosen
-// candidates, unless it has Below. Pods are tried on the targets of a consolidation first. kept are the candidates that were examined and
+// candidates, unless it has Below. Pods are tried on the targets of an instruction first. kept are the candidates that were examined and
 // cannot be drained.
 //
-// Spread constraints, groups and volumes are simplified so that Choose may keep a node unnecessarily, but does not drain one wrongly. It
+// Groups and volumes are simplified so that Choose may keep a node unnecessarily, but does not drain one wrongly. It
 // does not change the Hosts.
 func Choose(count int, candidates []*Host, cluster Cluster) (chosen []*Host, kept []Kept) {
 	ordered := slices.Clone(candidates)
@@ -110,7 +110,7 @@ type simulatedHost struct {
 type simulation struct {
 	order  []*simulatedHost // in which they are tried: the candidates last, the first of them at the end
 	byName map[string]*simulatedHost
-	// targets are the hosts that get the pods of a consolidation.
+	// targets are the hosts that get evicted pods in the plan.
 	targets []*simulatedHost
 }
 
@@ -229,7 +229,7 @@ func (s *simulation) move(host *Host) (reason string) {
 	return ""
 }
 
-// place puts p on a host where a consolidation has planned it, or else on the first where it fits. If there is none, it returns the
+// place puts p on a host where the autoscaler has planned it, or else on the first where it fits. If there is none, it returns the
 // reasons, with the number of hosts.
 func (s *simulation) place(from *simulatedHost, p Resident) (to *simulatedHost, why string) {
 	for _, r := range s.targets {
@@ -239,23 +239,37 @@ func (s *simulation) place(from *simulatedHost, p Resident) (to *simulatedHost, 
 			return r, ""
 		}
 	}
-	refusals := map[string]int{}
-	for _, r := range s.order {
-		if r == from {
-			continue
-		}
-		if refusal := cmp.Or(r.refuses(from, p), r.worsens(from, p)); refusal != "" {
-			refusals[refusal]++
-			continue
-		}
-		r.put(p)
-		return r, ""
+	// A pod stays in the domains of its spread if it can, which leaves the room in other domains to the pods that have to be there.
+	spread := &spreadCheck{from: from, pod: p}
+	to, refusals := s.first(from, p, spread)
+	if to == nil && spread.widen(s.byName) {
+		to, refusals = s.first(from, p, spread)
+	}
+	if to != nil {
+		to.put(p)
+		return to, ""
 	}
 	var reasons []string
 	for _, refusal := range slices.Sorted(maps.Keys(refusals)) {
 		reasons = append(reasons, fmt.Sprintf("%d %s", refusals[refusal], refusal))
 	}
 	return nil, cmp.Or(strings.Join(reasons, ", "), "there is none")
+}
+
+// first returns the first host that p can move to. If there is none, it counts the hosts by their reason.
+func (s *simulation) first(from *simulatedHost, p Resident, spread *spreadCheck) (to *simulatedHost, refusals map[string]int) {
+	refusals = map[string]int{}
+	for _, r := range s.order {
+		if r == from {
+			continue
+		}
+		refusal := cmp.Or(r.refuses(from, p), r.worsens(from, p), spread.refuses(r))
+		if refusal == "" {
+			return r, nil
+		}
+		refusals[refusal]++
+	}
+	return nil, refusals
 }
 
 func (r *simulatedHost) put(p Resident) {
@@ -298,22 +312,6 @@ func (r *simulatedHost) worsens(from *simulatedHost, p Resident) string {
 	}
 	if from.savesCost() && r.Machine != "" && len(r.Residents) == 0 && r.target == nil {
 		return "are empty and should go first"
-	}
-	for _, s := range p.Spread {
-		if s.WhenUnsatisfiable != corev1.DoNotSchedule {
-			continue
-		}
-		if s.TopologyKey != corev1.LabelHostname {
-			// The skew does not change if the pod stays in its domain.
-			if r.Labels[s.TopologyKey] != from.Labels[s.TopologyKey] {
-				return "are in another " + s.TopologyKey + ", which could break its spread"
-			}
-			continue
-		}
-		// The skew does not grow if r gets no more of these pods than from had.
-		if countProfile(r, p)+1 > countProfile(from, p) {
-			return "would carry too many pods of its spread"
-		}
 	}
 	if len(p.Joins) > 0 {
 		return r.lacksPartner(p)

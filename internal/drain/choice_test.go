@@ -47,6 +47,10 @@ func db(name string) *builders.PodBuilder {
 	return web(name).Label("app", "db").PodAntiAffinity(corev1.LabelTopologyZone, "app", "db")
 }
 
+func spreadBy(key, name string) *builders.PodBuilder {
+	return web(name).Label("app", "web").Spread(key, 1, corev1.DoNotSchedule)
+}
+
 func names(hosts []*Host) string {
 	var out []string
 	for _, h := range hosts {
@@ -132,7 +136,7 @@ func TestChoose(t *testing.T) {
 			count:      1,
 			candidates: []*Host{hosting(worker("a"), web("p1"), web("p2"), web("p3"))},
 			others:     []*Host{hosting(worker("x").Allocatable("cpu", "2", "pods", "10"))},
-			kept:       map[string]string{"a": "pod ns/p3 fits on no other node: 1 have too little free"},
+			kept:       map[string]string{"a": "pod ns/p3 fits on no other node: 1 have too little free cpu"},
 		},
 		{
 			rule:       "pods need not fit elsewhere if another cluster gets the node",
@@ -240,9 +244,29 @@ func TestChoose(t *testing.T) {
 			rule:  "a spread is not made worse",
 			count: 1,
 			candidates: []*Host{hosting(worker("a").Zone("z1"),
-				web("p1").Spread(corev1.LabelTopologyZone, 1, corev1.DoNotSchedule))},
-			others: []*Host{hosting(worker("x").Zone("z2"))},
+				spreadBy(corev1.LabelTopologyZone, "p1"))},
+			others: []*Host{hosting(worker("x").Zone("z2"), web("other-profile").Label("app", "web"))},
 			kept:   map[string]string{"a": "could break its spread"},
+		},
+		{
+			rule: "a pod moves to another zone if the skew allows it", count: 1, want: "a",
+			candidates: []*Host{hosting(worker("a").Zone("z1"), spreadBy(corev1.LabelTopologyZone, "p1"))},
+			others:     []*Host{hosting(worker("x").Zone("z2"))},
+		},
+		{
+			rule: "the skew includes the pods that have moved", count: 1, kept: map[string]string{"a": "pod ns/p2"},
+			candidates: []*Host{hosting(worker("a").Zone("z1"), spreadBy(corev1.LabelTopologyZone, "p1"), spreadBy(corev1.LabelTopologyZone, "p2"))},
+			others:     []*Host{hosting(worker("x").Zone("z2"))},
+		},
+		{
+			rule: "a pod joins another one of its spread if all remaining nodes have one", count: 1, want: "a",
+			candidates: []*Host{hosting(worker("a"), spreadBy(corev1.LabelHostname, "p1"))},
+			others:     []*Host{hosting(worker("x"), spreadBy(corev1.LabelHostname, "p2"))},
+		},
+		{
+			rule: "but not if a full node has none", count: 1, kept: map[string]string{"a": "too many pods of its spread"},
+			candidates: []*Host{hosting(worker("a"), spreadBy(corev1.LabelHostname, "p1"))},
+			others:     []*Host{hosting(worker("x"), spreadBy(corev1.LabelHostname, "p2")), hosting(worker("y"), web("q").Requests("cpu", "4"))},
 		},
 		{
 			rule:  "ScheduleAnyway does not matter",

@@ -44,7 +44,7 @@ type Host struct {
 
 	// instruction is the one that the host is a candidate of, or is drained for. Callers of package rollup set only Below.
 	instruction *Instruction
-	// target has the pods that a consolidation plans for the host, by need. See Instruction.Targets.
+	// target has the pods that the autoscaler plans for the host, by need. See Instruction.Targets.
 	target map[string]int32
 }
 

@@ -30,7 +30,7 @@ type Instruction struct {
 	Reason string
 	// Below is the priority of the pods that get the stock of a preempted machine.
 	Below *int32
-	// Targets are the machines that get the pods of a consolidation, each with all pods that the plan has there, by need.
+	// Targets are the machines that get the evicted pods, each with all pods that the plan has there, by need.
 	Targets map[string]map[string]int32
 }
 
