@@ -27,9 +27,9 @@ import (
 const (
 	// maxAge is how long an answer is used. It is shorter than a launch, so the filters are asked again if a new node did not help.
 	maxAge = 5 * time.Second
-	// timeShare makes the answer of slow filters last longer: equal pods take at most 1/timeShare of the scheduler's time.
+	// timeShare: all questions together take at most 1/timeShare of the scheduler's time. It also makes the answer of slow filters last longer.
 	timeShare = 50
-	// retryPeriod is how often Due returns the pods of an answer that rejects nodes.
+	// retryPeriod is how often Due returns the pods of an answer that rejects nodes, and those that the budget has left without one.
 	retryPeriod = 30 * time.Second
 )
 
@@ -43,12 +43,15 @@ type Asker struct {
 	// templates are built from the AvailableCapacity of version built. Only Ask uses them.
 	templates *templates
 	built     int
+	budget    budget // only Ask uses it
 
 	mu sync.Mutex
 	// version counts the changes of AvailableCapacity.
 	version int
 	byKey   map[key]*question
 	byPod   map[types.UID]*question
+	// byProfile has the question that was last answered, by the ID of the profile.
+	byProfile map[string]*question
 }
 
 // question is asked once for all pods with the same key.
@@ -59,6 +62,8 @@ type question struct {
 	answer  *demand.Answer
 	version int
 	expires time.Time
+	// asked: the answer is that of the filters for these pods. deferred: the budget did not allow the last question.
+	asked, deferred bool
 	// retried is when the filters were last asked, or Due last returned the pods.
 	retried time.Time
 }
@@ -68,7 +73,7 @@ func NewAsker(
 	framework Framework, offered func() []*fleetv1alpha1.AvailableCapacity, describe func(*corev1.Pod) capacity.Profile, clock clock.PassiveClock,
 ) *Asker {
 	return &Asker{filters: filters{framework: framework}, offered: offered, describe: describe, clock: clock,
-		byKey: map[key]*question{}, byPod: map[types.UID]*question{}}
+		byKey: map[key]*question{}, byPod: map[types.UID]*question{}, byProfile: map[string]*question{}}
 }
 
 // Ask handles a pod that the filters have rejected on all nodes, with the state of that cycle. It returns the pods whose Answer may have changed.
@@ -82,8 +87,8 @@ func (a *Asker) Ask(ctx context.Context, state fwk.CycleState, pod *corev1.Pod) 
 		}
 		return nil
 	}
-	began := a.clock.Now()
-	q, joined, valid := a.join(pod, began)
+	profile := a.describe(pod)
+	q, joined, valid := a.join(pod, key{templateOf(pod), profile.ID()}, a.clock.Now())
 	if joined {
 		changed = []*corev1.Pod{pod}
 	}
@@ -94,21 +99,43 @@ func (a *Asker) Ask(ctx context.Context, state fwk.CycleState, pod *corev1.Pod) 
 	if t == nil {
 		return changed
 	}
-	answer := a.filters.ask(ctx, state, pod, a.describe(pod), plugins, t)
-	now := a.clock.Now()
+	var answer *demand.Answer
+	began := a.clock.Now()
+	now, allowed := began, a.budget.allows(began, q.asked)
+	if allowed {
+		answer = a.filters.ask(ctx, state, pod, profile, plugins, t)
+		now = a.clock.Now()
+		a.budget.spend(began, now)
+	}
 
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	if allowed {
+		q.asked, a.byProfile[q.key.profile] = true, q
+	} else {
+		answer = a.substitute(q)
+	}
 	if !reflect.DeepEqual(q.answer, answer) {
 		changed = slices.Collect(maps.Values(q.pods))
 	}
-	q.answer, q.version, q.retried, q.expires = answer, a.built, now, now.Add(max(maxAge, timeShare*now.Sub(began)))
+	q.answer, q.deferred = answer, !allowed
+	q.version, q.retried, q.expires = a.built, now, now.Add(max(maxAge, timeShare*now.Sub(began)))
 	return changed
 }
 
+// substitute returns the answer to a question that cannot be asked now: its last one, else the exclusions of its profile, else none.
+func (a *Asker) substitute(q *question) *demand.Answer {
+	if q.asked {
+		return q.answer
+	}
+	if like := a.byProfile[q.key.profile]; like != nil {
+		return &demand.Answer{Exclusions: like.answer.Exclusions}
+	}
+	return &demand.Answer{}
+}
+
 // join returns the question of the pod. joined: it had none or another one. valid: the answer can be used.
-func (a *Asker) join(pod *corev1.Pod, now time.Time) (q *question, joined, valid bool) {
-	key := keyOf(pod)
+func (a *Asker) join(pod *corev1.Pod, key key, now time.Time) (q *question, joined, valid bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if q = a.byKey[key]; q == nil {
@@ -160,7 +187,7 @@ func (a *Asker) Answer(pod *corev1.Pod) *demand.Answer {
 	defer a.mu.Unlock()
 	q := a.byPod[pod.UID]
 	if q == nil && len(a.byKey) > 0 {
-		q = a.byKey[keyOf(pod)]
+		q = a.byKey[key{templateOf(pod), a.describe(pod).ID()}]
 	}
 	if q == nil {
 		return &demand.Answer{}
@@ -177,7 +204,7 @@ func (a *Asker) Due(pending func(*corev1.Pod) bool) map[string]*corev1.Pod {
 	due := map[string]*corev1.Pod{}
 	for _, q := range a.byKey {
 		rejects := q.answer != nil && (len(q.answer.Exclusions) > 0 || q.answer.Warning != "")
-		retry := q.version != a.version || rejects && now.Sub(q.retried) >= retryPeriod && !now.Before(q.expires)
+		retry := q.version != a.version || (rejects || q.deferred) && now.Sub(q.retried) >= retryPeriod && !now.Before(q.expires)
 		if retry {
 			q.version, q.retried, q.expires = a.version, now, now
 		}
@@ -189,5 +216,6 @@ func (a *Asker) Due(pending func(*corev1.Pod) bool) map[string]*corev1.Pod {
 			}
 		}
 	}
+	maps.DeleteFunc(a.byProfile, func(_ string, q *question) bool { return len(q.pods) == 0 })
 	return due
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	appsv1 "k8s.io/api/apps/v1"
@@ -153,6 +154,69 @@ func TestPodsOfOneTemplateShareAnAnswer(t *testing.T) {
 	}
 }
 
+func TestOnlyTheClaimsOfAStatefulSetAreLeftOutOfTheKey(t *testing.T) {
+	with := func(name, claim string) *corev1.Pod {
+		pod := web(name)
+		pod.Spec.Volumes = []corev1.Volume{{Name: "data", VolumeSource: corev1.VolumeSource{
+			PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: claim}}}}
+		return pod
+	}
+	first := with("db-0", "data-db-0")
+	if templateOf(first) != templateOf(with("db-1", "data-db-1")) || templateOf(first) == templateOf(with("db-1", "other")) {
+		t.Error("want the same key for claims from a template, and another one for another claim")
+	}
+	if got := first.Spec.Volumes[0].PersistentVolumeClaim.ClaimName; got != "data-db-0" {
+		t.Errorf("the pod's claim was changed to %q", got)
+	}
+}
+
+func TestPodsOfOneTemplateWithDifferentProfilesShareNoAnswer(t *testing.T) {
+	r := newRig(t, options{rules: []rule{rejects(zone, "a")}})
+	r.asker.describe = func(pod *corev1.Pod) capacity.Profile { // like the zone of a volume
+		return capacity.ProfileOfPod(pod).WithRequirements(capacity.Requirement{Key: zone, Operator: capacity.OperatorIn, Values: []string{pod.Name}})
+	}
+	for _, name := range []string{"a", "b"} {
+		if got, _ := r.fail(web(name)); (got.Warning != "") != (name == "a") {
+			t.Errorf("the pod in zone %s has %+v", name, got)
+		}
+	}
+}
+
+func TestAllPodsShareOneBudget(t *testing.T) {
+	const perNode = 10 * time.Millisecond
+	var r *rig
+	r = newRig(t, options{rules: []rule{func(pod *corev1.Pod, node *corev1.Node) *fwk.Status {
+		r.wait(perNode)
+		return rejects(zone, "a")(pod, node)
+	}}})
+	for i := range 500 {
+		job := web(fmt.Sprint("job-", i))
+		job.Labels["job"] = job.Name
+		if got, _ := r.fail(job); !cmp.Equal(got.Exclusions, inZones("a")) {
+			t.Fatalf("%s has %+v", job.Name, got)
+		}
+	}
+	if spent := time.Duration(r.runs) * perNode; spent > retryPeriod/timeShare+2*6*perNode {
+		t.Errorf("the filters took %s", spent)
+	}
+	other := builders.Pod("ns", "other").UID("other").Requests("cpu", "2").Obj()
+	if got, _ := r.fail(other); got == nil || got.Exclusions != nil {
+		t.Errorf("a pod of another profile has %+v, want an empty answer", got)
+	}
+	r.wait(retryPeriod)
+	due := r.asker.Due(func(*corev1.Pod) bool { return true })
+	if due["other"] == nil {
+		t.Fatal("the pod without an answer is not tried again")
+	}
+	for range 100 { // renewals do not use up the budget
+		r.asker.OfferingsChanged()
+		r.fail(due["job-0"])
+	}
+	if got, _ := r.fail(other); !cmp.Equal(got.Exclusions, inZones("a")) {
+		t.Errorf("later it has %+v", got)
+	}
+}
+
 func TestAnswersAreRenewed(t *testing.T) {
 	closed := "a"
 	r := newRig(t, options{rules: []rule{func(pod *corev1.Pod, node *corev1.Node) *fwk.Status { return rejects(zone, closed)(pod, node) }}})
@@ -197,7 +261,7 @@ func TestAnswersAreRenewed(t *testing.T) {
 	expectDue("a second time", 0)
 
 	r.asker.Due(func(*corev1.Pod) bool { return false })
-	if n := len(r.asker.byKey) + len(r.asker.byPod); n > 0 {
+	if n := len(r.asker.byKey) + len(r.asker.byPod) + len(r.asker.byProfile); n > 0 {
 		t.Errorf("%d entries are left without pending pods", n)
 	}
 }
