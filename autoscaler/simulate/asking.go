@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/wire"
 	"github.com/drover-sh/drover/internal/exclusions"
@@ -48,8 +49,13 @@ func startAsking(c *cluster, cloud *cloud) {
 	}
 	a := &asking{c: c, cloud: cloud,
 		filtered: slices.ContainsFunc(slices.Collect(maps.Values(cloud.behaviours)), func(b *NodeBehaviour) bool { return len(b.Rejects) > 0 })}
-	a.asker = exclusions.NewAsker(a, a.offered, c.judge.Profile, c.agenda)
+	a.asker = exclusions.NewAsker(a, offeredTo(c), c.judge.Profile, c.agenda)
 	c.scheduler.asking = a
+}
+
+// offeredTo returns a function that lists the cluster's AvailableCapacity.
+func offeredTo(c *cluster) func() []*fleetv1alpha1.AvailableCapacity {
+	return func() []*fleetv1alpha1.AvailableCapacity { return offered(c.feed) }
 }
 
 // ListPlugins implements exclusions.Framework.
@@ -86,9 +92,9 @@ func (a *asking) poolOf(node *corev1.Node) pool {
 }
 
 // offered returns what the manager writes into AvailableCapacity about the nodes of the feed's offerings. No event of a scenario changes that.
-func (a *asking) offered() (all []*fleetv1alpha1.AvailableCapacity) {
-	for _, o := range a.c.feed.GetOfferings() {
-		shape := a.c.feed.GetShapes()[o.GetShape()]
+func offered(feed *fleetpb.FeedState) (all []*fleetv1alpha1.AvailableCapacity) {
+	for _, o := range feed.GetOfferings() {
+		shape := feed.GetShapes()[o.GetShape()]
 		allocatable, err := capacity.ParseResources(shape.GetResources())
 		must(err)
 		ac := &fleetv1alpha1.AvailableCapacity{}

@@ -80,7 +80,11 @@ func (c *cluster) trimWaiting() bool {
 // decide returns whether a new node could help the pod. If so, the message says how many nodes were rejected for each reason.
 func (c *cluster) decide(p *pod, rejections []capacity.Rejection) capacity.Decision {
 	c.daemons.reject(p, rejections)
-	decision := c.judge.Decide(p.Pod, rejections)
+	judge := *c.judge
+	if capacity.IsDaemonPod(p.Pod) {
+		judge.Templates = offeredTo(c) // it gets no request, so no verdict of the autoscaler says that no offering fits
+	}
+	decision := judge.Decide(p.Pod, rejections)
 	if decision.Request {
 		decision.Message = countedReasons(rejections)
 	}
