@@ -17,6 +17,8 @@ type daemonWorld struct {
 	// takes is what the DaemonSet's pod requests, and lacksRoom reports whether the pod is pending on a machine.
 	takes     capacity.Resources
 	lacksRoom func(machine string) bool
+	// hopeless is the number of other DaemonSets, which come first. They are pending on the first machines, and select no new node.
+	hopeless int
 }
 
 // newDaemonWorld has three machines without room for the DaemonSet. New machines have room.
@@ -43,6 +45,9 @@ func (w *daemonWorld) run(d time.Duration) {
 				pending.Running = append(pending.Running, id)
 			}
 		}
+		o.daemons = append(slices.Repeat([]capacity.Daemon{{Expected: true,
+			NodeAffinity: [][]capacity.Requirement{{{Key: "old", Operator: capacity.OperatorExists}}},
+			Pending:      &capacity.PendingDaemon{Resources: w.takes, Machines: w.before}}}, w.hopeless), o.daemons...)
 		w.send("east")
 		w.advance(10 * time.Second)
 	}
@@ -64,6 +69,14 @@ func TestMachinesWithoutRoomForADaemonSetAreReplacedOneAtATime(t *testing.T) {
 	if most > 1 {
 		t.Errorf("%d machines are replaced at a time, want one", most)
 	}
+}
+
+func TestDaemonSetsThatNoReplacementHelpsStarveNoOther(t *testing.T) {
+	w := newDaemonWorld(t)
+	w.hopeless = 40
+	w.run(15 * time.Minute)
+	w.wantReplaced(w.before, 3)
+	w.wantLaunches(3)
 }
 
 func TestADaemonSetsPodThatIsPendingForAMomentReplacesNothing(t *testing.T) {

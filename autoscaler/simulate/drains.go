@@ -3,6 +3,7 @@ package simulate
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -110,7 +111,9 @@ func (d *drains) Nodes() (nodes []*corev1.Node) {
 
 func (d *drains) PodsOn(node string) []*corev1.Pod { return d.withDevices(d.c.nodes[node].pods) }
 
-func (d *drains) Pending() []*corev1.Pod { return d.withDevices(d.c.waiting) }
+func (d *drains) Pending() []*corev1.Pod {
+	return d.withDevices(slices.Concat(d.c.waiting, d.c.daemons.pending()))
+}
 
 func (d *drains) withDevices(pods []*pod) []*corev1.Pod {
 	objects := make([]*corev1.Pod, len(pods))

@@ -78,6 +78,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 		}
 	}
 	c.replacer.daemons.describe(in)
+	in.Consolidate = in.Consolidate && !c.replacer.daemons.underway(now)
 	return in
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/drover-sh/drover/capacity"
@@ -12,8 +13,12 @@ import (
 // noRoomReason is machine.Replaced for a machine on which the pod of a DaemonSet is pending.
 const noRoomReason = "it has no room for the pod of a DaemonSet"
 
-// maxPendingDaemons bounds the DaemonSets for which machines are replaced at a time, as each is compared with all needs and pools.
-const maxPendingDaemons = 16
+const (
+	// maxPendingDaemons bounds the DaemonSets that a pass considers, as each is compared with all machines, needs and pools.
+	maxPendingDaemons = 16
+	// If there are more, they take turns of daemonTurn. A turn lasts daemonPause from the start of a replacement.
+	daemonTurn = time.Minute
+)
 
 // pendingDaemons finds the machines that have to be replaced because the pod of a DaemonSet has no room on them. Nothing of it is stored: the
 // roll-up names the machines again after a restart.
@@ -23,8 +28,10 @@ type pendingDaemons struct {
 	machines *machines
 	// waits has an entry for each row of the roll-up with pending pods, by the ID of such a pod.
 	waits map[string]*daemonWait
-	// current has the rows with pending pods in this pass.
+	// current has those of the rows whose turn it is.
 	current []pendingDaemon
+	// underwayUntil outlasts the waits, as no pod is pending between the steps of a rolling update.
+	underwayUntil time.Time
 }
 
 // daemonWait is what is kept about a DaemonSet while it has pending pods.
@@ -33,6 +40,8 @@ type daemonWait struct {
 	began time.Time
 	since map[string]time.Time
 	trial daemonTrial
+	// turnEnds is the end of its current or last turn.
+	turnEnds time.Time
 }
 
 // pendingDaemon is a DaemonSet with pending pods.
@@ -41,6 +50,8 @@ type pendingDaemon struct {
 	// index is that of its row in the roll-up.
 	index int
 	row   *capacity.Daemon
+	// possible: its pod fits an offering, and machines wait for it or were replaced for it.
+	possible bool
 	// room is nil if no new node has room for its pod.
 	room *daemonRoom
 }
@@ -64,7 +75,7 @@ func (d pendingDaemon) runsOn(m *machine) bool {
 
 // update reads the last roll-up.
 func (s *pendingDaemons) update(now time.Time) {
-	rows, last, examined := s.demand.last.Daemons, s.waits, 0
+	rows, last, equal := s.demand.last.Daemons, s.waits, map[string]int{}
 	s.waits, s.current = map[string]*daemonWait{}, nil
 	for i, row := range rows {
 		pending := row.Pending != nil
@@ -74,22 +85,44 @@ func (s *pendingDaemons) update(now time.Time) {
 		row.Pending = cmp.Or(row.Pending, &capacity.PendingDaemon{Resources: row.Resources, AntiAffinity: row.AntiAffinity})
 		id := capacity.Profile{Alternatives: row.NodeAffinity, Tolerations: row.Tolerations, Resources: row.Pending.Resources,
 			AntiAffinity: row.Pending.AntiAffinity}.ID()
-		for s.waits[id] != nil { // DaemonSets may be equal
-			id += "+"
-		}
+		equal[id]++ // DaemonSets may be equal
+		id += "+" + strconv.Itoa(equal[id])
 		d := pendingDaemon{daemonWait: cmp.Or(last[id], &daemonWait{began: now}), index: i, row: &row}
 		// A DaemonSet for which machines were replaced is followed until it is certain. Otherwise a consolidation would undo the replacements.
 		if !pending && !d.trial.begun() {
 			continue
 		}
 		d.follow(now, row.Pending.Machines)
-		if (len(d.since) > 0 || d.trial.begun()) && examined < maxPendingDaemons && fitsAnyOffering(row.Pending, s.stock.offerings) {
-			d.room = newDaemonRoom(rows, i, s.stock.offerings, s.machines.expectedSizes())
-			examined++
-		}
-		d.trial.examine(now, d, s.machines.sorted())
+		d.possible = (len(d.since) > 0 || d.trial.begun()) && fitsAnyOffering(row.Pending, s.stock.offerings)
 		s.waits[id], s.current = d.daemonWait, append(s.current, d)
 	}
+	s.takeTurns(now)
+	for i := range s.current {
+		d := &s.current[i]
+		if d.possible {
+			d.room = newDaemonRoom(rows, d.index, s.stock.offerings, s.machines.expectedSizes())
+		}
+		d.trial.examine(now, *d, s.machines.sorted())
+	}
+}
+
+// takeTurns limits current to the DaemonSets whose turn has not ended, and then to those that have waited longest.
+func (s *pendingDaemons) takeTurns(now time.Time) {
+	if len(s.current) <= maxPendingDaemons {
+		return
+	}
+	slices.SortStableFunc(s.current, func(a, b pendingDaemon) int {
+		return cmp.Or(capacity.CompareBools(b.possible, a.possible), capacity.CompareBools(now.Before(b.turnEnds), now.Before(a.turnEnds)),
+			a.turnEnds.Compare(b.turnEnds))
+	})
+	othersWait := s.current[maxPendingDaemons].possible
+	s.current = s.current[:maxPendingDaemons]
+	for _, d := range s.current {
+		if othersWait && !s.before(now, d.turnEnds) {
+			d.turnEnds = s.after(now, daemonTurn)
+		}
+	}
+	slices.SortFunc(s.current, func(a, b pendingDaemon) int { return a.index - b.index })
 }
 
 // follow sets the machines with a pending pod.
@@ -110,6 +143,10 @@ func (s *pendingDaemons) waitFor(m *machine) bool {
 func (s *pendingDaemons) needsSurvey() bool {
 	return slices.ContainsFunc(s.current, func(d pendingDaemon) bool { return d.room != nil && len(d.since) > 0 })
 }
+
+// underway reports whether a replacement for a DaemonSet has begun lately. A consolidation waits then, as it would move pods to machines that
+// are replaced next.
+func (s *pendingDaemons) underway(now time.Time) bool { return s.before(now, s.underwayUntil) }
 
 // due returns the machines that should be replaced now, each with the DaemonSet that needs it.
 func (s *pendingDaemons) due(now time.Time) map[*machine]pendingDaemon {
@@ -164,6 +201,11 @@ func (s *pendingDaemons) prepared(m *machine, after time.Time) (ready bool) {
 // elsewhere than planned, and the new nodes have to suit those that really leave.
 func (s *pendingDaemons) started(now time.Time, d pendingDaemon) {
 	d.trial.next(now)
+	d.turnEnds = now.Add(daemonPause)
+	// Replacements that are cancelled, as for lack of stock, begin no new trial. So they do not delay consolidations again.
+	if d.trial.at.Equal(now) {
+		s.underwayUntil = now.Add(daemonPause)
+	}
 	for _, m := range s.machines.sorted() {
 		if pods, surveyed := s.demand.last.Standing[m.ID]; surveyed && m.State == Active && !m.Allotment.Leaving {
 			m.Allotment.Pods = maps.Clone(pods)

@@ -24,7 +24,7 @@ type instruction struct {
 	Machine string
 	// Below is for the cause Preempted: candidates are machines whose pods have a lower priority.
 	Below int32
-	// targets are for the cause Consolidated, as in plan.ReclaimSet.
+	// targets are as in plan.ReclaimSet, for the causes Consolidated, Replaced and Interrupted.
 	targets map[string]map[string]int32
 	// free are the machines that the cluster could select after the last pass.
 	free []*machine

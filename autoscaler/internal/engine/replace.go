@@ -3,6 +3,8 @@ package engine
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"reflect"
 	"slices"
 	"time"
 
@@ -161,5 +163,28 @@ func (s replacer) instruct(now time.Time) {
 			s.note(r.ID, "reclaiming "+m.ID+": "+reason)
 			s.changed()
 		}
+		if r := s.reclaims.find(func(r *instruction) bool { return r.Machine == m.ID }); r != nil && m.State == Active {
+			if targets := s.targets(m); !reflect.DeepEqual(targets, r.targets) {
+				r.targets = targets
+				s.publish()
+			}
+		}
 	}
+}
+
+// targets returns the planned pods of the machines that have a free place for a pod of m. The manager may not find the plan's packing by
+// itself. There are none without a survey.
+func (s replacer) targets(m *machine) (targets map[string]map[string]int32) {
+	standing := s.demand.last.Standing
+	for need := range standing[m.ID] {
+		for _, to := range s.machines.sorted() {
+			if to.State == Active && !to.leaving() && targets[to.ID] == nil && to.Allotment.Pods[need] > standing[to.ID][need] {
+				if targets == nil {
+					targets = map[string]map[string]int32{}
+				}
+				targets[to.ID] = maps.Clone(to.Allotment.Pods)
+			}
+		}
+	}
+	return targets
 }

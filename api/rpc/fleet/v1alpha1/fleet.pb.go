@@ -1960,7 +1960,7 @@ type Reclaim struct {
 	// The provider is about to end the machine: the operator evicts every pod that it can, at once. For operators that do not know this
 	// field, `below` is then the highest priority, which has the same effect.
 	Forced bool `protobuf:"varint,8,opt,name=forced,proto3" json:"forced,omitempty"`
-	// For Consolidated: the machines that get the evicted pods, each with all pods that the plan has there.
+	// The machines that get the evicted pods, each with all pods that the plan has there.
 	Targets       []*MachinePods `protobuf:"bytes,9,rep,name=targets,proto3" json:"targets,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
