@@ -259,7 +259,7 @@ func TestTheRefereeFindsViolations(t *testing.T) {
 		"a node is never reclaimed":         {"disableReclaim", "", "3", "other", nodeEmpty},
 	} {
 		scenario := parse(t, fmt.Sprintf(`
-until: 15m
+until: 30m
 policy: {%s: true}
 offerings: [{name: cpu, allocatable: {cpu: "4"}, cost: 1, domains: [{name: a, stock: 9}, {name: c, stock: 9}]}]
 nodes: [{offering: "", rejects: {app: %s}}]
