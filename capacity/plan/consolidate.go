@@ -30,6 +30,7 @@ type consolidation struct{ *placer }
 
 // run starts only if the cluster is quiet. If Cluster.Consolidate is not set, it only reports in Plan.Wasteful whether it would save enough.
 func (c consolidation) run(plan *Plan) {
+	c.keepReturned()
 	price, worth := 0.0, 0.0
 	for _, h := range c.hosts {
 		h.leaving = h.leaving && h.pods == 0 // it is needed again if the demand has grown
@@ -95,6 +96,20 @@ func (c consolidation) quiet() bool {
 	return !slices.ContainsFunc(c.demands, func(d *demand) bool {
 		return d.Pending > c.missing(d) && !refused[d.index] && c.of(d).need == nil && c.launchBlocked(d) == ""
 	})
+}
+
+// keepReturned marks machines that return to service in the middle of a consolidation, because the scheduler has not packed the pods
+// as planned. They get evicted pods, which must not move again.
+func (c consolidation) keepReturned() {
+	draining := func(h *host) bool { return h.state() == MachineReclaiming && h.pods == 0 }
+	if !slices.ContainsFunc(c.hosts, draining) || !slices.ContainsFunc(c.hosts, func(h *host) bool { return h.keeps > 0 }) {
+		return
+	}
+	for _, h := range c.hosts {
+		if h.state() == MachineReclaiming && h.pods > 0 {
+			h.keeps = 1
+		}
+	}
 }
 
 // price is the cost of the machines with pods.
