@@ -54,7 +54,7 @@ func TestKueueOnTheFleet(t *testing.T) {
 		config.Mode = fleetv1alpha1.CapacityCheckProvision
 		k.queue(config, "512", "gpu-8")
 		k.job("late", 2, "8", onFleet)
-		eventually(t, "two requests were written and deleted, and no workload has quota", func(ctx context.Context) (bool, string) {
+		eventually(t, "two requests were written and deleted in each attempt, and no workload has quota", func(ctx context.Context) (bool, string) {
 			var left fleetv1alpha1.CapacityRequestList
 			if failure := list(ctx, &left, client.InNamespace(k.ns)); failure != "" {
 				return false, failure
@@ -63,7 +63,8 @@ func TestKueueOnTheFleet(t *testing.T) {
 			seen.mu.Lock()
 			defer seen.mu.Unlock()
 			written := len(seen.requests[""])
-			return err == nil && written == 2 && len(left.Items) == 0 && !is(wls["late"], kueue.WorkloadQuotaReserved),
+			// The workload is queued again within two seconds, so a poll may miss the time after its first attempt.
+			return err == nil && written > 0 && written%2 == 0 && len(left.Items) == 0 && !is(wls["late"], kueue.WorkloadQuotaReserved),
 				fmt.Sprintf("%d written, %d left%s", written, len(left.Items), summary(wls))
 		})
 	})
