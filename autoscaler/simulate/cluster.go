@@ -106,6 +106,7 @@ func newCluster(ctx context.Context, in Cluster, seed uint64, agenda *agenda, re
 	}
 	c.scheduler.refuses = c.refuses
 	c.judge = capacityrequest.JudgeOf(c.scheduler.framework)
+	c.judge.DaemonSets = c.daemons.in // as in the back-stop
 	c.objects.addNamespace(namespace)
 	for _, raw := range in.Objects {
 		if err := c.apply(raw); err != nil {

@@ -36,6 +36,16 @@ type daemonSet struct {
 	outdated, updating []*node
 }
 
+// in returns the DaemonSets of a namespace.
+func (d *daemons) in(namespace string) (sets []*appsv1.DaemonSet, _ error) {
+	for _, s := range d.sets {
+		if s.Namespace == namespace {
+			sets = append(sets, s.DaemonSet)
+		}
+	}
+	return sets, nil
+}
+
 // startOn starts the missing pods on a node. They are there before any other pod, so those with room need no scheduler.
 func (d *daemons) startOn(n *node) {
 	for _, s := range d.sets {

@@ -33,7 +33,6 @@ package capacityrequest
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -41,7 +40,6 @@ import (
 	"time"
 
 	"go.opentelemetry.io/otel/trace"
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	resourcev1 "k8s.io/api/resource/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -349,7 +347,8 @@ func (p *CapacityRequest) nodes() fwk.NodeInfoLister {
 	return lister.NodeInfos()
 }
 
-// JudgeOf returns a Judge that uses the scheduler's informers.
+// JudgeOf returns a Judge that uses the scheduler's informers. The scheduler may not read DaemonSets, so it knows only those with a pod. The
+// back-stop writes the request of a pod with affinity to another one.
 func JudgeOf(handle fwk.Handle) *demand.Judge {
 	factory := handle.SharedInformerFactory()
 	pods := factory.Core().V1().Pods().Lister()
@@ -367,11 +366,6 @@ func JudgeOf(handle fwk.Handle) *demand.Judge {
 		},
 		Pods: func(namespace string) ([]*corev1.Pod, error) {
 			return pods.Pods(namespace).List(labels.Everything())
-		},
-		// So a pod with affinity to other pods always gets a request. That is right anyway: the scheduler does not try the pod again
-		// when a DaemonSet or a pending pod appears, and the autoscaler launches nothing until a node would help.
-		DaemonSets: func(string) ([]*appsv1.DaemonSet, error) {
-			return nil, errors.New("the scheduler may not read DaemonSets")
 		},
 		Node: nodes.Get,
 	}
