@@ -75,6 +75,8 @@ type Cluster struct {
 	// Standing is how many pods run on each machine, by machine and need, or nil if unknown. Pods that must not move also
 	// count under the need "".
 	Standing map[string]map[string]int32
+	// EvictionWeights is what the eviction of all pods of a machine counts, by machine. Without an entry, each pod counts 1.
+	EvictionWeights map[string]float64
 	// Correct: adjust the plan to pods that run elsewhere than planned, because their scheduler does not read plans or has
 	// bound no pod for a while. Otherwise pending pods are still expected at their planned places.
 	Correct bool
@@ -172,6 +174,8 @@ type ReclaimSet struct {
 	Surplus          []string
 	Count            int32
 	Reason           string
+	// Saving is what the cluster costs less per hour for each machine that is reclaimed.
+	Saving float64
 	// Cause is RemovalSurplus or RemovalConsolidated. Empty counts as RemovalSurplus.
 	Cause capacity.RemovalCause
 	// Targets are the machines that get the pods of a consolidation, each with all pods that the plan has there, by need.
@@ -221,4 +225,13 @@ type Plan struct {
 	Wasteful bool
 	// Setbacks are the new setbacks.
 	Setbacks []Setback
+	// Retiring are the machines that should get no new pods, sorted by ID.
+	Retiring []Retiring
+}
+
+// Retiring is a machine that has no pods, or whose pods fit on other machines.
+type Retiring struct {
+	Machine string
+	// Saving is per hour, and Price is that of evicting its pods.
+	Saving, Price float64
 }

@@ -19,6 +19,7 @@ type cluster struct {
 	reclaims *reclaims
 	brakes   *brakes
 	surplus  *surplus
+	retiring *retiring
 	replacer replacer
 	claims   claims
 	// halted is why nothing is planned, launched, terminated or stored for the cluster: its stored state cannot be read, or
@@ -37,6 +38,7 @@ func newCluster(all *shared, id string, now time.Time) *cluster {
 	c.reclaims = &reclaims{scope: s, demand: c.demand, machines: c.machines}
 	c.brakes = &brakes{scope: s, demand: c.demand, flapping: c.flapping, machines: c.machines, reclaims: c.reclaims}
 	c.surplus = &surplus{scope: s, flapping: c.flapping, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes}
+	c.retiring = &retiring{scope: s}
 	c.replacer = replacer{s, c.demand, c.machines, c.reclaims, c.brakes, &pendingDaemons{scope: s, demand: c.demand, machines: c.machines}}
 	return c
 }
@@ -107,8 +109,10 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 	if why := c.brakes.disabled(); why != "" {
 		c.reclaims.withdrawAll(now, why)
 		c.surplus.ages = nil
+		c.retiring.set(nil)
 		return
 	}
+	c.retiring.set(p.Retiring)
 	if !c.brakes.stop(surplusRemoval) {
 		c.surplus.reclaim(now, p)
 	} else if c.demand.reported { // the surplus gets older, and drains in progress continue

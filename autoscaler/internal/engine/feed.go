@@ -48,6 +48,9 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 			out.Reclaims = append(out.Reclaims, row)
 		}
 	}
+	for _, r := range c.retiring.all {
+		out.Retiring = append(out.Retiring, &fleetpb.RetiringMachine{Id: r.Machine, SavingPerHour: r.Saving, EvictionPrice: r.Price})
+	}
 	for _, v := range c.verdicts.all {
 		out.Verdicts = append(out.Verdicts, &fleetpb.Verdict{NeedId: v.NeedID, State: string(v.State), Met: v.Met,
 			InFlight: v.InFlight, Short: v.Short, Reason: v.Reason, NearestOffering: v.Nearest})
