@@ -28,6 +28,10 @@ const (
 	// TaintReclaiming is set by the manager on a node that it drains, together with spec.unschedulable.
 	TaintReclaiming = "fleet.lucy.sh/reclaiming"
 
+	// AnnotationReleased is set by the manager on a pod that it has taken out of its ReplicaSet during a drain, so that a successor starts
+	// before the pod is evicted. Its value is the name of the ReplicaSet.
+	AnnotationReleased = "fleet.lucy.sh/released"
+
 	// LabelRack is the label of a node's rack.
 	LabelRack = "topology.kubernetes.io/rack"
 )
