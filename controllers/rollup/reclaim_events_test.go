@@ -44,10 +44,10 @@ func TestNodesGetEventsWithTheCause(t *testing.T) {
 	startManager(t, conn, config)
 	refused := &fleetpb.Reclaim{Id: "r-2", Candidates: []string{"m-02"}, Count: 1, Cause: "Replaced", Reason: "it is too old"}
 	autoscaler.sendState(&fleetpb.FeedState{Reclaims: []*fleetpb.Reclaim{refused,
-		{Id: "r-0", Candidates: []string{"m-00"}, Count: 1, Cause: "Consolidated", Reason: "a smaller node costs 50% less"},
+		{Id: "r-0", Candidates: []string{"m-00"}, Count: 1, Cause: "Consolidated", SavingPerHour: 0.34, Reason: "a smaller node costs 50% less"},
 		{Id: "r-1", Candidates: []string{"m-01"}, Count: 1}, // of an autoscaler that sends no cause
 	}})
-	consolidated := "Consolidated: The node is drained to be removed (cause Consolidated): a smaller node costs 50% less"
+	consolidated := "Consolidated: The node is drained to be removed (cause Consolidated), which saves 0.34 an hour: a smaller node costs 50% less"
 	wantEvents(t, c, "node-00", consolidated)
 	wantEvents(t, c, "node-01", "Surplus: The node is drained to be removed (cause Surplus)")
 

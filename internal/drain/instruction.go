@@ -28,6 +28,8 @@ type Instruction struct {
 	Stated bool
 	// Reason is for people.
 	Reason string
+	// Saving is for people, too: what the cluster costs less per hour for each node that is removed.
+	Saving float64
 	// Below is the priority of the pods that get the stock of a preempted machine.
 	Below *int32
 	// Targets are the machines that get the evicted pods, each with all pods that the plan has there, by need.

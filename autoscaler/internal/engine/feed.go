@@ -36,7 +36,7 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 	for _, r := range c.reclaims.all {
 		draining, free := c.reclaims.candidates(now, r)
 		row := &fleetpb.Reclaim{Id: r.ID, Reason: r.Reason, Count: int32(len(draining)), Below: r.below(), Cause: string(r.Cause), Forced: r.Forced,
-			Targets: wire.StandingToProto(r.targets)}
+			Targets: wire.StandingToProto(r.targets), SavingPerHour: r.saving}
 		if r.Want > 0 {
 			row.Count += min(r.Want, int32(len(free)))
 			draining = append(draining, free...)

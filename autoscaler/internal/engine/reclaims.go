@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -26,6 +27,8 @@ type instruction struct {
 	Below int32
 	// targets are as in plan.ReclaimSet, for the causes Consolidated, Replaced and Interrupted.
 	targets map[string]map[string]int32
+	// saving is as in plan.ReclaimSet. It changes only with other fields, as the cluster examines all nodes after each change.
+	saving float64
 	// free are the machines that the cluster could select after the last pass.
 	free []*machine
 }
@@ -33,6 +36,13 @@ type instruction struct {
 // fromPlan reports whether the instruction is for the surplus of a plan.
 func (r *instruction) fromPlan() bool {
 	return r.Cause == capacity.RemovalSurplus || r.Cause == capacity.RemovalConsolidated
+}
+
+// takeSaving takes the saving of a plan, unless that is for empty machines while a consolidation is still being drained.
+func (r *instruction) takeSaving(set plan.ReclaimSet) {
+	if r.Cause == cmp.Or(set.Cause, capacity.RemovalSurplus) {
+		r.saving = set.Saving
+	}
 }
 
 // covers reports whether the cluster may select a machine.

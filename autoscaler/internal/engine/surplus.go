@@ -120,6 +120,7 @@ func (s *surplus) adjust(now time.Time, at pool, set plan.ReclaimSet) []time.Tim
 	}
 	draining, free := s.reclaims.candidates(now, r)
 	if set.Count > 0 && r.follow(set, len(draining) > 0) {
+		r.takeSaving(set)
 		s.publish()
 	}
 	spare := min(int(set.Count), len(free))
@@ -140,6 +141,7 @@ func (s *surplus) adjust(now time.Time, at pool, set plan.ReclaimSet) []time.Tim
 			break
 		}
 		r.Want, r.Reason = r.Want+more, set.Reason
+		r.takeSaving(set)
 		if s.brakes.started(now, r.Removal, more); r.ID == "" {
 			s.reclaims.add(r, fmt.Sprintf("%d of %s in %s", r.Want, at.offering, at.domain))
 		}

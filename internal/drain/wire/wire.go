@@ -4,6 +4,7 @@ package wire
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -38,11 +39,16 @@ func FeedFromProto(msg *fleetpb.FeedState) (feed drain.Feed, problems []error) {
 		if err != nil {
 			problems = append(problems, fmt.Errorf("reclaims[%d] (%q): targets: %w", i, r.GetId(), err))
 		}
+		saving := r.GetSavingPerHour()
+		if math.IsNaN(saving) || math.IsInf(saving, 0) { // with NaN, the instruction would differ from itself
+			problems = append(problems, fmt.Errorf("reclaims[%d] (%q): saving_per_hour: %v: must be a finite number", i, r.GetId(), saving))
+			saving = 0
+		}
 		stated := removal.Removal{Cause: capacity.RemovalCause(r.GetCause()), Forced: r.GetForced()}
 		actual := drain.RemovalOf(stated, r.Below)
 		feed.Instructions = append(feed.Instructions, &drain.Instruction{
 			ID: r.GetId(), Candidates: slices.Compact(slices.Sorted(slices.Values(r.GetCandidates()))), Count: int(max(r.GetCount(), 0)),
-			Removal: actual, Stated: actual == stated, Reason: r.GetReason(), Below: r.Below, Targets: targets,
+			Removal: actual, Stated: actual == stated, Reason: r.GetReason(), Saving: saving, Below: r.Below, Targets: targets,
 		})
 	}
 	slices.SortFunc(feed.Instructions, func(a, b *drain.Instruction) int { return cmp.Compare(a.ID, b.ID) })

@@ -45,20 +45,21 @@ func TestInvalidPartsAreLeftOut(t *testing.T) {
 	feed, problems := FeedFromProto(&fleetpb.FeedState{
 		Machines: []*fleetpb.UpcomingMachine{{Id: "new"}}, Terminating: []string{"old"},
 		Reclaims: []*fleetpb.Reclaim{
-			{Id: "s", Cause: "Consolidated", Reason: "why", Count: 1, Candidates: []string{"b", "a", "b"},
+			{Id: "s", Cause: "Consolidated", Reason: "why", SavingPerHour: 0.5, Count: 1, Candidates: []string{"b", "a", "b"},
 				Targets: []*fleetpb.MachinePods{{Machine: "x", Pods: map[string]int32{"web": 2}}}},
-			{Id: "r", Count: -1, Targets: []*fleetpb.MachinePods{{Machine: "x", Pods: map[string]int32{"web": -2}}}},
+			{Id: "r", Count: -1, SavingPerHour: math.NaN(), Targets: []*fleetpb.MachinePods{{Machine: "x", Pods: map[string]int32{"web": -2}}}},
 			{Id: "s"}, {Id: ""}, {Id: "not a label"},
 		}})
 	want := drain.Feed{Upcoming: map[string]bool{"new": true}, Terminating: map[string]bool{"old": true}, Instructions: []*drain.Instruction{
 		{ID: "r", Removal: removal.Removal{Cause: capacity.RemovalSurplus}},
-		{ID: "s", Removal: removal.Removal{Cause: capacity.RemovalConsolidated}, Stated: true, Reason: "why", Count: 1,
+		{ID: "s", Removal: removal.Removal{Cause: capacity.RemovalConsolidated}, Stated: true, Reason: "why", Saving: 0.5, Count: 1,
 			Candidates: []string{"a", "b"}, Targets: map[string]map[string]int32{"x": {"web": 2}}},
 	}}
 	if diff := cmp.Diff(want, feed); diff != "" {
 		t.Errorf("the feed (-want +got):\n%s", diff)
 	}
-	prefixes := []string{`reclaims[1] ("r"): targets:`, `reclaims[2] ("s"): id:`, `reclaims[3] (""): id:`, `reclaims[4] ("not a label"): id:`}
+	prefixes := []string{`reclaims[1] ("r"): targets:`, `reclaims[1] ("r"): saving_per_hour: NaN`,
+		`reclaims[2] ("s"): id:`, `reclaims[3] (""): id:`, `reclaims[4] ("not a label"): id:`}
 	if len(problems) != len(prefixes) {
 		t.Fatalf("the problems are %v, want %q", problems, prefixes)
 	}

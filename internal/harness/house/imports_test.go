@@ -83,6 +83,7 @@ var allowedImports = map[string][]string{
 	"internal/harness/process":                {},
 	"internal/harness/objectstore":            {"internal/harness/controlplane", "internal/harness/process", "internal/objects"},
 	"internal/backoff":                        {},
+	"internal/money":                          {},
 	"internal/crds":                           {},
 	"internal/version":                        {},
 	"internal/harness/link":                   {},
@@ -98,8 +99,8 @@ var allowedImports = map[string][]string{
 	"bench":                                   {"api", "capacity", "sharding", "demand", "transport", "plugins", "kueue", "controllers", "autoscaler", "examples", "internal", "queue"},
 }
 
-// forAll is a package of arithmetic that any package may import.
-const forAll = "internal/backoff"
+// forAll are packages of arithmetic that any package may import.
+var forAll = []string{"internal/backoff", "internal/money"}
 
 // forTests are folders that any test may import.
 var forTests = []string{"internal/harness/builders", "internal/certificates", "internal/harness/controlplane", "internal/harness/process", "internal/harness/kueuemanager", "internal/harness/machines", "internal/harness/objectstore", "api", "bench/comparison", "internal/harness/members"}
@@ -125,7 +126,7 @@ func TestImportsAreAllowed(t *testing.T) {
 				switch {
 				case within(to, "cmd"):
 					t.Errorf("%s imports %s: nothing imports cmd", own, to)
-				case within(to, rule), to == forAll, anyWithin(to, allowed), anyWithin(to, extra):
+				case within(to, rule), anyWithin(to, forAll), anyWithin(to, allowed), anyWithin(to, extra):
 				default:
 					t.Errorf("%s imports %s: packages of %s may import %v only", own, to, rule, allowed)
 				}

@@ -77,7 +77,7 @@ func (c *actor) cordon(ctx context.Context, a *drain.Action) error {
 	}
 	c.metrics.Reclaims.WithLabelValues("draining").Inc()
 	ctrl.LoggerFrom(ctx).Info("Cordoned a node, to drain it", "cause", a.Instruction.Cause, "forced", a.Instruction.Forced, "reason", a.Instruction.Reason)
-	c.event(a.Node, string(a.Instruction.Cause), "The node is drained to be removed (cause %s): %s", a.Instruction.Cause, a.Instruction.Reason)
+	c.event(a.Node, string(a.Instruction.Cause), "The node is drained to be removed %s", causeText(a.Instruction))
 	return nil
 }
 
@@ -148,6 +148,7 @@ func (c *actor) evict(ctx context.Context, a *drain.Action) error {
 			return // of a dry run, only failures count
 		case err == nil:
 			ctrl.LoggerFrom(ctx).Info("Evicted a pod", "pod", client.ObjectKeyFromObject(a.Pods[i]))
+			c.recordEviction(a, a.Pods[i])
 		case gone:
 			result = "gone"
 		case refusedForNow(err):

@@ -42,7 +42,7 @@ func actorFor(t *testing.T, verb drain.Verb, pods int, funcs interceptor.Funcs) 
 	if err := c.Create(t.Context(), a.Node); err != nil {
 		t.Fatal(err)
 	}
-	return &actor{client: c, recorder: events.NewFakeRecorder(10), clock: clock.RealClock{}, metrics: m, evictionTimeout: time.Minute}, a
+	return &actor{client: c, recorder: &events.FakeRecorder{}, clock: clock.RealClock{}, metrics: m, evictionTimeout: time.Minute}, a
 }
 
 func onEviction(answer func(ctx context.Context, pod string, dryRun bool) error) interceptor.Funcs {

@@ -5,6 +5,8 @@ import (
 	"errors"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/drover-sh/drover/capacity"
 )
 
 // Values of the label result.
@@ -35,6 +37,7 @@ type Metrics struct {
 	NeedVerdicts  *prometheus.GaugeVec   // state
 	Reclaims      *prometheus.CounterVec // result: draining, drained, withdrawn, kept
 	Evictions     *prometheus.CounterVec // result: evicted, refused, gone, error
+	EvictedPods   *prometheus.CounterVec // cause
 	Nominations   *prometheus.CounterVec // result: success, conflict, error
 }
 
@@ -70,7 +73,13 @@ func New(reg prometheus.Registerer) (*Metrics, error) {
 		NeedVerdicts:  gaugeVec("need_verdict", "Rows of the roll-up by the autoscaler's verdict.", "state"),
 		Reclaims:      counterVec("reclaims_total", "Nodes under reclaim: draining, drained, withdrawn or kept.", "result"),
 		Evictions:     counterVec("evictions_total", "Evictions asked for: evicted, refused, gone or error.", "result"),
+		EvictedPods:   counterVec("evicted_pods_total", "Pods that were evicted, by the cause of their node's removal.", "cause"),
 		Nominations:   counterVec("nominations_total", "Writes of status.nominatedNodeName of pods: success, conflict or error.", "result"),
+	}
+	// Without a series at 0, increase() would miss the first evictions of each cause.
+	for _, cause := range []capacity.RemovalCause{capacity.RemovalSurplus, capacity.RemovalConsolidated, capacity.RemovalReplaced,
+		capacity.RemovalPreempted, capacity.RemovalInterrupted} {
+		m.EvictedPods.WithLabelValues(string(cause))
 	}
 	return m, errors.Join(errs...)
 }
