@@ -353,7 +353,11 @@ func (r *Rollup) DeletePod(key types.NamespacedName) {
 func (r *Rollup) UpsertNode(n *corev1.Node) {
 	known := r.node(n.Name)
 	known.doNotDrain, known.survey = DoNotDrainReason(n) != "", nil
-	r.setNode(known, true, n.Labels, n.Spec.Taints)
+	taints := n.Spec.Taints
+	if slices.ContainsFunc(taints, isPreference) {
+		taints = slices.DeleteFunc(slices.Clone(taints), isPreference)
+	}
+	r.setNode(known, true, n.Labels, taints)
 }
 
 // DeleteNode removes a node if it is known. Pods that are still bound to it stop counting.
@@ -383,6 +387,9 @@ func (r *Rollup) setNode(n *node, known bool, labels map[string]string, taints [
 		r.version++
 	}
 }
+
+// isPreference reports whether a taint keeps no pod away. Such a taint, like that of a retiring node, is no reason for a new roll-up.
+func isPreference(t corev1.Taint) bool { return t.Effect == corev1.TaintEffectPreferNoSchedule }
 
 func sameTaint(a, b corev1.Taint) bool {
 	return a.Key == b.Key && a.Value == b.Value && a.Effect == b.Effect

@@ -65,6 +65,7 @@ type cluster struct {
 	manager     manager
 	drains      drains
 	nominations nominations
+	marks       marks
 	rollup      *capacity.Rollup
 	feed        *fleetpb.FeedState
 	// needs has the names of the workloads by the IDs of their needs.
@@ -98,6 +99,7 @@ func newCluster(ctx context.Context, in Cluster, seed uint64, agenda *agenda, re
 	c.budgets = budgets{byName: map[types.NamespacedName]*budget{}}
 	c.daemons = daemons{c: c}
 	c.drains = newDrains(c)
+	c.marks = newMarks(c)
 	c.manager = manager{c: c, changed: map[string]*node{}}
 	c.nominations = nominations{c: c, planned: map[string]*plannedMachine{}, cleared: map[*pod]*nomination.Clearing{}}
 	var err error
@@ -163,6 +165,7 @@ func (c *cluster) reschedule() {
 
 // reconcile runs the controllers of Kubernetes once.
 func (c *cluster) reconcile(ctx context.Context) error {
+	c.marks.step()
 	c.daemons.roll()
 	c.workloads.sync()
 	c.nominations.step()
@@ -232,6 +235,7 @@ func (c *cluster) storeNode(n *node) {
 	c.rollup.UpsertNode(n.Node)
 	if n.machine != "" {
 		c.manager.changed[n.Name] = n
+		c.marks.marker.Touch(n.Name)
 	}
 	c.daemons.startOn(n)
 	c.reschedule()

@@ -44,6 +44,7 @@ func (m *manager) reconnect() {
 func (m *manager) receive(feed *fleetpb.FeedState) {
 	m.c.feed = feed
 	m.c.drains.receive(feed)
+	m.c.marks.marker.Receive(feed.GetRetiring())
 	before := m.upcoming
 	m.upcoming = map[string]*fleetv1alpha1.UpcomingNode{}
 	// Without the offerings and verdicts, which would be parsed for nothing.

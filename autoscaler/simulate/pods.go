@@ -112,6 +112,9 @@ func (c *cluster) enter(p *pod, next phase) {
 	}
 	if p.workload != nil {
 		p.workload.observe(p, last)
+		if p.node != nil && next != ready && last != stopping {
+			c.marks.podChanged(p, p.node)
+		}
 	}
 	c.wake()
 }

@@ -49,6 +49,8 @@ type Figures struct {
 	OutageSeconds float64 `json:"outageSeconds"`
 	// ShortLivedNodes counts the machines that ended less than ten minutes after their launch.
 	ShortLivedNodes int `json:"shortLivedNodes"`
+	// DeletionCostWrites counts the writes to pods that set, changed or removed a deletion cost.
+	DeletionCostWrites int `json:"deletionCostWrites"`
 	// TimeToBound is the time from the creation of a pod until it had a node.
 	TimeToBound Percentiles `json:"timeToBound"`
 	// ActionsInLastHalf counts launches, reclaims and evictions in the second half of the time after the last event.

@@ -57,6 +57,8 @@ type Cluster struct {
 	Scheduler string `json:"scheduler,omitempty"`
 	// Nominations is whether the manager nominates the pods of kube-scheduler for the nodes that were launched for them. Default: true.
 	Nominations *bool `json:"nominations,omitempty"`
+	// DeletionCosts is whether the manager gives the pods of retiring nodes a low deletion cost. Default: true.
+	DeletionCosts *bool `json:"deletionCosts,omitempty"`
 	// Pods defines how long pods take to start and to stop.
 	Pods PodBehaviour `json:"pods,omitzero"`
 	// StaticNodes are nodes that the autoscaler does not own.

@@ -7,6 +7,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/drover-sh/drover/internal/retire"
 )
 
 // workloads has the Deployments, StatefulSets and Jobs of a cluster.
@@ -160,7 +162,8 @@ func count(conditions ...bool) (n int) {
 }
 
 // scale creates or deletes pods of a revision until it has the number of replicas. Like the ReplicaSet controller, it deletes pods
-// without a node first, then those that are not Ready, then those on nodes with several pods of the workload.
+// without a node first, then those that are not Ready, then those with the lowest deletion cost, then those on nodes with several
+// pods of the workload.
 func (w *workload) scale(r *revision, replicas int) {
 	var own []*pod
 	beside := map[*node]int{}
@@ -178,8 +181,16 @@ func (w *workload) scale(r *revision, replicas int) {
 	if len(own) <= replicas {
 		return
 	}
+	costs := map[*pod]int32{}
+	for _, p := range own {
+		if cost := retire.DeletionCost(p.Pod); cost != 0 && w.Kind != kindJob {
+			costs[p] = cost
+		}
+	}
 	w.c.random.Shuffle(len(own), func(i, j int) { own[i], own[j] = own[j], own[i] })
-	slices.SortStableFunc(own, func(a, b *pod) int { return cmp.Or(cmp.Compare(a.phase, b.phase), beside[b.node]-beside[a.node]) })
+	slices.SortStableFunc(own, func(a, b *pod) int {
+		return cmp.Or(cmp.Compare(a.phase, b.phase), cmp.Compare(costs[a], costs[b]), beside[b.node]-beside[a.node])
+	})
 	for _, p := range own[:len(own)-replicas] {
 		w.c.deletePod(p)
 	}

@@ -33,6 +33,7 @@ func (c *ManagerConfiguration) Default() {
 	setDuration(&c.Reclaim.EvictionRetry, DefaultEvictionRetry)
 	setDuration(&c.Reclaim.DrainDeadline, DefaultDrainDeadline)
 	setDuration(&c.Reclaim.RetryPeriod, 15*time.Second)
+	setPointer(&c.Reclaim.DeletionCostQPS, 10)
 
 	if c.Nominations.SchedulerNames == nil {
 		c.Nominations.SchedulerNames = []string{corev1.DefaultSchedulerName}
@@ -91,7 +92,16 @@ func (c *ReclaimConfig) validate(path *field.Path) field.ErrorList {
 		atLeast(path.Child("settleTime"), c.SettleTime, 0),
 		atLeast(path.Child("evictionRetry"), c.EvictionRetry, 10*time.Millisecond),
 		atLeast(path.Child("drainDeadline"), c.DrainDeadline, time.Second),
-		atLeast(path.Child("retryPeriod"), c.RetryPeriod, 10*time.Millisecond))
+		atLeast(path.Child("retryPeriod"), c.RetryPeriod, 10*time.Millisecond),
+		writesPerSecondOrNone(path.Child("deletionCostQPS"), c.DeletionCostQPS))
+}
+
+// writesPerSecondOrNone is writesPerSecond for writes that 0 turns off.
+func writesPerSecondOrNone(path *field.Path, qps *float64) field.ErrorList {
+	if qps == nil || *qps == 0 {
+		return nil
+	}
+	return writesPerSecond(path, *qps)
 }
 
 func (c *NominationConfig) validate(path *field.Path) field.ErrorList {

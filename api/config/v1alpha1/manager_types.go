@@ -65,6 +65,9 @@ type ReclaimConfig struct {
 	DrainDeadline *metav1.Duration `json:"drainDeadline,omitempty"`
 	// RetryPeriod is the pause before the manager searches for nodes again if it has found fewer than the autoscaler reclaims. Default 15s.
 	RetryPeriod *metav1.Duration `json:"retryPeriod,omitempty"`
+	// DeletionCostQPS limits the writes per second that give the pods of retiring nodes a low deletion cost, so that ReplicaSets that shrink
+	// delete them first. With 0, pods get none. Default 10.
+	DeletionCostQPS *float64 `json:"deletionCostQPS,omitempty"`
 }
 
 // NominationConfig configures status.nominatedNodeName. It sends pods to the nodes that were launched for them, with schedulers that lack the

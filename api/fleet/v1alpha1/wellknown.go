@@ -32,6 +32,16 @@ const (
 	// before the pod is evicted. Its value is the name of the ReplicaSet.
 	AnnotationReleased = "fleet.lucy.sh/released"
 
+	// TaintRetiring is set by the manager on a node that should run empty, with the effect PreferNoSchedule.
+	TaintRetiring = "fleet.lucy.sh/retiring"
+
+	// AnnotationRetiring is set with TaintRetiring. Its value is a JSON object with the numbers savingPerHour and evictionPrice.
+	AnnotationRetiring = "fleet.lucy.sh/retiring"
+
+	// AnnotationDeletionCost repeats the controller.kubernetes.io/pod-deletion-cost that the manager has given a pod on a retiring node. If
+	// the two differ, the cost is a user's, and the manager leaves it.
+	AnnotationDeletionCost = "fleet.lucy.sh/deletion-cost"
+
 	// LabelRack is the label of a node's rack.
 	LabelRack = "topology.kubernetes.io/rack"
 )
