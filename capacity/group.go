@@ -11,19 +11,19 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity/internal/digest"
 	"github.com/drover-sh/drover/capacity/internal/podset"
+	"github.com/drover-sh/drover/internal/eviction"
 )
 
 // Labels and annotations that other projects define. They are copied because this package must not import those projects.
 const (
 	// LabelPodGroup is the PodGroup's name, as the plugin Coscheduling reads it.
-	LabelPodGroup = "scheduling.x-k8s.io/pod-group"
+	LabelPodGroup = eviction.LabelPodGroup
 	// AnnotationRequiredTopology is Kueue's annotation with a topology key. All pods of the pod set have to run in one domain of it.
-	AnnotationRequiredTopology = "kueue.x-k8s.io/podset-required-topology"
+	AnnotationRequiredTopology = eviction.AnnotationRequiredTopology
 
 	annotationKueueWorkload  = "kueue.x-k8s.io/workload"
 	annotationKueueSetGroup  = "kueue.x-k8s.io/podset-group-name"
 	labelKueuePodSet         = "kueue.x-k8s.io/podset"
-	labelKueuePodGroup       = "kueue.x-k8s.io/pod-group-name"
 	groupPrefixAffinity      = "affinity/"
 	groupPrefixKueueWorkload = "workload/"
 )
@@ -77,7 +77,7 @@ func workloadName(pod *corev1.Pod) string {
 	if w := pod.Annotations[annotationKueueWorkload]; w != "" {
 		return w
 	}
-	if g := pod.Labels[labelKueuePodGroup]; g != "" {
+	if g := pod.Labels[eviction.LabelKueuePodGroup]; g != "" {
 		return g
 	}
 	if owner := metav1.GetControllerOfNoCopy(pod); owner != nil {

@@ -10,12 +10,13 @@ import (
 	"k8s.io/component-helpers/storage/ephemeral"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/eviction"
 )
 
 // Annotations of other autoscalers that forbid moving a pod.
 const (
-	AnnotationSafeToEvict  = "cluster-autoscaler.kubernetes.io/safe-to-evict"
-	AnnotationDoNotDisrupt = "karpenter.sh/do-not-disrupt"
+	AnnotationSafeToEvict  = eviction.AnnotationSafeToEvict
+	AnnotationDoNotDisrupt = eviction.AnnotationDoNotDisrupt
 )
 
 // AnnotationNoScaleDown is Cluster Autoscaler's annotation for nodes that must not be drained. Karpenter's is the same for nodes and pods.
@@ -41,18 +42,8 @@ func ProtectedUntil(pod *corev1.Pod) time.Time {
 	return time.Time{}
 }
 
-// DoNotEvictReason returns why the pod must not be evicted to save a machine. It is empty if the pod may be evicted.
-func DoNotEvictReason(pod *corev1.Pod) string {
-	switch {
-	case pod.Annotations[AnnotationSafeToEvict] == "false":
-		return "carries " + AnnotationSafeToEvict + ": false"
-	case pod.Annotations[AnnotationDoNotDisrupt] == "true":
-		return "carries " + AnnotationDoNotDisrupt + ": true"
-	case metav1.GetControllerOfNoCopy(pod) == nil:
-		return "has no controller that would create it again"
-	}
-	return ""
-}
+// DoNotEvictReason returns why only a forced removal may evict the pod. It is empty if the pod has no such protection.
+func DoNotEvictReason(pod *corev1.Pod) string { return eviction.ProtectionOf(pod) }
 
 // IsDaemonPod reports whether a DaemonSet controls the pod. A roll-up has a Daemon for it instead of a need.
 func IsDaemonPod(pod *corev1.Pod) bool {

@@ -14,6 +14,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/eviction"
 )
 
 // DemandMode selects what a roll-up counts.
@@ -63,6 +64,9 @@ type Rollup struct {
 	sets         *podSets
 	views        views
 	attempts     attempts
+	evictions    evictions
+	// surveyEpoch changes with everything that may affect the survey of any node.
+	surveyEpoch uint64
 	// podsWithRules is the count of all rows that have a hard rule between pods.
 	podsWithRules int32
 	version       uint64
@@ -144,10 +148,11 @@ type pod struct {
 	ofNode                bool  // a mirror or DaemonSet pod
 	row                   *row  // nil if ofNode, or if the profile is invalid
 	node                  *node // nil while unbound
-	ended                 bool  // terminal, or terminating; but see awaitsReplacement
+	ended                 bool  // terminal, released, or terminating; but see awaitsReplacement
 	terminal, terminating bool
 	daemonSet             objectID // the DaemonSet that controls it, if any
-	doNotEvict            bool
+	terms                 eviction.Pod
+	servingIndex          int       // in evictions.serving, if terms.Serves()
 	protected             time.Time // see ProtectedUntil
 	labels                map[string]string
 	scheduler             string
@@ -175,8 +180,8 @@ type node struct {
 	labels     map[string]string
 	taints     []corev1.Taint
 	pods       map[types.NamespacedName]*pod
-	// survey is its part of the last StandingAt. It is nil after a change, and if it depends on the time.
-	survey map[string]int32
+	// survey is its part of the last SurveyAt. It is nil after a change of the node or its pods.
+	survey *nodeSurvey
 }
 
 func (n *node) managed() bool { return n != nil && IsManaged(n.labels) }
@@ -211,16 +216,17 @@ type Snapshot struct {
 // NewRollup returns an empty roll-up.
 func NewRollup(mode DemandMode) *Rollup {
 	r := &Rollup{
-		mode:     mode,
-		attempts: attempts{pods: counter[attempt]{}},
-		rows:     map[string]*row{},
-		requests: map[types.NamespacedName]*request{},
-		pods:     map[types.NamespacedName]*pod{},
-		byUID:    map[objectID]*owner{},
-		nodes:    map[string]*node{},
-		quotas:   map[string]sets.Set[string]{},
-		budgets:  map[types.NamespacedName]*metav1.LabelSelector{},
-		headroom: map[types.NamespacedName]*headroom{}, headroomPods: counter[string]{},
+		mode:      mode,
+		evictions: newEvictions(),
+		attempts:  attempts{pods: counter[attempt]{}},
+		rows:      map[string]*row{},
+		requests:  map[types.NamespacedName]*request{},
+		pods:      map[types.NamespacedName]*pod{},
+		byUID:     map[objectID]*owner{},
+		nodes:     map[string]*node{},
+		quotas:    map[string]sets.Set[string]{},
+		budgets:   map[types.NamespacedName]*metav1.LabelSelector{},
+		headroom:  map[types.NamespacedName]*headroom{}, headroomPods: counter[string]{},
 		daemons: daemons{byName: map[types.NamespacedName]*daemonSet{}, byID: map[objectID]*daemonSet{}, pending: pendingDaemons{}},
 	}
 	r.sets, r.views = newPodSets(r.pods), views{nodes: r.nodes, byID: map[string]*view{}}
@@ -303,7 +309,8 @@ func (r *Rollup) UpsertPod(p *corev1.Pod) error {
 		r.pods[key] = known
 		r.sets.add(known)
 	}
-	known.ended, known.doNotEvict = IsTerminal(p) || p.DeletionTimestamp != nil && !awaitsReplacement(p), DoNotEvictReason(p) != ""
+	_, released := p.Annotations[fleetv1alpha1.AnnotationReleased] // its successor counts instead
+	known.ended = IsTerminal(p) || released || p.DeletionTimestamp != nil && !awaitsReplacement(p)
 	known.scheduler, known.protected = p.Spec.SchedulerName, ProtectedUntil(p)
 	known.terminal, known.terminating, known.daemonSet = IsTerminal(p), p.DeletionTimestamp != nil, objectID{}
 	if IsDaemonPod(p) {
@@ -318,11 +325,14 @@ func (r *Rollup) UpsertPod(p *corev1.Pod) error {
 	r.daemons.remove(last, known.node)
 	r.daemons.changePending(r.daemons.pending.upsert(key, p))
 	var err error
+	var terms eviction.Pod
 	old := known.row
 	known.row, known.ofNode = nil, IsDaemonPod(p) || IsMirrorPod(p)
 	if !known.ofNode {
 		known.row, err = r.acquire(profileOf(p, &rules))
+		terms = eviction.Of(p)
 	}
+	r.evictions.set(known, terms)
 	r.bind(known, p.Spec.NodeName)
 	r.recount(known.owner)
 	r.release(old)
@@ -343,6 +353,7 @@ func (r *Rollup) DeletePod(key types.NamespacedName) {
 	r.list(&p.listed, listing{})
 	r.attempts.count(p, false)
 	r.bind(p, "")
+	r.evictions.set(p, eviction.Pod{})
 	r.release(p.row)
 	p.owner.pod = nil
 	r.recount(p.owner)
@@ -457,9 +468,9 @@ func (r *Rollup) PendingOf(schedulers []string) (n int32) {
 	return n
 }
 
-// Version changes whenever a Snapshot would change, and sometimes if it would not.
+// Version changes whenever a Snapshot would change, or the terms on which a running pod may be evicted. Sometimes it changes without that.
 func (r *Rollup) Version() uint64 {
-	return r.version + r.daemons.version + r.sets.version + r.attempts.version
+	return r.version + r.daemons.version + r.sets.version + r.attempts.version + r.evictions.version
 }
 
 // Snapshot returns the rows with a count. It shares the profiles' slices and maps with the roll-up, which never changes them.

@@ -2,9 +2,11 @@ package capacity
 
 import (
 	"maps"
+	"math"
 	"reflect"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -12,6 +14,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity/internal/podset"
+	"github.com/drover-sh/drover/internal/eviction"
 )
 
 // UpsertBudget adds or updates a PodDisruptionBudget. Only budgets that require all of their pods are stored, as these never
@@ -36,55 +39,97 @@ func (r *Rollup) DeleteBudget(key types.NamespacedName) {
 	}
 }
 
-// Standing is StandingAt for callers without a clock. Pods that are protected for a time count as movable.
-func (r *Rollup) Standing() map[string]map[string]int32 {
-	return r.standing(func(time.Time) bool { return false })
+// Survey says which pods run on each machine, and what their eviction would mean.
+type Survey struct {
+	// Pods counts the pods that the last Snapshot included, by machine and need. The need "" counts the pods that must not be moved to
+	// save money. Some are protected: they or their node forbid it, a PodDisruptionBudget never allows their eviction, or the Snapshot did
+	// not include them. The others are in Unprotected.
+	Pods map[string]map[string]int32
+	// Unprotected counts by machine the pods under the need "" that may be evicted for other causes than a saving: those of Jobs and
+	// gangs, and the last Ready pod of a workload whose successor cannot start first.
+	Unprotected map[string]int32
+	// EvictionWeights is the sum of the weights of each machine's pods. A machine has no entry if each of its pods weighs 1.
+	EvictionWeights map[string]float64
 }
 
-// StandingAt returns how many pods run on each machine, by machine and need. It counts the pods that the last Snapshot
-// included. The need "" counts pods that must not be moved: they or their node forbid it, a PodDisruptionBudget never allows
-// their eviction, or the Snapshot did not include them.
-func (r *Rollup) StandingAt(now time.Time) map[string]map[string]int32 { return r.standing(now.Before) }
+// nodeSurvey is the part of one node in a Survey.
+type nodeSurvey struct {
+	// epoch is Rollup.surveyEpoch when it was taken.
+	epoch       uint64
+	pods        map[string]int32
+	unprotected int32
+	weight      float64
+	// weighed: a pod has another weight than the ordinary one. timed: a pod is protected for a time.
+	weighed, timed bool
+}
 
-func (r *Rollup) standing(inFuture func(time.Time) bool) map[string]map[string]int32 {
+// Standing is StandingAt for callers without a clock. Pods that are protected for a time count as movable.
+func (r *Rollup) Standing() map[string]map[string]int32 {
+	return r.survey(func(time.Time) bool { return false }).Pods
+}
+
+// StandingAt returns Pods of SurveyAt.
+func (r *Rollup) StandingAt(now time.Time) map[string]map[string]int32 { return r.SurveyAt(now).Pods }
+
+// SurveyAt returns the survey of all machines that have a Node.
+func (r *Rollup) SurveyAt(now time.Time) Survey { return r.survey(now.Before) }
+
+func (r *Rollup) survey(inFuture func(time.Time) bool) Survey {
 	blocked := r.budgetBlocks()
-	out := map[string]map[string]int32{}
+	out := Survey{Pods: map[string]map[string]int32{}, Unprotected: map[string]int32{}, EvictionWeights: map[string]float64{}}
 	for _, n := range r.nodes {
 		machine := n.labels[fleetv1alpha1.LabelMachine]
 		if machine == "" {
 			continue
 		}
-		if n.survey != nil {
-			out[machine] = maps.Clone(n.survey)
-			continue
+		if n.survey == nil || n.survey.timed || n.survey.epoch != r.surveyEpoch {
+			n.survey = r.surveyNode(n, func(p *pod) bool { return inFuture(p.protected) || blocked(p) })
 		}
-		pods, timed := map[string]int32{}, false
-		for _, p := range n.pods {
-			timed = timed || !p.protected.IsZero()
-			counted := p.countedIn()
-			if counted != nil && counted.omitted {
-				counted = nil
-			}
-			if counted != nil {
-				pods[counted.id]++
-			}
-			if !p.ended && !p.ofNode && (counted == nil || p.doNotEvict || inFuture(p.protected) || n.doNotDrain || blocked(p)) {
-				pods[""]++
-			}
+		out.Pods[machine] = maps.Clone(n.survey.pods)
+		if n.survey.unprotected > 0 {
+			out.Unprotected[machine] = n.survey.unprotected
 		}
-		if out[machine] = pods; !timed {
-			n.survey = maps.Clone(pods)
+		if n.survey.weighed {
+			out.EvictionWeights[machine] = n.survey.weight
 		}
 	}
 	return out
 }
 
-// forgetSurvey is for a change that may affect the pods of any node.
-func (r *Rollup) forgetSurvey() {
-	for _, n := range r.nodes {
-		n.survey = nil
+// weightSteps is the number of steps in a weight of 1. Whole steps give the same sum in any order of the pods, which fractions do not.
+const weightSteps = 1e6
+
+func (r *Rollup) surveyNode(n *node, protected func(*pod) bool) *nodeSurvey {
+	s := &nodeSurvey{epoch: r.surveyEpoch, pods: map[string]int32{}}
+	var steps int64
+	for _, p := range n.pods {
+		s.timed = s.timed || !p.protected.IsZero()
+		counted := p.countedIn()
+		if counted != nil && counted.omitted {
+			counted = nil
+		}
+		if counted != nil {
+			s.pods[counted.id]++
+		}
+		if p.ended || p.ofNode {
+			continue
+		}
+		weight := p.terms.Weight(r.evictions.cluster)
+		steps, s.weighed = steps+int64(math.Round(weight*weightSteps)), s.weighed || weight != eviction.OrdinaryWeight
+		switch {
+		case counted == nil || p.terms.Protection != "" || n.doNotDrain || protected(p):
+			s.pods[""]++
+		case r.evictions.stays(p):
+			s.pods[""]++
+			s.unprotected++
+		}
 	}
+	s.weight = float64(steps) / weightSteps
+	return s
 }
+
+// forgetSurvey is for a change that may affect the pods of any node.
+func (r *Rollup) forgetSurvey() { r.surveyEpoch++ }
 
 // awaitsReplacement reports whether a terminating pod stands for its replacement, as its StatefulSet creates the next pod only when this one
 // is gone. Without it the demand would fall during a drain or a rolling update, and the node that the next pod needs would be reclaimed.
@@ -114,11 +159,46 @@ func (r *Rollup) budgetBlocks() func(*pod) bool {
 }
 
 // NeedsSurvey reports whether a row has a hard rule between pods. The planner then has to know where pods run, so every roll-up has to
-// be sent with StandingAt. Version then also changes if a pod moves to another node.
+// be sent with SurveyAt. Version then also changes if a pod moves to another node.
 func (r *Rollup) NeedsSurvey() bool { return r.podsWithRules > 0 }
 
-// UpsertNamespace adds or updates a namespace, whose labels a namespaceSelector may select. Unknown namespaces have only their name.
-func (r *Rollup) UpsertNamespace(ns *corev1.Namespace) { r.sets.setNamespace(ns.Name, ns.Labels) }
+// UpsertNamespace adds or updates a namespace. A namespaceSelector may select its labels, and its annotation may give its pods an eviction
+// weight. Unknown namespaces have only their name.
+func (r *Rollup) UpsertNamespace(ns *corev1.Namespace) {
+	r.sets.setNamespace(ns.Name, ns.Labels)
+	r.reconsiderIf(r.evictions.store.SetNamespace(ns.Name, ns))
+}
 
 // DeleteNamespace removes a namespace if it is known.
-func (r *Rollup) DeleteNamespace(name string) { r.sets.setNamespace(name, nil) }
+func (r *Rollup) DeleteNamespace(name string) {
+	r.sets.setNamespace(name, nil)
+	r.reconsiderIf(r.evictions.store.SetNamespace(name, nil))
+}
+
+// UpsertDeployment adds or updates a Deployment. It reads only the strategy. Unknown Deployments have the default one.
+func (r *Rollup) UpsertDeployment(d *appsv1.Deployment) {
+	r.reconsiderIf(r.evictions.store.SetDeployment(types.NamespacedName{Namespace: d.Namespace, Name: d.Name}, d))
+}
+
+// DeleteDeployment removes a Deployment if it is known.
+func (r *Rollup) DeleteDeployment(key types.NamespacedName) {
+	r.reconsiderIf(r.evictions.store.SetDeployment(key, nil))
+}
+
+// UpsertVolumeClaim adds or updates a PersistentVolumeClaim. It reads only the access modes. Unknown claims count as ReadWriteOnce.
+func (r *Rollup) UpsertVolumeClaim(c *corev1.PersistentVolumeClaim) {
+	r.reconsiderIf(r.evictions.store.SetClaim(types.NamespacedName{Namespace: c.Namespace, Name: c.Name}, c))
+}
+
+// DeleteVolumeClaim removes a PersistentVolumeClaim if it is known.
+func (r *Rollup) DeleteVolumeClaim(key types.NamespacedName) {
+	r.reconsiderIf(r.evictions.store.SetClaim(key, nil))
+}
+
+// reconsiderIf is for an object that may have changed the terms on which the pods of any node may be evicted.
+func (r *Rollup) reconsiderIf(changed bool) {
+	if changed {
+		r.forgetSurvey()
+		r.version++
+	}
+}

@@ -195,6 +195,8 @@ func (c *cluster) apply(raw json.RawMessage) error {
 		c.daemons.apply(o)
 	case *corev1.Namespace:
 		c.rollup.UpsertNamespace(o)
+	case *corev1.PersistentVolumeClaim:
+		c.rollup.UpsertVolumeClaim(o)
 	case *policyv1.PodDisruptionBudget:
 		c.budgets.apply(o, c.pods).publish(c.rollup)
 	case *resourcev1.DeviceClass:

@@ -103,7 +103,7 @@ func (m *manager) send(engine *autoscaler.Engine, news []autoscaler.Observation)
 	message.ClusterId, message.Session, message.Sequence = c.ID, "simulation", m.sequence
 	message.IgnoresPlans = c.scheduler.planned == nil && len(c.waiting) > 0
 	if current.survey {
-		message.Standing = wire.StandingToProto(c.rollup.StandingAt(c.now()))
+		message.Standing = wire.SurveyToProto(c.rollup.SurveyAt(c.now()))
 	}
 	rollUp, err := autoscaler.RollUpFromProto(message)
 	if err == nil {

@@ -65,7 +65,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	}
 	if r := c.demand.last; c.demand.known && c.demand.blocked(now) == "" {
 		in.Needs, in.Daemons, in.Standing = r.Needs, r.Daemons, c.demand.standing(now, c.machines)
-		in.IgnoresPlans, in.Correct = c.demand.ignoresPlans, c.demand.corrects(now)
+		in.IgnoresPlans, in.Correct, in.EvictionWeights = c.demand.ignoresPlans, c.demand.corrects(now), r.EvictionWeights
 	}
 	untried := untriedMachines(c.demand, c.machines)
 	for _, m := range c.machines.sorted() {

@@ -168,7 +168,7 @@ func (s *pendingDaemons) due(now time.Time) map[*machine]pendingDaemon {
 // helps reports whether the pods of a machine may move, and whether new nodes have room for each of them and for the DaemonSet.
 func (s *pendingDaemons) helps(d pendingDaemon, m *machine) bool {
 	pods, surveyed := s.demand.last.Standing[m.ID]
-	if !surveyed || pods[""] > 0 {
+	if !surveyed || pods[""] > s.demand.last.Unprotected[m.ID] {
 		return false
 	}
 	// A DaemonSet that requests a device would move all pods to nodes with that device.

@@ -89,7 +89,7 @@ func (d *demand) update(now time.Time, r *RollUp) bool {
 	if !same && d.planned == nil {
 		d.planned = last.Needs
 	}
-	if !same || !d.reported || r.UntriedNodes < last.UntriedNodes || !reflect.DeepEqual(last.Standing, r.Standing) {
+	if !same || !d.reported || r.UntriedNodes < last.UntriedNodes || !r.sameSurvey(last) {
 		d.wake(now)
 	}
 	if slices.ContainsFunc(r.Needs, func(n capacity.Need) bool { return n.Pending > 0 }) {

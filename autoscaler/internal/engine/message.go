@@ -2,7 +2,9 @@ package engine
 
 import (
 	"fmt"
+	"maps"
 	"net/url"
+	"reflect"
 	"slices"
 	"strings"
 	"unicode"
@@ -22,8 +24,11 @@ type RollUp struct {
 	Needs    []capacity.Need
 	Daemons  []capacity.Daemon
 	Quotas   []capacity.Quota
-	// Standing as in plan.Cluster.
-	Standing map[string]map[string]int32
+	// Standing and EvictionWeights as in plan.Cluster.
+	Standing        map[string]map[string]int32
+	EvictionWeights map[string]float64
+	// Unprotected as in capacity.Survey.
+	Unprotected map[string]int32
 	// UntriedNodes as in capacity.Snapshot.
 	UntriedNodes int32
 	// Message is the received message, which is stored.
@@ -35,6 +40,11 @@ type RollUp struct {
 // late reports whether the same sender has sent a later message that was received before.
 func (r *RollUp) late(stored *RollUp) bool {
 	return r.Session != "" && r.Session == stored.Session && r.Sequence < stored.Sequence
+}
+
+// sameSurvey reports whether two roll-ups say the same about the pods on each machine.
+func (r *RollUp) sameSurvey(o *RollUp) bool {
+	return reflect.DeepEqual(r.Standing, o.Standing) && maps.Equal(r.EvictionWeights, o.EvictionWeights) && maps.Equal(r.Unprotected, o.Unprotected)
 }
 
 // pods returns the number of pods in the roll-up.
@@ -100,12 +110,13 @@ func RollUpFromProto(in *fleetpb.ClusterCapacityNeeds) (*RollUp, error) {
 	if err != nil {
 		return nil, err
 	}
-	standing, err := wire.StandingFromProto(in.GetStanding())
+	survey, err := wire.SurveyFromProto(in.GetStanding())
 	if err != nil {
 		return nil, err
 	}
 	r := &RollUp{Cluster: in.GetClusterId(), Session: in.GetSession(), Sequence: in.GetSequence(),
-		Needs: snapshot.Needs, Daemons: snapshot.Daemons, Quotas: snapshot.Quotas, Standing: standing, UntriedNodes: snapshot.UntriedNodes, Message: in}
+		Needs: snapshot.Needs, Daemons: snapshot.Daemons, Quotas: snapshot.Quotas, UntriedNodes: snapshot.UntriedNodes,
+		Standing: survey.Pods, EvictionWeights: survey.EvictionWeights, Unprotected: survey.Unprotected, Message: in}
 	if pods := r.pods(); pods > maxPods {
 		return nil, fmt.Errorf("needs: %d pods in total: must be at most %d", pods, maxPods)
 	}

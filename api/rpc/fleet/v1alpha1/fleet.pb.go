@@ -230,8 +230,11 @@ type MachinePods struct {
 	Pods map[string]int32 `protobuf:"bytes,2,rep,name=pods,proto3" json:"pods,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// What the eviction of all these pods counts, where an ordinary pod counts 1. If it is not set, all pods are ordinary. Only in `standing`.
 	EvictionWeight *float64 `protobuf:"fixed64,3,opt,name=eviction_weight,json=evictionWeight,proto3,oneof" json:"eviction_weight,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// How many of the pods under the empty id are there only because no saving justifies their eviction, such as those of Jobs. They
+	// may be evicted to replace the machine. Only in `standing`.
+	Unprotected   int32 `protobuf:"varint,4,opt,name=unprotected,proto3" json:"unprotected,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *MachinePods) Reset() {
@@ -281,6 +284,13 @@ func (x *MachinePods) GetPods() map[string]int32 {
 func (x *MachinePods) GetEvictionWeight() float64 {
 	if x != nil && x.EvictionWeight != nil {
 		return *x.EvictionWeight
+	}
+	return 0
+}
+
+func (x *MachinePods) GetUnprotected() int32 {
+	if x != nil {
+		return x.Unprotected
 	}
 	return 0
 }
@@ -2530,11 +2540,12 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a7\n" +
 	"\tUsedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe5\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x87\x02\n" +
 	"\vMachinePods\x12\x18\n" +
 	"\amachine\x18\x01 \x01(\tR\amachine\x12A\n" +
 	"\x04pods\x18\x02 \x03(\v2-.fleet.lucy.sh.v1alpha1.MachinePods.PodsEntryR\x04pods\x12,\n" +
-	"\x0feviction_weight\x18\x03 \x01(\x01H\x00R\x0eevictionWeight\x88\x01\x01\x1a7\n" +
+	"\x0feviction_weight\x18\x03 \x01(\x01H\x00R\x0eevictionWeight\x88\x01\x01\x12 \n" +
+	"\vunprotected\x18\x04 \x01(\x05R\vunprotected\x1a7\n" +
 	"\tPodsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01B\x12\n" +

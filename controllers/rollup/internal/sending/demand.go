@@ -212,9 +212,9 @@ func (d *Demand) snapshot(now time.Time, unplanned []string) (msg *fleetpb.Clust
 	d.mu.Lock()
 	snapshot := d.rollup.Snapshot()
 	snapshot.Quotas = d.quotas
-	var standing map[string]map[string]int32
+	var survey capacity.Survey
 	if d.feed.Survey || d.rollup.NeedsSurvey() {
-		standing = d.rollup.StandingAt(now)
+		survey = d.rollup.SurveyAt(now)
 	}
 	ignoresPlans := 2*d.rollup.PendingOf(unplanned) > d.rollup.Pending()
 	for name, r := range d.unacknowledged {
@@ -225,6 +225,6 @@ func (d *Demand) snapshot(now time.Time, unplanned []string) (msg *fleetpb.Clust
 	omitted = d.omitted(snapshot.Omitted)
 	d.mu.Unlock()
 	msg = wire.SnapshotToProto(snapshot)
-	msg.Standing, msg.IgnoresPlans = wire.StandingToProto(standing), ignoresPlans
+	msg.Standing, msg.IgnoresPlans = wire.SurveyToProto(survey), ignoresPlans
 	return msg, included, omitted
 }

@@ -1,0 +1,77 @@
+package capacity
+
+import (
+	"github.com/drover-sh/drover/internal/eviction"
+)
+
+// evictions has what the survey needs besides a pod itself, to tell whether the pod may be evicted. Each change costs O(1).
+type evictions struct {
+	store   *eviction.Store
+	cluster eviction.Cluster
+	// serving has the Ready pods of each workload that has one, in no order.
+	serving map[eviction.Workload][]*pod
+	// version changes when a pod stays or weighs differently.
+	version uint64
+}
+
+func newEvictions() evictions {
+	store := eviction.NewStore()
+	return evictions{store: store, cluster: store.Cluster(), serving: map[eviction.Workload][]*pod{}}
+}
+
+// set replaces the terms of a pod. Those of a deleted pod are the zero value.
+func (e *evictions) set(p *pod, next eviction.Pod) {
+	same := p.terms.SameTerms(&next)
+	if same && p.terms.Ready == next.Ready {
+		return
+	}
+	if !same && p.node != nil {
+		e.version++
+	}
+	if p.terms.Serves() {
+		e.leave(p)
+	}
+	if p.terms = next; next.Serves() {
+		e.join(p)
+	}
+}
+
+func (e *evictions) join(p *pod) {
+	pods := append(e.serving[p.terms.Workload], p)
+	e.serving[p.terms.Workload], p.servingIndex = pods, len(pods)-1
+	if len(pods) <= 2 {
+		e.lastChanged(pods[0])
+	}
+}
+
+func (e *evictions) leave(p *pod) {
+	pods := e.serving[p.terms.Workload]
+	last := len(pods) - 1
+	pods[p.servingIndex] = pods[last]
+	pods[p.servingIndex].servingIndex = p.servingIndex
+	pods[last] = nil
+	if last == 0 {
+		delete(e.serving, p.terms.Workload)
+		e.lastChanged(p)
+		return
+	}
+	if e.serving[p.terms.Workload] = pods[:last]; last == 1 {
+		e.lastChanged(pods[0])
+	}
+}
+
+// lastChanged is for a pod that becomes the last Ready pod of its workload, or stops being that.
+func (e *evictions) lastChanged(p *pod) {
+	if p.terms.NoSuccessor(e.cluster) == "" {
+		return
+	}
+	e.version++
+	if p.node != nil {
+		p.node.survey = nil
+	}
+}
+
+// stays reports whether the pod must not be evicted to save money.
+func (e *evictions) stays(p *pod) bool {
+	return p.terms.Stays(e.cluster, p.terms.Serves() && len(e.serving[p.terms.Workload]) == 1) != ""
+}

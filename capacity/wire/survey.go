@@ -1,0 +1,46 @@
+package wire
+
+import (
+	"fmt"
+	"math"
+
+	pb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+)
+
+// SurveyToProto converts a survey.
+func SurveyToProto(s capacity.Survey) []*pb.MachinePods {
+	out := StandingToProto(s.Pods)
+	for _, m := range out {
+		m.Unprotected = s.Unprotected[m.Machine]
+		if weight, weighed := s.EvictionWeights[m.Machine]; weighed {
+			m.EvictionWeight = &weight
+		}
+	}
+	return out
+}
+
+// maxMachineWeight is more than the pods of any machine weigh, and small enough that sums are finite.
+const maxMachineWeight = 1e15
+
+// SurveyFromProto is the inverse of SurveyToProto. Errors name the field and the value.
+func SurveyFromProto(in []*pb.MachinePods) (s capacity.Survey, err error) {
+	if s.Pods, err = StandingFromProto(in); err != nil {
+		return s, err
+	}
+	for i, m := range in {
+		if weight := m.GetEvictionWeight(); math.IsNaN(weight) || weight < 0 || weight > maxMachineWeight {
+			return capacity.Survey{}, fmt.Errorf("standing[%d].eviction_weight: %v: must be from 0 to %v", i, weight, maxMachineWeight)
+		}
+		if n, most := m.GetUnprotected(), m.GetPods()[""]; n < 0 || n > most {
+			return capacity.Survey{}, fmt.Errorf("standing[%d].unprotected: %d: must be from 0 to the %d pods under the empty id", i, n, most)
+		}
+		if m != nil && m.EvictionWeight != nil {
+			put(&s.EvictionWeights, m.GetMachine(), m.GetEvictionWeight())
+		}
+		if m.GetUnprotected() > 0 {
+			put(&s.Unprotected, m.GetMachine(), m.GetUnprotected())
+		}
+	}
+	return s, nil
+}

@@ -1,0 +1,118 @@
+package eviction
+
+import (
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+)
+
+// Annotations of other autoscalers that forbid to evict a pod.
+const (
+	AnnotationSafeToEvict  = "cluster-autoscaler.kubernetes.io/safe-to-evict"
+	AnnotationDoNotDisrupt = "karpenter.sh/do-not-disrupt"
+)
+
+// Labels and annotations that make a pod a member of a gang. They are copied because this package must not import their projects.
+const (
+	// LabelPodGroup is the PodGroup's name, as the plugin Coscheduling reads it.
+	LabelPodGroup = "scheduling.x-k8s.io/pod-group"
+	// LabelKueuePodGroup names the plain pods that Kueue admits together.
+	LabelKueuePodGroup = "kueue.x-k8s.io/pod-group-name"
+	// AnnotationRequiredTopology is Kueue's annotation for pods that have to run in one domain.
+	AnnotationRequiredTopology = "kueue.x-k8s.io/podset-required-topology"
+	// labelLeaderWorkerGroup names the pods of a LeaderWorkerSet that restart together.
+	labelLeaderWorkerGroup = "leaderworkerset.sigs.k8s.io/group-key"
+)
+
+// Pod is what a pod's own object says about its eviction. It keeps no reference to that object. It is not meant for the pods of
+// DaemonSets and mirror pods, which end with their node.
+type Pod struct {
+	// Workload is the service that the pod is a replica of.
+	Workload Workload
+	// Ready: the pod is Ready and not terminating.
+	Ready bool
+	// Protection is the result of ProtectionOf.
+	Protection string
+
+	// weight is the value of a valid annotation, if weighed is set.
+	weight  float64
+	weighed bool
+	// finite: it runs to completion.
+	finite, gang bool
+	// obstacle is why its own spec lets no successor start first; empty if it does.
+	obstacle string
+	// claims are the PersistentVolumeClaims that a successor would use, too.
+	claims []string
+}
+
+// Of reads a pod. It is cheap: for most pods it allocates nothing.
+func Of(pod *corev1.Pod) Pod {
+	p := Pod{Workload: WorkloadOf(pod), Ready: IsReady(pod), Protection: ProtectionOf(pod), obstacle: obstacleOf(pod), claims: claimsOf(pod)}
+	p.weight, p.weighed, _ = parseWeight(pod.Annotations) // CheckWeight reports the error
+	p.finite = p.Workload.Kind == "Job" || pod.Spec.RestartPolicy == corev1.RestartPolicyNever || pod.Spec.RestartPolicy == corev1.RestartPolicyOnFailure
+	p.gang = p.Workload.Kind == "RayCluster" || inGang(pod)
+	return p
+}
+
+// Stays returns why the pod must not be evicted when its node would be removed only to save money, as a phrase that follows the pod's
+// name. It is empty if the pod may be evicted. lastReady: no other pod of its workload is Ready. A protection that ends at some time is
+// left to the caller, which has the clock: see capacity.ProtectedUntil.
+func (p *Pod) Stays(c Cluster, lastReady bool) string {
+	if p.Protection != "" {
+		return p.Protection
+	}
+	if p.finite || p.gang {
+		switch _, weighed := p.annotatedWeight(c); {
+		case weighed:
+		case p.gang:
+			return "is a member of a gang, and has no " + fleetv1alpha1.AnnotationEvictionWeight
+		default:
+			return "runs to completion, and has no " + fleetv1alpha1.AnnotationEvictionWeight
+		}
+	}
+	if lastReady && p.Serves() {
+		if why := p.NoSuccessor(c); why != "" {
+			return "is the last Ready pod of its workload, and no successor can start first: " + why
+		}
+	}
+	return ""
+}
+
+// Serves reports whether the pod is a Ready replica of a service, which is down without such a pod. A pod that runs to completion is none.
+func (p *Pod) Serves() bool { return p.Ready && !p.finite && p.Workload.Kind != "" }
+
+// SameTerms reports whether two versions of a pod differ at most in whether they are Ready.
+func (p *Pod) SameTerms(o *Pod) bool {
+	return p.Workload == o.Workload && p.Protection == o.Protection && p.weight == o.weight && p.weighed == o.weighed &&
+		p.finite == o.finite && p.gang == o.gang && p.obstacle == o.obstacle && slices.Equal(p.claims, o.claims)
+}
+
+// ProtectionOf returns why only a forced removal may evict the pod. It is empty if the pod has no such protection.
+func ProtectionOf(pod *corev1.Pod) string {
+	switch {
+	case pod.Annotations[AnnotationSafeToEvict] == "false":
+		return "carries " + AnnotationSafeToEvict + ": false"
+	case pod.Annotations[AnnotationDoNotDisrupt] == "true":
+		return "carries " + AnnotationDoNotDisrupt + ": true"
+	case metav1.GetControllerOfNoCopy(pod) == nil:
+		return "has no controller that would create it again"
+	}
+	return ""
+}
+
+// IsReady reports whether the pod is Ready and not terminating.
+func IsReady(pod *corev1.Pod) bool {
+	return pod.DeletionTimestamp == nil && slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
+	})
+}
+
+// inGang does not count an affinity of pods to each other: they run together, but do not fail together.
+func inGang(pod *corev1.Pod) bool {
+	group := pod.Spec.SchedulingGroup
+	return pod.Labels[LabelPodGroup] != "" || pod.Labels[LabelKueuePodGroup] != "" || pod.Labels[labelLeaderWorkerGroup] != "" ||
+		pod.Annotations[AnnotationRequiredTopology] != "" || group != nil && group.PodGroupName != nil && *group.PodGroupName != ""
+}
