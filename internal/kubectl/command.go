@@ -1,5 +1,6 @@
 // Package kubectl is the plugin `kubectl drover`. It only reads objects: plan compares the nodes of any cluster with those that Drover would launch,
-// why explains why a pod is pending, and status shows demand and machines. Start reading at Command, then makePlan and newSurvey.
+// why explains why a pod is pending or a node stays, and status shows cost, demand and machines. Start reading at Command, then makePlan,
+// newSurvey and explainNode.
 package kubectl
 
 import (
@@ -140,11 +141,12 @@ func planOf(ctx context.Context, reader client.Reader, priceName string) (*Plan,
 
 func (c *command) why() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "why POD|WORKLOAD|CAPACITYREQUEST",
-		Short: "Explains why a pod is pending, and which node is launched for it",
+		Use:   "why POD|WORKLOAD|CAPACITYREQUEST|node/NAME",
+		Short: "Explains why a pod is pending, or why a node exists and what would free it",
 		Example: `  kubectl drover why web-5f7d-x2x9z -n shop
   kubectl drover why deploy/web -n shop
-  kubectl drover why job/train -n ml`,
+  kubectl drover why job/train -n ml
+  kubectl drover why node/ip-10-0-1-17`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: c.completeWhy,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -156,11 +158,16 @@ func (c *command) why() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			o, err := readObjects(cmd.Context(), reader, append(droverKinds(), &kueue.WorkloadList{}))
+			kinds := append(droverKinds(), &kueue.WorkloadList{})
+			explain := func(s *survey) (*Why, error) { return s.explain(namespace, args[0]) }
+			if name, isNode := nodeNamed(args[0]); isNode {
+				kinds, explain = nodeKinds(), func(s *survey) (*Why, error) { return explainNode(s, name) }
+			}
+			o, err := readObjects(cmd.Context(), reader, kinds)
 			if err != nil {
 				return err
 			}
-			w, err := newSurvey(o, c.clock).explain(namespace, args[0])
+			w, err := explain(newSurvey(o, c.clock))
 			if err != nil {
 				return err
 			}
@@ -174,7 +181,7 @@ func (c *command) why() *cobra.Command {
 	return cmd
 }
 
-// completeWhy lists pending pods and their workloads.
+// completeWhy lists pending pods and their workloads, or the nodes after "node/".
 func (c *command) completeWhy(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
 	namespace, _, err := c.flags.ToRawKubeConfigLoader().Namespace()
 	if err != nil || len(args) > 0 {
@@ -183,6 +190,9 @@ func (c *command) completeWhy(cmd *cobra.Command, args []string, prefix string) 
 	reader, err := c.cluster.reader()
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveError
+	}
+	if name, isNode := nodeNamed(prefix); isNode {
+		return completeNodes(cmd.Context(), reader, strings.TrimSuffix(prefix, name), name)
 	}
 	var pods corev1.PodList
 	if err := reader.List(cmd.Context(), &pods, client.InNamespace(namespace)); err != nil {
@@ -199,6 +209,19 @@ func (c *command) completeWhy(cmd *cobra.Command, args []string, prefix string) 
 	return names, cobra.ShellCompDirectiveNoFileComp
 }
 
+func completeNodes(ctx context.Context, reader client.Reader, kind, prefix string) (names []string, _ cobra.ShellCompDirective) {
+	var nodes corev1.NodeList
+	if err := reader.List(ctx, &nodes); err != nil {
+		return nil, cobra.ShellCompDirectiveError
+	}
+	for i := range nodes.Items {
+		if name := nodes.Items[i].Name; strings.HasPrefix(name, prefix) {
+			names = append(names, kind+name)
+		}
+	}
+	return names, cobra.ShellCompDirectiveNoFileComp
+}
+
 // refresh is how often status --watch checks for changes.
 const refresh = 2 * time.Second
 
@@ -206,7 +229,7 @@ func (c *command) status() *cobra.Command {
 	var watch bool
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Shows demand, machines, shortfalls, offerings and groups",
+		Short: "Shows cost, evictions, demand, machines, shortfalls, offerings and groups",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			reader, err := c.cluster.reader()

@@ -143,7 +143,9 @@ func (c *testCluster) decode(t *testing.T, text string) (objects []client.Object
 				}
 				o.Spec.Plan = plan
 			case *corev1.Event:
-				o.InvolvedObject.Name = names[o.InvolvedObject.Name]
+				if o.InvolvedObject.Kind == "CapacityRequest" {
+					o.InvolvedObject.Name = names[o.InvolvedObject.Name]
+				}
 			}
 			objects = append(objects, object.(client.Object))
 		}
@@ -166,8 +168,8 @@ func TestDocumentedOutput(t *testing.T) {
 		transcripts.Write(text)
 	})
 	shown := regexp.MustCompile("(?s)```text\n\\$ kubectl drover ([^\n]+)\n(.+?)\n```").FindAllStringSubmatch(string(page), -1)
-	if len(shown) != 4 {
-		t.Errorf("the page shows the output of %d commands, want 4", len(shown))
+	if len(shown) != 5 {
+		t.Errorf("the page shows the output of %d commands, want 5", len(shown))
 	}
 	for _, s := range shown {
 		if !strings.Contains(transcripts.String(), s[2]) {

@@ -113,6 +113,9 @@ func nameOf(kind reflect.Type) string {
 	if strings.HasSuffix(name, "s") {
 		return name + "es"
 	}
+	if stem, found := strings.CutSuffix(name, "y"); found {
+		return stem + "ies"
+	}
 	return name + "s"
 }
 

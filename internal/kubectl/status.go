@@ -19,6 +19,10 @@ import (
 
 // Status has the demand of a cluster, and the nodes that Drover launches for it.
 type Status struct {
+	// Cost is not set if no offerings could be read.
+	Cost *Cost `json:"cost,omitempty"`
+	// Evictions counts the pods that Drover has evicted in the last hour, by cause. It is null if the events could not be read.
+	Evictions map[string]int `json:"evictionsInLastHour"`
 	// Demand has the rows of the roll-up.
 	Demand     []Demand    `json:"demand"`
 	Machines   []Machines  `json:"machines"`
@@ -80,7 +84,7 @@ type Group struct {
 
 func (s *survey) status() *Status {
 	out := &Status{Demand: []Demand{}, Machines: []Machines{}, Shortfalls: []Shortfall{}, Offerings: []Offering{}, Groups: []Group{},
-		Unread: s.forbidden(), now: s.now}
+		Cost: costOf(s.objects, s.needs), Evictions: evictionsOf(s.objects, s.now), Unread: s.forbidden(), now: s.now}
 	for i := range s.needs {
 		n := &s.needs[i]
 		row := Demand{Need: n.ID, Pods: n.Count, Pending: n.Pending, Requests: n.Profile.Resources.Strings(), Workloads: s.workloads[n.ID]}
@@ -145,6 +149,7 @@ func (s *Status) print(out io.Writer) {
 	if len(s.Unread) > 0 {
 		fmt.Fprintf(out, "You may not read %s. The output lacks them.\n\n", strings.Join(s.Unread, ", "))
 	}
+	printCost(out, s.Cost, s.Evictions)
 	section := func(title, none, head string, n int, row func(i int) string) {
 		if n == 0 {
 			fmt.Fprintf(out, "%s: %s\n\n", title, none)

@@ -21,7 +21,8 @@ import (
 	"github.com/drover-sh/drover/demand"
 )
 
-// Why explains why a pod or CapacityRequest is pending, from the scheduler's message to the node that is launched for it.
+// Why explains why a pod or CapacityRequest is pending, from the scheduler's message to the node that is launched for it. Or it explains
+// why a node exists.
 type Why struct {
 	Subject string `json:"subject"`
 	Chain   []Link `json:"chain"`
@@ -29,7 +30,8 @@ type Why struct {
 
 // Link is a step of the explanation.
 type Link struct {
-	// About is kueue, quota, check, pods, pod, scheduler, request, roll-up, verdict, machine, time or rights.
+	// About is kueue, quota, check, pods, pod, scheduler, request, roll-up, verdict, machine, time or rights. For a node it is
+	// node, machine, time, pods, use, retiring, drain, keeps, room, brake, remedy, feed or rights.
 	About string `json:"about"`
 	Says  string `json:"says"`
 }
@@ -227,12 +229,16 @@ func (s *survey) explainRequest(w *Why, request *fleetv1alpha1.CapacityRequest) 
 	if len(machines) == 0 {
 		return
 	}
-	first := machines[0]
-	w.add("machine", "%s (%s) is %s.", first.Name, typeAndZone(first.Spec.Labels), cmp.Or(first.Status.Phase, fleetv1alpha1.UpcomingNodeProvisioning))
-	if first.Status.Message != "" {
-		w.add("machine", "The provider says: %s", first.Status.Message)
+	s.explainUpcoming(w, machines[0])
+}
+
+func (s *survey) explainUpcoming(w *Why, un *fleetv1alpha1.UpcomingNode) {
+	w.add("machine", "%s (%s) is %s.", un.Name, typeAndZone(un.Spec.Labels), cmp.Or(un.Status.Phase, fleetv1alpha1.UpcomingNodeProvisioning))
+	if un.Status.Message != "" {
+		w.add("machine", "The provider says: %s", un.Status.Message)
 	}
-	switch expected := first.Status.EstimatedReadyTime; {
+	switch expected := un.Status.EstimatedReadyTime; {
+	case un.Status.Phase == fleetv1alpha1.UpcomingNodeFailed || un.Status.Phase == fleetv1alpha1.UpcomingNodeReady:
 	case expected == nil:
 		w.add("time", "There is no estimate of when it will be ready.")
 	case expected.After(s.now):

@@ -2,6 +2,7 @@ package integration
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -61,6 +62,9 @@ Pod kubectl/train
   verdict    The autoscaler cannot serve 1 pod of this shape: no stock left of gpu-8 (zone-a); the nearest offering is gpu-8.
 `, "why", "train", "-n", ns)
 		expectOutput(t, `
+Cost: 1.00 an hour; the lower bound for the pods is 30.00
+Evictions in the last hour: ANY
+
 Demand:
   PENDING  PODS  CPU  MEMORY  OTHER             WORKLOADS      GANG
   1        1     -    -       8 nvidia.com/gpu  kubectl/train
@@ -99,12 +103,30 @@ Job kubectl-kueue/train
 // Text that differs from run to run, and messages of kube-scheduler about other nodes.
 var (
 	nodesSay = regexp.MustCompile(`0/\d+ nodes are available: (1 Insufficient [a-z./]*[a-z]).*`)
+	evicted  = regexp.MustCompile(`(Evictions in the last hour: ).*`) // by earlier tests
 	times    = regexp.MustCompile(`\b(\d+[hms])+\b`)
 	ids      = regexp.MustCompile(`\b[0-9a-f]{16}\b|\b((?:cr-\w+|cpu-16|job-train)-)\w+`)
 )
 
 // expectOutput runs kubectl drover until it prints the text, in which TIME replaces durations and ID generated names.
 func expectOutput(t *testing.T, want string, args ...string) {
+	t.Helper()
+	awaitOutput(t, args, want, func(got string) bool {
+		got = evicted.ReplaceAllString(nodesSay.ReplaceAllString(got, "NODES: $1"), "${1}ANY")
+		got = ids.ReplaceAllString(times.ReplaceAllString(got, "TIME"), "${1}ID")
+		return strings.TrimSpace(got) == strings.TrimSpace(want)
+	})
+}
+
+// expectParts runs kubectl drover until its output contains all parts.
+func expectParts(t *testing.T, args []string, parts ...string) {
+	t.Helper()
+	awaitOutput(t, args, "\n"+strings.Join(parts, "\n"), func(got string) bool {
+		return !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(got, part) })
+	})
+}
+
+func awaitOutput(t *testing.T, args []string, want string, matches func(string) bool) {
 	t.Helper()
 	path, err := controlplane.Program("kubectl-drover")
 	if err != nil {
@@ -114,11 +136,6 @@ func expectOutput(t *testing.T, want string, args ...string) {
 	eventually(t, "kubectl drover "+strings.Join(args, " ")+" prints"+want, func(ctx context.Context) (bool, string) {
 		cmd := exec.CommandContext(ctx, env.kubectl, slices.Concat([]string{"drover"}, args, []string{"--kubeconfig", env.cp.Kubeconfig()})...)
 		out, err := cmd.CombinedOutput()
-		got := nodesSay.ReplaceAllString(string(out), "NODES: $1")
-		got = ids.ReplaceAllString(times.ReplaceAllString(got, "TIME"), "${1}ID")
-		if err != nil {
-			got += err.Error()
-		}
-		return strings.TrimSpace(got) == strings.TrimSpace(want), "\n" + got
+		return err == nil && matches(string(out)), fmt.Sprint("\n", string(out), err)
 	})
 }
