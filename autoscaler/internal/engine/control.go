@@ -85,14 +85,29 @@ type Status struct {
 	Held, Silent, Halted bool
 	// Reclaims is how many machines the cluster has to drain, selected or not.
 	Reclaims int32
+	// CostPerHour is that of all machines that exist or are requested, at the current prices.
+	CostPerHour float64
+	// Needs are those of the last roll-up. They never change, so they may be read without the engine's lock.
+	Needs []capacity.Need
 }
 
 // Status returns the state of a known cluster.
 func (e Control) Status(id string) Status {
 	c := e.clusters[id]
-	s := Status{map[MachineState]int{}, map[plan.VerdictState]int64{}, c.brakes.held != "", c.demand.silent, c.halted != nil, c.reclaims.wanted()}
+	s := Status{Machines: map[MachineState]int{}, Pods: map[plan.VerdictState]int64{}, Held: c.brakes.held != "", Silent: c.demand.silent,
+		Halted: c.halted != nil, Reclaims: c.reclaims.wanted(), Needs: c.demand.last.Needs}
+	prices := map[string]float64{}
 	for _, m := range c.machines.sorted() {
 		s.Machines[m.State]++
+		if _, known := prices[m.Offering]; !known {
+			prices[m.Offering] = m.Cost // if the offering does not exist any more
+			if o := e.stock.offering(m.Offering); o != nil {
+				prices[m.Offering] = o.Cost
+			}
+		}
+		if m.usesStock() {
+			s.CostPerHour += prices[m.Offering]
+		}
 	}
 	for _, v := range c.verdicts.all {
 		if n := c.demand.needs[v.NeedID]; n == nil || n.Headroom == 0 || n.Headroom != n.Count {

@@ -6,7 +6,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/bound"
 )
 
 // Metrics of the autoscaler; all names begin with drover_autoscaler_.
@@ -48,6 +50,7 @@ type gauges struct {
 // gaugeSet has the gauges of one scrape.
 type gaugeSet struct {
 	machines, pods, held, silent, halted, reclaims, available, feeds *prometheus.GaugeVec
+	cost, bound                                                      *prometheus.GaugeVec
 	all                                                              []*prometheus.GaugeVec
 }
 
@@ -62,6 +65,8 @@ func newGaugeSet() (v gaugeSet) {
 	v.silent = gauge("cluster_silent", "1 while the cluster's roll-ups have stopped.", "cluster")
 	v.halted = gauge("cluster_state_corrupt", "1 while the cluster's stored state cannot be read: nothing is launched, ended or acknowledged.", "cluster")
 	v.reclaims = gauge("reclaims_wanted", "Machines that the cluster is asked to drain, chosen or not.", "cluster")
+	v.cost = gauge("cost_per_hour", "The price of the cluster's machines, those on their way included.", "cluster")
+	v.bound = gauge("cost_bound_per_hour", "The least that the cluster's pods could cost, if nodes and pods could be divided.", "cluster")
 	v.available = gauge("offering_available", "Machines of an offering that can still be launched, by domain.", "offering", "domain")
 	v.feeds = gauge("feed_subscribers", "Open feed subscriptions.")
 	return v
@@ -77,7 +82,10 @@ func (gauges) Describe(ch chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (g gauges) Collect(ch chan<- prometheus.Metric) {
 	v, one := newGaugeSet(), map[bool]float64{true: 1}
+	var offerings []capacity.Offering
+	needs := map[string][]capacity.Need{}
 	g.env.Read(func(_ time.Time, e engine.Control) {
+		offerings = e.Stock()
 		for _, id := range e.Clusters() {
 			s := e.Status(id)
 			for _, state := range engine.States {
@@ -90,13 +98,19 @@ func (g gauges) Collect(ch chan<- prometheus.Metric) {
 			v.silent.WithLabelValues(id).Set(one[s.Silent])
 			v.halted.WithLabelValues(id).Set(one[s.Halted])
 			v.reclaims.WithLabelValues(id).Set(float64(s.Reclaims))
+			v.cost.WithLabelValues(id).Set(s.CostPerHour)
+			needs[id] = s.Needs
 		}
-		for _, o := range e.Stock() {
+		for _, o := range offerings {
 			for _, d := range o.Domains {
 				v.available.WithLabelValues(o.Name, d.Name).Set(float64(d.Available))
 			}
 		}
 	})
+	prices := bound.NewPrices(offerings)
+	for id := range needs { // a linear program for each cluster, so not while the engine is locked
+		v.bound.WithLabelValues(id).Set(prices.PerHour(needs[id]))
+	}
 	v.feeds.WithLabelValues().Set(float64(g.hub.Subscribers()))
 	for _, gauge := range v.all {
 		gauge.Collect(ch)
