@@ -79,8 +79,13 @@ func (m *marks) Node(name string) *corev1.Node {
 	return nil
 }
 
-// NodeOf relies on the simulated cloud, which names a node after its machine.
-func (m *marks) NodeOf(machine string) *corev1.Node { return m.Node(machine) }
+// NodesOf relies on the simulated cloud, which names a node after its machine.
+func (m *marks) NodesOf(machine string) []*corev1.Node {
+	if node := m.Node(machine); node != nil {
+		return []*corev1.Node{node}
+	}
+	return nil
+}
 
 func (m *marks) PodsOn(node string) []*corev1.Pod {
 	pods := make([]*corev1.Pod, len(m.c.nodes[node].pods))

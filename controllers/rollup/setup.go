@@ -27,6 +27,7 @@ import (
 	"github.com/drover-sh/drover/controllers/rollup/internal/connection"
 	"github.com/drover-sh/drover/controllers/rollup/internal/control"
 	"github.com/drover-sh/drover/controllers/rollup/internal/drains"
+	"github.com/drover-sh/drover/controllers/rollup/internal/marks"
 	"github.com/drover-sh/drover/controllers/rollup/internal/metrics"
 	"github.com/drover-sh/drover/controllers/rollup/internal/mirrors"
 	"github.com/drover-sh/drover/controllers/rollup/internal/nominations"
@@ -93,6 +94,7 @@ func Setup(ctx context.Context, mgr manager.Manager, opts Options) (err error) {
 	return errors.Join(
 		caches.AddIndex(ctx, mgr, &corev1.Pod{}, caches.IndexPodNode, caches.NodeOf),
 		drains.Setup(ctx, env, feed, reports, cmp.Or(opts.HoldDrained, drain.DefaultHold)),
+		marks.Setup(ctx, env, feed),
 		nominations.Setup(ctx, env, feed, reports, demand),
 		buffers.Setup(env, feed, demand),
 		mirrors.Setup(ctx, env, feed, reports, demand),

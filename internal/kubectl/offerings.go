@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 )
 
@@ -38,7 +39,7 @@ var hardwareLabels = []string{
 
 // temporaryTaints are prefixes of taints that a node has only for some time.
 var temporaryTaints = []string{"node.kubernetes.io/", "node.cloudprovider.kubernetes.io/", "karpenter.sh/", "ToBeDeletedByClusterAutoscaler",
-	"DeletionCandidateOfClusterAutoscaler"}
+	"DeletionCandidateOfClusterAutoscaler", fleetv1alpha1.TaintRetiring, fleetv1alpha1.TaintReclaiming}
 
 func hasPrefix(prefixes []string) func(string) bool {
 	return func(s string) bool {

@@ -4,5 +4,6 @@
 // It does no I/O, reads no clock and starts no goroutine. It does not decide which machines retire, evicts no pod, and never changes
 // a deletion cost that a user has set.
 //
-// Start reading at Marker.Step. node.go has the marks of a node, pod.go those of a pod, and replicaset.go says which pods get none.
+// Start reading at Marker.Step. step.go decides the writes, node.go has the marks of a node, pod.go those of a pod, and
+// replicaset.go says which pods get none.
 package retire

@@ -12,7 +12,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/drain"
 )
@@ -21,8 +20,8 @@ import (
 type View interface {
 	// Node returns the node of that name; nil if there is none.
 	Node(name string) *corev1.Node
-	// NodeOf returns the node of a machine; nil if there is none.
-	NodeOf(machine string) *corev1.Node
+	// NodesOf returns the nodes with the label of a machine.
+	NodesOf(machine string) []*corev1.Node
 	// PodsOn returns the pods that are bound to a node.
 	PodsOn(node string) []*corev1.Pod
 	// Replicas returns the pods of the pod's ReplicaSet, including the pod.
@@ -38,7 +37,17 @@ type Marker struct {
 	// steers is false if pods get no costs. budget then only limits their removal.
 	steers bool
 	budget *rate.Limiter
+	// refused has the objects that get no writes for a while.
+	refused map[types.UID]refusal
 }
+
+type refusal struct {
+	node  string
+	until time.Time
+}
+
+// refusalPause is how long an object gets no write after a failure. Pods that a webhook protects would otherwise use up the budget.
+const refusalPause = 2 * time.Minute
 
 // cleanupRate is how many costs are removed per second if pods get none. They are left from an earlier configuration.
 const cleanupRate = 5
@@ -46,7 +55,7 @@ const cleanupRate = 5
 // New returns a Marker that writes to at most so many pods per second. With 0, pods get no costs.
 func New(podWritesPerSecond float64) *Marker {
 	limit := cmp.Or(podWritesPerSecond, cleanupRate)
-	return &Marker{machines: sets.New[string](), nodes: sets.New[string](), steers: podWritesPerSecond > 0,
+	return &Marker{machines: sets.New[string](), nodes: sets.New[string](), refused: map[types.UID]refusal{}, steers: podWritesPerSecond > 0,
 		budget: rate.NewLimiter(rate.Limit(limit), int(math.Ceil(min(limit, math.MaxInt32))))}
 }
 
@@ -71,12 +80,24 @@ func (m *Marker) Receive(machines []*fleetpb.RetiringMachine) {
 	}
 }
 
-// Touch makes the next step look at a node: it or one of its pods has changed, or a write to them has failed.
+// Touch makes the next step look at a node: it, one of its pods or another pod of their ReplicaSets has changed.
 func (m *Marker) Touch(node string) { m.nodes.Insert(node) }
+
+// Refused reports that a write to a node or to a pod on it has failed. The first step after a pause repeats it.
+func (m *Marker) Refused(now time.Time, object types.UID, node string) {
+	m.refused[object] = refusal{node, now.Add(refusalPause)}
+}
+
+func (m *Marker) pauses(object types.UID) bool {
+	_, ok := m.refused[object]
+	return ok
+}
 
 // Output is the result of a step.
 type Output struct {
-	Nodes []NodeWrite
+	// Examined has the names of the nodes that the step has looked at.
+	Examined []string
+	Nodes    []NodeWrite
 	// Pods has the writes that the budget allows, the most valuable first.
 	Pods []PodWrite
 	// Deferred counts the writes to pods that wait for the budget. If there are any, the next step is due after Wait.
@@ -86,22 +107,28 @@ type Output struct {
 
 // Step returns the writes for the nodes that have changed since the last step.
 func (m *Marker) Step(now time.Time, view View) (out Output) {
+	for uid, r := range m.refused {
+		if !now.Before(r.until) {
+			delete(m.refused, uid)
+			m.Touch(r.node)
+		}
+	}
 	if len(m.machines)+len(m.nodes) == 0 {
 		return out
 	}
 	for id := range m.machines {
-		if node := view.NodeOf(id); node != nil {
+		for _, node := range view.NodesOf(id) {
 			m.nodes.Insert(node.Name)
 		}
 	}
-	names := sets.List(m.nodes)
+	out.Examined = sets.List(m.nodes)
 	clear(m.machines)
 	clear(m.nodes)
-	s := step{Marker: m, view: view, sets: map[types.UID]replicaSet{}, costs: map[string]int32{}}
-	for _, name := range names {
+	s := step{Marker: m, view: view, sets: map[setKey]replicaSet{}, costs: map[string]int32{}}
+	for _, name := range out.Examined {
 		// A node that is drained loses its pods anyway. It is touched again if the drain is cancelled.
 		if node := view.Node(name); node != nil && node.DeletionTimestamp == nil && drain.ReclaimOf(node) == "" {
-			if w := (NodeWrite{node, s.figuresFor(node)}); w.needed() {
+			if w := (NodeWrite{node, s.figuresFor(node)}); w.needed() && !m.pauses(node.UID) {
 				out.Nodes = append(out.Nodes, w)
 			}
 			out.Pods = append(out.Pods, s.podWrites(node)...)
@@ -125,54 +152,4 @@ func (m *Marker) spend(now time.Time, out *Output) {
 	if out.Pods, out.Deferred = out.Pods[:allowed], len(out.Pods)-allowed; out.Deferred > 0 {
 		out.Wait = time.Duration(min(max(1, 1/float64(m.budget.Limit())), time.Hour.Seconds()) * float64(time.Second))
 	}
-}
-
-// step remembers what several nodes of a step need to know.
-type step struct {
-	*Marker
-	view  View
-	sets  map[types.UID]replicaSet
-	costs map[string]int32 // by node
-}
-
-// figuresFor returns nil if the node is not retiring.
-func (s *step) figuresFor(node *corev1.Node) *Figures {
-	if figures, ok := s.retiring[node.Labels[fleetv1alpha1.LabelMachine]]; ok {
-		return &figures
-	}
-	return nil
-}
-
-// costOn returns the deletion cost for the pods of a node, and whether they should have one.
-func (s *step) costOn(node *corev1.Node) (int32, bool) {
-	figures := s.figuresFor(node)
-	if figures == nil || !s.steers {
-		return 0, false
-	}
-	if _, known := s.costs[node.Name]; !known {
-		left := 0
-		for _, pod := range s.view.PodsOn(node.Name) {
-			if active(pod) && drain.Evictable(pod) {
-				left++
-			}
-		}
-		s.costs[node.Name] = costFor(figures.SavingPerHour, left)
-	}
-	return s.costs[node.Name], true
-}
-
-func (s *step) podWrites(node *corev1.Node) (writes []PodWrite) {
-	cost, retiring := s.costOn(node)
-	for _, pod := range s.view.PodsOn(node.Name) {
-		switch {
-		case !active(pod):
-		case retiring && !setByUser(pod) && s.replicaSetOf(pod).steers(pod):
-			if w, needed := steer(pod, cost); needed {
-				writes = append(writes, w)
-			}
-		case PodMarked(pod):
-			writes = append(writes, PodWrite{pod, Remove, DeletionCost(pod)})
-		}
-	}
-	return writes
 }

@@ -28,6 +28,12 @@ func Spread(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(pod.Spec.TopologySpreadConstraints, limitsSkew)
 }
 
+// setKey has the namespace, as a pod of another tenant may name any UID as its owner.
+type setKey struct {
+	namespace string
+	uid       types.UID
+}
+
 // replicaSet says which pods of a ReplicaSet may have a cost, during one step.
 type replicaSet struct {
 	// steerable is false if all pods are on one node, where no order empties it sooner. It is also false if a user has given a pod
@@ -38,9 +44,9 @@ type replicaSet struct {
 }
 
 func (s *step) replicaSetOf(pod *corev1.Pod) replicaSet {
-	uid := ReplicaSetOf(pod)
-	set, known := s.sets[uid]
-	if known || uid == "" {
+	key := setKey{pod.Namespace, ReplicaSetOf(pod)}
+	set, known := s.sets[key]
+	if known || key.uid == "" {
 		return set
 	}
 	var spread []*corev1.Pod
@@ -49,7 +55,7 @@ func (s *step) replicaSetOf(pod *corev1.Pod) replicaSet {
 			continue
 		}
 		if len(p.Annotations) > 0 && setByUser(p) && DeletionCost(p) < 0 {
-			s.sets[uid] = replicaSet{}
+			s.sets[key] = replicaSet{}
 			return replicaSet{}
 		}
 		set.steerable = set.steerable || p.Spec.NodeName != pod.Spec.NodeName
@@ -60,7 +66,7 @@ func (s *step) replicaSetOf(pod *corev1.Pod) replicaSet {
 	if len(spread) > 0 {
 		set.spared = s.spare(spread)
 	}
-	s.sets[uid] = set
+	s.sets[key] = set
 	return set
 }
 

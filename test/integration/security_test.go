@@ -25,6 +25,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	retiring "github.com/drover-sh/drover/internal/retire"
 )
 
 // as returns a client that impersonates a ServiceAccount. So TestRBAC can distinguish its requests in the audit log from those of
@@ -315,6 +316,10 @@ func TestSecurityManagerChangesOnlyItsNodes(t *testing.T) {
 		n.Spec.Unschedulable = false
 		n.Spec.Taints = slices.DeleteFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == fleetv1alpha1.TaintReclaiming })
 	}
+	retire := func(n *corev1.Node) {
+		*n = *retiring.NodeWrite{Node: n, Figures: &retiring.Figures{SavingPerHour: 1}}.Result()
+	}
+	keep := func(n *corev1.Node) { *n = *retiring.NodeWrite{Node: n}.Result() }
 	patch := func(n *corev1.Node, change func(*corev1.Node)) error {
 		// kube-controller-manager changes the taints, too.
 		return retry.RetryOnConflict(retry.DefaultBackoff, func() error {
@@ -335,7 +340,7 @@ func TestSecurityManagerChangesOnlyItsNodes(t *testing.T) {
 	own := provisioned("the-managers")
 	own.Spec.Taints = []corev1.Taint{taint("dedicated")}
 	created(t, own)
-	for _, change := range []func(*corev1.Node){drain, release} {
+	for _, change := range []func(*corev1.Node){retire, drain, release, keep} {
 		if err := patch(own, change); err != nil {
 			t.Error(err)
 		}
@@ -352,6 +357,7 @@ func TestSecurityManagerChangesOnlyItsNodes(t *testing.T) {
 		"adding a finalizer":             func(n *corev1.Node) { n.Finalizers = []string{"example.com/hold"} },
 		"adding an owner":                func(n *corev1.Node) { n.OwnerReferences = []metav1.OwnerReference{owner()} },
 		"evicting its pods by the taint": func(n *corev1.Node) { n.Spec.Taints = append(n.Spec.Taints, noExecute()) },
+		"a hard retiring taint":          func(n *corev1.Node) { n.Spec.Taints = append(n.Spec.Taints, taint(fleetv1alpha1.TaintRetiring)) },
 	} {
 		refused(t, what, policy, patch(own, change))
 	}
@@ -432,6 +438,40 @@ func TestSecurityManagerOnlyNominatesPods(t *testing.T) {
 		"both at the same time": `{"status":{"nominatedNodeName":"a","phase":"Running"}}`,
 	} {
 		refused(t, what, policy, patch(body))
+	}
+}
+
+// The manager's ServiceAccount can give a pod a deletion cost, but cannot change that of a user, or what the pod runs.
+func TestSecurityManagerChangesOnlyItsDeletionCosts(t *testing.T) {
+	const policy = "drover-manager-pods"
+	manager := as(t, system, "drover-manager")
+	p := pod(t, namespace(t, "deletion-costs"), "steered", func(s *corev1.PodSpec) { s.SchedulerName = "nobody" })
+	patch := func(c client.Client, body string) error {
+		return c.Patch(t.Context(), p.DeepCopy(), client.RawPatch(types.StrategicMergePatchType, []byte(body)))
+	}
+	costs := func(cost, ours string) string {
+		return fmt.Sprintf(`{"metadata":{"annotations":{%q:%s,%q:%s}}}`, corev1.PodDeletionCost, cost, fleetv1alpha1.AnnotationDeletionCost, ours)
+	}
+	for _, cost := range []string{`"-1"`, `"-2"`, "null", `"-3"`} {
+		if err := patch(manager, costs(cost, cost)); err != nil {
+			t.Error(err)
+		}
+	}
+	if err := patch(env.client, costs(`"7"`, `"-3"`)); err != nil {
+		t.Fatal(err)
+	}
+	for what, body := range map[string]string{
+		"changing a user's cost": costs(`"-4"`, `"-4"`),
+		"removing a user's cost": costs("null", "null"),
+		"changing an image":      `{"spec":{"containers":[{"name":"main","image":"other"}]}}`,
+		"labelling a pod":        `{"metadata":{"labels":{"app":"other"}}}`,
+		"annotating a pod":       `{"metadata":{"annotations":{"a":"b"}}}`,
+		"adding a finalizer":     `{"metadata":{"finalizers":["example.com/hold"]}}`,
+	} {
+		refused(t, what, policy, patch(manager, body))
+	}
+	if err := patch(manager, costs(`"7"`, "null")); err != nil {
+		t.Errorf("removing its own annotation beside a user's cost: %v", err)
 	}
 }
 

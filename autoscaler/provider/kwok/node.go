@@ -3,6 +3,7 @@ package kwok
 import (
 	"cmp"
 	"maps"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -78,10 +79,14 @@ func requestOf(cluster string, n *corev1.Node) provider.Request {
 	if err != nil {
 		requestedAt = n.CreationTimestamp.Time
 	}
+	// The manager adds these taints for a time. They are not part of the node's shape.
+	taints := slices.DeleteFunc(slices.Clone(n.Spec.Taints), func(t corev1.Taint) bool {
+		return t.Key == fleetv1alpha1.TaintRetiring || t.Key == fleetv1alpha1.TaintReclaiming
+	})
 	return provider.Request{
 		Ref:      provider.Ref{ID: idOf(n), Cluster: cluster},
 		Offering: n.Annotations[annotationOffering], Domain: n.Annotations[annotationDomain],
-		Labels: n.Labels, Allocatable: capacity.ResourcesOf(n.Status.Allocatable), Taints: n.Spec.Taints,
+		Labels: n.Labels, Allocatable: capacity.ResourcesOf(n.Status.Allocatable), Taints: taints,
 		RequestedAt: requestedAt, Template: n.Annotations[annotationTemplate],
 	}
 }

@@ -1,5 +1,5 @@
 # The manager's role allows it to patch all nodes. This policy restricts it to nodes of the autoscaler's provider, and there to the label of the
-# machine and the fields that a drain changes.
+# machine, the marks of a retiring node and the fields that a drain changes.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -24,8 +24,11 @@ spec:
       [{'before': dyn(oldObject.metadata.?labels.orValue({})), 'after': dyn(object.metadata.?labels.orValue({})),
       'free': dyn(['fleet.lucy.sh/machine'])},
       {'before': dyn(oldObject.metadata.?annotations.orValue({})), 'after': dyn(object.metadata.?annotations.orValue({})),
-      'free': dyn(['fleet.lucy.sh/cordoned-by-reclaim'])},
+      'free': dyn(['fleet.lucy.sh/cordoned-by-reclaim', 'fleet.lucy.sh/retiring', 'fleet.lucy.sh/stays'])},
       {'before': dyn(oldObject.spec), 'after': dyn(object.spec), 'free': dyn(['taints', 'unschedulable'])}]
+  # The manager's own taints.
+  - name: effects
+    expression: "{'fleet.lucy.sh/reclaiming': 'NoSchedule', 'fleet.lucy.sh/retiring': 'PreferNoSchedule'}"
   validations:
   # Simulated nodes of release b39c076 have the second label.
   - expression: "['fleet.lucy.sh/provisioned', 'fleet.lucy.sh/kwok-machine'].exists(l, l in oldObject.metadata.?labels.orValue({}))"
@@ -37,14 +40,13 @@ spec:
       object.metadata.?finalizers == oldObject.metadata.?finalizers &&
       object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences
     message: >-
-      the manager may change only the label fleet.lucy.sh/machine, the annotation fleet.lucy.sh/cordoned-by-reclaim,
-      spec.unschedulable and the taint fleet.lucy.sh/reclaiming of a node
+      the manager may change only the label fleet.lucy.sh/machine, the annotations fleet.lucy.sh/cordoned-by-reclaim,
+      fleet.lucy.sh/retiring and fleet.lucy.sh/stays, spec.unschedulable and its own taints of a node
     reason: Forbidden
   - expression: >-
-      object.spec.?taints.orValue([]).filter(t, t.key != 'fleet.lucy.sh/reclaiming') ==
-      oldObject.spec.?taints.orValue([]).filter(t, t.key != 'fleet.lucy.sh/reclaiming') &&
-      object.spec.?taints.orValue([]).all(t, t.key != 'fleet.lucy.sh/reclaiming' || t.effect == 'NoSchedule')
-    message: the manager may change only the taint fleet.lucy.sh/reclaiming, with effect NoSchedule
+      object.spec.?taints.orValue([]).filter(t, !(t.key in variables.effects) || t.effect != variables.effects[t.key]) ==
+      oldObject.spec.?taints.orValue([]).filter(t, !(t.key in variables.effects) || t.effect != variables.effects[t.key])
+    message: the manager may change only the taints fleet.lucy.sh/reclaiming:NoSchedule and fleet.lucy.sh/retiring:PreferNoSchedule
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
@@ -135,4 +137,59 @@ metadata:
     app.kubernetes.io/part-of: drover
 spec:
   policyName: drover-manager-nominations
+  validationActions: [Deny]
+---
+# The manager's role allows it to patch all pods, which includes their images and labels. This policy restricts it to the deletion cost, and
+# there to costs that no user has set.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: drover-manager-pods
+  labels:
+    app.kubernetes.io/part-of: drover
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+    - apiGroups: [""]
+      apiVersions: ["*"]
+      resources: [pods]
+      operations: [UPDATE]
+  matchConditions:
+  - name: is-the-manager
+    expression: request.userInfo.username == 'system:serviceaccount:fleet-system:drover-manager'
+  variables:
+  - name: before
+    expression: oldObject.metadata.?annotations.orValue({})
+  - name: after
+    expression: object.metadata.?annotations.orValue({})
+  - name: cost
+    expression: "'controller.kubernetes.io/pod-deletion-cost'"
+  - name: free
+    expression: "[variables.cost, 'fleet.lucy.sh/deletion-cost']"
+  validations:
+  - expression: >-
+      variables.before.all(k, k in variables.free || k in variables.after) &&
+      variables.after.all(k, k in variables.free || (k in variables.before && variables.before[k] == variables.after[k])) &&
+      object.spec == oldObject.spec &&
+      object.metadata.?labels == oldObject.metadata.?labels &&
+      object.metadata.?finalizers == oldObject.metadata.?finalizers &&
+      object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences
+    message: the manager may change only the annotations controller.kubernetes.io/pod-deletion-cost and fleet.lucy.sh/deletion-cost of a pod
+    reason: Forbidden
+  - expression: >-
+      !(variables.cost in variables.before) ||
+      variables.before[?variables.cost] == variables.before[?'fleet.lucy.sh/deletion-cost'] ||
+      variables.before[?variables.cost] == variables.after[?variables.cost]
+    message: the manager may not change a deletion cost that a user has set
+    reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: drover-manager-pods
+  labels:
+    app.kubernetes.io/part-of: drover
+spec:
+  policyName: drover-manager-pods
   validationActions: [Deny]

@@ -10,7 +10,6 @@ rules:
   - namespaces
   - persistentvolumeclaims
   - persistentvolumes
-  - pods
   - podtemplates
   - resourcequotas
   verbs:
@@ -20,6 +19,7 @@ rules:
   - ""
   resources:
   - nodes
+  - pods
   verbs:
   - list
   - patch

@@ -1,5 +1,5 @@
 // Package caches configures and reads the manager's cache: its fields, its indexes, and whether it has the manager's own writes yet. It
-// never writes to the API server. Start reading at Options.
+// decides no write: Patch only carries one out. Start reading at Options.
 package caches
 
 import (
@@ -30,6 +30,7 @@ var annotationPrefixes = []string{
 	"fleet.lucy.sh/",
 	corev1.BetaStorageClassAnnotation, // of claims
 	volume.AnnSelectedNode,            // of claims
+	corev1.PodDeletionCost,
 	capacity.AnnotationSafeToEvict,
 	capacity.AnnotationDoNotDisrupt,
 	capacity.AnnotationNoScaleDown,

@@ -33,6 +33,8 @@ type State struct {
 	Offerings                map[string]*fleetv1alpha1.AvailableCapacitySpec
 	Verdicts                 map[string]Verdict
 	Drains                   drain.Feed
+	// Retiring is read only.
+	Retiring []*fleetpb.RetiringMachine
 	// Survey is set if the autoscaler wants to know the pods on each machine.
 	Survey     bool
 	ReceivedAt time.Time
@@ -91,7 +93,7 @@ func NewState(msg *fleetpb.FeedState, before *State, now time.Time) (s *State, p
 	s = &State{
 		Machines: map[string]*Machine{}, byProviderID: map[string]*Machine{}, byNodeName: map[string]*Machine{},
 		Offerings: map[string]*fleetv1alpha1.AvailableCapacitySpec{}, Verdicts: map[string]Verdict{},
-		Survey: msg.GetSurvey(), ReceivedAt: now,
+		Retiring: msg.GetRetiring(), Survey: msg.GetSurvey(), ReceivedAt: now,
 	}
 	s.Drains, problems = drainwire.FeedFromProto(msg)
 	check := func(kind string, index int, name string, err error) {

@@ -39,6 +39,9 @@ type Metrics struct {
 	Evictions     *prometheus.CounterVec // result: evicted, refused, gone, error
 	EvictedPods   *prometheus.CounterVec // cause
 	Nominations   *prometheus.CounterVec // result: success, conflict, error
+
+	DeletionCostWrites    *prometheus.CounterVec // change: set, update, remove; result: success, conflict, error
+	DeletionCostsDeferred prometheus.Gauge
 }
 
 // New registers the metrics with reg.
@@ -75,6 +78,9 @@ func New(reg prometheus.Registerer) (*Metrics, error) {
 		Evictions:     counterVec("evictions_total", "Evictions asked for: evicted, refused, gone or error.", "result"),
 		EvictedPods:   counterVec("evicted_pods_total", "Pods that were evicted, by the cause of their node's removal.", "cause"),
 		Nominations:   counterVec("nominations_total", "Writes of status.nominatedNodeName of pods: success, conflict or error.", "result"),
+		DeletionCostWrites: counterVec("deletion_cost_writes_total",
+			"Writes that set, update or remove the deletion cost of a pod: success, conflict or error.", "change", "result"),
+		DeletionCostsDeferred: gauge("deletion_cost_writes_deferred", "Writes of deletion costs that wait for their budget."),
 	}
 	// Without a series at 0, increase() would miss the first evictions of each cause.
 	for _, cause := range []capacity.RemovalCause{capacity.RemovalSurplus, capacity.RemovalConsolidated, capacity.RemovalReplaced,

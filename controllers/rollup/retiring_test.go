@@ -1,0 +1,82 @@
+package rollup
+
+import (
+	"maps"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/clock"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/retire"
+)
+
+// The marks follow the feed, also across a restart, and leave alone what others have written.
+func TestRetiringNodesAreMarked(t *testing.T) {
+	c := api(t)
+	autoscaler, conn := newFakeAutoscaler(t)
+	foreign := map[string]string{"example.com/owner": "team"} // the manager's cache drops it
+	node, steered := managed(0), replica("steered", "node-00").Obj()
+	node.Annotations, steered.Annotations = maps.Clone(foreign), maps.Clone(foreign)
+	users := replica("users", "node-00").Annotation(corev1.PodDeletionCost, "7").Obj()
+	create(t, c, node, managed(1), steered, users)
+	expect := func(marked bool, cost int32) {
+		t.Helper()
+		eventually(t, func() error {
+			node.Annotations, node.Spec.Taints, steered.Annotations = nil, nil, nil
+			for _, object := range []client.Object{node, steered} {
+				if err := c.Get(t.Context(), client.ObjectKeyFromObject(object), object); err != nil {
+					return err
+				}
+			}
+			return is(retire.Marked(node) == marked && retire.DeletionCost(steered) == cost,
+				"node: %v, %v; pod: %v", node.Spec.Taints, node.Annotations, steered.Annotations)
+		})
+	}
+	retiring := func() {
+		autoscaler.sendState(&fleetpb.FeedState{Retiring: []*fleetpb.RetiringMachine{{Id: "m-00", SavingPerHour: 1}}})
+	}
+
+	first := startManager(t, conn, testConfig())
+	retiring()
+	expect(true, 0) // all replicas are on this node
+	create(t, c, replica("elsewhere", "node-01").Obj())
+	expect(true, -50_000)
+	eventually(t, func() error {
+		n := first.metric("drover_rollup_deletion_cost_writes_total")
+		return is(n == 1, "%v writes are counted", n)
+	})
+	first.stop()
+
+	autoscaler.sendState(&fleetpb.FeedState{})
+	ahead := &clockAhead{}
+	second := startManager(t, conn, testConfig(), func(o *Options) { o.Clock = ahead })
+	expect(false, 0)
+	if !maps.Equal(node.Annotations, foreign) || !maps.Equal(steered.Annotations, foreign) {
+		t.Errorf("the annotations are %v and %v, want %v", node.Annotations, steered.Annotations, foreign)
+	}
+
+	retiring()
+	expect(true, -50_000)
+	autoscaler.stop()
+	ahead.by.Store(int64(time.Hour))
+	if err := c.Patch(t.Context(), node, client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"labels":{"any":"event"}}}`))); err != nil {
+		t.Fatal(err)
+	}
+	expect(false, 0)
+	if n := first.writes.of("/pods/users") + second.writes.of("/pods/users"); n > 0 {
+		t.Errorf("%d writes to the pod with a user's cost", n)
+	}
+}
+
+// clockAhead is the real clock with an offset.
+type clockAhead struct {
+	clock.RealClock
+	by atomic.Int64
+}
+
+func (c *clockAhead) Now() time.Time { return time.Now().Add(time.Duration(c.by.Load())) }
