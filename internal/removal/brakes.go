@@ -19,7 +19,7 @@ const (
 	Hold
 	// Silence: the cluster sends no roll-ups.
 	Silence
-	// Delay: the saving has not lasted for consolidationDelay, which is longer after flapping.
+	// Delay: the saving has not lasted for consolidationDelay, or for longer in a pool that is soon needed again or flaps.
 	Delay
 	// Rate: maxReclaimsPerMinute.
 	Rate

@@ -25,7 +25,6 @@ const unlimited = math.MaxInt32
 type brakes struct {
 	*scope
 	demand   *demand
-	flapping *flapping
 	machines *machines
 	reclaims *reclaims
 	// held is why the last pass found the brake Disabled or Hold applied; empty if it did not.
@@ -87,7 +86,12 @@ func (b *brakes) started(now time.Time, r removal.Removal, n int32) {
 
 // delayed reports whether a saving that exists since a time is too young.
 func (b *brakes) delayed(now time.Time, r removal.Removal, since time.Time) bool {
-	return r.Obeys(removal.Delay) && b.before(now, since.Add(b.flapping.delay()))
+	return b.delayedUntil(now, r, since.Add(b.policy.ConsolidationDelay))
+}
+
+// delayedUntil evaluates the brake Delay for a machine whose delay ends at a time.
+func (b *brakes) delayedUntil(now time.Time, r removal.Removal, end time.Time) bool {
+	return r.Obeys(removal.Delay) && b.before(now, end)
 }
 
 // rate returns how many removals the limit per minute allows.

@@ -13,6 +13,7 @@ type cluster struct {
 	demand   *demand
 	flapping *flapping
 	machines *machines
+	keeping  *keeping
 	setbacks *setbacks
 	verdicts *verdicts
 	launcher launcher
@@ -30,14 +31,15 @@ type cluster struct {
 func newCluster(all *shared, id string, now time.Time) *cluster {
 	s := &scope{shared: all, id: id, pending: pending{calls: map[string]bool{}}}
 	c := &cluster{scope: s, demand: &demand{scope: s, last: &RollUp{}, heardAt: now}, claims: claims{claimant: id}}
-	c.flapping = &flapping{scope: s, demand: c.demand}
+	c.flapping = &flapping{scope: s, demand: c.demand, pools: map[pool]*flaps{}}
 	c.machines = &machines{scope: s, flapping: c.flapping, byID: map[string]*machine{}, backoffs: backoffs{s, map[pool]*backoff{}}}
+	c.keeping = &keeping{scope: s, machines: c.machines, pools: map[pool]*keptPool{}}
 	c.setbacks = &setbacks{scope: s, demand: c.demand, machines: c.machines}
 	c.verdicts = &verdicts{scope: s, demand: c.demand, setbacks: c.setbacks, backoffs: c.machines.backoffs}
-	c.launcher = launcher{s, c.demand, c.flapping, c.machines, c.setbacks}
+	c.launcher = launcher{s, c.demand, c.flapping, c.machines, c.keeping, c.setbacks}
 	c.reclaims = &reclaims{scope: s, demand: c.demand, machines: c.machines}
-	c.brakes = &brakes{scope: s, demand: c.demand, flapping: c.flapping, machines: c.machines, reclaims: c.reclaims}
-	c.surplus = &surplus{scope: s, flapping: c.flapping, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes}
+	c.brakes = &brakes{scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims}
+	c.surplus = &surplus{scope: s, flapping: c.flapping, keeping: c.keeping, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes}
 	c.retiring = &retiring{scope: s}
 	c.replacer = replacer{s, c.demand, c.machines, c.reclaims, c.brakes, &pendingDaemons{scope: s, demand: c.demand, machines: c.machines}}
 	return c
@@ -51,6 +53,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	}
 	c.machines.expire(now)
 	c.flapping.expire(now)
+	c.keeping.expire(now)
 	c.brakes.updateHold(now)
 	c.replacer.start(now)
 
@@ -108,7 +111,7 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 	c.demand.setSurvey(now, survey)
 	if why := c.brakes.disabled(); why != "" {
 		c.reclaims.withdrawAll(now, why)
-		c.surplus.ages = nil
+		c.surplus.track(now, nil)
 		c.retiring.set(nil)
 		return
 	}
@@ -124,7 +127,7 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 		if m.State == Reclaiming && m.Drained && !c.brakes.stop(removalOf(m.cause)) {
 			c.machines.terminate(now, m, "drained")
 			if !c.setbacks.tried(m) {
-				c.flapping.removed(now, m.cause)
+				c.flapping.removed(now, m)
 			}
 		}
 	}
@@ -140,7 +143,8 @@ func (c *cluster) observe(now time.Time, m *machine, o Observation) {
 		c.reclaims.refused(now, r, m, o.Message)
 	case o.State == ObservedDraining || o.State == ObservedDrained:
 		if c.reclaims.progress(now, r, m, o.State == ObservedDrained) && r.Machine == "" {
-			c.surplus.selected(m.pool())
+			m.ranEmpty = c.demand.ranEmpty(m)
+			c.surplus.selected(m)
 			c.verdicts.lost(m, r.Cause)
 		}
 	}

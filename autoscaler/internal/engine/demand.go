@@ -114,6 +114,11 @@ func (d *demand) set(now time.Time, r *RollUp) {
 	d.history.set(now, r.pods())
 }
 
+// ranEmpty reports whether pods may have run on a machine, and the survey shows that none does any more.
+func (d *demand) ranEmpty(m *machine) bool {
+	return m.cause == capacity.RemovalSurplus && d.last.Standing != nil && len(d.last.Standing[m.ID]) == 0 && d.boundAt.After(m.readyAt)
+}
+
 // heard records that the cluster is not silent.
 func (d *demand) heard(now time.Time) {
 	if d.heardAt = now; d.silent {

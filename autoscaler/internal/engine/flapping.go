@@ -2,23 +2,31 @@ package engine
 
 import (
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-// flapping delays a cluster's reclaims if machines are reclaimed and soon launched again. The cause may be a rule that
-// neither the planner nor the manager knows, or a load that changes periodically. Machines then have to be surplus for
-// longer, until there was no such launch for a while. It is not stored, so a restart resets it.
+// flapping delays the reclaims of a pool if a machine there is drained, and another one is soon launched although the demand has not grown.
+// The cause is probably a rule that neither the planner nor the manager knows. As each round evicts pods, the delay is doubled whatever
+// the machines cost, until there was no such launch for a while. It is not stored, so a restart resets it.
 type flapping struct {
 	*scope
-	demand   *demand
-	level    int
-	raisedAt time.Time
+	demand *demand
+	pools  map[pool]*flaps
 	// peaks are the highest numbers of pods of each need within flappingWindow.
 	peaks map[string]peak
-	// reclaimedAt is when a machine was last reclaimed; zero once a launch was compared with it.
+}
+
+// flaps is the state of one pool.
+type flaps struct {
+	// level is how often the delay is doubled.
+	level    int
+	raisedAt time.Time
+	// reclaimed: a machine was reclaimed at reclaimedAt, and no launch was compared with it yet.
+	reclaimed   bool
 	reclaimedAt time.Time
 }
 
@@ -34,8 +42,13 @@ const (
 	flappingWindow = 15 * time.Minute
 )
 
-// delay returns how long a machine has to be surplus.
-func (u *flapping) delay() time.Duration { return u.policy.ConsolidationDelay << u.level }
+// delay returns how long a machine of a pool has to be surplus.
+func (u *flapping) delay(at pool) time.Duration {
+	if f := u.pools[at]; f != nil {
+		return u.policy.ConsolidationDelay << f.level
+	}
+	return u.policy.ConsolidationDelay
+}
 
 // remember records the demand that a plan has met. Pods that were short, for example because of a limit, count as new when they get nodes.
 func (u *flapping) remember(now time.Time, verdicts []plan.Verdict) {
@@ -67,41 +80,57 @@ func (u *flapping) grown(l plan.Launch) bool {
 	return false
 }
 
-// removed records that a drained machine is terminated. The launch that replaces a machine is no sign of flapping.
-func (u *flapping) removed(now time.Time, cause capacity.RemovalCause) {
-	if cause != capacity.RemovalReplaced && cause != capacity.RemovalInterrupted {
-		u.reclaimedAt = now
-	}
-}
-
-// expectLaunch records that the next launch replaces a machine.
-func (u *flapping) expectLaunch() { u.reclaimedAt = time.Time{} }
-
-// launched compares a launch with the last machine that was reclaimed: if the delay had lasted until now, the machine
-// would still be there. So it increases the delay.
-func (u *flapping) launched(now time.Time, l plan.Launch) {
-	if u.reclaimedAt.IsZero() || now.Sub(u.reclaimedAt) >= flappingWindow || u.grown(l) {
+// removed records that a drained machine is terminated. A later launch is no sign of flapping if it replaces the machine. Nor does
+// flapping begin with a machine whose pods had ended by themselves, as during a rollout.
+func (u *flapping) removed(now time.Time, m *machine) {
+	if m.cause == capacity.RemovalReplaced || m.cause == capacity.RemovalInterrupted ||
+		m.ranEmpty && u.delay(m.pool()) == u.policy.ConsolidationDelay {
 		return
 	}
-	surplus := now.Sub(u.reclaimedAt) + u.delay()
-	for u.level++; u.level < maxFlapping && u.delay() < surplus; {
-		u.level++
+	if u.pools[m.pool()] == nil {
+		u.pools[m.pool()] = &flaps{}
 	}
-	u.level, u.raisedAt, u.reclaimedAt = min(u.level, maxFlapping), now, time.Time{}
-	u.note("", fmt.Sprintf("a machine was reclaimed and is needed again although no need has grown: from now on a "+
-		"machine has to be surplus for %s", u.delay()))
+	f := u.pools[m.pool()]
+	f.reclaimed, f.reclaimedAt = true, now
 }
 
-// used records that surplus machines are in use again, which extends the delay.
-func (u *flapping) used(now time.Time, machines int) {
-	if machines > 0 {
-		u.raisedAt = now
+// expectLaunch records that the next launch replaces a machine. It may be in any pool.
+func (u *flapping) expectLaunch() {
+	for _, f := range u.pools {
+		f.reclaimed = false
 	}
 }
 
-// expire resets the delay after long enough.
+// launched compares a launch with the last machine that was reclaimed in its pool: if the delay had lasted until now, the machine
+// would still be there. So it increases the delay.
+func (u *flapping) launched(now time.Time, l plan.Launch) {
+	at := pool{l.Offering, l.Domain}
+	f := u.pools[at]
+	if f == nil || !f.reclaimed || now.Sub(f.reclaimedAt) >= flappingWindow || u.grown(l) {
+		return
+	}
+	surplus := now.Sub(f.reclaimedAt) + u.delay(at)
+	for f.level++; f.level < maxFlapping && u.delay(at) < surplus; {
+		f.level++
+	}
+	f.level, f.raisedAt, f.reclaimed = min(f.level, maxFlapping), now, false
+	u.note("", fmt.Sprintf("a machine of %s in %s was reclaimed and is needed again although no need has grown: from now on a "+
+		"machine there has to be surplus for %s", at.offering, at.domain, u.delay(at)))
+}
+
+// used records that surplus machines of a pool are in use again, which extends its delay.
+func (u *flapping) used(now time.Time, at pool, machines int) {
+	if f := u.pools[at]; f != nil && machines > 0 {
+		f.raisedAt = now
+	}
+}
+
+// expire resets the delays after long enough.
 func (u *flapping) expire(now time.Time) {
-	if u.level > 0 && !u.before(now, u.raisedAt.Add(max(flappingWindow, 4*u.delay()))) {
-		u.level = 0
-	}
+	maps.DeleteFunc(u.pools, func(at pool, f *flaps) bool {
+		if f.level > 0 && !u.before(now, f.raisedAt.Add(max(flappingWindow, 4*u.delay(at)))) {
+			f.level = 0
+		}
+		return f.level == 0 && now.Sub(f.reclaimedAt) >= flappingWindow
+	})
 }

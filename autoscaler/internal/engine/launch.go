@@ -19,6 +19,7 @@ type launcher struct {
 	demand   *demand
 	flapping *flapping
 	machines *machines
+	keeping  *keeping
 	setbacks *setbacks
 }
 
@@ -72,8 +73,11 @@ func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected 
 			m.Group = groups[gang]
 		}
 		// A consolidation launches machines without new demand, and so does a test of a setback.
-		if !p.Wasteful && len(l.Trial) == 0 && !slices.ContainsFunc(s.setbacks.all, func(b setback) bool { return l.Allotment.Pods[b.Need] > 0 }) {
-			s.flapping.launched(now, l)
+		if l.Allotment.Keeps == 0 && len(l.Trial) == 0 && !slices.ContainsFunc(s.setbacks.all, func(b setback) bool { return l.Allotment.Pods[b.Need] > 0 }) {
+			s.keeping.launched(now, at)
+			if !p.Wasteful {
+				s.flapping.launched(now, l)
+			}
 		}
 		s.machines.add(m)
 		s.machines.call(m)

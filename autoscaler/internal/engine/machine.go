@@ -93,6 +93,8 @@ type departure struct {
 	// Reclaim is the ID of the instruction for which it is drained. Drained: the cluster has reported the end of the drain.
 	Reclaim string
 	Drained bool
+	// ranEmpty: its pods had ended before the cluster selected it.
+	ranEmpty bool
 }
 
 // leaving reports whether the machine is removed whatever the demand, so that no pods are planned there.

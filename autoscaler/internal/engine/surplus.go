@@ -15,12 +15,15 @@ import (
 type surplus struct {
 	*scope
 	flapping *flapping
+	keeping  *keeping
 	machines *machines
 	reclaims *reclaims
 	brakes   *brakes
 	// ages has, for each pool, the times since when there is each surplus machine, the oldest first. They are not assigned to machines: the
 	// surplus does not become younger if other machines of the pool become the surplus ones.
 	ages map[pool][]time.Time
+	// ends has the end of the brake Delay for each of the ages.
+	ends map[pool][]time.Time
 	// wastefulSince is since when moving pods would save enough; zero: it would not.
 	wastefulSince time.Time
 }
@@ -30,14 +33,11 @@ var consolidation = removalOf(capacity.RemovalConsolidated)
 // setWasteful records whether a plan could save enough by moving pods, and whether it was allowed to.
 func (s *surplus) setWasteful(now time.Time, wasteful, moves bool) {
 	switch {
-	case !wasteful && !s.wastefulSince.IsZero() && !moves:
-		s.flapping.used(now, 1) // the demand is back before the delay is over
-		fallthrough
 	case !wasteful:
 		s.wastefulSince = time.Time{}
 	case s.wastefulSince.IsZero():
 		s.wastefulSince = now
-		s.after(now, s.flapping.delay())
+		s.after(now, s.policy.ConsolidationDelay)
 	}
 }
 
@@ -61,18 +61,60 @@ func resized(ages []time.Time, n int, now time.Time) []time.Time {
 // track updates the ages while nothing may be reclaimed.
 func (s *surplus) track(now time.Time, sets []plan.ReclaimSet) {
 	ages := map[pool][]time.Time{}
+	s.ends = map[pool][]time.Time{}
 	for _, set := range sets {
 		at := pool{set.Offering, set.Domain}
 		ages[at] = resized(s.ages[at], int(set.Count), now)
+		s.keeping.setIdle(now, at, s.idle(set))
+		s.ends[at] = s.delayEnds(now, at, set.Cause, ages[at])
+	}
+	for at := range s.ages {
+		if ages[at] == nil {
+			s.keeping.setIdle(now, at, 0)
+		}
 	}
 	s.ages = ages
 }
 
 // selected records that the cluster has selected a machine of a pool. It counts as the oldest.
-func (s *surplus) selected(at pool) {
+func (s *surplus) selected(m *machine) {
+	at := m.pool()
 	if len(s.ages[at]) > 0 {
-		s.ages[at] = s.ages[at][1:]
+		s.ages[at], s.ends[at] = s.ages[at][1:], s.ends[at][1:]
 	}
+	if !m.Allotment.Leaving {
+		s.keeping.reclaimed(at)
+	}
+}
+
+// idle returns how many machines of a set are surplus without a consolidation.
+func (s *surplus) idle(set plan.ReclaimSet) (n int) {
+	for _, id := range set.Surplus {
+		if m := s.machines.byID[id]; m != nil && m.State == Active && !m.Allotment.Leaving {
+			n++
+		}
+	}
+	return n
+}
+
+// keptUntil returns when the brake Delay ends for each surplus machine of a pool, the earliest first, as of the last plan.
+func (s *surplus) keptUntil(at pool) []time.Time { return s.ends[at] }
+
+// delayEnds returns when the brake Delay ends for surplus machines of these ages. The youngest are those that may be kept for longer.
+func (s *surplus) delayEnds(now time.Time, at pool, cause capacity.RemovalCause, ages []time.Time) []time.Time {
+	keep, kept := s.keeping.longer(now, at)
+	if cause == capacity.RemovalConsolidated { // the cluster chooses among the candidates, so it could keep the one with pods
+		kept = 0
+	}
+	ends := make([]time.Time, len(ages))
+	for i, since := range ages {
+		delay := s.flapping.delay(at)
+		if i >= len(ages)-kept {
+			delay = max(delay, keep)
+		}
+		ends[i] = since.Add(delay)
+	}
+	return ends
 }
 
 // reclaim updates the instructions for a new plan. A plan reclaims nothing of an offering that it launches. If it does so for a
@@ -104,6 +146,7 @@ func (s *surplus) reclaim(now time.Time, p *plan.Plan) {
 		}
 	}
 	ages := map[pool][]time.Time{}
+	s.ends = map[pool][]time.Time{}
 	for _, at := range sortedPools(wanted) {
 		if left := s.adjust(now, at, wanted[at]); len(left) > 0 {
 			ages[at] = left
@@ -124,14 +167,16 @@ func (s *surplus) adjust(now time.Time, at pool, set plan.ReclaimSet) []time.Tim
 		s.publish()
 	}
 	spare := min(int(set.Count), len(free))
-	s.flapping.used(now, len(s.ages[at])-spare)
+	s.flapping.used(now, at, len(s.ages[at])-spare)
+	s.keeping.setIdle(now, at, s.idle(set))
 	ages := resized(s.ages[at], spare, now)
 	if int(r.Want) > spare {
 		r.Want = int32(spare)
 		s.changed()
 	}
+	s.ends[at] = s.delayEnds(now, at, set.Cause, ages)
 	ripe := r.Want
-	for int(ripe) < spare && !s.brakes.delayed(now, r.Removal, ages[ripe]) {
+	for int(ripe) < spare && !s.brakes.delayedUntil(now, r.Removal, s.keptUntil(at)[ripe]) {
 		ripe++
 	}
 	// After a start the brakes are asked once more, so that they set the deadline for the rest.

@@ -1,0 +1,42 @@
+package engine
+
+import (
+	"testing"
+	"time"
+
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+func TestOnlyADrainOfRunningPodsStartsFlappingAndOnlyInItsPool(t *testing.T) {
+	for name, c := range map[string]struct {
+		survey   map[string]map[string]int32
+		launched string
+		flaps    bool
+	}{
+		"pods were evicted":        {map[string]map[string]int32{"m": {"n": 1}}, "small", true},
+		"there is no survey":       {nil, "small", true},
+		"the pods had ended":       {map[string]map[string]int32{"m": {}}, "small", false},
+		"a launch in another pool": {map[string]map[string]int32{"m": {"n": 1}}, "large", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			e := newEngine(testPolicy())
+			e.RollUp(epoch, &RollUp{Cluster: "east", Needs: []capacity.Need{{ID: "n", Count: 2}}, Standing: c.survey})
+			cluster := e.clusters["east"]
+			u := cluster.flapping
+			u.remember(epoch, nil)
+			m := &machine{Request: provider.Request{Ref: provider.Ref{ID: "m"}, Offering: "small", Domain: "a"},
+				departure: departure{cause: capacity.RemovalSurplus}, readyAt: epoch.Add(-time.Hour)}
+			m.ranEmpty = cluster.demand.ranEmpty(m)
+			u.removed(epoch, m)
+			u.launched(epoch.Add(time.Second), plan.Launch{Offering: c.launched, Domain: "a", Allotment: plan.Allotment{Pods: map[string]int32{"n": 1}}})
+			if got := u.delay(m.pool()); got > e.policy.ConsolidationDelay != c.flaps {
+				t.Errorf("the delay of the pool is %s, want it to be longer: %v", got, c.flaps)
+			}
+			if got := u.delay(pool{"large", "a"}); got != e.policy.ConsolidationDelay {
+				t.Errorf("the delay of another pool is %s", got)
+			}
+		})
+	}
+}

@@ -1,0 +1,106 @@
+package engine
+
+import (
+	"fmt"
+	"maps"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+// keeping decides how long the idle machines of each pool are kept, from their price, their launch time and the pool's idleHistory.
+// It is not stored, so after a restart they are kept for Policy.ConsolidationDelay until the pattern has shown again.
+type keeping struct {
+	*scope
+	machines *machines
+	pools    map[pool]*keptPool
+}
+
+type keptPool struct {
+	idleHistory
+	// noted is the last time to keep that was logged.
+	noted time.Duration
+}
+
+const (
+	// waitingCores is what it is worth that pods need not wait for a machine: as much as so many of the cheapest cores cost in that
+	// time. It is not an amount of money, as prices have no fixed unit.
+	waitingCores = 48
+	// assumedLaunchTime is for pools whose launch time is neither measured nor given by the provider.
+	assumedLaunchTime = time.Minute
+)
+
+// setIdle records how many machines of a pool no pod needs.
+func (k *keeping) setIdle(now time.Time, at pool, n int) {
+	if k.pools[at] == nil {
+		if n == 0 {
+			return
+		}
+		k.pools[at] = &keptPool{}
+	}
+	k.pools[at].setIdle(now, n, k.policy.ConsolidationDelay)
+}
+
+// reclaimed records that the cluster has selected an idle machine.
+func (k *keeping) reclaimed(at pool) {
+	if p := k.pools[at]; p != nil {
+		p.reclaimed()
+	}
+}
+
+// launched records a launch for pending pods.
+func (k *keeping) launched(now time.Time, at pool) {
+	if p := k.pools[at]; p != nil {
+		p.needed(now, k.policy.ConsolidationDelay)
+	}
+}
+
+func (k *keeping) expire(now time.Time) {
+	maps.DeleteFunc(k.pools, func(_ pool, p *keptPool) bool { return p.forget(now) })
+}
+
+// longer returns how many idle machines of a pool are kept for longer than Policy.ConsolidationDelay, and for how long in all.
+func (k *keeping) longer(now time.Time, at pool) (keep time.Duration, machines int) {
+	p := k.pools[at]
+	if p == nil || p.idle == 0 {
+		return k.policy.ConsolidationDelay, 0
+	}
+	keep, machines = p.best(now, k.terms(at))
+	if machines > 0 && keep != p.noted {
+		p.noted = keep
+		k.note("", fmt.Sprintf("%s in %s is often needed again soon: a machine there has to be surplus for %s", at.offering, at.domain, keep))
+	}
+	return keep, min(machines, p.idle)
+}
+
+// terms returns the terms of a pool. A launch costs the machine's price and the wait of its pods, both for the launch time.
+func (k *keeping) terms(at pool) keepTerms {
+	t := keepTerms{least: k.policy.ConsolidationDelay, launch: assumedLaunchTime}
+	if o := k.stock.offering(at.offering); o != nil && o.ProvisioningTime > 0 {
+		t.launch = o.ProvisioningTime
+	}
+	var price float64
+	var newest time.Time
+	for _, m := range k.machines.in(at) {
+		if price = max(price, m.Cost); m.readyAt.After(newest) && !m.RequestedAt.IsZero() {
+			newest, t.launch = m.readyAt, min(m.readyAt.Sub(m.RequestedAt), k.policy.RegistrationDeadline)
+		}
+	}
+	factor := 1.0 + waitingCores // without prices, as for a machine of one core
+	if price > 0 {
+		factor = min(factor, 1+waitingCores*k.corePrice()/price)
+	}
+	t.worth = time.Duration(factor * float64(t.launch))
+	return t
+}
+
+// corePrice returns the lowest price of one core among the offerings that have a price.
+func (k *keeping) corePrice() (lowest float64) {
+	for i := range k.stock.offerings {
+		o := &k.stock.offerings[i]
+		if cores := float64(o.Allocatable[corev1.ResourceCPU]) / 1000; cores > 0 && o.Cost > 0 && (lowest == 0 || o.Cost/cores < lowest) {
+			lowest = o.Cost / cores
+		}
+	}
+	return lowest
+}
