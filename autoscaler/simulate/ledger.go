@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/autoscaler/simulate/internal/page"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -18,6 +19,8 @@ import (
 // ledger keeps the figures of each cluster and of all.
 type ledger struct {
 	agenda *agenda
+	// length is the time that the histories cover.
+	length time.Duration
 	prices prices
 	all    *figures
 	each   map[string]*figures
@@ -42,6 +45,9 @@ type figures struct {
 	priced bool
 	// running counts the Ready pods of workloads, and down the workloads with an outage.
 	running, down int
+	// waiting counts the pods without a node.
+	waiting int
+	history *page.History
 	// settled is the time up to which the figures that grow with time are added up.
 	settled time.Time
 }
@@ -56,9 +62,14 @@ func newLedger(agenda *agenda, quietFrom time.Time) *ledger {
 }
 
 func (l *ledger) newFigures(quietFrom time.Time) *figures {
-	return &figures{prices: &l.prices, quietFrom: quietFrom, settled: l.agenda.now, Figures: Figures{
+	return &figures{prices: &l.prices, quietFrom: quietFrom, settled: l.agenda.now, history: page.NewHistory(l.length), Figures: Figures{
 		PendingReasons: map[string]int{}, Zones: map[string]int{}, Offerings: map[string]int{},
 	}}
+}
+
+// keepHistory keeps the figures over time, from the start of the run. Call it before the first cluster is added.
+func (l *ledger) keepHistory(length time.Duration) {
+	l.length, l.all.history = length, page.NewHistory(length)
 }
 
 // open adds a cluster.
@@ -85,10 +96,10 @@ func (l *ledger) setPrices(offerings []provider.Offering) {
 }
 
 func (l *ledger) result(clusters map[string]*cluster, timeline []Decision) *Result {
-	r := &Result{Clusters: map[string]Figures{}, Timeline: timeline}
+	r := &Result{Clusters: map[string]Figures{}, Timeline: timeline, history: l.all.history, histories: map[string]*page.History{}}
 	for id, c := range clusters {
 		c.record(func(f *figures) { f.countIdle(c) })
-		r.Clusters[id] = l.each[id].result()
+		r.Clusters[id], r.histories[id] = l.each[id].result(), l.each[id].history
 	}
 	r.Figures = l.all.result()
 	return r
@@ -98,6 +109,8 @@ func (l *ledger) result(clusters map[string]*cluster, timeline []Decision) *Resu
 func (f *figures) settle(now time.Time) {
 	if d := now.Sub(f.settled); d > 0 {
 		f.price()
+		f.history.Add(f.settled.Sub(epoch), now.Sub(epoch), page.State{Cost: f.CostPerHour, Bound: f.BoundPerHour, Nodes: f.Nodes,
+			Waiting: f.waiting, Evictions: f.Evictions, JobEvictions: f.EvictionsOfJobs})
 		f.settled = now
 		f.CostTotal += f.CostPerHour * d.Hours()
 		f.BoundTotal += f.BoundPerHour * d.Hours()

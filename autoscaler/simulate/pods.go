@@ -63,6 +63,7 @@ func (c *cluster) newPod(w *workload, r *revision, name string) *pod {
 	makeDeviceClaims(c.objects, p)
 	makeVolumeClaims(c.objects, p)
 	c.budgets.add(p)
+	c.record(func(f *figures) { f.waiting++ })
 	c.change(p, func(*corev1.Pod) {})
 	if w != nil {
 		w.pods, c.waiting = append(w.pods, p), append(c.waiting, p)
@@ -106,6 +107,7 @@ func (c *cluster) enter(p *pod, next phase) {
 	}
 	if last == unbound {
 		c.nominations.withdraw(p)
+		c.record(func(f *figures) { f.waiting-- })
 	}
 	if next >= stopping && p.requests != nil {
 		c.count(p, nil)

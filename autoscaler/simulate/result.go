@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"text/tabwriter"
+
+	"github.com/drover-sh/drover/autoscaler/simulate/internal/page"
 )
 
 // Result is the result of a simulation.
@@ -15,6 +17,10 @@ type Result struct {
 	Clusters map[string]Figures `json:"clusters"`
 	// Timeline has the autoscaler's decisions.
 	Timeline []Decision `json:"timeline"`
+
+	// history is that of all clusters, and histories has that of each.
+	history   *page.History
+	histories map[string]*page.History
 }
 
 // Figures of a cluster, or of all.

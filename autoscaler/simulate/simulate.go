@@ -59,6 +59,7 @@ func runWith(ctx context.Context, scenario *Scenario, watch watch) (*Result, err
 		s.agenda.after(e.At.Duration, func() { s.err = cmp.Or(s.err, s.happen(ctx, e)) })
 	}
 	ledger := newLedger(s.agenda, epoch.Add((last+scenario.Until.Duration)/2))
+	ledger.keepHistory(scenario.Until.Duration)
 	var err error
 	if s.cloud, err = newCloud(scenario, s.agenda, ledger, s.clusters); err != nil {
 		return nil, err

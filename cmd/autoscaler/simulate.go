@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,7 +18,7 @@ import (
 func newSimulate() *cobra.Command {
 	var file, output string
 	command := &cobra.Command{
-		Use:   "simulate -f FILE [-o json]",
+		Use:   "simulate -f FILE [-o json|html]",
 		Short: "Shows the nodes that would be launched for clusters and pods in a file",
 		Long: `Runs the autoscaler with simulated clusters in virtual time, and prints what it launches and terminates, and why.
 It needs no cluster and no configuration. docs/simulate.md describes the file.`,
@@ -25,8 +26,8 @@ It needs no cluster and no configuration. docs/simulate.md describes the file.`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if output != "" && output != "json" {
-				return fmt.Errorf("--output: %q: must be json or empty", output)
+			if output != "" && output != "json" && output != "html" {
+				return fmt.Errorf("--output: %q: must be json, html or empty", output)
 			}
 			data, err := read(file, cmd.InOrStdin())
 			if err != nil {
@@ -40,15 +41,18 @@ It needs no cluster and no configuration. docs/simulate.md describes the file.`,
 			if err != nil {
 				return fmt.Errorf("scenario %s: %w", file, err)
 			}
-			if output == "json" {
+			switch output {
+			case "json":
 				return json.NewEncoder(cmd.OutOrStdout()).Encode(result)
+			case "html":
+				return result.WriteHTML(cmd.OutOrStdout(), titleOf(file))
 			}
 			result.Print(cmd.OutOrStdout())
 			return nil
 		},
 	}
 	command.Flags().StringVarP(&file, "filename", "f", "", "scenario; - reads standard input")
-	command.Flags().StringVarP(&output, "output", "o", "", "json: one JSON object")
+	command.Flags().StringVarP(&output, "output", "o", "", "json: one JSON object; html: one page with plots")
 	if err := command.MarkFlagRequired("filename"); err != nil {
 		panic(err)
 	}
@@ -89,6 +93,14 @@ func (p *progressLine) clear() {
 	if p.shown > 0 {
 		fmt.Fprint(p.out, eraseLine)
 	}
+}
+
+// titleOf names a scenario on its page. It leaves out the directory, as the page may be passed on.
+func titleOf(file string) string {
+	if file == "-" {
+		return "standard input"
+	}
+	return filepath.Base(file)
 }
 
 func read(file string, in io.Reader) ([]byte, error) {

@@ -22,3 +22,22 @@ func TestTheProgressLineChangesOnceASecondAndIsErased(t *testing.T) {
 		t.Errorf("got %q, want %q", out.String(), want)
 	}
 }
+
+func TestTheOutputIsTextJSONOrHTML(t *testing.T) {
+	const scenario = `{until: 1m, offerings: [{name: small, allocatable: {cpu: "2"}, domains: [{name: a, stock: 1}]}], clusters: [{id: a}]}`
+	for output, want := range map[string]string{
+		"": "CLUSTER ", "json": `{"pending":0,`, "html": "<!DOCTYPE html>", "svg": `--output: "svg": must be json, html or empty`,
+	} {
+		var out strings.Builder
+		command := newSimulate()
+		command.SetArgs([]string{"-f", "-", "--output=" + output})
+		command.SetIn(strings.NewReader(scenario))
+		command.SetOut(&out)
+		if err := command.ExecuteContext(t.Context()); err != nil {
+			out.WriteString(err.Error())
+		}
+		if !strings.HasPrefix(out.String(), want) {
+			t.Errorf("-o %s: got %.80q, want it to begin with %q", output, out.String(), want)
+		}
+	}
+}
