@@ -24,7 +24,7 @@
 //
 // BenchmarkParkedKeys measures the cost of waiting keys for the dispatcher of a queue. It needs no cluster.
 //
-// BenchmarkSimulator measures the CPU time of a simulation with ten times the services, and the engine's share of it. It needs no cluster.
+// BenchmarkSimulator measures the price of a pod and the engine's CPU time in a cluster with ten times the services. It needs no cluster.
 //
 // BenchmarkPeers compares Drover with Karpenter and takes hours: `make bench-peers`. docs/benchmarks.md explains the results.
 //

@@ -18,35 +18,65 @@ import (
 	"github.com/drover-sh/drover/autoscaler/simulate"
 )
 
-// BenchmarkSimulator measures how the CPU time of a simulation grows with the cluster: it simulates the same hours of 40 and of 400
-// services. The ratio should be at most 12. It also reports which share of each time is the engine's, with its planner.
+// webServices is the number of services in the web workload.
+const webServices = 40
+
+// BenchmarkSimulator simulates the same hours of the web workload, and of ten times that in one cluster. It fails if a pod costs more in the
+// large cluster, or if the CPU time of the engine, with its planner, grows more than 12 times. DROVER_BENCH_HOURS is the number of hours from
+// noon (default: 12).
 func BenchmarkSimulator(b *testing.B) {
-	const hours, smallRuns = 4, 10
+	const times, maxEngineRatio = 10, 12
+	hours := size("DROVER_BENCH_HOURS", 12)
 	for b.Loop() {
 		// A machine's speed varies from second to second, so the small cluster is measured for as long as the large one, before and after it.
 		var few, many cost
-		for run := range smallRuns {
-			if run == smallRuns/2 {
-				many = simulationCost(b, 400, hours)
+		for run := range times {
+			if run == times/2 {
+				many = simulationCost(b, 0, times, hours)
 			}
-			one := simulationCost(b, 40, hours)
-			few = cost{few.seconds + one.seconds/smallRuns, few.engine + one.engine/smallRuns}
+			// The small clusters are the parts of the large one. So both have exactly the same pods.
+			one := simulationCost(b, run, 1, hours)
+			few = cost{few.seconds + one.seconds/times, few.engine + one.engine/times, few.bill + one.bill/times,
+				few.podDays + one.podDays/times, few.evictions + one.evictions/times}
 		}
 		b.ReportMetric(0, "ns/op")
-		b.ReportMetric(few.seconds, "cpu-s-40")
-		b.ReportMetric(many.seconds, "cpu-s-400")
+		few.report(b, webServices)
+		many.report(b, times*webServices)
 		b.ReportMetric(many.seconds/few.seconds, "ratio")
-		b.ReportMetric(100*few.engine, "engine-%-40")
-		b.ReportMetric(100*many.engine, "engine-%-400")
-		b.ReportMetric(many.seconds*many.engine/(few.seconds*few.engine), "engine-ratio")
+		engineRatio, priceRatio := many.engine/few.engine, many.perPodDay()/few.perPodDay()
+		b.ReportMetric(engineRatio, "engine-ratio")
+		b.ReportMetric(priceRatio, "price-ratio")
+		// A benchmark that fails prints no metrics.
+		fmt.Printf("# %d services: %s\n# %d services: %s\n", webServices, few, times*webServices, many)
+		if engineRatio > maxEngineRatio {
+			b.Errorf("the engine's CPU time grows %.1f times, want at most %d", engineRatio, maxEngineRatio)
+		}
+		if priceRatio > 1 {
+			b.Errorf("a pod costs %.3f times as much in the large cluster, want at most 1", priceRatio)
+		}
 	}
 }
 
-// cost is the CPU time of a simulation, and the engine's share of it.
-type cost struct{ seconds, engine float64 }
+// cost has the CPU time of a simulation and the engine's part of it, both in seconds, and the figures of its cluster.
+type cost struct{ seconds, engine, bill, podDays, evictions float64 }
 
-func simulationCost(b *testing.B, services, hours int) cost {
-	file := webScenario(services, hours)
+func (c cost) perPodDay() float64 { return c.bill / c.podDays }
+
+func (c cost) report(b *testing.B, services int) {
+	b.ReportMetric(c.seconds, fmt.Sprint("cpu-s-", services))
+	b.ReportMetric(100*c.engine/c.seconds, fmt.Sprint("engine-%-", services))
+	b.ReportMetric(c.perPodDay(), fmt.Sprint("price/pod-day-", services))
+}
+
+func (c cost) String() string {
+	return fmt.Sprintf("%.0f pod days for %.4f each, %.0f evictions, %.1f s of CPU, of which the engine %.2f s",
+		c.podDays, c.perPodDay(), c.evictions, c.seconds, c.engine)
+}
+
+// simulationCost simulates some instances of the web workload in one cluster, from the first.
+func simulationCost(b *testing.B, first, instances, hours int) cost {
+	services := instances * webServices
+	file := webScenario(first*webServices, services, hours)
 	var samples bytes.Buffer
 	runtime.GC()
 	if err := pprof.StartCPUProfile(&samples); err != nil {
@@ -64,14 +94,16 @@ func simulationCost(b *testing.B, services, hours int) cost {
 	}
 	used := cpuTime(b) - before
 	pprof.StopCPUProfile()
-	b.Logf("%d services: %d events, %.0f pods on average, at most %d nodes, %d launches, %d evictions",
-		services, len(scenario.Events), result.PodDays*24/float64(hours), result.PeakNodes, result.Launches, result.Evictions)
+	if first == 0 {
+		b.Logf("%d services: %d events, %.0f pods on average, at most %d nodes, %d launches, %d evictions",
+			services, len(scenario.Events), result.PodDays*24/float64(hours), result.PeakNodes, result.Launches, result.Evictions)
+	}
 	if dir := os.Getenv("DROVER_BENCH_PROFILES"); dir != "" {
 		if err := os.WriteFile(filepath.Join(dir, fmt.Sprintf("simulator-%d.pprof", services)), samples.Bytes(), 0o600); err != nil {
 			b.Fatal(err)
 		}
 	}
-	return cost{used.Seconds(), engineShare(b, samples.Bytes())}
+	return cost{used.Seconds(), used.Seconds() * engineShare(b, samples.Bytes()), result.CostTotal, result.PodDays, float64(result.Evictions)}
 }
 
 // engineShare returns the share of the simulator's samples in which it has called the autoscaler. Background work of the garbage collector
@@ -99,9 +131,9 @@ func engineShare(b *testing.B, samples []byte) float64 {
 	return float64(engine) / float64(all)
 }
 
-// webScenario returns a cluster of services. Four of five follow a daily load with noise, like with a HorizontalPodAutoscaler. Each has a
-// PodDisruptionBudget and is updated every third day, and there is a CronJob for every ten.
-func webScenario(services, hours int) []byte {
+// webScenario returns a cluster of services, numbered from first. Four of five follow a daily load with noise, like with a
+// HorizontalPodAutoscaler. Each has a PodDisruptionBudget and is updated every third day, and there is a CronJob for every ten.
+func webScenario(first, services, hours int) []byte {
 	var out bytes.Buffer
 	fmt.Fprintf(&out, "seed: 1\nuntil: %dh\nnodes: [{offering: '', launch: 10s, register: 50s}]\nofferings:\n", hours)
 	for maker, discount := range []float64{1, 0.9, 0.85} {
@@ -121,7 +153,7 @@ func webScenario(services, hours int) []byte {
 	for _, name := range []string{"logs", "metrics"} {
 		fmt.Fprintf(&out, "  - {apiVersion: apps/v1, kind: DaemonSet, metadata: {name: %s}, spec: {%s}}\n", name, template(name, 100, 200))
 	}
-	for i := range services {
+	for i := first; i < first+services; i++ {
 		fmt.Fprintf(&out, "  - {apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: s%d}, spec: "+
 			"{maxUnavailable: 25%%, selector: {matchLabels: {app: s%[1]d}}}}\n", i)
 	}
@@ -129,7 +161,7 @@ func webScenario(services, hours int) []byte {
 	event := func(second int, format string, args ...any) {
 		fmt.Fprintf(&out, "- {at: %ds, cluster: c, %s}\n", second, fmt.Sprintf(format, args...))
 	}
-	for i := range services {
+	for i := first; i < first+services; i++ {
 		random := rand.New(rand.NewPCG(1, uint64(i)))
 		milliCores := []int{100, 250, 250, 500, 500, 1000, 1000, 2000}[random.IntN(8)]
 		event(0, "create: {name: s%d, %s}", i, template(fmt.Sprint("s", i), milliCores, milliCores*[]int{1, 2, 2, 4, 4, 8}[random.IntN(6)]))
@@ -147,7 +179,7 @@ func webScenario(services, hours int) []byte {
 			last = replicas
 		}
 	}
-	for i := range services / 10 {
+	for i := first / 10; i < (first+services)/10; i++ {
 		job := []struct{ period, pods, milliCores, seconds int }{{300, 1, 500, 120}, {900, 3, 1000, 240}, {3600, 8, 2000, 900}, {86400, 20, 4000, 7200}}[i%4]
 		for second := 60 * (2 + 7*i) % min(job.period, hours*3600); second < hours*3600; second += job.period {
 			event(second, "create: {name: job%d-%d, kind: Job, replicas: %d, duration: %ds, %s}", i, second, job.pods, job.seconds,
