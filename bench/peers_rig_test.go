@@ -67,18 +67,30 @@ func (p *peers) round(b *testing.B, side string, pods, n int) peerResult {
 // inNewCluster starts a cluster with the programs of a side, calls run, and stops everything. name is that of the directory for the logs.
 func (p *peers) inNewCluster(b *testing.B, side, name string, run func(*peerRound) peerResult) peerResult {
 	b.Helper()
+	r := p.newRound(b, name)
+	defer r.stop()
+	r.start(side)
+	return run(r)
+}
+
+func (p *peers) newRound(b *testing.B, name string) *peerRound {
+	b.Helper()
 	r := &peerRound{
 		b: b, peers: p, dir: roundDir(b, name), running: map[string]*process.Process{},
 		record: comparison.NewRecord(p.market), began: time.Now(),
 	}
 	r.watching, r.stopWatching = context.WithCancel(b.Context())
-	defer r.stop()
+	return r
+}
+
+// start starts the control plane and the programs of a side.
+func (r *peerRound) start(side string) {
+	r.b.Helper()
 	r.startControlPlane(controlplane.Options{
-		CRDPaths: peerSides[side].crds(b, p.root), ControllerManager: true, KWOK: true,
+		CRDPaths: peerSides[side].crds(r.b, r.peers.root), ControllerManager: true, KWOK: true,
 		ControllerManagerArgs: []string{fmt.Sprint("--concurrent-replicaset-syncs=", replicaSetWorkers)},
 	})
 	peerSides[side].start(r)
-	return run(r)
 }
 
 // roundDir returns the directory for the logs of a round.
@@ -374,12 +386,17 @@ type priceLog struct {
 
 func (r *peerRound) newPriceLog() *priceLog {
 	r.b.Helper()
+	return r.openPriceLog("second", "bound", "pending", "nodes", "price", "lower bound", "launched", "moves")
+}
+
+func (r *peerRound) openPriceLog(columns ...string) *priceLog {
+	r.b.Helper()
 	file, err := os.Create(filepath.Join(r.dir, "price.csv"))
 	if err != nil {
 		r.b.Fatal(err)
 	}
 	l := &priceLog{b: r.b, file: file, lines: csv.NewWriter(file), began: time.Now()}
-	l.write("second", "bound", "pending", "nodes", "price", "lower bound", "launched", "moves")
+	l.write(columns...)
 	return l
 }
 

@@ -14,6 +14,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
 	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -46,6 +47,11 @@ var peerSides = map[string]peerSide{
 	"karpenter": {corev1.DefaultSchedulerName, karpenterCRDs, func(r *peerRound) {
 		r.startKubeScheduler()
 		r.startKarpenter("bench/karpenter.yaml")
+	}},
+	"karpenter-balanced": {corev1.DefaultSchedulerName, karpenterCRDs, func(r *peerRound) {
+		r.startKubeScheduler()
+		r.startKarpenter("bench/karpenter.yaml")
+		r.setConsolidationPolicy("Balanced")
 	}},
 	"drover": {"drover-scheduler", droverCRDs, func(r *peerRound) {
 		r.startDrover(simulated)
@@ -125,6 +131,17 @@ func (r *peerRound) startKarpenter(objects string) {
 			"--disable-leader-election=true", fmt.Sprint("--metrics-port=", metrics), fmt.Sprint("--health-probe-port=", health),
 		},
 	}, fmt.Sprintf("http://127.0.0.1:%d/readyz", health))
+}
+
+// setConsolidationPolicy changes the NodePool of bench/karpenter.yaml.
+func (r *peerRound) setConsolidationPolicy(policy string) {
+	r.b.Helper()
+	patch := fmt.Appendf(nil, `{"spec":{"disruption":{"consolidationPolicy":%q}}}`, policy)
+	err := r.client.Discovery().RESTClient().Patch(types.MergePatchType).AbsPath("/apis/karpenter.sh/v1/nodepools/default").
+		Param("fieldValidation", metav1.FieldValidationStrict).Body(patch).Do(r.b.Context()).Error()
+	if err != nil {
+		r.b.Fatalf("setting consolidationPolicy %s: %v", policy, err)
+	}
 }
 
 // startDrover starts the autoscaler and the manager with the configuration of manifests/, and for pods of kube-scheduler too.

@@ -15,6 +15,7 @@ import (
 	ctrllog "sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/drover-sh/drover/bench/comparison"
+	"github.com/drover-sh/drover/bench/internal/churn"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
 )
 
@@ -29,6 +30,9 @@ const (
 	deletedPercent = 70
 	// burstTimeRatio and burstPriceRatio are the most that a burst may take and cost, as parts of Karpenter's figures.
 	burstTimeRatio, burstPriceRatio = 0.8, 0.92
+
+	burstSides = "karpenter,drover,drover-karpenter,drover-kube-scheduler"
+	churnSides = churn.Karpenter + "," + churn.KarpenterBalanced + "," + churn.Drover
 )
 
 // peerZones are the zones of all nodes.
@@ -36,14 +40,16 @@ var peerZones = []string{"test-zone-a", "test-zone-b", "test-zone-c"}
 
 // BenchmarkPeers compares Drover with Karpenter, for the same pods, instance types, prices and start times of nodes. Each side
 // has its own control plane, one after the other. Only the nodes are simulated. `make bench-peers` builds Karpenter and runs the
-// benchmark. It has a part for each of peerCases, and one for each burst of pods. docs/benchmarks.md explains the results.
+// benchmark. It has a part for each of peerCases, one for each burst of pods, and one with churn, whose sides run at the same time.
+// docs/benchmarks.md explains the results.
 //
 // Environment variables:
 //
-//   - DROVER_BENCH_PEERS_SIDES: names of peerSides (default: all);
+//   - DROVER_BENCH_PEERS_SIDES: names of peerSides (default: burstSides, and churnSides for the part with churn);
 //   - DROVER_BENCH_PEERS_PODS: numbers of pods (default: 500,2000,5000);
 //   - DROVER_BENCH_PEERS_ROUNDS (default: 3);
 //   - DROVER_BENCH_PEERS_SCALEDOWN: 0 leaves out the second phase, which takes five minutes a round;
+//   - DROVER_BENCH_PEERS_MINUTES, DROVER_BENCH_PEERS_SEED: the length and the seed of the load with churn (defaults: 20 and 1);
 //   - DROVER_BENCH_PEERS_LOGS: a folder that keeps all logs and configurations, and the price over time.
 func BenchmarkPeers(b *testing.B) {
 	root, err := controlplane.RepositoryRoot()
@@ -53,7 +59,7 @@ func BenchmarkPeers(b *testing.B) {
 	if _, err := os.Stat(filepath.Join(root, karpenterProgram)); errors.Is(err, os.ErrNotExist) {
 		b.Skipf("%s is not built: run `make bench-peers`", karpenterProgram)
 	}
-	sides := choice("DROVER_BENCH_PEERS_SIDES", "karpenter,drover,drover-karpenter,drover-kube-scheduler")
+	sides := choice("DROVER_BENCH_PEERS_SIDES", burstSides)
 	for _, name := range sides {
 		if peerSides[name].start == nil {
 			b.Fatalf("DROVER_BENCH_PEERS_SIDES: %q is not a side", name)
@@ -64,6 +70,7 @@ func BenchmarkPeers(b *testing.B) {
 		b.Run("case="+c.name, func(b *testing.B) { c.compare(b, root, sides) })
 	}
 	p := &peers{root: root, market: readMarket(b, root), scaleDown: os.Getenv("DROVER_BENCH_PEERS_SCALEDOWN") != "0"}
+	b.Run("churn", func(b *testing.B) { p.compareWithChurn(b, choice("DROVER_BENCH_PEERS_SIDES", churnSides)) })
 	for _, text := range choice("DROVER_BENCH_PEERS_PODS", "500,2000,5000") {
 		pods, err := strconv.Atoi(text)
 		if err != nil || pods < 1 {

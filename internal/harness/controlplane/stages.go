@@ -10,6 +10,10 @@ const (
 
 	// RunForAnnotation is the time after which a pod succeeds, as a Go duration. Without it a pod runs until it is deleted.
 	RunForAnnotation = "playground.drover.sh/run-for"
+	// StartForAnnotation is the time from the binding of a pod until it is Ready, as a Go duration. Without it a pod is Ready at once.
+	StartForAnnotation = "playground.drover.sh/start-for"
+	// StopForAnnotation is the time for which a deleted pod is terminating, as a Go duration. Without it a pod is gone at once.
+	StopForAnnotation = "playground.drover.sh/stop-for"
 )
 
 // stagesYAML configures kwok. With kwok's own stages, pods of Jobs would succeed at once.

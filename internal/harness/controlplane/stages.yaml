@@ -64,6 +64,9 @@ spec:
     - key: .status.phase
       operator: In
       values: [Pending]
+  delay:
+    durationFrom:
+      expressionFrom: .metadata.annotations["playground.drover.sh/start-for"]
   next:
     statusTemplate: |
       {{ $now := Now }}
@@ -172,7 +175,7 @@ spec:
             finishedAt: {{ $now | Quote }}
       {{ end }}
 ---
-# A terminating pod is deleted at once.
+# A terminating pod is deleted.
 apiVersion: kwok.x-k8s.io/v1alpha1
 kind: Stage
 metadata:
@@ -185,5 +188,8 @@ spec:
     matchExpressions:
     - key: .metadata.deletionTimestamp
       operator: Exists
+  delay:
+    durationFrom:
+      expressionFrom: .metadata.annotations["playground.drover.sh/stop-for"]
   next:
     delete: true
