@@ -34,7 +34,7 @@ func TestPlannerAndManagerAgree(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%v in\n%s", err, file)
 			}
-			moves := &moves{costs: map[string]float64{}, open: map[string][]eviction{}}
+			moves := &moves{costs: map[string]float64{}, open: map[string][]departure{}}
 			for _, o := range scenario.Offerings {
 				moves.costs[o.Name] = o.Cost
 			}
@@ -75,18 +75,18 @@ func abandoned(result *Result) (faults []string) {
 type moves struct {
 	costs map[string]float64 // by offering
 	// open has the evictions without a replacement, by workload, those from the cheapest node first.
-	open    map[string][]eviction
+	open    map[string][]departure
 	useless []string
 }
 
-type eviction struct {
+type departure struct {
 	from *node
 	// used are the nodes that had pods at the time.
 	used map[*node]bool
 }
 
 func (m *moves) evicted(p *pod) {
-	e := eviction{from: p.node, used: map[*node]bool{}}
+	e := departure{from: p.node, used: map[*node]bool{}}
 	for _, n := range p.workload.c.nodes {
 		e.used[n] = slices.ContainsFunc(n.pods, func(p *pod) bool { return p.workload != nil })
 	}
@@ -112,7 +112,7 @@ func (m *moves) bound(p *pod) {
 }
 
 // firstDearer returns the number of evictions from nodes that cost at most as much as n.
-func (m *moves) firstDearer(open []eviction, n *node) (i int) {
+func (m *moves) firstDearer(open []departure, n *node) (i int) {
 	for i < len(open) && m.costs[open[i].from.offering] <= m.costs[n.offering] {
 		i++
 	}

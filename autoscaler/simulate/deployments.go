@@ -7,6 +7,8 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/drover-sh/drover/internal/drain"
 )
 
 // deployment is the controller of a Deployment with the default strategy, and of its ReplicaSets.
@@ -105,7 +107,7 @@ func (d *deployment) roll() {
 	for _, s := range d.sets {
 		s.ready = 0
 		for _, p := range d.w.pods {
-			s.ready += count(p.revision == s.revision && p.phase == ready)
+			s.ready += count(p.revision == s.revision && p.phase == ready && !drain.Released(p.Pod))
 		}
 		s.ready = min(s.ready, s.replicas)
 		spare += s.ready

@@ -9,6 +9,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
@@ -17,6 +18,7 @@ import (
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/internal/drain"
 	drainwire "github.com/drover-sh/drover/internal/drain/wire"
+	"github.com/drover-sh/drover/internal/eviction"
 )
 
 // drains carries out the actions of the manager's drain state machine, with its default configuration. It is also its drain.View.
@@ -26,7 +28,9 @@ type drains struct {
 	feed    drain.Feed
 	// tainted has the names of the nodes that are being drained, and of some that are gone.
 	tainted map[string]bool
-	done    []*drain.Action // for the next step
+	// released has the pods that are released, and some that are gone.
+	released []*pod
+	done     []*drain.Action // for the next step
 }
 
 func newDrains(c *cluster) drains {
@@ -46,8 +50,8 @@ func (d *drains) receive(msg *fleetpb.FeedState) {
 	must(errors.Join(problems...))
 }
 
-// step steps the state machine, and returns its reports. Results are passed on at once, except after an eviction: the next step has to
-// see the pods that replace the evicted ones.
+// step steps the state machine, and returns its reports. Results are passed on at once, except after a change of pods: the next step
+// has to see what their controllers do.
 func (d *drains) step() (news []autoscaler.Observation) {
 	for {
 		out, evicted := d.drainer.Step(d.c.now(), d.feed, d, d.done), false
@@ -58,7 +62,7 @@ func (d *drains) step() (news []autoscaler.Observation) {
 		}
 		for _, a := range out.Actions {
 			a.Err = d.carryOut(a)
-			evicted = evicted || a.Verb == drain.EvictAll || a.Verb == drain.EvictEach
+			evicted = evicted || a.Verb == drain.EvictAll || a.Verb == drain.EvictEach || a.Verb == drain.Release || a.Verb == drain.Restore
 		}
 		switch {
 		case evicted:
@@ -81,6 +85,10 @@ func (d *drains) carryOut(a *drain.Action) (err error) {
 	case drain.Uncordon:
 		delete(d.tainted, n.Name)
 		d.c.changeNode(n, drain.MarkUncordoned)
+	case drain.Release, drain.Restore:
+		for _, object := range a.Pods {
+			d.hand(d.c.pod(client.ObjectKeyFromObject(object)), a.Verb)
+		}
 	case drain.DryRun, drain.EvictAll, drain.EvictEach:
 		for _, object := range a.Pods {
 			if p := d.c.pod(client.ObjectKeyFromObject(object)); p != nil && p.UID == object.UID && (err == nil || a.Verb == drain.EvictEach) {
@@ -89,6 +97,50 @@ func (d *drains) carryOut(a *drain.Action) (err error) {
 		}
 	}
 	return err
+}
+
+// hand releases a pod from its ReplicaSet, or restores it.
+func (d *drains) hand(p *pod, verb drain.Verb) {
+	d.c.change(p, func(pod *corev1.Pod) {
+		if pod.ObjectMeta = *pod.ObjectMeta.DeepCopy(); verb == drain.Restore {
+			drain.MarkRestored(pod)
+			return
+		}
+		drain.MarkReleased(pod, &metav1.OwnerReference{APIVersion: "apps/v1", Kind: kindDeployment, Name: p.workload.Name}, p.node.Node)
+		d.released = append(d.released, p)
+	})
+	d.c.moves++
+	p.workload.touch()
+}
+
+func (d *drains) Released() []*corev1.Pod {
+	d.released = slices.DeleteFunc(d.released, func(p *pod) bool { return isGone(p) || !drain.Released(p.Pod) })
+	return d.withDevices(d.released)
+}
+
+// PodsOf relies on the names of workloads being unique in the cluster.
+func (d *drains) PodsOf(workload eviction.Workload) (pods []*corev1.Pod) {
+	if w := d.c.workloads.byName[workload.Name]; w != nil {
+		for _, p := range w.pods {
+			if !isGone(p) {
+				pods = append(pods, p.Pod)
+			}
+		}
+	}
+	return pods
+}
+
+func (d *drains) Evictions() eviction.Cluster {
+	return eviction.Cluster{
+		Namespace: func(name string) *corev1.Namespace {
+			object, _ := get[*corev1.Namespace](d.c.objects, "", name)
+			return object
+		},
+		Claim: func(namespace, name string) *corev1.PersistentVolumeClaim {
+			object, _ := get[*corev1.PersistentVolumeClaim](d.c.objects, namespace, name)
+			return object
+		},
+	}
 }
 
 func (d *drains) Tainted() (nodes []*corev1.Node) {

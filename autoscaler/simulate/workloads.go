@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/drover-sh/drover/internal/drain"
 	"github.com/drover-sh/drover/internal/retire"
 )
 
@@ -170,7 +171,7 @@ func (w *workload) scale(r *revision, replicas int) {
 	for _, p := range w.pods {
 		if p.phase < stopping {
 			beside[p.node]++
-			if p.revision == r {
+			if p.revision == r && !drain.Released(p.Pod) {
 				own = append(own, p)
 			}
 		}

@@ -7,10 +7,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/internal/eviction"
 )
 
-// View reads the cluster. Lists may be in any order, and a step changes neither them nor their objects. Each step calls Tainted. The
-// other methods are called only if there is an instruction or a tainted node, and the last three only in a pass.
+// View reads the cluster. Lists may be in any order, and a step changes neither them nor their objects. Each step calls Tainted,
+// Released and Evictions, which must be cheap. The other methods are called only if there is an instruction or a tainted node, and the
+// last three only in a pass.
 type View interface {
 	// Tainted returns the nodes whose ReclaimOf is not empty.
 	Tainted() []*corev1.Node
@@ -18,6 +20,11 @@ type View interface {
 	PodsOn(node string) []*corev1.Pod
 	// Pending does the same for the pods without a node.
 	Pending() []*corev1.Pod
+	// Released returns the pods for which the function Released is true.
+	Released() []*corev1.Pod
+	// PodsOf returns the pods whose eviction.WorkloadOf is the workload.
+	PodsOf(workload eviction.Workload) []*corev1.Pod
+	Evictions() eviction.Cluster
 	Nodes() []*corev1.Node
 	// WithDevices returns the node with its devices as allocatable resources.
 	WithDevices(node *corev1.Node) *corev1.Node
@@ -47,13 +54,20 @@ const (
 	Uncordon
 	// DryRun makes a dry run of the evictions of Pods, until one fails.
 	DryRun
-	// EvictAll evicts Pods, until an eviction fails.
+	// EvictAll evicts Pods, until an eviction fails. It first reads Witnesses without a cache, and fails with ErrNotReady if one is not Ready.
 	EvictAll
 	// EvictEach tries to evict each of Pods.
 	EvictEach
 	// Confirm reads the node's pods without a cache, and fails with ErrNotEmpty if one is Evictable.
 	Confirm
+	// Release applies MarkReleased to each of Pods, until that fails. It fails if a pod has changed.
+	Release
+	// Restore does the same with MarkRestored. It belongs to no drain: Node has only a name, and Instruction is empty.
+	Restore
 )
+
+// ErrNotReady is the result of EvictAll if one of its Witnesses is not Ready any more.
+var ErrNotReady = errors.New("the pod that takes over is not Ready")
 
 // ErrNotEmpty is the result of Confirm for a node with pods.
 var ErrNotEmpty = errors.New("the node is not empty")
@@ -65,6 +79,8 @@ type Action struct {
 	Node        *corev1.Node
 	Pods        []*corev1.Pod
 	Instruction *Instruction
+	// Witnesses are Ready pods that keep the workloads of Pods available.
+	Witnesses []*corev1.Pod
 	// Refusal is why the node of an Uncordon cannot be drained. Without one, the autoscaler has withdrawn the node.
 	Refusal string
 	// Err is set by the caller. It is, or wraps, the error of the API server.

@@ -54,6 +54,12 @@ func Choose(count int, candidates []*Host, cluster Cluster) (chosen []*Host, kep
 			kept = append(kept, Kept{Host: host, Reason: host.Unmovable})
 			continue
 		}
+		if host.stays != nil && host.obeys(removal.Stay) {
+			if reason := host.stays(); reason != "" {
+				kept = append(kept, Kept{Host: host, Reason: reason})
+				continue
+			}
+		}
 		if sim == nil && len(cluster.Pending)+len(host.Residents) > 0 { // a pod needs a place
 			sim = newSimulation(cluster.Hosts(), ordered)
 			for _, c := range chosen {

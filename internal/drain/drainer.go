@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/internal/eviction"
 	"github.com/drover-sh/drover/internal/removal"
 )
 
@@ -34,6 +35,8 @@ type Drainer struct {
 	drains map[string]*drain
 	// refusedUntil has the nodes that could not be drained, with the time until which they are not chosen again.
 	refusedUntil map[string]time.Time
+	leaving      leaving
+	restorer     restorer
 
 	// A pass may pack the whole cluster, so it runs only when it is due. nextPass is zero if none is.
 	lastPass, nextPass time.Time
@@ -44,21 +47,25 @@ type Drainer struct {
 
 // New returns a Drainer. config must have its defaults. For hold, see DefaultHold.
 func New(config configv1alpha1.ReclaimConfig, hold time.Duration) *Drainer {
-	return &Drainer{Describe: ResidentOf, config: config, hold: hold, drains: map[string]*drain{}, refusedUntil: map[string]time.Time{}}
+	return &Drainer{Describe: ResidentOf, config: config, hold: hold, drains: map[string]*drain{}, refusedUntil: map[string]time.Time{},
+		leaving: newLeaving(), restorer: newRestorer()}
 }
 
 // step is one call of Step.
 type step struct {
 	*Drainer
-	now  time.Time
-	view View
-	out  Output
+	now       time.Time
+	view      View
+	out       Output
+	workloads workloads
 }
 
 // Step takes the actions that have ended, and decides what to do. Call it when the feed, a tainted node or one of its pods has changed,
-// when a pod is Unschedulable while a node is tainted, when an action has ended, and at Output.Next. Further calls are cheap.
+// when a pod is Unschedulable while a node is tainted, when a Released pod has changed, when an action has ended, and at Output.Next.
+// Further calls are cheap.
 func (d *Drainer) Step(now time.Time, feed Feed, view View, done []*Action) Output {
 	s := &step{Drainer: d, now: now, view: view}
+	s.workloads = workloads{s: s, cluster: view.Evictions(), pods: map[eviction.Workload][]*corev1.Pod{}}
 	if !reflect.DeepEqual(feed.Instructions, d.feed.Instructions) || !maps.Equal(feed.Terminating, d.feed.Terminating) {
 		s.passIn(0)
 	}
@@ -86,6 +93,7 @@ func (d *Drainer) Step(now time.Time, feed Feed, view View, done []*Action) Outp
 			s.advance(dr, writing)
 		}
 	}
+	d.restorer.run(s)
 	if d.nextPass.After(now) {
 		s.out.Next = earliest(s.out.Next, d.nextPass)
 	}

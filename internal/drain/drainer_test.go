@@ -86,7 +86,7 @@ func TestADrain(t *testing.T) {
 		}, "0s cordon a a1; 0s Draining a; 0s try a a1; 0s evict a a1; 30s confirm a; 30s Drained a"},
 		{"the dry run before the cordon has one pod of each namespace", func(w *world) {
 			w.node("a", 4, "a1", "a2")
-			w.add(builders.Pod("other", "a0").Owner("Job", "j").Node("a"))
+			w.add(builders.Pod("other", "a0").Owner("ReplicaSet", "other").Node("a"))
 			w.node("x", 4)
 			w.slow["cordon a"] = true
 			w.send(reclaim("r", surplus, 1, "a"))

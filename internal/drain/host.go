@@ -46,6 +46,8 @@ type Host struct {
 	instruction *Instruction
 	// target has the pods that the autoscaler plans for the host, by need. See Instruction.Targets.
 	target map[string]int32
+	// stays returns why the brake Stay keeps the host; empty if it does not. It is set only while the host is a candidate for a cordon.
+	stays func() string
 }
 
 // obeys reports whether a brake applies to the removal of the host.

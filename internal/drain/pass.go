@@ -148,6 +148,7 @@ func (p *pass) cordon(instruction *Instruction, free []*corev1.Node, count int) 
 	for i, node := range free {
 		candidates[i] = p.host(node)
 		candidates[i].instruction, candidates[i].Below = instruction, instruction.Below
+		candidates[i].stays = func() string { return p.s.workloads.stays(evictablePods(p.s.view.PodsOn(node.Name)), false) }
 	}
 	chosen, kept := Choose(count, candidates, p.cluster)
 	for _, host := range chosen {

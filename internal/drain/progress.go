@@ -1,6 +1,7 @@
 package drain
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -8,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/drover-sh/drover/internal/removal"
 )
@@ -42,7 +44,9 @@ type drain struct {
 	writing, busy bool
 	// allowed are the pods whose dry run has just succeeded.
 	allowed  []*corev1.Pod
-	evictErr error // of the last eviction or dry run
+	evictErr error // of the last eviction, dry run or release
+	// aloneSince has the pods that wait for their controller to create a second pod, with the start of the wait.
+	aloneSince map[types.UID]time.Time
 
 	startedAt   time.Time // when the phase became evicting
 	withdrawnAt time.Time // since when the node is not listed
@@ -74,12 +78,22 @@ func (dr *drain) running() []*corev1.Pod {
 	return slices.DeleteFunc(slices.Clone(dr.pods), terminating)
 }
 
+// unsucceeded reports whether a released pod has waited in vain for its ReplicaSet to create a successor.
+func (dr *drain) unsucceeded(pod *corev1.Pod, now time.Time) bool {
+	since, alone := dr.aloneSince[pod.UID]
+	return alone && now.Sub(since) >= createdWithin
+}
+
 // reversible reports whether the node is being drained, and can still return to service.
 func (dr *drain) reversible() bool { return dr.listed && dr.phase != drained && !dr.writing }
 
 // advance takes the next step for a node that its instruction lists. writing: other nodes may be about to be cordoned.
 func (s *step) advance(dr *drain, writing bool) {
-	if refusal := s.obstacle(dr); refusal != "" {
+	var next turn
+	if dr.phase == evicting {
+		next = s.workloads.turnOf(dr)
+	}
+	if refusal := cmp.Or(next.refusal, s.obstacle(dr, next)); refusal != "" {
 		s.refuse(dr.node, s.config.DrainDeadline.Duration)
 		s.uncordon(dr, refusal)
 		return
@@ -97,18 +111,23 @@ func (s *step) advance(dr *drain, writing bool) {
 	case writing && dr.evictAt.IsZero():
 		// The first eviction waits, or the pod could be scheduled to one of those nodes and be evicted again.
 	default:
-		s.evict(dr)
+		s.evict(dr, next)
 	}
 }
 
 // obstacle returns why the drain has to be given up; empty if it goes on.
-func (s *step) obstacle(dr *drain) string {
+func (s *step) obstacle(dr *drain, next turn) string {
 	if dr.instruction.Obeys(removal.Protection) {
 		// Such a pod was bound, or annotated, after the node was chosen.
 		for _, pod := range dr.pods {
 			if reason := UnmovableReason(pod, s.now); reason != "" && !terminating(pod) {
 				return fmt.Sprintf("pod %s/%s %s", pod.Namespace, pod.Name, reason)
 			}
+		}
+	}
+	if dr.instruction.Obeys(removal.Stay) {
+		if reason := s.workloads.stays(dr.pods, true); reason != "" {
+			return reason
 		}
 	}
 	if dr.phase != evicting || len(dr.pods) == 0 || !dr.instruction.Obeys(removal.WholeNode) {
@@ -118,24 +137,35 @@ func (s *step) obstacle(dr *drain) string {
 		return dr.evictErr.Error() // the pod or the admission policy is newer than the choice of the node
 	}
 	if deadline := s.config.DrainDeadline.Duration; s.reached(dr.startedAt.Add(deadline)) {
+		if pod := next.waits; pod != nil && dr.evictErr == nil {
+			return fmt.Sprintf("pod %s/%s is the last Ready pod of its workload, and no successor became Ready within %s", pod.Namespace, pod.Name, deadline)
+		}
 		return fmt.Sprintf("%d pods did not leave within %s, among them %s/%s: a PodDisruptionBudget or a finalizer holds them",
 			len(dr.pods), deadline, dr.pods[0].Namespace, dr.pods[0].Name)
 	}
 	return ""
 }
 
-// evict evicts the pods that are not terminating yet. With the brake WholeNode, a dry run has to allow all evictions first. Otherwise
-// pods would be evicted although the PodDisruptionBudget of another pod blocks the drain.
-func (s *step) evict(dr *drain) {
-	pods := dr.running()
+// evict evicts or releases the pods whose turn it is. With the brake WholeNode, a dry run has to allow the evictions of all pods first.
+// Otherwise pods would be evicted although the PodDisruptionBudget of another pod blocks the drain.
+func (s *step) evict(dr *drain, next turn) {
+	if next.waits != nil {
+		s.reached(s.now.Add(s.config.EvictionRetry.Duration)) // nobody calls Step when a pod on another node becomes Ready
+	}
+	untried := func(pod *corev1.Pod) bool { return !slices.ContainsFunc(dr.allowed, same(pod)) }
+	// After a success, only the same request has to wait: a pod whose successor is Ready does not.
+	repeats := dr.evictErr != nil || len(next.release) > 0 || slices.ContainsFunc(next.evict, func(pod *corev1.Pod) bool { return s.leaving.has(pod, s.now) })
 	switch {
-	case len(pods) == 0 || !s.reached(dr.evictAt):
+	case len(next.evict)+len(next.release) == 0 || repeats && !s.reached(dr.evictAt):
+		dr.allowed = nil
 	case !dr.instruction.Obeys(removal.WholeNode):
-		s.act(dr, Action{Verb: EvictEach, Pods: pods})
-	case len(dr.allowed) == 0:
-		s.act(dr, Action{Verb: DryRun, Pods: pods})
+		s.act(dr, Action{Verb: EvictEach, Pods: next.evict})
+	case slices.ContainsFunc(slices.Concat(next.evict, next.release), untried):
+		s.act(dr, Action{Verb: DryRun, Pods: dr.running()})
+	case len(next.release) > 0:
+		s.act(dr, Action{Verb: Release, Pods: next.release})
 	default:
-		s.act(dr, Action{Verb: EvictAll, Pods: dr.allowed})
+		s.act(dr, Action{Verb: EvictAll, Pods: next.evict, Witnesses: next.witnesses})
 	}
 }
 
@@ -178,11 +208,21 @@ func (s *step) act(dr *drain, a Action) {
 	} else {
 		dr.busy, dr.allowed = true, nil
 	}
+	if a.Verb == EvictAll || a.Verb == EvictEach {
+		s.leaving.begin(a.Pods)
+	}
 	s.out.Actions = append(s.out.Actions, &a)
 }
 
 // finish takes the result of an action. One that has failed is not repeated, but decided again after a pause.
 func (s *step) finish(a *Action) {
+	switch a.Verb {
+	case Restore:
+		s.restorer.finish(a, s.now.Add(s.config.EvictionRetry.Duration))
+		return
+	case EvictAll, EvictEach:
+		s.leaving.end(a.Pods, s.now)
+	}
 	dr := a.drain
 	if s.drains[a.Node.Name] != dr {
 		return // the drain has ended in the meantime

@@ -15,6 +15,7 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/internal/drain"
+	"github.com/drover-sh/drover/internal/eviction"
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/internal/removal"
 )
@@ -22,7 +23,7 @@ import (
 var start = time.Date(2026, 4, 14, 12, 0, 0, 0, time.UTC)
 
 var verbs = map[drain.Verb]string{drain.Cordon: "cordon", drain.Uncordon: "uncordon", drain.DryRun: "try", drain.EvictAll: "evict",
-	drain.EvictEach: "evict-each", drain.Confirm: "confirm"}
+	drain.EvictEach: "evict-each", drain.Confirm: "confirm", drain.Release: "release", drain.Restore: "restore"}
 
 // world is a cluster without controllers around a Drainer. It calls Step only after the events that Step lists, and lists objects in random
 // order. A machine has the name of its node.
@@ -36,6 +37,7 @@ type world struct {
 	nodes   map[string]*corev1.Node
 	pods    map[string]*corev1.Pod
 	daemons []fit.Daemon
+	cluster eviction.Cluster
 
 	// errs has the errors of actions, by "verb node". Actions in slow have no effect and no result until finish is called.
 	errs    map[string]error
@@ -43,6 +45,8 @@ type world struct {
 	running []*drain.Action
 	// lingers: evicted pods stay, as terminating.
 	lingers bool
+	// lags: evicted pods stay as they are.
+	lags bool
 
 	// lines has the actions, and the reports that are news.
 	lines    []string
@@ -138,7 +142,18 @@ func (w *world) carryOut(a *drain.Action) *drain.Action {
 		drain.MarkCordoned(node, a.Instruction.ID, w.now)
 	case drain.Uncordon:
 		drain.MarkUncordoned(node)
+	case drain.Release:
+		for _, pod := range a.Pods {
+			w.pods[pod.Name] = pod.DeepCopy()
+			drain.MarkReleased(w.pods[pod.Name], nil, node)
+		}
+	case drain.Restore:
+		w.pods[a.Pods[0].Name] = a.Pods[0].DeepCopy()
+		drain.MarkRestored(w.pods[a.Pods[0].Name])
 	case drain.EvictAll, drain.EvictEach:
+		if w.lags {
+			break
+		}
 		for _, pod := range a.Pods {
 			delete(w.pods, pod.Name)
 			if w.lingers {
@@ -191,3 +206,13 @@ func (w *world) PodsOn(node string) []*corev1.Pod {
 func (w *world) Pending() []*corev1.Pod                     { return w.PodsOn("") }
 func (w *world) WithDevices(node *corev1.Node) *corev1.Node { return node }
 func (w *world) Fit() fit.Cluster                           { return fit.Cluster{Daemons: w.daemons} }
+
+func (w *world) Evictions() eviction.Cluster { return w.cluster }
+
+func (w *world) Released() []*corev1.Pod {
+	return slices.DeleteFunc(slices.Collect(maps.Values(w.pods)), func(pod *corev1.Pod) bool { return !drain.Released(pod) })
+}
+
+func (w *world) PodsOf(workload eviction.Workload) []*corev1.Pod {
+	return slices.DeleteFunc(slices.Collect(maps.Values(w.pods)), func(pod *corev1.Pod) bool { return eviction.WorkloadOf(pod) != workload })
+}

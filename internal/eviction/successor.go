@@ -9,6 +9,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/intstr"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 )
 
 const (
@@ -24,6 +26,9 @@ func WorkloadOf(pod *corev1.Pod) Workload {
 	owner := metav1.GetControllerOfNoCopy(pod)
 	if owner == nil {
 		return Workload{Namespace: pod.Namespace}
+	}
+	if set := pod.Annotations[fleetv1alpha1.AnnotationReleased]; set != "" && owner.Kind == "Node" {
+		owner = &metav1.OwnerReference{Kind: kindReplicaSet, Name: set} // the node holds the pod only until its successor is Ready
 	}
 	// A Deployment names its ReplicaSets after itself and this label. So no ReplicaSet has to be read.
 	if hash := pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey]; hash != "" && owner.Kind == kindReplicaSet {
@@ -52,6 +57,13 @@ func (p *Pod) NoSuccessor(c Cluster) string {
 		}
 	}
 	return p.obstacle
+}
+
+// TiedTo reports whether another pod uses a volume of the pod that only one node can use. Neither can take over on another node.
+func (p *Pod) TiedTo(other *corev1.Pod, c Cluster) bool {
+	return len(p.claims) > 0 && slices.ContainsFunc(claimsOf(other), func(name string) bool {
+		return slices.Contains(p.claims, name) && (c.Claim == nil || !shared(c.Claim(p.Workload.Namespace, name)))
+	})
 }
 
 // forbidsSurge returns how a Deployment says that it never runs more pods than its replicas. It is empty if it does not, or is nil.

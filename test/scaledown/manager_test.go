@@ -10,6 +10,7 @@ import (
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/internal/drain"
 	drainwire "github.com/drover-sh/drover/internal/drain/wire"
+	"github.com/drover-sh/drover/internal/eviction"
 )
 
 // manage processes the feed like the manager.
@@ -103,3 +104,8 @@ func (v view) Pending() (pods []*corev1.Pod) {
 func (view) WithDevices(node *corev1.Node) *corev1.Node { return node }
 
 func (view) Fit() fit.Cluster { return fit.Cluster{} }
+
+// The pods of this cluster are never Ready, so none waits for a successor.
+func (view) Released() []*corev1.Pod                { return nil }
+func (view) PodsOf(eviction.Workload) []*corev1.Pod { return nil }
+func (view) Evictions() eviction.Cluster            { return eviction.Cluster{} }

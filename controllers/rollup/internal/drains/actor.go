@@ -62,6 +62,13 @@ func (c *actor) carryOut(ctx context.Context, a *drain.Action) error {
 		return c.uncordon(ctx, a)
 	case drain.Confirm:
 		return c.confirm(ctx, a.Node.Name)
+	case drain.Release:
+		return c.release(ctx, a)
+	case drain.Restore:
+		return c.restore(ctx, a)
+	}
+	if err := c.checkWitnesses(ctx, a.Witnesses); err != nil {
+		return err
 	}
 	return c.evict(ctx, a)
 }

@@ -58,6 +58,8 @@ func Setup(ctx context.Context, env control.Env, feed *connection.Feed, reports 
 	})
 	return errors.Join(
 		caches.AddIndex(ctx, env, &corev1.Node{}, indexTainted, taintedIndex),
+		caches.AddIndex(ctx, env, &corev1.Pod{}, indexWorkload, workloadIndex),
+		caches.AddIndex(ctx, env, &corev1.Pod{}, indexReleased, releasedIndex),
 		s.evictions.AddWorkers(env, int(env.Config.Reclaim.MaxConcurrentDrains)+control.Workers, s.work), // forced drains exceed the limit
 		s.others.AddWorkers(env, control.Workers, s.work),
 		s.keys.Controller(env, 1).
@@ -68,7 +70,7 @@ func Setup(ctx context.Context, env control.Env, feed *connection.Feed, reports 
 			})).
 			Watches(&corev1.Pod{}, control.OnEvents(func(pod *corev1.Pod) {
 				// If the cache does not have the node's taint yet, the node's own event requests the step.
-				if drain.Unschedulable(pod) || reclaimOf(context.Background(), env.GetClient(), pod.Spec.NodeName) != "" {
+				if drain.Unschedulable(pod) || drain.Released(pod) || reclaimOf(context.Background(), env.GetClient(), pod.Spec.NodeName) != "" {
 					s.keys.Enqueue(control.PassKey)
 				}
 			})).
@@ -85,7 +87,8 @@ func (s *stepper) work(ctx context.Context, a *drain.Action) error {
 	s.keys.Enqueue(control.PassKey)
 	switch {
 	case err == nil || ctx.Err() != nil:
-	case refusedForNow(err) || apierrors.IsConflict(err) || apierrors.IsNotFound(err) || errors.Is(err, drain.ErrNotEmpty):
+	case refusedForNow(err) || apierrors.IsConflict(err) || apierrors.IsNotFound(err) || errors.Is(err, drain.ErrNotEmpty) ||
+		errors.Is(err, drain.ErrNotReady):
 		ctrl.LoggerFrom(ctx).V(1).Info("A step of a drain has to wait", "node", a.Node.Name, "reason", err.Error())
 	default:
 		return reconcile.TerminalError(fmt.Errorf("node %s, reclaim %s: %w", a.Node.Name, a.Instruction.ID, err))

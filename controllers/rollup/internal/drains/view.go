@@ -9,18 +9,37 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/controllers/rollup/internal/caches"
 	"github.com/drover-sh/drover/demand/read"
 	"github.com/drover-sh/drover/internal/drain"
+	"github.com/drover-sh/drover/internal/eviction"
 )
 
 // indexTainted indexes nodes by whether they are being drained.
 const indexTainted = "drover.rollup/tainted"
 
 func taintedIndex(node *corev1.Node) string { return strconv.FormatBool(drain.ReclaimOf(node) != "") }
+
+// Indexes of pods: by their workload, and whether they are released.
+const (
+	indexWorkload = "drover.rollup/workload"
+	indexReleased = "drover.rollup/released"
+)
+
+func workloadIndex(pod *corev1.Pod) string { return keyOf(eviction.WorkloadOf(pod)) }
+
+func keyOf(w eviction.Workload) string { return w.Namespace + "/" + w.Kind + "/" + w.Name }
+
+func releasedIndex(pod *corev1.Pod) string {
+	if drain.Released(pod) {
+		return "true"
+	}
+	return ""
+}
 
 // reclaimOf is drain.ReclaimOf for a node in the cache. It is empty if the node does not exist.
 func reclaimOf(ctx context.Context, cache client.Reader, name string) string {
@@ -67,6 +86,44 @@ func (v *view) PodsOn(node string) []*corev1.Pod {
 }
 
 func (v *view) Pending() []*corev1.Pod { return v.PodsOn(caches.NoNode) }
+
+func (v *view) Released() []*corev1.Pod {
+	var list corev1.PodList
+	v.list(&list, client.MatchingFields{indexReleased: "true"})
+	return read.Pointers(list.Items)
+}
+
+func (v *view) PodsOf(workload eviction.Workload) []*corev1.Pod {
+	var list corev1.PodList
+	v.list(&list, client.MatchingFields{indexWorkload: keyOf(workload)})
+	return read.Pointers(list.Items)
+}
+
+func (v *view) Evictions() eviction.Cluster {
+	return eviction.Cluster{
+		Namespace:  func(name string) *corev1.Namespace { return cached[corev1.Namespace](v, "", name) },
+		Deployment: func(namespace, name string) *appsv1.Deployment { return cached[appsv1.Deployment](v, namespace, name) },
+		Claim: func(namespace, name string) *corev1.PersistentVolumeClaim {
+			return cached[corev1.PersistentVolumeClaim](v, namespace, name)
+		},
+	}
+}
+
+// cached returns an object of the cache; nil if there is none.
+func cached[T any, P interface {
+	*T
+	client.Object
+}](v *view, namespace, name string) P {
+	object := P(new(T))
+	err := v.cache.Get(v.ctx, client.ObjectKey{Namespace: namespace, Name: name}, object, client.UnsafeDisableDeepCopy)
+	if err == nil {
+		return object
+	}
+	if !apierrors.IsNotFound(err) {
+		v.err = cmp.Or(v.err, fmt.Errorf("reading the %T %s/%s: %w", object, namespace, name, err))
+	}
+	return nil
+}
 
 func (v *view) WithDevices(node *corev1.Node) *corev1.Node {
 	whole, err := v.devices.Of(v.ctx, node)

@@ -1,0 +1,208 @@
+package drain
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/drover-sh/drover/internal/eviction"
+	"github.com/drover-sh/drover/internal/removal"
+)
+
+const (
+	// leavingFor is how long a pod counts as gone after an attempt to evict it. The view may lag, and an eviction that timed out may succeed.
+	leavingFor = time.Minute
+	// createdWithin is how long a controller may take to create a pod. A workload that has only one pod for longer gets no second one.
+	createdWithin = 30 * time.Second
+	// boundWithin is how long a successor may lack a node if the spread constraint of its workload still counts the released pod.
+	boundWithin = 2 * time.Minute
+)
+
+// leaving has the pods that the Drainer has asked to evict, whatever the view shows.
+type leaving struct {
+	// running has those whose action has no result yet, and until the others.
+	running map[types.UID]bool
+	until   map[types.UID]time.Time
+}
+
+func newLeaving() leaving {
+	return leaving{running: map[types.UID]bool{}, until: map[types.UID]time.Time{}}
+}
+
+func (l leaving) begin(pods []*corev1.Pod) {
+	for _, pod := range pods {
+		l.running[pod.UID] = true
+	}
+}
+
+func (l leaving) end(pods []*corev1.Pod, now time.Time) {
+	maps.DeleteFunc(l.until, func(_ types.UID, until time.Time) bool { return !now.Before(until) })
+	for _, pod := range pods {
+		delete(l.running, pod.UID)
+		l.until[pod.UID] = now.Add(leavingFor)
+	}
+}
+
+func (l leaving) has(pod *corev1.Pod, now time.Time) bool {
+	return l.running[pod.UID] || now.Before(l.until[pod.UID])
+}
+
+// turn is what the brake Successor allows a drain to do at one moment.
+type turn struct {
+	// evict may be evicted together, as long as the pods in witnesses are Ready.
+	evict, witnesses []*corev1.Pod
+	// release are the only pods of their workloads. They need a successor.
+	release []*corev1.Pod
+	// waits is one of the pods that wait for a successor; nil if none does.
+	waits *corev1.Pod
+	// refusal is why the drain has to be given up.
+	refusal string
+}
+
+// workloads answers questions about the other pods of a pod's workload, during one step.
+type workloads struct {
+	s       *step
+	cluster eviction.Cluster
+	pods    map[eviction.Workload][]*corev1.Pod
+}
+
+// siblings returns the other pods of the workload, also terminating ones. It leaves out those that can run only on the pod's node.
+func (w *workloads) siblings(pod *corev1.Pod, terms *eviction.Pod) []*corev1.Pod {
+	pods, read := w.pods[terms.Workload]
+	if !read {
+		pods = evictablePods(w.s.view.PodsOf(terms.Workload))
+		w.pods[terms.Workload] = pods
+	}
+	return slices.DeleteFunc(slices.Clone(pods), func(other *corev1.Pod) bool { return other.UID == pod.UID || terms.TiedTo(other, w.cluster) })
+}
+
+// stays applies the brake Stay to the pods of a node, and returns why one of them has to stay. started: the node is cordoned. Then
+// a last Ready pod is left to turnOf, as another drain may just have evicted its sibling.
+func (w *workloads) stays(pods []*corev1.Pod, started bool) string {
+	for _, pod := range pods {
+		terms := eviction.Of(pod)
+		if terminating(pod) || terms.Protection != "" { // the brake Protection has the second
+			continue
+		}
+		last := !started && terms.Serves() && terms.NoSuccessor(w.cluster) != "" && !slices.ContainsFunc(w.siblings(pod, &terms), eviction.IsReady)
+		if why := terms.Stays(w.cluster, last); why != "" {
+			return fmt.Sprintf("pod %s/%s %s", pod.Namespace, pod.Name, why)
+		}
+	}
+	return ""
+}
+
+// turnOf applies the brake Successor to a drain that is evicting. While a pod waits for a successor, only its siblings are evicted: if the
+// successor never comes, the other pods would have moved for nothing.
+func (w *workloads) turnOf(dr *drain) (t turn) {
+	pods := dr.running()
+	if !dr.instruction.Obeys(removal.Successor) {
+		return turn{evict: pods}
+	}
+	going, waiting, followsOthers := map[types.UID]bool{}, map[eviction.Workload]bool{}, false
+	before := dr.aloneSince
+	dr.aloneSince = map[types.UID]time.Time{}
+	for _, pod := range pods {
+		terms := eviction.Of(pod)
+		if !terms.Serves() {
+			going[pod.UID] = true
+			continue
+		}
+		siblings := w.siblings(pod, &terms)
+		if witness := w.witness(siblings, going); witness != nil {
+			going[pod.UID] = true
+			if !slices.Contains(t.witnesses, witness) {
+				t.witnesses = append(t.witnesses, witness)
+			}
+			continue
+		}
+		if going[pod.UID] = w.last(dr, pod, siblings, before, &t); !going[pod.UID] {
+			t.waits, waiting[terms.Workload] = pod, true
+			followsOthers = followsOthers || hasPodAffinity(pod) // its successor may need them on their new nodes
+		}
+	}
+	t.evict = slices.DeleteFunc(pods, func(pod *corev1.Pod) bool {
+		return !going[pod.UID] || t.waits != nil && !followsOthers && !waiting[eviction.WorkloadOf(pod)]
+	})
+	// A sibling on this node may be evicted in the same action. Then a later witness stands for it.
+	t.witnesses = slices.DeleteFunc(t.witnesses, func(pod *corev1.Pod) bool { return slices.ContainsFunc(t.evict, same(pod)) })
+	return t
+}
+
+// witness returns a sibling that stays Ready as far as the Drainer knows, if possible on a node that is not drained; nil if there is none.
+func (w *workloads) witness(siblings []*corev1.Pod, going map[types.UID]bool) (found *corev1.Pod) {
+	for _, pod := range siblings {
+		switch dr := w.s.drains[pod.Spec.NodeName]; {
+		case !eviction.IsReady(pod) || going[pod.UID] || w.s.leaving.has(pod, w.s.now):
+		case dr == nil:
+			return pod
+		case !dr.listed || dr.instruction.Obeys(removal.Successor):
+			found = pod
+		}
+	}
+	return found
+}
+
+// last decides on the last Ready pod of a workload, and reports whether it is evicted without a successor. before is dr.aloneSince of the
+// last step.
+func (w *workloads) last(dr *drain, pod *corev1.Pod, siblings []*corev1.Pod, before map[types.UID]time.Time, t *turn) (evict bool) {
+	terms := eviction.Of(pod)
+	living := slices.DeleteFunc(slices.Clone(siblings), terminating)
+	aloneFor := func(period time.Duration) bool {
+		since, known := before[pod.UID]
+		if !known {
+			since = w.s.now
+		}
+		dr.aloneSince[pod.UID] = since
+		return w.s.reached(since.Add(period))
+	}
+	why := terms.NoSuccessor(w.cluster)
+	_, tried := before[pod.UID]
+	switch {
+	case Released(pod) && hasHardSpread(pod) && len(living) == 1 && living[0].Spec.NodeName == "":
+		if !w.s.reached(living[0].CreationTimestamp.Add(boundWithin)) {
+			return false
+		}
+		why = "its spread constraint leaves no node for a second pod"
+	case why != "":
+		// A StatefulSet creates a pod only when the one before it is gone, so a terminating sibling announces a successor.
+		if len(siblings) > 0 || !aloneFor(createdWithin) {
+			return false
+		}
+	case len(living) > 0:
+		return false
+	case !Released(pod) && !tried:
+		t.release = append(t.release, pod)
+		return false
+	default:
+		// After createdWithin the pod is restored. The pause lets a ReplicaSet delete it that was scaled to zero, and the drain goes on.
+		if aloneFor(createdWithin); aloneFor(2 * createdWithin) {
+			t.refusal = fmt.Sprintf("pod %s/%s is the last Ready pod of its workload, and its ReplicaSet has created no successor: "+
+				"a quota or an admission policy may forbid one", pod.Namespace, pod.Name)
+		}
+		return false
+	}
+	if dr.instruction.Obeys(removal.Stay) {
+		t.refusal = fmt.Sprintf("pod %s/%s is the last Ready pod of its workload, and no successor can start first: %s", pod.Namespace, pod.Name, why)
+	}
+	return t.refusal == ""
+}
+
+func same(pod *corev1.Pod) func(*corev1.Pod) bool {
+	return func(other *corev1.Pod) bool { return other.UID == pod.UID }
+}
+
+func hasPodAffinity(pod *corev1.Pod) bool {
+	a := pod.Spec.Affinity
+	return a != nil && a.PodAffinity != nil && len(a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution) > 0
+}
+
+func hasHardSpread(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(pod.Spec.TopologySpreadConstraints, func(c corev1.TopologySpreadConstraint) bool {
+		return c.WhenUnsatisfiable == corev1.DoNotSchedule
+	})
+}
