@@ -163,7 +163,7 @@ func learn(p *placement, d *demand, misses []miss) (added []Setback) {
 	last := s.need != nil && !slices.ContainsFunc(p.hosts, func(h *host) bool { return h.awaits(d) })
 	failed, port, learned := false, false, map[*pool]Setback{}
 	for _, r := range misses {
-		if r.pool == nil || r.machine.Reused && !r.trial && !confirmsLimit(p, d, r.host) {
+		if r.pool == nil || r.machine.Reused && !r.trial && !confirmsLimit(p, d, r.host) && !unusedTarget(p, r.host) {
 			continue
 		}
 		b := Setback{Need: d.ID, Offering: r.pool.offeringName, Domain: r.pool.domain}
@@ -195,6 +195,12 @@ func learn(p *placement, d *demand, misses []miss) (added []Setback) {
 		added = append(added, s.add(Setback{Need: d.ID, HostPort: port, Closed: enough}))
 	}
 	return added
+}
+
+// unusedTarget reports whether the machine was launched for a consolidation, and has no pod. It has waited for the drain, but is as good
+// as new. Without a setback, the drain would be withdrawn for the pod that it rejects, and the same consolidation would start again.
+func unusedTarget(p *placement, h *host) bool {
+	return h.keeps == 1 && len(p.in.Standing[h.machine.ID]) == 0
 }
 
 // confirmsLimit reports whether the target of a consolidation is full with as many pods as another machine of its pool. Without a
