@@ -365,6 +365,22 @@ func TestVersionChangesWithTheSnapshotOnly(t *testing.T) {
 }
 
 // expectEmpty checks that nothing is left in memory.
+// With rules between pods, a change of a node is otherwise a reason for a roll-up.
+func TestASoftTaintDoesNotChangeTheVersion(t *testing.T) {
+	r := NewRollup(DemandTotal)
+	r.UpsertNode(builders.Node("n").Machine("m").Obj())
+	if err := r.UpsertPod(web("p").Label("app", "web").PodAntiAffinity(corev1.LabelHostname, "app", "web").Node("n").Obj()); err != nil {
+		t.Fatal(err)
+	}
+	for _, effect := range []corev1.TaintEffect{corev1.TaintEffectPreferNoSchedule, corev1.TaintEffectNoSchedule} {
+		before := r.Version()
+		r.UpsertNode(builders.Node("n").Machine("m").Taint(fleetv1alpha1.TaintRetiring, "", effect).Obj())
+		if changed := r.Version() != before; changed != (effect == corev1.TaintEffectNoSchedule) {
+			t.Errorf("%s: version changed %v", effect, changed)
+		}
+	}
+}
+
 func expectEmpty(t interface {
 	Helper()
 	Errorf(string, ...any)

@@ -26,11 +26,17 @@ type rig struct {
 
 func newRig(t *testing.T, objects ...string) *rig {
 	t.Helper()
+	return newRigWith(t, schedulerStock, objects...)
+}
+
+func newRigWith(t *testing.T, scheduler string, objects ...string) *rig {
+	t.Helper()
 	scenario := parse(t, `
 until: 1h
 offerings: [{name: cpu, allocatable: {cpu: "8"}, cost: 1, domains: [{name: a, stock: 1}]}]
 clusters:
 - id: c
+  scheduler: `+scheduler+`
   pods: {start: 20s, stop: 30s}
   staticNodes:
   - {count: 1, allocatable: {cpu: "8"}, labels: {topology.kubernetes.io/zone: a}}

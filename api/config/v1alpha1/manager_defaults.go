@@ -98,10 +98,10 @@ func (c *ReclaimConfig) validate(path *field.Path) field.ErrorList {
 
 // writesPerSecondOrNone is writesPerSecond for writes that 0 turns off.
 func writesPerSecondOrNone(path *field.Path, qps *float64) field.ErrorList {
-	if qps == nil || *qps == 0 {
+	if qps == nil || *qps >= 0 && *qps <= 10_000 {
 		return nil
 	}
-	return writesPerSecond(path, *qps)
+	return field.ErrorList{field.Invalid(path, *qps, "must be between 0 and 10000")}
 }
 
 func (c *NominationConfig) validate(path *field.Path) field.ErrorList {

@@ -65,6 +65,7 @@ func TestManagerErrorsNameFieldAndValue(t *testing.T) {
 		{"period", "rollUp: {period: -1s}", []string{"rollUp.period", "-1s"}},
 		{"concurrency", "rollUp: {acknowledgeConcurrency: -3}", []string{"rollUp.acknowledgeConcurrency", "-3"}},
 		{"drains", "reclaim: {maxConcurrentDrains: -1}", []string{"reclaim.maxConcurrentDrains", "-1"}},
+		{"deletion costs", "reclaim: {deletionCostQPS: -1}", []string{"reclaim.deletionCostQPS", "-1"}},
 		{"deadline", "reclaim: {drainDeadline: 1ms}", []string{"reclaim.drainDeadline", "1ms"}},
 		{"Kueue wait", "kueue: {provisionTimeout: 1ms}", []string{"kueue.provisionTimeout", "1ms"}},
 		{"Kueue hold", "kueue: {bookingTTL: 0s}", []string{"kueue.bookingTTL", "0s"}},
