@@ -32,6 +32,7 @@ import (
 	"github.com/drover-sh/drover/controllers/rollup/internal/mirrors"
 	"github.com/drover-sh/drover/controllers/rollup/internal/nominations"
 	"github.com/drover-sh/drover/controllers/rollup/internal/sending"
+	"github.com/drover-sh/drover/controllers/rollup/internal/stays"
 	"github.com/drover-sh/drover/internal/drain"
 )
 
@@ -96,6 +97,7 @@ func Setup(ctx context.Context, mgr manager.Manager, opts Options) (err error) {
 		drains.Setup(ctx, env, feed, reports, cmp.Or(opts.HoldDrained, drain.DefaultHold)),
 		marks.Setup(ctx, env, feed),
 		nominations.Setup(ctx, env, feed, reports, demand),
+		stays.Setup(env, feed),
 		buffers.Setup(env, feed, demand),
 		mirrors.Setup(ctx, env, feed, reports, demand),
 	)

@@ -21,6 +21,7 @@ type cluster struct {
 	brakes   *brakes
 	surplus  *surplus
 	retiring *retiring
+	stays    *stays
 	replacer replacer
 	claims   claims
 	// halted is why nothing is planned, launched, terminated or stored for the cluster: its stored state cannot be read, or
@@ -42,6 +43,7 @@ func newCluster(all *shared, id string, now time.Time) *cluster {
 	c.surplus = &surplus{scope: s, flapping: c.flapping, keeping: c.keeping, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes}
 	c.retiring = &retiring{scope: s}
 	c.replacer = replacer{s, c.demand, c.machines, c.reclaims, c.brakes, &pendingDaemons{scope: s, demand: c.demand, machines: c.machines}}
+	c.stays = &stays{scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes, surplus: c.surplus}
 	return c
 }
 

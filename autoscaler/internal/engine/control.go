@@ -8,6 +8,7 @@ import (
 
 	"go.opentelemetry.io/otel/trace"
 
+	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -96,17 +97,18 @@ func (e Control) Status(id string) Status {
 	c := e.clusters[id]
 	s := Status{Machines: map[MachineState]int{}, Pods: map[plan.VerdictState]int64{}, Held: c.brakes.held != "", Silent: c.demand.silent,
 		Halted: c.halted != nil, Reclaims: c.reclaims.wanted(), Needs: c.demand.last.Needs}
-	prices := map[string]float64{}
+	offerings := map[string]*provider.Offering{}
 	for _, m := range c.machines.sorted() {
 		s.Machines[m.State]++
-		if _, known := prices[m.Offering]; !known {
-			prices[m.Offering] = m.Cost // if the offering does not exist any more
-			if o := e.stock.offering(m.Offering); o != nil {
-				prices[m.Offering] = o.Cost
-			}
+		if _, searched := offerings[m.Offering]; !searched {
+			offerings[m.Offering] = e.stock.offering(m.Offering)
 		}
-		if m.usesStock() {
-			s.CostPerHour += prices[m.Offering]
+		switch o := offerings[m.Offering]; {
+		case !m.usesStock():
+		case o != nil:
+			s.CostPerHour += o.Cost
+		default:
+			s.CostPerHour += m.Cost
 		}
 	}
 	for _, v := range c.verdicts.all {

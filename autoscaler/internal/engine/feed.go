@@ -29,7 +29,7 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 	if c == nil {
 		c = newCluster(e.shared, clusterID, now)
 	}
-	out := &fleetpb.FeedState{ClusterId: clusterID, Survey: c.demand.survey}
+	out := &fleetpb.FeedState{ClusterId: clusterID, Survey: c.demand.survey, Staying: c.stays.rows()}
 	f := feed{out, &e.stock, map[string]int32{}}
 	f.addOfferings(c.machines.expectedSizes(), c.machines.backoffs.closed(now), e.sharesStock(clusterID))
 	f.addMachines(c.machines.sorted())

@@ -96,6 +96,7 @@ func (e *Engine) Finish(now time.Time, b Batch, plans []plan.Plan) {
 		if valid {
 			before := c.verdicts.shortPriority()
 			c.carryOut(now, b.Offerings, in, p)
+			c.stays.update(now, p)
 			e.claim(now, &c.claims, p.Claims)
 			// The next plan may use machines of other clusters.
 			c.turn.again = c.turn.again || e.preempts() && c.verdicts.shortPriority() > before

@@ -35,6 +35,8 @@ type State struct {
 	Drains                   drain.Feed
 	// Retiring is read only.
 	Retiring []*fleetpb.RetiringMachine
+	// Stays has the value of stay.Annotation for each machine that has one.
+	Stays map[string]string
 	// Survey is set if the autoscaler wants to know the pods on each machine.
 	Survey     bool
 	ReceivedAt time.Time
@@ -96,6 +98,7 @@ func NewState(msg *fleetpb.FeedState, before *State, now time.Time) (s *State, p
 		Retiring: msg.GetRetiring(), Survey: msg.GetSurvey(), ReceivedAt: now,
 	}
 	s.Drains, problems = drainwire.FeedFromProto(msg)
+	s.Stays = staysFromProto(msg.GetStaying())
 	check := func(kind string, index int, name string, err error) {
 		if err != nil {
 			problems = append(problems, fmt.Errorf("%s[%d] (%q): %w", kind, index, name, err))

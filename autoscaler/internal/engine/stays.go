@@ -1,0 +1,130 @@
+package engine
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/stay"
+)
+
+// stays tells the cluster why machines are not reclaimed. It only reports what the other parts have decided, and schedules no plan.
+type stays struct {
+	*scope
+	demand   *demand
+	machines *machines
+	reclaims *reclaims
+	brakes   *brakes
+	surplus  *surplus
+	all      []machineStay
+	// spare has the surplus machines of the last plan.
+	spare map[string]spareMachine
+}
+
+// spareMachine is a surplus machine. Either an instruction asks for it, or it waits, with the end of its brake Delay.
+type spareMachine struct {
+	instructed bool
+	delayEnd   time.Time
+}
+
+type machineStay struct {
+	machine string
+	stay.Stay
+}
+
+// update follows a plan that has been carried out.
+func (s *stays) update(now time.Time, p *plan.Plan) {
+	s.spare = s.match(p.Reclaims)
+	// A brake of the whole cluster is shown only on the machines that it keeps. Otherwise each restart would cause two writes for each Node.
+	unneeded := make(map[string]bool, len(p.Retiring))
+	for _, r := range p.Retiring {
+		unneeded[r.Machine] = true
+	}
+	noBudget := s.brakes.budget(now, surplusRemoval) == 0
+	headroom := slices.ContainsFunc(s.demand.last.Needs, func(n capacity.Need) bool { return n.Headroom > 0 })
+	var all []machineStay
+	for _, m := range s.machines.sorted() {
+		if m.State != Active {
+			continue
+		}
+		if m.leaving() || m.Allotment.Leaving {
+			all = append(all, machineStay{m.ID, stay.Stay{Reason: stay.Leaving, Message: leavingText(m)}})
+		}
+		if brake, applies := s.brake(now, m, unneeded[m.ID], noBudget); applies {
+			all = append(all, machineStay{m.ID, brake})
+		}
+		if headroom && s.demand.needOf(m.Allotment.Pods, func(n *capacity.Need) bool { return n.Headroom > 0 }) != nil {
+			all = append(all, machineStay{m.ID, stay.Stay{Reason: stay.Headroom}})
+		}
+	}
+	if !slices.Equal(s.all, all) {
+		s.all = all
+		s.publish()
+	}
+}
+
+func leavingText(m *machine) string {
+	text := "cause " + string(cmp.Or(m.cause, capacity.RemovalConsolidated))
+	if m.Replaced != "" {
+		text += ": " + m.Replaced
+	}
+	return text
+}
+
+// brake returns the first brake that keeps a machine.
+func (s *stays) brake(now time.Time, m *machine, unneeded, noBudget bool) (brake stay.Stay, applies bool) {
+	spare, surplus := s.spare[m.ID]
+	switch refusedUntil := latest(m.keptUntil, m.doNotMoveUntil); {
+	case s.brakes.disabled() != "":
+		return stay.Stay{Reason: stay.Disabled, Message: s.brakes.disabled()}, true
+	case unneeded && s.brakes.held != "":
+		return stay.Stay{Reason: stay.Hold, Message: s.brakes.held}, true
+	case now.Before(refusedUntil):
+		return stay.Stay{Reason: stay.Refusal, Until: refusedUntil}, true
+	case spare.instructed:
+		return stay.Stay{}, false
+	case now.Before(spare.delayEnd):
+		return stay.Stay{Reason: stay.Delay, Until: spare.delayEnd}, true
+	case (unneeded || surplus) && noBudget:
+		return stay.Stay{Reason: stay.Budget}, true
+	}
+	return stay.Stay{Reason: stay.Rate}, surplus // no other brake is left
+}
+
+// match assigns the instructions and the delays of each pool to its surplus machines. Both only count machines, and do not tell them apart.
+// Here the machines keep their order from plan to plan, so that their Nodes are not written again.
+func (s *stays) match(sets []plan.ReclaimSet) map[string]spareMachine {
+	spare := map[string]spareMachine{}
+	for _, set := range sets {
+		at, instructed := pool{set.Offering, set.Domain}, 0
+		if r := s.reclaims.find(func(r *instruction) bool { return r.fromPlan() && r.pool == at }); r != nil {
+			instructed = int(r.Want)
+		}
+		ids := slices.SortedStableFunc(slices.Values(set.Surplus), func(idA, idB string) int {
+			a, knownA := s.spare[idA]
+			b, knownB := s.spare[idB]
+			return cmp.Or(capacity.CompareBools(knownB, knownA), capacity.CompareBools(b.instructed, a.instructed), a.delayEnd.Compare(b.delayEnd))
+		})
+		ends := s.surplus.keptUntil(at)
+		for i := range min(len(ids), len(ends)) {
+			spare[ids[i]] = spareMachine{i < instructed, ends[i]}
+		}
+	}
+	return spare
+}
+
+func (s *stays) rows() (rows []*fleetpb.StayingMachine) {
+	for _, m := range s.all {
+		row := &fleetpb.StayingMachine{Id: m.machine, Reason: string(m.Reason), Message: m.Message}
+		if !m.Until.IsZero() {
+			row.Until = timestamppb.New(m.Until)
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}

@@ -1,0 +1,107 @@
+package engine
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+func staysOf(feed *fleetpb.FeedState) string {
+	var rows []string
+	for _, row := range feed.GetStaying() {
+		text := strings.TrimSpace(fmt.Sprint(row.Id, " ", row.Reason, " ", row.Message))
+		if row.Until != nil {
+			text += " " + row.Until.AsTime().Sub(epoch).String()
+		}
+		rows = append(rows, text)
+	}
+	return strings.Join(rows, "; ")
+}
+
+// emptying returns a plan that needs none of the machines.
+func emptying(machines ...string) plan.Plan {
+	p := plan.Plan{Reclaims: []plan.ReclaimSet{{Candidates: []string{"a", "b"}, Surplus: machines, Count: int32(len(machines))}}}
+	for _, id := range machines {
+		p.Retiring = append(p.Retiring, plan.Retiring{Machine: id})
+	}
+	return p
+}
+
+func TestTheFeedSaysWhyMachinesStay(t *testing.T) {
+	budget := func(n int32) func(*scripted) {
+		return func(s *scripted) {
+			s.policy.DisruptionBudgets = []configv1alpha1.DisruptionBudget{{Nodes: intstr.FromInt32(n)}}
+		}
+	}
+	for _, c := range []struct {
+		rule   string
+		plan   plan.Plan
+		change func(*scripted)
+		want   string
+	}{
+		{"machines that are needed have no entry", plan.Plan{}, budget(0), ""},
+		{"nor has one that the cluster is asked to drain", emptying("a"), budget(1), ""},
+		{"the delay", emptying("b"), func(s *scripted) { s.policy.ConsolidationDelay = time.Minute }, "b Delay 1m0s"},
+		{"the rate", emptying("a", "b"), func(s *scripted) { s.policy.MaxReclaimsPerMinute = 1 }, "b Rate"},
+		{"the budget", emptying("a", "b"), budget(1), "b Budget"},
+		{"the budget also keeps a machine with pods", plan.Plan{Retiring: []plan.Retiring{{Machine: "a"}}}, budget(0), "a Budget"},
+		{"all machines show that reclaims are disabled", emptying("a"), func(s *scripted) { s.policy.DisableReclaim = true },
+			"a Disabled reclaim is disabled; b Disabled reclaim is disabled"},
+		{"only those that it keeps show a hold", plan.Plan{Retiring: []plan.Retiring{{Machine: "a"}}},
+			func(s *scripted) { s.clusters["east"].demand.block(epoch, "planning failed") }, "a Hold planning failed"},
+		{"a refusal", plan.Plan{}, func(s *scripted) { s.clusters["east"].machines.byID["b"].doNotMoveUntil = epoch.Add(time.Hour) }, "b Refusal 1h0m0s"},
+		{"a consolidation that waits", plan.Plan{Allotments: map[string]plan.Allotment{"a": {Leaving: true}}}, func(*scripted) {},
+			"a Leaving cause Consolidated"},
+		{"headroom", plan.Plan{Allotments: map[string]plan.Allotment{"a": {Pods: map[string]int32{"web": 1}}, "b": {Pods: map[string]int32{"spare": 1}}}},
+			func(s *scripted) {
+				s.needs = []capacity.Need{{ID: "spare", Count: 1, Headroom: 1}, {ID: "web", Count: 1}}
+			}, "b Headroom"},
+	} {
+		t.Run(c.rule, func(t *testing.T) {
+			policy := testPolicy()
+			policy.ConsolidationDelay = 0
+			s := newScripted(policy)
+			s.plan = c.plan
+			c.change(s)
+			if got := staysOf(s.pass(epoch)); got != c.want {
+				t.Errorf("got %q, want %q", got, c.want)
+			}
+			if feed := s.pass(epoch.Add(time.Second)); feed != nil && (c.plan.Reclaims == nil || staysOf(feed) != c.want) {
+				t.Errorf("the same plan publishes another feed, with %q", staysOf(feed))
+			}
+		})
+	}
+}
+
+// Each change of an entry is a write to a Node.
+func TestAnEmptyMachineKeepsItsTime(t *testing.T) {
+	policy := testPolicy()
+	policy.ConsolidationDelay = time.Minute
+	s := newScripted(policy)
+	s.plan = emptying("b")
+	s.pass(epoch)
+	s.plan = emptying("a", "b")
+	if got, want := staysOf(s.pass(epoch.Add(10*time.Second))), "a Delay 1m10s; b Delay 1m0s"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestTheCostIsAtTheCurrentPrices(t *testing.T) {
+	s := newScripted(testPolicy())
+	s.clusters["east"].machines.byID["a"].Offering = "spot"
+	s.SetOfferings(epoch, []provider.Offering{{Offering: capacity.Offering{Name: "spot", Cost: 0.5}}})
+	failed := &machine{State: Failed, Released: true, Cost: 100}
+	s.clusters["east"].machines.add(failed)
+	if got := (Control{s.Engine}).Status("east").CostPerHour; got != 2.5 {
+		t.Errorf("the cost is %v, want 0.5 for a, and 2 for b, whose offering is gone", got)
+	}
+}

@@ -1,0 +1,81 @@
+// Package stays writes to each Node why the autoscaler keeps its machine, for kubectl drover why. It changes nothing but the annotation
+// stay.Annotation. Start reading at reconciler.Reconcile.
+package stays
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/controllers/rollup/internal/caches"
+	"github.com/drover-sh/drover/controllers/rollup/internal/connection"
+	"github.com/drover-sh/drover/controllers/rollup/internal/control"
+	"github.com/drover-sh/drover/internal/drain"
+	"github.com/drover-sh/drover/internal/stay"
+)
+
+// pause is the wait before a write. Most stays end because a drain begins, and a write at that moment would make the cordon fail with a
+// conflict. Stays that are shorter cause no write.
+const pause = 2 * time.Second
+
+// Setup adds the controller. It has one worker, so that its writes never queue in front of those of a drain.
+func Setup(env control.Env, feed *connection.Feed) error {
+	r := &reconciler{client: env.GetClient(), state: feed.Current}
+	keys := control.NewKeys("stays")
+	onNode := func(node client.Object) {
+		if _, differs := r.wanted(node.(*corev1.Node)); differs {
+			keys.AddAfter(control.Request(node.GetName()), pause)
+		}
+	}
+	feed.OnChange(func(c connection.Change) {
+		if c.NewSession || !maps.Equal(c.Stays, c.Before.Stays) {
+			caches.Each(env, &corev1.NodeList{}, onNode)
+		}
+	})
+	return keys.Controller(env, 1).Watches(&corev1.Node{}, control.OnEvents(onNode)).Complete(r)
+}
+
+// reconciler has the names of nodes as its keys.
+type reconciler struct {
+	client client.Client
+	state  func() *connection.State
+}
+
+// wanted returns the annotation that a node should have, which is empty for none, and whether it has to be written. A node that is being
+// drained is left alone.
+func (r *reconciler) wanted(node *corev1.Node) (value string, differs bool) {
+	state, machine := r.state(), node.Labels[fleetv1alpha1.LabelMachine]
+	if state == nil || machine == "" || node.DeletionTimestamp != nil || drain.ReclaimOf(node) != "" {
+		return "", false
+	}
+	return state.Stays[machine], state.Stays[machine] != node.Annotations[stay.Annotation]
+}
+
+// Reconcile implements reconcile.Reconciler.
+func (r *reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
+	var node corev1.Node
+	if err := r.client.Get(ctx, req.NamespacedName, &node); err != nil {
+		return ctrl.Result{}, client.IgnoreNotFound(err)
+	}
+	value, differs := r.wanted(&node)
+	if !differs {
+		return ctrl.Result{}, nil
+	}
+	changed := node.DeepCopy()
+	if metav1.SetMetaDataAnnotation(&changed.ObjectMeta, stay.Annotation, value); value == "" {
+		delete(changed.Annotations, stay.Annotation)
+	}
+	// After a conflict, the event of the newer version enqueues the node again.
+	if err := caches.Patch(ctx, r.client, &node, changed); client.IgnoreNotFound(err) != nil && !apierrors.IsConflict(err) {
+		return ctrl.Result{}, fmt.Errorf("writing %s of node %s: %w", stay.Annotation, node.Name, err)
+	}
+	return ctrl.Result{}, nil
+}
