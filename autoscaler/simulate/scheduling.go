@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	corev1helpers "k8s.io/component-helpers/scheduling/corev1"
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/retire"
 	"github.com/drover-sh/drover/plugins/capacityrequest"
 )
 
@@ -51,6 +53,9 @@ func (c *cluster) schedule(ctx context.Context) error {
 				decision, messages[p.revision] = c.decide(p, rejections), unschedulableMessage(len(c.nodes), rejections)
 				c.markUnschedulable(p, messages[p.revision])
 				c.nominations.clear(p)
+				if strings.Contains(messages[p.revision], retire.ReasonDeferred) { // this stands for the ticker of the plugin
+					c.agenda.after(time.Second, func() { c.retry = true; c.wake() })
+				}
 				if a := c.scheduler.asking; a == nil || !a.filtered { // otherwise each pod has to get its answer
 					failed[p.revision] = decision
 				}

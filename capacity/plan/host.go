@@ -54,6 +54,8 @@ type host struct {
 	leaving bool
 	// fixed: a pod here cannot move.
 	fixed bool
+	// spared: pending pods are not placed here, as new nodes for them cost far less.
+	spared bool
 	// noHeadroom: headroom is not placed here, as pods need the machine's part of a limit.
 	noHeadroom bool
 }

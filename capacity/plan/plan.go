@@ -46,7 +46,7 @@ import (
 func Make(offerings []capacity.Offering, cluster *Cluster) Plan {
 	p, plan := newPlanner(offerings, cluster), Plan{Allotments: make(map[string]Allotment, len(cluster.Machines))}
 	p.lastHeadroom = keepLastPlan(p.placement, &plan)
-	p.serve()
+	serveSparing(p)
 	if cluster.IgnoresPlans && useOneOffering(p.placement) {
 		p.serve() // the stock has changed
 	}

@@ -63,7 +63,7 @@ func (p *placement) launchable(pl *pool) int32 {
 // room returns how many more pods of d the host may get.
 func (p *placement) room(h *host, d *demand) int32 {
 	n := p.capacity(h, d)
-	if n == 0 || !h.shape.acceptsPods(d) || h.noHeadroom && d.Headroom > 0 {
+	if n == 0 || !h.shape.acceptsPods(d) || h.noHeadroom && d.Headroom > 0 || h.spared && d.Pending > 0 {
 		return 0
 	}
 	return min(n, p.allowed(h, d), p.expectedOn(h, d))

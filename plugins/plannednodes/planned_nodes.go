@@ -5,15 +5,17 @@
 // reserves the resources of free places: other pods cannot use them, unless they have a higher priority.
 //
 // A plan is valid for a limited time after its node became ready and its first pod appeared, and only for pending pods. Without UpcomingNodes,
-// or a permission to read them, the plugin does nothing.
+// or a permission to read them, the plugin reserves nothing.
 //
 // # Extension points
 //
 //   - PreEnqueue keeps a pod out of the queue while the node with its place is being launched, and while another pod of the same need is
 //     retried. Only pods that have failed before and have a CapacityRequest are kept out.
 //   - PreFilter restricts the pod to the nodes with a place for it. If other filters reject all of them, the next attempt is on all nodes.
-//   - Filter reserves the resources of free places.
-//   - Score makes pods with several hard spread constraints take the places evenly.
+//   - Filter reserves the resources of free places. It also keeps a pod that cannot be moved off a large retiring node, until the autoscaler
+//     has had time to launch a cheaper one or to keep that node.
+//   - Score makes pods with several hard spread constraints take the places evenly. It puts pods that cannot be moved together, packs
+//     accelerators, and keeps other pods away from free ones.
 //   - Reserve and Unreserve take and free places.
 //
 // The plugin registers no events, as the scheduler would then check all pods that wait at each new node. Instead it activates pods itself: see
@@ -27,6 +29,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -48,6 +51,8 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/eviction"
+	"github.com/drover-sh/drover/internal/retire"
 )
 
 // Name of the plugin in the registry and in configurations.
@@ -91,6 +96,11 @@ func NewPlugin(ctx context.Context, handle fwk.Handle, reservation time.Duration
 	p := &PlannedNodes{
 		handle: handle, plans: newPlans(reservation), pods: core.Pods().Lister(), nodes: core.Nodes().Lister(),
 		clock: clock, logger: klog.LoggerWithName(klog.FromContext(ctx), Name),
+	}
+	namespaces := core.Namespaces().Lister()
+	p.evictions.Namespace = func(name string) *corev1.Namespace {
+		namespace, _ := namespaces.Get(name) // nil if it is not known
+		return namespace
 	}
 	if _, err := core.Pods().Informer().AddEventHandler(handler(p.setPod, p.deletePod)); err != nil {
 		return nil, fmt.Errorf("watching pods: %w", err)
@@ -151,14 +161,16 @@ func (s *Profiles) Requested(request *fleetv1alpha1.CapacityRequest) {
 
 // PlannedNodes is the plugin of one profile.
 type PlannedNodes struct {
-	handle  fwk.Handle
-	plans   *plans
-	pods    corelisters.PodLister
-	nodes   corelisters.NodeLister
-	clock   clock.WithTicker
-	logger  klog.Logger
-	stopped sync.WaitGroup
-	stop    context.CancelFunc
+	handle    fwk.Handle
+	plans     *plans
+	kinds     kinds
+	evictions eviction.Cluster
+	pods      corelisters.PodLister
+	nodes     corelisters.NodeLister
+	clock     clock.WithTicker
+	logger    klog.Logger
+	stopped   sync.WaitGroup
+	stop      context.CancelFunc
 }
 
 var (
@@ -242,11 +254,15 @@ func (p *PlannedNodes) setNode(before, node *corev1.Node) {
 		!equality.Semantic.DeepEqual(before.Spec.Taints, node.Spec.Taints) ||
 		!equality.Semantic.DeepEqual(before.Labels, node.Labels) ||
 		!equality.Semantic.DeepEqual(before.Status.Allocatable, node.Status.Allocatable) {
+		p.kinds.setNode(node)
 		p.plans.setNode(node, p.clock.Now())
 	}
 }
 
-func (p *PlannedNodes) deleteNode(node *corev1.Node) { p.plans.deleteNode(node.Name) }
+func (p *PlannedNodes) deleteNode(node *corev1.Node) {
+	p.kinds.deleteNode(node.Name)
+	p.plans.deleteNode(node.Name)
+}
 
 func (p *PlannedNodes) setPod(before, pod *corev1.Pod) {
 	if before == nil || before.Spec.NodeName == "" {
@@ -283,8 +299,11 @@ func (p *PlannedNodes) EventsToRegister(context.Context) ([]fwk.ClusterEventWith
 	return nil, nil
 }
 
-// SignPod adds nothing to the signature, as Filter also checks nodes that are reused for a batch of pods.
-func (p *PlannedNodes) SignPod(context.Context, *corev1.Pod) ([]fwk.SignFragment, *fwk.Status) {
+// SignPod adds what Score depends on besides the requests. Plans are left out, as Filter also checks nodes that are reused for a batch of pods.
+func (p *PlannedNodes) SignPod(_ context.Context, pod *corev1.Pod) ([]fwk.SignFragment, *fwk.Status) {
+	if unmovable(pod, p.evictions) {
+		return []fwk.SignFragment{{Key: Name + "/unmovable", Value: true}}, nil
+	}
 	return nil, nil
 }
 
@@ -323,7 +342,10 @@ func (p *PlannedNodes) PreFilter(
 		}
 		return info.Node(), hasRoom(info, requests, nil, 0)
 	})
-	if !planned {
+	// A nominated pod may have evicted others for its node.
+	if len(own) == 0 && p.kinds.anyLargeRetiring() && pod.Status.NominatedNodeName == "" && unmovable(pod, p.evictions) {
+		state.Write(deferralKey, &deferral{requests: capacity.RequestsOf(&pod.Spec), happened: &atomic.Bool{}})
+	} else if !planned {
 		return nil, fwk.NewStatus(fwk.Skip)
 	}
 	if len(own) == 0 {
@@ -335,16 +357,22 @@ func (p *PlannedNodes) PreFilter(
 	return &fwk.PreFilterResult{NodeNames: own}, nil
 }
 
-// PreFilterExtensions returns nil, as Filter only needs the NodeInfo.
-func (p *PlannedNodes) PreFilterExtensions() fwk.PreFilterExtensions { return nil }
+// PreFilterExtensions returns extensions that notice preemption.
+func (p *PlannedNodes) PreFilterExtensions() fwk.PreFilterExtensions { return preemptionWatch{} }
 
-// Filter rejects nodes whose resources are reserved for other pods.
+// Filter rejects nodes whose resources are reserved for other pods, and for a short time those that an unmovable pod would waste.
 func (p *PlannedNodes) Filter(_ context.Context, state fwk.CycleState, pod *corev1.Pod, info fwk.NodeInfo) *fwk.Status {
 	if own, err := state.Read(ownNodesKey); err == nil {
 		if own.(ownNodes).Has(info.Node().Name) {
 			return nil
 		}
 		return fwk.NewStatus(fwk.Unschedulable, "node(s) were not launched for the pod, but others were")
+	}
+	if d := deferralOf(state); d != nil {
+		if d.preempting && d.happened.Load() || !d.preempting && d.wastes(info, p.evictions) && p.plans.postpone(pod.UID, p.clock.Now()) {
+			d.happened.Store(true)
+			return fwk.NewStatus(fwk.UnschedulableAndUnresolvable, retire.ReasonDeferred)
+		}
 	}
 	requests, kept, pods := p.plans.kept(info.Node().Name, pod)
 	if pods == 0 || hasRoom(info, requests, kept, pods) {

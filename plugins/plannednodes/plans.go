@@ -46,6 +46,9 @@ const (
 	probePeriod = time.Second
 	// releaseTimeout is after how long another pod is released if an activated one was not tried.
 	releaseTimeout = 10 * time.Second
+	// patience is how long pods are kept off a retiring node unless a machine is launched for them. It is less than the autoscaler's settle
+	// time, after which it would suspect a rule that it does not know.
+	patience = 10 * time.Second
 	// maxWait is how long a plan waits for its first pod. The pods of a consolidation are evicted only when all of its new nodes are
 	// ready, and after a delay.
 	maxWait = 30 * time.Minute
@@ -214,6 +217,22 @@ func (c *plans) reject(uid types.UID) {
 	}
 }
 
+// postpone reports whether the pod can wait for a better node than a retiring one. If so, release retries it when a node changes, or when it
+// has waited for long enough.
+func (c *plans) postpone(uid types.UID, now time.Time) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p := c.pods[uid]
+	if p == nil || p.need.lapsed || p.need.refused {
+		return false
+	}
+	if !p.need.deferred {
+		p.need.deferred, p.need.deferredAt = true, now
+	}
+	p.wait(rejected)
+	return true
+}
+
 // assume records that the pod is assumed on the node.
 func (c *plans) assume(uid types.UID, node string) {
 	c.mu.Lock()
@@ -281,6 +300,9 @@ func (c *plans) release(now time.Time) []*corev1.Pod {
 	var out []*corev1.Pod
 	for _, n := range c.needs {
 		open, coming := c.places(n.needID, now)
+		if n.deferred && !n.lapsed && !coming && now.Sub(n.deferredAt) >= patience {
+			n.lapsed, n.foundRoom = true, true
+		}
 		pods := slices.Collect(maps.Values(n.waiting))
 		if open > 0 {
 			pods = slices.AppendSeq(pods, maps.Values(n.failed))

@@ -29,6 +29,9 @@ type need struct {
 	failed  map[types.UID]*pod // of these, the ones that kube-scheduler's queue retries
 	// foundRoom: one of the pods was scheduled without a place, so another one may fit, too.
 	foundRoom bool
+	// deferred: since deferredAt the pods are kept off retiring nodes that they would waste. lapsed: that has ended.
+	deferred, lapsed bool
+	deferredAt       time.Time
 }
 
 // pod is a pending pod, or one that is assumed on a node and not yet bound.

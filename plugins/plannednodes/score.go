@@ -8,6 +8,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 	fwk "k8s.io/kube-scheduler/framework"
+
+	"github.com/drover-sh/drover/capacity"
 )
 
 var (
@@ -18,10 +20,24 @@ var (
 // preferredKey is the key of the nodes that Score prefers in the cycle's state.
 const preferredKey = Name + "/preferred"
 
-// PreScore selects nodes for a pod with several hard spread constraints by domain, such as zone and capacity type. If the places of one
-// combination of domains were taken first, a later pod could need just that one, and would wait beside free places. So the pod prefers the
-// combination with most open places. Other pods are not scored.
+// PreScore prepares Score. Most pods are not scored.
 func (p *PlannedNodes) PreScore(_ context.Context, state fwk.CycleState, pod *corev1.Pod, nodes []fwk.NodeInfo) *fwk.Status {
+	if preferred := p.evenPlaces(pod, nodes); preferred != nil {
+		state.Write(preferredKey, ownNodes{preferred})
+		return nil
+	}
+	stays, accelerators := unmovable(pod, p.evictions), p.kinds.knownAccelerators()
+	if !stays && len(accelerators) == 0 {
+		return fwk.NewStatus(fwk.Skip)
+	}
+	state.Write(suitabilityKey, &suitability{capacity.RequestsOf(&pod.Spec), stays, accelerators})
+	return nil
+}
+
+// evenPlaces selects nodes for a pod with several hard spread constraints by domain, such as zone and capacity type. If the places of one
+// combination of domains were taken first, a later pod could need just that one, and would wait beside free places. So the pod prefers the
+// combination with most open places. It returns nil for other pods.
+func (p *PlannedNodes) evenPlaces(pod *corev1.Pod, nodes []fwk.NodeInfo) sets.Set[string] {
 	var keys []string
 	for i := range pod.Spec.TopologySpreadConstraints {
 		if c := &pod.Spec.TopologySpreadConstraints[i]; c.WhenUnsatisfiable == corev1.DoNotSchedule && c.TopologyKey != corev1.LabelHostname {
@@ -29,7 +45,7 @@ func (p *PlannedNodes) PreScore(_ context.Context, state fwk.CycleState, pod *co
 		}
 	}
 	if len(keys) < 2 {
-		return fwk.NewStatus(fwk.Skip)
+		return nil
 	}
 	byNode, open, most := p.plans.openPlaces(pod.UID), map[string]int{}, 0
 	domains, values := make([]string, len(nodes)), make([]string, len(keys))
@@ -42,7 +58,7 @@ func (p *PlannedNodes) PreScore(_ context.Context, state fwk.CycleState, pod *co
 		most = max(most, open[domains[i]])
 	}
 	if most == 0 {
-		return fwk.NewStatus(fwk.Skip)
+		return nil
 	}
 	preferred := sets.New[string]()
 	for i, info := range nodes {
@@ -50,12 +66,14 @@ func (p *PlannedNodes) PreScore(_ context.Context, state fwk.CycleState, pod *co
 			preferred.Insert(info.Node().Name)
 		}
 	}
-	state.Write(preferredKey, ownNodes{preferred})
-	return nil
+	return preferred
 }
 
-// Score gives the nodes that PreScore has selected the highest score.
+// Score gives the nodes that PreScore has selected the highest score. If it has selected none, the score says how the node suits the pod.
 func (p *PlannedNodes) Score(_ context.Context, state fwk.CycleState, _ *corev1.Pod, info fwk.NodeInfo) (int64, *fwk.Status) {
+	if s, err := state.Read(suitabilityKey); err == nil {
+		return s.(*suitability).score(info, p.evictions), nil
+	}
 	if preferred, err := state.Read(preferredKey); err == nil && preferred.(ownNodes).Has(info.Node().Name) {
 		return fwk.MaxScore, nil
 	}

@@ -236,6 +236,8 @@ func (w *world) run() {
 	}
 }
 
+func isHard(t corev1.Taint) bool { return t.Effect != corev1.TaintEffectPreferNoSchedule }
+
 func priority(pod *corev1.Pod) int32 {
 	if pod.Spec.Priority == nil {
 		return 0
@@ -254,7 +256,7 @@ func (w *world) schedule(p *worldPod) {
 	p.rejected = len(w.infos) > 0
 	for _, name := range names {
 		info := w.infos[name]
-		if info == nil || len(info.Node().Spec.Taints) > 0 || w.refuses.Has(p.pod.Name+"/"+name) ||
+		if info == nil || slices.ContainsFunc(info.Node().Spec.Taints, isHard) || w.refuses.Has(p.pod.Name+"/"+name) ||
 			!hasRoom(info, capacity.RequestsOf(&p.pod.Spec), nil, 0) {
 			p.rejected = false
 			continue

@@ -19,7 +19,7 @@ profiles:
     multiPoint:
       enabled:
       - name: PlannedNodes # reserves new nodes for the pods that they were launched for
-        weight: 10 # outweighs packing, but scores only pods with several hard spreads
+        weight: 10 # scores pods with several hard spreads, pods that cannot be moved, and all pods if nodes have GPUs
     postFilter:
       enabled:
       - name: CapacityRequest # after DefaultPreemption: runs only if preemption does not help

@@ -1,0 +1,78 @@
+package plan
+
+import (
+	"math"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+// A pod that cannot be moved keeps its node for as long as it runs. So the plugin PlannedNodes keeps it off a large retiring node for a
+// moment, and the planner decides: it launches a cheaper node, or it plans the pod on that machine, which then stops retiring. A pending pod
+// is not known to be unmovable, but any other one would have been bound.
+
+const (
+	// sparedFactor is how many times more than other nodes for its pods a machine has to cost to be spared.
+	sparedFactor = 3
+	// sparedMilliCPU is the least size of a spared machine. With a smaller one, the saving is not worth the wait for a launch.
+	sparedMilliCPU = 15_000
+)
+
+// serveSparing is serve, but pending pods get machines that are far too expensive for them only if no node can be launched.
+func serveSparing(p *planner) {
+	pending := slices.DeleteFunc(slices.Clone(p.demands), func(d *demand) bool { return d.Pending == 0 })
+	waits := func(d *demand) bool { return p.missing(d) > 0 }
+	var spared []*host
+	// With Occupied, a launch could take a machine from another cluster.
+	if len(p.in.Occupied) == 0 && slices.ContainsFunc(pending, waits) {
+		spared = tooExpensive(p.placer, pending)
+	}
+	for _, h := range spared {
+		h.spared = true
+	}
+	p.serve()
+	for _, h := range spared {
+		h.spared = false
+	}
+	if len(spared) > 0 && slices.ContainsFunc(pending, waits) {
+		p.serve()
+	}
+}
+
+// tooExpensive returns the machines that could go, and that cost far more than new nodes for their pods and all pending pods that fit there.
+func tooExpensive(p *placer, pending []*demand) (hosts []*host) {
+	launches := map[*demand]float64{}
+	cheapest := func(d *demand) float64 {
+		if _, known := launches[d]; !known {
+			launches[d] = math.Inf(1)
+			// A new node may not help pods with setbacks.
+			if s := &p.of(d).setbacks; s.need == nil && len(s.pools) == 0 {
+				if o, ok := p.choose(d, 1, where{}, 1); ok {
+					launches[d] = o.cost
+				}
+			}
+		}
+		return launches[d]
+	}
+	for _, h := range p.hosts[:len(p.machines)] {
+		if !mayBeSpared(p.problem, h) {
+			continue
+		}
+		most, all, one := h.cost/sparedFactor-h.worth(), 0.0, 0.0
+		for i := 0; i < len(pending) && max(all, one) < most && p.spend(1); i++ {
+			if d := pending[i]; p.room(h, d) > 0 {
+				all, one = all+float64(d.Pending)*d.price, max(one, cheapest(d))
+			}
+		}
+		if one > 0 && max(all, one) < most && p.effort > 0 {
+			hosts = append(hosts, h)
+		}
+	}
+	return hosts
+}
+
+// mayBeSpared reports whether the machine is large, has no pod that must stay, and would not get pending pods anyway.
+func mayBeSpared(p *problem, h *host) bool {
+	return h.machine.Allocatable[corev1.ResourceCPU] >= sparedMilliCPU && p.in.Standing[h.machine.ID][""] == 0 &&
+		(h.state() == MachineReclaiming || h.settled() && !p.in.IgnoresPlans)
+}
