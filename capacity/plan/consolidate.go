@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"time"
 )
 
 const (
@@ -23,32 +24,50 @@ const (
 )
 
 // consolidation looks for machines whose pods can move to free room or to cheaper machines. It starts from where the pods run
-// and decides about all machines at once. Machines to reclaim are marked as leaving. The others are marked to keep
-// their pods, except those that it could not consider or had to leave out, and that get no pods. There is no further consolidation until the last
-// leaving machine is gone, so that no pod moves twice.
+// and decides about all machines at once, except the busy ones. Machines to reclaim are marked as leaving. Those that may get
+// their pods are marked to keep them, so that no pod moves twice.
 type consolidation struct{ *placer }
 
-// run starts only if the cluster is quiet. If Cluster.Consolidate is not set, it only reports in Plan.Wasteful whether it would save enough.
+// run marks the machines that retire. If Cluster.Consolidate is not set, it only reports in Plan.Wasteful whether moving pods would save enough.
 func (c consolidation) run(plan *Plan) {
 	c.keepReturned()
-	price, worth := 0.0, 0.0
+	price, worth, review := 0.0, 0.0, cmp.Or(c.in.Review, &Review{})
 	for _, h := range c.hosts {
 		h.leaving = h.leaving && h.pods == 0 // it is needed again if the demand has grown
-		if !h.onTrial() {
+		if !h.onTrial() && (h.pods > 0 || !h.reclaiming()) {
 			price += h.cost - c.nodePrice
 			worth += h.worth()
 		}
 	}
-	if price-worth < minSaving*price {
+	if price-worth < minSaving*price && (review.Skip || !c.mergeSaves()) {
+		plan.Reviewed = !review.Skip
 		return
 	}
 	plan.NeedsStanding = true
-	if !c.quiet() || !surveyed(c.placement) || !c.try(c.startFromSurvey) {
+	if review.Skip || !surveyed(c.placement) || !c.try(c.startFromSurvey) {
+		keepRetiring(c.placement)
 		return
 	}
-	before, used := make(map[*host]int64, len(c.hosts)), make(map[*host]int32, len(c.hosts))
-	limited, allowed := c.in.MaxMoves > 0, c.in.Consolidate && !c.in.Held
+	effort := min(c.effort, maxSearch)
+	if markBusy(c.placement); c.in.Review != nil {
+		c.effort = effort
+		markRetiring(c.placer)
+	}
+	plan.Reviewed, c.effort = true, effort
+	c.setTolls()
+	c.consolidate(plan)
+}
+
+// consolidate moves the pods whose eviction pays.
+func (c consolidation) consolidate(plan *Plan) {
+	before, used, moves := make(map[*host]int64, len(c.hosts)), make(map[*host]int32, len(c.hosts)), c.in.MaxMoves
 	for _, h := range c.hosts {
+		if h.leaving {
+			moves--
+		}
+		if h.busy {
+			continue
+		}
 		if used[h] = h.usedBy(h.worth()); h.lostEnough(used[h]) {
 			h.keeps = 0
 		} else if h.keeps > 0 {
@@ -59,8 +78,8 @@ func (c consolidation) run(plan *Plan) {
 		}
 		before[h] = h.pods
 	}
-	c.effort = min(c.effort, maxSearch)
-	complete := false
+	limited, complete, bill := c.in.MaxMoves > 0, false, c.bill()
+	allowed := c.in.Consolidate && !c.in.Held && (!limited || moves > 0)
 	c.try(func() bool {
 		plan.Wasteful, complete = c.search(math.MaxInt32, (1-minSaving)*c.price())
 		return plan.Wasteful && allowed && !limited
@@ -70,32 +89,51 @@ func (c consolidation) run(plan *Plan) {
 	}
 	if limited {
 		c.effort = maxSearch
-		c.search(c.in.MaxMoves, c.price())
+		c.search(moves, c.price())
 	}
 	c.try(func() bool { return repack(c.placement, spareRoom) && newRehearsal(c.placement).succeeds() })
+	moving := c.shareSaving(bill - c.bill())
 	for _, h := range c.hosts {
-		considered := complete && !limited && !h.mustWait()
-		if !h.leaving && h.pods > 0 && (considered || h.pods > before[h]) {
+		mayGet := complete && !limited && !h.mustWait() && slices.ContainsFunc(moving, h.shape.acceptsPods)
+		if !h.leaving && !h.busy && h.pods > 0 && (mayGet || h.pods > before[h]) {
 			h.keeps = max(h.keeps, used[h], 1)
 		}
 	}
 }
 
-// quiet reports whether no machine is on its way or being drained, and no pending pod waits for a place that the plan has. Pods
-// that the scheduler has refused do not count, nor do their machines, as they may wait for ever.
-func (c consolidation) quiet() bool {
-	refused := make([]bool, len(c.demands))
-	for _, h := range c.hosts {
-		if h.leaving || !h.active() && !h.onTrial() {
-			return false
-		}
-		for _, d := range h.full {
-			refused[d.index] = true
+// shareSaving divides the saving among the hosts that now leave, by their cost. It returns the demands that they run.
+func (c consolidation) shareSaving(saving float64) (moving []*demand) {
+	left, cost := slices.DeleteFunc(slices.Clone(c.hosts), func(h *host) bool { return !h.leaving || h.busy || h.added() }), 0.0
+	for _, h := range left {
+		cost += h.cost
+	}
+	for _, h := range left {
+		h.saving = max(saving, 0) * h.cost / cost
+		for id := range c.in.Standing[h.machine.ID] {
+			if d := c.byID[id]; d != nil && !slices.Contains(moving, d) {
+				moving = append(moving, d)
+			}
 		}
 	}
-	return !slices.ContainsFunc(c.demands, func(d *demand) bool {
-		return d.Pending > c.missing(d) && !refused[d.index] && c.of(d).need == nil && c.launchBlocked(d) == ""
+	return moving
+}
+
+// setTolls sets what each machine has to save to pay for its evictions.
+func (c consolidation) setTolls() {
+	for _, h := range c.hosts[:len(c.machines)] {
+		h.toll = c.priceOfEvicting(h) / max(h.machine.SavingLasts, time.Second).Hours()
+	}
+}
+
+// mergeSaves reports whether a merge would save enough if the pods ran where the plan has them. It needs no survey.
+func (c consolidation) mergeSaves() (saves bool) {
+	c.suppose(func() {
+		limit := (1 - minSaving) * c.price()
+		c.setTolls()
+		merge(c.placement, func() bool { return true })
+		saves = c.price() <= limit
 	})
+	return saves
 }
 
 // keepReturned marks machines that return to service in the middle of a consolidation, because the scheduler has not packed the pods
@@ -122,14 +160,28 @@ func (c consolidation) price() (sum float64) {
 	return sum
 }
 
+// bill is price without the cost of nodes besides their offering's price.
+func (c consolidation) bill() (sum float64) {
+	for _, h := range c.hosts {
+		if h.pods > 0 && !h.onTrial() {
+			sum += h.cost - c.nodePrice
+		}
+	}
+	return sum
+}
+
 // startFromSurvey replaces the planned places of pods by those where they run. Pods that run where the plan has no room
 // for them get places on other machines, as the next plan would otherwise launch machines for them. It returns false if the
 // places of some pods are unknown.
 func (c consolidation) startFromSurvey() bool {
 	planned, beyond := placeSurveyed(c.placement)
-	for _, e := range planned { // pending pods keep their places
-		if d := e.demand; d.Pending > 0 {
-			c.place(e.host, d, max(0, min(e.pods-e.host.podsOf(d), c.missing(d), c.capacity(e.host, d))))
+	unlocated := make([]int32, len(c.demands))
+	for _, e := range beyond {
+		unlocated[e.demand.index] += e.pods
+	}
+	for _, e := range planned { // pods that are pending or being moved keep their places
+		if d := e.demand; d.Pending > 0 || d.Headroom == 0 {
+			c.place(e.host, d, max(0, min(e.pods-e.host.podsOf(d), c.missing(d)-unlocated[d.index], c.capacity(e.host, d))))
 		}
 	}
 	headroom := slices.DeleteFunc(planned, func(e hostLoad) bool { return e.demand.Headroom == 0 })
@@ -137,7 +189,7 @@ func (c consolidation) startFromSurvey() bool {
 		shrink(c.placement, d)
 	}
 	for _, e := range beyond {
-		c.fill(e.demand, e.pods, e.demand.domainsOf(e.host), false)
+		c.fill(e.demand, min(e.pods, c.missing(e.demand)), e.demand.domainsOf(e.host), false)
 	}
 	for _, d := range c.demands {
 		lost := restoreHeadroom(c.placement, d, headroom)
@@ -152,15 +204,24 @@ func (c consolidation) startFromSurvey() bool {
 // fail to place the pods, it starts again with vacateRehearsed, which may leave out machines: then complete is false.
 func (c consolidation) search(most int32, limit float64) (saves, complete bool) {
 	complete = c.try(func() bool {
-		c.vacateAll(most)
+		c.mergeBeside(most, c.vacateAll, func() bool { return true })
 		saves = c.price() <= limit
 		return !saves || newRehearsal(c.placement).succeeds()
 	})
 	if !complete {
-		c.vacateRehearsed(most)
+		c.mergeBeside(most, c.vacateRehearsed, func() bool { return newRehearsal(c.placement).succeeds() })
 		saves = c.price() <= limit
 	}
 	return saves, complete
+}
+
+// mergeBeside vacates up to most machines, and then merges others. A merge cannot be divided, so with a limit it is made only alone.
+// The caller then drains its machines in steps.
+func (c consolidation) mergeBeside(most int32, vacate func(int32), works func() bool) {
+	before := c.price()
+	if vacate(most); most == math.MaxInt32 || c.price() == before {
+		merge(c.placement, works)
+	}
 }
 
 // vacateAll starts with the machines whose cost is highest compared with their pods. It first uses only free room, and then also
@@ -168,7 +229,7 @@ func (c consolidation) search(most int32, limit float64) (saves, complete bool) 
 func (c consolidation) vacateAll(most int32) {
 	for _, launch := range []bool{false, true} {
 		m := newMover(c.placer)
-		for _, h := range c.sources(func(h *host) float64 { return h.worth() / h.cost }) {
+		for _, h := range c.sources(func(h *host) float64 { return (h.worth() + h.toll) / h.cost }) {
 			if m.vacate(h.host, launch); launch && !h.leaving {
 				m.exchange(h.host)
 			}
@@ -202,16 +263,21 @@ func (c consolidation) vacateRehearsed(most int32) {
 // sources returns the hosts whose pods may move, sorted by a figure.
 func (c consolidation) sources(figure func(*host) float64) []ranked {
 	movable := func(h *host) bool {
-		return !h.mustWait() && h.pods > 0 && h.keeps <= 0 && !h.has((*demand).grouped) && h.worth() <= (1-minSaving)*h.cost
+		return h.movable() && h.worth() <= (1-minSaving)*h.cost && h.toll < h.cost
 	}
 	return rank(c.hosts, movable, figure, func(a, b ranked) int {
 		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.shape.key, b.shape.key))
 	})
 }
 
+// movable reports whether a consolidation may move the host's pods.
+func (h *host) movable() bool {
+	return !h.mustWait() && h.pods > 0 && h.keeps <= 0 && !h.has((*demand).grouped)
+}
+
 // mustWait reports whether the host cannot be reclaimed yet: it is not settled, has a pod that must not move, was refused, or is a trial.
 func (h *host) mustWait() bool {
-	return !h.settled() || h.fixed || h.machine.ReclaimRefused || len(h.trial) > 0
+	return !h.settled() || h.busy || h.tied || h.fixed || h.machine.ReclaimRefused || len(h.trial) > 0
 }
 
 // worth is the least that the host's pods would cost on other nodes.

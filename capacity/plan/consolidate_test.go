@@ -58,15 +58,15 @@ func TestConsolidate(t *testing.T) {
 		{rule: "nor do they if the plan has them elsewhere by now", pods: []int32{7, 1, 0}, survey: true,
 			change: func(c *Cluster) {
 				c.Machines[0].Allotment.Pods[c.Needs[0].ID] = 8
-				c.Machines[1].Allotment = Allotment{Keeps: 125}
+				c.Machines[0].Allotment.Keeps, c.Machines[1].Allotment = 875, Allotment{Keeps: 125}
 				c.Machines[2].State = MachineReclaiming // the consolidation is under way
 			}},
 		{rule: "they may once many of them are gone", pods: []int32{8, 2}, launches: 1, survey: true, wasteful: true,
 			change: func(c *Cluster) { c.Machines[1].Allotment.Keeps = 400 }},
-		{rule: "one consolidation ends before the next begins", pods: []int32{6, 2, 0},
+		{rule: "a consolidation that is under way holds up no other machines", pods: []int32{6, 2, 0},
 			change:  func(c *Cluster) { c.Machines[2].Allotment.Leaving = true },
-			surplus: 1, survey: true},
-		{rule: "the caller goes on to say what stands where while a pod is pending", pods: []int32{6, 2}, launches: 1, survey: true,
+			surplus: 2, survey: true, wasteful: true},
+		{rule: "pods do not move while the scheduler has refused others like them", pods: []int32{6, 2}, launches: 1, survey: true,
 			change: func(c *Cluster) {
 				c.Needs[0].Pending, c.Correct = 1, true
 				c.Standing["m1"][c.Needs[0].ID] = 1

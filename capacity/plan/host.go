@@ -56,6 +56,14 @@ type host struct {
 	fixed bool
 	// spared: pending pods are not placed here, as new nodes for them cost far less.
 	spared bool
+	// busy: pods are on their way to the machine or away from it, so a consolidation leaves it alone.
+	busy bool
+	// tied: where its pods may go depends on pods that are on their way.
+	tied bool
+	// retiring: the machine should run empty. fits: its pods would fit on others.
+	retiring, fits bool
+	// toll is the price of evicting its pods, divided by the hours for which the saving is likely to last. saving is per hour, if it is leaving.
+	toll, saving float64
 	// noHeadroom: headroom is not placed here, as pods need the machine's part of a limit.
 	noHeadroom bool
 }

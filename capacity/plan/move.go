@@ -9,6 +9,9 @@ import (
 // minExchange is the least part of a machine's cost that has to be saved if new machines replace it.
 const minExchange = 0.1
 
+// leastSaving is how much moving the host's pods has to save per hour.
+func (h *host) leastSaving() float64 { return max(minExchange*h.cost, h.toll) }
+
 // mover moves all pods off hosts.
 type mover struct {
 	*placer
@@ -66,7 +69,7 @@ func (m *mover) moveAll(from *host, loads []load, launch bool) bool {
 	for _, h := range m.hosts[before:] {
 		saved -= h.cost
 	}
-	return saved >= minExchange*from.cost
+	return saved >= from.leastSaving()
 }
 
 // vacateWithSpareNodes is vacate with launches, and with n more nodes like the cheapest of them that has several pods. Each gets one pod.
@@ -87,7 +90,7 @@ func (m *mover) vacateWithSpareNodes(from *host, n int) {
 		for _, h := range m.hosts[before:] {
 			cost += h.cost
 		}
-		return cost <= (1-minExchange)*from.cost
+		return cost <= from.cost-from.leastSaving()
 	})
 }
 
@@ -138,7 +141,7 @@ func (m *mover) moveSpread(from *host, l load, launch bool) (rest int32, cost fl
 
 // takesPodsOf reports whether moving pods to the host can save anything. An empty host would be reclaimed, so it has to be cheaper.
 func (h *host) takesPodsOf(from *host) bool {
-	return !h.reclaiming() && (h.pods > 0 || h.cost < from.cost)
+	return !h.reclaiming() && !h.busy && (h.pods > 0 || h.cost < from.cost)
 }
 
 // moveToFreeRoom places the load on hosts within w. It returns how many pods have no room, and the cost of the hosts that
@@ -173,7 +176,7 @@ func (m *mover) moveToFreeRoom(from *host, l load, w where) (rest int32, cost fl
 // exchange moves all pods of a host to one cheaper new node, if there is one, and marks it as leaving. This does not change
 // how evenly pods are spread over nodes.
 func (m *mover) exchange(from *host) {
-	if pl := cheaperPool(m.placement, from, (1-minExchange)*from.cost); pl != nil {
+	if pl := cheaperPool(m.placement, from, from.cost-from.leastSaving()); pl != nil {
 		m.placeLoads(m.add(pl), m.empty(from))
 		m.set(&from.leaving)
 	}

@@ -15,7 +15,9 @@ type problem struct {
 	space *resourceSpace
 	// nodePrice is added to the cost of each node.
 	nodePrice float64
-	pools     []*pool // sorted by name
+	// evictionPrice is that of an ordinary pod.
+	evictionPrice float64
+	pools         []*pool // sorted by name
 	// offered has the pools by name, without those of occupied machines.
 	offered  map[poolName]*pool
 	machines []node    // the Active ones first, then those on their way, each sorted by ID
@@ -32,6 +34,7 @@ type problem struct {
 
 func newProblem(offerings []capacity.Offering, in *Cluster) *problem {
 	p := &problem{in: in, space: newResourceSpace(offerings, in), nodePrice: nodePrice(offerings, in), byID: make(map[string]*demand, len(in.Needs))}
+	p.evictionPrice = evictionPrice(offerings, in.Review)
 	largest := p.addPools(offerings)
 	for i := range in.Needs {
 		if n := &in.Needs[i]; p.byID[n.ID] == nil {
@@ -72,10 +75,15 @@ func newProblem(offerings []capacity.Offering, in *Cluster) *problem {
 
 // nodePrice returns the cost of a node besides its offering's price; by default the lowest price of one core. It covers the
 // kubelet, DaemonSets, addresses, image pulls, and the load on the scheduler and the API server.
-func nodePrice(offerings []capacity.Offering, in *Cluster) (core float64) {
+func nodePrice(offerings []capacity.Offering, in *Cluster) float64 {
 	if in.NodeCost != nil {
 		return price(*in.NodeCost)
 	}
+	return corePrice(offerings)
+}
+
+// corePrice returns the lowest price of one core. Defaults are multiples of it, so that they hold in any currency.
+func corePrice(offerings []capacity.Offering) (core float64) {
 	for i := range offerings {
 		if cores := float64(offerings[i].Allocatable[corev1.ResourceCPU]) / 1000; cores >= 1 {
 			if c := price(offerings[i].Cost) / cores; core == 0 || c < core {

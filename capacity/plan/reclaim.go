@@ -27,7 +27,7 @@ func reclaimSurplus(p *placement, plan *Plan) {
 		}
 	}
 	surplus, candidates, active := map[poolName][]string{}, map[poolName][]string{}, map[poolName]int{}
-	watched := witnesses(p)
+	watched, saving := witnesses(p), map[poolName]float64{}
 	for _, h := range p.hosts[:len(p.machines)] {
 		m, at := h.machine, h.at()
 		if len(h.trial) > 0 || watched[h] {
@@ -39,7 +39,7 @@ func reclaimSurplus(p *placement, plan *Plan) {
 		}
 		free := h.pods == 0
 		if free && h.active() {
-			free, plan.NeedsStanding = h.keeps == 0 || !keepsMovedPods(p.problem, h), true
+			free, plan.NeedsStanding = (h.keeps == 0 || !keepsMovedPods(p.problem, h)) && !evictsUnpaid(p.problem, h), true
 		}
 		if m.State == MachineInFlight {
 			if free && !p.in.Held {
@@ -52,6 +52,7 @@ func reclaimSurplus(p *placement, plan *Plan) {
 		}
 		if candidates[at] = append(candidates[at], m.ID); free {
 			surplus[at], moves[at] = append(surplus[at], m.ID), moves[at] || h.leaving
+			saving[at] += savingOf(p.problem, h)
 		}
 	}
 	for _, at := range slices.SortedFunc(maps.Keys(surplus), poolName.compare) {
@@ -59,6 +60,7 @@ func reclaimSurplus(p *placement, plan *Plan) {
 			Offering: at.offeringName, Domain: at.domain,
 			Candidates: candidates[at], Surplus: surplus[at], Count: int32(len(surplus[at])),
 			Reason: fmt.Sprintf("no pod needs %d of %d machines", len(surplus[at]), active[at]), Cause: capacity.RemovalSurplus,
+			Saving: saving[at] / float64(len(surplus[at])),
 		}
 		if moves[at] {
 			set.Cause, set.Targets = capacity.RemovalConsolidated, targets(p, set.Surplus)
@@ -74,6 +76,9 @@ func reclaimSurplus(p *placement, plan *Plan) {
 		plan.Withheld = append(plan.Withheld, set)
 	}
 }
+
+// evictsUnpaid reports whether pods run on a machine without planned pods, although no consolidation has paid for their eviction.
+func evictsUnpaid(p *problem, h *host) bool { return !h.leaving && p.priceOfEvicting(h) > 0 }
 
 // targets returns the planned pods of the machines that have a free place for a need whose pods run on one of the sources.
 func targets(p *placement, sources []string) map[string]map[string]int32 {

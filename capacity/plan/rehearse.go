@@ -33,7 +33,7 @@ type evicted struct {
 // seat is a host of the stage that gets pods.
 type seat struct {
 	*host
-	empty bool // before the evictions
+	empty bool // before the evictions, and not launched for them
 	// places are the pods that the scheduler sends here, as the node was launched for them.
 	places []load
 }
@@ -91,13 +91,16 @@ func (r rehearsal) evict() (loads []hostLoad, seats []seat) {
 				places = planned.loads
 			}
 		}
+		if planned.busy {
+			continue
+		}
 		if h := r.stage.hosts[i]; planned.leaving {
 			r.stage.set(&h.leaving)
 			for _, l := range r.stage.empty(h) {
 				loads = append(loads, hostLoad{h, l})
 			}
 		} else if planned.pods > 0 && !planned.onTrial() {
-			seats = append(seats, seat{h, h.pods == 0, places})
+			seats = append(seats, seat{h, h.pods == 0 && !planned.added(), places})
 		}
 	}
 	return loads, seats

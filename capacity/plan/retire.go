@@ -1,11 +1,101 @@
 package plan
 
-// retiring returns the Active machines without planned pods.
+import (
+	"cmp"
+
+	"github.com/drover-sh/drover/capacity"
+)
+
+const (
+	// evictionHours is the default price of an eviction, in hours of one core.
+	evictionHours = 2
+	// retiringShare is the part of a cluster, by cost, that retires although its pods do not fit elsewhere yet. Machines that are wellUsed do not.
+	retiringShare, wellUsed = 0.3, 0.9
+	// retiringBonus is how much better used a retiring machine has to be than another one to be replaced by it. Pods that were kept away from a
+	// machine would otherwise return to it.
+	retiringBonus = 0.2
+)
+
+func evictionPrice(offerings []capacity.Offering, r *Review) float64 {
+	switch {
+	case r == nil:
+		return 0
+	case r.EvictionPrice != nil:
+		return price(*r.EvictionPrice)
+	}
+	return evictionHours * corePrice(offerings)
+}
+
+// priceOfEvicting returns the price of evicting the pods that the survey shows on a machine.
+func (p *problem) priceOfEvicting(h *host) float64 {
+	weight, stated := p.in.EvictionWeights[h.machine.ID]
+	if !stated {
+		for id, n := range p.in.Standing[h.machine.ID] {
+			if id != "" {
+				weight += float64(n)
+			}
+		}
+	}
+	return weight * p.evictionPrice
+}
+
+// markRetiring marks machines whose pods fit on the others, the least used first. Pods that must not move count, too, as they may end.
+func markRetiring(p *placer) {
+	use := func(h *host) float64 {
+		if h.machine.Retiring != nil {
+			return h.worth()/h.cost - retiringBonus
+		}
+		return h.worth() / h.cost
+	}
+	sources := rank(p.hosts, func(h *host) bool { return !h.busy && h.pods > 0 && len(h.trial) == 0 }, use, func(a, b ranked) int {
+		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.shape.key, b.shape.key))
+	})
+	p.suppose(func() {
+		m := newMover(p)
+		for _, h := range sources {
+			m.vacate(h.host, false)
+			h.retiring, h.fits = h.leaving, h.leaving
+		}
+	})
+	// Where pods come and go, the room for the pods of further machines will be there later.
+	left := 0.0
+	for _, h := range sources {
+		left += retiringShare * h.cost
+	}
+	for _, h := range sources {
+		if h.retiring = h.fits || h.cost <= left && h.rank < wellUsed; h.retiring {
+			left -= h.cost
+		}
+	}
+}
+
+// keepRetiring marks the machines of the last search, except those that pending pods need.
+func keepRetiring(p *placement) {
+	for _, h := range p.hosts[:len(p.machines)] {
+		h.retiring = h.machine.Retiring != nil && !h.has(func(d *demand) bool { return d.Pending > 0 && p.open(h, d) > 0 })
+		h.fits = h.retiring && h.machine.Retiring.Fits
+	}
+}
+
+// retiring returns the Active machines that are marked, or have no planned pods.
 func retiring(p *placement) (out []Retiring) {
-	for _, h := range p.hosts {
-		if h.active() && h.pods == 0 && len(h.trial) == 0 {
-			out = append(out, Retiring{Machine: h.machine.ID, Saving: h.cost - p.nodePrice})
+	for _, h := range p.hosts[:len(p.machines)] {
+		if h.active() && (h.pods == 0 || h.retiring) && len(h.trial) == 0 {
+			out = append(out, Retiring{Machine: h.machine.ID, Saving: savingOf(p.problem, h), Price: p.priceOfEvicting(h), Fits: h.fits || h.pods == 0})
 		}
 	}
 	return out
+}
+
+// savingOf returns what the cluster costs less without a machine.
+func savingOf(p *problem, h *host) float64 {
+	switch {
+	case h.pods > 0 && !h.fits:
+		return max(0, h.cost-h.worth())
+	case !h.leaving:
+		return h.cost - p.nodePrice
+	case h.machine.Allotment.Leaving && h.machine.Retiring != nil:
+		return h.machine.Retiring.Saving
+	}
+	return h.saving
 }

@@ -75,6 +75,30 @@ func placeRunning(p *placement, d *demand) {
 	}
 }
 
+// markBusy marks the hosts that launches, drains and pending pods touch. The plan has to follow the survey.
+func markBusy(p *placement) {
+	// underway has the demands with open places. It is true if these may not be where their pods end up: they have rules, or were refused.
+	underway := map[*demand]bool{}
+	for _, h := range p.hosts {
+		h.busy = !h.active() || h.leaving
+		for _, l := range h.loads {
+			if d := l.demand; p.open(h, d) > 0 && (d.Headroom == 0 || d.Pending > 0) && !h.onTrial() {
+				h.busy, underway[d] = true, d.ruled() || len(d.counted) > 0
+			}
+		}
+	}
+	for _, h := range p.hosts {
+		for _, d := range h.full {
+			if _, open := underway[d]; open {
+				underway[d] = true
+			}
+		}
+	}
+	for _, h := range p.hosts {
+		h.tied = h.has(func(d *demand) bool { return underway[d] })
+	}
+}
+
 // emptyMachines returns, for each shape, the dearest Active machine without pods in the survey for which is returns true.
 func emptyMachines(p *placement, is func(*host) bool) map[*shape]*host {
 	empty := map[*shape]*host{}

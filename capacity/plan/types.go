@@ -43,6 +43,10 @@ type Machine struct {
 	Trial []string
 	// ReclaimRefused: the cluster has recently refused to reclaim it.
 	ReclaimRefused bool
+	// Retiring is its entry in the last plan's Retiring, if it had one. It need not be stored.
+	Retiring *Retiring
+	// SavingLasts is how long a saving from moving its pods is likely to last. It is used only with a Review.
+	SavingLasts time.Duration
 }
 
 // Allotment is what the caller stores for a machine between plans.
@@ -85,6 +89,9 @@ type Cluster struct {
 	// Consolidate allows moving pods to save cost, off at most MaxMoves machines at a time; 0: any number.
 	Consolidate bool
 	MaxMoves    int32
+	// Review controls the search for savings. Without it, every plan searches, evictions are free, no machines are merged, and only
+	// those without planned pods retire.
+	Review *Review
 	// Limits for launches.
 	Limits []Limit
 	// Setbacks that earlier plans have returned. The caller sets Closed, for a pause that becomes longer each time.
@@ -104,6 +111,16 @@ type Cluster struct {
 	SharesStock bool
 	// Occupied are machines that other clusters would give up. They are used only for needs that have no other place.
 	Occupied []Occupied
+}
+
+// Review says how a plan searches for machines whose pods could move.
+type Review struct {
+	// Skip: the plan does not search. The machines of the last search keep retiring.
+	Skip bool
+	// Merge: it also searches for sets of machines that a cheaper set could replace, which takes longer.
+	Merge bool
+	// EvictionPrice is the price of an eviction of weight 1. nil: that of one core for evictionHours.
+	EvictionPrice *float64
 }
 
 // Occupied are machines of another cluster whose pods have at most this priority. Only needs with a higher one may get them.
@@ -223,15 +240,19 @@ type Plan struct {
 	NeedsStanding bool
 	// Wasteful: moving pods would save enough. Pods move only if Cluster.Consolidate is set.
 	Wasteful bool
+	// Reviewed: the search for savings has not been skipped, and did not lack Standing.
+	Reviewed bool
 	// Setbacks are the new setbacks.
 	Setbacks []Setback
 	// Retiring are the machines that should get no new pods, sorted by ID.
 	Retiring []Retiring
 }
 
-// Retiring is a machine that has no pods, or whose pods fit on other machines.
+// Retiring is a machine that should run empty.
 type Retiring struct {
 	Machine string
 	// Saving is per hour, and Price is that of evicting its pods.
 	Saving, Price float64
+	// Fits: the pods fit on other machines now. Otherwise it is one of the least used machines, and some of its pods have to end first.
+	Fits bool
 }

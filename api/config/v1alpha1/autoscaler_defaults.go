@@ -244,6 +244,9 @@ func (p *PolicyConfig) Validate(path *field.Path) (errs field.ErrorList) {
 	if p.NodeCostPerHour != nil {
 		errs = append(errs, notNegative(path, map[string]float64{"nodeCostPerHour": *p.NodeCostPerHour})...)
 	}
+	if p.EvictionPrice != nil {
+		errs = append(errs, notNegative(path, map[string]float64{"evictionPrice": *p.EvictionPrice})...)
+	}
 	if p.PreferenceShare != nil {
 		errs = append(errs, fraction(path.Child("preferenceShare"), *p.PreferenceShare)...)
 	}

@@ -776,6 +776,11 @@ func (in *PolicyConfig) DeepCopyInto(out *PolicyConfig) {
 		*out = new(float64)
 		**out = **in
 	}
+	if in.EvictionPrice != nil {
+		in, out := &in.EvictionPrice, &out.EvictionPrice
+		*out = new(float64)
+		**out = **in
+	}
 	if in.PreferenceShare != nil {
 		in, out := &in.PreferenceShare, &out.PreferenceShare
 		*out = new(float64)

@@ -22,6 +22,8 @@ type cluster struct {
 	surplus  *surplus
 	retiring *retiring
 	stays    *stays
+	reviews  *reviews
+	outlook  *outlook
 	replacer replacer
 	claims   claims
 	// halted is why nothing is planned, launched, terminated or stored for the cluster: its stored state cannot be read, or
@@ -42,6 +44,8 @@ func newCluster(all *shared, id string, now time.Time) *cluster {
 	c.brakes = &brakes{scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims}
 	c.surplus = &surplus{scope: s, flapping: c.flapping, keeping: c.keeping, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes}
 	c.retiring = &retiring{scope: s}
+	c.reviews = &reviews{scope: s, brakes: c.brakes, mergedAt: now}
+	c.outlook = &outlook{demand: c.demand, machines: c.machines, retiring: c.retiring, needs: map[string]course{}}
 	c.replacer = replacer{s, c.demand, c.machines, c.reclaims, c.brakes, &pendingDaemons{scope: s, demand: c.demand, machines: c.machines}}
 	c.stays = &stays{scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes, surplus: c.surplus}
 	return c
@@ -62,7 +66,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	in := &plan.Cluster{ID: c.id, Held: c.brakes.held != "", HeldReason: c.brakes.held, Allocatable: c.machines.expectedSizes(),
 		Closed: c.machines.backoffs.closed(now), Limits: limits(now, c.machines, c.demand.last.Quotas), Setbacks: c.setbacks.current(now),
 		ShortSince: c.verdicts.shortSince, NodeCost: c.policy.NodeCostPerHour, PreferenceShare: c.policy.PreferenceShare}
-	in.Consolidate, in.MaxMoves = c.surplus.consolidates(now)
+	c.outlook.follow(now)
 	for _, s := range c.policy.Shares {
 		if s.Cluster == c.id {
 			in.Weight, in.Guaranteed = s.Weight, s.Guaranteed
@@ -82,9 +86,13 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 			in.Machines = append(in.Machines, plan.Machine{ID: m.ID, Offering: m.Offering, Domain: m.Domain, State: state, Labels: m.Labels,
 				Allocatable: m.allocatable(), Taints: m.Taints, Cost: m.Cost, Allotment: m.Allotment, Settled: settled, Reused: reused, Trial: m.trial,
 				ReclaimRefused: m.State == Active && c.before(now, m.doNotMoveUntil)})
+			if m.State == Active {
+				c.outlook.describe(now, m, &in.Machines[len(in.Machines)-1])
+			}
 		}
 	}
 	c.replacer.daemons.describe(in)
+	c.reviews.describe(now, in)
 	in.Consolidate = in.Consolidate && !c.replacer.daemons.underway(now)
 	return in
 }
@@ -95,13 +103,13 @@ var plannerStates = map[MachineState]plan.MachineState{Requested: plan.MachineIn
 
 // carryOut carries out the plan for the input of begin.
 func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *plan.Cluster, p *plan.Plan) {
-	c.surplus.setWasteful(now, p.Wasteful, in.Consolidate)
+	c.reviews.record(now, in, p)
 	if !c.policy.DryRun {
 		c.launcher.allot(now, p)
 	}
 	c.setbacks.add(now, p.Setbacks)
 	c.verdicts.set(now, p.Verdicts)
-	survey := p.NeedsStanding || c.replacer.daemons.needsSurvey() || len(c.setbacks.stalls.last) > 0
+	survey := p.NeedsStanding || c.reviews.needsSurvey || c.replacer.daemons.needsSurvey() || len(c.setbacks.stalls.last) > 0
 	if !c.policy.DryRun {
 		c.launcher.launch(now, offerings, in.Allocatable, p)
 		c.flapping.remember(now, p.Verdicts)

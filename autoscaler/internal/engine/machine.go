@@ -75,6 +75,7 @@ type machine struct {
 	// stalled: it would be settled if the scheduler had tried a pod. resumedAt is when that ended.
 	stalled   bool
 	resumedAt time.Time
+	steady    steadiness
 	// trial is plan.Machine.Trial.
 	trial []string
 	// readyAt is when its Node first became Ready; zero if that was before the last restart.

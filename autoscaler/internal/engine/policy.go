@@ -18,6 +18,7 @@ type Policy struct {
 	Limits                  []configv1alpha1.Limit
 	Shares                  []configv1alpha1.Share
 	NodeCostPerHour         *float64
+	EvictionPrice           *float64
 	PreferenceShare         float64
 	CollapseHold            time.Duration
 	CollapseFraction        float64
@@ -40,7 +41,7 @@ func PolicyFrom(c configv1alpha1.PolicyConfig) Policy {
 	return Policy{
 		DryRun: c.DryRun, DisableReclaim: c.DisableReclaim, Preemption: c.Preemption, ConsolidationDelay: c.ConsolidationDelay.Duration,
 		MaxReclaimsPerMinute: c.MaxReclaimsPerMinute, DisruptionBudgets: c.DisruptionBudgets, Limits: c.Limits, Shares: c.Shares,
-		NodeCostPerHour: c.NodeCostPerHour, PreferenceShare: *c.PreferenceShare,
+		NodeCostPerHour: c.NodeCostPerHour, EvictionPrice: c.EvictionPrice, PreferenceShare: *c.PreferenceShare,
 		CollapseHold: c.CollapseHold.Duration, CollapseFraction: c.CollapseFraction,
 		RegistrationDeadline: c.RegistrationDeadline.Duration, SettleTime: c.SettleTime.Duration,
 		SilentAfter: c.SilentAfter.Duration, PassDebounce: c.PassDebounce.Duration,

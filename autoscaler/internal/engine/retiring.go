@@ -2,6 +2,7 @@ package engine
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -18,4 +19,12 @@ func (r *retiring) set(machines []plan.Retiring) {
 		r.all = machines
 		r.publish()
 	}
+}
+
+// of returns the entry of a machine; nil if it does not retire.
+func (r *retiring) of(id string) *plan.Retiring {
+	if i, found := slices.BinarySearchFunc(r.all, id, func(e plan.Retiring, id string) int { return strings.Compare(e.Machine, id) }); found {
+		return &r.all[i]
+	}
+	return nil
 }

@@ -24,30 +24,6 @@ type surplus struct {
 	ages map[pool][]time.Time
 	// ends has the end of the brake Delay for each of the ages.
 	ends map[pool][]time.Time
-	// wastefulSince is since when moving pods would save enough; zero: it would not.
-	wastefulSince time.Time
-}
-
-var consolidation = removalOf(capacity.RemovalConsolidated)
-
-// setWasteful records whether a plan could save enough by moving pods, and whether it was allowed to.
-func (s *surplus) setWasteful(now time.Time, wasteful, moves bool) {
-	switch {
-	case !wasteful:
-		s.wastefulSince = time.Time{}
-	case s.wastefulSince.IsZero():
-		s.wastefulSince = now
-		s.after(now, s.policy.ConsolidationDelay)
-	}
-}
-
-// consolidates returns Consolidate and MaxMoves for the planner.
-func (s *surplus) consolidates(now time.Time) (allowed bool, moves int32) {
-	allowed = !s.wastefulSince.IsZero() && !s.brakes.delayed(now, consolidation, s.wastefulSince)
-	if moves = s.brakes.budget(now, consolidation); moves == unlimited {
-		return allowed, 0
-	}
-	return allowed && moves > 0, moves
 }
 
 // resized returns the ages of n machines: new ones start now, and the youngest are removed first.

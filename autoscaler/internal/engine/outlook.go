@@ -1,0 +1,106 @@
+package engine
+
+import (
+	"maps"
+	"math"
+	"time"
+
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+const (
+	// longestSaving is the most that a saving is expected to last.
+	longestSaving = 24 * time.Hour
+	// shortestDip is how long a need has to be smaller for its growth to count as a return. Pods that are replaced are missing for less.
+	shortestDip = time.Minute
+	// steadyShare is the part of its pods that a machine may gain or lose and still count as unchanged.
+	steadyShare = 0.25
+	// roomFactor divides the expected time of a saving that takes new machines, where demand returns: it gives up free room, which the next pods
+	// then have to buy again.
+	roomFactor = 10
+	// keepsFor is how long pods that a consolidation has moved stay where they are. If the demand does not change, they stay for ever.
+	keepsFor = time.Hour
+)
+
+// outlook estimates how long a saving would last: as long as its cause has lasted. That is the time for which a machine has been as it is, or,
+// if that is longer, the time since demand that had fallen last returned. So a machine never wastes much more than the eviction of its pods
+// would have cost. The outlook is not stored.
+type outlook struct {
+	demand   *demand
+	machines *machines
+	retiring *retiring
+	// returnedAt is zero if no demand has returned.
+	returnedAt time.Time
+	// changedAt is when a need last grew or shrank.
+	changedAt time.Time
+	needs      map[string]course
+	prunedAt   time.Time
+}
+
+// course is the number of a need's pods in the last plan, and since when it is below an earlier one.
+type course struct {
+	pods, peak int32
+	fellAt     time.Time
+}
+
+// steadiness is since when a machine has had about these pods, and has retired or not.
+type steadiness struct {
+	since    time.Time
+	pods     int64
+	retiring bool
+	// keepsSince is since when its allotment has Keeps.
+	keepsSince time.Time
+}
+
+// follow compares the demand with that of the last plan.
+func (o *outlook) follow(now time.Time) {
+	for id, c := range o.needs {
+		if c.pods > 0 && o.demand.needs[id] == nil {
+			o.needs[id] = o.next(now, c, 0)
+		}
+	}
+	for id, n := range o.demand.needs {
+		if c := o.needs[id]; c.pods != n.Count {
+			o.needs[id] = o.next(now, c, n.Count)
+		}
+	}
+	if now.Sub(o.prunedAt) > time.Hour {
+		o.prunedAt = now
+		maps.DeleteFunc(o.needs, func(_ string, c course) bool { return c.pods == 0 && now.Sub(c.fellAt) > time.Hour })
+	}
+}
+
+func (o *outlook) next(now time.Time, c course, pods int32) course {
+	if pods > c.pods && !c.fellAt.IsZero() && now.Sub(c.fellAt) >= shortestDip {
+		o.returnedAt = now
+	}
+	if c.pods, o.changedAt = pods, now; pods >= c.peak {
+		c.peak, c.fellAt = pods, time.Time{}
+	} else if c.fellAt.IsZero() {
+		c.fellAt = now
+	}
+	return c
+}
+
+// describe sets Retiring and SavingLasts of an Active machine, and ends its Keeps after keepsFor.
+func (o *outlook) describe(now time.Time, m *machine, in *plan.Machine) {
+	in.Retiring = o.retiring.of(m.ID)
+	s, pods, retires := &m.steady, m.pods(), in.Retiring != nil && in.Retiring.Fits
+	changed := math.Abs(float64(pods-s.pods)) > steadyShare*float64(s.pods)
+	if s.since.IsZero() || changed || retires && !s.retiring {
+		s.since, s.pods = now, pods
+	}
+	steady := now.Sub(s.since)
+	if s.retiring = retires; !retires {
+		steady /= roomFactor
+	}
+	in.SavingLasts = min(max(steady, now.Sub(o.returnedAt)), longestSaving)
+	switch {
+	case m.Allotment.Keeps == 0:
+		s.keepsSince = time.Time{}
+	case s.keepsSince.IsZero():
+		s.keepsSince = now
+	case now.Sub(s.keepsSince) >= keepsFor && o.changedAt.Sub(s.keepsSince) > keepsFor/4:
+		in.Allotment.Keeps = 0
+	}
+}

@@ -1,0 +1,59 @@
+package engine
+
+import (
+	"time"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+const (
+	// reviewPeriod is the least time between two searches for savings, unless twice consolidationDelay is less. mergePeriod is that for merges.
+	reviewPeriod = time.Minute
+	mergePeriod  = 10 * time.Minute
+)
+
+var consolidation = removalOf(capacity.RemovalConsolidated)
+
+// reviews decides when the plans of a cluster search for savings, and when they may move pods.
+type reviews struct {
+	*scope
+	brakes *brakes
+	// reviewedAt and mergedAt are the times of the last search, and of the last one for merges that found none.
+	reviewedAt, mergedAt time.Time
+	// wastefulSince is since when moving pods would save enough; zero: it would not.
+	wastefulSince time.Time
+	// needsSurvey: the last search that was due needed one.
+	needsSurvey bool
+}
+
+// describe sets Review, Consolidate and MaxMoves.
+func (r *reviews) describe(now time.Time, in *plan.Cluster) {
+	wasteful := !r.wastefulSince.IsZero()
+	in.Consolidate = wasteful && !r.before(now, r.wastefulSince.Add(r.policy.ConsolidationDelay))
+	if moves := r.brakes.budget(now, consolidation); moves != unlimited {
+		in.Consolidate, in.MaxMoves = in.Consolidate && moves > 0, moves
+	}
+	next := r.reviewedAt.Add(min(reviewPeriod, 2*r.policy.ConsolidationDelay))
+	in.Review = &plan.Review{Skip: !(in.Consolidate && r.reviewedAt.Equal(r.wastefulSince)) && r.before(now, next), EvictionPrice: r.policy.EvictionPrice,
+		Merge: wasteful || now.Sub(r.mergedAt) >= mergePeriod}
+}
+
+// record takes the result of a plan.
+func (r *reviews) record(now time.Time, in *plan.Cluster, p *plan.Plan) {
+	if in.Review.Skip {
+		return
+	}
+	if r.needsSurvey = p.NeedsStanding && (!p.Reviewed || p.Wasteful); !p.Reviewed {
+		return
+	}
+	switch r.reviewedAt = now; {
+	case !p.Wasteful || in.Consolidate:
+		if r.wastefulSince = (time.Time{}); in.Review.Merge {
+			r.mergedAt = now
+		}
+	case r.wastefulSince.IsZero():
+		r.wastefulSince = now
+		r.after(now, r.policy.ConsolidationDelay)
+	}
+}

@@ -1,0 +1,79 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+)
+
+// maxMerged bounds the machines that one merge replaces, as the old and the new ones are paid for at the same time. Later merges take the others.
+const maxMerged = 128
+
+// merge replaces a set of machines by a cheaper set of new ones for the same pods, if the Review asks for it. It tries the 2, 4, 8 and so on
+// machines that waste most, and takes the set that saves most after its tolls, if works accepts it.
+func merge(p *placement, works func() bool) {
+	if p.in.Review == nil || !p.in.Review.Merge {
+		return
+	}
+	mergeable := func(h *host) bool {
+		return h.movable() && h.toll < h.cost/2 && !h.has(func(d *demand) bool { return !p.interchangeable(d) || p.of(d).need != nil })
+	}
+	sources := rank(p.hosts, mergeable, func(h *host) float64 { return (h.worth() + h.toll) / h.cost }, func(a, b ranked) int {
+		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.shape.key, b.shape.key))
+	})
+	var found []merger
+	for size, last := 2, 1; size <= maxMerged && last < len(sources); size *= 2 {
+		m := newMerger(p, sources[:min(size, len(sources))])
+		if len(m.replaced) <= last {
+			break
+		}
+		if last = len(m.replaced); m.solve() {
+			found = append(found, m)
+		}
+	}
+	slices.SortStableFunc(found, func(a, b merger) int { return cmp.Compare(b.gain, a.gain) })
+	for _, m := range found {
+		if p.try(func() bool { m.apply(); return works() }) {
+			return
+		}
+	}
+}
+
+// merger is the packing of the pods of some machines.
+type merger struct {
+	*packing
+	// gain is the saving per hour after the tolls.
+	gain float64
+}
+
+// newMerger includes as many of the sources as one packing takes.
+func newMerger(p *placement, sources []ranked) merger {
+	k := &packing{p: p}
+	for _, h := range sources {
+		if len(k.pods) < maxPortions {
+			k.include(h.host)
+		}
+	}
+	if p.in.IgnoresPlans && len(k.pods) > 1 {
+		k.spare = spareRoom
+	}
+	return merger{packing: k}
+}
+
+// solve reports whether there are new nodes that pay for the evictions. Only the offerings' prices count: nobody evicts pods to have fewer nodes.
+func (m *merger) solve() (found bool) {
+	m.p.suppose(func() { found = m.packing.solve() })
+	before, toll := m.limit-m.p.nodePrice*float64(len(m.replaced)), 0.0
+	for _, h := range m.replaced {
+		toll += h.toll
+	}
+	saving := before - m.cost + m.p.nodePrice*float64(len(m.hosts))
+	m.gain = saving - toll
+	return found && m.gain > 0 && saving >= minExchange*before
+}
+
+func (m *merger) apply() {
+	for _, h := range m.replaced {
+		m.p.set(&h.leaving)
+	}
+	m.p.exchangeAll(m.replaced, m.hosts)
+}
