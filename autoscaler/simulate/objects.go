@@ -42,7 +42,7 @@ type objects struct {
 var (
 	namespaced = []client.Object{
 		&corev1.Pod{}, &corev1.Service{}, &corev1.ReplicationController{}, &corev1.PersistentVolumeClaim{},
-		&appsv1.ReplicaSet{}, &appsv1.StatefulSet{}, &appsv1.DaemonSet{}, &policyv1.PodDisruptionBudget{},
+		&appsv1.Deployment{}, &appsv1.ReplicaSet{}, &appsv1.StatefulSet{}, &appsv1.DaemonSet{}, &policyv1.PodDisruptionBudget{},
 		&storagev1.CSIStorageCapacity{}, &resourcev1.ResourceClaim{}, &resourcev1.ResourceClaimTemplate{},
 		&schedulingv1alpha2.PodGroup{},
 	}

@@ -62,8 +62,10 @@ const (
 	Confirm
 	// Release applies MarkReleased to each of Pods, until that fails. It fails if a pod has changed.
 	Release
-	// Restore does the same with MarkRestored. It belongs to no drain: Node has only a name, and Instruction is empty.
+	// Restore applies MarkRestored to the one pod in Pods. It belongs to no drain: Node has only a name, and Instruction is empty.
 	Restore
+	// Discard is like Restore, but evicts the pod, as its ReplicaSet is deleted.
+	Discard
 )
 
 // ErrNotReady is the result of EvictAll if one of its Witnesses is not Ready any more.

@@ -154,7 +154,8 @@ func (s *step) evict(dr *drain, next turn) {
 	}
 	untried := func(pod *corev1.Pod) bool { return !slices.ContainsFunc(dr.allowed, same(pod)) }
 	// After a success, only the same request has to wait: a pod whose successor is Ready does not.
-	repeats := dr.evictErr != nil || len(next.release) > 0 || slices.ContainsFunc(next.evict, func(pod *corev1.Pod) bool { return s.leaving.has(pod, s.now) })
+	repeats := dr.evictErr != nil || len(next.release) > 0 ||
+		slices.ContainsFunc(next.evict, func(pod *corev1.Pod) bool { return s.leaving.has(pod, s.now) })
 	switch {
 	case len(next.evict)+len(next.release) == 0 || repeats && !s.reached(dr.evictAt):
 		dr.allowed = nil
@@ -217,7 +218,7 @@ func (s *step) act(dr *drain, a Action) {
 // finish takes the result of an action. One that has failed is not repeated, but decided again after a pause.
 func (s *step) finish(a *Action) {
 	switch a.Verb {
-	case Restore:
+	case Restore, Discard:
 		s.restorer.finish(a, s.now.Add(s.config.EvictionRetry.Duration))
 		return
 	case EvictAll, EvictEach:

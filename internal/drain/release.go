@@ -13,10 +13,10 @@ import (
 )
 
 // MarkReleased takes a pod out of its ReplicaSet, which then creates a successor. The ReplicaSet ignores pods with another controller, so
-// no label has to change, and Services still select the pod. The ReplicaSet stays an owner, so the pod is deleted with it.
+// no label has to change, and Services still select the pod. The ReplicaSet stays an owner, for MarkRestored.
 //
-// The new controller is the Deployment, which keeps the numbers of a PodDisruptionBudget right. Without one it is the node. setOwner is the
-// controller of the ReplicaSet; nil if it has none.
+// The new controller is the Deployment, which keeps the numbers of a PodDisruptionBudget right, and takes the pod with it when it is
+// deleted. Without a Deployment it is the node. setOwner is the controller of the ReplicaSet; nil if it has none.
 func MarkReleased(pod *corev1.Pod, setOwner *metav1.OwnerReference, node *corev1.Node) {
 	holder := metav1.OwnerReference{APIVersion: "v1", Kind: "Node", Name: node.Name, UID: node.UID, Controller: ptr.To(true)}
 	if setOwner != nil && setOwner.Kind == "Deployment" {
@@ -30,20 +30,31 @@ func MarkReleased(pod *corev1.Pod, setOwner *metav1.OwnerReference, node *corev1
 
 // MarkRestored undoes MarkReleased. If the ReplicaSet then has a pod too many, it deletes one that is not Ready first.
 func MarkRestored(pod *corev1.Pod) {
-	name := pod.Annotations[fleetv1alpha1.AnnotationReleased]
+	pod.OwnerReferences = slices.DeleteFunc(pod.OwnerReferences, holds)
+	if set := releasedFrom(pod); set != nil && metav1.GetControllerOfNoCopy(pod) == nil {
+		set.Controller = ptr.To(true)
+	}
 	delete(pod.Annotations, fleetv1alpha1.AnnotationReleased)
-	pod.OwnerReferences = slices.DeleteFunc(pod.OwnerReferences, func(o metav1.OwnerReference) bool {
-		return ptr.Deref(o.Controller, false) && (o.Kind == "Deployment" || o.Kind == "Node")
-	})
+}
+
+// releasedFrom returns the reference to the ReplicaSet of a released pod. It is nil after the ReplicaSet was deleted: the garbage
+// collector then removes only the reference, as long as the pod's other owner exists.
+func releasedFrom(pod *corev1.Pod) *metav1.OwnerReference {
 	for i, o := range pod.OwnerReferences {
-		if o.Kind == "ReplicaSet" && o.Name == name && metav1.GetControllerOfNoCopy(pod) == nil {
-			pod.OwnerReferences[i].Controller = ptr.To(true)
+		if o.Kind == "ReplicaSet" && o.Name == pod.Annotations[fleetv1alpha1.AnnotationReleased] {
+			return &pod.OwnerReferences[i]
 		}
 	}
+	return nil
 }
 
 // Released reports whether the pod has the marks of MarkReleased.
 func Released(pod *corev1.Pod) bool { return pod.Annotations[fleetv1alpha1.AnnotationReleased] != "" }
+
+// holds reports whether an owner is a controller that MarkReleased sets.
+func holds(o metav1.OwnerReference) bool {
+	return ptr.Deref(o.Controller, false) && (o.Kind == "Deployment" || o.Kind == "Node")
+}
 
 // restorer gives released pods back to their ReplicaSets. It goes by the pods and not by the drains, so that it also finds a pod whose
 // node has lost its taint, whoever removed it.
@@ -70,12 +81,16 @@ func (r *restorer) run(s *step) {
 			continue
 		}
 		r.busy[pod.UID] = true
-		s.out.Actions = append(s.out.Actions, &Action{Verb: Restore, Pods: []*corev1.Pod{pod}, Instruction: &Instruction{},
+		verb := Restore
+		if releasedFrom(pod) == nil && slices.ContainsFunc(pod.OwnerReferences, holds) { // a copy of the annotation gets no pod evicted
+			verb = Discard
+		}
+		s.out.Actions = append(s.out.Actions, &Action{Verb: verb, Pods: []*corev1.Pod{pod}, Instruction: &Instruction{},
 			Node: &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: pod.Spec.NodeName}}})
 	}
 }
 
-// finish takes the result of a Restore. The pause also follows a success, as the view may not show it yet.
+// finish takes the result of an action. The pause also follows a success, as the view may not show it yet.
 func (r *restorer) finish(a *Action, retryAt time.Time) {
 	delete(r.busy, a.Pods[0].UID)
 	r.retryAt[a.Pods[0].UID] = retryAt

@@ -99,13 +99,12 @@ func (w *workloads) stays(pods []*corev1.Pod, started bool) string {
 // turnOf applies the brake Successor to a drain that is evicting. While a pod waits for a successor, only its siblings are evicted: if the
 // successor never comes, the other pods would have moved for nothing.
 func (w *workloads) turnOf(dr *drain) (t turn) {
-	pods := dr.running()
+	pods, before := dr.running(), dr.aloneSince
+	dr.aloneSince = map[types.UID]time.Time{}
 	if !dr.instruction.Obeys(removal.Successor) {
 		return turn{evict: pods}
 	}
 	going, waiting, followsOthers := map[types.UID]bool{}, map[eviction.Workload]bool{}, false
-	before := dr.aloneSince
-	dr.aloneSince = map[types.UID]time.Time{}
 	for _, pod := range pods {
 		terms := eviction.Of(pod)
 		if !terms.Serves() {

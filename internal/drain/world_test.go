@@ -23,7 +23,8 @@ import (
 var start = time.Date(2026, 4, 14, 12, 0, 0, 0, time.UTC)
 
 var verbs = map[drain.Verb]string{drain.Cordon: "cordon", drain.Uncordon: "uncordon", drain.DryRun: "try", drain.EvictAll: "evict",
-	drain.EvictEach: "evict-each", drain.Confirm: "confirm", drain.Release: "release", drain.Restore: "restore"}
+	drain.EvictEach: "evict-each", drain.Confirm: "confirm", drain.Release: "release", drain.Restore: "restore",
+	drain.Discard: "discard"}
 
 // world is a cluster without controllers around a Drainer. It calls Step only after the events that Step lists, and lists objects in random
 // order. A machine has the name of its node.
@@ -150,7 +151,7 @@ func (w *world) carryOut(a *drain.Action) *drain.Action {
 	case drain.Restore:
 		w.pods[a.Pods[0].Name] = a.Pods[0].DeepCopy()
 		drain.MarkRestored(w.pods[a.Pods[0].Name])
-	case drain.EvictAll, drain.EvictEach:
+	case drain.EvictAll, drain.EvictEach, drain.Discard:
 		if w.lags {
 			break
 		}

@@ -322,7 +322,7 @@ func playEverything(t *testing.T) {
 	remove(t, trainer)
 
 	// The two pods run on two nodes. One node is enough for them, so one of them is evicted.
-	small := job(t, ns, "small", 2, requests("cpu", "1"), preferApart("small"))
+	small := replicas(t, ns, "small", 2, requests("cpu", "1"), preferApart("small"))
 	if hosts := hostsOf(waitRunning(t, ns, "small", 2)); len(hosts) != 2 {
 		t.Fatalf("the small pods are on %v, want two nodes", hosts)
 	}

@@ -139,8 +139,8 @@ spec:
   policyName: drover-manager-nominations
   validationActions: [Deny]
 ---
-# The manager's role allows it to patch all pods, which includes their images and labels. This policy restricts it to the deletion cost, and
-# there to costs that no user has set.
+# The manager's role allows it to patch all pods, which includes their images and labels. This policy restricts it to deletion costs that no user
+# has set, and to releasing a pod from its ReplicaSet until its successor is Ready.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -166,16 +166,34 @@ spec:
   - name: cost
     expression: "'controller.kubernetes.io/pod-deletion-cost'"
   - name: free
-    expression: "[variables.cost, 'fleet.lucy.sh/deletion-cost']"
+    expression: "[variables.cost, 'fleet.lucy.sh/deletion-cost', 'fleet.lucy.sh/released']"
+  - name: ownersBefore
+    expression: dyn(oldObject.metadata.?ownerReferences.orValue([]))
+  - name: ownersAfter
+    expression: dyn(object.metadata.?ownerReferences.orValue([]))
+  # The owners of a pod while it is released, and those before or after that.
+  - name: released
+    expression: "'fleet.lucy.sh/released' in variables.after ? variables.ownersAfter : variables.ownersBefore"
+  - name: ordinary
+    expression: "'fleet.lucy.sh/released' in variables.after ? variables.ownersBefore : variables.ownersAfter"
   validations:
   - expression: >-
       variables.before.all(k, k in variables.free || k in variables.after) &&
       variables.after.all(k, k in variables.free || (k in variables.before && variables.before[k] == variables.after[k])) &&
       object.spec == oldObject.spec &&
       object.metadata.?labels == oldObject.metadata.?labels &&
-      object.metadata.?finalizers == oldObject.metadata.?finalizers &&
-      object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences
-    message: the manager may change only the annotations controller.kubernetes.io/pod-deletion-cost and fleet.lucy.sh/deletion-cost of a pod
+      object.metadata.?finalizers == oldObject.metadata.?finalizers
+    message: >-
+      the manager may change only the owners of a pod, and its annotations controller.kubernetes.io/pod-deletion-cost,
+      fleet.lucy.sh/deletion-cost and fleet.lucy.sh/released
+    reason: Forbidden
+  - expression: >-
+      variables.ownersBefore == variables.ownersAfter ||
+      ('fleet.lucy.sh/released' in variables.before) != ('fleet.lucy.sh/released' in variables.after) &&
+      variables.ordinary.exists(o, o.kind == 'ReplicaSet' && o.?controller.orValue(false)) &&
+      variables.ordinary.map(o, [o.apiVersion, o.kind, o.name, o.uid]) ==
+      variables.released.filter(o, !(o.kind in ['Deployment', 'Node'] && o.?controller.orValue(false))).map(o, [o.apiVersion, o.kind, o.name, o.uid])
+    message: the manager may change the owners of a pod only to release it from its ReplicaSet, and to undo that
     reason: Forbidden
   - expression: >-
       !(variables.cost in variables.before) ||

@@ -11,7 +11,6 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/tools/events"
 	"k8s.io/client-go/util/workqueue"
 	"k8s.io/utils/clock"
@@ -36,8 +35,6 @@ const (
 	// evictWorkers is how many pods of a node are evicted at the same time. Evictions with the same PodDisruptionBudget conflict, which
 	// delays them.
 	evictWorkers = 4
-	// cachePoll is how often the cache is read until it has a write.
-	cachePoll = 5 * time.Millisecond
 )
 
 // actor carries out actions. It is safe for concurrent use.
@@ -65,7 +62,9 @@ func (c *actor) carryOut(ctx context.Context, a *drain.Action) error {
 	case drain.Release:
 		return c.release(ctx, a)
 	case drain.Restore:
-		return c.restore(ctx, a)
+		return c.restore(ctx, a.Pods[0])
+	case drain.Discard:
+		return c.discard(ctx, a.Pods[0])
 	}
 	if err := c.checkWitnesses(ctx, a.Witnesses); err != nil {
 		return err
@@ -105,15 +104,7 @@ func (c *actor) uncordon(ctx context.Context, a *drain.Action) error {
 func (c *actor) patch(ctx context.Context, read *corev1.Node, change func(*corev1.Node)) error {
 	node := read.DeepCopy()
 	change(node)
-	if err := c.client.Patch(ctx, node, client.MergeFromWithOptions(read, client.MergeFromWithOptimisticLock{})); err != nil {
-		return err
-	}
-	write := caches.Write{At: time.Now(), Version: node.ResourceVersion}
-	return wait.PollUntilContextCancel(ctx, cachePoll, true, func(ctx context.Context) (bool, error) {
-		var cached corev1.Node
-		err := c.client.Get(ctx, client.ObjectKeyFromObject(node), &cached)
-		return write.Wait(&cached, time.Now()) == 0, err
-	})
+	return caches.Patch(ctx, c.client, read, node)
 }
 
 func (c *actor) event(node *corev1.Node, reason, note string, args ...any) {

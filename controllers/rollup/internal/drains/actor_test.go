@@ -160,3 +160,29 @@ func TestNoPodIsEvictedAfterItsDrainHasEnded(t *testing.T) {
 		})
 	}
 }
+
+func TestNoPodIsEvictedIfAWitnessIsNotReadyAnyMore(t *testing.T) {
+	witness := func() *builders.PodBuilder { return builders.Pod("ns", "witness") }
+	ready := corev1.PodCondition{Type: corev1.PodReady, Status: corev1.ConditionTrue}
+	for name, c := range map[string]struct {
+		live []corev1.Pod
+		want error
+	}{
+		"Ready":       {[]corev1.Pod{*witness().Condition(ready).Obj()}, nil},
+		"not Ready":   {[]corev1.Pod{*witness().Obj()}, drain.ErrNotReady},
+		"terminating": {[]corev1.Pod{*witness().Condition(ready).Terminating(time.Unix(1, 0)).Obj()}, drain.ErrNotReady},
+		"gone":        {nil, drain.ErrNotReady},
+	} {
+		evicted := false
+		funcs := onEviction(func(context.Context, string, bool) error { evicted = true; return nil })
+		funcs.List = func(_ context.Context, _ client.WithWatch, list client.ObjectList, _ ...client.ListOption) error {
+			list.(*corev1.PodList).Items = c.live
+			return nil
+		}
+		actor, action := actorFor(t, drain.EvictAll, 1, funcs)
+		actor.live, action.Witnesses = actor.client, []*corev1.Pod{witness().Condition(ready).Obj()}
+		if err := actor.carryOut(t.Context(), action); !errors.Is(err, c.want) || evicted != (c.want == nil) {
+			t.Errorf("%s: got %v, and an eviction: %v; want %v", name, err, evicted, c.want)
+		}
+	}
+}

@@ -121,7 +121,7 @@ func (s *stepper) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, e
 	}
 	for _, a := range out.Actions {
 		switch a.Verb {
-		case drain.DryRun, drain.EvictAll, drain.EvictEach:
+		case drain.DryRun, drain.EvictAll, drain.EvictEach, drain.Discard:
 			s.evictions.Add(a)
 		default:
 			s.others.Add(a)

@@ -2,18 +2,16 @@ package drains
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/controllers/rollup/internal/caches"
 	"github.com/drover-sh/drover/internal/drain"
 	"github.com/drover-sh/drover/internal/eviction"
 )
@@ -40,39 +38,28 @@ func (c *actor) release(ctx context.Context, a *drain.Action) error {
 }
 
 // restore carries out Restore.
-func (c *actor) restore(ctx context.Context, a *drain.Action) error {
-	for _, pod := range a.Pods {
-		if err := c.patchPod(ctx, pod, drain.MarkRestored); err != nil {
-			return fmt.Errorf("returning pod %s/%s to its ReplicaSet: %w", pod.Namespace, pod.Name, err)
-		}
-		ctrl.LoggerFrom(ctx).Info("Returned a pod to its ReplicaSet", "pod", client.ObjectKeyFromObject(pod))
-		c.recorder.Eventf(pod.DeepCopy(), nil, corev1.EventTypeNormal, "Restored", "Restore", "The pod is not evicted, and returns to its ReplicaSet")
+func (c *actor) restore(ctx context.Context, pod *corev1.Pod) error {
+	if err := c.patchPod(ctx, pod, drain.MarkRestored); err != nil {
+		return fmt.Errorf("returning pod %s/%s to its ReplicaSet: %w", pod.Namespace, pod.Name, err)
 	}
+	ctrl.LoggerFrom(ctx).Info("Returned a pod to its ReplicaSet", "pod", client.ObjectKeyFromObject(pod))
+	c.recorder.Eventf(pod.DeepCopy(), nil, corev1.EventTypeNormal, "Restored", "Restore", "The pod is not evicted, and returns to its ReplicaSet")
 	return nil
 }
 
-// patchPod fails if the API server has a newer version. The patch names the one annotation, as the cache has dropped most others:
-// a computed patch would remove them all together with the last one that the cache has.
+// discard carries out Discard.
+func (c *actor) discard(ctx context.Context, pod *corev1.Pod) error {
+	if err := evictPod(ctx, c.client, pod, c.evictionTimeout); err != nil {
+		return err
+	}
+	ctrl.LoggerFrom(ctx).Info("Evicted a released pod, as its ReplicaSet is deleted", "pod", client.ObjectKeyFromObject(pod))
+	return nil
+}
+
 func (c *actor) patchPod(ctx context.Context, read *corev1.Pod, change func(*corev1.Pod)) error {
 	pod := read.DeepCopy()
 	change(pod)
-	patch, err := json.Marshal(map[string]any{"metadata": map[string]any{
-		"resourceVersion": read.ResourceVersion,
-		"ownerReferences": pod.OwnerReferences,
-		"annotations":     map[string]*string{fleetv1alpha1.AnnotationReleased: valueOf(pod.Annotations, fleetv1alpha1.AnnotationReleased)},
-	}})
-	if err != nil {
-		return err
-	}
-	return c.client.Patch(ctx, pod, client.RawPatch(types.MergePatchType, patch))
-}
-
-// valueOf returns nil for a missing key, which removes it in a merge patch.
-func valueOf(m map[string]string, key string) *string {
-	if value, set := m[key]; set {
-		return &value
-	}
-	return nil
+	return caches.Patch(ctx, c.client, read, pod)
 }
 
 // checkWitnesses reads pods without the cache, which may lag, and fails unless all are Ready.
