@@ -25,21 +25,22 @@ func (e *evictions) set(p *pod, next eviction.Pod) {
 	if same && p.terms.Ready == next.Ready {
 		return
 	}
-	if !same && p.node != nil {
-		e.version++
-	}
+	stayed := e.stays(p)
 	if p.terms.Serves() {
 		e.leave(p)
 	}
 	if p.terms = next; next.Serves() {
 		e.join(p)
 	}
+	if p.node != nil && (!same || e.stays(p) != stayed) {
+		e.version++
+	}
 }
 
 func (e *evictions) join(p *pod) {
 	pods := append(e.serving[p.terms.Workload], p)
 	e.serving[p.terms.Workload], p.servingIndex = pods, len(pods)-1
-	if len(pods) <= 2 {
+	if len(pods) == 2 {
 		e.lastChanged(pods[0])
 	}
 }
@@ -52,7 +53,6 @@ func (e *evictions) leave(p *pod) {
 	pods[last] = nil
 	if last == 0 {
 		delete(e.serving, p.terms.Workload)
-		e.lastChanged(p)
 		return
 	}
 	if e.serving[p.terms.Workload] = pods[:last]; last == 1 {
@@ -60,7 +60,7 @@ func (e *evictions) leave(p *pod) {
 	}
 }
 
-// lastChanged is for a pod that becomes the last Ready pod of its workload, or stops being that.
+// lastChanged is for a pod that becomes the last Ready pod of its workload, or stops being that, through the change of another pod.
 func (e *evictions) lastChanged(p *pod) {
 	if p.terms.NoSuccessor(e.cluster) == "" {
 		return

@@ -11,7 +11,7 @@ import (
 	"github.com/drover-sh/drover/internal/drain"
 )
 
-// deployment is the controller of a Deployment with the default strategy, and of its ReplicaSets.
+// deployment is the controller of a Deployment, and of its ReplicaSets.
 type deployment struct {
 	w *workload
 	// sets has the ReplicaSets, the newest last. There are several during a rolling update.
@@ -28,6 +28,10 @@ type replicaSet struct {
 
 func newDeployment(w *workload) *deployment {
 	d := &deployment{w: w}
+	object := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace(), Name: w.Name}}
+	object.Spec.Strategy.Type = w.Strategy
+	w.store(object)
+	w.c.rollup.UpsertDeployment(object)
 	// A scenario may describe a single ReplicaSet, and select its pods by this label.
 	d.add(cmp.Or(w.Template.Labels[appsv1.DefaultDeploymentUniqueLabelKey], revisionHash(w.Name, 0)))
 	return d
@@ -47,9 +51,12 @@ func (d *deployment) sync() {
 		d.add(revisionHash(d.w.Name, d.w.rollouts))
 	}
 	newest := d.sets[len(d.sets)-1]
-	if len(d.sets) == 1 {
+	switch {
+	case d.w.Strategy == appsv1.RecreateDeploymentStrategyType:
+		d.recreate()
+	case len(d.sets) == 1:
 		newest.replicas = d.w.Replicas
-	} else {
+	default:
 		if d.replicas != d.w.Replicas {
 			d.resize()
 		}
@@ -65,6 +72,17 @@ func (d *deployment) sync() {
 		d.w.touch()
 		return true
 	})
+}
+
+// recreate deletes all old pods, and lets the newest ReplicaSet start its pods when they have stopped.
+func (d *deployment) recreate() {
+	for _, s := range d.sets {
+		s.replicas = 0
+	}
+	newest := d.sets[len(d.sets)-1]
+	if !slices.ContainsFunc(d.w.pods, func(p *pod) bool { return p.revision != newest.revision }) {
+		newest.replicas = d.w.Replicas
+	}
 }
 
 // limits returns how many pods may exist during a rolling update, and how many have to be Ready. maxSurge is 25% rounded up, and

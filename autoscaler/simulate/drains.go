@@ -136,6 +136,10 @@ func (d *drains) Evictions() eviction.Cluster {
 			object, _ := get[*corev1.Namespace](d.c.objects, "", name)
 			return object
 		},
+		Deployment: func(namespace, name string) *appsv1.Deployment {
+			object, _ := get[*appsv1.Deployment](d.c.objects, namespace, name)
+			return object
+		},
 		Claim: func(namespace, name string) *corev1.PersistentVolumeClaim {
 			object, _ := get[*corev1.PersistentVolumeClaim](d.c.objects, namespace, name)
 			return object

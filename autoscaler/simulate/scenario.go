@@ -123,6 +123,8 @@ type Workload struct {
 	Template corev1.PodTemplateSpec `json:"template"`
 	// Duration is how long the pod of a Job has to be Ready to finish. A pod that replaces it starts from nothing.
 	Duration metav1.Duration `json:"duration,omitzero"`
+	// Strategy is how a Deployment replaces its pods: RollingUpdate (the default) or Recreate.
+	Strategy appsv1.DeploymentStrategyType `json:"strategy,omitempty"`
 	// PodManagementPolicy and VolumeClaimTemplates are those of a StatefulSet.
 	PodManagementPolicy  appsv1.PodManagementPolicyType `json:"podManagementPolicy,omitempty"`
 	VolumeClaimTemplates []corev1.PersistentVolumeClaim `json:"volumeClaimTemplates,omitempty"`

@@ -21,6 +21,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/eviction"
 )
 
 const (
@@ -199,6 +201,9 @@ func (v *validator) object(path *field.Path, raw json.RawMessage) client.Object 
 	if object.GetName() == "" {
 		v.add(field.Required(path.Child("metadata", "name"), "the object's name"))
 	}
+	if ns, ok := object.(*corev1.Namespace); ok {
+		v.weight(path, ns)
+	}
 	if ds, ok := object.(*appsv1.DaemonSet); ok {
 		v.template(path.Child("spec", "template"), &ds.Spec.Template)
 		if update := ds.Spec.UpdateStrategy.RollingUpdate; update != nil && update.MaxUnavailable != nil {
@@ -218,6 +223,11 @@ func (v *validator) workload(path *field.Path, w *Workload, kinds ...string) {
 	} else {
 		v.require(d == 0, path.Child("duration"), d.String(), "is only for kind Job")
 	}
+	if at := path.Child("strategy"); w.Strategy != "" {
+		v.require(cmp.Or(w.Kind, kindDeployment) == kindDeployment, at, w.Strategy, "is only for kind Deployment")
+		oneOf(v, at, w.Strategy, appsv1.RollingUpdateDeploymentStrategyType, appsv1.RecreateDeploymentStrategyType)
+	}
+	v.weight(path.Child("template"), &w.Template)
 	if at, policy := path.Child("podManagementPolicy"), w.PodManagementPolicy; policy != "" {
 		v.require(w.Kind == kindStatefulSet, at, policy, "is only for kind StatefulSet")
 		oneOf(v, at, policy, appsv1.OrderedReadyPodManagement, appsv1.ParallelPodManagement)
@@ -229,6 +239,13 @@ func (v *validator) workload(path *field.Path, w *Workload, kinds ...string) {
 	}
 	v.count(path.Child("replicas"), w.Replicas, maxReplicas)
 	v.template(path.Child("template"), w.templateOf(w.Name))
+}
+
+// weight checks the eviction weight of a template or namespace. A real manager would ignore an invalid one, and write an event.
+func (v *validator) weight(path *field.Path, o metav1.Object) {
+	const key = fleetv1alpha1.AnnotationEvictionWeight
+	v.require(eviction.CheckWeight(o) == nil, path.Child("metadata", "annotations").Key(key), o.GetAnnotations()[key],
+		fmt.Sprintf("must be a number from 0 to %d", eviction.MaxWeight))
 }
 
 // template applies the API server's rules for pods, except that images may be missing.

@@ -43,6 +43,22 @@ func TestARollingUpdateUsesItsLimitsAndKeepsThem(t *testing.T) {
 	}
 }
 
+func TestRecreateStartsNoPodBeforeAllOldOnesHaveStopped(t *testing.T) {
+	r := newRig(t)
+	r.create("replicas: 3, strategy: Recreate")
+	r.run(time.Minute)
+	r.workloads.rollOut("w")
+	r.run(10*time.Minute, func() {
+		if got := hashes(r.in(unbound, starting, ready, stopping)); len(got) > 1 {
+			t.Fatalf("the revisions %v exist together", got)
+		}
+	})
+	r.has(0, 0, 3, 0)
+	if got := hashes(r.in(ready)); !slices.Equal(got, []string{revisionHash("w", 1)}) {
+		t.Errorf("got the revisions %v", got)
+	}
+}
+
 func TestARollingUpdateEndsAfterOtherChanges(t *testing.T) {
 	for _, replicas := range []int{0, 1, 5, 8, 12} {
 		for _, wait := range []time.Duration{0, time.Second, 25 * time.Second} {

@@ -73,9 +73,18 @@ func (p *Pod) Stays(c Cluster, lastReady bool) string {
 			return "runs to completion, and has no " + fleetv1alpha1.AnnotationEvictionWeight
 		}
 	}
-	if lastReady && p.Serves() {
+	if !p.Serves() {
+		return ""
+	}
+	if lastReady {
 		if why := p.NoSuccessor(c); why != "" {
 			return "is the last Ready pod of its workload, and no successor can start first: " + why
+		}
+	}
+	// The pods of a ReplicaSet all name the same claims. None can start on another node until all have stopped.
+	if c.Claim != nil && p.Workload.replicated() {
+		if claim := p.exclusiveClaim(c); claim != "" {
+			return "can only move together with all pods of its workload: only one node can use its volume " + claim
 		}
 	}
 	return ""

@@ -21,6 +21,9 @@ const (
 // Workload identifies the pods that replace each other. Kind and Name are empty for a pod without a controller.
 type Workload struct{ Namespace, Kind, Name string }
 
+// replicated reports whether a ReplicaSet creates the pods.
+func (w Workload) replicated() bool { return w.Kind == kindDeployment || w.Kind == kindReplicaSet }
+
 // WorkloadOf returns the pod's Deployment, which includes all of its ReplicaSets, or else the pod's controller.
 func WorkloadOf(pod *corev1.Pod) Workload {
 	owner := metav1.GetControllerOfNoCopy(pod)
@@ -44,17 +47,15 @@ func (p *Pod) NoSuccessor(c Cluster) string {
 	switch w := p.Workload; {
 	case w.Kind == "":
 		return "it has no controller"
-	case w.Kind != kindDeployment && w.Kind != kindReplicaSet:
+	case !w.replicated():
 		return "its controller is a " + w.Kind
 	case w.Kind == kindDeployment && c.Deployment != nil:
 		if why := forbidsSurge(c.Deployment(w.Namespace, w.Name)); why != "" {
 			return why
 		}
 	}
-	for _, name := range p.claims {
-		if c.Claim == nil || !shared(c.Claim(p.Workload.Namespace, name)) {
-			return "only one node can use its volume " + name
-		}
+	if claim := p.exclusiveClaim(c); claim != "" {
+		return "only one node can use its volume " + claim
 	}
 	return p.obstacle
 }
@@ -64,6 +65,16 @@ func (p *Pod) TiedTo(other *corev1.Pod, c Cluster) bool {
 	return len(p.claims) > 0 && slices.ContainsFunc(claimsOf(other), func(name string) bool {
 		return slices.Contains(p.claims, name) && (c.Claim == nil || !shared(c.Claim(p.Workload.Namespace, name)))
 	})
+}
+
+// exclusiveClaim returns the name of a claim of the pod that only one node can use; empty if it has none.
+func (p *Pod) exclusiveClaim(c Cluster) string {
+	for _, name := range p.claims {
+		if c.Claim == nil || !shared(c.Claim(p.Workload.Namespace, name)) {
+			return name
+		}
+	}
+	return ""
 }
 
 // forbidsSurge returns how a Deployment says that it never runs more pods than its replicas. It is empty if it does not, or is nil.

@@ -483,6 +483,9 @@ func (c *comparison) addNotes() {
 	for _, budget := range all[*policyv1.PodDisruptionBudget](c.objects) {
 		now.UpsertBudget(budget)
 	}
+	for _, claim := range all[*corev1.PersistentVolumeClaim](c.objects) {
+		now.UpsertVolumeClaim(claim)
+	}
 	for _, node := range c.nodes {
 		if c.prices.find(node) == nil {
 			unpriced++
@@ -516,7 +519,7 @@ func (c *comparison) addNotes() {
 		note(unpriced, "%s without a price in the list, and counted as 0 in both sums.", count(unpriced, "node is", "nodes are"))
 	}
 	note(spot, "%s. The price list has on-demand prices, and counts them so.", count(spot, "node is a spot node", "nodes are spot nodes"))
-	note(int(pods), "%s be evicted: by an annotation, a PodDisruptionBudget, or because nothing would start them again. "+
+	note(int(pods), "%s be evicted: by an annotation or a PodDisruptionBudget, as Jobs, gangs or last replicas, or because nothing would start them again. "+
 		"Until they end, Drover cannot replace %s.", count(int(pods), "pod must not", "pods must not"), count(int(nodes), "node", "nodes"))
 	note(devices, "%s a GPU or another device. Where no model is named, the plan takes the cheapest.", count(devices, "pod without a node requests",
 		"pods without a node request"))

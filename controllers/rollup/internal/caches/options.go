@@ -64,6 +64,8 @@ func strip(obj any) (any, error) {
 		template.Volumes = nil
 		o.Status = appsv1.DaemonSetStatus{DesiredNumberScheduled: o.Status.DesiredNumberScheduled,
 			UpdatedNumberScheduled: o.Status.UpdatedNumberScheduled, NumberUnavailable: o.Status.NumberUnavailable}
+	case *appsv1.Deployment:
+		o.Labels, o.Spec, o.Status = nil, appsv1.DeploymentSpec{Strategy: o.Spec.Strategy}, appsv1.DeploymentStatus{}
 	case *resourcev1.ResourceClaim:
 		o.Spec.Devices.Config, o.Spec.Devices.Constraints, o.Status.Devices = nil, nil, nil
 		if o.Status.Allocation != nil {

@@ -5,11 +5,14 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/drain"
+	"github.com/drover-sh/drover/internal/eviction"
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
@@ -34,8 +37,10 @@ func TestStrippedPodsHaveTheSameProfile(t *testing.T) {
 		"mirror":            builders.Pod("ns", "p").Mirror().Obj(),
 		"stays":             builders.Pod("ns", "p").Annotation(capacity.AnnotationSafeToEvict, "false").Obj(),
 		"stays for a while": builders.Pod("ns", "p").Owner("ReplicaSet", "web").Annotation(capacity.AnnotationDoNotDisrupt, "1h").Started(noon).Obj(),
-		"ending":            builders.Pod("ns", "p").Node("n").Terminating(time.Unix(1, 0)).Obj(),
-		"ended":             builders.Pod("ns", "p").Node("n").Phase(corev1.PodFailed).Obj(),
+		"weighed": builders.Pod("ns", "p").Owner("Job", "j").Annotation(fleetv1alpha1.AnnotationEvictionWeight, "0.5").
+			Condition(corev1.PodCondition{Type: corev1.PodReady, Status: corev1.ConditionTrue}).Obj(),
+		"ending": builders.Pod("ns", "p").Node("n").Terminating(time.Unix(1, 0)).Obj(),
+		"ended":  builders.Pod("ns", "p").Node("n").Phase(corev1.PodFailed).Obj(),
 	} {
 		t.Run(name, func(t *testing.T) {
 			pod.ManagedFields = []metav1.ManagedFieldsEntry{{Manager: "kubectl"}}
@@ -57,6 +62,9 @@ func TestStrippedPodsHaveTheSameProfile(t *testing.T) {
 			if drain.Evictable(pod) != drain.Evictable(got) || drain.UnmovableReason(pod, noon) != drain.UnmovableReason(got, noon) {
 				t.Error("a different answer to whether the pod may be evicted")
 			}
+			if diff := cmp.Diff(eviction.Of(pod), eviction.Of(got), cmp.AllowUnexported(eviction.Pod{})); diff != "" {
+				t.Errorf("the terms of its eviction changed (-whole +stripped):\n%s", diff)
+			}
 			if diff := cmp.Diff(capacity.AntiAffinityOf(pod), capacity.AntiAffinityOf(got)); diff != "" {
 				t.Errorf("host ports changed: %s", diff)
 			}
@@ -65,6 +73,17 @@ func TestStrippedPodsHaveTheSameProfile(t *testing.T) {
 				t.Errorf("not stripped: %+v", got)
 			}
 		})
+	}
+}
+
+func TestAStrippedDeploymentHasOnlyItsStrategy(t *testing.T) {
+	want := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: "web", UID: "1"}}
+	want.Spec.Strategy.Type = appsv1.RecreateDeploymentStrategyType
+	whole := want.DeepCopy()
+	whole.Spec.Template.Spec, whole.Status.Replicas = builders.Pod("ns", "p").Requests("cpu", "1").Obj().Spec, 3
+	got, err := strip(whole)
+	if diff := cmp.Diff(want, got); err != nil || diff != "" {
+		t.Errorf("error %v (-want +got):\n%s", err, diff)
 	}
 }
 

@@ -42,6 +42,8 @@ type Demand struct {
 	unacknowledged map[types.NamespacedName]*request
 	// invalid has the invalid objects, by UID. They do not count.
 	invalid map[types.UID]omission
+	// invalidWeights has the pods and namespaces with an invalid eviction weight, by UID. They count as if they had none.
+	invalidWeights map[types.UID]omission
 	// hasSynced has a function per kind; see cache.ResourceEventHandlerRegistration.
 	hasSynced []func() bool
 
@@ -52,7 +54,7 @@ type Demand struct {
 func newDemand(mode capacity.DemandMode) *Demand {
 	rollup := capacity.NewRollup(mode)
 	return &Demand{rollup: rollup, nodes: newNodes(rollup), feed: &connection.State{}, unacknowledged: map[types.NamespacedName]*request{},
-		invalid: map[types.UID]omission{}, changed: make(chan struct{}, 1)}
+		invalid: map[types.UID]omission{}, invalidWeights: map[types.UID]omission{}, changed: make(chan struct{}, 1)}
 }
 
 // watch adds event handlers to the informers of all kinds that affect the roll-up.
@@ -62,9 +64,11 @@ func (d *Demand) watch(ctx context.Context, informers cache.Informers) error {
 		&fleetv1alpha1.CapacityRequest{}: follow(d, d.upsertRequest, d.deleteRequest),
 		&corev1.Pod{}:                    follow(d, d.countPod, d.deletePod),
 		&corev1.Node{}:                   follow(d, d.upsertNode, d.nodes.delete),
-		&corev1.Namespace{}:              follow(d, r.UpsertNamespace, func(key types.NamespacedName) { r.DeleteNamespace(key.Name) }),
+		&corev1.Namespace{}:              follow(d, d.upsertNamespace, func(key types.NamespacedName) { r.DeleteNamespace(key.Name) }),
 		&corev1.ResourceQuota{}:          follow(d, r.UpsertQuota, r.DeleteQuota),
 		&policyv1.PodDisruptionBudget{}:  follow(d, r.UpsertBudget, r.DeleteBudget),
+		&corev1.PersistentVolumeClaim{}:  follow(d, r.UpsertVolumeClaim, r.DeleteVolumeClaim),
+		&appsv1.Deployment{}:             follow(d, r.UpsertDeployment, r.DeleteDeployment),
 		&appsv1.DaemonSet{}:              follow(d, func(ds *appsv1.DaemonSet) { d.recordInvalid(ds, r.UpsertDaemonSet(ds)) }, r.DeleteDaemonSet),
 	}
 	if d.devices.Reader != nil {
@@ -90,6 +94,7 @@ func follow[T client.Object](d *Demand, upsert func(T), remove func(types.Namesp
 	forget := func(o T) {
 		remove(client.ObjectKeyFromObject(o))
 		delete(d.invalid, o.GetUID())
+		delete(d.invalidWeights, o.GetUID())
 	}
 	return toolscache.ResourceEventHandlerFuncs{
 		AddFunc: func(obj any) { d.Use(func(*capacity.Rollup) { upsert(obj.(T)) }) },
@@ -114,6 +119,7 @@ func follow[T client.Object](d *Demand, upsert func(T), remove func(types.Namesp
 
 // countPod counts a pod with its devices. The caller holds the lock, so the last call used the newest state of the cache.
 func (d *Demand) countPod(p *corev1.Pod) {
+	d.checkWeight(p)
 	if !d.nodes.holds(p) {
 		d.recordInvalid(p, d.rollup.UpsertPod(d.devices.WithDevices(p)))
 	}
@@ -122,6 +128,11 @@ func (d *Demand) countPod(p *corev1.Pod) {
 func (d *Demand) deletePod(key types.NamespacedName) {
 	d.nodes.early.Delete(key.String())
 	d.rollup.DeletePod(key)
+}
+
+func (d *Demand) upsertNamespace(ns *corev1.Namespace) {
+	d.checkWeight(ns)
+	d.rollup.UpsertNamespace(ns)
 }
 
 func (d *Demand) upsertNode(node *corev1.Node) {

@@ -15,9 +15,10 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/controllers/rollup/internal/control"
+	"github.com/drover-sh/drover/internal/eviction"
 )
 
-// omission is an object that is not in the roll-up.
+// omission is an object that is not in the roll-up, or not with all that it says.
 type omission struct {
 	object client.Object // shared with the cache: read only
 	reason string
@@ -29,8 +30,17 @@ const (
 	omissionPeriod = time.Minute
 )
 
-// omissions writes an event for each omitted object, once per reason.
+// omissionKind is the reason of an event, and the start of its message.
+type omissionKind struct{ reason, message string }
+
+var (
+	objectLeftOut = omissionKind{"CapacityNotRequested", "Left out of the cluster's demand"}
+	weightIgnored = omissionKind{"InvalidEvictionWeight", "Ignored"}
+)
+
+// omissions writes an event for each omission of one kind, once per reason.
 type omissions struct {
+	kind     omissionKind
 	recorder events.EventRecorder
 	clock    clock.PassiveClock
 
@@ -41,6 +51,10 @@ type omissions struct {
 
 // announce writes the events. list has all omissions of the current roll-up.
 func (o *omissions) announce(list []omission) {
+	if len(list) == 0 {
+		o.announced = nil
+		return
+	}
 	if now := o.clock.Now(); now.Sub(o.since) >= omissionPeriod {
 		o.since, o.written = now, map[string]int{}
 	}
@@ -55,8 +69,7 @@ func (o *omissions) announce(list []omission) {
 				continue // with a later roll-up
 			}
 			o.written[ns]++
-			o.recorder.Eventf(omitted.object, nil, corev1.EventTypeWarning, "CapacityNotRequested", "RollUp",
-				"Left out of the cluster's demand: %s", control.Truncate(omitted.reason))
+			o.recorder.Eventf(omitted.object, nil, corev1.EventTypeWarning, o.kind.reason, "RollUp", "%s: %s", o.kind.message, control.Truncate(omitted.reason))
 		}
 		announced[uid] = omitted.reason
 	}
@@ -64,13 +77,25 @@ func (o *omissions) announce(list []omission) {
 }
 
 // recordInvalid records that an object is invalid; or valid, if err is nil. The caller holds the lock.
-func (d *Demand) recordInvalid(o client.Object, err error) {
+func (d *Demand) recordInvalid(o client.Object, err error) { d.record(d.invalid, o, err) }
+
+// checkWeight records whether a pod or namespace has an invalid eviction weight. The caller holds the lock.
+func (d *Demand) checkWeight(o client.Object) { d.record(d.invalidWeights, o, eviction.CheckWeight(o)) }
+
+func (d *Demand) record(in map[types.UID]omission, o client.Object, err error) {
 	if err == nil {
-		delete(d.invalid, o.GetUID())
-	} else if d.invalid[o.GetUID()].reason != err.Error() {
-		d.invalid[o.GetUID()] = omission{o, err.Error()}
+		delete(in, o.GetUID())
+	} else if in[o.GetUID()].reason != err.Error() {
+		in[o.GetUID()] = omission{o, err.Error()}
 		d.signal() // the next roll-up writes the event
 	}
+}
+
+// ignoredWeights returns the pods and namespaces with an invalid eviction weight.
+func (d *Demand) ignoredWeights() []omission {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Collect(maps.Values(d.invalidWeights))
 }
 
 // omitted returns the invalid objects, and one request for each namespace that exceeds its share of the roll-up. left has the number of

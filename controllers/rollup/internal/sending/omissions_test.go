@@ -28,7 +28,7 @@ func TestOmittedObjectsGetAnEvent(t *testing.T) {
 	d := newDemand(capacity.DemandTotal)
 	clock := clocktesting.NewFakeClock(time.Unix(1_000_000, 0))
 	recorder := events.NewFakeRecorder(1000)
-	o := &omissions{recorder: recorder, clock: clock}
+	o := &omissions{kind: objectLeftOut, recorder: recorder, clock: clock}
 	send := func() (*fleetpb.ClusterCapacityNeeds, []string) {
 		snapshot, _, left := d.snapshot(time.Time{}, nil)
 		o.announce(left)
@@ -87,7 +87,7 @@ func TestOmittedObjectsGetAnEvent(t *testing.T) {
 func TestANamespaceBeyondItsShareGetsAnEvent(t *testing.T) {
 	d := newDemand(capacity.DemandTotal)
 	recorder := events.NewFakeRecorder(1000)
-	o := &omissions{recorder: recorder, clock: clocktesting.NewFakeClock(time.Unix(1_000_000, 0))}
+	o := &omissions{kind: objectLeftOut, recorder: recorder, clock: clocktesting.NewFakeClock(time.Unix(1_000_000, 0))}
 	const shapes = capacity.MaxNeedsSize >> 10
 	for i := range shapes {
 		d.see(builders.CapacityRequest("attacker", fmt.Sprint("cr-", i)).Requests("memory", fmt.Sprint(1+i)).Obj())

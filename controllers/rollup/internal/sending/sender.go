@@ -35,6 +35,7 @@ type sender struct {
 	// acks has the requests to acknowledge.
 	acks      control.Queue[*request]
 	omissions *omissions
+	weights   omissions
 	currentAt func() time.Time
 	outage    connection.Outage
 	tracer    trace.Tracer
@@ -58,6 +59,7 @@ func Setup(ctx context.Context, env control.Env, conn grpc.ClientConnInterface, 
 	currentAt func() time.Time) (*Demand, error) {
 	d, acks := newDemand(env.Config.Demand), control.NewQueue[*request]("acknowledge")
 	d.devices = env.Devices
+	recorder := env.GetEventRecorder(control.EventSource)
 	feed.OnChange(d.onFeed)
 	err := acks.AddWorkers(env, int(env.Config.RollUp.AcknowledgeConcurrency), func(ctx context.Context, r *request) error {
 		return r.acknowledge(ctx, env.GetClient(), env.Metrics)
@@ -65,7 +67,8 @@ func Setup(ctx context.Context, env control.Env, conn grpc.ClientConnInterface, 
 	return d, errors.Join(err, d.watch(ctx, env.GetCache()), env.AddReadyzCheck("rollup", d.ready), env.Add(&sender{
 		env: env, session: string(uuid.NewUUID()), demand: d, client: fleetpb.NewInfrastructureAutoscalerClient(conn), acks: acks,
 		currentAt: currentAt, tracer: tracer, outage: connection.NewOutage(env.Config.Autoscaler, env.GetLogger().WithName("rollup")),
-		omissions: &omissions{recorder: env.GetEventRecorder(control.EventSource), clock: env.Clock},
+		omissions: &omissions{kind: objectLeftOut, recorder: recorder, clock: env.Clock},
+		weights:   omissions{kind: weightIgnored, recorder: recorder, clock: env.Clock},
 	}))
 }
 
@@ -125,6 +128,7 @@ func (s *sender) send(ctx context.Context) error {
 	current := s.currentAt()
 	msg, included, omitted := s.demand.snapshot(s.env.Clock.Now(), s.env.Config.Nominations.SchedulerNames)
 	s.omissions.announce(omitted)
+	s.weights.announce(s.demand.ignoredWeights())
 	s.env.Metrics.LeftOut.Set(float64(len(omitted)))
 	s.sequence++
 	msg.ClusterId = s.env.Config.ClusterID
