@@ -73,18 +73,23 @@ func (p *Pod) Stays(c Cluster, lastReady bool) string {
 			return "runs to completion, and has no " + fleetv1alpha1.AnnotationEvictionWeight
 		}
 	}
-	if !p.Serves() {
-		return ""
+	if why := p.HeldByVolume(c); why != "" {
+		return why
 	}
-	if lastReady {
+	if lastReady && p.Serves() {
 		if why := p.NoSuccessor(c); why != "" {
 			return "is the last Ready pod of its workload, and no successor can start first: " + why
 		}
 	}
-	// The pods of a ReplicaSet all name the same claims. None can start on another node until all have stopped.
-	if c.Claim != nil && p.Workload.replicated() {
+	return ""
+}
+
+// HeldByVolume is the part of Stays for the pods of a ReplicaSet with a claim that only one node can use. They all name that claim, so
+// none can start on another node until all have stopped. It is empty for a caller that cannot read claims.
+func (p *Pod) HeldByVolume(c Cluster) string {
+	if c.Claim != nil && p.Serves() && p.Workload.replicated() {
 		if claim := p.exclusiveClaim(c); claim != "" {
-			return "can only move together with all pods of its workload: only one node can use its volume " + claim
+			return "cannot move without an outage of its workload: only one node can use its volume " + claim
 		}
 	}
 	return ""
