@@ -11,6 +11,7 @@ import (
 	"github.com/drover-sh/drover/capacity/wire"
 	"github.com/drover-sh/drover/controllers/rollup"
 	"github.com/drover-sh/drover/internal/drain"
+	retirewire "github.com/drover-sh/drover/internal/retire/wire"
 )
 
 // manager is the part of Drover's manager that talks to the autoscaler. Its drains are in drains.go.
@@ -44,7 +45,7 @@ func (m *manager) reconnect() {
 func (m *manager) receive(feed *fleetpb.FeedState) {
 	m.c.feed = feed
 	m.c.drains.receive(feed)
-	m.c.marks.marker.Receive(feed.GetRetiring())
+	m.c.marks.marker.Receive(retirewire.MachinesFromProto(feed))
 	before := m.upcoming
 	m.upcoming = map[string]*fleetv1alpha1.UpcomingNode{}
 	// Without the offerings and verdicts, which would be parsed for nothing.

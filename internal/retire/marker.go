@@ -12,7 +12,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/drain"
 )
 
@@ -59,12 +58,12 @@ func New(podWritesPerSecond float64) *Marker {
 		budget: rate.NewLimiter(rate.Limit(limit), int(math.Ceil(min(limit, math.MaxInt32))))}
 }
 
-// Receive takes the retiring machines of the feed.
-func (m *Marker) Receive(machines []*fleetpb.RetiringMachine) {
+// Receive takes the retiring machines of the feed, by ID.
+func (m *Marker) Receive(machines map[string]Figures) {
 	before := m.retiring
 	m.retiring = make(map[string]Figures, len(machines))
-	for _, machine := range machines {
-		id, figures := machine.GetId(), Figures{machine.GetSavingPerHour(), machine.GetEvictionPrice()}.rounded()
+	for id, figures := range machines {
+		figures = figures.rounded()
 		if id == "" { // it would match the nodes that have no machine
 			continue
 		}

@@ -13,7 +13,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/drain"
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/internal/retire"
@@ -77,9 +76,9 @@ func (w *world) fill(node string, n int, change ...func(*builders.PodBuilder)) {
 
 // retire lists the machines, each with a saving of 1.
 func (w *world) retire(machines ...string) {
-	var list []*fleetpb.RetiringMachine
+	list := map[string]retire.Figures{}
 	for _, id := range machines {
-		list = append(list, &fleetpb.RetiringMachine{Id: id, SavingPerHour: 1})
+		list[id] = retire.Figures{SavingPerHour: 1}
 	}
 	w.Receive(list)
 }
@@ -167,7 +166,7 @@ func TestSmallChangesOfTheFiguresAreNotWritten(t *testing.T) {
 		saving, price float64
 		want          string
 	}{{1, 1, "mark a"}, {1.1, 0.9, ""}, {1.3, 1, "mark a"}, {1.3, 0, "mark a"}, {math.NaN(), math.Inf(1), "mark a"}, {-1, math.Inf(1), ""}} {
-		w.Receive([]*fleetpb.RetiringMachine{{Id: "a", SavingPerHour: step.saving, EvictionPrice: step.price}})
+		w.Receive(map[string]retire.Figures{"a": {SavingPerHour: step.saving, EvictionPrice: step.price}})
 		w.expect(t, step.want)
 	}
 }

@@ -36,7 +36,7 @@ const messages = modulePath + "/api/rpc"
 
 func TestPurePackagesDoNoIO(t *testing.T) {
 	all := map[string]goPackage{}
-	for _, p := range list(t, "-deps", modulePath+"/capacity/...", modulePath+"/sharding/...", modulePath+"/internal/retire", modulePath+"/internal/drain/...", modulePath+"/internal/backoff",
+	for _, p := range list(t, "-deps", modulePath+"/capacity/...", modulePath+"/sharding/...", modulePath+"/internal/retire/...", modulePath+"/internal/drain/...", modulePath+"/internal/backoff",
 		modulePath+"/internal/nomination",
 		modulePath+"/kueue/internal/room") {
 		all[p.ImportPath] = p

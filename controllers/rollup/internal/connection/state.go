@@ -23,6 +23,8 @@ import (
 	"github.com/drover-sh/drover/controllers/rollup/internal/control"
 	"github.com/drover-sh/drover/internal/drain"
 	drainwire "github.com/drover-sh/drover/internal/drain/wire"
+	"github.com/drover-sh/drover/internal/retire"
+	retirewire "github.com/drover-sh/drover/internal/retire/wire"
 )
 
 // State is a validated message of the feed. It is immutable.
@@ -33,8 +35,8 @@ type State struct {
 	Offerings                map[string]*fleetv1alpha1.AvailableCapacitySpec
 	Verdicts                 map[string]Verdict
 	Drains                   drain.Feed
-	// Retiring is read only.
-	Retiring []*fleetpb.RetiringMachine
+	// Retiring has the machines that should run empty, by ID.
+	Retiring map[string]retire.Figures
 	// Stays has the value of stay.Annotation for each machine that has one.
 	Stays map[string]string
 	// Survey is set if the autoscaler wants to know the pods on each machine.
@@ -95,7 +97,7 @@ func NewState(msg *fleetpb.FeedState, before *State, now time.Time) (s *State, p
 	s = &State{
 		Machines: map[string]*Machine{}, byProviderID: map[string]*Machine{}, byNodeName: map[string]*Machine{},
 		Offerings: map[string]*fleetv1alpha1.AvailableCapacitySpec{}, Verdicts: map[string]Verdict{},
-		Retiring: msg.GetRetiring(), Survey: msg.GetSurvey(), ReceivedAt: now,
+		Retiring: retirewire.MachinesFromProto(msg), Survey: msg.GetSurvey(), ReceivedAt: now,
 	}
 	s.Drains, problems = drainwire.FeedFromProto(msg)
 	s.Stays = staysFromProto(msg.GetStaying())
