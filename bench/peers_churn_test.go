@@ -21,6 +21,9 @@ import (
 const (
 	// peerNodeStart is the time from the launch of a node until its Node exists.
 	peerNodeStart = peerLaunchLatency + peerRegisterLatency
+	// churnNotReady is how long a new Node is NotReady. In this time the pod of a DaemonSet is bound, as on a real node. Without it, other pods
+	// may take its room by chance.
+	churnNotReady = 3 * time.Second
 	// churnWarmUp lets the programs that were started last fill their caches and connect.
 	churnWarmUp = 10 * time.Second
 	// maxLate is how long after its time an event may have been played.
@@ -41,7 +44,7 @@ type churnSide struct {
 // compareWithChurn plays the same load in the clusters of all sides at the same time, and in the simulator.
 func (p *peers) compareWithChurn(b *testing.B, names []string) {
 	length := time.Duration(size("DROVER_BENCH_PEERS_MINUTES", 20)) * time.Minute
-	load, err := churn.Load(uint64(size("DROVER_BENCH_PEERS_SEED", 1)), length, comparison.Offerings(p.market), peerNodeStart)
+	load, err := churn.Load(uint64(size("DROVER_BENCH_PEERS_SEED", 1)), length, comparison.Offerings(p.market), peerNodeStart+churnNotReady)
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -58,7 +61,7 @@ func (p *peers) compareWithChurn(b *testing.B, names []string) {
 	for _, name := range names {
 		r := p.newRound(b, "churn-"+name)
 		defer r.stop()
-		r.start(name)
+		r.start(name, churnNotReady)
 		side := newChurnSide(r, name, load)
 		defer side.log.close()
 		sides = append(sides, side)

@@ -69,7 +69,7 @@ func (p *peers) inNewCluster(b *testing.B, side, name string, run func(*peerRoun
 	b.Helper()
 	r := p.newRound(b, name)
 	defer r.stop()
-	r.start(side)
+	r.start(side, 0)
 	return run(r)
 }
 
@@ -84,10 +84,10 @@ func (p *peers) newRound(b *testing.B, name string) *peerRound {
 }
 
 // start starts the control plane and the programs of a side.
-func (r *peerRound) start(side string) {
+func (r *peerRound) start(side string, nodeReadyAfter time.Duration) {
 	r.b.Helper()
 	r.startControlPlane(controlplane.Options{
-		CRDPaths: peerSides[side].crds(r.b, r.peers.root), ControllerManager: true, KWOK: true,
+		CRDPaths: peerSides[side].crds(r.b, r.peers.root), ControllerManager: true, KWOK: true, NodeReadyAfter: nodeReadyAfter,
 		ControllerManagerArgs: []string{fmt.Sprint("--concurrent-replicaset-syncs=", replicaSetWorkers)},
 	})
 	peerSides[side].start(r)
@@ -334,7 +334,8 @@ func (r *peerRound) markVictims(sets []*appsv1.ReplicaSet, left []int, seed uint
 		random.Shuffle(len(names), func(j, k int) { names[j], names[k] = names[k], names[j] })
 		victims = append(victims, names[min(left[i], len(names)):]...)
 	}
-	patch := []byte(`{"metadata":{"annotations":{"` + corev1.PodDeletionCost + `":"-1"}}}`)
+	// No cost that Drover gives to the pods of retiring nodes is lower.
+	patch := []byte(`{"metadata":{"annotations":{"` + corev1.PodDeletionCost + `":"-2147483647"}}}`)
 	inParallel(r.b, len(victims), func(i int) error {
 		_, err := r.client.CoreV1().Pods(namespace).Patch(context.Background(), victims[i], types.MergePatchType, patch,
 			metav1.PatchOptions{})

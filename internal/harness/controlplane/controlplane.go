@@ -40,6 +40,8 @@ type Options struct {
 	// KWOK starts kwok, which simulates the kubelets of Nodes with the annotation kwok.x-k8s.io/node=fake. It requires ControllerManager, which
 	// removes the not-ready taint of new Nodes.
 	KWOK bool
+	// NodeReadyAfter is how long a new Node of kwok is NotReady.
+	NodeReadyAfter time.Duration
 	// APIServerArgs are flags of kube-apiserver by name, without dashes. They replace defaults.
 	APIServerArgs map[string][]string
 	// ControllerManagerArgs are more flags of kube-controller-manager, as "--name=value".
@@ -341,7 +343,7 @@ func (cp *ControlPlane) StopKWOK() error { return cp.kwok.Kill() }
 func (cp *ControlPlane) StartKWOK(ctx context.Context) (err error) {
 	cp.progress("kwok")
 	stages := filepath.Join(cp.options.Dir, "kwok.yaml")
-	if err := os.WriteFile(stages, stagesYAML, 0o644); err != nil {
+	if err := os.WriteFile(stages, stagesWith(cp.options.NodeReadyAfter), 0o644); err != nil {
 		return fmt.Errorf("controlplane: %w", err)
 	}
 	cp.kwok, err = cp.onFreePort(ctx, process.Spec{Name: "kwok"}, "http", func(port int) []string {

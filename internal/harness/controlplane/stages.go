@@ -1,6 +1,11 @@
 package controlplane
 
-import _ "embed"
+import (
+	_ "embed"
+	"fmt"
+	"strings"
+	"time"
+)
 
 const (
 	// KWOKAnnotation with KWOKAnnotationValue selects the Nodes whose kubelets kwok simulates.
@@ -19,4 +24,8 @@ const (
 // stagesYAML configures kwok. With kwok's own stages, pods of Jobs would succeed at once.
 //
 //go:embed stages.yaml
-var stagesYAML []byte
+var stagesYAML string
+
+func stagesWith(nodeReadyAfter time.Duration) []byte {
+	return []byte(strings.Replace(stagesYAML, "$NODE_READY_AFTER", fmt.Sprint(nodeReadyAfter.Milliseconds()), 1))
+}

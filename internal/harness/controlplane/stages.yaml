@@ -14,6 +14,8 @@ spec:
     - key: .status.conditions.[] | select( .type == "Ready" ) | .status
       operator: NotIn
       values: ["True"]
+  delay:
+    durationMilliseconds: $NODE_READY_AFTER
   next:
     statusTemplate: |
       {{ $now := Now }}
