@@ -41,12 +41,21 @@ func (a *nodeAnswer) lastEvent() *corev1.Event {
 
 // explainStay explains a node that is not being drained.
 func (a *nodeAnswer) explainStay() {
+	noRoom := ""
+	if len(a.pods) > 0 {
+		noRoom = lacksRoom(a.cluster, a.node)
+	}
+	fits := noRoom == ""
 	figures, retiring := retire.FiguresOf(a.node)
 	if retiring {
-		a.explainRetiring(figures)
+		a.explainRetiring(figures, fits)
 	}
 	kept := a.explainKeepers()
-	fits := len(a.pods) > 0 && a.explainRoom()
+	if !fits {
+		a.add("room", "At the moment, %s.", noRoom)
+	} else if len(a.pods) > 0 {
+		a.add("room", "Its pods would fit on the other nodes.")
+	}
 	stays, err := stay.Of(a.node, a.cluster.now)
 	if err != nil {
 		a.add("brake", "The annotation %s cannot be read: %v.", stay.Annotation, err)
@@ -76,8 +85,13 @@ func (a *nodeAnswer) explainStay() {
 	}
 }
 
-func (a *nodeAnswer) explainRetiring(f retire.Figures) {
-	a.add("retiring", "It gets new pods only if they fit nowhere else. Removing it saves about %s an hour.", money.Format(f.SavingPerHour))
+// explainRetiring explains the marks of a node. One that is little used may have them although its pods fit on no other node yet.
+func (a *nodeAnswer) explainRetiring(f retire.Figures, fits bool) {
+	when := ""
+	if !fits {
+		when = ", once its pods have ended or have room elsewhere"
+	}
+	a.add("retiring", "It gets new pods only if they fit nowhere else. Removing it saves about %s an hour%s.", money.Format(f.SavingPerHour), when)
 	if len(a.pods) == 0 || f.EvictionPrice <= 0 {
 		return
 	}
@@ -106,16 +120,6 @@ func (a *nodeAnswer) explainKeepers() (kept bool) {
 		}
 	}
 	return kept
-}
-
-// explainRoom says whether the pods fit on the other nodes.
-func (a *nodeAnswer) explainRoom() (fits bool) {
-	if why := lacksRoom(a.cluster, a.node); why != "" {
-		a.add("room", "At the moment, %s.", why)
-		return false
-	}
-	a.add("room", "Its pods would fit on the other nodes.")
-	return true
 }
 
 func (a *nodeAnswer) explainBrake(s stay.Stay) {
