@@ -73,7 +73,7 @@ func TestAManagerThatLosesItsLeaseStops(t *testing.T) {
 		MinAvailable: ptr.To(intstr.FromString("100%")), Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "held"}}}}
 	pod := replica("held", "node-00").Label("app", "held").
 		Condition(corev1.PodCondition{Type: corev1.PodReady, Status: corev1.ConditionTrue}).Obj()
-	create(t, c, managed(0), managed(1), budget, pod)
+	create(t, c, managed(0), managed(1), budget, pod, readyReplica("sibling", "node-01").Obj())
 	before := budget.DeepCopy()
 	budget.Status = policyv1.PodDisruptionBudgetStatus{ObservedGeneration: budget.Generation, CurrentHealthy: 1, DesiredHealthy: 1, ExpectedPods: 1}
 	if err := c.Status().Patch(t.Context(), budget, client.MergeFrom(before)); err != nil {

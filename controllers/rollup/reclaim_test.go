@@ -39,6 +39,11 @@ func replica(name, onNode string) *builders.PodBuilder {
 	return builders.Pod("default", name).Requests("cpu", "1").Owner("ReplicaSet", "web").Node(onNode)
 }
 
+// readyReplica lets a drain evict another Ready replica without a successor.
+func readyReplica(name, onNode string) *builders.PodBuilder {
+	return replica(name, onNode).Condition(corev1.PodCondition{Type: corev1.PodReady, Status: corev1.ConditionTrue})
+}
+
 // marked returns the nodes under reclaim.
 func marked(t *testing.T, c client.Client) (names []string) {
 	t.Helper()
@@ -148,7 +153,7 @@ func TestDrainRespectsBudgets(t *testing.T) {
 		builders.Pod("default", "agent").Daemon("agent").Node("node-01").Obj(),
 		builders.Pod("default", "static").Mirror().Node("node-01").Obj(),
 		builders.Pod("default", "done").Owner("Job", "j").Node("node-01").Phase(corev1.PodSucceeded).Obj(),
-		replica("c-0", "node-02").Priority(0).Obj(), replica("c-1", "node-02").Obj(), replica("c-2", "node-02").Obj(),
+		readyReplica("c-0", "node-02").Priority(0).Obj(), replica("c-1", "node-02").Obj(), replica("c-2", "node-02").Obj(),
 	)
 	one := intstr.FromInt32(1)
 	budget := &policyv1.PodDisruptionBudget{
