@@ -2,11 +2,11 @@
 # deleted. There is no outage, and no pod is left behind to keep the old node.
 # expect: outageSeconds == 0
 # expect: pending == 0
-# expect: c.rolled.nodes == 1
-# expect: c.rolled.evictions == 1
-# expect: c.scaled.nodes == 0
-# expect: c.scaled.evictions == 0
-# expect: c.deleted.nodes == 0
+# expect: clusters.rolled.nodes == 1
+# expect: clusters.rolled.evictions == 1
+# expect: clusters.scaled.nodes == 0
+# expect: clusters.scaled.evictions == 0
+# expect: clusters.deleted.nodes == 0
 seed: 1
 until: 100m
 policy: {replacement: {expireAfter: 1h}}
