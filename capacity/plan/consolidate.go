@@ -94,7 +94,7 @@ func (c consolidation) consolidate(plan *Plan) {
 	c.try(func() bool { return repack(c.placement, spareRoom) && newRehearsal(c.placement).succeeds() })
 	moving := c.shareSaving(bill - c.bill())
 	for _, h := range c.hosts {
-		mayGet := complete && !limited && !h.mustWait() && slices.ContainsFunc(moving, h.shape.acceptsPods)
+		mayGet := complete && !limited && !h.fits && !h.mustWait() && slices.ContainsFunc(moving, h.shape.acceptsPods)
 		if !h.leaving && !h.busy && h.pods > 0 && (mayGet || h.pods > before[h]) {
 			h.keeps = max(h.keeps, used[h], 1)
 		}
