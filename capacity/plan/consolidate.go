@@ -39,7 +39,7 @@ func (c consolidation) run(plan *Plan) {
 			worth += h.worth()
 		}
 	}
-	if price-worth < minSaving*price && (review.Skip || !c.mergeSaves()) {
+	if price-worth < minSaving*price && (review.Skip || !c.repackingSaves()) {
 		plan.Reviewed = !review.Skip
 		return
 	}
@@ -94,7 +94,7 @@ func (c consolidation) consolidate(plan *Plan) {
 	c.try(func() bool { return repack(c.placement, spareRoom) && newRehearsal(c.placement).succeeds() })
 	moving := c.shareSaving(bill - c.bill())
 	for _, h := range c.hosts {
-		mayGet := complete && !limited && !h.fits && !h.mustWait() && slices.ContainsFunc(moving, h.shape.acceptsPods)
+		mayGet := complete && !limited && !h.fits && !h.mustWait() && slices.ContainsFunc(moving, func(d *demand) bool { return h.shape.acceptsPods(d) && h.mayHold(d) })
 		if !h.leaving && !h.busy && h.pods > 0 && (mayGet || h.pods > before[h]) {
 			h.keeps = max(h.keeps, used[h], 1)
 		}
@@ -125,11 +125,18 @@ func (c consolidation) setTolls() {
 	}
 }
 
-// mergeSaves reports whether a merge would save enough if the pods ran where the plan has them. It needs no survey.
-func (c consolidation) mergeSaves() (saves bool) {
+// repackingSaves reports whether pods that complement each other could share machines, which their worth does not show. It assumes that
+// they run where the plan has them, and so needs no survey.
+func (c consolidation) repackingSaves() (saves bool) {
+	if c.in.Review == nil || !c.in.Review.Merge {
+		return false
+	}
 	c.suppose(func() {
-		limit := (1 - minSaving) * c.price()
+		limit, m := (1-minSaving)*c.price(), newMover(c.placer)
 		c.setTolls()
+		for _, h := range leastUsed(c.hosts, (*host).movable) {
+			m.vacate(h.host, false)
+		}
 		merge(c.placement, func() bool { return true })
 		saves = c.price() <= limit
 	})
@@ -215,11 +222,11 @@ func (c consolidation) search(most int32, limit float64) (saves, complete bool) 
 	return saves, complete
 }
 
-// mergeBeside vacates up to most machines, and then merges others. A merge cannot be divided, so with a limit it is made only alone.
-// The caller then drains its machines in steps.
+// mergeBeside vacates up to most machines, and then merges others. A merge cannot be divided, so with a limit it is made only alone,
+// and the caller drains its machines in steps. It is also made alone if the scheduler would mix its pods with the others.
 func (c consolidation) mergeBeside(most int32, vacate func(int32), works func() bool) {
 	before := c.price()
-	if vacate(most); most == math.MaxInt32 || c.price() == before {
+	if vacate(most); most == math.MaxInt32 && !c.in.IgnoresPlans || c.price() == before {
 		merge(c.placement, works)
 	}
 }
@@ -263,11 +270,9 @@ func (c consolidation) vacateRehearsed(most int32) {
 // sources returns the hosts whose pods may move, sorted by a figure.
 func (c consolidation) sources(figure func(*host) float64) []ranked {
 	movable := func(h *host) bool {
-		return h.movable() && h.worth() <= (1-minSaving)*h.cost && h.toll < h.cost
+		return h.movable() && (h.fits || h.worth() <= (1-minSaving)*h.cost) && h.toll < h.cost
 	}
-	return rank(c.hosts, movable, figure, func(a, b ranked) int {
-		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.shape.key, b.shape.key))
-	})
+	return rank(c.hosts, movable, figure, byRank)
 }
 
 // movable reports whether a consolidation may move the host's pods.
@@ -278,6 +283,15 @@ func (h *host) movable() bool {
 // mustWait reports whether the host cannot be reclaimed yet: it is not settled, has a pod that must not move, was refused, or is a trial.
 func (h *host) mustWait() bool {
 	return !h.settled() || h.busy || h.tied || h.fixed || h.machine.ReclaimRefused || len(h.trial) > 0
+}
+
+// mayHold reports whether a pod of d fits next to the host's pods, if the spare room is used too.
+func (h *host) mayHold(d *demand) bool {
+	free := slices.Clone(h.shape.room)
+	for _, l := range h.loads {
+		take(free, l.demand, l.pods)
+	}
+	return fitCount(free, d) > 0
 }
 
 // worth is the least that the host's pods would cost on other nodes.

@@ -183,4 +183,13 @@ func fullestFirst(hosts []*host, keep func(*host) bool) []ranked {
 	})
 }
 
+// leastUsed returns hosts by the worth of their pods and their toll, compared with their cost.
+func leastUsed(hosts []*host, keep func(*host) bool) []ranked {
+	return rank(hosts, keep, func(h *host) float64 { return (h.worth() + h.toll) / h.cost }, byRank)
+}
+
+func byRank(a, b ranked) int {
+	return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.shape.key, b.shape.key))
+}
+
 func everyHost(*host) bool { return true }

@@ -17,13 +17,11 @@ func merge(p *placement, works func() bool) {
 	mergeable := func(h *host) bool {
 		return h.movable() && h.toll < h.cost/2 && !h.has(func(d *demand) bool { return !p.interchangeable(d) || p.of(d).need != nil })
 	}
-	sources := rank(p.hosts, mergeable, func(h *host) float64 { return (h.worth() + h.toll) / h.cost }, func(a, b ranked) int {
-		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.shape.key, b.shape.key))
-	})
+	sources := leastUsed(p.hosts, mergeable)
 	var found []merger
 	for size, last := 2, 1; size <= maxMerged && last < len(sources); size *= 2 {
 		m := newMerger(p, sources[:min(size, len(sources))])
-		if len(m.replaced) <= last {
+		if len(m.replaced) <= last || m.dependsOnLuck() {
 			break
 		}
 		if last = len(m.replaced); m.solve() {
@@ -57,6 +55,15 @@ func newMerger(p *placement, sources []ranked) merger {
 		k.spare = spareRoom
 	}
 	return merger{packing: k}
+}
+
+// dependsOnLuck reports whether the scheduler ignores the plan, the pods differ, and they are too many for a rehearsal.
+func (m *merger) dependsOnLuck() bool {
+	pods := int32(0)
+	for _, l := range m.pods {
+		pods += l.pods
+	}
+	return m.p.in.IgnoresPlans && len(m.pods) > 1 && pods > maxRehearsed
 }
 
 // solve reports whether there are new nodes that pay for the evictions. Only the offerings' prices count: nobody evicts pods to have fewer nodes.

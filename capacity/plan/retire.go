@@ -1,16 +1,16 @@
 package plan
 
 import (
-	"cmp"
-
 	"github.com/drover-sh/drover/capacity"
 )
 
 const (
 	// evictionHours is the default price of an eviction, in hours of one core.
 	evictionHours = 2
-	// retiringShare is the part of a cluster, by cost, that retires although its pods do not fit elsewhere yet. Machines that are wellUsed do not.
-	retiringShare, wellUsed = 0.3, 0.9
+	// retiringShare is the part of a cluster, by cost, that retires although its pods may not fit elsewhere yet.
+	retiringShare = 0.5
+	// podBurden is what each pod adds to the use of a machine, as a part of the cost of a node: one with many pods is less likely to run empty.
+	podBurden = 0.2
 	// retiringBonus is how much better used a retiring machine has to be than another one to be replaced by it. Pods that were kept away from a
 	// machine would otherwise return to it.
 	retiringBonus = 0.2
@@ -42,17 +42,17 @@ func (p *problem) priceOfEvicting(h *host) float64 {
 // markRetiring marks machines whose pods fit on the others, the least used first. Pods that must not move count, too, as they may end.
 func markRetiring(p *placer) {
 	use := func(h *host) float64 {
+		part := (h.worth() + podBurden*p.nodePrice*float64(h.pods)) / h.cost
 		if h.machine.Retiring != nil {
-			return h.worth()/h.cost - retiringBonus
+			return part - retiringBonus
 		}
-		return h.worth() / h.cost
+		return part
 	}
-	sources := rank(p.hosts, func(h *host) bool { return !h.busy && h.pods > 0 && len(h.trial) == 0 }, use, func(a, b ranked) int {
-		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.shape.key, b.shape.key))
-	})
+	sources := rank(p.hosts, func(h *host) bool { return !h.busy && h.pods > 0 && len(h.trial) == 0 }, use, byRank)
 	p.suppose(func() {
 		m := newMover(p)
 		for _, h := range sources {
+			h.toll = 0
 			m.vacate(h.host, false)
 			h.retiring, h.fits = h.leaving, h.leaving
 		}
@@ -63,7 +63,7 @@ func markRetiring(p *placer) {
 		left += retiringShare * h.cost
 	}
 	for _, h := range sources {
-		if h.retiring = h.fits || h.cost <= left && h.rank < wellUsed; h.retiring {
+		if h.retiring = h.fits || h.cost <= left; h.retiring {
 			left -= h.cost
 		}
 	}

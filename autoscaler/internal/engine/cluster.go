@@ -45,7 +45,7 @@ func newCluster(all *shared, id string, now time.Time) *cluster {
 	c.surplus = &surplus{scope: s, flapping: c.flapping, keeping: c.keeping, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes}
 	c.retiring = &retiring{scope: s}
 	c.reviews = &reviews{scope: s, brakes: c.brakes, mergedAt: now}
-	c.outlook = &outlook{demand: c.demand, machines: c.machines, retiring: c.retiring, needs: map[string]course{}}
+	c.outlook = &outlook{demand: c.demand, retiring: c.retiring, needs: map[string]course{}}
 	c.replacer = replacer{s, c.demand, c.machines, c.reclaims, c.brakes, &pendingDaemons{scope: s, demand: c.demand, machines: c.machines}}
 	c.stays = &stays{scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes, surplus: c.surplus}
 	return c

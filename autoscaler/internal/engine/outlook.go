@@ -18,7 +18,8 @@ const (
 	// roomFactor divides the expected time of a saving that takes new machines, where demand returns: it gives up free room, which the next pods
 	// then have to buy again.
 	roomFactor = 10
-	// keepsFor is how long pods that a consolidation has moved stay where they are. If the demand does not change, they stay for ever.
+	// keepsFor is how long pods that a consolidation has moved stay where they are. If the demand does not change, they stay for
+	// ever, except on a machine that the scheduler has left so empty that they fit on others: there they stay twice as long.
 	keepsFor = time.Hour
 )
 
@@ -27,14 +28,13 @@ const (
 // would have cost. The outlook is not stored.
 type outlook struct {
 	demand   *demand
-	machines *machines
 	retiring *retiring
 	// returnedAt is zero if no demand has returned.
 	returnedAt time.Time
 	// changedAt is when a need last grew or shrank.
 	changedAt time.Time
-	needs      map[string]course
-	prunedAt   time.Time
+	needs     map[string]course
+	prunedAt  time.Time
 }
 
 // course is the number of a need's pods in the last plan, and since when it is below an earlier one.
@@ -100,7 +100,7 @@ func (o *outlook) describe(now time.Time, m *machine, in *plan.Machine) {
 		s.keepsSince = time.Time{}
 	case s.keepsSince.IsZero():
 		s.keepsSince = now
-	case now.Sub(s.keepsSince) >= keepsFor && o.changedAt.Sub(s.keepsSince) > keepsFor/4:
+	case now.Sub(s.keepsSince) >= keepsFor && o.changedAt.Sub(s.keepsSince) > keepsFor/4, now.Sub(s.keepsSince) >= 2*keepsFor && retires:
 		in.Allotment.Keeps = 0
 	}
 }

@@ -1,0 +1,40 @@
+package engine
+
+import (
+	"testing"
+	"time"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+func TestHowLongASavingLasts(t *testing.T) {
+	start, m := time.Unix(1e9, 0), &machine{}
+	m.ID = "m"
+	o := &outlook{demand: &demand{}, retiring: &retiring{}, needs: map[string]course{}}
+	for _, step := range []struct {
+		rule          string
+		at            time.Duration
+		need, machine int32
+		fits          bool
+		want          time.Duration
+	}{
+		{"no demand has returned", 0, 20, 8, false, longestSaving},
+		{"a pod is evicted", time.Minute, 19, 8, false, longestSaving},
+		{"its replacement is no return", time.Minute + time.Second, 20, 8, false, longestSaving},
+		{"the demand falls", 10 * time.Minute, 10, 8, false, longestSaving},
+		{"and returns", 20 * time.Minute, 11, 8, false, 20 * time.Minute / roomFactor},
+		{"the time since then counts", 50 * time.Minute, 11, 8, false, 30 * time.Minute},
+		{"the machine's pods have just begun to fit elsewhere", time.Hour, 12, 8, true, 0},
+		{"they still do, although demand returns", 3 * time.Hour, 13, 7, true, 2 * time.Hour},
+		{"the machine is running empty", 4 * time.Hour, 14, 5, true, 0},
+	} {
+		o.demand.needs = map[string]*capacity.Need{"web": {Count: step.need}}
+		m.Allotment.Pods, o.retiring.all = map[string]int32{"web": step.machine}, []plan.Retiring{{Machine: "m", Fits: step.fits}}
+		var in plan.Machine
+		o.follow(start.Add(step.at))
+		if o.describe(start.Add(step.at), m, &in); in.SavingLasts != step.want {
+			t.Errorf("%s: %s, want %s", step.rule, in.SavingLasts, step.want)
+		}
+	}
+}

@@ -1,0 +1,62 @@
+package plan
+
+import (
+	"slices"
+	"testing"
+	"time"
+)
+
+// reviewed is sparseCluster with a price of 4 for an eviction. A machine costs 16.
+func reviewed(lasts time.Duration, pods ...int32) (Plan, func(func(*Cluster)) Plan) {
+	with := func(change func(*Cluster)) Plan {
+		offerings, c := sparseCluster(pods...)
+		c.Review, c.NodeCost = &Review{EvictionPrice: new(4.0)}, new(0.0)
+		for i := range c.Machines {
+			c.Machines[i].SavingLasts = lasts
+		}
+		change(c)
+		return Make(offerings, c)
+	}
+	return with(func(*Cluster) {}), with
+}
+
+func TestASavingHasToPayForItsEvictions(t *testing.T) {
+	// Two evictions cost 8, which the machine saves in half an hour.
+	early, with := reviewed(29*time.Minute, 6, 2)
+	if want := []Retiring{{Machine: "m1", Saving: 16, Price: 8, Fits: true}}; len(early.Reclaims)+len(early.Launches) > 0 || !slices.Equal(early.Retiring, want) {
+		t.Errorf("reclaims %v, launches %v, retiring %v; want only %v", early.Reclaims, early.Launches, early.Retiring, want)
+	}
+	if late, _ := reviewed(31*time.Minute, 6, 2); !slices.Equal(surplusOf(late), []string{"m1"}) || late.Reclaims[0].Saving != 16 {
+		t.Errorf("reclaims %+v, want m1 with a saving of 16", late.Reclaims)
+	}
+	if cheap := with(func(c *Cluster) { c.EvictionWeights = map[string]float64{"m1": 0.5} }); !slices.Equal(surplusOf(cheap), []string{"m1"}) {
+		t.Errorf("reclaims %+v, want the machine whose pods are cheap to move", cheap.Reclaims)
+	}
+}
+
+func TestAMachineWithAJobRetires(t *testing.T) {
+	_, with := reviewed(time.Hour, 6, 2)
+	p := with(func(c *Cluster) { c.Standing["m0"][""], c.Standing["m1"][""] = 1, 1 })
+	if len(p.Reclaims) > 0 || len(p.Retiring) != 1 || p.Retiring[0].Machine != "m1" {
+		t.Errorf("reclaims %v, retiring %v; want m1 to retire", p.Reclaims, p.Retiring)
+	}
+}
+
+func TestMachinesKeepRetiringBetweenSearches(t *testing.T) {
+	_, with := reviewed(time.Hour, 6, 2)
+	p := with(func(c *Cluster) { c.Review.Skip, c.Machines[0].Retiring = true, &Retiring{Machine: "m0", Fits: true} })
+	if p.Reviewed || len(p.Reclaims) > 0 || len(p.Retiring) != 1 || p.Retiring[0].Machine != "m0" {
+		t.Errorf("reviewed %v, reclaims %v, retiring %v; want m0 as before", p.Reviewed, p.Reclaims, p.Retiring)
+	}
+}
+
+// The plan guesses which pods have ended. A wrong guess must not evict the others.
+func TestAMachineWithPodsIsNoSurplus(t *testing.T) {
+	_, with := reviewed(time.Second, 6, 2)
+	p := with(func(c *Cluster) {
+		c.Review.Skip, c.Machines[0].Allotment.Pods[c.Needs[0].ID], c.Machines[1].Allotment = true, 8, Allotment{}
+	})
+	if len(p.Reclaims) > 0 {
+		t.Errorf("reclaims %+v, want none", p.Reclaims)
+	}
+}

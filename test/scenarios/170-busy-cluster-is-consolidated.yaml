@@ -1,0 +1,120 @@
+# 20 services halve their replicas, while a queue worker in another pool needs one more node every 45 s. The half-empty nodes must be
+# consolidated all the same: in a large cluster some node is always on its way.
+# expect: pending <= 2
+# expect: offerings.m16 <= 15
+until: 1h
+offerings:
+- {name: m16, cost: 0.768, allocatable: {cpu: "16", memory: 64Gi}, labels: {pool: web}, domains: [{name: a, stock: 500}]}
+- {name: worker, cost: 0.1, allocatable: {cpu: "2", memory: 8Gi}, labels: {pool: work}, domains: [{name: a, stock: 500}]}
+nodes: [{offering: "", launch: 10s, register: 50s}]
+clusters: [{id: c, scheduler: drover}]
+events:
+- {at: 0s, cluster: c, create: {name: s0, replicas: 20, template: {spec: {nodeSelector: {pool: web}, containers: [{name: c, resources: {requests: {cpu: 600m, memory: 1Gi}}}]}}}}
+- {at: 0s, cluster: c, create: {name: s1, replicas: 20, template: {spec: {nodeSelector: {pool: web}, containers: [{name: c, resources: {requests: {cpu: 640m, memory: 1Gi}}}]}}}}
+- {at: 0s, cluster: c, create: {name: s2, replicas: 20, template: {spec: {nodeSelector: {pool: web}, containers: [{name: c, resources: {requests: {cpu: 680m, memory: 1Gi}}}]}}}}
+- {at: 0s, cluster: c, create: {name: s3, replicas: 20, template: {spec: {nodeSelector: {pool: web}, containers: [{name: c, resources: {requests: {cpu: 720m, memory: 1Gi}}}]}}}}
+- {at: 0s, cluster: c, create: {name: s4, replicas: 20, template: {spec: {nodeSelector: {pool: web}, containers: [{name: c, resources: {requests: {cpu: 760m, memory: 1Gi}}}]}}}}
+- {at: 0s, cluster: c, create: {name: s5, replicas: 20, template: {spec: {nodeSelector: {pool: web}, containers: [{name: c, resources: {requests: {cpu: 800m, memory: 1Gi}}}]}}}}
+- {at: 0s, cluster: c, create: {name: s6, replicas: 20, template: {spec: {nodeSelector: {pool: web}, containers: [{name: c, resources: {requests: {cpu: 840m, memory: 1Gi}}}]}}}}
+- {at: 0s, cluster: c, create: {name: s7, replicas: 20, template: {spec: {nodeSelector: {pool: web}, containers: [{name: c, resources: {requests: {cpu: 880m, memory: 1Gi}}}]}}}}
+- {at: 0s, cluster: c, create: {name: s8, replicas: 20, template: {spec: {nodeSelector: {pool: web}, containers: [{name: c, resources: {requests: {cpu: 920m, memory: 1Gi}}}]}}}}
+- {at: 0s, cluster: c, create: {name: s9, replicas: 20, template: {spec: {nodeSelector: {pool: web}, containers: [{name: c, resources: {requests: {cpu: 960m, memory: 1Gi}}}]}}}}
+- {at: 0s, cluster: c, create: {name: s10, replicas: 20, template: {spec: {nodeSelector: {pool: web}, containers: [{name: c, resources: {requests: {cpu: 1000m, memory: 1Gi}}}]}}}}
+- {at: 0s, cluster: c, create: {name: s11, replicas: 20, template: {spec: {nodeSelector: {pool: web}, containers: [{name: c, resources: {requests: {cpu: 1040m, memory: 1Gi}}}]}}}}
+- {at: 0s, cluster: c, create: {name: s12, replicas: 20, template: {spec: {nodeSelector: {pool: web}, containers: [{name: c, resources: {requests: {cpu: 1080m, memory: 1Gi}}}]}}}}
+- {at: 0s, cluster: c, create: {name: s13, replicas: 20, template: {spec: {nodeSelector: {pool: web}, containers: [{name: c, resources: {requests: {cpu: 1120m, memory: 1Gi}}}]}}}}
+- {at: 0s, cluster: c, create: {name: s14, replicas: 20, template: {spec: {nodeSelector: {pool: web}, containers: [{name: c, resources: {requests: {cpu: 1160m, memory: 1Gi}}}]}}}}
+- {at: 0s, cluster: c, create: {name: s15, replicas: 20, template: {spec: {nodeSelector: {pool: web}, containers: [{name: c, resources: {requests: {cpu: 1200m, memory: 1Gi}}}]}}}}
+- {at: 0s, cluster: c, create: {name: s16, replicas: 20, template: {spec: {nodeSelector: {pool: web}, containers: [{name: c, resources: {requests: {cpu: 1240m, memory: 1Gi}}}]}}}}
+- {at: 0s, cluster: c, create: {name: s17, replicas: 20, template: {spec: {nodeSelector: {pool: web}, containers: [{name: c, resources: {requests: {cpu: 1280m, memory: 1Gi}}}]}}}}
+- {at: 0s, cluster: c, create: {name: s18, replicas: 20, template: {spec: {nodeSelector: {pool: web}, containers: [{name: c, resources: {requests: {cpu: 1320m, memory: 1Gi}}}]}}}}
+- {at: 0s, cluster: c, create: {name: s19, replicas: 20, template: {spec: {nodeSelector: {pool: web}, containers: [{name: c, resources: {requests: {cpu: 1360m, memory: 1Gi}}}]}}}}
+- {at: 0s, cluster: c, create: {name: queue, replicas: 1, template: {spec: {nodeSelector: {pool: work}, containers: [{name: c, resources: {requests: {cpu: "2"}}}]}}}}
+- {at: 540s, cluster: c, scale: {name: queue, replicas: 2}}
+- {at: 585s, cluster: c, scale: {name: queue, replicas: 3}}
+- {at: 600s, cluster: c, scale: {name: s0, replicas: 10}}
+- {at: 600s, cluster: c, scale: {name: s1, replicas: 10}}
+- {at: 600s, cluster: c, scale: {name: s2, replicas: 10}}
+- {at: 600s, cluster: c, scale: {name: s3, replicas: 10}}
+- {at: 600s, cluster: c, scale: {name: s4, replicas: 10}}
+- {at: 600s, cluster: c, scale: {name: s5, replicas: 10}}
+- {at: 600s, cluster: c, scale: {name: s6, replicas: 10}}
+- {at: 600s, cluster: c, scale: {name: s7, replicas: 10}}
+- {at: 600s, cluster: c, scale: {name: s8, replicas: 10}}
+- {at: 600s, cluster: c, scale: {name: s9, replicas: 10}}
+- {at: 600s, cluster: c, scale: {name: s10, replicas: 10}}
+- {at: 600s, cluster: c, scale: {name: s11, replicas: 10}}
+- {at: 600s, cluster: c, scale: {name: s12, replicas: 10}}
+- {at: 600s, cluster: c, scale: {name: s13, replicas: 10}}
+- {at: 600s, cluster: c, scale: {name: s14, replicas: 10}}
+- {at: 600s, cluster: c, scale: {name: s15, replicas: 10}}
+- {at: 600s, cluster: c, scale: {name: s16, replicas: 10}}
+- {at: 600s, cluster: c, scale: {name: s17, replicas: 10}}
+- {at: 600s, cluster: c, scale: {name: s18, replicas: 10}}
+- {at: 600s, cluster: c, scale: {name: s19, replicas: 10}}
+- {at: 630s, cluster: c, scale: {name: queue, replicas: 4}}
+- {at: 675s, cluster: c, scale: {name: queue, replicas: 5}}
+- {at: 720s, cluster: c, scale: {name: queue, replicas: 6}}
+- {at: 765s, cluster: c, scale: {name: queue, replicas: 7}}
+- {at: 810s, cluster: c, scale: {name: queue, replicas: 8}}
+- {at: 855s, cluster: c, scale: {name: queue, replicas: 9}}
+- {at: 900s, cluster: c, scale: {name: queue, replicas: 10}}
+- {at: 945s, cluster: c, scale: {name: queue, replicas: 11}}
+- {at: 990s, cluster: c, scale: {name: queue, replicas: 12}}
+- {at: 1035s, cluster: c, scale: {name: queue, replicas: 13}}
+- {at: 1080s, cluster: c, scale: {name: queue, replicas: 14}}
+- {at: 1125s, cluster: c, scale: {name: queue, replicas: 15}}
+- {at: 1170s, cluster: c, scale: {name: queue, replicas: 16}}
+- {at: 1215s, cluster: c, scale: {name: queue, replicas: 17}}
+- {at: 1260s, cluster: c, scale: {name: queue, replicas: 18}}
+- {at: 1305s, cluster: c, scale: {name: queue, replicas: 19}}
+- {at: 1350s, cluster: c, scale: {name: queue, replicas: 20}}
+- {at: 1395s, cluster: c, scale: {name: queue, replicas: 21}}
+- {at: 1440s, cluster: c, scale: {name: queue, replicas: 22}}
+- {at: 1485s, cluster: c, scale: {name: queue, replicas: 23}}
+- {at: 1530s, cluster: c, scale: {name: queue, replicas: 24}}
+- {at: 1575s, cluster: c, scale: {name: queue, replicas: 25}}
+- {at: 1620s, cluster: c, scale: {name: queue, replicas: 26}}
+- {at: 1665s, cluster: c, scale: {name: queue, replicas: 27}}
+- {at: 1710s, cluster: c, scale: {name: queue, replicas: 28}}
+- {at: 1755s, cluster: c, scale: {name: queue, replicas: 29}}
+- {at: 1800s, cluster: c, scale: {name: queue, replicas: 30}}
+- {at: 1845s, cluster: c, scale: {name: queue, replicas: 31}}
+- {at: 1890s, cluster: c, scale: {name: queue, replicas: 32}}
+- {at: 1935s, cluster: c, scale: {name: queue, replicas: 33}}
+- {at: 1980s, cluster: c, scale: {name: queue, replicas: 34}}
+- {at: 2025s, cluster: c, scale: {name: queue, replicas: 35}}
+- {at: 2070s, cluster: c, scale: {name: queue, replicas: 36}}
+- {at: 2115s, cluster: c, scale: {name: queue, replicas: 37}}
+- {at: 2160s, cluster: c, scale: {name: queue, replicas: 38}}
+- {at: 2205s, cluster: c, scale: {name: queue, replicas: 39}}
+- {at: 2250s, cluster: c, scale: {name: queue, replicas: 40}}
+- {at: 2295s, cluster: c, scale: {name: queue, replicas: 41}}
+- {at: 2340s, cluster: c, scale: {name: queue, replicas: 42}}
+- {at: 2385s, cluster: c, scale: {name: queue, replicas: 43}}
+- {at: 2430s, cluster: c, scale: {name: queue, replicas: 44}}
+- {at: 2475s, cluster: c, scale: {name: queue, replicas: 45}}
+- {at: 2520s, cluster: c, scale: {name: queue, replicas: 46}}
+- {at: 2565s, cluster: c, scale: {name: queue, replicas: 47}}
+- {at: 2610s, cluster: c, scale: {name: queue, replicas: 48}}
+- {at: 2655s, cluster: c, scale: {name: queue, replicas: 49}}
+- {at: 2700s, cluster: c, scale: {name: queue, replicas: 50}}
+- {at: 2745s, cluster: c, scale: {name: queue, replicas: 51}}
+- {at: 2790s, cluster: c, scale: {name: queue, replicas: 52}}
+- {at: 2835s, cluster: c, scale: {name: queue, replicas: 53}}
+- {at: 2880s, cluster: c, scale: {name: queue, replicas: 54}}
+- {at: 2925s, cluster: c, scale: {name: queue, replicas: 55}}
+- {at: 2970s, cluster: c, scale: {name: queue, replicas: 56}}
+- {at: 3015s, cluster: c, scale: {name: queue, replicas: 57}}
+- {at: 3060s, cluster: c, scale: {name: queue, replicas: 58}}
+- {at: 3105s, cluster: c, scale: {name: queue, replicas: 59}}
+- {at: 3150s, cluster: c, scale: {name: queue, replicas: 60}}
+- {at: 3195s, cluster: c, scale: {name: queue, replicas: 61}}
+- {at: 3240s, cluster: c, scale: {name: queue, replicas: 62}}
+- {at: 3285s, cluster: c, scale: {name: queue, replicas: 63}}
+- {at: 3330s, cluster: c, scale: {name: queue, replicas: 64}}
+- {at: 3375s, cluster: c, scale: {name: queue, replicas: 65}}
+- {at: 3420s, cluster: c, scale: {name: queue, replicas: 66}}
+- {at: 3465s, cluster: c, scale: {name: queue, replicas: 67}}
+- {at: 3510s, cluster: c, scale: {name: queue, replicas: 68}}
+- {at: 3555s, cluster: c, scale: {name: queue, replicas: 69}}
