@@ -51,7 +51,7 @@ func newMerger(p *placement, sources []ranked) merger {
 			k.include(h.host)
 		}
 	}
-	if p.in.IgnoresPlans && len(k.pods) > 1 {
+	if len(k.pods) > 1 {
 		k.spare = spareRoom
 	}
 	return merger{packing: k}

@@ -43,7 +43,7 @@ func newCluster(all *shared, id string, now time.Time) *cluster {
 	c.reclaims = &reclaims{scope: s, demand: c.demand, machines: c.machines}
 	c.brakes = &brakes{scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims}
 	c.surplus = &surplus{scope: s, flapping: c.flapping, keeping: c.keeping, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes}
-	c.retiring = &retiring{scope: s}
+	c.retiring = &retiring{scope: s, machines: c.machines, flapping: c.flapping}
 	c.reviews = &reviews{scope: s, brakes: c.brakes, mergedAt: now}
 	c.outlook = &outlook{demand: c.demand, retiring: c.retiring, needs: map[string]course{}}
 	c.replacer = replacer{s, c.demand, c.machines, c.reclaims, c.brakes, &pendingDaemons{scope: s, demand: c.demand, machines: c.machines}}
@@ -92,8 +92,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 		}
 	}
 	c.replacer.daemons.describe(in)
-	c.reviews.describe(now, in)
-	in.Consolidate = in.Consolidate && !c.replacer.daemons.underway(now)
+	c.reviews.describe(now, in, c.replacer.daemons.underway(now))
 	return in
 }
 
@@ -122,10 +121,10 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 	if why := c.brakes.disabled(); why != "" {
 		c.reclaims.withdrawAll(now, why)
 		c.surplus.track(now, nil)
-		c.retiring.set(nil)
+		c.retiring.set(now, nil)
 		return
 	}
-	c.retiring.set(p.Retiring)
+	c.retiring.set(now, p.Retiring)
 	if !c.brakes.stop(surplusRemoval) {
 		c.surplus.reclaim(now, p)
 	} else if c.demand.reported { // the surplus gets older, and drains in progress continue

@@ -3,6 +3,7 @@ package engine
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -10,14 +11,22 @@ import (
 // retiring are the machines that a cluster should let run empty.
 type retiring struct {
 	*scope
-	all []plan.Retiring
+	machines *machines
+	flapping *flapping
+	all      []plan.Retiring
 }
 
 // set takes the machines of a plan.
-func (r *retiring) set(machines []plan.Retiring) {
-	if !slices.Equal(r.all, machines) {
-		r.all = machines
-		r.publish()
+func (r *retiring) set(now time.Time, machines []plan.Retiring) {
+	last := r.all
+	if r.all = machines; slices.Equal(last, machines) {
+		return
+	}
+	r.publish()
+	for _, was := range last {
+		if m, is := r.machines.byID[was.Machine], r.of(was.Machine); was.Fits && m != nil && m.State == Active && (is == nil || !is.Fits) {
+			r.flapping.used(now, m.pool(), 1) // the demand is back
+		}
 	}
 }
 

@@ -27,15 +27,15 @@ type reviews struct {
 	needsSurvey bool
 }
 
-// describe sets Review, Consolidate and MaxMoves.
-func (r *reviews) describe(now time.Time, in *plan.Cluster) {
+// describe sets Review, Consolidate and MaxMoves. With wait, no pods move.
+func (r *reviews) describe(now time.Time, in *plan.Cluster, wait bool) {
 	wasteful := !r.wastefulSince.IsZero()
-	in.Consolidate = wasteful && !r.before(now, r.wastefulSince.Add(r.policy.ConsolidationDelay))
+	in.Consolidate = wasteful && !in.Held && !wait && !r.before(now, r.wastefulSince.Add(r.policy.ConsolidationDelay))
 	if moves := r.brakes.budget(now, consolidation); moves != unlimited {
 		in.Consolidate, in.MaxMoves = in.Consolidate && moves > 0, moves
 	}
 	next := r.reviewedAt.Add(min(reviewPeriod, 2*r.policy.ConsolidationDelay))
-	in.Review = &plan.Review{Skip: !(in.Consolidate && r.reviewedAt.Equal(r.wastefulSince)) && r.before(now, next), EvictionPrice: r.policy.EvictionPrice,
+	in.Review = &plan.Review{Skip: !in.Consolidate && r.before(now, next), EvictionPrice: r.policy.EvictionPrice,
 		Merge: wasteful || now.Sub(r.mergedAt) >= mergePeriod}
 }
 
