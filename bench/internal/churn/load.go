@@ -99,6 +99,8 @@ func (g *generator) between(from, to time.Duration) time.Duration {
 
 func (g *generator) daemonSet() {
 	pods := template("logs", 100, 200)
+	// Like the agents of real nodes. Without a priority, a pod that is late in a burst finds its node full, and may never run.
+	pods.Spec.PriorityClassName = "system-node-critical"
 	pods.Spec.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists}}
 	g.objects = append(g.objects, &appsv1.DaemonSet{
 		TypeMeta: metav1.TypeMeta{APIVersion: "apps/v1", Kind: "DaemonSet"}, ObjectMeta: metav1.ObjectMeta{Name: "logs"},
