@@ -41,10 +41,12 @@ func namespaceWith(value string) *corev1.Namespace {
 	return &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{weight: value}}}
 }
 
-// cluster has the namespaces cheap and typo. In the namespace ns it has Deployments and claims that are named after what they say.
+// cluster has the namespaces cheap, ordinary, dear and typo. In the namespace ns it has Deployments and claims that are named after what they say.
 func cluster() eviction.Cluster {
 	s := eviction.NewStore()
 	s.SetNamespace("cheap", namespaceWith("0.25"))
+	s.SetNamespace("ordinary", namespaceWith("1"))
+	s.SetNamespace("dear", namespaceWith("20"))
 	s.SetNamespace("typo", namespaceWith("low"))
 	surge := func(n intstr.IntOrString) appsv1.DeploymentStrategy {
 		return appsv1.DeploymentStrategy{RollingUpdate: &appsv1.RollingUpdateDeployment{MaxSurge: ptr.To(n)}}
@@ -85,6 +87,12 @@ func TestWhichPodsStay(t *testing.T) {
 		"a Job with a typo":           {pod: readyIn("typo", "Job", "j").Annotation(weight, "-1").Obj(), always: finite},
 		"a weight and do-not-disrupt": {pod: ready("Job").Annotation(weight, "0").Annotation(eviction.AnnotationDoNotDisrupt, "true").Obj(), always: "do-not-disrupt"},
 		"a weight and safe-to-evict":  {pod: readyIn("cheap", "Job", "j").Annotation(eviction.AnnotationSafeToEvict, "false").Obj(), always: "safe-to-evict"},
+
+		"a Job in a namespace of weight 1":        {pod: readyIn("ordinary", "Job", "j").Obj()},
+		"a Job in a dear namespace":               {pod: readyIn("dear", "Job", "j").Obj(), always: "of its namespace is above 1"},
+		"a gang in a dear namespace":              {pod: readyIn("dear", "ReplicaSet", "r").PodGroup("g").Obj(), always: gang},
+		"a Job with a weight in a dear namespace": {pod: readyIn("dear", "Job", "j").Annotation(weight, "20").Obj()},
+		"a service in a dear namespace":           {pod: readyIn("dear", "ReplicaSet", "r").Obj()},
 
 		"a gang of Coscheduling": {pod: ready("ReplicaSet").PodGroup("g").Obj(), always: gang},
 		"a gang of Kubernetes":   {pod: ready("ReplicaSet").SchedulingGroup("g").Obj(), always: gang},

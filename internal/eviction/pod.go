@@ -64,13 +64,16 @@ func (p *Pod) Stays(c Cluster, lastReady bool) string {
 	if p.Protection != "" {
 		return p.Protection
 	}
-	if p.finite || p.gang {
-		switch _, weighed := p.annotatedWeight(c); {
-		case weighed:
-		case p.gang:
-			return "is a member of a gang, and has no " + fleetv1alpha1.AnnotationEvictionWeight
-		default:
-			return "runs to completion, and has no " + fleetv1alpha1.AnnotationEvictionWeight
+	if (p.finite || p.gang) && !p.weighed {
+		what := "runs to completion"
+		if p.gang {
+			what = "is a member of a gang"
+		}
+		switch weight, weighed := p.annotatedWeight(c); {
+		case !weighed:
+			return what + ", and has no " + fleetv1alpha1.AnnotationEvictionWeight
+		case weight > OrdinaryWeight: // who makes a namespace dear to move does not ask for more evictions
+			return what + ", and the " + fleetv1alpha1.AnnotationEvictionWeight + " of its namespace is above 1"
 		}
 	}
 	if why := p.HeldByVolume(c); why != "" {
