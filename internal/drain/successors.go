@@ -20,6 +20,8 @@ const (
 	createdWithin = 30 * time.Second
 	// boundWithin is how long a successor may lack a node if the spread constraint of its workload still counts the released pod.
 	boundWithin = 2 * time.Minute
+	// leavesWithin is the part of the drain's deadline that is kept for such a pod to terminate, but at most a quarter.
+	leavesWithin = 2 * time.Minute
 )
 
 // leaving has the pods that the Drainer has asked to evict, whatever the view shows.
@@ -162,8 +164,10 @@ func (w *workloads) last(dr *drain, pod *corev1.Pod, siblings []*corev1.Pod, bef
 	why := terms.NoSuccessor(w.cluster)
 	_, tried := before[pod.UID]
 	switch {
-	case Released(pod) && hasHardSpread(pod) && len(living) == 1 && living[0].Spec.NodeName == "":
-		if !w.s.reached(living[0].CreationTimestamp.Add(boundWithin)) {
+	case Released(pod) && hasHardDomainSpread(pod) && len(living) == 1 && Unschedulable(living[0]):
+		// A slow launch looks the same, so the successor gets all the time that the drain has.
+		deadline := w.s.config.DrainDeadline.Duration
+		if !w.s.reached(dr.startedAt.Add(deadline-min(leavesWithin, deadline/4))) || !w.s.reached(living[0].CreationTimestamp.Add(boundWithin)) {
 			return false
 		}
 		why = "its spread constraint leaves no node for a second pod"
@@ -200,8 +204,9 @@ func hasPodAffinity(pod *corev1.Pod) bool {
 	return a != nil && a.PodAffinity != nil && len(a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution) > 0
 }
 
-func hasHardSpread(pod *corev1.Pod) bool {
+// hasHardDomainSpread leaves out constraints by host name, as a new node satisfies them.
+func hasHardDomainSpread(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(pod.Spec.TopologySpreadConstraints, func(c corev1.TopologySpreadConstraint) bool {
-		return c.WhenUnsatisfiable == corev1.DoNotSchedule
+		return c.WhenUnsatisfiable == corev1.DoNotSchedule && c.TopologyKey != corev1.LabelHostname
 	})
 }

@@ -176,14 +176,44 @@ func TestAnOnlyReplicaIsReleased(t *testing.T) {
 			serving(w, builders.Pod("ns", "copy").Annotation(fleetv1alpha1.AnnotationReleased, "web"))
 			w.send()
 		}, "0s restore a copy"},
-		{"and evicted from a node that has to go, if its spread leaves the successor no node", func(w *world) {
-			serving(w, ready(replica("a1")).Spread(corev1.LabelHostname, 1, corev1.DoNotSchedule))
-			w.nodes["x"].Labels[corev1.LabelHostname] = "x"
-			w.send(reclaim("r", replaced, 1, "a"))
-			w.skip()
-			w.add(replica("new"))
-			w.wait(2 * time.Minute)
-		}, "2m0s try a a1; 2m0s evict a a1; 2m0s confirm a; 2m0s Drained a"},
+	})
+}
+
+func TestASpreadEndsTheWaitForASuccessorOnlyNearTheDeadline(t *testing.T) {
+	const zone, host = corev1.LabelTopologyZone, corev1.LabelHostname
+	const givenUp = "15m0s uncordon a; 15m0s Kept a: pod ns/a1 is the last Ready pod of its workload, and no successor became Ready within 15m0s; " +
+		"15m0s restore a a1"
+	pending := func(w *world, key, reason string) {
+		serving(w, ready(replica("a1")).Spread(key, 1, corev1.DoNotSchedule))
+		w.nodes["a"].Labels[key], w.nodes["x"].Labels[key] = "one", "one"
+		w.send(reclaim("r", replaced, 1, "a"))
+		w.skip()
+		w.add(replica("new").Condition(corev1.PodCondition{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: reason}))
+	}
+	check(t, []rule{
+		{"the successor finds no zone", func(w *world) {
+			pending(w, zone, corev1.PodReasonUnschedulable)
+			w.wait(16 * time.Minute)
+		}, "13m0s try a a1; 13m0s evict a a1; 13m0s confirm a; 13m0s Drained a"},
+		{"the deadline is short", func(w *world) {
+			w.config.DrainDeadline.Duration = 4 * time.Minute
+			pending(w, zone, corev1.PodReasonUnschedulable)
+			w.wait(5 * time.Minute)
+		}, "3m0s try a a1; 3m0s evict a a1; 3m0s confirm a; 3m0s Drained a"},
+		{"the successor's node is slow to launch", func(w *world) {
+			pending(w, zone, corev1.PodReasonUnschedulable)
+			w.wait(10 * time.Minute)
+			w.add(ready(replica("new")).Node("x"))
+			w.wait(5 * time.Second)
+		}, "10m5s try a a1; 10m5s evict a a1; 10m5s confirm a; 10m5s Drained a"},
+		{"the successor has a scheduling gate", func(w *world) {
+			pending(w, zone, corev1.PodReasonSchedulingGated)
+			w.wait(16 * time.Minute)
+		}, givenUp},
+		{"the spread is over host names", func(w *world) {
+			pending(w, host, corev1.PodReasonUnschedulable)
+			w.wait(16 * time.Minute)
+		}, givenUp},
 	})
 }
 
