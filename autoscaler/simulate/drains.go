@@ -158,6 +158,13 @@ func (d *drains) Tainted() (nodes []*corev1.Node) {
 	return nodes
 }
 
+func (d *drains) Node(name string) *corev1.Node {
+	if n := d.c.nodes[name]; n != nil {
+		return n.Node
+	}
+	return nil
+}
+
 func (d *drains) Nodes() (nodes []*corev1.Node) {
 	for _, n := range d.c.nodes {
 		nodes = append(nodes, n.Node)

@@ -16,6 +16,8 @@ import (
 type View interface {
 	// Tainted returns the nodes whose ReclaimOf is not empty.
 	Tainted() []*corev1.Node
+	// Node returns the node with a name; nil if there is none.
+	Node(name string) *corev1.Node
 	// PodsOn returns the pods that are bound to a node, with their devices as requests.
 	PodsOn(node string) []*corev1.Pod
 	// Pending does the same for the pods without a node.

@@ -104,7 +104,7 @@ func (d *Drainer) Step(now time.Time, feed Feed, view View, done []*Action) Outp
 func (s *step) readNodes() (drains []*drain) {
 	current := map[string]bool{}
 	for _, node := range s.view.Tainted() {
-		if node.DeletionTimestamp != nil || s.feed.Terminating[machineOf(node)] {
+		if s.ending(node) {
 			continue
 		}
 		current[node.Name] = true
@@ -131,6 +131,11 @@ func (s *step) readNodes() (drains []*drain) {
 	}
 	slices.SortFunc(drains, func(a, b *drain) int { return cmp.Compare(a.node.Name, b.node.Name) })
 	return drains
+}
+
+// ending reports whether a node is being deleted, or its machine terminated.
+func (s *step) ending(node *corev1.Node) bool {
+	return node.DeletionTimestamp != nil || s.feed.Terminating[machineOf(node)]
 }
 
 // readPending requests a pass for pods that have become unschedulable, as they may need a node that is being drained.

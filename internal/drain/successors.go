@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/eviction"
 	"github.com/drover-sh/drover/internal/removal"
 )
@@ -90,7 +91,7 @@ func (w *workloads) stays(pods []*corev1.Pod, started bool) string {
 		if terminating(pod) || terms.Protection != "" { // the brake Protection has the second
 			continue
 		}
-		last := !started && terms.Serves() && terms.NoSuccessor(w.cluster) != "" && !slices.ContainsFunc(w.siblings(pod, &terms), eviction.IsReady)
+		last := !started && terms.Serves() && terms.NoSuccessor(w.cluster) != "" && !slices.ContainsFunc(w.siblings(pod, &terms), w.dependable)
 		if why := terms.Stays(w.cluster, last); why != "" {
 			return fmt.Sprintf("pod %s/%s %s", pod.Namespace, pod.Name, why)
 		}
@@ -138,7 +139,7 @@ func (w *workloads) turnOf(dr *drain) (t turn) {
 func (w *workloads) witness(siblings []*corev1.Pod, going map[types.UID]bool) (found *corev1.Pod) {
 	for _, pod := range siblings {
 		switch dr := w.s.drains[pod.Spec.NodeName]; {
-		case !eviction.IsReady(pod) || going[pod.UID] || w.s.leaving.has(pod, w.s.now):
+		case going[pod.UID] || w.s.leaving.has(pod, w.s.now) || !w.dependable(pod):
 		case dr == nil:
 			return pod
 		case !dr.listed || dr.instruction.Obeys(removal.Successor):
@@ -146,6 +147,15 @@ func (w *workloads) witness(siblings []*corev1.Pod, going map[types.UID]bool) (f
 		}
 	}
 	return found
+}
+
+// dependable reports whether a pod is Ready on a node that is not failing or ending. The pod's own status shows that only later.
+func (w *workloads) dependable(pod *corev1.Pod) bool {
+	if !eviction.IsReady(pod) {
+		return false
+	}
+	node := w.s.view.Node(pod.Spec.NodeName)
+	return node != nil && capacity.IsReady(node) && !w.s.ending(node)
 }
 
 // last decides on the last Ready pod of a workload, and reports whether it is evicted without a successor. before is dr.aloneSince of the

@@ -117,6 +117,32 @@ func TestTheLastReadyPodWaitsForItsSuccessor(t *testing.T) {
 	})
 }
 
+func TestAPodOnAFailingOrEndingNodeDoesNotTakeOver(t *testing.T) {
+	for name, harm := range map[string]func(*world){
+		"terminating":   func(w *world) { w.feed.Terminating = map[string]bool{"b": true} },
+		"being deleted": func(w *world) { w.nodes["b"].DeletionTimestamp = &metav1.Time{Time: w.now} },
+		"not Ready":     func(w *world) { w.nodes["b"].Status.Conditions = nil },
+		"gone":          func(w *world) { delete(w.nodes, "b") },
+	} {
+		story := func(kind string) func(*world) {
+			return func(w *world) {
+				serving(w, member("a1", kind, "web"))
+				w.add(member("b1", kind, "web").Node("b"))
+				harm(w)
+				w.send(reclaim("r", surplus, 1, "a"))
+				w.wait(10 * time.Second)
+				w.add(member("x1", kind, "web").Node("x"))
+				w.wait(5 * time.Second)
+			}
+		}
+		check(t, []rule{
+			{name, story("ReplicaSet"), "0s cordon a a1; 0s Draining a; 15s try a a1; 15s evict a a1; 15s confirm a; 15s Drained a"},
+			{name + ", with a StatefulSet", story("StatefulSet"), "0s Kept a: pod ns/a1 is the last Ready pod...; " +
+				"15s cordon a a1; 15s Draining a; 15s try a a1; 15s evict a a1"},
+		})
+	}
+}
+
 func TestAnOnlyReplicaIsReleased(t *testing.T) {
 	check(t, []rule{
 		{"and evicted when its successor is Ready, also after a restart", func(w *world) {

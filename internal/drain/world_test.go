@@ -194,6 +194,8 @@ func (w *world) Tainted() []*corev1.Node {
 	return slices.DeleteFunc(slices.Collect(maps.Values(w.nodes)), func(node *corev1.Node) bool { return drain.ReclaimOf(node) == "" })
 }
 
+func (w *world) Node(name string) *corev1.Node { return w.nodes[name] }
+
 func (w *world) Nodes() []*corev1.Node {
 	w.passes++
 	return slices.Collect(maps.Values(w.nodes))

@@ -106,6 +106,7 @@ func (view) WithDevices(node *corev1.Node) *corev1.Node { return node }
 func (view) Fit() fit.Cluster { return fit.Cluster{} }
 
 // The pods of this cluster are never Ready, so none waits for a successor.
+func (view) Node(string) *corev1.Node               { return nil }
 func (view) Released() []*corev1.Pod                { return nil }
 func (view) PodsOf(eviction.Workload) []*corev1.Pod { return nil }
 func (view) Evictions() eviction.Cluster            { return eviction.Cluster{} }

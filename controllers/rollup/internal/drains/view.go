@@ -70,6 +70,15 @@ func (v *view) Tainted() []*corev1.Node {
 	return read.Pointers(list.Items)
 }
 
+func (v *view) Node(name string) *corev1.Node {
+	node := &corev1.Node{}
+	if err := v.cache.Get(v.ctx, client.ObjectKey{Name: name}, node, client.UnsafeDisableDeepCopy); err != nil {
+		v.err = cmp.Or(v.err, client.IgnoreNotFound(err))
+		return nil
+	}
+	return node
+}
+
 func (v *view) Nodes() []*corev1.Node {
 	var list corev1.NodeList
 	v.list(&list)
