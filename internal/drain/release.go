@@ -76,6 +76,10 @@ func (r *restorer) run(s *step) {
 		if dr := s.drains[pod.Spec.NodeName]; terminating(pod) || r.busy[pod.UID] || dr != nil && dr.listed && !dr.unsucceeded(pod, s.now) {
 			continue
 		}
+		// If a pod is restored while it is evicted, its ReplicaSet may delete the successor, too.
+		if s.leaving.running[pod.UID] || !s.reached(s.leaving.until[pod.UID]) {
+			continue
+		}
 		if at := before[pod.UID]; !s.reached(at) {
 			r.retryAt[pod.UID] = at
 			continue

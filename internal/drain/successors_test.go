@@ -171,6 +171,16 @@ func TestAnOnlyReplicaIsReleased(t *testing.T) {
 			clear(w.errs)
 			w.wait(time.Hour)
 		}, "0s uncordon a; 0s restore a a1; 5s restore a a1"},
+		{"but not restored while its eviction may take effect", func(w *world) {
+			releasing(w, surplus)
+			w.slow["evict a"], w.errs["evict a"] = true, errServer
+			w.add(ready(replica("new")).Node("x"))
+			w.wait(5 * time.Second)
+			w.send()
+			w.wait(10 * time.Second)
+			w.finish()
+			w.wait(2 * time.Minute)
+		}, "5s try a a1; 5s evict a a1; 5s uncordon a; 1m15s restore a a1"},
 		{"and restored by a new Drainer, although the node has lost its taint", func(w *world) {
 			releasing(w, surplus)
 			drain.MarkUncordoned(w.nodes["a"])
