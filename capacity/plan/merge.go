@@ -11,7 +11,8 @@ const maxMerged = 128
 // merge replaces a set of machines by a cheaper set of new ones for the same pods, if the Review asks for it. It tries the 2, 4, 8 and so on
 // machines that waste most, and takes the set that saves most after its tolls, if works accepts it.
 func merge(p *placement, works func() bool) {
-	if p.in.Review == nil || !p.in.Review.Merge {
+	// The target of an earlier consolidation may have room once its pods have arrived.
+	if p.in.Review == nil || !p.in.Review.Merge || slices.ContainsFunc(p.hosts, func(h *host) bool { return h.busy && h.keeps > 0 && h.pods > 0 }) {
 		return
 	}
 	mergeable := func(h *host) bool {
@@ -78,9 +79,30 @@ func (m *merger) solve() (found bool) {
 	return found && m.gain > 0 && saving >= minExchange*before
 }
 
+// apply moves the pods. A machine stays if a new node would be like it and get all of its pods: then it only gets the other pods of that node.
 func (m *merger) apply() {
-	for _, h := range m.replaced {
-		m.p.set(&h.leaving)
+	replaced, drafts, stay := slices.Clone(m.replaced), []*host{}, map[*host]*host{}
+	for _, draft := range m.hosts {
+		i := slices.IndexFunc(replaced, func(h *host) bool { return m.becomes(h, draft) })
+		if i < 0 {
+			drafts = append(drafts, draft)
+			continue
+		}
+		stay[replaced[i]], replaced = draft, slices.Delete(replaced, i, i+1)
 	}
-	m.p.exchangeAll(m.replaced, m.hosts)
+	for _, h := range m.replaced {
+		if draft := stay[h]; draft != nil {
+			m.p.empty(h)
+			m.p.placeLoads(h, draft.loads)
+		} else {
+			m.p.set(&h.leaving)
+		}
+	}
+	m.p.exchangeAll(replaced, drafts)
+}
+
+// becomes reports whether a machine can take the place of a new node without losing a pod.
+func (m *merger) becomes(h, draft *host) bool {
+	return h.at().offeringName == draft.at().offeringName && carries(m.p, h.shape, draft) &&
+		!slices.ContainsFunc(h.loads, func(l load) bool { return l.pods > draft.podsOf(l.demand) })
 }

@@ -63,7 +63,9 @@ func markRetiring(p *placer) {
 		left += retiringShare * h.cost
 	}
 	for _, h := range sources {
-		if h.retiring = h.fits || h.cost <= left; h.retiring {
+		// The taint would outweigh a soft spread, which is worth more than a saving that may never come.
+		spreads := h.has(func(d *demand) bool { return len(d.soft) > 0 })
+		if h.retiring = h.fits || h.worth() < h.cost/sparedFactor || h.cost <= left && !spreads; h.retiring {
 			left -= h.cost
 		}
 	}

@@ -14,6 +14,8 @@ import (
 const (
 	// sparedFactor is how many times more than other nodes for its pods a machine has to cost to be spared.
 	sparedFactor = 3
+	// pinnedFactor is the same for a machine with a pod that must stay. That pod may run for long, and the new nodes are paid for meanwhile.
+	pinnedFactor = 6
 	// sparedMilliCPU is the least size of a spared machine. With a smaller one, the saving is not worth the wait for a launch.
 	sparedMilliCPU = 15_000
 )
@@ -58,7 +60,7 @@ func tooExpensive(p *placer, pending []*demand) (hosts []*host) {
 		if !mayBeSpared(p.problem, h) {
 			continue
 		}
-		most, all, one := h.cost/sparedFactor-h.worth(), 0.0, 0.0
+		most, all, one := sparedBelow(p.problem, h)-h.worth(), 0.0, 0.0
 		for i := 0; i < len(pending) && max(all, one) < most && p.spend(1); i++ {
 			if d := pending[i]; p.room(h, d) > 0 {
 				all, one = all+float64(d.Pending)*d.price, max(one, cheapest(d))
@@ -71,8 +73,16 @@ func tooExpensive(p *placer, pending []*demand) (hosts []*host) {
 	return hosts
 }
 
-// mayBeSpared reports whether the machine is large, has no pod that must stay, and would not get pending pods anyway.
+// sparedBelow returns how little the pods of a machine have to be worth for it to be spared.
+func sparedBelow(p *problem, h *host) float64 {
+	if p.in.Standing[h.machine.ID][""] > 0 {
+		return h.cost / pinnedFactor
+	}
+	return h.cost / sparedFactor
+}
+
+// mayBeSpared reports whether the machine is large, and would not get pending pods anyway.
 func mayBeSpared(p *problem, h *host) bool {
-	return h.machine.Allocatable[corev1.ResourceCPU] >= sparedMilliCPU && p.in.Standing[h.machine.ID][""] == 0 &&
+	return h.machine.Allocatable[corev1.ResourceCPU] >= sparedMilliCPU &&
 		(h.state() == MachineReclaiming || h.settled() && !p.in.IgnoresPlans)
 }

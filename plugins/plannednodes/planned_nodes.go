@@ -301,7 +301,7 @@ func (p *PlannedNodes) EventsToRegister(context.Context) ([]fwk.ClusterEventWith
 
 // SignPod adds what Score depends on besides the requests. Plans are left out, as Filter also checks nodes that are reused for a batch of pods.
 func (p *PlannedNodes) SignPod(_ context.Context, pod *corev1.Pod) ([]fwk.SignFragment, *fwk.Status) {
-	if unmovable(pod, p.evictions) {
+	if mayKeepNode(pod, p.evictions) {
 		return []fwk.SignFragment{{Key: Name + "/unmovable", Value: true}}, nil
 	}
 	return nil, nil
@@ -343,7 +343,7 @@ func (p *PlannedNodes) PreFilter(
 		return info.Node(), hasRoom(info, requests, nil, 0)
 	})
 	// A nominated pod may have evicted others for its node.
-	if len(own) == 0 && p.kinds.anyLargeRetiring() && pod.Status.NominatedNodeName == "" && unmovable(pod, p.evictions) {
+	if len(own) == 0 && p.kinds.anyLargeRetiring() && pod.Status.NominatedNodeName == "" && mayKeepNode(pod, p.evictions) {
 		state.Write(deferralKey, &deferral{requests: capacity.RequestsOf(&pod.Spec), happened: &atomic.Bool{}})
 	} else if !planned {
 		return nil, fwk.NewStatus(fwk.Skip)

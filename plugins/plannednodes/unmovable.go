@@ -21,6 +21,12 @@ func unmovable(pod *corev1.Pod, cluster eviction.Cluster) bool {
 	return facts.Stays(cluster, false) != ""
 }
 
+// mayKeepNode is unmovable, but also holds for a pod that stays if it is the last one of its workload, such as that of a StatefulSet.
+func mayKeepNode(pod *corev1.Pod, cluster eviction.Cluster) bool {
+	facts := eviction.Of(pod)
+	return unmovable(pod, cluster) || facts.NoSuccessor(cluster) != ""
+}
+
 // hasUnmovable reports whether a pod keeps the node.
 func hasUnmovable(info fwk.NodeInfo, cluster eviction.Cluster) bool {
 	return slices.ContainsFunc(info.GetPods(), func(p fwk.PodInfo) bool { return unmovable(p.GetPod(), cluster) })
@@ -59,10 +65,14 @@ func deferralOf(state fwk.CycleState) *deferral {
 	return data.(*deferral)
 }
 
-// wastes reports whether the pod alone would keep a large retiring node, and leave most of it unused.
+// wastes reports whether the pod would keep a large retiring node, and leave most of it unused. Other unmovable pods may keep the node for
+// long anyway, so beside them it has to be almost unused.
 func (d *deferral) wastes(info fwk.NodeInfo, cluster eviction.Cluster) bool {
-	return isLargeRetiring(info.Node()) && usedWith(info, corev1.ResourceCPU, d.requests[corev1.ResourceCPU]) < 0.5 &&
-		usedWith(info, corev1.ResourceMemory, d.requests[corev1.ResourceMemory]) < 0.5 && !hasUnmovable(info, cluster)
+	if !isLargeRetiring(info.Node()) {
+		return false
+	}
+	used := max(usedWith(info, corev1.ResourceCPU, d.requests[corev1.ResourceCPU]), usedWith(info, corev1.ResourceMemory, d.requests[corev1.ResourceMemory]))
+	return used < 1.0/6 || used < 0.5 && !hasUnmovable(info, cluster)
 }
 
 // preemptionWatch tells Filter that preemption calls it. A pod that fits on a retiring node must not evict other pods instead.

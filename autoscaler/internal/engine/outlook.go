@@ -15,7 +15,7 @@ const (
 	shortestDip = time.Minute
 	// steadyShare is the part of its pods that a machine may gain or lose and still count as unchanged.
 	steadyShare = 0.25
-	// roomFactor divides the expected time of a saving that takes new machines, where demand returns: it gives up free room, which the next pods
+	// roomFactor divides the expected time of a saving that takes new machines, if the machine's needs return: it gives up free room, which the next pods
 	// then have to buy again.
 	roomFactor = 10
 	// keepsFor is how long pods that a consolidation has moved stay where they are. If the demand does not change, they stay for
@@ -25,7 +25,7 @@ const (
 
 // outlook estimates how long a saving would last: as long as its cause has lasted. That is the time for which a machine has been as it is, or,
 // if that is longer, the time since demand that had fallen last returned. So a machine never wastes much more than the eviction of its pods
-// would have cost. The outlook is not stored.
+// would have cost. The outlook is not stored, so a restart counts as a return.
 type outlook struct {
 	demand   *demand
 	retiring *retiring
@@ -41,6 +41,8 @@ type outlook struct {
 type course struct {
 	pods, peak int32
 	fellAt     time.Time
+	// returnedAt is when it last grew after a fall.
+	returnedAt time.Time
 }
 
 // steadiness is since when a machine has had about these pods, and has retired or not.
@@ -72,7 +74,7 @@ func (o *outlook) follow(now time.Time) {
 
 func (o *outlook) next(now time.Time, c course, pods int32) course {
 	if pods > c.pods && !c.fellAt.IsZero() && now.Sub(c.fellAt) >= shortestDip {
-		o.returnedAt = now
+		o.returnedAt, c.returnedAt = now, now
 	}
 	if c.pods, o.changedAt = pods, now; pods >= c.peak {
 		c.peak, c.fellAt = pods, time.Time{}
@@ -80,6 +82,16 @@ func (o *outlook) next(now time.Time, c course, pods int32) course {
 		c.fellAt = now
 	}
 	return c
+}
+
+// returns reports whether the machine has pods of a need that has lately returned.
+func (o *outlook) returns(now time.Time, m *machine) bool {
+	for id := range m.Allotment.Pods {
+		if now.Sub(o.needs[id].returnedAt) < longestSaving {
+			return true
+		}
+	}
+	return false
 }
 
 // describe sets Retiring and SavingLasts of an Active machine, and ends its Keeps after keepsFor.
@@ -91,7 +103,7 @@ func (o *outlook) describe(now time.Time, m *machine, in *plan.Machine) {
 		s.since, s.pods = now, pods
 	}
 	steady := now.Sub(s.since)
-	if s.retiring = retires; !retires {
+	if s.retiring = retires; !retires && o.returns(now, m) {
 		steady /= roomFactor
 	}
 	in.SavingLasts = min(max(steady, now.Sub(o.returnedAt)), longestSaving)

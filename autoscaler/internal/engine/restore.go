@@ -56,6 +56,7 @@ func (e *Engine) Restore(now time.Time, saved Saved) {
 
 func (c *cluster) restore(now time.Time, record *Record) {
 	c.brakes.grants, c.setbacks.all, c.demand.former, c.reclaims.all = record.Grants, record.Setbacks, record.Former, nil
+	c.outlook.returnedAt = now
 	for i, g := range record.Grants {
 		record.Grants[i].At = notAfter(now, g.At)
 	}
