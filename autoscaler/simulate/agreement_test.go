@@ -2,6 +2,7 @@ package simulate
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strconv"
@@ -34,7 +35,7 @@ func TestPlannerAndManagerAgree(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%v in\n%s", err, file)
 			}
-			moves := &moves{costs: map[string]float64{}, open: map[string][]departure{}, hadPods: map[*node]bool{}, balance: map[*node]float64{}}
+			moves := &moves{costs: map[string]float64{}, open: map[string][]departure{}, hadPods: map[*node]bool{}, drained: map[*node]bool{}, launched: map[*node]bool{}}
 			for _, o := range scenario.Offerings {
 				moves.costs[o.Name] = o.Cost
 			}
@@ -44,7 +45,7 @@ func TestPlannerAndManagerAgree(t *testing.T) {
 			}
 			ran, consolidated, evictions, cost = ran+1, consolidated+min(result.Evictions, 1), evictions+result.Evictions, cost+result.CostPerHour
 			faults := append(abandoned(result), moves.useless...)
-			if saving := moves.saving(); result.Evictions > 0 && saving <= 0 {
+			if saving := moves.saving; result.Evictions > 0 && saving <= 0 {
 				faults = append(faults, fmt.Sprintf("the new nodes cost %.2f more than those whose pods were evicted", -saving))
 			}
 			if len(faults) > 0 {
@@ -80,16 +81,9 @@ type moves struct {
 	// open has the evictions without a replacement, by workload, those from the cheapest node first.
 	open    map[string][]departure
 	useless []string
-	hadPods map[*node]bool
-	// balance has the price of each node with evictions, and minus the price of each node that was launched for the evicted pods.
-	balance map[*node]float64
-}
-
-func (m *moves) saving() (sum float64) {
-	for _, price := range m.balance {
-		sum += price
-	}
-	return sum
+	// launched are the nodes whose first pod was an evicted one. saving is the price of the drained nodes minus theirs.
+	hadPods, drained, launched map[*node]bool
+	saving                     float64
 }
 
 type departure struct {
@@ -99,10 +93,9 @@ type departure struct {
 }
 
 func (m *moves) evicted(p *pod) {
-	if m.balance[p.node] < 0 {
-		m.useless = append(m.useless, fmt.Sprintf("a pod is evicted from %s, which was launched for evicted pods", p.node.Name))
+	if !m.drained[p.node] {
+		m.drained[p.node], m.saving = true, m.saving+m.costs[p.node.offering]
 	}
-	m.balance[p.node] = m.costs[p.node.offering]
 	e := departure{from: p.node, used: map[*node]bool{}}
 	for _, n := range p.workload.c.nodes {
 		e.used[n] = slices.ContainsFunc(n.pods, func(p *pod) bool { return p.workload != nil })
@@ -113,15 +106,17 @@ func (m *moves) evicted(p *pod) {
 
 // bound matches a pod with an eviction. The pods of a workload are equal, so it may replace any of them.
 func (m *moves) bound(p *pod) {
-	open, isNew := m.open[p.workload.Name], !m.hadPods[p.node]
+	open := m.open[p.workload.Name]
+	// A merge launches nodes that are dearer than each of those that they replace. A successor arrives there before any eviction.
+	draining := slices.ContainsFunc(slices.Collect(maps.Values(p.workload.c.nodes)), func(n *node) bool { return n.Spec.Unschedulable })
+	if !m.hadPods[p.node] && (len(open) > 0 || draining) {
+		m.launched[p.node], m.saving = true, m.saving-m.costs[p.node.offering]
+	}
 	if m.hadPods[p.node] = true; len(open) == 0 {
 		return
 	}
-	if isNew { // a merge launches nodes that are dearer than each of those that they replace
-		m.balance[p.node] = -m.costs[p.node.offering]
-	}
 	i := 0
-	if p.node.machine != "" && !open[0].used[p.node] && m.balance[p.node] >= 0 {
+	if p.node.machine != "" && !open[0].used[p.node] && !m.launched[p.node] {
 		if i = m.firstDearer(open, p.node); i == len(open) {
 			i--
 			m.useless = append(m.useless, fmt.Sprintf("a pod of %s is evicted from %s to %s, which was empty and is no cheaper",

@@ -17,14 +17,16 @@ func TestAnExpensiveEmptyMachineGetsPendingPodsOnlyIfThatPays(t *testing.T) {
 		change      func(*Cluster)
 		launches    int
 	}{
-		"one small pod":              {1, 9, func(*Cluster) {}, 1},
-		"many small pods":            {8, 9, func(*Cluster) {}, 0},
-		"no stock":                   {1, 0, func(*Cluster) {}, 0},
-		"stock for one of two":       {2, 1, func(*Cluster) {}, 1},
-		"a limit":                    {1, 9, func(c *Cluster) { c.Limits = []Limit{{Unit: UnitMachines}} }, 0},
-		"kube-scheduler":             {1, 9, func(c *Cluster) { c.IgnoresPlans = true }, 0},
-		"a pod keeps it anyway":      {1, 9, func(c *Cluster) { c.Standing["m"][""] = 1 }, 0},
-		"the machine is not settled": {1, 9, func(c *Cluster) { c.Machines[0].Settled = false }, 0},
+		"one small pod":         {1, 9, func(*Cluster) {}, 1},
+		"many small pods":       {8, 9, func(*Cluster) {}, 0},
+		"no stock":              {1, 0, func(*Cluster) {}, 0},
+		"stock for one of two":  {2, 1, func(*Cluster) {}, 1},
+		"a limit":               {1, 9, func(c *Cluster) { c.Limits = []Limit{{Unit: UnitMachines}} }, 0},
+		"kube-scheduler":        {1, 9, func(c *Cluster) { c.IgnoresPlans = true }, 0},
+		"a pod keeps it anyway": {3, 9, func(c *Cluster) { c.Standing["m"][""] = 1 }, 0},
+		"three small pods":      {3, 9, func(*Cluster) {}, 3},
+		"a pod keeps it, and the new one is tiny": {1, 9, func(c *Cluster) { c.Standing["m"][""] = 1 }, 1},
+		"the machine is not settled":              {1, 9, func(c *Cluster) { c.Machines[0].Settled = false }, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			offerings := []capacity.Offering{

@@ -24,7 +24,8 @@ func unmovable(pod *corev1.Pod, cluster eviction.Cluster) bool {
 // mayKeepNode is unmovable, but also holds for a pod that stays if it is the last one of its workload, such as that of a StatefulSet.
 func mayKeepNode(pod *corev1.Pod, cluster eviction.Cluster) bool {
 	facts := eviction.Of(pod)
-	return unmovable(pod, cluster) || facts.NoSuccessor(cluster) != ""
+	facts.Ready = true
+	return !capacity.IsDaemonPod(pod) && facts.Stays(cluster, true) != ""
 }
 
 // hasUnmovable reports whether a pod keeps the node.

@@ -33,7 +33,9 @@ func TestOnlyAnUnmovablePodThatWouldWasteARetiringNodeWaits(t *testing.T) {
 		"a service":                 {"64", []*builders.PodBuilder{servicePod("p", "1")}, "old"},
 		"a job that may be evicted": {"64", []*builders.PodBuilder{jobPod("p", "1").Annotation(fleetv1alpha1.AnnotationEvictionWeight, "1")}, "old"},
 		"a large job":               {"64", []*builders.PodBuilder{jobPod("p", "32")}, "old"},
-		"beside another job":        {"64", []*builders.PodBuilder{jobPod("a", "1").Nominated("old"), jobPod("p", "1")}, "old"},
+		"beside another job":        {"64", []*builders.PodBuilder{jobPod("a", "12").Nominated("old"), jobPod("p", "1")}, "old"},
+		"beside a tiny job":         {"64", []*builders.PodBuilder{jobPod("a", "1").Nominated("old"), jobPod("p", "1")}, "pending"},
+		"of a StatefulSet":          {"64", []*builders.PodBuilder{cpuPod("p", "1").Owner("StatefulSet", "p")}, "pending"},
 		"a small node":              {"8", []*builders.PodBuilder{jobPod("p", "1")}, "old"},
 	} {
 		t.Run(name, func(t *testing.T) {
