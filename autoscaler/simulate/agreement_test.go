@@ -2,7 +2,6 @@ package simulate
 
 import (
 	"fmt"
-	"maps"
 	"os"
 	"slices"
 	"strconv"
@@ -81,7 +80,7 @@ type moves struct {
 	// open has the evictions without a replacement, by workload, those from the cheapest node first.
 	open    map[string][]departure
 	useless []string
-	// launched are the nodes whose first pod was an evicted one. saving is the price of the drained nodes minus theirs.
+	// launched are the nodes that were launched for a consolidation. saving is the price of the drained nodes minus theirs.
 	hadPods, drained, launched map[*node]bool
 	saving                     float64
 }
@@ -107,9 +106,8 @@ func (m *moves) evicted(p *pod) {
 // bound matches a pod with an eviction. The pods of a workload are equal, so it may replace any of them.
 func (m *moves) bound(p *pod) {
 	open := m.open[p.workload.Name]
-	// A merge launches nodes that are dearer than each of those that they replace. A successor arrives there before any eviction.
-	draining := slices.ContainsFunc(slices.Collect(maps.Values(p.workload.c.nodes)), func(n *node) bool { return n.Spec.Unschedulable })
-	if !m.hadPods[p.node] && (len(open) > 0 || draining) {
+	// A merge launches nodes that are dearer than each of those that they replace. No pod has asked for them.
+	if !m.hadPods[p.node] && !p.requested && len(m.drained)+len(p.workload.c.drains.tainted) > 0 {
 		m.launched[p.node], m.saving = true, m.saving-m.costs[p.node.offering]
 	}
 	if m.hadPods[p.node] = true; len(open) == 0 {

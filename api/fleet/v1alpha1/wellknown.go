@@ -43,7 +43,8 @@ const (
 	AnnotationDeletionCost = "fleet.lucy.sh/deletion-cost"
 
 	// AnnotationEvictionWeight is set by users on a pod or a namespace. It is how much the eviction of a pod counts against a saving, where
-	// an ordinary pod counts 1. With it, the pods of Jobs and gangs may be evicted to save money. The pod's value wins over the namespace's.
+	// an ordinary pod counts 1. With it, the pods of Jobs and gangs may be evicted to save money. The pod's value wins over the namespace's,
+	// which allows that only if it is at most 1.
 	AnnotationEvictionWeight = "fleet.lucy.sh/eviction-weight"
 
 	// LabelRack is the label of a node's rack.
