@@ -1,0 +1,76 @@
+package plan
+
+import "math"
+
+// maxSpareNodes is how many more nodes than its pods need may replace a machine, if the scheduler may fail to pack them tightly.
+const maxSpareNodes = 3
+
+// The methods in this file choose the machines that a consolidation vacates.
+
+// search moves the pods off up to most machines, and reports whether the price is then within the limit. If the scheduler may
+// fail to place the pods, it starts again with vacateRehearsed, which may leave out machines: then complete is false.
+func (c consolidation) search(most int32, limit float64) (saves, complete bool) {
+	complete = c.try(func() bool {
+		c.mergeBeside(most, c.vacateAll, func() bool { return true })
+		saves = c.price() <= limit
+		return !saves || newRehearsal(c.placement).succeeds()
+	})
+	if !complete {
+		c.mergeBeside(most, c.vacateRehearsed, func() bool { return newRehearsal(c.placement).succeeds() })
+		saves = c.price() <= limit
+	}
+	return saves, complete
+}
+
+// mergeBeside vacates up to most machines, and then merges others. A merge cannot be divided, so with a limit it is made only alone,
+// and the caller drains its machines in steps. It is also made alone if the scheduler would mix its pods with the others.
+func (c consolidation) mergeBeside(most int32, vacate func(int32), works func() bool) {
+	before := c.price()
+	if vacate(most); most == math.MaxInt32 && !c.in.IgnoresPlans || c.price() == before {
+		merge(c.placement, works)
+	}
+}
+
+// vacateAll starts with the machines whose cost is highest compared with their pods. It first uses only free room, and then also
+// new machines that are cheaper.
+func (c consolidation) vacateAll(most int32) {
+	for _, launch := range []bool{false, true} {
+		m := newMover(c.placer)
+		for _, h := range c.sources(func(h *host) float64 { return (h.worth() + h.toll) / h.cost }) {
+			if m.vacate(h.host, launch); launch && !h.leaving {
+				m.exchange(h.host)
+			}
+			if h.leaving {
+				if most--; most == 0 {
+					return
+				}
+			}
+		}
+	}
+}
+
+// vacateRehearsed rehearses the move of each machine together with those before it. It starts with the machines that waste most,
+// as the moves may exclude each other.
+func (c consolidation) vacateRehearsed(most int32) {
+	m, r := newMover(c.placer), newRehearsal(c.placement)
+	ways := []func(*host){func(h *host) { m.vacate(h, true) }, m.exchange}
+	for spare := 1; spare <= maxSpareNodes; spare++ {
+		ways = append(ways, func(h *host) { m.vacateWithSpareNodes(h, spare) })
+	}
+	for _, h := range c.sources(func(h *host) float64 { return h.worth() - h.cost }) {
+		for _, move := range ways {
+			if most > 0 && c.effort > 0 && m.try(func() bool { move(h.host); return h.leaving && r.succeeds() }) {
+				most--
+				break
+			}
+		}
+	}
+}
+
+// sources returns the hosts whose pods may move, sorted by a figure.
+func (c consolidation) sources(figure func(*host) float64) []ranked {
+	movable := func(h *host) bool {
+		return h.movable() && (h.fits || h.worth() <= (1-minSaving)*h.cost) && h.toll < h.cost
+	}
+	return rank(c.hosts, movable, figure, byRank)
+}
