@@ -84,11 +84,6 @@ func (b *brakes) started(now time.Time, r removal.Removal, n int32) {
 	}
 }
 
-// delayed reports whether a saving that exists since a time is too young.
-func (b *brakes) delayed(now time.Time, r removal.Removal, since time.Time) bool {
-	return b.delayedUntil(now, r, since.Add(b.policy.ConsolidationDelay))
-}
-
 // delayedUntil evaluates the brake Delay for a machine whose delay ends at a time.
 func (b *brakes) delayedUntil(now time.Time, r removal.Removal, end time.Time) bool {
 	return r.Obeys(removal.Delay) && b.before(now, end)
