@@ -172,10 +172,12 @@ func machinesWithKubelets(t *testing.T) {
 	waitQuiet(t)
 	const onControlPlane = `{"nodeSelector": {"node-role.kubernetes.io/control-plane": ""}, "tolerations": [{"operator": "Exists"}]}`
 	// This also replaces the released autoscaler of the previous step, and turns off the check for Kueue.
+	// After the restart of the autoscaler, the saving would take half an hour to pay for two evictions at the default price.
 	upgrade := func(more ...string) {
 		t.Helper()
 		helm(t, append([]string{"upgrade", "drover", chart.Dir, "--wait", "--timeout=3m", "-f", releaseValues,
-			"--set", "image.tag=" + currentTag + ",kueue.enabled=false", "--set-json", "pod=" + onControlPlane}, more...)...)
+			"--set", "image.tag=" + currentTag + ",kueue.enabled=false,autoscaler.config.policy.evictionPrice=0",
+			"--set-json", "pod=" + onControlPlane}, more...)...)
 	}
 	upgrade()
 	for _, worker := range []string{firstWorker, secondWorker} {
