@@ -67,7 +67,7 @@ func (m *merger) dependsOnLuck() bool {
 	return m.p.in.IgnoresPlans && len(m.pods) > 1 && pods > maxRehearsed
 }
 
-// solve reports whether there are new nodes that pay for the evictions. Only the offerings' prices count: nobody evicts pods to have fewer nodes.
+// solve reports whether there are new nodes that pay for the evictions. It compares only the offerings' prices, without Cluster.NodeCost.
 func (m *merger) solve() (found bool) {
 	m.p.suppose(func() { found = m.packing.solve() })
 	before, toll := m.limit-m.p.nodePrice*float64(len(m.replaced)), 0.0

@@ -150,7 +150,7 @@ func (s *step) obstacle(dr *drain, next turn) string {
 // Otherwise pods would be evicted although the PodDisruptionBudget of another pod blocks the drain.
 func (s *step) evict(dr *drain, next turn) {
 	if next.waits != nil {
-		s.reached(s.now.Add(s.config.EvictionRetry.Duration)) // nobody calls Step when a pod on another node becomes Ready
+		s.reached(s.now.Add(s.config.EvictionRetry.Duration)) // Step is not called when a pod on another node becomes Ready
 	}
 	untried := func(pod *corev1.Pod) bool { return !slices.ContainsFunc(dr.allowed, same(pod)) }
 	// After a success, only the same request has to wait: a pod whose successor is Ready does not.

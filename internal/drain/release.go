@@ -57,7 +57,7 @@ func holds(o metav1.OwnerReference) bool {
 }
 
 // restorer gives released pods back to their ReplicaSets. It goes by the pods and not by the drains, so that it also finds a pod whose
-// node has lost its taint, whoever removed it.
+// node has lost its taint, also if another program has removed it.
 type restorer struct {
 	// busy has the pods whose Restore has no result yet. retryAt has those whose last one has ended.
 	busy    map[types.UID]bool

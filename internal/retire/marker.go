@@ -28,7 +28,7 @@ type View interface {
 }
 
 // Marker has the retiring machines, the nodes that have to be looked at, and the budget of writes to pods. All else is on the objects, so
-// a new Marker continues where another has stopped, once it is told of each node with Touch.
+// a new Marker continues the work of an earlier one, after the caller has called Touch for each node.
 type Marker struct {
 	retiring map[string]Figures
 	// machines and nodes may need writes.

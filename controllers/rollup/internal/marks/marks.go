@@ -25,7 +25,7 @@ const (
 	// debounce collects the events of nodes and pods for one step.
 	debounce = 250 * time.Millisecond
 	// maxFeedAge is how long the marks stay without a message of the autoscaler. They should outlast a restart of it, but they must not
-	// steer pods for ever towards a saving that nobody collects.
+	// keep pods off nodes that the autoscaler does not reclaim.
 	maxFeedAge = 10 * time.Minute
 )
 
