@@ -98,6 +98,10 @@ type Offering struct {
 	Template string
 	// Templates has the templates of clusters that use a different one, by cluster ID.
 	Templates map[string]string
+	// StockUnknown: only a launch shows whether there are machines, as on a cloud. The stock of a domain is then a limit.
+	StockUnknown bool
+	// Clusters are the IDs of the clusters that may use the offering. Without any, all may.
+	Clusters []string
 }
 
 // TemplateFor returns the template of a cluster's machines.

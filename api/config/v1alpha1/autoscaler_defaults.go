@@ -83,8 +83,18 @@ func (c *AutoscalerConfiguration) Validate() field.ErrorList {
 		c.Provider.validate(field.NewPath("provider")),
 		c.Policy.Validate(field.NewPath("policy")),
 		c.Tracing.validate(),
+		validateDispatchers(field.NewPath("dispatchers"), c.Dispatchers),
 		atLeast(field.NewPath("feed", "debounce"), c.Feed.Debounce, 0),
 		positive(field.NewPath("feed", "period"), c.Feed.Period))
+}
+
+func validateDispatchers(path *field.Path, rights []DispatcherRight) (errs field.ErrorList) {
+	for i, r := range rights {
+		errs = slices.Concat(errs,
+			checkRequired(path.Index(i).Child("name"), r.Name, "the name in the dispatcher's certificate", validation.IsDNS1123Subdomain),
+			checkEach(path.Index(i).Child("clusters"), r.Clusters, validation.IsDNS1123Subdomain))
+	}
+	return errs
 }
 
 func (c *AutoscalerConfiguration) validateState(path *field.Path) field.ErrorList {

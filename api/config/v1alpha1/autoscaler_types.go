@@ -29,6 +29,16 @@ type AutoscalerConfiguration struct {
 	Feed     FeedConfig     `json:"feed,omitempty"`
 	// Tracing continues the managers' traces. Default: off.
 	Tracing *TracingConfig `json:"tracing,omitempty"`
+	// Dispatchers may ask what clusters can carry, and reserve stock for them. Default: none.
+	Dispatchers []DispatcherRight `json:"dispatchers,omitempty"`
+}
+
+// DispatcherRight is the right of a MultiKueue dispatcher.
+type DispatcherRight struct {
+	// Name is in the URI SAN of its certificate: spiffe://<trustDomain>/dispatcher/<name>. Required.
+	Name string `json:"name"`
+	// Clusters are the ids of the clusters that the right is for. Default: all.
+	Clusters []string `json:"clusters,omitempty"`
 }
 
 // AutoscalerSharding makes the replicas members of a WatchGroup, which divides the clusters among them. It requires a state in object storage.

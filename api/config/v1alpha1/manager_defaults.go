@@ -47,6 +47,8 @@ func (c *ManagerConfiguration) Default() {
 
 	setDuration(&c.Kueue.ProvisionTimeout, 15*time.Minute)
 	setDuration(&c.Kueue.BookingTTL, 10*time.Minute) // as in cluster-autoscaler
+	setDuration(&c.Kueue.Dispatcher.CollectAfter, 5*time.Minute)
+	setDuration(&c.Kueue.Dispatcher.StartTimeout, 15*time.Minute)
 
 	setDefault(&c.Sharding.WatchGroup, "drover-manager")
 	setDefault(&c.Sharding.Namespace, c.Namespace)
@@ -124,8 +126,17 @@ func (c *BackstopConfig) validate(path *field.Path) field.ErrorList {
 }
 
 func (c *KueueConfig) validate(path *field.Path) field.ErrorList {
-	return append(atLeast(path.Child("provisionTimeout"), c.ProvisionTimeout, time.Second),
-		atLeast(path.Child("bookingTTL"), c.BookingTTL, time.Second)...)
+	d, dispatcher := &c.Dispatcher, path.Child("dispatcher")
+	errs := slices.Concat(
+		atLeast(path.Child("provisionTimeout"), c.ProvisionTimeout, time.Second),
+		atLeast(path.Child("bookingTTL"), c.BookingTTL, time.Second),
+		d.TLS.validate(dispatcher.Child("tls")),
+		atLeast(dispatcher.Child("collectAfter"), d.CollectAfter, 0),
+		atLeast(dispatcher.Child("startTimeout"), d.StartTimeout, time.Second))
+	if d.Enabled && !c.Enabled {
+		errs = append(errs, field.Invalid(dispatcher.Child("enabled"), true, "requires kueue.enabled"))
+	}
+	return errs
 }
 
 func (c *ShardingConfig) validate(path *field.Path) field.ErrorList {

@@ -107,6 +107,20 @@ type KueueConfig struct {
 	// BookingTTL is how long the capacity of a ProvisioningRequest is reserved for pods that do not exist yet. Its parameter BookingSeconds
 	// overrides this. Default 10m.
 	BookingTTL *metav1.Duration `json:"bookingTTL,omitempty"`
+	// Dispatcher chooses the worker cluster for each workload of a MultiKueue manager.
+	Dispatcher DispatcherConfig `json:"dispatcher,omitempty"`
+}
+
+// DispatcherConfig configures the MultiKueue dispatcher fleet.lucy.sh/dispatcher.
+type DispatcherConfig struct {
+	// Enabled turns it on. It requires kueue.enabled. Default false.
+	Enabled bool `json:"enabled,omitempty"`
+	// TLS has the dispatcher's own certificate, with which it calls the autoscaler at autoscaler.address.
+	TLS ClientTLS `json:"tls,omitempty"`
+	// CollectAfter is how long a workload waits before it keeps the machines that become free from later workloads. Default 5m.
+	CollectAfter *metav1.Duration `json:"collectAfter,omitempty"`
+	// StartTimeout is how long a worker cluster may take to admit a workload. After it the dispatcher chooses again. Default 15m.
+	StartTimeout *metav1.Duration `json:"startTimeout,omitempty"`
 }
 
 // ShardingConfig makes the replicas members of a WatchGroup.

@@ -34,6 +34,10 @@ type Offering struct {
 	ProvisioningTime *metav1.Duration `json:"provisioningTime,omitempty"`
 	// Template is the version of the nodes' image and configuration. Machines of another version are replaced, a few at a time.
 	Template string `json:"template,omitempty"`
+	// StockUnknown says that only a launch shows whether there are machines, as on a cloud. The stock of a domain is then a limit, if it has one.
+	StockUnknown bool `json:"stockUnknown,omitempty"`
+	// Clusters are the ids of the clusters that may use the offering, such as those of one region. Default: all.
+	Clusters []string `json:"clusters,omitempty"`
 	// Domains in which it can be launched.
 	Domains []OfferingDomain `json:"domains"`
 }

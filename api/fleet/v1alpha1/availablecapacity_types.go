@@ -18,6 +18,20 @@ const (
 	AvailabilityNone   Availability = "None"
 )
 
+// Stock says what AvailableCount means.
+//
+// +kubebuilder:validation:Enum=Exact;Rounded;Unknown
+type Stock string
+
+const (
+	// StockExact is the number of machines that are left.
+	StockExact Stock = "Exact"
+	// StockRounded may be rounded down, so that it tells little about other clusters.
+	StockRounded Stock = "Rounded"
+	// StockUnknown is only a limit: a launch shows whether there are machines.
+	StockUnknown Stock = "Unknown"
+)
+
 // AvailableCapacitySpec describes nodes that could be provisioned. It is a hint, not a reservation.
 type AvailableCapacitySpec struct {
 	// Requirements that the nodes' labels will meet.
@@ -32,6 +46,10 @@ type AvailableCapacitySpec struct {
 	// AvailableCount is the number of nodes.
 	// +kubebuilder:validation:Minimum=0
 	AvailableCount int32 `json:"availableCount"`
+
+	// Stock says what AvailableCount means. Default: Exact.
+	// +optional
+	Stock Stock `json:"stock,omitempty"`
 
 	// Availability is the confidence in AvailableCount.
 	Availability Availability `json:"availability"`

@@ -12,7 +12,8 @@ import (
 type CapacityCheckMode string
 
 const (
-	// CapacityCheckHint admits a workload when Ready nodes have room for it, or AvailableCapacity has enough nodes.
+	// CapacityCheckHint admits a workload when Ready nodes have room for it, or AvailableCapacity has enough nodes. If that is not certain,
+	// as with an unknown stock, it works like CapacityCheckProvision.
 	CapacityCheckHint CapacityCheckMode = "Hint"
 	// CapacityCheckProvision creates CapacityRequests, and admits the workload when the nodes are Ready.
 	CapacityCheckProvision CapacityCheckMode = "Provision"
@@ -24,7 +25,7 @@ const (
 type AtomicProvisioningPolicy string
 
 const (
-	// AtomicWait keeps the gang waiting for such an offering.
+	// AtomicWait launches the nodes first, and keeps the gang waiting until all are Ready.
 	AtomicWait AtomicProvisioningPolicy = "Wait"
 	// AtomicReject deactivates the workload.
 	AtomicReject AtomicProvisioningPolicy = "Reject"
@@ -50,6 +51,8 @@ const (
 	DefaultCheckPeriod         = 40 * time.Second
 	DefaultCheckTimeout        = 10 * time.Minute
 	DefaultCheckPromiseTimeout = 15 * time.Minute
+	DefaultCheckLaunchTimeout  = 10 * time.Minute
+	DefaultCheckCollectAfter   = 5 * time.Minute
 	DefaultCheckBackoffBase    = time.Minute
 	DefaultCheckBackoffMax     = 30 * time.Minute
 )
@@ -99,6 +102,19 @@ type CapacityCheckConfigSpec struct {
 	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('0s')",message="must not be negative"
 	Timeout *metav1.Duration `json:"timeout,omitempty"`
 
+	// LaunchTimeout is how long a workload waits for nodes that are launched for it. After it the nodes are returned, and the workload releases
+	// its quota.
+	// +optional
+	// +kubebuilder:default="10m"
+	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('1s')",message="must be at least 1s"
+	LaunchTimeout *metav1.Duration `json:"launchTimeout,omitempty"`
+
+	// CollectAfter is how long a gang waits before it keeps the machines that become free from later workloads.
+	// +optional
+	// +kubebuilder:default="5m"
+	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('0s')",message="must not be negative"
+	CollectAfter *metav1.Duration `json:"collectAfter,omitempty"`
+
 	// PromiseTimeout is how long capacity is reserved for an admitted workload whose nodes do not register.
 	// +optional
 	// +kubebuilder:default="15m"
@@ -141,6 +157,8 @@ func (s CapacityCheckConfigSpec) WithDefaults() CapacityCheckConfigSpec {
 	fill(&s.CheckPeriod, DefaultCheckPeriod)
 	fill(&s.Timeout, DefaultCheckTimeout)
 	fill(&s.PromiseTimeout, DefaultCheckPromiseTimeout)
+	fill(&s.LaunchTimeout, DefaultCheckLaunchTimeout)
+	fill(&s.CollectAfter, DefaultCheckCollectAfter)
 	fill(&s.BackoffBase, DefaultCheckBackoffBase)
 	fill(&s.BackoffMax, DefaultCheckBackoffMax)
 	return s

@@ -47,6 +47,14 @@ const (
 	// which allows that only if it is at most 1.
 	AnnotationEvictionWeight = "fleet.lucy.sh/eviction-weight"
 
+	// AnnotationDispatchedFlavors is set by the dispatcher on a Workload of Kueue, and MultiKueue copies it to the worker cluster. It has the
+	// worker's flavors for which stock is reserved, separated by commas.
+	AnnotationDispatchedFlavors = "fleet.lucy.sh/dispatched-flavors"
+
+	// ConditionCapacityChosen is set on a Workload of Kueue by the admission check or the dispatcher. Its message has a line for each flavor
+	// and cluster that was considered.
+	ConditionCapacityChosen = "fleet.lucy.sh/CapacityChosen"
+
 	// LabelRack is the label of a node's rack.
 	LabelRack = "topology.kubernetes.io/rack"
 )

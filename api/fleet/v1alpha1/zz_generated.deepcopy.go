@@ -214,6 +214,16 @@ func (in *CapacityCheckConfigSpec) DeepCopyInto(out *CapacityCheckConfigSpec) {
 		*out = new(v1.Duration)
 		**out = **in
 	}
+	if in.LaunchTimeout != nil {
+		in, out := &in.LaunchTimeout, &out.LaunchTimeout
+		*out = new(v1.Duration)
+		**out = **in
+	}
+	if in.CollectAfter != nil {
+		in, out := &in.CollectAfter, &out.CollectAfter
+		*out = new(v1.Duration)
+		**out = **in
+	}
 	if in.PromiseTimeout != nil {
 		in, out := &in.PromiseTimeout, &out.PromiseTimeout
 		*out = new(v1.Duration)

@@ -200,6 +200,13 @@ spec:
                   rule: self.all(k, !string(self[k]).matches('e...'))
                 - message: a quantity's exponent must have at most two digits
                   rule: self.all(k, !string(self[k]).matches('E...'))
+              stock:
+                description: 'Stock says what AvailableCount means. Default: Exact.'
+                enum:
+                - Exact
+                - Rounded
+                - Unknown
+                type: string
               supportsAtomicProvisioning:
                 description: SupportsAtomicProvisioning is true if several nodes can
                   be provisioned all together or not at all.

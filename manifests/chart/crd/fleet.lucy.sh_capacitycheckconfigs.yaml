@@ -95,6 +95,23 @@ spec:
                 x-kubernetes-validations:
                 - message: must be at least 1s
                   rule: duration(self) >= duration('1s')
+              collectAfter:
+                default: 5m
+                description: CollectAfter is how long a gang waits before it keeps
+                  the machines that become free from later workloads.
+                type: string
+                x-kubernetes-validations:
+                - message: must not be negative
+                  rule: duration(self) >= duration('0s')
+              launchTimeout:
+                default: 10m
+                description: |-
+                  LaunchTimeout is how long a workload waits for nodes that are launched for it. After it the nodes are returned, and the workload releases
+                  its quota.
+                type: string
+                x-kubernetes-validations:
+                - message: must be at least 1s
+                  rule: duration(self) >= duration('1s')
               minAvailability:
                 default: Medium
                 description: MinAvailability is the lowest confidence with which an

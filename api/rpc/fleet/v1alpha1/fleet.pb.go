@@ -2027,8 +2027,10 @@ type Offering struct {
 	Cost                       float64                    `protobuf:"fixed64,6,opt,name=cost,proto3" json:"cost,omitempty"`
 	SupportsAtomicProvisioning bool                       `protobuf:"varint,7,opt,name=supports_atomic_provisioning,json=supportsAtomicProvisioning,proto3" json:"supports_atomic_provisioning,omitempty"`
 	EstimatedProvisioningTime  *durationpb.Duration       `protobuf:"bytes,8,opt,name=estimated_provisioning_time,json=estimatedProvisioningTime,proto3" json:"estimated_provisioning_time,omitempty"`
-	unknownFields              protoimpl.UnknownFields
-	sizeCache                  protoimpl.SizeCache
+	// What available_count means: Exact | Rounded | Unknown, as in AvailableCapacity. Empty: Exact.
+	Stock         string `protobuf:"bytes,9,opt,name=stock,proto3" json:"stock,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Offering) Reset() {
@@ -2115,6 +2117,13 @@ func (x *Offering) GetEstimatedProvisioningTime() *durationpb.Duration {
 		return x.EstimatedProvisioningTime
 	}
 	return nil
+}
+
+func (x *Offering) GetStock() string {
+	if x != nil {
+		return x.Stock
+	}
+	return ""
 }
 
 // Reclaim asks the operator to free `count` of the candidates. The operator chooses those whose loss disturbs least. An
@@ -2714,7 +2723,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a7\n" +
 	"\tPlanEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"\x87\x03\n" +
+	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"\x9d\x03\n" +
 	"\bOffering\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05shape\x18\x02 \x01(\x05R\x05shape\x12S\n" +
@@ -2723,7 +2732,8 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\favailability\x18\x05 \x01(\tR\favailability\x12\x12\n" +
 	"\x04cost\x18\x06 \x01(\x01R\x04cost\x12@\n" +
 	"\x1csupports_atomic_provisioning\x18\a \x01(\bR\x1asupportsAtomicProvisioning\x12Y\n" +
-	"\x1bestimated_provisioning_time\x18\b \x01(\v2\x19.google.protobuf.DurationR\x19estimatedProvisioningTime\"\xa7\x02\n" +
+	"\x1bestimated_provisioning_time\x18\b \x01(\v2\x19.google.protobuf.DurationR\x19estimatedProvisioningTime\x12\x14\n" +
+	"\x05stock\x18\t \x01(\tR\x05stock\"\xa7\x02\n" +
 	"\aReclaim\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1e\n" +
 	"\n" +

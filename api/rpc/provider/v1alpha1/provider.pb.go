@@ -663,7 +663,11 @@ type Offering struct {
 	Template string    `protobuf:"bytes,10,opt,name=template,proto3" json:"template,omitempty"`
 	Domains  []*Domain `protobuf:"bytes,11,rep,name=domains,proto3" json:"domains,omitempty"`
 	// Versions of clusters, by id, whose nodes are made from something else.
-	Templates     map[string]string `protobuf:"bytes,12,rep,name=templates,proto3" json:"templates,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Templates map[string]string `protobuf:"bytes,12,rep,name=templates,proto3" json:"templates,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// Only a launch shows whether there are machines, as on a cloud. The stock of a domain is then a limit, if it has one.
+	StockUnknown bool `protobuf:"varint,13,opt,name=stock_unknown,json=stockUnknown,proto3" json:"stock_unknown,omitempty"`
+	// The ids of the clusters that may use the offering. Without any, all may.
+	Clusters      []string `protobuf:"bytes,14,rep,name=clusters,proto3" json:"clusters,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -778,6 +782,20 @@ func (x *Offering) GetDomains() []*Domain {
 func (x *Offering) GetTemplates() map[string]string {
 	if x != nil {
 		return x.Templates
+	}
+	return nil
+}
+
+func (x *Offering) GetStockUnknown() bool {
+	if x != nil {
+		return x.StockUnknown
+	}
+	return false
+}
+
+func (x *Offering) GetClusters() []string {
+	if x != nil {
+		return x.Clusters
 	}
 	return nil
 }
@@ -1022,7 +1040,7 @@ const file_provider_v1alpha1_provider_proto_rawDesc = "" +
 	"\vinterrupted\x18\x05 \x01(\bR\vinterrupted\"\x12\n" +
 	"\x10OfferingsRequest\"U\n" +
 	"\x11OfferingsResponse\x12@\n" +
-	"\tofferings\x18\x01 \x03(\v2\".drover.provider.v1alpha1.OfferingR\tofferings\"\x95\x06\n" +
+	"\tofferings\x18\x01 \x03(\v2\".drover.provider.v1alpha1.OfferingR\tofferings\"\xd6\x06\n" +
 	"\bOffering\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
 	"\rinstance_type\x18\x02 \x01(\tR\finstanceType\x12F\n" +
@@ -1036,7 +1054,9 @@ const file_provider_v1alpha1_provider_proto_rawDesc = "" +
 	"\btemplate\x18\n" +
 	" \x01(\tR\btemplate\x12:\n" +
 	"\adomains\x18\v \x03(\v2 .drover.provider.v1alpha1.DomainR\adomains\x12O\n" +
-	"\ttemplates\x18\f \x03(\v21.drover.provider.v1alpha1.Offering.TemplatesEntryR\ttemplates\x1a9\n" +
+	"\ttemplates\x18\f \x03(\v21.drover.provider.v1alpha1.Offering.TemplatesEntryR\ttemplates\x12#\n" +
+	"\rstock_unknown\x18\r \x01(\bR\fstockUnknown\x12\x1a\n" +
+	"\bclusters\x18\x0e \x03(\tR\bclusters\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a>\n" +
