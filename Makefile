@@ -21,7 +21,7 @@ help: ## Show this help
 	@awk 'BEGIN {FS = ":.*## "} /^[a-z-]+:.*## / {printf "  %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 .PHONY: demo
-demo: control-plane binaries objectstore ## Start the playground and play all stories
+demo: control-plane binaries objectstore ## Start the playground and play the main stories
 	@$(BIN)/playground demo
 
 .PHONY: control-plane

@@ -48,20 +48,25 @@ type Playground struct {
 	Options
 	Kubeconfig string
 
-	cluster    string // cluster id
-	root       string // of the repository
-	metrics    string // URL of the manager's metrics
-	client     client.Client
-	cp         *controlplane.ControlPlane
-	kueue      *kueuemanager.Manager
-	group      *process.Group
-	service    *service
-	autoscaler *program // nil if this cluster uses the autoscaler of another playground
-	provider   provider
+	cluster      string // cluster id
+	root         string // of the repository
+	metrics      string // URL of the manager's metrics
+	client       client.Client
+	cp           *controlplane.ControlPlane
+	kueue        *kueuemanager.Manager
+	kueueOptions kueuemanager.Options
+	group        *process.Group
+	service      *service
+	autoscaler   *program // nil if this cluster uses the autoscaler of another playground
+	provider     provider
 }
 
 func newPlayground(o Options, cluster, root string) *Playground {
-	return &Playground{Options: o, cluster: cluster, root: root, provider: provider{name: o.Provider, root: root, dir: o.Dir}}
+	return &Playground{
+		Options: o, cluster: cluster, root: root, provider: provider{name: o.Provider, root: root, dir: o.Dir},
+		// The check needs this gate to move a workload to another flavor.
+		kueueOptions: kueuemanager.Options{Dir: filepath.Join(o.Dir, "kueue"), FeatureGates: map[string]bool{"ConcurrentAdmission": true}},
+	}
 }
 
 // Start returns when all programs are ready. ctx limits only the start. On error it stops everything that it has started.
@@ -98,7 +103,7 @@ func (p *Playground) startCluster(ctx context.Context) (err error) {
 	p.Kubeconfig = p.cp.Kubeconfig()
 	if p.Kueue {
 		p.Console.Status("starting kueue ...")
-		if p.kueue, err = kueuemanager.Start(ctx, p.cp, kueuemanager.Options{Dir: filepath.Join(p.Dir, "kueue")}); err != nil {
+		if p.kueue, err = kueuemanager.Start(ctx, p.cp, p.kueueOptions); err != nil {
 			return err
 		}
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/drover-sh/drover/internal/harness/process"
 )
 
-// Stories returns all stories, in the order of the demo.
+// Stories returns all stories, in the order in which they are played.
 func Stories() []Story {
 	return []Story{
 		{Name: "training", Title: "64 pods of 8 GPUs each must share a rack: 64 nodes start in one rack, and are deleted with the job", Play: training},

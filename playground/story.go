@@ -26,6 +26,8 @@ type Story struct {
 	Title string
 	// Kueue: the story needs the Kueue manager.
 	Kueue bool
+	// NotInDemo leaves the story out of the demo, to keep that short. The command run plays it.
+	NotInDemo bool
 	// Play plays the story. After a step has failed, the following steps do nothing.
 	Play func(s *StoryRun)
 }

@@ -67,11 +67,12 @@ func command() *cobra.Command {
 	}
 	version.AddFlag(root)
 	root.AddCommand(run, up, &cobra.Command{
-		Use: "demo", Short: "Start a playground, play all stories, clean up", Args: cobra.NoArgs,
+		Use: "demo", Short: "Start a playground, play the main stories, clean up", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			err := playground.Play(cmd.Context(), console, playground.Stories(), "")
+			stories := slices.DeleteFunc(playground.Stories(), func(s playground.Story) bool { return s.NotInDemo })
+			err := playground.Play(cmd.Context(), console, stories, "")
 			if err == nil {
-				console.Line("\nNext: `bin/playground up` keeps a cluster running, for your own pods.")
+				console.Line("\nNext: `bin/playground up` keeps a cluster running, for your own pods. `bin/playground run --help` lists all stories.")
 			}
 			return err
 		},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"time"
@@ -53,6 +54,10 @@ type Options struct {
 	// Frameworks are Kueue's integrations. Default: batch/job. Only their webhooks and those of batch/v1 are installed: a webhook without a running
 	// Kueue blocks writes.
 	Frameworks []string
+	// FeatureGates turns Kueue's feature gates on or off, such as ConcurrentAdmission.
+	FeatureGates map[string]bool
+	// DispatcherName is multiKueue.dispatcherName. Default: Kueue's own dispatcher, which copies a workload to all workers at once.
+	DispatcherName string
 	// Configuration replaces fields at the top level of Kueue's configuration file (kind Configuration, v1beta2).
 	Configuration map[string]any
 }
@@ -143,6 +148,8 @@ func (m *Manager) start(ctx context.Context, cluster Cluster, o Options, binary 
 
 // configuration is Kueue's configuration file.
 func configuration(o Options, certDir string, port, health int) map[string]any {
+	gates := map[string]bool{"VisibilityOnDemand": false} // it requires a directory in /
+	maps.Copy(gates, o.FeatureGates)
 	c := map[string]any{
 		"apiVersion":     "config.kueue.x-k8s.io/v1beta2",
 		"kind":           "Configuration",
@@ -157,11 +164,12 @@ func configuration(o Options, certDir string, port, health int) map[string]any {
 		},
 		"clientConnection": map[string]any{"qps": 500, "burst": 1000},
 		"integrations":     map[string]any{"frameworks": o.Frameworks},
-		"featureGates":     map[string]bool{"VisibilityOnDemand": false}, // it requires a directory in /
+		"featureGates":     gates,
 	}
-	for key, value := range o.Configuration {
-		c[key] = value
+	if o.DispatcherName != "" {
+		c["multiKueue"] = map[string]any{"dispatcherName": o.DispatcherName}
 	}
+	maps.Copy(c, o.Configuration)
 	return c
 }
 
