@@ -49,7 +49,7 @@ func (f *fleet) left() map[poolName]int64 {
 		}
 	}
 	for i := range f.plans {
-		for _, l := range f.plans[i].Launches {
+		for _, l := range f.clusters[i].unreserved(f.plans[i].Launches) {
 			left[l.at()]--
 		}
 	}
@@ -88,7 +88,7 @@ func (f *fleet) recordWanted(at poolName, i int) (total int32) {
 		priorities[f.clusters[i].Needs[j].ID] = f.clusters[i].Needs[j].Profile.Priority
 	}
 	wants := map[int32]int32{}
-	for _, l := range f.plans[i].Launches {
+	for _, l := range f.clusters[i].unreserved(f.plans[i].Launches) {
 		if l.at() == at {
 			priority := int32(math.MinInt32)
 			for id := range l.Allotment.Pods {
@@ -143,7 +143,7 @@ func (f *fleet) finish() (changed bool) {
 		for at := range f.shares[i] {
 			again = again || short && left[at] > 0
 		}
-		for _, l := range f.plans[i].Launches {
+		for _, l := range f.clusters[i].unreserved(f.plans[i].Launches) {
 			again = again || left[l.at()] < 0
 		}
 		if !again {

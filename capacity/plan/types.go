@@ -76,6 +76,10 @@ type Cluster struct {
 	Allocatable map[string]capacity.Resources
 	// Closed lists the domains in which no machines may be launched now, by offering.
 	Closed map[string][]string
+	// Barred lists the offerings that the cluster may not use. The plan is made as if they did not exist.
+	Barred []string
+	// Reserved are machines that only this cluster may launch, by offering and domain. They are not part of Domain.Available.
+	Reserved map[string]map[string]int32
 	// Standing is how many pods run on each machine, by machine and need, or nil if unknown. Pods that must not move also
 	// count under the need "".
 	Standing map[string]map[string]int32
