@@ -94,6 +94,14 @@ type PodSet struct {
 	Annotated map[string]string
 	// Concerned is false if the check does not apply to any flavor of the pod set (onFlavors).
 	Concerned bool
+
+	// slices are the layers of slices whose pods have to share a domain, the largest first. A set with slices is a gang.
+	slices []room.Slice
+}
+
+// nested reports whether the pods have to share domains on several levels, such as each slice a rack and all of them a zone.
+func (p *PodSet) nested() bool {
+	return len(p.slices) > 1 || len(p.slices) == 1 && p.Profile.Group.TopologyKey != ""
 }
 
 // onNodes returns the pod set for placement on existing nodes.
@@ -103,7 +111,7 @@ func (p *PodSet) onNodes(policy fleetv1alpha1.AtomicProvisioningPolicy) room.Pod
 	if profile.Group != nil && policy != fleetv1alpha1.AtomicWaive {
 		profile = profile.WithMinCount(p.Count)
 	}
-	return room.PodSet{Profile: profile.Canonical(), Count: p.Count}
+	return room.PodSet{Name: p.Name, Profile: profile.Canonical(), Count: p.Count, Slices: p.slices}
 }
 
 // onHint returns a pod of the set for placement on nodes of a matching hint.
@@ -143,4 +151,7 @@ type Workload struct {
 	Running bool
 	PodSets []PodSet
 	Config  fleetv1alpha1.CapacityCheckConfigSpec // with defaults
+
+	// hasPods: the workload replaces an earlier one of an elastic job whose pods run. PodSets then count only the added pods.
+	hasPods bool
 }

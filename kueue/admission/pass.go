@@ -180,7 +180,7 @@ func (p *Pass) decide(ctx context.Context, c *cluster, it *item, world World) (d
 	if d.State == kueue.CheckStateReady && !it.w.Running {
 		d.Updates = writePromise(d.Updates, it.check, &it.w, d.Nodes)
 	}
-	return d, err
+	return spare(&it.w, d), err
 }
 
 // write writes a new decision to the workload's status. If the workload has changed meanwhile, nothing is written: its

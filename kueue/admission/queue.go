@@ -15,7 +15,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/kueue/internal/lag"
+	"github.com/drover-sh/drover/kueue/internal/podsets"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
@@ -184,6 +186,9 @@ func (it *item) podSets() []room.PodSet {
 	var out []room.PodSet
 	for _, set := range it.w.concerned() {
 		out = append(out, set.onNodes(it.w.Config.AtomicProvisioning))
+	}
+	if it.w.Config.AtomicProvisioning != fleetv1alpha1.AtomicWaive {
+		podsets.AllOrNone(out)
 	}
 	return out
 }

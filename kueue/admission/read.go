@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/utils/ptr"
@@ -14,9 +13,8 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/podsets"
 )
 
 // check is an AdmissionCheck of our controller with its parameters.
@@ -95,7 +93,13 @@ func readParameters(ctx context.Context, reader client.Reader, ref *kueue.Admiss
 	return config.Spec.WithDefaults(), problem, err
 }
 
+// workload reads a workload with quota, in the flavors that Kueue has assigned.
 func (c *cluster) workload(wl *kueue.Workload, k *check, state *kueue.AdmissionCheckState) Workload {
+	return c.workloadIn(wl, k, state, wl.Status.Admission)
+}
+
+// workloadIn reads a workload as if it had the admission.
+func (c *cluster) workloadIn(wl *kueue.Workload, k *check, state *kueue.AdmissionCheckState, admission *kueue.Admission) Workload {
 	w := Workload{
 		Key: booking.KeyOf(checkID(k.object.Name), wl.UID), UID: wl.UID, Name: wl.Namespace + "/" + wl.Name,
 		Priority: ptr.Deref(wl.Spec.Priority, 0), Queued: wl.CreationTimestamp.Time,
@@ -105,14 +109,9 @@ func (c *cluster) workload(wl *kueue.Workload, k *check, state *kueue.AdmissionC
 	if cond := apimeta.FindStatusCondition(wl.Status.Conditions, kueue.WorkloadQuotaReserved); cond != nil {
 		w.Reserved = cond.LastTransitionTime.Time
 	}
-	onFlavors := c.onFlavors(string(wl.Status.Admission.ClusterQueue), k.object.Name)
-	for i := range wl.Spec.PodSets {
-		set := &wl.Spec.PodSets[i]
-		j := slices.IndexFunc(wl.Status.Admission.PodSetAssignments, func(a kueue.PodSetAssignment) bool { return a.Name == set.Name })
-		if j < 0 {
-			continue
-		}
-		out := c.podSet(wl, set, &wl.Status.Admission.PodSetAssignments[j], onFlavors)
+	onFlavors := c.onFlavors(string(admission.ClusterQueue), k.object.Name)
+	for _, set := range podsets.Read(wl, admission.PodSetAssignments, c.flavors, c.Devices) {
+		out := c.podSet(&set, onFlavors)
 		out.reserve(wl, k.object.Name)
 		w.PodSets = append(w.PodSets, out)
 	}
@@ -149,58 +148,23 @@ func (c *cluster) onFlavors(queue, check string) []kueue.ResourceFlavorReference
 	return nil
 }
 
-func (c *cluster) podSet(wl *kueue.Workload, set *kueue.PodSet, a *kueue.PodSetAssignment,
-	onFlavors []kueue.ResourceFlavorReference) PodSet {
-	profile := capacity.ProfileOfPod(demand.PodOf(wl.Namespace, &set.Template, c.Devices))
-	profile.Priority = ptr.Deref(wl.Spec.Priority, profile.Priority)
+func (c *cluster) podSet(set *podsets.Set, onFlavors []kueue.ResourceFlavorReference) PodSet {
 	out := PodSet{
-		Name: string(set.Name), Count: ptr.Deref(a.Count, set.Count), Concerned: len(onFlavors) == 0,
-		Own: profile.Resources.Clone(), Pinned: map[string]string{}, Annotated: map[string]string{},
+		Name: set.Name, Count: set.Count, Profile: set.Profile, slices: set.Slices, Own: set.Own,
+		Concerned: len(onFlavors) == 0, Selected: len(set.NodeLabels) > 0, Pinned: map[string]string{}, Annotated: map[string]string{},
 	}
 	maps.Copy(out.Pinned, set.Template.Spec.NodeSelector)
+	maps.Copy(out.Pinned, set.NodeLabels)
 	maps.Copy(out.Annotated, set.Template.Annotations)
-	// Kueue's resource usage includes defaults of LimitRanges and the overhead of RuntimeClasses, but also resources that
-	// exist only in the quota (transformations, device classes) and that no node has.
-	for name, v := range capacity.ResourcesOf(a.ResourceUsage) {
-		if _, asked := profile.Resources[name]; !asked && !charged[name] {
-			continue
-		}
-		each := (v + int64(max(out.Count, 1)) - 1) / int64(max(out.Count, 1))
-		profile.Resources[name] = max(profile.Resources[name], each)
-	}
-	var reqs []capacity.Requirement
-	for _, resource := range slices.Sorted(maps.Keys(a.Flavors)) {
-		name := a.Flavors[resource]
+	flavors := set.Assignment.Flavors
+	for _, name := range flavors {
 		out.Concerned = out.Concerned || slices.Contains(onFlavors, name)
-		flavor := c.flavors[string(name)]
-		if flavor == nil {
-			continue
-		}
-		out.Selected = out.Selected || len(flavor.Spec.NodeLabels) > 0
-		for key, value := range flavor.Spec.NodeLabels {
-			out.Pinned[key] = value
-			reqs = append(reqs, capacity.Requirement{Key: key, Operator: capacity.OperatorIn, Values: []string{value}})
-		}
-		profile.Tolerations = append(profile.Tolerations, flavor.Spec.Tolerations...)
 	}
-	if t := set.TopologyRequest; t != nil && t.Required != nil {
-		// Use a group of the workload, as its pods do not exist yet.
-		profile.Group = &capacity.Group{
-			Name:        wl.Namespace + "/workload/" + wl.Name + "/" + string(set.Name),
-			TopologyKey: *t.Required,
-		}
-	}
-	out.Profile = profile.WithRequirements(reqs...)
 	name, _ := dominant(out.Profile.Resources)
-	out.Flavor = string(a.Flavors[name])
-	if out.Flavor == "" && len(a.Flavors) > 0 {
-		out.Flavor = string(a.Flavors[slices.Sorted(maps.Keys(a.Flavors))[0]])
+	out.Flavor = string(flavors[name])
+	if out.Flavor == "" && len(flavors) > 0 {
+		out.Flavor = string(flavors[slices.Sorted(maps.Keys(flavors))[0]])
 	}
 	out.Extra = extraTolerations(&out, c.hints)
 	return out
-}
-
-// charged are the resources that LimitRanges and RuntimeClasses may add to a pod.
-var charged = map[corev1.ResourceName]bool{
-	corev1.ResourceCPU: true, corev1.ResourceMemory: true, corev1.ResourceEphemeralStorage: true,
 }

@@ -37,6 +37,8 @@ const (
 type (
 	// PodSet is a number of equal pods.
 	PodSet = room.PodSet
+	// Slice requires that each Size consecutive pods of a PodSet run in one domain.
+	Slice = room.Slice
 	// Room is the free room on a set of nodes.
 	Room = room.Room
 	// Placement is where pod sets fit.

@@ -86,6 +86,7 @@ var allowedImports = map[string][]string{
 	"internal/bound":                          {"capacity"},
 	"internal/stay":                           {},
 	"internal/money":                          {},
+	"internal/topology":                       {},
 	"internal/crds":                           {},
 	"internal/version":                        {},
 	"internal/harness/link":                   {},
@@ -104,7 +105,7 @@ var allowedImports = map[string][]string{
 }
 
 // forAll are packages of arithmetic that any package may import.
-var forAll = []string{"internal/backoff", "internal/money"}
+var forAll = []string{"internal/backoff", "internal/money", "internal/topology"}
 
 // forTests are folders that any test may import.
 var forTests = []string{"internal/harness/builders", "internal/certificates", "internal/harness/controlplane", "internal/harness/process", "internal/harness/kueuemanager", "internal/harness/machines", "internal/harness/objectstore", "api", "bench/comparison", "internal/harness/members"}

@@ -4,7 +4,6 @@ package room
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -18,6 +17,10 @@ type PodSet struct {
 	// Profile is what each pod needs of a node, including the booking's group.
 	Profile capacity.Profile
 	Count   int32
+	// Name is that of the pod set in Kueue's Workload; empty if unknown.
+	Name string
+	// Slices are the layers of slices, the largest first. They apply within the domain of the group, which the set must have.
+	Slices []Slice
 }
 
 // Holding is room on existing nodes that was promised to pods without a node.
@@ -93,19 +96,14 @@ func (r *Room) place(sets []PodSet) Placement {
 	for _, g := range groupsOf(sets) {
 		p.Wanted += g.wanted
 		if g.key == "" {
-			shares, placed := fill(r.nodes, g.sets)
+			shares, placed := fillWithSlices(r.nodes, g.sets)
 			p.taken, p.Placed = append(p.taken, shares...), p.Placed+placed
 			continue
 		}
 		var best int32
-		domains := map[string][]*fit.Node{} // nodes without the label belong to no domain
-		for _, n := range r.nodes {
-			if value, labelled := n.Labels[g.key]; labelled {
-				domains[value] = append(domains[value], n)
-			}
-		}
-		for _, value := range slices.Sorted(maps.Keys(domains)) {
-			shares, placed := fill(domains[value], g.sets)
+		values, domains := domainsOf(r.nodes, g.key)
+		for _, value := range values {
+			shares, placed := fillWithSlices(domains[value], g.sets)
 			best = max(best, placed)
 			if placed == g.wanted {
 				p.taken, p.Domain = append(p.taken, shares...), value

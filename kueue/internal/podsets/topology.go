@@ -1,0 +1,69 @@
+package podsets
+
+import (
+	"k8s.io/utils/ptr"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/topology"
+	"github.com/drover-sh/drover/kueue/internal/room"
+)
+
+// Topology is which pods of a pod set have to share a domain. A preferred topology is not part of it.
+type Topology struct {
+	// Key is the node label of which all pods need the same value; empty: none.
+	Key string
+	// Group names the pod sets that share this value; empty: the pod set is alone.
+	Group  string
+	Slices []room.Slice
+}
+
+// TopologyOf returns the topology of a request. Without one, it reads the annotations of the pod template: a ProvisioningRequest has only
+// these, and so has a Workload if Kueue's gate TopologyAwareScheduling is off.
+func TopologyOf(r *kueue.PodSetTopologyRequest, annotations map[string]string) Topology {
+	if r == nil {
+		return Topology{
+			Key: annotations[kueue.PodSetRequiredTopologyAnnotation], Group: annotations[kueue.PodSetGroupName],
+			Slices: topology.SlicesOf(annotations),
+		}
+	}
+	var layers []room.Slice
+	for _, c := range r.PodsetSliceRequiredTopologyConstraints {
+		layers = append(layers, room.Slice{Key: c.Topology, Size: c.Size})
+	}
+	if r.PodSetSliceRequiredTopology != nil && len(layers) == 0 {
+		layers = []room.Slice{{Key: *r.PodSetSliceRequiredTopology, Size: ptr.Deref(r.PodSetSliceSize, 0)}}
+	}
+	return Topology{Key: ptr.Deref(r.Required, ""), Group: ptr.Deref(r.PodSetGroupName, ""), Slices: topology.Valid(layers)}
+}
+
+// Required reports whether any pods have to share a domain.
+func (t Topology) Required() bool { return t.Key != "" || len(t.Slices) > 0 }
+
+// Apply gives the pod set its group and slices. The group's name is the prefix and then either that of the pod sets that share the domain,
+// or alone.
+func (t Topology) Apply(set *room.PodSet, prefix, alone string) {
+	group := &capacity.Group{Name: prefix + alone, TopologyKey: t.Key}
+	if own := set.Profile.Group; own != nil && t.Key == "" && len(t.Slices) > 0 && own.TopologyKey != t.Slices[0].Key {
+		group.TopologyKey = own.TopologyKey // of a required affinity of the pods to each other
+	}
+	if t.Key != "" && t.Group != "" {
+		group.Name = prefix + "group-" + t.Group
+	}
+	set.Profile.Group, set.Slices = group, t.Slices
+}
+
+// AllOrNone sets the MinCount of each group to the number of its pods in all sets.
+func AllOrNone(sets []room.PodSet) {
+	members := map[string]int32{}
+	for i := range sets {
+		if g := sets[i].Profile.Group; g != nil {
+			members[g.Name] += sets[i].Count
+		}
+	}
+	for i := range sets {
+		if g := sets[i].Profile.Group; g != nil {
+			sets[i].Profile = sets[i].Profile.WithMinCount(members[g.Name])
+		}
+	}
+}
