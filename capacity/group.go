@@ -12,6 +12,7 @@ import (
 	"github.com/drover-sh/drover/capacity/internal/digest"
 	"github.com/drover-sh/drover/capacity/internal/podset"
 	"github.com/drover-sh/drover/internal/eviction"
+	"github.com/drover-sh/drover/internal/topology"
 )
 
 // Labels and annotations that other projects define. They are copied because this package must not import those projects.
@@ -29,10 +30,10 @@ const (
 )
 
 // groupOf returns the gang or co-located set that a pod belongs to, or nil. The name is that of a PodGroup, else of Kueue's workload, else
-// it is derived from the pod's required affinity. The topology key is that of Kueue's annotation, else of the affinity.
+// it is derived from the pod's required affinity, else from its slice. The topology key is that of Kueue's annotation, else of the affinity.
 func groupOf(pod *corev1.Pod, rules *podRules) *Group {
 	affinityKey, affinitySet := selfAffinityOf(pod, rules.together)
-	topology := pod.Annotations[AnnotationRequiredTopology]
+	key := pod.Annotations[AnnotationRequiredTopology]
 	var name string
 	switch {
 	case pod.Labels[LabelPodGroup] != "":
@@ -40,14 +41,29 @@ func groupOf(pod *corev1.Pod, rules *podRules) *Group {
 	case pod.Spec.SchedulingGroup != nil && pod.Spec.SchedulingGroup.PodGroupName != nil &&
 		*pod.Spec.SchedulingGroup.PodGroupName != "":
 		name = *pod.Spec.SchedulingGroup.PodGroupName
-	case topology != "":
+	case key != "":
 		name = kueueGroupName(pod)
 	case affinityKey != "":
 		name = groupPrefixAffinity + affinitySet
 	default:
+		return sliceOf(pod)
+	}
+	return &Group{Name: groupName(pod.Namespace, name), TopologyKey: cmp.Or(key, affinityKey)}
+}
+
+// sliceOf returns the pods that share a domain with the pod because of Kueue's slices, or nil. A pod does not show the size of its Job,
+// so a slice that spans several Jobs of a JobSet is a group for each.
+func sliceOf(pod *corev1.Pod) *Group {
+	layers := topology.SlicesOf(pod.Annotations)
+	if len(layers) == 0 {
 		return nil
 	}
-	return &Group{Name: groupName(pod.Namespace, name), TopologyKey: cmp.Or(topology, affinityKey)}
+	job, index, known := topology.Index(pod.Labels)
+	if !known {
+		return nil
+	}
+	name := fmt.Sprintf("%s/slice-%d-%d", kueueGroupName(pod), job, index/layers[0].Size)
+	return &Group{Name: groupName(pod.Namespace, name), TopologyKey: layers[0].Key}
 }
 
 func groupName(namespace, name string) string {
