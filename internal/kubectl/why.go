@@ -11,7 +11,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/duration"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
@@ -30,14 +29,17 @@ type Why struct {
 
 // Link is a step of the explanation.
 type Link struct {
-	// About is kueue, quota, check, pods, pod, scheduler, request, roll-up, verdict, machine, time or rights. For a node it is
+	// About is kueue, quota, check, considered, pods, pod, scheduler, request, roll-up, verdict, machine, time or rights. For a node it is
 	// node, machine, time, pods, use, retiring, drain, keeps, room, brake, remedy, feed or rights.
 	About string `json:"about"`
 	Says  string `json:"says"`
+	// Cluster and Flavor name what was considered for a workload of Kueue. Only a MultiKueue manager considers clusters.
+	Cluster string `json:"cluster,omitempty"`
+	Flavor  string `json:"flavor,omitempty"`
 }
 
 func (w *Why) add(about, format string, args ...any) {
-	w.Chain = append(w.Chain, Link{about, fmt.Sprintf(format, args...)})
+	w.Chain = append(w.Chain, Link{About: about, Says: fmt.Sprintf(format, args...)})
 }
 
 func (w *Why) print(out io.Writer) {
@@ -77,18 +79,18 @@ func (s *survey) explain(namespace, target string) (*Why, error) {
 			return w, nil
 		}
 	}
-	var queued *kueue.Workload
+	var queued []*kueue.Workload
 	for _, workload := range all[*kueue.Workload](s.objects) {
-		owner := metav1.GetControllerOfNoCopy(workload)
+		owner := jobOf(workload)
 		switch {
 		case workload.Namespace != namespace:
 		case workload.Name == name && is("workload", "workloads", "wl"):
-			if owner != nil {
+			if owner := metav1.GetControllerOfNoCopy(workload); owner != nil {
 				return s.explain(namespace, owner.Kind+"/"+owner.Name)
 			}
-			subject, queued = "Workload", workload
-		case owner != nil && owner.Name == name && is(namesOf(owner.Kind)...):
-			subject, queued = owner.Kind, workload
+			subject, queued = "Workload", append(queued, workload)
+		case owner != nil && owner.Kind != "Workload" && owner.Name == name && is(namesOf(owner.Kind)...):
+			subject, queued = owner.Kind, append(queued, workload)
 		}
 	}
 	if subject == "" {
@@ -96,8 +98,8 @@ func (s *survey) explain(namespace, target string) (*Why, error) {
 			target, namespace)
 	}
 	w := &Why{Subject: fmt.Sprintf("%s %s/%s", subject, namespace, name)}
-	if queued != nil {
-		s.explainQueued(w, queued)
+	if len(queued) > 0 {
+		s.explainQueued(w, current(queued))
 	}
 	if len(pods) > 0 {
 		s.explainPods(w, pods)
@@ -112,22 +114,20 @@ func namesOf(kind string) []string {
 	return []string{kind, kind + "s", cmp.Or(short, kind)}
 }
 
-// explainQueued explains why a workload is in a queue of Kueue, and its CapacityRequest.
+// explainQueued explains why a workload is in a queue of Kueue, its variants, and its CapacityRequest.
 func (s *survey) explainQueued(w *Why, workload *kueue.Workload) {
-	conditions := workload.Status.Conditions
-	if apimeta.IsStatusConditionTrue(conditions, kueue.WorkloadAdmitted) {
-		w.add("kueue", "Workload %s is admitted.", workload.Name)
+	if waits := w.addWorkload(workload, s.since(workload.CreationTimestamp.Time)); !waits {
 		return
 	}
-	w.add("kueue", "Workload %s has waited in queue %s for %s.", workload.Name, workload.Spec.QueueName, s.since(workload.CreationTimestamp.Time))
-	if quota := apimeta.FindStatusCondition(conditions, kueue.WorkloadQuotaReserved); quota != nil {
-		w.add("quota", "%s", quota.Message)
-	}
-	for _, check := range workload.Status.AdmissionChecks {
-		w.add("check", "%s is %s: %s", check.Name, check.State, check.Message)
+	family := []*kueue.Workload{workload}
+	for _, variant := range all[*kueue.Workload](s.objects) {
+		if metav1.IsControlledBy(variant, workload) && jobOf(variant).Kind == "Workload" {
+			family = append(family, variant)
+			w.addConsidered(ofVariant(variant))
+		}
 	}
 	for _, request := range all[*fleetv1alpha1.CapacityRequest](s.objects) {
-		if metav1.IsControlledBy(request, workload) {
+		if slices.ContainsFunc(family, func(owner *kueue.Workload) bool { return metav1.IsControlledBy(request, owner) }) {
 			s.explainRequest(w, request)
 			return
 		}
@@ -165,10 +165,13 @@ func (s *survey) explainPod(w *Why, pod *corev1.Pod) {
 		return
 	}
 	w.add("pod", "%s has waited for a node for %s.", pod.Name, s.since(pod.CreationTimestamp.Time))
-	condition := scheduled(pod)
-	if condition.Status == corev1.ConditionFalse {
+	condition, gates := scheduled(pod), pod.Spec.SchedulingGates
+	switch {
+	case len(gates) > 0:
+		w.add("scheduler", "It does not try the pod until the scheduling gate %s is removed.", gates[0].Name)
+	case condition.Status == corev1.ConditionFalse:
 		w.add("scheduler", "%s says: %s", cmp.Or(pod.Spec.SchedulerName, corev1.DefaultSchedulerName), condition.Message)
-	} else {
+	default:
 		w.add("scheduler", "%s has not tried the pod yet.", cmp.Or(pod.Spec.SchedulerName, corev1.DefaultSchedulerName))
 	}
 	name := demand.Name(pod.Name, pod.UID)
@@ -177,6 +180,9 @@ func (s *survey) explainPod(w *Why, pod *corev1.Pod) {
 			s.explainRequest(w, request)
 			return
 		}
+	}
+	if len(gates) > 0 {
+		return
 	}
 	d := s.judge.Decide(pod, capacity.RejectionsOfMessage(condition.Message))
 	unread := s.unread[reflect.TypeFor[*fleetv1alpha1.CapacityRequest]()]

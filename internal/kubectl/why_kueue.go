@@ -1,0 +1,110 @@
+package kubectl
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+)
+
+// Annotations of a Workload: the slice of an elastic job that it replaces, as namespace/name, and the flavor of a variant.
+const (
+	annotationReplaces = "kueue.x-k8s.io/workload-slice-replacement-for"
+	annotationFlavors  = "kueue.x-k8s.io/workload-allowed-resource-flavors"
+)
+
+// jobOf returns what a workload was made for. A LeaderWorkerSet or a StatefulSet owns its workloads without being their controller.
+func jobOf(workload *kueue.Workload) *metav1.OwnerReference {
+	if owner := metav1.GetControllerOfNoCopy(workload); owner != nil || len(workload.OwnerReferences) == 0 {
+		return owner
+	}
+	return &workload.OwnerReferences[0]
+}
+
+func holds(workload *kueue.Workload, condition string) bool {
+	return apimeta.IsStatusConditionTrue(workload.Status.Conditions, condition)
+}
+
+// current returns the workload of a job that tells the most: one that has not finished, then one that waits, then the newest. Kueue
+// finishes a slice of an elastic job when the next one gets its quota.
+func current(workloads []*kueue.Workload) *kueue.Workload {
+	return slices.MinFunc(workloads, func(a, b *kueue.Workload) int {
+		return cmp.Or(
+			capacity.CompareBools(holds(a, kueue.WorkloadFinished), holds(b, kueue.WorkloadFinished)),
+			capacity.CompareBools(holds(a, kueue.WorkloadAdmitted), holds(b, kueue.WorkloadAdmitted)),
+			b.CreationTimestamp.Compare(a.CreationTimestamp.Time),
+		)
+	})
+}
+
+// addWorkload adds the state of a workload of that age, and reports whether it waits.
+func (w *Why) addWorkload(workload *kueue.Workload, age string) (waits bool) {
+	conditions := workload.Status.Conditions
+	if finished := apimeta.FindStatusCondition(conditions, kueue.WorkloadFinished); holds(workload, kueue.WorkloadFinished) {
+		w.add("kueue", "Workload %s has finished: %s", workload.Name, finished.Message)
+		return false
+	}
+	if holds(workload, kueue.WorkloadAdmitted) {
+		w.add("kueue", "Workload %s is admitted.", workload.Name)
+		return false
+	}
+	w.add("kueue", "Workload %s has waited in queue %s for %s.", workload.Name, workload.Spec.QueueName, age)
+	if _, slice, scaled := strings.Cut(workload.Annotations[annotationReplaces], "/"); scaled {
+		w.add("kueue", "It adds pods to an elastic job, and replaces Workload %s.", slice)
+	}
+	if !ptr.Deref(workload.Spec.Active, true) {
+		w.add("kueue", "It is deactivated.")
+	}
+	if quota := apimeta.FindStatusCondition(conditions, kueue.WorkloadQuotaReserved); quota != nil {
+		w.add("quota", "%s", quota.Message)
+	}
+	for _, check := range workload.Status.AdmissionChecks {
+		if check.Message == "" {
+			w.add("check", "%s is %s.", check.Name, check.State)
+		} else {
+			w.add("check", "%s is %s: %s", check.Name, check.State, check.Message)
+		}
+	}
+	w.addConsidered(considered(workload))
+	return true
+}
+
+// considered returns the lines about the flavors and clusters that were considered for a workload.
+func considered(workload *kueue.Workload) string {
+	if c := apimeta.FindStatusCondition(workload.Status.Conditions, fleetv1alpha1.ConditionCapacityChosen); c != nil {
+		return c.Message
+	}
+	return ""
+}
+
+// ofVariant returns the line about a variant. With a concurrent admission policy, Kueue makes one for each flavor.
+func ofVariant(variant *kueue.Workload) string {
+	why := "Kueue has not tried it yet"
+	if quota := apimeta.FindStatusCondition(variant.Status.Conditions, kueue.WorkloadQuotaReserved); quota != nil {
+		if lines := considered(variant); lines != "" && quota.Status == metav1.ConditionTrue {
+			return lines
+		}
+		why = quota.Message
+	}
+	return "flavor " + variant.Annotations[annotationFlavors] + ": " + why
+}
+
+var optionLine = regexp.MustCompile(`^(?:cluster ([^\s,:]+)(?:, )?)?(?:flavor ([^\s:]+))?:`)
+
+func (w *Why) addConsidered(lines string) {
+	for line := range strings.Lines(lines) {
+		link := Link{About: "considered", Says: strings.TrimSpace(line)}
+		if m := optionLine.FindStringSubmatch(line); m != nil {
+			link.Cluster, link.Flavor = m[1], m[2]
+		}
+		w.Chain = append(w.Chain, link)
+	}
+}
