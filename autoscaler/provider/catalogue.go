@@ -1,6 +1,7 @@
 package provider
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"k8s.io/utils/clock"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/hidden"
 )
 
 // Catalogue has the offerings of a YAML file of kind OfferingList. Run reloads the file when it changes.
@@ -22,6 +24,7 @@ type Catalogue struct {
 	mu        sync.Mutex
 	content   string
 	offerings []Offering
+	hidden    hidden.Stock
 }
 
 // pollPeriod is how often the file is read.
@@ -39,6 +42,13 @@ func (c *Catalogue) Offerings() []Offering {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.offerings
+}
+
+// Refusal is the function Refusal for the offerings of the file. It also obeys their hiddenStock, so it is for providers that simulate a cloud.
+func (c *Catalogue) Refusal(r *Request, used, n int32) string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return cmp.Or(Refusal(c.offerings, r, used, n), c.hidden.Refusal(r.Offering, r.Domain, used+n))
 }
 
 // Run calls changed after each change until ctx ends.
@@ -82,6 +92,6 @@ func (c *Catalogue) read() (changed bool, err error) {
 		}
 		offerings = append(offerings, o)
 	}
-	c.offerings = offerings
+	c.offerings, c.hidden = offerings, hidden.From(list.Offerings)
 	return true, nil
 }

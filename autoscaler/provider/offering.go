@@ -10,6 +10,9 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
+// noLimit is the stock of a domain whose stock is unknown and has no limit. It is more than any fleet launches in one pool.
+const noLimit = 1_000_000
+
 // OfferingFrom converts an offering of a configuration file.
 func OfferingFrom(in *configv1alpha1.Offering) (Offering, error) {
 	allocatable, err := capacity.ParseResources(in.Allocatable)
@@ -23,12 +26,15 @@ func OfferingFrom(in *configv1alpha1.Offering) (Offering, error) {
 	out := Offering{
 		Offering: capacity.Offering{Name: in.Name, Labels: labels, Allocatable: allocatable, Taints: in.Taints, Cost: in.Cost,
 			Atomic: in.Atomic},
-		InstanceType: in.InstanceType, Availability: in.Availability, Template: in.Template,
+		InstanceType: in.InstanceType, Availability: in.Availability, Template: in.Template, StockUnknown: in.StockUnknown, Clusters: in.Clusters,
 	}
 	if in.ProvisioningTime != nil {
 		out.ProvisioningTime = in.ProvisioningTime.Duration
 	}
 	for _, d := range in.Domains {
+		if in.StockUnknown && d.Stock == 0 {
+			d.Stock = noLimit
+		}
 		out.Domains = append(out.Domains, capacity.Domain{Name: d.Name, Labels: d.Labels, Available: d.Stock})
 	}
 	return out, nil

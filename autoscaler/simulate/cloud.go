@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/hidden"
 	"github.com/drover-sh/drover/autoscaler/provider"
 )
 
@@ -22,6 +24,7 @@ type cloud struct {
 	clusters   map[string]*cluster
 	notify     func(provider.Event)
 	offerings  []provider.Offering
+	hidden     hidden.Stock
 	behaviours behaviours
 	machines   map[string]*machine
 	// running counts the machines of each pool.
@@ -38,7 +41,7 @@ type machine struct {
 }
 
 func newCloud(scenario *Scenario, agenda *agenda, ledger *ledger, clusters map[string]*cluster) (*cloud, error) {
-	cl := &cloud{agenda: agenda, ledger: ledger, clusters: clusters, behaviours: behavioursOf(scenario),
+	cl := &cloud{agenda: agenda, ledger: ledger, clusters: clusters, behaviours: behavioursOf(scenario), hidden: hidden.From(scenario.Offerings),
 		machines: map[string]*machine{}, running: map[pool]int32{}}
 	for i := range scenario.Offerings {
 		o, err := provider.OfferingFrom(&scenario.Offerings[i])
@@ -64,6 +67,7 @@ func (cl *cloud) sell(e *Event) {
 			o.Domains[i].Available = stock
 		}
 	}
+	maps.Copy(cl.hidden[o.Name], e.HiddenStock)
 	cl.ledger.setPrices(cl.offerings)
 }
 
@@ -99,7 +103,7 @@ func (cl *cloud) launch(r provider.Request) {
 	cl.machines[r.ID] = m
 	b := cl.behaviours.of(in)
 	cl.later(m, b.Launch.Duration, func() {
-		if why := provider.Refusal(cl.offerings, &m.Request, cl.running[in], 1); why != "" {
+		if why := cmp.Or(provider.Refusal(cl.offerings, &m.Request, cl.running[in], 1), cl.hidden.Refusal(r.Offering, r.Domain, cl.running[in]+1)); why != "" {
 			delete(cl.machines, r.ID)
 			c.record(func(f *figures) { f.FailedLaunches++ })
 			cl.notify(provider.Event{Type: provider.LaunchFailed, Ref: r.Ref, Message: why})

@@ -108,6 +108,8 @@ type Event struct {
 	Offering string           `json:"offering,omitempty"`
 	Cost     *float64         `json:"cost,omitempty"`
 	Stock    map[string]int32 `json:"stock,omitempty"`
+	// HiddenStock is for an offering with an unknown stock, as in its domains.
+	HiddenStock map[string]int32 `json:"hiddenStock,omitempty"`
 }
 
 // Workload is a Deployment, a StatefulSet or a Job.

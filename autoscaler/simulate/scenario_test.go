@@ -61,6 +61,8 @@ func TestErrorsNameTheField(t *testing.T) {
 		{"cluster: east, delete", "cluster: west, delete", `events[3].cluster: Not found: "west"`},
 		{"stock: {a: 5}", "stock: {b: 5}", `events[4].stock[b]: Not found: "b"`},
 		{"stock: {a: 5}", "stock: {a: -5}", `events[4].stock[a]: Invalid value: -5`},
+		{"stock: {a: 5}", "hiddenStock: {a: 5}", `requires an offering with stockUnknown`},
+		{"stock: {a: 5}", "hiddenStock: {a: -5}", `events[4].hiddenStock[a]: Invalid value: -5`},
 		{"cost: 1, stock", "cost: -1, stock", `events[4].cost: Invalid value: -1`},
 		{", cost: 1, stock: {a: 5}", "", `events[4]: Required value: cost or stock`},
 		{"restart: autoscaler", "restart: autoscaler, cluster: west", `events[2].cluster: Not found: "west"`},

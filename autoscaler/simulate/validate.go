@@ -316,12 +316,18 @@ func (v *validator) offeringChange(path *field.Path, e *Event) {
 	}
 	if e.Cost != nil {
 		v.require(*e.Cost >= 0, path.Child("cost"), *e.Cost, "must not be negative")
-	} else if len(e.Stock) == 0 {
+	} else if len(e.Stock)+len(e.HiddenStock) == 0 {
 		v.add(field.Required(path, "cost or stock: what changes"))
 	}
-	for _, domain := range slices.Sorted(maps.Keys(e.Stock)) {
-		at := path.Child("stock").Key(domain)
+	v.stocks(path.Child("stock"), o, e.Stock)
+	v.stocks(path.Child("hiddenStock"), o, e.HiddenStock)
+	v.require(o.StockUnknown || len(e.HiddenStock) == 0, path.Child("hiddenStock"), e.HiddenStock, "requires an offering with stockUnknown")
+}
+
+func (v *validator) stocks(path *field.Path, o *configv1alpha1.Offering, stocks map[string]int32) {
+	for _, domain := range slices.Sorted(maps.Keys(stocks)) {
+		at := path.Key(domain)
 		v.found(slices.ContainsFunc(o.Domains, func(d configv1alpha1.OfferingDomain) bool { return d.Name == domain }), at, domain)
-		v.require(e.Stock[domain] >= 0, at, e.Stock[domain], "must not be negative")
+		v.require(stocks[domain] >= 0, at, stocks[domain], "must not be negative")
 	}
 }

@@ -70,6 +70,19 @@ type Offering struct {
 	Available    int32   `json:"available"`
 	Availability string  `json:"availability"`
 	CostPerHour  float64 `json:"costPerHour"`
+	// Stock says what Available means, as in AvailableCapacity.
+	Stock fleetv1alpha1.Stock `json:"stock,omitempty"`
+}
+
+// count returns the number of available nodes, as far as it is known.
+func (o *Offering) count() string {
+	switch {
+	case o.Stock == fleetv1alpha1.StockUnknown && o.Available > 0:
+		return "unknown"
+	case o.Stock == fleetv1alpha1.StockRounded:
+		return fmt.Sprintf("%d or more", o.Available)
+	}
+	return fmt.Sprint(o.Available)
 }
 
 // Group is a WatchGroup.
@@ -125,7 +138,7 @@ func (s *survey) status() *Status {
 		return cmp.Or(cmp.Compare(a.InstanceType, b.InstanceType), cmp.Compare(a.Phase, b.Phase))
 	})
 	for _, hint := range all[*fleetv1alpha1.AvailableCapacity](s.objects) {
-		out.Offerings = append(out.Offerings, Offering{hint.Name, hint.Spec.AvailableCount, string(hint.Spec.Availability), hint.Spec.Cost})
+		out.Offerings = append(out.Offerings, Offering{hint.Name, hint.Spec.AvailableCount, string(hint.Spec.Availability), hint.Spec.Cost, hint.Spec.Stock})
 	}
 	for _, group := range all[*loadbalancev1alpha1.WatchGroup](s.objects) {
 		g := &group.Status
@@ -178,7 +191,7 @@ func (s *Status) print(out io.Writer) {
 	})
 	section("Offerings", "none", "OFFERING\tAVAILABLE\tCONFIDENCE\tCOST/H", len(s.Offerings), func(i int) string {
 		o := &s.Offerings[i]
-		return fmt.Sprintf("%s\t%d\t%s\t%s", o.Name, o.Available, o.Availability, strconv.FormatFloat(o.CostPerHour, 'f', -1, 64))
+		return fmt.Sprintf("%s\t%s\t%s\t%s", o.Name, o.count(), o.Availability, strconv.FormatFloat(o.CostPerHour, 'f', -1, 64))
 	})
 	section("Groups", "no scaled-out controller", "WATCHGROUP\tMEMBERS\tOWNED\tMOVING\tUNOWNED", len(s.Groups), func(i int) string {
 		g := &s.Groups[i]

@@ -3,8 +3,7 @@ apiVersion: fleet.lucy.sh/v1alpha1
 kind: CapacityCheckConfig
 metadata:
   name: story-capacity
-spec:
-  minAvailability: Low
+spec: {}
 ---
 apiVersion: kueue.x-k8s.io/v1beta2
 kind: AdmissionCheck

@@ -124,6 +124,9 @@ func TestOfferingErrorsNameFieldAndValue(t *testing.T) {
 		{"cost: 3.5", "cost: 1\n  availability: Maybe", `offerings[0].availability: Unsupported value: "Maybe"`},
 		{"name: a/r1, ", "", "offerings[0].domains[0].name"},
 		{"name: a/r1", "name: a b", `offerings[0].domains[0].labels[topology.kubernetes.io/zone]: Invalid value: "a b"`},
+		{"cost: 3.5", "cost: 1\n  clusters: [east, West]", `offerings[0].clusters[1]: Invalid value: "West"`},
+		{"stock: 4", "hiddenStock: 4", "offerings[0].domains[0].hiddenStock: Invalid value: 4: requires stockUnknown"},
+		{"stock: 4}]", "hiddenStock: -4}]\n  stockUnknown: true", "offerings[0].domains[0].hiddenStock: Invalid value: -4"},
 		{"stock: 4", "stock: -4", "offerings[0].domains[0].stock: Invalid value: -4"},
 		{"stock: 4}", "stock: 4}, {name: a/r1, stock: 1}", `offerings[0].domains[1].name: Duplicate value: "a/r1"`},
 	} {

@@ -69,6 +69,7 @@ func (o *Offering) Validate(path *field.Path) field.ErrorList {
 	errs := slices.Concat(
 		check(path.Child("name"), o.Name, validation.IsDNS1123Label),
 		checkLabels(path.Child("labels"), o.Labels),
+		checkEach(path.Child("clusters"), o.Clusters, validation.IsDNS1123Subdomain),
 		check(path.Child("instanceType"), o.InstanceType, validation.IsValidLabelValue),
 		notNegative(path, map[string]float64{"cost": o.Cost}),
 		atLeast(path.Child("provisioningTime"), o.ProvisioningTime, 0))
@@ -107,6 +108,12 @@ func (o *Offering) Validate(path *field.Path) field.ErrorList {
 		errs = append(errs, required(at.Child("name"), d.Name, "a zone, or zone/rack")...)
 		errs = append(errs, checkLabels(at.Child("labels"), d.Labels)...)
 		errs = append(errs, notNegative(at, map[string]float64{"stock": float64(d.Stock)})...)
+		if d.HiddenStock != nil {
+			errs = append(errs, notNegative(at, map[string]float64{"hiddenStock": float64(*d.HiddenStock)})...)
+			if !o.StockUnknown {
+				errs = append(errs, field.Invalid(at.Child("hiddenStock"), *d.HiddenStock, "requires stockUnknown"))
+			}
+		}
 	}
 	return errs
 }

@@ -48,6 +48,9 @@ type OfferingDomain struct {
 	Name string `json:"name"`
 	// Labels of the nodes in this domain. Default: the name is read as zone or zone/rack, and sets the labels of both.
 	Labels map[string]string `json:"labels,omitempty"`
-	// Stock is the total number of nodes in this domain, in use or not.
+	// Stock is the total number of nodes in this domain, in use or not. With StockUnknown it is a limit, and the default is no limit.
 	Stock int32 `json:"stock"`
+	// HiddenStock simulates a cloud, in the provider kwok and in scenarios: launches fail while so many nodes exist in this domain, and the
+	// autoscaler is not told the number. It requires StockUnknown. Default: launches do not fail.
+	HiddenStock *int32 `json:"hiddenStock,omitempty"`
 }

@@ -14,6 +14,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/capacity/wire"
@@ -80,12 +81,11 @@ func (f feed) addOfferings(expected map[string]capacity.Resources, closed map[st
 			allocatable = less
 		}
 		index := f.addShape(o.Name, o.Labels, allocatable, o.Taints)
-		var available, total int64
-		for j, d := range o.Domains {
+		var available int64
+		for _, d := range o.Domains {
 			if !slices.Contains(closed[o.Name], d.Name) {
 				available += int64(d.Available)
 			}
-			total += int64(f.stock.offerings[i].Domains[j].Available)
 		}
 		if coarse {
 			available = plan.Coarse(available)
@@ -93,7 +93,8 @@ func (f feed) addOfferings(expected map[string]capacity.Resources, closed map[st
 		row := &fleetpb.Offering{
 			Name: o.Name, Shape: index, AvailableCount: int32(min(available, math.MaxInt32)), Cost: o.Cost,
 			SupportsAtomicProvisioning: o.Atomic,
-			Availability:               availability(f.stock.offerings[i].Availability, available, total),
+			Availability:               string(availability(&f.stock.offerings[i], available)),
+			Stock:                      string(stockOf(&f.stock.offerings[i], available, coarse)),
 			Requirements:               requirements(f.stock.offerings[i].InstanceType, o.Domains),
 		}
 		if o.ProvisioningTime > 0 {
@@ -103,24 +104,28 @@ func (f feed) addOfferings(expected map[string]capacity.Resources, closed map[st
 	}
 }
 
-// availability lowers the provider's hint if little stock is left: at most Low for a tenth, and at most Medium for a quarter.
-func availability(hint string, available, total int64) string {
-	levels := []string{string(fleetv1alpha1.AvailabilityNone), string(fleetv1alpha1.AvailabilityLow),
-		string(fleetv1alpha1.AvailabilityMedium), string(fleetv1alpha1.AvailabilityHigh)}
-	limit := 3
-	switch {
+// availability returns the confidence in the number of available machines. It is the provider's, but never High for an unknown stock.
+func availability(o *provider.Offering, available int64) fleetv1alpha1.Availability {
+	switch hint := fleetv1alpha1.Availability(o.Availability); {
 	case available == 0:
-		limit = 0
-	case available*10 <= total:
-		limit = 1
-	case available*4 <= total:
-		limit = 2
+		return fleetv1alpha1.AvailabilityNone
+	case hint == fleetv1alpha1.AvailabilityNone, hint == fleetv1alpha1.AvailabilityLow, hint == fleetv1alpha1.AvailabilityMedium:
+		return hint
+	case o.StockUnknown:
+		return fleetv1alpha1.AvailabilityMedium
 	}
-	at := slices.Index(levels, hint)
-	if at < 0 {
-		at = 3
+	return fleetv1alpha1.AvailabilityHigh
+}
+
+// stockOf returns what the number that a feed shows means. It does not depend on the exact number, which would reveal that.
+func stockOf(o *provider.Offering, shown int64, coarse bool) fleetv1alpha1.Stock {
+	switch {
+	case o.StockUnknown:
+		return fleetv1alpha1.StockUnknown
+	case coarse && plan.Coarse(shown+1) == shown:
+		return fleetv1alpha1.StockRounded
 	}
-	return levels[min(at, limit)]
+	return fleetv1alpha1.StockExact
 }
 
 // requirements returns the requirements that nodes of an offering meet: the instance type, and the values of the domains' labels.

@@ -3,6 +3,7 @@ package grpc
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -103,9 +104,13 @@ func eventFrom(e *pb.Event) (provider.Event, error) {
 func offeringTo(o provider.Offering) *pb.Offering {
 	out := &pb.Offering{Name: o.Name, InstanceType: o.InstanceType, Labels: o.Labels, Allocatable: o.Allocatable.Strings(),
 		Taints: taintsTo(o.Taints), Cost: o.Cost, Atomic: o.Atomic, Availability: o.Availability, Template: o.Template, Templates: o.Templates,
-		ProvisioningTime: durationpb.New(o.ProvisioningTime)}
+		ProvisioningTime: durationpb.New(o.ProvisioningTime), Clusters: o.Clusters}
+	// In the protocol, an unknown stock of 0 has no limit. So domains with a limit of 0 are left out, and if all have it, the stock is known.
+	out.StockUnknown = o.StockUnknown && slices.ContainsFunc(o.Domains, func(d capacity.Domain) bool { return d.Available > 0 })
 	for _, d := range o.Domains {
-		out.Domains = append(out.Domains, &pb.Domain{Name: d.Name, Labels: d.Labels, Stock: d.Available})
+		if d.Available > 0 || !out.StockUnknown {
+			out.Domains = append(out.Domains, &pb.Domain{Name: d.Name, Labels: d.Labels, Stock: d.Available})
+		}
 	}
 	return out
 }
@@ -117,7 +122,7 @@ func offeringsFrom(in []*pb.Offering) (out []provider.Offering, errs error) {
 	for _, o := range in {
 		read := configv1alpha1.Offering{Name: o.GetName(), InstanceType: o.GetInstanceType(), Labels: o.GetLabels(), Allocatable: o.GetAllocatable(),
 			Cost: o.GetCost(), Atomic: o.GetAtomic(), Availability: o.GetAvailability(), Template: o.GetTemplate(),
-			ProvisioningTime: &metav1.Duration{Duration: o.GetProvisioningTime().AsDuration()}}
+			StockUnknown: o.GetStockUnknown(), Clusters: o.GetClusters(), ProvisioningTime: &metav1.Duration{Duration: o.GetProvisioningTime().AsDuration()}}
 		for _, t := range o.GetTaints() {
 			read.Taints = append(read.Taints, corev1.Taint{Key: t.GetKey(), Value: t.GetValue(), Effect: corev1.TaintEffect(t.GetEffect())})
 		}

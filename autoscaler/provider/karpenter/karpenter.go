@@ -179,6 +179,7 @@ func (k *kind) Deleted(ctx context.Context, ref provider.Ref, claim *unstructure
 func (k *kind) Offerings(context.Context) ([]provider.Offering, error) {
 	out, template := slices.Clone(k.catalogue.Offerings()), k.template.Load()
 	for i := range out {
+		out[i].StockUnknown = true // Karpenter does not report any
 		if template == nil {
 			out[i].Template = "" // unknown: an incomplete one would differ, and machines would be replaced
 		} else {

@@ -40,7 +40,7 @@ type sale struct {
 	price              float64
 }
 
-// unknownStock is the stock of each domain, as Karpenter does not report it.
+// unknownStock is the limit of each domain, as Karpenter does not report a stock.
 const unknownStock = 1000
 
 // FromMetrics returns the offerings in Karpenter's metrics, which only its AWS provider has. They have no devices, and their
@@ -201,7 +201,7 @@ func offerings(types map[string]*instanceType, selection Selection) (out []confi
 			id := offeringName(name, s.capacityType)
 			if len(out) == 0 || out[len(out)-1].Name != id {
 				o := configv1alpha1.Offering{Name: id, InstanceType: name, Labels: map[string]string{labelCapacityType: s.capacityType},
-					Allocatable: map[string]string{}}
+					Allocatable: map[string]string{}, StockUnknown: true}
 				maps.Copy(o.Labels, t.labels)
 				for resource, amount := range t.allocatable {
 					o.Allocatable[string(resource)] = amount.String()

@@ -41,7 +41,7 @@ karpenter_cloudprovider_instance_type_offering_price_estimate{capacity_type="on-
 
 func TestOfferingsFromMetrics(t *testing.T) {
 	offer := func(capacityType string, cost float64, zones ...string) configv1alpha1.Offering {
-		o := configv1alpha1.Offering{Name: "m5-large-" + capacityType, InstanceType: "m5.large", Cost: cost,
+		o := configv1alpha1.Offering{Name: "m5-large-" + capacityType, InstanceType: "m5.large", Cost: cost, StockUnknown: true,
 			Labels:      map[string]string{"karpenter.sh/capacity-type": capacityType},
 			Allocatable: map[string]string{"cpu": "1930m", "memory": "6012Mi"}}
 		for _, zone := range zones {
@@ -79,7 +79,7 @@ func TestOfferingsFromMetrics(t *testing.T) {
 
 func TestOfferingsFromInstanceTypes(t *testing.T) {
 	const zone = "topology.kubernetes.io/zone"
-	want := configv1alpha1.Offering{Name: "m5-large-on-demand", InstanceType: "m5.large", Cost: 0.096,
+	want := configv1alpha1.Offering{Name: "m5-large-on-demand", InstanceType: "m5.large", Cost: 0.096, StockUnknown: true,
 		Labels:      map[string]string{"karpenter.sh/capacity-type": "on-demand", "kubernetes.io/arch": "amd64"},
 		Allocatable: map[string]string{"cpu": "1930m", "memory": "6012Mi"},
 		Domains:     []configv1alpha1.OfferingDomain{{Name: "a", Stock: unknownStock, Labels: map[string]string{zone: "a"}}}}
@@ -137,8 +137,8 @@ offerings:
 	k := &kind{catalogue: catalogue}
 	class := "default-1"
 	for _, want := range []string{"", "v1 default-1"} {
-		if offerings, _ := k.Offerings(t.Context()); len(offerings) != 1 || offerings[0].Template != want {
-			t.Errorf("got offerings %v, want one with template %q", offerings, want)
+		if offerings, _ := k.Offerings(t.Context()); len(offerings) != 1 || offerings[0].Template != want || !offerings[0].StockUnknown {
+			t.Errorf("got offerings %v, want one with an unknown stock and template %q", offerings, want)
 		}
 		k.template.Store(&class)
 	}

@@ -96,7 +96,7 @@ func (p *Provider) refusal(m *machine, n int32) string {
 			used++
 		}
 	}
-	return provider.Refusal(p.catalogue.Offerings(), &m.Request, used, n)
+	return p.catalogue.Refusal(&m.Request, used, n)
 }
 
 // errTaken: another Node has the name.

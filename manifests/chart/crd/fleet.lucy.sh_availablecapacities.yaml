@@ -31,6 +31,9 @@ spec:
     - jsonPath: .spec.availability
       name: Availability
       type: string
+    - jsonPath: .spec.stock
+      name: Stock
+      type: string
     - jsonPath: .spec.supportsAtomicProvisioning
       name: Atomic
       priority: 1

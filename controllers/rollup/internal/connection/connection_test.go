@@ -80,7 +80,7 @@ func TestInvalidFeedEntriesAreIgnored(t *testing.T) {
 		Offerings: []*fleetpb.Offering{
 			{Name: "a", Availability: "Perhaps"}, {Name: "b", Availability: "Low", Cost: -1},
 			{Name: "c", Availability: "Low", Requirements: []*fleetpb.NodeSelectorRequirement{{Key: "k", Operator: "Near"}}},
-			{Name: "d", Availability: "None"},
+			{Name: "d", Availability: "None", Stock: "Unknown"}, {Name: "e", Availability: "Low", Stock: "Some"},
 		},
 		Reclaims: []*fleetpb.Reclaim{{Id: ""}, {Id: "not a label"}, {Id: "r-1", Count: -4, Candidates: []string{"m-9"}}},
 	}
@@ -89,11 +89,14 @@ func TestInvalidFeedEntriesAreIgnored(t *testing.T) {
 		`machines[0] ("m-1"): shape: index 9`, `machines[1] ("M_2"): id:`, `machines[2] ("m-3"): phase: "Sleeping"`,
 		`machines[3] ("m-4"): shape: resources["cpu"]: "much"`, `offerings[0] ("a"): availability: "Perhaps"`,
 		`offerings[1] ("b"): cost: -1`, `offerings[2] ("c"): requirements[0].operator:`, `reclaims[0] (""): id:`,
-		`reclaims[1] ("not a label"): id:`,
+		`reclaims[1] ("not a label"): id:`, `offerings[4] ("e"): stock: "Some"`,
 	} {
 		if !slices.ContainsFunc(problems, func(err error) bool { return strings.HasPrefix(err.Error(), want) }) {
 			t.Errorf("no problem begins with %q among %v", want, problems)
 		}
+	}
+	if got := s.Offerings["d"].Stock; got != "Unknown" {
+		t.Errorf("the stock of d is %q, want Unknown", got)
 	}
 	if s.Machines["m-1"] == nil || s.Machines["m-5"] == nil || len(s.Machines) != 2 {
 		t.Errorf("machines are %v, want m-1 as it was before and m-5", s.Machines)

@@ -195,6 +195,12 @@ func offeringFromProto(o *fleetpb.Offering, shapes []*fleetpb.NodeShape) (*fleet
 	default:
 		return nil, fmt.Errorf("availability: %q is unknown", o.GetAvailability())
 	}
+	stock := fleetv1alpha1.Stock(o.GetStock())
+	switch stock {
+	case "", fleetv1alpha1.StockExact, fleetv1alpha1.StockRounded, fleetv1alpha1.StockUnknown:
+	default:
+		return nil, fmt.Errorf("stock: %q: must be Exact, Rounded or Unknown", stock)
+	}
 	if cost := o.GetCost(); math.IsNaN(cost) || math.IsInf(cost, 0) || cost < 0 {
 		return nil, fmt.Errorf("cost: %v: must be a number that is not negative", cost)
 	}
@@ -207,6 +213,7 @@ func offeringFromProto(o *fleetpb.Offering, shapes []*fleetpb.NodeShape) (*fleet
 		Resources:                  shape.Resources,
 		AvailableCount:             max(o.GetAvailableCount(), 0),
 		Availability:               availability,
+		Stock:                      stock,
 		Cost:                       o.GetCost(),
 		SupportsAtomicProvisioning: o.GetSupportsAtomicProvisioning(),
 		NodeTemplate:               fleetv1alpha1.NodeTemplate{Labels: shape.Labels, Taints: shape.Taints},

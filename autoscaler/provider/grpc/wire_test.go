@@ -1,0 +1,57 @@
+package grpc
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	pb "github.com/drover-sh/drover/api/rpc/provider/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+)
+
+func TestAnUnknownStockKeepsItsLimits(t *testing.T) {
+	for _, test := range []struct {
+		limits []int32
+		want   string
+	}{
+		{[]int32{8, 3}, "true [d0=8 d1=3] [east west]"},
+		{[]int32{0, 3}, "true [d1=3] [east west]"},
+		{[]int32{0, 0}, "false [d0=0 d1=0] [east west]"},
+	} {
+		o := small
+		o.StockUnknown, o.Clusters, o.Domains = true, []string{"east", "west"}, nil
+		for i, n := range test.limits {
+			o.Domains = append(o.Domains, capacity.Domain{Name: fmt.Sprint("d", i), Available: n})
+		}
+		read, err := offeringsFrom([]*pb.Offering{offeringTo(o)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var domains []string
+		for _, d := range read[0].Domains {
+			domains = append(domains, fmt.Sprintf("%s=%d", d.Name, d.Available))
+		}
+		if got := fmt.Sprint(read[0].StockUnknown, domains, read[0].Clusters); got != test.want {
+			t.Errorf("limits %v became %s, want %s", test.limits, got, test.want)
+		}
+	}
+}
+
+func TestAnUnknownStockNeedsNoLimit(t *testing.T) {
+	in := offeringTo(small)
+	in.StockUnknown, in.Domains[0].Stock = true, 0
+	read, err := offeringsFrom([]*pb.Offering{in})
+	if err != nil || read[0].Domains[0].Available < 100_000 {
+		t.Errorf("got %v, %v, want an offering without a limit", read, err)
+	}
+}
+
+func TestAnOfferingForAnInvalidClusterIsLeftOut(t *testing.T) {
+	in := offeringTo(small)
+	in.Clusters = slices.Concat(in.Clusters, []string{"East"})
+	read, err := offeringsFrom([]*pb.Offering{in})
+	if want := `offerings[0].clusters[0]: Invalid value: "East"`; len(read) > 0 || !strings.Contains(fmt.Sprint(err), want) {
+		t.Errorf("got %v, %v, want the error %s", read, err, want)
+	}
+}
