@@ -97,6 +97,8 @@ type PodSet struct {
 
 	// slices are the layers of slices whose pods have to share a domain, the largest first. A set with slices is a gang.
 	slices []room.Slice
+	// started is how many pods an elastic job had before it grew. They are not part of Count.
+	started int32
 }
 
 // nested reports whether the pods have to share domains on several levels, such as each slice a rack and all of them a zone.
@@ -152,6 +154,8 @@ type Workload struct {
 	PodSets []PodSet
 	Config  fleetv1alpha1.CapacityCheckConfigSpec // with defaults
 
-	// hasPods: the workload replaces an earlier one of an elastic job whose pods run. PodSets then count only the added pods.
+	// replaces: the workload replaces an earlier one of an elastic job.
+	replaces bool
+	// hasPods: pods of that job run. PodSets then count only the added pods.
 	hasPods bool
 }

@@ -125,7 +125,9 @@ func (p *Pass) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, erro
 		errs = append(errs, err, p.write(ctx, it, d, now))
 		if d.State == kueue.CheckStatePending {
 			next = sooner(next, now.Add(it.w.Config.CheckPeriod.Duration))
-			next = sooner(next, it.w.Reserved.Add(it.w.Config.Timeout.Duration))
+			if !it.w.hasPods {
+				next = sooner(next, it.w.Reserved.Add(it.w.Config.Timeout.Duration))
+			}
 			if t := world.hintsCompleteAt(); t.After(now) {
 				next = sooner(next, t)
 			}

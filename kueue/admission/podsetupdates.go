@@ -24,6 +24,9 @@ const maxTolerations = 8
 // updates returns, for each pod set, the labels and tolerations that all of its promised nodes have and that the pods and their flavors do
 // not have yet: Kueue rejects changes of existing keys. Pods with room on existing nodes get no labels, as those nodes may not have them.
 func updates(w *Workload, used map[string][]*Hint, onNodes map[string]int32) []kueue.PodSetUpdate {
+	if w.hasPods {
+		return nil // added pods get no tolerations, and stay gated if a node selector contradicts theirs
+	}
 	var out []kueue.PodSetUpdate
 	for i := range w.PodSets {
 		set := &w.PodSets[i]
@@ -92,6 +95,15 @@ func tolerationsFor(hints []*Hint, have []corev1.Toleration) []corev1.Toleration
 
 func promiseAnnotation(check string) string { return annotationPromise + checkID(check) }
 
+// promiser returns the name under which the check writes its promise for the workload. The template of an elastic job that has grown has
+// the annotation of an earlier workload, which must not be changed. So each later workload has a name of its own.
+func (w *Workload) promiser(check string) string {
+	if w.replaces {
+		return check + "-" + string(w.UID)
+	}
+	return check
+}
+
 // checkID returns the name of a check, shortened to fit into a label's value and an annotation's name.
 func checkID(check string) string { return booking.Short(check, 44) }
 
@@ -102,16 +114,19 @@ type mark struct {
 	Reserved int64            `json:"reserved,omitempty"` // seconds since 1970
 	PodSet   string           `json:"podSet"`
 	Nodes    map[string]int32 `json:"nodes,omitempty"`
+	Started  int32            `json:"started,omitempty"` // pods that an elastic job had before
 }
 
 // writePromise adds the annotation to all pod sets that the check applies to.
 func writePromise(us []kueue.PodSetUpdate, check string, w *Workload, nodes map[string]int32) []kueue.PodSetUpdate {
-	name := promiseAnnotation(check)
-	for i, set := range w.concerned() {
-		m := mark{Workload: w.UID, Reserved: w.Reserved.Unix(), PodSet: set.Name}
-		if i == 0 {
-			m.Nodes = nodes
+	name := promiseAnnotation(w.promiser(check))
+	for i := range w.PodSets {
+		set := &w.PodSets[i]
+		if !set.Concerned || set.Count+set.started == 0 {
+			continue
 		}
+		m := mark{Workload: w.UID, Reserved: w.Reserved.Unix(), PodSet: set.Name, Nodes: nodes, Started: set.started}
+		nodes = nil
 		text, err := json.Marshal(m)
 		if _, there := set.Annotated[name]; there || err != nil {
 			continue // err is always nil

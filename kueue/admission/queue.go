@@ -74,7 +74,7 @@ func (s *workloadStore) queue(ctx context.Context, c *cluster, now time.Time) (*
 			j := slices.IndexFunc(wl.Status.AdmissionChecks, func(state kueue.AdmissionCheckState) bool {
 				return string(state.Name) == check.object.Name
 			})
-			if j < 0 || !reserved(wl) {
+			if j < 0 || !reserved(wl) && !outlives(wl, &wl.Status.AdmissionChecks[j]) {
 				continue
 			}
 			it := &item{object: wl, check: check.object.Name, state: &wl.Status.AdmissionChecks[j]}
@@ -91,7 +91,7 @@ func (s *workloadStore) queue(ctx context.Context, c *cluster, now time.Time) (*
 	slices.SortStableFunc(q.waiting, func(a, b *item) int {
 		return cmp.Or(cmp.Compare(b.w.Priority, a.w.Priority), a.w.Queued.Compare(b.w.Queued), cmp.Compare(a.w.Name, b.w.Name))
 	})
-	q.findPods(c.Pods, now)
+	q.findPods(c, now)
 	return q, nil
 }
 
@@ -104,17 +104,21 @@ func reserved(wl *kueue.Workload) bool {
 
 // findPods assigns pods to the workloads that have passed, and counts those without a node. Ended pods count as having a node, and pods of
 // an earlier admission are ignored. The check waits for pods until all have a node, Kueue reports them as ready, or the promise times out.
-func (q *queue) findPods(pods []*corev1.Pod, now time.Time) {
+func (q *queue) findPods(c *cluster, now time.Time) {
 	passed := map[string]*item{} // by annotation and workload
 	for _, it := range q.passed {
-		passed[promiseAnnotation(it.check)+"/"+string(it.w.UID)] = it
-		passed[earlierPromiseAnnotation(it.check)+"/"+string(it.w.UID)] = it
 		it.missing = map[string]int32{}
 		for _, set := range it.w.concerned() {
 			it.missing[set.Name] = set.Count
 		}
+		if it.elastic() {
+			it.findAddedPods(c.elastic)
+			continue
+		}
+		passed[promiseAnnotation(it.check)+"/"+string(it.w.UID)] = it
+		passed[earlierPromiseAnnotation(it.check)+"/"+string(it.w.UID)] = it
 	}
-	for _, pod := range pods {
+	for _, pod := range c.Pods {
 		for name, text := range pod.Annotations {
 			if !strings.HasPrefix(name, annotationPromise) || pod.DeletionTimestamp != nil {
 				continue
@@ -135,7 +139,7 @@ func (q *queue) findPods(pods []*corev1.Pod, now time.Time) {
 		for _, missing := range it.missing {
 			it.waits = it.waits || missing > 0 && !ready && it.until().After(now)
 		}
-		_, promised := readPromise(it.state.PodSetUpdates, it.check)
+		_, promised := readPromise(it.state.PodSetUpdates, it.w.promiser(it.check))
 		it.holds = promised && it.waits
 	}
 }
@@ -153,7 +157,7 @@ func (q *queue) promises() (promises []Promise, waiting map[string]bool) {
 			Admitted: apimeta.IsStatusConditionTrue(it.object.Status.Conditions, kueue.WorkloadAdmitted),
 		}
 		if it.holds {
-			promise.Nodes, _ = readPromise(it.state.PodSetUpdates, it.check)
+			promise.Nodes, _ = readPromise(it.state.PodSetUpdates, it.w.promiser(it.check))
 		}
 		promises = append(promises, promise)
 	}

@@ -32,6 +32,7 @@ type cluster struct {
 	hints   []Hint
 	flavors map[string]*kueue.ResourceFlavor
 	queues  map[string]*kueue.ClusterQueue
+	elastic *podsets.Elastic
 }
 
 func (c *cluster) check(name string) *check {
@@ -50,6 +51,7 @@ func readCluster(ctx context.Context, reader client.Reader, in *booking.Cluster)
 		return nil, err
 	}
 	c := &cluster{Cluster: in, flavors: map[string]*kueue.ResourceFlavor{}, queues: map[string]*kueue.ClusterQueue{}}
+	c.elastic = booking.ElasticJobs(ctx, reader, in)
 	for i := range checks.Items {
 		if checks.Items[i].Spec.ControllerName != ControllerName {
 			continue
@@ -115,6 +117,7 @@ func (c *cluster) workloadIn(wl *kueue.Workload, k *check, state *kueue.Admissio
 		out.reserve(wl, k.object.Name)
 		w.PodSets = append(w.PodSets, out)
 	}
+	c.countAdded(&w, wl, state)
 	return w
 }
 

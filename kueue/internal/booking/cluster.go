@@ -11,12 +11,14 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/kueue/internal/lag"
+	"github.com/drover-sh/drover/kueue/internal/podsets"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
@@ -105,6 +107,17 @@ func ReadCluster(ctx context.Context, reader client.Reader, namespace string, de
 	}
 	c.written.Keep(seen)
 	return c, nil
+}
+
+// ElasticJobs returns the elastic jobs of the cluster. Their Workloads are read from the cache when they are needed.
+func ElasticJobs(ctx context.Context, reader client.Reader, c *Cluster) *podsets.Elastic {
+	return podsets.NewElastic(c.Pods, func(key types.NamespacedName) *kueue.Workload {
+		var wl kueue.Workload
+		if reader.Get(ctx, key, &wl) != nil {
+			return nil // a cache that has listed Workloads fails only for a missing one
+		}
+		return &wl
+	})
 }
 
 // Room returns the free room on the selected nodes.

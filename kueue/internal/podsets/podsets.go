@@ -52,8 +52,7 @@ func Read(wl *kueue.Workload, assignments []kueue.PodSetAssignment, flavors map[
 		set.Profile.Priority = ptr.Deref(wl.Spec.Priority, set.Profile.Priority)
 		set.addUsage()
 		set.addFlavors(flavors)
-		// An elastic job that scales down changes only the spec.
-		set.Count = min(set.Count, spec.Count)
+		set.Count = min(set.Count, Wanted(wl, spec))
 		if t := TopologyOf(spec.TopologyRequest, pod.Annotations); t.Required() {
 			// Use a group of the workload, as its pods do not exist yet.
 			t.Apply(&set.PodSet, wl.Namespace+"/workload/"+wl.Name+"/", set.Name)

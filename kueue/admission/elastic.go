@@ -1,0 +1,67 @@
+package admission
+
+import (
+	"slices"
+
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	"github.com/drover-sh/drover/kueue/internal/podsets"
+)
+
+// countAdded reduces the pod sets of an elastic job that has grown to the pods that it adds.
+func (c *cluster) countAdded(w *Workload, wl *kueue.Workload, state *kueue.AdmissionCheckState) {
+	if w.replaces = podsets.Replaces(wl); !w.replaces {
+		return
+	}
+	started := c.elastic.Started(wl)
+	if state.State == kueue.CheckStateReady {
+		// The added pods may have started too. The promise has the numbers from before.
+		started = map[string]int32{}
+		for _, u := range state.PodSetUpdates {
+			if m, _ := readMark(u.Annotations[promiseAnnotation(w.promiser(string(state.Name)))]); m.Started > 0 {
+				started[string(u.Name)] = m.Started
+			}
+		}
+	}
+	w.hasPods = len(started) > 0
+	for i := range w.PodSets {
+		set := &w.PodSets[i]
+		set.started = min(started[set.Name], set.Count)
+		set.Count -= set.started
+		if w.hasPods {
+			// Kueue does not give tolerations to the pods of a job that runs. They keep those of its start, which are in the template.
+			set.Selected, set.Extra = false, nil
+		}
+	}
+}
+
+// outlives reports whether the promise of a finished workload goes on. That is so if its job has grown again, possibly before the pods
+// have their nodes: the next workload does not count them.
+func outlives(wl *kueue.Workload, state *kueue.AdmissionCheckState) bool {
+	return podsets.Replaced(wl) && wl.Status.Admission != nil && state.State == kueue.CheckStateReady &&
+		apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadAdmitted)
+}
+
+// elastic reports whether the workload is one of several of its job. Their pods all have the promise annotation of the first.
+func (it *item) elastic() bool { return it.w.replaces || podsets.Replaced(it.object) }
+
+// findAddedPods assigns to a workload of an elastic job the pods that follow those which were started before it.
+func (it *item) findAddedPods(jobs *podsets.Elastic) {
+	for _, set := range it.w.concerned() {
+		pods, exist := jobs.Pods(it.object, set.Name)
+		pods = pods[min(len(pods), int(set.started)):]
+		pods = pods[:min(len(pods), int(set.Count))]
+		if exist && podsets.Replaced(it.object) {
+			// Pods that have not started by now belong to the next workload.
+			pods = slices.DeleteFunc(pods, podsets.Gated)
+			it.missing[set.Name] = int32(len(pods))
+		}
+		for _, pod := range pods {
+			if pod.Spec.NodeName != "" {
+				it.missing[set.Name]--
+			}
+		}
+		it.pods = append(it.pods, pods...)
+	}
+}
