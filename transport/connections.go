@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/tap"
 )
@@ -17,12 +16,14 @@ const (
 	// MaxConnections bounds the connections of a cluster. A manager needs one, and two during a reconnect. During a change of the leader,
 	// there are two managers.
 	MaxConnections = 8
-	// MaxCalls bounds the concurrent calls of a cluster, and so the memory for their messages. A manager has three: its feed, a roll-up and
-	// a report.
+	// MaxCalls bounds the concurrent calls of a cluster, and so the memory for their messages. A manager has four: its feed, a roll-up and
+	// two reports.
 	MaxCalls = 12
+	// maxDispatcherCalls is MaxCalls for a dispatcher, which may ask about many clusters at once.
+	maxDispatcherCalls = 64
 )
 
-// clients has the open connections and calls by cluster.
+// clients has the open connections and calls by identity.key.
 type clients struct {
 	mu       sync.Mutex
 	clusters map[string]*client
@@ -77,17 +78,17 @@ func (c *connection) Close() error {
 
 // LimitCalls is a tap.ServerInHandle that enforces MaxCalls before the message of a call is read.
 func LimitCalls(ctx context.Context, _ *tap.Info) (context.Context, error) {
-	p, found := peer.FromContext(ctx)
-	if !found {
+	id, _ := identityIn(ctx)
+	if id.client == nil {
 		return ctx, nil
 	}
-	id, is := p.AuthInfo.(identity)
-	if !is || id.client == nil {
-		return ctx, nil
-	}
-	if id.client.calls.Add(1) > MaxCalls {
+	switch open := id.client.calls.Add(1); {
+	case id.dispatcher == "" && open > MaxCalls:
 		id.client.calls.Add(-1)
 		return nil, status.Errorf(codes.ResourceExhausted, "cluster %q has %d calls open, which is the limit", id.cluster, MaxCalls)
+	case open > maxDispatcherCalls: // to a dispatcher, RESOURCE_EXHAUSTED means that the stock is too small
+		id.client.calls.Add(-1)
+		return nil, status.Errorf(codes.Unavailable, "dispatcher %q has %d calls open, which is the limit", id.dispatcher, maxDispatcherCalls)
 	}
 	context.AfterFunc(ctx, func() { id.client.calls.Add(-1) })
 	return ctx, nil

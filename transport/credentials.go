@@ -74,7 +74,7 @@ func (s *serverCredentials) ServerHandshake(raw net.Conn) (net.Conn, credentials
 	if id.replica { // it forwards the calls of many clusters, and has limited them
 		return conn, id, nil
 	}
-	id.client, conn = s.clients.add(id.cluster, conn, raw)
+	id.client, conn = s.clients.add(id.key(), conn, raw)
 	return conn, id, nil
 }
 

@@ -3,7 +3,8 @@
 // connections and calls of a cluster.
 //
 // The client certificate of a cluster has the URI SAN spiffe://<trust domain>/cluster/<cluster id>. The interceptors reject messages with
-// another cluster_id. With `insecure: true`, there is neither encryption nor authorization: use that only on loopback, or behind a proxy
+// another cluster_id. That of a MultiKueue dispatcher has spiffe://<trust domain>/dispatcher/<name>, and is valid only for the calls that
+// ask about the fleet. With `insecure: true`, there is neither encryption nor authorization: use that only on loopback, or behind a proxy
 // that authenticates clients.
 //
 // Start reading at ServerCredentials and UnaryServerInterceptor.

@@ -32,12 +32,22 @@ type identity struct {
 	credentials.TLSInfo
 	// cluster is the id in the client certificate.
 	cluster string
+	// dispatcher is the name in the certificate of a dispatcher.
+	dispatcher string
 	// replica: the client is a replica of the autoscaler.
 	replica bool
-	// err is set if the certificate has neither.
+	// err is set if the certificate has none of these.
 	err error
 	// client has the open connections and calls of the cluster.
 	client *client
+}
+
+// key names the client for the limits on connections and calls. A cluster's id has no slash.
+func (id identity) key() string {
+	if id.dispatcher != "" {
+		return dispatcherPath + id.dispatcher
+	}
+	return id.cluster
 }
 
 // identityOf returns the identity in a verified client certificate.
@@ -50,43 +60,46 @@ func identityOf(info credentials.TLSInfo, trustDomain string) identity {
 			continue
 		}
 		spiffe = append(spiffe, uri.String())
-		if uri.String() == AutoscalerURI(trustDomain).String() {
+		switch name := uri.Path[strings.LastIndex(uri.Path, "/")+1:]; {
+		case uri.String() == AutoscalerURI(trustDomain).String():
 			out.replica = true
-			continue
+		case name != "" && uri.String() == ClusterURI(trustDomain, name).String():
+			out.cluster = name
+		case name != "" && uri.String() == DispatcherURI(trustDomain, name).String():
+			out.dispatcher = name
+		default:
+			return identity{TLSInfo: info, err: fmt.Errorf("client certificate's URI SAN %q: must be spiffe://%s%s<cluster id> or spiffe://%[2]s%[4]s<name>; "+
+				"the server's tls.trustDomain sets the trust domain", uri, trustDomain, clusterPath, dispatcherPath)}
 		}
-		id := strings.TrimPrefix(uri.Path, clusterPath)
-		if id == "" || strings.Contains(id, "/") || uri.String() != ClusterURI(trustDomain, id).String() {
-			return identity{TLSInfo: info, err: fmt.Errorf("client certificate's URI SAN %q: must be spiffe://%s%s<cluster id>; "+
-				"the server's tls.trustDomain sets the trust domain", uri, trustDomain, clusterPath)}
-		}
-		out.cluster = id
 	}
 	if len(spiffe) != 1 {
-		out.cluster, out.replica = "", false
-		out.err = fmt.Errorf("client certificate %q has URI SANs %q: it must have exactly one spiffe://%s%s<cluster id>",
-			leaf.Subject.CommonName, spiffe, trustDomain, clusterPath)
+		return identity{TLSInfo: info, err: fmt.Errorf("client certificate %q has URI SANs %q: it must have exactly one spiffe://%s%s<cluster id>",
+			leaf.Subject.CommonName, spiffe, trustDomain, clusterPath)}
 	}
 	return out
 }
 
-// ClusterFromContext returns the cluster id in the client certificate. ok is false on a plain-text connection. It returns an error if the
-// certificate does not have exactly one id of the trust domain.
-func ClusterFromContext(ctx context.Context) (cluster string, ok bool, err error) {
+// identityIn returns the identity of a call's client. ok is false on a plain-text connection.
+func identityIn(ctx context.Context) (id identity, ok bool) {
 	if p, found := peer.FromContext(ctx); found {
-		if id, is := p.AuthInfo.(identity); is {
-			return id.cluster, true, id.err
-		}
+		id, ok = p.AuthInfo.(identity)
 	}
-	return "", false, nil
+	return id, ok
+}
+
+// ClusterFromContext returns the cluster id in the client certificate. ok is false on a plain-text connection. It returns an error if the
+// certificate does not have exactly one id of the trust domain, or is that of a dispatcher.
+func ClusterFromContext(ctx context.Context) (cluster string, ok bool, err error) {
+	id, ok := identityIn(ctx)
+	if id.dispatcher != "" {
+		return "", true, fmt.Errorf("the client certificate is that of dispatcher %q: it may call only Describe, Reserve and Release", id.dispatcher)
+	}
+	return id.cluster, ok, id.err
 }
 
 func isReplica(ctx context.Context) bool {
-	p, found := peer.FromContext(ctx)
-	if !found {
-		return false
-	}
-	id, is := p.AuthInfo.(identity)
-	return is && id.replica
+	id, _ := identityIn(ctx)
+	return id.replica
 }
 
 // Authorize returns a PERMISSION_DENIED status unless the client may make calls for clusterID.
@@ -120,11 +133,15 @@ func AuthorizeAutoscaler(ctx context.Context) error {
 // clusterMessage is a message with a cluster_id.
 type clusterMessage interface{ GetClusterId() string }
 
-// UnaryServerInterceptor rejects messages with another cluster_id than the client certificate. Messages without a cluster_id, which are health
-// checks, are allowed for all certificates.
-func UnaryServerInterceptor(ctx context.Context, req any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (
+// UnaryServerInterceptor rejects messages with another cluster_id than the client certificate, and the calls of a dispatcher from all other
+// clients. Messages without a cluster_id, which are health checks, are allowed for all certificates.
+func UnaryServerInterceptor(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (
 	any, error) {
-	if m, is := req.(clusterMessage); is {
+	if info != nil && dispatcherMethods[info.FullMethod] {
+		if _, _, err := DispatcherFromContext(ctx); err != nil {
+			return nil, err
+		}
+	} else if m, is := req.(clusterMessage); is {
 		if err := Authorize(ctx, m.GetClusterId()); err != nil {
 			return nil, err
 		}
