@@ -64,7 +64,7 @@ func (s backoffs) closed(now time.Time) map[string][]string {
 
 // describe describes a recent failed launch, preferably of the named offering.
 func (s backoffs) describe(now time.Time, offering string) (text string) {
-	for _, o := range s.stock.offerings {
+	for _, o := range s.offerings() {
 		for _, d := range o.Domains {
 			if b := s.of[pool{o.Name, d.Name}]; b != nil && now.Before(b.until()) && (text == "" || o.Name == offering) {
 				text = fmt.Sprintf("launching %s in %s failed: %s; tried again after %s", o.Name, d.Name, b.message, b.until().UTC().Format(time.TimeOnly))

@@ -13,19 +13,22 @@ type cluster struct {
 	demand   *demand
 	flapping *flapping
 	machines *machines
-	keeping  *keeping
-	setbacks *setbacks
-	verdicts *verdicts
-	launcher launcher
-	reclaims *reclaims
-	brakes   *brakes
-	surplus  *surplus
-	retiring *retiring
-	stays    *stays
-	reviews  *reviews
-	outlook  *outlook
-	replacer replacer
-	claims   claims
+	// reservations and room are for MultiKueue dispatchers.
+	reservations *reservations
+	room         room
+	keeping      *keeping
+	setbacks     *setbacks
+	verdicts     *verdicts
+	launcher     launcher
+	reclaims     *reclaims
+	brakes       *brakes
+	surplus      *surplus
+	retiring     *retiring
+	stays        *stays
+	reviews      *reviews
+	outlook      *outlook
+	replacer     replacer
+	claims       claims
 	// halted is why nothing is planned, launched, terminated or stored for the cluster: its stored state cannot be read, or
 	// another replica gets the cluster.
 	halted error
@@ -36,10 +39,11 @@ func newCluster(all *shared, id string, now time.Time) *cluster {
 	c := &cluster{scope: s, demand: &demand{scope: s, last: &RollUp{}, heardAt: now}, claims: claims{claimant: id}}
 	c.flapping = &flapping{scope: s, demand: c.demand, pools: map[pool]*flaps{}}
 	c.machines = &machines{scope: s, flapping: c.flapping, byID: map[string]*machine{}, backoffs: backoffs{s, map[pool]*backoff{}}}
+	c.reservations = &reservations{scope: s, held: map[pool]int32{}, announced: map[*Reservation]map[pool]int32{}}
 	c.keeping = &keeping{scope: s, machines: c.machines, pools: map[pool]*keptPool{}}
 	c.setbacks = &setbacks{scope: s, demand: c.demand, machines: c.machines}
 	c.verdicts = &verdicts{scope: s, demand: c.demand, setbacks: c.setbacks, backoffs: c.machines.backoffs}
-	c.launcher = launcher{s, c.demand, c.flapping, c.machines, c.keeping, c.setbacks}
+	c.launcher = launcher{s, c.demand, c.flapping, c.machines, c.keeping, c.setbacks, c.reservations}
 	c.reclaims = &reclaims{scope: s, demand: c.demand, machines: c.machines}
 	c.brakes = &brakes{scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims}
 	c.surplus = &surplus{scope: s, flapping: c.flapping, keeping: c.keeping, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes}
@@ -58,6 +62,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 		c.replacer.cancel("the cluster is silent")
 	}
 	c.machines.expire(now)
+	c.reservations.expire(now)
 	c.flapping.expire(now)
 	c.keeping.expire(now)
 	c.brakes.updateHold(now)
@@ -66,6 +71,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	in := &plan.Cluster{ID: c.id, Held: c.brakes.held != "", HeldReason: c.brakes.held, Allocatable: c.machines.expectedSizes(),
 		Closed: c.machines.backoffs.closed(now), Limits: limits(now, c.machines, c.demand.last.Quotas), Setbacks: c.setbacks.current(now),
 		ShortSince: c.verdicts.shortSince, NodeCost: c.policy.NodeCostPerHour, PreferenceShare: c.policy.PreferenceShare}
+	in.Barred, in.Reserved = c.barred(), c.reservations.usable()
 	c.outlook.follow(now)
 	for _, s := range c.policy.Shares {
 		if s.Cluster == c.id {

@@ -90,18 +90,20 @@ type Status struct {
 	CostPerHour float64
 	// Needs are those of the last roll-up. They never change, so they may be read without the engine's lock.
 	Needs []capacity.Need
+	// Barred are the names of the offerings that the cluster may not use.
+	Barred []string
 }
 
 // Status returns the state of a known cluster.
 func (e Control) Status(id string) Status {
 	c := e.clusters[id]
 	s := Status{Machines: map[MachineState]int{}, Pods: map[plan.VerdictState]int64{}, Held: c.brakes.held != "", Silent: c.demand.silent,
-		Halted: c.halted != nil, Reclaims: c.reclaims.wanted(), Needs: c.demand.last.Needs}
+		Halted: c.halted != nil, Reclaims: c.reclaims.wanted(), Needs: c.demand.last.Needs, Barred: c.barred()}
 	offerings := map[string]*provider.Offering{}
 	for _, m := range c.machines.sorted() {
 		s.Machines[m.State]++
 		if _, searched := offerings[m.Offering]; !searched {
-			offerings[m.Offering] = e.stock.offering(m.Offering)
+			offerings[m.Offering] = c.offering(m.Offering)
 		}
 		switch o := offerings[m.Offering]; {
 		case !m.usesStock():

@@ -93,14 +93,14 @@ func (s *pendingDaemons) update(now time.Time) {
 			continue
 		}
 		d.follow(now, row.Pending.Machines)
-		d.possible = (len(d.since) > 0 || d.trial.begun()) && fitsAnyOffering(row.Pending, s.stock.offerings)
+		d.possible = (len(d.since) > 0 || d.trial.begun()) && fitsAnyOffering(row.Pending, s.offerings())
 		s.waits[id], s.current = d.daemonWait, append(s.current, d)
 	}
 	s.takeTurns(now)
 	for i := range s.current {
 		d := &s.current[i]
 		if d.possible {
-			d.room = newDaemonRoom(rows, d.index, s.stock.offerings, s.machines.expectedSizes())
+			d.room = newDaemonRoom(rows, d.index, s.offerings(), s.machines.expectedSizes())
 		}
 		d.trial.examine(now, *d, s.machines.sorted())
 	}

@@ -38,7 +38,7 @@ type Planner func(offerings []capacity.Offering, clusters []*plan.Cluster) []pla
 // New returns an engine without any state. newID returns unique strings of ten lower-case letters and digits.
 func New(policy Policy, planner Planner, newID func() string) *Engine {
 	s := &shared{policy: policy, newID: newID, touched: map[string]bool{}, owner: map[string]string{}, tombstones: map[string]time.Time{},
-		stock: stock{sizes: map[string]offeredSize{}, used: map[pool]int32{}}, agenda: agenda{short: map[string]*scope{}}}
+		stock: stock{sizes: map[string]offeredSize{}, used: map[pool]int32{}, held: map[pool]int32{}}, agenda: agenda{short: map[string]*scope{}}}
 	clusters := map[string]*cluster{}
 	return &Engine{s, outbox{s.touched, clusters}, &preemption{fleet: s, own: clusters, foreign: map[string]*foreign{}}, planner, clusters}
 }

@@ -24,14 +24,14 @@ import (
 const maxFailedShown = 100
 
 // Feed returns the feed of a cluster; the sender sets session, sequence and time. The only information about other clusters
-// in it is the remaining stock, which is rounded by plan.Coarse.
+// in it is the remaining stock, which is rounded by plan.Coarse. The cluster's own reservations are added to that.
 func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 	c := e.clusters[clusterID]
 	if c == nil {
 		c = newCluster(e.shared, clusterID, now)
 	}
 	out := &fleetpb.FeedState{ClusterId: clusterID, Survey: c.demand.survey, Staying: c.stays.rows()}
-	f := feed{out, &e.stock, map[string]int32{}}
+	f := feed{c.scope, out, c.reservations.usable(), map[string]int32{}}
 	f.addOfferings(c.machines.expectedSizes(), c.machines.backoffs.closed(now), e.sharesStock(clusterID))
 	f.addMachines(c.machines.sorted())
 	for _, r := range c.reclaims.all {
@@ -61,8 +61,10 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 
 // feed builds the rows of a feed that refer to shapes.
 type feed struct {
-	out   *fleetpb.FeedState
-	stock *stock
+	*scope
+	out *fleetpb.FeedState
+	// reserved are the machines that only this cluster can launch, by offering and domain.
+	reserved map[string]map[string]int32
 	// shapeOf has the indexes of the shapes by offering.
 	shapeOf map[string]int32
 }
@@ -76,24 +78,28 @@ func (f feed) addShape(offering string, labels map[string]string, allocatable ca
 
 func (f feed) addOfferings(expected map[string]capacity.Resources, closed map[string][]string, coarse bool) {
 	for i, o := range f.stock.remaining() {
+		if !mayUse(&f.stock.offerings[i], f.id) {
+			continue
+		}
 		allocatable := o.Allocatable
 		if less := expected[o.Name]; less != nil {
 			allocatable = less
 		}
 		index := f.addShape(o.Name, o.Labels, allocatable, o.Taints)
-		var available int64
+		var available, reserved int64
 		for _, d := range o.Domains {
 			if !slices.Contains(closed[o.Name], d.Name) {
 				available += int64(d.Available)
+				reserved += int64(f.reserved[o.Name][d.Name])
 			}
 		}
 		if coarse {
 			available = plan.Coarse(available)
 		}
 		row := &fleetpb.Offering{
-			Name: o.Name, Shape: index, AvailableCount: int32(min(available, math.MaxInt32)), Cost: o.Cost,
+			Name: o.Name, Shape: index, AvailableCount: int32(min(available+reserved, math.MaxInt32)), Cost: o.Cost,
 			SupportsAtomicProvisioning: o.Atomic,
-			Availability:               string(availability(&f.stock.offerings[i], available)),
+			Availability:               string(availability(&f.stock.offerings[i], available+reserved)),
 			Stock:                      string(stockOf(&f.stock.offerings[i], available, coarse)),
 			Requirements:               requirements(f.stock.offerings[i].InstanceType, o.Domains),
 		}
@@ -187,7 +193,7 @@ func (f feed) addMachine(m *machine) {
 	}
 	if !m.RequestedAt.IsZero() {
 		row.ProvisioningStartTime = timestamppb.New(m.RequestedAt)
-		if o := f.stock.offering(m.Offering); o != nil && o.ProvisioningTime > 0 {
+		if o := f.offering(m.Offering); o != nil && o.ProvisioningTime > 0 {
 			row.EstimatedReadyTime = timestamppb.New(m.RequestedAt.Add(o.ProvisioningTime))
 		}
 	}

@@ -76,7 +76,7 @@ func (k *keeping) longer(now time.Time, at pool) (keep time.Duration, machines i
 // terms returns the terms of a pool. A launch costs the machine's price and the wait of its pods, both for the launch time.
 func (k *keeping) terms(at pool) keepTerms {
 	t := keepTerms{least: k.policy.ConsolidationDelay, launch: assumedLaunchTime}
-	if o := k.stock.offering(at.offering); o != nil && o.ProvisioningTime > 0 {
+	if o := k.offering(at.offering); o != nil && o.ProvisioningTime > 0 {
 		t.launch = o.ProvisioningTime
 	}
 	var price float64
@@ -96,8 +96,7 @@ func (k *keeping) terms(at pool) keepTerms {
 
 // corePrice returns the lowest price of one core among the offerings that have a price.
 func (k *keeping) corePrice() (lowest float64) {
-	for i := range k.stock.offerings {
-		o := &k.stock.offerings[i]
+	for _, o := range k.offerings() {
 		if cores := float64(o.Allocatable[corev1.ResourceCPU]) / 1000; cores > 0 && o.Cost > 0 && (lowest == 0 || o.Cost/cores < lowest) {
 			lowest = o.Cost / cores
 		}

@@ -16,11 +16,12 @@ import (
 // launcher carries out the part of a plan that adds capacity.
 type launcher struct {
 	*scope
-	demand   *demand
-	flapping *flapping
-	machines *machines
-	keeping  *keeping
-	setbacks *setbacks
+	demand       *demand
+	flapping     *flapping
+	machines     *machines
+	keeping      *keeping
+	setbacks     *setbacks
+	reservations *reservations
 }
 
 // allot stores the planned pods of each machine.
@@ -54,7 +55,7 @@ func sameAllotment(a, b plan.Allotment) bool {
 // launch adds new machines. The provider is called after they are stored.
 func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected map[string]capacity.Resources, p *plan.Plan) {
 	groups := map[string]string{} // the first machine of each
-	trials := s.machines.trials()
+	trials, launched := s.machines.trials(), map[pool]int32{}
 	for _, l := range p.Launches {
 		gang, at := s.gang(l), pool{l.Offering, l.Domain}
 		if trying, failed := trials[at]; failed && gang == "" {
@@ -79,6 +80,7 @@ func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected 
 				s.flapping.launched(now, l)
 			}
 		}
+		launched[at]++
 		s.machines.add(m)
 		s.machines.call(m)
 		s.machines.noteState(m, "", Requested, "for "+describe(l))
@@ -88,6 +90,7 @@ func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected 
 			s.after(now, launchWindow)
 		}
 	}
+	s.reservations.launched(now, launched)
 }
 
 // machineIDRoom bounds the offering's name in a machine's ID, which has to be a DNS label.
@@ -105,7 +108,7 @@ func (s launcher) request(now time.Time, o *capacity.Offering, domain string) *m
 	m := &machine{Cost: o.Cost, State: Requested, Since: now, trace: s.demand.span(), Request: provider.Request{
 		Ref: provider.Ref{ID: machineID(o.Name, s.newID())}, Offering: o.Name, Domain: domain,
 		Labels: map[string]string{}, Allocatable: o.Allocatable, Taints: slices.Clone(o.Taints), RequestedAt: now}}
-	if offered := s.stock.offering(o.Name); offered != nil {
+	if offered := s.offering(o.Name); offered != nil {
 		m.Template = offered.TemplateFor(s.id)
 	}
 	maps.Copy(m.Labels, o.Labels)

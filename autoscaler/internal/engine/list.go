@@ -73,7 +73,7 @@ func (s *machines) adopt(now time.Time, m *machine, launched bool) {
 	if launched {
 		m.State, m.LaunchedAt = Launched, now
 	}
-	if offering := s.stock.offering(m.Offering); offering != nil {
+	if offering := s.offering(m.Offering); offering != nil {
 		m.Cost = offering.Cost
 	}
 	s.add(m)

@@ -186,7 +186,7 @@ func (s *machines) expectedSizes() map[string]capacity.Resources {
 		}
 	}
 	out := map[string]capacity.Resources{}
-	for _, o := range s.stock.offerings {
+	for _, o := range s.offerings() {
 		if len(newest[o.Name]) < requiredNodes {
 			continue
 		}

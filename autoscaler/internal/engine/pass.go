@@ -89,7 +89,7 @@ func (e *Engine) Begin(now time.Time) (b Batch, more bool) {
 func (e *Engine) Finish(now time.Time, b Batch, plans []plan.Plan) {
 	for i, in := range b.Clusters {
 		c, p := e.clusters[in.ID], &plans[i]
-		valid := len(c.machines.byID) <= c.turn.machinesAtBegin && e.stock.affords(p.Launches) && !c.replacer.postpone(now, in.Needs, p.Verdicts)
+		valid := len(c.machines.byID) <= c.turn.machinesAtBegin && c.reservations.affords(p.Launches) && !c.replacer.postpone(now, in.Needs, p.Verdicts)
 		if c.turn.planning = false; c.halted != nil {
 			continue
 		}

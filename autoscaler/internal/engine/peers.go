@@ -29,7 +29,7 @@ type Share struct {
 
 // clusterShare is the share of one cluster.
 type clusterShare struct {
-	// Used are machines that use the stock. Their priorities are not set.
+	// Used are machines that use the stock, or that a dispatcher has reserved. Their priorities are not set.
 	Used []plan.Occupied `json:"used,omitempty"`
 	// Offers are those of Used that clusters of other replicas may claim. Given are those that are being drained for other
 	// clusters, by cluster.
@@ -52,7 +52,7 @@ type foreign struct {
 func (p *preemption) Share(now time.Time, replica string) Share {
 	out := Share{Replica: replica, Clusters: map[string]clusterShare{}}
 	for id, c := range p.own {
-		if part := p.shareOf(now, c); !reflect.DeepEqual(part, clusterShare{}) {
+		if part := p.shareOf(now, c); !reflect.DeepEqual(part, clusterShare{}) || c.reservations.changedLately(now) {
 			out.Clusters[id] = part
 		}
 	}
@@ -69,7 +69,7 @@ func (p *preemption) shareOf(now time.Time, c *cluster) clusterShare {
 		}
 		return occupiedRows(machines)
 	}
-	part := clusterShare{Used: rows(0, (*machine).usesStock), Claims: c.claims.elsewhere}
+	part := clusterShare{Used: append(rows(0, (*machine).usesStock), c.reservations.shared()...), Claims: c.claims.elsewhere}
 	if !p.preempts() {
 		return part
 	}
@@ -127,13 +127,16 @@ func (p *preemption) SetPeers(now time.Time, shares []Share) {
 
 // reserve counts the stock that clusters of other replicas use or claim.
 func (p *preemption) reserve() {
-	reserved := map[pool]int32{}
+	used, reserved := map[pool]int32{}, map[pool]int32{}
 	for _, f := range p.foreign {
+		for _, o := range f.Used {
+			used[pool{o.Offering, o.Domain}] += o.Machines
+		}
 		for _, o := range slices.Concat(f.Used, f.Claims) {
 			reserved[pool{o.Offering, o.Domain}] += o.Machines
 		}
 	}
-	p.fleet.stock.reserved, p.fleet.stock.left = reserved, nil
+	p.fleet.stock.usedElsewhere, p.fleet.stock.reserved, p.fleet.stock.left = used, reserved, nil
 }
 
 // foreignToOwn records that this replica now owns a cluster of another one.

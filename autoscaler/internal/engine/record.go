@@ -15,8 +15,8 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-// recordVersion is increased with every change of the stored form of a Record. Record.UnmarshalJSON converts the earlier forms, and
-// test/stored has a fixture of each.
+// recordVersion is increased with every change of the stored form of a Record, except for a new optional field. Record.UnmarshalJSON converts
+// the earlier forms, and test/stored has a fixture of each.
 const recordVersion = 1
 
 // Record is the stored state of a cluster besides its roll-up.
@@ -31,6 +31,8 @@ type Record struct {
 	Setbacks []setback       `json:"setbacks,omitempty"`
 	// Former are the replaced sessions. Their roll-ups are ignored.
 	Former []string `json:"former,omitempty"`
+	// Reservations has the oldest first.
+	Reservations []reservationRecord `json:"reservations,omitempty"`
 
 	// flat is set if the record was read from the flat form.
 	flat *flatRecord
@@ -65,6 +67,19 @@ type machineRecord struct {
 	Replaced    string             `json:"replaced,omitempty"`
 	Group       string             `json:"group,omitempty"`
 	Learned     capacity.Resources `json:"learned,omitempty"`
+}
+
+type reservationRecord struct {
+	Dispatcher string           `json:"dispatcher,omitempty"`
+	ID         string           `json:"id"`
+	Until      time.Time        `json:"until"`
+	Machines   []reservedRecord `json:"machines,omitempty"`
+}
+
+type reservedRecord struct {
+	Offering string `json:"offering"`
+	Domain   string `json:"domain"`
+	Count    int32  `json:"count"`
 }
 
 // reclaim is the stored form of an instruction. Its cause follows from the other fields, and from the machine.
@@ -122,6 +137,13 @@ func (c *cluster) record() *Record {
 		}
 		out.Reclaims = append(out.Reclaims, stored)
 	}
+	for _, r := range c.reservations.all {
+		stored := reservationRecord{Dispatcher: r.dispatcher, ID: r.id, Until: r.until}
+		for _, at := range sortedPools(r.machines) {
+			stored.Machines = append(stored.Machines, reservedRecord{at.offering, at.domain, r.machines[at]})
+		}
+		out.Reservations = append(out.Reservations, stored)
+	}
 	return out
 }
 
@@ -140,6 +162,13 @@ func DecodeRecord(cluster string, data []byte) (*Record, error) {
 		}
 		if !slices.Contains(States, m.State) {
 			return nil, fmt.Errorf("machines[%d].state: %q: not a state", i, m.State)
+		}
+	}
+	for i, stored := range r.Reservations {
+		for j, m := range stored.Machines {
+			if m.Count <= 0 {
+				return nil, fmt.Errorf("reservations[%d].machines[%d].count: %d: must be positive", i, j, m.Count)
+			}
 		}
 	}
 	return &r, nil

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -25,6 +26,7 @@ func TestARecordThatCannotBeReadWholeIsRefused(t *testing.T) {
 		want         []string
 	}{
 		{"later version", `{"version":2,"cluster":"east","machines":{"m":{}}}`, []string{"version: 2", "reads version 1"}},
+		{"reserved count", `{"version":1,"cluster":"east","reservations":[{"machines":[{"count":-1}]}]}`, []string{"reservations[0].machines[0].count: -1"}},
 		{"no version", `{"cluster":"east"}`, []string{"version: 0"}},
 		{"unknown field", `{"version":1,"cluster":"east","grants":[{"until":1}]}`, []string{"grants[0].until"}},
 		{"both forms", fmt.Sprintf(machine, `{"pods":{"a":1},"b":2}`), []string{"machines[0].allotment", `"b":2`}},
@@ -42,6 +44,7 @@ func TestARecordThatCannotBeReadWholeIsRefused(t *testing.T) {
 }
 
 // The fixtures have a value in every field. So a field that is added is empty after decoding, and any other change shows in the encoding.
+// An optional field needs no new version, but a fixture in the directory optional.
 func TestAChangeOfTheStoredFormNeedsANewVersion(t *testing.T) {
 	const todo = "raise recordVersion, convert the earlier versions when they are read, and add a fixture: see test/stored/README.md"
 	read := func(version int, name string, into any) []byte {
@@ -66,7 +69,18 @@ func TestAChangeOfTheStoredFormNeedsANewVersion(t *testing.T) {
 		if written, err := json.Marshal(value.Interface()); err != nil || string(written) != string(stored) {
 			t.Errorf("%s: %s\nversion %d: %s\nwritten:   %s %v", name, todo, recordVersion, stored, written, err)
 		}
-		if added := emptyFields(form.Name(), value.Elem()); len(added) > 0 {
+		added := emptyFields(form.Name(), value.Elem())
+		if later, err := os.ReadFile(filepath.Join(fixtures, "optional", name)); err == nil {
+			value := reflect.New(form)
+			err := json.Unmarshal(later, value.Interface())
+			if written, _ := json.Marshal(value.Interface()); err != nil || string(written) != strings.TrimSpace(string(later)) {
+				t.Errorf("optional/%s: %s\nfixture: %s\nwritten: %s %v", name, todo, later, written, err)
+			}
+			added = slices.DeleteFunc(emptyFields(form.Name(), value.Elem()), func(path string) bool {
+				return !slices.ContainsFunc(added, func(field string) bool { return strings.HasPrefix(path+".", field+".") })
+			})
+		}
+		if len(added) > 0 {
 			t.Errorf("%s: version %d has no %v: %s", name, recordVersion, added, todo)
 		}
 	}

@@ -79,7 +79,7 @@ func (s replacer) expired(now time.Time, m *machine) string {
 	if age := s.policy.ExpireAfter; age > 0 && !s.before(now, m.RequestedAt.Add(age)) {
 		return fmt.Sprintf("it is older than %s", age)
 	}
-	o := s.stock.offering(m.Offering)
+	o := s.offering(m.Offering)
 	if o == nil || m.Template == "" {
 		return ""
 	}

@@ -97,11 +97,24 @@ func (c *cluster) restore(now time.Time, record *Record) {
 			c.reclaims.withdraw(now, m, "no other cluster needs it any more")
 		}
 	}
+	c.reservations.restore(now, record.Reservations)
 	if record.flat != nil {
 		record.flat.restore(now, c)
 	}
 	c.publish()
 	c.wake(now)
+}
+
+func (s *reservations) restore(now time.Time, records []reservationRecord) {
+	s.clear(now) // Restore may be called again
+	for _, stored := range records {
+		r, machines := &reservation{reservationKey: reservationKey{stored.Dispatcher, stored.ID}}, map[pool]int32{}
+		for _, m := range stored.Machines {
+			addTo(machines, pool{m.Offering, m.Domain}, m.Count)
+		}
+		r.until, s.all = notAfter(now.Add(maxTTL), stored.Until), append(s.all, r)
+		s.set(now, r, machines)
+	}
 }
 
 func notAfter(now, t time.Time) time.Time {
@@ -148,6 +161,7 @@ func (e *Engine) Forget(now time.Time, id string) bool {
 	for _, m := range c.machines.sorted() {
 		c.machines.drop(now, m)
 	}
+	c.reservations.clear(now)
 	e.agenda.forget(c.scope)
 	delete(e.touched, id)
 	delete(e.clusters, id)

@@ -23,6 +23,8 @@ type stock struct {
 	sizes               map[string]offeredSize
 	// used counts the machines of this replica, and reserved those that clusters of other replicas use or claim.
 	used, reserved map[pool]int32
+	// usedElsewhere is reserved without the claims. held counts the reservations of dispatchers for this replica's clusters.
+	usedElsewhere, held map[pool]int32
 	// left caches the result of remaining.
 	left []capacity.Offering
 
@@ -74,37 +76,52 @@ func (s *stock) offering(name string) *provider.Offering {
 // use takes n machines from a pool; a negative n returns them.
 func (s *stock) use(at pool, n int32) {
 	s.left = nil
-	if s.used[at] += n; s.used[at] == 0 {
-		delete(s.used, at)
+	addTo(s.used, at, n)
+}
+
+// hold is use for a reservation.
+func (s *stock) hold(at pool, n int32) {
+	s.left = nil
+	addTo(s.held, at, n)
+}
+
+// addTo changes a count, and removes it at zero.
+func addTo(counts map[pool]int32, at pool, n int32) {
+	if counts[at] += n; counts[at] == 0 {
+		delete(counts, at)
 	}
 }
 
-// remaining returns the offerings with the stock that no machine uses. The result is not modified later.
+// total returns the whole stock of a pool; 0 if it does not exist.
+func (s *stock) total(at pool) int32 {
+	if o := s.offering(at.offering); o != nil {
+		if i := slices.IndexFunc(o.Domains, func(d capacity.Domain) bool { return d.Name == at.domain }); i >= 0 {
+			return o.Domains[i].Available
+		}
+	}
+	return 0
+}
+
+// taken returns how much of a pool is not free.
+func (s *stock) taken(at pool) int32 { return s.used[at] + s.reserved[at] + s.held[at] }
+
+// free returns the stock of a pool that any cluster may take.
+func (s *stock) free(at pool) int32 { return max(s.total(at)-s.taken(at), 0) }
+
+// unused returns the stock of a pool from which the reservations of this replica's clusters can be launched.
+func (s *stock) unused(at pool) int32 { return max(s.total(at)-s.used[at]-s.usedElsewhere[at], 0) }
+
+// remaining returns the offerings with the stock that no machine uses and no reservation holds. The result is not modified later.
 func (s *stock) remaining() []capacity.Offering {
 	for _, o := range s.offerings[len(s.left):] {
 		o.Domains = slices.Clone(o.Domains)
 		for i := range o.Domains {
 			d := &o.Domains[i]
-			d.Available = max(d.Available-s.used[pool{o.Name, d.Name}]-s.reserved[pool{o.Name, d.Name}], 0)
+			d.Available = max(d.Available-s.taken(pool{o.Name, d.Name}), 0)
 		}
 		s.left = append(s.left, o.Offering)
 	}
 	return s.left
-}
-
-func (s *stock) affords(launches []plan.Launch) bool {
-	wanted := map[pool]int32{}
-	for _, l := range launches {
-		wanted[pool{l.Offering, l.Domain}]++
-	}
-	for _, o := range s.remaining() {
-		for _, d := range o.Domains {
-			if at := (pool{o.Name, d.Name}); wanted[at] <= d.Available {
-				delete(wanted, at)
-			}
-		}
-	}
-	return len(wanted) == 0
 }
 
 // publishPause is the pause between two updates of the stock, for each cluster, as every feed contains it.
@@ -121,6 +138,11 @@ func (s *stock) outdated(now time.Time, clusters int, coarse bool) bool {
 				n = plan.Coarse(n)
 			}
 			shown = append(shown, n)
+		}
+	}
+	for _, at := range sortedPools(s.held) { // feeds show less than is reserved if the stock has shrunk
+		if unused := s.unused(at); unused < s.held[at] {
+			shown = append(shown, int64(unused))
 		}
 	}
 	if s.publishAt = (time.Time{}); slices.Equal(shown, s.published) {

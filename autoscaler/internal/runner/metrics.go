@@ -1,6 +1,8 @@
 package runner
 
 import (
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -50,7 +52,7 @@ type gauges struct {
 // gaugeSet has the gauges of one scrape.
 type gaugeSet struct {
 	machines, pods, held, silent, halted, reclaims, available, feeds *prometheus.GaugeVec
-	cost, bound                                                      *prometheus.GaugeVec
+	cost, bound, reserved                                            *prometheus.GaugeVec
 	all                                                              []*prometheus.GaugeVec
 }
 
@@ -68,6 +70,7 @@ func newGaugeSet() (v gaugeSet) {
 	v.cost = gauge("cost_per_hour", "The price of the cluster's machines, those on their way included.", "cluster")
 	v.bound = gauge("cost_bound_per_hour", "The least that the cluster's pods could cost, if nodes and pods could be divided.", "cluster")
 	v.available = gauge("offering_available", "Machines of an offering that can still be launched, by domain.", "offering", "domain")
+	v.reserved = gauge("reserved_machines", "Machines that dispatchers have reserved for the cluster, and that it has not launched yet.", "cluster", "offering", "domain")
 	v.feeds = gauge("feed_subscribers", "Open feed subscriptions.")
 	return v
 }
@@ -83,7 +86,7 @@ func (gauges) Describe(ch chan<- *prometheus.Desc) {
 func (g gauges) Collect(ch chan<- prometheus.Metric) {
 	v, one := newGaugeSet(), map[bool]float64{true: 1}
 	var offerings []capacity.Offering
-	needs := map[string][]capacity.Need{}
+	states := map[string]engine.Status{}
 	g.env.Read(func(_ time.Time, e engine.Control) {
 		offerings = e.Stock()
 		for _, id := range e.Clusters() {
@@ -99,7 +102,10 @@ func (g gauges) Collect(ch chan<- prometheus.Metric) {
 			v.halted.WithLabelValues(id).Set(one[s.Halted])
 			v.reclaims.WithLabelValues(id).Set(float64(s.Reclaims))
 			v.cost.WithLabelValues(id).Set(s.CostPerHour)
-			needs[id] = s.Needs
+			e.Dispatch().Reserved(id, func(offering, domain string, n int32) {
+				v.reserved.WithLabelValues(id, offering, domain).Set(float64(n))
+			})
+			states[id] = s
 		}
 		for _, o := range offerings {
 			for _, d := range o.Domains {
@@ -107,9 +113,14 @@ func (g gauges) Collect(ch chan<- prometheus.Metric) {
 			}
 		}
 	})
-	prices := bound.NewPrices(offerings)
-	for id := range needs { // a linear program for each cluster, so not while the engine is locked
-		v.bound.WithLabelValues(id).Set(prices.PerHour(needs[id]))
+	// prices are by the offerings that a cluster may not use.
+	prices := map[string]bound.Prices{}
+	for id, s := range states { // a linear program for each cluster, so not while the engine is locked
+		key := strings.Join(s.Barred, " ")
+		if _, known := prices[key]; !known {
+			prices[key] = bound.NewPrices(slices.DeleteFunc(slices.Clone(offerings), func(o capacity.Offering) bool { return slices.Contains(s.Barred, o.Name) }))
+		}
+		v.bound.WithLabelValues(id).Set(prices[key].PerHour(s.Needs))
 	}
 	v.feeds.WithLabelValues().Set(float64(g.hub.Subscribers()))
 	for _, gauge := range v.all {

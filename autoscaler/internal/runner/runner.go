@@ -45,6 +45,7 @@ type Runner struct {
 	Start   func(func())
 	running sync.WaitGroup
 
+	shares    *replica.Exchange
 	writes    chan struct{}
 	restoring sync.Mutex
 }
@@ -89,6 +90,7 @@ func New(e *engine.Engine, s store.Store, p provider.Interface, replicas replica
 	env := &env{Log: log, Replicas: replica.NewTable(replicas, log), provider: p, clock: c, kick: make(chan struct{}, 1), engine: engine.Control{Engine: e}}
 	r := &Runner{env: env, Inbox: newInbox(env), Store: s, Tracer: noop.Tracer{}, writes: make(chan struct{}, store.Concurrency)}
 	r.Metrics, r.Calls, r.Start = newMetrics(registry, env, r.Hub), newCalls(env, s.Queue(c), r.Restore), r.running.Go
+	r.shares = replica.NewExchange(env.Replicas, c, env.With)
 	r.Note = func(n engine.Note) {
 		if n.From == n.To {
 			log.Info("Decision", "cluster", n.Cluster, "subject", n.Subject, "reason", n.Why)
@@ -108,7 +110,7 @@ func (r *Runner) Run(ctx context.Context) error {
 	group.Go(func() error { return r.listPeriodically(ctx) })
 	group.Go(func() error { return r.Replicas.Follow(ctx, r.clock, r.Restore) })
 	if r.Replicas.Member() != "" {
-		group.Go(func() error { return r.Replicas.ExchangeShares(ctx, r.clock, r.Store, r.With) })
+		group.Go(func() error { return r.shares.Run(ctx, r.Store) })
 	}
 	err := group.Wait()
 	r.running.Wait()

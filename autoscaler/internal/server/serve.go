@@ -80,6 +80,7 @@ func Serve(ctx context.Context, cfg *configv1alpha1.AutoscalerConfiguration, con
 	r.Tracer = traces.Tracer("drover-autoscaler")
 	service := New(r, clk, cfg.Feed.Debounce.Duration, cfg.Feed.Period.Duration, nil)
 	defer service.others.close()
+	service.dispatch.rights = cfg.Dispatchers
 	streams := uint32(transport.MaxCalls)
 	if replicas != nil {
 		if service.others.credentials, err = transport.ReplicaCredentials(cfg.TLS); err != nil {
@@ -111,7 +112,7 @@ func Serve(ctx context.Context, cfg *configv1alpha1.AutoscalerConfiguration, con
 	healthServer := health.NewServer()
 	healthpb.RegisterHealthServer(server, healthServer)
 	for _, service := range []string{fleetpb.InfrastructureAutoscaler_ServiceDesc.ServiceName,
-		fleetpb.CapacityFeed_ServiceDesc.ServiceName} {
+		fleetpb.CapacityFeed_ServiceDesc.ServiceName, fleetpb.FleetDispatch_ServiceDesc.ServiceName} {
 		healthServer.SetServingStatus(service, healthpb.HealthCheckResponse_SERVING)
 	}
 	reflection.Register(server)

@@ -31,6 +31,7 @@ type Server struct {
 
 	inbox            *runner.Inbox
 	others           *forwarder
+	dispatch         *dispatchService
 	clock            clock.Clock
 	debounce, period time.Duration
 	session          string
@@ -40,26 +41,32 @@ type Server struct {
 
 // New returns a server that delays changes of a feed by debounce, and repeats feeds every period. It connects to other replicas with creds.
 func New(r *runner.Runner, c clock.Clock, debounce, period time.Duration, creds credentials.TransportCredentials) *Server {
-	return &Server{inbox: r.Inbox, others: &forwarder{replicas: r.Replicas, credentials: creds, conns: map[string]*grpc.ClientConn{}},
+	others := &forwarder{replicas: r.Replicas, credentials: creds, conns: map[string]*grpc.ClientConn{}}
+	return &Server{inbox: r.Inbox, others: others, dispatch: &dispatchService{local: r.Dispatch(), replicas: r.Replicas, others: others},
 		clock: c, debounce: debounce, period: period, session: RandomID(), started: c.Now()}
 }
 
 // RandomID returns ten random lower-case letters and digits.
 func RandomID() string { return strings.ToLower(rand.Text()[:10]) }
 
-// Register adds both services to s.
+// Register adds the services to r.
 func (s *Server) Register(r grpc.ServiceRegistrar) {
 	fleetpb.RegisterInfrastructureAutoscalerServer(r, s)
 	fleetpb.RegisterCapacityFeedServer(r, s)
+	fleetpb.RegisterFleetDispatchServer(r, s.dispatch)
 }
 
-// statusOf returns the status for an error of the runner. The caller retries, unless its message is invalid or its own deadline is exceeded.
+// statusOf returns the status for an error of the runner. The caller retries after UNAVAILABLE.
 func statusOf(err error) error {
 	switch {
 	case err == nil:
 		return nil
 	case errors.As(err, &runner.InvalidError{}):
 		return status.Error(codes.InvalidArgument, err.Error())
+	case errors.Is(err, engine.ErrNoStock):
+		return status.Error(codes.ResourceExhausted, err.Error())
+	case errors.Is(err, engine.ErrUnknownCluster) || errors.Is(err, engine.ErrTooManyReservations):
+		return status.Error(codes.FailedPrecondition, err.Error())
 	case errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded):
 		return status.FromContextError(err).Err()
 	}

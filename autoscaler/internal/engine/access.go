@@ -1,0 +1,38 @@
+package engine
+
+import (
+	"slices"
+
+	"github.com/drover-sh/drover/autoscaler/provider"
+)
+
+// mayUse reports whether an offering is for a cluster.
+func mayUse(o *provider.Offering, cluster string) bool {
+	return len(o.Clusters) == 0 || slices.Contains(o.Clusters, cluster)
+}
+
+// offerings returns the offerings that the cluster may use. To the cluster, all others do not exist. The caller must not change them.
+func (s *scope) offerings() []provider.Offering {
+	if len(s.barred()) == 0 {
+		return s.stock.offerings
+	}
+	return slices.DeleteFunc(slices.Clone(s.stock.offerings), func(o provider.Offering) bool { return !mayUse(&o, s.id) })
+}
+
+// offering returns an offering by its name; nil if there is none that the cluster may use.
+func (s *scope) offering(name string) *provider.Offering {
+	if o := s.stock.offering(name); o != nil && mayUse(o, s.id) {
+		return o
+	}
+	return nil
+}
+
+// barred returns the names of the offerings that the cluster may not use.
+func (s *scope) barred() (names []string) {
+	for i := range s.stock.offerings {
+		if o := &s.stock.offerings[i]; !mayUse(o, s.id) {
+			names = append(names, o.Name)
+		}
+	}
+	return names
+}

@@ -1,0 +1,92 @@
+package engine
+
+import (
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+	corev1 "k8s.io/api/core/v1"
+
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/capacity/wire"
+)
+
+// poolsOf returns the pools that a cluster may use, with their exact stock.
+func poolsOf(now time.Time, c *cluster) (out []*fleetpb.Pool) {
+	sizes, closed, remaining := c.machines.expectedSizes(), c.machines.backoffs.closed(now), c.stock.remaining()
+	// A limit on the rate only delays launches.
+	bounds := slices.DeleteFunc(limits(now, c.machines, c.demand.last.Quotas), func(l plan.Limit) bool { return l.Unit == plan.UnitLaunches })
+	var offerings []*provider.Offering // of each row
+	for i := range c.stock.offerings {
+		o := &c.stock.offerings[i]
+		if !mayUse(o, c.id) {
+			continue
+		}
+		allocatable := o.Allocatable
+		if less := sizes[o.Name]; less != nil {
+			allocatable = less
+		}
+		for j, d := range o.Domains {
+			labels := map[string]string{}
+			maps.Copy(labels, o.Labels)
+			maps.Copy(labels, d.Labels)
+			row := &fleetpb.Pool{Offering: o.Name, Domain: d.Name, Free: remaining[i].Domains[j].Available, Total: d.Available,
+				StockUnknown: o.StockUnknown, Cost: o.Cost, Shape: &fleetpb.NodeShape{Labels: labels, Taints: wire.TaintsToProto(o.Taints),
+					Resources: besideDaemons(allocatable, c.demand.last.Daemons, labels, o.Taints).Strings()}}
+			if !slices.Contains(closed[o.Name], d.Name) {
+				row.Available = row.Free
+			}
+			if o.ProvisioningTime > 0 {
+				row.ProvisioningTime = durationpb.New(o.ProvisioningTime)
+			}
+			for k := range bounds { // the reserved machines will count when they are launched
+				bounds[k].Left -= float64(c.reservations.held[pool{o.Name, d.Name}]) * useOf(&bounds[k], o, labels)
+			}
+			out, offerings = append(out, row), append(offerings, o)
+		}
+	}
+	const roundingError = 1e-9
+	for i, row := range out {
+		for k := range bounds {
+			if use := useOf(&bounds[k], offerings[i], row.Shape.Labels); use > 0 {
+				row.Available = int32(min(float64(row.Available), max(math.Floor(bounds[k].Left/use+roundingError), 0)))
+			}
+		}
+	}
+	return out
+}
+
+// useOf returns how much of a limit a new machine uses.
+func useOf(l *plan.Limit, o *provider.Offering, labels map[string]string) float64 {
+	switch {
+	case l.Offering != "" && l.Offering != o.Name, !capacity.MatchesAll(l.Requirements, labels):
+		return 0
+	case l.Unit == plan.UnitResource:
+		return float64(o.Allocatable[l.Resource])
+	case l.Unit == plan.UnitCost:
+		return o.Cost
+	}
+	return 1
+}
+
+// besideDaemons returns what DaemonSets leave of a new node. As in a plan, those that are only expected get at most half of it.
+func besideDaemons(allocatable capacity.Resources, daemons []capacity.Daemon, labels map[string]string, taints []corev1.Taint) capacity.Resources {
+	free, half := allocatable, capacity.Resources{}
+	for name, amount := range allocatable {
+		half[name] = amount / 2
+	}
+	for _, d := range daemons {
+		if !d.RunsOn(labels, taints) || d.Expected && !d.Resources.Fits(half) {
+			continue
+		}
+		if free = free.Sub(d.Resources); d.Expected {
+			half = half.Sub(d.Resources)
+		}
+	}
+	return free
+}

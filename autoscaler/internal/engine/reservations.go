@@ -1,0 +1,205 @@
+package engine
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+// Errors of a reservation that is valid, but cannot be made now.
+var (
+	ErrNoStock             = errors.New("the stock is too small")
+	ErrUnknownCluster      = errors.New("the cluster has never sent a roll-up")
+	ErrTooManyReservations = errors.New("the cluster has too many reservations")
+)
+
+// maxReservations bounds the reservations of a cluster, and so the size of its record.
+const maxReservations = 10_000
+
+// reservations are the stock that dispatchers have taken for a cluster. Only this cluster can launch these machines.
+type reservations struct {
+	*scope
+	// all has the oldest first.
+	all []*reservation
+	// held is the sum of all.
+	held map[pool]int32
+	// announced is what requests in progress would add. Only other replicas count it.
+	announced map[*Reservation]map[pool]int32
+	// changedAt is when a reservation last changed or was announced.
+	changedAt time.Time
+}
+
+// reservation holds stock until it ends. It stays when all its machines are launched, so that its dispatcher can see that.
+type reservation struct {
+	reservationKey
+	machines map[pool]int32
+	until    time.Time
+}
+
+// reservationKey has no dispatcher if the autoscaler runs without TLS.
+type reservationKey struct{ dispatcher, id string }
+
+func (s *reservations) find(key reservationKey) *reservation {
+	if i := slices.IndexFunc(s.all, func(r *reservation) bool { return r.reservationKey == key }); i >= 0 {
+		return s.all[i]
+	}
+	return nil
+}
+
+// growth returns what a request takes besides what its reservation still holds, or an error if that is not free.
+func (s *reservations) growth(want *Reservation) (map[pool]int32, error) {
+	has, more := s.find(want.key), map[pool]int32{}
+	if has == nil {
+		if has = (&reservation{}); len(s.all) >= maxReservations {
+			return nil, fmt.Errorf("%w: %d is the limit", ErrTooManyReservations, maxReservations)
+		}
+	}
+	for _, at := range sortedPools(want.machines) {
+		n := want.machines[at] - has.machines[at]
+		if n <= 0 {
+			continue
+		}
+		if s.offering(at.offering) == nil {
+			return nil, fmt.Errorf("%w: cluster %q has no offering %q", ErrNoStock, s.id, at.offering)
+		}
+		if free := s.stock.free(at); n > free {
+			return nil, fmt.Errorf("%w: %d more machines of %s in %s are wanted, and %d are free", ErrNoStock, n, at.offering, at.domain, free)
+		}
+		more[at] = n
+	}
+	return more, nil
+}
+
+// reserve adds or replaces a reservation. One that is replaced keeps its age.
+func (s *reservations) reserve(now time.Time, want *Reservation) error {
+	if _, err := s.growth(want); err != nil {
+		return err
+	}
+	r := s.find(want.key)
+	if r == nil {
+		r = &reservation{reservationKey: want.key}
+		s.all = append(s.all, r)
+	}
+	r.until = now.Add(want.ttl)
+	s.set(now, r, want.machines)
+	s.store()
+	s.wake(now) // the plan also sets the timer for the end
+	return nil
+}
+
+// set changes what a reservation holds, and tells the clusters whose stock changes.
+func (s *reservations) set(now time.Time, r *reservation, machines map[pool]int32) {
+	if maps.Equal(r.machines, machines) {
+		return
+	}
+	for at, n := range r.machines {
+		if s.hold(at, -n); n > machines[at] {
+			s.agenda.stockFreed(now.Add(s.policy.PassDebounce))
+		}
+	}
+	for at, n := range machines {
+		s.hold(at, n)
+	}
+	r.machines, s.changedAt, s.stock.publishAt = maps.Clone(machines), now, now
+	s.publish()
+}
+
+func (s *reservations) hold(at pool, n int32) {
+	addTo(s.held, at, n)
+	s.stock.hold(at, n)
+}
+
+// end removes the reservations that match.
+func (s *reservations) end(now time.Time, matches func(*reservation) bool) (ended bool) {
+	s.all = slices.DeleteFunc(s.all, func(r *reservation) bool {
+		if !matches(r) {
+			return false
+		}
+		s.set(now, r, nil)
+		ended = true
+		return true
+	})
+	return ended
+}
+
+// clear removes all reservations from the memory, but not from the store.
+func (s *reservations) clear(now time.Time) { s.end(now, func(*reservation) bool { return true }) }
+
+func (s *reservations) expire(now time.Time) {
+	if s.end(now, func(r *reservation) bool { return !s.before(now, r.until) }) {
+		s.store()
+	}
+}
+
+// launched subtracts new machines from the oldest reservations of their pools. Those that remain are subtracted from other pools of the same
+// offering: the cluster has chosen another domain than the dispatcher.
+func (s *reservations) launched(now time.Time, machines map[pool]int32) {
+	if len(s.held) == 0 {
+		return
+	}
+	for _, samePool := range []bool{true, false} {
+		for _, at := range sortedPools(machines) {
+			for _, r := range s.all {
+				for _, from := range sortedPools(r.machines) {
+					n := min(machines[at], r.machines[from])
+					if n == 0 || from.offering != at.offering || samePool && from != at {
+						continue
+					}
+					addTo(machines, at, -n)
+					addTo(r.machines, from, -n)
+					if s.hold(from, -n); from != at {
+						s.agenda.stockFreed(now.Add(s.policy.PassDebounce))
+					}
+				}
+			}
+		}
+	}
+}
+
+// usable returns the reserved machines that the cluster can launch, by offering and domain. They are fewer than it holds if the stock has shrunk.
+func (s *reservations) usable() (out map[string]map[string]int32) {
+	for at, n := range s.held {
+		if out == nil {
+			out = map[string]map[string]int32{}
+		}
+		if out[at.offering] == nil {
+			out[at.offering] = map[string]int32{}
+		}
+		out[at.offering][at.domain] = min(n, s.stock.unused(at))
+	}
+	return out
+}
+
+// affords reports whether the cluster can make the launches, from its reservations and from the free stock.
+func (s *reservations) affords(launches []plan.Launch) bool {
+	wanted, usable := map[pool]int32{}, s.usable()
+	for _, l := range launches {
+		wanted[pool{l.Offering, l.Domain}]++
+	}
+	for at, n := range wanted {
+		if s.offering(at.offering) == nil || n-usable[at.offering][at.domain] > s.stock.free(at) {
+			return false
+		}
+	}
+	return true
+}
+
+// shared returns what other replicas have to subtract from the stock.
+func (s *reservations) shared() []plan.Occupied {
+	rows := map[plan.Occupied]int32{}
+	for _, machines := range append(slices.Collect(maps.Values(s.announced)), s.held) {
+		for at, n := range machines {
+			rows[plan.Occupied{Offering: at.offering, Domain: at.domain}] += n
+		}
+	}
+	return occupiedRows(rows)
+}
+
+// changedLately reports whether other replicas may still count earlier reservations. They keep the share of a cluster that is left out.
+func (s *reservations) changedLately(now time.Time) bool {
+	return now.Before(s.changedAt.Add(PeerLife))
+}
