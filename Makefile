@@ -44,7 +44,7 @@ GOTEST = mkdir -p $(TEST_RESULTS) && DROVER_PROGRAMS_BUILT=1 AWS_EC2_METADATA_DI
 E2E := ./test/integration ./test/chaos ./test/replicas ./playground
 # The packages with goroutines. api, capacity and sharding have none.
 RACE := ./queue/... ./internal/objects/... ./demand/... ./transport/... ./autoscaler/... ./controllers/... \
-	./internal/harness/process/... ./internal/harness/link/... ./internal/manager/... ./internal/coordinator/... ./internal/kubectl/... ./kueue/admission/... ./kueue/internal/... ./kueue/provisioning/... ./plugins/... ./examples/...
+	./internal/harness/process/... ./internal/harness/link/... ./internal/manager/... ./internal/coordinator/... ./internal/kubectl/... ./kueue/admission/... ./kueue/dispatcher/... ./kueue/internal/... ./kueue/provisioning/... ./plugins/... ./examples/...
 # With WITHOUT_RACE_PACKAGES=1, `make test` leaves these to `make test-race`. The exceptions are the packages with a race_test.go: they
 # try fewer cases under the race detector.
 RACE_ONLY = $(shell $(GO) list -f '{{.ImportPath}} {{.IgnoredGoFiles}}' $(RACE) | grep -vw race_test.go | cut -d ' ' -f 1)

@@ -31,7 +31,9 @@ import (
 	"github.com/drover-sh/drover/internal/component"
 	"github.com/drover-sh/drover/internal/crds"
 	"github.com/drover-sh/drover/kueue/admission"
+	"github.com/drover-sh/drover/kueue/dispatcher"
 	"github.com/drover-sh/drover/kueue/provisioning"
+	"github.com/drover-sh/drover/transport"
 	"github.com/drover-sh/drover/transport/watches"
 )
 
@@ -112,7 +114,7 @@ func build(ctx context.Context, restConfig *rest.Config, config *configv1alpha1.
 		return nil, fmt.Errorf("setting up the back-stop: %w", err)
 	}
 	if config.Kueue.Enabled {
-		if err := setupKueue(ctx, mgr, config); err != nil {
+		if err := setupKueue(ctx, mgr, config, conn); err != nil {
 			return nil, err
 		}
 	}
@@ -121,7 +123,7 @@ func build(ctx context.Context, restConfig *rest.Config, config *configv1alpha1.
 
 // setupKueue adds the controllers for Kueue. Without Kueue's CRDs it returns an error, because the caches would never sync. If their
 // objects cannot be listed, the manager runs without these controllers: the pod of Kueue's conversion webhook may be waiting for a node.
-func setupKueue(ctx context.Context, mgr ctrlmanager.Manager, config *configv1alpha1.ManagerConfiguration) error {
+func setupKueue(ctx context.Context, mgr ctrlmanager.Manager, config *configv1alpha1.ManagerConfiguration, conn grpc.ClientConnInterface) error {
 	kueue := kueuev1beta2.SchemeGroupVersion.WithKind
 	kind := kueue("Workload")
 	if _, err := mgr.GetRESTMapper().RESTMapping(kind.GroupKind(), kind.Version); err != nil {
@@ -152,6 +154,32 @@ func setupKueue(ctx context.Context, mgr ctrlmanager.Manager, config *configv1al
 		},
 	}); err != nil {
 		return fmt.Errorf("setting up the ProvisioningRequest class: %w", err)
+	}
+	if err := dispatcher.SetupWorker(mgr, conn, config.ClusterID, config.Namespace, claims); err != nil {
+		return fmt.Errorf("setting up the reports for a dispatcher: %w", err)
+	}
+	if config.Kueue.Dispatcher.Enabled {
+		return setupDispatcher(ctx, mgr, config)
+	}
+	return nil
+}
+
+// setupDispatcher adds the MultiKueue dispatcher. It has a connection of its own, as it has its own certificate.
+func setupDispatcher(ctx context.Context, mgr ctrlmanager.Manager, config *configv1alpha1.ManagerConfiguration) error {
+	autoscaler := config.Autoscaler
+	if own := config.Kueue.Dispatcher.TLS; own != (configv1alpha1.ClientTLS{}) || !autoscaler.TLS.Insecure {
+		autoscaler.TLS = own
+	}
+	if _, err := transport.ClientCredentials(autoscaler.TLS); err != nil {
+		return &component.ConfigError{Err: fmt.Errorf("kueue.dispatcher.%w", err)}
+	}
+	conn, err := rollup.Dial(autoscaler)
+	if err != nil {
+		return &component.ConfigError{Err: err}
+	}
+	context.AfterFunc(ctx, func() { _ = conn.Close() })
+	if err := dispatcher.SetupWithManager(mgr, conn, config.Kueue.Dispatcher); err != nil {
+		return fmt.Errorf("setting up the dispatcher: %w", err)
 	}
 	return nil
 }

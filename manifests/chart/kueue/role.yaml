@@ -67,6 +67,9 @@ rules:
   resources:
   - admissionchecks
   - clusterqueues
+  - localqueues
+  - multikueueclusters
+  - multikueueconfigs
   - resourceflavors
   verbs:
   - list

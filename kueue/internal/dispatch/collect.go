@@ -1,0 +1,93 @@
+package dispatch
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/drover-sh/drover/kueue/internal/room"
+)
+
+// collect keeps the room and the stock that are free for a job that no option can carry yet, so that later jobs do not get them. It does so
+// where the fewest machines are missing, and returns that cluster; none if the whole stock could never carry the job.
+func (p *pass) collect(options []*option) (cluster string, reserve machines) {
+	var best *collection
+	for _, o := range options {
+		if !o.short {
+			continue
+		}
+		// The free room is left out, as the nodes with that room are part of the whole stock.
+		for _, whole := range placements(o.sets, nil, o.worker.pools, wholeStock) {
+			if c := p.collection(o, whole); best == nil || c.missing < best.missing {
+				best = c
+			}
+		}
+	}
+	if best == nil {
+		return "", nil
+	}
+	best.worker.room.Hold(room.Holding{PodSets: best.sets})
+	p.take(best.worker, best.reserve)
+	best.lost += fmt.Sprintf("; it collects machines here as they become free, and lacks %d of %d", best.missing, best.needed)
+
+	// Empty nodes of the same pools in other clusters return to the stock only if no later job gets them.
+	held := map[*worker]bool{best.worker: true}
+	for _, o := range options {
+		if !held[o.worker] && o.short && o.uses(best.pools) {
+			held[o.worker] = true
+			o.worker.room.Hold(room.Holding{PodSets: part(o.sets, best.missing, best.needed)})
+		}
+	}
+	return best.worker.name, best.reserve
+}
+
+// wholeStock returns the stock of a pool if all its machines were free. It is 0 if the worker could not get them anyway.
+func wholeStock(from *pool) int32 {
+	if from.limited() {
+		return 0
+	}
+	return from.total
+}
+
+// collection is what a job has of the machines that it needs in some pools.
+type collection struct {
+	*option
+	pools           []*pool
+	reserve         machines
+	needed, missing int32
+}
+
+func (p *pass) collection(o *option, whole placement) *collection {
+	c := &collection{option: o, pools: whole.pools, reserve: machines{}}
+	for _, n := range whole.machines {
+		c.needed += n
+	}
+	onRoom := room.New(room.Nodes(o.worker.room)).Place(o.sets)
+	c.missing = share(c.needed, onRoom.Wanted-onRoom.Placed, onRoom.Wanted)
+	for _, from := range c.pools {
+		if n := min(c.missing, p.available(from)); n > 0 {
+			c.reserve[from.poolName], c.missing = n, c.missing-n
+		}
+	}
+	return c
+}
+
+// uses reports whether the option's pods could run in one of the pools of another worker.
+func (o *option) uses(pools []*pool) bool {
+	return slices.ContainsFunc(o.worker.pools, func(own *pool) bool {
+		return holds(&own.node, o.sets) > 0 && slices.ContainsFunc(pools, func(other *pool) bool { return other.poolName == own.poolName })
+	})
+}
+
+// part returns the sets with the part n/of of their pods.
+func part(sets []room.PodSet, n, of int32) []room.PodSet {
+	sets = slices.Clone(sets)
+	for i := range sets {
+		sets[i].Count = share(sets[i].Count, n, of)
+	}
+	return sets
+}
+
+// share returns the part n/of of a total, rounded up.
+func share(total, n, of int32) int32 {
+	return int32((int64(total)*int64(n) + int64(of) - 1) / int64(max(of, 1)))
+}

@@ -1,0 +1,246 @@
+package dispatch
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/backoff"
+	"github.com/drover-sh/drover/kueue/internal/room"
+)
+
+// Reasons of the condition CapacityChosen.
+const (
+	ReasonDispatched  = "Dispatched"
+	ReasonNoCapacity  = "NoCapacity"
+	ReasonCollecting  = "Collecting"
+	ReasonWorkersAway = "WorkersAway"
+)
+
+const (
+	// shortPatience is how long a worker may lack capacity for a job: its feed may not show the reservation yet.
+	shortPatience = 4 * time.Second
+	// patience is how long a worker may be away, or refuse quota: it may be restarting, or preempting other workloads.
+	patience = 20 * time.Second
+	// A job is not sent to the same cluster and flavors again for a time that doubles with each failure.
+	firstPause, longestPause = 15 * time.Second, 10 * time.Minute
+)
+
+// Dispatcher remembers which jobs have failed where. After a restart, a job may be sent there once more. Everything else is in the inputs.
+type Dispatcher struct {
+	CollectAfter, StartTimeout time.Duration
+	Devices                    demand.Devices
+
+	histories map[string]*history // by job
+}
+
+type history struct {
+	// troubled is since when the job's worker cannot start it; zero: it can.
+	troubled time.Time
+	failures map[target]failure
+}
+
+// target is a cluster and its flavors, as in the annotation.
+type target struct{ cluster, flavors string }
+
+type failure struct {
+	count int
+	until time.Time
+	why   string
+}
+
+// Decision is the next step for a job that is not on its way to a worker.
+type Decision struct {
+	Job    *Job
+	Reason string
+	// Lines describe each option, the best first.
+	Lines []string
+	// Cluster is nominated if the reason is ReasonDispatched. Otherwise it is where the job collects machines, if it does.
+	Cluster string
+	// Flavors is the value of the annotation with the chosen flavors.
+	Flavors string
+	// Reserve has to be reserved for the cluster first; nil if it is reserved already, or no machine is needed.
+	Reserve *fleetpb.Reservation
+}
+
+// Release is a reservation to end.
+type Release struct{ Cluster, ID string }
+
+// pass is the state of the fleet while the jobs take their capacity, one after the other.
+type pass struct {
+	*Dispatcher
+	now     time.Time
+	workers map[string]*worker
+	// free is the stock that all workers share.
+	free machines
+}
+
+// Decide returns the reservations to end, and after that the steps for the jobs, which are in the order of Jobs. views has all their clusters.
+func (d *Dispatcher) Decide(now time.Time, jobs []*Job, views map[string]View) (releases []Release, decisions []Decision) {
+	p := d.newPass(now, jobs, views)
+	kept := map[Release]bool{}
+	var waiting []*Job
+	for _, j := range jobs {
+		if !j.admitted && (j.cluster == "" || p.fails(j)) {
+			waiting = append(waiting, j)
+		} else if w := p.workers[j.cluster]; w != nil && p.holdRoom(j, w) {
+			kept[Release{j.cluster, j.ID}] = true
+		}
+	}
+	// All other reservations are decided anew, in the order of the queue. So two jobs never keep half of the machines each.
+	for _, w := range p.workers {
+		for id, reserved := range w.reservations {
+			for name, n := range reserved {
+				if !kept[Release{w.name, id}] {
+					p.free[name] += n
+				}
+			}
+		}
+	}
+	for _, j := range waiting {
+		next, reserve := p.choose(j)
+		if len(reserve) > 0 {
+			kept[Release{next.Cluster, j.ID}] = true
+			if !maps.Equal(reserve, p.workers[next.Cluster].reservations[j.ID]) || next.Reason == ReasonDispatched {
+				next.Reserve = &fleetpb.Reservation{Id: j.ID, Machines: reserve.rows()}
+			}
+		}
+		decisions = append(decisions, next)
+	}
+	for _, name := range slices.Sorted(maps.Keys(p.workers)) {
+		for _, id := range slices.Sorted(maps.Keys(p.workers[name].reservations)) {
+			if !kept[Release{name, id}] {
+				releases = append(releases, Release{name, id})
+			}
+		}
+	}
+	return releases, decisions
+}
+
+func (d *Dispatcher) newPass(now time.Time, jobs []*Job, views map[string]View) *pass {
+	p := &pass{d, now, map[string]*worker{}, machines{}}
+	for name, v := range views {
+		p.workers[name] = newWorker(name, v)
+		// Replicas of the autoscaler may be behind each other.
+		for _, row := range v.GetPools() {
+			at := poolName{row.Offering, row.Domain}
+			if n, seen := p.free[at]; !seen || row.Free < n {
+				p.free[at] = row.Free
+			}
+		}
+	}
+	before := d.histories
+	d.histories = map[string]*history{}
+	for _, j := range jobs {
+		if !j.admitted {
+			d.histories[j.ID] = cmp.Or(before[j.ID], &history{failures: map[target]failure{}})
+		}
+	}
+	return p
+}
+
+// fails reports whether a nominated job has to go elsewhere, and records that.
+func (p *pass) fails(j *Job) bool {
+	h := p.histories[j.ID]
+	why, patience := p.trouble(j)
+	if why == "" {
+		h.troubled = time.Time{}
+		return false
+	}
+	if h.troubled = cmp.Or(h.troubled, p.now); p.now.Sub(h.troubled) < patience {
+		return false
+	}
+	at := target{j.cluster, j.flavors}
+	// The pass is repeated with the same failure if the nomination could not be changed.
+	if last := h.failures[at]; !last.until.After(p.now) {
+		h.failures[at] = failure{last.count + 1, p.now.Add(backoff.Doubled(firstPause, last.count, longestPause)), why}
+	}
+	return true
+}
+
+// trouble returns why a nominated job does not start, and for how long that is accepted.
+func (p *pass) trouble(j *Job) (string, time.Duration) {
+	w := p.workers[j.cluster]
+	switch {
+	case w == nil || !slices.Contains(j.clusters, j.cluster):
+		return "the cluster is not in the MultiKueueConfig", 0
+	case p.now.Sub(j.nominated) >= p.StartTimeout:
+		return fmt.Sprintf("it was not admitted within %s", p.StartTimeout), 0
+	case w.blind:
+		return "", 0
+	case w.away != "":
+		return w.away, patience
+	}
+	for _, wl := range j.Workloads {
+		switch there := w.workloads[nameOf(wl)]; {
+		case there.GetState() == StateShort:
+			return cmp.Or(there.Message, "it got no nodes"), shortPatience
+		case there.GetState() == StateQueued && there.Message != "":
+			return "it got no quota: " + there.Message, patience
+		}
+	}
+	return "", 0
+}
+
+// holdRoom takes the room that a job on its way is going to use: the worker's report has it as free until the job is admitted, also on the
+// nodes that were launched for it. It reports whether the job still needs its reservation.
+func (p *pass) holdRoom(j *Job, w *worker) bool {
+	coming := *j
+	coming.Workloads = nil
+	for _, wl := range j.Workloads {
+		there := w.workloads[nameOf(wl)]
+		if there.GetState() != StateAdmitted && (there != nil || wl.Status.ClusterName == nil) {
+			coming.Workloads = append(coming.Workloads, wl)
+		}
+	}
+	if len(coming.Workloads) == 0 {
+		return false
+	}
+	for _, o := range p.optionsIn(&coming, w) {
+		if o.flavors == j.flavors {
+			w.room.Hold(room.Holding{PodSets: o.sets})
+		}
+	}
+	return true
+}
+
+// choose decides about a waiting job, takes its capacity, and returns the machines to reserve.
+func (p *pass) choose(j *Job) (Decision, machines) {
+	p.histories[j.ID].troubled = time.Time{}
+	options := p.options(j)
+	d := Decision{Job: j, Reason: ReasonNoCapacity}
+	var reserve machines
+	switch {
+	case len(options) > 0 && options[0].lost == "":
+		best := options[0]
+		d.Reason, d.Cluster, d.Flavors, reserve = ReasonDispatched, best.worker.name, best.flavors, best.machines
+		best.worker.room.Hold(room.Holding{PodSets: best.sets})
+		p.take(best.worker, reserve)
+	case !slices.ContainsFunc(options, func(o *option) bool { return o.worker.away == "" }):
+		d.Reason = ReasonWorkersAway
+	case p.now.Sub(j.Workloads[0].CreationTimestamp.Time) >= p.CollectAfter:
+		if d.Cluster, reserve = p.collect(options); d.Cluster != "" {
+			d.Reason = ReasonCollecting
+		}
+	}
+	for _, o := range options {
+		d.Lines = append(d.Lines, strings.ReplaceAll(o.line(options[0]), "\n", " "))
+	}
+	return d, reserve
+}
+
+// available returns how many machines of a pool its worker can still get.
+func (p *pass) available(from *pool) int32 { return min(p.free[from.poolName], from.limit) }
+
+func (p *pass) take(w *worker, taken machines) {
+	for _, from := range w.pools {
+		if p.free[from.poolName] -= taken[from.poolName]; from.limited() {
+			from.limit -= taken[from.poolName]
+		}
+	}
+}

@@ -1,0 +1,211 @@
+package dispatch
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/kueue/internal/flavors"
+	"github.com/drover-sh/drover/kueue/internal/podsets"
+	"github.com/drover-sh/drover/kueue/internal/room"
+)
+
+// option is a cluster and a choice of its flavors for a job.
+type option struct {
+	worker *worker
+	// flavors are separated by commas, and empty if the option stands for the whole cluster. rank is their place in the queue's order.
+	flavors string
+	rank    int
+	sets    []room.PodSet
+
+	// lost is why the option cannot carry the job; empty if it can. short: it lacks only capacity.
+	lost  string
+	short bool
+	placement
+	// spare is how many pods like the job's fit on the free room.
+	spare int64
+}
+
+// options returns all options of a job, the best first.
+func (p *pass) options(j *Job) (out []*option) {
+	for _, name := range j.clusters {
+		w := p.workers[name]
+		if w.away != "" {
+			out = append(out, &option{worker: w, lost: w.away})
+			continue
+		}
+		for _, o := range p.optionsIn(j, w) {
+			if o.lost = cmp.Or(o.lost, p.barred(j, o)); o.lost == "" {
+				o.place(p.available)
+			}
+			out = append(out, o)
+		}
+	}
+	slices.SortStableFunc(out, func(a, b *option) int {
+		if a.lost != "" || b.lost != "" {
+			return capacity.CompareBools(a.lost != "", b.lost != "")
+		}
+		// The smaller room is used first, so that the larger one is left for larger jobs.
+		return cmp.Or(a.compare(&b.placement), cmp.Compare(a.rank, b.rank), cmp.Compare(a.spare, b.spare))
+	})
+	return out
+}
+
+// compare sorts by free room, then by the start, then by the price.
+func (a *placement) compare(b *placement) int {
+	return cmp.Or(capacity.CompareBools(len(a.machines) > 0, len(b.machines) > 0), cmp.Compare(a.start, b.start), cmp.Compare(a.cost, b.cost),
+		capacity.CompareBools(a.unknown, b.unknown))
+}
+
+// optionsIn returns the choices of flavors that the worker's queue has for a job, without looking at capacity.
+func (d *Dispatcher) optionsIn(j *Job, w *worker) (out []*option) {
+	first := j.Workloads[0]
+	local := first.Namespace + "/" + string(first.Spec.QueueName)
+	q := w.queues[local]
+	if q == nil {
+		return []*option{{worker: w, lost: "it has no LocalQueue " + local + " with a ClusterQueue"}}
+	}
+	if q.problem != "" {
+		return []*option{{worker: w, lost: "its ClusterQueue is not active: " + q.problem}}
+	}
+	var allowed []string
+	if list, restricted := first.Annotations[flavors.AnnotationAllowed]; restricted {
+		allowed = flavors.Parse(list)
+	}
+	choices, excluded := flavors.Choices(first, q.Queue, allowed)
+	for i, c := range choices {
+		o := &option{worker: w, flavors: strings.Join(c.Flavors, ","), rank: i}
+		for _, wl := range j.Workloads {
+			o.sets = append(o.sets, d.podSets(wl, c, q, w.pools)...)
+		}
+		out = append(out, o)
+	}
+	for _, e := range excluded {
+		out = append(out, &option{worker: w, flavors: e.Flavor, lost: e.Why})
+	}
+	if len(out) == 0 {
+		return []*option{{worker: w, lost: "its ClusterQueue has no flavor for the resources of the pods"}}
+	}
+	return out
+}
+
+// podSets returns the pods of a workload. Like the worker's admission check, it lets them tolerate the taints of nodes that a flavor selects.
+func (d *Dispatcher) podSets(wl *kueue.Workload, c flavors.Choice, q *queue, pools []*pool) []room.PodSet {
+	sets := podsets.Read(wl, c.Assignments, q.Flavors, d.Devices)
+	for i := range sets {
+		set := &sets[i]
+		for _, from := range pools {
+			if len(set.NodeLabels) == 0 || !labels.ValidatedSetSelector(set.NodeLabels).Matches(labels.Set(from.node.Labels)) {
+				continue
+			}
+			for _, t := range from.node.Taints {
+				if !capacity.Tolerates(set.Profile.Tolerations, []corev1.Taint{t}) {
+					set.Profile.Tolerations = append(slices.Clip(set.Profile.Tolerations), corev1.Toleration{Key: t.Key, Value: t.Value, Effect: t.Effect})
+				}
+			}
+		}
+	}
+	return podsets.ForRoom(sets)
+}
+
+// barred returns why a job must not go to an option now, after it has failed in that cluster.
+func (p *pass) barred(j *Job, o *option) string {
+	failures := p.histories[j.ID].failures
+	if f := failures[target{o.worker.name, o.flavors}]; f.until.After(p.now) {
+		return fmt.Sprintf("the last attempt failed, and the next one is after %s: %s", f.until.UTC().Format(time.RFC3339), f.why)
+	}
+	for at := range failures {
+		// A copy keeps the flavors with which it was made. Kueue deletes it only while the cluster is not nominated.
+		if at.cluster == o.worker.name && (j.cluster == at.cluster || o.worker.workloads[nameOf(j.Workloads[0])] != nil) {
+			return "it still has the workload of the last attempt"
+		}
+	}
+	return ""
+}
+
+// place finds the best placement, or says what is missing.
+func (o *option) place(available func(*pool) int32) {
+	nodes := room.Nodes(o.worker.room)
+	all := placements(o.sets, nodes, o.worker.pools, available)
+	if len(all) == 0 {
+		o.lost, o.short = o.lack(nodes, available), true
+		return
+	}
+	o.placement = slices.MinFunc(all, func(a, b placement) int { return a.compare(&b) })
+	for i := range o.sets {
+		o.spare += roomFor(nodes, &o.sets[i])
+	}
+}
+
+// lack describes why the pods do not fit.
+func (o *option) lack(nodes []fit.Node, available func(*pool) int32) string {
+	for i := range o.sets {
+		set := &o.sets[i]
+		onRoom, onStock, offered, limited := roomFor(nodes, set), int64(0), false, ""
+		for _, from := range o.worker.pools {
+			each := roomFor([]fit.Node{from.node}, set)
+			onStock, offered = onStock+each*int64(available(from)), offered || each > 0
+			if each > 0 && from.limited() {
+				limited = "; a limit of the cluster or a failed launch keeps it from more"
+			}
+		}
+		switch needs := fmt.Sprintf("needs %d pods of set %s; Ready nodes have room for %d", set.Count, set.Name, onRoom); {
+		case onRoom+onStock >= int64(set.Count):
+		case !offered:
+			return needs + ", and no offering of the cluster fits them"
+		default:
+			return fmt.Sprintf("%s, and the stock for %d%s", needs, onStock, limited)
+		}
+	}
+	return fmt.Sprintf("needs %d pods; free room and stock cannot carry all of them together in their topology", pods(o.sets))
+}
+
+// line describes the option, and why it has lost against the best one.
+func (o *option) line(best *option) string {
+	head := "cluster " + o.worker.name
+	if o.flavors != "" {
+		head += ", flavor " + strings.ReplaceAll(o.flavors, ",", "+")
+	}
+	var verdict string
+	switch {
+	case o.lost != "":
+		return head + ": " + o.lost
+	case o == best:
+		verdict = "chosen"
+	case len(best.machines) == 0 && len(o.machines) > 0:
+		verdict = "needs new nodes"
+	case o.start > best.start:
+		verdict = "starts later"
+	case o.cost > best.cost:
+		verdict = "costs more"
+	case o.unknown && !best.unknown:
+		verdict = "its stock is unknown"
+	case o.rank > best.rank:
+		verdict = "comes later in its queue"
+	default:
+		verdict = "is no better"
+	}
+	return fmt.Sprintf("%s: %s (%s)", head, verdict, o.describe())
+}
+
+func (a *placement) describe() string {
+	if len(a.machines) == 0 {
+		return "Ready nodes have room"
+	}
+	var parts []string
+	for _, m := range a.machines.rows() {
+		parts = append(parts, fmt.Sprintf("%d × %s in %s", m.Count, m.Offering, m.Domain))
+	}
+	if a.start > 0 {
+		parts = append(parts, "about "+a.start.String())
+	}
+	return fmt.Sprintf("%s, %.2f an hour", strings.Join(parts, ", "), a.cost)
+}

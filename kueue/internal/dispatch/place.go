@@ -1,0 +1,129 @@
+package dispatch
+
+import (
+	"fmt"
+	"slices"
+	"sort"
+	"time"
+
+	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/kueue/internal/room"
+)
+
+// placement is a way to run pods in a worker: on free room, and on new machines.
+type placement struct {
+	machines machines
+	// pools are those that it could have used equally.
+	pools []*pool
+	// start is the time until the slowest machine is Ready, and cost the price of all for an hour.
+	start   time.Duration
+	cost    float64
+	unknown bool
+}
+
+// placements returns the ways to place all pods on the nodes and on as few new machines as possible. stock returns the machines of a pool.
+func placements(sets []room.PodSet, nodes []fit.Node, pools []*pool, stock func(*pool) int32) (out []placement) {
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n fit.Node) bool { return holds(&n, sets) == 0 })
+	pools = slices.DeleteFunc(slices.Clone(pools), func(p *pool) bool { return stock(p) <= 0 || holds(&p.node, sets) == 0 })
+	if enough(sets, nodes, nil) && room.New(nodes).Place(sets).Complete() {
+		return []placement{{}}
+	}
+	for _, some := range combinations(sets, pools) {
+		if p, ok := place(sets, nodes, some, stock); ok {
+			out = append(out, p)
+		}
+	}
+	return out
+}
+
+// combinations returns the lists of pools to try: each pool if pods have to share a domain, each offering, and all.
+func combinations(sets []room.PodSet, pools []*pool) (out [][]*pool) {
+	together := slices.ContainsFunc(sets, func(s room.PodSet) bool { return s.Profile.Group != nil && s.Profile.Group.TopologyKey != "" })
+	for from, i := 0, 0; i < len(pools); i++ {
+		if together {
+			out = append(out, pools[i:i+1])
+		}
+		if last := i+1 == len(pools); last || pools[i+1].offering != pools[i].offering {
+			if !together || i > from {
+				out = append(out, pools[from:i+1])
+			}
+			if last && from > 0 {
+				out = append(out, pools)
+			}
+			from = i + 1
+		}
+	}
+	return out
+}
+
+// place adds machines of the pools to the nodes, in their order, until the pods fit. Then it leaves out those that got no pod.
+func place(sets []room.PodSet, nodes []fit.Node, pools []*pool, stock func(*pool) int32) (p placement, ok bool) {
+	if !enough(sets, nodes, func(pod *fit.Pod) (n int64) {
+		for _, from := range pools {
+			each, _ := from.node.Fits(pod)
+			n += int64(each) * int64(stock(from))
+		}
+		return n
+	}) {
+		return p, false
+	}
+	all, of := slices.Clip(nodes), map[string]*pool{}
+	for _, from := range pools {
+		for range min(int(stock(from)), pods(sets), maxNodes) {
+			name := fmt.Sprintf("new-%06d", len(all))
+			all, of[name] = append(all, named(from.node, name)), from
+		}
+	}
+	try := func(added int) room.Placement { return room.New(all[:len(nodes)+added]).Place(sets) }
+	if !try(len(of)).Complete() {
+		return p, false
+	}
+	p = placement{machines: machines{}, pools: pools}
+	for _, name := range try(sort.Search(len(of), func(added int) bool { return try(added).Complete() })).Nodes {
+		if from := of[name]; from != nil {
+			p.machines[from.poolName]++
+			p.start, p.cost, p.unknown = max(p.start, from.start), p.cost+from.cost, p.unknown || from.unknown
+		}
+	}
+	return p, true
+}
+
+// enough is a quick test that every placement passes: each set would fit by itself. more returns the pods that fit elsewhere.
+func enough(sets []room.PodSet, nodes []fit.Node, more func(*fit.Pod) int64) bool {
+	for i := range sets {
+		n := roomFor(nodes, &sets[i])
+		if more != nil {
+			n += more(&fit.Pod{Profile: sets[i].Profile})
+		}
+		if n < int64(sets[i].Count) {
+			return false
+		}
+	}
+	return true
+}
+
+// roomFor returns how many pods of the set fit on the nodes.
+func roomFor(nodes []fit.Node, set *room.PodSet) (n int64) {
+	pod := &fit.Pod{Profile: set.Profile}
+	for i := range nodes {
+		each, _ := nodes[i].Fits(pod)
+		n += int64(each)
+	}
+	return n
+}
+
+// holds returns the largest number of pods of one set that fit on the node.
+func holds(n *fit.Node, sets []room.PodSet) (most int32) {
+	for i := range sets {
+		each, _ := n.Fits(&fit.Pod{Profile: sets[i].Profile})
+		most = max(most, each)
+	}
+	return most
+}
+
+func pods(sets []room.PodSet) (n int) {
+	for _, s := range sets {
+		n += int(s.Count)
+	}
+	return n
+}

@@ -1,0 +1,215 @@
+package dispatch
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/capacity/wire"
+	"github.com/drover-sh/drover/kueue/internal/flavors"
+	"github.com/drover-sh/drover/kueue/internal/room"
+)
+
+// States of a workload in a worker's report.
+const (
+	StateQueued   = "Queued"
+	StateWaiting  = "Waiting"
+	StateShort    = "Short"
+	StateAdmitted = "Admitted"
+)
+
+const (
+	// reportLife is the age at which a worker's report shows that its manager is away.
+	reportLife = 20 * time.Second
+	// maxNodes bounds the nodes of a report, which a worker may state freely.
+	maxNodes = 20_000
+)
+
+// View is what is known of a worker cluster.
+type View struct {
+	// ClusterView is the autoscaler's answer, or nil with the error in Err.
+	*fleetpb.ClusterView
+	Err error
+	// Inactive is why Kueue has no connection to the cluster; empty if it has one.
+	Inactive string
+}
+
+// poolName names a pool: an offering in a domain.
+type poolName struct{ offering, domain string }
+
+// machines are numbers of machines by pool.
+type machines map[poolName]int32
+
+func machinesOf(r *fleetpb.Reservation) machines {
+	out := machines{}
+	for _, m := range r.GetMachines() {
+		if m.Count > 0 {
+			out[poolName{m.Offering, m.Domain}] += m.Count
+		}
+	}
+	return out
+}
+
+func (m machines) rows() (out []*fleetpb.PoolMachines) {
+	for name, n := range m {
+		out = append(out, &fleetpb.PoolMachines{Offering: name.offering, Domain: name.domain, Count: n})
+	}
+	slices.SortFunc(out, func(a, b *fleetpb.PoolMachines) int {
+		return cmp.Or(cmp.Compare(a.Offering, b.Offering), cmp.Compare(a.Domain, b.Domain))
+	})
+	return out
+}
+
+// pool is a pool as one worker can use it.
+type pool struct {
+	poolName
+	node    fit.Node
+	total   int32
+	unknown bool
+	cost    float64
+	start   time.Duration
+	// limit is how many machines the worker may launch, if that is less than the free stock.
+	limit int32
+}
+
+func (p *pool) limited() bool { return p.limit < math.MaxInt32 }
+
+// worker is a worker cluster during one pass.
+type worker struct {
+	name string
+	// away is why it takes no jobs. blind: it is not known whether it works, so the jobs that are on their way there stay.
+	away  string
+	blind bool
+
+	room *room.Room
+	// pools are sorted by the time to start a node, then by price.
+	pools        []*pool
+	queues       map[string]*queue // by namespace/name of a LocalQueue
+	workloads    map[string]*fleetpb.WorkerWorkload
+	reservations map[string]machines
+}
+
+type queue struct {
+	flavors.Queue
+	problem string
+}
+
+func newWorker(name string, v View) *worker {
+	w := &worker{name: name, room: room.New(nil), queues: map[string]*queue{}, workloads: map[string]*fleetpb.WorkerWorkload{},
+		reservations: map[string]machines{}}
+	for _, r := range v.GetReservations() {
+		w.reservations[r.Id] = machinesOf(r)
+	}
+	switch err := w.read(v.ClusterView); {
+	case v.Inactive != "":
+		w.away = "Kueue cannot reach it: " + v.Inactive
+	case v.ClusterView == nil:
+		w.away, w.blind = fmt.Sprintf("the autoscaler does not describe it: %v", v.Err), true
+	case v.Problem != "":
+		w.away = v.Problem
+	case v.Room == nil:
+		w.away, w.blind = "its manager has not reported its queues and free room; it needs kueue.enabled", true
+	case v.RoomAge.AsDuration() > reportLife:
+		w.away = fmt.Sprintf("its manager has not reported for more than %s", reportLife)
+	case err != nil:
+		w.away = "its report is invalid: " + err.Error()
+	}
+	return w
+}
+
+func (w *worker) read(v *fleetpb.ClusterView) error {
+	for i, p := range v.GetPools() {
+		node, err := nodeOf(p.Shape)
+		if err != nil {
+			return fmt.Errorf("pools[%d]: %w", i, err)
+		}
+		out := &pool{poolName{p.Offering, p.Domain}, node, p.Total, p.StockUnknown, p.Cost, p.ProvisioningTime.AsDuration(), math.MaxInt32}
+		if p.Available < p.Free {
+			out.limit = p.Available
+		}
+		w.pools = append(w.pools, out)
+	}
+	slices.SortStableFunc(w.pools, func(a, b *pool) int {
+		return cmp.Or(cmp.Compare(a.start, b.start), cmp.Compare(a.cost, b.cost), cmp.Compare(a.offering, b.offering))
+	})
+	var nodes []fit.Node
+	for i, row := range v.GetRoom().GetNodes() {
+		node, err := nodeOf(row.Shape)
+		if err != nil {
+			return fmt.Errorf("nodes[%d]: %w", i, err)
+		}
+		for range min(int(row.Count), maxNodes-len(nodes)) {
+			nodes = append(nodes, named(node, "existing-"+strconv.Itoa(len(nodes))))
+		}
+	}
+	w.room = room.New(nodes)
+	for i, q := range v.GetRoom().GetQueues() {
+		read, err := queueOf(q)
+		if err != nil {
+			return fmt.Errorf("queues[%d]: %w", i, err)
+		}
+		for _, name := range q.LocalQueues {
+			w.queues[name] = read
+		}
+	}
+	for _, wl := range v.GetRoom().GetWorkloads() {
+		w.workloads[wl.Name] = wl
+	}
+	return nil
+}
+
+func nodeOf(shape *fleetpb.NodeShape) (fit.Node, error) {
+	resources, err := capacity.ParseResources(shape.GetResources())
+	if err != nil {
+		return fit.Node{}, err
+	}
+	taints, err := wire.TaintsFromProto(shape.GetTaints())
+	return fit.Cluster{}.New("", shape.GetLabels(), taints, resources), err
+}
+
+// named returns a node with a host name of its own.
+func named(n fit.Node, name string) fit.Node {
+	labels := map[string]string{}
+	maps.Copy(labels, n.Labels)
+	labels[corev1.LabelHostname] = name
+	n.Name, n.Labels = name, labels
+	return n
+}
+
+func queueOf(in *fleetpb.WorkerQueue) (*queue, error) {
+	out := &queue{flavors.Queue{Flavors: map[string]*kueue.ResourceFlavor{}}, in.Problem}
+	for _, g := range in.Groups {
+		var group kueue.ResourceGroup
+		for _, name := range g.Resources {
+			group.CoveredResources = append(group.CoveredResources, corev1.ResourceName(name))
+		}
+		for _, f := range g.Flavors {
+			taints, err := wire.TaintsFromProto(f.NodeTaints)
+			if err != nil {
+				return nil, fmt.Errorf("flavor %s: %w", f.Name, err)
+			}
+			flavor := &kueue.ResourceFlavor{Spec: kueue.ResourceFlavorSpec{NodeLabels: f.NodeLabels, NodeTaints: taints}}
+			for _, t := range f.Tolerations {
+				toleration, err := wire.TolerationFromProto(t)
+				if err != nil {
+					return nil, fmt.Errorf("flavor %s: %w", f.Name, err)
+				}
+				flavor.Spec.Tolerations = append(flavor.Spec.Tolerations, toleration)
+			}
+			flavor.Name, out.Flavors[f.Name] = f.Name, flavor
+			group.Flavors = append(group.Flavors, kueue.FlavorQuotas{Name: kueue.ResourceFlavorReference(f.Name)})
+		}
+		out.Groups = append(out.Groups, group)
+	}
+	return out, nil
+}
