@@ -175,9 +175,9 @@ func TestDecide(t *testing.T) {
 			w: workload(pods("main", 4, 8, gang)), hints: []Hint{gpuHint("a", 2), gpuHint("b", 2)},
 			state: kueue.CheckStatePending, reason: ReasonCapacityShort, message: []string{"2 available"},
 		},
-		"a gang waits for atomic provisioning": {
+		"a gang launches first without atomic provisioning": {
 			w: workload(pods("main", 3, 8, gang)), hints: []Hint{gpuHint("a", 9, oneByOne)},
-			state: kueue.CheckStatePending, reason: ReasonNotAtomic, message: []string{"no matching offering supports atomic provisioning"},
+			state: kueue.CheckStatePending, reason: ReasonProvisioning, message: []string{"no matching offering supports atomic provisioning"},
 		},
 		"a gang is rejected by configuration": {
 			w: config(func(c *fleetv1alpha1.CapacityCheckConfigSpec) { c.AtomicProvisioning = fleetv1alpha1.AtomicReject },
@@ -239,9 +239,9 @@ func TestDecide(t *testing.T) {
 		"room on Ready nodes needs no fresh hint": {
 			w: workload(pods("main", 1, 8)), room: []fit.Node{gpuNode("n1")}, state: kueue.CheckStateReady,
 		},
-		"a gang is not split between existing and new nodes": {
+		"a gang launches first if it needs existing and new nodes": {
 			w: workload(pods("main", 3, 8, gang)), hints: []Hint{gpuHint("a", 2)}, room: []fit.Node{gpuNode("n1")},
-			state: kueue.CheckStatePending, reason: ReasonCapacityShort,
+			state: kueue.CheckStatePending, reason: ReasonProvisioning, message: []string{"needs Ready nodes and new ones"},
 		},
 		"no rejection because of resources that only the quota has": {
 			w: workload(pods("main", 1, 8, func(s *PodSet) { s.Profile.Resources["cpu"] = 97000 })), hints: []Hint{gpuHint("a", 9)},

@@ -1,8 +1,6 @@
 package admission
 
 import (
-	"maps"
-
 	"github.com/drover-sh/drover/capacity"
 )
 
@@ -26,7 +24,7 @@ func (l *Ledger) Get(key string) (Promise, bool) {
 // Deprecated: Use Follow with a promise without nodes, or Release.
 func (l *Ledger) End(key string) {
 	if p := l.promises[key]; p != nil {
-		p.Nodes = map[string]int32{}
+		l.Promise(Promise{Key: key, Nodes: map[string]int32{}, Since: p.Since, Admitted: p.Admitted})
 	}
 }
 
@@ -34,7 +32,11 @@ func (l *Ledger) End(key string) {
 //
 // Deprecated: Use Follow.
 func (l *Ledger) Keep(live map[string]bool) {
-	maps.DeleteFunc(l.promises, func(key string, _ *Promise) bool { return !live[key] })
+	for key := range l.promises {
+		if !live[key] {
+			l.Release(key)
+		}
+	}
 }
 
 // Admitted records that Kueue has admitted the workload of a promise.

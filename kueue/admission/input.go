@@ -34,6 +34,8 @@ type Hint struct {
 	// Labels are the template's labels without its requirements.
 	Labels map[string]string
 
+	// stock says what Count means; empty: it is exact.
+	stock fleetv1alpha1.Stock
 	empty *fit.Node
 }
 
@@ -42,7 +44,7 @@ func HintOf(ac *fleetv1alpha1.AvailableCapacity, daemons []fit.Daemon) Hint {
 	return Hint{
 		Name: ac.Name, Template: capacity.TemplateOf(ac), Count: ac.Spec.AvailableCount,
 		Availability: ac.Spec.Availability, Cost: ac.Spec.Cost, Atomic: ac.Spec.SupportsAtomicProvisioning,
-		Labels: ac.Spec.NodeTemplate.Labels, Created: ac.CreationTimestamp.Time, Daemons: daemons,
+		Labels: ac.Spec.NodeTemplate.Labels, Created: ac.CreationTimestamp.Time, Daemons: daemons, stock: ac.Spec.Stock,
 		Ready:    ptr.Deref(ac.Spec.EstimatedProvisioningTime, metav1.Duration{}).Duration,
 		Observed: ptr.Deref(ac.Status.ObservedTime, metav1.Time{}).Time,
 	}
@@ -158,4 +160,6 @@ type Workload struct {
 	replaces bool
 	// hasPods: pods of that job run. PodSets then count only the added pods.
 	hasPods bool
+	// dispatched: the dispatcher has reserved stock for the workload.
+	dispatched bool
 }

@@ -2,6 +2,7 @@ package admission
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -26,6 +27,7 @@ type Promise struct {
 // UpcomingNode does not show its workload, so the oldest admitted promise is reduced first.
 type Ledger struct {
 	promises map[string]*Promise
+	totals   map[string]int32 // the nodes of all promises, by hint
 	hints    map[string]*account
 	launched map[string]bool // known UpcomingNodes; nil before the first pass
 }
@@ -39,42 +41,53 @@ type account struct {
 
 // NewLedger returns an empty ledger.
 func NewLedger() *Ledger {
-	return &Ledger{promises: map[string]*Promise{}, hints: map[string]*account{}}
+	return &Ledger{promises: map[string]*Promise{}, totals: map[string]int32{}, hints: map[string]*account{}}
 }
 
 // Promise records p, and replaces the last promise with the same key.
-func (l *Ledger) Promise(p Promise) { l.promises[p.Key] = &p }
+func (l *Ledger) Promise(p Promise) {
+	l.Release(p.Key)
+	p.Nodes = maps.Clone(p.Nodes)
+	l.promises[p.Key] = &p
+	for hint, n := range p.Nodes {
+		l.totals[hint] += n
+	}
+}
 
 // Release ends the promise under the key.
-func (l *Ledger) Release(key string) { delete(l.promises, key) }
+func (l *Ledger) Release(key string) {
+	if p := l.promises[key]; p != nil {
+		for hint, n := range p.Nodes {
+			l.totals[hint] -= n
+		}
+	}
+	delete(l.promises, key)
+}
 
 // Follow replaces the promises by those of the workloads that have passed the check. The number of nodes of a known promise stays reduced.
 // All other promises end, except those of waiting workloads: the write of their state may have succeeded in spite of an error.
 func (l *Ledger) Follow(promises []Promise, waiting map[string]bool) {
 	known := l.promises
-	l.promises = map[string]*Promise{}
+	l.promises, l.totals = map[string]*Promise{}, map[string]int32{}
 	for key, p := range known {
 		if waiting[key] {
-			l.promises[key] = p
+			l.Promise(*p)
 		}
 	}
 	for _, p := range promises {
 		if k := known[p.Key]; k != nil && k.Since.Unix() == p.Since.Unix() && len(p.Nodes) > 0 {
 			p.Nodes = k.Nodes
 		}
-		l.promises[p.Key] = &p
+		l.Promise(p)
 	}
 }
 
 // Promised returns how many nodes of the hint are promised to others than except.
 func (l *Ledger) Promised(hint, except string) int32 {
-	var n int32
-	for key, p := range l.promises {
-		if key != except {
-			n += p.Nodes[hint]
-		}
+	if p := l.promises[except]; p != nil {
+		return l.totals[hint] - p.Nodes[hint]
 	}
-	return n
+	return l.totals[hint]
 }
 
 // Keys returns the keys of promises with nodes, sorted.
@@ -91,12 +104,8 @@ func (l *Ledger) Keys() []string {
 
 // Totals returns how many nodes are promised, by hint.
 func (l *Ledger) Totals() map[string]int32 {
-	totals := map[string]int32{}
-	for _, p := range l.promises {
-		for hint, n := range p.Nodes {
-			totals[hint] += n
-		}
-	}
+	totals := maps.Clone(l.totals)
+	maps.DeleteFunc(totals, func(_ string, n int32) bool { return n == 0 })
 	return totals
 }
 
@@ -134,7 +143,7 @@ func (l *Ledger) Observe(hints []Hint, upcoming []fleetv1alpha1.UpcomingNode) (g
 	for name, a := range l.hints {
 		for _, p := range l.owed(name) {
 			n := min(a.fallen, a.coming, p.Nodes[name])
-			a.fallen, a.coming = a.fallen-n, a.coming-n
+			a.fallen, a.coming, l.totals[name] = a.fallen-n, a.coming-n, l.totals[name]-n
 			if p.Nodes[name] -= n; p.Nodes[name] == 0 {
 				delete(p.Nodes, name)
 			}

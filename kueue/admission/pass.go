@@ -3,12 +3,9 @@ package admission
 import (
 	"context"
 	"errors"
-	"fmt"
-	"strings"
+	"sync"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/events"
 	"k8s.io/utils/clock"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -23,9 +20,6 @@ import (
 	"github.com/drover-sh/drover/kueue/internal/lag"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
-
-// maxMessage is the limit of Kueue's schema and of an Event's note.
-const maxMessage = 1000
 
 // Pass is a reconciler with a single key. It decides about the waiting workloads of all checks in one pass, in the order of
 // the queue, so that the nodes of a hint are not promised twice.
@@ -42,7 +36,8 @@ type Pass struct {
 
 	ledger    *Ledger
 	workloads *workloadStore
-	shrunk    time.Time // when a hint was last deleted
+	histories map[string]*history // of the waiting workloads, by key
+	shrunk    time.Time           // when a hint was last deleted
 }
 
 var _ reconcile.Reconciler = &Pass{}
@@ -69,14 +64,20 @@ func (p *Pass) held(ctx context.Context, in *booking.Cluster) ([]room.Holding, e
 	if err != nil {
 		return nil, err
 	}
-	return q.holdings(), nil
+	held := q.holdings()
+	for _, it := range waitersOf(c, q.waiting, p.histories, p.clock.Now()) {
+		if it.underWay() || it.history.reason == reasonCollecting {
+			held = append(held, room.Holding{PodSets: it.podSets()})
+		}
+	}
+	return held, nil
 }
 
 // reset removes all state, like a restart: promises are read back from the workloads. Otherwise, observations from before
 // another member's turn could reduce a promise twice.
 func (p *Pass) reset() {
 	p.ledger, p.workloads = NewLedger(), &workloadStore{client: p.client, written: lag.Written[*kueue.Workload]{}}
-	p.shrunk = time.Time{}
+	p.histories, p.shrunk = nil, time.Time{}
 	p.metrics.show(p.ledger, nil, nil)
 }
 
@@ -98,7 +99,8 @@ func (p *Pass) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, erro
 		return ctrl.Result{}, err
 	}
 	p.ledger.Follow(q.promises())
-	if p.ledger.Observe(c.hints, c.Upcoming) {
+	launched, others := upcomingOf(c, q.waiting)
+	if p.ledger.Observe(c.hints, others) {
 		p.shrunk = now
 	}
 
@@ -116,21 +118,20 @@ func (p *Pass) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, erro
 	}
 	errs = append(errs, provisioner{p.client, c}.updateRequests(ctx, q))
 
-	world, err := p.world(ctx, c, q, now)
+	world, err := p.world(ctx, c, q, launched, now)
 	if err != nil {
 		return ctrl.Result{}, err
 	}
-	for _, it := range q.waiting {
+	waiters := waitersOf(c, q.waiting, p.histories, now)
+	p.histories = make(map[string]*history, len(waiters))
+	for _, it := range waiters {
 		d, err := p.decide(ctx, c, it, world)
-		errs = append(errs, err, p.write(ctx, it, d, now))
+		errs = append(errs, err, p.write(ctx, c, it.item, d, now))
+		if p.histories[it.w.Key] = it.history; it.history.reason != d.Reason {
+			it.history.reason, it.history.since = d.Reason, now
+		}
 		if d.State == kueue.CheckStatePending {
-			next = sooner(next, now.Add(it.w.Config.CheckPeriod.Duration))
-			if !it.w.hasPods {
-				next = sooner(next, it.w.Reserved.Add(it.w.Config.Timeout.Duration))
-			}
-			if t := world.hintsCompleteAt(); t.After(now) {
-				next = sooner(next, t)
-			}
+			next = sooner(next, it.next(world))
 		}
 	}
 	p.metrics.show(p.ledger, c.hints, q.waiting)
@@ -143,8 +144,8 @@ func (p *Pass) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, erro
 	return ctrl.Result{RequeueAfter: max(next.Sub(now), 10*time.Millisecond)}, nil
 }
 
-// world returns the state of the fleet for the waiting workloads.
-func (p *Pass) world(ctx context.Context, c *cluster, q *queue, now time.Time) (World, error) {
+// world returns the state of the fleet for the waiting workloads. launched are the upcoming nodes of their launches.
+func (p *Pass) world(ctx context.Context, c *cluster, q *queue, launched []fleetv1alpha1.UpcomingNode, now time.Time) (World, error) {
 	w := World{Hints: c.hints, Shrunk: p.shrunk, Ledger: p.ledger, Now: now, Random: p.random}
 	if len(q.waiting) == 0 {
 		return w, nil
@@ -157,22 +158,25 @@ func (p *Pass) world(ctx context.Context, c *cluster, q *queue, now time.Time) (
 	for _, h := range append(q.holdings(), others...) {
 		w.Room.Hold(h)
 	}
+	w.coming, w.claimed, w.collected = room.With(w.Room, nodesOf(c, launched)), map[string]int32{}, map[string]bool{}
+	w.emptied = sync.OnceValue(func() *room.Room { return emptied(c) })
 	for _, n := range c.Nodes() {
 		w.Nodes = append(w.Nodes, capacity.Template{Labels: n.Labels, Allocatable: capacity.ResourcesOf(n.Status.Allocatable)})
 	}
 	return w, nil
 }
 
-func (p *Pass) decide(ctx context.Context, c *cluster, it *item, world World) (d Decision, err error) {
-	switch check := c.check(it.check); {
-	case it.w.Running:
-		d, _ = trivial(&it.w) // even if the check has a problem
+// decide assesses a workload, and acts on the result.
+func (p *Pass) decide(ctx context.Context, c *cluster, it *waiter, world World) (d Decision, err error) {
+	check, nodes := c.check(it.check), provisioner{p.client, c}
+	switch plain, done := trivial(&it.w); {
+	case it.w.Running, done && check.problem == "":
+		d, err = plain, nodes.withdraw(ctx, it)
 	case check.problem != "":
-		d = wait(&it.w, world, reasonBadParameters, "the admission check is not active: "+check.problem)
-	case it.w.Config.Mode == fleetv1alpha1.CapacityCheckProvision:
-		d, err = provisioner{p.client, c}.provision(ctx, it, world)
+		d = it.suspend(world, check.problem)
 	default:
-		d = Decide(&it.w, world)
+		a := it.assess(world)
+		d, err = act(ctx, nodes, it, a, world)
 	}
 	if d.State != kueue.CheckStateReady || len(d.Nodes) == 0 {
 		p.ledger.Release(it.w.Key)
@@ -185,59 +189,20 @@ func (p *Pass) decide(ctx context.Context, c *cluster, it *item, world World) (d
 	return spare(&it.w, d), err
 }
 
-// write writes a new decision to the workload's status. If the workload has changed meanwhile, nothing is written: its
-// change triggers the next pass.
-func (p *Pass) write(ctx context.Context, it *item, d Decision, now time.Time) error {
-	if len(d.Message) > maxMessage {
-		d.Message = strings.ToValidUTF8(d.Message[:maxMessage], "")
+// act writes or withdraws the workload's requests, takes what it gets or collects from the world, and returns the decision.
+func act(ctx context.Context, nodes provisioner, it *waiter, a assessment, world World) (Decision, error) {
+	if a.outlook == noCapacity && !a.never {
+		collect(it, &a, world)
 	}
-	if it.state.State == d.State && it.state.Message == d.Message {
-		return nil
+	switch {
+	case it.requests(&a):
+		return nodes.provision(ctx, it, &a, world)
+	case a.reason == ReasonNotAtomic && !a.never:
+		return conclude(&it.w, a, world), nil // its requests stay: another offering may be added soon
+	case a.outlook == noCapacity && !a.never:
+		return it.wait(&a, world, false, a.text), nodes.withdraw(ctx, it)
 	}
-	after := it.object.DeepCopy()
-	for i := range after.Status.AdmissionChecks {
-		s := &after.Status.AdmissionChecks[i]
-		if string(s.Name) != it.check {
-			continue
-		}
-		// Retry does not change the state: see sendBack.
-		if s.State != d.State && d.State != kueue.CheckStateRetry {
-			s.State, s.LastTransitionTime = d.State, metav1.NewTime(now)
-		}
-		s.Message, s.PodSetUpdates, s.RequeueAfterSeconds = d.Message, d.Updates, nil
-	}
-	var err error
-	if d.State == kueue.CheckStateRetry && saidBefore(it.state.Message, d.Message) {
-		after = it.object // deactivating it has failed before; another message would trigger the next pass immediately
-	} else {
-		err = p.workloads.patchStatus(ctx, it.object, after)
-	}
-	if err == nil && d.State == kueue.CheckStateRetry {
-		err = p.workloads.sendBack(ctx, after, d, it.w.Retries+1, now)
-	}
-	if err != nil {
-		if lag.IgnoreStale(err) == nil {
-			return nil
-		}
-		return fmt.Errorf("writing check %s of workload %s: %w", it.check, it.w.Name, err)
-	}
-	p.metrics.Decisions.WithLabelValues(it.check, string(d.State), d.Reason).Inc()
-	if d.State == kueue.CheckStateReady {
-		p.metrics.Wait.WithLabelValues(it.check).Observe(now.Sub(it.w.Reserved).Seconds())
-	}
-	kind := corev1.EventTypeNormal
-	if d.State == kueue.CheckStateRetry || d.State == kueue.CheckStateRejected {
-		kind = corev1.EventTypeWarning
-	}
-	p.recorder.Eventf(after, nil, kind, d.Reason, "AdmissionCheck"+string(d.State), "%s: %s", it.check, d.Message)
-	return nil
-}
-
-// saidBefore reports whether two messages of a Retry differ only in the pause.
-func saidBefore(have, want string) bool {
-	have, sent, _ := strings.Cut(have, pauseText)
-	want, _, _ = strings.Cut(want, pauseText)
-	return have == want && sent != ""
+	return conclude(&it.w, a, world), nodes.withdraw(ctx, it)
 }
 
 func sooner(a, b time.Time) time.Time {

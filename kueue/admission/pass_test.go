@@ -461,7 +461,7 @@ func TestProvisionFollowsTheAssignment(t *testing.T) {
 	}
 }
 
-// Nothing is requested for a gang if its nodes are not provisioned at once.
+// A gang whose nodes are not provisioned at once waits until all are Ready, or is rejected without requests.
 func TestProvisionKeepsGangsWhole(t *testing.T) {
 	for policy, want := range map[fleetv1alpha1.AtomicProvisioningPolicy]kueue.CheckState{
 		fleetv1alpha1.AtomicWait: kueue.CheckStatePending, fleetv1alpha1.AtomicReject: kueue.CheckStateRejected,
@@ -473,17 +473,19 @@ func TestProvisionKeepsGangsWhole(t *testing.T) {
 		d := newMemoryPass(t, append(theCheck(spec, 9), wl)...)
 		d.pass()
 		d.expect("w", want, "no matching offering supports atomic provisioning")
-		if got := len(d.requests()); got != 0 {
-			t.Errorf("%s: %d requests were written for a gang that no offering provides at once", policy, got)
+		if got := len(d.requests()); got != map[kueue.CheckState]int{kueue.CheckStatePending: 2}[want] {
+			t.Errorf("%s: %d requests were written for a gang of two that no offering provides at once", policy, got)
 		}
 	}
 }
 
-// Requests are withdrawn if a new offering turns out to provide nodes one by one.
-func TestAWaitingGangRequestsNothing(t *testing.T) {
+// Requests are withdrawn if a new offering turns out to provide nodes one by one, and the configuration rejects that.
+func TestARejectedGangRequestsNothing(t *testing.T) {
 	wl := reservedFor("w", 2, time.Minute)
 	wl.Spec.PodSets[0].Template.Labels = map[string]string{capacity.LabelPodGroup: "gang"}
-	objects := theCheck(provisionMode, 9)
+	spec := provisionMode
+	spec.AtomicProvisioning = fleetv1alpha1.AtomicReject
+	objects := theCheck(spec, 9)
 	hint := objects[len(objects)-1]
 	d := newMemoryPass(t, append(objects[:len(objects)-1], wl)...)
 	d.pass()
@@ -494,11 +496,12 @@ func TestAWaitingGangRequestsNothing(t *testing.T) {
 	d.create(hint)
 	for _, c := range []struct {
 		after time.Duration
+		state kueue.CheckState
 		want  int
-	}{{0, 2}, {hintsDelay, 0}} {
+	}{{0, kueue.CheckStatePending, 2}, {hintsDelay, kueue.CheckStateRejected, 0}} {
 		d.clock.SetTime(now.Add(c.after))
 		d.pass()
-		d.expect("w", kueue.CheckStatePending, "no matching offering supports atomic provisioning")
+		d.expect("w", c.state, "no matching offering supports atomic provisioning")
 		if got := len(d.requests()); got != c.want {
 			t.Errorf("%d requests are left %s after the offering came, expected %d", got, c.after, c.want)
 		}

@@ -14,10 +14,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
-	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/kueue/internal/booking"
 	"github.com/drover-sh/drover/kueue/internal/lag"
+	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
 func (it *item) booking(c *cluster) *booking.Booking {
@@ -28,65 +28,64 @@ func (it *item) booking(c *cluster) *booking.Booking {
 	return booking.New(c.Cluster, it.object.Namespace, owner, checkID(it.check), round, it.podSets(), it.pods)
 }
 
-// A provisioner maintains the bookings of checks in mode Provision, for one pass.
+// A provisioner maintains the bookings of workloads whose nodes are launched first, for one pass.
 type provisioner struct {
 	client  client.Client
 	cluster *cluster
 }
 
 // provision requests nodes, and returns Ready when they are Ready. It returns a decision even with an error.
-func (p provisioner) provision(ctx context.Context, it *item, world World) (Decision, error) {
-	c, w := p.cluster, &it.w
-	if d, done := trivial(w); done {
-		return d, nil
-	}
-	b := it.booking(c)
+func (p provisioner) provision(ctx context.Context, it *waiter, a *assessment, world World) (Decision, error) {
+	w := &it.w
+	need := needs(w.concerned()[0])
+	b := it.booking(p.cluster)
 	if what := b.TooMany(); what != "" {
 		return Decision{State: kueue.CheckStateRejected, Reason: ReasonTooManyPods, Message: "can never be provisioned: " + what}, nil
 	}
-	stock, sets := newStock(w, world), w.concerned()
-	placement := world.Room.Place(b.PodSets)
-	if !placement.Complete() {
-		for _, set := range sets {
-			if d, refused := stock.refuse(set, stock.matching(set)); refused {
-				if !world.hintsComplete() {
-					return d, nil // another offering may be added soon
-				}
-				return d, booking.Release(ctx, p.client, c.Requests[w.Key])
-			}
-		}
-	}
 	if err := b.Write(ctx, p.client); err != nil {
-		placement.GiveBack()
-		return wait(w, world, ReasonProvisioning, fmt.Sprintf("needs %s; %v", asks(sets[0]), err)), err
+		return wait(w, world, ReasonProvisioning, need+err.Error()), err
+	}
+	// A launch keeps the nodes that it has. Requests that only show the demand to the autoscaler keep none.
+	if a.reason != reasonCollecting && (a.outlook != noCapacity || !it.standing(a)) {
+		a.hold(world)
 	}
 	_, _, acknowledged := b.Count()
-	taken := fmt.Sprintf("the autoscaler has acknowledged %d of %d requests", acknowledged, placement.Wanted)
-	if !placement.Complete() {
-		why := fmt.Sprintf("needs %s; Ready nodes have room for %d of %d pods, %s", asks(sets[0]), placement.Placed, placement.Wanted, taken)
-		if eta := expected(stock.fresh(stock.matching(sets[0]))); eta > 0 {
+	taken := fmt.Sprintf("the autoscaler has acknowledged %d of %d requests", acknowledged, a.wanted)
+	if a.outlook != roomOnNodes {
+		why := fmt.Sprintf("%sReady nodes have room for %d of %d pods, %s", need, a.ready, a.wanted, taken)
+		if eta := expected(a.hints); eta > 0 {
 			why += ", a node takes about " + eta.String()
 		}
-		return wait(w, world, ReasonProvisioning, why), nil
+		if a.outlook == noCapacity || !it.standing(a) {
+			why += "; " + strings.TrimPrefix(a.text, need)
+		}
+		return it.wait(a, world, true, why), nil
 	}
+	names := room.NodesOf(a.room)
 	// Until the autoscaler has acknowledged the demand, it may reclaim these nodes as surplus.
-	if acknowledged < placement.Wanted && slices.ContainsFunc(c.Nodes(), func(n *corev1.Node) bool {
-		return capacity.IsManaged(n.Labels) && slices.Contains(placement.Nodes, n.Name)
+	if acknowledged < a.wanted && slices.ContainsFunc(p.cluster.Nodes(), func(n *corev1.Node) bool {
+		_, used := slices.BinarySearch(names, n.Name)
+		return used && capacity.IsManaged(n.Labels)
 	}) {
-		return wait(w, world, ReasonProvisioning, fmt.Sprintf("needs %s; Ready nodes have room, and %s", asks(sets[0]), taken)), nil
+		why := need + "Ready nodes have room, and " + taken
+		if !it.standing(a) && !world.Now.Before(it.launchEnds()) {
+			return retry(w, world, reasonLaunchTimeout, why, w.Config.LaunchTimeout.Duration), nil
+		}
+		return it.wait(&assessment{reason: ReasonProvisioning}, world, true, why), nil
 	}
-	nodes := strings.Join(placement.Nodes[:min(len(placement.Nodes), 5)], ", ")
-	if len(placement.Nodes) > 5 {
+	nodes := strings.Join(names[:min(len(names), 5)], ", ")
+	if len(names) > 5 {
 		nodes += ", …"
 	}
-	onNodes := map[string]int32{}
-	for _, set := range sets {
-		onNodes[set.Name] = set.Count
-	}
 	return Decision{
-		State: kueue.CheckStateReady, Reason: ReasonNodesReady, Updates: updates(w, nil, onNodes),
-		Message: fmt.Sprintf("%d nodes are Ready and have room: %s", len(placement.Nodes), nodes),
+		State: kueue.CheckStateReady, Reason: ReasonNodesReady, Updates: a.updates,
+		Message: fmt.Sprintf("%d nodes are Ready and have room: %s", len(names), nodes),
 	}, nil
+}
+
+// withdraw deletes the requests of a workload that still has its quota.
+func (p provisioner) withdraw(ctx context.Context, it *waiter) error {
+	return booking.Release(ctx, p.client, p.cluster.Requests[it.w.Key])
 }
 
 // expected returns the shortest provisioning time of the hints; 0: unknown.
@@ -106,8 +105,7 @@ func (p provisioner) updateRequests(ctx context.Context, q *queue) error {
 	var errs []error
 	c, needed := p.cluster, map[string]bool{}
 	for _, it := range q.waiting {
-		// The configuration may change while workloads wait.
-		needed[it.w.Key] = it.w.Config.Mode == fleetv1alpha1.CapacityCheckProvision && c.check(it.check).problem == ""
+		needed[it.w.Key] = true // the decision about it may withdraw them
 	}
 	for _, it := range q.passed {
 		if len(c.Requests[it.w.Key]) > 0 {

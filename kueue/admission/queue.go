@@ -15,9 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
-	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/kueue/internal/lag"
-	"github.com/drover-sh/drover/kueue/internal/podsets"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
@@ -186,13 +184,4 @@ func (q *queue) holdings() []room.Holding {
 }
 
 // podSets returns the workload's pod sets for placement on nodes.
-func (it *item) podSets() []room.PodSet {
-	var out []room.PodSet
-	for _, set := range it.w.concerned() {
-		out = append(out, set.onNodes(it.w.Config.AtomicProvisioning))
-	}
-	if it.w.Config.AtomicProvisioning != fleetv1alpha1.AtomicWaive {
-		podsets.AllOrNone(out)
-	}
-	return out
-}
+func (it *item) podSets() []room.PodSet { return it.w.forRoom(it.w.concerned()) }

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
@@ -92,6 +94,10 @@ func readParameters(ctx context.Context, reader client.Reader, ref *kueue.Admiss
 			problem, err = fmt.Sprintf("parameters: there is no CapacityCheckConfig %q", ref.Name), nil
 		}
 	}
+	if problem != "" {
+		// The configured value is unknown, and the default could end promises early.
+		config.Spec.PromiseTimeout = &metav1.Duration{Duration: 24 * time.Hour}
+	}
 	return config.Spec.WithDefaults(), problem, err
 }
 
@@ -106,7 +112,8 @@ func (c *cluster) workloadIn(wl *kueue.Workload, k *check, state *kueue.Admissio
 		Key: booking.KeyOf(checkID(k.object.Name), wl.UID), UID: wl.UID, Name: wl.Namespace + "/" + wl.Name,
 		Priority: ptr.Deref(wl.Spec.Priority, 0), Queued: wl.CreationTimestamp.Time,
 		Retries: max(ptr.Deref(state.RetryCount, 0), retriesOf(wl)), Config: k.config,
-		Running: apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadAdmitted),
+		dispatched: wl.Annotations[fleetv1alpha1.AnnotationDispatchedFlavors] != "",
+		Running:    apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadAdmitted),
 	}
 	if cond := apimeta.FindStatusCondition(wl.Status.Conditions, kueue.WorkloadQuotaReserved); cond != nil {
 		w.Reserved = cond.LastTransitionTime.Time

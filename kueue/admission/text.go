@@ -28,6 +28,9 @@ func asks(set *PodSet) string {
 	return text
 }
 
+// needs returns the start of a message about a pod set that waits.
+func needs(set *PodSet) string { return "needs " + asks(set) + "; " }
+
 // demanded returns the pods' requirements on labels.
 func demanded(set *PodSet) string {
 	if len(set.Profile.Requirements) == 0 {

@@ -26,16 +26,25 @@ import (
 func TestKueueStates(t *testing.T) {
 	all := startKueueAlone(t)
 
-	t.Run("a gang waits for atomic provisioning, or is rejected, by configuration", func(t *testing.T) {
+	t.Run("without atomic provisioning a gang launches first, or is rejected, by configuration", func(t *testing.T) {
 		k := all.in(t, "kueue-gang")
 		k.hint("gpu", 9)
 		k.queue(fleetv1alpha1.CapacityCheckConfigSpec{CheckPeriod: of(time.Second)}, "64", "gpu")
 		gang := func(j *batchv1.Job) {
 			j.Spec.Template.Labels = map[string]string{capacity.LabelPodGroup: j.Name}
 		}
+		k.job("launches", 2, "8", gang)
+		k.untilMessage("launches", "its nodes are launched first, as no matching offering supports atomic provisioning")
+		k.untilRequests("Workload", 2)
+		k.remove("launches")
+		k.untilRequests("Workload", 0)
+
+		k.changeHint("gpu", func(ac *fleetv1alpha1.AvailableCapacity) {
+			ac.Spec.SupportsAtomicProvisioning, ac.Spec.AvailableCount = true, 1
+		})
 		k.job("waits", 2, "8", gang)
-		k.untilMessage("waits", "needs 2 × 8 nvidia.com/gpu in flavor gpu at the same time; no matching offering supports atomic provisioning")
-		k.changeHint("gpu", func(ac *fleetv1alpha1.AvailableCapacity) { ac.Spec.SupportsAtomicProvisioning = true })
+		k.untilMessage("waits", "1 available")
+		k.changeHint("gpu", func(ac *fleetv1alpha1.AvailableCapacity) { ac.Spec.AvailableCount = 9 })
 		k.untilAdmitted("waits")
 		k.promises("gpu", 2)
 

@@ -1,0 +1,133 @@
+package admission
+
+import (
+	"cmp"
+	"slices"
+
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/kueue/internal/podsets"
+	"github.com/drover-sh/drover/kueue/internal/room"
+)
+
+// outlook is how near a workload is to its nodes. A greater one is better.
+type outlook int
+
+const (
+	noCapacity outlook = iota
+	// launchFirst: there may be nodes, and only a launch can show it.
+	launchFirst
+	// certainStock: the hints have the nodes that Ready nodes do not replace.
+	certainStock
+	roomOnNodes
+)
+
+// assessment is what a workload can get in its flavors. It has no waiting time and no timeout: the decision adds them.
+type assessment struct {
+	outlook outlook
+	// reason is that of a Decision, and text its message.
+	reason, text string
+	// never: the workload can never run in these flavors.
+	never bool
+
+	// nodes are the new nodes by hint, and room is the room on existing and upcoming nodes, for as many pods as have found any.
+	nodes map[string]int32
+	room  []room.Placement
+	// updates are what the pods need to run there.
+	updates []kueue.PodSetUpdate
+	// wanted is the number of pods. Of these, ready have room on Ready nodes, and found on Ready or upcoming nodes.
+	wanted, ready, found int32
+	// lacking are the pod sets that need new nodes, and hints the fresh hints that match them.
+	lacking []*PodSet
+	hints   []*Hint
+	// oneByOne: a gang needs nodes that are not launched all together or not at all.
+	oneByOne bool
+	// behind: an earlier workload collects nodes of one of the hints.
+	behind bool
+	// declined: the counts of the hints may be enough, but the autoscaler launches no more nodes.
+	declined bool
+}
+
+// assess returns what a workload without a launch can get. It changes nothing, so it can be called for any choice of flavors.
+func assess(w *Workload, world World) assessment { return assessWith(w, world, false) }
+
+// assessWith is assess for a workload that may have a launch. Then upcoming nodes count, too, and no stock is certain.
+func assessWith(w *Workload, world World, launched bool) assessment {
+	if d, done := trivial(w); done {
+		return assessment{outlook: roomOnNodes, reason: d.Reason, text: d.Message}
+	}
+	if world.Room == nil {
+		world.Room = room.New(nil)
+	}
+	s := newStock(w, world)
+	p := world.Room.Place(w.forRoom(w.concerned()))
+	room.Return([]room.Placement{p})
+	if p.Complete() {
+		onNodes := map[string]int32{}
+		for _, set := range w.concerned() {
+			onNodes[set.Name] = set.Count
+		}
+		return assessment{
+			outlook: roomOnNodes, reason: ReasonNodesReady, text: s.promiseMessage(p.Placed), nodes: s.nodes, room: []room.Placement{p},
+			updates: updates(w, nil, onNodes), wanted: p.Wanted, ready: p.Placed, found: p.Placed,
+		}
+	}
+	var a assessment
+	if !launched && !w.dispatched && w.Config.Mode != fleetv1alpha1.CapacityCheckProvision {
+		a = attempt(s, world.Room)
+	}
+	if a.outlook == noCapacity {
+		s, free := newStock(w, world), world.Room
+		s.hopeful, s.launched = true, launched
+		if launched && world.coming != nil {
+			free = world.coming
+		}
+		a = attempt(s, free)
+	}
+	a.wanted, a.ready = p.Wanted, p.Placed
+	a.behind = slices.ContainsFunc(a.hints, func(h *Hint) bool { return world.collected[h.Name] })
+	return a
+}
+
+// hold takes the room and the nodes of the assessment from the world, for the rest of the pass.
+func (a *assessment) hold(world World) {
+	room.Retake(a.room)
+	for hint, n := range a.nodes {
+		world.claimed[hint] += n
+	}
+}
+
+// forRoom returns some of the workload's pod sets for placement on existing nodes.
+func (w *Workload) forRoom(sets []*PodSet) []room.PodSet {
+	out := make([]room.PodSet, len(sets))
+	for i, set := range sets {
+		out[i] = set.onNodes(w.Config.AtomicProvisioning)
+	}
+	if w.Config.AtomicProvisioning != fleetv1alpha1.AtomicWaive {
+		podsets.AllOrNone(out)
+	}
+	return out
+}
+
+// unitsOf returns the pod sets that are placed together: those of one gang, or a single other one. Gangs come first, then large pods, as
+// they have the fewest possible places.
+func unitsOf(sets []*PodSet) [][]*PodSet {
+	slices.SortStableFunc(sets, func(a, b *PodSet) int {
+		_, x := dominant(a.Profile.Resources)
+		_, y := dominant(b.Profile.Resources)
+		return cmp.Or(capacity.CompareBools(b.Gang(), a.Gang()), cmp.Compare(y, x))
+	})
+	var units [][]*PodSet
+	for _, set := range sets {
+		i := slices.IndexFunc(units, func(u []*PodSet) bool {
+			return set.Gang() && u[0].Gang() && u[0].Profile.Group.Name == set.Profile.Group.Name
+		})
+		if i < 0 {
+			i, units = len(units), append(units, nil)
+		}
+		units[i] = append(units[i], set)
+	}
+	return units
+}

@@ -1,0 +1,255 @@
+package admission
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/kueue/internal/room"
+)
+
+// A placer puts the pods of one workload on free room and on a stock.
+type placer struct {
+	stock *stock
+	free  *room.Room
+	a     assessment
+	// onNodes is how many pods have free room, and used are the hints for the others, both by pod set.
+	onNodes map[string]int32
+	used    map[string][]*Hint
+	// doubt is the first reason why the nodes are not certain.
+	doubt string
+	// open: a pod set was not checked, as hints are stale and the check fails open.
+	open bool
+}
+
+// attempt places the workload of the stock, and leaves the room as it was. The outlook is at best launchFirst if the stock is hopeful.
+// Otherwise only certain nodes count.
+func attempt(s *stock, free *room.Room) assessment {
+	p := &placer{stock: s, free: free, onNodes: map[string]int32{}, used: map[string][]*Hint{}}
+	units, fits := unitsOf(s.w.concerned()), true
+	for _, unit := range units {
+		fits = fits && p.placeUnit(unit)
+	}
+	room.Return(p.a.room)
+	a := p.a
+	a.nodes = s.nodes
+	switch {
+	case !fits:
+	case s.hopeful:
+		a.outlook, a.reason, a.text = launchFirst, ReasonProvisioning, needs(units[0][0])+"its nodes are launched first"
+		if p.doubt != "" {
+			a.text += ", as " + p.doubt
+		}
+	case p.doubt == "":
+		a.outlook, a.reason, a.text = certainStock, ReasonCapacityPromised, s.promiseMessage(a.found)
+		a.updates = updates(s.w, p.used, p.onNodes)
+		if p.open {
+			a.reason, a.text = ReasonHintsStaleOpen, "admitted without checking capacity: hints are stale, and the check is configured to fail open"
+		} else if len(a.nodes) == 0 {
+			a.outlook, a.reason = roomOnNodes, ReasonNodesReady
+		}
+	}
+	return a
+}
+
+// placeUnit places pod sets that belong together. If there is no capacity, it sets the reason and returns false.
+func (p *placer) placeUnit(unit []*PodSet) bool {
+	s := p.stock
+	domain := p.takeRoom(unit)
+	before := total(s.nodes)
+	var used []*Hint
+	for _, set := range unit {
+		if p.onNodes[set.Name] == set.Count {
+			continue
+		}
+		fresh := s.fresh(s.matching(set))
+		p.a.lacking, p.a.hints = append(p.a.lacking, set), append(p.a.hints, fresh...)
+		if refusal, refused := s.refuse(set); refused {
+			if refusal.reason == ReasonHintsStale && s.w.Config.OnStale == fleetv1alpha1.StaleFailOpen && !s.hopeful {
+				p.open = true
+				continue
+			}
+			p.a.reason, p.a.text, p.a.never = refusal.reason, refusal.text, refusal.never
+			return false
+		}
+		p.a.oneByOne = p.a.oneByOne || !slices.ContainsFunc(fresh, func(h *Hint) bool { return s.together(set, h) })
+		able := slices.DeleteFunc(fresh, func(h *Hint) bool {
+			return !s.permits(set, h) || !s.hopeful && doubt(s, set, h) != "" ||
+				slices.ContainsFunc(domain, func(r capacity.Requirement) bool { return !h.Template.CouldMeet(r) })
+		})
+		// The sets of a gang stay on one offering if they can.
+		slices.SortStableFunc(able, func(a, b *Hint) int { return capacity.CompareBools(slices.Contains(used, b), slices.Contains(used, a)) })
+		if short := p.takeNodes(set, able); short != "" {
+			p.a.reason, p.a.text = ReasonCapacityShort, needs(set)+short
+			return false
+		}
+		used = append(used, p.used[set.Name]...)
+	}
+	if len(used) > 0 && unit[0].Gang() {
+		p.doubt = cmp.Or(p.doubt, p.gangDoubt(unit, used, total(s.nodes)-before))
+	}
+	return true
+}
+
+// takeRoom takes free room for a unit. A gang gets room for only some of its pods if the stock is hopeful: the scheduler would not start
+// them before the other nodes are there. The result is what new nodes have to meet to be in the domain of that room.
+func (p *placer) takeRoom(unit []*PodSet) (domain []capacity.Requirement) {
+	sets, free := p.stock.w.forRoom(unit), p.free
+	if unit[0].Gang() {
+		if all := free.Place(sets); all.Complete() {
+			p.a.room, p.a.found = append(p.a.room, all), p.a.found+all.Placed
+			for _, set := range unit {
+				p.onNodes[set.Name] = set.Count
+			}
+			return nil
+		}
+		if !p.stock.hopeful {
+			return nil
+		}
+	}
+	if key := topologyKey(unit); key != "" {
+		in := func(value string) capacity.Requirement {
+			return capacity.Requirement{Key: key, Operator: capacity.OperatorIn, Values: []string{value}}
+		}
+		hints := p.stock.fresh(p.stock.matching(unit[0]))
+		value, nodes, found := room.BestDomain(free, key, sets, func(value string) bool {
+			return slices.ContainsFunc(hints, func(h *Hint) bool { return p.stock.room(unit[0], h) > 0 && h.Template.CouldMeet(in(value)) })
+		})
+		if free = nodes; found {
+			domain = append(domain, in(value))
+		}
+	}
+	for i, part := range room.Parts(free, sets) {
+		p.a.room, p.a.found, p.onNodes[unit[i].Name] = append(p.a.room, part), p.a.found+part.Placed, part.Placed
+	}
+	return domain
+}
+
+// takeNodes takes nodes for the pods of the set that have no free room. If the hints have too few, it takes nothing and says so.
+func (p *placer) takeNodes(set *PodSet, able []*Hint) (short string) {
+	s := p.stock
+	usable := slices.DeleteFunc(slices.Clone(able), func(h *Hint) bool { return !s.usable(h) })
+	wanted, have, sources := int64(set.Count-p.onNodes[set.Name]), s.room(set, usable...), usable
+	if set.Gang() && !s.launched {
+		// All members use one offering, as provisioning is atomic only within an offering.
+		sources = slices.DeleteFunc(slices.Clone(usable), func(h *Hint) bool { return s.room(set, h) < wanted })
+		have = 0
+		for _, h := range usable {
+			have = max(have, s.room(set, h))
+		}
+	}
+	switch {
+	case len(able) == 0:
+		return "no matching offering has nodes where its other pods have room"
+	case len(usable) == 0:
+		return fmt.Sprintf("%d available, %s, which is below %s", s.room(set, able...), able[0].Availability, s.w.Config.MinAvailability)
+	case have < wanted:
+		return p.shortage(set, have, usable)
+	}
+	for _, h := range sources {
+		if n := min(wanted, s.room(set, h)); n > 0 {
+			s.take(set, h, int32(n))
+			p.used[set.Name], wanted = append(p.used[set.Name], h), wanted-n
+			p.doubt = cmp.Or(p.doubt, doubt(s, set, h))
+		}
+	}
+	return ""
+}
+
+// shortage describes that the hints have room for too few pods of the set.
+func (p *placer) shortage(set *PodSet, have int64, hints []*Hint) string {
+	s := p.stock
+	short := fmt.Sprintf("%d available, %s", have, hints[0].Availability)
+	if slices.ContainsFunc(hints, func(h *Hint) bool { return h.stock == fleetv1alpha1.StockRounded && beforeRounding(h.Count) > h.Count }) {
+		short = "at most " + short
+	}
+	if n := p.onNodes[set.Name]; n > 0 && !s.launched {
+		short += fmt.Sprintf(", and room for %d on Ready nodes", n)
+	}
+	var promised int32
+	for _, h := range hints {
+		if s.world.collected[h.Name] {
+			return short + " (a gang that has waited longer collects these nodes)"
+		}
+		promised += min(h.Count, s.promised(h))
+	}
+	if promised > 0 {
+		short += fmt.Sprintf(" (%d nodes are promised to others)", promised)
+	}
+	return short
+}
+
+// doubt returns why the count of a hint does not show that the set gets nodes; empty if it does.
+func doubt(s *stock, set *PodSet, h *Hint) string {
+	switch {
+	case h.stock == fleetv1alpha1.StockUnknown:
+		return "the stock of " + h.Name + " is unknown"
+	case !s.together(set, h):
+		return notAtomicText
+	case h.stock == fleetv1alpha1.StockRounded && s.nodes[h.Name]+s.promised(h) > h.Count:
+		return "the count of " + h.Name + " is rounded"
+	}
+	// The count is the sum over all domains.
+	for _, r := range h.Template.Requirements {
+		if r.Operator != capacity.OperatorIn || len(r.Values) < 2 {
+			continue
+		}
+		excluded := slices.ContainsFunc(set.Profile.Requirements, func(own capacity.Requirement) bool {
+			return own.Key == r.Key && slices.ContainsFunc(r.Values, func(v string) bool { return !own.Matches(map[string]string{r.Key: v}) })
+		})
+		if excluded || set.sharesDomainOf(r.Key) && !onOneNode(set, h) {
+			return fmt.Sprintf("the count of %s is the sum over several values of %s", h.Name, r.Key)
+		}
+	}
+	return ""
+}
+
+// gangDoubt is doubt for a gang as a whole, which takes so many nodes of the hints.
+func (p *placer) gangDoubt(gang []*PodSet, hints []*Hint, nodes int32) string {
+	key := topologyKey(gang)
+	several := slices.ContainsFunc(hints, func(h *Hint) bool { return h != hints[0] })
+	switch {
+	case slices.ContainsFunc(gang, func(set *PodSet) bool { return p.onNodes[set.Name] > 0 }):
+		return "the gang needs Ready nodes and new ones"
+	case nodes < 2:
+		return ""
+	case p.stock.w.Config.AtomicProvisioning != fleetv1alpha1.AtomicWaive && slices.ContainsFunc(hints, func(h *Hint) bool { return !h.Atomic }):
+		return notAtomicText
+	case slices.ContainsFunc(gang, (*PodSet).nested):
+		return "the gang has to share domains on several levels"
+	case key == corev1.LabelHostname || key != "" && (several || hasSeveral(hints[0], key)):
+		return "the gang needs one value of " + key
+	}
+	return ""
+}
+
+// hasSeveral reports whether nodes of the hint differ in a label.
+func hasSeveral(h *Hint, key string) bool {
+	return slices.ContainsFunc(h.Template.Requirements, func(r capacity.Requirement) bool { return r.Key == key && len(r.Values) > 1 })
+}
+
+// sharesDomainOf reports whether pods of the set have to share the value of a label.
+func (p *PodSet) sharesDomainOf(key string) bool {
+	return p.Gang() && p.Profile.Group.TopologyKey == key || slices.ContainsFunc(p.slices, func(s room.Slice) bool { return s.Key == key })
+}
+
+// topologyKey returns the label whose value all pods of a unit have to share; empty if there is none.
+func topologyKey(unit []*PodSet) (key string) {
+	for _, set := range unit {
+		if set.Gang() {
+			key = cmp.Or(key, set.Profile.Group.TopologyKey)
+		}
+	}
+	return key
+}
+
+func total(nodes map[string]int32) (sum int32) {
+	for _, n := range nodes {
+		sum += n
+	}
+	return sum
+}

@@ -1,0 +1,74 @@
+package admission
+
+import (
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/internal/backoff"
+	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/room"
+)
+
+const (
+	// firstTurn and longestTurn bound how long a workload collects before it releases its quota, as the pods for whose nodes it waits may never
+	// end. The turn doubles with each retry, so that it outlasts long jobs.
+	firstTurn, longestTurn = 6 * time.Hour, 7 * 24 * time.Hour
+	// inTransit is how long a reclaimed machine may be neither a node nor part of the stock.
+	inTransit = 5 * time.Minute
+)
+
+// collectsFrom returns when the workload has waited long enough to collect. Its creation counts, which a back-off does not change.
+func (w *Workload) collectsFrom() time.Time {
+	return sooner(w.Queued, w.Reserved).Add(w.Config.CollectAfter.Duration)
+}
+
+// mayCollect reports whether the workload has several pods, which Kueue admits together, and has waited long enough.
+func (w *Workload) mayCollect(now time.Time) bool {
+	sets := w.concerned()
+	return (len(sets) > 1 || len(sets) == 1 && sets[0].Count > 1) && !now.Before(w.collectsFrom())
+}
+
+// lasts reports whether no gang can wait for the end of a pod: it is restarted for ever, and is not of a workload of the check.
+func lasts(pod *corev1.Pod) bool {
+	return pod.Spec.RestartPolicy == corev1.RestartPolicyAlways && !promised(pod)
+}
+
+// emptied returns the room on existing and upcoming nodes when only the pods that last are left.
+func emptied(c *cluster) *room.Room {
+	then := *c.Cluster
+	then.Pods = slices.DeleteFunc(slices.Clone(c.Pods), func(pod *corev1.Pod) bool { return !lasts(pod) })
+	return room.With(then.Room(booking.IsReady), nodesOf(c, c.Upcoming))
+}
+
+// collect lets a workload without capacity keep its nodes from the rest of the pass, if it has waited long enough and would fit when running
+// pods end. It then changes the reason of the assessment. The workload takes all that it can use, so a later one collects none of the same nodes.
+func collect(it *waiter, a *assessment, world World) {
+	w := &it.w
+	turn := backoff.Doubled(firstTurn, int(w.Retries), longestTurn)
+	if a.reason == reasonLaunchTimeout || !w.mayCollect(world.Now) || world.Now.Sub(w.Reserved) >= turn+w.Config.CollectAfter.Duration {
+		return
+	}
+	then := assess(w, World{Hints: world.Hints, Room: world.emptied(), Ledger: NewLedger(), Now: world.Now})
+	// If the autoscaler declines a launch, the counts show nothing. Only nodes that become free can help then.
+	if then.outlook != noCapacity && (!a.declined || then.ready > a.found) {
+		it.history.fitted = world.Now
+	} else if world.Now.Sub(it.history.fitted) >= inTransit {
+		return
+	}
+	room.Retake(a.room)
+	// Whole nodes are closed, or small pods would fill every gap before it is large enough.
+	nodes := room.Suitable(world.emptied(), w.forRoom(a.lacking))
+	room.Close(world.Room, nodes)
+	room.Close(world.coming, nodes)
+	for _, h := range a.hints {
+		if (!a.declined || topologyKey(a.lacking) != "") && slices.ContainsFunc(a.lacking, func(set *PodSet) bool {
+			pods, _ := h.node().Fits(set.onHint())
+			return pods > 0
+		}) {
+			world.collected[h.Name] = true
+		}
+	}
+	a.reason, a.text = reasonCollecting, a.text+"; it collects nodes as they become free"
+}

@@ -1,0 +1,98 @@
+package admission
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+)
+
+// refuse returns an assessment if the hints have nothing for the set, whatever their counts are: they are stale, none matches, a pod is too
+// large for any node, or the configuration rejects a gang that no hint provides at once.
+func (s *stock) refuse(set *PodSet) (a assessment, refused bool) {
+	matching := s.matching(set)
+	fresh := s.fresh(matching)
+	switch {
+	case len(fresh) == 0 && (len(matching) > 0 || len(s.fresh(s.hints)) == 0):
+		return assessment{reason: ReasonHintsStale, text: needs(set) + "hints are stale" + s.newest(matching)}, true
+	case len(fresh) == 0:
+		return assessment{reason: ReasonNoOffering, text: needs(set) + "no AvailableCapacity matches" + demanded(set)}, true
+	}
+	if proof := tooLarge(set, matching, fresh, s.world); proof != "" {
+		return assessment{reason: ReasonPodTooLarge, text: proof, never: true}, true
+	}
+	if slices.ContainsFunc(fresh, func(h *Hint) bool { return s.permits(set, h) }) {
+		return a, false
+	}
+	return assessment{reason: ReasonNotAtomic, never: s.world.hintsComplete(),
+		text: fmt.Sprintf("needs %s at the same time; %s", asks(set), notAtomicText)}, true
+}
+
+const notAtomicText = "no matching offering supports atomic provisioning"
+
+// permits reports whether the configuration lets the set have nodes of the hint.
+func (s *stock) permits(set *PodSet, h *Hint) bool {
+	return s.w.Config.AtomicProvisioning != fleetv1alpha1.AtomicReject || s.together(set, h)
+}
+
+// together reports whether the hint provides all nodes of the set at once, or the pods do not need that.
+func (s *stock) together(set *PodSet, h *Hint) bool {
+	if !set.Gang() || h.Atomic || s.w.Config.AtomicProvisioning == fleetv1alpha1.AtomicWaive {
+		return true
+	}
+	return onOneNode(set, h)
+}
+
+func onOneNode(set *PodSet, h *Hint) bool {
+	pods, _ := h.node().Fits(set.onHint())
+	return pods >= set.Count
+}
+
+// hintsDelay is how long the hints may be incomplete after one was created or deleted, as they are written one by one.
+const hintsDelay = 10 * time.Second
+
+// hintsCompleteAt returns when the hints are complete. Before that, workloads are not rejected.
+func (w *World) hintsCompleteAt() time.Time {
+	last := w.Shrunk
+	for i := range w.Hints {
+		if created := w.Hints[i].Created; created.After(last) {
+			last = created
+		}
+	}
+	return last.Add(hintsDelay)
+}
+
+func (w *World) hintsComplete() bool { return !w.hintsCompleteAt().After(w.Now) }
+
+// tooLarge returns a message if a pod of the set can never run in its flavor, and otherwise an empty string. This is certain
+// only if every matching hint is fresh and the hints are complete.
+func tooLarge(set *PodSet, matching, fresh []*Hint, world World) string {
+	if len(matching) != len(fresh) || !world.hintsComplete() {
+		return ""
+	}
+	var largest *Hint
+	var most capacity.Resources
+	name, amount := dominant(set.Own)
+	for _, h := range fresh {
+		room := h.node().Free
+		if set.Own.Fits(room) {
+			return ""
+		}
+		if largest == nil || room[name] > most[name] {
+			largest, most = h, room
+		}
+	}
+	for _, n := range world.Nodes {
+		if set.Profile.MatchesLabels(n.Labels) && set.Own.Fits(n.Allocatable) {
+			return ""
+		}
+	}
+	if lacking := set.Own.Lacking(most); len(lacking) > 0 && !slices.Contains(lacking, name) {
+		name = lacking[0]
+		amount = set.Own[name]
+	}
+	return fmt.Sprintf("can never run in flavor %s: a pod of set %s requests %s, and the largest available node, %s, has %s",
+		set.Flavor, set.Name, quantity(name, amount), largest.Name, quantity(name, most[name]))
+}

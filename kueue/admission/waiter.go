@@ -1,0 +1,141 @@
+package admission
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/fit"
+)
+
+// progress is what a launch has reached.
+type progress struct {
+	found                int32
+	enough, acknowledged bool
+}
+
+// history is what earlier passes have seen of a waiting workload since it got its quota.
+type history struct {
+	reserved time.Time
+	// reason is that of the last decision, and since is when it was first given.
+	reason string
+	since  time.Time
+	// progress is that of its launch, and moved is when that last changed.
+	progress progress
+	moved    time.Time
+	// fitted is when it was last seen to fit the nodes that it collects.
+	fitted time.Time
+}
+
+// historyOf returns the history that a workload's status has, for the first pass after a restart.
+func historyOf(it *item, now time.Time) *history {
+	h := &history{reserved: it.w.Reserved, moved: now}
+	cond := apimeta.FindStatusCondition(it.object.Status.Conditions, fleetv1alpha1.ConditionCapacityChosen)
+	// Times have whole seconds, so a condition of the same second may be about the flavor that the workload has just left.
+	if cond != nil && cond.LastTransitionTime.After(it.w.Reserved) {
+		h.reason, h.since = cond.Reason, cond.LastTransitionTime.Time
+	}
+	if h.reason == reasonCollecting {
+		h.fitted = now
+	}
+	return h
+}
+
+// waiter is a waiting workload in one pass.
+type waiter struct {
+	*item
+	launch  launch
+	history *history
+	// old: it has waited long enough to collect.
+	old bool
+}
+
+// waitersOf returns the waiting workloads of a queue in the order of decision. Launches that are under way come first, as they have their
+// nodes, then workloads for which the dispatcher has reserved stock. Among equal priorities, those that may collect come first.
+func waitersOf(c *cluster, waiting []*item, histories map[string]*history, now time.Time) []*waiter {
+	var failed []*fleetv1alpha1.UpcomingNode
+	for i := range c.Upcoming {
+		if c.Upcoming[i].Status.Phase == fleetv1alpha1.UpcomingNodeFailed {
+			failed = append(failed, &c.Upcoming[i])
+		}
+	}
+	out := make([]*waiter, len(waiting))
+	for i, it := range waiting {
+		h := histories[it.w.Key]
+		if h == nil || !h.reserved.Equal(it.w.Reserved) {
+			h = historyOf(it, now)
+		}
+		out[i] = &waiter{item: it, history: h, launch: launchOf(c.Requests[it.w.Key], it.w.Reserved, now), old: it.w.mayCollect(now)}
+		l := &out[i].launch
+		if l.exists = l.exists || h.reason == ReasonProvisioning; l.exists { // the cache may not show the requests yet
+			l.failed = slices.DeleteFunc(slices.Clone(failed), func(u *fleetv1alpha1.UpcomingNode) bool { return u.CreationTimestamp.Time.Before(l.start) })
+		}
+	}
+	slices.SortStableFunc(out, func(a, b *waiter) int {
+		return cmp.Or(capacity.CompareBools(b.underWay(), a.underWay()), capacity.CompareBools(b.w.dispatched, a.w.dispatched),
+			cmp.Compare(b.w.Priority, a.w.Priority), capacity.CompareBools(b.old, a.old))
+	})
+	return out
+}
+
+// launchOf reads the requests of a waiting workload. Those that pods have taken over are of an earlier admission.
+func launchOf(requests map[string]*fleetv1alpha1.CapacityRequest, reserved, now time.Time) launch {
+	l, unknown := launch{start: now}, false
+	for _, cr := range requests {
+		if cr.Labels[fleetv1alpha1.LabelPodUID] != "" {
+			continue
+		}
+		l.exists, unknown = true, unknown || cr.Status.Phase != fleetv1alpha1.CapacityRequestAcknowledged
+		if cr.CreationTimestamp.Time.Before(l.start) {
+			l.start = cr.CreationTimestamp.Time
+		}
+	}
+	if l.acknowledged = l.exists && !unknown; l.start.Before(reserved) {
+		l.start = reserved
+	}
+	return l
+}
+
+// upcomingOf divides the upcoming nodes into those that are launched for waiting workloads, and the others. A node without a plan is in both.
+func upcomingOf(c *cluster, waiting []*item) (launched, others []fleetv1alpha1.UpcomingNode) {
+	if len(c.Upcoming) == 0 {
+		return nil, nil
+	}
+	needs := map[string]bool{}
+	for _, it := range waiting {
+		for _, cr := range c.Requests[it.w.Key] {
+			if profile, err := capacity.ProfileOf(cr); err == nil {
+				needs[profile.ID()] = true
+			}
+		}
+	}
+	for _, u := range c.Upcoming {
+		ours := false
+		for need := range u.Spec.Plan {
+			ours = ours || needs[need]
+		}
+		if ours || len(u.Spec.Plan) == 0 {
+			launched = append(launched, u)
+		}
+		if !ours {
+			others = append(others, u)
+		}
+	}
+	return launched, others
+}
+
+// nodesOf returns the upcoming nodes that may still come, and are not counted as Ready nodes yet.
+func nodesOf(c *cluster, upcoming []fleetv1alpha1.UpcomingNode) (nodes []fit.Node) {
+	for i := range upcoming {
+		u := &upcoming[i]
+		if u.Status.Phase != fleetv1alpha1.UpcomingNodeFailed && u.Status.Phase != fleetv1alpha1.UpcomingNodeReady {
+			nodes = append(nodes, c.New(u.Name, u.Spec.Labels, u.Spec.Taints, capacity.ResourcesOf(corev1.ResourceList(u.Spec.Resources))))
+		}
+	}
+	return nodes
+}
