@@ -63,7 +63,6 @@ func (p *pass) run(ctx context.Context) (computed time.Duration, err error) {
 			errs = append(errs, fmt.Errorf("releasing the reservation %s in cluster %s: %w", r.ID, r.Cluster, err))
 		}
 	}
-	p.writer.begin()
 	for _, d := range decisions {
 		// The views are old after many writes, and the next pass goes on with new ones.
 		if p.clock.Since(now) > computed+idlePeriod {

@@ -27,9 +27,10 @@ import (
 const (
 	// maxMessage is the limit of a condition's message, and maxNote that of an Event.
 	maxMessage, maxNote = 32 << 10, 1000
-	// The numbers in the conditions of waiting workloads change with every node. So a pass writes only some of them, and each only after a pause.
-	describesPerPass = 10
-	describePause    = 10 * time.Second
+	// After each write to a workload, MultiKueue reads it from every worker, at 5 requests a second. So that this does not delay the start of
+	// other workloads, the conditions of waiting ones are written slowly: a new reason after reasonPause, and new numbers after textPause. These
+	// pauses are between any two workloads. One workload gets new numbers after refreshPause.
+	reasonPause, textPause, refreshPause = 500 * time.Millisecond, 2 * time.Second, 30 * time.Second
 )
 
 // writer writes decisions to workloads. It reads its own writes back, even if the cache does not show them yet.
@@ -37,9 +38,9 @@ type writer struct {
 	client   client.Client
 	recorder events.EventRecorder
 	written  lag.Written[*kueue.Workload]
-	// described is when the condition of a workload was last written, and describes how many this pass may still write.
-	described map[types.UID]time.Time
-	describes int
+	// described is when the condition of each workload was last written, and lastWaiting when that of any waiting one.
+	described   map[types.UID]time.Time
+	lastWaiting time.Time
 }
 
 // newest returns the latest versions of all workloads.
@@ -53,8 +54,6 @@ func (w *writer) newest(cached []kueue.Workload) (out []*kueue.Workload) {
 	maps.DeleteFunc(w.described, func(uid types.UID, _ time.Time) bool { return !seen[uid] })
 	return out
 }
-
-func (w *writer) begin() { w.describes = describesPerPass }
 
 // write carries out a decision. If a workload has changed meanwhile, the next pass decides again.
 func (w *writer) write(ctx context.Context, d dispatch.Decision, now time.Time) error {
@@ -108,12 +107,10 @@ func (w *writer) describe(ctx context.Context, wl *kueue.Workload, d dispatch.De
 	c := metav1.Condition{Type: fleetv1alpha1.ConditionCapacityChosen, Status: metav1.ConditionTrue, Reason: d.Reason,
 		Message: dispatch.Shorten(strings.Join(d.Lines, "\n"), maxMessage), LastTransitionTime: metav1.NewTime(now), ObservedGeneration: wl.Generation}
 	if d.Reason != dispatch.ReasonDispatched {
-		old := apimeta.FindStatusCondition(wl.Status.Conditions, c.Type)
-		if w.describes == 0 || old != nil && old.Reason == c.Reason && (old.Message == c.Message || now.Sub(w.described[wl.UID]) < describePause) {
+		if !w.due(wl, c, now) {
 			return wl, nil
 		}
-		c.Status = metav1.ConditionFalse
-		w.describes--
+		c.Status, w.lastWaiting = metav1.ConditionFalse, now
 	}
 	return w.change(wl, func(after *kueue.Workload) error {
 		if c.Status == metav1.ConditionTrue {
@@ -123,6 +120,18 @@ func (w *writer) describe(ctx context.Context, wl *kueue.Workload, d dispatch.De
 		w.described[wl.UID] = now
 		return w.client.Status().Patch(ctx, after, lag.ChangeOf(wl), client.FieldOwner(Name))
 	})
+}
+
+// due reports whether the condition of a waiting workload is written now.
+func (w *writer) due(wl *kueue.Workload, c metav1.Condition, now time.Time) bool {
+	switch old := apimeta.FindStatusCondition(wl.Status.Conditions, c.Type); {
+	case old != nil && old.Status == metav1.ConditionTrue:
+		return true // it names a cluster that the workload has left
+	case old == nil || old.Reason != c.Reason:
+		return now.Sub(w.lastWaiting) >= reasonPause
+	default:
+		return old.Message != c.Message && now.Sub(w.lastWaiting) >= textPause && now.Sub(w.described[wl.UID]) >= refreshPause
+	}
 }
 
 // change lets patch change and write a copy of the workload, and returns that.

@@ -1,0 +1,71 @@
+package dispatch
+
+import (
+	"testing"
+	"time"
+
+	"k8s.io/utils/ptr"
+)
+
+func TestALargeGangCollectsMachines(t *testing.T) {
+	f := newFleet(t)
+	f.offer("h100", "r1", 2, time.Minute, 1, "east", "west")
+	f.submit("large", 12)
+	f.submit("early", 2)
+	early := "early: east h100, 2 h100/r1 for east"
+	f.expect("large: NoCapacity", early)
+
+	f.now = f.now.Add(5 * time.Minute)
+	f.submit("late", 2)
+	f.free("h100", "r1", 4)
+	lines := f.expect("large: Collecting, 4 h100/r1 for east", early, "late: NoCapacity")
+	mentions(t, lines["large"], "it collects machines here as they become free, and lacks 8 of 12")
+
+	// It moves to the cluster with free room, and later jobs do not get that room.
+	f.empty("west", "h100", "r1", 5)
+	f.restart()
+	f.expect("large: Collecting, 4 h100/r1 for west", early, "late: NoCapacity")
+	f.free("h100", "r1", 3)
+	f.expect("large: west h100, 7 h100/r1 for west", early, "late: NoCapacity")
+}
+
+func TestEmptyNodesOfAnotherClusterAreLeftForTheCollector(t *testing.T) {
+	f := newFleet(t)
+	f.offer("h100", "r1", 0, time.Minute, 1, "east", "west")
+	f.empty("east", "h100", "r1", 8)
+	f.empty("west", "h100", "r1", 6)
+	f.submit("large", 12)
+	f.now = f.now.Add(5 * time.Minute)
+	f.submit("three", 3)
+	f.submit("two", 2)
+	f.expect("large: Collecting", "three: NoCapacity", "two: west h100")
+}
+
+func TestAHigherPriorityTakesOverWhatWasCollected(t *testing.T) {
+	f := newFleet(t)
+	f.offer("h100", "r1", 6, time.Minute, 1, "east")
+	f.submit("low", 12)
+	f.now = f.now.Add(5 * time.Minute)
+	f.expect("low: Collecting, 6 h100/r1 for east")
+	f.submit("high", 12).Spec.Priority = ptr.To[int32](10)
+	f.now = f.now.Add(5 * time.Minute)
+	f.expect("low: Collecting", "high: Collecting, 6 h100/r1 for east")
+}
+
+func TestAGangThatCanNeverRunBlocksNoOther(t *testing.T) {
+	f := newFleet(t)
+	f.offer("h100", "r1", 4, time.Minute, 1, "east")
+	f.offer("a100", "r1", 8, time.Minute, 2, "west")
+	f.views["west"].Pools[0].Available = 4 // a limit
+	f.submit("above-the-stock", 17)
+	f.now = f.now.Add(time.Hour)
+	f.submit("a", 4)
+	f.expect("above-the-stock: NoCapacity", "a: east h100, 4 h100/r1 for east")
+
+	f.views["east"].Pools[0].Total = 4
+	f.workloads = f.workloads[1:]
+	f.submit("above-the-limit", 6)
+	f.now = f.now.Add(5 * time.Minute)
+	f.submit("b", 4)
+	f.expect("a: east h100, 4 h100/r1 for east", "above-the-limit: NoCapacity", "b: west a100, 4 a100/r1 for west")
+}
