@@ -70,6 +70,11 @@ type Observation struct {
 	Vanished []string
 	// Upcoming is how many nodes on their way fit the pods.
 	Upcoming int
+
+	// hasPods: the request is for the pods that an elastic job adds, and its workload is not admitted yet.
+	hasPods bool
+	// outdated: some CapacityRequests have to be replaced or deleted.
+	outdated bool
 }
 
 // Decision is the result of Decide.
@@ -115,7 +120,7 @@ func (o Observation) waiting() Decision {
 		}}
 	}
 	missing := o.Total - o.Held - o.HandedOver
-	if missing == 0 && o.Acknowledged == o.Held && o.Placement.Complete() {
+	if missing == 0 && !o.outdated && o.Acknowledged == o.Held && o.Placement.Complete() {
 		message := fmt.Sprintf("room for %d pods is held on %s for %s", o.Total,
 			count(len(o.Placement.Nodes), "Ready node"), o.Terms.BookingTTL)
 		return Decision{
@@ -128,12 +133,12 @@ func (o Observation) waiting() Decision {
 		since = o.Quota
 	}
 	left := o.Terms.ProvisionTimeout - o.Now.Sub(since)
-	if left <= 0 {
+	if left <= 0 && !o.hasPods {
 		return o.end(autoscalingv1.Failed, ReasonTimedOut,
 			fmt.Sprintf("after %s %s; the demand is withdrawn", o.Terms.ProvisionTimeout, o.progress()))
 	}
 	return Decision{
-		Write: missing > 0, Active: true, Again: left,
+		Write: missing > 0 || o.outdated, Active: true, Again: max(left, 0),
 		Conditions: []metav1.Condition{
 			o.accepted(), condition(autoscalingv1.Provisioned, false, ReasonWaiting, o.progress()),
 		},
@@ -173,7 +178,16 @@ func (o Observation) provisioned(since time.Time) Decision {
 }
 
 // end sets a final condition. The CapacityRequests are deleted only after it is written, as missing ones would look consumed.
+//
+// The request of a job whose pods run does not end. Kueue would evict the workload for any final condition, and so delete these pods.
 func (o Observation) end(kind, reason, message string) Decision {
+	if o.hasPods && meta.IsStatusConditionTrue(o.Conditions, autoscalingv1.Provisioned) {
+		return Decision{Active: true}
+	} else if o.hasPods {
+		return Decision{Active: true, Conditions: []metav1.Condition{
+			condition(autoscalingv1.Provisioned, false, reason, message+"; the job's other pods run, so the request waits"),
+		}}
+	}
 	return Decision{Active: true, Conditions: []metav1.Condition{condition(kind, true, reason, message)}}
 }
 

@@ -31,6 +31,7 @@ import (
 	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/kueue/internal/booking"
 	"github.com/drover-sh/drover/kueue/internal/lag"
+	"github.com/drover-sh/drover/kueue/internal/podsets"
 )
 
 // Reconciler processes all ProvisioningRequests of our class in one pass, the oldest first, so that no room is promised
@@ -66,7 +67,11 @@ type pass struct {
 // entry is a ProvisioningRequest with what it has booked.
 type entry struct {
 	pr *autoscalingv1.ProvisioningRequest
+	// workload owns the request; nil: none does.
+	workload *kueue.Workload
 	booking.OfRequest
+	// hasPods: the request is for an elastic job that has grown and is not admitted yet, and whose other pods run.
+	hasPods bool
 }
 
 // reset removes all state when another member takes over or this one does: the cache is up to date by then, and the other
@@ -129,7 +134,7 @@ func (r *Reconciler) read(ctx context.Context, c *Cluster) (*pass, error) {
 			consumers[pod.Namespace+"/"+name] = append(consumers[pod.Namespace+"/"+name], pod)
 		}
 	}
-	seen := map[types.UID]bool{}
+	seen, jobs := map[types.UID]bool{}, booking.ElasticJobs(ctx, r.Client, c)
 	for i := range list.Items {
 		pr := r.written.Newest(&list.Items[i])
 		seen[pr.UID] = true
@@ -138,11 +143,31 @@ func (r *Reconciler) read(ctx context.Context, c *Cluster) (*pass, error) {
 			continue
 		}
 		pods := slices.DeleteFunc(consumers[pr.Namespace+"/"+pr.Name], func(pod *corev1.Pod) bool { return earlier(pod, pr) })
-		p.entries = append(p.entries, &entry{pr, booking.ForRequest(c, pr, pods)})
+		wl, err := r.workloadOf(ctx, pr)
+		if err != nil {
+			return nil, err
+		}
+		p.entries = append(p.entries, newEntry(c, jobs, pr, wl, pods))
 	}
 	r.written.Keep(seen)
 	slices.SortStableFunc(p.entries, func(a, b *entry) int { return a.pr.CreationTimestamp.Compare(b.pr.CreationTimestamp.Time) })
 	return p, nil
+}
+
+// newEntry returns a request with its booking. wl is the workload that owns it; nil: none.
+func newEntry(c *Cluster, jobs *podsets.Elastic, pr *autoscalingv1.ProvisioningRequest, wl *kueue.Workload, pods []*corev1.Pod) *entry {
+	e := &entry{pr: pr, workload: wl}
+	var started map[string]int32
+	if wl != nil && !meta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadAdmitted) {
+		started = jobs.Started(wl)
+	}
+	e.hasPods = len(started) > 0
+	if meta.IsStatusConditionTrue(pr.Status.Conditions, autoscalingv1.Provisioned) {
+		e.OfRequest = booking.ForRequest(c, pr, pods) // it consists of the CapacityRequests that exist
+	} else {
+		e.OfRequest = booking.ForWorkload(c, pr, pods, wl, started)
+	}
+	return e
 }
 
 // earlier reports whether the pod belongs to an earlier request with the same name. The pod may be older than its request,
@@ -167,6 +192,7 @@ func earlier(pod *corev1.Pod, pr *autoscalingv1.ProvisioningRequest) bool {
 func (r *Reconciler) observe(ctx context.Context, p *pass, e *entry) (o Observation, err error) {
 	o = Observation{
 		Now: r.Clock.Now(), Created: e.pr.CreationTimestamp.Time, Conditions: e.pr.Status.Conditions, Total: int32(len(e.Names())),
+		hasPods: e.hasPods,
 	}
 	if o.Terms, err = termsOf(e.pr, r.Defaults); err != nil {
 		o.Invalid = err.Error()
@@ -186,9 +212,10 @@ func (r *Reconciler) observe(ctx context.Context, p *pass, e *entry) (o Observat
 		err = r.observeNodes(ctx, p, e, &o)
 		return o, err
 	}
-	if o.Quota, o.NoQuota, err = r.quota(ctx, e.pr); err != nil || o.NoQuota {
-		return o, err
+	if o.Quota, o.NoQuota = e.quota(); o.NoQuota {
+		return o, nil
 	}
+	o.outdated = e.Shrunk()
 	if o.Missing, err = r.readTemplates(ctx, e, p.Devices); err != nil || o.Missing != "" {
 		return o, err
 	}
@@ -199,6 +226,7 @@ func (r *Reconciler) observe(ctx context.Context, p *pass, e *entry) (o Observat
 	o.Placement = free.Place(e.Outstanding(true))
 	if !o.Placement.Complete() {
 		o.Upcoming = p.upcoming(e.PodSets)
+		o.outdated = booking.Narrow(e.Booking, free) || o.outdated
 	}
 	return o, nil
 }
@@ -291,25 +319,29 @@ func (p *pass) upcoming(sets []PodSet) (count int) {
 	return count
 }
 
-// quota returns when the workload that owns the request got its quota, and whether it has none. Both results are empty if no
-// workload owns the request.
-func (r *Reconciler) quota(ctx context.Context, pr *autoscalingv1.ProvisioningRequest) (since time.Time, none bool, err error) {
+// workloadOf returns the workload that owns the request; nil if none does.
+func (r *Reconciler) workloadOf(ctx context.Context, pr *autoscalingv1.ProvisioningRequest) (*kueue.Workload, error) {
 	owner := metav1.GetControllerOfNoCopy(pr)
 	if !r.workloads || owner == nil || owner.Kind != "Workload" || !strings.HasPrefix(owner.APIVersion, kueue.SchemeGroupVersion.Group+"/") {
-		return since, false, nil
+		return nil, nil
 	}
 	var wl kueue.Workload
-	err = r.Client.Get(ctx, types.NamespacedName{Namespace: pr.Namespace, Name: owner.Name}, &wl)
+	err := r.Client.Get(ctx, types.NamespacedName{Namespace: pr.Namespace, Name: owner.Name}, &wl)
 	if apierrors.IsNotFound(err) || (err == nil && wl.UID != owner.UID) {
-		return since, false, nil // the request will be deleted with it
+		return nil, nil // the request will be deleted with it
 	}
 	if err != nil {
-		return since, false, fmt.Errorf("reading the workload of %s/%s: %w", pr.Namespace, pr.Name, err)
+		return nil, fmt.Errorf("reading the workload of %s/%s: %w", pr.Namespace, pr.Name, err)
 	}
-	if !hasQuota(&wl) {
-		return since, true, nil
+	return &wl, nil
+}
+
+// quota returns when the request's workload got its quota, and whether it has none. Both results are empty without a workload.
+func (e *entry) quota() (since time.Time, none bool) {
+	if e.workload == nil || !hasQuota(e.workload) {
+		return since, e.workload != nil
 	}
-	return meta.FindStatusCondition(wl.Status.Conditions, kueue.WorkloadQuotaReserved).LastTransitionTime.Time, false, nil
+	return meta.FindStatusCondition(e.workload.Status.Conditions, kueue.WorkloadQuotaReserved).LastTransitionTime.Time, false
 }
 
 // hasQuota reports whether the workload may request capacity.
@@ -321,7 +353,7 @@ func hasQuota(wl *kueue.Workload) bool {
 // readTemplates reads what the pods need. Once all CapacityRequests are written, these are used instead, so that templates
 // may be changed or deleted. It returns the first object that does not exist.
 func (r *Reconciler) readTemplates(ctx context.Context, e *entry, devices demand.Devices) (missing string, err error) {
-	if held, handedOver, _ := e.Count(); int(held+handedOver) == len(e.Names()) {
+	if held, handedOver, _ := e.Count(); int(held+handedOver) == len(e.Names()) && !e.Shrunk() {
 		return "", nil
 	}
 	pods := make([]*corev1.Pod, len(e.pr.Spec.PodSets))

@@ -20,6 +20,7 @@ import (
 	"github.com/drover-sh/drover/controllers/sharded"
 	"github.com/drover-sh/drover/kueue/internal/booking"
 	"github.com/drover-sh/drover/kueue/internal/lag"
+	"github.com/drover-sh/drover/kueue/internal/podsets"
 )
 
 // +kubebuilder:rbac:groups=autoscaling.x-k8s.io,resources=provisioningrequests,verbs=list;watch
@@ -136,12 +137,13 @@ func consumedRequest(o client.Object) string {
 // hasMachine reports whether the manager has matched a node with a machine of the autoscaler.
 func hasMachine(o client.Object) bool { return o.GetLabels()[fleetv1alpha1.LabelMachine] != "" }
 
-// quotaMoved selects updates of workloads that get or lose their quota.
+// quotaMoved selects updates of workloads that get or lose their quota, and those of elastic jobs, whose counts change.
 func quotaMoved() predicate.Predicate {
 	return predicate.Funcs{
 		DeleteFunc: func(event.DeleteEvent) bool { return false },
 		UpdateFunc: func(e event.UpdateEvent) bool {
-			return hasQuota(e.ObjectOld.(*kueue.Workload)) != hasQuota(e.ObjectNew.(*kueue.Workload))
+			before, after := e.ObjectOld.(*kueue.Workload), e.ObjectNew.(*kueue.Workload)
+			return hasQuota(before) != hasQuota(after) || podsets.Replaces(after)
 		},
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -18,6 +19,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
@@ -63,6 +65,8 @@ type Booking struct {
 	pods     []*corev1.Pod
 	// adopted has today's name for each name of an earlier release in names.
 	adopted map[string]string
+	// domains returns the domains that Narrow has chosen, by group.
+	domains func() map[string]string
 }
 
 // New returns a booking with its existing requests. check distinguishes several bookings of a Workload, and round those of its
@@ -73,6 +77,7 @@ func New(c *Cluster, namespace string, owner metav1.OwnerReference, check, round
 		PodSets: sets, namespace: namespace, owner: owner, check: check, names: map[string]int{}, pods: pods,
 		requests: c.Requests[KeyOf(check, owner.UID)], written: c.written,
 	}
+	b.domains = sync.OnceValue(func() map[string]string { return readDomains(b.requests) })
 	if b.TooMany() != "" {
 		return b
 	}
@@ -139,12 +144,18 @@ func essentialsOf(spec *fleetv1alpha1.CapacityRequestSpec) capacity.Profile {
 
 // request returns a new CapacityRequest. It counts as demand until it is deleted, or until the pod that takes it over has ended.
 func (b *Booking) request(name string) *fleetv1alpha1.CapacityRequest {
+	set := b.PodSets[b.names[name]]
+	p := partOf(set, rankOf(name), b.domains)
 	cr := &fleetv1alpha1.CapacityRequest{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace: b.namespace, Name: name, OwnerReferences: []metav1.OwnerReference{b.owner},
 			Labels: map[string]string{LabelBooking: string(b.owner.UID)},
 		},
-		Spec: specOf(b.PodSets[b.names[name]].Profile),
+		Spec: specOf(p.Profile),
+	}
+	if len(set.Slices) > 0 {
+		text, _ := json.Marshal(sliced{Spec: specOf(set.Profile), Slices: set.Slices, Domains: p.domains}) // never fails
+		cr.Annotations = map[string]string{annotationSlices: string(text)}
 	}
 	if b.check != "" {
 		cr.Labels[LabelCheck] = b.check
@@ -239,15 +250,24 @@ func forEach(names []string, write func(name string) error) error {
 
 // Write creates the missing requests, and deletes those that differ from the announced pods.
 func (b *Booking) Write(ctx context.Context, c client.Client) error {
-	asked := make([]capacity.Profile, len(b.PodSets))
-	for i := range b.PodSets {
-		spec := specOf(b.PodSets[i].Profile)
-		asked[i] = essentialsOf(&spec)
+	type part struct {
+		podSet int
+		group  string
+	}
+	known := map[part]capacity.Profile{}
+	asked := func(name string) capacity.Profile {
+		p := partOf(b.PodSets[b.names[name]], rankOf(name), b.domains)
+		key := part{b.names[name], ptr.Deref(p.Profile.Group, capacity.Group{}).Name}
+		if _, is := known[key]; !is {
+			spec := specOf(p.Profile)
+			known[key] = essentialsOf(&spec)
+		}
+		return known[key]
 	}
 	obsolete := map[string]*fleetv1alpha1.CapacityRequest{}
 	for name, cr := range b.requests {
-		podSet, announced := b.names[name]
-		if podOf(cr) == "" && (!announced || !equality.Semantic.DeepEqual(essentialsOf(&cr.Spec), asked[podSet])) {
+		_, announced := b.names[name]
+		if podOf(cr) == "" && (!announced || !equality.Semantic.DeepEqual(essentialsOf(&cr.Spec), asked(name))) {
 			obsolete[name] = cr
 			delete(b.requests, name)
 		}

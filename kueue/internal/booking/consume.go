@@ -9,6 +9,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/topology"
+	"github.com/drover-sh/drover/kueue/internal/podsets"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
@@ -22,8 +24,9 @@ type Slot struct {
 	Acknowledged bool
 }
 
-// Match returns which pod takes over which request, by the request's name. A pod gets a request with exactly its own resources, else one
-// with enough, else any other. A pod never gets a second request. If no request is left for a pod, it counts as additional demand.
+// Match returns which pod takes over which request, by the request's name. A pod gets the request of its pod set with its own rank, which
+// is in its slice. Else it gets another of its pod set, else one with exactly its own resources, else one with enough, else any other.
+// A pod never gets a second request. If no request is left for a pod, it counts as additional demand.
 func Match(sets []room.PodSet, slots []Slot, pods []*corev1.Pod) map[string]*corev1.Pod {
 	served := map[types.UID]bool{}
 	var held []Slot
@@ -40,25 +43,54 @@ func Match(sets []room.PodSet, slots []Slot, pods []*corev1.Pod) map[string]*cor
 	pods = slices.Clone(pods)
 	slices.SortFunc(pods, func(a, b *corev1.Pod) int { return cmp.Compare(a.Name, b.Name) })
 
-	out := map[string]*corev1.Pod{}
-	// Find all exact matches first, so that a small pod does not take the request of a large one.
-	for _, suits := range []func(set, pod capacity.Resources) bool{
-		func(set, pod capacity.Resources) bool { return maps.Equal(set, pod) },
-		func(set, pod capacity.Resources) bool { return pod.Fits(set) },
-		func(capacity.Resources, capacity.Resources) bool { return true },
+	out := matchRanks(sets, held, pods, served)
+	held = slices.DeleteFunc(held, func(s Slot) bool { return out[s.Name] != nil })
+	// Find all better matches first, so that a small pod does not take the request of a large one.
+	for _, suits := range []func(set *room.PodSet, podSet string, requests capacity.Resources) bool{
+		func(set *room.PodSet, podSet string, _ capacity.Resources) bool {
+			return podSet != "" && podSet == set.Name
+		},
+		func(set *room.PodSet, _ string, r capacity.Resources) bool {
+			return maps.Equal(set.Profile.Resources, r)
+		},
+		func(set *room.PodSet, _ string, r capacity.Resources) bool { return r.Fits(set.Profile.Resources) },
+		func(*room.PodSet, string, capacity.Resources) bool { return true },
 	} {
 		for _, pod := range pods {
 			if len(held) == 0 || served[pod.UID] {
 				continue
 			}
-			requests := capacity.RequestsOf(&pod.Spec)
-			i := slices.IndexFunc(held, func(s Slot) bool { return suits(sets[s.PodSet].Profile.Resources, requests) })
+			podSet, requests := pod.Labels[podsets.LabelPodSet], capacity.RequestsOf(&pod.Spec)
+			i := slices.IndexFunc(held, func(s Slot) bool { return suits(&sets[s.PodSet], podSet, requests) })
 			if i < 0 {
 				continue
 			}
 			served[pod.UID] = true
 			out[held[i].Name] = pod
 			held = slices.Delete(held, i, i+1)
+		}
+	}
+	return out
+}
+
+// matchRanks gives the pods of sets with slices the requests with their ranks, and adds them to served.
+func matchRanks(sets []room.PodSet, held []Slot, pods []*corev1.Pod, served map[types.UID]bool) map[string]*corev1.Pod {
+	type position struct{ set, rank int }
+	names := map[position]string{}
+	for _, s := range held {
+		names[position{s.PodSet, rankOf(s.Name)}] = s.Name
+	}
+	out := map[string]*corev1.Pod{}
+	for _, pod := range pods {
+		i := slices.IndexFunc(sets, func(s room.PodSet) bool {
+			return len(s.Slices) > 0 && (len(sets) == 1 || s.Name == pod.Labels[podsets.LabelPodSet])
+		})
+		if i < 0 || served[pod.UID] {
+			continue
+		}
+		rank, known := topology.Rank(pod.Labels, sets[i].Count)
+		if name := names[position{i, int(rank)}]; known && name != "" && out[name] == nil {
+			out[name], served[pod.UID] = pod, true
 		}
 	}
 	return out

@@ -28,6 +28,8 @@ const (
 	annotationCheck = "fleet.lucy.sh/admission-check"
 	// maxCheck is the length to which the admission check shortens its name for LabelCheck.
 	maxCheck = 44
+	// annotationPodSetGroup is Kueue's annotation for pod sets that share a domain. That release named their group after it.
+	annotationPodSetGroup = "kueue.x-k8s.io/podset-group-name"
 )
 
 // earlierName matches the name of such a request. The match is the suffix with the numbers of the pod set and the pod.

@@ -1,6 +1,10 @@
 package podsets
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
+	"strings"
+
 	"k8s.io/utils/ptr"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
@@ -50,8 +54,15 @@ func (t Topology) Apply(set *room.PodSet, prefix, alone string) {
 	if t.Key != "" && t.Group != "" {
 		group.Name = prefix + "group-" + t.Group
 	}
+	if len(group.Name) > maxGroupName {
+		sum := sha256.Sum256([]byte(group.Name))
+		group.Name = strings.ToValidUTF8(group.Name[:maxGroupName-11], "") + "-" + hex.EncodeToString(sum[:5])
+	}
 	set.Profile.Group, set.Slices = group, t.Slices
 }
+
+// maxGroupName leaves room for the numbers of three layers of slices in the 317 characters of a group's name.
+const maxGroupName = 317 - 3*len("/slice-99999")
 
 // AllOrNone sets the MinCount of each group to the number of its pods in all sets.
 func AllOrNone(sets []room.PodSet) {

@@ -13,19 +13,15 @@ import (
 // Slice requires that each Size consecutive pods of a set run in one domain of the node label Key.
 type Slice = topology.Slice
 
-// Split returns the largest slices of a set that has slices and a group. Each is a group of its own, and has the smaller slices. The last
-// one may have fewer pods.
-func Split(set PodSet) []PodSet {
-	var parts []PodSet
+// SliceAt returns one of the largest slices of a set, counted from 0. It is a group of its own, and has the smaller slices. The last one
+// may have fewer pods.
+func SliceAt(set PodSet, n int32) PodSet {
 	layer, whole := set.Slices[0], set.Profile.Group
-	for left := set.Count; left > 0; left -= layer.Size {
-		part := PodSet{Name: set.Name, Profile: set.Profile, Count: min(left, layer.Size), Slices: set.Slices[1:]}
-		part.Profile.Group = &capacity.Group{
-			Name: fmt.Sprintf("%s/slice-%d", whole.Name, len(parts)), TopologyKey: layer.Key, MinCount: min(whole.MinCount, part.Count),
-		}
-		parts = append(parts, part)
+	slice := PodSet{Name: set.Name, Profile: set.Profile, Count: min(set.Count-n*layer.Size, layer.Size), Slices: set.Slices[1:]}
+	slice.Profile.Group = &capacity.Group{
+		Name: fmt.Sprintf("%s/slice-%d", whole.Name, n), TopologyKey: layer.Key, MinCount: min(whole.MinCount, slice.Count),
 	}
-	return parts
+	return slice
 }
 
 // domainsOf returns the nodes by their value of a label, sorted by value. Nodes without the label belong to no domain.
