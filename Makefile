@@ -202,8 +202,8 @@ $(TOOLS)/versitygw: hack/objectstore/go.mod hack/objectstore/go.sum
 CLUSTER_ID ?= cluster-1
 
 .PHONY: certs
-certs: ## Make certificates for clusters that share an autoscaler into out/certs (CLUSTER_ID="cluster-1 cluster-2")
-	$(GO) run ./cmd/certificates files $(addprefix --cluster ,$(CLUSTER_ID)) $(addprefix --host ,$(HOST))
+certs: ## Make certificates for clusters that share an autoscaler into out/certs (CLUSTER_ID="cluster-1 cluster-2" DISPATCHER=cluster-1)
+	$(GO) run ./cmd/certificates files $(addprefix --cluster ,$(CLUSTER_ID)) $(addprefix --dispatcher ,$(DISPATCHER)) $(addprefix --host ,$(HOST))
 
 .PHONY: tools
 tools: $(TOOLS)/buf $(TOOLS)/protoc-gen-go $(TOOLS)/protoc-gen-go-grpc $(TOOLS)/controller-gen

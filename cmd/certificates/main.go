@@ -22,7 +22,7 @@ import (
 func main() { component.Execute(command()) }
 
 func command() *cobra.Command {
-	var namespace, cluster, kubeconfig, probes string
+	var namespace, cluster, dispatcher, kubeconfig, probes string
 	cmd := &cobra.Command{
 		Use:           "drover-certificates",
 		Short:         "Issues and renews the certificates of Drover's programs, as Secrets",
@@ -40,6 +40,13 @@ func command() *cobra.Command {
 				}
 				requests = append(requests, manager)
 			}
+			if dispatcher != "" {
+				request, err := certificates.ForDispatcher(dispatcher)
+				if err != nil {
+					return fmt.Errorf("--dispatcher: %w", err)
+				}
+				requests = append(requests, request)
+			}
 			config, err := component.RESTConfig(kubeconfig, cmd.Name())
 			if err != nil {
 				return err
@@ -52,6 +59,7 @@ func command() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&cluster, "cluster", "", "id of the cluster, for the manager's certificate; empty if the autoscaler runs in another cluster, which then issues it")
+	cmd.Flags().StringVar(&dispatcher, "dispatcher", "", "name of the MultiKueue dispatcher in this cluster, for its certificate; empty: there is none")
 	cmd.Flags().StringVar(&kubeconfig, "kubeconfig", "", "kubeconfig file; empty: the pod's service account")
 	cmd.Flags().StringVar(&probes, "health-probe-bind-address", ":8081", "host:port of /healthz and /readyz")
 	cmd.PersistentFlags().StringVar(&namespace, "namespace", "fleet-system", "namespace of the Secrets")
@@ -106,6 +114,7 @@ func filesCommand(namespace *string) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&f.Dir, "dir", "out/certs", "directory of the Secrets and the certificate authority")
 	cmd.Flags().StringSliceVar(&f.Clusters, "cluster", nil, "id of a cluster, for its manager's client certificate; repeatable")
+	cmd.Flags().StringSliceVar(&f.Dispatchers, "dispatcher", nil, "name of a MultiKueue dispatcher, for its client certificate; repeatable")
 	cmd.Flags().StringSliceVar(&f.Hosts, "host", nil, "further DNS name or IP address of the autoscaler; repeatable")
 	return cmd
 }

@@ -43,7 +43,7 @@ func TestReadyWhenAllSecretsExist(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() {
 		ended <- execute(ctx, "--kubeconfig", plane.Kubeconfig(), "--namespace", "default", "--cluster", "cluster-1",
-			"--health-probe-bind-address", address)
+			"--dispatcher", "cluster-1", "--health-probe-bind-address", address)
 	}()
 	if err := wait.PollUntilContextTimeout(ctx, 50*time.Millisecond, time.Minute, true, func(context.Context) (bool, error) {
 		response, err := http.Get("http://" + address + "/readyz")
@@ -59,7 +59,7 @@ func TestReadyWhenAllSecretsExist(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"drover-ca", "drover-autoscaler-tls", "drover-coordinator-tls", "drover-manager-tls"} {
+	for _, name := range []string{"drover-ca", "drover-autoscaler-tls", "drover-coordinator-tls", "drover-manager-tls", "drover-dispatcher-tls"} {
 		if s, err := clients.CoreV1().Secrets("default").Get(t.Context(), name, metav1.GetOptions{}); err != nil || len(s.Data[corev1.TLSCertKey]) == 0 {
 			t.Errorf("Secret %s: %v", name, err)
 		}

@@ -1,6 +1,6 @@
 // Package certificates issues the certificates of Drover's programs in clusters without cert-manager: server certificates for the autoscaler and
-// the coordinator's webhook, and client certificates for managers. Issuer writes them to the cluster, and WriteFiles to files for kubectl apply.
-// Start reading at Request.
+// the coordinator's webhook, and client certificates for managers and dispatchers. Issuer writes them to the cluster, and WriteFiles to files for
+// kubectl apply. Start reading at Request.
 package certificates
 
 import (
@@ -65,16 +65,25 @@ func ForAutoscaler(namespace string, hosts ...string) Request {
 	return r
 }
 
-// The id of a cluster is a path segment of a URI.
-var clusterID = regexp.MustCompile(`^[a-z0-9]([-.a-z0-9]{0,251}[a-z0-9])?$`)
+// The id of a cluster and the name of a dispatcher are path segments of a URI.
+var clientName = regexp.MustCompile(`^[a-z0-9]([-.a-z0-9]{0,251}[a-z0-9])?$`)
 
 // ForManager returns the request for a manager's client certificate, which contains the cluster's id.
 func ForManager(cluster string) (Request, error) {
-	if !clusterID.MatchString(cluster) {
-		return Request{}, fmt.Errorf("cluster %q: must be lower case letters, digits, '-' and '.'", cluster)
+	return forClient("drover-manager-tls", "cluster", cluster)
+}
+
+// ForDispatcher returns the request for the client certificate of a MultiKueue dispatcher.
+func ForDispatcher(name string) (Request, error) {
+	return forClient("drover-dispatcher-tls", "dispatcher", name)
+}
+
+func forClient(secret, kind, name string) (Request, error) {
+	if !clientName.MatchString(name) {
+		return Request{}, fmt.Errorf("%s %q: must be lower case letters, digits, '-' and '.'", kind, name)
 	}
-	return Request{Secret: "drover-manager-tls", Name: cluster, Usages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
-		URIs: []*url.URL{{Scheme: "spiffe", Host: "drover", Path: "/cluster/" + cluster}}}, nil
+	return Request{Secret: secret, Name: name, Usages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+		URIs: []*url.URL{{Scheme: "spiffe", Host: "drover", Path: "/" + kind + "/" + name}}}, nil
 }
 
 // Authority signs certificates.

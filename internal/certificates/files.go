@@ -17,6 +17,8 @@ type Files struct {
 	Dir, Namespace string
 	// Clusters are the ids for client certificates. Hosts are further DNS names or IP addresses of the autoscaler.
 	Clusters, Hosts []string
+	// Dispatchers are the names for the client certificates of MultiKueue dispatchers.
+	Dispatchers []string
 }
 
 // WriteFiles issues the certificates and returns the paths of the Secrets, which are for kubectl apply.
@@ -32,6 +34,14 @@ func WriteFiles(f Files, now time.Time) ([]string, error) {
 			return nil, err
 		}
 		file := "manager-" + id + ".yaml"
+		requests[file], order = r, append(order, file)
+	}
+	for _, name := range f.Dispatchers {
+		r, err := ForDispatcher(name)
+		if err != nil {
+			return nil, err
+		}
+		file := "dispatcher-" + name + ".yaml"
 		requests[file], order = r, append(order, file)
 	}
 	ca, err := authorityIn(f.Dir, now)

@@ -17,7 +17,7 @@ var now = time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
 func issue(t *testing.T, dir string, clusters ...string) map[string]corev1.Secret {
 	t.Helper()
 	written, err := WriteFiles(Files{
-		Dir: dir, Namespace: "fleet-system", Clusters: clusters, Hosts: []string{"127.0.0.1", "autoscaler.fleet.example"},
+		Dir: dir, Namespace: "fleet-system", Clusters: clusters, Dispatchers: clusters, Hosts: []string{"127.0.0.1", "autoscaler.fleet.example"},
 	}, now)
 	if err != nil {
 		t.Fatal(err)
@@ -87,6 +87,17 @@ func TestCertificatesAreValidForTheirPurposeOnly(t *testing.T) {
 	}
 }
 
+func TestADispatcherHasItsOwnCertificate(t *testing.T) {
+	secrets := issue(t, t.TempDir(), "hub")
+	dispatcher := secrets["dispatcher-hub.yaml"]
+	if err := verify(leaf(t, dispatcher), secrets["autoscaler.yaml"].Data["ca.crt"], "", x509.ExtKeyUsageClientAuth); err != nil {
+		t.Errorf("the autoscaler does not accept the dispatcher: %v", err)
+	}
+	if uris := leaf(t, dispatcher).URIs; dispatcher.Name != "drover-dispatcher-tls" || len(uris) != 1 || uris[0].String() != "spiffe://drover/dispatcher/hub" {
+		t.Errorf("Secret %s has the URIs %v, want drover-dispatcher-tls with exactly spiffe://drover/dispatcher/hub", dispatcher.Name, uris)
+	}
+}
+
 func TestSecondCallUsesTheSameAuthority(t *testing.T) {
 	dir := t.TempDir()
 	first := issue(t, dir, "cluster-1")
@@ -108,6 +119,9 @@ func TestInvalidInputIsRefused(t *testing.T) {
 		_, err := WriteFiles(Files{Dir: t.TempDir(), Namespace: "n", Clusters: []string{id}}, now)
 		if err == nil {
 			t.Errorf("cluster id %q was accepted", id)
+		}
+		if _, err := WriteFiles(Files{Dir: t.TempDir(), Namespace: "n", Dispatchers: []string{id}}, now); err == nil {
+			t.Errorf("dispatcher %q was accepted", id)
 		}
 	}
 	dir := t.TempDir()

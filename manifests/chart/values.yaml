@@ -35,6 +35,9 @@ manager:
 # Turns on the manager's controllers for Kueue, which has to be installed: see docs/kueue.md.
 kueue:
   enabled: false
+  # Runs the MultiKueue dispatcher in this cluster, which is the MultiKueue manager: see docs/multikueue.md. It implies `enabled`. The
+  # dispatcher is named after clusterID, has the certificate in the Secret drover-dispatcher-tls, and gets its right from an autoscaler of this release.
+  dispatcher: false
 
 # The infrastructure autoscaler. A fleet has one, in any cluster.
 autoscaler:

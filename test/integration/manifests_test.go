@@ -163,7 +163,7 @@ func TestManifestsMountAllFiles(t *testing.T) {
 				configMaps[c.Name] = c
 			}
 			// drover-certificates creates them, see its test.
-			secrets := []string{"drover-autoscaler-tls", "drover-manager-tls", "drover-coordinator-tls"}
+			secrets := []string{"drover-autoscaler-tls", "drover-manager-tls", "drover-coordinator-tls", "drover-dispatcher-tls"}
 			for workload, template := range podTemplates(t, objects) {
 				files := map[string]bool{}
 				text := strings.Join(template.Spec.Containers[0].Args, "\n")

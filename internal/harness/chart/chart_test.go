@@ -54,6 +54,8 @@ func TestCombinationsInstallTheirObjects(t *testing.T) {
 func TestErrorNamesTheWrongValue(t *testing.T) {
 	for values, want := range map[string]string{
 		"clusterapi.enabled=true,karpenter.enabled=true":   "clusterapi.enabled: must be false where",
+		"kueue.dispatcher=true,manager.enabled=false":      "kueue.dispatcher: must be false where manager.enabled is false",
+		"kueue.dispatcher=hub":                             "at '/kueue/dispatcher'",
 		"managr.enabled=true":                              "'managr' not allowed",
 		"namespace=Fleet":                                  "at '/namespace': 'Fleet'",
 		"clusterID=a/b":                                    "at '/clusterID': 'a/b'",

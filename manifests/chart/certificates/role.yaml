@@ -17,6 +17,7 @@ rules:
   - drover-autoscaler-tls
   - drover-ca
   - drover-coordinator-tls
+  - drover-dispatcher-tls
   - drover-manager-tls
   resources:
   - secrets

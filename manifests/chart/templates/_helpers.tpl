@@ -22,7 +22,15 @@ clusters get theirs from the autoscaler's cluster. */}}
 {{- end -}}
 {{- $config := fromYaml $text -}}
 {{- if eq $name "manager" -}}
-{{- $_ := set $config "kueue" (dict "enabled" $values.kueue.enabled) -}}
+{{- $_ := set $config "kueue" (dict "enabled" (or $values.kueue.enabled (not (empty $values.kueue.dispatcher)))) -}}
+{{- if $values.kueue.dispatcher -}}
+{{- /* The dispatcher calls the same autoscaler as the manager, with another certificate. */ -}}
+{{- $tls := mustMergeOverwrite (deepCopy $config.autoscaler.tls) (dig "autoscaler" "tls" dict $values.manager.config) -}}
+{{- if not $tls.insecure -}}
+{{- $_ := mustMergeOverwrite $tls (dict "certFile" "/etc/drover-dispatcher-tls/tls.crt" "keyFile" "/etc/drover-dispatcher-tls/tls.key") -}}
+{{- end -}}
+{{- $_ := set $config.kueue "dispatcher" (dict "enabled" true "tls" $tls) -}}
+{{- end -}}
 {{- $_ := set $config "sharding" (dict "enabled" $values.manager.sharded) -}}
 {{- end -}}
 {{- if eq $name "autoscaler" -}}
@@ -41,5 +49,12 @@ clusters get theirs from the autoscaler's cluster. */}}
 {{- range $config.profiles }}{{ range .pluginConfig }}{{ if eq .name "CapacityRequest" }}{{ $_ := set .args "tracing" $tracing }}{{ end }}{{ end }}{{ end -}}
 {{- end -}}
 {{- if has $name (list "manager" "coordinator") }}{{ $_ := set $config "namespace" $values.namespace }}{{ end -}}
-{{- mustMergeOverwrite $config (deepCopy (index $values $name).config) | toYaml -}}
+{{- $config = mustMergeOverwrite $config (deepCopy (index $values $name).config) -}}
+{{- if and (eq $name "autoscaler") $values.kueue.dispatcher -}}
+{{- /* The release's dispatcher gets the right for all clusters, unless `config` has an entry for it. */ -}}
+{{- $listed := false -}}
+{{- range $config.dispatchers }}{{ if eq (toString .name) $values.clusterID }}{{ $listed = true }}{{ end }}{{ end -}}
+{{- if not $listed }}{{ $_ := set $config "dispatchers" (append (default list $config.dispatchers) (dict "name" $values.clusterID)) }}{{ end -}}
+{{- end -}}
+{{- toYaml $config -}}
 {{- end -}}

@@ -21,6 +21,9 @@
 {{- if and $values.manager.enabled (not $values.autoscaler.enabled) (not (dig "autoscaler" "address" "" $values.manager.config)) }}
 {{- fail "manager.config.autoscaler.address: required where autoscaler.enabled is false: host:port of the fleet's autoscaler" }}
 {{- end }}
+{{- if and $values.kueue.dispatcher (not $values.manager.enabled) }}
+{{- fail "kueue.dispatcher: must be false where manager.enabled is false: the dispatcher is a part of the manager" }}
+{{- end }}
 {{- if and $values.karpenter.enabled (not $values.autoscaler.enabled) }}
 {{- fail "karpenter.enabled: must be false where autoscaler.enabled is false: the autoscaler launches machines with Karpenter" }}
 {{- end }}
@@ -39,7 +42,7 @@
   "vnaffinity" (and $values.scheduler.enabled $values.vnaffinity.enabled)
   "manager" $values.manager.enabled
   "sharded-manager" (and $values.manager.enabled $values.manager.sharded)
-  "kueue" (and $values.manager.enabled $values.kueue.enabled)
+  "kueue" (and $values.manager.enabled (or $values.kueue.enabled $values.kueue.dispatcher))
   "autoscaler" $values.autoscaler.enabled
   "kwok" (and $values.autoscaler.enabled (not (or $values.karpenter.enabled $values.clusterapi.enabled)))
   "karpenter" (and $values.autoscaler.enabled $values.karpenter.enabled)
@@ -49,6 +52,7 @@
   "certificates" (eq (include "drover.issuer" .) "SelfSigned")
   "cert-manager" (eq (include "drover.issuer" .) "CertManager")
   "cert-manager/autoscaler" (and $values.autoscaler.enabled (eq $values.certificates.issuer "CertManager"))
+  "cert-manager/dispatcher" (and $values.autoscaler.enabled $values.kueue.dispatcher (eq $values.certificates.issuer "CertManager"))
   "cert-manager/coordinator" (and $values.coordinator.enabled (eq $values.certificates.issuer "CertManager"))
 }}
 {{- $before136 := semverCompare "<1.36.0-0" .Capabilities.KubeVersion.Version }}

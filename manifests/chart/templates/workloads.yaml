@@ -31,6 +31,13 @@
 {{- end }}
 {{- if and (eq $name "certificates") $.Values.autoscaler.enabled }}
 {{- $_ := set $container "args" (append $container.args (print "--cluster=" $.Values.clusterID)) }}
+{{- if $.Values.kueue.dispatcher }}
+{{- $_ := set $container "args" (append $container.args (print "--dispatcher=" $.Values.clusterID)) }}
+{{- end }}
+{{- end }}
+{{- if and (eq $name "manager") $.Values.kueue.dispatcher }}
+{{- $_ := set $container "volumeMounts" (append $container.volumeMounts (dict "name" "dispatcher-tls" "mountPath" "/etc/drover-dispatcher-tls" "readOnly" true)) }}
+{{- $_ := set $template.spec "volumes" (append $template.spec.volumes (dict "name" "dispatcher-tls" "secret" (dict "secretName" "drover-dispatcher-tls"))) }}
 {{- end }}
 {{- if and (eq $name "uninstall") (or $.Values.crds.keep (not $.Values.crds.install)) }}
 {{- $_ := set $container "args" (append $container.args (print "--namespace=" $.Values.namespace)) }}
