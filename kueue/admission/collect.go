@@ -24,10 +24,11 @@ func (w *Workload) collectsFrom() time.Time {
 	return sooner(w.Queued, w.Reserved).Add(w.Config.CollectAfter.Duration)
 }
 
-// mayCollect reports whether the workload has several pods, which Kueue admits together, and has waited long enough.
+// mayCollect reports whether the workload has several pods, which Kueue admits together, and has waited long enough. An elastic job
+// that grows does not collect: it would wait for the nodes of its own pods.
 func (w *Workload) mayCollect(now time.Time) bool {
 	sets := w.concerned()
-	return (len(sets) > 1 || len(sets) == 1 && sets[0].Count > 1) && !now.Before(w.collectsFrom())
+	return !w.hasPods && (len(sets) > 1 || len(sets) == 1 && sets[0].Count > 1) && !now.Before(w.collectsFrom())
 }
 
 // lasts reports whether no gang can wait for the end of a pod: it is restarted for ever, and is not of a workload of the check.
@@ -53,7 +54,7 @@ func collect(it *waiter, a *assessment, world World) {
 	then := assess(w, World{Hints: world.Hints, Room: world.emptied(), Ledger: NewLedger(), Now: world.Now})
 	// If the autoscaler declines a launch, the counts show nothing. Only nodes that become free can help then.
 	if then.outlook != noCapacity && (!a.declined || then.ready > a.found) {
-		it.history.fitted = world.Now
+		it.history.fitted, it.history.proven = world.Now, it.history.proven || then.outlook == roomOnNodes
 	} else if world.Now.Sub(it.history.fitted) >= inTransit {
 		return
 	}

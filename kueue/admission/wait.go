@@ -49,3 +49,50 @@ func Backoff(config fleetv1alpha1.CapacityCheckConfigSpec, retries int32, random
 	}
 	return max(d.Round(time.Second), time.Second)
 }
+
+// wait returns Pending for a workload that has to wait, or Retry when its time is over. requested is whether it keeps CapacityRequests.
+func (it *waiter) wait(a *assessment, world World, requested bool, why string) Decision {
+	w, limit := &it.w, it.w.Config.LaunchTimeout.Duration
+	switch {
+	case a.reason == reasonLaunchTimeout:
+		return retry(w, world, a.reason, why, limit)
+	case a.reason == reasonCollecting, requested && !it.standing(a):
+		return pending(w, a.reason, why)
+	}
+	since := world.Now
+	if it.history.reason == ReasonProvisioning {
+		since = it.history.since
+	}
+	// The timeout applies, unless it leaves no time for the launch: it is 0s, or the workload has spent it on collecting.
+	if a.reason == ReasonProvisioning && (w.Config.Timeout.Duration == 0 || w.mayCollect(since)) && world.Now.Sub(since) < limit {
+		return pending(w, a.reason, why)
+	}
+	return wait(w, world, a.reason, why)
+}
+
+// suspend returns the decision while the check has a problem. A launch goes on and keeps its nodes, so that nothing is lost if the problem
+// is mended in time.
+func (it *waiter) suspend(world World, problem string) Decision {
+	why := "the admission check is not active: " + problem
+	if !it.launch.exists || !world.Now.Before(it.launchEnds()) {
+		return wait(&it.w, world, reasonBadParameters, why)
+	}
+	a := assessWith(&it.w, world, true)
+	a.hold(world)
+	return pending(&it.w, reasonBadParameters, why)
+}
+
+// next returns when the decision about a Pending workload may change without an event.
+func (it *waiter) next(world World) (next time.Time) {
+	w := &it.w
+	times := []time.Time{world.Now.Add(w.Config.CheckPeriod.Duration), w.Reserved.Add(w.Config.Timeout.Duration), world.hintsCompleteAt(), w.collectsFrom()}
+	if it.launch.exists || it.history.reason == ReasonProvisioning {
+		times = append(times, it.launchEnds(), it.history.moved.Add(settleAfterFailure), it.history.moved.Add(settle))
+	}
+	for _, t := range times {
+		if t.After(world.Now) {
+			next = sooner(next, t)
+		}
+	}
+	return next
+}

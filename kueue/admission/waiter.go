@@ -15,7 +15,9 @@ import (
 
 // progress is what a launch has reached.
 type progress struct {
-	found                int32
+	// found is how many pods have room, and upcoming how many of them on upcoming nodes.
+	found, upcoming int32
+	// enough: the hints have nodes for the others.
 	enough, acknowledged bool
 }
 
@@ -26,10 +28,23 @@ type history struct {
 	reason string
 	since  time.Time
 	// progress is that of its launch, and moved is when that last changed.
-	progress progress
+	progress *progress
 	moved    time.Time
 	// fitted is when it was last seen to fit the nodes that it collects.
 	fitted time.Time
+	// proven: it was seen to fit existing nodes alone, so it does not depend on the domains of the stock.
+	proven bool
+}
+
+// advance records the progress of a launch, and returns how long it has stood still. Only the autoscaler moves a launch that is stuck: room
+// that becomes free does not.
+func (h *history) advance(p progress, underWay bool, now time.Time) time.Duration {
+	if last := h.progress; last != nil && p != *last &&
+		(underWay || p.upcoming > last.upcoming || p.enough != last.enough || p.acknowledged != last.acknowledged) || last == nil && underWay {
+		h.moved = now
+	}
+	h.progress = &p
+	return now.Sub(h.moved)
 }
 
 // historyOf returns the history that a workload's status has, for the first pass after a restart.
@@ -38,10 +53,10 @@ func historyOf(it *item, now time.Time) *history {
 	cond := apimeta.FindStatusCondition(it.object.Status.Conditions, fleetv1alpha1.ConditionCapacityChosen)
 	// Times have whole seconds, so a condition of the same second may be about the flavor that the workload has just left.
 	if cond != nil && cond.LastTransitionTime.After(it.w.Reserved) {
-		h.reason, h.since = cond.Reason, cond.LastTransitionTime.Time
+		h.reason, h.since, h.moved = cond.Reason, cond.LastTransitionTime.Time, time.Time{}
 	}
 	if h.reason == reasonCollecting {
-		h.fitted = now
+		h.fitted, h.proven = now, true
 	}
 	return h
 }

@@ -1,0 +1,195 @@
+package admission
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	corev1 "k8s.io/api/core/v1"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/tools/events"
+	clocktesting "k8s.io/utils/clock/testing"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/harness/builders"
+	"github.com/drover-sh/drover/kueue/internal/booking"
+)
+
+// plainCache is a client that costs what a manager's cache costs. The fake client encodes every object that it lists, which would hide the
+// cost of the pass.
+type plainCache struct {
+	client.Client
+	writes sync.Mutex
+	// objects are by the name of their type, then by namespace and name.
+	objects map[string]map[client.ObjectKey]client.Object
+}
+
+func (c *plainCache) put(o client.Object) error {
+	c.writes.Lock()
+	defer c.writes.Unlock()
+	kind := reflect.TypeOf(o).Elem().Name()
+	if c.objects[kind] == nil {
+		c.objects[kind] = map[client.ObjectKey]client.Object{}
+	}
+	o.SetResourceVersion(o.GetResourceVersion() + "1")
+	c.objects[kind][client.ObjectKeyFromObject(o)] = o.DeepCopyObject().(client.Object)
+	return nil
+}
+
+func (c *plainCache) Get(_ context.Context, key client.ObjectKey, o client.Object, _ ...client.GetOption) error {
+	reflect.ValueOf(o).Elem().Set(reflect.ValueOf(c.objects[reflect.TypeOf(o).Elem().Name()][key].DeepCopyObject()).Elem())
+	return nil
+}
+
+func (c *plainCache) List(_ context.Context, list client.ObjectList, opts ...client.ListOption) error {
+	var o client.ListOptions
+	o.ApplyOptions(opts)
+	if o.FieldSelector != nil {
+		if _, byCheck := o.FieldSelector.RequiresExactMatch(indexCheck); !byCheck {
+			return nil // the other indexes select workloads that were sent back or moved
+		}
+	}
+	var items []runtime.Object
+	for _, item := range c.objects[reflect.ValueOf(list).Elem().FieldByName("Items").Type().Elem().Name()] {
+		switch {
+		case o.LabelSelector != nil && !o.LabelSelector.Matches(labels.Set(item.GetLabels())):
+		case o.UnsafeDisableDeepCopy != nil:
+			items = append(items, item)
+		default:
+			items = append(items, item.DeepCopyObject())
+		}
+	}
+	return apimeta.SetList(list, items)
+}
+
+func (c *plainCache) Create(_ context.Context, o client.Object, _ ...client.CreateOption) error {
+	o.SetUID(types.UID(o.GetName()))
+	o.SetCreationTimestamp(metav1.NewTime(now))
+	return c.put(o)
+}
+
+func (c *plainCache) Patch(_ context.Context, o client.Object, _ client.Patch, _ ...client.PatchOption) error {
+	return c.put(o)
+}
+
+func (c *plainCache) Status() client.SubResourceWriter { return plainStatus{cache: c} }
+
+type plainStatus struct {
+	client.SubResourceWriter
+	cache *plainCache
+}
+
+func (s plainStatus) Patch(_ context.Context, o client.Object, _ client.Patch, _ ...client.SubResourcePatchOption) error {
+	return s.cache.put(o)
+}
+
+// crowdedPass returns a pass after which so many workloads wait in a queue with three flavors, and half as many have a promise. A third of the
+// waiting ones are gangs, and a quarter may collect. The nodes are half full. With launches, every waiting workload has CapacityRequests.
+func crowdedPass(b *testing.B, waiting, nodes int, launches bool) *Pass {
+	c := &plainCache{objects: map[string]map[client.ObjectKey]client.Object{}}
+	objects, flavors := theCheck(defaultSpec, 0)[:2], []string{"h100", "a100", "l4"}
+	group := kueue.ResourceGroup{CoveredResources: []corev1.ResourceName{"nvidia.com/gpu"}}
+	promised := make([]int32, len(flavors))
+	for i := range waiting / 2 {
+		wl := reservedFor(fmt.Sprint("promised-", i), 1, 0)
+		wl.Spec.Priority = new(int32(1))
+		wl.Status.Admission.PodSetAssignments[0].Flavors["nvidia.com/gpu"] = kueue.ResourceFlavorReference(flavors[i%len(flavors)])
+		objects = append(objects, wl)
+		promised[i%len(flavors)]++
+	}
+	for i, name := range flavors {
+		hint := theHint(promised[i])
+		hint.Name, hint.Spec.Requirements[0].Values = name, []string{name}
+		objects = append(objects, hint,
+			&kueue.ResourceFlavor{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: kueue.ResourceFlavorSpec{NodeLabels: map[string]string{"type": name}}})
+		group.Flavors = append(group.Flavors, kueue.FlavorQuotas{Name: kueue.ResourceFlavorReference(name),
+			Resources: []kueue.ResourceQuota{{Name: "nvidia.com/gpu", NominalQuota: resource.MustParse("1M")}}})
+	}
+	objects = append(objects, &kueue.ClusterQueue{ObjectMeta: metav1.ObjectMeta{Name: "q"}, Spec: kueue.ClusterQueueSpec{ResourceGroups: []kueue.ResourceGroup{group}}})
+	for i := range nodes {
+		n := h100(fmt.Sprint("n", i))
+		n.Labels["type"] = flavors[i%len(flavors)]
+		objects = append(objects, n, builders.Pod("jobs", n.Name).Requests("nvidia.com/gpu", "4").Node(n.Name).Obj())
+	}
+	for _, o := range objects {
+		_ = c.put(o)
+	}
+	metrics, err := NewMetrics(prometheus.NewRegistry())
+	if err != nil {
+		b.Fatal(err)
+	}
+	p := &Pass{
+		client: c, recorder: &events.FakeRecorder{}, metrics: metrics, namespace: "fleet-system", claims: booking.NewClaims(),
+		clock: clocktesting.NewFakePassiveClock(now), random: func() float64 { return 0 },
+	}
+	p.claim()
+	timePass(b, p)
+	for i := range waiting {
+		wl := reservedFor(fmt.Sprint("waiting-", i), int32(1+i%8), time.Duration(i%4)*2*time.Minute)
+		if i%3 == 0 {
+			wl.Spec.PodSets[0].Template.Labels = podGroup(wl.Name, 0).Spec.PodSets[0].Template.Labels
+		}
+		wl.Status.Admission.PodSetAssignments[0].Flavors["nvidia.com/gpu"] = kueue.ResourceFlavorReference(flavors[i/3%len(flavors)])
+		_ = c.put(wl)
+	}
+	if launches {
+		for _, o := range c.objects["AvailableCapacity"] {
+			o.(*fleetv1alpha1.AvailableCapacity).Spec.Stock, o.(*fleetv1alpha1.AvailableCapacity).Spec.AvailableCount = unknown, 1e6
+		}
+	}
+	timePass(b, p)
+	timePass(b, p)
+	if len(p.histories) != waiting || len(p.ledger.Keys()) != waiting/2 || launches == (len(c.objects["CapacityRequest"]) == 0) {
+		b.Fatalf("%d workloads wait with %d requests, and %d have a promise", len(p.histories), len(c.objects["CapacityRequest"]), len(p.ledger.Keys()))
+	}
+	return p
+}
+
+func timePass(b *testing.B, p *Pass) time.Duration {
+	start := time.Now()
+	if _, err := p.Reconcile(b.Context(), ctrl.Request{}); err != nil {
+		b.Fatal(err)
+	}
+	return time.Since(start)
+}
+
+// BenchmarkPass compares a pass over 1,000 waiting workloads with one over 100. They take turns, so that both meet the same load of the machine.
+func BenchmarkPass(b *testing.B) {
+	for _, c := range []struct {
+		name     string
+		nodes    int
+		launches bool
+	}{{"sold out, no nodes", 0, false}, {"sold out, 300 nodes", 300, false}, {"launches, 300 nodes", 300, true}} {
+		b.Run(c.name, func(b *testing.B) {
+			few, many := crowdedPass(b, 100, c.nodes, c.launches), crowdedPass(b, 1000, c.nodes, c.launches)
+			var ofFew, ofMany []float64
+			for b.Loop() {
+				var ten time.Duration // as long as the large pass, so that both include garbage collections
+				for range 10 {
+					ten += timePass(b, few)
+				}
+				ofFew, ofMany = append(ofFew, ten.Seconds()*100), append(ofMany, timePass(b, many).Seconds()*1000)
+			}
+			slices.Sort(ofFew)
+			slices.Sort(ofMany)
+			median := len(ofFew) / 2
+			b.ReportMetric(0, "ns/op")
+			b.ReportMetric(ofFew[median], "ms/100")
+			b.ReportMetric(ofMany[median], "ms/1000")
+			b.ReportMetric(ofMany[median]/ofFew[median], "ratio")
+		})
+	}
+}

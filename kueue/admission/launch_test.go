@@ -1,0 +1,437 @@
+package admission
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/kueue/internal/booking"
+)
+
+// timeline is a memoryPass in which time passes: objects get their time of creation, and hints stay fresh.
+type timeline struct {
+	*memoryPass
+	nodes int
+}
+
+// newTimeline starts with a hint that has so many nodes and is not atomic.
+func newTimeline(t *testing.T, spec fleetv1alpha1.CapacityCheckConfigSpec, stock fleetv1alpha1.Stock, count int32, objects ...client.Object) *timeline {
+	t.Helper()
+	l := &timeline{memoryPass: newMemoryPass(t, append(theCheck(spec, count), objects...)...)}
+	l.client = interceptor.NewClient(l.client.(client.WithWatch), interceptor.Funcs{
+		Create: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.CreateOption) error {
+			o.SetCreationTimestamp(metav1.NewTime(l.clock.Now()))
+			return c.Create(ctx, o, opts...)
+		},
+	})
+	l.hint(func(ac *fleetv1alpha1.AvailableCapacity) { ac.Spec.Stock = stock })
+	return l
+}
+
+func (l *timeline) hint(change func(*fleetv1alpha1.AvailableCapacity)) {
+	l.t.Helper()
+	ac := theHint(0)
+	if err := l.client.Get(l.t.Context(), client.ObjectKeyFromObject(ac), ac); err != nil {
+		l.t.Fatal(err)
+	}
+	l.update(ac, func() { change(ac) })
+}
+
+// count sets the count of the hint as the autoscaler does.
+func (l *timeline) count(n int32) {
+	l.hint(func(ac *fleetv1alpha1.AvailableCapacity) {
+		if ac.Spec.AvailableCount, ac.Spec.Availability = n, fleetv1alpha1.AvailabilityMedium; n == 0 {
+			ac.Spec.Availability = fleetv1alpha1.AvailabilityNone
+		}
+	})
+}
+
+// after lets time pass, and runs a pass.
+func (l *timeline) after(d time.Duration) {
+	l.t.Helper()
+	l.clock.SetTime(l.clock.Now().Add(d))
+	var hints fleetv1alpha1.AvailableCapacityList
+	if err := l.client.List(l.t.Context(), &hints); err != nil {
+		l.t.Fatal(err)
+	}
+	for _, ac := range hints.Items {
+		l.update(&ac, func() { ac.Status.ObservedTime = new(metav1.NewTime(l.clock.Now())) })
+	}
+	l.pass()
+}
+
+func (l *timeline) restart() { l.Pass = newPass(l.t, l.client, l.clock, booking.NewClaims()) }
+
+// ready adds Ready nodes with these keys and values of labels.
+func (l *timeline) ready(count int, labels ...string) {
+	for range count {
+		l.nodes++
+		n := h100(fmt.Sprint("n", l.nodes))
+		for i := 0; i < len(labels); i += 2 {
+			n.Labels[labels[i]] = labels[i+1]
+		}
+		l.create(n)
+	}
+}
+
+// launch adds UpcomingNodes that are planned for the requests of a workload.
+func (l *timeline) launch(workload string, count int, phase fleetv1alpha1.UpcomingNodePhase) {
+	l.t.Helper()
+	plan := map[string]int32{"need-of-" + workload: 1}
+	for _, cr := range l.requests() {
+		if profile, err := capacity.ProfileOf(&cr); err != nil {
+			l.t.Fatal(err)
+		} else if cr.Namespace == workload {
+			plan = map[string]int32{profile.ID(): 1}
+		}
+	}
+	for range count {
+		l.nodes++
+		n := h100(fmt.Sprint("n", l.nodes))
+		l.create(&fleetv1alpha1.UpcomingNode{
+			ObjectMeta: metav1.ObjectMeta{Namespace: "fleet-system", Name: n.Name}, Status: fleetv1alpha1.UpcomingNodeStatus{Phase: phase},
+			Spec: fleetv1alpha1.UpcomingNodeSpec{Labels: n.Labels, Resources: fleetv1alpha1.ResourceList(n.Status.Allocatable), Plan: plan},
+		})
+	}
+}
+
+func (l *timeline) remove(o client.Object) {
+	l.t.Helper()
+	if err := l.client.Delete(l.t.Context(), o); err != nil {
+		l.t.Fatal(err)
+	}
+}
+
+// is checks the reason of a workload's condition, the number of its requests, and whether it is active.
+func (l *timeline) is(name, reason string, requests int, active bool) {
+	l.t.Helper()
+	wl, have := l.workload(name), 0
+	for _, cr := range l.requests() {
+		if cr.Namespace == name {
+			have++
+		}
+	}
+	cond := ptr.Deref(apimeta.FindStatusCondition(wl.Status.Conditions, fleetv1alpha1.ConditionCapacityChosen), metav1.Condition{})
+	state := wl.Status.AdmissionChecks[0]
+	if cond.Reason != reason || have != requests || ptr.Deref(wl.Spec.Active, true) != active ||
+		(cond.Status == metav1.ConditionTrue) != (state.State == kueue.CheckStateReady) {
+		l.t.Fatalf("%s has the condition %s (%s), %d requests, active %t; expected %s, %d, %t\n%s: %s", name, cond.Status, cond.Reason, have,
+			ptr.Deref(wl.Spec.Active, true), reason, requests, active, state.State, state.Message)
+	}
+}
+
+// podGroup returns a gang that has just got its quota.
+func podGroup(name string, pods int32) *kueue.Workload {
+	wl := reservedFor(name, pods, 0)
+	wl.Spec.PodSets[0].Template.Labels = map[string]string{capacity.LabelPodGroup: name}
+	return wl
+}
+
+func inOneRack(name string, pods int32) *kueue.Workload {
+	wl := reservedFor(name, pods, 0)
+	wl.Spec.PodSets[0].TopologyRequest = &kueue.PodSetTopologyRequest{Required: new("rack")}
+	return wl
+}
+
+func atomicInRacks(racks ...string) func(*fleetv1alpha1.AvailableCapacity) {
+	return func(ac *fleetv1alpha1.AvailableCapacity) {
+		ac.Spec.SupportsAtomicProvisioning = true
+		ac.Spec.Requirements = append(ac.Spec.Requirements,
+			fleetv1alpha1.NodeSelectorRequirement{Key: "rack", Operator: corev1.NodeSelectorOpIn, Values: racks})
+	}
+}
+
+var defaultSpec = fleetv1alpha1.CapacityCheckConfigSpec{}
+
+const (
+	exact, rounded, unknown = fleetv1alpha1.StockExact, fleetv1alpha1.StockRounded, fleetv1alpha1.StockUnknown
+	keepsQuota, losesQuota  = true, false
+)
+
+func TestAWorkloadLaunchesFirstIfItsNodesAreNotCertain(t *testing.T) {
+	inRackA := reservedFor("w", 2, 0)
+	inRackA.Spec.PodSets[0].Template.Spec.NodeSelector = map[string]string{"rack": "a"}
+	dispatched := reservedFor("w", 2, 0)
+	dispatched.Annotations = map[string]string{fleetv1alpha1.AnnotationDispatchedFlavors: "gpu"}
+	low := func(ac *fleetv1alpha1.AvailableCapacity) { ac.Spec.Availability = fleetv1alpha1.AvailabilityLow }
+	for name, c := range map[string]struct {
+		w     *kueue.Workload
+		stock fleetv1alpha1.Stock
+		count int32
+		hint  func(*fleetv1alpha1.AvailableCapacity)
+		// racks are those of Ready nodes.
+		racks []string
+
+		reason, says string
+	}{
+		"an exact stock, to the last node":   {w: reservedFor("w", 3, 0), stock: exact, count: 3, reason: ReasonCapacityPromised},
+		"an unknown stock":                   {w: reservedFor("w", 3, 0), stock: unknown, count: 1e6, reason: ReasonProvisioning, says: "is unknown"},
+		"an unknown stock, low availability": {w: reservedFor("w", 3, 0), stock: unknown, count: 1e6, hint: low, reason: ReasonProvisioning},
+		"an unknown stock that is sold out":  {w: reservedFor("w", 3, 0), stock: unknown, reason: ReasonCapacityShort},
+		"an unknown stock, and Ready nodes":  {w: reservedFor("w", 1, 0), stock: unknown, count: 1e6, racks: []string{"a"}, reason: ReasonNodesReady},
+		"a rounded count that is enough":     {w: reservedFor("w", 16, 0), stock: rounded, count: 16, reason: ReasonCapacityPromised},
+		"a rounded count that may be enough": {w: reservedFor("w", 19, 0), stock: rounded, count: 16, reason: ReasonProvisioning, says: "is rounded"},
+		"a rounded count that is too low":    {w: reservedFor("w", 20, 0), stock: rounded, count: 16, reason: ReasonCapacityShort, says: "at most 19"},
+		"a count too small to be rounded":    {w: reservedFor("w", 8, 0), stock: rounded, count: 7, reason: ReasonCapacityShort},
+		"a gang, not atomic":                 {w: podGroup("w", 3), stock: exact, count: 3, reason: ReasonProvisioning, says: "atomic"},
+		"a gang that the stock cannot carry": {w: podGroup("w", 4), stock: exact, count: 3, reason: ReasonCapacityShort},
+		"a gang on Ready and new nodes":      {w: podGroup("w", 4), stock: exact, count: 3, racks: []string{"a"}, reason: ReasonProvisioning},
+		"one rack of one":                    {w: inOneRack("w", 3), stock: exact, count: 3, hint: atomicInRacks("a"), reason: ReasonCapacityPromised},
+		"one rack of two":                    {w: inOneRack("w", 3), stock: exact, count: 9, hint: atomicInRacks("a", "b"), reason: ReasonProvisioning, says: "rack"},
+		"one rack with Ready nodes":          {w: inOneRack("w", 3), stock: exact, count: 1, hint: atomicInRacks("a"), racks: []string{"a", "a"}, reason: ReasonProvisioning},
+		"Ready nodes in two racks":           {w: inOneRack("w", 3), stock: exact, count: 1, hint: atomicInRacks("a", "b"), racks: []string{"a", "b"}, reason: ReasonCapacityShort},
+		"Ready nodes in another rack":        {w: inOneRack("w", 3), stock: exact, count: 1, hint: atomicInRacks("a"), racks: []string{"b", "b"}, reason: ReasonCapacityShort},
+		"a selector for one rack of two":     {w: inRackA, stock: exact, count: 9, hint: atomicInRacks("a", "b"), reason: ReasonProvisioning, says: "sum"},
+		"stock that the dispatcher reserved": {w: dispatched, stock: exact, reason: ReasonProvisioning},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newTimeline(t, defaultSpec, c.stock, c.count, c.w)
+			if c.hint != nil {
+				l.hint(c.hint)
+			}
+			for _, rack := range c.racks {
+				l.ready(1, "rack", rack)
+			}
+			l.pass()
+			l.is("w", c.reason, map[string]int{ReasonProvisioning: int(c.w.Spec.PodSets[0].Count)}[c.reason], keepsQuota)
+			if got := l.workload("w").Status.AdmissionChecks[0].Message; !strings.Contains(got, c.says) {
+				t.Errorf("the message %q does not say %q", got, c.says)
+			}
+		})
+	}
+}
+
+func TestALaunchIsAdmittedWhenAllNodesAreReady(t *testing.T) {
+	l := newTimeline(t, defaultSpec, unknown, 1e6, podGroup("gang", 3))
+	l.pass()
+	l.acknowledge()
+	l.ready(2)
+	l.launch("gang", 1, fleetv1alpha1.UpcomingNodeLaunched)
+	l.create(prioritized(reservedFor("urgent", 1, 0)))
+	l.after(time.Minute)
+	l.is("gang", ReasonProvisioning, 3, keepsQuota)
+	l.is("urgent", ReasonProvisioning, 1, keepsQuota) // the Ready nodes are the gang's
+	l.ready(2)
+	l.acknowledge()
+	l.pass()
+	l.is("gang", ReasonNodesReady, 3, keepsQuota)
+	l.is("urgent", ReasonNodesReady, 1, keepsQuota)
+}
+
+func prioritized(wl *kueue.Workload) *kueue.Workload {
+	wl.Spec.Priority = new(int32(100))
+	return wl
+}
+
+// The time of a launch starts with its requests. Neither the timeout nor a restart changes it.
+func TestAPartialLaunchIsReturned(t *testing.T) {
+	for _, mode := range []fleetv1alpha1.CapacityCheckMode{fleetv1alpha1.CapacityCheckHint, fleetv1alpha1.CapacityCheckProvision} {
+		for _, timeout := range []time.Duration{0, time.Hour} {
+			t.Run(fmt.Sprint(mode, " ", timeout), func(t *testing.T) {
+				spec := fleetv1alpha1.CapacityCheckConfigSpec{Mode: mode, Timeout: &metav1.Duration{Duration: timeout}}
+				l := newTimeline(t, spec, unknown, 1e6, podGroup("gang", 3))
+				l.after(2 * time.Minute)
+				l.acknowledge()
+				l.ready(2)
+				l.count(0)
+				l.after(time.Second)
+				l.is("gang", ReasonCapacityShort, 3, keepsQuota)
+				l.restart()
+				l.after(fleetv1alpha1.DefaultCheckLaunchTimeout - 2*time.Second)
+				l.is("gang", ReasonCapacityShort, 3, keepsQuota)
+				if again := l.pass().RequeueAfter; again != time.Second {
+					t.Errorf("the next pass comes after %s, expected the second that the launch has left", again)
+				}
+				l.after(time.Second)
+				l.is("gang", reasonLaunchTimeout, 0, losesQuota)
+				l.expect("gang", kueue.CheckStatePending, "Ready nodes for 2 of 3 pods; released its quota after 10m0s; queued again in 60 s")
+			})
+		}
+	}
+}
+
+// Users of mode Provision have set the timeout for their slowest nodes.
+func TestInModeProvisionTheTimeoutBoundsALaunch(t *testing.T) {
+	for timeout, lasts := range map[time.Duration]time.Duration{time.Minute: time.Minute, time.Hour: time.Hour, 0: fleetv1alpha1.DefaultCheckLaunchTimeout} {
+		spec := fleetv1alpha1.CapacityCheckConfigSpec{Mode: fleetv1alpha1.CapacityCheckProvision, Timeout: &metav1.Duration{Duration: timeout}}
+		l := newTimeline(t, spec, exact, 9, reservedFor("w", 1, 0))
+		l.pass()
+		l.after(lasts - time.Second)
+		l.is("w", ReasonProvisioning, 1, keepsQuota)
+		l.after(time.Second)
+		l.pass()
+		l.is("w", ReasonProvisioning, 0, losesQuota)
+	}
+}
+
+func TestAStockOutOfAnUnknownStockCountsAtOnce(t *testing.T) {
+	l := newTimeline(t, defaultSpec, unknown, 1e6, podGroup("gang", 3))
+	l.pass()
+	l.count(0)
+	l.pass()
+	l.is("gang", ReasonCapacityShort, 0, keepsQuota)
+	l.count(1e6)
+	l.pass()
+	l.is("gang", ReasonProvisioning, 3, keepsQuota)
+}
+
+func TestAWorkloadsOwnLaunchIsNoStockOut(t *testing.T) {
+	l := newTimeline(t, defaultSpec, exact, 3, podGroup("gang", 3))
+	l.pass()
+	l.acknowledge()
+	l.count(0) // before its UpcomingNodes are written
+	l.after(time.Second)
+	l.is("gang", ReasonProvisioning, 3, keepsQuota)
+	l.launch("gang", 3, fleetv1alpha1.UpcomingNodeProvisioning)
+	l.after(time.Second)
+	l.restart()
+	l.after(time.Minute)
+	l.after(time.Minute)
+	l.is("gang", ReasonProvisioning, 3, keepsQuota)
+}
+
+func TestALaunchThatGetsNoNodesHasNoCapacity(t *testing.T) {
+	for name, c := range map[string]struct {
+		happens  func(*timeline)
+		after    time.Duration
+		requests int
+	}{
+		"its nodes fail":                 {func(l *timeline) { l.count(0); l.launch("gang", 3, fleetv1alpha1.UpcomingNodeFailed) }, settleAfterFailure, 0},
+		"another cluster took the stock": {func(l *timeline) { l.count(2) }, settle, 0},
+		"other pods got the nodes":       {func(l *timeline) { l.count(0); l.launch("other", 3, fleetv1alpha1.UpcomingNodeLaunched) }, settle, 0},
+		"the autoscaler launches none":   {func(*timeline) {}, settle, 3},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newTimeline(t, defaultSpec, exact, 3, podGroup("gang", 3))
+			l.pass()
+			l.acknowledge()
+			c.happens(l)
+			l.pass()
+			l.after(c.after - time.Millisecond)
+			l.is("gang", ReasonProvisioning, 3, keepsQuota)
+			for range 2 {
+				l.after(time.Millisecond)
+				l.is("gang", ReasonCapacityShort, c.requests, keepsQuota)
+			}
+		})
+	}
+}
+
+func TestTwoLaunchesDoNotCountOnTheSameStock(t *testing.T) {
+	l := newTimeline(t, defaultSpec, exact, 5, podGroup("a", 3), podGroup("b", 3))
+	l.pass()
+	l.create(prioritized(reservedFor("urgent", 3, 0)))
+	for range 2 {
+		l.pass()
+		l.is("a", ReasonProvisioning, 3, keepsQuota)
+		l.is("b", ReasonCapacityShort, 0, keepsQuota)
+		l.expect("urgent", kueue.CheckStatePending, "2 available, High (3 nodes are promised to others)")
+		l.restart()
+	}
+}
+
+// A cloud gives each of two gangs half of its nodes.
+func TestTwoLaunchesDoNotEachKeepHalf(t *testing.T) {
+	for nodes, want := range map[int]string{4: ReasonNodesReady, 2: ReasonCapacityShort} {
+		l := newTimeline(t, defaultSpec, unknown, 1e6, podGroup("a", 4), podGroup("b", 4))
+		l.pass()
+		l.acknowledge()
+		l.ready(nodes)
+		l.count(0)
+		l.pass()
+		l.is("a", want, 4, keepsQuota)
+		l.is("b", ReasonCapacityShort, 0, keepsQuota)
+	}
+}
+
+// The nodes of a launch are not those that were promised to an admitted workload.
+func TestALaunchDoesNotReduceAPromise(t *testing.T) {
+	l := newTimeline(t, defaultSpec, exact, 5, reservedFor("a", 2, 0), podGroup("gang", 3))
+	l.pass()
+	l.admit("a")
+	l.pass()
+	l.count(2)
+	l.launch("gang", 3, fleetv1alpha1.UpcomingNodeLaunched)
+	l.create(reservedFor("late", 1, 0))
+	l.pass()
+	l.expect("late", kueue.CheckStatePending, "0 available, Medium (2 nodes are promised to others)")
+}
+
+func TestADispatchedWorkloadComesFirst(t *testing.T) {
+	dispatched := reservedFor("z", 1, 0)
+	dispatched.Annotations = map[string]string{fleetv1alpha1.AnnotationDispatchedFlavors: "gpu"}
+	l := newTimeline(t, defaultSpec, exact, 0, prioritized(reservedFor("a", 1, 0)), dispatched, h100("n"))
+	l.pass()
+	l.is("z", ReasonNodesReady, 0, keepsQuota)
+	l.is("a", ReasonCapacityShort, 0, keepsQuota)
+}
+
+// While the configuration is missing, even across a restart, launches and promises stay. They go on when it is back.
+func TestAMissingConfigurationLosesNothing(t *testing.T) {
+	spec := fleetv1alpha1.CapacityCheckConfigSpec{PromiseTimeout: &metav1.Duration{Duration: time.Hour}}
+	l := newTimeline(t, spec, exact, 5, reservedFor("promised", 2, 0))
+	l.pass()
+	l.after(20 * time.Minute)
+	gang := podGroup("gang", 3)
+	gang.Status.Conditions[0].LastTransitionTime.Time = l.clock.Now()
+	l.create(gang)
+	l.pass()
+	l.remove(theCheck(spec, 0)[0])
+	for range 2 {
+		l.after(time.Minute)
+		l.is("gang", reasonBadParameters, 3, keepsQuota)
+		if got := l.ledger.Totals()["gpu-h100"]; got != 2 {
+			t.Errorf("%d nodes are promised, expected 2", got)
+		}
+		l.restart()
+	}
+	l.create(theCheck(spec, 0)[0], prioritized(reservedFor("urgent", 1, -22*time.Minute)))
+	l.pass()
+	l.is("gang", ReasonProvisioning, 3, keepsQuota)
+	l.is("urgent", ReasonCapacityShort, 0, keepsQuota)
+}
+
+// The ProvisioningRequest class does not get the nodes that a launch has so far.
+func TestOtherHoldersSeeALaunch(t *testing.T) {
+	l := newTimeline(t, defaultSpec, unknown, 1e6, podGroup("gang", 3))
+	l.pass()
+	l.restart()
+	c, err := booking.ReadCluster(t.Context(), l.client, l.namespace, l.devices, l.claims)
+	if err != nil {
+		t.Fatal(err)
+	}
+	held, err := l.claims.Others(t.Context(), "other", c)
+	if err != nil || len(held) != 1 || held[0].PodSets[0].Count != 3 {
+		t.Errorf("the check holds %+v (%v), expected three pods", held, err)
+	}
+}
+
+// Two checks of one workload share the condition. Each write triggers a pass, so they must not take turns.
+func TestTheConditionIsThatOfTheCheckThatWaits(t *testing.T) {
+	wl := reservedFor("w", 1, 0)
+	wl.Status.AdmissionChecks = append(wl.Status.AdmissionChecks, kueue.AdmissionCheckState{Name: "lenient", State: kueue.CheckStatePending})
+	l := newTimeline(t, fleetv1alpha1.CapacityCheckConfigSpec{MinAvailability: fleetv1alpha1.AvailabilityHigh}, exact, 1, wl,
+		&kueue.AdmissionCheck{ObjectMeta: metav1.ObjectMeta{Name: "lenient"}, Spec: kueue.AdmissionCheckSpec{ControllerName: ControllerName}})
+	l.count(2)
+	for range 3 {
+		l.pass()
+	}
+	before := l.workload("w")
+	l.pass()
+	l.is("w", ReasonCapacityShort, 0, keepsQuota)
+	if after := l.workload("w"); after.ResourceVersion != before.ResourceVersion || after.Status.AdmissionChecks[1].State != kueue.CheckStateReady {
+		t.Errorf("the workload is still written, or its second check is not Ready: %+v", after.Status)
+	}
+}
