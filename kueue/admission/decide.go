@@ -42,6 +42,8 @@ type Decision struct {
 
 	// options has a line for each flavor that was considered. It is the message of the condition CapacityChosen.
 	options string
+	// course is written with a Retry; nil: it stays as it is.
+	course *course
 }
 
 // World is the state of the fleet for Decide.

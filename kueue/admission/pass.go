@@ -25,6 +25,7 @@ import (
 // the queue, so that the nodes of a hint are not promised twice.
 type Pass struct {
 	client    client.Client
+	live      client.Reader
 	recorder  events.EventRecorder
 	metrics   *Metrics
 	devices   demand.Devices
@@ -37,7 +38,8 @@ type Pass struct {
 	ledger    *Ledger
 	workloads *workloadStore
 	histories map[string]*history // of the waiting workloads, by key
-	shrunk    time.Time           // when a hint was last deleted
+	advisor   advisor
+	shrunk    time.Time // when a hint was last deleted
 }
 
 var _ reconcile.Reconciler = &Pass{}
@@ -48,6 +50,7 @@ const claimant = "kueue-capacity-check"
 // claim registers the pass as a holder of claims.
 func (p *Pass) claim() {
 	p.reset()
+	booking.SetAdvisor(p.claims, p.advisor.advise)
 	p.claims.Register(claimant, booking.Holder{Held: p.held, Reset: p.reset, Writes: []lag.Scope{
 		{List: &kueue.WorkloadList{}},
 		{List: &fleetv1alpha1.CapacityRequestList{}, Options: []client.ListOption{client.HasLabels{booking.LabelCheck}}},
@@ -76,8 +79,8 @@ func (p *Pass) held(ctx context.Context, in *booking.Cluster) ([]room.Holding, e
 // reset removes all state, like a restart: promises are read back from the workloads. Otherwise, observations from before
 // another member's turn could reduce a promise twice.
 func (p *Pass) reset() {
-	p.ledger, p.workloads = NewLedger(), &workloadStore{client: p.client, written: lag.Written[*kueue.Workload]{}}
-	p.histories, p.shrunk = nil, time.Time{}
+	p.ledger, p.workloads = NewLedger(), &workloadStore{client: p.client, live: p.live, written: lag.Written[*kueue.Workload]{}}
+	p.histories, p.advisor, p.shrunk = nil, advisor{pass: p}, time.Time{}
 	p.metrics.show(p.ledger, nil, nil)
 }
 
@@ -118,14 +121,29 @@ func (p *Pass) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, erro
 	}
 	errs = append(errs, provisioner{p.client, c}.updateRequests(ctx, q))
 
+	var ended []*kueue.Workload
+	q.resting, ended, err = readResting(ctx, p.workloads, c, now)
+	errs = append(errs, err, endCourses(ctx, p.workloads, ended, now))
+
 	world, err := p.world(ctx, c, q, launched, now)
 	if err != nil {
 		return ctrl.Result{}, err
 	}
-	waiters := waitersOf(c, q.waiting, p.histories, now)
+	waiters := waitersOf(c, q.inOrder(), p.histories, now)
+	f, err := newFallback(ctx, p.workloads, c, world, waiters)
+	if err != nil {
+		return ctrl.Result{}, err
+	}
 	p.histories = make(map[string]*history, len(waiters))
 	for _, it := range waiters {
-		d, err := p.decide(ctx, c, it, world)
+		if it.resting {
+			errs = append(errs, writeCourse(ctx, p.workloads, it.item, f.rest(it.item), now))
+			continue
+		}
+		if f.leaving[it.w.UID] {
+			continue // by another of its checks
+		}
+		d, err := p.decide(ctx, f, it)
 		errs = append(errs, err, p.write(ctx, c, it.item, d, now))
 		if p.histories[it.w.Key] = it.history; it.history.reason != d.Reason {
 			it.history.reason, it.history.since = d.Reason, now
@@ -134,6 +152,7 @@ func (p *Pass) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, erro
 			next = sooner(next, it.next(world))
 		}
 	}
+	next = sooner(next, f.next)
 	p.metrics.show(p.ledger, c.hints, q.waiting)
 	if err := errors.Join(errs...); err != nil {
 		return ctrl.Result{}, err
@@ -147,7 +166,7 @@ func (p *Pass) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, erro
 // world returns the state of the fleet for the waiting workloads. launched are the upcoming nodes of their launches.
 func (p *Pass) world(ctx context.Context, c *cluster, q *queue, launched []fleetv1alpha1.UpcomingNode, now time.Time) (World, error) {
 	w := World{Hints: c.hints, Shrunk: p.shrunk, Ledger: p.ledger, Now: now, Random: p.random}
-	if len(q.waiting) == 0 {
+	if len(q.waiting)+len(q.resting) == 0 {
 		return w, nil
 	}
 	others, err := p.claims.Others(ctx, claimant, c.Cluster)
@@ -167,7 +186,8 @@ func (p *Pass) world(ctx context.Context, c *cluster, q *queue, launched []fleet
 }
 
 // decide assesses a workload, and acts on the result.
-func (p *Pass) decide(ctx context.Context, c *cluster, it *waiter, world World) (d Decision, err error) {
+func (p *Pass) decide(ctx context.Context, f *fallback, it *waiter) (d Decision, err error) {
+	c, world := f.cluster, f.world
 	check, nodes := c.check(it.check), provisioner{p.client, c}
 	switch plain, done := trivial(&it.w); {
 	case it.w.Running, done && check.problem == "":
@@ -176,7 +196,14 @@ func (p *Pass) decide(ctx context.Context, c *cluster, it *waiter, world World) 
 		d = it.suspend(world, check.problem)
 	default:
 		a := it.assess(world)
-		d, err = act(ctx, nodes, it, a, world)
+		if why := f.yields(it); why != "" {
+			d, err = yielding(&it.w, &a, why), nodes.withdraw(ctx, it)
+		} else if v := f.consider(it, &a, false); v.moves() {
+			d, err = v.move(&it.w), nodes.withdraw(ctx, it)
+		} else {
+			d, err = act(ctx, nodes, it, a, world)
+			d = v.stay(d, world.Now)
+		}
 	}
 	if d.State != kueue.CheckStateReady || len(d.Nodes) == 0 {
 		p.ledger.Release(it.w.Key)
@@ -186,7 +213,7 @@ func (p *Pass) decide(ctx context.Context, c *cluster, it *waiter, world World) 
 	if d.State == kueue.CheckStateReady && !it.w.Running {
 		d.Updates = writePromise(d.Updates, it.check, &it.w, d.Nodes)
 	}
-	return spare(&it.w, d), err
+	return keepQuota(it.item, spare(&it.w, d)), err
 }
 
 // act writes or withdraws the workload's requests, takes what it gets or collects from the world, and returns the decision.

@@ -22,6 +22,7 @@ import (
 // workloadStore reads workloads from the cache and writes them. It reads its own writes back, even if the cache does not show them yet.
 type workloadStore struct {
 	client  client.Client
+	live    client.Reader // of what the cache does not have
 	written lag.Written[*kueue.Workload]
 }
 
@@ -41,8 +42,18 @@ func (s *workloadStore) patchStatus(ctx context.Context, before, after *kueue.Wo
 	return err
 }
 
-// queue has the workloads of the checks: the waiting ones in the order of decision, and those that have passed.
-type queue struct{ waiting, passed []*item }
+// queue has the workloads of the checks: the waiting ones in the order of decision, those that have passed, and those without quota for
+// which the fallback looks for capacity.
+type queue struct{ waiting, passed, resting []*item }
+
+// inOrder returns the waiting and the resting workloads in the order of the queue.
+func (q *queue) inOrder() []*item {
+	return slices.SortedStableFunc(slices.Values(slices.Concat(q.waiting, q.resting)), byQueueOrder)
+}
+
+func byQueueOrder(a, b *item) int {
+	return cmp.Or(cmp.Compare(b.w.Priority, a.w.Priority), a.w.Queued.Compare(b.w.Queued), cmp.Compare(a.w.Name, b.w.Name))
+}
 
 // item is a workload and one of its checks.
 type item struct {
@@ -50,6 +61,9 @@ type item struct {
 	check  string
 	state  *kueue.AdmissionCheckState
 	w      Workload
+	course course
+	// resting: the workload has no quota, and w has no pod sets.
+	resting bool
 
 	// These are set if the workload has passed: its pods, how many pods of each set have no node yet, whether the check
 	// waits for them, and whether it holds their promise.
@@ -75,7 +89,7 @@ func (s *workloadStore) queue(ctx context.Context, c *cluster, now time.Time) (*
 			if j < 0 || !reserved(wl) && !outlives(wl, &wl.Status.AdmissionChecks[j]) {
 				continue
 			}
-			it := &item{object: wl, check: check.object.Name, state: &wl.Status.AdmissionChecks[j]}
+			it := &item{object: wl, check: check.object.Name, state: &wl.Status.AdmissionChecks[j], course: courseOf(wl)}
 			it.w = c.workload(wl, check, it.state)
 			switch it.state.State {
 			case kueue.CheckStatePending:
@@ -86,9 +100,7 @@ func (s *workloadStore) queue(ctx context.Context, c *cluster, now time.Time) (*
 		}
 	}
 	s.written.Keep(seen)
-	slices.SortStableFunc(q.waiting, func(a, b *item) int {
-		return cmp.Or(cmp.Compare(b.w.Priority, a.w.Priority), a.w.Queued.Compare(b.w.Queued), cmp.Compare(a.w.Name, b.w.Name))
-	})
+	slices.SortStableFunc(q.waiting, byQueueOrder)
 	q.findPods(c, now)
 	return q, nil
 }

@@ -63,7 +63,7 @@ func SetupWithManager(ctx context.Context, mgr manager.Manager, namespace string
 		return fmt.Errorf("indexing workloads that were sent back: %w", err)
 	}
 	p := &Pass{
-		client: mgr.GetClient(), recorder: mgr.GetEventRecorder("drover-capacity-check"), metrics: metrics, devices: devices,
+		client: mgr.GetClient(), live: mgr.GetAPIReader(), recorder: mgr.GetEventRecorder("drover-capacity-check"), metrics: metrics, devices: devices,
 		namespace: namespace, claims: claims, clock: clock.RealClock{}, random: rand.Float64,
 	}
 	p.claim()
@@ -83,7 +83,7 @@ func SetupWithManager(ctx context.Context, mgr manager.Manager, namespace string
 		Watches(&kueue.Workload{}, all).
 		Watches(&kueue.AdmissionCheck{}, all).
 		Watches(&kueue.ResourceFlavor{}, all, changed).
-		Watches(&kueue.ClusterQueue{}, all, changed).
+		Watches(&kueue.ClusterQueue{}, all, builder.WithPredicates(booking.QuotaChanged())).
 		Watches(&fleetv1alpha1.CapacityCheckConfig{}, all, changed).
 		Watches(&fleetv1alpha1.AvailableCapacity{}, all).
 		Watches(&fleetv1alpha1.UpcomingNode{}, all, changed).

@@ -1,7 +1,6 @@
 package admission
 
 import (
-	"fmt"
 	"time"
 
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
@@ -23,9 +22,11 @@ func wait(w *Workload, world World, reason, why string) Decision {
 
 // pending returns the decision that the workload keeps its quota.
 func pending(w *Workload, reason, why string) Decision {
-	return Decision{State: kueue.CheckStatePending, Reason: reason,
-		Message: fmt.Sprintf("%s; next check in %s", why, seconds(w.Config.CheckPeriod.Duration))}
+	return Decision{State: kueue.CheckStatePending, Reason: reason, Message: why + nextCheckText + seconds(w.Config.CheckPeriod.Duration)}
 }
+
+// nextCheckText precedes the check period in the message of a Pending.
+const nextCheckText = "; next check in "
 
 // retry returns the decision that the workload releases its quota, because a timeout has expired.
 func retry(w *Workload, world World, reason, why string, timeout time.Duration) Decision {

@@ -71,7 +71,8 @@ type waiter struct {
 }
 
 // waitersOf returns the waiting workloads of a queue in the order of decision. Launches that are under way come first, as they have their
-// nodes, then workloads for which the dispatcher has reserved stock. Among equal priorities, those that may collect come first.
+// nodes, then workloads for which the dispatcher has reserved stock, and those that move to other flavors. Among equal priorities,
+// those that may collect come first.
 func waitersOf(c *cluster, waiting []*item, histories map[string]*history, now time.Time) []*waiter {
 	var failed []*fleetv1alpha1.UpcomingNode
 	for i := range c.Upcoming {
@@ -81,6 +82,10 @@ func waitersOf(c *cluster, waiting []*item, histories map[string]*history, now t
 	}
 	out := make([]*waiter, len(waiting))
 	for i, it := range waiting {
+		if it.resting {
+			out[i] = &waiter{item: it, history: &history{}}
+			continue
+		}
 		h := histories[it.w.Key]
 		if h == nil || !h.reserved.Equal(it.w.Reserved) {
 			h = historyOf(it, now)
@@ -93,6 +98,7 @@ func waitersOf(c *cluster, waiting []*item, histories map[string]*history, now t
 	}
 	slices.SortStableFunc(out, func(a, b *waiter) int {
 		return cmp.Or(capacity.CompareBools(b.underWay(), a.underWay()), capacity.CompareBools(b.w.dispatched, a.w.dispatched),
+			capacity.CompareBools(b.course.inTransit(now), a.course.inTransit(now)),
 			cmp.Compare(b.w.Priority, a.w.Priority), capacity.CompareBools(b.old, a.old))
 	})
 	return out

@@ -9,6 +9,8 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	autoscalingv1 "k8s.io/autoscaler/cluster-autoscaler/apis/provisioningrequest/autoscaling.x-k8s.io/v1"
+
+	"github.com/drover-sh/drover/kueue/internal/booking"
 )
 
 // Reasons of the conditions.
@@ -75,6 +77,8 @@ type Observation struct {
 	hasPods bool
 	// outdated: some CapacityRequests have to be replaced or deleted.
 	outdated bool
+	// answer is what the fallback to other flavors says.
+	answer booking.Answer
 }
 
 // Decision is the result of Decide.
@@ -119,6 +123,11 @@ func (o Observation) waiting() Decision {
 			condition(autoscalingv1.Provisioned, false, ReasonNoQuota, "the workload has no quota; capacity is requested once it has"),
 		}}
 	}
+	if o.answer.Withheld != "" {
+		return Decision{Release: o.Held > 0, Active: true, Conditions: []metav1.Condition{
+			condition(autoscalingv1.Provisioned, false, reasonWithheld, o.answer.Withheld),
+		}}
+	}
 	missing := o.Total - o.Held - o.HandedOver
 	if missing == 0 && !o.outdated && o.Acknowledged == o.Held && o.Placement.Complete() {
 		message := fmt.Sprintf("room for %d pods is held on %s for %s", o.Total,
@@ -140,7 +149,7 @@ func (o Observation) waiting() Decision {
 	return Decision{
 		Write: missing > 0 || o.outdated, Active: true, Again: max(left, 0),
 		Conditions: []metav1.Condition{
-			o.accepted(), condition(autoscalingv1.Provisioned, false, ReasonWaiting, o.progress()),
+			o.accepted(), condition(autoscalingv1.Provisioned, false, ReasonWaiting, o.progress()+o.answer.Note),
 		},
 	}
 }

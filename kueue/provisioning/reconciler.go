@@ -72,6 +72,7 @@ type entry struct {
 	booking.OfRequest
 	// hasPods: the request is for an elastic job that has grown and is not admitted yet, and whose other pods run.
 	hasPods bool
+	answer  booking.Answer
 }
 
 // reset removes all state when another member takes over or this one does: the cache is up to date by then, and the other
@@ -95,10 +96,15 @@ func (r *Reconciler) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result
 	if err != nil {
 		return ctrl.Result{}, err
 	}
+	advice, err := askAboutFlavors(ctx, r.Claims, p)
+	errs := []error{err}
 	var result ctrl.Result
-	var errs []error
+	if !advice.Again.IsZero() {
+		result.RequeueAfter = max(advice.Again.Sub(r.Clock.Now()), time.Millisecond)
+	}
 	var active, held int32
 	for _, e := range p.entries {
+		e.answer = advice.Answers[e.pr.UID]
 		o, err := r.observe(ctx, p, e)
 		if err != nil {
 			errs = append(errs, lag.IgnoreStale(err))
@@ -111,7 +117,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result
 			result.RequeueAfter = min(cmp.Or(result.RequeueAfter, booking.Review), cmp.Or(d.Again, booking.Review))
 		}
 	}
-	r.active.Store(slices.ContainsFunc(p.entries, func(e *entry) bool { return !ended(e.pr.Status.Conditions) }))
+	r.active.Store(slices.ContainsFunc(p.entries, func(e *entry) bool { return !ended(e.pr.Status.Conditions) || e.waitsInFlavor() }))
 	activeBookings.Set(float64(active))
 	heldPods.Set(float64(held))
 	if err := errors.Join(errs...); err != nil {
@@ -120,7 +126,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result
 	return result, nil
 }
 
-// read returns the requests of the class that are not completed or still hold room, the oldest first.
+// read returns the requests of the class that are not completed, still hold room or have timed out, the oldest first.
 func (r *Reconciler) read(ctx context.Context, c *Cluster) (*pass, error) {
 	var list autoscalingv1.ProvisioningRequestList
 	if err := booking.List(ctx, r.Client, []client.ObjectList{&list}); err != nil {
@@ -138,8 +144,8 @@ func (r *Reconciler) read(ctx context.Context, c *Cluster) (*pass, error) {
 	for i := range list.Items {
 		pr := r.written.Newest(&list.Items[i])
 		seen[pr.UID] = true
-		if !isOurs(pr) || pr.DeletionTimestamp != nil ||
-			ended(pr.Status.Conditions) && len(c.Requests[booking.KeyOf("", pr.UID)]) == 0 {
+		done := ended(pr.Status.Conditions) && len(c.Requests[booking.KeyOf("", pr.UID)]) == 0
+		if !isOurs(pr) || pr.DeletionTimestamp != nil || done && !timedOut(pr) {
 			continue
 		}
 		pods := slices.DeleteFunc(consumers[pr.Namespace+"/"+pr.Name], func(pod *corev1.Pod) bool { return earlier(pod, pr) })
@@ -192,7 +198,7 @@ func earlier(pod *corev1.Pod, pr *autoscalingv1.ProvisioningRequest) bool {
 func (r *Reconciler) observe(ctx context.Context, p *pass, e *entry) (o Observation, err error) {
 	o = Observation{
 		Now: r.Clock.Now(), Created: e.pr.CreationTimestamp.Time, Conditions: e.pr.Status.Conditions, Total: int32(len(e.Names())),
-		hasPods: e.hasPods,
+		hasPods: e.hasPods, answer: e.answer,
 	}
 	if o.Terms, err = termsOf(e.pr, r.Defaults); err != nil {
 		o.Invalid = err.Error()
@@ -212,7 +218,7 @@ func (r *Reconciler) observe(ctx context.Context, p *pass, e *entry) (o Observat
 		err = r.observeNodes(ctx, p, e, &o)
 		return o, err
 	}
-	if o.Quota, o.NoQuota = e.quota(); o.NoQuota {
+	if o.Quota, o.NoQuota = e.quota(); o.NoQuota || o.answer.Withheld != "" {
 		return o, nil
 	}
 	o.outdated = e.Shrunk()

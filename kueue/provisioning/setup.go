@@ -26,7 +26,7 @@ import (
 // +kubebuilder:rbac:groups=autoscaling.x-k8s.io,resources=provisioningrequests,verbs=list;watch
 // +kubebuilder:rbac:groups=autoscaling.x-k8s.io,resources=provisioningrequests/status,verbs=patch
 // +kubebuilder:rbac:groups=fleet.lucy.sh,resources=capacityrequests,verbs=list;watch;create;patch;delete
-// +kubebuilder:rbac:groups=kueue.x-k8s.io,resources=workloads,verbs=list;watch
+// +kubebuilder:rbac:groups=kueue.x-k8s.io,resources=workloads;clusterqueues,verbs=list;watch
 // +kubebuilder:rbac:groups="",resources=nodes;pods,verbs=list;watch
 // +kubebuilder:rbac:groups=apps,resources=daemonsets,verbs=list;watch
 // +kubebuilder:rbac:groups="",resources=podtemplates,verbs=get
@@ -104,7 +104,11 @@ func SetupWithManager(mgr ctrl.Manager, opts Options) error {
 	switch _, err := mgr.GetRESTMapper().RESTMapping(workload.GroupKind(), workload.Version); {
 	case err == nil:
 		r.workloads = true
-		b = b.Watches(&kueue.Workload{}, booking.OneRequest, builder.WithPredicates(quotaMoved()))
+		b = b.Watches(&kueue.Workload{}, booking.OneRequest, builder.WithPredicates(quotaMoved())).
+			// These decide about the fallback to another flavor.
+			Watches(&kueue.ClusterQueue{}, booking.OneRequest, builder.WithPredicates(active, booking.QuotaChanged())).
+			Watches(&fleetv1alpha1.AvailableCapacity{}, booking.OneRequest, builder.WithPredicates(active)).
+			Watches(&fleetv1alpha1.UpcomingNode{}, booking.OneRequest, builder.WithPredicates(active))
 	case !meta.IsNoMatchError(err):
 		return fmt.Errorf("finding %s: %w", workload, err)
 	}

@@ -29,7 +29,8 @@ type Claims struct {
 	holders map[string]Holder
 	// requests are the CapacityRequests that were written last.
 	requests lag.Written[*fleetv1alpha1.CapacityRequest]
-	shard    *shard // nil if the leader decides
+	shard    *shard  // nil if the leader decides
+	advisor  Advisor // nil without the admission check
 }
 
 // NewClaims returns Claims without holders.

@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/capacity"
 )
@@ -59,4 +60,12 @@ func PodMoved(expected func(client.Object) bool) predicate.Predicate {
 				after.Spec.NodeName != "" && capacity.IsTerminal(after) && !capacity.IsTerminal(before)
 		},
 	}
+}
+
+// QuotaChanged selects updates of ClusterQueues that change their flavors, or how much of the quota is reserved.
+func QuotaChanged() predicate.Predicate {
+	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
+		before, after := e.ObjectOld.(*kueue.ClusterQueue), e.ObjectNew.(*kueue.ClusterQueue)
+		return before.Generation != after.Generation || !equality.Semantic.DeepEqual(before.Status.FlavorsReservation, after.Status.FlavorsReservation)
+	}}
 }

@@ -17,6 +17,7 @@ import (
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/capacity/wire"
+	"github.com/drover-sh/drover/kueue/internal/flavors"
 )
 
 // maxRows and maxText keep a report within the autoscaler's limit.
@@ -118,7 +119,7 @@ func stateOf(wl *kueue.Workload, launching string) (state, message string) {
 		return StateShort, cmp.Or(message, "the workload was deactivated")
 	case quota.Status != metav1.ConditionTrue:
 		return StateQueued, quota.Message
-	case chosen != nil && chosen.Status == metav1.ConditionFalse && chosen.Reason != launching:
+	case chosen != nil && chosen.Status == metav1.ConditionFalse && chosen.Reason != launching && chosen.Reason != flavors.ReasonMoving:
 		return StateShort, message
 	}
 	return StateWaiting, ""

@@ -9,6 +9,9 @@ import (
 // ConcurrentAdmission.
 const AnnotationAllowed = "kueue.x-k8s.io/workload-allowed-resource-flavors"
 
+// ReasonMoving is the reason of the condition CapacityChosen while a workload is led to other flavors.
+const ReasonMoving = "MovingToFlavor"
+
 // Allowed returns the value of AnnotationAllowed that leads Kueue to the choice.
 func (c Choice) Allowed() string { return AnyOf(c) }
 
@@ -36,4 +39,35 @@ func Parse(list string) []string {
 // Permits reports whether all the flavors are allowed; nil allows all.
 func Permits(allowed []string, flavors ...string) bool {
 	return allowed == nil || !slices.ContainsFunc(flavors, func(name string) bool { return !slices.Contains(allowed, name) })
+}
+
+// Compatible returns the first choice, and those of the others that can be allowed together with it: they all replace the same one of its
+// flavors. Otherwise Kueue could combine their flavors to a choice that is not among them.
+func Compatible(choices []Choice) []Choice {
+	out, replaced := slices.Clone(choices[:1]), ""
+	for _, c := range choices[1:] {
+		missing := slices.DeleteFunc(slices.Clone(out[0].Flavors), func(name string) bool { return slices.Contains(c.Flavors, name) })
+		if len(c.Flavors) == len(out[0].Flavors) && len(missing) == 1 && (replaced == "" || replaced == missing[0]) {
+			out, replaced = append(out, c), missing[0]
+		}
+	}
+	return out
+}
+
+// Narrow returns the allowed flavors without the alternatives to the wanted ones: a resource group with a wanted flavor keeps only those.
+func (q Queue) Narrow(allowed, wanted []string) []string {
+	out := []string{}
+	for _, g := range q.Groups {
+		var all, some []string
+		for _, f := range g.Flavors {
+			if all = append(all, string(f.Name)); slices.Contains(wanted, string(f.Name)) {
+				some = append(some, string(f.Name))
+			}
+		}
+		if len(some) == 0 {
+			some = all
+		}
+		out = append(out, slices.DeleteFunc(some, func(name string) bool { return !Permits(allowed, name) })...)
+	}
+	return out
 }

@@ -1,0 +1,218 @@
+package admission
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/kueue/internal/flavors"
+)
+
+// reasonMoving is the reason of a Retry without a back-off, after which Kueue assigns other flavors.
+const reasonMoving = flavors.ReasonMoving
+
+const (
+	gateText  = "Kueue ignores the move: turn on its feature gate ConcurrentAdmission"
+	laterText = "comes later in the queue's order"
+)
+
+// A fallback decides which workloads go to other flavors, for one pass. It writes nothing.
+//
+// Kueue never changes an admission. So a workload moves by losing its quota, with an annotation that allows only the flavors that have
+// capacity. Until Kueue has assigned these, each pass keeps their capacity for it before it serves other workloads.
+type fallback struct {
+	scale
+	families families
+	// leaving are the workloads that move in this pass.
+	leaving map[types.UID]bool
+	// next is when a decision may change without an event; zero: never.
+	next time.Time
+}
+
+func newFallback(ctx context.Context, store *workloadStore, c *cluster, world World, waiters []*waiter) (*fallback, error) {
+	families, err := readFamilies(ctx, store, waiters)
+	return &fallback{
+		scale: scale{cluster: c, world: world, quotas: map[string]*flavors.Quota{}}, families: families, leaving: map[types.UID]bool{},
+	}, err
+}
+
+// yields returns why a workload gets no nodes for the sake of another variant; empty if it may get them.
+func (f *fallback) yields(it *waiter) string {
+	family := f.families[parentOf(it.object)]
+	if family == nil {
+		return ""
+	}
+	if t := it.w.Reserved.Add(assembly); t.After(f.world.Now) {
+		f.next = sooner(f.next, t)
+	}
+	return family.yields(it, f.cluster, f.world)
+}
+
+// verdict is what the fallback has found for a workload with quota.
+type verdict struct {
+	options
+	course course
+	// to is where the workload moves; nil if it stays. Then but says why options with capacity are not taken.
+	to  *option
+	but string
+	// note is added to the message of the check.
+	note string
+	// before is the assessment of the assigned flavors.
+	before assessment
+}
+
+// consider decides whether a workload leaves its flavors, in which it has the assessment a. If it stays, a is no rejection
+// if the workload could run in other flavors. The result is nil if the queue offers no choice, or if Kueue has made a
+// variant for each flavor.
+func (f *fallback) consider(it *waiter, a *assessment, class bool) *verdict {
+	if _, several := queueOf(f.cluster, string(it.object.Status.Admission.ClusterQueue)); !several || parentOf(it.object) != "" {
+		return nil
+	}
+	v := &verdict{course: continued(it.item, class), before: *a}
+	v.options = f.weigh(it.item, &v.course)
+	targets := v.open()
+	switch {
+	case it.w.hasPods:
+		v.but = "a running job keeps its flavors"
+		return v
+	case it.w.dispatched:
+		// The dispatcher has reserved the stock, and chooses again if the launch fails.
+		q, _ := queueOf(f.cluster, v.course.Queue)
+		wanted := q.Narrow(nil, flavors.Parse(it.object.Annotations[fleetv1alpha1.AnnotationDispatchedFlavors]))
+		if targets = v.others(); flavors.Permits(wanted, flavors.Assigned(it.object.Status.Admission, q).Flavors...) {
+			targets = nil
+		}
+		v.but = "the dispatcher chooses the flavors"
+		v.explainExcluded(wanted)
+	case a.outlook != noCapacity:
+		v.but = "the workload has flavor " + v.assigned
+		return v
+	}
+	if a.never && !v.course.ignored() && !it.w.dispatched {
+		a.never = !slices.ContainsFunc(v.others(), func(o *option) bool { return !o.never && o.reason != ReasonNoOffering })
+	}
+	switch next := v.course.nextMove(len(v.all), it.w.Config.CheckPeriod.Duration); {
+	case len(targets) == 0:
+	case v.course.ignored():
+		v.but = gateText
+		v.note = fmt.Sprintf("; it could go to flavor %s, but %s", targets[0].Name(), gateText)
+	case class && isCopy(it.object):
+		v.but = "a copy of MultiKueue that waits for a ProvisioningRequest cannot move"
+	case next.After(f.world.Now):
+		v.but, f.next = "the workload has just moved", sooner(f.next, next)
+	default:
+		v.to, v.but, f.leaving[it.w.UID] = targets[0], laterText, true
+		f.keep(v.to, v.course.Queue)
+		if unreliable(a) {
+			pause := Backoff(it.w.Config, int32(v.course.Moves), func() float64 { return 0 })
+			v.course.fail(v.assigned, f.world.Now, f.world.Now.Add(pause))
+		}
+		v.course.moveTo(it.object, choicesOf(targets), f.world.Now)
+	}
+	return v
+}
+
+// unreliable reports whether the hints will soon show nodes again where a launch has just got none.
+func unreliable(a *assessment) bool {
+	return a.declined || a.reason == reasonLaunchTimeout || a.reason == ReasonProvisioning ||
+		slices.ContainsFunc(a.hints, func(h *Hint) bool { return h.stock == fleetv1alpha1.StockUnknown })
+}
+
+// explainExcluded gives the true reason for the flavors that only the dispatcher excludes.
+func (v *verdict) explainExcluded(wanted []string) {
+	for i, e := range v.excluded {
+		if !flavors.Permits(wanted, e.Flavor) {
+			v.excluded[i].Why = "the dispatcher has chosen another flavor"
+		}
+	}
+}
+
+// moves reports whether the workload leaves its flavors.
+func (v *verdict) moves() bool { return v != nil && v.to != nil }
+
+// move returns the decision for a workload that leaves its flavors.
+func (v *verdict) move(w *Workload) Decision {
+	why := v.before.text
+	if w.dispatched {
+		why = "the dispatcher has chosen another flavor"
+	}
+	return Decision{
+		State: kueue.CheckStateRetry, Reason: reasonMoving, Message: why + "; it moves to flavor " + v.to.Name(),
+		options: v.lines(why, v.to, v.but), course: &v.course,
+	}
+}
+
+// stay completes the decision for a workload that keeps its flavors. If it begins a back-off, the course lets it be found when some flavor
+// gets capacity.
+func (v *verdict) stay(d Decision, now time.Time) Decision {
+	if v == nil {
+		return d
+	}
+	why := d.Message
+	if v.before.outlook == noCapacity {
+		why = v.before.text
+	}
+	d.options = v.lines(why, nil, v.but)
+	if i := max(strings.LastIndex(d.Message, pauseText), strings.LastIndex(d.Message, nextCheckText)); i >= 0 {
+		d.Message = d.Message[:i] + v.note + d.Message[i:]
+	} else {
+		d.Message += v.note
+	}
+	if d.State == kueue.CheckStateRetry && len(v.all) > 1 {
+		if v.before.outlook != noCapacity || unreliable(&v.before) {
+			v.course.fail(v.assigned, now, now.Add(d.RequeueAfter))
+		}
+		d.course = &v.course
+	}
+	return d
+}
+
+// rest decides about a workload without quota: one on its way to other flavors, or one in a back-off. The result has the lines of its
+// condition. It is a move if other flavors are to be allowed, or if the back-off is to end.
+func (f *fallback) rest(it *item) Decision {
+	c, now := it.course, f.world.Now
+	o := f.weigh(it, &c)
+	targets, paused := o.open(), inBackoff(it.object, now)
+	f.next = sooner(f.next, now.Add(it.w.Config.CheckPeriod.Duration))
+	if c.inTransit(now) && !paused {
+		f.next = sooner(f.next, c.Moved.Add(transit))
+		if i := slices.IndexFunc(targets, func(o *option) bool { return o.Name() == c.Move.To }); i >= 0 {
+			f.keep(targets[i], c.Queue)
+			return Decision{}
+		}
+	}
+	var allowed, wanted string
+	if c.Move != nil {
+		allowed = c.Move.Allowed
+	}
+	if len(targets) > 0 {
+		wanted = flavors.AnyOf(flavors.Compatible(choicesOf(targets))...)
+	}
+	switch next := c.nextMove(len(o.all), it.w.Config.CheckPeriod.Duration); {
+	case it.w.dispatched:
+		return Decision{}
+	case paused && c.ignored():
+		return Decision{Reason: ReasonCapacityShort, options: o.lines("", nil, gateText)}
+	case wanted == allowed && (!paused || wanted == ""):
+		return Decision{Reason: ReasonCapacityShort, options: o.lines("", nil, "Kueue has not given it the quota")}
+	case next.After(now) && wanted != "":
+		f.next = sooner(f.next, next)
+		return Decision{Reason: ReasonCapacityShort, options: o.lines("", nil, "the workload has just moved")}
+	}
+	c.moveTo(it.object, choicesOf(targets), now)
+	d := Decision{State: kueue.CheckStateRetry, Reason: reasonMoving, course: &c}
+	if len(targets) == 0 {
+		// Any flavor may be the first to get capacity. A back-off goes on.
+		d.options, d.RequeueAfter = o.lines("", nil, ""), max(0, queuedAgainAt(it.object).Sub(now))
+		return d
+	}
+	f.keep(targets[0], c.Queue)
+	d.options = o.lines("", targets[0], laterText)
+	return d
+}

@@ -1,0 +1,165 @@
+package admission
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/kueue/internal/flavors"
+)
+
+// option is a choice of flavors with what a workload can get there.
+type option struct {
+	flavors.Choice
+	assessment
+	// lost is why the workload cannot go there; empty if it can.
+	lost string
+}
+
+// options are the flavors that were considered for a workload.
+type options struct {
+	// all are the choices in the queue's order of preference. The assigned one is among them, even if it could not be chosen.
+	all      []option
+	excluded []flavors.Excluded
+	// assigned is the name of the choice in which the workload has quota; empty if it has none.
+	assigned string
+}
+
+// A scale weighs the flavors of workloads, for one pass.
+type scale struct {
+	cluster *cluster
+	world   World
+	quotas  map[string]*flavors.Quota // by ClusterQueue
+}
+
+// queueOf returns a ClusterQueue, and whether it offers a choice.
+func queueOf(c *cluster, name string) (q flavors.Queue, several bool) {
+	cq := c.queues[name]
+	if cq == nil {
+		return q, false
+	}
+	q = flavors.Queue{Groups: cq.Spec.ResourceGroups, Flavors: c.flavors, Borrows: cq.Spec.CohortName != ""}
+	return q, slices.ContainsFunc(q.Groups, func(g kueue.ResourceGroup) bool { return len(g.Flavors) > 1 })
+}
+
+func (s *scale) quota(queue string) *flavors.Quota {
+	if s.quotas[queue] == nil {
+		s.quotas[queue] = flavors.QuotaOf(s.cluster.queues[queue])
+	}
+	return s.quotas[queue]
+}
+
+// weigh assesses the workload in each choice of flavors that it does not have. It changes nothing.
+func (s *scale) weigh(it *item, c *course) (o options) {
+	wl := it.object
+	if wl.Status.Admission == nil && len(wl.Status.ResourceRequests) == 0 {
+		charged := *wl
+		charged.Status.ResourceRequests, wl = c.Requests, &charged
+	}
+	q, _ := queueOf(s.cluster, c.Queue)
+	var allowed []string
+	if own := ownRestriction(wl); own != nil {
+		allowed = flavors.Parse(*own)
+	}
+	if it.w.dispatched {
+		allowed = q.Narrow(allowed, flavors.Parse(wl.Annotations[fleetv1alpha1.AnnotationDispatchedFlavors]))
+	}
+	var choices []flavors.Choice
+	choices, o.excluded = flavors.Choices(wl, q, allowed)
+	if !it.resting {
+		assigned := flavors.Assigned(wl.Status.Admission, q)
+		if o.assigned = assigned.Name(); !slices.ContainsFunc(choices, func(c flavors.Choice) bool { return c.Name() == o.assigned }) {
+			o.all = append(o.all, option{Choice: assigned})
+		}
+		o.excluded = slices.DeleteFunc(o.excluded, func(e flavors.Excluded) bool { return slices.Contains(assigned.Flavors, e.Flavor) })
+	}
+	for _, choice := range choices {
+		if choice.Name() == o.assigned {
+			o.all = append(o.all, option{Choice: choice})
+		} else {
+			o.all = append(o.all, s.option(it, c, choice))
+		}
+	}
+	return o
+}
+
+func (s *scale) option(it *item, c *course, choice flavors.Choice) option {
+	admission := &kueue.Admission{ClusterQueue: kueue.ClusterQueueReference(c.Queue), PodSetAssignments: choice.Assignments}
+	w := s.cluster.workloadIn(it.object, checkOf(s.cluster, c), it.state, admission)
+	o := option{Choice: choice, assessment: assess(&w, s.world)}
+	switch until := c.Failed[choice.Name()]; {
+	case o.outlook == noCapacity:
+		o.lost = o.text
+	case o.reason == ReasonHintsStaleOpen:
+		o.lost = "its hints are stale"
+	case o.outlook == launchFirst && until.After(s.world.Now):
+		o.lost = "a launch has failed there, and is not tried again before " + until.Format(time.RFC3339)
+	case it.resting && c.inTransit(s.world.Now) && c.Move.To == choice.Name():
+		// The queue's status may still have the quota that the workload has just released.
+	default:
+		o.lost = s.quota(c.Queue).Lacks(it.object, choice)
+	}
+	return o
+}
+
+// keep takes the capacity and the quota of an option for the rest of the pass.
+func (s *scale) keep(o *option, queue string) {
+	o.hold(s.world)
+	s.quota(queue).Take(o.Choice)
+}
+
+// open returns the options to which the workload can go, best first.
+func (o *options) open() (out []*option) {
+	for i := range o.all {
+		if o.all[i].lost == "" && o.all[i].Name() != o.assigned {
+			out = append(out, &o.all[i])
+		}
+	}
+	return out
+}
+
+// others returns the choices that the workload does not have, whatever their capacity is.
+func (o *options) others() (out []*option) {
+	for i := range o.all {
+		if o.all[i].Name() != o.assigned {
+			out = append(out, &o.all[i])
+		}
+	}
+	return out
+}
+
+func choicesOf(options []*option) (out []flavors.Choice) {
+	for _, o := range options {
+		out = append(out, o.Choice)
+	}
+	return out
+}
+
+// lines returns the message of the condition CapacityChosen. assigned is the text for the flavors that the workload has, to is where it
+// moves, if anywhere, and but says why another option with capacity is not taken.
+func (o *options) lines(assigned string, to *option, but string) string {
+	var lines []string
+	for i := range o.all {
+		each := &o.all[i]
+		why := each.lost
+		switch {
+		case each.Name() == o.assigned:
+			why = assigned
+		case each == to:
+			why = "the workload moves there; " + each.text
+		case why == "" && each.outlook == launchFirst:
+			why = "may have capacity, but " + but
+		case why == "":
+			why = "has capacity, but " + but
+		}
+		lines = append(lines, fmt.Sprintf("flavor %s: %s", each.Name(), why))
+	}
+	for _, e := range o.excluded {
+		lines = append(lines, fmt.Sprintf("flavor %s: %s", e.Flavor, e.Why))
+	}
+	return strings.Join(lines, "\n")
+}

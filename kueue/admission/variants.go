@@ -1,0 +1,142 @@
+package admission
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/flavors"
+)
+
+// reasonOtherVariant is the reason of a variant that could get nodes, while another variant of its workload does.
+const reasonOtherVariant = "OtherVariant"
+
+// assembly is how long a variant waits for Kueue to consider the variants of better flavors. Kueue gives them their quota one by one.
+const assembly = 5 * time.Second
+
+// parentOf returns the workload of which wl is a variant; empty if it is none. With a concurrent admission policy, Kueue makes a variant for
+// each flavor, and all of them may have quota at the same time.
+func parentOf(wl *kueue.Workload) types.UID {
+	if owner := metav1.GetControllerOfNoCopy(wl); owner != nil && owner.Kind == "Workload" && owner.APIVersion == kueue.SchemeGroupVersion.String() {
+		return owner.UID
+	}
+	return ""
+}
+
+func flavorOfVariant(wl *kueue.Workload) string { return wl.Annotations[flavors.AnnotationAllowed] }
+
+// family has the variants of one workload.
+type family struct {
+	variants []*kueue.Workload
+	waiting  []*waiter
+	// lead is the only variant that may get nodes; nil until the family's first turn in the pass.
+	lead *kueue.Workload
+}
+
+// families are those of the waiting workloads of one pass, by parent.
+type families map[types.UID]*family
+
+func readFamilies(ctx context.Context, store *workloadStore, waiters []*waiter) (families, error) {
+	out := families{}
+	for _, it := range waiters {
+		if parent := parentOf(it.object); parent != "" && !it.resting {
+			out[parent] = cmp.Or(out[parent], &family{})
+			out[parent].waiting = append(out[parent].waiting, it)
+		}
+	}
+	if len(out) == 0 {
+		return out, nil
+	}
+	var all kueue.WorkloadList
+	if err := booking.List(ctx, store.client, []client.ObjectList{&all}); err != nil {
+		return nil, err
+	}
+	for i := range all.Items {
+		if f := out[parentOf(&all.Items[i])]; f != nil {
+			f.variants = append(f.variants, store.written.Newest(&all.Items[i]))
+		}
+	}
+	return out, nil
+}
+
+// yields returns why a variant gets no nodes; empty if it is the one that may.
+func (f *family) yields(it *waiter, c *cluster, world World) string {
+	if f.lead == nil {
+		f.lead = f.choose(c, world)
+	}
+	if f.lead.UID == it.object.UID {
+		return ""
+	}
+	return "nodes are launched for one variant only, and that of flavor " + flavorOfVariant(f.lead) + " comes first"
+}
+
+// choose returns the variant that has its nodes or is getting them, and otherwise the first in the queue's order that can get some.
+func (f *family) choose(c *cluster, world World) *kueue.Workload {
+	first := f.waiting[0]
+	if i := slices.IndexFunc(f.variants, func(wl *kueue.Workload) bool { return hasPassed(wl, first.check) }); i >= 0 {
+		return f.variants[i]
+	}
+	var order []kueue.FlavorQuotas
+	if cq := c.queues[string(first.object.Status.Admission.ClusterQueue)]; cq != nil && len(cq.Spec.ResourceGroups) > 0 {
+		order = cq.Spec.ResourceGroups[0].Flavors // the policy allows one group
+	}
+	rank := func(wl *kueue.Workload) int {
+		return slices.IndexFunc(order, func(q kueue.FlavorQuotas) bool { return string(q.Name) == flavorOfVariant(wl) })
+	}
+	able, never := map[*waiter]bool{}, map[*waiter]bool{}
+	for _, it := range f.waiting {
+		a := it.assess(world)
+		able[it], never[it] = a.outlook != noCapacity, a.never
+	}
+	best := slices.MinFunc(f.waiting, func(a, b *waiter) int {
+		return cmp.Or(capacity.CompareBools(able[b], able[a]), capacity.CompareBools(able[b] && b.underWay(), able[a] && a.underWay()),
+			capacity.CompareBools(never[a], never[b]), cmp.Compare(rank(a.object), rank(b.object)))
+	})
+	if best.underWay() || !world.Now.Before(best.w.Reserved.Add(assembly)) {
+		return best.object
+	}
+	for _, wl := range f.variants {
+		quota := apimeta.FindStatusCondition(wl.Status.Conditions, kueue.WorkloadQuotaReserved)
+		refused := quota != nil && quota.Status == metav1.ConditionFalse && quota.Reason != kueue.WorkloadQuotaReservedReasonPendingEvaluation
+		if rank(wl) < rank(best.object) && !refused && !slices.ContainsFunc(f.waiting, func(it *waiter) bool { return it.object.UID == wl.UID }) {
+			return wl
+		}
+	}
+	return best.object
+}
+
+func hasPassed(wl *kueue.Workload, check string) bool {
+	return reserved(wl) && (apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadAdmitted) ||
+		slices.ContainsFunc(wl.Status.AdmissionChecks, func(s kueue.AdmissionCheckState) bool {
+			return string(s.Name) == check && s.State == kueue.CheckStateReady
+		}))
+}
+
+// yielding returns the decision for a variant that gets no nodes.
+func yielding(w *Workload, a *assessment, why string) Decision {
+	if a.outlook == noCapacity {
+		return pending(w, a.reason, a.text)
+	}
+	return pending(w, reasonOtherVariant, needs(w.concerned()[0])+why)
+}
+
+// keepQuota returns a decision by which a variant keeps its quota. Kueue would activate it again at once, and to give it new quota, it would
+// evict a variant of a later flavor that runs by then.
+func keepQuota(it *item, d Decision) Decision {
+	if parentOf(it.object) == "" || d.State != kueue.CheckStateRetry && d.State != kueue.CheckStateRejected {
+		return d
+	}
+	why, _, _ := strings.Cut(d.Message, pauseText)
+	why, _, _ = strings.Cut(why, releasedText)
+	return pending(&it.w, d.Reason, why)
+}

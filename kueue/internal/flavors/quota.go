@@ -1,0 +1,89 @@
+package flavors
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+)
+
+// Quota is what is left of a ClusterQueue's quota, by its status.
+type Quota struct {
+	spec *kueue.ClusterQueueSpec
+	used usage
+}
+
+// usage is an amount of quota in each flavor.
+type usage map[kueue.ResourceFlavorReference]corev1.ResourceList
+
+func (u usage) add(assignment *kueue.PodSetAssignment, amounts corev1.ResourceList) {
+	for name, flavor := range assignment.Flavors {
+		if u[flavor] == nil {
+			u[flavor] = corev1.ResourceList{}
+		}
+		add(u[flavor], corev1.ResourceList{name: amounts[name]})
+	}
+}
+
+// QuotaOf returns the quota that no workload has reserved.
+func QuotaOf(cq *kueue.ClusterQueue) *Quota {
+	q := &Quota{spec: &cq.Spec, used: usage{}}
+	for _, f := range cq.Status.FlavorsReservation {
+		q.used[f.Name] = corev1.ResourceList{}
+		for _, r := range f.Resources {
+			q.used[f.Name][r.Name] = r.Total
+		}
+	}
+	return q
+}
+
+// Take counts the quota of a choice as reserved.
+func (q *Quota) Take(c Choice) {
+	for i := range c.Assignments {
+		q.used.add(&c.Assignments[i], c.Assignments[i].ResourceUsage)
+	}
+}
+
+// Lacks returns why Kueue would not give the workload the quota of a choice, once it has released what it holds. The result is empty if
+// Kueue may: only Kueue knows whether there is something to borrow or to preempt.
+func (q *Quota) Lacks(wl *kueue.Workload, c Choice) string {
+	wanted, held := usage{}, usage{}
+	for i, a := range c.Assignments {
+		set := podSet{PodSet: &wl.Spec.PodSets[i], count: ptr.Deref(a.Count, 0), usage: a.ResourceUsage}
+		wanted.add(&a, set.leastUsage())
+	}
+	if wl.Status.Admission != nil {
+		for _, a := range wl.Status.Admission.PodSetAssignments {
+			held.add(&a, a.ResourceUsage)
+		}
+	}
+	if p := q.spec.Preemption; p != nil && p.WithinClusterQueue != "" && p.WithinClusterQueue != kueue.PreemptionPolicyNever {
+		return ""
+	}
+	queue := Queue{Borrows: q.spec.CohortName != ""}
+	for _, flavor := range slices.Sorted(maps.Keys(wanted)) {
+		for _, quota := range q.quotasOf(flavor) {
+			free, bounded := queue.limit(quota)
+			free.Add(held[flavor][quota.Name])
+			free.Sub(q.used[flavor][quota.Name])
+			if need := wanted[flavor][quota.Name]; bounded && need.Sign() > 0 && free.Cmp(need) < 0 {
+				return fmt.Sprintf("the queue has no free quota for %s %s in flavor %s", &need, quota.Name, flavor)
+			}
+		}
+	}
+	return ""
+}
+
+func (q *Quota) quotasOf(flavor kueue.ResourceFlavorReference) []kueue.ResourceQuota {
+	for _, g := range q.spec.ResourceGroups {
+		for _, f := range g.Flavors {
+			if f.Name == flavor {
+				return f.Resources
+			}
+		}
+	}
+	return nil
+}

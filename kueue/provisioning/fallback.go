@@ -1,0 +1,38 @@
+package provisioning
+
+import (
+	"context"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	autoscalingv1 "k8s.io/autoscaler/cluster-autoscaler/apis/provisioningrequest/autoscaling.x-k8s.io/v1"
+
+	"github.com/drover-sh/drover/kueue/internal/booking"
+)
+
+// reasonWithheld: nothing is requested, as the workload gets its nodes in another flavor.
+const reasonWithheld = "OtherFlavor"
+
+// timedOut reports whether a request has failed for lack of capacity.
+func timedOut(pr *autoscalingv1.ProvisioningRequest) bool {
+	failed := meta.FindStatusCondition(pr.Status.Conditions, autoscalingv1.Failed)
+	return failed != nil && failed.Reason == ReasonTimedOut
+}
+
+// waitsInFlavor reports whether the request's workload has quota in some flavors, and no nodes there yet. After a timeout, Kueue lets it keep
+// the quota during its own back-off.
+func (e *entry) waitsInFlavor() bool {
+	conditions := e.pr.Status.Conditions
+	return e.workload != nil && hasQuota(e.workload) && !meta.IsStatusConditionTrue(conditions, autoscalingv1.Provisioned) &&
+		(!ended(conditions) || timedOut(e.pr))
+}
+
+// askAboutFlavors lets the admission check's fallback move the workloads that get nodes sooner in other flavors, before any is requested.
+func askAboutFlavors(ctx context.Context, claims *Claims, p *pass) (booking.Advice, error) {
+	var questions []booking.Question
+	for _, e := range p.entries {
+		if e.waitsInFlavor() {
+			questions = append(questions, booking.Question{Request: e.pr, Workload: e.workload, TimedOut: timedOut(e.pr)})
+		}
+	}
+	return booking.Advise(ctx, claims, p.Cluster, questions)
+}
