@@ -62,7 +62,9 @@ func assessWith(w *Workload, world World, launched bool) assessment {
 		world.Room = room.New(nil)
 	}
 	s := newStock(w, world)
-	p := world.Room.Place(w.forRoom(w.concerned()))
+	sets := w.forRoom(w.concerned())
+	free := world.index.For(world.Room, sets)
+	p := free.Place(sets)
 	room.Return([]room.Placement{p})
 	if p.Complete() {
 		onNodes := map[string]int32{}
@@ -76,13 +78,13 @@ func assessWith(w *Workload, world World, launched bool) assessment {
 	}
 	var a assessment
 	if !launched && !w.dispatched && w.Config.Mode != fleetv1alpha1.CapacityCheckProvision {
-		a = attempt(s, world.Room)
+		a = attempt(s, free)
 	}
 	if a.outlook == noCapacity {
-		s, free := newStock(w, world), world.Room
+		s = newStock(w, world)
 		s.hopeful, s.launched = true, launched
 		if launched && world.coming != nil {
-			free = world.coming
+			free = world.index.For(world.coming, sets)
 		}
 		a = attempt(s, free)
 	}

@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -43,6 +44,30 @@ func emptied(c *cluster) *room.Room {
 	return room.With(then.Room(booking.IsReady), nodesOf(c, c.Upcoming))
 }
 
+// prospect is what workloads of one shape could get when running pods have ended. It is computed once in a pass.
+type prospect struct {
+	outlook outlook
+	// ready is how many pods would have room on existing and upcoming nodes.
+	ready int32
+	// closed are the kinds of pods whose nodes such a workload has closed.
+	closed map[string]bool
+}
+
+func prospectOf(it *waiter, world World) *prospect {
+	shape := fmt.Sprint(it.check, it.w.dispatched)
+	for _, unit := range unitsOf(it.w.concerned()) {
+		shape += fmt.Sprint(";", room.KindOf(it.w.forRoom(unit)), unit[0].Gang(), topologyKey(unit))
+		for _, set := range unit {
+			shape += fmt.Sprint(",", set.Count, set.Selected, set.slices)
+		}
+	}
+	if world.prospects[shape] == nil {
+		a := assess(&it.w, World{Hints: world.Hints, Room: world.emptied(), Ledger: NewLedger(), Now: world.Now})
+		world.prospects[shape] = &prospect{a.outlook, a.ready, map[string]bool{}}
+	}
+	return world.prospects[shape]
+}
+
 // collect lets a workload without capacity keep its nodes from the rest of the pass, if it has waited long enough and would fit when running
 // pods end. It then changes the reason of the assessment. The workload takes all that it can use, so a later one collects none of the same nodes.
 func collect(it *waiter, a *assessment, world World) {
@@ -51,7 +76,7 @@ func collect(it *waiter, a *assessment, world World) {
 	if a.reason == reasonLaunchTimeout || !w.mayCollect(world.Now) || world.Now.Sub(w.Reserved) >= turn+w.Config.CollectAfter.Duration {
 		return
 	}
-	then := assess(w, World{Hints: world.Hints, Room: world.emptied(), Ledger: NewLedger(), Now: world.Now})
+	then := prospectOf(it, world)
 	// If the autoscaler declines a launch, the counts show nothing. Only nodes that become free can help then.
 	if then.outlook != noCapacity && (!a.declined || then.ready > a.found) {
 		it.history.fitted, it.history.proven = world.Now, it.history.proven || then.outlook == roomOnNodes
@@ -60,9 +85,10 @@ func collect(it *waiter, a *assessment, world World) {
 	}
 	room.Retake(a.room)
 	// Whole nodes are closed, or small pods would fill every gap before it is large enough.
-	nodes := room.Suitable(world.emptied(), w.forRoom(a.lacking))
-	room.Close(world.Room, nodes)
-	room.Close(world.coming, nodes)
+	if lacking := w.forRoom(a.lacking); !then.closed[room.KindOf(lacking)] {
+		room.Close(world.coming, world.emptied(), lacking)
+		then.closed[room.KindOf(lacking)] = true
+	}
 	for _, h := range a.hints {
 		if (!a.declined || topologyKey(a.lacking) != "") && slices.ContainsFunc(a.lacking, func(set *PodSet) bool {
 			pods, _ := h.node().Fits(set.onHint())

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 	"reflect"
-	"slices"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -158,38 +158,48 @@ func crowdedPass(b *testing.B, waiting, nodes int, launches bool) *Pass {
 	return p
 }
 
+// timePass runs a pass, and returns the CPU time that the process has used for it, garbage collection included.
 func timePass(b *testing.B, p *Pass) time.Duration {
-	start := time.Now()
+	used := func() time.Duration {
+		var usage syscall.Rusage
+		if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
+			b.Fatal(err)
+		}
+		return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+	}
+	before := used()
 	if _, err := p.Reconcile(b.Context(), ctrl.Request{}); err != nil {
 		b.Fatal(err)
 	}
-	return time.Since(start)
+	return used() - before
 }
 
 // BenchmarkPass compares a pass over 1,000 waiting workloads with one over 100. They take turns, so that both meet the same load of the machine.
 func BenchmarkPass(b *testing.B) {
 	for _, c := range []struct {
-		name     string
-		nodes    int
+		name string
+		// nodes are those for 100 and for 1,000 workloads.
+		nodes    [2]int
 		launches bool
-	}{{"sold out, no nodes", 0, false}, {"sold out, 300 nodes", 300, false}, {"launches, 300 nodes", 300, true}} {
+	}{
+		{"no nodes", [2]int{}, false},
+		{"300 nodes", [2]int{300, 300}, false},
+		{"three nodes for each", [2]int{300, 3000}, false},
+		{"all launch", [2]int{300, 300}, true},
+	} {
 		b.Run(c.name, func(b *testing.B) {
-			few, many := crowdedPass(b, 100, c.nodes, c.launches), crowdedPass(b, 1000, c.nodes, c.launches)
-			var ofFew, ofMany []float64
+			few, many := crowdedPass(b, 100, c.nodes[0], c.launches), crowdedPass(b, 1000, c.nodes[1], c.launches)
+			var ofFew, ofMany time.Duration
 			for b.Loop() {
-				var ten time.Duration // as long as the large pass, so that both include garbage collections
-				for range 10 {
-					ten += timePass(b, few)
+				for range 10 { // as long as the large pass, so that both have their part of the garbage collections
+					ofFew += timePass(b, few) / 10
 				}
-				ofFew, ofMany = append(ofFew, ten.Seconds()*100), append(ofMany, timePass(b, many).Seconds()*1000)
+				ofMany += timePass(b, many)
 			}
-			slices.Sort(ofFew)
-			slices.Sort(ofMany)
-			median := len(ofFew) / 2
 			b.ReportMetric(0, "ns/op")
-			b.ReportMetric(ofFew[median], "ms/100")
-			b.ReportMetric(ofMany[median], "ms/1000")
-			b.ReportMetric(ofMany[median]/ofFew[median], "ratio")
+			b.ReportMetric(ofFew.Seconds()*1000/float64(b.N), "ms/100")
+			b.ReportMetric(ofMany.Seconds()*1000/float64(b.N), "ms/1000")
+			b.ReportMetric(float64(ofMany)/float64(ofFew), "ratio")
 		})
 	}
 }

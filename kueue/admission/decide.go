@@ -64,6 +64,9 @@ type World struct {
 	coming *room.Room
 	// emptied returns the room on existing and upcoming nodes when all pods that can end have ended.
 	emptied func() *room.Room
+	// index has the nodes of these rooms that are not full, and prospects what workloads could get in the emptied room, by their shape.
+	index     room.Index
+	prospects map[string]*prospect
 	// claimed are the nodes of each hint on which earlier workloads of the pass count for their launch.
 	claimed map[string]int32
 	// collected are the hints whose nodes an earlier workload of the pass collects.

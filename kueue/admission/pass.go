@@ -173,9 +173,9 @@ func (p *Pass) world(ctx context.Context, c *cluster, q *queue, launched []fleet
 	if err != nil {
 		return w, err
 	}
-	w.Room = c.Room(booking.IsReady)
+	w.Room, w.index, w.prospects = c.Room(booking.IsReady), room.Index{}, map[string]*prospect{}
 	for _, h := range append(q.holdings(), others...) {
-		w.Room.Hold(h)
+		w.index.For(w.Room, h.PodSets).Hold(h)
 	}
 	w.coming, w.claimed, w.collected = room.With(w.Room, nodesOf(c, launched)), map[string]int32{}, map[string]bool{}
 	w.emptied = sync.OnceValue(func() *room.Room { return emptied(c) })

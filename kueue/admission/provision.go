@@ -42,6 +42,9 @@ func (p provisioner) provision(ctx context.Context, it *waiter, a *assessment, w
 	if what := b.TooMany(); what != "" {
 		return Decision{State: kueue.CheckStateRejected, Reason: ReasonTooManyPods, Message: "can never be provisioned: " + what}, nil
 	}
+	if a.outlook != roomOnNodes {
+		booking.Narrow(b, world.Room)
+	}
 	if err := b.Write(ctx, p.client); err != nil {
 		return wait(w, world, ReasonProvisioning, need+err.Error()), err
 	}

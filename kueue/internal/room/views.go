@@ -72,21 +72,15 @@ func BestDomain(r *Room, key string, sets []PodSet, accept func(value string) bo
 	return value, nodes, most > 0
 }
 
-// Suitable returns the names of the nodes that have room for a pod of one of the sets.
-func Suitable(r *Room, sets []PodSet) map[string]bool {
-	names := map[string]bool{}
-	for i := range sets {
-		pod := &fit.Pod{Profile: sets[i].Profile}
-		for _, n := range r.nodes {
-			if pods, _ := n.Fits(pod); pods > 0 {
-				names[n.Name] = true
-			}
+// Close takes all room of the nodes of r whose namesakes in other have room for a pod of one of the sets.
+func Close(r, other *Room, sets []PodSet) {
+	suitable := map[string]bool{}
+	for _, n := range other.nodes {
+		suitable[n.Name] = suits(n, sets)
+	}
+	for _, n := range r.nodes {
+		if suitable[n.Name] {
+			n.Free = nil
 		}
 	}
-	return names
-}
-
-// Close removes nodes from r, but not from its views.
-func Close(r *Room, names map[string]bool) {
-	r.nodes = slices.DeleteFunc(slices.Clone(r.nodes), func(n *fit.Node) bool { return names[n.Name] })
 }
