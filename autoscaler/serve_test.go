@@ -40,7 +40,7 @@ import (
 // patience is the timeout for expected changes.
 const patience = 2 * time.Minute
 
-// certificates writes an authority, a server certificate and one for each cluster to dir.
+// certificates writes an authority, a server certificate and one for each cluster and one for the dispatcher hub to dir.
 func certificates(t *testing.T, dir string, clusters ...string) {
 	t.Helper()
 	serial := int64(0)
@@ -74,6 +74,7 @@ func certificates(t *testing.T, dir string, clusters ...string) {
 	ca := &x509.Certificate{IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}
 	caKey := issue("ca", ca, ca, nil)
 	issue("server", &x509.Certificate{DNSNames: []string{"localhost"}}, ca, caKey)
+	issue("hub", &x509.Certificate{URIs: []*url.URL{transport.DispatcherURI("fleet.example", "hub")}}, ca, caKey)
 	for _, cluster := range clusters {
 		issue(cluster, &x509.Certificate{URIs: []*url.URL{transport.ClusterURI("fleet.example", cluster)},
 			ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}, ca, caKey)
@@ -98,6 +99,7 @@ func TestServeWithMutualTLS(t *testing.T) {
 		State: "file://" + filepath.Join(dir, "state"),
 		TLS: configv1alpha1.ServerTLS{CertFile: filepath.Join(dir, "server.crt"), KeyFile: filepath.Join(dir, "server.key"),
 			ClientCAFile: filepath.Join(dir, "ca.crt"), TrustDomain: "fleet.example"},
+		Dispatchers: []configv1alpha1.DispatcherRight{{Name: "hub", Clusters: []string{"east"}}},
 	}
 	cfg.Default()
 	configFile := filepath.Join(dir, "config.yaml")
@@ -131,6 +133,14 @@ func TestServeWithMutualTLS(t *testing.T) {
 	defer cancel()
 	east, west := dial("east"), dial("west")
 
+	t.Run("a dispatcher has the right in the configuration", func(t *testing.T) {
+		hub := fleetpb.NewFleetDispatchClient(dial("hub"))
+		for cluster, want := range map[string]codes.Code{"east": codes.OK, "west": codes.PermissionDenied} {
+			if _, err := hub.Describe(ctx, &fleetpb.DescribeRequest{ClusterId: cluster}); status.Code(err) != want {
+				t.Errorf("describing %s: %v, want %s", cluster, err, want)
+			}
+		}
+	})
 	t.Run("health and reflection", func(t *testing.T) {
 		for _, service := range []string{"", "fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler", "fleet.lucy.sh.v1alpha1.CapacityFeed"} {
 			got, err := healthpb.NewHealthClient(east).Check(ctx, &healthpb.HealthCheckRequest{Service: service})

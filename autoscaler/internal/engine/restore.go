@@ -97,7 +97,9 @@ func (c *cluster) restore(now time.Time, record *Record) {
 			c.reclaims.withdraw(now, m, "no other cluster needs it any more")
 		}
 	}
-	c.reservations.restore(now, record.Reservations)
+	if c.halted == nil { // otherwise they would never expire; they stay in the store
+		c.reservations.restore(now, record.Reservations)
+	}
 	if record.flat != nil {
 		record.flat.restore(now, c)
 	}
@@ -106,7 +108,6 @@ func (c *cluster) restore(now time.Time, record *Record) {
 }
 
 func (s *reservations) restore(now time.Time, records []reservationRecord) {
-	s.clear(now) // Restore may be called again
 	for _, stored := range records {
 		r, machines := &reservation{reservationKey: reservationKey{stored.Dispatcher, stored.ID}}, map[pool]int32{}
 		for _, m := range stored.Machines {

@@ -131,14 +131,19 @@ const publishPause = 500 * time.Microsecond
 // show it rounded.
 func (s *stock) outdated(now time.Time, clusters int, coarse bool) bool {
 	shown := make([]int64, 0, len(s.published))
-	for _, o := range s.remaining() {
-		for _, d := range o.Domains {
-			n := int64(d.Available)
-			if coarse {
-				n = plan.Coarse(n)
-			}
-			shown = append(shown, n)
+	show := func(n int64) {
+		if coarse {
+			n = plan.Coarse(n)
 		}
+		shown = append(shown, n)
+	}
+	for _, o := range s.remaining() {
+		var sum int64 // what a feed shows, unless the cluster's launches pause in a domain
+		for _, d := range o.Domains {
+			sum += int64(d.Available)
+			show(int64(d.Available))
+		}
+		show(sum)
 	}
 	for _, at := range sortedPools(s.held) { // feeds show less than is reserved if the stock has shrunk
 		if unused := s.unused(at); unused < s.held[at] {

@@ -3,6 +3,7 @@ package runner
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -47,32 +48,47 @@ func (d Dispatch) Describe(dispatcher, cluster string) (view *fleetpb.ClusterVie
 
 // Reserve makes a reservation, and returns once it is stored. Other replicas learn of it first, so that no two take the same machines.
 func (d Dispatch) Reserve(ctx context.Context, r *engine.Reservation) error {
-	var grows bool
-	var refusal error
-	err := d.read(r.Cluster, func(now time.Time, e engine.Dispatch) { grows, refusal = e.Announce(now, r) })
+	grows, err := d.announce(r)
+	if errors.Is(err, engine.ErrNoStock) && d.exchange(ctx) == nil { // another replica may have freed machines since the last exchange
+		grows, err = d.announce(r)
+	}
 	if err != nil {
 		return err
 	}
-	defer d.in.Read(func(_ time.Time, e engine.Control) { e.Dispatch().Withdraw(r) })
-	if refusal != nil {
-		return refusal
+	if err = d.commit(ctx, r, grows); err != nil && grows {
+		d.in.Read(func(_ time.Time, e engine.Control) { e.Dispatch().Withdraw(r) })
+		d.tellFreed(ctx)
 	}
+	return err
+}
+
+func (d Dispatch) announce(r *engine.Reservation) (grows bool, refusal error) {
+	err := d.read(r.Cluster, func(now time.Time, e engine.Dispatch) { grows, refusal = e.Announce(now, r) })
+	return grows, cmp.Or(err, refusal)
+}
+
+// commit makes a reservation that was announced.
+func (d Dispatch) commit(ctx context.Context, r *engine.Reservation, grows bool) error {
 	if grows {
 		if err := d.exchange(ctx); err != nil {
 			return fmt.Errorf("agreeing on the reservation with the other replicas: %w", err)
 		}
 	}
-	err = d.in.await(ctx, r.Cluster, "reservation", func(now time.Time) { refusal = d.in.engine.Dispatch().Reserve(now, r) })
+	var refusal error
+	err := d.in.await(ctx, r.Cluster, "reservation", func(now time.Time) { refusal = d.in.engine.Dispatch().Reserve(now, r) })
 	return cmp.Or(refusal, err)
 }
+
+// tellFreed writes the share at once, as the dispatcher may want the machines for a cluster of another replica next. If that fails, the
+// periodic exchange does it.
+func (d Dispatch) tellFreed(ctx context.Context) { _ = d.exchange(ctx) }
 
 // Release ends a reservation, and returns once that is stored.
 func (d Dispatch) Release(ctx context.Context, dispatcher, cluster, id string) error {
 	var existed bool
 	err := d.in.await(ctx, cluster, "release", func(now time.Time) { existed = d.in.engine.Dispatch().Release(now, dispatcher, cluster, id) })
 	if err == nil && existed {
-		// The dispatcher may want the machines for a cluster of another replica next. If this fails, the periodic exchange frees them.
-		_ = d.exchange(ctx)
+		d.tellFreed(ctx)
 	}
 	return err
 }

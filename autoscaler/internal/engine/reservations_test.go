@@ -1,0 +1,77 @@
+package engine
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
+)
+
+func withGPUs(domains ...capacity.Domain) Control {
+	e := Control{newEngine(testPolicy())}
+	e.SetOfferings(epoch, []provider.Offering{{Offering: capacity.Offering{Name: "gpu", Domains: domains}}})
+	return e
+}
+
+func oneGPU(id string) *Reservation {
+	return &Reservation{"east", reservationKey{id: id}, map[pool]int32{{"gpu", "a"}: 1}, time.Hour}
+}
+
+// A feed has the rounded sum of an offering's domains. That can change while each domain rounds to the same number as before.
+func TestOtherClustersGetANewFeedIfAReservationChangesIt(t *testing.T) {
+	e := withGPUs(capacity.Domain{Name: "a", Available: 9}, capacity.Domain{Name: "b", Available: 1})
+	e.RollUp(epoch, &RollUp{Cluster: "east"})
+	e.RollUp(epoch, &RollUp{Cluster: "west"})
+	published := func(now time.Time) (west bool) {
+		e.Pass(now)
+		work, _ := e.Ready(now)
+		for _, w := range work {
+			west = west || w.Cluster == "west" && w.Feed
+			e.Done(now, w, nil)
+		}
+		return west
+	}
+	published(epoch)
+	now := epoch.Add(time.Second)
+	if err := e.Dispatch().Reserve(now, oneGPU("job")); err != nil {
+		t.Fatal(err)
+	}
+	if sent, shown := published(now), e.Feed(now, "west").Offerings[0].AvailableCount; !sent || shown != 8 {
+		t.Errorf("the feed of west shows %d machines, want 8 instead of 10; published: %v", shown, sent)
+	}
+}
+
+func TestTheReservationsOfAClusterAreLimited(t *testing.T) {
+	e, record := withGPUs(capacity.Domain{Name: "a", Available: 8}), &Record{Cluster: "east"}
+	for i := range maxReservations {
+		record.Reservations = append(record.Reservations, reservationRecord{ID: fmt.Sprint(i), Until: epoch.Add(time.Hour)})
+	}
+	e.Restore(epoch, Saved{Records: []*Record{record}})
+	if err := e.Dispatch().Reserve(epoch, oneGPU("one more")); !errors.Is(err, ErrTooManyReservations) {
+		t.Errorf("a new reservation: %v", err)
+	}
+	if err := e.Dispatch().Reserve(epoch, oneGPU("0")); err != nil {
+		t.Errorf("a reservation that exists: %v", err)
+	}
+}
+
+// A cluster that is held is not planned, and a wrong clock may have stored any time.
+func TestNoStoredReservationHoldsStockForEver(t *testing.T) {
+	record := func(cluster string) *Record {
+		return &Record{Cluster: cluster, Shapes: []shapeRecord{{}}, Machines: []machineRecord{{ID: "in both records", State: Active}},
+			Reservations: []reservationRecord{{ID: "job", Until: epoch.AddDate(10, 0, 0), Machines: []reservedRecord{{"gpu", "a", 3}}}}}
+	}
+	e := withGPUs(capacity.Domain{Name: "a", Available: 8})
+	e.Restore(epoch, Saved{Records: []*Record{record("east"), record("west")}})
+	for _, step := range []struct {
+		after time.Duration
+		free  int32
+	}{{0, 5}, {maxTTL, 8}} {
+		if e.Pass(epoch.Add(step.after)); e.Stock()[0].Domains[0].Available != step.free {
+			t.Errorf("after %s, %d machines are free, want %d", step.after, e.Stock()[0].Domains[0].Available, step.free)
+		}
+	}
+}
