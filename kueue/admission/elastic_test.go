@@ -181,3 +181,14 @@ func TestAddedPodsTakeOverTheRequestsOfAnElasticJob(t *testing.T) {
 		t.Errorf("the requests belong to %v, expected the two added pods", owners)
 	}
 }
+
+// Its workload never releases the quota, which would end the launch.
+func TestAnElasticJobLaunchesNoNodesThatAreTooFew(t *testing.T) {
+	d := newMemoryPass(t, append(theCheck(provisionMode, 8), sliceOf("grown", "first", 30, 0))...)
+	d.create(jobPods(0, 12, "running")...)
+	d.pass()
+	d.expect("grown", kueue.CheckStatePending, "needs 18 × 8 nvidia.com/gpu in flavor gpu; 8 available")
+	if got := len(d.requests()); got != 0 {
+		t.Errorf("%d requests, expected none", got)
+	}
+}

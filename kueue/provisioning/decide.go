@@ -35,6 +35,9 @@ const (
 	ReasonNodesVanished = "NodesVanished"
 )
 
+// waitsText ends the message of a request that would have failed.
+const waitsText = "; the job's other pods run, so the request waits"
+
 // missingGrace is how long the pod templates of a new ProvisioningRequest may be missing.
 const missingGrace = 30 * time.Second
 
@@ -146,8 +149,19 @@ func (o Observation) waiting() Decision {
 		return o.end(autoscalingv1.Failed, ReasonTimedOut,
 			fmt.Sprintf("after %s %s; the demand is withdrawn", o.Terms.ProvisionTimeout, o.progress()))
 	}
+	if left <= 0 {
+		// The request cannot fail. To keep too few nodes only for a bounded time, it withdraws its demand in every second period.
+		period := max(o.Terms.ProvisionTimeout, time.Second)
+		late := -left % (2 * period)
+		if left = period - late%period; late < period && !o.Placement.Complete() {
+			return Decision{Release: o.Held > 0, Active: true, Again: left, Conditions: []metav1.Condition{
+				condition(autoscalingv1.Provisioned, false, ReasonTimedOut,
+					fmt.Sprintf("%s; the demand is withdrawn for %s%s", o.progress(), period, waitsText)),
+			}}
+		}
+	}
 	return Decision{
-		Write: missing > 0 || o.outdated, Active: true, Again: max(left, 0),
+		Write: missing > 0 || o.outdated, Active: true, Again: left,
 		Conditions: []metav1.Condition{
 			o.accepted(), condition(autoscalingv1.Provisioned, false, ReasonWaiting, o.progress()+o.answer.Note),
 		},
@@ -194,7 +208,7 @@ func (o Observation) end(kind, reason, message string) Decision {
 		return Decision{Active: true}
 	} else if o.hasPods {
 		return Decision{Active: true, Conditions: []metav1.Condition{
-			condition(autoscalingv1.Provisioned, false, reason, message+"; the job's other pods run, so the request waits"),
+			condition(autoscalingv1.Provisioned, false, reason, message+waitsText),
 		}}
 	}
 	return Decision{Active: true, Conditions: []metav1.Condition{condition(kind, true, reason, message)}}

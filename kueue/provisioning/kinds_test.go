@@ -171,8 +171,11 @@ func TestTheRequestOfAnElasticJobBooksTheAddedPodsAndEndsOnlyAfterAdmission(t *t
 	}
 	clock := r.Clock.(*clocktesting.FakePassiveClock)
 	r.expectDemand(t, map[string]int{"/4": 4}, 1)
-	clock.SetTime(epoch.Add(time.Hour))
+	clock.SetTime(epoch.Add(r.Defaults.ProvisionTimeout))
 	r.expectProvisioned(t, pr, metav1.ConditionFalse)
+	r.expectDemand(t, map[string]int{}, 0)
+	clock.SetTime(epoch.Add(2 * r.Defaults.ProvisionTimeout))
+	r.expectDemand(t, map[string]int{"/4": 4}, 1)
 
 	wl.Spec.PodSets[0].Count = 5
 	update()
