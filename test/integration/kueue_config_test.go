@@ -22,6 +22,7 @@ func TestCapacityCheckConfig(t *testing.T) {
 	for _, want := range []string{
 		"mode: Hint", "minAvailability: Medium", "atomicProvisioning: Wait", "onStale: FailClosed", "staleAfter: 3m",
 		"timeout: 10m", "checkPeriod: 40s", "promiseTimeout: 15m", "backoffBase: 1m", "backoffMax: 30m",
+		"launchTimeout: 10m", "collectAfter: 5m",
 	} {
 		if !strings.Contains(out, want) {
 			t.Errorf("the default %q is missing:\n%s", want, out)
@@ -37,6 +38,8 @@ func TestCapacityCheckConfig(t *testing.T) {
 		"{timeout: soon}":                        "spec.timeout",
 		"{backoffBase: 10m, backoffMax: 1m}":     "backoffMax must not be below backoffBase",
 		"{backoffBase: 45m}":                     "backoffMax must not be below backoffBase",
+		"{launchTimeout: 0s}":                    "spec.launchTimeout",
+		"{collectAfter: -1s}":                    "spec.collectAfter",
 		"{checkPeriod: 1ms}":                     "spec.checkPeriod",
 		"{promiseTimeout: 1ms, checkPeriod: 1m}": "spec.promiseTimeout",
 	} {
