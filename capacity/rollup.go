@@ -88,6 +88,10 @@ type row struct {
 	pending int32
 	// headroom is the part of count that is not pods.
 	headroom int32
+	// booked is the part of count that is requests of a booking, which no pod has taken over.
+	booked int32
+	// early: the last Snapshot did not include the row, as its booking was not written completely.
+	early bool
 	// minCounts counts by Group.MinCount, which is not part of a profile's ID.
 	minCounts counter[int32]
 	// namespaces counts by namespace.
@@ -196,6 +200,7 @@ type contribution struct {
 	pending   bool
 	headroom  bool
 	podless   bool
+	booked    bool
 	minCount  int32
 }
 
@@ -265,7 +270,8 @@ func (r *Rollup) UpsertRequest(cr *fleetv1alpha1.CapacityRequest) error {
 	if req.owner != nil {
 		r.recount(req.owner)
 	} else {
-		r.count(&req.counted, contribution{row: req.row, namespace: cr.Namespace, pods: 1, minCount: req.minCount, podless: true})
+		r.count(&req.counted, contribution{row: req.row, namespace: cr.Namespace, pods: 1, minCount: req.minCount, podless: true,
+			booked: cr.Labels[labelBooking] != ""})
 	}
 	r.release(old)
 	return err
@@ -483,6 +489,10 @@ func (r *Rollup) Snapshot() Snapshot {
 			rows = append(rows, row)
 		}
 	}
+	rows, changed := withoutEarlyRows(rows)
+	if changed {
+		r.forgetSurvey()
+	}
 	slices.SortFunc(rows, func(a, b *row) int {
 		return cmp.Or(CompareBools(b.running(), a.running()), cmp.Compare(b.profile.Priority, a.profile.Priority), cmp.Compare(a.id, b.id))
 	})
@@ -530,7 +540,7 @@ func (w *row) need() Need {
 // Counted reports whether the last Snapshot included the request.
 func (r *Rollup) Counted(key types.NamespacedName) bool {
 	req := r.requests[key]
-	return req != nil && req.counted.row != nil && !req.counted.row.omitted
+	return req != nil && req.counted.row != nil && !req.counted.row.omitted && !req.counted.row.early
 }
 
 // NeedOf returns the ID and the profile of a pod's row, whether it counts or not. The row is that of the pod's request, if

@@ -143,6 +143,9 @@ func (c *contribution) add(n int32) {
 	if c.headroom {
 		c.row.headroom += n
 	}
+	if c.booked {
+		c.row.booked += n
+	}
 	if c.podless {
 		c.row.podless.add(c.namespace, n)
 	}
