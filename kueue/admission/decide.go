@@ -44,6 +44,8 @@ type Decision struct {
 	options string
 	// course is written with a Retry; nil: it stays as it is.
 	course *course
+	// byRetry: a move to other flavors sets the check's state, and does not deactivate the workload.
+	byRetry bool
 }
 
 // World is the state of the fleet for Decide.

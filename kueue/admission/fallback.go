@@ -63,6 +63,9 @@ type verdict struct {
 	but string
 	// note is added to the message of the check.
 	note string
+	// byRetry is false if the state Retry cannot be used: the check is Kueue's own, or the queue is StrictFIFO, in which the workload would
+	// have to wait for all others.
+	byRetry bool
 	// before is the assessment of the assigned flavors.
 	before assessment
 }
@@ -108,6 +111,7 @@ func (f *fallback) consider(it *waiter, a *assessment, class bool) *verdict {
 		v.but, f.next = "the workload has just moved", sooner(f.next, next)
 	default:
 		v.to, v.but, f.leaving[it.w.UID] = targets[0], laterText, true
+		v.byRetry = !class && f.cluster.queues[v.course.Queue].Spec.QueueingStrategy != kueue.StrictFIFO
 		f.keep(v.to, v.course.Queue)
 		if unreliable(a) {
 			pause := Backoff(it.w.Config, int32(v.course.Moves), func() float64 { return 0 })
@@ -144,7 +148,7 @@ func (v *verdict) move(w *Workload) Decision {
 	}
 	return Decision{
 		State: kueue.CheckStateRetry, Reason: reasonMoving, Message: why + "; it moves to flavor " + v.to.Name(),
-		options: v.lines(why, v.to, v.but), course: &v.course,
+		options: v.lines(why, v.to, v.but), course: &v.course, byRetry: v.byRetry,
 	}
 }
 

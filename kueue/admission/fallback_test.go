@@ -135,6 +135,17 @@ func (r *flavorRig) stock(name string, count int32, kind fleetv1alpha1.Stock) {
 	r.update(&hint, func() { hint.Spec.AvailableCount, hint.Spec.Stock = count, kind })
 }
 
+func (r *flavorRig) changeQueue(change func(*kueue.ClusterQueue)) {
+	r.t.Helper()
+	var cq kueue.ClusterQueue
+	if err := r.client.Get(r.t.Context(), client.ObjectKey{Name: "q"}, &cq); err != nil {
+		r.t.Fatal(err)
+	}
+	r.update(&cq, func() { change(&cq) })
+}
+
+func strict(cq *kueue.ClusterQueue) { cq.Spec.QueueingStrategy = kueue.StrictFIFO }
+
 // is checks where a workload is: "admitted in F", "waits in F", "queued" or "inactive", and how often it was evicted.
 func (r *flavorRig) is(name, want string, evicted int32) {
 	r.t.Helper()
@@ -202,6 +213,7 @@ func TestAMoveSurvivesARestartAfterEachWrite(t *testing.T) {
 	for name, labels := range map[string]map[string]string{"own workload": nil, "copy of MultiKueue": {kueue.MultiKueueOriginLabel: "hub"}} {
 		t.Run(name, func(t *testing.T) {
 			r := newFlavorRig(t, hintMode, 0, 4, 0)
+			r.changeQueue(strict) // so that the own workload moves by a deactivation
 			r.submit("w", 4, func(wl *kueue.Workload) { wl.Labels = labels })
 			// The manager is killed before its second, third and fourth write of the workload, in turn.
 			for life := range 12 {
@@ -249,18 +261,14 @@ func TestCapacityIsKeptForAWorkloadThatMoves(t *testing.T) {
 
 func TestAFlavorWithoutFreeQuotaIsSkipped(t *testing.T) {
 	r := newFlavorRig(t, hintMode, 0, 4, 0)
-	var cq kueue.ClusterQueue
-	if err := r.client.Get(t.Context(), client.ObjectKey{Name: "q"}, &cq); err != nil {
-		t.Fatal(err)
-	}
-	r.update(&cq, func() {
+	r.changeQueue(func(cq *kueue.ClusterQueue) {
 		cq.Status.FlavorsReservation = []kueue.FlavorUsage{{Name: "b", Resources: []kueue.ResourceUsage{{Name: "nvidia.com/gpu", Total: resource.MustParse("790")}}}}
 	})
 	r.submit("w", 4)
 	r.settle("w")
 	r.is("w", "waits in a", 0)
 	r.considered("w", "flavor a: needs", "flavor b: the queue has no free quota for 32 nvidia.com/gpu", "flavor c: needs")
-	r.update(&cq, func() { cq.Status.FlavorsReservation = nil })
+	r.changeQueue(func(cq *kueue.ClusterQueue) { cq.Status.FlavorsReservation = nil })
 	r.settle("w")
 	r.is("w", "admitted in b", 1)
 }
@@ -310,6 +318,7 @@ func TestABackOffEndsWhenAnyFlavorGetsCapacity(t *testing.T) {
 
 func TestAWorkloadThatAUserHasDeactivatedStaysInactive(t *testing.T) {
 	r := newFlavorRig(t, hintMode, 0, 4, 0)
+	r.changeQueue(strict)
 	r.submit("w", 4)
 	r.pass()
 	wl := r.workload("w")
@@ -439,9 +448,9 @@ func TestNodesAreLaunchedForOneVariant(t *testing.T) {
 	r.noQuota = []string{"b"}
 	for _, flavor := range threeFlavors {
 		r.submitVariant(flavor)
+		r.pass()
+		r.launchesIn() // a is short, and Kueue has not considered b yet
 	}
-	r.pass()
-	r.launchesIn() // Kueue has not considered b yet
 	r.noQuota = nil
 	r.settle(threeFlavors...)
 	r.launchesIn("b")

@@ -111,7 +111,7 @@ func (c *cluster) workloadIn(wl *kueue.Workload, k *check, state *kueue.Admissio
 	w := Workload{
 		Key: booking.KeyOf(checkID(k.object.Name), wl.UID), UID: wl.UID, Name: wl.Namespace + "/" + wl.Name,
 		Priority: ptr.Deref(wl.Spec.Priority, 0), Queued: wl.CreationTimestamp.Time,
-		Retries: max(ptr.Deref(state.RetryCount, 0), retriesOf(wl)), Config: k.config,
+		Retries: backoffsOf(wl, state), Config: k.config,
 		dispatched: wl.Annotations[fleetv1alpha1.AnnotationDispatchedFlavors] != "",
 		Running:    apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadAdmitted),
 	}

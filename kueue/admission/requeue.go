@@ -32,14 +32,14 @@ const templatePoll = 200 * time.Millisecond
 // Retry does not: Kueue v0.17 evicts the workload only at requeueState.requeueAt and queues it again immediately, so that it would always
 // hold its quota. An annotation has the time to activate the workload again. If a user removes the annotation, the workload stays inactive.
 //
-// A move to other flavors is a back-off that has expired already. Unlike Retry, it keeps the workload's place in the queue, needs a single
-// write, and wakes a workload that Kueue has set aside for lack of quota.
+// A move to other flavors needs no back-off, so the state Retry does for it. If that cannot be used, the move is a back-off that has expired
+// already. Such a change of the spec also wakes a workload that Kueue has set aside for lack of quota, which a changed annotation does not.
 func (s *workloadStore) sendBack(ctx context.Context, wl *kueue.Workload, d Decision, retries int32, now time.Time) error {
 	after := wl.DeepCopy()
 	if d.course != nil {
 		setCourse(after, *d.course)
 	}
-	if d.Reason == reasonMoving && isCopy(wl) && ptr.Deref(wl.Spec.Active, true) {
+	if d.byRetry || d.Reason == reasonMoving && isCopy(wl) && ptr.Deref(wl.Spec.Active, true) {
 		if err := s.patch(ctx, wl, after); err != nil {
 			return err
 		}
@@ -147,6 +147,14 @@ func (s *workloadStore) requeueExpired(ctx context.Context, now time.Time) (next
 		}
 	}
 	return next, errors.Join(errs...)
+}
+
+// backoffsOf returns how often a workload has been sent back. Kueue's count of retries includes the moves to other flavors.
+func backoffsOf(wl *kueue.Workload, state *kueue.AdmissionCheckState) int32 {
+	if wl.Annotations[annotationCourse] != "" {
+		return retriesOf(wl)
+	}
+	return max(ptr.Deref(state.RetryCount, 0), retriesOf(wl))
 }
 
 func retriesOf(wl *kueue.Workload) int32 {

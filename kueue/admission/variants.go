@@ -21,7 +21,8 @@ import (
 // reasonOtherVariant is the reason of a variant that could get nodes, while another variant of its workload does.
 const reasonOtherVariant = "OtherVariant"
 
-// assembly is how long a variant waits for Kueue to consider the variants of better flavors. Kueue gives them their quota one by one.
+// assembly is how long a variant waits for Kueue to consider those that may be better. Kueue creates them and gives them their quota
+// one by one.
 const assembly = 5 * time.Second
 
 // parentOf returns the workload of which wl is a variant; empty if it is none. With a concurrent admission policy, Kueue makes a variant for
@@ -39,8 +40,8 @@ func flavorOfVariant(wl *kueue.Workload) string { return wl.Annotations[flavors.
 type family struct {
 	variants []*kueue.Workload
 	waiting  []*waiter
-	// lead is the only variant that may get nodes; nil until the family's first turn in the pass.
-	lead *kueue.Workload
+	// lead is the flavor of the only variant that may get nodes. It is chosen at the family's first turn in the pass.
+	lead string
 }
 
 // families are those of the waiting workloads of one pass, by parent.
@@ -71,20 +72,20 @@ func readFamilies(ctx context.Context, store *workloadStore, waiters []*waiter) 
 
 // yields returns why a variant gets no nodes; empty if it is the one that may.
 func (f *family) yields(it *waiter, c *cluster, world World) string {
-	if f.lead == nil {
+	if f.lead == "" {
 		f.lead = f.choose(c, world)
 	}
-	if f.lead.UID == it.object.UID {
+	if f.lead == flavorOfVariant(it.object) {
 		return ""
 	}
-	return "nodes are launched for one variant only, and that of flavor " + flavorOfVariant(f.lead) + " comes first"
+	return "nodes are launched for one variant only, and that of flavor " + f.lead + " comes first"
 }
 
-// choose returns the variant that has its nodes or is getting them, and otherwise the first in the queue's order that can get some.
-func (f *family) choose(c *cluster, world World) *kueue.Workload {
+// choose returns the flavor of the variant that has its nodes or is getting them, and otherwise the first that can get some.
+func (f *family) choose(c *cluster, world World) string {
 	first := f.waiting[0]
 	if i := slices.IndexFunc(f.variants, func(wl *kueue.Workload) bool { return hasPassed(wl, first.check) }); i >= 0 {
-		return f.variants[i]
+		return flavorOfVariant(f.variants[i])
 	}
 	var order []kueue.FlavorQuotas
 	if cq := c.queues[string(first.object.Status.Admission.ClusterQueue)]; cq != nil && len(cq.Spec.ResourceGroups) > 0 {
@@ -103,16 +104,24 @@ func (f *family) choose(c *cluster, world World) *kueue.Workload {
 			capacity.CompareBools(never[a], never[b]), cmp.Compare(rank(a.object), rank(b.object)))
 	})
 	if best.underWay() || !world.Now.Before(best.w.Reserved.Add(assembly)) {
-		return best.object
+		return flavorOfVariant(best.object)
 	}
-	for _, wl := range f.variants {
-		quota := apimeta.FindStatusCondition(wl.Status.Conditions, kueue.WorkloadQuotaReserved)
-		refused := quota != nil && quota.Status == metav1.ConditionFalse && quota.Reason != kueue.WorkloadQuotaReservedReasonPendingEvaluation
-		if rank(wl) < rank(best.object) && !refused && !slices.ContainsFunc(f.waiting, func(it *waiter) bool { return it.object.UID == wl.UID }) {
-			return wl
+	for i, q := range order {
+		if (i < rank(best.object) || !able[best]) && !f.considered(string(q.Name)) {
+			return string(q.Name)
 		}
 	}
-	return best.object
+	return flavorOfVariant(best.object)
+}
+
+// considered reports whether the variant of a flavor waits for the check, or Kueue has refused it the quota.
+func (f *family) considered(flavor string) bool {
+	return slices.ContainsFunc(f.waiting, func(it *waiter) bool { return flavorOfVariant(it.object) == flavor }) ||
+		slices.ContainsFunc(f.variants, func(wl *kueue.Workload) bool {
+			quota := apimeta.FindStatusCondition(wl.Status.Conditions, kueue.WorkloadQuotaReserved)
+			return flavorOfVariant(wl) == flavor && quota != nil && quota.Status == metav1.ConditionFalse &&
+				quota.Reason != kueue.WorkloadQuotaReservedReasonPendingEvaluation
+		})
 }
 
 func hasPassed(wl *kueue.Workload, check string) bool {

@@ -89,15 +89,19 @@ func startKueueWithout(t *testing.T, without ...string) *kueueCluster {
 // kueueManager is nil until a test needs Kueue. Then it runs until stopKueue.
 var kueueManager *kueuemanager.Manager
 
-// runKueue installs and starts Kueue, unless an earlier test has.
-func runKueue(t *testing.T) {
+// runKueue installs and starts Kueue, unless an earlier test has. gates are the feature gates to turn on.
+func runKueue(t *testing.T, gates ...string) {
 	t.Helper()
 	if kueueManager != nil {
 		return
 	}
+	on := map[string]bool{}
+	for _, gate := range gates {
+		on[gate] = true
+	}
 	var err error
 	kueueManager, err = kueuemanager.Start(t.Context(), env.cp, kueuemanager.Options{
-		Dir: filepath.Join(env.dir, "kueue"),
+		Dir: filepath.Join(env.dir, "kueue"), FeatureGates: on,
 		// Kueue rejects workloads with devices of an unknown class.
 		Configuration: map[string]any{"resources": map[string]any{"deviceClassMappings": []any{
 			map[string]any{"name": "nvidia.com/gpu", "deviceClassNames": []string{deviceClass}},
@@ -173,6 +177,12 @@ func (k *kueueCluster) create(objects ...client.Object) {
 // is the instance type of its nodes.
 func (k *kueueCluster) queue(config fleetv1alpha1.CapacityCheckConfigSpec, gpus string, flavors ...string) {
 	k.t.Helper()
+	k.queueWith(func(*kueue.ClusterQueue) {}, config, gpus, flavors...)
+}
+
+// queueWith is queue with a change of the ClusterQueue before it is created.
+func (k *kueueCluster) queueWith(change func(*kueue.ClusterQueue), config fleetv1alpha1.CapacityCheckConfigSpec, gpus string, flavors ...string) {
+	k.t.Helper()
 	group := kueue.ResourceGroup{CoveredResources: []corev1.ResourceName{"nvidia.com/gpu"}}
 	for _, name := range flavors {
 		k.create(&kueue.ResourceFlavor{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: kueue.ResourceFlavorSpec{
@@ -181,19 +191,21 @@ func (k *kueueCluster) queue(config fleetv1alpha1.CapacityCheckConfigSpec, gpus 
 		group.Flavors = append(group.Flavors, kueue.FlavorQuotas{Name: kueue.ResourceFlavorReference(name),
 			Resources: []kueue.ResourceQuota{{Name: "nvidia.com/gpu", NominalQuota: resource.MustParse(gpus)}}})
 	}
+	cq := &kueue.ClusterQueue{ObjectMeta: metav1.ObjectMeta{Name: k.ns}, Spec: kueue.ClusterQueueSpec{
+		NamespaceSelector: &metav1.LabelSelector{},
+		ResourceGroups:    []kueue.ResourceGroup{group},
+		AdmissionChecksStrategy: &kueue.AdmissionChecksStrategy{AdmissionChecks: []kueue.AdmissionCheckStrategyRule{
+			{Name: kueue.AdmissionCheckReference(k.ns)},
+		}},
+	}}
+	change(cq)
 	k.create(
 		&fleetv1alpha1.CapacityCheckConfig{ObjectMeta: metav1.ObjectMeta{Name: k.ns}, Spec: config},
 		&kueue.AdmissionCheck{ObjectMeta: metav1.ObjectMeta{Name: k.ns}, Spec: kueue.AdmissionCheckSpec{
 			ControllerName: admission.ControllerName,
 			Parameters:     &kueue.AdmissionCheckParametersReference{APIGroup: fleetv1alpha1.GroupName, Kind: "CapacityCheckConfig", Name: k.ns},
 		}},
-		&kueue.ClusterQueue{ObjectMeta: metav1.ObjectMeta{Name: k.ns}, Spec: kueue.ClusterQueueSpec{
-			NamespaceSelector: &metav1.LabelSelector{},
-			ResourceGroups:    []kueue.ResourceGroup{group},
-			AdmissionChecksStrategy: &kueue.AdmissionChecksStrategy{AdmissionChecks: []kueue.AdmissionCheckStrategyRule{
-				{Name: kueue.AdmissionCheckReference(k.ns)},
-			}},
-		}},
+		cq,
 		&kueue.LocalQueue{ObjectMeta: metav1.ObjectMeta{Namespace: k.ns, Name: "queue"},
 			Spec: kueue.LocalQueueSpec{ClusterQueue: kueue.ClusterQueueReference(k.ns)}},
 	)

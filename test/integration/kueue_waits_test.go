@@ -210,8 +210,8 @@ func TestKueueWaits(t *testing.T) {
 	})
 }
 
-// TestKueueStaysOnAFlavor documents a limitation of Kueue: after a retry, it assigns the same flavor again as long as this has
-// quota, even if another flavor is free. A check cannot change the flavor.
+// TestKueueStaysOnAFlavor tests a Kueue without the gate ConcurrentAdmission: after a retry, it assigns the same flavor again as long as
+// this has quota, even if another flavor is free. The check says what to turn on, and backs off.
 func TestKueueStaysOnAFlavor(t *testing.T) {
 	k := startKueue(t, "kueue-flavors")
 	k.hint("reserved", 0)
@@ -222,6 +222,7 @@ func TestKueueStaysOnAFlavor(t *testing.T) {
 		t.Fatal(err)
 	}
 	k.job("train", 1, "8")
+	k.untilMessage("train", "it could go to flavor spot, but Kueue ignores the move: turn on its feature gate ConcurrentAdmission")
 	_, _ = countUntil(t, w, 2)
 	var flavor kueue.ResourceFlavorReference
 	eventually(t, "quota is reserved for the third time", func(ctx context.Context) (bool, string) {
