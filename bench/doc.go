@@ -20,6 +20,8 @@
 //
 // BenchmarkTakeover measures how soon a standby of the scheduler binds a pod after the leader's Lease has ended. It needs `make binaries`.
 //
+// BenchmarkFallback measures how soon Kueue admits a job in its second flavor when the first is sold out. It needs `make binaries`.
+//
 // BenchmarkReplicas measures how three replicas of the autoscaler divide clusters, work and memory.
 //
 // BenchmarkParkedKeys measures the cost of waiting keys for the dispatcher of a queue. It needs no cluster.

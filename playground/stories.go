@@ -27,6 +27,7 @@ func Stories() []Story {
 		{Name: "stockout", Title: "16 nodes are needed and 8 are in stock; kubectl drover why shows the reason; the other 8 start when they are in stock", Play: stockout},
 		{Name: "scale-from-zero", Title: "a cluster without nodes, and pods of the default scheduler: the manager's back-stop requests capacity", Play: scaleFromZero},
 		{Name: "kueue", Title: "3 workloads of 4 nodes each, quota for all, 9 nodes in stock: Kueue admits 2, and the third when there is stock for it", Kueue: true, Play: kueueAdmission},
+		{Name: "kueue-fallback", Title: "the first flavor of a queue is sold out, and the job runs on the second", Kueue: true, NotInDemo: true, Play: kueueFallback},
 		{Name: "sharding", Title: "3 replicas of a controller work at once; one is killed, and the others take over its objects", Play: shardedController},
 		{Name: "fleet", Title: "3 clusters share 10 GPU nodes; pods with a higher priority get nodes from another cluster; a replica of the autoscaler is killed", Play: fleet},
 	}
