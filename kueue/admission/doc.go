@@ -5,12 +5,15 @@
 // and with AvailableCapacity, without what was promised before. A promise of nodes is kept until the nodes are on their way,
 // and promised room until the pods have their nodes, so that several workloads are not admitted for the same nodes.
 //
-// The package never admits workloads (Kueue does, when all checks are Ready), never launches nodes itself, and never writes to a workload that is
-// evicted, finished or without quota. AvailableCapacity is not a reservation: promises are known only to this check.
+// The package never admits workloads (Kueue does, when all checks are Ready), never launches nodes itself, and never writes the check's
+// state of a workload that is evicted, finished or without quota. AvailableCapacity is not a reservation: promises are known only to this check.
 //
 // A workload is first assessed, which changes nothing: it has room on Ready nodes, has certain stock, may get nodes, or has no capacity. Then the
 // pass acts on that: it promises nodes, requests them with a booking.Booking and waits until they are Ready, lets an old gang collect
 // them, or lets the workload wait.
+//
+// Before the pass acts, the fallback assesses the queue's other flavors, and moves a workload without capacity to one that has some. It also
+// does that for the ProvisioningRequest class (class.go). Start reading at fallback.consider; course is what it stores.
 //
 // assess, Decide and Ledger are pure; start reading at assess, then at Pass.decide. Pass reads the cluster, calls them, and writes the results.
 package admission
