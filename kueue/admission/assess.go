@@ -39,7 +39,7 @@ type assessment struct {
 	updates []kueue.PodSetUpdate
 	// wanted is the number of pods. Of these, ready have room on Ready nodes, and found on Ready or upcoming nodes.
 	wanted, ready, found int32
-	// lacking are the pod sets that need new nodes, and hints the fresh hints that match them.
+	// lacking are the pod sets that need new nodes, or only the one that gets none. hints are the fresh hints that match them.
 	lacking []*PodSet
 	hints   []*Hint
 	// oneByOne: a gang needs nodes that are not launched all together or not at all.

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	corev1 "k8s.io/api/core/v1"
-
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/kueue/internal/room"
@@ -73,7 +71,8 @@ func (p *placer) placeUnit(unit []*PodSet) bool {
 				p.open = true
 				continue
 			}
-			p.a.reason, p.a.text, p.a.never = refusal.reason, refusal.text, refusal.never
+			p.fail(set, refusal.reason, refusal.text)
+			p.a.never = refusal.never
 			return false
 		}
 		p.a.oneByOne = p.a.oneByOne || !slices.ContainsFunc(fresh, func(h *Hint) bool { return s.together(set, h) })
@@ -84,7 +83,7 @@ func (p *placer) placeUnit(unit []*PodSet) bool {
 		// The sets of a gang stay on one offering if they can.
 		slices.SortStableFunc(able, func(a, b *Hint) int { return capacity.CompareBools(slices.Contains(used, b), slices.Contains(used, a)) })
 		if short := p.takeNodes(set, able); short != "" {
-			p.a.reason, p.a.text = ReasonCapacityShort, needs(set)+short
+			p.fail(set, ReasonCapacityShort, needs(set)+short)
 			return false
 		}
 		used = append(used, p.used[set.Name]...)
@@ -93,6 +92,11 @@ func (p *placer) placeUnit(unit []*PodSet) bool {
 		p.doubt = cmp.Or(p.doubt, p.gangDoubt(unit, used, total(s.nodes)-before))
 	}
 	return true
+}
+
+// fail records the set for which there is no capacity. The sets before it have their nodes.
+func (p *placer) fail(set *PodSet, reason, text string) {
+	p.a.reason, p.a.text, p.a.lacking, p.a.hints = reason, text, []*PodSet{set}, p.stock.fresh(p.stock.matching(set))
 }
 
 // takeRoom takes free room for a unit. A gang gets room for only some of its pods if the stock is hopeful: the scheduler would not start
@@ -181,60 +185,6 @@ func (p *placer) shortage(set *PodSet, have int64, hints []*Hint) string {
 		short += fmt.Sprintf(" (%d nodes are promised to others)", promised)
 	}
 	return short
-}
-
-// doubt returns why the count of a hint does not show that the set gets nodes; empty if it does.
-func doubt(s *stock, set *PodSet, h *Hint) string {
-	switch {
-	case h.stock == fleetv1alpha1.StockUnknown:
-		return "the stock of " + h.Name + " is unknown"
-	case !s.together(set, h):
-		return notAtomicText
-	case h.stock == fleetv1alpha1.StockRounded && s.nodes[h.Name]+s.promised(h) > h.Count:
-		return "the count of " + h.Name + " is rounded"
-	}
-	// The count is the sum over all domains.
-	for _, r := range h.Template.Requirements {
-		if r.Operator != capacity.OperatorIn || len(r.Values) < 2 {
-			continue
-		}
-		excluded := slices.ContainsFunc(set.Profile.Requirements, func(own capacity.Requirement) bool {
-			return own.Key == r.Key && slices.ContainsFunc(r.Values, func(v string) bool { return !own.Matches(map[string]string{r.Key: v}) })
-		})
-		if excluded || set.sharesDomainOf(r.Key) && !onOneNode(set, h) {
-			return fmt.Sprintf("the count of %s is the sum over several values of %s", h.Name, r.Key)
-		}
-	}
-	return ""
-}
-
-// gangDoubt is doubt for a gang as a whole, which takes so many nodes of the hints.
-func (p *placer) gangDoubt(gang []*PodSet, hints []*Hint, nodes int32) string {
-	key := topologyKey(gang)
-	several := slices.ContainsFunc(hints, func(h *Hint) bool { return h != hints[0] })
-	switch {
-	case slices.ContainsFunc(gang, func(set *PodSet) bool { return p.onNodes[set.Name] > 0 }):
-		return "the gang needs Ready nodes and new ones"
-	case nodes < 2:
-		return ""
-	case p.stock.w.Config.AtomicProvisioning != fleetv1alpha1.AtomicWaive && slices.ContainsFunc(hints, func(h *Hint) bool { return !h.Atomic }):
-		return notAtomicText
-	case slices.ContainsFunc(gang, (*PodSet).nested):
-		return "the gang has to share domains on several levels"
-	case key == corev1.LabelHostname || key != "" && (several || hasSeveral(hints[0], key)):
-		return "the gang needs one value of " + key
-	}
-	return ""
-}
-
-// hasSeveral reports whether nodes of the hint differ in a label.
-func hasSeveral(h *Hint, key string) bool {
-	return slices.ContainsFunc(h.Template.Requirements, func(r capacity.Requirement) bool { return r.Key == key && len(r.Values) > 1 })
-}
-
-// sharesDomainOf reports whether pods of the set have to share the value of a label.
-func (p *PodSet) sharesDomainOf(key string) bool {
-	return p.Gang() && p.Profile.Group.TopologyKey == key || slices.ContainsFunc(p.slices, func(s room.Slice) bool { return s.Key == key })
 }
 
 // topologyKey returns the label whose value all pods of a unit have to share; empty if there is none.

@@ -83,7 +83,10 @@ func collect(it *waiter, a *assessment, world World) {
 	} else if world.Now.Sub(it.history.fitted) >= inTransit {
 		return
 	}
-	room.Retake(a.room)
+	a.hold(world)
+	if gangs := slices.DeleteFunc(slices.Clone(a.lacking), func(set *PodSet) bool { return !set.Gang() }); len(gangs) > 0 {
+		a.lacking = gangs // if the autoscaler declines, it is because of these
+	}
 	// Whole nodes are closed, or small pods would fill every gap before it is large enough.
 	if lacking := w.forRoom(a.lacking); !then.closed[room.KindOf(lacking)] {
 		room.Close(world.coming, world.emptied(), lacking)
@@ -92,7 +95,7 @@ func collect(it *waiter, a *assessment, world World) {
 	for _, h := range a.hints {
 		if (!a.declined || topologyKey(a.lacking) != "") && slices.ContainsFunc(a.lacking, func(set *PodSet) bool {
 			pods, _ := h.node().Fits(set.onHint())
-			return pods > 0
+			return pods > 0 && meets(&h.Template, &set.Profile)
 		}) {
 			world.collected[h.Name] = true
 		}

@@ -50,6 +50,7 @@ func (it *waiter) assess(world World) assessment {
 	case a.outlook == launchFirst && a.found < a.wanted && it.launch.acknowledged && still >= settle:
 		// The autoscaler knows the stock of each domain, and the limits of the cluster.
 		a.outlook, a.reason, a.text, a.declined = noCapacity, ReasonCapacityShort, need+"the autoscaler launches no more nodes for it", true
+		a.nodes = nil // others may have the stock that it does not use
 	}
 	collects := a.declined && h.proven && h.reason == reasonCollecting
 	if !it.standing(&a) && !collects && !world.Now.Before(it.launchEnds()) {

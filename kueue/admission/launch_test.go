@@ -435,3 +435,15 @@ func TestTheConditionIsThatOfTheCheckThatWaits(t *testing.T) {
 		t.Errorf("the workload is still written, or its second check is not Ready: %+v", after.Status)
 	}
 }
+
+// The true stock is 16, so the autoscaler launches nothing for the gang.
+func TestADeclinedLaunchKeepsNoStock(t *testing.T) {
+	l := newTimeline(t, defaultSpec, rounded, 16, podGroup("gang", 19))
+	l.pass()
+	l.acknowledge()
+	l.submit(reservedFor("small", 1, 0))
+	l.is("small", ReasonCapacityShort, 0, keepsQuota)
+	l.after(settle)
+	l.is("gang", ReasonCapacityShort, 19, keepsQuota)
+	l.is("small", ReasonCapacityPromised, 0, keepsQuota)
+}
