@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -13,14 +12,21 @@ import (
 const maxRounds = 8
 
 // Fleet plans for clusters that share the stock of the offerings. Each cluster is planned separately. If together they want
-// more machines than available, the stock is divided, and clusters that get less are planned again with their share.
+// more machines than available, the stock is divided, and clusters that get less are planned again with their share. The shares of
+// Cluster.Rivals stay unused.
 func Fleet(offerings []capacity.Offering, clusters []*Cluster) []Plan {
 	f := &fleet{offerings: offerings, clusters: clusters, wanted: map[poolName]map[int32][]int32{}, plans: make([]Plan, len(clusters))}
 	for i, c := range clusters {
 		f.plans[i], f.shares = Make(offerings, c), append(f.shares, map[poolName]int64{})
 	}
-	if len(clusters) == 1 {
+	if f.rivals = rivalsOf(clusters, f.plans); len(clusters) == 1 && len(f.rivals) == 0 {
 		return f.plans
+	}
+	f.forRivals = map[poolName]int64{}
+	for at, rivals := range f.rivals {
+		for _, r := range rivals {
+			f.forRivals[at] += int64(r.Machines)
+		}
 	}
 	for _, repeat := range []func() bool{f.share, f.finish} {
 		for round := 0; round < maxRounds && repeat(); {
@@ -38,6 +44,9 @@ type fleet struct {
 	wanted map[poolName]map[int32][]int32
 	// shares are how many machines may be launched by each cluster, by scarce pool.
 	shares []map[poolName]int64
+	// forRivals is how many machines are left for the rivals of each pool. Until the pool is divided, it is all that they want.
+	rivals    map[poolName][]Rival
+	forRivals map[poolName]int64
 }
 
 // left returns what remains of the stock after all plans. It is negative where they want too much.
@@ -47,6 +56,9 @@ func (f *fleet) left() map[poolName]int64 {
 		for _, d := range f.offerings[i].Domains {
 			left[poolName{f.offerings[i].Name, d.Name}] = int64(max(d.Available, 0))
 		}
+	}
+	for at, n := range f.forRivals {
+		left[at] -= n
 	}
 	for i := range f.plans {
 		for _, l := range f.clusters[i].unreserved(f.plans[i].Launches) {
@@ -68,7 +80,12 @@ func (f *fleet) share() bool {
 			launches[i] = f.recordWanted(at, i)
 			stock += int64(launches[i])
 		}
-		for i, n := range f.divide(at, saturate(stock)) {
+		if slices.Max(launches) == 0 {
+			continue
+		}
+		got, forRivals := f.divide(at, saturate(stock+f.forRivals[at]))
+		f.forRivals[at] = forRivals
+		for i, n := range got {
 			f.shares[i][at] = int64(n)
 			again[i] = again[i] || launches[i] > n
 		}
@@ -110,8 +127,8 @@ func (f *fleet) recordWanted(at poolName, i int) (total int32) {
 	return total
 }
 
-// divide divides the stock of a pool, highest priority first. It returns the number of machines by cluster.
-func (f *fleet) divide(at poolName, stock int32) []int32 {
+// divide divides the stock of a pool, highest priority first. It returns the number of machines by cluster, and that of all rivals.
+func (f *fleet) divide(at poolName, stock int32) (got []int32, forRivals int64) {
 	got, has := make([]int32, len(f.clusters)), make([]int32, len(f.clusters))
 	for i, c := range f.clusters {
 		for j := range c.Machines {
@@ -120,17 +137,31 @@ func (f *fleet) divide(at poolName, stock int32) []int32 {
 			}
 		}
 	}
-	claims := make([]claim, len(f.clusters))
-	for _, priority := range slices.Backward(sorted(f.wanted[at])) {
-		for i, n := range f.wanted[at][priority] {
-			claims[i] = claim{cluster: f.clusters[i], has: has[i] + got[i], want: n}
+	rivals, rivalsGot := map[int32][]Rival{}, map[string]int32{}
+	for _, r := range f.rivals[at] {
+		rivals[r.Priority] = append(rivals[r.Priority], r)
+	}
+	priorities := slices.Concat(sorted(f.wanted[at]), sorted(rivals))
+	slices.Sort(priorities)
+	for _, priority := range slices.Backward(slices.Compact(priorities)) {
+		var claims []claim
+		wanted := f.wanted[at][priority]
+		for i, n := range wanted {
+			claims = append(claims, claim{cluster: f.clusters[i], has: has[i] + got[i], want: n})
+		}
+		for _, r := range rivals[priority] {
+			claims = append(claims, r.claim(rivalsGot[r.ID]))
 		}
 		for i, n := range shareOut(stock, claims) {
-			got[i] += n
-			stock -= n
+			if stock -= n; i < len(wanted) {
+				got[i] += n
+			} else {
+				rivalsGot[claims[i].cluster.ID] += n
+				forRivals += int64(n)
+			}
 		}
 	}
-	return got
+	return got, forRivals
 }
 
 // finish repeats plans that together exceed the stock, and those of clusters that are short of machines while some are left.
@@ -170,62 +201,4 @@ func withStock(offerings []capacity.Offering, stock map[poolName]int64) []capaci
 		}
 	}
 	return offerings
-}
-
-// claim is what a cluster wants of a scarce stock for pods of one priority.
-type claim struct {
-	cluster *Cluster
-	has     int32 // machines that the cluster already has there
-	want    int32 // further machines
-}
-
-// shareOut divides the stock among claims of equal priority and returns what each gets. Each cluster first gets its
-// guaranteed machines. The rest is divided so that all clusters have the same number of machines for their weight, including
-// those that they already have. Remaining machines go to the clusters that have been short for longest.
-func shareOut(stock int32, claims []claim) []int32 {
-	got := make([]int32, len(claims))
-	level := func(level float64) (sum int64) {
-		for i, c := range claims {
-			n := max(c.cluster.Guaranteed, int32(min(level*c.cluster.weight(), math.MaxInt32)))
-			got[i] = max(0, min(c.want, n-c.has))
-			sum += int64(got[i])
-		}
-		return sum
-	}
-	if level(0) > int64(stock) {
-		for i := range claims {
-			claims[i].want, claims[i].cluster = got[i], &Cluster{ID: claims[i].cluster.ID, ShortSince: claims[i].cluster.ShortSince}
-		}
-	}
-	low, high := 0.0, float64(math.MaxInt32)
-	for range 64 {
-		if middle := (low + high) / 2; level(middle) <= int64(stock) {
-			low = middle
-		} else {
-			high = middle
-		}
-	}
-	rest := int64(stock) - level(low)
-	order := make([]int, len(claims))
-	for i := range order {
-		order[i] = i
-	}
-	slices.SortFunc(order, func(a, b int) int {
-		x, y := claims[a].cluster, claims[b].cluster
-		return cmp.Or(trueFirst(!x.ShortSince.IsZero(), !y.ShortSince.IsZero()), x.ShortSince.Compare(y.ShortSince), cmp.Compare(x.ID, y.ID))
-	})
-	for _, i := range order {
-		if rest > 0 && got[i] < claims[i].want {
-			got[i]++
-			rest--
-		}
-	}
-	return got
-}
-
-func (c *Cluster) weight() float64 {
-	if c.Weight > 0 {
-		return c.Weight
-	}
-	return 1
 }

@@ -115,6 +115,8 @@ type Cluster struct {
 	SharesStock bool
 	// Occupied are machines that other clusters would give up. They are used only for needs that have no other place.
 	Occupied []Occupied
+	// Rivals are the clusters of the whole fleet that wait for machines. Fleet uses those of its last cluster, which are the latest.
+	Rivals []Rival
 }
 
 // Review says how a plan searches for machines whose pods could move.
@@ -127,7 +129,7 @@ type Review struct {
 	EvictionPrice *float64
 }
 
-// Occupied are machines of another cluster whose pods have at most this priority. Only needs with a higher one may get them.
+// Occupied are machines of other clusters. Only needs with a priority above Priority may get them.
 type Occupied struct {
 	Offering, Domain string
 	Priority         int32
@@ -229,7 +231,9 @@ type Verdict struct {
 type Plan struct {
 	Launches []Launch
 	// Claims are Occupied machines that the cluster needs, one for each entry. Their pods count as short until the machines are free.
-	Claims   []Occupied
+	Claims []Occupied
+	// Wants are the machines that pods that are short would use, by pool and priority.
+	Wants    []Want
 	Reclaims []ReclaimSet
 	// Cancel lists the IDs of in-flight machines that are not needed any more.
 	Cancel []string

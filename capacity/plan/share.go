@@ -1,0 +1,86 @@
+package plan
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// claim is what a cluster wants of a scarce stock for pods of one priority.
+type claim struct {
+	cluster *Cluster
+	has     int32 // machines that the cluster already has there
+	want    int32 // further machines
+}
+
+// shareOut divides the stock among claims of equal priority and returns what each gets. Each cluster first gets its
+// guaranteed machines; if the stock is too small for that, the same part of them. The rest is divided so that all clusters have the same number
+// of machines for their weight. The machines that they already have count, so the result is the same if the stock comes one by one.
+func shareOut(stock int32, claims []claim) []int32 {
+	owed := slices.Clone(claims)
+	for i, c := range claims {
+		owed[i].want = max(0, min(c.want, c.cluster.Guaranteed-c.has))
+	}
+	got := fill(stock, owed, func(c *Cluster) float64 { return float64(c.Guaranteed) })
+	rest := slices.Clone(claims)
+	for i, n := range got {
+		stock, rest[i].has, rest[i].want = stock-n, rest[i].has+n, rest[i].want-n
+	}
+	for i, n := range fill(stock, rest, (*Cluster).weight) {
+		got[i] += n
+	}
+	return got
+}
+
+// fill gives each machine to the cluster that then has the fewest for its weight. Of equal ones, it is the one that has been short for longest.
+func fill(stock int32, claims []claim, weight func(*Cluster) float64) []int32 {
+	at := func(level float64) (got []int32, sum int64) {
+		got = make([]int32, len(claims))
+		for i, c := range claims {
+			got[i] = int32(max(0, min(float64(c.want), math.Floor(level*weight(c.cluster))-float64(c.has))))
+			sum += int64(got[i])
+		}
+		return got, sum
+	}
+	low, high := 0.0, 1.0
+	for _, c := range claims {
+		if c.want > 0 {
+			high = max(high, min((float64(c.has)+float64(c.want)+1)/weight(c.cluster), math.MaxFloat64/2))
+		}
+	}
+	if all, sum := at(high); sum <= int64(stock) {
+		return all
+	}
+	for range 64 {
+		middle := (low + high) / 2
+		if _, sum := at(middle); sum <= int64(stock) {
+			low = middle
+		} else {
+			high = middle
+		}
+	}
+	got, sum := at(low)
+	next, _ := at(high * (1 + tiny)) // levels that differ only by rounding are equal
+	order := make([]int, len(claims))
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortFunc(order, func(a, b int) int {
+		x, y := claims[a].cluster, claims[b].cluster
+		return cmp.Or(trueFirst(!x.ShortSince.IsZero(), !y.ShortSince.IsZero()), x.ShortSince.Compare(y.ShortSince), cmp.Compare(x.ID, y.ID))
+	})
+	for _, i := range order {
+		if sum < int64(stock) && got[i] < next[i] {
+			got[i]++
+			sum++
+		}
+	}
+	return got
+}
+
+func (c *Cluster) weight() float64 {
+	if c.Weight > 0 {
+		return c.Weight
+	}
+	return 1
+}
