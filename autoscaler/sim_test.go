@@ -75,6 +75,8 @@ type operator struct {
 	joins func(machine string) bool
 	// cores returns the real size of a machine's Node; nil: that of the offering.
 	cores func(machine string) int64
+	// gated: no pod is bound, as for a workload that is not admitted.
+	gated bool
 	// slow: it does not finish drains.
 	slow bool
 	// drainedAt records when it gave each machine back.
@@ -225,7 +227,7 @@ func (w *world) bind(o *operator) (changed bool) {
 		for _, node := range nodes {
 			room += free[node] / size
 		}
-		if g := need.Profile.Group; g != nil && room < int64(g.MinCount) {
+		if g := need.Profile.Group; o.gated || g != nil && room < int64(g.MinCount) {
 			nodes = nil
 		}
 		for _, node := range nodes {

@@ -11,7 +11,7 @@ const (
 	RemovalConsolidated RemovalCause = "Consolidated"
 	// RemovalReplaced: the node is too old, has an outdated template, or is not Ready.
 	RemovalReplaced RemovalCause = "Replaced"
-	// RemovalPreempted: pods of a higher priority in another cluster get the machine's stock.
+	// RemovalPreempted: another cluster gets the machine's stock, for a higher priority or for its guaranteed number.
 	RemovalPreempted RemovalCause = "Preempted"
 	// RemovalInterrupted: the provider has announced that it will end the machine.
 	RemovalInterrupted RemovalCause = "Interrupted"

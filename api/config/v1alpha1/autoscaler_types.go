@@ -178,8 +178,8 @@ type PolicyConfig struct {
 	Limits []Limit `json:"limits,omitempty"`
 	// Shares divide scarce offerings unequally among clusters.
 	Shares []Share `json:"shares,omitempty"`
-	// Preemption reclaims machines of other clusters for a cluster that is short of them, if all their pods have a lower priority. The managers
-	// of the other clusters choose and drain them, and respect PodDisruptionBudgets. Default false.
+	// Preemption reclaims machines of other clusters for a cluster that is short of them, if all their pods have a lower priority, or the same one
+	// while it is below its guaranteed number and they are above theirs. Their managers drain them, within PodDisruptionBudgets. Default false.
 	Preemption bool `json:"preemption,omitempty"`
 	// NodeCostPerHour is the cost of a node beyond its price: DaemonSets, addresses, image pulls. A higher value leads to fewer, larger nodes.
 	// Default: the price of one core of the offering with the cheapest cores.

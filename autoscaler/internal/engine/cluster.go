@@ -29,6 +29,7 @@ type cluster struct {
 	outlook      *outlook
 	replacer     replacer
 	claims       claims
+	attempts     *attempts
 	// halted is why nothing is planned, launched, terminated or stored for the cluster: its stored state cannot be read, or
 	// another replica gets the cluster.
 	halted error
@@ -36,7 +37,7 @@ type cluster struct {
 
 func newCluster(all *shared, id string, now time.Time) *cluster {
 	s := &scope{shared: all, id: id, pending: pending{calls: map[string]bool{}}}
-	c := &cluster{scope: s, demand: &demand{scope: s, last: &RollUp{}, heardAt: now}, claims: claims{claimant: id}}
+	c := &cluster{scope: s, demand: &demand{scope: s, last: &RollUp{}, heardAt: now}, claims: claims{claimant: id}, attempts: &attempts{scope: s}}
 	c.flapping = &flapping{scope: s, demand: c.demand, pools: map[pool]*flaps{}}
 	c.machines = &machines{scope: s, flapping: c.flapping, byID: map[string]*machine{}, backoffs: backoffs{s, map[pool]*backoff{}}}
 	c.reservations = &reservations{scope: s, held: map[pool]int32{}, announced: map[*Reservation]map[pool]int32{}}
@@ -73,11 +74,8 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 		ShortSince: c.verdicts.shortSince, NodeCost: c.policy.NodeCostPerHour, PreferenceShare: c.policy.PreferenceShare}
 	in.Barred, in.Reserved = c.barred(), c.reservations.usable()
 	c.outlook.follow(now)
-	for _, s := range c.policy.Shares {
-		if s.Cluster == c.id {
-			in.Weight, in.Guaranteed = s.Weight, s.Guaranteed
-		}
-	}
+	share := c.policy.shareOf(c.id)
+	in.Weight, in.Guaranteed = share.Weight, share.Guaranteed
 	if r := c.demand.last; c.demand.known && c.demand.blocked(now) == "" {
 		in.Needs, in.Daemons, in.Standing = r.Needs, r.Daemons, c.demand.standing(now, c.machines)
 		in.IgnoresPlans, in.Correct, in.EvictionWeights = c.demand.ignoresPlans, c.demand.corrects(now), r.EvictionWeights
@@ -114,9 +112,11 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 	}
 	c.setbacks.add(now, p.Setbacks)
 	c.verdicts.set(now, p.Verdicts)
+	c.attempts.follow(now, p)
 	survey := p.NeedsStanding || c.reviews.needsSurvey || c.replacer.daemons.needsSurvey() || len(c.setbacks.stalls.last) > 0
 	if !c.policy.DryRun {
 		c.launcher.launch(now, offerings, in.Allocatable, p)
+		markPartial(c.demand, c.machines, p.Verdicts)
 		c.flapping.remember(now, p.Verdicts)
 		if !c.brakes.stop(surplusRemoval) && !c.launcher.cancel(now, p.Cancel) {
 			survey = true
@@ -160,7 +160,7 @@ func (c *cluster) observe(now time.Time, m *machine, o Observation) {
 		if c.reclaims.progress(now, r, m, o.State == ObservedDrained) && r.Machine == "" {
 			m.ranEmpty = c.demand.ranEmpty(m)
 			c.surplus.selected(m)
-			c.verdicts.lost(m, r.Cause)
+			c.verdicts.lost(m, r.Cause, r.owed)
 		}
 	}
 }

@@ -40,7 +40,9 @@ func New(policy Policy, planner Planner, newID func() string) *Engine {
 	s := &shared{policy: policy, newID: newID, touched: map[string]bool{}, owner: map[string]string{}, tombstones: map[string]time.Time{},
 		stock: stock{sizes: map[string]offeredSize{}, used: map[pool]int32{}, held: map[pool]int32{}}, agenda: agenda{short: map[string]*scope{}}}
 	clusters := map[string]*cluster{}
-	return &Engine{s, outbox{s.touched, clusters}, &preemption{fleet: s, own: clusters, foreign: map[string]*foreign{}}, planner, clusters}
+	others := map[string]*foreign{}
+	s.contest = &contest{fleet: s, own: clusters, foreign: others}
+	return &Engine{s, outbox{s.touched, clusters}, &preemption{fleet: s, own: clusters, foreign: others}, planner, clusters}
 }
 
 // cluster returns the cluster with this ID, and adds it if it is new.

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"slices"
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -46,7 +47,11 @@ func (s *machines) advance(now time.Time, m *machine, to MachineState, why strin
 	if m.LaunchedAt.IsZero() {
 		m.LaunchedAt = now
 	}
-	delete(s.backoffs.of, m.pool())
+	// Only a whole launch ends the pause. Otherwise a gang would hold the part that the provider has, and ask for the rest every few seconds.
+	if b := s.backoffs.of[m.pool()]; b != nil && (m.awaits == "" || m.RequestedAt.After(b.failedAt) &&
+		!slices.ContainsFunc(s.in(m.pool()), func(other *machine) bool { return other != m && other.State == Requested })) {
+		delete(s.backoffs.of, m.pool())
+	}
 	s.enter(now, m, to, why)
 }
 

@@ -81,9 +81,9 @@ func (u *flapping) grown(l plan.Launch) bool {
 }
 
 // removed records that a drained machine is terminated. A later launch is no sign of flapping if it replaces the machine. Nor does
-// flapping begin with a machine whose pods had ended by themselves, as during a rollout.
+// flapping begin with a machine whose pods had ended by themselves, as during a rollout, or that never had any.
 func (u *flapping) removed(now time.Time, m *machine) {
-	if m.cause == capacity.RemovalReplaced || m.cause == capacity.RemovalInterrupted ||
+	if m.cause == capacity.RemovalReplaced || m.cause == capacity.RemovalInterrupted || m.partial ||
 		m.ranEmpty && u.delay(m.pool()) == u.policy.ConsolidationDelay {
 		return
 	}

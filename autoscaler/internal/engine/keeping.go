@@ -59,13 +59,20 @@ func (k *keeping) expire(now time.Time) {
 	maps.DeleteFunc(k.pools, func(_ pool, p *keptPool) bool { return p.forget(now) })
 }
 
-// longer returns how many idle machines of a pool are kept for longer than Policy.ConsolidationDelay, and for how long in all.
+// longer returns how many idle machines of a pool are kept for longer than Policy.ConsolidationDelay, and for how long in all. None
+// is while another cluster waits for the pool.
 func (k *keeping) longer(now time.Time, at pool) (keep time.Duration, machines int) {
 	p := k.pools[at]
 	if p == nil || p.idle == 0 {
 		return k.policy.ConsolidationDelay, 0
 	}
 	keep, machines = p.best(now, k.terms(at))
+	if machines > 0 && k.contest.othersWant(k.id, at) {
+		return k.policy.ConsolidationDelay, 0
+	}
+	if machines > 0 && k.stock.free(at) == 0 {
+		k.after(now, time.Minute) // another cluster may wait by then
+	}
 	if machines > 0 && keep != p.noted {
 		p.noted = keep
 		k.note("", fmt.Sprintf("%s in %s is often needed again soon: a machine there has to be surplus for %s", at.offering, at.domain, keep))

@@ -55,7 +55,7 @@ func sameAllotment(a, b plan.Allotment) bool {
 // launch adds new machines. The provider is called after they are stored.
 func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected map[string]capacity.Resources, p *plan.Plan) {
 	groups := map[string]string{} // the first machine of each
-	trials, launched := s.machines.trials(), map[pool]int32{}
+	trials, launched := s.machines.trials(), map[pool][]*machine{}
 	for _, l := range p.Launches {
 		gang, at := s.gang(l), pool{l.Offering, l.Domain}
 		if trying, failed := trials[at]; failed && gang == "" {
@@ -80,7 +80,7 @@ func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected 
 				s.flapping.launched(now, l)
 			}
 		}
-		launched[at]++
+		launched[at] = append(launched[at], m)
 		s.machines.add(m)
 		s.machines.call(m)
 		s.machines.noteState(m, "", Requested, "for "+describe(l))

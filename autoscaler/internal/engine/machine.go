@@ -59,6 +59,12 @@ type machine struct {
 
 	// offered: the last plan allows the cluster to select it for a reclaim.
 	offered bool
+	// awaits is the need for which it was launched, until it has pods of a need that is served. partial: that need is withdrawn, or
+	// the rest of its launch has failed. Such a machine is never kept for longer than Policy.ConsolidationDelay.
+	awaits  string
+	partial bool
+	// reservation is the one from which it was launched, if any.
+	reservation *reservation
 	// keptUntil is until when it is no candidate, as the cluster has refused to drain it.
 	keptUntil time.Time
 	// refusals is how often the cluster has refused. No plan moves its pods before doNotMoveUntil. As each
@@ -113,6 +119,9 @@ func (d *departure) cancel() {
 }
 
 func (m *machine) pool() pool { return pool{m.Offering, m.Domain} }
+
+// reserved reports whether it was launched from a reservation that has not ended. No other cluster may get it then.
+func (m *machine) reserved() bool { return m.reservation != nil && !m.reservation.ended }
 
 // inFlight reports whether it is on its way.
 func (m *machine) inFlight() bool {

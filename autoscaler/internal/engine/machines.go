@@ -51,6 +51,16 @@ func (s *machines) count(is func(*machine) bool) (n int) {
 	return n
 }
 
+// staying counts the machines of a pool that are not being removed.
+func (s *machines) staying(at pool) (n int32) {
+	for _, m := range s.in(at) {
+		if (m.inFlight() || m.State == Active) && !m.leaving() {
+			n++
+		}
+	}
+	return n
+}
+
 func (s *machines) add(m *machine) {
 	m.Cluster = s.id
 	s.byID[m.ID], s.owner[m.ID], s.order = m, s.id, nil

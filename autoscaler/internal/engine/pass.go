@@ -80,6 +80,10 @@ func (e *Engine) Begin(now time.Time) (b Batch, more bool) {
 			c.turn.again = false
 		}
 	}
+	rivals := e.contest.rivals(now)
+	for _, in := range b.Clusters {
+		in.Rivals = rivals
+	}
 	b.Offerings = e.stock.remaining()
 	return b, len(e.agenda.due) > 0
 }
@@ -98,8 +102,12 @@ func (e *Engine) Finish(now time.Time, b Batch, plans []plan.Plan) {
 			c.carryOut(now, b.Offerings, in, p)
 			c.stays.update(now, p)
 			e.claim(now, &c.claims, p.Claims)
-			// The next plan may use machines of other clusters.
-			c.turn.again = c.turn.again || e.preempts() && c.verdicts.shortPriority() > before
+			// The next plan may use machines of other clusters, or those that were left for them.
+			wantsMore := c.verdicts.setWants(now, p.Wants) && in.Guaranteed > 0
+			c.turn.again = c.turn.again || e.preempts() && (wantsMore || c.verdicts.shortPriority() > before)
+			if len(p.Wants) > 0 && len(in.Rivals) > 0 {
+				c.after(now, prizeTime)
+			}
 			e.agenda.setTimer(c.scope, c.turn.deadline)
 		}
 		if c.turn.again || !valid {

@@ -37,6 +37,28 @@ type clusterShare struct {
 	Given  map[string][]plan.Occupied `json:"given,omitempty"`
 	// Claims are machines of other replicas' clusters that it needs.
 	Claims []plan.Occupied `json:"claims,omitempty"`
+	// Wants are those of its last plan. ShortSince lets all replicas choose the same one of equal clusters.
+	Wants      []plan.Want `json:"wants,omitempty"`
+	ShortSince time.Time   `json:"shortSince,omitzero"`
+}
+
+// staying counts the machines of a pool that are not known to be removed.
+func (s *clusterShare) staying(at pool) int32 {
+	ending := slices.DeleteFunc(slices.Clone(s.Offers), func(o plan.Occupied) bool { return o.Priority != priorityEnding })
+	n := machinesIn(s.Used, at) - machinesIn(ending, at)
+	for _, given := range s.Given {
+		n -= machinesIn(given, at)
+	}
+	return n
+}
+
+func machinesIn(rows []plan.Occupied, at pool) (n int32) {
+	for _, o := range rows {
+		if (pool{o.Offering, o.Domain}) == at {
+			n += o.Machines
+		}
+	}
+	return n
 }
 
 // foreign is a cluster of another replica. It counts until its next owner reports it, or until PeerLife after the last report.
@@ -69,7 +91,8 @@ func (p *preemption) shareOf(now time.Time, c *cluster) clusterShare {
 		}
 		return occupiedRows(machines)
 	}
-	part := clusterShare{Used: append(rows(0, (*machine).usesStock), c.reservations.shared()...), Claims: c.claims.elsewhere}
+	part := clusterShare{Used: append(rows(0, (*machine).usesStock), c.reservations.shared()...), Claims: c.claims.elsewhere, Wants: c.verdicts.wants,
+		ShortSince: c.verdicts.shortSince.UTC()}
 	if !p.preempts() {
 		return part
 	}

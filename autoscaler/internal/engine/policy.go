@@ -35,6 +35,19 @@ type Policy struct {
 	ExpireAfter, UnreadyAfter time.Duration
 }
 
+// shareOf returns a cluster's entry in Shares, with defaults.
+func (p *Policy) shareOf(cluster string) (share configv1alpha1.Share) {
+	for _, s := range p.Shares {
+		if s.Cluster == cluster {
+			share = s
+		}
+	}
+	if share.Weight <= 0 {
+		share.Weight = 1
+	}
+	return share
+}
+
 // PolicyFrom converts a configuration, and sets defaults for missing fields.
 func PolicyFrom(c configv1alpha1.PolicyConfig) Policy {
 	c.Default()

@@ -50,6 +50,7 @@ const (
 	priorityNoPods = priorityEnding + 1
 
 	preemptedReason = "pods of a higher priority in another cluster need it"
+	owedReason      = "another cluster has fewer machines than are guaranteed to it"
 )
 
 var preempted = removalOf(capacity.RemovalPreempted)
@@ -64,6 +65,7 @@ func (p *preemption) preempts() bool {
 
 // victims returns the machines whose stock a claimant may get: those that end anyway or are being drained for it, and those of other clusters whose
 // pods have a lower priority. Machines that are being launched are left out, as they may have pods before their cluster reports it.
+// So are those of a reservation.
 func (p *preemption) victims(now time.Time, c *claims, priority int32) (out []victim) {
 	for _, id := range slices.Sorted(maps.Keys(p.own)) {
 		out = append(out, victimsIn(now, p.own[id], c, priority)...)
@@ -77,7 +79,7 @@ func victimsIn(now time.Time, v *cluster, c *claims, priority int32) (out []vict
 		switch {
 		case m.State == Terminating, c.drains(m):
 			out = append(out, victim{v, m, priorityEnding})
-		case spared || m.leaving() || v.reclaims.kept(now, preempted, m):
+		case spared || m.leaving() || m.reserved() || v.reclaims.kept(now, preempted, m):
 		case m.State == Requested || m.State == Active:
 			if p := v.demand.priority(m); p < priority {
 				out = append(out, victim{v, m, p})
@@ -89,7 +91,7 @@ func victimsIn(now time.Time, v *cluster, c *claims, priority int32) (out []vict
 
 // occupied returns the machines of other clusters that the planner may use, if needs of c were short in the last plan.
 func (p *preemption) occupied(now time.Time, c *cluster) []plan.Occupied {
-	if !p.preempts() || c.verdicts.shortSince.IsZero() || c.demand.silent {
+	if !p.preempts() || c.verdicts.shortSince.IsZero() || c.demand.silent || c.attempts.paused(now) {
 		return nil
 	}
 	c.after(now, reclaimWindow) // the brakes of other clusters may allow more then
@@ -103,6 +105,7 @@ func (p *preemption) occupied(now time.Time, c *cluster) []plan.Occupied {
 			}
 		}
 	}
+	p.addOwed(now, c, machines, priority)
 	return occupiedRows(machines)
 }
 
@@ -126,8 +129,13 @@ func (p *preemption) claim(now time.Time, c *claims, planned []plan.Occupied) {
 			return true
 		}
 		o := plan.Occupied{Offering: r.pool.offering, Domain: r.pool.domain, Priority: r.Below - 1}
-		if r.Want > want[o] {
-			r.Want = want[o]
+		most := int32(unlimited)
+		if r.owed {
+			o.Priority--
+			most = max(-p.lacks(v.id, r.pool), 0)
+		}
+		if most = min(most, want[o]); r.Want > most {
+			r.Want = most
 			v.changed()
 			v.reclaims.update(now)
 		}
@@ -136,36 +144,42 @@ func (p *preemption) claim(now time.Time, c *claims, planned []plan.Occupied) {
 	})
 	if len(occupiedRows(want)) > 0 {
 		victims := p.victims(now, c, math.MaxInt32)
-		slices.SortStableFunc(victims, func(a, b victim) int {
-			return cmp.Or(capacity.CompareBools(b.machine.State == Requested, a.machine.State == Requested), cmp.Compare(a.machine.pods(), b.machine.pods()))
-		})
+		slices.SortStableFunc(victims, leastDisruptiveFirst)
 		for _, v := range victims {
-			if o := v.occupied(); want[o] > 0 && c.preempt(now, v) {
+			if o := v.occupied(); want[o] > 0 && c.preempt(now, v, false) {
 				want[o]--
 			}
 		}
+		p.claimOwed(now, c, want)
 	}
 	maps.Copy(free, want)
 	c.elsewhere = occupiedRows(free)
 }
 
+func leastDisruptiveFirst(a, b victim) int {
+	return cmp.Or(capacity.CompareBools(b.machine.State == Requested, a.machine.State == Requested), cmp.Compare(a.machine.pods(), b.machine.pods()))
+}
+
 // preempt makes a cluster give up a machine, within its brakes. A machine that is not launched yet is terminated, which disrupts no pod.
-// Otherwise the cluster drains it, or another machine of the pool whose pods have no higher priority.
-func (c *claims) preempt(now time.Time, victim victim) bool {
-	v, m, below := victim.cluster, victim.machine, victim.priority+1
+// Otherwise the cluster drains it, or another machine of the pool whose pods have no higher priority. owed is as in instruction.
+func (c *claims) preempt(now time.Time, victim victim, owed bool) bool {
+	v, m, below, reason := victim.cluster, victim.machine, victim.priority+1, preemptedReason
+	if owed {
+		reason = owedReason
+	}
 	if v.brakes.rate(now, preempted) == 0 || m.State != Requested && v.brakes.allow(now, preempted) == 0 {
 		return false
 	}
 	if v.brakes.started(now, preempted, 1); m.State == Requested {
-		v.verdicts.lost(m, preempted.Cause)
-		v.machines.terminate(now, m, preemptedReason)
+		v.verdicts.lost(m, preempted.Cause, owed)
+		v.machines.terminate(now, m, reason)
 		return true
 	}
 	r := v.reclaims.find(func(r *instruction) bool {
-		return r.Below == below && r.pool == m.pool() && slices.Contains(c.here, claimed{v.id, r.ID})
+		return r.Below == below && r.owed == owed && r.pool == m.pool() && slices.Contains(c.here, claimed{v.id, r.ID})
 	})
 	if r == nil {
-		r = &instruction{Removal: preempted, Reason: preemptedReason, pool: m.pool(), Below: below}
+		r = &instruction{Removal: preempted, Reason: reason, pool: m.pool(), Below: below, owed: owed}
 		v.reclaims.add(r, fmt.Sprintf("%s in %s", m.Offering, m.Domain))
 		c.here = append(c.here, claimed{v.id, r.ID})
 	}
@@ -188,8 +202,10 @@ func occupiedRows(machines map[plan.Occupied]int32) (out []plan.Occupied) {
 			out = append(out, o)
 		}
 	}
-	slices.SortFunc(out, func(a, b plan.Occupied) int {
-		return cmp.Or(cmp.Compare(a.Offering, b.Offering), cmp.Compare(a.Domain, b.Domain), cmp.Compare(a.Priority, b.Priority))
-	})
+	slices.SortFunc(out, compareOccupied)
 	return out
+}
+
+func compareOccupied(a, b plan.Occupied) int {
+	return cmp.Or(cmp.Compare(a.Offering, b.Offering), cmp.Compare(a.Domain, b.Domain), cmp.Compare(a.Priority, b.Priority))
 }

@@ -25,6 +25,8 @@ type instruction struct {
 	Machine string
 	// Below is for the cause Preempted: candidates are machines whose pods have a lower priority.
 	Below int32
+	// owed: the machines go to a cluster below its guaranteed number, whose pods may have the same priority.
+	owed bool
 	// targets are as in plan.ReclaimSet, for the causes Consolidated, Replaced and Interrupted.
 	targets map[string]map[string]int32
 	// saving is as in plan.ReclaimSet. It changes only with other fields, as the cluster examines all nodes after each change.
@@ -127,7 +129,7 @@ func (s *reclaims) candidates(now time.Time, r *instruction) (draining, free []*
 // suits reports whether the cause of an instruction applies to a machine.
 func (s *reclaims) suits(r *instruction, m *machine) bool {
 	if r.Cause == capacity.RemovalPreempted {
-		return s.demand.priority(m) < r.Below
+		return s.demand.priority(m) < r.Below && !m.reserved()
 	}
 	return m.offered || !r.fromPlan()
 }

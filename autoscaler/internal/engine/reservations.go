@@ -38,6 +38,7 @@ type reservation struct {
 	reservationKey
 	machines map[pool]int32
 	until    time.Time
+	ended    bool
 }
 
 // reservationKey has no dispatcher if the autoscaler runs without TLS.
@@ -120,7 +121,7 @@ func (s *reservations) end(now time.Time, matches func(*reservation) bool) (ende
 			return false
 		}
 		s.set(now, r, nil)
-		ended = true
+		r.ended, ended = true, true
 		return true
 	})
 	return ended
@@ -137,7 +138,7 @@ func (s *reservations) expire(now time.Time) {
 
 // launched subtracts new machines from the oldest reservations of their pools. Those that remain are subtracted from other pools of the same
 // offering: the cluster has chosen another domain than the dispatcher.
-func (s *reservations) launched(now time.Time, machines map[pool]int32) {
+func (s *reservations) launched(now time.Time, machines map[pool][]*machine) {
 	if len(s.held) == 0 {
 		return
 	}
@@ -145,11 +146,14 @@ func (s *reservations) launched(now time.Time, machines map[pool]int32) {
 		for _, at := range sortedPools(machines) {
 			for _, r := range s.all {
 				for _, from := range sortedPools(r.machines) {
-					n := min(machines[at], r.machines[from])
+					n := min(int32(len(machines[at])), r.machines[from])
 					if n == 0 || from.offering != at.offering || samePool && from != at {
 						continue
 					}
-					addTo(machines, at, -n)
+					for _, m := range machines[at][:n] {
+						m.reservation = r
+					}
+					machines[at] = machines[at][n:]
 					addTo(r.machines, from, -n)
 					if s.hold(from, -n); from != at {
 						s.agenda.stockFreed(now.Add(s.policy.PassDebounce))

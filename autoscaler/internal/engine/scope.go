@@ -4,10 +4,11 @@ import "time"
 
 // shared is the state that all clusters use.
 type shared struct {
-	policy Policy
-	newID  func() string
-	stock  stock
-	agenda agenda
+	policy  Policy
+	newID   func() string
+	stock   stock
+	agenda  agenda
+	contest *contest
 	// touched are the clusters that may have Work.
 	touched map[string]bool
 	// owner has the cluster of each machine. tombstones are machines that no longer exist, so that a delayed list does not add them again.

@@ -42,7 +42,7 @@ func (s *surplus) track(now time.Time, sets []plan.ReclaimSet) {
 		at := pool{set.Offering, set.Domain}
 		ages[at] = resized(s.ages[at], int(set.Count), now)
 		s.keeping.setIdle(now, at, s.idle(set))
-		s.ends[at] = s.delayEnds(now, at, set.Cause, ages[at])
+		s.ends[at] = s.delayEnds(now, at, set, ages[at])
 	}
 	for at := range s.ages {
 		if ages[at] == nil {
@@ -77,15 +77,23 @@ func (s *surplus) idle(set plan.ReclaimSet) (n int) {
 func (s *surplus) keptUntil(at pool) []time.Time { return s.ends[at] }
 
 // delayEnds returns when the brake Delay ends for surplus machines of these ages. The youngest are those that may be kept for longer.
-func (s *surplus) delayEnds(now time.Time, at pool, cause capacity.RemovalCause, ages []time.Time) []time.Time {
+// The oldest stand for the machines of a partial launch, which are never kept for longer.
+func (s *surplus) delayEnds(now time.Time, at pool, set plan.ReclaimSet, ages []time.Time) []time.Time {
 	keep, kept := s.keeping.longer(now, at)
-	if cause == capacity.RemovalConsolidated { // the cluster chooses among the candidates, so it could keep the one with pods
+	if set.Cause == capacity.RemovalConsolidated { // the cluster chooses among the candidates, so it could keep the one with pods
 		kept = 0
 	}
-	ends := make([]time.Time, len(ages))
+	ends, partial := make([]time.Time, len(ages)), 0
+	for _, id := range set.Surplus {
+		if m := s.machines.byID[id]; m != nil && m.partial {
+			partial++
+		}
+	}
 	for i, since := range ages {
 		delay := s.flapping.delay(at)
-		if i >= len(ages)-kept {
+		if i < partial {
+			delay = s.policy.ConsolidationDelay
+		} else if i >= len(ages)-kept {
 			delay = max(delay, keep)
 		}
 		ends[i] = since.Add(delay)
@@ -150,7 +158,7 @@ func (s *surplus) adjust(now time.Time, at pool, set plan.ReclaimSet) []time.Tim
 		r.Want = int32(spare)
 		s.changed()
 	}
-	s.ends[at] = s.delayEnds(now, at, set.Cause, ages)
+	s.ends[at] = s.delayEnds(now, at, set, ages)
 	ripe := r.Want
 	for int(ripe) < spare && !s.brakes.delayedUntil(now, r.Removal, s.keptUntil(at)[ripe]) {
 		ripe++

@@ -17,6 +17,7 @@ type verdicts struct {
 	setbacks *setbacks
 	backoffs backoffs
 	all      []plan.Verdict
+	wants    []plan.Want
 	// shortSince is when the cluster became short of machines. preempted describes what it has given up for other clusters.
 	shortSince time.Time
 	preempted  string
@@ -53,9 +54,37 @@ func (s *verdicts) set(now time.Time, all []plan.Verdict) {
 	}
 }
 
-// lost records that a machine is removed.
-func (s *verdicts) lost(m *machine, cause capacity.RemovalCause) {
-	if cause == capacity.RemovalPreempted {
+// setWants stores the wants of a plan, and reports whether there is one for another pool or priority than before. If a want ends while its pool
+// has free machines, others may use those that were left for it.
+func (s *verdicts) setWants(now time.Time, wants []plan.Want) (added bool) {
+	type key struct {
+		pool
+		priority int32
+	}
+	ended := map[key]bool{}
+	for _, w := range s.wants {
+		ended[key{pool{w.Offering, w.Domain}, w.Priority}] = true
+	}
+	for _, w := range wants {
+		k := key{pool{w.Offering, w.Domain}, w.Priority}
+		added = added || !ended[k]
+		delete(ended, k)
+	}
+	for k := range ended {
+		if s.stock.free(k.pool) > 0 {
+			s.agenda.stockFreed(now.Add(s.policy.PassDebounce))
+		}
+	}
+	s.wants = wants
+	return added
+}
+
+// lost records that a machine is removed. owed is as in instruction.
+func (s *verdicts) lost(m *machine, cause capacity.RemovalCause, owed bool) {
+	switch {
+	case owed:
+		s.preempted = fmt.Sprintf("machines of %s went to another cluster, which had fewer than are guaranteed to it", m.Offering)
+	case cause == capacity.RemovalPreempted:
 		s.preempted = fmt.Sprintf("machines of %s went to pods of a higher priority in another cluster", m.Offering)
 	}
 }

@@ -1,0 +1,47 @@
+package engine
+
+import (
+	"slices"
+	"time"
+
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+// attempts pauses the claims of gangs that have had to give them up, usually as the other cluster could not drain enough machines. Otherwise such a
+// gang would launch a part of its machines after each pause of the brake Refusal.
+type attempts struct {
+	*scope
+	// claiming: the last plan had claims.
+	claiming bool
+	// failures is how often in a row the claims for the needs in short were given up. They are not made again before retryAt.
+	failures int
+	short    []string
+	retryAt  time.Time
+}
+
+// maxClaimFailures bounds how often the pause is doubled: one minute becomes 32.
+const maxClaimFailures = 5
+
+// follow records a plan.
+func (a *attempts) follow(now time.Time, p *plan.Plan) {
+	var short []string
+	for _, v := range p.Verdicts {
+		if isShort(v) {
+			short = append(short, v.NeedID)
+		}
+	}
+	switch onlyGangs := len(p.Wants) > 0 && !slices.ContainsFunc(p.Wants, func(w plan.Want) bool { return w.AtOnce == 1 }); {
+	case !onlyGangs || !slices.Equal(short, a.short):
+		if now.Before(a.retryAt) {
+			a.wake(now)
+		}
+		a.failures, a.retryAt = 0, time.Time{}
+	case a.claiming && len(p.Claims) == 0:
+		a.failures = min(a.failures+1, maxClaimFailures)
+		a.retryAt = a.after(now, a.policy.KeptBackoff<<a.failures)
+	}
+	a.claiming, a.short = len(p.Claims) > 0, short
+}
+
+// paused reports whether the cluster may claim no machines now.
+func (a *attempts) paused(now time.Time) bool { return a.before(now, a.retryAt) }

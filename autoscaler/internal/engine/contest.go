@@ -1,0 +1,89 @@
+package engine
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+// contest names the clusters that wait for free machines. Without it, the cluster that is planned first would get all of them: one with
+// few needs, or one of the replica that has freed them.
+type contest struct {
+	fleet   *shared
+	own     map[string]*cluster
+	foreign map[string]*foreign
+	// prizes are the pools with free machines for which clusters wait.
+	prizes map[pool]prize
+}
+
+// prize is the number of free machines of a pool, and until when the shares of waiting clusters are kept for them.
+type prize struct {
+	free  int32
+	until time.Time
+}
+
+// prizeTime is how long a cluster has to use its share of machines that have become free. It is enough for two exchanges between replicas
+// and a large plan. After it others get the machines, as a want is only an estimate.
+const prizeTime = 15 * time.Second
+
+// rivals returns the clusters whose shares of the free machines a plan has to leave.
+func (s *contest) rivals(now time.Time) (out []plan.Rival) {
+	last := s.prizes
+	s.prizes = map[pool]prize{}
+	for _, r := range s.waiting() {
+		at := pool{r.Offering, r.Domain}
+		p := prize{s.fleet.stock.free(at), last[at].until}
+		if p.free > last[at].free {
+			p.until = now.Add(prizeTime)
+		}
+		s.prizes[at] = p
+		if r.Collects = r.AtOnce > 1 && r.Has+r.AtOnce <= min(r.Guaranteed, s.fleet.stock.total(at)); r.Collects {
+			r.Machines = min(r.Machines, r.Guaranteed-r.Has)
+		}
+		if r.Collects || r.AtOnce <= p.free && now.Before(p.until) {
+			out = append(out, r)
+		}
+	}
+	return out
+}
+
+// othersWant reports whether another cluster than this one waits for machines of a pool.
+func (s *contest) othersWant(cluster string, at pool) bool {
+	inPool := func(w plan.Want) bool { return pool{w.Offering, w.Domain} == at }
+	for id := range s.fleet.agenda.short {
+		if c := s.own[id]; c != nil && id != cluster && slices.ContainsFunc(c.verdicts.wants, inPool) {
+			return true
+		}
+	}
+	for _, f := range s.foreign {
+		if slices.ContainsFunc(f.Wants, inPool) {
+			return true
+		}
+	}
+	return false
+}
+
+// waiting returns the wants of all clusters for pools that have free machines.
+func (s *contest) waiting() (out []plan.Rival) {
+	add := func(id string, since time.Time, wants []plan.Want, has func(pool) int32) {
+		for _, w := range wants {
+			if at := (pool{w.Offering, w.Domain}); s.fleet.stock.free(at) > 0 {
+				share := s.fleet.policy.shareOf(id)
+				out = append(out, plan.Rival{ID: id, Weight: share.Weight, Guaranteed: share.Guaranteed, ShortSince: since, Want: w, Has: has(at)})
+			}
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(s.fleet.agenda.short)) {
+		if c := s.own[id]; c != nil && c.halted == nil {
+			add(id, c.verdicts.shortSince, c.verdicts.wants, c.machines.staying)
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(s.foreign)) {
+		f := s.foreign[id]
+		// What it claims is subtracted from the stock already.
+		add(id, f.ShortSince, f.Wants, func(at pool) int32 { return f.staying(at) + machinesIn(f.Claims, at) })
+	}
+	return out
+}

@@ -1,0 +1,189 @@
+package engine
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+// A cluster below its guaranteed number in a pool is owed machines by the clusters above theirs. It gets them for pods of the same priority,
+// too, so the planner sees an owed machine with a priority that is lower by one. The replica that gets a claim for priority n needs no
+// further information: the claimant has pods of priority n+1 or more, so it may get owed machines of priority n+1.
+
+// recheckPeriod is how often a cluster that is owed machines is planned while those of others are starting, which it cannot get yet.
+const recheckPeriod = 5 * time.Second
+
+// holder is what a cluster has in one pool.
+type holder struct {
+	id string
+	// has counts the machines that stay. starting: some of them are launched, but not Ready.
+	has, guaranteed int32
+	weight          float64
+	starting        bool
+	// offers counts the machines that it can give up, by priority. victims are these machines, if this replica owns the cluster.
+	offers  map[int32]int32
+	victims []victim
+}
+
+// holders are the clusters from which a claimant may get machines of one pool.
+type holders []*holder
+
+// take selects an owed machine with a priority from lowest to highest, and counts it as given up. It is one with the lowest priority, of the cluster
+// that has the most above its guaranteed number for its weight. It returns nil if there is none.
+func (hs holders) take(lowest, highest int32) (from *holder, priority int32) {
+	above := func(h *holder) float64 { return float64(h.has-h.guaranteed) / h.weight }
+	for _, h := range hs {
+		for p, n := range h.offers {
+			if n > 0 && lowest <= p && p <= highest && h.has > h.guaranteed &&
+				(from == nil || cmp.Or(cmp.Compare(p, priority), cmp.Compare(above(from), above(h)), cmp.Compare(h.id, from.id)) < 0) {
+				from, priority = h, p
+			}
+		}
+	}
+	if from != nil {
+		from.has--
+		from.offers[priority]--
+	}
+	return from, priority
+}
+
+// takeBelow counts all machines with a lower priority as given up, and returns their number.
+func (hs holders) takeBelow(priority int32) (machines int32) {
+	for _, h := range hs {
+		for p, n := range h.offers {
+			if p < priority {
+				h.has, h.offers[p], machines = h.has-n, 0, machines+n
+			}
+		}
+	}
+	return machines
+}
+
+// pop removes and returns the first victim of a priority.
+func (h *holder) pop(priority int32) (v victim, found bool) {
+	i := slices.IndexFunc(h.victims, func(v victim) bool { return v.priority == priority })
+	if i < 0 {
+		return v, false
+	}
+	v = h.victims[i]
+	h.victims = slices.Delete(h.victims, i, i+1)
+	return v, true
+}
+
+// holders returns the other clusters with machines in a pool. Machines that instructions ask for count as given up, unless the instruction is
+// one of pending. For a claimant of another replica, the clusters of that replica are left out: it has asked them already.
+func (p *preemption) holders(now time.Time, c *claims, at pool, pending []claimed) (out holders) {
+	add := func(id string, has int32) *holder {
+		share := p.fleet.policy.shareOf(id)
+		out = append(out, &holder{id: id, has: has, guaranteed: share.Guaranteed, weight: share.Weight, offers: map[int32]int32{}})
+		return out[len(out)-1]
+	}
+	for id, v := range p.own {
+		if id == c.claimant || len(v.machines.in(at)) == 0 {
+			continue
+		}
+		h := add(id, v.machines.staying(at))
+		h.starting = slices.ContainsFunc(v.machines.in(at), func(m *machine) bool { return m.State == Launched || m.State == Registered })
+		h.victims = slices.DeleteFunc(victimsIn(now, v, c, math.MaxInt32), func(v victim) bool { return v.machine.pool() != at || v.priority == priorityEnding })
+		slices.SortStableFunc(h.victims, leastDisruptiveFirst)
+		for _, victim := range h.victims {
+			h.offers[victim.priority]++
+		}
+		for _, r := range v.reclaims.all {
+			if r.Cause == capacity.RemovalPreempted && r.pool == at && !slices.Contains(pending, claimed{id, r.ID}) {
+				h.has, h.offers[r.Below-1] = h.has-r.Want, max(h.offers[r.Below-1]-r.Want, 0)
+			}
+		}
+	}
+	for id, f := range p.foreign {
+		if claimant := p.foreign[c.claimant]; claimant != nil && claimant.replica == f.replica {
+			continue
+		}
+		h := add(id, f.staying(at))
+		for _, o := range f.Offers {
+			if (pool{o.Offering, o.Domain}) == at && o.Priority != priorityEnding {
+				h.offers[o.Priority] += o.Machines
+			}
+		}
+	}
+	return out
+}
+
+// lacks returns how far a cluster is below its guaranteed number in a pool.
+func (p *preemption) lacks(id string, at pool) int32 {
+	guaranteed := p.fleet.policy.shareOf(id).Guaranteed
+	if c := p.own[id]; c != nil {
+		return guaranteed - c.machines.staying(at) - c.reservations.held[at]
+	}
+	return guaranteed - p.foreign[id].staying(at)
+}
+
+// addOwed adds the machines that a cluster is owed to those that it may get anyway. These have a priority below its highest one.
+func (p *preemption) addOwed(now time.Time, c *cluster, machines map[plan.Occupied]int32, highest int32) {
+	wanted := map[pool][]int32{}
+	for _, w := range c.verdicts.wants {
+		at := pool{w.Offering, w.Domain}
+		wanted[at] = append(wanted[at], w.Priority)
+	}
+	for at, priorities := range wanted {
+		row := func(priority int32) plan.Occupied {
+			return plan.Occupied{Offering: at.offering, Domain: at.domain, Priority: priority}
+		}
+		owed := p.lacks(c.id, at) - p.fleet.stock.free(at) - machines[row(priorityEnding)]
+		if owed <= 0 {
+			continue
+		}
+		hs, lowest := p.holders(now, &c.claims, at, c.claims.here), max(slices.Min(priorities), priorityNoPods+1)
+		for owed -= hs.takeBelow(lowest); owed > 0; owed-- {
+			h, priority := hs.take(lowest, slices.Max(priorities))
+			if h == nil {
+				break
+			}
+			if machines[row(priority-1)]++; priority < highest {
+				machines[row(priority)]--
+			}
+		}
+		if owed > 0 && slices.ContainsFunc(hs, func(h *holder) bool { return h.starting && h.has > h.guaranteed }) {
+			c.after(now, recheckPeriod)
+		}
+	}
+}
+
+// claimOwed makes clusters of this replica give up their part of the claimed machines that are owed, and subtracts them from want.
+func (p *preemption) claimOwed(now time.Time, c *claims, want map[plan.Occupied]int32) {
+	for _, o := range slices.SortedFunc(maps.Keys(want), compareOccupied) {
+		at := pool{o.Offering, o.Domain}
+		if want[o] <= 0 || p.lacks(c.claimant, at) <= 0 {
+			continue
+		}
+		hs, n := p.holders(now, c, at, nil), want[o]
+		for _, h := range hs {
+			n -= h.offers[o.Priority] // these are claimed for their lower priority, and wait for a brake or for their replica
+		}
+		for range min(n, p.lacks(c.claimant, at)-p.underway(c, at)) {
+			h, priority := hs.take(o.Priority+1, o.Priority+1)
+			if h == nil {
+				break
+			}
+			if v, own := h.pop(priority); own && c.preempt(now, v, true) {
+				want[o]--
+			}
+		}
+	}
+}
+
+// underway returns how many machines of a pool the clusters of this replica are giving up for a claimant.
+func (p *preemption) underway(c *claims, at pool) (n int32) {
+	for _, l := range c.here {
+		v := p.own[l.cluster]
+		if r := v.reclaims.byID(l.reclaim); r != nil && r.pool == at {
+			n += r.Want + int32(v.machines.count(func(m *machine) bool { return m.State == Reclaiming && m.Reclaim == r.ID }))
+		}
+	}
+	return n
+}

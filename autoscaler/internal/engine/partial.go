@@ -1,0 +1,32 @@
+package engine
+
+import (
+	"slices"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+// markPartial updates the fields awaits and partial of the machines after a plan. A need is served if all of its pods have a place on Ready
+// nodes, or if one of them runs.
+func markPartial(d *demand, machines *machines, verdicts []plan.Verdict) {
+	if !slices.ContainsFunc(machines.sorted(), func(m *machine) bool { return m.awaits != "" || m.inFlight() }) {
+		return
+	}
+	waits := map[string]bool{}
+	for _, v := range verdicts {
+		waits[v.NeedID] = v.State != plan.VerdictMet && d.running(v.NeedID) == 0
+	}
+	for _, m := range machines.sorted() {
+		if m.awaits == "" && !m.inFlight() {
+			continue
+		}
+		if d.needOf(m.Allotment.Pods, func(n *capacity.Need) bool { return !waits[n.ID] }) != nil {
+			m.awaits = ""
+		} else if n := d.needOf(m.Allotment.Pods, func(*capacity.Need) bool { return true }); n != nil {
+			m.awaits = n.ID
+		}
+		// If the need still waits although no launch has failed, the nodes may not suit it. Launching them again soon would be flapping.
+		m.partial = m.awaits != "" && (!waits[m.awaits] || machines.backoffs.of[m.pool()] != nil)
+	}
+}

@@ -1,0 +1,98 @@
+package autoscaler
+
+import (
+	"testing"
+	"time"
+
+	"github.com/drover-sh/drover/autoscaler/provider"
+)
+
+// cloudWith returns a world whose offering is not atomic and has an unknown stock. Launches fail while so many machines exist.
+func cloudWith(t *testing.T, hidden *int) *world {
+	o := cpu4(byZone{"a": 1000})
+	o.StockUnknown = true
+	w := newWorld(t, testPolicy(), o)
+	w.cloud.Latency = 20 * time.Second
+	exist := 0
+	w.onTurn = func() { exist = len(w.cloud.Machines()) }
+	w.cloud.Fail = func(provider.Request) string {
+		if exist++; exist > *hidden {
+			return "insufficient capacity"
+		}
+		return ""
+	}
+	return w
+}
+
+func TestAGangIsLaunchedOnAnOfferingThatIsNotAtomic(t *testing.T) {
+	hidden := 0
+	w := cloudWith(t, &hidden)
+	w.demand("east", nodes(0, 8, true))
+	w.advance(23 * time.Second)
+	w.wantOffering("east", "0 None Unknown")
+	hidden = 8
+	w.advance(10 * time.Minute)
+	w.wantActive("east", 8)
+	w.wantOffering("east", "992 Medium Unknown")
+}
+
+// The demand returns regularly, as that of a workload that Kueue requeues. This must not make the autoscaler keep the machines.
+func TestAPartialLaunchIsReturnedSoonAfterItsDemand(t *testing.T) {
+	for rule, gang := range map[string]bool{"a gang": true, "single pods that start together": false} {
+		t.Run(rule, func(t *testing.T) {
+			hidden := 5
+			w := cloudWith(t, &hidden)
+			w.operator("east").gated = true
+			for round := range 6 {
+				w.demand("east", nodes(0, 8, gang))
+				for start := w.clock.Now(); len(w.cloud.Machines()) < 5; w.advance(time.Second) {
+					if w.clock.Since(start) > 10*time.Minute {
+						t.Fatalf("round %d: nothing is launched", round)
+					}
+				}
+				w.advance(2 * time.Second)
+				w.demand("east")
+				w.advance(max(w.policy.CollapseHold, w.policy.ConsolidationDelay) + 5*time.Second)
+				if left := len(w.cloud.Machines()); left > 0 {
+					t.Fatalf("round %d: %d machines are left", round, left)
+				}
+				w.advance(time.Minute)
+			}
+		})
+	}
+}
+
+func TestAnEmptyNodeIsNotKeptWhileAnotherClusterWaits(t *testing.T) {
+	w := newWorld(t, testPolicy(), cpu4(byZone{"a": 1}))
+	w.cloud.Latency = 30 * time.Second
+	for range 4 {
+		w.demand("east", nodes(0, 1, false))
+		w.advance(time.Minute)
+		w.demand("east")
+		w.advance(4 * time.Minute)
+	}
+	w.wantActive("east", 1)
+	w.demand("east", nodes(0, 1, false))
+	w.advance(time.Minute)
+	w.demand("east")
+	w.advance(70 * time.Second)
+	w.demand("west", nodes(0, 1, false))
+	w.advance(100 * time.Second)
+	w.wantActive("west", 1)
+}
+
+func TestAGangThatKeepsAskingDoesNotHoldAPartialLaunch(t *testing.T) {
+	hidden := 5
+	w := cloudWith(t, &hidden)
+	w.demand("east", nodes(0, 8, true))
+	w.advance(15 * time.Minute)
+	held := 0
+	for range 180 {
+		if w.advance(10 * time.Second); len(w.cloud.Machines()) > 0 {
+			held++
+		}
+	}
+	if held == 0 || held > 30 {
+		t.Errorf("it had machines at %d of 180 times, want a short attempt every five minutes", held)
+	}
+}
