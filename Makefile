@@ -117,11 +117,15 @@ test-kind: $(CLUSTER) $(TOOLS)/kind $(TOOLS)/images ## Install on a kind cluster
 
 .PHONY: bench
 bench: control-plane binaries ## Benchmarks; figures are ratios measured in one run
-	$(GO) test -run '^$$' -bench . -skip Peers -benchtime 1x -timeout 60m ./bench/...
+	$(GO) test -run '^$$' -bench . -skip 'Peers|Gangs' -benchtime 1x -timeout 60m ./bench/...
 
 .PHONY: bench-peers
 bench-peers: control-plane binaries $(BIN)/machines/karpenter ## Compare with Karpenter, on clusters of simulated nodes; takes hours, unless PART selects one
 	$(GO) test -run '^$$' -bench 'Peers/$(PART)' -benchtime 1x -timeout 24h ./bench
+
+.PHONY: bench-gangs
+bench-gangs: control-plane binaries ## Compare Drover's MultiKueue dispatcher with Kueue's own, for 200 gangs; takes a quarter of an hour
+	$(GO) test -run '^$$' -bench 'Gangs$$' -benchtime 1x -timeout 60m ./bench
 
 .PHONY: bench-plans
 bench-plans: $(BIN)/machines/plans ## Compare the nodes that Drover and Karpenter launch for the same pods; takes seconds

@@ -28,6 +28,8 @@
 //
 // BenchmarkSimulator measures the price of a pod and the engine's CPU time in a cluster with ten times the services. It needs no cluster.
 //
+// BenchmarkGangs compares Drover's MultiKueue dispatcher with Kueue's own: `make bench-gangs`.
+//
 // BenchmarkPeers compares Drover with Karpenter and takes hours: `make bench-peers`. docs/benchmarks.md explains the results.
 //
 // The environment variables DROVER_BENCH_OBJECTS, _ROUNDS, _SECONDS and _BUDGET change the size of the sharding benchmarks.

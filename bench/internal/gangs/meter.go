@@ -1,0 +1,148 @@
+package gangs
+
+import (
+	"errors"
+	"fmt"
+	"time"
+)
+
+// Meter collects what happens to the gangs and to the nodes. Times count from the start of the load. It is not safe for concurrent use.
+type Meter struct {
+	gangs map[string]*gang
+	nodes map[Object]*node
+}
+
+// Object is a pod or a node.
+type Object struct{ Cluster, Name string }
+
+type gang struct {
+	Gang
+	running map[Object]bool
+	started bool
+	wait    time.Duration
+}
+
+type node struct {
+	added, removed time.Duration
+	gone, used     bool
+}
+
+// NewMeter returns a Meter for a load.
+func NewMeter(load []Gang) *Meter {
+	m := &Meter{gangs: map[string]*gang{}, nodes: map[Object]*node{}}
+	for _, g := range load {
+		m.gangs[g.Name] = &gang{Gang: g, running: map[Object]bool{}}
+	}
+	return m
+}
+
+// node returns the record of a node. The event of a pod may come before that of its node.
+func (m *Meter) node(key Object, at time.Duration) *node {
+	if m.nodes[key] == nil {
+		m.nodes[key] = &node{added: at}
+	}
+	return m.nodes[key]
+}
+
+// NodeAdded records a new node.
+func (m *Meter) NodeAdded(key Object, at time.Duration) { m.node(key, at) }
+
+// NodeRemoved records the end of a node.
+func (m *Meter) NodeRemoved(key Object, at time.Duration) {
+	n := m.node(key, at)
+	n.gone, n.removed = true, at
+}
+
+// PodRuns records that a pod of a gang runs. It returns the gang if this is the first time that all its pods run in one cluster.
+func (m *Meter) PodRuns(name string, pod Object, nodeName string, at time.Duration) (_ Gang, starts bool) {
+	m.node(Object{pod.Cluster, nodeName}, at).used = true
+	g := m.gangs[name]
+	g.running[pod] = true
+	var together int32
+	for other := range g.running {
+		if other.Cluster == pod.Cluster {
+			together++
+		}
+	}
+	if g.started || together < g.Pods {
+		return Gang{}, false
+	}
+	g.started, g.wait = true, at-g.Arrival
+	return g.Gang, true
+}
+
+// PodStops records that a pod of a gang does not run.
+func (m *Meter) PodStops(name string, pod Object) { delete(m.gangs[name].running, pod) }
+
+// Running returns the running pods of a gang.
+func (m *Meter) Running(name string) (pods []Object) {
+	for pod := range m.gangs[name].running {
+		pods = append(pods, pod)
+	}
+	return pods
+}
+
+// Figures are the results of a run.
+type Figures struct {
+	// MeanWait and LargestWait are the mean time from the creation of a gang until all its pods run: of all gangs, and of the largest ones.
+	// A gang that has not started counts with its wait so far.
+	MeanWait, LargestWait time.Duration
+	NotStarted            int
+	// NodeTime is the sum of the lifetimes of all nodes. Wasted is that of the nodes that never ran a pod.
+	NodeTime, Wasted time.Duration
+	// Nodes is the number of nodes that still exist.
+	Nodes int
+}
+
+// Figures returns the results up to a time after the last arrival.
+func (m *Meter) Figures(now time.Duration) (f Figures) {
+	var largest int
+	for _, g := range m.gangs {
+		wait := g.wait
+		if !g.started {
+			wait = now - g.Arrival
+			f.NotStarted++
+		}
+		f.MeanWait += wait
+		if g.Pods == Largest {
+			f.LargestWait += wait
+			largest++
+		}
+	}
+	f.MeanWait /= time.Duration(max(len(m.gangs), 1))
+	f.LargestWait /= time.Duration(max(largest, 1))
+	for _, n := range m.nodes {
+		end := n.removed
+		if !n.gone {
+			end = now
+			f.Nodes++
+		}
+		f.NodeTime += end - n.added
+		if !n.used {
+			f.Wasted += end - n.added
+		}
+	}
+	return f
+}
+
+// Beats returns an error unless all gangs have started, no wait is longer than the other's, and the waste is at most a tenth of the own node
+// time and a tenth of the other's waste.
+func (f Figures) Beats(other Figures) error {
+	var errs []error
+	if f.NotStarted > 0 {
+		errs = append(errs, fmt.Errorf("%d gangs have not started", f.NotStarted))
+	}
+	for _, c := range []struct {
+		what       string
+		got, limit time.Duration
+	}{
+		{"the mean wait", f.MeanWait, other.MeanWait},
+		{"the wait of the largest gangs", f.LargestWait, other.LargestWait},
+		{"the time of nodes that never ran a pod", f.Wasted, min(f.NodeTime, other.Wasted) / 10},
+	} {
+		if c.got > c.limit {
+			errs = append(errs, fmt.Errorf("%s is %s; the limit is %s", c.what, c.got.Round(time.Second), c.limit.Round(time.Second)))
+		}
+	}
+	return errors.Join(errs...)
+}
