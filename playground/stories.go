@@ -30,6 +30,7 @@ func Stories() []Story {
 		{Name: "kueue-fallback", Title: "the first flavor of a queue is sold out, and the job runs on the second", Kueue: true, NotInDemo: true, Play: kueueFallback},
 		{Name: "sharding", Title: "3 replicas of a controller work at once; one is killed, and the others take over its objects", Play: shardedController},
 		{Name: "fleet", Title: "3 clusters share 10 GPU nodes; pods with a higher priority get nodes from another cluster; a replica of the autoscaler is killed", Play: fleet},
+		{Name: "kueue-fleet", Title: "a MultiKueue manager and 2 workers: each gang starts in the cluster that can carry it, and after a stock-out there in the other one", NotInDemo: true, Play: kueueFleet},
 	}
 }
 
