@@ -101,6 +101,13 @@ func (r *flavorRig) kueue(names ...string) {
 			return !slices.Contains(r.noQuota, f) && (!r.gate || !restricted || slices.Contains(flavors.Parse(list), f))
 		})
 		switch {
+		case isCopy(wl) && state == kueue.CheckStateRetry:
+			// A copy of MultiKueue has no job yet, whose controller would release the quota.
+			wl.Status.AdmissionChecks[0].State = kueue.CheckStatePending
+			wl.Status.SchedulingStats = &kueue.SchedulingStats{Evictions: []kueue.WorkloadSchedulingStatsEviction{{Count: evictions(wl) + 1}}}
+			apimeta.SetStatusCondition(&wl.Status.Conditions, metav1.Condition{
+				Type: kueue.WorkloadEvicted, Status: metav1.ConditionTrue, Reason: kueue.WorkloadEvictedByAdmissionCheck})
+			r.save(wl)
 		case wl.Status.Admission != nil && (!active || state == kueue.CheckStateRetry):
 			r.evict(wl)
 		case wl.Status.Admission != nil && state == kueue.CheckStateReady:
@@ -109,6 +116,7 @@ func (r *flavorRig) kueue(names ...string) {
 		case wl.Status.Admission == nil && active && i >= 0:
 			wl.Status.Admission = reservedFor(name, wl.Spec.PodSets[0].Count, 0).Status.Admission
 			wl.Status.Admission.PodSetAssignments[0].Flavors["nvidia.com/gpu"] = kueue.ResourceFlavorReference(threeFlavors[i])
+			apimeta.RemoveStatusCondition(&wl.Status.Conditions, kueue.WorkloadEvicted)
 			r.condition(wl, kueue.WorkloadQuotaReserved, metav1.ConditionTrue)
 			r.save(wl)
 		}

@@ -120,6 +120,9 @@ func (s *workloadStore) requeueExpired(ctx context.Context, now time.Time) (next
 		after := wl.DeepCopy()
 		due, err := time.Parse(time.RFC3339, wl.Annotations[annotationQueuedAgain])
 		switch {
+		case evictedWithoutJob(wl):
+			errs = append(errs, finishEviction(ctx, s, wl, now))
+			continue
 		case ptr.Deref(wl.Spec.Active, true):
 			delete(after.Annotations, annotationQueuedAgain)
 			if is(kueue.WorkloadAdmitted) {
