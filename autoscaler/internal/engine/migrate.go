@@ -42,8 +42,8 @@ func (r *Record) UnmarshalJSON(data []byte) error {
 	if err := json.Unmarshal(data, &head); err != nil {
 		return err
 	}
-	if head.Version != recordVersion {
-		return fmt.Errorf("version: %d: this program reads version %d", head.Version, recordVersion)
+	if head.Version < 1 || head.Version > recordVersion {
+		return fmt.Errorf("version: %d: this program reads versions 1 to %d", head.Version, recordVersion)
 	}
 	type fields Record // without this method
 	var in struct {

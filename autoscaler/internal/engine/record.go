@@ -15,9 +15,9 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-// recordVersion is increased with every change of the stored form of a Record, except for a new optional field. Record.UnmarshalJSON converts
-// the earlier forms, and test/stored has a fixture of each.
-const recordVersion = 1
+// recordVersion is increased with every change of the stored form of a Record. Record.UnmarshalJSON converts the earlier forms, and
+// test/stored has a fixture of each. Version 2 adds the reservations.
+const recordVersion = 2
 
 // Record is the stored state of a cluster besides its roll-up.
 type Record struct {
@@ -107,7 +107,7 @@ func (r *instruction) below() *int32 {
 
 // record returns a copy of the state to store, so that it can be written while the engine continues.
 func (c *cluster) record() *Record {
-	out := &Record{Version: recordVersion, Cluster: c.id, Grants: slices.Clone(c.brakes.grants), Former: c.demand.former,
+	out := &Record{Version: 1, Cluster: c.id, Grants: slices.Clone(c.brakes.grants), Former: c.demand.former,
 		Setbacks: slices.Clone(c.setbacks.all)}
 	shapes := map[pool][]int{}
 	for _, m := range c.machines.sorted() {
@@ -137,7 +137,9 @@ func (c *cluster) record() *Record {
 		}
 		out.Reclaims = append(out.Reclaims, stored)
 	}
+	// A record without reservations keeps version 1, so that replicas of an earlier release can read it during a rolling upgrade.
 	for _, r := range c.reservations.all {
+		out.Version = recordVersion
 		stored := reservationRecord{Dispatcher: r.dispatcher, ID: r.id, Until: r.until}
 		for _, at := range sortedPools(r.machines) {
 			stored.Machines = append(stored.Machines, reservedRecord{at.offering, at.domain, r.machines[at]})

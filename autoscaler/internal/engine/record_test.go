@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
-	"slices"
 	"strings"
 	"testing"
 
@@ -17,7 +16,7 @@ import (
 const fixtures = "../../../test/stored/testdata"
 
 // releaseOfVersion names the fixture with every field for each version of the record.
-var releaseOfVersion = map[int]string{1: "afa68fa"}
+var releaseOfVersion = map[int]string{1: "afa68fa", 2: "version-2"}
 
 func TestARecordThatCannotBeReadWholeIsRefused(t *testing.T) {
 	const machine = `{"version":1,"cluster":"east","shapes":[{}],"machines":[{"id":"m","state":"Active","allotment":%s}]}`
@@ -25,8 +24,8 @@ func TestARecordThatCannotBeReadWholeIsRefused(t *testing.T) {
 		name, record string
 		want         []string
 	}{
-		{"later version", `{"version":2,"cluster":"east","machines":{"m":{}}}`, []string{"version: 2", "reads version 1"}},
-		{"reserved count", `{"version":1,"cluster":"east","reservations":[{"machines":[{"count":-1}]}]}`, []string{"reservations[0].machines[0].count: -1"}},
+		{"later version", `{"version":3,"cluster":"east","machines":{"m":{}}}`, []string{"version: 3", "reads versions 1 to 2"}},
+		{"reserved count", `{"version":2,"cluster":"east","reservations":[{"machines":[{"count":-1}]}]}`, []string{"reservations[0].machines[0].count: -1"}},
 		{"no version", `{"cluster":"east"}`, []string{"version: 0"}},
 		{"unknown field", `{"version":1,"cluster":"east","grants":[{"until":1}]}`, []string{"grants[0].until"}},
 		{"both forms", fmt.Sprintf(machine, `{"pods":{"a":1},"b":2}`), []string{"machines[0].allotment", `"b":2`}},
@@ -44,7 +43,6 @@ func TestARecordThatCannotBeReadWholeIsRefused(t *testing.T) {
 }
 
 // The fixtures have a value in every field. So a field that is added is empty after decoding, and any other change shows in the encoding.
-// An optional field needs no new version, but a fixture in the directory optional.
 func TestAChangeOfTheStoredFormNeedsANewVersion(t *testing.T) {
 	const todo = "raise recordVersion, convert the earlier versions when they are read, and add a fixture: see test/stored/README.md"
 	read := func(version int, name string, into any) []byte {
@@ -69,18 +67,7 @@ func TestAChangeOfTheStoredFormNeedsANewVersion(t *testing.T) {
 		if written, err := json.Marshal(value.Interface()); err != nil || string(written) != string(stored) {
 			t.Errorf("%s: %s\nversion %d: %s\nwritten:   %s %v", name, todo, recordVersion, stored, written, err)
 		}
-		added := emptyFields(form.Name(), value.Elem())
-		if later, err := os.ReadFile(filepath.Join(fixtures, "optional", name)); err == nil {
-			value := reflect.New(form)
-			err := json.Unmarshal(later, value.Interface())
-			if written, _ := json.Marshal(value.Interface()); err != nil || string(written) != strings.TrimSpace(string(later)) {
-				t.Errorf("optional/%s: %s\nfixture: %s\nwritten: %s %v", name, todo, later, written, err)
-			}
-			added = slices.DeleteFunc(emptyFields(form.Name(), value.Elem()), func(path string) bool {
-				return !slices.ContainsFunc(added, func(field string) bool { return strings.HasPrefix(path+".", field+".") })
-			})
-		}
-		if len(added) > 0 {
+		if added := emptyFields(form.Name(), value.Elem()); len(added) > 0 {
 			t.Errorf("%s: version %d has no %v: %s", name, recordVersion, added, todo)
 		}
 	}
@@ -121,5 +108,14 @@ func TestRestoringTwiceAddsNothing(t *testing.T) {
 	}
 	if got := len(e.clusters["west"].reclaims.all); got != 1 {
 		t.Errorf("%d reclaims, want 1", got)
+	}
+}
+
+func TestOnlyARecordWithReservationsHasVersion2(t *testing.T) {
+	c := newEngine(testPolicy()).cluster("east", epoch)
+	without := c.record().Version
+	c.reservations.restore(epoch, []reservationRecord{{ID: "job", Until: epoch.Add(maxTTL)}})
+	if with := c.record().Version; without != 1 || with != 2 {
+		t.Errorf("version %d without a reservation, and %d with one", without, with)
 	}
 }
