@@ -102,7 +102,7 @@ var allowedImports = map[string][]string{
 	"internal/drain":                          {"capacity", "api", "internal/removal", "internal/eviction"},
 	"hack":                                    {},
 	"test":                                    {"api", "capacity", "sharding", "demand", "transport", "plugins", "kueue", "controllers", "autoscaler", "examples", "internal", "tracing", "manifests"},
-	"bench":                                   {"api", "capacity", "sharding", "demand", "transport", "plugins", "kueue", "controllers", "autoscaler", "examples", "internal", "queue"},
+	"bench":                                   {"api", "capacity", "sharding", "demand", "transport", "plugins", "kueue", "controllers", "autoscaler", "examples", "internal", "queue", "playground"},
 }
 
 // forAll are packages of arithmetic that any package may import.
