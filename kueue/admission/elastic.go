@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/types"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/kueue/internal/podsets"
@@ -41,6 +42,17 @@ func (c *cluster) countAdded(w *Workload, wl *kueue.Workload, state *kueue.Admis
 func outlives(wl *kueue.Workload, state *kueue.AdmissionCheckState) bool {
 	return podsets.Replaced(wl) && wl.Status.Admission != nil && state.State == kueue.CheckStateReady &&
 		apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadAdmitted)
+}
+
+// dropReplaced removes the finished workloads of jobs that have ended or were stopped: no later workload counts on their promise.
+func (q *queue) dropReplaced() {
+	running := map[types.NamespacedName]bool{}
+	for _, it := range slices.Concat(q.waiting, q.passed) {
+		if it.w.hasPods && !podsets.Replaced(it.object) {
+			running[podsets.JobOf(it.object)] = true
+		}
+	}
+	q.passed = slices.DeleteFunc(q.passed, func(it *item) bool { return podsets.Replaced(it.object) && !running[podsets.JobOf(it.object)] })
 }
 
 // elastic reports whether the workload is one of several of its job. Their pods all have the promise annotation of the first.

@@ -192,3 +192,14 @@ func TestAnElasticJobLaunchesNoNodesThatAreTooFew(t *testing.T) {
 		t.Errorf("%d requests, expected none", got)
 	}
 }
+
+func TestAnElasticJobThatWasEvictedHoldsNothing(t *testing.T) {
+	d := newMemoryPass(t, append(theCheck(fleetv1alpha1.CapacityCheckConfigSpec{}, 0), sliceOf("first", "", 2, 0), h100("a"), h100("b"))...)
+	d.pass()
+	d.replace("first")
+	evicted := sliceOf("grown", "first", 3, 0)
+	evicted.Status = kueue.WorkloadStatus{Conditions: []metav1.Condition{{Type: kueue.WorkloadEvicted, Status: metav1.ConditionTrue}}}
+	d.create(evicted, reservedFor("next", 2, 0))
+	d.pass()
+	d.expect("next", kueue.CheckStateReady, "Ready nodes have room for 2 pods")
+}

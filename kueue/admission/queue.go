@@ -100,6 +100,7 @@ func (s *workloadStore) queue(ctx context.Context, c *cluster, now time.Time) (*
 		}
 	}
 	s.written.Keep(seen)
+	q.dropReplaced()
 	slices.SortStableFunc(q.waiting, byQueueOrder)
 	q.findPods(c, now)
 	return q, nil

@@ -63,7 +63,7 @@ func (e *Elastic) Started(wl *kueue.Workload) map[string]int32 {
 	if !Replaces(wl) {
 		return nil
 	}
-	pods := e.podsOf(wl)
+	pods := e.pods()[JobOf(wl)]
 	if len(pods) == 0 {
 		return e.admittedBefore(wl) // the pods are in another cluster, or not created yet
 	}
@@ -98,7 +98,7 @@ func (e *Elastic) admittedBefore(wl *kueue.Workload) map[string]int32 {
 // Pods returns the job's pods of a set that have not ended: first those with a node, then the other ungated ones, then the gated ones,
 // each by age. exist is false if the job has no pods at all.
 func (e *Elastic) Pods(wl *kueue.Workload, set string) (pods []*corev1.Pod, exist bool) {
-	all := e.podsOf(wl)
+	all := e.pods()[JobOf(wl)]
 	for _, pod := range all {
 		if alive(pod) && setOf(wl, pod) == set {
 			pods = append(pods, pod)
@@ -121,8 +121,9 @@ func Wanted(wl *kueue.Workload, set *kueue.PodSet) int32 {
 	return set.Count
 }
 
-func (e *Elastic) podsOf(wl *kueue.Workload) []*corev1.Pod {
-	return e.pods()[types.NamespacedName{Namespace: wl.Namespace, Name: cmp.Or(wl.Annotations[kueue.WorkloadSliceNameAnnotation], wl.Name)}]
+// JobOf identifies the elastic job of a workload, by the name of its first one.
+func JobOf(wl *kueue.Workload) types.NamespacedName {
+	return types.NamespacedName{Namespace: wl.Namespace, Name: cmp.Or(wl.Annotations[kueue.WorkloadSliceNameAnnotation], wl.Name)}
 }
 
 func setOf(wl *kueue.Workload, pod *corev1.Pod) string {
