@@ -1,6 +1,7 @@
 package autoscaler
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -42,7 +43,7 @@ func TestAPartialLaunchIsReturnedSoonAfterItsDemand(t *testing.T) {
 		t.Run(rule, func(t *testing.T) {
 			hidden := 5
 			w := cloudWith(t, &hidden)
-			w.operator("east").gated = true
+			w.operator("east").booked = true
 			for round := range 6 {
 				w.demand("east", nodes(0, 8, gang))
 				for start := w.clock.Now(); len(w.cloud.Machines()) < 5; w.advance(time.Second) {
@@ -59,6 +60,38 @@ func TestAPartialLaunchIsReturnedSoonAfterItsDemand(t *testing.T) {
 				w.advance(time.Minute)
 			}
 		})
+	}
+}
+
+// The first rack has only 5 of 8 machines, which is known when these are Ready.
+func TestABookedGangLeavesARackThatIsSoldOut(t *testing.T) {
+	w := newWorld(t, testPolicy(), cpu4(byZone{"a/r1": 1000, "a/r2": 1000}))
+	inFirst := 0
+	w.cloud.Fail = func(r provider.Request) string {
+		if inFirst++; r.Domain == "a/r1" && inFirst > 5 {
+			return "insufficient capacity"
+		}
+		return ""
+	}
+	east := w.operator("east")
+	east.booked = true
+	gang := nodes(0, 8, true)
+	gang.Profile.Group.TopologyKey = "topology.kubernetes.io/rack"
+	gang.ID = gang.Profile.ID()
+	w.demand("east", gang)
+	w.advance(3 * time.Second)
+	if !w.feed("east").Survey {
+		t.Fatal("the autoscaler does not ask whether members run")
+	}
+	east.standing = map[string]map[string]int32{}
+	for _, m := range w.cloud.Machines() {
+		east.standing[m.ID] = map[string]int32{}
+	}
+	w.send("east")
+	w.advance(2 * time.Minute)
+	machines := w.cloud.Machines()
+	if len(machines) != 8 || slices.ContainsFunc(machines, func(m provider.Request) bool { return m.Domain != "a/r2" }) {
+		t.Errorf("the machines are %v, want 8 in the second rack", machines)
 	}
 }
 

@@ -75,8 +75,8 @@ type operator struct {
 	joins func(machine string) bool
 	// cores returns the real size of a machine's Node; nil: that of the offering.
 	cores func(machine string) int64
-	// gated: no pod is bound, as for a workload that is not admitted.
-	gated bool
+	// booked: its needs are requests without pods, as for a workload that is not admitted. None of them is pending.
+	booked bool
 	// slow: it does not finish drains.
 	slow bool
 	// drainedAt records when it gave each machine back.
@@ -210,6 +210,9 @@ func (o *operator) allocatable(m provider.Request) capacity.Resources {
 // bind simulates the scheduler: it binds the largest pods first, each to the first Ready node with room, and gangs only
 // completely. The others are pending. It reports whether this has changed.
 func (w *world) bind(o *operator) (changed bool) {
+	if o.booked {
+		return false
+	}
 	free := map[string]int64{}
 	for _, m := range w.cloud.Machines() {
 		if o.nodes[m.ID] {
@@ -227,7 +230,7 @@ func (w *world) bind(o *operator) (changed bool) {
 		for _, node := range nodes {
 			room += free[node] / size
 		}
-		if g := need.Profile.Group; o.gated || g != nil && room < int64(g.MinCount) {
+		if g := need.Profile.Group; g != nil && room < int64(g.MinCount) {
 			nodes = nil
 		}
 		for _, node := range nodes {

@@ -69,6 +69,7 @@ func Make(offerings []capacity.Offering, cluster *Cluster) Plan {
 		}
 	}
 	slices.SortStableFunc(plan.Launches, func(a, b Launch) int { return a.at().compare(b.at()) })
+	plan.NeedsStanding = plan.NeedsStanding || p.needsSurvey
 	plan.Retiring = retiring(p.placement)
 	plan.Verdicts = verdicts(p.placement, p.reasons)
 	plan.Wants = wants(p.placement, plan.Verdicts)

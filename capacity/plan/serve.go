@@ -15,6 +15,8 @@ type planner struct {
 	repacked bool
 	// corrected: verify has taken back places. Moving pods to save a node may have caused that, so no more pods are moved.
 	corrected bool
+	// needsSurvey: a gang would move if a survey showed that no member runs.
+	needsSurvey bool
 }
 
 func newPlanner(offerings []capacity.Offering, in *Cluster) *planner {

@@ -26,6 +26,9 @@ func (p *planner) placeTogether(u *unit) {
 			return
 		}
 		if !p.giveUp(u) {
+			if p.moveBooked(u, domains) {
+				return
+			}
 			p.explain(u, fmt.Sprintf("needs %d members in one %s; some run in %s, which has room for %d", u.required(), keys, w.text(), p.in.round(placed)))
 			return
 		}
@@ -57,6 +60,28 @@ func (p *planner) moveOpenSet(u *unit, domains map[string]where) bool {
 			p.placeAll(u, best.where)
 		}
 		return best.placed > placed
+	})
+}
+
+// moveBooked moves a gang that only seems to run to a domain with room for all of it. Requests without pods are not pending either, so only a
+// survey shows that no member runs.
+func (p *planner) moveBooked(u *unit, domains map[string]where) bool {
+	surveyed := true
+	for _, h := range p.hosts[:len(p.machines)] {
+		pods, known := p.in.Standing[h.machine.ID]
+		if slices.ContainsFunc(u.demands, func(d *demand) bool { return d.Pending > 0 || pods[d.ID] > 0 }) {
+			return false
+		}
+		surveyed = surveyed && (known || !h.active() || h.membersOf(u) == 0)
+	}
+	return p.try(func() bool {
+		p.withdraw(u, everyHost)
+		best := p.bestDomain(u, domains)
+		if best.placed < u.total {
+			return false
+		}
+		p.needsSurvey = p.needsSurvey || !surveyed
+		return surveyed && p.placeAll(u, best.where) == u.total
 	})
 }
 

@@ -8,14 +8,16 @@ import (
 )
 
 // markPartial updates the fields awaits and partial of the machines after a plan. A need is served if all of its pods have a place on Ready
-// nodes, or if one of them runs.
+// nodes, or if some run while others are pending. That none is pending proves nothing: requests without pods, as of Kueue's check, never are.
 func markPartial(d *demand, machines *machines, verdicts []plan.Verdict) {
 	if !slices.ContainsFunc(machines.sorted(), func(m *machine) bool { return m.awaits != "" || m.inFlight() }) {
 		return
 	}
 	waits := map[string]bool{}
 	for _, v := range verdicts {
-		waits[v.NeedID] = v.State != plan.VerdictMet && d.running(v.NeedID) == 0
+		if n := d.needs[v.NeedID]; n != nil {
+			waits[n.ID] = v.State != plan.VerdictMet && (n.Pending == 0 || n.Pending == n.Count)
+		}
 	}
 	for _, m := range machines.sorted() {
 		if m.awaits == "" && !m.inFlight() {
