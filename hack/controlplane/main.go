@@ -1,6 +1,6 @@
 // Command controlplane builds the control plane for tests and the playground from the modules in programs/go.mod: etcd, kube-apiserver,
-// kube-controller-manager, kubectl, kwok and the Kueue manager. `make control-plane` runs it. With -own it builds Drover's programs, for
-// `make binaries`.
+// kube-controller-manager, kubectl, kwok, and the controllers of Kueue, JobSet and LeaderWorkerSet. `make control-plane` runs it. With -own it
+// builds Drover's programs, for `make binaries`.
 //
 // It does not build programs that are up to date, or in KUBEBUILDER_ASSETS. It uses only the standard library, so it starts without downloads.
 package main
@@ -34,9 +34,9 @@ func main() {
 	if *own {
 		err = runOwn(ctx, "bin", newScreen(os.Stdout))
 	} else {
-		wanted := programs
+		wanted := slices.Concat(programs, jobPrograms)
 		if *node {
-			wanted = append(slices.Clone(programs), nodePrograms...)
+			wanted = append(wanted, nodePrograms...)
 		}
 		err = run(ctx, *dir, wanted, os.Getenv("KUBEBUILDER_ASSETS"), *force, newScreen(os.Stdout))
 	}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -38,6 +39,12 @@ var programs = []program{
 	{name: "kube-controller-manager", pkg: "k8s.io/kubernetes/cmd/kube-controller-manager", module: "k8s.io/kubernetes",
 		weight: 150},
 	{name: "kueue", pkg: "sigs.k8s.io/kueue/cmd/kueue", module: "sigs.k8s.io/kueue", weight: 120, stamp: stampKueue},
+}
+
+// jobPrograms are the controllers of other kinds of jobs. They share nearly all packages with Kueue.
+var jobPrograms = []program{
+	{name: "jobset", pkg: "sigs.k8s.io/jobset", module: "sigs.k8s.io/jobset", weight: 10},
+	{name: "lws", pkg: "sigs.k8s.io/lws/cmd", module: "sigs.k8s.io/lws", weight: 10},
 }
 
 // nodePrograms are the other programs of a kind node.
@@ -116,7 +123,7 @@ func (p program) ldflags(versions map[string]string) string {
 func moduleVersions(ctx context.Context) (map[string]string, error) {
 	args := []string{"-C", modulesDir, "list", "-m", "-f", "{{.Path}} {{.Version}}"}
 	seen := map[string]bool{}
-	for _, p := range programs {
+	for _, p := range slices.Concat(programs, jobPrograms) {
 		if !seen[p.module] {
 			args = append(args, p.module)
 			seen[p.module] = true

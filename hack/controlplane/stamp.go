@@ -77,7 +77,7 @@ func quickSum(ctx context.Context) (string, error) {
 		}
 		parts = append(parts, string(data))
 	}
-	for _, p := range programs {
+	for _, p := range slices.Concat(programs, jobPrograms) {
 		// The flags without versions, which are in go.mod.
 		parts = append(parts, p.name, p.pkg, p.ldflags(nil))
 	}

@@ -145,7 +145,7 @@ func (h hooks) wanted(rules []admissionregistrationv1.RuleWithOperations) bool {
 		for _, group := range rule.APIGroups {
 			switch {
 			case group == "kueue.x-k8s.io", group == "batch",
-				group == "" && slices.Contains(h.frameworks, "pod"),
+				group == "" && (slices.Contains(h.frameworks, "pod") || slices.Contains(h.frameworks, frameworkLeaderWorkerSet)),
 				group != "" && slices.ContainsFunc(h.frameworks, func(f string) bool { return strings.HasPrefix(f, group+"/") }):
 				return true
 			}
