@@ -71,7 +71,7 @@ func startMultiKueue(s *StoryRun) *multiKueueRun {
 	s.try(func() (err error) {
 		m.fleet, err = multikueue.Start(s.ctx, multikueue.Options{
 			Dir: filepath.Join(s.p.Dir, "multikueue"), Namespace: s.namespace, Offerings: list.Offerings, Provisioning: 2 * time.Second,
-			Policy:     configv1alpha1.PolicyConfig{ConsolidationDelay: seconds(2), CollapseHold: seconds(2)},
+			Policy:     configv1alpha1.PolicyConfig{ConsolidationDelay: seconds(2), CollapseHold: seconds(2), FailedRetention: seconds(5)},
 			Dispatcher: configv1alpha1.DispatcherConfig{Enabled: true},
 		})
 		return err
