@@ -239,3 +239,19 @@ func TestOthersGetTheMachinesOfAGangThatIsDeleted(t *testing.T) {
 	w.advance(2 * time.Minute)
 	w.wantActive("early", 6)
 }
+
+func TestADispatcherDoesNotSeeWhatAGuaranteedGangCollects(t *testing.T) {
+	w := newWorld(t, guaranteeing(false, map[string]int32{"late": 5}), cpu4(byZone{"a": 12}))
+	w.demand("early", nodes(0, 9, false))
+	w.advance(time.Minute)
+	w.demand("late", nodes(0, 5, true))
+	w.advance(time.Minute)
+	if early, late := w.view("early").Pools[0].Free, w.view("late").Pools[0].Free; early != 0 || late != 3 {
+		t.Errorf("%d machines are free for early and %d for late, want 0 and 3", early, late)
+	}
+	w.demand("late")
+	w.advance(time.Minute)
+	if free := w.view("early").Pools[0].Free; free != 3 {
+		t.Errorf("%d machines are free after the gang is deleted, want 3", free)
+	}
+}

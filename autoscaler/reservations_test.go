@@ -252,7 +252,7 @@ func TestAViewHasWhatTheClusterMayLaunch(t *testing.T) {
 	w.advance(time.Minute)
 	w.reserve("east", "job", byZone{"a": 1}, nil)
 	w.reserve("west", "job", byZone{"a": 10}, nil)
-	want := []*fleetpb.Pool{{Offering: "cpu-4", Domain: "a", Total: 100, Free: 87, Available: 4, Cost: 1, ProvisioningTime: durationpb.New(time.Minute),
+	want := []*fleetpb.Pool{{Offering: "cpu-4", Domain: "a", Total: 7, Free: 87, Available: 4, Cost: 1, ProvisioningTime: durationpb.New(time.Minute),
 		Shape: &fleetpb.NodeShape{Resources: map[string]string{"cpu": "3500m", "pods": "109"},
 			Labels: map[string]string{"node.kubernetes.io/instance-type": "cpu-4", "topology.kubernetes.io/zone": "a"}}}}
 	if diff := cmp.Diff(want, w.view("east").Pools, protocmp.Transform()); diff != "" {

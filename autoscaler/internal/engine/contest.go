@@ -49,6 +49,31 @@ func (s *contest) rivals(now time.Time) (out []plan.Rival) {
 	return out
 }
 
+// owed returns the free machines that no dispatcher may reserve for a cluster: those that other clusters wait for and are guaranteed, or
+// have preempted.
+func (s *contest) owed(cluster string) map[pool]int32 {
+	type key struct {
+		cluster string
+		at      pool
+	}
+	each, out := map[key]int32{}, map[pool]int32{}
+	for _, r := range s.waiting() {
+		k := key{r.ID, pool{r.Offering, r.Domain}}
+		if r.Has+r.AtOnce <= min(r.Guaranteed, s.fleet.stock.total(k.at)) {
+			each[k] = max(each[k], min(r.Machines, r.Guaranteed-r.Has))
+		}
+		if c := s.own[r.ID]; c != nil { // the claims of other replicas are subtracted from the stock already
+			each[k] = max(each[k], machinesIn(c.claims.elsewhere, k.at))
+		}
+	}
+	for k, n := range each {
+		if k.cluster != cluster {
+			out[k.at] += n
+		}
+	}
+	return out
+}
+
 // othersWant reports whether another cluster than this one waits for machines of a pool.
 func (s *contest) othersWant(cluster string, at pool) bool {
 	inPool := func(w plan.Want) bool { return pool{w.Offering, w.Domain} == at }

@@ -19,8 +19,11 @@ import (
 // poolsOf returns the pools that a cluster may use, with their exact stock.
 func poolsOf(now time.Time, c *cluster) (out []*fleetpb.Pool) {
 	sizes, closed, remaining := c.machines.expectedSizes(), c.machines.backoffs.closed(now), c.stock.remaining()
-	// A limit on the rate only delays launches.
-	bounds := slices.DeleteFunc(limits(now, c.machines, c.demand.last.Quotas), func(l plan.Limit) bool { return l.Unit == plan.UnitLaunches })
+	boundsOf := func(s *machines) []plan.Limit {
+		// A limit on the rate only delays launches.
+		return slices.DeleteFunc(limits(now, s, c.demand.last.Quotas), func(l plan.Limit) bool { return l.Unit == plan.UnitLaunches })
+	}
+	bounds, whole, owed := boundsOf(c.machines), boundsOf(&machines{scope: c.scope}), c.contest.owed(c.id)
 	var offerings []*provider.Offering // of each row
 	for i := range c.stock.offerings {
 		o := &c.stock.offerings[i]
@@ -35,7 +38,8 @@ func poolsOf(now time.Time, c *cluster) (out []*fleetpb.Pool) {
 			labels := map[string]string{}
 			maps.Copy(labels, o.Labels)
 			maps.Copy(labels, d.Labels)
-			row := &fleetpb.Pool{Offering: o.Name, Domain: d.Name, Free: remaining[i].Domains[j].Available, Total: d.Available,
+			row := &fleetpb.Pool{Offering: o.Name, Domain: d.Name, Total: d.Available,
+				Free:         max(remaining[i].Domains[j].Available-owed[pool{o.Name, d.Name}], 0),
 				StockUnknown: o.StockUnknown, Cost: o.Cost, Shape: &fleetpb.NodeShape{Labels: labels, Taints: wire.TaintsToProto(o.Taints),
 					Resources: besideDaemons(allocatable, c.demand.last.Daemons, labels, o.Taints).Strings()}}
 			if !slices.Contains(closed[o.Name], d.Name) {
@@ -50,15 +54,22 @@ func poolsOf(now time.Time, c *cluster) (out []*fleetpb.Pool) {
 			out, offerings = append(out, row), append(offerings, o)
 		}
 	}
-	const roundingError = 1e-9
 	for i, row := range out {
-		for k := range bounds {
-			if use := useOf(&bounds[k], offerings[i], row.Shape.Labels); use > 0 {
-				row.Available = int32(min(float64(row.Available), max(math.Floor(bounds[k].Left/use+roundingError), 0)))
-			}
-		}
+		row.Available = within(bounds, row.Available, offerings[i], row.Shape.Labels)
+		row.Total = within(whole, row.Total, offerings[i], row.Shape.Labels)
 	}
 	return out
+}
+
+// within returns how many of n new machines the limits allow.
+func within(bounds []plan.Limit, n int32, o *provider.Offering, labels map[string]string) int32 {
+	const roundingError = 1e-9
+	for k := range bounds {
+		if use := useOf(&bounds[k], o, labels); use > 0 {
+			n = int32(min(float64(n), max(math.Floor(bounds[k].Left/use+roundingError), 0)))
+		}
+	}
+	return n
 }
 
 // useOf returns how much of a limit a new machine uses.

@@ -2,14 +2,17 @@ package dispatch
 
 import (
 	"fmt"
+	"math"
 	"slices"
+	"time"
 
+	"github.com/drover-sh/drover/internal/backoff"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
 // collect keeps the room and the stock that are free for a job that no option can carry yet, so that later jobs do not get them. It does so
 // where the fewest machines are missing, and returns that cluster; none if the whole stock could never carry the job.
-func (p *pass) collect(options []*option) (cluster string, reserve machines) {
+func (p *pass) collect(options []*option, t *turns) (cluster string, reserve machines) {
 	var best *collection
 	for _, o := range options {
 		if !o.short {
@@ -22,11 +25,11 @@ func (p *pass) collect(options []*option) (cluster string, reserve machines) {
 			}
 		}
 	}
-	if best == nil {
+	if best == nil || !t.allow(p.now, best.missing) {
 		return "", nil
 	}
 	best.worker.room.Hold(room.Holding{PodSets: best.sets})
-	p.take(best.worker, best.reserve)
+	p.take(best.worker, best.reserve, 1)
 	best.lost += fmt.Sprintf("; it collects machines here as they become free, and lacks %d of %d", best.missing, best.needed)
 
 	// Empty nodes of the same pools in other clusters return to the stock only if no later job gets them.
@@ -40,12 +43,37 @@ func (p *pass) collect(options []*option) (cluster string, reserve machines) {
 	return best.worker.name, best.reserve
 }
 
-// wholeStock returns the stock of a pool if all its machines were free. It is 0 if the worker could not get them anyway.
+// wholeStock returns the stock of a pool if all its machines were free. An unknown stock cannot be collected.
 func wholeStock(from *pool) int32 {
-	if from.limited() {
+	if from.unknown {
 		return 0
 	}
 	return from.total
+}
+
+// A job stops collecting when it has got no nearer for a turn, as the pods on the missing machines may never end. After a pause of the same length
+// it begins again. The turn doubles, so that it outlasts long jobs.
+const firstTurn, longestTurn = time.Hour, 7 * 24 * time.Hour
+
+// turns has how far a job has got with collecting.
+type turns struct {
+	failed int
+	// missing is the fewest machines that it has lacked in this turn, first at since. Before since, it pauses.
+	missing int32
+	since   time.Time
+}
+
+func (t *turns) allow(now time.Time, missing int32) bool {
+	switch turn := backoff.Doubled(firstTurn, t.failed, longestTurn); {
+	case now.Before(t.since):
+		return false
+	case t.since.IsZero() || missing < t.missing:
+		t.missing, t.since = missing, now
+	case now.Sub(t.since) >= turn:
+		*t = turns{t.failed + 1, math.MaxInt32, now.Add(turn)}
+		return false
+	}
+	return true
 }
 
 // collection is what a job has of the machines that it needs in some pools.

@@ -56,7 +56,7 @@ func TestAGangThatCanNeverRunBlocksNoOther(t *testing.T) {
 	f := newFleet(t)
 	f.offer("h100", "r1", 4, time.Minute, 1, "east")
 	f.offer("a100", "r1", 8, time.Minute, 2, "west")
-	f.views["west"].Pools[0].Available = 4 // a limit
+	f.views["west"].Pools[0].Available, f.views["west"].Pools[0].Total = 4, 4 // a limit
 	f.submit("above-the-stock", 17)
 	f.now = f.now.Add(time.Hour)
 	f.submit("a", 4)
@@ -68,4 +68,49 @@ func TestAGangThatCanNeverRunBlocksNoOther(t *testing.T) {
 	f.now = f.now.Add(5 * time.Minute)
 	f.submit("b", 4)
 	f.expect("a: east h100, 4 h100/r1 for east", "above-the-limit: NoCapacity", "b: west a100, 4 a100/r1 for west")
+}
+
+func TestAGangCollectsWithinTheLimitOfItsCluster(t *testing.T) {
+	f := newFleet(t)
+	f.offer("h100", "r1", 10, time.Minute, 1, "east")
+	f.views["east"].Pools[0].Available = 2
+	f.submit("large", 8)
+	f.now = f.now.Add(5 * time.Minute)
+	f.submit("small", 2)
+	for range 2 {
+		f.expect("large: Collecting, 2 h100/r1 for east", "small: NoCapacity")
+	}
+}
+
+func TestAGangPausesIfTheLastMachinesNeverBecomeFree(t *testing.T) {
+	f := newFleet(t)
+	f.offer("h100", "r1", 14, time.Minute, 1, "east")
+	f.submit("large", 16)
+	for _, step := range []struct {
+		after time.Duration
+		freed int32
+		want  string
+	}{
+		{5 * time.Minute, 0, "Collecting, 14 h100/r1 for east"}, {59 * time.Minute, 1, "Collecting, 15 h100/r1 for east"},
+		{59 * time.Minute, 0, "Collecting, 15 h100/r1 for east"}, {time.Minute, 0, "NoCapacity"}, {59 * time.Minute, 0, "NoCapacity"},
+		{time.Minute, 0, "Collecting, 15 h100/r1 for east"}, {119 * time.Minute, 0, "Collecting, 15 h100/r1 for east"}, {time.Minute, 0, "NoCapacity"},
+	} {
+		f.now = f.now.Add(step.after)
+		f.free("h100", "r1", step.freed)
+		f.expect("large: " + step.want)
+	}
+}
+
+func TestWhatWasCollectedIsReservedAgainBeforeItExpires(t *testing.T) {
+	f := newFleet(t)
+	f.offer("h100", "r1", 14, time.Minute, 1, "east")
+	f.submit("large", 16)
+	f.now = f.now.Add(5 * time.Minute)
+	f.pass()
+	for _, renewed := range []bool{false, true, false} {
+		f.now = f.now.Add(5 * time.Minute)
+		if _, d := f.decide(); (d[0].Reserve != nil) != renewed {
+			t.Errorf("at %s: reserves %v", f.now, d[0].Reserve)
+		}
+	}
 }

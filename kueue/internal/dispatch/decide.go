@@ -42,7 +42,12 @@ type Dispatcher struct {
 type history struct {
 	// troubled is since when the job's worker cannot start it; zero: it can.
 	troubled time.Time
+	// copies are the UIDs of its workloads in that worker, by name.
+	copies   map[string]string
 	failures map[target]failure
+	turns    turns
+	// reserved is when its reservation was last written.
+	reserved time.Time
 }
 
 // target is a cluster and its flavors, as in the annotation.
@@ -86,7 +91,10 @@ func (d *Dispatcher) Decide(now time.Time, jobs []*Job, views map[string]View) (
 	kept := map[Release]bool{}
 	var waiting []*Job
 	for _, j := range jobs {
-		if !j.admitted && (j.cluster == "" || p.fails(j)) {
+		if w := p.admittedElsewhere(j); w != nil {
+			decisions = append(decisions, Decision{Job: j, Reason: ReasonDispatched, Cluster: w.name, Flavors: j.flavors,
+				Lines: []string{"cluster " + w.name + ": chosen (it has admitted the workload of an earlier attempt)"}})
+		} else if !j.admitted && (j.cluster == "" || p.fails(j)) {
 			waiting = append(waiting, j)
 		} else if w := p.workers[j.cluster]; w != nil && p.holdRoom(j, w) {
 			kept[Release{j.cluster, j.ID}] = true
@@ -95,10 +103,8 @@ func (d *Dispatcher) Decide(now time.Time, jobs []*Job, views map[string]View) (
 	// All other reservations are decided anew, in the order of the queue. So two jobs never keep half of the machines each.
 	for _, w := range p.workers {
 		for id, reserved := range w.reservations {
-			for name, n := range reserved {
-				if !kept[Release{w.name, id}] {
-					p.free[name] += n
-				}
+			if !kept[Release{w.name, id}] {
+				p.take(w, reserved, -1)
 			}
 		}
 	}
@@ -106,7 +112,10 @@ func (d *Dispatcher) Decide(now time.Time, jobs []*Job, views map[string]View) (
 		next, reserve := p.choose(j)
 		if len(reserve) > 0 {
 			kept[Release{next.Cluster, j.ID}] = true
-			if !maps.Equal(reserve, p.workers[next.Cluster].reservations[j.ID]) || next.Reason == ReasonDispatched {
+			h, changed := p.histories[j.ID], !maps.Equal(reserve, p.workers[next.Cluster].reservations[j.ID])
+			// A reservation lasts a little longer than StartTimeout.
+			if changed || next.Reason == ReasonDispatched || now.Sub(h.reserved) >= d.StartTimeout/2 {
+				h.reserved = now
 				next.Reserve = &fleetpb.Reservation{Id: j.ID, Machines: reserve.rows()}
 			}
 		}
@@ -144,6 +153,20 @@ func (d *Dispatcher) newPass(now time.Time, jobs []*Job, views map[string]View) 
 	return p
 }
 
+// admittedElsewhere returns a worker that has admitted the job after it lost the nomination. MultiKueue starts the job there, but Kueue
+// accepts that only of a nominated cluster.
+func (p *pass) admittedElsewhere(j *Job) *worker {
+	admits := func(name string) bool {
+		w := p.workers[name]
+		return w != nil && w.away == "" && w.workloads[nameOf(j.Workloads[0])].GetState() == StateAdmitted
+	}
+	if i := slices.IndexFunc(j.clusters, admits); i >= 0 && !j.admitted && !admits(j.cluster) {
+		p.histories[j.ID].troubled, p.histories[j.ID].copies = time.Time{}, nil
+		return p.workers[j.clusters[i]]
+	}
+	return nil
+}
+
 // fails reports whether a nominated job has to go elsewhere, and records that.
 func (p *pass) fails(j *Job) bool {
 	h := p.histories[j.ID]
@@ -169,15 +192,26 @@ func (p *pass) trouble(j *Job) (string, time.Duration) {
 	switch {
 	case w == nil || !slices.Contains(j.clusters, j.cluster):
 		return "the cluster is not in the MultiKueueConfig", 0
-	case p.now.Sub(j.nominated) >= p.StartTimeout:
-		return fmt.Sprintf("it was not admitted within %s", p.StartTimeout), 0
 	case w.blind:
 		return "", 0
+	case p.now.Sub(j.nominated) >= p.StartTimeout:
+		return fmt.Sprintf("it was not admitted within %s", p.StartTimeout), 0
 	case w.away != "":
 		return w.away, patience
 	}
+	h := p.histories[j.ID]
+	if h.copies == nil {
+		h.copies = map[string]string{}
+	}
 	for _, wl := range j.Workloads {
-		switch there := w.workloads[nameOf(wl)]; {
+		there := w.workloads[nameOf(wl)]
+		// The copy of an earlier attempt may still be reported, but it does not wait for nodes.
+		if there.GetState() == StateWaiting && h.copies[there.Name] == "" {
+			h.copies[there.Name] = there.Uid
+		}
+		switch {
+		case there != nil && cmp.Or(h.copies[there.Name], there.Uid) != there.Uid:
+			return "its admission check has timed out there", 0
 		case there.GetState() == StateShort:
 			return cmp.Or(there.Message, "it got no nodes"), shortPatience
 		case there.GetState() == StateQueued && there.Message != "":
@@ -211,7 +245,8 @@ func (p *pass) holdRoom(j *Job, w *worker) bool {
 
 // choose decides about a waiting job, takes its capacity, and returns the machines to reserve.
 func (p *pass) choose(j *Job) (Decision, machines) {
-	p.histories[j.ID].troubled = time.Time{}
+	h := p.histories[j.ID]
+	h.troubled, h.copies = time.Time{}, nil
 	options := p.options(j)
 	d := Decision{Job: j, Reason: ReasonNoCapacity}
 	var reserve machines
@@ -220,11 +255,11 @@ func (p *pass) choose(j *Job) (Decision, machines) {
 		best := options[0]
 		d.Reason, d.Cluster, d.Flavors, reserve = ReasonDispatched, best.worker.name, best.flavors, best.machines
 		best.worker.room.Hold(room.Holding{PodSets: best.sets})
-		p.take(best.worker, reserve)
+		p.take(best.worker, reserve, 1)
 	case !slices.ContainsFunc(options, func(o *option) bool { return o.worker.away == "" }):
 		d.Reason = ReasonWorkersAway
 	case p.now.Sub(j.Workloads[0].CreationTimestamp.Time) >= p.CollectAfter:
-		if d.Cluster, reserve = p.collect(options); d.Cluster != "" {
+		if d.Cluster, reserve = p.collect(options, &h.turns); d.Cluster != "" {
 			d.Reason = ReasonCollecting
 		}
 	}
@@ -237,10 +272,14 @@ func (p *pass) choose(j *Job) (Decision, machines) {
 // available returns how many machines of a pool its worker can still get.
 func (p *pass) available(from *pool) int32 { return min(p.free[from.poolName], from.limit) }
 
-func (p *pass) take(w *worker, taken machines) {
+// take subtracts machines from the stock and from the worker's limits; with the sign -1 it returns them.
+func (p *pass) take(w *worker, taken machines, sign int32) {
+	for name, n := range taken {
+		p.free[name] -= sign * n
+	}
 	for _, from := range w.pools {
-		if p.free[from.poolName] -= taken[from.poolName]; from.limited() {
-			from.limit -= taken[from.poolName]
+		if from.limited() {
+			from.limit -= sign * taken[from.poolName]
 		}
 	}
 }

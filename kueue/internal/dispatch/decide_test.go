@@ -11,6 +11,7 @@ import (
 	kueueconstants "sigs.k8s.io/kueue/pkg/controller/constants"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/kueue/internal/podsets"
 )
 
 func TestRoomComesFirstThenTheStartThenThePrice(t *testing.T) {
@@ -125,7 +126,7 @@ func TestNothingChangesWhileTheAutoscalerIsAway(t *testing.T) {
 	away := View{Err: errors.New("Unavailable")}
 	f.views = map[string]View{"east": away, "west": away}
 	f.decide()
-	f.now = f.now.Add(time.Minute)
+	f.now = f.now.Add(time.Hour)
 	releases, decisions := f.decide()
 	if len(releases) > 0 || len(decisions) != 1 || decisions[0].Job.ID != "b" || decisions[0].Reason != ReasonWorkersAway {
 		t.Fatalf("releases %v, decisions %+v", releases, decisions)
@@ -182,4 +183,44 @@ func TestAWorkerWithoutTheQueueOrWithAnInvalidReportAffectsNoOther(t *testing.T)
 	f.views["east"].Room.Nodes[0].Shape.Resources[gpu] = "many"
 	f.submit("b", 4)
 	mentions(t, f.expect("a: west h100, 4 h100/r1 for west", "b: west h100, 4 h100/r1 for west")["b"], "its report is invalid: nodes[0]", "many")
+}
+
+func TestAWorkerThatAdmitsLateIsNominatedAgain(t *testing.T) {
+	f := newFleet(t)
+	f.offer("h100", "r1", 4, time.Minute, 1, "east")
+	f.offer("a100", "r1", 4, time.Minute, 2, "west")
+	f.submit("a", 4)
+	f.pass()
+	connected := f.views["east"]
+	f.views["east"] = View{ClusterView: connected.ClusterView, Inactive: "refused"}
+	f.pass()
+	f.says("east", "a", StateAdmitted, "")
+	f.now = f.now.Add(patience)
+	f.expect("a: west a100, 4 a100/r1 for west")
+	f.views["east"] = connected
+	for range 2 {
+		f.expect("a: east a100")
+	}
+}
+
+func TestACopyThatMultiKueueHasReplacedIsAFailure(t *testing.T) {
+	f := newFleet(t)
+	f.offer("h100", "r1", 4, time.Minute, 1, "east")
+	f.offer("a100", "r1", 4, time.Minute, 2, "west")
+	f.submit("a", 4)
+	f.pass()
+	f.says("east", "a", StateWaiting, "")
+	f.views["east"].Room.Workloads[0].Uid = "first"
+	f.expect("a: east h100, 4 h100/r1 for east")
+	f.views["east"].Room.Workloads[0].Uid = "second"
+	mentions(t, f.expect("a: west a100, 4 a100/r1 for west")["a"], "its admission check has timed out there")
+}
+
+func TestAnElasticJobThatGrowsBeforeItsAdmissionStaysInItsCluster(t *testing.T) {
+	f := newFleet(t)
+	f.offer("h100", "r1", 8, time.Minute, 2, "east")
+	f.offer("a100", "r1", 8, time.Minute, 1, "west")
+	f.says("east", "first", StateWaiting, "")
+	f.submit("second", 4).Annotations[podsets.AnnotationReplaces] = "ns/first"
+	mentions(t, f.expect("second: east h100, 4 h100/r1 for east")["second"], "cluster west: the elastic job has grown, and stays in cluster east")
 }

@@ -36,8 +36,15 @@ type option struct {
 
 // options returns all options of a job, the best first.
 func (p *pass) options(j *Job) (out []*option) {
-	for _, name := range j.clusters {
+	// MultiKueue leaves the copy of a replaced workload where it is. Only its successor ends it.
+	replaced := j.Workloads[0].Annotations[podsets.AnnotationReplaces]
+	pinned := slices.IndexFunc(j.clusters, func(name string) bool { return p.workers[name].workloads[replaced] != nil })
+	for i, name := range j.clusters {
 		w := p.workers[name]
+		if pinned >= 0 && i != pinned {
+			out = append(out, &option{worker: w, lost: "the elastic job has grown, and stays in cluster " + j.clusters[pinned]})
+			continue
+		}
 		if w.away != "" {
 			out = append(out, &option{worker: w, lost: w.away})
 			continue

@@ -97,7 +97,7 @@ func Workloads(copies []kueue.Workload, launching string) (out []*fleetpb.Worker
 	for i := range copies {
 		if wl := &copies[i]; !apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadFinished) {
 			state, message := stateOf(wl, launching)
-			out = append(out, &fleetpb.WorkerWorkload{Name: nameOf(wl), State: state, Message: Shorten(message, maxText)})
+			out = append(out, &fleetpb.WorkerWorkload{Name: nameOf(wl), Uid: string(wl.UID), State: state, Message: Shorten(message, maxText)})
 		}
 	}
 	slices.SortFunc(out, func(a, b *fleetpb.WorkerWorkload) int { return cmp.Compare(a.Name, b.Name) })

@@ -73,7 +73,8 @@ func (m machines) rows() (out []*fleetpb.PoolMachines) {
 // pool is a pool as one worker can use it.
 type pool struct {
 	poolName
-	node    fit.Node
+	node fit.Node
+	// total is the most machines that the worker could ever have.
 	total   int32
 	unknown bool
 	cost    float64

@@ -18,8 +18,8 @@ import (
 const (
 	// LabelPodSet is Kueue's label on a pod with the name of its pod set.
 	LabelPodSet = "kueue.x-k8s.io/podset"
-	// annotationReplaces is Kueue's annotation with the "<namespace>/<name>" of the Workload that this one replaces.
-	annotationReplaces = "kueue.x-k8s.io/workload-slice-replacement-for"
+	// AnnotationReplaces is Kueue's annotation with the "<namespace>/<name>" of the Workload that this one replaces.
+	AnnotationReplaces = "kueue.x-k8s.io/workload-slice-replacement-for"
 )
 
 // Elastic knows the pods of elastic jobs. When such a job grows, Kueue replaces its Workload by one with the full count, and gates the
@@ -44,7 +44,7 @@ func NewElastic(pods []*corev1.Pod, workload func(types.NamespacedName) *kueue.W
 }
 
 // Replaces reports whether the workload was made because its job has grown.
-func Replaces(wl *kueue.Workload) bool { return wl.Annotations[annotationReplaces] != "" }
+func Replaces(wl *kueue.Workload) bool { return wl.Annotations[AnnotationReplaces] != "" }
 
 // Replaced reports whether the workload is finished because its job has grown. Its pods go on.
 func Replaced(wl *kueue.Workload) bool {
@@ -80,7 +80,7 @@ func (e *Elastic) Started(wl *kueue.Workload) map[string]int32 {
 func (e *Elastic) admittedBefore(wl *kueue.Workload) map[string]int32 {
 	for seen := map[string]bool{}; Replaces(wl) && !seen[wl.Name] && !wasEvicted(wl); {
 		seen[wl.Name] = true
-		_, name, _ := strings.Cut(wl.Annotations[annotationReplaces], "/")
+		_, name, _ := strings.Cut(wl.Annotations[AnnotationReplaces], "/")
 		if wl = e.workload(types.NamespacedName{Namespace: wl.Namespace, Name: name}); wl == nil {
 			return nil
 		}

@@ -391,9 +391,11 @@ type WorkerWorkload struct {
 	// namespace/name
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// Queued: it has no quota. Waiting: it has quota, and its nodes are not launched or not Ready yet. Short: the cluster cannot get its nodes.
-	// Admitted: it has passed the check, and `nodes` of the report lacks its room. Running: all its pods have nodes.
-	State         string `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
-	Message       string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
+	// Admitted: it has passed the check, and `nodes` of the report lacks its room.
+	State   string `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
+	Message string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
+	// Of the copy. MultiKueue replaces a copy that the cluster has deactivated.
+	Uid           string `protobuf:"bytes,4,opt,name=uid,proto3" json:"uid,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -445,6 +447,13 @@ func (x *WorkerWorkload) GetState() string {
 func (x *WorkerWorkload) GetMessage() string {
 	if x != nil {
 		return x.Message
+	}
+	return ""
+}
+
+func (x *WorkerWorkload) GetUid() string {
+	if x != nil {
+		return x.Uid
 	}
 	return ""
 }
@@ -580,11 +589,12 @@ type Pool struct {
 	Domain   string                 `protobuf:"bytes,2,opt,name=domain,proto3" json:"domain,omitempty"`
 	// An empty node, with the labels of the domain. Its resources lack what the cluster's DaemonSets take.
 	Shape *NodeShape `protobuf:"bytes,3,opt,name=shape,proto3" json:"shape,omitempty"`
-	// The stock that no machine uses and no reservation holds, in the whole fleet.
+	// The stock that no machine uses and no reservation holds, in the whole fleet. It lacks what other clusters are guaranteed or have
+	// preempted, while they wait for it.
 	Free int32 `protobuf:"varint,4,opt,name=free,proto3" json:"free,omitempty"`
 	// How many of `free` the cluster may launch, within its limits. 0 while its launches in the pool pause after a failure.
 	Available int32 `protobuf:"varint,5,opt,name=available,proto3" json:"available,omitempty"`
-	// The whole stock of the pool.
+	// The most machines that the cluster could have in the pool: the whole stock, within the cluster's limits.
 	Total            int32                `protobuf:"varint,6,opt,name=total,proto3" json:"total,omitempty"`
 	StockUnknown     bool                 `protobuf:"varint,7,opt,name=stock_unknown,json=stockUnknown,proto3" json:"stock_unknown,omitempty"`
 	Cost             float64              `protobuf:"fixed64,8,opt,name=cost,proto3" json:"cost,omitempty"`
@@ -1020,11 +1030,12 @@ const file_fleet_v1alpha1_dispatch_proto_rawDesc = "" +
 	"nodeTaints\x1a=\n" +
 	"\x0fNodeLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"T\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"f\n" +
 	"\x0eWorkerWorkload\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x18\n" +
-	"\amessage\x18\x03 \x01(\tR\amessage\"0\n" +
+	"\amessage\x18\x03 \x01(\tR\amessage\x12\x10\n" +
+	"\x03uid\x18\x04 \x01(\tR\x03uid\"0\n" +
 	"\x0fDescribeRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\x92\x02\n" +
