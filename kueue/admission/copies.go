@@ -13,10 +13,12 @@ import (
 )
 
 // evictedWithoutJob reports whether Kueue has evicted a copy of MultiKueue, and will never release its quota. Kueue leaves that to the
-// controller of the workload's job, and MultiKueue creates the job only after the admission.
+// controller of the workload's job, and MultiKueue creates the job only after the admission. The same goes for a workload that was made
+// without a job, if it is evicted for a move.
 func evictedWithoutJob(wl *kueue.Workload) bool {
 	is := func(condition string) bool { return apimeta.IsStatusConditionTrue(wl.Status.Conditions, condition) }
-	return isCopy(wl) && len(wl.OwnerReferences) == 0 && is(kueue.WorkloadEvicted) && is(kueue.WorkloadQuotaReserved) && !is(kueue.WorkloadAdmitted)
+	return (isCopy(wl) || courseOf(wl).Move != nil) && len(wl.OwnerReferences) == 0 &&
+		is(kueue.WorkloadEvicted) && is(kueue.WorkloadQuotaReserved) && !is(kueue.WorkloadAdmitted)
 }
 
 // finishEviction releases the quota of a workload and queues it again, as the controller of its job would.

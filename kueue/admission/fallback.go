@@ -96,6 +96,13 @@ func (f *fallback) consider(it *waiter, a *assessment, class bool) *verdict {
 	case a.outlook != noCapacity:
 		v.but = "the workload has flavor " + v.assigned
 		return v
+	case a.reason == ReasonHintsStale:
+		// Hints are confirmed one by one, so the next may show capacity in the assigned flavors.
+		v.but = "it is unknown whether flavor " + v.assigned + " has"
+		return v
+	case a.reason == ReasonNoOffering && f.world.Now.Before(f.offeringsKnownAt()):
+		v.but, f.next = "an offering for flavor "+v.assigned+" may be published in a moment", sooner(f.next, f.offeringsKnownAt())
+		return v
 	}
 	if a.never && !v.course.ignored() && !it.w.dispatched {
 		a.never = !slices.ContainsFunc(v.others(), func(o *option) bool { return !o.never && o.reason != ReasonNoOffering })
@@ -120,6 +127,11 @@ func (f *fallback) consider(it *waiter, a *assessment, class bool) *verdict {
 		v.course.moveTo(it.object, choicesOf(targets), f.world.Now)
 	}
 	return v
+}
+
+// offeringsKnownAt returns when a missing offering is reason enough for a move. That is sooner than for a rejection, which is final.
+func (f *fallback) offeringsKnownAt() time.Time {
+	return f.world.hintsCompleteAt().Add(-hintsDelay * 3 / 4)
 }
 
 // unreliable reports whether the hints will soon show nodes again where a launch has just got none.

@@ -101,8 +101,8 @@ func (r *flavorRig) kueue(names ...string) {
 			return !slices.Contains(r.noQuota, f) && (!r.gate || !restricted || slices.Contains(flavors.Parse(list), f))
 		})
 		switch {
-		case isCopy(wl) && state == kueue.CheckStateRetry:
-			// A copy of MultiKueue has no job yet, whose controller would release the quota.
+		case len(wl.OwnerReferences) == 0 && state == kueue.CheckStateRetry:
+			// There is no job, whose controller would release the quota.
 			wl.Status.AdmissionChecks[0].State = kueue.CheckStatePending
 			wl.Status.SchedulingStats = &kueue.SchedulingStats{Evictions: []kueue.WorkloadSchedulingStatsEviction{{Count: evictions(wl) + 1}}}
 			apimeta.SetStatusCondition(&wl.Status.Conditions, metav1.Condition{
@@ -410,6 +410,26 @@ func TestAPodThatIsTooLargeForOneFlavorIsNotRejected(t *testing.T) {
 	r.is("w", "admitted in c", 1)
 }
 
+func TestAWorkloadDoesNotLeaveAFlavorWhoseHintIsStale(t *testing.T) {
+	r := newFlavorRig(t, hintMode, 4, 4, 0)
+	var hint fleetv1alpha1.AvailableCapacity
+	if err := r.client.Get(t.Context(), client.ObjectKey{Namespace: "fleet-system", Name: "a"}, &hint); err != nil {
+		t.Fatal(err)
+	}
+	r.update(&hint, func() { hint.Status.ObservedTime = nil })
+	r.submit("w", 4)
+	r.settle("w")
+	r.is("w", "waits in a", 0)
+	if err := r.client.Delete(t.Context(), &hint); err != nil {
+		t.Fatal(err)
+	}
+	r.settle("w")
+	r.is("w", "waits in a", 0) // the hints are changing
+	r.wait(3 * time.Second)
+	r.settle("w")
+	r.is("w", "admitted in b", 1)
+}
+
 func TestADispatchedWorkloadGoesToItsFlavorAndStays(t *testing.T) {
 	r := newFlavorRig(t, hintMode, 9, 9, 9)
 	r.submit("w", 4, annotated(fleetv1alpha1.AnnotationDispatchedFlavors, "b"), func(wl *kueue.Workload) {
@@ -445,6 +465,8 @@ func TestASliceOfARunningJobDoesNotMove(t *testing.T) {
 // submitVariant creates the variant of a flavor, with the name of the flavor.
 func (r *flavorRig) submitVariant(flavor string) {
 	r.t.Helper()
+	parent := &kueue.Workload{ObjectMeta: metav1.ObjectMeta{Namespace: flavor, Name: "parent", Labels: map[string]string{labelParent: "true"}}}
+	r.create(parent) // the rig has a namespace for each workload
 	r.submit(flavor, 4, annotated(flavors.AnnotationAllowed, flavor), func(wl *kueue.Workload) {
 		wl.OwnerReferences = []metav1.OwnerReference{{APIVersion: kueue.SchemeGroupVersion.String(), Kind: "Workload", Name: "parent", UID: "parent", Controller: ptr.To(true)}}
 	})
@@ -483,4 +505,11 @@ func TestNodesArePromisedToOneVariantAndTheOthersKeepTheirQuota(t *testing.T) {
 	r.is("a", "waits in a", 0)
 	r.is("b", "admitted in b", 0)
 	r.is("c", "waits in c", 0)
+	var parent kueue.Workload
+	if err := r.client.Get(t.Context(), client.ObjectKey{Namespace: "b", Name: "parent"}, &parent); err != nil || len(parent.Status.AdmissionChecks) != 1 {
+		t.Fatalf("the parent has the checks %v: %v", parent.Status.AdmissionChecks, err)
+	}
+	if nodes, _ := readPromise(parent.Status.AdmissionChecks[0].PodSetUpdates, "check"); nodes["b"] != 4 {
+		t.Errorf("the job's pods would get the promise %v", nodes)
+	}
 }

@@ -144,6 +144,10 @@ func (p *Pass) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, erro
 			continue // by another of its checks
 		}
 		d, err := p.decide(ctx, f, it)
+		if failed := updateParent(ctx, p.workloads, it.item, d, now); failed != nil {
+			errs = append(errs, err, lag.IgnoreStale(failed))
+			continue
+		}
 		errs = append(errs, err, p.write(ctx, c, it.item, d, now))
 		if p.histories[it.w.Key] = it.history; it.history.reason != d.Reason {
 			it.history.reason, it.history.since = d.Reason, now

@@ -86,7 +86,7 @@ func (s *workloadStore) queue(ctx context.Context, c *cluster, now time.Time) (*
 			j := slices.IndexFunc(wl.Status.AdmissionChecks, func(state kueue.AdmissionCheckState) bool {
 				return string(state.Name) == check.object.Name
 			})
-			if j < 0 || !reserved(wl) && !outlives(wl, &wl.Status.AdmissionChecks[j]) {
+			if j < 0 || isParent(wl) || !reserved(wl) && !outlives(wl, &wl.Status.AdmissionChecks[j]) {
 				continue
 			}
 			it := &item{object: wl, check: check.object.Name, state: &wl.Status.AdmissionChecks[j], course: courseOf(wl)}

@@ -80,6 +80,8 @@ type Observation struct {
 	hasPods bool
 	// outdated: some CapacityRequests have to be replaced or deleted.
 	outdated bool
+	// unconsumable: the request is of an admitted variant of a concurrent admission. Kueue does not tell its pods about the request.
+	unconsumable bool
 	// answer is what the fallback to other flavors says.
 	answer booking.Answer
 }
@@ -185,6 +187,9 @@ func (o Observation) provisioned(since time.Time) Decision {
 	if o.Held == 0 {
 		return o.end(autoscalingv1.BookingExpired, ReasonConsumed,
 			fmt.Sprintf("all %d pods were created and count as demand themselves", o.Total))
+	}
+	if o.unconsumable {
+		return o.end(autoscalingv1.BookingExpired, ReasonConsumed, "the variant is admitted, and its pods count as demand themselves")
 	}
 	left := o.Terms.BookingTTL - o.Now.Sub(since)
 	if left <= 0 {

@@ -57,6 +57,24 @@ func TestDecide(t *testing.T) {
 			release: true, active: true,
 		},
 		{
+			name:       "nothing is requested for a workload that gets its nodes in another flavor",
+			in:         waiting(func(o *Observation) { o.answer.Withheld = "it moves" }),
+			conditions: []condition{{"Provisioned", "False", reasonWithheld, "it moves"}},
+			release:    true, active: true,
+		},
+		{
+			name:       "the message has the note of the fallback",
+			in:         waiting(func(o *Observation) { o.answer.Note = "; turn on the gate" }),
+			conditions: []condition{accepted, {"Provisioned", "False", ReasonWaiting, "Ready nodes have room for 0 of 4 pods; turn on the gate"}},
+			active:     true, again: 14 * time.Minute,
+		},
+		{
+			name:       "the booking of an admitted variant ends, as no pod takes it over",
+			in:         provisioned(func(o *Observation) { o.unconsumable = true }),
+			conditions: []condition{{"BookingExpired", "True", ReasonConsumed, "the variant is admitted, and its pods count as demand themselves"}},
+			active:     true,
+		},
+		{
 			name:       "the provision timeout starts with the quota",
 			in:         waiting(func(o *Observation) { o.Quota, o.Now = epoch.Add(50*time.Minute), epoch.Add(time.Hour) }),
 			conditions: []condition{accepted, {"Provisioned", "False", ReasonWaiting, "Ready nodes have room for 0 of 4 pods"}},

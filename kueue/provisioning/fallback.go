@@ -4,7 +4,9 @@ import (
 	"context"
 
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	autoscalingv1 "k8s.io/autoscaler/cluster-autoscaler/apis/provisioningrequest/autoscaling.x-k8s.io/v1"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/kueue/internal/booking"
 )
@@ -16,6 +18,15 @@ const reasonWithheld = "OtherFlavor"
 func timedOut(pr *autoscalingv1.ProvisioningRequest) bool {
 	failed := meta.FindStatusCondition(pr.Status.Conditions, autoscalingv1.Failed)
 	return failed != nil && failed.Reason == ReasonTimedOut
+}
+
+// isAdmittedVariant reports whether Kueue has admitted a variant that it has made of a workload for one flavor.
+func isAdmittedVariant(wl *kueue.Workload) bool {
+	if wl == nil || !meta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadAdmitted) {
+		return false
+	}
+	owner := metav1.GetControllerOfNoCopy(wl)
+	return owner != nil && owner.Kind == "Workload"
 }
 
 // waitsInFlavor reports whether the request's workload has quota in some flavors, and no nodes there yet. After a timeout, Kueue lets it keep

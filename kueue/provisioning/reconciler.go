@@ -198,7 +198,7 @@ func earlier(pod *corev1.Pod, pr *autoscalingv1.ProvisioningRequest) bool {
 func (r *Reconciler) observe(ctx context.Context, p *pass, e *entry) (o Observation, err error) {
 	o = Observation{
 		Now: r.Clock.Now(), Created: e.pr.CreationTimestamp.Time, Conditions: e.pr.Status.Conditions, Total: int32(len(e.Names())),
-		hasPods: e.hasPods, answer: e.answer,
+		hasPods: e.hasPods, answer: e.answer, unconsumable: isAdmittedVariant(e.workload),
 	}
 	if o.Terms, err = termsOf(e.pr, r.Defaults); err != nil {
 		o.Invalid = err.Error()

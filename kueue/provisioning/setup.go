@@ -141,13 +141,14 @@ func consumedRequest(o client.Object) string {
 // hasMachine reports whether the manager has matched a node with a machine of the autoscaler.
 func hasMachine(o client.Object) bool { return o.GetLabels()[fleetv1alpha1.LabelMachine] != "" }
 
-// quotaMoved selects updates of workloads that get or lose their quota, and those of elastic jobs, whose counts change.
+// quotaMoved selects updates of workloads that get or lose their quota, of variants that are admitted, and of elastic jobs, whose counts
+// change.
 func quotaMoved() predicate.Predicate {
 	return predicate.Funcs{
 		DeleteFunc: func(event.DeleteEvent) bool { return false },
 		UpdateFunc: func(e event.UpdateEvent) bool {
 			before, after := e.ObjectOld.(*kueue.Workload), e.ObjectNew.(*kueue.Workload)
-			return hasQuota(before) != hasQuota(after) || podsets.Replaces(after)
+			return hasQuota(before) != hasQuota(after) || isAdmittedVariant(before) != isAdmittedVariant(after) || podsets.Replaces(after)
 		},
 	}
 }

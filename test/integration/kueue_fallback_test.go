@@ -122,7 +122,7 @@ var fallbackOfferings = func() string {
 	for name, rest := range map[string]string{
 		"cloud": "stockUnknown: true, domains: [{name: zone-a, hiddenStock: 0}]", "owned": "domains: [{name: zone-a, stock: 2}]",
 		"small-rack": "domains: [{name: zone-a/rack-1, stock: 1}]", "large-rack": "domains: [{name: zone-a/rack-2, stock: 2}]",
-		"short": "domains: [{name: zone-a, stock: 1}]", "better": "domains: [{name: zone-a, stock: 2}]", "worse": "domains: [{name: zone-a, stock: 2}]",
+		"short": "domains: [{name: zone-a, stock: 1}]", "better": "taints: [{key: gpu, effect: NoSchedule}], domains: [{name: zone-a, stock: 2}]", "worse": "domains: [{name: zone-a, stock: 2}]",
 	} {
 		text += fmt.Sprintf("- {name: %s, cost: 30, allocatable: {cpu: \"96\", memory: 1000Gi, nvidia.com/gpu: \"8\"}, %s}\n", name, rest)
 	}
@@ -170,6 +170,8 @@ func fallbackOnTheFleet(t *testing.T) {
 			}
 		}, fleetv1alpha1.CapacityCheckConfigSpec{Mode: fleetv1alpha1.CapacityCheckProvision, Timeout: of(time.Second)}, "16", "short", "better", "worse")
 		runs(k, "better", []string{"short", "worse"}, func(*batchv1.Job) {})
+		k.untilRequests("Pod", 2)
+		k.untilRequests("Workload", 0)
 	})
 }
 
