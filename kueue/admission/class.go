@@ -93,6 +93,7 @@ func itemOf(c *cluster, q booking.Question) *item {
 	}
 	it.w = c.workload(q.Workload, checkOf(c, &course{Check: it.check, Class: true}), it.state)
 	it.w.Key = booking.KeyOf("", q.Request.UID)
+	it.w.Config.LaunchTimeout = &metav1.Duration{Duration: q.Timeout}
 	return it
 }
 
@@ -120,6 +121,9 @@ func (a *advisor) decide(ctx context.Context, f *fallback, it *waiter, q booking
 		}
 		if v == nil {
 			d.options = "flavor " + flavorOfVariant(it.object) + ": " + got.text
+			if got.reason == reasonLaunchTimeout {
+				answer.Withheld = got.text // the request of a variant does not fail, so this returns its nodes
+			}
 			return d, answer, nil
 		}
 		return v.stay(d, f.world.Now), booking.Answer{Note: v.note}, nil

@@ -34,6 +34,8 @@ type course struct {
 	Moved time.Time `json:"moved,omitzero"`
 	// Failed has, for each choice of flavors in which a launch has failed although the hints had nodes, until when it is not tried again.
 	Failed map[string]time.Time `json:"failed,omitempty"`
+	// NoQuota has, for each choice of flavors in which the workload has waited for quota in vain, until when it does not move there.
+	NoQuota map[string]time.Time `json:"noQuota,omitempty"`
 }
 
 // move is a restriction of a workload's flavors.
@@ -137,11 +139,17 @@ func (c *course) nextMove(choices int, period time.Duration) time.Time {
 
 // fail notes that a launch in a choice has failed.
 func (c *course) fail(choice string, now, until time.Time) {
-	maps.DeleteFunc(c.Failed, func(_ string, t time.Time) bool { return !t.After(now) })
-	if c.Failed == nil {
-		c.Failed = map[string]time.Time{}
+	c.Failed = bar(c.Failed, choice, now, until)
+}
+
+// bar adds a choice to those that are barred until some time, and removes those whose time is over.
+func bar(barred map[string]time.Time, choice string, now, until time.Time) map[string]time.Time {
+	maps.DeleteFunc(barred, func(_ string, t time.Time) bool { return !t.After(now) })
+	if barred == nil {
+		barred = map[string]time.Time{}
 	}
-	c.Failed[choice] = until.UTC().Truncate(time.Second)
+	barred[choice] = until.UTC().Truncate(time.Second)
+	return barred
 }
 
 // moveTo restricts the workload to the choices, best first. Without any, it lifts the restriction.

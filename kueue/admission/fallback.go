@@ -193,8 +193,20 @@ func (v *verdict) stay(d Decision, now time.Time) Decision {
 // condition. It is a move if other flavors are to be allowed, or if the back-off is to end.
 func (f *fallback) rest(it *item) Decision {
 	c, now := it.course, f.world.Now
-	o := f.weigh(it, &c)
-	targets, paused := o.open(), inBackoff(it.object, now)
+	o, paused := f.weigh(it, &c), inBackoff(it.object, now)
+	// Only Kueue knows whether there is quota to borrow or to preempt. If none comes, the workload gets as long a turn in the other flavors,
+	// where it can request and collect nodes.
+	patience := max(transit, it.w.Config.Timeout.Duration)
+	if c.Move != nil && !paused && !it.w.dispatched && min(now.Sub(c.Moved), now.Sub(it.w.Reserved)) >= patience {
+		until := now.Add(patience + Backoff(it.w.Config, int32(c.Moves), func() float64 { return 0 }))
+		for _, each := range o.open() {
+			if flavors.Permits(flavors.Parse(c.Move.Allowed), each.Flavors...) {
+				c.NoQuota = bar(c.NoQuota, each.Name(), now, until)
+			}
+		}
+		o = f.weigh(it, &c)
+	}
+	targets := o.open()
 	f.next = sooner(f.next, now.Add(it.w.Config.CheckPeriod.Duration))
 	if c.inTransit(now) && !paused {
 		f.next = sooner(f.next, c.Moved.Add(transit))

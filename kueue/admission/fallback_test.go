@@ -513,3 +513,52 @@ func TestNodesArePromisedToOneVariantAndTheOthersKeepTheirQuota(t *testing.T) {
 		t.Errorf("the job's pods would get the promise %v", nodes)
 	}
 }
+
+func TestFlavorsWithDifferentChecksDoNotPassAWorkloadBackAndForth(t *testing.T) {
+	for _, controller := range []string{ControllerName, kueue.ProvisioningRequestControllerName} {
+		r := newFlavorRig(t, hintMode, 0, 0, 0)
+		r.create(&kueue.AdmissionCheck{ObjectMeta: metav1.ObjectMeta{Name: "other"}, Spec: kueue.AdmissionCheckSpec{ControllerName: controller}})
+		r.changeQueue(func(cq *kueue.ClusterQueue) {
+			cq.Spec.AdmissionChecksStrategy = &kueue.AdmissionChecksStrategy{AdmissionChecks: []kueue.AdmissionCheckStrategyRule{
+				{Name: "check", OnFlavors: []kueue.ResourceFlavorReference{"a"}}, {Name: "other", OnFlavors: []kueue.ResourceFlavorReference{"b", "c"}},
+			}}
+		})
+		r.submit("w", 4)
+		r.settle("w")
+		r.is("w", "waits in a", 0)
+		r.stock("c", 4, "")
+		r.pass()
+		r.considered("w", "flavor a: needs", "flavor b: needs", "flavor c: the workload moves there")
+	}
+}
+
+func TestAWorkloadLeavesAFlavorWhoseQuotaNeverComes(t *testing.T) {
+	r := newFlavorRig(t, hintMode, 0, 4, 0)
+	r.noQuota = []string{"b"}
+	r.submit("w", 4)
+	r.settle("w")
+	r.wait(fleetv1alpha1.DefaultCheckTimeout - time.Second)
+	r.settle("w")
+	r.is("w", "queued", 1)
+	r.wait(time.Second)
+	r.settle("w")
+	r.is("w", "waits in a", 1)
+	r.considered("w", "flavor a: needs", "flavor b: Kueue has given it no quota there", "flavor c: needs")
+	r.noQuota = nil
+	r.wait(time.Hour)
+	r.settle("w")
+	r.is("w", "admitted in b", 2)
+}
+
+func TestTheLaunchOfAVariantIsReturnedInModeProvision(t *testing.T) {
+	r := newFlavorRig(t, provisionMode, 4, 0, 0)
+	for _, flavor := range threeFlavors {
+		r.submitVariant(flavor)
+	}
+	r.settle(threeFlavors...)
+	r.launchesIn("a")
+	r.wait(fleetv1alpha1.DefaultCheckLaunchTimeout)
+	r.settle(threeFlavors...)
+	r.launchesIn()
+	r.is("a", "waits in a", 0)
+}

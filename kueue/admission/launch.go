@@ -81,9 +81,10 @@ func (l *launch) patience(hints []*Hint) time.Duration {
 
 // standing reports whether the workload requests nodes whatever the stock is, as long as it has quota. In mode Provision the autoscaler is to
 // see the demand, as it may take machines from other clusters for it. But it cannot keep a gang whole whose nodes come one by one.
-// An elastic job keeps its quota without end, so its requests do not stand: they would keep too few nodes idle forever.
+// An elastic job and a variant keep their quota without end, so their requests do not stand: they would keep too few nodes idle forever.
 func (it *waiter) standing(a *assessment) bool {
-	return it.w.Config.Mode == fleetv1alpha1.CapacityCheckProvision && !a.oneByOne && (!it.w.hasPods || a.outlook >= certainStock)
+	keepsQuota := it.w.hasPods || parentOf(it.object) != ""
+	return it.w.Config.Mode == fleetv1alpha1.CapacityCheckProvision && !a.oneByOne && (!keepsQuota || a.outlook >= certainStock)
 }
 
 // requests reports whether the workload is to have CapacityRequests.

@@ -2,6 +2,7 @@ package admission
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -87,9 +88,29 @@ func (s *scale) weigh(it *item, c *course) (o options) {
 	return o
 }
 
-func (s *scale) option(it *item, c *course, choice flavors.Choice) option {
+// movedTo reads a workload as if it had a choice of flavors. These may have other checks, which would move it back if they find no capacity.
+// So a pod set counts if any check for capacity applies to it.
+func movedTo(in *cluster, it *item, c *course, choice flavors.Choice) Workload {
 	admission := &kueue.Admission{ClusterQueue: kueue.ClusterQueueReference(c.Queue), PodSetAssignments: choice.Assignments}
-	w := s.cluster.workloadIn(it.object, checkOf(s.cluster, c), it.state, admission)
+	w := in.workloadIn(it.object, checkOf(in, c), it.state, admission)
+	strategy := in.queues[c.Queue].Spec.AdmissionChecksStrategy
+	if strategy == nil {
+		return w
+	}
+	for _, a := range choice.Assignments {
+		checked := slices.ContainsFunc(strategy.AdmissionChecks, func(rule kueue.AdmissionCheckStrategyRule) bool {
+			return in.forCapacity[string(rule.Name)] && (len(rule.OnFlavors) == 0 ||
+				slices.ContainsFunc(slices.Collect(maps.Values(a.Flavors)), func(f kueue.ResourceFlavorReference) bool { return slices.Contains(rule.OnFlavors, f) }))
+		})
+		if i := slices.IndexFunc(w.PodSets, func(set PodSet) bool { return set.Name == string(a.Name) }); i >= 0 && checked {
+			w.PodSets[i].Concerned = true
+		}
+	}
+	return w
+}
+
+func (s *scale) option(it *item, c *course, choice flavors.Choice) option {
+	w := movedTo(s.cluster, it, c, choice)
 	o := option{Choice: choice, assessment: assess(&w, s.world)}
 	switch until := c.Failed[choice.Name()]; {
 	case o.outlook == noCapacity:
@@ -98,6 +119,8 @@ func (s *scale) option(it *item, c *course, choice flavors.Choice) option {
 		o.lost = "its hints are stale"
 	case o.outlook == launchFirst && until.After(s.world.Now):
 		o.lost = "a launch has failed there, and is not tried again before " + until.Format(time.RFC3339)
+	case c.NoQuota[choice.Name()].After(s.world.Now):
+		o.lost = "Kueue has given it no quota there, and it does not move there again before " + c.NoQuota[choice.Name()].Format(time.RFC3339)
 	case it.resting && c.inTransit(s.world.Now) && c.Move.To == choice.Name():
 		// The queue's status may still have the quota that the workload has just released.
 	default:

@@ -35,6 +35,8 @@ type cluster struct {
 	flavors map[string]*kueue.ResourceFlavor
 	queues  map[string]*kueue.ClusterQueue
 	elastic *podsets.Elastic
+	// forCapacity has the names of the checks, and of those that make ProvisioningRequests.
+	forCapacity map[string]bool
 }
 
 func (c *cluster) check(name string) *check {
@@ -54,8 +56,11 @@ func readCluster(ctx context.Context, reader client.Reader, in *booking.Cluster)
 	}
 	c := &cluster{Cluster: in, flavors: map[string]*kueue.ResourceFlavor{}, queues: map[string]*kueue.ClusterQueue{}}
 	c.elastic = booking.ElasticJobs(ctx, reader, in)
+	c.forCapacity = map[string]bool{}
 	for i := range checks.Items {
-		if checks.Items[i].Spec.ControllerName != ControllerName {
+		controller := checks.Items[i].Spec.ControllerName
+		c.forCapacity[checks.Items[i].Name] = controller == ControllerName || controller == kueue.ProvisioningRequestControllerName
+		if controller != ControllerName {
 			continue
 		}
 		k := &check{object: &checks.Items[i]}

@@ -25,10 +25,9 @@ const reasonOtherVariant = "OtherVariant"
 // one by one.
 const assembly = 5 * time.Second
 
-// parentOf returns the workload of which wl is a variant; empty if it is none. With a concurrent admission policy, Kueue makes a variant for
-// each flavor, and all of them may have quota at the same time.
+// parentOf returns the workload of which wl is a variant; empty if it is none.
 func parentOf(wl *kueue.Workload) types.UID {
-	if owner := metav1.GetControllerOfNoCopy(wl); owner != nil && owner.Kind == "Workload" && owner.APIVersion == kueue.SchemeGroupVersion.String() {
+	if owner := flavors.Parent(wl); owner != nil {
 		return owner.UID
 	}
 	return ""

@@ -78,6 +78,9 @@ type Observation struct {
 
 	// hasPods: the request is for the pods that an elastic job adds, and its workload is not admitted yet.
 	hasPods bool
+	// variant: the workload is a variant of a concurrent admission. Its request fails only if it is invalid, as those of the other variants are
+	// then. After a failure Kueue would give it new quota, and evict a running variant for that. The answer limits its launch instead.
+	variant bool
 	// outdated: some CapacityRequests have to be replaced or deleted.
 	outdated bool
 	// unconsumable: the request is of an admitted variant of a concurrent admission. Kueue does not tell its pods about the request.
@@ -121,6 +124,9 @@ func (o Observation) waiting() Decision {
 		if left := missingGrace - o.Now.Sub(o.Created); left > 0 {
 			return Decision{Active: true, Again: left}
 		}
+		if o.variant {
+			return Decision{Active: true, Conditions: []metav1.Condition{condition(autoscalingv1.Provisioned, false, ReasonInvalid, o.Missing)}}
+		}
 		return o.end(autoscalingv1.Failed, ReasonInvalid, o.Missing)
 	}
 	if o.NoQuota {
@@ -147,11 +153,13 @@ func (o Observation) waiting() Decision {
 		since = o.Quota
 	}
 	left := o.Terms.ProvisionTimeout - o.Now.Sub(since)
-	if left <= 0 && !o.hasPods {
+	switch {
+	case o.variant:
+		left = 0
+	case left <= 0 && !o.hasPods:
 		return o.end(autoscalingv1.Failed, ReasonTimedOut,
 			fmt.Sprintf("after %s %s; the demand is withdrawn", o.Terms.ProvisionTimeout, o.progress()))
-	}
-	if left <= 0 {
+	case left <= 0:
 		// The request cannot fail. To keep too few nodes only for a bounded time, it withdraws its demand in every second period.
 		period := max(o.Terms.ProvisionTimeout, time.Second)
 		late := -left % (2 * period)

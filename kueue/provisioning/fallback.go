@@ -38,11 +38,12 @@ func (e *entry) waitsInFlavor() bool {
 }
 
 // askAboutFlavors lets the admission check's fallback move the workloads that get nodes sooner in other flavors, before any is requested.
-func askAboutFlavors(ctx context.Context, claims *Claims, p *pass) (booking.Advice, error) {
+func askAboutFlavors(ctx context.Context, claims *Claims, p *pass, defaults Terms) (booking.Advice, error) {
 	var questions []booking.Question
 	for _, e := range p.entries {
 		if e.waitsInFlavor() {
-			questions = append(questions, booking.Question{Request: e.pr, Workload: e.workload, TimedOut: timedOut(e.pr)})
+			terms, _ := termsOf(e.pr, defaults) // observe reports the error
+			questions = append(questions, booking.Question{Request: e.pr, Workload: e.workload, TimedOut: timedOut(e.pr), Timeout: terms.ProvisionTimeout})
 		}
 	}
 	return booking.Advise(ctx, claims, p.Cluster, questions)

@@ -1,6 +1,7 @@
 package provisioning
 
 import (
+	"context"
 	"fmt"
 	"strconv"
 	"testing"
@@ -16,6 +17,7 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/internal/harness/builders"
+	"github.com/drover-sh/drover/kueue/internal/booking"
 )
 
 // ofWorkload returns a reconciler with a workload that has quota, and the request that Kueue makes for it.
@@ -194,5 +196,25 @@ func TestTheRequestOfAnElasticJobBooksTheAddedPodsAndEndsOnlyAfterAdmission(t *t
 	r.pass(t)
 	if c := r.condition(t, pr, autoscalingv1.BookingExpired); c.Status != metav1.ConditionTrue {
 		t.Errorf("after the admission the conditions are %v, expected BookingExpired", pr.Status.Conditions)
+	}
+}
+
+// Kueue would queue the variant again, and evict the one that runs.
+func TestTheRequestOfAVariantDoesNotFail(t *testing.T) {
+	r, pr, wl := ofWorkload(t, nil, kueue.PodSet{Name: "main", Count: 2})
+	wl.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(&metav1.ObjectMeta{Name: "parent"}, kueue.SchemeGroupVersion.WithKind("Workload"))}
+	if err := r.Client.Update(t.Context(), wl); err != nil {
+		t.Fatal(err)
+	}
+	var asked time.Duration
+	booking.SetAdvisor(r.Claims, func(_ context.Context, _ *Cluster, questions []booking.Question) (booking.Advice, error) {
+		asked = questions[0].Timeout
+		return booking.Advice{}, nil
+	})
+	r.Clock.(*clocktesting.FakePassiveClock).SetTime(epoch.Add(r.Defaults.ProvisionTimeout))
+	r.expectProvisioned(t, pr, metav1.ConditionFalse)
+	r.expectDemand(t, map[string]int{"/2": 2}, 1) // its turn may come only now
+	if asked != r.Defaults.ProvisionTimeout {
+		t.Errorf("the advisor is told the timeout %s, want %s", asked, r.Defaults.ProvisionTimeout)
 	}
 }

@@ -30,6 +30,7 @@ import (
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/flavors"
 	"github.com/drover-sh/drover/kueue/internal/lag"
 	"github.com/drover-sh/drover/kueue/internal/podsets"
 )
@@ -96,7 +97,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result
 	if err != nil {
 		return ctrl.Result{}, err
 	}
-	advice, err := askAboutFlavors(ctx, r.Claims, p)
+	advice, err := askAboutFlavors(ctx, r.Claims, p, r.Defaults)
 	errs := []error{err}
 	var result ctrl.Result
 	if !advice.Again.IsZero() {
@@ -198,7 +199,7 @@ func earlier(pod *corev1.Pod, pr *autoscalingv1.ProvisioningRequest) bool {
 func (r *Reconciler) observe(ctx context.Context, p *pass, e *entry) (o Observation, err error) {
 	o = Observation{
 		Now: r.Clock.Now(), Created: e.pr.CreationTimestamp.Time, Conditions: e.pr.Status.Conditions, Total: int32(len(e.Names())),
-		hasPods: e.hasPods, answer: e.answer, unconsumable: isAdmittedVariant(e.workload),
+		hasPods: e.hasPods, answer: e.answer, variant: e.workload != nil && flavors.Parent(e.workload) != nil, unconsumable: isAdmittedVariant(e.workload),
 	}
 	if o.Terms, err = termsOf(e.pr, r.Defaults); err != nil {
 		o.Invalid = err.Error()

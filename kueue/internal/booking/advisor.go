@@ -15,6 +15,8 @@ type Question struct {
 	Workload *kueue.Workload
 	// TimedOut: the request has failed for lack of capacity, and Kueue waits before it makes the next one.
 	TimedOut bool
+	// Timeout is how long the request waits for its nodes.
+	Timeout time.Duration
 }
 
 // Advice is the answer to the questions of one pass.

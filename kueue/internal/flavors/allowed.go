@@ -3,6 +3,9 @@ package flavors
 import (
 	"slices"
 	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 )
 
 // AnnotationAllowed restricts a Workload to the listed flavors, in all resource groups. Kueue ignores it without its feature gate
@@ -70,4 +73,13 @@ func (q Queue) Narrow(allowed, wanted []string) []string {
 		out = append(out, slices.DeleteFunc(some, func(name string) bool { return !Permits(allowed, name) })...)
 	}
 	return out
+}
+
+// Parent returns the workload of which wl is a variant; nil if it is none. With a concurrent admission policy, Kueue makes a variant for
+// each flavor, and all of them may have quota at the same time.
+func Parent(wl *kueue.Workload) *metav1.OwnerReference {
+	if owner := metav1.GetControllerOfNoCopy(wl); owner != nil && owner.Kind == "Workload" && owner.APIVersion == kueue.SchemeGroupVersion.String() {
+		return owner
+	}
+	return nil
 }
