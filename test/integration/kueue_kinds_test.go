@@ -43,15 +43,15 @@ const (
 	// In these two, the job fits only in the last racks, which have just enough nodes.
 	racksForGroup  = "a/r1: 3, a/r2: 1, b/r3: 4"
 	racksForSlices = "a/r1: 2, a/r2: 2, a/r3: 2, b/r4: 3, c/r5: 3"
-	// The first four nodes in zone a are three and one.
-	racksForZone = "a/r1: 3, a/r2: 2, b/r3: 2"
+	// The first four nodes in zone a are one, two and one. The surplus one is in a rack that no slice uses.
+	racksForZone = "a/r1: 1, a/r2: 2, a/r3: 2, b/r4: 2"
 )
 
 // The nodes by rack that the jobs get of these.
 var (
 	nodesOfGroup  = map[string]int{"r3": 4}
 	nodesOfSlices = map[string]int{"r4": 3, "r5": 3}
-	nodesOfZone   = map[string]int{"r1": 2, "r2": 2}
+	nodesOfZone   = map[string]int{"r2": 2, "r3": 2}
 )
 
 // TestKueueKinds runs each kind of job with Kueue, the real controllers of JobSet and LeaderWorkerSet, the scheduler and the autoscaler.
@@ -91,7 +91,7 @@ func TestKueueKinds(t *testing.T) {
 			{name: "lws-provision", by: byProvision, file: "lws.yaml", racks: racksForGroup, expect: runsIn(nodesOfGroup)},
 			{name: "jobset-hint", by: byHint, file: "jobset.yaml", racks: racksForSlices, expect: runsIn(nodesOfSlices)},
 			{name: "jobset-provision", by: byProvision, file: "jobset.yaml", racks: racksForSlices, expect: runsIn(nodesOfSlices)},
-			{name: "zone-hint", by: byHint, file: "jobset-zone.yaml", racks: racksForZone, expect: runsIn(nodesOfZone)},
+			{name: "zone-hint", by: byHint, file: "jobset-zone.yaml", racks: racksForZone, expect: admittedToZone},
 		})
 	})
 }
@@ -178,6 +178,14 @@ func admittedTo(want map[string]int) func(k *kueueCluster) {
 			return is(s.current(), kueue.WorkloadAdmitted) && maps.Equal(s.nodesByRack(), want)
 		})
 	}
+}
+
+// admittedToZone is admittedTo for nodesOfZone and pods that Kueue does not place: one may run on the surplus node, which then stays.
+func admittedToZone(k *kueueCluster) {
+	k.until("the workload is admitted, and both racks have two nodes", func(s kindState) bool {
+		nodes := s.nodesByRack()
+		return is(s.current(), kueue.WorkloadAdmitted) && nodes["r2"] == 2 && nodes["r3"] == 2
+	})
 }
 
 // growsAndKeepsItsPods is for an elastic Job of n pods.
