@@ -15,10 +15,11 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
-// An advisor gives the fallback to workloads whose nodes the ProvisioningRequest class launches. The class asks it before it requests
-// nodes. Once a workload has left its flavors, the passes of the check look after it.
+// An advisor gives the fallback and collecting to workloads whose nodes the ProvisioningRequest class launches. The class asks it before it
+// requests nodes. Once a workload has left its flavors, the passes of the check look after it.
 type advisor struct {
 	pass      *Pass
 	histories map[string]*history // by the key of the booking
@@ -37,7 +38,7 @@ func (a *advisor) advise(ctx context.Context, in *booking.Cluster, questions []b
 	for _, question := range questions {
 		if !reserved(question.Workload) {
 			advice.Answers[question.Request.UID] = booking.Answer{Withheld: "the workload is losing its quota"}
-		} else if _, several := queueOf(c, string(question.Workload.Status.Admission.ClusterQueue)); several {
+		} else {
 			it := itemOf(c, question)
 			waiting, asked[it] = append(waiting, it), question
 		}
@@ -49,17 +50,18 @@ func (a *advisor) advise(ctx context.Context, in *booking.Cluster, questions []b
 	if err != nil {
 		return advice, err
 	}
+	ofCheck := q.waiting
 	q.waiting = waiting
 	if q.resting, _, err = readResting(ctx, p.workloads, c, now); err != nil {
 		return advice, err
 	}
 	q.resting = slices.DeleteFunc(q.resting, func(it *item) bool { return !it.course.inTransit(now) })
-	launched, _ := upcomingOf(c, q.waiting)
+	waiters, waiting := p.waitersBeside(c, q, ofCheck, now)
+	launched, _ := upcomingOf(c, waiting)
 	world, err := p.world(ctx, c, q, launched, now)
 	if err != nil {
 		return advice, err
 	}
-	waiters := waitersOf(c, q.inOrder(), a.histories, now)
 	f, err := newFallback(ctx, p.workloads, c, world, waiters)
 	if err != nil {
 		return advice, err
@@ -71,6 +73,11 @@ func (a *advisor) advise(ctx context.Context, in *booking.Cluster, questions []b
 			f.rest(it.item) // only to keep its capacity
 			continue
 		}
+		if it.beside {
+			it.keepBeside(world)
+			continue
+		}
+		advice.Order = append(advice.Order, asked[it.item].Request.UID)
 		d, answer, err := a.decide(ctx, f, it, asked[it.item])
 		errs = append(errs, err, writeCourse(ctx, p.workloads, it.item, d, now))
 		advice.Answers[asked[it.item].Request.UID] = answer
@@ -81,6 +88,20 @@ func (a *advisor) advise(ctx context.Context, in *booking.Cluster, questions []b
 	}
 	advice.Again = f.next
 	return advice, errors.Join(errs...)
+}
+
+// beside returns the waiting workloads of the class, if the check has any that could take their nodes.
+func (a *advisor) beside(ctx context.Context, c *cluster, q *queue) (items []*item, err error) {
+	if len(q.waiting)+len(q.resting) == 0 {
+		return nil, nil
+	}
+	questions, err := booking.Questions(ctx, a.pass.claims, c.Cluster)
+	for _, question := range questions {
+		if reserved(question.Workload) {
+			items = append(items, itemOf(c, question))
+		}
+	}
+	return items, err
 }
 
 // itemOf returns the workload of a question, with the key of its request's booking.
@@ -106,6 +127,9 @@ func (a *advisor) decide(ctx context.Context, f *fallback, it *waiter, q booking
 	if q.TimedOut && got.outlook != noCapacity {
 		got.outlook, got.reason, got.text = noCapacity, reasonLaunchTimeout, it.timedOut(&got)
 	}
+	if got.never && f.neverRuns(it, true) {
+		return d, booking.Answer{Withheld: got.text}, a.pass.rejectParent(ctx, it, Decision{Reason: got.reason, Message: got.text})
+	}
 	if why := f.yields(it); why != "" {
 		d = yielding(&it.w, &got, why)
 		text, _, _ := strings.Cut(d.Message, nextCheckText)
@@ -114,19 +138,26 @@ func (a *advisor) decide(ctx context.Context, f *fallback, it *waiter, q booking
 	}
 	v := f.consider(it, &got, true)
 	if !v.moves() {
+		kept := !it.launch.exists && slices.ContainsFunc(got.hints, func(h *Hint) bool { return f.kept[h.Name] })
+		if got.outlook == noCapacity && (got.behind || kept) && !it.stuck(&got) {
+			answer.Withheld, answer.Behind = got.text, true
+		}
+		if it.keep(&got, f.world) {
+			answer.Keeps = room.NodesOf(got.room)
+		}
 		d = Decision{State: kueue.CheckStatePending, Reason: got.reason, Message: got.text}
 		if got.outlook != noCapacity {
 			d.Reason = ReasonProvisioning
-			got.hold(f.world)
 		}
-		if v == nil {
+		if parentOf(it.object) != "" {
 			d.options = "flavor " + flavorOfVariant(it.object) + ": " + got.text
 			if got.reason == reasonLaunchTimeout {
 				answer.Withheld = got.text // the request of a variant does not fail, so this returns its nodes
 			}
-			return d, answer, nil
+		} else if v != nil {
+			answer.Note = v.note
 		}
-		return v.stay(d, f.world.Now), booking.Answer{Note: v.note}, nil
+		return v.stay(d, f.world.Now), answer, nil
 	}
 	d = v.move(&it.w)
 	answer.Withheld = d.Message

@@ -1,16 +1,23 @@
 package admission
 
 import (
+	"context"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	autoscalingv1 "k8s.io/autoscaler/cluster-autoscaler/apis/provisioningrequest/autoscaling.x-k8s.io/v1"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
+	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/flavors"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
@@ -86,4 +93,81 @@ func TestTheLaunchOfAVariantOfTheClassLastsAsLongAsItsRequestSays(t *testing.T) 
 	launches("b") // its stock may be gone by its own launch
 	r.wait(time.Minute)
 	launches("")
+}
+
+func TestAGangOfTheClassCollects(t *testing.T) {
+	gang, small, urgent := podGroup("gang", 3), reservedFor("small", 1, 0), prioritized(reservedFor("urgent", 1, 0))
+	for _, wl := range []*kueue.Workload{gang, small, urgent} {
+		ofClass(wl)
+	}
+	l := newTimeline(t, defaultSpec, exact, 1, gang, small, urgent)
+	booking.SetAsker(l.claims, func(context.Context, *booking.Cluster) ([]booking.Question, error) { return l.questions("gang"), nil })
+	l.remove(l.busy(2, "8", corev1.RestartPolicyNever)[0])
+	if got := l.ask("gang")["gang"]; len(got.Keeps) > 0 {
+		t.Errorf("a new gang keeps %v", got.Keeps)
+	}
+	l.after(collectAfter)
+	if got := l.ask("gang", "small"); !slices.Equal(got["gang"].Keeps, []string{"n1"}) || !got["small"].Behind || got["small"].Withheld == "" {
+		t.Errorf("the answers are %+v, want n1 for the gang and nothing for the small one", got)
+	}
+	l.submit(reservedFor("of-the-check", 1, 0))
+	l.is("of-the-check", ReasonCapacityShort, 0, keepsQuota)
+	if got := l.ask("gang", "urgent")["urgent"]; !slices.Equal(got.Keeps, []string{"n1"}) || got.Withheld != "" {
+		t.Errorf("the answer for a higher priority is %+v, want n1", got)
+	}
+}
+
+func TestTheClassRequestsNoStockThatAGangOfTheCheckCollects(t *testing.T) {
+	small := reservedFor("small", 1, 0)
+	ofClass(small)
+	l := newTimeline(t, defaultSpec, exact, 1, podGroup("gang", 3), small)
+	l.busy(2, "8", corev1.RestartPolicyNever)
+	l.after(collectAfter)
+	if got := l.ask("small")["small"]; !strings.Contains(got.Withheld, "collects these nodes") {
+		t.Errorf("the answer is %+v", got)
+	}
+}
+
+func TestCapacityIsKeptFromTheClassForAWorkloadThatMoves(t *testing.T) {
+	r := newFlavorRig(t, hintMode, 0, 4, 0)
+	r.submit("w", 4)
+	r.pass()
+	r.kueue("w")
+	r.submit("late", 4, ofClass, annotated(flavors.AnnotationAllowed, "b"))
+	if got := r.ask("late")["late"]; !got.Behind {
+		t.Errorf("the answer is %+v, want that the request waits", got)
+	}
+	held, err := r.held(t.Context(), r.inCluster())
+	if err != nil || len(held) != 1 || held[0].PodSets[0].Count != 4 || !held[0].PodSets[0].Profile.MatchesLabels(map[string]string{"type": "b"}) {
+		t.Errorf("the check holds %+v (%v), want 4 pods in flavor b", held, err)
+	}
+}
+
+func TestTheParentIsDeactivatedIfNoVariantCanEverRun(t *testing.T) {
+	for _, class := range []bool{false, true} {
+		r := newFlavorRig(t, hintMode, 0, 0, 0)
+		r.submitVariant("a") // the others have no quota
+		if wl := r.workload("a"); class {
+			ofClass(wl)
+			r.save(wl)
+		}
+		r.wait(time.Minute)
+		for _, name := range threeFlavors {
+			hint := builders.AvailableCapacity(name, 0).Requires("type", corev1.NodeSelectorOpIn, name).Resources("nvidia.com/gpu", "4").Obj()
+			small, parent := hint.Spec, &kueue.Workload{}
+			if err := r.client.Get(t.Context(), client.ObjectKeyFromObject(hint), hint); err != nil {
+				t.Fatal(err)
+			}
+			r.update(hint, func() { hint.Spec = small })
+			if r.pass(); class {
+				r.ask("a")
+			}
+			if err := r.client.Get(t.Context(), client.ObjectKey{Namespace: "a", Name: "parent"}, parent); err != nil {
+				t.Fatal(err)
+			}
+			if active := ptr.Deref(parent.Spec.Active, true); active != (name != "c") {
+				t.Errorf("class %t: with too small nodes up to flavor %s, the parent has active: %t", class, name, active)
+			}
+		}
+	}
 }

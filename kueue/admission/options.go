@@ -35,6 +35,8 @@ type scale struct {
 	cluster *cluster
 	world   World
 	quotas  map[string]*flavors.Quota // by ClusterQueue
+	// kept are the hints of which nodes are kept for workloads that move.
+	kept map[string]bool
 }
 
 // queueOf returns a ClusterQueue, and whether it offers a choice.
@@ -57,20 +59,9 @@ func (s *scale) quota(queue string) *flavors.Quota {
 // weigh assesses the workload in each choice of flavors that it does not have. It changes nothing.
 func (s *scale) weigh(it *item, c *course) (o options) {
 	wl := it.object
-	if wl.Status.Admission == nil && len(wl.Status.ResourceRequests) == 0 {
-		charged := *wl
-		charged.Status.ResourceRequests, wl = c.Requests, &charged
-	}
 	q, _ := queueOf(s.cluster, c.Queue)
-	var allowed []string
-	if own := ownRestriction(wl); own != nil {
-		allowed = flavors.Parse(*own)
-	}
-	if it.w.dispatched {
-		allowed = q.Narrow(allowed, flavors.Parse(wl.Annotations[fleetv1alpha1.AnnotationDispatchedFlavors]))
-	}
 	var choices []flavors.Choice
-	choices, o.excluded = flavors.Choices(wl, q, allowed)
+	choices, o.excluded = choicesFor(q, it, c)
 	if !it.resting {
 		assigned := flavors.Assigned(wl.Status.Admission, q)
 		if o.assigned = assigned.Name(); !slices.ContainsFunc(choices, func(c flavors.Choice) bool { return c.Name() == o.assigned }) {
@@ -86,6 +77,23 @@ func (s *scale) weigh(it *item, c *course) (o options) {
 		}
 	}
 	return o
+}
+
+// choicesFor returns the choices that a workload is allowed in its queue.
+func choicesFor(q flavors.Queue, it *item, c *course) ([]flavors.Choice, []flavors.Excluded) {
+	wl := it.object
+	if wl.Status.Admission == nil && len(wl.Status.ResourceRequests) == 0 {
+		charged := *wl
+		charged.Status.ResourceRequests, wl = c.Requests, &charged
+	}
+	var allowed []string
+	if own := ownRestriction(wl); own != nil {
+		allowed = flavors.Parse(*own)
+	}
+	if it.w.dispatched {
+		allowed = q.Narrow(allowed, flavors.Parse(wl.Annotations[fleetv1alpha1.AnnotationDispatchedFlavors]))
+	}
+	return flavors.Choices(wl, q, allowed)
 }
 
 // movedTo reads a workload as if it had a choice of flavors. These may have other checks, which would move it back if they find no capacity.
@@ -132,6 +140,9 @@ func (s *scale) option(it *item, c *course, choice flavors.Choice) option {
 // keep takes the capacity and the quota of an option for the rest of the pass.
 func (s *scale) keep(o *option, queue string) {
 	o.hold(s.world)
+	for hint := range o.nodes {
+		s.kept[hint] = true
+	}
 	s.quota(queue).Take(o.Choice)
 }
 

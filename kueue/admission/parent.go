@@ -4,12 +4,18 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	"github.com/drover-sh/drover/kueue/internal/flavors"
+	"github.com/drover-sh/drover/kueue/internal/lag"
 )
 
 // labelParent marks a workload for which Kueue makes variants. Kueue runs no checks for it.
@@ -50,6 +56,26 @@ func updateParent(ctx context.Context, s *workloadStore, it *item, d Decision, n
 			return fmt.Errorf("writing check %s of workload %s: %w", it.check, key, err)
 		}
 		parent = after
+	}
+	return nil
+}
+
+// rejectParent deactivates the parent of a variant, as Kueue does with a rejected workload. A rejected variant it would activate again.
+func (p *Pass) rejectParent(ctx context.Context, it *waiter, d Decision) error {
+	key, parent := client.ObjectKey{Namespace: it.object.Namespace, Name: flavors.Parent(it.object).Name}, &kueue.Workload{}
+	if err := p.client.Get(ctx, key, parent); err != nil {
+		return client.IgnoreNotFound(err)
+	}
+	if it.w.hasPods || !isParent(parent) || !ptr.Deref(parent.Spec.Active, true) || parent.Status.Admission != nil {
+		return nil
+	}
+	after := parent.DeepCopy()
+	after.Spec.Active = ptr.To(false)
+	if err := p.workloads.patch(ctx, parent, after); lag.IgnoreStale(err) != nil {
+		return fmt.Errorf("deactivating workload %s: %w", key, err)
+	} else if err == nil {
+		why, _, _ := strings.Cut("deactivated, as no variant can run: "+d.Message, nextCheckText)
+		p.recorder.Eventf(after, nil, corev1.EventTypeWarning, d.Reason, "AdmissionCheckRejected", "%s", strings.ToValidUTF8(why[:min(len(why), maxMessage)], ""))
 	}
 	return nil
 }

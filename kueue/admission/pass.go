@@ -73,7 +73,8 @@ func (p *Pass) held(ctx context.Context, in *booking.Cluster) ([]room.Holding, e
 			held = append(held, room.Holding{PodSets: it.podSets()})
 		}
 	}
-	return held, nil
+	resting, _, err := readResting(ctx, p.workloads, c, p.clock.Now())
+	return append(held, heldInTransit(c, resting, p.clock.Now())...), err
 }
 
 // reset removes all state, like a restart: promises are read back from the workloads. Otherwise, observations from before
@@ -102,7 +103,7 @@ func (p *Pass) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, erro
 		return ctrl.Result{}, err
 	}
 	p.ledger.Follow(q.promises())
-	launched, others := upcomingOf(c, q.waiting)
+	_, others := upcomingOf(c, q.waiting)
 	if p.ledger.Observe(c.hints, others) {
 		p.shrunk = now
 	}
@@ -125,11 +126,16 @@ func (p *Pass) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, erro
 	q.resting, ended, err = readResting(ctx, p.workloads, c, now)
 	errs = append(errs, err, endCourses(ctx, p.workloads, ended, now))
 
+	ofClass, err := p.advisor.beside(ctx, c, q)
+	if err != nil {
+		return ctrl.Result{}, err
+	}
+	waiters, waiting := p.waitersBeside(c, q, ofClass, now)
+	launched, _ := upcomingOf(c, waiting)
 	world, err := p.world(ctx, c, q, launched, now)
 	if err != nil {
 		return ctrl.Result{}, err
 	}
-	waiters := waitersOf(c, q.inOrder(), p.histories, now)
 	f, err := newFallback(ctx, p.workloads, c, world, waiters)
 	if err != nil {
 		return ctrl.Result{}, err
@@ -138,6 +144,10 @@ func (p *Pass) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, erro
 	for _, it := range waiters {
 		if it.resting {
 			errs = append(errs, writeCourse(ctx, p.workloads, it.item, f.rest(it.item), now))
+			continue
+		}
+		if it.beside {
+			it.keepBeside(world)
 			continue
 		}
 		if f.leaving[it.w.UID] {
@@ -207,6 +217,9 @@ func (p *Pass) decide(ctx context.Context, f *fallback, it *waiter) (d Decision,
 		} else {
 			d, err = act(ctx, nodes, it, a, world)
 			d = v.stay(d, world.Now)
+		}
+		if d.Reason == ReasonTooManyPods && parentOf(it.object) != "" || a.never && f.neverRuns(it, false) {
+			err = errors.Join(err, p.rejectParent(ctx, it, d))
 		}
 	}
 	if d.State != kueue.CheckStateReady || len(d.Nodes) == 0 {

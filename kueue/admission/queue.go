@@ -64,6 +64,8 @@ type item struct {
 	course course
 	// resting: the workload has no quota, and w has no pod sets.
 	resting bool
+	// beside: the workload is one of the class in a pass of the check, or the other way round.
+	beside bool
 
 	// These are set if the workload has passed: its pods, how many pods of each set have no node yet, whether the check
 	// waits for them, and whether it holds their promise.

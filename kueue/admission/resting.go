@@ -13,7 +13,9 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/kueue/internal/flavors"
 	"github.com/drover-sh/drover/kueue/internal/lag"
+	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
 // classConfig is the configuration by which workloads of the ProvisioningRequest class are assessed. The class launches whatever the
@@ -100,4 +102,20 @@ func writeCourse(ctx context.Context, s *workloadStore, it *item, d Decision, no
 		return fmt.Errorf("writing the flavors of workload %s: %w", it.w.Name, err)
 	}
 	return nil
+}
+
+// heldInTransit returns the pods of the workloads that move, in the flavors to which they go.
+func heldInTransit(c *cluster, resting []*item, now time.Time) (held []room.Holding) {
+	for _, it := range resting {
+		if !it.course.inTransit(now) || inBackoff(it.object, now) {
+			continue
+		}
+		q, _ := queueOf(c, it.course.Queue)
+		choices, _ := choicesFor(q, it, &it.course)
+		if i := slices.IndexFunc(choices, func(to flavors.Choice) bool { return to.Name() == it.course.Move.To }); i >= 0 {
+			w := movedTo(c, it, &it.course, choices[i])
+			held = append(held, room.Holding{PodSets: w.forRoom(w.concerned())})
+		}
+	}
+	return held
 }

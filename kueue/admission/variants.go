@@ -49,7 +49,7 @@ type families map[types.UID]*family
 func readFamilies(ctx context.Context, store *workloadStore, waiters []*waiter) (families, error) {
 	out := families{}
 	for _, it := range waiters {
-		if parent := parentOf(it.object); parent != "" && !it.resting {
+		if parent := parentOf(it.object); parent != "" && !it.resting && !it.beside {
 			out[parent] = cmp.Or(out[parent], &family{})
 			out[parent].waiting = append(out[parent].waiting, it)
 		}
@@ -147,4 +147,19 @@ func keepQuota(it *item, d Decision) Decision {
 	why, _, _ := strings.Cut(d.Message, pauseText)
 	why, _, _ = strings.Cut(why, releasedText)
 	return pending(&it.w, d.Reason, why)
+}
+
+// neverRuns reports whether the workload is a variant whose parent could run in no flavor. Variants without quota count, too.
+func (f *fallback) neverRuns(it *waiter, class bool) bool {
+	family := f.families[parentOf(it.object)]
+	if family == nil || slices.ContainsFunc(family.variants, func(wl *kueue.Workload) bool { return hasPassed(wl, it.check) }) {
+		return false
+	}
+	c := continued(it.item, class)
+	q, _ := queueOf(f.cluster, c.Queue)
+	choices, _ := flavors.Choices(it.object, q, nil)
+	return len(choices) > 0 && !slices.ContainsFunc(choices, func(choice flavors.Choice) bool {
+		o := f.option(it.item, &c, choice)
+		return !o.never && o.reason != ReasonNoOffering
+	})
 }

@@ -135,8 +135,12 @@ func (o Observation) waiting() Decision {
 		}}
 	}
 	if o.answer.Withheld != "" {
+		reason := reasonWithheld
+		if o.answer.Behind {
+			reason = ReasonWaiting
+		}
 		return Decision{Release: o.Held > 0, Active: true, Conditions: []metav1.Condition{
-			condition(autoscalingv1.Provisioned, false, reasonWithheld, o.answer.Withheld),
+			condition(autoscalingv1.Provisioned, false, reason, o.answer.Withheld),
 		}}
 	}
 	missing := o.Total - o.Held - o.HandedOver

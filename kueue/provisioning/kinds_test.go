@@ -218,3 +218,23 @@ func TestTheRequestOfAVariantDoesNotFail(t *testing.T) {
 		t.Errorf("the advisor is told the timeout %s, want %s", asked, r.Defaults.ProvisionTimeout)
 	}
 }
+
+func TestARequestKeepsTheNodesOfItsAnswer(t *testing.T) {
+	r, gang, _ := ofWorkload(t, nil, kueue.PodSet{Name: "main", Count: 2})
+	small := created(request("small", 1))
+	small.UID, small.CreationTimestamp.Time = "small", epoch.Add(-time.Second)
+	small.Spec.PodSets[0].PodTemplateRef = gang.Spec.PodSets[0].PodTemplateRef
+	if err := r.Client.Create(t.Context(), small); err != nil {
+		t.Fatal(err)
+	}
+	answer := booking.Answer{Keeps: []string{"r1-0"}}
+	booking.SetAdvisor(r.Claims, func(context.Context, *Cluster, []booking.Question) (booking.Advice, error) {
+		return booking.Advice{Order: []types.UID{gang.UID}, Answers: map[types.UID]booking.Answer{gang.UID: answer}}, nil
+	})
+	r.addNodes(t, "r1", 0, 1)
+	r.pass(t)
+	r.acknowledge(t)
+	r.expectProvisioned(t, small, metav1.ConditionFalse)
+	answer.Keeps = nil
+	r.expectProvisioned(t, small, metav1.ConditionTrue)
+}

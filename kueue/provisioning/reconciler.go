@@ -35,8 +35,8 @@ import (
 	"github.com/drover-sh/drover/kueue/internal/podsets"
 )
 
-// Reconciler processes all ProvisioningRequests of our class in one pass, the oldest first, so that no room is promised
-// twice. It has a single key.
+// Reconciler processes all ProvisioningRequests of our class in one pass, so that no room is promised twice: those of Kueue's
+// workloads in the order of the admission check, then the others by age. It has a single key.
 type Reconciler struct {
 	// Client reads from the manager's cache. Live reads pod templates and priority classes, as these are needed only once for each booking.
 	Client client.Client
@@ -97,7 +97,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result
 	if err != nil {
 		return ctrl.Result{}, err
 	}
-	advice, err := askAboutFlavors(ctx, r.Claims, p, r.Defaults)
+	advice, err := booking.Advise(ctx, r.Claims, c, p.questions(r.Defaults))
+	p.follow(advice)
 	errs := []error{err}
 	var result ctrl.Result
 	if !advice.Again.IsZero() {
@@ -105,14 +106,16 @@ func (r *Reconciler) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result
 	}
 	var active, held int32
 	for _, e := range p.entries {
-		e.answer = advice.Answers[e.pr.UID]
 		o, err := r.observe(ctx, p, e)
 		if err != nil {
 			errs = append(errs, lag.IgnoreStale(err))
 			continue
 		}
 		d := Decide(o)
-		errs = append(errs, lag.IgnoreStale(r.act(ctx, e, o, d)))
+		if err = r.act(ctx, e, o, d); err == nil && !d.Book && !d.Release && o.Placement.Wanted > 0 {
+			err = p.keep(e)
+		}
+		errs = append(errs, lag.IgnoreStale(err))
 		if d.Active {
 			active, held = active+1, held+o.Held
 			result.RequeueAfter = min(cmp.Or(result.RequeueAfter, booking.Review), cmp.Or(d.Again, booking.Review))

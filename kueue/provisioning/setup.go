@@ -84,6 +84,7 @@ func SetupWithManager(mgr ctrl.Manager, opts Options) error {
 		{List: &autoscalingv1.ProvisioningRequestList{}},
 		{List: &fleetv1alpha1.CapacityRequestList{}, Options: []client.ListOption{client.HasLabels{LabelBooking}}},
 	}})
+	booking.SetAsker(opts.Claims, r.questions)
 	active := predicate.NewPredicateFuncs(func(client.Object) bool { return r.active.Load() })
 	b := sharded.ControllerManagedBy(mgr).Named(controllerName).
 		Watches(&autoscalingv1.ProvisioningRequest{}, booking.OneRequest, builder.WithPredicates(predicate.NewPredicateFuncs(isOurs))).

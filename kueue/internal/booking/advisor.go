@@ -23,6 +23,8 @@ type Question struct {
 type Advice struct {
 	// Answers are by the UID of the request.
 	Answers map[types.UID]Answer
+	// Order has the UIDs of the requests in the order in which they get room.
+	Order []types.UID
 	// Again is when to ask again without an event; zero: never.
 	Again time.Time
 }
@@ -31,11 +33,16 @@ type Advice struct {
 type Answer struct {
 	// Withheld is why no node is to be launched for the request; empty if nodes are.
 	Withheld string
+	// Behind: the request is withheld because the stock is kept for another workload, and not for the sake of another flavor.
+	Behind bool
+	// Keeps are the nodes whose room the request keeps from later ones, even if it is too little.
+	Keeps []string
 	// Note is added to the request's message.
 	Note string
 }
 
-// An Advisor moves workloads whose flavors have no capacity to other flavors. It is called with the lock of the claims held.
+// An Advisor moves workloads whose flavors have no capacity to other flavors, and lets large ones collect nodes. It is called with the lock
+// of the claims held.
 type Advisor func(context.Context, *Cluster, []Question) (Advice, error)
 
 // SetAdvisor makes an advisor answer for the claims. It and Advise are not methods, as those of Claims are public.
@@ -51,4 +58,22 @@ func Advise(ctx context.Context, c *Claims, in *Cluster, questions []Question) (
 		return Advice{}, nil
 	}
 	return c.advisor(ctx, in, questions)
+}
+
+// An Asker returns the questions that the class has at the moment. It is called with the lock of the claims held, and reads only caches.
+type Asker func(context.Context, *Cluster) ([]Question, error)
+
+// SetAsker lets the admission check see the requests that wait, so that it leaves them the nodes that they launch or collect.
+func SetAsker(c *Claims, a Asker) {
+	c.Lock()
+	defer c.Unlock()
+	c.asker = a
+}
+
+// Questions returns the questions of the asker, if there is one. The caller has the lock.
+func Questions(ctx context.Context, c *Claims, in *Cluster) ([]Question, error) {
+	if c.asker == nil {
+		return nil, nil
+	}
+	return c.asker(ctx, in)
 }

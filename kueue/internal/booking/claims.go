@@ -31,6 +31,7 @@ type Claims struct {
 	requests lag.Written[*fleetv1alpha1.CapacityRequest]
 	shard    *shard  // nil if the leader decides
 	advisor  Advisor // nil without the admission check
+	asker    Asker   // nil without the class
 }
 
 // NewClaims returns Claims without holders.
