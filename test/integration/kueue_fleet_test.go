@@ -3,16 +3,20 @@ package integration
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	batchv1 "k8s.io/api/batch/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
+	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/harness/chart"
 )
 
 // TestKueueOnTheFleet tests Kueue and the admission check together with the scheduler and the autoscaler.
@@ -70,6 +74,31 @@ func TestKueueOnTheFleet(t *testing.T) {
 	})
 
 	t.Run("a ProvisioningRequest gets nodes in one rack", func(t *testing.T) { all.in(t, "kueue-topology").scalesUpIntoOneRack() })
+
+	// A worker reads its LocalQueues only when the autoscaler has accepted a call of the dispatcher about it.
+	t.Run("with the chart's value, the dispatcher asks for a worker's report", func(t *testing.T) {
+		k, f := all.in(t, "kueue-dispatcher"), all.fleet
+		var err error
+		if f.chart, err = chart.Render(t.Context(), "kueue.dispatcher=true"); err != nil {
+			t.Fatal(err)
+		}
+		f.configureAutoscaler(nil)
+		f.configureManager("manager", func(c *configv1alpha1.ManagerConfiguration) {
+			tls, certs := &c.Kueue.Dispatcher.TLS, filepath.Join(certDir(), "dispatcher-"+ownCluster)
+			tls.CAFile, tls.CertFile, tls.KeyFile = filepath.Join(certs, "ca.crt"), filepath.Join(certs, "tls.crt"), filepath.Join(certs, "tls.key")
+		})
+		f.kill("autoscaler")
+		f.kill("manager")
+		k.create(&kueue.MultiKueueConfig{ObjectMeta: metav1.ObjectMeta{Name: k.ns}, Spec: kueue.MultiKueueConfigSpec{Clusters: []string{ownCluster}}})
+		k.create(&kueue.AdmissionCheck{ObjectMeta: metav1.ObjectMeta{Name: k.ns}, Spec: kueue.AdmissionCheckSpec{
+			ControllerName: kueue.MultiKueueControllerName,
+			Parameters:     &kueue.AdmissionCheckParametersReference{APIGroup: kueue.SchemeGroupVersion.Group, Kind: "MultiKueueConfig", Name: k.ns},
+		}})
+		eventually(t, "the manager reads LocalQueues", func(context.Context) (bool, string) {
+			used := fmt.Sprint(usedRights(t)["drover-manager"])
+			return strings.Contains(used, "localqueues"), used
+		})
+	})
 
 	t.Run("the manager has no unused permissions", func(t *testing.T) {
 		used := usedRights(t)

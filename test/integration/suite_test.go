@@ -186,7 +186,7 @@ func deploy(ctx context.Context) error {
 		return err
 	}
 	certs := exec.CommandContext(ctx, program, "files", "--dir", certDir(),
-		"--cluster", ownCluster, "--cluster", otherCluster, "--host", "127.0.0.1")
+		"--cluster", ownCluster, "--cluster", otherCluster, "--dispatcher", ownCluster, "--host", "127.0.0.1")
 	if out, err := certs.CombinedOutput(); err != nil {
 		return fmt.Errorf("making certificates: %w\n%s", err, out)
 	}
@@ -196,7 +196,7 @@ func deploy(ctx context.Context) error {
 			return fmt.Errorf("applying %s: %w\n%s", secret, err, out)
 		}
 	}
-	for _, secret := range []string{"autoscaler", "manager-" + ownCluster, "manager-" + otherCluster} {
+	for _, secret := range []string{"autoscaler", "manager-" + ownCluster, "manager-" + otherCluster, "dispatcher-" + ownCluster} {
 		if err := unpackSecret(secret); err != nil {
 			return err
 		}
