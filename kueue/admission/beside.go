@@ -13,14 +13,14 @@ import (
 
 // waitersBeside returns the waiters of a pass, with those of the other pass that may keep nodes. It also returns the waiting workloads of
 // both.
-func (p *Pass) waitersBeside(c *cluster, q *queue, others []*item, now time.Time) (waiters []*waiter, waiting []*item) {
+func (a *advisor) waitersBeside(c *cluster, q *queue, others []*item, now time.Time) (waiters []*waiter, waiting []*item) {
 	own := map[types.UID]bool{}
 	for _, it := range q.waiting {
 		own[it.w.UID] = true
 	}
 	histories := map[string]*history{}
-	maps.Copy(histories, p.histories)
-	maps.Copy(histories, p.advisor.histories)
+	maps.Copy(histories, a.pass.histories)
+	maps.Copy(histories, a.histories)
 	all := &queue{waiting: slices.Clone(q.waiting), resting: q.resting}
 	for _, it := range others {
 		if it.beside = true; !own[it.w.UID] { // a workload with both would compete with itself

@@ -56,7 +56,7 @@ func (a *advisor) advise(ctx context.Context, in *booking.Cluster, questions []b
 		return advice, err
 	}
 	q.resting = slices.DeleteFunc(q.resting, func(it *item) bool { return !it.course.inTransit(now) })
-	waiters, waiting := p.waitersBeside(c, q, ofCheck, now)
+	waiters, waiting := a.waitersBeside(c, q, ofCheck, now)
 	launched, _ := upcomingOf(c, waiting)
 	world, err := p.world(ctx, c, q, launched, now)
 	if err != nil {

@@ -130,7 +130,7 @@ func (p *Pass) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, erro
 	if err != nil {
 		return ctrl.Result{}, err
 	}
-	waiters, waiting := p.waitersBeside(c, q, ofClass, now)
+	waiters, waiting := p.advisor.waitersBeside(c, q, ofClass, now)
 	launched, _ := upcomingOf(c, waiting)
 	world, err := p.world(ctx, c, q, launched, now)
 	if err != nil {
