@@ -51,6 +51,8 @@ func restartsBeforeTheStart(m *multiKueueRun) {
 	m.Step("the dispatcher was killed, and does not give the reserved stock to another gang")
 
 	m.try(func() error { return f.West.StartKueue(m.ctx) })
+	m.In(m.manager)
+	m.Kubectl("annotate", "workloads.kueue.x-k8s.io", "--all", "example.com/retry=now") // ends MultiKueue's back-off
 	m.awaitGang("first", 6, m.west)
 	expectReserved(m, f.West, 0)
 	m.expectLaunched(22)
