@@ -309,3 +309,25 @@ func TestCallsAboutAnUnknownClusterAddNoState(t *testing.T) {
 		t.Errorf("the view is %v, and the engine has the clusters %v", got, w.engine().Clusters())
 	}
 }
+
+func TestEmptyMachinesStayForAReservation(t *testing.T) {
+	w := fleetOf(t, testPolicy(), cpu4(byZone{"a": 8}))
+	w.demand("east", nodes(0, 5, false))
+	w.advance(2 * time.Minute)
+	request := reserveRequest("east", "job", nil)
+	request.Keep = []*fleetpb.PoolMachines{{Offering: "cpu-4", Domain: "a", Count: 3}}
+	r, err := engine.ReservationFromProto("main", request)
+	if err == nil {
+		err = w.engine().Dispatch().Reserve(w.clock.Now(), r)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.demand("east")
+	w.advance(9 * time.Minute)
+	w.want("east", states{Active: 3})
+	w.engine().Dispatch().Release(w.clock.Now(), "main", "east", "job")
+	w.decide()
+	w.advance(10 * time.Second)
+	w.want("east", states{})
+}

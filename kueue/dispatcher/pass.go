@@ -88,7 +88,7 @@ func (p *pass) reserve(ctx context.Context, d dispatch.Decision) error {
 	p.reserved = true
 	// It outlasts the time-out, so that it ends by itself only if the dispatcher is gone.
 	ttl := min(p.decider.StartTimeout+time.Minute, longestTTL)
-	_, err := p.autoscaler.Reserve(ctx, &fleetpb.ReserveRequest{ClusterId: d.Cluster, Reservation: d.Reserve, Ttl: durationpb.New(ttl)})
+	_, err := p.autoscaler.Reserve(ctx, &fleetpb.ReserveRequest{ClusterId: d.Cluster, Reservation: d.Reserve, Keep: d.Keep, Ttl: durationpb.New(ttl)})
 	return err
 }
 

@@ -47,7 +47,8 @@ func newCluster(all *shared, id string, now time.Time) *cluster {
 	c.launcher = launcher{s, c.demand, c.flapping, c.machines, c.keeping, c.setbacks, c.reservations}
 	c.reclaims = &reclaims{scope: s, demand: c.demand, machines: c.machines}
 	c.brakes = &brakes{scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims}
-	c.surplus = &surplus{scope: s, flapping: c.flapping, keeping: c.keeping, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes}
+	c.surplus = &surplus{scope: s, flapping: c.flapping, keeping: c.keeping, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes,
+		reserved: c.reservations}
 	c.retiring = &retiring{scope: s, machines: c.machines, flapping: c.flapping}
 	c.reviews = &reviews{scope: s, brakes: c.brakes, mergedAt: now}
 	c.outlook = &outlook{demand: c.demand, retiring: c.retiring, needs: map[string]course{}}

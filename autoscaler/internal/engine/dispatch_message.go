@@ -25,31 +25,44 @@ type Reservation struct {
 	Cluster  string
 	key      reservationKey
 	machines map[pool]int32
+	keep     map[pool]int32
 	ttl      time.Duration
 }
 
 // ReservationFromProto converts and validates a request. Errors name the field and the value.
 func ReservationFromProto(dispatcher string, in *fleetpb.ReserveRequest) (*Reservation, error) {
-	id, rows := in.GetReservation().GetId(), in.GetReservation().GetMachines()
+	id := in.GetReservation().GetId()
 	if err := cmp.Or(CheckClusterID(in.GetClusterId()), CheckReservationID("reservation.id", id)); err != nil {
 		return nil, err
 	}
-	out := &Reservation{in.GetClusterId(), reservationKey{dispatcher, id}, map[pool]int32{}, in.GetTtl().AsDuration()}
+	out := &Reservation{Cluster: in.GetClusterId(), key: reservationKey{dispatcher, id}, ttl: in.GetTtl().AsDuration()}
 	if out.ttl < minTTL || out.ttl > maxTTL {
 		return nil, fmt.Errorf("ttl: %s: must be between %s and %s", out.ttl, minTTL, maxTTL)
 	}
-	if len(rows) > maxReservedPools {
-		return nil, fmt.Errorf("reservation.machines: %d rows: must be at most %d", len(rows), maxReservedPools)
+	var err error
+	if out.machines, err = poolMachinesFromProto("reservation.machines", in.GetReservation().GetMachines()); err != nil {
+		return nil, err
 	}
+	if out.keep, err = poolMachinesFromProto("keep", in.GetKeep()); err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func poolMachinesFromProto(field string, rows []*fleetpb.PoolMachines) (map[pool]int32, error) {
+	if len(rows) > maxReservedPools {
+		return nil, fmt.Errorf("%s: %d rows: must be at most %d", field, len(rows), maxReservedPools)
+	}
+	out := map[pool]int32{}
 	for i, row := range rows {
 		err := cmp.Or(checkName("offering", row.GetOffering(), maxText), checkText("domain", row.GetDomain(), maxText))
 		if n := row.GetCount(); n < 0 || n > maxReservedMachines {
 			err = fmt.Errorf("count: %d: must be between 0 and %d", n, maxReservedMachines)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("reservation.machines[%d].%w", i, err)
+			return nil, fmt.Errorf("%s[%d].%w", field, i, err)
 		}
-		addTo(out.machines, pool{row.GetOffering(), row.GetDomain()}, row.GetCount())
+		addTo(out, pool{row.GetOffering(), row.GetDomain()}, row.GetCount())
 	}
 	return out, nil
 }

@@ -37,8 +37,10 @@ type reservations struct {
 type reservation struct {
 	reservationKey
 	machines map[pool]int32
-	until    time.Time
-	ended    bool
+	// keep is how many surplus machines stay for its pods.
+	keep  map[pool]int32
+	until time.Time
+	ended bool
 }
 
 // reservationKey has no dispatcher if the autoscaler runs without TLS.
@@ -85,7 +87,7 @@ func (s *reservations) reserve(now time.Time, want *Reservation) error {
 		r = &reservation{reservationKey: want.key}
 		s.all = append(s.all, r)
 	}
-	r.until = now.Add(want.ttl)
+	r.until, r.keep = now.Add(want.ttl), want.keep
 	s.set(now, r, want.machines)
 	s.store()
 	s.wake(now) // the plan also sets the timer for the end
@@ -162,6 +164,16 @@ func (s *reservations) launched(now time.Time, machines map[pool][]*machine) {
 			}
 		}
 	}
+}
+
+// kept returns how many surplus machines of a pool stay for the pods of reservations, and until when at most.
+func (s *reservations) kept(at pool) (machines int, until time.Time) {
+	for _, r := range s.all {
+		if n := r.keep[at]; n > 0 {
+			machines, until = machines+int(n), latest(until, r.until)
+		}
+	}
+	return machines, until
 }
 
 // usable returns the reserved machines that the cluster can launch, by offering and domain. They are fewer than it holds if the stock has shrunk.

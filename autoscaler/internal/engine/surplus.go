@@ -19,6 +19,7 @@ type surplus struct {
 	machines *machines
 	reclaims *reclaims
 	brakes   *brakes
+	reserved *reservations
 	// ages has, for each pool, the times since when there is each surplus machine, the oldest first. They are not assigned to machines: the
 	// surplus does not become younger if other machines of the pool become the surplus ones.
 	ages map[pool][]time.Time
@@ -89,6 +90,7 @@ func (s *surplus) delayEnds(now time.Time, at pool, set plan.ReclaimSet, ages []
 			partial++
 		}
 	}
+	reserved, until := s.reserved.kept(at)
 	for i, since := range ages {
 		delay := s.flapping.delay(at)
 		if i < partial {
@@ -96,7 +98,9 @@ func (s *surplus) delayEnds(now time.Time, at pool, set plan.ReclaimSet, ages []
 		} else if i >= len(ages)-kept {
 			delay = max(delay, keep)
 		}
-		ends[i] = since.Add(delay)
+		if ends[i] = since.Add(delay); i >= len(ages)-reserved {
+			ends[i] = latest(ends[i], until)
+		}
 	}
 	return ends
 }
@@ -154,8 +158,9 @@ func (s *surplus) adjust(now time.Time, at pool, set plan.ReclaimSet) []time.Tim
 	s.flapping.used(now, at, len(s.ages[at])-spare)
 	s.keeping.setIdle(now, at, s.idle(set))
 	ages := resized(s.ages[at], spare, now)
-	if int(r.Want) > spare {
-		r.Want = int32(spare)
+	reserved, _ := s.reserved.kept(at)
+	if most := max(spare-reserved, 0); int(r.Want) > most {
+		r.Want = int32(most)
 		s.changed()
 	}
 	s.ends[at] = s.delayEnds(now, at, set, ages)

@@ -11,8 +11,8 @@ import (
 )
 
 // collect keeps the room and the stock that are free for a job that no option can carry yet, so that later jobs do not get them. It does so
-// where the fewest machines are missing, and returns that cluster; none if the whole stock could never carry the job.
-func (p *pass) collect(options []*option, t *turns) (cluster string, reserve machines) {
+// where the fewest machines are missing, and returns nil if the whole stock could never carry the job.
+func (p *pass) collect(options []*option, t *turns) *collection {
 	var best *collection
 	for _, o := range options {
 		if !o.short {
@@ -26,7 +26,7 @@ func (p *pass) collect(options []*option, t *turns) (cluster string, reserve mac
 		}
 	}
 	if best == nil || !t.allow(p.now, best.missing) {
-		return "", nil
+		return nil
 	}
 	best.worker.room.Hold(room.Holding{PodSets: best.sets})
 	p.take(best.worker, best.reserve, 1)
@@ -40,7 +40,7 @@ func (p *pass) collect(options []*option, t *turns) (cluster string, reserve mac
 			o.worker.room.Hold(room.Holding{PodSets: part(o.sets, best.missing, best.needed)})
 		}
 	}
-	return best.worker.name, best.reserve
+	return best
 }
 
 // wholeStock returns the stock of a pool if all its machines were free. An unknown stock cannot be collected.
@@ -79,13 +79,14 @@ func (t *turns) allow(now time.Time, missing int32) bool {
 // collection is what a job has of the machines that it needs in some pools.
 type collection struct {
 	*option
-	pools           []*pool
-	reserve         machines
+	pools []*pool
+	// whole are all the machines that the job needs, and reserve those that it gets from the stock.
+	whole, reserve  machines
 	needed, missing int32
 }
 
 func (p *pass) collection(o *option, whole placement) *collection {
-	c := &collection{option: o, pools: whole.pools, reserve: machines{}}
+	c := &collection{option: o, pools: whole.pools, whole: whole.machines, reserve: machines{}}
 	for _, n := range whole.machines {
 		c.needed += n
 	}

@@ -69,8 +69,10 @@ type Decision struct {
 	Cluster string
 	// Flavors is the value of the annotation with the chosen flavors.
 	Flavors string
-	// Reserve has to be reserved for the cluster first; nil if it is reserved already, or no machine is needed.
+	// Reserve has to be reserved for the cluster first; nil if it is reserved already, or there is no cluster.
 	Reserve *fleetpb.Reservation
+	// Keep goes with Reserve. MultiKueue needs seconds to copy a workload, and the autoscaler would reclaim its empty nodes meanwhile.
+	Keep []*fleetpb.PoolMachines
 }
 
 // Release is a reservation to end.
@@ -110,9 +112,10 @@ func (d *Dispatcher) Decide(now time.Time, jobs []*Job, views map[string]View) (
 	}
 	for _, j := range waiting {
 		next, reserve := p.choose(j)
-		if len(reserve) > 0 {
+		if next.Cluster != "" {
 			kept[Release{next.Cluster, j.ID}] = true
-			h, changed := p.histories[j.ID], !maps.Equal(reserve, p.workers[next.Cluster].reservations[j.ID])
+			has, exists := p.workers[next.Cluster].reservations[j.ID]
+			h, changed := p.histories[j.ID], !exists || !maps.Equal(reserve, has)
 			// A reservation lasts a little longer than StartTimeout.
 			if changed || next.Reason == ReasonDispatched || now.Sub(h.reserved) >= d.StartTimeout/2 {
 				h.reserved = now
@@ -254,13 +257,14 @@ func (p *pass) choose(j *Job) (Decision, machines) {
 	case len(options) > 0 && options[0].lost == "":
 		best := options[0]
 		d.Reason, d.Cluster, d.Flavors, reserve = ReasonDispatched, best.worker.name, best.flavors, best.machines
+		d.Keep = best.worker.machinesFor(&best.placement).rows()
 		best.worker.room.Hold(room.Holding{PodSets: best.sets})
 		p.take(best.worker, reserve, 1)
 	case !slices.ContainsFunc(options, func(o *option) bool { return o.worker.away == "" }):
 		d.Reason = ReasonWorkersAway
 	case p.now.Sub(j.Workloads[0].CreationTimestamp.Time) >= p.CollectAfter:
-		if d.Cluster, reserve = p.collect(options, &h.turns); d.Cluster != "" {
-			d.Reason = ReasonCollecting
+		if c := p.collect(options, &h.turns); c != nil {
+			d.Reason, d.Cluster, d.Keep, reserve = ReasonCollecting, c.worker.name, c.whole.rows(), c.reserve
 		}
 	}
 	for _, o := range options {

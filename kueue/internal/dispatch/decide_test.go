@@ -224,3 +224,19 @@ func TestAnElasticJobThatGrowsBeforeItsAdmissionStaysInItsCluster(t *testing.T) 
 	f.submit("second", 4).Annotations[podsets.AnnotationReplaces] = "ns/first"
 	mentions(t, f.expect("second: east h100, 4 h100/r1 for east")["second"], "cluster west: the elastic job has grown, and stays in cluster east")
 }
+
+func TestTheEmptyNodesOfAJobAreKept(t *testing.T) {
+	for pods, want := range map[int32]struct{ reserved, kept int32 }{2: {0, 2}, 5: {2, 5}, 12: {2, 12}} {
+		f := newFleet(t)
+		f.offer("h100", "r1", 0, time.Minute, 1, "west")
+		f.offer("h100", "r2", 2, time.Minute, 1, "east")
+		f.empty("east", "h100", "r2", 3)
+		f.submit("a", pods)
+		f.now = f.now.Add(5 * time.Minute)
+		_, decisions := f.decide()
+		d, at := decisions[0], poolName{"h100", "r2"}
+		if d.Reserve == nil || machinesOf(d.Reserve)[at] != want.reserved || len(d.Keep) != 1 || d.Keep[0].Domain != "r2" || d.Keep[0].Count != want.kept {
+			t.Errorf("%d pods: reserves %v and keeps %v, want %+v", pods, d.Reserve, d.Keep, want)
+		}
+	}
+}

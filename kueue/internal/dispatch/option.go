@@ -8,7 +8,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/labels"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/capacity"
@@ -110,7 +109,7 @@ func (d *Dispatcher) podSets(wl *kueue.Workload, c flavors.Choice, q *queue, poo
 	for i := range sets {
 		set := &sets[i]
 		for _, from := range pools {
-			if len(set.NodeLabels) == 0 || !labels.ValidatedSetSelector(set.NodeLabels).Matches(labels.Set(from.node.Labels)) {
+			if len(set.NodeLabels) == 0 || !hasLabels(from.node.Labels, set.NodeLabels) {
 				continue
 			}
 			for _, t := range from.node.Taints {

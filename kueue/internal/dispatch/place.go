@@ -13,6 +13,8 @@ import (
 // placement is a way to run pods in a worker: on free room, and on new machines.
 type placement struct {
 	machines machines
+	// nodes are the names of the existing nodes that get pods.
+	nodes []string
 	// pools are those that it could have used equally.
 	pools []*pool
 	// start is the time until the slowest machine is Ready, and cost the price of all for an hour.
@@ -25,8 +27,10 @@ type placement struct {
 func placements(sets []room.PodSet, nodes []fit.Node, pools []*pool, stock func(*pool) int32) (out []placement) {
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n fit.Node) bool { return holds(&n, sets) == 0 })
 	pools = slices.DeleteFunc(slices.Clone(pools), func(p *pool) bool { return stock(p) <= 0 || holds(&p.node, sets) == 0 })
-	if enough(sets, nodes, nil) && room.New(nodes).Place(sets).Complete() {
-		return []placement{{}}
+	if enough(sets, nodes, nil) {
+		if onRoom := room.New(nodes).Place(sets); onRoom.Complete() {
+			return []placement{{nodes: onRoom.Nodes}}
+		}
 	}
 	for _, some := range combinations(sets, pools) {
 		if p, ok := place(sets, nodes, some, stock); ok {
@@ -83,6 +87,8 @@ func place(sets []room.PodSet, nodes []fit.Node, pools []*pool, stock func(*pool
 		if from := of[name]; from != nil {
 			p.machines[from.poolName]++
 			p.start, p.cost, p.unknown = max(p.start, from.start), p.cost+from.cost, p.unknown || from.unknown
+		} else {
+			p.nodes = append(p.nodes, name)
 		}
 	}
 	return p, true

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
@@ -95,7 +96,8 @@ type worker struct {
 	room *room.Room
 	// pools are sorted by the time to start a node, then by price.
 	pools        []*pool
-	queues       map[string]*queue // by namespace/name of a LocalQueue
+	poolOf       map[string]poolName // by the name of a node in room
+	queues       map[string]*queue   // by namespace/name of a LocalQueue
 	workloads    map[string]*fleetpb.WorkerWorkload
 	reservations map[string]machines
 }
@@ -107,7 +109,7 @@ type queue struct {
 
 func newWorker(name string, v View) *worker {
 	w := &worker{name: name, room: room.New(nil), queues: map[string]*queue{}, workloads: map[string]*fleetpb.WorkerWorkload{},
-		reservations: map[string]machines{}}
+		reservations: map[string]machines{}, poolOf: map[string]poolName{}}
 	for _, r := range v.GetReservations() {
 		w.reservations[r.Id] = machinesOf(r)
 	}
@@ -149,8 +151,12 @@ func (w *worker) read(v *fleetpb.ClusterView) error {
 		if err != nil {
 			return fmt.Errorf("nodes[%d]: %w", i, err)
 		}
+		from := slices.IndexFunc(w.pools, func(p *pool) bool { return hasLabels(node.Labels, p.node.Labels) })
 		for range min(int(row.Count), maxNodes-len(nodes)) {
-			nodes = append(nodes, named(node, "existing-"+strconv.Itoa(len(nodes))))
+			name := "existing-" + strconv.Itoa(len(nodes))
+			if nodes = append(nodes, named(node, name)); from >= 0 {
+				w.poolOf[name] = w.pools[from].poolName
+			}
 		}
 	}
 	w.room = room.New(nodes)
@@ -169,6 +175,22 @@ func (w *worker) read(v *fleetpb.ClusterView) error {
 	return nil
 }
 
+func hasLabels(node, some map[string]string) bool {
+	return labels.ValidatedSetSelector(some).Matches(labels.Set(node))
+}
+
+// machinesFor returns the machines on which the pods of a placement run: the new ones, and the existing ones of the worker's pools.
+func (w *worker) machinesFor(p *placement) machines {
+	out := machines{}
+	maps.Copy(out, p.machines)
+	for _, name := range p.nodes {
+		if from, known := w.poolOf[name]; known {
+			out[from]++
+		}
+	}
+	return out
+}
+
 func nodeOf(shape *fleetpb.NodeShape) (fit.Node, error) {
 	resources, err := capacity.ParseResources(shape.GetResources())
 	if err != nil {
@@ -180,10 +202,7 @@ func nodeOf(shape *fleetpb.NodeShape) (fit.Node, error) {
 
 // named returns a node with a host name of its own.
 func named(n fit.Node, name string) fit.Node {
-	labels := map[string]string{}
-	maps.Copy(labels, n.Labels)
-	labels[corev1.LabelHostname] = name
-	n.Name, n.Labels = name, labels
+	n.Name, n.Labels = name, labels.Merge(n.Labels, labels.Set{corev1.LabelHostname: name})
 	return n
 }
 

@@ -816,7 +816,9 @@ type ReserveRequest struct {
 	// It may have no machines.
 	Reservation *Reservation `protobuf:"bytes,2,opt,name=reservation,proto3" json:"reservation,omitempty"`
 	// The reservation ends after this time, unless it is released before.
-	Ttl           *durationpb.Duration `protobuf:"bytes,3,opt,name=ttl,proto3" json:"ttl,omitempty"`
+	Ttl *durationpb.Duration `protobuf:"bytes,3,opt,name=ttl,proto3" json:"ttl,omitempty"`
+	// So many empty machines of the cluster are not reclaimed while the reservation lasts, as its pods are going to run there. It is not stored.
+	Keep          []*PoolMachines `protobuf:"bytes,4,rep,name=keep,proto3" json:"keep,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -868,6 +870,13 @@ func (x *ReserveRequest) GetReservation() *Reservation {
 func (x *ReserveRequest) GetTtl() *durationpb.Duration {
 	if x != nil {
 		return x.Ttl
+	}
+	return nil
+}
+
+func (x *ReserveRequest) GetKeep() []*PoolMachines {
+	if x != nil {
+		return x.Keep
 	}
 	return nil
 }
@@ -1061,12 +1070,13 @@ const file_fleet_v1alpha1_dispatch_proto_rawDesc = "" +
 	"\fPoolMachines\x12\x1a\n" +
 	"\boffering\x18\x01 \x01(\tR\boffering\x12\x16\n" +
 	"\x06domain\x18\x02 \x01(\tR\x06domain\x12\x14\n" +
-	"\x05count\x18\x03 \x01(\x05R\x05count\"\xa3\x01\n" +
+	"\x05count\x18\x03 \x01(\x05R\x05count\"\xdd\x01\n" +
 	"\x0eReserveRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12E\n" +
 	"\vreservation\x18\x02 \x01(\v2#.fleet.lucy.sh.v1alpha1.ReservationR\vreservation\x12+\n" +
-	"\x03ttl\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\"\x11\n" +
+	"\x03ttl\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x128\n" +
+	"\x04keep\x18\x04 \x03(\v2$.fleet.lucy.sh.v1alpha1.PoolMachinesR\x04keep\"\x11\n" +
 	"\x0fReserveResponse\"?\n" +
 	"\x0eReleaseRequest\x12\x1d\n" +
 	"\n" +
@@ -1135,19 +1145,20 @@ var file_fleet_v1alpha1_dispatch_proto_depIdxs = []int32{
 	11, // 15: fleet.lucy.sh.v1alpha1.Reservation.machines:type_name -> fleet.lucy.sh.v1alpha1.PoolMachines
 	10, // 16: fleet.lucy.sh.v1alpha1.ReserveRequest.reservation:type_name -> fleet.lucy.sh.v1alpha1.Reservation
 	20, // 17: fleet.lucy.sh.v1alpha1.ReserveRequest.ttl:type_name -> google.protobuf.Duration
-	0,  // 18: fleet.lucy.sh.v1alpha1.FleetDispatch.ReportRoom:input_type -> fleet.lucy.sh.v1alpha1.RoomReport
-	7,  // 19: fleet.lucy.sh.v1alpha1.FleetDispatch.Describe:input_type -> fleet.lucy.sh.v1alpha1.DescribeRequest
-	12, // 20: fleet.lucy.sh.v1alpha1.FleetDispatch.Reserve:input_type -> fleet.lucy.sh.v1alpha1.ReserveRequest
-	14, // 21: fleet.lucy.sh.v1alpha1.FleetDispatch.Release:input_type -> fleet.lucy.sh.v1alpha1.ReleaseRequest
-	1,  // 22: fleet.lucy.sh.v1alpha1.FleetDispatch.ReportRoom:output_type -> fleet.lucy.sh.v1alpha1.RoomReportAck
-	8,  // 23: fleet.lucy.sh.v1alpha1.FleetDispatch.Describe:output_type -> fleet.lucy.sh.v1alpha1.ClusterView
-	13, // 24: fleet.lucy.sh.v1alpha1.FleetDispatch.Reserve:output_type -> fleet.lucy.sh.v1alpha1.ReserveResponse
-	15, // 25: fleet.lucy.sh.v1alpha1.FleetDispatch.Release:output_type -> fleet.lucy.sh.v1alpha1.ReleaseResponse
-	22, // [22:26] is the sub-list for method output_type
-	18, // [18:22] is the sub-list for method input_type
-	18, // [18:18] is the sub-list for extension type_name
-	18, // [18:18] is the sub-list for extension extendee
-	0,  // [0:18] is the sub-list for field type_name
+	11, // 18: fleet.lucy.sh.v1alpha1.ReserveRequest.keep:type_name -> fleet.lucy.sh.v1alpha1.PoolMachines
+	0,  // 19: fleet.lucy.sh.v1alpha1.FleetDispatch.ReportRoom:input_type -> fleet.lucy.sh.v1alpha1.RoomReport
+	7,  // 20: fleet.lucy.sh.v1alpha1.FleetDispatch.Describe:input_type -> fleet.lucy.sh.v1alpha1.DescribeRequest
+	12, // 21: fleet.lucy.sh.v1alpha1.FleetDispatch.Reserve:input_type -> fleet.lucy.sh.v1alpha1.ReserveRequest
+	14, // 22: fleet.lucy.sh.v1alpha1.FleetDispatch.Release:input_type -> fleet.lucy.sh.v1alpha1.ReleaseRequest
+	1,  // 23: fleet.lucy.sh.v1alpha1.FleetDispatch.ReportRoom:output_type -> fleet.lucy.sh.v1alpha1.RoomReportAck
+	8,  // 24: fleet.lucy.sh.v1alpha1.FleetDispatch.Describe:output_type -> fleet.lucy.sh.v1alpha1.ClusterView
+	13, // 25: fleet.lucy.sh.v1alpha1.FleetDispatch.Reserve:output_type -> fleet.lucy.sh.v1alpha1.ReserveResponse
+	15, // 26: fleet.lucy.sh.v1alpha1.FleetDispatch.Release:output_type -> fleet.lucy.sh.v1alpha1.ReleaseResponse
+	23, // [23:27] is the sub-list for method output_type
+	19, // [19:23] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_fleet_v1alpha1_dispatch_proto_init() }
