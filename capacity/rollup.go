@@ -35,7 +35,8 @@ const (
 // IsManaged defines which nodes are managed. In mode Total, a request that is owned by a Pod counts while the pod
 // exists, has not ended, is not terminating, and has no node or a managed one. A request without such an owner counts until it is deleted.
 // A bound pod without a request counts with its own profile while its node is managed. Mirror pods and DaemonSet pods never count.
-// The pod of a StatefulSet that is evicted from a reclaimed node counts until it is gone.
+// The pod of a StatefulSet that is evicted from a reclaimed node counts until it is gone. A pod that is about to take over a request of
+// its booking counts only by that request.
 //
 // Requests are written at a limited rate, so the autoscaler would see a burst of pods in parts. Therefore, once one pod has
 // a request, pods without one count too if they have the same profile, namespace and scheduler, and the scheduler could not
@@ -65,6 +66,7 @@ type Rollup struct {
 	views        views
 	attempts     attempts
 	evictions    evictions
+	bookings     bookings
 	// surveyEpoch changes with everything that may affect the survey of any node.
 	surveyEpoch uint64
 	// podsWithRules is the count of all rows that have a hard rule between pods.
@@ -142,8 +144,11 @@ type request struct {
 	owner    *owner // nil if no Pod owns it
 	row      *row   // nil if the request is invalid
 	minCount int32
-	counted  contribution
-	listed   listing
+	// booked: a booking has written it. heldBy is that booking, until a pod takes the request over.
+	booked  bool
+	heldBy  bookingID
+	counted contribution
+	listed  listing
 }
 
 type pod struct {
@@ -160,6 +165,7 @@ type pod struct {
 	protected             time.Time // see ProtectedUntil
 	labels                map[string]string
 	scheduler             string
+	bookings              []bookingID
 	// see schedulingState
 	waits, unschedulable    bool
 	counted                 contribution
@@ -223,6 +229,7 @@ func NewRollup(mode DemandMode) *Rollup {
 	r := &Rollup{
 		mode:      mode,
 		evictions: newEvictions(),
+		bookings:  bookings{counter[bookingID]{}, map[bookingID]sets.Set[*pod]{}},
 		attempts:  attempts{pods: counter[attempt]{}},
 		rows:      map[string]*row{},
 		requests:  map[types.NamespacedName]*request{},
@@ -267,11 +274,14 @@ func (r *Rollup) UpsertRequest(cr *fleetv1alpha1.CapacityRequest) error {
 	if profile.Group != nil {
 		req.minCount = profile.Group.MinCount
 	}
+	req.booked = cr.Labels[labelBooking] != ""
+	for _, p := range r.bookings.hold(req, bookingHolding(cr)) {
+		r.recount(p.owner)
+	}
 	if req.owner != nil {
 		r.recount(req.owner)
 	} else {
-		r.count(&req.counted, contribution{row: req.row, namespace: cr.Namespace, pods: 1, minCount: req.minCount, podless: true,
-			booked: cr.Labels[labelBooking] != ""})
+		r.count(&req.counted, contribution{row: req.row, namespace: cr.Namespace, pods: 1, minCount: req.minCount, podless: true, booked: req.booked})
 	}
 	r.release(old)
 	return err
@@ -284,6 +294,9 @@ func (r *Rollup) DeleteRequest(key types.NamespacedName) {
 		return
 	}
 	delete(r.requests, key)
+	for _, p := range r.bookings.hold(req, bookingID{}) {
+		r.recount(p.owner)
+	}
 	r.count(&req.counted, contribution{})
 	r.list(&req.listed, listing{})
 	r.release(req.row)
@@ -339,6 +352,7 @@ func (r *Rollup) UpsertPod(p *corev1.Pod) error {
 		terms = eviction.Of(p)
 	}
 	r.evictions.set(known, terms)
+	r.bookings.join(known, bookingsOf(p))
 	r.bind(known, p.Spec.NodeName)
 	r.recount(known.owner)
 	r.release(old)
@@ -360,6 +374,7 @@ func (r *Rollup) DeletePod(key types.NamespacedName) {
 	r.attempts.count(p, false)
 	r.bind(p, "")
 	r.evictions.set(p, eviction.Pod{})
+	r.bookings.join(p, nil)
 	r.release(p.row)
 	p.owner.pod = nil
 	r.recount(p.owner)

@@ -12,7 +12,7 @@ import (
 
 func (r *Rollup) recount(o *owner) {
 	p := o.pod
-	lives := p != nil && !p.ended
+	lives := p != nil && !p.ended && (r.mode != DemandTotal || !r.bookings.standFor(p))
 	found := false // the request that stands for the pod
 	for i, req := range o.requests {
 		var counted contribution
