@@ -296,7 +296,7 @@ func TestAClusterReportsItsRoomWhileADispatcherAsks(t *testing.T) {
 	w.clock.Step(5 * time.Minute)
 	report(false, false)
 	if got := w.view("east").Room; got != nil {
-		t.Errorf("the room %v is kept although nobody has asked for it", got)
+		t.Errorf("the room %v is kept although no dispatcher has asked for it", got)
 	}
 }
 

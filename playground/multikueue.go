@@ -51,7 +51,7 @@ func (m *multiKueueRun) dispatch() {
 	m.offerings[0].Domains[0].HiddenStock = ptr.To[int32](0)
 	m.try(func() error { return m.fleet.SetOfferings(m.offerings) })
 	m.deleteJobs()
-	m.Step("the cloud of east is sold out, which nobody knows yet")
+	m.Step("the cloud of east is sold out, which only a launch can show")
 	m.submit("again", 4)
 	chosen := m.awaitChoice("again", "cluster west, flavor gpu-h100: chosen", "cluster east, flavor gpu-h100: the last attempt failed")
 	m.Step("the launch in east has failed, and the dispatcher has chosen again:\n%13s%s", "", strings.ReplaceAll(chosen.Message, "\n", fmt.Sprintf("\n%13s", "")))

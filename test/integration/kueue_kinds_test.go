@@ -245,7 +245,7 @@ func growsByTheClass(k *kueueCluster) {
 	})
 }
 
-// rayGrows is for a RayCluster of three pods, on a stock of five. Nobody creates the pods, so all nodes stay promised.
+// rayGrows is for a RayCluster of three pods, on a stock of five. No controller creates the pods, so all nodes stay promised.
 func rayGrows(k *kueueCluster) {
 	scale := func(to int) {
 		k.kubectl("patch", "raycluster", "ray", "--type=json", "-p", fmt.Sprintf(`[{"op":"replace","path":"/spec/workerGroupSpecs/0/replicas","value":%d}]`, to))

@@ -178,7 +178,7 @@ func TestWhoMayCallWhat(t *testing.T) {
 		{"dispatcher without a right", dispatcher("west"), "", ""},
 		{"cluster", secured.cluster("west"), "", "ReportRoom UpdateClusterNeeds ReportMachines"},
 		{"cluster with a dispatcher's name", secured.cluster("hub"), "", ""},
-		{"anybody without TLS", plain.cluster("any"), all, all},
+		{"any caller without TLS", plain.cluster("any"), all, all},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			// Only a replica can make a call for a dispatcher.

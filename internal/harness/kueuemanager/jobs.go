@@ -49,7 +49,7 @@ type Jobs struct {
 }
 
 // StartJobs installs the CRDs of JobSet, LeaderWorkerSet, RayCluster and TrainJob, and starts the controllers and webhooks of the first two.
-// For the others, Kueue makes Workloads, but nobody makes pods. Call it before Start. dir gets the logs, and ctx limits the start only.
+// For the others, Kueue makes Workloads, but no controller makes pods. Call it before Start. dir gets the logs, and ctx limits the start only.
 func StartJobs(ctx context.Context, cluster Cluster, dir string) (_ *Jobs, err error) {
 	j := &Jobs{Frameworks: []string{"batch/job"}}
 	root, err := controlplane.RepositoryRoot()
