@@ -53,6 +53,7 @@ func Make(offerings []capacity.Offering, cluster *Cluster) Plan {
 	spreadSoftly(p.placer)
 	plan.Setbacks = append(plan.Setbacks, markTrials(p.placer)...)
 	consolidation{p.placer}.run(&plan)
+	p.dropEmpty() // a consolidation may have moved the pods of an added host
 	addSpareTrials(p.placement)
 	reclaimSurplus(p.placement, &plan)
 	for _, h := range p.hosts {

@@ -262,6 +262,25 @@ func TestSimFragmentation(t *testing.T) {
 	})
 }
 
+// A consolidation finds a place for the pods for which the same plan has added a machine.
+func TestSimAConsolidationLeavesNoEmptyLaunch(t *testing.T) {
+	needs := []capacity.Need{cpuNeed("cpu-09", 9), cpuNeed("cpu-07", 7), cpuNeed("cpu-05", 5), cpuNeed("cpu-03", 3)}
+	w := newWorld(simFleet(cpuOffering("cpu-16", 16, 1, 1000, 1000), needs...), 300)
+	w.settle, w.latency, w.site().IgnoresPlans = 3, 2, true
+	w.delete("cpu-09", 0) // each deletion draws random numbers
+	w.create("cpu-07", 8)
+	w.delete("cpu-05", 0)
+	w.delete("cpu-03", 1)
+	if err := w.run(300); err != nil {
+		t.Fatal(err)
+	}
+	w.delete("cpu-07", 3)
+	w.create("cpu-03", 9)
+	if err := w.run(300); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // TestSimIgnoredPlan: if the scheduler does not read plans, few pods need a second round of launches, as the machines of the
 // first one are of one offering.
 func TestSimIgnoredPlan(t *testing.T) {
