@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -35,7 +36,7 @@ type Exchange struct {
 
 // NewExchange returns the exchange of a replica. with calls a function with the locked engine.
 func NewExchange(t *Table, c clock.Clock, with func(func(time.Time, engine.Control))) *Exchange {
-	return &Exchange{table: t, clock: c, with: with, busy: make(chan struct{}, 1), started: c.Now()}
+	return &Exchange{table: t, clock: c, with: with, busy: make(chan struct{}, 1)}
 }
 
 // Run exchanges the shares periodically, until ctx ends.
@@ -87,6 +88,7 @@ func (x *Exchange) read(ctx context.Context, s store.Store, now time.Time) error
 	if err != nil {
 		return fmt.Errorf("reading the shares of the other replicas: %w", err)
 	}
+	x.started = cmp.Or(x.started, now)
 	at := now.Sub(x.started)
 	shares = slices.DeleteFunc(shares, func(s engine.Share) bool {
 		x.alive.Observe(sharding.LeaseRecord{Member: s.Replica, Session: s.Replica, Renewal: s.Renewal, Duration: engine.PeerLife}, at)
