@@ -54,7 +54,7 @@ type Playground struct {
 	client       client.Client
 	cp           *controlplane.ControlPlane
 	kueue        *kueuemanager.Manager
-	kueueOptions kueuemanager.Options
+	kueueOptions *kueuemanager.Options
 	group        *process.Group
 	service      *service
 	autoscaler   *program // nil if this cluster uses the autoscaler of another playground
@@ -65,7 +65,7 @@ func newPlayground(o Options, cluster, root string) *Playground {
 	return &Playground{
 		Options: o, cluster: cluster, root: root, provider: provider{name: o.Provider, root: root, dir: o.Dir},
 		// The check needs this gate to move a workload to another flavor.
-		kueueOptions: kueuemanager.Options{Dir: filepath.Join(o.Dir, "kueue"), FeatureGates: map[string]bool{"ConcurrentAdmission": true}},
+		kueueOptions: &kueuemanager.Options{Dir: filepath.Join(o.Dir, "kueue"), FeatureGates: map[string]bool{"ConcurrentAdmission": true}},
 	}
 }
 
@@ -103,7 +103,7 @@ func (p *Playground) startCluster(ctx context.Context) (err error) {
 	p.Kubeconfig = p.cp.Kubeconfig()
 	if p.Kueue {
 		p.Console.Status("starting kueue ...")
-		if p.kueue, err = kueuemanager.Start(ctx, p.cp, p.kueueOptions); err != nil {
+		if p.kueue, err = kueuemanager.Start(ctx, p.cp, *p.kueueOptions); err != nil {
 			return err
 		}
 	}
