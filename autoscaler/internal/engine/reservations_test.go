@@ -17,7 +17,7 @@ func withGPUs(domains ...capacity.Domain) Control {
 }
 
 func oneGPU(id string) *Reservation {
-	return &Reservation{"east", reservationKey{id: id}, map[pool]int32{{"gpu", "a"}: 1}, time.Hour}
+	return &Reservation{"east", reservationKey{id: id}, map[pool]int32{{"gpu", "a"}: 1}, nil, time.Hour}
 }
 
 // A feed has the rounded sum of an offering's domains. That can change while each domain rounds to the same number as before.
