@@ -149,6 +149,8 @@ func (p *placer) takeNodes(set *PodSet, able []*Hint) (short string) {
 	switch {
 	case len(able) == 0:
 		return "no matching offering has nodes where its other pods have room"
+	case len(usable) == 0 && able[0].Availability == fleetv1alpha1.AvailabilityNone: // no minAvailability accepts that
+		return fmt.Sprintf("%d available, None", s.room(set, able...))
 	case len(usable) == 0:
 		return fmt.Sprintf("%d available, %s, which is below %s", s.room(set, able...), able[0].Availability, s.w.Config.MinAvailability)
 	case have < wanted:

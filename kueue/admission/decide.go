@@ -111,6 +111,9 @@ func trivial(w *Workload) (Decision, bool) {
 	if len(w.concerned()) > 0 {
 		return Decision{}, false
 	}
+	if w.hasPods {
+		return Decision{State: kueue.CheckStateReady, Reason: ReasonNotConcerned, Message: "the job's pods run, and it adds none that need nodes"}, true
+	}
 	return Decision{State: kueue.CheckStateReady, Reason: ReasonNotConcerned,
 		Message: "no pod of the workload uses a flavor that this check is for"}, true
 }
