@@ -17,19 +17,6 @@ func RequirementsToProto(in []capacity.Requirement) []*pb.NodeSelectorRequiremen
 	return requirementsToProto(in)
 }
 
-// TolerationToProto converts a toleration without TolerationSeconds.
-//
-// Deprecated: Use NeedToProto or DaemonToProto, which convert the whole message.
-func TolerationToProto(t corev1.Toleration) *pb.Toleration { return tolerationToProto(t) }
-
-// TolerationFromProto is the inverse of TolerationToProto. An error names the invalid field and its value.
-//
-// Deprecated: Use NeedFromProto or DaemonFromProto, which convert the whole message.
-func TolerationFromProto(in *pb.Toleration) (corev1.Toleration, error) {
-	t := tolerationFromProto(in)
-	return t, withoutPrefix(capacity.Profile{Tolerations: []corev1.Toleration{t}}.Check(), "tolerations[0].")
-}
-
 // TaintToProto converts a taint without TimeAdded.
 //
 // Deprecated: Use TaintsToProto.

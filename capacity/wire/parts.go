@@ -40,9 +40,15 @@ func setFromProto(set *pb.RequirementSet) []capacity.Requirement {
 	return RequirementsFromProto(set.GetRequirements())
 }
 
-// tolerationToProto leaves out tolerationSeconds.
-func tolerationToProto(t corev1.Toleration) *pb.Toleration {
+// TolerationToProto converts a toleration without TolerationSeconds.
+func TolerationToProto(t corev1.Toleration) *pb.Toleration {
 	return &pb.Toleration{Key: t.Key, Operator: string(t.Operator), Value: t.Value, Effect: string(t.Effect)}
+}
+
+// TolerationFromProto is the inverse of TolerationToProto. An error names the invalid field and its value.
+func TolerationFromProto(in *pb.Toleration) (corev1.Toleration, error) {
+	t := tolerationFromProto(in)
+	return t, withoutPrefix(capacity.Profile{Tolerations: []corev1.Toleration{t}}.Check(), "tolerations[0].")
 }
 
 func tolerationFromProto(t *pb.Toleration) corev1.Toleration {

@@ -26,7 +26,7 @@ func NeedToProto(n capacity.Need) *pb.CapacityNeed {
 		Pending:      n.Pending,
 		Headroom:     n.Headroom,
 		Spread:       each(p.Spread, spreadToProto),
-		Tolerations:  each(p.Tolerations, tolerationToProto),
+		Tolerations:  each(p.Tolerations, TolerationToProto),
 		AntiAffinity: each(p.AntiAffinity, antiAffinityToProto),
 		Id:           n.ID,
 		Joins:        each(p.Joins, termToProto),
@@ -118,7 +118,7 @@ func named(err error) error {
 func DaemonToProto(d capacity.Daemon) *pb.DaemonOverhead {
 	return &pb.DaemonOverhead{
 		NodeAffinity: each(d.NodeAffinity, setToProto),
-		Tolerations:  each(d.Tolerations, tolerationToProto),
+		Tolerations:  each(d.Tolerations, TolerationToProto),
 		Resources:    d.Resources.Strings(),
 		AntiAffinity: each(d.AntiAffinity, antiAffinityToProto),
 		Expected:     d.Expected,
