@@ -28,4 +28,9 @@ func TestLaunchesFailBeyondAHiddenStock(t *testing.T) {
 	if offerings, _ := p.Offerings(t.Context()); !offerings[0].StockUnknown || offerings[0].Domains[0].Available <= 1 {
 		t.Errorf("the offerings reveal the stock: %v", offerings)
 	}
+	// The tests share a cluster.
+	if err := p.Terminate(t.Context(), request(p, "hidden-2").Ref); err != nil {
+		t.Fatal(err)
+	}
+	events.Next(provider.Terminated, "hidden-2")
 }
