@@ -148,6 +148,10 @@ func TestDecide(t *testing.T) {
 			w: workload(pods("main", 2, 8)), hints: []Hint{gpuHint("a", 9, only("Low"))},
 			state: kueue.CheckStatePending, message: []string{"9 available, Low, which is below Medium"},
 		},
+		"sold out, whatever the threshold": {
+			w: workload(pods("main", 2, 8)), hints: []Hint{gpuHint("a", 0, only("None"))},
+			state: kueue.CheckStatePending, message: []string{"0 available, None; next check"},
+		},
 		"a lower threshold": {
 			w:     config(func(c *fleetv1alpha1.CapacityCheckConfigSpec) { c.MinAvailability = "Low" }, pods("main", 2, 8)),
 			hints: []Hint{gpuHint("a", 9, only("Low"))}, state: kueue.CheckStateReady, take: map[string]int32{"a": 2},
