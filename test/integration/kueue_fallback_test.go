@@ -132,7 +132,7 @@ var fallbackOfferings = func() string {
 func fallbackOnTheFleet(t *testing.T) {
 	all := startKueueWithout(t)
 	all.fleet.setOfferings(t, fallbackOfferings)
-	// runs waits until the job's two pods run, and checks that no node of the other flavors was launched.
+	// runs waits until the job's two pods run, and checks that no other node of the flavors was launched.
 	runs := func(k *kueueCluster, flavor string, others []string, change func(*batchv1.Job)) {
 		waitAvailable(k.t, flavor, 2)
 		seen := record(k.t)
@@ -141,10 +141,12 @@ func fallbackOnTheFleet(t *testing.T) {
 		k.untilPodsRun(2)
 		seen.mu.Lock()
 		defer seen.mu.Unlock()
-		for name, node := range seen.nodes {
-			if slices.Contains(others, node.Labels[corev1.LabelInstanceTypeStable]) {
-				k.t.Errorf("node %s of %s was launched in vain", name, node.Labels[corev1.LabelInstanceTypeStable])
-			}
+		launched := map[string]int{}
+		for _, node := range seen.nodes {
+			launched[node.Labels[corev1.LabelInstanceTypeStable]]++
+		}
+		if launched[flavor] > 2 || slices.ContainsFunc(others, func(other string) bool { return launched[other] > 0 }) {
+			k.t.Errorf("nodes were launched in vain for 2 pods of %s: %v", flavor, launched)
 		}
 	}
 
@@ -170,8 +172,17 @@ func fallbackOnTheFleet(t *testing.T) {
 			}
 		}, fleetv1alpha1.CapacityCheckConfigSpec{Mode: fleetv1alpha1.CapacityCheckProvision, Timeout: of(time.Second)}, "16", "short", "better", "worse")
 		runs(k, "better", []string{"short", "worse"}, func(*batchv1.Job) {})
-		k.untilRequests("Pod", 2)
 		k.untilRequests("Workload", 0)
+		// The requests may be gone with the first pods: Kueue replaces these when it deactivates the variant of "worse".
+		var pods corev1.PodList
+		if err := k.client.List(t.Context(), &pods, client.InNamespace(k.ns)); err != nil || len(pods.Items) == 0 {
+			t.Fatalf("%d pods: %v", len(pods.Items), err)
+		}
+		for _, pod := range pods.Items {
+			if pod.Annotations["fleet.lucy.sh/promise-"+k.ns] == "" {
+				t.Errorf("pod %s lacks the annotation by which it takes over a request: %v", pod.Name, pod.Annotations)
+			}
+		}
 	})
 }
 
