@@ -66,6 +66,9 @@ func (s *survey) explain(namespace, target string) (*Why, error) {
 		case pod.Name == name && is("pod", "pods", "po"):
 			w := &Why{Subject: fmt.Sprintf("Pod %s/%s", namespace, name)}
 			s.explainPod(w, pod)
+			if queued := workloadsOfGated(all[*kueue.Workload](s.objects), pod); len(queued) > 0 {
+				s.explainQueued(w, current(queued))
+			}
 			return w, nil
 		case workload == name && owner != "Pod" && is(namesOf(owner)...):
 			subject = owner
@@ -220,8 +223,12 @@ func (s *survey) explainRequest(w *Why, request *fleetv1alpha1.CapacityRequest) 
 	if need.Count == 1 {
 		each = ""
 	}
-	w.add("roll-up", "Row %s has %s %s%s. %s no node.", need.ID, count(int(need.Count), "pod that needs", "pods that need"),
-		resourcesText(need.Profile.Resources), each, count(int(need.Pending), "has", "have"))
+	pending := count(int(need.Pending), "has", "have") + " no node"
+	if owner := metav1.GetControllerOfNoCopy(request); owner != nil && slices.Contains([]string{"Workload", "ProvisioningRequest"}, owner.Kind) {
+		pending = "It includes the pods that the " + owner.Kind + " is going to get"
+	}
+	w.add("roll-up", "Row %s has %s %s%s. %s.", need.ID, count(int(need.Count), "pod that needs", "pods that need"),
+		resourcesText(need.Profile.Resources), each, pending)
 	machines, pods := s.machines(need.ID)
 	switch short := s.short[need.ID]; {
 	case short != "":

@@ -2,10 +2,12 @@ package kubectl
 
 import (
 	"cmp"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
@@ -27,6 +29,43 @@ func jobOf(workload *kueue.Workload) *metav1.OwnerReference {
 		return owner
 	}
 	return &workload.OwnerReferences[0]
+}
+
+// workloadsOfGated returns the workloads of a pod's job, if Kueue has gated the pod. An added pod of an elastic job names an earlier slice.
+func workloadsOfGated(workloads []*kueue.Workload, pod *corev1.Pod) []*kueue.Workload {
+	gated := slices.ContainsFunc(pod.Spec.SchedulingGates, func(g corev1.PodSchedulingGate) bool { return strings.HasPrefix(g.Name, "kueue.x-k8s.io/") })
+	i := slices.IndexFunc(workloads, func(wl *kueue.Workload) bool {
+		return wl.Namespace == pod.Namespace && (wl.Name == pod.Annotations[kueue.WorkloadAnnotation] ||
+			slices.ContainsFunc(wl.OwnerReferences, func(o metav1.OwnerReference) bool { return o.UID == pod.UID }))
+	})
+	if !gated || i < 0 {
+		return nil
+	}
+	job := metav1.GetControllerOfNoCopy(workloads[i])
+	if job == nil {
+		return workloads[i : i+1]
+	}
+	return slices.DeleteFunc(slices.Clone(workloads), func(wl *kueue.Workload) bool {
+		owner := metav1.GetControllerOfNoCopy(wl)
+		return owner == nil || owner.UID != job.UID
+	})
+}
+
+// admittedIn returns the cluster or the flavors of an admitted workload, as the end of a sentence.
+func admittedIn(workload *kueue.Workload) string {
+	if cluster := workload.Status.ClusterName; cluster != nil {
+		return " in cluster " + *cluster // its flavors are the manager's, which say nothing of the nodes
+	}
+	names := map[string]bool{}
+	for _, set := range ptr.Deref(workload.Status.Admission, kueue.Admission{}).PodSetAssignments {
+		for _, flavor := range set.Flavors {
+			names[string(flavor)] = true
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return " in flavor " + strings.Join(slices.Sorted(maps.Keys(names)), "+")
 }
 
 func holds(workload *kueue.Workload, condition string) bool {
@@ -53,7 +92,7 @@ func (w *Why) addWorkload(workload *kueue.Workload, age string) (waits bool) {
 		return false
 	}
 	if holds(workload, kueue.WorkloadAdmitted) {
-		w.add("kueue", "Workload %s is admitted.", workload.Name)
+		w.add("kueue", "Workload %s is admitted%s.", workload.Name, admittedIn(workload))
 		return false
 	}
 	w.add("kueue", "Workload %s has waited in queue %s for %s.", workload.Name, workload.Spec.QueueName, age)
