@@ -99,6 +99,8 @@ type PodSet struct {
 
 	// slices are the layers of slices whose pods have to share a domain, the largest first. A set with slices is a gang.
 	slices []room.Slice
+	// chosen are the labels of the nodes that the dispatcher has chosen. They are part of Profile, and the pods get them as a node selector.
+	chosen map[string]string
 	// started is how many pods an elastic job had before it grew. They are not part of Count.
 	started int32
 }

@@ -3,6 +3,8 @@ package admission
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,6 +20,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/podsets"
 )
 
 // timeline is a memoryPass in which time passes: objects get their time of creation, and hints stay fresh.
@@ -376,6 +379,44 @@ func TestADispatchedWorkloadComesFirst(t *testing.T) {
 	l.pass()
 	l.is("z", ReasonNodesReady, 0, keepsQuota)
 	l.is("a", ReasonCapacityShort, 0, keepsQuota)
+}
+
+func TestADispatchedWorkloadUsesTheChosenNodes(t *testing.T) {
+	dispatched := func(flavors string) *kueue.Workload {
+		wl := reservedFor("w", 1, 0)
+		wl.Annotations = map[string]string{fleetv1alpha1.AnnotationDispatchedFlavors: flavors, podsets.AnnotationDispatchedNodes: "rack=b"}
+		return wl
+	}
+	start := func(wl *kueue.Workload) *timeline {
+		l := newTimeline(t, defaultSpec, exact, 1, wl)
+		l.hint(atomicInRacks("a", "b"))
+		l.ready(1, "rack", "a")
+		l.pass()
+		return l
+	}
+	selector := func(l *timeline) string {
+		return l.workload("w").Status.AdmissionChecks[0].PodSetUpdates[0].NodeSelector["rack"]
+	}
+
+	l := start(dispatched("gpu"))
+	l.is("w", ReasonProvisioning, 1, keepsQuota)
+	if cr := slices.Collect(maps.Values(l.requests()))[0]; !slices.ContainsFunc(capacity.ProfileOfRequest(&cr.Spec).Requirements, func(r capacity.Requirement) bool {
+		return r.Key == "rack" && slices.Equal(r.Values, []string{"b"})
+	}) {
+		t.Errorf("the request is not for rack b: %+v", cr.Spec)
+	}
+	l.acknowledge()
+	l.ready(1, "rack", "b")
+	l.pass()
+	if l.is("w", ReasonNodesReady, 1, keepsQuota); selector(l) != "b" {
+		t.Errorf("the pods select rack %q", selector(l))
+	}
+
+	// Without its feature gate, Kueue may assign another flavor.
+	l = start(dispatched("other"))
+	if l.is("w", ReasonNodesReady, 0, keepsQuota); selector(l) != "" {
+		t.Errorf("in another flavor, the pods select rack %q", selector(l))
+	}
 }
 
 // While the configuration is missing, even across a restart, launches and promises stay. They go on when it is back.

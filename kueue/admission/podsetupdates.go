@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
@@ -41,8 +42,13 @@ func updates(w *Workload, used map[string][]*Hint, onNodes map[string]int32) []k
 					u.Tolerations = append(u.Tolerations, t)
 				}
 			}
-		} else if labels := shared(hints, set.Pinned); len(labels) > 0 {
-			u.NodeSelector = labels
+		} else if common := shared(hints, set.Pinned); len(common) > 0 {
+			u.NodeSelector = common
+		}
+		for key, value := range set.chosen {
+			if _, selected := set.Pinned[key]; !selected {
+				u.NodeSelector = labels.Merge(u.NodeSelector, labels.Set{key: value})
+			}
 		}
 		// Tolerations for promised nodes come first. If there are too many, the pods cannot use the other nodes, but the API
 		// server accepts the update.
@@ -56,12 +62,12 @@ func updates(w *Workload, used map[string][]*Hint, onNodes map[string]int32) []k
 
 // shared returns the labels that the nodes of all hints have, without those that are selected already.
 func shared(hints []*Hint, pinned map[string]string) map[string]string {
-	labels := maps.Clone(hints[0].Labels)
+	common := maps.Clone(hints[0].Labels)
 	for _, h := range hints[1:] {
-		maps.DeleteFunc(labels, func(k, v string) bool { return h.Labels[k] != v })
+		maps.DeleteFunc(common, func(k, v string) bool { return h.Labels[k] != v })
 	}
-	maps.DeleteFunc(labels, func(k, _ string) bool { _, there := pinned[k]; return there || k == corev1.LabelHostname })
-	return labels
+	maps.DeleteFunc(common, func(k, _ string) bool { _, there := pinned[k]; return there || k == corev1.LabelHostname })
+	return common
 }
 
 // extraTolerations returns tolerations for the taints of the nodes that a flavor selects by labels.

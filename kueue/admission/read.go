@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -126,11 +127,25 @@ func (c *cluster) workloadIn(wl *kueue.Workload, k *check, state *kueue.Admissio
 	onFlavors := c.onFlavors(string(admission.ClusterQueue), k.object.Name)
 	for _, set := range podsets.Read(wl, admission.PodSetAssignments, c.flavors, c.Devices) {
 		out := c.podSet(&set, onFlavors)
+		if out.chosen = chosenNodes(wl, set.Assignment); out.chosen != nil {
+			out.Profile = podsets.Select(out.Profile, out.chosen)
+		}
 		out.reserve(wl, k.object.Name)
 		w.PodSets = append(w.PodSets, out)
 	}
 	c.countAdded(&w, wl, state)
 	return w
+}
+
+// chosenNodes returns the labels of the nodes that the dispatcher has chosen, unless Kueue has assigned other flavors than the dispatcher's.
+func chosenNodes(wl *kueue.Workload, a *kueue.PodSetAssignment) map[string]string {
+	dispatched := strings.Split(wl.Annotations[fleetv1alpha1.AnnotationDispatchedFlavors], ",")
+	for _, flavor := range a.Flavors {
+		if !slices.Contains(dispatched, string(flavor)) {
+			return nil
+		}
+	}
+	return podsets.DispatchedNodes(wl)
 }
 
 // reserve records the updates of other checks: Kueue rejects a workload for good if two checks set the same key.

@@ -22,6 +22,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/kueue/internal/dispatch"
 	"github.com/drover-sh/drover/kueue/internal/lag"
+	"github.com/drover-sh/drover/kueue/internal/podsets"
 )
 
 const (
@@ -77,9 +78,12 @@ func (w *writer) writeTo(ctx context.Context, wl *kueue.Workload, d dispatch.Dec
 	if wl, err = w.describe(ctx, wl, d, now); err != nil || !dispatched {
 		return err
 	}
-	if wl.Annotations[fleetv1alpha1.AnnotationDispatchedFlavors] != d.Flavors {
+	if nodes := d.Nodes.String(); wl.Annotations[fleetv1alpha1.AnnotationDispatchedFlavors] != d.Flavors || wl.Annotations[podsets.AnnotationDispatchedNodes] != nodes {
 		wl, err = w.change(wl, func(after *kueue.Workload) error {
 			metav1.SetMetaDataAnnotation(&after.ObjectMeta, fleetv1alpha1.AnnotationDispatchedFlavors, d.Flavors)
+			if after.Annotations[podsets.AnnotationDispatchedNodes] = nodes; nodes == "" {
+				delete(after.Annotations, podsets.AnnotationDispatchedNodes)
+			}
 			return w.client.Patch(ctx, after, lag.ChangeOf(wl), client.FieldOwner(Name))
 		})
 		if err != nil {

@@ -47,7 +47,7 @@ func (c *ManagerConfiguration) Default() {
 
 	setDuration(&c.Kueue.ProvisionTimeout, 15*time.Minute)
 	setDuration(&c.Kueue.BookingTTL, 10*time.Minute) // as in cluster-autoscaler
-	setDuration(&c.Kueue.Dispatcher.CollectAfter, 5*time.Minute)
+	setDuration(&c.Kueue.Dispatcher.CollectAfter, 15*time.Minute)
 	setDuration(&c.Kueue.Dispatcher.StartTimeout, 15*time.Minute)
 
 	setDefault(&c.Sharding.WatchGroup, "drover-manager")

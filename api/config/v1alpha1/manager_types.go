@@ -117,7 +117,7 @@ type DispatcherConfig struct {
 	Enabled bool `json:"enabled,omitempty"`
 	// TLS has the dispatcher's own certificate, with which it calls the autoscaler at autoscaler.address.
 	TLS ClientTLS `json:"tls,omitempty"`
-	// CollectAfter is how long a workload waits before it keeps the machines that become free from later workloads. Default 5m.
+	// CollectAfter is how long a workload waits before it keeps the machines that become free from later workloads. Default 15m.
 	CollectAfter *metav1.Duration `json:"collectAfter,omitempty"`
 	// StartTimeout is how long a worker cluster may take to admit a workload. After it the dispatcher chooses again. Default 15m.
 	StartTimeout *metav1.Duration `json:"startTimeout,omitempty"`

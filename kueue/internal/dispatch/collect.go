@@ -6,13 +6,19 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/internal/backoff"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
 // collect keeps the room and the stock that are free for a job that no option can carry yet, so that later jobs do not get them. It does so
 // where the fewest machines are missing, and returns nil if the whole stock could never carry the job.
+//
+// Of the jobs that can use the same pools, only the first collects. Otherwise a long queue would keep machines idle in every pool.
 func (p *pass) collect(options []*option, t *turns) *collection {
+	if slices.ContainsFunc(options, func(o *option) bool { return o.short && o.uses(p.collected) }) {
+		return nil
+	}
 	var best *collection
 	for _, o := range options {
 		if !o.short {
@@ -28,8 +34,9 @@ func (p *pass) collect(options []*option, t *turns) *collection {
 	if best == nil || !t.allow(p.now, best.missing) {
 		return nil
 	}
-	best.worker.room.Hold(room.Holding{PodSets: best.sets})
+	best.worker.collect(best.sets, best.pools)
 	p.take(best.worker, best.reserve, 1)
+	p.collected = append(p.collected, best.pools...)
 	best.lost += fmt.Sprintf("; it collects machines here as they become free, and lacks %d of %d", best.missing, best.needed)
 
 	// Empty nodes of the same pools in other clusters return to the stock only if no later job gets them.
@@ -37,10 +44,28 @@ func (p *pass) collect(options []*option, t *turns) *collection {
 	for _, o := range options {
 		if !held[o.worker] && o.short && o.uses(best.pools) {
 			held[o.worker] = true
-			o.worker.room.Hold(room.Holding{PodSets: part(o.sets, best.missing, best.needed)})
+			o.worker.collect(part(o.sets, best.missing, best.needed), best.pools)
 		}
 	}
 	return best
+}
+
+// nodesIn returns the nodes with free room that belong to the pools.
+func (w *worker) nodesIn(pools []*pool) []fit.Node {
+	return slices.DeleteFunc(room.Nodes(w.room), func(n fit.Node) bool {
+		return !slices.ContainsFunc(pools, func(p *pool) bool { return p.poolName == w.poolOf[n.Name] })
+	})
+}
+
+// collect takes room for the pods on the nodes of the pools.
+func (w *worker) collect(sets []room.PodSet, pools []*pool) {
+	held := room.Holding{PodSets: sets}
+	for _, n := range w.nodesIn(pools) {
+		held.Nodes = append(held.Nodes, n.Name)
+	}
+	if w.collects = true; len(held.Nodes) > 0 {
+		w.room.Hold(held)
+	}
 }
 
 // wholeStock returns the stock of a pool if all its machines were free. An unknown stock cannot be collected.
@@ -90,7 +115,10 @@ func (p *pass) collection(o *option, whole placement) *collection {
 	for _, n := range whole.machines {
 		c.needed += n
 	}
-	onRoom := room.New(room.Nodes(o.worker.room)).Place(o.sets)
+	if len(topologyKeys(o.sets)) > 0 { // the other pools may be in other domains
+		c.pools = slices.DeleteFunc(slices.Clone(c.pools), func(p *pool) bool { return whole.machines[p.poolName] == 0 })
+	}
+	onRoom := room.New(o.worker.nodesIn(c.pools)).Place(o.sets)
 	c.missing = share(c.needed, onRoom.Wanted-onRoom.Placed, onRoom.Wanted)
 	for _, from := range c.pools {
 		if n := min(c.missing, p.available(from)); n > 0 {

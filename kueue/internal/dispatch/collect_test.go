@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"k8s.io/utils/ptr"
+
+	"github.com/drover-sh/drover/kueue/internal/flavors"
 )
 
 func TestALargeGangCollectsMachines(t *testing.T) {
@@ -41,6 +43,31 @@ func TestEmptyNodesOfAnotherClusterAreLeftForTheCollector(t *testing.T) {
 	f.expect("large: Collecting", "three: NoCapacity", "two: west h100")
 }
 
+func TestRoomAndStockOfDifferentRacksDoNotAddUp(t *testing.T) {
+	f := newFleet(t)
+	f.offer("h100", "r1", 0, time.Minute, 1, "east")
+	f.offer("h100", "r2", 7, time.Minute, 1, "east")
+	f.empty("east", "h100", "r1", 9)
+	f.submitInRack("large", 16)
+	f.now = f.now.Add(5 * time.Minute)
+	f.submitInRack("small", 2)
+	lines := f.expect("large: Collecting", "small: east h100, 2 h100/r2 for east")
+	mentions(t, lines["large"], "lacks 7 of 16")
+}
+
+func TestOnlyTheFirstJobCollectsOfThoseWithTheSamePools(t *testing.T) {
+	f := newFleet(t)
+	f.offer("h100", "r1", 9, time.Minute, 1, "east")
+	f.offer("h100", "r2", 3, time.Minute, 1, "east")
+	f.offer("a100", "r3", 1, time.Minute, 1, "west")
+	for _, job := range [][2]string{{"first", "h100"}, {"second", "h100"}, {"other", "a100"}} {
+		f.submitInRack(job[0], 12).Annotations[flavors.AnnotationAllowed] = job[1]
+	}
+	f.now = f.now.Add(5 * time.Minute)
+	f.submit("small", 3)
+	f.expect("first: Collecting, 9 h100/r1 for east", "second: NoCapacity", "other: Collecting, 1 a100/r3 for west", "small: east h100, 3 h100/r2 for east")
+}
+
 func TestAHigherPriorityTakesOverWhatWasCollected(t *testing.T) {
 	f := newFleet(t)
 	f.offer("h100", "r1", 6, time.Minute, 1, "east")
@@ -49,7 +76,7 @@ func TestAHigherPriorityTakesOverWhatWasCollected(t *testing.T) {
 	f.expect("low: Collecting, 6 h100/r1 for east")
 	f.submit("high", 12).Spec.Priority = ptr.To[int32](10)
 	f.now = f.now.Add(5 * time.Minute)
-	f.expect("low: Collecting", "high: Collecting, 6 h100/r1 for east")
+	f.expect("low: NoCapacity", "high: Collecting, 6 h100/r1 for east")
 }
 
 func TestAGangThatCanNeverRunBlocksNoOther(t *testing.T) {

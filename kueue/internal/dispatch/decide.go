@@ -8,10 +8,11 @@ import (
 	"strings"
 	"time"
 
+	"k8s.io/apimachinery/pkg/labels"
+
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/internal/backoff"
-	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
 // Reasons of the condition CapacityChosen.
@@ -67,8 +68,9 @@ type Decision struct {
 	Lines []string
 	// Cluster is nominated if the reason is ReasonDispatched. Otherwise it is where the job collects machines, if it does.
 	Cluster string
-	// Flavors is the value of the annotation with the chosen flavors.
+	// Flavors is the value of the annotation with the chosen flavors, and Nodes the labels of the chosen nodes.
 	Flavors string
+	Nodes   labels.Set
 	// Reserve has to be reserved for the cluster first; nil if it is reserved already, or there is no cluster.
 	Reserve *fleetpb.Reservation
 	// Keep goes with Reserve. MultiKueue needs seconds to copy a workload, and the autoscaler would reclaim its empty nodes meanwhile.
@@ -85,6 +87,8 @@ type pass struct {
 	workers map[string]*worker
 	// free is the stock that all workers share.
 	free machines
+	// collected are the pools in which a job collects.
+	collected []*pool
 }
 
 // Decide returns the reservations to end, and after that the steps for the jobs, which are in the order of Jobs. views has all their clusters.
@@ -94,7 +98,7 @@ func (d *Dispatcher) Decide(now time.Time, jobs []*Job, views map[string]View) (
 	var waiting []*Job
 	for _, j := range jobs {
 		if w := p.admittedElsewhere(j); w != nil {
-			decisions = append(decisions, Decision{Job: j, Reason: ReasonDispatched, Cluster: w.name, Flavors: j.flavors,
+			decisions = append(decisions, Decision{Job: j, Reason: ReasonDispatched, Cluster: w.name, Flavors: j.flavors, Nodes: j.nodes,
 				Lines: []string{"cluster " + w.name + ": chosen (it has admitted the workload of an earlier attempt)"}})
 		} else if !j.admitted && (j.cluster == "" || p.fails(j)) {
 			waiting = append(waiting, j)
@@ -135,7 +139,7 @@ func (d *Dispatcher) Decide(now time.Time, jobs []*Job, views map[string]View) (
 }
 
 func (d *Dispatcher) newPass(now time.Time, jobs []*Job, views map[string]View) *pass {
-	p := &pass{d, now, map[string]*worker{}, machines{}}
+	p := &pass{Dispatcher: d, now: now, workers: map[string]*worker{}, free: machines{}}
 	for name, v := range views {
 		p.workers[name] = newWorker(name, v)
 		// Replicas of the autoscaler may be behind each other.
@@ -240,7 +244,7 @@ func (p *pass) holdRoom(j *Job, w *worker) bool {
 	}
 	for _, o := range p.optionsIn(&coming, w) {
 		if o.flavors == j.flavors {
-			w.room.Hold(room.Holding{PodSets: o.sets})
+			o.hold(j.nodes)
 		}
 	}
 	return true
@@ -257,8 +261,8 @@ func (p *pass) choose(j *Job) (Decision, machines) {
 	case len(options) > 0 && options[0].lost == "":
 		best := options[0]
 		d.Reason, d.Cluster, d.Flavors, reserve = ReasonDispatched, best.worker.name, best.flavors, best.machines
-		d.Keep = best.worker.machinesFor(&best.placement).rows()
-		best.worker.room.Hold(room.Holding{PodSets: best.sets})
+		d.Keep, d.Nodes = best.worker.machinesFor(&best.placement).rows(), best.selector(j)
+		best.hold(d.Nodes)
 		p.take(best.worker, reserve, 1)
 	case !slices.ContainsFunc(options, func(o *option) bool { return o.worker.away == "" }):
 		d.Reason = ReasonWorkersAway

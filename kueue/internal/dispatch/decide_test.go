@@ -10,7 +10,6 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 	kueueconstants "sigs.k8s.io/kueue/pkg/controller/constants"
 
-	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/kueue/internal/podsets"
 )
 
@@ -49,8 +48,8 @@ func TestOnlyTheMissingMachinesAreReserved(t *testing.T) {
 	f.offer("h100", "r1", 3, time.Minute, 1, "east", "west")
 	f.offer("h100", "r2", 8, time.Minute, 1, "east", "west")
 	f.empty("west", "h100", "r2", 5)
-	f.submit("rack", 8).Spec.PodSets[0].TopologyRequest = &kueue.PodSetTopologyRequest{Required: ptr.To(fleetv1alpha1.LabelRack)}
-	f.submit("too-large-for-a-rack", 6).Spec.PodSets[0].TopologyRequest = &kueue.PodSetTopologyRequest{Required: ptr.To(fleetv1alpha1.LabelRack)}
+	f.submitInRack("rack", 8)
+	f.submitInRack("too-large-for-a-rack", 6)
 	f.submit("anywhere", 6)
 	lines := f.expect("rack: west h100, 3 h100/r2 for west", "too-large-for-a-rack: NoCapacity", "anywhere: east h100, 3 h100/r1 for east, 3 h100/r2 for east")
 	mentions(t, lines["too-large-for-a-rack"], "cannot carry all of them together in their topology")

@@ -16,6 +16,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/kueue/internal/podsets"
 )
 
 const (
@@ -101,6 +102,12 @@ func (f *fleet) submit(name string, pods int32) *kueue.Workload {
 	return wl
 }
 
+func (f *fleet) submitInRack(name string, pods int32) *kueue.Workload {
+	wl := f.submit(name, pods)
+	wl.Spec.PodSets[0].TopologyRequest = &kueue.PodSetTopologyRequest{Required: new(fleetv1alpha1.LabelRack)}
+	return wl
+}
+
 func (f *fleet) decide() ([]Release, []Decision) {
 	return f.dispatcher.Decide(f.now, Jobs(f.workloads, map[string][]string{"multikueue": {"east", "west"}}, f.now), f.views)
 }
@@ -138,6 +145,7 @@ func (f *fleet) pass() map[string]string {
 				metav1.Condition{Type: fleetv1alpha1.ConditionCapacityChosen, Reason: d.Reason, LastTransitionTime: metav1.NewTime(f.now)})
 			if wl.Status.NominatedClusterNames = nil; d.Reason == ReasonDispatched {
 				wl.Status.NominatedClusterNames, wl.Annotations[fleetv1alpha1.AnnotationDispatchedFlavors] = []string{d.Cluster}, d.Flavors
+				wl.Annotations[podsets.AnnotationDispatchedNodes] = d.Nodes.String()
 			}
 		}
 	}

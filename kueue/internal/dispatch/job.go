@@ -6,11 +6,13 @@ import (
 	"time"
 
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/utils/ptr"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 	kueueconstants "sigs.k8s.io/kueue/pkg/controller/constants"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/kueue/internal/podsets"
 )
 
 // Job is what runs in one cluster: a workload, or all groups of a LeaderWorkerSet, which MultiKueue keeps together.
@@ -20,8 +22,9 @@ type Job struct {
 	Workloads []*kueue.Workload
 	// clusters are those of its MultiKueueConfig.
 	clusters []string
-	// cluster is where it is nominated or admitted, and flavors the flavors that were chosen there.
+	// cluster is where it is nominated or admitted. flavors and nodes are what was chosen there.
 	cluster, flavors string
+	nodes            labels.Set
 	// nominated is when the cluster was chosen.
 	nominated time.Time
 	// admitted: a worker has admitted one of the workloads, so the cluster is final.
@@ -78,7 +81,7 @@ func clustersOf(wl *kueue.Workload, clusters map[string][]string) (names []strin
 // locate reads where the job is. A nomination counts only if all workloads have it, so one that was written in part is made again.
 func (j *Job) locate(now time.Time) {
 	first := j.Workloads[0]
-	j.flavors, j.nominated = first.Annotations[fleetv1alpha1.AnnotationDispatchedFlavors], now
+	j.flavors, j.nodes, j.nominated = first.Annotations[fleetv1alpha1.AnnotationDispatchedFlavors], podsets.DispatchedNodes(first), now
 	if c := apimeta.FindStatusCondition(first.Status.Conditions, fleetv1alpha1.ConditionCapacityChosen); c != nil && c.Reason == ReasonDispatched {
 		j.nominated = c.LastTransitionTime.Time
 	}

@@ -40,9 +40,19 @@ func placements(sets []room.PodSet, nodes []fit.Node, pools []*pool, stock func(
 	return out
 }
 
+// topologyKeys returns the labels whose values the pods of a set have to share.
+func topologyKeys(sets []room.PodSet) (keys []string) {
+	for _, s := range sets {
+		if g := s.Profile.Group; g != nil && g.TopologyKey != "" {
+			keys = append(keys, g.TopologyKey)
+		}
+	}
+	return keys
+}
+
 // combinations returns the lists of pools to try: each pool if pods have to share a domain, each offering, and all.
 func combinations(sets []room.PodSet, pools []*pool) (out [][]*pool) {
-	together := slices.ContainsFunc(sets, func(s room.PodSet) bool { return s.Profile.Group != nil && s.Profile.Group.TopologyKey != "" })
+	together := len(topologyKeys(sets)) > 0
 	for from, i := 0, 0; i < len(pools); i++ {
 		if together {
 			out = append(out, pools[i:i+1])

@@ -94,6 +94,8 @@ type worker struct {
 	blind bool
 
 	room *room.Room
+	// collects: room or stock of the worker is kept for a job that cannot start yet.
+	collects bool
 	// pools are sorted by the time to start a node, then by price.
 	pools        []*pool
 	poolOf       map[string]poolName // by the name of a node in room

@@ -43,6 +43,11 @@ func NewElastic(pods []*corev1.Pod, workload func(types.NamespacedName) *kueue.W
 	})}
 }
 
+// IsElastic reports whether the workload's job may change its size while it runs.
+func IsElastic(wl *kueue.Workload) bool {
+	return wl.Annotations["kueue.x-k8s.io/elastic-job"] == "true"
+}
+
 // Replaces reports whether the workload was made because its job has grown.
 func Replaces(wl *kueue.Workload) bool { return wl.Annotations[AnnotationReplaces] != "" }
 

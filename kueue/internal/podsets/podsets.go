@@ -79,19 +79,16 @@ func (s *Set) addUsage() {
 }
 
 func (s *Set) addFlavors(flavors map[string]*kueue.ResourceFlavor) {
-	var reqs []capacity.Requirement
 	for _, resource := range slices.Sorted(maps.Keys(s.Assignment.Flavors)) {
 		flavor := flavors[string(s.Assignment.Flavors[resource])]
 		if flavor == nil {
 			continue
 		}
-		for key, value := range flavor.Spec.NodeLabels {
-			s.NodeLabels[key] = value
-			reqs = append(reqs, capacity.Requirement{Key: key, Operator: capacity.OperatorIn, Values: []string{value}})
-		}
+		maps.Copy(s.NodeLabels, flavor.Spec.NodeLabels)
+		s.Profile = Select(s.Profile, flavor.Spec.NodeLabels)
 		s.Profile.Tolerations = append(s.Profile.Tolerations, flavor.Spec.Tolerations...)
 	}
-	s.Profile = s.Profile.WithRequirements(reqs...)
+	s.Profile = s.Profile.Canonical()
 }
 
 // ForRoom returns the sets that have pods, for placement on nodes. Each group has all of its pods as MinCount.

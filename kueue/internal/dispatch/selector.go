@@ -1,0 +1,48 @@
+package dispatch
+
+import (
+	"maps"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/drover-sh/drover/kueue/internal/podsets"
+	"github.com/drover-sh/drover/kueue/internal/room"
+)
+
+// selector returns the labels by which the worker finds the nodes of the placement. Without them it uses any that fit, also those that are
+// kept for another job. A selector restricts the pods for their whole life, so it has only what is needed: the domain of pods that have to
+// share one, and while a job collects in the worker, all that tells the pools apart.
+//
+// There is none for an unknown stock, where the autoscaler has to try the other domains, or for an elastic job, which may outgrow its pools.
+func (o *option) selector(j *Job) (shared labels.Set) {
+	w := o.worker
+	if o.unknown || podsets.IsElastic(j.Workloads[0]) || slices.ContainsFunc(o.nodes, func(name string) bool { return w.poolOf[name] == poolName{} }) {
+		return nil
+	}
+	used := w.machinesFor(&o.placement)
+	for _, from := range w.pools {
+		if used[from.poolName] == 0 {
+			continue
+		}
+		if shared == nil {
+			shared = maps.Clone(from.node.Labels)
+		}
+		maps.DeleteFunc(shared, func(key, value string) bool { return from.node.Labels[key] != value })
+	}
+	keys := topologyKeys(o.sets)
+	maps.DeleteFunc(shared, func(key, value string) bool {
+		return !w.collects && !slices.Contains(keys, key) ||
+			!slices.ContainsFunc(w.pools, func(other *pool) bool { return other.node.Labels[key] != value })
+	})
+	return shared
+}
+
+// hold takes the room for the option's pods, on the nodes with the labels.
+func (o *option) hold(nodes labels.Set) {
+	sets := slices.Clone(o.sets)
+	for i := range sets {
+		sets[i].Profile = podsets.Select(sets[i].Profile, nodes)
+	}
+	o.worker.room.Hold(room.Holding{PodSets: sets})
+}
