@@ -326,6 +326,9 @@ func TestEmptyMachinesStayForAReservation(t *testing.T) {
 	w.demand("east")
 	w.advance(9 * time.Minute)
 	w.want("east", states{Active: 3})
+	if retiring := w.feed("east").Retiring; len(retiring) > 0 {
+		t.Errorf("machines that are kept for a job retire: %v", retiring)
+	}
 	w.engine().Dispatch().Release(w.clock.Now(), "main", "east", "job")
 	w.decide()
 	w.advance(10 * time.Second)

@@ -51,7 +51,7 @@ func BenchmarkGangs(b *testing.B) {
 		if i < 0 {
 			b.Fatalf("DROVER_BENCH_GANGS_SIDES: %q: must be drover, kueue-provision or kueue-hint", name)
 		}
-		runs = append(runs, startGangRun(b, gangSides[i], filepath.Join(dir, name), size("DROVER_BENCH_GANGS_SPEED", 6)))
+		runs = append(runs, startGangRun(b, gangSides[i], filepath.Join(dir, name), size("DROVER_BENCH_GANGS_SPEED", 5)))
 	}
 	figures := make([]gangs.Figures, len(runs))
 	b.ResetTimer()

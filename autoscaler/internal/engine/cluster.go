@@ -49,7 +49,7 @@ func newCluster(all *shared, id string, now time.Time) *cluster {
 	c.brakes = &brakes{scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims}
 	c.surplus = &surplus{scope: s, flapping: c.flapping, keeping: c.keeping, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes,
 		reserved: c.reservations}
-	c.retiring = &retiring{scope: s, machines: c.machines, flapping: c.flapping}
+	c.retiring = &retiring{scope: s, machines: c.machines, flapping: c.flapping, reserved: c.reservations}
 	c.reviews = &reviews{scope: s, brakes: c.brakes, mergedAt: now}
 	c.outlook = &outlook{demand: c.demand, retiring: c.retiring, needs: map[string]course{}}
 	c.replacer = replacer{s, c.demand, c.machines, c.reclaims, c.brakes, &pendingDaemons{scope: s, demand: c.demand, machines: c.machines}}

@@ -13,11 +13,22 @@ type retiring struct {
 	*scope
 	machines *machines
 	flapping *flapping
+	reserved *reservations
 	all      []plan.Retiring
 }
 
-// set takes the machines of a plan.
+// set takes the machines of a plan, except the empty ones that reservations keep: the scheduler would turn their pods away.
 func (r *retiring) set(now time.Time, machines []plan.Retiring) {
+	spared := map[pool]int{}
+	machines = slices.DeleteFunc(slices.Clone(machines), func(e plan.Retiring) bool {
+		m := r.machines.byID[e.Machine]
+		if m == nil || m.pods() > 0 {
+			return false
+		}
+		kept, _ := r.reserved.kept(m.pool())
+		spared[m.pool()]++
+		return spared[m.pool()] <= kept
+	})
 	last := r.all
 	if r.all = machines; slices.Equal(last, machines) {
 		return

@@ -19,24 +19,13 @@ func (p *pass) collect(options []*option, t *turns) *collection {
 	if slices.ContainsFunc(options, func(o *option) bool { return o.short && o.uses(p.collected) }) {
 		return nil
 	}
-	var best *collection
-	for _, o := range options {
-		if !o.short {
-			continue
-		}
-		// The free room is left out, as the nodes with that room are part of the whole stock.
-		for _, whole := range placements(o.sets, nil, o.worker.pools, wholeStock) {
-			if c := p.collection(o, whole); best == nil || c.missing < best.missing {
-				best = c
-			}
-		}
-	}
+	best := p.nearest(options, func(o *option) []*pool { return o.worker.pools })
 	if best == nil || !t.allow(p.now, best.missing) {
 		return nil
 	}
 	best.worker.collect(best.sets, best.pools)
 	p.take(best.worker, best.reserve, 1)
-	p.collected = append(p.collected, best.pools...)
+	p.collected, p.kept = append(p.collected, best.pools...), append(p.kept, best.pools...)
 	best.lost += fmt.Sprintf("; it collects machines here as they become free, and lacks %d of %d", best.missing, best.needed)
 
 	// Empty nodes of the same pools in other clusters return to the stock only if no later job gets them.
@@ -50,11 +39,47 @@ func (p *pass) collect(options []*option, t *turns) *collection {
 	return best
 }
 
+// keep chooses empty nodes that are not reclaimed while a job waits for more, as it would soon have to launch them again. Later jobs may use
+// them. It returns nil if there are none in a pool that could carry the job, or if earlier jobs keep these.
+func (p *pass) keep(options []*option) *collection {
+	best := p.nearest(options, func(o *option) []*pool {
+		hasRoom := map[poolName]bool{}
+		for _, n := range room.Nodes(o.worker.room) {
+			from := o.worker.poolOf[n.Name]
+			hasRoom[from] = hasRoom[from] || holds(&n, o.sets) > 0
+		}
+		return slices.DeleteFunc(slices.Clone(o.worker.pools), func(from *pool) bool { return !hasRoom[from.poolName] || from.among(p.kept) })
+	})
+	if best != nil {
+		p.kept = append(p.kept, best.pools...)
+	}
+	return best
+}
+
+// nearest returns where a job lacks the fewest machines, in the given pools of each option; nil if their whole stock could not carry it.
+func (p *pass) nearest(options []*option, pools func(*option) []*pool) (best *collection) {
+	for _, o := range options {
+		if !o.short {
+			continue
+		}
+		// The free room is left out, as the nodes with that room are part of the whole stock.
+		for _, whole := range placements(o.sets, nil, pools(o), wholeStock) {
+			if c := p.collection(o, whole); best == nil || c.missing < best.missing {
+				best = c
+			}
+		}
+	}
+	return best
+}
+
+// among reports whether the pool is one of the pools, which may be those of another worker.
+func (p poolName) among(pools []*pool) bool {
+	return slices.ContainsFunc(pools, func(other *pool) bool { return other.poolName == p })
+}
+
 // nodesIn returns the nodes with free room that belong to the pools.
 func (w *worker) nodesIn(pools []*pool) []fit.Node {
-	return slices.DeleteFunc(room.Nodes(w.room), func(n fit.Node) bool {
-		return !slices.ContainsFunc(pools, func(p *pool) bool { return p.poolName == w.poolOf[n.Name] })
-	})
+	return slices.DeleteFunc(room.Nodes(w.room), func(n fit.Node) bool { return !w.poolOf[n.Name].among(pools) })
 }
 
 // collect takes room for the pods on the nodes of the pools.
@@ -130,9 +155,7 @@ func (p *pass) collection(o *option, whole placement) *collection {
 
 // uses reports whether the option's pods could run in one of the pools of another worker.
 func (o *option) uses(pools []*pool) bool {
-	return slices.ContainsFunc(o.worker.pools, func(own *pool) bool {
-		return holds(&own.node, o.sets) > 0 && slices.ContainsFunc(pools, func(other *pool) bool { return other.poolName == own.poolName })
-	})
+	return slices.ContainsFunc(o.worker.pools, func(own *pool) bool { return own.among(pools) && holds(&own.node, o.sets) > 0 })
 }
 
 // part returns the sets with the part n/of of their pods.

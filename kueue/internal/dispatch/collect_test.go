@@ -1,11 +1,15 @@
 package dispatch
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/kueue/internal/flavors"
 )
 
@@ -138,6 +142,74 @@ func TestWhatWasCollectedIsReservedAgainBeforeItExpires(t *testing.T) {
 		f.now = f.now.Add(5 * time.Minute)
 		if _, d := f.decide(); (d[0].Reserve != nil) != renewed {
 			t.Errorf("at %s: reserves %v", f.now, d[0].Reserve)
+		}
+	}
+}
+
+// keeps makes a pass, and returns the changes to the machines that workloads keep.
+func (f *fleet) keeps() (text string) {
+	releases, decisions := f.decide()
+	for _, d := range decisions {
+		for _, m := range d.Keep {
+			text += fmt.Sprintf("%s keeps %d in %s; ", d.Job.ID, m.Count, m.Domain)
+		}
+	}
+	for _, r := range releases {
+		text += r.ID + " is released; "
+	}
+	f.carryOut(releases, decisions)
+	return text
+}
+
+func TestWaitingJobsKeepEmptyNodesFromBeingReclaimed(t *testing.T) {
+	f := newFleet(t)
+	f.dispatcher.CollectAfter = 24 * time.Hour
+	for _, rack := range []string{"r1", "r2", "r3"} {
+		f.offer("h100", rack, 0, time.Minute, 1, "east")
+	}
+	empty := func(r1, r2 int32) {
+		f.views["east"].Room.Nodes = []*fleetpb.FreeRoom{{Shape: shape("h100", "r1"), Count: r1}, {Shape: shape("h100", "r2"), Count: r2}}
+	}
+	for _, step := range []struct {
+		do   func()
+		want string
+	}{
+		{func() { f.submitInRack("never", 17); f.submitInRack("a", 12) }, ""},
+		{func() { empty(3, 5) }, "a keeps 12 in r2; "},
+		{func() {}, ""},
+		{func() { empty(6, 5) }, "a keeps 12 in r1; "},
+		{func() { f.submitInRack("b", 8); f.submitInRack("c", 8) }, "b keeps 8 in r2; "},
+		{func() { f.submitInRack("small", 6) }, "small keeps 6 in r1; "},
+		{func() { f.workloads, f.now = f.workloads[:4], f.now.Add(time.Hour) }, "a is released; b is released; small is released; "},
+	} {
+		step.do()
+		if got := f.keeps(); got != step.want {
+			t.Fatalf("got %q, expected %q", got, step.want)
+		}
+	}
+}
+
+func TestAnAdmittedJobKeepsItsNodesUntilItsPodsAreThere(t *testing.T) {
+	for name, end := range map[string]func(*fleet, *kueue.Workload){
+		"its pods are Ready": func(_ *fleet, wl *kueue.Workload) {
+			wl.Status.Conditions = append(wl.Status.Conditions, metav1.Condition{Type: kueue.WorkloadPodsReady, Status: metav1.ConditionTrue})
+		},
+		"a minute has passed": func(f *fleet, _ *kueue.Workload) { f.now = f.now.Add(time.Minute) },
+	} {
+		f := newFleet(t)
+		f.offer("h100", "r1", 0, time.Minute, 1, "east")
+		f.empty("east", "h100", "r1", 4)
+		wl := f.submit("job", 4)
+		got := f.keeps()
+		f.says("east", "job", StateAdmitted, "")
+		got += f.keeps()
+		wl.Status.ClusterName = new("east")
+		wl.Status.Conditions = append(wl.Status.Conditions,
+			metav1.Condition{Type: kueue.WorkloadAdmitted, Status: metav1.ConditionTrue, LastTransitionTime: metav1.NewTime(f.now)})
+		got += f.keeps() + "then "
+		end(f, wl)
+		if got += f.keeps(); got != "job keeps 4 in r1; then job is released; " {
+			t.Errorf("%s: %s", name, got)
 		}
 	}
 }

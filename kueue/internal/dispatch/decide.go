@@ -47,8 +47,9 @@ type history struct {
 	copies   map[string]string
 	failures map[target]failure
 	turns    turns
-	// reserved is when its reservation was last written.
+	// reserved is when its reservation was last written, and keep the machines that this keeps.
 	reserved time.Time
+	keep     machines
 }
 
 // target is a cluster and its flavors, as in the annotation.
@@ -66,7 +67,7 @@ type Decision struct {
 	Reason string
 	// Lines describe each option, the best first.
 	Lines []string
-	// Cluster is nominated if the reason is ReasonDispatched. Otherwise it is where the job collects machines, if it does.
+	// Cluster is nominated if the reason is ReasonDispatched. Otherwise it is where the job collects or keeps machines, if it does.
 	Cluster string
 	// Flavors is the value of the annotation with the chosen flavors, and Nodes the labels of the chosen nodes.
 	Flavors string
@@ -87,8 +88,8 @@ type pass struct {
 	workers map[string]*worker
 	// free is the stock that all workers share.
 	free machines
-	// collected are the pools in which a job collects.
-	collected []*pool
+	// collected are the pools in which a job collects. kept are these, and those whose empty nodes a job keeps.
+	collected, kept []*pool
 }
 
 // Decide returns the reservations to end, and after that the steps for the jobs, which are in the order of Jobs. views has all their clusters.
@@ -115,15 +116,16 @@ func (d *Dispatcher) Decide(now time.Time, jobs []*Job, views map[string]View) (
 		}
 	}
 	for _, j := range waiting {
-		next, reserve := p.choose(j)
+		next, reserve, keep := p.choose(j)
 		if next.Cluster != "" {
 			kept[Release{next.Cluster, j.ID}] = true
 			has, exists := p.workers[next.Cluster].reservations[j.ID]
-			h, changed := p.histories[j.ID], !exists || !maps.Equal(reserve, has)
+			h := p.histories[j.ID]
+			changed := !exists || !maps.Equal(reserve, has) || !maps.Equal(keep, h.keep)
 			// A reservation lasts a little longer than StartTimeout.
 			if changed || next.Reason == ReasonDispatched || now.Sub(h.reserved) >= d.StartTimeout/2 {
-				h.reserved = now
-				next.Reserve = &fleetpb.Reservation{Id: j.ID, Machines: reserve.rows()}
+				h.reserved, h.keep = now, keep
+				next.Reserve, next.Keep = &fleetpb.Reservation{Id: j.ID, Machines: reserve.rows()}, keep.rows()
 			}
 		}
 		decisions = append(decisions, next)
@@ -240,7 +242,8 @@ func (p *pass) holdRoom(j *Job, w *worker) bool {
 		}
 	}
 	if len(coming.Workloads) == 0 {
-		return false
+		// Its nodes may have been surplus for long, so they would be reclaimed before its pods exist. Stock that it has not used is returned.
+		return len(w.reservations[j.ID]) == 0 && j.starts(p.now)
 	}
 	for _, o := range p.optionsIn(&coming, w) {
 		if o.flavors == j.flavors {
@@ -250,31 +253,39 @@ func (p *pass) holdRoom(j *Job, w *worker) bool {
 	return true
 }
 
-// choose decides about a waiting job, takes its capacity, and returns the machines to reserve.
-func (p *pass) choose(j *Job) (Decision, machines) {
+// choose decides about a waiting job, takes its capacity, and returns the machines to reserve and those to keep.
+func (p *pass) choose(j *Job) (d Decision, reserve, keep machines) {
 	h := p.histories[j.ID]
 	h.troubled, h.copies = time.Time{}, nil
 	options := p.options(j)
-	d := Decision{Job: j, Reason: ReasonNoCapacity}
-	var reserve machines
+	d = Decision{Job: j, Reason: ReasonNoCapacity}
 	switch {
 	case len(options) > 0 && options[0].lost == "":
 		best := options[0]
 		d.Reason, d.Cluster, d.Flavors, reserve = ReasonDispatched, best.worker.name, best.flavors, best.machines
-		d.Keep, d.Nodes = best.worker.machinesFor(&best.placement).rows(), best.selector(j)
+		keep, d.Nodes = best.worker.machinesFor(&best.placement), best.selector(j)
 		best.hold(d.Nodes)
 		p.take(best.worker, reserve, 1)
 	case !slices.ContainsFunc(options, func(o *option) bool { return o.worker.away == "" }):
 		d.Reason = ReasonWorkersAway
-	case p.now.Sub(j.Workloads[0].CreationTimestamp.Time) >= p.CollectAfter:
-		if c := p.collect(options, &h.turns); c != nil {
-			d.Reason, d.Cluster, d.Keep, reserve = ReasonCollecting, c.worker.name, c.whole.rows(), c.reserve
+	default:
+		age := p.now.Sub(j.Workloads[0].CreationTimestamp.Time)
+		if age >= p.CollectAfter {
+			if c := p.collect(options, &h.turns); c != nil {
+				d.Reason, d.Cluster, keep, reserve = ReasonCollecting, c.worker.name, c.whole, c.reserve
+				break
+			}
+		}
+		if age < firstTurn { // the pods on the other machines may never end
+			if c := p.keep(options); c != nil {
+				d.Cluster, keep = c.worker.name, c.whole
+			}
 		}
 	}
 	for _, o := range options {
 		d.Lines = append(d.Lines, strings.ReplaceAll(o.line(options[0]), "\n", " "))
 	}
-	return d, reserve
+	return d, reserve, keep
 }
 
 // available returns how many machines of a pool its worker can still get.

@@ -125,8 +125,9 @@ func (f *fleet) release(cluster, id string) {
 }
 
 // pass carries out one pass, and returns the lines of each workload that it has decided about.
-func (f *fleet) pass() map[string]string {
-	releases, decisions := f.decide()
+func (f *fleet) pass() map[string]string { return f.carryOut(f.decide()) }
+
+func (f *fleet) carryOut(releases []Release, decisions []Decision) map[string]string {
 	for _, r := range releases {
 		f.release(r.Cluster, r.ID)
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/utils/ptr"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
@@ -97,6 +98,18 @@ func (j *Job) locate(now time.Time) {
 			j.cluster = ""
 		}
 	}
+}
+
+// podsCome is how long the pods of an admitted job may take to get their nodes.
+const podsCome = time.Minute
+
+// starts reports whether pods of an admitted job may still be without their nodes. The worker admits it before the manager cluster does.
+func (j *Job) starts(now time.Time) bool {
+	return slices.ContainsFunc(j.Workloads, func(wl *kueue.Workload) bool {
+		admitted := apimeta.FindStatusCondition(wl.Status.Conditions, kueue.WorkloadAdmitted)
+		return !apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadPodsReady) &&
+			(admitted == nil || admitted.Status != metav1.ConditionTrue || now.Sub(admitted.LastTransitionTime.Time) < podsCome)
+	})
 }
 
 // Waits reports whether no worker has admitted the job.
