@@ -124,7 +124,7 @@ bench-peers: control-plane binaries $(BIN)/machines/karpenter ## Compare with Ka
 	$(GO) test -run '^$$' -bench 'Peers/$(PART)' -benchtime 1x -timeout 24h ./bench
 
 .PHONY: bench-gangs
-bench-gangs: control-plane binaries ## Compare Drover's MultiKueue dispatcher with Kueue's own, for 200 gangs; takes 25 minutes
+bench-gangs: control-plane binaries ## Compare Drover's MultiKueue dispatcher with Kueue's own, for 200 gangs; takes 40 minutes
 	$(GO) test -run '^$$' -bench 'Gangs$$' -benchtime 1x -timeout 60m ./bench
 
 .PHONY: bench-plans

@@ -412,10 +412,13 @@ func TestADispatchedWorkloadUsesTheChosenNodes(t *testing.T) {
 		t.Errorf("the pods select rack %q", selector(l))
 	}
 
-	// Without its feature gate, Kueue may assign another flavor.
-	l = start(dispatched("other"))
-	if l.is("w", ReasonNodesReady, 0, keepsQuota); selector(l) != "" {
-		t.Errorf("in another flavor, the pods select rack %q", selector(l))
+	withTopology := dispatched("gpu")
+	withTopology.Status.Admission.PodSetAssignments[0].TopologyAssignment = &kueue.TopologyAssignment{Levels: []string{"rack"}}
+	for name, wl := range map[string]*kueue.Workload{"another flavor": dispatched("other"), "nodes": withTopology} {
+		l = start(wl)
+		if l.is("w", ReasonNodesReady, 0, keepsQuota); selector(l) != "" {
+			t.Errorf("Kueue has assigned %s, and the pods select rack %q", name, selector(l))
+		}
 	}
 }
 

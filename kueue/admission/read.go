@@ -127,8 +127,8 @@ func (c *cluster) workloadIn(wl *kueue.Workload, k *check, state *kueue.Admissio
 	onFlavors := c.onFlavors(string(admission.ClusterQueue), k.object.Name)
 	for _, set := range podsets.Read(wl, admission.PodSetAssignments, c.flavors, c.Devices) {
 		out := c.podSet(&set, onFlavors)
-		if out.chosen = chosenNodes(wl, set.Assignment); out.chosen != nil {
-			out.Profile = podsets.Select(out.Profile, out.chosen)
+		if chosen := chosenNodes(wl, set.Assignment); chosen != nil && slices.Contains(c.checks, k) { // the class gives pods no selector
+			out.chosen, out.Profile = chosen, podsets.Select(out.Profile, chosen)
 		}
 		out.reserve(wl, k.object.Name)
 		w.PodSets = append(w.PodSets, out)
@@ -137,8 +137,11 @@ func (c *cluster) workloadIn(wl *kueue.Workload, k *check, state *kueue.Admissio
 	return w
 }
 
-// chosenNodes returns the labels of the nodes that the dispatcher has chosen, unless Kueue has assigned other flavors than the dispatcher's.
+// chosenNodes returns the labels of the nodes that the dispatcher has chosen, unless Kueue has assigned other flavors, or nodes.
 func chosenNodes(wl *kueue.Workload, a *kueue.PodSetAssignment) map[string]string {
+	if a.TopologyAssignment != nil || a.DelayedTopologyRequest != nil {
+		return nil
+	}
 	dispatched := strings.Split(wl.Annotations[fleetv1alpha1.AnnotationDispatchedFlavors], ",")
 	for _, flavor := range a.Flavors {
 		if !slices.Contains(dispatched, string(flavor)) {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/internal/backoff"
 	"github.com/drover-sh/drover/kueue/internal/room"
@@ -14,9 +16,13 @@ import (
 // collect keeps the room and the stock that are free for a job that no option can carry yet, so that later jobs do not get them. It does so
 // where the fewest machines are missing, and returns nil if the whole stock could never carry the job.
 //
-// Of the jobs that can use the same pools, only the first collects. Otherwise a long queue would keep machines idle in every pool.
+// A job does not collect while an earlier one does so in pools that could carry it. Otherwise a long queue would keep machines idle in every pool.
 func (p *pass) collect(options []*option, t *turns) *collection {
-	if slices.ContainsFunc(options, func(o *option) bool { return o.short && o.uses(p.collected) }) {
+	if slices.ContainsFunc(options, func(o *option) bool {
+		collected := slices.DeleteFunc(slices.Clone(o.worker.pools), func(from *pool) bool { return !from.among(p.collected) })
+		return o.short && len(placements(o.sets, nil, collected, wholeStock)) > 0
+	}) {
+		t.interrupt(p.now)
 		return nil
 	}
 	best := p.nearest(options, func(o *option) []*pool { return o.worker.pools })
@@ -39,16 +45,32 @@ func (p *pass) collect(options []*option, t *turns) *collection {
 	return best
 }
 
+// want records in which workers a waiting job can use each pool. Empty nodes in other workers have to return to the stock for it.
+func (p *pass) want(options []*option) {
+	usable := map[poolName][]*worker{}
+	for _, o := range options {
+		for _, from := range o.worker.pools {
+			if o.short && holds(&from.node, o.sets) > 0 {
+				usable[from.poolName] = append(usable[from.poolName], o.worker)
+			}
+		}
+	}
+	for name, workers := range usable {
+		in := sets.New(workers...)
+		if before, known := p.wanted[name]; known {
+			in = in.Intersection(before)
+		}
+		p.wanted[name] = in
+	}
+}
+
 // keep chooses empty nodes that are not reclaimed while a job waits for more, as it would soon have to launch them again. Later jobs may use
-// them. It returns nil if there are none in a pool that could carry the job, or if earlier jobs keep these.
+// them. It returns nil if there are none in a pool that could carry the job, or if earlier jobs keep these or need them elsewhere.
 func (p *pass) keep(options []*option) *collection {
 	best := p.nearest(options, func(o *option) []*pool {
-		hasRoom := map[poolName]bool{}
-		for _, n := range room.Nodes(o.worker.room) {
-			from := o.worker.poolOf[n.Name]
-			hasRoom[from] = hasRoom[from] || holds(&n, o.sets) > 0
-		}
-		return slices.DeleteFunc(slices.Clone(o.worker.pools), func(from *pool) bool { return !hasRoom[from.poolName] || from.among(p.kept) })
+		pools := slices.DeleteFunc(slices.Clone(o.worker.pools), func(from *pool) bool { return from.among(p.kept) || !p.wanted[from.poolName].Has(o.worker) })
+		withRoom := o.withRoom(pools)
+		return slices.DeleteFunc(pools, func(from *pool) bool { return withRoom[from.poolName] == 0 })
 	})
 	if best != nil {
 		p.kept = append(p.kept, best.pools...)
@@ -80,6 +102,20 @@ func (p poolName) among(pools []*pool) bool {
 // nodesIn returns the nodes with free room that belong to the pools.
 func (w *worker) nodesIn(pools []*pool) []fit.Node {
 	return slices.DeleteFunc(room.Nodes(w.room), func(n fit.Node) bool { return !w.poolOf[n.Name].among(pools) })
+}
+
+// withRoom returns how many nodes of each of the pools have room for a pod of the option.
+func (o *option) withRoom(pools []*pool) machines {
+	out := machines{}
+	if len(pools) == 0 {
+		return out
+	}
+	for _, n := range o.worker.nodesIn(pools) {
+		if holds(&n, o.sets) > 0 {
+			out[o.worker.poolOf[n.Name]]++
+		}
+	}
+	return out
 }
 
 // collect takes room for the pods on the nodes of the pools.
@@ -126,23 +162,45 @@ func (t *turns) allow(now time.Time, missing int32) bool {
 	return true
 }
 
+// interrupt ends a turn without a failure. A pause goes on.
+func (t *turns) interrupt(now time.Time) {
+	if !now.Before(t.since) {
+		t.since = time.Time{}
+	}
+}
+
 // collection is what a job has of the machines that it needs in some pools.
 type collection struct {
 	*option
 	pools []*pool
-	// whole are all the machines that the job needs, and reserve those that it gets from the stock.
-	whole, reserve  machines
-	needed, missing int32
+	// reserve are the machines that it gets from the stock, and existing those that had room for it.
+	reserve, existing machines
+	needed, missing   int32
+}
+
+// keep returns as many machines as the job needs: those with room, and for the others the first pool.
+func (c *collection) keep() machines {
+	out, left := machines{}, c.needed
+	for _, from := range c.pools {
+		if n := min(left, c.existing[from.poolName]); n > 0 {
+			out[from.poolName], left = n, left-n
+		}
+	}
+	if left > 0 {
+		out[c.pools[0].poolName] += left
+	}
+	return out
 }
 
 func (p *pass) collection(o *option, whole placement) *collection {
-	c := &collection{option: o, pools: whole.pools, whole: whole.machines, reserve: machines{}}
+	c := &collection{option: o, pools: whole.pools, reserve: machines{}}
 	for _, n := range whole.machines {
 		c.needed += n
 	}
 	if len(topologyKeys(o.sets)) > 0 { // the other pools may be in other domains
 		c.pools = slices.DeleteFunc(slices.Clone(c.pools), func(p *pool) bool { return whole.machines[p.poolName] == 0 })
 	}
+	c.existing = o.withRoom(c.pools)
 	onRoom := room.New(o.worker.nodesIn(c.pools)).Place(o.sets)
 	c.missing = share(c.needed, onRoom.Wanted-onRoom.Placed, onRoom.Wanted)
 	for _, from := range c.pools {

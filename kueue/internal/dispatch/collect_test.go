@@ -213,3 +213,50 @@ func TestAnAdmittedJobKeepsItsNodesUntilItsPodsAreThere(t *testing.T) {
 		}
 	}
 }
+
+func TestAJobKeepsTheNodesOfEachPoolThatItCanUse(t *testing.T) {
+	f := newFleet(t)
+	f.offer("h100", "r1", 0, time.Minute, 1, "east")
+	f.offer("h100", "r2", 0, time.Minute, 1, "east")
+	f.views["east"].Room.Nodes = []*fleetpb.FreeRoom{{Shape: shape("h100", "r1"), Count: 1}, {Shape: shape("h100", "r2"), Count: 9}}
+	f.submit("job", 12)
+	if got := f.keeps(); got != "job keeps 3 in r1; job keeps 9 in r2; " {
+		t.Error(got)
+	}
+}
+
+func TestAJobKeepsNoNodesThatAnEarlierOneNeedsInAnotherCluster(t *testing.T) {
+	f := newFleet(t)
+	f.offer("h100", "r1", 0, time.Minute, 1, "east", "west")
+	f.empty("east", "h100", "r1", 8)
+	f.views["west"].Room.Queues[0].LocalQueues = []string{"ns/training", "ns/only-west"}
+	f.submit("earlier", 8).Spec.QueueName = "only-west"
+	f.submit("later", 12)
+	if got := f.keeps(); got != "" {
+		t.Error(got)
+	}
+}
+
+func TestAGangCollectsBesideOneWhosePoolsCouldNotCarryIt(t *testing.T) {
+	f := newFleet(t)
+	f.offer("h100", "r1", 9, time.Minute, 1, "east")
+	f.offer("h100", "r2", 3, time.Minute, 1, "east")
+	f.views["east"].Pools[1].Total = 64
+	f.submitInRack("first", 12)
+	f.submitInRack("huge", 64)
+	f.now = f.now.Add(5 * time.Minute)
+	f.expect("first: Collecting, 9 h100/r1 for east", "huge: Collecting, 3 h100/r2 for east")
+}
+
+func TestTheTimeBehindAnotherCollectorIsNoFailedTurn(t *testing.T) {
+	f := newFleet(t)
+	f.offer("h100", "r1", 6, time.Minute, 1, "east")
+	f.submit("low", 12)
+	f.now = f.now.Add(5 * time.Minute)
+	f.pass()
+	f.submit("high", 12).Spec.Priority = ptr.To[int32](10)
+	f.now = f.now.Add(5 * time.Minute)
+	f.pass()
+	f.workloads, f.now = f.workloads[:1], f.now.Add(time.Hour)
+	f.expect("low: Collecting, 6 h100/r1 for east")
+}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/demand"
@@ -90,6 +91,8 @@ type pass struct {
 	free machines
 	// collected are the pools in which a job collects. kept are these, and those whose empty nodes a job keeps.
 	collected, kept []*pool
+	// wanted has, for each pool that waiting jobs can use, the workers in which all of them can.
+	wanted map[poolName]sets.Set[*worker]
 }
 
 // Decide returns the reservations to end, and after that the steps for the jobs, which are in the order of Jobs. views has all their clusters.
@@ -99,7 +102,7 @@ func (d *Dispatcher) Decide(now time.Time, jobs []*Job, views map[string]View) (
 	var waiting []*Job
 	for _, j := range jobs {
 		if w := p.admittedElsewhere(j); w != nil {
-			decisions = append(decisions, Decision{Job: j, Reason: ReasonDispatched, Cluster: w.name, Flavors: j.flavors, Nodes: j.nodes,
+			decisions = append(decisions, Decision{Job: j, Reason: ReasonDispatched, Cluster: w.name, Flavors: j.flavors,
 				Lines: []string{"cluster " + w.name + ": chosen (it has admitted the workload of an earlier attempt)"}})
 		} else if !j.admitted && (j.cluster == "" || p.fails(j)) {
 			waiting = append(waiting, j)
@@ -141,7 +144,7 @@ func (d *Dispatcher) Decide(now time.Time, jobs []*Job, views map[string]View) (
 }
 
 func (d *Dispatcher) newPass(now time.Time, jobs []*Job, views map[string]View) *pass {
-	p := &pass{Dispatcher: d, now: now, workers: map[string]*worker{}, free: machines{}}
+	p := &pass{Dispatcher: d, now: now, workers: map[string]*worker{}, free: machines{}, wanted: map[poolName]sets.Set[*worker]{}}
 	for name, v := range views {
 		p.workers[name] = newWorker(name, v)
 		// Replicas of the autoscaler may be behind each other.
@@ -270,15 +273,15 @@ func (p *pass) choose(j *Job) (d Decision, reserve, keep machines) {
 		d.Reason = ReasonWorkersAway
 	default:
 		age := p.now.Sub(j.Workloads[0].CreationTimestamp.Time)
-		if age >= p.CollectAfter {
+		if p.want(options); age >= p.CollectAfter {
 			if c := p.collect(options, &h.turns); c != nil {
-				d.Reason, d.Cluster, keep, reserve = ReasonCollecting, c.worker.name, c.whole, c.reserve
+				d.Reason, d.Cluster, keep, reserve = ReasonCollecting, c.worker.name, c.keep(), c.reserve
 				break
 			}
 		}
 		if age < firstTurn { // the pods on the other machines may never end
 			if c := p.keep(options); c != nil {
-				d.Cluster, keep = c.worker.name, c.whole
+				d.Cluster, keep = c.worker.name, c.keep()
 			}
 		}
 	}

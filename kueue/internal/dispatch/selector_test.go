@@ -5,6 +5,7 @@ import (
 	"time"
 
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+	kueueconstants "sigs.k8s.io/kueue/pkg/controller/constants"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/kueue/internal/podsets"
@@ -29,6 +30,11 @@ func TestAJobGetsASelectorOnlyIfItNeedsOne(t *testing.T) {
 		"an elastic job": {func(f *fleet) *kueue.Workload {
 			wl := f.submitInRack("job", 4)
 			wl.Annotations["kueue.x-k8s.io/elastic-job"] = "true"
+			return wl
+		}, ""},
+		"a group of a LeaderWorkerSet": {func(f *fleet) *kueue.Workload {
+			wl := f.submitInRack("job", 4)
+			wl.Annotations[kueueconstants.JobOwnerNameAnnotation] = "serve"
 			return wl
 		}, ""},
 		"any nodes, while another job collects": {func(f *fleet) *kueue.Workload {
