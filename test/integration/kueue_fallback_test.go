@@ -174,15 +174,12 @@ func fallbackOnTheFleet(t *testing.T) {
 		runs(k, "better", []string{"short", "worse"}, func(*batchv1.Job) {})
 		k.untilRequests("Workload", 0)
 		// The requests may be gone with the first pods: Kueue replaces these when it deactivates the variant of "worse".
-		var pods corev1.PodList
-		if err := k.client.List(t.Context(), &pods, client.InNamespace(k.ns)); err != nil || len(pods.Items) == 0 {
-			t.Fatalf("%d pods: %v", len(pods.Items), err)
-		}
-		for _, pod := range pods.Items {
-			if pod.Annotations["fleet.lucy.sh/promise-"+k.ns] == "" {
-				t.Errorf("pod %s lacks the annotation by which it takes over a request: %v", pod.Name, pod.Annotations)
-			}
-		}
+		eventually(t, "2 pods have the annotation by which they take over requests", func(ctx context.Context) (bool, string) {
+			var pods corev1.PodList
+			err := k.client.List(ctx, &pods, client.InNamespace(k.ns))
+			marked := slices.DeleteFunc(pods.Items, func(pod corev1.Pod) bool { return pod.Annotations["fleet.lucy.sh/promise-"+k.ns] == "" })
+			return len(marked) == 2, fmt.Sprint(len(marked), " pods; ", err)
+		})
 	})
 }
 
