@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -17,6 +16,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/flavors"
 	"github.com/drover-sh/drover/kueue/internal/podsets"
 )
 
@@ -142,7 +142,7 @@ func chosenNodes(wl *kueue.Workload, a *kueue.PodSetAssignment) map[string]strin
 	if a.TopologyAssignment != nil || a.DelayedTopologyRequest != nil {
 		return nil
 	}
-	dispatched := strings.Split(wl.Annotations[fleetv1alpha1.AnnotationDispatchedFlavors], ",")
+	dispatched := flavors.Parse(wl.Annotations[fleetv1alpha1.AnnotationDispatchedFlavors])
 	for _, flavor := range a.Flavors {
 		if !slices.Contains(dispatched, string(flavor)) {
 			return nil
