@@ -126,7 +126,7 @@ func clean(t *testing.T, c client.Client) {
 		for _, obj := range []client.Object{
 			&policyv1.PodDisruptionBudget{}, &corev1.Pod{}, &fleetv1alpha1.CapacityRequest{},
 			&fleetv1alpha1.UpcomingNode{}, &fleetv1alpha1.AvailableCapacity{}, &resourcev1.ResourceClaim{},
-			&corev1.PodTemplate{}, &appsv1.Deployment{},
+			&corev1.PodTemplate{}, &appsv1.Deployment{}, &appsv1.DaemonSet{},
 		} {
 			if err := c.DeleteAllOf(ctx, obj, client.InNamespace(ns), client.GracePeriodSeconds(0)); err != nil {
 				t.Error(err)

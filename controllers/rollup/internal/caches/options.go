@@ -62,7 +62,7 @@ func strip(obj any) (any, error) {
 		stripContainers(template.Containers)
 		stripContainers(template.InitContainers)
 		template.Volumes = nil
-		o.Status = appsv1.DaemonSetStatus{DesiredNumberScheduled: o.Status.DesiredNumberScheduled,
+		o.Status = appsv1.DaemonSetStatus{ObservedGeneration: o.Status.ObservedGeneration, DesiredNumberScheduled: o.Status.DesiredNumberScheduled,
 			UpdatedNumberScheduled: o.Status.UpdatedNumberScheduled, NumberUnavailable: o.Status.NumberUnavailable}
 	case *appsv1.Deployment:
 		o.Labels, o.Spec, o.Status = nil, appsv1.DeploymentSpec{Strategy: o.Spec.Strategy}, appsv1.DeploymentStatus{}

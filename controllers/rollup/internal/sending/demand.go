@@ -69,7 +69,7 @@ func (d *Demand) watch(ctx context.Context, informers cache.Informers) error {
 		&policyv1.PodDisruptionBudget{}:  follow(d, r.UpsertBudget, r.DeleteBudget),
 		&corev1.PersistentVolumeClaim{}:  follow(d, r.UpsertVolumeClaim, r.DeleteVolumeClaim),
 		&appsv1.Deployment{}:             follow(d, r.UpsertDeployment, r.DeleteDeployment),
-		&appsv1.DaemonSet{}:              follow(d, func(ds *appsv1.DaemonSet) { d.recordInvalid(ds, r.UpsertDaemonSet(ds)) }, r.DeleteDaemonSet),
+		&appsv1.DaemonSet{}:              follow(d, d.upsertDaemonSet, r.DeleteDaemonSet),
 	}
 	if d.devices.Reader != nil {
 		handlers[&resourcev1.ResourceClaim{}] = follow(d, d.claimChanged, func(types.NamespacedName) {})
@@ -128,6 +128,14 @@ func (d *Demand) countPod(p *corev1.Pod) {
 func (d *Demand) deletePod(key types.NamespacedName) {
 	d.nodes.early.Delete(key.String())
 	d.rollup.DeletePod(key)
+}
+
+// upsertDaemonSet waits for the status of a DaemonSet that no node is to run according to an outdated one. It would otherwise count on all nodes
+// without having a pod, and the autoscaler would launch nodes for the pods that seem to have lost their room.
+func (d *Demand) upsertDaemonSet(ds *appsv1.DaemonSet) {
+	if ds.Status.DesiredNumberScheduled > 0 || ds.Status.ObservedGeneration >= ds.Generation {
+		d.recordInvalid(ds, d.rollup.UpsertDaemonSet(ds))
+	}
 }
 
 func (d *Demand) upsertNamespace(ns *corev1.Namespace) {
