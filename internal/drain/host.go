@@ -76,7 +76,7 @@ func hostOf(node *corev1.Node, pods []*corev1.Pod, in fit.Cluster, now time.Time
 		Closed:    closed(node),
 		Unmovable: capacity.DoNotDrainReason(node),
 	}
-	h.Taints = slices.DeleteFunc(slices.Clone(h.Taints), OfReclaim)
+	h.Taints = slices.DeleteFunc(slices.Clone(h.Taints), func(t corev1.Taint) bool { return OfReclaim(t) || ofReadiness(t) })
 	taken := make([]fit.Pod, 0, len(pods))
 	for _, pod := range pods {
 		if !Evictable(pod) {
@@ -120,6 +120,12 @@ func ResidentOf(pod *corev1.Pod, in fit.Cluster, now time.Time) Resident {
 // OfReclaim reports whether a taint is removed when a reclaim ends. Host.Closed replaces these taints.
 func OfReclaim(t corev1.Taint) bool {
 	return t.Key == fleetv1alpha1.TaintReclaiming || t.Key == corev1.TaintNodeUnschedulable
+}
+
+// ofReadiness reports whether a taint follows the condition Ready. Host.Closed replaces these taints, too: they lag behind the condition, and a
+// new node may even get one after it became Ready.
+func ofReadiness(t corev1.Taint) bool {
+	return t.Key == corev1.TaintNodeNotReady || t.Key == corev1.TaintNodeUnreachable
 }
 
 // closed reports whether no pods can be scheduled to the node.

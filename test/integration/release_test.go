@@ -220,7 +220,8 @@ func machinesWithKubelets(t *testing.T) {
 		if failure+more == "" && len(pods) == 0 {
 			t.Error("no pod runs, in violation of the budget")
 		}
-		return failure == "" && len(found) == 1 && found[0].Name == cheaper, fmt.Sprintf("%d nodes, pods on %v %s", len(found), hostsOf(pods), failure+more)
+		return failure == "" && len(found) == 1 && found[0].Name == cheaper,
+			fmt.Sprintf("nodes %v, want only %s; pods on %v %s", valuesOf(found, corev1.LabelHostname), cheaper, hostsOf(pods), failure+more)
 	})
 	if on := hostsOf(waitRunning(t, ns, "web", 2)); on[cheaper] != 2 {
 		t.Errorf("pods by node: %v, want both on %s", on, cheaper)
