@@ -76,7 +76,7 @@ func hostOf(node *corev1.Node, pods []*corev1.Pod, in fit.Cluster, now time.Time
 		Closed:    closed(node),
 		Unmovable: capacity.DoNotDrainReason(node),
 	}
-	h.Taints = slices.DeleteFunc(slices.Clone(h.Taints), func(t corev1.Taint) bool { return OfReclaim(t) || ofReadiness(t) })
+	h.Taints = slices.DeleteFunc(slices.Clone(h.Taints), func(t corev1.Taint) bool { return OfReclaim(t) || lagsBehindReady(t, node, now) })
 	taken := make([]fit.Pod, 0, len(pods))
 	for _, pod := range pods {
 		if !Evictable(pod) {
@@ -122,10 +122,15 @@ func OfReclaim(t corev1.Taint) bool {
 	return t.Key == fleetv1alpha1.TaintReclaiming || t.Key == corev1.TaintNodeUnschedulable
 }
 
-// ofReadiness reports whether a taint follows the condition Ready. Host.Closed replaces these taints, too: they lag behind the condition, and a
-// new node may even get one after it became Ready.
-func ofReadiness(t corev1.Taint) bool {
-	return t.Key == corev1.TaintNodeNotReady || t.Key == corev1.TaintNodeUnreachable
+// taintLag is how long kube-controller-manager may take to bring a node's taints in line with its condition Ready.
+const taintLag = time.Minute
+
+// lagsBehindReady reports whether a taint is about to be removed, as the node has just become Ready. A new node may even get it after that.
+func lagsBehindReady(t corev1.Taint, node *corev1.Node, now time.Time) bool {
+	return (t.Key == corev1.TaintNodeNotReady || t.Key == corev1.TaintNodeUnreachable) &&
+		slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
+			return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue && now.Sub(c.LastTransitionTime.Time) < taintLag
+		})
 }
 
 // closed reports whether no pods can be scheduled to the node.
