@@ -1,28 +1,48 @@
 package rollup
 
 import (
+	"fmt"
+	"slices"
 	"testing"
+
+	appsv1 "k8s.io/api/apps/v1"
 
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
-func TestADaemonSetCountsOnceItsControllerHasSeenIt(t *testing.T) {
+func TestADaemonSetCountsOnceItsStatusIsWritten(t *testing.T) {
 	c := api(t)
-	agent := builders.DaemonSet("default", "agent").Requests("cpu", "1").Obj()
-	create(t, c, agent)
+	writeStatus := func(ds *appsv1.DaemonSet) {
+		t.Helper()
+		ds.Status = appsv1.DaemonSetStatus{ObservedGeneration: ds.Generation}
+		if err := c.Status().Update(t.Context(), ds); err != nil {
+			t.Fatal(err)
+		}
+	}
+	agent, later := builders.DaemonSet("default", "agent").Requests("cpu", "1").Obj(), builders.DaemonSet("default", "later").Requests("cpu", "2").Obj()
+	agent.Spec.Template.Spec.NodeSelector = map[string]string{"canary": "true"}
+	create(t, c, agent, later)
 	autoscaler, conn := newFakeAutoscaler(t)
 	startManager(t, conn, testConfig())
-	eventually(t, func() error { return is(autoscaler.rollupCount() > 0, "no roll-up yet") })
-	if daemons := autoscaler.lastRollup().Daemons; len(daemons) > 0 {
-		t.Fatalf("the roll-up has %v, although it is not known yet which nodes are to run the DaemonSet", daemons)
+	want := func(daemons ...string) {
+		t.Helper()
+		eventually(t, func() error {
+			var got []string
+			for _, d := range autoscaler.lastRollup().GetDaemons() {
+				got = append(got, fmt.Sprintf("cpu %s, selectors %d", d.Resources["cpu"], len(d.NodeAffinity)))
+			}
+			return is(autoscaler.rollupCount() > 0 && slices.Equal(got, daemons), "the roll-up has the DaemonSets %q, want %q", got, daemons)
+		})
 	}
+	writeStatus(agent)
+	want("cpu 1, selectors 1")
 
-	agent.Status.ObservedGeneration = agent.Generation
-	if err := c.Status().Update(t.Context(), agent); err != nil {
+	agent.Spec.Template.Spec.NodeSelector = nil
+	if err := c.Update(t.Context(), agent); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, func() error {
-		daemons := autoscaler.lastRollup().Daemons
-		return is(len(daemons) == 1 && daemons[0].Expected, "the roll-up has %v, want a DaemonSet that is expected on new nodes", daemons)
-	})
+	writeStatus(later) // the manager sees this after the update
+	want("cpu 1, selectors 1", "cpu 2, selectors 0")
+	writeStatus(agent)
+	want("cpu 1, selectors 0", "cpu 2, selectors 0")
 }

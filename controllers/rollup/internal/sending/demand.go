@@ -130,10 +130,10 @@ func (d *Demand) deletePod(key types.NamespacedName) {
 	d.rollup.DeletePod(key)
 }
 
-// upsertDaemonSet waits for the status of a DaemonSet that no node is to run according to an outdated one. It would otherwise count on all nodes
-// without having a pod, and the autoscaler would launch nodes for the pods that seem to have lost their room.
+// upsertDaemonSet skips a new or changed DaemonSet until its status is written. With an outdated number of desired pods, it would count on nodes
+// that do not run it, and the autoscaler would launch nodes for the pods that seem to have lost their room there.
 func (d *Demand) upsertDaemonSet(ds *appsv1.DaemonSet) {
-	if ds.Status.DesiredNumberScheduled > 0 || ds.Status.ObservedGeneration >= ds.Generation {
+	if ds.Status.ObservedGeneration >= ds.Generation {
 		d.recordInvalid(ds, d.rollup.UpsertDaemonSet(ds))
 	}
 }
