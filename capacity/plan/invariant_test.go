@@ -250,17 +250,19 @@ func checkTogether(c plan.Cluster, _ decision, carriers []carrier) error {
 }
 
 func checkReclaims(c plan.Cluster, p decision, carriers []carrier) error {
-	launched := map[string]bool{}
+	launched, forMoves := map[string]bool{}, false
 	for _, l := range p.Launches {
 		if l.Cluster == c.ID {
-			launched[l.Offering] = true
+			launched[l.Offering], forMoves = true, forMoves || l.Allotment.Keeps > 0
 		}
 	}
 	for _, r := range p.Reclaims {
 		if !slices.ContainsFunc(c.Machines, func(m plan.Machine) bool { return m.ID == r.Candidates[0] }) {
 			continue // another cluster's
 		}
-		if c.Held || launched[r.Offering] || int(r.Count) != len(r.Surplus) || r.Count == 0 {
+		// Only a consolidation that needs none of the launches goes on beside them.
+		beside := !forMoves && !slices.ContainsFunc(r.Candidates, func(id string) bool { return !p.Allotments[id].Leaving })
+		if c.Held || launched[r.Offering] && !beside || int(r.Count) != len(r.Surplus) || r.Count == 0 {
 			return fmt.Errorf("reclaim that ought not to be: %+v", r)
 		}
 		var pool []string

@@ -9,7 +9,7 @@ import (
 )
 
 // reclaimSurplus adds reclaims for machines without pods, and cancels those on their way. Offerings that the plan launches
-// are not reclaimed at the same time. Trials stay until their result is known.
+// are not reclaimed at the same time, except machines that a consolidation vacates. Trials stay until their result is known.
 func reclaimSurplus(p *placement, plan *Plan) {
 	launched := map[string]bool{}
 	chosen := map[poolName]bool{} // the plan has selected certain machines

@@ -220,6 +220,26 @@ func TestSimUnschedulablePodCausesFewLaunches(t *testing.T) {
 	want(t, "machines", len(w.site().Machines), 3)
 }
 
+// A consolidation begins in the plan that launches the same offering for pending pods.
+func TestSimConsolidationBesideLaunches(t *testing.T) {
+	w := newWorld(simFleet(cpuOffering("cpu-16", 16, 1, 100), cpuNeed("whole", 16), cpuNeed("web", 6), cpuNeed("batch", 10)), 1)
+	for range 4 { // each node gets one pod of each
+		w.create("web", 1)
+		w.create("batch", 1)
+		runFor(t, w, 20)
+	}
+	want(t, "machines", len(w.site().Machines), 4)
+
+	w.delete("batch", 4)
+	w.create("whole", 1)
+	runFor(t, w, 1)
+	want(t, "launches of the plan", len(w.plan.Launches), 1)
+	want(t, "reclaims of the plan", len(w.plan.Reclaims), 1)
+	runFor(t, w, 100)
+	want(t, "pending", w.pending(), 0)
+	want(t, "machines", len(w.site().Machines), 3)
+}
+
 // TestSimFragmentation: the scheduler fills nodes in another order than planned, so some pods stay pending although there is
 // enough room in total. Nodes are added for them, all pods run in the end, and launches and reclaims stop.
 func TestSimFragmentation(t *testing.T) {

@@ -105,7 +105,7 @@ func (s *surplus) delayEnds(now time.Time, at pool, set plan.ReclaimSet, ages []
 	return ends
 }
 
-// reclaim updates the instructions for a new plan. A plan reclaims nothing of an offering that it launches. If it does so for a
+// reclaim updates the instructions for a new plan. A plan reclaims no idle machine of an offering that it launches. If it does so for a
 // trial, the surplus is still there, so all stays as it is until the next plan.
 func (s *surplus) reclaim(now time.Time, p *plan.Plan) {
 	if slices.ContainsFunc(p.Launches, func(l plan.Launch) bool { return len(l.Trial) > 0 }) {
