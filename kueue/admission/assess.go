@@ -48,6 +48,8 @@ type assessment struct {
 	behind bool
 	// declined: the counts of the hints may be enough, but the autoscaler launches no more nodes.
 	declined bool
+	// settling: the counts are too low for the launch, which may be its own doing.
+	settling bool
 }
 
 // assess returns what a workload without a launch can get. It changes nothing, so it can be called for any choice of flavors.

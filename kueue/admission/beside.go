@@ -46,9 +46,7 @@ func (it *waiter) stuck(a *assessment) bool {
 
 // keep takes from the world what the workload launches or collects, and reports whether that is anything.
 func (it *waiter) keep(a *assessment, world World) bool {
-	if a.outlook == noCapacity && !a.never {
-		collect(it, a, world)
-	}
+	it.pursue(a, world)
 	switch {
 	case a.reason == reasonCollecting:
 	case a.outlook != noCapacity, it.stuck(a):

@@ -86,7 +86,7 @@ func (a *advisor) advise(ctx context.Context, in *booking.Cluster, questions []b
 		}
 		f.next = sooner(f.next, it.next(world))
 	}
-	advice.Again = f.next
+	advice.Again = sooner(f.next, p.uncounted.next())
 	return advice, errors.Join(errs...)
 }
 

@@ -71,6 +71,8 @@ type World struct {
 	prospects map[string]*prospect
 	// claimed are the nodes of each hint on which earlier workloads of the pass count for their launch.
 	claimed map[string]int32
+	// uncounted is the stock of launches that they do not claim.
+	uncounted *uncounted
 	// collected are the hints whose nodes an earlier workload of the pass collects.
 	collected map[string]bool
 }

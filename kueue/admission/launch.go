@@ -46,7 +46,7 @@ func (it *waiter) assess(world World) assessment {
 	still := h.advance(progress{a.found, a.found - a.ready, a.outlook == launchFirst, it.launch.acknowledged}, it.underWay(), world.Now)
 	switch need := needs(it.w.concerned()[0]); {
 	case a.reason == ReasonCapacityShort && it.underWay() && still < it.launch.patience(a.hints):
-		a.outlook, a.reason, a.text = launchFirst, ReasonProvisioning, need+"its nodes are launched first"
+		a.outlook, a.reason, a.text, a.settling = launchFirst, ReasonProvisioning, need+"its nodes are launched first", true
 	case a.outlook == launchFirst && a.found < a.wanted && it.launch.acknowledged && still >= settle:
 		// The autoscaler knows the stock of each domain, and the limits of the cluster.
 		a.outlook, a.reason, a.text, a.declined = noCapacity, ReasonCapacityShort, need+"the autoscaler launches no more nodes for it", true
@@ -57,6 +57,14 @@ func (it *waiter) assess(world World) assessment {
 		a.outlook, a.reason, a.text = noCapacity, reasonLaunchTimeout, it.timedOut(&a)
 	}
 	return a
+}
+
+// pursue records the stock of a workload that stays in its flavors, and lets it collect if it has no capacity.
+func (it *waiter) pursue(a *assessment, world World) {
+	world.uncounted.follow(it.w.Key, a, world.Now)
+	if a.outlook == noCapacity && !a.never {
+		collect(it, a, world)
+	}
 }
 
 // timedOut returns the message for a launch that has not got its nodes in time.

@@ -36,6 +36,7 @@ type Pass struct {
 	random func() float64 // numbers in [0, 1) for jitter
 
 	ledger    *Ledger
+	uncounted uncounted
 	workloads *workloadStore
 	histories map[string]*history // of the waiting workloads, by key
 	advisor   advisor
@@ -81,7 +82,7 @@ func (p *Pass) held(ctx context.Context, in *booking.Cluster) ([]room.Holding, e
 // another member's turn could reduce a promise twice.
 func (p *Pass) reset() {
 	p.ledger, p.workloads = NewLedger(), &workloadStore{client: p.client, live: p.live, written: lag.Written[*kueue.Workload]{}}
-	p.histories, p.advisor, p.shrunk = nil, advisor{pass: p}, time.Time{}
+	p.histories, p.advisor, p.shrunk, p.uncounted = nil, advisor{pass: p}, time.Time{}, uncounted{}
 	p.metrics.show(p.ledger, nil, nil)
 }
 
@@ -166,7 +167,7 @@ func (p *Pass) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, erro
 			next = sooner(next, it.next(world))
 		}
 	}
-	next = sooner(next, f.next)
+	next = sooner(sooner(next, f.next), p.uncounted.next())
 	p.metrics.show(p.ledger, c.hints, q.waiting)
 	if err := errors.Join(errs...); err != nil {
 		return ctrl.Result{}, err
@@ -179,7 +180,8 @@ func (p *Pass) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, erro
 
 // world returns the state of the fleet for the waiting workloads. launched are the upcoming nodes of their launches.
 func (p *Pass) world(ctx context.Context, c *cluster, q *queue, launched []fleetv1alpha1.UpcomingNode, now time.Time) (World, error) {
-	w := World{Hints: c.hints, Shrunk: p.shrunk, Ledger: p.ledger, Now: now, Random: p.random}
+	p.uncounted.observe(c.hints, now)
+	w := World{Hints: c.hints, Shrunk: p.shrunk, Ledger: p.ledger, Now: now, Random: p.random, uncounted: &p.uncounted}
 	if len(q.waiting)+len(q.resting) == 0 {
 		return w, nil
 	}
@@ -235,9 +237,7 @@ func (p *Pass) decide(ctx context.Context, f *fallback, it *waiter) (d Decision,
 
 // act writes or withdraws the workload's requests, takes what it gets or collects from the world, and returns the decision.
 func act(ctx context.Context, nodes provisioner, it *waiter, a assessment, world World) (Decision, error) {
-	if a.outlook == noCapacity && !a.never {
-		collect(it, &a, world)
-	}
+	it.pursue(&a, world)
 	switch {
 	case it.requests(&a):
 		return nodes.provision(ctx, it, &a, world)
