@@ -50,6 +50,8 @@ type assessment struct {
 	declined bool
 	// settling: the counts are too low for the launch, which may be its own doing.
 	settling bool
+	// deferred: the stock that it needs is in doubt for a moment. It keeps its place and its nodes, and nothing is decided.
+	deferred bool
 }
 
 // assess returns what a workload without a launch can get. It changes nothing, so it can be called for any choice of flavors.

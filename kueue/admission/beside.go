@@ -48,7 +48,7 @@ func (it *waiter) stuck(a *assessment) bool {
 func (it *waiter) keep(a *assessment, world World) bool {
 	it.pursue(a, world)
 	switch {
-	case a.reason == reasonCollecting:
+	case a.reason == reasonCollecting && !a.deferred:
 	case a.outlook != noCapacity, it.stuck(a):
 		a.hold(world)
 	default:

@@ -146,7 +146,7 @@ func (a *advisor) decide(ctx context.Context, f *fallback, it *waiter, q booking
 			answer.Keeps = room.NodesOf(got.room)
 		}
 		d = Decision{State: kueue.CheckStatePending, Reason: got.reason, Message: got.text}
-		if got.outlook != noCapacity {
+		if got.outlook != noCapacity && !got.deferred {
 			d.Reason = ReasonProvisioning
 		}
 		if parentOf(it.object) != "" {

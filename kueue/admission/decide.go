@@ -71,7 +71,8 @@ type World struct {
 	prospects map[string]*prospect
 	// claimed are the nodes of each hint on which earlier workloads of the pass count for their launch.
 	claimed map[string]int32
-	// uncounted is the stock of launches that they do not claim.
+	// doubted are the nodes of each hint that launches may have used. uncounted keeps them from pass to pass.
+	doubted   map[string]int32
 	uncounted *uncounted
 	// collected are the hints whose nodes an earlier workload of the pass collects.
 	collected map[string]bool

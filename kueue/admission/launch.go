@@ -61,7 +61,13 @@ func (it *waiter) assess(world World) assessment {
 
 // pursue records the stock of a workload that stays in its flavors, and lets it collect if it has no capacity.
 func (it *waiter) pursue(a *assessment, world World) {
-	world.uncounted.follow(it.w.Key, a, world.Now)
+	if a.deferred = world.uncounted.dependsOnDoubted(it, a, world); a.deferred {
+		a.reason, a.text = ReasonCapacityShort, needs(it.w.concerned()[0])+"another launch may just have used the available nodes"
+		if it.history.reason == reasonCollecting {
+			a.reason = reasonCollecting
+		}
+	}
+	world.uncounted.follow(it, a, world)
 	if a.outlook == noCapacity && !a.never {
 		collect(it, a, world)
 	}

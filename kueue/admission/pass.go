@@ -180,8 +180,8 @@ func (p *Pass) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, erro
 
 // world returns the state of the fleet for the waiting workloads. launched are the upcoming nodes of their launches.
 func (p *Pass) world(ctx context.Context, c *cluster, q *queue, launched []fleetv1alpha1.UpcomingNode, now time.Time) (World, error) {
-	p.uncounted.observe(c.hints, now)
 	w := World{Hints: c.hints, Shrunk: p.shrunk, Ledger: p.ledger, Now: now, Random: p.random, uncounted: &p.uncounted}
+	w.doubted = p.uncounted.start(now, func(key string) bool { return p.histories[key] != nil || p.advisor.histories[key] != nil })
 	if len(q.waiting)+len(q.resting) == 0 {
 		return w, nil
 	}
@@ -239,6 +239,9 @@ func (p *Pass) decide(ctx context.Context, f *fallback, it *waiter) (d Decision,
 func act(ctx context.Context, nodes provisioner, it *waiter, a assessment, world World) (Decision, error) {
 	it.pursue(&a, world)
 	switch {
+	case a.deferred:
+		a.hold(world)
+		return pending(&it.w, a.reason, a.text), nil
 	case it.requests(&a):
 		return nodes.provision(ctx, it, &a, world)
 	case a.reason == ReasonNotAtomic && !a.never:

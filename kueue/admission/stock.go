@@ -76,11 +76,7 @@ func beforeRounding(n int32) int32 { return n | (1<<max(bits.Len32(uint32(n))-3,
 
 // promised returns how many nodes of the hint other workloads count on.
 func (s *stock) promised(h *Hint) int32 {
-	n := s.world.Ledger.Promised(h.Name, s.w.Key) + s.world.claimed[h.Name]
-	if u := s.world.uncounted; u != nil && !s.launched { // for a launch, these may be its own nodes
-		n += max(0, u.unclaimed[h.Name])
-	}
-	return n
+	return s.world.Ledger.Promised(h.Name, s.w.Key) + s.world.claimed[h.Name]
 }
 
 // reserved reports whether the dispatcher may have reserved nodes of the hint for the workload. The count says nothing about those.

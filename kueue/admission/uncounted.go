@@ -1,81 +1,81 @@
 package admission
 
 import (
+	"maps"
 	"slices"
 	"time"
 )
 
-// uncounted has the stock that launches use, until the counts of the hints have fallen by it. A count, UpcomingNodes and Nodes are separate
-// objects. So a pass may see the nodes of a launch while the count still includes them, and a count that is too low for a launch while
-// it has not seen the nodes. In both cases the launch claims no stock in that pass, and a later workload would be promised it.
+// uncounted has the stock that launches have just used, and that the counts may still include. A count, UpcomingNodes and Nodes are separate
+// objects, so a pass may see the nodes of a launch before the lower count. A lower count is no proof either: another launch or another
+// cluster may have caused it. So such stock is in doubt for settle.
 type uncounted struct {
-	// counts are those of the last pass, by hint.
-	counts map[string]int32
-	// uses are in the order of their start. of has them by the key of the workload.
-	uses []*use
-	of   map[string][]*use
-	// unclaimed is, for each hint, the nodes of all uses less those that launches have claimed in this pass. It may be negative.
-	unclaimed map[string]int32
+	// claims are the nodes that each workload last needed from the stock for its launch, by its key and the hint.
+	claims map[string]map[string]int32
+	// uses are in the order of their ends.
+	uses []use
 }
 
-// use is what one launch takes from one hint.
+// use is stock that a launch has stopped claiming.
 type use struct {
-	key, hint string
-	// nodes is by how much the count has yet to fall, and claim how many nodes the launch last claimed.
-	nodes, claim int32
-	// ends is zero while the launch needs stock. A count need not fall: it may be rounded, or other machines may return at the same time.
-	ends time.Time
+	hint  string
+	nodes int32
+	ends  time.Time
 }
 
-// observe starts a pass.
-func (u *uncounted) observe(hints []Hint, now time.Time) {
-	counts, fallen := make(map[string]int32, len(hints)), map[string]int32{}
-	for i := range hints {
-		h := &hints[i]
-		counts[h.Name], fallen[h.Name] = h.Count, max(0, u.counts[h.Name]-h.Count)
+// start begins a pass. It returns the stock that is in doubt, by hint.
+func (u *uncounted) start(now time.Time, waits func(key string) bool) map[string]int32 {
+	if u.claims == nil {
+		u.claims = map[string]map[string]int32{}
 	}
-	u.counts, u.of, u.unclaimed = counts, map[string][]*use{}, map[string]int32{}
-	u.uses = slices.DeleteFunc(u.uses, func(s *use) bool { return !s.ends.IsZero() && !now.Before(s.ends) })
+	maps.DeleteFunc(u.claims, func(key string, _ map[string]int32) bool { return !waits(key) })
+	u.uses = slices.DeleteFunc(u.uses, func(s use) bool { return !now.Before(s.ends) })
+	doubted := map[string]int32{}
 	for _, s := range u.uses {
-		n := min(s.nodes, fallen[s.hint])
-		s.nodes, fallen[s.hint] = s.nodes-n, fallen[s.hint]-n
-		s.ends = sooner(s.ends, now.Add(settle))
-		u.of[s.key] = append(u.of[s.key], s)
-		u.unclaimed[s.hint] += s.nodes
+		doubted[s.hint] += s.nodes
 	}
+	return doubted
 }
 
 // follow records the assessment on which a pass acts. A launch that has no capacity leaves the stock to others at once.
-func (u *uncounted) follow(key string, a *assessment, now time.Time) {
-	uses := u.of[key]
-	for hint := range a.nodes {
-		if a.outlook == launchFirst && !slices.ContainsFunc(uses, func(s *use) bool { return s.hint == hint }) {
-			s := &use{key: key, hint: hint}
-			uses, u.uses = append(uses, s), append(u.uses, s)
-		}
-	}
-	for _, s := range uses {
-		claim, before := a.nodes[s.hint], s.nodes
-		switch {
-		case a.outlook == noCapacity:
-			s.nodes, s.ends, claim = 0, now, 0
-		case a.settling:
-			s.ends = time.Time{}
-		default:
-			if s.nodes, s.claim = s.nodes+max(0, claim-s.claim), claim; claim > 0 {
-				s.ends = time.Time{}
+func (u *uncounted) follow(it *waiter, a *assessment, world World) {
+	key := it.w.Key
+	if it.launch.exists && a.outlook != noCapacity {
+		for hint, before := range u.claims[key] {
+			if n := before - a.nodes[hint]; n > 0 {
+				u.uses = append(u.uses, use{hint, n, world.Now.Add(settle)})
+				world.doubted[hint] += n
 			}
 		}
-		u.unclaimed[s.hint] += s.nodes - before - claim
+	}
+	if delete(u.claims, key); a.outlook == launchFirst {
+		u.claims[key] = a.nodes
+	}
+	if a.settling { // it claims nothing, and may need all
+		for _, h := range a.hints {
+			world.doubted[h.Name] = max(world.doubted[h.Name], h.Count)
+		}
 	}
 }
 
-// next returns when stock is free again without an event; zero: never.
-func (u *uncounted) next() (next time.Time) {
-	for _, s := range u.uses {
-		if s.nodes > 0 {
-			next = sooner(next, s.ends)
-		}
+// dependsOnDoubted reports whether the assessment holds only if the counts are up to date.
+func (u *uncounted) dependsOnDoubted(it *waiter, a *assessment, world World) bool {
+	if a.outlook == noCapacity || it.underWay() || len(a.nodes) == 0 || len(world.doubted) == 0 {
+		return false
 	}
-	return next
+	claimed := maps.Clone(world.claimed)
+	for hint, n := range world.doubted {
+		claimed[hint] += n
+	}
+	world.claimed = claimed
+	without := assessWith(&it.w, world, it.launch.exists)
+	return without.outlook != a.outlook || !maps.Equal(without.nodes, a.nodes)
+}
+
+// next returns when stock stops being in doubt; zero: none is.
+func (u *uncounted) next() time.Time {
+	if len(u.uses) == 0 {
+		return time.Time{}
+	}
+	return u.uses[0].ends
 }

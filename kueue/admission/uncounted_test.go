@@ -1,12 +1,17 @@
 package admission
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/kueue/internal/booking"
 )
 
 // orders returns the permutations of the names, without repetitions.
@@ -25,7 +30,7 @@ func orders(names ...string) (out [][]string) {
 }
 
 // The gang has one Ready node, and launches two. A later workload gets what the stock has besides, in whatever order the launch is seen.
-func TestALaunchKeepsItsStockUntilTheCountHasFallen(t *testing.T) {
+func TestALaunchKeepsItsStockWhileTheCountLags(t *testing.T) {
 	for _, order := range orders("count", "count", "upcoming", "Ready") {
 		for spare := range int32(2) {
 			t.Run(strings.Join(order, " ")+[]string{"", ", a spare node"}[spare], func(t *testing.T) {
@@ -47,13 +52,13 @@ func TestALaunchKeepsItsStockUntilTheCountHasFallen(t *testing.T) {
 					l.is("late", ReasonCapacityShort, 0, keepsQuota)
 				}
 				l.submit(reservedFor("one", 1, 0))
+				l.after(settle)
 				l.is("one", []string{ReasonCapacityShort, ReasonCapacityPromised}[spare], 0, keepsQuota)
 			})
 		}
 	}
 }
 
-// A count need not fall: other machines may return to the stock at the same time.
 func TestAnAdmittedLaunchKeepsItsStockForAMoment(t *testing.T) {
 	l := newTimeline(t, defaultSpec, exact, 2, podGroup("gang", 2))
 	l.pass()
@@ -70,44 +75,81 @@ func TestAnAdmittedLaunchKeepsItsStockForAMoment(t *testing.T) {
 	l.is("late", ReasonCapacityPromised, 0, keepsQuota)
 }
 
-// The autoscaler has reclaimed an empty node on which the launch counted. Its machine returns to the stock a moment later.
-func TestALaunchThatLosesANodeKeepsItsStock(t *testing.T) {
-	l := newTimeline(t, defaultSpec, exact, 1, podGroup("gang", 2))
-	l.ready(1)
+// The autoscaler has reclaimed two empty nodes on which the launch counted. Their machines return to the stock one by one.
+func TestALaunchThatLosesNodesKeepsTheStock(t *testing.T) {
+	l := newTimeline(t, defaultSpec, exact, 2, podGroup("gang", 4))
+	l.ready(2)
 	l.pass()
 	l.acknowledge()
 	l.remove(h100("n1"))
+	l.remove(h100("n2"))
 	l.submit(reservedFor("late", 1, 0))
 	for _, happens := range []func(){
-		func() {},
-		func() { l.count(2) },
-		func() { l.launch("gang", 2, fleetv1alpha1.UpcomingNodeProvisioning) },
+		func() { l.count(3) },
+		func() { l.restart() },
+		func() { l.count(4) },
+		func() { l.launch("gang", 4, fleetv1alpha1.UpcomingNodeProvisioning) },
 		func() { l.count(1) },
 	} {
 		happens()
 		l.pass()
-		l.is("gang", ReasonProvisioning, 2, keepsQuota)
+		l.is("gang", ReasonProvisioning, 4, keepsQuota)
 		l.is("late", ReasonCapacityShort, 0, keepsQuota)
 	}
 }
 
-// The nodes of one launch must not stand for those of another, whichever the autoscaler serves first.
-func TestTwoLaunchesKeepTheirStock(t *testing.T) {
-	for _, order := range [][]string{{"a", "b"}, {"b", "a"}} {
-		l := newTimeline(t, defaultSpec, exact, 4, podGroup("a", 2), podGroup("b", 2))
+func TestACountThatAnotherClusterLowersDoesNotShowALaunch(t *testing.T) {
+	l := newTimeline(t, defaultSpec, exact, 4, podGroup("gang", 2))
+	l.pass()
+	l.acknowledge()
+	l.count(2)
+	l.pass()
+	l.launch("gang", 2, fleetv1alpha1.UpcomingNodeProvisioning)
+	l.submit(reservedFor("late", 1, 0))
+	l.is("late", ReasonCapacityShort, 0, keepsQuota)
+}
+
+// With a launch of its own, the workload of the higher priority would be first in the order, and take the gang's Ready node.
+func TestStandingRequestsDoNotBecomeALaunchOnStockThatIsUsed(t *testing.T) {
+	l := newTimeline(t, provisionMode, exact, 2, reservedFor("first", 3, 0))
+	l.ready(1)
+	l.pass()
+	l.submit(prioritized(reservedFor("urgent", 1, 0)))
+	l.acknowledge()
+	l.launch("first", 2, fleetv1alpha1.UpcomingNodeProvisioning)
+	for range 2 {
 		l.pass()
-		l.acknowledge()
-		l.submit(reservedFor("late", 1, 0))
-		for i, name := range order {
-			l.launch(name, 2, fleetv1alpha1.UpcomingNodeProvisioning)
-			l.pass()
-			l.is("late", ReasonCapacityShort, 0, keepsQuota)
-			l.count(int32(2 - 2*i))
-			l.pass()
-			l.is("late", ReasonCapacityShort, 0, keepsQuota)
-		}
-		l.count(1)
-		l.pass()
-		l.is("late", ReasonCapacityPromised, 0, keepsQuota)
+		l.is("first", ReasonProvisioning, 3, keepsQuota)
+		l.is("urgent", ReasonCapacityShort, 1, keepsQuota)
 	}
+}
+
+func TestALaunchOfTheClassKeepsItsStock(t *testing.T) {
+	gang := podGroup("gang", 2)
+	ofClass(gang)
+	l := newTimeline(t, defaultSpec, exact, 2, gang)
+	booking.SetAsker(l.claims, func(context.Context, *booking.Cluster) ([]booking.Question, error) { return l.questions("gang"), nil })
+	l.ask("gang")
+	l.after(time.Minute) // a pass of the check, in which nothing waits
+	l.ready(2)
+	l.submit(reservedFor("late", 1, 0))
+	l.is("late", ReasonCapacityShort, 0, keepsQuota)
+}
+
+func TestAWorkloadWhoseStockIsInDoubtNeitherMovesNorTimesOut(t *testing.T) {
+	r := newFlavorRig(t, fleetv1alpha1.CapacityCheckConfigSpec{Timeout: &metav1.Duration{}}, 3, 9, 0)
+	r.submit("gang", 2, func(wl *kueue.Workload) { wl.Spec.PodSets = podGroup("gang", 2).Spec.PodSets })
+	r.pass()
+	for _, name := range []string{"n1", "n2"} {
+		node := h100(name)
+		node.Labels["type"] = "a"
+		r.create(node)
+	}
+	r.stock("a", 1, "")
+	r.submit("late", 1)
+	r.settle("late")
+	r.expect("late", kueue.CheckStatePending, "another launch may just have used the available nodes")
+	r.wait(settle)
+	r.pass()
+	r.expect("late", kueue.CheckStateReady, "1 × a")
 }
