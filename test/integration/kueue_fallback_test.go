@@ -55,6 +55,7 @@ func fallbackOnHints(t *testing.T) {
 		k.job("next", 2, "8")
 		k.untilIn("next", "third")
 		k.hint("first", 2)
+		k.untilHintsAreSeen()
 		k.activate("train", false)
 		k.untilJob("train", "releases its quota", func(wl *kueue.Workload) bool { return !is(wl, kueue.WorkloadQuotaReserved) })
 		k.activate("train", true)

@@ -53,6 +53,7 @@ func TestKueueOnTheFleet(t *testing.T) {
 		k := all.in(t, "kueue-fleet-late")
 		k.fleet.setOfferings(t, strings.NewReplacer("stock: 52", "stock: 0", "stock: 64", "stock: 0").Replace(defaultOfferings))
 		waitAvailable(t, "gpu-8", 0)
+		waitQuiet(t) // the autoscaler may have replaced nodes that the last case has deleted
 		seen := record(t)
 		config := shortTimeouts()
 		config.Mode = fleetv1alpha1.CapacityCheckProvision

@@ -44,11 +44,13 @@ func TestKueueStates(t *testing.T) {
 		})
 		k.job("waits", 2, "8", gang)
 		k.untilMessage("waits", "1 available")
-		k.changeHint("gpu", func(ac *fleetv1alpha1.AvailableCapacity) { ac.Spec.AvailableCount = 9 })
+		k.changeHint("gpu", func(ac *fleetv1alpha1.AvailableCapacity) { ac.Spec.AvailableCount = 2 })
 		k.untilAdmitted("waits")
 		k.promises("gpu", 2)
 
-		k.changeHint("gpu", func(ac *fleetv1alpha1.AvailableCapacity) { ac.Spec.SupportsAtomicProvisioning = false })
+		k.changeHint("gpu", func(ac *fleetv1alpha1.AvailableCapacity) {
+			ac.Spec.SupportsAtomicProvisioning, ac.Spec.AvailableCount = false, 9
+		})
 		k.job("refused", 2, "8", gang)
 		k.untilMessage("refused", "no matching offering supports atomic provisioning")
 		k.configure(func(c *fleetv1alpha1.CapacityCheckConfigSpec) { c.AtomicProvisioning = fleetv1alpha1.AtomicReject })

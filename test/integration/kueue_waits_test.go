@@ -146,6 +146,7 @@ func TestKueueWaits(t *testing.T) {
 		k.hint("gpu", 5)
 		k.queue(fleetv1alpha1.CapacityCheckConfigSpec{MinAvailability: "High"}, "64", "gpu")
 		k.availability("gpu", "Low")
+		k.untilHintsAreSeen()
 		k.job("waits", 1, "8")
 		k.untilMessage("waits", "5 available, Low, which is below High")
 		k.configure(func(c *fleetv1alpha1.CapacityCheckConfigSpec) { c.MinAvailability = "Low" })
@@ -330,6 +331,14 @@ func (k *kueueCluster) promises(offering string, nodes float64) {
 		n, state := k.promised(offering)
 		return n == nodes, state
 	})
+}
+
+// untilHintsAreSeen waits until the check has seen all changes of hints so far. A new hint follows them in the same watch. It works once
+// in a namespace.
+func (k *kueueCluster) untilHintsAreSeen() {
+	k.t.Helper()
+	k.hint("seen-"+k.ns, 0)
+	k.promises("seen-"+k.ns, 0)
 }
 
 func (k *kueueCluster) remove(job string) {
