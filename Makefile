@@ -72,20 +72,23 @@ test-images: $(TOOLS)/gotestsum
 	@cd hack/tools && $(GOTEST) ./images
 
 # The suites of test-e2e, the longest first. Each has its own control planes. They mostly wait, so JOBS of them run at a time.
-SUITES := suite-playground suite-chaos suite-kueue suite-stories suite-rest suite-adoption suite-replicas
+SUITES := suite-playground suite-chaos suite-stories suite-rest suite-kueue suite-kinds suite-adoption suite-replicas
 JOBS   ?= 3
-KUEUE   := Kueue|^TestShardedManagers$$
+KUEUE   := Kueue
+KINDS   := ^TestKueueKinds$$|^TestShardedManagers$$
 STORIES := ^TestStory|^TestKill$$
 
 .PHONY: test-e2e $(SUITES)
 test-e2e: $(CLUSTER) objectstore machines ## The suites with whole clusters
 	@$(MAKE) --no-print-directory -k -j $(JOBS) $(addprefix -o ,$^) $(SUITES)
 suite-kueue: $(CLUSTER)
-	@$(GOTEST) -timeout 20m -run '$(KUEUE)' ./test/integration
+	@$(GOTEST) -timeout 20m -run '$(KUEUE)' -skip '$(KINDS)' ./test/integration
+suite-kinds: $(CLUSTER)
+	@$(GOTEST) -timeout 20m -run '$(KINDS)' ./test/integration
 suite-stories: $(CLUSTER)
 	@$(GOTEST) -timeout 20m -run '$(STORIES)' -skip '$(STORY)' ./test/integration
 suite-rest: $(CLUSTER)
-	@$(GOTEST) -timeout 20m -skip '$(KUEUE)|$(STORIES)' ./test/integration
+	@$(GOTEST) -timeout 20m -skip '$(KUEUE)|$(KINDS)|$(STORIES)' ./test/integration
 suite-playground: $(CLUSTER) objectstore machines
 	@$(GOTEST) -timeout 40m ./playground
 suite-chaos: $(CLUSTER)
