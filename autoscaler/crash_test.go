@@ -97,9 +97,6 @@ func (p mortalProvider) Terminate(ctx context.Context, r provider.Ref) error {
 	return p.k.step(func() error { return p.Interface.Terminate(ctx, r) })
 }
 
-// stride is 1 to try a fault at every step. The race detector takes ten times as long, so it tries fewer steps.
-var stride = 1
-
 // TestAKillAtAnyStepIsHarmless repeats a scenario and kills the process at another step each time: nothing is launched twice, no machine is
 // left over, and the result is the same as without a kill. The queue has many writes, so only some of them are tried.
 func TestAKillAtAnyStepIsHarmless(t *testing.T) {
@@ -108,7 +105,7 @@ func TestAKillAtAnyStepIsHarmless(t *testing.T) {
 		stride        int
 	}{{false, false, 1}, {true, false, 1}, {false, true, 29}, {true, true, 31}} {
 		landed, total := test.landed, 1
-		for at := 1; at <= total; at += test.stride * stride {
+		for at := 1; at <= total; at += test.stride {
 			k := &killer{at: at, landed: landed}
 			w := newWorld(t, testPolicy(), small(100))
 			store := mortalStore{Store: w.store, k: k}

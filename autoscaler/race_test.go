@@ -2,4 +2,4 @@
 
 package autoscaler
 
-func init() { stride = 7 }
+func init() { raceDetector = true }

@@ -193,7 +193,7 @@ func TestAFaultOfAReplicaAtAnyStepIsHarmless(t *testing.T) {
 	for _, fault := range []string{"kill", "pause", "cut"} {
 		t.Run(fault, func(t *testing.T) {
 			total := 1
-			for at := 1; at <= total; at += stride {
+			for at := 1; at <= total; at++ {
 				s := newShift(t, fault, at)
 				s.cloud.Latency = 3 * time.Second
 				s.demand("east", cpuNeed(10, 6))

@@ -115,7 +115,13 @@ func offering(name string, cpu int64, cost float64, stock map[string]int32) prov
 	return o
 }
 
+// raceDetector is true in a build with -race.
+var raceDetector bool
+
 func newWorld(t testing.TB, policy Policy, offerings ...provider.Offering) *world {
+	if raceDetector {
+		t.Skip("a simulation runs on one goroutine; `make test` runs it without the race detector")
+	}
 	bucket := memblob.OpenBucket(nil)
 	t.Cleanup(func() { _ = bucket.Close() })
 	clk := clocktesting.NewFakeClock(epoch)
