@@ -28,7 +28,7 @@ func (a *advisor) waitersBeside(c *cluster, q *queue, others []*item, now time.T
 		}
 	}
 	return slices.DeleteFunc(waitersOf(c, all.inOrder(), histories, now), func(it *waiter) bool {
-		return it.beside && !it.launch.exists && it.history.reason != reasonCollecting
+		return it.beside && !it.launch.exists && !it.history.keeps()
 	}), all.waiting
 }
 
@@ -48,7 +48,7 @@ func (it *waiter) stuck(a *assessment) bool {
 func (it *waiter) keep(a *assessment, world World) bool {
 	it.pursue(a, world)
 	switch {
-	case a.reason == reasonCollecting && !a.deferred:
+	case a.reason == reasonCollecting, a.deferred:
 	case a.outlook != noCapacity, it.stuck(a):
 		a.hold(world)
 	default:

@@ -145,6 +145,9 @@ func (a *advisor) decide(ctx context.Context, f *fallback, it *waiter, q booking
 		if it.keep(&got, f.world) {
 			answer.Keeps = room.NodesOf(got.room)
 		}
+		if got.deferred && !it.launch.exists {
+			answer.Withheld, answer.Behind = got.text, true
+		}
 		d = Decision{State: kueue.CheckStatePending, Reason: got.reason, Message: got.text}
 		if got.outlook != noCapacity && !got.deferred {
 			d.Reason = ReasonProvisioning

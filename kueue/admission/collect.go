@@ -84,6 +84,12 @@ func collect(it *waiter, a *assessment, world World) {
 		return
 	}
 	a.hold(world)
+	closeFor(it, a, world)
+}
+
+// closeFor closes the nodes and the stock that a workload collects, for the rest of the pass.
+func closeFor(it *waiter, a *assessment, world World) {
+	w, then := &it.w, prospectOf(it, world)
 	if gangs := slices.DeleteFunc(slices.Clone(a.lacking), func(set *PodSet) bool { return !set.Gang() }); len(gangs) > 0 {
 		a.lacking = gangs // if the autoscaler declines, it is because of these
 	}

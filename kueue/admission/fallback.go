@@ -115,6 +115,8 @@ func (f *fallback) consider(it *waiter, a *assessment, class bool) *verdict {
 		v.note = fmt.Sprintf("; it could go to flavor %s, but %s", targets[0].Name(), gateText)
 	case class && isCopy(it.object):
 		v.but = "a copy of MultiKueue that waits for a ProvisioningRequest cannot move"
+	case targets[0].deferred:
+		v.but = doubtedText
 	case next.After(f.world.Now):
 		v.but, f.next = "the workload has just moved", sooner(f.next, next)
 	default:
@@ -230,6 +232,8 @@ func (f *fallback) rest(it *item) Decision {
 		return Decision{Reason: ReasonCapacityShort, options: o.lines("", nil, gateText)}
 	case wanted == allowed && (!paused || wanted == ""):
 		return Decision{Reason: ReasonCapacityShort, options: o.lines("", nil, "Kueue has not given it the quota")}
+	case wanted != "" && targets[0].deferred:
+		return Decision{Reason: ReasonCapacityShort, options: o.lines("", nil, doubtedText)}
 	case next.After(now) && wanted != "":
 		f.next = sooner(f.next, next)
 		return Decision{Reason: ReasonCapacityShort, options: o.lines("", nil, "the workload has just moved")}

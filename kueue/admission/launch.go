@@ -45,7 +45,7 @@ func (it *waiter) assess(world World) assessment {
 	}
 	still := h.advance(progress{a.found, a.found - a.ready, a.outlook == launchFirst, it.launch.acknowledged}, it.underWay(), world.Now)
 	switch need := needs(it.w.concerned()[0]); {
-	case a.reason == ReasonCapacityShort && it.underWay() && still < it.launch.patience(a.hints):
+	case a.reason == ReasonCapacityShort && (it.underWay() || h.deferred) && still < it.launch.patience(a.hints):
 		a.outlook, a.reason, a.text, a.settling = launchFirst, ReasonProvisioning, need+"its nodes are launched first", true
 	case a.outlook == launchFirst && a.found < a.wanted && it.launch.acknowledged && still >= settle:
 		// The autoscaler knows the stock of each domain, and the limits of the cluster.
@@ -59,16 +59,18 @@ func (it *waiter) assess(world World) assessment {
 	return a
 }
 
-// pursue records the stock of a workload that stays in its flavors, and lets it collect if it has no capacity.
+// pursue records the stock of a workload that stays in its flavors. If it is deferred or collects, that takes its nodes from the world.
 func (it *waiter) pursue(a *assessment, world World) {
-	if a.deferred = world.uncounted.dependsOnDoubted(it, a, world); a.deferred {
-		a.reason, a.text = ReasonCapacityShort, needs(it.w.concerned()[0])+"another launch may just have used the available nodes"
-		if it.history.reason == reasonCollecting {
-			a.reason = reasonCollecting
-		}
-	}
+	a.deferred = it.defers(a, world)
+	it.history.deferred = a.deferred
 	world.uncounted.follow(it, a, world)
-	if a.outlook == noCapacity && !a.never {
+	switch {
+	case a.deferred:
+		a.hold(world)
+		if a.reason, a.text = ReasonCapacityShort, needs(it.w.concerned()[0])+doubtedText; it.history.reason == reasonCollecting {
+			closeFor(it, a, world)
+		}
+	case a.outlook == noCapacity && !a.never:
 		collect(it, a, world)
 	}
 }

@@ -120,6 +120,7 @@ func movedTo(in *cluster, it *item, c *course, choice flavors.Choice) Workload {
 func (s *scale) option(it *item, c *course, choice flavors.Choice) option {
 	w := movedTo(s.cluster, it, c, choice)
 	o := option{Choice: choice, assessment: assess(&w, s.world)}
+	o.deferred = dependsOnDoubted(&w, &o.assessment, s.world, false)
 	switch until := c.Failed[choice.Name()]; {
 	case o.outlook == noCapacity:
 		o.lost = o.text

@@ -70,7 +70,7 @@ func (p *Pass) held(ctx context.Context, in *booking.Cluster) ([]room.Holding, e
 	}
 	held := q.holdings()
 	for _, it := range waitersOf(c, q.waiting, p.histories, p.clock.Now()) {
-		if it.underWay() || it.history.reason == reasonCollecting {
+		if it.underWay() || it.history.keeps() {
 			held = append(held, room.Holding{PodSets: it.podSets()})
 		}
 	}
@@ -240,7 +240,6 @@ func act(ctx context.Context, nodes provisioner, it *waiter, a assessment, world
 	it.pursue(&a, world)
 	switch {
 	case a.deferred:
-		a.hold(world)
 		return pending(&it.w, a.reason, a.text), nil
 	case it.requests(&a):
 		return nodes.provision(ctx, it, &a, world)

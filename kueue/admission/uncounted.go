@@ -6,6 +6,8 @@ import (
 	"time"
 )
 
+const doubtedText = "another launch may just have used the available nodes"
+
 // uncounted has the stock that launches have just used, and that the counts may still include. A count, UpcomingNodes and Nodes are separate
 // objects, so a pass may see the nodes of a launch before the lower count. A lower count is no proof either: another launch or another
 // cluster may have caused it. So such stock is in doubt for settle.
@@ -14,6 +16,8 @@ type uncounted struct {
 	claims map[string]map[string]int32
 	// uses are in the order of their ends.
 	uses []use
+	// settled is when the first launch of this pass whose counts are too low is stuck at the latest; zero: there is none.
+	settled time.Time
 }
 
 // use is stock that a launch has stopped claiming.
@@ -30,6 +34,7 @@ func (u *uncounted) start(now time.Time, waits func(key string) bool) map[string
 	}
 	maps.DeleteFunc(u.claims, func(key string, _ map[string]int32) bool { return !waits(key) })
 	u.uses = slices.DeleteFunc(u.uses, func(s use) bool { return !now.Before(s.ends) })
+	u.settled = time.Time{}
 	doubted := map[string]int32{}
 	for _, s := range u.uses {
 		doubted[s.hint] += s.nodes
@@ -52,6 +57,7 @@ func (u *uncounted) follow(it *waiter, a *assessment, world World) {
 		u.claims[key] = a.nodes
 	}
 	if a.settling { // it claims nothing, and may need all
+		u.settled = sooner(u.settled, it.history.moved.Add(settle))
 		for _, h := range a.hints {
 			world.doubted[h.Name] = max(world.doubted[h.Name], h.Count)
 		}
@@ -59,8 +65,8 @@ func (u *uncounted) follow(it *waiter, a *assessment, world World) {
 }
 
 // dependsOnDoubted reports whether the assessment holds only if the counts are up to date.
-func (u *uncounted) dependsOnDoubted(it *waiter, a *assessment, world World) bool {
-	if a.outlook == noCapacity || it.underWay() || len(a.nodes) == 0 || len(world.doubted) == 0 {
+func dependsOnDoubted(w *Workload, a *assessment, world World, launched bool) bool {
+	if a.outlook == noCapacity || len(a.nodes) == 0 || len(world.doubted) == 0 {
 		return false
 	}
 	claimed := maps.Clone(world.claimed)
@@ -68,14 +74,19 @@ func (u *uncounted) dependsOnDoubted(it *waiter, a *assessment, world World) boo
 		claimed[hint] += n
 	}
 	world.claimed = claimed
-	without := assessWith(&it.w, world, it.launch.exists)
+	without := assessWith(w, world, launched)
 	return without.outlook != a.outlook || !maps.Equal(without.nodes, a.nodes)
+}
+
+// defers reports whether the workload has to wait until the doubt is over. A launch that is under way does not, as the nodes may be its own.
+func (it *waiter) defers(a *assessment, world World) bool {
+	return !it.underWay() && (a.settling || dependsOnDoubted(&it.w, a, world, it.launch.exists))
 }
 
 // next returns when stock stops being in doubt; zero: none is.
 func (u *uncounted) next() time.Time {
 	if len(u.uses) == 0 {
-		return time.Time{}
+		return u.settled
 	}
-	return u.uses[0].ends
+	return sooner(u.settled, u.uses[0].ends)
 }

@@ -7,11 +7,14 @@ import (
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/flavors"
 )
 
 // orders returns the permutations of the names, without repetitions.
@@ -134,22 +137,114 @@ func TestALaunchOfTheClassKeepsItsStock(t *testing.T) {
 	l.ready(2)
 	l.submit(reservedFor("late", 1, 0))
 	l.is("late", ReasonCapacityShort, 0, keepsQuota)
+	l.after(settle)
+	l.is("late", ReasonCapacityPromised, 0, keepsQuota)
+}
+
+// justLaunched has a gang admitted on two new nodes of a flavor, whose count is unchanged.
+func (r *flavorRig) justLaunched(flavor string) {
+	r.t.Helper()
+	r.submit("gang", 2, annotated(flavors.AnnotationAllowed, flavor), func(wl *kueue.Workload) { wl.Spec.PodSets = podGroup("gang", 2).Spec.PodSets })
+	r.pass()
+	for _, name := range []string{"n1", "n2"} {
+		node := h100(name)
+		node.Labels["type"] = flavor
+		r.create(node)
+	}
+	r.acknowledge()
+	r.pass()
+	r.expect("gang", kueue.CheckStateReady, "2 nodes are Ready")
 }
 
 func TestAWorkloadWhoseStockIsInDoubtNeitherMovesNorTimesOut(t *testing.T) {
 	r := newFlavorRig(t, fleetv1alpha1.CapacityCheckConfigSpec{Timeout: &metav1.Duration{}}, 3, 9, 0)
-	r.submit("gang", 2, func(wl *kueue.Workload) { wl.Spec.PodSets = podGroup("gang", 2).Spec.PodSets })
-	r.pass()
-	for _, name := range []string{"n1", "n2"} {
-		node := h100(name)
-		node.Labels["type"] = "a"
-		r.create(node)
-	}
+	r.justLaunched("a")
 	r.stock("a", 1, "")
 	r.submit("late", 1)
 	r.settle("late")
-	r.expect("late", kueue.CheckStatePending, "another launch may just have used the available nodes")
+	r.expect("late", kueue.CheckStatePending, doubtedText)
 	r.wait(settle)
 	r.pass()
 	r.expect("late", kueue.CheckStateReady, "1 × a")
+}
+
+func TestNoWorkloadMovesForStockThatIsInDoubt(t *testing.T) {
+	for _, timeout := range []time.Duration{0, time.Hour} { // with 0, it is in a back-off meanwhile
+		r := newFlavorRig(t, fleetv1alpha1.CapacityCheckConfigSpec{Timeout: &metav1.Duration{Duration: timeout}}, 0, 2, 9)
+		r.justLaunched("b")
+		r.submit("late", 1)
+		r.settle("late")
+		r.considered("late", "flavor a: needs 1", "flavor b: has capacity, but "+doubtedText, "flavor c: has capacity")
+		r.stock("b", 0, "")
+		r.settle("late")
+		r.expect("late", kueue.CheckStateReady, "1 × c")
+	}
+}
+
+func TestAVariantKeepsItsLaunchWhileTheStockOfAnotherIsInDoubt(t *testing.T) {
+	r := newFlavorRig(t, provisionMode, 4, 0, 0)
+	for _, flavor := range threeFlavors {
+		r.submitVariant(flavor)
+	}
+	r.settle(threeFlavors...)
+	r.acknowledge()
+	r.pass()
+	r.wait(settle)
+	r.pass()
+	r.stock("b", 4, "")
+	r.submit("other", 4, annotated(flavors.AnnotationAllowed, "b"), func(wl *kueue.Workload) { prioritized(wl) })
+	r.pass()
+	r.expect("a", kueue.CheckStatePending, "acknowledged 4 of 4 requests; the autoscaler launches no more nodes")
+	for _, name := range []string{"n1", "n2", "n3", "n4"} {
+		node := h100(name)
+		node.Labels["type"] = "b"
+		r.create(node)
+	}
+	r.pass()
+	r.expect("a", kueue.CheckStatePending, "acknowledged 4 of 4 requests; the autoscaler launches no more nodes")
+}
+
+// The autoscaler launches for standing requests whether or not the workload is deferred.
+func TestADeferredWorkloadsOwnLaunchIsNoStockOut(t *testing.T) {
+	l := newTimeline(t, provisionMode, exact, 2, reservedFor("first", 2, 0))
+	l.pass()
+	l.submit(reservedFor("late", 2, 0))
+	l.acknowledge()
+	l.launch("first", 2, fleetv1alpha1.UpcomingNodeProvisioning)
+	for _, count := range []int32{2, 0} {
+		l.count(count)
+		l.pass()
+		l.expect("late", kueue.CheckStatePending, doubtedText)
+	}
+	l.after(settle)
+	l.expect("late", kueue.CheckStatePending, "0 available")
+}
+
+func TestADeferredGangGoesOnCollecting(t *testing.T) {
+	l := newTimeline(t, defaultSpec, exact, 1, podGroup("gang", 2))
+	l.busy(1, "4", corev1.RestartPolicyNever)
+	l.after(collectAfter)
+	l.is("gang", reasonCollecting, 0, keepsQuota)
+	l.count(2)
+	l.submit(prioritized(podGroup("urgent", 2)))
+	l.launch("urgent", 2, fleetv1alpha1.UpcomingNodeProvisioning)
+	oneGPU := reservedFor("small", 1, 0)
+	oneGPU.Spec.PodSets[0].Template.Spec.Containers[0].Resources.Requests["nvidia.com/gpu"] = resource.MustParse("1")
+	l.submit(oneGPU)
+	l.expect("gang", kueue.CheckStatePending, doubtedText)
+	l.is("gang", reasonCollecting, 0, keepsQuota)
+	l.is("small", ReasonCapacityShort, 0, keepsQuota)
+}
+
+func TestTheClassRequestsNoStockThatIsInDoubt(t *testing.T) {
+	r := newFlavorRig(t, hintMode, 2, 0, 0)
+	r.justLaunched("a")
+	r.submit("late", 1, ofClass)
+	if got := r.ask("late")["late"]; !got.Behind || !strings.Contains(got.Withheld, doubtedText) {
+		t.Errorf("the answer is %+v, want that the request waits", got)
+	}
+	r.wait(settle)
+	if got := r.ask("late")["late"]; got.Withheld != "" {
+		t.Errorf("the answer after the doubt is %+v", got)
+	}
 }

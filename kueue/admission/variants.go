@@ -96,7 +96,11 @@ func (f *family) choose(c *cluster, world World) string {
 	able, never := map[*waiter]bool{}, map[*waiter]bool{}
 	for _, it := range f.waiting {
 		a := it.assess(world)
-		able[it], never[it] = a.outlook != noCapacity, a.never
+		// Stock that is in doubt is no reason for another variant to give up its nodes.
+		unsure := it.defers(&a, world) && slices.ContainsFunc(f.waiting, func(other *waiter) bool {
+			return other != it && (other.launch.exists || other.history.keeps())
+		})
+		able[it], never[it] = a.outlook != noCapacity && !unsure, a.never
 	}
 	best := slices.MinFunc(f.waiting, func(a, b *waiter) int {
 		return cmp.Or(capacity.CompareBools(able[b], able[a]), capacity.CompareBools(able[b] && b.underWay(), able[a] && a.underWay()),

@@ -34,7 +34,12 @@ type history struct {
 	fitted time.Time
 	// proven: it was seen to fit existing nodes alone, so it does not depend on the domains of the stock.
 	proven bool
+	// deferred is that of the last assessment. The autoscaler may launch for its requests meanwhile.
+	deferred bool
 }
+
+// keeps reports whether the workload keeps nodes even without a launch.
+func (h *history) keeps() bool { return h.deferred || h.reason == reasonCollecting }
 
 // advance records the progress of a launch, and returns how long it has stood still. Only the autoscaler moves a launch that is stuck: room
 // that becomes free does not.
