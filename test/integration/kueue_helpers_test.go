@@ -145,7 +145,7 @@ func (k *kueueCluster) clean() {
 		k.t.Errorf("workloads are not deleted: %s", state)
 	}
 	if err := deleteAll(ctx, k.client, &kueue.ClusterQueue{}, &kueue.ResourceFlavor{}, &kueue.AdmissionCheck{}, &kueue.ProvisioningRequestConfig{},
-		&fleetv1alpha1.CapacityCheckConfig{}, &fleetv1alpha1.AvailableCapacity{}, &corev1.Node{}); err != nil {
+		&kueue.MultiKueueConfig{}, &fleetv1alpha1.CapacityCheckConfig{}, &fleetv1alpha1.AvailableCapacity{}, &corev1.Node{}); err != nil {
 		k.t.Error(err)
 	}
 	_, ok = poll(ctx, func(ctx context.Context) (bool, string) {
