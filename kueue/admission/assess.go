@@ -48,6 +48,8 @@ type assessment struct {
 	behind bool
 	// declined: the counts of the hints may be enough, but the autoscaler launches no more nodes.
 	declined bool
+	// unseen: an unknown stock has just sold out. That counts at once, so the launch may have nodes that were not seen yet.
+	unseen bool
 	// settling: the counts are too low for the launch, which may be its own doing.
 	settling bool
 	// deferred: the stock that it needs is in doubt for a moment. It keeps its place and its nodes, and nothing is decided.

@@ -44,6 +44,7 @@ func (it *waiter) assess(world World) assessment {
 		return a
 	}
 	still := h.advance(progress{a.found, a.found - a.ready, a.outlook == launchFirst, it.launch.acknowledged}, it.underWay(), world.Now)
+	a.unseen = still < settle && it.launch.patience(a.hints) == 0
 	switch need := needs(it.w.concerned()[0]); {
 	case a.reason == ReasonCapacityShort && (it.underWay() || h.deferred) && still < it.launch.patience(a.hints):
 		a.outlook, a.reason, a.text, a.settling = launchFirst, ReasonProvisioning, need+"its nodes are launched first", true
@@ -115,9 +116,9 @@ func (it *waiter) requests(a *assessment) bool {
 	case it.standing(a):
 		return !a.behind
 	}
-	// A launch that has got stuck keeps its nodes until it ends, as the stock may come back. One that has none ends at once, unless only its
-	// requests show that it is stuck. A gang that collects needs no requests to keep nodes.
-	return it.launch.exists && (a.declined || a.reason == ReasonHintsStale || a.found > 0 && a.reason != reasonCollecting)
+	// A launch that has got stuck keeps its nodes until it ends, as the stock may come back. One that has none ends when that is sure, unless only
+	// its requests show that it is stuck. A gang that collects needs no requests to keep nodes.
+	return it.launch.exists && (a.declined || a.reason == ReasonHintsStale || (a.found > 0 || a.unseen) && a.reason != reasonCollecting)
 }
 
 // launchEnds returns when a launch that is not standing is returned. The time in which the workload has collected nodes that suffice does not count.

@@ -284,10 +284,24 @@ func TestAStockOutOfAnUnknownStockCountsAtOnce(t *testing.T) {
 	l.pass()
 	l.count(0)
 	l.pass()
+	l.is("gang", ReasonCapacityShort, 3, keepsQuota)
+	l.after(settle)
 	l.is("gang", ReasonCapacityShort, 0, keepsQuota)
 	l.count(1e6)
 	l.pass()
 	l.is("gang", ReasonProvisioning, 3, keepsQuota)
+}
+
+func TestAPartialLaunchKeepsNodesThatAreSeenAfterTheStockOut(t *testing.T) {
+	l := newTimeline(t, fleetv1alpha1.CapacityCheckConfigSpec{Timeout: &metav1.Duration{}}, unknown, 1e6, podGroup("gang", 3))
+	l.pass()
+	l.acknowledge()
+	l.count(0)
+	l.pass()
+	l.launch("gang", 2, fleetv1alpha1.UpcomingNodeLaunched)
+	l.pass()
+	l.after(time.Minute)
+	l.is("gang", ReasonCapacityShort, 3, keepsQuota)
 }
 
 func TestAWorkloadsOwnLaunchIsNoStockOut(t *testing.T) {
@@ -355,6 +369,7 @@ func TestTwoLaunchesDoNotEachKeepHalf(t *testing.T) {
 		l.count(0)
 		l.pass()
 		l.is("a", want, 4, keepsQuota)
+		l.after(settle)
 		l.is("b", ReasonCapacityShort, 0, keepsQuota)
 	}
 }

@@ -71,8 +71,7 @@ func TestKueueLaunchesFirst(t *testing.T) {
 	})
 
 	t.Run("a partial launch is returned, also after a restart and a missing configuration", func(t *testing.T) {
-		// If the stock-out is seen before the two nodes, the launch ends at once. The workload keeps its quota then, and launches again.
-		config := fleetv1alpha1.CapacityCheckConfigSpec{Timeout: of(time.Hour), LaunchTimeout: of(time.Hour), BackoffBase: of(30 * time.Minute)}
+		config := fleetv1alpha1.CapacityCheckConfigSpec{Timeout: of(0), LaunchTimeout: of(time.Hour), BackoffBase: of(30 * time.Minute)}
 		k := in(t, "scarce", config)
 		k.job("train", 3, "8", onFleet, gang)
 		k.untilMessage("train", "Ready nodes have room for 2 of 3 pods")
