@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
+	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 )
@@ -31,8 +32,10 @@ offerings:
 
 // TestKueueLaunchesFirst tests workloads whose nodes are not certain, with Kueue, the scheduler and the autoscaler.
 func TestKueueLaunchesFirst(t *testing.T) {
-	all := startKueueWithout(t)
-	all.fleet.setOfferings(t, cloudOfferings)
+	// The cases count on empty nodes. The autoscaler would reclaim them after the delay, also those of a partial launch whose requests stand.
+	all := startKueueWith(t, fleetOptions{offerings: cloudOfferings, autoscaler: func(c *configv1alpha1.AutoscalerConfiguration) {
+		c.Policy.ConsolidationDelay = of(time.Hour)
+	}})
 	waitAvailable(t, "known", 4)
 	onFleet := func(j *batchv1.Job) { j.Spec.Template.Spec.SchedulerName = "drover-scheduler" }
 	// Without a PodGroup object the label does not hold the pods back, but Drover sees a gang.

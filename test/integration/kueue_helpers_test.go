@@ -66,6 +66,11 @@ func startKueueAlone(t *testing.T) *kueueCluster {
 // startKueueWithout does not start the given programs.
 func startKueueWithout(t *testing.T, without ...string) *kueueCluster {
 	t.Helper()
+	return startKueueWith(t, fleetOptions{without: without})
+}
+
+func startKueueWith(t *testing.T, options fleetOptions) *kueueCluster {
+	t.Helper()
 	scheme := kueuemanager.Scheme()
 	if err := fleetv1alpha1.AddToScheme(scheme); err != nil {
 		t.Fatal(err)
@@ -79,10 +84,8 @@ func startKueueWithout(t *testing.T, without ...string) *kueueCluster {
 	if out, err := kubectl(t.Context(), "apply", "--server-side", "-f", filepath.Join(env.root, chart.Dir, "kueue")); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	k.fleet = startFleet(t, fleetOptions{
-		without: without,
-		manager: func(c *configv1alpha1.ManagerConfiguration) { c.Kueue.Enabled = true },
-	})
+	options.manager = func(c *configv1alpha1.ManagerConfiguration) { c.Kueue.Enabled = true }
+	k.fleet = startFleet(t, options)
 	return k
 }
 
