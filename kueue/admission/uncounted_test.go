@@ -248,3 +248,22 @@ func TestTheClassRequestsNoStockThatIsInDoubt(t *testing.T) {
 		t.Errorf("the answer after the doubt is %+v", got)
 	}
 }
+
+// The check does not decide about the gang, so nothing but the doubt makes it come back before its period is over.
+func TestAPassFollowsTheDoubtThatALaunchOfTheClassCauses(t *testing.T) {
+	gang := podGroup("gang", 3)
+	ofClass(gang)
+	l := newTimeline(t, defaultSpec, exact, 3, gang)
+	booking.SetAsker(l.claims, func(context.Context, *booking.Cluster) ([]booking.Question, error) { return l.questions("gang"), nil })
+	l.ask("gang")
+	l.count(1)
+	l.submit(reservedFor("late", 1, 0))
+	l.after(settle - time.Second)
+	l.ready(1) // the launch moves, so it settles anew
+	l.ask("gang")
+	l.after(time.Second)
+	l.expect("late", kueue.CheckStatePending, doubtedText)
+	if again, rest := l.pass().RequeueAfter, settle-time.Second; again != rest {
+		t.Errorf("the next pass comes after %s, expected %s", again, rest)
+	}
+}
