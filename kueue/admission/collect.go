@@ -53,19 +53,34 @@ type prospect struct {
 	closed map[string]bool
 }
 
-func prospectOf(it *waiter, world World) *prospect {
-	shape := fmt.Sprint(it.check, it.w.dispatched)
-	for _, unit := range unitsOf(it.w.concerned()) {
-		shape += fmt.Sprint(";", room.KindOf(it.w.forRoom(unit)), unit[0].Gang(), topologyKey(unit))
+func prospectOf(check string, w *Workload, world World) *prospect {
+	shape := fmt.Sprint(check, w.dispatched)
+	for _, unit := range unitsOf(w.concerned()) {
+		shape += fmt.Sprint(";", room.KindOf(w.forRoom(unit)), unit[0].Gang(), topologyKey(unit))
 		for _, set := range unit {
 			shape += fmt.Sprint(",", set.Count, set.Selected, set.slices)
 		}
 	}
 	if world.prospects[shape] == nil {
-		a := assess(&it.w, World{Hints: world.Hints, Room: world.emptied(), Ledger: NewLedger(), Now: world.Now})
+		a := assess(w, World{Hints: world.Hints, Room: world.emptied(), Ledger: NewLedger(), Now: world.Now})
 		world.prospects[shape] = &prospect{a.outlook, a.ready, map[string]bool{}}
 	}
 	return world.prospects[shape]
+}
+
+// fitsLater reports whether the workload would fit its assigned flavors when running pods have ended.
+func (it *waiter) fitsLater(a *assessment, world World) bool {
+	then := prospectOf(it.check, &it.w, world)
+	// If the autoscaler declines a launch, the counts show nothing. Only nodes that become free can help then.
+	return then.outlook != noCapacity && (!a.declined || then.ready > a.found)
+}
+
+// hasFitted reports whether the workload was seen to fit so recently that the machines it lacks may be on their way into the stock.
+func (h *history) hasFitted(now time.Time) bool { return now.Sub(h.fitted) < inTransit }
+
+// canCollect reports whether the workload has no capacity in its assigned flavors, and could get it there by collecting nodes.
+func (it *waiter) canCollect(a *assessment, world World) bool {
+	return a.outlook == noCapacity && !a.never && it.old && (it.history.hasFitted(world.Now) || it.fitsLater(a, world))
 }
 
 // collect lets a workload without capacity keep its nodes from the rest of the pass, if it has waited long enough and would fit when running
@@ -76,11 +91,9 @@ func collect(it *waiter, a *assessment, world World) {
 	if a.reason == reasonLaunchTimeout || !w.mayCollect(world.Now) || world.Now.Sub(w.Reserved) >= turn+w.Config.CollectAfter.Duration {
 		return
 	}
-	then := prospectOf(it, world)
-	// If the autoscaler declines a launch, the counts show nothing. Only nodes that become free can help then.
-	if then.outlook != noCapacity && (!a.declined || then.ready > a.found) {
-		it.history.fitted, it.history.proven = world.Now, it.history.proven || then.outlook == roomOnNodes
-	} else if world.Now.Sub(it.history.fitted) >= inTransit {
+	if h := it.history; it.fitsLater(a, world) {
+		h.fitted, h.proven = world.Now, h.proven || prospectOf(it.check, w, world).outlook == roomOnNodes
+	} else if !h.hasFitted(world.Now) {
 		return
 	}
 	a.hold(world)
@@ -89,7 +102,7 @@ func collect(it *waiter, a *assessment, world World) {
 
 // closeFor closes the nodes and the stock that a workload collects, for the rest of the pass.
 func closeFor(it *waiter, a *assessment, world World) {
-	w, then := &it.w, prospectOf(it, world)
+	w, then := &it.w, prospectOf(it.check, &it.w, world)
 	if gangs := slices.DeleteFunc(slices.Clone(a.lacking), func(set *PodSet) bool { return !set.Gang() }); len(gangs) > 0 {
 		a.lacking = gangs // if the autoscaler declines, it is because of these
 	}

@@ -200,3 +200,117 @@ func TestAWorkloadCollectsOnlyWhatItLacks(t *testing.T) {
 		l.is(wl.Name, reason, 0, keepsQuota)
 	}
 }
+
+// occupied adds nodes of a flavor, each with a pod that needs all of it and will end.
+func (r *flavorRig) occupied(flavor string, nodes int) (pods []*corev1.Pod) {
+	for i := range nodes {
+		node := h100(fmt.Sprint(flavor, i))
+		node.Labels["type"] = flavor
+		pod := builders.Pod("jobs", node.Name).Requests("nvidia.com/gpu", "8").Node(node.Name).Obj()
+		pod.Spec.RestartPolicy = corev1.RestartPolicyNever
+		r.create(node, pod)
+		pods = append(pods, pod)
+	}
+	return pods
+}
+
+func (r *flavorRig) end(pods ...*corev1.Pod) {
+	r.t.Helper()
+	for _, pod := range pods {
+		if err := r.client.Delete(r.t.Context(), pod); err != nil {
+			r.t.Fatal(err)
+		}
+	}
+}
+
+func TestAGangMovesToTheFlavorInWhichItCanCollect(t *testing.T) {
+	for name, change := range map[string]func(*kueue.ClusterQueue){"BestEffortFIFO": func(*kueue.ClusterQueue) {}, "StrictFIFO": strict} {
+		t.Run(name, func(t *testing.T) {
+			r := newFlavorRig(t, hintMode, 0, 0, 0)
+			r.changeQueue(change)
+			r.occupied("a", 2)
+			pods := r.occupied("b", 6)
+			r.occupied("c", 6)
+			r.submit("gang", 5)
+			r.wait(collectAfter - time.Second)
+			r.settle("gang")
+			r.is("gang", "waits in a", 0)
+
+			r.wait(time.Second)
+			r.pass()
+			r.considered("gang", "flavor a: needs 5", "flavor b: the workload moves there to collect nodes", "flavor c: needs 5")
+			r.settle("gang")
+			r.is("gang", "waits in b", 1)
+			r.expect("gang", kueue.CheckStatePending, "it collects nodes")
+
+			r.end(pods[0])
+			r.submit("small", 1)
+			r.settle("gang", "small")
+			r.is("small", "waits in a", 0)
+
+			r.wait(time.Minute)
+			r.end(pods[1:5]...)
+			r.settle("gang", "small")
+			r.is("gang", "admitted in b", 1)
+		})
+	}
+}
+
+func TestAGangDoesNotMoveToCollectWithoutGain(t *testing.T) {
+	for name, c := range map[string]struct {
+		inA, inB int
+		quotaOfB string
+	}{
+		"it can collect where it is":    {5, 6, "800"},
+		"the other flavor is too small": {2, 4, "800"},
+		"the other flavor has no quota": {2, 6, "8"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newFlavorRig(t, hintMode, 0, 0, 0)
+			r.changeQueue(func(cq *kueue.ClusterQueue) {
+				cq.Spec.ResourceGroups[0].Flavors[1].Resources[0].NominalQuota = resource.MustParse(c.quotaOfB)
+			})
+			r.occupied("a", c.inA)
+			r.occupied("b", c.inB)
+			r.submit("gang", 5)
+			r.wait(collectAfter)
+			r.settle("gang")
+			r.is("gang", "waits in a", 0)
+		})
+	}
+}
+
+func TestAGangThatHasMovedToCollectStillTakesABackOffAfterItsTurn(t *testing.T) {
+	r := newFlavorRig(t, hintMode, 0, 0, 0)
+	r.occupied("b", 6)
+	r.submit("gang", 5)
+	r.wait(collectAfter)
+	r.settle("gang")
+	r.is("gang", "waits in b", 1)
+	r.wait(firstTurn + collectAfter)
+	r.settle("gang")
+	r.is("gang", "inactive", 2)
+}
+
+func TestAGangThatCannotMoveToCollectNamesTheGate(t *testing.T) {
+	r := newFlavorRig(t, hintMode, 0, 0, 0)
+	r.gate = false
+	r.occupied("b", 6)
+	r.submit("gang", 5)
+	r.wait(collectAfter)
+	r.settle("gang")
+	r.settle("gang")
+	r.is("gang", "waits in a", 1)
+	r.expect("gang", kueue.CheckStatePending, gateText)
+}
+
+func TestTheVariantThatCanCollectGetsTheNodes(t *testing.T) {
+	r := newFlavorRig(t, hintMode, 0, 0, 0)
+	r.occupied("b", 6)
+	for _, flavor := range threeFlavors {
+		r.submitVariant(flavor)
+	}
+	r.wait(collectAfter)
+	r.pass()
+	r.expect("b", kueue.CheckStatePending, "it collects nodes")
+}

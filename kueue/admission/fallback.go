@@ -80,7 +80,7 @@ func (f *fallback) consider(it *waiter, a *assessment, class bool) *verdict {
 	}
 	v := &verdict{course: continued(it.item, class), before: *a}
 	v.options = f.weigh(it.item, &v.course)
-	targets := v.open()
+	targets := v.open(a.outlook == noCapacity && !it.canCollect(a, f.world))
 	switch {
 	case it.w.hasPods:
 		v.but = "a running job keeps its flavors"
@@ -202,14 +202,14 @@ func (f *fallback) rest(it *item) Decision {
 	patience := max(transit, it.w.Config.Timeout.Duration)
 	if c.Move != nil && !paused && !it.w.dispatched && min(now.Sub(c.Moved), now.Sub(it.w.Reserved)) >= patience {
 		until := now.Add(patience + Backoff(it.w.Config, int32(c.Moves), func() float64 { return 0 }))
-		for _, each := range o.open() {
+		for _, each := range o.open(true) {
 			if flavors.Permits(flavors.Parse(c.Move.Allowed), each.Flavors...) {
 				c.NoQuota = bar(c.NoQuota, each.Name(), now, until)
 			}
 		}
 		o = f.weigh(it, &c)
 	}
-	targets := o.open()
+	targets := o.open(!paused) // a back-off also ends a turn at collecting, so only capacity ends it early
 	f.next = sooner(f.next, now.Add(it.w.Config.CheckPeriod.Duration))
 	if c.inTransit(now) && !paused {
 		f.next = sooner(f.next, c.Moved.Add(transit))

@@ -17,8 +17,10 @@ import (
 type option struct {
 	flavors.Choice
 	assessment
-	// lost is why the workload cannot go there; empty if it can.
+	// lost is why the workload cannot start there; empty if it can.
 	lost string
+	// collects: there is no capacity, but the workload could go there and collect nodes.
+	collects bool
 }
 
 // options are the flavors that were considered for a workload.
@@ -124,18 +126,27 @@ func (s *scale) option(it *item, c *course, choice flavors.Choice) option {
 	switch until := c.Failed[choice.Name()]; {
 	case o.outlook == noCapacity:
 		o.lost = o.text
+		o.collects = !o.never && !w.dispatched && w.mayCollect(s.world.Now) && !until.After(s.world.Now) &&
+			prospectOf(it.check, &w, s.world).outlook != noCapacity && s.lacksQuota(it, c, choice) == ""
 	case o.reason == ReasonHintsStaleOpen:
 		o.lost = "its hints are stale"
 	case o.outlook == launchFirst && until.After(s.world.Now):
 		o.lost = "a launch has failed there, and is not tried again before " + until.Format(time.RFC3339)
-	case c.NoQuota[choice.Name()].After(s.world.Now):
-		o.lost = "Kueue has given it no quota there, and it does not move there again before " + c.NoQuota[choice.Name()].Format(time.RFC3339)
-	case it.resting && c.inTransit(s.world.Now) && c.Move.To == choice.Name():
-		// The queue's status may still have the quota that the workload has just released.
 	default:
-		o.lost = s.quota(c.Queue).Lacks(it.object, choice)
+		o.lost = s.lacksQuota(it, c, choice)
 	}
 	return o
+}
+
+// lacksQuota returns why Kueue would give the workload no quota in a choice; empty if it may.
+func (s *scale) lacksQuota(it *item, c *course, choice flavors.Choice) string {
+	switch {
+	case c.NoQuota[choice.Name()].After(s.world.Now):
+		return "Kueue has given it no quota there, and it does not move there again before " + c.NoQuota[choice.Name()].Format(time.RFC3339)
+	case it.resting && c.inTransit(s.world.Now) && c.Move.To == choice.Name():
+		return "" // the queue's status may still have the quota that the workload has just released
+	}
+	return s.quota(c.Queue).Lacks(it.object, choice)
 }
 
 // keep takes the capacity and the quota of an option for the rest of the pass.
@@ -147,14 +158,13 @@ func (s *scale) keep(o *option, queue string) {
 	s.quota(queue).Take(o.Choice)
 }
 
-// open returns the options to which the workload can go, best first.
-func (o *options) open() (out []*option) {
-	for i := range o.all {
-		if o.all[i].lost == "" && o.all[i].Name() != o.assigned {
-			out = append(out, &o.all[i])
-		}
+// open returns the options to which the workload can go, best first: those with capacity. If there are none and toCollect is true, it returns
+// those in which the workload could collect nodes.
+func (o *options) open(toCollect bool) []*option {
+	if out := slices.DeleteFunc(o.others(), func(o *option) bool { return o.lost != "" }); len(out) > 0 || !toCollect {
+		return out
 	}
-	return out
+	return slices.DeleteFunc(o.others(), func(o *option) bool { return !o.collects })
 }
 
 // others returns the choices that the workload does not have, whatever their capacity is.
@@ -184,6 +194,8 @@ func (o *options) lines(assigned string, to *option, but string) string {
 		switch {
 		case each.Name() == o.assigned:
 			why = assigned
+		case each == to && to.collects:
+			why = "the workload moves there to collect nodes; " + each.text
 		case each == to:
 			why = "the workload moves there; " + each.text
 		case why == "" && each.outlook == launchFirst:

@@ -80,7 +80,7 @@ func (f *family) yields(it *waiter, c *cluster, world World) string {
 	return "nodes are launched for one variant only, and that of flavor " + f.lead + " comes first"
 }
 
-// choose returns the flavor of the variant that has its nodes or is getting them, and otherwise the first that can get some.
+// choose returns the flavor of the variant that has its nodes or is getting them, and otherwise the first that can get or collect some.
 func (f *family) choose(c *cluster, world World) string {
 	first := f.waiting[0]
 	if i := slices.IndexFunc(f.variants, func(wl *kueue.Workload) bool { return hasPassed(wl, first.check) }); i >= 0 {
@@ -93,18 +93,18 @@ func (f *family) choose(c *cluster, world World) string {
 	rank := func(wl *kueue.Workload) int {
 		return slices.IndexFunc(order, func(q kueue.FlavorQuotas) bool { return string(q.Name) == flavorOfVariant(wl) })
 	}
-	able, never := map[*waiter]bool{}, map[*waiter]bool{}
+	able, collects, never := map[*waiter]bool{}, map[*waiter]bool{}, map[*waiter]bool{}
 	for _, it := range f.waiting {
 		a := it.assess(world)
 		// Stock that is in doubt is no reason for another variant to give up its nodes.
 		unsure := it.defers(&a, world) && slices.ContainsFunc(f.waiting, func(other *waiter) bool {
 			return other != it && (other.launch.exists || other.history.keeps())
 		})
-		able[it], never[it] = a.outlook != noCapacity && !unsure, a.never
+		able[it], collects[it], never[it] = a.outlook != noCapacity && !unsure, it.canCollect(&a, world), a.never
 	}
 	best := slices.MinFunc(f.waiting, func(a, b *waiter) int {
 		return cmp.Or(capacity.CompareBools(able[b], able[a]), capacity.CompareBools(able[b] && b.underWay(), able[a] && a.underWay()),
-			capacity.CompareBools(never[a], never[b]), cmp.Compare(rank(a.object), rank(b.object)))
+			capacity.CompareBools(collects[b], collects[a]), capacity.CompareBools(never[a], never[b]), cmp.Compare(rank(a.object), rank(b.object)))
 	})
 	if best.underWay() || !world.Now.Before(best.w.Reserved.Add(assembly)) {
 		return flavorOfVariant(best.object)

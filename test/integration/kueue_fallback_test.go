@@ -124,6 +124,7 @@ var fallbackOfferings = func() string {
 		"cloud": "stockUnknown: true, domains: [{name: zone-a, hiddenStock: 0}]", "owned": "domains: [{name: zone-a, stock: 2}]",
 		"small-rack": "domains: [{name: zone-a/rack-1, stock: 1}]", "large-rack": "domains: [{name: zone-a/rack-2, stock: 2}]",
 		"short": "domains: [{name: zone-a, stock: 1}]", "better": "taints: [{key: gpu, effect: NoSchedule}], domains: [{name: zone-a, stock: 2}]", "worse": "domains: [{name: zone-a, stock: 2}]",
+		"few": "domains: [{name: zone-a, stock: 1}]", "many": "domains: [{name: zone-a, stock: 3}]",
 	} {
 		text += fmt.Sprintf("- {name: %s, cost: 30, allocatable: {cpu: \"96\", memory: 1000Gi, nvidia.com/gpu: \"8\"}, %s}\n", name, rest)
 	}
@@ -155,6 +156,20 @@ func fallbackOnTheFleet(t *testing.T) {
 		k := all.in(t, "kueue-fallback-cloud")
 		k.queueWith(func(cq *kueue.ClusterQueue) { cq.Spec.QueueingStrategy = kueue.StrictFIFO }, fleetv1alpha1.CapacityCheckConfigSpec{}, "16", "cloud", "owned")
 		runs(k, "owned", []string{"cloud"}, func(*batchv1.Job) {})
+	})
+
+	t.Run("a gang moves to the flavor in which it can collect", func(t *testing.T) {
+		k := all.in(t, "kueue-fallback-collect")
+		k.queue(fleetv1alpha1.CapacityCheckConfigSpec{CollectAfter: of(time.Second)}, "64", "few", "many")
+		waitAvailable(t, "many", 3)
+		onFleet := func(j *batchv1.Job) { j.Spec.Template.Spec.SchedulerName = "drover-scheduler" }
+		k.job("runs", 2, "8", onFleet)
+		k.untilPodsRun(2)
+		k.job("gang", 3, "8", onFleet)
+		k.untilJob("gang", "has quota in the second flavor", func(wl *kueue.Workload) bool { return flavorOf(wl) == "many" })
+		k.untilReason("gang", "Collecting")
+		k.remove("runs")
+		k.untilIn("gang", "many")
 	})
 
 	t.Run("a topology-aware job moves before the class launches", func(t *testing.T) {
