@@ -17,10 +17,11 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
-// Annotations of a Workload: the slice of an elastic job that it replaces, as namespace/name, and the flavor of a variant.
+// Annotations of a Workload: the slice of an elastic job that it replaces, as namespace/name, the flavor of a variant, and the end of a back-off.
 const (
-	annotationReplaces = "kueue.x-k8s.io/workload-slice-replacement-for"
-	annotationFlavors  = "kueue.x-k8s.io/workload-allowed-resource-flavors"
+	annotationReplaces    = "kueue.x-k8s.io/workload-slice-replacement-for"
+	annotationFlavors     = "kueue.x-k8s.io/workload-allowed-resource-flavors"
+	annotationQueuedAgain = "fleet.lucy.sh/queued-again-at"
 )
 
 // jobOf returns what a workload was made for. A LeaderWorkerSet or a StatefulSet owns its workloads without being their controller.
@@ -101,6 +102,9 @@ func (w *Why) addWorkload(workload *kueue.Workload, age string) (waits bool) {
 	}
 	if !ptr.Deref(workload.Spec.Active, true) {
 		w.add("kueue", "It is deactivated.")
+		if end := workload.Annotations[annotationQueuedAgain]; end != "" {
+			w.add("kueue", "Its back-off ends at %s. The message of its check is from the start of the back-off.", end)
+		}
 	}
 	if quota := apimeta.FindStatusCondition(conditions, kueue.WorkloadQuotaReserved); quota != nil {
 		w.add("quota", "%s", quota.Message)
