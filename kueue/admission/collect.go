@@ -68,19 +68,18 @@ func prospectOf(check string, w *Workload, world World) *prospect {
 	return world.prospects[shape]
 }
 
-// fitsLater reports whether the workload would fit its assigned flavors when running pods have ended.
-func (it *waiter) fitsLater(a *assessment, world World) bool {
-	then := prospectOf(it.check, &it.w, world)
+// suffices reports whether a workload with the assessment a would fit when running pods have ended.
+func (p *prospect) suffices(a *assessment) bool {
 	// If the autoscaler declines a launch, the counts show nothing. Only nodes that become free can help then.
-	return then.outlook != noCapacity && (!a.declined || then.ready > a.found)
+	return p.outlook != noCapacity && (!a.declined || p.ready > a.found)
 }
 
 // hasFitted reports whether the workload was seen to fit so recently that the machines it lacks may be on their way into the stock.
 func (h *history) hasFitted(now time.Time) bool { return now.Sub(h.fitted) < inTransit }
 
 // canCollect reports whether the workload has no capacity in its assigned flavors, and could get it there by collecting nodes.
-func (it *waiter) canCollect(a *assessment, world World) bool {
-	return a.outlook == noCapacity && !a.never && it.old && (it.history.hasFitted(world.Now) || it.fitsLater(a, world))
+func canCollect(it *waiter, a *assessment, world World) bool {
+	return a.outlook == noCapacity && !a.never && it.old && (it.history.hasFitted(world.Now) || prospectOf(it.check, &it.w, world).suffices(a))
 }
 
 // collect lets a workload without capacity keep its nodes from the rest of the pass, if it has waited long enough and would fit when running
@@ -91,8 +90,8 @@ func collect(it *waiter, a *assessment, world World) {
 	if a.reason == reasonLaunchTimeout || !w.mayCollect(world.Now) || world.Now.Sub(w.Reserved) >= turn+w.Config.CollectAfter.Duration {
 		return
 	}
-	if h := it.history; it.fitsLater(a, world) {
-		h.fitted, h.proven = world.Now, h.proven || prospectOf(it.check, w, world).outlook == roomOnNodes
+	if h, then := it.history, prospectOf(it.check, w, world); then.suffices(a) {
+		h.fitted, h.proven = world.Now, h.proven || then.outlook == roomOnNodes
 	} else if !h.hasFitted(world.Now) {
 		return
 	}

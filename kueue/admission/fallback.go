@@ -80,7 +80,7 @@ func (f *fallback) consider(it *waiter, a *assessment, class bool) *verdict {
 	}
 	v := &verdict{course: continued(it.item, class), before: *a}
 	v.options = f.weigh(it.item, &v.course)
-	targets := v.open(a.outlook == noCapacity && !it.canCollect(a, f.world))
+	targets := v.open(a.outlook == noCapacity && !canCollect(it, a, f.world))
 	switch {
 	case it.w.hasPods:
 		v.but = "a running job keeps its flavors"

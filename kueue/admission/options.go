@@ -127,7 +127,7 @@ func (s *scale) option(it *item, c *course, choice flavors.Choice) option {
 	case o.outlook == noCapacity:
 		o.lost = o.text
 		o.collects = !o.never && !w.dispatched && w.mayCollect(s.world.Now) && !until.After(s.world.Now) &&
-			prospectOf(it.check, &w, s.world).outlook != noCapacity && s.lacksQuota(it, c, choice) == ""
+			prospectOf(it.check, &w, s.world).suffices(&o.assessment) && s.lacksQuota(it, c, choice) == ""
 	case o.reason == ReasonHintsStaleOpen:
 		o.lost = "its hints are stale"
 	case o.outlook == launchFirst && until.After(s.world.Now):

@@ -100,7 +100,7 @@ func (f *family) choose(c *cluster, world World) string {
 		unsure := it.defers(&a, world) && slices.ContainsFunc(f.waiting, func(other *waiter) bool {
 			return other != it && (other.launch.exists || other.history.keeps())
 		})
-		able[it], collects[it], never[it] = a.outlook != noCapacity && !unsure, it.canCollect(&a, world), a.never
+		able[it], collects[it], never[it] = a.outlook != noCapacity && !unsure, canCollect(it, &a, world), a.never
 	}
 	best := slices.MinFunc(f.waiting, func(a, b *waiter) int {
 		return cmp.Or(capacity.CompareBools(able[b], able[a]), capacity.CompareBools(able[b] && b.underWay(), able[a] && a.underWay()),
