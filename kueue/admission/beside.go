@@ -28,7 +28,7 @@ func (a *advisor) waitersBeside(c *cluster, q *queue, others []*item, now time.T
 		}
 	}
 	return slices.DeleteFunc(waitersOf(c, all.inOrder(), histories, now), func(it *waiter) bool {
-		return it.beside && !it.launch.exists && !it.history.keeps()
+		return it.beside && !it.away && !it.launch.exists && !it.history.keeps()
 	}), all.waiting
 }
 

@@ -69,6 +69,10 @@ func (a *advisor) advise(ctx context.Context, in *booking.Cluster, questions []b
 	a.histories = map[string]*history{}
 	var errs []error
 	for _, it := range waiters {
+		if it.away {
+			collectAway(&f.scale, it.item, &it.course)
+			continue
+		}
 		if it.resting {
 			f.rest(it.item) // only to keep its capacity
 			continue

@@ -7,18 +7,12 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/drover-sh/drover/internal/backoff"
 	"github.com/drover-sh/drover/kueue/internal/booking"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
-const (
-	// firstTurn and longestTurn bound how long a workload collects before it releases its quota, as the pods for whose nodes it waits may never
-	// end. The turn doubles with each retry, so that it outlasts long jobs.
-	firstTurn, longestTurn = 6 * time.Hour, 7 * 24 * time.Hour
-	// inTransit is how long a reclaimed machine may be neither a node nor part of the stock.
-	inTransit = 5 * time.Minute
-)
+// inTransit is how long a reclaimed machine may be neither a node nor part of the stock.
+const inTransit = 5 * time.Minute
 
 // collectsFrom returns when the workload has waited long enough to collect. Its creation counts, which a back-off does not change.
 func (w *Workload) collectsFrom() time.Time {
@@ -77,31 +71,23 @@ func (p *prospect) suffices(a *assessment) bool {
 // hasFitted reports whether the workload was seen to fit so recently that the machines it lacks may be on their way into the stock.
 func (h *history) hasFitted(now time.Time) bool { return now.Sub(h.fitted) < inTransit }
 
-// canCollect reports whether the workload has no capacity in its assigned flavors, and could get it there by collecting nodes.
-func canCollect(it *waiter, a *assessment, world World) bool {
-	return a.outlook == noCapacity && !a.never && it.old && (it.history.hasFitted(world.Now) || prospectOf(it.check, &it.w, world).suffices(a))
-}
-
 // collect lets a workload without capacity keep its nodes from the rest of the pass, if it has waited long enough and would fit when running
 // pods end. It then changes the reason of the assessment. The workload takes all that it can use, so a later one collects none of the same nodes.
 func collect(it *waiter, a *assessment, world World) {
 	w := &it.w
-	turn := backoff.Doubled(firstTurn, int(w.Retries), longestTurn)
-	if a.reason == reasonLaunchTimeout || !w.mayCollect(world.Now) || world.Now.Sub(w.Reserved) >= turn+w.Config.CollectAfter.Duration {
+	if chanceOf(it, "", a, world) == noChance {
 		return
 	}
 	if h, then := it.history, prospectOf(it.check, w, world); then.suffices(a) {
 		h.fitted, h.proven = world.Now, h.proven || then.outlook == roomOnNodes
-	} else if !h.hasFitted(world.Now) {
-		return
 	}
 	a.hold(world)
-	closeFor(it, a, world)
+	closeFor(it.check, w, a, world)
 }
 
 // closeFor closes the nodes and the stock that a workload collects, for the rest of the pass.
-func closeFor(it *waiter, a *assessment, world World) {
-	w, then := &it.w, prospectOf(it.check, &it.w, world)
+func closeFor(check string, w *Workload, a *assessment, world World) {
+	then := prospectOf(check, w, world)
 	if gangs := slices.DeleteFunc(slices.Clone(a.lacking), func(set *PodSet) bool { return !set.Gang() }); len(gangs) > 0 {
 		a.lacking = gangs // if the autoscaler declines, it is because of these
 	}

@@ -36,6 +36,9 @@ type course struct {
 	Failed map[string]time.Time `json:"failed,omitempty"`
 	// NoQuota has, for each choice of flavors in which the workload has waited for quota in vain, until when it does not move there.
 	NoQuota map[string]time.Time `json:"noQuota,omitempty"`
+	// Turn is nil unless the workload has moved in its turn at collecting. InVain has the choices in which it has spent a whole turn.
+	Turn   *turn    `json:"turn,omitempty"`
+	InVain []string `json:"inVain,omitempty"`
 }
 
 // move is a restriction of a workload's flavors.
@@ -127,6 +130,9 @@ func (c *course) ignored() bool { return c.Move != nil && c.Move.Ignored }
 func (c *course) inTransit(now time.Time) bool {
 	return c.Move != nil && !c.Move.Ignored && now.Before(c.Moved.Add(transit))
 }
+
+// goesFirst reports whether the workload is on its way to capacity. One that moves to collect keeps its place in the order.
+func (c *course) goesFirst(now time.Time) bool { return c.inTransit(now) && !c.collectsIn(c.Move.To) }
 
 // nextMove returns when the workload may move again. After two moves for each choice, it moves only once in a period, so that nothing can
 // make Kueue evict it in a tight loop.

@@ -69,6 +69,8 @@ type verdict struct {
 	byRetry bool
 	// before is the assessment of the assigned flavors.
 	before assessment
+	// turnOver: the workload has collected for a whole turn.
+	turnOver bool
 }
 
 // consider decides whether a workload leaves its flavors, in which it has the assessment a. If it stays, a is no rejection
@@ -80,7 +82,9 @@ func (f *fallback) consider(it *waiter, a *assessment, class bool) *verdict {
 	}
 	v := &verdict{course: continued(it.item, class), before: *a}
 	v.options = f.weigh(it.item, &v.course)
-	targets := v.open(a.outlook == noCapacity && !canCollect(it, a, f.world))
+	has := chanceOf(it, v.assigned, a, f.world)
+	targets := v.open(has)
+	v.turnOver = it.w.mayCollect(f.world.Now) && !v.course.hasTurn(&it.w, f.world.Now)
 	switch {
 	case it.w.hasPods:
 		v.but = "a running job keeps its flavors"
@@ -121,15 +125,28 @@ func (f *fallback) consider(it *waiter, a *assessment, class bool) *verdict {
 		v.but, f.next = "the workload has just moved", sooner(f.next, next)
 	default:
 		v.to, v.but, f.leaving[it.w.UID] = targets[0], laterText, true
-		v.byRetry = !class && f.cluster.queues[v.course.Queue].Spec.QueueingStrategy != kueue.StrictFIFO
-		f.keep(v.to, v.course.Queue)
+		v.byRetry = !class && !f.strict(v.course.Queue)
 		if unreliable(a) {
 			pause := Backoff(it.w.Config, int32(v.course.Moves), func() float64 { return 0 })
 			v.course.fail(v.assigned, f.world.Now, f.world.Now.Add(pause))
 		}
-		v.course.moveTo(it.object, choicesOf(targets), f.world.Now)
+		if has != noChance && v.to.outlook == launchFirst {
+			v.course.collectIn(v.assigned, &it.w)
+		}
+		f.leave(it.item, &v.course, targets)
 	}
 	return v
+}
+
+// leave restricts a workload to the targets, and keeps for it what it has in the first. If it collects, it keeps those nodes, too.
+func (f *fallback) leave(it *item, c *course, targets []*option) {
+	c.moveTo(it.object, choicesOf(targets), f.world.Now)
+	if to := targets[0]; to.chance != noChance {
+		c.collectIn(to.Name(), &it.w)
+	}
+	if f.keep(targets[0], c.Queue); c.Turn != nil {
+		collectAway(&f.scale, it, c)
+	}
 }
 
 // offeringsKnownAt returns when a missing offering is reason enough for a move. That is sooner than for a rejection, which is final.
@@ -187,6 +204,9 @@ func (v *verdict) stay(d Decision, now time.Time) Decision {
 		if v.before.outlook != noCapacity || unreliable(&v.before) {
 			v.course.fail(v.assigned, now, now.Add(d.RequeueAfter))
 		}
+		if v.course.Turn = nil; v.turnOver && !slices.Contains(v.course.InVain, v.assigned) {
+			v.course.InVain = append(v.course.InVain, v.assigned)
+		}
 		d.course = &v.course
 	}
 	return d
@@ -202,14 +222,17 @@ func (f *fallback) rest(it *item) Decision {
 	patience := max(transit, it.w.Config.Timeout.Duration)
 	if c.Move != nil && !paused && !it.w.dispatched && min(now.Sub(c.Moved), now.Sub(it.w.Reserved)) >= patience {
 		until := now.Add(patience + Backoff(it.w.Config, int32(c.Moves), func() float64 { return 0 }))
-		for _, each := range o.open(true) {
+		for _, each := range o.open(noChance) {
 			if flavors.Permits(flavors.Parse(c.Move.Allowed), each.Flavors...) {
 				c.NoQuota = bar(c.NoQuota, each.Name(), now, until)
 			}
 		}
 		o = f.weigh(it, &c)
 	}
-	targets := o.open(!paused) // a back-off also ends a turn at collecting, so only capacity ends it early
+	targets := o.open(noChance)
+	if paused {
+		targets = o.open(begun) // a back-off also ends a turn at collecting, so only capacity ends it early
+	}
 	f.next = sooner(f.next, now.Add(it.w.Config.CheckPeriod.Duration))
 	if c.inTransit(now) && !paused {
 		f.next = sooner(f.next, c.Moved.Add(transit))
@@ -238,14 +261,14 @@ func (f *fallback) rest(it *item) Decision {
 		f.next = sooner(f.next, next)
 		return Decision{Reason: ReasonCapacityShort, options: o.lines("", nil, "the workload has just moved")}
 	}
-	c.moveTo(it.object, choicesOf(targets), now)
 	d := Decision{State: kueue.CheckStateRetry, Reason: reasonMoving, course: &c}
 	if len(targets) == 0 {
+		c.moveTo(it.object, nil, now)
 		// Any flavor may be the first to get capacity. A back-off goes on.
 		d.options, d.RequeueAfter = o.lines("", nil, ""), max(0, queuedAgainAt(it.object).Sub(now))
 		return d
 	}
-	f.keep(targets[0], c.Queue)
+	f.leave(it, &c, targets)
 	d.options = o.lines("", targets[0], laterText)
 	return d
 }

@@ -69,9 +69,9 @@ func (it *waiter) pursue(a *assessment, world World) {
 	case a.deferred:
 		a.hold(world)
 		if a.reason, a.text = ReasonCapacityShort, needs(it.w.concerned()[0])+doubtedText; it.history.reason == reasonCollecting {
-			closeFor(it, a, world)
+			closeFor(it.check, &it.w, a, world)
 		}
-	case a.outlook == noCapacity && !a.never:
+	default:
 		collect(it, a, world)
 	}
 }

@@ -19,8 +19,8 @@ type option struct {
 	assessment
 	// lost is why the workload cannot start there; empty if it can.
 	lost string
-	// collects: there is no capacity, but the workload could go there and collect nodes.
-	collects bool
+	// chance is that of collecting nodes there, if there is no capacity.
+	chance chance
 }
 
 // options are the flavors that were considered for a workload.
@@ -49,6 +49,10 @@ func queueOf(c *cluster, name string) (q flavors.Queue, several bool) {
 	}
 	q = flavors.Queue{Groups: cq.Spec.ResourceGroups, Flavors: c.flavors, Borrows: cq.Spec.CohortName != ""}
 	return q, slices.ContainsFunc(q.Groups, func(g kueue.ResourceGroup) bool { return len(g.Flavors) > 1 })
+}
+
+func (s *scale) strict(queue string) bool {
+	return s.cluster.queues[queue].Spec.QueueingStrategy == kueue.StrictFIFO
 }
 
 func (s *scale) quota(queue string) *flavors.Quota {
@@ -126,8 +130,16 @@ func (s *scale) option(it *item, c *course, choice flavors.Choice) option {
 	switch until := c.Failed[choice.Name()]; {
 	case o.outlook == noCapacity:
 		o.lost = o.text
-		o.collects = !o.never && !w.dispatched && w.mayCollect(s.world.Now) && !until.After(s.world.Now) &&
-			prospectOf(it.check, &w, s.world).suffices(&o.assessment) && s.lacksQuota(it, c, choice) == ""
+		if o.never || w.dispatched || !c.hasTurn(&w, s.world.Now) ||
+			!c.collectsIn(choice.Name()) && (until.After(s.world.Now) || !prospectOf(it.check, &w, s.world).suffices(&o.assessment)) {
+			break
+		}
+		// In a StrictFIFO queue, the workload collects the quota, too: later ones wait behind it.
+		if why := s.lacksQuota(it, c, choice); why != "" && !s.strict(c.Queue) {
+			o.lost += "; it could collect nodes there, but " + why
+		} else {
+			o.chance = c.chanceIn(choice.Name(), &o.assessment, false)
+		}
 	case o.reason == ReasonHintsStaleOpen:
 		o.lost = "its hints are stale"
 	case o.outlook == launchFirst && until.After(s.world.Now):
@@ -158,13 +170,19 @@ func (s *scale) keep(o *option, queue string) {
 	s.quota(queue).Take(o.Choice)
 }
 
-// open returns the options to which the workload can go, best first: those with capacity. If there are none and toCollect is true, it returns
-// those in which the workload could collect nodes.
-func (o *options) open(toCollect bool) []*option {
-	if out := slices.DeleteFunc(o.others(), func(o *option) bool { return o.lost != "" }); len(out) > 0 || !toCollect {
+// open returns the options to which the workload can go, best first: those with capacity. If there are none, it returns the best one for
+// collecting nodes, provided that it is better than the chance that the workload has.
+func (o *options) open(has chance) []*option {
+	out := slices.DeleteFunc(o.others(), func(o *option) bool { return o.lost != "" })
+	if len(out) > 0 {
 		return out
 	}
-	return slices.DeleteFunc(o.others(), func(o *option) bool { return !o.collects })
+	for _, each := range o.others() {
+		if each.chance > has {
+			out, has = []*option{each}, each.chance
+		}
+	}
+	return out
 }
 
 // others returns the choices that the workload does not have, whatever their capacity is.
@@ -194,7 +212,7 @@ func (o *options) lines(assigned string, to *option, but string) string {
 		switch {
 		case each.Name() == o.assigned:
 			why = assigned
-		case each == to && to.collects:
+		case each == to && to.chance != noChance:
 			why = "the workload moves there to collect nodes; " + each.text
 		case each == to:
 			why = "the workload moves there; " + each.text

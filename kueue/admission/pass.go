@@ -143,6 +143,10 @@ func (p *Pass) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, erro
 	}
 	p.histories = make(map[string]*history, len(waiters))
 	for _, it := range waiters {
+		if it.away {
+			collectAway(&f.scale, it.item, &it.course)
+			continue
+		}
 		if it.resting {
 			errs = append(errs, writeCourse(ctx, p.workloads, it.item, f.rest(it.item), now))
 			continue

@@ -93,18 +93,18 @@ func (f *family) choose(c *cluster, world World) string {
 	rank := func(wl *kueue.Workload) int {
 		return slices.IndexFunc(order, func(q kueue.FlavorQuotas) bool { return string(q.Name) == flavorOfVariant(wl) })
 	}
-	able, collects, never := map[*waiter]bool{}, map[*waiter]bool{}, map[*waiter]bool{}
+	able, chances, never := map[*waiter]bool{}, map[*waiter]chance{}, map[*waiter]bool{}
 	for _, it := range f.waiting {
 		a := it.assess(world)
 		// Stock that is in doubt is no reason for another variant to give up its nodes.
 		unsure := it.defers(&a, world) && slices.ContainsFunc(f.waiting, func(other *waiter) bool {
 			return other != it && (other.launch.exists || other.history.keeps())
 		})
-		able[it], collects[it], never[it] = a.outlook != noCapacity && !unsure, canCollect(it, &a, world), a.never
+		able[it], chances[it], never[it] = a.outlook != noCapacity && !unsure, chanceOf(it, "", &a, world), a.never
 	}
 	best := slices.MinFunc(f.waiting, func(a, b *waiter) int {
 		return cmp.Or(capacity.CompareBools(able[b], able[a]), capacity.CompareBools(able[b] && b.underWay(), able[a] && a.underWay()),
-			capacity.CompareBools(collects[b], collects[a]), capacity.CompareBools(never[a], never[b]), cmp.Compare(rank(a.object), rank(b.object)))
+			cmp.Compare(chances[b], chances[a]), capacity.CompareBools(never[a], never[b]), cmp.Compare(rank(a.object), rank(b.object)))
 	})
 	if best.underWay() || !world.Now.Before(best.w.Reserved.Add(assembly)) {
 		return flavorOfVariant(best.object)

@@ -73,6 +73,18 @@ type waiter struct {
 	history *history
 	// old: it has waited long enough to collect.
 	old bool
+	// away: it only stands for the nodes that the workload collects in flavors that it does not have. The workload has an earlier waiter, too.
+	away bool
+}
+
+// rank returns 0 for a workload that has its place by priority, and more for those that come before all of these.
+func (it *waiter) rank(now time.Time) (rank int) {
+	for _, first := range []bool{it.underWay(), it.w.dispatched, it.course.goesFirst(now)} {
+		if rank *= 2; first && !it.away {
+			rank++
+		}
+	}
+	return rank
 }
 
 // waitersOf returns the waiting workloads of a queue in the order of decision. Launches that are under way come first, as they have their
@@ -85,26 +97,26 @@ func waitersOf(c *cluster, waiting []*item, histories map[string]*history, now t
 			failed = append(failed, &c.Upcoming[i])
 		}
 	}
-	out := make([]*waiter, len(waiting))
-	for i, it := range waiting {
+	out := make([]*waiter, 0, len(waiting))
+	for _, it := range waiting {
+		w := &waiter{item: it, history: &history{}, old: it.w.mayCollect(now) || it.course.Turn != nil}
+		if out = append(out, w); isAway(c, it, now) {
+			out = append(out, &waiter{item: it, history: &history{}, old: true, away: true})
+		}
 		if it.resting {
-			out[i] = &waiter{item: it, history: &history{}}
 			continue
 		}
-		h := histories[it.w.Key]
-		if h == nil || !h.reserved.Equal(it.w.Reserved) {
-			h = historyOf(it, now)
+		if w.history = histories[it.w.Key]; w.history == nil || !w.history.reserved.Equal(it.w.Reserved) {
+			w.history = historyOf(it, now)
 		}
-		out[i] = &waiter{item: it, history: h, launch: launchOf(c.Requests[it.w.Key], it.w.Reserved, now), old: it.w.mayCollect(now)}
-		l := &out[i].launch
-		if l.exists = l.exists || h.reason == ReasonProvisioning; l.exists { // the cache may not show the requests yet
+		w.launch = launchOf(c.Requests[it.w.Key], it.w.Reserved, now)
+		l := &w.launch
+		if l.exists = l.exists || w.history.reason == ReasonProvisioning; l.exists { // the cache may not show the requests yet
 			l.failed = slices.DeleteFunc(slices.Clone(failed), func(u *fleetv1alpha1.UpcomingNode) bool { return u.CreationTimestamp.Time.Before(l.start) })
 		}
 	}
 	slices.SortStableFunc(out, func(a, b *waiter) int {
-		return cmp.Or(capacity.CompareBools(b.underWay(), a.underWay()), capacity.CompareBools(b.w.dispatched, a.w.dispatched),
-			capacity.CompareBools(b.course.inTransit(now), a.course.inTransit(now)),
-			cmp.Compare(b.w.Priority, a.w.Priority), capacity.CompareBools(b.old, a.old))
+		return cmp.Or(cmp.Compare(b.rank(now), a.rank(now)), cmp.Compare(b.w.Priority, a.w.Priority), capacity.CompareBools(b.old, a.old))
 	})
 	return out
 }

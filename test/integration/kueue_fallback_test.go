@@ -125,6 +125,7 @@ var fallbackOfferings = func() string {
 		"small-rack": "domains: [{name: zone-a/rack-1, stock: 1}]", "large-rack": "domains: [{name: zone-a/rack-2, stock: 2}]",
 		"short": "domains: [{name: zone-a, stock: 1}]", "better": "taints: [{key: gpu, effect: NoSchedule}], domains: [{name: zone-a, stock: 2}]", "worse": "domains: [{name: zone-a, stock: 2}]",
 		"few": "domains: [{name: zone-a, stock: 1}]", "many": "domains: [{name: zone-a, stock: 3}]",
+		"scarce": "domains: [{name: zone-a, stock: 1}]", "busy": "domains: [{name: zone-a, stock: 3}]",
 	} {
 		text += fmt.Sprintf("- {name: %s, cost: 30, allocatable: {cpu: \"96\", memory: 1000Gi, nvidia.com/gpu: \"8\"}, %s}\n", name, rest)
 	}
@@ -158,11 +159,27 @@ func fallbackOnTheFleet(t *testing.T) {
 		runs(k, "owned", []string{"cloud"}, func(*batchv1.Job) {})
 	})
 
+	onFleet := func(j *batchv1.Job) { j.Spec.Template.Spec.SchedulerName = "drover-scheduler" }
+	t.Run("in a strict queue, a gang collects the quota of the other flavor", func(t *testing.T) {
+		k := all.in(t, "kueue-fallback-strict")
+		k.queue(fleetv1alpha1.CapacityCheckConfigSpec{CollectAfter: of(time.Second)}, "24", "scarce", "busy")
+		k.changeQueue(func(cq *kueue.ClusterQueue) { cq.Spec.QueueingStrategy = kueue.StrictFIFO })
+		waitAvailable(t, "busy", 3)
+		k.job("runs", 2, "8", onFleet)
+		k.untilPodsRun(2)
+		k.job("gang", 3, "8", onFleet)
+		k.untilJob("gang", "waits for quota in the second flavor", func(wl *kueue.Workload) bool {
+			quota := apimeta.FindStatusCondition(wl.Status.Conditions, kueue.WorkloadQuotaReserved)
+			return quota != nil && strings.Contains(quota.Message, "skipping flavor scarce")
+		})
+		k.remove("runs")
+		k.untilIn("gang", "busy")
+	})
+
 	t.Run("a gang moves to the flavor in which it can collect", func(t *testing.T) {
 		k := all.in(t, "kueue-fallback-collect")
 		k.queue(fleetv1alpha1.CapacityCheckConfigSpec{CollectAfter: of(time.Second)}, "64", "few", "many")
 		waitAvailable(t, "many", 3)
-		onFleet := func(j *batchv1.Job) { j.Spec.Template.Spec.SchedulerName = "drover-scheduler" }
 		k.job("runs", 2, "8", onFleet)
 		k.untilPodsRun(2)
 		k.job("gang", 3, "8", onFleet)

@@ -1,0 +1,116 @@
+package admission
+
+import (
+	"slices"
+	"time"
+
+	"github.com/drover-sh/drover/internal/backoff"
+	"github.com/drover-sh/drover/kueue/internal/flavors"
+)
+
+// This file decides when and in which flavors a workload collects.
+
+// firstTurn and longestTurn bound how long a workload collects before it releases its quota, as the pods for whose nodes it waits may never
+// end. The turn doubles with each retry, so that it outlasts long jobs.
+const firstTurn, longestTurn = 6 * time.Hour, 7 * 24 * time.Hour
+
+// turn is a turn at collecting in which the workload has moved. It ends with the next back-off.
+type turn struct {
+	// In is the choice of flavors whose nodes it collects.
+	In    string    `json:"in"`
+	Since time.Time `json:"since"`
+}
+
+// turnSince returns when the workload's turn began: when it got its quota, unless it has moved since.
+func (c *course) turnSince(w *Workload) time.Time {
+	if c.Turn != nil {
+		return c.Turn.Since
+	}
+	return w.Reserved
+}
+
+// hasTurn reports whether the workload may collect now. One that has had no back-off since its turn, like a variant, pauses for long
+// enough to get one, and then has the next turn.
+func (c *course) hasTurn(w *Workload, now time.Time) bool {
+	pause := max(w.Config.BackoffMax.Duration, w.Config.Timeout.Duration) + w.Config.CheckPeriod.Duration
+	for n, passed := int(w.Retries), now.Sub(c.turnSince(w)); passed >= 0 || n == int(w.Retries); n++ {
+		if passed -= backoff.Doubled(firstTurn, n, longestTurn) + w.Config.CollectAfter.Duration; passed < 0 {
+			return w.mayCollect(now)
+		}
+		passed -= pause
+	}
+	return false
+}
+
+// collectIn notes that the workload collects the nodes of a choice, also while it does not have it.
+func (c *course) collectIn(choice string, w *Workload) {
+	c.Turn = &turn{In: choice, Since: c.turnSince(w).UTC()}
+}
+
+func (c *course) collectsIn(choice string) bool { return c.Turn != nil && c.Turn.In == choice }
+
+// chance is how well a workload without capacity can collect in a choice of flavors. A greater one is better.
+type chance int
+
+const (
+	noChance chance = iota
+	// behindOthers: an earlier workload collects there.
+	behindOthers
+	// triedInVain: it has spent a whole turn there.
+	triedInVain
+	untried
+	// begun: it collects there, and would lose its nodes by collecting elsewhere.
+	begun
+)
+
+// chanceIn ranks a choice in which the workload can collect.
+func (c *course) chanceIn(choice string, a *assessment, collecting bool) chance {
+	switch {
+	case a.behind:
+		return behindOthers
+	case collecting || c.collectsIn(choice):
+		return begun
+	case slices.Contains(c.InVain, choice):
+		return triedInVain
+	}
+	return untried
+}
+
+// chanceOf returns the chance of a workload in its assigned flavors.
+func chanceOf(it *waiter, assigned string, a *assessment, world World) chance {
+	if a.outlook != noCapacity || a.never || a.reason == reasonLaunchTimeout || !it.course.hasTurn(&it.w, world.Now) ||
+		!it.history.hasFitted(world.Now) && !prospectOf(it.check, &it.w, world).suffices(a) {
+		return noChance
+	}
+	return it.course.chanceIn(assigned, a, it.history.reason == reasonCollecting)
+}
+
+// isAway reports whether a workload keeps the nodes of flavors that it does not have: on its way there, or for the time of one launch
+// in other flavors, which may fail.
+func isAway(in *cluster, it *item, now time.Time) bool {
+	c := &it.course
+	if c.Turn == nil || c.ignored() || c.Check != it.check {
+		return false
+	}
+	if it.resting {
+		return c.inTransit(now) && !inBackoff(it.object, now)
+	}
+	q, _ := queueOf(in, c.Queue)
+	return flavors.Assigned(it.object.Status.Admission, q).Name() != c.Turn.In && now.Before(c.Moved.Add(it.w.Config.LaunchTimeout.Duration+transit))
+}
+
+// collectAway takes the nodes of the workload's turn from the world.
+func collectAway(s *scale, it *item, c *course) {
+	q, _ := queueOf(s.cluster, c.Queue)
+	choices, _ := choicesFor(q, it, c)
+	i := slices.IndexFunc(choices, func(choice flavors.Choice) bool { return c.collectsIn(choice.Name()) })
+	if i < 0 {
+		return
+	}
+	w := movedTo(s.cluster, it, c, choices[i])
+	a := assess(&w, s.world)
+	if a.hold(s.world); a.outlook < certainStock && !a.never {
+		a.declined = a.outlook == launchFirst // the rest of the stock is not needed
+		closeFor(it.check, &w, &a, s.world)
+	}
+}
