@@ -77,8 +77,8 @@ type waiter struct {
 	away bool
 }
 
-// rank returns 0 for a workload that has its place by priority, and more for those that come before all of these.
-func (it *waiter) rank(now time.Time) (rank int) {
+// rankOf returns 0 for a workload that has its place by priority, and more for those that come before all of these.
+func rankOf(it *waiter, now time.Time) (rank int) {
 	for _, first := range []bool{it.underWay(), it.w.dispatched, it.course.goesFirst(now)} {
 		if rank *= 2; first && !it.away {
 			rank++
@@ -116,7 +116,7 @@ func waitersOf(c *cluster, waiting []*item, histories map[string]*history, now t
 		}
 	}
 	slices.SortStableFunc(out, func(a, b *waiter) int {
-		return cmp.Or(cmp.Compare(b.rank(now), a.rank(now)), cmp.Compare(b.w.Priority, a.w.Priority), capacity.CompareBools(b.old, a.old))
+		return cmp.Or(cmp.Compare(rankOf(b, now), rankOf(a, now)), cmp.Compare(b.w.Priority, a.w.Priority), capacity.CompareBools(b.old, a.old))
 	})
 	return out
 }
