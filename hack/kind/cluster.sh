@@ -32,6 +32,9 @@ create() {
 	for n in 1 2 3 4 5 6; do mkdir -p "$dir/volumes/$n" && chmod 0777 "$dir/volumes/$n"; done
 	kind create cluster --name drover --image "$1" --config "$dir/cluster.yaml" --wait 180s || return 1
 	kubectl apply -f hack/kind/volumes.yaml > /dev/null || return 1
+	# CoreDNS may start on a worker. Tests make machines of the workers, and the manager drains no node with a pod of kube-system.
+	kubectl patch deployment coredns -n kube-system > /dev/null \
+		-p '{"spec": {"template": {"spec": {"nodeSelector": {"node-role.kubernetes.io/control-plane": ""}, "tolerations": [{"operator": "Exists"}]}}}}' || return 1
 	kind get kubeconfig --name drover --internal | sed 's#https://drover-control-plane:#https://127.0.0.1:#' > "$dir/inside.kubeconfig"
 }
 

@@ -117,6 +117,11 @@ func dump() string {
 	}) {
 		fmt.Fprintf(&b, "\n  %s", line)
 	}
+	var refusals corev1.EventList
+	fmt.Fprintf(&b, "\nrefused drains: %s", list(ctx, &refusals, client.MatchingFields{"reason": "DrainRefused"}))
+	for _, line := range tally(refusals.Items, func(e corev1.Event) string { return e.InvolvedObject.Name + ": " + e.Message }) {
+		fmt.Fprintf(&b, "\n  %s", line)
+	}
 	logs, _ := filepath.Glob(filepath.Join(env.dir, "fleets", "current", "logs", "*.log"))
 	for _, log := range logs {
 		fmt.Fprintf(&b, "\nlast lines of %s:\n%s", filepath.Base(log), tail(log, 30))
