@@ -204,9 +204,7 @@ func (v *verdict) stay(d Decision, now time.Time) Decision {
 		if v.before.outlook != noCapacity || unreliable(&v.before) {
 			v.course.fail(v.assigned, now, now.Add(d.RequeueAfter))
 		}
-		if v.course.Turn = nil; v.turnOver && !slices.Contains(v.course.InVain, v.assigned) {
-			v.course.InVain = append(v.course.InVain, v.assigned)
-		}
+		v.course.endTurn(v.assigned, v.turnOver)
 		d.course = &v.course
 	}
 	return d

@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -49,6 +50,14 @@ func (c *course) collectIn(choice string, w *Workload) {
 
 func (c *course) collectsIn(choice string) bool { return c.Turn != nil && c.Turn.In == choice }
 
+// endTurn is called when a back-off begins in the assigned choice. over: the turn has lasted its whole time.
+func (c *course) endTurn(assigned string, over bool) {
+	in := cmp.Or(c.Turn, &turn{In: assigned}).In
+	if c.Turn = nil; over && !slices.Contains(c.InVain, in) {
+		c.InVain = append(c.InVain, in)
+	}
+}
+
 // chance is how well a workload without capacity can collect in a choice of flavors. A greater one is better.
 type chance int
 
@@ -88,15 +97,17 @@ func chanceOf(it *waiter, assigned string, a *assessment, world World) chance {
 // isAway reports whether a workload keeps the nodes of flavors that it does not have: on its way there, or for the time of one launch
 // in other flavors, which may fail.
 func isAway(in *cluster, it *item, now time.Time) bool {
-	c := &it.course
-	if c.Turn == nil || c.ignored() || c.Check != it.check {
+	c := it.course
+	if c.Turn == nil || c.Check != it.check {
 		return false
 	}
 	if it.resting {
 		return c.inTransit(now) && !inBackoff(it.object, now)
 	}
+	c = continued(it, c.Class)
 	q, _ := queueOf(in, c.Queue)
-	return flavors.Assigned(it.object.Status.Admission, q).Name() != c.Turn.In && now.Before(c.Moved.Add(it.w.Config.LaunchTimeout.Duration+transit))
+	return !c.ignored() && !c.collectsIn(flavors.Assigned(it.object.Status.Admission, q).Name()) &&
+		now.Before(c.Moved.Add(it.w.Config.LaunchTimeout.Duration+transit))
 }
 
 // collectAway takes the nodes of the workload's turn from the world.
@@ -108,6 +119,9 @@ func collectAway(s *scale, it *item, c *course) {
 		return
 	}
 	w := movedTo(s.cluster, it, c, choices[i])
+	if !c.hasTurn(&w, s.world.Now) {
+		return
+	}
 	a := assess(&w, s.world)
 	if a.hold(s.world); a.outlook < certainStock && !a.never {
 		a.declined = a.outlook == launchFirst // the rest of the stock is not needed

@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
@@ -122,12 +123,18 @@ func TestAGangThatHasMovedToCollectStillTakesABackOffAfterItsTurn(t *testing.T) 
 func TestAGangThatCannotMoveToCollectNamesTheGate(t *testing.T) {
 	r := newFlavorRig(t, hintMode, 0, 0, 0)
 	r.gate = false
-	r.occupied("b", 6)
+	pods := r.occupied("b", 6)
 	r.submitOld("gang")
 	r.settle("gang")
 	r.settle("gang")
 	r.is("gang", "waits in a", 1)
 	r.expect("gang", kueue.CheckStatePending, gateText)
+
+	r.end(pods[0])
+	r.noQuota = []string{"a"}
+	r.submit("small", 1)
+	r.settle("small")
+	r.is("small", "admitted in b", 0)
 }
 
 // Flavor a is a cloud that is sold out, and is offered again from time to time.
@@ -231,6 +238,13 @@ func TestOnlyInAStrictQueueAGangMovesToCollectWhereRunningJobsHaveTheQuota(t *te
 	r.wait(time.Hour)
 	r.settle("gang")
 	r.is("gang", "waits in a", 1) // its turn is over, and it no longer blocks the queue
+
+	r.wait(fleetv1alpha1.DefaultCheckTimeout)
+	r.settle("gang")
+	r.occupied("c", 6)
+	r.wait(fleetv1alpha1.DefaultCheckBackoffMax)
+	r.settle("gang")
+	r.is("gang", "waits in c", 3)
 }
 
 func TestTwoGangsCollectInDifferentFlavors(t *testing.T) {
@@ -311,4 +325,25 @@ func TestAVariantThatCollectsKeepsTheLeadForItsTurn(t *testing.T) {
 	collects("a")
 	r.wait(firstTurn + time.Hour) // the second turn is twice as long
 	collects("a")
+}
+
+// The gang goes from one launch to the next, and never has a back-off.
+func TestAGangKeepsNoNodesDuringALaunchAfterItsTurn(t *testing.T) {
+	spec := hintMode
+	spec.LaunchTimeout = &metav1.Duration{Duration: time.Hour}
+	r := newFlavorRig(t, spec, 0, 0, 0)
+	r.end(r.occupied("b", 6)[0])
+	r.submitOld("gang")
+	r.settle("gang")
+	r.stock("a", 1000, fleetv1alpha1.StockUnknown)
+	r.stock("c", 1000, fleetv1alpha1.StockUnknown)
+	r.settle("gang")
+	for range firstTurn / time.Hour {
+		r.wait(time.Hour)
+		r.settle("gang")
+	}
+	r.expect("gang", kueue.CheckStatePending, "its nodes are launched first")
+	r.submit("small", 1, onlyInB)
+	r.pass()
+	r.expect("small", kueue.CheckStateReady, "Ready nodes have room")
 }
