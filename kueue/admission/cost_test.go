@@ -139,6 +139,9 @@ func crowdedPass(b *testing.B, waiting, nodes int, launches bool) *Pass {
 	timePass(b, p)
 	for i := range waiting {
 		wl := reservedFor(fmt.Sprint("waiting-", i), int32(1+i%8), time.Duration(i%4)*2*time.Minute)
+		if i == 3 || i == 7 || i == 11 { // the three oldest collect in different flavors, so no later one moves
+			wl.CreationTimestamp = metav1.NewTime(now.Add(-time.Hour))
+		}
 		if i%3 == 0 {
 			wl.Spec.PodSets[0].Template.Labels = podGroup(wl.Name, 0).Spec.PodSets[0].Template.Labels
 		}
