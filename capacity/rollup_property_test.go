@@ -143,7 +143,13 @@ func (w *world) snapshot() (Snapshot, map[string]bool) {
 	}
 	for _, ds := range w.daemons {
 		d := DaemonOf(ds)
-		d.Expected = true // none of them has enough pods
+		running := 0
+		for _, pod := range w.pods {
+			if metav1.IsControlledBy(pod, ds) && pod.Spec.NodeName != "" && !ended(pod) {
+				running++
+			}
+		}
+		d.Expected = running < provenPods
 		census.daemonOf[ds.UID] = &d
 	}
 	census.fill(slices.Collect(maps.Values(rows)))
