@@ -241,7 +241,7 @@ func (c *cluster) eventually(what string, check func(context.Context) error) {
 	}
 }
 
-// settled returns an error while Virtual Nodes move or are not evenly assigned to so many members.
+// settled returns an error while Virtual Nodes move, are not evenly assigned to so many members, or are not in their owners' caches.
 func (c *cluster) settled(ctx context.Context, members int) error {
 	var g lbv1alpha1.WatchGroup
 	if err := c.client.Get(ctx, client.ObjectKey{Namespace: namespace, Name: groupName}, &g); err != nil {
@@ -259,16 +259,19 @@ func (c *cluster) settled(ctx context.Context, members int) error {
 			return fmt.Errorf("conditions %s", conditions(s.Conditions))
 		}
 	}
-	owned, err := c.owned(ctx)
+	slices, err := c.slices(ctx)
 	if err != nil {
 		return err
 	}
 	working := 0
-	for member, vns := range owned {
+	for member, s := range slices {
 		switch most := virtualNodes*11/members/10 + 1; {
-		case vns.Len() > most:
-			return fmt.Errorf("%s owns %d Virtual Nodes, more than %d", member, vns.Len(), most)
-		case !vns.Empty():
+		case s.Owned.Empty():
+		case s.Owned.Len() > most:
+			return fmt.Errorf("%s owns %d Virtual Nodes, more than %d", member, s.Owned.Len(), most)
+		case s.Status.Session != s.Session || s.Status.Settled < s.Epoch:
+			return fmt.Errorf("%s has not filled its caches for epoch %d: status %+v", member, s.Epoch, s.Status)
+		default:
 			working++
 		}
 	}
@@ -278,21 +281,21 @@ func (c *cluster) settled(ctx context.Context, members int) error {
 	return nil
 }
 
-// owned returns the Virtual Nodes of each member, from the VirtualNodeSlices.
-func (c *cluster) owned(ctx context.Context) (map[string]sharding.Set, error) {
-	var slices lbv1alpha1.VirtualNodeSliceList
-	if err := c.client.List(ctx, &slices, client.InNamespace(namespace)); err != nil {
+// slices returns the VirtualNodeSlice of each member.
+func (c *cluster) slices(ctx context.Context) (map[string]sharding.Slice, error) {
+	var list lbv1alpha1.VirtualNodeSliceList
+	if err := c.client.List(ctx, &list, client.InNamespace(namespace)); err != nil {
 		return nil, err
 	}
-	owned := make(map[string]sharding.Set)
-	for i := range slices.Items {
-		s, err := wire.Slice(&slices.Items[i])
+	byMember := make(map[string]sharding.Slice)
+	for i := range list.Items {
+		s, err := wire.Slice(&list.Items[i])
 		if err != nil {
 			return nil, err
 		}
-		owned[s.Member] = s.Owned
+		byMember[s.Member] = s
 	}
-	return owned, nil
+	return byMember, nil
 }
 
 func conditions(list []metav1.Condition) string {

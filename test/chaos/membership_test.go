@@ -61,20 +61,20 @@ rules:
 		{"a member dies", 2, func() { c.members[2].kill() }},
 	}
 	for _, change := range changes {
-		before, err := c.owned(t.Context())
+		before, err := c.slices(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
 		revision, listed := c.store.revision(), len(listsOf(t, log))
 		change.do()
 		c.eventually(change.what, func(ctx context.Context) error { return c.settled(ctx, change.members) })
-		after, err := c.owned(t.Context())
+		after, err := c.slices(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
 		moved := 0
-		for member, vns := range after {
-			moved += vns.Minus(before[member]).Len()
+		for member, s := range after {
+			moved += s.Owned.Minus(before[member].Owned).Len()
 		}
 		if n := c.store.writesSince(revision); n != 0 {
 			t.Errorf("%s: %d writes of Parents and Children, want none", change.what, n)
