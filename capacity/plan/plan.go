@@ -50,7 +50,9 @@ func Make(offerings []capacity.Offering, cluster *Cluster) Plan {
 	if cluster.IgnoresPlans && useOneOffering(p.placement) {
 		p.serve() // the stock has changed
 	}
-	spreadSoftly(p.placer)
+	if spreadSoftly(p.placer) && slices.ContainsFunc(p.demands, func(d *demand) bool { return p.missing(d) > 0 }) {
+		p.serve() // the replaced nodes have left their stock
+	}
 	plan.Setbacks = append(plan.Setbacks, markTrials(p.placer)...)
 	consolidation{p.placer}.run(&plan)
 	p.dropEmpty() // a consolidation may have moved the pods of an added host

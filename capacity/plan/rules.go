@@ -47,8 +47,8 @@ type rules struct {
 	within []string
 	// counted are the terms of avoids and joins by domain, of any demand, that count its pods.
 	counted []term
-	// tiedToHost: a rule by host name limits or counts its pods.
-	tiedToHost bool
+	// tiedToHost: a rule by host name limits or counts its pods. tiedToDomain: a rule by another topology key does.
+	tiedToHost, tiedToDomain bool
 	// onlyProvenDaemons: anti-affinity does not apply to Expected DaemonSets, as it would leave no pool.
 	onlyProvenDaemons bool
 }
@@ -198,7 +198,7 @@ func (b ruleBook) rule(d *demand, t term, others map[string]int32) rule {
 		if t.key == hostnameKey {
 			d.tiedToHost = true
 		} else {
-			d.domainKeys = append(d.domainKeys, t.key)
+			d.tiedToDomain, d.domainKeys = true, append(d.domainKeys, t.key)
 		}
 	}
 	if tie(d); !b.terms[t] {

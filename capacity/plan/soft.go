@@ -8,8 +8,8 @@ import (
 
 // Pods with a soft spread constraint get at least two nodes and two zones, if that costs no more than Cluster.PreferenceShare.
 
-// spreadSoftly changes nodes that the plan adds, for pods that would all be in one zone or on one node.
-func spreadSoftly(p *placer) {
+// spreadSoftly changes nodes that the plan adds, for pods that would all be in one zone or on one node. It reports whether it changed any.
+func spreadSoftly(p *placer) (changed bool) {
 	for _, d := range p.demands {
 		if len(d.soft) == 0 || p.of(d).placed < 2 || len(p.addedHosts()) == 0 || !p.spend(len(p.hosts)) {
 			continue
@@ -24,14 +24,19 @@ func spreadSoftly(p *placer) {
 			more += (h.cost - p.nodePrice) * p.in.PreferenceShare
 		}
 		last, better := own[len(own)-1], func() bool { z, h := p.reach(d); return z > zones || h > hosts }
-		if !last.claimed() && !last.has(func(d *demand) bool { return d.unit.gang() || len(d.joins) > 0 }) {
-			divide(p, last, d, more, better)
+		// Without a survey, verify cannot tell whether the rules allow a pod in another domain.
+		fixed := func(d *demand) bool {
+			return d.unit.gang() || len(d.joins) > 0 || d.tiedToDomain && !surveyed(p.placement)
+		}
+		if !last.claimed() && !last.has(fixed) {
+			changed = divide(p, last, d, more, better) || changed
 		}
 	}
+	return changed
 }
 
 // divide moves a part of the pods of an added host to another zone, or else to another node, if the price rises by at most more and the result is better.
-func divide(p *placer, h *host, d *demand, more float64, better func() bool) {
+func divide(p *placer, h *host, d *demand, more float64, better func() bool) bool {
 	zone := h.shape.labels[corev1.LabelTopologyZone]
 	for _, elsewhere := range []bool{true, false} {
 		for _, parts := range []int32{1, 2, 3, 4, h.podsOf(d)} {
@@ -50,10 +55,11 @@ func divide(p *placer, h *host, d *demand, more float64, better func() bool) {
 				p.dropEmpty()
 				return limit >= -tiny && better() && !verify(p.placement)
 			}) {
-				return
+				return true
 			}
 		}
 	}
+	return false
 }
 
 // addCheapest adds the cheapest node for all loads from the pools for which use returns true. It returns its price; maxCost if there is none.

@@ -1,0 +1,55 @@
+package plan_test
+
+import (
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+func spreadOverZones(n capacity.Need, count int32, when corev1.UnsatisfiableConstraintAction) capacity.Need {
+	n.Count, n.Profile.Spread = count, []capacity.Spread{{TopologyKey: corev1.LabelTopologyZone, MaxSkew: 1, WhenUnsatisfiable: when}}
+	return n
+}
+
+// softFleet has two pods with a soft spread that each need a node. Zone a has two nodes in stock, and those of zone b cost a little more.
+func softFleet(other capacity.Need, machines ...plan.Machine) *fleet {
+	web := spreadOverZones(cpuNeed("web", 3), 2, corev1.ScheduleAnyway)
+	web.Profile.Priority = 1
+	return &fleet{
+		offerings: []capacity.Offering{cpuOffering("cheap", 4, 1, 2), cpuOffering("dear", 4, 1.02, 0, 10)},
+		clusters:  []plan.Cluster{{ID: "main", PreferenceShare: 0.05, Needs: []capacity.Need{web, other}, Machines: machines}},
+	}
+}
+
+func TestOtherPodsGetTheStockThatASoftSpreadLeaves(t *testing.T) {
+	db := cpuNeed("db", 4)
+	db.Count = 1
+	db.Profile.Requirements = []capacity.Requirement{{Key: corev1.LabelTopologyZone, Operator: capacity.OperatorIn, Values: []string{"a"}}}
+	f := softFleet(db)
+	const want = `launch 1 x cheap in a for web(1)
+launch 1 x cheap in a for db(1)
+launch 1 x dear in b for web(1)
+db: InFlight, 0 met, 1 in flight, 0 short
+web: InFlight, 0 met, 2 in flight, 0 short
+`
+	if got := describe(f, makePlan(f.input())); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+func TestASoftSpreadBreaksNoHardSpreadWithoutASurvey(t *testing.T) {
+	f := softFleet(spreadOverZones(cpuNeed("db", 1), 4, corev1.DoNotSchedule), plan.Machine{
+		ID: "m", Offering: "dear", Domain: "b", State: plan.MachineActive, Labels: map[string]string{corev1.LabelTopologyZone: "b"},
+		Allocatable: capacity.Resources{corev1.ResourceCPU: 2000}, Allotment: plan.Allotment{Pods: map[string]int32{"db": 2}},
+	})
+	const want = `launch 2 x cheap in a for db(1) web(1)
+db: InFlight, 2 met, 2 in flight, 0 short
+web: InFlight, 0 met, 2 in flight, 0 short
+`
+	if got := describe(f, makePlan(f.input())); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
