@@ -74,10 +74,12 @@ func checkPlan(in input, p decision) error {
 				return fmt.Errorf("cluster %s: %w", c.ID, err)
 			}
 		}
-		others := map[string]int32{} // what other clusters launch
-		for _, l := range p.Launches {
-			if l.Cluster != c.ID {
-				others[l.Offering+"/"+l.Domain]++
+		others := int32(0) // the most machines that other clusters may want; a share of the stock is theirs even if they do not use it
+		for _, other := range in.Clusters {
+			for _, n := range other.Needs {
+				if other.ID != c.ID {
+					others += n.Count
+				}
 			}
 		}
 		if err := checkSpread(in, others, c, carriers); err != nil {
@@ -291,7 +293,7 @@ func checkReclaims(c plan.Cluster, p decision, carriers []carrier) error {
 }
 
 // checkSpread checks the skew of domains to which the plan has added pods.
-func checkSpread(in input, others map[string]int32, c plan.Cluster, carriers []carrier) error {
+func checkSpread(in input, others int32, c plan.Cluster, carriers []carrier) error {
 	for _, n := range c.Needs {
 		for _, s := range n.Profile.Spread {
 			if s.WhenUnsatisfiable == corev1.ScheduleAnyway || s.TopologyKey == corev1.LabelHostname ||
@@ -308,7 +310,7 @@ func checkSpread(in input, others map[string]int32, c plan.Cluster, carriers []c
 					l[corev1.LabelHostname] = "~"
 					if v, ok := l[s.TopologyKey]; ok && n.Profile.MatchesLabels(l) &&
 						capacity.Tolerates(n.Profile.Tolerations, o.Taints) && n.Profile.Resources.Fits(o.Allocatable) {
-						if d.Available > others[o.Name+"/"+d.Name] {
+						if d.Available > others {
 							now[v] = 0
 						}
 					}
