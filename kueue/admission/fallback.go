@@ -69,8 +69,8 @@ type verdict struct {
 	byRetry bool
 	// before is the assessment of the assigned flavors.
 	before assessment
-	// turnOver: the workload has collected for a whole turn.
-	turnOver bool
+	// spentIn is the choice in which the workload has collected for a whole turn; empty if it has not.
+	spentIn string
 }
 
 // consider decides whether a workload leaves its flavors, in which it has the assessment a. If it stays, a is no rejection
@@ -84,7 +84,7 @@ func (f *fallback) consider(it *waiter, a *assessment, class bool) *verdict {
 	v.options = f.weigh(it.item, &v.course)
 	has := chanceOf(it, v.assigned, a, f.world)
 	targets := v.open(has)
-	v.turnOver = it.w.mayCollect(f.world.Now) && !v.course.hasTurn(&it.w, f.world.Now)
+	v.spentIn = v.course.spentIn(v.assigned, &it.w, f.world.Now)
 	switch {
 	case it.w.hasPods:
 		v.but = "a running job keeps its flavors"
@@ -204,7 +204,7 @@ func (v *verdict) stay(d Decision, now time.Time) Decision {
 		if v.before.outlook != noCapacity || unreliable(&v.before) {
 			v.course.fail(v.assigned, now, now.Add(d.RequeueAfter))
 		}
-		v.course.endTurn(v.assigned, v.turnOver)
+		v.course.endTurn(v.spentIn)
 		d.course = &v.course
 	}
 	return d

@@ -1,7 +1,6 @@
 package admission
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -50,11 +49,22 @@ func (c *course) collectIn(choice string, w *Workload) {
 
 func (c *course) collectsIn(choice string) bool { return c.Turn != nil && c.Turn.In == choice }
 
-// endTurn is called when a back-off begins in the assigned choice. over: the turn has lasted its whole time.
-func (c *course) endTurn(assigned string, over bool) {
-	in := cmp.Or(c.Turn, &turn{In: assigned}).In
-	if c.Turn = nil; over && !slices.Contains(c.InVain, in) {
-		c.InVain = append(c.InVain, in)
+// spentIn returns the choice in which the workload has spent a turn that is over; empty if it is not. Only a move changes Turn, so this is
+// the assigned choice if the workload has had that for most of the turn.
+func (c *course) spentIn(assigned string, w *Workload, now time.Time) string {
+	switch {
+	case !w.mayCollect(now) || c.hasTurn(w, now):
+		return ""
+	case c.Turn != nil && now.Sub(w.Reserved) < w.Reserved.Sub(c.Turn.Since):
+		return c.Turn.In
+	}
+	return assigned
+}
+
+// endTurn is called when a back-off begins, with the result of spentIn.
+func (c *course) endTurn(spentIn string) {
+	if c.Turn = nil; spentIn != "" && !slices.Contains(c.InVain, spentIn) {
+		c.InVain = append(c.InVain, spentIn)
 	}
 }
 

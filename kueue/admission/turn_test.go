@@ -215,14 +215,16 @@ func TestLaunchesThatTimeOutNeitherPreventNorProlongATurn(t *testing.T) {
 	}
 }
 
+func useAllQuotaOfB(cq *kueue.ClusterQueue) {
+	all := resource.MustParse("48")
+	cq.Spec.ResourceGroups[0].Flavors[1].Resources[0].NominalQuota = all
+	cq.Status.FlavorsReservation = []kueue.FlavorUsage{{Name: "b", Resources: []kueue.ResourceUsage{{Name: "nvidia.com/gpu", Total: all}}}}
+}
+
 func TestOnlyInAStrictQueueAGangMovesToCollectWhereRunningJobsHaveTheQuota(t *testing.T) {
 	r := newFlavorRig(t, hintMode, 0, 0, 0)
 	r.noQuota = []string{"b"}
-	r.changeQueue(func(cq *kueue.ClusterQueue) {
-		all := resource.MustParse("48")
-		cq.Spec.ResourceGroups[0].Flavors[1].Resources[0].NominalQuota = all
-		cq.Status.FlavorsReservation = []kueue.FlavorUsage{{Name: "b", Resources: []kueue.ResourceUsage{{Name: "nvidia.com/gpu", Total: all}}}}
-	})
+	r.changeQueue(useAllQuotaOfB)
 	r.occupied("b", 6)
 	r.submitOld("gang")
 	r.settle("gang")
@@ -346,4 +348,30 @@ func TestAGangKeepsNoNodesDuringALaunchAfterItsTurn(t *testing.T) {
 	r.submit("small", 1, onlyInB)
 	r.pass()
 	r.expect("small", kueue.CheckStateReady, "Ready nodes have room")
+}
+
+// The gang has moved from b to a for a launch, and cannot return, as other workloads have taken the quota of b.
+func TestATurnCountsAgainstTheFlavorInWhichTheGangHasSpentIt(t *testing.T) {
+	r := newFlavorRig(t, hintMode, 0, 0, 0)
+	r.occupied("b", 5)
+	r.submitOld("gang")
+	r.settle("gang")
+	r.is("gang", "waits in b", 1)
+	r.stock("a", 1000, fleetv1alpha1.StockUnknown)
+	r.settle("gang")
+	r.is("gang", "waits in a", 2)
+
+	r.changeQueue(useAllQuotaOfB)
+	r.occupied("a", 5)
+	r.stock("a", 0, fleetv1alpha1.StockUnknown)
+	r.settle("gang")
+	r.is("gang", "waits in a", 2)
+	r.wait(firstTurn)
+	r.settle("gang")
+	r.is("gang", "inactive", 3)
+
+	r.changeQueue(func(cq *kueue.ClusterQueue) { cq.Status.FlavorsReservation = nil })
+	r.wait(fleetv1alpha1.DefaultCheckBackoffMax)
+	r.settle("gang")
+	r.is("gang", "waits in b", 4)
 }
