@@ -74,15 +74,7 @@ func checkPlan(in input, p decision) error {
 				return fmt.Errorf("cluster %s: %w", c.ID, err)
 			}
 		}
-		others := int32(0) // the most machines that other clusters may want; a share of the stock is theirs even if they do not use it
-		for _, other := range in.Clusters {
-			for _, n := range other.Needs {
-				if other.ID != c.ID {
-					others += n.Count
-				}
-			}
-		}
-		if err := checkSpread(in, others, c, carriers); err != nil {
+		if err := checkSpread(in, p, c, carriers); err != nil {
 			return fmt.Errorf("cluster %s: %w", c.ID, err)
 		}
 	}
@@ -292,8 +284,22 @@ func checkReclaims(c plan.Cluster, p decision, carriers []carrier) error {
 	return nil
 }
 
+// hasStock reports whether the cluster certainly has stock in a pool: it launches there, or more is available than the other clusters can
+// want. A share of a scarce stock is theirs even if they do not use it.
+func hasStock(in input, p decision, cluster string, o capacity.Offering, d capacity.Domain) bool {
+	left := d.Available
+	for _, other := range in.Clusters {
+		for _, n := range other.Needs {
+			if other.ID != cluster && n.Profile.Resources.Fits(o.Allocatable) && capacity.Tolerates(n.Profile.Tolerations, o.Taints) {
+				left -= n.Count
+			}
+		}
+	}
+	return left > 0 || slices.ContainsFunc(p.Launches, func(l launch) bool { return l.Cluster == cluster && l.Offering == o.Name && l.Domain == d.Name })
+}
+
 // checkSpread checks the skew of domains to which the plan has added pods.
-func checkSpread(in input, others int32, c plan.Cluster, carriers []carrier) error {
+func checkSpread(in input, p decision, c plan.Cluster, carriers []carrier) error {
 	for _, n := range c.Needs {
 		for _, s := range n.Profile.Spread {
 			if s.WhenUnsatisfiable == corev1.ScheduleAnyway || s.TopologyKey == corev1.LabelHostname ||
@@ -310,7 +316,7 @@ func checkSpread(in input, others int32, c plan.Cluster, carriers []carrier) err
 					l[corev1.LabelHostname] = "~"
 					if v, ok := l[s.TopologyKey]; ok && n.Profile.MatchesLabels(l) &&
 						capacity.Tolerates(n.Profile.Tolerations, o.Taints) && n.Profile.Resources.Fits(o.Allocatable) {
-						if d.Available > others {
+						if hasStock(in, p, c.ID, o, d) {
 							now[v] = 0
 						}
 					}

@@ -10,6 +10,9 @@ import (
 
 // spreadSoftly changes nodes that the plan adds, for pods that would all be in one zone or on one node. It reports whether it changed any.
 func spreadSoftly(p *placer) (changed bool) {
+	// verify checks no rule without a survey, and never those of a gang.
+	unverified := !surveyed(p.placement) || slices.ContainsFunc(p.demands, func(d *demand) bool { return d.unit.minCount > 0 && d.ruled() && d.tiedToDomain })
+	fixed := func(d *demand) bool { return d.unit.gang() || len(d.joins) > 0 || d.tiedToDomain && unverified }
 	for _, d := range p.demands {
 		if len(d.soft) == 0 || p.of(d).placed < 2 || len(p.addedHosts()) == 0 || !p.spend(len(p.hosts)) {
 			continue
@@ -24,10 +27,6 @@ func spreadSoftly(p *placer) (changed bool) {
 			more += (h.cost - p.nodePrice) * p.in.PreferenceShare
 		}
 		last, better := own[len(own)-1], func() bool { z, h := p.reach(d); return z > zones || h > hosts }
-		// Without a survey, verify cannot tell whether the rules allow a pod in another domain.
-		fixed := func(d *demand) bool {
-			return d.unit.gang() || len(d.joins) > 0 || d.tiedToDomain && !surveyed(p.placement)
-		}
 		if !last.claimed() && !last.has(fixed) {
 			changed = divide(p, last, d, more, better) || changed
 		}

@@ -53,3 +53,24 @@ web: InFlight, 0 met, 2 in flight, 0 short
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }
+
+func TestASoftSpreadDoesNotMoveThePodThatAGangJoins(t *testing.T) {
+	cache, gang := cpuNeed("cache", 1), cpuNeed("gang", 4)
+	cache.Count, cache.Pending, cache.Sets = 1, 1, []capacity.Membership{{Set: "cache", Pods: 1, Pending: 1}}
+	gang.Count, gang.Pending, gang.Profile.Group = 1, 1, &capacity.Group{Name: "ns/gang", MinCount: 1}
+	gang.Profile.Joins = []capacity.PodTerm{{TopologyKey: corev1.LabelTopologyZone, Set: "cache"}}
+	f := softFleet(cache)
+	f.offerings[0].Domains[0].Available = 3
+	needs := append(f.clusters[0].Needs, gang)
+	needs[0].Count, needs[0].Profile.Resources = 5, cpuNeed("web", 1).Profile.Resources
+	f.clusters[0].Needs = needs
+	p, zoneOf := makePlan(f.input()), map[string]string{}
+	for _, l := range p.Launches {
+		for id := range l.Allotment.Pods {
+			zoneOf[id] = l.Domain
+		}
+	}
+	if zoneOf["gang"] == "" || zoneOf["gang"] != zoneOf["cache"] {
+		t.Errorf("the gang is not in the zone of the cache:\n%s", describe(f, p))
+	}
+}
