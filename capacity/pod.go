@@ -24,8 +24,9 @@ const AnnotationNoScaleDown = "cluster-autoscaler.kubernetes.io/scale-down-disab
 
 // DoNotDrainReason returns why the node must not be drained to save a machine. It is empty if the node may be drained.
 func DoNotDrainReason(node *corev1.Node) string {
+	_, againstKarpenter := node.Annotations[fleetv1alpha1.AnnotationTakenOver]
 	for _, key := range []string{AnnotationNoScaleDown, AnnotationDoNotDisrupt} {
-		if node.Annotations[key] == "true" {
+		if node.Annotations[key] == "true" && (key != AnnotationDoNotDisrupt || !againstKarpenter) {
 			return "the node carries " + key + ": true"
 		}
 	}

@@ -168,6 +168,20 @@ type Offering struct {
 	Atomic bool
 	// ProvisioningTime is the usual time from launch to Ready.
 	ProvisioningTime time.Duration
+
+	// Weight: an offering is launched only for pods that get no node from an offering with a higher weight.
+	Weight int32
+	// Capacity has the resources of a node before the system's share is subtracted, for limits that count them. Default: Allocatable.
+	Capacity Resources
+	// Choices are labels whose value is chosen at the launch, for the pods that select it. A value has to meet all requirements with its key.
+	// Labels has the value that a node gets if no pod asks for another one.
+	Choices []Requirement
+	// Interchangeable is the same for offerings that the provider can launch in place of each other, in one domain. Empty: there are none.
+	Interchangeable string
+	// MinValues is how many different values of a label a launch and its alternatives should have, by key.
+	MinValues map[string]int32
+	// Spot: the provider may end a node at any time, and usually ends many nodes of a pool together. The price of running nodes changes.
+	Spot bool
 }
 
 // Domain is where nodes of an offering can be launched: a zone, or a rack in a zone.
@@ -178,4 +192,6 @@ type Domain struct {
 	Labels map[string]string
 	// Available is how many more nodes can be launched, besides the existing machines and those on their way.
 	Available int32
+	// Cost of a node per hour in this domain. 0: that of the offering.
+	Cost float64
 }

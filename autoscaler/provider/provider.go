@@ -40,6 +40,9 @@ type Request struct {
 	Group string
 	// Template is that of the offering when the machine was planned.
 	Template string
+	// Alternatives are offerings that the provider may launch instead, in the same domain. They are Interchangeable with Offering. A repeated
+	// request may lack them.
+	Alternatives []string `json:",omitempty"`
 }
 
 // EventType is what has happened to a machine.
@@ -59,8 +62,12 @@ const (
 	Interrupted EventType = "Interrupted"
 	// Terminated: the machine no longer exists.
 	Terminated EventType = "Terminated"
+	// Released: the machine still exists, but somebody else manages it now. It is not listed any more, and may be listed again later. This
+	// event is optional.
+	Released EventType = "Released"
 	// InventoryChanged: something has changed without an event for a single machine, such as offerings, stock, or a lost machine.
-	// Ref.Cluster may be empty. The autoscaler then reads the offerings again. It lists the machines periodically anyway.
+	// Ref.Cluster may be empty. The autoscaler then reads the offerings again, and lists the machines of the cluster if one is named. It lists
+	// the machines periodically anyway.
 	InventoryChanged EventType = "InventoryChanged"
 )
 
@@ -72,10 +79,13 @@ type Event struct {
 	ProviderID, NodeName string
 	// Message is why a launch has failed, as text for users.
 	Message string
+	// Offering is set in the event Launched if the machine is one of the request's alternatives.
+	Offering string
 }
 
 // Instance is a machine that exists or is being launched.
 type Instance struct {
+	// Request has the offering that was launched, if that is one of the alternatives.
 	Request
 	// Launched is false while the machine is being launched.
 	Launched bool
@@ -83,6 +93,8 @@ type Instance struct {
 	ProviderID, NodeName string
 	// Interrupted as in the event.
 	Interrupted bool
+	// Outdated is why the machine has to be replaced, as text for users; empty if it does not. It is treated like another Template.
+	Outdated string
 }
 
 // Offering is a kind of machine that the provider can launch.
@@ -102,6 +114,16 @@ type Offering struct {
 	StockUnknown bool
 	// Clusters are the IDs of the clusters that may use the offering. Without any, all may.
 	Clusters []string
+	// OnRequest are resources in Allocatable that a node is expected to have only if a pod that is planned there requests them. Otherwise they
+	// are left out of Request.Allocatable.
+	OnRequest []corev1.ResourceName
+	// Prepaid: the stock is set aside for this customer, as by a capacity reservation. A machine that is terminated can be launched again.
+	Prepaid bool
+	// NodeGroup has the rules for the machines of this offering and others; nil if there are none. Its offerings share the pointer.
+	NodeGroup *NodeGroup
+	// LaunchedBy names another autoscaler that launches the offering, as text for users, such as "Karpenter's NodePool gpu". Such an offering
+	// is never launched. While it has stock, pending pods that fit on it are left to the other autoscaler, so that they do not get two nodes.
+	LaunchedBy string
 }
 
 // TemplateFor returns the template of a cluster's machines.

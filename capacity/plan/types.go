@@ -76,6 +76,8 @@ type Cluster struct {
 	Allocatable map[string]capacity.Resources
 	// Closed lists the domains in which no machines may be launched now, by offering.
 	Closed map[string][]string
+	// Avoided lists the domains in which machines were interrupted lately, by offering. Others are launched if they cost less than twice as much.
+	Avoided map[string][]string
 	// Barred lists the offerings that the cluster may not use. The plan is made as if they did not exist.
 	Barred []string
 	// Reserved are machines that only this cluster may launch, by offering and domain. They are not part of Domain.Available.
@@ -161,6 +163,8 @@ const (
 	UnitLaunches Unit = "launches"
 	UnitResource Unit = "resource"
 	UnitCost     Unit = "costPerHour"
+	// UnitCapacity is like UnitResource, but counts Offering.Capacity.
+	UnitCapacity Unit = "capacity"
 )
 
 // Setback limits launches for a need whose pods stayed pending although the plan had room for them.
@@ -187,6 +191,10 @@ type Launch struct {
 	Allotment        Allotment
 	// Trial are the IDs of needs for which the machine shows whether its pool gets their pods. It need not have planned pods.
 	Trial []string
+	// Labels are the values of the offering's Choices, where they differ from its labels.
+	Labels map[string]string
+	// Alternatives are Interchangeable offerings whose nodes in the same domain also hold the pods, at about the same price. The cheapest is first.
+	Alternatives []string
 }
 
 // ReclaimSet asks the cluster to reclaim Count of the Candidates, which are machines of one offering in one domain.

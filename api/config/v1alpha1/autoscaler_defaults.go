@@ -35,7 +35,12 @@ func (c *AutoscalerConfiguration) Default() {
 		setDuration(&k.RegisterLatency, 0)
 	}
 	if k := c.Provider.Karpenter; k != nil {
-		setDuration(&k.TerminationGracePeriod, 15*time.Minute)
+		setDuration(&k.TerminationGracePeriod, 0)
+		if p := k.NodePools; p != nil {
+			setDefault(&p.Namespace, metav1.NamespaceSystem)
+			setDuration(&p.PricePeriod, 15*time.Second)
+			setDefault(&p.VMMemoryOverheadPercent, new(0.075))
+		}
 	}
 	if a := c.Provider.ClusterAPI; a != nil {
 		for i := range a.Clusters {
@@ -82,10 +87,19 @@ func (c *AutoscalerConfiguration) Validate() field.ErrorList {
 		c.Sharding.validate(field.NewPath("sharding")),
 		c.Provider.validate(field.NewPath("provider")),
 		c.Policy.Validate(field.NewPath("policy")),
+		c.validateDryRun(),
 		c.Tracing.validate(),
 		validateDispatchers(field.NewPath("dispatchers"), c.Dispatchers),
 		atLeast(field.NewPath("feed", "debounce"), c.Feed.Debounce, 0),
 		positive(field.NewPath("feed", "period"), c.Feed.Period))
+}
+
+func (c *AutoscalerConfiguration) validateDryRun() field.ErrorList {
+	if k := c.Provider.Karpenter; c.Policy.DryRun && k != nil && k.NodePools != nil {
+		return field.ErrorList{field.Invalid(field.NewPath("policy", "dryRun"), true,
+			"must be false where provider.karpenter.nodePools is set: nobody would launch nodes in the NodePools that are taken over")}
+	}
+	return nil
 }
 
 func validateDispatchers(path *field.Path, rights []DispatcherRight) (errs field.ErrorList) {
@@ -144,6 +158,9 @@ func (p *ProviderConfig) validate(path *field.Path) (errs field.ErrorList) {
 }
 
 func (k *KarpenterProvider) validate(path *field.Path) field.ErrorList {
+	if k.NodePools != nil {
+		return append(required(path.Child("cluster"), k.Cluster, ""), k.NodePools.validate(path.Child("nodePools"))...)
+	}
 	nodeClass := path.Child("nodeClass")
 	return slices.Concat(
 		required(path.Child("cluster"), k.Cluster, ""),
@@ -151,7 +168,19 @@ func (k *KarpenterProvider) validate(path *field.Path) field.ErrorList {
 		required(nodeClass.Child("group"), k.NodeClass.Group, ""),
 		required(nodeClass.Child("kind"), k.NodeClass.Kind, ""),
 		required(nodeClass.Child("name"), k.NodeClass.Name, ""),
-		positive(path.Child("terminationGracePeriod"), k.TerminationGracePeriod))
+		atLeast(path.Child("terminationGracePeriod"), k.TerminationGracePeriod, 0))
+}
+
+func (p *KarpenterNodePools) validate(path *field.Path) field.ErrorList {
+	errs := slices.Concat(
+		checkEach(path.Child("names"), p.Names, validation.IsDNS1123Subdomain),
+		check(path.Child("namespace"), p.Namespace, validation.IsDNS1123Label),
+		positive(path.Child("pricePeriod"), p.PricePeriod),
+		notNegative(path, map[string]float64{"reservedENIs": float64(p.ReservedENIs)}))
+	if share := p.VMMemoryOverheadPercent; share != nil && !(*share >= 0 && *share < 1) {
+		errs = append(errs, field.Invalid(path.Child("vmMemoryOverheadPercent"), *share, "must be at least 0 and less than 1, such as 0.075"))
+	}
+	return errs
 }
 
 func (a *ClusterAPIProvider) validate(path *field.Path) field.ErrorList {

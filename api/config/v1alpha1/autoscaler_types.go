@@ -84,14 +84,31 @@ type KarpenterProvider struct {
 	Cluster string `json:"cluster"`
 	// Kubeconfig file; empty: the in-cluster configuration.
 	Kubeconfig string `json:"kubeconfig,omitempty"`
-	// OfferingsFile is a YAML file of kind OfferingList; it is read again when it changes. `drover-autoscaler offerings` writes it.
+	// OfferingsFile is a YAML file of kind OfferingList; it is read again when it changes. `drover-autoscaler offerings` writes it. With
+	// nodePools it is optional, and lists the instance types of clouds other than AWS.
 	OfferingsFile string `json:"offeringsFile"`
+	// NodePools makes Karpenter's NodePools the source of the offerings. They then also have the node class, the startup taints and the grace period.
+	NodePools *KarpenterNodePools `json:"nodePools,omitempty"`
 	// NodeClass has the nodes' image, network and permissions. When it changes, machines are replaced, a few at a time.
 	NodeClass NodeClassReference `json:"nodeClass"`
 	// StartupTaints of a new node are removed by an agent on the node, such as a network plugin.
 	StartupTaints []corev1.Taint `json:"startupTaints,omitempty"`
-	// TerminationGracePeriod is how long Karpenter waits for the pods of a node that it terminates. Default 15m.
+	// TerminationGracePeriod is how long Karpenter waits for the pods of a node that it terminates. After it, Karpenter deletes them in
+	// spite of PodDisruptionBudgets and the annotation karpenter.sh/do-not-disrupt. Default 0: there is no limit.
 	TerminationGracePeriod *metav1.Duration `json:"terminationGracePeriod,omitempty"`
+}
+
+// KarpenterNodePools selects the NodePools that the autoscaler takes over, and describes the cluster's Karpenter.
+type KarpenterNodePools struct {
+	// Names of NodePools to take over, besides those with the label fleet.lucy.sh/managed=true. The label with the value false overrides it.
+	Names []string `json:"names,omitempty"`
+	// Namespace of Karpenter's pods. Prices and availability are read from their metrics. Default kube-system.
+	Namespace string `json:"namespace,omitempty"`
+	// PricePeriod is how often these metrics are read. Default 15s.
+	PricePeriod *metav1.Duration `json:"pricePeriod,omitempty"`
+	// VMMemoryOverheadPercent and ReservedENIs are the settings of Karpenter on AWS with these names. Defaults 0.075 and 0.
+	VMMemoryOverheadPercent *float64 `json:"vmMemoryOverheadPercent,omitempty"`
+	ReservedENIs            int32    `json:"reservedENIs,omitempty"`
 }
 
 // NodeClassReference names a node class of Karpenter's cloud provider, such as an EC2NodeClass.

@@ -4,7 +4,7 @@ const (
 	// SystemNamespace is the default namespace of Drover, with AvailableCapacity and UpcomingNodes.
 	SystemNamespace = "fleet-system"
 
-	// LabelProvisioned is set by the autoscaler's provider on its Nodes, when they register, and never removed. Admission policies allow
+	// LabelProvisioned is set by the autoscaler's provider on its Nodes, when they register or are taken over. Admission policies allow
 	// Drover's ServiceAccounts to change and delete only Nodes with this label. The provider chooses the value, such as the machine's id.
 	LabelProvisioned = "fleet.lucy.sh/provisioned"
 
@@ -15,6 +15,14 @@ const (
 	// LabelOffering is set by users on a MachineDeployment or MachinePool of Cluster API. Its value is the offering whose machines are created
 	// from its templates.
 	LabelOffering = "fleet.lucy.sh/offering"
+
+	// LabelManaged is set by users on a NodePool of Karpenter. With the value true, the autoscaler takes the NodePool over. With false, it gives
+	// the NodePool back, even if its configuration names it.
+	LabelManaged = "fleet.lucy.sh/managed"
+
+	// AnnotationTakenOver is set by the autoscaler on the NodePools that it has taken over, and on their NodeClaims and Nodes. On a Node it means
+	// that karpenter.sh/do-not-disrupt is only there to keep Karpenter away, and does not protect the Node from Drover.
+	AnnotationTakenOver = "fleet.lucy.sh/taken-over"
 
 	// LabelPodUID is the UID of the pod that owns a CapacityRequest.
 	LabelPodUID = "fleet.lucy.sh/pod-uid"

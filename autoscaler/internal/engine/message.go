@@ -139,6 +139,8 @@ type Observation struct {
 	ReclaimID   string
 	Message     string
 	Allocatable capacity.Resources
+	// Labels of the Node, in the state Ready. A manager of an earlier release sends none.
+	Labels map[string]string
 }
 
 // Observation states, as in the protocol.

@@ -21,6 +21,8 @@ type stock struct {
 	// received are the provider's last offerings, and offerings the valid ones of them.
 	received, offerings []provider.Offering
 	sizes               map[string]offeredSize
+	// ofOthers are the valid ones that another autoscaler launches. They are not among offerings.
+	ofOthers []provider.Offering
 	// used counts the machines of this replica, and reserved those that clusters of other replicas use or claim.
 	used, reserved map[pool]int32
 	// usedElsewhere is reserved without the claims. held counts the reservations of dispatchers for this replica's clusters.
@@ -42,7 +44,7 @@ type offeredSize struct {
 
 // set replaces the offerings, and returns a note for each invalid one.
 func (s *stock) set(now time.Time, offerings []provider.Offering) (ignored []Note) {
-	s.received, s.offerings, s.left = offerings, nil, nil
+	s.received, s.offerings, s.ofOthers, s.left = offerings, nil, nil, nil
 	seen := map[string]bool{}
 	for _, o := range offerings {
 		switch {
@@ -50,6 +52,8 @@ func (s *stock) set(now time.Time, offerings []provider.Offering) (ignored []Not
 			ignored = append(ignored, Note{Subject: o.Name, Why: fmt.Sprintf("offering ignored: cost: %v is not a price", o.Cost)})
 		case seen[o.Name]:
 			ignored = append(ignored, Note{Subject: o.Name, Why: "offering ignored: another one has the same name"})
+		case o.LaunchedBy != "":
+			s.ofOthers = append(s.ofOthers, o)
 		default:
 			s.offerings = append(s.offerings, o)
 			if last, known := s.sizes[o.Name]; !known {
