@@ -96,6 +96,7 @@ var allowedImports = map[string][]string{
 	"internal/harness/builders":               {"api"},
 	"internal/harness/house":                  {},
 	"internal/exclusions":                     {"demand", "capacity", "api"},
+	"internal/ec2":                            {"api/fleet", "capacity", "autoscaler/provider"},
 	"internal/removal":                        {"capacity"},
 	"internal/retire":                         {"capacity", "api", "internal/drain"},
 	"internal/eviction":                       {"api/fleet"},

@@ -1,0 +1,207 @@
+package ec2
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/drover-sh/drover/capacity"
+)
+
+// nodeClass has the fields of an EC2NodeClass that decide what its nodes look like.
+type nodeClass struct {
+	Spec struct {
+		AMIFamily              string                                `json:"amiFamily"`
+		AMISelectorTerms       []struct{ Alias string }              `json:"amiSelectorTerms"`
+		Kubelet                kubelet                               `json:"kubelet"`
+		BlockDeviceMappings    []blockDevice                         `json:"blockDeviceMappings"`
+		InstanceStorePolicy    string                                `json:"instanceStorePolicy"`
+		NetworkInterfaces      []networkInterface                    `json:"networkInterfaces"`
+		ConnectionTracking     *struct{}                             `json:"connectionTracking"`
+		PlacementGroupSelector *struct{ Name, ID string }            `json:"placementGroupSelector"`
+		CPUOptions             struct{ NestedVirtualization string } `json:"cpuOptions"`
+	} `json:"spec"`
+	Status struct {
+		Subnets              []struct{ Zone, ZoneID string } `json:"subnets"`
+		AMIs                 []image                         `json:"amis"`
+		CapacityReservations []reservation                   `json:"capacityReservations"`
+	} `json:"status"`
+
+	// family is the AMI family in lower case, as in an alias.
+	family string
+}
+
+type networkInterface struct {
+	NetworkCardIndex, DeviceIndex int64
+	InterfaceType                 string
+}
+
+type image struct{ Requirements []capacity.Requirement }
+
+type reservation struct {
+	ID, InstanceType, AvailabilityZone, ReservationType, State string
+	Interruptible                                              bool
+}
+
+// family is what differs between AMI families.
+type family struct {
+	// device holds the ephemeral storage, and volumeSize is its default size.
+	device     string
+	volumeSize int64
+	// windowsBuild is empty for Linux.
+	windowsBuild string
+}
+
+const (
+	al2023       = "al2023"
+	bottlerocket = "bottlerocket"
+	custom       = "custom"
+)
+
+var families = map[string]family{
+	"al2":         {"/dev/xvda", 20 * gi, ""},
+	al2023:        {"/dev/xvda", 20 * gi, ""},
+	bottlerocket:  {"/dev/xvdb", 20 * gi, ""},
+	custom:        {"", 20 * gi, ""},
+	"windows2019": {"/dev/sda1", 50 * gi, "10.0.17763"},
+	"windows2022": {"/dev/sda1", 50 * gi, "10.0.20348"},
+	"windows2025": {"/dev/sda1", 50 * gi, "10.0.26100"},
+}
+
+func parseClass(object *unstructured.Unstructured) (*nodeClass, error) {
+	c := &nodeClass{}
+	data, err := json.Marshal(object.Object)
+	if err == nil {
+		err = json.Unmarshal(data, c)
+	}
+	if err != nil {
+		return nil, err
+	}
+	field, name := "spec.amiFamily", c.Spec.AMIFamily
+	for i, term := range c.Spec.AMISelectorTerms {
+		if name == "" {
+			field = fmt.Sprintf("spec.amiSelectorTerms[%d].alias", i)
+			name, _, _ = strings.Cut(term.Alias, "@")
+		}
+	}
+	c.family = cmp.Or(strings.ToLower(name), custom)
+	if _, known := families[c.family]; !known {
+		return nil, fmt.Errorf("%s: %q: this AMI family is unknown", field, name)
+	}
+	return c, nil
+}
+
+// Assume returns a copy of a class whose status Karpenter may not have written, such as one from a file. If it has no subnets, it gets one in each
+// of the zones. If it has no images, it gets one for all instance types. nil stands for a class with AL2023 and no other settings.
+func Assume(class *unstructured.Unstructured, zones []string) *unstructured.Unstructured {
+	if class == nil {
+		class = &unstructured.Unstructured{Object: map[string]any{"spec": map[string]any{"amiFamily": "AL2023"}}}
+		class.SetName("default")
+	}
+	class = class.DeepCopy()
+	var subnets []any
+	for _, zone := range zones {
+		subnets = append(subnets, map[string]any{"zone": zone})
+	}
+	status, _ := class.Object["status"].(map[string]any)
+	if status == nil {
+		status = map[string]any{}
+		class.Object["status"] = status
+	}
+	for field, assumed := range map[string][]any{"subnets": subnets, "amis": {map[string]any{}}} {
+		if status[field] == nil {
+			status[field] = assumed
+		}
+	}
+	return class
+}
+
+func (c *nodeClass) windows() bool { return families[c.family].windowsBuild != "" }
+
+// zones returns a domain for each zone with a subnet, sorted.
+func (c *nodeClass) zones() (zones []capacity.Domain) {
+	for _, s := range c.Status.Subnets {
+		if s.Zone == "" || slices.ContainsFunc(zones, func(d capacity.Domain) bool { return d.Name == s.Zone }) {
+			continue
+		}
+		labels := map[string]string{corev1.LabelTopologyZone: s.Zone, corev1.LabelFailureDomainBetaZone: s.Zone, "topology.ebs.csi.aws.com/zone": s.Zone}
+		if s.ZoneID != "" {
+			labels["topology.k8s.aws/zone-id"] = s.ZoneID
+		}
+		zones = append(zones, capacity.Domain{Name: s.Zone, Labels: labels})
+	}
+	slices.SortFunc(zones, func(a, b capacity.Domain) int { return cmp.Compare(a.Name, b.Name) })
+	return zones
+}
+
+// regionOfZone matches us-west-2 in us-west-2a, and in the local zone us-west-2-lax-1a.
+var regionOfZone = regexp.MustCompile(`^[a-z]+(-[a-z]+)+-\d+`)
+
+// labels returns the labels of the class's nodes of a type, except those of the zone and the capacity type.
+func (c *nodeClass) labels(t *instanceType, region string) map[string]string {
+	labels := t.labels()
+	labels[corev1.LabelOSStable], labels[labelTenancy] = string(corev1.Linux), "default"
+	if c.windows() {
+		labels[corev1.LabelOSStable], labels[corev1.LabelWindowsBuild] = string(corev1.Windows), families[c.family].windowsBuild
+	}
+	if region != "" {
+		labels[corev1.LabelTopologyRegion], labels[corev1.LabelFailureDomainBetaRegion] = region, region
+	}
+	if group := c.Spec.PlacementGroupSelector; group != nil && group.ID != "" {
+		labels[prefix+"placement-group-id"] = group.ID
+	}
+	labels["beta.kubernetes.io/os"], labels["beta.kubernetes.io/arch"], labels[corev1.LabelInstanceType] = labels[corev1.LabelOSStable], t.arch, t.name
+	return labels
+}
+
+// supports reports whether the class can launch a type. The metrics do not tell: there, a type is available if it is for any class.
+func (c *nodeClass) supports(t *instanceType, labels map[string]string) bool {
+	efas, _ := c.efaInterfaces()
+	lacksSlot := func(n networkInterface) bool {
+		if n.NetworkCardIndex == 0 {
+			return n.DeviceIndex >= t.interfaces
+		}
+		return t.cards > 0 && (n.NetworkCardIndex >= t.cards || n.DeviceIndex >= t.otherInterfaces)
+	}
+	switch {
+	case c.windows() && t.arch != "amd64",
+		c.family == al2023 && strings.HasPrefix(t.name, "a1."),
+		c.Spec.ConnectionTracking != nil && t.hardware[labelHypervisor] != "nitro",
+		efas > t.devices[resourceEFA],
+		slices.ContainsFunc(c.Spec.NetworkInterfaces, lacksSlot):
+		return false
+	}
+	return slices.ContainsFunc(c.Status.AMIs, func(i image) bool { return capacity.MatchesAll(i.Requirements, labels) })
+}
+
+// efaInterfaces counts the interfaces that the class configures for EFA only.
+func (c *nodeClass) efaInterfaces() (all, onFirstCard int64) {
+	for _, n := range c.Spec.NetworkInterfaces {
+		if n.InterfaceType == "efa-only" {
+			all++
+			if n.NetworkCardIndex == 0 {
+				onFirstCard++
+			}
+		}
+	}
+	return all, onFirstCard
+}
+
+// notes names the fields whose effect only EC2 knows.
+func (c *nodeClass) notes() (notes []string) {
+	const tried = "only a launch shows whether an instance type supports it"
+	if group := c.Spec.PlacementGroupSelector; group != nil {
+		notes = append(notes, fmt.Sprintf("spec.placementGroupSelector: %q: %s, and no node is launched for a pod that selects or spreads over its "+
+			"partitions", cmp.Or(group.ID, group.Name), tried))
+	}
+	if c.Spec.CPUOptions.NestedVirtualization == "enabled" {
+		notes = append(notes, `spec.cpuOptions.nestedVirtualization: "enabled": `+tried)
+	}
+	return notes
+}
