@@ -81,6 +81,18 @@ type Event struct {
 	Message string
 	// Offering is set in the event Launched if the machine is one of the request's alternatives.
 	Offering string
+	// Quota may be set in the event LaunchFailed if the cause is a quota on cores, such as that of a region. Launches then pause in all
+	// domains, for the offerings that share the quota and have at least as many cores.
+	Quota *Quota
+	// Draining may be set in the event Interrupted: the provider drains the node itself, and decides how long protected pods stay. The
+	// autoscaler then replaces the machine, but evicts no pod.
+	Draining bool
+}
+
+// Quota is a limit of the provider that several offerings share.
+type Quota struct {
+	// Requirements select the offerings. Without any, all share it. Prepaid offerings never do.
+	Requirements []capacity.Requirement
 }
 
 // Instance is a machine that exists or is being launched.
@@ -91,8 +103,8 @@ type Instance struct {
 	Launched bool
 	// ProviderID and NodeName as in Event.
 	ProviderID, NodeName string
-	// Interrupted as in the event.
-	Interrupted bool
+	// Interrupted and Draining as in the event.
+	Interrupted, Draining bool
 	// Outdated is why the machine has to be replaced, as text for users; empty if it does not. It is treated like another Template.
 	Outdated string
 }
