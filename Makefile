@@ -41,7 +41,7 @@ GOTEST = mkdir -p $(TEST_RESULTS) && DROVER_PROGRAMS_BUILT=1 AWS_EC2_METADATA_DI
 	--format-hide-empty-pkg --hide-summary skipped --jsonfile $(TEST_RESULTS)/$@.json -- -vet=off -count=1 $(TESTFLAGS)
 
 # The suites that start whole clusters.
-E2E := ./test/integration ./test/chaos ./test/replicas ./playground
+E2E := ./test/integration ./test/chaos ./test/replicas ./test/aws ./playground
 # The packages with goroutines. api, capacity and sharding have none.
 RACE := ./queue/... ./internal/objects/... ./demand/... ./transport/... ./autoscaler/... ./controllers/... \
 	./internal/harness/process/... ./internal/harness/link/... ./internal/manager/... ./internal/coordinator/... ./internal/kubectl/... ./kueue/admission/... ./kueue/dispatcher/... ./kueue/internal/... ./kueue/provisioning/... ./plugins/... ./examples/...
@@ -64,6 +64,7 @@ vet:
 	$(GO) -C hack/tools vet ./images
 	$(GO) -C hack/compat vet .
 	$(GO) -C test/adoption vet .
+	$(GO) -C hack/machines vet ./aws
 test-packages: programs
 	@$(GOTEST) -p 3 -timeout 20m $(PACKAGES)
 test-story: $(CLUSTER)
@@ -97,6 +98,10 @@ suite-replicas: $(CLUSTER) objectstore
 	@$(GOTEST) -timeout 20m ./test/replicas
 suite-adoption: $(CLUSTER)
 	@cd test/adoption && $(GOTEST) -timeout 20m .
+
+.PHONY: test-aws
+test-aws: $(CLUSTER) $(BIN)/machines/aws ## The chart with Karpenter and its AWS provider, on a fake EC2
+	@$(GOTEST) -timeout 20m -parallel $(JOBS) ./test/aws
 
 # The next minor version of Kubernetes, and of controller-runtime. They are compiled for one short test, so without optimisation.
 # The standard library keeps its flags, as it is in the build cache.
@@ -152,6 +157,7 @@ lint: $(TOOLS)/golangci-lint ## golangci-lint
 	cd hack/compat && $(TOOLS)/golangci-lint run ./...
 	cd hack/tools && $(TOOLS)/golangci-lint run ./images
 	cd test/adoption && $(TOOLS)/golangci-lint run ./...
+	cd hack/machines && $(TOOLS)/golangci-lint run ./aws
 
 .PHONY: vuln
 vuln: $(TOOLS)/govulncheck ## Check for known vulnerabilities; requires access to the vulnerability database

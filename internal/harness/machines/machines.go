@@ -1,5 +1,5 @@
 // Package machines runs the controllers of Karpenter and Cluster API with a simulated cloud, for tests and the playground. Start reading at
-// Controllers.
+// Controllers, or at AWS.
 package machines
 
 import (
@@ -64,13 +64,16 @@ func freePorts(n int) (out []int, err error) {
 }
 
 // Set changes the settings of the simulated cloud, for later launches.
-func (c *Controllers) Set(s Settings) error {
-	data, err := json.Marshal(s)
+func (c *Controllers) Set(s Settings) error { return writeJSON(c.settings, s) }
+
+// writeJSON replaces a file in one step, as other processes read it.
+func writeJSON(file string, value any) error {
+	data, err := json.Marshal(value)
 	if err == nil {
-		err = os.WriteFile(c.settings+".new", data, 0o600)
+		err = os.WriteFile(file+".new", data, 0o600)
 	}
 	if err == nil {
-		err = os.Rename(c.settings+".new", c.settings)
+		err = os.Rename(file+".new", file)
 	}
 	return err
 }

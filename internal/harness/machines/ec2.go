@@ -1,0 +1,117 @@
+package machines
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+)
+
+// EC2 has the settings of the fake EC2 in hack/machines/aws. Its zones are us-west-2a, us-west-2b and us-west-2c; the last has no GPUs. Its
+// subnets, security group and reservations have the tag karpenter.sh/discovery=bench.
+type EC2 struct {
+	// Stock is the number of instances by Pool.String. Other pools are unlimited. A spot launch avoids pools with little stock.
+	Stock map[string]int
+	// Quota is the number of vCPUs in the region, by capacity type. Default: unlimited.
+	Quota map[string]int
+	// Throttled makes all launches fail with RequestLimitExceeded.
+	Throttled bool
+	// Prices of spot by Pool.String, and of on-demand by instance type. Default: the list price, and for spot 40%, 41% and 42% of it, by zone.
+	Prices       map[string]float64
+	Reservations []Reservation
+	// Images is the release of the latest images, by architecture.
+	Images map[string]int
+	// Notices are delivered to Karpenter once each. Only append to them.
+	Notices []Notice
+	// BootTime is the time from a launch until the Node registers.
+	BootTime metav1.Duration
+	// MemoryOverhead is the part of the memory that a Node does not report. Default 0.06: as on AWS, it is a little less than Karpenter expects.
+	MemoryOverhead float64
+}
+
+// Reservation is an open capacity reservation. Its ID looks like cr-1.
+type Reservation struct {
+	ID, Type, Zone string
+	Count          int
+}
+
+// Notice is a message in Karpenter's interruption queue.
+type Notice struct{ Kind, Instance string }
+
+// Kinds of notices.
+const (
+	Interruption = "interruption"
+	Maintenance  = "maintenance"
+)
+
+// Pool is an instance type in a zone, with a capacity type.
+type Pool struct{ Type, Zone, CapacityType string }
+
+// String returns a key such as m5.large/us-west-2a/spot.
+func (p Pool) String() string { return p.Type + "/" + p.Zone + "/" + p.CapacityType }
+
+// Launch is a request for one instance.
+type Launch struct {
+	// Overrides are the pools from which EC2 could choose.
+	Overrides []Pool
+	// Error is EC2's error code. With it, the following fields are empty.
+	Error string
+	Pool
+	Instance, NodeClaim, Node, Reservation string
+	Terminated                             bool
+}
+
+func (l Launch) String() string {
+	if l.Error != "" {
+		return fmt.Sprint(l.Error, " for ", l.Overrides)
+	}
+	return fmt.Sprintf("%s for NodeClaim %s: %s of %v, terminated: %t", l.Instance, l.NodeClaim, l.Pool, l.Overrides, l.Terminated)
+}
+
+// Catalogue is what Karpenter makes of an EC2NodeClass.
+type Catalogue struct {
+	// NodeClass has the images, subnets and reservations in its status.
+	NodeClass *unstructured.Unstructured
+	// Metrics are those of the leader, in the text format of Prometheus.
+	Metrics string
+	// Aliases maps labels to the well-known labels for which they stand.
+	Aliases       map[string]string
+	InstanceTypes []InstanceType
+}
+
+// InstanceType is Karpenter's type of that name. A requirement without values means that the label does not exist.
+type InstanceType struct {
+	Name                  string
+	Requirements          map[string][]string
+	Capacity, Allocatable corev1.ResourceList
+	// HasImage is false if no image of the node class fits. Karpenter then cannot launch the type.
+	HasImage  bool
+	Offerings []struct {
+		Requirements map[string][]string
+		Price        float64
+		Available    bool
+	}
+}
+
+// ReadCatalogue asks Karpenter about an EC2NodeClass in YAML, without a cluster. It writes a file into dir. flags are those of Karpenter.
+func ReadCatalogue(ctx context.Context, root, dir, nodeClass string, s EC2, flags ...string) (*Catalogue, error) {
+	settings := filepath.Join(dir, "machines.json")
+	if err := writeJSON(settings, s); err != nil {
+		return nil, err
+	}
+	var stderr strings.Builder
+	cmd := exec.CommandContext(ctx, filepath.Join(root, "bin/machines/aws"), append([]string{"instance-types"}, flags...)...)
+	cmd.Env, cmd.Stdin, cmd.Stderr = awsEnv("MACHINES_FILE="+settings), strings.NewReader(nodeClass), &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w\n%s", cmd, err, &stderr)
+	}
+	c := &Catalogue{}
+	return c, json.Unmarshal(out, c)
+}
