@@ -14,7 +14,8 @@ pod: {}
 # Each component has `resources` of its container, and `config`: fields of its configuration file that override config/<component>.yaml in
 # the chart. docs/configuration.md has all fields.
 scheduler:
-  enabled: true
+  enabled: true # before Kubernetes 1.36 it is left out, and Drover serves the pods of the cluster's kube-scheduler: see docs/versions.md
+  allowVersionSkew: false # installs it before 1.36, too, although Kubernetes does not support a scheduler that is newer than the API server
   replicas: 2
   resources: {}
   config: {}
@@ -45,10 +46,16 @@ autoscaler:
   replicas: 1 # 0 stops it
   sharded: false # several replicas share the clusters; requires the coordinator and a bucket, see docs/fleet.md
   credentials: "" # a Secret with environment variables for the bucket, such as AWS_ACCESS_KEY_ID
+  # For access to the bucket without keys: see docs/install.md.
+  serviceAccount:
+    annotations: {} # such as eks.amazonaws.com/role-arn
+  podLabels: {} # such as azure.workload.identity/use
   resources: {}
   config: {}
+  # The volume for the state: VolumeClaim or EmptyDir. Auto takes a claim, unless the cluster cannot bind it or the state is in a bucket.
+  storage: Auto
   volumeClaim: {} # spec of the volume claim, such as storageClassName; it cannot be changed later
-  # The kinds of nodes that it can launch.
+  # The kinds of nodes that it can launch. Not used with karpenter.nodePools.
   offerings:
   - name: cpu-general
     instanceType: m6i.8xlarge
@@ -71,10 +78,27 @@ autoscaler:
     - {name: zone-b/rack-b1, stock: 64}
 
 # Launches nodes with the cluster's Karpenter, instead of simulated nodes: see docs/providers.md.
-# `drover-autoscaler offerings -o values` writes autoscaler.offerings.
 karpenter:
   enabled: false
+  # Takes over NodePools, for the pods of all schedulers. Drover's own pods then stay off the nodes of NodePools, unless you set
+  # pod.affinity.nodeAffinity.
+  nodePools:
+    enabled: false
+    names: [] # of NodePools to take over, besides those with the label fleet.lucy.sh/managed=true
+    namespace: kube-system # of Karpenter's pods, whose metrics have prices and availability
+    pricePeriod: 15s # how often these metrics are read
+    # The same as the settings with these names in Karpenter's chart for AWS.
+    vmMemoryOverheadPercent: 0.075
+    reservedENIs: 0
+    instanceTypes: [] # only for clouds other than AWS, in the form of autoscaler.offerings
+  # The other values apply without nodePools. `drover-autoscaler offerings -o values` then writes autoscaler.offerings.
   nodeClass: {group: karpenter.k8s.aws, kind: EC2NodeClass, name: default}
+  startupTaints: [] # that an agent removes from a new node, such as {key: node.cilium.io/agent-not-ready, value: "true", effect: NoExecute}
+  # After this time, such as 48h, Karpenter deletes the pods of a terminating node in spite of budgets and do-not-disrupt. Empty: never.
+  terminationGracePeriod: ""
+  # Keeps pods of drover-scheduler on Drover's nodes, and all others on Karpenter's. It needs Kubernetes 1.36. With false, you have to make sure
+  # that no pod fits both an offering and a NodePool.
+  fence: true
 
 # Launches nodes as Machines of Cluster API, instead of simulated nodes. The autoscaler runs in the management cluster: see docs/providers.md.
 clusterapi:

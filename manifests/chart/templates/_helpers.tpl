@@ -32,14 +32,31 @@ clusters get theirs from the autoscaler's cluster. */}}
 {{- $_ := set $config.kueue "dispatcher" (dict "enabled" true "tls" $tls) -}}
 {{- end -}}
 {{- $_ := set $config "sharding" (dict "enabled" $values.manager.sharded) -}}
+{{- if include "drover.nodePools" $root -}}
+{{- $_ := set $config.backstop "schedulerNames" list -}}{{/* all schedulers, as for Karpenter */}}
+{{- else if include "drover.schedulerTooNew" $root -}}
+{{- $_ := set $config.backstop "schedulerNames" (list "default-scheduler") -}}
+{{- end -}}
 {{- end -}}
 {{- if eq $name "autoscaler" -}}
 {{- $_ := set $config "sharding" (dict "enabled" $values.autoscaler.sharded) -}}
 {{- $file := $config.provider.kwok.offeringsFile -}}
 {{- if $values.clusterapi.enabled -}}
 {{- $_ := set $config "provider" (dict "clusterapi" (dict "offeringsFile" $file "clusters" $values.clusterapi.clusters)) -}}
+{{- else if include "drover.nodePools" $root -}}
+{{- $pools := omit $values.karpenter.nodePools "enabled" "instanceTypes" -}}
+{{- $_ := set $pools "namespace" (default "kube-system" $pools.namespace) -}}
+{{- /* Helm's --set passes a fraction as a string. */ -}}
+{{- with $pools.vmMemoryOverheadPercent }}{{ $_ := set $pools "vmMemoryOverheadPercent" (float64 .) }}{{ end -}}
+{{- $karpenter := dict "cluster" $values.clusterID "nodePools" $pools -}}
+{{- if $values.karpenter.nodePools.instanceTypes }}{{ $_ := set $karpenter "offeringsFile" $file }}{{ end -}}
+{{- $_ := set $config "provider" (dict "karpenter" $karpenter) -}}
 {{- else if $values.karpenter.enabled -}}
-{{- $_ := set $config "provider" (dict "karpenter" (dict "cluster" $values.clusterID "offeringsFile" $file "nodeClass" $values.karpenter.nodeClass)) -}}
+{{- $karpenter := dict "cluster" $values.clusterID "offeringsFile" $file -}}
+{{- range $field, $value := pick $values.karpenter "nodeClass" "startupTaints" "terminationGracePeriod" -}}
+{{- if $value }}{{ $_ := set $karpenter $field $value }}{{ end -}}
+{{- end -}}
+{{- $_ := set $config "provider" (dict "karpenter" $karpenter) -}}
 {{- end -}}
 {{- end -}}
 {{- with $values.tracing.endpoint -}}

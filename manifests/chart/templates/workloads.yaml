@@ -1,8 +1,19 @@
 {{- /* Objects with pods, and their configurations. */}}
-{{- range $name := list "scheduler" "manager" "autoscaler" "coordinator" "certificates" "uninstall" }}
-{{- $program := ternary "coordinator" $name (eq $name "uninstall") }}
+{{- $nodePools := include "drover.nodePools" . }}
+{{- $workloads := dict
+  "scheduler" (include "drover.scheduler" .)
+  "manager" .Values.manager.enabled
+  "autoscaler" .Values.autoscaler.enabled
+  "coordinator" .Values.coordinator.enabled
+  "certificates" (eq (include "drover.issuer" .) "SelfSigned")
+  "uninstall" .Values.coordinator.enabled
+  "give-back" $nodePools
+}}
+{{- $programOfHook := dict "uninstall" "coordinator" "give-back" "autoscaler" }}
+{{- range $name, $enabled := $workloads }}
+{{- $program := get $programOfHook $name | default $name }}
 {{- $values := index $.Values $program }}
-{{- if ternary (eq (include "drover.issuer" $) "SelfSigned") $values.enabled (eq $name "certificates") }}
+{{- if $enabled }}
 {{- $workload := include "drover.file" (list $ (printf "workloads/%s.yaml" $name)) | fromYaml }}
 {{- $template := $workload.spec.template }}
 {{- $container := index $template.spec.containers 0 }}
@@ -12,13 +23,20 @@
 {{- if $.Capabilities.APIVersions.Has "security.openshift.io/v1" }}{{/* OpenShift assigns user ids to each namespace. */}}
 {{- $_ := set $template.spec "securityContext" (omit $template.spec.securityContext "runAsUser" "runAsGroup" "fsGroup") }}
 {{- end }}
+{{- if $nodePools }}
+{{- $placement := $.Files.Get "workloads/off_nodepools.yaml" | fromYaml }}
+{{- if hasKey (default dict $.Values.pod.affinity) "nodeAffinity" }}{{ $_ := unset $placement "affinity" }}{{ end }}
+{{- $_ := mustMergeOverwrite $template.spec $placement }}
+{{- end }}
 {{- $_ := mustMergeOverwrite $template.spec (deepCopy $.Values.pod) }}
 {{- if eq $name "autoscaler" }}
-{{- if $values.sharded }}{{/* The state is in a bucket. */}}
+{{- $_ := mustMerge $template.metadata.labels (default dict $values.podLabels) }}
+{{- with dig "serviceAccount" "annotations" dict $values }}{{/* A pod gets its cloud identity when it is created. */}}
+{{- $_ := set $template.metadata.annotations "drover.sh/identity" (toJson . | sha256sum) }}
+{{- end }}
+{{- if eq (include "drover.storage" $) "EmptyDir" }}
 {{- $_ := unset $workload.spec "volumeClaimTemplates" }}
-{{- $mounts := list }}
-{{- range $container.volumeMounts }}{{ if ne .name "state" }}{{ $mounts = append $mounts . }}{{ end }}{{ end }}
-{{- $_ := set $container "volumeMounts" $mounts }}
+{{- $_ := set $template.spec "volumes" (append $template.spec.volumes (dict "name" "state" "emptyDir" dict)) }}
 {{- else }}
 {{- $_ := mustMergeOverwrite (index $workload.spec.volumeClaimTemplates 0).spec (deepCopy $values.volumeClaim) }}
 {{- end }}
@@ -42,7 +60,7 @@
 {{- if and (eq $name "uninstall") (or $.Values.crds.keep (not $.Values.crds.install)) }}
 {{- $_ := set $container "args" (append $container.args (print "--namespace=" $.Values.namespace)) }}
 {{- end }}
-{{- if and (hasKey $values "config") (ne $name "uninstall") }}
+{{- if and (hasKey $values "config") (not (hasKey $programOfHook $name)) }}
 {{- $config := include "drover.config" (list $ $name) }}
 {{- $_ := set $workload.spec "replicas" $values.replicas }}
 {{- $_ := set $template.metadata.annotations "drover.sh/config" (sha256sum $config) }}
@@ -77,5 +95,5 @@ data:
     apiVersion: config.drover.sh/v1alpha1
     kind: OfferingList
     offerings:
-    {{- toYaml .Values.autoscaler.offerings | nindent 4 }}
+    {{- ternary .Values.autoscaler.offerings (dig "nodePools" "instanceTypes" list .Values.karpenter) (empty $nodePools) | toYaml | nindent 4 }}
 {{- end }}

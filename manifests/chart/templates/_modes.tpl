@@ -1,0 +1,75 @@
+{{/* Decisions that depend on several values or on the cluster. Those with a yes or no return "true" or "". Values that release afa68fa does not
+have are read with dig: after `helm upgrade --reuse-values` they are missing. */}}
+
+{{/* drover.live returns whether Helm has a cluster. Without one, as in `helm template`, lookup finds nothing. */}}
+{{- define "drover.live" -}}
+{{- if lookup "v1" "Namespace" "" "default" }}true{{ end -}}
+{{- end -}}
+
+{{/* drover.before136 returns whether the cluster lacks MutatingAdmissionPolicy, and is older than drover-scheduler. */}}
+{{- define "drover.before136" -}}
+{{- if semverCompare "<1.36.0-0" .Capabilities.KubeVersion.Version }}true{{ end -}}
+{{- end -}}
+
+{{/* drover.schedulerTooNew returns whether drover-scheduler cannot run in this cluster. kube-scheduler then takes its place. */}}
+{{- define "drover.schedulerTooNew" -}}
+{{- if and (include "drover.before136" .) (not .Values.scheduler.allowVersionSkew) }}true{{ end -}}
+{{- end -}}
+
+{{/* drover.scheduler returns whether drover-scheduler is installed. */}}
+{{- define "drover.scheduler" -}}
+{{- if and .Values.scheduler.enabled (not (include "drover.schedulerTooNew" .)) }}true{{ end -}}
+{{- end -}}
+
+{{/* drover.nodePools returns whether the autoscaler takes over Karpenter's NodePools. */}}
+{{- define "drover.nodePools" -}}
+{{- if and .Values.karpenter.enabled (not .Values.clusterapi.enabled) (dig "nodePools" "enabled" false .Values.karpenter) }}true{{ end -}}
+{{- end -}}
+
+{{/* drover.fence returns whether karpenter/fence.yaml divides the pods between Drover and Karpenter. */}}
+{{- define "drover.fence" -}}
+{{- if and .Values.karpenter.enabled (not (include "drover.nodePools" .)) (dig "fence" true .Values.karpenter) }}true{{ end -}}
+{{- end -}}
+
+{{/* drover.storage returns the kind of the autoscaler's volume: VolumeClaim or EmptyDir. */}}
+{{- define "drover.storage" -}}
+{{- $values := .Values.autoscaler -}}
+{{- $installed := lookup "apps/v1" "StatefulSet" .Values.namespace "drover-autoscaler" -}}
+{{- if $values.sharded -}}
+EmptyDir
+{{- else if ne (dig "storage" "Auto" $values) "Auto" -}}
+{{ $values.storage }}
+{{- else if $values.volumeClaim -}}
+VolumeClaim
+{{- else if $installed -}}
+{{ ternary "EmptyDir" "VolumeClaim" (empty $installed.spec.volumeClaimTemplates) }}
+{{- else if not (include "drover.live" .) -}}
+VolumeClaim
+{{- else if and (not (include "drover.bucket" .)) (include "drover.claimBinds" .) -}}
+VolumeClaim
+{{- else -}}
+EmptyDir
+{{- end -}}
+{{- end -}}
+
+{{/* drover.bucket returns the scheme of the autoscaler's state, such as s3, if the state is in a bucket. */}}
+{{- define "drover.bucket" -}}
+{{- regexFind "^(s3|gs|azblob)://" (toString .Values.autoscaler.config.state) | trimSuffix "://" -}}
+{{- end -}}
+
+{{/* drover.claimBinds returns whether the autoscaler gets a volume without naming a StorageClass. */}}
+{{- define "drover.claimBinds" -}}
+{{- $binds := dig "spec" "volumeName" "" (lookup "v1" "PersistentVolumeClaim" .Values.namespace "state-drover-autoscaler-0") -}}
+{{- range (lookup "storage.k8s.io/v1" "StorageClass" "" "").items -}}
+{{- $marks := pick (default dict .metadata.annotations) "storageclass.kubernetes.io/is-default-class" "storageclass.beta.kubernetes.io/is-default-class" -}}
+{{- /* EKS's class gp2 has this provisioner, which works only with the add-on for EBS. */ -}}
+{{- $noDriver := and (eq .provisioner "kubernetes.io/aws-ebs") (not (lookup "storage.k8s.io/v1" "CSIDriver" "" "ebs.csi.aws.com")) -}}
+{{- if and (has "true" (values $marks)) (not $noDriver) }}{{ $binds = true }}{{ end -}}
+{{- end -}}
+{{- if not $binds -}}
+{{- range (lookup "v1" "PersistentVolume" "" "").items -}}
+{{- if and (not .spec.storageClassName) (eq (dig "status" "phase" "" .) "Available") }}{{ $binds = true }}{{ end -}}
+{{- end -}}
+{{- end -}}
+{{- if $binds }}true{{ end -}}
+{{- end -}}

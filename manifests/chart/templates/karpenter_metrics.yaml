@@ -1,0 +1,54 @@
+{{- /* Lets the autoscaler find Karpenter's pods and read their metrics, which have prices and availability. */}}
+{{- if include "drover.nodePools" . }}
+{{- $namespace := (include "drover.config" (list . "autoscaler") | fromYaml).provider.karpenter.nodePools.namespace }}
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: drover-autoscaler-karpenter
+  namespace: {{ quote $namespace }}
+  labels:
+    app.kubernetes.io/part-of: drover
+rules:
+- apiGroups: [""]
+  resources: [pods]
+  verbs: [list]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: drover-autoscaler-karpenter
+  namespace: {{ quote $namespace }}
+  labels:
+    app.kubernetes.io/part-of: drover
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: drover-autoscaler-karpenter
+subjects:
+- kind: ServiceAccount
+  name: drover-autoscaler
+  namespace: {{ .Values.namespace }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: drover-autoscaler-karpenter
+  namespace: {{ .Values.namespace }}
+  labels:
+    app.kubernetes.io/part-of: drover
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: drover-autoscaler
+  policyTypes: [Egress]
+  egress:
+  - to:
+    - namespaceSelector:
+        matchLabels:
+          kubernetes.io/metadata.name: {{ quote $namespace }}
+      podSelector:
+        matchLabels:
+          app.kubernetes.io/name: karpenter
+    ports:
+    - {protocol: TCP, port: http-metrics}
+{{- end }}
