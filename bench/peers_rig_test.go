@@ -168,7 +168,7 @@ func (r *peerRound) run(scheduler string, counts []int, seed uint64) peerResult 
 	for name := range result.cpu {
 		result.cpu[name] -= cpu[name]
 	}
-	result.settled, result.settledPrice = r.observe(settleTime, result.least, prices)
+	result.settled, result.settledPrice = r.observe(time.Duration(size("DROVER_BENCH_PEERS_SETTLE", 60))*time.Second, result.least, prices)
 	if !r.peers.scaleDown {
 		return result
 	}

@@ -22,8 +22,6 @@ import (
 const (
 	// phaseLimit is the time-out for binding all pods. After it, the result is "never".
 	phaseLimit = 15 * time.Minute
-	// settleTime is the time after that without changes of the pods.
-	settleTime = time.Minute
 	// scaleDownTime is how long consolidation is observed after most pods were deleted.
 	scaleDownTime = 5 * time.Minute
 	// deletedPercent is the percentage of pods that are deleted from each ReplicaSet.
@@ -48,6 +46,7 @@ var peerZones = []string{"test-zone-a", "test-zone-b", "test-zone-c"}
 //   - DROVER_BENCH_PEERS_SIDES: names of peerSides (default: burstSides, and churnSides for the part with churn);
 //   - DROVER_BENCH_PEERS_PODS: numbers of pods (default: 500,2000,5000);
 //   - DROVER_BENCH_PEERS_ROUNDS (default: 3);
+//   - DROVER_BENCH_PEERS_SETTLE: the seconds for which the price is observed after all pods are bound (default: 60);
 //   - DROVER_BENCH_PEERS_SCALEDOWN: 0 leaves out the second phase, which takes five minutes a round;
 //   - DROVER_BENCH_PEERS_MINUTES, DROVER_BENCH_PEERS_SEED: the length and the seed of the load with churn (defaults: 20 and 1);
 //   - DROVER_BENCH_PEERS_LOGS: a folder that keeps all logs and configurations, and the price over time.
@@ -87,6 +86,7 @@ func BenchmarkPeers(b *testing.B) {
 			}
 			p.report(b, pods, sides, results)
 			checkRatio(b, "drover", boundColumn, burstTimeRatio, results)
+			checkRatio(b, "drover-karpenter", boundColumn, burstTimeRatio, results)
 			checkRatio(b, "drover", priceColumn, burstPriceRatio, results)
 		})
 	}
