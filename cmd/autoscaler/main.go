@@ -61,7 +61,7 @@ restart.`,
 		panic(err)
 	}
 	version.AddFlag(command)
-	command.AddCommand(newSimulate(), newOfferings())
+	command.AddCommand(newSimulate(), newOfferings(), newGiveBack())
 	if err := command.Execute(); err != nil {
 		fmt.Fprintln(os.Stderr, "drover-autoscaler:", err)
 		os.Exit(1)

@@ -84,6 +84,9 @@ func withoutFixed(all []capacity.Requirement) (out []capacity.Requirement) {
 
 // Unmet explains why the NodePool has no offerings among types. It names the first requirement that leaves none.
 func (p *Pool) Unmet(types []provider.Offering) string {
+	if p.Static {
+		return staticNote
+	}
 	partial := *p
 	for i, r := range p.requirements {
 		if partial.requirements = p.requirements[:i+1]; len(types) > 0 && len(partial.Offerings(types)) == 0 {

@@ -25,6 +25,8 @@ import (
 // this resource, which exceeds the limit. So Karpenter launches no node for the NodePool, and the user's own limits stay as they are.
 const LimitTakenOver = fleetv1alpha1.AnnotationTakenOver
 
+const staticNote = "spec.replicas: Drover does not manage a NodePool with a fixed number of nodes"
+
 // Pool is a NodePool.
 type Pool struct {
 	Name  string
@@ -102,7 +104,7 @@ func (p *Pool) read(object *unstructured.Unstructured) error {
 		return fmt.Errorf("spec.template.spec.nodeClassRef: %+v: group, kind and name are required", p.Class)
 	}
 	if p.Static = s.Replicas != nil; p.Static {
-		p.note("spec.replicas: %d: a NodePool with a fixed number of nodes stays with Karpenter", *s.Replicas)
+		p.note(staticNote)
 	}
 	if period := template.TerminationGracePeriod; period != "" {
 		p.note("spec.template.spec.terminationGracePeriod: %s: it applies when a node expires, is interrupted or is deleted. "+

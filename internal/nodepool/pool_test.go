@@ -118,7 +118,7 @@ func TestAPoolWithoutBudgetsHasKarpentersDefault(t *testing.T) {
 
 func TestAFieldThatIsNotHonouredIsNamed(t *testing.T) {
 	for _, c := range []struct{ template, spec, want string }{
-		{"", "replicas: 3", "spec.replicas: 3"},
+		{"", "replicas: 3", "spec.replicas"},
 		{"", "disruption: {novel: 1}", "spec.disruption.novel"},
 		{"", "disruption: {consolidationPolicy: Often}", `consolidationPolicy: "Often"`},
 		{"", `disruption: {budgets: [{nodes: "1", reasons: [Bored]}]}`, `budgets[0].reasons: "Bored"`},

@@ -96,3 +96,13 @@ func (in requirement) convert() (capacity.Requirement, error) {
 	}
 	return r, nil
 }
+
+// OwnLabels returns the keys of the user's labels in the NodePool's template and requirements.
+func (p *Pool) OwnLabels() (keys []string) {
+	for _, r := range p.requirements {
+		if !WellKnown(r.Key, p.Class) {
+			keys = append(keys, r.Key)
+		}
+	}
+	return keys
+}

@@ -102,7 +102,7 @@ func TestTheTemplateDependsOnTheNodeClass(t *testing.T) {
 }
 
 func TestATemplateChangesOnceWhenItsImagesFollowItsSpec(t *testing.T) {
-	k := &kind{}
+	k := &standalone{}
 	for i, step := range []struct {
 		spec, image          string
 		generation, observed int64
@@ -117,7 +117,7 @@ func TestATemplateChangesOnceWhenItsImagesFollowItsSpec(t *testing.T) {
 		class := &unstructured.Unstructured{Object: map[string]any{"spec": map[string]any{"userData": step.spec}, "status": map[string]any{
 			"amis": []any{step.image}, "conditions": []any{map[string]any{"type": "Ready", "status": "True", "observedGeneration": step.observed}}}}}
 		class.SetGeneration(step.generation)
-		if got := k.updateTemplate(class); got != step.changes {
+		if got := changesTemplate(k, class); got != step.changes {
 			t.Errorf("step %d: changed %v, want %v", i, got, step.changes)
 		}
 	}
@@ -126,7 +126,7 @@ func TestATemplateChangesOnceWhenItsImagesFollowItsSpec(t *testing.T) {
 // A cluster may have a hundred thousand events of pods when thousands of launches fail.
 func TestEventsOfPodsAreNotRead(t *testing.T) {
 	client := fake.NewSimpleDynamicClientWithCustomListKinds(runtime.NewScheme(), map[schema.GroupVersionResource]string{events: "EventList"})
-	k := &kind{client: client}
+	k := &claims{client: client}
 	for _, namespace := range []string{"default", "team"} {
 		event := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "v1", "kind": "Event", "message": "in " + namespace}}
 		event.SetName("m-1")
@@ -141,7 +141,7 @@ func TestEventsOfPodsAreNotRead(t *testing.T) {
 
 // Changes that do not affect new nodes must not replace all machines.
 func TestTheTemplateIgnoresUnrelatedChanges(t *testing.T) {
-	k := &kind{}
+	k := &standalone{}
 	for _, step := range []struct {
 		name, userData, subnet, group, ready string
 		images                               []any
@@ -160,7 +160,7 @@ func TestTheTemplateIgnoresUnrelatedChanges(t *testing.T) {
 			"spec": map[string]any{"userData": step.userData, "subnetSelectorTerms": []any{map[string]any{"id": step.subnet}}},
 			"status": map[string]any{"amis": step.images, "securityGroups": []any{map[string]any{"id": step.group}},
 				"conditions": []any{map[string]any{"type": "Ready", "status": step.ready}}}}}
-		if got := k.updateTemplate(class); got != step.changes {
+		if got := changesTemplate(k, class); got != step.changes {
 			t.Errorf("%s: changed %v, want %v", step.name, got, step.changes)
 		}
 	}
@@ -178,8 +178,9 @@ func TestNodeClaimsByCloud(t *testing.T) {
 		"karpenter.k8s.gcp":   {"team": "blue", fleetv1alpha1.LabelProvisioned: "true", labelNodePool: "drover"},
 	} {
 		client := fake.NewSimpleDynamicClient(runtime.NewScheme())
-		k := &kind{client: client, config: &configv1alpha1.KarpenterProvider{
-			NodeClass: configv1alpha1.NodeClassReference{Group: group}, TerminationGracePeriod: &metav1.Duration{}}}
+		k := &standalone{claims: &claims{client: client, config: &configv1alpha1.KarpenterProvider{
+			NodeClass: configv1alpha1.NodeClassReference{Group: group, Kind: "NodeClass", Name: "default"}}}}
+		want[group+"/nodeclass"] = "default" // Karpenter terminates only Nodes with this label
 		meta := metav1.ObjectMeta{Name: "m-1", Labels: map[string]string{fleetv1alpha1.LabelProvisioned: "m-1"}}
 		if err := k.Create(t.Context(), provider.Request{Labels: map[string]string{"team": "blue", corev1.LabelTopologyZone: "a"}}, meta); err != nil {
 			t.Fatal(err)
@@ -196,4 +197,9 @@ func TestNodeClaimsByCloud(t *testing.T) {
 			t.Errorf("%s: the requirements (-want +got):\n%s", group, diff)
 		}
 	}
+}
+
+func changesTemplate(k *standalone, class *unstructured.Unstructured) bool {
+	last := k.class.Load()
+	return k.setClass(class) && (last == nil || digest(last) != digest(k.class.Load()))
 }

@@ -134,12 +134,13 @@ offerings:
 	if err != nil {
 		t.Fatal(err)
 	}
-	k := &kind{catalogue: catalogue}
-	class := "default-1"
-	for _, want := range []string{"", "v1 default-1"} {
+	k := &standalone{claims: &claims{file: catalogue, config: &configv1alpha1.KarpenterProvider{}}}
+	class := object(t, "{metadata: {name: default}}")
+	for _, want := range []string{"", "v1 " + digest(class)} {
+		must(t, k.refresh())
 		if offerings, _ := k.Offerings(t.Context()); len(offerings) != 1 || offerings[0].Template != want || !offerings[0].StockUnknown {
 			t.Errorf("got offerings %v, want one with an unknown stock and template %q", offerings, want)
 		}
-		k.template.Store(&class)
+		k.setClass(class)
 	}
 }

@@ -3,6 +3,7 @@ package objects
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -18,10 +19,13 @@ import (
 	"k8s.io/utils/clock"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/autoscaler/provider/internal/work"
 	"github.com/drover-sh/drover/capacity"
 )
 
 var things = schema.GroupVersionResource{Group: "example.com", Version: "v1", Resource: "things"}
+
+var ours = map[string]string{"fleet.lucy.sh/provisioned": "true"}
 
 // thing is a Kind whose objects have their status in status.launched and status.failed.
 type thing struct{ dynamic.Interface }
@@ -48,6 +52,10 @@ func (thing) Deleted(_ context.Context, _ provider.Ref, object *unstructured.Uns
 
 func (thing) Offerings(context.Context) ([]provider.Offering, error) {
 	return []provider.Offering{{Offering: capacity.Offering{Name: "small", Domains: []capacity.Domain{{Name: "a"}}}}}, nil
+}
+
+func (thing) Releasing(object *unstructured.Unstructured) bool {
+	return object.GetAnnotations()["releasing"] != ""
 }
 
 func (thing) Run(context.Context, func()) {}
@@ -125,7 +133,8 @@ func TestADeletedObjectIsTerminated(t *testing.T) {
 	ref := provider.Ref{ID: "one", Cluster: "east"}
 	object := &unstructured.Unstructured{}
 	object.SetName(ref.ID)
-	object.SetAnnotations(map[string]string{annotationRequest: `{"ID":"one","Cluster":"east"}`})
+	object.SetLabels(ours)
+	object.SetAnnotations(map[string]string{work.AnnotationRequest: `{"ID":"one","Cluster":"east"}`})
 	p.seen(object, false)
 	if err := p.Terminate(t.Context(), ref); err != nil {
 		t.Fatal(err)
@@ -141,7 +150,8 @@ func TestALaunchFailsWhenItsObjectIsDeleted(t *testing.T) {
 	object := &unstructured.Unstructured{}
 	object.SetName("one")
 	object.SetDeletionTimestamp(&metav1.Time{Time: time.Now()})
-	object.SetAnnotations(map[string]string{annotationRequest: `{"ID":"one","Cluster":"east"}`, "why": "no stock"})
+	object.SetLabels(ours)
+	object.SetAnnotations(map[string]string{work.AnnotationRequest: `{"ID":"one","Cluster":"east"}`, "why": "no stock"})
 	p.seen(object, false)
 	if e := next(t, events); e.Type != provider.LaunchFailed || e.Message != "no stock" {
 		t.Errorf("the event is %+v, want that the launch has failed", e)
@@ -159,7 +169,8 @@ func TestADeletionConflictsWithANewFinalizer(t *testing.T) {
 	object.SetGroupVersionKind(things.GroupVersion().WithKind("Thing"))
 	object.SetName("one")
 	object.SetResourceVersion("1")
-	object.SetAnnotations(map[string]string{annotationRequest: `{"ID":"one","Cluster":"east"}`})
+	object.SetLabels(ours)
+	object.SetAnnotations(map[string]string{work.AnnotationRequest: `{"ID":"one","Cluster":"east"}`})
 	client := fake.NewSimpleDynamicClient(runtime.NewScheme(), object)
 	deletions := 0
 	client.PrependReactor("delete", things.Resource, func(action clienttesting.Action) (bool, runtime.Object, error) {
@@ -180,5 +191,36 @@ func TestADeletionConflictsWithANewFinalizer(t *testing.T) {
 	ref := provider.Ref{ID: "one", Cluster: "east"}
 	if err := errors.Join(p.Terminate(t.Context(), ref), p.reconcile(t.Context(), ref)); err != nil || deletions != 2 {
 		t.Errorf("%d deletions, error %v; want a second one after the conflict", deletions, err)
+	}
+}
+
+// The pods of a machine that another controller has got back still run. So a late Terminate must not delete it, now or after the next takeover.
+func TestAMachineThatIsGivenBackIsNotTerminated(t *testing.T) {
+	for _, complete := range []bool{false, true} {
+		object := &unstructured.Unstructured{Object: map[string]any{"status": map[string]any{"launched": true}}}
+		object.SetGroupVersionKind(things.GroupVersion().WithKind("Thing"))
+		object.SetName("one")
+		client := fake.NewSimpleDynamicClient(runtime.NewScheme(), object.DeepCopy())
+		p, err := New(Options{Kind: thing{client}, Client: client, Resource: things, Namespaces: map[string]string{"east": ""}, Clock: clock.RealClock{}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer p.queue.ShutDown()
+		var got []provider.EventType
+		p.sink = func(e provider.Event) { got = append(got, e.Type) }
+		object.SetLabels(ours)
+		object.SetAnnotations(map[string]string{work.AnnotationRequest: `{"ID":"one","Cluster":"east"}`, "releasing": "true"})
+		p.seen(object, false)
+		p.seen(object, complete) // for the informer, an object that loses the label is deleted
+		ref := provider.Ref{ID: "one", Cluster: "east"}
+		err = errors.Join(p.Terminate(t.Context(), ref), p.reconcile(t.Context(), ref))
+		p.seen(object, false)
+		if err := errors.Join(err, p.reconcile(t.Context(), ref)); err != nil {
+			t.Fatal(err)
+		}
+		_, err = client.Resource(things).Get(t.Context(), "one", metav1.GetOptions{})
+		if want := []provider.EventType{provider.Released, provider.Launched, provider.InventoryChanged}; err != nil || !slices.Equal(got, want) {
+			t.Errorf("complete %v: the events are %v, want %v; reading the object: %v", complete, got, want, err)
+		}
 	}
 }

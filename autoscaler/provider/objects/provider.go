@@ -53,6 +53,18 @@ type Kind interface {
 	Run(ctx context.Context, changed func())
 }
 
+// describer is a Kind whose machines may differ from their requests.
+type describer interface {
+	// Describe sets the offering that was launched, and Outdated. It does not modify the maps of the instance.
+	Describe(object *unstructured.Unstructured, instance *provider.Instance)
+}
+
+// releaser is a Kind that hands machines to another controller, by removing their label and their request.
+type releaser interface {
+	// Releasing reports whether that is about to happen to an object. It must not be deleted then.
+	Releasing(object *unstructured.Unstructured) bool
+}
+
 // Status is the status of a machine.
 type Status struct {
 	Launched bool
@@ -103,6 +115,10 @@ type machine struct {
 	// sent is the type of the last event. announce: it has to be repeated.
 	sent     provider.EventType
 	announce bool
+	// found: the object was seen without a call of Launch, and the autoscaler was not asked to list the machines since.
+	found bool
+	// outdated is the last known value of Instance.Outdated.
+	outdated string
 }
 
 // end is how a machine ended.
@@ -204,16 +220,23 @@ func (p *Provider) List(_ context.Context, cluster string) (out []provider.Insta
 		if ref.Cluster != cluster || m.failed != "" || m.object == nil && m.terminating {
 			continue
 		}
-		instance := provider.Instance{Request: m.Request}
-		if m.object != nil {
-			status := p.Status(m.object)
-			instance.Launched, instance.ProviderID, instance.NodeName = status.Launched, status.ProviderID, status.NodeName
-			instance.Interrupted = m.interrupted()
-		}
-		out = append(out, instance)
+		out = append(out, p.instance(m))
 	}
 	slices.SortFunc(out, func(a, b provider.Instance) int { return strings.Compare(a.ID, b.ID) })
 	return out, nil
+}
+
+func (p *Provider) instance(m *machine) provider.Instance {
+	instance := provider.Instance{Request: m.Request}
+	if m.object != nil {
+		status := p.Status(m.object)
+		instance.Launched, instance.ProviderID, instance.NodeName = status.Launched, status.ProviderID, status.NodeName
+		instance.Interrupted = m.interrupted()
+		if d, is := p.Kind.(describer); is && status.Launched {
+			d.Describe(m.object, &instance)
+		}
+	}
+	return instance
 }
 
 // interrupted reports whether others have deleted the object.
@@ -238,9 +261,9 @@ func (p *Provider) seen(obj any, deleted bool) {
 	case m == nil && deleted:
 		return
 	case m == nil:
-		// It was found after a restart, or created by a call that seemed to fail.
+		// It was found after a restart, taken over, or created by a call that seemed to fail.
 		_, ended := p.ended[request.Ref]
-		m = &machine{Request: request, terminating: ended}
+		m = &machine{Request: request, terminating: ended, found: true}
 		p.machines[request.Ref] = m
 	case deleted && m.object != nil && m.object.GetUID() != object.GetUID():
 		return

@@ -15,6 +15,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/autoscaler/provider/internal/work"
 )
 
 // reconcile performs the next step for a machine. The informer triggers it for every change of the object.
@@ -38,17 +39,13 @@ func (p *Provider) reconcile(ctx context.Context, ref provider.Ref) error {
 		status = p.Status(m.object)
 	}
 	switch {
-	case m.deleted:
+	case m.deleted && m.object.GetDeletionTimestamp() != nil:
 		return p.end(ctx, &m, status)
 	case m.object == nil && ended && !m.terminating:
 		p.remove(ref, last.event)
 		return nil
-	case m.object == nil && (m.terminating || m.failed != ""):
-		object, err := p.read(ctx, ref) // the informer may be behind
-		if err != nil || object != nil {
-			return err
-		}
-		return p.end(ctx, &m, status)
+	case m.deleted, m.object == nil && (m.terminating || m.failed != ""):
+		return p.missing(ctx, &m, status)
 	case m.object == nil:
 		return p.create(ctx, &m)
 	case m.object.GetDeletionTimestamp() != nil:
@@ -63,6 +60,8 @@ func (p *Provider) reconcile(ctx context.Context, ref provider.Ref) error {
 				p.fail(&m, why)
 			}
 		}
+	case m.terminating && p.releasing(m.object):
+		p.release(ref)
 	case m.terminating || m.failed != "":
 		err := deleteObject(ctx, p.objects(ref), m.object)
 		if apierrors.IsNotFound(err) {
@@ -73,12 +72,58 @@ func (p *Provider) reconcile(ctx context.Context, ref provider.Ref) error {
 	case status.Failed != "":
 		p.fail(&m, status.Failed)
 	case status.Launched: // even if others of its group are not: its Node may get pods from now on
-		p.send(&m, provider.Event{Type: provider.Launched, Ref: ref, ProviderID: status.ProviderID, NodeName: status.NodeName})
+		p.launched(&m)
 	}
 	if m.failed != "" { // the object is being deleted, so it is never launched, even after a restart
 		p.send(&m, provider.Event{Type: provider.LaunchFailed, Ref: ref, Message: m.failed})
 	}
 	return nil
+}
+
+// launched reports a machine that exists. What an event cannot tell, the autoscaler gets from List.
+func (p *Provider) launched(m *machine) {
+	instance := p.instance(m)
+	event := provider.Event{Type: provider.Launched, Ref: m.Ref, ProviderID: instance.ProviderID, NodeName: instance.NodeName}
+	if instance.Offering != m.Offering {
+		event.Offering = instance.Offering
+	}
+	p.send(m, event)
+	if m.found || m.outdated != instance.Outdated {
+		p.mu.Lock()
+		p.machines[m.Ref].found, p.machines[m.Ref].outdated = false, instance.Outdated
+		p.mu.Unlock()
+		p.sink(provider.Event{Type: provider.InventoryChanged, Ref: provider.Ref{Cluster: m.Cluster}})
+	}
+}
+
+// missing handles a machine whose object the informer does not have. The informer may be behind, or the object may have lost its label.
+func (p *Provider) missing(ctx context.Context, m *machine, status Status) error {
+	object, err := p.read(ctx, m.Ref)
+	if err != nil {
+		return err
+	}
+	if object == nil {
+		return p.end(ctx, m, status)
+	}
+	if _, ours := requestOf(object); !ours && m.failed != "" {
+		p.remove(m.Ref, provider.Event{Type: provider.LaunchFailed, Ref: m.Ref, Message: m.failed})
+	} else if !ours {
+		p.release(m.Ref)
+	}
+	return nil
+}
+
+func (p *Provider) releasing(object *unstructured.Unstructured) bool {
+	r, is := p.Kind.(releaser)
+	return is && r.Releasing(object)
+}
+
+// release forgets a machine. It does not count as ended, as it may be taken over again.
+func (p *Provider) release(ref provider.Ref) {
+	p.mu.Lock()
+	delete(p.machines, ref)
+	p.mu.Unlock()
+	p.sink(provider.Event{Type: provider.Released, Ref: ref})
 }
 
 func (p *Provider) objects(ref provider.Ref) dynamic.ResourceInterface {
@@ -127,12 +172,14 @@ func (p *Provider) create(ctx context.Context, m *machine) error {
 		p.fail(m, why)
 		return nil
 	}
-	annotation, err := json.Marshal(m.Request)
+	stored := m.Request
+	stored.Alternatives = nil // they matter only now, and may be many
+	annotation, err := json.Marshal(stored)
 	if err != nil {
 		return err
 	}
 	err = p.Create(ctx, m.Request, metav1.ObjectMeta{Name: m.ID, Namespace: p.Namespaces[m.Cluster],
-		Labels: map[string]string{fleetv1alpha1.LabelProvisioned: m.ID}, Annotations: map[string]string{annotationRequest: string(annotation)}})
+		Labels: map[string]string{fleetv1alpha1.LabelProvisioned: m.ID}, Annotations: map[string]string{work.AnnotationRequest: string(annotation)}})
 	switch {
 	case apierrors.IsAlreadyExists(err):
 		object, err := p.read(ctx, m.Ref)
@@ -210,11 +257,9 @@ func (p *Provider) send(m *machine, event provider.Event) {
 	}
 }
 
-// annotationRequest has the machine's request, as JSON.
-const annotationRequest = "fleet.lucy.sh/request"
-
 // requestOf returns the request of an object, and false if the provider has not created it.
 func requestOf(object *unstructured.Unstructured) (request provider.Request, ours bool) {
-	err := json.Unmarshal([]byte(object.GetAnnotations()[annotationRequest]), &request)
-	return request, err == nil && request.ID == object.GetName()
+	err := json.Unmarshal([]byte(object.GetAnnotations()[work.AnnotationRequest]), &request)
+	_, labelled := object.GetLabels()[fleetv1alpha1.LabelProvisioned]
+	return request, err == nil && labelled && request.ID == object.GetName()
 }

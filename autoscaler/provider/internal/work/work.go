@@ -16,6 +16,9 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider"
 )
 
+// AnnotationRequest is on the object of a machine. It has the machine's request, as JSON.
+const AnnotationRequest = "fleet.lucy.sh/request"
+
 // Queue hands each machine to one worker at a time.
 type Queue struct {
 	workqueue.TypedRateLimitingInterface[provider.Ref]

@@ -1,0 +1,68 @@
+package karpenter
+
+import (
+	"cmp"
+	"maps"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/drover-sh/drover/autoscaler/provider"
+)
+
+// inventory is the offerings at one moment. It is not modified once it is stored.
+type inventory struct {
+	offerings []provider.Offering
+	byName    map[string]*provider.Offering
+	byLaunch  map[launch]*provider.Offering
+	// unready is why a node class cannot be used, by its name.
+	unready map[string]string
+	// templates are those in the offerings file, by offering.
+	templates map[string]string
+}
+
+// launch identifies the offering of a NodeClaim that was launched. family is its NodePool, or else the value of Interchangeable.
+type launch struct{ family, instanceType, capacityType, reservation string }
+
+func launchOf(family string, labels map[string]string) launch {
+	return launch{family, labels[corev1.LabelInstanceTypeStable], cmp.Or(labels[labelCapacityType], "on-demand"), labels[labelReservation]}
+}
+
+func newInventory(offerings []provider.Offering, family func(*provider.Offering) string) *inventory {
+	v := &inventory{offerings: offerings, byName: map[string]*provider.Offering{}, byLaunch: map[launch]*provider.Offering{}}
+	for i := range offerings {
+		o := &offerings[i]
+		v.byName[o.Name], v.byLaunch[launchOf(family(o), o.Labels)] = o, o
+	}
+	return v
+}
+
+// labelsIn returns the labels of an offering's nodes in a domain.
+func labelsIn(o *provider.Offering, domain string) map[string]string {
+	labels := maps.Clone(o.Labels)
+	for _, d := range o.Domains {
+		if d.Name == domain {
+			maps.Copy(labels, d.Labels)
+		}
+	}
+	return labels
+}
+
+// takeOn changes an instance to the offering that its NodeClaim has. The cloud may have chosen one of the alternatives, and a machine
+// becomes on-demand when its reservation ends.
+func (v *inventory) takeOn(family string, claim *unstructured.Unstructured, instance *provider.Instance) {
+	labels := claim.GetLabels()
+	launched := launchOf(family, labels)
+	o := v.byLaunch[launched]
+	if o == nil || v.byName[instance.Offering] != nil && launched == launchOf(family, instance.Labels) {
+		return
+	}
+	allocatable := o.Allocatable.Clone()
+	for _, name := range o.OnRequest {
+		if instance.Allocatable[name] == 0 {
+			delete(allocatable, name)
+		}
+	}
+	instance.Offering, instance.Allocatable, instance.Labels = o.Name, allocatable, labelsIn(o, instance.Domain)
+	maps.Copy(instance.Labels, labels)
+}

@@ -1,0 +1,137 @@
+package karpenter
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/autoscaler/provider/internal/work"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/nodepool"
+)
+
+const (
+	kindNodePool = "NodePool"
+	// handover is the time for the side that gives up a NodePool to notice it. Karpenter finishes the launches that it is planning, and
+	// the manager reports the demand without the NodePool's pods.
+	handover = 5 * time.Second
+	// callTimeout bounds a call to the API server or to Karpenter.
+	callTimeout = 15 * time.Second
+)
+
+// poolOf returns the NodePool of a NodeClaim; empty if it has none. The label alone does not tell, as some cloud providers always set it.
+func poolOf(claim *unstructured.Unstructured) string {
+	if slices.ContainsFunc(items(claim.Object, "metadata", "ownerReferences"), func(owner map[string]any) bool { return owner["kind"] == kindNodePool }) {
+		return label(claim, labelNodePool)
+	}
+	return ""
+}
+
+// members moves the NodeClaims and Nodes of NodePools between Karpenter and Drover. The pods on a marked Node count as demand, so the
+// autoscaler would launch another machine for them if it did not have the Node's. That is why a NodeClaim is marked first and unmarked last.
+type members struct {
+	*claims
+	// leaving has, for each NodeClaim that is given back, since when its Node is unmarked.
+	leaving map[string]time.Time
+}
+
+func newMembers(k *claims) *members { return &members{claims: k} }
+
+// step makes the next change for each NodeClaim of the NodePools in taken, and reports whether none is needed any more.
+func (m *members) step(ctx context.Context, taken map[string]bool, allClaims, allNodes byName) (done bool, err error) {
+	var writes errgroup.Group
+	writes.SetLimit(16)
+	done, now, leaving := true, m.clock.Now(), map[string]time.Time{}
+	write := func(resource schema.GroupVersionResource, object *unstructured.Unstructured, change func(*unstructured.Unstructured) error) {
+		done = false
+		writes.Go(func() error { return patch(ctx, m.client, resource, object, change) })
+	}
+	for name, claim := range allClaims {
+		take, known := taken[poolOf(claim)]
+		node := allNodes[text(claim.Object, "status", "nodeName")]
+		switch {
+		case !known || claim.GetDeletionTimestamp() != nil:
+		case take && !marked(claim):
+			if m.Status(claim).Launched { // before that, it has no instance type
+				write(nodeClaims, claim, m.adopt)
+			}
+		case take:
+			if node != nil && (!marked(node) || annotation(node, capacity.AnnotationDoNotDisrupt) != "true") {
+				write(nodes, node, func(node *unstructured.Unstructured) error { mark(node); return nil })
+			}
+		case node != nil && marked(node):
+			write(nodes, node, unmarkNode)
+		case marked(claim):
+			if leaving[name] = m.leaving[name]; leaving[name].IsZero() {
+				leaving[name] = now
+			}
+			if now.Sub(leaving[name]) >= handover {
+				write(nodeClaims, claim, unmark)
+			}
+		}
+	}
+	m.leaving = leaving
+	return done && len(leaving) == 0, writes.Wait()
+}
+
+// adopt marks a NodeClaim of Karpenter, and gives it the request that would have launched it.
+func (m *members) adopt(claim *unstructured.Unstructured) error {
+	mark(claim)
+	labels := claim.GetLabels()
+	instance := provider.Instance{Request: provider.Request{Ref: provider.Ref{ID: claim.GetName(), Cluster: m.config.Cluster},
+		Domain: labels[corev1.LabelTopologyZone], Labels: labels, RequestedAt: claim.GetCreationTimestamp().Time}}
+	m.current.Load().takeOn(poolOf(claim), claim, &instance)
+	if instance.Offering == "" { // the NodePool no longer allows its type
+		instance.Offering = nodepool.Name(poolOf(claim), labels[corev1.LabelInstanceTypeStable])
+	}
+	// The manager waits for the devices in a request, and a Node need not advertise those that no pod has asked for.
+	instance.Allocatable = amounts(claim.Object, "status", "allocatable")
+	requested := amounts(claim.Object, "spec", "resources", "requests")
+	maps.DeleteFunc(instance.Allocatable, func(name corev1.ResourceName, _ int64) bool {
+		return strings.Contains(string(name), "/") && requested[name] == 0
+	})
+	for _, t := range items(claim.Object, "spec", "taints") {
+		instance.Taints = append(instance.Taints, corev1.Taint{Key: text(t, "key"), Value: text(t, "value"), Effect: corev1.TaintEffect(text(t, "effect"))})
+	}
+	data, err := json.Marshal(instance.Request)
+	claim.SetAnnotations(with(claim.GetAnnotations(), work.AnnotationRequest, string(data)))
+	return err
+}
+
+// census describes the NodeClaims of a NodePool.
+type census struct {
+	// starting: one is not initialized yet, so its pods are still pending. unadopted: one is still Karpenter's.
+	starting, unadopted bool
+	// reserved counts them by reservation.
+	reserved map[string]int32
+}
+
+func countClaims(all byName) map[string]census {
+	out := map[string]census{}
+	for _, claim := range all {
+		pool := poolOf(claim)
+		c := out[pool]
+		if claim.GetDeletionTimestamp() == nil {
+			c.starting = c.starting || condition(claim, "Initialized").Status != metav1.ConditionTrue
+			c.unadopted = c.unadopted || !marked(claim)
+		}
+		if id := label(claim, labelReservation); id != "" {
+			if c.reserved == nil {
+				c.reserved = map[string]int32{}
+			}
+			c.reserved[id]++
+		}
+		out[pool] = c
+	}
+	return out
+}

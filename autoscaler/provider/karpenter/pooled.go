@@ -1,0 +1,113 @@
+package karpenter
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/internal/nodepool"
+)
+
+// pooled launches the offerings of NodePools. Its NodeClaims are like Karpenter's own, so Karpenter reports their drift, lets them expire,
+// and can continue with them when it gets the NodePool back.
+type pooled struct {
+	*claims
+	// pools has all NodePools by name, as the inventory was made from them.
+	pools atomic.Pointer[map[string]poolView]
+}
+
+type poolView struct {
+	object *unstructured.Unstructured
+	parsed *nodepool.Pool
+	taken  bool
+}
+
+func (k *pooled) pool(name string) (view poolView) {
+	if all := k.pools.Load(); all != nil {
+		view = (*all)[name]
+	}
+	return view
+}
+
+// Run implements objects.Kind. It follows NodePools, node classes and prices.
+func (k *pooled) Run(ctx context.Context, changed func()) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	w := newWatches(k.claims, &running)
+	t := &takeover{kind: k, watches: w, changed: changed, pools: map[string]*poolState{}, members: newMembers(k.claims),
+		types: &instanceTypes{watches: w, prices: &prices{claims: k.claims}}, notices: &notices{claims: k.claims}}
+	running.Go(func() { t.types.prices.run(ctx, w.wake) })
+	if k.file != nil {
+		running.Go(func() { k.file.Run(ctx, w.wake) })
+	}
+	w.loop(ctx, func() error { return t.pass(ctx) })
+}
+
+// Create implements objects.Kind.
+func (k *pooled) Create(ctx context.Context, request provider.Request, meta metav1.ObjectMeta) error {
+	name := request.Labels[labelNodePool]
+	pool, offering := k.pool(name), k.current.Load().byName[request.Offering]
+	if !pool.taken || offering == nil {
+		return apierrors.NewBadRequest(fmt.Sprintf("NodePool %q is not taken over, or no longer offers %s", name, request.Offering))
+	}
+	template, _, _ := unstructured.NestedMap(pool.object.Object, "spec", "template") // a copy
+	spec, _ := template["spec"].(map[string]any)
+	for _, r := range items(spec, "requirements") {
+		delete(r, "minValues") // the planner has chosen the alternatives by it
+	}
+	labels, _, _ := unstructured.NestedStringMap(template, "metadata", "labels")
+	maps.Copy(meta.Labels, labels)
+	for _, key := range pool.parsed.OwnLabels() {
+		if value, has := request.Labels[key]; has && labels[key] == "" {
+			meta.Labels[key] = value
+		}
+	}
+	meta.Labels[labelNodePool] = name
+	annotations, _, _ := unstructured.NestedStringMap(template, "metadata", "annotations")
+	maps.Copy(meta.Annotations, annotations)
+	for _, key := range []string{"karpenter.sh/nodepool-hash", "karpenter.sh/nodepool-hash-version"} {
+		if value := annotation(pool.object, key); value != "" {
+			meta.Annotations[key] = value
+		}
+	}
+	meta.OwnerReferences = []metav1.OwnerReference{{APIVersion: pool.object.GetAPIVersion(), Kind: kindNodePool, Name: name, UID: pool.object.GetUID()}}
+	mark(&meta)
+	return k.create(ctx, request, pool.parsed.Class, meta, spec)
+}
+
+// Describe implements an optional method of objects.Kind.
+func (k *pooled) Describe(claim *unstructured.Unstructured, instance *provider.Instance) {
+	pool := poolOf(claim)
+	if !k.pool(pool).taken {
+		return
+	}
+	k.current.Load().takeOn(pool, claim, instance)
+	instance.Outdated = outdated(claim, k.clock.Now())
+}
+
+// outdated returns why a NodeClaim of a NodePool has to be replaced. Karpenter deletes an expired one without regard to budgets, and
+// without a replacement that is Ready. So it is outdated in the last tenth of its life, but for at most a day.
+func outdated(claim *unstructured.Unstructured, now time.Time) string {
+	if c := condition(claim, "Drifted"); c.Status == metav1.ConditionTrue {
+		return "it has drifted: " + c.Reason
+	}
+	life, err := time.ParseDuration(text(claim.Object, "spec", "expireAfter")) // or Never
+	if end := claim.GetCreationTimestamp().Add(life); err == nil && end.Sub(now) <= min(life/10, 24*time.Hour) {
+		return "it expires at " + end.UTC().Format(time.RFC3339)
+	}
+	return ""
+}
+
+// Releasing implements an optional method of objects.Kind.
+func (k *pooled) Releasing(claim *unstructured.Unstructured) bool {
+	pool := k.pool(poolOf(claim))
+	return pool.object != nil && !pool.taken
+}

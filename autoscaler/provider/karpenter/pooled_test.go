@@ -1,0 +1,102 @@
+package karpenter
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/nodepool"
+)
+
+var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
+
+// stateOf returns a NodePool with a limit of 8 cores, and one offering with 4.
+func stateOf(t *testing.T, capacityType string, stock int32, usedCores int) *poolState {
+	pool := object(t, `{metadata: {name: p}, spec: {limits: {cpu: 8}, template: {spec: {nodeClassRef: {group: g, kind: K, name: c}}}},
+		status: {resources: {cpu: "%d"}}}`, usedCores)
+	parsed, err := nodepool.Parse(pool)
+	must(t, err)
+	return &poolState{poolView: poolView{object: pool, parsed: parsed}, types: &classTypes{}, offerings: parsed.Offerings([]provider.Offering{{Offering: capacity.Offering{
+		Name: "m", Labels: map[string]string{labelCapacityType: capacityType, labelReservation: "cr-1"}, Capacity: capacity.Resources{"cpu": 4000},
+		Domains: []capacity.Domain{{Name: "a", Available: stock}}}}})}
+}
+
+func expectStock(t *testing.T, when string, s *poolState, after time.Duration, count census, want string) {
+	t.Helper()
+	s.update(noon.Add(after), count)
+	var got []string
+	for _, o := range s.offered() {
+		got = append(got, fmt.Sprint(map[bool]string{true: "Drover ", false: "Karpenter "}[o.LaunchedBy == ""], o.Domains[0].Available))
+	}
+	if strings.Join(got, ", ") != want {
+		t.Errorf("%s: the stock is %q, want %q", when, got, want)
+	}
+}
+
+func TestOnlyOneSideLaunchesForANodePool(t *testing.T) {
+	s := stateOf(t, "spot", 9, 0)
+	expectStock(t, "at first", s, 0, census{}, "Karpenter 9")
+	s.wanted = true
+	expectStock(t, "before it is blocked", s, time.Hour, census{}, "Drover 0, Karpenter 9")
+	must(t, block(s.object, noon))
+	expectStock(t, "while Karpenter may still plan", s, time.Second, census{}, "Drover 0, Karpenter 9")
+	expectStock(t, "while Karpenter launches", s, handover, census{unadopted: true}, "Drover 0, Karpenter 9")
+	expectStock(t, "after the handover", s, handover, census{}, "Drover 9")
+	s.types.problem = "not Ready"
+	expectStock(t, "with a broken node class", s, time.Hour, census{}, "Drover 0")
+	s.types.problem = ""
+	must(t, unblock(s.object))
+	expectStock(t, "after kubectl replace", s, time.Hour, census{}, "Drover 0, Karpenter 9")
+	s.wanted = false
+	expectStock(t, "when it is given back", s, time.Hour, census{}, "Karpenter 9")
+}
+
+func TestPodsAreNotLeftToANodePoolAtItsLimit(t *testing.T) {
+	expectStock(t, "with room", stateOf(t, "spot", 9, 4), 0, census{}, "Karpenter 9")
+	expectStock(t, "while the last node starts", stateOf(t, "spot", 9, 8), 0, census{starting: true}, "Karpenter 9")
+	expectStock(t, "without room", stateOf(t, "spot", 9, 6), 0, census{}, "")
+}
+
+func TestAFullReservationKeepsItsSizeWhenAMachineEnds(t *testing.T) {
+	s := stateOf(t, "reserved", 0, 0)
+	s.wanted = true
+	must(t, block(s.object, noon))
+	expectStock(t, "when full", s, time.Hour, census{reserved: map[string]int32{"cr-1": 2}}, "Drover 2")
+	expectStock(t, "with one less", s, time.Hour, census{reserved: map[string]int32{"cr-1": 1}}, "Drover 2")
+}
+
+func TestAMachineIsOutdatedBeforeItExpires(t *testing.T) {
+	for _, c := range []struct {
+		life  string
+		hours time.Duration
+		want  bool
+	}{{"Never", 9999, false}, {"720h", 695, false}, {"720h", 696, true}, {"10h", 8, false}, {"10h", 9, true}} {
+		claim := object(t, "{metadata: {creationTimestamp: %q}, spec: {expireAfter: %s}}", noon.Format(time.RFC3339), c.life)
+		if got := outdated(claim, noon.Add(c.hours*time.Hour)); (got != "") != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
+
+func TestANodeIsGivenBackAsTheUserHadIt(t *testing.T) {
+	const (
+		protected = `{metadata: {labels: {a: b}, annotations: {karpenter.sh/do-not-disrupt: "true"}}, spec: {unschedulable: true}}`
+		plain     = `{metadata: {labels: {a: b}, annotations: {c: d}}, spec: {taints: [{key: gpu, effect: NoSchedule}]}}`
+		draining  = `{metadata: {labels: {a: b, fleet.lucy.sh/machine: m}, annotations: {c: d, fleet.lucy.sh/cordoned-by-reclaim: r}},
+			spec: {unschedulable: true, taints: [{key: gpu, effect: NoSchedule}, {key: fleet.lucy.sh/reclaiming}, {key: fleet.lucy.sh/retiring}]}}`
+	)
+	for before, after := range map[string]string{protected: protected, plain: plain, draining: plain} {
+		node := object(t, "%s", before)
+		mark(node)
+		mark(node)
+		must(t, unmarkNode(node))
+		if diff := cmp.Diff(object(t, "%s", after), node); diff != "" {
+			t.Errorf("-want +got:\n%s", diff)
+		}
+	}
+}

@@ -1,0 +1,165 @@
+package karpenter
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"reflect"
+	"sync"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/internal/ec2"
+)
+
+const (
+	// The label and the port name of Karpenter's pods, as in its chart.
+	karpenterPods = "app.kubernetes.io/name=karpenter"
+	metricsPort   = "http-metrics"
+	// staleAfter is longer than a new leader of Karpenter needs to publish prices.
+	staleAfter = 3 * time.Minute
+)
+
+// direct ignores the proxy in the environment, which is for addresses outside of the cluster.
+var direct = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: callTimeout}
+
+// prices follows the prices and the availability in the metrics of Karpenter on AWS. Only its leader has them. While there is none, the
+// last ones stay valid.
+type prices struct {
+	*claims
+	mu     sync.Mutex
+	market *ec2.Market
+	// failure is the error of the last attempt, and goodAt the time of the last success, or else of the start.
+	failure error
+	goodAt  time.Time
+	// overlays are notes about NodeOverlays.
+	overlays []string
+}
+
+func (p *prices) run(ctx context.Context, changed func()) {
+	for ctx.Err() == nil {
+		p.refresh(ctx)
+		changed()
+		select {
+		case <-ctx.Done():
+		case <-p.clock.After(p.config.NodePools.PricePeriod.Duration):
+		}
+	}
+}
+
+func (p *prices) refresh(ctx context.Context) {
+	market, err := p.read(ctx)
+	overlays := p.readOverlays(ctx)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.failure, p.overlays = err, overlays; err == nil || p.goodAt.IsZero() {
+		p.goodAt = p.clock.Now()
+	}
+	if err == nil && !reflect.DeepEqual(market, p.market) {
+		p.market = market
+	}
+}
+
+// get returns the last prices. The pointer changes when they do.
+func (p *prices) get() (*ec2.Market, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case p.market != nil:
+		return p.market, nil
+	case p.failure == nil:
+		return nil, fmt.Errorf("prices: %w", errNotListed)
+	}
+	return nil, p.failure
+}
+
+// expected reports whether there are no prices yet, but may be soon: Karpenter may be starting, too.
+func (p *prices) expected() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.market == nil && p.clock.Since(p.goodAt) <= staleAfter
+}
+
+// notes returns how Drover's view of the instance types of a node class may differ from Karpenter's.
+func (p *prices) notes(class configv1alpha1.NodeClassReference) []string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if class.Group == groupAWS && p.failure != nil && p.clock.Since(p.goodAt) > staleAfter {
+		return append([]string{fmt.Sprintf("Drover plans with the prices of %s: %v", p.goodAt.UTC().Format(time.RFC3339), p.failure)}, p.overlays...)
+	}
+	return p.overlays
+}
+
+// read asks Karpenter's pods until one has prices.
+func (p *prices) read(ctx context.Context) (*ec2.Market, error) {
+	namespace := p.config.NodePools.Namespace
+	listCtx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	list, err := p.client.Resource(pods).Namespace(namespace).List(listCtx, metav1.ListOptions{LabelSelector: karpenterPods})
+	if err != nil {
+		return nil, fmt.Errorf("listing Karpenter's pods: %w", err)
+	}
+	for i := range list.Items {
+		if address := metricsAddress(&list.Items[i]); address != "" {
+			market, failure := scrape(ctx, address)
+			if failure == nil {
+				return market, nil
+			}
+			err = errors.Join(err, fmt.Errorf("reading prices from pod %s: %w", list.Items[i].GetName(), failure))
+		}
+	}
+	if err == nil {
+		err = fmt.Errorf("provider.karpenter.nodePools.namespace: %q has no running pod with the label %s and the port %s", namespace, karpenterPods, metricsPort)
+	}
+	return nil, err
+}
+
+// metricsAddress is empty for a pod that serves no metrics. One that has ended keeps its IP address, which another pod may have now.
+func metricsAddress(pod *unstructured.Unstructured) string {
+	ip, phase := text(pod.Object, "status", "podIP"), text(pod.Object, "status", "phase")
+	for _, container := range items(pod.Object, "spec", "containers") {
+		for _, port := range items(container, "ports") {
+			if port["name"] == metricsPort && ip != "" && phase != "Failed" && phase != "Succeeded" {
+				return net.JoinHostPort(ip, fmt.Sprint(port["containerPort"]))
+			}
+		}
+	}
+	return ""
+}
+
+func scrape(ctx context.Context, address string) (*ec2.Market, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/metrics", nil)
+	if err != nil {
+		return nil, err
+	}
+	response, err := direct.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("%s: %s", request.URL, response.Status)
+	}
+	return ec2.ReadMetrics(response.Body)
+}
+
+// readOverlays returns a note for each NodeOverlay that adds resources. The metrics do not show these.
+func (p *prices) readOverlays(ctx context.Context) (notes []string) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	list, err := p.client.Resource(nodeOverlays).List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return nil // the kind is optional
+	}
+	for _, overlay := range list.Items {
+		if spec, _ := overlay.Object["spec"].(map[string]any); spec["capacity"] != nil {
+			notes = append(notes, fmt.Sprintf("NodeOverlay %s: spec.capacity: Drover knows these resources only once Nodes report them", overlay.GetName()))
+		}
+	}
+	return notes
+}

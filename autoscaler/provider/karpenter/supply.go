@@ -1,0 +1,85 @@
+package karpenter
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/nodepool"
+)
+
+// supply is who launches the offerings of a NodePool, and how many.
+type supply struct {
+	// active: the handover to Drover is complete.
+	active bool
+	// closed is why no node can be launched.
+	closed string
+	// room is what the limits leave for Karpenter's launches.
+	room capacity.Resources
+	// full has the size of each reservation that is full, by offering. Karpenter does not publish sizes, so it is the highest number of the
+	// NodePool's machines since then. A machine that ends can thus be replaced before Karpenter's metrics show the room.
+	full map[string]int32
+}
+
+// update decides whether the NodePool is taken over, and sets its supply.
+func (s *poolState) update(now time.Time, count census) {
+	last := s.supply
+	s.supply = supply{closed: cmp.Or(s.types.problem, whyUnready(s.object), s.unmet), room: capacity.Resources{}, full: map[string]int32{}}
+	// Karpenter is not blocked before Drover can launch. It is unblocked if Drover knows no offerings after a restart.
+	s.taken = s.wanted && len(s.offerings) > 0 && (s.taken || wasTaken(s.object) || s.supply.closed == "")
+	s.supply.active = s.taken && blocked(s.object) && (last.active || handedOver(s.object, now) && !count.unadopted)
+
+	for i := range s.offerings {
+		if o := &s.offerings[i]; o.Prepaid && o.Domains[0].Available == 0 {
+			s.supply.full[o.Name] = max(last.full[o.Name], count.reserved[o.Labels[labelReservation]])
+		}
+	}
+	// A node that is starting may have reached the limit, and its pods must not get another one from Drover.
+	if len(s.offerings) > 0 && !s.taken && !count.starting {
+		used := amounts(s.object.Object, "status", "resources")
+		for name, limit := range s.offerings[0].NodeGroup.Limits {
+			s.supply.room[name] = limit - used[name]
+		}
+	}
+}
+
+// offered returns the NodePool's offerings for the autoscaler. During the handover there are two of each: Drover's has no stock, and
+// Karpenter's keeps pending pods from getting nodes in other NodePools.
+func (s *poolState) offered() (out []provider.Offering) {
+	for _, o := range s.offerings {
+		size, full := s.supply.full[o.Name]
+		switch {
+		case !s.taken:
+		case !s.supply.active || s.supply.closed != "":
+			out = append(out, withStock(o, 0))
+		case full:
+			out = append(out, withStock(o, size))
+		default:
+			out = append(out, o)
+		}
+		if !s.supply.active && s.supply.closed == "" && s.supply.hasRoom(&o) {
+			o.Name, o.LaunchedBy, o.NodeGroup = nodepool.Name("karpenter", o.Name), "Karpenter's NodePool "+s.parsed.Name, nil
+			out = append(out, o)
+		}
+	}
+	return out
+}
+
+func (s supply) hasRoom(o *provider.Offering) bool {
+	for name, left := range s.room {
+		if max(o.Capacity[name], o.Allocatable[name]) > left || name == capacity.ResourceNodes && left < 1 {
+			return false
+		}
+	}
+	return true
+}
+
+func withStock(o provider.Offering, n int32) provider.Offering {
+	o.Domains = slices.Clone(o.Domains)
+	for i := range o.Domains {
+		o.Domains[i].Available = n
+	}
+	return o
+}

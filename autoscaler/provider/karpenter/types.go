@@ -1,0 +1,70 @@
+package karpenter
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/internal/ec2"
+)
+
+// instanceTypes knows what each node class can launch: on AWS from the class and Karpenter's prices, elsewhere from the offerings file.
+type instanceTypes struct {
+	*watches
+	prices *prices
+	last   map[configv1alpha1.NodeClassReference]*classTypes
+}
+
+// classTypes is the result for a node class. It is the same pointer until something changes.
+type classTypes struct {
+	// class and market are what it was made from.
+	class     *unstructured.Unstructured
+	market    *ec2.Market
+	offerings []provider.Offering
+	notes     []string
+	// problem is why the offerings cannot be launched now.
+	problem string
+}
+
+// of returns the instance types of a node class. It fails only if something is not listed yet.
+func (t *instanceTypes) of(ctx context.Context, ref configv1alpha1.NodeClassReference) (*classTypes, error) {
+	next, last := &classTypes{}, cmp.Or(t.last[ref], &classTypes{})
+	switch {
+	case ref.Group == groupAWS:
+		class, err := t.class(ctx, ref)
+		market, marketErr := t.prices.get()
+		if err = errors.Join(err, marketErr); errors.Is(err, errNotListed) {
+			return nil, err
+		}
+		if err == nil && class == last.class && market == last.market {
+			return last, nil
+		}
+		if err == nil {
+			settings := t.config.NodePools
+			next.class, next.market, next.problem = class, market, whyUnready(class)
+			next.offerings, next.notes, err = ec2.Offerings(class, market,
+				ec2.Settings{VMMemoryOverheadPercent: *settings.VMMemoryOverheadPercent, ReservedENIs: settings.ReservedENIs})
+		}
+		if err != nil {
+			next.problem = cmp.Or(next.problem, err.Error())
+		}
+	case t.file != nil:
+		next.offerings = t.file.Offerings()
+	default:
+		next.problem = fmt.Sprintf("spec.template.spec.nodeClassRef.kind: %q: its instance types have to be listed in provider.karpenter.offeringsFile", ref.Kind)
+	}
+	if t.last[ref] != nil && next.class == nil && reflect.DeepEqual(next, last) {
+		return last, nil
+	}
+	if t.last == nil {
+		t.last = map[configv1alpha1.NodeClassReference]*classTypes{}
+	}
+	t.last[ref] = next
+	return next, nil
+}
