@@ -98,12 +98,8 @@ func parseClass(object *unstructured.Unstructured) (*nodeClass, error) {
 }
 
 // Assume returns a copy of a class whose status Karpenter may not have written, such as one from a file. If it has no subnets, it gets one in each
-// of the zones. If it has no images, it gets one for all instance types. nil stands for a class with AL2023 and no other settings.
+// of the zones. If it has no images, it gets one for all instance types.
 func Assume(class *unstructured.Unstructured, zones []string) *unstructured.Unstructured {
-	if class == nil {
-		class = &unstructured.Unstructured{Object: map[string]any{"spec": map[string]any{"amiFamily": "AL2023"}}}
-		class.SetName("default")
-	}
 	class = class.DeepCopy()
 	var subnets []any
 	for _, zone := range zones {

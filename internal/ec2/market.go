@@ -3,6 +3,7 @@ package ec2
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +14,8 @@ import (
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 	"k8s.io/apimachinery/pkg/util/validation"
+
+	"github.com/drover-sh/drover/autoscaler/provider"
 )
 
 // Capacity types.
@@ -137,6 +140,26 @@ func (m *Market) Zones() []string {
 		}
 	}
 	return slices.Sorted(maps.Keys(zones))
+}
+
+// Sells reports whether EC2 may have an instance type in a zone, although it is unavailable now. Only a spot price of 0 shows that it does not:
+// the price on demand is that of the region.
+func (m *Market) Sells(instanceType, zone string) bool {
+	price, reported := m.prices[pool{instanceType, spot, zone}]
+	return price > 0 || !reported
+}
+
+// OwnPrices returns a market with the instance types and prices of a user's list, in each of the zones.
+func OwnPrices(list []provider.Offering, zones []string) *Market {
+	m := newMarket()
+	for _, o := range list {
+		m.sizes[o.InstanceType] = table()[o.InstanceType].size
+		for _, zone := range zones {
+			p := pool{o.InstanceType, cmp.Or(o.Labels[labelCapacityType], onDemand), zone}
+			m.prices[p], m.available[p] = o.Cost, o.Availability != "None"
+		}
+	}
+	return m
 }
 
 // ListPrices returns a market in which every type with a list price is available in the zones, and says which prices these are. Spot has the

@@ -48,14 +48,22 @@ func Offerings(class *unstructured.Unstructured, market *Market, s Settings) (of
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", subject, err)
 	}
-	for _, name := range slices.Sorted(maps.Keys(market.sizes)) {
-		c.addType(name)
-	}
-	slices.SortStableFunc(c.offerings, func(a, b provider.Offering) int { return cmp.Compare(a.Name, b.Name) })
+	offerings = c.collect(onDemand, spot)
 	for _, note := range c.notes() {
 		notes = append(notes, subject+": "+note)
 	}
-	return slices.CompactFunc(c.offerings, func(a, b provider.Offering) bool { return a.Name == b.Name }), notes, nil
+	return offerings, notes, nil
+}
+
+// DefaultOfferings is like Offerings for a class that is not known. It assumes AL2023, default settings, and all zones and reservations of
+// the market. The reservations of an instance type are one offering, without their IDs.
+func DefaultOfferings(market *Market) (offerings []provider.Offering, notes []string) {
+	class := &unstructured.Unstructured{Object: map[string]any{"spec": map[string]any{"amiFamily": al2023}}}
+	c, err := newCatalogue(Assume(class, market.Zones()), market, DefaultSettings())
+	if err != nil {
+		return nil, []string{"no instance type is available in any zone"}
+	}
+	return c.collect(onDemand, spot, reserved), c.notes()
 }
 
 // catalogue collects the offerings of a class.
@@ -88,7 +96,15 @@ func newCatalogue(object *unstructured.Unstructured, market *Market, s Settings)
 	return c, err
 }
 
-func (c *catalogue) addType(name string) {
+func (c *catalogue) collect(capacityTypes ...string) []provider.Offering {
+	for _, name := range slices.Sorted(maps.Keys(c.market.sizes)) {
+		c.addType(name, capacityTypes)
+	}
+	slices.SortStableFunc(c.offerings, func(a, b provider.Offering) int { return cmp.Compare(a.Name, b.Name) })
+	return slices.CompactFunc(c.offerings, func(a, b provider.Offering) bool { return a.Name == b.Name })
+}
+
+func (c *catalogue) addType(name string, capacityTypes []string) {
 	t, inTable := lookUp(name, c.market.sizes[name])
 	if !inTable && (t.accelerated() || t.cpus == 0 || t.memoryMi == 0) {
 		c.omitted = append(c.omitted, name)
@@ -101,8 +117,9 @@ func (c *catalogue) addType(name string) {
 	if !inTable {
 		c.estimated = append(c.estimated, name)
 	}
-	c.addSold(node, &t, onDemand)
-	c.addSold(node, &t, spot)
+	for _, capacityType := range capacityTypes {
+		c.addSold(node, &t, capacityType)
+	}
 	for _, r := range c.class.Status.CapacityReservations {
 		if r.InstanceType == name {
 			c.addReserved(node, &t, r)
@@ -117,11 +134,22 @@ func (c *catalogue) node(t *instanceType) (o provider.Offering, usable bool) {
 	o.Choices = []capacity.Requirement{{Key: labelTenancy, Operator: capacity.OperatorIn, Values: []string{"dedicated", "default"}}}
 	o.Capacity, o.Allocatable = c.sizer.resources(t)
 	o.ProvisioningTime = c.provisioningTime(t)
-	if o.Allocatable[resourceEFA] > 0 && c.class.Spec.NetworkInterfaces == nil {
-		o.OnRequest = []corev1.ResourceName{resourceEFA}
+	if o.OnRequest = OnRequest(o.Allocatable); c.class.Spec.NetworkInterfaces != nil {
+		o.OnRequest = slices.DeleteFunc(o.OnRequest, func(name corev1.ResourceName) bool { return name == resourceEFA })
 	}
 	hasRoom := min(o.Allocatable[corev1.ResourceCPU], o.Allocatable[corev1.ResourceMemory], o.Allocatable[corev1.ResourcePods]) > 0
 	return o, hasRoom && c.class.supports(t, o.Labels)
+}
+
+// OnRequest returns the resources for which a new node is awaited only if a pod requests them. Karpenter attaches EFA only then, and Nodes
+// report pod ENIs only in clusters with security groups for pods.
+func OnRequest(allocatable capacity.Resources) (names []corev1.ResourceName) {
+	for _, name := range []corev1.ResourceName{resourceEFA, resourcePodENI} {
+		if allocatable[name] > 0 {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // provisioningTime is an estimate. It has not been measured on AWS.
@@ -149,9 +177,9 @@ func (c *catalogue) addSold(o provider.Offering, t *instanceType, capacityType s
 	if o.Cost == 0 {
 		return
 	}
-	o.Name, o.Spot, o.Labels = Name(t.name, capacityType), capacityType == spot, maps.Clone(o.Labels)
+	o.Name, o.Spot, o.Prepaid, o.Labels = Name(t.name, capacityType), capacityType == spot, capacityType == reserved, maps.Clone(o.Labels)
 	o.Labels[labelCapacityType] = capacityType
-	if o.Spot || t.accelerated() {
+	if o.Spot || t.accelerated() && !o.Prepaid {
 		o.Availability = "Medium"
 	}
 	c.offerings = append(c.offerings, o)

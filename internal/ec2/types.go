@@ -22,6 +22,7 @@ const (
 	labelTenancy      = prefix + "instance-tenancy"
 
 	resourceEFA         corev1.ResourceName = "vpc.amazonaws.com/efa"
+	resourcePodENI      corev1.ResourceName = "vpc.amazonaws.com/pod-eni"
 	resourcePrivateIPv4 corev1.ResourceName = "vpc.amazonaws.com/PrivateIPv4Address"
 )
 
