@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -10,24 +11,36 @@ import (
 
 	"github.com/spf13/cobra"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/yaml"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider/karpenter"
+	"github.com/drover-sh/drover/internal/ec2"
 )
 
+// forwardToLeader is a shell command. The holder of the Lease is the pod's name, an underscore and an ID.
+const forwardToLeader = `  leader=$(kubectl get lease -n kube-system karpenter-leader-election -o jsonpath='{.spec.holderIdentity}')
+  kubectl port-forward -n kube-system "pod/${leader%%_*}" 8080 &`
+
+// maxValues is the size of the largest offerings that fit into the chart's ConfigMap, beside the configuration.
+const maxValues = 1000 << 10
+
 func newOfferings() *cobra.Command {
-	var from, url, file, types, output string
+	var from, url, file, class, types, output string
 	var selection karpenter.Selection
 	command := &cobra.Command{
 		Use:   "offerings --from karpenter|file",
 		Short: "Writes the instance types of a cloud, for the provider karpenter",
 		Long: `Writes the OfferingList that the provider karpenter reads, or with "-o values" the same list as values of the Helm chart.
 
---from karpenter reads prices and zones from the metrics of a running Karpenter:
+--from karpenter reads prices and zones from the metrics of Karpenter's leader on AWS:
 
-  kubectl port-forward -n kube-system service/karpenter 8080 &
-  drover-autoscaler offerings --from karpenter --instance-types 'm7i\..*' -o values > my-offerings.yaml
+` + forwardToLeader + `
+  kubectl get ec2nodeclass default -o yaml |
+    drover-autoscaler offerings --node-class - --instance-types 'm7i\..*' -o values > my-offerings.yaml
+
+The prices in the file do not follow Karpenter's. Those of NodePools that Drover takes over do, and need no file.
 
 --from file reads instance types as JSON, in the form of Karpenter's kwok cloud provider.`,
 		Args:          cobra.NoArgs,
@@ -42,7 +55,13 @@ func newOfferings() *cobra.Command {
 			list := configv1alpha1.OfferingList{TypeMeta: metav1.TypeMeta{APIVersion: configv1alpha1.GroupVersion.String(), Kind: "OfferingList"}}
 			switch from {
 			case "karpenter":
-				list.Offerings, err = scrape(cmd.Context(), url, selection)
+				if !cmd.Flags().Changed("capacity-types") { // else a reservation would be billed beside the nodes on demand
+					selection.CapacityTypes = append(selection.CapacityTypes, "reserved")
+				}
+				selection.Note = func(note string) { fmt.Fprintln(cmd.ErrOrStderr(), "note:", note) }
+				if selection.NodeClass, err = readNodeClass(class, cmd.InOrStdin()); err == nil {
+					list.Offerings, err = scrape(cmd.Context(), url, selection)
+				}
 			case "file":
 				var data []byte
 				if data, err = read(file, cmd.InOrStdin()); err == nil {
@@ -54,31 +73,60 @@ func newOfferings() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			var out any = list
-			switch output {
-			case "yaml":
-			case "values":
-				out = map[string]any{"autoscaler": map[string]any{"offerings": list.Offerings}}
-			default:
-				return fmt.Errorf("--output: %q: must be yaml or values", output)
-			}
-			text, err := yaml.Marshal(out)
-			if err != nil {
-				return err
-			}
-			_, err = cmd.OutOrStdout().Write(text)
-			return err
+			return writeOfferings(cmd.OutOrStdout(), &list, output)
 		},
 	}
 	flags := command.Flags()
 	flags.StringVar(&from, "from", "karpenter", "karpenter or file")
 	flags.StringVar(&url, "url", "http://127.0.0.1:8080/metrics", "Karpenter's metrics")
 	flags.StringVarP(&file, "filename", "f", "-", "instance types; - reads standard input")
+	flags.StringVar(&class, "node-class", "", "file with the nodes' EC2NodeClass; - reads standard input; default: AL2023 with default settings")
 	flags.StringVar(&types, "instance-types", "", "regular expression for whole names; default: all")
-	flags.StringSliceVar(&selection.CapacityTypes, "capacity-types", []string{"on-demand"}, "on-demand, spot or both")
+	flags.StringSliceVar(&selection.CapacityTypes, "capacity-types", []string{"on-demand"},
+		"any of on-demand, spot and reserved; without this flag, Karpenter's reservations are added")
 	flags.StringSliceVar(&selection.Zones, "zones", nil, "default: all")
 	flags.StringVarP(&output, "output", "o", "yaml", "yaml or values")
 	return command
+}
+
+func writeOfferings(to io.Writer, list *configv1alpha1.OfferingList, output string) error {
+	var out any = list
+	switch output {
+	case "yaml":
+	case "values":
+		out = map[string]any{"autoscaler": map[string]any{"offerings": list.Offerings}}
+	default:
+		return fmt.Errorf("--output: %q: must be yaml or values", output)
+	}
+	text, err := yaml.Marshal(out)
+	if err != nil {
+		return err
+	}
+	if n := len(list.Offerings); output == "values" && len(text) > maxValues {
+		return fmt.Errorf("--output: %q: the chart's ConfigMap has room for about %d of these %d offerings: select fewer with --instance-types, "+
+			"or let Drover take over your NodePools, which needs no offerings", output, n*maxValues/len(text), n)
+	}
+	_, err = to.Write(text)
+	return err
+}
+
+// readNodeClass returns nil if there is no path.
+func readNodeClass(path string, stdin io.Reader) (*unstructured.Unstructured, error) {
+	if path == "" {
+		return nil, nil
+	}
+	class := &unstructured.Unstructured{}
+	data, err := read(path, stdin)
+	if err == nil {
+		err = yaml.Unmarshal(data, &class.Object)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("--node-class: %q: %w", path, err)
+	}
+	if class.GetKind() != "EC2NodeClass" {
+		return nil, fmt.Errorf("--node-class: %q: kind: %q: must be EC2NodeClass", path, class.GetKind())
+	}
+	return class, nil
 }
 
 func scrape(ctx context.Context, url string, selection karpenter.Selection) ([]configv1alpha1.Offering, error) {
@@ -96,5 +144,10 @@ func scrape(ctx context.Context, url string, selection karpenter.Selection) ([]c
 	if response.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("--url: %s: %s", url, response.Status)
 	}
-	return karpenter.FromMetrics(io.LimitReader(response.Body, 256<<20), selection)
+	offerings, err := karpenter.FromMetrics(io.LimitReader(response.Body, 256<<20), selection)
+	if errors.Is(err, ec2.ErrNoPrices) {
+		return nil, fmt.Errorf("--url: %s: %w\nThis may be a standby. Only Karpenter's leader has prices, only on AWS, and only with a NodePool. "+
+			"To reach the leader:\n\n%s", url, err, forwardToLeader)
+	}
+	return offerings, err
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/go-logr/logr"
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 	"k8s.io/utils/clock"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
@@ -41,14 +42,19 @@ karpenter_cloudprovider_instance_type_offering_price_estimate{capacity_type="on-
 
 func TestOfferingsFromMetrics(t *testing.T) {
 	offer := func(capacityType string, cost float64, zones ...string) configv1alpha1.Offering {
-		o := configv1alpha1.Offering{Name: "m5-large-" + capacityType, InstanceType: "m5.large", Cost: cost, StockUnknown: true,
+		o := configv1alpha1.Offering{Name: "m5-large-" + capacityType, InstanceType: "m5.large", Cost: cost, StockUnknown: true, Atomic: true,
 			Labels:      map[string]string{"karpenter.sh/capacity-type": capacityType},
-			Allocatable: map[string]string{"cpu": "1930m", "memory": "6012Mi"}}
+			Allocatable: map[string]string{"cpu": "1930m", "memory": "6903Mi", "pods": "29", "ephemeral-storage": "17Gi", "vpc.amazonaws.com/pod-eni": "9"}}
 		for _, zone := range zones {
 			o.Domains = append(o.Domains, configv1alpha1.OfferingDomain{Name: zone, Stock: unknownStock})
 		}
 		return o
 	}
+	testedInEC2 := cmp.Options{cmpopts.IgnoreFields(configv1alpha1.Offering{}, "Availability", "ProvisioningTime"),
+		cmpopts.IgnoreFields(configv1alpha1.OfferingDomain{}, "Labels"),
+		cmpopts.IgnoreMapEntries(func(key, _ string) bool {
+			return strings.Contains(key, "kubernetes.io/") || strings.Contains(key, "k8s.aws/")
+		})}
 	large := regexp.MustCompile(`^(?:m5\.large)$`)
 	for _, test := range []struct {
 		name      string
@@ -58,7 +64,10 @@ func TestOfferingsFromMetrics(t *testing.T) {
 		err       string
 	}{
 		{"all capacity types", metrics, Selection{InstanceTypes: large}, []configv1alpha1.Offering{
-			offer("on-demand", 0.096, "a"), offer("spot", 0.04, "a", "b")}, ""},
+			offer("on-demand", 0.096, "a", "b"), offer("spot", 0.04, "a", "b")}, ""},
+		{"a zone that never has the type", strings.Replace(metrics, " 0.04", " 0", 1), Selection{InstanceTypes: large}, []configv1alpha1.Offering{
+			offer("on-demand", 0.096, "a"), offer("spot", 0.03, "a")}, ""},
+		{"an invalid zone", strings.ReplaceAll(metrics, `"a"`, `"a a"`), Selection{}, nil, `Invalid value: "a a"`},
 		{"one of each", metrics, Selection{InstanceTypes: large, CapacityTypes: []string{"spot"}, Zones: []string{"a"}},
 			[]configv1alpha1.Offering{offer("spot", 0.03, "a")}, ""},
 		{"nothing is left", metrics, Selection{Zones: []string{"z"}}, nil, "none of 2 instance types"},
@@ -67,7 +76,7 @@ func TestOfferingsFromMetrics(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			got, err := FromMetrics(strings.NewReader(test.metrics), test.selection)
-			if diff := cmp.Diff(test.want, got); diff != "" {
+			if diff := cmp.Diff(test.want, got, testedInEC2); diff != "" {
 				t.Errorf("offerings (-want +got):\n%s", diff)
 			}
 			if test.err == "" && err != nil || test.err != "" && (err == nil || !strings.Contains(err.Error(), test.err)) {
@@ -106,8 +115,8 @@ func TestOfferingsFromInstanceTypes(t *testing.T) {
 // A NodeClaim requires the architecture, so nothing can be launched with a wrong one.
 func TestArchitectureOfAnInstanceType(t *testing.T) {
 	for name, want := range map[string]string{
-		"m7g.large": "arm64", "c7gn.xlarge": "arm64", "im4gn.large": "arm64", "g5g.xlarge": "arm64", "a1.large": "arm64", "p6e-gb200.36xlarge": "arm64",
-		"m5.large": "", "g5.xlarge": "", "g4dn.xlarge": "", "m7i-flex.large": "", "gr6.4xlarge": "",
+		"m7g.large": "arm64", "c7gn.xlarge": "arm64", "im4gn.large": "arm64", "g5g.xlarge": "arm64", "m99g.large": "arm64",
+		"m5.large": "amd64", "g5.xlarge": "amd64", "g4dn.xlarge": "amd64", "m7i-flex.large": "amd64", "gr6.4xlarge": "amd64", "m99i.large": "amd64",
 	} {
 		got, err := FromMetrics(strings.NewReader(strings.ReplaceAll(metrics, "m5.large", name)), Selection{InstanceTypes: regexp.MustCompile(regexp.QuoteMeta(name))})
 		if err != nil {
