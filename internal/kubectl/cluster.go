@@ -3,12 +3,14 @@ package kubectl
 import (
 	"context"
 	"fmt"
+	"io"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
+	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
@@ -23,6 +25,8 @@ type cluster interface {
 	reader() (client.Reader, error)
 	// watch returns a client that reads from a cache, which is updated until the context ends.
 	watch(ctx context.Context) (client.Reader, error)
+	// metrics reads those of a pod through the API server.
+	metrics(ctx context.Context, pod *corev1.Pod, port int32) (io.ReadCloser, error)
 }
 
 func newScheme() (*runtime.Scheme, error) {
@@ -51,6 +55,18 @@ func (s *server) reader() (client.Reader, error) {
 	config.QPS = -1
 	c, err := client.New(config, client.Options{Scheme: scheme})
 	return &eventFilter{c}, err
+}
+
+func (s *server) metrics(ctx context.Context, pod *corev1.Pod, port int32) (io.ReadCloser, error) {
+	config, err := s.flags.ToRESTConfig()
+	if err != nil {
+		return nil, err
+	}
+	core, err := corev1client.NewForConfig(config)
+	if err != nil {
+		return nil, err
+	}
+	return core.Pods(pod.Namespace).ProxyGet("", pod.Name, fmt.Sprint(port), "metrics", nil).Stream(ctx)
 }
 
 // eventFilter lists only the events of Drover's manager.

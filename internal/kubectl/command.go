@@ -66,33 +66,6 @@ func newCommand(flags *genericclioptions.ConfigFlags, cluster cluster, clock clo
 // print writes a report in the format of --output.
 func (c *command) print(out io.Writer, r report) error { return write(out, r, c.output) }
 
-func (c *command) plan() *cobra.Command {
-	var list string
-	cmd := &cobra.Command{
-		Use:   "plan",
-		Short: "Compares the nodes of a cluster with those that Drover would launch for its pods",
-		Long: `Reads the pods of a cluster, and plans nodes for them with Drover's planner.
-It works without Drover in the cluster, and changes nothing.`,
-		Example: `  kubectl drover plan
-  kubectl drover plan --prices my-prices.yaml -o json`,
-		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			reader, err := c.cluster.reader()
-			if err != nil {
-				return err
-			}
-			p, err := planOf(cmd.Context(), reader, list)
-			if err != nil {
-				return err
-			}
-			return c.print(cmd.OutOrStdout(), p)
-		},
-	}
-	cmd.Flags().StringVar(&list, "prices", "", "aws, azure, gcp, or a file in the same format; empty: the cloud of the nodes")
-	_ = cmd.RegisterFlagCompletionFunc("prices", cobra.FixedCompletions(slices.Sorted(maps.Values(clouds)), cobra.ShellCompDirectiveDefault))
-	return cmd
-}
-
 func pricesCommand() *cobra.Command {
 	names := slices.Sorted(maps.Values(clouds))
 	return &cobra.Command{
@@ -109,34 +82,6 @@ func pricesCommand() *cobra.Command {
 			return err
 		},
 	}
-}
-
-func planOf(ctx context.Context, reader client.Reader, priceName string) (*Plan, error) {
-	o, err := readObjects(ctx, reader, coreKinds())
-	if err != nil {
-		return nil, err
-	}
-	if err := o.readGroups(ctx, reader); err != nil {
-		return nil, err
-	}
-	var notes []string
-	if priceName == "" {
-		if priceName = cloudOf(all[*corev1.Node](o)); priceName == "" {
-			priceName = "aws"
-			notes = append(notes, "No node is of a cloud that has a price list here. The plan takes instance types of AWS; --prices takes others.")
-		}
-	}
-	data, err := priceList(priceName)
-	if err != nil {
-		return nil, err
-	}
-	list, err := parsePrices(priceName, data)
-	if err != nil {
-		return nil, err
-	}
-	p := makePlan(o, list)
-	p.Notes = append(notes, p.Notes...)
-	return p, nil
 }
 
 func (c *command) why() *cobra.Command {

@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -15,6 +17,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
@@ -31,13 +34,21 @@ import (
 var now = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 
 // TestTranscripts runs the files in testdata. "cluster" creates a cluster with the objects that follow, "forbid" forbids reading kinds, "remove" removes
-// kinds, and "drover" runs the plugin with the arguments that follow. After an intended change, rewrite the files with -rewrite and check the difference.
+// kinds, and "drover" runs the plugin with the arguments that follow. "file NAME" writes a file, and the file POD.PORT has the metrics of a pod.
+// After an intended change, rewrite the files with -rewrite and check the difference.
 func TestTranscripts(t *testing.T) {
 	t.Setenv("KUBECONFIG", t.TempDir()+"/none")
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		c := &testCluster{refuses: map[string]error{}}
+		enter := sync.OnceFunc(func() { t.Chdir(t.TempDir()) }) // after the transcript has been opened
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 			switch d.Cmd {
+			case "file":
+				enter()
+				if err := os.WriteFile(d.CmdArgs[0].Key, []byte(d.Input), 0o600); err != nil {
+					t.Fatal(err)
+				}
+				return ""
 			case "cluster":
 				objects := c.decode(t, d.Input)
 				c.Reader = fake.NewClientBuilder().WithScheme(scheme(t)).WithObjects(objects...).Build()
@@ -79,8 +90,16 @@ type testCluster struct {
 func (c *testCluster) reader() (client.Reader, error)               { return c, nil }
 func (c *testCluster) watch(context.Context) (client.Reader, error) { return c, nil }
 
+func (c *testCluster) metrics(_ context.Context, pod *corev1.Pod, port int32) (io.ReadCloser, error) {
+	return os.Open(fmt.Sprintf("%s.%d", pod.Name, port))
+}
+
 func (c *testCluster) List(ctx context.Context, list client.ObjectList, opts ...client.ListOption) error {
-	if err := c.refuses[kindOf(list).Elem().Name()]; err != nil {
+	kind := kindOf(list).Elem().Name()
+	if u, is := list.(*unstructured.UnstructuredList); is {
+		kind = strings.TrimSuffix(u.GetKind(), "List")
+	}
+	if err := c.refuses[kind]; err != nil {
 		return err
 	}
 	return c.Reader.List(ctx, list, opts...)
@@ -126,6 +145,9 @@ func (c *testCluster) decode(t *testing.T, text string) (objects []client.Object
 				return strconv.Itoa(i)
 			})
 			object, _, err := decoder.Decode([]byte(numbered), nil, nil)
+			if runtime.IsNotRegisteredError(err) {
+				object, _, err = decoder.Decode([]byte(numbered), nil, &unstructured.Unstructured{})
+			}
 			if err != nil {
 				t.Fatalf("%v in\n%s", err, numbered)
 			}

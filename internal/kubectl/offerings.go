@@ -11,6 +11,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
 )
 
 // stock is the number of nodes of each instance type: in effect unlimited.
@@ -19,7 +20,7 @@ const stock = 100_000
 // offerings are the planner's input.
 type offerings struct {
 	list   []capacity.Offering
-	byName map[string]*capacity.Offering
+	limits []plan.Limit
 }
 
 // pool is a set of nodes with the same taints, and the same values of labels that pods require. The plan can have nodes in each pool.
@@ -47,8 +48,11 @@ func hasPrefix(prefixes []string) func(string) bool {
 	}
 }
 
-// offerings returns each instance type of the price list for each pool of the nodes that are replaced.
+// offerings returns those of the NodePools, or else each instance type of the price list for each pool of the nodes that are replaced.
 func (c *comparison) offerings(demand *capacity.Snapshot) offerings {
+	if c.prices.nodePools != nil {
+		return c.nodePoolOfferings()
+	}
 	var replaced []*corev1.Node
 	examples := map[string]*corev1.Node{}
 	architectures := map[string]bool{} // container images may not support others
@@ -63,7 +67,7 @@ func (c *comparison) offerings(demand *capacity.Snapshot) offerings {
 	}
 	pools, zones := poolsOf(replaced, keysOf(demand)), domainsOf(replaced)
 	devices := c.prices.devices()
-	out := offerings{byName: map[string]*capacity.Offering{}}
+	var out offerings
 	for i := range c.prices.types {
 		t := &c.prices.types[i]
 		for _, p := range pools {
@@ -83,9 +87,6 @@ func (c *comparison) offerings(demand *capacity.Snapshot) offerings {
 			}
 			out.list = append(out.list, o)
 		}
-	}
-	for i := range out.list {
-		out.byName[out.list[i].Name] = &out.list[i]
 	}
 	return out
 }

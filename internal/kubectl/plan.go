@@ -23,6 +23,7 @@ import (
 	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/demand/podgroups"
 	"github.com/drover-sh/drover/demand/read"
+	"github.com/drover-sh/drover/internal/nodepool"
 )
 
 // Plan compares the nodes of a cluster with those that Drover would launch for the same pods.
@@ -66,6 +67,9 @@ type Fleet struct {
 // NodeGroup is a number of nodes.
 type NodeGroup struct {
 	InstanceType string `json:"instanceType,omitempty"`
+	// NodePool and CapacityType are set in a plan with NodePools.
+	NodePool     string `json:"nodePool,omitempty"`
+	CapacityType string `json:"capacityType,omitempty"`
 	Nodes        int    `json:"nodes"`
 	// CPU and Memory are the requested fractions of the allocatable resources, from 0 to 1.
 	CPU    float64 `json:"cpu"`
@@ -188,12 +192,14 @@ func with(labels map[string]string, key, value string) map[string]string {
 func (c *comparison) findKept() {
 	priced := slices.ContainsFunc(c.nodes, func(node *corev1.Node) bool { return c.prices.find(node) != nil })
 	for _, node := range c.nodes {
-		system := node.Labels[corev1.LabelOSStable]
+		system, byNodePool := node.Labels[corev1.LabelOSStable], c.keptByNodePool(node)
 		switch {
 		case runsControlPlane(node):
 			c.kept[node.Name] = keptControlPlane
 		case node.Labels["eks.amazonaws.com/compute-type"] == "fargate" || node.Labels["type"] == "virtual-kubelet":
 			c.kept[node.Name] = keptVirtual
+		case byNodePool != "":
+			c.kept[node.Name] = byNodePool
 		case system != "" && system != "linux":
 			c.kept[node.Name] = "runs " + system
 		case priced && c.prices.find(node) == nil:
@@ -237,7 +243,10 @@ func (c *comparison) addCurrentNodes() {
 		group := NodeGroup{InstanceType: cmp.Or(node.Labels[corev1.LabelInstanceTypeStable], "unknown"), Nodes: 1, Kept: c.kept[node.Name],
 			allocatable: capacity.ResourcesOf(node.Status.Allocatable), free: fit.Cluster{}.Node(node, c.pods[node.Name]).Free}
 		if t := c.prices.find(node); t != nil {
-			group.CostPerHour = t.Cost
+			group.CostPerHour = domainOf(&t.Offering, node.Labels[corev1.LabelTopologyZone]).Cost
+		}
+		if c.prices.nodePools != nil {
+			group.NodePool, group.CapacityType = node.Labels[nodepool.LabelNodePool], capacityTypeOf(node)
 		}
 		c.Now.add(group)
 		if group.Kept != "" {
@@ -249,10 +258,11 @@ func (c *comparison) addCurrentNodes() {
 // add adds nodes to those of the same type, and to the total.
 func (f *Fleet) add(g NodeGroup) {
 	at, found := slices.BinarySearchFunc(f.Nodes, g, func(a, b NodeGroup) int {
-		return cmp.Or(cmp.Compare(a.Kept, b.Kept), cmp.Compare(a.InstanceType, b.InstanceType))
+		return cmp.Or(cmp.Compare(a.Kept, b.Kept), cmp.Compare(a.NodePool, b.NodePool), cmp.Compare(a.InstanceType, b.InstanceType),
+			cmp.Compare(a.CapacityType, b.CapacityType))
 	})
 	if !found {
-		f.Nodes = slices.Insert(f.Nodes, at, NodeGroup{InstanceType: g.InstanceType, Kept: g.Kept})
+		f.Nodes = slices.Insert(f.Nodes, at, NodeGroup{InstanceType: g.InstanceType, NodePool: g.NodePool, CapacityType: g.CapacityType, Kept: g.Kept})
 	}
 	for _, sum := range []*NodeGroup{&f.Nodes[at], &f.Total} {
 		sum.Nodes += g.Nodes
@@ -331,8 +341,11 @@ func (c *comparison) addPod(pod *corev1.Pod, node *corev1.Node) error {
 	return nil
 }
 
-// gpuModel is the label with the model of a node's GPUs, as NVIDIA's feature discovery sets it.
-const gpuModel = "nvidia.com/gpu.product"
+// Labels with the model of a node's GPUs, as NVIDIA's feature discovery and Karpenter set them.
+const (
+	gpuModel = "nvidia.com/gpu.product"
+	gpuName  = "karpenter.k8s.aws/instance-gpu-name"
+)
 
 // sameHardware returns requirements for the architecture and the GPU model of a running pod's node: the pod may not run with others.
 func (c *comparison) sameHardware(pod *corev1.Pod, node *corev1.Node) (reqs []capacity.Requirement) {
@@ -342,7 +355,12 @@ func (c *comparison) sameHardware(pod *corev1.Pod, node *corev1.Node) (reqs []ca
 		}
 	}
 	same(corev1.LabelArchStable, node.Labels[corev1.LabelArchStable])
-	if t := c.prices.find(node); t != nil && hasDevice(capacity.RequestsOf(&pod.Spec)) {
+	if !hasDevice(capacity.RequestsOf(&pod.Spec)) {
+		return reqs
+	}
+	if t := c.prices.find(node); t != nil && t.Labels[gpuName] != "" {
+		same(gpuName, t.Labels[gpuName])
+	} else if t != nil {
 		same(gpuModel, cmp.Or(node.Labels[gpuModel], t.Labels[gpuModel]))
 	}
 	return reqs
@@ -414,7 +432,7 @@ func (c *comparison) plan() {
 	var policy configv1alpha1.AutoscalerConfiguration
 	policy.Default()
 	offerings := c.offerings(&snapshot)
-	made := plan.Make(offerings.list, &plan.Cluster{ID: "cluster", Needs: snapshot.Needs, Daemons: snapshot.Daemons,
+	made := plan.Make(offerings.list, &plan.Cluster{ID: "cluster", Needs: snapshot.Needs, Daemons: snapshot.Daemons, Limits: offerings.limits,
 		NodeCost: policy.Policy.NodeCostPerHour, PreferenceShare: *policy.Policy.PreferenceShare})
 
 	var daemons fit.Cluster
@@ -422,13 +440,19 @@ func (c *comparison) plan() {
 		daemons.Daemons = append(daemons.Daemons, fit.Daemon{Daemon: d})
 	}
 	for _, launch := range made.Launches {
-		o := offerings.byName[launch.Offering]
-		node := daemons.New(launch.Offering, o.Labels, o.Taints, o.Allocatable)
+		o := &offerings.list[slices.IndexFunc(offerings.list, func(o capacity.Offering) bool { return o.Name == launch.Offering })]
+		domain, labels := domainOf(o, launch.Domain), maps.Clone(o.Labels)
+		maps.Copy(labels, domain.Labels)
+		maps.Copy(labels, launch.Labels)
+		node := daemons.New(launch.Offering, labels, o.Taints, o.Allocatable)
 		for id, pods := range launch.Allotment.Pods {
 			node.Take(&fit.Pod{Profile: capacity.Profile{Resources: needs[id].Profile.Resources}}, pods)
 		}
-		c.Drover.add(NodeGroup{InstanceType: o.Labels[corev1.LabelInstanceTypeStable], Nodes: 1, CostPerHour: o.Cost,
-			allocatable: o.Allocatable, free: node.Free})
+		group := NodeGroup{InstanceType: instanceTypeOf(labels), Nodes: 1, CostPerHour: domain.Cost, allocatable: o.Allocatable, free: node.Free}
+		if c.prices.nodePools != nil {
+			group.NodePool, group.CapacityType = labels[nodepool.LabelNodePool], labels[nodepool.LabelCapacityType]
+		}
+		c.Drover.add(group)
 	}
 	c.served = map[string]bool{}
 	for _, v := range made.Verdicts {
@@ -493,7 +517,7 @@ func (c *comparison) addNotes() {
 		if c.kept[node.Name] != "" {
 			continue
 		}
-		if isSpot(node) {
+		if isSpot(node) && c.prices.nodePools == nil {
 			spot++
 		}
 		now.UpsertNode(node)
@@ -523,6 +547,9 @@ func (c *comparison) addNotes() {
 		"Until they end, Drover cannot replace %s.", count(int(pods), "pod must not", "pods must not"), count(int(nodes), "node", "nodes"))
 	note(devices, "%s a GPU or another device. Where no model is named, the plan takes the cheapest.", count(devices, "pod without a node requests",
 		"pods without a node request"))
+	if slices.ContainsFunc(c.Drover.Nodes, func(g NodeGroup) bool { return g.CapacityType == "reserved" }) {
+		c.Notes = append(c.Notes, "Reserved nodes count as free. The size of a reservation is unknown, so the plan adds at most one node to each.")
+	}
 	if names := c.objects.forbidden(); len(names) > 0 {
 		c.Notes = append(c.Notes, fmt.Sprintf("You may not read %s. The plan ignores them.", strings.Join(names, ", ")))
 	}

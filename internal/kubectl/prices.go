@@ -1,6 +1,7 @@
 package kubectl
 
 import (
+	"cmp"
 	"embed"
 	"fmt"
 	"maps"
@@ -13,6 +14,7 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/nodepool"
 )
 
 // priceFiles are price lists in the format of the autoscaler's offerings.
@@ -23,11 +25,20 @@ var priceFiles embed.FS
 // clouds are the names of the price lists, by the scheme of spec.providerID.
 var clouds = map[string]string{"aws": "aws", "gce": "gcp", "azure": "azure"}
 
-// prices are the instance types of a price list.
+// prices are the instance types of a price list, or of NodePools.
 type prices struct {
 	// title is the first line of the file, with cloud, region and date.
 	title string
 	types []instanceType
+	// offerings are the entries of the file.
+	offerings []provider.Offering
+
+	// nodePools has the rules of the NodePools that have offerings, by name. It is nil in a plan without NodePools.
+	nodePools map[string]*provider.NodeGroup
+	// replacesAll: nodes outside of the NodePools are replaced, too.
+	replacesAll bool
+	// editedClasses: node classes are from files, so new nodes may differ from the running ones.
+	editedClasses bool
 }
 
 type instanceType struct {
@@ -37,9 +48,19 @@ type instanceType struct {
 	priced bool
 }
 
+func isCloud(name string) bool { return slices.Contains(slices.Collect(maps.Values(clouds)), name) }
+
+func readPrices(name string) (*prices, error) {
+	data, err := priceList(name)
+	if err != nil {
+		return nil, err
+	}
+	return parsePrices(name, data)
+}
+
 // priceList returns the text of the embedded list for a cloud, or of a file.
 func priceList(name string) ([]byte, error) {
-	if slices.Contains(slices.Collect(maps.Values(clouds)), name) {
+	if isCloud(name) {
 		return priceFiles.ReadFile("prices/" + name + ".yaml")
 	}
 	data, err := os.ReadFile(name)
@@ -70,9 +91,16 @@ func parsePrices(name string, data []byte) (*prices, error) {
 		if err != nil {
 			return nil, fmt.Errorf("price list %s: offerings[%d]: %w", name, i, err)
 		}
+		p.offerings = append(p.offerings, o)
+	}
+	p.add(p.offerings)
+	return p, nil
+}
+
+func (p *prices) add(offerings []provider.Offering) {
+	for _, o := range offerings {
 		p.types = append(p.types, instanceType{Offering: o.Offering, name: o.InstanceType, priced: o.Availability == "None"})
 	}
-	return p, nil
 }
 
 // cloudOf returns the name of the price list for most of the nodes, or "" if there is none.
@@ -94,22 +122,27 @@ func cloudOf(nodes []*corev1.Node) (name string) {
 
 // typesOf returns the list with only the instance types of the nodes, which can all be used for new nodes.
 func (p *prices) typesOf(nodes []*corev1.Node) *prices {
-	own := &prices{title: p.title}
+	own, running := *p, map[string]bool{}
+	own.types = nil
+	for _, node := range nodes {
+		running[node.Labels[corev1.LabelInstanceTypeStable]] = true
+	}
 	for _, t := range p.types {
-		if slices.ContainsFunc(nodes, func(node *corev1.Node) bool { return node.Labels[corev1.LabelInstanceTypeStable] == t.name }) {
+		if running[t.name] {
 			t.priced = false
 			own.types = append(own.types, t)
 		}
 	}
-	return own
+	return &own
 }
 
 // find returns the entry for a node, or nil. If there are several for its instance type, such as spot and on-demand, it prefers one with the node's
-// labels.
+// labels, and then one with its capacity type.
 func (p *prices) find(node *corev1.Node) (found *instanceType) {
+	name, sold := node.Labels[corev1.LabelInstanceTypeStable], capacityTypeOf(node)
 	for i := range p.types {
 		t := &p.types[i]
-		if t.name != node.Labels[corev1.LabelInstanceTypeStable] {
+		if t.name != name {
 			continue
 		}
 		same := true
@@ -119,9 +152,25 @@ func (p *prices) find(node *corev1.Node) (found *instanceType) {
 		if same {
 			return t
 		}
-		if found == nil {
+		if found == nil || t.Labels[nodepool.LabelCapacityType] == sold {
 			found = t
 		}
 	}
 	return found
+}
+
+func capacityTypeOf(node *corev1.Node) string {
+	if isSpot(node) {
+		return "spot"
+	}
+	return cmp.Or(node.Labels[nodepool.LabelCapacityType], "on-demand")
+}
+
+// domainOf returns a domain of an offering with its price. If there is none of that name, it has only the offering's price.
+func domainOf(o *capacity.Offering, name string) (domain capacity.Domain) {
+	if at := slices.IndexFunc(o.Domains, func(d capacity.Domain) bool { return d.Name == name }); at >= 0 {
+		domain = o.Domains[at]
+	}
+	domain.Cost = cmp.Or(domain.Cost, o.Cost)
+	return domain
 }

@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/drover-sh/drover/internal/ec2"
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
@@ -40,6 +41,28 @@ func TestPriceListsOfTheClouds(t *testing.T) {
 				return o.Allocatable[d] > 0
 			}) {
 				t.Errorf("%s: a core of %s costs %.3f an hour, want %.3f to %.3f", cloud, o.name, perCore, leastPerCore, mostPerCore)
+			}
+		}
+	}
+}
+
+func TestPlansWithAndWithoutNodePoolsHaveTheSameFigures(t *testing.T) {
+	list, err := readPrices("aws")
+	if err != nil {
+		t.Fatal(err)
+	}
+	market, _ := ec2.ListPrices([]string{"us-east-1a"})
+	offerings, _ := ec2.DefaultOfferings(market)
+	var table prices
+	table.add(offerings)
+	for _, want := range list.types {
+		got := table.find(builders.Node("n").InstanceType(want.name).Obj())
+		if got == nil || got.Cost != want.Cost {
+			t.Fatalf("%s: the table has %+v, want a price of %v", want.name, got, want.Cost)
+		}
+		for name, amount := range want.Allocatable {
+			if got.Allocatable[name] != amount {
+				t.Errorf("%s: the table has %d of %s, want %d", want.name, got.Allocatable[name], name, amount)
 			}
 		}
 	}

@@ -130,7 +130,12 @@ func (f *Fleet) rows() []string {
 		rows = append(rows, fmt.Sprintf("%d\t%s\t%.0f%%\t%.0f%%\t%s\t%s", g.Nodes, name, 100*g.CPU, 100*g.Memory, cost, kept))
 	}
 	for i := range f.Nodes {
-		row(f.Nodes[i].InstanceType, &f.Nodes[i])
+		g := &f.Nodes[i]
+		name := g.InstanceType
+		if g.NodePool != "" {
+			name += fmt.Sprintf(" (%s, %s)", g.NodePool, g.CapacityType)
+		}
+		row(name, g)
 	}
 	row("in total", &f.Total)
 	return rows

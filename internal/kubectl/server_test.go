@@ -3,6 +3,9 @@ package kubectl
 import (
 	"bytes"
 	"context"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -12,6 +15,7 @@ import (
 	eventsv1 "k8s.io/api/events/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/cli-runtime/pkg/genericclioptions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
@@ -32,6 +36,23 @@ func (s *screen) Write(p []byte) (int, error) {
 	n, err := s.text.Write(p)
 	s.seen(s.text.String())
 	return n, err
+}
+
+func TestMetricsAreReadThroughThePodProxy(t *testing.T) {
+	t.Setenv("KUBECONFIG", t.TempDir()+"/none")
+	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, r.Method+" "+r.URL.Path) }))
+	defer api.Close()
+	flags := genericclioptions.NewConfigFlags(true)
+	flags.APIServer = &api.URL
+	body, err := (&server{flags}).metrics(t.Context(), &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ops", Name: "karpenter-0"}}, 8000)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer body.Close()
+	const want = "GET /api/v1/namespaces/ops/pods/karpenter-0:8000/proxy/metrics"
+	if got, _ := io.ReadAll(body); string(got) != want {
+		t.Errorf("the request is %s, want %s", got, want)
+	}
 }
 
 // TestReadOnlyUser runs the plugin as a user who may only read nodes, pods, events and Drover's kinds. At first, Drover's kinds do not exist.

@@ -1,0 +1,205 @@
+package kubectl
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/yaml"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/internal/ec2"
+	"github.com/drover-sh/drover/internal/nodepool"
+)
+
+var (
+	nodePoolKind = schema.GroupVersionKind{Group: "karpenter.sh", Version: "v1", Kind: "NodePool"}
+	ec2ClassKind = schema.GroupVersionKind{Group: "karpenter.k8s.aws", Version: "v1", Kind: "EC2NodeClass"}
+)
+
+// karpenterObjects are the NodePools and EC2NodeClasses of the cluster and of files, by name.
+type karpenterObjects struct {
+	pools, classes map[string]*unstructured.Unstructured
+	// inCluster: the cluster has NodePools.
+	inCluster bool
+	// classesFromFiles are the names of classes whose status Karpenter may not have written.
+	classesFromFiles []string
+	notes            []string
+}
+
+// readKarpenter reads the objects of the cluster, and then those of the files, which replace objects with the same name.
+func readKarpenter(ctx context.Context, reader client.Reader, files []string, stdin io.Reader) (k *karpenterObjects, err error) {
+	k = &karpenterObjects{}
+	if k.pools, err = k.list(ctx, reader, nodePoolKind); err != nil {
+		return nil, err
+	}
+	if k.classes, err = k.list(ctx, reader, ec2ClassKind); err != nil {
+		return nil, err
+	}
+	k.inCluster = len(k.pools) > 0
+	for _, path := range files {
+		if err := k.readFile(path, stdin); err != nil {
+			return nil, fmt.Errorf("--filename %q: %w", path, err)
+		}
+	}
+	return k, nil
+}
+
+func (k *karpenterObjects) list(ctx context.Context, reader client.Reader, kind schema.GroupVersionKind) (map[string]*unstructured.Unstructured, error) {
+	var list unstructured.UnstructuredList
+	list.SetGroupVersionKind(kind.GroupVersion().WithKind(kind.Kind + "List"))
+	if err := reader.List(ctx, &list); apierrors.IsForbidden(err) {
+		k.note("You may not list the kind %s. --filename reads it from a file", kind.Kind)
+	} else if err != nil && !isUnavailable(err) {
+		return nil, fmt.Errorf("listing the kind %s: %w", kind.Kind, err)
+	}
+	byName := map[string]*unstructured.Unstructured{}
+	for i := range list.Items {
+		byName[list.Items[i].GetName()] = &list.Items[i]
+	}
+	return byName, nil
+}
+
+// readFile ignores other kinds, so that it can read all manifests of a chart.
+func (k *karpenterObjects) readFile(path string, in io.Reader) error {
+	if path != "-" {
+		file, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+		in = file
+	}
+	objects, err := decodeObjects(in)
+	if err != nil {
+		return err
+	}
+	objects = slices.DeleteFunc(objects, func(o *unstructured.Unstructured) bool {
+		return o.GetKind() != nodePoolKind.Kind && o.GetKind() != ec2ClassKind.Kind
+	})
+	if len(objects) == 0 {
+		return errors.New("it has no NodePool and no EC2NodeClass")
+	}
+	for _, object := range objects {
+		if err := k.add(object); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (k *karpenterObjects) add(object *unstructured.Unstructured) error {
+	switch name, kind := object.GetName(), object.GroupVersionKind(); {
+	case name == "":
+		return fmt.Errorf("%s: metadata.name: Required value", kind.Kind)
+	case kind == nodePoolKind:
+		k.pools[name] = object
+		_, err := nodepool.Parse(object)
+		return err
+	case kind == ec2ClassKind:
+		if old := k.classes[name]; old != nil && object.Object["status"] == nil {
+			object.Object["status"] = old.Object["status"]
+		}
+		k.classes[name], k.classesFromFiles = object, append(k.classesFromFiles, name)
+		return nil
+	default:
+		return fmt.Errorf("%s %s: apiVersion: %q: must be version v1 of Karpenter's API", kind.Kind, name, object.GetAPIVersion())
+	}
+}
+
+// decodeObjects reads documents in YAML or JSON, and the items of lists.
+func decodeObjects(in io.Reader) (objects []*unstructured.Unstructured, _ error) {
+	for documents := yaml.NewYAMLReader(bufio.NewReader(in)); ; {
+		document, err := documents.Read()
+		if errors.Is(err, io.EOF) {
+			return objects, nil
+		}
+		object := &unstructured.Unstructured{}
+		if err == nil {
+			err = yaml.Unmarshal(document, &object.Object)
+		}
+		if objects = append(objects, object); err == nil && object.IsList() {
+			err = object.EachListItem(func(item runtime.Object) error {
+				objects = append(objects, item.(*unstructured.Unstructured))
+				return nil
+			})
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+}
+
+// prices returns the offerings of the NodePools, as an installation makes them. It is nil if no instance types are known for any NodePool.
+func (k *karpenterObjects) prices(m *market) *prices {
+	p := &prices{title: m.title, nodePools: map[string]*provider.NodeGroup{}, replacesAll: !k.inCluster, editedClasses: len(k.classesFromFiles) > 0}
+	known := false
+	for _, name := range slices.Sorted(maps.Keys(k.pools)) {
+		pool, err := nodepool.Parse(k.pools[name])
+		if err != nil {
+			k.note("%v", err)
+			continue
+		}
+		for _, note := range pool.Notes {
+			k.note("NodePool %s: %s", name, note)
+		}
+		known = known || k.classes[pool.Class.Name] != nil || m.listed != nil
+		types, err := k.typesFor(pool, m)
+		offerings := pool.Offerings(types)
+		if err != nil {
+			k.note("NodePool %s is left out: %v", name, err)
+		} else if len(offerings) == 0 && !pool.Static {
+			k.note("NodePool %s is left out: %s", name, pool.Unmet(types))
+		}
+		for _, o := range offerings {
+			p.nodePools[name] = o.NodeGroup
+		}
+		p.add(offerings)
+	}
+	if !known {
+		return nil
+	}
+	others, _ := ec2.DefaultOfferings(m.ec2) // for the prices of nodes that no NodePool allows
+	p.add(slices.Concat(m.listed, others))
+	return p
+}
+
+// typesFor returns the offerings of a NodePool's class.
+func (k *karpenterObjects) typesFor(pool *nodepool.Pool, m *market) ([]provider.Offering, error) {
+	const field = "spec.template.spec.nodeClassRef"
+	class := k.classes[pool.Class.Name]
+	switch onAWS := pool.Class.Group == ec2ClassKind.Group; {
+	case pool.Class.Group == "eks.amazonaws.com":
+		return nil, fmt.Errorf("%s.group: %q: Drover does not work with EKS Auto Mode", field, pool.Class.Group)
+	case !onAWS && m.listed == nil:
+		return nil, fmt.Errorf("%s.kind: %q: its instance types have to be in a file for --prices", field, pool.Class.Kind)
+	case !onAWS:
+		return m.listed, nil
+	case class == nil:
+		return nil, fmt.Errorf("%s.name: %q: this EC2NodeClass was not found", field, pool.Class.Name)
+	case slices.Contains(k.classesFromFiles, pool.Class.Name):
+		class = ec2.Assume(class, m.ec2.Zones())
+	}
+	types, notes, err := ec2.Offerings(class, m.ec2, m.settings)
+	for _, note := range notes {
+		k.note("%s", note)
+	}
+	return types, err
+}
+
+// note adds a sentence once.
+func (k *karpenterObjects) note(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...) + "."; !slices.Contains(k.notes, text) {
+		k.notes = append(k.notes, text)
+	}
+}

@@ -1,0 +1,117 @@
+package kubectl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+
+	"github.com/spf13/cobra"
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+)
+
+// planFlags select the instance types and prices of a plan.
+type planFlags struct {
+	prices, metrics string
+	files           []string
+	ignoreNodePools bool
+	stdin           io.Reader
+}
+
+func (c *command) plan() *cobra.Command {
+	var flags planFlags
+	cmd := &cobra.Command{
+		Use:   "plan",
+		Short: "Compares the nodes of a cluster with those that Drover would launch for its pods",
+		Long: `Reads the pods of a cluster, and plans nodes for them with Drover's planner.
+If the cluster has NodePools of Karpenter, it plans as if Drover had taken them over.
+It works without Drover in the cluster, and changes nothing.`,
+		Example: `  kubectl drover plan
+  kubectl drover plan -f my-nodepools.yaml
+  kubectl drover plan --prices my-prices.yaml -o json`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			flags.stdin = cmd.InOrStdin()
+			p, err := c.planOf(cmd.Context(), &flags)
+			if err != nil {
+				return err
+			}
+			return c.print(cmd.OutOrStdout(), p)
+		},
+	}
+	cmd.Flags().StringVar(&flags.prices, "prices", "", "aws, azure, gcp, or a file in the same format; empty: Karpenter's, or those of the nodes' cloud")
+	cmd.Flags().StringVar(&flags.metrics, "metrics", "", "file with the metrics of Karpenter's leader on AWS; empty: read them through the API server")
+	cmd.Flags().StringSliceVarP(&flags.files, "filename", "f", nil,
+		"files with NodePools and EC2NodeClasses, which replace those of the same name in the plan; - reads standard input")
+	cmd.Flags().BoolVar(&flags.ignoreNodePools, "ignore-nodepools", false, "plan with the price list alone, as in a cluster without Karpenter")
+	cmd.MarkFlagsMutuallyExclusive("prices", "metrics")
+	cmd.MarkFlagsMutuallyExclusive("ignore-nodepools", "metrics")
+	cmd.MarkFlagsMutuallyExclusive("ignore-nodepools", "filename")
+	_ = cmd.RegisterFlagCompletionFunc("prices", cobra.FixedCompletions(slices.Sorted(maps.Values(clouds)), cobra.ShellCompDirectiveDefault))
+	return cmd
+}
+
+func (c *command) planOf(ctx context.Context, flags *planFlags) (*Plan, error) {
+	reader, err := c.cluster.reader()
+	if err != nil {
+		return nil, err
+	}
+	o, err := readObjects(ctx, reader, coreKinds())
+	if err != nil {
+		return nil, err
+	}
+	if err := o.readGroups(ctx, reader); err != nil {
+		return nil, err
+	}
+	list, notes, err := c.nodePoolPrices(ctx, reader, o, flags)
+	if err != nil {
+		return nil, err
+	}
+	if list == nil {
+		name := flags.prices
+		if name == "" {
+			if name = cloudOf(all[*corev1.Node](o)); name == "" {
+				name = "aws"
+				notes = append(notes, "No node is of a cloud that has a price list here. The plan takes instance types of AWS; --prices takes others.")
+			}
+		}
+		if list, err = readPrices(name); err != nil {
+			return nil, err
+		}
+	}
+	p := makePlan(o, list)
+	p.Notes = append(notes, p.Notes...)
+	return p, nil
+}
+
+// nodePoolPrices returns the offerings of the NodePools, or nil if the plan has to be made without NodePools.
+func (c *command) nodePoolPrices(ctx context.Context, reader client.Reader, o *objects, flags *planFlags) (_ *prices, notes []string, _ error) {
+	if flags.ignoreNodePools {
+		return nil, nil, nil
+	}
+	k, err := readKarpenter(ctx, reader, flags.files, flags.stdin)
+	switch {
+	case err != nil:
+		return nil, nil, err
+	case len(k.pools) == 0 && (flags.metrics != "" || len(flags.files) > 0):
+		return nil, nil, errors.New("--metrics and --filename need a NodePool, and none was found in the cluster or in a file")
+	case len(k.pools) == 0:
+		return nil, k.notes, nil
+	case isCloud(flags.prices) && flags.prices != "aws":
+		return nil, []string{fmt.Sprintf("With --prices %s, the plan ignores the NodePools.", flags.prices)}, nil
+	}
+	m, err := readMarket(ctx, c.cluster, flags, o, k)
+	if err != nil {
+		return nil, nil, err
+	}
+	list := k.prices(m)
+	if list == nil {
+		k.note("The plan ignores the NodePools, so an installation may launch other nodes")
+	} else if list.replacesAll {
+		k.note("The NodePools are only in files, so the plan replaces all nodes. An installation replaces only the nodes of its NodePools")
+	}
+	return list, k.notes, nil
+}
