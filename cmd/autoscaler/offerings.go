@@ -80,7 +80,7 @@ The prices in the file do not follow Karpenter's. Those of NodePools that Drover
 	flags.StringVar(&from, "from", "karpenter", "karpenter or file")
 	flags.StringVar(&url, "url", "http://127.0.0.1:8080/metrics", "Karpenter's metrics")
 	flags.StringVarP(&file, "filename", "f", "-", "instance types; - reads standard input")
-	flags.StringVar(&class, "node-class", "", "file with the nodes' EC2NodeClass; - reads standard input; default: AL2023 with default settings")
+	flags.StringVar(&class, "node-class", "", "file with the nodes' EC2NodeClass; - reads standard input; default: Linux with default settings")
 	flags.StringVar(&types, "instance-types", "", "regular expression for whole names; default: all")
 	flags.StringSliceVar(&selection.CapacityTypes, "capacity-types", []string{"on-demand"},
 		"any of on-demand, spot and reserved; without this flag, Karpenter's reservations are added")

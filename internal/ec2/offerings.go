@@ -55,14 +55,16 @@ func Offerings(class *unstructured.Unstructured, market *Market, s Settings) (of
 	return offerings, notes, nil
 }
 
-// DefaultOfferings is like Offerings for a class that is not known. It assumes AL2023, default settings, and all zones and reservations of
-// the market. The reservations of an instance type are one offering, without their IDs.
+// DefaultOfferings is like Offerings for a class that is not known. It assumes Linux, default settings, and all zones and reservations of
+// the market. The reservations of an instance type are one offering, without their IDs. Types with unknown accelerators are included,
+// so that a user can add these to an offerings file.
 func DefaultOfferings(market *Market) (offerings []provider.Offering, notes []string) {
-	class := &unstructured.Unstructured{Object: map[string]any{"spec": map[string]any{"amiFamily": al2023}}}
+	class := &unstructured.Unstructured{Object: map[string]any{}}
 	c, err := newCatalogue(Assume(class, market.Zones()), market, DefaultSettings())
 	if err != nil {
 		return nil, []string{"no instance type is available in any zone"}
 	}
+	c.withUnknownAccelerators = true
 	return c.collect(onDemand, spot, reserved), c.notes()
 }
 
@@ -72,6 +74,8 @@ type catalogue struct {
 	market *Market
 	sizer  *sizer
 	zones  []capacity.Domain
+	// withUnknownAccelerators: such types are offered as if they had none.
+	withUnknownAccelerators bool
 
 	offerings []provider.Offering
 	// estimated and omitted are instance types that the table lacks.
@@ -106,7 +110,7 @@ func (c *catalogue) collect(capacityTypes ...string) []provider.Offering {
 
 func (c *catalogue) addType(name string, capacityTypes []string) {
 	t, inTable := lookUp(name, c.market.sizes[name])
-	if !inTable && (t.accelerated() || t.cpus == 0 || t.memoryMi == 0) {
+	if !inTable && (t.accelerated() && !c.withUnknownAccelerators || t.cpus == 0 || t.memoryMi == 0) {
 		c.omitted = append(c.omitted, name)
 		return
 	}
@@ -215,7 +219,7 @@ func (c *catalogue) notes() []string {
 		}
 	}
 	if len(c.estimated) > 0 {
-		notes = append(notes, "instance types that this release does not know have fewer labels and an estimated number of pods: "+some(c.estimated))
+		notes = append(notes, "instance types that this release does not know have no devices, fewer labels and an estimated number of pods: "+some(c.estimated))
 	}
 	if len(c.omitted) > 0 {
 		notes = append(notes, "instance types whose accelerators or size this release does not know are not launched: "+some(c.omitted))

@@ -23,7 +23,7 @@ type Selection struct {
 	InstanceTypes *regexp.Regexp
 	// CapacityTypes, such as on-demand and spot, and Zones; empty: all.
 	CapacityTypes, Zones []string
-	// NodeClass is the EC2NodeClass of the nodes, for FromMetrics; nil: AL2023 with default settings.
+	// NodeClass is the EC2NodeClass of the nodes, for FromMetrics; nil: Linux with default settings.
 	NodeClass *unstructured.Unstructured
 	// Note is called with each field or instance type that FromMetrics cannot honour. It may be nil.
 	Note func(string)

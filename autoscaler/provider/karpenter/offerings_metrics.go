@@ -31,19 +31,22 @@ func FromMetrics(metrics io.Reader, selection Selection) (out []configv1alpha1.O
 			selection.Note(note)
 		}
 	}
-	types := map[string]bool{}
+	// A type that is available nowhere does not suit the node class, for example its image.
+	available := map[string]bool{}
 	for _, o := range all {
-		types[o.InstanceType] = true
+		available[o.InstanceType] = available[o.InstanceType] || slices.ContainsFunc(o.Domains, func(d capacity.Domain) bool { return d.Available > 0 })
+	}
+	for _, o := range all {
 		// The file lasts longer than a shortage, so it keeps the zones that are unavailable at the moment.
 		o.Domains = slices.DeleteFunc(o.Domains, func(d capacity.Domain) bool {
 			return d.Cost == 0 || d.Available == 0 && !o.Prepaid && !market.Sells(o.InstanceType, d.Name) ||
 				!selection.has(o.InstanceType, o.Labels[labelCapacityType], d.Name)
 		})
-		if len(o.Domains) > 0 {
+		if len(o.Domains) > 0 && available[o.InstanceType] {
 			out = append(out, forFile(&o))
 		}
 	}
-	return checked(out, len(types))
+	return checked(out, len(available))
 }
 
 func forFile(o *provider.Offering) configv1alpha1.Offering {

@@ -67,6 +67,7 @@ func TestOfferingsFromMetrics(t *testing.T) {
 			offer("on-demand", 0.096, "a", "b"), offer("spot", 0.04, "a", "b")}, ""},
 		{"a zone that never has the type", strings.Replace(metrics, " 0.04", " 0", 1), Selection{InstanceTypes: large}, []configv1alpha1.Offering{
 			offer("on-demand", 0.096, "a"), offer("spot", 0.03, "a")}, ""},
+		{"a type that is available nowhere", strings.Replace(metrics, "} 1\n", "} 0\n", 4), Selection{InstanceTypes: large}, nil, "none of 2"},
 		{"an invalid zone", strings.ReplaceAll(metrics, `"a"`, `"a a"`), Selection{}, nil, `Invalid value: "a a"`},
 		{"one of each", metrics, Selection{InstanceTypes: large, CapacityTypes: []string{"spot"}, Zones: []string{"a"}},
 			[]configv1alpha1.Offering{offer("spot", 0.03, "a")}, ""},
@@ -115,7 +116,7 @@ func TestOfferingsFromInstanceTypes(t *testing.T) {
 // A NodeClaim requires the architecture, so nothing can be launched with a wrong one.
 func TestArchitectureOfAnInstanceType(t *testing.T) {
 	for name, want := range map[string]string{
-		"m7g.large": "arm64", "c7gn.xlarge": "arm64", "im4gn.large": "arm64", "g5g.xlarge": "arm64", "m99g.large": "arm64",
+		"m7g.large": "arm64", "c7gn.xlarge": "arm64", "im4gn.large": "arm64", "g5g.xlarge": "arm64", "a1.large": "arm64", "p6e-gb200.36xlarge": "arm64",
 		"m5.large": "amd64", "g5.xlarge": "amd64", "g4dn.xlarge": "amd64", "m7i-flex.large": "amd64", "gr6.4xlarge": "amd64", "m99i.large": "amd64",
 	} {
 		got, err := FromMetrics(strings.NewReader(strings.ReplaceAll(metrics, "m5.large", name)), Selection{InstanceTypes: regexp.MustCompile(regexp.QuoteMeta(name))})
