@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/internal/ec2"
 	"github.com/drover-sh/drover/internal/nodepool"
 )
 
@@ -103,6 +104,7 @@ func (k *standalone) refresh() (err error) {
 		}
 		templates[o.Name] = o.Template
 		o.StockUnknown = true // Karpenter does not report any
+		o.OnRequest = ec2.OnRequest(o.Allocatable)
 		o.Spot, o.Prepaid = o.Labels[labelCapacityType] == "spot", o.Labels[labelCapacityType] == "reserved"
 		if o.Spot {
 			o.Interchangeable = fmt.Sprint(k.ownLabels(o.Labels), taints(o.Taints), o.Template)
