@@ -11,6 +11,8 @@ const (
 	RemovalConsolidated RemovalCause = "Consolidated"
 	// RemovalReplaced: the node is too old, has an outdated template, or is not Ready.
 	RemovalReplaced RemovalCause = "Replaced"
+	// RemovalRenewed: the node is replaced, and its prepaid stock is the only place for its pods. They wait until it is launched again.
+	RemovalRenewed RemovalCause = "Renewed"
 	// RemovalPreempted: another cluster gets the machine's stock, for a higher priority or for its guaranteed number.
 	RemovalPreempted RemovalCause = "Preempted"
 	// RemovalInterrupted: the provider has announced that it will end the machine.

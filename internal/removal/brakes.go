@@ -66,6 +66,7 @@ var brakes = map[Removal][]Brake{
 	{Cause: capacity.RemovalConsolidated}:              {Disabled, Hold, Delay, Rate, Budget, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode, Successor, Stay},
 	{Cause: capacity.RemovalReplaced}:                  {Disabled, Hold, Silence, Budget, Replacements, NoStock, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode, Successor},
 	{Cause: capacity.RemovalReplaced, Forced: true}:    {Disabled, Hold, Silence, Replacements},
+	{Cause: capacity.RemovalRenewed}:                   {Disabled, Hold, Silence, Budget, Replacements, NoStock, Refusal, FailedDrain, Protection, Concurrency, WholeNode},
 	{Cause: capacity.RemovalPreempted}:                 {Disabled, Hold, Silence, Rate, Budget, Refusal, FailedDrain, Priority, Protection, Concurrency, WholeNode},
 	{Cause: capacity.RemovalInterrupted}:               {Disabled, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode},
 	{Cause: capacity.RemovalInterrupted, Forced: true}: {Disabled, Refusal},

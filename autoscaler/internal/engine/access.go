@@ -29,8 +29,8 @@ func (s *scope) offering(name string) *provider.Offering {
 
 // barred returns the names of the offerings that the cluster may not use.
 func (s *scope) barred() (names []string) {
-	for i := range s.stock.offerings {
-		if o := &s.stock.offerings[i]; !mayUse(o, s.id) {
+	for _, o := range s.stock.index.restricted {
+		if !mayUse(o, s.id) {
 			names = append(names, o.Name)
 		}
 	}

@@ -3,13 +3,27 @@ package engine
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
 )
 
 // backoffs are the pauses without launches for a cluster, in the pools where launches have failed.
 type backoffs struct {
 	*scope
 	of map[pool]*backoff
+	// quotas are the pauses that many pools share, by their requirements as text.
+	quotas map[string]*quotaBackoff
+	// interruptedAt has the last interruption of each spot pool.
+	interruptedAt map[pool]time.Time
+}
+
+func newBackoffs(s *scope) backoffs {
+	return backoffs{s, map[pool]*backoff{}, map[string]*quotaBackoff{}, map[pool]time.Time{}}
 }
 
 type backoff struct {
@@ -21,32 +35,89 @@ type backoff struct {
 
 func (b *backoff) until() time.Time { return b.failedAt.Add(b.pause) }
 
-// fail records a failed launch. Launches that were requested together extend the pause only once.
-func (s backoffs) fail(now time.Time, m *machine, message string) {
-	b := s.of[m.pool()]
-	if b == nil {
-		b = &backoff{}
-		s.of[m.pool()] = b
-	}
+// extend records a failed launch. Launches that were requested together extend the pause only once.
+func (b *backoff) extend(now time.Time, p *Policy, m *machine, message string) {
 	if b.message = message; b.pause == 0 || m.RequestedAt.After(b.failedAt) {
-		b.failedAt, b.pause = now, min(max(2*b.pause, s.policy.BackoffBase), s.policy.BackoffMax)
+		b.failedAt, b.pause = now, min(max(2*b.pause, p.BackoffBase), p.BackoffMax)
 	}
 }
 
-// burstTime is how long after a failed launch others in the same pool may still succeed. After that the remaining machines
-// are launched elsewhere, as a provider may take minutes to refuse hundreds of launches one by one.
-const burstTime = time.Second
+// quotaBackoff is the pause for a provider's quota. Smaller offerings than those that have failed may still fit, and are tried one machine at a time.
+type quotaBackoff struct {
+	backoff
+	provider.Quota
+	// millicores is the size of the smallest machine that has failed during this pause.
+	millicores int64
+}
 
-// abandons reports whether a requested machine is given up, as another one has failed.
-func (s backoffs) abandons(now time.Time, m *machine) bool {
+func (q *quotaBackoff) counts(o *provider.Offering) bool {
+	return o != nil && !o.Prepaid && capacity.MatchesAll(q.Requirements, o.Labels)
+}
+
+// fail records a failed launch.
+func (s backoffs) fail(now time.Time, m *machine, message string) {
+	if s.of[m.pool()] == nil {
+		s.of[m.pool()] = &backoff{}
+	}
+	s.of[m.pool()].extend(now, &s.policy, m, message)
+}
+
+// failLate records that machines like m have not become Ready so many times in a row. Their launches have ended the earlier pauses.
+func (s backoffs) failLate(now time.Time, m *machine, message string, times int) {
+	s.fail(now, m, message)
+	if times > 1 {
+		s.of[m.pool()].pause = s.policy.BackoffMax
+	}
+}
+
+// exceed records a launch that has failed because of a quota.
+func (s backoffs) exceed(now time.Time, m *machine, quota provider.Quota, message string) {
+	key, size := fmt.Sprint(quota.Requirements), m.Allocatable[corev1.ResourceCPU]
+	if o := s.offering(m.Offering); o != nil {
+		size = capacityOf(o, corev1.ResourceCPU)
+	}
+	if s.quotas[key] == nil {
+		s.quotas[key] = &quotaBackoff{Quota: quota}
+	}
+	q := s.quotas[key]
+	if size < q.millicores || !m.RequestedAt.Before(q.until()) {
+		q.millicores = size
+	}
+	q.extend(now, &s.policy, m, message)
+}
+
+// launched ends the pauses for quotas that a machine has shown to have room again.
+func (s backoffs) launched(m *machine) {
+	maps.DeleteFunc(s.quotas, func(_ string, q *quotaBackoff) bool {
+		return q.counts(s.offering(m.Offering)) && !m.RequestedAt.Before(q.until())
+	})
+}
+
+// covering returns the pauses that apply to a pool, ended or not.
+func (s backoffs) covering(at pool) (all []*backoff) {
+	if b := s.of[at]; b != nil {
+		all = append(all, b)
+	}
+	for _, q := range s.quotas {
+		if q.counts(s.offering(at.offering)) {
+			all = append(all, &q.backoff)
+		}
+	}
+	return all
+}
+
+// failedBeside reports whether a launch in the machine's pool has failed since it was requested.
+func (s backoffs) failedBeside(m *machine) bool {
 	b := s.of[m.pool()]
-	return b != nil && !m.RequestedAt.After(b.failedAt) && !s.before(now, b.failedAt.Add(burstTime))
+	return b != nil && !m.RequestedAt.After(b.failedAt)
 }
 
 // expire removes pauses that are so old that the next launches may succeed. The feed shows the others as missing stock.
-func (s backoffs) expire(now time.Time, trials map[pool]bool) {
-	maps.DeleteFunc(s.of, func(at pool, b *backoff) bool { return !trials[at] && !now.Before(b.until().Add(s.policy.BackoffMax)) })
-	if len(s.of) > 0 {
+func (s backoffs) expire(now time.Time, trials map[*backoff]bool) {
+	old := func(b *backoff) bool { return !trials[b] && !now.Before(b.until().Add(s.policy.BackoffMax)) }
+	maps.DeleteFunc(s.of, func(_ pool, b *backoff) bool { return old(b) })
+	maps.DeleteFunc(s.quotas, func(_ string, q *quotaBackoff) bool { return old(&q.backoff) })
+	if len(s.of)+len(s.quotas) > 0 {
 		s.publish()
 	}
 }
@@ -59,18 +130,49 @@ func (s backoffs) closed(now time.Time) map[string][]string {
 			out[at.offering] = append(out[at.offering], at.domain)
 		}
 	}
-	return out
-}
-
-// describe describes a recent failed launch, preferably of the named offering.
-func (s backoffs) describe(now time.Time, offering string) (text string) {
-	for _, o := range s.offerings() {
-		for _, d := range o.Domains {
-			if b := s.of[pool{o.Name, d.Name}]; b != nil && now.Before(b.until()) && (text == "" || o.Name == offering) {
-				text = fmt.Sprintf("launching %s in %s failed: %s; tried again after %s", o.Name, d.Name, b.message, b.until().UTC().Format(time.TimeOnly))
-				break
+	for _, q := range s.quotas {
+		if !s.before(now, q.until()) {
+			continue
+		}
+		for i := range s.stock.offerings {
+			if o := &s.stock.offerings[i]; capacityOf(o, corev1.ResourceCPU) >= q.millicores && q.counts(o) {
+				out[o.Name] = make([]string, len(o.Domains))
+				for j, d := range o.Domains {
+					out[o.Name][j] = d.Name
+				}
 			}
 		}
 	}
-	return text
+	return out
+}
+
+// avoidTime is how long a spot pool is avoided after an interruption.
+const avoidTime = 30 * time.Minute
+
+// avoided returns the domains in which spot machines were interrupted lately, by offering.
+func (s backoffs) avoided(now time.Time) map[string][]string {
+	maps.DeleteFunc(s.interruptedAt, func(_ pool, at time.Time) bool { return !s.before(now, at.Add(avoidTime)) })
+	out := map[string][]string{}
+	for _, at := range sortedPools(s.interruptedAt) {
+		out[at.offering] = append(out[at.offering], at.domain)
+	}
+	return out
+}
+
+// describe describes a recent failed launch: preferably one for a quota, then one of the named offering.
+func (s backoffs) describe(now time.Time, offering string) string {
+	text := func(what string, b *backoff) string {
+		return fmt.Sprintf("%s: %s; tried again after %s", what, b.message, b.until().UTC().Format(time.TimeOnly))
+	}
+	for _, key := range slices.Sorted(maps.Keys(s.quotas)) {
+		if q := s.quotas[key]; now.Before(q.until()) && (offering == "" || q.counts(s.offering(offering))) {
+			return text("a quota of the provider is used up", &q.backoff)
+		}
+	}
+	paused := slices.DeleteFunc(sortedPools(s.of), func(at pool) bool { return !now.Before(s.of[at].until()) || s.offering(at.offering) == nil })
+	if len(paused) == 0 {
+		return ""
+	}
+	at := paused[max(0, slices.IndexFunc(paused, func(at pool) bool { return at.offering == offering }))]
+	return text(fmt.Sprintf("launching %s in %s failed", at.offering, at.domain), s.of[at])
 }

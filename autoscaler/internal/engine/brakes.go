@@ -9,6 +9,7 @@ import (
 	"github.com/robfig/cron/v3"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
+	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/removal"
 )
@@ -27,6 +28,7 @@ type brakes struct {
 	demand   *demand
 	machines *machines
 	reclaims *reclaims
+	groups   *nodeGroups
 	// held is why the last pass found the brake Disabled or Hold applied; empty if it did not.
 	held   string
 	grants []grant
@@ -109,22 +111,28 @@ func (b *brakes) budget(now time.Time, r removal.Removal) int32 {
 		return left
 	}
 	for _, budget := range b.policy.DisruptionBudgets {
-		if budget.Schedule != "" {
-			schedule, err := cron.ParseStandard(budget.Schedule)
-			if err != nil || budget.Duration == nil {
-				continue // cannot happen: the configuration is validated
-			}
-			b.before(now, schedule.Next(now.UTC()))
-			began := schedule.Next(now.UTC().Add(-budget.Duration.Duration))
-			if began.IsZero() || began.After(now) || !b.before(now, began.Add(budget.Duration.Duration)) {
-				continue
-			}
-		}
-		if n, err := intstr.GetScaledValueFromIntOrPercent(&budget.Nodes, b.machines.count((*machine).up), true); err == nil {
-			left = max(0, min(left, int32(n)-b.reclaims.wanted()))
+		if size := budgetSize(now, b.scope, budget, b.machines.count((*machine).up)); size != unlimited {
+			left = max(0, min(left, size-b.reclaims.wanted()))
 		}
 	}
 	return left
+}
+
+// budgetSize returns how many of some machines a budget allows to remove at a time. An invalid one allows none.
+func budgetSize(now time.Time, s *scope, budget configv1alpha1.DisruptionBudget, machines int) int32 {
+	if budget.Schedule != "" {
+		schedule, err := cron.ParseStandard(budget.Schedule)
+		if err != nil || budget.Duration == nil {
+			return 0
+		}
+		s.before(now, schedule.Next(now.UTC()))
+		began := schedule.Next(now.UTC().Add(-budget.Duration.Duration))
+		if began.IsZero() || began.After(now) || !s.before(now, began.Add(budget.Duration.Duration)) {
+			return unlimited
+		}
+	}
+	n, _ := intstr.GetScaledValueFromIntOrPercent(&budget.Nodes, machines, true)
+	return int32(max(n, 0))
 }
 
 // replacements returns how many removals Policy.MaxReplacements allows.

@@ -21,7 +21,9 @@ type cluster struct {
 	verdicts     *verdicts
 	launcher     launcher
 	reclaims     *reclaims
+	groups       *nodeGroups
 	brakes       *brakes
+	others       *others
 	surplus      *surplus
 	retiring     *retiring
 	stays        *stays
@@ -39,22 +41,36 @@ func newCluster(all *shared, id string, now time.Time) *cluster {
 	s := &scope{shared: all, id: id, pending: pending{calls: map[string]bool{}}}
 	c := &cluster{scope: s, demand: &demand{scope: s, last: &RollUp{}, heardAt: now}, claims: claims{claimant: id}, attempts: &attempts{scope: s}}
 	c.flapping = &flapping{scope: s, demand: c.demand, pools: map[pool]*flaps{}}
-	c.machines = &machines{scope: s, flapping: c.flapping, byID: map[string]*machine{}, backoffs: backoffs{s, map[pool]*backoff{}}}
+	c.machines = &machines{scope: s, flapping: c.flapping, byID: map[string]*machine{}, backoffs: newBackoffs(s), late: lateness{}}
 	c.reservations = &reservations{scope: s, held: map[pool]int32{}, announced: map[*Reservation]map[pool]int32{}}
 	c.keeping = &keeping{scope: s, machines: c.machines, pools: map[pool]*keptPool{}}
 	c.setbacks = &setbacks{scope: s, demand: c.demand, machines: c.machines}
 	c.verdicts = &verdicts{scope: s, demand: c.demand, setbacks: c.setbacks, backoffs: c.machines.backoffs}
 	c.launcher = launcher{s, c.demand, c.flapping, c.machines, c.keeping, c.setbacks, c.reservations}
 	c.reclaims = &reclaims{scope: s, demand: c.demand, machines: c.machines}
-	c.brakes = &brakes{scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims}
+	c.groups = &nodeGroups{scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims}
+	c.brakes = &brakes{scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims, groups: c.groups}
+	c.others = &others{scope: s}
 	c.surplus = &surplus{scope: s, flapping: c.flapping, keeping: c.keeping, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes,
 		reserved: c.reservations}
 	c.retiring = &retiring{scope: s, machines: c.machines, flapping: c.flapping, reserved: c.reservations}
 	c.reviews = &reviews{scope: s, brakes: c.brakes, mergedAt: now}
 	c.outlook = &outlook{demand: c.demand, retiring: c.retiring, needs: map[string]course{}}
-	c.replacer = replacer{s, c.demand, c.machines, c.reclaims, c.brakes, &pendingDaemons{scope: s, demand: c.demand, machines: c.machines}}
+	c.replacer = replacer{s, c.demand, c.machines, c.reclaims, c.brakes, &pendingDaemons{scope: s, demand: c.demand, machines: c.machines},
+		renewals{c.demand, c.machines, map[pool]gap{}}}
 	c.stays = &stays{scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes, surplus: c.surplus}
 	return c
+}
+
+// awaitsHandover reports whether the cluster cannot be planned now. If so, it sets the time at which it is planned anyway.
+func (c *cluster) awaitsHandover(now time.Time) bool {
+	h := &c.machines.handover
+	until := h.delaysUntil(now, c.demand, c.machines)
+	if until.After(now) {
+		c.demand.setSurvey(now, c.demand.survey || h.needsSurvey(now, c.scope))
+		c.agenda.setTimer(c.scope, until)
+	}
+	return until.After(now)
 }
 
 // begin applies the rules that depend only on time, and returns the input for the planner.
@@ -63,7 +79,14 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	if c.demand.fallsSilent(now) {
 		c.replacer.cancel("the cluster is silent")
 	}
+	c.groups.update(now)
 	c.machines.expire(now)
+	c.machines.reprice()
+	if c.machines.count(func(m *machine) bool {
+		return m.unplanned && m.State == Active && len(c.demand.last.Standing[m.ID]) > 0
+	}) > 0 {
+		c.machines.followSurvey(c.demand.last.Standing)
+	}
 	c.reservations.expire(now)
 	c.flapping.expire(now)
 	c.keeping.expire(now)
@@ -74,6 +97,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 		Closed: c.machines.backoffs.closed(now), Limits: limits(now, c.machines, c.demand.last.Quotas), Setbacks: c.setbacks.current(now),
 		ShortSince: c.verdicts.shortSince, NodeCost: c.policy.NodeCostPerHour, PreferenceShare: c.policy.PreferenceShare}
 	in.Barred, in.Reserved = c.barred(), c.reservations.usable()
+	in.Avoided = c.machines.backoffs.avoided(now)
 	c.outlook.follow(now)
 	share := c.policy.shareOf(c.id)
 	in.Weight, in.Guaranteed = share.Weight, share.Guaranteed
@@ -83,7 +107,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	}
 	untried := untriedMachines(c.demand, c.machines)
 	for _, m := range c.machines.sorted() {
-		if state, isCapacity := plannerStates[m.State]; isCapacity && !m.leaving() {
+		if state, isCapacity := plannerStates[m.State]; isCapacity && !m.leaving() && !c.lacksNode(now, m) {
 			settled, reused := m.State == Reclaiming, false
 			if m.State == Active {
 				settled, reused = c.demand.settling(now, m, untried[m])
@@ -96,9 +120,16 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 			}
 		}
 	}
+	c.others.leaveOut(in)
 	c.replacer.daemons.describe(in)
 	c.reviews.describe(now, in, c.replacer.daemons.underway(now))
+	c.groups.describe(now, in)
 	return in
+}
+
+// lacksNode reports whether the cluster has had time to find the Node of an adopted machine, and has not. Pods must not wait for it.
+func (c *cluster) lacksNode(now time.Time, m *machine) bool {
+	return m.adopted() && c.demand.reported && !c.demand.silent && !c.before(now, m.LaunchedAt.Add(c.policy.RegistrationDeadline))
 }
 
 // plannerStates has the states in which a machine is capacity.
@@ -112,9 +143,12 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 		c.launcher.allot(now, p)
 	}
 	c.setbacks.add(now, p.Setbacks)
+	c.others.explain(p.Verdicts)
+	c.groups.restrict(now, p)
 	c.verdicts.set(now, p.Verdicts)
 	c.attempts.follow(now, p)
-	survey := p.NeedsStanding || c.reviews.needsSurvey || c.replacer.daemons.needsSurvey() || len(c.setbacks.stalls.last) > 0
+	survey := p.NeedsStanding || c.reviews.needsSurvey || c.replacer.needsSurvey() || len(c.setbacks.stalls.last) > 0 || c.groups.needsSurvey ||
+		c.machines.handover.needsSurvey(now, c.scope)
 	if !c.policy.DryRun {
 		c.launcher.launch(now, offerings, in.Allocatable, p)
 		markPartial(c.demand, c.machines, p.Verdicts)

@@ -8,7 +8,6 @@ import (
 
 	"go.opentelemetry.io/otel/trace"
 
-	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -27,6 +26,31 @@ func (e Control) Planner() Planner { return e.plan }
 
 // Stock returns the offerings with the stock that is left. The caller must not change them.
 func (e Control) Stock() []capacity.Offering { return e.stock.remaining() }
+
+// NotableStock is Stock for metrics. If there are more than limit pools, it leaves out the offerings that are not in use and whose stock is unknown.
+func (e Control) NotableStock(limit int) (notable []capacity.Offering) {
+	pools, inUse := 0, e.stock.inUse()
+	for i, o := range e.Stock() {
+		if pools += len(o.Domains); inUse[o.Name] || !e.stock.offerings[i].StockUnknown {
+			notable = append(notable, o)
+		}
+	}
+	if pools <= limit {
+		return e.Stock()
+	}
+	return notable
+}
+
+// TakeUnlisted returns the clusters whose machines should be listed now, except the busy ones, which a later call returns.
+func (e Control) TakeUnlisted(busy map[string]bool) (ids []string) {
+	for _, id := range slices.Sorted(maps.Keys(e.unlisted)) {
+		if !busy[id] {
+			ids = append(ids, id)
+			delete(e.unlisted, id)
+		}
+	}
+	return ids
+}
 
 // Clusters returns the sorted IDs of all clusters.
 func (e Control) Clusters() []string { return slices.Sorted(maps.Keys(e.clusters)) }
@@ -99,16 +123,12 @@ func (e Control) Status(id string) Status {
 	c := e.clusters[id]
 	s := Status{Machines: map[MachineState]int{}, Pods: map[plan.VerdictState]int64{}, Held: c.brakes.held != "", Silent: c.demand.silent,
 		Halted: c.halted != nil, Reclaims: c.reclaims.wanted(), Needs: c.demand.last.Needs, Barred: c.barred()}
-	offerings := map[string]*provider.Offering{}
 	for _, m := range c.machines.sorted() {
 		s.Machines[m.State]++
-		if _, searched := offerings[m.Offering]; !searched {
-			offerings[m.Offering] = c.offering(m.Offering)
-		}
-		switch o := offerings[m.Offering]; {
+		switch o := c.offering(m.Offering); {
 		case !m.usesStock():
 		case o != nil:
-			s.CostPerHour += o.Cost
+			s.CostPerHour += costIn(&o.Offering, m.Domain)
 		default:
 			s.CostPerHour += m.Cost
 		}

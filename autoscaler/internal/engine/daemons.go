@@ -167,8 +167,7 @@ func (s *pendingDaemons) due(now time.Time) map[*machine]pendingDaemon {
 
 // helps reports whether the pods of a machine may move, and whether new nodes have room for each of them and for the DaemonSet.
 func (s *pendingDaemons) helps(d pendingDaemon, m *machine) bool {
-	pods, surveyed := s.demand.last.Standing[m.ID]
-	if !surveyed || pods[""] > s.demand.last.Unprotected[m.ID] {
+	if !s.demand.unprotected(m) {
 		return false
 	}
 	// A DaemonSet that requests a device would move all pods to nodes with that device.
@@ -178,7 +177,7 @@ func (s *pendingDaemons) helps(d pendingDaemon, m *machine) bool {
 			return false
 		}
 	}
-	return s.demand.needOf(pods, func(n *capacity.Need) bool { return isGang(n) || !d.room.takes(n) }) == nil
+	return s.demand.needOf(s.demand.last.Standing[m.ID], func(n *capacity.Need) bool { return isGang(n) || !d.room.takes(n) }) == nil
 }
 
 // prepared reports whether the machines that were launched to replace m have become Ready after a time, and run their DaemonSets.
@@ -206,10 +205,5 @@ func (s *pendingDaemons) started(now time.Time, d pendingDaemon) {
 	if d.trial.at.Equal(now) {
 		s.underwayUntil = now.Add(daemonPause)
 	}
-	for _, m := range s.machines.sorted() {
-		if pods, surveyed := s.demand.last.Standing[m.ID]; surveyed && m.State == Active && !m.Allotment.Leaving {
-			m.Allotment.Pods = maps.Clone(pods)
-			delete(m.Allotment.Pods, "")
-		}
-	}
+	s.machines.followSurvey(s.demand.last.Standing)
 }

@@ -119,6 +119,12 @@ func (d *demand) ranEmpty(m *machine) bool {
 	return m.cause == capacity.RemovalSurplus && d.last.Standing != nil && len(d.last.Standing[m.ID]) == 0 && d.boundAt.After(m.readyAt)
 }
 
+// unprotected reports whether the survey shows that no pod forbids to replace a machine.
+func (d *demand) unprotected(m *machine) bool {
+	pods, surveyed := d.last.Standing[m.ID]
+	return surveyed && pods[""] <= d.last.Unprotected[m.ID]
+}
+
 // heard records that the cluster is not silent.
 func (d *demand) heard(now time.Time) {
 	if d.heardAt = now; d.silent {

@@ -40,7 +40,7 @@ func poolsOf(now time.Time, c *cluster) (out []*fleetpb.Pool) {
 			maps.Copy(labels, d.Labels)
 			row := &fleetpb.Pool{Offering: o.Name, Domain: d.Name, Total: d.Available,
 				Free:         max(remaining[i].Domains[j].Available-owed[pool{o.Name, d.Name}], 0),
-				StockUnknown: o.StockUnknown, Cost: o.Cost, Shape: &fleetpb.NodeShape{Labels: labels, Taints: wire.TaintsToProto(o.Taints),
+				StockUnknown: o.StockUnknown, Cost: costIn(&o.Offering, d.Name), Shape: &fleetpb.NodeShape{Labels: labels, Taints: wire.TaintsToProto(o.Taints),
 					Resources: besideDaemons(allocatable, c.demand.last.Daemons, labels, o.Taints).Strings()}}
 			if !slices.Contains(closed[o.Name], d.Name) {
 				row.Available = row.Free
@@ -79,6 +79,8 @@ func useOf(l *plan.Limit, o *provider.Offering, labels map[string]string) float6
 		return 0
 	case l.Unit == plan.UnitResource:
 		return float64(o.Allocatable[l.Resource])
+	case l.Unit == plan.UnitCapacity:
+		return float64(capacityOf(o, l.Resource))
 	case l.Unit == plan.UnitCost:
 		return o.Cost
 	}

@@ -38,7 +38,8 @@ type Planner func(offerings []capacity.Offering, clusters []*plan.Cluster) []pla
 // New returns an engine without any state. newID returns unique strings of ten lower-case letters and digits.
 func New(policy Policy, planner Planner, newID func() string) *Engine {
 	s := &shared{policy: policy, newID: newID, touched: map[string]bool{}, owner: map[string]string{}, tombstones: map[string]time.Time{},
-		stock: stock{sizes: map[string]offeredSize{}, used: map[pool]int32{}, held: map[pool]int32{}}, agenda: agenda{short: map[string]*scope{}}}
+		unlisted: map[string]bool{},
+		stock:    stock{index: newOfferingIndex(nil), sizes: map[string]offeredSize{}, used: map[pool]int32{}, held: map[pool]int32{}}, agenda: agenda{short: map[string]*scope{}}}
 	clusters := map[string]*cluster{}
 	others := map[string]*foreign{}
 	s.contest = &contest{fleet: s, own: clusters, foreign: others}
@@ -53,6 +54,9 @@ func (e *Engine) cluster(id string, now time.Time) *cluster {
 		e.clusters[id] = c
 		c.publish()
 		e.foreignToOwn(c)
+		if len(e.stock.index.groups) > 0 {
+			c.machines.handover.listFirst(now, c.scope)
+		}
 	}
 	return c
 }
@@ -99,7 +103,11 @@ func (e *Engine) Report(now time.Time, clusterID string, observations []Observat
 // Event processes a provider's event, which may be late, repeated or out of order. Events for the machine's ID from another
 // cluster are ignored.
 func (e *Engine) Event(now time.Time, event provider.Event) {
-	if c := e.clusters[event.Cluster]; c != nil && c.machines.byID[event.ID] != nil {
+	switch c := e.clusters[event.Cluster]; {
+	case c == nil:
+	case event.Type == provider.InventoryChanged:
+		c.machines.handover.listFirst(now, c.scope)
+	case c.machines.byID[event.ID] != nil:
 		c.machines.event(now, c.machines.byID[event.ID], event)
 	}
 }
@@ -116,10 +124,19 @@ func (e *Engine) Survey(now, started time.Time, clusterID string, instances []pr
 // SetOfferings updates the provider's offerings. Their Available is the total stock. Invalid ones are ignored: a price of
 // NaN, for example, would compare as the lowest.
 func (e *Engine) SetOfferings(now time.Time, offerings []provider.Offering) {
-	if !reflect.DeepEqual(e.stock.received, offerings) {
-		e.notes = append(e.notes, e.stock.set(now, offerings)...)
-		e.publishAll()
-		e.wakeAll(now)
+	if reflect.DeepEqual(e.stock.received, offerings) {
+		e.stock.received = offerings // the same slice is compared in no time
+		return
+	}
+	last := e.stock.index
+	e.notes = append(e.notes, e.stock.set(now, offerings)...)
+	e.publishAll()
+	e.wakeAll(now)
+	// A new node group may have machines already.
+	if slices.ContainsFunc(e.stock.index.groups, func(g *provider.NodeGroup) bool { return !last.hasGroup(g.Name) }) {
+		for _, c := range e.clusters {
+			c.machines.handover.listFirst(now, c.scope)
+		}
 	}
 }
 

@@ -1,8 +1,11 @@
 package engine
 
 import (
+	"maps"
 	"slices"
 	"time"
+
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -29,6 +32,9 @@ func (s *machines) observe(now time.Time, m *machine, o Observation) {
 		s.learn(now, m, o.Allocatable)
 		if m.inFlight() {
 			m.Message, m.readyAt = "", now
+			if now.Sub(m.RequestedAt) < s.policy.RegistrationDeadline {
+				s.late.punctual(m)
+			}
 			s.advance(now, m, Active, "its Node is Ready")
 		}
 	case o.State == ObservedGone && (m.State == Registered || m.up()):
@@ -46,9 +52,11 @@ func (s *machines) registered(now time.Time, m *machine) {
 func (s *machines) advance(now time.Time, m *machine, to MachineState, why string) {
 	if m.LaunchedAt.IsZero() {
 		m.LaunchedAt = now
+		s.backoffs.launched(m)
 	}
-	// Only a whole launch ends the pause. Otherwise a gang would hold the part that the provider has, and ask for the rest every few seconds.
-	if b := s.backoffs.of[m.pool()]; b != nil && (m.awaits == "" || m.RequestedAt.After(b.failedAt) &&
+	// Only a whole launch after the failure ends the pause. Otherwise a gang would hold the part that the provider has, and ask for the rest
+	// every few seconds.
+	if b := s.backoffs.of[m.pool()]; b != nil && m.RequestedAt.After(b.failedAt) && (m.awaits == "" ||
 		!slices.ContainsFunc(s.in(m.pool()), func(other *machine) bool { return other != m && other.State == Requested })) {
 		delete(s.backoffs.of, m.pool())
 	}
@@ -77,24 +85,67 @@ func (s *machines) event(now time.Time, m *machine, e provider.Event) {
 		s.changed()
 	case e.Type == provider.Launched:
 		s.launched(now, m, e.ProviderID, e.NodeName)
+		s.become(now, m, e.Offering)
 	case e.Type == provider.LaunchFailed && m.State == Requested:
-		s.backoffs.fail(now, m, e.Message)
-		s.fail(now, m, failedPrefix+e.Message)
-		s.release(now, m)
-		for _, other := range s.in(m.pool()) { // the group must not be launched without it, and the others' events may be lost
-			if m.Group != "" && other.Group == m.Group && other.inFlight() {
-				s.fail(now, other, failedPrefix+e.Message)
-			}
-		}
+		s.refused(now, m, e)
 	case e.Type == provider.LaunchFailed && m.State == Terminating:
 		s.removeDeleted(now, m, "it never existed: "+e.Message)
 	case e.Type == provider.Interrupted:
-		s.interrupted(now, m)
+		s.interrupted(now, m, e.Draining)
+	case e.Type == provider.Released:
+		s.remove(now, m, "somebody else manages it now")
+		s.handover.movedAt, s.handover.releasedAt = now, now
+		s.handover.listFirst(now, s.scope) // the event may be late
 	case e.Type == provider.Terminated && m.State == Failed:
 		s.release(now, m)
 	case e.Type == provider.Terminated && m.State != Requested: // otherwise the event is about an earlier attempt
 		s.removeDeleted(now, m, "the provider says that it is gone")
 	}
+}
+
+// refused processes the event LaunchFailed.
+func (s *machines) refused(now time.Time, m *machine, e provider.Event) {
+	if s.backoffs.fail(now, m, e.Message); e.Quota != nil {
+		s.backoffs.exceed(now, m, *e.Quota, e.Message)
+	}
+	s.fail(now, m, failedPrefix+e.Message)
+	s.release(now, m)
+	for _, other := range s.sorted() {
+		switch {
+		case m.Group != "" && other.Group == m.Group && other.inFlight(): // the group must not be launched without it
+			s.fail(now, other, failedPrefix+e.Message)
+		case other.State == Requested && other.pool() == m.pool(): // its event may take minutes, or it may be starting
+			s.unlisted[s.id] = true
+		}
+	}
+}
+
+// become moves a machine to the offering that the provider has launched. It keeps the labels that were chosen for its pods.
+func (s *machines) become(now time.Time, m *machine, offering string) {
+	o := s.offering(offering)
+	if o == nil || offering == m.Offering || !m.inFlight() && m.State != Active {
+		return
+	}
+	labels, planned := labelsIn(&o.Offering, m.Domain), map[string]string{}
+	if last := s.offering(m.Offering); last != nil {
+		if planned = labelsIn(&last.Offering, m.Domain); m.Template == last.TemplateFor(s.id) {
+			m.Template = o.TemplateFor(s.id)
+		}
+	}
+	own := maps.Clone(m.Labels)
+	maps.DeleteFunc(own, func(key, _ string) bool {
+		return (labels[key] != "" || planned[key] != "") && !slices.ContainsFunc(o.Choices, func(r capacity.Requirement) bool { return r.Key == key })
+	})
+	maps.Copy(labels, own)
+	s.remark(m, "the provider has made it a machine of "+offering)
+	s.drop(now, m)
+	m.Offering, m.Labels, m.Cost = offering, labels, costIn(&o.Offering, m.Domain)
+	m.Allocatable = withoutUnrequested(o.Allocatable, o, func(name corev1.ResourceName) bool { return m.Allocatable[name] > 0 })
+	if m.inFlight() {
+		m.Learned = nil // it is from nodes of the other offering
+	}
+	s.add(m)
+	s.updated(now)
 }
 
 func (s *machines) launched(now time.Time, m *machine, providerID, nodeName string) {
@@ -110,15 +161,22 @@ func (s *machines) launched(now time.Time, m *machine, providerID, nodeName stri
 		s.changed()
 	}
 	if m.State == Requested {
-		m.Message = ""
+		m.Message, m.Alternatives = "", nil
 		s.advance(now, m, Launched, "the provider has launched it")
 	}
 }
 
-func (s *machines) interrupted(now time.Time, m *machine) {
+func (s *machines) interrupted(now time.Time, m *machine, providerDrains bool) {
+	if providerDrains && !m.providerDrains {
+		m.providerDrains = true
+		s.wake(now)
+	}
 	if m.cause != capacity.RemovalInterrupted && (m.inFlight() || m.up()) {
 		s.leave(now, m, capacity.RemovalInterrupted, interruptedReason)
 		m.keptUntil = time.Time{} // that refusal was for another cause
+		if o := s.offering(m.Offering); o != nil && o.Spot {
+			s.backoffs.interruptedAt[m.pool()] = now
+		}
 		s.wake(now)
 	}
 }

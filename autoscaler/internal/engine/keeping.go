@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"time"
-
-	corev1 "k8s.io/api/core/v1"
 )
 
 // keeping decides how long the idle machines of each pool are kept, from their price, their launch time and the pool's idleHistory.
@@ -102,10 +100,11 @@ func (k *keeping) terms(at pool) keepTerms {
 }
 
 // corePrice returns the lowest price of one core among the offerings that have a price.
-func (k *keeping) corePrice() (lowest float64) {
-	for _, o := range k.offerings() {
-		if cores := float64(o.Allocatable[corev1.ResourceCPU]) / 1000; cores > 0 && o.Cost > 0 && (lowest == 0 || o.Cost/cores < lowest) {
-			lowest = o.Cost / cores
+func (k *keeping) corePrice() float64 {
+	lowest := k.stock.index.corePrice
+	for _, o := range k.stock.index.restricted {
+		if mayUse(o, k.id) {
+			lowest = lowerCorePrice(lowest, o)
 		}
 	}
 	return lowest

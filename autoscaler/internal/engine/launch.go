@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -54,21 +56,30 @@ func sameAllotment(a, b plan.Allotment) bool {
 
 // launch adds new machines. The provider is called after they are stored.
 func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected map[string]capacity.Resources, p *plan.Plan) {
+	if len(p.Launches) == 0 {
+		return
+	}
+	positions := make(map[string]int, len(offerings)) // the offerings may have changed since the plan began
+	for i := range offerings {
+		positions[offerings[i].Name] = i
+	}
 	groups := map[string]string{} // the first machine of each
 	trials, launched := s.machines.trials(), map[pool][]*machine{}
 	for _, l := range p.Launches {
 		gang, at := s.gang(l), pool{l.Offering, l.Domain}
-		if trying, failed := trials[at]; failed && gang == "" {
-			if trials[at] = true; trying {
+		if pauses := s.machines.backoffs.covering(at); gang == "" {
+			if slices.ContainsFunc(pauses, func(b *backoff) bool { return trials[b] }) {
 				continue // wait for the result of the first launch
 			}
+			for _, b := range pauses {
+				trials[b] = true
+			}
 		}
-		i := slices.IndexFunc(offerings, func(o capacity.Offering) bool { return o.Name == l.Offering })
-		if i < 0 {
+		i, found := positions[l.Offering]
+		if !found {
 			continue
 		}
-		m := s.request(now, &offerings[i], l.Domain)
-		m.Allotment, m.trial, m.Learned = l.Allotment, l.Trial, expected[l.Offering]
+		m := s.request(now, &offerings[i], l, expected[l.Offering])
 		if offerings[i].Atomic && gang != "" {
 			groups[gang] = cmp.Or(groups[gang], m.ID)
 			m.Group = groups[gang]
@@ -103,19 +114,20 @@ func machineID(offering, random string) string {
 	return offering + "-" + random
 }
 
-// request returns a new machine of a pool.
-func (s launcher) request(now time.Time, o *capacity.Offering, domain string) *machine {
-	m := &machine{Cost: o.Cost, State: Requested, Since: now, trace: s.demand.span(), Request: provider.Request{
-		Ref: provider.Ref{ID: machineID(o.Name, s.newID())}, Offering: o.Name, Domain: domain,
-		Labels: map[string]string{}, Allocatable: o.Allocatable, Taints: slices.Clone(o.Taints), RequestedAt: now}}
+// request returns a new machine. expected are the resources of earlier nodes, if they differ from the offering.
+func (s launcher) request(now time.Time, o *capacity.Offering, l plan.Launch, expected capacity.Resources) *machine {
+	m := &machine{Cost: costIn(o, l.Domain), State: Requested, Since: now, trace: s.demand.span(), Allotment: l.Allotment, trial: l.Trial, Learned: expected,
+		Request: provider.Request{Ref: provider.Ref{ID: machineID(o.Name, s.newID())}, Offering: o.Name, Domain: l.Domain, Alternatives: l.Alternatives,
+			Labels: labelsIn(o, l.Domain), Allocatable: o.Allocatable, Taints: slices.Clone(o.Taints), RequestedAt: now}}
+	maps.Copy(m.Labels, l.Labels)
 	if offered := s.offering(o.Name); offered != nil {
-		m.Template = offered.TemplateFor(s.id)
-	}
-	maps.Copy(m.Labels, o.Labels)
-	for _, d := range o.Domains {
-		if d.Name == domain {
-			maps.Copy(m.Labels, d.Labels)
+		requested := func(name corev1.ResourceName) bool {
+			return slices.ContainsFunc(slices.AppendSeq(slices.Clone(l.Trial), maps.Keys(l.Allotment.Pods)), func(id string) bool {
+				return s.demand.needs[id] != nil && s.demand.needs[id].Profile.Resources[name] > 0
+			})
 		}
+		m.Template = offered.TemplateFor(s.id)
+		m.Allocatable, m.Learned = withoutUnrequested(m.Allocatable, offered, requested), withoutUnrequested(m.Learned, offered, requested)
 	}
 	return m
 }

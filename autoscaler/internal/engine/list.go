@@ -8,6 +8,7 @@ import (
 
 // compare implements Engine.Survey. It returns how many machines had no record.
 func (s *machines) compare(now, started time.Time, instances []provider.Instance) (found int64) {
+	s.handover.listed(now, started, s.scope)
 	listed := make(map[string]bool, len(instances))
 	for _, instance := range instances {
 		listed[instance.ID] = true
@@ -18,18 +19,18 @@ func (s *machines) compare(now, started time.Time, instances []provider.Instance
 			m = new(unrecorded)
 			s.add(m)
 			s.terminate(now, m, "it was terminated before and is listed again")
+		case m == nil && started.Before(s.handover.releasedAt): // it may be released since, and another list follows
 		case m == nil && s.owner[instance.ID] == "":
-			s.adopt(now, new(unrecorded), instance.Launched)
+			m = new(unrecorded)
+			s.adopt(now, m, instance.Launched)
+			s.follow(now, m, instance)
 			found++
 		case m == nil: // the provider's list is wrong
 			s.note(instance.ID, "listed here, but it belongs to cluster "+s.owner[instance.ID])
 		case m.ending():
 			s.call(m)
-		case instance.Launched:
-			s.launched(now, m, instance.ProviderID, instance.NodeName)
-			if instance.Interrupted {
-				s.interrupted(now, m)
-			}
+		default:
+			s.follow(now, m, instance)
 		}
 	}
 	// If most machines are missing, the provider may have lost its state temporarily. Replacing all machines would launch them twice.
@@ -47,6 +48,22 @@ func (s *machines) compare(now, started time.Time, instances []provider.Instance
 	return found
 }
 
+// follow takes what the list says about a machine.
+func (s *machines) follow(now time.Time, m *machine, instance provider.Instance) {
+	if !instance.Launched {
+		return
+	}
+	s.launched(now, m, instance.ProviderID, instance.NodeName)
+	s.become(now, m, instance.Offering)
+	if instance.Interrupted {
+		s.interrupted(now, m, instance.Draining)
+	}
+	if m.outdated != instance.Outdated {
+		m.outdated = instance.Outdated
+		s.wake(now)
+	}
+}
+
 // missing handles a machine that is not in the list. Unless it is up, the list counts only if the provider had accepted the machine's call
 // before. So after a restart the call is repeated once.
 func (s *machines) missing(now, started time.Time, m *machine) {
@@ -57,9 +74,11 @@ func (s *machines) missing(now, started time.Time, m *machine) {
 	case m.State == Failed && accepted:
 		s.release(now, m)
 	case m.State == Requested && m.Message != "": // the call was refused, and the queue repeats it
-	case m.Since.Before(started) && (m.up() || accepted && m.State != Requested):
+	case m.State == Requested && !m.acceptedAt.IsZero() && !m.acceptedAt.After(started) && s.backoffs.failedBeside(m):
+		s.terminate(now, m, "another launch there has failed, and the provider does not list this one")
+	case m.Since.Before(started) && (m.up() || m.adopted() || accepted && m.State != Requested):
 		s.remove(now, m, "the provider has lost it")
-	case m.inFlight() || m.ending():
+	case m.inFlight() && !m.adopted() || m.ending():
 		s.call(m)
 	}
 }
@@ -73,8 +92,11 @@ func (s *machines) adopt(now time.Time, m *machine, launched bool) {
 	if launched {
 		m.State, m.LaunchedAt = Launched, now
 	}
-	if offering := s.offering(m.Offering); offering != nil {
-		m.Cost = offering.Cost
+	if launched && m.NodeName != "" {
+		m.Message, m.unplanned, s.handover.movedAt = adoptedMessage, true, now
+	}
+	if o := s.offering(m.Offering); o != nil {
+		m.Cost = costIn(&o.Offering, m.Domain)
 	}
 	s.add(m)
 	s.noteState(m, "", m.State, "the provider lists it and there was no record of it")

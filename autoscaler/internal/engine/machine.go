@@ -46,7 +46,7 @@ type machine struct {
 
 	Cost  float64
 	State MachineState
-	// Since is when State was entered, and LaunchedAt starts the registration deadline.
+	// Since is when State was entered, and LaunchedAt when the machine was first known to exist.
 	Since, LaunchedAt    time.Time
 	ProviderID, NodeName string
 	// Message is why it failed or is late.
@@ -57,6 +57,15 @@ type machine struct {
 	// Released: it has failed, and the provider has confirmed that it does not exist.
 	Released bool
 
+	// group is its node group; nil if it has none. Since quietSince, the survey has shown quietPods on a member.
+	group      *provider.NodeGroup
+	quietSince time.Time
+	quietPods  map[string]int32
+	// outdated and providerDrains are Outdated and Draining of provider.Instance.
+	outdated       string
+	providerDrains bool
+	// unplanned: it was adopted, and its allotment is not taken from a survey yet.
+	unplanned bool
 	// offered: the last plan allows the cluster to select it for a reclaim.
 	offered bool
 	// awaits is the need for which it was launched, until it has pods of a need that is served. partial: that need is withdrawn, or
@@ -127,6 +136,9 @@ func (m *machine) reserved() bool { return m.reservation != nil && !m.reservatio
 func (m *machine) inFlight() bool {
 	return m.State == Requested || m.State == Launched || m.State == Registered
 }
+
+// adopted reports whether it is on its way only because the cluster has not reported its Node yet. Pods may have run there for long.
+func (m *machine) adopted() bool { return m.inFlight() && m.Message == adoptedMessage }
 
 // up reports whether its Node has become Ready, and it is not terminated yet.
 func (m *machine) up() bool { return m.State == Active || m.State == Reclaiming }

@@ -16,6 +16,8 @@ type machines struct {
 	*scope
 	flapping *flapping
 	backoffs backoffs
+	late     lateness
+	handover handover
 	byID     map[string]*machine
 	// order and pools are indexes. They are rebuilt after a machine was added or removed.
 	order []*machine
@@ -99,7 +101,7 @@ func (s *machines) updated(now time.Time) {
 
 func (s *machines) enter(now time.Time, m *machine, to MachineState, why string) {
 	s.noteState(m, m.State, to, why)
-	if note := &s.notes[len(s.notes)-1]; m.inFlight() && (to == Active || to == Failed) {
+	if note := &s.notes[len(s.notes)-1]; m.inFlight() && !m.unplanned && (to == Active || to == Failed) {
 		note.Took, note.Trace = now.Sub(m.RequestedAt), m.trace
 	}
 	m.State, m.Since = to, now
@@ -146,20 +148,18 @@ func (s *machines) remove(now time.Time, m *machine, why string) {
 func (s *machines) removeDeleted(now time.Time, m *machine, why string) {
 	s.remove(now, m, why)
 	s.tombstones[m.ID] = now
+	if o := s.offering(m.Offering); o != nil && o.Prepaid && m.State != Failed && !m.LaunchedAt.IsZero() {
+		delete(s.backoffs.of, m.pool()) // its stock is free
+	}
 }
 
 // expire ends the states that have a time limit.
 func (s *machines) expire(now time.Time) {
 	s.backoffs.expire(now, s.trials())
-	limit := s.policy.RegistrationDeadline
+	slowest := slowestStarts(s.sorted())
 	for _, m := range s.sorted() {
-		switch {
-		case m.State == Requested && s.backoffs.abandons(now, m):
-			s.terminate(now, m, "another machine that was requested there at the same time could not be launched")
-		case m.State == Requested && !s.before(now, m.RequestedAt.Add(limit)):
-			s.fail(now, m, fmt.Sprintf("the provider has not launched it within %s", limit))
-		case (m.State == Launched || m.State == Registered) && !s.before(now, m.LaunchedAt.Add(limit)):
-			s.fail(now, m, fmt.Sprintf("no Ready node within %s of its launch", limit))
+		if m.inFlight() {
+			s.expireStart(now, m, slowest)
 		}
 		switch {
 		case m.State != Failed || s.before(now, m.Since.Add(s.policy.FailedRetention)):
@@ -171,11 +171,59 @@ func (s *machines) expire(now time.Time) {
 	}
 }
 
-// trials returns the pools where launches have failed and one is being tried again.
-func (s *machines) trials() map[pool]bool {
-	out := map[pool]bool{}
-	for at := range s.backoffs.of {
-		out[at] = slices.ContainsFunc(s.in(at), func(m *machine) bool { return m.State == Requested })
+// expireStart applies the time limit of a machine on its way. Each state has its own.
+func (s *machines) expireStart(now time.Time, m *machine, slowest map[string]time.Duration) {
+	switch limit := s.late.limit(s.scope, m, slowest); {
+	case m.adopted():
+		if m.State == Registered && !s.before(now, latest(m.RequestedAt.Add(2*limit), m.LaunchedAt.Add(s.policy.SettleTime))) {
+			m.Message = ""
+			s.enter(now, m, Active, "its Node is too old to be starting, and counts as one that is no longer Ready")
+		}
+	case m.State == Requested:
+		if limit = s.policy.RegistrationDeadline; !s.before(now, m.RequestedAt.Add(limit)) {
+			s.fail(now, m, fmt.Sprintf("the provider has not launched it within %s", limit))
+		}
+	case m.State == Launched && !s.before(now, m.LaunchedAt.Add(limit)):
+		s.failLate(now, m, fmt.Sprintf("no Ready node within %s of its launch", limit))
+	case m.State == Registered && !s.before(now, m.Since.Add(2*limit)):
+		s.failLate(now, m, fmt.Sprintf("no Ready node within %s of its registration", 2*limit))
+	}
+}
+
+func (s *machines) failLate(now time.Time, m *machine, why string) {
+	s.backoffs.failLate(now, m, why, s.late.missed(now, m))
+	s.fail(now, m, why)
+}
+
+// reprice gives the current price to spot machines, and to those whose offering was unknown.
+func (s *machines) reprice() {
+	for _, m := range s.sorted() {
+		if o := s.offering(m.Offering); o != nil && (o.Spot || m.Cost == 0) {
+			m.Cost = costIn(&o.Offering, m.Domain)
+		}
+	}
+}
+
+// followSurvey makes the next plan start from where the pods run.
+func (s *machines) followSurvey(standing map[string]map[string]int32) {
+	for _, m := range s.sorted() {
+		if pods, surveyed := standing[m.ID]; surveyed && m.State == Active && !m.Allotment.Leaving {
+			m.Allotment.Pods, m.unplanned = maps.Clone(pods), false
+			delete(m.Allotment.Pods, "")
+			s.store()
+		}
+	}
+}
+
+// trials returns the pauses after which a launch is being tried again.
+func (s *machines) trials() map[*backoff]bool {
+	out := map[*backoff]bool{}
+	for _, m := range s.sorted() {
+		if m.State == Requested {
+			for _, b := range s.backoffs.covering(m.pool()) {
+				out[b] = true
+			}
+		}
 	}
 	return out
 }

@@ -167,7 +167,7 @@ func (c *claims) preempt(now time.Time, victim victim, owed bool) bool {
 	if owed {
 		reason = owedReason
 	}
-	if v.brakes.rate(now, preempted) == 0 || m.State != Requested && v.brakes.allow(now, preempted) == 0 {
+	if v.brakes.rate(now, preempted) == 0 || m.State != Requested && min(v.brakes.allow(now, preempted), v.groups.budget(now, m.group, preempted.Cause)) == 0 {
 		return false
 	}
 	if v.brakes.started(now, preempted, 1); m.State == Requested {

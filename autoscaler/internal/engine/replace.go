@@ -6,8 +6,10 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/internal/removal"
@@ -21,13 +23,18 @@ type replacer struct {
 	reclaims *reclaims
 	brakes   *brakes
 	daemons  *pendingDaemons
+	renewals renewals
 }
 
 var (
 	replacement = removalOf(capacity.RemovalReplaced)
+	renewal     = removalOf(capacity.RemovalRenewed)
 	// repair is the replacement of a machine whose Node is not Ready.
 	repair = removal.Removal{Cause: capacity.RemovalReplaced, Forced: true}
 )
+
+// outdatedPrefix begins machine.Replaced if the provider has given the reason.
+const outdatedPrefix = "it is outdated: "
 
 // awaitsReplacement reports whether the machine will be replaced, and its drain has not started.
 func (m *machine) awaitsReplacement() bool {
@@ -43,6 +50,9 @@ func (s replacer) start(now time.Time) {
 	for _, m := range s.machines.sorted() {
 		if m.awaitsReplacement() && m.Replaced == noRoomReason && s.demand.reported && !s.daemons.waitFor(m) {
 			s.keep(m, "no pod of a DaemonSet waits for room on it")
+		}
+		if m.awaitsReplacement() && m.outdated == "" && strings.HasPrefix(m.Replaced, outdatedPrefix) {
+			s.keep(m, "it is no longer outdated")
 		}
 		_, lacksRoom := withoutRoom[m]
 		if m.unready(now) {
@@ -65,7 +75,13 @@ func (s replacer) start(now time.Time) {
 	}
 	// Machines that the cluster has refused to drain come last.
 	slices.SortStableFunc(expired, func(a, b *machine) int { return cmp.Compare(a.refusals, b.refusals) })
-	for _, m := range expired[:min(len(expired), int(s.brakes.allow(now, replacement)))] {
+	allowed, budget, started := s.brakes.allow(now, replacement), s.brakes.groups.budgets(now), map[*provider.NodeGroup]int32{}
+	for _, m := range expired {
+		if allowed == 0 || started[m.group] >= budget(m, replacement.Cause) || s.renewals.delays(m) {
+			continue
+		}
+		allowed--
+		started[m.group]++
 		if m.Replaced = s.expired(now, m); m.Replaced == "" {
 			m.Replaced = noRoomReason
 			s.daemons.started(now, withoutRoom[m])
@@ -74,10 +90,19 @@ func (s replacer) start(now time.Time) {
 	}
 }
 
+// needsSurvey reports whether the replacement of a machine depends on its pods.
+func (s replacer) needsSurvey() bool {
+	return s.daemons.needsSurvey() || s.machines.count(func(m *machine) bool { return m.outdated != "" }) > 0
+}
+
 // expired returns why a machine has to be replaced although its Node is Ready; empty if it does not.
 func (s replacer) expired(now time.Time, m *machine) string {
 	if age := s.policy.ExpireAfter; age > 0 && !s.before(now, m.RequestedAt.Add(age)) {
 		return fmt.Sprintf("it is older than %s", age)
+	}
+	// With a protected pod, the new machine would be paid for while the cluster refuses the drain.
+	if m.outdated != "" && s.demand.unprotected(m) && s.demand.needOf(m.Allotment.Pods, isGang) == nil {
+		return outdatedPrefix + m.outdated
 	}
 	o := s.offering(m.Offering)
 	if o == nil || m.Template == "" {
@@ -93,9 +118,12 @@ func (s replacer) expired(now time.Time, m *machine) string {
 func isGang(n *capacity.Need) bool { return n.Profile.Group != nil && n.Profile.Group.MinCount > 1 }
 
 // postpone cancels replacements if running pods have no other place in the plan, because of the stock or a limit. Other
-// clusters must not give up machines for that. It reports whether it has cancelled any.
-func (s replacer) postpone(now time.Time, needs []capacity.Need, verdicts []plan.Verdict) bool {
-	if s.machines.count((*machine).awaitsReplacement) == 0 {
+// clusters must not give up machines for that. Prepaid machines are renewed instead. It reports whether it has cancelled any.
+func (s replacer) postpone(now time.Time, needs []capacity.Need, verdicts []plan.Verdict) (cancelled bool) {
+	if s.renewals.finish(verdicts) {
+		s.wake(now)
+	}
+	if s.machines.count(func(m *machine) bool { return m.awaitsReplacement() || isRenewed(m) }) == 0 {
 		return false
 	}
 	pending := map[string]int32{}
@@ -104,12 +132,23 @@ func (s replacer) postpone(now time.Time, needs []capacity.Need, verdicts []plan
 			pending[n.ID] = n.Pending
 		}
 	}
-	if !slices.ContainsFunc(verdicts, func(v plan.Verdict) bool { n, known := pending[v.NeedID]; return known && v.Short > n }) {
+	homeless := map[string]int32{}
+	for _, v := range verdicts {
+		if n, known := pending[v.NeedID]; known {
+			homeless[v.NeedID] = v.Short - n
+		}
+	}
+	s.renewals.start(homeless)
+	if !slices.ContainsFunc(verdicts, func(v plan.Verdict) bool { return homeless[v.NeedID] > 0 }) {
 		return false
 	}
-	s.cancel("there is no other place for its pods")
-	s.brakes.noStockUntil = now.Add(replanPeriod)
-	return true
+	for _, m := range s.machines.sorted() {
+		if m.awaitsReplacement() && !isRenewed(m) {
+			s.keep(m, "there is no other place for its pods")
+			s.brakes.noStockUntil, cancelled = now.Add(replanPeriod), true
+		}
+	}
+	return cancelled
 }
 
 // cancel cancels the replacements whose drain has not started.
@@ -141,8 +180,14 @@ const (
 func (s replacer) instruct(now time.Time) {
 	for _, m := range s.machines.sorted() {
 		want, reason := removalOf(m.cause), m.Replaced
-		if m.cause == capacity.RemovalInterrupted {
+		switch {
+		case m.providerDrains: // a drain that has begun goes on, and is never forced
+			s.reclaims.remove(func(r *instruction) bool { return r.Machine == m.ID && m.State == Active })
+			continue
+		case m.cause == capacity.RemovalInterrupted:
 			want.Forced, reason = !s.before(now, m.causedAt.Add(noticeTime)), interruptedReason
+		case isRenewed(m):
+			want = renewal
 		}
 		if reason == "" || !m.up() || m.Drained || s.brakes.stop(want) {
 			continue

@@ -84,7 +84,9 @@ func (c *cluster) restore(now time.Time, record *Record) {
 		if m := c.machines.byID[r.Machine]; m != nil && m.cause == capacity.RemovalInterrupted {
 			r.Cause, r.Forced = m.cause, stored.Below != nil
 		} else if r.Machine != "" {
-			r.Removal = replacement
+			if r.Removal = replacement; m != nil && isRenewed(m) {
+				r.Removal = renewal
+			}
 		} else if stored.Below != nil {
 			continue // which cluster gets the machines is not stored, and it claims them again
 		} else {
@@ -133,6 +135,10 @@ func (r *machineRecord) machine(now time.Time, shape shapeRecord) *machine {
 		Cost:      shape.Cost, State: r.State, Since: notAfter(now, r.Since), LaunchedAt: notAfter(now, r.LaunchedAt), ProviderID: r.ProviderID,
 		NodeName: r.NodeName, Message: r.Message, Allotment: r.Allotment, Released: r.Released, Learned: r.Learned, grownAt: now, offered: true,
 	}
+	if why, found := strings.CutPrefix(r.Replaced, outdatedPrefix); found {
+		m.outdated = why
+	}
+	m.unplanned = m.adopted()
 	switch {
 	case r.Interrupted:
 		m.cause = capacity.RemovalInterrupted
@@ -165,6 +171,7 @@ func (e *Engine) Forget(now time.Time, id string) bool {
 	c.reservations.clear(now)
 	e.agenda.forget(c.scope)
 	delete(e.touched, id)
+	delete(e.unlisted, id)
 	delete(e.clusters, id)
 	return true
 }

@@ -17,11 +17,14 @@ type retiring struct {
 	all      []plan.Retiring
 }
 
-// set takes the machines of a plan, except the empty ones that reservations keep: the scheduler would turn their pods away.
+// set takes the machines of a plan, except those that are never consolidated, and the empty ones that reservations keep: the scheduler would turn their pods away.
 func (r *retiring) set(now time.Time, machines []plan.Retiring) {
 	spared := map[pool]int{}
 	machines = slices.DeleteFunc(slices.Clone(machines), func(e plan.Retiring) bool {
 		m := r.machines.byID[e.Machine]
+		if m != nil && m.group != nil && m.group.NeverConsolidate {
+			return true
+		}
 		if m == nil || m.pods() > 0 {
 			return false
 		}

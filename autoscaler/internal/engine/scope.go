@@ -11,6 +11,8 @@ type shared struct {
 	contest *contest
 	// touched are the clusters that may have Work.
 	touched map[string]bool
+	// unlisted are the clusters whose machines should be listed now.
+	unlisted map[string]bool
 	// owner has the cluster of each machine. tombstones are machines that no longer exist, so that a delayed list does not add them again.
 	owner      map[string]string
 	tombstones map[string]time.Time

@@ -45,7 +45,7 @@ func (s *stays) update(now time.Time, p *plan.Plan) {
 	for _, r := range p.Retiring {
 		unneeded[r.Machine] = true
 	}
-	noBudget := s.brakes.budget(now, surplusRemoval) == 0
+	noBudget, groupBudget := s.brakes.budget(now, surplusRemoval) == 0, s.brakes.groups.budgets(now)
 	headroom := slices.ContainsFunc(s.demand.last.Needs, func(n capacity.Need) bool { return n.Headroom > 0 })
 	var all []machineStay
 	for _, m := range s.machines.sorted() {
@@ -55,7 +55,7 @@ func (s *stays) update(now time.Time, p *plan.Plan) {
 		if m.leaving() || m.Allotment.Leaving {
 			all = append(all, machineStay{m.ID, stay.Stay{Reason: stay.Leaving, Message: leavingText(m)}})
 		}
-		if brake, applies := s.brake(now, m, unneeded[m.ID], noBudget); applies {
+		if brake, applies := s.brake(now, m, unneeded[m.ID], noBudget || groupBudget(m, s.brakes.groups.savingCause(m)) == 0); applies {
 			all = append(all, machineStay{m.ID, brake})
 		}
 		if headroom && s.demand.needOf(m.Allotment.Pods, func(n *capacity.Need) bool { return n.Headroom > 0 }) != nil {
@@ -79,11 +79,14 @@ func leavingText(m *machine) string {
 // brake returns the first brake that keeps a machine.
 func (s *stays) brake(now time.Time, m *machine, unneeded, noBudget bool) (brake stay.Stay, applies bool) {
 	spare, surplus := s.spare[m.ID]
+	rule, kept := s.brakes.groups.keeps(now, m)
 	switch refusedUntil := latest(m.keptUntil, m.doNotMoveUntil); {
 	case s.brakes.disabled() != "":
 		return stay.Stay{Reason: stay.Disabled, Message: s.brakes.disabled()}, true
 	case unneeded && s.brakes.held != "":
 		return stay.Stay{Reason: stay.Hold, Message: s.brakes.held}, true
+	case unneeded && kept:
+		return rule, true
 	case now.Before(refusedUntil):
 		return stay.Stay{Reason: stay.Refusal, Until: refusedUntil}, true
 	case spare.instructed:

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"time"
 
@@ -23,6 +22,7 @@ type stock struct {
 	sizes               map[string]offeredSize
 	// ofOthers are the valid ones that another autoscaler launches. They are not among offerings.
 	ofOthers []provider.Offering
+	index    *offeringIndex
 	// used counts the machines of this replica, and reserved those that clusters of other replicas use or claim.
 	used, reserved map[pool]int32
 	// usedElsewhere is reserved without the claims. held counts the reservations of dispatchers for this replica's clusters.
@@ -47,8 +47,10 @@ func (s *stock) set(now time.Time, offerings []provider.Offering) (ignored []Not
 	s.received, s.offerings, s.ofOthers, s.left = offerings, nil, nil, nil
 	seen := map[string]bool{}
 	for _, o := range offerings {
-		switch {
-		case math.IsNaN(o.Cost) || math.IsInf(o.Cost, 0) || o.Cost < 0:
+		switch bad := slices.IndexFunc(o.Domains, func(d capacity.Domain) bool { return !isPrice(d.Cost) }); {
+		case bad >= 0:
+			ignored = append(ignored, Note{Subject: o.Name, Why: fmt.Sprintf("offering ignored: domains[%d].cost: %v is not a price", bad, o.Domains[bad].Cost)})
+		case !isPrice(o.Cost):
 			ignored = append(ignored, Note{Subject: o.Name, Why: fmt.Sprintf("offering ignored: cost: %v is not a price", o.Cost)})
 		case seen[o.Name]:
 			ignored = append(ignored, Note{Subject: o.Name, Why: "offering ignored: another one has the same name"})
@@ -64,18 +66,12 @@ func (s *stock) set(now time.Time, offerings []provider.Offering) (ignored []Not
 		}
 		seen[o.Name] = true
 	}
+	s.index = newOfferingIndex(s.offerings)
 	return ignored
 }
 
 // offering returns an offering by its name; nil if there is none.
-func (s *stock) offering(name string) *provider.Offering {
-	for i := range s.offerings {
-		if s.offerings[i].Name == name {
-			return &s.offerings[i]
-		}
-	}
-	return nil
-}
+func (s *stock) offering(name string) *provider.Offering { return s.index.byName[name] }
 
 // use takes n machines from a pool; a negative n returns them.
 func (s *stock) use(at pool, n int32) {
@@ -99,9 +95,7 @@ func addTo(counts map[pool]int32, at pool, n int32) {
 // total returns the whole stock of a pool; 0 if it does not exist.
 func (s *stock) total(at pool) int32 {
 	if o := s.offering(at.offering); o != nil {
-		if i := slices.IndexFunc(o.Domains, func(d capacity.Domain) bool { return d.Name == at.domain }); i >= 0 {
-			return o.Domains[i].Available
-		}
+		return domainOf(&o.Offering, at.domain).Available
 	}
 	return 0
 }
@@ -117,15 +111,32 @@ func (s *stock) unused(at pool) int32 { return max(s.total(at)-s.used[at]-s.used
 
 // remaining returns the offerings with the stock that no machine uses and no reservation holds. The result is not modified later.
 func (s *stock) remaining() []capacity.Offering {
-	for _, o := range s.offerings[len(s.left):] {
-		o.Domains = slices.Clone(o.Domains)
-		for i := range o.Domains {
-			d := &o.Domains[i]
-			d.Available = max(d.Available-s.taken(pool{o.Name, d.Name}), 0)
+	if s.left != nil {
+		return s.left
+	}
+	inUse := s.inUse()
+	s.left = make([]capacity.Offering, len(s.offerings))
+	for i := range s.offerings {
+		o := &s.left[i]
+		if *o = s.offerings[i].Offering; inUse[o.Name] || slices.ContainsFunc(o.Domains, func(d capacity.Domain) bool { return d.Available < 0 }) {
+			o.Domains = slices.Clone(o.Domains)
+			for j, d := range o.Domains {
+				o.Domains[j].Available = max(d.Available-s.taken(pool{o.Name, d.Name}), 0)
+			}
 		}
-		s.left = append(s.left, o.Offering)
 	}
 	return s.left
+}
+
+// inUse returns the names of the offerings whose stock is not all free.
+func (s *stock) inUse() map[string]bool {
+	names := map[string]bool{}
+	for _, counts := range []map[pool]int32{s.used, s.reserved, s.held} {
+		for at := range counts {
+			names[at.offering] = true
+		}
+	}
+	return names
 }
 
 // publishPause is the pause between two updates of the stock, for each cluster, as every feed contains it.

@@ -170,7 +170,7 @@ func (s *surplus) adjust(now time.Time, at pool, set plan.ReclaimSet) []time.Tim
 	}
 	// After a start the brakes are asked once more, so that they set the deadline for the rest.
 	for ripe > r.Want {
-		more := min(ripe-r.Want, s.brakes.allow(now, r.Removal))
+		more := min(ripe-r.Want, s.brakes.allow(now, r.Removal), s.brakes.groups.allow(now, set))
 		if more == 0 {
 			break
 		}

@@ -128,7 +128,7 @@ func (o outbox) Launch(cluster, offering, domain string) Call {
 	machines := c.machines.in(pool{offering, domain})
 	for _, m := range machines {
 		group := cmp.Or(m.Group, m.ID)
-		wanted[group] = wanted[group] || m.inFlight() && m.acceptedAt.IsZero()
+		wanted[group] = wanted[group] || m.inFlight() && !m.adopted() && m.acceptedAt.IsZero()
 		unstored[group] = unstored[group] || c.pending.calls[m.ID] || c.pending.storing[m.ID]
 	}
 	for _, m := range machines {

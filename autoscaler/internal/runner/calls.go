@@ -152,7 +152,9 @@ func (c *Calls) listKeys(context.Context) iter.Seq2[string, error] {
 // to load it again.
 func (c *Calls) List(ctx context.Context, cluster string) error {
 	var known, halted bool
-	c.Read(func(_ time.Time, e engine.Control) { known, halted = e.Knows(cluster), e.Refuses(cluster) != nil })
+	c.Read(func(_ time.Time, e engine.Control) {
+		known, halted = e.Knows(cluster) && !c.starting(), e.Refuses(cluster) != nil
+	})
 	if !known {
 		return nil
 	}

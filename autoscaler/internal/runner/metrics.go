@@ -49,6 +49,9 @@ type gauges struct {
 	hub *Hub
 }
 
+// maxStockSeries is up to how many pools all have a series of offering_available.
+const maxStockSeries = 500
+
 // gaugeSet has the gauges of one scrape.
 type gaugeSet struct {
 	machines, pods, held, silent, halted, reclaims, available, feeds *prometheus.GaugeVec
@@ -107,7 +110,7 @@ func (g gauges) Collect(ch chan<- prometheus.Metric) {
 			})
 			states[id] = s
 		}
-		for _, o := range offerings {
+		for _, o := range e.NotableStock(maxStockSeries) {
 			for _, d := range o.Domains {
 				v.available.WithLabelValues(o.Name, d.Name).Set(float64(d.Available))
 			}

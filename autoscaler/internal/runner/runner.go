@@ -48,6 +48,8 @@ type Runner struct {
 	shares    *replica.Exchange
 	writes    chan struct{}
 	restoring sync.Mutex
+	// listing are the clusters with a list in progress that the engine has asked for. The engine's lock guards it.
+	listing map[string]bool
 }
 
 // env is what the parts of a runner share.
@@ -62,7 +64,14 @@ type env struct {
 
 	mu     sync.Mutex
 	engine engine.Control
+	// offered: the provider has returned its offerings at least once. offeringsErr is the error of the last attempt, as text.
+	offered      bool
+	offeringsErr string
 }
+
+// starting reports whether the provider has only answered with errors so far. Until then a plan would lack the rules of node groups, and a
+// feed would say that nothing can be launched. The caller holds the lock.
+func (e *env) starting() bool { return !e.offered && e.offeringsErr != "" }
 
 // Read calls f with the locked engine.
 func (e *env) Read(f func(now time.Time, e engine.Control)) {
@@ -88,7 +97,7 @@ func signal(c chan struct{}) {
 // New returns a runner that registers its metrics in registry. Without replicas, it owns all clusters.
 func New(e *engine.Engine, s store.Store, p provider.Interface, replicas replica.Replicas, c clock.Clock, log logr.Logger, registry prometheus.Registerer) *Runner {
 	env := &env{Log: log, Replicas: replica.NewTable(replicas, log), provider: p, clock: c, kick: make(chan struct{}, 1), engine: engine.Control{Engine: e}}
-	r := &Runner{env: env, Inbox: newInbox(env), Store: s, Tracer: noop.Tracer{}, writes: make(chan struct{}, store.Concurrency)}
+	r := &Runner{env: env, Inbox: newInbox(env), Store: s, Tracer: noop.Tracer{}, writes: make(chan struct{}, store.Concurrency), listing: map[string]bool{}}
 	r.Metrics, r.Calls, r.Start = newMetrics(registry, env, r.Hub), newCalls(env, s.Queue(c), r.Restore), r.running.Go
 	r.shares = replica.NewExchange(env.Replicas, c, env.With)
 	r.Note = func(n engine.Note) {
@@ -177,17 +186,12 @@ func (r *Runner) Restore(ctx context.Context) error {
 
 // Turn starts all work that is due, and returns when to call it again; zero: after the next input.
 func (r *Runner) Turn(ctx context.Context) (next time.Time) {
-	offerings, err := r.provider.Offerings(ctx)
-	if err != nil {
-		r.Log.Error(err, "Reading the provider's offerings; the last ones remain valid")
-	}
+	r.readOfferings(ctx)
+	r.startLists(ctx)
 	var due bool
 	r.Read(func(now time.Time, e engine.Control) {
-		if err == nil {
-			e.SetOfferings(now, offerings)
-		}
 		r.cache.drain(e.Seen)
-		due = !e.PassDue().IsZero() && !e.PassDue().After(now)
+		due = !r.starting() && !e.PassDue().IsZero() && !e.PassDue().After(now)
 	})
 	if due {
 		for _, b := range engine.Batches(r.begin) {
@@ -199,7 +203,11 @@ func (r *Runner) Turn(ctx context.Context) (next time.Time) {
 	r.Read(func(now time.Time, e engine.Control) {
 		var work []engine.Work
 		work, next = e.Ready(now)
-		if due := e.PassDue(); next.IsZero() || !due.IsZero() && due.Before(next) {
+		due := e.PassDue()
+		if r.starting() {
+			due = now.Add(offeringsRetry)
+		}
+		if next.IsZero() || !due.IsZero() && due.Before(next) {
 			next = due
 		}
 		notes, jobs = e.Notes(), r.jobs(now, work)
@@ -218,6 +226,52 @@ func (r *Runner) Turn(ctx context.Context) (next time.Time) {
 		r.Start(func() { r.do(ctx, j) })
 	}
 	return next
+}
+
+// offeringsRetry is the pause before a provider that is starting is asked again.
+const offeringsRetry = time.Second
+
+func (r *Runner) readOfferings(ctx context.Context) {
+	offerings, err := r.provider.Offerings(ctx)
+	r.Read(func(now time.Time, e engine.Control) {
+		if err != nil {
+			if r.offeringsErr != err.Error() {
+				r.Log.Error(err, "Reading the provider's offerings; the last ones remain valid, and without any nothing is planned")
+			}
+			r.offeringsErr = err.Error()
+			return
+		}
+		if r.starting() {
+			for _, id := range e.Clusters() {
+				e.Publish(id)
+			}
+		}
+		r.offered, r.offeringsErr = true, ""
+		e.SetOfferings(now, offerings)
+	})
+}
+
+// startLists starts the lists that the engine asks for. If one fails, the next periodic list takes its place.
+func (r *Runner) startLists(ctx context.Context) {
+	var ids []string
+	r.Read(func(_ time.Time, e engine.Control) {
+		if !r.starting() {
+			ids = e.TakeUnlisted(r.listing)
+		}
+		for _, id := range ids {
+			r.listing[id] = true
+		}
+	})
+	for _, id := range ids {
+		r.Start(func() {
+			ctx, cancel := context.WithTimeout(ctx, callTimeout)
+			defer cancel()
+			if err := r.List(ctx, id); err != nil {
+				r.Log.Error(err, "Listing the machines after a change", "cluster", id)
+			}
+			r.With(func(time.Time, engine.Control) { delete(r.listing, id) })
+		})
+	}
 }
 
 func (r *Runner) begin() (b engine.Batch, more bool) {

@@ -84,7 +84,7 @@ func New(reg prometheus.Registerer) (*Metrics, error) {
 	}
 	// Without a series at 0, increase() would miss the first evictions of each cause.
 	for _, cause := range []capacity.RemovalCause{capacity.RemovalSurplus, capacity.RemovalConsolidated, capacity.RemovalReplaced,
-		capacity.RemovalPreempted, capacity.RemovalInterrupted} {
+		capacity.RemovalRenewed, capacity.RemovalPreempted, capacity.RemovalInterrupted} {
 		m.EvictedPods.WithLabelValues(string(cause))
 	}
 	return m, errors.Join(errs...)

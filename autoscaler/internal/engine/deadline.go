@@ -1,0 +1,69 @@
+package engine
+
+import (
+	"time"
+)
+
+// lateness has, by startKey, how often in a row machines have missed their deadline. It is not stored.
+type lateness map[string]lateStarts
+
+type lateStarts struct {
+	failures int
+	// at and offering are those of the last failure.
+	at       time.Time
+	offering string
+}
+
+// maxLateStarts bounds how often the deadline is doubled.
+const maxLateStarts = 2
+
+// startKey identifies the machines that start alike. Those of a node group have the same image, and the next attempt is often another offering.
+func startKey(m *machine) string {
+	if m.group != nil {
+		return m.group.Name
+	}
+	return m.Offering
+}
+
+// missed records that a machine has missed its deadline, and returns how often that has happened. Machines that were launched together count once.
+func (l lateness) missed(now time.Time, m *machine) int {
+	if last := l[startKey(m)]; !m.RequestedAt.Before(last.at) {
+		l[startKey(m)] = lateStarts{last.failures + 1, now, m.Offering}
+	}
+	return l[startKey(m)].failures
+}
+
+// punctual records that a machine has not needed a longer deadline.
+func (l lateness) punctual(m *machine) {
+	if l[startKey(m)].offering == m.Offering {
+		delete(l, startKey(m))
+	}
+}
+
+// slowestStarts returns the longest time that an Active machine may have taken to become Ready, by offering.
+func slowestStarts(machines []*machine) map[string]time.Duration {
+	slowest := map[string]time.Duration{}
+	for _, m := range machines {
+		if m.State == Active {
+			slowest[m.Offering] = max(slowest[m.Offering], earliest(m.readyAt, m.Since).Sub(m.RequestedAt))
+		}
+	}
+	return slowest
+}
+
+// limit returns how long a machine may stay Launched or Registered. It is Policy.RegistrationDeadline only if other nodes have shown
+// that this is ample: a slow machine that is terminated is paid for, and the next one is as slow.
+func (l lateness) limit(s *scope, m *machine, slowest map[string]time.Duration) time.Duration {
+	limit := s.policy.RegistrationDeadline
+	if took, known := slowest[m.Offering]; !known || took > limit/2 {
+		limit *= 2
+	}
+	if o := s.offering(m.Offering); o != nil && o.ProvisioningTime > s.policy.RegistrationDeadline {
+		limit = 2 * o.ProvisioningTime
+	}
+	last := l[startKey(m)]
+	if m.RequestedAt.Before(last.at) {
+		last.failures--
+	}
+	return limit << min(last.failures, maxLateStarts)
+}

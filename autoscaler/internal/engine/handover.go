@@ -1,0 +1,62 @@
+package engine
+
+import (
+	"slices"
+	"time"
+
+	"github.com/drover-sh/drover/capacity"
+)
+
+// handover delays the plans of a cluster while running machines are taken over from another autoscaler, or released to it. The offerings, the
+// provider's list and the roll-up show that at different times. A plan in between would launch machines for pods that have one.
+type handover struct {
+	// listAfter is the time after which a list has to be requested before the next plan; zero: none has to.
+	listAfter time.Time
+	// movedAt is when a machine was last adopted or released, and releasedAt when one was last released.
+	movedAt, releasedAt time.Time
+}
+
+// adoptedMessage is machine.Message from the adoption of a machine with a Node until it is Active.
+const adoptedMessage = "it had a Node before the autoscaler knew it, and is not terminated for being late"
+
+// listFirst asks for the provider's list, and delays plans until it is there.
+func (h *handover) listFirst(now time.Time, s *scope) {
+	h.listAfter, s.unlisted[s.id] = now, true
+	s.wake(now)
+}
+
+// listed records a list that was requested at started.
+func (h *handover) listed(now, started time.Time, s *scope) {
+	if !h.listAfter.IsZero() && !started.Before(h.listAfter) {
+		h.listAfter = time.Time{}
+		s.wake(now)
+	}
+}
+
+// delaysUntil returns until when no plan is made at most. It is not after now if one can be made.
+func (h *handover) delaysUntil(now time.Time, d *demand, s *machines) time.Time {
+	if until := h.listAfter.Add(2 * s.policy.SurveyPeriod); now.Before(until) {
+		return until
+	}
+	if h.needsSurvey(now, s.scope) && runsElsewhere(d, s) {
+		return h.movedAt.Add(s.policy.SettleTime)
+	}
+	return now
+}
+
+func (h *handover) needsSurvey(now time.Time, s *scope) bool {
+	return now.Before(h.movedAt.Add(s.policy.SettleTime))
+}
+
+// runsElsewhere reports whether the roll-up has running pods that the survey does not show on a machine whose Node is known.
+func runsElsewhere(d *demand, s *machines) bool {
+	located := map[string]int32{}
+	for id, pods := range d.last.Standing {
+		if m := s.byID[id]; m != nil && !m.adopted() {
+			for need, n := range pods {
+				located[need] += n
+			}
+		}
+	}
+	return slices.ContainsFunc(d.last.Needs, func(n capacity.Need) bool { return n.Count-n.Pending-n.Headroom > located[n.ID] })
+}

@@ -1,0 +1,198 @@
+package engine
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/stay"
+)
+
+// nodeGroups applies the rules of the provider's node groups to the removal of a cluster's machines. Their limits are in limit.go.
+type nodeGroups struct {
+	*scope
+	demand   *demand
+	machines *machines
+	reclaims *reclaims
+	// members has the machines of each group, by its name.
+	members map[string][]*machine
+	// sizes caches size during a pass.
+	sizes map[groupCause]int32
+	// needsSurvey: a group has to know when the pods of its machines change.
+	needsSurvey bool
+}
+
+type groupCause struct {
+	group string
+	cause capacity.RemovalCause
+}
+
+// update finds the group of each machine. A machine keeps its rules while the group has no offering.
+func (s *nodeGroups) update(now time.Time) {
+	s.members, s.sizes, s.needsSurvey = map[string][]*machine{}, map[groupCause]int32{}, false
+	groups := s.stock.index.groups
+	for _, m := range s.machines.sorted() {
+		if i := slices.IndexFunc(groups, func(g *provider.NodeGroup) bool { return capacity.MatchesAll(g.Requirements, m.Labels) }); i >= 0 {
+			m.group = groups[i]
+		}
+		if m.group == nil {
+			continue
+		}
+		s.members[m.group.Name] = append(s.members[m.group.Name], m)
+		s.needsSurvey = s.needsSurvey || s.waitsLonger(m.group)
+		if pods, surveyed := s.demand.last.Standing[m.ID]; !surveyed || m.quietSince.IsZero() || !maps.Equal(pods, m.quietPods) {
+			m.quietSince, m.quietPods = now, pods
+		}
+	}
+}
+
+func (s *nodeGroups) waitsLonger(g *provider.NodeGroup) bool {
+	return g.ConsolidateAfter > s.policy.ConsolidationDelay
+}
+
+// size returns how many machines of a group may be out of service at a time, for a cause.
+func (s *nodeGroups) size(now time.Time, g *provider.NodeGroup, cause capacity.RemovalCause) int32 {
+	key := groupCause{g.Name, cause}
+	if size, known := s.sizes[key]; known {
+		return size
+	}
+	// Machines that were launched for a replacement in progress must not increase the budget.
+	var replacing time.Time
+	for _, m := range s.members[g.Name] {
+		if m.up() && m.cause == capacity.RemovalReplaced {
+			replacing = earliest(replacing, m.causedAt)
+		}
+	}
+	size, total := int32(unlimited), 0
+	for _, m := range s.members[g.Name] {
+		if m.up() && (replacing.IsZero() || m.RequestedAt.Before(replacing)) {
+			total++
+		}
+	}
+	for _, b := range g.Budgets {
+		if len(b.Causes) == 0 || slices.Contains(b.Causes, cause) {
+			size = min(size, budgetSize(now, s.scope, b.DisruptionBudget, total))
+		}
+	}
+	s.sizes[key] = size
+	return size
+}
+
+// budget returns how many more removals may start in a group, which may be nil. As in Karpenter, all machines that are being removed or are
+// not Ready count against it, whatever the cause.
+func (s *nodeGroups) budget(now time.Time, g *provider.NodeGroup, cause capacity.RemovalCause) int32 {
+	if g == nil || s.size(now, g, cause) == unlimited {
+		return unlimited
+	}
+	left, pools := s.size(now, g, cause), map[pool]bool{}
+	for _, m := range s.members[g.Name] {
+		if pools[m.pool()] = true; m.State == Reclaiming || m.State == Active && m.leaving() || m.unready(now) {
+			left--
+		}
+	}
+	for _, r := range s.reclaims.all {
+		if r.Machine == "" && pools[r.pool] {
+			left -= r.Want
+		}
+	}
+	return max(left, 0)
+}
+
+// budgets returns budget for the group of a machine. It asks once for each group and cause, so it is valid until a removal starts.
+func (s *nodeGroups) budgets(now time.Time) func(*machine, capacity.RemovalCause) int32 {
+	known := map[groupCause]int32{}
+	return func(m *machine, cause capacity.RemovalCause) int32 {
+		if m.group == nil {
+			return unlimited
+		}
+		key := groupCause{m.group.Name, cause}
+		if _, asked := known[key]; !asked {
+			known[key] = s.budget(now, m.group, cause)
+		}
+		return known[key]
+	}
+}
+
+// allow returns how many more machines of a set may be reclaimed now.
+func (s *nodeGroups) allow(now time.Time, set plan.ReclaimSet) int32 {
+	left, budget := int32(unlimited), s.budgets(now)
+	for _, id := range set.Surplus {
+		if m := s.machines.byID[id]; m != nil {
+			left = min(left, budget(m, s.savingCause(m)))
+		}
+	}
+	return left
+}
+
+// savingCause returns the cause that a group sees in the removal of a machine to save cost. It is Surplus only if no pod runs there, whatever the plan has.
+func (s *nodeGroups) savingCause(m *machine) capacity.RemovalCause {
+	if pods, surveyed := s.demand.last.Standing[m.ID]; surveyed && len(pods) == 0 {
+		return capacity.RemovalSurplus
+	}
+	return capacity.RemovalConsolidated
+}
+
+// keeps returns the rule by which a machine's group forbids to remove it to save cost.
+func (s *nodeGroups) keeps(now time.Time, m *machine) (rule stay.Stay, applies bool) {
+	switch g, cause := m.group, s.savingCause(m); {
+	case g == nil:
+	case g.NeverConsolidate:
+		return stay.Stay{Reason: stay.Disabled, Message: g.Name + " is never consolidated"}, true
+	case g.OnlyEmpty && cause != capacity.RemovalSurplus:
+		return stay.Stay{Reason: stay.Disabled, Message: g.Name + " removes only empty nodes"}, true
+	case s.size(now, g, cause) == 0:
+		return stay.Stay{Reason: stay.Budget, Message: g.Name}, true
+	case s.waitsLonger(g) && !m.Allotment.Leaving && s.before(now, m.quietSince.Add(g.ConsolidateAfter)):
+		return stay.Stay{Reason: stay.Delay, Message: g.Name + " waits for " + g.ConsolidateAfter.String() + " after a change of the node's pods"}, true
+	}
+	return stay.Stay{}, false
+}
+
+// describe tells the planner which pods must not move, so that it launches no machines for them. It has one limit for all moves, which
+// becomes the largest budget.
+func (s *nodeGroups) describe(now time.Time, in *plan.Cluster) {
+	if len(s.members) == 0 {
+		return
+	}
+	moves, budget := int32(0), s.budgets(now)
+	for i := range in.Machines {
+		m := s.machines.byID[in.Machines[i].ID]
+		if m.State != Active {
+			continue
+		}
+		cause := s.savingCause(m)
+		if _, kept := s.keeps(now, m); kept || cause == capacity.RemovalConsolidated && budget(m, cause) == 0 && !m.Allotment.Leaving {
+			in.Machines[i].ReclaimRefused = true
+		} else {
+			moves = max(moves, budget(m, capacity.RemovalConsolidated))
+		}
+	}
+	if moves > 0 && moves != unlimited && (in.MaxMoves == 0 || moves < in.MaxMoves) {
+		in.MaxMoves = moves
+	}
+}
+
+// restrict removes the machines that their groups keep from the reclaims of a plan. The cluster may not choose a member with pods in
+// place of a surplus one, as other rules apply to that.
+func (s *nodeGroups) restrict(now time.Time, p *plan.Plan) {
+	if len(s.members) == 0 {
+		return
+	}
+	for i := range p.Reclaims {
+		set := &p.Reclaims[i]
+		set.Candidates = slices.DeleteFunc(set.Candidates, func(id string) bool {
+			m := s.machines.byID[id]
+			if m == nil || m.group == nil {
+				return false
+			}
+			_, kept := s.keeps(now, m)
+			_, surveyed := s.demand.last.Standing[id]
+			return kept || !surveyed || s.savingCause(m) != capacity.RemovalSurplus && !slices.Contains(set.Surplus, id)
+		})
+		set.Surplus = slices.DeleteFunc(set.Surplus, func(id string) bool { return !slices.Contains(set.Candidates, id) })
+		set.Count = int32(len(set.Surplus))
+	}
+}

@@ -1,0 +1,100 @@
+package engine
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+// renewedSuffix ends machine.Replaced if the machine is terminated before its replacement is launched.
+const renewedSuffix = "; its prepaid stock is used up, so its pods wait for the new machine"
+
+// renewals replace prepaid machines whose pods have no other place: the cause Renewed.
+type renewals struct {
+	demand   *demand
+	machines *machines
+	// gaps are the pools that have not got their machines back yet. No further replacement of a prepaid machine begins meanwhile, as the
+	// stock may never return. They are not stored.
+	gaps map[pool]gap
+}
+
+// gap is how many machines a pool had before a renewal, and the needs whose pods lose their place.
+type gap struct {
+	machines int
+	needs    map[string]int32
+}
+
+// start turns the replacements of prepaid machines into renewals if their pods are among the homeless ones, which are counted by need. It
+// subtracts the pods of all renewals from these.
+func (s renewals) start(homeless map[string]int32) {
+	subtract := func(m *machine) {
+		if _, open := s.gaps[m.pool()]; !open {
+			s.gaps[m.pool()] = gap{s.count(m.pool(), (*machine).up), map[string]int32{}}
+		}
+		for id, n := range s.podsOf(m) {
+			homeless[id] -= n
+			s.gaps[m.pool()].needs[id] = n
+		}
+	}
+	for _, m := range s.machines.sorted() {
+		if m.up() && isRenewed(m) {
+			subtract(m)
+		}
+	}
+	for _, m := range s.machines.sorted() {
+		if m.awaitsReplacement() && !isRenewed(m) && m.Replaced != noRoomReason && s.returns(m) &&
+			s.demand.needOf(s.podsOf(m), func(n *capacity.Need) bool { return homeless[n.ID] > 0 }) != nil {
+			m.Replaced += renewedSuffix
+			s.machines.changed()
+			subtract(m)
+		}
+	}
+}
+
+func isRenewed(m *machine) bool { return strings.HasSuffix(m.Replaced, renewedSuffix) }
+
+func (s renewals) podsOf(m *machine) map[string]int32 {
+	if pods, surveyed := s.demand.last.Standing[m.ID]; surveyed {
+		return pods
+	}
+	return m.Allotment.Pods
+}
+
+func (s renewals) count(at pool, is func(*machine) bool) (n int) {
+	for _, m := range s.machines.in(at) {
+		if is(m) {
+			n++
+		}
+	}
+	return n
+}
+
+// returns reports whether a machine can be launched again after its termination, and would suit its pods.
+func (s renewals) returns(m *machine) bool {
+	o := s.machines.offering(m.Offering)
+	if o == nil || !o.Prepaid {
+		return false
+	}
+	domains := []capacity.Domain{domainOf(&o.Offering, m.Domain)}
+	return int(domains[0].Available) >= s.count(m.pool(), (*machine).up) &&
+		s.demand.needOf(s.podsOf(m), func(n *capacity.Need) bool { return !takesPod(o, domains, &n.Profile, s.demand.last.Daemons) }) == nil
+}
+
+// finish closes the gaps of pools that have as many machines as before, or whose pods do without them. It reports whether there were any.
+func (s renewals) finish(verdicts []plan.Verdict) bool {
+	before := len(s.gaps)
+	maps.DeleteFunc(s.gaps, func(at pool, g gap) bool {
+		return s.count(at, isRenewed) == 0 && (s.count(at, (*machine).up) >= g.machines ||
+			!slices.ContainsFunc(verdicts, func(v plan.Verdict) bool { return g.needs[v.NeedID] > 0 && v.State != plan.VerdictMet }))
+	})
+	return len(s.gaps) < before
+}
+
+// delays reports whether the replacement of a machine has to wait for earlier renewals.
+func (s renewals) delays(m *machine) bool {
+	o := s.machines.offering(m.Offering)
+	return len(s.gaps) > 0 && o != nil && o.Prepaid
+}
