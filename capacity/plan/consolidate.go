@@ -32,7 +32,7 @@ func (c consolidation) run(plan *Plan) {
 	price, worth, review := 0.0, 0.0, cmp.Or(c.in.Review, &Review{})
 	for _, h := range c.hosts {
 		h.leaving = h.leaving && h.pods == 0 // it is needed again if the demand has grown
-		if !h.onTrial() && (h.pods > 0 || !h.reclaiming()) {
+		if !h.onTrial() && !h.prepaid && (h.pods > 0 || !h.reclaiming()) {
 			price += h.cost - c.nodePrice
 			worth += h.worth()
 		}
@@ -89,7 +89,10 @@ func (c consolidation) consolidate(plan *Plan) {
 		c.effort = maxSearch
 		c.search(moves, c.price())
 	}
-	c.try(func() bool { return repack(c.placement, spareRoom) && newRehearsal(c.placement).succeeds() })
+	more := minValuesCost(c.placement, c.addedHosts()...)
+	c.try(func() bool {
+		return repack(c.placement, spareRoom) && minValuesCost(c.placement, c.addedHosts()...) <= more && newRehearsal(c.placement).succeeds()
+	})
 	moving := c.shareSaving(bill - c.bill())
 	for _, h := range c.hosts {
 		mayGet := complete && !limited && !h.fits && !h.mustWait() && slices.ContainsFunc(moving, func(d *demand) bool { return h.shape.acceptsPods(d) && h.mayHold(d) })
@@ -227,7 +230,7 @@ func (h *host) mayHold(d *demand) bool {
 // worth is the least that the host's pods would cost on other nodes.
 func (h *host) worth() (sum float64) {
 	for _, l := range h.loads {
-		sum += float64(l.pods) * l.demand.price
+		sum += float64(l.pods) * l.demand.priceOn(h)
 	}
 	return sum
 }

@@ -31,9 +31,10 @@ type cell struct {
 	// hosts have room, in the order in which they get pods. Those before next can get none until a floor rises.
 	hosts []*host
 	next  int
-	// stock is for how many more pods nodes can be launched, and promised for how many they have to be. cost compares cells.
+	// stock is for how many more pods nodes can be launched, and promised for how many they have to be. tier and cost compare cells.
 	stock, promised int32
 	cost            float64
+	tier            int
 	crowding        int32
 }
 
@@ -92,8 +93,8 @@ func (k *dealer) offerPools(want int32, thrifty bool) {
 	}
 	for _, o := range k.options {
 		c, cost := k.cell(o.pool.shape), o.cost*float64(ceilDiv(share, o.per))
-		if c.stock == 0 || cost < c.cost {
-			c.cost, c.crowding = cost, k.inZone[o.pool.zone]
+		if c.stock == 0 || o.pool.tier > c.tier || o.pool.tier == c.tier && cost < c.cost {
+			c.tier, c.cost, c.crowding = o.pool.tier, cost, k.inZone[o.pool.zone]
 		}
 		c.stock = saturate(int64(c.stock) + int64(o.per)*int64(k.launchable(o.pool)))
 		for i, v := range c.values {
@@ -238,7 +239,7 @@ func (k *dealer) nextPromise() (best *cell) {
 			if k.thrifty {
 				order = cmp.Or(compareCosts(c.cost, best.cost), order)
 			}
-			if cmp.Or(order, cmp.Compare(c.crowding, best.crowding), slices.Compare(c.values, best.values)) > 0 {
+			if cmp.Or(cmp.Compare(best.tier, c.tier), order, cmp.Compare(c.crowding, best.crowding), slices.Compare(c.values, best.values)) > 0 {
 				continue
 			}
 		}

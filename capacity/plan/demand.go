@@ -21,8 +21,9 @@ type demand struct {
 	unoffered corev1.ResourceName // a requested resource that no node has
 	dims      []int               // the indexes of the requested resources
 	size      float64
-	// price is the least cost of one pod.
-	price float64
+	// price is the least cost of one pod. prices has it for the nodes of each tier and higher ones; 0 if there are none.
+	price  float64
+	prices []float64
 	rules
 	// soft are the topology keys of the soft spread constraints, except the host name. They include the zone if there is any constraint.
 	soft []string
@@ -62,6 +63,9 @@ func (d *demand) perNode(room vector) int32 {
 	}
 	return fitCount(room, d)
 }
+
+// priceOn returns the least cost of a pod on nodes that may replace the host.
+func (d *demand) priceOn(h *host) float64 { return cmp.Or(d.prices[h.tier], d.price) }
 
 // domainsOf returns the domains of h for these topology keys, and those in which pods of d have to stay because of their group.
 func (d *demand) domainsOf(h *host, keys ...string) (w where) {

@@ -13,6 +13,8 @@ type evidence struct {
 	runs map[poolName]bool
 	// suspect are the traits of failed pools that no pool with running pods has.
 	suspect map[label]bool
+	// suspects is a cache of how many of these a pool has.
+	suspects map[*pool]int
 	// long: poolsPerPause pools have failed, or more.
 	long bool
 	// price is that of the cheapest node that got no pod, or the least price of the pending pods if that is more.
@@ -21,17 +23,19 @@ type evidence struct {
 
 // traits returns what a rule of the scheduler may know about a node of the pool: its labels, and the two names under keys that no label has.
 func (pl *pool) traits() []label {
-	traits := []label{{"~domain", pl.domain}}
-	labels := mergeLabels(pl.labels)
-	labels[offeringKey] = pl.offeringName
-	for key, value := range labels {
-		traits = append(traits, label{key, value})
+	traits := append(make([]label, 0, len(pl.offering.Labels)+8), label{"~domain", pl.domain}, label{offeringKey, pl.offeringName})
+	for i, labels := range pl.labels {
+		for key, value := range labels {
+			if _, overridden := lookUp(pl.labels[i+1:], key); !overridden && key != offeringKey {
+				traits = append(traits, label{key, value})
+			}
+		}
 	}
 	return traits
 }
 
 func weigh(p *placement, d *demand) evidence {
-	s, e := &p.of(d).setbacks, evidence{runs: map[poolName]bool{}, suspect: map[label]bool{}}
+	s, e := &p.of(d).setbacks, evidence{runs: map[poolName]bool{}, suspect: map[label]bool{}, suspects: map[*pool]int{}}
 	for _, h := range p.hosts {
 		if pods, known := p.in.Standing[h.machine.ID]; h.pool != nil && (pods[d.ID] > 0 || !known && h.settled() && h.podsOf(d) > 0) {
 			e.runs[h.at()] = true
@@ -84,13 +88,16 @@ func (s *setbacks) doubt(pl *pool) int {
 	case len(s.suspect) == 0:
 		return doubtUntried
 	}
-	return doubtUntried + len(slices.DeleteFunc(pl.traits(), func(trait label) bool { return !s.suspect[trait] }))
+	if _, known := s.suspects[pl]; !known {
+		s.suspects[pl] = len(slices.DeleteFunc(pl.traits(), func(trait label) bool { return !s.suspect[trait] }))
+	}
+	return doubtUntried + s.suspects[pl]
 }
 
 // leastDoubtful keeps the options that are most likely to get pods of d. Unless pods wait for a search, an untried pool is as good as any.
 func (p *placement) leastDoubtful(d *demand, options []option) []option {
 	s := &p.of(d).setbacks
-	if s.need == nil && len(s.pools) == 0 {
+	if !s.doubts() {
 		return options
 	}
 	if slices.ContainsFunc(options, func(o option) bool { return !s.dear(o.pool) && s.doubt(o.pool) < doubtFailed }) {
@@ -115,7 +122,7 @@ func (p *placement) expectedOn(h *host, d *demand) int32 {
 	if len(h.trial) > 0 && d.Pending == 0 {
 		return 0 // the machine will probably not stay
 	}
-	if s.need == nil && len(s.pools) == 0 || h.pool == nil {
+	if !s.doubts() || h.pool == nil {
 		return math.MaxInt32
 	}
 	switch doubt := s.doubt(h.pool); {
@@ -156,7 +163,7 @@ func (p *placement) expectedOf(pl *pool, d *demand) (pods, nodes int32) {
 func (p *placement) expectsAll(pl *pool, h *host) bool {
 	return !slices.ContainsFunc(h.loads, func(l load) bool {
 		s := &p.of(l.demand).setbacks
-		if s.need == nil && len(s.pools) == 0 {
+		if !s.doubts() {
 			return false
 		}
 		pods, _ := p.expectedOf(pl, l.demand)

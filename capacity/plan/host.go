@@ -12,9 +12,13 @@ type node struct {
 	zone    int      // in problem.zones
 	shape   *shape
 	cost    float64
+	tier    int
+	prepaid bool
 }
 
 func (n *node) added() bool { return n.machine == nil }
+
+func (n *node) spot() bool { return n.pool != nil && n.pool.offering.Spot }
 
 // claimed reports whether another cluster has to give up the node first.
 func (n *node) claimed() bool { return n.added() && n.pool.occupied != nil }
@@ -48,6 +52,8 @@ type host struct {
 	keeps       int32
 	// chosen: the offering was selected for many nodes together, and is not replaced.
 	chosen bool
+	// spread: spreadSpot has decided about its pool.
+	spread bool
 	// shrunk: pods were removed from this machine, so earlier "full" marks are no longer valid.
 	shrunk bool
 	// leaving: the machine will be reclaimed, and its pods have places elsewhere.
@@ -70,7 +76,7 @@ type host struct {
 
 // newHost returns a node of the pool that is not part of the plan yet.
 func newHost(pl *pool) *host {
-	return &host{node: node{pool: pl, zone: pl.zone, shape: pl.shape, cost: pl.cost}, free: slices.Clone(pl.shape.room)}
+	return &host{node: node{pool: pl, zone: pl.zone, shape: pl.shape, cost: pl.cost, tier: pl.tier, prepaid: pl.prepaid}, free: slices.Clone(pl.shape.room)}
 }
 
 // load is a number of pods of one demand.
@@ -143,6 +149,22 @@ func (h *host) used() (part float64) {
 		}
 	}
 	return part
+}
+
+// needed returns the room that another node needs for the host's pods. The target of a consolidation keeps its spare room.
+func (h *host) needed() vector {
+	v := make(vector, len(h.free))
+	for _, l := range h.loads {
+		take(v, l.demand, -l.pods)
+	}
+	for i := range v {
+		if v[i] == 0 {
+			v[i] = -unlimited // DaemonSets may request more of it than the node has
+		} else if h.keeps > 0 && len(h.loads) > 1 {
+			v[i] = min(h.shape.room[i], int64(float64(v[i])/(1-spareRoom)))
+		}
+	}
+	return v
 }
 
 // allotment returns what the caller stores with the machine.

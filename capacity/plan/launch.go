@@ -31,7 +31,7 @@ func (p *placer) launch(d *demand, want int32, w where) (placed int32) {
 	return placed
 }
 
-// choose selects the pool with the lowest total cost for want pods of d: that of full nodes, and of the cheapest node for the remaining
+// choose selects, in the highest tier, the pool with the lowest total cost for want pods of d: that of full nodes, and of the cheapest node for the remaining
 // pods. If costs are equal, it selects the domain with fewest pods of a soft spread constraint, then the zone with fewest nodes, then
 // the largest nodes, then the first by name. A node gets at most limit pods.
 func (p *placer) choose(d *demand, want int32, w where, limit int32) (best option, ok bool) {
@@ -40,7 +40,8 @@ func (p *placer) choose(d *demand, want int32, w where, limit int32) (best optio
 		return best, false
 	}
 	p.listOptions(d, want, w, limit)
-	p.options = p.leastDoubtful(d, p.options)
+	p.options = highestTier(p.leastDoubtful(d, p.options))
+	p.listRests()
 	for i := range p.options {
 		o := &p.options[i]
 		o.cost *= float64(o.nodes)
@@ -72,12 +73,12 @@ func (p *placer) choose(d *demand, want int32, w where, limit int32) (best optio
 	return best, len(p.options) > 0
 }
 
-// listOptions sets the options, each with the cost of one node, and the rests: their different sizes and costs.
+// listOptions sets the options, each with the cost of one node.
 func (p *placer) listOptions(d *demand, want int32, w where, limit int32) {
-	p.options, p.rests = p.options[:0], p.rests[:0]
-	for _, pl := range p.pools {
+	p.options = p.options[:0]
+	for pl := range launchablePools(p.placement, load{demand: d}) {
 		sh, stock := pl.shape, p.launchable(pl)
-		if stock == 0 || !pl.open(d.Profile.Priority) || !w.allows(sh) || p.domainTaken(sh, d) {
+		if pl.tier < w.tier || !sh.acceptsPods(d) || !pl.open(d.Profile.Priority) || !w.allows(sh) || p.domainTaken(sh, d) {
 			continue
 		}
 		pods, nodes := p.expectedOf(pl, d)
@@ -91,8 +92,15 @@ func (p *placer) listOptions(d *demand, want int32, w where, limit int32) {
 			o.nodes = 1
 		}
 		p.options = append(p.options, o)
-		if r := (option{per: per, cost: o.cost}); !slices.Contains(p.rests, r) {
-			p.rests = append(p.rests, r)
+	}
+}
+
+// listRests sets the rests: the options for which no other one holds as many pods at the same cost or less.
+func (p *placer) listRests() {
+	p.rests = p.rests[:0]
+	for _, o := range p.options {
+		if !slices.ContainsFunc(p.rests, func(r option) bool { return r.per >= o.per && r.cost <= o.cost }) {
+			p.rests = append(slices.DeleteFunc(p.rests, func(r option) bool { return r.per <= o.per && r.cost >= o.cost }), o)
 		}
 	}
 }

@@ -16,7 +16,7 @@ func merge(p *placement, works func() bool) {
 		return
 	}
 	mergeable := func(h *host) bool {
-		return h.movable() && h.toll < h.cost/2 && !h.has(func(d *demand) bool { return !p.interchangeable(d) || p.of(d).need != nil })
+		return h.movable() && !h.prepaid && h.toll < h.cost/2 && !h.has(func(d *demand) bool { return !p.interchangeable(d) || p.of(d).need != nil })
 	}
 	sources := leastUsed(p.hosts, mergeable)
 	var found []merger
@@ -70,13 +70,13 @@ func (m *merger) dependsOnLuck() bool {
 // solve reports whether there are new nodes that pay for the evictions. It compares only the offerings' prices, without Cluster.NodeCost.
 func (m *merger) solve() (found bool) {
 	m.p.suppose(func() { found = m.packing.solve() })
-	before, toll := m.limit-m.p.nodePrice*float64(len(m.replaced)), 0.0
+	before, toll, least := m.limit-m.p.nodePrice*float64(len(m.replaced)), 0.0, 0.0
 	for _, h := range m.replaced {
-		toll += h.toll
+		toll, least = toll+h.toll, least+h.leastShare()*(h.cost-m.p.nodePrice)
 	}
-	saving := before - m.cost + m.p.nodePrice*float64(len(m.hosts))
+	saving := before - m.cost + m.p.nodePrice*float64(len(m.hosts)) - minValuesCost(m.p, m.hosts...)
 	m.gain = saving - toll
-	return found && m.gain > 0 && saving >= minExchange*before
+	return found && m.gain > 0 && saving >= least
 }
 
 // apply moves the pods. A machine stays if a new node would be like it and get all of its pods: then it only gets the other pods of that node.
@@ -103,6 +103,6 @@ func (m *merger) apply() {
 
 // becomes reports whether a machine can take the place of a new node without losing a pod.
 func (m *merger) becomes(h, draft *host) bool {
-	return h.at().offeringName == draft.at().offeringName && carries(m.p, h.shape, draft) &&
+	return h.at().offeringName == draft.at().offeringName && h.pool != nil && h.pool.price <= draft.pool.price && carries(m.p, h.shape, draft) &&
 		!slices.ContainsFunc(h.loads, func(l load) bool { return l.pods > draft.podsOf(l.demand) })
 }

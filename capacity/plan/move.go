@@ -10,7 +10,14 @@ import (
 const minExchange = 0.1
 
 // leastSaving is how much moving the host's pods has to save per hour.
-func (h *host) leastSaving() float64 { return max(minExchange*h.cost, h.toll) }
+func (h *host) leastSaving() float64 { return max(h.leastShare()*h.cost, h.toll) }
+
+func (h *host) leastShare() float64 {
+	if h.spot() && !h.added() {
+		return minSpotExchange
+	}
+	return minExchange
+}
 
 // mover moves all pods off hosts.
 type mover struct {
@@ -69,7 +76,7 @@ func (m *mover) moveAll(from *host, loads []load, launch bool) bool {
 	for _, h := range m.hosts[before:] {
 		saved -= h.cost
 	}
-	return saved >= from.leastSaving()
+	return saved >= from.leastSaving() && saved-minValuesCost(m.placement, m.hosts[before:]...) >= from.leastSaving() && !gathers(m.placement, from, loads)
 }
 
 // vacateWithSpareNodes is vacate with launches, and with n more nodes like the cheapest of them that has several pods. Each gets one pod.
@@ -97,6 +104,7 @@ func (m *mover) vacateWithSpareNodes(from *host, n int) {
 // move places a load that has left a host. It returns how many pods have no place, and the cost of the existing hosts that had no pods.
 func (m *mover) move(from *host, l load, launch bool) (rest int32, cost float64) {
 	w := l.demand.domainsOf(from)
+	w.tier = from.tier
 	if rest, cost = m.moveToFreeRoom(from, l, w); rest > 0 && launch && m.effort > 0 {
 		rest -= m.launch(l.demand, rest, w)
 	}
@@ -114,7 +122,9 @@ func (m *mover) moveSpread(from *host, l load, launch bool) (rest int32, cost fl
 	if from.added() {
 		keys = l.demand.domainKeys
 	}
-	k := newDealer(m.placer, l.demand, l.demand.domainsOf(from, keys...), func(h *host) bool {
+	w := l.demand.domainsOf(from, keys...)
+	w.tier = from.tier
+	k := newDealer(m.placer, l.demand, w, func(h *host) bool {
 		if h.pods == 0 {
 			empty = append(empty, h)
 		}
@@ -140,7 +150,11 @@ func (m *mover) moveSpread(from *host, l load, launch bool) (rest int32, cost fl
 }
 
 // takesPodsOf reports whether moving pods to the host can save anything. An empty host would be reclaimed, so it has to be cheaper.
+// Pods do not move to a new node of a lower tier, or from a prepaid node to one that is billed.
 func (h *host) takesPodsOf(from *host) bool {
+	if h.added() && h.tier < from.tier || from.prepaid && !h.prepaid {
+		return false
+	}
 	return !h.reclaiming() && !h.busy && (h.pods > 0 || h.cost < from.cost)
 }
 
@@ -176,9 +190,14 @@ func (m *mover) moveToFreeRoom(from *host, l load, w where) (rest int32, cost fl
 // exchange moves all pods of a host to one cheaper new node, if there is one, and marks it as leaving. This does not change
 // how evenly pods are spread over nodes.
 func (m *mover) exchange(from *host) {
-	if pl := cheaperPool(m.placement, from, from.cost-from.leastSaving()); pl != nil {
-		m.placeLoads(m.add(pl), m.empty(from))
-		m.set(&from.leaving)
+	limit := from.cost - from.leastSaving()
+	if pl := cheaperPool(m.placement, from, limit); pl != nil {
+		m.try(func() bool {
+			h := m.add(pl)
+			m.placeLoads(h, m.empty(from))
+			m.set(&from.leaving)
+			return h.cost+minValuesCost(m.placement, h) <= limit
+		})
 	}
 }
 
@@ -205,7 +224,7 @@ func emptyAddedHosts(p *placer) {
 // downsizeAddedHosts replaces each new node by a cheaper one for the same pods, if there is one. It reports whether there was any.
 func downsizeAddedHosts(p *placement) (changed bool) {
 	for i, h := range p.hosts {
-		if !h.added() || h.chosen {
+		if !h.added() || h.chosen || h.spread {
 			continue
 		}
 		var pl *pool
@@ -230,18 +249,25 @@ func cheaperPool(p *placement, h *host, limit float64) *pool {
 	return nil
 }
 
-// cheapestPool is cheaperPool, whatever h costs.
+// cheapestPool is cheaperPool, whatever h costs. The tier is at least that of h. For a machine, it is at least one that all its pods would get now.
 func cheapestPool(p *placement, h *host, limit float64) (best *pool) {
 	least, priority := math.Inf(1), int32(math.MinInt32)
 	for _, l := range h.loads {
 		priority = max(priority, l.demand.Profile.Priority)
 	}
-	for _, pl := range p.pools {
-		if pl.cost > limit || p.launchable(pl) == 0 || !pl.open(priority) {
+	tier, needed := h.tier, h.needed()
+	if !h.added() {
+		tier = p.tiers - 1
+		for _, l := range h.loads {
+			tier = min(tier, tierFor(p, h, l))
+		}
+	}
+	for pl := range launchablePools(p, h.loads...) {
+		if pl.cost > limit || pl.tier < tier || !needed.within(pl.capacity) || !pl.open(priority) {
 			continue
 		}
-		if c := p.priceFor(pl.cost, pl.shape, h.loads...); (c < least || c == least && pl.zone == h.zone && best.zone != h.zone) && carries(p, pl.shape, h) && p.expectsAll(pl, h) {
-			best, least = pl, c
+		if c := p.priceFor(pl.cost, pl.shape, h.loads...); (pl.tier > tier || c < least || c == least && pl.zone == h.zone && best.zone != h.zone) && carries(p, pl.shape, h) && p.expectsAll(pl, h) {
+			best, least, tier = pl, c, pl.tier
 		}
 	}
 	return best

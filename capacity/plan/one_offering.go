@@ -1,6 +1,10 @@
 package plan
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/drover-sh/drover/capacity"
+)
 
 // maxPremium is how much more the machines of one offering may cost than those that they replace.
 const maxPremium = 0.08
@@ -10,16 +14,53 @@ const maxPremium = 0.08
 // pods with others, and more machines would be needed. Machines are replaced in groups whose pods accept the same offerings
 // and domains. It reports whether it has replaced any.
 func useOneOffering(p *placement) (changed bool) {
+	type part struct {
+		tier   int
+		choice *choice
+	}
+	var parts []part
+	hosts := map[part][]*host{}
+	for _, h := range p.addedHosts() {
+		at := part{h.tier, h.pool.choice}
+		if hosts[at] == nil {
+			parts = append(parts, at)
+		}
+		hosts[at] = append(hosts[at], h)
+	}
+	for _, at := range parts {
+		changed = len(hosts[at]) > 1 && splitEvenly(p, hosts[at], wholeOfferings(p.problem, at.tier, at.choice)) || changed
+	}
+	return changed
+}
+
+// wholeOfferings returns the pools of a tier whose offering is in the shortlist with any domain, sorted by name.
+func wholeOfferings(p *problem, tier int, c *choice) (pools []*pool) {
+	wanted := map[*capacity.Offering]bool{}
+	for _, pl := range p.pools {
+		if pl.choice == c {
+			wanted[pl.offering] = true
+		}
+	}
+	for _, pl := range p.all {
+		if pl.tier == tier && !pl.avoided && wanted[pl.offering] {
+			pools = append(pools, c.apply(pl))
+		}
+	}
+	return pools
+}
+
+// splitEvenly is useOneOffering for some hosts and pools.
+func splitEvenly(p *placement, hosts []*host, from []*pool) (changed bool) {
 	accepting := map[*demand][]byte{}
 	groups := map[string][]*host{}
-	for _, h := range p.addedHosts() {
+	for _, h := range hosts {
 		if h.claimed() || h.has(func(d *demand) bool { return !p.interchangeable(d) || d.unit.gang() || d.ruled() || len(d.counted) > 0 }) {
 			continue
 		}
-		pools := slices.Repeat([]byte{1}, len(p.pools)) // 1: accepts all pods
+		pools := slices.Repeat([]byte{1}, len(from)) // 1: accepts all pods
 		for _, l := range h.loads {
 			if accepting[l.demand] == nil {
-				accepting[l.demand] = acceptingPools(p.pools, l.demand)
+				accepting[l.demand] = markAccepting(from, l.demand)
 			}
 			for i, accepts := range accepting[l.demand] {
 				pools[i] &= accepts
@@ -28,13 +69,13 @@ func useOneOffering(p *placement) (changed bool) {
 		groups[string(pools)] = append(groups[string(pools)], h)
 	}
 	for _, pools := range sorted(groups) {
-		changed = len(groups[pools]) > 1 && (&evenSplit{placement: p}).replace(groups[pools], pools) || changed
+		changed = len(groups[pools]) > 1 && (&evenSplit{placement: p, from: from}).replace(groups[pools], pools) || changed
 	}
 	return changed
 }
 
-// acceptingPools returns a 1 for each pool whose nodes are free, accept pods of d and have all resources that d requests.
-func acceptingPools(pools []*pool, d *demand) []byte {
+// markAccepting returns a 1 for each pool whose nodes are free, accept pods of d and have all resources that d requests.
+func markAccepting(pools []*pool, d *demand) []byte {
 	marks := make([]byte, len(pools))
 	for i, pl := range pools {
 		if pl.occupied == nil && pl.shape.acceptsPods(d) && !slices.ContainsFunc(d.dims, func(r int) bool { return pl.shape.room[r] <= 0 }) {
@@ -47,6 +88,7 @@ func acceptingPools(pools []*pool, d *demand) []byte {
 // evenSplit searches for the cheapest machines of one offering that each have an equal part of the loads.
 type evenSplit struct {
 	*placement
+	from  []*pool
 	loads []load
 	// unused is the cost of the room that remains unused on each machine: on average half of the largest pod.
 	unused float64
@@ -63,7 +105,7 @@ func (s *evenSplit) replace(replaced []*host, accepting string) bool {
 		domains[h.pool.domain] = true
 		for _, l := range h.loads {
 			counts[l.demand] += l.pods
-			s.unused = max(s.unused, l.demand.price/2)
+			s.unused = max(s.unused, l.demand.priceOn(h)/2)
 		}
 	}
 	for d, n := range counts {
@@ -74,13 +116,13 @@ func (s *evenSplit) replace(replaced []*host, accepting string) bool {
 	s.suppose(func() {
 		s.buy(-1, replaced...)
 		var pools []*pool // of one offering
-		for i, pl := range s.pools {
+		for i, pl := range s.from {
 			if accepting[i] == 1 && s.launchable(pl) > 0 {
 				pools = append(pools, pl)
 			}
-			if i+1 == len(s.pools) || s.pools[i+1].offering != pl.offering {
+			if i+1 == len(s.from) || s.from[i+1].offering != pl.offering {
 				if len(pools) >= len(domains) {
-					s.distribute(pools, len(replaced))
+					s.distribute(cheapestOf(pools, len(domains)), len(replaced))
 				}
 				pools = pools[:0]
 			}
@@ -92,9 +134,21 @@ func (s *evenSplit) replace(replaced []*host, accepting string) bool {
 	return s.best != nil
 }
 
+// cheapestOf returns the n cheapest pools, and further ones that cost no more than these.
+func cheapestOf(pools []*pool, n int) []*pool {
+	slices.SortFunc(pools, cheapestFirst)
+	for n < len(pools) && pools[n].cost == pools[n-1].cost {
+		n++
+	}
+	return pools[:n]
+}
+
 // distribute puts the loads on as few machines of the pools as possible, and at most on most. It keeps them if they are the best.
 func (s *evenSplit) distribute(pools []*pool, most int) {
 	n, each := 1, pools[0].cost+s.unused
+	for _, pl := range pools {
+		each += (pl.cost - pools[0].cost) / float64(len(pools))
+	}
 	for r, room := range pools[0].shape.room {
 		total := int64(0)
 		for _, l := range s.loads {

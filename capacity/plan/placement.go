@@ -56,7 +56,7 @@ func newPlacement(in *problem) *placement {
 		p.hosts = append(p.hosts, &host{node: n, free: slices.Clone(n.shape.room)})
 		p.inZone[n.zone]++
 	}
-	for _, pl := range p.pools {
+	for _, pl := range p.all {
 		p.stock = append(p.stock, pl.available)
 	}
 	for _, l := range p.in.Limits {
@@ -219,6 +219,7 @@ func (p *placement) add(pl *pool) *host {
 func (p *placement) substitute(i int, pl *pool) {
 	entry, old := &p.hosts[i], p.hosts[i]
 	*entry = newHost(pl)
+	(*entry).keeps = old.keeps
 	p.record(change{revert: func() { *entry = old }})
 	p.buy(-1, old)
 	p.buy(1, *entry)

@@ -6,6 +6,7 @@
 package plan
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/drover-sh/drover/capacity"
@@ -50,14 +51,21 @@ func Make(offerings []capacity.Offering, cluster *Cluster) Plan {
 	if cluster.IgnoresPlans && useOneOffering(p.placement) {
 		p.serve() // the stock has changed
 	}
-	if spreadSoftly(p.placer) && slices.ContainsFunc(p.demands, func(d *demand) bool { return p.missing(d) > 0 }) {
+	dropUnwantedChoices(p.placement)
+	replaced := []bool{spreadSoftly(p.placer), meetMinValues(p.placement), spreadSpot(p.placement)}
+	if slices.Contains(replaced, true) && slices.ContainsFunc(p.demands, func(d *demand) bool { return p.missing(d) > 0 }) {
 		p.serve() // the replaced nodes have left their stock
 	}
 	plan.Setbacks = append(plan.Setbacks, markTrials(p.placer)...)
 	consolidation{p.placer}.run(&plan)
 	p.dropEmpty() // a consolidation may have moved the pods of an added host
+	if plan.Wasteful {
+		dropUnwantedChoices(p.placement)
+		spreadSpot(p.placement)
+	}
 	addSpareTrials(p.placement)
 	reclaimSurplus(p.placement, &plan)
+	offers := alternatives(p.placement)
 	for _, h := range p.hosts {
 		switch {
 		case h.claimed():
@@ -65,7 +73,7 @@ func Make(offerings []capacity.Offering, cluster *Cluster) Plan {
 			claim.Machines = 1
 			plan.Claims = append(plan.Claims, claim)
 		case h.added():
-			plan.Launches = append(plan.Launches, Launch{Offering: h.pool.offeringName, Domain: h.pool.domain, Allotment: h.allotment(), Trial: idsOf(h.trial)})
+			plan.Launches = append(plan.Launches, p.launchOf(h, offers[h]))
 		default:
 			plan.Allotments[h.machine.ID] = h.allotment()
 			plan.addTrial(h)
@@ -77,6 +85,24 @@ func Make(offerings []capacity.Offering, cluster *Cluster) Plan {
 	plan.Verdicts = verdicts(p.placement, p.reasons)
 	plan.Wants = wants(p.placement, plan.Verdicts)
 	return plan
+}
+
+// launchOf returns the launch of an added host. The offer is nil if there can be no alternatives.
+func (p *planner) launchOf(h *host, o *offer) Launch {
+	launch := Launch{Offering: h.pool.offeringName, Domain: h.pool.domain, Allotment: h.allotment(), Trial: idsOf(h.trial)}
+	if c := h.pool.choice; c != nil {
+		launch.Labels = maps.Clone(c.labels)
+	}
+	if o == nil {
+		return launch
+	}
+	if key := o.lacking(); key != "" {
+		for _, l := range h.loads {
+			p.reasons[l.demand.index].fewValues = key
+		}
+	}
+	launch.Alternatives = o.names()
+	return launch
 }
 
 func (l *Launch) at() poolName { return poolName{l.Offering, l.Domain} }

@@ -12,13 +12,22 @@ import (
 // pool is an offering in one of its domains, from which nodes can be launched.
 type pool struct {
 	poolName
-	index    int // in problem.pools
+	index    int // in problem.all
 	offering *capacity.Offering
 	labels   []map[string]string // later ones override earlier ones
 	zone     int                 // in problem.zones
 	capacity vector
 	shape    *shape
-	cost     float64
+	// price is what a node is billed. cost compares new nodes: it includes problem.nodePrice, and is higher if the pool is avoided or occupied.
+	price, cost      float64
+	avoided, prepaid bool
+	// tier: see setTiers.
+	tier int
+	// covers are the pools that are not in the shortlist because of this one.
+	covers []*pool
+	// menu has the offering's Choices; nil if there are none. choice is set in a copy of the pool whose nodes get other labels.
+	menu   *menu
+	choice *choice
 	// available is the stock before the plan.
 	available int32
 	// uses is how much of each of the cluster's limits a node uses.
@@ -42,6 +51,9 @@ const offeringKey = "~offering"
 // occupiedFactor makes nodes of other clusters cost more than any free ones. The cost also grows with the priority of their pods.
 const occupiedFactor = 1000
 
+// avoidedFactor is how many times its price a node of a pool in Cluster.Avoided counts.
+const avoidedFactor = 2
+
 // addPools adds the pools without their shapes, and returns the most that any node has of each resource.
 func (p *problem) addPools(offerings []capacity.Offering) (largest vector) {
 	largest, p.offered = make(vector, len(p.space.names)), make(map[poolName]*pool, 3*len(offerings))
@@ -53,13 +65,14 @@ func (p *problem) addPools(offerings []capacity.Offering) (largest vector) {
 		if !differs {
 			allocatable = o.Allocatable
 		}
-		capacity, cost := p.space.capacity(allocatable), price(o.Cost)+p.nodePrice
-		dearest = max(dearest, cost)
+		capacity, closed, avoided := p.space.capacity(allocatable), p.in.Closed[o.Name], p.in.Avoided[o.Name]
 		for j, v := range capacity {
 			largest[j] = max(largest[j], v)
 		}
 		for _, d := range o.Domains {
-			pl := &pool{poolName: poolName{o.Name, d.Name}, offering: o, capacity: capacity, cost: cost}
+			pl := &pool{poolName: poolName{o.Name, d.Name}, offering: o, capacity: capacity, avoided: slices.Contains(avoided, d.Name)}
+			pl.setCost(cmp.Or(d.Cost, o.Cost), p.nodePrice)
+			dearest = max(dearest, pl.cost)
 			pl.labels = []map[string]string{newHostname, o.Labels, d.Labels}
 			for key := range d.Labels {
 				p.geographic[key] = true
@@ -68,18 +81,17 @@ func (p *problem) addPools(offerings []capacity.Offering) (largest vector) {
 				pl.labels = append(pl.labels, map[string]string{offeringKey: o.Name})
 			}
 			pl.zone = p.zoneOf(pl.labels...)
-			if !slices.Contains(p.in.Closed[o.Name], d.Name) {
+			if !slices.Contains(closed, d.Name) {
 				pl.available = max(0, d.Available)
 			}
-			for j := range p.in.Limits {
-				pl.uses = append(pl.uses, p.in.Limits[j].usedBy(pl))
-			}
-			p.pools, p.offered[pl.poolName] = append(p.pools, pl), pl
+			pl.setUses(p.in.Limits)
+			p.all, p.offered[pl.poolName] = append(p.all, pl), pl
 		}
 	}
+	p.tiers = setTiers(p.all)
 	p.addOccupied(dearest)
-	slices.SortStableFunc(p.pools, func(a, b *pool) int { return a.compare(b.poolName) })
-	for i, pl := range p.pools {
+	slices.SortStableFunc(p.all, func(a, b *pool) int { return a.compare(b.poolName) })
+	for i, pl := range p.all {
 		pl.index = i
 	}
 	return largest
@@ -98,9 +110,36 @@ func (p *problem) addOccupied(dearest float64) {
 		if free := p.offered[poolName{o.Offering, o.Domain}]; free != nil && !slices.Contains(p.in.Closed[o.Offering], o.Domain) {
 			pl := *free
 			pl.occupied, pl.available, pl.cost = &o, o.Machines, pl.cost+dearest*occupiedFactor*float64(priorities)
-			p.pools = append(p.pools, &pl)
+			pl.tier = 0
+			p.all = append(p.all, &pl)
 		}
 	}
+}
+
+func (pl *pool) setCost(cost, nodePrice float64) {
+	if pl.price, pl.prepaid = price(cost), isPrepaid(cost, pl.offering.Allocatable); pl.prepaid {
+		pl.price = cost // price would make all sizes equal
+	}
+	if pl.cost = pl.price + nodePrice; pl.avoided {
+		pl.cost = avoidedFactor*pl.price + nodePrice
+	}
+}
+
+func (pl *pool) setUses(limits []Limit) {
+	pl.uses = make([]float64, len(limits))
+	for j := range limits {
+		pl.uses[j] = limits[j].usedBy(pl)
+	}
+}
+
+// fails reports whether the pool's nodes do not meet the requirement.
+func (pl *pool) fails(r capacity.Requirement) bool {
+	for _, labels := range slices.Backward(pl.labels) {
+		if _, has := labels[r.Key]; has {
+			return !r.Matches(labels)
+		}
+	}
+	return !r.Matches(nil)
 }
 
 // open reports whether pods of a priority may get nodes of the pool.
@@ -113,12 +152,14 @@ func (l *Limit) usedBy(pl *pool) float64 {
 	switch {
 	case l.Offering != "" && l.Offering != pl.offering.Name:
 		return 0
-	case len(l.Requirements) > 0 && !capacity.MatchesAll(l.Requirements, mergeLabels(pl.labels)):
+	case slices.ContainsFunc(l.Requirements, pl.fails):
 		return 0
-	case l.Unit == UnitResource:
+	case l.Unit == UnitCapacity && pl.offering.Capacity[l.Resource] > 0:
+		return float64(pl.offering.Capacity[l.Resource])
+	case l.Unit == UnitResource, l.Unit == UnitCapacity:
 		return float64(pl.offering.Allocatable[l.Resource])
 	case l.Unit == UnitCost:
-		return price(pl.offering.Cost)
+		return pl.price
 	}
 	return 1
 }

@@ -17,7 +17,11 @@ type problem struct {
 	nodePrice float64
 	// evictionPrice is that of an ordinary pod.
 	evictionPrice float64
-	pools         []*pool // sorted by name
+	// all are the pools, sorted by name. pools are the shortlist of them, followed by its copies with the labels that pods choose.
+	all, pools []*pool
+	tiers      int
+	// families is a cache of relatives.
+	families map[family][]*pool
 	// offered has the pools by name, without those of occupied machines.
 	offered  map[poolName]*pool
 	machines []node    // the Active ones first, then those on their way, each sorted by ID
@@ -26,15 +30,16 @@ type problem struct {
 	byID     map[string]*demand
 	// zones are numbered, so that counting nodes by zone is fast.
 	zones []string
-	// geographic has the topology keys of the offerings' domains, such as the zone and the rack.
+	// geographic has the topology keys of the offerings' domains, such as the zone and the rack, and those of their Choices.
 	geographic map[string]bool
 	// ruled: a demand has a required rule between pods, other than a host port.
 	ruled bool
 }
 
 func newProblem(offerings []capacity.Offering, in *Cluster) *problem {
-	p := &problem{in: in, space: newResourceSpace(offerings, in), nodePrice: nodePrice(offerings, in), byID: make(map[string]*demand, len(in.Needs))}
-	p.evictionPrice = evictionPrice(offerings, in.Review)
+	p := &problem{in: in, space: newResourceSpace(offerings, in), families: map[family][]*pool{}, byID: make(map[string]*demand, len(in.Needs))}
+	core := corePrice(offerings)
+	p.nodePrice, p.evictionPrice = nodePrice(core, in), evictionPrice(core, in.Review)
 	largest := p.addPools(offerings)
 	for i := range in.Needs {
 		if n := &in.Needs[i]; p.byID[n.ID] == nil {
@@ -53,40 +58,44 @@ func newProblem(offerings []capacity.Offering, in *Cluster) *problem {
 	p.ruled = slices.ContainsFunc(p.demands, func(d *demand) bool {
 		return d.spreadHard() || len(d.Profile.Joins)+len(d.Profile.Avoids)+len(d.Sets) > 0
 	})
-	shapes := newShapes(p.space, p.demands, in.Daemons, len(p.pools))
-	for _, pl := range p.pools {
+	shapes := newShapes(p.space, p.demands, in.Daemons, len(offerings))
+	for _, pl := range p.all {
 		pl.shape = shapes.of(pl.offering.Taints, pl.capacity, pl.labels...)
 	}
-	p.addMachines(shapes)
+	setMenus(p, shapes)
+	p.pools = shortlist(p.all)
+	p.pools = append(p.pools, chosenPools(p.pools, p.demands)...)
+	p.addMachines(shapes, core)
 	// Expected DaemonSets make no need impossible, or a user who may create DaemonSets could keep all others from getting nodes.
 	if slices.ContainsFunc(p.demands, p.excludedByExpected) {
-		for _, sh := range shapes.known {
-			sh.room = sh.certain
-		}
+		shapes.ignoreExpected()
 	}
 	for _, d := range p.demands {
 		d.onlyProvenDaemons = len(d.avoids)+len(d.within) > 0 && !slices.ContainsFunc(p.pools, func(pl *pool) bool {
 			return pl.shape.acceptsPods(d) && fitCount(pl.shape.room, d) > 0 && !pl.shape.repels(d)
 		})
 	}
-	p.setPrices()
+	for tier := p.tiers - 1; tier >= 0; tier-- {
+		p.setPrices(tier)
+	}
 	return p
 }
 
 // nodePrice returns the cost of a node besides its offering's price; by default the lowest price of one core. It covers the
 // kubelet, DaemonSets, addresses, image pulls, and the load on the scheduler and the API server.
-func nodePrice(offerings []capacity.Offering, in *Cluster) float64 {
+func nodePrice(core float64, in *Cluster) float64 {
 	if in.NodeCost != nil {
 		return price(*in.NodeCost)
 	}
-	return corePrice(offerings)
+	return core
 }
 
 // corePrice returns the lowest price of one core. Defaults are multiples of it, so that they hold in any currency.
+// Prepaid offerings do not count.
 func corePrice(offerings []capacity.Offering) (core float64) {
 	for i := range offerings {
-		if cores := float64(offerings[i].Allocatable[corev1.ResourceCPU]) / 1000; cores >= 1 {
-			if c := price(offerings[i].Cost) / cores; core == 0 || c < core {
+		if o := &offerings[i]; coresOf(o.Allocatable) >= 1 && !isPrepaid(o.Cost, o.Allocatable) {
+			if c := price(o.Cost) / coresOf(o.Allocatable); core == 0 || c < core {
 				core = c
 			}
 		}
@@ -103,7 +112,7 @@ func (p *problem) zoneOf(labels ...map[string]string) int {
 	return slices.Index(p.zones, zone)
 }
 
-func (p *problem) addMachines(shapes *shapes) {
+func (p *problem) addMachines(shapes *shapes, core float64) {
 	p.machines = make([]node, len(p.in.Machines))
 	for i := range p.machines {
 		p.machines[i].machine = &p.in.Machines[i]
@@ -117,9 +126,10 @@ func (p *problem) addMachines(shapes *shapes) {
 	for i := range p.machines {
 		n := &p.machines[i]
 		m, capacity := n.machine, vector(nil)
-		n.pool, n.zone, n.cost, labels = p.offered[n.at()], p.zoneOf(m.Labels), price(m.Cost), labels[:0]
-		if n.pool != nil {
-			n.cost, capacity, labels = max(n.cost, n.pool.cost), n.pool.capacity, append(labels, n.pool.labels...)
+		n.pool, n.zone, labels = p.offered[n.at()], p.zoneOf(m.Labels), labels[:0]
+		n.cost, n.prepaid = p.costOf(m, n.pool, core), isPrepaid(m.Cost, m.Allocatable)
+		if pl := n.pool; pl != nil {
+			n.tier, n.prepaid, capacity, labels = pl.tier, pl.prepaid, pl.capacity, append(labels, pl.menu.without(pl.labels, m.Labels)...)
 		}
 		if labels = append(labels, m.Labels); m.Labels[hostnameKey] == "" {
 			name[hostnameKey] = m.ID
@@ -130,6 +140,17 @@ func (p *problem) addMachines(shapes *shapes) {
 		}
 		n.shape = shapes.of(m.Taints, capacity, labels...)
 	}
+}
+
+// costOf returns the cost of a machine. If neither it nor a pool has a price, it is estimated from that of a core.
+func (p *problem) costOf(m *Machine, pl *pool, core float64) float64 {
+	switch {
+	case pl == nil:
+		return price(cmp.Or(m.Cost, core*coresOf(m.Allocatable))) + p.nodePrice
+	case pl.offering.Spot || pl.price != price(pl.offering.Cost):
+		return pl.price + p.nodePrice // Machine.Cost may be an earlier price, or that of another domain
+	}
+	return max(price(m.Cost), pl.price+p.nodePrice)
 }
 
 // excludedByExpected reports whether pods of d fit on no offering only because of Expected DaemonSets.
@@ -146,11 +167,15 @@ func (p *problem) excludedByExpected(d *demand) (excluded bool) {
 }
 
 // setPrices sets the least cost of a pod of each demand: that of a node divided by the pods that fit on it.
-func (p *problem) setPrices() {
-	for rest := p.pools; len(rest) > 0; {
+// It has to be called for higher tiers first. The token price of a prepaid pool counts only while the pool has stock.
+func (p *problem) setPrices(tier int) {
+	pools := slices.DeleteFunc(slices.Clone(p.pools), func(pl *pool) bool {
+		return pl.tier != tier || pl.occupied != nil || pl.prepaid && (pl.available == 0 || !mayLaunch(p.in, pl, 1))
+	})
+	for rest := pools; len(rest) > 0; {
 		// The domains of an offering mostly have the same room, and are examined together.
-		cost, room, n := rest[0].cost, rest[0].shape.room, 1
-		for n < len(rest) && rest[n].cost == cost && slices.Equal(rest[n].shape.room, room) {
+		cost, room, n := rest[0].price+p.nodePrice, rest[0].shape.room, 1
+		for n < len(rest) && rest[n].price == rest[0].price && slices.Equal(rest[n].shape.room, room) {
 			n++
 		}
 		for _, d := range p.demands {
@@ -167,6 +192,9 @@ func (p *problem) setPrices() {
 			}
 		}
 		rest = rest[n:]
+	}
+	for _, d := range p.demands {
+		d.prices = slices.Insert(d.prices, 0, d.price)
 	}
 }
 

@@ -12,7 +12,11 @@ type placer struct {
 }
 
 // reason is why a need is short, and the offering that almost fits. Each is empty if it is not known.
-type reason struct{ why, nearest string }
+type reason struct {
+	why, nearest string
+	// fewValues is a label for which a launch for the need does not meet MinValues.
+	fewValues string
+}
 
 func newPlacer(p *placement) *placer {
 	return &placer{placement: p, reasons: make([]reason, len(p.demands))}
@@ -49,10 +53,12 @@ type label struct{ key, value string }
 type where struct {
 	labels []label
 	host   *host
+	// tier is the lowest one of nodes that are filled or launched.
+	tier int
 }
 
 func (w where) with(key, value string) where {
-	return where{labels: append(slices.Clip(w.labels), label{key, value}), host: w.host}
+	return where{labels: append(slices.Clip(w.labels), label{key, value}), host: w.host, tier: w.tier}
 }
 
 func (w where) allows(sh *shape) bool {
@@ -105,7 +111,9 @@ func (p *placer) fill(d *demand, want int32, w where, reclaiming bool) (placed i
 	if want <= 0 {
 		return 0
 	}
-	open := func(h *host) bool { return h.reclaiming() == reclaiming && p.room(h, d) > 0 && w.allows(h.shape) }
+	open := func(h *host) bool {
+		return h.reclaiming() == reclaiming && p.room(h, d) > 0 && h.tier >= w.tier && w.allows(h.shape)
+	}
 	for _, h := range fullestFirst(w.among(p.hosts), open) {
 		n := min(want-placed, p.room(h.host, d))
 		p.place(h.host, d, n)

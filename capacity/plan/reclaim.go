@@ -105,7 +105,7 @@ func keepsMovedPods(p *problem, h *host) bool {
 		if d == nil {
 			return true // the pod must not move
 		}
-		worth += float64(pods[id]) * d.price
+		worth += float64(pods[id]) * d.priceOn(h)
 	}
 	return !known || len(pods) > 0 && !h.lostEnough(h.usedBy(worth))
 }

@@ -26,7 +26,7 @@ type packing struct {
 	limit, cost     float64
 }
 
-// kind is an offering in domains that accept the same pods.
+// kind is an offering in domains that accept the same pods at the same cost.
 type kind struct {
 	pools   []*pool
 	room    vector
@@ -34,6 +34,11 @@ type kind struct {
 	accepts []bool
 	// fractions is the linear program for the pods on one node if pods could be divided.
 	fractions *program
+}
+
+func (t *kind) isLike(pl *pool) bool {
+	first := t.pools[0]
+	return first.offering == pl.offering && first.choice == pl.choice && first.cost == pl.cost && slices.Equal(first.shape.room, pl.shape.room)
 }
 
 // pattern is a set of pods that fits on a node of a kind.
@@ -48,15 +53,18 @@ type part struct {
 	pods int32
 }
 
-// portion is the pods of a demand that have to stay in the same domains.
+// portion is the pods of a demand that have to stay in the same domains, and get nodes of the same tier.
 type portion struct {
 	demand *demand
 	within where
+	tier   int
 	pods   int32
 	left   int32 // pods without a node
 }
 
-func (l *portion) accepts(sh *shape) bool { return sh.acceptsPods(l.demand) && l.within.allows(sh) }
+func (l *portion) accepts(pl *pool) bool {
+	return pl.tier == l.tier && pl.shape.acceptsPods(l.demand) && l.within.allows(pl.shape)
+}
 
 // maxPortions bounds how many portions are packed together, as the time grows with the square of their number.
 const maxPortions = 64
@@ -68,11 +76,11 @@ func repack(p *placement, spare float64) (changed bool) {
 		return false // the scheduler would not place the pods like this
 	}
 	k := &packing{p: p, spare: spare}
-	for _, h := range slices.Clone(p.addedHosts()) {
+	for _, h := range slices.SortedStableFunc(slices.Values(p.addedHosts()), func(a, b *host) int { return b.tier - a.tier }) {
 		if h.pods == 0 || h.claimed() || h.has(func(d *demand) bool { return !p.interchangeable(d) || p.of(d).need != nil }) {
 			continue
 		}
-		if len(k.pods) >= maxPortions {
+		if len(k.pods) >= maxPortions || len(k.pods) > 0 && k.pods[0].tier != h.tier {
 			changed, k = k.replace() || changed, &packing{p: p, spare: spare}
 		}
 		k.include(h)
@@ -84,10 +92,15 @@ func repack(p *placement, spare float64) (changed bool) {
 func (k *packing) include(h *host) {
 	k.replaced, k.limit = append(k.replaced, h), k.limit+h.cost
 	for _, l := range h.loads {
-		w := l.demand.domainsOf(h, l.demand.domainKeys...)
-		i := slices.IndexFunc(k.pods, func(o *portion) bool { return o.demand == l.demand && slices.Equal(o.within.labels, w.labels) })
+		w, tier := l.demand.domainsOf(h, l.demand.domainKeys...), h.tier
+		if !h.added() {
+			tier = tierFor(k.p, h, l)
+		}
+		i := slices.IndexFunc(k.pods, func(o *portion) bool {
+			return o.demand == l.demand && o.tier == tier && slices.Equal(o.within.labels, w.labels)
+		})
 		if i < 0 {
-			i, k.pods = len(k.pods), append(k.pods, &portion{demand: l.demand, within: w})
+			i, k.pods = len(k.pods), append(k.pods, &portion{demand: l.demand, within: w, tier: tier})
 		}
 		k.pods[i].pods += l.pods
 		k.pods[i].left += l.pods
@@ -108,17 +121,21 @@ func (k *packing) replace() (found bool) {
 
 // addKinds lists the nodes that can be launched for the pods.
 func (k *packing) addKinds() {
-	for _, pl := range k.p.pools {
-		if k.p.launchable(pl) == 0 || pl.occupied != nil {
+	loads := make([]load, len(k.pods))
+	for j, l := range k.pods {
+		loads[j].demand = l.demand
+	}
+	for pl := range launchablePools(k.p, loads...) {
+		if pl.occupied != nil {
 			continue
 		}
 		room := slices.Clone(pl.shape.room)
 		room.reduce(k.spare, room)
 		accepts := make([]bool, len(k.pods))
 		for j, l := range k.pods {
-			accepts[j] = l.accepts(pl.shape) && fitCount(room, l.demand) > 0
+			accepts[j] = l.accepts(pl) && fitCount(room, l.demand) > 0
 		}
-		if last := len(k.kinds) - 1; last >= 0 && k.kinds[last].pools[0].offering == pl.offering && slices.Equal(k.kinds[last].accepts, accepts) {
+		if last := len(k.kinds) - 1; last >= 0 && k.kinds[last].isLike(pl) && slices.Equal(k.kinds[last].accepts, accepts) {
 			k.kinds[last].pools = append(k.kinds[last].pools, pl)
 		} else if slices.Contains(accepts, true) {
 			k.kinds = append(k.kinds, &kind{pools: []*pool{pl}, room: room, cost: pl.cost, accepts: accepts, fractions: k.fractions(room)})
@@ -213,7 +230,7 @@ func (l *portion) put(h *host, n int32) {
 func (k *packing) fillGaps() {
 	for _, l := range k.pods {
 		for _, h := range k.hosts {
-			if l.left > 0 && l.accepts(h.shape) {
+			if l.left > 0 && l.accepts(h.pool) {
 				l.put(h, l.left)
 			}
 		}

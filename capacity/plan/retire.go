@@ -1,9 +1,5 @@
 package plan
 
-import (
-	"github.com/drover-sh/drover/capacity"
-)
-
 const (
 	// evictionHours is the default price of an eviction, in hours of one core.
 	evictionHours = 2
@@ -16,14 +12,14 @@ const (
 	retiringBonus = 0.2
 )
 
-func evictionPrice(offerings []capacity.Offering, r *Review) float64 {
+func evictionPrice(core float64, r *Review) float64 {
 	switch {
 	case r == nil:
 		return 0
 	case r.EvictionPrice != nil:
 		return price(*r.EvictionPrice)
 	}
-	return evictionHours * corePrice(offerings)
+	return evictionHours * core
 }
 
 // priceOfEvicting returns the price of evicting the pods that the survey shows on a machine.
@@ -65,7 +61,7 @@ func markRetiring(p *placer) {
 	for _, h := range sources {
 		// The taint would outweigh a soft spread, which is worth more than a saving that may never come.
 		spreads := h.has(func(d *demand) bool { return len(d.soft) > 0 })
-		if h.retiring = h.fits || h.worth() < h.cost/sparedFactor || h.cost <= left && !spreads; h.retiring {
+		if h.retiring = h.fits || !h.prepaid && (h.worth() < h.cost/sparedFactor || h.cost <= left && !spreads); h.retiring {
 			left -= h.cost
 		}
 	}

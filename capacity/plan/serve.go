@@ -132,6 +132,7 @@ func (p *planner) reduceCost() (freed bool) {
 	}
 	freed, p.repacked = !p.repacked && repack(p.placement, 0), true
 	if !p.corrected {
+		promoteAddedHosts(p.placer)
 		emptyAddedHosts(p.placer)
 	}
 	freed = p.dropEmpty() || freed

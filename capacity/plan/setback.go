@@ -28,6 +28,9 @@ func (s *setbacks) add(b Setback) Setback {
 	return b
 }
 
+// doubts reports whether there are any setbacks.
+func (s *setbacks) doubts() bool { return s.need != nil || len(s.pools) > 0 }
+
 // failed reports whether a new node of the pool got no pod.
 func (s *setbacks) failed(at poolName) bool { return s.pools[at] != nil && s.pools[at].Pods == 0 }
 
@@ -75,7 +78,7 @@ func findSetbacks(p *placement) (found []Setback) {
 		if s.unused = len(misses[d]) > 0; s.unused {
 			found = append(found, learn(p, d, misses[d])...)
 		}
-		if s.need != nil || len(s.pools) > 0 {
+		if s.doubts() {
 			s.evidence = weigh(p, d)
 		}
 	}
@@ -180,7 +183,7 @@ func learn(p *placement, d *demand, misses []miss) (added []Setback) {
 		}
 	}
 	before := s.failures()
-	for _, pl := range p.pools {
+	for _, pl := range p.all {
 		b, known := learned[pl]
 		if old := s.pools[pl.poolName]; known && (old == nil || old.Pods != b.Pods || b.Closed && !old.Closed) {
 			added = append(added, s.add(b))

@@ -21,6 +21,7 @@ type shape struct {
 
 // class is the part of a shape that does not depend on the size of the node. Most offerings share a few classes.
 type class struct {
+	// labels are those of its first node. The other nodes meet the same requirements, and have the same values of topology keys.
 	labels  map[string]string
 	taints  []corev1.Taint
 	matches []match // a cache, by demand.index
@@ -60,41 +61,17 @@ type shapes struct {
 	daemons []capacity.Daemon
 	demands int
 	// keys are the label keys that a need or a DaemonSet uses. Shapes ignore all others.
-	keys    []string
+	keys    []*labelKey
 	known   map[string]*shape
 	classes map[string]*class
 	buffer  []byte
+	// onlyCertain: Expected DaemonSets take no room.
+	onlyCertain bool
 }
 
 func newShapes(space *resourceSpace, demands []*demand, daemons []capacity.Daemon, pools int) *shapes {
-	keys := map[string]bool{}
-	add := func(sets ...[]capacity.Requirement) {
-		for _, set := range sets {
-			for _, r := range set {
-				if r.Key != hostnameKey || r.Operator != capacity.OperatorSame {
-					keys[r.Key] = true
-				}
-			}
-		}
-	}
-	for _, d := range demands {
-		add(d.Profile.Requirements, d.unit.same)
-		add(d.Profile.Alternatives...)
-		add(d.Profile.Preferences...)
-		add(d.NodeAffinity...)
-		for _, r := range d.Profile.Exclusions {
-			add(r.Requirements)
-			keys[offeringKey] = true
-		}
-		for _, key := range d.domainKeys {
-			keys[key] = true
-		}
-	}
-	for i := range daemons {
-		add(daemons[i].NodeAffinity...)
-	}
 	return &shapes{
-		space: space, daemons: daemons, demands: len(demands), keys: sorted(keys),
+		space: space, daemons: daemons, demands: len(demands), keys: labelKeys(demands, daemons),
 		known: make(map[string]*shape, pools), classes: map[string]*class{},
 	}
 }
@@ -104,8 +81,8 @@ func newShapes(space *resourceSpace, demands []*demand, daemons []capacity.Daemo
 func (s *shapes) of(taints []corev1.Taint, capacity vector, layers ...map[string]string) *shape {
 	b := s.buffer[:0]
 	for _, key := range s.keys {
-		if v, ok := lookUp(layers, key); ok {
-			b = append(append(b, v...), 1)
+		if v, ok := lookUp(layers, key.name); ok {
+			b = append(append(b, key.standIn(v)...), 1)
 		}
 		b = append(b, 0)
 	}
@@ -125,10 +102,20 @@ func (s *shapes) of(taints []corev1.Taint, capacity vector, layers ...map[string
 	sh := s.known[string(b)]
 	if sh == nil {
 		sh = &shape{class: c, key: string(b), capacity: capacity}
-		sh.subtractDaemons()
+		if sh.subtractDaemons(); s.onlyCertain {
+			sh.room = sh.certain
+		}
 		s.known[sh.key] = sh
 	}
 	return sh
+}
+
+// ignoreExpected gives the room of Expected DaemonSets to pods, also in shapes that are created later.
+func (s *shapes) ignoreExpected() {
+	s.onlyCertain = true
+	for _, sh := range s.known {
+		sh.room = sh.certain
+	}
 }
 
 func (s *shapes) newClass(labels map[string]string, taints []corev1.Taint) *class {

@@ -48,8 +48,10 @@ func divide(p *placer, h *host, d *demand, more float64, better func() bool) boo
 						part, rest[i].pods = append(part, load{l.demand, n}), l.pods-n
 					}
 				}
-				limit -= addCheapest(p, part, func(pl *pool) bool { return elsewhere == (pl.shape.labels[corev1.LabelTopologyZone] != zone) })
-				limit -= addCheapest(p, rest, func(pl *pool) bool { return pl.zone == h.zone })
+				limit -= addCheapest(p, part, func(pl *pool) bool {
+					return pl.tier >= h.tier && elsewhere == (pl.shape.labels[corev1.LabelTopologyZone] != zone)
+				})
+				limit -= addCheapest(p, rest, func(pl *pool) bool { return pl.tier >= h.tier && pl.zone == h.zone })
 				p.buy(1, h)
 				p.dropEmpty()
 				return limit >= -tiny && better() && !verify(p.placement)
@@ -67,8 +69,8 @@ func addCheapest(p *placer, loads []load, use func(*pool) bool) float64 {
 		return 0
 	}
 	var best *pool
-	for _, pl := range p.pools {
-		if pl.occupied != nil || p.launchable(pl) == 0 || !use(pl) || !p.spend(1) ||
+	for pl := range launchablePools(p.placement, loads...) {
+		if pl.occupied != nil || !use(pl) || !p.spend(1) ||
 			best != nil && (pl.cost > best.cost || pl.cost == best.cost && p.inZone[pl.zone] >= p.inZone[best.zone]) {
 			continue
 		}

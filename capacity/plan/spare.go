@@ -48,7 +48,7 @@ func tooExpensive(p *placer, pending []*demand) (hosts []*host) {
 		if _, known := launches[d]; !known {
 			launches[d] = math.Inf(1)
 			// A new node may not help pods with setbacks.
-			if s := &p.of(d).setbacks; s.need == nil && len(s.pools) == 0 {
+			if !p.of(d).doubts() {
 				if o, ok := p.choose(d, 1, where{}, 1); ok {
 					launches[d] = o.cost
 				}
@@ -63,7 +63,7 @@ func tooExpensive(p *placer, pending []*demand) (hosts []*host) {
 		most, all, one := sparedBelow(p.problem, h)-h.worth(), 0.0, 0.0
 		for i := 0; i < len(pending) && max(all, one) < most && p.spend(1); i++ {
 			if d := pending[i]; p.room(h, d) > 0 {
-				all, one = all+float64(d.Pending)*d.price, max(one, cheapest(d))
+				all, one = all+float64(d.Pending)*d.priceOn(h), max(one, cheapest(d))
 			}
 		}
 		if one > 0 && max(all, one) < most && p.effort > 0 {
@@ -83,6 +83,6 @@ func sparedBelow(p *problem, h *host) float64 {
 
 // mayBeSpared reports whether the machine is large, and would not get pending pods anyway.
 func mayBeSpared(p *problem, h *host) bool {
-	return h.machine.Allocatable[corev1.ResourceCPU] >= sparedMilliCPU &&
+	return h.machine.Allocatable[corev1.ResourceCPU] >= sparedMilliCPU && !h.prepaid &&
 		(h.state() == MachineReclaiming || h.settled() && !p.in.IgnoresPlans)
 }

@@ -112,18 +112,19 @@ type trial struct {
 	where
 	placed   int32
 	cost     float64 // of new nodes
+	lowest   int     // tier of new nodes
 	offering string
 	perNode  int32
 	left     int64 // nodes that can still be launched there
 }
 
-// bestDomain tries every domain, and returns the one with room for most of the unit at the lowest cost of new nodes. A unit without a
-// minimum may still grow and cannot move once it runs: if costs are equal, it gets the domain with most remaining stock.
+// bestDomain tries every domain, and returns the one with room for most of the unit, in the highest tier, at the lowest cost.
+// A unit without a minimum may still grow and cannot move once it runs: if costs are equal, it gets the domain with most remaining stock.
 func (p *planner) bestDomain(u *unit, domains map[string]where) (best trial) {
 	for i, value := range sorted(domains) {
-		t := trial{where: domains[value]}
+		t := trial{where: domains[value], lowest: p.tiers}
 		p.suppose(func() { p.measure(u, &t) })
-		if i == 0 || cmp.Or(cmp.Compare(best.placed, t.placed), compareCosts(t.cost, best.cost), cmp.Compare(best.left, t.left)) < 0 {
+		if i == 0 || cmp.Or(cmp.Compare(best.placed, t.placed), cmp.Compare(best.lowest, t.lowest), compareCosts(t.cost, best.cost), cmp.Compare(best.left, t.left)) < 0 {
 			best = t
 		}
 		if t.placed >= u.total && t.cost == 0 {
@@ -148,6 +149,7 @@ func (p *planner) measure(u *unit, t *trial) {
 	}
 	for _, h := range p.hosts[before:] {
 		t.cost, t.offering = t.cost+p.priceFor(h.cost, h.shape, h.loads...), h.pool.offeringName
+		t.lowest = min(t.lowest, h.tier)
 	}
 	for _, pl := range p.pools {
 		if u.minCount == 0 && pl.occupied == nil && t.allows(pl.shape) && slices.ContainsFunc(u.demands, pl.shape.acceptsPods) {
@@ -183,14 +185,18 @@ func (p *planner) tryHosts(u *unit, enough int32) bool {
 	}
 	var best *pool
 	cost, placed := 0.0, int32(0)
-	for _, pl := range p.pools {
-		if p.launchable(pl) == 0 || !pl.open(u.priority) {
+	loads := make([]load, len(u.demands))
+	for i, d := range u.demands {
+		loads[i].demand = d
+	}
+	for pl := range launchablePools(p.placement, loads...) {
+		if !pl.open(u.priority) {
 			continue
 		}
 		p.suppose(func() {
 			h := p.add(pl)
 			n := p.placeAll(u, where{host: h})
-			if c := p.priceFor(pl.cost, h.shape, h.loads...); n >= enough && (n > placed || n == placed && compareCosts(c, cost) < 0) {
+			if c := p.priceFor(pl.cost, h.shape, h.loads...); n >= enough && (best == nil || n > placed || n == placed && cmp.Or(best.tier-pl.tier, compareCosts(c, cost)) < 0) {
 				best, cost, placed = pl, c, n
 			}
 		})

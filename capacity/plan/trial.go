@@ -176,12 +176,12 @@ func (r *round) extend(most int32) (added int32) {
 // candidates returns the pools that were not tried yet, and how many of them have each trait that the round lacks.
 func (r *round) candidates() (candidates []candidate, lacking map[label]int) {
 	d, s, lacking := r.demand, &r.of(r.demand).setbacks, map[label]int{}
-	for _, pl := range r.pools {
+	for pl := range launchablePools(r.placement, load{demand: d}) {
 		per := r.perNode(pl.shape, d, pl.shape.room)
 		if b := s.pools[pl.poolName]; b != nil {
 			per = min(per, b.Pods)
 		}
-		if per <= 0 || s.paused(pl) || pl.occupied != nil || r.launchable(pl) == 0 || !r.within.allows(pl.shape) {
+		if per <= 0 || s.paused(pl) || pl.occupied != nil || !r.within.allows(pl.shape) {
 			continue
 		}
 		c := candidate{pl, pl.traits(), ceilDiv(r.pods, per)}

@@ -39,6 +39,9 @@ func verdicts(p *placement, reasons []reason) []Verdict {
 			if p.of(d).need != nil {
 				v.Reason += "; earlier nodes did not help, so these are trials"
 			}
+			if key := reasons[i].fewValues; key != "" {
+				v.Reason += "; the offerings that can run them have fewer values of " + key + " than minValues asks for"
+			}
 		case d.Pending > 0:
 			v.State, v.Reason = VerdictMet, fmt.Sprintf("%d of %d pods wait for the scheduler, which has room for them on nodes that are up; "+
 				"if it does not bind them, other nodes are launched", d.Pending, d.Count)
@@ -166,7 +169,7 @@ func (c *Cluster) round(n int32) int32 {
 // outOfStock returns why no node can be launched although some offerings fit, with the names of those offerings.
 func (s shortage) outOfStock() string {
 	p, d, domains := s.p, s.d, map[string][]string{}
-	for _, pl := range p.pools {
+	for pl := range acceptingPools(p.problem, d) {
 		if !pl.open(d.Profile.Priority) || p.perNode(pl.shape, d, pl.shape.room) == 0 || p.domainTaken(pl.shape, d) {
 			continue
 		}
@@ -183,7 +186,8 @@ func (s shortage) outOfStock() string {
 		}
 	}
 	texts := sorted(domains)
-	for i, name := range texts {
+	for i, name := range texts[:min(len(texts), listed)] {
+		slices.Sort(domains[name])
 		texts[i] = fmt.Sprintf("%s (%s)", name, firstFew(domains[name], " "))
 	}
 	why := "no stock left of " + firstFew(texts, ", ")
@@ -193,9 +197,11 @@ func (s shortage) outOfStock() string {
 	return why
 }
 
+// listed is how many entries of a list a reason names.
+const listed = 3
+
 // firstFew lists the first texts, followed by the separator and the number of the others.
 func firstFew(texts []string, separator string) string {
-	const listed = 3
 	if len(texts) <= listed {
 		return strings.Join(texts, ", ")
 	}

@@ -32,7 +32,7 @@ func wants(p *placement, verdicts []Verdict) []Want {
 		if !slices.ContainsFunc(u.demands, func(d *demand) bool { return short[d] > 0 }) {
 			continue
 		}
-		for _, pl := range p.pools {
+		for pl := range acceptingPools(p.problem, u.demands...) {
 			if pl.occupied != nil || u.minCount == 0 && p.stock[pl.index] > 0 {
 				continue
 			}

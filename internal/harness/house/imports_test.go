@@ -37,7 +37,7 @@ var allowedImports = map[string][]string{
 	"api/autoscaling":                         {},
 	"api/config":                              {"api/fleet", "internal/decoding"},
 	"api/rpc":                                 {},
-	"capacity":                                {"api/fleet", "api/config", "internal/eviction"},
+	"capacity":                                {"api/fleet", "api/config", "internal/eviction", "internal/choices"},
 	"capacity/fit":                            {"capacity"},
 	"capacity/wire":                           {"capacity", "api"},
 	"sharding":                                {},

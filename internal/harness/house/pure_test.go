@@ -16,7 +16,7 @@ import (
 
 var (
 	// pure are the folders whose packages only decide: they have no I/O, no clock, no randomness and no goroutines.
-	pure = []string{"capacity", "sharding", "internal/backoff", "internal/drain", "internal/retire", "internal/eviction", "internal/nomination", "internal/removal", "internal/topology", "kueue/internal/room"}
+	pure = []string{"capacity", "sharding", "internal/backoff", "internal/choices", "internal/drain", "internal/retire", "internal/eviction", "internal/nomination", "internal/removal", "internal/topology", "kueue/internal/room"}
 	// clients are modules that pure packages must not depend on, directly or indirectly.
 	clients = []string{"k8s.io/client-go", "sigs.k8s.io/controller-runtime", "k8s.io/kubernetes", "google.golang.org/grpc", "k8s.io/component-base"}
 	// impureImports are packages that pure ones must not import, with their subfolders.

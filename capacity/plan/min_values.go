@@ -1,0 +1,147 @@
+package plan
+
+import "slices"
+
+// addMinValues adds the cheapest alternatives with further values of the labels in MinValues. Dear and crowded pools come last.
+func (o *offer) addMinValues() {
+	least := o.pools[0].offering.MinValues
+	for _, key := range sorted(least) {
+		values := o.values(key)
+		for _, anyPool := range []bool{false, true} {
+			for _, pl := range o.rest {
+				if len(values) >= int(least[key]) || len(o.pools) == maxOffered {
+					break
+				}
+				if !o.needed.within(pl.capacity) || !anyPool && (o.dear(pl) || o.crowded(pl)) {
+					continue
+				}
+				if v, has := lookUp(pl.labels, key); has && !values[v] && o.add(pl) {
+					values[v] = true
+				}
+			}
+		}
+	}
+}
+
+func (o *offer) values(key string) map[string]bool {
+	values := map[string]bool{}
+	for _, pl := range o.pools {
+		if v, has := lookUp(pl.labels, key); has {
+			values[v] = true
+		}
+	}
+	return values
+}
+
+// lacking returns the first label with fewer values than MinValues asks for; empty if there is none.
+func (o *offer) lacking() string {
+	least := o.pools[0].offering.MinValues
+	for _, key := range sorted(least) {
+		if len(o.values(key)) < int(least[key]) {
+			return key
+		}
+	}
+	return ""
+}
+
+// leastOffer returns the offer for the pods of h in a pool, with only the alternatives that MinValues needs.
+func leastOffer(p *placement, pl *pool, h *host) *offer {
+	o := newOffer(p, pl, h, slices.Clone(p.left))
+	o.addMinValues()
+	return o
+}
+
+func meetsMinValues(p *placement, pl *pool, h *host) bool {
+	return len(pl.offering.MinValues) == 0 || leastOffer(p, pl, h).lacking() == ""
+}
+
+// minValuesCost returns how much more than planned the new nodes of a consolidation may cost because of MinValues; maxCost if it is not met.
+// A provider may choose any spot alternative. If that saved nothing, the same consolidation would start again.
+func minValuesCost(p *placement, hosts ...*host) (more float64) {
+	for _, h := range hosts {
+		if len(h.pool.offering.MinValues) == 0 {
+			continue
+		}
+		o := leastOffer(p, h.pool, h)
+		if o.lacking() != "" {
+			return maxCost
+		}
+		if dearest := slices.MaxFunc(o.pools, cheapestFirst); h.spot() && o.dear(dearest) {
+			more += dearest.price - h.pool.price
+		}
+	}
+	return more
+}
+
+// meetMinValues replaces added nodes with too few alternatives by nodes in another domain, or by smaller ones. If that does not help, a node
+// stays as it is. It reports whether it has replaced any.
+func meetMinValues(p *placement) (changed bool) {
+	for _, h := range p.addedHosts() {
+		if h.claimed() || meetsMinValues(p, h.pool, h) {
+			continue
+		}
+		changed = p.try(func() bool {
+			p.buy(-1, h)
+			ok := addWithMinValues(p, h, p.empty(h))
+			p.buy(1, h)
+			p.dropEmpty()
+			return ok && !verify(p)
+		}) || changed
+	}
+	return changed
+}
+
+// addWithMinValues adds a node like old that meets MinValues for the loads, or else such nodes for each half of them.
+func addWithMinValues(p *placement, old *host, loads []load) bool {
+	draft := newHost(old.pool)
+	for _, l := range loads {
+		draft.put(l.demand, l.pods)
+	}
+	if !p.spend(len(p.all)) {
+		return false
+	}
+	var best *pool
+	needed := draft.needed()
+	for _, d := range old.pool.offering.Domains {
+		for _, pl := range p.relatives(p.offered[poolName{old.pool.offeringName, d.Name}]) {
+			if pl.price > (1+alternativePremium)*old.pool.price || best != nil && cheapestFirst(pl, best) > 0 {
+				break
+			}
+			if !needed.within(pl.capacity) {
+				continue
+			}
+			if pl = old.pool.choice.apply(pl); p.launchable(pl) > 0 && holds(p, pl, draft) {
+				if meetsMinValues(p, pl, draft) {
+					best = pl
+				}
+				break // its relatives have the same alternatives
+			}
+		}
+	}
+	if best != nil {
+		h := p.add(best)
+		h.chosen = true
+		p.placeLoads(h, loads)
+		return true
+	}
+	if draft.pods < 2 || draft.has(func(d *demand) bool { return d.unit.sameHost || d.tiedToHost && len(d.joins) > 0 }) {
+		return false
+	}
+	first, second := halve(loads)
+	return addWithMinValues(p, old, first) && addWithMinValues(p, old, second)
+}
+
+// halve divides each load. The halves take turns in getting an odd pod.
+func halve(loads []load) (first, second []load) {
+	odd := int32(0)
+	for _, l := range loads {
+		n := (l.pods + odd) / 2
+		if odd = (l.pods + odd) % 2; n > 0 {
+			first = append(first, load{l.demand, n})
+		}
+		if n < l.pods {
+			second = append(second, load{l.demand, l.pods - n})
+		}
+	}
+	return first, second
+}
