@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/aliases"
 )
 
 // Template describes the nodes of an AvailableCapacity.
@@ -21,6 +22,10 @@ type Template struct {
 	Requirements []Requirement
 	Taints       []corev1.Taint
 	Allocatable  Resources
+	// Optional are labels that a node may lack. Their requirements apply to the nodes that have them.
+	Optional []string
+	// Summary: the template stands for several offerings, and has the most of each resource.
+	Summary bool
 }
 
 // TemplateOf reads an AvailableCapacity. It ignores how many nodes are available now, as the stock changes and pods that
@@ -32,9 +37,11 @@ func TemplateOf(ac *fleetv1alpha1.AvailableCapacity) Template {
 		Requirements: canonicalRequirements(requirementsFromAPI(ac.Spec.Requirements)),
 		Taints:       ac.Spec.NodeTemplate.Taints,
 		Allocatable:  ResourcesOf(corev1.ResourceList(ac.Spec.Resources)),
+		Optional:     ac.Spec.OptionalLabels,
+		Summary:      ac.Spec.Summarizes > 0,
 	}
 	for _, r := range t.Requirements {
-		if r.Operator == OperatorIn && len(r.Values) == 1 {
+		if r.Operator == OperatorIn && len(r.Values) == 1 && !slices.Contains(t.Optional, r.Key) {
 			t.Labels[r.Key] = r.Values[0]
 		}
 	}
@@ -49,7 +56,20 @@ func (t Template) Yields(labels map[string]string) bool {
 			return false
 		}
 	}
-	return MatchesAll(t.Requirements, labels)
+	return !slices.ContainsFunc(t.Requirements, func(r Requirement) bool {
+		_, has := labels[r.Key]
+		return (has || !slices.Contains(t.Optional, r.Key)) && !r.Matches(labels)
+	})
+}
+
+// Room returns the most that pods can request of a node. If the template states no ephemeral storage, any amount may fit: every node has a
+// disk, and only a launch shows its size.
+func (t Template) Room() Resources {
+	const anyStorage = 1 << 50
+	if t.Allocatable[corev1.ResourceEphemeralStorage] > 0 {
+		return t.Allocatable
+	}
+	return t.Allocatable.Add(Resources{corev1.ResourceEphemeralStorage: anyStorage})
 }
 
 // Admits reports whether the pod can run on some nodes of the template, as far as labels and taints decide.
@@ -58,7 +78,8 @@ func (t Template) Admits(p Profile) bool {
 }
 
 // CouldMeet reports whether a node of the template can meet the requirement. Labels that the template does not mention are missing, except
-// those that the kubelet sets on every node: the host name, and the operating system and architecture, which may have the required value.
+// those that every node gets: the host name, aliases such as the beta labels, and the operating system, the architecture and
+// fleet.lucy.sh/provisioned, which may have the required value.
 func (t Template) CouldMeet(r Requirement) bool {
 	if _, known := t.Labels[r.Key]; known {
 		return r.Matches(t.Labels)
@@ -66,7 +87,10 @@ func (t Template) CouldMeet(r Requirement) bool {
 	if r.Key == corev1.LabelHostname {
 		return r.Operator == OperatorExists || r.Operator == OperatorNotIn || r.Operator == OperatorSame
 	}
-	mentioned := false
+	mentioned := slices.Contains(t.Optional, r.Key)
+	if mentioned && r.Matches(nil) {
+		return true
+	}
 	for _, own := range t.Requirements {
 		if own.Key != r.Key {
 			continue
@@ -79,8 +103,11 @@ func (t Template) CouldMeet(r Requirement) bool {
 	switch {
 	case mentioned:
 		return true
-	case r.Key == corev1.LabelOSStable || r.Key == corev1.LabelArchStable:
+	case r.Key == corev1.LabelOSStable || r.Key == corev1.LabelArchStable || r.Key == fleetv1alpha1.LabelProvisioned:
 		return r.Operator != OperatorDoesNotExist
+	case aliases.Standard(r.Key) != r.Key:
+		r.Key = aliases.Standard(r.Key)
+		return t.CouldMeet(r)
 	default:
 		return r.Matches(nil)
 	}
@@ -161,7 +188,7 @@ func (t *Template) refuse(p Profile, topologyLabelMissing bool) refusal {
 				t.Name, taint.ToString())
 		}}
 	}
-	if lacking := p.Resources.Lacking(t.Allocatable); len(lacking) > 0 {
+	if lacking := p.Resources.Lacking(t.Room()); len(lacking) > 0 {
 		return refusal{t.Name, 2, len(lacking), t.Allocatable[lacking[0]], func() *Decision {
 			asked, has := p.Resources.Strings(), t.Allocatable.Strings()
 			return no(ReasonNoOfferingLargeEnough, "no offering that the pod could use is large enough; the nearest, %s, has %s",

@@ -245,7 +245,9 @@ func offered(offerings []capacity.Template, name corev1.ResourceName, a *resourc
 	count = max(a.Count, 1)
 	var amounts []int64
 	for _, o := range offerings {
-		if has := o.Allocatable[name]; has >= count {
+		if has := o.Allocatable[name]; has >= count && o.Summary {
+			amounts = append(amounts, count) // its smallest offering is not known
+		} else if has >= count {
 			amounts = append(amounts, has)
 		}
 	}

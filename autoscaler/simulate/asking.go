@@ -100,6 +100,7 @@ func offered(feed *fleetpb.FeedState) (all []*fleetv1alpha1.AvailableCapacity) {
 		ac := &fleetv1alpha1.AvailableCapacity{}
 		ac.Name, ac.Spec.Resources, ac.Spec.NodeTemplate.Labels = o.GetName(), fleetv1alpha1.ResourceList(allocatable.List()), shape.GetLabels()
 		ac.Spec.Requirements = capacity.Profile{Requirements: wire.RequirementsFromProto(o.GetRequirements())}.RequestSpec().Requirements
+		ac.Spec.OptionalLabels, ac.Spec.Summarizes = o.GetOptionalLabels(), o.GetSummarizes()
 		ac.Spec.NodeTemplate.Taints, err = wire.TaintsFromProto(shape.GetTaints())
 		must(err)
 		all = append(all, ac)

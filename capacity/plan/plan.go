@@ -45,7 +45,7 @@ import (
 // fewer members in this demand, because others run on other nodes, all of these need room. A gang that can no longer be
 // completed loses its places, unless a member runs.
 func Make(offerings []capacity.Offering, cluster *Cluster) Plan {
-	p, plan := newPlanner(cluster.usable(offerings), cluster), Plan{Allotments: make(map[string]Allotment, len(cluster.Machines))}
+	p, plan := newPlanner(withNodeLabels(cluster.usable(offerings), cluster)), Plan{Allotments: make(map[string]Allotment, len(cluster.Machines))}
 	p.lastHeadroom = keepLastPlan(p.placement, &plan)
 	serveSparing(p)
 	if cluster.IgnoresPlans && useOneOffering(p.placement) {

@@ -37,6 +37,11 @@ func newResourceSpace(offerings []capacity.Offering, in *Cluster) *resourceSpace
 			exists[name] = true
 		}
 	}
+	for _, allocatable := range in.Allocatable {
+		for name := range allocatable {
+			exists[name] = true
+		}
+	}
 	for i := range in.Machines {
 		for name := range in.Machines[i].Allocatable {
 			exists[name] = true

@@ -12,6 +12,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/internal/aliases"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
@@ -53,7 +54,7 @@ func HintOf(ac *fleetv1alpha1.AvailableCapacity, daemons []fit.Daemon) Hint {
 // node returns an empty node of the hint, for pods that match the template.
 func (h *Hint) node() *fit.Node {
 	if h.empty == nil {
-		n := fit.Cluster{Daemons: h.Daemons}.New(h.Name, h.Template.Labels, h.Template.Taints, h.Template.Allocatable)
+		n := fit.Cluster{Daemons: h.Daemons}.New(h.Name, aliases.Add(h.Template.Labels), h.Template.Taints, h.Template.Room())
 		n.Taints, h.empty = nil, &n
 	}
 	return h.empty

@@ -40,6 +40,17 @@ type AvailableCapacitySpec struct {
 	// +kubebuilder:validation:MaxItems=64
 	Requirements []NodeSelectorRequirement `json:"requirements,omitempty"`
 
+	// OptionalLabels are labels that a node may lack. Their Requirements apply to the nodes that have them.
+	// +optional
+	// +listType=atomic
+	OptionalLabels []string `json:"optionalLabels,omitempty"`
+
+	// Summarizes is set if the object is a summary of so many offerings of a large catalogue. It then has the most of each resource, the lowest
+	// cost, and the taints that all have. So a pod that does not fit the summary fits none of them, but one that fits it may fit none either.
+	// +optional
+	// +kubebuilder:validation:Minimum=0
+	Summarizes int32 `json:"summarizes,omitempty"`
+
 	// Resources are the allocatable resources of one node, including those that DaemonSets will use.
 	Resources ResourceList `json:"resources"`
 
@@ -99,6 +110,7 @@ type AvailableCapacityStatus struct {
 // +kubebuilder:printcolumn:name="Cost",type=number,JSONPath=`.spec.cost`
 // +kubebuilder:printcolumn:name="Availability",type=string,JSONPath=`.spec.availability`
 // +kubebuilder:printcolumn:name="Stock",type=string,JSONPath=`.spec.stock`
+// +kubebuilder:printcolumn:name="Summarizes",type=integer,priority=1,JSONPath=`.spec.summarizes`
 // +kubebuilder:printcolumn:name="Atomic",type=boolean,priority=1,JSONPath=`.spec.supportsAtomicProvisioning`
 // +kubebuilder:printcolumn:name="ETA",type=string,priority=1,JSONPath=`.spec.estimatedProvisioningTime`
 type AvailableCapacity struct {

@@ -94,6 +94,11 @@ func (in *AvailableCapacitySpec) DeepCopyInto(out *AvailableCapacitySpec) {
 			(*in)[i].DeepCopyInto(&(*out)[i])
 		}
 	}
+	if in.OptionalLabels != nil {
+		in, out := &in.OptionalLabels, &out.OptionalLabels
+		*out = make([]string, len(*in))
+		copy(*out, *in)
+	}
 	if in.Resources != nil {
 		in, out := &in.Resources, &out.Resources
 		*out = make(ResourceList, len(*in))

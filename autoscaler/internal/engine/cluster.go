@@ -32,6 +32,7 @@ type cluster struct {
 	replacer     replacer
 	claims       claims
 	attempts     *attempts
+	catalogue    catalogue
 	// halted is why nothing is planned, launched, terminated or stored for the cluster: its stored state cannot be read, or
 	// another replica gets the cluster.
 	halted error
@@ -41,7 +42,8 @@ func newCluster(all *shared, id string, now time.Time) *cluster {
 	s := &scope{shared: all, id: id, pending: pending{calls: map[string]bool{}}}
 	c := &cluster{scope: s, demand: &demand{scope: s, last: &RollUp{}, heardAt: now}, claims: claims{claimant: id}, attempts: &attempts{scope: s}}
 	c.flapping = &flapping{scope: s, demand: c.demand, pools: map[pool]*flaps{}}
-	c.machines = &machines{scope: s, flapping: c.flapping, byID: map[string]*machine{}, backoffs: newBackoffs(s), late: lateness{}}
+	c.machines = &machines{scope: s, flapping: c.flapping, byID: map[string]*machine{}, backoffs: newBackoffs(s), late: lateness{},
+		corrections: &corrections{scope: s}}
 	c.reservations = &reservations{scope: s, held: map[pool]int32{}, announced: map[*Reservation]map[pool]int32{}}
 	c.keeping = &keeping{scope: s, machines: c.machines, pools: map[pool]*keptPool{}}
 	c.setbacks = &setbacks{scope: s, demand: c.demand, machines: c.machines}
@@ -82,6 +84,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	c.groups.update(now)
 	c.machines.expire(now)
 	c.machines.reprice()
+	c.machines.corrections.update(now, c.machines.sorted())
 	if c.machines.count(func(m *machine) bool {
 		return m.unplanned && m.State == Active && len(c.demand.last.Standing[m.ID]) > 0
 	}) > 0 {
@@ -93,11 +96,12 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	c.brakes.updateHold(now)
 	c.replacer.start(now)
 
-	in := &plan.Cluster{ID: c.id, Held: c.brakes.held != "", HeldReason: c.brakes.held, Allocatable: c.machines.expectedSizes(),
+	in := &plan.Cluster{ID: c.id, Held: c.brakes.held != "", HeldReason: c.brakes.held,
 		Closed: c.machines.backoffs.closed(now), Limits: limits(now, c.machines, c.demand.last.Quotas), Setbacks: c.setbacks.current(now),
 		ShortSince: c.verdicts.shortSince, NodeCost: c.policy.NodeCostPerHour, PreferenceShare: c.policy.PreferenceShare}
 	in.Barred, in.Reserved = c.barred(), c.reservations.usable()
 	in.Avoided = c.machines.backoffs.avoided(now)
+	in.Allocatable, in.Labels = c.machines.corrections.forPlan(c.demand.last)
 	c.outlook.follow(now)
 	share := c.policy.shareOf(c.id)
 	in.Weight, in.Guaranteed = share.Weight, share.Guaranteed
@@ -112,7 +116,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 			if m.State == Active {
 				settled, reused = c.demand.settling(now, m, untried[m])
 			}
-			in.Machines = append(in.Machines, plan.Machine{ID: m.ID, Offering: m.Offering, Domain: m.Domain, State: state, Labels: m.Labels,
+			in.Machines = append(in.Machines, plan.Machine{ID: m.ID, Offering: m.Offering, Domain: m.Domain, State: state, Labels: m.labels(),
 				Allocatable: m.allocatable(), Taints: m.Taints, Cost: m.Cost, Allotment: m.Allotment, Settled: settled, Reused: reused, Trial: m.trial,
 				ReclaimRefused: m.State == Active && c.before(now, m.doNotMoveUntil)})
 			if m.State == Active {

@@ -100,7 +100,7 @@ func (s *pendingDaemons) update(now time.Time) {
 	for i := range s.current {
 		d := &s.current[i]
 		if d.possible {
-			d.room = newDaemonRoom(rows, d.index, s.offerings(), s.machines.expectedSizes())
+			d.room = newDaemonRoom(rows, d.index, s.machines.corrections.expected(s.demand.last))
 		}
 		d.trial.examine(now, *d, s.machines.sorted())
 	}

@@ -26,14 +26,10 @@ func fitsAnyOffering(p *capacity.PendingDaemon, offerings []provider.Offering) b
 	return slices.ContainsFunc(offerings, func(o provider.Offering) bool { return p.Resources.Fits(o.Allocatable) })
 }
 
-// newDaemonRoom returns the room for the row with this index, beside the other rows. It is nil if no new node would run its pod. sizes
-// override the allocatable resources of offerings.
-func newDaemonRoom(rows []capacity.Daemon, index int, offerings []provider.Offering, sizes map[string]capacity.Resources) *daemonRoom {
+// newDaemonRoom returns the room for the row with this index, beside the other rows. It is nil if no new node would run its pod.
+func newDaemonRoom(rows []capacity.Daemon, index int, offerings []provider.Offering) *daemonRoom {
 	room := &daemonRoom{row: &rows[index], taken: map[string]bool{}}
 	for _, o := range offerings {
-		if less := sizes[o.Name]; less != nil {
-			o.Allocatable = less
-		}
 		for _, domain := range o.Domains {
 			labels := map[string]string{}
 			maps.Copy(labels, o.Labels)

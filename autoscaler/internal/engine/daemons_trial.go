@@ -1,6 +1,11 @@
 package engine
 
-import "time"
+import (
+	"time"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/implied"
+)
 
 // daemonPause is the first pause after new machines did not run a DaemonSet either. It is doubled each time.
 const daemonPause = 10 * time.Minute
@@ -27,7 +32,7 @@ func (t *daemonTrial) examine(now time.Time, d pendingDaemon, machines []*machin
 		switch {
 		case !t.begun() && m.Replaced == noRoomReason && d.pendingOn(m):
 			t.at = now // the replacement began before a restart
-		case t.begun() && m.State == Active && !m.RequestedAt.Before(t.at) && d.row.RunsOn(m.Labels, m.Taints):
+		case t.begun() && m.State == Active && !m.RequestedAt.Before(t.at) && d.row.RunsOn(implied.KeysOf(nil, []capacity.Daemon{*d.row}).Node(m.labels()), m.Taints):
 			if t.helped = t.helped || d.runsOn(m); m.Since.After(readyAt) {
 				readyAt = m.Since
 			}

@@ -18,7 +18,7 @@ import (
 
 // poolsOf returns the pools that a cluster may use, with their exact stock.
 func poolsOf(now time.Time, c *cluster) (out []*fleetpb.Pool) {
-	sizes, closed, remaining := c.machines.expectedSizes(), c.machines.backoffs.closed(now), c.stock.remaining()
+	closed, remaining := c.machines.backoffs.closed(now), c.stock.remaining()
 	boundsOf := func(s *machines) []plan.Limit {
 		// A limit on the rate only delays launches.
 		return slices.DeleteFunc(limits(now, s, c.demand.last.Quotas), func(l plan.Limit) bool { return l.Unit == plan.UnitLaunches })
@@ -30,18 +30,15 @@ func poolsOf(now time.Time, c *cluster) (out []*fleetpb.Pool) {
 		if !mayUse(o, c.id) {
 			continue
 		}
-		allocatable := o.Allocatable
-		if less := sizes[o.Name]; less != nil {
-			allocatable = less
-		}
-		for j, d := range o.Domains {
+		expected, choices := c.machines.corrections.apply(*o), requirementRows(o.Choices)
+		for j, d := range expected.Domains {
 			labels := map[string]string{}
-			maps.Copy(labels, o.Labels)
+			maps.Copy(labels, expected.Labels)
 			maps.Copy(labels, d.Labels)
-			row := &fleetpb.Pool{Offering: o.Name, Domain: d.Name, Total: d.Available,
+			row := &fleetpb.Pool{Offering: o.Name, Domain: d.Name, Total: d.Available, Choices: choices,
 				Free:         max(remaining[i].Domains[j].Available-owed[pool{o.Name, d.Name}], 0),
 				StockUnknown: o.StockUnknown, Cost: costIn(&o.Offering, d.Name), Shape: &fleetpb.NodeShape{Labels: labels, Taints: wire.TaintsToProto(o.Taints),
-					Resources: besideDaemons(allocatable, c.demand.last.Daemons, labels, o.Taints).Strings()}}
+					Resources: besideDaemons(expected.Allocatable, c.demand.last.Daemons, labels, o.Taints).Strings()}}
 			if !slices.Contains(closed[o.Name], d.Name) {
 				row.Available = row.Free
 			}

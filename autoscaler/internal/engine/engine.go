@@ -39,7 +39,7 @@ type Planner func(offerings []capacity.Offering, clusters []*plan.Cluster) []pla
 func New(policy Policy, planner Planner, newID func() string) *Engine {
 	s := &shared{policy: policy, newID: newID, touched: map[string]bool{}, owner: map[string]string{}, tombstones: map[string]time.Time{},
 		unlisted: map[string]bool{},
-		stock:    stock{index: newOfferingIndex(nil), sizes: map[string]offeredSize{}, used: map[pool]int32{}, held: map[pool]int32{}}, agenda: agenda{short: map[string]*scope{}}}
+		stock:    stock{index: newOfferingIndex(nil), used: map[pool]int32{}, held: map[pool]int32{}}, agenda: agenda{short: map[string]*scope{}}}
 	clusters := map[string]*cluster{}
 	others := map[string]*foreign{}
 	s.contest = &contest{fleet: s, own: clusters, foreign: others}
@@ -129,7 +129,7 @@ func (e *Engine) SetOfferings(now time.Time, offerings []provider.Offering) {
 		return
 	}
 	last := e.stock.index
-	e.notes = append(e.notes, e.stock.set(now, offerings)...)
+	e.notes = append(e.notes, e.stock.set(offerings)...)
 	e.publishAll()
 	e.wakeAll(now)
 	// A new node group may have machines already.

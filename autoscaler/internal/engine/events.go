@@ -29,7 +29,9 @@ func (s *machines) observe(now time.Time, m *machine, o Observation) {
 		s.registered(now, m)
 	case o.State == ObservedReady:
 		m.unreadySince = time.Time{}
-		s.learn(now, m, o.Allocatable)
+		if (m.inFlight() || m.up()) && s.corrections.report(m, o) {
+			s.updated(now)
+		}
 		if m.inFlight() {
 			m.Message, m.readyAt = "", now
 			if now.Sub(m.RequestedAt) < s.policy.RegistrationDeadline {
@@ -61,17 +63,6 @@ func (s *machines) advance(now time.Time, m *machine, to MachineState, why strin
 		delete(s.backoffs.of, m.pool())
 	}
 	s.enter(now, m, to, why)
-}
-
-func (s *machines) learn(now time.Time, m *machine, allocatable capacity.Resources) {
-	known := m.allocatable()
-	for name, amount := range allocatable {
-		if known[name] != amount && (m.inFlight() || m.up()) {
-			m.Learned = allocatable
-			s.updated(now)
-			return
-		}
-	}
 }
 
 // failedPrefix is the prefix of the message of a failed launch.

@@ -6,18 +6,16 @@ import (
 	"slices"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/util/sets"
-
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
+	"k8s.io/apimachinery/pkg/labels"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
-	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/capacity/wire"
+	"github.com/drover-sh/drover/internal/implied"
 )
 
 // maxFailedShown bounds the failed machines in a feed, the latest first, as an offering may fail for hours.
@@ -31,9 +29,15 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 		c = newCluster(e.shared, clusterID, now)
 	}
 	out := &fleetpb.FeedState{ClusterId: clusterID, Survey: c.demand.survey, Staying: c.stays.rows()}
-	f := feed{c.scope, out, c.reservations.usable(), map[string]int32{}}
-	f.addOfferings(c.machines.expectedSizes(), c.machines.backoffs.closed(now), e.sharesStock(clusterID))
-	f.addMachines(c.machines.sorted())
+	f := feed{c.scope, out, c.reservations.usable(), c.machines.backoffs.closed(now), e.sharesStock(clusterID), map[string][]listedShape{}}
+	single, summaries := c.catalogue.rows(c.machines.corrections, c.machines.sorted())
+	for _, i := range single {
+		f.addOffering(i, outlineOf(c.machines.corrections.apply(e.stock.offerings[i])))
+	}
+	for i := range summaries {
+		f.addSummary(&summaries[i])
+	}
+	f.addMachines(c.machines.sorted(), implied.KeysOf(c.demand.last.Needs, c.demand.last.Daemons))
 	for _, r := range c.reclaims.all {
 		draining, free := c.reclaims.candidates(now, r)
 		row := &fleetpb.Reclaim{Id: r.ID, Reason: r.Reason, Count: int32(len(draining)), Below: r.below(), Cause: string(r.Cause), Forced: r.Forced,
@@ -65,49 +69,76 @@ type feed struct {
 	out *fleetpb.FeedState
 	// reserved are the machines that only this cluster can launch, by offering and domain.
 	reserved map[string]map[string]int32
-	// shapeOf has the indexes of the shapes by offering.
-	shapeOf map[string]int32
+	// closed are the domains in which launches pause, by offering. coarse: the stock is shown rounded.
+	closed map[string][]string
+	coarse bool
+	// shapes are those of the feed, by offering.
+	shapes map[string][]listedShape
 }
 
-// addShape adds the shape of an offering, and returns its index.
-func (f feed) addShape(offering string, labels map[string]string, allocatable capacity.Resources, taints []corev1.Taint) int32 {
-	f.shapeOf[offering] = int32(len(f.out.Shapes))
-	f.out.Shapes = append(f.out.Shapes, &fleetpb.NodeShape{Labels: labels, Resources: allocatable.Strings(), Taints: wire.TaintsToProto(taints)})
-	return f.shapeOf[offering]
+type listedShape struct {
+	nodeShape
+	index int32
 }
 
-func (f feed) addOfferings(expected map[string]capacity.Resources, closed map[string][]string, coarse bool) {
-	for i, o := range f.stock.remaining() {
-		if !mayUse(&f.stock.offerings[i], f.id) {
-			continue
+// shapeFor returns the index of a shape with the node's resources and taints, and without labels that it lacks. It adds one if necessary.
+func (f feed) shapeFor(offering string, node nodeShape) int32 {
+	for _, s := range f.shapes[offering] {
+		if maps.Equal(s.allocatable, node.allocatable) && slices.EqualFunc(s.taints, node.taints, sameTaint) &&
+			labels.ValidatedSetSelector(s.labels).Matches(labels.Set(node.labels)) {
+			return s.index
 		}
-		allocatable := o.Allocatable
-		if less := expected[o.Name]; less != nil {
-			allocatable = less
-		}
-		index := f.addShape(o.Name, o.Labels, allocatable, o.Taints)
-		var available, reserved int64
-		for _, d := range o.Domains {
-			if !slices.Contains(closed[o.Name], d.Name) {
-				available += int64(d.Available)
-				reserved += int64(f.reserved[o.Name][d.Name])
-			}
-		}
-		if coarse {
-			available = plan.Coarse(available)
-		}
-		row := &fleetpb.Offering{
-			Name: o.Name, Shape: index, AvailableCount: int32(min(available+reserved, math.MaxInt32)), Cost: o.Cost,
-			SupportsAtomicProvisioning: o.Atomic,
-			Availability:               string(availability(&f.stock.offerings[i], available+reserved)),
-			Stock:                      string(stockOf(&f.stock.offerings[i], available, coarse)),
-			Requirements:               requirements(f.stock.offerings[i].InstanceType, o.Domains),
-		}
-		if o.ProvisioningTime > 0 {
-			row.EstimatedProvisioningTime = durationpb.New(o.ProvisioningTime)
-		}
-		f.out.Offerings = append(f.out.Offerings, row)
 	}
+	index := int32(len(f.out.Shapes))
+	f.shapes[offering] = append(f.shapes[offering], listedShape{node, index})
+	f.out.Shapes = append(f.out.Shapes, &fleetpb.NodeShape{Labels: node.labels, Resources: node.allocatable.Strings(), Taints: wire.TaintsToProto(node.taints)})
+	return index
+}
+
+// left returns the free stock of the offering with this index as the cluster may see it, and the cluster's reserved machines.
+func (f feed) left(index int) (available, reserved int64) {
+	o := &f.stock.remaining()[index]
+	for _, d := range o.Domains {
+		if !slices.Contains(f.closed[o.Name], d.Name) {
+			available += int64(d.Available)
+			reserved += int64(f.reserved[o.Name][d.Name])
+		}
+	}
+	if f.coarse {
+		available = plan.Coarse(available)
+	}
+	return available, reserved
+}
+
+func (f feed) addOffering(index int, nodes outline) {
+	o := &f.stock.offerings[index]
+	available, reserved := f.left(index)
+	f.addRow(o, nodes, available+reserved).Stock = string(stockOf(o, available, f.coarse))
+}
+
+// addSummary adds a row with the best values of the members. Its stock is unknown, as a pod may fit only on some of them.
+func (f feed) addSummary(s *summary) {
+	best, count := provider.Offering{StockUnknown: true}, int64(0)
+	best.Name, best.Cost = s.name, math.Inf(1)
+	for _, i := range s.members {
+		o := &f.stock.offerings[i]
+		best.Cost, best.Atomic = min(best.Cost, o.Cost), best.Atomic || o.Atomic
+		if available, reserved := f.left(i); availability(o, available+reserved) != fleetv1alpha1.AvailabilityNone {
+			count += available + reserved
+		}
+	}
+	row := f.addRow(&best, s.nodes, count)
+	row.Stock, row.Summarizes = string(fleetv1alpha1.StockUnknown), int32(len(s.members))
+}
+
+func (f feed) addRow(o *provider.Offering, nodes outline, count int64) *fleetpb.Offering {
+	row := &fleetpb.Offering{Name: o.Name, Shape: f.shapeFor(o.Name, nodes.nodeShape), Requirements: nodes.requirements, OptionalLabels: nodes.optional,
+		AvailableCount: int32(min(count, math.MaxInt32)), Availability: string(availability(o, count)), Cost: o.Cost, SupportsAtomicProvisioning: o.Atomic}
+	if o.ProvisioningTime > 0 {
+		row.EstimatedProvisioningTime = durationpb.New(o.ProvisioningTime)
+	}
+	f.out.Offerings = append(f.out.Offerings, row)
+	return row
 }
 
 // availability returns the confidence in the number of available machines. It is the provider's, but never High for an unknown stock.
@@ -134,25 +165,6 @@ func stockOf(o *provider.Offering, shown int64, coarse bool) fleetv1alpha1.Stock
 	return fleetv1alpha1.StockExact
 }
 
-// requirements returns the requirements that nodes of an offering meet: the instance type, and the values of the domains' labels.
-func requirements(instanceType string, domains []capacity.Domain) []*fleetpb.NodeSelectorRequirement {
-	values := map[string][]string{}
-	if instanceType != "" {
-		values[corev1.LabelInstanceTypeStable] = []string{instanceType}
-	}
-	for _, d := range domains {
-		for key, value := range d.Labels {
-			values[key] = append(values[key], value)
-		}
-	}
-	var out []*fleetpb.NodeSelectorRequirement
-	for _, key := range slices.Sorted(maps.Keys(values)) {
-		out = append(out, &fleetpb.NodeSelectorRequirement{Key: key, Operator: string(corev1.NodeSelectorOpIn),
-			Values: sets.List(sets.New(values[key]...))})
-	}
-	return out
-}
-
 // phases of an UpcomingMachine by state. Machines in other states are not listed.
 var phases = map[MachineState]fleetv1alpha1.UpcomingNodePhase{
 	Requested:  fleetv1alpha1.UpcomingNodeProvisioning,
@@ -162,7 +174,7 @@ var phases = map[MachineState]fleetv1alpha1.UpcomingNodePhase{
 }
 
 // addMachines adds the machines on their way, and those that have failed recently.
-func (f feed) addMachines(machines []*machine) {
+func (f feed) addMachines(machines []*machine, keys implied.Keys) {
 	var failed []*machine
 	for _, m := range machines {
 		if m.State == Terminating {
@@ -170,24 +182,22 @@ func (f feed) addMachines(machines []*machine) {
 		} else if m.State == Failed {
 			failed = append(failed, m)
 		} else if _, shown := phases[m.State]; shown {
-			f.addMachine(m)
+			f.addMachine(m, keys)
 		}
 	}
 	slices.SortStableFunc(failed, func(a, b *machine) int { return b.Since.Compare(a.Since) })
 	for _, m := range failed[:min(len(failed), maxFailedShown)] {
-		f.addMachine(m)
+		f.addMachine(m, keys)
 	}
 }
 
-func (f feed) addMachine(m *machine) {
-	index, found := f.shapeOf[m.Offering]
-	if !found { // the offering does not exist any more, so its first machine defines the shape
-		index = f.addShape(m.Offering, nil, m.Allocatable, m.Taints)
-	}
+func (f feed) addMachine(m *machine, keys implied.Keys) {
+	node := nodeShape{keys.Node(m.labels()), m.allocatable(), m.Taints}
+	index := f.shapeFor(m.Offering, node)
 	row := &fleetpb.UpcomingMachine{Id: m.ID, Shape: index, Labels: map[string]string{}, Phase: string(phases[m.State]),
 		NodeName: m.NodeName, ProviderId: m.ProviderID, Message: m.Message, Plan: m.Allotment.Pods}
-	for key, value := range m.Labels {
-		if f.out.Shapes[index].Labels[key] != value {
+	for key, value := range node.labels {
+		if !hasLabel(f.out.Shapes[index].Labels, key, value) {
 			row.Labels[key] = value
 		}
 	}

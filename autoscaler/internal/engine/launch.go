@@ -80,6 +80,7 @@ func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected 
 			continue
 		}
 		m := s.request(now, &offerings[i], l, expected[l.Offering])
+		s.machines.corrections.expect(m)
 		if offerings[i].Atomic && gang != "" {
 			groups[gang] = cmp.Or(groups[gang], m.ID)
 			m.Group = groups[gang]

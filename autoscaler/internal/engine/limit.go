@@ -65,7 +65,7 @@ func limits(now time.Time, s *machines, quotas []capacity.Quota) (out []plan.Lim
 func quotaLimits(s *machines, q capacity.Quota, unit plan.Unit) (out []plan.Limit) {
 	used := map[corev1.ResourceName]float64{}
 	for _, m := range s.sorted() {
-		if len(q.Limits) > 0 && m.usesStock() && capacity.MatchesAll(q.Requirements, m.Labels) {
+		if len(q.Limits) > 0 && m.usesStock() && capacity.MatchesAll(q.Requirements, m.labels()) {
 			for name := range q.Limits {
 				used[name] += float64(amountOf(m, s.offering(m.Offering), name, unit))
 			}

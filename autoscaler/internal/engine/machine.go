@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"go.opentelemetry.io/otel/trace"
+	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -54,6 +55,8 @@ type machine struct {
 	Allotment plan.Allotment
 	// Learned are the allocatable resources that its Node has reported, or before that, earlier nodes of the cluster.
 	Learned capacity.Resources
+	// NodeLabels are the same for labels, without those that follow from the request. allLabels caches the result of labels.
+	NodeLabels, allLabels map[string]string
 	// Released: it has failed, and the provider has confirmed that it does not exist.
 	Released bool
 
@@ -168,6 +171,21 @@ func (m *machine) allocatable() capacity.Resources {
 	maps.Copy(out, m.Learned)
 	return out
 }
+
+// labels returns the labels of its Node, as far as they are known.
+func (m *machine) labels() map[string]string {
+	switch {
+	case len(m.NodeLabels) == 0:
+		return m.Labels
+	case m.inFlight(): // the launch may still change the request
+		return labels.Merge(m.Labels, m.NodeLabels)
+	case m.allLabels == nil:
+		m.allLabels = labels.Merge(m.Labels, m.NodeLabels)
+	}
+	return m.allLabels
+}
+
+func (m *machine) setNodeLabels(own map[string]string) { m.NodeLabels, m.allLabels = own, nil }
 
 // pods returns how many pods are planned on the machine.
 func (m *machine) pods() (n int64) {

@@ -14,11 +14,12 @@ import (
 // machines are the machines of a cluster. Only its methods change their states.
 type machines struct {
 	*scope
-	flapping *flapping
-	backoffs backoffs
-	late     lateness
-	handover handover
-	byID     map[string]*machine
+	flapping    *flapping
+	backoffs    backoffs
+	late        lateness
+	handover    handover
+	corrections *corrections
+	byID        map[string]*machine
 	// order and pools are indexes. They are rebuilt after a machine was added or removed.
 	order []*machine
 	pools map[pool][]*machine
@@ -222,42 +223,6 @@ func (s *machines) trials() map[*backoff]bool {
 		if m.State == Requested {
 			for _, b := range s.backoffs.covering(m.pool()) {
 				out[b] = true
-			}
-		}
-	}
-	return out
-}
-
-// requiredNodes is how many of a cluster's newest nodes of an offering must have less than the offering before new nodes are
-// expected to have less too. A single node may have a broken device.
-const requiredNodes = 2
-
-// expectedSizes returns the allocatable resources of new nodes, for offerings whose newest nodes in the cluster have less than
-// the offering. Nodes of other clusters do not count.
-func (s *machines) expectedSizes() map[string]capacity.Resources {
-	newest := map[string][]*machine{}
-	for _, m := range s.sorted() {
-		if m.State == Active && !m.RequestedAt.Before(s.stock.sizes[m.Offering].since) {
-			nodes := append(newest[m.Offering], m)
-			slices.SortStableFunc(nodes, func(a, b *machine) int { return b.RequestedAt.Compare(a.RequestedAt) })
-			newest[m.Offering] = nodes[:min(len(nodes), requiredNodes)]
-		}
-	}
-	out := map[string]capacity.Resources{}
-	for _, o := range s.offerings() {
-		if len(newest[o.Name]) < requiredNodes {
-			continue
-		}
-		for name, promised := range o.Allocatable {
-			most := int64(0)
-			for _, m := range newest[o.Name] {
-				most = max(most, m.allocatable()[name])
-			}
-			if most < promised {
-				if out[o.Name] == nil {
-					out[o.Name] = maps.Clone(o.Allocatable)
-				}
-				out[o.Name][name] = most
 			}
 		}
 	}

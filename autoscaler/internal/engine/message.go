@@ -77,6 +77,8 @@ const (
 	maxText = 1024
 	// MaxObservations bounds a report. maxNodeName and maxNodeResources bound what is stored of an observation.
 	MaxObservations, maxNodeName, maxNodeResources = 10_000, 253, 100
+	// maxNodeLabels bounds the labels of an observation, and maxLabel the bytes of a key, an equals sign and a value.
+	maxNodeLabels, maxLabel = 256, 317 + 1 + 63
 )
 
 func oddInClusterID(r rune) bool {
@@ -130,6 +132,21 @@ func checkText(field, text string, limit int) error {
 	return nil
 }
 
+func checkLabels(labels map[string]string) error {
+	if len(labels) > maxNodeLabels {
+		return fmt.Errorf("labels: %d labels: must be at most %d", len(labels), maxNodeLabels)
+	}
+	for key, value := range labels {
+		if key == "" || strings.Contains(key, "=") {
+			return fmt.Errorf("labels: %.40q: must be the key of a label", key)
+		}
+		if err := checkText("labels", key+"="+value, maxLabel); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // Observation is what a cluster reports about a machine.
 type Observation struct {
 	ID string
@@ -174,6 +191,9 @@ func ObservationsFromProto(in *fleetpb.MachineReport) ([]Observation, error) {
 				return nil, fmt.Errorf("machines[%d].%w", i, err)
 			}
 		}
+		if err := checkLabels(m.GetLabels()); err != nil {
+			return nil, fmt.Errorf("machines[%d].%w", i, err)
+		}
 		if m.GetId() == "" {
 			return nil, fmt.Errorf("machines[%d].id: %q: must not be empty", i, m.GetId())
 		}
@@ -187,7 +207,7 @@ func ObservationsFromProto(in *fleetpb.MachineReport) ([]Observation, error) {
 			return nil, fmt.Errorf("machines[%d].state: %q: must be Registered, Ready, Draining, Drained, Kept or Gone", i,
 				m.GetState())
 		}
-		o := Observation{ID: m.GetId(), State: m.GetState(), NodeName: m.GetNodeName(), ReclaimID: m.GetReclaimId(),
+		o := Observation{ID: m.GetId(), State: m.GetState(), NodeName: m.GetNodeName(), ReclaimID: m.GetReclaimId(), Labels: m.GetLabels(),
 			Message: strings.ToValidUTF8(m.GetMessage()[:min(len(m.GetMessage()), maxText)], "")}
 		if len(m.GetAllocatable()) > 0 {
 			allocatable, err := capacity.ParseResources(m.GetAllocatable())

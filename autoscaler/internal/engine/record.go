@@ -7,6 +7,7 @@ import (
 	"math"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -16,8 +17,8 @@ import (
 )
 
 // recordVersion is increased with every change of the stored form of a Record. Record.UnmarshalJSON converts the earlier forms, and
-// test/stored has a fixture of each. Version 2 adds the reservations.
-const recordVersion = 2
+// test/stored has a fixture of each. Version 2 adds the reservations, and version 3 the corrections and the labels of Nodes.
+const recordVersion = 3
 
 // Record is the stored state of a cluster besides its roll-up.
 type Record struct {
@@ -33,6 +34,10 @@ type Record struct {
 	Former []string `json:"former,omitempty"`
 	// Reservations has the oldest first.
 	Reservations []reservationRecord `json:"reservations,omitempty"`
+	// Corrections are by offering.
+	Corrections map[string]correction `json:"corrections,omitempty"`
+	// NodeLabels have the form key=value. Machines refer to them by index.
+	NodeLabels []string `json:"nodeLabels,omitempty"`
 
 	// flat is set if the record was read from the flat form.
 	flat *flatRecord
@@ -67,6 +72,7 @@ type machineRecord struct {
 	Replaced    string             `json:"replaced,omitempty"`
 	Group       string             `json:"group,omitempty"`
 	Learned     capacity.Resources `json:"learned,omitempty"`
+	NodeLabels  []int              `json:"nodeLabels,omitempty"`
 }
 
 type reservationRecord struct {
@@ -109,7 +115,7 @@ func (r *instruction) below() *int32 {
 func (c *cluster) record() *Record {
 	out := &Record{Version: 1, Cluster: c.id, Grants: slices.Clone(c.brakes.grants), Former: c.demand.former,
 		Setbacks: slices.Clone(c.setbacks.all)}
-	shapes := map[pool][]int{}
+	shapes, labels := map[pool][]int{}, map[[2]string]int{}
 	for _, m := range c.machines.sorted() {
 		shape := shapeRecord{m.Offering, m.Domain, m.Labels, m.Allocatable, m.Taints, m.Cost, m.Template}
 		index := -1
@@ -127,7 +133,7 @@ func (c *cluster) record() *Record {
 			ID: m.ID, Shape: index, State: m.State, Since: m.Since, RequestedAt: m.RequestedAt, LaunchedAt: m.LaunchedAt,
 			ProviderID: m.ProviderID, NodeName: m.NodeName, Message: m.Message, Allotment: m.Allotment, Reclaim: m.Reclaim,
 			Drained: m.Drained, Released: m.Released, Leaving: m.leaving() && m.Replaced == "", Learned: m.Learned,
-			Interrupted: m.cause == capacity.RemovalInterrupted, Replaced: m.Replaced, Group: m.Group,
+			Interrupted: m.cause == capacity.RemovalInterrupted, Replaced: m.Replaced, Group: m.Group, NodeLabels: out.addLabels(m.NodeLabels, labels),
 		})
 	}
 	for _, r := range c.reclaims.all {
@@ -137,16 +143,41 @@ func (c *cluster) record() *Record {
 		}
 		out.Reclaims = append(out.Reclaims, stored)
 	}
-	// A record without reservations keeps version 1, so that replicas of an earlier release can read it during a rolling upgrade.
+	// A record has the lowest version that holds it, so that replicas of an earlier release can read it during a rolling upgrade.
 	for _, r := range c.reservations.all {
-		out.Version = recordVersion
+		out.Version = 2
 		stored := reservationRecord{Dispatcher: r.dispatcher, ID: r.id, Until: r.until}
 		for _, at := range sortedPools(r.machines) {
 			stored.Machines = append(stored.Machines, reservedRecord{at.offering, at.domain, r.machines[at]})
 		}
 		out.Reservations = append(out.Reservations, stored)
 	}
+	if corrections := c.machines.corrections.byOffering; len(corrections)+len(out.NodeLabels) > 0 {
+		out.Version, out.Corrections = recordVersion, corrections
+	}
 	return out
+}
+
+// addLabels returns the indexes of the labels in NodeLabels. known has those that were added before.
+func (r *Record) addLabels(labels map[string]string, known map[[2]string]int) (indexes []int) {
+	for _, key := range slices.Sorted(maps.Keys(labels)) {
+		label := [2]string{key, labels[key]}
+		if _, found := known[label]; !found {
+			known[label] = len(r.NodeLabels)
+			r.NodeLabels = append(r.NodeLabels, key+"="+labels[key])
+		}
+		indexes = append(indexes, known[label])
+	}
+	return indexes
+}
+
+// labelsAt is the reverse of addLabels.
+func (r *Record) labelsAt(indexes []int) (labels map[string]string) {
+	for _, i := range indexes {
+		key, value, _ := strings.Cut(r.NodeLabels[i], "=")
+		put(&labels, key, value)
+	}
+	return labels
 }
 
 // DecodeRecord reads and validates the stored record of a cluster.
@@ -161,6 +192,11 @@ func DecodeRecord(cluster string, data []byte) (*Record, error) {
 	for i, m := range r.Machines {
 		if m.Shape < 0 || m.Shape >= len(r.Shapes) {
 			return nil, fmt.Errorf("machines[%d].shape: %d: there are %d shapes", i, m.Shape, len(r.Shapes))
+		}
+		for _, label := range m.NodeLabels {
+			if label < 0 || label >= len(r.NodeLabels) {
+				return nil, fmt.Errorf("machines[%d].nodeLabels: %d: there are %d labels", i, label, len(r.NodeLabels))
+			}
 		}
 		if !slices.Contains(States, m.State) {
 			return nil, fmt.Errorf("machines[%d].state: %q: not a state", i, m.State)

@@ -57,6 +57,7 @@ func (e *Engine) Restore(now time.Time, saved Saved) {
 func (c *cluster) restore(now time.Time, record *Record) {
 	c.brakes.grants, c.setbacks.all, c.demand.former, c.reclaims.all = record.Grants, record.Setbacks, record.Former, nil
 	c.outlook.returnedAt = now
+	c.machines.corrections.set(record.Corrections)
 	for i, g := range record.Grants {
 		record.Grants[i].At = notAfter(now, g.At)
 	}
@@ -73,6 +74,7 @@ func (c *cluster) restore(now time.Time, record *Record) {
 			c.machines.drop(now, c.machines.byID[stored.ID])
 		}
 		m := stored.machine(now, record.Shapes[stored.Shape])
+		m.setNodeLabels(record.labelsAt(stored.NodeLabels))
 		if c.machines.add(m); m.State == Failed && m.LaunchedAt.IsZero() {
 			c.machines.backoffs.fail(m.Since, m, strings.TrimPrefix(m.Message, failedPrefix))
 		}

@@ -19,7 +19,8 @@ type pool struct{ offering, domain string }
 type stock struct {
 	// received are the provider's last offerings, and offerings the valid ones of them.
 	received, offerings []provider.Offering
-	sizes               map[string]offeredSize
+	// version counts the changes of the offerings.
+	version int
 	// ofOthers are the valid ones that another autoscaler launches. They are not among offerings.
 	ofOthers []provider.Offering
 	index    *offeringIndex
@@ -36,15 +37,10 @@ type stock struct {
 	publishAfter, publishAt time.Time
 }
 
-// offeredSize is the size of an offering's nodes. The size of nodes from before a change does not matter for new ones.
-type offeredSize struct {
-	allocatable capacity.Resources
-	since       time.Time // zero: since the start of the process
-}
-
 // set replaces the offerings, and returns a note for each invalid one.
-func (s *stock) set(now time.Time, offerings []provider.Offering) (ignored []Note) {
+func (s *stock) set(offerings []provider.Offering) (ignored []Note) {
 	s.received, s.offerings, s.ofOthers, s.left = offerings, nil, nil, nil
+	s.version++
 	seen := map[string]bool{}
 	for _, o := range offerings {
 		switch bad := slices.IndexFunc(o.Domains, func(d capacity.Domain) bool { return !isPrice(d.Cost) }); {
@@ -58,11 +54,6 @@ func (s *stock) set(now time.Time, offerings []provider.Offering) (ignored []Not
 			s.ofOthers = append(s.ofOthers, o)
 		default:
 			s.offerings = append(s.offerings, o)
-			if last, known := s.sizes[o.Name]; !known {
-				s.sizes[o.Name] = offeredSize{allocatable: o.Allocatable}
-			} else if !maps.Equal(last.allocatable, o.Allocatable) {
-				s.sizes[o.Name] = offeredSize{o.Allocatable, now}
-			}
 		}
 		seen[o.Name] = true
 	}

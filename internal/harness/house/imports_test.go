@@ -84,6 +84,8 @@ var allowedImports = map[string][]string{
 	"internal/harness/kueuemanager":           {"internal/harness/controlplane", "internal/harness/process"},
 	"internal/harness/process":                {},
 	"internal/harness/objectstore":            {"internal/harness/controlplane", "internal/harness/process", "internal/objects"},
+	"internal/aliases":                        {},
+	"internal/implied":                        {"capacity", "api/fleet"},
 	"internal/backoff":                        {},
 	"internal/bound":                          {"capacity"},
 	"internal/stay":                           {},
@@ -109,7 +111,7 @@ var allowedImports = map[string][]string{
 }
 
 // forAll are packages of arithmetic that any package may import.
-var forAll = []string{"internal/backoff", "internal/money", "internal/topology"}
+var forAll = []string{"internal/aliases", "internal/implied", "internal/backoff", "internal/money", "internal/topology"}
 
 // forTests are folders that any test may import.
 var forTests = []string{"internal/harness/builders", "internal/certificates", "internal/harness/controlplane", "internal/harness/process", "internal/harness/kueuemanager", "internal/harness/machines", "internal/harness/objectstore", "api", "bench/comparison", "internal/harness/members"}

@@ -34,6 +34,10 @@ spec:
     - jsonPath: .spec.stock
       name: Stock
       type: string
+    - jsonPath: .spec.summarizes
+      name: Summarizes
+      priority: 1
+      type: integer
     - jsonPath: .spec.supportsAtomicProvisioning
       name: Atomic
       priority: 1
@@ -131,6 +135,13 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                 type: object
+              optionalLabels:
+                description: OptionalLabels are labels that a node may lack. Their
+                  Requirements apply to the nodes that have them.
+                items:
+                  type: string
+                type: array
+                x-kubernetes-list-type: atomic
               requirements:
                 description: Requirements that the nodes' labels will meet.
                 items:
@@ -210,6 +221,13 @@ spec:
                 - Rounded
                 - Unknown
                 type: string
+              summarizes:
+                description: |-
+                  Summarizes is set if the object is a summary of so many offerings of a large catalogue. It then has the most of each resource, the lowest
+                  cost, and the taints that all have. So a pod that does not fit the summary fits none of them, but one that fits it may fit none either.
+                format: int32
+                minimum: 0
+                type: integer
               supportsAtomicProvisioning:
                 description: SupportsAtomicProvisioning is true if several nodes can
                   be provisioned all together or not at all.

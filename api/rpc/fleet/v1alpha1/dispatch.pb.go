@@ -599,8 +599,10 @@ type Pool struct {
 	StockUnknown     bool                 `protobuf:"varint,7,opt,name=stock_unknown,json=stockUnknown,proto3" json:"stock_unknown,omitempty"`
 	Cost             float64              `protobuf:"fixed64,8,opt,name=cost,proto3" json:"cost,omitempty"`
 	ProvisioningTime *durationpb.Duration `protobuf:"bytes,9,opt,name=provisioning_time,json=provisioningTime,proto3" json:"provisioning_time,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// Labels whose value is chosen at the launch, for the pods that select it. A value has to meet all requirements with its key.
+	Choices       []*NodeSelectorRequirement `protobuf:"bytes,10,rep,name=choices,proto3" json:"choices,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Pool) Reset() {
@@ -692,6 +694,13 @@ func (x *Pool) GetCost() float64 {
 func (x *Pool) GetProvisioningTime() *durationpb.Duration {
 	if x != nil {
 		return x.ProvisioningTime
+	}
+	return nil
+}
+
+func (x *Pool) GetChoices() []*NodeSelectorRequirement {
+	if x != nil {
+		return x.Choices
 	}
 	return nil
 }
@@ -1053,7 +1062,7 @@ const file_fleet_v1alpha1_dispatch_proto_rawDesc = "" +
 	"\x04room\x18\x02 \x01(\v2\".fleet.lucy.sh.v1alpha1.RoomReportR\x04room\x124\n" +
 	"\broom_age\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\aroomAge\x122\n" +
 	"\x05pools\x18\x04 \x03(\v2\x1c.fleet.lucy.sh.v1alpha1.PoolR\x05pools\x12G\n" +
-	"\freservations\x18\x05 \x03(\v2#.fleet.lucy.sh.v1alpha1.ReservationR\freservations\"\xbc\x02\n" +
+	"\freservations\x18\x05 \x03(\v2#.fleet.lucy.sh.v1alpha1.ReservationR\freservations\"\x87\x03\n" +
 	"\x04Pool\x12\x1a\n" +
 	"\boffering\x18\x01 \x01(\tR\boffering\x12\x16\n" +
 	"\x06domain\x18\x02 \x01(\tR\x06domain\x127\n" +
@@ -1063,7 +1072,9 @@ const file_fleet_v1alpha1_dispatch_proto_rawDesc = "" +
 	"\x05total\x18\x06 \x01(\x05R\x05total\x12#\n" +
 	"\rstock_unknown\x18\a \x01(\bR\fstockUnknown\x12\x12\n" +
 	"\x04cost\x18\b \x01(\x01R\x04cost\x12F\n" +
-	"\x11provisioning_time\x18\t \x01(\v2\x19.google.protobuf.DurationR\x10provisioningTime\"_\n" +
+	"\x11provisioning_time\x18\t \x01(\v2\x19.google.protobuf.DurationR\x10provisioningTime\x12I\n" +
+	"\achoices\x18\n" +
+	" \x03(\v2/.fleet.lucy.sh.v1alpha1.NodeSelectorRequirementR\achoices\"_\n" +
 	"\vReservation\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12@\n" +
 	"\bmachines\x18\x02 \x03(\v2$.fleet.lucy.sh.v1alpha1.PoolMachinesR\bmachines\"X\n" +
@@ -1104,27 +1115,28 @@ func file_fleet_v1alpha1_dispatch_proto_rawDescGZIP() []byte {
 
 var file_fleet_v1alpha1_dispatch_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_fleet_v1alpha1_dispatch_proto_goTypes = []any{
-	(*RoomReport)(nil),          // 0: fleet.lucy.sh.v1alpha1.RoomReport
-	(*RoomReportAck)(nil),       // 1: fleet.lucy.sh.v1alpha1.RoomReportAck
-	(*FreeRoom)(nil),            // 2: fleet.lucy.sh.v1alpha1.FreeRoom
-	(*WorkerQueue)(nil),         // 3: fleet.lucy.sh.v1alpha1.WorkerQueue
-	(*ResourceGroup)(nil),       // 4: fleet.lucy.sh.v1alpha1.ResourceGroup
-	(*Flavor)(nil),              // 5: fleet.lucy.sh.v1alpha1.Flavor
-	(*WorkerWorkload)(nil),      // 6: fleet.lucy.sh.v1alpha1.WorkerWorkload
-	(*DescribeRequest)(nil),     // 7: fleet.lucy.sh.v1alpha1.DescribeRequest
-	(*ClusterView)(nil),         // 8: fleet.lucy.sh.v1alpha1.ClusterView
-	(*Pool)(nil),                // 9: fleet.lucy.sh.v1alpha1.Pool
-	(*Reservation)(nil),         // 10: fleet.lucy.sh.v1alpha1.Reservation
-	(*PoolMachines)(nil),        // 11: fleet.lucy.sh.v1alpha1.PoolMachines
-	(*ReserveRequest)(nil),      // 12: fleet.lucy.sh.v1alpha1.ReserveRequest
-	(*ReserveResponse)(nil),     // 13: fleet.lucy.sh.v1alpha1.ReserveResponse
-	(*ReleaseRequest)(nil),      // 14: fleet.lucy.sh.v1alpha1.ReleaseRequest
-	(*ReleaseResponse)(nil),     // 15: fleet.lucy.sh.v1alpha1.ReleaseResponse
-	nil,                         // 16: fleet.lucy.sh.v1alpha1.Flavor.NodeLabelsEntry
-	(*NodeShape)(nil),           // 17: fleet.lucy.sh.v1alpha1.NodeShape
-	(*Toleration)(nil),          // 18: fleet.lucy.sh.v1alpha1.Toleration
-	(*Taint)(nil),               // 19: fleet.lucy.sh.v1alpha1.Taint
-	(*durationpb.Duration)(nil), // 20: google.protobuf.Duration
+	(*RoomReport)(nil),              // 0: fleet.lucy.sh.v1alpha1.RoomReport
+	(*RoomReportAck)(nil),           // 1: fleet.lucy.sh.v1alpha1.RoomReportAck
+	(*FreeRoom)(nil),                // 2: fleet.lucy.sh.v1alpha1.FreeRoom
+	(*WorkerQueue)(nil),             // 3: fleet.lucy.sh.v1alpha1.WorkerQueue
+	(*ResourceGroup)(nil),           // 4: fleet.lucy.sh.v1alpha1.ResourceGroup
+	(*Flavor)(nil),                  // 5: fleet.lucy.sh.v1alpha1.Flavor
+	(*WorkerWorkload)(nil),          // 6: fleet.lucy.sh.v1alpha1.WorkerWorkload
+	(*DescribeRequest)(nil),         // 7: fleet.lucy.sh.v1alpha1.DescribeRequest
+	(*ClusterView)(nil),             // 8: fleet.lucy.sh.v1alpha1.ClusterView
+	(*Pool)(nil),                    // 9: fleet.lucy.sh.v1alpha1.Pool
+	(*Reservation)(nil),             // 10: fleet.lucy.sh.v1alpha1.Reservation
+	(*PoolMachines)(nil),            // 11: fleet.lucy.sh.v1alpha1.PoolMachines
+	(*ReserveRequest)(nil),          // 12: fleet.lucy.sh.v1alpha1.ReserveRequest
+	(*ReserveResponse)(nil),         // 13: fleet.lucy.sh.v1alpha1.ReserveResponse
+	(*ReleaseRequest)(nil),          // 14: fleet.lucy.sh.v1alpha1.ReleaseRequest
+	(*ReleaseResponse)(nil),         // 15: fleet.lucy.sh.v1alpha1.ReleaseResponse
+	nil,                             // 16: fleet.lucy.sh.v1alpha1.Flavor.NodeLabelsEntry
+	(*NodeShape)(nil),               // 17: fleet.lucy.sh.v1alpha1.NodeShape
+	(*Toleration)(nil),              // 18: fleet.lucy.sh.v1alpha1.Toleration
+	(*Taint)(nil),                   // 19: fleet.lucy.sh.v1alpha1.Taint
+	(*durationpb.Duration)(nil),     // 20: google.protobuf.Duration
+	(*NodeSelectorRequirement)(nil), // 21: fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
 }
 var file_fleet_v1alpha1_dispatch_proto_depIdxs = []int32{
 	2,  // 0: fleet.lucy.sh.v1alpha1.RoomReport.nodes:type_name -> fleet.lucy.sh.v1alpha1.FreeRoom
@@ -1142,23 +1154,24 @@ var file_fleet_v1alpha1_dispatch_proto_depIdxs = []int32{
 	10, // 12: fleet.lucy.sh.v1alpha1.ClusterView.reservations:type_name -> fleet.lucy.sh.v1alpha1.Reservation
 	17, // 13: fleet.lucy.sh.v1alpha1.Pool.shape:type_name -> fleet.lucy.sh.v1alpha1.NodeShape
 	20, // 14: fleet.lucy.sh.v1alpha1.Pool.provisioning_time:type_name -> google.protobuf.Duration
-	11, // 15: fleet.lucy.sh.v1alpha1.Reservation.machines:type_name -> fleet.lucy.sh.v1alpha1.PoolMachines
-	10, // 16: fleet.lucy.sh.v1alpha1.ReserveRequest.reservation:type_name -> fleet.lucy.sh.v1alpha1.Reservation
-	20, // 17: fleet.lucy.sh.v1alpha1.ReserveRequest.ttl:type_name -> google.protobuf.Duration
-	11, // 18: fleet.lucy.sh.v1alpha1.ReserveRequest.keep:type_name -> fleet.lucy.sh.v1alpha1.PoolMachines
-	0,  // 19: fleet.lucy.sh.v1alpha1.FleetDispatch.ReportRoom:input_type -> fleet.lucy.sh.v1alpha1.RoomReport
-	7,  // 20: fleet.lucy.sh.v1alpha1.FleetDispatch.Describe:input_type -> fleet.lucy.sh.v1alpha1.DescribeRequest
-	12, // 21: fleet.lucy.sh.v1alpha1.FleetDispatch.Reserve:input_type -> fleet.lucy.sh.v1alpha1.ReserveRequest
-	14, // 22: fleet.lucy.sh.v1alpha1.FleetDispatch.Release:input_type -> fleet.lucy.sh.v1alpha1.ReleaseRequest
-	1,  // 23: fleet.lucy.sh.v1alpha1.FleetDispatch.ReportRoom:output_type -> fleet.lucy.sh.v1alpha1.RoomReportAck
-	8,  // 24: fleet.lucy.sh.v1alpha1.FleetDispatch.Describe:output_type -> fleet.lucy.sh.v1alpha1.ClusterView
-	13, // 25: fleet.lucy.sh.v1alpha1.FleetDispatch.Reserve:output_type -> fleet.lucy.sh.v1alpha1.ReserveResponse
-	15, // 26: fleet.lucy.sh.v1alpha1.FleetDispatch.Release:output_type -> fleet.lucy.sh.v1alpha1.ReleaseResponse
-	23, // [23:27] is the sub-list for method output_type
-	19, // [19:23] is the sub-list for method input_type
-	19, // [19:19] is the sub-list for extension type_name
-	19, // [19:19] is the sub-list for extension extendee
-	0,  // [0:19] is the sub-list for field type_name
+	21, // 15: fleet.lucy.sh.v1alpha1.Pool.choices:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	11, // 16: fleet.lucy.sh.v1alpha1.Reservation.machines:type_name -> fleet.lucy.sh.v1alpha1.PoolMachines
+	10, // 17: fleet.lucy.sh.v1alpha1.ReserveRequest.reservation:type_name -> fleet.lucy.sh.v1alpha1.Reservation
+	20, // 18: fleet.lucy.sh.v1alpha1.ReserveRequest.ttl:type_name -> google.protobuf.Duration
+	11, // 19: fleet.lucy.sh.v1alpha1.ReserveRequest.keep:type_name -> fleet.lucy.sh.v1alpha1.PoolMachines
+	0,  // 20: fleet.lucy.sh.v1alpha1.FleetDispatch.ReportRoom:input_type -> fleet.lucy.sh.v1alpha1.RoomReport
+	7,  // 21: fleet.lucy.sh.v1alpha1.FleetDispatch.Describe:input_type -> fleet.lucy.sh.v1alpha1.DescribeRequest
+	12, // 22: fleet.lucy.sh.v1alpha1.FleetDispatch.Reserve:input_type -> fleet.lucy.sh.v1alpha1.ReserveRequest
+	14, // 23: fleet.lucy.sh.v1alpha1.FleetDispatch.Release:input_type -> fleet.lucy.sh.v1alpha1.ReleaseRequest
+	1,  // 24: fleet.lucy.sh.v1alpha1.FleetDispatch.ReportRoom:output_type -> fleet.lucy.sh.v1alpha1.RoomReportAck
+	8,  // 25: fleet.lucy.sh.v1alpha1.FleetDispatch.Describe:output_type -> fleet.lucy.sh.v1alpha1.ClusterView
+	13, // 26: fleet.lucy.sh.v1alpha1.FleetDispatch.Reserve:output_type -> fleet.lucy.sh.v1alpha1.ReserveResponse
+	15, // 27: fleet.lucy.sh.v1alpha1.FleetDispatch.Release:output_type -> fleet.lucy.sh.v1alpha1.ReleaseResponse
+	24, // [24:28] is the sub-list for method output_type
+	20, // [20:24] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_fleet_v1alpha1_dispatch_proto_init() }

@@ -2028,9 +2028,13 @@ type Offering struct {
 	SupportsAtomicProvisioning bool                       `protobuf:"varint,7,opt,name=supports_atomic_provisioning,json=supportsAtomicProvisioning,proto3" json:"supports_atomic_provisioning,omitempty"`
 	EstimatedProvisioningTime  *durationpb.Duration       `protobuf:"bytes,8,opt,name=estimated_provisioning_time,json=estimatedProvisioningTime,proto3" json:"estimated_provisioning_time,omitempty"`
 	// What available_count means: Exact | Rounded | Unknown, as in AvailableCapacity. Empty: Exact.
-	Stock         string `protobuf:"bytes,9,opt,name=stock,proto3" json:"stock,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Stock string `protobuf:"bytes,9,opt,name=stock,proto3" json:"stock,omitempty"`
+	// If not 0, the row is a summary of so many offerings, as in AvailableCapacity.
+	Summarizes int32 `protobuf:"varint,10,opt,name=summarizes,proto3" json:"summarizes,omitempty"`
+	// Labels that a node may lack. Their requirements apply to the nodes that have them.
+	OptionalLabels []string `protobuf:"bytes,11,rep,name=optional_labels,json=optionalLabels,proto3" json:"optional_labels,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Offering) Reset() {
@@ -2124,6 +2128,20 @@ func (x *Offering) GetStock() string {
 		return x.Stock
 	}
 	return ""
+}
+
+func (x *Offering) GetSummarizes() int32 {
+	if x != nil {
+		return x.Summarizes
+	}
+	return 0
+}
+
+func (x *Offering) GetOptionalLabels() []string {
+	if x != nil {
+		return x.OptionalLabels
+	}
+	return nil
 }
 
 // Reclaim asks the operator to free `count` of the candidates. The operator chooses those whose loss disturbs least. An
@@ -2400,7 +2418,9 @@ type MachineObservation struct {
 	// For Kept: why the node cannot go.
 	Message string `protobuf:"bytes,5,opt,name=message,proto3" json:"message,omitempty"`
 	// The node's allocatable resources, once it is Ready: what the planner learns from.
-	Allocatable   map[string]string `protobuf:"bytes,6,rep,name=allocatable,proto3" json:"allocatable,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Allocatable map[string]string `protobuf:"bytes,6,rep,name=allocatable,proto3" json:"allocatable,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The node's labels, once it is Ready. At most 256.
+	Labels        map[string]string `protobuf:"bytes,7,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2473,6 +2493,13 @@ func (x *MachineObservation) GetMessage() string {
 func (x *MachineObservation) GetAllocatable() map[string]string {
 	if x != nil {
 		return x.Allocatable
+	}
+	return nil
+}
+
+func (x *MachineObservation) GetLabels() map[string]string {
+	if x != nil {
+		return x.Labels
 	}
 	return nil
 }
@@ -2723,7 +2750,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a7\n" +
 	"\tPlanEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"\x9d\x03\n" +
+	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"\xe6\x03\n" +
 	"\bOffering\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05shape\x18\x02 \x01(\x05R\x05shape\x12S\n" +
@@ -2733,7 +2760,12 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x04cost\x18\x06 \x01(\x01R\x04cost\x12@\n" +
 	"\x1csupports_atomic_provisioning\x18\a \x01(\bR\x1asupportsAtomicProvisioning\x12Y\n" +
 	"\x1bestimated_provisioning_time\x18\b \x01(\v2\x19.google.protobuf.DurationR\x19estimatedProvisioningTime\x12\x14\n" +
-	"\x05stock\x18\t \x01(\tR\x05stock\"\xa7\x02\n" +
+	"\x05stock\x18\t \x01(\tR\x05stock\x12\x1e\n" +
+	"\n" +
+	"summarizes\x18\n" +
+	" \x01(\x05R\n" +
+	"summarizes\x12'\n" +
+	"\x0foptional_labels\x18\v \x03(\tR\x0eoptionalLabels\"\xa7\x02\n" +
 	"\aReclaim\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1e\n" +
 	"\n" +
@@ -2759,7 +2791,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\rMachineReport\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12F\n" +
-	"\bmachines\x18\x02 \x03(\v2*.fleet.lucy.sh.v1alpha1.MachineObservationR\bmachines\"\xaf\x02\n" +
+	"\bmachines\x18\x02 \x03(\v2*.fleet.lucy.sh.v1alpha1.MachineObservationR\bmachines\"\xba\x03\n" +
 	"\x12MachineObservation\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x1b\n" +
@@ -2767,8 +2799,12 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\n" +
 	"reclaim_id\x18\x04 \x01(\tR\treclaimId\x12\x18\n" +
 	"\amessage\x18\x05 \x01(\tR\amessage\x12]\n" +
-	"\vallocatable\x18\x06 \x03(\v2;.fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntryR\vallocatable\x1a>\n" +
+	"\vallocatable\x18\x06 \x03(\v2;.fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntryR\vallocatable\x12N\n" +
+	"\x06labels\x18\a \x03(\v26.fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntryR\x06labels\x1a>\n" +
 	"\x10AllocatableEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a9\n" +
+	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"6\n" +
 	"\x10MachineReportAck\x12\"\n" +
@@ -2791,7 +2827,7 @@ func file_fleet_v1alpha1_fleet_proto_rawDescGZIP() []byte {
 	return file_fleet_v1alpha1_fleet_proto_rawDescData
 }
 
-var file_fleet_v1alpha1_fleet_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
+var file_fleet_v1alpha1_fleet_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
 var file_fleet_v1alpha1_fleet_proto_goTypes = []any{
 	(*ClusterCapacityNeeds)(nil),    // 0: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
 	(*CapacityQuota)(nil),           // 1: fleet.lucy.sh.v1alpha1.CapacityQuota
@@ -2838,11 +2874,12 @@ var file_fleet_v1alpha1_fleet_proto_goTypes = []any{
 	nil,                             // 42: fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
 	nil,                             // 43: fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
 	nil,                             // 44: fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
-	(*timestamppb.Timestamp)(nil),   // 45: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),     // 46: google.protobuf.Duration
+	nil,                             // 45: fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
+	(*timestamppb.Timestamp)(nil),   // 46: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),     // 47: google.protobuf.Duration
 }
 var file_fleet_v1alpha1_fleet_proto_depIdxs = []int32{
-	45, // 0: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.timestamp:type_name -> google.protobuf.Timestamp
+	46, // 0: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.timestamp:type_name -> google.protobuf.Timestamp
 	3,  // 1: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.needs:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed
 	18, // 2: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.daemons:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead
 	2,  // 3: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.standing:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
@@ -2880,7 +2917,7 @@ var file_fleet_v1alpha1_fleet_proto_depIdxs = []int32{
 	19, // 35: fleet.lucy.sh.v1alpha1.DaemonOverhead.pending:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon
 	39, // 36: fleet.lucy.sh.v1alpha1.PendingDaemon.resources:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
 	17, // 37: fleet.lucy.sh.v1alpha1.PendingDaemon.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
-	45, // 38: fleet.lucy.sh.v1alpha1.FeedState.timestamp:type_name -> google.protobuf.Timestamp
+	46, // 38: fleet.lucy.sh.v1alpha1.FeedState.timestamp:type_name -> google.protobuf.Timestamp
 	24, // 39: fleet.lucy.sh.v1alpha1.FeedState.shapes:type_name -> fleet.lucy.sh.v1alpha1.NodeShape
 	25, // 40: fleet.lucy.sh.v1alpha1.FeedState.machines:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine
 	26, // 41: fleet.lucy.sh.v1alpha1.FeedState.offerings:type_name -> fleet.lucy.sh.v1alpha1.Offering
@@ -2888,30 +2925,31 @@ var file_fleet_v1alpha1_fleet_proto_depIdxs = []int32{
 	28, // 43: fleet.lucy.sh.v1alpha1.FeedState.verdicts:type_name -> fleet.lucy.sh.v1alpha1.Verdict
 	22, // 44: fleet.lucy.sh.v1alpha1.FeedState.retiring:type_name -> fleet.lucy.sh.v1alpha1.RetiringMachine
 	23, // 45: fleet.lucy.sh.v1alpha1.FeedState.staying:type_name -> fleet.lucy.sh.v1alpha1.StayingMachine
-	45, // 46: fleet.lucy.sh.v1alpha1.StayingMachine.until:type_name -> google.protobuf.Timestamp
+	46, // 46: fleet.lucy.sh.v1alpha1.StayingMachine.until:type_name -> google.protobuf.Timestamp
 	40, // 47: fleet.lucy.sh.v1alpha1.NodeShape.labels:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
 	41, // 48: fleet.lucy.sh.v1alpha1.NodeShape.resources:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
 	15, // 49: fleet.lucy.sh.v1alpha1.NodeShape.taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
 	42, // 50: fleet.lucy.sh.v1alpha1.UpcomingMachine.labels:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
-	45, // 51: fleet.lucy.sh.v1alpha1.UpcomingMachine.provisioning_start_time:type_name -> google.protobuf.Timestamp
-	45, // 52: fleet.lucy.sh.v1alpha1.UpcomingMachine.estimated_ready_time:type_name -> google.protobuf.Timestamp
+	46, // 51: fleet.lucy.sh.v1alpha1.UpcomingMachine.provisioning_start_time:type_name -> google.protobuf.Timestamp
+	46, // 52: fleet.lucy.sh.v1alpha1.UpcomingMachine.estimated_ready_time:type_name -> google.protobuf.Timestamp
 	43, // 53: fleet.lucy.sh.v1alpha1.UpcomingMachine.plan:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
 	11, // 54: fleet.lucy.sh.v1alpha1.Offering.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	46, // 55: fleet.lucy.sh.v1alpha1.Offering.estimated_provisioning_time:type_name -> google.protobuf.Duration
+	47, // 55: fleet.lucy.sh.v1alpha1.Offering.estimated_provisioning_time:type_name -> google.protobuf.Duration
 	2,  // 56: fleet.lucy.sh.v1alpha1.Reclaim.targets:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
 	30, // 57: fleet.lucy.sh.v1alpha1.MachineReport.machines:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation
 	44, // 58: fleet.lucy.sh.v1alpha1.MachineObservation.allocatable:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
-	0,  // 59: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:input_type -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
-	20, // 60: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:input_type -> fleet.lucy.sh.v1alpha1.SubscribeRequest
-	29, // 61: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:input_type -> fleet.lucy.sh.v1alpha1.MachineReport
-	12, // 62: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
-	21, // 63: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:output_type -> fleet.lucy.sh.v1alpha1.FeedState
-	31, // 64: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:output_type -> fleet.lucy.sh.v1alpha1.MachineReportAck
-	62, // [62:65] is the sub-list for method output_type
-	59, // [59:62] is the sub-list for method input_type
-	59, // [59:59] is the sub-list for extension type_name
-	59, // [59:59] is the sub-list for extension extendee
-	0,  // [0:59] is the sub-list for field type_name
+	45, // 59: fleet.lucy.sh.v1alpha1.MachineObservation.labels:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
+	0,  // 60: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:input_type -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
+	20, // 61: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:input_type -> fleet.lucy.sh.v1alpha1.SubscribeRequest
+	29, // 62: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:input_type -> fleet.lucy.sh.v1alpha1.MachineReport
+	12, // 63: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
+	21, // 64: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:output_type -> fleet.lucy.sh.v1alpha1.FeedState
+	31, // 65: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:output_type -> fleet.lucy.sh.v1alpha1.MachineReportAck
+	63, // [63:66] is the sub-list for method output_type
+	60, // [60:63] is the sub-list for method input_type
+	60, // [60:60] is the sub-list for extension type_name
+	60, // [60:60] is the sub-list for extension extendee
+	0,  // [0:60] is the sub-list for field type_name
 }
 
 func init() { file_fleet_v1alpha1_fleet_proto_init() }
@@ -2927,7 +2965,7 @@ func file_fleet_v1alpha1_fleet_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fleet_v1alpha1_fleet_proto_rawDesc), len(file_fleet_v1alpha1_fleet_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   45,
+			NumMessages:   46,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

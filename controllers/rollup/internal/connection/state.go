@@ -35,6 +35,8 @@ type State struct {
 	Offerings                map[string]*fleetv1alpha1.AvailableCapacitySpec
 	Verdicts                 map[string]Verdict
 	Drains                   drain.Feed
+	// Summarized is set if the catalogue is so large that some of the Offerings are summaries.
+	Summarized bool
 	// Retiring has the machines that should run empty, by ID.
 	Retiring map[string]retire.Figures
 	// Stays has the value of stay.Annotation for each machine that has one.
@@ -117,7 +119,7 @@ func NewState(msg *fleetpb.FeedState, before *State, now time.Time) (s *State, p
 		spec, err := offeringFromProto(o, msg.GetShapes())
 		check("offerings", i, o.GetName(), err)
 		if spec = cmp.Or(spec, before.Offerings[o.GetName()]); spec != nil {
-			s.Offerings[o.GetName()] = spec
+			s.Offerings[o.GetName()], s.Summarized = spec, s.Summarized || spec.Summarizes > 0
 		}
 	}
 	for _, v := range msg.GetVerdicts() {
@@ -210,6 +212,8 @@ func offeringFromProto(o *fleetpb.Offering, shapes []*fleetpb.NodeShape) (*fleet
 	}
 	spec := &fleetv1alpha1.AvailableCapacitySpec{
 		Requirements:               profile.RequestSpec().Requirements,
+		OptionalLabels:             o.GetOptionalLabels(),
+		Summarizes:                 max(o.GetSummarizes(), 0),
 		Resources:                  shape.Resources,
 		AvailableCount:             max(o.GetAvailableCount(), 0),
 		Availability:               availability,

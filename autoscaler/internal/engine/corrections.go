@@ -1,0 +1,213 @@
+package engine
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/implied"
+)
+
+const (
+	// maxCorrections bounds the corrected offerings of a cluster. Those that have been without a node for longest are dropped.
+	maxCorrections = 512
+	// correctionPeriod is the least time between two updates without a new report or new offerings.
+	correctionPeriod = time.Minute
+	// deviceRetry is how long after its last node an offering still counts with fewer devices than it promises. These may have been
+	// broken, and a pod that needs all of them would never launch the node that shows it.
+	deviceRetry = time.Hour
+)
+
+// correction is how a cluster's Nodes differ from their offering. It is stored, and its maps are not modified.
+type correction struct {
+	// Digest identifies the offering's resources, labels and template. The correction ends when they change.
+	Digest      string             `json:"digest"`
+	Allocatable capacity.Resources `json:"allocatable,omitempty"`
+	// Labels apply to all domains, and DomainLabels to one each.
+	Labels       map[string]string            `json:"labels,omitempty"`
+	DomainLabels map[string]map[string]string `json:"domainLabels,omitempty"`
+}
+
+// corrections has what a cluster's Nodes have shown about the offerings. Nodes of other clusters do not count.
+type corrections struct {
+	*scope
+	// byOffering is replaced, and never modified. seenAt is when each of these offerings last had a node, or the last restart.
+	byOffering map[string]correction
+	seenAt     map[string]time.Time
+	// version counts the changes of byOffering.
+	version int
+	// The next update is due at dueAt, or when the stock has another version than stockVersion.
+	dueAt        time.Time
+	stockVersion int
+}
+
+// report records the resources and labels of a Ready Node. It returns whether they have changed.
+func (s *corrections) report(m *machine, o Observation) (changed bool) {
+	s.dueAt = time.Time{}
+	if known, last := m.allocatable(), m.Learned; len(o.Allocatable) > 0 {
+		m.Learned = o.Allocatable
+		if changed = !maps.Equal(known, m.allocatable()); !changed {
+			m.Learned = last
+		}
+	}
+	if own := unforeseenLabels(m, o.Labels); len(o.Labels) > 0 && !maps.Equal(own, m.NodeLabels) {
+		m.setNodeLabels(own)
+		return true
+	}
+	return changed
+}
+
+// update derives the corrections from the machines. An offering without machines keeps its correction.
+func (s *corrections) update(now time.Time, machines []*machine) {
+	if now.Before(s.dueAt) && s.stockVersion == s.stock.version {
+		return
+	}
+	s.dueAt, s.stockVersion = now.Add(correctionPeriod), s.stock.version
+	of, next, seenAt := map[string][]*machine{}, map[string]correction{}, map[string]time.Time{}
+	for name := range s.byOffering {
+		of[name] = nil
+	}
+	for _, m := range machines {
+		if m.up() {
+			of[m.Offering] = append(of[m.Offering], m)
+		}
+	}
+	for name, own := range of {
+		c, seen := s.byOffering[name], s.seenAt[name]
+		if len(own) > 0 || seen.IsZero() {
+			seen = now
+		}
+		if o := s.offering(name); o != nil { // else it may come back, as after a restart of the provider
+			if c = c.revised(now, o, o.TemplateFor(s.id), own); now.Sub(seen) >= deviceRetry {
+				maps.DeleteFunc(c.Allocatable, func(r corev1.ResourceName, n int64) bool { return isDevice(r) && n < o.Allocatable[r] })
+			}
+		}
+		if len(c.Allocatable)+len(c.Labels)+len(c.DomainLabels) > 0 {
+			next[name], seenAt[name] = c, seen
+		}
+	}
+	latest := slices.SortedFunc(maps.Keys(next), func(a, b string) int { return cmp.Or(seenAt[b].Compare(seenAt[a]), cmp.Compare(a, b)) })
+	for _, name := range latest[min(len(latest), maxCorrections):] {
+		delete(next, name)
+	}
+	if s.seenAt = seenAt; len(next)+len(s.byOffering) > 0 && !reflect.DeepEqual(next, s.byOffering) {
+		s.set(next)
+		s.changed()
+	}
+}
+
+func (s *corrections) set(byOffering map[string]correction) {
+	s.byOffering, s.version, s.dueAt = byOffering, s.version+1, time.Time{}
+}
+
+func isDevice(name corev1.ResourceName) bool { return strings.Contains(string(name), "/") }
+
+// revised returns the correction after a look at the offering's machines.
+func (c correction) revised(now time.Time, o *provider.Offering, template string, machines []*machine) correction {
+	next := correction{Digest: fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, o.Allocatable, o.Labels, o.Choices, template)))}
+	all := samplesOf(o, template, machines)
+	// A provider without templates shows their change only by outdated machines.
+	if c.Digest != next.Digest || len(all) == 0 && slices.ContainsFunc(machines, func(m *machine) bool { return m.outdated != "" }) {
+		c = correction{}
+	}
+	next.Allocatable, next.Labels = all.resources(o, c.Allocatable), all.labels(now, o, c.Labels, min(len(o.Domains), requiredNodes))
+	in := map[string]samples{}
+	for _, m := range all {
+		in[m.Domain] = append(in[m.Domain], m)
+	}
+	for _, d := range o.Domains {
+		own := in[d.Name].labels(now, o, c.DomainLabels[d.Name], 1)
+		if maps.DeleteFunc(own, func(key, value string) bool { return hasLabel(next.Labels, key, value) }); len(own) > 0 {
+			put(&next.DomainLabels, d.Name, own)
+		}
+	}
+	return next
+}
+
+// labelsIn returns the corrected labels of a pool; nil if there are none.
+func (s *corrections) labelsIn(at pool) map[string]string {
+	c := s.byOffering[at.offering]
+	if own := c.DomainLabels[at.domain]; own != nil {
+		return labels.Merge(c.Labels, own)
+	}
+	return c.Labels
+}
+
+// apply returns an offering as the cluster's new nodes are expected to be.
+func (s *corrections) apply(o provider.Offering) provider.Offering {
+	c, corrected := s.byOffering[o.Name]
+	if !corrected {
+		return o
+	}
+	allocatable := capacity.Resources{}
+	maps.Copy(allocatable, o.Allocatable)
+	maps.Copy(allocatable, c.Allocatable)
+	o.Allocatable, o.Labels, o.Domains = allocatable, labels.Merge(o.Labels, c.Labels), slices.Clone(o.Domains)
+	for i, d := range o.Domains {
+		o.Domains[i].Labels = labels.Merge(d.Labels, c.DomainLabels[d.Name])
+	}
+	return o
+}
+
+// forPlan returns the fields Allocatable and Labels of plan.Cluster.
+func (s *corrections) forPlan(r *RollUp) (sizes map[string]capacity.Resources, byDomain map[string]map[string]map[string]string) {
+	sizes = map[string]capacity.Resources{}
+	for name, c := range s.byOffering {
+		o := s.offering(name)
+		if o == nil {
+			continue
+		}
+		if len(c.Allocatable) > 0 {
+			sizes[name] = s.apply(*o).Allocatable
+		}
+		if len(c.Labels)+len(c.DomainLabels) > 0 {
+			put(&byDomain, name, map[string]map[string]string{})
+			for _, d := range o.Domains {
+				byDomain[name][d.Name] = s.labelsIn(pool{name, d.Name})
+			}
+		}
+	}
+	assumeStorage(sizes, s.offerings(), r)
+	return sizes, byDomain
+}
+
+// expected returns the cluster's offerings as a plan for the roll-up sees them.
+func (s *corrections) expected(r *RollUp) (out []provider.Offering) {
+	keys := implied.KeysOf(r.Needs, r.Daemons)
+	sizes, _ := s.forPlan(r)
+	for _, o := range s.offerings() {
+		if o = s.apply(o); sizes[o.Name] != nil {
+			o.Allocatable = sizes[o.Name]
+		}
+		o.Offering = keys.Offering(o.Offering)
+		out = append(out, o)
+	}
+	return out
+}
+
+// expect gives a new machine the labels that its Node is expected to have. Storage that its plan has assumed becomes part of the request, as
+// some providers make the Node from that.
+func (s *corrections) expect(m *machine) {
+	m.setNodeLabels(s.labelsIn(m.pool()))
+	if m.Learned[storage] > 0 && m.Allocatable[storage] == 0 && s.byOffering[m.Offering].Allocatable[storage] == 0 {
+		m.Allocatable = m.Allocatable.Add(capacity.Resources{storage: m.Learned[storage]})
+	}
+}
+
+// put sets an entry of a map that may be nil.
+func put[M ~map[K]V, K comparable, V any](m *M, key K, value V) {
+	if *m == nil {
+		*m = M{}
+	}
+	(*m)[key] = value
+}

@@ -1,0 +1,136 @@
+package engine
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"math/bits"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/drover-sh/drover/autoscaler/provider"
+)
+
+const (
+	// maxRows bounds the offerings in a feed, each of which becomes an object in the cluster. Of these, maxSummaries may be summaries.
+	maxRows, maxSummaries = 256, 96
+	// maxExamples is how many summaries have one offering that is always listed, so that the scheduler's filters have real nodes to judge.
+	maxExamples = 16
+)
+
+// catalogue is how a cluster's feed shows more than maxRows offerings. It refers to offerings by their index in the stock.
+type catalogue struct {
+	// versions are those of the stock and of the corrections for which it was made.
+	versions  [2]int
+	summaries []summary
+	// listed always have a row of their own. The offerings in unlisted get one while they have machines.
+	listed   []int
+	unlisted map[string]int
+}
+
+// summary stands for similar offerings. Its name and its members depend neither on prices nor on the stock.
+type summary struct {
+	name    string
+	members []int
+	nodes   outline
+}
+
+// rows returns the offerings that have a row of their own, and the summaries.
+func (c *catalogue) rows(s *corrections, machines []*machine) (single []int, summaries []summary) {
+	for i := range s.stock.offerings {
+		if mayUse(&s.stock.offerings[i], s.id) {
+			single = append(single, i)
+		}
+	}
+	if len(single) <= maxRows {
+		return single, nil
+	}
+	if versions := [2]int{s.stock.version, s.version}; c.versions != versions {
+		*c = newCatalogue(s, single)
+		c.versions = versions
+	}
+	shown := sets.New(c.listed...)
+	// The oldest machines come first, so that a launch takes no row away.
+	for _, m := range slices.SortedStableFunc(slices.Values(machines), func(a, b *machine) int { return a.RequestedAt.Compare(b.RequestedAt) }) {
+		if i, offered := c.unlisted[m.Offering]; offered && shown.Len()+len(c.summaries) < maxRows {
+			shown.Insert(i)
+		}
+	}
+	return sets.List(shown), c.summaries
+}
+
+func newCatalogue(s *corrections, usable []int) catalogue {
+	all, c := s.stock.offerings, catalogue{unlisted: map[string]int{}}
+	// A summary has no exact count, so a few offerings with a known stock stay apart.
+	unknown := func(i int) bool { return all[i].StockUnknown }
+	if known := slices.DeleteFunc(slices.Clone(usable), unknown); len(known) <= maxSummaries {
+		c.listed, usable = known, slices.DeleteFunc(usable, func(i int) bool { return !unknown(i) })
+	}
+	for key, members := range groupOfferings(all, usable) {
+		corrected := make([]provider.Offering, len(members))
+		for j, i := range members {
+			corrected[j], c.unlisted[all[i].Name] = s.apply(all[i]), i
+		}
+		// No offering has a dot in its name.
+		c.summaries = append(c.summaries, summary{fmt.Sprintf("summary.%.5x", sha256.Sum256([]byte(key))), members, outlineOf(corrected...)})
+	}
+	slices.SortFunc(c.summaries, func(a, b summary) int { return cmp.Or(len(b.members)-len(a.members), cmp.Compare(a.name, b.name)) })
+	for _, each := range c.summaries[:min(len(c.summaries), maxExamples)] {
+		c.listed = append(c.listed, slices.MaxFunc(each.members, func(a, b int) int {
+			return cmp.Or(cmp.Compare(all[a].Allocatable[corev1.ResourceCPU], all[b].Allocatable[corev1.ResourceCPU]), cmp.Compare(all[a].Name, all[b].Name))
+		}))
+	}
+	return c
+}
+
+// groupOfferings splits the offerings by each trait that leaves at most maxSummaries groups.
+func groupOfferings(all []provider.Offering, members []int) map[string][]int {
+	groups := map[string][]int{"": members}
+	for _, trait := range traits {
+		finer := map[string][]int{}
+		for key, group := range groups {
+			for _, i := range group {
+				own := fmt.Sprint(key, "\n", trait(&all[i]))
+				finer[own] = append(finer[own], i)
+			}
+		}
+		if len(finer) <= maxSummaries {
+			groups = finer
+		}
+	}
+	return groups
+}
+
+// traits are what pods and flavors usually tell offerings apart by, the most important one first.
+var traits = []func(*provider.Offering) any{
+	func(o *provider.Offering) any { return o.Taints },
+	func(o *provider.Offering) any { return cmp.Or(o.NodeGroup, &provider.NodeGroup{}).Name },
+	func(o *provider.Offering) any {
+		return slices.DeleteFunc(slices.Sorted(maps.Keys(o.Allocatable)), func(name corev1.ResourceName) bool {
+			return !isDevice(name) || slices.Contains(o.OnRequest, name)
+		})
+	},
+	deviceModels,
+	func(o *provider.Offering) any { return [...]bool{o.Spot, o.Prepaid, o.Atomic} },
+	func(o *provider.Offering) any { // memory per core, as a power of two
+		return bits.Len64(uint64(o.Allocatable[corev1.ResourceMemory] / max(o.Allocatable[corev1.ResourceCPU], 1)))
+	},
+	func(o *provider.Offering) any {
+		return o.Labels[corev1.LabelOSStable] + " " + o.Labels[corev1.LabelArchStable]
+	},
+}
+
+// deviceModels returns the labels that name a GPU or another accelerator. Each cloud has its own keys for them.
+func deviceModels(o *provider.Offering) any {
+	var models map[string]string
+	for key, value := range o.Labels {
+		if (strings.Contains(key, "gpu") || strings.Contains(key, "accelerator")) && strings.Trim(value, "0123456789") != "" {
+			put(&models, key, value)
+		}
+	}
+	return models
+}

@@ -1,0 +1,132 @@
+package engine
+
+import (
+	"maps"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
+)
+
+// outline describes the nodes of one or more offerings. It never excludes a pod that one of these nodes could run.
+type outline struct {
+	nodeShape
+	// requirements are about the labels that differ between the nodes, and the instance type. Some nodes lack the labels in optional.
+	requirements []*fleetpb.NodeSelectorRequirement
+	optional     []string
+}
+
+type nodeShape struct {
+	labels      map[string]string
+	allocatable capacity.Resources
+	taints      []corev1.Taint
+}
+
+func outlineOf(offerings ...provider.Offering) outline {
+	first := &offerings[0]
+	out := outline{nodeShape: nodeShape{maps.Clone(first.Labels), capacity.Resources{}, slices.Clone(first.Taints)}}
+	varying, unlimited := sets.New[string](), sets.New[corev1.ResourceName]()
+	for i := range offerings {
+		o := &offerings[i]
+		for name, amount := range o.Allocatable {
+			out.allocatable[name] = max(out.allocatable[name], amount)
+		}
+		for _, name := range []corev1.ResourceName{corev1.ResourcePods, storage} {
+			if _, stated := o.Allocatable[name]; !stated {
+				unlimited.Insert(name)
+			}
+		}
+		out.taints = slices.DeleteFunc(out.taints, func(t corev1.Taint) bool {
+			return !slices.ContainsFunc(o.Taints, func(own corev1.Taint) bool { return sameTaint(own, t) })
+		})
+		addVarying(varying, o, first.Labels)
+	}
+	maps.DeleteFunc(out.allocatable, func(name corev1.ResourceName, _ int64) bool { return unlimited.Has(name) })
+	maps.DeleteFunc(out.labels, func(key, _ string) bool { return varying.Has(key) })
+	if first.InstanceType != "" {
+		varying.Insert(corev1.LabelInstanceTypeStable)
+	}
+	var all []capacity.Requirement // an AvailableCapacity has the limits of a profile
+	fit := func(rules []capacity.Requirement) bool {
+		return capacity.Profile{Requirements: slices.Concat(all, rules)}.Check() == nil
+	}
+	for _, key := range sets.List(varying) {
+		rules, optional := rangeOf(key, offerings)
+		if !fit(rules) {
+			rules = []capacity.Requirement{{Key: key, Operator: capacity.OperatorExists}}
+		}
+		if !fit(rules) {
+			rules, optional = nil, true
+		}
+		if all = append(all, rules...); optional {
+			out.optional = append(out.optional, key)
+		}
+	}
+	out.requirements = requirementRows(all)
+	return out
+}
+
+func sameTaint(a, b corev1.Taint) bool { return a.MatchTaint(&b) && a.Value == b.Value }
+
+// addVarying adds the keys in which nodes of an offering may differ from these labels.
+func addVarying(keys sets.Set[string], o *provider.Offering, labels map[string]string) {
+	for _, pair := range [][2]map[string]string{{o.Labels, labels}, {labels, o.Labels}} {
+		for key, value := range pair[0] {
+			if !hasLabel(pair[1], key, value) {
+				keys.Insert(key)
+			}
+		}
+	}
+	for _, d := range o.Domains {
+		for key := range d.Labels {
+			keys.Insert(key)
+		}
+	}
+	for _, r := range o.Choices {
+		keys.Insert(r.Key)
+	}
+}
+
+// rangeOf returns requirements that a label meets on all nodes that have it, and whether some lack it.
+func rangeOf(key string, offerings []provider.Offering) (rules []capacity.Requirement, optional bool) {
+	values, alike := sets.New[string](), true
+	for i := range offerings {
+		o := &offerings[i]
+		own := slices.DeleteFunc(slices.Clone(o.Choices), func(r capacity.Requirement) bool { return r.Key != key })
+		rules, alike = own, alike && (i == 0 || slices.EqualFunc(own, rules, func(a, b capacity.Requirement) bool {
+			return a.Operator == b.Operator && slices.Equal(a.Values, b.Values)
+		}))
+		value, has := o.Labels[key]
+		if key == corev1.LabelInstanceTypeStable && o.InstanceType != "" {
+			value, has = o.InstanceType, true
+		}
+		if has {
+			values.Insert(value)
+		}
+		for _, d := range o.Domains {
+			if value, inDomain := d.Labels[key]; inDomain {
+				values.Insert(value)
+			} else if !has {
+				optional = true
+			}
+		}
+	}
+	switch {
+	case !alike:
+		return []capacity.Requirement{{Key: key, Operator: capacity.OperatorExists}}, optional
+	case len(rules) > 0:
+		return rules, optional
+	}
+	return []capacity.Requirement{{Key: key, Operator: capacity.OperatorIn, Values: sets.List(values)}}, optional
+}
+
+func requirementRows(rules []capacity.Requirement) (out []*fleetpb.NodeSelectorRequirement) {
+	for _, r := range rules {
+		out = append(out, &fleetpb.NodeSelectorRequirement{Key: r.Key, Operator: string(r.Operator), Values: r.Values})
+	}
+	return out
+}
