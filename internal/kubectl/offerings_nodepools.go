@@ -87,7 +87,7 @@ func (c *comparison) nodePoolLimits(name string) (limits []plan.Limit) {
 	}
 	for _, resource := range slices.Sorted(maps.Keys(group.Limits)) {
 		amount := group.Limits.List()[resource]
-		limit := plan.Limit{Text: fmt.Sprintf("%s: limits.%s: %s", group.Name, resource, &amount), Requirements: group.Requirements,
+		limit := plan.Limit{Text: fmt.Sprintf("%s %s of %s", resource, &amount, group.Name), Requirements: group.Requirements,
 			Unit: plan.UnitCapacity, Resource: resource, Left: float64(max(group.Limits[resource]-used[resource], 0))}
 		if resource == capacity.ResourceNodes {
 			limit.Unit, limit.Resource = plan.UnitMachines, ""
