@@ -231,7 +231,7 @@ func (p *Provider) instance(m *machine) provider.Instance {
 	if m.object != nil {
 		status := p.Status(m.object)
 		instance.Launched, instance.ProviderID, instance.NodeName = status.Launched, status.ProviderID, status.NodeName
-		instance.Interrupted = m.interrupted()
+		instance.Interrupted, instance.Draining = m.interrupted(), m.interrupted()
 		if d, is := p.Kind.(describer); is && status.Launched {
 			d.Describe(m.object, &instance)
 		}

@@ -50,7 +50,7 @@ func (p *Provider) reconcile(ctx context.Context, ref provider.Ref) error {
 		return p.create(ctx, &m)
 	case m.object.GetDeletionTimestamp() != nil:
 		if m.interrupted() && status.Launched {
-			p.send(&m, provider.Event{Type: provider.Interrupted, Ref: ref})
+			p.send(&m, provider.Event{Type: provider.Interrupted, Ref: ref, Draining: true})
 		} else if m.interrupted() {
 			why, err := p.Deleted(ctx, ref, m.object)
 			if err != nil {
