@@ -7,7 +7,6 @@
 # expect: actionsInLastHalf == 0
 seed: 1
 until: 3h
-policy: {registrationDeadline: 30m}
 offerings:
 - name: metal
   allocatable: {cpu: "96", memory: 384Gi}

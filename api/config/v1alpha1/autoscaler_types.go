@@ -212,8 +212,8 @@ type PolicyConfig struct {
 	// Launches are not delayed.
 	CollapseHold     *metav1.Duration `json:"collapseHold,omitempty"`
 	CollapseFraction float64          `json:"collapseFraction,omitempty"`
-	// RegistrationDeadline is how long a launched machine may take until its Node is Ready. After it the machine is Failed, and replaced.
-	// Default 10m.
+	// RegistrationDeadline is how long a launched machine may take until it has a Node. It is doubled unless other nodes of the offering were fast,
+	// and after failures. The Node then has twice as long to become Ready. A late machine is Failed, and replaced. Default 10m.
 	RegistrationDeadline *metav1.Duration `json:"registrationDeadline,omitempty"`
 	// SettleTime is how long the scheduler has to bind pods to a Ready node. If pods are still pending after it, the autoscaler plans more room.
 	// Default 30s.
