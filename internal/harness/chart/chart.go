@@ -29,6 +29,7 @@ var Combinations = map[string]string{
 	"dispatcher":          "kueue.dispatcher=true",
 	"external-autoscaler": "autoscaler.enabled=false,manager.config.autoscaler.address=autoscaler.fleet.example:9443",
 	"kueue":               "kueue.enabled=true",
+	"nodepools":           "karpenter.enabled=true,karpenter.nodePools.enabled=true",
 	"scheduler-only":      "manager.enabled=false,autoscaler.enabled=false",
 	"sharded-autoscaler":  "autoscaler.sharded=true,autoscaler.replicas=3,coordinator.enabled=true,autoscaler.config.state=s3://drover",
 	"sharded-manager":     "manager.sharded=true,manager.replicas=3,coordinator.enabled=true",
@@ -36,9 +37,9 @@ var Combinations = map[string]string{
 	"watchgroup":          "scheduler.enabled=false,manager.enabled=false,autoscaler.enabled=false,coordinator.enabled=true",
 }
 
-// Render returns the objects of the chart. values are as for Helm's flag --set.
-func Render(ctx context.Context, values string) ([]*unstructured.Unstructured, error) {
-	out, err := Helm(ctx, "template", "drover", Dir, "--set", values)
+// Render returns the objects of the chart. values are as for Helm's flag --set, and flags are more flags of `helm template`.
+func Render(ctx context.Context, values string, flags ...string) ([]*unstructured.Unstructured, error) {
+	out, err := Helm(ctx, append([]string{"template", "drover", Dir, "--set", values}, flags...)...)
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-# The state is on a volume or in a bucket, so the only replica may be evicted.
+# A new pod finds the machines in the state or at the provider, so the only replica may be evicted.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

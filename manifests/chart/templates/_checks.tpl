@@ -72,6 +72,11 @@
 
 {{- define "drover.check.storage" }}
 {{- if .Values.autoscaler.enabled }}
+{{- with .Values.autoscaler.config.state }}
+{{- if not (or (include "drover.bucket" $) (and (regexMatch "^(file|mem):" (toString .)) (not $.Values.autoscaler.sharded))) }}
+{{- fail (printf "autoscaler.config.state: %v: must begin with s3://, gs:// or azblob://, or with file:// where autoscaler.sharded is false" .) }}
+{{- end }}
+{{- end }}
 {{- $storage := include "drover.storage" . }}
 {{- with lookup "apps/v1" "StatefulSet" .Values.namespace "drover-autoscaler" }}
 {{- if ne (empty .spec.volumeClaimTemplates) (eq $storage "EmptyDir") }}

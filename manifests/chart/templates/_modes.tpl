@@ -16,9 +16,11 @@ have are read with dig: after `helm upgrade --reuse-values` they are missing. */
 {{- if and (include "drover.before136" .) (not .Values.scheduler.allowVersionSkew) }}true{{ end -}}
 {{- end -}}
 
-{{/* drover.scheduler returns whether drover-scheduler is installed. */}}
-{{- define "drover.scheduler" -}}
-{{- if and .Values.scheduler.enabled (not (include "drover.schedulerTooNew" .)) }}true{{ end -}}
+{{/* drover.installs returns whether a component, such as "scheduler", is installed. */}}
+{{- define "drover.installs" -}}
+{{- $root := index . 0 -}}
+{{- $name := index . 1 -}}
+{{- if and (index $root.Values $name).enabled (not (and (eq $name "scheduler") (include "drover.schedulerTooNew" $root))) }}true{{ end -}}
 {{- end -}}
 
 {{/* drover.nodePools returns whether the autoscaler takes over Karpenter's NodePools. */}}

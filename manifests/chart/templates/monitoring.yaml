@@ -12,7 +12,7 @@ metadata:
 spec:
   groups:
   {{- range (.Files.Get "monitoring/alerts.yaml" | fromYaml).groups }}
-  {{- if (index $.Values (trimPrefix "drover-" .name)).enabled }}
+  {{- if include "drover.installs" (list $ (trimPrefix "drover-" .name)) }}
   {{- toYaml (list .) | nindent 2 }}
   {{- end }}
   {{- end }}

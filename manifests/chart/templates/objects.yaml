@@ -3,7 +3,7 @@
 {{- range list "version" "components" "storage" "karpenter" }}{{ include (print "drover.check." .) $ }}{{ end }}
 {{- $parts := dict
   "common" true
-  "scheduler" (include "drover.scheduler" .)
+  "scheduler" (include "drover.installs" (list . "scheduler"))
   "vnaffinity" (and $values.scheduler.enabled $values.vnaffinity.enabled)
   "manager" $values.manager.enabled
   "sharded-manager" (and $values.manager.enabled $values.manager.sharded)

@@ -1,6 +1,6 @@
 {{- if .Values.serviceMonitor.enabled }}
 {{- range $name := list "scheduler" "manager" "autoscaler" "coordinator" }}
-{{- if (index $.Values $name).enabled }}
+{{- if include "drover.installs" (list $ $name) }}
 ---
 apiVersion: v1
 kind: Service

@@ -1,7 +1,7 @@
 {{- /* Objects with pods, and their configurations. */}}
 {{- $nodePools := include "drover.nodePools" . }}
 {{- $workloads := dict
-  "scheduler" (include "drover.scheduler" .)
+  "scheduler" (include "drover.installs" (list . "scheduler"))
   "manager" .Values.manager.enabled
   "autoscaler" .Values.autoscaler.enabled
   "coordinator" .Values.coordinator.enabled

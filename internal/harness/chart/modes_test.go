@@ -1,0 +1,169 @@
+package chart
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+)
+
+const (
+	fileMode     = "karpenter.enabled=true,"
+	nodePoolMode = fileMode + "karpenter.nodePools.enabled=true,"
+	oldest       = "--kube-version=v1.34.1-eks-113cf36"
+)
+
+// texts returns the objects as JSON, by kind and name. For a ConfigMap it returns its file in one line. The programs have to accept the files.
+func texts(t *testing.T, objects []*unstructured.Unstructured) map[string]string {
+	t.Helper()
+	out := map[string]string{}
+	for _, u := range objects {
+		text, err := u.MarshalJSON()
+		files, _, _ := unstructured.NestedStringMap(u.Object, "data")
+		for name, content := range files {
+			text = []byte(strings.Join(strings.Fields(content), " "))
+			switch name {
+			case "autoscaler.yaml":
+				err = configv1alpha1.Decode([]byte(content), &configv1alpha1.AutoscalerConfiguration{})
+			case "manager.yaml":
+				err = configv1alpha1.Decode([]byte(content), &configv1alpha1.ManagerConfiguration{})
+			}
+		}
+		if err != nil {
+			t.Fatalf("%s: %v", u.GetName(), err)
+		}
+		out[u.GetKind()+" "+strings.TrimPrefix(u.GetName(), "drover-")] = string(text)
+	}
+	return out
+}
+
+func TestObjectsFollowTheModeAndTheVersion(t *testing.T) {
+	const (
+		autoscalerConfig = "ConfigMap autoscaler-config"
+		managerConfig    = "ConfigMap manager-config"
+		offerings        = "ConfigMap autoscaler-offerings"
+		autoscaler       = "StatefulSet autoscaler"
+		scheduler        = "Deployment scheduler"
+		fence            = "MutatingAdmissionPolicy karpenter-fence"
+		identity         = "NetworkPolicy autoscaler-identity"
+		offNodePools     = `{"key":"karpenter.sh/nodepool","operator":"DoesNotExist"}`
+		exists           = "apiVersion"
+	)
+	type byObject = map[string]string
+	for name, c := range map[string]struct {
+		values, flags string
+		has, lacks    byObject
+	}{
+		"NodePools": {values: nodePoolMode,
+			has: byObject{managerConfig: "backstop: schedulerNames: []", offerings: "offerings: []", "Job give-back": `"args":["give-back"]`,
+				autoscaler: offNodePools, scheduler: offNodePools, "Deployment manager": offNodePools, "Deployment certificates": offNodePools},
+			// By default, nominations lists kube-scheduler, whose pods the back-stop then serves without a delay.
+			lacks: byObject{fence: exists, identity: exists, autoscalerConfig: "offeringsFile", managerConfig: "nominations"}},
+		"NodePools of another Karpenter": {
+			values: nodePoolMode + "karpenter.nodePools.names={a,b},karpenter.nodePools.namespace=k,karpenter.nodePools.vmMemoryOverheadPercent=0.05",
+			has: byObject{autoscalerConfig: "names: - a - b namespace: k pricePeriod: 15s reservedENIs: 0 vmMemoryOverheadPercent: 0.05",
+				"Role autoscaler-karpenter": `"namespace":"k"`, "NetworkPolicy autoscaler-karpenter": `"kubernetes.io/metadata.name":"k"`}},
+		"NodePools in another cloud": {values: nodePoolMode + "karpenter.nodePools.instanceTypes[0].name=d4",
+			has: byObject{autoscalerConfig: "offeringsFile", offerings: "offerings: - name: d4"}},
+		"NodePools beside Auto Mode": {values: nodePoolMode, flags: "-a eks.amazonaws.com/v1/NodeClass -a karpenter.k8s.aws/v1",
+			has: byObject{autoscalerConfig: "nodePools"}},
+		"NodePools and the user's affinity": {values: nodePoolMode, flags: `--set-json pod.affinity={"nodeAffinity":{}}`,
+			lacks: byObject{autoscaler: offNodePools}},
+		"NodePools on 1.34": {values: nodePoolMode + "alerts.enabled=true,serviceMonitor.enabled=true", flags: oldest,
+			has:   byObject{managerConfig: "backstop: schedulerNames: []"},
+			lacks: byObject{scheduler: exists, "ServiceMonitor scheduler": exists, "PrometheusRule drover": `"name":"drover-scheduler"`}},
+		"an offerings file": {values: fileMode,
+			has:   byObject{fence: exists, offerings: "cpu-general"},
+			lacks: byObject{autoscalerConfig: "terminationGracePeriod", "ClusterRole autoscaler-nodepools": exists, "Job give-back": exists}},
+		"an offerings file and startup taints": {
+			values: fileMode + "karpenter.startupTaints[0].key=cni,karpenter.startupTaints[0].effect=NoExecute,karpenter.terminationGracePeriod=48h",
+			has:    byObject{autoscalerConfig: "startupTaints: - effect: NoExecute key: cni terminationGracePeriod: 48h"}},
+		"an offerings file on 1.34": {values: fileMode + "karpenter.fence=false", flags: oldest,
+			has: byObject{managerConfig: "schedulerNames: - default-scheduler"}, lacks: byObject{fence: exists}},
+		"1.35": {flags: "--kube-version=1.35.8",
+			has: byObject{managerConfig: "schedulerNames: - default-scheduler"}, lacks: byObject{scheduler: exists}},
+		"1.35 with a newer scheduler": {values: "scheduler.allowVersionSkew=true", flags: "--kube-version=1.35.8",
+			has: byObject{managerConfig: "schedulerNames: - drover-scheduler", scheduler: exists}},
+		"S3": {values: `autoscaler.config.state=s3://b,autoscaler.serviceAccount.annotations.eks\.amazonaws\.com/role-arn=role/cluster-1,clusterID=east`,
+			has: byObject{"ServiceAccount autoscaler": `"eks.amazonaws.com/role-arn":"role/cluster-1"`, autoscaler: "drover.sh/identity",
+				identity: `{"ports":[{"port":80,"protocol":"TCP"}],"to":[{"ipBlock":{"cidr":"169.254.170.23/32"}}]}`},
+			lacks: byObject{identity: "169.254.169.254", "ServiceAccount manager": "role-arn"}},
+		"GCS": {values: "autoscaler.config.state=gs://b", has: byObject{identity: "169.254.169.252/32"}},
+		"Azure": {values: "autoscaler.config.state=azblob://b", flags: `--set-string autoscaler.podLabels.azure\.workload\.identity/use=true`,
+			has: byObject{autoscaler: `"azure.workload.identity/use":"true"`}, lacks: byObject{identity: exists}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			objects, err := Render(t.Context(), c.values, strings.Fields(c.flags)...)
+			if err != nil {
+				t.Fatal(err)
+			}
+			got := texts(t, objects)
+			for want, parts := range map[bool]byObject{true: c.has, false: c.lacks} {
+				for object, part := range parts {
+					if strings.Contains(got[object], part) != want {
+						t.Errorf("%s contains %s: %v, want %v\n%s", object, part, !want, want, got[object])
+					}
+				}
+			}
+		})
+	}
+}
+
+func TestWhatCannotWorkIsRefused(t *testing.T) {
+	const backstop = "manager.config.backstop"
+	for _, c := range []struct{ values, flags, want string }{
+		{nodePoolMode, "--kube-version=1.33.5", "Kubernetes v1.33.5: Drover needs 1.34"},
+		{"vnaffinity.enabled=true", oldest, "vnaffinity.enabled: must be false before Kubernetes 1.36"},
+		{Combinations["scheduler-only"], oldest, "manager.enabled: must be true before Kubernetes 1.36"},
+		{backstop + ".schedulerNames={drover-scheduler}", oldest, "must be enabled for default-scheduler"},
+		{"", oldest + " -a karpenter.sh/v1", "would get nodes from both autoscalers"},
+		{fileMode, oldest, "karpenter.fence: needs MutatingAdmissionPolicy"},
+		{fileMode, "--kube-version=1.35.0", "karpenter.fence: needs MutatingAdmissionPolicy"},
+		{fileMode + backstop + ".schedulerNames={drover-scheduler,default-scheduler}", "", "[drover-scheduler default-scheduler]: must be [drover-scheduler]"},
+		{fileMode, "--set-json " + backstop + ".schedulerNames=[]", "[]: must be [drover-scheduler]"},
+		{fileMode + "scheduler.enabled=false", "", "scheduler.enabled: must be true where karpenter.fence"},
+		{fileMode + `autoscaler.offerings[0].name=a,autoscaler.offerings[0].labels.karpenter\.sh/nodepool=b`, "", "autoscaler.offerings[0].labels: a must not"},
+		{fileMode + "karpenter.nodeClass.group=eks.amazonaws.com", "", "EKS Auto Mode"},
+		{fileMode + "karpenter.nodePools.names={a}", "", "karpenter.nodePools.names: [a]: has no effect"},
+		{fileMode + "autoscaler.config.provider.karpenter.nodePools.namespace=k", "", "would lack the rights"},
+		{fileMode + "karpenter.terminationGracePeriod=2d", "", "at '/karpenter/terminationGracePeriod': '2d'"},
+		{"karpenter.nodePools.enabled=true", "", "karpenter.enabled: must be true where"},
+		{nodePoolMode, "-a eks.amazonaws.com/v1/NodeClass", "EKS Auto Mode"},
+		{nodePoolMode + "autoscaler.config.policy.dryRun=true", "", "autoscaler.config.policy.dryRun: must be false"},
+		{nodePoolMode + "manager.enabled=false", "", "manager.enabled: must be true"},
+		{nodePoolMode + backstop + ".enabled=false", "", backstop + ".enabled: must be true"},
+		{nodePoolMode + backstop + ".namespaces={a}", "", backstop + ".namespaces: [a]: must be empty"},
+		{nodePoolMode + backstop + ".schedulerNames={a}", "", backstop + ".schedulerNames: [a]: must be empty or contain default-scheduler"},
+		{nodePoolMode + "karpenter.terminationGracePeriod=1h", "", "set it in the NodePools"},
+		{nodePoolMode + "karpenter.nodePools.vmMemoryOverheadPercent=7.5", "", "at '/karpenter/nodePools/vmMemoryOverheadPercent'"},
+		{"autoscaler.config.state=gcs://b", "", "autoscaler.config.state: gcs://b: must begin with"},
+	} {
+		if _, err := Render(t.Context(), c.values, strings.Fields(c.flags)...); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s %s: got error %v, want one with %q", c.values, c.flags, err, c.want)
+		}
+	}
+}
+
+func TestNotesSayWhatToDoNext(t *testing.T) {
+	noCluster := filepath.Join(t.TempDir(), "kubeconfig")
+	if err := os.WriteFile(noCluster, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for values, want := range map[string]string{
+		"":                                     "with schedulerName: drover-scheduler",
+		fileMode:                               "Restart the workloads",
+		fileMode + "karpenter.fence=false":     "WARNING: karpenter.fence is false",
+		nodePoolMode:                           "kubectl label nodepool NAME fleet.lucy.sh/managed=true",
+		nodePoolMode + "autoscaler.replicas=0": "WARNING: autoscaler.replicas is 0",
+		"autoscaler.storage=EmptyDir":          "state is in an emptyDir.",
+	} {
+		out, err := Helm(t.Context(), "install", "drover", Dir, "--dry-run=client", "--kubeconfig", noCluster, "--set", values)
+		if _, notes, _ := strings.Cut(out, "\nNOTES:"); err != nil || !strings.Contains(notes, want) {
+			t.Errorf("%s: the notes lack %q (%v):%s", values, want, err, notes)
+		}
+	}
+}

@@ -1,0 +1,132 @@
+package chart
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"strings"
+	"testing"
+
+	storagev1 "k8s.io/api/storage/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/drover-sh/drover/internal/harness/controlplane"
+	"github.com/drover-sh/drover/internal/harness/machines"
+)
+
+func (c *cluster) check(err error) {
+	c.t.Helper()
+	if err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func (c *cluster) kubectl(args ...string) error {
+	path, err := controlplane.Binary("kubectl")
+	c.check(err)
+	if out, err := exec.CommandContext(c.t.Context(), path, append(args, "--kubeconfig", c.plane.Kubeconfig())...).CombinedOutput(); err != nil {
+		return fmt.Errorf("kubectl %v: %w: %s", args, err, out)
+	}
+	return nil
+}
+
+// refuses checks that an installation or upgrade fails with a reason.
+func (c *cluster) refuses(values, reason string) {
+	c.t.Helper()
+	_, err := Helm(c.t.Context(), "upgrade", "--install", "drover", Dir, "--set", values, "--kubeconfig", c.plane.Kubeconfig())
+	if !strings.Contains(message(err), reason) {
+		c.t.Fatalf("%s: got error %v, want one with %q", values, err, reason)
+	}
+}
+
+// wantClaim checks whether the autoscaler would get a volume claim in the cluster as it is.
+func (c *cluster) wantClaim(when, values string, want bool) {
+	c.t.Helper()
+	objects, err := Render(c.t.Context(), values, "--dry-run=server", "--kubeconfig", c.plane.Kubeconfig())
+	c.check(err)
+	if got := strings.Contains(texts(c.t, objects)["StatefulSet autoscaler"], "volumeClaimTemplates"); got != want {
+		c.t.Errorf("%s: the autoscaler has a volume claim: %v, want %v", when, got, want)
+	}
+}
+
+// The chart reads the cluster for these decisions, so they share one API server.
+func TestReleaseWithNodePools(t *testing.T) {
+	c := startCluster(t)
+	c.refuses(nodePoolMode, "First install Karpenter")
+	root, err := controlplane.RepositoryRoot()
+	c.check(err)
+	_, crds, err := machines.KarpenterModule(root)
+	c.check(err)
+	c.check(c.kubectl("create", "-f", strings.Join(crds, ",")))
+	c.until("Karpenter's objects exist", func(context.Context) string { return message(c.kubectl("apply", "-f", "testdata/nodepools.yaml")) })
+	c.refuses(nodePoolMode, "karpenter.nodePools.namespace: kube-system: must be karpenter")
+
+	const values = nodePoolMode + "karpenter.nodePools.namespace=karpenter,"
+	checkChoiceOfVolume(c, values)
+	c.helm("install", "drover", Dir, "--set", values+"autoscaler.storage=EmptyDir")
+	c.wantClaim("after an installation without a claim", values, false)
+	c.refuses(values+"autoscaler.volumeClaim.storageClassName=gp2", "kubectl delete statefulset")
+	checkPatchesOfTheAutoscaler(c)
+
+	c.check(c.kubectl("annotate", "nodepool", "general", "fleet.lucy.sh/taken-over=true"))
+	const off = fileMode + "karpenter.fence=false"
+	c.refuses(off, "must be true while NodePool general is taken over")
+	c.check(c.kubectl("annotate", "nodepool", "general", "fleet.lucy.sh/taken-over-"))
+	c.helm("upgrade", "drover", Dir, "--set", off)
+}
+
+func checkChoiceOfVolume(c *cluster, values string) {
+	c.wantClaim("without a StorageClass", values, false)
+	c.wantClaim("with a named class", values+"autoscaler.volumeClaim.storageClassName=gp3", true)
+	c.refuses(values+"autoscaler.storage=VolumeClaim", "autoscaler.volumeClaim.storageClassName: required")
+	_, err := c.clients.StorageV1().StorageClasses().Create(c.t.Context(), &storagev1.StorageClass{Provisioner: "kubernetes.io/aws-ebs",
+		ObjectMeta: metav1.ObjectMeta{Name: "gp2", Annotations: map[string]string{"storageclass.kubernetes.io/is-default-class": "true"}}}, metav1.CreateOptions{})
+	c.check(err)
+	c.wantClaim("with a default class that has no driver", values, false)
+	_, err = c.clients.StorageV1().CSIDrivers().Create(c.t.Context(), &storagev1.CSIDriver{ObjectMeta: metav1.ObjectMeta{Name: "ebs.csi.aws.com"}}, metav1.CreateOptions{})
+	c.check(err)
+	c.wantClaim("with a default class", values, true)
+	c.wantClaim("with a bucket", values+"autoscaler.config.state=s3://b", false)
+}
+
+func checkPatchesOfTheAutoscaler(c *cluster) {
+	const (
+		takeOver = `{"metadata":{"annotations":{"fleet.lucy.sh/taken-over":"true"}},"spec":{"limits":{"fleet.lucy.sh/taken-over":"-1"}}}`
+		adopt    = `{"metadata":{"labels":{"fleet.lucy.sh/provisioned":"a"},` +
+			`"annotations":{"karpenter.sh/do-not-disrupt":"true","fleet.lucy.sh/taken-over":"true","fleet.lucy.sh/request":"{}"}}}`
+		giveBack = `{"metadata":{"labels":{"fleet.lucy.sh/provisioned":null,"fleet.lucy.sh/machine":null},` +
+			`"annotations":{"karpenter.sh/do-not-disrupt":null,"fleet.lucy.sh/cordoned-by-reclaim":null}},"spec":{"unschedulable":null}}`
+	)
+	// The first case is a refusal, which shows that the API server has loaded the policy.
+	for _, p := range []struct{ object, patch, refusal string }{
+		{"node/system", adopt, "only nodes and NodeClaims with the label karpenter.sh/nodepool"},
+		{"nodepool/general", takeOver, ""},
+		{"nodepool/unlimited", takeOver, ""},
+		{"nodepool/general", `{"metadata":{"labels":{"fleet.lucy.sh/managed":"false"}}}`, ""},
+		{"nodepool/general", `{"metadata":{"labels":{"fleet.lucy.sh/managed":"true"}}}`, "only to false"},
+		{"nodepool/general", `{"spec":{"limits":{"cpu":2000}}}`, "of a NodePool"},
+		{"nodepool/general", `{"spec":{"limits":null}}`, "of a NodePool"},
+		{"nodepool/general", `{"spec":{"template":{"spec":{"expireAfter":"1h"}}}}`, "of a NodePool"},
+		{"nodeclaim/general-1", adopt, ""},
+		{"nodeclaim/general-1", `{"metadata":{"finalizers":null}}`, "of a node or NodeClaim"},
+		{"node/cordoned", adopt, ""},
+		{"node/cordoned", `{"metadata":{"labels":{"team":"blue"}}}`, "of a node or NodeClaim"},
+		{"node/cordoned", giveBack, "uncordon only those"},
+		{"node/draining", giveBack, ""},
+		{"node/draining", `[{"op":"remove","path":"/spec/taints/0"}]`, ""},
+		{"node/draining", `{"spec":{"taints":null}}`, "remove only those of fleet.lucy.sh"},
+		{"node/draining", `[{"op":"add","path":"/spec/taints/-","value":{"key":"fleet.lucy.sh/new","effect":"NoExecute"}}]`, "may add no taint"},
+	} {
+		kind := "merge"
+		if strings.HasPrefix(p.patch, "[") {
+			kind = "json"
+		}
+		c.until(p.object+" "+p.patch, func(context.Context) string {
+			err := c.kubectl("patch", p.object, "--type", kind, "-p", p.patch, "--dry-run=server", "--as", "system:serviceaccount:"+system+":drover-autoscaler")
+			if (err == nil) != (p.refusal == "") || !strings.Contains(message(err), p.refusal) {
+				return fmt.Sprintf("got error %v, want %q", err, p.refusal)
+			}
+			return ""
+		})
+	}
+}
