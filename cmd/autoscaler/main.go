@@ -9,7 +9,9 @@ import (
 
 	"github.com/go-logr/logr"
 	"github.com/spf13/cobra"
-	_ "gocloud.dev/blob/s3blob"                // s3:// URLs of the state
+	_ "gocloud.dev/blob/azureblob"             // azblob:// URLs of the state
+	_ "gocloud.dev/blob/gcsblob"               // gs://
+	_ "gocloud.dev/blob/s3blob"                // s3://
 	_ "golang.org/x/crypto/x509roots/fallback" // the image has no certificate authorities
 	"k8s.io/klog/v2"
 

@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"io/fs"
 	"iter"
+	"net"
+	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -20,6 +22,7 @@ import (
 	_ "gocloud.dev/blob/fileblob" // file:// URLs
 	_ "gocloud.dev/blob/memblob"  // mem:// URLs, for tests
 	"gocloud.dev/gcerrors"
+	"google.golang.org/api/googleapi"
 )
 
 // ErrExists is wrapped by the error of Create if the object exists with other content.
@@ -108,7 +111,15 @@ func (b *Bucket) Read(ctx context.Context, key string) (data []byte, exists bool
 	return data, true, nil
 }
 
+// isMissing reports whether an object does not exist. The drivers also report a refusal of Google Cloud Storage as NotFound, and a failed lookup
+// of Azure's host. Neither says anything about the object.
 func isMissing(err error) bool {
+	if answer, is := errors.AsType[*googleapi.Error](err); is && answer.Code == http.StatusForbidden {
+		return false
+	}
+	if errors.As(err, new(*net.DNSError)) {
+		return false
+	}
 	return errors.Is(err, fs.ErrNotExist) || gcerrors.Code(err) == gcerrors.NotFound
 }
 
@@ -118,14 +129,13 @@ func (b *Bucket) Exists(ctx context.Context, key string) (found bool, err error)
 	defer cancel()
 	if b.directory != nil {
 		_, err = os.Stat(b.directory.path(b.prefix + key))
-		found = err == nil
 	} else {
-		found, err = b.bucket.Exists(ctx, b.prefix+key)
+		_, err = b.bucket.Attributes(ctx, b.prefix+key)
 	}
 	if err != nil && !isMissing(err) {
 		return false, fmt.Errorf("looking for object %s: %w", b.prefix+key, err)
 	}
-	return found, nil
+	return err == nil, nil
 }
 
 // Delete deletes an object. It is not an error if there is none.
