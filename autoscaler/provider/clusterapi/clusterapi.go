@@ -8,14 +8,14 @@ package clusterapi
 //
 // +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=machines,verbs=get;list;watch;create;delete
 // +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=machinedeployments;machinepools,verbs=list;watch
-// +kubebuilder:rbac:groups=infrastructure.cluster.x-k8s.io;bootstrap.cluster.x-k8s.io,resources=*,verbs=get;create;delete
+// +kubebuilder:rbac:groups=infrastructure.cluster.x-k8s.io;bootstrap.cluster.x-k8s.io,resources=*,verbs=get;list;create;delete
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
+	"sync"
 
 	"github.com/go-logr/logr"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -47,11 +47,19 @@ type kind struct {
 	// sources are the MachineDeployments and MachinePools with the label of an offering.
 	factory dynamicinformer.DynamicSharedInformerFactory
 	sources []cache.SharedIndexInformer
+	// creating is locked for reading while parts wait for their Machine, and for writing while a sweep deletes a part.
+	creating   sync.RWMutex
+	sweepClock clock.Clock
+	log        logr.Logger
 }
 
 // New returns the provider of a configuration.
 func New(config *configv1alpha1.ClusterAPIProvider, log logr.Logger) (provider.Interface, error) {
-	k := &kind{clusters: map[string]configv1alpha1.ClusterAPICluster{}}
+	return newProvider(config, clock.RealClock{}, log)
+}
+
+func newProvider(config *configv1alpha1.ClusterAPIProvider, sweepClock clock.Clock, log logr.Logger) (provider.Interface, error) {
+	k := &kind{clusters: map[string]configv1alpha1.ClusterAPICluster{}, sweepClock: sweepClock, log: log}
 	namespaces := map[string]string{}
 	for _, c := range config.Clusters {
 		k.clusters[c.ID], namespaces[c.ID] = c, c.Namespace
@@ -74,7 +82,10 @@ func New(config *configv1alpha1.ClusterAPIProvider, log logr.Logger) (provider.I
 // Run implements objects.Kind.
 func (k *kind) Run(ctx context.Context, changed func()) {
 	k.factory.Start(ctx.Done())
+	var sweeps sync.WaitGroup
+	sweeps.Go(func() { k.runSweeps(ctx) })
 	k.catalogue.Run(ctx, changed)
+	sweeps.Wait()
 	k.factory.Shutdown()
 }
 
@@ -117,6 +128,8 @@ func (k *kind) Create(ctx context.Context, request provider.Request, meta metav1
 		return apierrors.NewBadRequest(err.Error())
 	}
 	machine := machineOf(source, request, meta)
+	k.creating.RLock()
+	defer k.creating.RUnlock()
 	for _, t := range templates {
 		if err := k.clone(ctx, t, machine); err != nil {
 			return err
@@ -152,36 +165,6 @@ func (k *kind) resource(of schema.GroupKind, namespace string) (dynamic.Resource
 		return nil, err
 	}
 	return k.client.Resource(mapping.Resource).Namespace(namespace), nil
-}
-
-// Deleted implements objects.Kind. Cluster API deletes all objects that a Machine refers to. If there is no Machine, an
-// interrupted call of Create may have left some.
-func (k *kind) Deleted(ctx context.Context, ref provider.Ref, machine *unstructured.Unstructured) (string, error) {
-	if machine != nil {
-		return "", nil
-	}
-	sources, err := k.sourcesOf(ref.Cluster)
-	if err != nil {
-		return "", err
-	}
-	done := map[schema.GroupKind]bool{}
-	for _, source := range slices.Concat(slices.Collect(maps.Values(sources))...) {
-		templates, _ := templatesOf(source) // nothing was created from invalid templates
-		for _, t := range templates {
-			if done[t.made()] {
-				continue
-			}
-			done[t.made()] = true
-			made, err := k.resource(t.made(), k.clusters[ref.Cluster].Namespace)
-			if err == nil {
-				err = made.Delete(ctx, ref.ID, metav1.DeleteOptions{})
-			}
-			if err != nil && !apierrors.IsNotFound(err) && !meta.IsNoMatchError(err) {
-				return "", fmt.Errorf("deleting %s %s: %w", t.made().Kind, ref.ID, err)
-			}
-		}
-	}
-	return "", nil
 }
 
 // Status implements objects.Kind.

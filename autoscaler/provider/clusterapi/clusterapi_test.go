@@ -48,9 +48,13 @@ offerings:
 		return machines.AddCluster(ctx, kubeconfig, kubeconfig, metav1.NamespaceDefault, "east-1", offerings[:1])
 	},
 	New: func(kubeconfig, offerings string) (provider.Interface, error) {
-		return New(&configv1alpha1.ClusterAPIProvider{Kubeconfig: kubeconfig, OfferingsFile: offerings,
-			Clusters: []configv1alpha1.ClusterAPICluster{{ID: objectstest.Cluster, Namespace: metav1.NamespaceDefault, Name: "east-1"}}}, logr.Discard())
+		return New(configOf(kubeconfig, offerings), logr.Discard())
 	},
+}
+
+func configOf(kubeconfig, offerings string) *configv1alpha1.ClusterAPIProvider {
+	return &configv1alpha1.ClusterAPIProvider{Kubeconfig: kubeconfig, OfferingsFile: offerings,
+		Clusters: []configv1alpha1.ClusterAPICluster{{ID: objectstest.Cluster, Namespace: metav1.NamespaceDefault, Name: "east-1"}}}
 }
 
 func TestMain(m *testing.M) { os.Exit(env.Run(m)) }

@@ -13,6 +13,7 @@ rules:
   - create
   - delete
   - get
+  - list
 - apiGroups:
   - cluster.x-k8s.io
   resources:
