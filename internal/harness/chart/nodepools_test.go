@@ -72,7 +72,14 @@ func TestReleaseWithNodePools(t *testing.T) {
 	const off = fileMode + "karpenter.fence=false"
 	c.refuses(off, "must be true while NodePool general is taken over")
 	c.check(c.kubectl("annotate", "nodepool", "general", "fleet.lucy.sh/taken-over-"))
+	// An installation before Kubernetes 1.36 has this annotation.
+	c.check(c.kubectl("annotate", "-n", system, "deployment/drover-manager", "drover.sh/serves-kube-scheduler=true"))
 	c.helm("upgrade", "drover", Dir, "--set", off)
+	config, err := c.clients.CoreV1().ConfigMaps(system).Get(t.Context(), "drover-manager-config", metav1.GetOptions{})
+	c.check(err)
+	if text := config.Data["manager.yaml"]; !strings.Contains(text, "default-scheduler") {
+		t.Errorf("after an upgrade of the cluster, the manager does not serve kube-scheduler any more:\n%s", text)
+	}
 }
 
 func checkChoiceOfVolume(c *cluster, values string) {

@@ -34,8 +34,8 @@ clusters get theirs from the autoscaler's cluster. */}}
 {{- $_ := set $config "sharding" (dict "enabled" $values.manager.sharded) -}}
 {{- if include "drover.nodePools" $root -}}
 {{- $_ := set $config.backstop "schedulerNames" list -}}{{/* all schedulers, as for Karpenter */}}
-{{- else if include "drover.schedulerTooNew" $root -}}
-{{- $_ := set $config.backstop "schedulerNames" (list "default-scheduler") -}}
+{{- else if include "drover.servesKubeScheduler" $root -}}
+{{- $_ := set $config.backstop "schedulerNames" (list "default-scheduler" "drover-scheduler") -}}
 {{- end -}}
 {{- end -}}
 {{- if eq $name "autoscaler" -}}

@@ -16,6 +16,13 @@ have are read with dig: after `helm upgrade --reuse-values` they are missing. */
 {{- if and (include "drover.before136" .) (not .Values.scheduler.allowVersionSkew) }}true{{ end -}}
 {{- end -}}
 
+{{/* drover.servesKubeScheduler returns whether Drover serves the pods of kube-scheduler because the cluster is, or was, too old for
+drover-scheduler. An annotation remembers that, so that these pods still get nodes after an upgrade of the cluster. */}}
+{{- define "drover.servesKubeScheduler" -}}
+{{- $before := dig "metadata" "annotations" "drover.sh/serves-kube-scheduler" "" (lookup "apps/v1" "Deployment" .Values.namespace "drover-manager") -}}
+{{- if and (or $before (include "drover.schedulerTooNew" .)) (not (include "drover.nodePools" .)) (not (include "drover.fence" .)) }}true{{ end -}}
+{{- end -}}
+
 {{/* drover.installs returns whether a component, such as "scheduler", is installed. */}}
 {{- define "drover.installs" -}}
 {{- $root := index . 0 -}}

@@ -53,6 +53,9 @@
 {{- $_ := set $container "args" (append $container.args (print "--dispatcher=" $.Values.clusterID)) }}
 {{- end }}
 {{- end }}
+{{- if and (eq $name "manager") (include "drover.servesKubeScheduler" $) }}
+{{- $_ := set $workload.metadata "annotations" (dict "drover.sh/serves-kube-scheduler" "true") }}
+{{- end }}
 {{- if and (eq $name "manager") $.Values.kueue.dispatcher }}
 {{- $_ := set $container "volumeMounts" (append $container.volumeMounts (dict "name" "dispatcher-tls" "mountPath" "/etc/drover-dispatcher-tls" "readOnly" true)) }}
 {{- $_ := set $template.spec "volumes" (append $template.spec.volumes (dict "name" "dispatcher-tls" "secret" (dict "secretName" "drover-dispatcher-tls"))) }}
