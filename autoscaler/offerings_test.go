@@ -89,14 +89,14 @@ func TestAWrongOfferingCausesFewLaunches(t *testing.T) {
 	w.demand("east", cpuNeed(15, 1))
 	for range 60 {
 		w.advance(time.Minute)
-		if n := len(w.cloud.Machines()); n != 2 {
-			t.Fatalf("there are %d machines, want %d", n, 2)
+		if n := len(w.cloud.Machines()); n > 2 {
+			t.Fatalf("there are %d machines, want at most 2", n)
 		}
 	}
 	if v := w.feed("east").Verdicts[0]; v.Short != 1 || !strings.Contains(v.Reason, "has 14") {
 		t.Errorf("the verdict is %v", v)
 	}
-	if n := len(w.cloud.Launched()); n > 20 {
+	if n := len(w.cloud.Launched()); n != 2 {
 		t.Errorf("launched %d machines in an hour", n)
 	}
 }

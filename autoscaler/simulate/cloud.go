@@ -15,6 +15,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/hidden"
 	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/internal/aliases"
 )
 
 // cloud is the provider. Its machines become Nodes of the clusters.
@@ -122,7 +123,7 @@ func (cl *cloud) register(m *machine, b *NodeBehaviour) {
 	c := cl.clusters[m.Cluster]
 	n := &node{machine: m.ID, offering: m.Offering, behaviour: b, Node: &corev1.Node{
 		ObjectMeta: metav1.ObjectMeta{Name: m.ID,
-			Labels: labels.Merge(m.Labels, labels.Set{fleetv1alpha1.LabelProvisioned: m.ID, fleetv1alpha1.LabelMachine: m.ID})},
+			Labels: labels.Merge(aliases.Add(m.Labels), labels.Set{fleetv1alpha1.LabelProvisioned: m.ID, fleetv1alpha1.LabelMachine: m.ID})},
 		Spec:   corev1.NodeSpec{Taints: slices.Concat(m.Taints, b.StartupTaints), ProviderID: "simulated://" + m.ID},
 		Status: corev1.NodeStatus{Allocatable: m.Allocatable.List()},
 	}}

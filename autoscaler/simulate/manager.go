@@ -3,6 +3,7 @@ package simulate
 import (
 	"maps"
 	"slices"
+	"time"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
@@ -19,6 +20,8 @@ type manager struct {
 	c *cluster
 	// upcoming has the machines on their way, by ID.
 	upcoming map[string]*fleetv1alpha1.UpcomingNode
+	// deadlines has their startup deadlines.
+	deadlines map[string]time.Time
 	// changed has the nodes of machines that may have news for the autoscaler.
 	changed map[string]*node
 	// heard: the autoscaler has received a roll-up since its start. sequence and sent describe the last one.
@@ -48,6 +51,10 @@ func (m *manager) receive(feed *fleetpb.FeedState) {
 	m.c.marks.marker.Receive(retirewire.MachinesFromProto(feed))
 	before := m.upcoming
 	m.upcoming = map[string]*fleetv1alpha1.UpcomingNode{}
+	m.deadlines = map[string]time.Time{}
+	for _, row := range feed.GetMachines() {
+		m.deadlines[row.GetId()] = row.GetStartupDeadline().AsTime()
+	}
 	// Without the offerings and verdicts, which would be parsed for nothing.
 	for _, un := range rollup.UpcomingNodesOf(&fleetpb.FeedState{Machines: feed.GetMachines(), Shapes: feed.GetShapes()}) {
 		m.upcoming[un.Name] = un
@@ -70,7 +77,10 @@ func (m *manager) observe() (news []autoscaler.Observation) {
 	for _, name := range slices.Sorted(maps.Keys(m.changed)) {
 		n := m.changed[name]
 		whole := m.c.withDevices(n)
-		if un := m.upcoming[n.machine]; un != nil && rollup.UnusableFor(whole, &un.Spec, m.c.now()) > 0 {
+		if un := m.upcoming[n.machine]; un != nil && rollup.StartingFor(whole, &un.Spec, m.deadlines[n.machine], m.c.now()) > 0 {
+			if un.Status.Phase == fleetv1alpha1.UpcomingNodeLaunched {
+				news = append(news, autoscaler.Observation{ID: n.machine, State: autoscaler.ObservedRegistered, NodeName: n.Name})
+			}
 			continue
 		}
 		delete(m.changed, name)

@@ -2,6 +2,7 @@ package rollup
 
 import (
 	"maps"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -12,6 +13,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/controllers/rollup/internal/connection"
+	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/internal/retire"
 )
 
@@ -80,3 +83,51 @@ type clockAhead struct {
 }
 
 func (c *clockAhead) Now() time.Time { return time.Now().Add(time.Duration(c.by.Load())) }
+
+func TestANodeIsTakenOverWithItsPodsAndGivenBack(t *testing.T) {
+	c := api(t)
+	autoscaler, conn := newFakeAutoscaler(t)
+	n, pod := builders.Node("old").ProviderID("fake://m-old").Label("disk", "ssd").Ready().Obj(), replica("web", "old").Obj()
+	create(t, c, n, managed(1), pod, replica("elsewhere", "node-01").Obj())
+	startManager(t, conn, testConfig())
+	expect := func(demand, cost int32) {
+		t.Helper()
+		eventually(t, func() error {
+			var pods int32
+			for _, need := range autoscaler.lastRollup().GetNeeds() {
+				pods += need.Count
+			}
+			var now corev1.Pod
+			err := c.Get(t.Context(), client.ObjectKeyFromObject(pod), &now)
+			return is(err == nil && pods == demand && retire.DeletionCost(&now) == cost, "%d pods in the roll-up; the pod has %v; %v", pods, now.Annotations, err)
+		})
+	}
+	patch := func(text string) {
+		t.Helper()
+		if err := c.Patch(t.Context(), n, client.RawPatch(types.MergePatchType, []byte(text))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	autoscaler.sendState(&fleetpb.FeedState{})
+	expect(1, 0)
+
+	patch(`{"metadata":{"labels":{"fleet.lucy.sh/provisioned":"true"}}}`)
+	expect(2, 0)
+	autoscaler.sendState(&fleetpb.FeedState{Shapes: shapes(), Machines: []*fleetpb.UpcomingMachine{machineAt("m-old", "Launched")},
+		Retiring: []*fleetpb.RetiringMachine{{Id: "m-old", SavingPerHour: 1}}})
+	wantReported(t, autoscaler, "m-old", connection.Ready)
+	autoscaler.set(func(a *fakeAutoscaler) {
+		if !slices.ContainsFunc(a.reports, func(o *fleetpb.MachineObservation) bool { return o.Labels["disk"] == "ssd" }) {
+			t.Errorf("no report has the node's labels: %v", a.reports)
+		}
+	})
+	expect(2, -50_000)
+
+	patch(`{"metadata":{"labels":null,"annotations":null},"spec":{"taints":null}}`) // the feed is behind
+	expect(1, 0)
+	autoscaler.sendState(&fleetpb.FeedState{Shapes: shapes(), Machines: []*fleetpb.UpcomingMachine{machineAt("m-next", "Launched")}})
+	wantUpcoming(t, c, "m-next=Launched")
+	if now := node(t, c, "old"); now.ResourceVersion != n.ResourceVersion || autoscaler.hasReported("m-old", connection.Gone) {
+		t.Errorf("the node has %v and %v, and was reported %v", now.Labels, now.Spec.Taints, autoscaler.reported("m-old"))
+	}
+}

@@ -132,5 +132,10 @@ func UpcomingNodesOf(msg *fleetpb.FeedState) (nodes []*fleetv1alpha1.UpcomingNod
 // UnusableFor returns how much longer the startup of a Ready node may take; 0 if it is done. It is not done while the node has startup
 // taints, which are all that are not in spec, or while devices in spec are not allocatable.
 func UnusableFor(node *corev1.Node, spec *fleetv1alpha1.UpcomingNodeSpec, now time.Time) time.Duration {
-	return mirrors.UnusableFor(node, spec, now)
+	return StartingFor(node, spec, now, now)
+}
+
+// StartingFor is UnusableFor for a machine with a startup deadline in the feed.
+func StartingFor(node *corev1.Node, spec *fleetv1alpha1.UpcomingNodeSpec, deadline, now time.Time) time.Duration {
+	return mirrors.UnusableFor(node, spec, deadline, now)
 }

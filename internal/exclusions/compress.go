@@ -27,7 +27,11 @@ func compress(t *templates, rejected []bool) (out []capacity.Exclusion) {
 	for i, node := range t.nodes {
 		all[i] = verdict{template: node, rejected: rejected[i]}
 	}
-	for _, set := range slices.Concat(wholeDomains(all, t.domainKeys), otherTypes(all)) {
+	general := wholeDomains(all, t.domainKeys)
+	if !t.partial { // else the filters have not seen all other types
+		general = append(general, otherTypes(all)...)
+	}
+	for _, set := range general {
 		out = append(out, capacity.Exclusion{Requirements: set})
 	}
 	byRequirements := map[string]int{} // indexes of out

@@ -91,3 +91,24 @@ func BenchmarkAsk(b *testing.B) {
 		r.asker.Ask(b.Context(), state, pod)
 	}
 }
+
+func TestOfferingsOfASummaryAreNotExcludedUnseen(t *testing.T) {
+	offered := catalogue(10, "m7i")
+	offered[9].Spec.Summarizes = 500
+	all := templatesOf(offered)
+	var rejected []bool
+	for _, node := range all.nodes {
+		rejected = append(rejected, node.labels()[instanceType] != "m7i-000")
+	}
+	if got := compress(all, rejected); len(got) != 1 || len(got[0].Offerings) != 8 {
+		t.Errorf("got %v, want the names of the 8 rejected offerings", got)
+	}
+}
+
+func TestAnAliasOfTheZoneIsNoDomainOfItsOwn(t *testing.T) {
+	const alias = "topology.ebs.csi.aws.com/zone"
+	all := templatesOf([]*fleetv1alpha1.AvailableCapacity{offering("m7i", "4", "a", "b").Requires(alias, capacity.OperatorIn, "a", "b").Obj()})
+	if len(all.nodes) != 2 || all.nodes[1].labels()[alias] != "b" {
+		t.Errorf("%d templates, the second with %v", len(all.nodes), all.nodes[1].labels())
+	}
+}

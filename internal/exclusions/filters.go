@@ -122,6 +122,9 @@ func (f *filters) ask(
 			refused[i] = refused[i] || rejected[i]
 		}
 	}
+	if t.partial { // the filters may accept an offering that they have not seen
+		ignored, reasons = nil, nil
+	}
 	if leavesNone(refused) {
 		return &demand.Answer{Warning: warning(reasons)}
 	}

@@ -16,6 +16,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/aliases"
 )
 
 // AnnotationOffering marks a template node. It has the name of the offering.
@@ -30,6 +31,8 @@ type templates struct {
 	nodes []template
 	// domainKeys are the labels of domains, those with the fewest values first.
 	domainKeys []string
+	// partial: some offerings are only known by a summary, which describes no real node.
+	partial bool
 }
 
 // template is a node that could be launched.
@@ -42,7 +45,7 @@ func (t template) labels() map[string]string { return t.info.Node().Labels }
 
 // suits reports whether the node meets the rules of a profile that concern only the node itself.
 func (t template) suits(p *capacity.Profile) bool {
-	return p.MatchesLabels(t.labels()) && capacity.Tolerates(p.Tolerations, t.offering.Taints) && len(p.Resources.Lacking(t.offering.Allocatable)) == 0
+	return p.MatchesLabels(t.labels()) && capacity.Tolerates(p.Tolerations, t.offering.Taints) && len(p.Resources.Lacking(t.offering.Room())) == 0
 }
 
 // templatesOf returns nil if there are no offerings.
@@ -53,6 +56,11 @@ func templatesOf(offered []*fleetv1alpha1.AvailableCapacity) *templates {
 	t, values := &templates{}, map[string]int{}
 	for _, ac := range slices.SortedFunc(slices.Values(offered), func(a, b *fleetv1alpha1.AvailableCapacity) int { return cmp.Compare(a.Name, b.Name) }) {
 		offering := capacity.TemplateOf(ac)
+		if offering.Summary {
+			t.partial = true
+			continue
+		}
+		offering.Requirements = withoutAliases(offering.Requirements)
 		for i, domain := range domainsOf(&offering, max(minTemplates, maxTemplates/len(offered))) {
 			info := framework.NewNodeInfo()
 			info.SetNode(nodeOf(&offering, fmt.Sprint("template-", ac.Name, "-", i), domain))
@@ -66,6 +74,15 @@ func templatesOf(offered []*fleetv1alpha1.AvailableCapacity) *templates {
 	}
 	t.domainKeys = slices.SortedFunc(maps.Keys(values), func(a, b string) int { return cmp.Or(values[a]-values[b], strings.Compare(a, b)) })
 	return t
+}
+
+// withoutAliases removes the labels that repeat another one. They are no domains of their own.
+func withoutAliases(all []capacity.Requirement) []capacity.Requirement {
+	return slices.DeleteFunc(slices.Clone(all), func(r capacity.Requirement) bool {
+		return slices.ContainsFunc(all, func(other capacity.Requirement) bool {
+			return other.Key != r.Key && other.Key == aliases.Standard(r.Key) && slices.Equal(other.Values, r.Values)
+		})
+	})
 }
 
 // isDomain reports whether a requirement of an offering lists the values of a label of its domains.
@@ -97,7 +114,7 @@ const defaultPods = 110
 
 // nodeOf returns a Ready node without pods.
 func nodeOf(offering *capacity.Template, name string, domain labels.Set) *corev1.Node {
-	all := labels.Merge(offering.Labels, domain)
+	all := aliases.Add(labels.Merge(offering.Labels, domain))
 	all[corev1.LabelHostname], all[fleetv1alpha1.LabelProvisioned], all[fleetv1alpha1.LabelMachine] = name, name, name
 	allocatable := corev1.ResourceList{corev1.ResourcePods: *resource.NewQuantity(defaultPods, resource.DecimalSI)}
 	maps.Copy(allocatable, offering.Allocatable.List())

@@ -23,6 +23,8 @@ type Cost struct {
 	// PerHour includes the machines on their way.
 	PerHour      float64 `json:"perHour"`
 	BoundPerHour float64 `json:"boundPerHour"`
+	// NoBound: the catalogue has summaries, so BoundPerHour is not known.
+	NoBound bool `json:"noBound,omitempty"`
 	// Unpriced is the number of machines whose offering was not found. PerHour lacks them.
 	Unpriced int `json:"unpriced,omitempty"`
 }
@@ -43,7 +45,7 @@ func (c catalogue) priceOf(machine string, nodeLabels map[string]string) (price 
 		ofType := slices.ContainsFunc(o.Spec.Requirements, func(r fleetv1alpha1.NodeSelectorRequirement) bool {
 			return r.Key == corev1.LabelInstanceTypeStable && slices.Contains(r.Values, nodeLabels[r.Key])
 		})
-		if ofType && labels.ValidatedSetSelector(o.Spec.NodeTemplate.Labels).Matches(labels.Set(nodeLabels)) {
+		if ofType && o.Spec.Summarizes == 0 && labels.ValidatedSetSelector(o.Spec.NodeTemplate.Labels).Matches(labels.Set(nodeLabels)) {
 			prices = append(prices, o.Spec.Cost)
 		}
 	}
@@ -78,7 +80,10 @@ func costOf(o *objects, needs []capacity.Need) *Cost {
 			machines[machine] = node.Labels
 		}
 	}
-	cost := &Cost{BoundPerHour: round(offerings.bound(needs))}
+	cost := &Cost{NoBound: slices.ContainsFunc(offerings, func(o *fleetv1alpha1.AvailableCapacity) bool { return o.Spec.Summarizes > 0 })}
+	if !cost.NoBound {
+		cost.BoundPerHour = round(offerings.bound(needs))
+	}
 	for machine, nodeLabels := range machines {
 		price, known := offerings.priceOf(machine, nodeLabels)
 		if cost.PerHour += price; !known {
@@ -111,7 +116,9 @@ func printCost(out io.Writer, cost *Cost, evictions map[string]int) {
 		if cost.Unpriced > 0 {
 			text += ", and " + count(cost.Unpriced, "machine", "machines") + " without a known price"
 		}
-		text += "; the lower bound for the pods is " + money.Format(cost.BoundPerHour)
+		if !cost.NoBound {
+			text += "; the lower bound for the pods is " + money.Format(cost.BoundPerHour)
+		}
 	}
 	fmt.Fprintf(out, "Cost: %s\n", text)
 	var causes []string

@@ -99,7 +99,8 @@ func closeFor(check string, w *Workload, a *assessment, world World) {
 	for _, h := range a.hints {
 		if (!a.declined || topologyKey(a.lacking) != "") && slices.ContainsFunc(a.lacking, func(set *PodSet) bool {
 			pods, _ := h.node().Fits(set.onHint())
-			return pods > 0 && meets(&h.Template, &set.Profile)
+			// A summary also has offerings that the gang cannot use.
+			return pods > 0 && !h.Template.Summary && meets(&h.Template, &set.Profile)
 		}) {
 			world.collected[h.Name] = true
 		}

@@ -47,6 +47,13 @@ func ofType(t string) func(*Hint) {
 	return func(h *Hint) { h.Template.Labels = map[string]string{"type": t} }
 }
 
+func summaryOf(types ...string) func(*Hint) {
+	return func(h *Hint) {
+		h.stock, h.Template.Summary, h.Template.Labels = fleetv1alpha1.StockUnknown, true, nil
+		h.Template.Requirements = []capacity.Requirement{{Key: "type", Operator: capacity.OperatorIn, Values: types}}
+	}
+}
+
 func pods(name string, count int32, gpus int64, change ...func(*PodSet)) PodSet {
 	s := PodSet{
 		Name: name, Count: count, Flavor: "gpu-h100", Selected: true, Concerned: true, Pinned: map[string]string{"type": "h100"},
@@ -96,6 +103,20 @@ func TestDecide(t *testing.T) {
 			w: workload(pods("main", 64, 8)), hints: []Hint{gpuHint("a", 64)},
 			state: kueue.CheckStateReady, reason: ReasonCapacityPromised, take: map[string]int32{"a": 64},
 			message: []string{"64 × a (High)"},
+		},
+		"a summary with the flavor's label launches first": {
+			w: workload(pods("main", 64, 8)), hints: []Hint{gpuHint("a", 1000, summaryOf("a100", "h100"))},
+			state: kueue.CheckStatePending, reason: ReasonProvisioning,
+		},
+		"a summary without the flavor's label does not match": {
+			w: workload(pods("main", 64, 8)), hints: []Hint{gpuHint("a", 1000, summaryOf("a100", "l4"))},
+			state: kueue.CheckStatePending, reason: ReasonNoOffering,
+		},
+		"storage that an offering does not state may fit": {
+			w: workload(pods("main", 1, 8, func(s *PodSet) {
+				s.Own[corev1.ResourceEphemeralStorage], s.Profile.Resources[corev1.ResourceEphemeralStorage] = 1<<30, 1<<30
+			})), hints: []Hint{gpuHint("a", 1)},
+			state: kueue.CheckStateReady, take: map[string]int32{"a": 1},
 		},
 		"one node short": {
 			w: workload(pods("main", 64, 8)), hints: []Hint{gpuHint("a", 32, only("Medium"))},

@@ -135,7 +135,7 @@ func (l *Ledger) Observe(hints []Hint, upcoming []fleetv1alpha1.UpcomingNode) (g
 		if l.launched == nil || l.launched[u.Name] {
 			continue
 		}
-		if i := slices.IndexFunc(hints, func(h Hint) bool { return h.Template.Yields(u.Spec.Labels) }); i >= 0 {
+		if i := slices.IndexFunc(hints, func(h Hint) bool { return !h.Template.Summary && h.Template.Yields(u.Spec.Labels) }); i >= 0 {
 			l.hints[hints[i].Name].coming++
 		}
 	}

@@ -65,8 +65,8 @@ func setAtLaunch(o *provider.Offering, key string) bool {
 		slices.ContainsFunc(o.Domains, func(d capacity.Domain) bool { return d.Labels[key] != "" })
 }
 
-// resources returns the amounts that differ from the offering. An amount of the last correction changes only if the newest nodes all have
-// more, or all have less, and then to the nearest of theirs.
+// resources returns the amounts that differ from the offering. The newest nodes all have to have more, or all less, and then the nearest of
+// their amounts counts. So one node can end a correction downwards, but it never lowers an amount.
 func (s samples) resources(o *provider.Offering, last capacity.Resources) (out capacity.Resources) {
 	names, reported := sets.KeySet(last), make([]capacity.Resources, len(s))
 	for i, m := range s {
@@ -91,7 +91,7 @@ func (s samples) resources(o *provider.Offering, last capacity.Resources) (out c
 			amount = promised
 		}
 		if len(newest) == requiredNodes {
-			amount = min(max(amount, slices.Min(newest)), slices.Max(newest))
+			amount = min(max(amount, promised, slices.Min(newest)), slices.Max(newest))
 		}
 		if amount != promised && (stated || amount > 0) && len(out) < maxNodeResources {
 			put(&out, name, amount)

@@ -133,8 +133,9 @@ func (s *machines) become(now time.Time, m *machine, offering string) {
 	m.Offering, m.Labels, m.Cost = offering, labels, costIn(&o.Offering, m.Domain)
 	m.Allocatable = withoutUnrequested(o.Allocatable, o, func(name corev1.ResourceName) bool { return m.Allocatable[name] > 0 })
 	if m.inFlight() {
-		m.Learned = nil // it is from nodes of the other offering
+		m.Learned, m.NodeLabels = nil, s.corrections.labelsIn(m.pool()) // they were from nodes of the other offering
 	}
+	m.allLabels = nil
 	s.add(m)
 	s.updated(now)
 }

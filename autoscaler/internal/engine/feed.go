@@ -37,7 +37,7 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 	for i := range summaries {
 		f.addSummary(&summaries[i])
 	}
-	f.addMachines(c.machines.sorted(), implied.KeysOf(c.demand.last.Needs, c.demand.last.Daemons))
+	f.addMachines(c.machines, implied.KeysOf(c.demand.last.Needs, c.demand.last.Daemons))
 	for _, r := range c.reclaims.all {
 		draining, free := c.reclaims.candidates(now, r)
 		row := &fleetpb.Reclaim{Id: r.ID, Reason: r.Reason, Count: int32(len(draining)), Below: r.below(), Cause: string(r.Cause), Forced: r.Forced,
@@ -174,15 +174,16 @@ var phases = map[MachineState]fleetv1alpha1.UpcomingNodePhase{
 }
 
 // addMachines adds the machines on their way, and those that have failed recently.
-func (f feed) addMachines(machines []*machine, keys implied.Keys) {
+func (f feed) addMachines(s *machines, keys implied.Keys) {
 	var failed []*machine
-	for _, m := range machines {
+	slowest := slowestStarts(s.sorted())
+	for _, m := range s.sorted() {
 		if m.State == Terminating {
 			f.out.Terminating = append(f.out.Terminating, m.ID)
 		} else if m.State == Failed {
 			failed = append(failed, m)
 		} else if _, shown := phases[m.State]; shown {
-			f.addMachine(m, keys)
+			f.addMachine(m, keys).StartupDeadline = startupDeadline(m, s.late.limit(s.scope, m, slowest))
 		}
 	}
 	slices.SortStableFunc(failed, func(a, b *machine) int { return b.Since.Compare(a.Since) })
@@ -191,7 +192,19 @@ func (f feed) addMachines(machines []*machine, keys implied.Keys) {
 	}
 }
 
-func (f feed) addMachine(m *machine, keys implied.Keys) {
+// startupDeadline returns until when the manager waits for drivers and startup taints: for three quarters of the time that
+// machines.expireStart allows. A taint may be permanent, and a node that runs pods with it must not be terminated as late.
+func startupDeadline(m *machine, limit time.Duration) *timestamppb.Timestamp {
+	switch {
+	case m.adopted():
+		return timestamppb.New(m.RequestedAt.Add(2 * limit * 3 / 4))
+	case m.State == Registered:
+		return timestamppb.New(m.Since.Add(2 * limit * 3 / 4))
+	}
+	return nil
+}
+
+func (f feed) addMachine(m *machine, keys implied.Keys) *fleetpb.UpcomingMachine {
 	node := nodeShape{keys.Node(m.labels()), m.allocatable(), m.Taints}
 	index := f.shapeFor(m.Offering, node)
 	row := &fleetpb.UpcomingMachine{Id: m.ID, Shape: index, Labels: map[string]string{}, Phase: string(phases[m.State]),
@@ -208,4 +221,5 @@ func (f feed) addMachine(m *machine, keys implied.Keys) {
 		}
 	}
 	f.out.Machines = append(f.out.Machines, row)
+	return row
 }

@@ -177,8 +177,6 @@ func (m *machine) labels() map[string]string {
 	switch {
 	case len(m.NodeLabels) == 0:
 		return m.Labels
-	case m.inFlight(): // the launch may still change the request
-		return labels.Merge(m.Labels, m.NodeLabels)
 	case m.allLabels == nil:
 		m.allLabels = labels.Merge(m.Labels, m.NodeLabels)
 	}

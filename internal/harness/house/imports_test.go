@@ -53,7 +53,7 @@ var allowedImports = map[string][]string{
 	"plugins/vnaffinity":                      {"demand", "capacity", "sharding", "api"},
 	"kueue/admission":                         {"demand", "capacity", "sharding", "api", "controllers/sharded", "kueue/internal"},
 	"kueue/dispatcher":                        {"demand", "api", "kueue/admission", "kueue/internal"},
-	"kueue/internal":                          {"demand", "capacity", "sharding", "api", "controllers/sharded"},
+	"kueue/internal":                          {"demand", "capacity", "sharding", "api", "controllers/sharded", "internal/choices"},
 	"kueue/internal/room":                     {"capacity"},
 	"kueue/internal/lag":                      {},
 	"kueue/kueuetest":                         {"internal/harness/kueuemanager"},

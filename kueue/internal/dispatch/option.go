@@ -108,7 +108,7 @@ func (d *Dispatcher) podSets(wl *kueue.Workload, c flavors.Choice, q *queue, poo
 	sets := podsets.Read(wl, c.Assignments, q.Flavors, d.Devices)
 	for i := range sets {
 		set := &sets[i]
-		for _, from := range pools {
+		for _, from := range launchedFor([]room.PodSet{{Profile: set.Profile}}, pools) {
 			if len(set.NodeLabels) == 0 || !hasLabels(from.node.Labels, set.NodeLabels) {
 				continue
 			}
@@ -156,7 +156,7 @@ func (o *option) lack(nodes []fit.Node, available func(*pool) int32) string {
 	for i := range o.sets {
 		set := &o.sets[i]
 		onRoom, onStock, offered, limited := roomFor(nodes, set), int64(0), false, ""
-		for _, from := range o.worker.pools {
+		for _, from := range launchedFor(o.sets, o.worker.pools) {
 			each := roomFor([]fit.Node{from.node}, set)
 			onStock, offered = onStock+each*int64(available(from)), offered || each > 0
 			if each > 0 && from.limited() {

@@ -26,13 +26,13 @@ type placement struct {
 // placements returns the ways to place all pods on the nodes and on as few new machines as possible. stock returns the machines of a pool.
 func placements(sets []room.PodSet, nodes []fit.Node, pools []*pool, stock func(*pool) int32) (out []placement) {
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n fit.Node) bool { return holds(&n, sets) == 0 })
-	pools = slices.DeleteFunc(slices.Clone(pools), func(p *pool) bool { return stock(p) <= 0 || holds(&p.node, sets) == 0 })
+	pools = slices.DeleteFunc(launchedFor(sets, pools), func(p *pool) bool { return stock(p) <= 0 || holds(&p.node, sets) == 0 })
 	if enough(sets, nodes, nil) {
 		if onRoom := room.New(nodes).Place(sets); onRoom.Complete() {
 			return []placement{{nodes: onRoom.Nodes}}
 		}
 	}
-	for _, some := range combinations(sets, pools) {
+	for _, some := range combinations(sets, shortlist(sets, pools, stock)) {
 		if p, ok := place(sets, nodes, some, stock); ok {
 			out = append(out, p)
 		}

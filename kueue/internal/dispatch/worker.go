@@ -82,6 +82,8 @@ type pool struct {
 	start   time.Duration
 	// limit is how many machines the worker may launch, if that is less than the free stock.
 	limit int32
+	// choices are the labels whose value is chosen at the launch.
+	choices []capacity.Requirement
 }
 
 func (p *pool) limited() bool { return p.limit < math.MaxInt32 }
@@ -138,7 +140,9 @@ func (w *worker) read(v *fleetpb.ClusterView) error {
 		if err != nil {
 			return fmt.Errorf("pools[%d]: %w", i, err)
 		}
-		out := &pool{poolName{p.Offering, p.Domain}, node, p.Total, p.StockUnknown, p.Cost, p.ProvisioningTime.AsDuration(), math.MaxInt32}
+		node.Free = capacity.Template{Allocatable: node.Free}.Room()
+		out := &pool{poolName{p.Offering, p.Domain}, node, p.Total, p.StockUnknown, p.Cost, p.ProvisioningTime.AsDuration(), math.MaxInt32,
+			wire.RequirementsFromProto(p.Choices)}
 		if p.Available < p.Free {
 			out.limit = p.Available
 		}

@@ -1911,9 +1911,12 @@ type UpcomingMachine struct {
 	EstimatedReadyTime    *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=estimated_ready_time,json=estimatedReadyTime,proto3" json:"estimated_ready_time,omitempty"`
 	Message               string                 `protobuf:"bytes,9,opt,name=message,proto3" json:"message,omitempty"`
 	// The plan: how many pods of which need, by CapacityNeed.id, the machine is launched for.
-	Plan          map[string]int32 `protobuf:"bytes,10,rep,name=plan,proto3" json:"plan,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Plan map[string]int32 `protobuf:"bytes,10,rep,name=plan,proto3" json:"plan,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	// Until then, a Ready node with other taints than the shape's, or without one of its devices, is still starting. The operator waits at
+	// least five minutes after the node has become Ready.
+	StartupDeadline *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=startup_deadline,json=startupDeadline,proto3" json:"startup_deadline,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *UpcomingMachine) Reset() {
@@ -2012,6 +2015,13 @@ func (x *UpcomingMachine) GetMessage() string {
 func (x *UpcomingMachine) GetPlan() map[string]int32 {
 	if x != nil {
 		return x.Plan
+	}
+	return nil
+}
+
+func (x *UpcomingMachine) GetStartupDeadline() *timestamppb.Timestamp {
+	if x != nil {
+		return x.StartupDeadline
 	}
 	return nil
 }
@@ -2731,7 +2741,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a<\n" +
 	"\x0eResourcesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xcf\x04\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x96\x05\n" +
 	"\x0fUpcomingMachine\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05shape\x18\x02 \x01(\x05R\x05shape\x12K\n" +
@@ -2744,7 +2754,8 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x14estimated_ready_time\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\x12estimatedReadyTime\x12\x18\n" +
 	"\amessage\x18\t \x01(\tR\amessage\x12E\n" +
 	"\x04plan\x18\n" +
-	" \x03(\v21.fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntryR\x04plan\x1a9\n" +
+	" \x03(\v21.fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntryR\x04plan\x12E\n" +
+	"\x10startup_deadline\x18\v \x01(\v2\x1a.google.protobuf.TimestampR\x0fstartupDeadline\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a7\n" +
@@ -2933,23 +2944,24 @@ var file_fleet_v1alpha1_fleet_proto_depIdxs = []int32{
 	46, // 51: fleet.lucy.sh.v1alpha1.UpcomingMachine.provisioning_start_time:type_name -> google.protobuf.Timestamp
 	46, // 52: fleet.lucy.sh.v1alpha1.UpcomingMachine.estimated_ready_time:type_name -> google.protobuf.Timestamp
 	43, // 53: fleet.lucy.sh.v1alpha1.UpcomingMachine.plan:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
-	11, // 54: fleet.lucy.sh.v1alpha1.Offering.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	47, // 55: fleet.lucy.sh.v1alpha1.Offering.estimated_provisioning_time:type_name -> google.protobuf.Duration
-	2,  // 56: fleet.lucy.sh.v1alpha1.Reclaim.targets:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
-	30, // 57: fleet.lucy.sh.v1alpha1.MachineReport.machines:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation
-	44, // 58: fleet.lucy.sh.v1alpha1.MachineObservation.allocatable:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
-	45, // 59: fleet.lucy.sh.v1alpha1.MachineObservation.labels:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
-	0,  // 60: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:input_type -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
-	20, // 61: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:input_type -> fleet.lucy.sh.v1alpha1.SubscribeRequest
-	29, // 62: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:input_type -> fleet.lucy.sh.v1alpha1.MachineReport
-	12, // 63: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
-	21, // 64: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:output_type -> fleet.lucy.sh.v1alpha1.FeedState
-	31, // 65: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:output_type -> fleet.lucy.sh.v1alpha1.MachineReportAck
-	63, // [63:66] is the sub-list for method output_type
-	60, // [60:63] is the sub-list for method input_type
-	60, // [60:60] is the sub-list for extension type_name
-	60, // [60:60] is the sub-list for extension extendee
-	0,  // [0:60] is the sub-list for field type_name
+	46, // 54: fleet.lucy.sh.v1alpha1.UpcomingMachine.startup_deadline:type_name -> google.protobuf.Timestamp
+	11, // 55: fleet.lucy.sh.v1alpha1.Offering.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	47, // 56: fleet.lucy.sh.v1alpha1.Offering.estimated_provisioning_time:type_name -> google.protobuf.Duration
+	2,  // 57: fleet.lucy.sh.v1alpha1.Reclaim.targets:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
+	30, // 58: fleet.lucy.sh.v1alpha1.MachineReport.machines:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation
+	44, // 59: fleet.lucy.sh.v1alpha1.MachineObservation.allocatable:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
+	45, // 60: fleet.lucy.sh.v1alpha1.MachineObservation.labels:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
+	0,  // 61: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:input_type -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
+	20, // 62: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:input_type -> fleet.lucy.sh.v1alpha1.SubscribeRequest
+	29, // 63: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:input_type -> fleet.lucy.sh.v1alpha1.MachineReport
+	12, // 64: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
+	21, // 65: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:output_type -> fleet.lucy.sh.v1alpha1.FeedState
+	31, // 66: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:output_type -> fleet.lucy.sh.v1alpha1.MachineReportAck
+	64, // [64:67] is the sub-list for method output_type
+	61, // [61:64] is the sub-list for method input_type
+	61, // [61:61] is the sub-list for extension type_name
+	61, // [61:61] is the sub-list for extension extendee
+	0,  // [0:61] is the sub-list for field type_name
 }
 
 func init() { file_fleet_v1alpha1_fleet_proto_init() }

@@ -106,6 +106,13 @@ func (r *Reporter) repeat(selects func(reportKey) bool) {
 	control.Signal(r.wake)
 }
 
+// Forget drops the state of a machine without a report.
+func (r *Reporter) Forget(machine string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.observations, reportKey{machine: machine})
+}
+
 // ForgetKept drops the observations Kept of machines that are no candidates any more.
 func (r *Reporter) ForgetKept(isCandidate func(machine string) bool) {
 	r.mu.Lock()

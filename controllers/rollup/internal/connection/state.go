@@ -51,6 +51,8 @@ type Machine struct {
 	ID, NodeName string
 	Spec         fleetv1alpha1.UpcomingNodeSpec
 	Status       fleetv1alpha1.UpcomingNodeStatus
+	// StartupDeadline is until when its node may wait for drivers and startup taints.
+	StartupDeadline time.Time
 }
 
 // Owns reports whether an unlabelled node belongs to the machine: by the provider ID, or by the name if either has no provider ID.
@@ -171,7 +173,7 @@ func machineFromProto(m *fleetpb.UpcomingMachine, shapes []*fleetpb.NodeShape) (
 	return &Machine{ID: m.GetId(), NodeName: m.GetNodeName(), Spec: spec, Status: fleetv1alpha1.UpcomingNodeStatus{
 		Phase: phase, ProviderID: m.GetProviderId(), Message: control.Truncate(m.GetMessage()),
 		ProvisioningStartTime: timeOf(m.GetProvisioningStartTime()), EstimatedReadyTime: timeOf(m.GetEstimatedReadyTime()),
-	}}, nil
+	}, StartupDeadline: m.GetStartupDeadline().AsTime()}, nil
 }
 
 // timeOf returns a time in whole seconds, as Kubernetes stores it: fractions would always differ from the stored object.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	apiequality "k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	ctrl "sigs.k8s.io/controller-runtime"
 
@@ -33,15 +34,34 @@ func (r *hintReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.
 		wait, err := r.hints.sync(ctx, req.Name, hint, wanted{remove: true})
 		return ctrl.Result{RequeueAfter: wait}, err
 	}
+	// This is the time of the last message: it does not advance while the autoscaler is unavailable.
+	due := func() bool {
+		return hint.Status.ObservedTime == nil || state.ReceivedAt.Sub(hint.Status.ObservedTime.Time) >= refreshHint
+	}
 	wait, err := r.hints.sync(ctx, req.Name, hint, wanted{
 		create: true,
-		spec:   func() { hint.Spec = *spec.DeepCopy() }, // a copy, as the client decodes the response into the object
+		spec: func() {
+			if !state.Summarized || due() || !differsOnlyInFigures(hint.Spec, spec) {
+				hint.Spec = *spec.DeepCopy() // a copy, as the client decodes the response into the object
+			}
+		},
 		status: func() {
-			// This is the time of the last message: it does not advance while the autoscaler is unavailable.
-			if last := hint.Status.ObservedTime; last == nil || state.ReceivedAt.Sub(last.Time) >= refreshHint {
+			if due() {
 				hint.Status.ObservedTime = &metav1.Time{Time: state.ReceivedAt.Truncate(time.Second)}
 			}
 		},
 	})
 	return ctrl.Result{RequeueAfter: cmp.Or(wait, refreshHint)}, err
+}
+
+// ampleCount is more nodes than a cluster can have.
+const ampleCount = 100_000
+
+// differsOnlyInFigures reports whether only the price has changed, or a count on which no admission depends. In a large catalogue, these wait
+// for the next refresh.
+func differsOnlyInFigures(written fleetv1alpha1.AvailableCapacitySpec, spec *fleetv1alpha1.AvailableCapacitySpec) bool {
+	if written.Cost = spec.Cost; spec.Stock == fleetv1alpha1.StockUnknown && min(written.AvailableCount, spec.AvailableCount) >= ampleCount {
+		written.AvailableCount = spec.AvailableCount
+	}
+	return apiequality.Semantic.DeepEqual(&written, spec)
 }

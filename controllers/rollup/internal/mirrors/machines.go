@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -39,6 +41,8 @@ type machineReconciler struct {
 
 	labelled caches.OwnWrites // nodes
 	upcoming mirror
+	// provisioned has the ids of the machines whose node was seen with LabelProvisioned.
+	provisioned sync.Map
 }
 
 // Reconcile implements reconcile.Reconciler.
@@ -52,6 +56,10 @@ func (r *machineReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ct
 	node, err := FindNode(ctx, r.client, r.reports, id, m)
 	if err != nil {
 		return ctrl.Result{}, err
+	}
+	if r.givenBack(id, m, node) {
+		r.reports.Forget(id) // the autoscaler would terminate a machine that is reported Gone
+		m, node = nil, nil
 	}
 	if node != nil {
 		if err := r.label(ctx, id, node); err != nil {
@@ -71,11 +79,26 @@ func (r *machineReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ct
 	switch {
 	case node == nil || wait > 0:
 	case m != nil && capacity.IsReady(node):
-		wait = UnusableFor(node, &m.Spec, r.clock.Now())
+		wait = UnusableFor(node, &m.Spec, m.StartupDeadline, r.clock.Now())
 	case m == nil && !capacity.IsReady(node) && drain.ReclaimOf(node) == "":
 		wait = r.refreshReport(id)
 	}
 	return ctrl.Result{RequeueAfter: wait}, err
+}
+
+// givenBack reports whether the provider has removed its labels from the machine's node, as somebody else manages it now.
+func (r *machineReconciler) givenBack(id string, m *connection.Machine, node *corev1.Node) bool {
+	if node != nil && capacity.IsManaged(node.Labels) {
+		if metav1.HasLabel(node.ObjectMeta, fleetv1alpha1.LabelProvisioned) {
+			r.provisioned.Store(id, true)
+		}
+		return false
+	}
+	_, had := r.provisioned.Load(id)
+	if m == nil {
+		r.provisioned.Delete(id)
+	}
+	return had && node != nil
 }
 
 // showRefusal writes to the UpcomingNode why an admission policy forbids to label the machine's node. One reason is a missing
@@ -111,20 +134,37 @@ func (r *machineReconciler) reportNode(id string, m *connection.Machine, node *c
 	if r.usable(m, node) {
 		observation.State = connection.Ready
 		observation.Allocatable = capacity.ResourcesOf(node.Status.Allocatable).Strings()
+		observation.Labels = reportedLabels(node)
 	}
 	r.reports.Report(observation)
 }
 
-// usable reports whether the machine's node is Ready and the pods that it was launched for can run there. Until then it is upcoming.
-func (r *machineReconciler) usable(m *connection.Machine, node *corev1.Node) bool {
-	return capacity.IsReady(node) && (m == nil || UnusableFor(node, &m.Spec, r.clock.Now()) == 0)
+// maxLabels is the protocol's limit for the labels of a node.
+const maxLabels = 256
+
+// reportedLabels returns the node's labels. Above the limit it leaves out the longest keys, which are those of discovered features.
+func reportedLabels(node *corev1.Node) map[string]string {
+	labels := maps.Clone(node.Labels)
+	delete(labels, fleetv1alpha1.LabelMachine) // the cache may lack it for a moment
+	if len(labels) > maxLabels {
+		for _, key := range slices.SortedFunc(maps.Keys(labels), func(a, b string) int { return cmp.Or(len(a)-len(b), cmp.Compare(a, b)) })[maxLabels:] {
+			delete(labels, key)
+		}
+	}
+	return labels
 }
 
-// startupLimit is how long the startup of a node may take after it became Ready. Taints and missing devices are then taken as permanent.
+// usable reports whether the machine's node is Ready and the pods that it was launched for can run there. Until then it is upcoming.
+func (r *machineReconciler) usable(m *connection.Machine, node *corev1.Node) bool {
+	return capacity.IsReady(node) && (m == nil || UnusableFor(node, &m.Spec, m.StartupDeadline, r.clock.Now()) == 0)
+}
+
+// startupLimit is how long the startup of a node may take after it became Ready, unless the feed has a later deadline. Taints and missing
+// devices are then taken as permanent.
 const startupLimit = 5 * time.Minute
 
-// UnusableFor implements rollup.UnusableFor.
-func UnusableFor(node *corev1.Node, spec *fleetv1alpha1.UpcomingNodeSpec, now time.Time) time.Duration {
+// UnusableFor implements rollup.StartingFor.
+func UnusableFor(node *corev1.Node, spec *fleetv1alpha1.UpcomingNodeSpec, deadline, now time.Time) time.Duration {
 	startup := slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool {
 		return t.Effect != corev1.TaintEffectPreferNoSchedule && !drain.OfReclaim(t) &&
 			!slices.ContainsFunc(spec.Taints, func(known corev1.Taint) bool { return known.MatchTaint(&t) })
@@ -138,7 +178,7 @@ func UnusableFor(node *corev1.Node, spec *fleetv1alpha1.UpcomingNodeSpec, now ti
 	}
 	for _, c := range node.Status.Conditions {
 		if c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue {
-			return max(startupLimit-now.Sub(c.LastTransitionTime.Time), 0)
+			return max(startupLimit-now.Sub(c.LastTransitionTime.Time), deadline.Sub(now), 0)
 		}
 	}
 	return startupLimit

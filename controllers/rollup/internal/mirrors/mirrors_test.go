@@ -227,6 +227,7 @@ func TestUnusableFor(t *testing.T) {
 	for _, test := range []struct {
 		rule  string
 		since time.Duration // the node became Ready
+		left  time.Duration // until the deadline of the feed
 		gpus  string
 		taint corev1.Taint
 		want  time.Duration
@@ -237,6 +238,8 @@ func TestUnusableFor(t *testing.T) {
 		{rule: "PreferNoSchedule keeps no pods away", gpus: "8", taint: taint("driver", corev1.TaintEffectPreferNoSchedule)},
 		{rule: "the taint of a drain is no startup taint", gpus: "8", taint: taint(fleetv1alpha1.TaintReclaiming, corev1.TaintEffectNoSchedule)},
 		{rule: "missing devices are awaited", gpus: "0", since: time.Minute, want: startupLimit - time.Minute},
+		{rule: "a slow driver is awaited until the deadline", gpus: "0", since: 20 * time.Minute, left: time.Minute, want: time.Minute},
+		{rule: "Karpenter has to register the node", gpus: "8", taint: taint("karpenter.sh/unregistered", corev1.TaintEffectNoExecute), want: startupLimit},
 		{rule: "fewer devices than expected are accepted", gpus: "7"},
 	} {
 		t.Run(test.rule, func(t *testing.T) {
@@ -246,7 +249,7 @@ func TestUnusableFor(t *testing.T) {
 			if test.taint.Key != "" {
 				n.Spec.Taints = []corev1.Taint{test.taint}
 			}
-			if got := UnusableFor(n, spec, now); got != test.want {
+			if got := UnusableFor(n, spec, now.Add(test.left), now); got != test.want {
 				t.Errorf("got %s, want %s", got, test.want)
 			}
 		})

@@ -21,13 +21,15 @@ type nodes struct {
 	seen   map[string]*corev1.Node // shared with the cache: read only
 	// launched has the names of Nodes that have no label yet, but belong to a machine that the feed has listed.
 	launched sets.Set[string]
+	// givenBack has the names of Nodes that have lost the provider's label. A feed that still lists their machine is behind.
+	givenBack sets.Set[string]
 	// early has the bound pods whose Node was not seen. They count as they did before their binding.
 	early toolscache.ThreadSafeStore
 }
 
 func newNodes(rollup *capacity.Rollup) nodes {
 	byNode := func(pod any) ([]string, error) { return []string{pod.(*corev1.Pod).Spec.NodeName}, nil }
-	return nodes{rollup, map[string]*corev1.Node{}, sets.New[string](),
+	return nodes{rollup, map[string]*corev1.Node{}, sets.New[string](), sets.New[string](),
 		toolscache.NewThreadSafeStore(toolscache.Indexers{caches.IndexPodNode: byNode}, toolscache.Indices{})}
 }
 
@@ -44,8 +46,11 @@ func (n nodes) holds(pod *corev1.Pod) bool {
 
 // upsert passes a Node to the roll-up, and returns the pods that have waited for it.
 func (n nodes) upsert(node *corev1.Node, state *connection.State) (pods []any) {
+	if last := n.seen[node.Name]; last != nil && metav1.HasLabel(last.ObjectMeta, fleetv1alpha1.LabelProvisioned) && !capacity.IsManaged(node.Labels) {
+		n.givenBack.Insert(node.Name)
+	}
 	n.seen[node.Name] = node
-	if !capacity.IsManaged(node.Labels) && (n.launched.Has(node.Name) || state.OwnerOf(node) != "") {
+	if !capacity.IsManaged(node.Labels) && !n.givenBack.Has(node.Name) && (n.launched.Has(node.Name) || state.OwnerOf(node) != "") {
 		n.launched.Insert(node.Name)
 		node = node.DeepCopy()
 		metav1.SetMetaDataLabel(&node.ObjectMeta, fleetv1alpha1.LabelProvisioned, "")
@@ -69,5 +74,6 @@ func (n nodes) identify(state *connection.State) {
 func (n nodes) delete(key types.NamespacedName) {
 	delete(n.seen, key.Name)
 	n.launched.Delete(key.Name)
+	n.givenBack.Delete(key.Name)
 	n.rollup.DeleteNode(key.Name)
 }
