@@ -103,6 +103,17 @@ suite-adoption: $(CLUSTER)
 test-aws: $(CLUSTER) $(BIN)/machines/aws ## The chart with Karpenter and its AWS provider, on a fake EC2
 	@$(GOTEST) -timeout 20m -parallel $(JOBS) ./test/aws
 
+# The oldest version of Kubernetes that the chart accepts. .ci/run does not test it.
+OLDEST := 1.34.3
+
+.PHONY: test-oldest
+test-oldest: $(CLUSTER) $(BIN)/machines/aws $(BIN)/kubernetes-$(OLDEST)/kube-scheduler ## The main test of test-aws on the oldest supported Kubernetes
+	@export KUBEBUILDER_ASSETS=$(BIN)/kubernetes-$(OLDEST) && $(GOTEST) -timeout 20m \
+		-run '^TestATeamSwitchesAndKeepsItsNodePools$$|^TestReleaseWithNodePools$$' ./test/aws ./internal/harness/chart
+
+$(BIN)/kubernetes-%/kube-scheduler:
+	hack/servers.sh $* $(@D)
+
 # The next minor version of Kubernetes, and of controller-runtime. They are compiled for one short test, so without optimisation.
 # The standard library keeps its flags, as it is in the build cache.
 NEXT := 1.37.3 0.25.3

@@ -45,6 +45,8 @@ type bench struct {
 	group     *process.Group
 	karpenter *machines.AWS
 	kubelet   *kubelet
+	// onlyKubeScheduler is true in a cluster that is too old for drover-scheduler.
+	onlyKubeScheduler bool
 }
 
 // newBench starts a cluster with the EC2NodeClass "default", without NodePools and without Drover. If the test fails, the logs are kept.
@@ -83,8 +85,11 @@ func newBench(t *testing.T) *bench {
 	b.check(err)
 	b.check(b.karpenter.Start(t.Context()))
 
-	// Without a configuration, drover-scheduler is kube-scheduler.
-	scheduler, err := controlplane.Program("drover-scheduler")
+	// `make test-oldest` brings a kube-scheduler. Without a configuration, drover-scheduler is one, too.
+	scheduler, err := controlplane.Binary("kube-scheduler")
+	if b.onlyKubeScheduler = err == nil; !b.onlyKubeScheduler {
+		scheduler, err = controlplane.Program("drover-scheduler")
+	}
 	b.check(err)
 	_, err = b.group.Start(process.Spec{Name: "kube-scheduler", Path: scheduler,
 		Args: []string{"--kubeconfig=" + b.plane.Kubeconfig(), "--leader-elect=false", "--secure-port=0"}})

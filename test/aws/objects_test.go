@@ -59,6 +59,9 @@ func app(name string, requests ...string) *builders.PodBuilder {
 // deploy creates a Deployment with the name of a pod from app.
 func (b *bench) deploy(replicas int, template *builders.PodBuilder) {
 	b.t.Helper()
+	if b.onlyKubeScheduler {
+		template = template.Scheduler(corev1.DefaultSchedulerName)
+	}
 	pod := template.Obj()
 	b.create(&appsv1.Deployment{
 		ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name},
