@@ -20,6 +20,10 @@ type InstanceType struct {
 	// Price per hour on demand, and SpotPrice as spot. 0: not available as spot.
 	Price, SpotPrice float64
 	Zones            []string
+	// SpotPrices are by zone, if they differ. SpotPrice is then the highest, and the planner treats the offering like one of a NodePool.
+	SpotPrices map[string]float64 `json:",omitempty"`
+	// Labels of its Node, besides the zone and the capacity type.
+	Labels map[string]string `json:",omitempty"`
 }
 
 // ReadInstanceTypes reads the on-demand instance types for linux on amd64 in these zones from a file of Karpenter's kwok

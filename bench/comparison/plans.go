@@ -1,7 +1,9 @@
 package comparison
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -146,12 +148,14 @@ func withGPUs(n int64, cpu, memory string) corev1.ResourceList {
 
 // Price returns the price per hour of a plan's nodes, without NodeCost.
 func (c Catalogue) Price(launches []plan.Launch) (sum float64) {
-	prices := map[string]float64{}
+	prices := map[[2]string]float64{}
 	for _, o := range c.Offerings() {
-		prices[o.Name] = o.Cost
+		for _, d := range o.Domains {
+			prices[[2]string{o.Name, d.Name}] = cmp.Or(d.Cost, o.Cost)
+		}
 	}
 	for _, l := range launches {
-		sum += prices[l.Offering]
+		sum += prices[[2]string{l.Offering, l.Domain}]
 	}
 	return sum
 }
@@ -168,6 +172,13 @@ func (c Catalogue) Offerings() (offerings []capacity.Offering) {
 			for _, zone := range t.Zones {
 				o.Domains = append(o.Domains, capacity.Domain{Name: zone, Available: stock, Labels: map[string]string{corev1.LabelTopologyZone: zone}})
 			}
+			if capacityType == "spot" && len(t.SpotPrices) > 0 {
+				o.Spot, o.Interchangeable = true, fmt.Sprint("spot-", len(o.Taints))
+				for i, d := range o.Domains {
+					o.Domains[i].Cost = t.SpotPrices[d.Name]
+				}
+			}
+			maps.Copy(o.Labels, t.Labels)
 			offerings = append(offerings, o)
 		}
 	}

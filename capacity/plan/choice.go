@@ -62,7 +62,7 @@ func chosenPools(pools []*pool, demands []*demand) (copies []*pool) {
 			}
 		}
 	}
-	slices.SortFunc(copies, func(a, b *pool) int { return cmp.Or(cmp.Compare(a.choice.name, b.choice.name), a.index-b.index) })
+	slices.SortFunc(copies, func(a, b *pool) int { return cmp.Or(compareChoices(a.choice, b.choice), a.index-b.index) })
 	return copies
 }
 
@@ -146,6 +146,13 @@ func (m *menu) without(layers []map[string]string, own map[string]string) []map[
 		delete(labels, r.Key)
 	}
 	return []map[string]string{labels}
+}
+
+func compareChoices(a, b *choice) int {
+	if a == nil || b == nil {
+		return trueFirst(a == nil, b == nil)
+	}
+	return cmp.Compare(a.name, b.name)
 }
 
 func (c *choice) wantedBy(loads []load) bool {

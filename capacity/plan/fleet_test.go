@@ -131,6 +131,7 @@ func (f *fleet) apply(p decision) []string {
 			labels = map[string]string{}
 		}
 		maps.Copy(labels, d.Labels)
+		maps.Copy(labels, l.Labels)
 		id := fmt.Sprintf("m%02d", f.machines)
 		c := f.cluster(l.Cluster)
 		c.Machines = append(c.Machines, plan.Machine{
@@ -221,6 +222,9 @@ func describe(f *fleet, p decision) string {
 	}
 	for _, l := range p.Launches {
 		text := fmt.Sprintf("%s in %s for %s", l.Offering, l.Domain, allotment(l.Allotment))
+		if len(l.Labels)+len(l.Alternatives) > 0 {
+			text += fmt.Sprintf(", labels %v, or %v", l.Labels, l.Alternatives)
+		}
 		if many {
 			text += ", cluster " + l.Cluster
 		}

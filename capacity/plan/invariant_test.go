@@ -59,12 +59,22 @@ func checkPlan(in input, p decision) error {
 			carriers = append(carriers, carrier{m.ID, m.Offering, m.State, l, m.Taints, m.Allocatable, a.Pods, m.Allotment.Pods})
 		}
 		for i, l := range p.Launches {
-			if l.Cluster == c.ID {
-				o := offerings[l.Offering]
-				carriers = append(carriers, carrier{
-					fmt.Sprintf("launch %d", i), l.Offering, plan.MachineInFlight, labels[l.Offering+"/"+l.Domain],
-					o.Taints, o.Allocatable, l.Allotment.Pods, nil,
-				})
+			if l.Cluster != c.ID {
+				continue
+			}
+			as := func(name string) carrier {
+				o, all := offerings[name], maps.Clone(labels[name+"/"+l.Domain])
+				maps.Copy(all, l.Labels)
+				return carrier{fmt.Sprintf("launch %d", i), name, plan.MachineInFlight, all, o.Taints, o.Allocatable, l.Allotment.Pods, nil}
+			}
+			carriers = append(carriers, as(l.Offering))
+			for _, name := range l.Alternatives {
+				if name == l.Offering || offerings[name].Interchangeable != offerings[l.Offering].Interchangeable || slices.Contains(c.Avoided[name], l.Domain) {
+					return fmt.Errorf("%s is no alternative to %s in %s", name, l.Offering, l.Domain)
+				}
+				if err := checkRoom(c, p, []carrier{as(name)}); err != nil {
+					return fmt.Errorf("alternative %s: %w", name, err)
+				}
 			}
 		}
 		for _, check := range []func(plan.Cluster, decision, []carrier) error{

@@ -44,31 +44,31 @@ func (o *offer) lacking() string {
 	return ""
 }
 
-// leastOffer returns the offer for the pods of h in a pool, with only the alternatives that MinValues needs.
-func leastOffer(p *placement, pl *pool, h *host) *offer {
-	o := newOffer(p, pl, h, slices.Clone(p.left))
-	o.addMinValues()
-	return o
-}
-
 func meetsMinValues(p *placement, pl *pool, h *host) bool {
-	return len(pl.offering.MinValues) == 0 || leastOffer(p, pl, h).lacking() == ""
+	return len(pl.offering.MinValues) == 0 || priceWithMinValues(p, pl, h) < maxCost
 }
 
-// minValuesCost returns how much more than planned the new nodes of a consolidation may cost because of MinValues; maxCost if it is not met.
-// A provider may choose any spot alternative. If that saved nothing, the same consolidation would start again.
+// priceWithMinValues returns what a node of the pool for the pods of h may cost because of MinValues; maxCost if that is not met.
+// A provider may choose any spot alternative, but takes the cheapest of others.
+func priceWithMinValues(p *placement, pl *pool, h *host) float64 {
+	if len(pl.offering.MinValues) == 0 {
+		return pl.price
+	}
+	o := newOffer(p, pl, h, slices.Clone(p.left))
+	if o.addMinValues(); o.lacking() != "" {
+		return maxCost
+	}
+	if dearest := slices.MaxFunc(o.pools, cheapestFirst); pl.offering.Spot && o.dear(dearest) {
+		return dearest.price
+	}
+	return pl.price
+}
+
+// minValuesCost returns how much more than planned the new nodes of a consolidation may cost. If the provider's choice saved nothing, the
+// same consolidation would start again.
 func minValuesCost(p *placement, hosts ...*host) (more float64) {
 	for _, h := range hosts {
-		if len(h.pool.offering.MinValues) == 0 {
-			continue
-		}
-		o := leastOffer(p, h.pool, h)
-		if o.lacking() != "" {
-			return maxCost
-		}
-		if dearest := slices.MaxFunc(o.pools, cheapestFirst); h.spot() && o.dear(dearest) {
-			more += dearest.price - h.pool.price
-		}
+		more += priceWithMinValues(p, h.pool, h) - h.pool.price
 	}
 	return more
 }
@@ -97,7 +97,7 @@ func addWithMinValues(p *placement, old *host, loads []load) bool {
 	for _, l := range loads {
 		draft.put(l.demand, l.pods)
 	}
-	if !p.spend(len(p.all)) {
+	if p.visits -= len(p.all); p.visits <= 0 {
 		return false
 	}
 	var best *pool

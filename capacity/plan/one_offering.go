@@ -14,21 +14,13 @@ const maxPremium = 0.08
 // pods with others, and more machines would be needed. Machines are replaced in groups whose pods accept the same offerings
 // and domains. It reports whether it has replaced any.
 func useOneOffering(p *placement) (changed bool) {
-	type part struct {
-		tier   int
-		choice *choice
-	}
-	var parts []part
-	hosts := map[part][]*host{}
-	for _, h := range p.addedHosts() {
-		at := part{h.tier, h.pool.choice}
-		if hosts[at] == nil {
-			parts = append(parts, at)
+	for rest := slices.SortedStableFunc(slices.Values(p.addedHosts()), compareParts); len(rest) > 0; {
+		first, n := rest[0], 1
+		for n < len(rest) && compareParts(first, rest[n]) == 0 {
+			n++
 		}
-		hosts[at] = append(hosts[at], h)
-	}
-	for _, at := range parts {
-		changed = len(hosts[at]) > 1 && splitEvenly(p, hosts[at], wholeOfferings(p.problem, at.tier, at.choice)) || changed
+		changed = n > 1 && splitEvenly(p, rest[:n], wholeOfferings(p.problem, first.tier, first.pool.choice)) || changed
+		rest = rest[n:]
 	}
 	return changed
 }

@@ -52,7 +52,41 @@ func drawFleet(t *rapid.T) *fleet {
 			c.Needs = append(c.Needs, drawNeed(t, fmt.Sprintf("n%d", j)))
 		}
 	}
+	if rapid.Bool().Draw(t, "nodePools") {
+		drawNodePools(t, f)
+	}
 	return f
+}
+
+// drawNodePools adds what only the offerings of NodePools have.
+func drawNodePools(t *rapid.T, f *fleet) {
+	sometimes := func(what string) bool { return rapid.IntRange(0, 3).Draw(t, what) == 3 }
+	for i := range f.offerings {
+		o := &f.offerings[i]
+		if sometimes("weighted") {
+			o.Weight = rapid.Int32Range(-1, 1).Draw(t, "weight")
+		}
+		if !sometimes("noChoices") {
+			o.Choices = anyTeam
+		}
+		if sometimes("reserved") {
+			o.Cost /= 1e7
+		} else if !sometimes("onDemand") {
+			o.Spot, o.Interchangeable, o.Cost = true, "spot", 1+o.Cost/10
+			o.MinValues = map[string]int32{"size": rapid.Int32Range(1, 2).Draw(t, "minValues")}
+			for j := range o.Domains {
+				o.Domains[j].Cost = o.Cost * rapid.SampledFrom([]float64{1, 0.9, 0.6}).Draw(t, "discount")
+			}
+		}
+		if sometimes("avoided") {
+			f.clusters[0].Avoided = map[string][]string{o.Name: {"a0", "b0"}}
+		}
+	}
+	for i := range f.clusters[0].Needs {
+		if n := &f.clusters[0].Needs[i]; sometimes("selects") {
+			*n = selecting(*n, "team", rapid.SampledFrom([]string{"red", "blue"}).Draw(t, "team"))
+		}
+	}
 }
 
 func drawNeed(t *rapid.T, id string) capacity.Need {

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"math"
 	"slices"
 )
@@ -76,16 +77,21 @@ func repack(p *placement, spare float64) (changed bool) {
 		return false // the scheduler would not place the pods like this
 	}
 	k := &packing{p: p, spare: spare}
-	for _, h := range slices.SortedStableFunc(slices.Values(p.addedHosts()), func(a, b *host) int { return b.tier - a.tier }) {
+	for _, h := range slices.SortedStableFunc(slices.Values(p.addedHosts()), compareParts) {
 		if h.pods == 0 || h.claimed() || h.has(func(d *demand) bool { return !p.interchangeable(d) || p.of(d).need != nil }) {
 			continue
 		}
-		if len(k.pods) >= maxPortions || len(k.pods) > 0 && k.pods[0].tier != h.tier {
+		if len(k.pods) >= maxPortions || len(k.replaced) > 0 && compareParts(k.replaced[0], h) != 0 {
 			changed, k = k.replace() || changed, &packing{p: p, spare: spare}
 		}
 		k.include(h)
 	}
 	return k.replace() || changed
+}
+
+// compareParts sorts added hosts into the parts that are replaced separately: by tier, the highest first, and by their chosen labels.
+func compareParts(a, b *host) int {
+	return cmp.Or(b.tier-a.tier, compareChoices(a.pool.choice, b.pool.choice))
 }
 
 // include adds a host to those that are replaced, and its pods to the portions.

@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/drover-sh/drover/bench/comparison"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -71,5 +72,51 @@ func BenchmarkPlanOnePod(b *testing.B) {
 				b.ReportMetric(float64(len(c.Machines)), "machines")
 			})
 		}
+	}
+}
+
+// BenchmarkPlanInARegion: 5,000 pods of 250 services run, and there are 5,400 pools. By default, a plan looks for a consolidation.
+func BenchmarkPlanInARegion(b *testing.B) {
+	cases := map[string]func(c *plan.Cluster, i int, n *capacity.Need){
+		"steady":                  func(*plan.Cluster, int, *capacity.Need) {},
+		"steady without a search": func(c *plan.Cluster, _ int, _ *capacity.Need) { c.Review.Skip = true },
+		"halved": func(c *plan.Cluster, _ int, n *capacity.Need) {
+			for _, pods := range c.Standing {
+				if ended := pods[n.ID] / 2; ended > 0 {
+					n.Count, pods[n.ID] = n.Count-ended, pods[n.ID]-ended
+				}
+			}
+		},
+		"doubled with spread": func(_ *plan.Cluster, _ int, n *capacity.Need) {
+			*n = spreadOverZones(*n, 2*n.Count, corev1.DoNotSchedule)
+		},
+		"50 teams": func(_ *plan.Cluster, i int, n *capacity.Need) { *n = selecting(*n, "team", fmt.Sprint(i%50)) },
+		"impossible": func(_ *plan.Cluster, _ int, n *capacity.Need) {
+			*n = selecting(*n, corev1.LabelInstanceTypeStable, "none")
+		},
+		"limit reached": func(c *plan.Cluster, _ int, n *capacity.Need) {
+			c.Limits, n.Count = []plan.Limit{{Unit: plan.UnitCapacity, Resource: "cpu", Left: 100_000}}, 2*n.Count
+		},
+		"setback": func(c *plan.Cluster, i int, n *capacity.Need) {
+			if m := c.Machines[0]; i == 1 {
+				c.Setbacks = []plan.Setback{{Need: n.ID}, {Need: n.ID, Offering: m.Offering, Domain: m.Domain, Closed: true}}
+				n.Count, n.Pending = n.Count+20, 20
+			}
+		},
+	}
+	for _, name := range sorted(cases) {
+		b.Run(name, func(b *testing.B) {
+			f := inARegion(comparison.RegionMixes()[1], func(names []string) string { return names[0] })
+			for i := range f.offerings {
+				f.offerings[i].Choices = anyTeam
+			}
+			c := &f.clusters[0]
+			for i := range c.Needs {
+				cases[name](c, i, &c.Needs[i])
+			}
+			for b.Loop() {
+				plan.Make(f.offerings, c)
+			}
+		})
 	}
 }

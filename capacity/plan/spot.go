@@ -111,6 +111,7 @@ func leastCrowded(p *placement, h *host, demands []*exposed, pools []*pool, anyZ
 		return best
 	}
 	needed, limit := h.needed(), (1+spreadPremium+tiny)*h.pool.price
+	worst := (1 + spreadPremium + tiny) * priceWithMinValues(p, h.pool, h)
 	p.suppose(func() {
 		p.buy(-1, h)
 		for _, pl := range pools {
@@ -121,7 +122,7 @@ func leastCrowded(p *placement, h *host, demands []*exposed, pools []*pool, anyZ
 			if n > least || n == least && (best == h.pool || pl.price >= best.price) {
 				continue
 			}
-			if pl = h.pool.choice.apply(pl); p.launchable(pl) > 0 && holds(p, pl, h) && (meetsMinValues(p, pl, h) || !meetsMinValues(p, h.pool, h)) {
+			if pl = h.pool.choice.apply(pl); p.launchable(pl) > 0 && holds(p, pl, h) && priceWithMinValues(p, pl, h) <= worst {
 				best, least = pl, n
 			}
 		}

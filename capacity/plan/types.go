@@ -196,6 +196,7 @@ type Launch struct {
 	// Labels are the values of the offering's Choices, where they differ from its labels.
 	Labels map[string]string
 	// Alternatives are Interchangeable offerings whose nodes in the same domain also hold the pods, at about the same price. The cheapest is first.
+	// Dearer ones are included as far as MinValues needs them. If there are too few, the machine is launched anyway.
 	Alternatives []string
 }
 

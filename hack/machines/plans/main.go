@@ -3,11 +3,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"math"
 	"os"
+	"syscall"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -36,6 +38,8 @@ type input struct {
 		Allocatable      corev1.ResourceList
 		Price, SpotPrice float64
 		Zones            []string
+		SpotPrices       map[string]float64
+		Labels           map[string]string
 	}
 	Pods []struct {
 		Name     string
@@ -47,9 +51,10 @@ type input struct {
 }
 
 type output struct {
-	Nodes   int
-	Price   float64
-	Seconds float64
+	Nodes int
+	Price float64
+	// Seconds is the time on the clock, and CPUSeconds that of all threads.
+	Seconds, CPUSeconds float64
 }
 
 func main() {
@@ -105,7 +110,7 @@ func plan(in *input) (out output, err error) {
 		daemons = append(daemons, daemon)
 	}
 
-	start := time.Now()
+	start, used := time.Now(), cpuSeconds()
 	client, clock := fake.NewClientBuilder().Build(), clock.RealClock{}
 	cluster := state.NewCluster(clock, client, nil)
 	topology, err := scheduling.NewTopology(ctx, client, cluster, nil, pools, instanceTypes, pods)
@@ -118,7 +123,7 @@ func plan(in *input) (out output, err error) {
 	if err != nil {
 		return out, fmt.Errorf("running Karpenter's scheduler: %w", err)
 	}
-	out.Seconds = time.Since(start).Seconds()
+	out.Seconds, out.CPUSeconds = time.Since(start).Seconds(), cpuSeconds()-used
 	for pod, err := range results.PodErrors {
 		return out, fmt.Errorf("Karpenter has no node for %d pods, one of them %s: %w", len(results.PodErrors), pod.Name, err)
 	}
@@ -133,6 +138,12 @@ func plan(in *input) (out output, err error) {
 		out.Price += price
 	}
 	return out, nil
+}
+
+func cpuSeconds() float64 {
+	var usage syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // it fails only for invalid arguments
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano()).Seconds()
 }
 
 func newPool(name string, taints ...corev1.Taint) *v1.NodePool {
@@ -159,11 +170,11 @@ func (in *input) instanceTypes() (all []*cloudprovider.InstanceType) {
 			capacityTypes = append(capacityTypes, v1.CapacityTypeSpot)
 		}
 		for _, capacityType := range capacityTypes {
-			price := t.Price
-			if capacityType == v1.CapacityTypeSpot {
-				price = t.SpotPrice
-			}
 			for _, zone := range t.Zones {
+				price := t.Price
+				if capacityType == v1.CapacityTypeSpot {
+					price = cmp.Or(t.SpotPrices[zone], t.SpotPrice)
+				}
 				offerings = append(offerings, &cloudprovider.Offering{Available: true, Price: price, Requirements: requirements.NewLabelRequirements(
 					map[string]string{v1.CapacityTypeLabelKey: capacityType, corev1.LabelTopologyZone: zone})})
 			}
@@ -178,6 +189,10 @@ func (in *input) instanceTypes() (all []*cloudprovider.InstanceType) {
 				requirements.NewRequirement(v1.CapacityTypeLabelKey, corev1.NodeSelectorOpIn, capacityTypes...),
 			),
 		})
+		for key, value := range t.Labels {
+			v1.WellKnownLabels.Insert(key)
+			all[len(all)-1].Requirements.Add(requirements.NewRequirement(key, corev1.NodeSelectorOpIn, value))
+		}
 	}
 	return all
 }
