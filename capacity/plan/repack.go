@@ -42,6 +42,19 @@ func (t *kind) isLike(pl *pool) bool {
 	return first.offering == pl.offering && first.choice == pl.choice && first.cost == pl.cost && slices.Equal(first.shape.room, pl.shape.room)
 }
 
+// losesTo reports whether nodes of another kind are in ample stock, and hold the same pods for less. Unlike the shortlist, it compares domains.
+func (t *kind) losesTo(other *kind) bool {
+	if other.cost >= t.cost || other.pools[0].available < ampleStock || !mayCover(other.pools[0], t.pools[0]) {
+		return false
+	}
+	for j, accepts := range t.accepts {
+		if accepts && !other.accepts[j] {
+			return false
+		}
+	}
+	return true
+}
+
 // pattern is a set of pods that fits on a node of a kind.
 type pattern struct {
 	*kind
@@ -144,8 +157,14 @@ func (k *packing) addKinds() {
 		if last := len(k.kinds) - 1; last >= 0 && k.kinds[last].isLike(pl) && slices.Equal(k.kinds[last].accepts, accepts) {
 			k.kinds[last].pools = append(k.kinds[last].pools, pl)
 		} else if slices.Contains(accepts, true) {
-			k.kinds = append(k.kinds, &kind{pools: []*pool{pl}, room: room, cost: pl.cost, accepts: accepts, fractions: k.fractions(room)})
+			k.kinds = append(k.kinds, &kind{pools: []*pool{pl}, room: room, cost: pl.cost, accepts: accepts})
 		}
+	}
+	if all := k.kinds; len(all) > fewPools {
+		k.kinds = slices.DeleteFunc(slices.Clone(all), func(t *kind) bool { return slices.ContainsFunc(all, t.losesTo) })
+	}
+	for _, t := range k.kinds {
+		t.fractions = k.fractions(t.room)
 	}
 }
 
