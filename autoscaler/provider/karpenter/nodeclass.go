@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -20,12 +21,16 @@ const (
 	annotationSecurityGroups = "fleet.lucy.sh/security-groups"
 )
 
+// rechecking matches the message of the condition Ready for a moment after each change of a spec. Ready is Unknown then, only because
+// Karpenter has not yet confirmed the conditions that were true.
+var rechecking = regexp.MustCompile(`^(\w+=True(, )?)+$`)
+
 // whyUnready returns why Karpenter launches no nodes with a node class or a NodePool; empty if it does.
 func whyUnready(object *unstructured.Unstructured) string {
 	if object.GetDeletionTimestamp() != nil {
 		return fmt.Sprintf("%s %s is being deleted", object.GetKind(), object.GetName())
 	}
-	if c := condition(object, "Ready"); c.Status != "" && c.Status != metav1.ConditionTrue {
+	if c := condition(object, "Ready"); c.Status != "" && c.Status != metav1.ConditionTrue && !rechecking.MatchString(c.Message) {
 		return fmt.Sprintf("%s %s is not Ready: %s", object.GetKind(), object.GetName(), c.Message)
 	}
 	return ""

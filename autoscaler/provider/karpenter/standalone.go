@@ -62,7 +62,11 @@ func (k *standalone) ownLabels(labels map[string]string) map[string]string {
 func taints(taints []corev1.Taint) []any {
 	out := []any{}
 	for _, t := range taints {
-		out = append(out, map[string]any{"key": t.Key, "value": t.Value, "effect": string(t.Effect)})
+		taint := map[string]any{"key": t.Key, "effect": string(t.Effect)}
+		if t.Value != "" { // the schema of NodeClaims rejects an empty one
+			taint["value"] = t.Value
+		}
+		out = append(out, taint)
 	}
 	return out
 }

@@ -59,6 +59,12 @@ type describer interface {
 	Describe(object *unstructured.Unstructured, instance *provider.Instance)
 }
 
+// quotaReader is a Kind that recognizes the quotas of its cloud.
+type quotaReader interface {
+	// Quota returns the quota that has caused the failure of a launch; nil if it has another cause.
+	Quota(request provider.Request, failure string) *provider.Quota
+}
+
 // releaser is a Kind that hands machines to another controller, by removing their label and their request.
 type releaser interface {
 	// Releasing reports whether that is about to happen to an object. It must not be deleted then.

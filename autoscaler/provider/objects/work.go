@@ -75,9 +75,18 @@ func (p *Provider) reconcile(ctx context.Context, ref provider.Ref) error {
 		p.launched(&m)
 	}
 	if m.failed != "" { // the object is being deleted, so it is never launched, even after a restart
-		p.send(&m, provider.Event{Type: provider.LaunchFailed, Ref: ref, Message: m.failed})
+		p.send(&m, p.failure(&m, m.failed))
 	}
 	return nil
+}
+
+// failure returns the event for a launch that has failed.
+func (p *Provider) failure(m *machine, message string) provider.Event {
+	event := provider.Event{Type: provider.LaunchFailed, Ref: m.Ref, Message: message}
+	if r, is := p.Kind.(quotaReader); is {
+		event.Quota = r.Quota(m.Request, message)
+	}
+	return event
 }
 
 // launched reports a machine that exists. What an event cannot tell, the autoscaler gets from List.
@@ -106,7 +115,7 @@ func (p *Provider) missing(ctx context.Context, m *machine, status Status) error
 		return p.end(ctx, m, status)
 	}
 	if _, ours := requestOf(object); !ours && m.failed != "" {
-		p.remove(m.Ref, provider.Event{Type: provider.LaunchFailed, Ref: m.Ref, Message: m.failed})
+		p.remove(m.Ref, p.failure(m, m.failed))
 	} else if !ours {
 		p.release(m.Ref)
 	}
@@ -226,7 +235,7 @@ func (p *Provider) end(ctx context.Context, m *machine, status Status) error {
 	}
 	event := provider.Event{Type: provider.Terminated, Ref: m.Ref}
 	if !m.terminating && !status.Launched {
-		event = provider.Event{Type: provider.LaunchFailed, Ref: m.Ref, Message: cmp.Or(m.failed, why, "it was deleted before it was launched")}
+		event = p.failure(m, cmp.Or(m.failed, why, "it was deleted before it was launched"))
 		if m.failed == "" {
 			p.fail(m, event.Message)
 		}
