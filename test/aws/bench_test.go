@@ -12,10 +12,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/internal/harness/chart"
@@ -35,6 +37,8 @@ const (
 
 	zoneA, zoneB, zoneC = "us-west-2a", "us-west-2b", "us-west-2c"
 )
+
+func init() { log.SetLogger(logr.Discard()) }
 
 // bench is a cluster like one of EKS: it has kube-scheduler, and two replicas of Karpenter. Its methods end the test after an error.
 type bench struct {

@@ -25,8 +25,8 @@ func programOf(pod *corev1.Pod) string {
 	return name
 }
 
-// prepare writes the volumes of a pod, and returns its process. That has the pod's arguments, configuration and ServiceAccount. Only paths
-// and addresses differ.
+// prepare writes the volumes of a pod, and returns its process. That has the pod's arguments, configuration and ServiceAccount. Only paths,
+// addresses and leader election differ.
 func (k *kubelet) prepare(ctx context.Context, pod *corev1.Pod) (spec process.Spec, err error) {
 	spec = process.Spec{Name: programOf(pod), Env: []string{noMetadata, "POD_NAME=" + pod.Name, "POD_NAMESPACE=" + pod.Namespace, "POD_UID=" + string(pod.UID)}}
 	if spec.Path, err = controlplane.Program(spec.Name); err != nil {
@@ -53,16 +53,18 @@ func (k *kubelet) prepare(ctx context.Context, pod *corev1.Pod) (spec process.Sp
 }
 
 // overrides returns the flags and the fields of the configuration that a program needs outside a pod.
-func (k *kubelet) overrides(pod *corev1.Pod, kubeconfig string) (flags []string, fields map[string]string) {
+func (k *kubelet) overrides(pod *corev1.Pod, kubeconfig string) (flags []string, fields map[string]any) {
 	program, flags := programOf(pod), []string{"--kubeconfig=" + kubeconfig}
 	grpc, probes := k.address("drover-autoscaler", "grpc"), k.address(program, "probes")
-	fields = map[string]string{"healthProbeBindAddress": probes, "metricsBindAddress": k.address(program, "metrics")}
+	fields = map[string]any{"healthProbeBindAddress": probes, "metricsBindAddress": k.address(program, "metrics")}
+	const leaderElect = "leaderElection.leaderElect" // the only replica would lose its Lease on a busy machine
 	switch program {
 	case "drover-scheduler":
-		return []string{"--secure-port=0"}, map[string]string{"clientConnection.kubeconfig": kubeconfig}
+		return []string{"--secure-port=0"}, map[string]any{"clientConnection.kubeconfig": kubeconfig, leaderElect: false}
 	case "drover-certificates":
 		flags = append(flags, "--health-probe-bind-address="+probes)
 	case "drover-manager":
+		fields[leaderElect] = false
 		fields["autoscaler.address"], fields["autoscaler.tls.serverName"] = grpc, "drover-autoscaler."+pod.Namespace+".svc"
 	case "drover-autoscaler":
 		fields["listenAddress"], fields["provider.karpenter.kubeconfig"] = grpc, kubeconfig
@@ -112,7 +114,7 @@ func (k *kubelet) files(ctx context.Context, v corev1.Volume) (files map[string]
 	return files, err
 }
 
-func editConfig(file string, paths *strings.Replacer, fields map[string]string) error {
+func editConfig(file string, paths *strings.Replacer, fields map[string]any) error {
 	data, err := os.ReadFile(file)
 	if err != nil {
 		return err

@@ -83,7 +83,7 @@ func (k *kubelet) sync(ctx context.Context) error {
 	pods := slices.DeleteFunc(list.Items, func(p corev1.Pod) bool { return p.DeletionTimestamp != nil })
 	var errs []error
 	for name, c := range k.running {
-		if !c.Running() { // on a busy machine, it may have lost its Lease
+		if !c.Running() {
 			k.bench.t.Logf("%s has ended, and is restarted:\n%s", name, process.Tail(c.LogFile(), 3))
 		} else if slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.UID == c.pod }) {
 			continue

@@ -63,6 +63,8 @@ func (b *bench) deploy(replicas int, template *builders.PodBuilder) {
 		template = template.Scheduler(corev1.DefaultSchedulerName)
 	}
 	pod := template.Obj()
+	resources := &pod.Spec.Containers[0].Resources
+	resources.Limits = resources.Requests // devices need them
 	b.create(&appsv1.Deployment{
 		ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name},
 		Spec: appsv1.DeploymentSpec{Replicas: new(int32(replicas)), Selector: &metav1.LabelSelector{MatchLabels: pod.Labels},

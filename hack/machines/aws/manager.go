@@ -34,7 +34,8 @@ func newManager(ctx context.Context) (manager.Manager, error) {
 		return nil, fmt.Errorf("KUBECONFIG %s: %w", file, err)
 	}
 	config.QPS, config.Burst, config.UserAgent = float32(o.KubeClientQPS), o.KubeClientBurst, "karpenter"
-	const renewDeadline = 8 * time.Second
+	// The Lease is long, so that a busy machine causes no election. A test that kills the leader shortens it.
+	const renewDeadline = 2 * time.Minute
 	lock, err := resourcelock.NewFromKubeconfig(resourcelock.LeasesResourceLock, metav1.NamespaceSystem, o.LeaderElectionName,
 		resourcelock.ResourceLockConfig{Identity: os.Getenv("POD_NAME") + "_" + string(uuid.NewUUID())}, config, renewDeadline)
 	if err != nil {
@@ -42,7 +43,7 @@ func newManager(ctx context.Context) (manager.Manager, error) {
 	}
 	m, err := manager.New(config, manager.Options{
 		LeaderElection: true, LeaderElectionResourceLockInterface: lock,
-		LeaseDuration: new(10 * time.Second), RenewDeadline: new(renewDeadline), RetryPeriod: new(time.Second),
+		LeaseDuration: new(renewDeadline + time.Minute), RenewDeadline: new(renewDeadline), RetryPeriod: new(time.Second),
 		Metrics:                server.Options{BindAddress: fmt.Sprint("127.0.0.1:", o.MetricsPort)},
 		HealthProbeBindAddress: fmt.Sprint("127.0.0.1:", o.HealthProbePort),
 		BaseContext:            func() context.Context { return ctx },

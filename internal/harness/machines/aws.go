@@ -8,15 +8,19 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/drover-sh/drover/internal/harness/controlplane"
 	"github.com/drover-sh/drover/internal/harness/process"
 )
+
+const leaseName = "karpenter-leader-election"
 
 // AWSCRDs returns the directory with the CustomResourceDefinitions of Karpenter and its AWS provider.
 func AWSCRDs(root string) (string, error) {
@@ -74,12 +78,21 @@ func NewAWS(ctx context.Context, root string, group *process.Group, cp *controlp
 // Start starts the replicas that are not running, and waits until they are ready.
 func (a *AWS) Start(ctx context.Context) error { return a.replicas.Start(ctx) }
 
-// Kill kills these replicas. Without names, it kills both.
-func (a *AWS) Kill(replicas ...string) error { return a.replicas.Kill(replicas...) }
+// Kill kills these replicas. Without names, it kills both. If the leader is among them, its Lease expires after a second.
+func (a *AWS) Kill(replicas ...string) error {
+	ctx := context.Background()
+	leader, err := a.Leader(ctx)
+	if err = errors.Join(err, a.replicas.Kill(replicas...)); err != nil || len(replicas) > 0 && !slices.Contains(replicas, leader) {
+		return err
+	}
+	_, err = a.clients.CoordinationV1().Leases(metav1.NamespaceSystem).Patch(ctx, leaseName, types.MergePatchType,
+		[]byte(`{"spec": {"leaseDurationSeconds": 1}}`), metav1.PatchOptions{})
+	return err
+}
 
 // Leader returns the replica that holds Karpenter's Lease.
 func (a *AWS) Leader(ctx context.Context) (string, error) {
-	lease, err := a.clients.CoordinationV1().Leases(metav1.NamespaceSystem).Get(ctx, "karpenter-leader-election", metav1.GetOptions{})
+	lease, err := a.clients.CoordinationV1().Leases(metav1.NamespaceSystem).Get(ctx, leaseName, metav1.GetOptions{})
 	if err != nil {
 		return "", err
 	}
