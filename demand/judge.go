@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/clock"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
@@ -45,6 +47,14 @@ type Judge struct {
 	DaemonSets func(namespace string) ([]*appsv1.DaemonSet, error)
 	Node       func(name string) (*corev1.Node, error)
 	Clock      clock.PassiveClock
+
+	// converted has a map[specVersion]capacity.Template with the last offerings. A summary has too many label values to be read for each pod.
+	converted atomic.Value
+}
+
+type specVersion struct {
+	uid        types.UID
+	generation int64
 }
 
 // Decide returns whether a new node could help the pod. rejections are the scheduler's reasons, if known.
@@ -71,18 +81,27 @@ var inUse = capacity.Rejection{
 	Reason: "node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode already in-use by another pod",
 }
 
-// Offerings returns the available nodes; nil if unknown.
+// Offerings returns the available nodes; nil if unknown. The caller must not change their contents.
 func (j *Judge) Offerings() []capacity.Template {
 	if j.Templates == nil {
 		return nil
 	}
 	var out []capacity.Template
-	for _, ac := range j.Templates() {
+	all := j.Templates()
+	last, _ := j.converted.Load().(map[specVersion]capacity.Template)
+	next := make(map[specVersion]capacity.Template, len(all))
+	for _, ac := range all {
 		if at := ac.Status.ObservedTime; at != nil && j.Freshness > 0 && j.Clock.Since(at.Time) > j.Freshness {
 			return nil
 		}
-		out = append(out, capacity.TemplateOf(ac))
+		version := specVersion{ac.UID, ac.Generation}
+		t, known := last[version]
+		if !known || ac.Generation == 0 { // only an API server counts generations
+			t = capacity.TemplateOf(ac)
+		}
+		out, next[version] = append(out, t), t
 	}
+	j.converted.Store(next)
 	return out
 }
 

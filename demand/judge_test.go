@@ -379,3 +379,17 @@ func TestRequirementsFromAffinityToItself(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOfferingIsReadOnceForEachGeneration(t *testing.T) {
+	ac := builders.AvailableCapacity("a", 1).Label("disk", "hdd").Obj()
+	ac.UID, ac.Generation = "uid", 1
+	j := &Judge{Templates: func() []*fleetv1alpha1.AvailableCapacity { return []*fleetv1alpha1.AvailableCapacity{ac} }}
+	j.Offerings()
+	ac.Spec.NodeTemplate.Labels["disk"] = "ssd"
+	for _, want := range []string{"hdd", "ssd"} {
+		if got := j.Offerings()[0].Labels["disk"]; got != want {
+			t.Errorf("generation %d: got %s, want %s", ac.Generation, got, want)
+		}
+		ac.Generation++
+	}
+}

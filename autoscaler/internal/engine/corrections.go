@@ -143,7 +143,8 @@ func (s *corrections) labelsIn(at pool) map[string]string {
 	return c.Labels
 }
 
-// apply returns an offering as the cluster's new nodes are expected to be.
+// apply returns an offering as the cluster's new nodes are expected to be. Corrected labels are in its domains, so that a feed shows them as
+// requirements: Kueue's check makes pods select the other labels, and these may change.
 func (s *corrections) apply(o provider.Offering) provider.Offering {
 	c, corrected := s.byOffering[o.Name]
 	if !corrected {
@@ -152,9 +153,12 @@ func (s *corrections) apply(o provider.Offering) provider.Offering {
 	allocatable := capacity.Resources{}
 	maps.Copy(allocatable, o.Allocatable)
 	maps.Copy(allocatable, c.Allocatable)
-	o.Allocatable, o.Labels, o.Domains = allocatable, labels.Merge(o.Labels, c.Labels), slices.Clone(o.Domains)
+	o.Allocatable, o.Labels, o.Domains = allocatable, maps.Clone(o.Labels), slices.Clone(o.Domains)
+	for key := range c.Labels {
+		delete(o.Labels, key)
+	}
 	for i, d := range o.Domains {
-		o.Domains[i].Labels = labels.Merge(d.Labels, c.DomainLabels[d.Name])
+		o.Domains[i].Labels = labels.Merge(d.Labels, s.labelsIn(pool{o.Name, d.Name}))
 	}
 	return o
 }

@@ -244,3 +244,18 @@ func TestReportedLabelsAreChecked(t *testing.T) {
 		}
 	}
 }
+
+func TestManyReportedLabelsDoNotHideTheZones(t *testing.T) {
+	r, features := newCorrectionRig(t), ""
+	for i := range 100 {
+		features += fmt.Sprintf(" feature-%d=true", i)
+	}
+	r.report("a" + features + ", b" + features)
+	feed := r.Feed(r.now, "east")
+	if got := templatesIn(t, feed)[0]; got.CouldMeet(oneOf(corev1.LabelTopologyZone, "c")) || !got.CouldMeet(oneOf("feature-99", "true")) {
+		t.Errorf("the requirements are %v", got.Requirements)
+	}
+	if got := feed.Shapes[0].Labels; len(got) != len(r.offered.Labels) {
+		t.Errorf("Kueue's check would make pods select %v", got)
+	}
+}

@@ -32,7 +32,7 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 	f := feed{c.scope, out, c.reservations.usable(), c.machines.backoffs.closed(now), e.sharesStock(clusterID), map[string][]listedShape{}}
 	single, summaries := c.catalogue.rows(c.machines.corrections, c.machines.sorted())
 	for _, i := range single {
-		f.addOffering(i, outlineOf(c.machines.corrections.apply(e.stock.offerings[i])))
+		f.addOffering(i, c.catalogue.outline(c.machines.corrections, i))
 	}
 	for i := range summaries {
 		f.addSummary(&summaries[i])

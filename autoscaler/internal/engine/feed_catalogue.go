@@ -22,7 +22,7 @@ const (
 	maxExamples = 16
 )
 
-// catalogue is how a cluster's feed shows more than maxRows offerings. It refers to offerings by their index in the stock.
+// catalogue is how a cluster's feed shows the offerings. It refers to offerings by their index in the stock.
 type catalogue struct {
 	// versions are those of the stock and of the corrections for which it was made.
 	versions  [2]int
@@ -30,6 +30,8 @@ type catalogue struct {
 	// listed always have a row of their own. The offerings in unlisted get one while they have machines.
 	listed   []int
 	unlisted map[string]int
+	// outlines caches outline.
+	outlines map[int]outline
 }
 
 // summary stands for similar offerings. Its name and its members depend neither on prices nor on the stock.
@@ -41,6 +43,9 @@ type summary struct {
 
 // rows returns the offerings that have a row of their own, and the summaries.
 func (c *catalogue) rows(s *corrections, machines []*machine) (single []int, summaries []summary) {
+	if versions := [2]int{s.stock.version, s.version}; c.versions != versions {
+		*c = catalogue{versions: versions}
+	}
 	for i := range s.stock.offerings {
 		if mayUse(&s.stock.offerings[i], s.id) {
 			single = append(single, i)
@@ -49,9 +54,8 @@ func (c *catalogue) rows(s *corrections, machines []*machine) (single []int, sum
 	if len(single) <= maxRows {
 		return single, nil
 	}
-	if versions := [2]int{s.stock.version, s.version}; c.versions != versions {
-		*c = newCatalogue(s, single)
-		c.versions = versions
+	if c.summaries == nil {
+		c.summarize(s, single)
 	}
 	shown := sets.New(c.listed...)
 	// The oldest machines come first, so that a launch takes no row away.
@@ -63,8 +67,21 @@ func (c *catalogue) rows(s *corrections, machines []*machine) (single []int, sum
 	return sets.List(shown), c.summaries
 }
 
-func newCatalogue(s *corrections, usable []int) catalogue {
-	all, c := s.stock.offerings, catalogue{unlisted: map[string]int{}}
+// outline describes an offering that rows has returned. Without a correction, all clusters share the result.
+func (c *catalogue) outline(s *corrections, index int) outline {
+	o, cache := &s.stock.offerings[index], &s.stock.outlines
+	if _, corrected := s.byOffering[o.Name]; corrected {
+		cache = &c.outlines
+	}
+	if _, known := (*cache)[index]; !known {
+		put(cache, index, outlineOf(s.apply(*o)))
+	}
+	return (*cache)[index]
+}
+
+func (c *catalogue) summarize(s *corrections, usable []int) {
+	all := s.stock.offerings
+	c.unlisted = map[string]int{}
 	// A summary has no exact count, so a few offerings with a known stock stay apart.
 	unknown := func(i int) bool { return all[i].StockUnknown }
 	if known := slices.DeleteFunc(slices.Clone(usable), unknown); len(known) <= maxSummaries {
@@ -84,7 +101,6 @@ func newCatalogue(s *corrections, usable []int) catalogue {
 			return cmp.Or(cmp.Compare(all[a].Allocatable[corev1.ResourceCPU], all[b].Allocatable[corev1.ResourceCPU]), cmp.Compare(all[a].Name, all[b].Name))
 		}))
 	}
-	return c
 }
 
 // groupOfferings splits the offerings by each trait that leaves at most maxSummaries groups.

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -50,24 +51,38 @@ func outlineOf(offerings ...provider.Offering) outline {
 	if first.InstanceType != "" {
 		varying.Insert(corev1.LabelInstanceTypeStable)
 	}
-	var all []capacity.Requirement // an AvailableCapacity has the limits of a profile
-	fit := func(rules []capacity.Requirement) bool {
-		return capacity.Profile{Requirements: slices.Concat(all, rules)}.Check() == nil
-	}
-	for _, key := range sets.List(varying) {
-		rules, optional := rangeOf(key, offerings)
-		if !fit(rules) {
-			rules = []capacity.Requirement{{Key: key, Operator: capacity.OperatorExists}}
-		}
-		if !fit(rules) {
-			rules, optional = nil, true
-		}
-		if all = append(all, rules...); optional {
-			out.optional = append(out.optional, key)
-		}
-	}
-	out.requirements = requirementRows(all)
+	out.requirements, out.optional = rangesOf(sets.List(varying), offerings)
 	return out
+}
+
+// rangesOf describes the labels as far as the limits of an AvailableCapacity allow, which are those of a profile. A label that does not fit
+// may have any value. Those with a single value come last, except the instance type.
+func rangesOf(keys []string, offerings []provider.Offering) (rows []*fleetpb.NodeSelectorRequirement, optional []string) {
+	var all []capacity.Requirement
+	rules, lacking := map[string][]capacity.Requirement{}, sets.New[string]()
+	for _, key := range keys {
+		var lacks bool
+		if rules[key], lacks = rangeOf(key, offerings); lacks {
+			lacking.Insert(key)
+		}
+	}
+	last := func(key string) bool { return len(rules[key][0].Values) == 1 && key != corev1.LabelInstanceTypeStable }
+	slices.SortStableFunc(keys, func(a, b string) int { return capacity.CompareBools(last(a), last(b)) })
+	add := func(more ...capacity.Requirement) bool {
+		with := capacity.Profile{Requirements: slices.Concat(all, more)}
+		if with.Check() != nil {
+			return false
+		}
+		all = with.Requirements
+		return true
+	}
+	for _, key := range keys {
+		if !add(rules[key]...) && !add(capacity.Requirement{Key: key, Operator: capacity.OperatorExists}) {
+			lacking.Insert(key)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b capacity.Requirement) int { return cmp.Compare(a.Key, b.Key) })
+	return requirementRows(all), sets.List(lacking)
 }
 
 func sameTaint(a, b corev1.Taint) bool { return a.MatchTaint(&b) && a.Value == b.Value }

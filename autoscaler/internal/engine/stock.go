@@ -21,6 +21,8 @@ type stock struct {
 	received, offerings []provider.Offering
 	// version counts the changes of the offerings.
 	version int
+	// outlines caches catalogue.outline.
+	outlines map[int]outline
 	// ofOthers are the valid ones that another autoscaler launches. They are not among offerings.
 	ofOthers []provider.Offering
 	index    *offeringIndex
@@ -40,7 +42,7 @@ type stock struct {
 // set replaces the offerings, and returns a note for each invalid one.
 func (s *stock) set(offerings []provider.Offering) (ignored []Note) {
 	s.received, s.offerings, s.ofOthers, s.left = offerings, nil, nil, nil
-	s.version++
+	s.version, s.outlines = s.version+1, nil
 	seen := map[string]bool{}
 	for _, o := range offerings {
 		switch bad := slices.IndexFunc(o.Domains, func(d capacity.Domain) bool { return !isPrice(d.Cost) }); {
