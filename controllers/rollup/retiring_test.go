@@ -121,7 +121,7 @@ func TestANodeIsTakenOverWithItsPodsAndGivenBack(t *testing.T) {
 			t.Errorf("no report has the node's labels: %v", a.reports)
 		}
 	})
-	expect(2, -50_000)
+	expect(2, -100_000)
 
 	patch(`{"metadata":{"labels":null,"annotations":null},"spec":{"taints":null}}`) // the feed is behind
 	expect(1, 0)

@@ -2,6 +2,7 @@ package kwok
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -11,7 +12,6 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/aliases"
 )
 
 const (
@@ -46,7 +46,7 @@ func node(request provider.Request) *corev1.Node {
 	n := &corev1.Node{
 		ObjectMeta: metav1.ObjectMeta{
 			Name:   nodeName(request.Ref),
-			Labels: aliases.Add(request.Labels), // as the kubelet and CSI drivers do
+			Labels: maps.Clone(request.Labels),
 			Annotations: map[string]string{
 				annotationFake:        "fake",
 				annotationOffering:    request.Offering,
@@ -63,6 +63,9 @@ func node(request provider.Request) *corev1.Node {
 				KubeletVersion: "kwok",
 			},
 		},
+	}
+	if n.Labels == nil {
+		n.Labels = map[string]string{}
 	}
 	n.Labels[fleetv1alpha1.LabelProvisioned] = request.ID
 	n.Labels[labelType] = typeKWOK
