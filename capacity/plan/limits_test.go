@@ -65,3 +65,16 @@ func TestExpectedDaemonSetsTakeAtMostHalfOfANode(t *testing.T) {
 		}
 	}
 }
+
+func TestRepackingLeavesEffortForLaterSteps(t *testing.T) {
+	var offerings []capacity.Offering
+	for i := range int64(30) {
+		offerings = append(offerings, capacity.Offering{Name: fmt.Sprint("o", i), Allocatable: capacity.Resources{"cpu": 8000 + i}, Cost: 1,
+			Domains: []capacity.Domain{{Name: "a", Available: 9}}})
+	}
+	p := newPlanner(offerings, &Cluster{Needs: []capacity.Need{cpuNeedOf(4, 8)}})
+	p.effort = 100
+	if p.serve(); p.effort <= 0 {
+		t.Errorf("the effort that is left is %d, want some", p.effort)
+	}
+}

@@ -130,7 +130,11 @@ func (p *planner) reduceCost() (freed bool) {
 	if len(p.addedHosts()) == 0 {
 		return false
 	}
+	// With many offerings, repack could spend all the effort. Soft spreads and the consolidation need some, too.
+	kept := p.effort / 4
+	p.effort -= kept
 	freed, p.repacked = !p.repacked && repack(p.placement, 0), true
+	p.effort += kept
 	if !p.corrected {
 		promoteAddedHosts(p.placer)
 		emptyAddedHosts(p.placer)
