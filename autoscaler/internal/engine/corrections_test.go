@@ -154,6 +154,7 @@ func TestWhatEndsACorrection(t *testing.T) {
 		want   string
 	}{
 		"not the price":             {func(r *correctionRig) { r.offered.Cost++ }, ""},
+		"only outdated machines":    {func(r *correctionRig) { r.removeAll(); r.report("a outdated") }, "a"},
 		"the template":              {func(r *correctionRig) { r.offered.Template = "new" }, "a"},
 		"the resources":             {func(r *correctionRig) { r.offered.Allocatable = capacity.Resources{"x/gpu": 8, "cpu": 1} }, "a"},
 		"the labels":                {func(r *correctionRig) { r.offered.Labels = map[string]string{"new": "yes"} }, "a"},

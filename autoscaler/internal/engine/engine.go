@@ -93,11 +93,16 @@ func (e *Engine) Seen(at time.Time, clusterID string, sequence uint64) {
 // Report processes the observations of a cluster. Reports may be repeated or late: observations without news, or about
 // machines that the cluster does not have, are ignored.
 func (e *Engine) Report(now time.Time, clusterID string, observations []Observation) {
+	c := e.clusters[clusterID]
+	if c == nil {
+		return
+	}
 	for _, o := range observations {
-		if c := e.clusters[clusterID]; c != nil && c.machines.byID[o.ID] != nil {
-			c.observe(now, c.machines.byID[o.ID], o)
+		if m := c.machines.byID[o.ID]; m != nil {
+			c.observe(now, m, o)
 		}
 	}
+	c.machines.corrections.update(now, c.machines.sorted())
 }
 
 // Event processes a provider's event, which may be late, repeated or out of order. Events for the machine's ID from another
