@@ -10,16 +10,29 @@ const maxSpareNodes = 3
 // search moves the pods off up to most machines, and reports whether the price is then within the limit. If the scheduler may
 // fail to place the pods, it starts again with vacateRehearsed, which may leave out machines: then complete is false.
 func (c consolidation) search(most int32, limit float64) (saves, complete bool) {
+	// A move into a reservation is worth it in a cluster of any size.
+	price, prepaid := c.price(), c.addedPrepaid()
+	enough := func() bool { return c.price() <= limit || c.price() < price && c.addedPrepaid() > prepaid }
 	complete = c.try(func() bool {
 		c.mergeBeside(most, c.vacateAll, func() bool { return true })
-		saves = c.price() <= limit
+		saves = enough()
 		return !saves || newRehearsal(c.placement).succeeds()
 	})
 	if !complete {
 		c.mergeBeside(most, c.vacateRehearsed, func() bool { return newRehearsal(c.placement).succeeds() })
-		saves = c.price() <= limit
+		saves = enough()
 	}
 	return saves, complete
+}
+
+// addedPrepaid counts the new prepaid nodes with pods.
+func (c consolidation) addedPrepaid() (n int) {
+	for _, h := range c.hosts[len(c.machines):] {
+		if h.prepaid && h.pods > 0 {
+			n++
+		}
+	}
+	return n
 }
 
 // mergeBeside vacates up to most machines, and then merges others. A merge cannot be divided, so with a limit it is made only alone,
