@@ -21,7 +21,9 @@ type picky struct {
 	// most returns how many pods of a need the scheduler puts on a machine; nil: as many as fit.
 	most func(m provider.Request, need string) int32
 	// spreads: it prefers the node with fewest pods.
-	spreads   bool
+	spreads bool
+	// drainsAny: it drains a node with pods although another one is empty.
+	drainsAny bool
 	evictions int32
 	launched  map[string]bool
 }
@@ -102,7 +104,7 @@ func (p *picky) schedule() {
 func (p *picky) run(d time.Duration) {
 	p.t.Helper()
 	p.o.refuse = func(machine string) string { // like the manager, it reclaims empty nodes first
-		if p.load(machine) > 0 && slices.ContainsFunc(slices.Collect(maps.Keys(p.on)), func(id string) bool { return p.load(id) == 0 }) {
+		if !p.drainsAny && p.load(machine) > 0 && slices.ContainsFunc(slices.Collect(maps.Keys(p.on)), func(id string) bool { return p.load(id) == 0 }) {
 			return "another node is empty"
 		}
 		return ""

@@ -3,6 +3,7 @@ package engine
 import (
 	"cmp"
 	"maps"
+	"reflect"
 	"slices"
 	"strconv"
 	"time"
@@ -42,6 +43,9 @@ type daemonWait struct {
 	trial daemonTrial
 	// turnEnds is the end of its current or last turn.
 	turnEnds time.Time
+	// lastRoom is the room of the last pass, for roomInput. It takes long to compute for thousands of offerings.
+	lastRoom  *daemonRoom
+	roomInput roomInput
 }
 
 // pendingDaemon is a DaemonSet with pending pods.
@@ -100,7 +104,10 @@ func (s *pendingDaemons) update(now time.Time) {
 	for i := range s.current {
 		d := &s.current[i]
 		if d.possible {
-			d.room = newDaemonRoom(rows, d.index, s.machines.corrections.expected(s.demand.last))
+			if in := roomInputOf(s.demand.last, d.index, s.machines.corrections); !reflect.DeepEqual(in, d.roomInput) {
+				d.lastRoom, d.roomInput = newDaemonRoom(rows, d.index, s.machines.corrections.expected(s.demand.last)), in
+			}
+			d.room = d.lastRoom
 		}
 		d.trial.examine(now, *d, s.machines.sorted())
 	}

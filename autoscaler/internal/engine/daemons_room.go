@@ -22,6 +22,22 @@ type daemonRoom struct {
 	taken map[string]bool
 }
 
+// roomInput is what a daemonRoom and its answers depend on. It has no numbers of pods, as these change all the time.
+type roomInput struct {
+	index, stockVersion, correctionsVersion int
+	daemons                                 []capacity.Daemon
+	// avoids has the result of avoid for each need.
+	avoids map[string]bool
+}
+
+func roomInputOf(r *RollUp, index int, c *corrections) roomInput {
+	in := roomInput{index, c.stock.version, c.version, r.Daemons, make(map[string]bool, len(r.Needs))}
+	for i := range r.Needs {
+		in.avoids[r.Needs[i].ID] = avoid(&r.Daemons[index], &r.Needs[i])
+	}
+	return in
+}
+
 func fitsAnyOffering(p *capacity.PendingDaemon, offerings []provider.Offering) bool {
 	return slices.ContainsFunc(offerings, func(o provider.Offering) bool { return p.Resources.Fits(o.Allocatable) })
 }

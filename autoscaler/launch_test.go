@@ -1,0 +1,212 @@
+package autoscaler
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+const efa = "vpc.amazonaws.com/efa"
+
+func spot(name string, cores int64, cost float64) provider.Offering {
+	o := offering(name, cores, 9, map[string]int32{"a": 5})
+	o.Spot, o.Interchangeable, o.Domains[0].Cost = true, "spot", cost
+	o.Labels["team"], o.Choices = "any", []capacity.Requirement{{Key: "team", Operator: capacity.OperatorExists}}
+	o.Allocatable[efa], o.OnRequest = 1, []corev1.ResourceName{efa}
+	return o
+}
+
+// lastInput restarts the autoscaler. The result always has the last input of the planner.
+func (w *world) lastInput() *plan.Cluster {
+	last := &plan.Cluster{}
+	w.plan = func(offerings []capacity.Offering, clusters []*plan.Cluster) []plan.Plan {
+		*last = *clusters[0]
+		return plan.Fleet(offerings, clusters)
+	}
+	w.start()
+	return last
+}
+
+func TestAMachineTakesOnTheOfferingThatWasLaunched(t *testing.T) {
+	for _, byEvent := range []bool{true, false} {
+		w := newWorld(t, testPolicy(), spot("planned", 8, 1), spot("other", 9, 1.02))
+		e, in, need := w.edit(), w.lastInput(), cpuNeed(8, 1)
+		need.Profile.Requirements = labelIs("team", "red")
+		need.ID = need.Profile.ID()
+		w.operator("east").joins = func(string) bool { return false }
+		w.demand("east", need)
+		w.advance(2 * time.Second)
+		w.wantLaunches(1)
+		request := w.cloud.Machines()[0]
+		if request.Labels["team"] != "red" || !slices.Equal(request.Alternatives, []string{"other"}) {
+			t.Fatalf("the request is %+v", request)
+		}
+		if e.instance = func(i *provider.Instance) bool { i.Offering = "other"; return true }; byEvent {
+			w.runner.Event(provider.Event{Type: provider.Launched, Ref: request.Ref, Offering: "other"})
+		} else {
+			w.inventoryChanged()
+		}
+		w.advance(time.Second)
+		m, stock := in.Machines[0], w.engine().Stock()
+		got := fmt.Sprintln(m.Offering, m.Labels[corev1.LabelInstanceTypeStable], m.Labels["team"], m.Allocatable, m.Cost,
+			stock[0].Domains[0].Available, stock[1].Domains[0].Available)
+		if want := "other other red map[cpu:9000 pods:110] 1.02 5 4\n"; got != want {
+			t.Errorf("by event %t: got %swant %s", byEvent, got, want)
+		}
+	}
+}
+
+func TestAResourceOnRequestIsLaunchedOnlyForItsPods(t *testing.T) {
+	for amount := range int64(2) {
+		w, need := newWorld(t, testPolicy(), spot("spot", 8, 1)), cpuNeed(8, 1)
+		need.Profile.Resources[efa] = amount
+		need.Profile = need.Profile.Canonical()
+		need.ID = need.Profile.ID()
+		w.demand("east", need)
+		if w.advance(time.Second); w.cloud.Machines()[0].Allocatable[efa] != amount {
+			t.Errorf("a pod requests %d, and the request is %+v", amount, w.cloud.Machines()[0])
+		}
+	}
+}
+
+func TestOnlySpotMachinesFollowPricesAndAvoidInterruptions(t *testing.T) {
+	for isSpot, want := range map[bool]string{true: "2 map[m:[a]] map[]", false: "1 map[] map[]"} {
+		before, after := spot("m", 16, 1), spot("m", 16, 2)
+		before.Spot, after.Spot = isSpot, isSpot
+		w := newWorld(t, testPolicy(), before)
+		in := w.lastInput()
+		w.active("east", 1)
+		w.cloud.SetOfferings(after)
+		w.advance(time.Second)
+		cost := in.Machines[0].Cost
+		w.cloud.Interrupt(w.existing()[0])
+		w.advance(time.Second)
+		avoided := in.Avoided
+		w.clock.Step(30 * time.Minute)
+		if w.advance(time.Second); fmt.Sprint(cost, avoided, in.Avoided) != want {
+			t.Errorf("spot %t: the cost %v, avoided %v and later %v, want %s", isSpot, cost, avoided, in.Avoided, want)
+		}
+	}
+}
+
+func TestSlowNodesAreNotLaunchedAgainAndAgain(t *testing.T) {
+	for name, c := range map[string]struct {
+		// The times since the launch, in seconds. The deadline is 10.
+		registered, ready time.Duration
+		launches          int
+	}{
+		"slow to register":   {15, 15, 1},
+		"slow to be Ready":   {2, 35, 1},
+		"slower than usual":  {30, 30, 2},
+		"it never registers": {999, 999, 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			policy := testPolicy()
+			policy.RegistrationDeadline = 10 * time.Second
+			unknown := small(9)
+			unknown.ProvisioningTime = 0
+			w := newWorld(t, policy, unknown)
+			w.operator("east").joins = func(id string) bool {
+				machines := w.cloud.Machines()
+				age := w.clock.Since(machines[len(machines)-1].RequestedAt) / time.Second
+				if age >= c.registered {
+					w.report(w.operator("east"), Observation{ID: id, State: ObservedRegistered})
+				}
+				return age >= c.ready
+			}
+			w.demand("east", cpuNeed(10, 1))
+			w.advance(3 * time.Minute)
+			if w.wantLaunches(c.launches); (w.states("east")[Active] == 1) != (c.ready < 999) {
+				t.Errorf("the machines are %v", w.states("east"))
+			}
+		})
+	}
+}
+
+// The provider refuses 20 of 50 machines at once, and reports the others after 30 seconds.
+func TestARefusedLaunchLeavesTheMachinesThatAreStarting(t *testing.T) {
+	w := newWorld(t, testPolicy(), small(100))
+	starting, refused := true, 0
+	w.edit().instance = func(i *provider.Instance) bool { i.Launched = i.Launched && !starting; return true }
+	w.cloud.Events = func(e provider.Event) int {
+		if e.Type == provider.Launched {
+			return 0
+		}
+		return 1
+	}
+	w.cloud.Fail = func(r provider.Request) string {
+		if r.ID <= "small-0000000030" {
+			return ""
+		}
+		refused++
+		return "the quota is used up"
+	}
+	w.demand("east", cpuNeed(10, 50))
+	w.advance(30 * time.Second)
+	starting = false
+	if w.advance(2 * time.Minute); w.states("east")[Active] != 30 || refused > 26 {
+		t.Errorf("the machines %v after %d refusals, want 30 Active, and one refusal after each pause", w.states("east"), refused)
+	}
+}
+
+func TestAQuotaIsNotTriedPoolByPool(t *testing.T) {
+	offerings := []provider.Offering{offering("outside", 16, 9, map[string]int32{"a": 1})}
+	for i := range 60 {
+		o := offering(fmt.Sprint("type-", i), 16<<(i%3), 1+float64(i)/100, map[string]int32{"a": 99, "b": 99, "c": 99})
+		o.Labels["quota"] = "standard"
+		offerings = append(offerings, o)
+	}
+	w := newWorld(t, testPolicy(), offerings...)
+	w.cloud.Provider().Connect(func(e provider.Event) {
+		e.Quota = &provider.Quota{Requirements: labelIs("quota", "standard")}
+		w.runner.Event(e)
+	})
+	left, refused := int64(16_000), 0
+	w.cloud.Fail = func(r provider.Request) string {
+		if r.Offering == "outside" {
+			return ""
+		}
+		if r.Allocatable["cpu"] > left {
+			refused++
+			return "VcpuLimitExceeded"
+		}
+		left -= r.Allocatable["cpu"]
+		return ""
+	}
+	w.demand("east", cpuNeed(16, 8))
+	w.advance(time.Minute)
+	if v := w.feed("east").Verdicts[0]; refused > 10 || v.Met != 2 || !strings.Contains(v.Reason, "VcpuLimitExceeded") {
+		t.Errorf("%d refusals and the verdict %v, want at most 10, a small machine within the quota and one outside", refused, v)
+	}
+	left = 1_000_000
+	if w.advance(3 * time.Minute); w.feed("east").Verdicts[0].Met != 8 {
+		t.Errorf("after the quota was raised: %v", w.feed("east").Verdicts)
+	}
+}
+
+// A maintenance may be announced weeks ahead, and the provider waits for a protected job.
+func TestAMachineThatTheProviderDrainsIsOnlyReplaced(t *testing.T) {
+	w := newWorld(t, testPolicy(), small(9))
+	w.edit().instance = func(i *provider.Instance) bool { i.Draining = i.Interrupted; return true }
+	w.active("east", 1)
+	w.operator("east").refuse = func(string) string {
+		if w.feed("east").Reclaims[0].Forced {
+			return ""
+		}
+		return "a pod carries karpenter.sh/do-not-disrupt"
+	}
+	w.cloud.Interrupt(w.existing()[0])
+	for range 2 {
+		w.advance(2 * time.Minute)
+		w.want("east", states{Active: 2})
+		w.start()
+	}
+}
