@@ -65,7 +65,7 @@ var allowedImports = map[string][]string{
 	"controllers/backstop":                    {"demand", "capacity", "sharding", "api", "controllers/sharded"},
 	"controllers/rollup":                      {"demand", "capacity", "api", "controllers/sharded", "transport", "tracing", "internal/drain", "internal/nomination", "internal/removal", "internal/crds", "internal/stay", "internal/retire", "internal/eviction"},
 	"autoscaler":                              {"capacity", "sharding", "api", "transport", "tracing", "queue", "internal/objects", "internal/version", "internal/removal"},
-	"autoscaler/internal/engine":              {"autoscaler/provider", "capacity", "api", "internal/removal", "internal/stay"},
+	"autoscaler/internal/engine":              {"autoscaler/provider", "capacity", "api", "internal/removal", "internal/stay", "internal/choices"},
 	"autoscaler/internal/store":               {"autoscaler/internal/engine", "capacity", "api", "queue", "internal/objects"},
 	"autoscaler/internal/replica":             {"autoscaler/internal/engine", "autoscaler/internal/store", "sharding"},
 	"autoscaler/internal/runner":              {"autoscaler/internal/engine", "autoscaler/internal/store", "autoscaler/internal/replica", "autoscaler/provider", "capacity", "sharding", "api", "queue", "tracing", "internal/bound"},
