@@ -138,8 +138,10 @@ func (e *Engine) SetOfferings(now time.Time, offerings []provider.Offering) {
 	e.publishAll()
 	e.wakeAll(now)
 	// A new node group may have machines already.
-	if slices.ContainsFunc(e.stock.index.groups, func(g *provider.NodeGroup) bool { return !last.hasGroup(g.Name) }) {
-		for _, c := range e.clusters {
+	newGroup := slices.ContainsFunc(e.stock.index.groups, func(g *provider.NodeGroup) bool { return !last.hasGroup(g.Name) })
+	for _, c := range e.clusters {
+		c.machines.corrections.update(now, c.machines.sorted())
+		if newGroup {
 			c.machines.handover.listFirst(now, c.scope)
 		}
 	}
