@@ -56,11 +56,14 @@ func TestAnOfferingsFile(t *testing.T) {
 			b.t.Errorf("got the launches %v, want one for each pod and one replacement", all)
 		}
 	})
-	b.run("a pod learns that the node class is not Ready", func(b *bench) {
+	b.run("a request learns that the node class is not Ready", func(b *bench) {
 		b.kubectl("patch", "ec2nodeclass", "default", "--type=merge", "-p", `{"spec": {"subnetSelectorTerms": [{"tags": {"no": "such"}}]}}`)
 		b.kubectl("wait", "--for=condition=Ready=False", "--timeout="+waitTimeout.String(), "ec2nodeclass/default")
 		b.create(app("late").Scheduler("drover-scheduler").NodeSelector(corev1.LabelInstanceTypeStable, "t3.large").Obj())
-		b.awaitEvent("late", "EC2NodeClass default is not Ready")
+		b.eventually("an Event names the node class", func() error {
+			events := b.kubectl("get", "events", "--field-selector=involvedObject.kind=CapacityRequest")
+			return unless(strings.Contains(events, "EC2NodeClass default is not Ready"), "got %s", events)
+		})
 	})
 }
 

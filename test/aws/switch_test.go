@@ -2,7 +2,9 @@ package aws
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
+	"regexp"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -121,6 +123,13 @@ spec:
 	}
 	if warnings := b.kubectl("get", "events", "--field-selector=involvedObject.kind=NodePool,type=Warning"); warnings != "" {
 		t.Errorf("the NodePools have warnings:\n%s", warnings)
+	}
+	for replica := range b.karpenter.Metrics {
+		log, err := os.ReadFile(b.group.LogFile(replica))
+		b.check(err)
+		if line := regexp.MustCompile(`.*NodePool.* not found.*`).Find(log); line != nil {
+			t.Errorf("%s misses the NodePool of a node: %s", replica, line)
+		}
 	}
 	b.awaitRunning("agent", len(b.instances()))
 }
