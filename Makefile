@@ -64,7 +64,6 @@ vet:
 	$(GO) -C hack/tools vet ./images
 	$(GO) -C hack/compat vet .
 	$(GO) -C test/adoption vet .
-	$(GO) -C hack/machines vet ./aws
 test-packages: programs
 	@$(GOTEST) -p 3 -timeout 20m $(PACKAGES)
 test-story: $(CLUSTER)
@@ -101,6 +100,7 @@ suite-adoption: $(CLUSTER)
 
 .PHONY: test-aws
 test-aws: $(CLUSTER) $(BIN)/machines/aws ## The chart with Karpenter and its AWS provider, on a fake EC2
+	$(GO) -C hack/machines vet ./aws
 	@$(GOTEST) -timeout 20m -parallel $(JOBS) ./test/aws
 
 # The oldest version of Kubernetes that the chart accepts. .ci/run does not test it.

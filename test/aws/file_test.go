@@ -24,6 +24,7 @@ func TestAnOfferingsFile(t *testing.T) {
 	})
 	b.apply(nodeClass("default", withReservations), nodePool("general", "default"))
 	b.must("helm", "install", "drover", chart.Dir, "-f", writeOfferings(b),
+		"--set", "autoscaler.config.policy.keptBackoff=3s", // the manager refuses a drain until the replacement is there
 		"--set", "karpenter.enabled=true,karpenter.startupTaints[0].effect=NoSchedule,karpenter.startupTaints[0].key="+agentTaint)
 	b.awaitDrover()
 
