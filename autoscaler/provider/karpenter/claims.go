@@ -59,7 +59,11 @@ func (k *claims) create(ctx context.Context, request provider.Request, class con
 	options := []map[string]string{request.Labels}
 	for _, name := range request.Alternatives {
 		if o := k.current.Load().byName[name]; o != nil {
-			options = append(options, labelsIn(o, request.Domain))
+			labels := labelsIn(o, request.Domain)
+			for _, choice := range o.Choices {
+				labels[choice.Key] = request.Labels[choice.Key]
+			}
+			options = append(options, labels)
 		}
 	}
 	wanted, _ := spec["requirements"].([]any)

@@ -25,13 +25,17 @@ const (
 	// handover is the time for the side that gives up a NodePool to notice it. Karpenter finishes the launches that it is planning, and
 	// the manager reports the demand without the NodePool's pods.
 	handover = 5 * time.Second
+	// stuckAfter is how long a NodeClaim counts as starting. Karpenter waits forever for one that has registered and does not initialize.
+	stuckAfter         = 15 * time.Minute
+	annotationPoolHash = "karpenter.sh/nodepool-hash"
 	// callTimeout bounds a call to the API server or to Karpenter.
 	callTimeout = 15 * time.Second
 )
 
 // poolOf returns the NodePool of a NodeClaim; empty if it has none. The label alone does not tell, as some cloud providers always set it.
 func poolOf(claim *unstructured.Unstructured) string {
-	if slices.ContainsFunc(items(claim.Object, "metadata", "ownerReferences"), func(owner map[string]any) bool { return owner["kind"] == kindNodePool }) {
+	if annotation(claim, annotationPoolHash) != "" ||
+		slices.ContainsFunc(items(claim.Object, "metadata", "ownerReferences"), func(owner map[string]any) bool { return owner["kind"] == kindNodePool }) {
 		return label(claim, labelNodePool)
 	}
 	return ""
@@ -116,13 +120,13 @@ type census struct {
 	reserved map[string]int32
 }
 
-func countClaims(all byName) map[string]census {
+func countClaims(all byName, now time.Time) map[string]census {
 	out := map[string]census{}
 	for _, claim := range all {
 		pool := poolOf(claim)
 		c := out[pool]
 		if claim.GetDeletionTimestamp() == nil {
-			c.starting = c.starting || condition(claim, "Initialized").Status != metav1.ConditionTrue
+			c.starting = c.starting || condition(claim, "Initialized").Status != metav1.ConditionTrue && now.Sub(claim.GetCreationTimestamp().Time) < stuckAfter
 			c.unadopted = c.unadopted || !marked(claim)
 		}
 		if id := label(claim, labelReservation); id != "" {

@@ -73,7 +73,7 @@ func (k *pooled) Create(ctx context.Context, request provider.Request, meta meta
 	meta.Labels[labelNodePool] = name
 	annotations, _, _ := unstructured.NestedStringMap(template, "metadata", "annotations")
 	maps.Copy(meta.Annotations, annotations)
-	for _, key := range []string{"karpenter.sh/nodepool-hash", "karpenter.sh/nodepool-hash-version"} {
+	for _, key := range []string{annotationPoolHash, annotationPoolHash + "-version"} {
 		if value := annotation(pool.object, key); value != "" {
 			meta.Annotations[key] = value
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -98,5 +99,27 @@ func TestANodeIsGivenBackAsTheUserHadIt(t *testing.T) {
 		if diff := cmp.Diff(object(t, "%s", after), node); diff != "" {
 			t.Errorf("-want +got:\n%s", diff)
 		}
+	}
+}
+
+// The NodeClaim has no owner, as after kubectl delete --cascade=orphan. Karpenter still counts it for a NodePool with that name.
+func TestAStuckClaimDoesNotCountAsStarting(t *testing.T) {
+	all := byName{"a": object(t, "{metadata: {creationTimestamp: %q, labels: {%s: p}, annotations: {%s: h}}}", noon.Format(time.RFC3339), labelNodePool, annotationPoolHash)}
+	for age, want := range map[time.Duration]bool{time.Minute: true, time.Hour: false} {
+		if got := countClaims(all, noon.Add(age))["p"].starting; got != want {
+			t.Errorf("after %s: starting is %v", age, got)
+		}
+	}
+}
+
+func TestAlternativesKeepTheChosenTenancy(t *testing.T) {
+	const tenancy = groupAWS + "/instance-tenancy"
+	k, err := onAWS(t, "name: other, instanceType: m6.large, labels: {"+tenancy+": default}")
+	must(t, err)
+	k.current.Load().byName["other"].Choices = []capacity.Requirement{{Key: tenancy, Operator: capacity.OperatorExists}}
+	request, spec := provider.Request{Labels: map[string]string{tenancy: "dedicated"}, Alternatives: []string{"other"}}, map[string]any{}
+	must(t, k.create(t.Context(), request, k.config.NodeClass, metav1.ObjectMeta{Name: "m", Labels: map[string]string{}}, spec))
+	if got := fmt.Sprint(spec["requirements"]); !strings.Contains(got, "values:[dedicated]") {
+		t.Errorf("the requirements are %s", got)
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/nodepool"
 )
 
@@ -46,7 +47,7 @@ func (t *takeover) pass(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	counts, next, taken := countClaims(allClaims), map[string]*poolState{}, map[string]bool{}
+	counts, next, taken := countClaims(allClaims, t.kind.clock.Now()), map[string]*poolState{}, map[string]bool{}
 	for name, object := range allPools {
 		s, err := t.read(ctx, object, counts[name])
 		if err != nil {
@@ -145,7 +146,8 @@ func (t *takeover) report(failure error) (out []notice) {
 		case s.taken && s.supply.closed != "":
 			add(corev1.EventTypeWarning, "CannotLaunch", "Drover launches no nodes: %s", s.supply.closed)
 		case s.supply.active:
-			add(corev1.EventTypeNormal, "TakenOver", "Drover launches and removes the NodePool's nodes")
+			add(corev1.EventTypeNormal, "TakenOver", "Drover launches and removes the NodePool's nodes. To protect a Node, annotate it with %s=true",
+				capacity.AnnotationNoScaleDown)
 		case failure != nil && (s.taken || wasTaken(s.object)):
 			add(corev1.EventTypeWarning, "HandoverFailed", "%v", failure)
 		}
