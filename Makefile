@@ -147,7 +147,7 @@ bench-gangs: control-plane binaries ## Compare Drover's MultiKueue dispatcher wi
 	$(GO) test -run '^$$' -bench 'Gangs$$' -benchtime 1x -timeout 60m ./bench
 
 .PHONY: bench-plans
-bench-plans: $(BIN)/machines/plans ## Compare the nodes that Drover and Karpenter launch for the same pods; takes seconds
+bench-plans: $(BIN)/machines/plans ## Compare the nodes that Drover and Karpenter launch for the same pods; takes a minute
 	DROVER_BENCH_KARPENTER_PLANS=$< $(GO) test -run '^$$' -bench Plans -benchtime 1x ./bench/comparison
 
 # Controllers of Karpenter and Cluster API, for tests and benchmarks.
