@@ -90,7 +90,7 @@ func (p *Pool) Unmet(types []provider.Offering) string {
 	partial := *p
 	for i, r := range p.requirements {
 		if partial.requirements = p.requirements[:i+1]; len(types) > 0 && len(partial.Offerings(types)) == 0 {
-			return fmt.Sprintf("spec.template.spec.requirements: %s: no known instance type meets this requirement and those before it", r)
+			return fmt.Sprintf("spec.template.spec.requirements: %s: no instance type in the known zones meets this requirement and those before it", r)
 		}
 	}
 	return fmt.Sprintf("spec.template.spec.nodeClassRef: no instance type is known for %s %s", p.Class.Kind, p.Class.Name)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/robfig/cron/v3"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/intstr"
@@ -60,10 +61,10 @@ type spec struct {
 			ExpireAfter            string                            `json:"expireAfter"`
 		} `json:"spec"`
 	} `json:"template"`
-	Disruption disruption          `json:"disruption"`
-	Limits     corev1.ResourceList `json:"limits"`
-	Weight     int32               `json:"weight"`
-	Replicas   *int64              `json:"replicas"`
+	Disruption disruption                  `json:"disruption"`
+	Limits     map[corev1.ResourceName]any `json:"limits"`
+	Weight     int32                       `json:"weight"`
+	Replicas   *int64                      `json:"replicas"`
 }
 
 type disruption struct {
@@ -113,9 +114,12 @@ func (p *Pool) read(object *unstructured.Unstructured) error {
 	p.group = provider.NodeGroup{Name: "NodePool " + p.Name, Requirements: []capacity.Requirement{equals(LabelNodePool, p.Name)},
 		Limits: capacity.Resources{}}
 	delete(s.Limits, LimitTakenOver)
-	amounts := capacity.ResourcesOf(s.Limits)
-	for name := range s.Limits {
-		p.group.Limits[name] = amounts[name] // also a limit of 0
+	for name, value := range s.Limits {
+		limit, err := resource.ParseQuantity(fmt.Sprint(value))
+		if err != nil {
+			return fmt.Errorf("spec.limits[%s]: %q is not a quantity", name, fmt.Sprint(value))
+		}
+		p.group.Limits[name] = capacity.ResourcesOf(corev1.ResourceList{name: limit})[name] // also a limit of 0
 	}
 	if err := p.readRequirements(template.Requirements); err != nil {
 		return err

@@ -135,6 +135,7 @@ func TestAnInvalidPoolIsAnErrorWithFieldAndValue(t *testing.T) {
 	for _, c := range []struct{ template, spec, want string }{
 		{"requirements: [{key: a, operator: Like}]", "", `requirements[0].operator: "Like"`},
 		{"requirements: [{key: a, operator: Gte, values: [x]}]", "", `requirements[0].values: ["x"]`},
+		{"", "limits: {cpu: lots}", `spec.limits[cpu]: "lots"`},
 		{"", "disruption: {consolidateAfter: soon}", `consolidateAfter: time: invalid duration "soon"`},
 	} {
 		if _, err := parse(t, c.template, c.spec); err == nil || !strings.Contains(err.Error(), c.want) {
