@@ -110,7 +110,6 @@ type AvailableCapacityStatus struct {
 // +kubebuilder:printcolumn:name="Cost",type=number,JSONPath=`.spec.cost`
 // +kubebuilder:printcolumn:name="Availability",type=string,JSONPath=`.spec.availability`
 // +kubebuilder:printcolumn:name="Stock",type=string,JSONPath=`.spec.stock`
-// +kubebuilder:printcolumn:name="Summarizes",type=integer,priority=1,JSONPath=`.spec.summarizes`
 // +kubebuilder:printcolumn:name="Atomic",type=boolean,priority=1,JSONPath=`.spec.supportsAtomicProvisioning`
 // +kubebuilder:printcolumn:name="ETA",type=string,priority=1,JSONPath=`.spec.estimatedProvisioningTime`
 type AvailableCapacity struct {

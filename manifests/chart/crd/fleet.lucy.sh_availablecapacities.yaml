@@ -34,10 +34,6 @@ spec:
     - jsonPath: .spec.stock
       name: Stock
       type: string
-    - jsonPath: .spec.summarizes
-      name: Summarizes
-      priority: 1
-      type: integer
     - jsonPath: .spec.supportsAtomicProvisioning
       name: Atomic
       priority: 1
