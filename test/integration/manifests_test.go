@@ -91,6 +91,10 @@ func TestManifestsAreAcceptedByTheAPIServer(t *testing.T) {
 				if strings.HasPrefix(u.GetAPIVersion(), "cert-manager.io/") {
 					continue
 				}
+				if u.GetKind() == "StatefulSet" {
+					u = u.DeepCopy()
+					u.SetName(u.GetName() + "-new") // the installed one has no volume claim without a StorageClass, and cannot get one
+				}
 				object, err := json.Marshal(u)
 				if err != nil {
 					t.Fatal(err)

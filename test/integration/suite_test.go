@@ -232,8 +232,7 @@ func certDir() string { return filepath.Join(env.dir, "certs") }
 // themselves.
 func installChart(ctx context.Context) error {
 	_, err := chart.Helm(ctx, "upgrade", "--install", "drover", chart.Dir, "--force-conflicts", "--kubeconfig", env.cp.Kubeconfig(),
-		"--set", "pod.schedulingGates[0].name=test",
-		"--set", "autoscaler.storage=VolumeClaim") // as rendered without a cluster; the embedded one has no StorageClass
+		"--set", "pod.schedulingGates[0].name=test")
 	return err
 }
 
