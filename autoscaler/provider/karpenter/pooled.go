@@ -58,6 +58,14 @@ func (k *pooled) Create(ctx context.Context, request provider.Request, meta meta
 	if !pool.taken || offering == nil {
 		return apierrors.NewBadRequest(fmt.Sprintf("NodePool %q is not taken over, or no longer offers %s", name, request.Offering))
 	}
+	// Karpenter may report drift before a pass has read the change. A replacement from the previous template would drift, too.
+	latest, err := k.client.Resource(nodePools).Get(ctx, name, metav1.GetOptions{})
+	if err != nil {
+		return fmt.Errorf("reading NodePool %s: %w", name, err)
+	}
+	if latest.GetGeneration() != pool.object.GetGeneration() {
+		return fmt.Errorf("the last change of NodePool %s is not processed yet", name)
+	}
 	template, _, _ := unstructured.NestedMap(pool.object.Object, "spec", "template") // a copy
 	spec, _ := template["spec"].(map[string]any)
 	for _, r := range items(spec, "requirements") {
@@ -74,7 +82,7 @@ func (k *pooled) Create(ctx context.Context, request provider.Request, meta meta
 	annotations, _, _ := unstructured.NestedStringMap(template, "metadata", "annotations")
 	maps.Copy(meta.Annotations, annotations)
 	for _, key := range []string{annotationPoolHash, annotationPoolHash + "-version"} {
-		if value := annotation(pool.object, key); value != "" {
+		if value := annotation(latest, key); value != "" {
 			meta.Annotations[key] = value
 		}
 	}
