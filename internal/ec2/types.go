@@ -47,7 +47,7 @@ type size struct{ cpus, memoryMi int64 }
 //go:embed types.csv
 var tableText string
 
-// table returns the embedded instance types by name. Nobody may modify them.
+// table returns the embedded instance types by name. Callers must not modify them.
 var table = sync.OnceValue(func() map[string]instanceType {
 	types := map[string]instanceType{}
 	var columns []string

@@ -19,7 +19,7 @@ import (
 // others keeps the pending pods for which another autoscaler launches nodes out of the plans.
 type others struct {
 	*scope
-	// launchers has Offering.LaunchedBy for each need with pending pods; empty: nobody else launches for it. It is valid for index and daemons.
+	// launchers has Offering.LaunchedBy for each need with pending pods; it is empty if no other autoscaler launches for the need. It is valid for index and daemons.
 	launchers map[string]string
 	index     *offeringIndex
 	daemons   []capacity.Daemon
