@@ -162,6 +162,14 @@ func TestTheCheapestDomainIsLaunchedUnlessItIsAvoided(t *testing.T) {
 	}.run(t)
 }
 
+func TestABurstableTypeDoesNotMakeNodesSeemFree(t *testing.T) {
+	offerings := []capacity.Offering{zonal("burstable", 1, 0.019), zonal("c", 32, 1.36), zonal("m", 32, 1.54), zonal("r", 32, 2.02), zonal("i", 32, 2.5)}
+	actionCases{
+		"many pods": {fleetOf(podsOf("web", 64, 1), offerings...), "2 c/a"},
+		"one pod":   {fleetOf(podsOf("web", 1, 1), offerings...), "1 burstable/a"},
+	}.run(t)
+}
+
 func TestHigherWeightsComeFirst(t *testing.T) {
 	web, low := podsOf("web", 4, 2), func() capacity.Offering { return cpuOffering("low", 4, 1, 9, 9) }
 	high := func(cpu int64, stock ...int32) capacity.Offering {

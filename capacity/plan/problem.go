@@ -81,7 +81,7 @@ func newProblem(offerings []capacity.Offering, in *Cluster) *problem {
 	return p
 }
 
-// nodePrice returns the cost of a node besides its offering's price; by default the lowest price of one core. It covers the
+// nodePrice returns the cost of a node besides its offering's price; by default corePrice. It covers the
 // kubelet, DaemonSets, addresses, image pulls, and the load on the scheduler and the API server.
 func nodePrice(core float64, in *Cluster) float64 {
 	if in.NodeCost != nil {
@@ -90,17 +90,20 @@ func nodePrice(core float64, in *Cluster) float64 {
 	return core
 }
 
-// corePrice returns the lowest price of one core. Defaults are multiples of it, so that they hold in any currency.
-// Prepaid offerings do not count.
-func corePrice(offerings []capacity.Offering) (core float64) {
+// corePrice returns the lowest price of one core, but at least two thirds of the lower quartile: the shared cores of a burstable type cost a
+// tenth of others. Defaults are multiples of it, so that they hold in any currency. Prepaid offerings do not count.
+func corePrice(offerings []capacity.Offering) float64 {
+	var prices []float64
 	for i := range offerings {
 		if o := &offerings[i]; coresOf(o.Allocatable) >= 1 && !isPrepaid(o.Cost, o.Allocatable) {
-			if c := price(o.Cost) / coresOf(o.Allocatable); core == 0 || c < core {
-				core = c
-			}
+			prices = append(prices, price(o.Cost)/coresOf(o.Allocatable))
 		}
 	}
-	return core
+	if len(prices) == 0 {
+		return 0
+	}
+	slices.Sort(prices)
+	return max(prices[0], prices[(len(prices)-1)/4]*2/3)
 }
 
 // zoneOf returns the number of the zone of nodes with these labels. Nodes without a zone share one number.

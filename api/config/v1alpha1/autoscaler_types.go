@@ -199,11 +199,11 @@ type PolicyConfig struct {
 	// while it is below its guaranteed number and they are above theirs. Their managers drain them, within PodDisruptionBudgets. Default false.
 	Preemption bool `json:"preemption,omitempty"`
 	// NodeCostPerHour is the cost of a node beyond its price: DaemonSets, addresses, image pulls. A higher value leads to fewer, larger nodes.
-	// Default: the price of one core of the offering with the cheapest cores.
+	// Default: the price of one core. That is the lowest among the offerings, but at least two thirds of their lower quartile.
 	NodeCostPerHour *float64 `json:"nodeCostPerHour,omitempty"`
 	// EvictionPrice is what the eviction of one pod counts as, in the currency of the offerings. Pods are moved only if the saving pays for that
 	// in the time for which it is likely to last. A higher value leads to fewer evictions and a higher bill; with 0, every saving is taken.
-	// Default: the price of one core for two hours, of the offering with the cheapest cores.
+	// Default: the price of one core, as above, for two hours.
 	EvictionPrice *float64 `json:"evictionPrice,omitempty"`
 	// PreferenceShare is how much more a node may cost if it matches the pods' preferred node affinity. Default 0.05, which is 5%. With 0 the
 	// preference decides only between nodes of the same price.
