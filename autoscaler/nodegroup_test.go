@@ -202,6 +202,23 @@ func TestAMachineThatIsNoLongerOutdatedStays(t *testing.T) {
 	w.wantReplaced([]string{id}, 0)
 }
 
+func TestARefusedDrainIsTriedAgainWhenTheReplacementIsReady(t *testing.T) {
+	policy := testPolicy()
+	policy.KeptBackoff = time.Hour
+	w := newWorld(t, policy, small(9))
+	e, o := w.edit(), w.operator("east")
+	w.active("east", 1)
+	id := w.existing()[0]
+	o.refuse = func(string) string { return "its pods fit on no other node" }
+	o.standing, w.cloud.Latency = map[string]map[string]int32{id: {o.needs[0].ID: 1}}, 20*time.Second
+	e.outdate(w, id)
+	w.advance(15 * time.Second)
+	w.want("east", states{Active: 1, Requested: 1})
+	o.refuse = nil
+	w.advance(time.Minute)
+	w.wantReplaced([]string{id}, 1)
+}
+
 func prepaid(size int32) provider.Offering {
 	o := member(budget("1"))
 	o.Name, o.Prepaid, o.Cost, o.Domains[0].Available = "reserved", true, 1e-7, size

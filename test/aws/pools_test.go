@@ -77,7 +77,7 @@ func TestChangesOfANodePoolAreFollowed(t *testing.T) {
 		nodePool("impossible", "default", in(corev1.LabelInstanceTypeStable, "z9.large")))
 	change := func(spec string) { b.kubectl("patch", "nodepool", "web", "--type=merge", "-p", "spec: "+spec) }
 	change(`{limits: {cpu: "2"}}`)
-	b.install("karpenter.nodePools.names={web,impossible}", "autoscaler.config.policy.keptBackoff=3s")
+	b.install("karpenter.nodePools.names={web,impossible}")
 	b.awaitEvent("impossible", "Karpenter keeps the NodePool: spec.template.spec.requirements: node.kubernetes.io/instance-type In [z9.large]")
 	b.awaitEvent("web", "Drover launches and removes")
 

@@ -193,7 +193,7 @@ func (s replacer) instruct(now time.Time) {
 			continue
 		}
 		// The cluster has refused the drain while the new machines were missing.
-		if reason == noRoomReason && now.Before(m.keptUntil) && s.daemons.prepared(m, m.keptUntil.Add(-s.policy.KeptBackoff)) {
+		if m.awaitsReplacement() && now.Before(m.keptUntil) && s.daemons.prepared(m, m.keptUntil.Add(-s.policy.KeptBackoff)) {
 			m.keptUntil = now
 		}
 		// An instruction for several machines cannot be forced.
