@@ -24,7 +24,6 @@ func TestAnOfferingsFile(t *testing.T) {
 	})
 	b.apply(nodeClass("default", withReservations), nodePool("general", "default"))
 	b.must("helm", "install", "drover", chart.Dir, "-f", writeOfferings(b),
-		"--set", "autoscaler.config.policy.keptBackoff=3s", // the manager refuses a drain until the replacement is there
 		"--set", "karpenter.enabled=true,karpenter.startupTaints[0].effect=NoSchedule,karpenter.startupTaints[0].key="+agentTaint)
 	b.awaitDrover()
 
@@ -47,6 +46,10 @@ func TestAnOfferingsFile(t *testing.T) {
 		t.Errorf("Karpenter would delete protected pods after %s", periods)
 	}
 
+	b.eventually("Karpenter no longer looks for a NodePool without a name", func() error {
+		claims := b.kubectl("get", "nodeclaims", "-o=name", "-l", poolLabel)
+		return unless(claims == "", "these have the label %s: %s", poolLabel, claims)
+	})
 	b.run("a new image replaces only the nodes that need it", func(b *bench) {
 		old := b.awaitLaunches("arm", 1)[0]
 		b.changeEC2(func(e *machines.EC2) { e.Images = map[string]int{"arm64": 1} })
@@ -56,6 +59,12 @@ func TestAnOfferingsFile(t *testing.T) {
 		if all := b.launches(); len(all) != len(pods)+1 {
 			b.t.Errorf("got the launches %v, want one for each pod and one replacement", all)
 		}
+	})
+	b.run("the autoscaler may not adopt a NodeClaim of Karpenter", func(b *bench) {
+		b.deploy(1, app("other"))
+		_, err := b.command("", "kubectl", "label", "nodeclaim", b.awaitLaunches("other", 1)[0].NodeClaim, "fleet.lucy.sh/provisioned=true",
+			"--as=system:serviceaccount:fleet-system:drover-autoscaler")
+		b.check(unless(err != nil && strings.Contains(err.Error(), "may change only NodeClaims with the label"), "got %v", err))
 	})
 	b.run("a request learns that the node class is not Ready", func(b *bench) {
 		b.kubectl("patch", "ec2nodeclass", "default", "--type=merge", "-p", `{"spec": {"subnetSelectorTerms": [{"tags": {"no": "such"}}]}}`)

@@ -6,7 +6,7 @@ package karpenter
 
 // Rights of the provider in the cluster.
 //
-// +kubebuilder:rbac:groups=karpenter.sh,resources=nodeclaims,verbs=get;list;watch;create;delete
+// +kubebuilder:rbac:groups=karpenter.sh,resources=nodeclaims,verbs=get;list;watch;create;patch;delete
 // +kubebuilder:rbac:groups="",resources=events,verbs=list
 // +kubebuilder:rbac:groups=karpenter.k8s.aws;karpenter.azure.com;karpenter.k8s.gcp;karpenter.kwok.sh,resources=ec2nodeclasses;aksnodeclasses;gcenodeclasses;kwoknodeclasses,verbs=list;watch
 

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -122,4 +124,23 @@ func TestAlternativesKeepTheChosenTenancy(t *testing.T) {
 	if got := fmt.Sprint(spec["requirements"]); !strings.Contains(got, "values:[dedicated]") {
 		t.Errorf("the requirements are %s", got)
 	}
+}
+
+func TestNoClaimIsMadeFromAnEarlierVersionOfItsNodePool(t *testing.T) {
+	file, err := onAWS(t, "name: one, instanceType: a")
+	must(t, err)
+	k, view := &pooled{claims: file.claims}, stateOf(t, "spot", 9, 0).poolView
+	latest := view.object.DeepCopy()
+	latest.SetGeneration(2)
+	_, err = k.client.Resource(nodePools).Create(t.Context(), latest, metav1.CreateOptions{})
+	must(t, err)
+	create := func(known *unstructured.Unstructured) error {
+		k.pools.Store(&map[string]poolView{"p": {known, view.parsed, true}})
+		return k.Create(t.Context(), provider.Request{Offering: "one", Labels: map[string]string{labelNodePool: "p"}},
+			metav1.ObjectMeta{Name: "m", Labels: map[string]string{}, Annotations: map[string]string{}})
+	}
+	if err := create(view.object); err == nil || apierrors.IsBadRequest(err) {
+		t.Errorf("got %v, want an error after which the launch is repeated", err)
+	}
+	must(t, create(latest))
 }

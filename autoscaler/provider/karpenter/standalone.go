@@ -137,8 +137,29 @@ func (k *standalone) Run(ctx context.Context, changed func()) {
 			err = errors.Join(err, k.refresh())
 			changed()
 		}
+		if k.onAWS() {
+			err = errors.Join(err, k.removePoolLabels(ctx, w))
+		}
 		return err
 	})
+}
+
+// removePoolLabels removes the empty label for the NodePool that AWS's provider adds at the launch. While a NodeClaim has it, Karpenter's cost
+// tracking looks for that NodePool, and logs errors.
+func (k *standalone) removePoolLabels(ctx context.Context, w *watches) error {
+	all, err := w.list(ctx, nodeClaims)
+	for _, claim := range all {
+		if pool, has := claim.GetLabels()[labelNodePool]; has && pool == "" && marked(claim) && k.Status(claim).Launched {
+			err = patch(ctx, k.client, nodeClaims, claim, func(claim *unstructured.Unstructured) error {
+				unstructured.RemoveNestedField(claim.Object, "metadata", "labels", labelNodePool)
+				return nil
+			})
+			if err != nil {
+				break
+			}
+		}
+	}
+	return err
 }
 
 // setClass stores the node class, and reports whether it has changed in a way that matters.

@@ -17,7 +17,7 @@ spec:
     - apiGroups: [karpenter.sh]
       apiVersions: ["*"]
       resources: [nodeclaims]
-      operations: [CREATE, DELETE]
+      operations: [CREATE, UPDATE, DELETE]
     - apiGroups: [cluster.x-k8s.io, infrastructure.cluster.x-k8s.io, bootstrap.cluster.x-k8s.io]
       apiVersions: ["*"]
       resources: ["*"]
@@ -27,11 +27,17 @@ spec:
     expression: request.userInfo.username == 'system:serviceaccount:fleet-system:drover-autoscaler'
   validations:
   - expression: >-
-      'fleet.lucy.sh/provisioned' in
+      request.operation == 'UPDATE' || 'fleet.lucy.sh/provisioned' in
       (request.operation == 'DELETE' ? oldObject : object).metadata.?labels.orValue({}) ||
       request.operation == 'DELETE' && request.resource.resource == 'nodes' &&
       'fleet.lucy.sh/kwok-machine' in oldObject.metadata.?labels.orValue({})
     message: the autoscaler may create and delete only nodes, NodeClaims and Machines with the label fleet.lucy.sh/provisioned
+    reason: Forbidden
+  # With the right to take NodePools over, it adopts NodeClaims. nodepools/policy.yaml restricts that.
+  - expression: >-
+      request.operation != 'UPDATE' || 'fleet.lucy.sh/provisioned' in oldObject.metadata.?labels.orValue({}) ||
+      authorizer.group('karpenter.sh').resource('nodepools').check('patch').allowed()
+    message: the autoscaler may change only NodeClaims with the label fleet.lucy.sh/provisioned
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

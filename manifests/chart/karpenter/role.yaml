@@ -32,4 +32,5 @@ rules:
   - delete
   - get
   - list
+  - patch
   - watch

@@ -1,4 +1,4 @@
-# rights.yaml allows the autoscaler to patch all NodePools, NodeClaims and nodes. This policy restricts it to the fields with which it takes a
+# Its roles allow the autoscaler to patch all NodePools, NodeClaims and nodes. This policy restricts it to the fields with which it takes a
 # NodePool over and gives it back.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
