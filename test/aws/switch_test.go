@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -18,6 +19,7 @@ import (
 var coscheduling = []string{
 	"scheduler.config.profiles[0].schedulerName=drover-scheduler",
 	"scheduler.config.profiles[0].plugins.multiPoint.enabled[0].name=Coscheduling",
+	"scheduler.config.profiles[0].plugins.multiPoint.enabled[1].name=PlannedNodes",
 	"scheduler.config.profiles[0].plugins.queueSort.disabled[0].name=PrioritySort",
 	"scheduler.config.profiles[0].plugins.postFilter.enabled[0].name=CapacityRequest",
 }
@@ -29,8 +31,7 @@ type ordinaryWorkload struct {
 	pod      *builders.PodBuilder
 }
 
-// ordinaryWorkloads returns waves of workloads. No pod fits on a node that is launched for another workload of its wave. Otherwise
-// kube-scheduler could leave a node empty, which would look like a node that was launched twice.
+// ordinaryWorkloads returns waves of workloads. No pod fits on a node that is launched for another workload of its wave.
 func ordinaryWorkloads() [][]ordinaryWorkload {
 	const gpu, family = "nvidia.com/gpu", "karpenter.k8s.aws/instance-family"
 	return [][]ordinaryWorkload{{
@@ -54,7 +55,24 @@ func ordinaryWorkloads() [][]ordinaryWorkload {
 
 func TestATeamSwitchesAndKeepsItsNodePools(t *testing.T) {
 	t.Parallel()
-	b := newBench(t)
+	t.Run("in waves", func(t *testing.T) { switchWith(newBench(t), true, ordinaryWorkloads()...) })
+	// kube-scheduler may bind a pod to a node that was launched for another one, and leave its own node empty.
+	t.Run("at once", func(t *testing.T) { switchWith(newBench(t), false, slices.Concat(ordinaryWorkloads()...)) })
+	t.Run("at once with drover-scheduler", func(t *testing.T) {
+		b, all := newBench(t), slices.Concat(ordinaryWorkloads()...)
+		if b.onlyKubeScheduler {
+			t.Skip("the cluster is too old for it")
+		}
+		for _, w := range all {
+			w.pod.Scheduler("drover-scheduler")
+		}
+		switchWith(b, true, all)
+	})
+}
+
+// switchWith takes three NodePools over, and runs the workloads. asPlanned: each pod has to run in its NodePool, and each node has to get a pod.
+func switchWith(b *bench, asPlanned bool, waves ...[]ordinaryWorkload) {
+	t := b.t
 	b.changeEC2(func(e *machines.EC2) {
 		e.Reservations = []machines.Reservation{{ID: "cr-1", Type: "m5.xlarge", Zone: zoneB, Count: 2}}
 	})
@@ -83,14 +101,14 @@ spec:
 	b.install(coscheduling...)
 	b.takeOver("general", "gpu", "reserved")
 	used := map[string]bool{earlier.Spec.NodeName: true}
-	for _, wave := range ordinaryWorkloads() {
+	for _, wave := range waves {
 		for _, w := range wave {
 			b.deploy(w.replicas, w.pod)
 		}
 		for _, w := range wave {
 			for _, pod := range b.awaitRunning(w.pod.Obj().Name, w.replicas) {
 				used[pod.Spec.NodeName] = true
-				if pool := b.node(pod.Spec.NodeName).Labels[poolLabel]; pool != w.pool {
+				if pool := b.node(pod.Spec.NodeName).Labels[poolLabel]; asPlanned && pool != w.pool {
 					t.Errorf("%s runs in the NodePool %q, want %q", pod.Name, pool, w.pool)
 				}
 				if a := pod.Spec.Affinity; a != nil && a.NodeAffinity != nil {
@@ -105,7 +123,7 @@ spec:
 	}
 	reserved := 0
 	for _, l := range b.launches() {
-		if l.Error == "" && (!used[l.Node] || l.Terminated) {
+		if asPlanned && l.Error == "" && (!used[l.Node] || l.Terminated) {
 			t.Errorf("no pod has needed %s", l)
 		}
 		if l.Reservation != "" {
