@@ -15,6 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
 	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -62,12 +63,20 @@ var peerSides = map[string]peerSide{
 		r.startKubeScheduler()
 	}},
 	// Drover plans the nodes, and Karpenter launches them.
-	"drover-karpenter": {"drover-scheduler", func(b *testing.B, root string) []string {
-		return append(karpenterCRDs(b, root), droverCRDs(b, root)...)
-	}, func(r *peerRound) {
+	"drover-karpenter": {"drover-scheduler", bothCRDs, func(r *peerRound) {
 		r.startKarpenter("playground/stories/karpenter.yaml")
 		r.startDrover(launchedByKarpenter)
 		r.startScheduler("drover-scheduler", "manifests/chart/config/scheduler.yaml")
+	}},
+	// The side karpenter, after Drover has taken its NodePool over.
+	"drover-nodepool": {corev1.DefaultSchedulerName, bothCRDs, func(r *peerRound) {
+		r.startKubeScheduler()
+		r.startKarpenter("bench/karpenter.yaml")
+		r.startDrover(func(p *configv1alpha1.ProviderConfig) {
+			launchedByKarpenter(p)
+			p.Karpenter.NodePools = &configv1alpha1.KarpenterNodePools{Names: []string{"default"}}
+		})
+		r.awaitTakeover()
 	}},
 }
 
@@ -103,6 +112,10 @@ func karpenterCRDs(b *testing.B, root string) []string {
 
 func droverCRDs(_ *testing.B, root string) []string {
 	return []string{filepath.Join(root, "manifests/chart/crd")}
+}
+
+func bothCRDs(b *testing.B, root string) []string {
+	return append(karpenterCRDs(b, root), droverCRDs(b, root)...)
 }
 
 // simulated configures the autoscaler to simulate the machines.
@@ -184,6 +197,17 @@ func (r *peerRound) startDrover(machines func(*configv1alpha1.ProviderConfig)) {
 		Name: "drover-manager", Path: filepath.Join(bin, "drover-manager"),
 		Args: []string{"--config=" + r.write("manager.yaml", &manager), "--kubeconfig=" + r.cp.Kubeconfig()},
 	}, "http://"+manager.HealthProbeBindAddress+"/readyz")
+}
+
+func (r *peerRound) awaitTakeover() {
+	r.b.Helper()
+	err := wait.PollUntilContextTimeout(r.b.Context(), time.Second, time.Minute, true, func(ctx context.Context) (bool, error) {
+		events, err := r.client.CoreV1().Events(metav1.NamespaceDefault).List(ctx, metav1.ListOptions{FieldSelector: "reason=TakenOver"})
+		return err == nil && len(events.Items) > 0, err
+	})
+	if err != nil {
+		r.b.Fatalf("waiting until Drover has taken the NodePool over: %v", err)
+	}
 }
 
 // startKubeScheduler starts drover-scheduler with the default configuration, which makes it a kube-scheduler.

@@ -29,7 +29,7 @@ const (
 	// burstTimeRatio and burstPriceRatio are the most that a burst may take and cost, as parts of Karpenter's figures.
 	burstTimeRatio, burstPriceRatio = 0.8, 0.92
 
-	burstSides = "karpenter,drover,drover-karpenter,drover-kube-scheduler"
+	burstSides = "karpenter,drover,drover-karpenter,drover-nodepool,drover-kube-scheduler"
 	churnSides = churn.Karpenter + "," + churn.KarpenterBalanced + "," + churn.Drover
 )
 
