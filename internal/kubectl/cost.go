@@ -39,12 +39,13 @@ func catalogueOf(o *objects) catalogue { return all[*fleetv1alpha1.AvailableCapa
 func (c catalogue) priceOf(machine string, nodeLabels map[string]string) (price float64, known bool) {
 	var prices []float64
 	for _, o := range c {
-		if suffix, named := strings.CutPrefix(machine, o.Name+"-"); named && !strings.Contains(suffix, "-") {
+		at := slices.IndexFunc(o.Spec.Requirements, func(r fleetv1alpha1.NodeSelectorRequirement) bool { return r.Key == corev1.LabelInstanceTypeStable })
+		instanceType := nodeLabels[corev1.LabelInstanceTypeStable]
+		ofType := at >= 0 && slices.Contains(o.Spec.Requirements[at].Values, instanceType)
+		// The name is that of the planned offering, but the cloud may have launched an alternative.
+		if suffix, named := strings.CutPrefix(machine, o.Name+"-"); named && !strings.Contains(suffix, "-") && (ofType || at < 0 || instanceType == "") {
 			return o.Spec.Cost, true
 		}
-		ofType := slices.ContainsFunc(o.Spec.Requirements, func(r fleetv1alpha1.NodeSelectorRequirement) bool {
-			return r.Key == corev1.LabelInstanceTypeStable && slices.Contains(r.Values, nodeLabels[r.Key])
-		})
 		if ofType && o.Spec.Summarizes == 0 && labels.ValidatedSetSelector(o.Spec.NodeTemplate.Labels).Matches(labels.Set(nodeLabels)) {
 			prices = append(prices, o.Spec.Cost)
 		}

@@ -18,6 +18,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/nodepool"
 )
 
 // Why explains why a pod or CapacityRequest is pending, from the scheduler's message to the node that is launched for it. Or it explains
@@ -162,7 +163,11 @@ func (s *survey) explainPod(w *Why, pod *corev1.Pod) {
 		w.add("pod", "%s has node %s.", pod.Name, node)
 		for _, n := range all[*corev1.Node](s.objects) {
 			if machine := n.Labels[fleetv1alpha1.LabelMachine]; n.Name == node && machine != "" {
-				w.add("machine", "Drover launched the node as machine %s (%s).", machine, instanceTypeOf(n.Labels))
+				verb := "launched"
+				if inNodePool(n) {
+					verb = "manages"
+				}
+				w.add("machine", "Drover %s the node as machine %s (%s).", verb, machine, instanceTypeOf(n.Labels))
 			}
 		}
 		return
@@ -238,6 +243,9 @@ func (s *survey) explainRequest(w *Why, request *fleetv1alpha1.CapacityRequest) 
 	default:
 		w.add("verdict", "No node is on the way for these pods yet. Drover waits for the scheduler to bind them to nodes that are ready. "+
 			"If they are still pending after policy.settleTime, it launches other nodes.")
+		if slices.ContainsFunc(all[*corev1.Node](s.objects), inNodePool) {
+			w.add("verdict", "If they fit a NodePool that is not taken over, Drover first leaves them to Karpenter.")
+		}
 	}
 	if len(machines) == 0 {
 		return
@@ -260,6 +268,8 @@ func (s *survey) explainUpcoming(w *Why, un *fleetv1alpha1.UpcomingNode) {
 		w.add("time", "It was expected to be ready %s ago.", s.since(expected.Time))
 	}
 }
+
+func inNodePool(n *corev1.Node) bool { return n.Labels[nodepool.LabelNodePool] != "" }
 
 // typeAndZone describes a node by its instance type and zone.
 func typeAndZone(labels map[string]string) string {

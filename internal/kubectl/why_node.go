@@ -16,6 +16,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/drain"
 	"github.com/drover-sh/drover/internal/money"
+	"github.com/drover-sh/drover/internal/nodepool"
 )
 
 const (
@@ -138,8 +139,12 @@ func (a *nodeAnswer) explainMachine(machine string) {
 	if machine != "" { // the manager sets the label soon after the Node has registered
 		as = " as machine " + machine
 	}
-	a.add("node", "Drover launched it %s ago%s (%s).%s", a.cluster.since(a.node.CreationTimestamp.Time), as, typeAndZone(a.node.Labels),
-		a.priceText(machine, a.node.Labels))
+	age := a.cluster.since(a.node.CreationTimestamp.Time)
+	origin := "Drover launched it " + age + " ago"
+	if pool := a.node.Labels[nodepool.LabelNodePool]; pool != "" { // Karpenter may have launched it
+		origin = "It joined NodePool " + pool + " " + age + " ago, and Drover manages it"
+	}
+	a.add("node", "%s%s (%s).%s", origin, as, typeAndZone(a.node.Labels), a.priceText(machine, a.node.Labels))
 	if !capacity.IsReady(a.node) {
 		a.add("node", "It is not Ready.")
 		a.remedy("The autoscaler replaces a node that is not Ready for policy.replacement.unreadyAfter, unless too many are not.")

@@ -62,6 +62,7 @@ func (a *nodeAnswer) explainStay() {
 	}
 	for _, s := range stays {
 		a.explainBrake(s)
+		kept = kept || s.Reason == stay.Group
 	}
 	if event := a.lastEvent(); event != nil && event.Reason == "DrainRefused" {
 		a.add("drain", "%s ago: %s", a.cluster.since(timeOf(event)), sentence(event.Message))
@@ -152,6 +153,12 @@ func (a *nodeAnswer) explainBrake(s stay.Stay) {
 			a.add("brake", "The room that its pods leave free may be kept as headroom, for pods to come.")
 		}
 		a.remedy("Reduce or delete the CapacityBuffer: see kubectl get capacitybuffers -A.")
+	case stay.Group:
+		a.add("brake", "It is kept, as %s.", s.Message)
+		a.remedy("For a NodePool, these rules are in spec.disruption.")
+	case stay.Outdated:
+		a.add("brake", "It has to be replaced: %s. That has not begun.", s.Message)
+		a.remedy("A replacement waits for the budgets, for protected pods and gangs, and until the limits and the stock allow another node.")
 	case stay.Leaving:
 		a.add("drain", "The autoscaler is going to remove it (%s). The drain has not begun.", s.Message)
 	default:

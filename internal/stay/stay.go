@@ -30,6 +30,10 @@ const (
 	Headroom Reason = "Headroom"
 	// Leaving means that the autoscaler has decided to remove the machine, and that its drain has not begun.
 	Leaving Reason = "Leaving"
+	// Group means that a rule of the machine's node group, such as a NodePool, keeps it. The message names both.
+	Group Reason = "Group"
+	// Outdated means that the provider wants the machine replaced, and that this has not begun.
+	Outdated Reason = "Outdated"
 )
 
 // Stay is a reason why a machine is not reclaimed now.

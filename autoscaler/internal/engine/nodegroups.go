@@ -140,13 +140,13 @@ func (s *nodeGroups) keeps(now time.Time, m *machine) (rule stay.Stay, applies b
 	switch g, cause := m.group, s.savingCause(m); {
 	case g == nil:
 	case g.NeverConsolidate:
-		return stay.Stay{Reason: stay.Disabled, Message: g.Name + " is never consolidated"}, true
+		return stay.Stay{Reason: stay.Group, Message: g.Name + " is never consolidated"}, true
 	case g.OnlyEmpty && cause != capacity.RemovalSurplus:
-		return stay.Stay{Reason: stay.Disabled, Message: g.Name + " removes only empty nodes"}, true
+		return stay.Stay{Reason: stay.Group, Message: g.Name + " removes only empty nodes"}, true
 	case s.size(now, g, cause) == 0:
-		return stay.Stay{Reason: stay.Budget, Message: g.Name}, true
+		return noBudgetIn(g), true
 	case s.waitsLonger(g) && !m.Allotment.Leaving && s.before(now, m.quietSince.Add(g.ConsolidateAfter)):
-		return stay.Stay{Reason: stay.Delay, Message: g.Name + " waits for " + g.ConsolidateAfter.String() + " after a change of the node's pods"}, true
+		return stay.Stay{Reason: stay.Group, Message: g.Name + " waits for " + g.ConsolidateAfter.String() + " after a change of the node's pods"}, true
 	}
 	return stay.Stay{}, false
 }

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/internal/stay"
@@ -54,8 +55,10 @@ func (s *stays) update(now time.Time, p *plan.Plan) {
 		}
 		if m.leaving() || m.Allotment.Leaving {
 			all = append(all, machineStay{m.ID, stay.Stay{Reason: stay.Leaving, Message: leavingText(m)}})
+		} else if m.outdated != "" {
+			all = append(all, machineStay{m.ID, stay.Stay{Reason: stay.Outdated, Message: m.outdated}})
 		}
-		if brake, applies := s.brake(now, m, unneeded[m.ID], noBudget || groupBudget(m, s.brakes.groups.savingCause(m)) == 0); applies {
+		if brake, applies := s.brake(now, m, unneeded[m.ID], noBudget, groupBudget(m, s.brakes.groups.savingCause(m)) == 0); applies {
 			all = append(all, machineStay{m.ID, brake})
 		}
 		if headroom && s.demand.needOf(m.Allotment.Pods, func(n *capacity.Need) bool { return n.Headroom > 0 }) != nil {
@@ -77,7 +80,7 @@ func leavingText(m *machine) string {
 }
 
 // brake returns the first brake that keeps a machine.
-func (s *stays) brake(now time.Time, m *machine, unneeded, noBudget bool) (brake stay.Stay, applies bool) {
+func (s *stays) brake(now time.Time, m *machine, unneeded, noBudget, noGroupBudget bool) (brake stay.Stay, applies bool) {
 	spare, surplus := s.spare[m.ID]
 	rule, kept := s.brakes.groups.keeps(now, m)
 	switch refusedUntil := latest(m.keptUntil, m.doNotMoveUntil); {
@@ -85,7 +88,7 @@ func (s *stays) brake(now time.Time, m *machine, unneeded, noBudget bool) (brake
 		return stay.Stay{Reason: stay.Disabled, Message: s.brakes.disabled()}, true
 	case unneeded && s.brakes.held != "":
 		return stay.Stay{Reason: stay.Hold, Message: s.brakes.held}, true
-	case unneeded && kept:
+	case kept && (unneeded || m.group.NeverConsolidate || m.group.OnlyEmpty):
 		return rule, true
 	case now.Before(refusedUntil):
 		return stay.Stay{Reason: stay.Refusal, Until: refusedUntil}, true
@@ -95,8 +98,14 @@ func (s *stays) brake(now time.Time, m *machine, unneeded, noBudget bool) (brake
 		return stay.Stay{Reason: stay.Delay, Until: spare.delayEnd}, true
 	case (unneeded || surplus) && noBudget:
 		return stay.Stay{Reason: stay.Budget}, true
+	case (unneeded || surplus) && noGroupBudget:
+		return noBudgetIn(m.group), true
 	}
 	return stay.Stay{Reason: stay.Rate}, surplus // no other brake is left
+}
+
+func noBudgetIn(g *provider.NodeGroup) stay.Stay {
+	return stay.Stay{Reason: stay.Group, Message: "the budgets of " + g.Name + " allow no further removal now"}
 }
 
 // match assigns the instructions and the delays of each pool to its surplus machines. Both only count machines, and do not tell them apart.
