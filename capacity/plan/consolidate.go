@@ -58,7 +58,7 @@ func (c consolidation) run(plan *Plan) {
 
 // consolidate moves the pods whose eviction pays.
 func (c consolidation) consolidate(plan *Plan) {
-	before, used, moves := make(map[*host]int64, len(c.hosts)), make(map[*host]int32, len(c.hosts)), c.in.MaxMoves
+	before, used, moves := make(map[*host]int64, len(c.hosts)), make(map[*host]int32, len(c.hosts)), cmp.Or(c.in.MaxMoves, int32(len(c.hosts)))
 	for _, h := range c.hosts {
 		if h.leaving {
 			moves--
@@ -76,7 +76,7 @@ func (c consolidation) consolidate(plan *Plan) {
 		}
 		before[h] = h.pods
 	}
-	limited, complete, bill := c.in.MaxMoves > 0, false, c.bill()
+	limited, complete, bill := c.in.MaxMoves > 0 || len(c.in.GroupMoves) > 0, false, c.bill()
 	allowed := c.in.Consolidate && !c.in.Held && (!limited || moves > 0)
 	c.try(func() bool {
 		plan.Wasteful, complete = c.search(math.MaxInt32, (1-minSaving)*c.price())
@@ -138,7 +138,7 @@ func (c consolidation) repackingSaves() (saves bool) {
 		for _, h := range leastUsed(c.hosts, (*host).movable) {
 			m.vacate(h.host, false)
 		}
-		merge(c.placement, func() bool { return true })
+		merge(c.placement, nil, func() bool { return true })
 		saves = c.price() <= limit
 	})
 	return saves

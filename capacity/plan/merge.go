@@ -10,13 +10,14 @@ const maxMerged = 128
 
 // merge replaces a set of machines by a cheaper set of new ones for the same pods, if the Review asks for it. It tries the 2, 4, 8 and so on
 // machines that waste most, and takes the set that saves most after its tolls, if works accepts it.
-func merge(p *placement, works func() bool) {
+func merge(p *placement, left groupMoves, works func() bool) {
 	// The target of an earlier consolidation may have room once its pods have arrived.
 	if p.in.Review == nil || !p.in.Review.Merge || slices.ContainsFunc(p.hosts, func(h *host) bool { return h.busy && h.keeps > 0 && h.pods > 0 }) {
 		return
 	}
 	mergeable := func(h *host) bool {
-		return h.movable() && !h.prepaid && h.toll < h.cost/2 && !h.has(func(d *demand) bool { return !p.interchangeable(d) || p.of(d).need != nil })
+		return h.movable() && left.allows(h) && !h.prepaid && h.toll < h.cost/2 &&
+			!h.has(func(d *demand) bool { return !p.interchangeable(d) || p.of(d).need != nil })
 	}
 	sources := leastUsed(p.hosts, mergeable)
 	var found []merger

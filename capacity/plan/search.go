@@ -1,6 +1,9 @@
 package plan
 
-import "math"
+import (
+	"maps"
+	"math"
+)
 
 // maxSpareNodes is how many more nodes than its pods need may replace a machine, if the scheduler may fail to pack them tightly.
 const maxSpareNodes = 3
@@ -25,6 +28,33 @@ func (c consolidation) search(most int32, limit float64) (saves, complete bool) 
 	return saves, complete
 }
 
+// groupMoves is what is left of Cluster.GroupMoves.
+type groupMoves map[string]int32
+
+func (g groupMoves) allows(h *host) bool {
+	left, limited := g[h.machine.Group]
+	return !limited || left > 0
+}
+
+// count subtracts a machine if it is leaving.
+func (g groupMoves) count(h *host) {
+	if h.leaving && g[h.machine.Group] > 0 {
+		g[h.machine.Group]--
+	}
+}
+
+// movesLeft returns the limits of the groups in a search for up to most machines. The search for the whole saving has none.
+func (c consolidation) movesLeft(most int32) groupMoves {
+	if most == math.MaxInt32 {
+		return nil
+	}
+	left := groupMoves(maps.Clone(c.in.GroupMoves))
+	for _, h := range c.hosts[:len(c.machines)] {
+		left.count(h)
+	}
+	return left
+}
+
 // addedPrepaid counts the new prepaid nodes with pods.
 func (c consolidation) addedPrepaid() (n int) {
 	for _, h := range c.hosts[len(c.machines):] {
@@ -40,7 +70,7 @@ func (c consolidation) addedPrepaid() (n int) {
 func (c consolidation) mergeBeside(most int32, vacate func(int32), works func() bool) {
 	before := c.price()
 	if vacate(most); most == math.MaxInt32 && !c.in.IgnoresPlans || c.price() == before {
-		merge(c.placement, works)
+		merge(c.placement, c.movesLeft(most), works)
 	}
 }
 
@@ -48,12 +78,15 @@ func (c consolidation) mergeBeside(most int32, vacate func(int32), works func() 
 // new machines that are cheaper.
 func (c consolidation) vacateAll(most int32) {
 	for _, launch := range []bool{false, true} {
-		m := newMover(c.placer)
+		m, left := newMover(c.placer), c.movesLeft(most)
 		for _, h := range c.sources(func(h *host) float64 { return (h.worth() + h.toll) / h.cost }) {
+			if !left.allows(h.host) {
+				continue
+			}
 			if m.vacate(h.host, launch); launch && !h.leaving {
 				m.exchange(h.host)
 			}
-			if h.leaving {
+			if left.count(h.host); h.leaving {
 				if most--; most == 0 {
 					return
 				}
@@ -65,14 +98,15 @@ func (c consolidation) vacateAll(most int32) {
 // vacateRehearsed rehearses the move of each machine together with those before it. It starts with the machines that waste most,
 // as the moves may exclude each other.
 func (c consolidation) vacateRehearsed(most int32) {
-	m, r := newMover(c.placer), newRehearsal(c.placement)
+	m, r, left := newMover(c.placer), newRehearsal(c.placement), c.movesLeft(most)
 	ways := []func(*host){func(h *host) { m.vacate(h, true) }, m.exchange}
 	for spare := 1; spare <= maxSpareNodes; spare++ {
 		ways = append(ways, func(h *host) { m.vacateWithSpareNodes(h, spare) })
 	}
 	for _, h := range c.sources(func(h *host) float64 { return h.worth() - h.cost }) {
 		for _, move := range ways {
-			if most > 0 && c.effort > 0 && m.try(func() bool { move(h.host); return h.leaving && r.succeeds() }) {
+			if most > 0 && left.allows(h.host) && c.effort > 0 && m.try(func() bool { move(h.host); return h.leaving && r.succeeds() }) {
+				left.count(h.host)
 				most--
 				break
 			}

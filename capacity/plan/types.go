@@ -43,6 +43,8 @@ type Machine struct {
 	Trial []string
 	// ReclaimRefused: the cluster has recently refused to reclaim it.
 	ReclaimRefused bool
+	// Group is its key in Cluster.GroupMoves, if it has one.
+	Group string
 	// Retiring is its entry in the last plan's Retiring, if it had one. It need not be stored.
 	Retiring *Retiring
 	// SavingLasts is how long a saving from moving its pods is likely to last. It is used only with a Review.
@@ -97,6 +99,8 @@ type Cluster struct {
 	// Consolidate allows moving pods to save cost, off at most MaxMoves machines at a time; 0: any number.
 	Consolidate bool
 	MaxMoves    int32
+	// GroupMoves is such a limit for the machines of each Machine.Group. Here 0 allows none, and a group without an entry has no limit.
+	GroupMoves map[string]int32
 	// Review controls the search for savings. Without it, every plan searches, evictions are free, no machines are merged, and only
 	// those without planned pods retire.
 	Review *Review

@@ -32,8 +32,6 @@ type brakes struct {
 	// held is why the last pass found the brake Disabled or Hold applied; empty if it did not.
 	held   string
 	grants []grant
-	// noStockUntil is the end of the brake NoStock.
-	noStockUntil time.Time
 }
 
 // grant is a number of reclaims at a time, for the brake Rate.
@@ -72,10 +70,22 @@ func (b *brakes) stop(r removal.Removal) bool {
 
 // allow returns how many more removals of a kind may start now.
 func (b *brakes) allow(now time.Time, r removal.Removal) int32 {
-	if b.stop(r) || r.Obeys(removal.NoStock) && b.before(now, b.noStockUntil) {
+	if b.stop(r) {
 		return 0
 	}
 	return min(b.rate(now, r), b.budget(now, r), b.replacements(r))
+}
+
+// noStock returns the names of the node groups to which the brake NoStock applies. It applies to a whole group because each attempt costs
+// a plan, and a group at its limit would try all of its machines in a row.
+func (b *brakes) noStock(now time.Time, r removal.Removal) map[string]bool {
+	paused := map[string]bool{}
+	for _, m := range b.machines.sorted() {
+		if r.Obeys(removal.NoStock) && b.before(now, m.postponedAt.Add(replanPeriod)) {
+			paused[m.groupName()] = true
+		}
+	}
+	return paused
 }
 
 // started records the start of n removals.

@@ -25,16 +25,12 @@ func limits(now time.Time, s *machines, quotas []capacity.Quota) (out []plan.Lim
 		}
 		var machines, millicores, cost, launches float64
 		for _, m := range s.sorted() {
-			if l.Offering != "" && l.Offering != m.Offering {
-				continue
-			}
-			if l.LaunchesPerMinute > 0 && s.before(now, m.RequestedAt.Add(launchWindow)) {
+			count, cpu, price := usageOf(s, m, l.Offering)
+			if count > 0 && l.LaunchesPerMinute > 0 && s.before(now, m.RequestedAt.Add(launchWindow)) {
 				launches++
 			}
 			if m.usesStock() {
-				machines++
-				millicores += float64(m.Allocatable[corev1.ResourceCPU])
-				cost += m.Cost
+				machines, millicores, cost = machines+count, millicores+cpu, cost+price
 			}
 		}
 		add := func(name string, value, left float64, limit plan.Limit) {
@@ -62,19 +58,64 @@ func limits(now time.Time, s *machines, quotas []capacity.Quota) (out []plan.Lim
 	return out
 }
 
-func quotaLimits(s *machines, q capacity.Quota, unit plan.Unit) (out []plan.Limit) {
-	used := map[corev1.ResourceName]float64{}
-	for _, m := range s.sorted() {
-		if len(q.Limits) > 0 && m.usesStock() && capacity.MatchesAll(q.Requirements, m.labels()) {
-			for name := range q.Limits {
-				used[name] += float64(amountOf(m, s.offering(m.Offering), name, unit))
-			}
+// alternativesOf returns the offerings that the provider may still launch in place of the planned one. Each limit counts the one that uses most of it.
+func alternativesOf(s *machines, m *machine) (out []*provider.Offering) {
+	if m.State != Requested {
+		return nil
+	}
+	for _, name := range m.Alternatives {
+		if o := s.offering(name); o != nil {
+			out = append(out, o)
 		}
 	}
+	return out
+}
+
+// usageOf returns how much a machine uses of the policy's limit for an offering, or for all offerings if that is empty.
+func usageOf(s *machines, m *machine, offering string) (count, millicores, cost float64) {
+	if offering == "" || offering == m.Offering {
+		count, millicores, cost = 1, float64(m.Allocatable[corev1.ResourceCPU]), m.Cost
+	}
+	for _, o := range alternativesOf(s, m) {
+		if offering == "" || offering == o.Name {
+			count, millicores, cost = 1, max(millicores, float64(o.Allocatable[corev1.ResourceCPU])), max(cost, costIn(&o.Offering, m.Domain))
+		}
+	}
+	return count, millicores, cost
+}
+
+// matchesAs reports whether a machine would meet the requirements if it were launched from o.
+func matchesAs(m *machine, o *provider.Offering, requirements []capacity.Requirement) bool {
+	return !slices.ContainsFunc(requirements, func(r capacity.Requirement) bool {
+		if _, stated := o.Labels[r.Key]; stated && !slices.ContainsFunc(o.Choices, func(c capacity.Requirement) bool { return c.Key == r.Key }) {
+			return !r.Matches(o.Labels)
+		}
+		return !r.Matches(m.labels())
+	})
+}
+
+// quotaUsed returns how much of a quota's resource the machines use.
+func quotaUsed(s *machines, q capacity.Quota, name corev1.ResourceName, unit plan.Unit) (used float64) {
+	for _, m := range s.sorted() {
+		var most int64
+		if m.usesStock() && capacity.MatchesAll(q.Requirements, m.labels()) {
+			most = amountOf(m.Allocatable, m.Learned, s.offering(m.Offering), name, unit)
+		}
+		for _, o := range alternativesOf(s, m) {
+			if amount := amountOf(o.Allocatable, nil, o, name, unit); amount > most && matchesAs(m, o, q.Requirements) {
+				most = amount
+			}
+		}
+		used += float64(most)
+	}
+	return used
+}
+
+func quotaLimits(s *machines, q capacity.Quota, unit plan.Unit) (out []plan.Limit) {
 	for _, name := range slices.Sorted(maps.Keys(q.Limits)) {
 		value := cmp.Or(q.Limits.Strings()[string(name)], "0")
 		limit := plan.Limit{Text: fmt.Sprintf("%s %s of %s", name, value, q.Name), Requirements: q.Requirements,
-			Unit: unit, Resource: name, Left: float64(q.Limits[name]) - float64(q.Used[name]) - used[name]}
+			Unit: unit, Resource: name, Left: float64(q.Limits[name]) - float64(q.Used[name]) - quotaUsed(s, q, name, unit)}
 		if name == capacity.ResourceNodes {
 			limit.Unit = plan.UnitMachines
 		}
@@ -84,8 +125,8 @@ func quotaLimits(s *machines, q capacity.Quota, unit plan.Unit) (out []plan.Limi
 }
 
 // amountOf returns how much of a limit a machine uses. o is its offering; nil if that is unknown.
-func amountOf(m *machine, o *provider.Offering, name corev1.ResourceName, unit plan.Unit) int64 {
-	switch amount, reported := m.Learned[name]; {
+func amountOf(allocatable, learned capacity.Resources, o *provider.Offering, name corev1.ResourceName, unit plan.Unit) int64 {
+	switch amount, reported := learned[name]; {
 	case name == capacity.ResourceNodes:
 		return 1
 	case unit == plan.UnitCapacity && o != nil:
@@ -93,5 +134,5 @@ func amountOf(m *machine, o *provider.Offering, name corev1.ResourceName, unit p
 	case reported:
 		return amount
 	}
-	return m.Allocatable[name]
+	return allocatable[name]
 }

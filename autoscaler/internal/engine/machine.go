@@ -83,6 +83,8 @@ type machine struct {
 	// attempt may have launched another machine in vain, this pause is doubled each time.
 	refusals       int
 	doNotMoveUntil time.Time
+	// postponedAt is when its replacement was last cancelled because its pods had no other place.
+	postponedAt time.Time
 	// unreadySince is when its Node was first reported not Ready, and unreadyAt when it was last reported.
 	unreadySince, unreadyAt time.Time
 	// acceptedAt is when the provider accepted the call for the current state; zero: not since the start of the process.
@@ -131,6 +133,14 @@ func (d *departure) cancel() {
 }
 
 func (m *machine) pool() pool { return pool{m.Offering, m.Domain} }
+
+// groupName is empty for a machine without a node group.
+func (m *machine) groupName() string {
+	if m.group == nil {
+		return ""
+	}
+	return m.group.Name
+}
 
 // reserved reports whether it was launched from a reservation that has not ended. No other cluster may get it then.
 func (m *machine) reserved() bool { return m.reservation != nil && !m.reservation.ended }

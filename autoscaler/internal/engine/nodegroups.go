@@ -21,6 +21,8 @@ type nodeGroups struct {
 	members map[string][]*machine
 	// sizes caches size during a pass.
 	sizes map[groupCause]int32
+	// queued is how many empty machines of each group waited for its budget after the last plan. They get it before replacements do.
+	queued map[string]int32
 	// needsSurvey: a group has to know when the pods of its machines change.
 	needsSurvey bool
 }
@@ -127,9 +129,24 @@ func (s *nodeGroups) allow(now time.Time, set plan.ReclaimSet) int32 {
 	return left
 }
 
+// queue records that n machines of a set wait for a budget.
+func (s *nodeGroups) queue(set plan.ReclaimSet, n int32) {
+	for _, id := range set.Surplus {
+		if m := s.machines.byID[id]; n > 0 && m != nil && m.group != nil && s.empty(m) {
+			s.queued[m.group.Name]++
+			n--
+		}
+	}
+}
+
+func (s *nodeGroups) empty(m *machine) bool {
+	pods, surveyed := s.demand.last.Standing[m.ID]
+	return surveyed && len(pods) == 0
+}
+
 // savingCause returns the cause that a group sees in the removal of a machine to save cost. It is Surplus only if no pod runs there, whatever the plan has.
 func (s *nodeGroups) savingCause(m *machine) capacity.RemovalCause {
-	if pods, surveyed := s.demand.last.Standing[m.ID]; surveyed && len(pods) == 0 {
+	if s.empty(m) {
 		return capacity.RemovalSurplus
 	}
 	return capacity.RemovalConsolidated
@@ -151,13 +168,13 @@ func (s *nodeGroups) keeps(now time.Time, m *machine) (rule stay.Stay, applies b
 	return stay.Stay{}, false
 }
 
-// describe tells the planner which pods must not move, so that it launches no machines for them. It has one limit for all moves, which
-// becomes the largest budget.
+// describe tells the planner which pods must not move and what is left of each budget, so that it launches no machines that would have to wait.
 func (s *nodeGroups) describe(now time.Time, in *plan.Cluster) {
 	if len(s.members) == 0 {
 		return
 	}
-	moves, budget := int32(0), s.budgets(now)
+	budget := s.budgets(now)
+	in.GroupMoves = map[string]int32{}
 	for i := range in.Machines {
 		m := s.machines.byID[in.Machines[i].ID]
 		if m.State != Active {
@@ -166,12 +183,9 @@ func (s *nodeGroups) describe(now time.Time, in *plan.Cluster) {
 		cause := s.savingCause(m)
 		if _, kept := s.keeps(now, m); kept || cause == capacity.RemovalConsolidated && budget(m, cause) == 0 && !m.Allotment.Leaving {
 			in.Machines[i].ReclaimRefused = true
-		} else {
-			moves = max(moves, budget(m, capacity.RemovalConsolidated))
+		} else if moves := budget(m, capacity.RemovalConsolidated); moves != unlimited {
+			in.Machines[i].Group, in.GroupMoves[m.group.Name] = m.group.Name, moves
 		}
-	}
-	if moves > 0 && moves != unlimited && (in.MaxMoves == 0 || moves < in.MaxMoves) {
-		in.MaxMoves = moves
 	}
 }
 

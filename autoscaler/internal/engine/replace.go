@@ -73,11 +73,15 @@ func (s replacer) start(now time.Time) {
 	if len(expired) == 0 {
 		return
 	}
-	// Machines that the cluster has refused to drain come last.
-	slices.SortStableFunc(expired, func(a, b *machine) int { return cmp.Compare(a.refusals, b.refusals) })
-	allowed, budget, started := s.brakes.allow(now, replacement), s.brakes.groups.budgets(now), map[*provider.NodeGroup]int32{}
+	// Machines that were tried in vain come last. Of the others, empty ones come first.
+	groups, noStock := s.brakes.groups, s.brakes.noStock(now, replacement)
+	slices.SortStableFunc(expired, func(a, b *machine) int {
+		return cmp.Or(a.postponedAt.Compare(b.postponedAt), cmp.Compare(a.refusals, b.refusals), capacity.CompareBools(groups.empty(b), groups.empty(a)))
+	})
+	allowed, budget, started := s.brakes.allow(now, replacement), groups.budgets(now), map[*provider.NodeGroup]int32{}
 	for _, m := range expired {
-		if allowed == 0 || started[m.group] >= budget(m, replacement.Cause) || s.renewals.delays(m) {
+		forEmpty := min(groups.queued[m.groupName()], budget(m, capacity.RemovalSurplus))
+		if allowed == 0 || started[m.group]+forEmpty >= budget(m, replacement.Cause) || noStock[m.groupName()] || s.renewals.delays(m) {
 			continue
 		}
 		allowed--
@@ -117,7 +121,7 @@ func (s replacer) expired(now time.Time, m *machine) string {
 // isGang reports whether all pods of the need start again if one is evicted. Neither a new template nor a DaemonSet is worth that.
 func isGang(n *capacity.Need) bool { return n.Profile.Group != nil && n.Profile.Group.MinCount > 1 }
 
-// postpone cancels replacements if running pods have no other place in the plan, because of the stock or a limit. Other
+// postpone cancels the replacements of machines whose pods have no other place in the plan, because of the stock or a limit. Other
 // clusters must not give up machines for that. Prepaid machines are renewed instead. It reports whether it has cancelled any.
 func (s replacer) postpone(now time.Time, needs []capacity.Need, verdicts []plan.Verdict) (cancelled bool) {
 	if s.renewals.finish(verdicts) {
@@ -139,14 +143,21 @@ func (s replacer) postpone(now time.Time, needs []capacity.Need, verdicts []plan
 		}
 	}
 	s.renewals.start(homeless)
-	if !slices.ContainsFunc(verdicts, func(v plan.Verdict) bool { return homeless[v.NeedID] > 0 }) {
-		return false
-	}
-	for _, m := range s.machines.sorted() {
-		if m.awaitsReplacement() && !isRenewed(m) {
-			s.keep(m, "there is no other place for its pods")
-			s.brakes.noStockUntil, cancelled = now.Add(replanPeriod), true
+	// The latest are cancelled first, as the others may have their new machines already.
+	waiting := slices.DeleteFunc(slices.Clone(s.machines.sorted()), func(m *machine) bool { return !m.awaitsReplacement() || isRenewed(m) })
+	slices.SortStableFunc(waiting, func(a, b *machine) int { return b.causedAt.Compare(a.causedAt) })
+	for _, m := range waiting {
+		pods := map[string]int32{}
+		maps.Copy(pods, s.demand.last.Standing[m.ID])
+		maps.Copy(pods, m.Allotment.Pods)
+		if s.demand.needOf(pods, func(n *capacity.Need) bool { return homeless[n.ID] > 0 }) == nil {
+			continue
 		}
+		for id, n := range pods {
+			homeless[id] -= n
+		}
+		s.keep(m, "there is no other place for its pods")
+		m.postponedAt, cancelled = now, true
 	}
 	return cancelled
 }

@@ -113,6 +113,7 @@ func (s *surplus) reclaim(now time.Time, p *plan.Plan) {
 		return
 	}
 	sets := p.Reclaims
+	s.brakes.groups.queued = map[string]int32{}
 	for _, m := range s.machines.sorted() {
 		m.offered = false
 	}
@@ -172,6 +173,7 @@ func (s *surplus) adjust(now time.Time, at pool, set plan.ReclaimSet) []time.Tim
 	for ripe > r.Want {
 		more := min(ripe-r.Want, s.brakes.allow(now, r.Removal), s.brakes.groups.allow(now, set))
 		if more == 0 {
+			s.brakes.groups.queue(set, ripe-r.Want)
 			break
 		}
 		r.Want, r.Reason = r.Want+more, set.Reason
