@@ -85,7 +85,7 @@ type Event struct {
 	// domains, for the offerings that share the quota and have at least as many cores.
 	Quota *Quota
 	// Draining may be set in the event Interrupted: the provider drains the node itself, and decides how long protected pods stay. The
-	// autoscaler then replaces the machine, but evicts no pod.
+	// autoscaler then launches machines for the other pods, and evicts none.
 	Draining bool
 }
 
@@ -135,7 +135,11 @@ type Offering struct {
 	NodeGroup *NodeGroup
 	// LaunchedBy names another autoscaler that launches the offering, as text for users, such as "Karpenter's NodePool gpu". Such an offering
 	// is never launched. While it has stock, pending pods that fit on it are left to the other autoscaler, so that they do not get two nodes.
+	// So are pods on a machine that the provider drains.
 	LaunchedBy string
+	// Launching: the autoscaler in LaunchedBy is starting a node, or has just done so. Pending pods are left to it for up to 15 minutes
+	// then, and otherwise for one minute.
+	Launching bool
 }
 
 // TemplateFor returns the template of a cluster's machines.

@@ -59,8 +59,22 @@ func TestRefusalsAndMaintenance(t *testing.T) {
 		{"throttling is no stock-out", "throttled", "on-demand", "t4g.small, t4g.medium", throttling},
 		{"another zone is used after a stock-out", "scarce", "on-demand", "m5.xlarge", stockOut},
 		{"on-demand is used beyond the quota for spot", "quota", "spot, on-demand", "m5.large, t3.large, m7i-flex.large", spotQuota},
-		{"a protected pod outlasts the notice of a maintenance", "training", "on-demand", "c6g.large", maintenance},
+		{"a protected pod outlasts the notice of a maintenance", "training", "on-demand", "c6g.large, t4g.small", maintenance},
 	})
+}
+
+// Karpenter keeps a NodePool in one zone, and the pods fit both NodePools.
+func TestAPartialTakeover(t *testing.T) {
+	t.Parallel()
+	b, instanceType := newBench(t), in(corev1.LabelInstanceTypeStable, "m5.large")
+	b.apply(nodePool("taken", "default", instanceType), nodePool("kept", "default", instanceType, in(corev1.LabelTopologyZone, zoneA)))
+	b.install()
+	b.takeOver("taken")
+	b.deploy(3, app("apart", "cpu", "1").PodAntiAffinity(corev1.LabelTopologyZone, "app", "apart"))
+	b.awaitRunning("apart", 3)
+	if len(b.instances()) != 3 || len(b.claims("kept")) != 1 {
+		t.Errorf("got %v, want one instance from Karpenter and two from Drover", b.instances())
+	}
 }
 
 func throttling(b *bench, pool string) {
@@ -108,7 +122,7 @@ func spotQuota(b *bench, pool string) {
 }
 
 func maintenance(b *bench, pool string) {
-	b.deploy(1, alone(pool).Annotation("karpenter.sh/do-not-disrupt", "true"))
+	b.deploy(1, alone(pool).NodeSelector(corev1.LabelInstanceTypeStable, "c6g.large").Annotation("karpenter.sh/do-not-disrupt", "true"))
 	protected := b.awaitRunning(pool, 1)[0]
 	old := b.launchOf(protected.Spec.NodeName)
 	b.deploy(1, app("neighbour", "cpu", "100m").NodeSelector(poolLabel, pool))
@@ -120,6 +134,9 @@ func maintenance(b *bench, pool string) {
 	})
 	if pods := b.running(pool); len(pods) != 1 || pods[0].UID != protected.UID {
 		b.t.Fatalf("the protected pod %s was evicted", protected.Name)
+	}
+	if l := b.awaitLaunches("neighbour", 1)[0]; l.Type != "t4g.small" || len(b.claims(pool)) != 2 {
+		b.t.Errorf("got %v, want no new instance for the protected pod", b.instances())
 	}
 	if deadline := b.kubectl("get", "nodeclaim", old.NodeClaim, `-o=jsonpath={.metadata.annotations.karpenter\.sh/nodeclaim-termination-timestamp}`); deadline != "" {
 		b.t.Errorf("Karpenter will delete the protected pod at %s", deadline)

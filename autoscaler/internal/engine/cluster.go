@@ -52,7 +52,7 @@ func newCluster(all *shared, id string, now time.Time) *cluster {
 	c.reclaims = &reclaims{scope: s, demand: c.demand, machines: c.machines}
 	c.groups = &nodeGroups{scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims}
 	c.brakes = &brakes{scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims, groups: c.groups}
-	c.others = &others{scope: s}
+	c.others = &others{scope: s, demand: c.demand, machines: c.machines}
 	c.surplus = &surplus{scope: s, flapping: c.flapping, keeping: c.keeping, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes,
 		reserved: c.reservations}
 	c.retiring = &retiring{scope: s, machines: c.machines, flapping: c.flapping, reserved: c.reservations}
@@ -68,8 +68,12 @@ func newCluster(all *shared, id string, now time.Time) *cluster {
 func (c *cluster) awaitsHandover(now time.Time) bool {
 	h := &c.machines.handover
 	until := h.delaysUntil(now, c.demand, c.machines)
+	drainedAt, drains := c.others.lastDrain()
+	if drains && c.demand.last.Standing == nil {
+		until = latest(until, drainedAt.Add(c.policy.SettleTime))
+	}
 	if until.After(now) {
-		c.demand.setSurvey(now, c.demand.survey || h.needsSurvey(now, c.scope))
+		c.demand.setSurvey(now, c.demand.survey || drains || h.needsSurvey(now, c.scope))
 		c.agenda.setTimer(c.scope, until)
 	}
 	return until.After(now)
@@ -124,7 +128,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 			}
 		}
 	}
-	c.others.leaveOut(in)
+	c.others.leaveOut(now, in)
 	c.replacer.daemons.describe(in)
 	c.reviews.describe(now, in, c.replacer.daemons.underway(now))
 	c.groups.describe(now, in)
@@ -151,8 +155,9 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 	c.groups.restrict(now, p)
 	c.verdicts.set(now, p.Verdicts)
 	c.attempts.follow(now, p)
+	_, drains := c.others.lastDrain()
 	survey := p.NeedsStanding || c.reviews.needsSurvey || c.replacer.needsSurvey() || len(c.setbacks.stalls.last) > 0 || c.groups.needsSurvey ||
-		c.machines.handover.needsSurvey(now, c.scope)
+		c.machines.handover.needsSurvey(now, c.scope) || drains
 	if !c.policy.DryRun {
 		c.launcher.launch(now, offerings, in.Allocatable, p)
 		markPartial(c.demand, c.machines, p.Verdicts)

@@ -135,7 +135,9 @@ func (e *Engine) SetOfferings(now time.Time, offerings []provider.Offering) {
 	}
 	last := e.stock.index
 	e.notes = append(e.notes, e.stock.set(offerings)...)
-	e.publishAll()
+	if e.stock.index != last {
+		e.publishAll()
+	}
 	e.wakeAll(now)
 	// A new node group may have machines already.
 	newGroup := slices.ContainsFunc(e.stock.index.groups, func(g *provider.NodeGroup) bool { return !last.hasGroup(g.Name) })

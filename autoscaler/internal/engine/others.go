@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -16,81 +17,111 @@ import (
 	"github.com/drover-sh/drover/internal/choices"
 )
 
-// others keeps the pending pods for which another autoscaler launches nodes out of the plans.
+// others keeps pods out of the plans: those for which another autoscaler launches nodes, and protected pods on a machine that the provider
+// drains, as they may stay there for weeks.
 type others struct {
 	*scope
-	// launchers has Offering.LaunchedBy for each need with pending pods; it is empty if no other autoscaler launches for the need. It is valid for index and daemons.
-	launchers map[string]string
-	index     *offeringIndex
+	demand   *demand
+	machines *machines
+	// needs has the needs with pods that are pending or drained. Their offerings were selected from offerings, with room for daemons.
+	needs     map[string]omission
+	offerings []provider.Offering
 	daemons   []capacity.Daemon
-	// left is how many pods of each need the plan in progress lacks.
-	left map[string]int32
+}
+
+// omission is what the plan in progress lacks of a need.
+type omission struct {
+	// offering is one of another autoscaler that takes its pods; nil if there is none.
+	offering *provider.Offering
+	waiting  waitingPods
+	// left counts the pods that are left to that autoscaler, and protected those that stay on a drained machine.
+	left, protected int32
 }
 
 // leaveOut removes these pods from the planner's input. Pods that have a place on a new machine keep it: the other autoscaler sees that
-// machine, too.
-func (s *others) leaveOut(in *plan.Cluster) {
-	last := s.launchers
-	if s.launchers, s.left = nil, nil; len(s.stock.ofOthers) == 0 {
+// machine, too. Running pods are left to it without a time-out, as its node may be Ready long before their eviction.
+func (s *others) leaveOut(now time.Time, in *plan.Cluster) {
+	last := s.needs
+	evictable, protected := s.drainedPods()
+	if s.needs = nil; len(s.stock.ofOthers)+len(protected) == 0 {
 		return
 	}
-	if s.index != s.stock.index || !reflect.DeepEqual(s.daemons, in.Daemons) {
-		s.index, s.daemons, last = s.stock.index, in.Daemons, nil
-	}
-	s.launchers, s.left = map[string]string{}, map[string]int32{}
-	places, newPlaces := map[string]int32{}, map[string]int32{}
-	for i := range in.Machines {
-		for id, n := range in.Machines[i].Allotment.Pods {
-			if places[id] += n; !in.Machines[i].Settled {
-				newPlaces[id] += n
-			}
-		}
-	}
+	same := reflect.DeepEqual(s.offerings, s.stock.ofOthers) && reflect.DeepEqual(s.daemons, in.Daemons)
+	s.needs, s.offerings, s.daemons = map[string]omission{}, s.stock.ofOthers, in.Daemons
+	places, newPlaces := countPlaces(in.Machines)
 	in.Needs = slices.Clone(in.Needs)
 	for i := range in.Needs {
 		n := &in.Needs[i]
-		if n.Pending == 0 {
+		if n.Pending+evictable[n.ID]+protected[n.ID] == 0 {
 			continue
 		}
-		by, known := last[n.ID]
-		if !known {
-			by = s.launcherOf(&n.Profile)
+		o, known := last[n.ID]
+		if !known || !same {
+			o.offering = s.offeringFor(&n.Profile)
 		}
-		s.launchers[n.ID] = by
-		if left := n.Pending - max(0, min(newPlaces[n.ID], places[n.ID]-(n.Count-n.Pending))); by != "" && left > 0 {
-			s.left[n.ID] = left
-			removePending(n, left)
+		running := n.Count - n.Pending - n.Headroom
+		o.left, o.protected = 0, min(protected[n.ID], running)
+		removePods(n, 0, o.protected)
+		if o.offering == nil {
+			o.waiting = waitingPods{}
+		} else {
+			overdue := o.waiting.update(now, n.Pending, func(since time.Time) bool {
+				return s.before(now, since.Add(idleWait)) || o.offering.Launching && s.before(now, since.Add(launchWait))
+			})
+			moving := n.Pending + min(evictable[n.ID], running-o.protected)
+			planned := max(overdue, min(moving, newPlaces[n.ID], places[n.ID]-(n.Count-moving)))
+			o.left = moving - planned
+			pending := max(0, n.Pending-planned)
+			removePods(n, pending, o.left-pending)
 		}
+		s.needs[n.ID] = o
 	}
 }
 
-func removePending(n *capacity.Need, pods int32) {
-	n.Count, n.Pending, n.Sets = n.Count-pods, n.Pending-pods, slices.Clone(n.Sets)
+// countPlaces counts by need the planned pods of all machines, and of those that are not settled.
+func countPlaces(machines []plan.Machine) (all, unsettled map[string]int32) {
+	all, unsettled = map[string]int32{}, map[string]int32{}
+	for i := range machines {
+		for id, n := range machines[i].Allotment.Pods {
+			if all[id] += n; !machines[i].Settled {
+				unsettled[id] += n
+			}
+		}
+	}
+	return all, unsettled
+}
+
+func removePods(n *capacity.Need, pending, running int32) {
+	n.Count, n.Pending, n.Sets = n.Count-pending-running, n.Pending-pending, slices.Clone(n.Sets)
 	for i := range n.Sets {
 		set := &n.Sets[i]
-		less := min(pods, set.Pending)
-		set.Pods, set.Pending = set.Pods-less, set.Pending-less
+		less := min(pending, set.Pending)
+		set.Pods, set.Pending = set.Pods-less-min(running, set.Pods-set.Pending), set.Pending-less
 	}
 }
 
-func (s *others) launcherOf(p *capacity.Profile) string {
-	for i := range s.stock.ofOthers {
-		if o := &s.stock.ofOthers[i]; mayUse(o, s.id) && takesPod(o, o.Domains, p, s.daemons) {
-			return o.LaunchedBy
+// offeringFor returns an offering of another autoscaler that takes the pod, if possible one that is Launching; nil if there is none.
+func (s *others) offeringFor(p *capacity.Profile) *provider.Offering {
+	for _, launching := range []bool{true, false} {
+		for i := range s.offerings {
+			if o := &s.offerings[i]; o.Launching == launching && mayUse(o, s.id) && takesPod(o, o.Domains, p, s.daemons) {
+				return o
+			}
 		}
 	}
-	return ""
+	return nil
 }
 
 // explain adds the pods that were left out to the verdicts of the plan.
 func (s *others) explain(verdicts []plan.Verdict) {
 	for i := range verdicts {
 		v := &verdicts[i]
-		if left := s.left[v.NeedID]; left > 0 {
-			if v.InFlight += left; v.State == plan.VerdictMet {
+		o := s.needs[v.NeedID]
+		if v.Met += o.protected; o.left > 0 {
+			if v.InFlight += o.left; v.State == plan.VerdictMet {
 				v.State = plan.VerdictInFlight
 			}
-			v.Reason = strings.TrimSuffix(fmt.Sprintf("%s launches the nodes for %d pending pods; %s", s.launchers[v.NeedID], left, v.Reason), "; ")
+			v.Reason = strings.TrimSuffix(fmt.Sprintf("%s launches the nodes for %d pods; %s", o.offering.LaunchedBy, o.left, v.Reason), "; ")
 		}
 	}
 }

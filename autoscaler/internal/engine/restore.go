@@ -75,6 +75,9 @@ func (c *cluster) restore(now time.Time, record *Record) {
 		}
 		m := stored.machine(now, record.Shapes[stored.Shape])
 		m.setNodeLabels(record.labelsAt(stored.NodeLabels))
+		if stored.Interrupted { // only the list says whether the provider drains it
+			c.machines.handover.listFirst(now, c.scope)
+		}
 		if c.machines.add(m); m.State == Failed && m.LaunchedAt.IsZero() {
 			c.machines.backoffs.fail(m.Since, m, strings.TrimPrefix(m.Message, failedPrefix))
 		}

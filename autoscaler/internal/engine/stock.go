@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"time"
 
@@ -41,8 +42,8 @@ type stock struct {
 
 // set replaces the offerings, and returns a note for each invalid one.
 func (s *stock) set(offerings []provider.Offering) (ignored []Note) {
-	s.received, s.offerings, s.ofOthers, s.left = offerings, nil, nil, nil
-	s.version, s.outlines = s.version+1, nil
+	s.received, s.ofOthers = offerings, nil
+	var own []provider.Offering
 	seen := map[string]bool{}
 	for _, o := range offerings {
 		switch bad := slices.IndexFunc(o.Domains, func(d capacity.Domain) bool { return !isPrice(d.Cost) }); {
@@ -55,11 +56,13 @@ func (s *stock) set(offerings []provider.Offering) (ignored []Note) {
 		case o.LaunchedBy != "":
 			s.ofOthers = append(s.ofOthers, o)
 		default:
-			s.offerings = append(s.offerings, o)
+			own = append(own, o)
 		}
 		seen[o.Name] = true
 	}
-	s.index = newOfferingIndex(s.offerings)
+	if !reflect.DeepEqual(own, s.offerings) { // those of others change whenever they launch
+		s.offerings, s.index, s.version, s.outlines, s.left = own, newOfferingIndex(own), s.version+1, nil, nil
+	}
 	return ignored
 }
 

@@ -65,6 +65,16 @@ func TestPodsAreNotLeftToANodePoolAtItsLimit(t *testing.T) {
 	expectStock(t, "without room", stateOf(t, "spot", 9, 6), 0, census{}, "")
 }
 
+func TestKarpenterIsLaunchingUntilShortlyAfterItsLastNodeStarts(t *testing.T) {
+	s := stateOf(t, "spot", 9, 0)
+	for i, step := range []struct{ starting, want bool }{{false, false}, {true, true}, {false, true}, {false, false}} {
+		s.update(noon.Add(time.Duration(i)*launchGap/2), census{starting: step.starting})
+		if got := s.offered()[0].Launching; got != step.want {
+			t.Errorf("step %d: Launching is %v", i, got)
+		}
+	}
+}
+
 func TestAFullReservationKeepsItsSizeWhenAMachineEnds(t *testing.T) {
 	s := stateOf(t, "reserved", 0, 0)
 	s.wanted = true

@@ -10,10 +10,16 @@ import (
 	"github.com/drover-sh/drover/internal/nodepool"
 )
 
+// launchGap is how long Karpenter still counts as launching after a NodeClaim has started or failed. In that time the scheduler binds the
+// pods, or Karpenter tries again. It also limits how often the offerings change.
+const launchGap = 30 * time.Second
+
 // supply is who launches the offerings of a NodePool, and how many.
 type supply struct {
 	// active: the handover to Drover is complete.
 	active bool
+	// launching is Launching of Karpenter's offerings.
+	launching bool
 	// closed is why no node can be launched.
 	closed string
 	// room is what the limits leave for Karpenter's launches.
@@ -30,6 +36,10 @@ func (s *poolState) update(now time.Time, count census) {
 	// Karpenter is not blocked before Drover can launch. It is unblocked if Drover knows no offerings after a restart.
 	s.taken = s.wanted && len(s.offerings) > 0 && (s.taken || wasTaken(s.object) || s.supply.closed == "")
 	s.supply.active = s.taken && blocked(s.object) && (last.active || handedOver(s.object, now) && !count.unadopted)
+	if count.starting {
+		s.startingAt = now
+	}
+	s.supply.launching = !s.supply.active && now.Sub(s.startingAt) < launchGap
 
 	for i := range s.offerings {
 		if o := &s.offerings[i]; o.Prepaid && o.Domains[0].Available == 0 {
@@ -61,6 +71,7 @@ func (s *poolState) offered() (out []provider.Offering) {
 		}
 		if !s.supply.active && s.supply.closed == "" && s.supply.hasRoom(&o) {
 			o.Name, o.LaunchedBy, o.NodeGroup = nodepool.Name("karpenter", o.Name), "Karpenter's NodePool "+s.parsed.Name, nil
+			o.Launching = s.supply.launching
 			out = append(out, o)
 		}
 	}

@@ -40,6 +40,8 @@ type poolState struct {
 	// unmet is why it allows none now.
 	unmet  string
 	supply supply
+	// startingAt is when one of its NodeClaims was last seen starting.
+	startingAt time.Time
 }
 
 func (t *takeover) pass(ctx context.Context) error {
