@@ -73,7 +73,18 @@ func TestAPartialTakeover(t *testing.T) {
 	b.deploy(3, app("apart", "cpu", "1").PodAntiAffinity(corev1.LabelTopologyZone, "app", "apart"))
 	b.awaitRunning("apart", 3)
 	if len(b.instances()) != 3 || len(b.claims("kept")) != 1 {
-		t.Errorf("got %v, want one instance from Karpenter and two from Drover", b.instances())
+		t.Fatalf("got %v, want one instance from Karpenter and two from Drover", b.instances())
+	}
+
+	b.deploy(3, app("web", "cpu", "100m").HostPort(80))
+	all := b.awaitLaunches("web", 3)
+	b.kubectl("delete", "deployment", "apart", "--cascade=foreground")
+	old := all[slices.IndexFunc(all, func(l machines.Launch) bool { return b.node(l.Node).Labels[poolLabel] == "taken" })]
+	b.notify(machines.Maintenance, old)
+	b.awaitTermination(old)
+	b.awaitRunning("web", 3)
+	if len(b.launches()) != 4 || len(b.claims("kept")) != 2 {
+		t.Errorf("got %v, want that only Karpenter replaces the drained node", b.launches())
 	}
 }
 
