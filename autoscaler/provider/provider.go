@@ -107,6 +107,9 @@ type Instance struct {
 	Interrupted, Draining bool
 	// Outdated is why the machine has to be replaced, as text for users; empty if it does not. It is treated like another Template.
 	Outdated string
+	// HasGracePeriod: protected pods and gangs do not keep the outdated machine. Terminate drains it, and ends protected pods after a period that
+	// the user has chosen.
+	HasGracePeriod bool
 }
 
 // Offering is a kind of machine that the provider can launch.

@@ -107,10 +107,6 @@ func (p *Pool) read(object *unstructured.Unstructured) error {
 	if p.Static = s.Replicas != nil; p.Static {
 		p.note(staticNote)
 	}
-	if period := template.TerminationGracePeriod; period != "" {
-		p.note("spec.template.spec.terminationGracePeriod: %s: it applies when a node expires, is interrupted or is deleted. "+
-			"Unlike Karpenter, Drover does not use it to force protected pods off a node that has drifted", period)
-	}
 	p.group = provider.NodeGroup{Name: "NodePool " + p.Name, Requirements: []capacity.Requirement{equals(LabelNodePool, p.Name)},
 		Limits: capacity.Resources{}}
 	delete(s.Limits, LimitTakenOver)

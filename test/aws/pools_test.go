@@ -91,7 +91,6 @@ func TestChangesOfANodePoolAreFollowed(t *testing.T) {
 
 	old := b.instances()
 	change(`{template: {metadata: {labels: {release: next}}, spec: {expireAfter: 100h, terminationGracePeriod: 2h}}}`)
-	b.awaitEvent("web", "NotHonoured: spec.template.spec.terminationGracePeriod")
 	b.eventually("a node that has drifted is replaced", func() error {
 		return unless(slices.ContainsFunc(old, func(l machines.Launch) bool { return b.launchOf(l.Node).Terminated }), "all still run")
 	})
@@ -99,4 +98,27 @@ func TestChangesOfANodePoolAreFollowed(t *testing.T) {
 		t.Errorf("the replacement has the expiry and the grace period %q", got)
 	}
 	b.awaitRunning("web", 2)
+
+	change(`{template: {spec: {requirements: [{key: topology.kubernetes.io/zone, operator: Exists, minValues: 2}]}}}`)
+	b.awaitEvent("web", "NotHonoured: spec.template.spec.requirements[0].minValues")
+}
+
+func TestAGracePeriodEndsProtectedPodsAfterDrift(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	b.apply(nodePool("jobs", "default", in(corev1.LabelInstanceTypeStable, "m5.large"), in(capacityTypeLabel, "on-demand")))
+	change := func(spec string) { b.kubectl("patch", "nodepool", "jobs", "--type=merge", "-p", "spec: "+spec) }
+	change(`{template: {spec: {terminationGracePeriod: 40s}}, disruption: {budgets: [{nodes: "100%"}]}}`)
+	b.install("autoscaler.config.policy.surveyPeriod=3s", "autoscaler.config.policy.replacement.maxNodes=100%")
+	b.takeOver("jobs")
+	b.deploy(2, app("job", "cpu", "1500m").Annotation("karpenter.sh/do-not-disrupt", "true"))
+	old := b.awaitLaunches("job", 2)
+	b.kubectl("annotate", "node", old[0].Node, "cluster-autoscaler.kubernetes.io/scale-down-disabled=true")
+
+	change(`{template: {metadata: {labels: {release: next}}}}`)
+	b.awaitTermination(old[1])
+	b.awaitRunning("job", 2)
+	if at := b.kubectl("get", "nodeclaim", old[0].NodeClaim, "-o=jsonpath={.metadata.deletionTimestamp}"); at != "" || len(b.launches()) != 3 {
+		t.Errorf("got %v and the deletion time %q, want that the protected Node stays, and one replacement", b.launches(), at)
+	}
 }

@@ -23,14 +23,14 @@ func (s *machines) compare(now, started time.Time, instances []provider.Instance
 		case m == nil && s.owner[instance.ID] == "":
 			m = new(unrecorded)
 			s.adopt(now, m, instance.Launched)
-			s.follow(now, m, instance)
+			s.follow(now, started, m, instance)
 			found++
 		case m == nil: // the provider's list is wrong
 			s.note(instance.ID, "listed here, but it belongs to cluster "+s.owner[instance.ID])
 		case m.ending():
 			s.call(m)
 		default:
-			s.follow(now, m, instance)
+			s.follow(now, started, m, instance)
 		}
 	}
 	// If most machines are missing, the provider may have lost its state temporarily. Replacing all machines would launch them twice.
@@ -49,7 +49,7 @@ func (s *machines) compare(now, started time.Time, instances []provider.Instance
 }
 
 // follow takes what the list says about a machine.
-func (s *machines) follow(now time.Time, m *machine, instance provider.Instance) {
+func (s *machines) follow(now, started time.Time, m *machine, instance provider.Instance) {
 	if !instance.Launched {
 		return
 	}
@@ -58,10 +58,10 @@ func (s *machines) follow(now time.Time, m *machine, instance provider.Instance)
 	if instance.Interrupted {
 		s.interrupted(now, m, instance.Draining)
 	}
-	if m.outdated != instance.Outdated {
-		m.outdated = instance.Outdated
+	if m.outdated != instance.Outdated || m.grace.granted != instance.HasGracePeriod || !m.grace.dueSince.IsZero() {
 		s.wake(now)
 	}
+	m.outdated, m.grace.granted, m.grace.listedAt = instance.Outdated, instance.HasGracePeriod, started
 }
 
 // missing handles a machine that is not in the list. Unless it is up, the list counts only if the provider had accepted the machine's call

@@ -67,6 +67,7 @@ type machine struct {
 	// outdated and providerDrains are Outdated and Draining of provider.Instance.
 	outdated       string
 	providerDrains bool
+	grace          grace
 	// unplanned: it was adopted, and its allotment is not taken from a survey yet.
 	unplanned bool
 	// offered: the last plan allows the cluster to select it for a reclaim.

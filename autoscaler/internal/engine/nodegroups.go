@@ -91,7 +91,7 @@ func (s *nodeGroups) budget(now time.Time, g *provider.NodeGroup, cause capacity
 	}
 	left, pools := s.size(now, g, cause), map[pool]bool{}
 	for _, m := range s.members[g.Name] {
-		if pools[m.pool()] = true; m.State == Reclaiming || m.State == Active && m.leaving() || m.unready(now) {
+		if pools[m.pool()] = true; m.State == Reclaiming || m.State == Active && m.leaving() || m.inGracePeriod() || m.unready(now) {
 			left--
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -51,8 +50,10 @@ func (s replacer) start(now time.Time) {
 		if m.awaitsReplacement() && m.Replaced == noRoomReason && s.demand.reported && !s.daemons.waitFor(m) {
 			s.keep(m, "no pod of a DaemonSet waits for room on it")
 		}
-		if m.awaitsReplacement() && m.outdated == "" && strings.HasPrefix(m.Replaced, outdatedPrefix) {
+		if m.awaitsReplacement() && m.outdated == "" && m.replacedAsOutdated() {
 			s.keep(m, "it is no longer outdated")
+		} else if !m.grace.granted && s.demand.blocksReplacement(m) {
+			s.keep(m, "it has protected pods")
 		}
 		_, lacksRoom := withoutRoom[m]
 		if m.unready(now) {
@@ -105,7 +106,8 @@ func (s replacer) expired(now time.Time, m *machine) string {
 		return fmt.Sprintf("it is older than %s", age)
 	}
 	// With a protected pod, the new machine would be paid for while the cluster refuses the drain.
-	if m.outdated != "" && s.demand.unprotected(m) && s.demand.needOf(m.Allotment.Pods, isGang) == nil {
+	_, surveyed := s.demand.last.Standing[m.ID]
+	if m.outdated != "" && (surveyed && m.grace.granted || s.demand.unprotected(m) && s.demand.needOf(m.Allotment.Pods, isGang) == nil) {
 		return outdatedPrefix + m.outdated
 	}
 	o := s.offering(m.Offering)
@@ -190,9 +192,10 @@ const (
 // interrupted machine in any case before it ends.
 func (s replacer) instruct(now time.Time) {
 	for _, m := range s.machines.sorted() {
+		s.force(now, m)
 		want, reason := removalOf(m.cause), m.Replaced
 		switch {
-		case m.providerDrains: // a drain that has begun goes on, and is never forced
+		case m.providerDrains, s.demand.blocksReplacement(m): // a drain that has begun goes on, and is never forced
 			s.reclaims.remove(func(r *instruction) bool { return r.Machine == m.ID && m.State == Active })
 			continue
 		case m.cause == capacity.RemovalInterrupted:

@@ -8,11 +8,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/nodepool"
 )
 
@@ -22,6 +24,8 @@ type pooled struct {
 	*claims
 	// pools has all NodePools by name, as the inventory was made from them.
 	pools atomic.Pointer[map[string]poolView]
+	// nodes are the Nodes of the last pass.
+	nodes atomic.Pointer[byName]
 }
 
 type poolView struct {
@@ -99,6 +103,13 @@ func (k *pooled) Describe(claim *unstructured.Unstructured, instance *provider.I
 	}
 	k.current.Load().takeOn(pool, claim, instance)
 	instance.Outdated = outdated(claim, k.clock.Now())
+	instance.HasGracePeriod = hasGracePeriod(claim, (*k.nodes.Load())[instance.NodeName])
+}
+
+// hasGracePeriod reports whether Karpenter would delete a NodeClaim in spite of protected pods. It does not if the whole Node is protected.
+func hasGracePeriod(claim, node *unstructured.Unstructured) bool {
+	return condition(claim, "Drifted").Status == metav1.ConditionTrue && text(claim.Object, "spec", "terminationGracePeriod") != "" &&
+		node != nil && capacity.DoNotDrainReason(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Annotations: node.GetAnnotations()}}) == ""
 }
 
 // outdated returns why a NodeClaim of a NodePool has to be replaced. Karpenter deletes an expired one without regard to budgets, and

@@ -49,6 +49,7 @@ func (t *takeover) pass(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	t.kind.nodes.Store(&allNodes)
 	counts, next, taken := countClaims(allClaims, t.kind.clock.Now()), map[string]*poolState{}, map[string]bool{}
 	for name, object := range allPools {
 		s, err := t.read(ctx, object, counts[name])

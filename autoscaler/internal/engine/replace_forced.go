@@ -1,0 +1,50 @@
+package engine
+
+import (
+	"strings"
+	"time"
+
+	"github.com/drover-sh/drover/capacity"
+)
+
+// The cluster refuses to drain a machine with protected pods. If an outdated one has a grace period, it is terminated instead: the
+// provider drains it, and ends these pods after that period.
+
+// protectionLag is how much later than the roll-up the provider may learn that a user has protected a whole node.
+const protectionLag = 5 * time.Second
+
+// grace is what the provider's last list, which was requested at listedAt, says about Instance.HasGracePeriod.
+type grace struct {
+	granted  bool
+	listedAt time.Time
+	// dueSince is since when the machine's other pods have a place on Ready nodes; zero if they do not.
+	dueSince time.Time
+}
+
+func (m *machine) replacedAsOutdated() bool { return strings.HasPrefix(m.Replaced, outdatedPrefix) }
+
+// inGracePeriod reports whether the machine was terminated without a drain. Its protected pods may run for days.
+func (m *machine) inGracePeriod() bool {
+	return m.State == Terminating && m.replacedAsOutdated() && !m.Drained
+}
+
+// blocksReplacement reports whether the survey shows protected pods on an outdated machine that waits for its drain.
+func (d *demand) blocksReplacement(m *machine) bool {
+	return m.awaitsReplacement() && m.replacedAsOutdated() && d.last.Standing[m.ID] != nil && !d.unprotected(m)
+}
+
+// force terminates a machine that blocks its replacement, once its other pods can move and a later list has confirmed the grace period.
+func (s replacer) force(now time.Time, m *machine) {
+	runsThere := func(n *capacity.Need) bool { return s.demand.last.Standing[m.ID][n.ID] > 0 }
+	starting := func(other *machine) bool {
+		return other.inFlight() && s.demand.needOf(other.Allotment.Pods, runsThere) != nil
+	}
+	switch g := &m.grace; {
+	case !g.granted || !s.demand.blocksReplacement(m) || s.brakes.stop(replacement) || s.machines.count(starting) > 0:
+		g.dueSince = time.Time{}
+	case g.dueSince.IsZero():
+		g.dueSince = now
+	case g.listedAt.Sub(g.dueSince) >= protectionLag:
+		s.machines.terminate(now, m, m.Replaced+"; the provider ends its protected pods after the grace period")
+	}
+}
