@@ -99,8 +99,9 @@ func TestChangesOfANodePoolAreFollowed(t *testing.T) {
 	}
 	b.awaitRunning("web", 2)
 
-	change(`{template: {spec: {requirements: [{key: topology.kubernetes.io/zone, operator: Exists, minValues: 2}]}}}`)
-	b.awaitEvent("web", "NotHonoured: spec.template.spec.requirements[0].minValues")
+	change(`{limits: {cpu: "99"}, template: {spec: {requirements: [{key: node.kubernetes.io/instance-type, operator: In, values: [m5.large, m5.xlarge], minValues: 2}]}}}`)
+	b.deploy(1, app("large", "cpu", "3"))
+	b.awaitEvent("web", "NotHonoured: spec.template.spec.requirements: minValues: 2")
 }
 
 func TestAGracePeriodEndsProtectedPodsAfterDrift(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,6 +13,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -26,6 +28,8 @@ type pooled struct {
 	pools atomic.Pointer[map[string]poolView]
 	// nodes are the Nodes of the last pass.
 	nodes atomic.Pointer[byName]
+	// narrow has, by NodePool, how its last NodeClaim has missed minValues. It is empty if that has not.
+	narrow sync.Map
 }
 
 type poolView struct {
@@ -92,7 +96,24 @@ func (k *pooled) Create(ctx context.Context, request provider.Request, meta meta
 	}
 	meta.OwnerReferences = []metav1.OwnerReference{{APIVersion: pool.object.GetAPIVersion(), Kind: kindNodePool, Name: name, UID: pool.object.GetUID()}}
 	mark(&meta)
+	k.narrow.Store(name, missedMinValues(offering, request.Alternatives, k.current.Load()))
 	return k.create(ctx, request, pool.parsed.Class, meta, spec)
+}
+
+// missedMinValues describes the first label for which a launch offers too few values; empty if there is none.
+func missedMinValues(planned *provider.Offering, alternatives []string, all *inventory) string {
+	for _, key := range slices.Sorted(maps.Keys(planned.MinValues)) {
+		values := sets.New(planned.Labels[key])
+		for _, name := range alternatives {
+			if o := all.byName[name]; o != nil {
+				values.Insert(o.Labels[key])
+			}
+		}
+		if least := int(planned.MinValues[key]); values.Delete("").Len() < least {
+			return fmt.Sprintf("spec.template.spec.requirements: minValues: %d: a node was launched with fewer values of %s, as too few types suit its pods", least, key)
+		}
+	}
+	return ""
 }
 
 // Describe implements an optional method of objects.Kind.

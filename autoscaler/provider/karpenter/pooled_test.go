@@ -154,3 +154,15 @@ func TestNoClaimIsMadeFromAnEarlierVersionOfItsNodePool(t *testing.T) {
 	}
 	must(t, create(latest))
 }
+
+func TestAlternativesCountForMinValues(t *testing.T) {
+	k, err := onAWS(t, "name: a, labels: {family: m5}", "name: b, labels: {family: m5}", "name: c, labels: {family: c5}", "name: d")
+	must(t, err)
+	all := k.current.Load()
+	all.byName["a"].MinValues = map[string]int32{"family": 2}
+	for alternative, misses := range map[string]bool{"b": true, "c": false, "d": true} {
+		if got := missedMinValues(all.byName["a"], []string{alternative}, all); (got != "") != misses {
+			t.Errorf("with %s: got %q", alternative, got)
+		}
+	}
+}

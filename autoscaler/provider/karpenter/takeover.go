@@ -160,6 +160,9 @@ func (t *takeover) report(failure error) (out []notice) {
 		for _, note := range slices.Concat(s.parsed.Notes, s.types.notes, t.types.prices.notes(s.parsed.Class)) {
 			add(corev1.EventTypeWarning, "NotHonoured", "%s", note)
 		}
+		if note, launched := t.kind.narrow.Load(name); launched && note != "" {
+			add(corev1.EventTypeWarning, "NotHonoured", "%s", note)
+		}
 		for otherName, other := range t.pools {
 			if !other.taken && len(other.offerings) > 0 && other.offerings[0].Weight < s.offerings[0].Weight {
 				add(corev1.EventTypeWarning, "NotHonoured", "spec.weight: %d: pods that also fit NodePool %s get their nodes there, until that is taken over, too",
