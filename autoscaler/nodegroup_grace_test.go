@@ -2,6 +2,7 @@ package autoscaler
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -26,9 +27,8 @@ func withGracePeriods(t *testing.T, granted *bool) *world {
 	o, ids, pods := w.operator("east"), w.existing(), map[string]int32{job.ID: 1, web.ID: 1, "": 1}
 	o.booked, o.standing = true, map[string]map[string]int32{ids[0]: pods, ids[1]: pods}
 	w.cloud.Latency = 2 * time.Minute
-	w.cloud.SetOfferings(large, offering("tiny", 1, 0.2, map[string]int32{"a": 9}))
 	e.instance = func(i *provider.Instance) bool {
-		if i.Offering == large.Name {
+		if slices.Contains(ids, i.ID) {
 			i.Outdated, i.HasGracePeriod = "its image has changed", *granted
 		}
 		return true
@@ -39,27 +39,30 @@ func withGracePeriods(t *testing.T, granted *bool) *world {
 	return w
 }
 
-func TestAGracePeriodBeginsWithinTheBudgetWhenTheOtherPodsHaveAMachine(t *testing.T) {
+func TestAGracePeriodBeginsWithinTheBudgetWhenThePodsHaveAMachine(t *testing.T) {
 	w := withGracePeriods(t, new(true))
 	for range 2 {
 		w.advance(5 * time.Minute)
 		w.want("east", states{Active: 2, Terminating: 1})
-		if w.wantLaunches(3); w.cloud.Machines()[2].Offering != "tiny" {
-			t.Fatalf("got %s, want a machine for the unprotected pod only", w.cloud.Machines()[2].Offering)
-		}
+		w.wantLaunches(3)
 		w.start()
 	}
 }
 
-func TestAMachineThatLosesItsGracePeriodStays(t *testing.T) {
-	granted := true
-	w := withGracePeriods(t, &granted)
-	granted = false
-	w.advance(5 * time.Minute)
-	for _, note := range w.notes {
-		if strings.Contains(note, "after the grace period") {
-			t.Error(note)
+func TestAGracePeriodDoesNotBeginAfterAChange(t *testing.T) {
+	for name, change := range map[string]func(*world, *bool){
+		"the node is protected": func(_ *world, granted *bool) { *granted = false },
+		"the budget is closed":  func(w *world, _ *bool) { w.cloud.SetOfferings(member(budget("0"))) },
+	} {
+		granted := true
+		w := withGracePeriods(t, &granted)
+		change(w, &granted)
+		w.advance(5 * time.Minute)
+		for _, note := range w.notes {
+			if strings.Contains(note, "after the grace period") {
+				t.Errorf("%s: %s", name, note)
+			}
 		}
+		w.wantLaunches(3)
 	}
-	w.wantLaunches(3)
 }

@@ -7,26 +7,26 @@ import (
 	"time"
 )
 
-func (m *machine) drainedByProvider() bool { return m.providerDrains && m.up() || m.inGracePeriod() }
+func drainedByProvider(m *machine) bool { return m.providerDrains && m.up() || m.inGracePeriod() }
 
 // lastDrain returns when the provider began the latest of its drains that are in progress. Plans need a survey while there is one.
 func (s *others) lastDrain() (at time.Time, found bool) {
 	for _, m := range s.machines.sorted() {
-		if m.drainedByProvider() {
+		if drainedByProvider(m) {
 			at, found = latest(at, m.causedAt), true
 		}
 	}
 	return at, found
 }
 
-// drainedPods counts by need the pods on the machines that the provider drains or is about to: those that it evicts, and those that it waits for.
+// drainedPods counts by need the pods on the machines that the provider drains: those that it evicts, and those that it waits for.
 //
 // The survey has only the number of a machine's protected pods. They are assumed to be the largest ones, as a needless launch costs
 // most for these. A wrong guess ends when the unprotected pods are evicted.
 func (s *others) drainedPods() (evictable, protected map[string]int32) {
 	evictable, protected = map[string]int32{}, map[string]int32{}
 	for _, m := range s.machines.sorted() {
-		if !m.drainedByProvider() && !s.demand.blocksReplacement(m) {
+		if !drainedByProvider(m) {
 			continue
 		}
 		pods, shares := s.demand.last.Standing[m.ID], map[string]float64{}
@@ -41,7 +41,7 @@ func (s *others) drainedPods() (evictable, protected map[string]int32) {
 		rest := pods[""] - s.demand.last.Unprotected[m.ID]
 		for _, id := range slices.SortedFunc(maps.Keys(shares), largestFirst) {
 			n := min(rest, pods[id])
-			if rest, protected[id] = rest-n, protected[id]+n; m.providerDrains { // before a grace period, the others get their new machines
+			if rest, protected[id] = rest-n, protected[id]+n; m.providerDrains { // in a grace period, the others have their new machines
 				evictable[id] += pods[id] - n
 			}
 		}

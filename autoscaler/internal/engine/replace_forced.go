@@ -17,7 +17,7 @@ const protectionLag = 5 * time.Second
 type grace struct {
 	granted  bool
 	listedAt time.Time
-	// dueSince is since when the machine's other pods have a place on Ready nodes; zero if they do not.
+	// dueSince is since when the machine's pods have a place on Ready nodes; zero if they do not.
 	dueSince time.Time
 }
 
@@ -33,11 +33,16 @@ func (d *demand) blocksReplacement(m *machine) bool {
 	return m.awaitsReplacement() && m.replacedAsOutdated() && d.last.Standing[m.ID] != nil && !d.unprotected(m)
 }
 
-// force terminates a machine that blocks its replacement, once its other pods can move and a later list has confirmed the grace period.
+// force terminates a machine that blocks its replacement, once its pods have another place and a later list has confirmed the grace period.
+// Protected pods need that place, too: the provider may not know their protection, and evict them at once.
 func (s replacer) force(now time.Time, m *machine) {
 	runsThere := func(n *capacity.Need) bool { return s.demand.last.Standing[m.ID][n.ID] > 0 }
-	starting := func(other *machine) bool {
-		return other.inFlight() && s.demand.needOf(other.Allotment.Pods, runsThere) != nil
+	starting := func(other *machine) bool { // later launches are for other pods of the same needs
+		return other.inFlight() && other.RequestedAt.Sub(m.causedAt) < s.policy.RegistrationDeadline && s.demand.needOf(other.Allotment.Pods, runsThere) != nil
+	}
+	if s.demand.blocksReplacement(m) && m.group != nil && s.brakes.groups.size(now, m.group, replacement.Cause) == 0 {
+		s.keep(m, "the budgets of "+m.group.Name+" allow no replacement")
+		s.wake(now)
 	}
 	switch g := &m.grace; {
 	case !g.granted || !s.demand.blocksReplacement(m) || s.brakes.stop(replacement) || s.machines.count(starting) > 0:
