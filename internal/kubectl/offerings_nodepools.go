@@ -6,7 +6,9 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
 
+	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/internal/nodepool"
@@ -99,7 +101,10 @@ func (c *comparison) nodePoolLimits(name string) (limits []plan.Limit) {
 
 // keptByNodePool returns why an installation would not replace a node, or "" if it may.
 func (c *comparison) keptByNodePool(node *corev1.Node) string {
-	group := c.prices.nodePools[node.Labels[nodepool.LabelNodePool]]
+	group, cause := c.prices.nodePools[node.Labels[nodepool.LabelNodePool]], capacity.RemovalSurplus
+	if slices.ContainsFunc(c.pods[node.Name], func(pod *corev1.Pod) bool { return !isPerNode(pod) }) {
+		cause = capacity.RemovalConsolidated
+	}
 	switch {
 	case c.prices.nodePools == nil || c.prices.replacesAll:
 		return ""
@@ -107,8 +112,16 @@ func (c *comparison) keptByNodePool(node *corev1.Node) string {
 		return "is in no NodePool of the plan"
 	case group.NeverConsolidate:
 		return "its NodePool never consolidates"
-	case group.OnlyEmpty && slices.ContainsFunc(c.pods[node.Name], func(pod *corev1.Pod) bool { return !isPerNode(pod) }):
+	case group.OnlyEmpty && cause != capacity.RemovalSurplus:
 		return "its NodePool removes only empty nodes"
+	case slices.ContainsFunc(group.Budgets, func(b provider.Budget) bool { return neverAllows(b, cause) }):
+		return "its NodePool has a budget of 0"
 	}
 	return ""
+}
+
+// neverAllows reports whether a budget forbids removals with this cause at all times. A budget with a schedule only delays them.
+func neverAllows(b provider.Budget, cause capacity.RemovalCause) bool {
+	nodes, _ := intstr.GetScaledValueFromIntOrPercent(&b.Nodes, 1, true) // an invalid number is 0, as for the autoscaler
+	return nodes <= 0 && b.Schedule == "" && (len(b.Causes) == 0 || slices.Contains(b.Causes, cause))
 }
