@@ -38,6 +38,32 @@ func TestAGangIsTriedTwice(t *testing.T) {
 	}
 }
 
+// No member is bound before the last one has a node, so the earlier nodes show nothing until then.
+func TestAGangHasTheSettleTimeOfItsLastNode(t *testing.T) {
+	need := cpuNeedOf(8, 2)
+	need.Profile.Group = &capacity.Group{Name: "gang", MinCount: 2}
+	offerings := []capacity.Offering{{Name: "cpu", Cost: 1, Allocatable: capacity.Resources{"cpu": 8000},
+		Domains: []capacity.Domain{{Name: "a", Available: 50}}}}
+	machine := func(id string, state MachineState, settled bool) Machine {
+		return Machine{ID: id, Offering: "cpu", Domain: "a", State: state, Settled: settled, Cost: 1, Allocatable: capacity.Resources{"cpu": 8000},
+			Allotment: Allotment{Pods: map[string]int32{need.ID: 1}}}
+	}
+	for name, test := range map[string]struct {
+		last     Machine
+		launches int
+	}{
+		"it is on its way":         {machine("last", MachineInFlight, false), 0},
+		"it has just become Ready": {machine("last", MachineActive, false), 0},
+		"it has had its time":      {machine("last", MachineActive, true), 2},
+	} {
+		plan := Make(offerings, &Cluster{Needs: []capacity.Need{need}, Correct: true, Machines: []Machine{machine("first", MachineActive, true), test.last},
+			Standing: map[string]map[string]int32{"first": {}, "last": {}}})
+		if len(plan.Launches) != test.launches {
+			t.Errorf("%s: %d launches, want %d", name, len(plan.Launches), test.launches)
+		}
+	}
+}
+
 func TestAVerdictSaysWhatPendingPodsWaitFor(t *testing.T) {
 	offerings := []capacity.Offering{{Name: "cpu", Cost: 1, Allocatable: capacity.Resources{"cpu": 8000},
 		Domains: []capacity.Domain{{Name: "a", Available: 50}}}}
