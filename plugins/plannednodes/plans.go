@@ -36,13 +36,15 @@ type plans struct {
 	needs    map[needID]*need    // of pending pods
 	pods     map[types.UID]*pod
 
-	// probes is how many more times to retry pods because resources became free. probed is when that was last done.
-	probes int
-	probed time.Time
+	// probes is how many more times to retry pods because resources became free. probed is when the last retry began, and probingAt is
+	// the last time at which the scheduler had not tried all of its pods.
+	probes            int
+	probed, probingAt time.Time
 }
 
 const (
-	// probePeriod is the shortest time between two retries because resources became free.
+	// probePeriod is the shortest time from the end of one retry because resources became free to the next. Without this pause, a slow
+	// scheduler would never get to the end of its queue, where Coscheduling puts a gang that has failed.
 	probePeriod = time.Second
 	// releaseTimeout is after how long another pod is released if an activated one was not tried.
 	releaseTimeout = 10 * time.Second
@@ -293,9 +295,9 @@ func (c *plans) release(now time.Time) []*corev1.Pod {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.expire(now)
-	roomChanged := c.probes > 0 && now.Sub(c.probed) >= probePeriod
+	roomChanged := c.probes > 0 && now.Sub(c.probingAt) >= probePeriod
 	if roomChanged {
-		c.probes, c.probed = c.probes-1, now
+		c.probes, c.probed, c.probingAt = c.probes-1, now, now
 	}
 	var out []*corev1.Pod
 	for _, n := range c.needs {
@@ -313,6 +315,9 @@ func (c *plans) release(now time.Time) []*corev1.Pod {
 			case now.Sub(p.released) >= releaseTimeout: // another plugin keeps it out of the queue
 				p.released = time.Time{}
 				c.roomChanged()
+			case p.released.Equal(c.probed):
+				c.probingAt = now
+				fallthrough
 			default:
 				open--
 			}

@@ -418,6 +418,32 @@ func TestPods(t *testing.T) {
 }
 
 // The pod may have changed between Reserve and Unreserve.
+// The scheduler takes half a second for each pod, while nodes keep changing.
+func TestASlowSchedulerGetsToTheEndOfItsQueue(t *testing.T) {
+	w := newWorld()
+	for i := range 6 {
+		pod := cpuPod(fmt.Sprint("pod-", i), fmt.Sprint(i+1))
+		w.create(pod)
+		w.announce(fmt.Sprint("machine-", i), pod, 1)
+	}
+	w.node("other", "100m")
+	idle, before := 0, w.failures()
+	for step := range 48 {
+		w.clock.Step(releasePeriod)
+		w.plugin.plans.podLeftNode()
+		w.requeue()
+		w.plugin.Release()
+		if next := w.next(); next == nil {
+			idle++
+		} else if step%2 == 1 {
+			w.schedule(next)
+		}
+	}
+	if retries := w.failures() - before; idle < 4 || retries < 12 {
+		t.Errorf("the queue was empty in %d steps, and there were %d retries; want pauses, and two retries of each pod", idle, retries)
+	}
+}
+
 func TestUnreserveAfterAResize(t *testing.T) {
 	w := newWorld()
 	small := cpuPod("small", "1")

@@ -222,18 +222,26 @@ func (w *world) wait(d time.Duration) {
 func (w *world) run() {
 	for {
 		w.plugin.Release()
-		queued := slices.DeleteFunc(slices.Collect(maps.Values(w.pods)), func(p *worldPod) bool { return !p.queued })
-		if len(queued) == 0 {
+		next := w.next()
+		if next == nil {
 			return
 		}
-		slices.SortFunc(queued, func(a, b *worldPod) int {
-			if a, b := priority(a.pod), priority(b.pod); a != b {
-				return int(b - a)
-			}
-			return slices.Compare([]byte(a.pod.Name), []byte(b.pod.Name))
-		})
-		w.schedule(queued[0])
+		w.schedule(next)
 	}
+}
+
+// next returns the first pod in the queue; nil if it is empty.
+func (w *world) next() *worldPod {
+	queued := slices.DeleteFunc(slices.Collect(maps.Values(w.pods)), func(p *worldPod) bool { return !p.queued })
+	if len(queued) == 0 {
+		return nil
+	}
+	return slices.MinFunc(queued, func(a, b *worldPod) int {
+		if a, b := priority(a.pod), priority(b.pod); a != b {
+			return int(b - a)
+		}
+		return slices.Compare([]byte(a.pod.Name), []byte(b.pod.Name))
+	})
 }
 
 func isHard(t corev1.Taint) bool { return t.Effect != corev1.TaintEffectPreferNoSchedule }
