@@ -77,6 +77,21 @@ func TestAResourceOnRequestIsLaunchedOnlyForItsPods(t *testing.T) {
 	}
 }
 
+func TestAMachineOnItsWayHasRoomForAResourceThatNeedsNoRequest(t *testing.T) {
+	for launches, alsoUnrequested := range map[int][]corev1.ResourceName{1: {efa}, 2: nil} {
+		o, first, second := spot("spot", 8, 1), cpuNeed(4, 1), cpuNeed(3, 1)
+		o.AlsoUnrequested, second.Profile.Resources[efa] = alsoUnrequested, 1
+		second.ID = second.Profile.ID()
+		w := newWorld(t, testPolicy(), o)
+		w.operator("east").joins = func(string) bool { return false }
+		w.demand("east", first)
+		w.advance(time.Second)
+		w.demand("east", first, second)
+		w.advance(time.Second)
+		w.wantLaunches(launches)
+	}
+}
+
 func TestOnlySpotMachinesFollowPricesAndAvoidInterruptions(t *testing.T) {
 	for isSpot, want := range map[bool]string{true: "2 map[m:[a]] map[]", false: "1 map[] map[]"} {
 		before, after := spot("m", 16, 1), spot("m", 16, 2)

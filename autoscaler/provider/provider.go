@@ -132,6 +132,9 @@ type Offering struct {
 	// OnRequest are resources in Allocatable that a node is expected to have only if a pod that is planned there requests them. Otherwise they
 	// are left out of Request.Allocatable.
 	OnRequest []corev1.ResourceName
+	// AlsoUnrequested are those of OnRequest that a node gets without a request, too, if nodes get them at all. Plans count on them until the
+	// node is Ready.
+	AlsoUnrequested []corev1.ResourceName
 	// Prepaid: the stock is set aside for this customer, as by a capacity reservation. A machine that is terminated can be launched again.
 	Prepaid bool
 	// NodeGroup has the rules for the machines of this offering and others; nil if there are none. Its offerings share the pointer.

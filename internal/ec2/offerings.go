@@ -138,7 +138,7 @@ func (c *catalogue) node(t *instanceType) (o provider.Offering, usable bool) {
 	o.Choices = []capacity.Requirement{{Key: labelTenancy, Operator: capacity.OperatorIn, Values: []string{"dedicated", "default"}}}
 	o.Capacity, o.Allocatable = c.sizer.resources(t)
 	o.ProvisioningTime = c.provisioningTime(t)
-	if o.OnRequest = OnRequest(o.Allocatable); c.class.Spec.NetworkInterfaces != nil {
+	if o.OnRequest, o.AlsoUnrequested = OnRequest(o.Allocatable); c.class.Spec.NetworkInterfaces != nil {
 		o.OnRequest = slices.DeleteFunc(o.OnRequest, func(name corev1.ResourceName) bool { return name == resourceEFA })
 	}
 	hasRoom := min(o.Allocatable[corev1.ResourceCPU], o.Allocatable[corev1.ResourceMemory], o.Allocatable[corev1.ResourcePods]) > 0
@@ -146,14 +146,15 @@ func (c *catalogue) node(t *instanceType) (o provider.Offering, usable bool) {
 }
 
 // OnRequest returns the resources for which a new node is awaited only if a pod requests them. Karpenter attaches EFA only then, and Nodes
-// report pod ENIs only in clusters with security groups for pods.
-func OnRequest(allocatable capacity.Resources) (names []corev1.ResourceName) {
-	for _, name := range []corev1.ResourceName{resourceEFA, resourcePodENI} {
-		if allocatable[name] > 0 {
-			names = append(names, name)
-		}
+// report pod ENIs only in clusters with security groups for pods. There they need no request.
+func OnRequest(allocatable capacity.Resources) (names, alsoUnrequested []corev1.ResourceName) {
+	if allocatable[resourceEFA] > 0 {
+		names = append(names, resourceEFA)
 	}
-	return names
+	if allocatable[resourcePodENI] > 0 {
+		return append(names, resourcePodENI), []corev1.ResourceName{resourcePodENI}
+	}
+	return names, nil
 }
 
 // provisioningTime is an estimate. It has not been measured on AWS.

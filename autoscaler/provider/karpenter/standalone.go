@@ -108,7 +108,7 @@ func (k *standalone) refresh() (err error) {
 		}
 		templates[o.Name] = o.Template
 		o.StockUnknown = true // Karpenter does not report any
-		o.OnRequest = ec2.OnRequest(o.Allocatable)
+		o.OnRequest, o.AlsoUnrequested = ec2.OnRequest(o.Allocatable)
 		o.Spot, o.Prepaid = o.Labels[labelCapacityType] == "spot", o.Labels[labelCapacityType] == "reserved"
 		if o.Spot {
 			o.Interchangeable = fmt.Sprint(k.ownLabels(o.Labels), taints(o.Taints), o.Template)
