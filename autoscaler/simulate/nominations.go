@@ -23,6 +23,7 @@ type nominations struct {
 	// planned has the machines with a plan, by ID. That is also the name of their node.
 	planned map[string]*plannedMachine
 	cleared map[*pod]*nomination.Clearing
+	starts  nomination.Starts
 }
 
 type plannedMachine struct {
@@ -39,6 +40,11 @@ func (ns *nominations) step() {
 	}
 	maps.DeleteFunc(ns.cleared, func(p *pod, _ *nomination.Clearing) bool { return p.phase != unbound })
 	nodes := ns.nodes()
+	if ns.starts.Changed(nodes) {
+		for _, cleared := range ns.cleared {
+			cleared.Reset()
+		}
+	}
 	if len(nodes) == 0 && len(current.nodes) == 0 {
 		return
 	}
@@ -108,7 +114,7 @@ func (ns *nominations) rest(un *fleetv1alpha1.UpcomingNode, n *node) *nomination
 	if n == nil {
 		return rest
 	}
-	rest.Plan = maps.Clone(rest.Plan)
+	rest.Plan, rest.TaintsNow = maps.Clone(rest.Plan), len(n.Spec.Taints)
 	for _, p := range n.pods {
 		need, profile := ns.c.rollup.NeedOf(client.ObjectKeyFromObject(p))
 		if need == "" {

@@ -151,6 +151,27 @@ func TestANominationWhoseResponseWasLostIsRemoved(t *testing.T) {
 	wantNominated(t, c, map[string]string{"second": "m-2"})
 }
 
+// Each new node makes the scheduler try the pod and clear its nomination. The clock stands still, so no back-off ever ends.
+func TestANominationIsWrittenAgainWhileNodesStart(t *testing.T) {
+	c := api(t)
+	autoscaler, conn := newFakeAutoscaler(t)
+	large, node := waiting("large", "12", 0), builders.Node("m-1").ProviderID("fake://m-1").Obj()
+	create(t, c, large, waiting("small", "1", 0), node)
+	startManager(t, conn, testConfig(), func(o *Options) { o.Clock = clocktesting.NewFakeClock(time.Now()) })
+	autoscaler.sendState(&fleetpb.FeedState{Shapes: shapes(), Machines: []*fleetpb.UpcomingMachine{launchedFor("m-1", large)}})
+	taints := []string{`[{"key": "starting", "effect": "NoSchedule"}]`, "[]"}
+	for range 4 {
+		eventually(t, func() error {
+			slices.Reverse(taints)
+			if err := c.Patch(t.Context(), node, client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"spec": {"taints": %s}}`, taints[0]))); err != nil {
+				return err
+			}
+			return is(nominatedPods(t, c)["large"] == "m-1", "the pod is not nominated")
+		})
+		setNomination(t, c, "large", "")
+	}
+}
+
 func TestNominationsAreRateLimited(t *testing.T) {
 	c := api(t)
 	autoscaler, conn := newFakeAutoscaler(t)

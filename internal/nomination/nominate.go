@@ -10,7 +10,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/backoff"
 )
 
 // maxNominated bounds the nominated pods. More would slow kube-scheduler down: whenever it filters a node for a pod, it copies all pods
@@ -26,6 +25,8 @@ type Node struct {
 	Exists bool
 	Labels map[string]string
 	Taints []corev1.Taint
+	// TaintsNow is the number of taints that the Node has, with those of its start.
+	TaintsNow int
 	// Free are the allocatable resources that no pod requests.
 	Allocatable, Free capacity.Resources
 	// Plan is the number of pods of each need that are not bound to the node yet.
@@ -48,33 +49,6 @@ type Pod struct {
 type Change struct {
 	Pod  *Pod
 	Node string
-}
-
-// Clearing is the last nomination of a pod that the scheduler has cleared. It does so whenever it fails to schedule the pod, and each change
-// makes it retry other pods. Therefore the nomination is written again at once only the first time, and then with back-off.
-type Clearing struct {
-	Node      string
-	notBefore time.Time
-	repeats   int
-}
-
-// Record records that the scheduler has cleared the nomination for a node.
-func (c *Clearing) Record(node string, now time.Time) {
-	const base, most = 100 * time.Millisecond, 30 * time.Second
-	if c.Node != node {
-		*c = Clearing{Node: node, notBefore: now}
-		return
-	}
-	c.notBefore = now.Add(backoff.Doubled(base, c.repeats, most))
-	c.repeats++
-}
-
-// Wait returns how long it takes until the pod may be nominated for a node.
-func (c *Clearing) Wait(node string, now time.Time) time.Duration {
-	if c.Node != node || !now.Before(c.notBefore) {
-		return 0
-	}
-	return c.notBefore.Sub(now)
 }
 
 // Changes returns the nominations to write so that pods get the nodes that were launched for them: kube-scheduler reserves the resources of

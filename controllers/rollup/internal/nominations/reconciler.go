@@ -60,7 +60,8 @@ type reconciler struct {
 	// planned has the machines with a plan, by id, until nomination.PlanHold after the feed has dropped them.
 	planned map[string]*plannedMachine
 	// own has the nominations that this process wrote, for pending pods.
-	own map[types.UID]*ownNomination
+	own    map[types.UID]*ownNomination
+	starts nomination.Starts
 }
 
 type plannedMachine struct {
@@ -128,6 +129,11 @@ func (r *reconciler) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result
 	if err != nil {
 		return ctrl.Result{}, err
 	}
+	if r.starts.Changed(nodes) {
+		for _, last := range r.own {
+			last.cleared.Reset()
+		}
+	}
 	changes := nomination.Changes(nodes, pods, needs)
 	r.debounce.Store(int64(min(max(10*r.clock.Since(now), nominateDebounce), nominateDebounceMax)))
 	return r.write(ctx, changes, now)
@@ -162,7 +168,7 @@ func (r *reconciler) nodes(ctx context.Context, state *connection.State, now tim
 			if node.Spec.Unschedulable || node.DeletionTimestamp != nil {
 				continue
 			}
-			planned.Name, planned.Exists = node.Name, true
+			planned.Name, planned.Exists, planned.TaintsNow = node.Name, true, len(node.Spec.Taints)
 			if err := r.subtractBound(ctx, planned); err != nil {
 				return nil, err
 			}
