@@ -1,12 +1,14 @@
 package aws
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -15,10 +17,13 @@ import (
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/wait"
+	clientscheme "k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/internal/harness/chart"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
@@ -76,7 +81,9 @@ func newBench(t *testing.T) *bench {
 	b.group, err = process.NewGroup(dir)
 	b.check(err)
 	t.Cleanup(func() { b.group.Stop(0) })
-	b.client, err = client.New(b.plane.Config(), client.Options{})
+	scheme := runtime.NewScheme()
+	b.check(errors.Join(clientscheme.AddToScheme(scheme), fleetv1alpha1.AddToScheme(scheme)))
+	b.client, err = client.New(b.plane.Config(), client.Options{Scheme: scheme})
 	b.check(err)
 
 	room := builders.Resources("cpu", "4", "memory", "16Gi", "pods", "58")
@@ -239,11 +246,18 @@ func (b *bench) launchOf(node string) machines.Launch {
 	return all[i]
 }
 
+// requested matches the line in the autoscaler's log that says for which pods a machine is launched.
+var requested = regexp.MustCompile(`.* to="Requested".*\n`)
+
 func (b *bench) explainFailure() {
 	if !b.t.Failed() {
 		return
 	}
-	for _, what := range []string{"nodepools,nodeclaims,pods", "capacityrequests", "events --field-selector=type=Warning,reason!=FailedScheduling"} {
+	// The plans come first, as CI cuts a long output.
+	log, _ := os.ReadFile(b.group.LogFile("drover-autoscaler"))
+	b.t.Logf("the autoscaler has launched:\n%s", bytes.Join(requested.FindAll(log, -1), nil))
+	for _, what := range []string{"pods -o=custom-columns=POD:metadata.name,PHASE:status.phase,NODE:spec.nodeName --sort-by=spec.nodeName",
+		"nodepools,nodeclaims", "capacityrequests", "events --field-selector=type=Warning,reason!=FailedScheduling"} {
 		out, _ := b.command("", strings.Fields("kubectl get "+what)...)
 		b.t.Logf("%s:\n%s", what, out)
 	}

@@ -10,6 +10,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
 	"github.com/drover-sh/drover/internal/harness/machines"
@@ -102,9 +103,7 @@ spec:
 	b.takeOver("general", "gpu", "reserved")
 	used := map[string]bool{earlier.Spec.NodeName: true}
 	for _, wave := range waves {
-		for _, w := range wave {
-			b.deploy(w.replicas, w.pod)
-		}
+		b.deployBeforeNodesBoot(wave)
 		for _, w := range wave {
 			for _, pod := range b.awaitRunning(w.pod.Obj().Name, w.replicas) {
 				used[pod.Spec.NodeName] = true
@@ -150,6 +149,32 @@ spec:
 		}
 	}
 	b.awaitRunning("agent", len(b.instances()))
+}
+
+// deployBeforeNodesBoot deploys workloads, and lets their nodes boot once the cluster has the plans. An instance of the fake would boot
+// at once, which no real one does. A scheduler that sees a Node before its plan may bind any pod there.
+func (b *bench) deployBeforeNodesBoot(workloads []ordinaryWorkload) {
+	b.t.Helper()
+	b.changeEC2(func(e *machines.EC2) { e.HoldBoots = true })
+	pods := 0
+	for _, w := range workloads {
+		b.deploy(w.replicas, w.pod)
+		pods += w.replicas
+	}
+	b.eventually(fmt.Sprintf("launched machines have places for %d pods", pods), func() error {
+		var upcoming fleetv1alpha1.UpcomingNodeList
+		b.check(b.client.List(b.t.Context(), &upcoming))
+		places := 0
+		for _, un := range upcoming.Items {
+			for _, n := range un.Spec.Plan {
+				if un.Status.ProviderID != "" && un.Status.NodeRef == nil {
+					places += int(n)
+				}
+			}
+		}
+		return unless(places >= pods, "they have %d", places)
+	})
+	b.changeEC2(func(e *machines.EC2) { e.HoldBoots = false })
 }
 
 // zonalVolume returns a claim and its volume in YAML.

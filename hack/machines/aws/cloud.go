@@ -28,6 +28,7 @@ type settings struct {
 	Images         map[string]int
 	Notices        []notice
 	BootTime       metav1.Duration
+	HoldBoots      bool
 	MemoryOverhead float64
 }
 

@@ -114,6 +114,7 @@ func (c *cloud) syncNodes(ctx context.Context, kube client.Client) (err error) {
 	c.mu.Lock()
 	launches := lo.FromSlicePtr(c.state.Launches)
 	c.mu.Unlock()
+	held := c.settings().HoldBoots
 	for _, l := range launches {
 		switch {
 		case l.Terminated:
@@ -121,7 +122,7 @@ func (c *cloud) syncNodes(ctx context.Context, kube client.Client) (err error) {
 			if kube.Get(ctx, client.ObjectKey{Name: l.Node}, &node) == nil && node.DeletionTimestamp == nil {
 				err = errors.Join(err, client.IgnoreNotFound(kube.Delete(ctx, &node)))
 			}
-		case l.Booting != nil && time.Now().After(l.BootsAt):
+		case l.Booting != nil && !held && time.Now().After(l.BootsAt):
 			failure := client.IgnoreAlreadyExists(kube.Create(ctx, l.Booting.DeepCopy()))
 			if failure == nil {
 				failure = c.update(func(l *launch) { l.Booting = nil }, l.Instance)

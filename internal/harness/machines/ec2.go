@@ -31,6 +31,8 @@ type EC2 struct {
 	Notices []Notice
 	// BootTime is the time from a launch until the Node registers.
 	BootTime metav1.Duration
+	// HoldBoots keeps all Nodes from registering while it is set.
+	HoldBoots bool
 	// MemoryOverhead is the part of the memory that a Node does not report. Default 0.06: as on AWS, it is a little less than Karpenter expects.
 	MemoryOverhead float64
 }
