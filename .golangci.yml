@@ -1,6 +1,5 @@
 version: "2"
 run:
-  timeout: 20m
   modules-download-mode: readonly
 linters:
   default: standard

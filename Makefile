@@ -6,8 +6,9 @@ TOOLS  := $(BIN)/tools
 export PATH := $(TOOLS):$(PATH)
 
 # Programs are static and have no debug information, as in the images. To use the same build cache in your own go commands, run
-# `go env -w CGO_ENABLED=0 GOFLAGS='-trimpath -gcflags=all=-dwarf=false'`.
-FLAGS := -trimpath -gcflags=all=-dwarf=false
+# `go env -w CGO_ENABLED=0 GOFLAGS='-trimpath -gcflags=all=-dwarf=false -tags=disable_grpc_modules'`.
+# The tag leaves out what only the gRPC client of Google Cloud Storage needs, for direct connections within Google's network.
+FLAGS := -trimpath -gcflags=all=-dwarf=false -tags=disable_grpc_modules
 export CGO_ENABLED := 0
 export GOFLAGS     := $(strip $(filter-out $(FLAGS),$(GOFLAGS)) $(FLAGS))
 BUILD := $(GO) build -ldflags='-s -w'
@@ -98,9 +99,10 @@ suite-replicas: $(CLUSTER) objectstore
 suite-adoption: $(CLUSTER)
 	@cd test/adoption && $(GOTEST) -timeout 20m .
 
-.PHONY: test-aws
-test-aws: $(CLUSTER) $(BIN)/machines/aws ## The chart with Karpenter and its AWS provider, on a fake EC2
+.PHONY: build-aws test-aws
+build-aws: $(BIN)/machines/aws
 	$(GO) -C hack/machines vet ./aws
+test-aws: $(CLUSTER) build-aws ## The chart with Karpenter and its AWS provider, on a fake EC2
 	@$(GOTEST) -timeout 20m -parallel $(JOBS) ./test/aws
 
 # The oldest version of Kubernetes that the chart accepts. .ci/run does not test it.
@@ -122,9 +124,11 @@ NEXT := 1.37.3 0.25.3
 test-next: ## The scheduler plugin with the next version of Kubernetes
 	hack/kubernetes.sh $(NEXT) test -vet=off -gcflags='all=-dwarf=false -N -l' -gcflags=std=-dwarf=false ./plugins/capacityrequest
 
-.PHONY: test-race
-test-race: control-plane binaries objectstore machines $(TOOLS)/gotestsum ## The packages with goroutines under the race detector
+.PHONY: build-race test-race
+build-race:
 	@command -v gcc >/dev/null || { echo "installing gcc, which the race detector needs"; apt-get update -qq && apt-get install -y -qq gcc libc6-dev; }
+	@CGO_ENABLED=1 $(GO) list -race -test -export $(RACE) > /dev/null
+test-race: control-plane binaries objectstore machines $(TOOLS)/gotestsum build-race ## The packages with goroutines under the race detector
 	@export CGO_ENABLED=1 && $(GOTEST) -race -p 3 -timeout 30m $(RACE)
 
 # KIND_TESTS selects tests, as for -run.

@@ -122,7 +122,8 @@ func linkerFlags(ctx context.Context, tag string) (string, error) {
 // build builds a static program that does not depend on where it is built. The compiler's flags are those of the Makefile, so
 // that both use the same build cache.
 func build(ctx context.Context, pkg, path, arch, ldflags string) error {
-	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-gcflags=all=-dwarf=false", "-ldflags="+ldflags, "-o", path, pkg)
+	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-gcflags=all=-dwarf=false", "-tags=disable_grpc_modules",
+		"-ldflags="+ldflags, "-o", path, pkg)
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS=linux", "GOARCH="+arch, "GOAMD64=v1", "GOARM64=v8.0", "GOFLAGS=")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("building %s for %s: %w\n%s", pkg, arch, err, out)
