@@ -36,10 +36,11 @@ type plans struct {
 	needs    map[needID]*need    // of pending pods
 	pods     map[types.UID]*pod
 
-	// probes is how many more times to retry pods because resources became free. probed is when the last retry began, and probingAt is
-	// the last time at which the scheduler had not tried all of its pods.
-	probes            int
-	probed, probingAt time.Time
+	// probes is how many more times to retry pods because resources became free. probed is when such a pod was last activated or tried.
+	probes int
+	probed time.Time
+	// probeTried: the scheduler has tried such a pod since the last call of release.
+	probeTried bool
 }
 
 const (
@@ -132,6 +133,7 @@ func (c *plans) attempt(
 	if p == nil {
 		return nil, planned
 	}
+	c.probeTried = c.probeTried || p.isProbe
 	if p.waits == restricted {
 		c.refuse(p) // it did not fit on the nodes of the last attempt
 	}
@@ -295,9 +297,12 @@ func (c *plans) release(now time.Time) []*corev1.Pod {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.expire(now)
-	roomChanged := c.probes > 0 && now.Sub(c.probingAt) >= probePeriod
+	if c.probeTried {
+		c.probed, c.probeTried = now, false
+	}
+	roomChanged := c.probes > 0 && now.Sub(c.probed) >= probePeriod
 	if roomChanged {
-		c.probes, c.probed, c.probingAt = c.probes-1, now, now
+		c.probes, c.probed = c.probes-1, now
 	}
 	var out []*corev1.Pod
 	for _, n := range c.needs {
@@ -315,9 +320,6 @@ func (c *plans) release(now time.Time) []*corev1.Pod {
 			case now.Sub(p.released) >= releaseTimeout: // another plugin keeps it out of the queue
 				p.released = time.Time{}
 				c.roomChanged()
-			case p.released.Equal(c.probed):
-				c.probingAt = now
-				fallthrough
 			default:
 				open--
 			}
@@ -341,7 +343,7 @@ func (c *plans) release(now time.Time) []*corev1.Pod {
 				continue
 			case roomChanged && p.pod.Status.NominatedNodeName != "":
 			case probe:
-				probe = false
+				probe, p.isProbe = false, roomChanged
 			default:
 				continue
 			}

@@ -417,33 +417,60 @@ func TestPods(t *testing.T) {
 	}
 }
 
-// The pod may have changed between Reserve and Unreserve.
-// The scheduler takes half a second for each pod, while nodes keep changing.
-func TestASlowSchedulerGetsToTheEndOfItsQueue(t *testing.T) {
+// waitingPods returns a world in which each pod has its own need, and waits for a machine.
+func waitingPods(n int) *world {
 	w := newWorld()
-	for i := range 6 {
+	for i := range n {
 		pod := cpuPod(fmt.Sprint("pod-", i), fmt.Sprint(i+1))
 		w.create(pod)
 		w.announce(fmt.Sprint("machine-", i), pod, 1)
 	}
 	w.node("other", "100m")
-	idle, before := 0, w.failures()
-	for step := range 48 {
+	return w
+}
+
+// churn frees resources in each releasePeriod, while the scheduler tries one pod in every so many of them. It returns in how many
+// periods the queue was empty.
+func (w *world) churn(periods, periodsPerPod int) (idle int) {
+	for period := range periods {
 		w.clock.Step(releasePeriod)
 		w.plugin.plans.podLeftNode()
 		w.requeue()
 		w.plugin.Release()
 		if next := w.next(); next == nil {
 			idle++
-		} else if step%2 == 1 {
+		} else if period%periodsPerPod == 0 {
 			w.schedule(next)
 		}
 	}
-	if retries := w.failures() - before; idle < 4 || retries < 12 {
-		t.Errorf("the queue was empty in %d steps, and there were %d retries; want pauses, and two retries of each pod", idle, retries)
+	return idle
+}
+
+func TestASlowSchedulerGetsToTheEndOfItsQueue(t *testing.T) {
+	for _, pods := range []int{6, 30} {
+		w := waitingPods(pods)
+		w.churn(8, 2) // the first retry begins
+		before := w.failures()
+		if idle := w.churn(5*pods, 2); idle < 4 || w.failures()-before < pods {
+			t.Errorf("%d pods: the queue was empty in %d periods, and there were %d retries; want pauses, and a retry of each pod",
+				pods, idle, w.failures()-before)
+		}
 	}
 }
 
+func TestAPodThatAnotherPluginHoldsDelaysNoRetry(t *testing.T) {
+	retries := func(gated ...string) int {
+		w := waitingPods(2)
+		w.gated.Insert(gated...)
+		w.churn(40, 1)
+		return w.pods["pod-0"].failures
+	}
+	if with, without := retries("pod-1"), retries(); with < without {
+		t.Errorf("a pod was tried %d times beside a gated pod, and %d times otherwise", with, without)
+	}
+}
+
+// The pod may have changed between Reserve and Unreserve.
 func TestUnreserveAfterAResize(t *testing.T) {
 	w := newWorld()
 	small := cpuPod("small", "1")

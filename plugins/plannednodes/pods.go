@@ -43,6 +43,8 @@ type pod struct {
 	// waits is why the pod is not being tried. released is when it was activated; zero after the attempt.
 	waits    reason
 	released time.Time
+	// isProbe: it was activated because resources became free.
+	isProbe bool
 	// assumed: the pod has a node. on is its place there, if any.
 	assumed bool
 	on      *place
@@ -139,7 +141,7 @@ func (c *plans) addPending(p *pod) {
 
 // wait records why the pod is not being tried.
 func (p *pod) wait(why reason) {
-	p.waits, p.released = why, time.Time{}
+	p.waits, p.released, p.isProbe = why, time.Time{}, false
 	if !p.assumed {
 		p.list()
 	}
