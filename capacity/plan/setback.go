@@ -129,7 +129,7 @@ func openPlaces(p *placement) (awaited []int32, skewed []bool) {
 			case d.Pending == 0 || open == 0:
 			case h.settled():
 				skewed[d.index] = skewed[d.index] || d.spreadHard() && open == l.pods
-			case d.unit.gang(): // the other members cannot start before these
+			case !h.active() && d.unit.gang(), d.unit.minCount > 0 && !p.runs(d.unit): // the other members cannot start before these
 				for _, member := range d.unit.demands {
 					awaited[member.index] = member.Pending
 				}
