@@ -89,6 +89,12 @@ func TestAMachineOnItsWayHasRoomForAResourceThatNeedsNoRequest(t *testing.T) {
 		w.demand("east", first, second)
 		w.advance(time.Second)
 		w.wantLaunches(launches)
+		feed := w.feed("east")
+		for _, m := range feed.Machines {
+			if _, awaited := feed.Shapes[m.Shape].Resources[efa]; awaited != (m.Plan[second.ID] > 0) {
+				t.Errorf("%d launches: the plan of a machine is %v, and its shape %v", launches, m.Plan, feed.Shapes[m.Shape])
+			}
+		}
 	}
 }
 

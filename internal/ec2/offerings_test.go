@@ -114,6 +114,8 @@ func TestNodesAreNotAwaitedForWhatTheyMayNeverReport(t *testing.T) {
 	for spec, want := range map[string]string{"": "[vpc.amazonaws.com/efa vpc.amazonaws.com/pod-eni]", withEFA: "[vpc.amazonaws.com/pod-eni]"} {
 		if got, _ := offeringsOf(t, spec, "", onSale("p5.48xlarge")); fmt.Sprint(got[0].OnRequest) != want {
 			t.Errorf("%q: on request are %v, want %s", spec, got[0].OnRequest, want)
+		} else if also := got[0].AlsoUnrequested; len(also) != 1 || also[0] != resourcePodENI {
+			t.Errorf("%q: %v need no request, want pod ENIs", spec, also)
 		}
 	}
 }

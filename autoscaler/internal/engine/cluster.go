@@ -121,7 +121,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 				settled, reused = c.demand.settling(now, m, untried[m])
 			}
 			in.Machines = append(in.Machines, plan.Machine{ID: m.ID, Offering: m.Offering, Domain: m.Domain, State: state, Labels: m.labels(),
-				Allocatable: plannedSize(m, c.offering(m.Offering)), Taints: m.Taints, Cost: m.Cost, Allotment: m.Allotment, Settled: settled, Reused: reused, Trial: m.trial,
+				Allocatable: c.machines.corrections.plannedSize(m), Taints: m.Taints, Cost: m.Cost, Allotment: m.Allotment, Settled: settled, Reused: reused, Trial: m.trial,
 				ReclaimRefused: m.State == Active && c.before(now, m.doNotMoveUntil)})
 			if m.State == Active {
 				c.outlook.describe(now, m, &in.Machines[len(in.Machines)-1])

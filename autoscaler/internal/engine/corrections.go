@@ -208,6 +208,23 @@ func (s *corrections) expect(m *machine) {
 	}
 }
 
+// plannedSize returns the resources that plans count on. A machine on its way also has those that need no request.
+func (s *corrections) plannedSize(m *machine) capacity.Resources {
+	size := m.allocatable()
+	if o := s.offering(m.Offering); o != nil && m.inFlight() {
+		for _, name := range o.AlsoUnrequested {
+			amount, corrected := s.byOffering[o.Name].Allocatable[name]
+			if !corrected {
+				amount = o.Allocatable[name]
+			}
+			if size[name] == 0 {
+				size = size.Add(capacity.Resources{name: amount})
+			}
+		}
+	}
+	return size
+}
+
 // put sets an entry of a map that may be nil.
 func put[M ~map[K]V, K comparable, V any](m *M, key K, value V) {
 	if *m == nil {

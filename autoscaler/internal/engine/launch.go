@@ -44,7 +44,18 @@ func (s launcher) allot(now time.Time, p *plan.Plan) {
 		}
 		m.Allotment = next
 		if s.store(); m.inFlight() { // the feed has the plans of machines on their way
+			s.awaitRequested(m)
 			s.publish()
+		}
+	}
+}
+
+// awaitRequested adds the resources that a machine's planned pods request to those without which its Node does not count as Ready.
+func (s launcher) awaitRequested(m *machine) {
+	awaited := m.allocatable()
+	for name, amount := range s.machines.corrections.plannedSize(m) {
+		if awaited[name] != amount && s.demand.needOf(m.Allotment.Pods, func(n *capacity.Need) bool { return n.Profile.Resources[name] > 0 }) != nil {
+			m.Learned = m.Learned.Add(capacity.Resources{name: amount})
 		}
 	}
 }

@@ -93,17 +93,3 @@ func withoutUnrequested(all capacity.Resources, o *provider.Offering, requested 
 	}
 	return all
 }
-
-// plannedSize returns the resources that plans count on. The offering may be nil.
-func plannedSize(m *machine, o *provider.Offering) capacity.Resources {
-	size := m.allocatable()
-	if o == nil || !m.inFlight() {
-		return size
-	}
-	for _, name := range o.AlsoUnrequested {
-		if size[name] == 0 {
-			size = size.Add(capacity.Resources{name: o.Allocatable[name]})
-		}
-	}
-	return size
-}

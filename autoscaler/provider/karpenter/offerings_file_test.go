@@ -34,7 +34,7 @@ offerings:
 		t.Fatal(err)
 	}
 	want := []corev1.ResourceName{"vpc.amazonaws.com/pod-eni"}
-	if got, err := k.Offerings(t.Context()); err != nil || !slices.Equal(got[0].OnRequest, want) {
+	if got, err := k.Offerings(t.Context()); err != nil || !slices.Equal(got[0].OnRequest, want) || !slices.Equal(got[0].AlsoUnrequested, want) {
 		t.Errorf("got %+v and the error %v, want %v on request", got, err, want)
 	}
 }
