@@ -1,7 +1,6 @@
 package nomination
 
 import (
-	"maps"
 	"time"
 
 	"github.com/drover-sh/drover/internal/backoff"
@@ -42,15 +41,16 @@ type Starts struct {
 	taints map[string]int // by node
 }
 
-// Changed reports whether a node has registered or changed its taints since the last call. That makes the scheduler try pending pods, so the
+// Changed reports whether a node has registered, or gained or lost a taint, since the last call. That makes the scheduler try pending pods, so the
 // caller resets their back-off. Otherwise it would grow with each node of a burst, and no pod would be nominated when its own is Ready.
-func (s *Starts) Changed(nodes []*Node) bool {
+func (s *Starts) Changed(nodes []*Node) (changed bool) {
 	before := s.taints
 	s.taints = map[string]int{}
 	for _, node := range nodes {
 		if node.Exists {
-			s.taints[node.Name] = node.TaintsNow
+			taints, known := before[node.Name]
+			s.taints[node.Name], changed = node.TaintsNow, changed || !known || taints != node.TaintsNow
 		}
 	}
-	return !maps.Equal(before, s.taints)
+	return changed
 }
