@@ -258,6 +258,9 @@ func (s *survey) explainUpcoming(w *Why, un *fleetv1alpha1.UpcomingNode) {
 	if un.Status.Message != "" {
 		w.add("machine", "The provider says: %s", un.Status.Message)
 	}
+	if taints := s.startupTaints(un); len(taints) > 0 {
+		w.add("machine", "Its Node takes no pods until it loses %s: %s.", count(len(taints), "taint", "taints"), strings.Join(taints, ", "))
+	}
 	switch expected := un.Status.EstimatedReadyTime; {
 	case un.Status.Phase == fleetv1alpha1.UpcomingNodeFailed || un.Status.Phase == fleetv1alpha1.UpcomingNodeReady:
 	case expected == nil:
@@ -267,6 +270,21 @@ func (s *survey) explainUpcoming(w *Why, un *fleetv1alpha1.UpcomingNode) {
 	default:
 		w.add("time", "It was expected to be ready %s ago.", s.since(expected.Time))
 	}
+}
+
+// startupTaints returns the taints of a machine's Node that its offering does not have, and that keep pods away.
+func (s *survey) startupTaints(un *fleetv1alpha1.UpcomingNode) (taints []string) {
+	for _, node := range all[*corev1.Node](s.objects) {
+		if un.Status.NodeRef == nil || un.Status.NodeRef.Name != node.Name {
+			continue
+		}
+		for _, t := range node.Spec.Taints {
+			if t.Effect != corev1.TaintEffectPreferNoSchedule && !slices.ContainsFunc(un.Spec.Taints, func(own corev1.Taint) bool { return own.MatchTaint(&t) }) {
+				taints = append(taints, t.ToString())
+			}
+		}
+	}
+	return taints
 }
 
 func inNodePool(n *corev1.Node) bool { return n.Labels[nodepool.LabelNodePool] != "" }

@@ -69,7 +69,7 @@ func explainNode(s *survey, name string) (*Why, error) {
 		a.add("node", "It does not exist any more.")
 		a.add("drain", "%s ago: %s", s.since(timeOf(event)), sentence(event.Message))
 	case !capacity.IsManaged(a.node.Labels):
-		a.add("node", "Drover has not launched it, and never drains or removes it. Its pods do not count as demand.")
+		a.add("node", "Drover does not manage it, and never drains or removes it. Its pods do not count as demand.")
 	default:
 		a.explainMachine(machine)
 	}
