@@ -10,7 +10,7 @@ export PATH := $(TOOLS):$(PATH)
 # The tag leaves out what only the gRPC client of Google Cloud Storage needs, for direct connections within Google's network.
 FLAGS := -trimpath -gcflags=all=-dwarf=false -tags=disable_grpc_modules
 export CGO_ENABLED := 0
-export GOFLAGS     := $(strip $(filter-out $(FLAGS),$(GOFLAGS)) $(FLAGS))
+export GOFLAGS     := $(strip $(FLAGS) $(filter-out $(FLAGS),$(GOFLAGS)))
 BUILD := $(GO) build -ldflags='-s -w'
 
 # Fewer garbage collections in all Go processes. The compiler needs about a quarter less CPU time.
