@@ -18,7 +18,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/version"
 	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/discovery"
 	clientscheme "k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/log"
@@ -97,9 +99,12 @@ func newBench(t *testing.T) *bench {
 	b.check(b.karpenter.Start(t.Context()))
 
 	// `make test-oldest` brings a kube-scheduler. Without a configuration, drover-scheduler is one, too.
-	scheduler, err := controlplane.Binary("kube-scheduler")
-	if b.onlyKubeScheduler = err == nil; !b.onlyKubeScheduler {
-		scheduler, err = controlplane.Program("drover-scheduler")
+	server, err := discovery.NewDiscoveryClientForConfigOrDie(b.plane.Config()).ServerVersion()
+	b.check(err)
+	b.onlyKubeScheduler = version.MustParse(server.GitVersion).LessThan(version.MajorMinor(1, 36))
+	scheduler, err := controlplane.Program("drover-scheduler")
+	if b.onlyKubeScheduler {
+		scheduler, err = controlplane.Binary("kube-scheduler")
 	}
 	b.check(err)
 	_, err = b.group.Start(process.Spec{Name: "kube-scheduler", Path: scheduler,
