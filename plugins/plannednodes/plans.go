@@ -189,11 +189,11 @@ func (c *plans) kept(node string, pod *corev1.Pod) (requests, room capacity.Reso
 		if place.open() <= 0 || id == own {
 			continue
 		}
-		n := c.needs[needID{profile: id}]
+		n, pending := c.awaiting(id)
 		if n == nil || n.priority < priority {
 			continue
 		}
-		count := min(place.open(), len(n.pods))
+		count := min(place.open(), pending)
 		if room == nil {
 			room = capacity.Resources{}
 		}
@@ -203,6 +203,17 @@ func (c *plans) kept(node string, pod *corev1.Pod) (requests, room capacity.Reso
 		pods += count
 	}
 	return requests, room, pods
+}
+
+// awaiting returns a need with the profile, and the number of pods that may still take its places. The need is nil if there are none.
+func (c *plans) awaiting(profile string) (n *need, pods int) {
+	if n = c.needs[needID{profile: profile}]; n != nil {
+		pods = len(n.pods)
+	}
+	if refused := c.needs[needID{profile: profile, refused: true}]; refused != nil && refused.followsOthers {
+		n, pods = refused, pods+len(refused.pods)
+	}
+	return n, pods
 }
 
 // reject records that Filter rejected a node for the pod, so that release retries the pod when resources are free.

@@ -71,6 +71,19 @@ func TestPods(t *testing.T) {
 			w.create(cpuPod("s1", "1"), cpuPod("s2", "1"))
 			expect(t, w, "s1", "a", "s2", "pending")
 		}},
+		{"do not take the place of a pod that its spread keeps from it for now", func(t *testing.T, w *world) {
+			spread := cpuPod("spread", "8").Spread(corev1.LabelTopologyZone, 1, corev1.DoNotSchedule)
+			w.refuses.Insert("spread/a")
+			w.create(spread, small)
+			w.announce("a", spread, 1)
+			w.node("a", "8")
+			w.wait(reservation / 2)
+			if w.count("a") > 0 {
+				t.Errorf("the small pod is %s", w.where("small"))
+			}
+			w.wait(reservation)
+			expect(t, w, "small", "a")
+		}},
 		{"use resources that are reserved for lower priorities", func(t *testing.T, w *world) {
 			w.ignore(elsewhere)
 			w.announce("a", elsewhere, 1)

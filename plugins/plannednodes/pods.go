@@ -1,6 +1,7 @@
 package plannednodes
 
 import (
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -11,7 +12,7 @@ import (
 )
 
 // needID identifies a need by its profile. refused: the pods did not fit on the nodes with places for them. As plans have no such needs,
-// these pods are treated like pods without a plan.
+// these pods are treated like pods without a plan. If they follow others, their room stays reserved.
 type needID struct {
 	profile string
 	refused bool
@@ -24,6 +25,9 @@ type need struct {
 	requests capacity.Resources
 	// grouped: the pods are members of one group.
 	grouped bool
+	// followsOthers: a node may refuse the pods only until other pods have their nodes.
+	followsOthers bool
+
 	pods    map[types.UID]*pod // pending
 	waiting map[types.UID]*pod // of these, the ones that need a call of release
 	failed  map[types.UID]*pod // of these, the ones that kube-scheduler's queue retries
@@ -166,13 +170,22 @@ func (c *plans) setNeed(p *pod, id needID, grouped bool) {
 	c.removePending(p)
 	if p.need = c.needs[id]; p.need == nil {
 		p.need = &need{
-			needID: id, priority: corev1helpers.PodPriority(p.pod), requests: capacity.RequestsOf(&p.pod.Spec),
+			needID: id, priority: corev1helpers.PodPriority(p.pod), requests: capacity.RequestsOf(&p.pod.Spec), followsOthers: followsOthers(p.pod),
 			grouped: grouped, pods: map[types.UID]*pod{}, waiting: map[types.UID]*pod{}, failed: map[types.UID]*pod{},
 		}
 	}
 	if !p.assumed {
 		c.addPending(p)
 	}
+}
+
+// followsOthers reports whether the pod has a hard spread constraint, or a required affinity to pods.
+func followsOthers(pod *corev1.Pod) bool {
+	a := pod.Spec.Affinity
+	return a != nil && a.PodAffinity != nil && len(a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution) > 0 ||
+		slices.ContainsFunc(pod.Spec.TopologySpreadConstraints, func(c corev1.TopologySpreadConstraint) bool {
+			return c.WhenUnsatisfiable == corev1.DoNotSchedule
+		})
 }
 
 // setRequested records that the pod has a CapacityRequest with this profile. It can differ from the profile of the pod alone, as it depends
