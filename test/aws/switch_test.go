@@ -98,6 +98,8 @@ spec:
       containers: [{name: agent, image: agent, resources: {requests: {cpu: 100m}}}]`)
 	b.deploy(1, app("earlier", "cpu", "1500m"))
 	earlier := b.awaitRunning("earlier", 1)[0]
+	// The autoscaler's own claim would take a volume that is still free.
+	b.kubectl("wait", "--for=jsonpath={.status.phase}=Bound", "--timeout="+waitTimeout.String(), "persistentvolumeclaims", "--all")
 
 	b.install(coscheduling...)
 	b.takeOver("general", "gpu", "reserved")
