@@ -8,14 +8,12 @@ import (
 	"io/fs"
 	"os"
 	"sync"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 	"github.com/aws/karpenter-provider-aws/pkg/fake"
 	"github.com/samber/lo"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 // settings are explained at the type EC2 in internal/harness/machines.
@@ -27,7 +25,6 @@ type settings struct {
 	Reservations   []reservation
 	Images         map[string]int
 	Notices        []notice
-	BootTime       metav1.Duration
 	HoldBoots      bool
 	MemoryOverhead float64
 }
@@ -51,9 +48,8 @@ type launch struct {
 	Instance, NodeClaim, Node, Reservation string
 	Terminated                             bool
 	Description                            *ec2types.Instance
-	// Booting is the Node, until it is registered at BootsAt.
+	// Booting is the Node, until it is registered.
 	Booting *corev1.Node
-	BootsAt time.Time
 }
 
 // state is what a new leader takes over.

@@ -126,7 +126,7 @@ func (c *cloud) choose(s settings, open []candidate) candidate {
 
 // start creates the instance of a launch.
 func (c *cloud) start(ctx context.Context, s settings, l *launch, o candidate, tags []ec2types.Tag) (err error) {
-	l.pool, l.Reservation, l.BootsAt = o.pool, o.reservation, time.Now().Add(s.BootTime.Duration)
+	l.pool, l.Reservation = o.pool, o.reservation
 	l.Instance = fmt.Sprintf("i-%017x", len(c.state.Launches)+1)
 	l.Node = l.Instance + "." + region + ".compute.internal"
 	if l.Booting, err = newNode(ctx, s, l, c.types[l.Type], o.template); err != nil {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 	awsv1 "github.com/aws/karpenter-provider-aws/pkg/apis/v1"
@@ -122,7 +121,7 @@ func (c *cloud) syncNodes(ctx context.Context, kube client.Client) (err error) {
 			if kube.Get(ctx, client.ObjectKey{Name: l.Node}, &node) == nil && node.DeletionTimestamp == nil {
 				err = errors.Join(err, client.IgnoreNotFound(kube.Delete(ctx, &node)))
 			}
-		case l.Booting != nil && !held && time.Now().After(l.BootsAt):
+		case l.Booting != nil && !held:
 			failure := client.IgnoreAlreadyExists(kube.Create(ctx, l.Booting.DeepCopy()))
 			if failure == nil {
 				failure = c.update(func(l *launch) { l.Booting = nil }, l.Instance)

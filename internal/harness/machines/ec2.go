@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
@@ -29,8 +28,6 @@ type EC2 struct {
 	Images map[string]int
 	// Notices are delivered to Karpenter once each. Only append to them.
 	Notices []Notice
-	// BootTime is the time from a launch until the Node registers.
-	BootTime metav1.Duration
 	// HoldBoots keeps all Nodes from registering while it is set.
 	HoldBoots bool
 	// MemoryOverhead is the part of the memory that a Node does not report. Default 0.06: as on AWS, it is a little less than Karpenter expects.
