@@ -176,6 +176,21 @@ func TestWorkInProgressOfEveryReleaseIsFinished(t *testing.T) {
 	})
 }
 
+func TestReservationsAndCorrectionsOfAReleaseAreKept(t *testing.T) {
+	onEveryState(t, "bd2cd162", func(t *testing.T, w *world) {
+		w.want("corrected", states{Active: 3})
+		record := w.engine().Record("corrected")
+		if got := record.Corrections["small"]; got.Allocatable[corev1.ResourceCPU] != 15_000 {
+			t.Errorf("the correction is %+v, want one to 15 cores", got)
+		}
+		if want := []string{"example.com/disk=ssd"}; !slices.Equal(record.NodeLabels, want) {
+			t.Errorf("the Nodes have the labels %v, want %v", record.NodeLabels, want)
+		}
+		w.decide()
+		w.wantReserved("reserved", "job a=2")
+	})
+}
+
 // A profile has more fields than in release b39c076, so the upgraded manager reports the same pods with other IDs.
 func TestMachinesStayIfTheUpgradedManagerChangesTheIDsOfNeeds(t *testing.T) {
 	apart := func(key string) func(*corev1.Pod) {

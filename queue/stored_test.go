@@ -38,7 +38,12 @@ func filesOf(t *testing.T, release string) map[string][]byte {
 }
 
 func TestTheQueueOfEveryReleaseIsProcessed(t *testing.T) {
-	for _, release := range releaseOfVersion {
+	dirs, err := filepath.Glob(filepath.Join(fixtures, "*", "queue"))
+	if err != nil || len(dirs) < 2 {
+		t.Fatalf("queues %v: %v", dirs, err)
+	}
+	for _, dir := range dirs {
+		release := filepath.Base(filepath.Dir(dir))
 		t.Run(release, func(t *testing.T) {
 			onEveryBackend(t, func(t *testing.T, bucket *objects.Bucket, _ int) {
 				for name, data := range filesOf(t, release) {

@@ -12,8 +12,11 @@ import (
 	"github.com/go-logr/logr"
 	"github.com/prometheus/client_golang/prometheus"
 	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
 	networkingv1 "k8s.io/api/networking/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
+	storagev1 "k8s.io/api/storage/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
@@ -46,6 +49,12 @@ func (c *cluster) coordinatorLabelsTheSameObjects(t *testing.T) {
 		{"afa68fa", "annotated", &networkingv1.NetworkPolicy{}, nil},
 		{"afa68fa", "ranges", nil, nil},
 		{"afa68fa", "keys", nil, nil},
+		{"bd2cd162", "default", &policyv1.PodDisruptionBudget{}, []string{plain, annotated}},
+		{"bd2cd162", "annotated", &rbacv1.RoleBinding{RoleRef: rbacv1.RoleRef{Kind: "Role", Name: "any"}}, []string{annotated}},
+		{"bd2cd162", "annotated", &discoveryv1.EndpointSlice{AddressType: discoveryv1.AddressTypeIPv4}, nil},
+		{"bd2cd162", "group-policy", &storagev1.CSIStorageCapacity{StorageClassName: "any"}, []string{annotated}},
+		{"bd2cd162", "ranges", nil, nil},
+		{"bd2cd162", "keys", nil, nil},
 	}
 	want := map[client.Object]bool{}
 	for _, test := range tests {
@@ -156,6 +165,10 @@ func (c *cluster) editsKeepThePolicy(t *testing.T) {
 		{"apply", "afa68fa", "default", apply, "policies All."},
 		{"server-side apply", "afa68fa", "default", serverSide, "policies All."},
 		{"replace", "afa68fa", "annotated", replace, "policies Annotated Owned."},
+		{"apply", "bd2cd162", "default", apply, "policies All."},
+		{"server-side apply", "bd2cd162", "default", serverSide, "policies All."},
+		{"replace", "bd2cd162", "annotated", replace, "policies Annotated Owned."},
+		{"replace", "bd2cd162", "group-policy", replace, "policies Annotated."},
 		{"add a resource", "b39c076", "default", spec(`{"resources":[{"resource":"configmaps"},{"resource":"pods"}]}`), "policies Annotated Annotated."},
 		{"select all", "b39c076", "default", spec(`{"optIn":"All"}`), "policies All."},
 		{"repeat the policy", "b39c076", "default", spec(`{"resources":[{"resource":"configmaps","optIn":"Annotated"}]}`), "policies Annotated."},
