@@ -188,7 +188,8 @@ type PolicyConfig struct {
 	ConsolidationDelay *metav1.Duration `json:"consolidationDelay,omitempty"`
 	// MaxReclaimsPerMinute caps reclaims per cluster per minute. Default 100.
 	MaxReclaimsPerMinute int32 `json:"maxReclaimsPerMinute,omitempty"`
-	// DisruptionBudgets limit how many machines of a cluster are reclaimed at the same time. Every active budget applies. Default: none.
+	// DisruptionBudgets limit how many machines of a cluster are reclaimed at the same time. Every active budget applies. Default: 10%
+	// of the machines with pods, rounded up, and any number of empty ones.
 	DisruptionBudgets []DisruptionBudget `json:"disruptionBudgets,omitempty"`
 	// Limits restrict launches. Every limit that matches a launch applies. Without a limit of launchesPerMinute for all clusters and offerings,
 	// the default is 1,000 for each cluster.
@@ -213,7 +214,8 @@ type PolicyConfig struct {
 	CollapseHold     *metav1.Duration `json:"collapseHold,omitempty"`
 	CollapseFraction float64          `json:"collapseFraction,omitempty"`
 	// RegistrationDeadline is how long a launched machine may take until it has a Node. It is doubled unless other nodes of the offering were fast,
-	// and after failures. The Node then has twice as long to become Ready. A late machine is Failed, and replaced. Default 10m.
+	// and after failures. The Node then has twice as long to become Ready. A late machine is Failed, and replaced. Time in which the cluster
+	// does not report is not counted. Default 10m.
 	RegistrationDeadline *metav1.Duration `json:"registrationDeadline,omitempty"`
 	// SettleTime is how long the scheduler has to bind pods to a Ready node. If pods are still pending after it, the autoscaler plans more room.
 	// Default 30s.

@@ -61,7 +61,7 @@ type ReclaimConfig struct {
 	SettleTime *metav1.Duration `json:"settleTime,omitempty"`
 	// EvictionRetry is the pause before an eviction is retried that a PodDisruptionBudget has refused. Default 5s.
 	EvictionRetry *metav1.Duration `json:"evictionRetry,omitempty"`
-	// DrainDeadline is how long a drain may take. After it the node is uncordoned and reported as kept. Default 15m.
+	// DrainDeadline is how long a drain may make no progress. After it the node is uncordoned and reported as kept. Default 15m.
 	DrainDeadline *metav1.Duration `json:"drainDeadline,omitempty"`
 	// RetryPeriod is the pause before the manager searches for nodes again if it has found fewer than the autoscaler reclaims. Default 15s.
 	RetryPeriod *metav1.Duration `json:"retryPeriod,omitempty"`

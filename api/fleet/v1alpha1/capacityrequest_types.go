@@ -231,7 +231,19 @@ type CapacityRequestStatus struct {
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="!(oldSelf == 'Acknowledged' && self == 'Pending')",message="phase only moves forward: Acknowledged cannot become Pending"
 	Phase CapacityRequestPhase `json:"phase,omitempty"`
+
+	// The pointer keeps the status comparable in Go.
+
+	// Conditions has the condition Accepted, with the status False, while the autoscaler does not accept the cluster's demand.
+	// +optional
+	// +listType=map
+	// +listMapKey=type
+	// +kubebuilder:validation:MaxItems=8
+	Conditions *[]metav1.Condition `json:"conditions,omitempty"`
 }
+
+// ConditionAccepted is the type of a CapacityRequest's condition.
+const ConditionAccepted = "Accepted"
 
 // CapacityRequest requests resources for one pod, which owns it: the request is deleted with the pod. A request without a pod keeps its capacity
 // until it is deleted.

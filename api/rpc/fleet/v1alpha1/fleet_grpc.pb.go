@@ -33,7 +33,8 @@ const (
 // InfrastructureAutoscaler receives what a cluster needs in total.
 type InfrastructureAutoscalerClient interface {
 	// UpdateClusterNeeds replaces everything that the cluster said before. It is acknowledged once it is stored.
-	// Errors: INVALID_ARGUMENT names the field and the value; PERMISSION_DENIED when cluster_id is not the caller's.
+	// Errors: INVALID_ARGUMENT names the field and the value; PERMISSION_DENIED when cluster_id is not the caller's; FAILED_PRECONDITION
+	// while another sender with the same cluster_id is served.
 	UpdateClusterNeeds(ctx context.Context, in *ClusterCapacityNeeds, opts ...grpc.CallOption) (*Acknowledgement, error)
 }
 
@@ -62,7 +63,8 @@ func (c *infrastructureAutoscalerClient) UpdateClusterNeeds(ctx context.Context,
 // InfrastructureAutoscaler receives what a cluster needs in total.
 type InfrastructureAutoscalerServer interface {
 	// UpdateClusterNeeds replaces everything that the cluster said before. It is acknowledged once it is stored.
-	// Errors: INVALID_ARGUMENT names the field and the value; PERMISSION_DENIED when cluster_id is not the caller's.
+	// Errors: INVALID_ARGUMENT names the field and the value; PERMISSION_DENIED when cluster_id is not the caller's; FAILED_PRECONDITION
+	// while another sender with the same cluster_id is served.
 	UpdateClusterNeeds(context.Context, *ClusterCapacityNeeds) (*Acknowledgement, error)
 	mustEmbedUnimplementedInfrastructureAutoscalerServer()
 }
