@@ -35,6 +35,7 @@ const (
 // IsManaged defines which nodes are managed. In mode Total, a request that is owned by a Pod counts while the pod
 // exists, has not ended, is not terminating, and has no node or a managed one. A request without such an owner counts until it is deleted.
 // A bound pod without a request counts with its own profile while its node is managed. Mirror pods and DaemonSet pods never count.
+// A bound pod counts with the zones of its volumes, and with its requests after an in-place resize.
 // The pod of a StatefulSet that is evicted from a reclaimed node counts until it is gone. A pod that is about to take over a request of
 // its booking counts only by that request.
 //
@@ -67,6 +68,7 @@ type Rollup struct {
 	attempts     attempts
 	evictions    evictions
 	bookings     bookings
+	running      running
 	// surveyEpoch changes with everything that may affect the survey of any node.
 	surveyEpoch uint64
 	// podsWithRules is the count of all rows that have a hard rule between pods.
@@ -172,6 +174,9 @@ type pod struct {
 	listed                  listing
 	daemon                  *daemonSize // nil unless it counts for a DaemonSet
 	attempt, countedAttempt *attempt
+	// granted are its requests if it may have been resized. runningRow is its last result of running.rowOf.
+	granted    Resources
+	runningRow *row
 	member
 }
 
@@ -187,6 +192,7 @@ type node struct {
 	known      bool
 	doNotDrain bool
 	draining   bool
+	cordoned   bool
 	labels     map[string]string
 	taints     []corev1.Taint
 	pods       map[types.NamespacedName]*pod
@@ -222,6 +228,8 @@ type Snapshot struct {
 	// UntriedNodes is how many nodes were added since the scheduler last tried a pending pod. It is 0 unless a working scheduler would
 	// try each pending pod again for a new node.
 	UntriedNodes int32
+	// UntriedUsableNodes is like UntriedNodes, but counts a node from the moment that it has no cordon, and no taint that keeps the pods away.
+	UntriedUsableNodes int32
 }
 
 // NewRollup returns an empty roll-up.
@@ -229,8 +237,9 @@ func NewRollup(mode DemandMode) *Rollup {
 	r := &Rollup{
 		mode:      mode,
 		evictions: newEvictions(),
+		running:   newRunning(),
 		bookings:  bookings{counter[bookingID]{}, map[bookingID]sets.Set[*pod]{}},
-		attempts:  attempts{pods: counter[attempt]{}},
+		attempts:  attempts{pods: counter[attempt]{}, restricted: sets.New[*node]()},
 		rows:      map[string]*row{},
 		requests:  map[types.NamespacedName]*request{},
 		pods:      map[types.NamespacedName]*pod{},
@@ -338,7 +347,6 @@ func (r *Rollup) UpsertPod(p *corev1.Pod) error {
 	rules := rulesOf(p)
 	r.sets.update(known, p.Labels, &rules)
 	known.waits, known.unschedulable = schedulingState(p)
-	known.attempt = attemptOf(p)
 	last := known.daemon
 	known.daemon = r.daemons.add(p)
 	r.daemons.remove(last, known.node)
@@ -351,7 +359,10 @@ func (r *Rollup) UpsertPod(p *corev1.Pod) error {
 		known.row, err = r.acquire(profileOf(p, &rules))
 		terms = eviction.Of(p)
 	}
+	known.attempt = attemptOf(p, known.row)
+	r.running.remove(known)
 	r.evictions.set(known, terms)
+	r.running.add(known, p)
 	r.bookings.join(known, bookingsOf(p))
 	r.bind(known, p.Spec.NodeName)
 	r.recount(known.owner)
@@ -373,6 +384,8 @@ func (r *Rollup) DeletePod(key types.NamespacedName) {
 	r.list(&p.listed, listing{})
 	r.attempts.count(p, false)
 	r.bind(p, "")
+	r.running.remove(p)
+	r.running.setRow(r, p, nil)
 	r.evictions.set(p, eviction.Pod{})
 	r.bookings.join(p, nil)
 	r.release(p.row)
@@ -381,10 +394,20 @@ func (r *Rollup) DeletePod(key types.NamespacedName) {
 	r.forget(p.owner)
 }
 
-// UpsertNode adds or updates a node. It reads only labels and taints.
+// UpsertNode adds or updates a node. It does not read the status.
 func (r *Rollup) UpsertNode(n *corev1.Node) {
 	known := r.node(n.Name)
-	known.doNotDrain, known.survey = DoNotDrainReason(n) != "", nil
+	known.survey = nil
+	if protected := DoNotDrainReason(n) != ""; protected != known.doNotDrain {
+		known.doNotDrain = protected
+		r.version++
+	}
+	if known.cordoned != n.Spec.Unschedulable {
+		known.cordoned = n.Spec.Unschedulable
+		for _, p := range known.pods {
+			r.recount(p.owner)
+		}
+	}
 	taints := n.Spec.Taints
 	if slices.ContainsFunc(taints, isPreference) {
 		taints = slices.DeleteFunc(slices.Clone(taints), isPreference)
@@ -403,8 +426,9 @@ func (r *Rollup) DeleteNode(name string) {
 func (r *Rollup) setNode(n *node, known bool, labels map[string]string, taints []corev1.Taint) {
 	managed, static := n.managed(), n.static()
 	changed := n.known != known || !maps.Equal(n.labels, labels) || !slices.EqualFunc(n.taints, taints, sameTaint)
-	r.attempts.addNodes(int32(CompareBools(known, n.known)))
+	r.attempts.nodes += int32(CompareBools(known, n.known))
 	n.known, n.labels, n.taints = known, labels, taints
+	r.attempts.setNode(n, changed)
 	n.draining = n.managed() && slices.ContainsFunc(taints, func(t corev1.Taint) bool { return t.Key == fleetv1alpha1.TaintReclaiming })
 	r.daemons.changePending(changed && len(r.daemons.pending) > 0)
 	if managed != n.managed() {
@@ -497,7 +521,7 @@ func (r *Rollup) Version() uint64 {
 // Snapshot returns the rows with a count. It shares the profiles' slices and maps with the roll-up, which never changes them.
 func (r *Rollup) Snapshot() Snapshot {
 	daemons, daemonSets := r.daemons.rows(r.nodes)
-	s := Snapshot{UntriedNodes: r.attempts.untriedNodes(), Daemons: daemons}
+	s := Snapshot{UntriedNodes: r.attempts.untriedNodes(), UntriedUsableNodes: r.attempts.untriedUsableNodes(), Daemons: daemons}
 	var rows, sent []*row
 	for _, row := range r.rows {
 		if row.count > 0 {

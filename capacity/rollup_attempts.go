@@ -1,10 +1,13 @@
 package capacity
 
 import (
+	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 )
 
 // attempt is what the condition PodScheduled of a pending pod says about the scheduler's last attempt.
@@ -13,7 +16,16 @@ type attempt struct {
 	nodes int32
 	// retried: the scheduler tries the pod again when a node with room for it is added.
 	retried bool
+	// restricted is how many of the nodes had a cordon, or a taint that the pod does not tolerate.
+	restricted int32
+	// retriedIfUsable: the scheduler tries the pod again when a node becomes usable that has the labels and the room for it.
+	retriedIfUsable bool
+	// row has the pod's tolerations.
+	row *row
 }
+
+// restrictedNodes matches the reasons of the scheduler's first two filters, with their numbers of nodes.
+var restrictedNodes = regexp.MustCompile(`(\d+) node\(s\) (?:were unschedulable|had untolerated taint)`)
 
 // noNodesMessage is the message of kube-scheduler for a cluster without nodes.
 const noNodesMessage = "no nodes available to schedule pods"
@@ -23,7 +35,7 @@ const noNodesMessage = "no nodes available to schedule pods"
 var retriedReasons = []string{"Insufficient ", "Too many pods", "free ports", "topology spread constraints", "pod affinity rules", "anti-affinity rules"}
 
 // attemptOf returns nil if the scheduler has not failed to place the pod.
-func attemptOf(pod *corev1.Pod) *attempt {
+func attemptOf(pod *corev1.Pod, w *row) *attempt {
 	i := slices.IndexFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodScheduled && c.Reason == corev1.PodReasonUnschedulable
 	})
@@ -33,44 +45,57 @@ func attemptOf(pod *corev1.Pod) *attempt {
 	message := pod.Status.Conditions[i].Message
 	head := noNode.FindStringSubmatch(message)
 	if head == nil {
-		return &attempt{retried: message == noNodesMessage}
+		return &attempt{retried: message == noNodesMessage, retriedIfUsable: message == noNodesMessage, row: w}
 	}
 	reasons, _, _ := strings.Cut(message, ". ") // the texts of PostFilter plugins follow
-	return &attempt{count(head[1]), slices.ContainsFunc(retriedReasons, func(r string) bool { return strings.Contains(reasons, r) })}
+	at := &attempt{nodes: count(head[1]), row: w}
+	at.retried = slices.ContainsFunc(retriedReasons, func(r string) bool { return strings.Contains(reasons, r) })
+	for _, match := range restrictedNodes.FindAllStringSubmatch(reasons, -1) {
+		at.restricted += count(match[1])
+	}
+	at.retriedIfUsable = at.retried || at.restricted > 0 || strings.Contains(reasons, "node affinity/selector")
+	return at
 }
 
 // attempts finds out whether the scheduler has stalled: its messages then have fewer nodes than the cluster.
 type attempts struct {
 	// pods counts the pending pods that have a request.
-	pods    counter[attempt]
-	nodes   int32
-	version uint64
+	pods  counter[attempt]
+	nodes int32
+	// restricted has the nodes with a cordon or a taint.
+	restricted sets.Set[*node]
+	version    uint64
 }
 
 // count replaces the attempt with which a pod is counted.
 func (a *attempts) count(p *pod, counts bool) {
-	next := p.attempt
+	last, next := p.countedAttempt, p.attempt
 	if !counts {
 		next = nil
 	}
-	if p.countedAttempt == next {
+	p.countedAttempt = next
+	a.add(next, 1)
+	a.add(last, -1)
+}
+
+func (a *attempts) add(at *attempt, pods int32) {
+	if at == nil {
 		return
 	}
-	before := a.untriedNodes()
-	if p.countedAttempt != nil {
-		a.pods.add(*p.countedAttempt, -1)
-	}
-	if p.countedAttempt = next; next != nil {
-		a.pods.add(*next, 1)
-	}
-	if a.untriedNodes() != before {
+	kinds := len(a.pods)
+	a.pods.add(*at, pods)
+	if len(a.pods) != kinds {
 		a.version++
 	}
 }
 
-func (a *attempts) addNodes(n int32) {
-	before := a.untriedNodes()
-	if a.nodes += n; a.untriedNodes() != before {
+// setNode takes the new state of a node.
+func (a *attempts) setNode(n *node, changed bool) {
+	a.restricted.Delete(n)
+	if n.known && (n.cordoned || len(n.taints) > 0) {
+		a.restricted.Insert(n)
+	}
+	if changed && len(a.pods) > 0 {
 		a.version++
 	}
 }
@@ -88,4 +113,34 @@ func (a *attempts) untriedNodes() int32 {
 		untried = min(untried, a.nodes-at.nodes)
 	}
 	return max(untried, 0)
+}
+
+// untriedUsableNodes returns Snapshot.UntriedUsableNodes.
+func (a *attempts) untriedUsableNodes() int32 {
+	if len(a.pods) == 0 {
+		return 0
+	}
+	untried := a.nodes
+	usable := map[string]int32{} // by tolerations
+	for at := range a.pods {
+		if !at.retriedIfUsable || at.row == nil {
+			return 0
+		}
+		key := fmt.Sprint(at.row.profile.Tolerations)
+		if _, known := usable[key]; !known {
+			usable[key] = a.usableNodes(at.row.profile.Tolerations)
+		}
+		untried = min(untried, usable[key]-(at.nodes-at.restricted))
+	}
+	return max(untried, 0)
+}
+
+func (a *attempts) usableNodes(tolerations []corev1.Toleration) int32 {
+	usable := a.nodes
+	for n := range a.restricted {
+		if n.cordoned || !Tolerates(tolerations, n.taints) {
+			usable--
+		}
+	}
+	return usable
 }

@@ -13,6 +13,8 @@ import (
 func (r *Rollup) recount(o *owner) {
 	p := o.pod
 	lives := p != nil && !p.ended && (r.mode != DemandTotal || !r.bookings.standFor(p))
+	running := r.running.rowOf(r, o)
+	defer r.running.setRow(r, p, running)
 	found := false // the request that stands for the pod
 	for i, req := range o.requests {
 		var counted contribution
@@ -21,7 +23,7 @@ func (r *Rollup) recount(o *owner) {
 			listed = listing{row: req.row, queue: p.queue(), requested: true}
 		}
 		if r.mode == DemandRequestsOnly || i == 0 && lives && (p.node == nil || p.node.managed()) {
-			counted = contribution{row: req.row, namespace: req.key.Namespace, pods: 1, pending: lives && p.node == nil, minCount: req.minCount,
+			counted = contribution{row: cmp.Or(running, req.row), namespace: req.key.Namespace, pods: 1, pending: lives && p.node == nil, minCount: req.minCount,
 				podless: p == nil || found}
 		}
 		r.count(&req.counted, counted)
@@ -43,7 +45,7 @@ func (r *Rollup) recount(o *owner) {
 		listed = listing{row: p.row, queue: p.queue(), unschedulable: p.unschedulable, unrequested: !requested}
 	case p.node.managed() && total && !requested:
 		// A pod does not know how many members its gang needs.
-		counted = contribution{row: p.row, namespace: p.key.Namespace, pods: 1}
+		counted = contribution{row: cmp.Or(running, p.row), namespace: p.key.Namespace, pods: 1}
 	}
 	r.count(&p.counted, counted)
 	r.list(&p.listed, listed)

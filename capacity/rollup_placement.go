@@ -11,6 +11,7 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity/internal/podset"
@@ -48,6 +49,8 @@ type Survey struct {
 	// Unprotected counts by machine the pods under the need "" that may be evicted for other causes than a saving: those of Jobs and
 	// gangs, and the last Ready pod of a workload whose successor cannot start first.
 	Unprotected map[string]int32
+	// Jobs counts those of Unprotected that run to completion, and would lose their work. It is nil if there are none.
+	Jobs map[string]int32
 	// EvictionWeights is the sum of the weights of each machine's pods. A machine has no entry if each of its pods weighs 1.
 	EvictionWeights map[string]float64
 }
@@ -55,10 +58,10 @@ type Survey struct {
 // nodeSurvey is the part of one node in a Survey.
 type nodeSurvey struct {
 	// epoch is Rollup.surveyEpoch when it was taken.
-	epoch       uint64
-	pods        map[string]int32
-	unprotected int32
-	weight      float64
+	epoch             uint64
+	pods              map[string]int32
+	unprotected, jobs int32
+	weight            float64
 	// weighed: a pod has another weight than the ordinary one. timed: a pod is protected for a time.
 	weighed, timed bool
 }
@@ -89,6 +92,12 @@ func (r *Rollup) survey(inFuture func(time.Time) bool) Survey {
 		if n.survey.unprotected > 0 {
 			out.Unprotected[machine] = n.survey.unprotected
 		}
+		if n.survey.jobs > 0 {
+			if out.Jobs == nil {
+				out.Jobs = map[string]int32{}
+			}
+			out.Jobs[machine] = n.survey.jobs
+		}
 		if n.survey.weighed {
 			out.EvictionWeights[machine] = n.survey.weight
 		}
@@ -117,11 +126,14 @@ func (r *Rollup) surveyNode(n *node, protected func(*pod) bool) *nodeSurvey {
 		weight := p.terms.Weight(r.evictions.cluster)
 		steps, s.weighed = steps+int64(math.Round(weight*weightSteps)), s.weighed || weight != eviction.OrdinaryWeight
 		switch {
-		case counted == nil || p.terms.Protection != "" || n.doNotDrain || protected(p):
+		case counted == nil || p.terms.Protection != "" || n.doNotDrain || protected(p) || r.running.pinned(p):
 			s.pods[""]++
-		case r.evictions.stays(p):
+		case r.evictions.stays(p) || r.running.shrunk(p):
 			s.pods[""]++
 			s.unprotected++
+			if p.terms.MustComplete(r.evictions.cluster) {
+				s.jobs++
+			}
 		}
 	}
 	s.weight = float64(steps) / weightSteps
@@ -158,9 +170,9 @@ func (r *Rollup) budgetBlocks() func(*pod) bool {
 	}
 }
 
-// NeedsSurvey reports whether a row has a hard rule between pods. The planner then has to know where pods run, so every roll-up has to
-// be sent with SurveyAt. Version then also changes if a pod moves to another node.
-func (r *Rollup) NeedsSurvey() bool { return r.podsWithRules > 0 }
+// NeedsSurvey reports whether a row has a hard rule between pods, or a pod has changed its row since it was bound. The planner then has to
+// know where pods run, so every roll-up has to be sent with SurveyAt. Version then also changes if a pod moves to another node.
+func (r *Rollup) NeedsSurvey() bool { return r.podsWithRules > 0 || r.running.rows > 0 }
 
 // UpsertNamespace adds or updates a namespace. A namespaceSelector may select its labels, and its annotation may give its pods an eviction
 // weight. Unknown namespaces have only their name.
@@ -175,14 +187,40 @@ func (r *Rollup) DeleteNamespace(name string) {
 	r.reconsiderIf(r.evictions.store.SetNamespace(name, nil))
 }
 
-// UpsertDeployment adds or updates a Deployment. It reads only the strategy. Unknown Deployments have the default one.
+// UpsertDeployment adds or updates a Deployment. It reads the strategy and the requests. Unknown Deployments have the default strategy.
 func (r *Rollup) UpsertDeployment(d *appsv1.Deployment) {
 	r.reconsiderIf(r.evictions.store.SetDeployment(types.NamespacedName{Namespace: d.Namespace, Name: d.Name}, d))
+	r.recountAll(r.running.setTemplate(eviction.Workload{Namespace: d.Namespace, Kind: "Deployment", Name: d.Name}, &d.Spec.Template.Spec))
 }
 
 // DeleteDeployment removes a Deployment if it is known.
 func (r *Rollup) DeleteDeployment(key types.NamespacedName) {
 	r.reconsiderIf(r.evictions.store.SetDeployment(key, nil))
+	r.recountAll(r.running.setTemplate(eviction.Workload{Namespace: key.Namespace, Kind: "Deployment", Name: key.Name}, nil))
+}
+
+// UpsertStatefulSet adds or updates a StatefulSet. It reads only the requests.
+func (r *Rollup) UpsertStatefulSet(s *appsv1.StatefulSet) {
+	r.recountAll(r.running.setTemplate(eviction.Workload{Namespace: s.Namespace, Kind: "StatefulSet", Name: s.Name}, &s.Spec.Template.Spec))
+}
+
+// DeleteStatefulSet removes a StatefulSet if it is known.
+func (r *Rollup) DeleteStatefulSet(key types.NamespacedName) {
+	r.recountAll(r.running.setTemplate(eviction.Workload{Namespace: key.Namespace, Kind: "StatefulSet", Name: key.Name}, nil))
+}
+
+// UpsertVolume adds or updates the PersistentVolume with this name, which is bound to the claim v.Claim in the namespace.
+func (r *Rollup) UpsertVolume(name, namespace string, v Volume) {
+	r.recountAll(r.running.setVolume(name, namespace, &v))
+}
+
+// DeleteVolume removes a PersistentVolume if it is known.
+func (r *Rollup) DeleteVolume(name string) { r.recountAll(r.running.setVolume(name, "", nil)) }
+
+func (r *Rollup) recountAll(pods sets.Set[*pod]) {
+	for p := range pods {
+		r.recount(p.owner)
+	}
 }
 
 // UpsertVolumeClaim adds or updates a PersistentVolumeClaim. It reads only the access modes. Unknown claims count as ReadWriteOnce.

@@ -91,7 +91,8 @@ func (c consolidation) consolidate(plan *Plan) {
 	}
 	more := minValuesCost(c.placement, c.addedHosts()...)
 	c.try(func() bool {
-		return repack(c.placement, spareRoom) && minValuesCost(c.placement, c.addedHosts()...) <= more && newRehearsal(c.placement).succeeds()
+		return keepsAllWidths(c.placement, func() bool { return repack(c.placement, spareRoom) }) &&
+			minValuesCost(c.placement, c.addedHosts()...) <= more && newRehearsal(c.placement).succeeds()
 	})
 	moving := c.shareSaving(bill - c.bill())
 	for _, h := range c.hosts {

@@ -98,7 +98,7 @@ func (k *dealer) offerPools(want int32, thrifty bool) {
 		}
 		c.stock = saturate(int64(c.stock) + int64(o.per)*int64(k.launchable(o.pool)))
 		for i, v := range c.values {
-			offered[i][v] = offered[i][v] || o.pool.occupied == nil
+			offered[i][v] = offered[i][v] || o.pool.occupied == nil && k.failures(o.pool) == 0
 		}
 	}
 	for i, s := range k.byDomain {

@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/apart"
 )
 
 // hostnameKey is the topology key with one domain for each node.
@@ -29,6 +30,7 @@ type demand struct {
 	soft []string
 	// domainKeys are the topology keys of soft, of its rules, and of rules that count its pods, each once and without the host name.
 	domainKeys []string
+	wish       apart.Wish
 }
 
 func newDemand(n *capacity.Need, space *resourceSpace, largest vector) *demand {
@@ -53,6 +55,7 @@ func newDemand(n *capacity.Need, space *resourceSpace, largest vector) *demand {
 		}
 	}
 	d.domainKeys = slices.Clone(d.soft)
+	d.wish = apart.Of(&n.Profile)
 	return d
 }
 

@@ -39,6 +39,8 @@ func (n *node) state() MachineState {
 
 func (n *node) active() bool { return n.state() == MachineActive }
 
+func (n *node) unschedulable() bool { return !n.added() && n.machine.Unschedulable }
+
 func (n *node) settled() bool { return n.active() && n.machine.Settled }
 
 // host is a machine, or a node that this plan adds, with the pods that are planned there.

@@ -23,7 +23,7 @@ func keepLastPlan(p *placement, plan *Plan) (headroom []hostLoad) {
 	}
 	// An empty machine is reason enough, as pods would be evicted to it.
 	// Rules between pods depend on where each pod runs, so with them the plan always follows the survey.
-	if surveyed(p) && (p.ruled || plan.NeedsStanding && p.in.Correct || len(emptyMachines(p, shouldRunPods)) > 0) {
+	if surveyed(p) && (p.ruled || dependsOnPlaces(p) || plan.NeedsStanding && p.in.Correct || len(emptyMachines(p, shouldRunPods)) > 0) {
 		correct(p)
 	}
 	for _, u := range p.units {

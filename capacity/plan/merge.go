@@ -32,7 +32,7 @@ func merge(p *placement, left groupMoves, works func() bool) {
 	}
 	slices.SortStableFunc(found, func(a, b merger) int { return cmp.Compare(b.gain, a.gain) })
 	for _, m := range found {
-		if p.try(func() bool { m.apply(); return works() }) {
+		if p.try(func() bool { return keepsAllWidths(p, func() bool { m.apply(); return works() }) }) {
 			return
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	corev1 "k8s.io/api/core/v1"
 )
 
 // minExchange is the least part of a machine's cost that has to be saved if new machines replace it.
@@ -50,7 +52,12 @@ func (m *mover) vacate(from *host, launch bool) {
 		return
 	}
 	loads := slices.SortedFunc(slices.Values(from.loads), byDemand)
-	m.try(func() bool { return m.keepsSpread(loads, func() bool { return m.moveAll(from, loads, launch) }) })
+	move := func() bool { return m.moveAll(from, loads, launch) }
+	if from.added() && len(m.in.Replaced) == 0 {
+		m.try(func() bool { return m.keepsSpread(loads, move) })
+	} else {
+		m.try(func() bool { return keepsWidths(m.placement, loads, move) })
+	}
 }
 
 // moveAll is vacate, but does not undo a failure.
@@ -104,6 +111,9 @@ func (m *mover) vacateWithSpareNodes(from *host, n int) {
 // move places a load that has left a host. It returns how many pods have no place, and the cost of the existing hosts that had no pods.
 func (m *mover) move(from *host, l load, launch bool) (rest int32, cost float64) {
 	w := l.demand.domainsOf(from)
+	if zone := from.zoneName(); l.demand.wish.Zones && !from.added() && m.of(l.demand).counts[corev1.LabelTopologyZone][zone] == 0 {
+		w = w.with(corev1.LabelTopologyZone, zone) // the scheduler prefers the zone for all of them
+	}
 	w.tier = from.tier
 	if rest, cost = m.moveToFreeRoom(from, l, w); rest > 0 && launch && m.effort > 0 {
 		rest -= m.launch(l.demand, rest, w)
@@ -135,7 +145,7 @@ func (m *mover) moveSpread(from *host, l load, launch bool) (rest int32, cost fl
 		k.byHost.setFloor()
 	}
 	// With more pods than the skew by host name, one node would become several. exchange is cheaper.
-	if launch && (k.byHost == nil || l.pods <= k.byHost.MaxSkew) {
+	if launch && (k.byHost == nil || l.pods <= k.byHost.MaxSkew || m.blocksExchange(l)) {
 		k.offerPools(l.pods, false)
 	}
 	before := m.of(l.demand).placed
@@ -190,6 +200,9 @@ func (m *mover) moveToFreeRoom(from *host, l load, w where) (rest int32, cost fl
 // exchange moves all pods of a host to one cheaper new node, if there is one, and marks it as leaving. This does not change
 // how evenly pods are spread over nodes.
 func (m *mover) exchange(from *host) {
+	if slices.ContainsFunc(from.loads, m.blocksExchange) {
+		return
+	}
 	limit := from.cost - from.leastSaving()
 	if pl := cheaperPool(m.placement, from, limit); pl != nil {
 		m.try(func() bool {
@@ -199,6 +212,14 @@ func (m *mover) exchange(from *host) {
 			return h.cost+minValuesCost(m.placement, h) <= limit
 		})
 	}
+}
+
+// blocksExchange reports whether a hard spread by host name keeps the pods from moving to one node. They move one by one, and only the last one
+// may wait until the old node is gone. Before that, the new node has all but one, and the old node one.
+func (m *mover) blocksExchange(l load) bool {
+	return slices.ContainsFunc(newSkews(m.placement, l.demand), func(k *skew) bool {
+		return k.key == hostnameKey && (l.pods-k.least() > k.MaxSkew || !k.HonorTaints && l.pods-2 > k.MaxSkew)
+	})
 }
 
 // movableShare is how full a new node may be for emptyAddedHosts to try it. The pods of fuller nodes rarely fit on others.

@@ -47,6 +47,7 @@ import (
 func Make(offerings []capacity.Offering, cluster *Cluster) Plan {
 	p, plan := newPlanner(withNodeLabels(cluster.usable(offerings), cluster)), Plan{Allotments: make(map[string]Allotment, len(cluster.Machines))}
 	p.lastHeadroom = keepLastPlan(p.placement, &plan)
+	replaceWidths(p.placer)
 	serveSparing(p)
 	if cluster.IgnoresPlans && useOneOffering(p.placement) {
 		p.serve() // the stock has changed

@@ -21,8 +21,8 @@ type pool struct {
 	// price is what a node is billed. cost compares new nodes: it includes problem.nodePrice, and is higher if the pool is avoided or occupied.
 	price, cost      float64
 	avoided, prepaid bool
-	// tier: see setTiers.
-	tier int
+	// tier: see setTiers. That of a failing pool is 0, but its machines keep machineTier.
+	tier, machineTier int
 	// covers are the pools that are not in the shortlist because of this one.
 	covers []*pool
 	// menu has the offering's Choices; nil if there are none. choice is set in a copy of the pool whose nodes get other labels.
@@ -53,6 +53,11 @@ const occupiedFactor = 1000
 
 // avoidedFactor is how many times its price a node of a pool in Cluster.Avoided counts.
 const avoidedFactor = 2
+
+// failingFactor is how many times its price a node counts for each failure in Cluster.Failing.
+const failingFactor = 100
+
+func (p *problem) failures(pl *pool) int { return p.in.Failing[pl.offeringName][pl.domain] }
 
 // addPools adds the pools without their shapes, and returns the most that any node has of each resource.
 func (p *problem) addPools(offerings []capacity.Offering) (largest vector) {
@@ -89,6 +94,13 @@ func (p *problem) addPools(offerings []capacity.Offering) (largest vector) {
 		}
 	}
 	p.tiers = setTiers(p.all)
+	for _, pl := range p.all {
+		pl.machineTier = pl.tier
+		if failures := p.failures(pl); failures > 0 {
+			pl.cost *= failingFactor * float64(failures)
+			pl.tier = 0
+		}
+	}
 	p.addOccupied(dearest)
 	slices.SortStableFunc(p.all, func(a, b *pool) int { return a.compare(b.poolName) })
 	for i, pl := range p.all {

@@ -132,7 +132,7 @@ func (p *problem) addMachines(shapes *shapes, core float64) {
 		n.pool, n.zone, labels = p.offered[n.at()], p.zoneOf(m.Labels), labels[:0]
 		n.cost, n.prepaid = p.costOf(m, n.pool, core), isPrepaid(m.Cost, m.Allocatable)
 		if pl := n.pool; pl != nil {
-			n.tier, n.prepaid, capacity, labels = pl.tier, pl.prepaid, pl.capacity, append(labels, pl.menu.without(pl.labels, m.Labels)...)
+			n.tier, n.prepaid, capacity, labels = pl.machineTier, pl.prepaid, pl.capacity, append(labels, pl.menu.without(pl.labels, m.Labels)...)
 		}
 		if labels = append(labels, m.Labels); m.Labels[hostnameKey] == "" {
 			name[hostnameKey] = m.ID

@@ -15,7 +15,10 @@ func reclaimSurplus(p *placement, plan *Plan) {
 	chosen := map[poolName]bool{} // the plan has selected certain machines
 	moves := map[poolName]bool{}  // the surplus includes one of them
 	waits := false                // machines that pods will move to are not Ready yet
-	empty := emptyMachines(p, func(h *host) bool { return h.pods == 0 && !h.machine.ReclaimRefused })
+	// The machines that were launched for a consolidation stay until it ends, as the scheduler may not pack the last pods as planned.
+	moving := slices.ContainsFunc(p.hosts[:len(p.machines)], func(h *host) bool { return h.reclaiming() && len(p.in.Standing[h.machine.ID]) > 0 })
+	awaitsPods := func(h *host) bool { return moving && h.keeps == 1 && h.active() && !h.leaving }
+	empty := emptyMachines(p, func(h *host) bool { return h.pods == 0 && !h.machine.ReclaimRefused && !awaitsPods(h) })
 	for _, h := range p.hosts {
 		waits = waits || h.keeps > 0 && h.state() == MachineInFlight
 		if h.added() {
@@ -30,7 +33,7 @@ func reclaimSurplus(p *placement, plan *Plan) {
 	watched, saving := witnesses(p), map[poolName]float64{}
 	for _, h := range p.hosts[:len(p.machines)] {
 		m, at := h.machine, h.at()
-		if len(h.trial) > 0 || watched[h] {
+		if len(h.trial) > 0 || watched[h] || h.pods == 0 && awaitsPods(h) {
 			plan.NeedsStanding = true
 			continue
 		}

@@ -4,6 +4,10 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/internal/apart"
 )
 
 const (
@@ -47,9 +51,11 @@ func newRehearsal(plan *placement) rehearsal {
 	return rehearsal{plan, stage}
 }
 
-// succeeds reports whether in every run all pods of the leaving hosts get a node, and none an empty one that is no cheaper than its own.
+// succeeds reports whether in every run all pods of the leaving hosts get a node, none an empty one that is no cheaper than its own, and no
+// spread is narrowed.
 func (r rehearsal) succeeds() (ok bool) {
 	r.stage.suppose(func() {
+		widths := r.widths()
 		loads, seats := r.evict()
 		count := 0
 		for _, l := range loads {
@@ -72,7 +78,7 @@ func (r rehearsal) succeeds() (ok bool) {
 		for run := 0; ok && run < min(maxRuns, rehearsalEffort/work); run++ {
 			r.plan.spend(work)
 			r.stage.suppose(func() {
-				ok = r.run(run, slices.Clone(pods), seats, all)
+				ok = r.run(run, slices.Clone(pods), seats, all) && !narrowed(r.stage, widths)
 				for _, c := range r.stage.tried() {
 					follow(all, hostLoad{c.host, load{c.demand, -c.pods}})
 				}
@@ -80,6 +86,35 @@ func (r rehearsal) succeeds() (ok bool) {
 		}
 	})
 	return ok
+}
+
+// widths returns those of the demands that ask to be apart, and have pods on leaving hosts.
+func (r rehearsal) widths() map[*demand]apart.Width {
+	var loads []load
+	for i, h := range r.stage.hosts {
+		if r.plan.hosts[i].leaving {
+			loads = append(loads, h.loads...)
+		}
+	}
+	return widthsOf(r.stage, loads)
+}
+
+// attraction returns the points that a seat gets for a pod. Pods that ask to be apart get none for a plan, as its reservation may have ended
+// when their turn comes.
+func (r rehearsal) attraction(h *host, d *demand, planned bool) float64 {
+	var gain apart.Width
+	switch {
+	case !d.wish.Nodes && planned:
+		return 100
+	case d.wish.Zones && r.stage.of(d).counts[corev1.LabelTopologyZone][h.zoneName()] == 0:
+		gain = apart.Width{Zones: 1, Nodes: 1}
+	case h.podsOf(d) == 0:
+		gain.Nodes = 1
+	}
+	if d.wish.Prefers(gain, apart.Width{}) {
+		return 50 * float64(gain.Zones+gain.Nodes)
+	}
+	return 0
 }
 
 // evict takes the pods off the leaving hosts, and adds the new nodes. Hosts without planned pods are no seats, as they are reclaimed first.
@@ -145,9 +180,8 @@ func (r rehearsal) run(number int, pods []evicted, seats []seat, skews []*skew) 
 			}
 			s.put(pod.demand, 1)
 			score := fullness*s.used() + random.next()
-			if s.put(pod.demand, -1); own {
-				score += 100
-			}
+			s.put(pod.demand, -1)
+			score += r.attraction(s.host, pod.demand, own)
 			if score > most {
 				best, most = s, score
 			}

@@ -1,5 +1,9 @@
 package plan
 
+import (
+	"slices"
+)
+
 const (
 	// evictionHours is the default price of an eviction, in hours of one core.
 	evictionHours = 2
@@ -77,13 +81,19 @@ func keepRetiring(p *placement) {
 
 // retiring returns the Active machines that are marked, or have no planned pods.
 func retiring(p *placement) (out []Retiring) {
+	needed := neededBySpreads(p)
+	// With a taint on their targets, too, evicted pods could go to the machines that are drained next.
+	queued := slices.ContainsFunc(p.hosts, func(h *host) bool { return h.leaving && h.active() }) && surveyed(p)
 	for _, h := range p.hosts[:len(p.machines)] {
-		if h.active() && (h.pods == 0 || h.retiring) && len(h.trial) == 0 {
-			out = append(out, Retiring{Machine: h.machine.ID, Saving: savingOf(p.problem, h), Price: p.priceOfEvicting(h), Fits: h.fits || h.pods == 0})
+		if h.retires() {
+			out = append(out, Retiring{Machine: h.machine.ID, Saving: savingOf(p.problem, h), Price: p.priceOfEvicting(h), Fits: h.fits || h.pods == 0,
+				Untainted: needed[h] || queued && h.has(func(d *demand) bool { return p.open(h, d) > 0 })})
 		}
 	}
 	return out
 }
+
+func (h *host) retires() bool { return h.active() && (h.pods == 0 || h.retiring) && len(h.trial) == 0 }
 
 // savingOf returns what the cluster costs less without a machine.
 func savingOf(p *problem, h *host) float64 {

@@ -75,6 +75,13 @@ func (p *placement) capacity(h *host, d *demand) int32 {
 	if n == 0 || h.shape.match(d) == rejected {
 		return 0
 	}
+	if h.unschedulable() {
+		running, surveyed := p.in.Standing[h.machine.ID]
+		if !surveyed {
+			running = h.machine.Allotment.Pods
+		}
+		return max(0, min(n, running[d.ID]-h.podsOf(d)))
+	}
 	return n
 }
 

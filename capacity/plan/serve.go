@@ -133,7 +133,15 @@ func (p *planner) reduceCost() (freed bool) {
 	// With many offerings, repack could spend all the effort. Soft spreads and the consolidation need some, too.
 	kept := p.effort / 4
 	p.effort -= kept
-	freed, p.repacked = !p.repacked && repack(p.placement, 0), true
+	repacks := func() bool { return repack(p.placement, 0) }
+	switch {
+	case p.repacked:
+	case len(p.in.Replaced) > 0:
+		freed = p.try(func() bool { return keepsAllWidths(p.placement, repacks) })
+	default:
+		freed = repacks()
+	}
+	p.repacked = true
 	p.effort += kept
 	if !p.corrected {
 		promoteAddedHosts(p.placer)

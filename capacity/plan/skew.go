@@ -38,16 +38,32 @@ func newSkews(p *placement, d *demand) (skews []*skew) {
 			// A drained node counts until it is gone. By host name that holds pods back only for a moment, and is worth no launch.
 			switch pods := s.on(h); {
 			case !counts || pods == 0 && h.reclaiming() && (s.key == hostnameKey || s.HonorTaints || h.added()):
+			case s.HonorTaints && h.unschedulable():
 			case s.key == hostnameKey:
 				k.hosts = append(k.hosts, h)
 			default:
 				k.pods[h.shape.labels[s.key]] += pods
 			}
 		}
+		k.addReplaced(p.in)
 		k.setFloor()
 		skews = append(skews, k)
 	}
 	return skews
+}
+
+// addReplaced adds the domains of replaced machines that have pods of the owner. The scheduler counts them until the last pod has left.
+func (k *skew) addReplaced(in *Cluster) {
+	for i := range in.Replaced {
+		m := &in.Replaced[i]
+		switch {
+		case k.HonorTaints || in.Standing[m.ID][k.owner.ID] == 0:
+		case k.key == hostnameKey:
+			k.pods[m.ID] += 0
+		default:
+			k.pods[m.Labels[k.key]] += 0
+		}
+	}
 }
 
 // counts reports whether the constraint counts nodes of the shape. That does not depend on their size.

@@ -11,6 +11,16 @@ func mayDiffer(h *host) bool {
 	return h.active() && (h.pods == 0 && !h.leaving || !h.settled() || h.has(func(d *demand) bool { return d.Pending > 0 }))
 }
 
+// dependsOnPlaces reports whether a wrong guess about where pods run could cause a launch, or narrow a spread. A pod that runs without a place
+// may have changed its need, as when its volume was bound.
+func dependsOnPlaces(p *placement) bool {
+	moving := len(p.in.Replaced) > 0 || slices.ContainsFunc(p.hosts, (*host).reclaiming)
+	return slices.ContainsFunc(p.hosts, (*host).unschedulable) || slices.ContainsFunc(p.demands, func(d *demand) bool {
+		changed := len(d.Profile.Requirements) > 0 && d.Pending == 0 && d.Headroom == 0 && p.missing(d) > 0 && !d.unit.gang()
+		return changed || d.wish.Nodes && moving
+	})
+}
+
 // shouldRunPods reports whether the plan has pods on the host, and the scheduler has had time to place them.
 func shouldRunPods(h *host) bool {
 	return h.settled() && h.pods > 0 && !h.has(func(d *demand) bool { return d.Pending > 0 })

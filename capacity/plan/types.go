@@ -43,6 +43,8 @@ type Machine struct {
 	Trial []string
 	// ReclaimRefused: the cluster has recently refused to reclaim it.
 	ReclaimRefused bool
+	// Unschedulable: its node is cordoned or not Ready. It keeps its pods, and gets no others.
+	Unschedulable bool
 	// Group is its key in Cluster.GroupMoves, if it has one.
 	Group string
 	// Retiring is its entry in the last plan's Retiring, if it had one. It need not be stored.
@@ -82,6 +84,12 @@ type Cluster struct {
 	Closed map[string][]string
 	// Avoided lists the domains in which machines were interrupted lately, by offering. Others are launched if they cost less than twice as much.
 	Avoided map[string][]string
+	// Failing counts the recent failures that apply to each pool, by offering and domain. Such a pool is only for pods that have no other, and
+	// the one with the fewest failures comes first.
+	Failing map[string]map[string]int
+	// Replaced are machines that are not among Machines, but whose pods still run. Only their ID and Labels are read. The new places of
+	// these pods keep their spreads.
+	Replaced []Machine
 	// Barred lists the offerings that the cluster may not use. The plan is made as if they did not exist.
 	Barred []string
 	// Reserved are machines that only this cluster may launch, by offering and domain. They are not part of Domain.Available.
@@ -278,4 +286,6 @@ type Retiring struct {
 	Saving, Price float64
 	// Fits: the pods fit on other machines now. Otherwise it is one of the least used machines, and some of its pods have to end first.
 	Fits bool
+	// Untainted: it must get no taint now, as pods need it for their spread, or a consolidation moves pods there.
+	Untainted bool
 }

@@ -13,6 +13,7 @@ func SurveyToProto(s capacity.Survey) []*pb.MachinePods {
 	out := StandingToProto(s.Pods)
 	for _, m := range out {
 		m.Unprotected = s.Unprotected[m.Machine]
+		m.Jobs = s.Jobs[m.Machine]
 		if weight, weighed := s.EvictionWeights[m.Machine]; weighed {
 			m.EvictionWeight = &weight
 		}
@@ -34,6 +35,12 @@ func SurveyFromProto(in []*pb.MachinePods) (s capacity.Survey, err error) {
 		}
 		if n, most := m.GetUnprotected(), m.GetPods()[""]; n < 0 || n > most {
 			return capacity.Survey{}, fmt.Errorf("standing[%d].unprotected: %d: must be from 0 to the %d pods under the empty id", i, n, most)
+		}
+		if n, most := m.GetJobs(), m.GetUnprotected(); n < 0 || n > most {
+			return capacity.Survey{}, fmt.Errorf("standing[%d].jobs: %d: must be from 0 to the %d unprotected pods", i, n, most)
+		}
+		if m.GetJobs() > 0 {
+			put(&s.Jobs, m.GetMachine(), m.GetJobs())
 		}
 		if m != nil && m.EvictionWeight != nil {
 			put(&s.EvictionWeights, m.GetMachine(), m.GetEvictionWeight())

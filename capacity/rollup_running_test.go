@@ -1,0 +1,68 @@
+package capacity_test
+
+import (
+	"testing"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/harness/builders"
+)
+
+func TestARunningPodCountsWithItsVolumeAndItsRealRequests(t *testing.T) {
+	r := capacity.NewRollup(capacity.DemandTotal)
+	node := builders.Node("n").Machine("m").Obj()
+	pod := builders.Pod("ns", "db-0").Requests("cpu", "4").Owner("StatefulSet", "db").Node("n").Obj()
+	pod.Spec.Volumes = []corev1.Volume{{VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data"}}}}
+	set := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "db"}}
+	set.Spec.Template.Spec = *pod.Spec.DeepCopy()
+	r.UpsertStatefulSet(set)
+	volume := func(key string) func() {
+		return func() {
+			r.UpsertVolume("pv", "ns", capacity.Volume{Claim: "data", Requirements: []capacity.Requirement{{Key: key, Operator: capacity.OperatorIn, Values: []string{"a"}}}})
+		}
+	}
+	resize := func(asked, granted string) func() {
+		return func() {
+			pod.Generation = 2
+			c := &pod.Spec.Containers[0]
+			c.Resources.Requests = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse(asked)}
+			pod.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: c.Name,
+				Resources: &corev1.ResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse(granted)}}}}
+			if err := r.UpsertPod(pod); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	type counted struct {
+		millicores   int64
+		requirements int
+		staying      int32
+	}
+	for _, step := range []struct {
+		name   string
+		change func()
+		want   counted
+	}{
+		{"a deferred resize", resize("7", "4"), counted{4000, 0, 0}},
+		{"a volume in a zone", volume(corev1.LabelTopologyZone), counted{4000, 1, 0}},
+		{"a local volume", volume(corev1.LabelHostname), counted{4000, 0, 1}},
+		{"no volume", func() { r.DeleteVolume("pv") }, counted{4000, 0, 0}},
+		{"smaller than its template", resize("1", "1"), counted{1000, 0, 1}},
+		{"on a cordoned node", func() { node.Spec.Unschedulable = true }, counted{4000, 0, 1}},
+	} {
+		step.change()
+		r.UpsertNode(node)
+		needs := r.Snapshot().Needs
+		if len(needs) != 1 || needs[0].Count != 1 {
+			t.Fatalf("%s: got the needs %v, want one pod", step.name, needs)
+		}
+		p := needs[0].Profile
+		if got := (counted{p.Resources[corev1.ResourceCPU], len(p.Requirements), r.Standing()["m"][""]}); got != step.want {
+			t.Errorf("%s: got %+v, want %+v", step.name, got, step.want)
+		}
+	}
+}

@@ -1,0 +1,63 @@
+// Package apart says how pods ask to be kept apart. The planner, the drain and the deletion costs all ask here, so that they agree on the
+// workloads whose spread must not get worse. It places no pod. Start reading at Of.
+package apart
+
+import (
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/capacity"
+)
+
+// Wish is what a pod's spread constraints and its anti-affinity to its own kind ask for, hard or soft.
+type Wish struct {
+	// Nodes: its workload should not be on a single node.
+	Nodes bool
+	// Zones: it should not lose a zone. A rule by host name alone does not ask for that, and no scheduler would follow it.
+	Zones bool
+	// prefersNodes and prefersZones: a soft rule with a skew of one gives a node or zone without such pods more points than the scheduler's
+	// scores for resources do. A hard rule gives none, and a larger skew fewer.
+	prefersNodes, prefersZones bool
+}
+
+func isZone(key string) bool {
+	return strings.HasSuffix(key, "/zone") || strings.HasSuffix(key, "/zone-id")
+}
+
+// Of reads a profile.
+func Of(p *capacity.Profile) (w Wish) {
+	add := func(key string) {
+		w.Nodes = true
+		w.Zones = w.Zones || isZone(key)
+	}
+	for _, s := range p.Spread {
+		add(s.TopologyKey)
+		if s.MaxSkew == 1 && s.WhenUnsatisfiable == corev1.ScheduleAnyway {
+			w.prefersNodes = w.prefersNodes || s.TopologyKey == corev1.LabelHostname
+			w.prefersZones = w.prefersZones || isZone(s.TopologyKey)
+		}
+	}
+	for _, a := range p.AntiAffinity {
+		if !strings.HasPrefix(a.Set, capacity.PortSet) {
+			add(a.TopologyKey)
+		}
+	}
+	return w
+}
+
+// Width is in how many zones a workload runs, and on how many nodes.
+type Width struct{ Zones, Nodes int }
+
+// Narrows reports whether a change of the width is against the wish.
+func (w Wish) Narrows(before, after Width) bool {
+	return w.Zones && after.Zones < before.Zones || w.Nodes && after.Nodes < min(before.Nodes, 2)
+}
+
+// Prefers reports whether the scheduler chooses a place that gives one width over a place that gives another.
+func (w Wish) Prefers(wide, narrow Width) bool {
+	if w.Zones && wide.Zones > narrow.Zones {
+		return w.prefersZones
+	}
+	return w.prefersNodes && wide.Nodes > narrow.Nodes
+}
