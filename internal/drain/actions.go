@@ -5,17 +5,20 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/internal/eviction"
 )
 
-// View reads the cluster. Lists may be in any order, and a step changes neither them nor their objects. Each step calls Tainted,
+// View reads the cluster. Lists may be in any order, and a step changes neither them nor their objects. Each step calls Tainted, Closed,
 // Released and Evictions, which must be cheap. The other methods are called only if there is an instruction or a tainted node, and the
-// last three only in a pass.
+// last three only in a pass and before evictions.
 type View interface {
 	// Tainted returns the nodes whose ReclaimOf is not empty.
 	Tainted() []*corev1.Node
+	// Closed returns the nodes for which the function Closed is true.
+	Closed() []*corev1.Node
 	// Node returns the node with a name; nil if there is none.
 	Node(name string) *corev1.Node
 	// PodsOn returns the pods that are bound to a node, with their devices as requests.
@@ -27,6 +30,8 @@ type View interface {
 	// PodsOf returns the pods whose eviction.WorkloadOf is the workload.
 	PodsOf(workload eviction.Workload) []*corev1.Pod
 	Evictions() eviction.Cluster
+	// Attached returns the names of the PersistentVolumes that are attached to a node.
+	Attached(node string) []string
 	Nodes() []*corev1.Node
 	// WithDevices returns the node with its devices as allocatable resources.
 	WithDevices(node *corev1.Node) *corev1.Node
@@ -68,7 +73,29 @@ const (
 	Restore
 	// Discard is like Restore, but evicts the pod, as its ReplicaSet is deleted.
 	Discard
+	// Exclude applies MarkExcluded to the node.
+	Exclude
+	// Close applies MarkClosed to the node, and Reopen MarkUncordoned. They belong to no drain: Instruction is empty.
+	Close
+	Reopen
 )
+
+// ErrNoSurge is the result of Release if the owner of the pod's ReplicaSet does not allow a further pod.
+var ErrNoSurge = errors.New("the owner of its ReplicaSet allows no further pod")
+
+// ErrWebhook is the result of an eviction that an admission webhook has denied, but not forbidden. Some operators then move the pod
+// themselves, unless it was a dry run.
+var ErrWebhook = errors.New("a webhook has denied the eviction")
+
+// PodError is the error of an action for one of its pods. ErrNoSurge and ErrWebhook have to be wrapped in it.
+type PodError struct {
+	Pod types.UID
+	Err error
+}
+
+func (e PodError) Error() string { return e.Err.Error() }
+
+func (e PodError) Unwrap() error { return e.Err }
 
 // ErrNotReady is the result of EvictAll if one of its Witnesses is not Ready any more.
 var ErrNotReady = errors.New("the pod that takes over is not Ready")

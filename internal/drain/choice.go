@@ -12,6 +12,7 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/internal/eviction"
 	"github.com/drover-sh/drover/internal/removal"
 )
 
@@ -54,7 +55,7 @@ func Choose(count int, candidates []*Host, cluster Cluster) (chosen []*Host, kep
 			kept = append(kept, Kept{Host: host, Reason: host.Unmovable})
 			continue
 		}
-		if host.stays != nil && host.obeys(removal.Stay) {
+		if host.stays != nil {
 			if reason := host.stays(); reason != "" {
 				kept = append(kept, Kept{Host: host, Reason: reason})
 				continue
@@ -110,6 +111,7 @@ type simulatedHost struct {
 	node   *fit.Node
 	pods   []Resident
 	closed bool
+	widths widths
 }
 
 // simulation places the pods of drained hosts on the others.
@@ -118,10 +120,12 @@ type simulation struct {
 	byName map[string]*simulatedHost
 	// targets are the hosts that get evicted pods in the plan.
 	targets []*simulatedHost
+	// hostOf has the host of each pod that asks to be apart, by workload and name.
+	hostOf map[eviction.Workload]map[string]*simulatedHost
 }
 
 func newSimulation(hosts, candidates []*Host) *simulation {
-	s := &simulation{byName: make(map[string]*simulatedHost, len(hosts))}
+	s := &simulation{byName: make(map[string]*simulatedHost, len(hosts)), hostOf: map[eviction.Workload]map[string]*simulatedHost{}}
 	rank := make(map[string]int, len(candidates))
 	for i, c := range candidates {
 		rank[c.Name] = len(candidates) - i
@@ -131,9 +135,12 @@ func newSimulation(hosts, candidates []*Host) *simulation {
 		nodes[i] = h.Node
 	}
 	for i, node := range fit.Together(nodes) {
-		r := &simulatedHost{Host: hosts[i], node: node, pods: slices.Clone(hosts[i].Residents), closed: hosts[i].Closed}
+		r := &simulatedHost{Host: hosts[i], node: node, pods: slices.Clone(hosts[i].Residents), closed: hosts[i].Closed, widths: widths{}}
 		s.byName[r.Name] = r
 		s.order = append(s.order, r)
+		for i := range r.pods {
+			s.locate(&r.pods[i], r)
+		}
 		if r.target != nil {
 			s.targets = append(s.targets, r)
 		}
@@ -142,6 +149,17 @@ func newSimulation(hosts, candidates []*Host) *simulation {
 		return cmp.Or(cmp.Compare(rank[a.Name], rank[b.Name]), cmp.Compare(a.Name, b.Name))
 	})
 	return s
+}
+
+// locate records the host of a pod.
+func (s *simulation) locate(p *Resident, h *simulatedHost) {
+	if !p.wish().Nodes {
+		return
+	}
+	if s.hostOf[p.workload] == nil {
+		s.hostOf[p.workload] = map[string]*simulatedHost{}
+	}
+	s.hostOf[p.workload][p.Name] = h
 }
 
 // admit places pending pods, the largest first. If a pod fits only on a host under reclaim, that host is opened and returned. Pods that fit
@@ -212,14 +230,15 @@ func (s *simulation) move(host *Host) (reason string) {
 	pods := largestFirst(from.pods)
 	for _, p := range pods {
 		from.node.Release(&p.Pod, 1)
-		to, why := s.place(from, p)
+		to, why := s.place(from, p.successor())
 		if to == nil && !host.obeys(removal.Room) {
 			continue
 		}
 		if to == nil {
 			from.node.Take(&p.Pod, 1)
 			for i, r := range slices.Backward(places) {
-				r.node.Release(&pods[i].Pod, 1)
+				r.node.Release(&r.pods[len(r.pods)-1].Pod, 1)
+				s.locate(&pods[i], from)
 				r.pods = r.pods[:len(r.pods)-1]
 				from.node.Take(&pods[i].Pod, 1)
 			}
@@ -229,6 +248,7 @@ func (s *simulation) move(host *Host) (reason string) {
 			}
 			return fmt.Sprintf("pod %s fits on no other node: %s", p.Name, why)
 		}
+		s.locate(&p, to)
 		places = append(places, to)
 	}
 	from.pods = nil
@@ -238,28 +258,29 @@ func (s *simulation) move(host *Host) (reason string) {
 // place puts p on a host where the autoscaler has planned it, or else on the first where it fits. If there is none, it returns the
 // reasons, with the number of hosts.
 func (s *simulation) place(from *simulatedHost, p Resident) (to *simulatedHost, why string) {
+	spread := newSpreadCheck(s, from, p, wait{forOwn: true, forOthers: true})
 	for _, r := range s.targets {
-		// The plan has considered spread constraints and affinity, with pods that move to other domains.
-		if planned := r.target[p.ProfileID]; planned > 0 && int(planned) > countProfile(r, p) && r.refuses(from, p) == "" {
+		// The plan has considered affinity and spreads, but not the order in which a careful drain moves the pods.
+		planned := r.target[p.ProfileID] > 0 && int(r.target[p.ProfileID]) > countProfile(r, p)
+		if planned && r.refuses(from, p) == "" && (from == nil || !from.careful() || spread.refuses(r) == "") {
 			r.put(p)
 			return r, ""
 		}
 	}
-	// A pod stays in the domains of its spread if it can, which leaves the room in other domains to the pods that have to be there.
-	spread := &spreadCheck{from: from, pod: p}
 	to, refusals := s.first(from, p, spread)
-	if to == nil && spread.widen(s.byName) {
-		to, refusals = s.first(from, p, spread)
+	if to == nil {
+		return nil, countedText(refusals)
 	}
-	if to != nil {
-		to.put(p)
-		return to, ""
-	}
+	to.put(p)
+	return to, ""
+}
+
+func countedText(refusals map[string]int) string {
 	var reasons []string
 	for _, refusal := range slices.Sorted(maps.Keys(refusals)) {
 		reasons = append(reasons, fmt.Sprintf("%d %s", refusals[refusal], refusal))
 	}
-	return nil, cmp.Or(strings.Join(reasons, ", "), "there is none")
+	return cmp.Or(strings.Join(reasons, ", "), "there is none")
 }
 
 // first returns the first host that p can move to. If there is none, it counts the hosts by their reason.
@@ -270,12 +291,16 @@ func (s *simulation) first(from *simulatedHost, p Resident, spread *spreadCheck)
 			continue
 		}
 		refusal := cmp.Or(r.refuses(from, p), r.worsens(from, p), spread.refuses(r))
-		if refusal == "" {
+		switch {
+		case refusal != "":
+			refusals[refusal]++
+		case spread.keepsSkews(r): // that leaves the room in other domains to the pods that have to be there
 			return r, nil
+		case to == nil:
+			to = r
 		}
-		refusals[refusal]++
 	}
-	return nil, refusals
+	return to, refusals
 }
 
 func (r *simulatedHost) put(p Resident) {
@@ -291,10 +316,13 @@ func (r *simulatedHost) refuses(from *simulatedHost, p Resident) string {
 	if _, why := r.node.Fits(&p.Pod); why != "" {
 		return why
 	}
+	if p.withVolumes != nil && !p.withVolumes.MatchesLabels(r.Labels) {
+		return "cannot use its volumes"
+	}
 	if from == nil {
 		return r.lacksPartner(p)
 	}
-	if p.Zonal && r.Labels[corev1.LabelTopologyZone] != from.Labels[corev1.LabelTopologyZone] {
+	if p.Zonal && p.withVolumes == nil && r.Labels[corev1.LabelTopologyZone] != from.Labels[corev1.LabelTopologyZone] {
 		return "are in another zone than its volumes"
 	}
 	if g := p.Group; g != nil && g.TopologyKey != "" && r.Labels[g.TopologyKey] != from.Labels[g.TopologyKey] {

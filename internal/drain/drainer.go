@@ -37,9 +37,14 @@ type Drainer struct {
 	refusedUntil map[string]time.Time
 	leaving      leaving
 	restorer     restorer
+	closer       closer
+	// history has the workloads whose pods the running drains have evicted.
+	history map[eviction.Workload]history
 
 	// A pass may pack the whole cluster, so it runs only when it is due. nextPass is zero if none is.
 	lastPass, nextPass time.Time
+	// nextPlaces is when places may be built again.
+	nextPlaces time.Time
 	// unschedulable has the pods that a pass was requested for. unchecked: that pass has not run yet.
 	unschedulable map[types.UID]bool
 	unchecked     bool
@@ -48,7 +53,7 @@ type Drainer struct {
 // New returns a Drainer. config must have its defaults. For hold, see DefaultHold.
 func New(config configv1alpha1.ReclaimConfig, hold time.Duration) *Drainer {
 	return &Drainer{Describe: ResidentOf, config: config, hold: hold, drains: map[string]*drain{}, refusedUntil: map[string]time.Time{},
-		leaving: newLeaving(), restorer: newRestorer()}
+		leaving: newLeaving(), restorer: newRestorer(), closer: closer{busy: map[string]bool{}}, history: map[eviction.Workload]history{}}
 }
 
 // step is one call of Step.
@@ -58,6 +63,8 @@ type step struct {
 	view      View
 	out       Output
 	workloads workloads
+	// places is nil until a pod is about to be evicted.
+	places *places
 }
 
 // Step takes the actions that have ended, and decides what to do. Call it when the feed, a tainted node or one of its pods has changed,
@@ -69,11 +76,22 @@ func (d *Drainer) Step(now time.Time, feed Feed, view View, done []*Action) Outp
 	if !reflect.DeepEqual(feed.Instructions, d.feed.Instructions) || !maps.Equal(feed.Terminating, d.feed.Terminating) {
 		s.passIn(0)
 	}
+	if !slices.Equal(feed.Closed, d.feed.Closed) {
+		d.closer.searchAt = now
+	}
 	d.feed = feed
 	for _, a := range done {
 		s.finish(a)
 	}
+	if feed.Unknown {
+		d.restorer.run(s)
+		d.closer.run(s)
+		return s.out
+	}
 	drains := s.readNodes()
+	maps.DeleteFunc(d.history, func(_ eviction.Workload, h history) bool {
+		return now.Sub(h.neededAt) > leavingFor+d.config.EvictionRetry.Duration
+	})
 	for _, dr := range drains {
 		if !dr.listed {
 			s.withdraw(dr)
@@ -94,6 +112,7 @@ func (d *Drainer) Step(now time.Time, feed Feed, view View, done []*Action) Outp
 		}
 	}
 	d.restorer.run(s)
+	d.closer.run(s)
 	if d.nextPass.After(now) {
 		s.out.Next = earliest(s.out.Next, d.nextPass)
 	}
@@ -117,7 +136,7 @@ func (s *step) readNodes() (drains []*drain) {
 			s.drains[node.Name] = dr
 			s.passIn(0)
 		}
-		dr.update(node, evictablePods(s.view.PodsOn(node.Name)), s.feed.Instructions)
+		dr.update(node, evictablePods(s.view.PodsOn(node.Name)), s.feed.Instructions, s.now)
 		if dr.listed && dr.phase == cordoned && len(dr.pods) > 0 {
 			s.passIn(0)
 		}

@@ -1,6 +1,7 @@
 package drain
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -9,7 +10,10 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/internal/apart"
+	"github.com/drover-sh/drover/internal/eviction"
 	"github.com/drover-sh/drover/internal/removal"
+	"github.com/drover-sh/drover/internal/volumes"
 )
 
 // Resident is a pod that needs a place on another node if its node is drained.
@@ -25,7 +29,59 @@ type Resident struct {
 	Unmovable string
 	// Pending pods have no node yet.
 	Pending bool
+
+	workload eviction.Workload
+	// withVolumes is the profile with the requirements of its volumes; nil unless it has some, and all are known. It replaces Zonal.
+	withVolumes *capacity.Profile
+	// next are the requests of its successor, if it may have been resized.
+	next capacity.Resources
 }
+
+// successor returns the pod that takes its place.
+func (r Resident) successor() Resident {
+	if r.next != nil {
+		r.Resources = r.next
+	}
+	return r
+}
+
+func (r *Resident) wish() apart.Wish { return apart.Of(&r.Profile) }
+
+// complete adds what other objects say about a pod.
+func (r *Resident) complete(pod *corev1.Pod, c eviction.Cluster) {
+	if eviction.MayBeResized(pod) {
+		granted := capacity.RequestsOf(eviction.Granted(pod))
+		template := capacity.RequestsOf(cmp.Or(c.RolloutOf(r.workload).Template, &corev1.PodSpec{}))
+		r.next = eviction.Resize(r.Resources, granted, template)
+		r.Resources = eviction.Resize(r.Resources, granted, r.Resources) // as the scheduler counts it
+	}
+	if !r.Zonal || c.Volume == nil {
+		return
+	}
+	var bound []capacity.Volume
+	terms := eviction.Of(pod)
+	for _, claim := range terms.Claims() {
+		v := c.Volume(volumeNameOf(c, pod.Namespace, claim))
+		if v == nil {
+			return
+		}
+		bound = append(bound, volumes.Bound(claim, v))
+	}
+	r.withVolumes = new(r.WithVolumes(bound))
+	r.ProfileID = r.withVolumes.ID()
+}
+
+// volumeNameOf returns the volume of a claim; empty if it has none.
+func volumeNameOf(c eviction.Cluster, namespace, claim string) string {
+	if c.Claim != nil {
+		if found := c.Claim(namespace, claim); found != nil {
+			return found.Spec.VolumeName
+		}
+	}
+	return ""
+}
+
+func nameOf(pod *corev1.Pod) string { return pod.Namespace + "/" + pod.Name }
 
 // Host is a node with the pods that a drain evicts.
 type Host struct {
@@ -46,7 +102,9 @@ type Host struct {
 	instruction *Instruction
 	// target has the pods that the autoscaler plans for the host, by need. See Instruction.Targets.
 	target map[string]int32
-	// stays returns why the brake Stay keeps the host; empty if it does not. It is set only while the host is a candidate for a cordon.
+	// dead: the node is not Ready. tainted: it is being drained, or its machine terminated.
+	dead, tainted bool
+	// stays returns why a pod keeps the host; empty if none does. It is set only while the host is a candidate for a cordon.
 	stays func() string
 }
 
@@ -57,6 +115,14 @@ func (h *Host) obeys(b removal.Brake) bool {
 	}
 	return RemovalOf(removal.Removal{}, h.Below).Obeys(b)
 }
+
+// AsSaving makes Choose check the spreads of the host's pods as for a consolidation.
+func (h *Host) AsSaving() {
+	h.instruction = &Instruction{Removal: removal.Removal{Cause: capacity.RemovalConsolidated}}
+}
+
+// careful reports whether an instruction with the brake Rollout removes the host.
+func (h *Host) careful() bool { return h.instruction != nil && h.instruction.Obeys(removal.Rollout) }
 
 // Evictable reports whether a drain has to evict the pod: not if it is a DaemonSet pod, a mirror pod, or has terminated.
 func Evictable(pod *corev1.Pod) bool {
@@ -74,6 +140,8 @@ func hostOf(node *corev1.Node, pods []*corev1.Pod, in fit.Cluster, now time.Time
 		Node:      in.Node(node, slices.DeleteFunc(slices.Clone(pods), Evictable)),
 		Machine:   node.Labels[fleetv1alpha1.LabelMachine],
 		Closed:    closed(node),
+		dead:      !capacity.IsReady(node),
+		tainted:   ReclaimOf(node) != "",
 		Unmovable: capacity.DoNotDrainReason(node),
 	}
 	h.Taints = slices.DeleteFunc(slices.Clone(h.Taints), func(t corev1.Taint) bool { return OfReclaim(t) || lagsBehindReady(t, node, now) })
@@ -112,7 +180,7 @@ type describer = func(*corev1.Pod, fit.Cluster, time.Time) Resident
 func ResidentOf(pod *corev1.Pod, in fit.Cluster, now time.Time) Resident {
 	p := in.Pod(pod)
 	return Resident{
-		Pod: p, Name: pod.Namespace + "/" + pod.Name, ProfileID: p.ID(), Unmovable: UnmovableReason(pod, now),
+		Pod: p, Name: nameOf(pod), ProfileID: p.ID(), Unmovable: UnmovableReason(pod, now), workload: eviction.WorkloadOf(pod),
 		Zonal: slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil || v.Ephemeral != nil }),
 	}
 }

@@ -3,6 +3,7 @@ package drain
 import (
 	"math"
 	"slices"
+	"time"
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/removal"
@@ -16,6 +17,33 @@ type Feed struct {
 	Upcoming map[string]bool
 	// Terminating has the machines that are being terminated. Their nodes stay cordoned.
 	Terminating map[string]bool
+	// Closed has the sorted machines whose nodes get no new pods, although they are not drained yet.
+	Closed []string
+	// Unknown: the autoscaler has sent nothing since the manager's start. Tainted nodes stay as they are, as their machines may be terminating.
+	Unknown bool
+}
+
+const (
+	// firstFeedWithin is how long a new manager waits for the feed before it restores released pods.
+	firstFeedWithin = 15 * time.Second
+	// closedFor is how long nodes stay closed without a message. While the autoscaler is down, pods get no other nodes.
+	closedFor = 2 * time.Minute
+)
+
+// InEffect returns the feed for a step, and when to ask again. last is nil if there was no message, and age is then that of the manager. The
+// result is nil while the first message may still come.
+func InEffect(last *Feed, age time.Duration) (_ *Feed, validFor time.Duration) {
+	switch {
+	case last == nil && age < firstFeedWithin:
+		return nil, firstFeedWithin - age
+	case last == nil:
+		return &Feed{Unknown: true}, closedFor
+	case age < closedFor:
+		return last, closedFor - age
+	}
+	feed := *last
+	feed.Closed = nil
+	return &feed, closedFor
 }
 
 // Instruction is the autoscaler's request to drain the nodes of Count of the Candidates, which are sorted ids of machines.
@@ -26,6 +54,8 @@ type Instruction struct {
 	removal.Removal
 	// Stated: the autoscaler has sent the cause. Otherwise it follows from Below.
 	Stated bool
+	// SparesJobs: a pod that runs to completion keeps its node.
+	SparesJobs bool
 	// Reason is for people.
 	Reason string
 	// Saving is for people, too: what the cluster costs less per hour for each node that is removed.

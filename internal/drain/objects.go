@@ -28,13 +28,38 @@ func MarkCordoned(node *corev1.Node, instruction string, now time.Time) {
 	})
 }
 
-// MarkUncordoned undoes MarkCordoned.
+// excludedByDrover is the value that tells Drover's label for load balancers from a user's.
+const excludedByDrover = "drover"
+
+// MarkExcluded takes a node out of the cloud's load balancers.
+func MarkExcluded(node *corev1.Node) {
+	metav1.SetMetaDataLabel(&node.ObjectMeta, corev1.LabelNodeExcludeBalancers, excludedByDrover)
+}
+
+// closedValue is the value of annotationCordoned in place of the id of an instruction.
+const closedValue = "closed"
+
+// MarkClosed cordons a node that is not drained yet. With a taint, its DaemonSets would get no new pods either.
+func MarkClosed(node *corev1.Node) {
+	node.Spec.Unschedulable = true
+	metav1.SetMetaDataAnnotation(&node.ObjectMeta, annotationCordoned, closedValue)
+}
+
+// MarkUncordoned undoes MarkCordoned, MarkExcluded and MarkClosed.
 func MarkUncordoned(node *corev1.Node) {
+	if node.Labels[corev1.LabelNodeExcludeBalancers] == excludedByDrover {
+		delete(node.Labels, corev1.LabelNodeExcludeBalancers)
+	}
 	node.Spec.Taints = slices.DeleteFunc(node.Spec.Taints, func(t corev1.Taint) bool { return t.Key == fleetv1alpha1.TaintReclaiming })
 	if _, ours := node.Annotations[annotationCordoned]; ours {
 		node.Spec.Unschedulable = false
 		delete(node.Annotations, annotationCordoned)
 	}
+}
+
+// Closed reports whether the node has the marks of MarkClosed, and is not being drained.
+func Closed(node *corev1.Node) bool {
+	return node.Annotations[annotationCordoned] == closedValue && ReclaimOf(node) == ""
 }
 
 func machineOf(node *corev1.Node) string { return node.Labels[fleetv1alpha1.LabelMachine] }

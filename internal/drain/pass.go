@@ -1,7 +1,6 @@
 package drain
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"sync"
@@ -30,7 +29,7 @@ type pass struct {
 
 func newPass(s *step) *pass {
 	p := &pass{s: s, byMachine: map[string]*corev1.Node{}, hosts: map[string]*Host{}, fit: sync.OnceValue(s.view.Fit)}
-	nodes := slices.SortedFunc(slices.Values(s.view.Nodes()), func(a, b *corev1.Node) int { return cmp.Compare(a.Name, b.Name) })
+	nodes := sortedNodes(s.view.Nodes())
 	for _, node := range nodes {
 		if machine := machineOf(node); machine != "" {
 			p.byMachine[machine] = node
@@ -53,11 +52,19 @@ func newPass(s *step) *pass {
 	for _, pod := range evictablePods(unbound) {
 		if waitsForRoom(pod, s.now) {
 			pending := ResidentOf(pod, p.fit(), s.now)
+			pending.complete(pod, s.workloads.cluster)
 			pending.Pending = true
 			p.cluster.Pending = append(p.cluster.Pending, pending)
 		}
 	}
 	return p
+}
+
+// describe is a describer that also reads other objects.
+func (p *pass) describe(pod *corev1.Pod, in fit.Cluster, now time.Time) Resident {
+	r := p.s.Describe(pod, in, now)
+	r.complete(pod, p.s.workloads.cluster)
+	return r
 }
 
 // host returns the Host of a node, with the decisions of this pass so far.
@@ -68,7 +75,7 @@ func (p *pass) host(node *corev1.Node) *Host {
 		if sets := p.withoutRoom[node.Name]; sets != nil {
 			in.Daemons = slices.DeleteFunc(slices.Clone(in.Daemons), func(d fit.Daemon) bool { return slices.Contains(sets, d.UID) })
 		}
-		h = hostOf(p.s.view.WithDevices(node), sortedPods(p.s.view.PodsOn(node.Name)), in, p.s.now, p.s.Describe)
+		h = hostOf(p.s.view.WithDevices(node), sortedPods(p.s.view.PodsOn(node.Name)), in, p.s.now, p.describe)
 		for _, instruction := range p.s.feed.Instructions {
 			if target, planned := instruction.Targets[h.Machine]; planned {
 				h.target = target
@@ -148,7 +155,9 @@ func (p *pass) cordon(instruction *Instruction, free []*corev1.Node, count int) 
 	for i, node := range free {
 		candidates[i] = p.host(node)
 		candidates[i].instruction, candidates[i].Below = instruction, instruction.Below
-		candidates[i].stays = func() string { return p.s.workloads.stays(evictablePods(p.s.view.PodsOn(node.Name)), false) }
+		candidates[i].stays = func() string {
+			return p.s.workloads.stays(instruction, evictablePods(p.s.view.PodsOn(node.Name)), false)
+		}
 	}
 	chosen, kept := Choose(count, candidates, p.cluster)
 	for _, host := range chosen {
@@ -186,10 +195,12 @@ func (p *pass) start(drains []*drain) {
 			continue
 		}
 		dr.start(p.s.now)
-		running++
+		if len(dr.running()) > 0 || p.s.now.Sub(dr.advancedAt) < p.s.config.DrainDeadline.Duration { // long grace periods must not use up the slots
+			running++
+		}
 		for _, pod := range dr.pods {
 			if needsPlace(pod, p.s.now) {
-				cluster.Pending = append(cluster.Pending, ResidentOf(pod, p.fit(), p.s.now))
+				cluster.Pending = append(cluster.Pending, p.describe(pod, p.fit(), p.s.now).successor())
 			}
 		}
 	}

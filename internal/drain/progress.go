@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/drover-sh/drover/internal/removal"
@@ -45,17 +46,30 @@ type drain struct {
 	// allowed are the pods whose dry run has just succeeded.
 	allowed  []*corev1.Pod
 	evictErr error // of the last eviction, dry run or release
+	// podErrs has the pods with an ErrWebhook or an ErrNoSurge.
+	podErrs map[types.UID]error
+	widths  widths
+	// placeless is why a pod had no place at the last attempt.
+	placeless string
+	// exclusions counts the results of Exclude.
+	exclusions int
 	// aloneSince has the pods that wait for their controller to create a second pod, with the start of the wait.
 	aloneSince map[types.UID]time.Time
 
-	startedAt   time.Time // when the phase became evicting
-	withdrawnAt time.Time // since when the node is not listed
-	evictAt     time.Time // no eviction before
-	retryAt     time.Time // no Uncordon or Confirm before
+	startedAt      time.Time // when the phase became evicting
+	advancedAt     time.Time // the same, or when a pod last left the node
+	detachingSince time.Time // since when the empty node waits for its volumes
+	placeAt        time.Time // no search for places before
+	withdrawnAt    time.Time // since when the node is not listed
+	evictAt        time.Time // no eviction before
+	retryAt        time.Time // no Uncordon or Confirm before
 }
 
 // update takes the node's current state.
-func (dr *drain) update(node *corev1.Node, pods []*corev1.Pod, instructions []*Instruction) {
+func (dr *drain) update(node *corev1.Node, pods []*corev1.Pod, instructions []*Instruction, now time.Time) {
+	if len(pods) < len(dr.pods) {
+		dr.advancedAt = now
+	}
 	at := slices.IndexFunc(instructions, func(i *Instruction) bool { return i.ID == dr.instruction.ID && i.Lists(machineOf(node)) })
 	if dr.node, dr.pods, dr.listed = node, pods, at >= 0; !dr.listed {
 		return
@@ -69,7 +83,9 @@ func (dr *drain) update(node *corev1.Node, pods []*corev1.Pod, instructions []*I
 // start enters the phase evicting, unless the drain is in it.
 func (dr *drain) start(now time.Time) {
 	if dr.phase != evicting {
-		dr.phase, dr.startedAt = evicting, now
+		dr.phase = evicting
+		dr.widths = widths{}
+		dr.startedAt, dr.advancedAt = now, now
 	}
 }
 
@@ -87,10 +103,22 @@ func (dr *drain) unsucceeded(pod *corev1.Pod, now time.Time) bool {
 // reversible reports whether the node is being drained, and can still return to service.
 func (dr *drain) reversible() bool { return dr.listed && dr.phase != drained && !dr.writing }
 
+// maxExclusions bounds the attempts of Exclude: a policy that forbids the label must not keep the node.
+const maxExclusions = 3
+
+// needsExclusion reports whether the node is due to leave the load balancers. While a pod runs there, they may have to reach it through the node.
+func (dr *drain) needsExclusion() bool {
+	return dr.exclusions < maxExclusions && len(dr.running()) == 0 && !metav1.HasLabel(dr.node.ObjectMeta, corev1.LabelNodeExcludeBalancers)
+}
+
+// hooked reports whether a webhook has denied the pod's eviction.
+func (dr *drain) hooked(pod *corev1.Pod) bool { return errors.Is(dr.podErrs[pod.UID], ErrWebhook) }
+
 // advance takes the next step for a node that its instruction lists. writing: other nodes may be about to be cordoned.
 func (s *step) advance(dr *drain, writing bool) {
 	var next turn
 	if dr.phase == evicting {
+		s.remember(dr.pods, false)
 		next = s.workloads.turnOf(dr)
 	}
 	if refusal := cmp.Or(next.refusal, s.obstacle(dr, next)); refusal != "" {
@@ -105,6 +133,10 @@ func (s *step) advance(dr *drain, writing bool) {
 	s.report(StateDraining, dr.node, dr.instruction, "")
 	switch {
 	case dr.busy:
+	case dr.needsExclusion():
+		if s.reached(dr.retryAt) {
+			s.act(dr, Action{Verb: Exclude})
+		}
 	case len(dr.pods) == 0:
 		s.confirm(dr)
 	case dr.phase != evicting:
@@ -125,10 +157,8 @@ func (s *step) obstacle(dr *drain, next turn) string {
 			}
 		}
 	}
-	if dr.instruction.Obeys(removal.Stay) {
-		if reason := s.workloads.stays(dr.pods, true); reason != "" {
-			return reason
-		}
+	if reason := s.workloads.stays(dr.instruction, dr.pods, true); reason != "" {
+		return reason
 	}
 	if dr.phase != evicting || len(dr.pods) == 0 || !dr.instruction.Obeys(removal.WholeNode) {
 		return ""
@@ -136,38 +166,75 @@ func (s *step) obstacle(dr *drain, next turn) string {
 	if apierrors.IsForbidden(dr.evictErr) {
 		return dr.evictErr.Error() // the pod or the admission policy is newer than the choice of the node
 	}
-	if deadline := s.config.DrainDeadline.Duration; s.reached(dr.startedAt.Add(deadline)) {
-		if pod := next.waits; pod != nil && dr.evictErr == nil {
-			return fmt.Sprintf("pod %s/%s is the last Ready pod of its workload, and no successor became Ready within %s", pod.Namespace, pod.Name, deadline)
-		}
-		return fmt.Sprintf("%d pods did not leave within %s, among them %s/%s: a PodDisruptionBudget or a finalizer holds them",
-			len(dr.pods), deadline, dr.pods[0].Namespace, dr.pods[0].Name)
+	switch deadline := s.config.DrainDeadline.Duration; {
+	case !s.workloads.stalled(dr):
+		return ""
+	case dr.placeless != "":
+		return dr.placeless
+	case errors.Is(dr.evictErr, ErrWebhook):
+		return dr.evictErr.Error()
+	case next.waits != nil && dr.evictErr == nil:
+		return fmt.Sprintf("pod %s is the last Ready pod of its workload, and no successor became Ready within %s", nameOf(next.waits),
+			s.now.Sub(dr.advancedAt).Truncate(deadline))
+	case next.held != nil && dr.evictErr == nil:
+		return fmt.Sprintf("the workload of pod %s has had too few available pods for %s", nameOf(next.held), deadline)
+	default:
+		return fmt.Sprintf("%d pods did not leave within %s, among them %s: a PodDisruptionBudget or a finalizer holds them",
+			len(dr.pods), deadline, nameOf(dr.pods[0]))
 	}
-	return ""
 }
 
 // evict evicts or releases the pods whose turn it is. With the brake WholeNode, a dry run has to allow the evictions of all pods first.
 // Otherwise pods would be evicted although the PodDisruptionBudget of another pod blocks the drain.
 func (s *step) evict(dr *drain, next turn) {
-	if next.waits != nil {
+	if next.waits != nil || next.held != nil {
 		s.reached(s.now.Add(s.config.EvictionRetry.Duration)) // Step is not called when a pod on another node becomes Ready
 	}
-	untried := func(pod *corev1.Pod) bool { return !slices.ContainsFunc(dr.allowed, same(pod)) }
+	untried := func(pod *corev1.Pod) bool { return !dr.hooked(pod) && !slices.ContainsFunc(dr.allowed, same(pod)) }
 	// After a success, only the same request has to wait: a pod whose successor is Ready does not.
 	repeats := dr.evictErr != nil || len(next.release) > 0 ||
 		slices.ContainsFunc(next.evict, func(pod *corev1.Pod) bool { return s.leaving.has(pod, s.now) })
 	switch {
-	case len(next.evict)+len(next.release) == 0 || repeats && !s.reached(dr.evictAt):
+	case len(next.evict)+len(next.release) == 0 || repeats && !s.reached(dr.evictAt) || !s.reached(dr.placeAt):
 		dr.allowed = nil
 	case !dr.instruction.Obeys(removal.WholeNode):
 		s.act(dr, Action{Verb: EvictEach, Pods: next.evict})
 	case slices.ContainsFunc(slices.Concat(next.evict, next.release), untried):
-		s.act(dr, Action{Verb: DryRun, Pods: dr.running()})
+		s.act(dr, Action{Verb: DryRun, Pods: slices.DeleteFunc(dr.running(), dr.hooked)})
 	case len(next.release) > 0:
 		s.act(dr, Action{Verb: Release, Pods: next.release})
 	default:
-		s.act(dr, Action{Verb: EvictAll, Pods: next.evict, Witnesses: next.witnesses})
+		s.evictPlaced(dr, next)
 	}
+}
+
+// evictPlaced evicts the pods of a turn that have a place. One that a webhook holds goes first and alone, as it may never leave.
+func (s *step) evictPlaced(dr *drain, next turn) {
+	pods := next.evict
+	if i := slices.IndexFunc(pods, dr.hooked); i >= 0 {
+		pods = pods[i : i+1]
+	}
+	if dr.instruction.Obeys(removal.Rollout) {
+		if s.places == nil {
+			if !s.reached(s.nextPlaces) {
+				return
+			}
+			s.places = newPlaces(s)
+			s.nextPlaces = s.now.Add(s.places.pause())
+		}
+		pods, dr.placeless = s.places.admit(dr.node.Name, pods)
+	}
+	if len(pods) > 0 {
+		s.act(dr, Action{Verb: EvictAll, Pods: pods, Witnesses: next.witnesses})
+		return
+	}
+	pause := s.config.EvictionRetry.Duration
+	if dr.placeless == "" { // other pods are about to be bound
+		pause = min(pause, replacedAfter)
+	}
+	dr.allowed = nil
+	dr.placeAt = s.now.Add(pause)
+	s.reached(dr.placeAt)
 }
 
 // confirm checks that a node is empty, after it was cordoned for SettleTime: until then a scheduler may still bind a pod to it. Pods that
@@ -176,6 +243,10 @@ func (s *step) confirm(dr *drain) {
 	since := dr.startedAt
 	if added := reclaimTaint(dr.node).TimeAdded; added != nil && added.After(since) {
 		since = added.Time
+	}
+	if s.workloads.detaching(dr) {
+		s.reached(s.now.Add(s.config.EvictionRetry.Duration))
+		return
 	}
 	if s.reached(since.Add(s.config.SettleTime.Duration)) && s.reached(dr.retryAt) && !s.unchecked {
 		s.act(dr, Action{Verb: Confirm})
@@ -221,8 +292,12 @@ func (s *step) finish(a *Action) {
 	case Restore, Discard:
 		s.restorer.finish(a, s.now.Add(s.config.EvictionRetry.Duration))
 		return
+	case Close, Reopen:
+		s.closer.finish(a, s.now.Add(s.config.EvictionRetry.Duration))
+		return
 	case EvictAll, EvictEach:
 		s.leaving.end(a.Pods, s.now)
+		s.remember(a.Pods, a.Err == nil)
 	}
 	dr := a.drain
 	if s.drains[a.Node.Name] != dr {
@@ -237,7 +312,18 @@ func (s *step) finish(a *Action) {
 		return
 	}
 	dr.busy = false
+	var ofPod PodError
 	switch {
+	case a.Verb != EvictAll && a.Verb != EvictEach && errors.As(a.Err, &ofPod):
+		if dr.podErrs == nil {
+			dr.podErrs = map[types.UID]error{}
+		}
+		dr.podErrs[ofPod.Pod] = errors.Join(dr.podErrs[ofPod.Pod], ofPod)
+	case a.Verb == Exclude && a.Err == nil:
+		dr.exclusions = maxExclusions
+	case a.Verb == Exclude:
+		dr.exclusions++
+		dr.retryAt = s.now.Add(pause)
 	case a.Verb == Confirm && a.Err != nil:
 		dr.retryAt = s.now.Add(pause)
 	case a.Verb == Confirm:

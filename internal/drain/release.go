@@ -15,11 +15,11 @@ import (
 // MarkReleased takes a pod out of its ReplicaSet, which then creates a successor. The ReplicaSet ignores pods with another controller, so
 // no label has to change, and Services still select the pod. The ReplicaSet stays an owner, for MarkRestored.
 //
-// The new controller is the Deployment, which keeps the numbers of a PodDisruptionBudget right, and takes the pod with it when it is
-// deleted. Without a Deployment it is the node. setOwner is the controller of the ReplicaSet; nil if it has none.
+// The new controller is the Deployment or Rollout, which keeps the numbers of a PodDisruptionBudget right, and takes the pod with it when it is
+// deleted. Without one it is the node. setOwner is the controller of the ReplicaSet; nil if it has none.
 func MarkReleased(pod *corev1.Pod, setOwner *metav1.OwnerReference, node *corev1.Node) {
 	holder := metav1.OwnerReference{APIVersion: "v1", Kind: "Node", Name: node.Name, UID: node.UID, Controller: ptr.To(true)}
-	if setOwner != nil && setOwner.Kind == "Deployment" {
+	if setOwner != nil && (setOwner.Kind == "Deployment" || setOwner.Kind == "Rollout") {
 		holder.APIVersion, holder.Kind, holder.Name, holder.UID = setOwner.APIVersion, setOwner.Kind, setOwner.Name, setOwner.UID
 	}
 	set := metav1.GetControllerOfNoCopy(pod)
@@ -53,7 +53,7 @@ func Released(pod *corev1.Pod) bool { return pod.Annotations[fleetv1alpha1.Annot
 
 // holds reports whether an owner is a controller that MarkReleased sets.
 func holds(o metav1.OwnerReference) bool {
-	return ptr.Deref(o.Controller, false) && (o.Kind == "Deployment" || o.Kind == "Node")
+	return ptr.Deref(o.Controller, false) && (o.Kind == "Deployment" || o.Kind == "Rollout" || o.Kind == "Node")
 }
 
 // restorer gives released pods back to their ReplicaSets. It goes by the pods and not by the drains, so that it also finds a pod whose
@@ -73,7 +73,9 @@ func (r *restorer) run(s *step) {
 	before := r.retryAt
 	r.retryAt = map[types.UID]time.Time{}
 	for _, pod := range sortedPods(s.view.Released()) {
-		if dr := s.drains[pod.Spec.NodeName]; terminating(pod) || r.busy[pod.UID] || dr != nil && dr.listed && !dr.unsucceeded(pod, s.now) {
+		dr := s.drains[pod.Spec.NodeName]
+		awaitsSuccessor := dr != nil && dr.listed && !dr.unsucceeded(pod, s.now) && !s.workloads.scaledToZero(pod)
+		if terminating(pod) || r.busy[pod.UID] || awaitsSuccessor {
 			continue
 		}
 		// If a pod is restored while it is evicted, its ReplicaSet may delete the successor, too.

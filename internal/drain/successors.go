@@ -1,6 +1,7 @@
 package drain
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -8,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/eviction"
@@ -54,7 +56,7 @@ func (l leaving) has(pod *corev1.Pod, now time.Time) bool {
 	return l.running[pod.UID] || now.Before(l.until[pod.UID])
 }
 
-// turn is what the brake Successor allows a drain to do at one moment.
+// turn is what the brakes Successor and Rollout allow a drain to do at one moment.
 type turn struct {
 	// evict may be evicted together, as long as the pods in witnesses are Ready.
 	evict, witnesses []*corev1.Pod
@@ -62,6 +64,8 @@ type turn struct {
 	release []*corev1.Pod
 	// waits is one of the pods that wait for a successor; nil if none does.
 	waits *corev1.Pod
+	// held is one of those that their workload cannot spare yet; nil if there is none.
+	held *corev1.Pod
 	// refusal is why the drain has to be given up.
 	refusal string
 }
@@ -73,25 +77,35 @@ type workloads struct {
 	pods    map[eviction.Workload][]*corev1.Pod
 }
 
+func (w *workloads) podsOf(workload eviction.Workload) []*corev1.Pod {
+	if _, read := w.pods[workload]; !read {
+		w.pods[workload] = evictablePods(w.s.view.PodsOf(workload))
+	}
+	return w.pods[workload]
+}
+
 // siblings returns the other pods of the workload, also terminating ones. It leaves out those that can run only on the pod's node.
 func (w *workloads) siblings(pod *corev1.Pod, terms *eviction.Pod) []*corev1.Pod {
-	pods, read := w.pods[terms.Workload]
-	if !read {
-		pods = evictablePods(w.s.view.PodsOf(terms.Workload))
-		w.pods[terms.Workload] = pods
-	}
+	pods := w.podsOf(terms.Workload)
 	return slices.DeleteFunc(slices.Clone(pods), func(other *corev1.Pod) bool { return other.UID == pod.UID || terms.TiedTo(other, w.cluster) })
 }
 
-// stays applies the brake Stay to the pods of a node, and returns why one of them has to stay. started: the node is cordoned. Then
+// stays applies the brake Stay, or SparesJobs, to the pods of a node, and returns why one of them has to stay. started: the node is cordoned. Then
 // a last Ready pod is left to turnOf, as another drain may just have evicted its sibling.
-func (w *workloads) stays(pods []*corev1.Pod, started bool) string {
+func (w *workloads) stays(i *Instruction, pods []*corev1.Pod, started bool) string {
 	for _, pod := range pods {
 		terms := eviction.Of(pod)
 		if terminating(pod) || terms.Protection != "" { // the brake Protection has the second
 			continue
 		}
-		last := !started && terms.Serves() && terms.NoSuccessor(w.cluster) != "" && !slices.ContainsFunc(w.siblings(pod, &terms), w.dependable)
+		if !started && i.Obeys(removal.Rollout) && terms.Serves() && w.degraded(pod, terms.Workload) {
+			return fmt.Sprintf("the workload of pod %s has too few available pods", nameOf(pod))
+		}
+		if applies := i.Obeys(removal.Stay) || i.SparesJobs && terms.MustComplete(w.cluster); !applies {
+			continue
+		}
+		recovers := started || !w.s.history[terms.Workload].evictedAt.IsZero()
+		last := !recovers && terms.Serves() && terms.NoSuccessor(w.cluster) != "" && !slices.ContainsFunc(w.siblings(pod, &terms), w.dependable)
 		if why := terms.Stays(w.cluster, last); why != "" {
 			return fmt.Sprintf("pod %s/%s %s", pod.Namespace, pod.Name, why)
 		}
@@ -99,7 +113,7 @@ func (w *workloads) stays(pods []*corev1.Pod, started bool) string {
 	return ""
 }
 
-// turnOf applies the brake Successor to a drain that is evicting. While a pod waits for a successor, only its siblings are evicted: if the
+// turnOf applies the brakes Successor and Rollout to a drain that is evicting. While a pod waits for a successor, only its siblings are evicted: if the
 // successor never comes, the other pods would have moved for nothing.
 func (w *workloads) turnOf(dr *drain) (t turn) {
 	pods, before := dr.running(), dr.aloneSince
@@ -108,6 +122,7 @@ func (w *workloads) turnOf(dr *drain) (t turn) {
 		return turn{evict: pods}
 	}
 	going, waiting, followsOthers := map[types.UID]bool{}, map[eviction.Workload]bool{}, false
+	spare := allowance{w, dr, map[eviction.Workload]int{}}
 	for _, pod := range pods {
 		terms := eviction.Of(pod)
 		if !terms.Serves() {
@@ -116,13 +131,19 @@ func (w *workloads) turnOf(dr *drain) (t turn) {
 		}
 		siblings := w.siblings(pod, &terms)
 		if witness := w.witness(siblings, going); witness != nil {
+			if !spare.take(pod, terms.Workload) {
+				t.held = pod
+				continue
+			}
 			going[pod.UID] = true
 			if !slices.Contains(t.witnesses, witness) {
 				t.witnesses = append(t.witnesses, witness)
 			}
 			continue
 		}
-		if going[pod.UID] = w.last(dr, pod, siblings, before, &t); !going[pod.UID] {
+		tied := len(siblings) < len(w.podsOf(terms.Workload))-1 // pods that share a volume can only move together
+		going[pod.UID] = w.last(dr, pod, siblings, before, &t) && (tied || spare.take(pod, terms.Workload))
+		if !going[pod.UID] {
 			t.waits, waiting[terms.Workload] = pod, true
 			followsOthers = followsOthers || hasPodAffinity(pod) // its successor may need them on their new nodes
 		}
@@ -172,12 +193,15 @@ func (w *workloads) last(dr *drain, pod *corev1.Pod, siblings []*corev1.Pod, bef
 		return w.s.reached(since.Add(period))
 	}
 	why := terms.NoSuccessor(w.cluster)
+	if errors.Is(dr.podErrs[pod.UID], ErrNoSurge) {
+		why = ErrNoSurge.Error()
+	}
 	_, tried := before[pod.UID]
 	switch {
 	case Released(pod) && hasHardDomainSpread(pod) && len(living) == 1 && Unschedulable(living[0]):
 		// A slow launch looks the same, so the successor gets all the time that the drain has.
 		deadline := w.s.config.DrainDeadline.Duration
-		if !w.s.reached(dr.startedAt.Add(deadline-min(leavesWithin, deadline/4))) || !w.s.reached(living[0].CreationTimestamp.Add(boundWithin)) {
+		if !w.s.reached(dr.advancedAt.Add(deadline-min(leavesWithin, deadline/4))) || !w.s.reached(living[0].CreationTimestamp.Add(boundWithin)) {
 			return false
 		}
 		why = "its spread constraint leaves no node for a second pod"
@@ -186,7 +210,7 @@ func (w *workloads) last(dr *drain, pod *corev1.Pod, siblings []*corev1.Pod, bef
 		if len(siblings) > 0 || !aloneFor(createdWithin) {
 			return false
 		}
-	case len(living) > 0:
+	case len(living) > 0 || w.scaledToZero(pod):
 		return false
 	case !Released(pod) && !tried:
 		t.release = append(t.release, pod)
@@ -203,6 +227,10 @@ func (w *workloads) last(dr *drain, pod *corev1.Pod, siblings []*corev1.Pod, bef
 		t.refusal = fmt.Sprintf("pod %s/%s is the last Ready pod of its workload, and no successor can start first: %s", pod.Namespace, pod.Name, why)
 	}
 	return t.refusal == ""
+}
+
+func (w *workloads) scaledToZero(pod *corev1.Pod) bool {
+	return ptr.Deref(w.cluster.RolloutOf(eviction.WorkloadOf(pod)).Replicas, 1) == 0
 }
 
 func same(pod *corev1.Pod) func(*corev1.Pod) bool {

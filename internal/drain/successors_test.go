@@ -131,6 +131,7 @@ func TestAPodOnAFailingOrEndingNodeDoesNotTakeOver(t *testing.T) {
 				harm(w)
 				w.send(reclaim("r", surplus, 1, "a"))
 				w.wait(10 * time.Second)
+				delete(w.pods, "b1")
 				w.add(member("x1", kind, "web").Node("x"))
 				w.wait(5 * time.Second)
 			}
@@ -190,6 +191,12 @@ func TestAnOnlyReplicaIsReleased(t *testing.T) {
 		{"and restored if its successor never becomes Ready", func(w *world) {
 			releasing(w, replaced)
 			w.add(replica("new").Node("x"))
+			w.wait(61 * time.Minute)
+		}, `1h0m0s uncordon a; 1h0m0s Kept a: pod ns/a1 is the last Ready pod of its workload, and no successor became Ready within 1h0m0s;
+			1h0m0s restore a a1`},
+		{"and restored sooner if its successor gets no node", func(w *world) {
+			releasing(w, replaced)
+			w.add(replica("new"))
 			w.wait(16 * time.Minute)
 		}, `15m0s uncordon a; 15m0s Kept a: pod ns/a1 is the last Ready pod of its workload, and no successor became Ready within 15m0s;
 			15m0s restore a a1`},
@@ -304,6 +311,7 @@ func TestPodsThatStayUnlessTheNodeHasToGo(t *testing.T) {
 
 func TestAnEvictionNamesThePodsThatItReliesOn(t *testing.T) {
 	w := newWorld(t)
+	withBudget(w)
 	serving(w, ready(replica("a1")), ready(replica("a2")))
 	w.add(ready(replica("x1")).Node("x"))
 	w.slow["evict a"] = true

@@ -24,7 +24,7 @@ var start = time.Date(2026, 4, 14, 12, 0, 0, 0, time.UTC)
 
 var verbs = map[drain.Verb]string{drain.Cordon: "cordon", drain.Uncordon: "uncordon", drain.DryRun: "try", drain.EvictAll: "evict",
 	drain.EvictEach: "evict-each", drain.Confirm: "confirm", drain.Release: "release", drain.Restore: "restore",
-	drain.Discard: "discard"}
+	drain.Discard: "discard", drain.Exclude: "exclude", drain.Close: "close", drain.Reopen: "reopen"}
 
 // world is a cluster without controllers around a Drainer. It calls Step only after the events that Step lists, and lists objects in random
 // order. A machine has the name of its node.
@@ -48,6 +48,10 @@ type world struct {
 	lingers bool
 	// lags: evicted pods stay as they are.
 	lags bool
+	// attached has the volumes of each node.
+	attached map[string][]string
+	// notesExclusions: lines has the action Exclude, which is part of every drain.
+	notesExclusions bool
 
 	// lines has the actions, and the reports that are news.
 	lines    []string
@@ -113,7 +117,9 @@ func (w *world) step(results ...*drain.Action) {
 			for _, pod := range a.Pods {
 				line += " " + pod.Name
 			}
-			w.note(line)
+			if a.Verb != drain.Exclude || w.notesExclusions {
+				w.note(line)
+			}
 			if w.slow[keyOf(a)] {
 				w.running = append(w.running, a)
 			} else {
@@ -141,7 +147,11 @@ func (w *world) carryOut(a *drain.Action) *drain.Action {
 	switch a.Verb {
 	case drain.Cordon:
 		drain.MarkCordoned(node, a.Instruction.ID, w.now)
-	case drain.Uncordon:
+	case drain.Exclude:
+		drain.MarkExcluded(node)
+	case drain.Close:
+		drain.MarkClosed(node)
+	case drain.Uncordon, drain.Reopen:
 		drain.MarkUncordoned(node)
 	case drain.Release:
 		for _, pod := range a.Pods {
@@ -219,3 +229,9 @@ func (w *world) Released() []*corev1.Pod {
 func (w *world) PodsOf(workload eviction.Workload) []*corev1.Pod {
 	return slices.DeleteFunc(slices.Collect(maps.Values(w.pods)), func(pod *corev1.Pod) bool { return eviction.WorkloadOf(pod) != workload })
 }
+
+func (w *world) Closed() []*corev1.Node {
+	return slices.DeleteFunc(slices.Collect(maps.Values(w.nodes)), func(node *corev1.Node) bool { return !drain.Closed(node) })
+}
+
+func (w *world) Attached(node string) []string { return w.attached[node] }

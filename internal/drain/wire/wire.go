@@ -19,7 +19,7 @@ import (
 
 // FeedFromProto returns what a message says about drains. problems are the errors of the parts that it leaves out.
 func FeedFromProto(msg *fleetpb.FeedState) (feed drain.Feed, problems []error) {
-	feed = drain.Feed{Upcoming: map[string]bool{}, Terminating: map[string]bool{}}
+	feed = drain.Feed{Upcoming: map[string]bool{}, Terminating: map[string]bool{}, Closed: slices.Sorted(slices.Values(msg.GetClosed()))}
 	for _, m := range msg.GetMachines() {
 		feed.Upcoming[m.GetId()] = true
 	}
@@ -49,6 +49,7 @@ func FeedFromProto(msg *fleetpb.FeedState) (feed drain.Feed, problems []error) {
 		feed.Instructions = append(feed.Instructions, &drain.Instruction{
 			ID: r.GetId(), Candidates: slices.Compact(slices.Sorted(slices.Values(r.GetCandidates()))), Count: int(max(r.GetCount(), 0)),
 			Removal: actual, Stated: actual == stated, Reason: r.GetReason(), Saving: saving, Below: r.Below, Targets: targets,
+			SparesJobs: r.GetSparesJobs(),
 		})
 	}
 	slices.SortFunc(feed.Instructions, func(a, b *drain.Instruction) int { return cmp.Compare(a.ID, b.ID) })

@@ -1,0 +1,202 @@
+package drain
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/drover-sh/drover/capacity"
+)
+
+// places decides which pods may be evicted now, during one step. A pod needs a place whatever nodes the scheduler chooses for the other
+// pods that are on their way. So where room is scarce, pods leave one after the other, the largest first.
+type places struct {
+	pass *pass
+	sim  *simulation
+	// underway are the pods that are pending, or evicted and not replaced yet.
+	underway []*mover
+	// admitted has the names of those that are evicted.
+	admitted sets.Set[string]
+}
+
+// mover is a number of equal pods that need a place.
+type mover struct {
+	Resident
+	pods int64
+	// hosts would take one. slots is how many they take in all, and lost how many of these the other movers may use up.
+	hosts       map[*simulatedHost]bool
+	slots, lost int64
+	// why it has no slot.
+	why string
+}
+
+func newPlaces(s *step) *places {
+	p := &places{pass: newPass(s), admitted: sets.New[string]()}
+	p.sim = newSimulation(p.pass.cluster.Hosts(), nil)
+	for _, pod := range p.pass.cluster.Pending {
+		p.add(p.moverOf(nil, pod, wait{}))
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.drains)) {
+		dr, from := s.drains[name], p.sim.byName[name]
+		if from == nil || dr.phase != evicting {
+			continue
+		}
+		from.widths = dr.widths
+		for _, pod := range dr.pods {
+			evicted := terminating(pod) || s.leaving.running[pod.UID] || dr.evictErr == nil && s.leaving.has(pod, s.now)
+			if evicted && needsPlace(pod, s.now) && !Released(pod) && capacity.IsReady(dr.node) {
+				p.add(p.moverOf(from, p.pass.describe(pod, p.pass.fit(), s.now), wait{}))
+				p.admitted.Insert(nameOf(pod))
+			}
+		}
+	}
+	return p
+}
+
+// pause returns how long drains wait for the next places. Building them reads all pods, so in a large cluster several drains share them.
+func (p *places) pause() time.Duration {
+	const podsPerSecond = 10_000
+	pods := 0
+	for _, h := range p.sim.order {
+		pods += len(h.pods)
+	}
+	return time.Duration(pods/podsPerSecond) * time.Second
+}
+
+// admit returns those of a node's pods that may leave now, and why another one has no place.
+func (p *places) admit(node string, pods []*corev1.Pod) (admitted []*corev1.Pod, why string) {
+	from := p.sim.byName[node]
+	if from == nil {
+		return nil, ""
+	}
+	asked := sets.New[string]()
+	for _, pod := range pods {
+		asked.Insert(nameOf(pod))
+		if Released(pod) { // its successor has the place
+			p.admitted.Insert(nameOf(pod))
+		}
+	}
+	placeless := p.place(from, asked, wait{})
+	waitsInVain := func(pod Resident) bool { return p.moverOf(from, pod, wait{forOwn: true}).slots == 0 }
+	if len(placeless) == len(from.pods) && !slices.ContainsFunc(from.pods, waitsInVain) { // then nothing else keeps the node
+		placeless = p.place(from, asked, wait{forOwn: true})
+	}
+	return slices.DeleteFunc(slices.Clone(pods), func(pod *corev1.Pod) bool { return !p.admitted.Has(nameOf(pod)) }), cmp.Or(placeless...)
+}
+
+// place adds pods of a host to admitted. It returns a reason for each one that fits nowhere.
+func (p *places) place(from *simulatedHost, names sets.Set[string], w wait) (placeless []string) {
+	for _, pod := range largestFirst(from.pods) {
+		if !names.Has(pod.Name) || p.admitted.Has(pod.Name) {
+			continue
+		}
+		switch m := p.moverOf(from, pod, w); {
+		case m.slots == 0:
+			placeless = append(placeless, fmt.Sprintf("pod %s fits on no other node: %s", pod.Name, m.why))
+		case p.allows(m):
+			p.add(m)
+			p.admitted.Insert(pod.Name)
+		}
+	}
+	return placeless
+}
+
+// moverOf returns the mover of equal pods, or a new one without pods.
+func (p *places) moverOf(from *simulatedHost, pod Resident, w wait) *mover {
+	next := pod.successor()
+	if i := slices.IndexFunc(p.underway, func(m *mover) bool { return m.alike(next) }); i >= 0 {
+		return p.underway[i]
+	}
+	if from != nil && slices.ContainsFunc(from.pods, func(r Resident) bool { return r.Name == pod.Name }) {
+		from.node.Release(&pod.Pod, 1)
+		defer from.node.Take(&pod.Pod, 1)
+	}
+	m := &mover{Resident: next, hosts: map[*simulatedHost]bool{}}
+	rules, refusals := newSpreadCheck(p.sim, from, next, w), map[string]int{}
+	for _, h := range p.sim.order {
+		refusal := h.refuses(from, next)
+		if refusal == "" {
+			refusal = cmp.Or(h.lacksPartner(next), rules.forbids(h))
+		}
+		if refusal == "" && rules.width.risks(h) && from.savesCost() { // a replacement cannot wait for all other nodes to be full
+			return &mover{Resident: next, why: "the scheduler may choose " + h.Name + ", which narrows its spread"}
+		}
+		refusal = cmp.Or(refusal, rules.width.refuses(h), rules.width.avoids(h))
+		if refusal == "" {
+			slots, _ := h.node.Fits(&next.Pod)
+			m.hosts[h] = true
+			m.slots += int64(slots)
+		} else if h != from {
+			refusals[refusal]++
+		}
+	}
+	m.why = countedText(refusals)
+	return m
+}
+
+// alike reports whether a pod has the same places.
+func (m *mover) alike(pod Resident) bool {
+	return m.ProfileID == pod.ProfileID && m.workload == pod.workload && m.Pending == pod.Pending && (pod.Pending || !pod.Zonal && pod.Group == nil)
+}
+
+// allows reports whether one more pod of m finds a place, and leaves one to each evicted pod. The scheduler has the pending ones first.
+func (p *places) allows(m *mover) bool {
+	lost := int64(0)
+	for _, other := range p.underway {
+		if other.slots == 0 {
+			continue
+		}
+		if other.workload == m.workload && m.wish().Nodes {
+			return false // its places depend on where that one goes
+		}
+		if other == m {
+			continue
+		}
+		lost += other.pods * other.displaces(m)
+		if n := m.displaces(other); n > 0 && !other.Pending && other.pods+other.lost+n > other.slots {
+			return false
+		}
+	}
+	return m.pods+lost < m.slots
+}
+
+// add counts one more pod of m.
+func (p *places) add(m *mover) {
+	for _, other := range p.underway {
+		if other == m || other.Pending && m.Pending {
+			continue
+		}
+		other.lost += m.displaces(other)
+		if m.pods == 0 {
+			m.lost += other.pods * other.displaces(m)
+		}
+	}
+	if m.pods == 0 {
+		p.underway = append(p.underway, m)
+	}
+	m.pods++
+}
+
+// displaces returns how many slots of another mover one pod may use up.
+func (m *mover) displaces(other *mover) (slots int64) {
+	for h := range m.hosts {
+		if other.hosts[h] {
+			slots = 1
+			break
+		}
+	}
+	if slots == 0 {
+		return 0
+	}
+	for name, amount := range other.Resources {
+		if amount > 0 {
+			slots = max(slots, (m.Resources[name]-1)/amount+1)
+		}
+	}
+	return min(slots, other.slots)
+}

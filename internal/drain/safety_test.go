@@ -1,0 +1,150 @@
+package drain_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/drover-sh/drover/internal/harness/builders"
+)
+
+func withBudget(w *world) {
+	w.cluster.Budgets = func(string) []*policyv1.PodDisruptionBudget {
+		return []*policyv1.PodDisruptionBudget{{Spec: policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{}}}}
+	}
+}
+
+// withDeployment gives the world the Deployment web, with so many Ready pods on node a.
+func withDeployment(w *world, replicas int32) *appsv1.Deployment {
+	d := &appsv1.Deployment{Spec: appsv1.DeploymentSpec{Replicas: &replicas}}
+	w.cluster.Deployment = func(string, string) *appsv1.Deployment { return d }
+	w.node("a", 16)
+	w.node("x", 16)
+	for i := range replicas {
+		w.add(deployed(fmt.Sprint("a", i)).Node("a"))
+	}
+	return d
+}
+
+func deployed(name string) *builders.PodBuilder {
+	return member(name, "ReplicaSet", "web-1").Label(appsv1.DefaultDeploymentUniqueLabelKey, "1")
+}
+
+func TestADrainIsAsCarefulAsARollout(t *testing.T) {
+	rolling := func(most intstr.IntOrString) func(*world, *appsv1.Deployment) {
+		return func(_ *world, d *appsv1.Deployment) {
+			d.Spec.Strategy.RollingUpdate = &appsv1.RollingUpdateDeployment{MaxUnavailable: &most}
+		}
+	}
+	for name, test := range map[string]struct {
+		change  func(*world, *appsv1.Deployment)
+		evicted int
+	}{
+		"a quarter by default":       {func(*world, *appsv1.Deployment) {}, 2},
+		"maxUnavailable":             {rolling(intstr.FromString("50%")), 4},
+		"at least one":               {rolling(intstr.FromInt32(0)), 1},
+		"missing pods count":         {func(_ *world, d *appsv1.Deployment) { *d.Spec.Replicas = 10 }, 0},
+		"also if the cache lags":     {func(w *world, _ *appsv1.Deployment) { w.lags = true }, 2},
+		"a budget decides by itself": {func(w *world, _ *appsv1.Deployment) { withBudget(w) }, 7},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			test.change(w, withDeployment(w, 8))
+			w.send(reclaim("r", surplus, 1, "a"))
+			w.wait(20 * time.Second)
+			evicted := sets.New[string]()
+			for _, line := range w.lines {
+				if _, pods, found := strings.Cut(line, " evict a "); found {
+					evicted.Insert(strings.Fields(pods)...)
+				}
+			}
+			if evicted.Len() != test.evicted {
+				t.Errorf("%d pods are evicted, want %d:\n%s", evicted.Len(), test.evicted, strings.Join(w.lines, "\n"))
+			}
+		})
+	}
+}
+
+func TestAnEvictedPodHasAPlace(t *testing.T) {
+	check(t, []rule{
+		{"for the requests of its template, after it was shrunk", func(w *world) {
+			d := withDeployment(w, 2)
+			d.Spec.Template.Spec = builders.Pod("ns", "next").Requests("cpu", "17").Obj().Spec
+			w.pods["a0"].Generation = 2
+			w.send(reclaim("r", surplus, 1, "a"))
+		}, "0s Kept a: pod ns/a0 fits on no other node: 1 have too little free cpu"},
+		{"at the moment of its eviction", func(w *world) {
+			withDeployment(w, 2)
+			w.send(reclaim("r", surplus, 1, "a"))
+			w.add(deployed("x0").Node("x"))
+			w.nodes["x"].Spec.Unschedulable = true
+			w.wait(15 * time.Minute)
+			w.lines = slices.DeleteFunc(w.lines, func(line string) bool { return strings.Contains(line, " try ") })
+		}, "0s cordon a a0; 0s Draining a; 0s evict a a0; 15m0s uncordon a; 15m0s Kept a: pod ns/a1 fits on no other node: 1 are closed to pods"},
+	})
+}
+
+func TestTheEndOfADrain(t *testing.T) {
+	attached := func(w *world) {
+		w.node("a", 1)
+		w.notesExclusions, w.attached = true, map[string][]string{"a": {"data"}}
+		w.send(reclaim("r", surplus, 1, "a"))
+		w.wait(time.Minute)
+	}
+	check(t, []rule{
+		{"waits for the volumes, outside of the load balancers", func(w *world) {
+			attached(w)
+			w.attached = nil
+			w.wait(time.Minute)
+		}, "0s cordon a; 0s Draining a; 0s exclude a; 1m5s confirm a; 1m5s Drained a"},
+		{"but not for ever", func(w *world) {
+			attached(w)
+			w.skip()
+			w.wait(time.Hour)
+		}, "6m0s confirm a; 6m0s Drained a"},
+		{"waits for a grace period that is longer than the deadline", func(w *world) {
+			w.lingers = true
+			draining(w, surplus)
+			w.pods["a1"].DeletionTimestamp = &metav1.Time{Time: w.now.Add(time.Hour)}
+			w.skip()
+			w.wait(76 * time.Minute)
+		}, "1h15m0s uncordon a; 1h15m0s Kept a: 1 pods did not leave..."},
+	})
+}
+
+func TestAReplacementWithoutADeadlineSparesJobs(t *testing.T) {
+	check(t, []rule{{"the node is kept", func(w *world) {
+		serving(w, member("a1", "Job", "train"))
+		i := reclaim("r", replaced, 1, "a")
+		i.SparesJobs = true
+		w.send(i)
+	}, "0s Kept a: pod ns/a1 runs to completion..."}})
+}
+
+func TestAReleasedPodIsRestoredAtOnceIfItsDeploymentIsScaledToZero(t *testing.T) {
+	check(t, []rule{{"without a second release", func(w *world) {
+		d := withDeployment(w, 1)
+		w.send(reclaim("r", surplus, 1, "a"))
+		w.skip()
+		*d.Spec.Replicas = 0
+		w.wait(20 * time.Second)
+	}, "5s restore a a0"}})
+}
+
+func TestANodeIsNotCordonedForAWorkloadThatCannotSpareAPod(t *testing.T) {
+	check(t, []rule{{"one of three has not been Ready for an hour", func(w *world) {
+		*withDeployment(w, 2).Spec.Replicas = 3
+		w.add(deployed("x0").Node("x"))
+		w.pods["x0"].Status.Conditions = nil
+		w.wait(time.Hour)
+		w.send(reclaim("r", replaced, 1, "a"))
+	}, "1h0m0s Kept a: the workload of pod ns/a0 has too few available pods"}})
+}
