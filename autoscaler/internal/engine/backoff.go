@@ -146,6 +146,17 @@ func (s backoffs) closed(now time.Time) map[string][]string {
 	return out
 }
 
+// byZone counts the pools in which launches have failed lately.
+func (s backoffs) byZone() (pools map[string]int) {
+	for at := range s.of {
+		if o := s.offering(at.offering); o != nil {
+			zone := zoneIn(&o.Offering, domainOf(&o.Offering, at.domain))
+			put(&pools, zone, pools[zone]+1)
+		}
+	}
+	return pools
+}
+
 // avoidTime is how long a spot pool is avoided after an interruption.
 const avoidTime = 30 * time.Minute
 

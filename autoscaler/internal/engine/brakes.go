@@ -157,7 +157,7 @@ func (b *brakes) replacements(r removal.Removal) int32 {
 // maxReplacements returns how many machines may be replaced at a time, and how many are. The new machines may exist already, so a percentage
 // is that of the others.
 func (b *brakes) maxReplacements() (limit, replaced int) {
-	replaced = b.machines.count(func(m *machine) bool { return m.Replaced != "" && !m.inGracePeriod() })
+	replaced = b.machines.count(func(m *machine) bool { return m.replaced() && !m.inGracePeriod() })
 	// The configuration is validated, and an error would allow none.
 	limit, _ = intstr.GetScaledValueFromIntOrPercent(&b.policy.MaxReplacements, max(b.machines.count((*machine).up)-replaced, 1), true)
 	return limit, replaced

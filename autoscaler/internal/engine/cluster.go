@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"slices"
 	"time"
 
 	"github.com/drover-sh/drover/capacity"
@@ -10,6 +11,7 @@ import (
 // cluster is the engine's state of a cluster. Each part owns its state, and uses only the parts above it.
 type cluster struct {
 	*scope
+	sessions *sessions
 	demand   *demand
 	flapping *flapping
 	machines *machines
@@ -41,13 +43,14 @@ type cluster struct {
 func newCluster(all *shared, id string, now time.Time) *cluster {
 	s := &scope{shared: all, id: id, pending: pending{calls: map[string]bool{}}}
 	c := &cluster{scope: s, demand: &demand{scope: s, last: &RollUp{}, heardAt: now}, claims: claims{claimant: id}, attempts: &attempts{scope: s}}
+	c.sessions = &sessions{scope: s}
 	c.flapping = &flapping{scope: s, demand: c.demand, pools: map[pool]*flaps{}}
 	c.machines = &machines{scope: s, flapping: c.flapping, byID: map[string]*machine{}, backoffs: newBackoffs(s), late: lateness{},
-		corrections: &corrections{scope: s}}
+		corrections: &corrections{scope: s}, evidence: evidence{s, c.demand}, failing: failing{s, map[area]failure{}, map[area]time.Time{}}}
 	c.reservations = &reservations{scope: s, held: map[pool]int32{}, announced: map[*Reservation]map[pool]int32{}}
 	c.keeping = &keeping{scope: s, machines: c.machines, pools: map[pool]*keptPool{}}
 	c.setbacks = &setbacks{scope: s, demand: c.demand, machines: c.machines}
-	c.verdicts = &verdicts{scope: s, demand: c.demand, setbacks: c.setbacks, backoffs: c.machines.backoffs}
+	c.verdicts = &verdicts{scope: s, demand: c.demand, setbacks: c.setbacks, backoffs: c.machines.backoffs, failing: c.machines.failing}
 	c.launcher = launcher{s, c.demand, c.flapping, c.machines, c.keeping, c.setbacks, c.reservations}
 	c.reclaims = &reclaims{scope: s, demand: c.demand, machines: c.machines}
 	c.groups = &nodeGroups{scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims}
@@ -59,9 +62,24 @@ func newCluster(all *shared, id string, now time.Time) *cluster {
 	c.reviews = &reviews{scope: s, brakes: c.brakes, mergedAt: now}
 	c.outlook = &outlook{demand: c.demand, retiring: c.retiring, needs: map[string]course{}}
 	c.replacer = replacer{s, c.demand, c.machines, c.reclaims, c.brakes, &pendingDaemons{scope: s, demand: c.demand, machines: c.machines},
-		renewals{c.demand, c.machines, map[pool]gap{}}}
+		renewals{c.demand, c.machines, map[pool]gap{}}, &closing{scope: s, demand: c.demand, machines: c.machines}}
 	c.stays = &stays{scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes, surplus: c.surplus}
 	return c
+}
+
+// accept takes a roll-up, or returns why it is ignored.
+func (c *cluster) accept(now time.Time, r *RollUp) error {
+	if err := c.sessions.admit(now, r, c.demand.last, now.Sub(c.demand.heardAt) >= c.policy.SilentAfter); err != nil {
+		return err
+	}
+	c.demand.update(now, r)
+	// The report that a Node exists may arrive after a roll-up with its pods.
+	for _, m := range c.machines.sorted() {
+		if _, exists := r.Standing[m.ID]; exists {
+			c.machines.registered(now, m)
+		}
+	}
+	return nil
 }
 
 // awaitsHandover reports whether the cluster cannot be planned now. If so, it sets the time at which it is planned anyway.
@@ -81,7 +99,9 @@ func (c *cluster) awaitsHandover(now time.Time) bool {
 
 // begin applies the rules that depend only on time, and returns the input for the planner.
 func (c *cluster) begin(now time.Time) *plan.Cluster {
-	carryPlans(c.demand.takePlanned(), c.demand.last.Needs, c.machines)
+	planned := c.demand.takePlanned()
+	c.retiring.rememberSpreads(now, planned, c.demand.needs)
+	carryPlans(planned, c.demand.last.Needs, c.machines)
 	if c.demand.fallsSilent(now) {
 		c.replacer.cancel("the cluster is silent")
 	}
@@ -105,6 +125,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 		ShortSince: c.verdicts.shortSince, NodeCost: c.policy.NodeCostPerHour, PreferenceShare: c.policy.PreferenceShare}
 	in.Barred, in.Reserved = c.barred(), c.reservations.usable()
 	in.Avoided = c.machines.backoffs.avoided(now)
+	c.machines.failing.describe(now, in, c.machines.sorted(), c.machines.backoffs)
 	in.Allocatable, in.Labels = c.machines.corrections.forPlan(c.demand.last)
 	c.outlook.follow(now)
 	share := c.policy.shareOf(c.id)
@@ -113,21 +134,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 		in.Needs, in.Daemons, in.Standing = r.Needs, r.Daemons, c.demand.standing(now, c.machines)
 		in.IgnoresPlans, in.Correct, in.EvictionWeights = c.demand.ignoresPlans, c.demand.corrects(now), r.EvictionWeights
 	}
-	untried := untriedMachines(c.demand, c.machines)
-	for _, m := range c.machines.sorted() {
-		if state, isCapacity := plannerStates[m.State]; isCapacity && !m.leaving() && !c.lacksNode(now, m) {
-			settled, reused := m.State == Reclaiming, false
-			if m.State == Active {
-				settled, reused = c.demand.settling(now, m, untried[m])
-			}
-			in.Machines = append(in.Machines, plan.Machine{ID: m.ID, Offering: m.Offering, Domain: m.Domain, State: state, Labels: m.labels(),
-				Allocatable: c.machines.corrections.plannedSize(m), Taints: m.Taints, Cost: m.Cost, Allotment: m.Allotment, Settled: settled, Reused: reused, Trial: m.trial,
-				ReclaimRefused: m.State == Active && c.before(now, m.doNotMoveUntil)})
-			if m.State == Active {
-				c.outlook.describe(now, m, &in.Machines[len(in.Machines)-1])
-			}
-		}
-	}
+	c.describeMachines(now, in)
 	c.others.leaveOut(now, in)
 	c.replacer.daemons.describe(in)
 	c.reviews.describe(now, in, c.replacer.daemons.underway(now))
@@ -135,9 +142,32 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	return in
 }
 
+// describeMachines sets Machines and Replaced.
+func (c *cluster) describeMachines(now time.Time, in *plan.Cluster) {
+	untried, slowest := untriedMachines(c.demand, c.machines), slowestStarts(c.machines.sorted())
+	for _, m := range c.machines.sorted() {
+		if m.up() && m.cause == capacity.RemovalReplaced {
+			in.Replaced = append(in.Replaced, plan.Machine{ID: m.ID, Labels: m.labels()})
+		}
+		state, isCapacity := plannerStates[m.State]
+		if !isCapacity || m.leaving() || c.lacksNode(now, m) || c.machines.evidence.vanished(m) || c.machines.failing.overdue(now, m, slowest) {
+			continue
+		}
+		next := plan.Machine{ID: m.ID, Offering: m.Offering, Domain: m.Domain, State: state, Labels: m.labels(),
+			Allocatable: c.machines.corrections.plannedSize(m), Taints: m.Taints, Cost: m.Cost, Allotment: m.Allotment, Trial: m.trial,
+			Settled: m.State == Reclaiming, Unschedulable: c.machines.evidence.unschedulable(now, m)}
+		if m.State == Active {
+			next.Settled, next.Reused = c.demand.settling(now, m, untried[m])
+			next.ReclaimRefused = c.before(now, m.doNotMoveUntil) || c.machines.evidence.dead(now, m)
+			c.outlook.describe(now, m, &next)
+		}
+		in.Machines = append(in.Machines, next)
+	}
+}
+
 // lacksNode reports whether the cluster has had time to find the Node of an adopted machine, and has not. Pods must not wait for it.
 func (c *cluster) lacksNode(now time.Time, m *machine) bool {
-	return m.adopted() && c.demand.reported && !c.demand.silent && !c.before(now, m.LaunchedAt.Add(c.policy.RegistrationDeadline))
+	return m.adopted() && c.reportedFor(now, m.LaunchedAt, c.policy.RegistrationDeadline)
 }
 
 // plannerStates has the states in which a machine is capacity.
@@ -155,9 +185,11 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 	c.groups.restrict(now, p)
 	c.verdicts.set(now, p.Verdicts)
 	c.attempts.follow(now, p)
+	c.replacer.closing.update(now, p.Verdicts)
 	_, drains := c.others.lastDrain()
 	survey := p.NeedsStanding || c.reviews.needsSurvey || c.replacer.needsSurvey() || len(c.setbacks.stalls.last) > 0 || c.groups.needsSurvey ||
-		c.machines.handover.needsSurvey(now, c.scope) || drains
+		c.machines.handover.needsSurvey(now, c.scope) || drains || c.machines.evidence.missesNodes(now, c.machines.sorted()) ||
+		slices.ContainsFunc(in.Machines, func(m plan.Machine) bool { return m.Unschedulable })
 	if !c.policy.DryRun {
 		c.launcher.launch(now, offerings, in.Allocatable, p)
 		markPartial(c.demand, c.machines, p.Verdicts)

@@ -21,6 +21,21 @@ const MaxClusters = 100_000
 // Policy returns the current policy.
 func (e Control) Policy() Policy { return e.policy }
 
+// RequireLists makes each cluster wait for its first Survey before it is planned. The caller has to call TakeUnlisted.
+func (e Control) RequireLists() { e.listsFirst = true }
+
+// Unlistable records that the provider does not know a cluster. It is planned without a list, so that its verdicts get the error of the launch.
+func (e Control) Unlistable(now time.Time, id string) {
+	if c := e.clusters[id]; c != nil {
+		c.machines.handover.listed(now, now, c.scope)
+	}
+}
+
+// Accept is RollUp with the reason for a roll-up that is ignored. Its sender has to learn of an ErrOtherSender.
+func (e Control) Accept(now time.Time, r *RollUp) error {
+	return e.cluster(r.Cluster, now).accept(now, r)
+}
+
 // Planner returns the engine's planner.
 func (e Control) Planner() Planner { return e.plan }
 
@@ -97,6 +112,7 @@ func (e Control) Repeat(now time.Time, call Call) {
 	for _, r := range call.Requests {
 		if c, m := e.find(r.Ref); m != nil {
 			c.pending.notBefore = now.Add(storeRetry)
+			m.delay(now)
 			c.machines.call(m)
 		}
 	}

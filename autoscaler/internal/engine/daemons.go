@@ -11,9 +11,6 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
-// noRoomReason is machine.Replaced for a machine on which the pod of a DaemonSet is pending.
-const noRoomReason = "it has no room for the pod of a DaemonSet"
-
 const (
 	// maxPendingDaemons bounds the DaemonSets that a pass considers, as each is compared with all machines, needs and pools.
 	maxPendingDaemons = 16

@@ -127,7 +127,7 @@ func (s *pendingDaemons) describe(in *plan.Cluster) {
 		maps.Copy(labels, in.Machines[i].Labels)
 		in.Machines[i].Labels = labels
 	}
-	replacing := s.machines.count(func(m *machine) bool { return m.Replaced == noRoomReason && m.up() }) > 0
+	replacing := s.machines.count(func(m *machine) bool { return m.Replaced.Kind == replacedNoRoom && m.up() }) > 0
 	for _, d := range s.current {
 		key := "pod of DaemonSet " + strconv.Itoa(d.index) // no node has such a label
 		for i := range in.Machines {

@@ -30,7 +30,7 @@ func (t *daemonTrial) examine(now time.Time, d pendingDaemon, machines []*machin
 	t.helped = false
 	for _, m := range machines {
 		switch {
-		case !t.begun() && m.Replaced == noRoomReason && d.pendingOn(m):
+		case !t.begun() && m.Replaced.Kind == replacedNoRoom && d.pendingOn(m):
 			t.at = now // the replacement began before a restart
 		case t.begun() && m.State == Active && !m.RequestedAt.Before(t.at) && d.row.RunsOn(implied.KeysOf(nil, []capacity.Daemon{*d.row}).Node(m.labels()), m.Taints):
 			if t.helped = t.helped || d.runsOn(m); m.Since.After(readyAt) {

@@ -57,6 +57,8 @@ func (l lateness) limit(s *scope, m *machine, slowest map[string]time.Duration) 
 	limit := s.policy.RegistrationDeadline
 	if took, known := slowest[m.Offering]; !known || took > limit/2 {
 		limit *= 2
+	} else if m.probe {
+		return limit // the cause is not a slow start, and the next probe waits for this one
 	}
 	if o := s.offering(m.Offering); o != nil && o.ProvisioningTime > s.policy.RegistrationDeadline {
 		limit = 2 * o.ProvisioningTime

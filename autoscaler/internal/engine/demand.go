@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"reflect"
@@ -13,8 +14,6 @@ import (
 )
 
 const (
-	// maxFormer bounds the former sessions that are stored for a cluster.
-	maxFormer = 16
 	// maxSpans bounds the spans of plans and launches in the trace of a roll-up.
 	maxSpans = 100
 	// correctDelay is how long after its last binding a scheduler has probably tried all pending pods. It is also the time
@@ -31,8 +30,6 @@ type demand struct {
 	known bool
 	// planned are the needs for which the machines' plans were made, if the needs have changed since.
 	planned []capacity.Need
-	// former are the sessions before that of last, the latest last. Their roll-ups are ignored.
-	former  []string
 	history demandHistory
 	// reported: there was a roll-up since the process started. silent: there was none for Policy.SilentAfter.
 	reported, silent bool
@@ -55,20 +52,14 @@ type demand struct {
 	spans int
 }
 
-// update implements Engine.RollUp.
-func (d *demand) update(now time.Time, r *RollUp) bool {
-	d.heard(now)
-	if r.late(d.last) || slices.Contains(d.former, r.Session) {
-		return false
-	}
+// update takes a roll-up that is accepted.
+func (d *demand) update(now time.Time, r *RollUp) {
+	d.heard(now, r)
 	last := d.last
-	if last.Session != "" && last.Session != r.Session {
-		d.former = slices.Concat(d.former[max(0, len(d.former)+1-maxFormer):], []string{last.Session})
-		d.store()
-	}
 	same := d.known && reflect.DeepEqual(last.Needs, r.Needs) && reflect.DeepEqual(last.Daemons, r.Daemons) && reflect.DeepEqual(last.Quotas, r.Quotas)
 	// A new sequence without new content need not be stored, as a late message with the same content does no harm.
-	if !same || last.Session != r.Session {
+	hasNodes := func(r *RollUp) bool { return r.Message.GetNodes().GetManaged() > 0 }
+	if !same || last.Session != r.Session || hasNodes(last) != hasNodes(r) {
 		d.pending.rollUp, d.touched[d.id] = true, true
 	}
 	if !d.known {
@@ -89,7 +80,8 @@ func (d *demand) update(now time.Time, r *RollUp) bool {
 	if !same && d.planned == nil {
 		d.planned = last.Needs
 	}
-	if !same || !d.reported || r.UntriedNodes < last.UntriedNodes || !r.sameSurvey(last) {
+	tried := r.UntriedNodes < last.UntriedNodes || r.untriedUsable() < last.untriedUsable()
+	if !same || !d.reported || last.Session != r.Session || tried || !r.sameSurvey(last) || !r.nodes.sameRoom(last.nodes) {
 		d.wake(now)
 	}
 	if slices.ContainsFunc(r.Needs, func(n capacity.Need) bool { return n.Pending > 0 }) {
@@ -97,7 +89,6 @@ func (d *demand) update(now time.Time, r *RollUp) bool {
 	}
 	d.set(now, r)
 	d.reported = true
-	return true
 }
 
 // set replaces the last roll-up.
@@ -119,6 +110,14 @@ func (d *demand) ranEmpty(m *machine) bool {
 	return m.cause == capacity.RemovalSurplus && d.last.Standing != nil && len(d.last.Standing[m.ID]) == 0 && d.boundAt.After(m.readyAt)
 }
 
+// hasPods reports whether pods run on a machine. Without a survey, the plan has to tell.
+func (d *demand) hasPods(m *machine) bool {
+	if pods, surveyed := d.last.Standing[m.ID]; surveyed {
+		return len(pods) > 0
+	}
+	return m.Allotment.Leaving || len(m.Allotment.Pods) > 0
+}
+
 // unprotected reports whether the survey shows that no pod forbids to replace a machine.
 func (d *demand) unprotected(m *machine) bool {
 	pods, surveyed := d.last.Standing[m.ID]
@@ -126,7 +125,14 @@ func (d *demand) unprotected(m *machine) bool {
 }
 
 // heard records that the cluster is not silent.
-func (d *demand) heard(now time.Time) {
+func (d *demand) heard(now time.Time, r *RollUp) {
+	// A manager of an earlier release does not state its period.
+	period := cmp.Or(r.Message.GetPeriod().AsDuration(), min(now.Sub(d.contact.heardAt), d.policy.SilentAfter/missedRollUps))
+	d.contact.heard(now, max(missedRollUps*period, shortestGap))
+	if d.contact.awaited {
+		d.contact.awaited = false
+		d.wake(now)
+	}
 	if d.heardAt = now; d.silent {
 		d.silent = false
 		d.note("", "roll-ups are received again")

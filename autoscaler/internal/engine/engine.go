@@ -54,7 +54,7 @@ func (e *Engine) cluster(id string, now time.Time) *cluster {
 		e.clusters[id] = c
 		c.publish()
 		e.foreignToOwn(c)
-		if len(e.stock.index.groups) > 0 {
+		if len(e.stock.index.groups) > 0 || e.listsFirst {
 			c.machines.handover.listFirst(now, c.scope)
 		}
 	}
@@ -66,26 +66,16 @@ func (e *Engine) sharesStock(id string) bool {
 	return len(e.foreign) > 0 || len(e.clusters) > 1 || len(e.clusters) == 1 && e.clusters[id] == nil
 }
 
-// RollUp updates the demand of a cluster. It returns false for a late message, which is ignored: it has a lower sequence
-// than an earlier one of its session, or another session has replaced its session.
+// RollUp updates the demand of a cluster. It returns false for a message that is ignored: it has a lower sequence than an earlier one of
+// its session, or another session is served.
 func (e *Engine) RollUp(now time.Time, r *RollUp) bool {
-	c := e.cluster(r.Cluster, now)
-	if !c.demand.update(now, r) {
-		return false
-	}
-	// The report that a Node exists may arrive after a roll-up with its pods.
-	for _, m := range c.machines.sorted() {
-		if _, exists := r.Standing[m.ID]; exists {
-			c.machines.registered(now, m)
-		}
-	}
-	return true
+	return e.cluster(r.Cluster, now).accept(now, r) == nil
 }
 
 // Seen records a roll-up that is equal to the last one.
 func (e *Engine) Seen(at time.Time, clusterID string, sequence uint64) {
 	if c := e.clusters[clusterID]; c != nil && c.demand.known {
-		c.demand.heard(at)
+		c.demand.heard(at, c.demand.last)
 		c.demand.last.Sequence = max(c.demand.last.Sequence, sequence)
 	}
 }

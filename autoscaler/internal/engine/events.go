@@ -13,6 +13,10 @@ import (
 
 // observe processes what the cluster reports about a machine's Node.
 func (s *machines) observe(now time.Time, m *machine, o Observation) {
+	m.recovered = o.State == ObservedReady && m.ending()
+	if m.recovered && m.revocable() {
+		s.revoke(now, m, "its Node is Ready")
+	}
 	if o.NodeName != "" && m.NodeName != o.NodeName && m.State != Terminating {
 		m.NodeName = o.NodeName
 		s.changed()
@@ -28,6 +32,10 @@ func (s *machines) observe(now time.Time, m *machine, o Observation) {
 	case o.State == ObservedRegistered:
 		s.registered(now, m)
 	case o.State == ObservedReady:
+		if m.inFlight() || m.up() && !m.unreadySince.IsZero() {
+			s.failing.work(now, m)
+			s.wake(now)
+		}
 		m.unreadySince = time.Time{}
 		if (m.inFlight() || m.up()) && s.corrections.report(m, o) {
 			s.updated(now)
@@ -40,6 +48,7 @@ func (s *machines) observe(now time.Time, m *machine, o Observation) {
 			s.advance(now, m, Active, "its Node is Ready")
 		}
 	case o.State == ObservedGone && (m.State == Registered || m.up()):
+		m.nodeGone = true
 		s.terminate(now, m, "its Node is gone from the cluster")
 	}
 }
@@ -141,6 +150,9 @@ func (s *machines) become(now time.Time, m *machine, offering string) {
 }
 
 func (s *machines) launched(now time.Time, m *machine, providerID, nodeName string) {
+	if m.revocable() && (m.recovered || m.LaunchedAt.IsZero()) {
+		s.revoke(now, m, "it runs")
+	}
 	if !m.inFlight() && !m.up() {
 		return
 	}

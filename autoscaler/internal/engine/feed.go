@@ -13,6 +13,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/capacity/wire"
 	"github.com/drover-sh/drover/internal/implied"
@@ -28,7 +29,7 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 	if c == nil {
 		c = newCluster(e.shared, clusterID, now)
 	}
-	out := &fleetpb.FeedState{ClusterId: clusterID, Survey: c.demand.survey, Staying: c.stays.rows()}
+	out := &fleetpb.FeedState{ClusterId: clusterID, Survey: c.demand.survey, Staying: c.stays.rows(), Closed: c.replacer.closing.closed}
 	f := feed{c.scope, out, c.reservations.usable(), c.machines.backoffs.closed(now), e.sharesStock(clusterID), map[string][]listedShape{}}
 	single, summaries := c.catalogue.rows(c.machines.corrections, c.machines.sorted())
 	for _, i := range single {
@@ -42,6 +43,9 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 		draining, free := c.reclaims.candidates(now, r)
 		row := &fleetpb.Reclaim{Id: r.ID, Reason: r.Reason, Count: int32(len(draining)), Below: r.below(), Cause: string(r.Cause), Forced: r.Forced,
 			Targets: wire.StandingToProto(r.targets), SavingPerHour: r.saving}
+		if m := c.machines.byID[r.Machine]; m != nil && m.cause == capacity.RemovalReplaced {
+			row.SparesJobs = m.sparesJobs(m.Replaced.Kind)
+		}
 		if r.Want > 0 {
 			row.Count += min(r.Want, int32(len(free)))
 			draining = append(draining, free...)
@@ -54,6 +58,9 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 		}
 	}
 	for _, r := range c.retiring.all {
+		if r.Untainted {
+			continue
+		}
 		out.Retiring = append(out.Retiring, &fleetpb.RetiringMachine{Id: r.Machine, SavingPerHour: r.Saving, EvictionPrice: r.Price})
 	}
 	for _, v := range c.verdicts.all {

@@ -12,12 +12,15 @@ import (
 type handover struct {
 	// listAfter is the time after which a list has to be requested before the next plan; zero: none has to.
 	listAfter time.Time
+	// everListed: there was a list since the start. Until then, the next one is requested at relistAt.
+	everListed bool
+	relistAt   time.Time
 	// movedAt is when a machine was last adopted or released, and releasedAt when one was last released.
 	movedAt, releasedAt time.Time
 }
 
-// adoptedMessage is machine.Message from the adoption of a machine with a Node until it is Active.
-const adoptedMessage = "it had a Node before the autoscaler knew it, and is not terminated for being late"
+// adoptedMessage tells people why an adopted machine is on its way.
+const adoptedMessage = "it was launched before the autoscaler knew it"
 
 // listFirst asks for the provider's list, and delays plans until it is there.
 func (h *handover) listFirst(now time.Time, s *scope) {
@@ -27,6 +30,7 @@ func (h *handover) listFirst(now time.Time, s *scope) {
 
 // listed records a list that was requested at started.
 func (h *handover) listed(now, started time.Time, s *scope) {
+	h.everListed = true
 	if !h.listAfter.IsZero() && !started.Before(h.listAfter) {
 		h.listAfter = time.Time{}
 		s.wake(now)
@@ -35,6 +39,9 @@ func (h *handover) listed(now, started time.Time, s *scope) {
 
 // delaysUntil returns until when no plan is made at most. It is not after now if one can be made.
 func (h *handover) delaysUntil(now time.Time, d *demand, s *machines) time.Time {
+	if s.listsFirst && !h.everListed { // the state may be lost
+		return h.relist(now, s.scope)
+	}
 	if until := h.listAfter.Add(2 * s.policy.SurveyPeriod); now.Before(until) {
 		return until
 	}
@@ -43,6 +50,17 @@ func (h *handover) delaysUntil(now time.Time, d *demand, s *machines) time.Time 
 	}
 	return now
 }
+
+// relist repeats the request for the first list with a growing pause, and returns its end. A provider that is starting refuses the first ones.
+func (h *handover) relist(now time.Time, s *scope) time.Time {
+	if !now.Before(h.relistAt) {
+		s.unlisted[s.id] = true
+		h.relistAt = now.Add(max(min(now.Sub(h.listAfter)/2, s.policy.SurveyPeriod), firstRelist))
+	}
+	return h.relistAt
+}
+
+const firstRelist = 250 * time.Millisecond
 
 func (h *handover) needsSurvey(now time.Time, s *scope) bool {
 	return now.Before(h.movedAt.Add(s.policy.SettleTime))

@@ -76,9 +76,19 @@ func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected 
 	}
 	groups := map[string]string{} // the first machine of each
 	trials, launched := s.machines.trials(), map[pool][]*machine{}
+	probed := s.machines.failing.probes(s.machines.sorted())
 	for _, l := range p.Launches {
 		gang, at := s.gang(l), pool{l.Offering, l.Domain}
+		i, found := positions[l.Offering]
+		if !found {
+			continue
+		}
+		failing := s.machines.failing.among(areasOf(at, zoneIn(&offerings[i], domainOf(&offerings[i], l.Domain))))
 		if pauses := s.machines.backoffs.covering(at); gang == "" {
+			if probed.HasAny(failing...) {
+				s.wake(now) // the next plan has other places for the pods
+				continue
+			}
 			if slices.ContainsFunc(pauses, func(b *backoff) bool { return trials[b] }) {
 				continue // wait for the result of the first launch
 			}
@@ -86,11 +96,9 @@ func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected 
 				trials[b] = true
 			}
 		}
-		i, found := positions[l.Offering]
-		if !found {
-			continue
-		}
 		m := s.request(now, &offerings[i], l, expected[l.Offering])
+		m.probe = len(failing) > 0
+		probed.Insert(s.machines.failing.tested(m.areas())...)
 		s.machines.corrections.expect(m)
 		if offerings[i].Atomic && gang != "" {
 			groups[gang] = cmp.Or(groups[gang], m.ID)
@@ -168,7 +176,7 @@ func describe(l plan.Launch) string {
 func (s launcher) cancel(now time.Time, ids []string) bool {
 	located := false
 	for _, id := range ids {
-		if m := s.machines.byID[id]; m != nil && m.State == Requested {
+		if m := s.machines.byID[id]; m != nil && m.State == Requested && s.reportedSince(now, time.Time{}) {
 			if located = located || s.demand.last.locatesAllPods(); !located {
 				return false
 			}

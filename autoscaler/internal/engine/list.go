@@ -17,6 +17,7 @@ func (s *machines) compare(now, started time.Time, instances []provider.Instance
 		case m == nil && !s.tombstones[instance.ID].IsZero():
 			// It was terminated. Either the list is old, or the machine exists again.
 			m = new(unrecorded)
+			m.nodeGone = true
 			s.add(m)
 			s.terminate(now, m, "it was terminated before and is listed again")
 		case m == nil && started.Before(s.handover.releasedAt): // it may be released since, and another list follows
@@ -28,7 +29,12 @@ func (s *machines) compare(now, started time.Time, instances []provider.Instance
 		case m == nil: // the provider's list is wrong
 			s.note(instance.ID, "listed here, but it belongs to cluster "+s.owner[instance.ID])
 		case m.ending():
-			s.call(m)
+			if instance.Launched {
+				s.launched(now, m, instance.ProviderID, instance.NodeName)
+			}
+			if m.ending() {
+				s.call(m)
+			}
 		default:
 			s.follow(now, started, m, instance)
 		}
@@ -58,8 +64,11 @@ func (s *machines) follow(now, started time.Time, m *machine, instance provider.
 	if instance.Interrupted {
 		s.interrupted(now, m, instance.Draining)
 	}
-	if m.outdated != instance.Outdated || m.grace.granted != instance.HasGracePeriod || !m.grace.dueSince.IsZero() {
+	if m.outdated != instance.Outdated || m.grace.granted != instance.HasGracePeriod || m.grace.awaitsList() {
 		s.wake(now)
+	}
+	if m.outdated == "" {
+		m.outdatedAt = now
 	}
 	m.outdated, m.grace.granted, m.grace.listedAt = instance.Outdated, instance.HasGracePeriod, started
 }
@@ -73,7 +82,7 @@ func (s *machines) missing(now, started time.Time, m *machine) {
 		s.removeDeleted(now, m, "the provider no longer lists it")
 	case m.State == Failed && accepted:
 		s.release(now, m)
-	case m.State == Requested && m.Message != "": // the call was refused, and the queue repeats it
+	case m.State == Requested && m.Retried:
 	case m.State == Requested && !m.acceptedAt.IsZero() && !m.acceptedAt.After(started) && s.backoffs.failedBeside(m):
 		s.terminate(now, m, "another launch there has failed, and the provider does not list this one")
 	case m.Since.Before(started) && (m.up() || m.adopted() || accepted && m.State != Requested):
@@ -93,7 +102,9 @@ func (s *machines) adopt(now time.Time, m *machine, launched bool) {
 		m.State, m.LaunchedAt = Launched, now
 	}
 	if launched && m.NodeName != "" {
-		m.Message, m.unplanned, s.handover.movedAt = adoptedMessage, true, now
+		m.Adopted, m.unplanned = true, true
+		m.Message = adoptedMessage
+		s.handover.movedAt = now
 	}
 	if o := s.offering(m.Offering); o != nil {
 		m.Cost = costIn(&o.Offering, m.Domain)

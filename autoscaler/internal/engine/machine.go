@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"go.opentelemetry.io/otel/trace"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -59,6 +60,22 @@ type machine struct {
 	NodeLabels, allLabels map[string]string
 	// Released: it has failed, and the provider has confirmed that it does not exist.
 	Released bool
+	// Adopted: it had a Node before it had a record.
+	Adopted bool
+	// Retried: the provider has not accepted its last launch call, which the queue repeats.
+	Retried bool
+	// nodeGone: it is terminated because its Node was deleted.
+	nodeGone bool
+	// delayedAt is when its termination last failed to reach the provider; zero if it has reached it since.
+	delayedAt time.Time
+	// recovered: its Node was reported as Ready while it was being terminated.
+	recovered bool
+	// probe: it was launched into a failing area.
+	probe bool
+	// outdatedAt is when the provider's list first had it as outdated.
+	outdatedAt time.Time
+	// spreadsUntil is until when it gets no taint, because a spread has needed it.
+	spreadsUntil time.Time
 
 	// group is its node group; nil if it has none. Since quietSince, the survey has shown quietPods on a member.
 	group      *provider.NodeGroup
@@ -84,6 +101,8 @@ type machine struct {
 	// attempt may have launched another machine in vain, this pause is doubled each time.
 	refusals       int
 	doNotMoveUntil time.Time
+	// replacementRefused: one of the refusals was for its replacement.
+	replacementRefused bool
 	// postponedAt is when its replacement was last cancelled because its pods had no other place.
 	postponedAt time.Time
 	// unreadySince is when its Node was first reported not Ready, and unreadyAt when it was last reported.
@@ -110,13 +129,17 @@ type departure struct {
 	cause capacity.RemovalCause
 	// causedAt is when the replacement or the interruption began, or the last restart.
 	causedAt time.Time
-	// Replaced is the reason for a replacement.
-	Replaced string
+	// Replaced is zero for other causes.
+	Replaced replacementReason
+	// Renewed: it is terminated before its replacement is launched.
+	Renewed bool
 	// Reclaim is the ID of the instruction for which it is drained. Drained: the cluster has reported the end of the drain.
 	Reclaim string
 	Drained bool
 	// ranEmpty: its pods had ended before the cluster selected it.
 	ranEmpty bool
+	// wasEmpty: it had no pods when the cluster selected it.
+	wasEmpty bool
 }
 
 // leaving reports whether the machine is removed whatever the demand, so that no pods are planned there.
@@ -152,13 +175,20 @@ func (m *machine) inFlight() bool {
 }
 
 // adopted reports whether it is on its way only because the cluster has not reported its Node yet. Pods may have run there for long.
-func (m *machine) adopted() bool { return m.inFlight() && m.Message == adoptedMessage }
+func (m *machine) adopted() bool { return m.inFlight() && m.Adopted }
 
 // up reports whether its Node has become Ready, and it is not terminated yet.
 func (m *machine) up() bool { return m.State == Active || m.State == Reclaiming }
 
 // ending reports whether the provider has to terminate it.
 func (m *machine) ending() bool { return m.State == Terminating || m.State == Failed && !m.Released }
+
+// delay records that a call for the machine has not reached the provider.
+func (m *machine) delay(now time.Time) {
+	if m.ending() {
+		m.delayedAt = now
+	}
+}
 
 // usesStock reports whether it uses the stock of its pool.
 func (m *machine) usesStock() bool { return m.State != Failed || !m.Released }
@@ -168,7 +198,7 @@ const reportPeriod = 2 * time.Minute
 
 // unready reports whether the machine's Node is not Ready, according to a recent report.
 func (m *machine) unready(now time.Time) bool {
-	return m.State == Active && !m.unreadySince.IsZero() && now.Before(m.unreadyAt.Add(reportPeriod))
+	return m.up() && !m.unreadySince.IsZero() && now.Before(m.unreadyAt.Add(reportPeriod))
 }
 
 // allocatable returns the resources that the node has reported. Those that it has not reported are taken from the offering,
@@ -203,3 +233,13 @@ func (m *machine) pods() (n int64) {
 	}
 	return n
 }
+
+// endsUndrained reports whether the machine is terminated on the assumption that no pod runs there.
+func (m *machine) endsUndrained() bool {
+	return m.ending() && !m.Drained && !m.inGracePeriod() && !m.nodeGone
+}
+
+// revocable reports whether such a termination is delayed, and can still be taken back.
+func (m *machine) revocable() bool { return m.endsUndrained() && !m.delayedAt.IsZero() }
+
+func (m *machine) areas() [3]area { return areasOf(m.pool(), m.Labels[corev1.LabelTopologyZone]) }

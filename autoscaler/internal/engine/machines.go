@@ -17,6 +17,8 @@ type machines struct {
 	flapping    *flapping
 	backoffs    backoffs
 	late        lateness
+	failing     failing
+	evidence    evidence
 	handover    handover
 	corrections *corrections
 	byID        map[string]*machine
@@ -130,6 +132,14 @@ func (s *machines) fail(now time.Time, m *machine, why string) {
 	s.call(m)
 }
 
+// revoke takes back a termination that has not reached the provider, as pods may run on the machine by now.
+func (s *machines) revoke(now time.Time, m *machine, why string) {
+	m.departure, m.Message = departure{}, ""
+	m.delayedAt, m.recovered = time.Time{}, false
+	m.acceptedAt, m.LaunchedAt = now, now
+	s.enter(now, m, Launched, "it is not terminated: "+why)
+}
+
 // leave records that a machine has to be replaced.
 func (s *machines) leave(now time.Time, m *machine, cause capacity.RemovalCause, why string) {
 	m.cause, m.causedAt = cause, now
@@ -159,6 +169,7 @@ func (s *machines) expire(now time.Time) {
 	s.backoffs.expire(now, s.trials())
 	slowest := slowestStarts(s.sorted())
 	for _, m := range s.sorted() {
+		s.evidence.follow(now, m)
 		if m.inFlight() {
 			s.expireStart(now, m, slowest)
 		}
@@ -170,29 +181,32 @@ func (s *machines) expire(now time.Time) {
 			s.terminate(now, m, "failed long enough ago")
 		}
 	}
+	s.failing.update(now, s.sorted(), s.evidence)
 }
 
 // expireStart applies the time limit of a machine on its way. Each state has its own.
 func (s *machines) expireStart(now time.Time, m *machine, slowest map[string]time.Duration) {
 	switch limit := s.late.limit(s.scope, m, slowest); {
-	case m.adopted():
-		if m.State == Registered && !s.before(now, latest(m.RequestedAt.Add(2*limit), m.LaunchedAt.Add(s.policy.SettleTime))) {
+	case m.adopted() && !s.evidence.absent(m):
+		old := !s.before(now, latest(m.RequestedAt.Add(2*limit), m.LaunchedAt.Add(s.policy.SettleTime)))
+		if m.State == Registered && (old || s.evidence.diedInService(m)) {
 			m.Message = ""
 			s.enter(now, m, Active, "its Node is too old to be starting, and counts as one that is no longer Ready")
 		}
 	case m.State == Requested:
-		if limit = s.policy.RegistrationDeadline; !s.before(now, m.RequestedAt.Add(limit)) {
+		if limit = s.policy.RegistrationDeadline; s.evidence.downFor(now, m, m.RequestedAt, limit) {
 			s.fail(now, m, fmt.Sprintf("the provider has not launched it within %s", limit))
 		}
-	case m.State == Launched && !s.before(now, m.LaunchedAt.Add(limit)):
+	case m.State == Launched && s.evidence.downFor(now, m, m.LaunchedAt, limit):
 		s.failLate(now, m, fmt.Sprintf("no Ready node within %s of its launch", limit))
-	case m.State == Registered && !s.before(now, m.Since.Add(2*limit)):
+	case m.State == Registered && s.evidence.downFor(now, m, m.Since, 2*limit):
 		s.failLate(now, m, fmt.Sprintf("no Ready node within %s of its registration", 2*limit))
 	}
 }
 
 func (s *machines) failLate(now time.Time, m *machine, why string) {
 	s.backoffs.failLate(now, m, why, s.late.missed(now, m))
+	s.failing.fail(now, m)
 	s.fail(now, m, why)
 }
 

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/url"
@@ -35,6 +36,10 @@ type RollUp struct {
 	Message *fleetpb.ClusterCapacityNeeds
 	// Trace is the span of the call with the roll-up.
 	Trace trace.SpanContext
+
+	// jobs is Jobs of capacity.Survey.
+	jobs  map[string]int32
+	nodes *nodeStates
 }
 
 // late reports whether the same sender has sent a later message that was received before.
@@ -42,10 +47,20 @@ func (r *RollUp) late(stored *RollUp) bool {
 	return r.Session != "" && r.Session == stored.Session && r.Sequence < stored.Sequence
 }
 
+// fromOtherCluster reports whether two roll-ups are known to come from different clusters.
+func (r *RollUp) fromOtherCluster(o *RollUp) bool {
+	own, other := r.Message.GetClusterUid(), o.Message.GetClusterUid()
+	return own != "" && other != "" && own != other
+}
+
 // sameSurvey reports whether two roll-ups say the same about the pods on each machine.
 func (r *RollUp) sameSurvey(o *RollUp) bool {
-	return reflect.DeepEqual(r.Standing, o.Standing) && maps.Equal(r.EvictionWeights, o.EvictionWeights) && maps.Equal(r.Unprotected, o.Unprotected)
+	return reflect.DeepEqual(r.Standing, o.Standing) && maps.Equal(r.EvictionWeights, o.EvictionWeights) && maps.Equal(r.Unprotected, o.Unprotected) &&
+		maps.Equal(r.jobs, o.jobs)
 }
+
+// untriedUsable is UntriedUsableNodes of capacity.Snapshot.
+func (r *RollUp) untriedUsable() int32 { return r.Message.GetNodes().GetUntried() }
 
 // pods returns the number of pods in the roll-up.
 func (r *RollUp) pods() int64 {
@@ -105,7 +120,14 @@ func RollUpFromProto(in *fleetpb.ClusterCapacityNeeds) (*RollUp, error) {
 	if err := CheckClusterID(in.GetClusterId()); err != nil {
 		return nil, err
 	}
-	if err := checkText("session", in.GetSession(), maxText); err != nil {
+	if err := cmp.Or(checkText("session", in.GetSession(), maxText), checkText("cluster_uid", in.GetClusterUid(), maxText)); err != nil {
+		return nil, err
+	}
+	if period := in.GetPeriod().AsDuration(); period < 0 {
+		return nil, fmt.Errorf("period: %s: must not be negative", period)
+	}
+	nodes, err := nodeStatesFromProto(in.GetNodes())
+	if err != nil {
 		return nil, err
 	}
 	snapshot, err := wire.SnapshotFromProto(in)
@@ -118,7 +140,7 @@ func RollUpFromProto(in *fleetpb.ClusterCapacityNeeds) (*RollUp, error) {
 	}
 	r := &RollUp{Cluster: in.GetClusterId(), Session: in.GetSession(), Sequence: in.GetSequence(),
 		Needs: snapshot.Needs, Daemons: snapshot.Daemons, Quotas: snapshot.Quotas, UntriedNodes: snapshot.UntriedNodes,
-		Standing: survey.Pods, EvictionWeights: survey.EvictionWeights, Unprotected: survey.Unprotected, Message: in}
+		Standing: survey.Pods, EvictionWeights: survey.EvictionWeights, Unprotected: survey.Unprotected, Message: in, jobs: survey.Jobs, nodes: nodes}
 	if pods := r.pods(); pods > maxPods {
 		return nil, fmt.Errorf("needs: %d pods in total: must be at most %d", pods, maxPods)
 	}

@@ -31,6 +31,8 @@ type instruction struct {
 	targets map[string]map[string]int32
 	// saving is as in plan.ReclaimSet. It changes only with other fields, as the cluster examines all nodes after each change.
 	saving float64
+	// exempt is how many of its candidates the default budget did not apply to in the last pass. The cluster selects empty nodes first.
+	exempt int32
 	// free are the machines that the cluster could select after the last pass.
 	free []*machine
 }
@@ -138,6 +140,10 @@ func (s *reclaims) suits(r *instruction, m *machine) bool {
 func (s *reclaims) progress(now time.Time, r *instruction, m *machine, drained bool) (selected bool) {
 	if selected = r.covers(m) && r.Want > 0; selected {
 		r.Want--
+		m.wasEmpty = !s.demand.hasPods(m)
+		if m.wasEmpty {
+			r.exempt = max(r.exempt-1, 0)
+		}
 		if m.Reclaim = r.ID; !m.leaving() {
 			m.cause = r.Cause
 		}
@@ -169,6 +175,7 @@ func (s *reclaims) refused(now time.Time, r *instruction, m *machine, message st
 	if !m.awaitsReplacement() || !now.Before(m.causedAt.Add(s.policy.RegistrationDeadline)) {
 		m.doNotMoveUntil = now.Add(pause << min(m.refusals, maxRefusals))
 		m.refusals++
+		m.replacementRefused = m.replacementRefused || m.replaced()
 		if m.State == Reclaiming {
 			s.withdraw(now, m, why)
 			return
@@ -201,7 +208,7 @@ func (s *reclaims) withdrawNeeded(now time.Time, in *plan.Cluster, planned map[s
 
 func (s *reclaims) withdrawAll(now time.Time, why string) {
 	for _, m := range s.machines.sorted() {
-		if m.State == Reclaiming || m.State == Active && m.Replaced != "" {
+		if m.State == Reclaiming || m.State == Active && m.replaced() {
 			s.withdraw(now, m, why)
 		}
 	}

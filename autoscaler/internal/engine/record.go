@@ -17,8 +17,9 @@ import (
 )
 
 // recordVersion is increased with every change of the stored form of a Record. Record.UnmarshalJSON converts the earlier forms, and
-// test/stored has a fixture of each. Version 2 adds the reservations, and version 3 the corrections and the labels of Nodes.
-const recordVersion = 3
+// test/stored has a fixture of each. Version 2 adds the reservations, version 3 the corrections and the labels of Nodes, and
+// version 4 has fields for the states that were sentences.
+const recordVersion = 4
 
 // Record is the stored state of a cluster besides its roll-up.
 type Record struct {
@@ -30,7 +31,7 @@ type Record struct {
 	Reclaims []reclaim       `json:"reclaims,omitempty"`
 	Grants   []grant         `json:"grants,omitempty"`
 	Setbacks []setback       `json:"setbacks,omitempty"`
-	// Former are the replaced sessions. Their roll-ups are ignored.
+	// Former are the replaced sessions.
 	Former []string `json:"former,omitempty"`
 	// Reservations has the oldest first.
 	Reservations []reservationRecord `json:"reservations,omitempty"`
@@ -54,22 +55,27 @@ type shapeRecord struct {
 }
 
 type machineRecord struct {
-	ID          string             `json:"id"`
-	Shape       int                `json:"shape"`
-	State       MachineState       `json:"state"`
-	Since       time.Time          `json:"since"`
-	RequestedAt time.Time          `json:"requestedAt,omitzero"`
-	LaunchedAt  time.Time          `json:"launchedAt,omitzero"`
-	ProviderID  string             `json:"providerID,omitempty"`
-	NodeName    string             `json:"nodeName,omitempty"`
-	Message     string             `json:"message,omitempty"`
-	Allotment   plan.Allotment     `json:"allotment,omitzero"`
-	Reclaim     string             `json:"reclaim,omitempty"`
-	Drained     bool               `json:"drained,omitempty"`
-	Released    bool               `json:"released,omitempty"`
-	Leaving     bool               `json:"leaving,omitempty"`
-	Interrupted bool               `json:"interrupted,omitempty"`
+	ID          string         `json:"id"`
+	Shape       int            `json:"shape"`
+	State       MachineState   `json:"state"`
+	Since       time.Time      `json:"since"`
+	RequestedAt time.Time      `json:"requestedAt,omitzero"`
+	LaunchedAt  time.Time      `json:"launchedAt,omitzero"`
+	ProviderID  string         `json:"providerID,omitempty"`
+	NodeName    string         `json:"nodeName,omitempty"`
+	Message     string         `json:"message,omitempty"`
+	Allotment   plan.Allotment `json:"allotment,omitzero"`
+	Reclaim     string         `json:"reclaim,omitempty"`
+	Drained     bool           `json:"drained,omitempty"`
+	Released    bool           `json:"released,omitempty"`
+	Leaving     bool           `json:"leaving,omitempty"`
+	Interrupted bool           `json:"interrupted,omitempty"`
+	// Replaced describes Replacement. From typedVersion on, only people read it.
 	Replaced    string             `json:"replaced,omitempty"`
+	Replacement replacementReason  `json:"replacement,omitzero"`
+	Renewed     bool               `json:"renewed,omitempty"`
+	Adopted     bool               `json:"adopted,omitempty"`
+	Retried     bool               `json:"retried,omitempty"`
 	Group       string             `json:"group,omitempty"`
 	Learned     capacity.Resources `json:"learned,omitempty"`
 	NodeLabels  []int              `json:"nodeLabels,omitempty"`
@@ -113,7 +119,7 @@ func (r *instruction) below() *int32 {
 
 // record returns a copy of the state to store, so that it can be written while the engine continues.
 func (c *cluster) record() *Record {
-	out := &Record{Version: 1, Cluster: c.id, Grants: slices.Clone(c.brakes.grants), Former: c.demand.former,
+	out := &Record{Version: 1, Cluster: c.id, Grants: slices.Clone(c.brakes.grants), Former: c.sessions.former,
 		Setbacks: slices.Clone(c.setbacks.all)}
 	shapes, labels := map[pool][]int{}, map[[2]string]int{}
 	for _, m := range c.machines.sorted() {
@@ -132,8 +138,9 @@ func (c *cluster) record() *Record {
 		out.Machines = append(out.Machines, machineRecord{
 			ID: m.ID, Shape: index, State: m.State, Since: m.Since, RequestedAt: m.RequestedAt, LaunchedAt: m.LaunchedAt,
 			ProviderID: m.ProviderID, NodeName: m.NodeName, Message: m.Message, Allotment: m.Allotment, Reclaim: m.Reclaim,
-			Drained: m.Drained, Released: m.Released, Leaving: m.leaving() && m.Replaced == "", Learned: m.Learned,
-			Interrupted: m.cause == capacity.RemovalInterrupted, Replaced: m.Replaced, Group: m.Group, NodeLabels: out.addLabels(m.NodeLabels, labels),
+			Drained: m.Drained, Released: m.Released, Leaving: m.leaving() && !m.replaced(), Learned: m.Learned,
+			Interrupted: m.cause == capacity.RemovalInterrupted, Group: m.Group, NodeLabels: out.addLabels(m.NodeLabels, labels),
+			Replaced: m.replacedText(), Replacement: m.Replaced, Renewed: m.Renewed, Adopted: m.adopted(), Retried: m.Retried && m.State == Requested,
 		})
 	}
 	for _, r := range c.reclaims.all {
@@ -153,7 +160,10 @@ func (c *cluster) record() *Record {
 		out.Reservations = append(out.Reservations, stored)
 	}
 	if corrections := c.machines.corrections.byOffering; len(corrections)+len(out.NodeLabels) > 0 {
-		out.Version, out.Corrections = recordVersion, corrections
+		out.Version, out.Corrections = 3, corrections
+	}
+	if slices.ContainsFunc(out.Machines, func(m machineRecord) bool { return m.Replacement.Kind != "" || m.Adopted || m.Retried }) {
+		out.Version = typedVersion
 	}
 	return out
 }
@@ -197,6 +207,9 @@ func DecodeRecord(cluster string, data []byte) (*Record, error) {
 			if label < 0 || label >= len(r.NodeLabels) {
 				return nil, fmt.Errorf("machines[%d].nodeLabels: %d: there are %d labels", i, label, len(r.NodeLabels))
 			}
+		}
+		if kind := m.Replacement.Kind; kind != "" && !slices.Contains(replacementKinds, kind) {
+			return nil, fmt.Errorf("machines[%d].replacement.kind: %q: must be one of %v", i, kind, replacementKinds)
 		}
 		if !slices.Contains(States, m.State) {
 			return nil, fmt.Errorf("machines[%d].state: %q: not a state", i, m.State)

@@ -3,14 +3,10 @@ package engine
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
-
-// renewedSuffix ends machine.Replaced if the machine is terminated before its replacement is launched.
-const renewedSuffix = "; its prepaid stock is used up, so its pods wait for the new machine"
 
 // renewals replace prepaid machines whose pods have no other place: the cause Renewed.
 type renewals struct {
@@ -45,16 +41,16 @@ func (s renewals) start(homeless map[string]int32) {
 		}
 	}
 	for _, m := range s.machines.sorted() {
-		if m.awaitsReplacement() && !isRenewed(m) && m.Replaced != noRoomReason && s.returns(m) &&
+		if m.awaitsReplacement() && !isRenewed(m) && m.Replaced.Kind != replacedNoRoom && s.returns(m) &&
 			s.demand.needOf(s.podsOf(m), func(n *capacity.Need) bool { return homeless[n.ID] > 0 }) != nil {
-			m.Replaced += renewedSuffix
+			m.Renewed = true
 			s.machines.changed()
 			subtract(m)
 		}
 	}
 }
 
-func isRenewed(m *machine) bool { return strings.HasSuffix(m.Replaced, renewedSuffix) }
+func isRenewed(m *machine) bool { return m.Renewed }
 
 func (s renewals) podsOf(m *machine) map[string]int32 {
 	if pods, surveyed := s.demand.last.Standing[m.ID]; surveyed {

@@ -23,6 +23,7 @@ type replacer struct {
 	brakes   *brakes
 	daemons  *pendingDaemons
 	renewals renewals
+	closing  *closing
 }
 
 var (
@@ -31,9 +32,6 @@ var (
 	// repair is the replacement of a machine whose Node is not Ready.
 	repair = removal.Removal{Cause: capacity.RemovalReplaced, Forced: true}
 )
-
-// outdatedPrefix begins machine.Replaced if the provider has given the reason.
-const outdatedPrefix = "it is outdated: "
 
 // awaitsReplacement reports whether the machine will be replaced, and its drain has not started.
 func (m *machine) awaitsReplacement() bool {
@@ -45,32 +43,34 @@ func (m *machine) awaitsReplacement() bool {
 func (s replacer) start(now time.Time) {
 	s.daemons.update(now)
 	withoutRoom := s.daemons.due(now)
-	var unready, expired []*machine
+	s.closing.anyDue, s.closing.held = false, nil
+	var expired []*machine
+	reasons := map[*machine]replacementReason{}
 	for _, m := range s.machines.sorted() {
-		if m.awaitsReplacement() && m.Replaced == noRoomReason && s.demand.reported && !s.daemons.waitFor(m) {
-			s.keep(m, "no pod of a DaemonSet waits for room on it")
-		}
-		if m.awaitsReplacement() && m.outdated == "" && m.replacedAsOutdated() {
-			s.keep(m, "it is no longer outdated")
-		} else if !m.grace.granted && s.demand.blocksReplacement(m) {
-			s.keep(m, "it has protected pods")
+		s.reconsider(m)
+		if !m.up() || m.unready(now) {
+			continue
 		}
 		_, lacksRoom := withoutRoom[m]
-		if m.unready(now) {
-			unready = append(unready, m)
-		} else if m.State == Active && !m.leaving() && (lacksRoom || s.expired(now, m) != "") && !s.before(now, m.doNotMoveUntil) {
+		why, due := s.due(now, m, lacksRoom)
+		if !due {
+			continue
+		}
+		held := s.heldByPods(m, why.Kind)
+		s.closing.anyDue = true
+		if (held || m.replacementRefused) && s.brakes.everAllow(now, m) {
+			s.closing.held = append(s.closing.held, m)
+		}
+		if m.State == Reclaiming && !m.leaving() && !held && s.demand.hasPods(m) && s.brakes.everAllow(now, m) {
+			m.Replaced = why // so new demand does not end its drain
+			s.machines.leave(now, m, replacement.Cause, "it is replaced: "+m.replacedText())
+		}
+		if m.State == Active && !m.leaving() && !held && s.knowsPods(now, m, why.Kind) && !s.before(now, m.doNotMoveUntil) {
 			expired = append(expired, m)
+			reasons[m] = why
 		}
 	}
-	// If more are not Ready than may be replaced, the cause is probably the network or the control plane.
-	if limit, _ := s.brakes.maxReplacements(); len(unready) <= limit && !s.brakes.stop(repair) {
-		for _, m := range unready {
-			if !s.before(now, m.unreadySince.Add(s.policy.UnreadyAfter)) && (m.Replaced != "" || s.brakes.allow(now, repair) > 0) {
-				m.cause, m.Replaced = repair.Cause, fmt.Sprintf("its Node has not been Ready for %s", s.policy.UnreadyAfter)
-				s.machines.terminate(now, m, m.Replaced)
-			}
-		}
-	}
+	s.repair(now)
 	if len(expired) == 0 {
 		return
 	}
@@ -80,44 +80,60 @@ func (s replacer) start(now time.Time) {
 		return cmp.Or(a.postponedAt.Compare(b.postponedAt), cmp.Compare(a.refusals, b.refusals), capacity.CompareBools(groups.empty(b), groups.empty(a)))
 	})
 	allowed, budget, started := s.brakes.allow(now, replacement), groups.budgets(now), map[*provider.NodeGroup]int32{}
+	drains := s.brakes.defaultBudget(now)
 	for _, m := range expired {
 		forEmpty := min(groups.queued[m.groupName()], budget(m, capacity.RemovalSurplus))
 		if allowed == 0 || started[m.group]+forEmpty >= budget(m, replacement.Cause) || noStock[m.groupName()] || s.renewals.delays(m) {
 			continue
 		}
+		if s.brakes.hasDefaultBudget(m, replacement) {
+			if drains == 0 {
+				continue
+			}
+			drains--
+		}
 		allowed--
 		started[m.group]++
-		if m.Replaced = s.expired(now, m); m.Replaced == "" {
-			m.Replaced = noRoomReason
+		m.Replaced = reasons[m]
+		if m.Replaced.Kind == replacedNoRoom {
 			s.daemons.started(now, withoutRoom[m])
 		}
-		s.machines.leave(now, m, replacement.Cause, "it is replaced: "+m.Replaced)
+		s.machines.leave(now, m, replacement.Cause, "it is replaced: "+m.replacedText())
+	}
+}
+
+// reconsider cancels a replacement whose drain has not started, if its reason is gone or pods forbid it now.
+func (s replacer) reconsider(m *machine) {
+	switch kind := m.Replaced.Kind; {
+	case !m.awaitsReplacement():
+	case kind == replacedNoRoom && s.demand.reported && !s.daemons.waitFor(m):
+		s.keep(m, "no pod of a DaemonSet waits for room on it")
+	case kind == replacedOutdated && m.outdated == "":
+		s.keep(m, "it is no longer outdated")
+	case s.heldByPods(m, kind):
+		s.keep(m, "it has protected pods")
+	}
+}
+
+// repair terminates the machines whose Nodes have not been Ready for too long. If more are not Ready than may be replaced, the cause is
+// probably the network or the control plane.
+func (s replacer) repair(now time.Time) {
+	limit, _ := s.brakes.maxReplacements()
+	if s.machines.count(func(m *machine) bool { return m.unready(now) }) > limit || s.brakes.stop(repair) {
+		return
+	}
+	for _, m := range s.machines.sorted() {
+		if m.unready(now) && s.machines.evidence.downFor(now, m, m.unreadySince, s.policy.UnreadyAfter) && (m.replaced() || s.brakes.allow(now, repair) > 0) {
+			m.cause, m.Renewed = repair.Cause, false
+			m.Replaced = replacementReason{replacedUnready, fmt.Sprintf("its Node has not been Ready for %s", s.policy.UnreadyAfter)}
+			s.machines.terminate(now, m, m.replacedText())
+		}
 	}
 }
 
 // needsSurvey reports whether the replacement of a machine depends on its pods.
 func (s replacer) needsSurvey() bool {
-	return s.daemons.needsSurvey() || s.machines.count(func(m *machine) bool { return m.outdated != "" }) > 0
-}
-
-// expired returns why a machine has to be replaced although its Node is Ready; empty if it does not.
-func (s replacer) expired(now time.Time, m *machine) string {
-	if age := s.policy.ExpireAfter; age > 0 && !s.before(now, m.RequestedAt.Add(age)) {
-		return fmt.Sprintf("it is older than %s", age)
-	}
-	// With a protected pod, the new machine would be paid for while the cluster refuses the drain.
-	_, surveyed := s.demand.last.Standing[m.ID]
-	if m.outdated != "" && (surveyed && m.grace.granted || s.demand.unprotected(m) && s.demand.needOf(m.Allotment.Pods, isGang) == nil) {
-		return outdatedPrefix + m.outdated
-	}
-	o := s.offering(m.Offering)
-	if o == nil || m.Template == "" {
-		return ""
-	}
-	if template := o.TemplateFor(s.id); template != "" && template != m.Template && s.demand.needOf(m.Allotment.Pods, isGang) == nil {
-		return fmt.Sprintf("it was created from %s, and the offering now has %s", m.Template, template)
-	}
-	return ""
+	return s.closing.anyDue || s.daemons.needsSurvey() || s.machines.count(func(m *machine) bool { return m.outdated != "" }) > 0
 }
 
 // isGang reports whether all pods of the need start again if one is evicted. Neither a new template nor a DaemonSet is worth that.
@@ -193,7 +209,7 @@ const (
 func (s replacer) instruct(now time.Time) {
 	for _, m := range s.machines.sorted() {
 		s.force(now, m)
-		want, reason := removalOf(m.cause), m.Replaced
+		want, reason := removalOf(m.cause), m.replacedText()
 		switch {
 		case m.providerDrains, s.demand.blocksReplacement(m): // a drain that has begun goes on, and is never forced
 			s.reclaims.remove(func(r *instruction) bool { return r.Machine == m.ID && m.State == Active })
@@ -246,4 +262,9 @@ func (s replacer) targets(m *machine) (targets map[string]map[string]int32) {
 		}
 	}
 	return targets
+}
+
+// sparesJobs reports whether a replacement waits for the machine's Jobs. It does unless the user has set a deadline.
+func (m *machine) sparesJobs(kind replacementKind) bool {
+	return kind == replacedTemplate || kind == replacedNoRoom || kind == replacedOutdated && !m.grace.granted
 }

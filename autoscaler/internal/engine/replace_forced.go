@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"strings"
 	"time"
 
 	"github.com/drover-sh/drover/capacity"
@@ -19,9 +18,25 @@ type grace struct {
 	listedAt time.Time
 	// dueSince is since when the machine's pods have a place on Ready nodes; zero if they do not.
 	dueSince time.Time
+	// protectedSince is since when the survey has shown protected pods on a machine that is due; zero if it does not.
+	protectedSince time.Time
 }
 
-func (m *machine) replacedAsOutdated() bool { return strings.HasPrefix(m.Replaced, outdatedPrefix) }
+// confirmed reports whether granted is newer than the protection. A node that the user has protected as a whole has no grace period.
+func (g *grace) confirmed(now time.Time, protected bool) bool {
+	if !protected {
+		g.protectedSince = time.Time{}
+		return true
+	}
+	g.protectedSince = earliest(g.protectedSince, now)
+	return g.listedAt.Sub(g.protectedSince) >= protectionLag
+}
+
+func (g *grace) awaitsList() bool {
+	return !g.dueSince.IsZero() || g.listedAt.Before(g.protectedSince.Add(protectionLag)) && g.granted
+}
+
+func (m *machine) replacedAsOutdated() bool { return m.Replaced.Kind == replacedOutdated }
 
 // inGracePeriod reports whether the machine was terminated without a drain. Its protected pods may run for days.
 func (m *machine) inGracePeriod() bool {
@@ -50,6 +65,6 @@ func (s replacer) force(now time.Time, m *machine) {
 	case g.dueSince.IsZero():
 		g.dueSince = now
 	case g.listedAt.Sub(g.dueSince) >= protectionLag:
-		s.machines.terminate(now, m, m.Replaced+"; the provider ends its protected pods after the grace period")
+		s.machines.terminate(now, m, m.replacedText()+"; the provider ends its protected pods after the grace period")
 	}
 }

@@ -55,7 +55,7 @@ func (e *Engine) Restore(now time.Time, saved Saved) {
 }
 
 func (c *cluster) restore(now time.Time, record *Record) {
-	c.brakes.grants, c.setbacks.all, c.demand.former, c.reclaims.all = record.Grants, record.Setbacks, record.Former, nil
+	c.brakes.grants, c.setbacks.all, c.sessions.former, c.reclaims.all = record.Grants, record.Setbacks, record.Former, nil
 	c.outlook.returnedAt = now
 	c.machines.corrections.set(record.Corrections)
 	for i, g := range record.Grants {
@@ -72,6 +72,9 @@ func (c *cluster) restore(now time.Time, record *Record) {
 			break
 		} else if other != "" { // Restore is called again
 			c.machines.drop(now, c.machines.byID[stored.ID])
+		}
+		if record.Version < typedVersion {
+			stored.readSentences()
 		}
 		m := stored.machine(now, record.Shapes[stored.Shape])
 		m.setNodeLabels(record.labelsAt(stored.NodeLabels))
@@ -136,18 +139,20 @@ func (r *machineRecord) machine(now time.Time, shape shapeRecord) *machine {
 	m := &machine{
 		Request: provider.Request{Ref: provider.Ref{ID: r.ID}, Offering: shape.Offering, Domain: shape.Domain, Labels: shape.Labels,
 			Allocatable: shape.Allocatable, Taints: shape.Taints, RequestedAt: notAfter(now, r.RequestedAt), Template: shape.Template, Group: r.Group},
-		departure: departure{causedAt: now, Replaced: r.Replaced, Reclaim: r.Reclaim, Drained: r.Drained},
+		departure: departure{causedAt: now, Replaced: r.Replacement, Renewed: r.Renewed, Reclaim: r.Reclaim, Drained: r.Drained},
 		Cost:      shape.Cost, State: r.State, Since: notAfter(now, r.Since), LaunchedAt: notAfter(now, r.LaunchedAt), ProviderID: r.ProviderID,
 		NodeName: r.NodeName, Message: r.Message, Allotment: r.Allotment, Released: r.Released, Learned: r.Learned, grownAt: now, offered: true,
+		Adopted: r.Adopted, Retried: r.Retried,
 	}
-	if why, found := strings.CutPrefix(r.Replaced, outdatedPrefix); found {
-		m.outdated = why
+	if m.replacedAsOutdated() {
+		m.outdated = m.Replaced.Detail
 	}
+	m.delay(now)
 	m.unplanned = m.adopted()
 	switch {
 	case r.Interrupted:
 		m.cause = capacity.RemovalInterrupted
-	case r.Replaced != "":
+	case m.replaced():
 		m.cause = capacity.RemovalReplaced
 	case r.Leaving:
 		m.cause = capacity.RemovalPreempted

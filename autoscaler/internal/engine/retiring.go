@@ -5,7 +5,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/apart"
 )
 
 // retiring are the machines that a cluster should let run empty.
@@ -32,6 +34,9 @@ func (r *retiring) set(now time.Time, machines []plan.Retiring) {
 		spared[m.pool()]++
 		return spared[m.pool()] <= kept
 	})
+	for i := range machines {
+		machines[i].Untainted = r.untainted(now, machines[i])
+	}
 	last := r.all
 	if r.all = machines; slices.Equal(last, machines) {
 		return
@@ -40,6 +45,28 @@ func (r *retiring) set(now time.Time, machines []plan.Retiring) {
 	for _, was := range last {
 		if m, is := r.machines.byID[was.Machine], r.of(was.Machine); was.Fits && m != nil && m.State == Active && (is == nil || !is.Fits) {
 			r.flapping.used(now, m.pool(), 1) // the demand is back
+		}
+	}
+}
+
+// spreadsFor outlasts a rollout with the strategy Recreate, during which a workload has no pods.
+const spreadsFor = 5 * time.Minute
+
+// untainted reports whether the plan needs the machine without a taint, or a spread has lately.
+func (r *retiring) untainted(now time.Time, e plan.Retiring) bool {
+	m := r.machines.byID[e.Machine]
+	return e.Untainted || m != nil && !m.Allotment.Leaving && r.before(now, m.spreadsUntil)
+}
+
+// rememberSpreads keeps the taint off the machines of a need that asks to be apart, and has just gone. before are the needs of the last plan.
+func (r *retiring) rememberSpreads(now time.Time, before []capacity.Need, needs map[string]*capacity.Need) {
+	for i := range before {
+		if n := &before[i]; needs[n.ID] == nil && apart.Of(&n.Profile).Nodes {
+			for _, m := range r.machines.sorted() {
+				if last := r.of(m.ID); m.Allotment.Pods[n.ID] > 0 || last != nil && last.Untainted {
+					m.spreadsUntil = now.Add(spreadsFor)
+				}
+			}
 		}
 	}
 }

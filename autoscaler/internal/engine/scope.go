@@ -13,6 +13,8 @@ type shared struct {
 	touched map[string]bool
 	// unlisted are the clusters whose machines should be listed now.
 	unlisted map[string]bool
+	// listsFirst: no cluster is planned before its machines were listed.
+	listsFirst bool
 	// owner has the cluster of each machine. tombstones are machines that no longer exist, so that a delayed list does not add them again.
 	owner      map[string]string
 	tombstones map[string]time.Time
@@ -25,6 +27,7 @@ type scope struct {
 	id      string
 	pending pending
 	turn    turn
+	contact contact
 }
 
 func (s *scope) note(subject, why string) {

@@ -38,7 +38,7 @@ func (d *demand) settling(now time.Time, m *machine, untried bool) (settled, reu
 	if d.before(now, since.Add(wait)) {
 		return false, reused
 	}
-	if untried && d.awaits(m) && d.before(now, m.readyAt.Add(maxStall)) {
+	if untried && d.awaits(m) && (d.last.untriedUsable() > 0 || d.before(now, m.readyAt.Add(maxStall))) {
 		m.stalled = true
 		return false, reused
 	}

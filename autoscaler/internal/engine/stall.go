@@ -5,12 +5,13 @@ import (
 	"time"
 )
 
-// maxStall bounds how long a new machine waits for the scheduler to try a pod, as the roll-up may be wrong about that.
+// maxStall bounds how long a new machine waits for the scheduler to try a pod, if only UntriedNodes says that it has not. That number also
+// counts nodes for which a working scheduler tries no pod.
 const maxStall = 10 * time.Minute
 
 // untriedMachines returns the Ready machines that were added after the scheduler last tried or bound a pod. That they got no pod shows nothing.
 func untriedMachines(d *demand, machines *machines) map[*machine]bool {
-	if d.last.UntriedNodes == 0 {
+	if d.last.UntriedNodes == 0 && d.last.untriedUsable() == 0 {
 		return nil
 	}
 	// The roll-up has only their number. They are the newest nodes, and those that are not Ready yet are the newest of all.
@@ -18,7 +19,7 @@ func untriedMachines(d *demand, machines *machines) map[*machine]bool {
 	ready := slices.DeleteFunc(slices.Clone(machines.sorted()), func(m *machine) bool { return !m.up() || !m.readyAt.After(d.boundAt) })
 	slices.SortStableFunc(ready, func(a, b *machine) int { return b.readyAt.Compare(a.readyAt) })
 	untried := map[*machine]bool{}
-	for _, m := range ready[:min(max(n, 0), len(ready))] {
+	for _, m := range ready[:min(max(n, int(d.last.untriedUsable())), len(ready))] {
 		untried[m] = true
 	}
 	return untried

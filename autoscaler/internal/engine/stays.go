@@ -48,6 +48,7 @@ func (s *stays) update(now time.Time, p *plan.Plan) {
 	}
 	noBudget, groupBudget := s.brakes.budget(now, surplusRemoval) == 0, s.brakes.groups.budgets(now)
 	headroom := slices.ContainsFunc(s.demand.last.Needs, func(n capacity.Need) bool { return n.Headroom > 0 })
+	noDefaultBudget := s.brakes.defaultBudget(now) == 0
 	var all []machineStay
 	for _, m := range s.machines.sorted() {
 		if m.State != Active {
@@ -58,7 +59,8 @@ func (s *stays) update(now time.Time, p *plan.Plan) {
 		} else if m.outdated != "" {
 			all = append(all, machineStay{m.ID, stay.Stay{Reason: stay.Outdated, Message: m.outdated}})
 		}
-		if brake, applies := s.brake(now, m, unneeded[m.ID], noBudget, groupBudget(m, s.brakes.groups.savingCause(m)) == 0); applies {
+		waits := noBudget || noDefaultBudget && m.Allotment.Leaving && s.brakes.hasDefaultBudget(m, consolidation)
+		if brake, applies := s.brake(now, m, unneeded[m.ID], waits, groupBudget(m, s.brakes.groups.savingCause(m)) == 0); applies {
 			all = append(all, machineStay{m.ID, brake})
 		}
 		if headroom && s.demand.needOf(m.Allotment.Pods, func(n *capacity.Need) bool { return n.Headroom > 0 }) != nil {
@@ -73,8 +75,8 @@ func (s *stays) update(now time.Time, p *plan.Plan) {
 
 func leavingText(m *machine) string {
 	text := "cause " + string(cmp.Or(m.cause, capacity.RemovalConsolidated))
-	if m.Replaced != "" {
-		text += ": " + m.Replaced
+	if m.replaced() {
+		text += ": " + m.replacedText()
 	}
 	return text
 }

@@ -130,7 +130,7 @@ func (s *surplus) reclaim(now time.Time, p *plan.Plan) {
 		wanted[pool{set.Offering, set.Domain}] = set
 		for _, id := range set.Candidates {
 			if m := s.machines.byID[id]; m != nil { // it may be removed already
-				m.offered = true
+				m.offered = slices.Contains(set.Surplus, id) || s.brakes.mayStandIn(m)
 			}
 		}
 	}
@@ -159,6 +159,12 @@ func (s *surplus) adjust(now time.Time, at pool, set plan.ReclaimSet) []time.Tim
 	s.flapping.used(now, at, len(s.ages[at])-spare)
 	s.keeping.setIdle(now, at, s.idle(set))
 	ages := resized(s.ages[at], spare, now)
+	r.exempt = 0
+	for _, m := range free {
+		if !s.brakes.hasDefaultBudget(m, r.Removal) {
+			r.exempt++
+		}
+	}
 	reserved, _ := s.reserved.kept(at)
 	if most := max(spare-reserved, 0); int(r.Want) > most {
 		r.Want = int32(most)
@@ -171,7 +177,8 @@ func (s *surplus) adjust(now time.Time, at pool, set plan.ReclaimSet) []time.Tim
 	}
 	// After a start the brakes are asked once more, so that they set the deadline for the rest.
 	for ripe > r.Want {
-		more := min(ripe-r.Want, s.brakes.allow(now, r.Removal), s.brakes.groups.allow(now, set))
+		byDefault := max(r.exempt-r.Want, 0) + s.brakes.defaultBudget(now)
+		more := min(ripe-r.Want, byDefault, s.brakes.allow(now, r.Removal), s.brakes.groups.allow(now, set))
 		if more == 0 {
 			s.brakes.groups.queue(set, ripe-r.Want)
 			break

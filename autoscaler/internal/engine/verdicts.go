@@ -16,6 +16,7 @@ type verdicts struct {
 	demand   *demand
 	setbacks *setbacks
 	backoffs backoffs
+	failing  failing
 	all      []plan.Verdict
 	wants    []plan.Want
 	// shortSince is when the cluster became short of machines. preempted describes what it has given up for other clusters.
@@ -35,7 +36,7 @@ func (s *verdicts) set(now time.Time, all []plan.Verdict) {
 	for i := range all {
 		v := &all[i]
 		if v.Short > 0 {
-			reasons := []string{v.Reason, s.setbacks.nextTry(now, v.NeedID), s.preempted, s.backoffs.describe(now, v.Nearest)}
+			reasons := []string{v.Reason, s.setbacks.nextTry(now, v.NeedID), s.preempted, s.backoffs.describe(now, v.Nearest), s.failing.reason()}
 			v.Reason = strings.Join(slices.DeleteFunc(reasons, func(r string) bool { return r == "" }), "; ")
 		}
 		if s.policy.DryRun {

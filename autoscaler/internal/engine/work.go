@@ -111,6 +111,11 @@ func (o outbox) Done(now time.Time, w Work, err error) {
 			c.note("", "nothing is acknowledged or done for the cluster until its state can be stored: "+err.Error())
 		}
 		maps.Copy(p.calls, p.storing)
+		for id := range p.calls {
+			if m := c.machines.byID[id]; m != nil {
+				m.delay(now)
+			}
+		}
 		p.record, p.rollUp, p.feed, p.notBefore = p.record || w.Record != nil, p.rollUp || w.RollUp != nil, p.feed || w.Feed, now.Add(storeRetry)
 	}
 	p.working, p.storing, o.mayWork[c.id] = false, nil, true
@@ -142,7 +147,11 @@ func (o outbox) Launch(cluster, offering, domain string) Call {
 // Terminate returns the call that terminates a machine. It has no request if the machine must not be terminated, or if its
 // state is not stored yet.
 func (o outbox) Terminate(cluster, id string) (call Call) {
-	if c, m := o.find(provider.Ref{ID: id, Cluster: cluster}); m != nil && c.halted == nil && m.ending() && !c.pending.calls[id] && !c.pending.storing[id] {
+	c, m := o.find(provider.Ref{ID: id, Cluster: cluster})
+	if m == nil || c.halted != nil || c.pending.calls[id] || c.pending.storing[id] {
+		return call
+	}
+	if m.ending() && c.machines.evidence.mayEnd(m) { // otherwise the next list repeats the call
 		call.Requests = []provider.Request{m.Request}
 	}
 	return call
@@ -177,9 +186,12 @@ func (o outbox) Accepted(now time.Time, call Call, err error) {
 			continue
 		case err != nil:
 			message = "the provider does not answer: " + err.Error()
-		case m.acceptedAt.IsZero():
-			m.acceptedAt = now
+			m.delay(now)
+		default:
+			m.acceptedAt = earliest(m.acceptedAt, now)
+			m.delayedAt = time.Time{}
 		}
+		m.Retried = call.Launch && err != nil
 		if call.Launch && m.Message != message {
 			m.Message = message
 			c.publish()

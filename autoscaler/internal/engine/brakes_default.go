@@ -1,0 +1,60 @@
+package engine
+
+import (
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/removal"
+)
+
+// defaultBudget is the part of a cluster's machines with pods that are drained at a time, unless the user has said how many.
+var defaultBudget = intstr.FromString("10%")
+
+// hasDefaultBudget reports whether the default budget applies to the removal of a machine. Another replacement.maxNodes than its default
+// is the user's budget for replacements.
+func (b *brakes) hasDefaultBudget(m *machine, r removal.Removal) bool {
+	configured := len(b.policy.DisruptionBudgets) > 0 || m.group != nil && len(m.group.Budgets) > 0 ||
+		r.Cause == capacity.RemovalReplaced && b.policy.MaxReplacements != defaultBudget
+	return !configured && b.demand.hasPods(m)
+}
+
+// mayStandIn reports whether the cluster may drain a machine in place of a surplus one. That may be empty, and so outside the default budget.
+func (b *brakes) mayStandIn(m *machine) bool {
+	return len(b.demand.last.Standing[m.ID]) == 0 || !b.hasDefaultBudget(m, surplusRemoval)
+}
+
+// defaultBudget returns how many more machines with pods it allows to drain. The drain of a dead node disrupts nothing, and may never end.
+// Nor does one count whose pods have only been stopping for long.
+func (b *brakes) defaultBudget(now time.Time) int32 {
+	withPods, draining := 0, 0
+	for _, m := range b.machines.sorted() {
+		if m.up() && b.demand.hasPods(m) {
+			withPods++
+		}
+		drains := m.State == Reclaiming && !m.wasEmpty && !m.Drained || m.awaitsReplacement() && b.demand.hasPods(m)
+		lingers := drains && m.State == Reclaiming && !b.demand.hasPods(m) && !b.before(now, m.Since.Add(configv1alpha1.DefaultDrainDeadline))
+		if drains && !lingers && !m.unready(now) {
+			draining++
+		}
+	}
+	for _, r := range b.reclaims.all {
+		if r.fromPlan() {
+			draining += int(max(r.Want-r.exempt, 0))
+		}
+	}
+	size, _ := intstr.GetScaledValueFromIntOrPercent(&defaultBudget, max(withPods, 1), true)
+	return int32(max(size-draining, 0))
+}
+
+// everAllow reports whether a machine may be replaced as soon as others have been.
+func (b *brakes) everAllow(now time.Time, m *machine) bool {
+	if b.disabled() != "" || m.group != nil && b.groups.size(now, m.group, replacement.Cause) == 0 {
+		return false
+	}
+	none := func(budget configv1alpha1.DisruptionBudget) bool { return budgetSize(now, b.scope, budget, 1) == 0 }
+	return !none(configv1alpha1.DisruptionBudget{Nodes: b.policy.MaxReplacements}) && !slices.ContainsFunc(b.policy.DisruptionBudgets, none)
+}

@@ -1,0 +1,183 @@
+package engine
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+const (
+	// failingTime is how long a zone, an offering or a pool is avoided after a failure. It is doubled up to maxFailingDoubled times.
+	failingTime       = 30 * time.Minute
+	maxFailingDoubled = 3
+	// failingMemory is how long after that launches there still go one at a time, unless one succeeds.
+	failingMemory = 24 * time.Hour
+	// refusingPools is how many pools of a zone have to refuse launches for other zones to come first.
+	refusingPools = 8
+	// probeFactor is how many usual launch times pods wait for a probe, but at least shortestProbe.
+	probeFactor   = 3
+	shortestProbe = time.Minute
+)
+
+// area is a zone, an offering or a pool. The other fields are empty.
+type area struct {
+	zone string
+	pool
+}
+
+func areasOf(at pool, zone string) [3]area {
+	return [...]area{{zone: cmp.Or(zone, at.domain)}, {pool: pool{offering: at.offering}}, {pool: at}}
+}
+
+func zoneIn(o *capacity.Offering, d capacity.Domain) string {
+	return cmp.Or(d.Labels[corev1.LabelTopologyZone], o.Labels[corev1.LabelTopologyZone])
+}
+
+// failing has the areas whose machines do not become Ready nodes. They get launches only for pods that can run nowhere else, and one at
+// a time: a probe. It is not stored. Launches that the provider refuses fail at once, and are left to backoffs.
+type failing struct {
+	*scope
+	of map[area]failure
+	// workedAt is when a Node of each area last became Ready.
+	workedAt map[area]time.Time
+}
+
+type failure struct {
+	times int
+	at    time.Time
+	// dead: the Nodes of the zone have shown it, so the cause is not an offering.
+	dead bool
+}
+
+func (f failure) until() time.Time { return f.at.Add(failingTime << min(f.times-1, maxFailingDoubled)) }
+
+// fail records a machine that has not become Ready. That counts for each area in which no other one has meanwhile. Machines that were
+// launched together count once.
+func (s failing) fail(now time.Time, m *machine) {
+	for _, a := range m.areas() {
+		if last := s.of[a]; !s.workedAt[a].After(m.RequestedAt) && (m.probe || !m.RequestedAt.Before(last.at)) {
+			s.of[a] = failure{last.times + 1, now, last.dead}
+		}
+	}
+}
+
+// work records that the Node of a machine has become Ready.
+func (s failing) work(now time.Time, m *machine) {
+	for _, a := range m.areas() {
+		s.workedAt[a] = now
+		delete(s.of, a)
+	}
+}
+
+// update adds the zones whose Nodes are all dead, and removes old failures.
+func (s failing) update(now time.Time, machines []*machine, e evidence) {
+	maps.DeleteFunc(s.of, func(_ area, f failure) bool { return now.Sub(f.until()) >= failingMemory })
+	alive := map[area]bool{}
+	for _, m := range machines {
+		if zone := m.areas()[0]; m.up() {
+			alive[zone] = alive[zone] || !e.dead(now, m)
+		}
+	}
+	for zone, lives := range alive {
+		if !lives {
+			s.of[zone] = failure{max(s.of[zone].times, 1), now, true}
+		}
+	}
+}
+
+// probes returns the failing areas to which a machine is on its way.
+func (s failing) probes(machines []*machine) sets.Set[area] {
+	probed := sets.New[area]()
+	for _, m := range machines {
+		if m.probe && m.inFlight() {
+			probed.Insert(s.tested(m.areas())...)
+		}
+	}
+	return probed
+}
+
+// tested returns the areas that wait for a probe with these. One of a failing offering says little about its zone.
+func (s failing) tested(areas [3]area) []area {
+	if zone, offering := areas[0], areas[1]; s.of[offering].times > 0 && !s.of[zone].dead {
+		areas[0] = offering
+	}
+	return s.among(areas)
+}
+
+// among returns those of the areas that are failing.
+func (s failing) among(areas [3]area) []area {
+	return slices.DeleteFunc(areas[:], func(a area) bool { return s.of[a].times == 0 })
+}
+
+// overdue reports whether a machine is on its way to a failing area for so long that pods should not wait for it.
+func (s failing) overdue(now time.Time, m *machine, slowest map[string]time.Duration) bool {
+	if m.State != Launched || m.adopted() || len(s.among(m.areas())) == 0 || len(slowest) == 0 {
+		return false
+	}
+	usual := cmp.Or(slowest[m.Offering], slices.Max(slices.Collect(maps.Values(slowest))))
+	return s.reportedFor(now, m.RequestedAt, max(probeFactor*usual, shortestProbe))
+}
+
+// describe sets Failing. It adds the pools that wait for a probe to Closed, and those of zones with many refusals to Avoided.
+func (s failing) describe(now time.Time, in *plan.Cluster, machines []*machine, refused backoffs) {
+	refusing := refused.byZone()
+	if len(s.of)+len(refusing) == 0 {
+		return
+	}
+	probed := s.probes(machines)
+	for i := range s.stock.offerings {
+		o := &s.stock.offerings[i].Offering
+		var failures map[string]int
+		for _, d := range o.Domains {
+			areas := areasOf(pool{o.Name, d.Name}, zoneIn(o, d))
+			if probed.HasAny(areas[:]...) {
+				in.Closed[o.Name] = append(in.Closed[o.Name], d.Name)
+			}
+			if refusing[zoneIn(o, d)] >= refusingPools && !s.stock.offerings[i].Prepaid {
+				in.Avoided[o.Name] = append(in.Avoided[o.Name], d.Name)
+			}
+			if n := s.count(now, areas); n > 0 {
+				put(&failures, d.Name, n)
+			}
+		}
+		if failures != nil {
+			put(&in.Failing, o.Name, failures)
+		}
+	}
+}
+
+func (s failing) count(now time.Time, areas [3]area) (failures int) {
+	for _, a := range s.among(areas) {
+		if s.before(now, s.of[a].until()) {
+			failures += s.of[a].times
+		}
+	}
+	return failures
+}
+
+// reason tells pods that are short which areas are failing; empty if none is.
+func (s failing) reason() string {
+	var names []string
+	for a := range s.of {
+		switch {
+		case a.zone != "":
+			names = append(names, "in "+a.zone)
+		case a.domain == "":
+			names = append(names, "of "+a.offering)
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	slices.Sort(names)
+	const most = 4
+	return "nodes " + strings.Join(names[:min(len(names), most)], " and ") + " have failed, so one is launched at a time"
+}

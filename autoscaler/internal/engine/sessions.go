@@ -1,0 +1,97 @@
+package engine
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// ErrOtherSender is the error of a roll-up that is not accepted, because another manager with its cluster ID is served.
+var ErrOtherSender = errors.New("another manager with this cluster ID is served")
+
+// errLate is the error of a roll-up that a later one of its sender has overtaken.
+var errLate = errors.New("the roll-up is late")
+
+// maxSessions bounds the sessions of each list.
+const maxSessions = 16
+
+// sessions decides which manager of a cluster is served. A new one is served at once, as it is usually the next leader. If the one
+// before it goes on sending, that one is served again, and the new one only when it has stopped.
+type sessions struct {
+	*scope
+	// former have been replaced, the latest last. They are stored. displaced have had to give way to a former one.
+	former, displaced []string
+	// refused has the sequence of each session's last refused roll-up.
+	refused map[string]uint64
+}
+
+// admit returns why a roll-up does not replace the last one; nil if it does. silent: there was none for Policy.SilentAfter.
+func (s *sessions) admit(now time.Time, r, last *RollUp, silent bool) error {
+	if r.Session == last.Session {
+		if r.late(last) {
+			return errLate
+		}
+		return nil
+	}
+	if err := s.refusal(now, r, last, silent); err != nil {
+		s.refuse(r, err)
+		return err
+	}
+	if r.fromOtherCluster(last) {
+		s.contact.movedAt = now
+	}
+	returns := slices.Contains(s.former, r.Session)
+	s.former = without(s.former, r.Session)
+	s.displaced = without(s.displaced, r.Session)
+	delete(s.refused, r.Session)
+	switch {
+	case last.Session == "":
+		return nil
+	case returns:
+		s.displaced = withLatest(s.displaced, last.Session)
+		s.note("", fmt.Sprintf("the manager with session %s is served again, in place of %s", r.Session, last.Session))
+	default:
+		s.former = withLatest(s.former, last.Session)
+	}
+	s.contact.lapsesAt = time.Time{} // the new manager has yet to report its Nodes
+	s.store()
+	return nil
+}
+
+func (s *sessions) refusal(now time.Time, r, last *RollUp, silent bool) error {
+	if r.fromOtherCluster(last) {
+		hasNodes := r.Message.GetNodes().GetManaged() > 0 && last.Message.GetNodes().GetManaged() == 0
+		if hasNodes || silent {
+			return nil
+		}
+		return fmt.Errorf("cluster_uid: %q: %w: it is in the cluster %q; give each cluster its own clusterID",
+			r.Message.GetClusterUid(), ErrOtherSender, last.Message.GetClusterUid())
+	}
+	// One roll-up of a replaced session may just be late. A later one shows that its sender runs.
+	sequence, refused := s.refused[r.Session]
+	runs := refused && r.Sequence > sequence
+	if slices.Contains(s.former, r.Session) && !runs || slices.Contains(s.displaced, r.Session) && s.contact.current(now) {
+		return fmt.Errorf("session: %q: %w: its session is %q", r.Session, ErrOtherSender, last.Session)
+	}
+	return nil
+}
+
+func (s *sessions) refuse(r *RollUp, err error) {
+	if _, noted := s.refused[r.Session]; !noted {
+		s.note("", "a roll-up is refused: "+err.Error())
+		if len(s.refused) >= 2*maxSessions {
+			clear(s.refused)
+		}
+	}
+	put(&s.refused, r.Session, max(s.refused[r.Session], r.Sequence))
+}
+
+// without and withLatest return a copy, as a record that is being saved may share the list.
+func without(list []string, session string) []string {
+	return slices.DeleteFunc(slices.Clone(list), func(s string) bool { return s == session })
+}
+
+func withLatest(list []string, session string) []string {
+	return slices.Concat(list[max(0, len(list)+1-maxSessions):], []string{session})
+}
