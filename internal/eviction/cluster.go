@@ -3,6 +3,7 @@ package eviction
 import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -15,6 +16,10 @@ type Cluster struct {
 	Namespace  func(name string) *corev1.Namespace
 	Deployment func(namespace, name string) *appsv1.Deployment
 	Claim      func(namespace, name string) *corev1.PersistentVolumeClaim
+	// Only a drain needs the others.
+	StatefulSet func(namespace, name string) *appsv1.StatefulSet
+	Volume      func(name string) *corev1.PersistentVolume
+	Budgets     func(namespace string) []*policyv1.PodDisruptionBudget
 }
 
 // Store keeps what a Cluster needs, for a caller that gets events. It keeps only the few objects that differ from an unknown one. Each

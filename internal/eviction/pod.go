@@ -64,17 +64,8 @@ func (p *Pod) Stays(c Cluster, lastReady bool) string {
 	if p.Protection != "" {
 		return p.Protection
 	}
-	if (p.finite || p.gang) && !p.weighed {
-		what := "runs to completion"
-		if p.gang {
-			what = "is a member of a gang"
-		}
-		switch weight, weighed := p.annotatedWeight(c); {
-		case !weighed:
-			return what + ", and has no " + fleetv1alpha1.AnnotationEvictionWeight
-		case weight > OrdinaryWeight: // who makes a namespace dear to move does not ask for more evictions
-			return what + ", and the " + fleetv1alpha1.AnnotationEvictionWeight + " of its namespace is above 1"
-		}
+	if why := p.losesWork(c); why != "" {
+		return why
 	}
 	if why := p.HeldByVolume(c); why != "" {
 		return why
@@ -87,10 +78,36 @@ func (p *Pod) Stays(c Cluster, lastReady bool) string {
 	return ""
 }
 
+// losesWork is the part of Stays for Jobs and gangs. An eviction weight allows their eviction.
+func (p *Pod) losesWork(c Cluster) string {
+	if (p.finite || p.gang) && !p.weighed {
+		what := "runs to completion"
+		if p.gang {
+			what = "is a member of a gang"
+		}
+		switch weight, weighed := p.annotatedWeight(c); {
+		case !weighed:
+			return what + ", and has no " + fleetv1alpha1.AnnotationEvictionWeight
+		case weight > OrdinaryWeight: // who makes a namespace dear to move does not ask for more evictions
+			return what + ", and the " + fleetv1alpha1.AnnotationEvictionWeight + " of its namespace is above 1"
+		}
+	}
+	return ""
+}
+
+// MustComplete reports whether only a deadline may end the pod before it has finished. KubeVirt's pods never finish: it migrates
+// the virtual machine when its pod is evicted.
+func (p *Pod) MustComplete(c Cluster) bool {
+	return p.finite && p.Workload.Kind != "VirtualMachineInstance" && p.losesWork(c) != ""
+}
+
+// Claims returns the names of the PersistentVolumeClaims that a successor would use, too.
+func (p *Pod) Claims() []string { return p.claims }
+
 // HeldByVolume is the part of Stays for the pods of a ReplicaSet with a claim that only one node can use. They all name that claim, so
 // none can start on another node until all have stopped. It is empty for a caller that cannot read claims.
 func (p *Pod) HeldByVolume(c Cluster) string {
-	if c.Claim != nil && p.Serves() && p.Workload.replicated() {
+	if c.Claim != nil && p.Serves() && p.Workload.Replicated() {
 		if claim := p.exclusiveClaim(c); claim != "" {
 			return "cannot move without an outage of its workload: only one node can use its volume " + claim
 		}

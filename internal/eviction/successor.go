@@ -14,15 +14,16 @@ import (
 )
 
 const (
-	kindDeployment = "Deployment"
-	kindReplicaSet = "ReplicaSet"
+	kindDeployment  = "Deployment"
+	kindReplicaSet  = "ReplicaSet"
+	kindStatefulSet = "StatefulSet"
 )
 
 // Workload identifies the pods that replace each other. Kind and Name are empty for a pod without a controller.
 type Workload struct{ Namespace, Kind, Name string }
 
-// replicated reports whether a ReplicaSet creates the pods.
-func (w Workload) replicated() bool { return w.Kind == kindDeployment || w.Kind == kindReplicaSet }
+// Replicated reports whether a ReplicaSet creates the pods.
+func (w Workload) Replicated() bool { return w.Kind == kindDeployment || w.Kind == kindReplicaSet }
 
 // WorkloadOf returns the pod's Deployment, which includes all of its ReplicaSets, or else the pod's controller.
 func WorkloadOf(pod *corev1.Pod) Workload {
@@ -30,8 +31,8 @@ func WorkloadOf(pod *corev1.Pod) Workload {
 	if owner == nil {
 		return Workload{Namespace: pod.Namespace}
 	}
-	if set := pod.Annotations[fleetv1alpha1.AnnotationReleased]; set != "" && owner.Kind == "Node" {
-		owner = &metav1.OwnerReference{Kind: kindReplicaSet, Name: set} // the node holds the pod only until its successor is Ready
+	if set := pod.Annotations[fleetv1alpha1.AnnotationReleased]; set != "" && (owner.Kind == "Node" || owner.Kind == "Rollout") {
+		owner = &metav1.OwnerReference{Kind: kindReplicaSet, Name: set} // that owner holds the pod only until its successor is Ready
 	}
 	// A Deployment names its ReplicaSets after itself and this label. So no ReplicaSet has to be read.
 	if hash := pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey]; hash != "" && owner.Kind == kindReplicaSet {
@@ -47,7 +48,7 @@ func (p *Pod) NoSuccessor(c Cluster) string {
 	switch w := p.Workload; {
 	case w.Kind == "":
 		return "it has no controller"
-	case !w.replicated():
+	case !w.Replicated():
 		return "its controller is a " + w.Kind
 	case w.Kind == kindDeployment && c.Deployment != nil:
 		if why := forbidsSurge(c.Deployment(w.Namespace, w.Name)); why != "" {

@@ -141,6 +141,7 @@ func lacksRoom(s *survey, node *corev1.Node) string {
 			own = hosts[len(hosts)-1]
 		}
 	}
+	own.AsSaving()
 	// What must not move has its own lines.
 	own.Unmovable = ""
 	for i := range own.Residents {

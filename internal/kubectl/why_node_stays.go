@@ -50,6 +50,9 @@ func (a *nodeAnswer) explainStay() {
 	if retiring {
 		a.explainRetiring(figures, fits)
 	}
+	if drain.Closed(a.node) {
+		a.add("drain", "Drover has cordoned it: it has to be replaced, but cannot be drained yet.")
+	}
 	kept := a.explainKeepers()
 	if !fits {
 		a.add("room", "At the moment, %s.", noRoom)

@@ -45,12 +45,14 @@ const (
 	Protection
 	// Concurrency: maxConcurrentDrains.
 	Concurrency
-	// WholeNode: pods are evicted only if all of them can be, and the drain is given up at its deadline.
+	// WholeNode: pods are evicted only if all of them can be, and the drain is given up if it makes no progress.
 	WholeNode
 	// Successor: the last Ready pod of a workload is evicted only when another one is Ready, if one can start first.
 	Successor
 	// Stay: Jobs, gangs and last Ready pods whose successor cannot start first are not evicted.
 	Stay
+	// Rollout: a pod is evicted only while its workload can spare it, and while it has a place that keeps the workload's spread.
+	Rollout
 )
 
 // Removal is the cause of a removal, with its urgency.
@@ -62,9 +64,9 @@ type Removal struct {
 
 // brakes has the brakes of each removal. docs/concepts.md shows the same table.
 var brakes = map[Removal][]Brake{
-	{Cause: capacity.RemovalSurplus}:                   {Disabled, Hold, Delay, Rate, Budget, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode, Successor, Stay},
-	{Cause: capacity.RemovalConsolidated}:              {Disabled, Hold, Delay, Rate, Budget, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode, Successor, Stay},
-	{Cause: capacity.RemovalReplaced}:                  {Disabled, Hold, Silence, Budget, Replacements, NoStock, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode, Successor},
+	{Cause: capacity.RemovalSurplus}:                   {Disabled, Hold, Delay, Rate, Budget, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode, Successor, Stay, Rollout},
+	{Cause: capacity.RemovalConsolidated}:              {Disabled, Hold, Delay, Rate, Budget, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode, Successor, Stay, Rollout},
+	{Cause: capacity.RemovalReplaced}:                  {Disabled, Hold, Silence, Budget, Replacements, NoStock, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode, Successor, Rollout},
 	{Cause: capacity.RemovalReplaced, Forced: true}:    {Disabled, Hold, Silence, Replacements},
 	{Cause: capacity.RemovalRenewed}:                   {Disabled, Hold, Silence, Budget, Replacements, NoStock, Refusal, FailedDrain, Protection, Concurrency, WholeNode},
 	{Cause: capacity.RemovalPreempted}:                 {Disabled, Hold, Silence, Rate, Budget, Refusal, FailedDrain, Priority, Protection, Concurrency, WholeNode},

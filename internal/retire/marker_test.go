@@ -255,32 +255,18 @@ func TestACostThatAUserChangesIsTheirs(t *testing.T) {
 	}
 }
 
-func TestSteeringKeepsAHardSpread(t *testing.T) {
-	for name, test := range map[string]struct {
-		key      string
-		when     corev1.UnsatisfiableConstraintAction
-		maxSkew  int32
-		inA, inB int
-		want     int
-	}{
-		"even zones":            {corev1.LabelTopologyZone, corev1.DoNotSchedule, 1, 4, 4, 1},
-		"a larger skew":         {corev1.LabelTopologyZone, corev1.DoNotSchedule, 2, 4, 4, 2},
-		"the zone is behind":    {corev1.LabelTopologyZone, corev1.DoNotSchedule, 1, 3, 4, 0},
-		"a soft spread":         {corev1.LabelTopologyZone, corev1.ScheduleAnyway, 1, 4, 4, 4},
-		"the spread over nodes": {corev1.LabelHostname, corev1.DoNotSchedule, 1, 4, 4, 4},
-	} {
-		t.Run(name, func(t *testing.T) {
+func TestPodsWithASpreadGetNoCost(t *testing.T) {
+	for _, key := range []string{corev1.LabelTopologyZone, corev1.LabelHostname} {
+		for _, when := range []corev1.UnsatisfiableConstraintAction{corev1.DoNotSchedule, corev1.ScheduleAnyway} {
 			w := newWorld(10, "a", "b")
-			spread := func(p *builders.PodBuilder) { p.Label("app", "web").Spread(test.key, test.maxSkew, test.when) }
-			w.fill("a", test.inA, spread)
-			w.fill("b", test.inB, spread)
+			spread := func(p *builders.PodBuilder) { p.Label("app", "web").Spread(key, 2, when) }
+			w.fill("a", 4, spread)
+			w.fill("b", 4, spread)
 			w.retire("a")
-			if step := w.step(); strings.Count(step, "set") != test.want {
-				t.Errorf("writes: %s; want %d costs", step, test.want)
+			if step := w.step(); step == "" || strings.Contains(step, "set") {
+				t.Errorf("%s by %s: writes: %s; want only that of the node", when, key, step)
 			}
-			w.touchAll()
-			w.expect(t, "")
-		})
+		}
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 type step struct {
 	*Marker
 	view  View
-	sets  map[setKey]replicaSet
+	sets  map[setKey]bool
 	costs map[string]int32 // by node
 }
 
@@ -46,7 +46,7 @@ func (s *step) podWrites(node *corev1.Node) (writes []PodWrite) {
 	for _, pod := range s.view.PodsOn(node.Name) {
 		switch {
 		case !active(pod) || s.pauses(pod.UID):
-		case retiring && !setByUser(pod) && s.replicaSetOf(pod).steers(pod):
+		case retiring && !setByUser(pod) && s.mayHaveCost(pod):
 			if w, needed := steer(pod, cost); needed {
 				writes = append(writes, w)
 			}

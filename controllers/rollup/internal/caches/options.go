@@ -17,6 +17,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/eviction"
 )
 
 // annotationPrefixes are the prefixes of annotations that the manager reads. The cache drops the others, which can be large.
@@ -65,7 +66,12 @@ func strip(obj any) (any, error) {
 		o.Status = appsv1.DaemonSetStatus{ObservedGeneration: o.Status.ObservedGeneration, DesiredNumberScheduled: o.Status.DesiredNumberScheduled,
 			UpdatedNumberScheduled: o.Status.UpdatedNumberScheduled, NumberUnavailable: o.Status.NumberUnavailable}
 	case *appsv1.Deployment:
-		o.Labels, o.Spec, o.Status = nil, appsv1.DeploymentSpec{Strategy: o.Spec.Strategy}, appsv1.DeploymentStatus{}
+		o.Labels, o.Status = nil, appsv1.DeploymentStatus{}
+		o.Spec = appsv1.DeploymentSpec{Strategy: o.Spec.Strategy, Replicas: o.Spec.Replicas, MinReadySeconds: o.Spec.MinReadySeconds,
+			Template: onlyRequests(&o.Spec.Template.Spec)}
+	case *appsv1.StatefulSet:
+		o.Labels, o.Status = nil, appsv1.StatefulSetStatus{}
+		o.Spec = appsv1.StatefulSetSpec{Replicas: o.Spec.Replicas, MinReadySeconds: o.Spec.MinReadySeconds, Template: onlyRequests(&o.Spec.Template.Spec)}
 	case *resourcev1.ResourceClaim:
 		o.Spec.Devices.Config, o.Spec.Devices.Constraints, o.Status.Devices = nil, nil, nil
 		if o.Status.Allocation != nil {
@@ -105,7 +111,9 @@ func stripPod(pod *corev1.Pod) {
 	}))
 	spec.EphemeralContainers, spec.ImagePullSecrets, spec.HostAliases = nil, nil, nil
 	spec.SecurityContext, spec.DNSConfig, spec.ReadinessGates = nil, nil, nil
-	status.ContainerStatuses, status.InitContainerStatuses, status.EphemeralContainerStatuses = nil, nil, nil
+	status.ContainerStatuses = grantedResources(pod, status.ContainerStatuses)
+	status.InitContainerStatuses = grantedResources(pod, status.InitContainerStatuses)
+	status.EphemeralContainerStatuses = nil
 	status.PodIPs, status.HostIPs = nil, nil
 }
 
@@ -114,4 +122,20 @@ func stripContainers(containers []corev1.Container) {
 	for i, c := range containers {
 		containers[i] = corev1.Container{Name: c.Name, Resources: c.Resources, Ports: c.Ports, RestartPolicy: c.RestartPolicy}
 	}
+}
+
+// grantedResources keeps what the statuses say about a resize.
+func grantedResources(pod *corev1.Pod, statuses []corev1.ContainerStatus) (out []corev1.ContainerStatus) {
+	if eviction.MayBeResized(pod) {
+		for _, s := range statuses {
+			out = append(out, corev1.ContainerStatus{Name: s.Name, Resources: s.Resources})
+		}
+	}
+	return out
+}
+
+func onlyRequests(spec *corev1.PodSpec) corev1.PodTemplateSpec {
+	stripContainers(spec.Containers)
+	stripContainers(spec.InitContainers)
+	return corev1.PodTemplateSpec{Spec: corev1.PodSpec{Containers: spec.Containers, InitContainers: spec.InitContainers, Resources: spec.Resources}}
 }

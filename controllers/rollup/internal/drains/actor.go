@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -57,6 +58,12 @@ func (c *actor) carryOut(ctx context.Context, a *drain.Action) error {
 		return c.cordon(ctx, a)
 	case drain.Uncordon:
 		return c.uncordon(ctx, a)
+	case drain.Exclude:
+		return c.patch(ctx, a.Node, drain.MarkExcluded)
+	case drain.Close:
+		return c.announce(ctx, a.Node, drain.MarkClosed, "Closed", "The node has to be replaced, but cannot be drained yet. It gets no new pods")
+	case drain.Reopen:
+		return c.announce(ctx, a.Node, drain.MarkUncordoned, "Reopened", "The node gets new pods again")
 	case drain.Confirm:
 		return c.confirm(ctx, a.Node.Name)
 	case drain.Release:
@@ -107,6 +114,15 @@ func (c *actor) patch(ctx context.Context, read *corev1.Node, change func(*corev
 	return caches.Patch(ctx, c.client, read, node)
 }
 
+// announce is patch with an event.
+func (c *actor) announce(ctx context.Context, node *corev1.Node, change func(*corev1.Node), reason, note string) error {
+	if err := c.patch(ctx, node, change); err != nil {
+		return fmt.Errorf("changing the cordon of node %s: %w", node.Name, err)
+	}
+	c.event(node, reason, "%s", note)
+	return nil
+}
+
 func (c *actor) event(node *corev1.Node, reason, note string, args ...any) {
 	c.recorder.Eventf(node.DeepCopy(), nil, corev1.EventTypeNormal, reason, "Drain", "%s", control.Truncate(fmt.Sprintf(note, args...)))
 }
@@ -139,6 +155,9 @@ func (c *actor) evict(ctx context.Context, a *drain.Action) error {
 			return // the drain has ended while the action waited for a worker, or for other evictions
 		}
 		err := evictPod(ctx, c.client, a.Pods[i], c.evictionTimeout, opts...)
+		if deniedByWebhook(err) {
+			err = drain.PodError{Pod: a.Pods[i].UID, Err: fmt.Errorf("%w: %w", drain.ErrWebhook, err)}
+		}
 		gone := apierrors.IsNotFound(err) || apierrors.IsConflict(err) // a conflict means that another pod has its name
 		result := "evicted"
 		switch {
@@ -163,7 +182,13 @@ func (c *actor) evict(ctx context.Context, a *drain.Action) error {
 
 // refusedForNow reports whether an eviction may succeed later: a PodDisruptionBudget does not allow it, or was not observed yet.
 func refusedForNow(err error) bool {
-	return apierrors.IsTooManyRequests(err) || errors.Is(err, context.DeadlineExceeded)
+	return apierrors.IsTooManyRequests(err) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, drain.ErrWebhook)
+}
+
+// deniedByWebhook goes by the API server's message, as each webhook chooses its own status code.
+func deniedByWebhook(err error) bool {
+	var answer apierrors.APIStatus
+	return errors.As(err, &answer) && !apierrors.IsForbidden(err) && strings.HasPrefix(answer.Status().Message, "admission webhook ")
 }
 
 // evictPod evicts a pod. Without the timeout, the client would retry for minutes while the API server responds with Retry-After, as it does

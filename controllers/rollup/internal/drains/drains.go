@@ -11,6 +11,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
@@ -24,7 +25,7 @@ import (
 
 // +kubebuilder:rbac:groups="",resources=pods/eviction,verbs=create
 // +kubebuilder:rbac:groups="",resources=persistentvolumes,verbs=list;watch
-// +kubebuilder:rbac:groups=storage.k8s.io,resources=csinodes,verbs=list;watch
+// +kubebuilder:rbac:groups=storage.k8s.io,resources=csinodes;volumeattachments,verbs=list;watch
 
 // stepper calls the state machine. It never waits for the API server: other controllers carry out the actions.
 type stepper struct {
@@ -34,6 +35,8 @@ type stepper struct {
 	actor   *actor
 	hold    time.Duration
 	drainer *drain.Drainer
+	// began is the time of the first step; zero before it.
+	began time.Time
 
 	keys control.Keys
 	// Evictions can be slow, so they have their own queue and workers.
@@ -56,7 +59,9 @@ func Setup(ctx context.Context, env control.Env, feed *connection.Feed, reports 
 		})
 		s.keys.Enqueue(control.PassKey)
 	})
+	s.keys.Enqueue(control.PassKey)
 	return errors.Join(
+		caches.AddIndex(ctx, env, &storagev1.VolumeAttachment{}, indexAttached, func(a *storagev1.VolumeAttachment) string { return a.Spec.NodeName }),
 		caches.AddIndex(ctx, env, &corev1.Node{}, indexTainted, taintedIndex),
 		caches.AddIndex(ctx, env, &corev1.Pod{}, indexWorkload, workloadIndex),
 		caches.AddIndex(ctx, env, &corev1.Pod{}, indexReleased, releasedIndex),
@@ -88,7 +93,7 @@ func (s *stepper) work(ctx context.Context, a *drain.Action) error {
 	switch {
 	case err == nil || ctx.Err() != nil:
 	case refusedForNow(err) || apierrors.IsConflict(err) || apierrors.IsNotFound(err) || errors.Is(err, drain.ErrNotEmpty) ||
-		errors.Is(err, drain.ErrNotReady):
+		errors.Is(err, drain.ErrNotReady) || errors.Is(err, drain.ErrNoSurge):
 		ctrl.LoggerFrom(ctx).V(1).Info("A step of a drain has to wait", "node", a.Node.Name, "reason", err.Error())
 	default:
 		return reconcile.TerminalError(fmt.Errorf("node %s, reclaim %s: %w", a.Node.Name, a.Instruction.ID, err))
@@ -98,9 +103,9 @@ func (s *stepper) work(ctx context.Context, a *drain.Action) error {
 
 // Reconcile implements reconcile.Reconciler: it makes one step.
 func (s *stepper) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, error) {
-	state := s.feed.Current()
-	if state == nil {
-		return ctrl.Result{}, nil // the first state requests a step
+	feed, validFor := s.currentFeed()
+	if feed == nil {
+		return ctrl.Result{RequeueAfter: validFor}, nil
 	}
 	s.mu.Lock()
 	done := s.done
@@ -111,7 +116,7 @@ func (s *stepper) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, e
 	// so the next step continues as after a restart.
 	drainer := s.drainer
 	s.drainer = drain.New(s.env.Config.Reclaim, s.hold)
-	out := drainer.Step(s.env.Clock.Now(), state.Drains, v, done)
+	out := drainer.Step(s.env.Clock.Now(), *feed, v, done)
 	if v.err != nil {
 		return ctrl.Result{}, v.err
 	}
@@ -127,10 +132,21 @@ func (s *stepper) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, e
 			s.others.Add(a)
 		}
 	}
-	if out.Next.IsZero() {
-		return ctrl.Result{}, nil
+	if !out.Next.IsZero() {
+		validFor = min(validFor, max(out.Next.Sub(s.env.Clock.Now()), time.Nanosecond))
 	}
-	return ctrl.Result{RequeueAfter: max(out.Next.Sub(s.env.Clock.Now()), time.Nanosecond)}, nil
+	return ctrl.Result{RequeueAfter: validFor}, nil
+}
+
+// currentFeed is drain.InEffect for the last message.
+func (s *stepper) currentFeed() (_ *drain.Feed, validFor time.Duration) {
+	if state := s.feed.Current(); state != nil {
+		return drain.InEffect(&state.Drains, s.env.Clock.Since(state.ReceivedAt))
+	}
+	if s.began.IsZero() {
+		s.began = s.env.Clock.Now()
+	}
+	return drain.InEffect(nil, s.env.Clock.Since(s.began))
 }
 
 // report sends a report, and shows it to users, unless it repeats the last one or the node has been deleted.

@@ -4,10 +4,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -18,6 +21,7 @@ import (
 
 // +kubebuilder:rbac:groups="",resources=pods,verbs=patch
 // +kubebuilder:rbac:groups=apps,resources=replicasets,verbs=get
+// +kubebuilder:rbac:groups=argoproj.io,resources=rollouts,verbs=get
 
 // release carries out Release.
 func (c *actor) release(ctx context.Context, a *drain.Action) error {
@@ -27,12 +31,37 @@ func (c *actor) release(ctx context.Context, a *drain.Action) error {
 		if err := c.live.Get(ctx, client.ObjectKey{Namespace: pod.Namespace, Name: owner.Name}, &set); err != nil {
 			return fmt.Errorf("reading the ReplicaSet of pod %s/%s: %w", pod.Namespace, pod.Name, err)
 		}
+		if err := c.checkSurge(ctx, pod, metav1.GetControllerOfNoCopy(&set)); err != nil {
+			return err
+		}
 		if err := c.patchPod(ctx, pod, func(pod *corev1.Pod) { drain.MarkReleased(pod, metav1.GetControllerOfNoCopy(&set), a.Node) }); err != nil {
 			return fmt.Errorf("releasing pod %s/%s from its ReplicaSet: %w", pod.Namespace, pod.Name, err)
 		}
 		ctrl.LoggerFrom(ctx).Info("Released a pod from its ReplicaSet, to start its successor", "pod", client.ObjectKeyFromObject(pod))
 		c.recorder.Eventf(pod.DeepCopy(), nil, corev1.EventTypeNormal, "Released", "Release",
 			"The pod is taken out of ReplicaSet %s, which starts a successor. It is evicted from node %s when that is Ready", set.Name, a.Node.Name)
+	}
+	return nil
+}
+
+// checkSurge fails unless the owner of a pod's ReplicaSet is known to allow a further pod. The state machine has read a Deployment already.
+func (c *actor) checkSurge(ctx context.Context, pod *corev1.Pod, owner *metav1.OwnerReference) error {
+	if owner == nil || owner.Kind == "Deployment" {
+		return nil
+	}
+	noSurge := drain.PodError{Pod: pod.UID, Err: drain.ErrNoSurge}
+	kind := schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind)
+	if kind.GroupKind() != (schema.GroupKind{Group: "argoproj.io", Kind: "Rollout"}) {
+		return noSurge
+	}
+	var rollout unstructured.Unstructured
+	rollout.SetGroupVersionKind(kind)
+	if err := c.live.Get(ctx, client.ObjectKey{Namespace: pod.Namespace, Name: owner.Name}, &rollout); err != nil {
+		return fmt.Errorf("reading the Rollout of pod %s/%s: %w", pod.Namespace, pod.Name, err)
+	}
+	surge, _, _ := unstructured.NestedFieldNoCopy(rollout.Object, "spec", "strategy", "canary", "maxSurge")
+	if strings.TrimSuffix(fmt.Sprint(surge), "%") == "0" {
+		return noSurge
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -19,10 +20,18 @@ import (
 	"github.com/drover-sh/drover/internal/eviction"
 )
 
-// indexTainted indexes nodes by whether they are being drained.
+// indexTainted indexes nodes by whether they are being drained, or closed.
 const indexTainted = "drover.rollup/tainted"
 
-func taintedIndex(node *corev1.Node) string { return strconv.FormatBool(drain.ReclaimOf(node) != "") }
+func taintedIndex(node *corev1.Node) string {
+	if drain.Closed(node) {
+		return "closed"
+	}
+	return strconv.FormatBool(drain.ReclaimOf(node) != "")
+}
+
+// indexAttached indexes VolumeAttachments by their node.
+const indexAttached = "drover.rollup/attached"
 
 // Indexes of pods: by their workload, and whether they are released.
 const (
@@ -70,6 +79,23 @@ func (v *view) Tainted() []*corev1.Node {
 	return read.Pointers(list.Items)
 }
 
+func (v *view) Closed() []*corev1.Node {
+	var list corev1.NodeList
+	v.list(&list, client.MatchingFields{indexTainted: "closed"})
+	return read.Pointers(list.Items)
+}
+
+func (v *view) Attached(node string) (names []string) {
+	var list storagev1.VolumeAttachmentList
+	v.list(&list, client.MatchingFields{indexAttached: node})
+	for i := range list.Items {
+		if name := list.Items[i].Spec.Source.PersistentVolumeName; name != nil {
+			names = append(names, *name)
+		}
+	}
+	return names
+}
+
 func (v *view) Node(name string) *corev1.Node {
 	node := &corev1.Node{}
 	if err := v.cache.Get(v.ctx, client.ObjectKey{Name: name}, node, client.UnsafeDisableDeepCopy); err != nil {
@@ -112,6 +138,15 @@ func (v *view) Evictions() eviction.Cluster {
 	return eviction.Cluster{
 		Namespace:  func(name string) *corev1.Namespace { return cached[corev1.Namespace](v, "", name) },
 		Deployment: func(namespace, name string) *appsv1.Deployment { return cached[appsv1.Deployment](v, namespace, name) },
+		StatefulSet: func(namespace, name string) *appsv1.StatefulSet {
+			return cached[appsv1.StatefulSet](v, namespace, name)
+		},
+		Volume: func(name string) *corev1.PersistentVolume { return cached[corev1.PersistentVolume](v, "", name) },
+		Budgets: func(namespace string) []*policyv1.PodDisruptionBudget {
+			var list policyv1.PodDisruptionBudgetList
+			v.list(&list, client.InNamespace(namespace))
+			return read.Pointers(list.Items)
+		},
 		Claim: func(namespace, name string) *corev1.PersistentVolumeClaim {
 			return cached[corev1.PersistentVolumeClaim](v, namespace, name)
 		},

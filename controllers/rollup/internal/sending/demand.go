@@ -27,6 +27,8 @@ import (
 	"github.com/drover-sh/drover/controllers/rollup/internal/caches"
 	"github.com/drover-sh/drover/controllers/rollup/internal/connection"
 	"github.com/drover-sh/drover/controllers/rollup/internal/control"
+	"github.com/drover-sh/drover/internal/nodestates"
+	"github.com/drover-sh/drover/internal/volumes"
 )
 
 // Demand keeps the roll-up up to date from informer events. It runs on every replica, so that a new leader can send at once.
@@ -38,6 +40,8 @@ type Demand struct {
 	nodes  nodes
 	quotas []capacity.Quota
 	feed   *connection.State // empty before the first
+	// clusterUID is that of the namespace kube-system.
+	clusterUID types.UID
 	// unacknowledged has every request whose phase in the cache is not Acknowledged.
 	unacknowledged map[types.NamespacedName]*request
 	// invalid has the invalid objects, by UID. They do not count.
@@ -69,6 +73,8 @@ func (d *Demand) watch(ctx context.Context, informers cache.Informers) error {
 		&policyv1.PodDisruptionBudget{}:  follow(d, r.UpsertBudget, r.DeleteBudget),
 		&corev1.PersistentVolumeClaim{}:  follow(d, r.UpsertVolumeClaim, r.DeleteVolumeClaim),
 		&appsv1.Deployment{}:             follow(d, r.UpsertDeployment, r.DeleteDeployment),
+		&appsv1.StatefulSet{}:            follow(d, r.UpsertStatefulSet, r.DeleteStatefulSet),
+		&corev1.PersistentVolume{}:       follow(d, d.upsertVolume, func(key types.NamespacedName) { r.DeleteVolume(key.Name) }),
 		&appsv1.DaemonSet{}:              follow(d, d.upsertDaemonSet, r.DeleteDaemonSet),
 	}
 	if d.devices.Reader != nil {
@@ -141,9 +147,17 @@ func (d *Demand) upsertDaemonSet(ds *appsv1.DaemonSet) {
 func (d *Demand) upsertNamespace(ns *corev1.Namespace) {
 	d.checkWeight(ns)
 	d.rollup.UpsertNamespace(ns)
+	if ns.Name == metav1.NamespaceSystem {
+		d.clusterUID = ns.UID
+	}
 }
 
+func (d *Demand) upsertVolume(v *corev1.PersistentVolume) { volumes.Upsert(d.rollup, v) }
+
 func (d *Demand) upsertNode(node *corev1.Node) {
+	if last := d.nodes.seen[node.Name]; last != nil && nodestates.Differ(last, node) {
+		d.signal()
+	}
 	for _, pod := range d.nodes.upsert(node, d.feed) {
 		d.countPod(pod.(*corev1.Pod))
 	}
@@ -242,8 +256,12 @@ func (d *Demand) snapshot(now time.Time, unplanned []string) (msg *fleetpb.Clust
 		}
 	}
 	omitted = d.omitted(snapshot.Omitted)
+	states, clusterUID := d.nodes.states(d.feed), d.clusterUID
 	d.mu.Unlock()
 	msg = wire.SnapshotToProto(snapshot)
 	msg.Standing, msg.IgnoresPlans = wire.SurveyToProto(survey), ignoresPlans
+	msg.ClusterUid = string(clusterUID)
+	msg.Nodes = states
+	msg.Nodes.Untried = snapshot.UntriedUsableNodes
 	return msg, included, omitted
 }

@@ -1,6 +1,8 @@
 package sending
 
 import (
+	"maps"
+
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -9,9 +11,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/controllers/rollup/internal/caches"
 	"github.com/drover-sh/drover/controllers/rollup/internal/connection"
+	"github.com/drover-sh/drover/internal/nodestates"
 )
 
 // nodes keeps a pod in the demand while the manager's view of its Node is behind. Pods and Nodes have separate watches, and a roll-up counts
@@ -76,4 +80,12 @@ func (n nodes) delete(key types.NamespacedName) {
 	n.launched.Delete(key.Name)
 	n.givenBack.Delete(key.Name)
 	n.rollup.DeleteNode(key.Name)
+}
+
+func (n nodes) states(feed *connection.State) *fleetpb.NodeStates {
+	var upcoming []nodestates.Upcoming
+	for id, m := range feed.Machines {
+		upcoming = append(upcoming, nodestates.Upcoming{ID: id, Launched: m.NodeName != "" || m.Status.ProviderID != ""})
+	}
+	return nodestates.Of(maps.Values(n.seen), upcoming, feed.OwnerOf)
 }

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -22,6 +23,8 @@ type request struct {
 	sent bool
 	// done is set when the phase need not be written any more.
 	done atomic.Bool
+	// refusal is the condition to write in place of the phase; nil once it is sent.
+	refusal atomic.Pointer[metav1.Condition]
 }
 
 // upsertRequest counts a request, and keeps it until it is acknowledged. The caller holds the lock.
@@ -53,10 +56,13 @@ func (r *request) acknowledge(ctx context.Context, c client.Client, m *metrics.M
 	if r.done.Load() {
 		return nil
 	}
+	if condition := r.refusal.Load(); condition != nil {
+		return r.refuse(ctx, c, *condition)
+	}
 	cr := &fleetv1alpha1.CapacityRequest{}
 	cr.Namespace, cr.Name = r.object.Namespace, r.object.Name
 	// With the UID, the patch fails if another object has the name.
-	patch := fmt.Sprintf(`{"metadata":{"uid":%q},"status":{"phase":%q}}`, r.object.UID, fleetv1alpha1.CapacityRequestAcknowledged)
+	patch := fmt.Sprintf(`{"metadata":{"uid":%q},"status":{"phase":%q,"conditions":null}}`, r.object.UID, fleetv1alpha1.CapacityRequestAcknowledged)
 	err := c.Status().Patch(ctx, cr, client.RawPatch(types.MergePatchType, []byte(patch)))
 	if apierrors.IsNotFound(err) || apierrors.IsConflict(err) {
 		return nil // the request was deleted

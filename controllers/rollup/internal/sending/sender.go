@@ -14,6 +14,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 	"k8s.io/apimachinery/pkg/util/uuid"
 
@@ -41,6 +42,9 @@ type sender struct {
 	tracer    trace.Tracer
 
 	sequence uint64
+	// failures counts the sends in a row that have failed, since failingSince.
+	failures     int
+	failingSince time.Time
 	// pending is the number of pending pods at the last send.
 	pending int32
 }
@@ -50,6 +54,8 @@ const (
 	maxTraces = 128
 	// burstPause is how long the number of pending pods must not grow for a burst to end.
 	burstPause = 500 * time.Millisecond
+	// staleAfter is the age of the cache from which it is no evidence that a Node is absent or dead.
+	staleAfter = 30 * time.Second
 	// syncPoll is how often the sender checks at its start whether the caches have synced.
 	syncPoll = 50 * time.Millisecond
 )
@@ -127,11 +133,15 @@ func (s *sender) awaitBurst(ctx context.Context, pause time.Duration) {
 func (s *sender) send(ctx context.Context) error {
 	current := s.currentAt()
 	msg, included, omitted := s.demand.snapshot(s.env.Clock.Now(), s.env.Config.Nominations.SchedulerNames)
+	if s.env.Clock.Since(current) > staleAfter {
+		msg.Nodes.Absent, msg.Nodes.NotReady = nil, nil
+	}
 	s.omissions.announce(omitted)
 	s.weights.announce(s.demand.ignoredWeights())
 	s.env.Metrics.LeftOut.Set(float64(len(omitted)))
 	s.sequence++
 	msg.ClusterId = s.env.Config.ClusterID
+	msg.Period = durationpb.New(s.env.Config.RollUp.Period.Duration)
 	msg.Session, msg.Sequence, msg.Timestamp = s.session, s.sequence, timestamppb.New(s.env.Clock.Now())
 	ctx, cancel := context.WithTimeout(ctx, s.env.Config.RollUp.Timeout.Duration)
 	defer cancel()
@@ -139,14 +149,18 @@ func (s *sender) send(ctx context.Context) error {
 	answer, err := s.client.UpdateClusterNeeds(ctx, msg)
 	traced(err)
 	if !answer.GetAcknowledged() {
-		return fmt.Errorf("sending roll-up %d of %d rows: %w", s.sequence, len(msg.Needs), cmp.Or(err, connection.ErrNotAcknowledged))
+		err = cmp.Or(err, connection.ErrNotAcknowledged)
+		s.showFailure(err, included)
+		return fmt.Errorf("sending roll-up %d of %d rows: %w", s.sequence, len(msg.Needs), err)
 	}
+	s.failures = 0
 	s.env.Metrics.Rows.Set(float64(len(msg.Needs)))
 	s.env.Metrics.Bytes.Set(float64(proto.Size(msg)))
 	s.env.Metrics.CurrentAt.Set(float64(current.UnixNano()) / float64(time.Second))
 	s.env.Metrics.LastSuccess.Set(float64(s.env.Clock.Now().UnixNano()) / float64(time.Second))
 	for _, r := range included {
 		r.sent = true
+		r.refusal.Store(nil)
 		s.acks.Add(r)
 	}
 	return nil

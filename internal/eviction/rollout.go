@@ -1,0 +1,75 @@
+package eviction
+
+import (
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/util/intstr"
+)
+
+// Rollout is what a workload's own object says about replacing its pods.
+type Rollout struct {
+	// Replicas is nil if the object is unknown.
+	Replicas *int32
+	// MinReady is how long a pod has to be Ready to count as available.
+	MinReady time.Duration
+	// Template is nil if the object is unknown.
+	Template *corev1.PodSpec
+
+	maxUnavailable intstr.IntOrString
+}
+
+// MaxUnavailable returns how many of so many replicas may be unavailable. It is at least one.
+func (r Rollout) MaxUnavailable(replicas int) int {
+	n, _ := intstr.GetScaledValueFromIntOrPercent(&r.maxUnavailable, replicas, false) // 0 with an error
+	return max(n, 1)
+}
+
+// RolloutOf reads a workload. A Deployment with the strategy Recreate gets the default of a rolling update. Other kinds spare one pod.
+func (c Cluster) RolloutOf(w Workload) (r Rollout) {
+	if w.Kind == kindDeployment {
+		r.maxUnavailable = intstr.FromString("25%")
+	}
+	switch {
+	case w.Kind == kindDeployment && c.Deployment != nil:
+		if d := c.Deployment(w.Namespace, w.Name); d != nil {
+			r.read(d.Spec.Replicas, d.Spec.MinReadySeconds, &d.Spec.Template)
+			if rolling := d.Spec.Strategy.RollingUpdate; rolling != nil && rolling.MaxUnavailable != nil {
+				r.maxUnavailable = *rolling.MaxUnavailable
+			}
+		}
+	case w.Kind == kindStatefulSet && c.StatefulSet != nil:
+		if s := c.StatefulSet(w.Namespace, w.Name); s != nil {
+			r.read(s.Spec.Replicas, s.Spec.MinReadySeconds, &s.Spec.Template)
+		}
+	}
+	return r
+}
+
+func (r *Rollout) read(replicas *int32, minReadySeconds int32, template *corev1.PodTemplateSpec) {
+	r.Replicas = replicas
+	r.MinReady = time.Duration(minReadySeconds) * time.Second
+	r.Template = &template.Spec
+}
+
+// HasBudget reports whether a PodDisruptionBudget selects the pod. The API server then limits its eviction.
+func (c Cluster) HasBudget(pod *corev1.Pod) bool {
+	return c.Budgets != nil && slices.ContainsFunc(c.Budgets(pod.Namespace), func(b *policyv1.PodDisruptionBudget) bool {
+		selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector)
+		return err == nil && selector.Matches(labels.Set(pod.Labels))
+	})
+}
+
+// ReadySince returns when the pod's condition Ready last changed.
+func ReadySince(pod *corev1.Pod) time.Time {
+	for _, c := range pod.Status.Conditions {
+		if c.Type == corev1.PodReady {
+			return c.LastTransitionTime.Time
+		}
+	}
+	return time.Time{}
+}
