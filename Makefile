@@ -105,6 +105,10 @@ build-aws: $(BIN)/machines/aws
 test-aws: $(CLUSTER) build-aws ## The chart with Karpenter and its AWS provider, on a fake EC2
 	@$(GOTEST) -timeout 20m -parallel $(JOBS) ./test/aws
 
+.PHONY: test-rules
+test-rules: ## Show that the property test fails without the enforcement of each safety rule; .ci/run does not call it
+	hack/rules.sh
+
 # The oldest version of Kubernetes that the chart accepts. .ci/run does not test it.
 OLDEST := 1.34.3
 

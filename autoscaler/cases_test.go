@@ -591,6 +591,7 @@ func TestAllFeedsHaveTheStock(t *testing.T) {
 		t.Fatalf("there is work left: %v", work)
 	}
 	w.demand("east", cpuNeed(10, 5))
+	w.engine().Survey(w.clock.Now(), w.clock.Now(), "east", nil)
 	heard := false
 	for range 3 {
 		w.clock.Step(time.Second)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -174,6 +175,7 @@ type stuckFor struct {
 	provider.Interface
 	cluster  string
 	released chan struct{}
+	listed   *atomic.Bool
 }
 
 func (p stuckFor) Launch(ctx context.Context, r ...provider.Request) error {
@@ -185,7 +187,7 @@ func (p stuckFor) Launch(ctx context.Context, r ...provider.Request) error {
 }
 
 func (p stuckFor) List(ctx context.Context, cluster string) ([]provider.Instance, error) {
-	if cluster == p.cluster {
+	if cluster == p.cluster && p.listed.Swap(true) { // nothing is launched before the first list
 		<-p.released
 		return nil, errCrash
 	}
@@ -195,7 +197,7 @@ func (p stuckFor) List(ctx context.Context, cluster string) ([]provider.Instance
 // Calls of the provider are separate for each cluster. A call that blocks does not delay other clusters.
 func TestBlockedCallsAffectOnlyTheirCluster(t *testing.T) {
 	released := make(chan struct{})
-	l := startLive(t, fastPolicy(), func(p provider.Interface) provider.Interface { return stuckFor{p, "east", released} })
+	l := startLive(t, fastPolicy(), func(p provider.Interface) provider.Interface { return stuckFor{p, "east", released, new(atomic.Bool)} })
 	defer close(released)
 	if _, err := l.needs.UpdateClusterNeeds(t.Context(), needMessage(2)); err != nil {
 		t.Fatal(err)

@@ -168,7 +168,9 @@ func TestMorePassesDecideNothingEarlier(t *testing.T) {
 
 // The manager counts an empty node as room only if it is a target. Without its targets, it would refuse a drain that has to wait.
 func TestAConsolidationKeepsItsTargetsWhileItsMachinesAreDrained(t *testing.T) {
-	w := newWorld(t, testPolicy(), small(100))
+	policy := testPolicy()
+	policy.DisruptionBudgets = []configv1alpha1.DisruptionBudget{{Nodes: intstr.FromInt32(2)}}
+	w := newWorld(t, policy, small(100))
 	w.active("east", 3)
 	ids, o := w.existing(), w.operator("east")
 	o.slow = true

@@ -25,7 +25,7 @@ func OfferingFrom(in *configv1alpha1.Offering) (Offering, error) {
 	labels[corev1.LabelInstanceTypeStable] = in.InstanceType
 	out := Offering{
 		Offering: capacity.Offering{Name: in.Name, Labels: labels, Allocatable: allocatable, Taints: in.Taints, Cost: in.Cost,
-			Atomic: in.Atomic},
+			Atomic: in.Atomic, Spot: isSpot(labels)},
 		InstanceType: in.InstanceType, Availability: in.Availability, Template: in.Template, StockUnknown: in.StockUnknown, Clusters: in.Clusters,
 	}
 	if in.ProvisioningTime != nil {
@@ -38,6 +38,23 @@ func OfferingFrom(in *configv1alpha1.Offering) (Offering, error) {
 		out.Domains = append(out.Domains, capacity.Domain{Name: d.Name, Labels: d.Labels, Available: d.Stock})
 	}
 	return out, nil
+}
+
+// spotLabels are the labels with which Karpenter, EKS, GKE and AKS mark spot nodes.
+var spotLabels = map[string]string{
+	"karpenter.sh/capacity-type":            "spot",
+	"eks.amazonaws.com/capacityType":        "SPOT",
+	"cloud.google.com/gke-spot":             "true",
+	"kubernetes.azure.com/scalesetpriority": "spot",
+}
+
+func isSpot(labels map[string]string) bool {
+	for key, value := range spotLabels {
+		if labels[key] == value {
+			return true
+		}
+	}
+	return false
 }
 
 // Refusal returns why n more machines like r cannot be launched while some are in use; empty if they can.

@@ -38,6 +38,16 @@ func (a *agenda) after(d time.Duration, do func()) {
 	a.tasks.ReplaceOrInsert(task{a.now.Add(d), a.added, do})
 }
 
+// every runs a task now, and then after each period.
+func (a *agenda) every(period time.Duration, do func()) {
+	var run func()
+	run = func() {
+		do()
+		a.after(period, run)
+	}
+	a.after(0, run)
+}
+
 // advance moves the time to the next task, but no further than the limit.
 func (a *agenda) advance(limit time.Time) {
 	a.now = limit

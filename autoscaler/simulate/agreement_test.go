@@ -2,6 +2,7 @@ package simulate
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strconv"
@@ -109,6 +110,11 @@ func (m *moves) bound(p *pod) {
 	// A merge launches nodes that are dearer than each of those that they replace. No pod has asked for them.
 	if !m.hadPods[p.node] && !p.requested && len(m.drained)+len(p.workload.c.drains.tainted) > 0 {
 		m.launched[p.node], m.saving = true, m.saving-m.costs[p.node.offering]
+	}
+	if len(open) == 0 { // the node is needed for this pod, which no eviction has caused
+		for _, e := range slices.Concat(slices.Collect(maps.Values(m.open))...) {
+			e.used[p.node] = true
+		}
 	}
 	if m.hadPods[p.node] = true; len(open) == 0 {
 		return

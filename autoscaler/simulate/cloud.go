@@ -2,6 +2,8 @@ package simulate
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -13,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler"
 	"github.com/drover-sh/drover/autoscaler/internal/hidden"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/internal/aliases"
@@ -30,6 +33,10 @@ type cloud struct {
 	machines   map[string]*machine
 	// running counts the machines of each pool.
 	running map[pool]int32
+	// faults are those that affect all clusters.
+	faults faults
+	// expireAfter is that of the policy.
+	expireAfter time.Duration
 }
 
 type pool struct{ offering, domain string }
@@ -37,13 +44,13 @@ type pool struct{ offering, domain string }
 // machine exists or is being launched.
 type machine struct {
 	provider.Request
-	running  bool
-	launched time.Time
+	running, interrupted bool
+	launched             time.Time
 }
 
 func newCloud(scenario *Scenario, agenda *agenda, ledger *ledger, clusters map[string]*cluster) (*cloud, error) {
 	cl := &cloud{agenda: agenda, ledger: ledger, clusters: clusters, behaviours: behavioursOf(scenario), hidden: hidden.From(scenario.Offerings),
-		machines: map[string]*machine{}, running: map[pool]int32{}}
+		machines: map[string]*machine{}, running: map[pool]int32{}, expireAfter: autoscaler.PolicyFrom(scenario.Policy).ExpireAfter}
 	for i := range scenario.Offerings {
 		o, err := provider.OfferingFrom(&scenario.Offerings[i])
 		if err != nil {
@@ -82,6 +89,7 @@ func (cl *cloud) interrupt(c *cluster, i *Interrupt) {
 	}
 	c.random.Shuffle(len(found), func(a, b int) { found[a], found[b] = found[b], found[a] })
 	for _, m := range found[:min(len(found), i.Count)] {
+		m.interrupted = true
 		cl.notify(provider.Event{Type: provider.Interrupted, Ref: m.Ref})
 		cl.later(m, i.Notice.Duration, func() { cl.terminate(m.Ref) })
 	}
@@ -120,9 +128,12 @@ func (cl *cloud) launch(r provider.Request) {
 
 // register adds the machine's Node as Ready. It becomes usable later.
 func (cl *cloud) register(m *machine, b *NodeBehaviour) {
+	if cl.faults.zoneIsDown(m.Labels[corev1.LabelTopologyZone]) {
+		return
+	}
 	c := cl.clusters[m.Cluster]
 	n := &node{machine: m.ID, offering: m.Offering, behaviour: b, Node: &corev1.Node{
-		ObjectMeta: metav1.ObjectMeta{Name: m.ID,
+		ObjectMeta: metav1.ObjectMeta{Name: m.ID, CreationTimestamp: metav1.NewTime(c.now()),
 			Labels: labels.Merge(aliases.Add(m.Labels), labels.Set{fleetv1alpha1.LabelProvisioned: m.ID, fleetv1alpha1.LabelMachine: m.ID})},
 		Spec:   corev1.NodeSpec{Taints: slices.Concat(m.Taints, b.StartupTaints), ProviderID: "simulated://" + m.ID},
 		Status: corev1.NodeStatus{Allocatable: m.Allocatable.List()},
@@ -139,7 +150,46 @@ func (cl *cloud) register(m *machine, b *NodeBehaviour) {
 			})
 		})
 	}
+	if cl.expireAfter > 0 {
+		n.expiresAt = m.RequestedAt.Add(cl.expireAfter)
+	}
 	c.addNode(n)
+}
+
+// list returns the machines of a cluster.
+func (cl *cloud) list(cluster string) (out []provider.Instance) {
+	for _, id := range slices.Sorted(maps.Keys(cl.machines)) {
+		switch m := cl.machines[id]; {
+		case m.Cluster != cluster:
+		case m.running:
+			out = append(out, provider.Instance{Request: m.Request, Launched: true, NodeName: id, Interrupted: m.interrupted})
+		default:
+			out = append(out, provider.Instance{Request: m.Request})
+		}
+	}
+	return out
+}
+
+// carryOut carries out a call of the autoscaler.
+func (cl *cloud) carryOut(call autoscaler.Call) error {
+	if cl.faults.has(providerFails) {
+		return errors.New("internal error")
+	}
+	for _, r := range call.Requests {
+		if call.Launch {
+			cl.launch(r)
+			continue
+		}
+		c := cl.clusters[r.Cluster]
+		if n := c.nodes[r.ID]; n != nil && !n.dead() && !n.empty() {
+			c.record(func(f *figures) { f.NodesKilled++ })
+		}
+		cl.terminate(r.Ref)
+	}
+	if cl.faults.has(providerSilent) {
+		return context.DeadlineExceeded
+	}
+	return nil
 }
 
 // shortLife is the age below which a terminated machine counts in Figures.ShortLivedNodes.

@@ -21,7 +21,9 @@ import (
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/nodestates"
 	"github.com/drover-sh/drover/internal/nomination"
+	"github.com/drover-sh/drover/internal/volumes"
 	"github.com/drover-sh/drover/plugins/capacityrequest"
 )
 
@@ -56,13 +58,14 @@ type cluster struct {
 	retry bool
 	// stalledUntil is the time before which the scheduler tries no pod.
 	stalledUntil time.Time
+	faults       faults
 
 	scheduler   *scheduler
 	judge       *demand.Judge
 	workloads   workloads
 	daemons     daemons
 	budgets     budgets
-	manager     manager
+	manager     *manager
 	drains      drains
 	nominations nominations
 	marks       marks
@@ -82,6 +85,11 @@ type node struct {
 	// allocatable and drained are what the manager has last reported.
 	allocatable capacity.Resources
 	drained     bool
+	// outages counts the faults that make it unreachable. reportedAt is when the manager last said so.
+	outages    int
+	reportedAt time.Time
+	// expiresAt is when it is older than the policy allows; zero: never.
+	expiresAt time.Time
 }
 
 // empty reports whether the node has only pods of DaemonSets.
@@ -98,9 +106,9 @@ func newCluster(ctx context.Context, in Cluster, seed uint64, agenda *agenda, re
 	c.workloads = workloads{c: c, byName: map[string]*workload{}}
 	c.budgets = budgets{byName: map[types.NamespacedName]*budget{}}
 	c.daemons = daemons{c: c}
-	c.drains = newDrains(c)
-	c.marks = newMarks(c)
-	c.manager = manager{c: c, changed: map[string]*node{}}
+	c.drains = drains{c: c, tainted: map[string]bool{}, closed: map[string]bool{}}
+	c.manager = &manager{}
+	c.newManager()
 	c.nominations = nominations{c: c, planned: map[string]*plannedMachine{}, cleared: map[*pod]*nomination.Clearing{}}
 	var err error
 	if c.scheduler, err = newScheduler(ctx, in.Scheduler, c.objects, c.random, agenda); err != nil {
@@ -138,6 +146,24 @@ func newCluster(ctx context.Context, in Cluster, seed uint64, agenda *agenda, re
 	return c, nil
 }
 
+// newManager replaces the manager by one that knows only the cluster's objects.
+func (c *cluster) newManager() {
+	c.feed = nil
+	c.drains.restart()
+	c.marks = newMarks(c)
+	c.manager = &manager{c: c, changed: map[string]*node{}, upcoming: c.manager.upcoming, receivedAt: c.now(),
+		session: fmt.Sprint("manager-", c.now().Sub(epoch))}
+}
+
+// startManager ends an outage of the manager.
+func (c *cluster) startManager() {
+	c.newManager()
+	for name := range c.nodes {
+		c.marks.marker.Touch(name)
+	}
+	c.manager.reconnect()
+}
+
 func (c *cluster) now() time.Time { return c.agenda.now }
 
 // wake makes the controllers react to a change.
@@ -165,10 +191,15 @@ func (c *cluster) reschedule() {
 
 // reconcile runs the controllers of Kubernetes once.
 func (c *cluster) reconcile(ctx context.Context) error {
-	c.marks.step()
+	managed := !c.faults.has(managerDown)
+	if managed && c.feed != nil {
+		c.marks.step()
+	}
 	c.daemons.roll()
 	c.workloads.sync()
-	c.nominations.step()
+	if managed {
+		c.nominations.step()
+	}
 	if left := c.stalledUntil.Sub(c.now()); left > 0 {
 		c.wakeAfter(left)
 		return nil
@@ -197,6 +228,8 @@ func (c *cluster) apply(raw json.RawMessage) error {
 		c.rollup.UpsertNamespace(o)
 	case *corev1.PersistentVolumeClaim:
 		c.rollup.UpsertVolumeClaim(o)
+	case *corev1.PersistentVolume:
+		volumes.Upsert(c.rollup, o)
 	case *policyv1.PodDisruptionBudget:
 		c.budgets.apply(o, c.pods).publish(c.rollup)
 	case *resourcev1.DeviceClass:
@@ -227,6 +260,9 @@ func (c *cluster) changeNode(n *node, change func(*corev1.Node)) {
 	before := n.Node
 	n.Node = before.DeepCopy()
 	change(n.Node)
+	if nodestates.Differ(before, n.Node) {
+		c.manager.heard = false
+	}
 	publishDevices(c.objects, n)
 	c.scheduler.cache.UpdateNode(c.scheduler.logger, before, n.Node)
 	c.storeNode(n)
@@ -251,6 +287,9 @@ func (c *cluster) removeNode(n *node) {
 	}
 	delete(c.nodes, n.Name)
 	delete(c.manager.changed, n.Name)
+	if n.dead() {
+		c.manager.heard = false
+	}
 	c.objects.remove(n.Node)
 	c.objects.remove(csiNodeOf(n))
 	for _, slice := range n.devices {

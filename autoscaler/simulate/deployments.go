@@ -29,6 +29,7 @@ type replicaSet struct {
 func newDeployment(w *workload) *deployment {
 	d := &deployment{w: w}
 	object := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace(), Name: w.Name}}
+	object.Spec.Replicas = &w.replicas
 	object.Spec.Strategy.Type = w.Strategy
 	w.store(object)
 	w.c.rollup.UpsertDeployment(object)

@@ -8,6 +8,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -25,36 +26,45 @@ import (
 type drains struct {
 	c       *cluster
 	drainer *drain.Drainer
-	feed    drain.Feed
+	feed    *drain.Feed
 	// tainted has the names of the nodes that are being drained, and of some that are gone.
 	tainted map[string]bool
+	// closed is the same for the nodes that are closed.
+	closed map[string]bool
 	// released has the pods that are released, and some that are gone.
 	released []*pod
 	done     []*drain.Action // for the next step
 }
 
-func newDrains(c *cluster) drains {
+// restart begins with a new state machine.
+func (d *drains) restart() {
+	c := d.c
 	var config configv1alpha1.ManagerConfiguration
 	config.Default()
 	drainer := drain.New(config.Reclaim, drain.DefaultHold)
 	drainer.Describe = func(object *corev1.Pod, in fit.Cluster, now time.Time) drain.Resident {
 		return c.pod(client.ObjectKeyFromObject(object)).revision.describe(object, in, now)
 	}
-	return drains{c: c, drainer: drainer, tainted: map[string]bool{}}
+	d.drainer = drainer
+	d.feed, d.done = nil, nil
 }
 
 // receive takes a new state of the feed.
 func (d *drains) receive(msg *fleetpb.FeedState) {
-	var problems []error
-	d.feed, problems = drainwire.FeedFromProto(msg)
+	feed, problems := drainwire.FeedFromProto(msg)
+	d.feed = &feed
 	must(errors.Join(problems...))
 }
 
 // step steps the state machine, and returns its reports. Results are passed on at once, except after a change of pods: the next step
 // has to see what their controllers do.
 func (d *drains) step() (news []autoscaler.Observation) {
+	feed, _ := drain.InEffect(d.feed, d.c.now().Sub(d.c.manager.receivedAt)) // each heartbeat causes a step
+	if feed == nil {
+		return nil
+	}
 	for {
-		out, evicted := d.drainer.Step(d.c.now(), d.feed, d, d.done), false
+		out, evicted := d.drainer.Step(d.c.now(), *feed, d, d.done), false
 		d.done = out.Actions
 		for _, r := range out.Reports {
 			news = append(news, autoscaler.Observation{ID: r.Machine, State: string(r.State), NodeName: r.Node.Name,
@@ -82,7 +92,11 @@ func (d *drains) carryOut(a *drain.Action) (err error) {
 	case drain.Cordon:
 		d.tainted[n.Name] = true
 		d.c.changeNode(n, func(node *corev1.Node) { drain.MarkCordoned(node, a.Instruction.ID, d.c.now()) })
-	case drain.Uncordon:
+	case drain.Close:
+		d.closed[n.Name] = true
+		d.c.changeNode(n, drain.MarkClosed)
+	case drain.Exclude: // there are no load balancers
+	case drain.Uncordon, drain.Reopen:
 		delete(d.tainted, n.Name)
 		d.c.changeNode(n, drain.MarkUncordoned)
 	case drain.Release, drain.Restore:
@@ -140,6 +154,22 @@ func (d *drains) Evictions() eviction.Cluster {
 			object, _ := get[*appsv1.Deployment](d.c.objects, namespace, name)
 			return object
 		},
+		StatefulSet: func(namespace, name string) *appsv1.StatefulSet {
+			object, _ := get[*appsv1.StatefulSet](d.c.objects, namespace, name)
+			return object
+		},
+		Volume: func(name string) *corev1.PersistentVolume {
+			object, _ := get[*corev1.PersistentVolume](d.c.objects, "", name)
+			return object
+		},
+		Budgets: func(namespace string) (all []*policyv1.PodDisruptionBudget) {
+			for key, b := range d.c.budgets.byName {
+				if key.Namespace == namespace {
+					all = append(all, b.PodDisruptionBudget)
+				}
+			}
+			return all
+		},
 		Claim: func(namespace, name string) *corev1.PersistentVolumeClaim {
 			object, _ := get[*corev1.PersistentVolumeClaim](d.c.objects, namespace, name)
 			return object
@@ -157,6 +187,20 @@ func (d *drains) Tainted() (nodes []*corev1.Node) {
 	}
 	return nodes
 }
+
+func (d *drains) Closed() (nodes []*corev1.Node) {
+	for name := range d.closed {
+		if n := d.c.nodes[name]; n != nil && drain.Closed(n.Node) {
+			nodes = append(nodes, n.Node)
+		} else {
+			delete(d.closed, name)
+		}
+	}
+	return nodes
+}
+
+// Attached returns none: a simulated volume is detached when its pod has stopped.
+func (d *drains) Attached(string) []string { return nil }
 
 func (d *drains) Node(name string) *corev1.Node {
 	if n := d.c.nodes[name]; n != nil {

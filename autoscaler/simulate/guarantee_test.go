@@ -32,7 +32,7 @@ var serviceClusters = 48
 func TestNoPodWaitsForEver(t *testing.T) {
 	var mutex sync.Mutex
 	tallies := map[string]*tally{}
-	clusters := clustersToJudge(t)
+	clusters := clustersToJudge(t, serviceClusters, randomServices)
 	t.Run("cluster", func(t *testing.T) {
 		for _, name := range slices.Sorted(maps.Keys(clusters)) {
 			t.Run(name, func(t *testing.T) {
@@ -56,7 +56,7 @@ func TestNoPodWaitsForEver(t *testing.T) {
 }
 
 // clustersToJudge returns scenario files by their names.
-func clustersToJudge(t *testing.T) map[string]string {
+func clustersToJudge(t *testing.T, n int, generate func(seed uint64) string) map[string]string {
 	clusters := map[string]string{}
 	if pattern := os.Getenv("DROVER_FILES"); pattern != "" {
 		files, err := filepath.Glob(pattern)
@@ -72,13 +72,13 @@ func clustersToJudge(t *testing.T) map[string]string {
 		}
 		return clusters
 	}
-	seeds := cmp.Or(os.Getenv("DROVER_SEEDS"), fmt.Sprint("0-", serviceClusters-1))
+	seeds := cmp.Or(os.Getenv("DROVER_SEEDS"), fmt.Sprint("0-", n-1))
 	var first, last uint64
 	if n, _ := fmt.Sscanf(seeds+"-"+seeds, "%d-%d", &first, &last); n < 2 || last < first {
 		t.Fatalf("DROVER_SEEDS: %q is neither a number nor a range like 0-1999", seeds)
 	}
 	for seed := first; seed <= last; seed++ {
-		clusters[fmt.Sprintf("%04d", seed)] = randomServices(seed)
+		clusters[fmt.Sprintf("%04d", seed)] = generate(seed)
 	}
 	return clusters
 }

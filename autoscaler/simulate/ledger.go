@@ -157,6 +157,9 @@ func (f *figures) act(now time.Time) {
 func (f *figures) countIdle(c *cluster) {
 	for _, n := range c.nodes {
 		f.EmptyNodes += count(n.machine != "" && n.empty())
+		if n.machine != "" {
+			f.OldestNodeSeconds = max(f.OldestNodeSeconds, math.Round(c.now().Sub(n.CreationTimestamp.Time).Seconds()))
+		}
 	}
 	verdicts := map[string]string{}
 	for _, v := range c.feed.GetVerdicts() {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler"
@@ -12,6 +14,7 @@ import (
 	"github.com/drover-sh/drover/capacity/wire"
 	"github.com/drover-sh/drover/controllers/rollup"
 	"github.com/drover-sh/drover/internal/drain"
+	"github.com/drover-sh/drover/internal/nodestates"
 	retirewire "github.com/drover-sh/drover/internal/retire/wire"
 )
 
@@ -28,6 +31,12 @@ type manager struct {
 	heard    bool
 	sequence uint64
 	sent     content
+	session  string
+	// unsent are the observations that the autoscaler lacks. reporting: others are on their way.
+	unsent    []autoscaler.Observation
+	reporting bool
+	// receivedAt is the time of the last feed, or of the start.
+	receivedAt time.Time
 }
 
 // content changes whenever a roll-up would change.
@@ -38,10 +47,21 @@ type content struct {
 	moves int
 }
 
-// reconnect makes the manager send its roll-up to a new autoscaler.
+// reconnect makes the manager send its roll-up and its observations to a new autoscaler.
 func (m *manager) reconnect() {
 	m.heard = false
+	for _, n := range m.c.nodes {
+		m.repeat(n)
+	}
 	m.c.wake()
+}
+
+// repeat has a node reported again. n may be nil.
+func (m *manager) repeat(n *node) {
+	if n != nil && n.machine != "" {
+		n.allocatable = nil
+		m.changed[n.Name] = n
+	}
 }
 
 // receive takes a new state of the feed, and informs the scheduler of the machines on their way and their planned pods.
@@ -53,6 +73,7 @@ func (m *manager) receive(feed *fleetpb.FeedState) {
 	m.upcoming = map[string]*fleetv1alpha1.UpcomingNode{}
 	m.deadlines = map[string]time.Time{}
 	for _, row := range feed.GetMachines() {
+		m.repeat(m.c.nodes[row.GetId()])
 		m.deadlines[row.GetId()] = row.GetStartupDeadline().AsTime()
 	}
 	// Without the offerings and verdicts, which would be parsed for nothing.
@@ -72,10 +93,21 @@ func (m *manager) receive(feed *fleetpb.FeedState) {
 	m.c.wake()
 }
 
-// observe returns the nodes that have become usable, or whose resources have changed.
+// reportInterval is how often the manager repeats that a Node is not Ready.
+const reportInterval = 30 * time.Second
+
+// observe returns the nodes that are not Ready or have become usable, or whose resources have changed.
 func (m *manager) observe() (news []autoscaler.Observation) {
 	for _, name := range slices.Sorted(maps.Keys(m.changed)) {
 		n := m.changed[name]
+		if n.dead() { // it is reported until it is back
+			n.allocatable = nil
+			if drain.ReclaimOf(n.Node) == "" && m.c.now().Sub(n.reportedAt) >= reportInterval {
+				n.reportedAt = m.c.now()
+				news = append(news, autoscaler.Observation{ID: n.machine, State: autoscaler.ObservedRegistered, NodeName: n.Name})
+			}
+			continue
+		}
 		whole := m.c.withDevices(n)
 		if un := m.upcoming[n.machine]; un != nil && rollup.StartingFor(whole, &un.Spec, m.deadlines[n.machine], m.c.now()) > 0 {
 			if un.Status.Phase == fleetv1alpha1.UpcomingNodeLaunched {
@@ -92,15 +124,23 @@ func (m *manager) observe() (news []autoscaler.Observation) {
 	return news
 }
 
-// send reports the news, and sends a roll-up if it differs from the last one.
-func (m *manager) send(engine *autoscaler.Engine, news []autoscaler.Observation) error {
-	c := m.c
+// step observes the nodes, and steps the drains. A new observation replaces the machine's last one, but not its refusal.
+func (m *manager) step() {
+	news := append(m.observe(), m.c.drains.step()...)
 	for _, o := range news {
-		if n := c.nodes[o.ID]; n != nil {
+		if n := m.c.nodes[o.ID]; n != nil {
 			n.drained = o.State == autoscaler.ObservedDrained
 		}
+		m.unsent = slices.DeleteFunc(m.unsent, func(last autoscaler.Observation) bool {
+			return last.ID == o.ID && (last.State == autoscaler.ObservedKept) == (o.State == autoscaler.ObservedKept)
+		})
 	}
-	engine.Report(c.now(), c.ID, news)
+	m.unsent = append(m.unsent, news...)
+}
+
+// nextRollUp returns a roll-up if it differs from the last one.
+func (m *manager) nextRollUp() *fleetpb.ClusterCapacityNeeds {
+	c := m.c
 	current := content{demand: c.rollup.Version(), survey: c.feed.GetSurvey() || c.rollup.NeedsSurvey()}
 	if current.survey {
 		current.moves = c.moves
@@ -110,15 +150,30 @@ func (m *manager) send(engine *autoscaler.Engine, news []autoscaler.Observation)
 	}
 	m.heard, m.sent = true, current
 	m.sequence++
-	message := wire.SnapshotToProto(c.rollup.Snapshot())
-	message.ClusterId, message.Session, message.Sequence = c.ID, "simulation", m.sequence
+	message := rollUpOf(c, c.feed)
+	message.Session, message.Sequence = m.session, m.sequence
+	return message
+}
+
+// rollUpOf returns the roll-up of a manager that has this feed.
+func rollUpOf(c *cluster, feed *fleetpb.FeedState) *fleetpb.ClusterCapacityNeeds {
+	snapshot := c.rollup.Snapshot()
+	message := wire.SnapshotToProto(snapshot)
+	message.ClusterId, message.ClusterUid = c.ID, c.ID
 	message.IgnoresPlans = c.scheduler.planned == nil && len(c.waiting) > 0
-	if current.survey {
+	message.Nodes = nodeStatesOf(c.drains.Nodes(), feed)
+	message.Nodes.Untried = snapshot.UntriedUsableNodes
+	if feed.GetSurvey() || c.rollup.NeedsSurvey() {
 		message.Standing = wire.SurveyToProto(c.rollup.SurveyAt(c.now()))
 	}
-	rollUp, err := autoscaler.RollUpFromProto(message)
-	if err == nil {
-		engine.RollUp(c.now(), rollUp)
+	return message
+}
+
+// nodeStatesOf relies on the simulated cloud, which labels each Node with its machine.
+func nodeStatesOf(nodes []*corev1.Node, feed *fleetpb.FeedState) *fleetpb.NodeStates {
+	var upcoming []nodestates.Upcoming
+	for _, m := range feed.GetMachines() {
+		upcoming = append(upcoming, nodestates.Upcoming{ID: m.GetId()})
 	}
-	return err
+	return nodestates.Of(slices.Values(nodes), upcoming, func(*corev1.Node) string { return "" })
 }

@@ -34,7 +34,7 @@ func (m *marks) podChanged(p *pod, on *node) {
 	if retire.ReplicaSetOf(p.Pod) == "" {
 		return
 	}
-	// Without a spread, the others only matter if they are all on one node. Then the first one stands for all.
+	// The others only matter if they are all on one node. Then the first one stands for all.
 	for _, other := range p.workload.pods {
 		if other == p || other.revision != p.revision || other.node == nil || other.phase >= stopping {
 			continue
@@ -42,9 +42,7 @@ func (m *marks) podChanged(p *pod, on *node) {
 		if retire.Marked(other.node.Node) {
 			m.marker.Touch(other.node.Name)
 		}
-		if !retire.Spread(p.Pod) {
-			return
-		}
+		return
 	}
 }
 

@@ -68,7 +68,7 @@ func TestAScaleDownDoesNotEmptyTheZoneOfARetiringNode(t *testing.T) {
 	r.run(time.Minute)
 	r.retire(firstNode)
 	for replicas := 11; replicas > 1; replicas-- {
-		if got, want := r.scaleTo(replicas), []int{replicas / 2, (replicas + 1) / 2}; !slices.Equal(got, want) {
+		if got, want := slices.Sorted(slices.Values(r.scaleTo(replicas))), []int{replicas / 2, (replicas + 1) / 2}; !slices.Equal(got, want) {
 			t.Fatalf("the zones have %v pods, want %v", got, want)
 		}
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/drover-sh/drover/demand"
 )
 
-// phase is a step in the life of a pod. A pod may skip phases, but never goes back.
+// phase is a step in the life of a pod. A pod may skip phases, and goes back to starting only if its node is unreachable.
 type phase int
 
 const (
@@ -129,10 +129,10 @@ func (c *cluster) bind(p *pod, n *node) {
 	c.enter(p, starting)
 	c.change(p, func(pod *corev1.Pod) {
 		pod.Spec.NodeName, pod.Status.Phase, pod.Status.StartTime = n.Name, corev1.PodRunning, ptr.To(metav1.NewTime(c.now()))
-		pod.Status.Conditions = conditions(c.Pods.Start.Duration == 0)
+		pod.Status.Conditions = c.conditions(c.Pods.Start.Duration == 0)
 	})
 	must(c.scheduler.cache.AddPod(c.scheduler.logger, p.Pod))
-	provisionVolumes(c.objects, p)
+	provisionVolumes(c.objects, c.rollup, p)
 	if until := capacity.ProtectedUntil(p.Pod); until.After(c.now()) { // the manager would see it with its next periodic roll-up
 		c.agenda.after(until.Sub(c.now()), func() { c.moves++; c.wake() })
 	}
@@ -146,21 +146,24 @@ func (c *cluster) bind(p *pod, n *node) {
 		c.enter(p, ready)
 		return
 	}
-	c.agenda.after(c.Pods.Start.Duration, func() {
-		if p.phase == starting {
-			c.enter(p, ready)
-			c.change(p, func(pod *corev1.Pod) { pod.Status.Conditions = conditions(true) })
-		}
-	})
+	c.agenda.after(c.Pods.Start.Duration, func() { c.finishStart(p) })
+}
+
+func (c *cluster) finishStart(p *pod) {
+	if p.phase == starting && !p.node.dead() {
+		c.enter(p, ready)
+		c.change(p, func(pod *corev1.Pod) { pod.Status.Conditions = c.conditions(true) })
+	}
 }
 
 // conditions returns the conditions of a pod that has a node.
-func conditions(isReady bool) []corev1.PodCondition {
+func (c *cluster) conditions(isReady bool) []corev1.PodCondition {
 	status := corev1.ConditionFalse
 	if isReady {
 		status = corev1.ConditionTrue
 	}
-	return []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionTrue}, {Type: corev1.PodReady, Status: status}}
+	return []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionTrue}, {Type: corev1.PodReady, Status: status,
+		LastTransitionTime: metav1.NewTime(c.now())}}
 }
 
 // evict evicts a pod like the API server, and returns its error if a PodDisruptionBudget forbids that.
@@ -187,7 +190,7 @@ func (c *cluster) deletePod(p *pod) {
 	stop := c.Pods.Stop.Duration
 	switch {
 	case p.phase >= stopping:
-	case p.phase == unbound || stop == 0:
+	case p.phase == unbound || stop == 0 && !p.node.dead():
 		c.removePod(p)
 	default:
 		c.enter(p, stopping)
@@ -195,11 +198,15 @@ func (c *cluster) deletePod(p *pod) {
 		c.change(p, func(pod *corev1.Pod) {
 			pod.DeletionTimestamp = ptr.To(metav1.NewTime(c.now().Add(stop)))
 			pod.DeletionGracePeriodSeconds = ptr.To(int64(stop / time.Second))
-			pod.Status.Conditions = conditions(false)
+			pod.Status.Conditions = c.conditions(false)
 		})
 		must(c.scheduler.cache.UpdatePod(c.scheduler.logger, before, p.Pod)) // topology spread does not count it any more
 		c.retry = true
-		c.agenda.after(stop, func() { c.removePod(p) })
+		c.agenda.after(stop, func() {
+			if !p.node.dead() {
+				c.removePod(p)
+			}
+		})
 	}
 }
 

@@ -2,4 +2,4 @@
 
 package simulate
 
-func init() { randomClusters, serviceClusters = 30, 4 }
+func init() { randomClusters, serviceClusters, faultyClusters, formerFindings = 30, 4, 2, 1 }

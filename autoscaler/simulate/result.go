@@ -53,6 +53,12 @@ type Figures struct {
 	LostWork        float64 `json:"lostWork"`
 	// OutageSeconds is the time for which Deployments and StatefulSets had no Ready pod, after Drover chose to evict the last one.
 	OutageSeconds float64 `json:"outageSeconds"`
+	// ExcessEvictions counts the evictions that Drover chose although a workload's rollout could not have spared the pod, or a Job had no deadline.
+	ExcessEvictions int `json:"excessEvictions"`
+	// NodesKilled counts the Ready nodes with running pods that Drover terminated.
+	NodesKilled int `json:"nodesKilled"`
+	// OldestNodeSeconds is the age of the autoscaler's oldest Node at the end.
+	OldestNodeSeconds float64 `json:"oldestNodeSeconds"`
 	// ShortLivedNodes counts the machines that ended less than ten minutes after their launch.
 	ShortLivedNodes int `json:"shortLivedNodes"`
 	// DeletionCostWrites counts the writes to pods that set, changed or removed a deletion cost.
@@ -88,8 +94,9 @@ func (r *Result) Print(out io.Writer) {
 			f.BoundPerHour, f.PeakNodes, f.Launches, f.FailedLaunches, f.Reclaims, f.Evictions, f.CostTotal, f.TimeToBound.P50, f.TimeToBound.Max)
 	})
 	fmt.Fprintln(out)
-	r.table(out, "TOTAL BOUND\tPOD DAYS\tJOB EVICTIONS\tLOST WORK\tOUTAGE\tSHORT-LIVED NODES", func(f Figures) string {
-		return fmt.Sprintf("%.2f\t%.2f\t%d\t%.2f\t%.0fs\t%d", f.BoundTotal, f.PodDays, f.EvictionsOfJobs, f.LostWork, f.OutageSeconds, f.ShortLivedNodes)
+	r.table(out, "TOTAL BOUND\tPOD DAYS\tJOB EVICTIONS\tLOST WORK\tOUTAGE\tSHORT-LIVED NODES\tEXCESS EVICTIONS\tNODES KILLED", func(f Figures) string {
+		return fmt.Sprintf("%.2f\t%.2f\t%d\t%.2f\t%.0fs\t%d\t%d\t%d", f.BoundTotal, f.PodDays, f.EvictionsOfJobs, f.LostWork, f.OutageSeconds, f.ShortLivedNodes,
+			f.ExcessEvictions, f.NodesKilled)
 	})
 	for _, counts := range []struct {
 		title string

@@ -3,6 +3,7 @@ package simulate
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"regexp"
@@ -13,11 +14,12 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler"
+	"github.com/drover-sh/drover/autoscaler/internal/engine"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-// runner does the work of the engine like autoscaler.Runner, but at once and without failures.
+// runner does the work of the engine like autoscaler.Runner, but at once.
 type runner struct {
 	agenda   *agenda
 	cloud    *cloud
@@ -28,23 +30,62 @@ type runner struct {
 	records  map[string]*autoscaler.Record
 	rollUps  map[string]*autoscaler.RollUp
 	timeline []Decision
+	links    map[string]*link
+	// heartbeat is how often the managers and the autoscaler repeat their messages.
+	heartbeat time.Duration
+	// retried has the calls that wait in the queue.
+	retried map[callKey]bool
 }
 
 func newRunner(policy configv1alpha1.PolicyConfig, agenda *agenda, cloud *cloud, clusters map[string]*cluster) *runner {
 	r := &runner{agenda: agenda, cloud: cloud, clusters: clusters, policy: autoscaler.PolicyFrom(policy),
-		records: map[string]*autoscaler.Record{}, rollUps: map[string]*autoscaler.RollUp{}}
-	cloud.notify = func(e provider.Event) { r.engine.Event(agenda.now, e) }
+		records: map[string]*autoscaler.Record{}, rollUps: map[string]*autoscaler.RollUp{}, links: map[string]*link{}, retried: map[callKey]bool{},
+		heartbeat: heartbeat}
+	cloud.notify = func(e provider.Event) {
+		if !r.down() && !cloud.faults.has(providerSilent) {
+			r.engine.Event(agenda.now, e)
+		}
+	}
 	return r
+}
+
+func (r *runner) down() bool { return r.cloud.faults.has(autoscalerDown) }
+
+func (r *runner) control() engine.Control { return engine.Control{Engine: r.engine} }
+
+func (r *runner) list(clusters []string) {
+	for _, id := range clusters {
+		if !r.down() && !r.cloud.faults.has(providerFails) {
+			r.engine.Survey(r.agenda.now, r.agenda.now, id, r.cloud.list(id))
+		}
+	}
+}
+
+// expectFaults repeats messages and lists as often as in production. Without faults nothing is lost, and they would only slow the run down.
+func (r *runner) expectFaults() {
+	var config configv1alpha1.ManagerConfiguration
+	config.Default()
+	r.heartbeat = config.RollUp.Period.Duration
+	r.agenda.every(r.policy.SurveyPeriod, func() { r.list(r.control().Clusters()) })
 }
 
 // turn runs the autoscaler once. It returns when to run it again if there is no input, at the latest at the end.
 func (r *runner) turn(end time.Time) time.Time {
+	if r.down() {
+		return end
+	}
 	now := r.agenda.now
+	r.list(r.control().TakeUnlisted(nil))
 	if due := r.engine.PassDue(); !due.IsZero() && !due.After(now) {
 		r.engine.Pass(now)
 	}
 	work, delayed := r.engine.Ready(now)
 	for _, w := range work {
+		if r.cloud.faults.has(stateUnwritable) && (w.Record != nil || w.RollUp != nil) {
+			r.engine.Done(now, w, errors.New("the store cannot be written"))
+			r.agenda.after(time.Second, func() {}) // for the next attempt
+			continue
+		}
 		if w.Record != nil {
 			r.records[w.Cluster] = w.Record
 		}
@@ -53,10 +94,10 @@ func (r *runner) turn(end time.Time) time.Time {
 		}
 		r.engine.Done(now, w, nil)
 		for _, call := range w.Calls {
-			r.call(call.Launch, call.Requests[0])
+			r.call(keyOf(call))
 		}
 		if w.Feed {
-			r.clusters[w.Cluster].manager.receive(r.engine.Feed(now, w.Cluster))
+			r.links[w.Cluster].publish(r.engine.Feed(now, w.Cluster))
 		}
 	}
 	for _, n := range r.engine.Notes() {
@@ -74,22 +115,49 @@ func (r *runner) turn(end time.Time) time.Time {
 	return next
 }
 
-// call calls the provider. As in production, the Work only names the pool or the machine, and the engine is asked for the call.
-func (r *runner) call(launch bool, key provider.Request) {
-	var call autoscaler.Call
-	if launch {
-		call = r.engine.Launch(key.Cluster, key.Offering, key.Domain)
-	} else {
-		call = r.engine.Terminate(key.Cluster, key.ID)
+// callKey names the pool of a launch, or the machine to terminate.
+type callKey struct {
+	cluster, machine string
+	pool
+}
+
+func keyOf(call autoscaler.Call) callKey {
+	r := call.Requests[0]
+	if call.Launch {
+		return callKey{cluster: r.Cluster, pool: pool{r.Offering, r.Domain}}
 	}
-	for _, request := range call.Requests {
-		if launch {
-			r.cloud.launch(request)
-		} else {
-			r.cloud.terminate(request.Ref)
-		}
+	return callKey{cluster: r.Cluster, machine: r.ID}
+}
+
+// callRetry is the pause before a call that has failed is repeated.
+const callRetry = 15 * time.Second
+
+// call calls the provider until it accepts. As in production, the engine is asked for the call each time.
+func (r *runner) call(key callKey) {
+	if r.try(key) || r.retried[key] {
+		return
 	}
-	r.engine.Accepted(r.agenda.now, call, nil)
+	r.retried[key] = true
+	r.agenda.after(callRetry, func() {
+		delete(r.retried, key)
+		r.call(key)
+	})
+}
+
+func (r *runner) try(key callKey) (done bool) {
+	if r.down() {
+		return false
+	}
+	call := r.engine.Terminate(key.cluster, key.machine)
+	if key.machine == "" {
+		call = r.engine.Launch(key.cluster, key.offering, key.domain)
+	}
+	if len(call.Requests) == 0 {
+		return true
+	}
+	err := r.cloud.carryOut(call)
+	r.engine.Accepted(r.agenda.now, call, err)
+	return err == nil
 }
 
 // needID matches the words of a note that may be the ID of a need.
@@ -124,9 +192,11 @@ func (r *runner) restart(ctx context.Context) error {
 		r.ids++
 		return fmt.Sprintf("%010d", r.ids)
 	})
+	r.control().RequireLists()
 	r.engine.Restore(r.agenda.now, saved)
 	r.engine.SetOfferings(r.agenda.now, r.cloud.offerings)
 	for _, id := range slices.Sorted(maps.Keys(r.clusters)) {
+		r.links[id].feed = nil
 		r.clusters[id].manager.reconnect()
 	}
 	return nil

@@ -86,7 +86,7 @@ type StaticNodes struct {
 	Allocatable corev1.ResourceList `json:"allocatable"`
 }
 
-// Event is a change at a time. Exactly one of Create, Scale, Rollout, Delete, Apply, Interrupt, StallScheduler, Restart and Offering is set.
+// Event is a change at a time. Exactly one of Create, Scale, Rollout, Delete, Apply, Interrupt, StallScheduler, Fault, Restart and Offering is set.
 type Event struct {
 	At      metav1.Duration `json:"at"`
 	Cluster string          `json:"cluster,omitempty"`
@@ -101,6 +101,8 @@ type Event struct {
 	Apply *json.RawMessage `json:"apply,omitempty"`
 	// StallScheduler is a time for which the cluster's scheduler tries no pod.
 	StallScheduler *metav1.Duration `json:"stallScheduler,omitempty"`
+	// Fault lets something fail.
+	Fault *Fault `json:"fault,omitempty"`
 	// Restart names the component that is restarted: autoscaler.
 	Restart string `json:"restart,omitempty"`
 
@@ -158,6 +160,23 @@ type Interrupt struct {
 	Count    int    `json:"count"`
 	// Notice is the time between the announcement and the end.
 	Notice metav1.Duration `json:"notice,omitempty"`
+}
+
+// Fault is a failure of Drover, of the provider or of nodes.
+type Fault struct {
+	// Kind is one of autoscalerDown, stateLost, stateUnwritable, providerFails, providerSilent and zoneDown. With a cluster, it is one of
+	// managerDown, linkDown, messagesLate, messagesLost, nodesNotReady, nodesCordoned, secondManager and secondCluster.
+	Kind string `json:"kind"`
+	// For is how long it lasts. Default: until the end.
+	For metav1.Duration `json:"for,omitzero"`
+	// Zone is for zoneDown.
+	Zone string `json:"zone,omitempty"`
+	// Count is the number of nodes, for nodesNotReady and nodesCordoned.
+	Count int `json:"count,omitempty"`
+	// Delay is the longest one, for messagesLate.
+	Delay metav1.Duration `json:"delay,omitzero"`
+	// Percent is the part of the messages, for messagesLost.
+	Percent int `json:"percent,omitempty"`
 }
 
 // Schedulers.

@@ -13,10 +13,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 )
 
-// heartbeat is how often a cluster repeats its roll-up.
+// heartbeat is how often a cluster repeats its roll-up in a scenario without faults.
 const heartbeat = time.Minute
 
 // simulation connects the parts of a run.
@@ -65,6 +66,9 @@ func runWith(ctx context.Context, scenario *Scenario, watch watch) (*Result, err
 		return nil, err
 	}
 	s.runner = newRunner(scenario.Policy, s.agenda, s.cloud, s.clusters)
+	if slices.ContainsFunc(scenario.Events, func(e Event) bool { return e.Fault != nil }) {
+		s.runner.expectFaults()
+	}
 	for i, in := range scenario.Clusters {
 		c, err := newCluster(ctx, in, scenario.Seed+uint64(i), s.agenda, ledger.open(in.ID))
 		if err != nil {
@@ -73,7 +77,8 @@ func runWith(ctx context.Context, scenario *Scenario, watch watch) (*Result, err
 		s.clusters[in.ID] = c
 		startAsking(c, s.cloud)
 		c.watch, c.react = watch, func() { s.err = cmp.Or(s.err, s.react(ctx, c)) }
-		s.agenda.after(0, func() { s.beat(c) })
+		s.runner.links[in.ID] = &link{c: c, runner: s.runner}
+		s.agenda.every(s.runner.heartbeat, s.runner.links[in.ID].beat)
 	}
 	if err := s.runner.restart(ctx); err != nil {
 		return nil, err
@@ -96,19 +101,15 @@ func runWith(ctx context.Context, scenario *Scenario, watch watch) (*Result, err
 	}
 }
 
-func (s *simulation) beat(c *cluster) {
-	s.runner.engine.Seen(s.agenda.now, c.ID, 0)
-	c.wake()
-	s.agenda.after(heartbeat, func() { s.beat(c) })
-}
-
 // react runs each controller of a cluster once, and passes the manager's messages to the autoscaler.
 func (s *simulation) react(ctx context.Context, c *cluster) error {
-	news := append(c.manager.observe(), c.drains.step()...)
+	if !c.faults.has(managerDown) {
+		c.manager.step()
+	}
 	if err := c.reconcile(ctx); err != nil {
 		return fmt.Errorf("cluster %s: %w", c.ID, err)
 	}
-	if err := c.manager.send(s.runner.engine, news); err != nil {
+	if err := s.runner.links[c.ID].send(); err != nil {
 		return fmt.Errorf("cluster %s: %w", c.ID, err)
 	}
 	return nil
@@ -131,6 +132,8 @@ func (s *simulation) happen(ctx context.Context, e *Event) error {
 		s.cloud.interrupt(c, e.Interrupt)
 	case e.StallScheduler != nil:
 		c.stallScheduler(e.StallScheduler.Duration)
+	case e.Fault != nil:
+		return s.fail(ctx, c, e.Fault)
 	case e.Restart != "":
 		return s.runner.restart(ctx)
 	default:

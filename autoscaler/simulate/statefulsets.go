@@ -23,7 +23,7 @@ type statefulSet struct {
 func newStatefulSet(w *workload) *statefulSet {
 	s := &statefulSet{w: w, pods: map[int]*pod{}, object: &appsv1.StatefulSet{
 		ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace(), Name: w.Name},
-		Spec:       appsv1.StatefulSetSpec{Selector: &metav1.LabelSelector{MatchLabels: w.Template.Labels}},
+		Spec:       appsv1.StatefulSetSpec{Replicas: &w.replicas, Selector: &metav1.LabelSelector{MatchLabels: w.Template.Labels}},
 	}}
 	w.store(s.object)
 	return s

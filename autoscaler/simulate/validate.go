@@ -270,9 +270,9 @@ func (v *validator) template(path *field.Path, template *corev1.PodTemplateSpec)
 func (v *validator) event(path *field.Path, e *Event) {
 	v.duration(path.Child("at"), e.At)
 	ofCluster := count(e.Create != nil, e.Scale != nil, e.Rollout != nil, e.Delete != nil, e.Apply != nil, e.Interrupt != nil, e.StallScheduler != nil)
-	actions := ofCluster + count(e.Restart != "", e.Offering != "")
+	actions := ofCluster + count(e.Fault != nil, e.Restart != "", e.Offering != "")
 	v.require(actions == 1, path, fmt.Sprintf("%d actions at %s", actions, e.At.Duration),
-		"must have exactly one of create, scale, rollout, delete, apply, interrupt, stallScheduler, restart and offering")
+		"must have exactly one of create, scale, rollout, delete, apply, interrupt, stallScheduler, fault, restart and offering")
 	if ofCluster > 0 || e.Cluster != "" {
 		v.found(v.names[[2]string{"clusters", e.Cluster}], path.Child("cluster"), e.Cluster)
 	}
@@ -302,6 +302,8 @@ func (v *validator) event(path *field.Path, e *Event) {
 		v.duration(path.Child("interrupt", "notice"), e.Interrupt.Notice)
 	case e.StallScheduler != nil:
 		v.require(e.StallScheduler.Duration > 0, path.Child("stallScheduler"), e.StallScheduler.Duration.String(), "must be positive")
+	case e.Fault != nil:
+		v.fault(path, e)
 	case e.Restart != "":
 		oneOf(v, path.Child("restart"), e.Restart, restartAutoscaler)
 	case e.Offering != "":

@@ -10,6 +10,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/volumes"
 )
 
 // csiNodeOf returns the object with the node's limits for volumes.
@@ -57,7 +58,7 @@ func removeVolumeClaims(o *objects, p *pod) {
 }
 
 // provisionVolumes creates the missing volumes of a pod in the zone of its node.
-func provisionVolumes(o *objects, p *pod) {
+func provisionVolumes(o *objects, rollup *capacity.Rollup, p *pod) {
 	for _, claim := range volumeClaimsOf(o, p) {
 		if claim.Spec.VolumeName != "" {
 			continue
@@ -79,6 +80,9 @@ func provisionVolumes(o *objects, p *pod) {
 		claim.Spec.VolumeName, claim.Status.Phase = volume.Name, corev1.ClaimBound
 		metav1.SetMetaDataAnnotation(&claim.ObjectMeta, "pv.kubernetes.io/bind-completed", "yes")
 		o.set(volume)
+		if !metav1.IsControlledBy(claim, p) {
+			volumes.Upsert(rollup, volume)
+		}
 		o.set(claim)
 	}
 }

@@ -5,9 +5,11 @@ import (
 	"maps"
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/drain"
 	"github.com/drover-sh/drover/internal/retire"
 )
@@ -26,6 +28,8 @@ type workload struct {
 	controller controller
 	// rollouts is the number of its newest revision.
 	rollouts int
+	// replicas is the field of that name in its object.
+	replicas int32
 	// objects own its pods. They are removed with the workload.
 	objects []client.Object
 	// budgets has those that select some of its pods, or once did.
@@ -45,7 +49,7 @@ type controller interface {
 }
 
 func (ws *workloads) create(in Workload) {
-	w := &workload{Workload: in, c: ws.c, budgets: sets.New[*budget]()}
+	w := &workload{Workload: in, c: ws.c, replicas: int32(in.Replicas), budgets: sets.New[*budget]()}
 	ws.c.objects.addNamespace(in.namespace())
 	switch in.Kind {
 	case kindJob:
@@ -61,6 +65,7 @@ func (ws *workloads) create(in Workload) {
 
 func (ws *workloads) scale(name string, replicas int) {
 	ws.byName[name].Replicas = replicas
+	ws.byName[name].replicas = int32(replicas)
 	ws.byName[name].touch()
 }
 
@@ -139,11 +144,33 @@ func (w *workload) observe(p *pod, last phase) {
 
 // disrupt counts the harm of an eviction that Drover chose. The pod is deleted next.
 func (w *workload) disrupt(p *pod) {
+	if w.cannotSpare(p) {
+		w.c.record(func(f *figures) { f.ExcessEvictions++ })
+	}
 	if j, ok := w.controller.(*job); ok {
 		j.lose(p)
 	} else if p.phase == ready && w.ready == 1 {
 		w.setDown(w.Replicas > 0)
 	}
+}
+
+// cannotSpare reports whether the eviction of a pod is less careful than a rollout. It uses none of Drover's code. The simulated API server
+// has checked the pod's budget, if it has one.
+func (w *workload) cannotSpare(p *pod) bool {
+	if w.Kind == kindJob {
+		ns, _ := get[*corev1.Namespace](w.c.objects, "", p.Namespace)
+		const weight = fleetv1alpha1.AnnotationEvictionWeight
+		expired := !p.node.expiresAt.IsZero() && !w.c.now().Before(p.node.expiresAt)
+		return !expired && p.Annotations[weight] == "" && ns.Annotations[weight] == ""
+	}
+	if p.phase != ready || slices.ContainsFunc(w.budgets.UnsortedList(), func(b *budget) bool { return b.selects(p) }) {
+		return false
+	}
+	most := max(w.Replicas/4, 1)
+	if w.Kind == kindStatefulSet {
+		most = 1
+	}
+	return w.Replicas-w.ready >= most
 }
 
 func (w *workload) setDown(down bool) {

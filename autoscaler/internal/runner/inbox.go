@@ -48,14 +48,22 @@ func (in *Inbox) RollUp(ctx context.Context, message *fleetpb.ClusterCapacityNee
 	}
 	rollUp.Trace = trace.SpanContextFromContext(ctx)
 	var entry *cachedRollUp
+	var ignored error
 	err = in.await(ctx, rollUp.Cluster, "roll-up", func(now time.Time) {
-		if in.cache.drain(in.engine.Seen); in.engine.RollUp(now, rollUp) {
+		in.cache.drain(in.engine.Seen)
+		ignored = in.engine.Accept(now, rollUp)
+		if ignored == nil {
 			entry = in.cache.enter(rollUp, digest)
-			return
 		}
+	})
+	if errors.Is(ignored, engine.ErrOtherSender) {
+		count("refused")
+		return ignored
+	}
+	if ignored != nil {
 		count("late")
 		in.Log.V(1).Info("Ignoring a late roll-up", "cluster", rollUp.Cluster, "session", rollUp.Session, "sequence", rollUp.Sequence)
-	})
+	}
 	if err == nil && entry != nil {
 		entry.stored.Store(true)
 	}

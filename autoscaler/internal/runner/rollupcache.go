@@ -39,11 +39,12 @@ type rollUpCache struct {
 
 // cachedRollUp is the last roll-up of a cluster that was given to the engine. The next one gets a new entry.
 type cachedRollUp struct {
-	digest     digest
-	session    string
-	sequence   uint64
-	stored     atomic.Bool
-	repeatedAt time.Time
+	digest   digest
+	session  string
+	sequence uint64
+	stored   atomic.Bool
+	// repeatedAt has the repetitions that the engine has not seen. It would take the time between two that it sees for a gap.
+	repeatedAt []time.Time
 }
 
 func newRollUpCache() *rollUpCache {
@@ -58,7 +59,11 @@ func (l *rollUpCache) repeats(now time.Time, m *fleetpb.ClusterCapacityNeeds, d 
 	if e == nil || !e.stored.Load() || e.digest != d || e.session != m.GetSession() {
 		return false
 	}
-	e.sequence, e.repeatedAt = max(e.sequence, m.GetSequence()), now
+	e.sequence = max(e.sequence, m.GetSequence())
+	if n := len(e.repeatedAt); n > 1 && now.Sub(e.repeatedAt[n-2]) < time.Second {
+		e.repeatedAt = e.repeatedAt[:n-1]
+	}
+	e.repeatedAt = append(e.repeatedAt, now)
 	l.repeated[m.GetClusterId()] = e
 	return true
 }
@@ -84,7 +89,10 @@ func (l *rollUpCache) drain(f func(at time.Time, cluster string, sequence uint64
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for cluster, e := range l.repeated {
-		f(e.repeatedAt, cluster, e.sequence)
+		for _, at := range e.repeatedAt {
+			f(at, cluster, e.sequence)
+		}
+		e.repeatedAt = nil
 	}
 	clear(l.repeated)
 }

@@ -97,6 +97,9 @@ func signal(c chan struct{}) {
 // New returns a runner that registers its metrics in registry. Without replicas, it owns all clusters.
 func New(e *engine.Engine, s store.Store, p provider.Interface, replicas replica.Replicas, c clock.Clock, log logr.Logger, registry prometheus.Registerer) *Runner {
 	env := &env{Log: log, Replicas: replica.NewTable(replicas, log), provider: p, clock: c, kick: make(chan struct{}, 1), engine: engine.Control{Engine: e}}
+	if e != nil { // a caller may want only the metrics
+		env.engine.RequireLists()
+	}
 	r := &Runner{env: env, Inbox: newInbox(env), Store: s, Tracer: noop.Tracer{}, writes: make(chan struct{}, store.Concurrency), listing: map[string]bool{}}
 	r.Metrics, r.Calls, r.Start = newMetrics(registry, env, r.Hub), newCalls(env, s.Queue(c), r.Restore), r.running.Go
 	r.shares = replica.NewExchange(env.Replicas, c, env.With)
@@ -267,7 +270,7 @@ func (r *Runner) startLists(ctx context.Context) {
 			ctx, cancel := context.WithTimeout(ctx, callTimeout)
 			defer cancel()
 			if err := r.List(ctx, id); err != nil {
-				r.Log.Error(err, "Listing the machines after a change", "cluster", id)
+				r.Log.Error(err, "Listing the machines; after a start, nothing is launched without a list", "cluster", id)
 			}
 			r.With(func(time.Time, engine.Control) { delete(r.listing, id) })
 		})

@@ -65,7 +65,7 @@ func statusOf(err error) error {
 		return status.Error(codes.InvalidArgument, err.Error())
 	case errors.Is(err, engine.ErrNoStock):
 		return status.Error(codes.ResourceExhausted, err.Error())
-	case errors.Is(err, engine.ErrUnknownCluster) || errors.Is(err, engine.ErrTooManyReservations):
+	case errors.Is(err, engine.ErrUnknownCluster) || errors.Is(err, engine.ErrTooManyReservations) || errors.Is(err, engine.ErrOtherSender):
 		return status.Error(codes.FailedPrecondition, err.Error())
 	case errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded):
 		return status.FromContextError(err).Err()

@@ -85,6 +85,7 @@ func unmarkNode(object *unstructured.Unstructured) (err error) {
 		return err
 	}
 	drain.MarkUncordoned(&node)
+	object.SetLabels(node.Labels)
 	node.Spec.Taints = slices.DeleteFunc(node.Spec.Taints, func(t corev1.Taint) bool { return isDrovers(t.Key, t.Value) })
 	if object.Object["spec"], err = runtime.DefaultUnstructuredConverter.ToUnstructured(&node.Spec); err != nil {
 		return err

@@ -1,0 +1,125 @@
+package simulate
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+)
+
+// Kinds of faults.
+const (
+	autoscalerDown  = "autoscalerDown"
+	stateLost       = "stateLost"
+	stateUnwritable = "stateUnwritable"
+	providerFails   = "providerFails"
+	providerSilent  = "providerSilent"
+	zoneDown        = "zoneDown"
+	managerDown     = "managerDown"
+	linkDown        = "linkDown"
+	messagesLate    = "messagesLate"
+	messagesLost    = "messagesLost"
+	nodesNotReady   = "nodesNotReady"
+	nodesCordoned   = "nodesCordoned"
+	secondManager   = "secondManager"
+	secondCluster   = "secondCluster"
+)
+
+var (
+	fleetFaults   = []string{autoscalerDown, stateLost, stateUnwritable, providerFails, providerSilent, zoneDown}
+	clusterFaults = []string{managerDown, linkDown, messagesLate, messagesLost, nodesNotReady, nodesCordoned, secondManager, secondCluster}
+)
+
+func (v *validator) fault(event *field.Path, e *Event) {
+	f, path := e.Fault, event.Child("fault")
+	oneOf(v, path.Child("kind"), f.Kind, slices.Concat(fleetFaults, clusterFaults)...)
+	v.require(e.Cluster != "" || !slices.Contains(clusterFaults, f.Kind), event.Child("cluster"), e.Cluster, "is required for "+f.Kind)
+	v.require(e.Cluster == "" || !slices.Contains(fleetFaults, f.Kind), event.Child("cluster"), e.Cluster, "must be left out: "+f.Kind+" affects all clusters")
+	v.duration(path.Child("for"), f.For)
+	v.require(f.Kind != stateLost || f.For.Duration == 0, path.Child("for"), f.For.Duration.String(), "is not for "+stateLost)
+	parameter := func(name string, value any, set, valid bool, rule string, kinds ...string) {
+		if slices.Contains(kinds, f.Kind) {
+			v.require(valid, path.Child(name), value, rule)
+		} else {
+			v.require(!set, path.Child(name), value, "is only for "+strings.Join(kinds, " and "))
+		}
+	}
+	parameter("zone", f.Zone, f.Zone != "", v.offers("", f.Zone) && zoneOf(f.Zone) == f.Zone, "must be a zone of the offerings", zoneDown)
+	parameter("count", f.Count, f.Count != 0, f.Count > 0, "must be positive", nodesNotReady, nodesCordoned)
+	parameter("delay", f.Delay.Duration.String(), f.Delay.Duration != 0, f.Delay.Duration > 0, "must be positive", messagesLate)
+	parameter("percent", f.Percent, f.Percent != 0, f.Percent > 0 && f.Percent <= 100, "must be from 1 to 100", messagesLost)
+}
+
+// faults are those in progress, of the fleet or of one cluster.
+type faults []*Fault
+
+// find returns one of a kind; nil if there is none.
+func (fs faults) find(kind string) *Fault {
+	if i := slices.IndexFunc(fs, func(f *Fault) bool { return f.Kind == kind }); i >= 0 {
+		return fs[i]
+	}
+	return nil
+}
+
+func (fs faults) has(kind string) bool { return fs.find(kind) != nil }
+
+func (fs faults) zoneIsDown(zone string) bool {
+	return slices.ContainsFunc(fs, func(f *Fault) bool { return f.Kind == zoneDown && f.Zone == zone })
+}
+
+// fail begins a fault, and plans its end. c is nil for a fault of the fleet.
+func (s *simulation) fail(ctx context.Context, c *cluster, f *Fault) error {
+	if f.Kind == stateLost {
+		clear(s.runner.records)
+		clear(s.runner.rollUps)
+		return s.runner.restart(ctx)
+	}
+	current := &s.cloud.faults
+	if c != nil {
+		current = &c.faults
+	}
+	*current = append(*current, f)
+	repairs := s.damage(ctx, c, f)
+	if f.For.Duration > 0 {
+		s.agenda.after(f.For.Duration, func() {
+			*current = slices.DeleteFunc(*current, func(other *Fault) bool { return other == f })
+			for _, repair := range repairs {
+				repair()
+			}
+		})
+	}
+	return nil
+}
+
+// damage makes the changes with which a fault begins, and returns those with which it ends.
+func (s *simulation) damage(ctx context.Context, c *cluster, f *Fault) (repairs []func()) {
+	switch f.Kind {
+	case autoscalerDown:
+		return []func(){func() { s.err = cmp.Or(s.err, s.runner.restart(ctx)) }}
+	case managerDown:
+		return []func(){c.startManager}
+	case secondManager, secondCluster:
+		s.runner.links[c.ID].addSender(f)
+	case zoneDown:
+		for _, id := range slices.Sorted(maps.Keys(s.clusters)) {
+			for _, n := range s.clusters[id].sortedNodes() {
+				if n.Labels[corev1.LabelTopologyZone] == f.Zone {
+					repairs = append(repairs, cutOff(s.clusters[id], n))
+				}
+			}
+		}
+	case nodesNotReady:
+		for _, n := range randomNodes(c, f.Count) {
+			repairs = append(repairs, cutOff(c, n))
+		}
+	case nodesCordoned:
+		for _, n := range randomNodes(c, f.Count) {
+			repairs = append(repairs, cordon(c, n))
+		}
+	}
+	return repairs
+}

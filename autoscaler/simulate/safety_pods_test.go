@@ -1,0 +1,161 @@
+package simulate
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+)
+
+// schedulersChoice is the kind of a finding that is only listed: a pod had a place that kept its spread, and the scheduler chose another.
+const schedulersChoice = "scheduler"
+
+// move is an eviction, with the workload as it was before.
+type move struct {
+	pod                *pod
+	at                 time.Time
+	width              width
+	replicas, rollouts int
+}
+
+// width is the number of a workload's zones, if its rules name them, and of its nodes, up to two. It is zero without rules.
+type width struct{ zones, nodes int }
+
+func (w width) below(other width) bool { return w.zones < other.zones || w.nodes < other.nodes }
+
+// widthWith returns the width of a pod's workload if the pod is on a node.
+func widthWith(p *pod, on *node) (w width) {
+	var keys []string
+	for _, c := range p.Spec.TopologySpreadConstraints {
+		keys = append(keys, c.TopologyKey)
+	}
+	if a := p.Spec.Affinity; a != nil && a.PodAntiAffinity != nil {
+		for _, term := range a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
+			keys = append(keys, term.TopologyKey)
+		}
+		for _, term := range a.PodAntiAffinity.PreferredDuringSchedulingIgnoredDuringExecution {
+			keys = append(keys, term.PodAffinityTerm.TopologyKey)
+		}
+	}
+	zones, nodes := sets.New(zoneOfNode(on)), sets.New(on)
+	for _, other := range p.workload.pods {
+		if other != p && runs(other) && !other.node.dead() {
+			zones.Insert(zoneOfNode(other.node))
+			nodes.Insert(other.node)
+		}
+	}
+	if slices.Contains(keys, corev1.LabelTopologyZone) {
+		w.zones = zones.Len()
+	}
+	if len(keys) > 0 {
+		w.nodes = min(nodes.Len(), 2)
+	}
+	return w
+}
+
+// placesOf returns the nodes on which the scheduler would accept a pod like p, if p were gone.
+func (o *observer) placesOf(p *pod) []*node {
+	o.copyCluster()
+	must(o.judge.cache.RemovePod(o.judge.logger, p.Pod))
+	delete(o.cachedPods, p.Pod)
+	must(o.judge.cache.UpdateSnapshot(o.judge.logger, o.judge.snapshot))
+	successor := *p.Pod
+	successor.Spec.NodeName = ""
+	return slices.DeleteFunc(o.c.sortedNodes(), func(n *node) bool { return !o.takes(n, &successor) })
+}
+
+// placesAfterDrain is placesOf without the pod's node, if it is the last one of its workload there. docs/safety.md has this exception for savings.
+func (o *observer) placesAfterDrain(p *pod) []*node {
+	if slices.ContainsFunc(p.node.pods, func(other *pod) bool { return other != p && other.workload == p.workload && runs(other) }) {
+		return nil
+	}
+	whole := p.node.Node
+	defer func() { p.node.Node = whole }()
+	p.node.Node = whole.DeepCopy()
+	delete(p.node.Labels, hostKey)
+	return o.placesOf(p)
+}
+
+func (o *observer) evicted(p *pod) {
+	if !o.byChoice(p.node) {
+		return
+	}
+	o.seen[p.node].evictedAt = o.c.now()
+	if p.Annotations[fleetv1alpha1.AnnotationReleased] != "" { // its successor exists already
+		return
+	}
+	before, places := widthWith(p, p.node), o.placesOf(p)
+	first := cmp.Or(o.seen[p.node].widths[p.workload], before)
+	o.seen[p.node].widths[p.workload] = first
+	before = width{min(before.zones, first.zones), min(before.nodes, first.nodes)}
+	if len(places) == 0 && !o.expired(p.node) {
+		places = o.placesAfterDrain(p)
+	}
+	o.moving[p.workload] = move{p, o.c.now(), before, p.workload.Replicas, p.workload.rollouts}
+	if len(places) == 0 {
+		o.find("3-placeless", "pod %s is evicted from %s, and fits on no node", p.Name, p.node.Name)
+	} else if !slices.ContainsFunc(places, func(n *node) bool { return !widthWith(p, n).below(before) }) {
+		o.find("4-evicted", "pod %s is evicted from %s, and no node keeps the width %v", p.Name, p.node.Name, before)
+	}
+}
+
+// checkSuccessors finds evicted pods that have lost their place for longer than a launch takes.
+func (o *observer) checkSuccessors() {
+	for w, m := range o.moving {
+		if w.Replicas != m.replicas || w.rollouts != m.rollouts || o.since(o.troubledAt) < noticeWithin {
+			delete(o.moving, w)
+		} else if slices.ContainsFunc(w.pods, func(p *pod) bool {
+			return m.awaits(p) && o.since(p.created) > 10*time.Minute
+		}) {
+			o.find("3-stranded", "pod %s was evicted from %s %s ago, and its successor is pending", m.pod.Name, m.pod.node.Name, o.since(m.at))
+		}
+	}
+}
+
+func (m move) awaits(p *pod) bool { return m.succeededBy(p) && p.phase == unbound }
+
+func (m move) succeededBy(p *pod) bool {
+	return !p.created.Before(m.at) && (p.workload.Kind != kindStatefulSet || p.Name == m.pod.Name)
+}
+
+func (o *observer) bound(p *pod) {
+	w, after := p.workload, widthWith(p, p.node)
+	if o.firstBoundAt[w].IsZero() {
+		o.firstBoundAt[w] = o.c.now()
+	}
+	if m, moving := o.moving[w]; moving && m.succeededBy(p) && !slices.ContainsFunc(w.pods, m.awaits) {
+		delete(o.moving, w)
+		if after.below(m.width) {
+			o.find(schedulersChoice, "the successor of %s goes from %s (expired: %t) to %s: width %v instead of %v", m.pod.Name, m.pod.node.Name,
+				o.expired(m.pod.node), p.node.Name, after, m.width)
+		}
+	}
+	if o.since(o.impairedAt) < noticeWithin {
+		return
+	}
+	// A closed node opens for pods that get no other.
+	if log := o.seen[p.node]; log != nil && o.since(log.freeAt) > noticeWithin && o.troubledAt.Before(o.c.now().Add(-11*time.Minute)) &&
+		o.since(o.stuckAt) > 11*time.Minute {
+		o.find("6-landed", "pod %s is bound to %s, which has had to go for %s", p.Name, p.node.Name, o.since(log.freeAt))
+	}
+	if after != (width{}) && o.since(o.firstBoundAt[w]) > noticeWithin {
+		o.checkTaints(p, after)
+	}
+}
+
+// checkTaints finds a pod that only Drover's taints have kept from widening its workload.
+func (o *observer) checkTaints(p *pod, after width) {
+	retiring := func(n *node) bool { return hasTaint(n, fleetv1alpha1.TaintRetiring) }
+	widens := func(n *node) bool { return after.below(widthWith(p, n)) }
+	if retiring(p.node) || !slices.ContainsFunc(o.c.sortedNodes(), func(n *node) bool { return retiring(n) && widens(n) }) {
+		return
+	}
+	wider := slices.DeleteFunc(o.placesOf(p), func(n *node) bool { return !widens(n) })
+	if len(wider) > 0 && !slices.ContainsFunc(wider, func(n *node) bool { return !retiring(n) }) {
+		o.find("4-tainted", "pod %s goes to %s, and the tainted %s would have widened %v", p.Name, p.node.Name, wider[0].Name, after)
+	}
+}

@@ -1,0 +1,37 @@
+#!/usr/bin/env bash
+# Shows that TestDroverDoesNoHarm finds a violation of each rule of docs/safety.md when the rule's enforcement is removed. It changes no file:
+# the compiler gets an overlay.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+engine=autoscaler/internal/engine
+
+# without FINDING [FILE FUNCTION RESULT]... makes each method return the result at once, and expects that kind of finding.
+without() {
+	local finding=$1 overlay='' copy
+	shift
+	while [ $# -gt 0 ]; do
+		copy=$work/${1//\//_}
+		sed -E "s|^(func \([^)]*\) $2\(.*\{)$|\1 return $3|" "$1" > "$copy"
+		if cmp -s "$1" "$copy"; then echo "$1 has no method $2" && exit 1; fi
+		overlay+="${overlay:+,}\"$PWD/$1\": \"$copy\""
+		shift 3
+	done
+	echo "{\"Replace\": {$overlay}}" > "$work/overlay.json"
+	go test -vet=off -overlay "$work/overlay.json" -run '^TestDroverDoesNoHarm$' ./autoscaler/simulate > "$work/log" || true
+	if ! grep -m 1 -o "Test.*: $finding.*" "$work/log"; then
+		echo "no finding $finding without its enforcement"
+		status=1
+	fi
+}
+
+status=0
+without 1-killed $engine/evidence.go downFor '!e.before(now, start.Add(limit))'
+without 2-excess internal/drain/rollout.go take true
+without 2-budget $engine/brakes_default.go hasDefaultBudget false
+without 3-placeless internal/drain/spread.go forbids '""'
+without 4-evicted internal/drain/width.go refuses '""'
+without 5-launches $engine/failing.go among nil
+without 6-landed internal/drain/closer.go run ''
+exit $status
