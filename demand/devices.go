@@ -14,6 +14,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/volumes"
 )
 
 // Devices determines the devices in a pod's ResourceClaims. The functions must only read caches, and return NotFound errors like the API
@@ -124,7 +125,7 @@ func (d Devices) add(c *claimed, pod *corev1.Pod, claim *resourcev1.ResourceClai
 	if users := claim.Status.ReservedFor; len(users) > 0 && users[0].UID != pod.UID {
 		place := capacity.Volume{Claim: claim.Name, State: capacity.VolumeBound}
 		if allocation != nil && allocation.NodeSelector != nil {
-			place.Requirements, place.AnyOf = choice(capacity.TermsOf(allocation.NodeSelector))
+			place.Requirements, place.AnyOf = volumes.Choice(capacity.TermsOf(allocation.NodeSelector))
 		}
 		c.places = append(c.places, place)
 		return

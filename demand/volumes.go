@@ -2,7 +2,6 @@ package demand
 
 import (
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
@@ -12,6 +11,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/volumes"
 )
 
 // Volumes determines the requirements of a pod's volumes on its node. The functions must only read caches, and return NotFound errors like the
@@ -20,18 +20,6 @@ type Volumes struct {
 	Claim  func(namespace, name string) (*corev1.PersistentVolumeClaim, error)
 	Volume func(name string) (*corev1.PersistentVolume, error)
 	Class  func(name string) (*storagev1.StorageClass, error)
-}
-
-// volumeZoneSeparator separates the zones of a regional volume in a label's value.
-const volumeZoneSeparator = "__"
-
-// zoneLabels are the labels of a volume that the scheduler's plugin VolumeZone compares with node labels. New nodes have the topology
-// labels only, which the plugin also compares with the beta labels of volumes.
-var zoneLabels = []struct{ volume, node string }{
-	{corev1.LabelTopologyZone, corev1.LabelTopologyZone},
-	{corev1.LabelTopologyRegion, corev1.LabelTopologyRegion},
-	{corev1.LabelFailureDomainBetaZone, corev1.LabelTopologyZone},
-	{corev1.LabelFailureDomainBetaRegion, corev1.LabelTopologyRegion},
 }
 
 // Of returns the volumes of the pod's claims; nil if claims are unknown.
@@ -91,12 +79,7 @@ func (v Volumes) bound(out capacity.Volume, name string) (capacity.Volume, bool)
 		out.State = capacity.VolumeLost
 		return out, apierrors.IsNotFound(err)
 	}
-	out.State = capacity.VolumeBound
-	if affinity := found.Spec.NodeAffinity; affinity != nil && affinity.Required != nil {
-		out.Requirements, out.AnyOf = choice(capacity.TermsOf(affinity.Required))
-	}
-	out.Requirements = append(zonesOf(found), out.Requirements...)
-	return out, true
+	return volumes.Bound(out.Claim, found), true
 }
 
 func (v Volumes) unbound(out capacity.Volume, claim *corev1.PersistentVolumeClaim) (capacity.Volume, bool) {
@@ -115,21 +98,9 @@ func (v Volumes) unbound(out capacity.Volume, claim *corev1.PersistentVolumeClai
 		out.State = capacity.VolumeProvisioning
 	default:
 		out.State = capacity.VolumeDelayed
-		out.Requirements, out.AnyOf = choice(allowed(class))
+		out.Requirements, out.AnyOf = volumes.Choice(allowed(class))
 	}
 	return out, true
-}
-
-func zonesOf(v *corev1.PersistentVolume) []capacity.Requirement {
-	var reqs []capacity.Requirement
-	for _, key := range zoneLabels {
-		if value := v.Labels[key.volume]; value != "" {
-			reqs = append(reqs, capacity.Requirement{
-				Key: key.node, Operator: capacity.OperatorIn, Values: strings.Split(value, volumeZoneSeparator),
-			})
-		}
-	}
-	return reqs
 }
 
 // allowed returns the alternative topologies of a class; nil if one of them allows all nodes.
@@ -146,23 +117,4 @@ func allowed(class *storagev1.StorageClass) [][]capacity.Requirement {
 		sets = append(sets, set)
 	}
 	return sets
-}
-
-// choice simplifies alternative sets of requirements. It returns a single set as reqs, also for several sets with values of the same key only.
-// Otherwise it returns the sets as anyOf.
-func choice(sets [][]capacity.Requirement) (reqs []capacity.Requirement, anyOf [][]capacity.Requirement) {
-	if len(sets) <= 1 {
-		return slices.Concat(sets...), nil
-	}
-	if slices.ContainsFunc(sets, func(set []capacity.Requirement) bool { return len(set) == 0 }) {
-		return nil, nil // all nodes are allowed
-	}
-	all := capacity.Requirement{Key: sets[0][0].Key, Operator: capacity.OperatorIn}
-	for _, set := range sets {
-		if len(set) != 1 || set[0].Key != all.Key || set[0].Operator != capacity.OperatorIn {
-			return nil, sets
-		}
-		all.Values = append(all.Values, set[0].Values...)
-	}
-	return []capacity.Requirement{all}, nil
 }

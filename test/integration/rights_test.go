@@ -25,6 +25,7 @@ import (
 
 // unusedButNeeded are permissions that no story uses, with the reason why the role has them. The keys are those of right.String.
 var unusedButNeeded = map[string]string{
+	"drover-manager: get rollouts.argoproj.io":              "reads maxSurge before it releases the pod of a Rollout; the tests of package rollup do that",
 	"drover-coordinator: create leases.coordination.k8s.io": "the coordinator creates a Lease again that a user has deleted",
 	"parentchild-controller: update parents/finalizers.parentchild.drover.sh": "needed with OwnerReferencesPermissionEnforcement " +
 		"to create a Child that blocks the deletion of its Parent; not in the audit log",
@@ -322,7 +323,7 @@ func playEverything(t *testing.T) {
 	remove(t, trainer)
 
 	// The two pods run on two nodes. One node is enough for them, so one of them is evicted.
-	small := replicas(t, ns, "small", 2, requests("cpu", "1"), preferApart("small"))
+	small := replicas(t, ns, "small", 2, requests("cpu", "3"))
 	if hosts := hostsOf(waitRunning(t, ns, "small", 2)); len(hosts) != 2 {
 		t.Fatalf("the small pods are on %v, want two nodes", hosts)
 	}

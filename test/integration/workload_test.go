@@ -68,21 +68,6 @@ func apart(name string) podOption {
 	}
 }
 
-// preferApart is like apart, but only a preference.
-func preferApart(name string) podOption {
-	return func(s *corev1.PodSpec) {
-		s.Affinity = &corev1.Affinity{PodAntiAffinity: &corev1.PodAntiAffinity{
-			PreferredDuringSchedulingIgnoredDuringExecution: []corev1.WeightedPodAffinityTerm{{
-				Weight: 100,
-				PodAffinityTerm: corev1.PodAffinityTerm{
-					TopologyKey:   corev1.LabelHostname,
-					LabelSelector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": name}},
-				},
-			}},
-		}}
-	}
-}
-
 // hostsOf returns the nodes of the pods.
 func hostsOf(pods []corev1.Pod) map[string]int {
 	hosts := map[string]int{}

@@ -3,6 +3,7 @@ package scaledown
 import (
 	"fmt"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -105,6 +106,8 @@ func (n *node) ready() bool { return capacity.IsReady(n.object) }
 
 // cluster simulates everything except for the engine.
 type cluster struct {
+	// retiring has the machines that the feed lists so.
+	retiring map[string]bool
 	t        testing.TB
 	now      time.Time
 	engine   *autoscaler.Engine
@@ -196,7 +199,7 @@ func (c *cluster) schedule() {
 	for _, p := range waiting {
 		s := shapes[p.shape]
 		var best *node
-		score := -1.0
+		score := math.Inf(-1)
 		for _, n := range c.order {
 			if !n.ready() || n.object.Spec.Unschedulable || !s.profile.Resources.Fits(n.free) {
 				continue
@@ -207,6 +210,9 @@ func (c *cluster) schedule() {
 			}
 			if n.plan[s.id] > 0 {
 				used += 10
+			}
+			if c.retiring[n.ID] {
+				used -= 20 // its taint outweighs the other scores
 			}
 			if used > score {
 				best, score = n, used

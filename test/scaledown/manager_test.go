@@ -28,6 +28,10 @@ func (c *cluster) manage() {
 			}
 		}
 	}
+	c.retiring = map[string]bool{}
+	for _, m := range feed.Retiring {
+		c.retiring[m.Id] = true
+	}
 	c.drain(feed)
 }
 
@@ -110,3 +114,8 @@ func (view) Node(string) *corev1.Node               { return nil }
 func (view) Released() []*corev1.Pod                { return nil }
 func (view) PodsOf(eviction.Workload) []*corev1.Pod { return nil }
 func (view) Evictions() eviction.Cluster            { return eviction.Cluster{} }
+
+// Closed and Attached return none: these clusters replace no nodes, and have no volumes.
+func (view) Closed() []*corev1.Node { return nil }
+
+func (view) Attached(string) []string { return nil }

@@ -5,6 +5,7 @@
 # expect: offerings.y-8 == 2
 seed: 1
 until: 7m55s
+policy: {disruptionBudgets: [{nodes: 100%}]}
 offerings:
 - {name: y-8, allocatable: {cpu: "8"}, cost: 0.34, labels: {pool: "y"}, domains: &zones [{name: a, stock: 99}, {name: b, stock: 99}, {name: c, stock: 99}]}
 - {name: y-16, allocatable: {cpu: "16"}, cost: 0.68, labels: {pool: "y"}, domains: *zones}

@@ -1,10 +1,12 @@
-# Twelve replicas with a soft spread remain on three large nodes. Two nodes cost as much as one, so they keep two.
+# Twelve replicas with a soft spread remain on three large nodes. They get small ones, and keep their three zones.
 # expect: pending == 0
 # expect: emptyNodes == 0
 # expect: timeToBound.max <= 65
 # expect: actionsInLastHalf == 0
-# expect: nodes == 2
-# expect: costPerHour <= 0.7
+# expect: zones.a >= 1
+# expect: zones.b >= 1
+# expect: zones.c >= 1
+# expect: costPerHour <= 0.77
 seed: 1
 until: 1h
 offerings:

@@ -22,7 +22,7 @@ spec:
   - name: parts
     expression: >-
       [{'before': dyn(oldObject.metadata.?labels.orValue({})), 'after': dyn(object.metadata.?labels.orValue({})),
-      'free': dyn(['fleet.lucy.sh/machine'])},
+      'free': dyn(['fleet.lucy.sh/machine', 'node.kubernetes.io/exclude-from-external-load-balancers'])},
       {'before': dyn(oldObject.metadata.?annotations.orValue({})), 'after': dyn(object.metadata.?annotations.orValue({})),
       'free': dyn(['fleet.lucy.sh/cordoned-by-reclaim', 'fleet.lucy.sh/retiring', 'fleet.lucy.sh/stays'])},
       {'before': dyn(oldObject.spec), 'after': dyn(object.spec), 'free': dyn(['taints', 'unschedulable'])}]
@@ -41,7 +41,13 @@ spec:
       object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences
     message: >-
       the manager may change only the label fleet.lucy.sh/machine, the annotations fleet.lucy.sh/cordoned-by-reclaim,
-      fleet.lucy.sh/retiring and fleet.lucy.sh/stays, spec.unschedulable and its own taints of a node
+      fleet.lucy.sh/retiring and fleet.lucy.sh/stays, spec.unschedulable and its own taints of a node,
+      and its label node.kubernetes.io/exclude-from-external-load-balancers
+    reason: Forbidden
+  - expression: >-
+      ['node.kubernetes.io/exclude-from-external-load-balancers'].all(k,
+      object.metadata.?labels[?k].orValue('drover') == oldObject.metadata.?labels[?k].orValue('drover'))
+    message: the manager may set and remove the label node.kubernetes.io/exclude-from-external-load-balancers only with the value drover
     reason: Forbidden
   - expression: >-
       object.spec.?taints.orValue([]).filter(t, !(t.key in variables.effects) || t.effect != variables.effects[t.key]) ==
@@ -192,7 +198,7 @@ spec:
       ('fleet.lucy.sh/released' in variables.before) != ('fleet.lucy.sh/released' in variables.after) &&
       variables.ordinary.exists(o, o.kind == 'ReplicaSet' && o.?controller.orValue(false)) &&
       variables.ordinary.map(o, [o.apiVersion, o.kind, o.name, o.uid]) ==
-      variables.released.filter(o, !(o.kind in ['Deployment', 'Node'] && o.?controller.orValue(false))).map(o, [o.apiVersion, o.kind, o.name, o.uid])
+      variables.released.filter(o, !(o.kind in ['Deployment', 'Rollout', 'Node'] && o.?controller.orValue(false))).map(o, [o.apiVersion, o.kind, o.name, o.uid])
     message: the manager may change the owners of a pod only to release it from its ReplicaSet, and to undo that
     reason: Forbidden
   - expression: >-

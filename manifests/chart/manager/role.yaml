@@ -47,6 +47,7 @@ rules:
   - apps
   resources:
   - deployments
+  - statefulsets
   verbs:
   - get
   - list
@@ -55,7 +56,12 @@ rules:
   - apps
   resources:
   - replicasets
-  - statefulsets
+  verbs:
+  - get
+- apiGroups:
+  - argoproj.io
+  resources:
+  - rollouts
   verbs:
   - get
 - apiGroups:
@@ -137,6 +143,7 @@ rules:
   resources:
   - csinodes
   - storageclasses
+  - volumeattachments
   verbs:
   - list
   - watch

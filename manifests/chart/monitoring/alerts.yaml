@@ -70,6 +70,14 @@ groups:
       summary: The provider refuses calls.
       description: The provider has refused calls of type {{ $labels.verb }} for 10 minutes.
       runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverproviderrefusescalls
+  - alert: DroverMachinesNotListed
+    expr: sum(increase(drover_autoscaler_provider_surveys_total{result="error"}[2m])) > 0
+    for: 5m
+    labels: {severity: critical}
+    annotations:
+      summary: The provider does not list the machines of a cluster.
+      description: After a start of the autoscaler, a cluster gets no nodes until its machines were listed.
+      runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#drovermachinesnotlisted
   - alert: DroverClusterSilent
     expr: max by (cluster) (drover_autoscaler_cluster_silent) == 1
     for: 5m
@@ -78,6 +86,14 @@ groups:
       summary: A cluster has stopped sending its demand.
       description: Cluster {{ $labels.cluster }} sends no roll-ups. It keeps its nodes and gets no new ones.
       runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverclustersilent
+  - alert: DroverDemandRefused
+    expr: sum(increase(drover_autoscaler_rollups_total{result=~"refused|invalid"}[2m])) > 0
+    for: 5m
+    labels: {severity: critical}
+    annotations:
+      summary: The autoscaler refuses a manager's demand.
+      description: Two managers have the same cluster ID, or one sends invalid roll-ups. The refused one gets no nodes.
+      runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverdemandrefused
   - alert: DroverStateNotStored
     expr: increase(drover_autoscaler_store_errors_total[5m]) > 0
     for: 5m

@@ -42,7 +42,8 @@ spec:
     message: the autoscaler may change only nodes and NodeClaims with the label karpenter.sh/nodepool
     reason: Forbidden
   - expression: >-
-      variables.parts.all(p, p.before.all(k, k in p.free || k in p.after || !variables.isPool && k.startsWith('fleet.lucy.sh/')) &&
+      variables.parts.all(p, p.before.all(k, k in p.free || k in p.after || !variables.isPool && k.startsWith('fleet.lucy.sh/') ||
+      k == 'node.kubernetes.io/exclude-from-external-load-balancers' && p.before[k] == 'drover') &&
       p.after.all(k, k in p.free || (k in p.before && p.before[k] == p.after[k]))) &&
       object.metadata.?finalizers == oldObject.metadata.?finalizers &&
       object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences

@@ -21,6 +21,8 @@ tests:
   - {series: 'drover_autoscaler_provider_calls_total{verb="launch",result="accepted"}', values: 0+1x120}
   - {series: 'drover_autoscaler_cluster_silent{cluster="east"}', values: 0x30 1x2 0x90}
   - {series: drover_autoscaler_store_errors_total, values: 0x30 1x90}
+  - {series: 'drover_autoscaler_rollups_total{result="refused"}', values: 0x30 1x90}
+  - {series: 'drover_autoscaler_provider_surveys_total{result="error"}', values: 0x30 1x90}
   - {series: 'drover_autoscaler_cluster_state_corrupt{cluster="east"}', values: 0x30 1 0x90}
   - {series: 'drover_watchgroup_unowned_seconds{namespace="n",group="g"}', values: 0x30 15 75 0x90}
   - {series: 'drover_watchgroup_oldest_unlabelled_seconds{namespace="n",group="g"}', values: 0x30 0+60x4 0x90}
@@ -41,6 +43,8 @@ tests:
   - {series: 'drover_autoscaler_provider_calls_total{verb="launch",result="refused"}', values: 0+1x120}
   - {series: 'drover_autoscaler_cluster_silent{cluster="east"}', values: 1x120}
   - {series: drover_autoscaler_store_errors_total, values: 0+1x120}
+  - {series: 'drover_autoscaler_rollups_total{result="refused"}', values: 0+1x120}
+  - {series: 'drover_autoscaler_provider_surveys_total{result="error"}', values: 0+1x120}
   - {series: 'drover_autoscaler_cluster_state_corrupt{cluster="east"}', values: 1x120}
   - {series: 'drover_watchgroup_unowned_seconds{namespace="n",group="g"}', values: 0+60x120}
   - {series: 'drover_watchgroup_oldest_unlabelled_seconds{namespace="n",group="g"}', values: 0+60x120}
@@ -57,6 +61,8 @@ tests:
     - {value: 1, labels: 'ALERTS{alertname="DroverLaunchesFail",alertstate="firing",severity="warning",cluster="east"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverProviderRefusesCalls",alertstate="firing",severity="critical",verb="launch"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverClusterSilent",alertstate="firing",severity="critical",cluster="east"}'}
+    - {value: 1, labels: 'ALERTS{alertname="DroverDemandRefused",alertstate="firing",severity="critical"}'}
+    - {value: 1, labels: 'ALERTS{alertname="DroverMachinesNotListed",alertstate="firing",severity="critical"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverStateNotStored",alertstate="firing",severity="critical"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverStateCorrupt",alertstate="firing",severity="critical",cluster="east"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverObjectsUnowned",alertstate="firing",severity="critical",namespace="n",group="g"}'}

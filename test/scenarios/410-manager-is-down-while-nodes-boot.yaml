@@ -1,0 +1,14 @@
+# The manager is down for longer than any deadline, while three machines boot. They stay.
+# expect: pending == 0
+# expect: nodesKilled == 0
+# expect: launches == 3
+# expect: nodes == 3
+until: 1h
+offerings:
+- {name: m8, cost: 0.4, allocatable: {cpu: "8", memory: 32Gi}, domains: [{name: a, stock: 100}, {name: b, stock: 100}, {name: c, stock: 100}]}
+nodes: [{offering: "", launch: 10s, register: 50s}]
+clusters: [{id: c}]
+events:
+- {at: 0s, cluster: c, create: {name: web, replicas: 12, template: {metadata: {labels: {app: web}},
+    spec: {containers: [{name: c, resources: {requests: {cpu: "2"}}}]}}}}
+- {at: 20s, cluster: c, fault: {kind: managerDown, for: 50m}}
