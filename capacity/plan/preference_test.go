@@ -92,8 +92,9 @@ func TestConsolidationRespectsPreferences(t *testing.T) {
 				case "a machine that is up":
 					machine("idle", &offerings[1])
 				case "new machines, with a spread over nodes":
+					// With a small skew, the 16 pods could not move one by one.
 					need.Profile.Spread = []capacity.Spread{
-						{TopologyKey: corev1.LabelHostname, MaxSkew: 1, WhenUnsatisfiable: corev1.DoNotSchedule}}
+						{TopologyKey: corev1.LabelHostname, MaxSkew: 15, WhenUnsatisfiable: corev1.DoNotSchedule}}
 				}
 				c.Needs = []capacity.Need{need}
 				plan := Make(offerings, c)
