@@ -41,15 +41,26 @@ export TEST_RESULTS ?= $(CURDIR)/out/tests
 GOTEST = mkdir -p $(TEST_RESULTS) && DROVER_PROGRAMS_BUILT=1 AWS_EC2_METADATA_DISABLED=true $(TOOLS)/gotestsum --format pkgname \
 	--format-hide-empty-pkg --hide-summary skipped --jsonfile $(TEST_RESULTS)/$@.json -- -vet=off -count=1 $(TESTFLAGS)
 
+# With SINCE=COMMIT, some checks run only if their part of the project has changed since that commit: see CONTRIBUTING.md.
+# $(call changed,PATHS) is empty if neither these nor the dependencies have changed. An unknown commit counts as a change.
+changed = $(if $(SINCE),$(shell git diff --quiet $(SINCE) -- go.mod .golangci.yml $(1) || echo yes),yes)
+SHARDING := sharding controllers/sharded controllers/membership controllers/watchgroup internal/coordinator transport/watches plugins/vnaffinity \
+	examples/parentchild
+SHARDING_CHANGED := $(call changed,$(SHARDING) api/loadbalance cmd/coordinator internal/component test/chaos test/adoption internal/harness \
+	':!internal/harness/house')
+LEFT_OUT := $(if $(SHARDING_CHANGED),,$(SHARDING:%=./%/...))
+
 # The suites that start whole clusters.
 E2E := ./test/integration ./test/chaos ./test/replicas ./test/aws ./playground
 # The packages with goroutines. api, capacity and sharding have none.
-RACE := ./queue/... ./internal/objects/... ./demand/... ./transport/... ./autoscaler/... ./controllers/... \
-	./internal/harness/process/... ./internal/harness/link/... ./internal/manager/... ./internal/coordinator/... ./internal/kubectl/... ./kueue/admission/... ./kueue/dispatcher/... ./kueue/internal/... ./kueue/provisioning/... ./plugins/... ./examples/...
+CONCURRENT := queue internal/objects demand transport autoscaler $(wildcard controllers/*) internal/harness/process internal/harness/link \
+	internal/manager internal/coordinator internal/kubectl kueue/admission kueue/dispatcher kueue/internal kueue/provisioning plugins examples
+# The autoscaler and the roll-up call most other packages, so they are always among them.
+RACE := $(sort ./autoscaler/... ./controllers/rollup/... $(foreach dir,$(CONCURRENT),$(if $(call changed,$(dir)),./$(dir)/...)))
 # With WITHOUT_RACE_PACKAGES=1, `make test` leaves these to `make test-race`. The exceptions are the packages with a race_test.go: they
 # try fewer cases under the race detector.
 RACE_ONLY = $(shell $(GO) list -f '{{.ImportPath}} {{.IgnoredGoFiles}}' $(RACE) | grep -vw race_test.go | cut -d ' ' -f 1)
-PACKAGES  = $(filter-out $(shell $(GO) list $(E2E)) $(if $(WITHOUT_RACE_PACKAGES),$(RACE_ONLY)),$(shell $(GO) list ./...))
+PACKAGES  = $(filter-out $(shell $(GO) list $(E2E) $(LEFT_OUT)) $(if $(WITHOUT_RACE_PACKAGES),$(RACE_ONLY)),$(shell $(GO) list ./...))
 STORY := ^TestStory$$/^training$$
 
 CLUSTER := control-plane binaries helm $(TOOLS)/gotestsum
@@ -74,6 +85,7 @@ test-images: $(TOOLS)/gotestsum
 
 # The suites of test-e2e, the longest first. Each has its own control planes. They mostly wait, so JOBS of them run at a time.
 SUITES := suite-playground suite-chaos suite-stories suite-rest suite-kueue suite-kinds suite-adoption suite-replicas
+DUE    := $(filter-out $(if $(SHARDING_CHANGED),,suite-chaos suite-adoption),$(SUITES))
 JOBS   ?= 3
 KUEUE   := Kueue
 KINDS   := ^TestKueueKinds$$|^TestShardedManagers$$
@@ -81,7 +93,7 @@ STORIES := ^TestStory|^TestKill$$
 
 .PHONY: test-e2e $(SUITES)
 test-e2e: $(CLUSTER) objectstore machines ## The suites with whole clusters
-	@$(MAKE) --no-print-directory -k -j $(JOBS) $(addprefix -o ,$^) $(SUITES)
+	@$(MAKE) --no-print-directory -k -j $(JOBS) $(addprefix -o ,$^) $(DUE)
 suite-kueue: $(CLUSTER)
 	@$(GOTEST) -timeout 20m -run '$(KUEUE)' -skip '$(KINDS)' ./test/integration
 suite-kinds: $(CLUSTER)
@@ -101,7 +113,7 @@ suite-adoption: $(CLUSTER)
 
 .PHONY: build-aws test-aws
 build-aws: $(BIN)/machines/aws
-	$(GO) -C hack/machines vet ./aws
+	$(if $(call changed,hack/machines),$(GO) -C hack/machines vet ./aws)
 test-aws: $(CLUSTER) build-aws ## The chart with Karpenter and its AWS provider, on a fake EC2
 	@$(GOTEST) -timeout 20m -parallel $(JOBS) ./test/aws
 
@@ -126,7 +138,11 @@ NEXT := 1.37.3 0.25.3
 
 .PHONY: test-next
 test-next: ## The scheduler plugin with the next version of Kubernetes
+ifneq ($(call changed,plugins/capacityrequest hack/kubernetes.sh),)
 	hack/kubernetes.sh $(NEXT) test -vet=off -gcflags='all=-dwarf=false -N -l' -gcflags=std=-dwarf=false ./plugins/capacityrequest
+else
+	@echo 'test-next is left out: the plugin has not changed'
+endif
 
 .PHONY: build-race test-race
 build-race:
@@ -173,10 +189,10 @@ lint: export GOLANGCI_LINT_CACHE := $(CURDIR)/.cache/lint
 .PHONY: lint
 lint: $(TOOLS)/golangci-lint ## golangci-lint
 	$(TOOLS)/golangci-lint run ./...
-	cd hack/compat && $(TOOLS)/golangci-lint run ./...
-	cd hack/tools && $(TOOLS)/golangci-lint run ./images
-	cd test/adoption && $(TOOLS)/golangci-lint run ./...
-	cd hack/machines && $(TOOLS)/golangci-lint run ./aws
+	$(if $(call changed,hack/compat),cd hack/compat && $(TOOLS)/golangci-lint run ./...)
+	$(if $(call changed,hack/tools),cd hack/tools && $(TOOLS)/golangci-lint run ./images)
+	$(if $(call changed,test/adoption),cd test/adoption && $(TOOLS)/golangci-lint run ./...)
+	$(if $(call changed,hack/machines),cd hack/machines && $(TOOLS)/golangci-lint run ./aws)
 
 .PHONY: vuln
 vuln: $(TOOLS)/govulncheck ## Check for known vulnerabilities; requires access to the vulnerability database
@@ -184,7 +200,7 @@ vuln: $(TOOLS)/govulncheck ## Check for known vulnerabilities; requires access t
 
 .PHONY: verify
 verify: tools $(TOOLS)/gotestsum ## Fail if generated files, go.mod or formatting are stale, or if a change breaks the released API
-	@cd hack/compat && $(GOTEST) .
+	@$(if $(call changed,hack/compat),cd hack/compat && $(GOTEST) .)
 	hack/verify.sh
 
 .PHONY: generate

@@ -1,9 +1,12 @@
 package integration
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
+	"os"
+	"strconv"
 	"sync"
 	"testing"
 
@@ -48,9 +51,13 @@ func (s *documentsServer) total() (rows, count, most int) {
 }
 
 // 10,000 requests with 20 profiles are 20 rows and at most 4 KiB, and each request is acknowledged once. The autoscaler
-// implements only the original specification.
+// implements only the original specification. DROVER_REQUESTS sets another number.
 func TestStoryRollUpOfTenThousand(t *testing.T) {
-	const total, shapes = 10_000, 20
+	const shapes = 20
+	total, err := strconv.Atoi(cmp.Or(os.Getenv("DROVER_REQUESTS"), "10000"))
+	if err != nil || total <= 0 || total%1000 != 0 {
+		t.Fatalf("DROVER_REQUESTS: %q is not a positive multiple of 1000", os.Getenv("DROVER_REQUESTS"))
+	}
 	server := &documentsServer{}
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -105,7 +112,7 @@ func TestStoryRollUpOfTenThousand(t *testing.T) {
 	}
 	eventually(t, "the manager answers", func(ctx context.Context) (bool, string) {
 		value, _, err := f.metric(ctx, "manager", token, writes)
-		if err == nil && value != total {
+		if err == nil && value != float64(total) {
 			t.Errorf("%v acknowledgements for %d requests, want one for each", value, total)
 		}
 		return err == nil, fmt.Sprint(err)
