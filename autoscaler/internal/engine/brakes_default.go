@@ -27,6 +27,17 @@ func (b *brakes) mayStandIn(m *machine) bool {
 	return len(b.demand.last.Standing[m.ID]) == 0 || !b.hasDefaultBudget(m, surplusRemoval)
 }
 
+// noteStopping updates stoppingSince of all machines.
+func (b *brakes) noteStopping(now time.Time) {
+	for _, m := range b.machines.sorted() {
+		if m.State != Reclaiming || b.demand.hasPods(m) {
+			m.stoppingSince = time.Time{}
+		} else if m.stoppingSince.IsZero() {
+			m.stoppingSince = now
+		}
+	}
+}
+
 // defaultBudget returns how many more machines with pods it allows to drain. The drain of a dead node disrupts nothing, and may never end.
 // Nor does one count whose pods have only been stopping for long.
 func (b *brakes) defaultBudget(now time.Time) int32 {
@@ -36,7 +47,7 @@ func (b *brakes) defaultBudget(now time.Time) int32 {
 			withPods++
 		}
 		drains := m.State == Reclaiming && !m.wasEmpty && !m.Drained || m.awaitsReplacement() && b.demand.hasPods(m)
-		lingers := drains && m.State == Reclaiming && !b.demand.hasPods(m) && !b.before(now, m.Since.Add(configv1alpha1.DefaultDrainDeadline))
+		lingers := drains && !m.stoppingSince.IsZero() && !b.before(now, m.stoppingSince.Add(configv1alpha1.DefaultDrainDeadline))
 		if drains && !lingers && !m.unready(now) {
 			draining++
 		}

@@ -118,6 +118,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	c.flapping.expire(now)
 	c.keeping.expire(now)
 	c.brakes.updateHold(now)
+	c.brakes.noteStopping(now)
 	c.replacer.start(now)
 
 	in := &plan.Cluster{ID: c.id, Held: c.brakes.held != "", HeldReason: c.brakes.held,

@@ -68,12 +68,14 @@ func (e evidence) downFor(now time.Time, m *machine, start time.Time, limit time
 }
 
 // down reports whether the last roll-up shows that the machine has no Ready Node. A cluster that has none of the Nodes may be another one
-// with the same ID, so it counts only for the machines that were launched for it.
+// with the same ID, so it counts only for the machines that were launched for it, or that its pods wait for.
 func (e evidence) down(m *machine) bool {
 	if e.vanished(m) {
 		return slices.ContainsFunc(slices.Collect(maps.Keys(e.demand.last.Standing)), func(id string) bool { return e.owner[id] == e.id })
 	}
-	return e.demand.last.nodes.confirmsDown(m) && (e.managed() > 0 || m.RequestedAt.After(e.contact.movedAt))
+	unclaimed := m.found && m.pods() == 0 && e.demand.last.nodes != nil
+	own := !unclaimed && m.RequestedAt.After(e.contact.movedAt)
+	return e.demand.last.nodes.confirmsDown(m) && (e.managed() > 0 || own)
 }
 
 func (e evidence) managed() int { return int(e.demand.last.Message.GetNodes().GetManaged()) }

@@ -85,6 +85,8 @@ type machine struct {
 	outdated       string
 	providerDrains bool
 	grace          grace
+	// found: the provider has listed it without a record.
+	found bool
 	// unplanned: it was adopted, and its allotment is not taken from a survey yet.
 	unplanned bool
 	// offered: the last plan allows the cluster to select it for a reclaim.
@@ -140,6 +142,8 @@ type departure struct {
 	ranEmpty bool
 	// wasEmpty: it had no pods when the cluster selected it.
 	wasEmpty bool
+	// stoppingSince is when the cluster first reported that all its pods are evicted.
+	stoppingSince time.Time
 }
 
 // leaving reports whether the machine is removed whatever the demand, so that no pods are planned there.

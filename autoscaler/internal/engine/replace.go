@@ -119,7 +119,12 @@ func (s replacer) reconsider(m *machine) {
 // probably the network or the control plane.
 func (s replacer) repair(now time.Time) {
 	limit, _ := s.brakes.maxReplacements()
-	if s.machines.count(func(m *machine) bool { return m.unready(now) }) > limit || s.brakes.stop(repair) {
+	unready := s.machines.count(func(m *machine) bool { return m.unready(now) })
+	if unready > limit && !s.brakes.tooManyUnready {
+		s.note("", fmt.Sprintf("no node is repaired: %d are not Ready, and replacement.maxNodes allows %d", unready, limit))
+	}
+	s.brakes.tooManyUnready = unready > limit
+	if s.brakes.tooManyUnready || s.brakes.stop(repair) {
 		return
 	}
 	for _, m := range s.machines.sorted() {

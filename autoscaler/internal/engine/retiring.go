@@ -58,12 +58,12 @@ func (r *retiring) untainted(now time.Time, e plan.Retiring) bool {
 	return e.Untainted || m != nil && !m.Allotment.Leaving && r.before(now, m.spreadsUntil)
 }
 
-// rememberSpreads keeps the taint off the machines of a need that asks to be apart, and has just gone. before are the needs of the last plan.
+// rememberSpreads delays new taints if a need that asks to be apart has just gone. before are the needs of the last plan.
 func (r *retiring) rememberSpreads(now time.Time, before []capacity.Need, needs map[string]*capacity.Need) {
 	for i := range before {
 		if n := &before[i]; needs[n.ID] == nil && apart.Of(&n.Profile).Nodes {
 			for _, m := range r.machines.sorted() {
-				if last := r.of(m.ID); m.Allotment.Pods[n.ID] > 0 || last != nil && last.Untainted {
+				if last := r.of(m.ID); m.Allotment.Pods[n.ID] > 0 || last == nil || last.Untainted {
 					m.spreadsUntil = now.Add(spreadsFor)
 				}
 			}
