@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/apart"
 )
 
 // skew is the state of a hard spread constraint of a demand, as the scheduler will see it when all hosts have nodes. It is a copy:
@@ -59,7 +60,7 @@ func (k *skew) addReplaced(in *Cluster) {
 		switch {
 		case k.HonorTaints || in.Standing[m.ID][k.owner.ID] == 0:
 		case k.key == hostnameKey:
-			k.pods[m.ID] += 0
+			k.pods[m.ID] = apart.Staying(in.Standing[m.ID][k.owner.ID])
 		default:
 			k.pods[m.Labels[k.key]] += 0
 		}

@@ -258,7 +258,7 @@ func (s *simulation) move(host *Host) (reason string) {
 // place puts p on a host where the autoscaler has planned it, or else on the first where it fits. If there is none, it returns the
 // reasons, with the number of hosts.
 func (s *simulation) place(from *simulatedHost, p Resident) (to *simulatedHost, why string) {
-	spread := newSpreadCheck(s, from, p, wait{forOwn: true, forOthers: true})
+	spread := newSpreadCheck(s, from, p, wait{forOwn: true, forOthers: true, forLaunches: true})
 	for _, r := range s.targets {
 		// The plan has considered affinity and spreads, but not the order in which a careful drain moves the pods.
 		planned := r.target[p.ProfileID] > 0 && int(r.target[p.ProfileID]) > countProfile(r, p)

@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/removal"
 )
 
@@ -178,6 +179,8 @@ func (s *step) obstacle(dr *drain, next turn) string {
 			s.now.Sub(dr.advancedAt).Truncate(deadline))
 	case next.held != nil && dr.evictErr == nil:
 		return fmt.Sprintf("the workload of pod %s has had too few available pods for %s", nameOf(next.held), deadline)
+	case !capacity.IsReady(dr.node) && len(dr.running()) == 0:
+		return fmt.Sprintf("%d pods did not leave within %s, among them %s: the node is not Ready", len(dr.pods), deadline, nameOf(dr.pods[0]))
 	default:
 		return fmt.Sprintf("%d pods did not leave within %s, among them %s: a PodDisruptionBudget or a finalizer holds them",
 			len(dr.pods), deadline, nameOf(dr.pods[0]))

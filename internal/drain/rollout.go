@@ -77,7 +77,11 @@ func (w *workloads) degraded(pod *corev1.Pod, workload eviction.Workload) bool {
 	pods, broken := w.podsOf(workload), 0
 	for _, other := range pods {
 		since := latest(other.CreationTimestamp.Time, eviction.ReadySince(other))
-		if other.Spec.NodeName != pod.Spec.NodeName && !terminating(other) && !eviction.IsReady(other) && w.s.now.Sub(since) > w.s.config.DrainDeadline.Duration {
+		down := !eviction.IsReady(other)
+		if terminating(other) { // only a ReplicaSet replaces a pod that never stops
+			since, down = other.DeletionTimestamp.Time, !workload.Replicated()
+		}
+		if other.Spec.NodeName != pod.Spec.NodeName && down && w.s.now.Sub(since) > w.s.config.DrainDeadline.Duration {
 			broken++
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/apart"
 )
 
 // spreadCheck checks the spread of a pod that leaves a host.
@@ -20,7 +21,8 @@ type spreadCheck struct {
 }
 
 // wait says for which drained nodes a pod with a hard spread by host name may wait. The scheduler counts them until they are gone.
-type wait struct{ forOwn, forOthers bool }
+// forLaunches: it may stay until the plan has launched more nodes.
+type wait struct{ forOwn, forOthers, forLaunches bool }
 
 // newSpreadCheck returns the check for a pod that its host has released. from is nil for a pending pod, which passes.
 func newSpreadCheck(sim *simulation, from *simulatedHost, pod Resident, w wait) *spreadCheck {
@@ -46,10 +48,21 @@ func (c *spreadCheck) ignores(s capacity.Spread, h *simulatedHost) bool {
 		// A node with only other pods might wait for this one in turn.
 		ends := len(h.Residents) == 0 || slices.ContainsFunc(h.Residents, func(r Resident) bool { return r.workload == c.pod.workload })
 		return c.wait.forOthers && (ends || !c.from.careful())
-	case !h.careful():
+	case !h.careful(), c.wait.forLaunches && c.movesInSteps():
 		return true
 	}
 	return c.wait.forOwn && h.savesCost() && len(h.instruction.Targets) > 0 && !c.width.hosts.Has(h)
+}
+
+// movesInSteps reports whether the plan launches nodes for the pod's workload during the drain.
+func (c *spreadCheck) movesInSteps() bool {
+	pods := int32(0)
+	for _, r := range c.from.Residents {
+		if r.ProfileID == c.pod.ProfileID {
+			pods++
+		}
+	}
+	return !c.from.savesCost() && apart.Staying(pods) > 0
 }
 
 // refuses returns why the pod must not move to r; empty if it may.
