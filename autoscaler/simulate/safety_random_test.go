@@ -57,7 +57,9 @@ func containersOf(millicores int) string {
 // randomWorkload writes the events of a workload, and returns their minutes.
 func randomWorkload(g *generator, name string) (minutes []int) {
 	selector := fmt.Sprintf("{matchLabels: {app: %s}}", name)
-	kind, most, rules, more := pick(g.Rand, kindDeployment, kindDeployment, kindDeployment, kindStatefulSet, kindJob), 14, chartRules(g, selector), ""
+	kind := pick(g.Rand, kindDeployment, kindDeployment, kindDeployment, kindStatefulSet, kindJob)
+	most, rules := 14, chartRules(g, selector)
+	var more string
 	switch kind {
 	case kindJob:
 		rules, more = "", fmt.Sprintf("duration: %dm", 10+g.IntN(80))
