@@ -15,6 +15,8 @@ type Feed struct {
 	Instructions []*Instruction
 	// Upcoming has the machines whose nodes may not have registered yet.
 	Upcoming map[string]bool
+	// UpcomingDomains has the labels for zone and rack of those that have not failed.
+	UpcomingDomains []map[string]string
 	// Terminating has the machines that are being terminated. Their nodes stay cordoned.
 	Terminating map[string]bool
 	// Closed has the sorted machines whose nodes get no new pods, although they are not drained yet.

@@ -172,7 +172,9 @@ func (p *pass) cordon(instruction *Instruction, free []*corev1.Node, count int) 
 		p.s.act(dr, action)
 	}
 	for _, k := range kept {
-		p.s.report(StateKept, p.byMachine[k.Host.Machine], instruction, k.Reason)
+		node := p.byMachine[k.Host.Machine]
+		p.s.refuse(node, shortPause) // the autoscaler answers the report by taking the node out of its instructions, also if it is being drained
+		p.s.report(StateKept, node, instruction, k.Reason)
 	}
 	if len(chosen) < count {
 		p.s.passIn(p.s.config.RetryPeriod.Duration) // then the pods of other candidates may fit elsewhere

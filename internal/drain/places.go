@@ -48,7 +48,7 @@ func newPlaces(s *step) *places {
 		}
 		from.widths = dr.widths
 		for _, pod := range dr.pods {
-			evicted := terminating(pod) || s.leaving.running[pod.UID] || dr.evictErr == nil && s.leaving.has(pod, s.now)
+			evicted := terminating(pod) || s.leaving.evicted(pod, s.now)
 			if evicted && needsPlace(pod, s.now) && !Released(pod) && capacity.IsReady(dr.node) {
 				p.add(p.moverOf(from, p.pass.describe(pod, p.pass.fit(), s.now), wait{}))
 				p.admitted.Insert(nameOf(pod))
@@ -112,6 +112,9 @@ func (p *places) moverOf(from *simulatedHost, pod Resident, w wait) *mover {
 	if i := slices.IndexFunc(p.underway, func(m *mover) bool { return m.alike(next) }); i >= 0 {
 		return p.underway[i]
 	}
+	if domain := p.newDomain(pod); from != nil && domain != "" {
+		return &mover{Resident: next, why: "a first node in " + domain + " is on its way, and will count for its spread"}
+	}
 	if from != nil && slices.ContainsFunc(from.pods, func(r Resident) bool { return r.Name == pod.Name }) {
 		from.node.Release(&pod.Pod, 1)
 		defer from.node.Take(&pod.Pod, 1)
@@ -137,6 +140,23 @@ func (p *places) moverOf(from *simulatedHost, pod Resident, w wait) *mover {
 	}
 	m.why = countedText(refusals)
 	return m
+}
+
+// newDomain returns a domain of a hard spread that is about to get its first node, if volumes tie the pod to its zone; else it is empty.
+// If that node registers before the successor exists, the skew can keep the successor pending for good.
+func (p *places) newDomain(pod Resident) string {
+	for _, s := range pod.Spread {
+		if !pod.Zonal || s.WhenUnsatisfiable != corev1.DoNotSchedule || s.TopologyKey == corev1.LabelHostname {
+			continue
+		}
+		for _, labels := range p.pass.s.feed.UpcomingDomains {
+			domain := labels[s.TopologyKey]
+			if domain != "" && !slices.ContainsFunc(p.sim.order, func(h *simulatedHost) bool { return h.domain(s.TopologyKey) == domain }) {
+				return domain
+			}
+		}
+	}
+	return ""
 }
 
 // alike reports whether a pod has the same places.

@@ -299,7 +299,7 @@ func (s *step) finish(a *Action) {
 		s.closer.finish(a, s.now.Add(s.config.EvictionRetry.Duration))
 		return
 	case EvictAll, EvictEach:
-		s.leaving.end(a.Pods, s.now)
+		s.leaving.end(a.Pods, a.Err, s.now)
 		s.remember(a.Pods, a.Err == nil)
 	}
 	dr := a.drain

@@ -32,10 +32,12 @@ type leaving struct {
 	// running has those whose action has no result yet, and until the others.
 	running map[types.UID]bool
 	until   map[types.UID]time.Time
+	// failed has those of until whose action has failed. They may stay.
+	failed map[types.UID]bool
 }
 
 func newLeaving() leaving {
-	return leaving{running: map[types.UID]bool{}, until: map[types.UID]time.Time{}}
+	return leaving{running: map[types.UID]bool{}, until: map[types.UID]time.Time{}, failed: map[types.UID]bool{}}
 }
 
 func (l leaving) begin(pods []*corev1.Pod) {
@@ -44,16 +46,23 @@ func (l leaving) begin(pods []*corev1.Pod) {
 	}
 }
 
-func (l leaving) end(pods []*corev1.Pod, now time.Time) {
+func (l leaving) end(pods []*corev1.Pod, err error, now time.Time) {
 	maps.DeleteFunc(l.until, func(_ types.UID, until time.Time) bool { return !now.Before(until) })
+	maps.DeleteFunc(l.failed, func(uid types.UID, _ bool) bool { return l.until[uid].IsZero() })
 	for _, pod := range pods {
 		delete(l.running, pod.UID)
+		l.failed[pod.UID] = err != nil
 		l.until[pod.UID] = now.Add(leavingFor)
 	}
 }
 
 func (l leaving) has(pod *corev1.Pod, now time.Time) bool {
 	return l.running[pod.UID] || now.Before(l.until[pod.UID])
+}
+
+// evicted is has without the pods whose last eviction has failed.
+func (l leaving) evicted(pod *corev1.Pod, now time.Time) bool {
+	return l.running[pod.UID] || l.has(pod, now) && !l.failed[pod.UID]
 }
 
 // turn is what the brakes Successor and Rollout allow a drain to do at one moment.

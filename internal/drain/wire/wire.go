@@ -10,6 +10,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/validation"
 
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	capacitywire "github.com/drover-sh/drover/capacity/wire"
@@ -22,6 +23,9 @@ func FeedFromProto(msg *fleetpb.FeedState) (feed drain.Feed, problems []error) {
 	feed = drain.Feed{Upcoming: map[string]bool{}, Terminating: map[string]bool{}, Closed: slices.Sorted(slices.Values(msg.GetClosed()))}
 	for _, m := range msg.GetMachines() {
 		feed.Upcoming[m.GetId()] = true
+		if len(m.GetLabels()) > 0 && m.GetPhase() != string(fleetv1alpha1.UpcomingNodeFailed) {
+			feed.UpcomingDomains = append(feed.UpcomingDomains, m.GetLabels())
+		}
 	}
 	for _, id := range msg.GetTerminating() {
 		feed.Terminating[id] = true
