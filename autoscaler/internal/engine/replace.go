@@ -61,7 +61,7 @@ func (s replacer) start(now time.Time) {
 		if (held || m.replacementRefused) && s.brakes.everAllow(now, m) {
 			s.closing.held = append(s.closing.held, m)
 		}
-		if m.State == Reclaiming && !m.leaving() && !held && s.demand.hasPods(m) && s.brakes.everAllow(now, m) {
+		if m.State == Reclaiming && !m.leaving() && !held && !m.wasEmpty && s.brakes.everAllow(now, m) {
 			m.Replaced = why // so new demand does not end its drain
 			s.machines.leave(now, m, replacement.Cause, "it is replaced: "+m.replacedText())
 		}

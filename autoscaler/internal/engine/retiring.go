@@ -55,7 +55,7 @@ const spreadsFor = 5 * time.Minute
 // untainted reports whether the plan needs the machine without a taint, or a spread has lately.
 func (r *retiring) untainted(now time.Time, e plan.Retiring) bool {
 	m := r.machines.byID[e.Machine]
-	return e.Untainted || m != nil && !m.Allotment.Leaving && r.before(now, m.spreadsUntil)
+	return e.Untainted || m != nil && r.before(now, m.spreadsUntil)
 }
 
 // rememberSpreads delays new taints if a need that asks to be apart has just gone. before are the needs of the last plan.
