@@ -28,7 +28,9 @@ type width struct{ zones, nodes int }
 func (w width) below(other width) bool { return w.zones < other.zones || w.nodes < other.nodes }
 
 // widthWith returns the width of a pod's workload if the pod is on a node.
-func widthWith(p *pod, on *node) (w width) {
+func widthWith(p *pod, on *node) width { return widthAmong(p.workload.pods, p, on) }
+
+func widthAmong(pods []*pod, p *pod, on *node) (w width) {
 	var keys []string
 	for _, c := range p.Spec.TopologySpreadConstraints {
 		keys = append(keys, c.TopologyKey)
@@ -42,7 +44,7 @@ func widthWith(p *pod, on *node) (w width) {
 		}
 	}
 	zones, nodes := sets.New(zoneOfNode(on)), sets.New(on)
-	for _, other := range p.workload.pods {
+	for _, other := range pods {
 		if other != p && runs(other) && !other.node.dead() {
 			zones.Insert(zoneOfNode(other.node))
 			nodes.Insert(other.node)
@@ -150,7 +152,11 @@ func (o *observer) bound(p *pod) {
 // checkTaints finds a pod that only Drover's taints have kept from widening its workload.
 func (o *observer) checkTaints(p *pod, after width) {
 	retiring := func(n *node) bool { return hasTaint(n, fleetv1alpha1.TaintRetiring) }
-	widens := func(n *node) bool { return after.below(widthWith(p, n)) }
+	// Pods of an old ReplicaSet are about to go.
+	staying := slices.DeleteFunc(slices.Clone(p.workload.pods), func(other *pod) bool { return other.OwnerReferences[0].Name != p.OwnerReferences[0].Name })
+	widens := func(n *node) bool {
+		return after.below(widthWith(p, n)) && widthAmong(staying, p, p.node).below(widthAmong(staying, p, n))
+	}
 	if retiring(p.node) || !slices.ContainsFunc(o.c.sortedNodes(), func(n *node) bool { return retiring(n) && widens(n) }) {
 		return
 	}
