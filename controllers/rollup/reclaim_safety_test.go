@@ -1,6 +1,7 @@
 package rollup
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"encoding/pem"
@@ -23,6 +24,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
@@ -165,25 +167,33 @@ func TestAPodIsReleasedOnlyIfItsOwnerAllowsASurge(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, test := range []struct {
-		name, kind, maxSurge string
-		released             bool
+		name, kind, version, maxSurge string
+		budget, released              bool
 	}{
 		{name: "an unknown kind", kind: "Canary"},
 		{name: "a Rollout with maxSurge 0", kind: "Rollout", maxSurge: "0"},
 		{name: "a Rollout with maxSurge 0%", kind: "Rollout", maxSurge: "0%"},
 		{name: "a Rollout with maxSurge 1", kind: "Rollout", maxSurge: "1", released: true},
+		{name: "a budget, and a Rollout", kind: "Rollout", budget: true, released: true},
+		{name: "a budget, and a Rollout without a scale", kind: "Rollout", version: "v1alpha2", budget: true},
+		{name: "a budget, and no owner", budget: true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			c, pod, template := api(t), readyReplica("only", "node-00").Obj(), twoCores()
-			owner := fromYAML(t, fmt.Sprintf(`{apiVersion: argoproj.io/v1alpha1, kind: %s, metadata: {namespace: default, name: owner, uid: owner},
-  spec: {strategy: {canary: {maxSurge: %s }}}}`, test.kind, test.maxSurge))
+			owner := fromYAML(t, fmt.Sprintf(`{apiVersion: argoproj.io/%s, kind: %s, metadata: {namespace: default, name: owner, uid: owner},
+  spec: {replicas: 1, strategy: {canary: {maxSurge: %s }}}}`, cmp.Or(test.version, "v1alpha1"), cmp.Or(test.kind, "Unused"), test.maxSurge))
 			if test.kind == "Rollout" {
 				createForTest(t, c, owner)
 			}
-			createForTest(t, c, &appsv1.ReplicaSet{
-				ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web",
-					OwnerReferences: []metav1.OwnerReference{*metav1.NewControllerRef(owner, owner.GroupVersionKind())}},
-				Spec: appsv1.ReplicaSetSpec{Selector: &metav1.LabelSelector{MatchLabels: template.Labels}, Template: template}})
+			set := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"},
+				Spec: appsv1.ReplicaSetSpec{Selector: &metav1.LabelSelector{MatchLabels: template.Labels}, Template: template}}
+			if test.kind != "" {
+				set.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(owner, owner.GroupVersionKind())}
+			}
+			createForTest(t, c, set)
+			if test.budget {
+				allowOneUnavailable(t, c)
+			}
 			create(t, c, managed(0), managed(1), pod)
 			autoscaler, conn := newFakeAutoscaler(t)
 			clock, config := &skippingClock{}, testConfig()
@@ -206,6 +216,18 @@ func TestAPodIsReleasedOnlyIfItsOwnerAllowsASurge(t *testing.T) {
 			})
 			wantObject(t, c, pod, "unchanged", func(p *corev1.Pod) bool { return p.ResourceVersion == pod.ResourceVersion })
 		})
+	}
+}
+
+// allowOneUnavailable creates a PodDisruptionBudget for all pods, with the status that its controller would write.
+func allowOneUnavailable(t *testing.T, c client.Client) {
+	t.Helper()
+	budget := &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "all"},
+		Spec: policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{}, MaxUnavailable: new(intstr.FromInt32(1))}}
+	create(t, c, budget)
+	budget.Status = policyv1.PodDisruptionBudgetStatus{ObservedGeneration: budget.Generation, DisruptionsAllowed: 1, CurrentHealthy: 1, ExpectedPods: 1}
+	if err := c.Status().Update(t.Context(), budget); err != nil {
+		t.Fatal(err)
 	}
 }
 

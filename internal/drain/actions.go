@@ -80,8 +80,9 @@ const (
 	Reopen
 )
 
-// ErrNoSurge is the result of Release if the owner of the pod's ReplicaSet does not allow a further pod.
-var ErrNoSurge = errors.New("the owner of its ReplicaSet allows no further pod")
+// ErrNoSurge is the result of Release if the owner of the pod's ReplicaSet does not allow a further pod, or if the release would
+// break the pod's PodDisruptionBudget.
+var ErrNoSurge = errors.New("the owner of its ReplicaSet, or its PodDisruptionBudget, allows no further pod")
 
 // ErrWebhook is the result of an eviction that an admission webhook has denied, but not forbidden. Some operators then move the pod
 // themselves, unless it was a dry run.

@@ -1,7 +1,6 @@
 package eviction
 
 import (
-	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -57,11 +56,26 @@ func (r *Rollout) read(replicas *int32, minReadySeconds int32, template *corev1.
 }
 
 // HasBudget reports whether a PodDisruptionBudget selects the pod. The API server then limits its eviction.
-func (c Cluster) HasBudget(pod *corev1.Pod) bool {
-	return c.Budgets != nil && slices.ContainsFunc(c.Budgets(pod.Namespace), func(b *policyv1.PodDisruptionBudget) bool {
-		selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector)
-		return err == nil && selector.Matches(labels.Set(pod.Labels))
-	})
+func (c Cluster) HasBudget(pod *corev1.Pod) bool { return c.budgetOf(pod) != nil }
+
+// BudgetNeedsScale reports whether the pod's PodDisruptionBudget is relative to the replicas of its controller. Such a budget allows no
+// eviction at all while the controller of one of its pods has no scale subresource.
+func (c Cluster) BudgetNeedsScale(pod *corev1.Pod) bool {
+	b := c.budgetOf(pod)
+	return b != nil && (b.Spec.MaxUnavailable != nil || b.Spec.MinAvailable != nil && b.Spec.MinAvailable.Type == intstr.String)
+}
+
+// budgetOf returns the first budget that selects the pod. The API server evicts no pod that has several.
+func (c Cluster) budgetOf(pod *corev1.Pod) *policyv1.PodDisruptionBudget {
+	if c.Budgets == nil {
+		return nil
+	}
+	for _, b := range c.Budgets(pod.Namespace) {
+		if selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector); err == nil && selector.Matches(labels.Set(pod.Labels)) {
+			return b
+		}
+	}
+	return nil
 }
 
 // ReadySince returns when the pod's condition Ready last changed.

@@ -26,6 +26,7 @@ import (
 // unusedButNeeded are permissions that no story uses, with the reason why the role has them. The keys are those of right.String.
 var unusedButNeeded = map[string]string{
 	"drover-manager: get rollouts.argoproj.io":              "reads maxSurge before it releases the pod of a Rollout; the tests of package rollup do that",
+	"drover-manager: get rollouts/scale.argoproj.io":        "the same, if the pod has a PodDisruptionBudget",
 	"drover-coordinator: create leases.coordination.k8s.io": "the coordinator creates a Lease again that a user has deleted",
 	"parentchild-controller: update parents/finalizers.parentchild.drover.sh": "needed with OwnerReferencesPermissionEnforcement " +
 		"to create a Child that blocks the deletion of its Parent; not in the audit log",

@@ -62,6 +62,7 @@ rules:
   - argoproj.io
   resources:
   - rollouts
+  - rollouts/scale
   verbs:
   - get
 - apiGroups:

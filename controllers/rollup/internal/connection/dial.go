@@ -74,7 +74,7 @@ func (o *Outage) Failed(err error, consequence string) time.Duration {
 	}
 	o.current = new(o.Backoff)
 	pause := o.current.Step()
-	o.Log.Error(err, "The autoscaler is unavailable; "+consequence, "retryIn", pause)
+	o.Log.Error(err, "The autoscaler is unavailable or refuses the call; "+consequence, "retryIn", pause)
 	return pause
 }
 

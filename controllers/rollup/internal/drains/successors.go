@@ -8,6 +8,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -21,7 +22,7 @@ import (
 
 // +kubebuilder:rbac:groups="",resources=pods,verbs=patch
 // +kubebuilder:rbac:groups=apps,resources=replicasets,verbs=get
-// +kubebuilder:rbac:groups=argoproj.io,resources=rollouts,verbs=get
+// +kubebuilder:rbac:groups=argoproj.io,resources=rollouts;rollouts/scale,verbs=get
 
 // release carries out Release.
 func (c *actor) release(ctx context.Context, a *drain.Action) error {
@@ -31,10 +32,14 @@ func (c *actor) release(ctx context.Context, a *drain.Action) error {
 		if err := c.live.Get(ctx, client.ObjectKey{Namespace: pod.Namespace, Name: owner.Name}, &set); err != nil {
 			return fmt.Errorf("reading the ReplicaSet of pod %s/%s: %w", pod.Namespace, pod.Name, err)
 		}
-		if err := c.checkSurge(ctx, pod, metav1.GetControllerOfNoCopy(&set)); err != nil {
+		setOwner := metav1.GetControllerOfNoCopy(&set)
+		if err := c.checkSurge(ctx, pod, setOwner); err != nil {
 			return err
 		}
-		if err := c.patchPod(ctx, pod, func(pod *corev1.Pod) { drain.MarkReleased(pod, metav1.GetControllerOfNoCopy(&set), a.Node) }); err != nil {
+		if err := c.checkBudget(ctx, pod, setOwner); err != nil {
+			return err
+		}
+		if err := c.patchPod(ctx, pod, func(pod *corev1.Pod) { drain.MarkReleased(pod, setOwner, a.Node) }); err != nil {
 			return fmt.Errorf("releasing pod %s/%s from its ReplicaSet: %w", pod.Namespace, pod.Name, err)
 		}
 		ctrl.LoggerFrom(ctx).Info("Released a pod from its ReplicaSet, to start its successor", "pod", client.ObjectKeyFromObject(pod))
@@ -62,6 +67,32 @@ func (c *actor) checkSurge(ctx context.Context, pod *corev1.Pod, owner *metav1.O
 	surge, _, _ := unstructured.NestedFieldNoCopy(rollout.Object, "spec", "strategy", "canary", "maxSurge")
 	if strings.TrimSuffix(fmt.Sprint(surge), "%") == "0" {
 		return noSurge
+	}
+	return nil
+}
+
+// checkBudget fails if the pod's PodDisruptionBudget would stop working under the controller that the release gives the pod.
+func (c *actor) checkBudget(ctx context.Context, pod *corev1.Pod, owner *metav1.OwnerReference) error {
+	if owner != nil && owner.Kind == "Deployment" {
+		return nil
+	}
+	v := &view{ctx: ctx, cache: c.client}
+	if !v.Evictions().BudgetNeedsScale(pod) {
+		return v.err
+	}
+	noSurge := drain.PodError{Pod: pod.UID, Err: drain.ErrNoSurge}
+	if owner == nil { // the Node would be the controller
+		return noSurge
+	}
+	var holder, scale unstructured.Unstructured
+	holder.SetGroupVersionKind(schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind))
+	holder.SetNamespace(pod.Namespace)
+	holder.SetName(owner.Name)
+	switch err := c.client.SubResource("scale").Get(ctx, &holder, &scale); {
+	case apierrors.IsNotFound(err):
+		return noSurge
+	case err != nil:
+		return fmt.Errorf("reading the scale of %s %s/%s: %w", owner.Kind, pod.Namespace, owner.Name, err)
 	}
 	return nil
 }
