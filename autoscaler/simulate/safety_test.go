@@ -41,7 +41,9 @@ func TestFormerFindingsStayMended(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			checkSafety(t, string(data))
+			if found := checkSafety(t, string(data)); found && !t.Failed() {
+				t.Error("a successor has narrowed its spread: DROVER_LIST=1 shows which")
+			}
 		})
 	}
 }

@@ -35,6 +35,9 @@ type Resident struct {
 	withVolumes *capacity.Profile
 	// next are the requests of its successor, if it may have been resized.
 	next capacity.Resources
+	// repels: it has a preferred anti-affinity by another key than the host name. Unlike a spread, that counts the pod while it terminates,
+	// and so turns its successor away from its zone.
+	repels bool
 }
 
 // successor returns the pod that takes its place.
@@ -49,6 +52,11 @@ func (r *Resident) wish() apart.Wish { return apart.Of(&r.Profile) }
 
 // complete adds what other objects say about a pod.
 func (r *Resident) complete(pod *corev1.Pod, c eviction.Cluster) {
+	if a := pod.Spec.Affinity; a != nil && a.PodAntiAffinity != nil {
+		r.repels = slices.ContainsFunc(a.PodAntiAffinity.PreferredDuringSchedulingIgnoredDuringExecution, func(t corev1.WeightedPodAffinityTerm) bool {
+			return t.PodAffinityTerm.TopologyKey != corev1.LabelHostname
+		})
+	}
 	if eviction.MayBeResized(pod) {
 		granted := capacity.RequestsOf(eviction.Granted(pod))
 		template := capacity.RequestsOf(cmp.Or(c.RolloutOf(r.workload).Template, &corev1.PodSpec{}))

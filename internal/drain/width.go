@@ -16,6 +16,8 @@ import (
 type widthCheck struct {
 	wish   apart.Wish
 	before apart.Width
+	// repelled: the successor is scheduled while the pod repels it.
+	repelled bool
 	// zones and hosts have the workload's other pods.
 	zones sets.Set[string]
 	hosts sets.Set[*simulatedHost]
@@ -29,7 +31,7 @@ func newWidthCheck(s *simulation, from *simulatedHost, pod Resident) (c widthChe
 	if from == nil || !from.careful() || from.dead || !pod.wish().Nodes {
 		return c
 	}
-	c = widthCheck{wish: pod.wish(), zones: sets.New[string](), hosts: sets.New[*simulatedHost]()}
+	c = widthCheck{wish: pod.wish(), repelled: pod.repels && pod.workload.Replicated(), zones: sets.New[string](), hosts: sets.New[*simulatedHost]()}
 	for name, h := range s.hostOf[pod.workload] {
 		if name != pod.Name && !h.dead {
 			c.zones.Insert(h.zone())
@@ -66,7 +68,7 @@ func (c widthCheck) refuses(h *simulatedHost) string {
 
 // risks reports whether the scheduler might choose a host that narrows the workload, although another one does not.
 func (c widthCheck) risks(h *simulatedHost) bool {
-	return c.refuses(h) != "" && !h.retiring() && !c.wish.Prefers(c.before, c.with(h))
+	return c.refuses(h) != "" && !h.retiring() && (c.repelled || !c.wish.Prefers(c.before, c.with(h)))
 }
 
 // avoids returns a reason if the width depends on the pod, and a taint would make the scheduler prefer any other host.

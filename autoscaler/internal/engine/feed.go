@@ -16,6 +16,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/capacity/wire"
+	"github.com/drover-sh/drover/internal/apart"
 	"github.com/drover-sh/drover/internal/implied"
 )
 
@@ -38,7 +39,7 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 	for i := range summaries {
 		f.addSummary(&summaries[i])
 	}
-	f.addMachines(c.machines, implied.KeysOf(c.demand.last.Needs, c.demand.last.Daemons))
+	f.addMachines(c.machines, c.demand, implied.KeysOf(c.demand.last.Needs, c.demand.last.Daemons))
 	for _, r := range c.reclaims.all {
 		draining, free := c.reclaims.candidates(now, r)
 		row := &fleetpb.Reclaim{Id: r.ID, Reason: r.Reason, Count: int32(len(draining)), Below: r.below(), Cause: string(r.Cause), Forced: r.Forced,
@@ -181,7 +182,7 @@ var phases = map[MachineState]fleetv1alpha1.UpcomingNodePhase{
 }
 
 // addMachines adds the machines on their way, and those that have failed recently.
-func (f feed) addMachines(s *machines, keys implied.Keys) {
+func (f feed) addMachines(s *machines, d *demand, keys implied.Keys) {
 	var failed []*machine
 	slowest := slowestStarts(s.sorted())
 	for _, m := range s.sorted() {
@@ -190,12 +191,12 @@ func (f feed) addMachines(s *machines, keys implied.Keys) {
 		} else if m.State == Failed {
 			failed = append(failed, m)
 		} else if _, shown := phases[m.State]; shown {
-			f.addMachine(m, keys).StartupDeadline = startupDeadline(m, s.late.limit(s.scope, m, slowest))
+			f.addMachine(m, steered(m, d), keys).StartupDeadline = startupDeadline(m, s.late.limit(s.scope, m, slowest))
 		}
 	}
 	slices.SortStableFunc(failed, func(a, b *machine) int { return b.Since.Compare(a.Since) })
 	for _, m := range failed[:min(len(failed), maxFailedShown)] {
-		f.addMachine(m, keys)
+		f.addMachine(m, steered(m, d), keys)
 	}
 }
 
@@ -211,11 +212,22 @@ func startupDeadline(m *machine, limit time.Duration) *timestamppb.Timestamp {
 	return nil
 }
 
-func (f feed) addMachine(m *machine, keys implied.Keys) *fleetpb.UpcomingMachine {
+// steered returns the planned pods that the cluster should lead to a machine. It leaves out running pods that prefer a spread over zones. A
+// successor takes any planned place, also one in another zone than that which its predecessor has just left empty.
+func steered(m *machine, d *demand) map[string]int32 {
+	pods := maps.Clone(m.Allotment.Pods)
+	maps.DeleteFunc(pods, func(id string, _ int32) bool {
+		n := d.needs[id]
+		return n != nil && n.Pending+n.Headroom == 0 && n.Profile.Group == nil && apart.Of(&n.Profile).PrefersZones()
+	})
+	return pods
+}
+
+func (f feed) addMachine(m *machine, pods map[string]int32, keys implied.Keys) *fleetpb.UpcomingMachine {
 	node := nodeShape{keys.Node(m.labels()), m.allocatable(), m.Taints}
 	index := f.shapeFor(m.Offering, node)
 	row := &fleetpb.UpcomingMachine{Id: m.ID, Shape: index, Labels: map[string]string{}, Phase: string(phases[m.State]),
-		NodeName: m.NodeName, ProviderId: m.ProviderID, Message: m.Message, Plan: m.Allotment.Pods}
+		NodeName: m.NodeName, ProviderId: m.ProviderID, Message: m.Message, Plan: pods}
 	for key, value := range node.labels {
 		if !hasLabel(f.out.Shapes[index].Labels, key, value) {
 			row.Labels[key] = value
