@@ -177,6 +177,14 @@ func (o *observer) checkZones() {
 
 func zoneOfNode(n *node) string { return n.Labels[corev1.LabelTopologyZone] }
 
+// awaitsPods reports whether a node is less than an hour old, and a drain that advances has a pod that it would take.
+func (o *observer) awaitsPods(n *node) bool {
+	fits := func(p *pod) bool { return runs(p) && slices.Contains(o.placesOf(p), n) }
+	return o.since(n.CreationTimestamp.Time) < time.Hour && slices.ContainsFunc(o.c.sortedNodes(), func(from *node) bool {
+		return isDraining(from) && o.since(o.seen[from].evictedAt) < 10*time.Minute && slices.ContainsFunc(from.pods, fits)
+	})
+}
+
 // finish checks that the cluster has recovered.
 func (o *observer) finish(result *Result) {
 	if result.NodesKilled > 0 {
@@ -188,7 +196,7 @@ func (o *observer) finish(result *Result) {
 	const settledWithin = 35 * time.Minute
 	for id, m := range o.cloud.machines {
 		n := o.c.nodes[id]
-		if n == nil && o.since(m.RequestedAt) > settledWithin || n != nil && o.since(o.seen[n].usedAt) > settledWithin {
+		if n == nil && o.since(m.RequestedAt) > settledWithin || n != nil && o.since(o.seen[n].usedAt) > settledWithin && !o.awaitsPods(n) {
 			o.find("6-leaked", "machine %s has no pods", id)
 		}
 	}

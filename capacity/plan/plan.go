@@ -81,7 +81,9 @@ func Make(offerings []capacity.Offering, cluster *Cluster) Plan {
 		}
 	}
 	slices.SortStableFunc(plan.Launches, func(a, b Launch) int { return a.at().compare(b.at()) })
-	plan.NeedsStanding = plan.NeedsStanding || p.needsSurvey
+	// Evicted pods may never come to the machine that was launched for them. Only a survey shows that.
+	awaited := emptyMachines(p.placement, func(h *host) bool { return h.keeps > 0 && h.pods > 0 })
+	plan.NeedsStanding = plan.NeedsStanding || p.needsSurvey || len(awaited) > 0
 	plan.Retiring = retiring(p.placement)
 	plan.Verdicts = verdicts(p.placement, p.reasons)
 	plan.Wants = wants(p.placement, plan.Verdicts)
