@@ -1,11 +1,10 @@
 package simulate
 
 import (
+	"context"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -13,66 +12,67 @@ import (
 	"github.com/drover-sh/drover/autoscaler"
 )
 
-// randomClusters is how many clusters TestPlannerAndManagerAgree tries, unless DROVER_CLUSTERS has another number.
+var agreement = property{name: "agreement", generate: randomCluster, judge: judgeAgreement, wastePercent: 4.5}
+
+// randomClusters is how many clusters TestPlannerAndManagerAgree tries by default.
 var randomClusters = 200
 
+// Kinds of findings.
+const (
+	drainAbandoned = "abandoned"
+	moveUseless    = "useless"
+	savingMissed   = "dearer"
+)
+
 // The planner, the manager and the scheduler each decide where pods go. If they disagree, nodes are launched in vain, or pods
-// are evicted for nothing. A failure prints the scenario file.
+// are evicted for nothing.
 func TestPlannerAndManagerAgree(t *testing.T) {
-	clusters := randomClusters
-	if value := os.Getenv("DROVER_CLUSTERS"); value != "" {
-		var err error
-		if clusters, err = strconv.Atoi(value); err != nil {
-			t.Fatalf("DROVER_CLUSTERS: %v", err)
-		}
-	}
-	var ran, consolidated, evictions int
+	verdicts := agreement.check(t, randomClusters)
+	var consolidated, evictions int
 	var cost float64
-	for seed := range uint64(clusters) {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			file := randomCluster(seed)
-			scenario, err := Parse([]byte(file))
-			if err != nil {
-				t.Fatalf("%v in\n%s", err, file)
-			}
-			moves := &moves{costs: map[string]float64{}, open: map[string][]departure{}, hadPods: map[*node]bool{}, drained: map[*node]bool{}, launched: map[*node]bool{}}
-			for _, o := range scenario.Offerings {
-				moves.costs[o.Name] = o.Cost
-			}
-			result, err := runWith(t.Context(), scenario, watch{evicted: moves.evicted, bound: moves.bound})
-			if err != nil {
-				t.Fatalf("%v in\n%s", err, file)
-			}
-			ran, consolidated, evictions, cost = ran+1, consolidated+min(result.Evictions, 1), evictions+result.Evictions, cost+result.CostPerHour
-			faults := append(abandoned(result), moves.useless...)
-			if saving := moves.saving; result.Evictions > 0 && saving <= 0 {
-				faults = append(faults, fmt.Sprintf("the new nodes cost %.2f more than those whose pods were evicted", -saving))
-			}
-			if len(faults) > 0 {
-				var timeline strings.Builder
-				result.Print(&timeline)
-				t.Errorf("%s\n\n%s\n%s", strings.Join(faults, "\n"), file, &timeline)
-			}
-		})
+	for _, v := range verdicts {
+		consolidated += count(v.figures.Evictions > 0)
+		evictions += v.figures.Evictions
+		cost += v.figures.CostPerHour
 	}
-	t.Logf("%d of %d clusters moved pods, with %d evictions; they cost %.2f an hour at the end", consolidated, ran, evictions, cost)
-	if ran >= randomClusters && consolidated < ran/5 {
+	t.Logf("%d of %d clusters moved pods, with %d evictions; they cost %.2f an hour at the end", consolidated, len(verdicts), evictions, cost)
+	if len(verdicts) >= randomClusters && consolidated < len(verdicts)/5 {
 		t.Error("too few clusters were consolidated, so the test shows little")
 	}
 }
 
+// judgeAgreement also checks the safety rules and the waits, so that a disagreement counts as waste only if it harms no pod.
+func judgeAgreement(ctx context.Context, scenario *Scenario) (verdict, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	m := newMoves(scenario)
+	o := newObserver(ctx)
+	r := newReferee(ctx)
+	result, err := runWith(ctx, scenario, together(m.watch(), o.watch(), r.watch()))
+	if err != nil {
+		return verdict{}, err
+	}
+	o.finish()
+	_, waits := r.sum(scenario, result)
+	findings := slices.Concat(harmIn(result), o.findings, waits, abandoned(result), m.useless)
+	if result.Evictions > 0 && m.saving <= 0 {
+		findings = append(findings, finding{savingMissed, fmt.Sprintf("the new nodes cost %.2f more than those whose pods were evicted", -m.saving)})
+	}
+	return verdict{findings: findings, figures: result.Figures}, nil
+}
+
 // abandoned describes the reclaims that the manager has refused or the autoscaler has withdrawn at constant demand.
-func abandoned(result *Result) (faults []string) {
+func abandoned(result *Result) (findings []finding) {
 	active := map[string]bool{}
 	for _, d := range result.Timeline {
 		machine, state, changed := strings.Cut(d.What, ": ")
 		at, _ := time.ParseDuration(d.Time)
 		if at > constantFrom && active[machine] && (!changed || state == string(autoscaler.Active)) {
-			faults = append(faults, fmt.Sprintf("at %s, %s stays: %s", d.Time, machine, d.Why))
+			findings = append(findings, finding{drainAbandoned, fmt.Sprintf("at %s, %s stays: %s", d.Time, machine, d.Why)})
 		}
 		active[machine] = active[machine] || state == string(autoscaler.Active)
 	}
-	return faults
+	return findings
 }
 
 // moves follows evicted pods to the nodes of their replacements.
@@ -80,7 +80,7 @@ type moves struct {
 	costs map[string]float64 // by offering
 	// open has the evictions without a replacement, by workload, those from the cheapest node first.
 	open    map[string][]departure
-	useless []string
+	useless []finding
 	// launched are the nodes that were launched for a consolidation. saving is the price of the drained nodes minus theirs.
 	hadPods, drained, launched map[*node]bool
 	saving                     float64
@@ -91,6 +91,16 @@ type departure struct {
 	// used are the nodes that had pods at the time.
 	used map[*node]bool
 }
+
+func newMoves(scenario *Scenario) *moves {
+	m := &moves{costs: map[string]float64{}, open: map[string][]departure{}, hadPods: map[*node]bool{}, drained: map[*node]bool{}, launched: map[*node]bool{}}
+	for _, o := range scenario.Offerings {
+		m.costs[o.Name] = o.Cost
+	}
+	return m
+}
+
+func (m *moves) watch() watch { return watch{evicted: m.evicted, bound: m.bound} }
 
 func (m *moves) evicted(p *pod) {
 	if !m.drained[p.node] {
@@ -123,8 +133,8 @@ func (m *moves) bound(p *pod) {
 	if p.node.machine != "" && !open[0].used[p.node] && !m.launched[p.node] {
 		if i = m.firstDearer(open, p.node); i == len(open) {
 			i--
-			m.useless = append(m.useless, fmt.Sprintf("a pod of %s is evicted from %s to %s, which was empty and is no cheaper",
-				p.workload.Name, open[i].from.Name, p.node.Name))
+			m.useless = append(m.useless, finding{moveUseless, fmt.Sprintf("a pod of %s is evicted from %s to %s, which was empty and is no cheaper",
+				p.workload.Name, open[i].from.Name, p.node.Name)})
 		}
 	}
 	m.open[p.workload.Name] = slices.Delete(open, i, i+1)

@@ -2,13 +2,12 @@ package simulate
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -19,33 +18,26 @@ import (
 )
 
 const (
-	// guaranteed is the longest time for which a pod may wait while a new node would take it, and prompt the time for most pods.
-	guaranteed, prompt = 3 * launchTime, launchTime + 15*time.Second
-	// reclaimTime is how long a node may be empty beyond the autoscaler's delay. It may be kept for pods that wait for other nodes.
-	reclaimTime = guaranteed
+	// guaranteedLaunches is the longest time for which a pod may wait while a new node would take it, in launch times.
+	guaranteedLaunches = 3
+	// promptWithin is how much longer than one launch most pods may wait.
+	promptWithin = 15 * time.Second
 )
+
+// No seed is known to have waste here, so none may.
+var guarantee = property{name: "guarantee", generate: randomServices, judge: judgeGuarantee}
 
 // serviceClusters is how many clusters TestNoPodWaitsForEver tries by default.
 var serviceClusters = 48
 
-// TestNoPodWaitsForEver checks the guarantee of docs/concepts.md in random clusters. docs/simulate.md describes its variables.
+// TestNoPodWaitsForEver checks the guarantee of docs/concepts.md in random clusters.
 func TestNoPodWaitsForEver(t *testing.T) {
-	var mutex sync.Mutex
 	tallies := map[string]*tally{}
-	clusters := clustersToJudge(t, serviceClusters, randomServices)
-	t.Run("cluster", func(t *testing.T) {
-		for _, name := range slices.Sorted(maps.Keys(clusters)) {
-			t.Run(name, func(t *testing.T) {
-				t.Parallel()
-				scenario, own := judgeCluster(t, name, clusters[name])
-				mutex.Lock()
-				defer mutex.Unlock()
-				for _, group := range []string{"all", schedulerOf(scenario)} {
-					tallies[group] = cmp.Or(tallies[group], &tally{}).add(own)
-				}
-			})
+	for _, v := range guarantee.check(t, serviceClusters) {
+		for _, group := range []string{"all", v.scheduler} {
+			tallies[group] = cmp.Or(tallies[group], &tally{}).add(v.tally)
 		}
-	})
+	}
 	for _, group := range slices.Sorted(maps.Keys(tallies)) {
 		t.Logf("%s: %s", group, tallies[group])
 	}
@@ -55,65 +47,25 @@ func TestNoPodWaitsForEver(t *testing.T) {
 	}
 }
 
-// clustersToJudge returns scenario files by their names.
-func clustersToJudge(t *testing.T, n int, generate func(seed uint64) string) map[string]string {
-	clusters := map[string]string{}
-	if pattern := os.Getenv("DROVER_FILES"); pattern != "" {
-		files, err := filepath.Glob(pattern)
-		if len(files) == 0 {
-			t.Fatalf("DROVER_FILES: %q matches no file: %v", pattern, err)
-		}
-		for _, file := range files {
-			data, err := os.ReadFile(file)
-			if err != nil {
-				t.Fatal(err)
-			}
-			clusters[strings.TrimSuffix(filepath.Base(file), ".yaml")] = string(data)
-		}
-		return clusters
+func judgeGuarantee(ctx context.Context, scenario *Scenario) (verdict, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	r := newReferee(ctx)
+	result, err := runWith(ctx, scenario, r.watch())
+	if err != nil {
+		return verdict{}, err
 	}
-	seeds := cmp.Or(os.Getenv("DROVER_SEEDS"), fmt.Sprint("0-", n-1))
-	var first, last uint64
-	if n, _ := fmt.Sscanf(seeds+"-"+seeds, "%d-%d", &first, &last); n < 2 || last < first {
-		t.Fatalf("DROVER_SEEDS: %q is neither a number nor a range like 0-1999", seeds)
-	}
-	for seed := first; seed <= last; seed++ {
-		clusters[fmt.Sprintf("%04d", seed)] = generate(seed)
-	}
-	return clusters
+	sum, findings := r.sum(scenario, result)
+	return verdict{findings: append(harmIn(result), findings...), figures: result.Figures, scheduler: schedulerOf(scenario), tally: sum}, nil
 }
 
-func judgeCluster(t *testing.T, name, file string) (*Scenario, tally) {
-	write := func(name, text string) {
-		if dir := os.Getenv("DROVER_WRITE"); dir != "" {
-			if err := cmp.Or(os.MkdirAll(dir, 0o750), os.WriteFile(filepath.Join(dir, name+".yaml"), []byte(text), 0o600)); err != nil {
-				t.Fatal(err)
-			}
-		}
+// longestLaunch returns the launch time of a scenario's slowest nodes, and at least launchTime: Drover's own delays do not shrink with it.
+func longestLaunch(scenario *Scenario) time.Duration {
+	longest := launchTime
+	for _, n := range scenario.Nodes {
+		longest = max(longest, n.Launch.Duration+n.Register.Duration+n.Usable.Duration)
 	}
-	write(name, file)
-	scenario := parse(t, file)
-	r, result, err := observe(t.Context(), scenario)
-	if err != nil {
-		t.Fatal(err)
-	}
-	own, findings := r.sum(scenario, result)
-	for _, f := range findings {
-		if f.violates() {
-			t.Errorf("cluster %s (%s): %s: %s", name, schedulerOf(scenario), f.kind, f.text)
-		} else if os.Getenv("DROVER_LIST") != "" {
-			t.Logf("cluster %s (%s): %s: %s", name, schedulerOf(scenario), f.kind, f.text)
-		}
-	}
-	for _, kind := range strings.Split(os.Getenv("DROVER_SHRINK"), ",") {
-		if slices.ContainsFunc(findings, func(f finding) bool { return f.kind == kind }) {
-			write(name+"-"+kind, shrink(t, file, kind))
-		}
-	}
-	if t.Failed() && os.Getenv("DROVER_WRITE")+os.Getenv("DROVER_FILES") == "" {
-		t.Logf("DROVER_SEEDS=%s DROVER_WRITE=DIRECTORY writes the scenario file", name)
-	}
-	return scenario, own
+	return longest
 }
 
 func schedulerOf(scenario *Scenario) string {
@@ -124,16 +76,11 @@ func schedulerOf(scenario *Scenario) string {
 	return c.Scheduler
 }
 
-// finding is a pod that has waited too long, or a node of little use.
-type finding struct{ kind, text string }
-
 // Kinds of findings.
 const (
 	podWaits, podSlow     = "WAITS", "slow"
 	nodeEmpty, nodeUnused = "EMPTY", "unused"
 )
-
-func (f finding) violates() bool { return f.kind == podWaits || f.kind == nodeEmpty }
 
 // tally counts the pods and nodes of some clusters.
 type tally struct {
@@ -152,13 +99,16 @@ func (t *tally) add(o tally) *tally {
 
 func (t *tally) String() string {
 	percent := func(part, whole int) float64 { return 100 * float64(part) / float64(max(whole, 1)) }
-	return fmt.Sprintf("%d of %d clusters fail; %.2f%% of %d pods wait at most %s while a new node would help (%.2f%% of all %d, for any reason); "+
-		"%.2f%% of %d nodes never get a pod", t.violated, t.clusters, percent(t.helpable-t.slow, t.helpable), t.helpable, prompt,
+	return fmt.Sprintf("%d of %d clusters fail; %.2f%% of %d pods wait at most a launch and %s while a new node would help (%.2f%% of all %d, for any reason); "+
+		"%.2f%% of %d nodes never get a pod", t.violated, t.clusters, percent(t.helpable-t.slow, t.helpable), t.helpable, promptWithin,
 		percent(t.pods-t.late, t.pods), t.pods, percent(t.unused, t.launched), t.launched)
 }
 
 // sum counts the pods and nodes. Of the pods of a workload, only the one with the longest wait of each kind is a finding.
 func (r *referee) sum(scenario *Scenario, result *Result) (t tally, findings []finding) {
+	r.pass(epoch.Add(scenario.Until.Duration))
+	guaranteed := guaranteedLaunches * longestLaunch(scenario)
+	prompt := longestLaunch(scenario) + promptWithin
 	t = tally{clusters: 1, pods: len(r.waits), launched: result.Launches, unused: result.Launches}
 	worst := map[[2]string][]*wait{}
 	for _, w := range r.waits {
@@ -181,7 +131,8 @@ func (r *referee) sum(scenario *Scenario, result *Result) (t tally, findings []f
 			len(waits), key[1], w.pod.Name, w.lastHelper.Name, clockOf(w.end.Add(-w.longest)), clockOf(w.end), w.total.Round(time.Second), rulesOf(w.pod.Pod))})
 	}
 	// An empty node may become the target of a consolidation just before its reclaim, wait for the pods, and get none: three delays.
-	mostEmpty := 3*reclaimDelay(scenario, result) + reclaimTime
+	// It may also be kept for pods that wait for other nodes.
+	mostEmpty := 3*reclaimDelay(scenario, result) + guaranteed
 	for _, u := range r.uses {
 		t.unused -= count(u.hadPod)
 		where := fmt.Sprintf("%s in %s", u.node.Name, u.node.Labels[zoneKey])
@@ -196,7 +147,7 @@ func (r *referee) sum(scenario *Scenario, result *Result) (t tally, findings []f
 		}
 	}
 	slices.SortFunc(findings, func(a, b finding) int { return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(a.text, b.text)) })
-	t.violated = count(slices.ContainsFunc(findings, finding.violates))
+	t.violated = count(hasKind(findings, podWaits) || hasKind(findings, nodeEmpty))
 	return t, findings
 }
 
@@ -273,17 +224,16 @@ events:
     spec: {%[3]s containers: [{name: c, resources: {requests: {cpu: "%[4]s"}}}]}}}}
 - {at: 5m, cluster: c, delete: {name: web}}
 `, test.policy, test.rejects, test.rules, test.cpu, zoneKey))
-		r, result, err := observe(t.Context(), scenario)
+		v, err := judgeGuarantee(t.Context(), scenario)
 		if err != nil {
 			t.Fatal(err)
 		}
 		var kinds []string
-		_, findings := r.sum(scenario, result)
-		for _, f := range findings {
+		for _, f := range v.findings {
 			kinds = append(kinds, f.kind)
 		}
 		if strings.Join(kinds, " ") != test.want {
-			t.Errorf("%s: found %v, want %q", name, findings, test.want)
+			t.Errorf("%s: found %v, want %q", name, v.findings, test.want)
 		}
 	}
 }

@@ -2,4 +2,4 @@
 
 package simulate
 
-func init() { randomClusters, serviceClusters, faultyClusters, formerFindings = 30, 4, 2, 1 }
+func init() { randomClusters, serviceClusters, faultyClusters, mostRecords = 30, 4, 2, 1 }

@@ -60,17 +60,15 @@ type use struct {
 	end               time.Time
 }
 
-// observe runs a scenario with one cluster, and returns the referee's notes.
-func observe(ctx context.Context, scenario *Scenario) (*referee, *Result, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	r := &referee{ctx: ctx, waits: map[*pod]*wait{}, uses: map[*node]*use{}, looked: epoch}
-	result, err := runWith(ctx, scenario, watch{step: r.step, bound: func(p *pod) {
+func newReferee(ctx context.Context) *referee {
+	return &referee{ctx: ctx, waits: map[*pod]*wait{}, uses: map[*node]*use{}, looked: epoch}
+}
+
+func (r *referee) watch() watch {
+	return watch{step: r.step, bound: func(p *pod) {
 		r.waitOf(p)
 		r.useOf(p.node).hadPod = true
-	}})
-	r.pass(epoch.Add(scenario.Until.Duration))
-	return r, result, err
+	}}
 }
 
 func (r *referee) waitOf(p *pod) *wait {

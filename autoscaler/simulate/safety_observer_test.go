@@ -52,8 +52,10 @@ func newObserver(ctx context.Context) *observer {
 		moving: map[*workload]move{}, firstBoundAt: map[*workload]time.Time{}}
 }
 
+func (o *observer) watch() watch { return watch{step: o.step, evicted: o.evicted, bound: o.bound} }
+
 func (o *observer) find(kind, format string, args ...any) {
-	if !slices.ContainsFunc(o.findings, func(f finding) bool { return f.kind == kind }) {
+	if !hasKind(o.findings, kind) {
 		o.findings = append(o.findings, finding{kind, fmt.Sprintf("at %s, ", clockOf(o.c.now())) + fmt.Sprintf(format, args...)})
 	}
 }
@@ -186,13 +188,7 @@ func (o *observer) awaitsPods(n *node) bool {
 }
 
 // finish checks that the cluster has recovered.
-func (o *observer) finish(result *Result) {
-	if result.NodesKilled > 0 {
-		o.find("1-killed", "%d nodes were terminated with their pods", result.NodesKilled)
-	}
-	if result.ExcessEvictions > 0 {
-		o.find("2-excess", "%d evictions were less careful than a rollout", result.ExcessEvictions)
-	}
+func (o *observer) finish() {
 	const settledWithin = 35 * time.Minute
 	for id, m := range o.cloud.machines {
 		n := o.c.nodes[id]

@@ -11,8 +11,8 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 )
 
-// schedulersChoice is the kind of a finding that is only listed: a pod had a place that kept its spread, and the scheduler chose another.
-const schedulersChoice = "scheduler"
+// schedulersChoice is a kind of waste: a pod had a place that kept its spread, and the scheduler chose another.
+const schedulersChoice = "narrowed"
 
 // move is an eviction, with the workload as it was before.
 type move struct {

@@ -12,8 +12,8 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// shrink removes parts of a scenario file for as long as it still has a finding of the kind.
-func shrink(t *testing.T, file, kind string) string {
+// shrink removes parts of a scenario file for as long as it still has a finding of the kind. It returns the rest, with its findings.
+func (p *property) shrink(t *testing.T, file, kind string) (rest string, findings []finding) {
 	var tree map[string]any
 	if err := yaml.Unmarshal([]byte(file), &tree); err != nil {
 		t.Fatal(err)
@@ -23,12 +23,15 @@ func shrink(t *testing.T, file, kind string) string {
 		if err != nil {
 			return false
 		}
-		r, result, err := observe(t.Context(), scenario)
-		if err != nil {
+		v, err := p.judge(t.Context(), scenario)
+		if err != nil || !hasKind(v.findings, kind) {
 			return false
 		}
-		_, findings := r.sum(scenario, result)
-		return slices.ContainsFunc(findings, func(f finding) bool { return f.kind == kind })
+		findings = v.findings
+		return true
+	}
+	if !shows() {
+		t.Fatalf("the finding %s is lost when the file is written again:\n%s", kind, fileOf(tree))
 	}
 	for before := ""; before != fileOf(tree); {
 		before = fileOf(tree)
@@ -48,7 +51,7 @@ func shrink(t *testing.T, file, kind string) string {
 		}
 		prune(tree, shows)
 	}
-	return fileOf(tree)
+	return fileOf(tree), findings
 }
 
 func workloadOf(event any, actions ...string) (name string, ok bool) {

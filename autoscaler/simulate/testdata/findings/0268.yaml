@@ -1,3 +1,5 @@
+# property: safety
+# finding: narrowed
 seed: 268
 until: 220m
 policy: {replacement: {expireAfter: 60m}, evictionPrice: 0.001}

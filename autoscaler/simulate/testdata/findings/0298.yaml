@@ -1,3 +1,5 @@
+# property: safety
+# finding: narrowed
 seed: 298
 until: 220m
 policy: {replacement: {expireAfter: 120m}}

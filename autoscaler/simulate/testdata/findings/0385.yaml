@@ -1,3 +1,5 @@
+# property: safety
+# finding: narrowed
 seed: 385
 until: 220m
 policy: {replacement: {expireAfter: 80m}, evictionPrice: 0.001}

@@ -1,3 +1,5 @@
+# property: safety
+# finding: narrowed
 seed: 509
 until: 220m
 policy: {}

@@ -1,3 +1,5 @@
+# property: safety
+# finding: narrowed
 seed: 547
 until: 220m
 policy: {evictionPrice: 0.001}

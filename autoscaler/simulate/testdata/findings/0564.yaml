@@ -1,3 +1,5 @@
+# property: safety
+# finding: narrowed
 seed: 564
 until: 220m
 policy: {}

@@ -1,3 +1,5 @@
+# property: safety
+# finding: narrowed
 seed: 804
 until: 220m
 policy: {}

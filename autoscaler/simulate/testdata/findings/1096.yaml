@@ -1,4 +1,5 @@
 # A pod whose eviction has failed needs a place at the next attempt, also if another eviction has succeeded meanwhile.
+# property: safety
 seed: 1096
 until: 220m
 policy: {replacement: {expireAfter: 60m}}

@@ -1,4 +1,5 @@
 # A pod with a volume and a hard zone spread is not evicted while the first node of another zone boots.
+# property: safety
 seed: 1971
 until: 220m
 policy: {replacement: {expireAfter: 60m}}

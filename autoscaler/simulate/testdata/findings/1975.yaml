@@ -1,4 +1,5 @@
 # Nodes get no taint during a rollout with the strategy Recreate, also if a consolidation is planned for them.
+# property: safety
 seed: 1975
 until: 220m
 policy: {}

@@ -1,4 +1,5 @@
 # A consolidation of slow pods takes more than half an hour. Its new nodes are used or reclaimed in the end.
+# property: safety
 seed: 2033
 until: 300m
 policy: {}

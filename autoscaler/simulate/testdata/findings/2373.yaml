@@ -1,4 +1,5 @@
 # An expired node that is drained as a saving does not return to service after its last eviction.
+# property: safety
 seed: 2373
 until: 220m
 policy: {replacement: {expireAfter: 60m}, evictionPrice: 0.001}

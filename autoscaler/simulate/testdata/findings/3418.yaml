@@ -1,4 +1,5 @@
 # A node that is refused for one instruction is not drained for another before the autoscaler has the report.
+# property: safety
 seed: 3418
 until: 220m
 policy: {replacement: {expireAfter: 80m}, evictionPrice: 0.001}

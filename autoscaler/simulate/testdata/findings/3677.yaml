@@ -1,4 +1,5 @@
 # A taint may keep the surge pod of a rollout from a third zone, if the two pods that remain are in two zones.
+# property: safety
 seed: 3677
 until: 220m
 policy: {replacement: {expireAfter: 60m}}

@@ -1,4 +1,6 @@
 # The successor of a pod that prefers a spread over zones does not leave its zone without a pod.
+# property: safety
+# finding: narrowed
 seed: 4923
 until: 220m
 policy: {evictionPrice: 0.001}

@@ -1,4 +1,5 @@
 # A node that was launched for a consolidation, and that no evicted pod goes to, is reclaimed.
+# property: safety
 seed: 4953
 until: 220m
 policy: {evictionPrice: 0.001}

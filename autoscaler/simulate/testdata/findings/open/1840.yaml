@@ -1,4 +1,5 @@
-# Not mended: a spread is narrower after an eviction. DROVER_FILES with DROVER_LIST=1 shows it.
+# property: safety
+# finding: narrowed
 seed: 1840
 until: 220m
 policy: {replacement: {expireAfter: 60m}}

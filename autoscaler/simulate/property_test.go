@@ -1,0 +1,174 @@
+package simulate
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// property is a test of random clusters. docs/simulate.md describes the environment variables that all of them take.
+type property struct {
+	name     string
+	generate func(seed uint64) string
+	judge    func(context.Context, *Scenario) (verdict, error)
+	// wastePercent is the share of clusters that may have waste: about twice the one that docs/simulate.md has for many seeds.
+	wastePercent float64
+}
+
+var properties = []*property{&agreement, &guarantee, &safety}
+
+// verdict is what a property has found in one cluster.
+type verdict struct {
+	findings []finding
+	figures  Figures
+	// Only the guarantee sets these.
+	scheduler string
+	tally     tally
+}
+
+// check judges the first n seeds, unless the environment names other clusters. It returns the verdicts of those that -run has selected.
+func (p *property) check(t *testing.T, n int) (verdicts []verdict) {
+	files := p.clusters(t, n)
+	names := slices.Sorted(maps.Keys(files))
+	known := readRecords(t, knownFaults)
+	judged := make([]*verdict, len(names))
+	t.Run("cluster", func(t *testing.T) {
+		for i, name := range names {
+			t.Run(name, func(t *testing.T) {
+				t.Parallel()
+				judged[i] = new(p.checkCluster(t, name, files[name], known))
+			})
+		}
+	})
+	var wasteful []string
+	for i, v := range judged {
+		if v == nil {
+			continue
+		}
+		verdicts = append(verdicts, *v)
+		if hasSeverity(v.findings, waste) {
+			wasteful = append(wasteful, names[i])
+		}
+	}
+	most := p.mostWasteful(len(verdicts))
+	t.Logf("%d of %d clusters have waste, and %d may: %v", len(wasteful), len(verdicts), most, wasteful)
+	if len(wasteful) > most {
+		t.Errorf("more than %v%% of the clusters have waste; -v shows it", p.wastePercent)
+	}
+	return verdicts
+}
+
+// mostWasteful returns how many clusters may have waste. In a short run, two can have it by chance.
+func (p *property) mostWasteful(clusters int) int {
+	if p.wastePercent == 0 {
+		return 0
+	}
+	return max(2, int(p.wastePercent*float64(clusters)/100))
+}
+
+func (p *property) checkCluster(t *testing.T, name, file string, known records) verdict {
+	scenario := parse(t, file)
+	knownKinds := known.kindsIn(p, scenario)
+	v, err := p.judge(t.Context(), scenario)
+	if err != nil {
+		t.Fatalf("%v in\n%s", err, file)
+	}
+	for _, f := range v.findings {
+		switch {
+		case slices.Contains(knownKinds, f.kind):
+			t.Logf("%s: known fault %s", t.Name(), f)
+		case f.severity() == harm:
+			t.Errorf("%s: %s", t.Name(), f)
+		case f.severity() == waste || os.Getenv("DROVER_LIST") != "":
+			t.Logf("%s: %s", t.Name(), f)
+		}
+	}
+	if dir := os.Getenv("DROVER_WRITE"); dir != "" && len(v.findings) > 0 {
+		p.write(t, filepath.Join(dir, p.name+"-"+name), file, v.findings)
+	} else if t.Failed() && os.Getenv("DROVER_FILES") == "" {
+		t.Logf("DROVER_SEEDS=%s DROVER_WRITE=DIRECTORY writes the scenario file", name)
+	}
+	return v
+}
+
+// write writes a scenario as a known fault, and a smaller one for each kind in DROVER_SHRINK.
+func (p *property) write(t *testing.T, stem, file string, findings []finding) {
+	texts := map[string]string{stem: recordText(p, findings, file)}
+	for kind := range strings.SplitSeq(os.Getenv("DROVER_SHRINK"), ",") {
+		if hasKind(findings, kind) {
+			small, left := p.shrink(t, file, kind)
+			texts[stem+"-"+kind] = recordText(p, left, small)
+		}
+	}
+	if err := os.MkdirAll(filepath.Dir(stem), 0o750); err != nil {
+		t.Fatal(err)
+	}
+	for name, text := range texts {
+		if err := os.WriteFile(name+".yaml", []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// clusters returns scenario files by their names.
+func (p *property) clusters(t *testing.T, n int) map[string]string {
+	if pattern := os.Getenv("DROVER_FILES"); pattern != "" {
+		files := readFiles(t, pattern)
+		if len(files) == 0 {
+			t.Fatalf("DROVER_FILES: %q matches no file; a relative path starts in autoscaler/simulate", pattern)
+		}
+		return files
+	}
+	if value := os.Getenv("DROVER_CLUSTERS"); value != "" {
+		var err error
+		if n, err = strconv.Atoi(value); err != nil || n < 1 {
+			t.Fatalf("DROVER_CLUSTERS: %q is not a positive number", value)
+		}
+	}
+	seeds := cmp.Or(os.Getenv("DROVER_SEEDS"), fmt.Sprint("0-", n-1))
+	var first, last uint64
+	if n, _ := fmt.Sscanf(seeds+"-"+seeds, "%d-%d", &first, &last); n < 2 || last < first {
+		t.Fatalf("DROVER_SEEDS: %q is neither a number nor a range like 0-1999", seeds)
+	}
+	files := map[string]string{}
+	for seed := first; seed <= last; seed++ {
+		files[fmt.Sprintf("%04d", seed)] = p.generate(seed)
+	}
+	return files
+}
+
+// readFiles returns the text of files by their names without ".yaml".
+func readFiles(t *testing.T, pattern string) map[string]string {
+	paths, err := filepath.Glob(pattern)
+	if err != nil {
+		t.Fatalf("%q: %v", pattern, err)
+	}
+	files := map[string]string{}
+	for _, path := range paths {
+		data, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		files[strings.TrimSuffix(filepath.Base(path), ".yaml")] = string(data)
+	}
+	return files
+}
+
+func TestTheLimitOfWasteIsAShareOfTheClusters(t *testing.T) {
+	for _, test := range []struct {
+		percent        float64
+		clusters, want int
+	}{{3, 200, 6}, {3, 700, 21}, {2, 48, 2}, {0, 2000, 0}} {
+		p := property{wastePercent: test.percent}
+		if got := p.mostWasteful(test.clusters); got != test.want {
+			t.Errorf("%v%% of %d clusters: got %d, want %d", test.percent, test.clusters, got, test.want)
+		}
+	}
+}
