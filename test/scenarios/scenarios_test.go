@@ -2,8 +2,6 @@
 package scenarios
 
 import (
-	"bufio"
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -25,14 +23,31 @@ import (
 //	# expect: FIGURE OPERATOR VALUE or FIGURE OPERATOR VALUE
 //
 // FIGURE is a path in the JSON result, such as launches or clusters.east.nodes. With a * at its end, it is the sum of the figures that
-// begin so. VALUE is a number or a figure. An unknown figure is an error, and so is a misspelled "# expect: ".
+// begin so. len(zones) is the number of zones with nodes. VALUE is a number or a figure. An unknown figure is an error, and so is a
+// misspelled "# expect: ".
 func TestScenarios(t *testing.T) {
 	files, err := filepath.Glob("*.yaml")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("found %v, %v", files, err)
 	}
+	checkFiles(t, files, expected)
+}
+
+// TestKnownFaults runs the files in open. Their lines "# known fault: FIGURE OPERATOR VALUE" are expectations that Drover does not meet. The
+// test fails if it meets one.
+func TestKnownFaults(t *testing.T) {
+	files, err := filepath.Glob("open/*.y*ml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	checkFiles(t, files, knownFault)
+}
+
+// checkFiles runs scenarios. Each has to have a line with the prefix.
+func checkFiles(t *testing.T, files []string, prefix string) {
+	t.Parallel()
 	for _, file := range files {
-		t.Run(strings.TrimSuffix(file, ".yaml"), func(t *testing.T) {
+		t.Run(strings.TrimSuffix(filepath.Base(file), ".yaml"), func(t *testing.T) {
 			t.Parallel()
 			data, err := os.ReadFile(file)
 			if err != nil {
@@ -46,18 +61,20 @@ func TestScenarios(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			expected := 0
-			for lines := bufio.NewScanner(bytes.NewReader(data)); lines.Scan(); {
-				if !expectation.MatchString(lines.Text()) {
-					continue
-				}
-				expected++
-				if err := check(scenario, result, lines.Text()); err != nil {
-					t.Errorf("%s: %v", lines.Text(), err)
+			lines := expectation.FindAllString(string(data), -1)
+			for _, line := range lines {
+				if err := check(scenario, result, line); err != nil {
+					t.Errorf("%s: %v", line, err)
 				}
 			}
-			if expected == 0 {
-				t.Error("the file has no expectations")
+			has := func(prefix string) bool {
+				return slices.ContainsFunc(lines, func(line string) bool { return strings.HasPrefix(line, prefix) })
+			}
+			if !has(prefix) {
+				t.Errorf("each file in this directory needs a line %q", prefix)
+			}
+			if prefix != knownFault && has(knownFault) {
+				t.Error("a file with a known fault belongs in open")
 			}
 			if t.Failed() {
 				var text strings.Builder
@@ -95,6 +112,11 @@ func TestAMistakeInAnExpectationIsAnError(t *testing.T) {
 		"# expect: zones.c == 0":                        "no figure zones.c",
 		"# expect: pending = 0":                         "operator",
 		"# expect: pending == none":                     `"none"`,
+		"# expect: len(zones) == 1":                     "",
+		"# known fault: nodes <= 1":                     "",
+		"# known fault: nodes <= 2":                     "is mended",
+		"# known fault: ndoes <= 1":                     "no figure ndoes",
+		"# Known-faults: nodes <= 1":                    "must be",
 		"#expect: pending == 0":                         "must be",
 		"  # Expects: pending == 0":                     "must be",
 	} {
@@ -107,42 +129,64 @@ func TestAMistakeInAnExpectationIsAnError(t *testing.T) {
 	}
 }
 
-// expectation matches comments that are meant as an expectation, also those with a mistake.
-var expectation = regexp.MustCompile(`(?i)^\s*#\s*expect\S*:`)
+// The prefixes of expectations.
+const (
+	expected   = "# expect: "
+	knownFault = "# known fault: "
+)
 
-// check returns an error if the line is invalid, or if the result does not meet it.
+// expectation matches comments that are meant as an expectation, also those with a mistake.
+var expectation = regexp.MustCompile(`(?im)^[ \t]*#[ \t]*(expect|known.?fault)\S*:.*`)
+
+// check returns an error if the line is invalid, or if the result is not as it says.
 func check(scenario *simulate.Scenario, result *simulate.Result, line string) error {
-	rule, ok := strings.CutPrefix(line, "# expect: ")
+	isFault := strings.HasPrefix(line, knownFault)
+	if !isFault && !strings.HasPrefix(line, expected) {
+		return fmt.Errorf("the prefix must be %q or %q", expected, knownFault)
+	}
 	figures, err := figuresOf(scenario, result)
 	if err != nil {
 		return err
 	}
-	met, seen := false, []string{}
+	_, rule, _ := strings.Cut(line, ": ")
+	met, got, err := evaluate(figures, rule)
+	switch {
+	case err != nil:
+		return err
+	case isFault && met:
+		return fmt.Errorf("got %s, so the fault is mended: change the prefix to %q, and move the file out of open if it has no other fault", got, expected)
+	case !isFault && !met:
+		return fmt.Errorf("got %s", got)
+	}
+	return nil
+}
+
+// evaluate reports whether one of a rule's comparisons holds, and returns the values of their figures.
+func evaluate(figures map[string]float64, rule string) (met bool, values string, err error) {
+	var seen []string
 	for comparison := range strings.SplitSeq(rule, " or ") {
 		fields := strings.Fields(comparison)
-		if !ok || len(fields) != 3 {
-			return errors.New(`must be "# expect: FIGURE OPERATOR VALUE"`)
+		if len(fields) != 3 {
+			return false, "", errors.New(`must be "FIGURE OPERATOR VALUE"`)
 		}
 		got, err := valueOf(figures, fields[0])
 		if err != nil {
-			return err
+			return false, "", err
 		}
 		want, err := strconv.ParseFloat(fields[2], 64)
 		if err != nil {
 			if want, err = valueOf(figures, fields[2]); err != nil {
-				return fmt.Errorf("%q is no number, and %w", fields[2], err)
+				return false, "", fmt.Errorf("%q is no number, and %w", fields[2], err)
 			}
 		}
 		holds, known := map[string]bool{"==": got == want, "<=": got <= want, ">=": got >= want}[fields[1]]
 		if !known {
-			return errors.New("the operator must be ==, <= or >=")
+			return false, "", errors.New("the operator must be ==, <= or >=")
 		}
-		met, seen = met || holds, append(seen, fmt.Sprint(got))
+		met = met || holds
+		seen = append(seen, fmt.Sprint(got))
 	}
-	if !met {
-		return fmt.Errorf("got %s", strings.Join(seen, " and "))
-	}
-	return nil
+	return met, strings.Join(seen, " and "), nil
 }
 
 func valueOf(figures map[string]float64, name string) (sum float64, err error) {
@@ -159,7 +203,7 @@ func valueOf(figures map[string]float64, name string) (sum float64, err error) {
 // figuresOf returns the numbers of the JSON result by their paths, and durations in seconds. The result omits offerings and zones
 // without nodes: those of the scenario are 0.
 func figuresOf(scenario *simulate.Scenario, result *simulate.Result) (map[string]float64, error) {
-	figures := map[string]float64{}
+	figures := map[string]float64{"len(zones)": float64(len(result.Zones))}
 	prefixes := []string{""}
 	for id := range result.Clusters {
 		prefixes = append(prefixes, "clusters."+id+".")
