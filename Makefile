@@ -41,26 +41,32 @@ export TEST_RESULTS ?= $(CURDIR)/out/tests
 GOTEST = mkdir -p $(TEST_RESULTS) && DROVER_PROGRAMS_BUILT=1 AWS_EC2_METADATA_DISABLED=true $(TOOLS)/gotestsum --format pkgname \
 	--format-hide-empty-pkg --hide-summary skipped --jsonfile $(TEST_RESULTS)/$@.json -- -vet=off -count=1 $(TESTFLAGS)
 
-# With SINCE=COMMIT, some checks run only if their part of the project has changed since that commit: see CONTRIBUTING.md.
-# $(call changed,PATHS) is empty if neither these nor the dependencies have changed. An unknown commit counts as a change.
-changed = $(if $(SINCE),$(shell git diff --quiet $(SINCE) -- go.mod .golangci.yml $(1) || echo yes),yes)
-SHARDING := sharding controllers/sharded controllers/membership controllers/watchgroup internal/coordinator transport/watches plugins/vnaffinity \
-	examples/parentchild
-SHARDING_CHANGED := $(call changed,$(SHARDING) api/loadbalance cmd/coordinator internal/component test/chaos test/adoption internal/harness \
-	':!internal/harness/house')
-LEFT_OUT := $(if $(SHARDING_CHANGED),,$(SHARDING:%=./%/...))
+# With SINCE=COMMIT, the tiers, vet and lint cover only the packages that the changes since that commit can affect: see CONTRIBUTING.md.
+# AFFECTED has their directories, or a pattern for all, also if the selection fails. $(call affected,DIRECTORIES) filters with it.
+ifndef AFFECTED
+AFFECTED := $(or $(if $(SINCE),$(shell GOFLAGS='$(GOFLAGS)' CGO_ENABLED=0 $(GO) run ./hack/affected -- '$(SINCE)')),%)
+endif
+export AFFECTED
+affected = $(filter $(AFFECTED),$(1))
+
+# $(call packages,ARGUMENTS OF GO LIST) returns the affected ones among packages of the root module.
+packages = $(call affected,$(patsubst github.com/drover-sh/drover/%,./%,$(shell $(GO) list -e $(1))))
+ALL      = $(or $(call packages,./...),$(error go list has found no packages))
+
+# $(call suite,DIRECTORY,FLAGS) runs the tests of one package of any module, if it is affected.
+suite = $(if $(call affected,$(1)),cd $(1) && $(GOTEST) $(2) .,$(NOT_AFFECTED))
+NOT_AFFECTED = echo '$@ is left out: no change affects it'
 
 # The suites that start whole clusters.
 E2E := ./test/integration ./test/chaos ./test/replicas ./test/aws ./playground
 # The packages with goroutines. api, capacity and sharding have none.
 CONCURRENT := queue internal/objects demand transport autoscaler $(wildcard controllers/*) internal/harness/process internal/harness/link \
 	internal/manager internal/coordinator internal/kubectl kueue/admission kueue/dispatcher kueue/internal kueue/provisioning plugins examples
-# The autoscaler and the roll-up call most other packages, so they are always among them.
-RACE := $(sort ./autoscaler/... ./controllers/rollup/... $(foreach dir,$(CONCURRENT),$(if $(call changed,$(dir)),./$(dir)/...)))
+RACE = $(call packages,$(CONCURRENT:%=./%/...))
 # With WITHOUT_RACE_PACKAGES=1, `make test` leaves these to `make test-race`. The exceptions are the packages with a race_test.go: they
 # try fewer cases under the race detector.
-RACE_ONLY = $(shell $(GO) list -f '{{.ImportPath}} {{.IgnoredGoFiles}}' $(RACE) | grep -vw race_test.go | cut -d ' ' -f 1)
-PACKAGES  = $(filter-out $(shell $(GO) list $(E2E) $(LEFT_OUT)) $(if $(WITHOUT_RACE_PACKAGES),$(RACE_ONLY)),$(shell $(GO) list ./...))
+RACE_ONLY = $(foreach dir,$(RACE),$(if $(wildcard $(dir)/race_test.go),,$(dir)))
+PACKAGES  = $(filter-out $(E2E) $(if $(WITHOUT_RACE_PACKAGES),$(RACE_ONLY)),$(ALL))
 STORY := ^TestStory$$/^training$$
 
 CLUSTER := control-plane binaries helm $(TOOLS)/gotestsum
@@ -68,24 +74,35 @@ CLUSTER := control-plane binaries helm $(TOOLS)/gotestsum
 .PHONY: programs
 programs: $(CLUSTER) promtool objectstore machines ## Build all programs that tests need
 
-.PHONY: test vet test-packages test-story test-images
+BASE = $(or $(SINCE),$(shell cat .ci/passed))
+
+.PHONY: affected check test-short
+affected: ## List the packages that the changes since .ci/passed, or since SINCE, can affect, and why
+	@$(GO) run ./hack/affected -why -- '$(BASE)'
+check: ## Before a commit: the affected tests that need no cluster, and the linter
+	@unset AFFECTED && $(MAKE) --no-print-directory -k SINCE='$(BASE)' test-short test-images test-compat lint
+test-short: $(CLUSTER) promtool objectstore
+	@$(GOTEST) -short -p 3 -timeout 20m $(PACKAGES)
+
+.PHONY: test vet test-packages test-story test-images test-compat
 test: programs ## Vet, tests of all packages, scenarios, docs, and one story from end to end
 	@$(MAKE) --no-print-directory -k -j 2 $(addprefix -o ,$(CLUSTER) programs) test-packages vet test-story test-images
 vet:
-	$(GO) vet ./...
-	$(GO) -C hack/tools vet ./images
-	$(GO) -C hack/compat vet .
-	$(GO) -C test/adoption vet .
+	@$(GO) vet $(ALL)
+	$(if $(call affected,./hack/tools/images),$(GO) -C hack/tools vet ./images)
+	$(if $(call affected,./hack/compat),$(GO) -C hack/compat vet .)
+	$(if $(call affected,./test/adoption),$(GO) -C test/adoption vet .)
 test-packages: programs
 	@$(GOTEST) -p 3 -timeout 20m $(PACKAGES)
 test-story: $(CLUSTER)
-	@$(GOTEST) -run '$(STORY)' ./test/integration
+	@$(call suite,./test/integration,-run '$(STORY)')
 test-images: $(TOOLS)/gotestsum
-	@cd hack/tools && $(GOTEST) ./images
+	@$(call suite,./hack/tools/images)
+test-compat: tools $(TOOLS)/gotestsum
+	@$(call suite,./hack/compat)
 
 # The suites of test-e2e, the longest first. Each has its own control planes. They mostly wait, so JOBS of them run at a time.
 SUITES := suite-playground suite-chaos suite-stories suite-rest suite-kueue suite-kinds suite-adoption suite-replicas
-DUE    := $(filter-out $(if $(SHARDING_CHANGED),,suite-chaos suite-adoption),$(SUITES))
 JOBS   ?= 3
 KUEUE   := Kueue
 KINDS   := ^TestKueueKinds$$|^TestShardedManagers$$
@@ -93,29 +110,29 @@ STORIES := ^TestStory|^TestKill$$
 
 .PHONY: test-e2e $(SUITES)
 test-e2e: $(CLUSTER) objectstore machines ## The suites with whole clusters
-	@$(MAKE) --no-print-directory -k -j $(JOBS) $(addprefix -o ,$^) $(DUE)
+	@$(MAKE) --no-print-directory -k -j $(JOBS) $(addprefix -o ,$^) $(SUITES)
 suite-kueue: $(CLUSTER)
-	@$(GOTEST) -timeout 20m -run '$(KUEUE)' -skip '$(KINDS)' ./test/integration
+	@$(call suite,./test/integration,-timeout 20m -run '$(KUEUE)' -skip '$(KINDS)')
 suite-kinds: $(CLUSTER)
-	@$(GOTEST) -timeout 20m -run '$(KINDS)' ./test/integration
+	@$(call suite,./test/integration,-timeout 20m -run '$(KINDS)')
 suite-stories: $(CLUSTER)
-	@$(GOTEST) -timeout 20m -run '$(STORIES)' -skip '$(STORY)' ./test/integration
+	@$(call suite,./test/integration,-timeout 20m -run '$(STORIES)' -skip '$(STORY)')
 suite-rest: $(CLUSTER)
-	@$(GOTEST) -timeout 20m -skip '$(KUEUE)|$(KINDS)|$(STORIES)' ./test/integration
+	@$(call suite,./test/integration,-timeout 20m -skip '$(KUEUE)|$(KINDS)|$(STORIES)')
 suite-playground: $(CLUSTER) objectstore machines
-	@$(GOTEST) -timeout 40m ./playground
+	@$(call suite,./playground,-timeout 40m)
 suite-chaos: $(CLUSTER)
-	@$(GOTEST) -timeout 40m ./test/chaos
+	@$(call suite,./test/chaos,-timeout 40m)
 suite-replicas: $(CLUSTER) objectstore
-	@$(GOTEST) -timeout 20m ./test/replicas
+	@$(call suite,./test/replicas,-timeout 20m)
 suite-adoption: $(CLUSTER)
-	@cd test/adoption && $(GOTEST) -timeout 20m .
+	@$(call suite,./test/adoption,-timeout 20m)
 
 .PHONY: build-aws test-aws
-build-aws: $(BIN)/machines/aws
-	$(if $(call changed,hack/machines),$(GO) -C hack/machines vet ./aws)
+build-aws: $(if $(call affected,./test/aws),$(BIN)/machines/aws)
+	$(if $(call affected,./hack/machines/aws),$(GO) -C hack/machines vet ./aws)
 test-aws: $(CLUSTER) build-aws ## The chart with Karpenter and its AWS provider, on a fake EC2
-	@$(GOTEST) -timeout 20m -parallel $(JOBS) ./test/aws
+	@$(call suite,./test/aws,-timeout 20m -parallel $(JOBS))
 
 .PHONY: test-rules
 test-rules: ## Show that the property test fails without the enforcement of each safety rule; .ci/run does not call it
@@ -138,25 +155,25 @@ NEXT := 1.37.3 0.25.3
 
 .PHONY: test-next
 test-next: ## The scheduler plugin with the next version of Kubernetes
-ifneq ($(call changed,plugins/capacityrequest hack/kubernetes.sh),)
+ifneq ($(call affected,./plugins/capacityrequest),)
 	hack/kubernetes.sh $(NEXT) test -vet=off -gcflags='all=-dwarf=false -N -l' -gcflags=std=-dwarf=false ./plugins/capacityrequest
 else
-	@echo 'test-next is left out: the plugin has not changed'
+	@$(NOT_AFFECTED)
 endif
 
 .PHONY: build-race test-race
 build-race:
 	@command -v gcc >/dev/null || { echo "installing gcc, which the race detector needs"; apt-get update -qq && apt-get install -y -qq gcc libc6-dev; }
-	@CGO_ENABLED=1 $(GO) list -race -test -export $(RACE) > /dev/null
+	@$(if $(RACE),CGO_ENABLED=1 $(GO) list -race -test -export $(RACE) > /dev/null)
 test-race: control-plane binaries objectstore machines $(TOOLS)/gotestsum build-race ## The packages with goroutines under the race detector
-	@export CGO_ENABLED=1 && $(GOTEST) -race -p 3 -timeout 30m $(RACE)
+	@$(if $(RACE),export CGO_ENABLED=1 && $(GOTEST) -race -p 3 -timeout 30m $(RACE),$(NOT_AFFECTED))
 
 # KIND_TESTS selects tests, as for -run.
 KIND_TESTS ?= .
 
 .PHONY: test-kind
 test-kind: $(CLUSTER) $(TOOLS)/kind $(TOOLS)/images ## Install on a kind cluster, and run the integration tests there
-	DROVER_PROGRAMS_BUILT=1 hack/kind/test.sh -run '$(KIND_TESTS)'
+	@$(if $(call affected,./test/integration),DROVER_PROGRAMS_BUILT=1 hack/kind/test.sh -run '$(KIND_TESTS)',$(NOT_AFFECTED))
 
 .PHONY: bench
 bench: control-plane binaries ## Benchmarks; figures are ratios measured in one run
@@ -188,19 +205,18 @@ lint: export GOLANGCI_LINT_CACHE := $(CURDIR)/.cache/lint
 
 .PHONY: lint
 lint: $(TOOLS)/golangci-lint ## golangci-lint
-	$(TOOLS)/golangci-lint run ./...
-	$(if $(call changed,hack/compat),cd hack/compat && $(TOOLS)/golangci-lint run ./...)
-	$(if $(call changed,hack/tools),cd hack/tools && $(TOOLS)/golangci-lint run ./images)
-	$(if $(call changed,test/adoption),cd test/adoption && $(TOOLS)/golangci-lint run ./...)
-	$(if $(call changed,hack/machines),cd hack/machines && $(TOOLS)/golangci-lint run ./aws)
+	@$(TOOLS)/golangci-lint run $(ALL)
+	$(if $(call affected,./hack/compat),cd hack/compat && $(TOOLS)/golangci-lint run ./...)
+	$(if $(call affected,./hack/tools/images),cd hack/tools && $(TOOLS)/golangci-lint run ./images)
+	$(if $(call affected,./test/adoption),cd test/adoption && $(TOOLS)/golangci-lint run ./...)
+	$(if $(call affected,./hack/machines/aws),cd hack/machines && $(TOOLS)/golangci-lint run ./aws)
 
 .PHONY: vuln
 vuln: $(TOOLS)/govulncheck ## Check for known vulnerabilities; requires access to the vulnerability database
 	$(TOOLS)/govulncheck ./...
 
 .PHONY: verify
-verify: tools $(TOOLS)/gotestsum ## Fail if generated files, go.mod or formatting are stale, or if a change breaks the released API
-	@$(if $(call changed,hack/compat),cd hack/compat && $(GOTEST) .)
+verify: tools test-compat ## Fail if generated files, go.mod or formatting are stale, or if a change breaks the released API
 	hack/verify.sh
 
 .PHONY: generate
