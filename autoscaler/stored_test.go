@@ -33,7 +33,7 @@ func onEveryState(t *testing.T, releases string, test func(t *testing.T, w *worl
 	}
 	for _, dir := range dirs {
 		for name, open := range map[string]func(*testing.T, string) *BlobStore{"directory": directoryWith, "bucket": bucketWith} {
-			t.Run(strings.TrimPrefix(dir, fixtures+"/")+" in a "+name, func(t *testing.T) { test(t, resume(t, open(t, dir))) })
+			t.Run(strings.TrimPrefix(dir, fixtures+"/")+" in a "+name, func(t *testing.T) { test(t, resume(t, open(t, dir), small(100))) })
 		}
 	}
 }
@@ -74,9 +74,9 @@ func bucketWith(t *testing.T, dir string) *BlobStore {
 }
 
 // resume starts an autoscaler with a store, and gives the cloud and the clusters the machines and pods that the store describes.
-func resume(t *testing.T, store *BlobStore) *world {
+func resume(t *testing.T, store *BlobStore, sold provider.Offering) *world {
 	t.Helper()
-	w := newWorld(t, testPolicy(), small(100))
+	w := newWorld(t, testPolicy(), sold)
 	w.store, w.ids = store, 1000
 	w.clock.Step(10 * time.Minute)
 	w.start()
@@ -94,7 +94,7 @@ func resume(t *testing.T, store *BlobStore) *world {
 		}
 		o, record := w.operator(id), w.engine().Record(id)
 		for _, m := range record.Machines {
-			if m.State != Active && m.State != Reclaiming {
+			if m.State != Active && m.State != Reclaiming && m.State != Terminating {
 				continue
 			}
 			shape := record.Shapes[m.Shape]
@@ -103,7 +103,7 @@ func resume(t *testing.T, store *BlobStore) *world {
 			if err := w.cloud.Provider().Launch(t.Context(), request); err != nil {
 				t.Fatal(err)
 			}
-			o.nodes[m.ID] = true
+			o.nodes[m.ID] = m.State != Terminating
 			if m.State == Reclaiming {
 				o.drain[m.ID] = m.Reclaim
 			}
@@ -177,18 +177,20 @@ func TestWorkInProgressOfEveryReleaseIsFinished(t *testing.T) {
 }
 
 func TestReservationsAndCorrectionsOfAReleaseAreKept(t *testing.T) {
-	onEveryState(t, "bd2cd162", func(t *testing.T, w *world) {
-		w.want("corrected", states{Active: 3})
-		record := w.engine().Record("corrected")
-		if got := record.Corrections["small"]; got.Allocatable[corev1.ResourceCPU] != 15_000 {
-			t.Errorf("the correction is %+v, want one to 15 cores", got)
-		}
-		if want := []string{"example.com/disk=ssd"}; !slices.Equal(record.NodeLabels, want) {
-			t.Errorf("the Nodes have the labels %v, want %v", record.NodeLabels, want)
-		}
-		w.decide()
-		w.wantReserved("reserved", "job a=2")
-	})
+	for _, release := range []string{"bd2cd162", "cc418e07"} {
+		onEveryState(t, release, func(t *testing.T, w *world) {
+			w.want("corrected", states{Active: 3})
+			record := w.engine().Record("corrected")
+			if got := record.Corrections["small"]; got.Allocatable[corev1.ResourceCPU] != 15_000 {
+				t.Errorf("the correction is %+v, want one to 15 cores", got)
+			}
+			if want := []string{"example.com/disk=ssd"}; !slices.Equal(record.NodeLabels, want) {
+				t.Errorf("the Nodes have the labels %v, want %v", record.NodeLabels, want)
+			}
+			w.decide()
+			w.wantReserved("reserved", "job a=2")
+		})
+	}
 }
 
 // A profile has more fields than in release b39c076, so the upgraded manager reports the same pods with other IDs.

@@ -16,6 +16,7 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
+	resourcev1 "k8s.io/api/resource/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -33,6 +34,9 @@ import (
 // Each group has its own resource, with an object that has the annotation, and one that has not.
 func (c *cluster) coordinatorLabelsTheSameObjects(t *testing.T) {
 	const plain, annotated = "plain", "annotated"
+	service := &corev1.Service{Spec: corev1.ServiceSpec{ClusterIP: corev1.ClusterIPNone}}
+	template := &corev1.PodTemplate{}
+	template.Template.Spec.Containers = []corev1.Container{{Name: "any", Image: "any"}}
 	tests := []struct {
 		release, group string
 		kind           client.Object
@@ -55,6 +59,12 @@ func (c *cluster) coordinatorLabelsTheSameObjects(t *testing.T) {
 		{"bd2cd162", "group-policy", &storagev1.CSIStorageCapacity{StorageClassName: "any"}, []string{annotated}},
 		{"bd2cd162", "ranges", nil, nil},
 		{"bd2cd162", "keys", nil, nil},
+		{"cc418e07", "default", service, []string{plain, annotated}},
+		{"cc418e07", "annotated", &resourcev1.ResourceClaim{}, []string{annotated}},
+		{"cc418e07", "annotated", &resourcev1.ResourceClaimTemplate{}, nil},
+		{"cc418e07", "group-policy", template, []string{annotated}},
+		{"cc418e07", "ranges", nil, nil},
+		{"cc418e07", "keys", nil, nil},
 	}
 	want := map[client.Object]bool{}
 	for _, test := range tests {
@@ -169,6 +179,10 @@ func (c *cluster) editsKeepThePolicy(t *testing.T) {
 		{"server-side apply", "bd2cd162", "default", serverSide, "policies All."},
 		{"replace", "bd2cd162", "annotated", replace, "policies Annotated Owned."},
 		{"replace", "bd2cd162", "group-policy", replace, "policies Annotated."},
+		{"apply", "cc418e07", "default", apply, "policies All."},
+		{"server-side apply", "cc418e07", "default", serverSide, "policies All."},
+		{"replace", "cc418e07", "annotated", replace, "policies Annotated Owned."},
+		{"replace", "cc418e07", "group-policy", replace, "policies Annotated."},
 		{"add a resource", "b39c076", "default", spec(`{"resources":[{"resource":"configmaps"},{"resource":"pods"}]}`), "policies Annotated Annotated."},
 		{"select all", "b39c076", "default", spec(`{"optIn":"All"}`), "policies All."},
 		{"repeat the policy", "b39c076", "default", spec(`{"resources":[{"resource":"configmaps","optIn":"Annotated"}]}`), "policies Annotated."},

@@ -16,7 +16,7 @@ import (
 const fixtures = "../../../test/stored/testdata"
 
 // releaseOfVersion names the fixture with every field for each version of the record.
-var releaseOfVersion = map[int]string{1: "afa68fa", 2: "version-2", 3: "bd2cd162", 4: "version-4"}
+var releaseOfVersion = map[int]string{1: "afa68fa", 2: "version-2", 3: "bd2cd162", 4: "cc418e07"}
 
 func TestARecordThatCannotBeReadWholeIsRefused(t *testing.T) {
 	const machine = `{"version":1,"cluster":"east","shapes":[{}],"machines":[{"id":"m","state":"Active","allotment":%s}]}`

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"gocloud.dev/blob"
 	"gocloud.dev/blob/memblob"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -34,6 +35,10 @@ func TestWriteFixturesOfTheState(t *testing.T) {
 
 	bucket := memblob.OpenBucket(nil)
 	play(t, NewStore(bucket))
+	writeBucket(t, filepath.Join("state", "bucket"), bucket)
+}
+
+func writeBucket(t *testing.T, dir string, bucket *blob.Bucket) {
 	for objects := bucket.List(nil); ; {
 		o, err := objects.Next(t.Context())
 		if errors.Is(err, io.EOF) {
@@ -42,7 +47,7 @@ func TestWriteFixturesOfTheState(t *testing.T) {
 		must(t, err)
 		data, err := bucket.ReadAll(t.Context(), o.Key)
 		must(t, err)
-		writeFixture(t, filepath.Join("state", "bucket", o.Key), data)
+		writeFixture(t, filepath.Join(dir, o.Key), data)
 	}
 }
 

@@ -1,0 +1,105 @@
+package autoscaler
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/drover-sh/drover/autoscaler/provider"
+)
+
+// situation is a machine's state with the fields that version 4 of the record adds.
+type situation struct {
+	State                     MachineState
+	Kind, Detail              string
+	Renewed, Adopted, Retried bool
+}
+
+// storedSituation returns a store with a state of release cc418e07.
+func storedSituation(t *testing.T, name string) *BlobStore {
+	t.Helper()
+	return bucketWith(t, filepath.Join(fixtures, "cc418e07", "situations", name))
+}
+
+// situation returns the first machine of the cluster east that has a field of version 4.
+func (w *world) situation() (id string, found situation) {
+	w.t.Helper()
+	for _, m := range w.engine().Record("east").Machines {
+		found = situation{m.State, string(m.Replacement.Kind), m.Replacement.Detail, m.Renewed, m.Adopted, m.Retried}
+		if found != (situation{State: m.State}) {
+			return m.ID, found
+		}
+	}
+	w.t.Fatal("no machine has a field of version 4")
+	return "", situation{}
+}
+
+func TestTheSituationsOfAReleaseAreKept(t *testing.T) {
+	const (
+		expired  = "it is older than 5m0s"
+		template = "it was created from image-1, and the offering now has image-2"
+		outdated = "its image has changed"
+	)
+	for name, want := range map[string]situation{
+		"adopted":          {State: Launched, Adopted: true},
+		"retried":          {State: Requested, Retried: true},
+		"expired":          {State: Active, Kind: "Expired", Detail: expired},
+		"template":         {State: Active, Kind: "Template", Detail: template},
+		"outdated":         {State: Active, Kind: "Outdated", Detail: outdated},
+		"no-room":          {State: Active, Kind: "NoRoom", Detail: "it has no room for the pod of a DaemonSet"},
+		"unready":          {State: Terminating, Kind: "Unready", Detail: "its Node has not been Ready for 1m0s"},
+		"renewed-expired":  {State: Reclaiming, Kind: "Expired", Detail: expired, Renewed: true},
+		"renewed-template": {State: Reclaiming, Kind: "Template", Detail: template, Renewed: true},
+		"renewed-outdated": {State: Reclaiming, Kind: "Outdated", Detail: outdated, Renewed: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, testPolicy())
+			w.store = storedSituation(t, name)
+			for _, when := range []string{"as it is loaded", "after a save and a restart"} {
+				w.start()
+				_, got := w.situation()
+				if diff := cmp.Diff(want, got); diff != "" {
+					t.Errorf("the machine %s (-want +got):\n%s", when, diff)
+				}
+				if err := w.store.SaveRecord(t.Context(), w.engine().Record("east")); err != nil {
+					t.Fatal(err)
+				}
+			}
+		})
+	}
+}
+
+// Neither the policy nor the offering gives a reason for these replacements any more. Only the record does.
+func TestTheReplacementsOfAReleaseAreFinished(t *testing.T) {
+	prepaid := small(1)
+	prepaid.Prepaid = true
+	for name, sold := range map[string]provider.Offering{
+		"expired": small(9), "template": small(9), "unready": small(9),
+		"renewed-expired": prepaid, "renewed-template": prepaid, "renewed-outdated": prepaid,
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := resume(t, storedSituation(t, name), sold)
+			old, _ := w.situation()
+			w.advance(2 * time.Minute)
+			w.want("east", states{Active: 1})
+			if got := w.existing(); len(got) != 1 || got[0] == old {
+				t.Errorf("the cloud has %v, want one machine in place of %s\n%s", got, old, strings.Join(w.notes, "\n"))
+			}
+		})
+	}
+}
+
+func TestAMachineThatAReleaseHasAdoptedIsNotTerminatedForBeingLate(t *testing.T) {
+	w := resume(t, storedSituation(t, "adopted"), small(9))
+	want := w.longRunning(1)
+	w.operator("east").joins = func(string) bool { return false }
+	w.advance(3 * w.policy.RegistrationDeadline)
+	w.want("east", states{Launched: 1})
+	if got := w.existing(); !slices.Equal(got, want) {
+		t.Errorf("the cloud has %v, want %v", got, want)
+	}
+}
