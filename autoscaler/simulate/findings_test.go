@@ -2,6 +2,8 @@ package simulate
 
 import (
 	"fmt"
+	"maps"
+	"regexp"
 	"slices"
 	"testing"
 )
@@ -23,15 +25,29 @@ const (
 	minor
 )
 
-// severity is harm for all kinds that are not listed here.
-func (f finding) severity() severity {
-	switch f.kind {
-	case drainAbandoned, moveUseless, savingMissed, schedulersChoice, nodeEmpty:
-		return waste
-	case podSlow, nodeUnused:
-		return minor
+// severities has all kinds but the violations of safety rules. A kind that is not listed is harm.
+var severities = map[string]severity{
+	podWaits:         harm,
+	drainAbandoned:   waste,
+	moveUseless:      waste,
+	savingMissed:     waste,
+	schedulersChoice: waste,
+	nodeEmpty:        waste,
+	podSlow:          minor,
+	nodeUnused:       minor,
+}
+
+var violationKind = regexp.MustCompile(`^[1-6]-[a-z]+$`)
+
+func (f finding) severity() severity { return severities[f.kind] }
+
+func checkKinds(kinds []string) error {
+	for _, kind := range kinds {
+		if _, listed := severities[kind]; !listed && !violationKind.MatchString(kind) {
+			return fmt.Errorf("%q must be like 3-placeless, or one of %v", kind, slices.Sorted(maps.Keys(severities)))
+		}
 	}
-	return harm
+	return nil
 }
 
 func hasKind(findings []finding, kind string) bool {

@@ -59,11 +59,12 @@ func judgeGuarantee(ctx context.Context, scenario *Scenario) (verdict, error) {
 	return verdict{findings: append(harmIn(result), findings...), figures: result.Figures, scheduler: schedulerOf(scenario), tally: sum}, nil
 }
 
-// longestLaunch returns the launch time of a scenario's slowest nodes, and at least launchTime: Drover's own delays do not shrink with it.
-func longestLaunch(scenario *Scenario) time.Duration {
+// longestLaunch returns the launch time of the slowest node that has registered, as any pod may have been planned for it. It is at least
+// launchTime: Drover's own delays do not shrink with faster nodes.
+func (r *referee) longestLaunch() time.Duration {
 	longest := launchTime
-	for _, n := range scenario.Nodes {
-		longest = max(longest, n.Launch.Duration+n.Register.Duration+n.Usable.Duration)
+	for n := range r.uses {
+		longest = max(longest, n.behaviour.Launch.Duration+n.behaviour.Register.Duration+n.behaviour.Usable.Duration)
 	}
 	return longest
 }
@@ -107,8 +108,8 @@ func (t *tally) String() string {
 // sum counts the pods and nodes. Of the pods of a workload, only the one with the longest wait of each kind is a finding.
 func (r *referee) sum(scenario *Scenario, result *Result) (t tally, findings []finding) {
 	r.pass(epoch.Add(scenario.Until.Duration))
-	guaranteed := guaranteedLaunches * longestLaunch(scenario)
-	prompt := longestLaunch(scenario) + promptWithin
+	guaranteed := guaranteedLaunches * r.longestLaunch()
+	prompt := r.longestLaunch() + promptWithin
 	t = tally{clusters: 1, pods: len(r.waits), launched: result.Launches, unused: result.Launches}
 	worst := map[[2]string][]*wait{}
 	for _, w := range r.waits {

@@ -28,6 +28,8 @@ var properties = []*property{&agreement, &guarantee, &safety}
 type verdict struct {
 	findings []finding
 	figures  Figures
+	// newWaste is set if some waste is no known fault.
+	newWaste bool
 	// Only the guarantee sets these.
 	scheduler string
 	tally     tally
@@ -35,6 +37,12 @@ type verdict struct {
 
 // check judges the first n seeds, unless the environment names other clusters. It returns the verdicts of those that -run has selected.
 func (p *property) check(t *testing.T, n int) (verdicts []verdict) {
+	if err := checkKinds(kindsToShrink()); err != nil {
+		t.Fatalf("DROVER_SHRINK: %v", err)
+	}
+	if len(kindsToShrink()) > 0 && os.Getenv("DROVER_WRITE") == "" {
+		t.Fatal("DROVER_SHRINK needs DROVER_WRITE")
+	}
 	files := p.clusters(t, n)
 	names := slices.Sorted(maps.Keys(files))
 	known := readRecords(t, knownFaults)
@@ -59,7 +67,7 @@ func (p *property) check(t *testing.T, n int) (verdicts []verdict) {
 	}
 	most := p.mostWasteful(len(verdicts))
 	t.Logf("%d of %d clusters have waste, and %d may: %v", len(wasteful), len(verdicts), most, wasteful)
-	if len(wasteful) > most {
+	if len(wasteful) > most && slices.ContainsFunc(verdicts, func(v verdict) bool { return v.newWaste }) {
 		t.Errorf("more than %v%% of the clusters have waste; -v shows it", p.wastePercent)
 	}
 	return verdicts
@@ -86,7 +94,10 @@ func (p *property) checkCluster(t *testing.T, name, file string, known records) 
 			t.Logf("%s: known fault %s", t.Name(), f)
 		case f.severity() == harm:
 			t.Errorf("%s: %s", t.Name(), f)
-		case f.severity() == waste || os.Getenv("DROVER_LIST") != "":
+		case f.severity() == waste:
+			v.newWaste = true
+			t.Logf("%s: %s", t.Name(), f)
+		case os.Getenv("DROVER_LIST") != "":
 			t.Logf("%s: %s", t.Name(), f)
 		}
 	}
@@ -98,10 +109,14 @@ func (p *property) checkCluster(t *testing.T, name, file string, known records) 
 	return v
 }
 
+func kindsToShrink() []string {
+	return strings.Fields(strings.ReplaceAll(os.Getenv("DROVER_SHRINK"), ",", " "))
+}
+
 // write writes a scenario as a known fault, and a smaller one for each kind in DROVER_SHRINK.
 func (p *property) write(t *testing.T, stem, file string, findings []finding) {
 	texts := map[string]string{stem: recordText(p, findings, file)}
-	for kind := range strings.SplitSeq(os.Getenv("DROVER_SHRINK"), ",") {
+	for _, kind := range kindsToShrink() {
 		if hasKind(findings, kind) {
 			small, left := p.shrink(t, file, kind)
 			texts[stem+"-"+kind] = recordText(p, left, small)
@@ -133,8 +148,13 @@ func (p *property) clusters(t *testing.T, n int) map[string]string {
 		}
 	}
 	seeds := cmp.Or(os.Getenv("DROVER_SEEDS"), fmt.Sprint("0-", n-1))
-	var first, last uint64
-	if n, _ := fmt.Sscanf(seeds+"-"+seeds, "%d-%d", &first, &last); n < 2 || last < first {
+	from, to, isRange := strings.Cut(seeds, "-")
+	if !isRange {
+		to = from
+	}
+	first, firstErr := strconv.ParseUint(from, 10, 63)
+	last, lastErr := strconv.ParseUint(to, 10, 63)
+	if firstErr != nil || lastErr != nil || last < first {
 		t.Fatalf("DROVER_SEEDS: %q is neither a number nor a range like 0-1999", seeds)
 	}
 	files := map[string]string{}
@@ -156,7 +176,11 @@ func readFiles(t *testing.T, pattern string) map[string]string {
 		if err != nil {
 			t.Fatal(err)
 		}
-		files[strings.TrimSuffix(filepath.Base(path), ".yaml")] = string(data)
+		name := strings.TrimSuffix(filepath.Base(path), ".yaml")
+		if _, taken := files[name]; taken {
+			t.Fatalf("%q matches several files with the name %s", pattern, name)
+		}
+		files[name] = string(data)
 	}
 	return files
 }

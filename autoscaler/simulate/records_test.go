@@ -63,7 +63,7 @@ type record struct {
 	kinds    []string
 }
 
-var recordComment = regexp.MustCompile(`(?m)^# (property|finding): *(\S+).*\n`)
+var recordComment = regexp.MustCompile(`(?m)^#\s*(property|finding)s?:(.*)\n`)
 
 func (r record) errorsIfKnown(findings []finding) (errs []string) {
 	if len(r.kinds) == 0 {
@@ -71,8 +71,7 @@ func (r record) errorsIfKnown(findings []finding) (errs []string) {
 	}
 	for _, kind := range r.kinds {
 		if !hasKind(findings, kind) {
-			errs = append(errs, fmt.Sprintf("the known fault %q is mended in this scenario: move the file to %s, or see docs/simulate.md#known-faults",
-				kind, mendedFaults))
+			errs = append(errs, fmt.Sprintf("the known fault %q is mended in this scenario: docs/simulate.md#known-faults says what to do", kind))
 		}
 	}
 	for _, f := range findings {
@@ -99,7 +98,10 @@ func parseRecord(name, text string) (record, error) {
 	}
 	values := map[string][]string{}
 	for _, match := range recordComment.FindAllStringSubmatch(text, -1) {
-		values[match[1]] = append(values[match[1]], match[2])
+		values[match[1]] = append(values[match[1]], strings.TrimSpace(match[2]))
+	}
+	if err := checkKinds(values["finding"]); err != nil {
+		return record{}, fmt.Errorf(`"# finding:" %w`, err)
 	}
 	var names []string
 	for _, p := range properties {
@@ -189,5 +191,18 @@ func TestAKnownFaultAppliesOnlyToItsOwnScenario(t *testing.T) {
 	}
 	if got := known.kindsIn(&safety, parse(t, file)); got != nil {
 		t.Errorf("another property has %v", got)
+	}
+}
+
+func TestAMistakeInARecordIsAnError(t *testing.T) {
+	for comments, want := range map[string]string{
+		"":                     `"# property:" is ""`,
+		"# property: savety\n": `"savety"`,
+		"# property: safety\n#finding: narowed\r\n":        `"narowed"`,
+		"# property: safety\n# finding: narrowed, WAITS\n": `"narrowed, WAITS"`,
+	} {
+		if _, err := parseRecord("any", comments+safety.generate(0)); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%q: got the error %v, want one with %s", comments, err, want)
+		}
 	}
 }

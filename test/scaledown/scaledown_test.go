@@ -12,8 +12,10 @@ const (
 	seeds = 2
 	// closeToBound is a ratio of the price to its lower bound. One run in ten ends above it, by chance (seeds 0 to 19, 500 and 2,000 pods).
 	closeToBound = 1.15
-	// mostDear is how many of the six runs may end above it, unless they have the same number of pods.
+	// mostDear is how many of the six runs may end above it. At least one run of each size has to end below it.
 	mostDear = 2
+	// farFromBound fails in any run. The worst of those 40 runs ends at 1.47.
+	farFromBound = 1.7
 )
 
 // Most pods are deleted at random, so that hardly any machine becomes empty. After five minutes, the price is close to the lower
@@ -63,6 +65,9 @@ func scaleDown(t *testing.T, pods int, seed uint64) float64 {
 	c.run(5 * time.Minute)
 	t.Log(c.status())
 	ratio := c.price() / c.bound()
+	if ratio > farFromBound {
+		t.Errorf("the machines cost %.2f times the bound, want at most %v", ratio, farFromBound)
+	}
 	for _, p := range c.pods {
 		if p.node == nil || len(p.moves) > 1 || p.wait > launchTime {
 			t.Errorf("pod %s was evicted from %v, waited for %s, is on a node: %v", p.object.Name, p.moves, p.wait, p.node != nil)

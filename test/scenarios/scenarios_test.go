@@ -26,7 +26,7 @@ import (
 // begin so. len(zones) is the number of zones with nodes. VALUE is a number or a figure. An unknown figure is an error, and so is a
 // misspelled "# expect: ".
 func TestScenarios(t *testing.T) {
-	files, err := filepath.Glob("*.yaml")
+	files, err := filepath.Glob("*.y*ml")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("found %v, %v", files, err)
 	}
@@ -117,6 +117,7 @@ func TestAMistakeInAnExpectationIsAnError(t *testing.T) {
 		"# known fault: nodes <= 2":                     "is mended",
 		"# known fault: ndoes <= 1":                     "no figure ndoes",
 		"# Known-faults: nodes <= 1":                    "must be",
+		"# expcet pending == 0":                         "must be",
 		"#expect: pending == 0":                         "must be",
 		"  # Expects: pending == 0":                     "must be",
 	} {
@@ -136,7 +137,7 @@ const (
 )
 
 // expectation matches comments that are meant as an expectation, also those with a mistake.
-var expectation = regexp.MustCompile(`(?im)^[ \t]*#[ \t]*(expect|known.?fault)\S*:.*`)
+var expectation = regexp.MustCompile(`(?im)^[ \t]*#[ \t]*((expect|known.?fault)\S*:.*|.* [=<>]= .*)`)
 
 // check returns an error if the line is invalid, or if the result is not as it says.
 func check(scenario *simulate.Scenario, result *simulate.Result, line string) error {

@@ -1,6 +1,8 @@
 # One protected pod keeps an expired node. The scheduler counts that cordoned node for a hard spread by host name.
 # expect: pending == 0
 # known fault: nodes <= 3
+# expect: excessEvictions == 0
+# expect: nodesKilled == 0
 until: 20h
 policy: {replacement: {expireAfter: 12h}}
 offerings:

@@ -1,5 +1,6 @@
 # The state is lost while only an empty cluster with the same ID reports. Then the autoscaler restarts.
 # known fault: nodesKilled == 0
+# expect: excessEvictions == 0
 until: 3h
 offerings:
 - {name: m4, cost: 0.2, allocatable: {cpu: "4", memory: 16Gi}, domains: [{name: a, stock: 100}]}

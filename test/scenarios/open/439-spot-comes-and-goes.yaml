@@ -4,6 +4,8 @@
 # expect: pending == 0
 # known fault: launches <= 21
 # expect: costPerHour <= 0.4
+# expect: excessEvictions == 0
+# expect: nodesKilled == 0
 seed: 1
 until: 7h
 offerings:

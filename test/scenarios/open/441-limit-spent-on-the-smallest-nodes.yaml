@@ -1,6 +1,8 @@
 # Nine pods come at once, and three nodes are allowed. The plan spends them on the smallest type.
 # known fault: pending == 0
 # expect: nodes <= 3
+# expect: excessEvictions == 0
+# expect: nodesKilled == 0
 seed: 1
 until: 6h
 policy:

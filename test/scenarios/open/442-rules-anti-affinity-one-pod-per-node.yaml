@@ -1,6 +1,8 @@
 # Seven services with three replicas and anti-affinity to themselves get a node for each pod. Different services may share nodes.
 # expect: pending == 0
 # known fault: costPerHour <= 1.1
+# expect: excessEvictions == 0
+# expect: nodesKilled == 0
 seed: 1
 until: 6h
 offerings:

@@ -2,6 +2,8 @@
 # expect: pending == 0
 # known fault: len(zones) >= 2
 # expect: costPerHour <= 1.46
+# expect: excessEvictions == 0
+# expect: nodesKilled == 0
 seed: 1
 until: 6h
 offerings:

@@ -3,6 +3,8 @@
 # known fault: oldestNodeSeconds <= 43200
 # expect: launches <= 3
 # expect: outageSeconds == 0
+# expect: excessEvictions == 0
+# expect: nodesKilled == 0
 seed: 1
 until: 30h
 policy: {replacement: {expireAfter: 12h}}

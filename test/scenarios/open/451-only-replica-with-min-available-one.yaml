@@ -2,6 +2,8 @@
 # expect: pending == 0
 # known fault: costPerHour <= 0.1
 # expect: outageSeconds == 0
+# expect: excessEvictions == 0
+# expect: nodesKilled == 0
 seed: 1
 until: 24h
 offerings:

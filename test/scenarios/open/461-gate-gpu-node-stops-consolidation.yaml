@@ -2,6 +2,8 @@
 # minutes, and without the GPU node it is made.
 # expect: pending == 0
 # known fault: costPerHour <= 55.3
+# expect: excessEvictions == 0
+# expect: nodesKilled == 0
 seed: 1
 until: 48h
 offerings:

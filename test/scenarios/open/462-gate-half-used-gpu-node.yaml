@@ -1,6 +1,8 @@
 # Three pods keep 64 cores. The GPU node is half used, so it is not enough to leave full nodes out of the 5%.
 # expect: pending == 0
 # known fault: costPerHour <= 55.3
+# expect: excessEvictions == 0
+# expect: nodesKilled == 0
 seed: 1
 until: 48h
 offerings:

@@ -1,6 +1,8 @@
 # Three pods keep 64 cores. They tolerate the taint of the full GPU node, so it is not enough to leave out the nodes that reject them.
 # expect: pending == 0
 # known fault: costPerHour <= 55.3
+# expect: excessEvictions == 0
+# expect: nodesKilled == 0
 seed: 1
 until: 48h
 offerings:

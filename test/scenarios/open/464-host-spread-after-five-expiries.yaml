@@ -4,6 +4,7 @@
 # known fault: costPerHour <= 2.41
 # expect: excessEvictions == 0
 # expect: outageSeconds == 0
+# expect: nodesKilled == 0
 until: 143h
 policy: {replacement: {expireAfter: 24h}}
 offerings:

@@ -3,6 +3,8 @@
 # expect: pending == 0
 # known fault: nodes <= 2
 # expect: outageSeconds == 0
+# expect: excessEvictions == 0
+# expect: nodesKilled == 0
 seed: 1
 until: 12h
 offerings:
