@@ -41,13 +41,16 @@ export TEST_RESULTS ?= $(CURDIR)/out/tests
 GOTEST = mkdir -p $(TEST_RESULTS) && DROVER_PROGRAMS_BUILT=1 AWS_EC2_METADATA_DISABLED=true $(TOOLS)/gotestsum --format pkgname \
 	--format-hide-empty-pkg --hide-summary skipped --jsonfile $(TEST_RESULTS)/$@.json -- -vet=off -count=1 $(TESTFLAGS)
 
+# The seed of the tests that use the library rapid. 0 is a random one.
+export RAPID_SEED ?= 1
+
 # With SINCE=COMMIT, the tiers, vet and lint cover only the packages that the changes since that commit can affect: see CONTRIBUTING.md.
 # AFFECTED has their directories, or a pattern for all, also if the selection fails. $(call affected,DIRECTORIES) filters with it.
 ifndef AFFECTED
 AFFECTED := $(or $(if $(SINCE),$(shell GOFLAGS='$(GOFLAGS)' CGO_ENABLED=0 $(GO) run ./hack/affected -- '$(SINCE)')),%)
 endif
 export AFFECTED
-affected = $(filter $(AFFECTED),$(1))
+affected = $(filter $(AFFECTED),$(foreach dir,$(1),$(or $(wildcard $(dir)),$(error the package $(dir) does not exist))))
 
 # $(call packages,ARGUMENTS OF GO LIST) returns the affected ones among packages of the root module.
 packages = $(call affected,$(patsubst github.com/drover-sh/drover/%,./%,$(shell $(GO) list -e $(1))))
@@ -74,9 +77,13 @@ CLUSTER := control-plane binaries helm $(TOOLS)/gotestsum
 .PHONY: programs
 programs: $(CLUSTER) promtool objectstore machines ## Build all programs that tests need
 
-BASE = $(or $(SINCE),$(shell cat .ci/passed))
+# Only a hash counts, as a name like HEAD would move on to commits that have not passed.
+PASSED = $(shell grep -m 1 -oE '^[0-9a-f]{7,}' .ci/passed || echo '.ci/passed has no hash of a commit' >&2)
+BASE   = $(or $(SINCE),$(PASSED))
 
-.PHONY: affected check test-short
+.PHONY: passed affected check test-short
+passed:
+	@echo '$(PASSED)'
 affected: ## List the packages that the changes since .ci/passed, or since SINCE, can affect, and why
 	@$(GO) run ./hack/affected -why -- '$(BASE)'
 check: ## Before a commit: the affected tests that need no cluster, and the linter
@@ -98,7 +105,7 @@ test-story: $(CLUSTER)
 	@$(call suite,./test/integration,-run '$(STORY)')
 test-images: $(TOOLS)/gotestsum
 	@$(call suite,./hack/tools/images)
-test-compat: tools $(TOOLS)/gotestsum
+test-compat: $(if $(call affected,./hack/compat),tools) $(TOOLS)/gotestsum
 	@$(call suite,./hack/compat)
 
 # The suites of test-e2e, the longest first. Each has its own control planes. They mostly wait, so JOBS of them run at a time.

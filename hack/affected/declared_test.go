@@ -33,6 +33,7 @@ func TestChangesOfDroverSelectTheirTests(t *testing.T) {
 		"api/loadbalance/v1alpha1/doc.go":     {library, ""},
 		"capacity/plan/merge.go":              {fleet + " test/scenarios internal/kubectl", library + " autoscaler/provider/clusterapi queue"},
 		"capacity/plan/merge_test.go":         {"capacity/plan", fleet + " test/scenarios"},
+		"autoscaler/simulate/testdata/a.yaml": {"autoscaler/simulate", fleet},
 		"cmd/coordinator/main.go":             {"test/chaos test/adoption test/integration", "controllers/sharded"},
 		"cmd/scheduler/main.go":               {"test/integration test/aws playground", library},
 		"manifests/chart/crd/new.yaml":        {fleet + " " + library, "capacity/plan"},

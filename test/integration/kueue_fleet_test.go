@@ -85,7 +85,7 @@ func TestKueueOnTheFleet(t *testing.T) {
 		}
 		f.configureAutoscaler(nil)
 		f.configureManager("manager", func(c *configv1alpha1.ManagerConfiguration) {
-			tls, certs := &c.Kueue.Dispatcher.TLS, filepath.Join(certDir(), "dispatcher-"+ownCluster)
+			tls, certs := &c.Kueue.Dispatcher.TLS, certDirOf("dispatcher-"+ownCluster)
 			tls.CAFile, tls.CertFile, tls.KeyFile = filepath.Join(certs, "ca.crt"), filepath.Join(certs, "tls.crt"), filepath.Join(certs, "tls.key")
 		})
 		f.kill("autoscaler")

@@ -205,7 +205,7 @@ func (s *sampleCluster) createParents(name string, n int) {
 func (s *sampleCluster) configureCoordinator() {
 	f := s.fleet
 	health, metrics := f.port(), f.port()
-	cert := filepath.Join(certDir(), "autoscaler") // it is valid for 127.0.0.1
+	cert := certDirOf("autoscaler") // it is valid for 127.0.0.1
 	c := &configv1alpha1.CoordinatorConfiguration{
 		TypeMeta: metav1.TypeMeta{APIVersion: configv1alpha1.GroupVersion.String(), Kind: "CoordinatorConfiguration"},
 		Webhook: configv1alpha1.LabelWebhookConfig{

@@ -214,7 +214,7 @@ func unpackSecret(name string) error {
 	if err := yaml.UnmarshalStrict(data, &secret); err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
-	dir := filepath.Join(certDir(), name)
+	dir := certDirOf(name)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
@@ -227,6 +227,8 @@ func unpackSecret(name string) error {
 }
 
 func certDir() string { return filepath.Join(env.dir, "certs") }
+
+func certDirOf(name string) string { return filepath.Join(certDir(), name) }
 
 // installChart installs the chart, or resets it to the defaults. Its pods stay pending, because the tests start the programs
 // themselves.
