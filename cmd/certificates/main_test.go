@@ -24,6 +24,9 @@ func execute(ctx context.Context, args ...string) error {
 }
 
 func TestReadyWhenAllSecretsExist(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: needs an API server")
+	}
 	plane, err := controlplane.Start(t.Context(), controlplane.Options{Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)

@@ -343,6 +343,9 @@ func TestBatchingOfPodsWithoutARole(t *testing.T) {
 
 // Every profile in the configuration of the chart binds a pod.
 func TestProfilesOfTheChart(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: needs an API server")
+	}
 	var data []byte
 	for _, file := range []string{"scheduler.yaml", "vnaffinity.yaml"} { // the second has more profiles for the first
 		part, err := os.ReadFile(filepath.Join("..", "..", "manifests", "chart", "config", file))

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"flag"
 	"fmt"
 	"maps"
 	"os"
@@ -48,6 +49,10 @@ func TestMain(m *testing.M) {
 }
 
 func run(m *testing.M) int {
+	flag.Parse()
+	if testing.Short() {
+		return m.Run()
+	}
 	dir, err := os.MkdirTemp("", "scheduler")
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -126,6 +131,9 @@ func (p *process) stop(t *testing.T) {
 // configFile writes a copy of a configuration in the repository, for this control plane and without leader election.
 func configFile(t *testing.T, name string, replace ...string) string {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("-short: needs an API server")
+	}
 	data, err := os.ReadFile(filepath.Join("..", "..", name))
 	if err != nil {
 		t.Fatal(err)
@@ -142,6 +150,9 @@ func configFile(t *testing.T, name string, replace ...string) string {
 
 func newClient(t *testing.T) (client.Client, string) {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("-short: needs an API server")
+	}
 	scheme := runtime.NewScheme()
 	for _, add := range []func(*runtime.Scheme) error{
 		clientgoscheme.AddToScheme, fleetv1alpha1.AddToScheme, lbv1alpha1.AddToScheme, apiextensionsv1.AddToScheme,

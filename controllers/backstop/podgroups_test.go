@@ -33,6 +33,9 @@ func (s kubernetes137) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // TestAGangRequestsAllItsNodesInOneRack works without the scheduler plugin, for both versions of the in-tree PodGroup.
 func TestAGangRequestsAllItsNodesInOneRack(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: needs an API server")
+	}
 	admin, err := client.New(apiServer, client.Options{Scheme: scheme(t)})
 	if err != nil {
 		t.Fatal(err)

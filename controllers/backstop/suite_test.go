@@ -2,6 +2,7 @@ package backstop
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -35,6 +36,10 @@ var apiServer *rest.Config
 func TestMain(m *testing.M) { os.Exit(run(m)) }
 
 func run(m *testing.M) int {
+	flag.Parse()
+	if testing.Short() {
+		return m.Run()
+	}
 	dir, err := os.MkdirTemp("", "backstop")
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -85,6 +90,9 @@ func start(t *testing.T, change func(*Options)) (client.Client, string) {
 // back-stop would time out otherwise.
 func startCached(t *testing.T, change func(*Options)) (_ client.Client, cached client.Reader, namespace string) {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("-short: needs an API server")
+	}
 	c, err := client.New(apiServer, client.Options{Scheme: scheme(t)})
 	if err != nil {
 		t.Fatal(err)

@@ -3,6 +3,7 @@ package watchgroup
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -43,6 +44,10 @@ func TestMain(m *testing.M) { os.Exit(runTests(m)) }
 
 func runTests(m *testing.M) int {
 	ctrl.SetLogger(logr.Discard())
+	flag.Parse()
+	if testing.Short() {
+		return m.Run()
+	}
 	dir, err := os.MkdirTemp("", "watchgroup")
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -83,6 +88,9 @@ func testScheme() *runtime.Scheme {
 // api returns an administrator's client, and a new namespace.
 func api(t *testing.T) (client.Client, string) {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("-short: needs an API server")
+	}
 	c, err := client.New(apiServer, client.Options{Scheme: testScheme()})
 	if err != nil {
 		t.Fatal(err)

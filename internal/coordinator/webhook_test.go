@@ -64,6 +64,9 @@ func TestErrorNamesInvalidInputForTheWebhook(t *testing.T) {
 
 // This is the command in docs/sharding.md. After the last WatchGroup is deleted, the configuration has no rules.
 func TestKubectlAppliesTheWebhook(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: needs an API server")
+	}
 	plane, err := controlplane.Start(t.Context(), controlplane.Options{
 		Dir: t.TempDir(), CRDPaths: []string{filepath.Join("..", "..", "manifests", "chart", "crd")},
 	})

@@ -57,6 +57,9 @@ func TestMetricsAreReadThroughThePodProxy(t *testing.T) {
 
 // TestReadOnlyUser runs the plugin as a user who may only read nodes, pods, events and Drover's kinds. At first, Drover's kinds do not exist.
 func TestReadOnlyUser(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: needs an API server")
+	}
 	cp, err := controlplane.Start(t.Context(), controlplane.Options{Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)

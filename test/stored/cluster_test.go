@@ -50,6 +50,9 @@ func TestAnUpgradedCluster(t *testing.T) {
 }
 
 func upgraded(t *testing.T) *cluster {
+	if testing.Short() {
+		t.Skip("-short: needs an API server")
+	}
 	plane, err := controlplane.Start(t.Context(), controlplane.Options{Dir: t.TempDir()})
 	must(t, err)
 	t.Cleanup(func() { must(t, plane.Stop()) })

@@ -3,6 +3,7 @@ package kwok
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"net/http"
 	"os"
@@ -31,11 +32,15 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
-// server is a real API server; nil if its binaries are missing.
+// server is a real API server; nil with -short, or if its binaries are missing.
 var server *rest.Config
 
 func TestMain(m *testing.M) {
 	code := func() int {
+		flag.Parse()
+		if testing.Short() {
+			return m.Run()
+		}
 		assets := os.Getenv("KUBEBUILDER_ASSETS")
 		if assets == "" {
 			assets, _ = filepath.Abs("../../../bin/control-plane")

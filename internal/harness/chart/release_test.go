@@ -63,6 +63,9 @@ plugins:
 
 func startCluster(t *testing.T) *cluster {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("-short: needs an API server")
+	}
 	admission := filepath.Join(t.TempDir(), "admission.yaml")
 	if err := os.WriteFile(admission, []byte(limitedPriorities), 0o644); err != nil {
 		t.Fatal(err)

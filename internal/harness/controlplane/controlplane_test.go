@@ -32,6 +32,9 @@ func TestMain(m *testing.M) {
 // start starts a control plane for the test, and checks at the end that no process is left.
 func start(t *testing.T, o controlplane.Options) *controlplane.ControlPlane {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("-short: needs an API server")
+	}
 	o.Dir = t.TempDir()
 	cp, err := controlplane.Start(t.Context(), o)
 	if err != nil {
@@ -247,6 +250,9 @@ func TestTwoControlPlanesAtOnce(t *testing.T) {
 }
 
 func TestNoProcessIsLeftIfStartFails(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: needs an API server")
+	}
 	for name, tc := range map[string]struct {
 		options controlplane.Options
 		want    string

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"maps"
 	"os"
@@ -70,7 +71,7 @@ type Env struct {
 	missing     bool
 }
 
-// Run runs the tests of a package, for TestMain.
+// Run runs the tests of a package, for TestMain. With -short it starts nothing, and the tests that need the controllers are skipped.
 func (e *Env) Run(m *testing.M) int {
 	code, err := e.run(m)
 	if err != nil {
@@ -81,6 +82,10 @@ func (e *Env) Run(m *testing.M) int {
 }
 
 func (e *Env) run(m *testing.M) (code int, err error) {
+	flag.Parse()
+	if testing.Short() {
+		return m.Run(), nil
+	}
 	root, err := controlplane.RepositoryRoot()
 	if err != nil {
 		return 1, err
@@ -172,14 +177,19 @@ func (e *Env) labels() map[string]string {
 	return out
 }
 
-// Subject is the provider for the conformance suite.
-func (e *Env) Subject(t *testing.T, faults providertest.Faults) providertest.Subject {
+func (e *Env) needControllers(t *testing.T) {
+	t.Helper()
 	switch {
-	case e.missing && testing.Short():
+	case testing.Short():
 		t.Skip("-short: needs an API server")
 	case e.missing:
 		t.Fatal("the controllers are missing: run `make control-plane machines`")
 	}
+}
+
+// Subject is the provider for the conformance suite.
+func (e *Env) Subject(t *testing.T, faults providertest.Faults) providertest.Subject {
+	e.needControllers(t)
 	domain := e.offering.Domains[0].Name
 	settings := machines.Settings{Stock: map[string]int{e.offering.InstanceType + "/" + domain: stock}, Failure: faults.LaunchFailure}
 	if faults.Slow {
@@ -244,6 +254,7 @@ func (e *Env) all() []schema.GroupVersionResource {
 // Empty fails the test if some objects of machines are not deleted.
 func (e *Env) Empty(t *testing.T) {
 	t.Helper()
+	e.needControllers(t)
 	var left []string
 	if err := wait.PollUntilContextTimeout(t.Context(), 50*time.Millisecond, patience, true, func(context.Context) (bool, error) {
 		left = nil
