@@ -19,6 +19,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider/providertest"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
 	"github.com/drover-sh/drover/internal/harness/machines"
+	"github.com/drover-sh/drover/internal/harness/process"
 )
 
 // env has the management cluster, which is its own workload cluster.
@@ -43,7 +44,11 @@ offerings:
 		{Group: "bootstrap.cluster.x-k8s.io", Version: "v1", Resource: "simulatedconfigs"},
 		{Group: "infrastructure.cluster.x-k8s.io", Version: "v1", Resource: "simulatedmachines"},
 	},
-	CRDs: machines.ClusterAPICRDs, Controllers: machines.NewClusterAPI,
+	CRDs: machines.ClusterAPICRDs,
+	Controllers: func(root string, group *process.Group, kubeconfig string) (*machines.Controllers, error) {
+		// The limit is one reconciliation of an object per second, which doubles the time of these tests. The playground's stories have it.
+		return machines.NewClusterAPI(root, group, kubeconfig, "--feature-gates=ReconcilerRateLimiting=false")
+	},
 	Prepare: func(ctx context.Context, _ dynamic.Interface, kubeconfig string, offerings []configv1alpha1.Offering) error {
 		return machines.AddCluster(ctx, kubeconfig, kubeconfig, metav1.NamespaceDefault, "east-1", offerings[:1])
 	},

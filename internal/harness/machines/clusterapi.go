@@ -40,7 +40,8 @@ func ClusterAPICRDs(root string) ([]string, error) {
 }
 
 // NewClusterAPI installs the webhooks of Cluster API, and returns its core controllers and an infrastructure provider that simulates machines.
-func NewClusterAPI(root string, group *process.Group, kubeconfig string) (*Controllers, error) {
+// flags are added to those of the core controllers.
+func NewClusterAPI(root string, group *process.Group, kubeconfig string, flags ...string) (*Controllers, error) {
 	config, err := clientcmd.BuildConfigFromFlags("", kubeconfig)
 	if err != nil {
 		return nil, err
@@ -67,8 +68,9 @@ func NewClusterAPI(root string, group *process.Group, kubeconfig string) (*Contr
 		return nil, err
 	}
 	env := []string{"KUBECONFIG=" + kubeconfig}
-	c.add(root, Core, ports[1], env, fmt.Sprint("--webhook-port=", ports[0]), "--webhook-cert-dir="+certificates,
-		fmt.Sprint("--health-addr=127.0.0.1:", ports[1]), "--diagnostics-address=0", "--additional-sync-machine-labels="+nodeLabels)
+	args := []string{fmt.Sprint("--webhook-port=", ports[0]), "--webhook-cert-dir="+certificates,
+		fmt.Sprint("--health-addr=127.0.0.1:", ports[1]), "--diagnostics-address=0", "--additional-sync-machine-labels="+nodeLabels}
+	c.add(root, Core, ports[1], env, append(args, flags...)...)
 	c.add(root, Infrastructure, ports[2], append(env, fmt.Sprint("HEALTH_ADDRESS=127.0.0.1:", ports[2])))
 	return c, nil
 }
