@@ -21,7 +21,7 @@ import (
 // dial connects to the autoscaler with the certificate of a cluster.
 func (f *fleet) dial(t *testing.T, cluster string) *grpc.ClientConn {
 	t.Helper()
-	certs := certDirOf("manager-"+cluster)
+	certs := certDirOf("manager-" + cluster)
 	creds, err := transport.ClientCredentials(configv1alpha1.ClientTLS{
 		CAFile: filepath.Join(certs, "ca.crt"), CertFile: filepath.Join(certs, "tls.crt"),
 		KeyFile: filepath.Join(certs, "tls.key"),

@@ -214,7 +214,7 @@ func (f *fleet) configureManager(name string, change func(*configv1alpha1.Manage
 	shippedConfig(f.t, f.chart, "manager.yaml", c)
 	health, metrics := f.port(), f.port()
 	c.HealthProbeBindAddress, c.MetricsBindAddress = address(health), address(metrics)
-	certs := certDirOf("manager-"+ownCluster)
+	certs := certDirOf("manager-" + ownCluster)
 	c.Autoscaler.Address = address(f.grpcPort)
 	c.Autoscaler.TLS.CAFile = filepath.Join(certs, "ca.crt")
 	c.Autoscaler.TLS.CertFile, c.Autoscaler.TLS.KeyFile = filepath.Join(certs, "tls.crt"), filepath.Join(certs, "tls.key")

@@ -68,8 +68,8 @@ func NewClusterAPI(root string, group *process.Group, kubeconfig string, flags .
 		return nil, err
 	}
 	env := []string{"KUBECONFIG=" + kubeconfig}
-	args := []string{fmt.Sprint("--webhook-port=", ports[0]), "--webhook-cert-dir="+certificates,
-		fmt.Sprint("--health-addr=127.0.0.1:", ports[1]), "--diagnostics-address=0", "--additional-sync-machine-labels="+nodeLabels}
+	args := []string{fmt.Sprint("--webhook-port=", ports[0]), "--webhook-cert-dir=" + certificates,
+		fmt.Sprint("--health-addr=127.0.0.1:", ports[1]), "--diagnostics-address=0", "--additional-sync-machine-labels=" + nodeLabels}
 	c.add(root, Core, ports[1], env, append(args, flags...)...)
 	c.add(root, Infrastructure, ports[2], append(env, fmt.Sprint("HEALTH_ADDRESS=127.0.0.1:", ports[2])))
 	return c, nil
