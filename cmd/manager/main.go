@@ -14,6 +14,8 @@ import (
 func main() { component.Execute(command()) }
 
 func command() *cobra.Command {
-	return component.Command("drover-manager", "Connects a cluster to the infrastructure autoscaler", "retries",
+	cmd := component.Command("drover-manager", "Connects a cluster to the infrastructure autoscaler", "retries",
 		&configv1alpha1.ManagerConfiguration{}, manager.Run)
+	cmd.AddCommand(removeMarksCommand())
+	return cmd
 }
