@@ -246,8 +246,18 @@ func joinAs(t *testing.T, worker, node string) {
 	onNode(t, worker, append(join, "--node-name="+node, "--ignore-preflight-errors=all")...)
 }
 
+// An uninstall removes Drover's objects and marks.
 func uninstall(t *testing.T) {
-	helm(t, "uninstall", "drover", "--wait", "--timeout=3m")
+	// The manager may not change this node, so only the hook can remove the marks.
+	const node = "drover-control-plane"
+	must(t, "annotate", "node", node, "fleet.lucy.sh/cordoned-by-reclaim=closed", "fleet.lucy.sh/stays=[]")
+	must(t, "taint", "node", node, "fleet.lucy.sh/retiring:PreferNoSchedule")
+	must(t, "cordon", node)
+	helm(t, "uninstall", "drover", "--wait", "--timeout=5m")
+	left := must(t, "get", "node", node, "-o", "jsonpath={.metadata.annotations} {.spec}")
+	if strings.Contains(left, "fleet.lucy.sh/") || strings.Contains(left, `"unschedulable":true`) {
+		t.Errorf("node %s still has marks: %s", node, left)
+	}
 	eventually(t, "nothing is left", func(ctx context.Context) (bool, string) {
 		kinds, err := kubectl(ctx, "api-resources", "--verbs=list", "-o", "name")
 		if err != nil {

@@ -67,7 +67,7 @@ func (r *release) install(t *testing.T) {
 		t.Fatal(err)
 	}
 	must(t, "taint", "nodes", firstWorker, secondWorker, "test-")
-	helm(t, "uninstall", "drover", "--wait", "--ignore-not-found")
+	helm(t, "uninstall", "drover", "--wait", "--ignore-not-found", "--no-hooks") // the pods of this installation have a scheduling gate
 	// Other tests have applied these.
 	must(t, "delete", "--ignore-not-found", "-f", filepath.Join(env.root, chart.Dir, "vnaffinity"), "-f", filepath.Join(env.root, chart.Dir, "kueue"))
 

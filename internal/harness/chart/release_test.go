@@ -25,6 +25,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/metadata"
 	"k8s.io/client-go/rest"
+	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
@@ -34,6 +35,7 @@ import (
 	"github.com/drover-sh/drover/internal/coordinator"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
 	"github.com/drover-sh/drover/internal/harness/pages"
+	"github.com/drover-sh/drover/internal/unmark"
 )
 
 const system = fleetv1alpha1.SystemNamespace
@@ -156,12 +158,23 @@ func (c *cluster) objects(ctx context.Context) ([]string, error) {
 	return found, nil
 }
 
-// runHook runs the uninstall Job's command with the rights of its pod.
-func (c *cluster) runHook(ctx context.Context) error {
+// runHooks runs the Jobs of an uninstall, in the order in which Helm has to create them.
+func (c *cluster) runHooks(ctx context.Context) error {
+	err := c.runHook(ctx, "drover-uninstall", []string{"uninstall"}, func(own client.Client) error { return coordinator.Uninstall(ctx, own, "") })
+	if err != nil {
+		return err
+	}
+	return c.runHook(ctx, removeMarks, []string{"remove-marks", "--namespace=" + system}, func(own client.Client) error {
+		return (&unmark.Remover{Client: own, Clock: clock.RealClock{}, Namespace: system}).Run(ctx)
+	})
+}
+
+// runHook runs a Job's command with the rights of its pod.
+func (c *cluster) runHook(ctx context.Context, job string, wantArgs []string, command func(client.Client) error) error {
 	var pod corev1.Pod
 	if err := wait.PollUntilContextCancel(ctx, 100*time.Millisecond, true, func(ctx context.Context) (bool, error) {
 		var pods corev1.PodList
-		err := c.client.List(ctx, &pods, client.InNamespace(system), client.MatchingLabels{"app.kubernetes.io/name": "drover-uninstall"})
+		err := c.client.List(ctx, &pods, client.InNamespace(system), client.MatchingLabels{"app.kubernetes.io/name": job})
 		if len(pods.Items) > 0 {
 			pod = pods.Items[0]
 		}
@@ -169,14 +182,14 @@ func (c *cluster) runHook(ctx context.Context) error {
 	}); err != nil {
 		return fmt.Errorf("waiting for the pod: %w", err)
 	}
-	if args := pod.Spec.Containers[0].Args; !slices.Equal(args, []string{"uninstall"}) {
+	if args := pod.Spec.Containers[0].Args; !slices.Equal(args, wantArgs) {
 		return fmt.Errorf("the pod runs %v", args)
 	}
 	own, err := c.as(ctx, pod.Spec.ServiceAccountName)
 	if err != nil {
 		return err
 	}
-	if err := coordinator.Uninstall(ctx, own, ""); err != nil {
+	if err := command(own); err != nil {
 		return err
 	}
 	pod.Status.Phase = corev1.PodSucceeded
@@ -301,10 +314,10 @@ func TestRelease(t *testing.T) {
 	}
 
 	hook := make(chan error, 1)
-	go func() { hook <- c.runHook(t.Context()) }()
+	go func() { hook <- c.runHooks(t.Context()) }()
 	c.helm(documented(t, "Uninstall")...)
 	if err := <-hook; err != nil {
-		t.Fatalf("the Job before the deletion: %v", err)
+		t.Fatalf("the Jobs before the deletion: %v", err)
 	}
 	c.until("nothing is left", func(ctx context.Context) string {
 		after, err := c.objects(ctx)

@@ -6,6 +6,7 @@
   "scheduler" (include "drover.installs" (list . "scheduler"))
   "vnaffinity" (and $values.scheduler.enabled $values.vnaffinity.enabled)
   "manager" $values.manager.enabled
+  "remove-marks" $values.manager.enabled
   "sharded-manager" (and $values.manager.enabled $values.manager.sharded)
   "kueue" (and $values.manager.enabled (or $values.kueue.enabled $values.kueue.dispatcher))
   "autoscaler" $values.autoscaler.enabled

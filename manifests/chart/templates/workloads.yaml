@@ -8,8 +8,9 @@
   "certificates" (eq (include "drover.issuer" .) "SelfSigned")
   "uninstall" .Values.coordinator.enabled
   "give-back" $nodePools
+  "remove-marks" .Values.manager.enabled
 }}
-{{- $programOfHook := dict "uninstall" "coordinator" "give-back" "autoscaler" }}
+{{- $programOfHook := dict "uninstall" "coordinator" "give-back" "autoscaler" "remove-marks" "manager" }}
 {{- range $name, $enabled := $workloads }}
 {{- $program := get $programOfHook $name | default $name }}
 {{- $values := index $.Values $program }}
@@ -29,6 +30,11 @@
 {{- $_ := mustMergeOverwrite $template.spec $placement }}
 {{- end }}
 {{- $_ := mustMergeOverwrite $template.spec (deepCopy $.Values.pod) }}
+{{- if hasKey $programOfHook $name }}
+{{- $placement := $.Files.Get "workloads/hook_placement.yaml" | fromYaml }}
+{{- $_ := set $template.spec "tolerations" (concat (default list $template.spec.tolerations) $placement.tolerations) }}
+{{- $_ := mustMerge $template.spec (pick $placement "affinity") }}
+{{- end }}
 {{- if eq $name "autoscaler" }}
 {{- $_ := mustMerge $template.metadata.labels (default dict $values.podLabels) }}
 {{- with dig "serviceAccount" "annotations" dict $values }}{{/* A pod gets its cloud identity when it is created. */}}
