@@ -49,8 +49,10 @@ func isHuge(q resource.Quantity) bool {
 	return q.Format == resource.DecimalExponent && q.Sign() > 0 && q.AsDec().Scale() < -fleetv1alpha1.MaxExponent
 }
 
-// RequestsOf returns a pod's requests, counted like in the scheduler's plugin NodeResourcesFit.
+// RequestsOf returns a pod's requests, counted like in the scheduler's plugin NodeResourcesFit. The spec may be that of a template: a limit
+// without a request counts as the request, as it will in the pods.
 func RequestsOf(spec *corev1.PodSpec) Resources {
+	spec = withDefaultRequests(spec)
 	if slices.ContainsFunc(requestLists(spec), hasHuge) {
 		spec = spec.DeepCopy()
 		for _, list := range requestLists(spec) {
