@@ -51,6 +51,8 @@ type Survey struct {
 	Unprotected map[string]int32
 	// Jobs counts those of Unprotected that run to completion, and would lose their work. It is nil if there are none.
 	Jobs map[string]int32
+	// Transient counts the protected pods that run to completion, or are protected only for a time. It is nil if there are none.
+	Transient map[string]int32
 	// EvictionWeights is the sum of the weights of each machine's pods. A machine has no entry if each of its pods weighs 1.
 	EvictionWeights map[string]float64
 }
@@ -58,10 +60,10 @@ type Survey struct {
 // nodeSurvey is the part of one node in a Survey.
 type nodeSurvey struct {
 	// epoch is Rollup.surveyEpoch when it was taken.
-	epoch             uint64
-	pods              map[string]int32
-	unprotected, jobs int32
-	weight            float64
+	epoch                        uint64
+	pods                         map[string]int32
+	unprotected, jobs, transient int32
+	weight                       float64
 	// weighed: a pod has another weight than the ordinary one. timed: a pod is protected for a time.
 	weighed, timed bool
 }
@@ -86,18 +88,14 @@ func (r *Rollup) survey(inFuture func(time.Time) bool) Survey {
 			continue
 		}
 		if n.survey == nil || n.survey.timed || n.survey.epoch != r.surveyEpoch {
-			n.survey = r.surveyNode(n, func(p *pod) bool { return inFuture(p.protected) || blocked(p) })
+			n.survey = r.surveyNode(n, inFuture, blocked)
 		}
 		out.Pods[machine] = maps.Clone(n.survey.pods)
 		if n.survey.unprotected > 0 {
 			out.Unprotected[machine] = n.survey.unprotected
 		}
-		if n.survey.jobs > 0 {
-			if out.Jobs == nil {
-				out.Jobs = map[string]int32{}
-			}
-			out.Jobs[machine] = n.survey.jobs
-		}
+		out.Jobs = withCount(out.Jobs, machine, n.survey.jobs)
+		out.Transient = withCount(out.Transient, machine, n.survey.transient)
 		if n.survey.weighed {
 			out.EvictionWeights[machine] = n.survey.weight
 		}
@@ -105,10 +103,22 @@ func (r *Rollup) survey(inFuture func(time.Time) bool) Survey {
 	return out
 }
 
+// withCount adds a count unless it is zero. counts may be nil.
+func withCount(counts map[string]int32, machine string, n int32) map[string]int32 {
+	if n == 0 {
+		return counts
+	}
+	if counts == nil {
+		counts = map[string]int32{}
+	}
+	counts[machine] = n
+	return counts
+}
+
 // weightSteps is the number of steps in a weight of 1. Whole steps give the same sum in any order of the pods, which fractions do not.
 const weightSteps = 1e6
 
-func (r *Rollup) surveyNode(n *node, protected func(*pod) bool) *nodeSurvey {
+func (r *Rollup) surveyNode(n *node, inFuture func(time.Time) bool, blocked func(*pod) bool) *nodeSurvey {
 	s := &nodeSurvey{epoch: r.surveyEpoch, pods: map[string]int32{}}
 	var steps int64
 	for _, p := range n.pods {
@@ -126,8 +136,14 @@ func (r *Rollup) surveyNode(n *node, protected func(*pod) bool) *nodeSurvey {
 		weight := p.terms.Weight(r.evictions.cluster)
 		steps, s.weighed = steps+int64(math.Round(weight*weightSteps)), s.weighed || weight != eviction.OrdinaryWeight
 		switch {
-		case counted == nil || p.terms.Protection != "" || n.doNotDrain || protected(p) || r.running.pinned(p):
+		case counted == nil || p.terms.Protection != "" || n.doNotDrain || blocked(p) || r.running.pinned(p):
 			s.pods[""]++
+			if p.terms.EndsByItself() && !n.doNotDrain {
+				s.transient++
+			}
+		case inFuture(p.protected):
+			s.pods[""]++
+			s.transient++
 		case r.evictions.stays(p) || r.running.shrunk(p):
 			s.pods[""]++
 			s.unprotected++

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 
@@ -114,15 +113,15 @@ func (s *running) volumesOf(p *pod) (out []Volume) {
 	return out
 }
 
-// isLocal reports whether a volume names its node. The planner knows no host names.
-func isLocal(v Volume) bool {
+// isLocal reports whether a volume names the node. The planner knows no host names.
+func (n *node) isLocal(v Volume) bool {
 	return slices.ContainsFunc(slices.Concat(v.Requirements, slices.Concat(v.AnyOf...)), func(r Requirement) bool {
-		return r.Key == corev1.LabelHostname || r.Key == metav1.ObjectNameField
+		return eviction.NamesNode(r.Key, r.Values, n.name)
 	})
 }
 
 // pinned reports whether the pod can run on no other node.
-func (s *running) pinned(p *pod) bool { return slices.ContainsFunc(s.volumesOf(p), isLocal) }
+func (s *running) pinned(p *pod) bool { return slices.ContainsFunc(s.volumesOf(p), p.node.isLocal) }
 
 // shrunk reports whether the pod's successor would be larger than the pod.
 func (s *running) shrunk(p *pod) bool {
@@ -143,7 +142,7 @@ func (s *running) rowOf(r *Rollup, o *owner) *row {
 	if base == nil || base.profile.Group != nil {
 		return nil
 	}
-	profile := base.profile.WithVolumes(slices.DeleteFunc(s.volumesOf(p), isLocal))
+	profile := base.profile.WithVolumes(slices.DeleteFunc(s.volumesOf(p), p.node.isLocal))
 	switch {
 	case p.granted == nil:
 	case p.node.cordoned:

@@ -14,6 +14,7 @@ func SurveyToProto(s capacity.Survey) []*pb.MachinePods {
 	for _, m := range out {
 		m.Unprotected = s.Unprotected[m.Machine]
 		m.Jobs = s.Jobs[m.Machine]
+		m.Transient = s.Transient[m.Machine]
 		if weight, weighed := s.EvictionWeights[m.Machine]; weighed {
 			m.EvictionWeight = &weight
 		}
@@ -38,6 +39,12 @@ func SurveyFromProto(in []*pb.MachinePods) (s capacity.Survey, err error) {
 		}
 		if n, most := m.GetJobs(), m.GetUnprotected(); n < 0 || n > most {
 			return capacity.Survey{}, fmt.Errorf("standing[%d].jobs: %d: must be from 0 to the %d unprotected pods", i, n, most)
+		}
+		if n, most := m.GetTransient(), m.GetPods()[""]-m.GetUnprotected(); n < 0 || n > most {
+			return capacity.Survey{}, fmt.Errorf("standing[%d].transient: %d: must be from 0 to the %d protected pods", i, n, most)
+		}
+		if m.GetTransient() > 0 {
+			put(&s.Transient, m.GetMachine(), m.GetTransient())
 		}
 		if m.GetJobs() > 0 {
 			put(&s.Jobs, m.GetMachine(), m.GetJobs())

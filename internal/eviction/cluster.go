@@ -18,6 +18,8 @@ type Cluster struct {
 	Claim      func(namespace, name string) *corev1.PersistentVolumeClaim
 	// Only a drain needs the others.
 	StatefulSet func(namespace, name string) *appsv1.StatefulSet
+	ReplicaSet  func(namespace, name string) *appsv1.ReplicaSet
+	DaemonSets  func() []*appsv1.DaemonSet
 	Volume      func(name string) *corev1.PersistentVolume
 	Budgets     func(namespace string) []*policyv1.PodDisruptionBudget
 }

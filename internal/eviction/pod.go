@@ -95,11 +95,11 @@ func (p *Pod) losesWork(c Cluster) string {
 	return ""
 }
 
-// MustComplete reports whether only a deadline may end the pod before it has finished. KubeVirt's pods never finish: it migrates
-// the virtual machine when its pod is evicted.
-func (p *Pod) MustComplete(c Cluster) bool {
-	return p.finite && p.Workload.Kind != "VirtualMachineInstance" && p.losesWork(c) != ""
-}
+// EndsByItself reports whether the pod runs to completion. KubeVirt's pods never finish: it migrates the virtual machine when its pod is evicted.
+func (p *Pod) EndsByItself() bool { return p.finite && p.Workload.Kind != "VirtualMachineInstance" }
+
+// MustComplete reports whether only a deadline may end the pod before it has finished.
+func (p *Pod) MustComplete(c Cluster) bool { return p.EndsByItself() && p.losesWork(c) != "" }
 
 // Claims returns the names of the PersistentVolumeClaims that a successor would use, too.
 func (p *Pod) Claims() []string { return p.claims }

@@ -7,6 +7,7 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
@@ -45,6 +46,10 @@ func (c Cluster) RolloutOf(w Workload) (r Rollout) {
 		if s := c.StatefulSet(w.Namespace, w.Name); s != nil {
 			r.read(s.Spec.Replicas, s.Spec.MinReadySeconds, &s.Spec.Template)
 		}
+	case w.Kind == kindReplicaSet && c.ReplicaSet != nil:
+		if s := c.ReplicaSet(w.Namespace, w.Name); s != nil {
+			r.read(s.Spec.Replicas, s.Spec.MinReadySeconds, &s.Spec.Template)
+		}
 	}
 	return r
 }
@@ -57,6 +62,21 @@ func (r *Rollout) read(replicas *int32, minReadySeconds int32, template *corev1.
 
 // HasBudget reports whether a PodDisruptionBudget selects the pod. The API server then limits its eviction.
 func (c Cluster) HasBudget(pod *corev1.Pod) bool { return c.budgetOf(pod) != nil }
+
+// BudgetsAllow reports whether the PodDisruptionBudgets of the pods allow to evict all of them now.
+func (c Cluster) BudgetsAllow(pods []*corev1.Pod) bool {
+	used := map[types.NamespacedName]int32{}
+	for _, pod := range pods {
+		if b := c.budgetOf(pod); b != nil && IsReady(pod) {
+			key := types.NamespacedName{Namespace: b.Namespace, Name: b.Name}
+			used[key]++
+			if used[key] > b.Status.DisruptionsAllowed {
+				return false
+			}
+		}
+	}
+	return true
+}
 
 // BudgetNeedsScale reports whether the pod's PodDisruptionBudget is relative to the replicas of its controller. Such a budget allows no
 // eviction at all while the controller of one of its pods has no scale subresource.

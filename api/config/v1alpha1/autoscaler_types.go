@@ -244,8 +244,8 @@ type Replacement struct {
 	MaxNodes *intstr.IntOrString `json:"maxNodes,omitempty"`
 	// ExpireAfter is the age at which a machine is replaced. Default 0: never.
 	ExpireAfter *metav1.Duration `json:"expireAfter,omitempty"`
-	// UnreadyAfter is how long a Node may be NotReady before its machine is replaced. While more than MaxNodes Nodes are NotReady, none is
-	// replaced. Default 10m.
+	// UnreadyAfter is how long a Node may be NotReady before its machine is replaced. While more than MaxNodes Nodes are NotReady, they
+	// are replaced only after 90 minutes, and one at a time. Default 10m.
 	UnreadyAfter *metav1.Duration `json:"unreadyAfter,omitempty"`
 }
 

@@ -185,7 +185,7 @@ type NodeStates struct {
 	// The machines of FeedState.machines that have no Node.
 	Absent   []string `protobuf:"bytes,1,rep,name=absent,proto3" json:"absent,omitempty"`
 	NotReady []string `protobuf:"bytes,2,rep,name=not_ready,json=notReady,proto3" json:"not_ready,omitempty"`
-	// Cordoned, but not for a Reclaim.
+	// Cordoned or closed, but not for a Reclaim.
 	Cordoned []string `protobuf:"bytes,3,rep,name=cordoned,proto3" json:"cordoned,omitempty"`
 	// How many Nodes belong to the autoscaler's provider.
 	Managed int32 `protobuf:"varint,4,opt,name=managed,proto3" json:"managed,omitempty"`
@@ -342,7 +342,9 @@ type MachinePods struct {
 	// may be evicted to replace the machine. Only in `standing`.
 	Unprotected int32 `protobuf:"varint,4,opt,name=unprotected,proto3" json:"unprotected,omitempty"`
 	// How many of the unprotected pods run to completion, and would lose their work. Only in `standing`.
-	Jobs          int32 `protobuf:"varint,5,opt,name=jobs,proto3" json:"jobs,omitempty"`
+	Jobs int32 `protobuf:"varint,5,opt,name=jobs,proto3" json:"jobs,omitempty"`
+	// How many of the protected pods, the others under the empty id, run to completion or are protected only for a time. Only in `standing`.
+	Transient     int32 `protobuf:"varint,6,opt,name=transient,proto3" json:"transient,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -408,6 +410,13 @@ func (x *MachinePods) GetUnprotected() int32 {
 func (x *MachinePods) GetJobs() int32 {
 	if x != nil {
 		return x.Jobs
+	}
+	return 0
+}
+
+func (x *MachinePods) GetTransient() int32 {
+	if x != nil {
+		return x.Transient
 	}
 	return 0
 }
@@ -1689,7 +1698,7 @@ type FeedState struct {
 	Retiring []*RetiringMachine `protobuf:"bytes,12,rep,name=retiring,proto3" json:"retiring,omitempty"`
 	// What keeps machines, as far as the cluster cannot see it. It is only shown to people. Sorted by id; a machine may have several entries.
 	Staying []*StayingMachine `protobuf:"bytes,13,rep,name=staying,proto3" json:"staying,omitempty"`
-	// Machines that have to be replaced, but cannot be drained yet, by id. Their nodes should get no new pods.
+	// Machines that have to be replaced, and wait for pods that end by themselves, by id. Their nodes should get no pods that can run elsewhere.
 	Closed        []string `protobuf:"bytes,14,rep,name=closed,proto3" json:"closed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2732,13 +2741,14 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a7\n" +
 	"\tUsedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9b\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb9\x02\n" +
 	"\vMachinePods\x12\x18\n" +
 	"\amachine\x18\x01 \x01(\tR\amachine\x12A\n" +
 	"\x04pods\x18\x02 \x03(\v2-.fleet.lucy.sh.v1alpha1.MachinePods.PodsEntryR\x04pods\x12,\n" +
 	"\x0feviction_weight\x18\x03 \x01(\x01H\x00R\x0eevictionWeight\x88\x01\x01\x12 \n" +
 	"\vunprotected\x18\x04 \x01(\x05R\vunprotected\x12\x12\n" +
-	"\x04jobs\x18\x05 \x01(\x05R\x04jobs\x1a7\n" +
+	"\x04jobs\x18\x05 \x01(\x05R\x04jobs\x12\x1c\n" +
+	"\ttransient\x18\x06 \x01(\x05R\ttransient\x1a7\n" +
 	"\tPodsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01B\x12\n" +
