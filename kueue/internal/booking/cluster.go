@@ -3,6 +3,7 @@ package booking
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -120,7 +121,7 @@ func ElasticJobs(ctx context.Context, reader client.Reader, c *Cluster) *podsets
 	})
 }
 
-// Room returns the free room on the selected nodes.
+// Room returns the free room on the selected nodes. Closed nodes count: the manager opens them only for pods that exist.
 func (c *Cluster) Room(which func(*corev1.Node) bool) *room.Room {
 	onNode := map[string][]*corev1.Pod{}
 	for _, pod := range c.Pods {
@@ -131,7 +132,9 @@ func (c *Cluster) Room(which func(*corev1.Node) bool) *room.Room {
 	var nodes []fit.Node
 	for _, n := range c.Nodes() {
 		if which(n) {
-			nodes = append(nodes, c.Node(n, onNode[n.Name]))
+			node := c.Node(n, onNode[n.Name])
+			node.Taints = slices.DeleteFunc(slices.Clone(node.Taints), func(t corev1.Taint) bool { return t.Key == fleetv1alpha1.TaintClosed })
+			nodes = append(nodes, node)
 		}
 	}
 	return room.New(nodes)

@@ -5,7 +5,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/builders"
+	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
 func TestIsReady(t *testing.T) {
@@ -20,5 +22,13 @@ func TestIsReady(t *testing.T) {
 		if got := IsReady(c.node); got != c.want {
 			t.Errorf("%s: got %v", name, got)
 		}
+	}
+}
+
+func TestAClosedNodeIsRoom(t *testing.T) {
+	node := builders.Node("n").Ready().Taint(fleetv1alpha1.TaintClosed, "", corev1.TaintEffectNoSchedule).Obj()
+	c := &Cluster{Nodes: func() []*corev1.Node { return []*corev1.Node{node} }}
+	if pods, why := room.Nodes(c.Room(IsReady))[0].Fits(new(c.Pod(builders.Pod("ns", "p").Obj()))); pods == 0 {
+		t.Errorf("closed nodes %s", why)
 	}
 }
