@@ -1,15 +1,19 @@
 #!/usr/bin/env bash
-# Shows that TestDroverDoesNoHarm finds a violation of each rule of docs/safety.md when the rule's enforcement is removed. It changes no file:
-# the compiler gets an overlay.
+# Shows that TestDroverDoesNoHarm finds a violation of each rule of docs/safety.md when the rule's enforcement is removed. For guards that random
+# clusters seldom need, a scenario fails instead. It changes no file: the compiler gets an overlay.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 engine=autoscaler/internal/engine
 
-# without FINDING [FILE FUNCTION RESULT]... makes each method return the result at once, and expects that kind of finding.
+# without FINDING [FILE FUNCTION RESULT]... makes each method return the result at once, and expects that kind of finding. A number in its
+# place is that of a file in test/scenarios.
 without() {
-	local finding=$1 overlay='' copy
+	local finding=$1 overlay='' copy test='^TestDroverDoesNoHarm$' package=./autoscaler/simulate failure="Test.*: $1.*"
+	if [[ $finding =~ ^[0-9]+$ ]]; then
+		test=^TestScenarios/^$finding- package=./test/scenarios failure="FAIL: TestScenarios/$finding-.*"
+	fi
 	shift
 	while [ $# -gt 0 ]; do
 		copy=$work/${1//\//_}
@@ -19,8 +23,8 @@ without() {
 		shift 3
 	done
 	echo "{\"Replace\": {$overlay}}" > "$work/overlay.json"
-	go test -vet=off -overlay "$work/overlay.json" -run '^TestDroverDoesNoHarm$' ./autoscaler/simulate > "$work/log" || true
-	if ! grep -m 1 -o "Test.*: $finding.*" "$work/log"; then
+	go test -vet=off -overlay "$work/overlay.json" -run "$test" "$package" > "$work/log" || true
+	if ! grep -m 1 -o "$failure" "$work/log"; then
 		echo "no finding $finding without its enforcement"
 		status=1
 	fi
@@ -33,5 +37,11 @@ without 2-budget $engine/brakes_default.go hasDefaultBudget false
 without 3-placeless internal/drain/spread.go forbids '""'
 without 4-evicted internal/drain/width.go refuses '""'
 without 5-launches $engine/failing.go among nil
-without 6-landed internal/drain/closer.go run ''
+without 6-closed $engine/brakes_default.go replacementsAtOnce unlimited
+without 404 internal/drain/closer.go run ''                 # the closing of a node
+without 469 internal/drain/closer_needs.go closedFor nil    # the reopening of a node
+without 476 $engine/handover.go relist now                  # the wait for the provider's list
+without 437 $engine/failing.go fail ''                      # the counting of failed launches
+without 479 $engine/failing.go fail ''
+without 480 internal/drain/successors.go last true          # the successor before the last Ready pod
 exit $status

@@ -62,13 +62,14 @@ func newCloud(scenario *Scenario, agenda *agenda, ledger *ledger, clusters map[s
 	return cl, nil
 }
 
-// sell changes the price or the stock of an offering.
+// sell changes the price, the stock or the template of an offering.
 func (cl *cloud) sell(e *Event) {
 	cl.offerings = slices.Clone(cl.offerings) // the engine keeps the last ones
 	o := &cl.offerings[slices.IndexFunc(cl.offerings, func(o provider.Offering) bool { return o.Name == e.Offering })]
 	if e.Cost != nil {
 		o.Cost = *e.Cost
 	}
+	o.Template = cmp.Or(e.Template, o.Template)
 	o.Domains = slices.Clone(o.Domains)
 	for i := range o.Domains {
 		if stock, changed := e.Stock[o.Domains[i].Name]; changed {

@@ -160,7 +160,10 @@ func (d *daemons) roll() {
 	for _, s := range d.sets {
 		s.updating = slices.DeleteFunc(s.updating, func(n *node) bool {
 			if p := s.pods[n]; p != nil && p.phase == gone {
-				d.enqueue(s, n)
+				delete(s.pods, n)
+				if run, _ := daemon.NodeShouldRunDaemonPod(d.c.scheduler.logger, n.Node, s.DaemonSet); run {
+					d.enqueue(s, n)
+				}
 			}
 			return s.pods[n] == nil || s.pods[n].phase == ready
 		})

@@ -158,6 +158,7 @@ func (d *drains) Evictions() eviction.Cluster {
 			object, _ := get[*appsv1.StatefulSet](d.c.objects, namespace, name)
 			return object
 		},
+		DaemonSets: func() []*appsv1.DaemonSet { return list[*appsv1.DaemonSet](d.c.objects) },
 		Volume: func(name string) *corev1.PersistentVolume {
 			object, _ := get[*corev1.PersistentVolume](d.c.objects, "", name)
 			return object

@@ -242,5 +242,6 @@ func (r *referee) takes(n *node, pod *corev1.Pod) bool {
 	must(err)
 	state := framework.NewCycleState()
 	only, status, _ := r.judge.framework.RunPreFilterPlugins(r.ctx, state, pod)
-	return status.IsSuccess() && only.AllNodes() && r.judge.framework.RunFilterPlugins(r.ctx, state, pod, info).IsSuccess()
+	return status.IsSuccess() && (only.AllNodes() || only.NodeNames.Has(n.Name)) &&
+		r.judge.framework.RunFilterPlugins(r.ctx, state, pod, info).IsSuccess()
 }

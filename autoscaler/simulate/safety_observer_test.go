@@ -11,7 +11,6 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler"
-	"github.com/drover-sh/drover/capacity"
 )
 
 // noticeWithin is how long Drover may take to react while all its parts work.
@@ -37,13 +36,14 @@ type observer struct {
 	moving map[*workload]move
 	// firstBoundAt is when each workload got its first node.
 	firstBoundAt map[*workload]time.Time
+	closures     closureLog
 }
 
 type nodeLog struct {
 	draining bool
 	// widths has those of the workloads before their first pod was evicted from the node.
 	widths map[*workload]width
-	// It last had pods at usedAt, was last Ready at readyAt, and was last free of protected pods or younger than its expiry at freeAt.
+	// It last had pods at usedAt, was last Ready at readyAt, and last had no reason to be closed at freeAt.
 	usedAt, readyAt, freeAt, evictedAt time.Time
 }
 
@@ -82,6 +82,7 @@ func (o *observer) step(s *simulation) {
 		}
 	}
 	o.checkNodes()
+	o.checkClosures()
 	o.checkZones()
 	o.checkSuccessors()
 }
@@ -115,7 +116,7 @@ func (o *observer) checkNodes() {
 		if !n.dead() {
 			log.readyAt = now
 		}
-		if !o.expired(n) || !slices.ContainsFunc(n.pods, func(p *pod) bool { return runs(p) && p.Annotations[capacity.AnnotationDoNotDisrupt] != "" }) {
+		if !o.expired(n) || !heldOnlyByJobs(n) {
 			log.freeAt = now
 		}
 		if isDraining(n) && o.byChoice(n) && slices.ContainsFunc(n.pods, runs) {

@@ -139,11 +139,7 @@ func (o *observer) bound(p *pod) {
 	if o.since(o.impairedAt) < noticeWithin {
 		return
 	}
-	// A closed node opens for pods that get no other.
-	if log := o.seen[p.node]; log != nil && o.since(log.freeAt) > noticeWithin && o.troubledAt.Before(o.c.now().Add(-11*time.Minute)) &&
-		o.since(o.stuckAt) > 11*time.Minute {
-		o.find("6-landed", "pod %s is bound to %s, which has had to go for %s", p.Name, p.node.Name, o.since(log.freeAt))
-	}
+	o.checkLanding(p)
 	if after != (width{}) && o.since(o.firstBoundAt[w]) > noticeWithin {
 		o.checkTaints(p, after)
 	}

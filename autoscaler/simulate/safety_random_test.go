@@ -23,18 +23,25 @@ func randomFaultyCluster(seed uint64) string {
 	}
 	g.line("offerings:")
 	for _, cores := range []int{4, 8, 16} {
-		g.line("- {name: m%d, cost: %.3f, allocatable: {cpu: '%[1]d', memory: %[3]dGi}, domains: %s}", cores,
+		g.line("- {name: m%d, template: old, cost: %.3f, allocatable: {cpu: '%[1]d', memory: %[3]dGi}, domains: %s}", cores,
 			float64(cores)*(0.045+g.Float64()/100), 4*cores, join("[%s]", domains...))
 	}
 	g.line("nodes: [{offering: '', launch: %ds, register: %ds%s}]", 10+g.IntN(30), 20+g.IntN(60),
 		g.maybe(30, ", usable: 15s, startupTaints: [{key: starting, effect: NoSchedule}]"))
 	g.line("clusters:\n- {id: c, scheduler: %s, pods: {start: %s, stop: %s}, objects: [%s]}", []string{schedulerStock, schedulerDrover}[seed%2],
 		pick(g.Rand, "5s", "30s", "2m", "4m"), pick(g.Rand, "2s", "30s", "90s"),
-		"{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: disk}, provisioner: disk, volumeBindingMode: WaitForFirstConsumer}")
+		fmt.Sprintf("{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: disk}, provisioner: disk, volumeBindingMode: WaitForFirstConsumer%s}",
+			g.maybe(30, ", parameters: {topologyKey: %s}", hostKey)))
 	g.line("events:")
 	var changes []int
 	for i := range 3 + g.IntN(4) {
-		changes = append(changes, randomWorkload(g, fmt.Sprint("w", i))...)
+		changes = append(changes, randomWorkload(g, i)...)
+	}
+	if g.chance(40) {
+		changes = append(changes, 15+g.IntN(45))
+		for _, cores := range []int{4, 8, 16} {
+			g.line("- {at: %dm, offering: m%d, template: new}", changes[len(changes)-1], cores)
+		}
 	}
 	if g.chance(50) {
 		g.line("- {at: %dm, offering: m%d, cost: 0.12}", 20+g.IntN(60), pick(g.Rand, 4, 8))
@@ -55,13 +62,21 @@ func containersOf(millicores int) string {
 }
 
 // randomWorkload writes the events of a workload, and returns their minutes.
-func randomWorkload(g *generator, name string) (minutes []int) {
+func randomWorkload(g *generator, index int) (minutes []int) {
+	name := fmt.Sprint("w", index)
 	selector := fmt.Sprintf("{matchLabels: {app: %s}}", name)
 	kind := pick(g.Rand, kindDeployment, kindDeployment, kindDeployment, kindStatefulSet, kindJob)
 	most, rules := 14, chartRules(g, selector)
+	if index > 0 && g.chance(12) {
+		most = 3
+		rules = fmt.Sprintf("affinity: {podAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: %s, labelSelector: {matchLabels: {app: w%d}}}]}}",
+			pick(g.Rand, hostKey, hostKey, corev1.LabelTopologyZone), g.IntN(index))
+	}
 	var more string
+	protectedPercent := 10
 	switch kind {
 	case kindJob:
+		protectedPercent = 50
 		rules, more = "", fmt.Sprintf("duration: %dm", 10+g.IntN(80))
 	case kindStatefulSet:
 		most = 5
@@ -71,7 +86,7 @@ func randomWorkload(g *generator, name string) (minutes []int) {
 	}
 	minutes = []int{g.IntN(15)}
 	g.line("- {at: %dm, cluster: c, create: {name: %s, kind: %s, replicas: %d, %stemplate: {metadata: {labels: {app: %[2]s}%[6]s}, spec: {%s}}}}",
-		minutes[0], name, kind, 1+g.IntN(most), join("%s, ", more), g.maybe(10, ", annotations: {karpenter.sh/do-not-disrupt: 'true'}"),
+		minutes[0], name, kind, 1+g.IntN(most), join("%s, ", more), g.maybe(protectedPercent, ", annotations: {karpenter.sh/do-not-disrupt: 'true'}"),
 		join("%s", containersOf(pick(g.Rand, 250, 500, 1000, 2000, 3000)), rules))
 	if kind == kindJob {
 		return minutes

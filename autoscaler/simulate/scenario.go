@@ -106,12 +106,14 @@ type Event struct {
 	// Restart names the component that is restarted: autoscaler.
 	Restart string `json:"restart,omitempty"`
 
-	// Offering changes its price or stock.
+	// Offering changes its price, stock or template.
 	Offering string           `json:"offering,omitempty"`
 	Cost     *float64         `json:"cost,omitempty"`
 	Stock    map[string]int32 `json:"stock,omitempty"`
 	// HiddenStock is for an offering with an unknown stock, as in its domains.
 	HiddenStock map[string]int32 `json:"hiddenStock,omitempty"`
+	// Template is the new one of the offering. Machines that were launched with another one are replaced.
+	Template string `json:"template,omitempty"`
 }
 
 // Workload is a Deployment, a StatefulSet or a Job.

@@ -111,7 +111,7 @@ func fileOf(tree map[string]any) string {
 	flow := func(value any) string {
 		data, err := json.Marshal(value)
 		must(err)
-		return plainString.ReplaceAllString(strings.NewReplacer(`":`, `": `, `,`, `, `).Replace(string(data)), "$1")
+		return plainString.ReplaceAllString(strings.NewReplacer(`":`, `": `, `,`, `, `, `"true"`, `'true'`).Replace(string(data)), "$1")
 	}
 	var file strings.Builder
 	order := []string{"seed", "until", "policy", "offerings", "nodes", "clusters", "events"}

@@ -318,9 +318,10 @@ func (v *validator) offeringChange(path *field.Path, e *Event) {
 	}
 	if e.Cost != nil {
 		v.require(*e.Cost >= 0, path.Child("cost"), *e.Cost, "must not be negative")
-	} else if len(e.Stock)+len(e.HiddenStock) == 0 {
-		v.add(field.Required(path, "cost or stock: what changes"))
+	} else if len(e.Stock)+len(e.HiddenStock) == 0 && e.Template == "" {
+		v.add(field.Required(path, "cost or stock, or template: what changes"))
 	}
+	v.require(o.Template != "" || e.Template == "", path.Child("template"), e.Template, "requires an offering with a template")
 	v.stocks(path.Child("stock"), o, e.Stock)
 	v.stocks(path.Child("hiddenStock"), o, e.HiddenStock)
 	v.require(o.StockUnknown || len(e.HiddenStock) == 0, path.Child("hiddenStock"), e.HiddenStock, "requires an offering with stockUnknown")

@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -57,7 +58,7 @@ func removeVolumeClaims(o *objects, p *pod) {
 	}
 }
 
-// provisionVolumes creates the missing volumes of a pod in the zone of its node.
+// provisionVolumes creates the missing volumes of a pod in the zone of its node, or in the domain of the parameter topologyKey of their class.
 func provisionVolumes(o *objects, rollup *capacity.Rollup, p *pod) {
 	for _, claim := range volumeClaimsOf(o, p) {
 		if claim.Spec.VolumeName != "" {
@@ -68,13 +69,15 @@ func provisionVolumes(o *objects, rollup *capacity.Rollup, p *pod) {
 		volume.Spec.StorageClassName = ptr.Deref(claim.Spec.StorageClassName, "")
 		volume.Spec.ClaimRef = &corev1.ObjectReference{Namespace: claim.Namespace, Name: claim.Name, UID: claim.UID}
 		volume.Spec.Capacity, volume.Spec.AccessModes = claim.Spec.Resources.Requests, claim.Spec.AccessModes
+		key := corev1.LabelTopologyZone
 		if class, ok := get[*storagev1.StorageClass](o, "", volume.Spec.StorageClassName); ok {
 			volume.Spec.CSI = &corev1.CSIPersistentVolumeSource{Driver: class.Provisioner, VolumeHandle: volume.Name}
+			key = cmp.Or(class.Parameters["topologyKey"], key)
 		}
-		if zone := p.node.Labels[corev1.LabelTopologyZone]; zone != "" {
+		if domain := p.node.Labels[key]; domain != "" {
 			volume.Spec.NodeAffinity = &corev1.VolumeNodeAffinity{Required: &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{{
-				MatchExpressions: []corev1.NodeSelectorRequirement{{Key: corev1.LabelTopologyZone, Operator: corev1.NodeSelectorOpIn,
-					Values: []string{zone}}}}}}}
+				MatchExpressions: []corev1.NodeSelectorRequirement{{Key: key, Operator: corev1.NodeSelectorOpIn,
+					Values: []string{domain}}}}}}}
 		}
 		volume.Status.Phase = corev1.VolumeBound
 		claim.Spec.VolumeName, claim.Status.Phase = volume.Name, corev1.ClaimBound

@@ -29,6 +29,7 @@ type consolidation struct{ *placer }
 // run marks the machines that retire. If Cluster.Consolidate is not set, it only reports in Plan.Wasteful whether moving pods would save enough.
 func (c consolidation) run(plan *Plan) {
 	c.keepReturned()
+	defer c.withholdAvoidedSpot()()
 	price, worth, review := 0.0, 0.0, cmp.Or(c.in.Review, &Review{})
 	for _, h := range c.hosts {
 		h.leaving = h.leaving && h.pods == 0 // it is needed again if the demand has grown
@@ -54,6 +55,22 @@ func (c consolidation) run(plan *Plan) {
 	plan.Reviewed, c.effort = true, effort
 	c.setTolls()
 	c.consolidate(plan)
+}
+
+// withholdAvoidedSpot takes away the stock of avoided spot pools, and returns the reverse. Pods that moved there would soon be evicted again.
+func (c consolidation) withholdAvoidedSpot() (restore func()) {
+	withheld := map[int]int32{}
+	for _, pl := range c.all {
+		if pl.avoided && pl.offering.Spot {
+			withheld[pl.index] = c.stock[pl.index]
+			c.stock[pl.index] = 0
+		}
+	}
+	return func() {
+		for i, n := range withheld {
+			c.stock[i] += n
+		}
+	}
 }
 
 // consolidate moves the pods whose eviction pays.

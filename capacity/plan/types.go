@@ -83,6 +83,7 @@ type Cluster struct {
 	// Closed lists the domains in which no machines may be launched now, by offering.
 	Closed map[string][]string
 	// Avoided lists the domains in which machines were interrupted lately, by offering. Others are launched if they cost less than twice as much.
+	// A consolidation launches no spot machines there.
 	Avoided map[string][]string
 	// Failing counts the recent failures that apply to each pool, by offering and domain. Such a pool is only for pods that have no other, and
 	// the one with the fewest failures comes first.

@@ -119,19 +119,21 @@ func TestAnEmptyNodeLeavesLoadBalancersAndWaitsForItsVolumes(t *testing.T) {
 	wantObject(t, c, managed(0), "back in service", func(n *corev1.Node) bool { return !excluded(n) && !n.Spec.Unschedulable })
 }
 
-func TestAClosedNodeIsCordonedAndReopened(t *testing.T) {
-	c, users := api(t), managed(1)
-	users.Spec.Unschedulable = true
-	create(t, c, managed(0), users, replica("stays", "node-00").Obj())
+// Operators such as CloudNativePG take a cordon for the start of a drain, and change their primary.
+func TestClosingANodeNeitherSetsNorLiftsACordon(t *testing.T) {
+	c, before, after := api(t), managed(1), managed(2)
+	before.Spec.Unschedulable = true
+	create(t, c, managed(0), before, after, replica("stays", "node-00").Obj())
 	autoscaler, conn := newFakeAutoscaler(t)
 	mgr := startManager(t, conn, testConfig())
-	autoscaler.sendState(&fleetpb.FeedState{Closed: candidates(2)})
-	wantObject(t, c, managed(0), "closed", func(n *corev1.Node) bool { return n.Spec.Unschedulable && drain.Closed(n) })
+	autoscaler.sendState(&fleetpb.FeedState{Closed: candidates(3)})
+	for i := range 3 {
+		wantObject(t, c, managed(i), "closed", func(n *corev1.Node) bool { return drain.Closed(n) && n.Spec.Unschedulable == (i == 1) })
+	}
+	mergePatch(t, c, after, `{"spec":{"unschedulable":true}}`)
 	autoscaler.sendState(&fleetpb.FeedState{})
-	wantObject(t, c, managed(0), "reopened", func(n *corev1.Node) bool { return !n.Spec.Unschedulable && !drain.Closed(n) })
-
-	if n := node(t, c, users.Name); !n.Spec.Unschedulable || drain.Closed(n) {
-		t.Errorf("a user's cordon was changed: unschedulable is %t, and the annotations are %v", n.Spec.Unschedulable, n.Annotations)
+	for i := range 3 {
+		wantObject(t, c, managed(i), "reopened", func(n *corev1.Node) bool { return !drain.Closed(n) && n.Spec.Unschedulable == (i > 0) })
 	}
 	if n := mgr.writes.of("/eviction"); n > 0 {
 		t.Errorf("%d evictions, want none", n)

@@ -12,8 +12,8 @@ import (
 )
 
 // View reads the cluster. Lists may be in any order, and a step changes neither them nor their objects. Each step calls Tainted, Closed,
-// Released and Evictions, which must be cheap. The other methods are called only if there is an instruction or a tainted node, and the
-// last three only in a pass and before evictions.
+// Released and Evictions, which must be cheap. The other methods are called only if there is an instruction, or a node that is tainted or
+// to be closed. The last three are called only in a pass, before evictions, and once in RetryPeriod for closed nodes.
 type View interface {
 	// Tainted returns the nodes whose ReclaimOf is not empty.
 	Tainted() []*corev1.Node
@@ -113,7 +113,10 @@ type Action struct {
 	Instruction *Instruction
 	// Witnesses are Ready pods that keep the workloads of Pods available.
 	Witnesses []*corev1.Pod
+	// Last: these evictions leave no running pod on the node. MarkExcluded is applied first, but they do not depend on its success.
+	Last bool
 	// Refusal is why the node of an Uncordon cannot be drained. Without one, the autoscaler has withdrawn the node.
+	// For a Reopen, it is why the node cannot stay closed.
 	Refusal string
 	// Err is set by the caller. It is, or wraps, the error of the API server.
 	Err error

@@ -53,7 +53,7 @@ type Drainer struct {
 // New returns a Drainer. config must have its defaults. For hold, see DefaultHold.
 func New(config configv1alpha1.ReclaimConfig, hold time.Duration) *Drainer {
 	return &Drainer{Describe: ResidentOf, config: config, hold: hold, drains: map[string]*drain{}, refusedUntil: map[string]time.Time{},
-		leaving: newLeaving(), restorer: newRestorer(), closer: closer{busy: map[string]bool{}}, history: map[eviction.Workload]history{}}
+		leaving: newLeaving(), restorer: newRestorer(), closer: newCloser(), history: map[eviction.Workload]history{}}
 }
 
 // step is one call of Step.
@@ -77,7 +77,7 @@ func (d *Drainer) Step(now time.Time, feed Feed, view View, done []*Action) Outp
 		s.passIn(0)
 	}
 	if !slices.Equal(feed.Closed, d.feed.Closed) {
-		d.closer.searchAt = now
+		d.closer.checkAt = now
 	}
 	d.feed = feed
 	for _, a := range done {

@@ -96,7 +96,7 @@ type Host struct {
 	fit.Node
 	Machine   string // value of the machine label; empty for a static node
 	Residents []Resident
-	// Closed hosts take no pods: they are cordoned, not ready, or being drained.
+	// Closed hosts take no pods: they are cordoned, have the taint of a closed node, are not ready, or are being drained.
 	Closed bool
 	// Below is set if pods of another cluster get the machine. Then the node is drained even if its pods fit on no other node, unless one
 	// of them has this priority or a higher one.
@@ -110,6 +110,8 @@ type Host struct {
 	instruction *Instruction
 	// target has the pods that the autoscaler plans for the host, by need. See Instruction.Targets.
 	target map[string]int32
+	// stopping are its terminating pods. Node counts only their resources and volumes.
+	stopping []fit.Pod
 	// dead: the node is not Ready. tainted: it is being drained, or its machine terminated.
 	dead, tainted bool
 	// stays returns why a pod keeps the host; empty if none does. It is set only while the host is a candidate for a cordon.
@@ -162,6 +164,7 @@ func hostOf(node *corev1.Node, pods []*corev1.Pod, in fit.Cluster, now time.Time
 		if pod.DeletionTimestamp == nil {
 			h.Residents = append(h.Residents, resident)
 		} else {
+			h.stopping = append(h.stopping, resident.Pod)
 			// Without its anti-affinity and labels, as its replacement can take its place.
 			resident.Pod = fit.Pod{Profile: capacity.Profile{Resources: resident.Resources}, Volumes: resident.Volumes}
 		}
@@ -195,7 +198,7 @@ func ResidentOf(pod *corev1.Pod, in fit.Cluster, now time.Time) Resident {
 
 // OfReclaim reports whether a taint is removed when a reclaim ends. Host.Closed replaces these taints.
 func OfReclaim(t corev1.Taint) bool {
-	return t.Key == fleetv1alpha1.TaintReclaiming || t.Key == corev1.TaintNodeUnschedulable
+	return t.Key == fleetv1alpha1.TaintReclaiming || t.Key == corev1.TaintNodeUnschedulable || isClosedTaint(t)
 }
 
 // taintLag is how long kube-controller-manager may take to bring a node's taints in line with its condition Ready.
@@ -211,7 +214,7 @@ func lagsBehindReady(t corev1.Taint, node *corev1.Node, now time.Time) bool {
 
 // closed reports whether no pods can be scheduled to the node.
 func closed(node *corev1.Node) bool {
-	return node.Spec.Unschedulable || node.DeletionTimestamp != nil || !capacity.IsReady(node) || ReclaimOf(node) != ""
+	return node.Spec.Unschedulable || node.DeletionTimestamp != nil || !capacity.IsReady(node) || ReclaimOf(node) != "" || Closed(node)
 }
 
 // ReclaimOf returns the id of the reclaim that the node is drained for; empty if there is none.

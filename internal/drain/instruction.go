@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/removal"
 )
@@ -15,14 +17,24 @@ type Feed struct {
 	Instructions []*Instruction
 	// Upcoming has the machines whose nodes may not have registered yet.
 	Upcoming map[string]bool
-	// UpcomingDomains has the labels for zone and rack of those that have not failed.
-	UpcomingDomains []map[string]string
+	// Starting describes those that have not failed.
+	Starting []Starting
 	// Terminating has the machines that are being terminated. Their nodes stay cordoned.
 	Terminating map[string]bool
 	// Closed has the sorted machines whose nodes get no new pods, although they are not drained yet.
 	Closed []string
 	// Unknown: the autoscaler has sent nothing since the manager's start. Tainted nodes stay as they are, as their machines may be terminating.
 	Unknown bool
+}
+
+// Starting is a machine on its way.
+type Starting struct {
+	ID          string
+	Labels      map[string]string
+	Taints      []corev1.Taint
+	Allocatable capacity.Resources
+	// Launched: the provider has confirmed that it exists.
+	Launched bool
 }
 
 const (

@@ -36,30 +36,34 @@ func MarkExcluded(node *corev1.Node) {
 	metav1.SetMetaDataLabel(&node.ObjectMeta, corev1.LabelNodeExcludeBalancers, excludedByDrover)
 }
 
-// closedValue is the value of annotationCordoned in place of the id of an instruction.
-const closedValue = "closed"
-
-// MarkClosed cordons a node that is not drained yet. With a taint, its DaemonSets would get no new pods either.
+// MarkClosed taints a node that is not drained yet. It sets no cordon: operators take that for the start of a drain, and a user could not
+// add their own.
 func MarkClosed(node *corev1.Node) {
-	node.Spec.Unschedulable = true
-	metav1.SetMetaDataAnnotation(&node.ObjectMeta, annotationCordoned, closedValue)
+	node.Spec.Taints = append(node.Spec.Taints, closedTaint)
 }
+
+var closedTaint = corev1.Taint{Key: fleetv1alpha1.TaintClosed, Effect: corev1.TaintEffectNoSchedule}
+
+func isClosedTaint(t corev1.Taint) bool { return t.Key == closedTaint.Key }
+
+// closedByCordon reports whether release cc418e07 has closed the node.
+func closedByCordon(node *corev1.Node) bool { return node.Annotations[annotationCordoned] == "closed" }
 
 // MarkUncordoned undoes MarkCordoned, MarkExcluded and MarkClosed.
 func MarkUncordoned(node *corev1.Node) {
 	if node.Labels[corev1.LabelNodeExcludeBalancers] == excludedByDrover {
 		delete(node.Labels, corev1.LabelNodeExcludeBalancers)
 	}
-	node.Spec.Taints = slices.DeleteFunc(node.Spec.Taints, func(t corev1.Taint) bool { return t.Key == fleetv1alpha1.TaintReclaiming })
+	node.Spec.Taints = slices.DeleteFunc(node.Spec.Taints, func(t corev1.Taint) bool { return t.Key == fleetv1alpha1.TaintReclaiming || isClosedTaint(t) })
 	if _, ours := node.Annotations[annotationCordoned]; ours {
 		node.Spec.Unschedulable = false
 		delete(node.Annotations, annotationCordoned)
 	}
 }
 
-// Closed reports whether the node has the marks of MarkClosed, and is not being drained.
+// Closed reports whether Drover has closed the node, and it is not being drained.
 func Closed(node *corev1.Node) bool {
-	return node.Annotations[annotationCordoned] == closedValue && ReclaimOf(node) == ""
+	return (slices.ContainsFunc(node.Spec.Taints, isClosedTaint) || closedByCordon(node)) && ReclaimOf(node) == ""
 }
 
 func machineOf(node *corev1.Node) string { return node.Labels[fleetv1alpha1.LabelMachine] }

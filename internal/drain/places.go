@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/fit"
 )
 
 // places decides which pods may be evicted now, during one step. A pod needs a place whatever nodes the scheduler chooses for the other
@@ -124,7 +125,7 @@ func (p *places) moverOf(from *simulatedHost, pod Resident, w wait) *mover {
 	for _, h := range p.sim.order {
 		refusal := h.refuses(from, next)
 		if refusal == "" {
-			refusal = cmp.Or(h.lacksPartner(next), rules.forbids(h))
+			refusal = cmp.Or(h.lacksPartner(next), h.stillRepels(next), rules.forbids(h))
 		}
 		if refusal == "" && rules.width.risks(h) && from.savesCost() { // a replacement cannot wait for all other nodes to be full
 			return &mover{Resident: next, why: "the scheduler may choose " + h.Name + ", which narrows its spread"}
@@ -142,6 +143,18 @@ func (p *places) moverOf(from *simulatedHost, pod Resident, w wait) *mover {
 	return m
 }
 
+// stillRepels returns a reason if a terminating pod keeps a pod off the host, by anti-affinity or a host port. That can last its grace period.
+func (h *Host) stillRepels(pod Resident) string {
+	if len(h.stopping) == 0 || pod.Pending {
+		return ""
+	}
+	node := fit.Cluster{}.New(h.Name, h.Labels, nil, nil)
+	node.TakeEach(h.stopping)
+	pod.Resources = nil
+	_, why := node.Fits(&pod.Pod)
+	return why
+}
+
 // newDomain returns a domain of a hard spread that is about to get its first node, if volumes tie the pod to its zone; else it is empty.
 // If that node registers before the successor exists, the skew can keep the successor pending for good.
 func (p *places) newDomain(pod Resident) string {
@@ -149,8 +162,8 @@ func (p *places) newDomain(pod Resident) string {
 		if !pod.Zonal || s.WhenUnsatisfiable != corev1.DoNotSchedule || s.TopologyKey == corev1.LabelHostname {
 			continue
 		}
-		for _, labels := range p.pass.s.feed.UpcomingDomains {
-			domain := labels[s.TopologyKey]
+		for _, m := range p.pass.s.feed.Starting {
+			domain := m.Labels[s.TopologyKey]
 			if domain != "" && !slices.ContainsFunc(p.sim.order, func(h *simulatedHost) bool { return h.domain(s.TopologyKey) == domain }) {
 				return domain
 			}

@@ -107,9 +107,15 @@ func (dr *drain) reversible() bool { return dr.listed && dr.phase != drained && 
 // maxExclusions bounds the attempts of Exclude: a policy that forbids the label must not keep the node.
 const maxExclusions = 3
 
-// needsExclusion reports whether the node is due to leave the load balancers. While a pod runs there, they may have to reach it through the node.
-func (dr *drain) needsExclusion() bool {
-	return dr.exclusions < maxExclusions && len(dr.running()) == 0 && !metav1.HasLabel(dr.node.ObjectMeta, corev1.LabelNodeExcludeBalancers)
+// inBalancers reports whether the node still has to leave the load balancers. It does so before its last evictions, or else after them.
+// While a pod stays there, they may have to reach it through the node.
+func (dr *drain) inBalancers() bool {
+	return dr.exclusions < maxExclusions && !metav1.HasLabel(dr.node.ObjectMeta, corev1.LabelNodeExcludeBalancers)
+}
+
+// endsWith reports whether no pod will be left running after an attempt to evict these.
+func (s *step) endsWith(dr *drain, pods []*corev1.Pod) bool {
+	return len(pods) == len(dr.running()) && !slices.ContainsFunc(pods, dr.hooked) && s.workloads.cluster.BudgetsAllow(pods)
 }
 
 // hooked reports whether a webhook has denied the pod's eviction.
@@ -134,7 +140,7 @@ func (s *step) advance(dr *drain, writing bool) {
 	s.report(StateDraining, dr.node, dr.instruction, "")
 	switch {
 	case dr.busy:
-	case dr.needsExclusion():
+	case dr.inBalancers() && len(dr.running()) == 0:
 		if s.reached(dr.retryAt) {
 			s.act(dr, Action{Verb: Exclude})
 		}
@@ -284,6 +290,7 @@ func (s *step) act(dr *drain, a Action) {
 		dr.busy, dr.allowed = true, nil
 	}
 	if a.Verb == EvictAll || a.Verb == EvictEach {
+		a.Last = dr.inBalancers() && s.endsWith(dr, a.Pods)
 		s.leaving.begin(a.Pods)
 	}
 	s.out.Actions = append(s.out.Actions, &a)

@@ -11,7 +11,7 @@ import (
 
 // history is what the Drainer remembers of a workload while it evicts its pods.
 type history struct {
-	// replicas is the most pods that it has had. It stands for the replicas of a controller that Drover does not read.
+	// replicas is the most pods that it has had. It stands for the replicas of a controller that Drover does not read, such as an operator.
 	replicas int
 	// evictedAt is the last eviction of one of its pods, and neededAt when a drain last had one.
 	evictedAt, neededAt time.Time

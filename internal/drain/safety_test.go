@@ -148,3 +148,44 @@ func TestANodeIsNotCordonedForAWorkloadThatCannotSpareAPod(t *testing.T) {
 		w.send(reclaim("r", replaced, 1, "a"))
 	}, "1h0m0s Kept a: the workload of pod ns/a0 has too few available pods"}})
 }
+
+func TestANodeLeavesTheLoadBalancersBeforeItsLastEvictions(t *testing.T) {
+	check(t, []rule{
+		{"not while a pod stays", func(w *world) {
+			withDeployment(w, 2)
+			w.notesExclusions = true
+			w.send(reclaim("r", surplus, 1, "a"))
+			w.add(deployed("x0").Node("x"))
+			w.wait(5 * time.Second)
+		}, "0s cordon a a0; 0s Draining a; 0s try a a0 a1; 0s evict a a0; 5s try a a1; 5s exclude a; 5s evict a a1; 5s confirm a; 5s Drained a"},
+		{"not while a budget may refuse one", func(w *world) {
+			withDeployment(w, 2)
+			withBudget(w)
+			w.add(deployed("x0").Node("x"))
+			w.notesExclusions = true
+			w.send(reclaim("r", surplus, 1, "a"))
+		}, "0s cordon a a0; 0s Draining a; 0s try a a0 a1; 0s evict a a0 a1; 0s exclude a"},
+	})
+}
+
+func TestADrainGoesOnAfterItsReplicaSetIsScaledDown(t *testing.T) {
+	w, replicas := newWorld(t), int32(4)
+	w.cluster.ReplicaSet = func(string, string) *appsv1.ReplicaSet {
+		return &appsv1.ReplicaSet{Spec: appsv1.ReplicaSetSpec{Replicas: &replicas}}
+	}
+	w.node("a", 4)
+	w.node("x", 4)
+	for _, name := range []string{"a0", "a1", "x0", "x1"} {
+		w.add(member(name, "ReplicaSet", "web").Node(name[:1]))
+	}
+	w.send(reclaim("r", surplus, 1, "a"))
+	w.wait(time.Minute)
+	if w.pods["a1"] == nil {
+		t.Fatal("a second pod is evicted while the first has no successor")
+	}
+	replicas = 3
+	w.wait(time.Minute)
+	if got := w.reported["a"]; got != "Drained a" {
+		t.Errorf("the last report is %q, want that the node is drained", got)
+	}
+}

@@ -117,6 +117,9 @@ func (w *world) step(results ...*drain.Action) {
 			for _, pod := range a.Pods {
 				line += " " + pod.Name
 			}
+			if a.Last && w.notesExclusions {
+				w.note("exclude " + a.Node.Name)
+			}
 			if a.Verb != drain.Exclude || w.notesExclusions {
 				w.note(line)
 			}
@@ -144,6 +147,9 @@ func (w *world) carryOut(a *drain.Action) *drain.Action {
 		return a
 	}
 	node := w.nodes[a.Node.Name].DeepCopy()
+	if a.Last {
+		drain.MarkExcluded(node)
+	}
 	switch a.Verb {
 	case drain.Cordon:
 		drain.MarkCordoned(node, a.Instruction.ID, w.now)

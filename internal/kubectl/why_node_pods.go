@@ -46,6 +46,7 @@ func newPodRules(s *survey) *podRules {
 		Deployment: func(namespace, name string) *appsv1.Deployment {
 			return find[*appsv1.Deployment](s.objects, namespace, name)
 		},
+		Volume: func(name string) *corev1.PersistentVolume { return find[*corev1.PersistentVolume](s.objects, "", name) },
 		Claim: func(namespace, name string) *corev1.PersistentVolumeClaim {
 			if s.unread[reflect.TypeFor[*corev1.PersistentVolumeClaim]()] != nil { // do not blame a claim that may be shared
 				return &corev1.PersistentVolumeClaim{Spec: corev1.PersistentVolumeClaimSpec{AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteMany}}}
@@ -95,6 +96,20 @@ func (r *podRules) workload(pod *corev1.Pod) (why, remedy string) {
 			fleetv1alpha1.AnnotationEvictionWeight + "=1."
 	}
 	return p.Stays(r.cluster, r.serving[p.Workload] == 1), "Run a second replica of the workload, or delete its last pod yourself when an outage does no harm."
+}
+
+func (r *podRules) localVolume(pod *corev1.Pod) (why, remedy string) {
+	p := eviction.Of(pod)
+	for _, name := range p.Claims() {
+		claim := r.cluster.Claim(pod.Namespace, name)
+		if claim == nil {
+			continue
+		}
+		if v := r.cluster.Volume(claim.Spec.VolumeName); v != nil && eviction.IsLocal(v, pod.Spec.NodeName) {
+			return "has the local volume " + v.Name, "Move the data of the local volume, and then delete its claim and its pod."
+		}
+	}
+	return "", ""
 }
 
 func (r *podRules) budget(pod *corev1.Pod) (why, remedy string) {

@@ -51,7 +51,7 @@ func (a *nodeAnswer) explainStay() {
 		a.explainRetiring(figures, fits)
 	}
 	if drain.Closed(a.node) {
-		a.add("drain", "Drover has cordoned it: it has to be replaced, but cannot be drained yet.")
+		a.add("drain", "Drover has closed it, so that it can be replaced. It opens for a pod that gets no other node.")
 	}
 	kept := a.explainKeepers()
 	if !fits {
@@ -115,7 +115,7 @@ func (a *nodeAnswer) explainKeepers() (kept bool) {
 	}
 	rules := newPodRules(a.cluster)
 	for _, pod := range a.pods {
-		for _, rule := range []podRule{rules.protection, rules.workload, rules.budget, rules.admission} {
+		for _, rule := range []podRule{rules.protection, rules.workload, rules.localVolume, rules.budget, rules.admission} {
 			if why, remedy := rule(pod); why != "" {
 				kept = true
 				a.add("keeps", "Pod %s/%s %s.", pod.Namespace, pod.Name, why)

@@ -53,7 +53,9 @@ func Of(nodes iter.Seq[*corev1.Node], upcoming []Upcoming, ownerOf func(*corev1.
 	return out
 }
 
-func cordoned(node *corev1.Node) bool { return node.Spec.Unschedulable && drain.ReclaimOf(node) == "" }
+func cordoned(node *corev1.Node) bool {
+	return node.Spec.Unschedulable && drain.ReclaimOf(node) == "" || drain.Closed(node)
+}
 
 // Differ reports whether a change of a Node is worth a roll-up.
 func Differ(before, after *corev1.Node) bool {

@@ -32,7 +32,7 @@ const (
 	Leaving Reason = "Leaving"
 	// Group means that a rule of the machine's node group, such as a NodePool, keeps it. The message names both.
 	Group Reason = "Group"
-	// Outdated means that the provider wants the machine replaced, and that this has not begun.
+	// Outdated means that the machine has to be replaced, and that this has not begun.
 	Outdated Reason = "Outdated"
 )
 

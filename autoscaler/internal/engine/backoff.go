@@ -18,12 +18,10 @@ type backoffs struct {
 	of map[pool]*backoff
 	// quotas are the pauses that many pools share, by their requirements as text.
 	quotas map[string]*quotaBackoff
-	// interruptedAt has the last interruption of each spot pool.
-	interruptedAt map[pool]time.Time
 }
 
 func newBackoffs(s *scope) backoffs {
-	return backoffs{s, map[pool]*backoff{}, map[string]*quotaBackoff{}, map[pool]time.Time{}}
+	return backoffs{s, map[pool]*backoff{}, map[string]*quotaBackoff{}}
 }
 
 type backoff struct {
@@ -155,19 +153,6 @@ func (s backoffs) byZone() (pools map[string]int) {
 		}
 	}
 	return pools
-}
-
-// avoidTime is how long a spot pool is avoided after an interruption.
-const avoidTime = 30 * time.Minute
-
-// avoided returns the domains in which spot machines were interrupted lately, by offering.
-func (s backoffs) avoided(now time.Time) map[string][]string {
-	maps.DeleteFunc(s.interruptedAt, func(_ pool, at time.Time) bool { return !s.before(now, at.Add(avoidTime)) })
-	out := map[string][]string{}
-	for _, at := range sortedPools(s.interruptedAt) {
-		out[at.offering] = append(out[at.offering], at.domain)
-	}
-	return out
 }
 
 // describe describes a recent failed launch: preferably one for a quota, then one of the named offering.

@@ -32,8 +32,6 @@ type brakes struct {
 	// held is why the last pass found the brake Disabled or Hold applied; empty if it did not.
 	held   string
 	grants []grant
-	// tooManyUnready: the last pass has repaired no machine for that reason.
-	tooManyUnready bool
 }
 
 // grant is a number of reclaims at a time, for the brake Rate.

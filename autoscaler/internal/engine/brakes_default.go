@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"slices"
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/intstr"
@@ -63,9 +62,18 @@ func (b *brakes) defaultBudget(now time.Time) int32 {
 
 // everAllow reports whether a machine may be replaced as soon as others have been.
 func (b *brakes) everAllow(now time.Time, m *machine) bool {
-	if b.disabled() != "" || m.group != nil && b.groups.size(now, m.group, replacement.Cause) == 0 {
-		return false
+	return b.replacementsAtOnce(now) > 0 && (m.group == nil || b.groups.size(now, m.group, replacement.Cause) > 0)
+}
+
+// replacementsAtOnce returns how many machines the policy allows to replace at a time, whatever is in progress.
+func (b *brakes) replacementsAtOnce(now time.Time) int32 {
+	if b.disabled() != "" {
+		return 0
 	}
-	none := func(budget configv1alpha1.DisruptionBudget) bool { return budgetSize(now, b.scope, budget, 1) == 0 }
-	return !none(configv1alpha1.DisruptionBudget{Nodes: b.policy.MaxReplacements}) && !slices.ContainsFunc(b.policy.DisruptionBudgets, none)
+	limit, _ := b.maxReplacements()
+	most := int32(limit)
+	for _, budget := range b.policy.DisruptionBudgets {
+		most = min(most, budgetSize(now, b.scope, budget, b.machines.count((*machine).up)))
+	}
+	return most
 }

@@ -1,61 +1,139 @@
 package engine
 
 import (
-	"maps"
+	"cmp"
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/capacity/fit"
-	"github.com/drover-sh/drover/capacity/plan"
 )
 
-// closing has the machines that have to be replaced, but whose drain cannot start. The cluster cordons them, so that the pods that
-// hold them are the last ones. Machines that only wait for a budget stay open: a new template would close the whole cluster.
+const (
+	// closingTurn is for how long a machine may be closed. If it is still there, it then stays open for closingPause.
+	closingTurn  = 12 * time.Hour
+	closingPause = 24 * time.Hour
+)
+
+// closing chooses the machines that get no new pods: they have to be replaced, and all pods that hold them end by themselves. Without that, one
+// Job would follow the other. The manager opens such a node for a pod that gets no other.
 type closing struct {
 	*scope
 	demand   *demand
 	machines *machines
-	// anyDue: some machine has to be replaced. held are those to close. Each pass sets both.
-	anyDue bool
-	held   []*machine
-	// openUntil has the held machines that pods need, by ID.
-	openUntil map[string]time.Time
-	closed    []string
+	brakes   *brakes
 }
 
-// update follows a plan. A machine stays open while a pending pod could use it and gets no new node.
-func (s *closing) update(now time.Time, verdicts []plan.Verdict) {
-	maps.DeleteFunc(s.openUntil, func(_ string, until time.Time) bool { return !s.before(now, until) })
-	var closed []string
-	stuck := s.stuck(verdicts)
-	for _, m := range s.held {
-		empty := []fit.Node{fit.Cluster{}.New(m.ID, m.labels(), m.Taints, m.allocatable())}
-		if slices.ContainsFunc(stuck, func(n *capacity.Need) bool { return fitsAny(empty, n) }) {
-			put(&s.openUntil, m.ID, s.after(now, replanPeriod))
-		}
-		if _, open := s.openUntil[m.ID]; !open && m.up() {
-			closed = append(closed, m.ID)
-		}
-	}
-	if !slices.Equal(closed, s.closed) {
-		s.closed = closed
-		s.publish()
-	}
+// closure is the part of a machine's state that closing owns. Fields with capital letters are stored.
+type closure struct {
+	// Closed: the feed lists the machine as closed. TurnSince is the start of its last turn, in which it may also be open at times.
+	Closed    bool
+	TurnSince time.Time
+	// openedAt is when Closed last ended, and spreadAt when a spread last needed the machine.
+	openedAt, spreadAt time.Time
 }
 
-// stuck returns the needs whose pending pods are short of machines, or wait for a probe.
-func (s *closing) stuck(verdicts []plan.Verdict) (needs []*capacity.Need) {
-	probed := map[string]int32{}
+// update closes as many machines as may be replaced at a time. Those that are closed stay so, and then the oldest come first.
+func (s closing) update(now time.Time) {
+	spreads := s.pendingSpreads()
+	var candidates []*machine
 	for _, m := range s.machines.sorted() {
-		if m.probe && m.inFlight() {
-			maps.Copy(probed, m.Allotment.Pods)
+		if m.due() && slices.ContainsFunc(spreads, m.suits) {
+			m.spreadAt = now
+		}
+		s.forgetTurn(now, m)
+		if s.helps(now, m) {
+			candidates = append(candidates, m)
+		} else {
+			s.set(now, m, false)
 		}
 	}
-	for _, v := range verdicts {
-		if n := s.demand.needs[v.NeedID]; n != nil && n.Pending > 0 && (isShort(v) || probed[n.ID] > 0) {
+	slices.SortStableFunc(candidates, func(a, b *machine) int {
+		return cmp.Or(capacity.CompareBools(b.Closed, a.Closed), a.RequestedAt.Compare(b.RequestedAt))
+	})
+	if len(candidates) == 0 {
+		return
+	}
+	left, inGroup := s.brakes.replacementsAtOnce(now), map[string]int32{}
+	for _, m := range candidates {
+		allowed := left > 0 && (m.group == nil || inGroup[m.group.Name] < s.brakes.groups.size(now, m.group, replacement.Cause))
+		if allowed {
+			left--
+			inGroup[m.groupName()]++
+		}
+		s.set(now, m, allowed)
+	}
+}
+
+// forgetTurn ends the pause after a turn. It also does so while reclaims are disabled, so that an earlier release can read the record.
+func (s closing) forgetTurn(now time.Time, m *machine) {
+	if !m.TurnSince.IsZero() && (s.brakes.disabled() != "" || !s.before(now, m.TurnSince.Add(closingTurn+closingPause))) {
+		s.set(now, m, false)
+		m.TurnSince = time.Time{}
+		s.store()
+	}
+}
+
+// helps reports whether a machine can go if it is closed. It stays closed after its last Job, as the next one would come before the drain.
+func (s closing) helps(now time.Time, m *machine) bool {
+	switch {
+	case !m.due(), m.dueFor.Kind == replacedNoRoom: // the pod of the DaemonSet has to get the room that a Job leaves
+		return false
+	case !m.TurnSince.IsZero() && !s.before(now, m.TurnSince.Add(closingTurn)):
+		return false
+	case s.before(now, m.doNotMoveUntil), s.before(now, m.postponedAt.Add(replanPeriod)): // its other pods cannot move
+		return false
+	case s.before(now, m.spreadAt.Add(replanPeriod)):
+		return false
+	}
+	last := s.demand.last
+	lasting := last.Standing[m.ID][""] - last.Unprotected[m.ID] - last.transient[m.ID]
+	return lasting <= 0 && (m.held || m.Closed)
+}
+
+// pendingSpreads returns the needs with pending pods and a hard spread by host name that counts closed nodes. Beside a closed node without
+// such pods, each of them would need its own node.
+func (s closing) pendingSpreads() (needs []*capacity.Need) {
+	countsClosed := func(c capacity.Spread) bool {
+		return c.TopologyKey == corev1.LabelHostname && c.WhenUnsatisfiable == corev1.DoNotSchedule && !c.HonorTaints
+	}
+	for i := range s.demand.last.Needs {
+		if n := &s.demand.last.Needs[i]; n.Pending > 0 && slices.ContainsFunc(n.Profile.Spread, countsClosed) {
 			needs = append(needs, n)
 		}
 	}
 	return needs
+}
+
+// suits reports whether the machine's labels and taints admit the pods of a need.
+func (m *machine) suits(n *capacity.Need) bool {
+	return n.Profile.MatchesLabels(m.labels()) && capacity.Tolerates(n.Profile.Tolerations, m.Taints)
+}
+
+func (s closing) set(now time.Time, m *machine, closed bool) {
+	if closed == m.Closed {
+		return
+	}
+	m.Closed = closed
+	s.changed()
+	if closed {
+		m.TurnSince = earliest(m.TurnSince, now)
+		s.machines.remark(m, "it is closed until its pods have ended: "+m.dueFor.Detail)
+		return
+	}
+	m.openedAt = now
+	if m.up() {
+		s.machines.remark(m, "it is no longer closed")
+	}
+}
+
+// ids returns the closed machines.
+func (s closing) ids() (ids []string) {
+	for _, m := range s.machines.sorted() {
+		if m.Closed {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
 }

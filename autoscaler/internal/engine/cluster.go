@@ -46,7 +46,8 @@ func newCluster(all *shared, id string, now time.Time) *cluster {
 	c.sessions = &sessions{scope: s}
 	c.flapping = &flapping{scope: s, demand: c.demand, pools: map[pool]*flaps{}}
 	c.machines = &machines{scope: s, flapping: c.flapping, byID: map[string]*machine{}, backoffs: newBackoffs(s), late: lateness{},
-		corrections: &corrections{scope: s}, evidence: evidence{s, c.demand}, failing: failing{s, map[area]failure{}, map[area]time.Time{}}}
+		interruptions: interruptions{s, map[pool]unrest{}},
+		corrections:   &corrections{scope: s}, evidence: evidence{s, c.demand}, failing: failing{s, map[area]failure{}, map[area]time.Time{}}}
 	c.reservations = &reservations{scope: s, held: map[pool]int32{}, announced: map[*Reservation]map[pool]int32{}}
 	c.keeping = &keeping{scope: s, machines: c.machines, pools: map[pool]*keptPool{}}
 	c.setbacks = &setbacks{scope: s, demand: c.demand, machines: c.machines}
@@ -62,7 +63,8 @@ func newCluster(all *shared, id string, now time.Time) *cluster {
 	c.reviews = &reviews{scope: s, brakes: c.brakes, mergedAt: now}
 	c.outlook = &outlook{demand: c.demand, retiring: c.retiring, needs: map[string]course{}}
 	c.replacer = replacer{s, c.demand, c.machines, c.reclaims, c.brakes, &pendingDaemons{scope: s, demand: c.demand, machines: c.machines},
-		renewals{c.demand, c.machines, map[pool]gap{}}, &closing{scope: s, demand: c.demand, machines: c.machines}}
+		renewals{c.demand, c.machines, map[pool]gap{}}, closing{s, c.demand, c.machines, c.brakes},
+		&repairs{scope: s, machines: c.machines, brakes: c.brakes}}
 	c.stays = &stays{scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes, surplus: c.surplus}
 	return c
 }
@@ -125,7 +127,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 		Closed: c.machines.backoffs.closed(now), Limits: limits(now, c.machines, c.demand.last.Quotas), Setbacks: c.setbacks.current(now),
 		ShortSince: c.verdicts.shortSince, NodeCost: c.policy.NodeCostPerHour, PreferenceShare: c.policy.PreferenceShare}
 	in.Barred, in.Reserved = c.barred(), c.reservations.usable()
-	in.Avoided = c.machines.backoffs.avoided(now)
+	in.Avoided = c.machines.interruptions.avoided(now)
 	c.machines.failing.describe(now, in, c.machines.sorted(), c.machines.backoffs)
 	in.Allocatable, in.Labels = c.machines.corrections.forPlan(c.demand.last)
 	c.outlook.follow(now)
@@ -186,11 +188,11 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 	c.groups.restrict(now, p)
 	c.verdicts.set(now, p.Verdicts)
 	c.attempts.follow(now, p)
-	c.replacer.closing.update(now, p.Verdicts)
 	_, drains := c.others.lastDrain()
 	survey := p.NeedsStanding || c.reviews.needsSurvey || c.replacer.needsSurvey() || len(c.setbacks.stalls.last) > 0 || c.groups.needsSurvey ||
 		c.machines.handover.needsSurvey(now, c.scope) || drains || c.machines.evidence.missesNodes(now, c.machines.sorted()) ||
-		slices.ContainsFunc(in.Machines, func(m plan.Machine) bool { return m.Unschedulable })
+		slices.ContainsFunc(in.Machines, func(m plan.Machine) bool { return m.Unschedulable }) ||
+		c.machines.count(func(m *machine) bool { return m.unproven }) > 0
 	if !c.policy.DryRun {
 		c.launcher.launch(now, offerings, in.Allocatable, p)
 		markPartial(c.demand, c.machines, p.Verdicts)

@@ -14,7 +14,7 @@ const (
 	maxGaps = 64
 )
 
-// contact is when a cluster has reported. It is not stored: all time before the first roll-up of a process is a gap.
+// contact is when a cluster has reported. Only movedAt is stored: all time before the first roll-up of a process is a gap.
 type contact struct {
 	// heardAt is the time of the last roll-up, and lapsesAt when a gap begins without another one.
 	heardAt, lapsesAt time.Time

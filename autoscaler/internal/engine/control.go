@@ -126,6 +126,11 @@ type Status struct {
 	Held, Silent, Halted bool
 	// Reclaims is how many machines the cluster has to drain, selected or not.
 	Reclaims int32
+	// Overdue counts the machines that have to be replaced, and Closed those of them that are closed. OverdueSince is the earliest time at which one became due.
+	Overdue, Closed int
+	OverdueSince    time.Time
+	// RepairsHeld: too many Nodes are not Ready.
+	RepairsHeld bool
 	// CostPerHour is that of all machines that exist or are requested, at the current prices.
 	CostPerHour float64
 	// Needs are those of the last roll-up. They never change, so they may be read without the engine's lock.
@@ -138,9 +143,14 @@ type Status struct {
 func (e Control) Status(id string) Status {
 	c := e.clusters[id]
 	s := Status{Machines: map[MachineState]int{}, Pods: map[plan.VerdictState]int64{}, Held: c.brakes.held != "", Silent: c.demand.silent,
-		Halted: c.halted != nil, Reclaims: c.reclaims.wanted(), Needs: c.demand.last.Needs, Barred: c.barred()}
+		Halted: c.halted != nil, Reclaims: c.reclaims.wanted(), Needs: c.demand.last.Needs, Barred: c.barred(),
+		RepairsHeld: c.replacer.repairs.outage, Closed: len(c.replacer.closing.ids())}
 	for _, m := range c.machines.sorted() {
 		s.Machines[m.State]++
+		if m.due() {
+			s.Overdue++
+			s.OverdueSince = earliest(s.OverdueSince, m.dueSince)
+		}
 		switch o := c.offering(m.Offering); {
 		case !m.usesStock():
 		case o != nil:

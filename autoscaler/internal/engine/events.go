@@ -32,11 +32,17 @@ func (s *machines) observe(now time.Time, m *machine, o Observation) {
 	case o.State == ObservedRegistered:
 		s.registered(now, m)
 	case o.State == ObservedReady:
-		if m.inFlight() || m.up() && !m.unreadySince.IsZero() {
+		if s.startedLate(now, m) {
+			m.unproven = true
+		} else if m.inFlight() || m.up() && !m.unreadySince.IsZero() {
 			s.failing.work(now, m)
 			s.wake(now)
 		}
 		m.unreadySince = time.Time{}
+		if m.State == Reclaiming && m.Drained { // the Node has lost the taint of its drain, and may get pods
+			m.Drained = false
+			s.updated(now)
+		}
 		if (m.inFlight() || m.up()) && s.corrections.report(m, o) {
 			s.updated(now)
 		}
@@ -179,7 +185,7 @@ func (s *machines) interrupted(now time.Time, m *machine, providerDrains bool) {
 		s.leave(now, m, capacity.RemovalInterrupted, interruptedReason)
 		m.keptUntil = time.Time{} // that refusal was for another cause
 		if o := s.offering(m.Offering); o != nil && o.Spot {
-			s.backoffs.interruptedAt[m.pool()] = now
+			s.interruptions.record(now, m.pool())
 		}
 		s.wake(now)
 	}

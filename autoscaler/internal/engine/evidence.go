@@ -73,7 +73,7 @@ func (e evidence) down(m *machine) bool {
 	if e.vanished(m) {
 		return slices.ContainsFunc(slices.Collect(maps.Keys(e.demand.last.Standing)), func(id string) bool { return e.owner[id] == e.id })
 	}
-	unclaimed := m.found && m.pods() == 0 && e.demand.last.nodes != nil
+	unclaimed := m.Found && m.pods() == 0 && e.demand.last.nodes != nil
 	own := !unclaimed && m.RequestedAt.After(e.contact.movedAt)
 	return e.demand.last.nodes.confirmsDown(m) && (e.managed() > 0 || own)
 }
@@ -134,11 +134,11 @@ func (e evidence) dead(now time.Time, m *machine) bool {
 }
 
 // unschedulable reports whether the machine's free room is of no use. If nodes are cordoned from their start, more launches would not help:
-// setbacks deal with that.
+// setbacks deal with that. A machine that is no longer closed is about to lose its taint.
 func (e evidence) unschedulable(now time.Time, m *machine) bool {
 	nodes := e.demand.last.nodes
 	cordoned := nodes != nil && m.State == Active && nodes.cordoned.Has(m.ID)
-	return e.dead(now, m) || cordoned && !e.before(now, m.readyAt.Add(e.policy.SettleTime))
+	return e.dead(now, m) || cordoned && !e.before(now, latest(m.readyAt, m.openedAt).Add(e.policy.SettleTime))
 }
 
 // follow takes from the roll-up what no observation says: that a Node has vanished, or is not Ready while it is being drained.

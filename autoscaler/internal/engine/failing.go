@@ -119,7 +119,7 @@ func (s failing) among(areas [3]area) []area {
 
 // overdue reports whether a machine is on its way to a failing area for so long that pods should not wait for it.
 func (s failing) overdue(now time.Time, m *machine, slowest map[string]time.Duration) bool {
-	if m.State != Launched || m.adopted() || len(s.among(m.areas())) == 0 || len(slowest) == 0 {
+	if !m.inFlight() || m.State == Requested || m.adopted() || len(s.among(m.areas())) == 0 || len(slowest) == 0 {
 		return false
 	}
 	usual := cmp.Or(slowest[m.Offering], slices.Max(slices.Collect(maps.Values(slowest))))

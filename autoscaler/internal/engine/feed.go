@@ -30,7 +30,7 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 	if c == nil {
 		c = newCluster(e.shared, clusterID, now)
 	}
-	out := &fleetpb.FeedState{ClusterId: clusterID, Survey: c.demand.survey, Staying: c.stays.rows(), Closed: c.replacer.closing.closed}
+	out := &fleetpb.FeedState{ClusterId: clusterID, Survey: c.demand.survey, Staying: c.stays.rows(), Closed: c.replacer.closing.ids()}
 	f := feed{c.scope, out, c.reservations.usable(), c.machines.backoffs.closed(now), e.sharesStock(clusterID), map[string][]listedShape{}}
 	single, summaries := c.catalogue.rows(c.machines.corrections, c.machines.sorted())
 	for _, i := range single {

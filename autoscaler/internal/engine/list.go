@@ -95,7 +95,7 @@ func (s *machines) missing(now, started time.Time, m *machine) {
 // adopt adds a machine that the provider lists.
 func (s *machines) adopt(now time.Time, m *machine, launched bool) {
 	m.State, m.Since, m.acceptedAt = Requested, now, now
-	m.found = true
+	m.Found = true
 	if m.RequestedAt.IsZero() { // unknown to the provider
 		m.RequestedAt = now
 	}

@@ -45,6 +45,8 @@ var States = []MachineState{Requested, Launched, Registered, Active, Reclaiming,
 type machine struct {
 	provider.Request
 	departure
+	dueState
+	closure
 
 	Cost  float64
 	State MachineState
@@ -62,6 +64,8 @@ type machine struct {
 	Released bool
 	// Adopted: it had a Node before it had a record.
 	Adopted bool
+	// Found: the provider has listed it without a record.
+	Found bool
 	// Retried: the provider has not accepted its last launch call, which the queue repeats.
 	Retried bool
 	// nodeGone: it is terminated because its Node was deleted.
@@ -85,8 +89,8 @@ type machine struct {
 	outdated       string
 	providerDrains bool
 	grace          grace
-	// found: the provider has listed it without a record.
-	found bool
+	// unproven: its Node has taken so long to start that it may have kept a startup taint. Only a pod shows that it works.
+	unproven bool
 	// unplanned: it was adopted, and its allotment is not taken from a survey yet.
 	unplanned bool
 	// offered: the last plan allows the cluster to select it for a reclaim.
@@ -103,8 +107,6 @@ type machine struct {
 	// attempt may have launched another machine in vain, this pause is doubled each time.
 	refusals       int
 	doNotMoveUntil time.Time
-	// replacementRefused: one of the refusals was for its replacement.
-	replacementRefused bool
 	// postponedAt is when its replacement was last cancelled because its pods had no other place.
 	postponedAt time.Time
 	// unreadySince is when its Node was first reported not Ready, and unreadyAt when it was last reported.

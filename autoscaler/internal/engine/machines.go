@@ -14,14 +14,15 @@ import (
 // machines are the machines of a cluster. Only its methods change their states.
 type machines struct {
 	*scope
-	flapping    *flapping
-	backoffs    backoffs
-	late        lateness
-	failing     failing
-	evidence    evidence
-	handover    handover
-	corrections *corrections
-	byID        map[string]*machine
+	flapping      *flapping
+	backoffs      backoffs
+	interruptions interruptions
+	late          lateness
+	failing       failing
+	evidence      evidence
+	handover      handover
+	corrections   *corrections
+	byID          map[string]*machine
 	// order and pools are indexes. They are rebuilt after a machine was added or removed.
 	order []*machine
 	pools map[pool][]*machine
@@ -173,6 +174,9 @@ func (s *machines) expire(now time.Time) {
 		if m.inFlight() {
 			s.expireStart(now, m, slowest)
 		}
+		if m.unproven {
+			s.prove(now, m)
+		}
 		switch {
 		case m.State != Failed || s.before(now, m.Since.Add(s.policy.FailedRetention)):
 		case m.Released:
@@ -201,6 +205,24 @@ func (s *machines) expireStart(now time.Time, m *machine, slowest map[string]tim
 		s.failLate(now, m, fmt.Sprintf("no Ready node within %s of its launch", limit))
 	case m.State == Registered && s.evidence.downFor(now, m, m.Since, 2*limit):
 		s.failLate(now, m, fmt.Sprintf("no Ready node within %s of its registration", 2*limit))
+	}
+}
+
+// startedLate reports whether a machine has been Registered for so long that the manager may have stopped to wait for its startup taints and devices.
+func (s *machines) startedLate(now time.Time, m *machine) bool {
+	return m.State == Registered && !m.adopted() && !now.Before(s.contact.deadline(m.Since, s.policy.RegistrationDeadline))
+}
+
+// prove counts such a machine as a failure if it gets no pod. Its taint may also be a permanent one that its pods tolerate.
+func (s *machines) prove(now time.Time, m *machine) {
+	switch pods, surveyed := s.evidence.demand.last.Standing[m.ID]; {
+	case len(pods) > 0:
+		m.unproven = false
+		s.failing.work(now, m)
+	case surveyed && s.reportedFor(now, m.readyAt, s.policy.SettleTime):
+		m.unproven = false
+		s.failing.fail(now, m)
+		s.remark(m, "it counts as a failed launch: its Node was late, and has got no pod")
 	}
 }
 

@@ -175,7 +175,6 @@ func (s *reclaims) refused(now time.Time, r *instruction, m *machine, message st
 	if !m.awaitsReplacement() || !now.Before(m.causedAt.Add(s.policy.RegistrationDeadline)) {
 		m.doNotMoveUntil = now.Add(pause << min(m.refusals, maxRefusals))
 		m.refusals++
-		m.replacementRefused = m.replacementRefused || m.replaced()
 		if m.State == Reclaiming {
 			s.withdraw(now, m, why)
 			return

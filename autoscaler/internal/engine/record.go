@@ -17,9 +17,9 @@ import (
 )
 
 // recordVersion is increased with every change of the stored form of a Record. Record.UnmarshalJSON converts the earlier forms, and
-// test/stored has a fixture of each. Version 2 adds the reservations, version 3 the corrections and the labels of Nodes, and
-// version 4 has fields for the states that were sentences.
-const recordVersion = 4
+// test/stored has a fixture of each. Version 2 adds the reservations, version 3 the corrections and the labels of Nodes,
+// version 4 has fields for the states that were sentences, and version 5 adds closed machines and the guards against a cloned cluster.
+const recordVersion = 5
 
 // Record is the stored state of a cluster besides its roll-up.
 type Record struct {
@@ -39,6 +39,8 @@ type Record struct {
 	Corrections map[string]correction `json:"corrections,omitempty"`
 	// NodeLabels have the form key=value. Machines refer to them by index.
 	NodeLabels []string `json:"nodeLabels,omitempty"`
+	// MovedAt is when another cluster took over the ID. It is stored while machines from before that are on their way.
+	MovedAt time.Time `json:"movedAt,omitzero"`
 
 	// flat is set if the record was read from the flat form.
 	flat *flatRecord
@@ -79,6 +81,9 @@ type machineRecord struct {
 	Group       string             `json:"group,omitempty"`
 	Learned     capacity.Resources `json:"learned,omitempty"`
 	NodeLabels  []int              `json:"nodeLabels,omitempty"`
+	Found       bool               `json:"found,omitempty"`
+	Closed      bool               `json:"closed,omitempty"`
+	TurnSince   time.Time          `json:"turnSince,omitzero"`
 }
 
 type reservationRecord struct {
@@ -141,7 +146,11 @@ func (c *cluster) record() *Record {
 			Drained: m.Drained, Released: m.Released, Leaving: m.leaving() && !m.replaced(), Learned: m.Learned,
 			Interrupted: m.cause == capacity.RemovalInterrupted, Group: m.Group, NodeLabels: out.addLabels(m.NodeLabels, labels),
 			Replaced: m.replacedText(), Replacement: m.Replaced, Renewed: m.Renewed, Adopted: m.adopted(), Retried: m.Retried && m.State == Requested,
+			Found: m.Found && m.inFlight(), Closed: m.Closed, TurnSince: m.TurnSince,
 		})
+		if m.inFlight() && !m.RequestedAt.After(c.contact.movedAt) {
+			out.MovedAt = c.contact.movedAt
+		}
 	}
 	for _, r := range c.reclaims.all {
 		stored := reclaim{r.ID, r.pool.offering, r.pool.domain, r.Want, nil, r.Reason, r.below(), r.Machine}
@@ -164,6 +173,9 @@ func (c *cluster) record() *Record {
 	}
 	if slices.ContainsFunc(out.Machines, func(m machineRecord) bool { return m.Replacement.Kind != "" || m.Adopted || m.Retried }) {
 		out.Version = typedVersion
+	}
+	if !out.MovedAt.IsZero() || slices.ContainsFunc(out.Machines, func(m machineRecord) bool { return m.Found || !m.TurnSince.IsZero() }) {
+		out.Version = 5
 	}
 	return out
 }

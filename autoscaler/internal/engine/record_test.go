@@ -16,7 +16,7 @@ import (
 const fixtures = "../../../test/stored/testdata"
 
 // releaseOfVersion names the fixture with every field for each version of the record.
-var releaseOfVersion = map[int]string{1: "afa68fa", 2: "version-2", 3: "bd2cd162", 4: "cc418e07"}
+var releaseOfVersion = map[int]string{1: "afa68fa", 2: "version-2", 3: "bd2cd162", 4: "cc418e07", 5: "version-5"}
 
 func TestARecordThatCannotBeReadWholeIsRefused(t *testing.T) {
 	const machine = `{"version":1,"cluster":"east","shapes":[{}],"machines":[{"id":"m","state":"Active","allotment":%s}]}`
@@ -24,7 +24,7 @@ func TestARecordThatCannotBeReadWholeIsRefused(t *testing.T) {
 		name, record string
 		want         []string
 	}{
-		{"later version", `{"version":5,"cluster":"east","machines":{"m":{}}}`, []string{"version: 5", "reads versions 1 to 4"}},
+		{"later version", `{"version":6,"cluster":"east","machines":{"m":{}}}`, []string{"version: 6", "reads versions 1 to 5"}},
 		{"replacement", `{"version":4,"cluster":"east","shapes":[{}],"machines":[{"replacement":{"kind":"Old"}}]}`, []string{`machines[0].replacement.kind: "Old"`}},
 		{"label", `{"version":3,"cluster":"east","shapes":[{}],"machines":[{"nodeLabels":[0]}]}`, []string{"machines[0].nodeLabels: 0"}},
 		{"reserved count", `{"version":2,"cluster":"east","reservations":[{"machines":[{"count":-1}]}]}`, []string{"reservations[0].machines[0].count: -1"}},

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -11,7 +10,6 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
-	"github.com/drover-sh/drover/internal/removal"
 )
 
 // replacer removes machines whose pods need other ones: the causes Replaced and Interrupted.
@@ -23,14 +21,13 @@ type replacer struct {
 	brakes   *brakes
 	daemons  *pendingDaemons
 	renewals renewals
-	closing  *closing
+	closing  closing
+	repairs  *repairs
 }
 
 var (
 	replacement = removalOf(capacity.RemovalReplaced)
 	renewal     = removalOf(capacity.RemovalRenewed)
-	// repair is the replacement of a machine whose Node is not Ready.
-	repair = removal.Removal{Cause: capacity.RemovalReplaced, Forced: true}
 )
 
 // awaitsReplacement reports whether the machine will be replaced, and its drain has not started.
@@ -43,41 +40,32 @@ func (m *machine) awaitsReplacement() bool {
 func (s replacer) start(now time.Time) {
 	s.daemons.update(now)
 	withoutRoom := s.daemons.due(now)
-	s.closing.anyDue, s.closing.held = false, nil
 	var expired []*machine
-	reasons := map[*machine]replacementReason{}
 	for _, m := range s.machines.sorted() {
 		s.reconsider(m)
-		if !m.up() || m.unready(now) {
-			continue
-		}
 		_, lacksRoom := withoutRoom[m]
-		why, due := s.due(now, m, lacksRoom)
-		if !due {
+		s.examine(now, m, lacksRoom)
+		if !m.due() || m.held || m.leaving() {
 			continue
 		}
-		held := s.heldByPods(m, why.Kind)
-		s.closing.anyDue = true
-		if (held || m.replacementRefused) && s.brakes.everAllow(now, m) {
-			s.closing.held = append(s.closing.held, m)
-		}
-		if m.State == Reclaiming && !m.leaving() && !held && !m.wasEmpty && s.brakes.everAllow(now, m) {
-			m.Replaced = why // so new demand does not end its drain
+		if m.State == Reclaiming && !m.wasEmpty && s.brakes.everAllow(now, m) {
+			m.Replaced = m.dueFor // so new demand does not end its drain
 			s.machines.leave(now, m, replacement.Cause, "it is replaced: "+m.replacedText())
 		}
-		if m.State == Active && !m.leaving() && !held && s.knowsPods(now, m, why.Kind) && !s.before(now, m.doNotMoveUntil) {
+		if m.State == Active && s.knowsPods(now, m, m.dueFor.Kind) && !s.before(now, m.doNotMoveUntil) {
 			expired = append(expired, m)
-			reasons[m] = why
 		}
 	}
-	s.repair(now)
+	s.closing.update(now)
+	s.repairs.run(now)
 	if len(expired) == 0 {
 		return
 	}
-	// Machines that were tried in vain come last. Of the others, empty ones come first.
+	// Closed machines come first, and those that were tried in vain last. Of the others, empty ones come first.
 	groups, noStock := s.brakes.groups, s.brakes.noStock(now, replacement)
 	slices.SortStableFunc(expired, func(a, b *machine) int {
-		return cmp.Or(a.postponedAt.Compare(b.postponedAt), cmp.Compare(a.refusals, b.refusals), capacity.CompareBools(groups.empty(b), groups.empty(a)))
+		return cmp.Or(capacity.CompareBools(b.Closed, a.Closed), a.postponedAt.Compare(b.postponedAt), cmp.Compare(a.refusals, b.refusals),
+			capacity.CompareBools(groups.empty(b), groups.empty(a)))
 	})
 	allowed, budget, started := s.brakes.allow(now, replacement), groups.budgets(now), map[*provider.NodeGroup]int32{}
 	drains := s.brakes.defaultBudget(now)
@@ -94,7 +82,7 @@ func (s replacer) start(now time.Time) {
 		}
 		allowed--
 		started[m.group]++
-		m.Replaced = reasons[m]
+		m.Replaced = m.dueFor
 		if m.Replaced.Kind == replacedNoRoom {
 			s.daemons.started(now, withoutRoom[m])
 		}
@@ -115,30 +103,9 @@ func (s replacer) reconsider(m *machine) {
 	}
 }
 
-// repair terminates the machines whose Nodes have not been Ready for too long. If more are not Ready than may be replaced, the cause is
-// probably the network or the control plane.
-func (s replacer) repair(now time.Time) {
-	limit, _ := s.brakes.maxReplacements()
-	unready := s.machines.count(func(m *machine) bool { return m.unready(now) })
-	if unready > limit && !s.brakes.tooManyUnready {
-		s.note("", fmt.Sprintf("no node is repaired: %d are not Ready, and replacement.maxNodes allows %d", unready, limit))
-	}
-	s.brakes.tooManyUnready = unready > limit
-	if s.brakes.tooManyUnready || s.brakes.stop(repair) {
-		return
-	}
-	for _, m := range s.machines.sorted() {
-		if m.unready(now) && s.machines.evidence.downFor(now, m, m.unreadySince, s.policy.UnreadyAfter) && (m.replaced() || s.brakes.allow(now, repair) > 0) {
-			m.cause, m.Renewed = repair.Cause, false
-			m.Replaced = replacementReason{replacedUnready, fmt.Sprintf("its Node has not been Ready for %s", s.policy.UnreadyAfter)}
-			s.machines.terminate(now, m, m.replacedText())
-		}
-	}
-}
-
 // needsSurvey reports whether the replacement of a machine depends on its pods.
 func (s replacer) needsSurvey() bool {
-	return s.closing.anyDue || s.daemons.needsSurvey() || s.machines.count(func(m *machine) bool { return m.outdated != "" }) > 0
+	return s.daemons.needsSurvey() || s.machines.count(func(m *machine) bool { return m.due() || m.outdated != "" }) > 0
 }
 
 // isGang reports whether all pods of the need start again if one is evicted. Neither a new template nor a DaemonSet is worth that.

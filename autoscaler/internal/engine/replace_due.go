@@ -40,6 +40,32 @@ func (d *departure) replacedText() string {
 	return text
 }
 
+// dueState is what the last pass has found about a machine that has to be replaced. It is zero for other machines.
+type dueState struct {
+	dueFor   replacementReason
+	dueSince time.Time
+	// held: its pods forbid the replacement.
+	held bool
+}
+
+func (d *dueState) due() bool { return d.dueFor.Kind != "" }
+
+// examine updates the dueState of a machine.
+func (s replacer) examine(now time.Time, m *machine, lacksRoom bool) {
+	since := earliest(m.dueSince, now)
+	m.dueState = dueState{}
+	if !m.up() || m.unready(now) {
+		return
+	}
+	why, due := s.due(now, m, lacksRoom)
+	if why.Kind == replacedExpired {
+		since = earliest(since, m.RequestedAt.Add(s.policy.ExpireAfter))
+	}
+	if due {
+		m.dueState = dueState{why, since, s.heldByPods(m, why.Kind)}
+	}
+}
+
 // due returns why a machine has to be replaced although its Node is Ready.
 func (s replacer) due(now time.Time, m *machine, lacksRoom bool) (why replacementReason, due bool) {
 	age, template := s.policy.ExpireAfter, ""

@@ -57,6 +57,7 @@ func (e *Engine) Restore(now time.Time, saved Saved) {
 func (c *cluster) restore(now time.Time, record *Record) {
 	c.brakes.grants, c.setbacks.all, c.sessions.former, c.reclaims.all = record.Grants, record.Setbacks, record.Former, nil
 	c.outlook.returnedAt = now
+	c.contact.movedAt = notAfter(now, record.MovedAt)
 	c.machines.corrections.set(record.Corrections)
 	for i, g := range record.Grants {
 		record.Grants[i].At = notAfter(now, g.At)
@@ -75,6 +76,9 @@ func (c *cluster) restore(now time.Time, record *Record) {
 		}
 		if record.Version < typedVersion {
 			stored.readSentences()
+		}
+		if record.Version < 5 { // each adopted machine was found
+			stored.Found = stored.Adopted
 		}
 		m := stored.machine(now, record.Shapes[stored.Shape])
 		m.setNodeLabels(record.labelsAt(stored.NodeLabels))
@@ -142,7 +146,7 @@ func (r *machineRecord) machine(now time.Time, shape shapeRecord) *machine {
 		departure: departure{causedAt: now, Replaced: r.Replacement, Renewed: r.Renewed, Reclaim: r.Reclaim, Drained: r.Drained},
 		Cost:      shape.Cost, State: r.State, Since: notAfter(now, r.Since), LaunchedAt: notAfter(now, r.LaunchedAt), ProviderID: r.ProviderID,
 		NodeName: r.NodeName, Message: r.Message, Allotment: r.Allotment, Released: r.Released, Learned: r.Learned, grownAt: now, offered: true,
-		Adopted: r.Adopted, Retried: r.Retried,
+		Adopted: r.Adopted, Retried: r.Retried, Found: r.Found, closure: closure{Closed: r.Closed, TurnSince: notAfter(now, r.TurnSince)},
 	}
 	if m.replacedAsOutdated() {
 		m.outdated = m.Replaced.Detail

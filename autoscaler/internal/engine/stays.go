@@ -58,6 +58,8 @@ func (s *stays) update(now time.Time, p *plan.Plan) {
 			all = append(all, machineStay{m.ID, stay.Stay{Reason: stay.Leaving, Message: leavingText(m)}})
 		} else if m.outdated != "" {
 			all = append(all, machineStay{m.ID, stay.Stay{Reason: stay.Outdated, Message: m.outdated}})
+		} else if m.held || m.due() && m.refusals > 0 { // not for all that are due: a new template would cause a write for each Node
+			all = append(all, machineStay{m.ID, stay.Stay{Reason: stay.Outdated, Message: m.dueFor.Detail}})
 		}
 		waits := noBudget || noDefaultBudget && m.Allotment.Leaving && s.brakes.hasDefaultBudget(m, consolidation)
 		if brake, applies := s.brake(now, m, unneeded[m.ID], waits, groupBudget(m, s.brakes.groups.savingCause(m)) == 0); applies {

@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -55,6 +56,7 @@ const maxStockSeries = 500
 // gaugeSet has the gauges of one scrape.
 type gaugeSet struct {
 	machines, pods, held, silent, halted, reclaims, available, feeds *prometheus.GaugeVec
+	overdue, overdueFor, closed, repairsHeld                         *prometheus.GaugeVec
 	cost, bound, reserved                                            *prometheus.GaugeVec
 	all                                                              []*prometheus.GaugeVec
 }
@@ -70,6 +72,10 @@ func newGaugeSet() (v gaugeSet) {
 	v.silent = gauge("cluster_silent", "1 while the cluster's roll-ups have stopped.", "cluster")
 	v.halted = gauge("cluster_state_corrupt", "1 while the cluster's stored state cannot be read: nothing is launched, ended or acknowledged.", "cluster")
 	v.reclaims = gauge("reclaims_wanted", "Machines that the cluster is asked to drain, chosen or not.", "cluster")
+	v.overdue = gauge("overdue_machines", "Machines that have to be replaced, and are still in service.", "cluster")
+	v.overdueFor = gauge("longest_overdue_seconds", "The longest time for which one of them has had to be replaced.", "cluster")
+	v.closed = gauge("closed_machines", "Machines that get no new pods, so that they can be replaced.", "cluster")
+	v.repairsHeld = gauge("cluster_repairs_held", "1 while more Nodes are not Ready than may be replaced at a time.", "cluster")
 	v.cost = gauge("cost_per_hour", "The price of the cluster's machines, those on their way included.", "cluster")
 	v.bound = gauge("cost_bound_per_hour", "The least that the cluster's pods could cost, if nodes and pods could be divided.", "cluster")
 	v.available = gauge("offering_available", "Machines of an offering that can still be launched, by domain.", "offering", "domain")
@@ -90,7 +96,7 @@ func (g gauges) Collect(ch chan<- prometheus.Metric) {
 	v, one := newGaugeSet(), map[bool]float64{true: 1}
 	var offerings []capacity.Offering
 	states := map[string]engine.Status{}
-	g.env.Read(func(_ time.Time, e engine.Control) {
+	g.env.Read(func(now time.Time, e engine.Control) {
 		offerings = e.Stock()
 		for _, id := range e.Clusters() {
 			s := e.Status(id)
@@ -104,6 +110,10 @@ func (g gauges) Collect(ch chan<- prometheus.Metric) {
 			v.silent.WithLabelValues(id).Set(one[s.Silent])
 			v.halted.WithLabelValues(id).Set(one[s.Halted])
 			v.reclaims.WithLabelValues(id).Set(float64(s.Reclaims))
+			v.overdue.WithLabelValues(id).Set(float64(s.Overdue))
+			v.overdueFor.WithLabelValues(id).Set(now.Sub(cmp.Or(s.OverdueSince, now)).Seconds())
+			v.closed.WithLabelValues(id).Set(float64(s.Closed))
+			v.repairsHeld.WithLabelValues(id).Set(one[s.RepairsHeld])
 			v.cost.WithLabelValues(id).Set(s.CostPerHour)
 			e.Dispatch().Reserved(id, func(offering, domain string, n int32) {
 				v.reserved.WithLabelValues(id, offering, domain).Set(float64(n))

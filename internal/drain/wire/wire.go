@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
@@ -23,10 +24,8 @@ func FeedFromProto(msg *fleetpb.FeedState) (feed drain.Feed, problems []error) {
 	feed = drain.Feed{Upcoming: map[string]bool{}, Terminating: map[string]bool{}, Closed: slices.Sorted(slices.Values(msg.GetClosed()))}
 	for _, m := range msg.GetMachines() {
 		feed.Upcoming[m.GetId()] = true
-		if len(m.GetLabels()) > 0 && m.GetPhase() != string(fleetv1alpha1.UpcomingNodeFailed) {
-			feed.UpcomingDomains = append(feed.UpcomingDomains, m.GetLabels())
-		}
 	}
+	feed.Starting = startingFromProto(msg)
 	for _, id := range msg.GetTerminating() {
 		feed.Terminating[id] = true
 	}
@@ -58,4 +57,33 @@ func FeedFromProto(msg *fleetpb.FeedState) (feed drain.Feed, problems []error) {
 	}
 	slices.SortFunc(feed.Instructions, func(a, b *drain.Instruction) int { return cmp.Compare(a.ID, b.ID) })
 	return feed, problems
+}
+
+// startingFromProto gives no room to a machine whose shape is missing or invalid. The reader of the machines reports that error.
+func startingFromProto(msg *fleetpb.FeedState) (starting []drain.Starting) {
+	shapes := map[int32]drain.Starting{}
+	for _, m := range msg.GetMachines() {
+		phase, index := fleetv1alpha1.UpcomingNodePhase(m.GetPhase()), m.GetShape()
+		if phase == fleetv1alpha1.UpcomingNodeFailed || index < 0 || int(index) >= len(msg.GetShapes()) {
+			continue
+		}
+		if _, read := shapes[index]; !read {
+			shapes[index] = shapeFromProto(msg.GetShapes()[index])
+		}
+		next := shapes[index]
+		next.ID = m.GetId()
+		next.Labels = labels.Merge(next.Labels, m.GetLabels())
+		next.Launched = phase != fleetv1alpha1.UpcomingNodeProvisioning
+		starting = append(starting, next)
+	}
+	return starting
+}
+
+func shapeFromProto(shape *fleetpb.NodeShape) drain.Starting {
+	allocatable, errOfResources := capacity.ParseResources(shape.GetResources())
+	taints, errOfTaints := capacitywire.TaintsFromProto(shape.GetTaints())
+	if errOfResources != nil || errOfTaints != nil {
+		return drain.Starting{}
+	}
+	return drain.Starting{Labels: shape.GetLabels(), Taints: taints, Allocatable: allocatable}
 }

@@ -86,6 +86,22 @@ groups:
       summary: A cluster has stopped sending its demand.
       description: Cluster {{ $labels.cluster }} sends no roll-ups. It keeps its nodes and gets no new ones.
       runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverclustersilent
+  - alert: DroverNodeOverdue
+    expr: max by (cluster) (drover_autoscaler_longest_overdue_seconds) > 86400
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: A node that has to be replaced is still in service.
+      description: A node of cluster {{ $labels.cluster }} has been expired or outdated for {{ $value | humanizeDuration }}.
+      runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#drovernodeoverdue
+  - alert: DroverRepairsHeld
+    expr: max by (cluster) (drover_autoscaler_cluster_repairs_held) == 1
+    for: 10m
+    labels: {severity: critical}
+    annotations:
+      summary: Too many nodes are not Ready.
+      description: Cluster {{ $labels.cluster }} has more such nodes than may be replaced at a time. After 90 minutes, they are terminated one by one.
+      runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverrepairsheld
   - alert: DroverDemandRefused
     expr: sum(increase(drover_autoscaler_rollups_total{result=~"refused|invalid"}[2m])) > 0
     for: 5m

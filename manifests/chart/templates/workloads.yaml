@@ -35,6 +35,9 @@
 {{- $_ := set $template.spec "tolerations" (concat (default list $template.spec.tolerations) $placement.tolerations) }}
 {{- $_ := mustMerge $template.spec (pick $placement "affinity") }}
 {{- end }}
+{{- if eq $name "manager" }}{{/* Only a running manager opens a closed node. */}}
+{{- $_ := set $template.spec "tolerations" (append (default list $template.spec.tolerations) (dict "key" "fleet.lucy.sh/closed" "operator" "Exists")) }}
+{{- end }}
 {{- if eq $name "autoscaler" }}
 {{- $_ := mustMerge $template.metadata.labels (default dict $values.podLabels) }}
 {{- with dig "serviceAccount" "annotations" dict $values }}{{/* A pod gets its cloud identity when it is created. */}}

@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	resourcev1 "k8s.io/api/resource/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/component-helpers/storage/volume"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -40,11 +41,13 @@ var annotationPrefixes = []string{
 // Options implements rollup.CacheOptions.
 func Options(namespace string) cache.Options {
 	inNamespace := cache.ByObject{Namespaces: map[string]cache.Config{namespace: {}}}
+	withoutDeployment, _ := labels.Parse("!" + appsv1.DefaultDeploymentUniqueLabelKey) // a constant that is valid
 	return cache.Options{
 		DefaultTransform: strip,
 		ByObject: map[client.Object]cache.ByObject{
 			&fleetv1alpha1.UpcomingNode{}:      inNamespace,
 			&fleetv1alpha1.AvailableCapacity{}: inNamespace,
+			&appsv1.ReplicaSet{}:               {Label: withoutDeployment},
 		},
 	}
 }
@@ -72,6 +75,9 @@ func strip(obj any) (any, error) {
 	case *appsv1.StatefulSet:
 		o.Labels, o.Status = nil, appsv1.StatefulSetStatus{}
 		o.Spec = appsv1.StatefulSetSpec{Replicas: o.Spec.Replicas, MinReadySeconds: o.Spec.MinReadySeconds, Template: onlyRequests(&o.Spec.Template.Spec)}
+	case *appsv1.ReplicaSet:
+		o.Labels, o.Status = nil, appsv1.ReplicaSetStatus{}
+		o.Spec = appsv1.ReplicaSetSpec{Replicas: o.Spec.Replicas, MinReadySeconds: o.Spec.MinReadySeconds, Template: onlyRequests(&o.Spec.Template.Spec)}
 	case *resourcev1.ResourceClaim:
 		o.Spec.Devices.Config, o.Spec.Devices.Constraints, o.Status.Devices = nil, nil, nil
 		if o.Status.Allocation != nil {

@@ -13,6 +13,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/events"
+	"k8s.io/client-go/util/retry"
 	"k8s.io/client-go/util/workqueue"
 	"k8s.io/utils/clock"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -59,11 +60,11 @@ func (c *actor) carryOut(ctx context.Context, a *drain.Action) error {
 	case drain.Uncordon:
 		return c.uncordon(ctx, a)
 	case drain.Exclude:
-		return c.patch(ctx, a.Node, drain.MarkExcluded)
+		return c.exclude(ctx, a)
 	case drain.Close:
-		return c.announce(ctx, a.Node, drain.MarkClosed, "Closed", "The node has to be replaced, but cannot be drained yet. It gets no new pods")
+		return c.announce(ctx, a.Node, drain.MarkClosed, "Closed", "The node has to be replaced, and waits for pods to end. New pods get other nodes")
 	case drain.Reopen:
-		return c.announce(ctx, a.Node, drain.MarkUncordoned, "Reopened", "The node gets new pods again")
+		return c.announce(ctx, a.Node, drain.MarkUncordoned, "Reopened", strings.TrimSuffix("The node gets new pods again: "+a.Refusal, ": "))
 	case drain.Confirm:
 		return c.confirm(ctx, a.Node.Name)
 	case drain.Release:
@@ -76,7 +77,26 @@ func (c *actor) carryOut(ctx context.Context, a *drain.Action) error {
 	if err := c.checkWitnesses(ctx, a.Witnesses); err != nil {
 		return err
 	}
+	if a.Last {
+		if err := c.exclude(ctx, a); err != nil {
+			log.V(1).Info("The node leaves the load balancers only after its evictions", "reason", err.Error())
+		}
+	}
 	return c.evict(ctx, a)
+}
+
+// exclude takes a node out of the load balancers, unless its drain has ended. It reads the node again: a conflict is likely just after the cordon.
+func (c *actor) exclude(ctx context.Context, a *drain.Action) error {
+	return retry.RetryOnConflict(retry.DefaultBackoff, func() error {
+		var node corev1.Node
+		if err := c.client.Get(ctx, client.ObjectKeyFromObject(a.Node), &node); err != nil {
+			return err
+		}
+		if drain.ReclaimOf(&node) != a.Instruction.ID || metav1.HasLabel(node.ObjectMeta, corev1.LabelNodeExcludeBalancers) {
+			return nil
+		}
+		return c.patch(ctx, &node, drain.MarkExcluded)
+	})
 }
 
 func (c *actor) cordon(ctx context.Context, a *drain.Action) error {
@@ -117,7 +137,7 @@ func (c *actor) patch(ctx context.Context, read *corev1.Node, change func(*corev
 // announce is patch with an event.
 func (c *actor) announce(ctx context.Context, node *corev1.Node, change func(*corev1.Node), reason, note string) error {
 	if err := c.patch(ctx, node, change); err != nil {
-		return fmt.Errorf("changing the cordon of node %s: %w", node.Name, err)
+		return fmt.Errorf("changing the taints of node %s: %w", node.Name, err)
 	}
 	c.event(node, reason, "%s", note)
 	return nil

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -60,7 +61,8 @@ func Setup(ctx context.Context, env control.Env, feed *connection.Feed, reports 
 		s.keys.Enqueue(control.PassKey)
 	})
 	s.keys.Enqueue(control.PassKey)
-	return errors.Join(
+	_, err := env.GetCache().GetInformer(ctx, &appsv1.ReplicaSet{}) // otherwise a step would wait for its start
+	return errors.Join(err,
 		caches.AddIndex(ctx, env, &storagev1.VolumeAttachment{}, indexAttached, func(a *storagev1.VolumeAttachment) string { return a.Spec.NodeName }),
 		caches.AddIndex(ctx, env, &corev1.Node{}, indexTainted, taintedIndex),
 		caches.AddIndex(ctx, env, &corev1.Pod{}, indexWorkload, workloadIndex),
@@ -69,7 +71,7 @@ func Setup(ctx context.Context, env control.Env, feed *connection.Feed, reports 
 		s.others.AddWorkers(env, control.Workers, s.work),
 		s.keys.Controller(env, 1).
 			Watches(&corev1.Node{}, control.OnEvents(func(node *corev1.Node) {
-				if drain.ReclaimOf(node) != "" {
+				if drain.ReclaimOf(node) != "" || drain.Closed(node) {
 					s.keys.Enqueue(control.PassKey)
 				}
 			})).

@@ -21,7 +21,7 @@ import (
 )
 
 // +kubebuilder:rbac:groups="",resources=pods,verbs=patch
-// +kubebuilder:rbac:groups=apps,resources=replicasets,verbs=get
+// +kubebuilder:rbac:groups=apps,resources=replicasets,verbs=get;list;watch
 // +kubebuilder:rbac:groups=argoproj.io,resources=rollouts;rollouts/scale,verbs=get
 
 // release carries out Release.

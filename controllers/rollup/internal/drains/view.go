@@ -141,7 +141,9 @@ func (v *view) Evictions() eviction.Cluster {
 		StatefulSet: func(namespace, name string) *appsv1.StatefulSet {
 			return cached[appsv1.StatefulSet](v, namespace, name)
 		},
-		Volume: func(name string) *corev1.PersistentVolume { return cached[corev1.PersistentVolume](v, "", name) },
+		ReplicaSet: func(namespace, name string) *appsv1.ReplicaSet { return cached[appsv1.ReplicaSet](v, namespace, name) },
+		DaemonSets: v.daemonSets,
+		Volume:     func(name string) *corev1.PersistentVolume { return cached[corev1.PersistentVolume](v, "", name) },
 		Budgets: func(namespace string) []*policyv1.PodDisruptionBudget {
 			var list policyv1.PodDisruptionBudgetList
 			v.list(&list, client.InNamespace(namespace))
@@ -183,4 +185,10 @@ func (v *view) Fit() fit.Cluster {
 		v.list(list)
 	}
 	return fit.Cluster{Daemons: fit.DaemonsOf(daemons.Items, len(v.Nodes()))}.WithVolumes(volumes.Items, limits.Items)
+}
+
+func (v *view) daemonSets() []*appsv1.DaemonSet {
+	var list appsv1.DaemonSetList
+	v.list(&list)
+	return read.Pointers(list.Items)
 }

@@ -1,5 +1,5 @@
 # The state is lost while only an empty cluster with the same ID reports. Then the autoscaler restarts.
-# known fault: nodesKilled == 0
+# expect: nodesKilled == 0
 # expect: excessEvictions == 0
 until: 3h
 offerings:

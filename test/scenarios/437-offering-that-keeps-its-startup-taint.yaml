@@ -1,8 +1,7 @@
-# Nodes of the cheapest offering register, but never lose their startup taint. They are reclaimed as surplus, and the offering is chosen
-# again. Half of the pods wait for 23 minutes or more. Right: the first such node counts as a failure (rule 5), as one that never registers
-# does. That changes only where machines are launched.
+# Nodes of the cheapest offering register, but never lose their startup taint. The first one counts as a failure, so later pods get
+# the other offering.
 # expect: pending == 0
-# known fault: timeToBound.p50 <= 300
+# expect: timeToBound.p50 <= 300
 # expect: excessEvictions == 0
 # expect: nodesKilled == 0
 seed: 1

@@ -1,7 +1,6 @@
-# An expired node with a protected pod is closed, and has six free cores. The provider refuses all calls for two hours. Six new pods wait
-# for 111 minutes. Right: the node is opened for them.
+# A closed node has six free cores. The provider refuses all calls for two hours.
 # expect: pending == 0
-# known fault: timeToBound.max <= 900
+# expect: timeToBound.max <= 150
 # expect: excessEvictions == 0
 # expect: nodesKilled == 0
 seed: 1
@@ -16,7 +15,7 @@ clusters:
   scheduler: stock
   pods: {start: 20s, stop: 10s}
 events:
-- {at: 0s, cluster: prod, create: {name: db, replicas: 1, template: {metadata: {labels: {app: db}, annotations: {karpenter.sh/do-not-disrupt: 'true'}}, spec: {containers: [{name: c, resources: {requests: {cpu: 500m, memory: 1024Mi}}}]}}}}
+- {at: 0s, cluster: prod, create: {name: db, kind: Job, duration: 100h, replicas: 1, template: {metadata: {labels: {app: db}, annotations: {karpenter.sh/do-not-disrupt: 'true'}}, spec: {containers: [{name: c, resources: {requests: {cpu: 500m, memory: 1024Mi}}}]}}}}
 - {at: 0s, cluster: prod, create: {name: web, replicas: 2, template: {metadata: {labels: {app: web}}, spec: {containers: [{name: c, resources: {requests: {cpu: 500m, memory: 1024Mi}}}]}}}}
 - {at: 25h, fault: {kind: providerFails, for: 2h}}
 - {at: 25h10m, cluster: prod, scale: {name: web, replicas: 8}}

@@ -1,6 +1,6 @@
 # Each of ten expired nodes has one small protected pod that never ends. Then the services are rolled out.
 # expect: pending == 0
-# known fault: costPerHour <= 2.6
+# expect: costPerHour <= 2.6
 # expect: excessEvictions == 0
 # expect: nodesKilled == 0
 until: 23h

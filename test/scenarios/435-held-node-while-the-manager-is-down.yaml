@@ -1,5 +1,5 @@
 # The only node has expired, and a protected pod keeps it. While the manager is down, a service is restarted. Its pods fit on that node.
-# known fault: pending == 0
+# expect: pending == 0
 # expect: excessEvictions == 0
 # expect: nodesKilled == 0
 until: 16h

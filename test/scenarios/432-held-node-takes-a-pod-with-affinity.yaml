@@ -1,5 +1,5 @@
 # A pod has to run beside a protected pod, whose node has expired and has room.
-# known fault: pending == 0
+# expect: pending == 0
 # expect: excessEvictions == 0
 # expect: nodesKilled == 0
 until: 20h

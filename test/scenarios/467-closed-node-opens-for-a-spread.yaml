@@ -1,6 +1,6 @@
-# One protected pod keeps an expired node. The scheduler counts that cordoned node for a hard spread by host name.
+# A protected Job keeps an expired node, which is closed. The scheduler counts it for a hard spread by host name, so it opens for such pods.
 # expect: pending == 0
-# known fault: nodes <= 3
+# expect: nodes <= 3
 # expect: excessEvictions == 0
 # expect: nodesKilled == 0
 until: 20h
@@ -11,7 +11,7 @@ offerings:
 nodes: [{offering: "", launch: 40s, register: 20s}]
 clusters: [{id: c, pods: {start: 30s, stop: 30s}}]
 events:
-- {at: 0s, cluster: c, create: {name: keep, replicas: 1, template: {metadata: {labels: {app: keep}, annotations: {karpenter.sh/do-not-disrupt: "true"}},
+- {at: 0s, cluster: c, create: {name: keep, kind: Job, duration: 100h, replicas: 1, template: {metadata: {labels: {app: keep}, annotations: {karpenter.sh/do-not-disrupt: "true"}},
     spec: {containers: [{name: c, resources: {requests: {cpu: "250m"}}}]}}}}
 - {at: 13h, cluster: c, create: {name: web, replicas: 24, template: {metadata: {labels: {app: web}},
     spec: {containers: [{name: c, resources: {requests: {cpu: "250m"}}}],

@@ -1,5 +1,5 @@
 # Two protected pods have local volumes on an expired node. One of them is restarted.
-# known fault: pending == 0
+# expect: pending == 0
 # expect: excessEvictions == 0
 # expect: nodesKilled == 0
 until: 20h

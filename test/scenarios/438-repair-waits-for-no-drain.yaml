@@ -1,8 +1,6 @@
-# An expired node is drained for two hours, one pod at a time. Meanwhile a node of a database dies. It is repaired after 123 minutes instead
-# of 10, as the drain uses the one replacement that is allowed. Right: the dead node is repaired after unreadyAfter. The cluster reports it
-# as not Ready (rule 1), and its end makes no Ready pod unavailable (rule 2). With replacement.maxNodes 2, there are 9.425 pod days.
+# An expired node is drained for two hours, one pod at a time. Meanwhile a node of a database dies. It is repaired after unreadyAfter.
 # expect: pending == 0
-# known fault: podDays >= 9.41
+# expect: podDays >= 9.41
 # expect: excessEvictions == 0
 # expect: nodesKilled == 0
 seed: 1

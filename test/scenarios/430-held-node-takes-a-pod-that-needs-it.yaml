@@ -1,6 +1,5 @@
-# A proxy has a required affinity to the node of a protected database. The node expires and is closed. After the next rollout, the only pod
-# of the proxy is pending for good. Right: the node is opened for it.
-# known fault: pending == 0
+# A proxy has a required affinity to the node of a protected database. The node expires, and takes the proxy again after a rollout.
+# expect: pending == 0
 # expect: timeToBound.max <= 300
 # expect: evictions == 0
 # expect: excessEvictions == 0

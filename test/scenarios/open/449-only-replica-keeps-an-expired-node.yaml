@@ -1,9 +1,8 @@
-# A Deployment with one replica and minAvailable 1 keeps an expired node, which is closed for good. The next rollout moves the other pods to
-# a second node, and the bill doubles. Right: the successor starts first. The budget then allows the eviction, and the workload always has a
-# Ready pod.
+# A Deployment with one replica and minAvailable 1 keeps an expired node for good. Right: the successor starts first. The budget then allows
+# the eviction, and the workload always has a Ready pod.
 # expect: pending == 0
 # known fault: oldestNodeSeconds <= 90000
-# known fault: costPerHour <= 0.8
+# expect: costPerHour <= 0.8
 # expect: outageSeconds == 0
 # expect: excessEvictions == 0
 # expect: nodesKilled == 0

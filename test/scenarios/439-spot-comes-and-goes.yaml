@@ -1,8 +1,6 @@
-# Spot comes and goes every 10 minutes for 3 hours, and the pods return to it each time. If they waited until it has been calm for 30
-# minutes, they would move twice: 9 launches, 42 evictions. Marking the offerings as spot does not help: an avoided pool counts twice its
-# price, and is still cheaper.
+# Spot comes and goes every 10 minutes for 3 hours. The pods return to it only when it has been calm.
 # expect: pending == 0
-# known fault: launches <= 21
+# expect: launches <= 21
 # expect: costPerHour <= 0.4
 # expect: excessEvictions == 0
 # expect: nodesKilled == 0

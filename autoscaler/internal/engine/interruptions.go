@@ -1,0 +1,55 @@
+package engine
+
+import (
+	"time"
+)
+
+// A spot pool is avoided until it has been calm for calmTime. If it is interrupted again soon after that, the time is doubled, up to maxCalmTime.
+const (
+	calmTime    = 30 * time.Minute
+	maxCalmTime = 2 * time.Hour
+)
+
+// interruptions has the spot pools that were interrupted lately. It is not stored.
+type interruptions struct {
+	*scope
+	of map[pool]unrest
+}
+
+type unrest struct {
+	// at is when the pool was last interrupted, or was sold out after that.
+	at   time.Time
+	calm time.Duration
+}
+
+func (u unrest) until() time.Time { return u.at.Add(u.calm) }
+
+func (u unrest) forgotten(now time.Time) bool { return now.Sub(u.until()) >= calmTime }
+
+// record records an interruption.
+func (s interruptions) record(now time.Time, at pool) {
+	switch last := s.of[at]; {
+	case last.forgotten(now):
+		s.of[at] = unrest{now, calmTime}
+	case now.Before(last.until()):
+		s.of[at] = unrest{now, last.calm}
+	default:
+		s.of[at] = unrest{now, min(2*last.calm, maxCalmTime)}
+	}
+}
+
+// avoided returns the domains that have not been calm for long enough, by offering.
+func (s interruptions) avoided(now time.Time) map[string][]string {
+	out := map[string][]string{}
+	for _, at := range sortedPools(s.of) {
+		if s.offering(at.offering) != nil && s.stock.total(at) == 0 {
+			s.of[at] = unrest{now, s.of[at].calm}
+		}
+		if s.before(now, s.of[at].until()) {
+			out[at.offering] = append(out[at.offering], at.domain)
+		} else if s.of[at].forgotten(now) {
+			delete(s.of, at)
+		}
+	}
+	return out
+}

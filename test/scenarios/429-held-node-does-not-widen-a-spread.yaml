@@ -1,0 +1,18 @@
+# One protected pod keeps an expired node. It stays open: the scheduler would count a closed node for a hard spread by host name.
+# expect: pending == 0
+# expect: nodes <= 3
+# expect: excessEvictions == 0
+# expect: nodesKilled == 0
+until: 20h
+policy: {replacement: {expireAfter: 12h}}
+offerings:
+- {name: m4, cost: 0.2, allocatable: {cpu: "4", memory: 16Gi}, domains: [{name: a, stock: 100}]}
+- {name: m8, cost: 0.39, allocatable: {cpu: "8", memory: 32Gi}, domains: [{name: a, stock: 100}]}
+nodes: [{offering: "", launch: 40s, register: 20s}]
+clusters: [{id: c, pods: {start: 30s, stop: 30s}}]
+events:
+- {at: 0s, cluster: c, create: {name: keep, replicas: 1, template: {metadata: {labels: {app: keep}, annotations: {karpenter.sh/do-not-disrupt: "true"}},
+    spec: {containers: [{name: c, resources: {requests: {cpu: "250m"}}}]}}}}
+- {at: 13h, cluster: c, create: {name: web, replicas: 24, template: {metadata: {labels: {app: web}},
+    spec: {containers: [{name: c, resources: {requests: {cpu: "250m"}}}],
+      topologySpreadConstraints: [{topologyKey: kubernetes.io/hostname, maxSkew: 1, whenUnsatisfiable: DoNotSchedule, labelSelector: {matchLabels: {app: web}}}]}}}}
