@@ -80,3 +80,19 @@ func TestAnEmptyListDoesNotReplaceAllMachines(t *testing.T) {
 		t.Errorf("%d machines were launched, want that all are replaced that are not listed any more", got)
 	}
 }
+
+// If the state is lost, only the provider's list shows the machines that the pods have already.
+func TestNothingIsLaunchedBeforeTheFirstList(t *testing.T) {
+	down := "east"
+	w := newWorld(t, testPolicy(), small(100))
+	w.wrap = func(p provider.Interface) provider.Interface { return unlistable{p, &down} }
+	w.start()
+	w.demand("east", cpuNeed(10, 3))
+	w.advance(10 * time.Minute)
+	if got := len(w.cloud.Launched()); got != 0 {
+		t.Fatalf("%d machines were launched before the first list", got)
+	}
+	down = ""
+	w.advance(5 * time.Minute)
+	w.want("east", states{Active: 3})
+}

@@ -53,6 +53,8 @@ type Survey struct {
 	Jobs map[string]int32
 	// Transient counts the protected pods that run to completion, or are protected only for a time. It is nil if there are none.
 	Transient map[string]int32
+	// Local counts the pods with a local volume, terminating ones included. It is nil if there are none.
+	Local map[string]int32
 	// EvictionWeights is the sum of the weights of each machine's pods. A machine has no entry if each of its pods weighs 1.
 	EvictionWeights map[string]float64
 }
@@ -60,10 +62,10 @@ type Survey struct {
 // nodeSurvey is the part of one node in a Survey.
 type nodeSurvey struct {
 	// epoch is Rollup.surveyEpoch when it was taken.
-	epoch                        uint64
-	pods                         map[string]int32
-	unprotected, jobs, transient int32
-	weight                       float64
+	epoch                               uint64
+	pods                                map[string]int32
+	unprotected, jobs, transient, local int32
+	weight                              float64
 	// weighed: a pod has another weight than the ordinary one. timed: a pod is protected for a time.
 	weighed, timed bool
 }
@@ -96,6 +98,7 @@ func (r *Rollup) survey(inFuture func(time.Time) bool) Survey {
 		}
 		out.Jobs = withCount(out.Jobs, machine, n.survey.jobs)
 		out.Transient = withCount(out.Transient, machine, n.survey.transient)
+		out.Local = withCount(out.Local, machine, n.survey.local)
 		if n.survey.weighed {
 			out.EvictionWeights[machine] = n.survey.weight
 		}
@@ -130,13 +133,17 @@ func (r *Rollup) surveyNode(n *node, inFuture func(time.Time) bool, blocked func
 		if counted != nil {
 			s.pods[counted.id]++
 		}
+		pinned := r.running.pinned(p)
+		if pinned && !p.ofNode {
+			s.local++
+		}
 		if p.ended || p.ofNode {
 			continue
 		}
 		weight := p.terms.Weight(r.evictions.cluster)
 		steps, s.weighed = steps+int64(math.Round(weight*weightSteps)), s.weighed || weight != eviction.OrdinaryWeight
 		switch {
-		case counted == nil || p.terms.Protection != "" || n.doNotDrain || blocked(p) || r.running.pinned(p):
+		case counted == nil || p.terms.Protection != "" || n.doNotDrain || blocked(p) || pinned:
 			s.pods[""]++
 			if p.terms.EndsByItself() && !n.doNotDrain {
 				s.transient++

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Shows that TestDroverDoesNoHarm finds a violation of each rule of docs/safety.md when the rule's enforcement is removed. For guards that random
-# clusters seldom need, a scenario fails instead. It changes no file: the compiler gets an overlay.
+# clusters seldom need, another test fails instead. It changes no file: the compiler gets an overlay.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 work=$(mktemp -d)
@@ -8,11 +8,13 @@ trap 'rm -rf "$work"' EXIT
 engine=autoscaler/internal/engine
 
 # without FINDING [FILE FUNCTION RESULT]... makes each method return the result at once, and expects that kind of finding. A number in its
-# place is that of a file in test/scenarios.
+# place is that of a file in test/scenarios, and a name is that of a test of the package autoscaler.
 without() {
 	local finding=$1 overlay='' copy test='^TestDroverDoesNoHarm$' package=./autoscaler/simulate failure="Test.*: $1.*"
 	if [[ $finding =~ ^[0-9]+$ ]]; then
 		test=^TestScenarios/^$finding- package=./test/scenarios failure="FAIL: TestScenarios/$finding-.*"
+	elif [[ $finding = Test* ]]; then
+		test=^$finding$ package=./autoscaler failure="FAIL: $finding"
 	fi
 	shift
 	while [ $# -gt 0 ]; do
@@ -40,8 +42,8 @@ without 5-launches $engine/failing.go among nil
 without 6-closed $engine/brakes_default.go replacementsAtOnce unlimited
 without 404 internal/drain/closer.go run ''                 # the closing of a node
 without 469 internal/drain/closer_needs.go closedFor nil    # the reopening of a node
-without 476 $engine/handover.go relist now                  # the wait for the provider's list
 without 437 $engine/failing.go fail ''                      # the counting of failed launches
 without 479 $engine/failing.go fail ''
 without 480 internal/drain/successors.go last true          # the successor before the last Ready pod
+without TestNothingIsLaunchedBeforeTheFirstList $engine/handover.go relist now
 exit $status

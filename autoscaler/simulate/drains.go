@@ -159,6 +159,7 @@ func (d *drains) Evictions() eviction.Cluster {
 			return object
 		},
 		DaemonSets: func() []*appsv1.DaemonSet { return list[*appsv1.DaemonSet](d.c.objects) },
+		Volumes:    func() []*corev1.PersistentVolume { return list[*corev1.PersistentVolume](d.c.objects) },
 		Volume: func(name string) *corev1.PersistentVolume {
 			object, _ := get[*corev1.PersistentVolume](d.c.objects, "", name)
 			return object

@@ -13,6 +13,7 @@ func SurveyToProto(s capacity.Survey) []*pb.MachinePods {
 	out := StandingToProto(s.Pods)
 	for _, m := range out {
 		m.Unprotected = s.Unprotected[m.Machine]
+		m.Local = s.Local[m.Machine]
 		m.Jobs = s.Jobs[m.Machine]
 		m.Transient = s.Transient[m.Machine]
 		if weight, weighed := s.EvictionWeights[m.Machine]; weighed {
@@ -42,6 +43,12 @@ func SurveyFromProto(in []*pb.MachinePods) (s capacity.Survey, err error) {
 		}
 		if n, most := m.GetTransient(), m.GetPods()[""]-m.GetUnprotected(); n < 0 || n > most {
 			return capacity.Survey{}, fmt.Errorf("standing[%d].transient: %d: must be from 0 to the %d protected pods", i, n, most)
+		}
+		if n := m.GetLocal(); n < 0 {
+			return capacity.Survey{}, fmt.Errorf("standing[%d].local: %d: must not be negative", i, n)
+		}
+		if m.GetLocal() > 0 {
+			put(&s.Local, m.GetMachine(), m.GetLocal())
 		}
 		if m.GetTransient() > 0 {
 			put(&s.Transient, m.GetMachine(), m.GetTransient())

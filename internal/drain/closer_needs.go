@@ -34,7 +34,7 @@ func neededNodes(s *step, nodes []*corev1.Node) map[string]string {
 	p := newPass(s)
 	room, needed := newRoomForPending(p, nodes), map[string]string{}
 	for _, pod := range waiting {
-		for _, h := range room.closedFor(p.describe(pod, p.fit(), s.now), waitOf(pod, s.now)) {
+		if h := room.closedFor(p.describe(pod, p.fit(), s.now), waitOf(pod, s.now)); h != nil {
 			needed[h.Name] = cmp.Or(needed[h.Name], fmt.Sprintf("pod %s is pending and gets no other node", nameOf(pod)))
 		}
 	}
@@ -54,7 +54,11 @@ func waitOf(pod *corev1.Pod, now time.Time) time.Duration {
 
 // roomForPending has the hosts that unschedulable pods can still get. The scheduler has ruled out all others.
 type roomForPending struct {
-	requested, launched, closed []*simulatedHost
+	requested, launched []*simulatedHost
+	// closed has those last that are open already. The scheduler has refused them, perhaps for a rule that is not checked here.
+	closed []*simulatedHost
+	// unfit has the profiles that none of these takes.
+	unfit map[string]bool
 }
 
 func newRoomForPending(p *pass, closedNodes []*corev1.Node) (room roomForPending) {
@@ -77,29 +81,36 @@ func newRoomForPending(p *pass, closedNodes []*corev1.Node) (room roomForPending
 			room.closed = append(room.closed, h)
 		}
 	}
+	slices.SortStableFunc(room.closed, func(a, b *simulatedHost) int { return capacity.CompareBools(b.Closed, a.Closed) })
+	room.unfit = map[string]bool{}
 	return room
 }
 
-// closedFor gives a pod a place on a machine that is on its way. If there is none in time, it returns the closed hosts that would take the pod:
-// all of them, as the scheduler may refuse one for a rule that is not checked here.
-func (r roomForPending) closedFor(pod Resident, waited time.Duration) []*simulatedHost {
-	var upcoming []*simulatedHost
+// closedFor gives a pod a place on a machine that is on its way. If there is none in time, it returns a closed host for the pod, or nil.
+func (r roomForPending) closedFor(pod Resident, waited time.Duration) *simulatedHost {
+	if r.unfit[pod.ProfileID] {
+		return nil
+	}
+	i := slices.IndexFunc(r.closed, func(h *simulatedHost) bool { return h.takesByPreemption(pod) })
 	switch {
-	case waited < launchedWithin:
-		upcoming = slices.Concat(r.launched, r.requested)
-	case waited < readyWithin:
-		upcoming = r.launched
+	case i < 0:
+		r.unfit[pod.ProfileID] = true
+	case waited < readyWithin && putOnFirst(r.launched, pod):
+	case waited < launchedWithin && putOnFirst(r.requested, pod):
+	default:
+		r.closed[i].put(pod)
+		return r.closed[i]
 	}
-	takes := func(h *simulatedHost) bool { return h.refuses(nil, pod) == "" }
-	closed := slices.DeleteFunc(slices.Clone(r.closed), func(h *simulatedHost) bool { return !h.takesByPreemption(pod) })
-	if len(closed) == 0 {
-		return nil
+	return nil
+}
+
+// putOnFirst reports whether one of the hosts has taken a pending pod.
+func putOnFirst(hosts []*simulatedHost, pod Resident) bool {
+	i := slices.IndexFunc(hosts, func(h *simulatedHost) bool { return h.refuses(nil, pod) == "" })
+	if i >= 0 {
+		hosts[i].put(pod)
 	}
-	if i := slices.IndexFunc(upcoming, takes); i >= 0 {
-		upcoming[i].put(pod)
-		return nil
-	}
-	return closed
+	return i >= 0
 }
 
 // takesByPreemption reports whether a pending pod fits on a host, if need be without the pods that have a lower priority.
@@ -107,7 +118,10 @@ func (r *simulatedHost) takesByPreemption(pod Resident) bool {
 	if r.refuses(nil, pod) == "" {
 		return true
 	}
-	victims := slices.DeleteFunc(slices.Clone(r.pods), func(other Resident) bool { return other.Priority >= pod.Priority })
+	if !slices.ContainsFunc(r.Residents, func(other Resident) bool { return other.Priority < pod.Priority }) {
+		return false
+	}
+	victims := slices.DeleteFunc(slices.Clone(r.Residents), func(other Resident) bool { return other.Priority >= pod.Priority })
 	for i := range victims {
 		r.node.Release(&victims[i].Pod, 1)
 	}

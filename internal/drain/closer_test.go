@@ -42,6 +42,14 @@ func TestAClosedNodeOpensForAPodThatGetsNoOther(t *testing.T) {
 			waits(replica("p"), machine(1, true))(w)
 		}, "0s close a; 30s reopen a"},
 		{"it can preempt the Job", waits(large().Priority(1)), "0s close a; 30s reopen a"},
+		{"one at a time", func(w *world) {
+			listed(w)
+			w.node("b", 2)
+			w.feed.Closed = []string{"a", "b"}
+			w.add(replica("p").Unschedulable("no room"))
+			w.step()
+			w.wait(time.Minute)
+		}, "0s close a; 0s close b; 30s reopen a; 45s reopen b"},
 		{"not if it would not fit", waits(large()), "0s close a"},
 		{"and is closed again later", func(w *world) {
 			waits(replica("p"))(w)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/internal/eviction"
 	"github.com/drover-sh/drover/internal/removal"
 )
 
@@ -22,6 +23,7 @@ type pass struct {
 	byMachine map[string]*corev1.Node
 	hosts     map[string]*Host // by name; see host
 	fit       func() fit.Cluster
+	awaited   func() eviction.AwaitedClaims
 	cluster   Cluster
 	// withoutRoom has, by node, the DaemonSets whose pod has no room there. Other pods may use what is free.
 	withoutRoom map[string][]types.UID
@@ -29,6 +31,7 @@ type pass struct {
 
 func newPass(s *step) *pass {
 	p := &pass{s: s, byMachine: map[string]*corev1.Node{}, hosts: map[string]*Host{}, fit: sync.OnceValue(s.view.Fit)}
+	p.awaited = sync.OnceValue(s.workloads.cluster.AwaitedClaims)
 	nodes := sortedNodes(s.view.Nodes())
 	for _, node := range nodes {
 		if machine := machineOf(node); machine != "" {
@@ -156,6 +159,9 @@ func (p *pass) cordon(instruction *Instruction, free []*corev1.Node, count int) 
 		candidates[i] = p.host(node)
 		candidates[i].instruction, candidates[i].Below = instruction, instruction.Below
 		candidates[i].stays = func() string {
+			if claim := p.awaited().On(node); claim != "" && instruction.Obeys(removal.Rollout) {
+				return "a StatefulSet needs its local volume, of the claim " + claim
+			}
 			return p.s.workloads.stays(instruction, evictablePods(p.s.view.PodsOn(node.Name)), false)
 		}
 	}

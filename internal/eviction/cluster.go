@@ -20,6 +20,7 @@ type Cluster struct {
 	StatefulSet func(namespace, name string) *appsv1.StatefulSet
 	ReplicaSet  func(namespace, name string) *appsv1.ReplicaSet
 	DaemonSets  func() []*appsv1.DaemonSet
+	Volumes     func() []*corev1.PersistentVolume
 	Volume      func(name string) *corev1.PersistentVolume
 	Budgets     func(namespace string) []*policyv1.PodDisruptionBudget
 }

@@ -1,18 +1,18 @@
 package engine
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/fit"
 )
 
 const (
 	// closingTurn is for how long a machine may be closed. If it is still there, it then stays open for closingPause.
-	closingTurn  = 12 * time.Hour
+	closingTurn  = 24 * time.Hour
 	closingPause = 24 * time.Hour
 )
 
@@ -32,14 +32,20 @@ type closure struct {
 	TurnSince time.Time
 	// openedAt is when Closed last ended, and spreadAt when a spread last needed the machine.
 	openedAt, spreadAt time.Time
+	// lastTurnAt is TurnSince after the pause.
+	lastTurnAt time.Time
+	turnover   turnover
 }
 
-// update closes as many machines as may be replaced at a time. Those that are closed stay so, and then the oldest come first.
+// update closes as many machines as may be replaced at a time.
 func (s closing) update(now time.Time) {
 	spreads := s.pendingSpreads()
 	var candidates []*machine
 	for _, m := range s.machines.sorted() {
-		if m.due() && slices.ContainsFunc(spreads, m.suits) {
+		if m.held {
+			m.turnover.follow(now, s.endingPods(m))
+		}
+		if m.held && slices.ContainsFunc(spreads, func(n *capacity.Need) bool { return s.skews(m, n) }) {
 			m.spreadAt = now
 		}
 		s.forgetTurn(now, m)
@@ -49,9 +55,7 @@ func (s closing) update(now time.Time) {
 			s.set(now, m, false)
 		}
 	}
-	slices.SortStableFunc(candidates, func(a, b *machine) int {
-		return cmp.Or(capacity.CompareBools(b.Closed, a.Closed), a.RequestedAt.Compare(b.RequestedAt))
-	})
+	sortForClosing(now, candidates)
 	if len(candidates) == 0 {
 		return
 	}
@@ -70,6 +74,7 @@ func (s closing) update(now time.Time) {
 func (s closing) forgetTurn(now time.Time, m *machine) {
 	if !m.TurnSince.IsZero() && (s.brakes.disabled() != "" || !s.before(now, m.TurnSince.Add(closingTurn+closingPause))) {
 		s.set(now, m, false)
+		m.lastTurnAt = m.TurnSince
 		m.TurnSince = time.Time{}
 		s.store()
 	}
@@ -106,9 +111,20 @@ func (s closing) pendingSpreads() (needs []*capacity.Need) {
 	return needs
 }
 
-// suits reports whether the machine's labels and taints admit the pods of a need.
-func (m *machine) suits(n *capacity.Need) bool {
-	return n.Profile.MatchesLabels(m.labels()) && capacity.Tolerates(n.Profile.Tolerations, m.Taints)
+// skews reports whether a machine has to be open for such a need. It does not if the pods of the need are those that hold it: it would never go.
+func (s closing) skews(m *machine, n *capacity.Need) bool {
+	pods := s.demand.last.Standing[m.ID]
+	others := -s.endingPods(m) - pods[""]
+	for _, count := range pods {
+		others += count
+	}
+	holds := pods[n.ID] > max(others, 0)
+	return !holds && fitsAny([]fit.Node{fit.Cluster{}.New(m.ID, m.labels(), m.Taints, m.allocatable())}, n)
+}
+
+// endingPods counts the pods that may hold a machine, and end by themselves.
+func (s closing) endingPods(m *machine) int32 {
+	return s.demand.last.transient[m.ID] + s.demand.last.jobs[m.ID]
 }
 
 func (s closing) set(now time.Time, m *machine, closed bool) {

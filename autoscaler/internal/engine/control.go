@@ -144,7 +144,7 @@ func (e Control) Status(id string) Status {
 	c := e.clusters[id]
 	s := Status{Machines: map[MachineState]int{}, Pods: map[plan.VerdictState]int64{}, Held: c.brakes.held != "", Silent: c.demand.silent,
 		Halted: c.halted != nil, Reclaims: c.reclaims.wanted(), Needs: c.demand.last.Needs, Barred: c.barred(),
-		RepairsHeld: c.replacer.repairs.outage, Closed: len(c.replacer.closing.ids())}
+		RepairsHeld: c.replacer.repairs.held, Closed: len(c.replacer.closing.ids())}
 	for _, m := range c.machines.sorted() {
 		s.Machines[m.State]++
 		if m.due() {

@@ -39,6 +39,7 @@ func (s *machines) observe(now time.Time, m *machine, o Observation) {
 			s.wake(now)
 		}
 		m.unreadySince = time.Time{}
+		s.endOutage(m)
 		if m.State == Reclaiming && m.Drained { // the Node has lost the taint of its drain, and may get pods
 			m.Drained = false
 			s.updated(now)

@@ -111,6 +111,8 @@ type machine struct {
 	postponedAt time.Time
 	// unreadySince is when its Node was first reported not Ready, and unreadyAt when it was last reported.
 	unreadySince, unreadyAt time.Time
+	// OutageSince is unreadySince if too many Nodes were not Ready at once. It is zero again when the Node is Ready.
+	OutageSince time.Time
 	// acceptedAt is when the provider accepted the call for the current state; zero: not since the start of the process.
 	acceptedAt time.Time
 	// grownAt is when the plan last added pods to it, or the last restart. grownFrom are the pods that ran there then.

@@ -37,9 +37,9 @@ type RollUp struct {
 	// Trace is the span of the call with the roll-up.
 	Trace trace.SpanContext
 
-	// jobs and transient are those of capacity.Survey.
-	jobs, transient map[string]int32
-	nodes           *nodeStates
+	// jobs, transient and local are those of capacity.Survey.
+	jobs, transient, local map[string]int32
+	nodes                  *nodeStates
 }
 
 // late reports whether the same sender has sent a later message that was received before.
@@ -56,7 +56,7 @@ func (r *RollUp) fromOtherCluster(o *RollUp) bool {
 // sameSurvey reports whether two roll-ups say the same about the pods on each machine.
 func (r *RollUp) sameSurvey(o *RollUp) bool {
 	return reflect.DeepEqual(r.Standing, o.Standing) && maps.Equal(r.EvictionWeights, o.EvictionWeights) && maps.Equal(r.Unprotected, o.Unprotected) &&
-		maps.Equal(r.jobs, o.jobs) && maps.Equal(r.transient, o.transient)
+		maps.Equal(r.jobs, o.jobs) && maps.Equal(r.transient, o.transient) && maps.Equal(r.local, o.local)
 }
 
 // untriedUsable is UntriedUsableNodes of capacity.Snapshot.
@@ -141,7 +141,7 @@ func RollUpFromProto(in *fleetpb.ClusterCapacityNeeds) (*RollUp, error) {
 	r := &RollUp{Cluster: in.GetClusterId(), Session: in.GetSession(), Sequence: in.GetSequence(),
 		Needs: snapshot.Needs, Daemons: snapshot.Daemons, Quotas: snapshot.Quotas, UntriedNodes: snapshot.UntriedNodes,
 		Standing: survey.Pods, EvictionWeights: survey.EvictionWeights, Unprotected: survey.Unprotected, Message: in,
-		jobs: survey.Jobs, transient: survey.Transient, nodes: nodes}
+		jobs: survey.Jobs, transient: survey.Transient, local: survey.Local, nodes: nodes}
 	if pods := r.pods(); pods > maxPods {
 		return nil, fmt.Errorf("needs: %d pods in total: must be at most %d", pods, maxPods)
 	}

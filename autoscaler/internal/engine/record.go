@@ -18,8 +18,11 @@ import (
 
 // recordVersion is increased with every change of the stored form of a Record. Record.UnmarshalJSON converts the earlier forms, and
 // test/stored has a fixture of each. Version 2 adds the reservations, version 3 the corrections and the labels of Nodes,
-// version 4 has fields for the states that were sentences, and version 5 adds closed machines and the guards against a cloned cluster.
+// version 4 has fields for the states that were sentences, and version 5 adds closed machines, outages and the guards against a cloned cluster.
 const recordVersion = 5
+
+// guardsVersion is the first version with those guards.
+const guardsVersion = 5
 
 // Record is the stored state of a cluster besides its roll-up.
 type Record struct {
@@ -84,6 +87,7 @@ type machineRecord struct {
 	Found       bool               `json:"found,omitempty"`
 	Closed      bool               `json:"closed,omitempty"`
 	TurnSince   time.Time          `json:"turnSince,omitzero"`
+	OutageSince time.Time          `json:"outageSince,omitzero"`
 }
 
 type reservationRecord struct {
@@ -146,7 +150,7 @@ func (c *cluster) record() *Record {
 			Drained: m.Drained, Released: m.Released, Leaving: m.leaving() && !m.replaced(), Learned: m.Learned,
 			Interrupted: m.cause == capacity.RemovalInterrupted, Group: m.Group, NodeLabels: out.addLabels(m.NodeLabels, labels),
 			Replaced: m.replacedText(), Replacement: m.Replaced, Renewed: m.Renewed, Adopted: m.adopted(), Retried: m.Retried && m.State == Requested,
-			Found: m.Found && m.inFlight(), Closed: m.Closed, TurnSince: m.TurnSince,
+			Found: m.Found && m.inFlight(), Closed: m.Closed, TurnSince: m.TurnSince, OutageSince: m.OutageSince,
 		})
 		if m.inFlight() && !m.RequestedAt.After(c.contact.movedAt) {
 			out.MovedAt = c.contact.movedAt
@@ -174,8 +178,8 @@ func (c *cluster) record() *Record {
 	if slices.ContainsFunc(out.Machines, func(m machineRecord) bool { return m.Replacement.Kind != "" || m.Adopted || m.Retried }) {
 		out.Version = typedVersion
 	}
-	if !out.MovedAt.IsZero() || slices.ContainsFunc(out.Machines, func(m machineRecord) bool { return m.Found || !m.TurnSince.IsZero() }) {
-		out.Version = 5
+	if !out.MovedAt.IsZero() || slices.ContainsFunc(out.Machines, func(m machineRecord) bool { return m.Found || !m.TurnSince.IsZero() || !m.OutageSince.IsZero() }) {
+		out.Version = guardsVersion
 	}
 	return out
 }

@@ -16,6 +16,8 @@ const (
 	// outageHold is how long repairs wait if too many Nodes are not Ready. outagePause is then the least time between two of them.
 	outageHold  = 90 * time.Minute
 	outagePause = 5 * time.Minute
+	// repairedWithin is for how long a repair counts as running. The provider may never finish it.
+	repairedWithin = 20 * time.Minute
 )
 
 // repairs terminates the machines whose Nodes have not been Ready for too long. They wait for no drain, as they end no Ready pod.
@@ -28,8 +30,8 @@ type repairs struct {
 	brakes   *brakes
 	// outage: too many Nodes were not Ready in the last pass.
 	outage bool
-	// slow: the repairs of an outage have begun, and some Node is still not Ready.
-	slow bool
+	// held: that is so, or some Nodes of an outage are left.
+	held bool
 	// lastAt is the time of the last repair.
 	lastAt time.Time
 }
@@ -41,33 +43,50 @@ func (s *repairs) run(now time.Time) {
 		s.note("", fmt.Sprintf("repairs are held back: %d nodes are not Ready, and replacement.maxNodes allows %d", len(unready), limit))
 	}
 	s.outage = len(unready) > limit
-	s.slow = s.slow && len(unready) > 0
-	if len(unready) == 0 || s.brakes.stop(repair) || s.slow && s.before(now, s.lastAt.Add(outagePause)) {
-		return
-	}
-	wait := s.policy.UnreadyAfter
-	if s.outage {
-		if s.machines.count((*machine).up) == len(unready) {
-			return
-		}
-		wait = max(wait, outageHold)
-	}
-	if s.outage || s.slow {
-		limit = min(limit, 1)
-	}
+	s.held = s.outage
 	running := s.machines.count(func(m *machine) bool {
-		return m.Replaced.Kind == replacedUnready && s.before(now, m.Since.Add(outageHold)) // the provider may never finish one
+		return m.Replaced.Kind == replacedUnready && s.before(now, m.Since.Add(repairedWithin))
 	})
+	anyReady := s.machines.count((*machine).up) > len(unready)
 	for _, m := range unready {
-		if running < limit && s.machines.evidence.downFor(now, m, m.unreadySince, wait) {
+		allowed := !s.outage
+		if s.outlastsHold(now, m) {
+			s.held = true
+			// The pods of a local volume can run nowhere else, so a repair would only destroy their data.
+			allowed = anyReady && running == 0 && !s.before(now, s.lastAt.Add(outagePause)) && s.brakes.demand.last.local[m.ID] == 0
+		}
+		if allowed && running < limit && !s.brakes.stop(repair) && s.machines.evidence.downFor(now, m, m.unreadySince, s.policy.UnreadyAfter) {
 			running++
-			s.start(now, m, wait)
+			s.start(now, m)
 		}
 	}
 }
 
-func (s *repairs) start(now time.Time, m *machine, waited time.Duration) {
-	s.slow = s.slow || s.outage
+// outlastsHold records since when a Node is part of an outage, and reports whether the hold is over. With reclaims disabled it records nothing,
+// so that an earlier release can read the record.
+func (s *repairs) outlastsHold(now time.Time, m *machine) bool {
+	switch {
+	case s.brakes.disabled() != "":
+		s.machines.endOutage(m)
+	case s.outage && m.OutageSince.IsZero():
+		m.OutageSince = m.unreadySince
+		s.store()
+	}
+	return !m.OutageSince.IsZero() && !s.before(now, m.OutageSince.Add(outageHold))
+}
+
+func (s *machines) endOutage(m *machine) {
+	if !m.OutageSince.IsZero() {
+		m.OutageSince = time.Time{}
+		s.store()
+	}
+}
+
+func (s *repairs) start(now time.Time, m *machine) {
+	waited := s.policy.UnreadyAfter
+	if !m.OutageSince.IsZero() {
+		waited = now.Sub(m.OutageSince).Round(time.Second)
+	}
 	s.lastAt = now
 	m.cause, m.Renewed = repair.Cause, false
 	m.Replaced = replacementReason{replacedUnready, fmt.Sprintf("its Node has not been Ready for %s", waited)}

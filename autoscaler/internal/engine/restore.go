@@ -77,7 +77,7 @@ func (c *cluster) restore(now time.Time, record *Record) {
 		if record.Version < typedVersion {
 			stored.readSentences()
 		}
-		if record.Version < 5 { // each adopted machine was found
+		if record.Version < guardsVersion { // each adopted machine was found
 			stored.Found = stored.Adopted
 		}
 		m := stored.machine(now, record.Shapes[stored.Shape])
@@ -147,6 +147,7 @@ func (r *machineRecord) machine(now time.Time, shape shapeRecord) *machine {
 		Cost:      shape.Cost, State: r.State, Since: notAfter(now, r.Since), LaunchedAt: notAfter(now, r.LaunchedAt), ProviderID: r.ProviderID,
 		NodeName: r.NodeName, Message: r.Message, Allotment: r.Allotment, Released: r.Released, Learned: r.Learned, grownAt: now, offered: true,
 		Adopted: r.Adopted, Retried: r.Retried, Found: r.Found, closure: closure{Closed: r.Closed, TurnSince: notAfter(now, r.TurnSince)},
+		OutageSince: notAfter(now, r.OutageSince),
 	}
 	if m.replacedAsOutdated() {
 		m.outdated = m.Replaced.Detail

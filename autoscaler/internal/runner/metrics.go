@@ -75,7 +75,7 @@ func newGaugeSet() (v gaugeSet) {
 	v.overdue = gauge("overdue_machines", "Machines that have to be replaced, and are still in service.", "cluster")
 	v.overdueFor = gauge("longest_overdue_seconds", "The longest time for which one of them has had to be replaced.", "cluster")
 	v.closed = gauge("closed_machines", "Machines that get no new pods, so that they can be replaced.", "cluster")
-	v.repairsHeld = gauge("cluster_repairs_held", "1 while more Nodes are not Ready than may be replaced at a time.", "cluster")
+	v.repairsHeld = gauge("cluster_repairs_held", "1 while more Nodes are not Ready than may be replaced at a time, and until they are repaired.", "cluster")
 	v.cost = gauge("cost_per_hour", "The price of the cluster's machines, those on their way included.", "cluster")
 	v.bound = gauge("cost_bound_per_hour", "The least that the cluster's pods could cost, if nodes and pods could be divided.", "cluster")
 	v.available = gauge("offering_available", "Machines of an offering that can still be launched, by domain.", "offering", "domain")

@@ -11,6 +11,7 @@ metadata:
     helm.sh/hook-weight: "1"
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:
+  activeDeadlineSeconds: 300 # after Helm has given up, no late pod may stop the manager
   backoffLimit: 2
   podFailurePolicy:
     rules:

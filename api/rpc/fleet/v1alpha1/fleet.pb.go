@@ -344,7 +344,9 @@ type MachinePods struct {
 	// How many of the unprotected pods run to completion, and would lose their work. Only in `standing`.
 	Jobs int32 `protobuf:"varint,5,opt,name=jobs,proto3" json:"jobs,omitempty"`
 	// How many of the protected pods, the others under the empty id, run to completion or are protected only for a time. Only in `standing`.
-	Transient     int32 `protobuf:"varint,6,opt,name=transient,proto3" json:"transient,omitempty"`
+	Transient int32 `protobuf:"varint,6,opt,name=transient,proto3" json:"transient,omitempty"`
+	// How many pods have a local volume there, terminating ones included. Only in `standing`.
+	Local         int32 `protobuf:"varint,7,opt,name=local,proto3" json:"local,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -417,6 +419,13 @@ func (x *MachinePods) GetJobs() int32 {
 func (x *MachinePods) GetTransient() int32 {
 	if x != nil {
 		return x.Transient
+	}
+	return 0
+}
+
+func (x *MachinePods) GetLocal() int32 {
+	if x != nil {
+		return x.Local
 	}
 	return 0
 }
@@ -2741,14 +2750,15 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a7\n" +
 	"\tUsedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb9\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xcf\x02\n" +
 	"\vMachinePods\x12\x18\n" +
 	"\amachine\x18\x01 \x01(\tR\amachine\x12A\n" +
 	"\x04pods\x18\x02 \x03(\v2-.fleet.lucy.sh.v1alpha1.MachinePods.PodsEntryR\x04pods\x12,\n" +
 	"\x0feviction_weight\x18\x03 \x01(\x01H\x00R\x0eevictionWeight\x88\x01\x01\x12 \n" +
 	"\vunprotected\x18\x04 \x01(\x05R\vunprotected\x12\x12\n" +
 	"\x04jobs\x18\x05 \x01(\x05R\x04jobs\x12\x1c\n" +
-	"\ttransient\x18\x06 \x01(\x05R\ttransient\x1a7\n" +
+	"\ttransient\x18\x06 \x01(\x05R\ttransient\x12\x14\n" +
+	"\x05local\x18\a \x01(\x05R\x05local\x1a7\n" +
 	"\tPodsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01B\x12\n" +

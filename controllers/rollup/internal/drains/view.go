@@ -143,6 +143,7 @@ func (v *view) Evictions() eviction.Cluster {
 		},
 		ReplicaSet: func(namespace, name string) *appsv1.ReplicaSet { return cached[appsv1.ReplicaSet](v, namespace, name) },
 		DaemonSets: v.daemonSets,
+		Volumes:    v.volumes,
 		Volume:     func(name string) *corev1.PersistentVolume { return cached[corev1.PersistentVolume](v, "", name) },
 		Budgets: func(namespace string) []*policyv1.PodDisruptionBudget {
 			var list policyv1.PodDisruptionBudgetList
@@ -189,6 +190,12 @@ func (v *view) Fit() fit.Cluster {
 
 func (v *view) daemonSets() []*appsv1.DaemonSet {
 	var list appsv1.DaemonSetList
+	v.list(&list)
+	return read.Pointers(list.Items)
+}
+
+func (v *view) volumes() []*corev1.PersistentVolume {
+	var list corev1.PersistentVolumeList
 	v.list(&list)
 	return read.Pointers(list.Items)
 }

@@ -1,0 +1,49 @@
+package engine
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/drover-sh/drover/capacity"
+)
+
+// slowFactor is how many times longer than those of another machine the pods of a machine have to run for it to be closed last.
+const slowFactor = 4
+
+// sortForClosing puts the machines first that are closed already. The others take turns, and the oldest begin. Slow machines come last, so that
+// a long Job does not keep the machines with short ones waiting.
+func sortForClosing(now time.Time, machines []*machine) {
+	fastest := math.Inf(1)
+	for _, m := range machines {
+		if m.turnover.rounds >= 2 { // before that, the time says little
+			fastest = min(fastest, m.turnover.secondsPerRound(now))
+		}
+	}
+	slow := func(m *machine) bool { return m.held && m.turnover.secondsPerRound(now) > slowFactor*fastest }
+	slices.SortStableFunc(machines, func(a, b *machine) int {
+		return cmp.Or(capacity.CompareBools(slow(a), slow(b)), capacity.CompareBools(b.Closed, a.Closed),
+			latest(a.RequestedAt, a.lastTurnAt).Compare(latest(b.RequestedAt, b.lastTurnAt)))
+	})
+}
+
+// turnover measures how fast the pods that hold a machine end. It is not stored.
+type turnover struct {
+	since time.Time
+	pods  int32
+	// rounds grows by 1 when as many pods have ended as run at a time.
+	rounds float64
+}
+
+func (t *turnover) follow(now time.Time, pods int32) {
+	t.since = earliest(t.since, now)
+	if pods < t.pods {
+		t.rounds += float64(t.pods-pods) / float64(t.pods)
+	}
+	t.pods = pods
+}
+
+func (t *turnover) secondsPerRound(now time.Time) float64 {
+	return now.Sub(t.since).Seconds() / max(t.rounds, 1)
+}
