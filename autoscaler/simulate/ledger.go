@@ -153,7 +153,7 @@ func (f *figures) act(now time.Time) {
 	}
 }
 
-// countIdle adds a cluster's empty nodes and pending pods.
+// countIdle adds a cluster's empty nodes, concentrated workloads and pending pods.
 func (f *figures) countIdle(c *cluster) {
 	for _, n := range c.nodes {
 		f.EmptyNodes += count(n.machine != "" && n.empty())
@@ -161,6 +161,7 @@ func (f *figures) countIdle(c *cluster) {
 			f.OldestNodeSeconds = max(f.OldestNodeSeconds, math.Round(c.now().Sub(n.CreationTimestamp.Time).Seconds()))
 		}
 	}
+	f.ConcentratedWorkloads += c.concentrated()
 	verdicts := map[string]string{}
 	for _, v := range c.feed.GetVerdicts() {
 		if v.GetShort() > 0 {

@@ -33,6 +33,8 @@ type Figures struct {
 	// Nodes of the autoscaler at the end, and those of them without pods other than those of DaemonSets.
 	Nodes      int `json:"nodes"`
 	EmptyNodes int `json:"emptyNodes"`
+	// ConcentratedWorkloads ask for a spread or anti-affinity and have several bound pods at the end, all in one domain of its topology key.
+	ConcentratedWorkloads int `json:"concentratedWorkloads"`
 	// CostPerHour at the end, and its lower bound: the cost if nodes could be divided.
 	CostPerHour    float64 `json:"costPerHour"`
 	BoundPerHour   float64 `json:"boundPerHour"`
@@ -94,9 +96,9 @@ func (r *Result) Print(out io.Writer) {
 			f.BoundPerHour, f.PeakNodes, f.Launches, f.FailedLaunches, f.Reclaims, f.Evictions, f.CostTotal, f.TimeToBound.P50, f.TimeToBound.Max)
 	})
 	fmt.Fprintln(out)
-	r.table(out, "TOTAL BOUND\tPOD DAYS\tJOB EVICTIONS\tLOST WORK\tOUTAGE\tSHORT-LIVED NODES\tEXCESS EVICTIONS\tNODES KILLED", func(f Figures) string {
-		return fmt.Sprintf("%.2f\t%.2f\t%d\t%.2f\t%.0fs\t%d\t%d\t%d", f.BoundTotal, f.PodDays, f.EvictionsOfJobs, f.LostWork, f.OutageSeconds, f.ShortLivedNodes,
-			f.ExcessEvictions, f.NodesKilled)
+	r.table(out, "TOTAL BOUND\tPOD DAYS\tJOB EVICTIONS\tLOST WORK\tOUTAGE\tSHORT-LIVED NODES\tEXCESS EVICTIONS\tNODES KILLED\tCONCENTRATED", func(f Figures) string {
+		return fmt.Sprintf("%.2f\t%.2f\t%d\t%.2f\t%.0fs\t%d\t%d\t%d\t%d", f.BoundTotal, f.PodDays, f.EvictionsOfJobs, f.LostWork, f.OutageSeconds, f.ShortLivedNodes,
+			f.ExcessEvictions, f.NodesKilled, f.ConcentratedWorkloads)
 	})
 	for _, counts := range []struct {
 		title string

@@ -27,23 +27,30 @@ func isZone(key string) bool {
 
 // Of reads a profile.
 func Of(p *capacity.Profile) (w Wish) {
-	add := func(key string) {
+	for _, key := range Keys(p) {
 		w.Nodes = true
 		w.Zones = w.Zones || isZone(key)
 	}
 	for _, s := range p.Spread {
-		add(s.TopologyKey)
 		if s.MaxSkew == 1 && s.WhenUnsatisfiable == corev1.ScheduleAnyway {
 			w.prefersNodes = w.prefersNodes || s.TopologyKey == corev1.LabelHostname
 			w.prefersZones = w.prefersZones || isZone(s.TopologyKey)
 		}
 	}
+	return w
+}
+
+// Keys returns the topology keys by which the pods ask to be apart. A key may repeat.
+func Keys(p *capacity.Profile) (keys []string) {
+	for _, s := range p.Spread {
+		keys = append(keys, s.TopologyKey)
+	}
 	for _, a := range p.AntiAffinity {
 		if !strings.HasPrefix(a.Set, capacity.PortSet) {
-			add(a.TopologyKey)
+			keys = append(keys, a.TopologyKey)
 		}
 	}
-	return w
+	return keys
 }
 
 // Width is in how many zones a workload runs, and on how many nodes.
