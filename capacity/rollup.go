@@ -98,6 +98,8 @@ type row struct {
 	early bool
 	// minCounts counts by Group.MinCount, which is not part of a profile's ID.
 	minCounts counter[int32]
+	// volumes counts by the number of own volumes.
+	volumes counter[int32]
 	// namespaces counts by namespace.
 	namespaces counter[string]
 	queues     map[queue]*waiting
@@ -120,6 +122,14 @@ func (t counter[K]) add(key K, n int32) {
 	if t[key] += n; t[key] == 0 {
 		delete(t, key)
 	}
+}
+
+// highest returns the highest key, but at least 0.
+func highest(t counter[int32]) (most int32) {
+	for key := range t {
+		most = max(most, key)
+	}
+	return most
 }
 
 // queue identifies the pods of one namespace and scheduler.
@@ -167,6 +177,7 @@ type pod struct {
 	protected             time.Time // see ProtectedUntil
 	labels                map[string]string
 	scheduler             string
+	volumes               int32 // see ownVolumes
 	bookings              []bookingID
 	// see schedulingState
 	waits, unschedulable    bool
@@ -214,6 +225,7 @@ type contribution struct {
 	podless   bool
 	booked    bool
 	minCount  int32
+	volumes   int32
 }
 
 // Snapshot is a roll-up at one moment. It replaces the previous one completely.
@@ -344,6 +356,7 @@ func (r *Rollup) UpsertPod(p *corev1.Pod) error {
 	if IsDaemonPod(p) {
 		known.daemonSet = objectID{p.Namespace, metav1.GetControllerOfNoCopy(p).UID}
 	}
+	known.volumes = ownVolumes(p)
 	rules := rulesOf(p)
 	r.sets.update(known, p.Labels, &rules)
 	known.waits, known.unschedulable = schedulingState(p)
@@ -567,13 +580,9 @@ func (w *row) running() bool { return w.count > w.pending+w.headroom }
 func (w *row) need() Need {
 	p := w.profile
 	if p.Group != nil {
-		var minCount int32
-		for n := range w.minCounts {
-			minCount = max(minCount, n)
-		}
-		p = p.WithMinCount(minCount).WithSame()
+		p = p.WithMinCount(highest(w.minCounts)).WithSame()
 	}
-	return Need{ID: w.id, Profile: p, Count: w.count, Pending: w.pending, Headroom: w.headroom}
+	return Need{ID: w.id, Profile: p, Count: w.count, Pending: w.pending, Headroom: w.headroom, Volumes: highest(w.volumes)}
 }
 
 // Counted reports whether the last Snapshot included the request.

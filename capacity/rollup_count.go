@@ -2,6 +2,7 @@ package capacity
 
 import (
 	"cmp"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -26,6 +27,9 @@ func (r *Rollup) recount(o *owner) {
 			counted = contribution{row: cmp.Or(running, req.row), namespace: req.key.Namespace, pods: 1, pending: lives && p.node == nil, minCount: req.minCount,
 				podless: p == nil || found}
 		}
+		if p != nil {
+			counted.volumes = p.volumes
+		}
 		r.count(&req.counted, counted)
 		found = found || req.counted.row != nil
 		r.list(&req.listed, listed)
@@ -45,7 +49,7 @@ func (r *Rollup) recount(o *owner) {
 		listed = listing{row: p.row, queue: p.queue(), unschedulable: p.unschedulable, unrequested: !requested}
 	case p.node.managed() && total && !requested:
 		// A pod does not know how many members its gang needs.
-		counted = contribution{row: cmp.Or(running, p.row), namespace: p.key.Namespace, pods: 1}
+		counted = contribution{row: cmp.Or(running, p.row), namespace: p.key.Namespace, pods: 1, volumes: p.volumes}
 	}
 	r.count(&p.counted, counted)
 	r.list(&p.listed, listed)
@@ -55,6 +59,18 @@ func (r *Rollup) recount(o *owner) {
 		r.version++
 	}
 	r.sets.place(p, at)
+}
+
+// ownVolumes counts the claims that are named after the pod, as those of a StatefulSet and ephemeral ones are. Replicas share their other claims,
+// so a node attaches these only once.
+func ownVolumes(p *corev1.Pod) (n int32) {
+	for i := range p.Spec.Volumes {
+		v := &p.Spec.Volumes[i]
+		if v.Ephemeral != nil || v.PersistentVolumeClaim != nil && strings.Contains(v.PersistentVolumeClaim.ClaimName, p.Name) {
+			n++
+		}
+	}
+	return n
 }
 
 func (p *pod) queue() queue { return queue{p.key.Namespace, p.scheduler} }
@@ -153,6 +169,9 @@ func (c *contribution) add(n int32) {
 	}
 	c.row.namespaces.add(c.namespace, n)
 	c.row.minCounts.add(c.minCount, n)
+	if c.volumes > 0 {
+		c.row.volumes.add(c.volumes, n)
+	}
 }
 
 // acquire returns the row of a canonical profile and adds a reference, which release removes. It returns a *FieldError if
@@ -167,7 +186,7 @@ func (r *Rollup) acquire(p Profile) (*row, error) {
 		}
 		w = &row{id: id, profile: p.WithMinCount(0), size: sent.Size(), minCounts: counter[int32]{}, namespaces: counter[string]{},
 			queues: map[queue]*waiting{}, hasRules: p.hasHardRules(), shares: counter[rowShare]{}, origins: counter[*row]{},
-			podless: counter[string]{}}
+			podless: counter[string]{}, volumes: counter[int32]{}}
 		r.rows[id] = w
 	}
 	w.refs++

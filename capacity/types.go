@@ -111,6 +111,8 @@ type Need struct {
 	// NodeAffinity selects the nodes that the hard spread constraints count, if volumes or devices make the profile's requirements
 	// narrower than those of the pods. A node has to meet one of the sets.
 	NodeAffinity [][]Requirement
+	// Volumes is the most persistent volumes that one of the pods has for itself; 0 if the sender does not report it.
+	Volumes int32
 }
 
 // Membership is how many pods of a need are in a set.

@@ -25,6 +25,7 @@ func NeedToProto(n capacity.Need) *pb.CapacityNeed {
 		Count:        n.Count,
 		Pending:      n.Pending,
 		Headroom:     n.Headroom,
+		Volumes:      n.Volumes,
 		Spread:       each(p.Spread, spreadToProto),
 		Tolerations:  each(p.Tolerations, TolerationToProto),
 		AntiAffinity: each(p.AntiAffinity, antiAffinityToProto),
@@ -83,11 +84,13 @@ func NeedFromProto(in *pb.CapacityNeed) (capacity.Need, error) {
 		return none, fmt.Errorf("pending: %d: must not exceed count, which is %d", in.GetPending(), in.GetCount())
 	case in.GetHeadroom() < 0 || in.GetHeadroom() > in.GetCount()-in.GetPending():
 		return none, fmt.Errorf("headroom: %d: must be from 0 to %d, which is count minus pending", in.GetHeadroom(), in.GetCount()-in.GetPending())
+	case in.GetVolumes() < 0:
+		return none, fmt.Errorf("volumes: %d: must not be negative", in.GetVolumes())
 	case len(in.GetId()) > maxID || strings.Contains(in.GetId(), "/"):
 		return none, fmt.Errorf("id: %.40q: must be at most %d bytes without a slash", in.GetId(), maxID)
 	}
 	p = p.Canonical()
-	need := capacity.Need{ID: in.GetId(), Profile: p, Count: in.GetCount(), Pending: in.GetPending(), Headroom: in.GetHeadroom()}
+	need := capacity.Need{ID: in.GetId(), Profile: p, Count: in.GetCount(), Pending: in.GetPending(), Headroom: in.GetHeadroom(), Volumes: in.GetVolumes()}
 	if need.ID == "" {
 		need.ID = p.ID()
 	}
@@ -190,6 +193,7 @@ func SnapshotFromProto(in *pb.ClusterCapacityNeeds) (capacity.Snapshot, error) {
 		}
 		known.Count, known.Pending = sum(known.Count, need.Count), sum(known.Pending, need.Pending)
 		known.Headroom = sum(known.Headroom, need.Headroom)
+		known.Volumes = max(known.Volumes, need.Volumes)
 		known.Sets = addedUp(append(known.Sets, need.Sets...))
 	}
 	size = 0

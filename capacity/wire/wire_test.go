@@ -129,6 +129,7 @@ func TestNeedsAreConvertedBothWays(t *testing.T) {
 		count := rapid.Int32Range(0, 1<<30).Draw(t, "count")
 		want := capacity.Need{ID: p.ID(), Profile: p, Count: count, Pending: rapid.Int32Range(0, count).Draw(t, "pending")}
 		want.Headroom = rapid.Int32Range(0, count-want.Pending).Draw(t, "headroom")
+		want.Volumes = rapid.Int32Range(0, 3).Draw(t, "volumes")
 		if count > 0 {
 			want.Elsewhere = map[string]map[string]int32{corev1.LabelTopologyZone: {"a": count, "b": 0}}
 			want.Sets = []capacity.Membership{{Set: "s", Pods: count, Pending: want.Pending}, {Set: "t", Pods: 1}}
@@ -239,6 +240,7 @@ func TestErrorsNameTheFieldOfARow(t *testing.T) {
 			`exclusions[0].offerings[0]: "ooo`},
 		"negative pending":   {func(n *pb.CapacityNeed) { n.Pending = -1 }, `pending: -1`},
 		"pending over count": {func(n *pb.CapacityNeed) { n.Pending = 4 }, `pending: 4`},
+		"negative volumes":   {func(n *pb.CapacityNeed) { n.Volumes = -1 }, `volumes: -1`},
 		"negative headroom":  {func(n *pb.CapacityNeed) { n.Headroom = -1 }, `headroom: -1`},
 		"pending headroom":   {func(n *pb.CapacityNeed) { n.Headroom = 3 }, `headroom: 3`},
 		"unknown operator": {func(n *pb.CapacityNeed) { n.Requirements[0].Operator = "Near" },

@@ -474,7 +474,9 @@ type CapacityNeed struct {
 	// The domains in which a pod outside of all needs has anti-affinity to all pending pods of this need.
 	Barred []*Domains `protobuf:"bytes,20,rep,name=barred,proto3" json:"barred,omitempty"`
 	// The nodes that the hard spreads count, if volumes or devices make `requirements` narrower than the pods' own node affinity.
-	NodeAffinity  []*RequirementSet `protobuf:"bytes,21,rep,name=node_affinity,json=nodeAffinity,proto3" json:"node_affinity,omitempty"`
+	NodeAffinity []*RequirementSet `protobuf:"bytes,21,rep,name=node_affinity,json=nodeAffinity,proto3" json:"node_affinity,omitempty"`
+	// The most persistent volumes that one of the pods has for itself. A node attaches only a limited number.
+	Volumes       int32 `protobuf:"varint,22,opt,name=volumes,proto3" json:"volumes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -654,6 +656,13 @@ func (x *CapacityNeed) GetNodeAffinity() []*RequirementSet {
 		return x.NodeAffinity
 	}
 	return nil
+}
+
+func (x *CapacityNeed) GetVolumes() int32 {
+	if x != nil {
+		return x.Volumes
+	}
+	return 0
 }
 
 // PodTerm is a term of affinity or anti-affinity to a set of other pods.
@@ -2762,7 +2771,8 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\tPodsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01B\x12\n" +
-	"\x10_eviction_weight\"\xf5\t\n" +
+	"\x10_eviction_weight\"\x8f\n" +
+	"\n" +
 	"\fCapacityNeed\x12S\n" +
 	"\frequirements\x18\x01 \x03(\v2/.fleet.lucy.sh.v1alpha1.NodeSelectorRequirementR\frequirements\x12Q\n" +
 	"\tresources\x18\x02 \x03(\v23.fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntryR\tresources\x12\x1a\n" +
@@ -2787,7 +2797,8 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x04sets\x18\x12 \x03(\v2\".fleet.lucy.sh.v1alpha1.MembershipR\x04sets\x128\n" +
 	"\x06others\x18\x13 \x03(\v2 .fleet.lucy.sh.v1alpha1.TermPodsR\x06others\x127\n" +
 	"\x06barred\x18\x14 \x03(\v2\x1f.fleet.lucy.sh.v1alpha1.DomainsR\x06barred\x12K\n" +
-	"\rnode_affinity\x18\x15 \x03(\v2&.fleet.lucy.sh.v1alpha1.RequirementSetR\fnodeAffinity\x1a<\n" +
+	"\rnode_affinity\x18\x15 \x03(\v2&.fleet.lucy.sh.v1alpha1.RequirementSetR\fnodeAffinity\x12\x18\n" +
+	"\avolumes\x18\x16 \x01(\x05R\avolumes\x1a<\n" +
 	"\x0eResourcesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\">\n" +
