@@ -14,13 +14,9 @@ const maxPremium = 0.08
 // pods with others, and more machines would be needed. Machines are replaced in groups whose pods accept the same offerings
 // and domains. It reports whether it has replaced any.
 func useOneOffering(p *placement) (changed bool) {
-	for rest := slices.SortedStableFunc(slices.Values(p.addedHosts()), compareParts); len(rest) > 0; {
-		first, n := rest[0], 1
-		for n < len(rest) && compareParts(first, rest[n]) == 0 {
-			n++
-		}
-		changed = n > 1 && splitEvenly(p, rest[:n], wholeOfferings(p.problem, first.tier, first.pool.choice)) || changed
-		rest = rest[n:]
+	for _, hosts := range partsOf(p.addedHosts()) {
+		first := hosts[0]
+		changed = len(hosts) > 1 && splitEvenly(p, hosts, wholeOfferings(p.problem, first.tier, first.pool.choice)) || changed
 	}
 	return changed
 }

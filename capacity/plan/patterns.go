@@ -133,12 +133,17 @@ func (k *packing) fill(t *kind, least float64) (pattern, float64) {
 // minGain is how many times its cost a new pattern has to be worth. Searching for smaller gains takes too long.
 const minGain = 1.02
 
+// patternsPerPortion ends a search that makes little progress, as when large nodes hold a few pods of many portions.
+const patternsPerPortion = 60
+
 // improve adds patterns that are worth more than they cost, until it finds no more.
 func (k *packing) improve() {
-	for at, failed := 0, 0; failed < len(k.kinds) && k.p.spend(8*len(k.pods)); {
+	left := patternsPerPortion * len(k.pods)
+	for at, failed := 0, 0; left > 0 && failed < len(k.kinds) && k.p.spend(8*len(k.pods)); {
 		t := k.kinds[at]
 		if next, worth := k.fill(t, minGain*t.cost); worth > 0 {
 			failed = 0
+			left--
 			k.enter(next, t.cost-worth)
 			continue
 		}

@@ -21,6 +21,8 @@ type placement struct {
 	members map[*unit]map[string]int32
 	// noNewHeadroom: no nodes are launched for headroom, as pods need the rest of a limit.
 	noNewHeadroom bool
+	// enlarged: pods have got a place only because nodes were enlarged at a limit.
+	enlarged bool
 	// journal has the changes of the running calls of try, and tries has the index at which each of them begins.
 	journal []change
 	tries   []int

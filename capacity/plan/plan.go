@@ -49,12 +49,13 @@ func Make(offerings []capacity.Offering, cluster *Cluster) Plan {
 	p.lastHeadroom = keepLastPlan(p.placement, &plan)
 	replaceWidths(p.placer)
 	serveSparing(p)
-	if cluster.IgnoresPlans && useOneOffering(p.placement) {
+	if cluster.IgnoresPlans && keepsReplacedWidths(p.placement, func() bool { return useOneOffering(p.placement) }) {
 		p.serve() // the stock has changed
 	}
+	p.shareNodes()
 	dropUnwantedChoices(p.placement)
-	replaced := []bool{spreadSoftly(p.placer), meetMinValues(p.placement), spreadSpot(p.placement)}
-	if slices.Contains(replaced, true) && slices.ContainsFunc(p.demands, func(d *demand) bool { return p.missing(d) > 0 }) {
+	replaced := []bool{meetMinValues(p.placement), spreadSpot(p.placement)}
+	if slices.Contains(replaced, true) && p.allMissing() > 0 {
 		p.serve() // the replaced nodes have left their stock
 	}
 	plan.Setbacks = append(plan.Setbacks, markTrials(p.placer)...)

@@ -66,6 +66,9 @@ func newProblem(offerings []capacity.Offering, in *Cluster) *problem {
 	p.pools = shortlist(p.all)
 	p.pools = append(p.pools, chosenPools(p.pools, p.demands)...)
 	p.addMachines(shapes, core)
+	for _, d := range p.demands {
+		shapes.dropIdlePreferences(d)
+	}
 	// Expected DaemonSets make no need impossible, or a user who may create DaemonSets could keep all others from getting nodes.
 	if slices.ContainsFunc(p.demands, p.excludedByExpected) {
 		shapes.ignoreExpected()

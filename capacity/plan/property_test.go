@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
 )
 
 var zones = []string{"a", "b", "c"}
@@ -233,4 +234,23 @@ func TestPlanDoesNotDependOnOrder(t *testing.T) {
 			t.Fatalf("another order gave another plan:\n%s\n%s", got, want)
 		}
 	})
+}
+
+func TestPlansStayWithinALimitOfNodes(t *testing.T) {
+	fleets := rapid.Custom(drawFleet)
+	for seed := range 1000 {
+		f := fleets.Example(seed)
+		f.clusters = f.clusters[:1]
+		limit := 1 + seed%9
+		f.clusters[0].Limits = []plan.Limit{{Unit: plan.UnitMachines, Left: float64(limit)}}
+		first := makePlan(f.input())
+		if len(first.Launches) > limit {
+			t.Fatalf("seed %d: %d launches with a limit of %d", seed, len(first.Launches), limit)
+		}
+		f.apply(first)
+		f.clusters[0].Limits[0].Left -= float64(len(first.Launches))
+		if second := makePlan(f.input()); !idle(second) {
+			t.Fatalf("seed %d: the second plan acts:\n%s", seed, describe(f, second))
+		}
+	}
 }

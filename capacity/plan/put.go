@@ -9,6 +9,8 @@ type placer struct {
 	reasons []reason
 	// options and rests are buffers of choose.
 	options, rests []option
+	// enlarging bounds the search for larger nodes at a limit. That search may fail often, and must leave the effort to other steps.
+	enlarging budget
 }
 
 // reason is why a need is short, and the offering that almost fits. Each is empty if it is not known.
@@ -19,7 +21,7 @@ type reason struct {
 }
 
 func newPlacer(p *placement) *placer {
-	return &placer{placement: p, reasons: make([]reason, len(p.demands))}
+	return &placer{placement: p, reasons: make([]reason, len(p.demands)), enlarging: budget{effort: maxEffort / 2}}
 }
 
 // budget bounds the time of one plan.
@@ -97,7 +99,7 @@ func (p *placer) put(d *demand, want int32, w where) int32 {
 			n += p.launch(d, want-n, w)
 		}
 	}
-	if n < want && w.host == nil && slices.ContainsFunc(d.joins, func(r rule) bool { return r.key == hostnameKey }) {
+	if n < want && w.host == nil && d.joinsByHost() {
 		n += p.joinAddedHosts(d, want-n, w)
 	}
 	if n < want && p.reasons[d.index].why == "" && d.ruled() {

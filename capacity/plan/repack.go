@@ -107,6 +107,18 @@ func compareParts(a, b *host) int {
 	return cmp.Or(b.tier-a.tier, compareChoices(a.pool.choice, b.pool.choice))
 }
 
+// partsOf divides added hosts by compareParts.
+func partsOf(hosts []*host) (parts [][]*host) {
+	for _, h := range slices.SortedStableFunc(slices.Values(hosts), compareParts) {
+		if last := len(parts) - 1; last >= 0 && compareParts(parts[last][0], h) == 0 {
+			parts[last] = append(parts[last], h)
+		} else {
+			parts = append(parts, []*host{h})
+		}
+	}
+	return parts
+}
+
 // include adds a host to those that are replaced, and its pods to the portions.
 func (k *packing) include(h *host) {
 	k.replaced, k.limit = append(k.replaced, h), k.limit+h.cost

@@ -11,6 +11,14 @@ import (
 
 func (p *placement) missing(d *demand) int32 { return d.Count - p.of(d).placed }
 
+// allMissing returns how many pods have no place.
+func (p *placement) allMissing() (n int64) {
+	for _, d := range p.demands {
+		n += int64(max(0, p.missing(d)))
+	}
+	return n
+}
+
 func (p *placement) placed(u *unit) int32 {
 	n := int64(0)
 	for _, d := range u.demands {
@@ -107,13 +115,19 @@ func (p *placement) open(h *host, d *demand) int32 {
 	return max(n, 0)
 }
 
-// reach returns in how many zones the demand has places, and on how many hosts. Each is at most 2.
-func (p *placement) reach(d *demand) (zones, hosts int) {
-	for _, n := range p.of(d).counts[corev1.LabelTopologyZone] {
-		if n > 0 && zones < 2 {
-			zones++
+// domainsWith returns in how many domains of one of its topology keys the demand has places.
+func (p *placement) domainsWith(d *demand, key string) (domains int) {
+	for _, n := range p.of(d).counts[key] {
+		if n > 0 {
+			domains++
 		}
 	}
+	return domains
+}
+
+// reach returns in how many zones the demand has places, and on how many hosts. Each is at most 2.
+func (p *placement) reach(d *demand) (zones, hosts int) {
+	zones = min(2, p.domainsWith(d, corev1.LabelTopologyZone))
 	for i := 0; i < len(p.hosts) && zones < 2 && hosts < 2; i++ {
 		if p.hosts[i].podsOf(d) > 0 {
 			hosts++

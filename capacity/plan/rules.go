@@ -58,6 +58,10 @@ func (r *rules) ruled() bool { return r.spreadHard() || len(r.avoids)+len(r.join
 
 func (r *rules) spreadHard() bool { return len(r.spreads) > 0 || r.hostSpread != nil }
 
+func (r *rules) joinsByHost() bool {
+	return slices.ContainsFunc(r.joins, func(r rule) bool { return r.key == hostnameKey })
+}
+
 // allSpreads returns spreads and hostSpread.
 func (r *rules) allSpreads() []*spread {
 	if r.hostSpread == nil {

@@ -109,6 +109,7 @@ func (p *planner) placeRequired(u *unit, w where, headroom []hostLoad) (placed i
 func (p *planner) placeAll(u *unit, w where) int32 {
 	for _, d := range u.demands {
 		p.put(d, p.missing(d), w)
+		p.putAtNodeLimit(d, w)
 	}
 	return p.placed(u)
 }
@@ -130,16 +131,11 @@ func (p *planner) reduceCost() (freed bool) {
 	if len(p.addedHosts()) == 0 {
 		return false
 	}
-	// With many offerings, repack could spend all the effort. Soft spreads and the consolidation need some, too.
+	// With many offerings, repack could spend all the effort. regroup and the consolidation need some, too.
 	kept := p.effort / 4
 	p.effort -= kept
-	repacks := func() bool { return repack(p.placement, 0) }
-	switch {
-	case p.repacked:
-	case len(p.in.Replaced) > 0:
-		freed = p.try(func() bool { return keepsAllWidths(p.placement, repacks) })
-	default:
-		freed = repacks()
+	if !p.repacked {
+		freed = keepsReplacedWidths(p.placement, func() bool { return repack(p.placement, 0) })
 	}
 	p.repacked = true
 	p.effort += kept

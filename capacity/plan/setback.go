@@ -146,11 +146,11 @@ func openPlaces(p *placement) (awaited []int32, skewed []bool) {
 	return awaited, skewed
 }
 
-func including(demands []*demand, d *demand) []*demand {
-	if slices.Contains(demands, d) {
-		return demands
+func including[T comparable](list []T, entry T) []T {
+	if slices.Contains(list, entry) {
+		return list
 	}
-	return append(demands, d)
+	return append(list, entry)
 }
 
 // learn adds setbacks for the pools of the new machines among the misses. An older machine shows nothing about its pool: it

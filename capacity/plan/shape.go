@@ -118,6 +118,25 @@ func (s *shapes) ignoreExpected() {
 	}
 }
 
+// dropIdlePreferences removes the preferences of d if all nodes that accept its pods meet them, or none does. They would only keep the pods
+// from being packed with others.
+func (s *shapes) dropIdlePreferences(d *demand) {
+	if len(d.Profile.Preferences) == 0 {
+		return
+	}
+	found := map[match]bool{}
+	for _, c := range s.classes {
+		found[(&shape{class: c}).match(d)] = true
+	}
+	if found[accepted] && found[preferred] {
+		return
+	}
+	d.Profile.Preferences = nil
+	for _, c := range s.classes {
+		c.matches[d.index] = notComputed
+	}
+}
+
 func (s *shapes) newClass(labels map[string]string, taints []corev1.Taint) *class {
 	c := &class{labels: labels, taints: taints, matches: make([]match, s.demands), ports: map[string]bool{}}
 	for _, d := range s.daemons {

@@ -96,7 +96,7 @@ func (k *dealer) whyNoNode(domain label) string {
 		}
 		for j, part := range pl.uses {
 			if k.left[j]+tiny < part {
-				return "; limit reached: " + k.in.Limits[j].Text
+				return "; " + k.limitReached(j, d)
 			}
 		}
 		return ""

@@ -139,17 +139,19 @@ func (p *planner) bestDomain(u *unit, domains map[string]where) (best trial) {
 
 // measure places the unit in the trial's domain, and fills in the result.
 func (p *planner) measure(u *unit, t *trial) {
-	before := len(p.hosts)
 	t.placed = p.placeAll(u, t.where)
 	for _, c := range p.tried() {
 		if c.pods != 0 {
 			t.offering = cmp.Or(t.offering, c.host.at().offeringName)
 			t.perNode = max(t.perNode, p.perNode(c.host.shape, c.demand, c.host.shape.room))
 		}
-	}
-	for _, h := range p.hosts[before:] {
-		t.cost, t.offering = t.cost+p.priceFor(h.cost, h.shape, h.loads...), h.pool.offeringName
-		t.lowest = min(t.lowest, h.tier)
+		if h := c.host; c.bought != 0 {
+			t.cost += float64(c.bought) * p.priceFor(h.cost, h.shape, h.loads...)
+		}
+		if h := c.host; c.bought > 0 && h.pods > 0 {
+			t.offering = h.pool.offeringName
+			t.lowest = min(t.lowest, h.tier)
+		}
 	}
 	for _, pl := range p.pools {
 		if u.minCount == 0 && pl.occupied == nil && t.allows(pl.shape) && slices.ContainsFunc(u.demands, pl.shape.acceptsPods) {

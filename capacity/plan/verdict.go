@@ -178,7 +178,7 @@ func (s shortage) outOfStock() string {
 		}
 		for j, part := range pl.uses {
 			if p.stock[pl.index] > 0 && part > 0 && p.left[j]+tiny < part {
-				return "limit reached: " + p.in.Limits[j].Text
+				return p.limitReached(j, d)
 			}
 		}
 		if pl.occupied == nil {

@@ -5,13 +5,43 @@ import "slices"
 // verify removes the open places that a rule between pods forbids, and reports whether there were any. A place may have been right when it
 // was made: later pods and nodes change what the rules count, and so does a scheduler that departs from the plan. Gangs keep their places.
 func verify(p *placement) (changed bool) {
-	if !p.ruled || !surveyed(p) {
-		return false
-	}
+	return p.ruled && surveyed(p) && removeForbidden(p, func(d *demand) bool { return d.unit.minCount == 0 })
+}
+
+// keepingRules makes a change, unless it narrows a running workload, or the rules then forbid more places of a demand. It reports whether it has.
+// As it only compares, it needs no survey.
+func (p *placement) keepingRules(change func()) bool {
+	before := p.allowedPlaces()
+	return p.try(func() bool {
+		if !keepsAllWidths(p, func() bool { change(); return true }) {
+			return false
+		}
+		for i, places := range p.allowedPlaces() {
+			if places < before[i] {
+				return false
+			}
+		}
+		return p.visits > 0 // or else the check is incomplete
+	})
+}
+
+// allowedPlaces returns how many places the rules allow, by demand.index.
+func (p *placement) allowedPlaces() (places []int32) {
+	p.suppose(func() {
+		removeForbidden(p, func(*demand) bool { return true })
+		for _, d := range p.demands {
+			places = append(places, p.of(d).placed)
+		}
+	})
+	return places
+}
+
+// removeForbidden is verify for the demands for which checks returns true. On a machine without a survey, all places count as open.
+func removeForbidden(p *placement, checks func(*demand) bool) (changed bool) {
 	places := map[*demand][]*host{} // the least useful first
 	for _, h := range slices.Backward(p.hosts) {
 		for _, l := range h.loads {
-			if d := l.demand; d.ruled() && d.unit.minCount == 0 && h.state() != MachineReclaiming && p.open(h, d) > 0 {
+			if d := l.demand; d.ruled() && checks(d) && h.state() != MachineReclaiming && p.open(h, d) > 0 {
 				places[d] = append(places[d], h)
 			}
 		}

@@ -71,6 +71,14 @@ func keepsAllWidths(p *placement, change func() bool) bool {
 	return keepsWidths(p, loads, change)
 }
 
+// keepsReplacedWidths makes a change of added hosts, unless that undoes replaceWidths. Each plan would then launch a further node in vain.
+func keepsReplacedWidths(p *placement, change func() bool) bool {
+	if len(p.in.Replaced) == 0 {
+		return change()
+	}
+	return p.try(func() bool { return keepsAllWidths(p, change) })
+}
+
 // replaceWidths places the pods of machines that go, if their demand would otherwise lose a zone or its second node.
 func replaceWidths(p *placer) {
 	replace := func(m *Machine, own *host) {

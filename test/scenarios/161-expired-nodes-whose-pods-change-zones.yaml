@@ -1,7 +1,8 @@
 # All nodes expire. The plan moves pods with a hard spread to other nodes and zones, which the skew allows, and the manager has to agree.
 # expect: pending == 0
 # expect: emptyNodes == 0
-# expect: reclaims >= 11
+# expect: reclaims >= 9
+# expect: oldestNodeSeconds <= 3600
 # expect: timeToBound.max <= 60
 until: 110m
 policy: {replacement: {expireAfter: 1h}}

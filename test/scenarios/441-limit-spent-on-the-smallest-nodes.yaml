@@ -1,5 +1,5 @@
-# Nine pods come at once, and three nodes are allowed. The plan spends them on the smallest type.
-# known fault: pending == 0
+# Nine pods come at once, and three nodes are allowed. Those of the smallest type would not hold them.
+# expect: pending == 0
 # expect: nodes <= 3
 # expect: excessEvictions == 0
 # expect: nodesKilled == 0

@@ -1,6 +1,6 @@
-# Ten services prefer other hosts and zones for their replicas. All 30 pods get one node, although two nodes in two zones cost the same.
+# Ten services prefer other hosts and zones for their replicas. Two nodes in two zones cost the same as one large node.
 # expect: pending == 0
-# known fault: len(zones) >= 2
+# expect: len(zones) >= 2
 # expect: costPerHour <= 1.46
 # expect: excessEvictions == 0
 # expect: nodesKilled == 0

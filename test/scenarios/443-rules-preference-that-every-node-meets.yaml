@@ -1,6 +1,6 @@
-# The pods prefer not to run on Fargate, as the EBS controller does. Every node meets that, yet it prevents each merge.
+# The pods prefer not to run on Fargate, as the EBS controller does. Every node meets that, so it prevents no merge.
 # expect: pending == 0
-# known fault: costPerHour <= 0.8
+# expect: costPerHour <= 0.8
 # expect: excessEvictions == 0
 # expect: nodesKilled == 0
 seed: 1

@@ -1,7 +1,7 @@
-# With kube-scheduler, 40 services with a zone spread get a node for each pod, and only half of these are merged.
+# With kube-scheduler, 40 services with a zone spread share a few nodes.
 # expect: pending == 0
-# known fault: costPerHour <= 6.3
-# known fault: launches <= 30
+# expect: costPerHour <= 6.3
+# expect: launches <= 30
 # expect: excessEvictions == 0
 # expect: nodesKilled == 0
 seed: 1

@@ -1,6 +1,6 @@
-# Seven services with three replicas and anti-affinity to themselves get a node for each pod. Different services may share nodes.
+# Seven services with three replicas and anti-affinity to themselves share three nodes.
 # expect: pending == 0
-# known fault: costPerHour <= 1.1
+# expect: costPerHour <= 1.1
 # expect: excessEvictions == 0
 # expect: nodesKilled == 0
 seed: 1

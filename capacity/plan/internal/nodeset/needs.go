@@ -1,0 +1,79 @@
+package nodeset
+
+import "slices"
+
+// needs is the least that a set of nodes must have. Checking that is much faster than a deal.
+type needs struct {
+	nodes int
+	pods  int
+	// total has the requests of all pods, and inZone those of the pods that can run in only one zone.
+	total  []float64
+	inZone [][]float64
+}
+
+func needsOf(p *Problem) needs {
+	resources := len(p.Lots[0].Request)
+	n := needs{nodes: 1, total: make([]float64, resources)}
+	for range p.NodesInZone {
+		n.inZone = append(n.inZone, make([]float64, resources))
+	}
+	type nodeCap struct {
+		counter int
+		most    int32
+	}
+	capped := map[nodeCap]int32{}
+	for i := range p.Lots {
+		lot := &p.Lots[i]
+		n.pods += int(lot.Pods)
+		addTo(n.total, lot.Request, float64(lot.Pods))
+		if zone, only := p.onlyZone(lot); only {
+			addTo(n.inZone[zone], lot.Request, float64(lot.Pods))
+		}
+		var counted []nodeCap
+		for _, c := range lot.Caps {
+			key := nodeCap{c.Counter, c.OnNode}
+			if c.Level == Required && c.InZone == nil && slices.Contains(lot.Counters, c.Counter) && !slices.Contains(counted, key) {
+				counted = append(counted, key)
+				capped[key] += lot.Pods
+				n.nodes = max(n.nodes, int((capped[key]-1)/c.OnNode+1))
+			}
+		}
+	}
+	return n
+}
+
+func (p *Problem) onlyZone(lot *Lot) (zone int, only bool) {
+	for i, accepts := range lot.Accepts {
+		if !accepts {
+			continue
+		}
+		if only && p.Types[i].Zone != zone {
+			return 0, false
+		}
+		zone, only = p.Types[i].Zone, true
+	}
+	return zone, only
+}
+
+func addTo(sum []float64, amounts []int64, times float64) {
+	for r, amount := range amounts {
+		sum[r] += times * float64(amount)
+	}
+}
+
+// lack sets how much of each resource a further node in a zone has to add to the nodes. It reports whether they lack any.
+func (s *search) lack(amounts []int64, types []int, zone int) (lacks bool) {
+	for r := range amounts {
+		total, inZone := s.needs.total[r], s.needs.inZone[zone][r]
+		for _, t := range types {
+			room := float64(max(0, s.Types[t].Room[r]))
+			total -= room
+			if s.Types[t].Zone == zone {
+				inZone -= room
+			}
+		}
+		amounts[r] = int64(max(0, total, inZone))
+		lacks = lacks || amounts[r] > 0
+	}
+	return lacks
+}

@@ -1,0 +1,154 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+// serve launches nodes for one demand at a time. With rules between pods, that gives each pod a small node. The step in this file replaces
+// those nodes by a set that all demands share. See docs/design/sets-of-nodes.md.
+
+const (
+	// podsPerBatch is about how many pods one search packs. Its time grows with the square of this number.
+	podsPerBatch = 500
+	// effortPerBatch bounds one search, and effortForAllBatches those of a large plan together.
+	effortPerBatch      = 6_000_000
+	effortForAllBatches = 12_000_000
+)
+
+// shareNodes regroups the added hosts. The new ones leave other room, stock and limits, so it repeats that while further pods get a place.
+func (p *planner) shareNodes() {
+	for range attempts {
+		missing := p.allMissing()
+		if !p.regroup() || missing == 0 {
+			return
+		}
+		p.serve()
+		if p.allMissing() >= missing {
+			return
+		}
+	}
+}
+
+// regroup replaces added hosts by others for the same pods that cost less, or keep them further apart. It reports whether it has replaced any.
+func (p *placement) regroup() bool {
+	batches := p.batches()
+	if len(batches) == 0 {
+		return false
+	}
+	effort := min(effortPerBatch, min(effortForAllBatches, p.effort/4)/len(batches))
+	// The check reads the whole plan and rarely fails, so many batches are first checked together.
+	if len(batches) > 1 {
+		changed := false
+		unchecked := func(change func()) bool { change(); return true }
+		if p.keepingRules(func() { changed = p.replaceBatches(batches, effort, unchecked) }) {
+			return changed
+		}
+	}
+	return p.replaceBatches(batches, effort, p.keepingRules)
+}
+
+// replaceBatches replaces each batch by its first proposal that apply keeps.
+func (p *placement) replaceBatches(batches [][]*host, effort int, apply func(change func()) bool) (changed bool) {
+	for _, hosts := range batches {
+		for _, drafts := range newBatch(p, hosts).proposals(effort) {
+			if apply(func() { p.exchangeAll(hosts, drafts) }) {
+				changed = true
+				break
+			}
+		}
+	}
+	return changed
+}
+
+// batches divides the added hosts that may be replaced. The hosts of a batch have the same tier and choice of labels.
+func (p *placement) batches() (batches [][]*host) {
+	for _, part := range partsOf(slices.DeleteFunc(slices.Clone(p.addedHosts()), p.staysAsItIs)) {
+		hosts, pods := p.worthRegrouping(part)
+		if len(hosts) == 0 {
+			continue
+		}
+		// Each batch gets a part of each large demand, as pods with anti-affinity can share nodes only with others.
+		divided := make([][]*host, min(len(hosts), int(1+(pods-1)/podsPerBatch)))
+		for i, h := range hosts {
+			divided[i%len(divided)] = append(divided[i%len(divided)], h)
+		}
+		batches = append(batches, divided...)
+	}
+	return batches
+}
+
+// staysAsItIs reports whether the host was chosen for a reason that the search does not know.
+func (p *placement) staysAsItIs(h *host) bool {
+	return h.pods == 0 || h.claimed() || h.has(func(d *demand) bool {
+		_, portSuspected := p.portTaken(h.shape, d)
+		return d.grouped() || d.joinsByHost() || p.of(d).doubts() || portSuspected
+	})
+}
+
+// needsRegrouping reports whether repack and useOneOffering leave pods of d on too many nodes, or on too few.
+func (p *placement) needsRegrouping(d *demand) bool {
+	switch {
+	case !p.interchangeable(d) || d.tiedToDomain:
+		return true
+	case len(d.soft) == 0:
+		return false
+	case p.in.IgnoresPlans: // kube-scheduler spreads best over equal nodes, wherever the plan has the pods
+		return p.of(d).placed > 1 && p.domainsWith(d, corev1.LabelTopologyZone) < 2 && !p.addsSeveralZones(d)
+	}
+	return true
+}
+
+// addsSeveralZones reports whether added hosts in more than one zone could run a pod of d.
+func (p *placement) addsSeveralZones(d *demand) bool {
+	var zones []int
+	return slices.ContainsFunc(p.addedHosts(), func(h *host) bool {
+		if p.perNode(h.shape, d, h.shape.room) > 0 {
+			zones = including(zones, h.zone)
+		}
+		return len(zones) > 1
+	})
+}
+
+// fewDemands is how many demands repack packs well. It rounds the nodes of each pattern, and has as many patterns as demands.
+const fewDemands = 16
+
+// exceedsRepack reports whether the hosts have more demands than that.
+func (p *placement) exceedsRepack(hosts []*host) bool {
+	demands := map[*demand]bool{}
+	for _, h := range hosts {
+		for _, l := range h.loads {
+			demands[l.demand] = true
+		}
+	}
+	return len(demands) > fewDemands && !p.in.IgnoresPlans
+}
+
+// worthRegrouping returns the hosts that the earlier steps cannot pack well, and the number of their pods. It adds the least used of the
+// others, whose pods can fill gaps.
+func (p *placement) worthRegrouping(part []*host) (hosts []*host, pods int64) {
+	all := p.exceedsRepack(part)
+	var others []*host
+	for _, h := range part {
+		if all || h.has(p.needsRegrouping) || p.atNodeLimit(h) {
+			hosts = append(hosts, h)
+			pods += h.pods
+		} else {
+			others = append(others, h)
+		}
+	}
+	if len(hosts) == 0 {
+		return nil, 0
+	}
+	most := max(podsPerBatch, 2*pods)
+	slices.SortStableFunc(others, func(a, b *host) int { return cmp.Compare(a.used(), b.used()) })
+	for _, h := range others {
+		if pods+h.pods <= most {
+			hosts = append(hosts, h)
+			pods += h.pods
+		}
+	}
+	return hosts, pods
+}
