@@ -132,19 +132,24 @@ func (c peerCase) run(r *peerRound, scheduler string) (result peerResult) {
 func (s peerStep) create(r *peerRound, scheduler string) *appsv1.ReplicaSet {
 	r.b.Helper()
 	labels := map[string]string{"app": s.name}
-	spec := pod("", builders.Resources("cpu", s.cpu, "memory", "1Gi"), "").Spec
-	spec.SchedulerName = scheduler
+	service := comparison.Pods{Name: s.name, Count: s.replicas, Requests: builders.Resources("cpu", s.cpu, "memory", "1Gi")}
 	for _, key := range s.spread {
-		spec.TopologySpreadConstraints = append(spec.TopologySpreadConstraints, corev1.TopologySpreadConstraint{
+		service.Spread = append(service.Spread, corev1.TopologySpreadConstraint{
 			TopologyKey: key, MaxSkew: 1, WhenUnsatisfiable: corev1.DoNotSchedule, LabelSelector: &metav1.LabelSelector{MatchLabels: labels}})
 	}
+	return r.createService(service, scheduler)
+}
+
+func (r *peerRound) createService(service comparison.Pods, scheduler string) *appsv1.ReplicaSet {
+	r.b.Helper()
+	template := templateOf(service, scheduler)
 	set, err := r.client.AppsV1().ReplicaSets(namespace).Create(context.Background(), &appsv1.ReplicaSet{
-		ObjectMeta: metav1.ObjectMeta{Name: s.name},
-		Spec: appsv1.ReplicaSetSpec{Replicas: ptr.To(int32(s.replicas)), Selector: &metav1.LabelSelector{MatchLabels: labels},
-			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: spec}},
+		ObjectMeta: metav1.ObjectMeta{Name: service.Name},
+		Spec: appsv1.ReplicaSetSpec{Replicas: ptr.To(int32(service.Count)), Selector: &metav1.LabelSelector{MatchLabels: template.Labels},
+			Template: template},
 	}, metav1.CreateOptions{})
 	if err != nil {
-		r.b.Fatalf("creating ReplicaSet %s: %v", s.name, err)
+		r.b.Fatalf("creating ReplicaSet %s: %v", service.Name, err)
 	}
 	return set
 }

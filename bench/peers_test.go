@@ -38,7 +38,7 @@ var peerZones = []string{"test-zone-a", "test-zone-b", "test-zone-c"}
 
 // BenchmarkPeers compares Drover with Karpenter, for the same pods, instance types, prices and start times of nodes. Each side
 // has its own control plane, one after the other. Only the nodes are simulated. `make bench-peers` builds Karpenter and runs the
-// benchmark. It has a part for each of peerCases, one for each burst of pods, and one with churn, whose sides run at the same time.
+// benchmark. It has a part for each of peerCases, one for each burst of pods, one with rules between pods, and one with churn, whose sides run at the same time.
 // docs/benchmarks.md explains the results.
 //
 // Environment variables:
@@ -69,6 +69,7 @@ func BenchmarkPeers(b *testing.B) {
 		b.Run("case="+c.name, func(b *testing.B) { c.compare(b, root, sides) })
 	}
 	p := &peers{root: root, market: readMarket(b, root), scaleDown: os.Getenv("DROVER_BENCH_PEERS_SCALEDOWN") != "0"}
+	b.Run("rules", func(b *testing.B) { p.compareWithServices(b, sides) })
 	b.Run("churn", func(b *testing.B) { p.compareWithChurn(b, choice("DROVER_BENCH_PEERS_SIDES", churnSides)) })
 	for _, text := range choice("DROVER_BENCH_PEERS_PODS", "500,2000,5000") {
 		pods, err := strconv.Atoi(text)

@@ -45,6 +45,9 @@ type Pods struct {
 	Requests corev1.ResourceList
 	// OnDemand: the pods do not run on spot nodes.
 	OnDemand bool
+	// Affinity and Spread may select the pods by their label "app", which has the name.
+	Affinity *corev1.Affinity
+	Spread   []corev1.TopologySpreadConstraint
 }
 
 // PlanZones are the zones of all on-demand types.
@@ -191,6 +194,9 @@ func (m Mix) Cluster() *plan.Cluster {
 	c := &plan.Cluster{ID: "main", NodeCost: ptr.To(NodeCost)}
 	for _, p := range m.Pods {
 		need := capacity.Need{ID: p.Name, Count: int32(p.Count), Pending: int32(p.Count)}
+		pod := &corev1.Pod{Spec: corev1.PodSpec{Affinity: p.Affinity, TopologySpreadConstraints: p.Spread}}
+		pod.Labels = map[string]string{"app": p.Name}
+		need.Profile = capacity.ProfileOfPod(pod)
 		need.Profile.Resources = capacity.ResourcesOf(p.Requests)
 		if _, asks := p.Requests[gpu]; asks {
 			need.Profile.Tolerations = []corev1.Toleration{{Key: string(gpu), Operator: corev1.TolerationOpExists}}

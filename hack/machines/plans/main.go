@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"slices"
 	"syscall"
 	"time"
 
@@ -46,6 +47,8 @@ type input struct {
 		Count    int
 		Requests corev1.ResourceList
 		OnDemand bool
+		Affinity *corev1.Affinity
+		Spread   []corev1.TopologySpreadConstraint
 	}
 	Daemons []corev1.ResourceList
 }
@@ -95,6 +98,10 @@ func plan(in *input) (out output, err error) {
 	for _, p := range in.Pods {
 		for i := range p.Count {
 			pod := newPod(fmt.Sprint(p.Name, "-", i), p.Requests)
+			pod.Labels = map[string]string{"app": p.Name}
+			// Karpenter removes preferences from a pod that it cannot place.
+			pod.Spec.Affinity = p.Affinity.DeepCopy()
+			pod.Spec.TopologySpreadConstraints = slices.Clone(p.Spread)
 			if _, asks := p.Requests[gpu]; asks {
 				pod.Spec.Tolerations = []corev1.Toleration{{Key: gpu, Operator: corev1.TolerationOpExists}}
 			}
