@@ -2,11 +2,11 @@ package simulate
 
 import (
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/apart"
 )
 
 // concentrated returns Figures.ConcentratedWorkloads. It does not check whether another domain was possible.
@@ -26,8 +26,7 @@ func (c *cluster) concentrated() (n int) {
 
 // sharesDomainWithAll reports whether all pods are in the domain of p, for a topology key by which it asks to be apart.
 func (p *pod) sharesDomainWithAll(pods []*pod) bool {
-	profile := capacity.ProfileOfPod(p.Pod)
-	return slices.ContainsFunc(apart.Keys(&profile), func(key string) bool {
+	return slices.ContainsFunc(p.keysToBeApart(), func(key string) bool {
 		return !slices.ContainsFunc(pods, func(other *pod) bool {
 			if key == corev1.LabelHostname {
 				return other.node != p.node
@@ -35,4 +34,18 @@ func (p *pod) sharesDomainWithAll(pods []*pod) bool {
 			return other.node.Labels[key] != p.node.Labels[key]
 		})
 	})
+}
+
+// keysToBeApart returns the topology keys of the pod's spread constraints, and of its anti-affinity to its own kind.
+func (p *pod) keysToBeApart() (keys []string) {
+	profile := capacity.ProfileOfPod(p.Pod)
+	for _, s := range profile.Spread {
+		keys = append(keys, s.TopologyKey)
+	}
+	for _, a := range profile.AntiAffinity {
+		if !strings.HasPrefix(a.Set, capacity.PortSet) {
+			keys = append(keys, a.TopologyKey)
+		}
+	}
+	return keys
 }

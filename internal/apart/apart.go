@@ -27,30 +27,23 @@ func isZone(key string) bool {
 
 // Of reads a profile.
 func Of(p *capacity.Profile) (w Wish) {
-	for _, key := range Keys(p) {
+	add := func(key string) {
 		w.Nodes = true
 		w.Zones = w.Zones || isZone(key)
 	}
 	for _, s := range p.Spread {
+		add(s.TopologyKey)
 		if s.MaxSkew == 1 && s.WhenUnsatisfiable == corev1.ScheduleAnyway {
 			w.prefersNodes = w.prefersNodes || s.TopologyKey == corev1.LabelHostname
 			w.prefersZones = w.prefersZones || isZone(s.TopologyKey)
 		}
 	}
-	return w
-}
-
-// Keys returns the topology keys by which the pods ask to be apart. A key may repeat.
-func Keys(p *capacity.Profile) (keys []string) {
-	for _, s := range p.Spread {
-		keys = append(keys, s.TopologyKey)
-	}
 	for _, a := range p.AntiAffinity {
 		if !strings.HasPrefix(a.Set, capacity.PortSet) {
-			keys = append(keys, a.TopologyKey)
+			add(a.TopologyKey)
 		}
 	}
-	return keys
+	return w
 }
 
 // Width is in how many zones a workload runs, and on how many nodes.
