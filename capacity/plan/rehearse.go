@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/drover-sh/drover/capacity/plan/internal/splitmix"
 	"github.com/drover-sh/drover/internal/apart"
 )
 
@@ -141,31 +142,18 @@ func (r rehearsal) evict() (loads []hostLoad, seats []seat) {
 	return loads, seats
 }
 
-// sequence gives numbers from 0 to below 1 that look random. The planner has no source of randomness, so that plans repeat.
-type sequence uint64
-
-func (s *sequence) next() float64 {
-	*s += 0x9e3779b97f4a7c15 // SplitMix64
-	z := uint64(*s^*s>>30) * 0xbf58476d1ce4e5b9
-	z = (z ^ z>>27) * 0x94d049bb133111eb
-	return float64((z^z>>31)>>11) / (1 << 53)
-}
-
 // run places the pods once. The runs take turns in preferring full nodes, empty nodes, and any. The result depends only on the arguments.
 func (r rehearsal) run(number int, pods []evicted, seats []seat, skews []*skew) bool {
-	random := sequence(number)
+	random := splitmix.Sequence(number)
 	fullness := []float64{10, -10, 0}[number%3]
-	for i := range pods {
-		j := int(random.next() * float64(i+1))
-		pods[i], pods[j] = pods[j], pods[i]
-	}
+	splitmix.Shuffle(&random, pods)
 	switch number % 4 {
 	case 0: // the worst order for large pods
 		slices.SortStableFunc(pods, func(a, b evicted) int { return cmp.Compare(a.size, b.size) })
 	case 1, 2: // one controller after the other
 		turn := map[*demand]float64{}
 		for _, pod := range pods {
-			turn[pod.demand] = random.next()
+			turn[pod.demand] = random.Next()
 		}
 		slices.SortStableFunc(pods, func(a, b evicted) int { return cmp.Compare(turn[a.demand], turn[b.demand]) })
 	}
@@ -179,7 +167,7 @@ func (r rehearsal) run(number int, pods []evicted, seats []seat, skews []*skew) 
 				continue
 			}
 			s.put(pod.demand, 1)
-			score := fullness*s.used() + random.next()
+			score := fullness*s.used() + random.Next()
 			s.put(pod.demand, -1)
 			score += r.attraction(s.host, pod.demand, own)
 			if score > most {

@@ -1,8 +1,9 @@
 package nodeset
 
 import (
-	"math/rand/v2"
 	"slices"
+
+	"github.com/drover-sh/drover/capacity/plan/internal/splitmix"
 )
 
 const (
@@ -18,14 +19,13 @@ type search struct {
 	needs needs
 	// typesIn has the types of each zone, the cheapest first, without those for which a cheaper one stands in.
 	typesIn [][]int
-	// random has a fixed seed.
-	random *rand.PCG
+	random  splitmix.Sequence
 	// lacking is a buffer for lack.
 	lacking []int64
 }
 
 func newSearch(p *Problem, level Level, effort int) *search {
-	s := &search{dealer: dealer{Problem: p, level: level, effort: effort}, needs: needsOf(p), random: rand.NewPCG(1, 1)}
+	s := &search{dealer: dealer{Problem: p, level: level, effort: effort}, needs: needsOf(p)}
 	s.lacking = make([]int64, len(s.needs.total))
 	s.typesIn = make([][]int, len(p.NodesInZone))
 	for i, t := range p.Types {
@@ -36,12 +36,14 @@ func newSearch(p *Problem, level Level, effort int) *search {
 	for range p.NodesInZone {
 		s.inZone = append(s.inZone, make([]int32, p.Counters))
 	}
-	for range p.Shuffles {
-		s.orders = append(s.orders, rand.New(s.random).Perm(len(p.Lots)))
-	}
 	given := make([]int, len(p.Lots))
 	for i := range given {
 		given[i] = i
+	}
+	for range p.Shuffles {
+		order := slices.Clone(given)
+		splitmix.Shuffle(&s.random, order)
+		s.orders = append(s.orders, order)
 	}
 	s.orders = append(s.orders, given)
 	return s
@@ -72,21 +74,21 @@ func (s *search) neighbour(r *Result) ([]int, bool) {
 	s.effort -= 2 * len(types)
 	zones := make([]int, 0, maxRemoved)
 	limit := 0.0
-	for range 1 + s.below(min(maxRemoved, len(types))) {
-		i := s.below(len(types))
+	for range 1 + s.random.Below(min(maxRemoved, len(types))) {
+		i := s.random.Below(len(types))
 		zones = append(zones, s.Types[types[i]].Zone)
 		limit += s.Types[types[i]].Cost
 		types = slices.Delete(types, i, i+1)
 	}
 	// All new nodes but the last one are of any size. The last one has to have what is still lacking.
 	clear(s.lacking)
-	for i := range s.below(len(zones) + 1) {
+	for i := range s.random.Below(len(zones) + 1) {
 		if t, found := s.draw(zones[i], limit); found {
 			types = append(types, t)
 			limit -= s.Types[t].Cost
 		}
 	}
-	if last := zones[len(zones)-1]; s.lack(s.lacking, types, last) || len(types) < s.needs.nodes || s.below(2) == 0 {
+	if last := zones[len(zones)-1]; s.lack(s.lacking, types, last) || len(types) < s.needs.nodes || s.random.Below(2) == 0 {
 		t, found := s.draw(last, limit)
 		if !found {
 			return types, false
@@ -109,14 +111,12 @@ func (s *search) draw(zone int, limit float64) (drawn int, found bool) {
 			continue
 		}
 		candidates++
-		if s.below(candidates) == 0 {
+		if s.random.Below(candidates) == 0 {
 			drawn = t
 		}
 	}
 	return drawn, candidates > 0
 }
-
-func (s *search) below(n int) int { return int(s.random.Uint64() >> 32 * uint64(n) >> 32) }
 
 func (r *Result) types() []int {
 	types := make([]int, len(r.Nodes))
