@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
@@ -69,9 +70,16 @@ func (a AwaitedClaims) ofReplica(claim *corev1.ObjectReference) bool {
 	last := len(parts) - 1
 	ordinal, err := strconv.Atoi(parts[last])
 	for i := 1; i < last && err == nil; i++ {
-		if set := a.cluster.StatefulSet(claim.Namespace, strings.Join(parts[i:last], "-")); set != nil {
-			return ordinal < int(ptr.Deref(set.Spec.Replicas, 1))
+		if set := a.cluster.StatefulSet(claim.Namespace, strings.Join(parts[i:last], "-")); set != nil && hasOrdinal(set, ordinal) {
+			return true
 		}
 	}
 	return false
+}
+
+func hasOrdinal(set *appsv1.StatefulSet, ordinal int) bool {
+	if set.Spec.Ordinals != nil {
+		ordinal -= int(set.Spec.Ordinals.Start)
+	}
+	return ordinal >= 0 && ordinal < int(ptr.Deref(set.Spec.Replicas, 1))
 }
