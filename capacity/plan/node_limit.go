@@ -82,7 +82,10 @@ func (p *placer) putOnLargerNodes(d *demand, want int32, w where) (placed int32)
 
 // largerPool returns the cheapest pool for the pods of an added host and one more of d; nil if there is none, or if room is not what it lacks.
 func (p *placer) largerPool(h *host, d *demand, w where) (pl *pool) {
-	if h.claimed() || !p.atNodeLimit(h) || !w.allows(h.shape) || p.allowed(h, d) == 0 || p.room(h, d) > 0 || !p.enlarging.spend(len(p.pools)+len(h.loads)) {
+	if h.claimed() || !p.atNodeLimit(h) || !w.allows(h.shape) || p.allowed(h, d) == 0 || p.room(h, d) > 0 {
+		return nil
+	}
+	if !p.enlarging.spend(len(p.pools) + len(h.loads)) {
 		return nil
 	}
 	draft := newHost(h.pool)

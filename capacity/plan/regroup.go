@@ -22,7 +22,8 @@ const (
 func (p *planner) shareNodes() {
 	for range attempts {
 		missing := p.allMissing()
-		if !p.regroup() || missing == 0 {
+		replaced := p.regroup()
+		if !replaced || missing == 0 {
 			return
 		}
 		p.serve()

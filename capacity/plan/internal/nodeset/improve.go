@@ -88,7 +88,9 @@ func (s *search) neighbour(r *Result) ([]int, bool) {
 			limit -= s.Types[t].Cost
 		}
 	}
-	if last := zones[len(zones)-1]; s.lack(s.lacking, types, last) || len(types) < s.needs.nodes || s.random.Below(2) == 0 {
+	last := zones[len(zones)-1]
+	lacksRoom := s.lack(s.lacking, types, last)
+	if lacksRoom || len(types) < s.needs.nodes || s.random.Below(2) == 0 {
 		t, found := s.draw(last, limit)
 		if !found {
 			return types, false
