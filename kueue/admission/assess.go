@@ -8,6 +8,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/kueue/internal/ledger"
 	"github.com/drover-sh/drover/kueue/internal/podsets"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
@@ -35,6 +36,9 @@ type assessment struct {
 	// nodes are the new nodes by hint, and room is the room on existing and upcoming nodes, for as many pods as have found any.
 	nodes map[string]int32
 	room  []room.Placement
+	// stock has the pods on the new nodes, and priority is that of the pods.
+	stock    *stock
+	priority int32
 	// updates are what the pods need to run there.
 	updates []kueue.PodSetUpdate
 	// wanted is the number of pods. Of these, ready have room on Ready nodes, and found on Ready or upcoming nodes.
@@ -64,47 +68,49 @@ func assessWith(w *Workload, world World, launched bool) assessment {
 	if d, done := trivial(w); done {
 		return assessment{outlook: roomOnNodes, reason: d.Reason, text: d.Message}
 	}
-	if world.Room == nil {
-		world.Room = room.New(nil)
-	}
-	s := newStock(w, world)
 	sets := w.forRoom(w.concerned())
-	free := world.index.For(world.Room, sets)
-	p := free.Place(sets)
-	room.Return([]room.Placement{p})
+	view := world.taken.For(w.strictQueue, sets)
+	p := view.Ready().Place(sets)
+	placed := []room.Placement{p}
+	room.Return(placed)
 	if p.Complete() {
 		onNodes := map[string]int32{}
 		for _, set := range w.concerned() {
 			onNodes[set.Name] = set.Count
 		}
 		return assessment{
-			outlook: roomOnNodes, reason: ReasonNodesReady, text: s.promiseMessage(p.Placed), nodes: s.nodes, room: []room.Placement{p},
+			outlook: roomOnNodes, reason: ReasonNodesReady, text: roomOnReady(p.Placed), nodes: ledger.Stock{}, room: placed, priority: w.podPriority,
 			updates: updates(w, nil, onNodes), wanted: p.Wanted, ready: p.Placed, found: p.Placed,
 		}
 	}
 	var a assessment
 	if !launched && !w.dispatched && w.Config.Mode != fleetv1alpha1.CapacityCheckProvision {
-		a = attempt(s, free)
+		a = attempt(newStock(w, world), view.Certain())
 	}
 	if a.outlook == noCapacity {
-		s = newStock(w, world)
+		s := newStock(w, world)
 		s.hopeful, s.launched = true, launched
-		if launched && world.coming != nil {
-			free = world.index.For(world.coming, sets)
+		free := view.Expected
+		if launched {
+			free = view.Launched
 		}
-		a = attempt(s, free)
+		a = attempt(s, free())
 	}
 	a.wanted, a.ready = p.Wanted, p.Placed
-	a.behind = slices.ContainsFunc(a.hints, func(h *Hint) bool { return world.collected[h.Name] })
+	a.behind = slices.ContainsFunc(a.hints, func(h *Hint) bool { return world.taken.Closed(h.Name, w.strictQueue) })
 	return a
 }
 
 // hold takes the room and the nodes of the assessment from the world, for the rest of the pass.
-func (a *assessment) hold(world World) {
-	room.Retake(a.room)
-	for hint, n := range a.nodes {
-		world.claimed[hint] += n
+func (a *assessment) hold(world World, kind ledger.Kind) {
+	h := ledger.Hold{Kind: kind, Priority: a.priority, Room: a.room}
+	if kind != ledger.Promised { // a promise has its stock
+		h.Stock = a.nodes
 	}
+	if a.outlook != noCapacity && len(a.nodes) > 0 {
+		h.Opened = a.stock.opened()
+	}
+	world.taken.Add(h)
 }
 
 // forRoom returns some of the workload's pod sets for placement on existing nodes.

@@ -35,6 +35,8 @@ func attempt(s *stock, free *room.Room) assessment {
 	room.Return(p.a.room)
 	a := p.a
 	a.nodes = s.nodes
+	a.stock = s
+	a.priority = s.w.podPriority
 	switch {
 	case !fits:
 	case s.hopeful:
@@ -43,11 +45,12 @@ func attempt(s *stock, free *room.Room) assessment {
 			a.text += ", as " + p.doubt
 		}
 	case p.doubt == "":
-		a.outlook, a.reason, a.text = certainStock, ReasonCapacityPromised, s.promiseMessage(a.found)
+		ready := s.world.taken.OnReady(a.room)
+		a.outlook, a.reason, a.text = certainStock, ReasonCapacityPromised, s.promiseMessage(ready, a.found-ready)
 		a.updates = updates(s.w, p.used, p.onNodes)
 		if p.open {
 			a.reason, a.text = ReasonHintsStaleOpen, "admitted without checking capacity: hints are stale, and the check is configured to fail open"
-		} else if len(a.nodes) == 0 {
+		} else if len(a.nodes) == 0 && ready == a.found {
 			a.outlook, a.reason = roomOnNodes, ReasonNodesReady
 		}
 	}
@@ -178,7 +181,7 @@ func (p *placer) shortage(set *PodSet, have int64, hints []*Hint) string {
 	}
 	var promised int32
 	for _, h := range hints {
-		if s.world.collected[h.Name] {
+		if s.world.taken.Closed(h.Name, "") {
 			return short + " (a gang that has waited longer collects these nodes)"
 		}
 		promised += min(h.Count, s.promised(h))

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -15,102 +14,49 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/kueue/internal/booking"
-	"github.com/drover-sh/drover/kueue/internal/room"
+	"github.com/drover-sh/drover/kueue/internal/ledger"
 )
 
-// An advisor gives the fallback and collecting to workloads whose nodes the ProvisioningRequest class launches. The class asks it before it
-// requests nodes. Once a workload has left its flavors, the passes of the check look after it.
-type advisor struct {
-	pass      *Pass
-	histories map[string]*history // by the key of the booking
+// readClass adds the waiting workloads of the ProvisioningRequest class to the queue.
+func (r *round) readClass(ctx context.Context) (err error) {
+	read := booking.ControllersOf(r.claims).ReadClass
+	if read == nil {
+		return nil
+	}
+	if r.class, err = read(ctx, r.cluster.Cluster); err != nil {
+		return err
+	}
+	ofCheck := map[types.UID]bool{}
+	for _, it := range r.queue.waiting {
+		ofCheck[it.w.UID] = true
+	}
+	for _, q := range r.class.Waiting() {
+		switch {
+		case !reserved(q.Workload):
+			_, err := r.class.Serve(ctx, q, booking.Turn{Withheld: "the workload is losing its quota"}, nil)
+			r.report(err)
+		case !ofCheck[q.Workload.UID]: // a workload with both would compete with itself
+			r.queue.waiting = append(r.queue.waiting, itemOf(r.cluster, q))
+		}
+	}
+	return nil
 }
 
-// advise implements booking.Advisor.
-func (a *advisor) advise(ctx context.Context, in *booking.Cluster, questions []booking.Question) (advice booking.Advice, err error) {
-	p, now := a.pass, a.pass.clock.Now()
-	c, err := readCluster(ctx, p.client, in)
-	if err != nil {
-		return advice, err
+// finishClass serves the requests that have had no turn.
+func (r *round) finishClass(ctx context.Context) {
+	if r.class == nil {
+		return
 	}
-	advice.Answers = map[types.UID]booking.Answer{}
-	var waiting []*item
-	asked := map[*item]booking.Question{}
-	for _, question := range questions {
-		if !reserved(question.Workload) {
-			advice.Answers[question.Request.UID] = booking.Answer{Withheld: "the workload is losing its quota"}
-		} else {
-			it := itemOf(c, question)
-			waiting, asked[it] = append(waiting, it), question
-		}
+	again, err := r.class.Finish(ctx, func() *ledger.Snapshot { return r.fleet().taken })
+	r.report(err)
+	if again > 0 {
+		r.againAt(r.now.Add(again))
 	}
-	if len(waiting) == 0 {
-		return advice, nil
-	}
-	q, err := p.workloads.queue(ctx, c, now)
-	if err != nil {
-		return advice, err
-	}
-	ofCheck := q.waiting
-	q.waiting = waiting
-	if q.resting, _, err = readResting(ctx, p.workloads, c, now); err != nil {
-		return advice, err
-	}
-	q.resting = slices.DeleteFunc(q.resting, func(it *item) bool { return !it.course.inTransit(now) })
-	waiters, waiting := a.waitersBeside(c, q, ofCheck, now)
-	launched, _ := upcomingOf(c, waiting)
-	world, err := p.world(ctx, c, q, launched, now)
-	if err != nil {
-		return advice, err
-	}
-	f, err := newFallback(ctx, p.workloads, c, world, waiters)
-	if err != nil {
-		return advice, err
-	}
-	a.histories = map[string]*history{}
-	var errs []error
-	for _, it := range waiters {
-		if it.away {
-			collectAway(&f.scale, it.item, &it.course)
-			continue
-		}
-		if it.resting {
-			f.rest(it.item) // only to keep its capacity
-			continue
-		}
-		if it.beside {
-			it.keepBeside(world)
-			continue
-		}
-		advice.Order = append(advice.Order, asked[it.item].Request.UID)
-		d, answer, err := a.decide(ctx, f, it, asked[it.item])
-		errs = append(errs, err, writeCourse(ctx, p.workloads, it.item, d, now))
-		advice.Answers[asked[it.item].Request.UID] = answer
-		if a.histories[it.w.Key] = it.history; it.history.reason != d.Reason {
-			it.history.reason, it.history.since = d.Reason, now
-		}
-		f.next = sooner(f.next, it.next(world))
-	}
-	advice.Again = sooner(f.next, p.uncounted.next())
-	return advice, errors.Join(errs...)
 }
 
-// beside returns the waiting workloads of the class, if the check has any that could take their nodes.
-func (a *advisor) beside(ctx context.Context, c *cluster, q *queue) (items []*item, err error) {
-	if len(q.waiting)+len(q.resting) == 0 {
-		return nil, nil
-	}
-	questions, err := booking.Questions(ctx, a.pass.claims, c.Cluster)
-	for _, question := range questions {
-		if reserved(question.Workload) {
-			items = append(items, itemOf(c, question))
-		}
-	}
-	return items, err
-}
-
-// itemOf returns the workload of a question, with the key of its request's booking.
-func itemOf(c *cluster, q booking.Question) *item {
-	it := &item{object: q.Workload, state: &kueue.AdmissionCheckState{}, course: courseOf(q.Workload)}
+// itemOf returns the workload of a request, with the key of its booking.
+func itemOf(c *cluster, q booking.Waiting) *item {
+	it := &item{object: q.Workload, request: &q, state: &kueue.AdmissionCheckState{}, course: courseOf(q.Workload)}
 	for _, s := range q.Workload.Status.AdmissionChecks {
 		if strings.HasPrefix(q.Request.Name, q.Workload.Name+"-"+string(s.Name)+"-") {
 			it.check = string(s.Name)
@@ -122,74 +68,118 @@ func itemOf(c *cluster, q booking.Question) *item {
 	return it
 }
 
-// decide returns the decision about a workload, and the answer for its request.
-func (a *advisor) decide(ctx context.Context, f *fallback, it *waiter, q booking.Question) (d Decision, answer booking.Answer, err error) {
-	got := it.assess(f.world)
-	if got.reason == ReasonNotConcerned {
-		return d, answer, nil
+// serveRequest decides about a workload of the class, and lets the class write its request.
+func (r *round) serveRequest(ctx context.Context, f *fallback, it *waiter) {
+	d := r.decideRequest(ctx, f, it)
+	r.report(writeCourse(ctx, r.workloads, it.item, d, r.now))
+	r.remember(it, d.Reason)
+	r.againAt(it.next(f.world))
+}
+
+// giveTurn lets the class take the next step for the workload's request, and reports whether it has booked room.
+func (r *round) giveTurn(ctx context.Context, it *waiter, turn booking.Turn) bool {
+	turn.Queue = it.w.strictQueue
+	booked, err := r.class.Serve(ctx, *it.request, turn, r.fleet().taken)
+	r.report(err)
+	return booked
+}
+
+func (r *round) decideRequest(ctx context.Context, f *fallback, it *waiter) Decision {
+	a := it.assess(f.world)
+	if a.reason == ReasonNotConcerned {
+		r.giveTurn(ctx, it, booking.Turn{})
+		return Decision{}
 	}
-	if q.TimedOut && got.outlook != noCapacity {
-		got.outlook, got.reason, got.text = noCapacity, reasonLaunchTimeout, it.timedOut(&got)
+	if it.request.TimedOut && a.outlook != noCapacity {
+		a.outlook, a.reason, a.text = noCapacity, reasonLaunchTimeout, it.timedOut(&a)
 	}
-	if got.never && f.neverRuns(it, true) {
-		return d, booking.Answer{Withheld: got.text}, a.pass.rejectParent(ctx, it, Decision{Reason: got.reason, Message: got.text})
+	if a.never && f.neverRuns(it, true) {
+		r.giveTurn(ctx, it, booking.Turn{Withheld: a.text})
+		r.report(r.rejectParent(ctx, it, Decision{Reason: a.reason, Message: a.text}))
+		return Decision{}
 	}
 	if why := f.yields(it); why != "" {
-		d = yielding(&it.w, &got, why)
+		r.giveTurn(ctx, it, booking.Turn{Withheld: why})
+		d := yielding(&it.w, &a, why)
 		text, _, _ := strings.Cut(d.Message, nextCheckText)
 		d.options = "flavor " + flavorOfVariant(it.object) + ": " + text
-		return d, booking.Answer{Withheld: why}, nil
+		return d
 	}
-	v := f.consider(it, &got, true)
-	if !v.moves() {
-		kept := !it.launch.exists && slices.ContainsFunc(got.hints, func(h *Hint) bool { return f.kept[h.Name] })
-		if got.outlook == noCapacity && (got.behind || kept) && !it.stuck(&got) {
-			answer.Withheld, answer.Behind = got.text, true
-		}
-		if it.keep(&got, f.world) {
-			answer.Keeps = room.NodesOf(got.room)
-		}
-		if got.deferred && !it.launch.exists {
-			answer.Withheld, answer.Behind = got.text, true
-		}
-		d = Decision{State: kueue.CheckStatePending, Reason: got.reason, Message: got.text}
-		if got.outlook != noCapacity && !got.deferred {
-			d.Reason = ReasonProvisioning
-		}
-		if parentOf(it.object) != "" {
-			d.options = "flavor " + flavorOfVariant(it.object) + ": " + got.text
-			if got.reason == reasonLaunchTimeout {
-				answer.Withheld = got.text // the request of a variant does not fail, so this returns its nodes
-			}
-		} else if v != nil {
-			answer.Note = v.note
-		}
-		return v.stay(d, f.world.Now), answer, nil
+	v := f.consider(it, &a, true)
+	if v.moves() {
+		return r.moveRequest(ctx, it, v)
 	}
-	d = v.move(&it.w)
-	answer.Withheld = d.Message
-	if v.course.Move.Templates, err = a.templates(ctx, q, f.world.Now); errors.Is(err, errNotHandedOver) {
-		f.next = sooner(f.next, f.world.Now.Add(templatePoll))
-		return Decision{}, answer, nil
+	return v.stay(r.pursueRequest(ctx, it, &a, v), r.now)
+}
+
+// pursueRequest serves a request whose workload stays in its flavors, and takes from the world what it launches or collects.
+func (r *round) pursueRequest(ctx context.Context, it *waiter, a *assessment, v *verdict) Decision {
+	world := r.fleet()
+	variant := parentOf(it.object) != ""
+	var turn booking.Turn
+	if it.waitsBehind(a, world) {
+		turn = booking.Turn{Withheld: a.text, Behind: true}
+	}
+	it.pursue(a, world)
+	switch {
+	case a.deferred && !it.launch.exists:
+		turn = booking.Turn{Withheld: a.text, Behind: true}
+	case variant && a.reason == reasonLaunchTimeout:
+		turn.Withheld = a.text // the request of a variant does not fail, so this returns its nodes
+	case v != nil:
+		turn.Note = v.note
+	}
+	booked := r.giveTurn(ctx, it, turn)
+	if !booked {
+		it.keep(a, world)
+	}
+	d := Decision{State: kueue.CheckStatePending, Reason: a.reason, Message: a.text}
+	if a.outlook != noCapacity && !a.deferred {
+		d.Reason = ReasonProvisioning
+	}
+	if variant {
+		d.options = "flavor " + flavorOfVariant(it.object) + ": " + a.text
+	}
+	return d
+}
+
+// waitsBehind reports whether the autoscaler could launch nodes for the request that are kept for another workload.
+func (it *waiter) waitsBehind(a *assessment, world World) bool {
+	if a.outlook != noCapacity || it.stuck(a) {
+		return false
+	}
+	return a.behind || !it.launch.exists && slices.ContainsFunc(a.hints, func(h *Hint) bool { return world.taken.Held(h.Name, ledger.Moving) > 0 })
+}
+
+// moveRequest withholds a request whose workload leaves its flavors. The decision is empty if the move has to wait.
+func (r *round) moveRequest(ctx context.Context, it *waiter, v *verdict) Decision {
+	d := v.move(&it.w)
+	r.giveTurn(ctx, it, booking.Turn{Withheld: d.Message})
+	templates, err := r.templates(ctx, it.request)
+	if errors.Is(err, errNotHandedOver) {
+		r.againAt(r.now.Add(templatePoll))
+		return Decision{}
 	} else if err != nil {
-		return Decision{}, answer, err
+		r.report(err)
+		return Decision{}
 	}
-	a.pass.recorder.Eventf(it.object, nil, corev1.EventTypeNormal, d.Reason, "Fallback", "%s", strings.ToValidUTF8(d.Message[:min(len(d.Message), maxMessage)], ""))
-	return d, answer, nil
+	v.course.Move.Templates = templates
+	r.recorder.Eventf(it.object, nil, corev1.EventTypeNormal, d.Reason, "Fallback", "%s", strings.ToValidUTF8(d.Message[:min(len(d.Message), maxMessage)], ""))
+	return d
 }
 
 var errNotHandedOver = errors.New("a PodTemplate still belongs to the workload")
 
 // templates returns the names of a request's PodTemplates, which select the nodes of the assigned flavors. Kueue gives the templates of the
 // next request the same names, and uses those that exist. So the move waits until the request owns them, and they are deleted with it.
-func (a *advisor) templates(ctx context.Context, q booking.Question, now time.Time) (names []string, err error) {
+func (r *round) templates(ctx context.Context, q *booking.Waiting) (names []string, err error) {
 	for _, set := range q.Request.Spec.PodSets {
 		var t corev1.PodTemplate
 		key := client.ObjectKey{Namespace: q.Request.Namespace, Name: set.PodTemplateRef.Name}
-		if err := a.pass.workloads.live.Get(ctx, key, &t); client.IgnoreNotFound(err) != nil {
+		if err := r.workloads.live.Get(ctx, key, &t); client.IgnoreNotFound(err) != nil {
 			return nil, fmt.Errorf("reading PodTemplate %s: %w", key, err)
 		}
-		if metav1.IsControlledBy(&t, q.Workload) && now.Before(q.Request.CreationTimestamp.Add(transit)) {
+		if metav1.IsControlledBy(&t, q.Workload) && r.now.Before(q.Request.CreationTimestamp.Add(transit)) {
 			return nil, errNotHandedOver
 		}
 		names = append(names, key.Name)

@@ -2,7 +2,6 @@ package admission
 
 import (
 	"context"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,17 +17,36 @@ import (
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/kueue/internal/booking"
 	"github.com/drover-sh/drover/kueue/internal/flavors"
+	"github.com/drover-sh/drover/kueue/internal/ledger"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
 // classTimeout is the time that the requests of the tests wait for nodes.
 const classTimeout = 30 * time.Minute
 
-// questions returns what the class asks about workloads. Each request has the UID of its workload.
-func (d *memoryPass) questions(names ...string) (out []booking.Question) {
+// recordingClass stands in for the class. It has a waiting request for each of some workloads, and records their turns.
+type recordingClass struct {
+	waiting []booking.Waiting
+	turns   map[types.UID]booking.Turn
+}
+
+func (c *recordingClass) Waiting() []booking.Waiting { return c.waiting }
+func (c *recordingClass) Holds(*kueue.Workload) bool { return false }
+
+func (c *recordingClass) Serve(_ context.Context, w booking.Waiting, turn booking.Turn, _ *ledger.Snapshot) (bool, error) {
+	c.turns[w.Request.UID] = turn
+	return false, nil
+}
+
+func (c *recordingClass) Finish(context.Context, func() *ledger.Snapshot) (time.Duration, error) {
+	return 0, nil
+}
+
+// requestsOf returns the requests of workloads. Each has the UID of its workload.
+func (d *memoryPass) requestsOf(names ...string) (out []booking.Waiting) {
 	for _, name := range names {
 		pr := &autoscalingv1.ProvisioningRequest{ObjectMeta: metav1.ObjectMeta{Namespace: name, Name: name + "-class-1", UID: types.UID(name)}}
-		out = append(out, booking.Question{Request: pr, Workload: d.workload(name), Timeout: classTimeout})
+		out = append(out, booking.Waiting{Request: pr, Workload: d.workload(name), Timeout: classTimeout})
 	}
 	return out
 }
@@ -42,14 +60,16 @@ func (d *memoryPass) inCluster() *booking.Cluster {
 	return in
 }
 
-// ask returns the answers for the requests of workloads.
-func (d *memoryPass) ask(names ...string) map[types.UID]booking.Answer {
+// ask lets the class have requests for these workloads from now on, and returns their turns in a pass.
+func (d *memoryPass) ask(names ...string) map[types.UID]booking.Turn {
 	d.t.Helper()
-	advice, err := booking.Advise(d.t.Context(), d.claims, d.inCluster(), d.questions(names...))
-	if err != nil {
-		d.t.Fatal(err)
+	class := &recordingClass{turns: map[types.UID]booking.Turn{}}
+	booking.ControllersOf(d.claims).ReadClass = func(context.Context, *booking.Cluster) (booking.Class, error) {
+		class.waiting = d.requestsOf(names...)
+		return class, nil
 	}
-	return advice.Answers
+	d.pass()
+	return class.turns
 }
 
 func ofClass(wl *kueue.Workload) { wl.Status.AdmissionChecks[0].Name = "class" }
@@ -101,19 +121,19 @@ func TestAGangOfTheClassCollects(t *testing.T) {
 		ofClass(wl)
 	}
 	l := newTimeline(t, defaultSpec, exact, 1, gang, small, urgent)
-	booking.SetAsker(l.claims, func(context.Context, *booking.Cluster) ([]booking.Question, error) { return l.questions("gang"), nil })
 	l.remove(l.busy(2, "8", corev1.RestartPolicyNever)[0])
-	if got := l.ask("gang")["gang"]; len(got.Keeps) > 0 {
-		t.Errorf("a new gang keeps %v", got.Keeps)
+	if got := l.ask("gang", "small")["small"]; got.Withheld != "" {
+		t.Errorf("the turn behind a new gang is %+v", got)
 	}
+	l.ask("gang")
 	l.after(collectAfter)
-	if got := l.ask("gang", "small"); !slices.Equal(got["gang"].Keeps, []string{"n1"}) || !got["small"].Behind || got["small"].Withheld == "" {
-		t.Errorf("the answers are %+v, want n1 for the gang and nothing for the small one", got)
+	if got := l.ask("gang", "small"); got["gang"].Withheld != "" || !got["small"].Behind || got["small"].Withheld == "" {
+		t.Errorf("the turns are %+v, want nodes for the gang and none for the small one", got)
 	}
 	l.submit(reservedFor("of-the-check", 1, 0))
 	l.is("of-the-check", ReasonCapacityShort, 0, keepsQuota)
-	if got := l.ask("gang", "urgent")["urgent"]; !slices.Equal(got.Keeps, []string{"n1"}) || got.Withheld != "" {
-		t.Errorf("the answer for a higher priority is %+v, want n1", got)
+	if got := l.ask("gang", "urgent")["urgent"]; got.Withheld != "" {
+		t.Errorf("the answer for a higher priority is %+v, want that it goes on", got)
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/ledger"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
@@ -31,13 +31,6 @@ func lasts(pod *corev1.Pod) bool {
 	return pod.Spec.RestartPolicy == corev1.RestartPolicyAlways && !promised(pod)
 }
 
-// emptied returns the room on existing and upcoming nodes when only the pods that last are left.
-func emptied(c *cluster) *room.Room {
-	then := *c.Cluster
-	then.Pods = slices.DeleteFunc(slices.Clone(c.Pods), func(pod *corev1.Pod) bool { return !lasts(pod) })
-	return room.With(then.Room(booking.IsReady), nodesOf(c, c.Upcoming))
-}
-
 // prospect is what workloads of one shape could get when running pods have ended. It is computed once in a pass.
 type prospect struct {
 	outlook outlook
@@ -56,7 +49,7 @@ func prospectOf(check string, w *Workload, world World) *prospect {
 		}
 	}
 	if world.prospects[shape] == nil {
-		a := assess(w, World{Hints: world.Hints, Room: world.emptied(), Ledger: NewLedger(), Now: world.Now})
+		a := assess(w, world.emptied())
 		world.prospects[shape] = &prospect{a.outlook, a.ready, map[string]bool{}}
 	}
 	return world.prospects[shape]
@@ -71,30 +64,32 @@ func (p *prospect) suffices(a *assessment) bool {
 // hasFitted reports whether the workload was seen to fit so recently that the machines it lacks may be on their way into the stock.
 func (h *history) hasFitted(now time.Time) bool { return now.Sub(h.fitted) < inTransit }
 
-// collect lets a workload without capacity keep its nodes from the rest of the pass, if it has waited long enough and would fit when running
-// pods end. It then changes the reason of the assessment. The workload takes all that it can use, so a later one collects none of the same nodes.
-func collect(it *waiter, a *assessment, world World) {
-	w := &it.w
+// collects reports whether a workload without capacity keeps its nodes from the rest of the pass: it has waited long enough, and would fit
+// when running pods end. It takes all that it can use, so a later one collects none of the same nodes.
+func (it *waiter) collects(a *assessment, world World) bool {
 	if chanceOf(it, "", a, world) == noChance {
-		return
+		return false
 	}
-	if h, then := it.history, prospectOf(it.check, w, world); then.suffices(a) {
-		h.fitted, h.proven = world.Now, h.proven || then.outlook == roomOnNodes
+	if then := prospectOf(it.check, &it.w, world); then.suffices(a) {
+		it.history.fitted = world.Now
+		it.history.proven = it.history.proven || then.outlook == roomOnNodes
 	}
-	a.hold(world)
-	closeFor(it.check, w, a, world)
+	return true
 }
 
-// closeFor closes the nodes and the stock that a workload collects, for the rest of the pass.
-func closeFor(check string, w *Workload, a *assessment, world World) {
-	then := prospectOf(check, w, world)
+// closeIn closes the nodes and the stock that a workload lacks to the later workloads of a queue; empty: of all queues.
+func closeIn(queue, check string, w *Workload, a *assessment, world World) {
 	if gangs := slices.DeleteFunc(slices.Clone(a.lacking), func(set *PodSet) bool { return !set.Gang() }); len(gangs) > 0 {
 		a.lacking = gangs // if the autoscaler declines, it is because of these
 	}
-	// Whole nodes are closed, or small pods would fill every gap before it is large enough.
-	if lacking := w.forRoom(a.lacking); !then.closed[room.KindOf(lacking)] {
-		room.Close(world.coming, world.emptied(), lacking)
-		then.closed[room.KindOf(lacking)] = true
+	closure := ledger.Closure{Queue: queue, Priority: w.podPriority}
+	lacking := w.forRoom(a.lacking)
+	then := prospectOf(check, w, world)
+	if kind := fmt.Sprintln(queue, w.podPriority, room.KindOf(lacking)); !then.closed[kind] {
+		then.closed[kind] = true
+		for _, n := range room.Members(world.emptied().taken.For("", lacking).Ready()) {
+			closure.Nodes = append(closure.Nodes, n.Name)
+		}
 	}
 	for _, h := range a.hints {
 		if (!a.declined || topologyKey(a.lacking) != "") && slices.ContainsFunc(a.lacking, func(set *PodSet) bool {
@@ -102,8 +97,8 @@ func closeFor(check string, w *Workload, a *assessment, world World) {
 			// A summary also has offerings that the gang cannot use.
 			return pods > 0 && !h.Template.Summary && meets(&h.Template, &set.Profile)
 		}) {
-			world.collected[h.Name] = true
+			closure.Hints = append(closure.Hints, h.Name)
 		}
 	}
-	a.reason, a.text = reasonCollecting, a.text+"; it collects nodes as they become free"
+	world.taken.Close(closure)
 }

@@ -5,8 +5,7 @@ import (
 
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
-	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/kueue/internal/room"
+	"github.com/drover-sh/drover/kueue/internal/ledger"
 )
 
 // Reasons of a Decision, for metrics, Events and the condition CapacityChosen.
@@ -48,36 +47,6 @@ type Decision struct {
 	byRetry bool
 }
 
-// World is the state of the fleet for Decide.
-type World struct {
-	Hints []Hint
-	// Shrunk is when a hint was last deleted; zero: never.
-	Shrunk time.Time
-	// Nodes are the existing nodes. They are used only to avoid a wrong rejection.
-	Nodes []capacity.Template
-	// Room is the free room on Ready nodes, without what others hold; nil: none.
-	Room   *room.Room
-	Ledger *Ledger
-	Now    time.Time
-	// Random returns numbers in [0, 1) for jitter.
-	Random func() float64
-
-	// coming is Room and the nodes that are on their way for launches of the check.
-	coming *room.Room
-	// emptied returns the room on existing and upcoming nodes when all pods that can end have ended.
-	emptied func() *room.Room
-	// index has the nodes of these rooms that are not full, and prospects what workloads could get in the emptied room, by their shape.
-	index     room.Index
-	prospects map[string]*prospect
-	// claimed are the nodes of each hint on which earlier workloads of the pass count for their launch.
-	claimed map[string]int32
-	// doubted are the nodes of each hint that launches may have used. uncounted keeps them from pass to pass.
-	doubted   map[string]int32
-	uncounted *uncounted
-	// collected are the hints whose nodes an earlier workload of the pass collects.
-	collected map[string]bool
-}
-
 // Decide returns the state of the check for a workload of mode Hint that has no launch. It uses free room on Ready nodes first, then the
 // hints. A Ready takes its room from world.Room. The caller has to record the promise before writing the state.
 //
@@ -88,6 +57,7 @@ func Decide(w *Workload, world World) Decision {
 	if d, done := trivial(w); done {
 		return d
 	}
+	world = world.begun()
 	return conclude(w, assess(w, world), world)
 }
 
@@ -95,7 +65,7 @@ func Decide(w *Workload, world World) Decision {
 func conclude(w *Workload, a assessment, world World) Decision {
 	switch {
 	case a.outlook >= certainStock:
-		room.Retake(a.room)
+		a.hold(world, ledger.Promised)
 		return Decision{State: kueue.CheckStateReady, Reason: a.reason, Message: a.text, Nodes: a.nodes, Updates: a.updates}
 	case a.outlook == launchFirst:
 		return pending(w, a.reason, a.text)

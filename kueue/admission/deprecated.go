@@ -1,8 +1,6 @@
 package admission
 
-import (
-	"github.com/drover-sh/drover/capacity"
-)
+import "github.com/drover-sh/drover/capacity"
 
 // NodeShape has the labels and the allocatable resources of a node that exists.
 //
@@ -13,17 +11,15 @@ type NodeShape = capacity.Template
 //
 // Deprecated: Use Keys, Promised or Totals.
 func (l *Ledger) Get(key string) (Promise, bool) {
-	if p := l.promises[key]; p != nil {
-		return *p, true
-	}
-	return Promise{}, false
+	p, known := l.book.Get(key)
+	return Promise(p), known
 }
 
 // End takes the nodes from a promise, and keeps the promise.
 //
 // Deprecated: Use Follow with a promise without nodes, or Release.
 func (l *Ledger) End(key string) {
-	if p := l.promises[key]; p != nil {
+	if p, known := l.book.Get(key); known {
 		l.Promise(Promise{Key: key, Nodes: map[string]int32{}, Since: p.Since, Admitted: p.Admitted})
 	}
 }
@@ -32,19 +28,16 @@ func (l *Ledger) End(key string) {
 //
 // Deprecated: Use Follow.
 func (l *Ledger) Keep(live map[string]bool) {
-	for key := range l.promises {
-		if !live[key] {
-			l.Release(key)
-		}
-	}
+	l.book.Follow(nil, live)
 }
 
 // Admitted records that Kueue has admitted the workload of a promise.
 //
 // Deprecated: Use Follow, and set Promise.Admitted.
 func (l *Ledger) Admitted(key string) {
-	if p := l.promises[key]; p != nil {
+	if p, known := l.book.Get(key); known {
 		p.Admitted = true
+		l.book.Promise(p)
 	}
 }
 

@@ -38,7 +38,7 @@ type fallback struct {
 func newFallback(ctx context.Context, store *workloadStore, c *cluster, world World, waiters []*waiter) (*fallback, error) {
 	families, err := readFamilies(ctx, store, waiters)
 	return &fallback{
-		scale:    scale{cluster: c, world: world, quotas: map[string]*flavors.Quota{}, kept: map[string]bool{}},
+		scale:    scale{cluster: c, world: world, quotas: map[string]*flavors.Quota{}},
 		families: families, leaving: map[types.UID]bool{},
 	}, err
 }

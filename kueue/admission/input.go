@@ -165,4 +165,8 @@ type Workload struct {
 	hasPods bool
 	// dispatched: the dispatcher has reserved stock for the workload.
 	dispatched bool
+	// strictQueue is its ClusterQueue if that is StrictFIFO, and otherwise empty.
+	strictQueue string
+	// podPriority is the lowest priority of its pods. Priority is Kueue's, which the scheduler does not know.
+	podPriority int32
 }

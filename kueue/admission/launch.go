@@ -6,11 +6,12 @@ import (
 	"time"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/kueue/internal/ledger"
 )
 
 // The count of a hint, UpcomingNodes and Nodes are separate objects, so for a moment a node may be in none of them. A launch has to stand
 // still for settle before it counts as stuck, and for settleAfterFailure if one of its nodes has failed and may be replaced.
-const settle, settleAfterFailure = 5 * time.Second, time.Second
+const settle, settleAfterFailure = ledger.Settle, time.Second
 
 // launch is the state of the CapacityRequests of a waiting workload. It is read from them, so it survives a restart.
 type launch struct {
@@ -60,19 +61,35 @@ func (it *waiter) assess(world World) assessment {
 	return a
 }
 
-// pursue records the stock of a workload that stays in its flavors. If it is deferred or collects, that takes its nodes from the world.
+// pursue decides whether a workload that stays in its flavors is deferred or collects.
 func (it *waiter) pursue(a *assessment, world World) {
 	a.deferred = it.defers(a, world)
 	it.history.deferred = a.deferred
-	world.uncounted.follow(it, a, world)
+	it.recordLaunch(a, world)
+	collects := it.history.reason == reasonCollecting
+	if a.deferred {
+		a.reason = ReasonCapacityShort
+		a.text = needs(it.w.concerned()[0]) + doubtedText
+	} else {
+		collects = it.collects(a, world)
+	}
+	if collects {
+		a.reason = reasonCollecting
+		a.text += "; it collects nodes as they become free"
+	}
+}
+
+// keep takes from the world what a workload without a promise launches or collects. Requests that only show the demand to the autoscaler
+// keep nothing.
+func (it *waiter) keep(a *assessment, world World) {
 	switch {
+	case a.reason == reasonCollecting:
+		a.hold(world, ledger.Waiting)
+		closeIn("", it.check, &it.w, a, world)
 	case a.deferred:
-		a.hold(world)
-		if a.reason, a.text = ReasonCapacityShort, needs(it.w.concerned()[0])+doubtedText; it.history.reason == reasonCollecting {
-			closeFor(it.check, &it.w, a, world)
-		}
-	default:
-		collect(it, a, world)
+		a.hold(world, ledger.Waiting)
+	case a.outlook != noCapacity, it.stuck(a):
+		a.hold(world, ledger.Launching)
 	}
 }
 
@@ -127,4 +144,9 @@ func (it *waiter) launchEnds() time.Time {
 		return h.fitted.Add(it.w.Config.LaunchTimeout.Duration)
 	}
 	return it.launch.start.Add(it.w.Config.LaunchTimeout.Duration)
+}
+
+// stuck reports whether the workload has a launch without capacity that keeps its nodes until it ends.
+func (it *waiter) stuck(a *assessment) bool {
+	return a.outlook == noCapacity && it.launch.exists && !it.standing(a) && it.requests(a)
 }

@@ -87,7 +87,8 @@ func TestLedgerFollowsTheWorkloads(t *testing.T) {
 		l.Follow(promises, map[string]bool{"waiting": true})
 		got := map[string]int32{}
 		for _, key := range l.Keys() {
-			got[key] = l.promises[key].Nodes["a"]
+			p, _ := l.Get(key)
+			got[key] = p.Nodes["a"]
 		}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("promised (-expected +left):\n%s", diff)
@@ -126,9 +127,7 @@ func TestLedgerIsEmptyAtTheEnd(t *testing.T) {
 			case 2:
 				l.Release(w.Key)
 			case 3:
-				if p := l.promises[w.Key]; p != nil {
-					p.Admitted = true
-				}
+				l.Admitted(w.Key)
 			}
 			if got := l.Promised("a", ""); got > count {
 				t.Fatalf("%d nodes are promised of %d", got, count)

@@ -48,6 +48,8 @@ func (m *Metrics) show(ledger *Ledger, hints []Hint, waiting []*item) {
 	}
 	m.Waiting.Reset()
 	for _, it := range waiting {
-		m.Waiting.WithLabelValues(it.check).Inc()
+		if it.request == nil {
+			m.Waiting.WithLabelValues(it.check).Inc()
+		}
 	}
 }

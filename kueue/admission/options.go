@@ -11,6 +11,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/kueue/internal/flavors"
+	"github.com/drover-sh/drover/kueue/internal/ledger"
 )
 
 // option is a choice of flavors with what a workload can get there.
@@ -37,8 +38,6 @@ type scale struct {
 	cluster *cluster
 	world   World
 	quotas  map[string]*flavors.Quota // by ClusterQueue
-	// kept are the hints of which nodes are kept for workloads that move.
-	kept map[string]bool
 }
 
 // queueOf returns a ClusterQueue, and whether it offers a choice.
@@ -163,10 +162,7 @@ func (s *scale) lacksQuota(it *item, c *course, choice flavors.Choice) string {
 
 // keep takes the capacity and the quota of an option for the rest of the pass.
 func (s *scale) keep(o *option, queue string) {
-	o.hold(s.world)
-	for hint := range o.nodes {
-		s.kept[hint] = true
-	}
+	o.hold(s.world, ledger.Moving)
 	s.quota(queue).Take(o.Choice)
 }
 

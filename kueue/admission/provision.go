@@ -43,15 +43,12 @@ func (p provisioner) provision(ctx context.Context, it *waiter, a *assessment, w
 		return Decision{State: kueue.CheckStateRejected, Reason: ReasonTooManyPods, Message: "can never be provisioned: " + what}, nil
 	}
 	if a.outlook != roomOnNodes {
-		booking.Narrow(b, world.Room)
+		booking.Narrow(b, world.taken.For(w.strictQueue, b.PodSets).Ready())
 	}
 	if err := b.Write(ctx, p.client); err != nil {
 		return wait(w, world, ReasonProvisioning, need+err.Error()), err
 	}
-	// A launch keeps the nodes that it has. Requests that only show the demand to the autoscaler keep none.
-	if a.reason != reasonCollecting && (a.outlook != noCapacity || !it.standing(a)) {
-		a.hold(world)
-	}
+	it.keep(a, world)
 	_, _, acknowledged := b.Count()
 	taken := fmt.Sprintf("the autoscaler has acknowledged %d of %d requests", acknowledged, a.wanted)
 	if a.outlook != roomOnNodes {

@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
+	"github.com/drover-sh/drover/kueue/internal/booking"
 	"github.com/drover-sh/drover/kueue/internal/lag"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
@@ -64,8 +65,8 @@ type item struct {
 	course course
 	// resting: the workload has no quota, and w has no pod sets.
 	resting bool
-	// beside: the workload is one of the class in a pass of the check, or the other way round.
-	beside bool
+	// request is that of a waiting workload of the ProvisioningRequest class; nil for others.
+	request *booking.Waiting
 
 	// These are set if the workload has passed: its pods, how many pods of each set have no node yet, whether the check
 	// waits for them, and whether it holds their promise.

@@ -17,7 +17,7 @@ import (
 	"github.com/drover-sh/drover/capacity/fit"
 )
 
-// stock is what is left of the hints while one workload is placed on them.
+// stock is a trial: what is left of the hints while one workload is placed on them. It takes nothing from the ledger.
 type stock struct {
 	world World
 	w     *Workload
@@ -61,7 +61,7 @@ func (s *stock) nodesOf(h *Hint) []alike {
 		switch {
 		case s.reserved(h):
 			count = math.MaxInt32
-		case s.world.collected[h.Name]:
+		case s.world.taken.Closed(h.Name, s.w.strictQueue):
 			count = 0
 		case s.hopeful && h.stock == fleetv1alpha1.StockRounded:
 			count = beforeRounding(count)
@@ -76,7 +76,11 @@ func beforeRounding(n int32) int32 { return n | (1<<max(bits.Len32(uint32(n))-3,
 
 // promised returns how many nodes of the hint other workloads count on.
 func (s *stock) promised(h *Hint) int32 {
-	return s.world.Ledger.Promised(h.Name, s.w.Key) + s.world.claimed[h.Name]
+	n := int64(s.world.taken.Taken(h.Name, s.w.Key))
+	if s.world.wary {
+		n += s.world.taken.InDoubt(h.Name)
+	}
+	return int32(min(n, math.MaxInt32/2))
 }
 
 // reserved reports whether the dispatcher may have reserved nodes of the hint for the workload. The count says nothing about those.
@@ -176,11 +180,45 @@ func (s *stock) take(set *PodSet, h *Hint, pods int32) {
 	s.left[h.Name] = left
 }
 
-// promiseMessage describes the nodes that were taken, and the room for so many pods on Ready nodes.
-func (s *stock) promiseMessage(there int32) string {
-	if len(s.nodes) == 0 {
-		return fmt.Sprintf("Ready nodes have room for %d pods", there)
+// maxOpened bounds how many equal new nodes of one workload others may share.
+const maxOpened = 64
+
+// opened returns the nodes that have got pods, by hint. It leaves out an unknown stock, of which nobody needs to share nodes.
+func (s *stock) opened() map[string][]*fit.Node {
+	out := map[string][]*fit.Node{}
+	for _, h := range s.hints {
+		for _, a := range s.left[h.Name] {
+			if a.untouched || h.stock == fleetv1alpha1.StockUnknown {
+				continue
+			}
+			for range min(a.count, maxOpened) {
+				node := fit.Together([]fit.Node{*a.node})[0]
+				node.Taints = h.Template.Taints
+				out[h.Name] = append(out[h.Name], node)
+			}
+		}
 	}
+	return out
+}
+
+func roomOnReady(pods int32) string { return fmt.Sprintf("Ready nodes have room for %d pods", pods) }
+
+// promiseMessage describes the nodes that were taken, and the room for so many pods on Ready nodes and on the new nodes of others.
+func (s *stock) promiseMessage(ready, sharing int32) string {
+	var parts []string
+	if len(s.nodes) > 0 {
+		parts = append(parts, s.availableNodes())
+	}
+	if ready > 0 {
+		parts = append(parts, roomOnReady(ready))
+	}
+	if sharing > 0 {
+		parts = append(parts, fmt.Sprintf("the new nodes of other workloads have room for %d pods", sharing))
+	}
+	return strings.Join(parts, "; ")
+}
+
+func (s *stock) availableNodes() string {
 	var parts []string
 	for _, name := range slices.Sorted(maps.Keys(s.nodes)) {
 		i := slices.IndexFunc(s.hints, func(h *Hint) bool { return h.Name == name })
@@ -190,9 +228,5 @@ func (s *stock) promiseMessage(there int32) string {
 		}
 		parts = append(parts, part+")")
 	}
-	message := "nodes are available: " + strings.Join(parts, ", ")
-	if there > 0 {
-		message += fmt.Sprintf("; Ready nodes have room for %d pods", there)
-	}
-	return message
+	return "nodes are available: " + strings.Join(parts, ", ")
 }

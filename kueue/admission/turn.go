@@ -6,6 +6,7 @@ import (
 
 	"github.com/drover-sh/drover/internal/backoff"
 	"github.com/drover-sh/drover/kueue/internal/flavors"
+	"github.com/drover-sh/drover/kueue/internal/ledger"
 )
 
 // This file decides when and in which flavors a workload collects.
@@ -133,8 +134,9 @@ func collectAway(s *scale, it *item, c *course) {
 		return
 	}
 	a := assess(&w, s.world)
-	if a.hold(s.world); a.outlook < certainStock && !a.never {
+	a.hold(s.world, ledger.Waiting)
+	if a.outlook < certainStock && !a.never {
 		a.declined = a.outlook == launchFirst // the rest of the stock is not needed
-		closeFor(it.check, &w, &a, s.world)
+		closeIn("", it.check, &w, &a, s.world)
 	}
 }

@@ -49,7 +49,7 @@ type families map[types.UID]*family
 func readFamilies(ctx context.Context, store *workloadStore, waiters []*waiter) (families, error) {
 	out := families{}
 	for _, it := range waiters {
-		if parent := parentOf(it.object); parent != "" && !it.resting && !it.beside {
+		if parent := parentOf(it.object); parent != "" && !it.resting {
 			out[parent] = cmp.Or(out[parent], &family{})
 			out[parent].waiting = append(out[parent].waiting, it)
 		}

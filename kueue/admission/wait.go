@@ -7,6 +7,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/backoff"
+	"github.com/drover-sh/drover/kueue/internal/ledger"
 )
 
 // pauseText precedes the pause in the message of a Retry.
@@ -79,7 +80,7 @@ func (it *waiter) suspend(world World, problem string) Decision {
 		return wait(&it.w, world, reasonBadParameters, why)
 	}
 	a := assessWith(&it.w, world, true)
-	a.hold(world)
+	a.hold(world, ledger.Launching)
 	return pending(&it.w, reasonBadParameters, why)
 }
 

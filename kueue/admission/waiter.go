@@ -5,12 +5,10 @@ import (
 	"slices"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/capacity/fit"
 )
 
 // progress is what a launch has reached.
@@ -137,43 +135,4 @@ func launchOf(requests map[string]*fleetv1alpha1.CapacityRequest, reserved, now 
 		l.start = reserved
 	}
 	return l
-}
-
-// upcomingOf divides the upcoming nodes into those that are launched for waiting workloads, and the others. A node without a plan is in both.
-func upcomingOf(c *cluster, waiting []*item) (launched, others []fleetv1alpha1.UpcomingNode) {
-	if len(c.Upcoming) == 0 {
-		return nil, nil
-	}
-	needs := map[string]bool{}
-	for _, it := range waiting {
-		for _, cr := range c.Requests[it.w.Key] {
-			if profile, err := capacity.ProfileOf(cr); err == nil {
-				needs[profile.ID()] = true
-			}
-		}
-	}
-	for _, u := range c.Upcoming {
-		ours := false
-		for need := range u.Spec.Plan {
-			ours = ours || needs[need]
-		}
-		if ours || len(u.Spec.Plan) == 0 {
-			launched = append(launched, u)
-		}
-		if !ours {
-			others = append(others, u)
-		}
-	}
-	return launched, others
-}
-
-// nodesOf returns the upcoming nodes that may still come, and are not counted as Ready nodes yet.
-func nodesOf(c *cluster, upcoming []fleetv1alpha1.UpcomingNode) (nodes []fit.Node) {
-	for i := range upcoming {
-		u := &upcoming[i]
-		if u.Status.Phase != fleetv1alpha1.UpcomingNodeFailed && u.Status.Phase != fleetv1alpha1.UpcomingNodeReady {
-			nodes = append(nodes, c.New(u.Name, u.Spec.Labels, u.Spec.Taints, capacity.ResourcesOf(corev1.ResourceList(u.Spec.Resources))))
-		}
-	}
-	return nodes
 }

@@ -79,14 +79,14 @@ type Observation struct {
 	// hasPods: the request is for the pods that an elastic job adds, and its workload is not admitted yet.
 	hasPods bool
 	// variant: the workload is a variant of a concurrent admission. Its request fails only if it is invalid, as those of the other variants are
-	// then. After a failure Kueue would give it new quota, and evict a running variant for that. The answer limits its launch instead.
+	// then. After a failure Kueue would give it new quota, and evict a running variant for that. Its turn limits its launch instead.
 	variant bool
 	// outdated: some CapacityRequests have to be replaced or deleted.
 	outdated bool
 	// unconsumable: the request is of an admitted variant of a concurrent admission. Kueue does not tell its pods about the request.
 	unconsumable bool
-	// answer is what the fallback to other flavors says.
-	answer booking.Answer
+	// turn is what the admission check has decided about the workload.
+	turn booking.Turn
 }
 
 // Decision is the result of Decide.
@@ -134,13 +134,13 @@ func (o Observation) waiting() Decision {
 			condition(autoscalingv1.Provisioned, false, ReasonNoQuota, "the workload has no quota; capacity is requested once it has"),
 		}}
 	}
-	if o.answer.Withheld != "" {
+	if o.turn.Withheld != "" {
 		reason := reasonWithheld
-		if o.answer.Behind {
+		if o.turn.Behind {
 			reason = ReasonWaiting
 		}
 		return Decision{Release: o.Held > 0, Active: true, Conditions: []metav1.Condition{
-			condition(autoscalingv1.Provisioned, false, reason, o.answer.Withheld),
+			condition(autoscalingv1.Provisioned, false, reason, o.turn.Withheld),
 		}}
 	}
 	missing := o.Total - o.Held - o.HandedOver
@@ -177,7 +177,7 @@ func (o Observation) waiting() Decision {
 	return Decision{
 		Write: missing > 0 || o.outdated, Active: true, Again: left,
 		Conditions: []metav1.Condition{
-			o.accepted(), condition(autoscalingv1.Provisioned, false, ReasonWaiting, o.progress()+o.answer.Note),
+			o.accepted(), condition(autoscalingv1.Provisioned, false, ReasonWaiting, o.progress()+o.turn.Note),
 		},
 	}
 }

@@ -58,13 +58,13 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name:       "nothing is requested for a workload that gets its nodes in another flavor",
-			in:         waiting(func(o *Observation) { o.answer.Withheld = "it moves" }),
+			in:         waiting(func(o *Observation) { o.turn.Withheld = "it moves" }),
 			conditions: []condition{{"Provisioned", "False", reasonWithheld, "it moves"}},
 			release:    true, active: true,
 		},
 		{
 			name:       "the message has the note of the fallback",
-			in:         waiting(func(o *Observation) { o.answer.Note = "; turn on the gate" }),
+			in:         waiting(func(o *Observation) { o.turn.Note = "; turn on the gate" }),
 			conditions: []condition{accepted, {"Provisioned", "False", ReasonWaiting, "Ready nodes have room for 0 of 4 pods; turn on the gate"}},
 			active:     true, again: 14 * time.Minute,
 		},

@@ -13,11 +13,14 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	autoscalingv1 "k8s.io/autoscaler/cluster-autoscaler/apis/provisioningrequest/autoscaling.x-k8s.io/v1"
 	clocktesting "k8s.io/utils/clock/testing"
+	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/ledger"
+	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
 // ofWorkload returns a reconciler with a workload that has quota, and the request that Kueue makes for it.
@@ -207,19 +210,19 @@ func TestTheRequestOfAVariantDoesNotFail(t *testing.T) {
 		t.Fatal(err)
 	}
 	var asked time.Duration
-	booking.SetAdvisor(r.Claims, func(_ context.Context, _ *Cluster, questions []booking.Question) (booking.Advice, error) {
-		asked = questions[0].Timeout
-		return booking.Advice{}, nil
+	r.withCheck(func(w booking.Waiting, _ *ledger.Snapshot) booking.Turn {
+		asked = w.Timeout
+		return booking.Turn{}
 	})
 	r.Clock.(*clocktesting.FakePassiveClock).SetTime(epoch.Add(r.Defaults.ProvisionTimeout))
 	r.expectProvisioned(t, pr, metav1.ConditionFalse)
 	r.expectDemand(t, map[string]int{"/2": 2}, 1) // its turn may come only now
 	if asked != r.Defaults.ProvisionTimeout {
-		t.Errorf("the advisor is told the timeout %s, want %s", asked, r.Defaults.ProvisionTimeout)
+		t.Errorf("the check is told the timeout %s, want %s", asked, r.Defaults.ProvisionTimeout)
 	}
 }
 
-func TestARequestKeepsTheNodesOfItsAnswer(t *testing.T) {
+func TestARequestGetsNoNodeThatTheLedgerHasClosed(t *testing.T) {
 	r, gang, _ := ofWorkload(t, nil, kueue.PodSet{Name: "main", Count: 2})
 	small := created(request("small", 1))
 	small.UID, small.CreationTimestamp.Time = "small", epoch.Add(-time.Second)
@@ -227,14 +230,37 @@ func TestARequestKeepsTheNodesOfItsAnswer(t *testing.T) {
 	if err := r.Client.Create(t.Context(), small); err != nil {
 		t.Fatal(err)
 	}
-	answer := booking.Answer{Keeps: []string{"r1-0"}}
-	booking.SetAdvisor(r.Claims, func(context.Context, *Cluster, []booking.Question) (booking.Advice, error) {
-		return booking.Advice{Order: []types.UID{gang.UID}, Answers: map[types.UID]booking.Answer{gang.UID: answer}}, nil
+	closed := []string{"r1-0"}
+	r.withCheck(func(_ booking.Waiting, taken *ledger.Snapshot) booking.Turn {
+		taken.Close(ledger.Closure{Nodes: closed})
+		return booking.Turn{}
 	})
 	r.addNodes(t, "r1", 0, 1)
 	r.pass(t)
 	r.acknowledge(t)
 	r.expectProvisioned(t, small, metav1.ConditionFalse)
-	answer.Keeps = nil
+	closed = nil
 	r.expectProvisioned(t, small, metav1.ConditionTrue)
+}
+
+// withCheck stands in for the pass of the admission check, which decides the turn of each waiting request.
+func (r *Reconciler) withCheck(decide func(booking.Waiting, *ledger.Snapshot) booking.Turn) {
+	*booking.ControllersOf(r.Claims) = booking.Controllers{ReadClass: r.begin, Pass: func(ctx context.Context) (ctrl.Result, error) {
+		c, err := ReadCluster(ctx, r.Client, r.Namespace, r.Devices, r.Claims)
+		if err != nil {
+			return ctrl.Result{}, err
+		}
+		class, err := r.begin(ctx, c)
+		if err != nil {
+			return ctrl.Result{}, err
+		}
+		taken := ledger.New().Begin(ledger.Nodes{Ready: room.Members(c.Room(IsReady))}, r.Clock.Now())
+		for _, w := range class.Waiting() {
+			if _, err := class.Serve(ctx, w, decide(w, taken), taken); err != nil {
+				return ctrl.Result{}, err
+			}
+		}
+		_, err = class.Finish(ctx, func() *ledger.Snapshot { return taken })
+		return ctrl.Result{}, err
+	}}
 }

@@ -1,9 +1,7 @@
 package provisioning
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -26,13 +24,14 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/kueue/internal/booking"
 	"github.com/drover-sh/drover/kueue/internal/flavors"
 	"github.com/drover-sh/drover/kueue/internal/lag"
+	"github.com/drover-sh/drover/kueue/internal/ledger"
 	"github.com/drover-sh/drover/kueue/internal/podsets"
+	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
 // Reconciler processes all ProvisioningRequests of our class in one pass, so that no room is promised twice: those of Kueue's
@@ -57,14 +56,6 @@ type Reconciler struct {
 	active atomic.Bool
 }
 
-// pass is the input of one pass.
-type pass struct {
-	*Cluster
-	entries []*entry
-	// free returns the room for waiting requests.
-	free func() (*Room, error)
-}
-
 // entry is a ProvisioningRequest with what it has booked.
 type entry struct {
 	pr *autoscalingv1.ProvisioningRequest
@@ -73,7 +64,9 @@ type entry struct {
 	booking.OfRequest
 	// hasPods: the request is for an elastic job that has grown and is not admitted yet, and whose other pods run.
 	hasPods bool
-	answer  booking.Answer
+	turn    booking.Turn
+	// served: the request has had its turn in the pass.
+	served bool
 }
 
 // reset removes all state when another member takes over or this one does: the cache is up to date by then, and the other
@@ -89,6 +82,14 @@ func (r *Reconciler) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result
 	r.Claims.Lock()
 	defer r.Claims.Unlock()
 	r.active.Store(true)
+	if both := booking.ControllersOf(r.Claims); both.Pass != nil && both.ReadClass != nil {
+		return both.Pass(ctx)
+	}
+	return r.runAlone(ctx)
+}
+
+// runAlone is the pass without the admission check.
+func (r *Reconciler) runAlone(ctx context.Context) (ctrl.Result, error) {
 	c, err := booking.ReadCluster(ctx, r.Client, r.Namespace, r.Devices, r.Claims)
 	if err != nil {
 		return ctrl.Result{}, err
@@ -97,37 +98,22 @@ func (r *Reconciler) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result
 	if err != nil {
 		return ctrl.Result{}, err
 	}
-	advice, err := booking.Advise(ctx, r.Claims, c, p.questions(r.Defaults))
-	p.follow(advice)
-	errs := []error{err}
-	var result ctrl.Result
-	if !advice.Again.IsZero() {
-		result.RequeueAfter = max(advice.Again.Sub(r.Clock.Now()), time.Millisecond)
-	}
-	var active, held int32
-	for _, e := range p.entries {
-		o, err := r.observe(ctx, p, e)
-		if err != nil {
-			errs = append(errs, lag.IgnoreStale(err))
-			continue
-		}
-		d := Decide(o)
-		if err = r.act(ctx, e, o, d); err == nil && !d.Book && !d.Release && o.Placement.Wanted > 0 {
-			err = p.keep(e)
-		}
-		errs = append(errs, lag.IgnoreStale(err))
-		if d.Active {
-			active, held = active+1, held+o.Held
-			result.RequeueAfter = min(cmp.Or(result.RequeueAfter, booking.Review), cmp.Or(d.Again, booking.Review))
-		}
-	}
-	r.active.Store(slices.ContainsFunc(p.entries, func(e *entry) bool { return !ended(e.pr.Status.Conditions) || e.waitsInFlavor() }))
-	activeBookings.Set(float64(active))
-	heldPods.Set(float64(held))
-	if err := errors.Join(errs...); err != nil {
+	others, err := r.Claims.Others(ctx, controllerName, c)
+	if err != nil {
 		return ctrl.Result{}, err
 	}
-	return result, nil
+	again, err := p.Finish(ctx, sync.OnceValue(func() *ledger.Snapshot {
+		return ledger.New().Begin(ledger.Nodes{Ready: room.Members(p.room(others, nil, booking.IsReady))}, r.Clock.Now())
+	}))
+	if err != nil {
+		return ctrl.Result{}, err
+	}
+	return ctrl.Result{RequeueAfter: again}, nil
+}
+
+// begin reads the requests for a pass of the admission check.
+func (r *Reconciler) begin(ctx context.Context, c *Cluster) (booking.Class, error) {
+	return r.read(ctx, c)
 }
 
 // read returns the requests of the class that are not completed, still hold room or have timed out, the oldest first.
@@ -136,8 +122,7 @@ func (r *Reconciler) read(ctx context.Context, c *Cluster) (*pass, error) {
 	if err := booking.List(ctx, r.Client, []client.ObjectList{&list}); err != nil {
 		return nil, err
 	}
-	p := &pass{Cluster: c}
-	p.free = sync.OnceValues(func() (*Room, error) { return r.room(ctx, p, nil, booking.IsReady) })
+	p := &pass{Cluster: c, reconciler: r, byRequest: map[*autoscalingv1.ProvisioningRequest]*entry{}, byWorkload: map[types.UID][]*entry{}}
 	consumers := map[string][]*corev1.Pod{}
 	for _, pod := range c.Pods {
 		if name := consumedRequest(pod); name != "" && pod.DeletionTimestamp == nil {
@@ -157,7 +142,7 @@ func (r *Reconciler) read(ctx context.Context, c *Cluster) (*pass, error) {
 		if err != nil {
 			return nil, err
 		}
-		p.entries = append(p.entries, newEntry(c, jobs, pr, wl, pods))
+		p.add(newEntry(c, jobs, pr, wl, pods))
 	}
 	r.written.Keep(seen)
 	slices.SortStableFunc(p.entries, func(a, b *entry) int { return a.pr.CreationTimestamp.Compare(b.pr.CreationTimestamp.Time) })
@@ -199,10 +184,10 @@ func earlier(pod *corev1.Pod, pr *autoscalingv1.ProvisioningRequest) bool {
 }
 
 // observe hands over CapacityRequests to new pods, and returns the input for Decide.
-func (r *Reconciler) observe(ctx context.Context, p *pass, e *entry) (o Observation, err error) {
+func (r *Reconciler) observe(ctx context.Context, p *pass, e *entry, taken func() *ledger.Snapshot) (o Observation, err error) {
 	o = Observation{
 		Now: r.Clock.Now(), Created: e.pr.CreationTimestamp.Time, Conditions: e.pr.Status.Conditions, Total: int32(len(e.Names())),
-		hasPods: e.hasPods, answer: e.answer, variant: e.workload != nil && flavors.Parent(e.workload) != nil, unconsumable: isAdmittedVariant(e.workload),
+		hasPods: e.hasPods, turn: e.turn, variant: e.workload != nil && flavors.Parent(e.workload) != nil, unconsumable: isAdmittedVariant(e.workload),
 	}
 	if o.Terms, err = termsOf(e.pr, r.Defaults); err != nil {
 		o.Invalid = err.Error()
@@ -222,18 +207,17 @@ func (r *Reconciler) observe(ctx context.Context, p *pass, e *entry) (o Observat
 		err = r.observeNodes(ctx, p, e, &o)
 		return o, err
 	}
-	if o.Quota, o.NoQuota = e.quota(); o.NoQuota || o.answer.Withheld != "" {
+	if o.Quota, o.NoQuota = e.quota(); o.NoQuota || o.turn.Withheld != "" {
 		return o, nil
 	}
 	o.outdated = e.Shrunk()
 	if o.Missing, err = r.readTemplates(ctx, e, p.Devices); err != nil || o.Missing != "" {
 		return o, err
 	}
-	free, err := p.free()
-	if err != nil {
-		return o, err
-	}
+	ready := room.Members(taken().For(e.turn.Queue, e.PodSets).Ready())
+	free := room.Of(slices.DeleteFunc(ready, func(n *fit.Node) bool { return n.Labels[fleetv1alpha1.LabelMachine] == "" }))
 	o.Placement = free.Place(e.Outstanding(true))
+	room.Return([]Placement{o.Placement})
 	if !o.Placement.Complete() {
 		o.Upcoming = p.upcoming(e.PodSets)
 		o.outdated = booking.Narrow(e.Booking, free) || o.outdated
@@ -251,17 +235,14 @@ func (r *Reconciler) observeNodes(ctx context.Context, p *pass, e *entry, o *Obs
 	if len(o.Vanished) == 0 {
 		return nil
 	}
-	room, err := r.room(ctx, p, e, func(*corev1.Node) bool { return true })
+	others, err := r.Claims.Others(ctx, controllerName, p.Cluster)
 	if err == nil {
-		o.Placement = room.Place(e.Outstanding(false))
+		o.Placement = p.room(others, e, func(*corev1.Node) bool { return true }).Place(e.Outstanding(false))
 	}
 	return err
 }
 
 func (r *Reconciler) act(ctx context.Context, e *entry, o Observation, d Decision) error {
-	if !d.Book {
-		o.Placement.GiveBack()
-	}
 	if d.Write {
 		if err := e.Write(ctx, r.Client); err != nil {
 			return err
@@ -276,19 +257,6 @@ func (r *Reconciler) act(ctx context.Context, e *entry, o Observation, d Decisio
 	return nil
 }
 
-// room returns the free room on the fleet's nodes, without what all requests except one hold.
-func (r *Reconciler) room(ctx context.Context, p *pass, except *entry, which func(*corev1.Node) bool) (*Room, error) {
-	others, err := r.Claims.Others(ctx, controllerName, p.Cluster)
-	if err != nil {
-		return nil, err
-	}
-	room := p.Room(func(n *corev1.Node) bool { return hasMachine(n) && which(n) })
-	for _, h := range append(p.holdings(except), others...) {
-		room.Hold(h)
-	}
-	return room, nil
-}
-
 // held returns what the class holds, for other holders.
 func (r *Reconciler) held(ctx context.Context, c *Cluster) ([]Holding, error) {
 	p, err := r.read(ctx, c)
@@ -296,37 +264,6 @@ func (r *Reconciler) held(ctx context.Context, c *Cluster) ([]Holding, error) {
 		return nil, err
 	}
 	return p.holdings(nil), nil
-}
-
-// holdings returns what all requests except one hold. A consumed request still holds the room of its pods without a node.
-func (p *pass) holdings(except *entry) []Holding {
-	var out []Holding
-	for _, e := range p.entries {
-		conditions := e.pr.Status.Conditions
-		expired := meta.FindStatusCondition(conditions, autoscalingv1.BookingExpired)
-		if e != except && meta.IsStatusConditionTrue(conditions, autoscalingv1.Provisioned) &&
-			(!ended(conditions) || expired != nil && expired.Reason == ReasonConsumed) {
-			out = append(out, Holding{PodSets: e.Outstanding(false), Nodes: bookedNodes(e.pr.Status.ProvisioningClassDetails)})
-		}
-	}
-	return out
-}
-
-// upcoming counts the nodes on their way on which pods of the sets fit.
-func (p *pass) upcoming(sets []PodSet) (count int) {
-	for _, u := range p.Upcoming {
-		if u.Status.Phase == fleetv1alpha1.UpcomingNodeReady || u.Status.Phase == fleetv1alpha1.UpcomingNodeFailed {
-			continue
-		}
-		node := p.New(u.Name, u.Spec.Labels, u.Spec.Taints, capacity.ResourcesOf(corev1.ResourceList(u.Spec.Resources)))
-		if slices.ContainsFunc(sets, func(s PodSet) bool {
-			pods, _ := node.Fits(&fit.Pod{Profile: s.Profile})
-			return pods > 0
-		}) {
-			count++
-		}
-	}
-	return count
 }
 
 // workloadOf returns the workload that owns the request; nil if none does.

@@ -35,7 +35,7 @@ import (
 // +kubebuilder:rbac:groups=fleet.lucy.sh,namespace=fleet-system,resources=upcomingnodes;availablecapacities,verbs=list;watch
 
 // ClassName is the provisioningClassName of this package. The API requires a DNS subdomain, so it has no slash.
-const ClassName = "capacity.fleet.lucy.sh"
+const ClassName = booking.ClassName
 
 const controllerName = "kueue-provisioning"
 
@@ -84,7 +84,7 @@ func SetupWithManager(mgr ctrl.Manager, opts Options) error {
 		{List: &autoscalingv1.ProvisioningRequestList{}},
 		{List: &fleetv1alpha1.CapacityRequestList{}, Options: []client.ListOption{client.HasLabels{LabelBooking}}},
 	}})
-	booking.SetAsker(opts.Claims, r.questions)
+	booking.ControllersOf(opts.Claims).ReadClass = r.begin
 	active := predicate.NewPredicateFuncs(func(client.Object) bool { return r.active.Load() })
 	b := sharded.ControllerManagedBy(mgr).Named(controllerName).
 		Watches(&autoscalingv1.ProvisioningRequest{}, booking.OneRequest, builder.WithPredicates(predicate.NewPredicateFuncs(isOurs))).

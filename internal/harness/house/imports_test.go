@@ -55,6 +55,7 @@ var allowedImports = map[string][]string{
 	"kueue/dispatcher":                        {"demand", "api", "kueue/admission", "kueue/internal"},
 	"kueue/internal":                          {"demand", "capacity", "sharding", "api", "controllers/sharded", "internal/choices"},
 	"kueue/internal/room":                     {"capacity"},
+	"kueue/internal/ledger":                   {"capacity", "kueue/internal/room"},
 	"kueue/internal/lag":                      {},
 	"kueue/kueuetest":                         {"internal/harness/kueuemanager"},
 	"kueue/provisioning":                      {"demand", "capacity", "sharding", "api", "controllers/sharded", "kueue/internal"},

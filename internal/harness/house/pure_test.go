@@ -16,7 +16,7 @@ import (
 
 var (
 	// pure are the folders whose packages only decide: they have no I/O, no clock, no randomness and no goroutines.
-	pure = []string{"capacity", "sharding", "internal/backoff", "internal/choices", "internal/drain", "internal/retire", "internal/eviction", "internal/nomination", "internal/removal", "internal/topology", "kueue/internal/room"}
+	pure = []string{"capacity", "sharding", "internal/backoff", "internal/choices", "internal/drain", "internal/retire", "internal/eviction", "internal/nomination", "internal/removal", "internal/topology", "kueue/internal/room", "kueue/internal/ledger"}
 	// clients are modules that pure packages must not depend on, directly or indirectly.
 	clients = []string{"k8s.io/client-go", "sigs.k8s.io/controller-runtime", "k8s.io/kubernetes", "google.golang.org/grpc", "k8s.io/component-base"}
 	// impureImports are packages that pure ones must not import, with their subfolders.
@@ -38,7 +38,7 @@ func TestPurePackagesDoNoIO(t *testing.T) {
 	all := map[string]goPackage{}
 	for _, p := range list(t, "-deps", modulePath+"/capacity/...", modulePath+"/sharding/...", modulePath+"/internal/retire/...", modulePath+"/internal/drain/...", modulePath+"/internal/backoff",
 		modulePath+"/internal/nomination",
-		modulePath+"/kueue/internal/room") {
+		modulePath+"/kueue/internal/ledger") {
 		all[p.ImportPath] = p
 	}
 	if _, ok := all[modulePath+"/capacity/plan"]; !ok {

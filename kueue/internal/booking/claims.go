@@ -28,10 +28,9 @@ type Claims struct {
 	sync.Mutex
 	holders map[string]Holder
 	// requests are the CapacityRequests that were written last.
-	requests lag.Written[*fleetv1alpha1.CapacityRequest]
-	shard    *shard  // nil if the leader decides
-	advisor  Advisor // nil without the admission check
-	asker    Asker   // nil without the class
+	requests    lag.Written[*fleetv1alpha1.CapacityRequest]
+	shard       *shard // nil if the leader decides
+	controllers Controllers
 }
 
 // NewClaims returns Claims without holders.

@@ -51,7 +51,7 @@ type Placement struct {
 	// Domain is the value of the topology key for a group; with several groups, that of the last one.
 	Domain string
 
-	taken []share
+	taken []Share
 }
 
 // Complete reports whether every pod found room.
@@ -66,7 +66,7 @@ func (r *Room) Place(sets []PodSet) Placement {
 		return p
 	}
 	for _, s := range p.taken {
-		p.Nodes = append(p.Nodes, s.node.Name)
+		p.Nodes = append(p.Nodes, s.Node.Name)
 	}
 	slices.Sort(p.Nodes)
 	p.Nodes = slices.Compact(p.Nodes)
@@ -118,33 +118,38 @@ func (r *Room) place(sets []PodSet) Placement {
 
 // Hold subtracts promised room, as far as it is still free. Without named nodes, the pods may use any: one domain if they
 // require that and one has enough room, else several.
-func (r *Room) Hold(h Holding) {
+func (r *Room) Hold(h Holding) { Reserve(r, h) }
+
+// Reserve is Hold, and returns the room that it has taken.
+func Reserve(r *Room, h Holding) (held Placement) {
 	nodes := r.nodes
 	if named := sets.New(h.Nodes...); len(named) > 0 {
 		nodes = slices.DeleteFunc(slices.Clone(nodes), func(n *fit.Node) bool { return !named.Has(n.Name) })
 	} else if p := r.Place(h.PodSets); p.Complete() {
-		return
+		return p
 	}
 	for _, g := range groupsOf(h.PodSets) {
-		fill(nodes, g.sets)
+		shares, _ := fill(nodes, g.sets)
+		held.taken = append(held.taken, shares...)
 	}
+	return held
 }
 
-// share is the room of some pods of a set on a node.
-type share struct {
-	node *fit.Node
-	pod  *fit.Pod
-	pods int32
+// Share is the room of some pods of a set on a node.
+type Share struct {
+	Node *fit.Node
+	Pod  *fit.Pod
+	Pods int32
 }
 
-func giveBack(shares []share) {
+func giveBack(shares []Share) {
 	for _, s := range shares {
-		s.node.Release(s.pod, s.pods)
+		s.Node.Release(s.Pod, s.Pods)
 	}
 }
 
 // fill places as many pods as possible on the nodes, and returns the taken room.
-func fill(nodes []*fit.Node, sets []PodSet) (shares []share, placed int32) {
+func fill(nodes []*fit.Node, sets []PodSet) (shares []Share, placed int32) {
 	sets = slices.Clone(sets)
 	places := func(s PodSet) (n int64) {
 		for _, node := range nodes {
@@ -176,7 +181,7 @@ func fill(nodes []*fit.Node, sets []PodSet) (shares []share, placed int32) {
 			room, _ := pl.node.Fits(pod) // may have decreased because of anti-affinity in a larger domain
 			if pods := min(room, left); pods > 0 {
 				pl.node.Take(pod, pods)
-				shares = append(shares, share{pl.node, pod, pods})
+				shares = append(shares, Share{pl.node, pod, pods})
 				left, placed = left-pods, placed+pods
 			}
 		}

@@ -36,7 +36,7 @@ func domainsOf(nodes []*fit.Node, key string) (values []string, domains map[stri
 }
 
 // fillWithSlices is like fill, but keeps each slice in one domain. Sets with slices come first, as they have fewer possible places.
-func fillWithSlices(nodes []*fit.Node, sets []PodSet) (shares []share, placed int32) {
+func fillWithSlices(nodes []*fit.Node, sets []PodSet) (shares []Share, placed int32) {
 	var plain []PodSet
 	for _, set := range sets {
 		if len(set.Slices) == 0 {
@@ -51,7 +51,7 @@ func fillWithSlices(nodes []*fit.Node, sets []PodSet) (shares []share, placed in
 }
 
 // fillSlices places as many complete slices of the set as possible. A domain may get several.
-func fillSlices(nodes []*fit.Node, set PodSet) (shares []share, placed int32) {
+func fillSlices(nodes []*fit.Node, set PodSet) (shares []Share, placed int32) {
 	layer := set.Slices[0]
 	values, domains := domainsOf(nodes, layer.Key)
 	// A domain without room for one slice has none for the next, except for a smaller last one. So each size visits each domain once.

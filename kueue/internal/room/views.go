@@ -3,43 +3,42 @@ package room
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/drover-sh/drover/capacity/fit"
 )
 
 // These are functions and not methods, as the methods of Room and Placement are public through kueue/admission.
 
-// Return gives back the room of placements, and keeps them so that Retake can take it again.
+// Return gives back the room of placements. They keep their shares.
 func Return(placements []Placement) {
 	for _, p := range placements {
 		giveBack(p.taken)
 	}
 }
 
-// Retake takes the room of placements that were returned.
-func Retake(placements []Placement) {
+// Shares returns where the pods of the placements are.
+func Shares(placements []Placement) (shares []Share) {
 	for _, p := range placements {
-		for _, s := range p.taken {
-			s.node.Take(s.pod, s.pods)
-		}
+		shares = append(shares, p.taken...)
 	}
+	return shares
 }
 
 // NodesOf returns the sorted names of the nodes on which the placements have room.
 func NodesOf(placements []Placement) (names []string) {
-	for _, p := range placements {
-		for _, s := range p.taken {
-			names = append(names, s.node.Name)
-		}
+	for _, s := range Shares(placements) {
+		names = append(names, s.Node.Name)
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
 }
 
-// With returns a view of r with more nodes, which come last among equal ones. What is taken from the nodes of r is taken in both.
-func With(r *Room, more []fit.Node) *Room {
-	return &Room{nodes: slices.Concat(r.nodes, New(more).nodes)}
-}
+// Of returns a room that changes the nodes themselves. Among equal nodes it fills the first.
+func Of(nodes []*fit.Node) *Room { return &Room{nodes: nodes} }
+
+// Members is the inverse of Of.
+func Members(r *Room) []*fit.Node { return r.nodes }
 
 // Parts takes room for as many pods of each set as possible, whatever their groups require.
 func Parts(r *Room, sets []PodSet) []Placement {
@@ -72,15 +71,21 @@ func BestDomain(r *Room, key string, sets []PodSet, accept func(value string) bo
 	return value, nodes, most > 0
 }
 
-// Close takes all room of the nodes of r whose namesakes in other have room for a pod of one of the sets.
-func Close(r, other *Room, sets []PodSet) {
-	suitable := map[string]bool{}
-	for _, n := range other.nodes {
-		suitable[n.Name] = suits(n, sets)
+// KindOf returns a key that is equal for sets whose single pods fit on the same nodes.
+func KindOf(sets []PodSet) string {
+	ids := make([]string, len(sets))
+	for i := range sets {
+		p := sets[i].Profile
+		p.Group, p.Priority = nil, 0
+		ids[i] = p.ID()
 	}
-	for _, n := range r.nodes {
-		if suitable[n.Name] {
-			n.Free = nil
-		}
-	}
+	return strings.Join(ids, " ")
+}
+
+// Suits reports whether the node has room for a pod of one of the sets.
+func Suits(n *fit.Node, sets []PodSet) bool {
+	return slices.ContainsFunc(sets, func(s PodSet) bool {
+		pods, _ := n.Fits(&fit.Pod{Profile: s.Profile})
+		return pods > 0
+	})
 }

@@ -1,7 +1,6 @@
 package admission
 
 import (
-	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -13,7 +12,6 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/kueue/internal/booking"
 	"github.com/drover-sh/drover/kueue/internal/flavors"
 )
 
@@ -131,9 +129,8 @@ func TestALaunchOfTheClassKeepsItsStock(t *testing.T) {
 	gang := podGroup("gang", 2)
 	ofClass(gang)
 	l := newTimeline(t, defaultSpec, exact, 2, gang)
-	booking.SetAsker(l.claims, func(context.Context, *booking.Cluster) ([]booking.Question, error) { return l.questions("gang"), nil })
 	l.ask("gang")
-	l.after(time.Minute) // a pass of the check, in which nothing waits
+	l.after(time.Minute)
 	l.ready(2)
 	l.submit(reservedFor("late", 1, 0))
 	l.is("late", ReasonCapacityShort, 0, keepsQuota)
@@ -249,12 +246,10 @@ func TestTheClassRequestsNoStockThatIsInDoubt(t *testing.T) {
 	}
 }
 
-// The check does not decide about the gang, so nothing but the doubt makes it come back before its period is over.
 func TestAPassFollowsTheDoubtThatALaunchOfTheClassCauses(t *testing.T) {
 	gang := podGroup("gang", 3)
 	ofClass(gang)
 	l := newTimeline(t, defaultSpec, exact, 3, gang)
-	booking.SetAsker(l.claims, func(context.Context, *booking.Cluster) ([]booking.Question, error) { return l.questions("gang"), nil })
 	l.ask("gang")
 	l.count(1)
 	l.submit(reservedFor("late", 1, 0))

@@ -1,0 +1,66 @@
+package booking
+
+import (
+	"context"
+	"time"
+
+	autoscalingv1 "k8s.io/autoscaler/cluster-autoscaler/apis/provisioningrequest/autoscaling.x-k8s.io/v1"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	"github.com/drover-sh/drover/kueue/internal/ledger"
+)
+
+// ClassName is the provisioningClassName of kueue/provisioning.
+const ClassName = "capacity.fleet.lucy.sh"
+
+// Class is the ProvisioningRequests of one pass. It reads and writes them, and the pass gives each its turn.
+type Class interface {
+	// Waiting returns the requests whose workloads have quota and no nodes.
+	Waiting() []Waiting
+	// Holds reports whether a request holds room for pods of the workload.
+	Holds(*kueue.Workload) bool
+	// Serve takes the next step for a waiting request. If it books room, it adds that to the ledger.
+	Serve(context.Context, Waiting, Turn, *ledger.Snapshot) (booked bool, err error)
+	// Finish serves all other requests, and returns when the next pass is due; zero: only after an event.
+	Finish(context.Context, func() *ledger.Snapshot) (time.Duration, error)
+}
+
+// Waiting is a ProvisioningRequest that Kueue has made for a workload with quota.
+type Waiting struct {
+	Request  *autoscalingv1.ProvisioningRequest
+	Workload *kueue.Workload
+	// TimedOut: the request has failed for lack of capacity, and Kueue waits before it makes the next one.
+	TimedOut bool
+	// Timeout is how long the request waits for its nodes.
+	Timeout time.Duration
+}
+
+// Turn is what the pass has decided about the workload of a request. The zero value lets the request go on.
+type Turn struct {
+	// Withheld is why no node is to be launched for the request; empty if nodes are.
+	Withheld string
+	// Behind: the request is withheld because it waits for capacity, and not for the sake of another flavor.
+	Behind bool
+	// Note is added to the request's message.
+	Note string
+	// Queue selects the closures of the ledger that apply.
+	Queue string
+	// Preempts: the pods need no free room, as they can preempt enough others.
+	Preempts bool
+	// Together: pods that prefer one topology domain request their nodes in one.
+	Together bool
+}
+
+// Controllers joins the admission check and the class, so that one pass decides for both. A field is nil if its controller does not run.
+// The functions are called with the lock of the claims held.
+type Controllers struct {
+	// Pass is the pass of the admission check.
+	Pass func(context.Context) (reconcile.Result, error)
+	// ReadClass reads the ProvisioningRequests from the cache.
+	ReadClass func(context.Context, *Cluster) (Class, error)
+}
+
+// ControllersOf returns the controllers that share the claims. They are set before the first pass. It is no method, as those of Claims are
+// public.
+func ControllersOf(c *Claims) *Controllers { return &c.controllers }

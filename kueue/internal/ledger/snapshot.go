@@ -1,0 +1,186 @@
+package ledger
+
+import (
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/kueue/internal/room"
+)
+
+// Kind says why capacity is held.
+type Kind int
+
+// The kinds of a Hold.
+const (
+	// Waiting: the workload keeps what it has while it waits for more.
+	Waiting Kind = iota
+	// Moving: the workload has no quota for a moment, and Kueue is about to give it some.
+	Moving
+	// Launching: nodes are launched for the workload. No priority takes its room.
+	Launching
+	// Promised: the workload has passed the check, and some of its pods have no node.
+	Promised
+)
+
+// Hold is capacity that later workloads of a pass do not get.
+type Hold struct {
+	Kind Kind
+	// Priority is that of the pods. Pods with a higher one would preempt them, so the room is not held from those.
+	Priority int32
+	// Room are placements in the rooms of a View, after room.Return.
+	Room []room.Placement
+	// Stock is what the workload needs beyond its Promise.
+	Stock Stock
+	// Opened are nodes of the stock with the room that the pods leave on them, by hint. Later workloads may share them.
+	Opened map[string][]*fit.Node
+}
+
+// Closure closes whole nodes and hints for a workload that needs more than is free. Otherwise small pods would fill every gap before it is
+// large enough.
+type Closure struct {
+	// Queue is the ClusterQueue to whose workloads they are closed; empty: to all.
+	Queue string
+	// Priority is that of the pods. Pods with a higher one may still preempt on the nodes.
+	Priority     int32
+	Nodes, Hints []string
+}
+
+// Nodes are the nodes of a pass, with their free room.
+type Nodes struct {
+	Ready []*fit.Node
+	// Launched are on their way for waiting workloads, and Upcoming for any other pods. A node may be in both.
+	Launched, Upcoming []*fit.Node
+	// Vacated returns copies of the Ready nodes without the pods that are terminating or have a lower priority; none if there is no such pod.
+	// It may be nil.
+	Vacated func(priority int32) []*fit.Node
+}
+
+// Snapshot is the capacity that is taken at one point of a pass.
+type Snapshot struct {
+	ledger *Ledger
+	now    time.Time
+
+	ready, launched, upcoming *pool
+	// shared are the nodes that are not Ready yet and on which a hold of a kind has pods. hintOf has the hints of those from the stock.
+	shared map[Kind]*pool
+	hintOf map[*fit.Node]string
+	// future are all nodes that are not Ready yet.
+	future sets.Set[*fit.Node]
+	// vacated has the results of vacate with the holds applied, by priority.
+	vacated map[int32]*pool
+	vacate  func(int32) []*fit.Node
+
+	holds []Hold
+	stock map[Kind]Stock // the sums of the holds
+	// closedNodes has the highest priority for which each node is closed.
+	closedNodes map[inQueue]int32
+	closedHints sets.Set[inQueue]
+
+	lastLaunches map[string]Stock
+	doubted      map[string]int64
+	settled      time.Time
+}
+
+// inQueue is the name of a node or hint with the Queue of a Closure.
+type inQueue struct{ queue, name string }
+
+// Begin starts a pass. The snapshot changes the free room of the nodes.
+func (l *Ledger) Begin(nodes Nodes, now time.Time) *Snapshot {
+	s := &Snapshot{
+		ledger: l, now: now, lastLaunches: l.launches, doubted: map[string]int64{},
+		ready: newPool(nodes.Ready), launched: newPool(nodes.Launched), upcoming: newPool(nodes.Upcoming),
+		shared: map[Kind]*pool{}, hintOf: map[*fit.Node]string{}, future: sets.New(nodes.Launched...).Insert(nodes.Upcoming...),
+		vacated: map[int32]*pool{}, vacate: nodes.Vacated,
+		stock: map[Kind]Stock{}, closedNodes: map[inQueue]int32{}, closedHints: sets.New[inQueue](),
+	}
+	for _, kind := range []Kind{Waiting, Moving, Launching, Promised} {
+		s.shared[kind] = newPool(nil)
+		s.stock[kind] = Stock{}
+	}
+	l.launches = map[string]Stock{}
+	l.doubts = slices.DeleteFunc(l.doubts, func(d doubt) bool { return !now.Before(d.until) })
+	for _, d := range l.doubts {
+		s.Doubt(d.hint, d.nodes, d.until)
+	}
+	return s
+}
+
+// Add takes the capacity of a hold for the rest of the pass.
+func (s *Snapshot) Add(h Hold) {
+	s.holds = append(s.holds, h)
+	for hint, n := range h.Stock {
+		s.stock[h.Kind][hint] += n
+	}
+	for _, share := range room.Shares(h.Room) {
+		if s.future.Has(share.Node) {
+			share.Node.Take(share.Pod, share.Pods)
+			s.shared[h.Kind].add(share.Node)
+		}
+	}
+	for _, hint := range sets.List(sets.KeySet(h.Opened)) {
+		for _, n := range h.Opened[hint] {
+			s.future.Insert(n)
+			s.hintOf[n] = hint
+			s.shared[h.Kind].add(n)
+		}
+	}
+	s.takeReady(s.ready, &h)
+	for _, p := range s.vacated {
+		s.takeReady(p, &h)
+	}
+}
+
+// takeReady takes what a hold has on Ready nodes from one copy of these nodes.
+func (s *Snapshot) takeReady(from *pool, h *Hold) {
+	if h.Kind != Launching && h.Priority < from.priority {
+		return
+	}
+	for _, share := range room.Shares(h.Room) {
+		if n := from.byName[share.Node.Name]; n != nil && !s.future.Has(share.Node) {
+			n.Take(share.Pod, share.Pods)
+		}
+	}
+}
+
+// Close applies a closure for the rest of the pass.
+func (s *Snapshot) Close(c Closure) {
+	for _, name := range c.Nodes {
+		key := inQueue{c.Queue, name}
+		if priority, closed := s.closedNodes[key]; !closed || priority < c.Priority {
+			s.closedNodes[key] = c.Priority
+		}
+	}
+	for _, name := range c.Hints {
+		s.closedHints.Insert(inQueue{c.Queue, name})
+	}
+}
+
+// Closed reports whether a hint is closed to the workloads of a queue.
+func (s *Snapshot) Closed(hint, queue string) bool {
+	return s.closedHints.HasAny(inQueue{"", hint}, inQueue{queue, hint})
+}
+
+// Taken returns on how many nodes of a hint the holds count, and the promises of others than the owner.
+func (s *Snapshot) Taken(hint, owner string) int32 {
+	n := s.ledger.Promised(hint, owner)
+	for _, stock := range s.stock {
+		n += stock[hint]
+	}
+	return n
+}
+
+// Held returns how many nodes of a hint the holds of one kind have.
+func (s *Snapshot) Held(hint string, kind Kind) int32 { return s.stock[kind][hint] }
+
+// OnReady returns how many pods of the placements are on Ready nodes.
+func (s *Snapshot) OnReady(placements []room.Placement) (pods int32) {
+	for _, share := range room.Shares(placements) {
+		if !s.future.Has(share.Node) {
+			pods += share.Pods
+		}
+	}
+	return pods
+}

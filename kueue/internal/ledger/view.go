@@ -1,0 +1,129 @@
+package ledger
+
+import (
+	"math"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/kueue/internal/room"
+)
+
+// Lowest is the priority of pods that preempt none.
+const Lowest int32 = math.MinInt32
+
+// A View shows the nodes that have room for a pod of some sets. Whoever places pods in its rooms calls room.Return before the snapshot is
+// used again, and Snapshot.Add to keep the room.
+type View struct {
+	snapshot *Snapshot
+	sets     []room.PodSet
+	key      viewKey
+}
+
+// viewKey is equal for views that show the same nodes.
+type viewKey struct{ queue, pods string }
+
+// For returns the view of a workload. The closures of the queue apply to it, besides those for all.
+func (s *Snapshot) For(queue string, sets []room.PodSet) View {
+	return View{s, sets, viewKey{queue, room.KindOf(sets)}}
+}
+
+// Ready returns the room on Ready nodes.
+func (v View) Ready() *room.Room { return v.room(v.snapshot.ready) }
+
+// Certain returns Ready, and the room that admitted workloads leave on their new nodes.
+func (v View) Certain() *room.Room { return v.room(v.snapshot.ready, v.snapshot.shared[Promised]) }
+
+// Expected returns Certain, and the room that launches and moving workloads leave on their new nodes.
+func (v View) Expected() *room.Room { return v.room(v.snapshot.expected()...) }
+
+// Launched returns Expected, and all nodes that are on their way for waiting workloads.
+func (v View) Launched() *room.Room {
+	return v.room(append(v.snapshot.expected(), v.snapshot.launched)...)
+}
+
+// Upcoming returns Certain, and the nodes that are on their way for pods that exist.
+func (v View) Upcoming() *room.Room {
+	return v.room(v.snapshot.ready, v.snapshot.shared[Promised], v.snapshot.upcoming)
+}
+
+// Vacated returns the room on Ready nodes when the terminating pods and those below a priority have left. It has no nodes if there is no
+// such pod.
+func (v View) Vacated(priority int32) *room.Room {
+	s := v.snapshot
+	if s.vacate == nil {
+		return room.Of(nil)
+	}
+	if s.vacated[priority] == nil {
+		p := newPool(s.vacate(priority))
+		p.priority = priority
+		for i := range s.holds {
+			s.takeReady(p, &s.holds[i])
+		}
+		s.vacated[priority] = p
+	}
+	return v.room(s.vacated[priority])
+}
+
+func (s *Snapshot) expected() []*pool {
+	return []*pool{s.ready, s.shared[Promised], s.shared[Launching], s.shared[Moving]}
+}
+
+// room returns the nodes of the pools that are open and have room. A node may be in it twice, which does not add to its room.
+func (v View) room(pools ...*pool) *room.Room {
+	var nodes []*fit.Node
+	for _, p := range pools {
+		c := p.candidates[v.key]
+		c.nodes = append(c.nodes, p.nodes[c.seen:]...)
+		c.seen = len(p.nodes)
+		c.nodes = slices.DeleteFunc(c.nodes, func(n *fit.Node) bool { return !room.Suits(n, v.sets) || v.closed(n, p.priority) })
+		p.candidates[v.key] = c
+		nodes = append(nodes, c.nodes...)
+	}
+	return room.Of(nodes)
+}
+
+func (v View) closed(n *fit.Node, priority int32) bool {
+	if hint, ofStock := v.snapshot.hintOf[n]; ofStock {
+		return v.snapshot.Closed(hint, v.key.queue)
+	}
+	return slices.ContainsFunc([]string{"", v.key.queue}, func(queue string) bool {
+		upTo, closed := v.snapshot.closedNodes[inQueue{queue, n.Name}]
+		return closed && priority <= upTo
+	})
+}
+
+// pool is a list of nodes.
+type pool struct {
+	nodes   []*fit.Node
+	members sets.Set[*fit.Node]
+	// byName is for Ready nodes. Those of the stock have no names of their own.
+	byName map[string]*fit.Node
+	// priority is that of the pods that see this room. Holds and closures below it do not apply.
+	priority int32
+	// candidates spare many equal workloads a look at each full node. No room becomes free within a pass.
+	candidates map[viewKey]candidates
+}
+
+// candidates are those of the first seen nodes of a pool that have had room.
+type candidates struct {
+	nodes []*fit.Node
+	seen  int
+}
+
+func newPool(nodes []*fit.Node) *pool {
+	p := &pool{members: sets.New[*fit.Node](), byName: make(map[string]*fit.Node, len(nodes)), priority: Lowest, candidates: map[viewKey]candidates{}}
+	for _, n := range nodes {
+		p.add(n)
+	}
+	return p
+}
+
+func (p *pool) add(n *fit.Node) {
+	if !p.members.Has(n) {
+		p.members.Insert(n)
+		p.nodes = append(p.nodes, n)
+		p.byName[n.Name] = n
+	}
+}

@@ -1,0 +1,145 @@
+package provisioning
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/types"
+	autoscalingv1 "k8s.io/autoscaler/cluster-autoscaler/apis/provisioningrequest/autoscaling.x-k8s.io/v1"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/lag"
+	"github.com/drover-sh/drover/kueue/internal/ledger"
+)
+
+// pass has the requests of one pass. It implements booking.Class.
+type pass struct {
+	*Cluster
+	reconciler *Reconciler
+	entries    []*entry
+	byRequest  map[*autoscalingv1.ProvisioningRequest]*entry
+	byWorkload map[types.UID][]*entry
+
+	// active counts the served requests that have not ended, and held their CapacityRequests. again is when the first is due.
+	active, held int32
+	again        time.Duration
+}
+
+func (p *pass) add(e *entry) {
+	p.entries = append(p.entries, e)
+	p.byRequest[e.pr] = e
+	if e.workload != nil {
+		p.byWorkload[e.workload.UID] = append(p.byWorkload[e.workload.UID], e)
+	}
+}
+
+func (p *pass) Waiting() (out []booking.Waiting) {
+	for _, e := range p.entries {
+		if e.waitsInFlavor() {
+			terms, _ := termsOf(e.pr, p.reconciler.Defaults) // observe reports the error
+			out = append(out, booking.Waiting{Request: e.pr, Workload: e.workload, TimedOut: timedOut(e.pr), Timeout: terms.ProvisionTimeout})
+		}
+	}
+	return out
+}
+
+func (p *pass) Holds(wl *kueue.Workload) bool {
+	return slices.ContainsFunc(p.byWorkload[wl.UID], (*entry).holds)
+}
+
+func (p *pass) Serve(ctx context.Context, w booking.Waiting, turn booking.Turn, taken *ledger.Snapshot) (bool, error) {
+	e := p.byRequest[w.Request]
+	e.turn = turn
+	return p.serve(ctx, e, func() *ledger.Snapshot { return taken })
+}
+
+func (p *pass) Finish(ctx context.Context, taken func() *ledger.Snapshot) (time.Duration, error) {
+	var errs []error
+	for _, e := range p.entries {
+		if !e.served {
+			_, err := p.serve(ctx, e, taken)
+			errs = append(errs, err)
+		}
+	}
+	p.reconciler.active.Store(slices.ContainsFunc(p.entries, func(e *entry) bool { return !ended(e.pr.Status.Conditions) || e.waitsInFlavor() }))
+	activeBookings.Set(float64(p.active))
+	heldPods.Set(float64(p.held))
+	return p.again, errors.Join(errs...)
+}
+
+// serve takes the next step for a request, and reports whether it has booked room.
+func (p *pass) serve(ctx context.Context, e *entry, taken func() *ledger.Snapshot) (booked bool, err error) {
+	e.served = true
+	o, err := p.reconciler.observe(ctx, p, e, taken)
+	if err != nil {
+		return false, lag.IgnoreStale(err)
+	}
+	d := Decide(o)
+	booked = d.Book && o.Placement.Complete()
+	if booked {
+		taken().Add(ledger.Hold{Kind: ledger.Launching, Room: []Placement{o.Placement}})
+	}
+	if d.Active {
+		p.active++
+		p.held += o.Held
+		p.again = min(cmp.Or(p.again, booking.Review), cmp.Or(d.Again, booking.Review))
+	}
+	return booked, lag.IgnoreStale(p.reconciler.act(ctx, e, o, d))
+}
+
+// room returns the free room on the fleet's nodes, without what others and all requests except one hold.
+func (p *pass) room(others []Holding, except *entry, which func(*corev1.Node) bool) *Room {
+	free := p.Room(func(n *corev1.Node) bool { return hasMachine(n) && which(n) })
+	for _, h := range append(p.holdings(except), others...) {
+		free.Hold(h)
+	}
+	return free
+}
+
+// holdings returns what all requests except one hold.
+func (p *pass) holdings(except *entry) []Holding {
+	var out []Holding
+	for _, e := range p.entries {
+		if e != except && e.holds() {
+			out = append(out, Holding{PodSets: e.Outstanding(false), Nodes: bookedNodes(e.pr.Status.ProvisioningClassDetails)})
+		}
+	}
+	return out
+}
+
+// holds reports whether the request holds room. A consumed one still holds that of its pods without a node.
+func (e *entry) holds() bool {
+	conditions := e.pr.Status.Conditions
+	expired := meta.FindStatusCondition(conditions, autoscalingv1.BookingExpired)
+	consumed := expired != nil && expired.Reason == ReasonConsumed
+	if !meta.IsStatusConditionTrue(conditions, autoscalingv1.Provisioned) || ended(conditions) && !consumed {
+		return false
+	}
+	return slices.ContainsFunc(e.Outstanding(false), func(s PodSet) bool { return s.Count > 0 })
+}
+
+// upcoming counts the nodes on their way on which pods of the sets fit.
+func (p *pass) upcoming(sets []PodSet) (count int) {
+	for _, u := range p.Upcoming {
+		if u.Status.Phase == fleetv1alpha1.UpcomingNodeReady || u.Status.Phase == fleetv1alpha1.UpcomingNodeFailed {
+			continue
+		}
+		node := p.New(u.Name, u.Spec.Labels, u.Spec.Taints, capacity.ResourcesOf(corev1.ResourceList(u.Spec.Resources)))
+		if slices.ContainsFunc(sets, func(s PodSet) bool {
+			pods, _ := node.Fits(&fit.Pod{Profile: s.Profile})
+			return pods > 0
+		}) {
+			count++
+		}
+	}
+	return count
+}
