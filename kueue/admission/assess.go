@@ -68,19 +68,20 @@ func assessWith(w *Workload, world World, launched bool) assessment {
 	if d, done := trivial(w); done {
 		return assessment{outlook: roomOnNodes, reason: d.Reason, text: d.Message}
 	}
+	for _, set := range w.concerned() {
+		if set.unusableVolume != "" {
+			return assessment{reason: reasonVolumeUnusable, text: needs(set) + set.unusableVolume}
+		}
+	}
 	sets := w.forRoom(w.concerned())
 	view := world.taken.For(w.strictQueue, sets)
 	p := view.Ready().Place(sets)
 	placed := []room.Placement{p}
 	room.Return(placed)
 	if p.Complete() {
-		onNodes := map[string]int32{}
-		for _, set := range w.concerned() {
-			onNodes[set.Name] = set.Count
-		}
 		return assessment{
 			outlook: roomOnNodes, reason: ReasonNodesReady, text: roomOnReady(p.Placed), nodes: ledger.Stock{}, room: placed, priority: w.podPriority,
-			updates: updates(w, nil, onNodes), wanted: p.Wanted, ready: p.Placed, found: p.Placed,
+			updates: updates(w, nil, placed), wanted: p.Wanted, ready: p.Placed, found: p.Placed,
 		}
 	}
 	var a assessment
@@ -99,6 +100,11 @@ func assessWith(w *Workload, world World, launched bool) assessment {
 	a.wanted, a.ready = p.Wanted, p.Placed
 	a.behind = slices.ContainsFunc(a.hints, func(h *Hint) bool { return world.taken.Closed(h.Name, w.strictQueue) })
 	return a
+}
+
+// waitsForClaim reports whether no new node is known to help, because of a volume or a device.
+func (a *assessment) waitsForClaim() bool {
+	return a.reason == reasonVolumeUnusable || a.reason == reasonClaimUnclear
 }
 
 // hold takes the room and the nodes of the assessment from the world, for the rest of the pass.

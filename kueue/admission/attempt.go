@@ -37,8 +37,11 @@ func attempt(s *stock, free *room.Room) assessment {
 	a.nodes = s.nodes
 	a.stock = s
 	a.priority = s.w.podPriority
+	if !fits {
+		return a
+	}
+	a.updates = updates(s.w, p.used, a.room)
 	switch {
-	case !fits:
 	case s.hopeful:
 		a.outlook, a.reason, a.text = launchFirst, ReasonProvisioning, needs(units[0][0])+"its nodes are launched first"
 		if p.doubt != "" {
@@ -47,7 +50,6 @@ func attempt(s *stock, free *room.Room) assessment {
 	case p.doubt == "":
 		ready := s.world.taken.OnReady(a.room)
 		a.outlook, a.reason, a.text = certainStock, ReasonCapacityPromised, s.promiseMessage(ready, a.found-ready)
-		a.updates = updates(s.w, p.used, p.onNodes)
 		if p.open {
 			a.reason, a.text = ReasonHintsStaleOpen, "admitted without checking capacity: hints are stale, and the check is configured to fail open"
 		} else if len(a.nodes) == 0 && ready == a.found {

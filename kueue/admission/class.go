@@ -117,7 +117,7 @@ func (r *round) pursueRequest(ctx context.Context, it *waiter, a *assessment, v 
 	world := r.fleet()
 	variant := parentOf(it.object) != ""
 	var turn booking.Turn
-	if it.waitsBehind(a, world) {
+	if a.waitsForClaim() || it.waitsBehind(a, world) {
 		turn = booking.Turn{Withheld: a.text, Behind: true}
 	}
 	it.pursue(a, world)

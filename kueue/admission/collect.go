@@ -45,7 +45,7 @@ func prospectOf(check string, w *Workload, world World) *prospect {
 	for _, unit := range unitsOf(w.concerned()) {
 		shape += fmt.Sprint(";", room.KindOf(w.forRoom(unit)), unit[0].Gang(), topologyKey(unit))
 		for _, set := range unit {
-			shape += fmt.Sprint(",", set.Count, set.Selected, set.slices)
+			shape += fmt.Sprint(",", set.Count, set.slices, set.unclearClaim, set.unusableVolume)
 		}
 	}
 	if world.prospects[shape] == nil {

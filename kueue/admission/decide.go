@@ -5,6 +5,7 @@ import (
 
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/kueue/internal/ledger"
 )
 
@@ -23,8 +24,10 @@ const (
 	ReasonPodTooLarge      = "PodTooLarge"
 	ReasonTooManyPods      = "TooManyPods"
 
-	reasonCollecting    = "Collecting"
-	reasonLaunchTimeout = "LaunchTimeout"
+	reasonCollecting     = "Collecting"
+	reasonLaunchTimeout  = "LaunchTimeout"
+	reasonVolumeUnusable = "VolumeUnusable"
+	reasonClaimUnclear   = capacity.ReasonResourceClaimUnclear
 )
 
 // Decision is the state of the check for one workload.
@@ -58,6 +61,7 @@ func Decide(w *Workload, world World) Decision {
 		return d
 	}
 	world = world.begun()
+	w = withTolerations(w, world.Hints)
 	return conclude(w, assess(w, world), world)
 }
 

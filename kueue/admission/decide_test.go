@@ -324,7 +324,7 @@ func TestUpdatesAreAdditive(t *testing.T) {
 	}))
 	d := Decide(w, World{Hints: []Hint{h}, Ledger: NewLedger(), Now: now, Random: func() float64 { return 0 }})
 	want := []kueue.PodSetUpdate{{
-		Name: "main", NodeSelector: map[string]string{"pool": "x"},
+		Name:        "main",
 		Tolerations: []corev1.Toleration{{Key: "gpu", Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoSchedule}},
 	}}
 	if diff := cmp.Diff(want, d.Updates); diff != "" {

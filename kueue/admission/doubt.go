@@ -8,6 +8,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/aliases"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
@@ -26,8 +27,9 @@ func doubt(s *stock, set *PodSet, h *Hint) string {
 		if r.Operator != capacity.OperatorIn || len(r.Values) < 2 {
 			continue
 		}
-		excluded := slices.ContainsFunc(set.Profile.Requirements, func(own capacity.Requirement) bool {
-			return own.Key == r.Key && slices.ContainsFunc(r.Values, func(v string) bool { return !own.Matches(map[string]string{r.Key: v}) })
+		excluded := slices.ContainsFunc(slices.Concat(set.Profile.Sets()...), func(own capacity.Requirement) bool {
+			return aliases.Standard(own.Key) == aliases.Standard(r.Key) &&
+				slices.ContainsFunc(r.Values, func(v string) bool { return !own.Matches(map[string]string{own.Key: v}) })
 		})
 		if excluded || set.sharesDomainOf(r.Key) && !onOneNode(set, h) {
 			return fmt.Sprintf("the count of %s is the sum over several values of %s", h.Name, r.Key)

@@ -85,11 +85,11 @@ type PodSet struct {
 	Profile capacity.Profile
 	// Flavor is the flavor for messages: that of the dominant resource.
 	Flavor string
-	// Selected: a flavor has node labels. The pods then get tolerations for the taints of these nodes.
+	// Selected: a flavor has node labels. The pods then get tolerations for the taints of these nodes, if they need them.
 	Selected bool
 	// Own are the requests of the template itself, without resources that only the quota has. A rejection depends only on these.
 	Own capacity.Resources
-	// Extra are tolerations for the taints of the nodes that the flavor selects.
+	// Extra are the tolerations that the check may add.
 	Extra []corev1.Toleration
 	// Pinned are the node labels that the pod, its flavors and other checks already select.
 	Pinned map[string]string
@@ -104,6 +104,8 @@ type PodSet struct {
 	chosen map[string]string
 	// started is how many pods an elastic job had before it grew. They are not part of Count.
 	started int32
+	// unusableVolume says why no pod of the set can start. unclearClaim names a ResourceClaimTemplate for which no node is launched.
+	unusableVolume, unclearClaim string
 }
 
 // nested reports whether the pods have to share domains on several levels, such as each slice a rack and all of them a zone.

@@ -128,7 +128,7 @@ func (it *waiter) requests(a *assessment) bool {
 		return it.launch.exists || it.standing(a)
 	case a.outlook == launchFirst:
 		return true
-	case a.never, a.reason == ReasonNotAtomic, a.reason == reasonLaunchTimeout:
+	case a.never, a.waitsForClaim(), a.reason == ReasonNotAtomic, a.reason == reasonLaunchTimeout:
 		return false
 	case it.standing(a):
 		return !a.behind

@@ -11,8 +11,9 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
-	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/podsets"
+	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
 // annotationPromise is the prefix of an annotation on the pods of a workload with its promise, followed by the check's ID. A new leader
@@ -22,31 +23,26 @@ const annotationPromise = "fleet.lucy.sh/promise-"
 // maxTolerations is how many tolerations Kueue's API allows in one update.
 const maxTolerations = 8
 
-// updates returns, for each pod set, the labels and tolerations that all of its promised nodes have and that the pods and their flavors do
-// not have yet: Kueue rejects changes of existing keys. Pods with room on existing nodes get no labels, as those nodes may not have them.
-func updates(w *Workload, used map[string][]*Hint, onNodes map[string]int32) []kueue.PodSetUpdate {
+// updates returns what the pods of each set need to run on the nodes that were found for them. It does not tie them to these nodes, or a
+// lost pod could not go to another offering of its flavors. Only the dispatcher's choice becomes a node selector.
+func updates(w *Workload, used map[string][]*Hint, placed []room.Placement) []kueue.PodSetUpdate {
 	if w.hasPods {
 		return nil // added pods get no tolerations, and stay gated if a node selector contradicts theirs
 	}
+	taints := map[string][]corev1.Taint{}
+	for name, hints := range used {
+		for _, h := range hints {
+			taints[name] = append(taints[name], h.Template.Taints...)
+		}
+	}
+	for _, share := range room.Shares(placed) {
+		taints[share.Set] = append(taints[share.Set], share.Node.Taints...)
+	}
 	var out []kueue.PodSetUpdate
-	for i := range w.PodSets {
-		set := &w.PodSets[i]
-		hints := used[set.Name]
-		if len(hints) == 0 && onNodes[set.Name] == 0 {
-			continue
-		}
-		u := kueue.PodSetUpdate{Name: kueue.PodSetReference(set.Name), Tolerations: tolerationsFor(hints, set.Profile.Tolerations)}
-		if onNodes[set.Name] > 0 {
-			for _, t := range set.Extra {
-				if !slices.Contains(u.Tolerations, t) {
-					u.Tolerations = append(u.Tolerations, t)
-				}
-			}
-		} else if common := shared(hints, set.Pinned); len(common) > 0 {
-			u.NodeSelector = common
-		}
+	for _, set := range w.concerned() {
+		u := kueue.PodSetUpdate{Name: kueue.PodSetReference(set.Name), Tolerations: podsets.Missing(set.Profile.Tolerations, taints[set.Name])}
 		for key, value := range set.chosen {
-			if _, selected := set.Pinned[key]; !selected {
+			if _, selected := set.Pinned[key]; !selected { // Kueue rejects changes of existing keys
 				u.NodeSelector = labels.Merge(u.NodeSelector, labels.Set{key: value})
 			}
 		}
@@ -55,45 +51,6 @@ func updates(w *Workload, used map[string][]*Hint, onNodes map[string]int32) []k
 		u.Tolerations = u.Tolerations[:min(len(u.Tolerations), maxTolerations)]
 		if len(u.NodeSelector) > 0 || len(u.Tolerations) > 0 {
 			out = append(out, u)
-		}
-	}
-	return out
-}
-
-// shared returns the labels that the nodes of all hints have, without those that are selected already.
-func shared(hints []*Hint, pinned map[string]string) map[string]string {
-	common := maps.Clone(hints[0].Labels)
-	for _, h := range hints[1:] {
-		maps.DeleteFunc(common, func(k, v string) bool { return h.Labels[k] != v })
-	}
-	maps.DeleteFunc(common, func(k, _ string) bool { _, there := pinned[k]; return there || k == corev1.LabelHostname })
-	return common
-}
-
-// extraTolerations returns tolerations for the taints of the nodes that a flavor selects by labels.
-func extraTolerations(set *PodSet, hints []Hint) []corev1.Toleration {
-	var selected []*Hint
-	for i := range hints {
-		if set.Selected && meets(&hints[i].Template, &set.Profile) {
-			selected = append(selected, &hints[i])
-		}
-	}
-	return tolerationsFor(selected, set.Profile.Tolerations)
-}
-
-// tolerationsFor returns the missing tolerations for the nodes of the hints.
-func tolerationsFor(hints []*Hint, have []corev1.Toleration) []corev1.Toleration {
-	var out []corev1.Toleration
-	for _, h := range hints {
-		for _, t := range h.Template.Taints {
-			if capacity.Tolerates(slices.Concat(have, out), []corev1.Taint{t}) {
-				continue
-			}
-			toleration := corev1.Toleration{Key: t.Key, Operator: corev1.TolerationOpEqual, Value: t.Value, Effect: t.Effect}
-			if t.Value == "" {
-				toleration.Operator = corev1.TolerationOpExists
-			}
-			out = append(out, toleration)
 		}
 	}
 	return out

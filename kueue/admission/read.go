@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -15,6 +16,7 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/kueue/internal/booking"
 	"github.com/drover-sh/drover/kueue/internal/flavors"
 	"github.com/drover-sh/drover/kueue/internal/podsets"
@@ -38,6 +40,10 @@ type cluster struct {
 	elastic *podsets.Elastic
 	// forCapacity has the names of the checks, and of those that make ProvisioningRequests.
 	forCapacity map[string]bool
+	references  podsets.References
+	// emptied returns the Ready nodes with only the pods that last. places has the results of placesFor.
+	emptied func() []*fit.Node
+	places  map[string]int64
 }
 
 func (c *cluster) check(name string) *check {
@@ -57,6 +63,9 @@ func readCluster(ctx context.Context, reader client.Reader, in *booking.Cluster)
 	}
 	c := &cluster{Cluster: in, flavors: map[string]*kueue.ResourceFlavor{}, queues: map[string]*kueue.ClusterQueue{}}
 	c.elastic = booking.ElasticJobs(ctx, reader, in)
+	c.references = booking.ReferencesOf(reader)
+	c.emptied = sync.OnceValue(func() []*fit.Node { return c.readyWith(lasts) })
+	c.places = map[string]int64{}
 	c.forCapacity = map[string]bool{}
 	for i := range checks.Items {
 		controller := checks.Items[i].Spec.ControllerName
@@ -126,11 +135,14 @@ func (c *cluster) workloadIn(wl *kueue.Workload, k *check, state *kueue.Admissio
 	}
 	onFlavors := c.onFlavors(string(admission.ClusterQueue), k.object.Name)
 	for _, set := range podsets.Read(wl, admission.PodSetAssignments, c.flavors, c.Devices) {
-		out := c.podSet(&set, onFlavors)
+		out := c.podSet(wl, &set, onFlavors)
 		if chosen := chosenNodes(wl, set.Assignment); chosen != nil && slices.Contains(c.checks, k) { // the class gives pods no selector
 			out.chosen, out.Profile = chosen, podsets.Select(out.Profile, chosen)
 		}
-		out.reserve(wl, k.object.Name)
+		out.applyUpdates(wl, k.object.Name)
+		if state.State != kueue.CheckStateReady {
+			out.Extra = c.tolerationsOf(&out)
+		}
 		w.PodSets = append(w.PodSets, out)
 	}
 	c.countAdded(&w, wl, state)
@@ -151,17 +163,21 @@ func chosenNodes(wl *kueue.Workload, a *kueue.PodSetAssignment) map[string]strin
 	return podsets.DispatchedNodes(wl)
 }
 
-// reserve records the updates of other checks: Kueue rejects a workload for good if two checks set the same key.
-func (p *PodSet) reserve(wl *kueue.Workload, check string) {
+// applyUpdates adds what the checks that are Ready give the pods. Kueue rejects a workload for good if two checks set the same key.
+func (p *PodSet) applyUpdates(wl *kueue.Workload, check string) {
 	for i := range wl.Status.AdmissionChecks {
 		s := &wl.Status.AdmissionChecks[i]
-		if string(s.Name) == check {
-			continue
-		}
 		for _, u := range s.PodSetUpdates {
-			if string(u.Name) == p.Name {
+			if string(u.Name) != p.Name {
+				continue
+			}
+			if string(s.Name) != check {
 				maps.Copy(p.Pinned, u.NodeSelector)
 				maps.Copy(p.Annotated, u.Annotations)
+			}
+			if s.State == kueue.CheckStateReady && len(u.Tolerations)+len(u.NodeSelector) > 0 {
+				p.Profile.Tolerations = slices.Concat(p.Profile.Tolerations, u.Tolerations)
+				p.Profile = podsets.Select(p.Profile, u.NodeSelector)
 			}
 		}
 	}
@@ -181,10 +197,16 @@ func (c *cluster) onFlavors(queue, check string) []kueue.ResourceFlavorReference
 	return nil
 }
 
-func (c *cluster) podSet(set *podsets.Set, onFlavors []kueue.ResourceFlavorReference) PodSet {
+func (c *cluster) podSet(wl *kueue.Workload, set *podsets.Set, onFlavors []kueue.ResourceFlavorReference) PodSet {
 	out := PodSet{
 		Name: set.Name, Count: set.Count, Profile: set.Profile, slices: set.Slices, Own: set.Own,
 		Concerned: len(onFlavors) == 0, Selected: len(set.NodeLabels) > 0, Pinned: map[string]string{}, Annotated: map[string]string{},
+	}
+	out.Profile = c.references.Apply(out.Profile, wl.Namespace, &set.Template.Spec)
+	out.unusableVolume = c.references.UnusableVolume(wl, &set.Template.Spec)
+	if devices, template := podsets.SelectedDevices(wl.Namespace, set.Template, c.Devices); template != "" {
+		out.Profile.Resources = out.Profile.Resources.Add(devices)
+		out.unclearClaim = template
 	}
 	maps.Copy(out.Pinned, set.Template.Spec.NodeSelector)
 	maps.Copy(out.Pinned, set.NodeLabels)
@@ -198,6 +220,5 @@ func (c *cluster) podSet(set *podsets.Set, onFlavors []kueue.ResourceFlavorRefer
 	if out.Flavor == "" && len(flavors) > 0 {
 		out.Flavor = string(flavors[slices.Sorted(maps.Keys(flavors))[0]])
 	}
-	out.Extra = extraTolerations(&out, c.hints)
 	return out
 }

@@ -15,6 +15,10 @@ func (s *stock) refuse(set *PodSet) (a assessment, refused bool) {
 	matching := s.matching(set)
 	fresh := s.fresh(matching)
 	switch {
+	case set.unclearClaim != "":
+		return assessment{reason: reasonClaimUnclear, text: fmt.Sprintf(
+			"%sResourceClaimTemplate %s has selectors that offerings cannot be compared with, so only free devices on Ready nodes count",
+			needs(set), set.unclearClaim)}, true
 	case len(fresh) == 0 && (len(matching) > 0 || len(s.fresh(s.hints)) == 0):
 		return assessment{reason: ReasonHintsStale, text: needs(set) + "hints are stale" + s.newest(matching)}, true
 	case len(fresh) == 0:

@@ -8,7 +8,9 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	nodev1 "k8s.io/api/node/v1"
 	resourcev1 "k8s.io/api/resource/v1"
+	storagev1 "k8s.io/api/storage/v1"
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -92,6 +94,10 @@ func SetupWithManager(ctx context.Context, mgr manager.Manager, namespace string
 		Watches(&corev1.Node{}, all, builder.WithPredicates(booking.NodeChanged())).
 		Watches(&corev1.Pod{}, all, builder.WithPredicates(booking.PodMoved(promised))).
 		Watches(&appsv1.DaemonSet{}, all, changed).
+		Watches(&corev1.PersistentVolumeClaim{}, all).
+		Watches(&corev1.PersistentVolume{}, all, changed).
+		Watches(&storagev1.StorageClass{}, all).
+		Watches(&nodev1.RuntimeClass{}, all).
 		Complete(p)
 }
 

@@ -98,10 +98,13 @@ func (s *stock) usable(h *Hint) bool {
 
 // matching returns the hints with nodes on which the pods could run, whatever their size.
 func (s *stock) matching(set *PodSet) []*Hint {
+	if set.unclearClaim != "" {
+		return nil
+	}
 	var out []*Hint
+	tolerations := slices.Concat(set.Profile.Tolerations, set.Extra)
 	for _, h := range s.hints {
-		if meets(&h.Template, &set.Profile) &&
-			(set.Selected || capacity.Tolerates(set.Profile.Tolerations, h.Template.Taints)) {
+		if meets(&h.Template, &set.Profile) && capacity.Tolerates(tolerations, h.Template.Taints) {
 			out = append(out, h)
 		}
 	}

@@ -57,16 +57,16 @@ func (p *Pass) world(c *cluster, waiting []*item, now time.Time) World {
 	w.taken = p.ledger.book.Begin(ledger.Nodes{
 		Ready: room.Members(c.Room(booking.IsReady)), Launched: among(coming, launched), Upcoming: among(coming, others),
 	}, now)
-	w.emptied = sync.OnceValue(func() World { return c.worldWith(lasts, now) })
+	w.emptied = sync.OnceValue(func() World { return c.worldWith(c.emptied(), now) })
 	for _, n := range c.Nodes() {
 		w.Nodes = append(w.Nodes, capacity.Template{Labels: n.Labels, Allocatable: capacity.ResourcesOf(n.Status.Allocatable)})
 	}
 	return w
 }
 
-// worldWith returns a world in which the upcoming nodes are Ready, only some pods are left, and nothing is held.
-func (c *cluster) worldWith(stays func(*corev1.Pod) bool, now time.Time) World {
-	nodes := slices.Concat(c.readyWith(stays), nodesOf(c, c.Upcoming))
+// worldWith returns a world in which these nodes and the upcoming ones are Ready, and nothing is held.
+func (c *cluster) worldWith(ready []*fit.Node, now time.Time) World {
+	nodes := slices.Concat(ready, nodesOf(c, c.Upcoming))
 	return World{Hints: c.hints, Room: room.Of(nodes), Now: now}.begun()
 }
 

@@ -325,6 +325,9 @@ func (r *Reconciler) readTemplates(ctx context.Context, e *entry, devices demand
 		}
 	}
 	e.SetTemplates(pods)
+	for i, pod := range pods {
+		e.PodSets[i].Profile = booking.ReferencesOf(r.Client).Apply(e.PodSets[i].Profile, pod.Namespace, &pod.Spec)
+	}
 	return "", nil
 }
 

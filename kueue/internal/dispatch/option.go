@@ -103,21 +103,18 @@ func (d *Dispatcher) optionsIn(j *Job, w *worker) (out []*option) {
 	return out
 }
 
-// podSets returns the pods of a workload. Like the worker's admission check, it lets them tolerate the taints of nodes that a flavor selects.
+// podSets returns the pods of a workload, with the tolerations that the worker's admission check may give them.
 func (d *Dispatcher) podSets(wl *kueue.Workload, c flavors.Choice, q *queue, pools []*pool) []room.PodSet {
 	sets := podsets.Read(wl, c.Assignments, q.Flavors, d.Devices)
 	for i := range sets {
 		set := &sets[i]
+		var kinds [][]corev1.Taint
 		for _, from := range launchedFor([]room.PodSet{{Profile: set.Profile}}, pools) {
-			if len(set.NodeLabels) == 0 || !hasLabels(from.node.Labels, set.NodeLabels) {
-				continue
-			}
-			for _, t := range from.node.Taints {
-				if !capacity.Tolerates(set.Profile.Tolerations, []corev1.Taint{t}) {
-					set.Profile.Tolerations = append(slices.Clip(set.Profile.Tolerations), corev1.Toleration{Key: t.Key, Value: t.Value, Effect: t.Effect})
-				}
+			if set.Profile.MatchesLabels(from.node.Labels) && set.Profile.Resources.Fits(from.node.Free) {
+				kinds = append(kinds, from.node.Taints)
 			}
 		}
+		set.Profile.Tolerations = slices.Concat(set.Profile.Tolerations, podsets.NeededTolerations(&set.Profile, kinds, len(set.NodeLabels) > 0))
 	}
 	return podsets.ForRoom(sets)
 }

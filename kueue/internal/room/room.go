@@ -140,6 +140,8 @@ type Share struct {
 	Node *fit.Node
 	Pod  *fit.Pod
 	Pods int32
+	// Set is the name of the pod set.
+	Set string
 }
 
 func giveBack(shares []Share) {
@@ -181,7 +183,7 @@ func fill(nodes []*fit.Node, sets []PodSet) (shares []Share, placed int32) {
 			room, _ := pl.node.Fits(pod) // may have decreased because of anti-affinity in a larger domain
 			if pods := min(room, left); pods > 0 {
 				pl.node.Take(pod, pods)
-				shares = append(shares, Share{pl.node, pod, pods})
+				shares = append(shares, Share{pl.node, pod, pods, sets[i].Name})
 				left, placed = left-pods, placed+pods
 			}
 		}

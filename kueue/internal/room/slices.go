@@ -56,7 +56,7 @@ func fillSlices(nodes []*fit.Node, set PodSet) (shares []Share, placed int32) {
 	values, domains := domainsOf(nodes, layer.Key)
 	// A domain without room for one slice has none for the next, except for a smaller last one. So each size visits each domain once.
 	for _, pods := range []int32{set.Count - set.Count%layer.Size, set.Count % layer.Size} {
-		slice := PodSet{Profile: set.Profile, Count: min(pods, layer.Size), Slices: set.Slices[1:]}
+		slice := PodSet{Name: set.Name, Profile: set.Profile, Count: min(pods, layer.Size), Slices: set.Slices[1:]}
 		for left := values; pods > 0 && len(left) > 0; {
 			more, n := fillWithSlices(domains[left[0]], []PodSet{slice})
 			if n < slice.Count {

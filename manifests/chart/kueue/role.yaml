@@ -8,6 +8,8 @@ rules:
   - ""
   resources:
   - nodes
+  - persistentvolumeclaims
+  - persistentvolumes
   - pods
   verbs:
   - list
@@ -90,6 +92,13 @@ rules:
   - patch
   - watch
 - apiGroups:
+  - node.k8s.io
+  resources:
+  - runtimeclasses
+  verbs:
+  - list
+  - watch
+- apiGroups:
   - resource.k8s.io
   resources:
   - deviceclasses
@@ -105,6 +114,13 @@ rules:
   - priorityclasses
   verbs:
   - get
+- apiGroups:
+  - storage.k8s.io
+  resources:
+  - storageclasses
+  verbs:
+  - list
+  - watch
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role

@@ -4,12 +4,16 @@ import (
 	"context"
 	"fmt"
 
+	corev1 "k8s.io/api/core/v1"
+	nodev1 "k8s.io/api/node/v1"
 	resourcev1 "k8s.io/api/resource/v1"
+	storagev1 "k8s.io/api/storage/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
 	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/kueue/internal/podsets"
 )
 
 // +kubebuilder:rbac:groups=resource.k8s.io,resources=resourceclaims;resourceclaimtemplates;resourceslices;deviceclasses,verbs=list;watch
@@ -28,12 +32,31 @@ func NewDevices(mgr manager.Manager) (demand.Devices, error) {
 
 // DevicesOf returns Devices that read from a cache.
 func DevicesOf(reader client.Reader) demand.Devices {
-	class := getter[resourcev1.DeviceClass](reader)
 	return demand.Devices{
 		Claim:    getter[resourcev1.ResourceClaim](reader),
 		Template: getter[resourcev1.ResourceClaimTemplate](reader),
-		Class:    func(name string) (*resourcev1.DeviceClass, error) { return class("", name) },
+		Class:    clusterScoped(getter[resourcev1.DeviceClass](reader)),
 	}
+}
+
+// +kubebuilder:rbac:groups="",resources=persistentvolumeclaims;persistentvolumes,verbs=list;watch
+// +kubebuilder:rbac:groups=storage.k8s.io,resources=storageclasses,verbs=list;watch
+// +kubebuilder:rbac:groups=node.k8s.io,resources=runtimeclasses,verbs=list;watch
+
+// ReferencesOf returns References that read from a cache.
+func ReferencesOf(reader client.Reader) podsets.References {
+	return podsets.References{
+		Volumes: demand.Volumes{
+			Claim:  getter[corev1.PersistentVolumeClaim](reader),
+			Volume: clusterScoped(getter[corev1.PersistentVolume](reader)),
+			Class:  clusterScoped(getter[storagev1.StorageClass](reader)),
+		},
+		Runtime: clusterScoped(getter[nodev1.RuntimeClass](reader)),
+	}
+}
+
+func clusterScoped[P any](get func(namespace, name string) (P, error)) func(string) (P, error) {
+	return func(name string) (P, error) { return get("", name) }
 }
 
 func getter[T any, P interface {

@@ -1,0 +1,113 @@
+package podsets
+
+import (
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	nodev1 "k8s.io/api/node/v1"
+	resourcev1 "k8s.io/api/resource/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/demand"
+)
+
+// References reads the objects that pod templates name, from a cache. Each function may be nil.
+type References struct {
+	Volumes demand.Volumes
+	Runtime func(name string) (*nodev1.RuntimeClass, error)
+}
+
+// Apply returns the profile with what the volumes and the RuntimeClass of a pod require of its node.
+func (r References) Apply(p capacity.Profile, namespace string, spec *corev1.PodSpec) capacity.Profile {
+	p = p.WithVolumes(r.volumes(namespace, spec))
+	if r.Runtime == nil || spec.RuntimeClassName == nil {
+		return p
+	}
+	class, err := r.Runtime(*spec.RuntimeClassName)
+	if err != nil || class.Scheduling == nil {
+		return p
+	}
+	p.Tolerations = slices.Concat(p.Tolerations, class.Scheduling.Tolerations)
+	return Select(p, class.Scheduling.NodeSelector)
+}
+
+// volumes returns the volumes that a pod of the spec will have.
+func (r References) volumes(namespace string, spec *corev1.PodSpec) (out []capacity.Volume) {
+	for i := range spec.Volumes {
+		reader := r.Volumes
+		if e := spec.Volumes[i].Ephemeral; e != nil && e.VolumeClaimTemplate != nil {
+			reader.Claim = func(string, string) (*corev1.PersistentVolumeClaim, error) {
+				return &corev1.PersistentVolumeClaim{ObjectMeta: e.VolumeClaimTemplate.ObjectMeta, Spec: e.VolumeClaimTemplate.Spec}, nil
+			}
+		}
+		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace}, Spec: corev1.PodSpec{Volumes: spec.Volumes[i : i+1]}}
+		out = append(out, reader.Of(pod)...)
+	}
+	return out
+}
+
+// unusable has the states of a claim in which no pod with it is scheduled.
+var unusable = map[capacity.VolumeState]string{
+	capacity.VolumeNoClaim:     "does not exist",
+	capacity.VolumeUnbound:     "is not bound",
+	capacity.VolumeLost:        "has lost its volume",
+	capacity.VolumeTerminating: "is being deleted",
+}
+
+// UnusableVolume returns why a volume keeps pods of the workload from running anywhere; empty if none does.
+func (r References) UnusableVolume(wl *kueue.Workload, spec *corev1.PodSpec) string {
+	// Other controllers may create claims only when the job starts.
+	createsClaims := slices.ContainsFunc(wl.OwnerReferences, func(o metav1.OwnerReference) bool { return o.Kind != "Job" && o.Kind != "Pod" })
+	for _, v := range r.volumes(wl.Namespace, spec) {
+		comesLater := v.Ephemeral || v.State == capacity.VolumeNoClaim && createsClaims
+		if why := unusable[v.State]; why != "" && !comesLater {
+			return fmt.Sprintf("PersistentVolumeClaim %s %s", v.Claim, why)
+		}
+	}
+	return ""
+}
+
+// SelectedDevices returns the devices that a pod's claims choose by selectors or by capacity, counted by class, and the name of one such
+// ResourceClaimTemplate. Read leaves them out, as offerings do not describe their devices.
+func SelectedDevices(namespace string, template *corev1.PodTemplateSpec, devices demand.Devices) (selected capacity.Resources, name string) {
+	if devices.Template == nil {
+		return nil, ""
+	}
+	byClass := devices
+	byClass.Template = func(namespace, name string) (*resourcev1.ResourceClaimTemplate, error) {
+		t, err := devices.Template(namespace, name)
+		if err != nil {
+			return nil, err
+		}
+		return withoutSelectors(t), nil
+	}
+	for _, claim := range template.Spec.ResourceClaims {
+		one := *template
+		one.Spec.ResourceClaims = []corev1.PodResourceClaim{claim}
+		counted := capacity.RequestsOf(&demand.PodOf(namespace, &one, devices).Spec)
+		for device, n := range capacity.RequestsOf(&demand.PodOf(namespace, &one, byClass).Spec) {
+			if n > counted[device] {
+				selected = selected.Add(capacity.Resources{device: n - counted[device]})
+				name = ptr.Deref(claim.ResourceClaimTemplateName, "")
+			}
+		}
+	}
+	return selected, name
+}
+
+// withoutSelectors returns a copy in which each request, or its last alternative, takes any device of its class.
+func withoutSelectors(t *resourcev1.ResourceClaimTemplate) *resourcev1.ResourceClaimTemplate {
+	t = t.DeepCopy()
+	for _, r := range t.Spec.Spec.Devices.Requests {
+		if r.Exactly != nil {
+			r.Exactly.Selectors, r.Exactly.Capacity = nil, nil
+		} else if n := len(r.FirstAvailable); n > 0 {
+			r.FirstAvailable[n-1].Selectors, r.FirstAvailable[n-1].Capacity = nil, nil
+		}
+	}
+	return t
+}
