@@ -58,6 +58,8 @@ type assessment struct {
 	settling bool
 	// deferred: the stock that it needs is in doubt for a moment. It keeps its place and its nodes, and nothing is decided.
 	deferred bool
+	// afterwards is what a workload without capacity gets when other pods have left; nil: not enough.
+	afterwards *assessment
 }
 
 // assess returns what a workload without a launch can get. It changes nothing, so it can be called for any choice of flavors.
@@ -105,6 +107,10 @@ func assessWith(w *Workload, world World, launched bool) assessment {
 // waitsForClaim reports whether no new node is known to help, because of a volume or a device.
 func (a *assessment) waitsForClaim() bool {
 	return a.reason == reasonVolumeUnusable || a.reason == reasonClaimUnclear
+}
+
+func (a *assessment) onUnknownStock() bool {
+	return slices.ContainsFunc(a.hints, func(h *Hint) bool { return h.stock == fleetv1alpha1.StockUnknown })
 }
 
 // hold takes the room and the nodes of the assessment from the world, for the rest of the pass.

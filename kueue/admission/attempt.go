@@ -186,6 +186,9 @@ func (p *placer) shortage(set *PodSet, have int64, hints []*Hint) string {
 		if s.world.taken.Closed(h.Name, "") {
 			return short + " (a gang that has waited longer collects these nodes)"
 		}
+		if s.world.taken.Closed(h.Name, s.w.strictQueue) {
+			return short + " (an earlier workload of its StrictFIFO queue waits for these nodes)"
+		}
 		promised += min(h.Count, s.promised(h))
 	}
 	if promised > 0 {

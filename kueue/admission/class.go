@@ -90,6 +90,10 @@ func (r *round) decideRequest(ctx context.Context, f *fallback, it *waiter) Deci
 		r.giveTurn(ctx, it, booking.Turn{})
 		return Decision{}
 	}
+	together := it.together(r.cluster, &a, f.world)
+	if it.request.TimedOut {
+		a.afterwards = nil // only the next request can use it
+	}
 	if it.request.TimedOut && a.outlook != noCapacity {
 		a.outlook, a.reason, a.text = noCapacity, reasonLaunchTimeout, it.timedOut(&a)
 	}
@@ -109,11 +113,11 @@ func (r *round) decideRequest(ctx context.Context, f *fallback, it *waiter) Deci
 	if v.moves() {
 		return r.moveRequest(ctx, it, v)
 	}
-	return v.stay(r.pursueRequest(ctx, it, &a, v), r.now)
+	return v.stay(r.pursueRequest(ctx, it, &a, v, together), r.now)
 }
 
 // pursueRequest serves a request whose workload stays in its flavors, and takes from the world what it launches or collects.
-func (r *round) pursueRequest(ctx context.Context, it *waiter, a *assessment, v *verdict) Decision {
+func (r *round) pursueRequest(ctx context.Context, it *waiter, a *assessment, v *verdict, together bool) Decision {
 	world := r.fleet()
 	variant := parentOf(it.object) != ""
 	var turn booking.Turn
@@ -122,6 +126,11 @@ func (r *round) pursueRequest(ctx context.Context, it *waiter, a *assessment, v 
 	}
 	it.pursue(a, world)
 	switch {
+	case a.reason == reasonPreempting:
+		turn = booking.Turn{Preempts: true}
+	case a.keepsFreeNodes():
+		r.nodes.keepFreeNodes(it, world)
+		turn = booking.Turn{Withheld: a.text, Behind: true}
 	case a.deferred && !it.launch.exists:
 		turn = booking.Turn{Withheld: a.text, Behind: true}
 	case variant && a.reason == reasonLaunchTimeout:
@@ -129,12 +138,16 @@ func (r *round) pursueRequest(ctx context.Context, it *waiter, a *assessment, v 
 	case v != nil:
 		turn.Note = v.note
 	}
+	turn.Together = together
+	if turn.Withheld == "" {
+		r.report(r.nodes.releaseSpare(ctx, it.item))
+	}
 	booked := r.giveTurn(ctx, it, turn)
 	if !booked {
 		it.keep(a, world)
 	}
 	d := Decision{State: kueue.CheckStatePending, Reason: a.reason, Message: a.text}
-	if a.outlook != noCapacity && !a.deferred {
+	if a.outlook != noCapacity && !a.deferred && !turn.Preempts {
 		d.Reason = ReasonProvisioning
 	}
 	if variant {

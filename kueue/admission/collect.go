@@ -23,7 +23,7 @@ func (w *Workload) collectsFrom() time.Time {
 // that grows does not collect: it would wait for the nodes of its own pods.
 func (w *Workload) mayCollect(now time.Time) bool {
 	sets := w.concerned()
-	return !w.hasPods && (len(sets) > 1 || len(sets) == 1 && sets[0].Count > 1) && !now.Before(w.collectsFrom())
+	return !w.hasPods && (len(sets) > 1 || len(sets) == 1 && sets[0].Count > 1) && (w.interrupted || !now.Before(w.collectsFrom()))
 }
 
 // lasts reports whether no gang can wait for the end of a pod: it is restarted for ever, and is not of a workload of the check.

@@ -32,6 +32,8 @@ type course struct {
 	// Moves counts the restrictions, and Moved is the time of the last.
 	Moves int       `json:"moves,omitempty"`
 	Moved time.Time `json:"moved,omitzero"`
+	// Requeued is when its last back-off has ended.
+	Requeued time.Time `json:"requeued,omitzero"`
 	// Failed has, for each choice of flavors in which a launch has failed although the hints had nodes, until when it is not tried again.
 	Failed map[string]time.Time `json:"failed,omitempty"`
 	// NoQuota has, for each choice of flavors in which the workload has waited for quota in vain, until when it does not move there.

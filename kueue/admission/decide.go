@@ -24,10 +24,12 @@ const (
 	ReasonPodTooLarge      = "PodTooLarge"
 	ReasonTooManyPods      = "TooManyPods"
 
-	reasonCollecting     = "Collecting"
-	reasonLaunchTimeout  = "LaunchTimeout"
-	reasonVolumeUnusable = "VolumeUnusable"
-	reasonClaimUnclear   = capacity.ReasonResourceClaimUnclear
+	reasonCollecting      = "Collecting"
+	reasonLaunchTimeout   = "LaunchTimeout"
+	reasonPreempting      = "Preempting"
+	reasonPodsTerminating = "PodsTerminating"
+	reasonVolumeUnusable  = "VolumeUnusable"
+	reasonClaimUnclear    = capacity.ReasonResourceClaimUnclear
 )
 
 // Decision is the state of the check for one workload.

@@ -74,13 +74,18 @@ type verdict struct {
 }
 
 // consider decides whether a workload leaves its flavors, in which it has the assessment a. If it stays, a is no rejection
-// if the workload could run in other flavors. The result is nil if the queue offers no choice, or if Kueue has made a
+// if the workload could run in other flavors. The result is nil if the queue is unknown, or if Kueue has made a
 // variant for each flavor.
 func (f *fallback) consider(it *waiter, a *assessment, class bool) *verdict {
-	if _, several := queueOf(f.cluster, string(it.object.Status.Admission.ClusterQueue)); !several || parentOf(it.object) != "" {
+	q, several := queueOf(f.cluster, string(it.object.Status.Admission.ClusterQueue))
+	if len(q.Groups) == 0 || parentOf(it.object) != "" {
 		return nil
 	}
 	v := &verdict{course: continued(it.item, class), before: *a}
+	if !several {
+		v.assigned = flavors.Assigned(it.object.Status.Admission, q).Name()
+		return v
+	}
 	v.options = f.weigh(it.item, &v.course)
 	has := chanceOf(it, v.assigned, a, f.world)
 	targets := v.open(has)
@@ -91,7 +96,6 @@ func (f *fallback) consider(it *waiter, a *assessment, class bool) *verdict {
 		return v
 	case it.w.dispatched:
 		// The dispatcher has reserved the stock, and chooses again if the launch fails.
-		q, _ := queueOf(f.cluster, v.course.Queue)
 		wanted := q.Narrow(nil, flavors.Parse(it.object.Annotations[fleetv1alpha1.AnnotationDispatchedFlavors]))
 		if targets = v.others(); flavors.Permits(wanted, flavors.Assigned(it.object.Status.Admission, q).Flavors...) {
 			targets = nil
@@ -100,6 +104,9 @@ func (f *fallback) consider(it *waiter, a *assessment, class bool) *verdict {
 		v.explainExcluded(wanted)
 	case a.outlook != noCapacity:
 		v.but = "the workload has flavor " + v.assigned
+		return v
+	case a.afterwards != nil && a.afterwards.reason == reasonPodsTerminating:
+		v.but = "pods are leaving the nodes of flavor " + v.assigned
 		return v
 	case a.reason == ReasonHintsStale:
 		// Hints are confirmed one by one, so the next may show capacity in the assigned flavors.
@@ -125,12 +132,12 @@ func (f *fallback) consider(it *waiter, a *assessment, class bool) *verdict {
 		v.but, f.next = "the workload has just moved", sooner(f.next, next)
 	default:
 		v.to, v.but, f.leaving[it.w.UID] = targets[0], laterText, true
-		v.byRetry = !class && !f.strict(v.course.Queue)
+		v.byRetry = !class && it.w.strictQueue == ""
 		if unreliable(a) {
 			pause := Backoff(it.w.Config, int32(v.course.Moves), func() float64 { return 0 })
 			v.course.fail(v.assigned, f.world.Now, f.world.Now.Add(pause))
 		}
-		if has != noChance && v.to.outlook == launchFirst {
+		if has != noChance && has != vacating && v.to.outlook == launchFirst {
 			v.course.collectIn(v.assigned, &it.w)
 		}
 		f.leave(it.item, &v.course, targets)
@@ -156,8 +163,7 @@ func (f *fallback) offeringsKnownAt() time.Time {
 
 // unreliable reports whether the hints will soon show nodes again where a launch has just got none.
 func unreliable(a *assessment) bool {
-	return a.declined || a.reason == reasonLaunchTimeout || a.reason == ReasonProvisioning ||
-		slices.ContainsFunc(a.hints, func(h *Hint) bool { return h.stock == fleetv1alpha1.StockUnknown })
+	return a.declined || a.reason == reasonLaunchTimeout || a.reason == ReasonProvisioning || a.onUnknownStock()
 }
 
 // explainExcluded gives the true reason for the flavors that only the dispatcher excludes.
@@ -191,7 +197,7 @@ func (v *verdict) stay(d Decision, now time.Time) Decision {
 		return d
 	}
 	why := d.Message
-	if v.before.outlook == noCapacity {
+	if v.before.outlook == noCapacity && v.before.afterwards == nil {
 		why = v.before.text
 	}
 	d.options = v.lines(why, nil, v.but)
@@ -200,73 +206,12 @@ func (v *verdict) stay(d Decision, now time.Time) Decision {
 	} else {
 		d.Message += v.note
 	}
-	if d.State == kueue.CheckStateRetry && len(v.all) > 1 {
+	if d.State == kueue.CheckStateRetry {
 		if v.before.outlook != noCapacity || unreliable(&v.before) {
 			v.course.fail(v.assigned, now, now.Add(d.RequeueAfter))
 		}
 		v.course.endTurn(v.spentIn)
 		d.course = &v.course
 	}
-	return d
-}
-
-// rest decides about a workload without quota: one on its way to other flavors, or one in a back-off. The result has the lines of its
-// condition. It is a move if other flavors are to be allowed, or if the back-off is to end.
-func (f *fallback) rest(it *item) Decision {
-	c, now := it.course, f.world.Now
-	o, paused := f.weigh(it, &c), inBackoff(it.object, now)
-	// Only Kueue knows whether there is quota to borrow or to preempt. If none comes, the workload gets as long a turn in the other flavors,
-	// where it can request and collect nodes.
-	patience := max(transit, it.w.Config.Timeout.Duration)
-	if c.Move != nil && !paused && !it.w.dispatched && min(now.Sub(c.Moved), now.Sub(it.w.Reserved)) >= patience {
-		until := now.Add(patience + Backoff(it.w.Config, int32(c.Moves), func() float64 { return 0 }))
-		for _, each := range o.open(noChance) {
-			if flavors.Permits(flavors.Parse(c.Move.Allowed), each.Flavors...) {
-				c.NoQuota = bar(c.NoQuota, each.Name(), now, until)
-			}
-		}
-		o = f.weigh(it, &c)
-	}
-	targets := o.open(noChance)
-	if paused {
-		targets = o.open(begun) // a back-off also ends a turn at collecting, so only capacity ends it early
-	}
-	f.next = sooner(f.next, now.Add(it.w.Config.CheckPeriod.Duration))
-	if c.inTransit(now) && !paused {
-		f.next = sooner(f.next, c.Moved.Add(transit))
-		if i := slices.IndexFunc(targets, func(o *option) bool { return o.Name() == c.Move.To }); i >= 0 {
-			f.keep(targets[i], c.Queue)
-			return Decision{}
-		}
-	}
-	var allowed, wanted string
-	if c.Move != nil {
-		allowed = c.Move.Allowed
-	}
-	if len(targets) > 0 {
-		wanted = flavors.AnyOf(flavors.Compatible(choicesOf(targets))...)
-	}
-	switch next := c.nextMove(len(o.all), it.w.Config.CheckPeriod.Duration); {
-	case it.w.dispatched:
-		return Decision{}
-	case paused && c.ignored():
-		return Decision{Reason: ReasonCapacityShort, options: o.lines("", nil, gateText)}
-	case wanted == allowed && (!paused || wanted == ""):
-		return Decision{Reason: ReasonCapacityShort, options: o.lines("", nil, "Kueue has not given it the quota")}
-	case wanted != "" && targets[0].deferred:
-		return Decision{Reason: ReasonCapacityShort, options: o.lines("", nil, doubtedText)}
-	case next.After(now) && wanted != "":
-		f.next = sooner(f.next, next)
-		return Decision{Reason: ReasonCapacityShort, options: o.lines("", nil, "the workload has just moved")}
-	}
-	d := Decision{State: kueue.CheckStateRetry, Reason: reasonMoving, course: &c}
-	if len(targets) == 0 {
-		c.moveTo(it.object, nil, now)
-		// Any flavor may be the first to get capacity. A back-off goes on.
-		d.options, d.RequeueAfter = o.lines("", nil, ""), max(0, queuedAgainAt(it.object).Sub(now))
-		return d
-	}
-	f.leave(it, &c, targets)
-	d.options = o.lines("", targets[0], laterText)
 	return d
 }

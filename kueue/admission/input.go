@@ -171,4 +171,8 @@ type Workload struct {
 	strictQueue string
 	// podPriority is the lowest priority of its pods. Priority is Kueue's, which the scheduler does not know.
 	podPriority int32
+	// preempts: the scheduler preempts pods of a lower priority for its pods.
+	preempts bool
+	// interrupted: it was running until Kueue evicted it for a lost node.
+	interrupted bool
 }

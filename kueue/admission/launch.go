@@ -32,6 +32,12 @@ func (it *waiter) underWay() bool {
 
 // assess returns what the workload can get in its assigned flavors, with its launch. It changes only the workload's history.
 func (it *waiter) assess(world World) assessment {
+	a := it.assessLaunch(world)
+	a.afterwards = afterOthers(&it.w, &a, world)
+	return a
+}
+
+func (it *waiter) assessLaunch(world World) assessment {
 	a := assessWith(&it.w, world, it.launch.exists)
 	h := it.history
 	switch {
@@ -61,8 +67,13 @@ func (it *waiter) assess(world World) assessment {
 	return a
 }
 
-// pursue decides whether a workload that stays in its flavors is deferred or collects.
+// pursue decides whether a workload that stays in its flavors takes the room of other pods, is deferred, or collects.
 func (it *waiter) pursue(a *assessment, world World) {
+	if a.afterwards != nil {
+		*a = *a.afterwards
+		it.history.deferred = false
+		return
+	}
 	a.deferred = it.defers(a, world)
 	it.history.deferred = a.deferred
 	it.recordLaunch(a, world)
@@ -86,10 +97,13 @@ func (it *waiter) keep(a *assessment, world World) {
 	case a.reason == reasonCollecting:
 		a.hold(world, ledger.Waiting)
 		closeIn("", it.check, &it.w, a, world)
-	case a.deferred:
+	case a.deferred, a.reason == reasonPodsTerminating, a.reason == reasonPreempting:
 		a.hold(world, ledger.Waiting)
-	case a.outlook != noCapacity, it.stuck(a):
-		a.hold(world, ledger.Launching)
+	default:
+		if a.outlook != noCapacity || it.stuck(a) {
+			a.hold(world, ledger.Launching)
+		}
+		blockQueue(it.check, &it.w, it.history, a, world)
 	}
 }
 
@@ -124,6 +138,8 @@ func (it *waiter) standing(a *assessment) bool {
 // requests reports whether the workload is to have CapacityRequests.
 func (it *waiter) requests(a *assessment) bool {
 	switch {
+	case a.reason == reasonPreempting, a.keepsFreeNodes():
+		return false
 	case a.outlook >= certainStock:
 		return it.launch.exists || it.standing(a)
 	case a.outlook == launchFirst:

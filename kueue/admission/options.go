@@ -18,6 +18,7 @@ import (
 type option struct {
 	flavors.Choice
 	assessment
+	workload *Workload // nil for the assigned choice
 	// lost is why the workload cannot start there; empty if it can.
 	lost string
 	// chance is that of collecting nodes there, if there is no capacity.
@@ -48,10 +49,6 @@ func queueOf(c *cluster, name string) (q flavors.Queue, several bool) {
 	}
 	q = flavors.Queue{Groups: cq.Spec.ResourceGroups, Flavors: c.flavors, Borrows: cq.Spec.CohortName != ""}
 	return q, slices.ContainsFunc(q.Groups, func(g kueue.ResourceGroup) bool { return len(g.Flavors) > 1 })
-}
-
-func (s *scale) strict(queue string) bool {
-	return s.cluster.queues[queue].Spec.QueueingStrategy == kueue.StrictFIFO
 }
 
 func (s *scale) quota(queue string) *flavors.Quota {
@@ -124,8 +121,13 @@ func movedTo(in *cluster, it *item, c *course, choice flavors.Choice) Workload {
 
 func (s *scale) option(it *item, c *course, choice flavors.Choice) option {
 	w := movedTo(s.cluster, it, c, choice)
-	o := option{Choice: choice, assessment: assess(&w, s.world)}
+	o := option{Choice: choice, assessment: assess(&w, s.world), workload: &w}
 	o.deferred = dependsOnDoubted(&w, &o.assessment, s.world, false)
+	if it.resting { // a workload with quota does not move to preempt
+		if then := afterOthers(&w, &o.assessment, s.world); then != nil && then.reason == reasonPreempting {
+			o.assessment = *then
+		}
+	}
 	switch until := c.Failed[choice.Name()]; {
 	case o.outlook == noCapacity:
 		o.lost = o.text
@@ -134,7 +136,7 @@ func (s *scale) option(it *item, c *course, choice flavors.Choice) option {
 			break
 		}
 		// In a StrictFIFO queue, the workload collects the quota, too: later ones wait behind it.
-		if why := s.lacksQuota(it, c, choice); why != "" && !s.strict(c.Queue) {
+		if why := s.lacksQuota(it, c, choice); why != "" && w.strictQueue == "" {
 			o.lost += "; it could collect nodes there, but " + why
 		} else {
 			o.chance = c.chanceIn(choice.Name(), &o.assessment, false)

@@ -34,8 +34,9 @@ type Pass struct {
 
 	ledger    *Ledger
 	workloads *workloadStore
-	histories map[string]*history // of the waiting workloads, by key
-	shrunk    time.Time           // when a hint was last deleted
+	histories map[string]*history  // of the waiting workloads, by key
+	admitted  map[string]*admitted // by key
+	shrunk    time.Time            // when a hint was last deleted
 }
 
 var _ reconcile.Reconciler = &Pass{}
@@ -78,6 +79,7 @@ func (p *Pass) held(ctx context.Context, in *booking.Cluster) ([]room.Holding, e
 func (p *Pass) reset() {
 	p.ledger, p.workloads = NewLedger(), &workloadStore{client: p.client, live: p.live, written: lag.Written[*kueue.Workload]{}}
 	p.histories = nil
+	p.admitted = nil
 	p.shrunk = time.Time{}
 	p.metrics.show(p.ledger, nil, nil)
 }

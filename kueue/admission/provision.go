@@ -20,18 +20,21 @@ import (
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
+func (it *item) owner() metav1.OwnerReference {
+	return metav1.OwnerReference{APIVersion: kueue.SchemeGroupVersion.String(), Kind: "Workload", Name: it.object.Name, UID: it.object.UID}
+}
+
 func (it *item) booking(c *cluster) *booking.Booking {
-	owner := metav1.OwnerReference{
-		APIVersion: kueue.SchemeGroupVersion.String(), Kind: "Workload", Name: it.object.Name, UID: it.object.UID,
-	}
 	round := strconv.FormatInt(it.w.Reserved.Unix(), 10)
-	return booking.New(c.Cluster, it.object.Namespace, owner, checkID(it.check), round, it.podSets(), it.pods)
+	return booking.New(c.Cluster, it.object.Namespace, it.owner(), checkID(it.check), round, it.podSets(), it.pods)
 }
 
 // A provisioner maintains the bookings of workloads whose nodes are launched first, for one pass.
 type provisioner struct {
 	client  client.Client
 	cluster *cluster
+	// spare are the spare requests that workloads want, by key.
+	spare map[string]*booking.Booking
 }
 
 // provision requests nodes, and returns Ready when they are Ready. It returns a decision even with an error.
@@ -45,7 +48,7 @@ func (p provisioner) provision(ctx context.Context, it *waiter, a *assessment, w
 	if a.outlook != roomOnNodes {
 		booking.Narrow(b, world.taken.For(w.strictQueue, b.PodSets).Ready())
 	}
-	if err := b.Write(ctx, p.client); err != nil {
+	if err := errors.Join(p.releaseSpare(ctx, it.item), b.Write(ctx, p.client)); err != nil {
 		return wait(w, world, ReasonProvisioning, need+err.Error()), err
 	}
 	it.keep(a, world)
@@ -53,7 +56,7 @@ func (p provisioner) provision(ctx context.Context, it *waiter, a *assessment, w
 	taken := fmt.Sprintf("the autoscaler has acknowledged %d of %d requests", acknowledged, a.wanted)
 	if a.outlook != roomOnNodes {
 		why := fmt.Sprintf("%sReady nodes have room for %d of %d pods, %s", need, a.ready, a.wanted, taken)
-		if eta := expected(a.hints); eta > 0 {
+		if eta := provisioningTime(a.hints); eta > 0 {
 			why += ", a node takes about " + eta.String()
 		}
 		if a.outlook == noCapacity || !it.standing(a) {
@@ -88,8 +91,8 @@ func (p provisioner) withdraw(ctx context.Context, it *waiter) error {
 	return booking.Release(ctx, p.client, p.cluster.Requests[it.w.Key])
 }
 
-// expected returns the shortest provisioning time of the hints; 0: unknown.
-func expected(hints []*Hint) time.Duration {
+// provisioningTime returns the shortest provisioning time of the hints; 0: unknown.
+func provisioningTime(hints []*Hint) time.Duration {
 	var eta time.Duration
 	for _, h := range hints {
 		if h.Ready > 0 && (eta == 0 || h.Ready < eta) {
@@ -114,7 +117,7 @@ func (p provisioner) updateRequests(ctx context.Context, q *queue) error {
 		}
 	}
 	for key, requests := range c.Requests {
-		if ofCheck := !strings.HasPrefix(key, booking.KeyOf("", "")); ofCheck && !needed[key] {
+		if ofCheck := !strings.HasPrefix(key, booking.KeyOf("", "")); ofCheck && !isSpare(key) && !needed[key] {
 			errs = append(errs, booking.Release(ctx, p.client, requests))
 		}
 	}

@@ -1,7 +1,6 @@
 package admission
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/drover-sh/drover/kueue/internal/booking"
 	"github.com/drover-sh/drover/kueue/internal/lag"
+	"github.com/drover-sh/drover/kueue/internal/ledger"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
@@ -52,10 +52,6 @@ func (q *queue) inOrder() []*item {
 	return slices.SortedStableFunc(slices.Values(slices.Concat(q.waiting, q.resting)), byQueueOrder)
 }
 
-func byQueueOrder(a, b *item) int {
-	return cmp.Or(cmp.Compare(b.w.Priority, a.w.Priority), a.w.Queued.Compare(b.w.Queued), cmp.Compare(a.w.Name, b.w.Name))
-}
-
 // item is a workload and one of its checks.
 type item struct {
 	object *kueue.Workload
@@ -73,6 +69,8 @@ type item struct {
 	pods         []*corev1.Pod
 	missing      map[string]int32
 	waits, holds bool
+	// promised is the stock on which it has passed.
+	promised ledger.Stock
 }
 
 // queue returns the workloads of the checks that have quota.
@@ -153,8 +151,9 @@ func (q *queue) findPods(c *cluster, now time.Time) {
 		for _, missing := range it.missing {
 			it.waits = it.waits || missing > 0 && !ready && it.until().After(now)
 		}
-		_, promised := readPromise(it.state.PodSetUpdates, it.w.promiser(it.check))
-		it.holds = promised && it.waits
+		var made bool
+		it.promised, made = readPromise(it.state.PodSetUpdates, it.w.promiser(it.check))
+		it.holds = made && it.waits
 	}
 }
 
@@ -171,7 +170,7 @@ func (q *queue) promises() (promises []Promise, waiting map[string]bool) {
 			Admitted: apimeta.IsStatusConditionTrue(it.object.Status.Conditions, kueue.WorkloadAdmitted),
 		}
 		if it.holds {
-			promise.Nodes, _ = readPromise(it.state.PodSetUpdates, it.w.promiser(it.check))
+			promise.Nodes = it.promised
 		}
 		promises = append(promises, promise)
 	}

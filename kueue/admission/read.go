@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	schedulingv1 "k8s.io/api/scheduling/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -41,6 +43,10 @@ type cluster struct {
 	// forCapacity has the names of the checks, and of those that make ProvisioningRequests.
 	forCapacity map[string]bool
 	references  podsets.References
+	priorities  map[string]*schedulingv1.PriorityClass
+	nodeByName  func() map[string]*corev1.Node
+	// bare is the world without any workload of Kueue; nil until it is needed.
+	bare *World
 	// emptied returns the Ready nodes with only the pods that last. places has the results of placesFor.
 	emptied func() []*fit.Node
 	places  map[string]int64
@@ -54,17 +60,26 @@ func (c *cluster) check(name string) *check {
 // readCluster adds the checks, hints, flavors and queues to what both controllers read.
 func readCluster(ctx context.Context, reader client.Reader, in *booking.Cluster) (*cluster, error) {
 	var (
-		checks  kueue.AdmissionCheckList
-		flavors kueue.ResourceFlavorList
-		queues  kueue.ClusterQueueList
+		checks     kueue.AdmissionCheckList
+		flavors    kueue.ResourceFlavorList
+		queues     kueue.ClusterQueueList
+		priorities schedulingv1.PriorityClassList
 	)
-	if err := booking.List(ctx, reader, []client.ObjectList{&checks, &flavors, &queues}); err != nil {
+	if err := booking.List(ctx, reader, []client.ObjectList{&checks, &flavors, &queues, &priorities}); err != nil {
 		return nil, err
 	}
 	c := &cluster{Cluster: in, flavors: map[string]*kueue.ResourceFlavor{}, queues: map[string]*kueue.ClusterQueue{}}
 	c.elastic = booking.ElasticJobs(ctx, reader, in)
 	c.references = booking.ReferencesOf(reader)
 	c.emptied = sync.OnceValue(func() []*fit.Node { return c.readyWith(lasts) })
+	c.priorities = prioritiesOf(priorities.Items)
+	c.nodeByName = sync.OnceValue(func() map[string]*corev1.Node {
+		nodes := map[string]*corev1.Node{}
+		for _, n := range c.Nodes() {
+			nodes[n.Name] = n
+		}
+		return nodes
+	})
 	c.places = map[string]int64{}
 	c.forCapacity = map[string]bool{}
 	for i := range checks.Items {
@@ -127,6 +142,7 @@ func (c *cluster) workloadIn(wl *kueue.Workload, k *check, state *kueue.Admissio
 		Key: booking.KeyOf(checkID(k.object.Name), wl.UID), UID: wl.UID, Name: wl.Namespace + "/" + wl.Name,
 		Priority: ptr.Deref(wl.Spec.Priority, 0), Queued: wl.CreationTimestamp.Time,
 		Retries: backoffsOf(wl, state), Config: k.config,
+		strictQueue: c.strictQueue(string(admission.ClusterQueue)), interrupted: interrupted(wl),
 		dispatched: wl.Annotations[fleetv1alpha1.AnnotationDispatchedFlavors] != "",
 		Running:    apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadAdmitted),
 	}
@@ -134,7 +150,8 @@ func (c *cluster) workloadIn(wl *kueue.Workload, k *check, state *kueue.Admissio
 		w.Reserved = cond.LastTransitionTime.Time
 	}
 	onFlavors := c.onFlavors(string(admission.ClusterQueue), k.object.Name)
-	for _, set := range podsets.Read(wl, admission.PodSetAssignments, c.flavors, c.Devices) {
+	sets := podsets.Read(wl, admission.PodSetAssignments, c.flavors, c.Devices)
+	for _, set := range sets {
 		out := c.podSet(wl, &set, onFlavors)
 		if chosen := chosenNodes(wl, set.Assignment); chosen != nil && slices.Contains(c.checks, k) { // the class gives pods no selector
 			out.chosen, out.Profile = chosen, podsets.Select(out.Profile, chosen)
@@ -145,6 +162,7 @@ func (c *cluster) workloadIn(wl *kueue.Workload, k *check, state *kueue.Admissio
 		}
 		w.PodSets = append(w.PodSets, out)
 	}
+	c.readPriority(&w, sets)
 	c.countAdded(&w, wl, state)
 	return w
 }

@@ -107,9 +107,9 @@ func (s *workloadStore) hasOldTemplates(ctx context.Context, wl *kueue.Workload,
 }
 
 // requeueExpired activates workloads whose back-off has expired and whose quota is released, even if their check was
-// deleted. It returns when the next one is due. It removes the annotations of active workloads, so that one that a user
+// deleted, unless they are dormant. It returns when the next one is due. It removes the annotations of active workloads, so that one that a user
 // deactivates later stays inactive, and the retries of admitted workloads, so that their next back-off is short again.
-func (s *workloadStore) requeueExpired(ctx context.Context, now time.Time) (next time.Time, err error) {
+func (s *workloadStore) requeueExpired(ctx context.Context, in *cluster, now time.Time) (next time.Time, err error) {
 	workloads, err := s.sentBack(ctx)
 	if err != nil {
 		return next, err
@@ -135,12 +135,18 @@ func (s *workloadStore) requeueExpired(ctx context.Context, now time.Time) (next
 			continue
 		case wl.DeletionTimestamp != nil, is(kueue.WorkloadQuotaReserved):
 			continue // the release of the quota triggers the next pass
+		case in.dormant(wl, now):
+			continue
 		case s.hasOldTemplates(ctx, wl, now):
 			next = sooner(next, now.Add(templatePoll))
 			continue
 		default:
 			after.Spec.Active = ptr.To(true)
 			delete(after.Annotations, annotationQueuedAgain)
+			if c := courseOf(wl); c.Queue != "" && c.Move == nil {
+				c.Requeued = now.UTC().Truncate(time.Second)
+				setCourse(after, c)
+			}
 		}
 		if len(after.Annotations) == len(wl.Annotations) {
 			continue

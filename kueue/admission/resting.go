@@ -37,8 +37,8 @@ func checkOf(c *cluster, of *course) *check {
 	return nil
 }
 
-// readResting returns the workloads without quota for which the fallback looks for capacity: they are restricted to some flavors, or in a
-// back-off. It also returns those whose course has ended.
+// readResting returns the workloads without quota for which the fallback looks for capacity: they are restricted to some flavors, are in a
+// back-off, or have just ended one. It also returns those whose course has ended.
 func readResting(ctx context.Context, s *workloadStore, c *cluster, now time.Time) (resting []*item, ended []*kueue.Workload, err error) {
 	workloads, err := s.sentBack(ctx)
 	for _, wl := range workloads {
@@ -54,13 +54,17 @@ func readResting(ctx context.Context, s *workloadStore, c *cluster, now time.Tim
 			!ptr.Deref(wl.Spec.Active, true) && wl.Annotations[annotationQueuedAgain] == "": // deactivated by others
 			ended = append(ended, wl)
 		case k.problem != "", reserved(wl) && (course.Class || !isRetried(wl, course.Check)):
-		case course.Move != nil || inBackoff(wl, now):
-			it := &item{object: wl, check: course.Check, state: &kueue.AdmissionCheckState{}, course: course, resting: true}
-			it.w = c.workloadIn(wl, k, it.state, &kueue.Admission{})
-			resting = append(resting, it)
+		case course.Move != nil, !queuedAgainAt(wl).IsZero(), now.Before(course.Requeued.Add(transit)):
+			resting = append(resting, restingItem(c, wl, k, course))
 		}
 	}
 	return resting, ended, err
+}
+
+func restingItem(c *cluster, wl *kueue.Workload, k *check, course course) *item {
+	it := &item{object: wl, check: course.Check, state: &kueue.AdmissionCheckState{}, course: course, resting: true}
+	it.w = c.workloadIn(wl, k, it.state, &kueue.Admission{ClusterQueue: kueue.ClusterQueueReference(course.Queue)})
+	return it
 }
 
 func isRetried(wl *kueue.Workload, check string) bool {
@@ -118,4 +122,10 @@ func heldInTransit(c *cluster, resting []*item, now time.Time) (held []room.Hold
 		}
 	}
 	return held
+}
+
+// paused reports whether the workload is in a back-off, or has not been activated after it yet. A move also deactivates it, for a moment.
+func (it *item) paused(now time.Time) bool {
+	due := queuedAgainAt(it.object)
+	return due.After(now) || !due.IsZero() && (it.course.Move == nil || due.After(it.course.Moved))
 }

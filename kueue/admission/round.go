@@ -10,8 +10,6 @@ import (
 
 	"github.com/drover-sh/drover/kueue/internal/booking"
 	"github.com/drover-sh/drover/kueue/internal/lag"
-	"github.com/drover-sh/drover/kueue/internal/ledger"
-	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
 // round is the state of one pass.
@@ -50,17 +48,17 @@ func (p *Pass) read(ctx context.Context) (*round, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.nodes = provisioner{client: p.client, cluster: r.cluster}
+	r.nodes = provisioner{client: p.client, cluster: r.cluster, spare: map[string]*booking.Booking{}}
 	r.fleet = sync.OnceValue(func() World {
 		world := p.world(r.cluster, r.queue.waiting, r.now)
-		for _, h := range append(r.queue.holdings(), others...) {
-			held := []room.Placement{room.Reserve(world.taken.For("", h.PodSets).Ready(), h)}
-			room.Return(held)
-			world.taken.Add(ledger.Hold{Kind: ledger.Promised, Room: held})
-		}
+		r.holdAdmitted(world, others)
 		return world
 	})
-	return r, r.readClass(ctx)
+	if err := r.readClass(ctx); err != nil {
+		return nil, err
+	}
+	p.admitted, err = r.readAdmitted(ctx)
+	return r, err
 }
 
 // run carries out the pass.
@@ -72,7 +70,7 @@ func (r *round) run(ctx context.Context) error {
 		r.againAt(until)
 	}
 	r.report(r.nodes.updateRequests(ctx, r.queue))
-	due, err := r.workloads.requeueExpired(ctx, r.now)
+	due, err := r.workloads.requeueExpired(ctx, r.cluster, r.now)
 	r.report(err)
 	r.againAt(due)
 	resting, ended, err := readResting(ctx, r.workloads, r.cluster, r.now)
@@ -82,6 +80,8 @@ func (r *round) run(ctx context.Context) error {
 		return err
 	}
 	r.finishClass(ctx)
+	r.replaceNodes()
+	r.report(r.nodes.writeSpare(ctx))
 	r.metrics.show(r.ledger, r.cluster.hints, r.queue.waiting)
 	return errors.Join(r.errs...)
 }
@@ -189,6 +189,9 @@ func (r *round) decide(ctx context.Context, f *fallback, it *waiter) (d Decision
 // act writes or withdraws the workload's requests, takes what it gets or collects from the world, and returns the decision.
 func act(ctx context.Context, nodes provisioner, it *waiter, a assessment, world World) (Decision, error) {
 	it.pursue(&a, world)
+	if a.keepsFreeNodes() {
+		nodes.keepFreeNodes(it, world)
+	}
 	switch {
 	case a.deferred:
 		it.keep(&a, world)

@@ -10,7 +10,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	nodev1 "k8s.io/api/node/v1"
 	resourcev1 "k8s.io/api/resource/v1"
+	schedulingv1 "k8s.io/api/scheduling/v1"
 	storagev1 "k8s.io/api/storage/v1"
+	autoscalingv1 "k8s.io/autoscaler/cluster-autoscaler/apis/provisioningrequest/autoscaling.x-k8s.io/v1"
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -34,6 +36,7 @@ import (
 // +kubebuilder:rbac:groups=fleet.lucy.sh,namespace=fleet-system,resources=availablecapacities;upcomingnodes,verbs=list;watch
 // +kubebuilder:rbac:groups="",resources=pods;nodes,verbs=list;watch
 // +kubebuilder:rbac:groups=apps,resources=daemonsets,verbs=list;watch
+// +kubebuilder:rbac:groups=scheduling.k8s.io,resources=priorityclasses,verbs=list;watch
 // +kubebuilder:rbac:groups=events.k8s.io,resources=events,verbs=create;patch
 
 // ControllerName is the spec.controllerName of AdmissionChecks that this package serves.
@@ -92,12 +95,13 @@ func SetupWithManager(ctx context.Context, mgr manager.Manager, namespace string
 		Watches(&fleetv1alpha1.CapacityRequest{}, all, builder.WithPredicates(predicate.NewPredicateFuncs(
 			func(o client.Object) bool { return o.GetLabels()[booking.LabelCheck] != "" }))).
 		Watches(&corev1.Node{}, all, builder.WithPredicates(booking.NodeChanged())).
-		Watches(&corev1.Pod{}, all, builder.WithPredicates(booking.PodMoved(promised))).
+		Watches(&corev1.Pod{}, all, builder.WithPredicates(booking.PodMoved(expected))).
 		Watches(&appsv1.DaemonSet{}, all, changed).
 		Watches(&corev1.PersistentVolumeClaim{}, all).
 		Watches(&corev1.PersistentVolume{}, all, changed).
 		Watches(&storagev1.StorageClass{}, all).
 		Watches(&nodev1.RuntimeClass{}, all).
+		Watches(&schedulingv1.PriorityClass{}, all).
 		Complete(p)
 }
 
@@ -117,4 +121,9 @@ func promised(pod client.Object) bool {
 		}
 	}
 	return false
+}
+
+// expected reports whether a pod belongs to a workload of the check or of the class.
+func expected(pod client.Object) bool {
+	return promised(pod) || pod.GetAnnotations()[autoscalingv1.ProvisioningClassPodAnnotationKey] == booking.ClassName
 }

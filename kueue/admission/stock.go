@@ -15,6 +15,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/kueue/internal/ledger"
 )
 
 // stock is a trial: what is left of the hints while one workload is placed on them. It takes nothing from the ledger.
@@ -26,6 +27,8 @@ type stock struct {
 	left map[string][]alike
 	// nodes is how many nodes this workload takes, by hint.
 	nodes map[string]int32
+	// own are the nodes that were promised to the workload, whatever the counts are now.
+	own ledger.Stock
 	// hopeful: nodes count that only a launch can show to exist.
 	hopeful bool
 	// launched: the workload has a launch, which may have lowered counts and availabilities itself.
@@ -66,7 +69,7 @@ func (s *stock) nodesOf(h *Hint) []alike {
 		case s.hopeful && h.stock == fleetv1alpha1.StockRounded:
 			count = beforeRounding(count)
 		}
-		s.left[h.Name] = []alike{{h.node(), max(0, count-s.promised(h)), true}}
+		s.left[h.Name] = []alike{{h.node(), max(s.own[h.Name], count-s.promised(h)), true}}
 	}
 	return s.left[h.Name]
 }

@@ -81,6 +81,8 @@ const (
 	untried
 	// begun: it collects there, and would lose its nodes by collecting elsewhere.
 	begun
+	// vacating: it need not collect, as enough pods are terminating or can be preempted.
+	vacating
 )
 
 // chanceIn ranks a choice in which the workload can collect.
@@ -98,6 +100,9 @@ func (c *course) chanceIn(choice string, a *assessment, collecting bool) chance 
 
 // chanceOf returns the chance of a workload in its assigned flavors.
 func chanceOf(it *waiter, assigned string, a *assessment, world World) chance {
+	if a.afterwards != nil {
+		return vacating
+	}
 	if a.outlook != noCapacity || a.never || a.reason == reasonLaunchTimeout || !it.course.hasTurn(&it.w, world.Now) ||
 		!it.history.hasFitted(world.Now) && !prospectOf(it.check, &it.w, world).suffices(a) {
 		return noChance

@@ -58,7 +58,7 @@ func (it *waiter) wait(a *assessment, world World, requested bool, why string) D
 	switch {
 	case a.reason == reasonLaunchTimeout:
 		return retry(w, world, a.reason, why, limit)
-	case a.reason == reasonCollecting, requested && !it.standing(a):
+	case a.reason == reasonCollecting, a.reason == reasonPodsTerminating, requested && !it.standing(a):
 		return pending(w, a.reason, why)
 	}
 	since := world.Now

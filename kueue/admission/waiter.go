@@ -34,10 +34,14 @@ type history struct {
 	proven bool
 	// deferred is that of the last assessment. The autoscaler may launch for its requests meanwhile.
 	deferred bool
+	// scattered: its launch has given up the domain that its pods prefer.
+	scattered bool
 }
 
 // keeps reports whether the workload keeps nodes even without a launch.
-func (h *history) keeps() bool { return h.deferred || h.reason == reasonCollecting }
+func (h *history) keeps() bool {
+	return h.deferred || h.reason == reasonCollecting || h.reason == reasonPodsTerminating
+}
 
 // advance records the progress of a launch, and returns how long it has stood still. Only the autoscaler moves a launch that is stuck: room
 // that becomes free does not.
@@ -58,6 +62,9 @@ func historyOf(it *item, now time.Time) *history {
 	if cond != nil && cond.LastTransitionTime.After(it.w.Reserved) {
 		h.reason, h.since, h.moved = cond.Reason, cond.LastTransitionTime.Time, time.Time{}
 	}
+	if it.w.interrupted {
+		h.fitted = it.w.Reserved // it has run, and the lost machine may return to the stock
+	}
 	if h.reason == reasonCollecting {
 		h.fitted, h.proven = now, true
 	}
@@ -75,19 +82,7 @@ type waiter struct {
 	away bool
 }
 
-// rankOf returns 0 for a workload that has its place by priority, and more for those that come before all of these.
-func rankOf(it *waiter, now time.Time) (rank int) {
-	for _, first := range []bool{it.underWay(), it.w.dispatched, it.course.goesFirst(now)} {
-		if rank *= 2; first && !it.away {
-			rank++
-		}
-	}
-	return rank
-}
-
-// waitersOf returns the waiting workloads of a queue in the order of decision. Launches that are under way come first, as they have their
-// nodes, then workloads for which the dispatcher has reserved stock, and those that move to other flavors. Among equal priorities,
-// those that may collect come first.
+// waitersOf returns the waiting workloads of a queue in the order of decision.
 func waitersOf(c *cluster, waiting []*item, histories map[string]*history, now time.Time) []*waiter {
 	var failed []*fleetv1alpha1.UpcomingNode
 	for i := range c.Upcoming {
@@ -97,7 +92,7 @@ func waitersOf(c *cluster, waiting []*item, histories map[string]*history, now t
 	}
 	out := make([]*waiter, 0, len(waiting))
 	for _, it := range waiting {
-		w := &waiter{item: it, history: &history{}, old: it.w.mayCollect(now) || it.course.Turn != nil}
+		w := &waiter{item: it, history: &history{}, old: isOld(it, now)}
 		if out = append(out, w); isAway(c, it, now) {
 			out = append(out, &waiter{item: it, history: &history{}, old: true, away: true})
 		}

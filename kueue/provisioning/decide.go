@@ -144,9 +144,12 @@ func (o Observation) waiting() Decision {
 		}}
 	}
 	missing := o.Total - o.Held - o.HandedOver
-	if missing == 0 && !o.outdated && o.Acknowledged == o.Held && o.Placement.Complete() {
+	if missing == 0 && !o.outdated && o.Acknowledged == o.Held && (o.Placement.Complete() || o.turn.Preempts) {
 		message := fmt.Sprintf("room for %d pods is held on %s for %s", o.Total,
 			count(len(o.Placement.Nodes), "Ready node"), o.Terms.BookingTTL)
+		if !o.Placement.Complete() {
+			message = fmt.Sprintf("its %d pods can preempt enough others", o.Total)
+		}
 		return Decision{
 			Book: true, Active: true, Again: o.Terms.BookingTTL,
 			Conditions: []metav1.Condition{o.accepted(), condition(autoscalingv1.Provisioned, true, ReasonProvisioned, message)},

@@ -210,8 +210,8 @@ func (r *Reconciler) observe(ctx context.Context, p *pass, e *entry, taken func(
 	if o.Quota, o.NoQuota = e.quota(); o.NoQuota || o.turn.Withheld != "" {
 		return o, nil
 	}
-	o.outdated = e.Shrunk()
-	if o.Missing, err = r.readTemplates(ctx, e, p.Devices); err != nil || o.Missing != "" {
+	o.outdated = e.Shrunk() || !e.turn.Together && booking.AskForPreferred(p.Requests[booking.KeyOf("", e.pr.UID)])
+	if o.Missing, err = r.readTemplates(ctx, e, p.Devices, o.outdated); err != nil || o.Missing != "" {
 		return o, err
 	}
 	ready := room.Members(taken().For(e.turn.Queue, e.PodSets).Ready())
@@ -299,8 +299,8 @@ func hasQuota(wl *kueue.Workload) bool {
 
 // readTemplates reads what the pods need. Once all CapacityRequests are written, these are used instead, so that templates
 // may be changed or deleted. It returns the first object that does not exist.
-func (r *Reconciler) readTemplates(ctx context.Context, e *entry, devices demand.Devices) (missing string, err error) {
-	if held, handedOver, _ := e.Count(); int(held+handedOver) == len(e.Names()) && !e.Shrunk() {
+func (r *Reconciler) readTemplates(ctx context.Context, e *entry, devices demand.Devices, outdated bool) (missing string, err error) {
+	if held, handedOver, _ := e.Count(); int(held+handedOver) == len(e.Names()) && !outdated {
 		return "", nil
 	}
 	pods := make([]*corev1.Pod, len(e.pr.Spec.PodSets))
@@ -325,6 +325,9 @@ func (r *Reconciler) readTemplates(ctx context.Context, e *entry, devices demand
 		}
 	}
 	e.SetTemplates(pods)
+	if e.turn.Together {
+		e.PreferTogether()
+	}
 	for i, pod := range pods {
 		e.PodSets[i].Profile = booking.ReferencesOf(r.Client).Apply(e.PodSets[i].Profile, pod.Namespace, &pod.Spec)
 	}

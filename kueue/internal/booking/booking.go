@@ -91,6 +91,21 @@ func New(c *Cluster, namespace string, owner metav1.OwnerReference, check, round
 	return b
 }
 
+// SpareCheck is the LabelCheck of spare requests. No admission check can have this name.
+const SpareCheck = "SpareNodes"
+
+// NewSpare returns a booking of single pods that no pod takes over. Its owner is not the controller, so the roll-up counts the owner's
+// pods beside it.
+func NewSpare(c *Cluster, namespace string, owner metav1.OwnerReference, sets []room.PodSet) *Booking {
+	sets = slices.Clone(sets)
+	for i := range sets {
+		sets[i].Profile.Group, sets[i].Slices = nil, nil
+	}
+	b := New(c, namespace, owner, SpareCheck, "", sets, nil)
+	b.owner.Controller = nil
+	return b
+}
+
 // KeyOf returns a unique key of a booking.
 func KeyOf(check string, owner types.UID) string { return check + "/" + string(owner) }
 

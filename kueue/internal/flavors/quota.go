@@ -87,3 +87,10 @@ func (q *Quota) quotasOf(flavor kueue.ResourceFlavorReference) []kueue.ResourceQ
 	}
 	return nil
 }
+
+// Preempts reports whether Kueue may preempt other workloads for those of a queue.
+func Preempts(cq *kueue.ClusterQueue) bool {
+	p := ptr.Deref(cq.Spec.Preemption, kueue.ClusterQueuePreemption{})
+	allows := func(policy kueue.PreemptionPolicy) bool { return policy != "" && policy != kueue.PreemptionPolicyNever }
+	return allows(p.WithinClusterQueue) || cq.Spec.CohortName != "" && allows(p.ReclaimWithinCohort)
+}

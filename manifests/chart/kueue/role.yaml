@@ -114,6 +114,8 @@ rules:
   - priorityclasses
   verbs:
   - get
+  - list
+  - watch
 - apiGroups:
   - storage.k8s.io
   resources:

@@ -1,0 +1,59 @@
+package admission
+
+import (
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	"github.com/drover-sh/drover/kueue/internal/flavors"
+	"github.com/drover-sh/drover/kueue/internal/podsets"
+)
+
+const dormantText = "it stays inactive until the known stock can carry it, as Kueue would preempt other workloads for it in vain"
+
+// dormant reports whether a workload stays inactive after its back-off: Kueue may preempt for it, and it could not start even if all other
+// workloads were gone.
+func (c *cluster) dormant(wl *kueue.Workload, now time.Time) bool {
+	course := courseOf(wl)
+	k := checkOf(c, &course)
+	queue := c.queues[course.Queue]
+	if k == nil || k.problem != "" || queue == nil || !flavors.Preempts(queue) || !usesCheck(queue, course.Check) || course.LocalQueue != wl.Spec.QueueName {
+		return false
+	}
+	it := restingItem(c, wl, k, course)
+	if it.w.dispatched || !it.paused(now) || inBackoff(wl, now) {
+		return false
+	}
+	if c.bare == nil {
+		c.bare = new(c.worldWith(c.readyWith(outlastsKueue), now))
+	}
+	q, _ := queueOf(c, course.Queue)
+	choices, _ := choicesFor(q, it, &course)
+	return len(choices) > 0 && !slices.ContainsFunc(choices, func(choice flavors.Choice) bool {
+		a := assess(smallest(new(movedTo(c, it, &course, choice)), wl), *c.bare)
+		return a.outlook != noCapacity || a.reason == ReasonHintsStale || a.onUnknownStock()
+	})
+}
+
+// smallest returns the workload with the fewest pods with which Kueue admits it.
+func smallest(w *Workload, wl *kueue.Workload) *Workload {
+	out := *w
+	out.PodSets = slices.Clone(w.PodSets)
+	for _, spec := range wl.Spec.PodSets {
+		if i := slices.IndexFunc(out.PodSets, func(set PodSet) bool { return set.Name == string(spec.Name) }); i >= 0 && spec.MinCount != nil {
+			out.PodSets[i].Count = min(out.PodSets[i].Count, *spec.MinCount)
+		}
+	}
+	return &out
+}
+
+// outlastsKueue reports whether a pod lasts, and Kueue cannot preempt it.
+func outlastsKueue(pod *corev1.Pod) bool { return lasts(pod) && pod.Labels[podsets.LabelPodSet] == "" }
+
+func usesCheck(queue *kueue.ClusterQueue, check string) bool {
+	strategy := ptr.Deref(queue.Spec.AdmissionChecksStrategy, kueue.AdmissionChecksStrategy{})
+	return slices.ContainsFunc(strategy.AdmissionChecks, func(rule kueue.AdmissionCheckStrategyRule) bool { return string(rule.Name) == check })
+}

@@ -1,0 +1,131 @@
+package admission
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/kueue/internal/ledger"
+	"github.com/drover-sh/drover/kueue/internal/room"
+)
+
+// holdAdmitted takes the capacity for all pods that were admitted and have no node. others are those of the class and of other holders.
+func (r *round) holdAdmitted(world World, others []room.Holding) {
+	for _, h := range others {
+		if len(h.Nodes) > 0 {
+			held := []room.Placement{room.Reserve(world.taken.For("", h.PodSets).Ready(), h)}
+			room.Return(held)
+			world.taken.Add(ledger.Hold{Kind: ledger.Launching, Room: held})
+		} else if len(h.PodSets) > 0 {
+			w := &Workload{Config: classConfig, podPriority: h.PodSets[0].Profile.Priority, preempts: true}
+			newHolder(w, h.PodSets, world).holdAll()
+		}
+	}
+	incomplete := slices.DeleteFunc(slices.Collect(maps.Values(r.admitted)), func(a *admitted) bool { return len(a.lacking) == 0 })
+	// The scheduler serves higher priorities first, and the ledger gives upcoming nodes to the oldest promise.
+	slices.SortFunc(incomplete, func(a, b *admitted) int {
+		return cmp.Or(cmp.Compare(b.w.podPriority, a.w.podPriority), a.state.LastTransitionTime.Compare(b.state.LastTransitionTime.Time),
+			capacity.CompareBools(len(b.promised) > 0, len(a.promised) > 0), cmp.Compare(a.w.Key, b.w.Key))
+	})
+	for _, a := range incomplete {
+		h := newHolder(&a.w, a.lacking, world)
+		if !a.holds && !h.hasAny() {
+			a.starved = r.now
+		}
+		// Pods that leave capacity unused for so long wait for something else.
+		patience := a.w.Config.PromiseTimeout.Duration
+		if a.holds || r.now.Sub(a.changed) < patience || r.now.Sub(a.starved) < patience {
+			h.holdAll()
+		}
+	}
+}
+
+// A holder takes capacity for the pods of one admitted workload, for as many as there is any.
+type holder struct {
+	w     *Workload
+	world World
+	view  ledger.View
+	// left are the pods that have got nothing yet.
+	left []room.PodSet
+}
+
+func newHolder(w *Workload, sets []room.PodSet, world World) *holder {
+	return &holder{w: w, world: world, view: world.taken.For("", sets), left: slices.Clone(sets)}
+}
+
+func (h *holder) done() bool {
+	return !slices.ContainsFunc(h.left, func(set room.PodSet) bool { return set.Count > 0 })
+}
+
+// hasAny reports whether Ready nodes or the stock have room for one of the pods.
+func (h *holder) hasAny() bool {
+	s := newStock(h.w, h.world)
+	return len(room.Members(h.view.Ready())) > 0 || slices.ContainsFunc(h.left, func(pods room.PodSet) bool {
+		set := &PodSet{Profile: pods.Profile}
+		return s.room(set, s.matching(set)...) > 0
+	})
+}
+
+// holdAll goes through the places in which the pods may end up, the most likely first.
+func (h *holder) holdAll() {
+	h.holdRoom(h.view.Ready)
+	h.holdRoom(h.view.Upcoming)
+	h.holdStock()
+	h.holdRoom(func() *room.Room {
+		if h.w.preempts {
+			return h.view.Vacated(h.w.podPriority)
+		}
+		return h.view.Vacated(ledger.Lowest)
+	})
+	h.holdRoom(h.view.Launched)
+}
+
+func (h *holder) holdRoom(where func() *room.Room) {
+	if h.done() {
+		return
+	}
+	free := where()
+	held := []room.Placement{free.Place(h.left)}
+	if held[0].Complete() {
+		h.left = nil
+	} else {
+		held = room.Parts(free, h.left)
+		for i := range held {
+			h.left[i].Count -= held[i].Placed
+		}
+	}
+	room.Return(held)
+	h.world.taken.Add(ledger.Hold{Kind: ledger.Promised, Priority: h.w.podPriority, Room: held})
+}
+
+// holdStock puts pods on the promised nodes, and then on others of the stock, which the autoscaler launches for them.
+func (h *holder) holdStock() {
+	beyond := ledger.Stock{}
+	if !h.done() {
+		promise, _ := h.world.Ledger.book.Get(h.w.Key)
+		s := newStock(h.w, h.world)
+		s.own = promise.Nodes
+		h.takeFrom(s, func(hint *Hint) bool { return promise.Nodes[hint.Name] > 0 })
+		h.takeFrom(s, func(*Hint) bool { return true })
+		for hint, n := range s.nodes {
+			beyond[hint] = max(0, n-promise.Nodes[hint])
+		}
+		h.world.taken.Add(ledger.Hold{Kind: ledger.Promised, Stock: beyond, Opened: s.opened()})
+	}
+	if h.w.Key != "" {
+		h.world.taken.Launch(h.w.Key, beyond, true)
+	}
+}
+
+func (h *holder) takeFrom(s *stock, which func(*Hint) bool) {
+	for i := range h.left {
+		set := &PodSet{Profile: h.left[i].Profile}
+		for _, hint := range s.matching(set) {
+			if pods := int32(min(int64(h.left[i].Count), s.room(set, hint))); pods > 0 && which(hint) {
+				s.take(set, hint, pods)
+				h.left[i].Count -= pods
+			}
+		}
+	}
+}

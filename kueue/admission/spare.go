@@ -1,0 +1,119 @@
+package admission
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/labels"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/podsets"
+	"github.com/drover-sh/drover/kueue/internal/room"
+)
+
+// Spare requests ask for single nodes for a workload, and no pod takes them over. They replace a node of a gang whose pod Kueue does not
+// start before the node exists, and they keep the autoscaler from reclaiming the free nodes of a workload that waits for more.
+
+func spareKey(wl *kueue.Workload) string { return booking.KeyOf(booking.SpareCheck, wl.UID) }
+
+// wantSpare notes the spare requests that a workload is to have after this pass.
+func (p provisioner) wantSpare(it *item, sets []room.PodSet) {
+	p.spare[spareKey(it.object)] = booking.NewSpare(p.cluster.Cluster, it.object.Namespace, it.owner(), sets)
+}
+
+// releaseSpare deletes the spare requests of a workload before it requests all of its nodes, so that none counts twice.
+func (p provisioner) releaseSpare(ctx context.Context, it *item) error {
+	requests := p.cluster.Requests[spareKey(it.object)]
+	delete(p.cluster.Requests, spareKey(it.object))
+	return booking.Release(ctx, p.client, requests)
+}
+
+// writeSpare writes the wanted spare requests, and deletes all others.
+func (p provisioner) writeSpare(ctx context.Context) error {
+	var errs []error
+	for _, b := range p.spare {
+		errs = append(errs, b.Write(ctx, p.client))
+	}
+	for key, requests := range p.cluster.Requests {
+		if isSpare(key) && p.spare[key] == nil {
+			errs = append(errs, booking.Release(ctx, p.client, requests))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func isSpare(key string) bool { return strings.HasPrefix(key, booking.KeyOf(booking.SpareCheck, "")) }
+
+// keepsFreeNodes reports whether a waiting workload needs spare requests: a cloud that is sold out may not return a reclaimed machine, and
+// terminating pods end sooner than a machine returns.
+func (a *assessment) keepsFreeNodes() bool {
+	soldOut := !a.declined && !a.deferred && a.onUnknownStock()
+	return a.reason == reasonPodsTerminating || a.reason == reasonCollecting && soldOut
+}
+
+// keepFreeNodes wants spare requests for the pods of a workload that have free room.
+func (p provisioner) keepFreeNodes(it *waiter, world World) {
+	var kept []room.PodSet
+	var placed []room.Placement
+	ready := world.taken.For(it.w.strictQueue, it.podSets()).Ready()
+	for _, unit := range unitsOf(it.w.concerned()) {
+		sets := it.w.forRoom(unit)
+		free := ready
+		domain := labels.Set{}
+		if key := topologyKey(unit); key != "" {
+			domain[key], free, _ = room.BestDomain(ready, key, sets, func(string) bool { return true })
+		}
+		parts := room.Parts(free, sets)
+		placed = append(placed, parts...)
+		for i, part := range parts {
+			kept = append(kept, room.PodSet{Name: sets[i].Name, Profile: podsets.Select(sets[i].Profile, domain), Count: onMachines(part)})
+		}
+	}
+	room.Return(placed)
+	p.wantSpare(it.item, kept)
+}
+
+// onMachines counts the pods on nodes that the autoscaler could reclaim.
+func onMachines(p room.Placement) (pods int32) {
+	for _, share := range room.Shares([]room.Placement{p}) {
+		if capacity.IsManaged(share.Node.Labels) {
+			pods += share.Pods
+		}
+	}
+	return pods
+}
+
+// replaceNodes wants spare requests for the pods that Topology Aware Scheduling has assigned to unhealthy nodes. After Kueue has swapped a
+// node in, they stay until the pods exist.
+func (r *round) replaceNodes() {
+	for _, a := range r.admitted {
+		switch {
+		case a.present == nil: // evicted
+		case len(a.object.Status.UnhealthyNodes) > 0:
+			r.nodes.wantSpare(a.item, a.onUnhealthyNodes(r.cluster))
+		case a.absent > 0 && len(r.cluster.Requests[spareKey(a.object)]) > 0:
+			r.nodes.wantSpare(a.item, a.lacking)
+			r.againAt(a.changed.Add(recreation))
+		}
+	}
+}
+
+// onUnhealthyNodes returns the pods that need another node. It leaves out those that are still on theirs, as they count as demand themselves.
+func (a *admitted) onUnhealthyNodes(c *cluster) (sets []room.PodSet) {
+	for i := range a.w.PodSets {
+		set := &a.w.PodSets[i]
+		pods := podsets.OnUnhealthyNodes(a.object, set.Name)
+		for _, pod := range a.podsOf(set, c) {
+			if node := c.nodeByName()[pod.Spec.NodeName]; node != nil && !a.works(node) && !capacity.IsTerminal(pod) {
+				pods--
+			}
+		}
+		if set.Concerned && pods > 0 {
+			sets = append(sets, a.members(set, pods))
+		}
+	}
+	return sets
+}
