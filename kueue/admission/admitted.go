@@ -88,11 +88,17 @@ func (r *round) admittedByClass(ctx context.Context) (items []*item, err error) 
 	if err := booking.List(ctx, r.client, []client.ObjectList{&workloads}); err != nil {
 		return nil, err
 	}
+	holds := map[types.UID]bool{}
+	for _, b := range r.booked {
+		if b.Workload != nil {
+			holds[b.Workload.UID] = true
+		}
+	}
 	byRequest := map[types.NamespacedName]*item{}
 	for i := range workloads.Items {
 		wl := &workloads.Items[i]
 		state, request := consumedBy(wl)
-		if state == nil || !reserved(wl) || r.class.Holds(wl) {
+		if state == nil || !reserved(wl) || holds[wl.UID] {
 			continue
 		}
 		it := &item{object: wl, check: string(state.Name), state: state}

@@ -155,7 +155,7 @@ func (p *placer) takeNodes(set *PodSet, able []*Hint) (short string) {
 	case len(able) == 0:
 		return "no matching offering has nodes where its other pods have room"
 	case len(usable) == 0 && able[0].Availability == fleetv1alpha1.AvailabilityNone: // no minAvailability accepts that
-		return fmt.Sprintf("%d available, None", s.room(set, able...))
+		return fmt.Sprintf("%d available, None", s.room(set, able...)) + s.closedText(able)
 	case len(usable) == 0:
 		return fmt.Sprintf("%d available, %s, which is below %s", s.room(set, able...), able[0].Availability, s.w.Config.MinAvailability)
 	case have < wanted:
@@ -181,20 +181,30 @@ func (p *placer) shortage(set *PodSet, have int64, hints []*Hint) string {
 	if n := p.onNodes[set.Name]; n > 0 && !s.launched {
 		short += fmt.Sprintf(", and room for %d on Ready nodes", n)
 	}
+	if closed := s.closedText(hints); closed != "" {
+		return short + closed
+	}
 	var promised int32
 	for _, h := range hints {
-		if s.world.taken.Closed(h.Name, "") {
-			return short + " (a gang that has waited longer collects these nodes)"
-		}
-		if s.world.taken.Closed(h.Name, s.w.strictQueue) {
-			return short + " (an earlier workload of its StrictFIFO queue waits for these nodes)"
-		}
 		promised += min(h.Count, s.promised(h))
 	}
 	if promised > 0 {
 		short += fmt.Sprintf(" (%d nodes are promised to others)", promised)
 	}
 	return short
+}
+
+// closedText says for whom one of the hints is closed; empty if none is.
+func (s *stock) closedText(hints []*Hint) string {
+	for _, h := range hints {
+		if s.world.taken.Closed(h.Name, "") {
+			return " (a gang that has waited longer collects these nodes)"
+		}
+		if s.world.taken.Closed(h.Name, s.w.strictQueue) {
+			return " (an earlier workload of its StrictFIFO queue waits for these nodes)"
+		}
+	}
+	return ""
 }
 
 // topologyKey returns the label whose value all pods of a unit have to share; empty if there is none.

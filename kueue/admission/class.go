@@ -26,6 +26,7 @@ func (r *round) readClass(ctx context.Context) (err error) {
 	if r.class, err = read(ctx, r.cluster.Cluster); err != nil {
 		return err
 	}
+	r.booked = append(r.booked, r.class.Booked()...)
 	ofCheck := map[types.UID]bool{}
 	for _, it := range r.queue.waiting {
 		ofCheck[it.w.UID] = true
@@ -78,6 +79,10 @@ func (r *round) serveRequest(ctx context.Context, f *fallback, it *waiter) {
 
 // giveTurn lets the class take the next step for the workload's request, and reports whether it has booked room.
 func (r *round) giveTurn(ctx context.Context, it *waiter, turn booking.Turn) bool {
+	if turn.Behind {
+		it.history.behind = r.now
+	}
+	turn.Since = it.history.behind
 	turn.Queue = it.w.strictQueue
 	booked, err := r.class.Serve(ctx, *it.request, turn, r.fleet().taken)
 	r.report(err)

@@ -31,7 +31,7 @@ type recordingClass struct {
 }
 
 func (c *recordingClass) Waiting() []booking.Waiting { return c.waiting }
-func (c *recordingClass) Holds(*kueue.Workload) bool { return false }
+func (c *recordingClass) Booked() []booking.Booked   { return nil }
 
 func (c *recordingClass) Serve(_ context.Context, w booking.Waiting, turn booking.Turn, _ *ledger.Snapshot) (bool, error) {
 	c.turns[w.Request.UID] = turn

@@ -1,7 +1,8 @@
 // Package admission implements the Kueue admission check fleet.lucy.sh/available-capacity: a workload with reserved quota is
 // admitted when the fleet has capacity for it.
 //
-// One pass decides about all waiting workloads in the order of the queue. It compares each with the free room on Ready nodes
+// One pass first holds capacity for the pods that admitted workloads lack (admitted.go). Then it decides about the waiting workloads of all
+// checks and of the ProvisioningRequest class, in one order (order.go). It compares each with the free room on Ready nodes
 // and with AvailableCapacity, without what was promised before. A promise of nodes is kept until the nodes are on their way,
 // and promised room until the pods have their nodes, so that several workloads are not admitted for the same nodes.
 //
@@ -15,5 +16,5 @@
 // Before the pass acts, the fallback assesses the queue's other flavors, and moves a workload without capacity to one that has some. It also
 // does that for the ProvisioningRequest class (class.go). Start reading at fallback.consider; course is what it stores.
 //
-// assess, Decide and Ledger are pure; start reading at assess, then at Pass.decide. Pass reads the cluster, calls them, and writes the results.
+// assess, Decide and Ledger are pure; start reading at assess, then at round.run. A round reads the cluster, calls them, and writes the results.
 package admission

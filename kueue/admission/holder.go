@@ -5,23 +5,29 @@ import (
 	"maps"
 	"slices"
 
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/kueue/internal/ledger"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
-// holdAdmitted takes the capacity for all pods that were admitted and have no node. others are those of the class and of other holders.
-func (r *round) holdAdmitted(world World, others []room.Holding) {
-	for _, h := range others {
-		if len(h.Nodes) > 0 {
-			held := []room.Placement{room.Reserve(world.taken.For("", h.PodSets).Ready(), h)}
-			room.Return(held)
-			world.taken.Add(ledger.Hold{Kind: ledger.Launching, Room: held})
-		} else if len(h.PodSets) > 0 {
-			w := &Workload{Config: classConfig, podPriority: h.PodSets[0].Profile.Priority, preempts: true}
-			newHolder(w, h.PodSets, world).holdAll()
+// holdBooked takes the capacity that the class and other holders have promised.
+func (r *round) holdBooked(world World) {
+	for _, b := range r.booked {
+		if len(b.Nodes) == 0 && b.Workload != nil && reserved(b.Workload) { // it preempts
+			w := r.cluster.workload(b.Workload, checkOf(r.cluster, &course{Class: true}), &kueue.AdmissionCheckState{})
+			newHolder(&w, b.PodSets, world).holdAll()
+			continue
 		}
+		held := []room.Placement{room.Reserve(world.taken.For("", b.PodSets).Ready(), b.Holding)}
+		room.Return(held)
+		world.taken.Add(ledger.Hold{Kind: ledger.Launching, Room: held})
 	}
+}
+
+// holdAdmitted takes the capacity for the pods that admitted workloads lack.
+func (r *round) holdAdmitted(world World) {
 	incomplete := slices.DeleteFunc(slices.Collect(maps.Values(r.admitted)), func(a *admitted) bool { return len(a.lacking) == 0 })
 	// The scheduler serves higher priorities first, and the ledger gives upcoming nodes to the oldest promise.
 	slices.SortFunc(incomplete, func(a, b *admitted) int {
@@ -72,12 +78,7 @@ func (h *holder) holdAll() {
 	h.holdRoom(h.view.Ready)
 	h.holdRoom(h.view.Upcoming)
 	h.holdStock()
-	h.holdRoom(func() *room.Room {
-		if h.w.preempts {
-			return h.view.Vacated(h.w.podPriority)
-		}
-		return h.view.Vacated(ledger.Lowest)
-	})
+	h.holdRoom(func() *room.Room { return h.view.Vacated(h.w.victims) })
 	h.holdRoom(h.view.Launched)
 }
 
@@ -113,9 +114,7 @@ func (h *holder) holdStock() {
 		}
 		h.world.taken.Add(ledger.Hold{Kind: ledger.Promised, Stock: beyond, Opened: s.opened()})
 	}
-	if h.w.Key != "" {
-		h.world.taken.Launch(h.w.Key, beyond, true)
-	}
+	h.world.taken.Launch(h.w.Key, beyond, true)
 }
 
 func (h *holder) takeFrom(s *stock, which func(*Hint) bool) {

@@ -13,6 +13,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/internal/aliases"
+	"github.com/drover-sh/drover/kueue/internal/ledger"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
@@ -171,8 +172,8 @@ type Workload struct {
 	strictQueue string
 	// podPriority is the lowest priority of its pods. Priority is Kueue's, which the scheduler does not know.
 	podPriority int32
-	// preempts: the scheduler preempts pods of a lower priority for its pods.
-	preempts bool
+	// victims are the pods that are preempted for it once it has passed the check.
+	victims ledger.Victims
 	// interrupted: it was running until Kueue evicted it for a lost node.
 	interrupted bool
 }

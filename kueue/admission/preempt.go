@@ -15,12 +15,13 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/kueue/internal/flavors"
 	"github.com/drover-sh/drover/kueue/internal/ledger"
 	"github.com/drover-sh/drover/kueue/internal/podsets"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
-// This file finds room that other pods have to leave first: those that are terminating, and those that the scheduler would preempt.
+// This file finds room that other pods have to leave first: those that are terminating, and those that the scheduler or Kueue would preempt.
 
 // overdue is how long after its grace period a pod is still expected to end.
 const overdue = time.Minute
@@ -44,23 +45,40 @@ func prioritiesOf(classes []schedulingv1.PriorityClass) map[string]*schedulingv1
 	return out
 }
 
-// readPriority sets what the pods of the workload can preempt.
-func (c *cluster) readPriority(w *Workload, sets []podsets.Set) {
+// readPriority sets the priority of the workload's pods, and its victims.
+func (c *cluster) readPriority(w *Workload, sets []podsets.Set, queue string) {
 	w.podPriority = math.MaxInt32
-	w.preempts = true
+	allPreempt := true
+	var hasTopology, delayed bool
 	for i := range sets {
 		if !w.PodSets[i].Concerned {
 			continue
 		}
 		priority, preempts := c.priorityOf(&sets[i].Template.Spec)
 		w.podPriority = min(w.podPriority, priority)
-		// With Topology Aware Scheduling, Kueue starts pods only where there is room.
-		w.preempts = w.preempts && preempts && !c.hasTopology(sets[i].Assignment)
+		allPreempt = allPreempt && preempts
+		hasTopology = hasTopology || c.hasTopology(sets[i].Assignment)
+		delayed = delayed || ptr.Deref(sets[i].Assignment.DelayedTopologyRequest, "") == kueue.DelayedTopologyRequestStatePending
+	}
+	// With Topology Aware Scheduling, pods start only where Kueue has found room. It preempts for that when it assigns the nodes.
+	switch {
+	case delayed && c.queues[queue] != nil && flavors.PreemptsWithin(&c.queues[queue].Spec):
+		w.victims = ledger.Victims{By: ledger.Kueue, Below: w.Priority, Queue: queue}
+	case allPreempt && !hasTopology && len(w.concerned()) > 0:
+		w.victims = ledger.Victims{By: ledger.Scheduler, Below: w.podPriority}
 	}
 }
 
+func (c *cluster) isVictim(pod *corev1.Pod, of ledger.Victims) bool {
+	if of.By != ledger.Kueue {
+		return of.By == ledger.Scheduler && ptr.Deref(pod.Spec.Priority, 0) < of.Below
+	}
+	wl := c.workloadOf(pod)
+	return wl != nil && wl.Status.Admission != nil && string(wl.Status.Admission.ClusterQueue) == of.Queue && ptr.Deref(wl.Spec.Priority, 0) < of.Below
+}
+
 // vacated implements ledger.Nodes.Vacated.
-func (c *cluster) vacated(priority int32, now time.Time) []*fit.Node {
+func (c *cluster) vacated(victims ledger.Victims, now time.Time) []*fit.Node {
 	leaves := func(pod *corev1.Pod) bool {
 		switch {
 		case pod.Spec.NodeName == "" || capacity.IsTerminal(pod) || belongsToNode(pod):
@@ -68,7 +86,7 @@ func (c *cluster) vacated(priority int32, now time.Time) []*fit.Node {
 		case pod.DeletionTimestamp != nil:
 			return now.Before(pod.DeletionTimestamp.Add(overdue))
 		}
-		return ptr.Deref(pod.Spec.Priority, 0) < priority
+		return c.isVictim(pod, victims)
 	}
 	if !slices.ContainsFunc(c.Pods, leaves) {
 		return nil
@@ -85,7 +103,7 @@ func belongsToNode(pod *corev1.Pod) bool {
 // afterOthers returns what a workload with the assessment a gets when other pods have left; nil if it has capacity now, or none then.
 //
 // It waits for terminating pods, such as those that Kueue has preempted for it. If these are not enough and its pods can preempt the rest, it
-// has to be admitted, as the scheduler preempts only for pods that exist.
+// has to be admitted, as nothing is preempted for it before.
 func afterOthers(w *Workload, a *assessment, world World) *assessment {
 	if a.outlook != noCapacity || a.never || a.reason == reasonVolumeUnusable || w.dispatched {
 		return nil
@@ -96,20 +114,20 @@ func afterOthers(w *Workload, a *assessment, world World) *assessment {
 	}
 	view := world.taken.For(w.strictQueue, w.forRoom(w.concerned()))
 	need := needs(w.concerned()[0])
-	if then := attemptOn(view.Vacated(ledger.Lowest), w, world); then != nil {
+	if then := attemptOn(view.Vacated(ledger.Victims{}), w, world); then != nil {
 		then.outlook = noCapacity
 		then.reason = reasonPodsTerminating
 		then.text = need + "it waits for the room of terminating pods"
 		return then
 	}
-	if !w.preempts {
-		return nil
+	if w.victims.By == ledger.Kueue {
+		world.Hints = nil // Kueue preempts only if the nodes that exist are enough
 	}
-	then := attemptOn(view.Vacated(w.podPriority), w, world)
+	then := attemptOn(view.Vacated(w.victims), w, world)
 	if then != nil {
 		then.outlook = certainStock
 		then.reason = reasonPreempting
-		then.text = fmt.Sprintf("%sits pods have priority %d, and can preempt enough others", need, w.podPriority)
+		then.text = fmt.Sprintf("%swith priority %d, it can preempt enough other pods", need, w.victims.Below)
 	}
 	return then
 }

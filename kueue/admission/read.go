@@ -45,6 +45,8 @@ type cluster struct {
 	references  podsets.References
 	priorities  map[string]*schedulingv1.PriorityClass
 	nodeByName  func() map[string]*corev1.Node
+	// workloadOf returns the workload of a pod of Topology Aware Scheduling; nil for other pods.
+	workloadOf func(*corev1.Pod) *kueue.Workload
 	// bare is the world without any workload of Kueue; nil until it is needed.
 	bare *World
 	// emptied returns the Ready nodes with only the pods that last. places has the results of placesFor.
@@ -80,6 +82,14 @@ func readCluster(ctx context.Context, reader client.Reader, in *booking.Cluster)
 		}
 		return nodes
 	})
+	c.workloadOf = func(pod *corev1.Pod) *kueue.Workload {
+		var wl kueue.Workload
+		key := client.ObjectKey{Namespace: pod.Namespace, Name: pod.Annotations[kueue.WorkloadAnnotation]}
+		if key.Name == "" || reader.Get(ctx, key, &wl, client.UnsafeDisableDeepCopy) != nil {
+			return nil
+		}
+		return &wl
+	}
 	c.places = map[string]int64{}
 	c.forCapacity = map[string]bool{}
 	for i := range checks.Items {
@@ -162,7 +172,7 @@ func (c *cluster) workloadIn(wl *kueue.Workload, k *check, state *kueue.Admissio
 		}
 		w.PodSets = append(w.PodSets, out)
 	}
-	c.readPriority(&w, sets)
+	c.readPriority(&w, sets, string(admission.ClusterQueue))
 	c.countAdded(&w, wl, state)
 	return w
 }

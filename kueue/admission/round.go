@@ -20,6 +20,8 @@ type round struct {
 	queue   *queue
 	class   booking.Class // nil if the class does not run
 	nodes   provisioner
+	// booked is the room that the class and other holders have promised.
+	booked []booking.Booked
 	// fleet returns the world with the holds of admitted workloads. It is computed only if anything waits.
 	fleet func() World
 
@@ -44,14 +46,18 @@ func (p *Pass) read(ctx context.Context) (*round, error) {
 	if r.queue, err = p.workloads.queue(ctx, r.cluster, r.now); err != nil {
 		return nil, err
 	}
-	others, err := p.claims.Others(ctx, claimant, in)
+	others, err := booking.HeldExcept(ctx, p.claims, in, claimant, booking.ClassHolder)
 	if err != nil {
 		return nil, err
+	}
+	for _, h := range others {
+		r.booked = append(r.booked, booking.Booked{Holding: h})
 	}
 	r.nodes = provisioner{client: p.client, cluster: r.cluster, spare: map[string]*booking.Booking{}}
 	r.fleet = sync.OnceValue(func() World {
 		world := p.world(r.cluster, r.queue.waiting, r.now)
-		r.holdAdmitted(world, others)
+		r.holdBooked(world)
+		r.holdAdmitted(world)
 		return world
 	})
 	if err := r.readClass(ctx); err != nil {

@@ -3,8 +3,10 @@ package admission
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
@@ -86,28 +88,34 @@ func onMachines(p room.Placement) (pods int32) {
 	return pods
 }
 
-// replaceNodes wants spare requests for the pods that Topology Aware Scheduling has assigned to unhealthy nodes. After Kueue has swapped a
+// replaceNodes wants spare requests for the pods that Topology Aware Scheduling has assigned to lost nodes. After Kueue has swapped a
 // node in, they stay until the pods exist.
 func (r *round) replaceNodes() {
 	for _, a := range r.admitted {
-		switch {
-		case a.present == nil: // evicted
-		case len(a.object.Status.UnhealthyNodes) > 0:
-			r.nodes.wantSpare(a.item, a.onUnhealthyNodes(r.cluster))
-		case a.absent > 0 && len(r.cluster.Requests[spareKey(a.object)]) > 0:
+		if evicted := a.present == nil; evicted || a.hadPods && a.short == 0 {
+			continue
+		}
+		if sets := a.onLostNodes(r.cluster); len(sets) > 0 {
+			r.nodes.wantSpare(a.item, sets)
+		} else if a.absent > 0 && len(r.cluster.Requests[spareKey(a.object)]) > 0 {
 			r.nodes.wantSpare(a.item, a.lacking)
 			r.againAt(a.changed.Add(recreation))
 		}
 	}
 }
 
-// onUnhealthyNodes returns the pods that need another node. It leaves out those that are still on theirs, as they count as demand themselves.
-func (a *admitted) onUnhealthyNodes(c *cluster) (sets []room.PodSet) {
+// onLostNodes returns the pods whose assigned node is unhealthy or cordoned. It leaves out those that are still on it, as they count as
+// demand themselves, and those that have succeeded there.
+func (a *admitted) onLostNodes(c *cluster) (sets []room.PodSet) {
+	lost := func(name string) bool {
+		node := c.nodeByName()[name]
+		return node != nil && node.Spec.Unschedulable || slices.Contains(a.object.Status.UnhealthyNodes, kueue.UnhealthyNode{Name: name})
+	}
 	for i := range a.w.PodSets {
 		set := &a.w.PodSets[i]
-		pods := podsets.OnUnhealthyNodes(a.object, set.Name)
+		pods := podsets.AssignedTo(a.object, set.Name, lost)
 		for _, pod := range a.podsOf(set, c) {
-			if node := c.nodeByName()[pod.Spec.NodeName]; node != nil && !a.works(node) && !capacity.IsTerminal(pod) {
+			if name := pod.Spec.NodeName; c.nodeByName()[name] != nil && lost(name) && pod.Status.Phase != corev1.PodFailed {
 				pods--
 			}
 		}

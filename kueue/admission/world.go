@@ -56,7 +56,7 @@ func (p *Pass) world(c *cluster, waiting []*item, now time.Time) World {
 	launched, others := upcomingOf(c, waiting)
 	w.taken = p.ledger.book.Begin(ledger.Nodes{
 		Ready: room.Members(c.Room(booking.IsReady)), Launched: among(coming, launched), Upcoming: among(coming, others),
-		Vacated: func(priority int32) []*fit.Node { return c.vacated(priority, now) },
+		Vacated: func(victims ledger.Victims) []*fit.Node { return c.vacated(victims, now) },
 	}, now)
 	w.emptied = sync.OnceValue(func() World { return c.worldWith(c.emptied(), now) })
 	for _, n := range c.Nodes() {

@@ -155,10 +155,7 @@ func (o Observation) waiting() Decision {
 			Conditions: []metav1.Condition{o.accepted(), condition(autoscalingv1.Provisioned, true, ReasonProvisioned, message)},
 		}
 	}
-	since := o.Created
-	if o.Quota.After(since) {
-		since = o.Quota
-	}
+	since := slices.MaxFunc([]time.Time{o.Created, o.Quota, o.turn.Since}, time.Time.Compare)
 	left := o.Terms.ProvisionTimeout - o.Now.Sub(since)
 	switch {
 	case o.variant:

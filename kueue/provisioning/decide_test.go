@@ -75,6 +75,12 @@ func TestDecide(t *testing.T) {
 			active:     true,
 		},
 		{
+			name:       "the provision timeout starts again after a wait behind others",
+			in:         waiting(func(o *Observation) { o.turn.Since, o.Now = epoch.Add(50*time.Minute), epoch.Add(time.Hour) }),
+			conditions: []condition{accepted, {"Provisioned", "False", ReasonWaiting, "Ready nodes have room for 0 of 4 pods"}},
+			active:     true, again: 5 * time.Minute,
+		},
+		{
 			name:       "the provision timeout starts with the quota",
 			in:         waiting(func(o *Observation) { o.Quota, o.Now = epoch.Add(50*time.Minute), epoch.Add(time.Hour) }),
 			conditions: []condition{accepted, {"Provisioned", "False", ReasonWaiting, "Ready nodes have room for 0 of 4 pods"}},

@@ -7,8 +7,8 @@
 // Then it holds the room until its pods exist. Each pod that consumes the booking takes over one of its CapacityRequests with a single
 // write, so that the pod counts exactly once at any time. The remaining requests are deleted when the booking expires.
 //
-// The package never launches nodes, never schedules pods, and never writes to pods, nodes or Kueue's objects. Before it requests
-// nodes for a workload, it asks the admission check's fallback, which may move the workload to another flavor. It cannot keep
+// The package never launches nodes, never schedules pods, and never writes to pods, nodes or Kueue's objects. If the admission
+// check runs too, its pass gives each request its turn, and may move the workload to another flavor. It cannot keep
 // other pods off a booked node, as Kubernetes has no reservations.
 //
 // The decisions are pure functions: PodSetsOf returns what is requested, Room where it fits, Match which pod takes over which request, and

@@ -9,9 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
-	"k8s.io/apimachinery/pkg/types"
 	autoscalingv1 "k8s.io/autoscaler/cluster-autoscaler/apis/provisioningrequest/autoscaling.x-k8s.io/v1"
-	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
@@ -27,7 +25,6 @@ type pass struct {
 	reconciler *Reconciler
 	entries    []*entry
 	byRequest  map[*autoscalingv1.ProvisioningRequest]*entry
-	byWorkload map[types.UID][]*entry
 
 	// active counts the served requests that have not ended, and held their CapacityRequests. again is when the first is due.
 	active, held int32
@@ -37,9 +34,6 @@ type pass struct {
 func (p *pass) add(e *entry) {
 	p.entries = append(p.entries, e)
 	p.byRequest[e.pr] = e
-	if e.workload != nil {
-		p.byWorkload[e.workload.UID] = append(p.byWorkload[e.workload.UID], e)
-	}
 }
 
 func (p *pass) Waiting() (out []booking.Waiting) {
@@ -52,8 +46,13 @@ func (p *pass) Waiting() (out []booking.Waiting) {
 	return out
 }
 
-func (p *pass) Holds(wl *kueue.Workload) bool {
-	return slices.ContainsFunc(p.byWorkload[wl.UID], (*entry).holds)
+func (p *pass) Booked() (out []booking.Booked) {
+	for _, e := range p.entries {
+		if e.holds() {
+			out = append(out, booking.Booked{Holding: e.holding(), Workload: e.workload})
+		}
+	}
+	return out
 }
 
 func (p *pass) Serve(ctx context.Context, w booking.Waiting, turn booking.Turn, taken *ledger.Snapshot) (bool, error) {
@@ -110,10 +109,14 @@ func (p *pass) holdings(except *entry) []Holding {
 	var out []Holding
 	for _, e := range p.entries {
 		if e != except && e.holds() {
-			out = append(out, Holding{PodSets: e.Outstanding(false), Nodes: bookedNodes(e.pr.Status.ProvisioningClassDetails)})
+			out = append(out, e.holding())
 		}
 	}
 	return out
+}
+
+func (e *entry) holding() Holding {
+	return Holding{PodSets: e.Outstanding(false), Nodes: bookedNodes(e.pr.Status.ProvisioningClassDetails)}
 }
 
 // holds reports whether the request holds room. A consumed one still holds that of its pods without a node.

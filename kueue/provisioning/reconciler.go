@@ -122,7 +122,7 @@ func (r *Reconciler) read(ctx context.Context, c *Cluster) (*pass, error) {
 	if err := booking.List(ctx, r.Client, []client.ObjectList{&list}); err != nil {
 		return nil, err
 	}
-	p := &pass{Cluster: c, reconciler: r, byRequest: map[*autoscalingv1.ProvisioningRequest]*entry{}, byWorkload: map[types.UID][]*entry{}}
+	p := &pass{Cluster: c, reconciler: r, byRequest: map[*autoscalingv1.ProvisioningRequest]*entry{}}
 	consumers := map[string][]*corev1.Pod{}
 	for _, pod := range c.Pods {
 		if name := consumedRequest(pod); name != "" && pod.DeletionTimestamp == nil {

@@ -37,7 +37,7 @@ import (
 // ClassName is the provisioningClassName of this package. The API requires a DNS subdomain, so it has no slash.
 const ClassName = booking.ClassName
 
-const controllerName = "kueue-provisioning"
+const controllerName = booking.ClassHolder
 
 // Options of the class.
 type Options struct {

@@ -47,9 +47,14 @@ func (c *Claims) Register(name string, h Holder) {
 
 // Others returns what all holders except the named one hold. The caller has the lock.
 func (c *Claims) Others(ctx context.Context, name string, in *Cluster) ([]room.Holding, error) {
+	return HeldExcept(ctx, c, in, name)
+}
+
+// HeldExcept is Others for several names.
+func HeldExcept(ctx context.Context, c *Claims, in *Cluster, names ...string) ([]room.Holding, error) {
 	var out []room.Holding
 	for _, other := range slices.Sorted(maps.Keys(c.holders)) {
-		if other == name {
+		if slices.Contains(names, other) {
 			continue
 		}
 		held, err := c.holders[other].Held(ctx, in)

@@ -9,21 +9,31 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/kueue/internal/ledger"
+	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
 // ClassName is the provisioningClassName of kueue/provisioning.
 const ClassName = "capacity.fleet.lucy.sh"
 
+// ClassHolder is the name of the class as a holder of claims.
+const ClassHolder = "kueue-provisioning"
+
 // Class is the ProvisioningRequests of one pass. It reads and writes them, and the pass gives each its turn.
 type Class interface {
 	// Waiting returns the requests whose workloads have quota and no nodes.
 	Waiting() []Waiting
-	// Holds reports whether a request holds room for pods of the workload.
-	Holds(*kueue.Workload) bool
+	// Booked returns what the Provisioned requests hold.
+	Booked() []Booked
 	// Serve takes the next step for a waiting request. If it books room, it adds that to the ledger.
 	Serve(context.Context, Waiting, Turn, *ledger.Snapshot) (booked bool, err error)
 	// Finish serves all other requests, and returns when the next pass is due; zero: only after an event.
 	Finish(context.Context, func() *ledger.Snapshot) (time.Duration, error)
+}
+
+// Booked is the room of a request's pods without a node. It names no nodes if the pods preempt others.
+type Booked struct {
+	room.Holding
+	Workload *kueue.Workload // nil if there is none
 }
 
 // Waiting is a ProvisioningRequest that Kueue has made for a workload with quota.
@@ -42,6 +52,8 @@ type Turn struct {
 	Withheld string
 	// Behind: the request is withheld because it waits for capacity, and not for the sake of another flavor.
 	Behind bool
+	// Since is when the request was last behind. Its time-out starts again then.
+	Since time.Time
 	// Note is added to the request's message.
 	Note string
 	// Queue selects the closures of the ledger that apply.

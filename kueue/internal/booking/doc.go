@@ -1,6 +1,6 @@
 // Package booking is what the admission check (kueue/admission) and the class of ProvisioningRequests (kueue/provisioning) share. A Booking
-// requests capacity for pods that do not exist yet, Cluster is what one pass reads, and Claims keeps the two controllers from promising
-// the same room.
+// requests capacity for pods that do not exist yet, Cluster is what one pass reads, and Claims joins the two controllers, so that
+// one pass decides for both.
 //
 // The package has no controller, and writes only CapacityRequests. Start reading at Booking.
 //

@@ -60,7 +60,7 @@ func (q *Quota) Lacks(wl *kueue.Workload, c Choice) string {
 			held.add(&a, a.ResourceUsage)
 		}
 	}
-	if p := q.spec.Preemption; p != nil && p.WithinClusterQueue != "" && p.WithinClusterQueue != kueue.PreemptionPolicyNever {
+	if PreemptsWithin(q.spec) {
 		return ""
 	}
 	queue := Queue{Borrows: q.spec.CohortName != ""}
@@ -91,6 +91,14 @@ func (q *Quota) quotasOf(flavor kueue.ResourceFlavorReference) []kueue.ResourceQ
 // Preempts reports whether Kueue may preempt other workloads for those of a queue.
 func Preempts(cq *kueue.ClusterQueue) bool {
 	p := ptr.Deref(cq.Spec.Preemption, kueue.ClusterQueuePreemption{})
-	allows := func(policy kueue.PreemptionPolicy) bool { return policy != "" && policy != kueue.PreemptionPolicyNever }
 	return allows(p.WithinClusterQueue) || cq.Spec.CohortName != "" && allows(p.ReclaimWithinCohort)
+}
+
+// PreemptsWithin reports whether Kueue preempts workloads of a lower priority in the queue itself.
+func PreemptsWithin(spec *kueue.ClusterQueueSpec) bool {
+	return spec.Preemption != nil && allows(spec.Preemption.WithinClusterQueue)
+}
+
+func allows(policy kueue.PreemptionPolicy) bool {
+	return policy != "" && policy != kueue.PreemptionPolicyNever
 }

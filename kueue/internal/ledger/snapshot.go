@@ -53,9 +53,9 @@ type Nodes struct {
 	Ready []*fit.Node
 	// Launched are on their way for waiting workloads, and Upcoming for any other pods. A node may be in both.
 	Launched, Upcoming []*fit.Node
-	// Vacated returns copies of the Ready nodes without the pods that are terminating or have a lower priority; none if there is no such pod.
+	// Vacated returns copies of the Ready nodes without the terminating pods and the victims; none if there is no such pod.
 	// It may be nil.
-	Vacated func(priority int32) []*fit.Node
+	Vacated func(Victims) []*fit.Node
 }
 
 // Snapshot is the capacity that is taken at one point of a pass.
@@ -69,9 +69,9 @@ type Snapshot struct {
 	hintOf map[*fit.Node]string
 	// future are all nodes that are not Ready yet.
 	future sets.Set[*fit.Node]
-	// vacated has the results of vacate with the holds applied, by priority.
-	vacated map[int32]*pool
-	vacate  func(int32) []*fit.Node
+	// vacated has the results of vacate with the holds applied.
+	vacated map[Victims]*pool
+	vacate  func(Victims) []*fit.Node
 
 	holds []Hold
 	stock map[Kind]Stock // the sums of the holds
@@ -93,7 +93,7 @@ func (l *Ledger) Begin(nodes Nodes, now time.Time) *Snapshot {
 		ledger: l, now: now, lastLaunches: l.launches, doubted: map[string]int64{},
 		ready: newPool(nodes.Ready), launched: newPool(nodes.Launched), upcoming: newPool(nodes.Upcoming),
 		shared: map[Kind]*pool{}, hintOf: map[*fit.Node]string{}, future: sets.New(nodes.Launched...).Insert(nodes.Upcoming...),
-		vacated: map[int32]*pool{}, vacate: nodes.Vacated,
+		vacated: map[Victims]*pool{}, vacate: nodes.Vacated,
 		stock: map[Kind]Stock{}, closedNodes: map[inQueue]int32{}, closedHints: sets.New[inQueue](),
 	}
 	for _, kind := range []Kind{Waiting, Moving, Launching, Promised} {

@@ -10,8 +10,27 @@ import (
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
-// Lowest is the priority of pods that preempt none.
-const Lowest int32 = math.MinInt32
+// lowest is the priority of pods that preempt none.
+const lowest int32 = math.MinInt32
+
+// Victims selects the pods that leave their nodes for a workload, besides those that are terminating. The zero value selects none.
+type Victims struct {
+	By Preemptor
+	// Below is the priority that they do not reach: of their pods for the Scheduler, and of their workloads for Kueue.
+	Below int32
+	// Queue is the ClusterQueue in which Kueue preempts.
+	Queue string
+}
+
+// Preemptor is who evicts victims.
+type Preemptor int
+
+// The values of Victims.By.
+const (
+	Nobody Preemptor = iota
+	Scheduler
+	Kueue
+)
 
 // A View shows the nodes that have room for a pod of some sets. Whoever places pods in its rooms calls room.Return before the snapshot is
 // used again, and Snapshot.Add to keep the room.
@@ -48,22 +67,24 @@ func (v View) Upcoming() *room.Room {
 	return v.room(v.snapshot.ready, v.snapshot.shared[Promised], v.snapshot.upcoming)
 }
 
-// Vacated returns the room on Ready nodes when the terminating pods and those below a priority have left. It has no nodes if there is no
+// Vacated returns the room on Ready nodes when the terminating pods and the victims have left. It has no nodes if there is no
 // such pod.
-func (v View) Vacated(priority int32) *room.Room {
+func (v View) Vacated(victims Victims) *room.Room {
 	s := v.snapshot
 	if s.vacate == nil {
 		return room.Of(nil)
 	}
-	if s.vacated[priority] == nil {
-		p := newPool(s.vacate(priority))
-		p.priority = priority
+	if s.vacated[victims] == nil {
+		p := newPool(s.vacate(victims))
+		if victims.By == Scheduler {
+			p.priority = victims.Below
+		}
 		for i := range s.holds {
 			s.takeReady(p, &s.holds[i])
 		}
-		s.vacated[priority] = p
+		s.vacated[victims] = p
 	}
-	return v.room(s.vacated[priority])
+	return v.room(s.vacated[victims])
 }
 
 func (s *Snapshot) expected() []*pool {
@@ -113,7 +134,7 @@ type candidates struct {
 }
 
 func newPool(nodes []*fit.Node) *pool {
-	p := &pool{members: sets.New[*fit.Node](), byName: make(map[string]*fit.Node, len(nodes)), priority: Lowest, candidates: map[viewKey]candidates{}}
+	p := &pool{members: sets.New[*fit.Node](), byName: make(map[string]*fit.Node, len(nodes)), priority: lowest, candidates: map[viewKey]candidates{}}
 	for _, n := range nodes {
 		p.add(n)
 	}

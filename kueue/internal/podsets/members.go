@@ -24,14 +24,14 @@ func Unfinished(wl *kueue.Workload, set string, admitted, succeeded int32) int32
 	return admitted - succeeded
 }
 
-// OnUnhealthyNodes returns how many pods of a set Topology Aware Scheduling has assigned to the nodes in status.unhealthyNodes.
-func OnUnhealthyNodes(wl *kueue.Workload, set string) (pods int32) {
+// AssignedTo returns how many pods of a set Topology Aware Scheduling has assigned to some nodes.
+func AssignedTo(wl *kueue.Workload, set string, which func(node string) bool) (pods int32) {
 	for _, a := range wl.Status.Admission.PodSetAssignments {
 		if string(a.Name) != set || a.TopologyAssignment == nil {
 			continue
 		}
 		for domain := range tas.InternalSeqFrom(a.TopologyAssignment) {
-			if slices.Contains(wl.Status.UnhealthyNodes, kueue.UnhealthyNode{Name: domain.Values[len(domain.Values)-1]}) {
+			if which(domain.Values[len(domain.Values)-1]) {
 				pods += domain.Count
 			}
 		}

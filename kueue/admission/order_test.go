@@ -1,0 +1,127 @@
+package admission
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/harness/builders"
+)
+
+func TestWhoOvertakesTheHeadOfAQueue(t *testing.T) {
+	for name, c := range map[string]struct {
+		strategy string
+		head     int32
+		change   func(*kueue.Workload)
+		want     kueue.CheckState
+	}{
+		"none in StrictFIFO":             {"StrictFIFO", 4, func(*kueue.Workload) {}, kueue.CheckStatePending},
+		"any in BestEffortFIFO":          {"BestEffortFIFO", 4, func(*kueue.Workload) {}, kueue.CheckStateReady},
+		"any, if the head can never fit": {"StrictFIFO", 5, func(*kueue.Workload) {}, kueue.CheckStateReady},
+		"a higher priority":              {"StrictFIFO", 4, urgently, kueue.CheckStateReady},
+		"one of another queue":           {"StrictFIFO", 4, func(wl *kueue.Workload) { wl.Status.Admission.ClusterQueue = "other" }, kueue.CheckStateReady},
+		"one that needs other nodes":     {"StrictFIFO", 4, requesting("cpu", "1"), kueue.CheckStateReady},
+	} {
+		t.Run(name, func(t *testing.T) {
+			queue := &kueue.ClusterQueue{ObjectMeta: metav1.ObjectMeta{Name: "q"}}
+			strategies[c.strategy](queue)
+			cpus := builders.Node("cpu").Label("type", "h100").Allocatable("cpu", "4").Ready().Obj()
+			l := newTimeline(t, defaultSpec, exact, 1, queue, cpus, reservedFor("head", c.head, 0))
+			l.remove(l.busy(3, "8", corev1.RestartPolicyNever)[0])
+			l.after(time.Second)
+			l.submit(changed(reservedFor("behind", 1, 0), c.change))
+			l.expect("behind", c.want, "")
+		})
+	}
+}
+
+func TestTheHeadOfAStrictQueueKeepsItsPlaceInABackoff(t *testing.T) {
+	r := newFlavorRig(t, fleetv1alpha1.CapacityCheckConfigSpec{CollectAfter: &metav1.Duration{Duration: time.Hour}}, 1, 0, 0)
+	r.changeQueue(oneFlavor)
+	r.changeQueue(strict)
+	r.occupied("a", 1)
+	r.submit("head", 2)
+	r.wait(fleetv1alpha1.DefaultCheckTimeout)
+	r.submit("behind", 1)
+	r.settle("head", "behind")
+	r.is("head", "inactive", 1)
+	r.wait(fleetv1alpha1.DefaultCheckBackoffBase)
+	r.settle("behind")
+	r.is("head", "queued", 1)
+	r.expect("behind", kueue.CheckStatePending, "an earlier workload of its StrictFIFO queue")
+}
+
+func TestFreeCapacityEndsABackoffInOneFlavor(t *testing.T) {
+	for name, strategy := range strategies {
+		t.Run(name, func(t *testing.T) {
+			r := newFlavorRig(t, hintMode, 0, 0, 0)
+			r.gate = false
+			r.changeQueue(oneFlavor)
+			r.changeQueue(strategy)
+			pods := r.occupied("a", 1)
+			r.submit("w", 1)
+			r.wait(fleetv1alpha1.DefaultCheckTimeout)
+			r.settle("w")
+			r.is("w", "inactive", 1)
+			r.submit("later", 1)
+			r.end(pods...)
+			r.settle("later", "w")
+			r.is("w", "admitted in a", 1)
+			r.is("later", "waits in a", 0)
+		})
+	}
+}
+
+func TestSmallJobsShareANewNode(t *testing.T) {
+	oneGPU := func(i int) *kueue.Workload {
+		return changed(reservedFor(fmt.Sprint("w", 20-i), 1, 0), requesting("nvidia.com/gpu", "1"))
+	}
+	for name, midway := range map[string]func(*timeline){
+		"promised":  func(*timeline) {},
+		"a restart": (*timeline).restart,
+		"on its way": func(l *timeline) {
+			l.admit("w20")
+			l.pass()
+			l.launch("w20", 1, fleetv1alpha1.UpcomingNodeProvisioning)
+			l.count(0)
+		},
+		"the first job is replaced": func(l *timeline) {
+			l.remove(l.workload("w20"))
+			l.submit(oneGPU(-1))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newTimeline(t, defaultSpec, exact, 1)
+			for i := range 8 {
+				if i == 4 {
+					midway(l)
+				}
+				l.submit(oneGPU(i))
+				l.is(oneGPU(i).Name, ReasonCapacityPromised, 0, keepsQuota)
+			}
+			l.submit(oneGPU(8))
+			l.is(oneGPU(8).Name, ReasonCapacityShort, 0, keepsQuota)
+		})
+	}
+}
+
+func TestSmallJobsStayInTheFirstFlavor(t *testing.T) {
+	for _, spec := range []fleetv1alpha1.CapacityCheckConfigSpec{hintMode, provisionMode} {
+		r := newFlavorRig(t, spec, 1, 20, 0)
+		for i := range 9 {
+			r.submit(fmt.Sprint("w", i), 1, requesting("nvidia.com/gpu", "1"))
+		}
+		r.pass()
+		r.pass()
+		for i := range 9 {
+			if moves := courseOf(r.workload(fmt.Sprint("w", i))).Move != nil; moves != (i == 8) {
+				t.Errorf("mode %s: job %d of nine on a node with eight GPUs moves: %t", spec.Mode, i, moves)
+			}
+		}
+	}
+}

@@ -1,0 +1,187 @@
+package admission
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	nodev1 "k8s.io/api/node/v1"
+	resourcev1 "k8s.io/api/resource/v1"
+	storagev1 "k8s.io/api/storage/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/harness/builders"
+	"github.com/drover-sh/drover/kueue/internal/booking"
+)
+
+// offering returns a hint of the flavor with one more label.
+func offering(name string, count int32, key, value string, taints ...string) *fleetv1alpha1.AvailableCapacity {
+	h := theHint(count)
+	h.Name = name
+	h.Spec.NodeTemplate.Labels = map[string]string{key: value}
+	for _, taint := range taints {
+		h.Spec.NodeTemplate.Taints = append(h.Spec.NodeTemplate.Taints, corev1.Taint{Key: taint, Effect: corev1.TaintEffectNoSchedule})
+	}
+	return h
+}
+
+func podSpec(wl *kueue.Workload) *corev1.PodSpec { return &wl.Spec.PodSets[0].Template.Spec }
+
+func requesting(name corev1.ResourceName, amount string) func(*kueue.Workload) {
+	return func(wl *kueue.Workload) {
+		podSpec(wl).Containers[0].Resources.Requests = corev1.ResourceList{name: resource.MustParse(amount)}
+	}
+}
+
+func changed(wl *kueue.Workload, changes ...func(*kueue.Workload)) *kueue.Workload {
+	for _, change := range changes {
+		change(wl)
+	}
+	return wl
+}
+
+func TestAJobIsNotTiedToAnOffering(t *testing.T) {
+	l := newTimeline(t, defaultSpec, exact, 0, offering("spot", 4, "kind", "spot"))
+	l.submit(reservedFor("w", 4, 0))
+	l.expect("w", kueue.CheckStateReady, "4 × spot")
+	if got := l.workload("w").Status.AdmissionChecks[0].PodSetUpdates[0].NodeSelector; len(got) > 0 {
+		t.Errorf("the pods get the selector %v", got)
+	}
+}
+
+func TestAJobToleratesOnlyNodesThatItNeeds(t *testing.T) {
+	cpus := func(count int32) client.Object {
+		h := offering("cpu", count, "kind", "cpu")
+		h.Spec.Cost = 100
+		delete(h.Spec.Resources, "nvidia.com/gpu")
+		return h
+	}
+	gpus := func(taints ...string) client.Object {
+		return offering(fmt.Sprint("gpu", len(taints)), 4, "kind", "gpu", taints...)
+	}
+	tainted := h100("tainted")
+	tainted.Spec.Taints = []corev1.Taint{{Key: "research", Effect: corev1.TaintEffectNoSchedule}}
+	full := builders.Pod("jobs", "full").Requests("cpu", "96").Node("own").Obj()
+	full.Spec.RestartPolicy = corev1.RestartPolicyNever
+	for name, c := range map[string]struct {
+		resource        corev1.ResourceName
+		fleet           []client.Object
+		noLabels, waits bool
+		want            []string
+	}{
+		"cores beside a free tainted node": {resource: "cpu", fleet: []client.Object{cpus(4), gpus("research"), tainted}},
+		"cores that are sold out":          {resource: "cpu", fleet: []client.Object{cpus(0), gpus("research")}, waits: true},
+		"cores of a busy node of its own":  {resource: "cpu", fleet: []client.Object{h100("own"), full, gpus("research")}, waits: true},
+		"GPUs":                             {resource: "nvidia.com/gpu", fleet: []client.Object{cpus(4), gpus("research")}, want: []string{"research"}},
+		"GPUs of a Ready node":             {resource: "nvidia.com/gpu", fleet: []client.Object{gpus("research"), tainted}, want: []string{"research"}},
+		"GPUs with fewer taints":           {resource: "nvidia.com/gpu", fleet: []client.Object{gpus("a", "b"), gpus("a")}, want: []string{"a"}},
+		"a flavor without labels":          {resource: "nvidia.com/gpu", fleet: []client.Object{gpus("research")}, noLabels: true, waits: true},
+		"the same, and the device's taint": {resource: "nvidia.com/gpu", fleet: []client.Object{gpus("nvidia.com/gpu")}, noLabels: true, want: []string{"nvidia.com/gpu"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			objects := theCheck(defaultSpec, 0)[:3]
+			if c.noLabels {
+				objects[2].(*kueue.ResourceFlavor).Spec.NodeLabels = nil
+			}
+			d := newMemoryPass(t, slices.Concat(objects, c.fleet)...)
+			d.create(changed(reservedFor("w", 1, 0), requesting(c.resource, "8")))
+			d.pass()
+			state := d.workload("w").Status.AdmissionChecks[0]
+			var got []string
+			for _, u := range state.PodSetUpdates {
+				for _, toleration := range u.Tolerations {
+					got = append(got, toleration.Key)
+				}
+			}
+			if !slices.Equal(got, c.want) || (state.State == kueue.CheckStatePending) != c.waits {
+				t.Errorf("%s with tolerations %v, want %v and waiting: %t\n%s", state.State, got, c.want, c.waits, state.Message)
+			}
+		})
+	}
+}
+
+func mounting(source corev1.VolumeSource) func(*kueue.Workload) {
+	return func(wl *kueue.Workload) { podSpec(wl).Volumes = []corev1.Volume{{Name: "data", VolumeSource: source}} }
+}
+
+func TestAPodSetHasWhatItsPodsWillRequire(t *testing.T) {
+	const zone = corev1.LabelTopologyZone
+	named := metav1.ObjectMeta{Name: "in-b"}
+	inB := []client.Object{
+		&corev1.PersistentVolume{ObjectMeta: named, Spec: corev1.PersistentVolumeSpec{NodeAffinity: &corev1.VolumeNodeAffinity{
+			Required: &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{{
+				MatchExpressions: []corev1.NodeSelectorRequirement{{Key: zone, Operator: corev1.NodeSelectorOpIn, Values: []string{"b"}}},
+			}}},
+		}}},
+		&storagev1.StorageClass{
+			ObjectMeta: named, VolumeBindingMode: new(storagev1.VolumeBindingWaitForFirstConsumer),
+			AllowedTopologies: []corev1.TopologySelectorTerm{{MatchLabelExpressions: []corev1.TopologySelectorLabelRequirement{{Key: zone, Values: []string{"b"}}}}},
+		},
+		&nodev1.RuntimeClass{ObjectMeta: named, Scheduling: &nodev1.Scheduling{NodeSelector: map[string]string{zone: "b"}}},
+		offering("a", 4, zone, "a"), offering("b", 4, zone, "b"),
+	}
+	delayed := corev1.PersistentVolumeClaimSpec{StorageClassName: new("in-b")}
+	for name, spec := range map[string]corev1.PersistentVolumeClaimSpec{"bound": {VolumeName: "in-b"}, "delayed": delayed, "unbound": {}} {
+		inB = append(inB, &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: "w", Name: name}, Spec: spec})
+	}
+	claim := func(name string) func(*kueue.Workload) {
+		return mounting(corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: name}})
+	}
+	ephemeral := mounting(corev1.VolumeSource{Ephemeral: &corev1.EphemeralVolumeSource{VolumeClaimTemplate: &corev1.PersistentVolumeClaimTemplate{Spec: delayed}}})
+	for name, c := range map[string]struct {
+		change func(*kueue.Workload)
+		state  kueue.CheckState
+		says   string
+	}{
+		"a bound volume":      {claim("bound"), kueue.CheckStateReady, "2 × b"},
+		"a delayed volume":    {claim("delayed"), kueue.CheckStateReady, "2 × b"},
+		"an ephemeral volume": {ephemeral, kueue.CheckStateReady, "2 × b"},
+		"a RuntimeClass":      {func(wl *kueue.Workload) { podSpec(wl).RuntimeClassName = new("in-b") }, kueue.CheckStateReady, "2 × b"},
+		"another check": {func(wl *kueue.Workload) {
+			wl.Status.AdmissionChecks = append(wl.Status.AdmissionChecks, kueue.AdmissionCheckState{
+				Name: "other", State: kueue.CheckStateReady, PodSetUpdates: []kueue.PodSetUpdate{{Name: "main", NodeSelector: map[string]string{zone: "b"}}},
+			})
+		}, kueue.CheckStateReady, "2 × b"},
+		"an unbound claim": {claim("unbound"), kueue.CheckStatePending, "PersistentVolumeClaim unbound is not bound"},
+		"a missing claim":  {claim("typo"), kueue.CheckStatePending, "PersistentVolumeClaim typo does not exist"},
+		"a claim that its controller may create": {func(wl *kueue.Workload) {
+			claim("later")(wl)
+			wl.OwnerReferences = []metav1.OwnerReference{{Kind: "StatefulSet"}}
+		}, kueue.CheckStateReady, "Ready nodes have room"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newTimeline(t, defaultSpec, exact, 0, inB...)
+			l.ready(2, zone, "a")
+			l.submit(changed(reservedFor("w", 2, 0), c.change))
+			l.expect("w", c.state, c.says)
+		})
+	}
+}
+
+func TestAClaimWithSelectorsWaitsForFreeDevices(t *testing.T) {
+	for _, spec := range []fleetv1alpha1.CapacityCheckConfigSpec{defaultSpec, provisionMode} {
+		template := &resourcev1.ResourceClaimTemplate{ObjectMeta: metav1.ObjectMeta{Namespace: "w", Name: "large"}}
+		template.Spec.Spec.Devices.Requests = []resourcev1.DeviceRequest{{Exactly: &resourcev1.ExactDeviceRequest{
+			DeviceClassName: "gpu", Selectors: []resourcev1.DeviceSelector{{CEL: &resourcev1.CELDeviceSelector{Expression: "true"}}},
+		}}}
+		class := &resourcev1.DeviceClass{ObjectMeta: metav1.ObjectMeta{Name: "gpu"}, Spec: resourcev1.DeviceClassSpec{ExtendedResourceName: new("nvidia.com/gpu")}}
+		l := newTimeline(t, spec, exact, 9, template, class)
+		l.devices = booking.DevicesOf(l.client)
+		pods := l.busy(1, "8", corev1.RestartPolicyNever)
+		wl := changed(reservedFor("w", 1, 0), requesting("cpu", "1"))
+		podSpec(wl).ResourceClaims = []corev1.PodResourceClaim{{Name: "gpu", ResourceClaimTemplateName: new("large")}}
+		l.submit(wl)
+		l.is("w", reasonClaimUnclear, 0, keepsQuota)
+		l.expect("w", kueue.CheckStatePending, "ResourceClaimTemplate large has selectors")
+		l.remove(pods[0])
+		l.pass()
+		l.acknowledge()
+		l.pass()
+		l.expect("w", kueue.CheckStateReady, "have room")
+	}
+}
