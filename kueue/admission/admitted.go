@@ -35,13 +35,15 @@ type admitted struct {
 	// absent counts the lacking pods that do not exist, and present has the node of each pod that has a working one, by pod set.
 	absent  int32
 	present map[string][]*corev1.Node
-	// hadPods: a pod of this admission was seen.
-	hadPods bool
+	// hadPods: a pod of this admission was seen. wasComplete: all were seen on working nodes.
+	hadPods, wasComplete bool
 	// short is by how many pods it is incomplete, and changed when that last changed.
 	short   int32
 	changed time.Time
-	// starved is when a pass last found no capacity at all for the lacking pods.
-	starved time.Time
+	// offeredSince is since when there has been capacity for a lacking pod; zero: there is none.
+	offeredSince time.Time
+	// evicted: it has no pods and no admission at the moment.
+	evicted bool
 }
 
 // readAdmitted returns the admitted workloads by key, including those that Kueue has evicted for a lost node and is about to queue again.
@@ -71,8 +73,8 @@ func (r *round) readAdmitted(ctx context.Context) (map[string]*admitted, error) 
 	for key, a := range r.admitted {
 		if !seen[a.w.UID] && r.returnsSoon(ctx, a.object) {
 			a.lacking = a.podSets()
-			a.present = nil
-			a.changed = r.now
+			a.evicted = true
+			a.offeredSince = time.Time{}
 			out[key] = a
 		}
 	}
@@ -181,7 +183,12 @@ func (a *admitted) count(c *cluster, now time.Time) {
 	if short != a.short {
 		a.short = short
 		a.changed = now
+		a.offeredSince = time.Time{}
 	}
+	if a.holds && !a.wasComplete {
+		a.offeredSince = a.state.LastTransitionTime.Time // its promise is the offer
+	}
+	a.wasComplete = a.wasComplete || a.hadPods && short == 0
 	a.lacking = nil
 	a.absent = 0
 	for i := range a.w.PodSets {

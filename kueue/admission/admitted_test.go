@@ -90,6 +90,7 @@ func TestARunningJobGetsTheNextMachine(t *testing.T) {
 			c.lose(l, pods[0])
 			l.submit(prioritized(reservedFor("later", 1, 0)))
 			l.count(1)
+			l.pass()
 			l.after(c.kept - time.Second)
 			l.expect("later", kueue.CheckStatePending, "1 nodes are promised to others")
 			l.remove(l.workload("later"))
@@ -205,5 +206,34 @@ func TestARequestGivesUpAPreferredDomainThatTheAutoscalerDeclines(t *testing.T) 
 			t.Errorf("the turn is %+v, want together: %t", got, want)
 		}
 		l.after(settle)
+	}
+}
+
+func TestAPodThatHasLeftCapacityUnusedGetsNoMore(t *testing.T) {
+	l := newTimeline(t, defaultSpec, exact, 1, reservedFor("stuck", 1, 0))
+	l.pass()
+	l.admit("stuck")
+	l.create(l.podOf("stuck", "p", ""))
+	l.pass()
+	l.count(0)
+	l.after(time.Hour)
+	l.submit(reservedFor("w", 1, 0))
+	l.count(1)
+	l.pass()
+	l.is("w", ReasonCapacityPromised, 0, keepsQuota)
+}
+
+func TestAJobWithManyCompletionsKeepsItsMachine(t *testing.T) {
+	job := reservedFor("gang", 2, 0)
+	job.OwnerReferences = []metav1.OwnerReference{{Kind: "Job"}}
+	l, pods := running(t, job)
+	earlier := l.podOf("gang", "earlier", "n2")
+	earlier.Status.Phase = corev1.PodSucceeded
+	l.create(earlier)
+	l.remove(pods[0])
+	l.submit(reservedFor("later", 1, 0))
+	l.is("later", ReasonCapacityShort, 0, keepsQuota)
+	if held, err := l.held(t.Context(), l.inCluster()); len(held) != 1 || err != nil {
+		t.Errorf("other holders see %v (%v), want the lost pod", held, err)
 	}
 }

@@ -64,6 +64,9 @@ func itemOf(c *cluster, q booking.Waiting) *item {
 		}
 	}
 	it.w = c.workload(q.Workload, checkOf(c, &course{Check: it.check, Class: true}), it.state)
+	for i := range it.w.PodSets {
+		it.w.PodSets[i].Extra = nil // the class adds no tolerations
+	}
 	it.w.Key = booking.KeyOf("", q.Request.UID)
 	it.w.Config.LaunchTimeout = &metav1.Duration{Duration: q.Timeout}
 	return it
@@ -95,7 +98,7 @@ func (r *round) decideRequest(ctx context.Context, f *fallback, it *waiter) Deci
 		r.giveTurn(ctx, it, booking.Turn{})
 		return Decision{}
 	}
-	together := it.together(r.cluster, &a, f.world)
+	together := it.tryPreferred(r.cluster, &a, f.world)
 	if it.request.TimedOut {
 		a.afterwards = nil // only the next request can use it
 	}

@@ -3,10 +3,12 @@ package admission
 import (
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/kueue/internal/ledger"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
@@ -28,8 +30,10 @@ func (w *Workload) mayCollect(now time.Time) bool {
 
 // lasts reports whether no gang can wait for the end of a pod: it is restarted for ever, and is not of a workload of the check.
 func lasts(pod *corev1.Pod) bool {
-	return pod.Spec.RestartPolicy == corev1.RestartPolicyAlways && !promised(pod)
+	return isService(pod) && !promised(pod)
 }
+
+func isService(pod *corev1.Pod) bool { return pod.Spec.RestartPolicy == corev1.RestartPolicyAlways }
 
 // prospect is what workloads of one shape could get when running pods have ended. It is computed once in a pass.
 type prospect struct {
@@ -40,7 +44,17 @@ type prospect struct {
 	closed map[string]bool
 }
 
-func prospectOf(check string, w *Workload, world World) *prospect {
+// forecast is the world when some pods have ended, with the prospects in it by shape.
+type forecast struct {
+	world     func() World
+	prospects map[string]*prospect
+}
+
+func (c *cluster) forecast(ready func() []*fit.Node, now time.Time) *forecast {
+	return &forecast{sync.OnceValue(func() World { return c.worldWith(ready(), now) }), map[string]*prospect{}}
+}
+
+func (f *forecast) of(check string, w *Workload) *prospect {
 	shape := fmt.Sprint(check, w.dispatched)
 	for _, unit := range unitsOf(w.concerned()) {
 		shape += fmt.Sprint(";", room.KindOf(w.forRoom(unit)), unit[0].Gang(), topologyKey(unit))
@@ -48,11 +62,11 @@ func prospectOf(check string, w *Workload, world World) *prospect {
 			shape += fmt.Sprint(",", set.Count, set.slices, set.unclearClaim, set.unusableVolume)
 		}
 	}
-	if world.prospects[shape] == nil {
-		a := assess(w, world.emptied())
-		world.prospects[shape] = &prospect{a.outlook, a.ready, map[string]bool{}}
+	if f.prospects[shape] == nil {
+		a := assess(w, f.world())
+		f.prospects[shape] = &prospect{a.outlook, a.ready, map[string]bool{}}
 	}
-	return world.prospects[shape]
+	return f.prospects[shape]
 }
 
 // suffices reports whether a workload with the assessment a would fit when running pods have ended.
@@ -70,7 +84,7 @@ func (it *waiter) collects(a *assessment, world World) bool {
 	if chanceOf(it, "", a, world) == noChance {
 		return false
 	}
-	if then := prospectOf(it.check, &it.w, world); then.suffices(a) {
+	if then := world.emptied.of(it.check, &it.w); then.suffices(a) {
 		it.history.fitted = world.Now
 		it.history.proven = it.history.proven || then.outlook == roomOnNodes
 	}
@@ -84,10 +98,10 @@ func closeIn(queue, check string, w *Workload, a *assessment, world World) {
 	}
 	closure := ledger.Closure{Queue: queue, Priority: w.podPriority}
 	lacking := w.forRoom(a.lacking)
-	then := prospectOf(check, w, world)
+	then := world.emptied.of(check, w)
 	if kind := fmt.Sprintln(queue, w.podPriority, room.KindOf(lacking)); !then.closed[kind] {
 		then.closed[kind] = true
-		for _, n := range room.Members(world.emptied().taken.For("", lacking).Ready()) {
+		for _, n := range room.Members(world.emptied.world().taken.For("", lacking).Ready()) {
 			closure.Nodes = append(closure.Nodes, n.Name)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"k8s.io/utils/ptr"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/kueue/internal/flavors"
 	"github.com/drover-sh/drover/kueue/internal/podsets"
 )
@@ -32,7 +33,17 @@ func (c *cluster) dormant(wl *kueue.Workload, now time.Time) bool {
 	}
 	q, _ := queueOf(c, course.Queue)
 	choices, _ := choicesFor(q, it, &course)
-	return len(choices) > 0 && !slices.ContainsFunc(choices, func(choice flavors.Choice) bool {
+	quota := flavors.QuotaOf(queue)
+	free := slices.IndexFunc(choices, func(choice flavors.Choice) bool { return quota.Free(wl, choice) })
+	switch {
+	case len(choices) == 0:
+		return false
+	case free == 0 && k.config.Mode == fleetv1alpha1.CapacityCheckProvision:
+		return false // its requests may get it the machines of other clusters
+	case course.ignored() && queue.Spec.CohortName == "":
+		choices = choices[max(free, 0):][:1] // the one that Kueue assigns
+	}
+	return !slices.ContainsFunc(choices, func(choice flavors.Choice) bool {
 		a := assess(smallest(new(movedTo(c, it, &course, choice)), wl), *c.bare)
 		return a.outlook != noCapacity || a.reason == ReasonHintsStale || a.onUnknownStock()
 	})

@@ -105,7 +105,7 @@ func (f *fallback) consider(it *waiter, a *assessment, class bool) *verdict {
 	case a.outlook != noCapacity:
 		v.but = "the workload has flavor " + v.assigned
 		return v
-	case a.afterwards != nil && a.afterwards.reason == reasonPodsTerminating:
+	case a.afterwards != nil && a.afterwards.reason == reasonPodsTerminating && flavors.Preempts(f.cluster.queues[v.course.Queue]):
 		v.but = "pods are leaving the nodes of flavor " + v.assigned
 		return v
 	case a.reason == ReasonHintsStale:

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"time"
 
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
@@ -15,7 +16,7 @@ import (
 // holdBooked takes the capacity that the class and other holders have promised.
 func (r *round) holdBooked(world World) {
 	for _, b := range r.booked {
-		if len(b.Nodes) == 0 && b.Workload != nil && reserved(b.Workload) { // it preempts
+		if b.Preempts() && reserved(b.Workload) {
 			w := r.cluster.workload(b.Workload, checkOf(r.cluster, &course{Class: true}), &kueue.AdmissionCheckState{})
 			newHolder(&w, b.PodSets, world).holdAll()
 			continue
@@ -36,15 +37,24 @@ func (r *round) holdAdmitted(world World) {
 	})
 	for _, a := range incomplete {
 		h := newHolder(&a.w, a.lacking, world)
-		if !a.holds && !h.hasAny() {
-			a.starved = r.now
-		}
-		// Pods that leave capacity unused for so long wait for something else.
-		patience := a.w.Config.PromiseTimeout.Duration
-		if a.holds || r.now.Sub(a.changed) < patience || r.now.Sub(a.starved) < patience {
+		if a.holds || a.patient(h.hasAny, r.now) {
 			h.holdAll()
 		}
 	}
+}
+
+// patient reports whether capacity is still held for the lacking pods. If they leave some unused for promiseTimeout, they wait for
+// something else.
+func (a *admitted) patient(offered func() bool, now time.Time) bool {
+	if !a.offeredSince.IsZero() && now.Sub(a.offeredSince) >= a.w.Config.PromiseTimeout.Duration {
+		return false
+	}
+	if offered() {
+		a.offeredSince = sooner(a.offeredSince, now)
+	} else {
+		a.offeredSince = time.Time{}
+	}
+	return true
 }
 
 // A holder takes capacity for the pods of one admitted workload, for as many as there is any.
@@ -75,11 +85,27 @@ func (h *holder) hasAny() bool {
 
 // holdAll goes through the places in which the pods may end up, the most likely first.
 func (h *holder) holdAll() {
+	vacated := func() *room.Room { return h.view.Vacated(h.w.victims) }
+	// Free nodes in other domains are of no use to a gang that preempts.
+	promise, _ := h.world.Ledger.book.Get(h.w.Key)
+	if len(promise.Nodes) == 0 && slices.ContainsFunc(h.left, needsDomain) && !h.fits(h.view.Upcoming()) && h.fits(vacated()) {
+		h.holdRoom(vacated)
+	}
 	h.holdRoom(h.view.Ready)
 	h.holdRoom(h.view.Upcoming)
 	h.holdStock()
-	h.holdRoom(func() *room.Room { return h.view.Vacated(h.w.victims) })
+	h.holdRoom(vacated)
 	h.holdRoom(h.view.Launched)
+}
+
+func needsDomain(set room.PodSet) bool {
+	return set.Profile.Group != nil && set.Profile.Group.TopologyKey != "" || len(set.Slices) > 0
+}
+
+func (h *holder) fits(free *room.Room) bool {
+	p := free.Place(h.left)
+	p.GiveBack()
+	return p.Complete()
 }
 
 func (h *holder) holdRoom(where func() *room.Room) {

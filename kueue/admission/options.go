@@ -132,7 +132,7 @@ func (s *scale) option(it *item, c *course, choice flavors.Choice) option {
 	case o.outlook == noCapacity:
 		o.lost = o.text
 		if o.never || w.dispatched || !c.hasTurn(&w, s.world.Now) ||
-			!c.collectsIn(choice.Name()) && (until.After(s.world.Now) || !prospectOf(it.check, &w, s.world).suffices(&o.assessment)) {
+			!c.collectsIn(choice.Name()) && (until.After(s.world.Now) || !s.world.emptied.of(it.check, &w).suffices(&o.assessment)) {
 			break
 		}
 		// In a StrictFIFO queue, the workload collects the quota, too: later ones wait behind it.

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	"github.com/drover-sh/drover/capacity"
 )
 
 // This file has the order in which workloads get capacity.
@@ -13,16 +15,19 @@ func byQueueOrder(a, b *item) int {
 	return cmp.Or(cmp.Compare(b.w.Priority, a.w.Priority), a.w.Queued.Compare(b.w.Queued), cmp.Compare(a.w.Name, b.w.Name))
 }
 
-// rankOf returns 0 for a workload that has its place by priority, and more for those that come before all of these: one that was evicted for a
-// lost node, a launch that is under way, one for which the dispatcher has reserved stock, and one that moves to other flavors.
-func rankOf(it *waiter, now time.Time) (rank int) {
-	for _, first := range []bool{it.w.resumes(now), it.underWay(), it.w.dispatched, it.course.goesFirst(now)} {
-		rank *= 2
-		if first && !it.away {
-			rank++
-		}
+// byTurn orders the waiters of a pass, which are in the order of the queue.
+func byTurn(now time.Time) func(a, b *waiter) int {
+	return func(a, b *waiter) int {
+		first := func(isA, isB bool) int { return capacity.CompareBools(isB && !b.away, isA && !a.away) }
+		return cmp.Or(
+			first(a.w.resumes(now), b.w.resumes(now)),
+			first(a.underWay(), b.underWay()),     // it has its nodes
+			first(a.w.dispatched, b.w.dispatched), // the dispatcher has reserved its stock
+			first(a.course.goesFirst(now), b.course.goesFirst(now)),
+			cmp.Compare(b.w.Priority, a.w.Priority),
+			capacity.CompareBools(b.old, a.old),
+		)
 	}
-	return rank
 }
 
 // resumes reports whether the workload comes first because a lost node has interrupted it. That lasts for the time of one launch.
@@ -48,12 +53,12 @@ func (c *cluster) strictQueue(name string) string {
 }
 
 // blockQueue closes the nodes that a workload of a StrictFIFO queue waits for to the later workloads of that queue, and reports whether it has.
-// One that would not fit even when the running pods have ended blocks nothing.
+// One that would not fit even when the running jobs have ended blocks nothing.
 func blockQueue(check string, w *Workload, h *history, a *assessment, world World) bool {
 	if w.strictQueue == "" || w.hasPods || a.outlook != noCapacity || a.never {
 		return false
 	}
-	if prospectOf(check, w, world).suffices(a) {
+	if world.withoutJobs.of(check, w).suffices(a) {
 		h.fitted = world.Now
 	}
 	if !h.hasFitted(world.Now) {

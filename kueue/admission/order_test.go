@@ -125,3 +125,13 @@ func TestSmallJobsStayInTheFirstFlavor(t *testing.T) {
 		}
 	}
 }
+
+func TestAHeadThatWaitsForAServiceBlocksNone(t *testing.T) {
+	queue := &kueue.ClusterQueue{ObjectMeta: metav1.ObjectMeta{Name: "q"}}
+	strict(queue)
+	l := newTimeline(t, defaultSpec, exact, 0, queue, reservedFor("head", 1, 0))
+	service := l.busy(1, "1", corev1.RestartPolicyAlways)[0]
+	l.update(service, func() { service.Annotations = map[string]string{promiseAnnotation("check"): "{}"} })
+	l.submit(changed(reservedFor("small", 1, 0), requesting("nvidia.com/gpu", "1")))
+	l.is("small", ReasonNodesReady, 0, keepsQuota)
+}

@@ -2,6 +2,8 @@ package admission
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"k8s.io/client-go/tools/events"
@@ -65,6 +67,11 @@ func (p *Pass) held(ctx context.Context, in *booking.Cluster) ([]room.Holding, e
 		return nil, err
 	}
 	held := q.holdings()
+	for _, key := range slices.Sorted(maps.Keys(p.admitted)) {
+		if a := p.admitted[key]; !a.holds && len(a.lacking) > 0 {
+			held = append(held, room.Holding{PodSets: a.lacking})
+		}
+	}
 	for _, it := range waitersOf(c, q.waiting, p.histories, p.clock.Now()) {
 		if it.underWay() || it.history.keeps() {
 			held = append(held, room.Holding{PodSets: it.podSets()})

@@ -41,6 +41,11 @@ func updates(w *Workload, used map[string][]*Hint, placed []room.Placement) []ku
 	var out []kueue.PodSetUpdate
 	for _, set := range w.concerned() {
 		u := kueue.PodSetUpdate{Name: kueue.PodSetReference(set.Name), Tolerations: podsets.Missing(set.Profile.Tolerations, taints[set.Name])}
+		for _, t := range set.Extra {
+			if podsets.NamesDevice(&set.Profile, t.Key) && !slices.Contains(u.Tolerations, t) {
+				u.Tolerations = append(u.Tolerations, t)
+			}
+		}
 		for key, value := range set.chosen {
 			if _, selected := set.Pinned[key]; !selected { // Kueue rejects changes of existing keys
 				u.NodeSelector = labels.Merge(u.NodeSelector, labels.Set{key: value})

@@ -105,6 +105,7 @@ func TestAWorkloadWaitsForTheMachinesThatItHasPreempted(t *testing.T) {
 	const grace = time.Hour
 	for _, stuck := range []bool{false, true} {
 		r := newFlavorRig(t, hintMode, 0, 4, 0)
+		r.changeQueue(preempting)
 		victims := r.occupied("a", 4)
 		r.terminating(now.Add(grace))
 		r.submit("w", 4, urgently)
@@ -128,6 +129,11 @@ func TestAWorkloadWaitsForTheMachinesThatItHasPreempted(t *testing.T) {
 	}
 }
 
+func preempting(cq *kueue.ClusterQueue) {
+	cq.Spec.Preemption = &kueue.ClusterQueuePreemption{WithinClusterQueue: kueue.PreemptionPolicyLowerPriority}
+	cq.Spec.AdmissionChecksStrategy = &kueue.AdmissionChecksStrategy{AdmissionChecks: []kueue.AdmissionCheckStrategyRule{{Name: "check"}}}
+}
+
 func oneFlavor(cq *kueue.ClusterQueue) {
 	cq.Spec.ResourceGroups[0].Flavors = cq.Spec.ResourceGroups[0].Flavors[:1]
 }
@@ -147,11 +153,8 @@ func TestNoWorkloadIsActivatedToPreemptInVain(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newFlavorRig(t, hintMode, 0, 0, 0)
-			r.changeQueue(func(cq *kueue.ClusterQueue) {
-				oneFlavor(cq)
-				cq.Spec.Preemption = &kueue.ClusterQueuePreemption{WithinClusterQueue: kueue.PreemptionPolicyLowerPriority}
-				cq.Spec.AdmissionChecksStrategy = &kueue.AdmissionChecksStrategy{AdmissionChecks: []kueue.AdmissionCheckStrategyRule{{Name: "check"}}}
-			})
+			r.changeQueue(oneFlavor)
+			r.changeQueue(preempting)
 			r.occupied("a", 4)
 			r.submit("w", 8, urgently)
 			for range 3 {
@@ -184,4 +187,50 @@ func TestARequestIsProvisionedIfKueueCanPreemptForItsTopology(t *testing.T) {
 			t.Errorf("with running pods of queue %s, the turn is %+v", victimsQueue, got)
 		}
 	}
+}
+
+func TestAGangThatPreemptsHoldsItsRackAndNoOther(t *testing.T) {
+	l := newTimeline(t, defaultSpec, exact, 0, priorityClasses()...)
+	l.busy(2, "8", corev1.RestartPolicyNever, "rack", "a")
+	l.ready(1, "rack", "b")
+	l.ready(1, "rack", "c")
+	l.submit(changed(inOneRack("first", 2), podsOfClass("urgent")))
+	l.submit(changed(inOneRack("second", 2), podsOfClass("urgent")))
+	l.submit(reservedFor("single", 1, 0))
+	l.is("first", reasonPreempting, 0, keepsQuota)
+	l.is("second", ReasonCapacityShort, 0, keepsQuota)
+	l.is("single", ReasonNodesReady, 0, keepsQuota)
+}
+
+func TestAQueueWithoutPreemptionDoesNotWaitForTerminatingPods(t *testing.T) {
+	r := newFlavorRig(t, hintMode, 0, 4, 0)
+	r.occupied("a", 1)
+	r.terminating(now.Add(time.Hour))
+	r.submit("w", 1)
+	r.settle("w")
+	r.is("w", "admitted in b", 1)
+}
+
+func TestModeProvisionShowsItsDemandAgainIfThereIsFreeQuota(t *testing.T) {
+	r := newFlavorRig(t, provisionMode, 0, 0, 0)
+	r.changeQueue(preempting)
+	r.submit("w", 2)
+	for range 2 {
+		r.wait(time.Hour)
+		r.settle("w")
+	}
+	r.is("w", "waits in a", 1)
+	r.launchesIn("a")
+}
+
+func TestAFlavorThatKueueDoesNotAssignIsNoReasonToActivate(t *testing.T) {
+	r := newFlavorRig(t, hintMode, 0, 8, 0)
+	r.gate = false
+	r.changeQueue(preempting)
+	r.submit("w", 8)
+	for range 5 {
+		r.settle("w")
+		r.wait(time.Hour)
+	}
+	r.is("w", "inactive", 2)
 }

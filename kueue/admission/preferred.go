@@ -8,9 +8,9 @@ import (
 	"github.com/drover-sh/drover/kueue/internal/booking"
 )
 
-// together decides whether the request of a workload asks for the domain that its pods prefer. Once that has failed, it does not until the
-// next request. The failure says nothing about a launch in several domains, so together also lets the launch start again.
-func (it *waiter) together(c *cluster, a *assessment, world World) bool {
+// tryPreferred decides whether the request of a workload asks for the domain that its pods prefer. Once that has failed, it does not until the
+// next request. The failure says nothing about a launch in several domains, so it also lets the launch start again.
+func (it *waiter) tryPreferred(c *cluster, a *assessment, world World) bool {
 	h := it.history
 	requests := c.Requests[it.w.Key]
 	if h.scattered || len(requests) > 0 && !booking.AskForPreferred(requests) || !slices.ContainsFunc(it.object.Spec.PodSets, prefersDomain) {

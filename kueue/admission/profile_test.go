@@ -74,14 +74,15 @@ func TestAJobToleratesOnlyNodesThatItNeeds(t *testing.T) {
 		noLabels, waits bool
 		want            []string
 	}{
-		"cores beside a free tainted node": {resource: "cpu", fleet: []client.Object{cpus(4), gpus("research"), tainted}},
-		"cores that are sold out":          {resource: "cpu", fleet: []client.Object{cpus(0), gpus("research")}, waits: true},
-		"cores of a busy node of its own":  {resource: "cpu", fleet: []client.Object{h100("own"), full, gpus("research")}, waits: true},
-		"GPUs":                             {resource: "nvidia.com/gpu", fleet: []client.Object{cpus(4), gpus("research")}, want: []string{"research"}},
-		"GPUs of a Ready node":             {resource: "nvidia.com/gpu", fleet: []client.Object{gpus("research"), tainted}, want: []string{"research"}},
-		"GPUs with fewer taints":           {resource: "nvidia.com/gpu", fleet: []client.Object{gpus("a", "b"), gpus("a")}, want: []string{"a"}},
-		"a flavor without labels":          {resource: "nvidia.com/gpu", fleet: []client.Object{gpus("research")}, noLabels: true, waits: true},
-		"the same, and the device's taint": {resource: "nvidia.com/gpu", fleet: []client.Object{gpus("nvidia.com/gpu")}, noLabels: true, want: []string{"nvidia.com/gpu"}},
+		"cores beside a free tainted node":         {resource: "cpu", fleet: []client.Object{cpus(4), gpus("research"), tainted}},
+		"cores that are sold out":                  {resource: "cpu", fleet: []client.Object{cpus(0), gpus("research")}, waits: true},
+		"cores of a busy node of its own":          {resource: "cpu", fleet: []client.Object{h100("own"), full, gpus("research")}, waits: true},
+		"GPUs":                                     {resource: "nvidia.com/gpu", fleet: []client.Object{cpus(4), gpus("research")}, want: []string{"research"}},
+		"GPUs of a Ready node":                     {resource: "nvidia.com/gpu", fleet: []client.Object{gpus("research"), tainted}, want: []string{"research"}},
+		"GPUs with fewer taints":                   {resource: "nvidia.com/gpu", fleet: []client.Object{gpus("a", "b"), gpus("a")}, want: []string{"a"}},
+		"a device's taint that only the stock has": {resource: "nvidia.com/gpu", fleet: []client.Object{h100("own"), gpus("nvidia.com/gpu")}, want: []string{"nvidia.com/gpu"}},
+		"a flavor without labels":                  {resource: "nvidia.com/gpu", fleet: []client.Object{gpus("research")}, noLabels: true, waits: true},
+		"the same, and the device's taint":         {resource: "nvidia.com/gpu", fleet: []client.Object{gpus("nvidia.com/gpu")}, noLabels: true, want: []string{"nvidia.com/gpu"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			objects := theCheck(defaultSpec, 0)[:3]
@@ -149,6 +150,10 @@ func TestAPodSetHasWhatItsPodsWillRequire(t *testing.T) {
 		}, kueue.CheckStateReady, "2 × b"},
 		"an unbound claim": {claim("unbound"), kueue.CheckStatePending, "PersistentVolumeClaim unbound is not bound"},
 		"a missing claim":  {claim("typo"), kueue.CheckStatePending, "PersistentVolumeClaim typo does not exist"},
+		"the first volume of a group of pods": {func(wl *kueue.Workload) {
+			claim("bound")(wl)
+			wl.OwnerReferences = []metav1.OwnerReference{{Kind: "Pod"}}
+		}, kueue.CheckStateReady, "Ready nodes have room"},
 		"a claim that its controller may create": {func(wl *kueue.Workload) {
 			claim("later")(wl)
 			wl.OwnerReferences = []metav1.OwnerReference{{Kind: "StatefulSet"}}
@@ -184,4 +189,12 @@ func TestAClaimWithSelectorsWaitsForFreeDevices(t *testing.T) {
 		l.pass()
 		l.expect("w", kueue.CheckStateReady, "have room")
 	}
+}
+
+func TestAGangToleratesAnOfferingIfTheClustersNodesAreInTheWrongRacks(t *testing.T) {
+	d := &timeline{memoryPass: newMemoryPass(t, append(theCheck(defaultSpec, 0)[:3], offering("c", 8, "rack", "c", "research"))...)}
+	d.ready(1, "rack", "a")
+	d.ready(1, "rack", "b")
+	d.submit(inOneRack("w", 2))
+	d.is("w", ReasonProvisioning, 2, keepsQuota)
 }

@@ -49,9 +49,9 @@ type cluster struct {
 	workloadOf func(*corev1.Pod) *kueue.Workload
 	// bare is the world without any workload of Kueue; nil until it is needed.
 	bare *World
-	// emptied returns the Ready nodes with only the pods that last. places has the results of placesFor.
+	// emptied returns the Ready nodes with only the pods that last. carried has the results of carries.
 	emptied func() []*fit.Node
-	places  map[string]int64
+	carried map[string]bool
 }
 
 func (c *cluster) check(name string) *check {
@@ -90,7 +90,7 @@ func readCluster(ctx context.Context, reader client.Reader, in *booking.Cluster)
 		}
 		return &wl
 	}
-	c.places = map[string]int64{}
+	c.carried = map[string]bool{}
 	c.forCapacity = map[string]bool{}
 	for i := range checks.Items {
 		controller := checks.Items[i].Spec.ControllerName
@@ -230,7 +230,7 @@ func (c *cluster) podSet(wl *kueue.Workload, set *podsets.Set, onFlavors []kueue
 		Name: set.Name, Count: set.Count, Profile: set.Profile, slices: set.Slices, Own: set.Own,
 		Concerned: len(onFlavors) == 0, Selected: len(set.NodeLabels) > 0, Pinned: map[string]string{}, Annotated: map[string]string{},
 	}
-	out.Profile = c.references.Apply(out.Profile, wl.Namespace, &set.Template.Spec)
+	out.Profile = c.references.Apply(out.Profile, wl.Namespace, podsets.CommonSpec(wl, &set.Template.Spec, set.Count))
 	out.unusableVolume = c.references.UnusableVolume(wl, &set.Template.Spec)
 	if devices, template := podsets.SelectedDevices(wl.Namespace, set.Template, c.Devices); template != "" {
 		out.Profile.Resources = out.Profile.Resources.Add(devices)

@@ -22,7 +22,7 @@ func (s *stock) refuse(set *PodSet) (a assessment, refused bool) {
 	case len(fresh) == 0 && (len(matching) > 0 || len(s.fresh(s.hints)) == 0):
 		return assessment{reason: ReasonHintsStale, text: needs(set) + "hints are stale" + s.newest(matching)}, true
 	case len(fresh) == 0:
-		return assessment{reason: ReasonNoOffering, text: needs(set) + "no AvailableCapacity matches" + demanded(set)}, true
+		return assessment{reason: ReasonNoOffering, text: needs(set) + "no AvailableCapacity matches" + demanded(set) + s.taintText(set)}, true
 	}
 	if proof := tooLarge(set, matching, fresh, s.world); proof != "" {
 		return assessment{reason: ReasonPodTooLarge, text: proof, never: true}, true
@@ -32,6 +32,17 @@ func (s *stock) refuse(set *PodSet) (a assessment, refused bool) {
 	}
 	return assessment{reason: ReasonNotAtomic, never: s.world.hintsComplete(),
 		text: fmt.Sprintf("needs %s at the same time; %s", asks(set), notAtomicText)}, true
+}
+
+// taintText names a taint that keeps the pods off a hint with their labels; empty if there is no such hint.
+func (s *stock) taintText(set *PodSet) string {
+	for _, h := range s.hints {
+		taint := capacity.FirstUntolerated(slices.Concat(set.Profile.Tolerations, set.Extra), h.Template.Taints)
+		if taint != nil && meets(&h.Template, &set.Profile) {
+			return fmt.Sprintf(" (the pods do not tolerate the taint %s of %s)", taint.ToString(), h.Name)
+		}
+	}
+	return ""
 }
 
 const notAtomicText = "no matching offering supports atomic provisioning"

@@ -2,6 +2,7 @@ package admission
 
 import (
 	"slices"
+	"time"
 
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
@@ -14,16 +15,7 @@ import (
 func (f *fallback) rest(it *item) Decision {
 	c, now := it.course, f.world.Now
 	o, paused := f.weigh(it, &c), it.paused(now)
-	// Only Kueue knows whether there is quota to borrow or to preempt. If none comes, the workload gets as long a turn in the other flavors,
-	// where it can request and collect nodes.
-	patience := max(transit, it.w.Config.Timeout.Duration)
-	if c.Move != nil && !paused && !it.w.dispatched && min(now.Sub(c.Moved), now.Sub(it.w.Reserved)) >= patience {
-		until := now.Add(patience + Backoff(it.w.Config, int32(c.Moves), func() float64 { return 0 }))
-		for _, each := range o.open(noChance) {
-			if flavors.Permits(flavors.Parse(c.Move.Allowed), each.Flavors...) {
-				c.NoQuota = bar(c.NoQuota, each.Name(), now, until)
-			}
-		}
+	if !paused && barWithoutQuota(it, &c, &o, now) {
 		o = f.weigh(it, &c)
 	}
 	reachable := o
@@ -55,6 +47,29 @@ func (f *fallback) rest(it *item) Decision {
 			return Decision{}
 		}
 	}
+	return f.redirect(it, c, &o, targets)
+}
+
+// barWithoutQuota bars the flavors in which a moving workload has waited for quota in vain, and reports whether its time is over. Only Kueue
+// knows whether there is quota to borrow or to preempt. If none comes, the workload gets as long a turn in the other flavors.
+func barWithoutQuota(it *item, c *course, o *options, now time.Time) bool {
+	patience := max(transit, it.w.Config.Timeout.Duration)
+	if c.Move == nil || it.w.dispatched || min(now.Sub(c.Moved), now.Sub(it.w.Reserved)) < patience {
+		return false
+	}
+	until := now.Add(patience + Backoff(it.w.Config, int32(c.Moves), func() float64 { return 0 }))
+	for _, each := range o.open(noChance) {
+		if flavors.Permits(flavors.Parse(c.Move.Allowed), each.Flavors...) {
+			c.NoQuota = bar(c.NoQuota, each.Name(), now, until)
+		}
+	}
+	return true
+}
+
+// redirect restricts a resting workload to the targets, which ends a back-off. Without targets, it lifts the restriction.
+func (f *fallback) redirect(it *item, c course, o *options, targets []*option) Decision {
+	now := f.world.Now
+	paused := it.paused(now)
 	var allowed, wanted string
 	if c.Move != nil {
 		allowed = c.Move.Allowed
@@ -88,8 +103,12 @@ func (f *fallback) rest(it *item) Decision {
 	return d
 }
 
-// waitsWithoutQuota keeps the place of a resting workload in a StrictFIFO queue, in the first flavors in which it could start.
+// waitsWithoutQuota keeps the place of a resting workload in a StrictFIFO queue, in the first flavors in which it could start. That
+// ends after a turn, as the jobs for whose nodes it waits may never end.
 func (f *fallback) waitsWithoutQuota(it *item, o *options) {
+	if f.world.Now.Sub(it.w.Queued) >= firstTurn {
+		return
+	}
 	for _, each := range o.others() {
 		if blockQueue(it.check, each.workload, &history{}, &each.assessment, f.world) {
 			return

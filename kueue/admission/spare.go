@@ -92,7 +92,7 @@ func onMachines(p room.Placement) (pods int32) {
 // node in, they stay until the pods exist.
 func (r *round) replaceNodes() {
 	for _, a := range r.admitted {
-		if evicted := a.present == nil; evicted || a.hadPods && a.short == 0 {
+		if a.evicted || a.hadPods && a.short == 0 {
 			continue
 		}
 		if sets := a.onLostNodes(r.cluster); len(sets) > 0 {

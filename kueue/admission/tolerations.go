@@ -1,12 +1,11 @@
 package admission
 
 import (
+	"fmt"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/kueue/internal/podsets"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
@@ -33,24 +32,22 @@ func extraTolerations(set *PodSet, hints []Hint, selected bool) []corev1.Tolerat
 // tolerationsOf is extraTolerations for a cluster, whose own nodes may make tainted offerings unnecessary.
 func (c *cluster) tolerationsOf(set *PodSet) []corev1.Toleration {
 	extra := extraTolerations(set, c.hints, set.Selected)
-	if len(extra) > 0 && c.placesFor(&set.Profile) >= int64(set.Count) {
+	if len(extra) > 0 && c.carries(set) {
 		return extraTolerations(set, c.hints, false)
 	}
 	return extra
 }
 
-// placesFor returns for how many such pods the Ready nodes have room when the pods that can end have ended.
-func (c *cluster) placesFor(p *capacity.Profile) int64 {
-	kind := room.KindOf([]room.PodSet{{Profile: *p}})
-	places, known := c.places[kind]
-	if !known {
-		for _, n := range c.emptied() {
-			pods, _ := n.Fits(&fit.Pod{Profile: *p})
-			places += int64(pods)
-		}
-		c.places[kind] = places
+// carries reports whether the Ready nodes have room for a set without further tolerations, when the pods that can end have ended.
+func (c *cluster) carries(set *PodSet) bool {
+	sets := []room.PodSet{{Profile: set.Profile, Count: set.Count, Slices: set.slices}}
+	shape := fmt.Sprintln(room.KindOf(sets), set.Count, topologyKey([]*PodSet{set}), set.slices)
+	if _, known := c.carried[shape]; !known {
+		p := room.Of(c.emptied()).Place(sets)
+		p.GiveBack()
+		c.carried[shape] = p.Complete()
 	}
-	return places
+	return c.carried[shape]
 }
 
 // withTolerations returns a copy of a caller's workload in which the sets have the tolerations that a pass would give them.

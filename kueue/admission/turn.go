@@ -104,7 +104,7 @@ func chanceOf(it *waiter, assigned string, a *assessment, world World) chance {
 		return vacating
 	}
 	if a.outlook != noCapacity || a.never || a.reason == reasonLaunchTimeout || !it.course.hasTurn(&it.w, world.Now) ||
-		!it.history.hasFitted(world.Now) && !prospectOf(it.check, &it.w, world).suffices(a) {
+		!it.history.hasFitted(world.Now) && !world.emptied.of(it.check, &it.w).suffices(a) {
 		return noChance
 	}
 	return it.course.chanceIn(assigned, a, it.history.reason == reasonCollecting)

@@ -1,14 +1,12 @@
 package admission
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/capacity"
 )
 
 // progress is what a launch has reached.
@@ -110,9 +108,7 @@ func waitersOf(c *cluster, waiting []*item, histories map[string]*history, now t
 			l.failed = slices.DeleteFunc(slices.Clone(failed), func(u *fleetv1alpha1.UpcomingNode) bool { return u.CreationTimestamp.Time.Before(l.start) })
 		}
 	}
-	slices.SortStableFunc(out, func(a, b *waiter) int {
-		return cmp.Or(cmp.Compare(rankOf(b, now), rankOf(a, now)), cmp.Compare(b.w.Priority, a.w.Priority), capacity.CompareBools(b.old, a.old))
-	})
+	slices.SortStableFunc(out, byTurn(now))
 	return out
 }
 

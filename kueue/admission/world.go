@@ -3,7 +3,6 @@ package admission
 import (
 	"cmp"
 	"slices"
-	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -34,9 +33,8 @@ type World struct {
 	taken *ledger.Snapshot
 	// wary: stock that is in doubt counts as taken.
 	wary bool
-	// emptied returns the world when all pods that can end have ended, and prospects has what workloads could get in it, by their shape.
-	emptied   func() World
-	prospects map[string]*prospect
+	// emptied has only the pods that last, and withoutJobs all that are restarted for ever.
+	emptied, withoutJobs *forecast
 }
 
 // begun returns a world that has only its exported fields, prepared for assessments.
@@ -51,14 +49,15 @@ func (w World) begun() World {
 
 // world returns the state of the fleet in which only the promised stock is taken.
 func (p *Pass) world(c *cluster, waiting []*item, now time.Time) World {
-	w := World{Hints: c.hints, Shrunk: p.shrunk, Ledger: p.ledger, Now: now, Random: p.random, prospects: map[string]*prospect{}}
+	w := World{Hints: c.hints, Shrunk: p.shrunk, Ledger: p.ledger, Now: now, Random: p.random}
 	coming := nodesOf(c, c.Upcoming)
 	launched, others := upcomingOf(c, waiting)
 	w.taken = p.ledger.book.Begin(ledger.Nodes{
 		Ready: room.Members(c.Room(booking.IsReady)), Launched: among(coming, launched), Upcoming: among(coming, others),
 		Vacated: func(victims ledger.Victims) []*fit.Node { return c.vacated(victims, now) },
 	}, now)
-	w.emptied = sync.OnceValue(func() World { return c.worldWith(c.emptied(), now) })
+	w.emptied = c.forecast(c.emptied, now)
+	w.withoutJobs = c.forecast(func() []*fit.Node { return c.readyWith(isService) }, now)
 	for _, n := range c.Nodes() {
 		w.Nodes = append(w.Nodes, capacity.Template{Labels: n.Labels, Allocatable: capacity.ResourcesOf(n.Status.Allocatable)})
 	}

@@ -329,7 +329,8 @@ func (r *Reconciler) readTemplates(ctx context.Context, e *entry, devices demand
 		e.PreferTogether()
 	}
 	for i, pod := range pods {
-		e.PodSets[i].Profile = booking.ReferencesOf(r.Client).Apply(e.PodSets[i].Profile, pod.Namespace, &pod.Spec)
+		set := &e.PodSets[i]
+		set.Profile = booking.ReferencesOf(r.Client).Apply(set.Profile, pod.Namespace, podsets.CommonSpec(e.workload, &pod.Spec, set.Count))
 	}
 	return "", nil
 }

@@ -30,11 +30,14 @@ type Class interface {
 	Finish(context.Context, func() *ledger.Snapshot) (time.Duration, error)
 }
 
-// Booked is the room of a request's pods without a node. It names no nodes if the pods preempt others.
+// Booked is the room of a request's pods without a node.
 type Booked struct {
 	room.Holding
 	Workload *kueue.Workload // nil if there is none
 }
+
+// Preempts reports whether the request was Provisioned without free room.
+func (b Booked) Preempts() bool { return b.Workload != nil && len(b.Nodes) == 0 }
 
 // Waiting is a ProvisioningRequest that Kueue has made for a workload with quota.
 type Waiting struct {

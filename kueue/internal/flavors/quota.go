@@ -50,6 +50,18 @@ func (q *Quota) Take(c Choice) {
 // Lacks returns why Kueue would not give the workload the quota of a choice, once it has released what it holds. The result is empty if
 // Kueue may: only Kueue knows whether there is something to borrow or to preempt.
 func (q *Quota) Lacks(wl *kueue.Workload, c Choice) string {
+	if PreemptsWithin(q.spec) {
+		return ""
+	}
+	return q.lacksFree(wl, c)
+}
+
+// Free reports whether Kueue is certain to give the workload the quota of a choice without preempting.
+func (q *Quota) Free(wl *kueue.Workload, c Choice) bool {
+	return q.spec.CohortName == "" && q.lacksFree(wl, c) == ""
+}
+
+func (q *Quota) lacksFree(wl *kueue.Workload, c Choice) string {
 	wanted, held := usage{}, usage{}
 	for i, a := range c.Assignments {
 		set := podSet{PodSet: &wl.Spec.PodSets[i], count: ptr.Deref(a.Count, 0), usage: a.ResourceUsage}
@@ -59,9 +71,6 @@ func (q *Quota) Lacks(wl *kueue.Workload, c Choice) string {
 		for _, a := range wl.Status.Admission.PodSetAssignments {
 			held.add(&a, a.ResourceUsage)
 		}
-	}
-	if PreemptsWithin(q.spec) {
-		return ""
 	}
 	queue := Queue{Borrows: q.spec.CohortName != ""}
 	for _, flavor := range slices.Sorted(maps.Keys(wanted)) {

@@ -19,7 +19,7 @@ const (
 	Waiting Kind = iota
 	// Moving: the workload has no quota for a moment, and Kueue is about to give it some.
 	Moving
-	// Launching: nodes are launched for the workload. No priority takes its room.
+	// Launching: nodes are launched for the workload, or are booked for it by name. No priority takes its room.
 	Launching
 	// Promised: the workload has passed the check, and some of its pods have no node.
 	Promised

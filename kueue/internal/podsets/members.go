@@ -15,6 +15,9 @@ import (
 
 // Unfinished returns how many pods of an admitted set are still to run at the same time, if so many have succeeded.
 func Unfinished(wl *kueue.Workload, set string, admitted, succeeded int32) int32 {
+	if len(wl.OwnerReferences) > 0 && ownedBy(wl, "Job") {
+		succeeded = 0 // it replaces them, except those that it reports as reclaimable
+	}
 	for _, done := range wl.Status.ReclaimablePods {
 		i := slices.IndexFunc(wl.Spec.PodSets, func(s kueue.PodSet) bool { return s.Name == done.Name })
 		if string(done.Name) == set && i >= 0 {

@@ -21,6 +21,22 @@ type References struct {
 	Runtime func(name string) (*nodev1.RuntimeClass, error)
 }
 
+// CommonSpec returns what holds for all pods of a set. A set of plain pods has the spec of the first one, and the others may have other
+// claims. wl may be nil.
+func CommonSpec(wl *kueue.Workload, spec *corev1.PodSpec, pods int32) *corev1.PodSpec {
+	if wl == nil || pods < 2 || len(wl.OwnerReferences) == 0 || !ownedBy(wl, "Pod") {
+		return spec
+	}
+	common := *spec
+	common.Volumes = nil
+	return &common
+}
+
+// ownedBy reports whether all owners of the workload have one of the kinds.
+func ownedBy(wl *kueue.Workload, kinds ...string) bool {
+	return !slices.ContainsFunc(wl.OwnerReferences, func(o metav1.OwnerReference) bool { return !slices.Contains(kinds, o.Kind) })
+}
+
 // Apply returns the profile with what the volumes and the RuntimeClass of a pod require of its node.
 func (r References) Apply(p capacity.Profile, namespace string, spec *corev1.PodSpec) capacity.Profile {
 	p = p.WithVolumes(r.volumes(namespace, spec))
@@ -61,7 +77,7 @@ var unusable = map[capacity.VolumeState]string{
 // UnusableVolume returns why a volume keeps pods of the workload from running anywhere; empty if none does.
 func (r References) UnusableVolume(wl *kueue.Workload, spec *corev1.PodSpec) string {
 	// Other controllers may create claims only when the job starts.
-	createsClaims := slices.ContainsFunc(wl.OwnerReferences, func(o metav1.OwnerReference) bool { return o.Kind != "Job" && o.Kind != "Pod" })
+	createsClaims := !ownedBy(wl, "Job", "Pod")
 	for _, v := range r.volumes(wl.Namespace, spec) {
 		comesLater := v.Ephemeral || v.State == capacity.VolumeNoClaim && createsClaims
 		if why := unusable[v.State]; why != "" && !comesLater {

@@ -15,9 +15,7 @@ import (
 // A taint that is named after a device of the pods is always tolerated, as the API server's plugin ExtendedResourceToleration does. Others
 // keep nodes for other purposes. They are tolerated only on selected nodes, and only if no kind needs just a part of these tolerations.
 func NeededTolerations(p *capacity.Profile, kinds [][]corev1.Taint, selected bool) []corev1.Toleration {
-	ofDevices := slices.DeleteFunc(slices.Concat(kinds...), func(t corev1.Taint) bool {
-		return !strings.Contains(t.Key, "/") || p.Resources[corev1.ResourceName(t.Key)] == 0
-	})
+	ofDevices := slices.DeleteFunc(slices.Concat(kinds...), func(t corev1.Taint) bool { return !NamesDevice(p, t.Key) })
 	out := Missing(p.Tolerations, ofDevices)
 	if !selected {
 		return out
@@ -37,6 +35,11 @@ func NeededTolerations(p *capacity.Profile, kinds [][]corev1.Taint, selected boo
 		}
 	}
 	return out
+}
+
+// NamesDevice reports whether the key of a taint is an extended resource that the pods request.
+func NamesDevice(p *capacity.Profile, key string) bool {
+	return strings.Contains(key, "/") && p.Resources[corev1.ResourceName(key)] > 0
 }
 
 func includes(all, part []corev1.Toleration) bool {
