@@ -175,5 +175,5 @@ func nodeStatesOf(nodes []*corev1.Node, feed *fleetpb.FeedState) *fleetpb.NodeSt
 	for _, m := range feed.GetMachines() {
 		upcoming = append(upcoming, nodestates.Upcoming{ID: m.GetId()})
 	}
-	return nodestates.Of(slices.Values(nodes), upcoming, func(*corev1.Node) string { return "" })
+	return nodestates.Of(slices.Values(nodes), nil, upcoming, func(*corev1.Node) string { return "" })
 }

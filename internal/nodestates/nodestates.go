@@ -24,7 +24,7 @@ type Upcoming struct {
 }
 
 // Of describes the Nodes. ownerOf returns the machine of a Node without its label; empty if that is unknown.
-func Of(nodes iter.Seq[*corev1.Node], upcoming []Upcoming, ownerOf func(*corev1.Node) string) *fleetpb.NodeStates {
+func Of(nodes iter.Seq[*corev1.Node], late LateTaints, upcoming []Upcoming, ownerOf func(*corev1.Node) string) *fleetpb.NodeStates {
 	out, present, unidentified := &fleetpb.NodeStates{}, sets.New[string](), false
 	for node := range nodes {
 		managed := capacity.IsManaged(node.Labels)
@@ -38,7 +38,7 @@ func Of(nodes iter.Seq[*corev1.Node], upcoming []Upcoming, ownerOf func(*corev1.
 			unidentified = unidentified || managed && capacity.IsReady(node)
 		case !capacity.IsReady(node):
 			out.NotReady = append(out.NotReady, machine)
-		case cordoned(node):
+		case cordoned(node), len(late[node.Name]) > 0:
 			out.Cordoned = append(out.Cordoned, machine)
 		}
 	}

@@ -146,6 +146,9 @@ func (r *round) pursueRequest(ctx context.Context, it *waiter, a *assessment, v 
 	case v != nil:
 		turn.Note = v.note
 	}
+	if a.never || a.reason == ReasonNoOffering {
+		turn.Note = "; " + a.text + turn.Note
+	}
 	turn.Together = together
 	if turn.Withheld == "" {
 		r.report(r.nodes.releaseSpare(ctx, it.item))

@@ -55,10 +55,20 @@ func (c *cluster) strictQueue(name string) string {
 // blockQueue closes the nodes that a workload of a StrictFIFO queue waits for to the later workloads of that queue, and reports whether it has.
 // One that would not fit even when the running jobs have ended blocks nothing.
 func blockQueue(check string, w *Workload, h *history, a *assessment, world World) bool {
-	if w.strictQueue == "" || w.hasPods || a.outlook != noCapacity || a.never {
+	if w.strictQueue == "" || w.hasPods || a.never || a.outlook >= certainStock {
 		return false
 	}
-	if world.withoutJobs.of(check, w).suffices(a) {
+	if a.outlook == launchFirst {
+		// After a wait, a launch on an unknown stock is likely to fail, also if it has upcoming nodes.
+		if !h.hasFitted(world.Now) {
+			return false
+		}
+		a = &assessment{outlook: launchFirst, lacking: w.concerned(), hints: newStock(w, world).matching(w.concerned()[0])}
+		if !a.onUnknownStock() {
+			return false
+		}
+	}
+	if a.outlook == noCapacity && world.withoutJobs.of(check, w).suffices(a) {
 		h.fitted = world.Now
 	}
 	if !h.hasFitted(world.Now) {

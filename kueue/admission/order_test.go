@@ -135,3 +135,18 @@ func TestAHeadThatWaitsForAServiceBlocksNone(t *testing.T) {
 	l.submit(changed(reservedFor("small", 1, 0), requesting("nvidia.com/gpu", "1")))
 	l.is("small", ReasonNodesReady, 0, keepsQuota)
 }
+
+func TestTheHeadKeepsItsPlaceWhileASoldOutCloudIsTriedAgain(t *testing.T) {
+	queue := &kueue.ClusterQueue{ObjectMeta: metav1.ObjectMeta{Name: "q"}}
+	strict(queue)
+	l := newTimeline(t, defaultSpec, unknown, 0, queue, reservedFor("head", 1, 0))
+	l.busy(1, "2", corev1.RestartPolicyNever)
+	l.submit(changed(reservedFor("small", 1, 0), requesting("nvidia.com/gpu", "1")))
+	l.count(1000)
+	for range 2 {
+		l.after(time.Second)
+		l.is("head", ReasonProvisioning, 1, keepsQuota)
+		l.is("small", ReasonCapacityShort, 0, keepsQuota)
+		l.launch("head", 1, fleetv1alpha1.UpcomingNodeProvisioning)
+	}
+}

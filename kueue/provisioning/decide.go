@@ -135,13 +135,11 @@ func (o Observation) waiting() Decision {
 		}}
 	}
 	if o.turn.Withheld != "" {
-		reason := reasonWithheld
-		if o.turn.Behind {
-			reason = ReasonWaiting
+		conditions := []metav1.Condition{condition(autoscalingv1.Provisioned, false, reasonWithheld, o.turn.Withheld)}
+		if o.turn.Behind { // Kueue shows the message only for an accepted request
+			conditions = []metav1.Condition{o.accepted(), condition(autoscalingv1.Provisioned, false, ReasonWaiting, o.turn.Withheld)}
 		}
-		return Decision{Release: o.Held > 0, Active: true, Conditions: []metav1.Condition{
-			condition(autoscalingv1.Provisioned, false, reason, o.turn.Withheld),
-		}}
+		return Decision{Release: o.Held > 0, Active: true, Conditions: conditions}
 	}
 	missing := o.Total - o.Held - o.HandedOver
 	if missing == 0 && !o.outdated && o.Acknowledged == o.Held && (o.Placement.Complete() || o.turn.Preempts) {

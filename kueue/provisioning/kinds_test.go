@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/kueue/internal/booking"
 	"github.com/drover-sh/drover/kueue/internal/ledger"
@@ -263,4 +264,21 @@ func (r *Reconciler) withCheck(decide func(booking.Waiting, *ledger.Snapshot) bo
 		_, err = class.Finish(ctx, func() *ledger.Snapshot { return taken })
 		return ctrl.Result{}, err
 	}}
+}
+
+func TestAWorkloadGetsNodesThatTheAutoscalerHasNotLaunched(t *testing.T) {
+	r, pr, _ := ofWorkload(t, nil, kueue.PodSet{Name: "main", Count: 1})
+	r.addNodes(t, "r1", 0, 1)
+	var node corev1.Node
+	if err := r.Client.Get(t.Context(), client.ObjectKey{Name: "r1-0"}, &node); err != nil {
+		t.Fatal(err)
+	}
+	delete(node.Labels, fleetv1alpha1.LabelMachine)
+	delete(node.Labels, fleetv1alpha1.LabelProvisioned)
+	if err := r.Client.Update(t.Context(), &node); err != nil {
+		t.Fatal(err)
+	}
+	r.pass(t)
+	r.acknowledge(t)
+	r.expectProvisioned(t, pr, metav1.ConditionTrue)
 }

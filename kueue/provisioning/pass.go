@@ -95,9 +95,9 @@ func (p *pass) serve(ctx context.Context, e *entry, taken func() *ledger.Snapsho
 	return booked, lag.IgnoreStale(p.reconciler.act(ctx, e, o, d))
 }
 
-// room returns the free room on the fleet's nodes, without what others and all requests except one hold.
+// room returns the free room on nodes, without what others and all requests except one hold.
 func (p *pass) room(others []Holding, except *entry, which func(*corev1.Node) bool) *Room {
-	free := p.Room(func(n *corev1.Node) bool { return hasMachine(n) && which(n) })
+	free := p.Room(func(n *corev1.Node) bool { return (except == nil || except.mayUse(n.Labels)) && which(n) })
 	for _, h := range append(p.holdings(except), others...) {
 		free.Hold(h)
 	}
@@ -145,4 +145,9 @@ func (p *pass) upcoming(sets []PodSet) (count int) {
 		}
 	}
 	return count
+}
+
+// mayUse reports whether a node with these labels counts for the request. A workload also runs on nodes that the autoscaler has not launched.
+func (e *entry) mayUse(node map[string]string) bool {
+	return node[fleetv1alpha1.LabelMachine] != "" || e.workload != nil && !capacity.IsManaged(node)
 }

@@ -23,7 +23,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
-	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/kueue/internal/booking"
@@ -215,7 +214,7 @@ func (r *Reconciler) observe(ctx context.Context, p *pass, e *entry, taken func(
 		return o, err
 	}
 	ready := room.Members(taken().For(e.turn.Queue, e.PodSets).Ready())
-	free := room.Of(slices.DeleteFunc(ready, func(n *fit.Node) bool { return n.Labels[fleetv1alpha1.LabelMachine] == "" }))
+	free := room.Of(slices.DeleteFunc(ready, func(n *fit.Node) bool { return !e.mayUse(n.Labels) }))
 	o.Placement = free.Place(e.Outstanding(true))
 	room.Return([]Placement{o.Placement})
 	if !o.Placement.Complete() {

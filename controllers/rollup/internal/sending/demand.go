@@ -155,8 +155,11 @@ func (d *Demand) upsertNamespace(ns *corev1.Namespace) {
 func (d *Demand) upsertVolume(v *corev1.PersistentVolume) { volumes.Upsert(d.rollup, v) }
 
 func (d *Demand) upsertNode(node *corev1.Node) {
-	if last := d.nodes.seen[node.Name]; last != nil && nodestates.Differ(last, node) {
-		d.signal()
+	if last := d.nodes.seen[node.Name]; last != nil {
+		retainted := d.nodes.late.Update(last, node, time.Now())
+		if retainted || nodestates.Differ(last, node) {
+			d.signal()
+		}
 	}
 	for _, pod := range d.nodes.upsert(node, d.feed) {
 		d.countPod(pod.(*corev1.Pod))

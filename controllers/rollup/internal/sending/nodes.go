@@ -29,12 +29,13 @@ type nodes struct {
 	givenBack sets.Set[string]
 	// early has the bound pods whose Node was not seen. They count as they did before their binding.
 	early toolscache.ThreadSafeStore
+	late  nodestates.LateTaints
 }
 
 func newNodes(rollup *capacity.Rollup) nodes {
 	byNode := func(pod any) ([]string, error) { return []string{pod.(*corev1.Pod).Spec.NodeName}, nil }
 	return nodes{rollup, map[string]*corev1.Node{}, sets.New[string](), sets.New[string](),
-		toolscache.NewThreadSafeStore(toolscache.Indexers{caches.IndexPodNode: byNode}, toolscache.Indices{})}
+		toolscache.NewThreadSafeStore(toolscache.Indexers{caches.IndexPodNode: byNode}, toolscache.Indices{}), nodestates.LateTaints{}}
 }
 
 // holds reports whether the pod's change has to wait for its Node. If the Node never appears, Kubernetes deletes the pod.
@@ -76,6 +77,7 @@ func (n nodes) identify(state *connection.State) {
 }
 
 func (n nodes) delete(key types.NamespacedName) {
+	delete(n.late, key.Name)
 	delete(n.seen, key.Name)
 	n.launched.Delete(key.Name)
 	n.givenBack.Delete(key.Name)
@@ -87,5 +89,5 @@ func (n nodes) states(feed *connection.State) *fleetpb.NodeStates {
 	for id, m := range feed.Machines {
 		upcoming = append(upcoming, nodestates.Upcoming{ID: id, Launched: m.NodeName != "" || m.Status.ProviderID != ""})
 	}
-	return nodestates.Of(maps.Values(n.seen), upcoming, feed.OwnerOf)
+	return nodestates.Of(maps.Values(n.seen), n.late, upcoming, feed.OwnerOf)
 }
