@@ -274,8 +274,8 @@ func record(t *testing.T) *recorder {
 	return r
 }
 
-// follow calls the handler for each change of these kinds until the test ends.
-func follow(t *testing.T, options cache.Options, handler toolscache.ResourceEventHandler, kinds ...client.Object) {
+// follow calls the handler for each change of these kinds until the test ends. It returns their cache.
+func follow(t *testing.T, options cache.Options, handler toolscache.ResourceEventHandler, kinds ...client.Object) client.Reader {
 	t.Helper()
 	c, err := cache.New(env.cp.Config(), options)
 	if err != nil {
@@ -308,6 +308,7 @@ func follow(t *testing.T, options cache.Options, handler toolscache.ResourceEven
 	if !c.WaitForCacheSync(syncCtx) {
 		t.Fatalf("following %T: caches do not synchronise", kinds)
 	}
+	return c
 }
 
 func (r *recorder) add(object any) {
