@@ -1,0 +1,251 @@
+package integration
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+	toolscache "k8s.io/client-go/tools/cache"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+)
+
+// twinSeedsEnv has a seed, or a range like 1-10. The flag -parallel says how many run at the same time.
+const twinSeedsEnv = "DROVER_TWIN_SEEDS"
+
+// TestKueueTwins gives the same random jobs to two equal queues with equal stock, of which one has the check. A job whose pods all run at
+// once without the check has to do so with it.
+//
+// Which of two competing jobs starts first is a race on both sides. So a round has two parts. In the first, one thing happens at a time
+// and no job ends: jobs start, a node is lost, and an urgent job preempts. In the second, jobs compete, each side ends a job when it has
+// run there, and only the sets of these jobs are compared.
+func TestKueueTwins(t *testing.T) {
+	first, last := twinSeeds(t)
+	cluster := startSharedCluster(t)
+	skipJobBackoffs(t)
+	for seed := first; seed <= last; seed++ {
+		t.Run(fmt.Sprint("seed-", seed), func(t *testing.T) {
+			t.Parallel()
+			w := newTwins(t, cluster, seed)
+			for _, round := range w.plan.rounds {
+				w.playInTurn(round)
+				w.playBurst(round)
+			}
+		})
+	}
+}
+
+func twinSeeds(t *testing.T) (first, last uint64) {
+	t.Helper()
+	seeds := cmp.Or(os.Getenv(twinSeedsEnv), "7")
+	from, to, isRange := strings.Cut(seeds, "-")
+	if !isRange {
+		to = from
+	}
+	first, firstErr := strconv.ParseUint(from, 10, 63)
+	last, lastErr := strconv.ParseUint(to, 10, 63)
+	if firstErr != nil || lastErr != nil || last < first {
+		t.Fatalf("%s: %q is neither a number nor a range like 1-10", twinSeedsEnv, seeds)
+	}
+	return first, last
+}
+
+type twins struct {
+	t              *testing.T
+	plan           twinPlan
+	plain, checked *tenant
+	// stock is what each side has now.
+	stock stocks
+}
+
+func newTwins(t *testing.T, cluster *sharedCluster, seed uint64) *twins {
+	w := &twins{
+		t: t, plan: newTwinPlan(seed),
+		plain:   cluster.newTenant(t, fmt.Sprintf("twin-%d-plain", seed)),
+		checked: cluster.newTenant(t, fmt.Sprintf("twin-%d-checked", seed)),
+	}
+	t.Logf("%s=%d: %s", twinSeedsEnv, seed, w.plan)
+	options := []queueOption{quotaOfNodes(w.plan.quota)}
+	if w.plan.strict {
+		options = append(options, strictFIFO)
+	}
+	if w.plan.preempts {
+		options = append(options, preempting)
+	}
+	// A job that is too large may hold up others until its timeout.
+	config := fleetv1alpha1.CapacityCheckConfigSpec{Timeout: of(5 * time.Second), BackoffBase: of(5 * time.Second), BackoffMax: of(10 * time.Second)}
+	if w.plan.collects {
+		config.CollectAfter = of(time.Second)
+	}
+	w.plain.addQueue("queue", options...)
+	w.checked.addQueue("queue", append(options, w.checked.newCheck(config))...)
+	for _, side := range w.sides() {
+		side.addVolume(spotZone)
+		side.addVolume(demandZone)
+	}
+	return w
+}
+
+func (w *twins) sides() []*tenant { return []*tenant{w.plain, w.checked} }
+
+func (w *twins) playInTurn(round twinRound) {
+	w.setStock(w.plan.stock)
+	for _, j := range round.residents {
+		w.submit(j)
+		w.expectRunning("after its creation", j)
+	}
+	w.setStock(round.stockAfterLoss)
+	w.loseNodeIn(round.lossZone)
+	w.expectRunning("after the loss of a node", round.residents...)
+	w.submit(round.urgent)
+	if w.plan.urgentRunsAtOnce(round) {
+		w.expectRunning("before any job ends", round.urgent)
+	}
+}
+
+// playBurst does not wait for the side without the check, where jobs with a part of their pods may block each other forever. It waits until
+// all jobs that could run there have run with the check. If they do not, it fails only for those that have really run without it.
+func (w *twins) playBurst(round twinRound) {
+	for _, j := range round.burst {
+		w.submit(j)
+	}
+	all, possible := sets.New[string](), sets.New[string]()
+	for _, j := range round.jobs() {
+		all.Insert(j.name)
+		if j.pods <= j.maxPods(round.stockAfterLoss) {
+			possible.Insert(j.name)
+		}
+	}
+	for _, side := range w.sides() {
+		side.await("all jobs are queued", func(s tenantState) bool { return sets.KeySet(s.workloads).Equal(all) })
+	}
+
+	ran := map[*tenant]sets.Set[string]{w.plain: {}, w.checked: {}}
+	for !ran[w.checked].IsSuperset(possible) {
+		if !w.endNextJobs(ran) {
+			w.t.Logf("%v fit in the stock, but do not start with the check:%s", sets.List(possible.Difference(ran[w.checked])), w.checked.state())
+			break
+		}
+	}
+	if stranded := ran[w.plain].Difference(ran[w.checked]); stranded.Len() > 0 {
+		w.t.Fatalf("%v have run only without the check", sets.List(stranded))
+	}
+	w.t.Logf("of %d jobs, %d have run without the check and %d with it", all.Len(), ran[w.plain].Len(), ran[w.checked].Len())
+
+	for _, side := range w.sides() {
+		for job := range all.Difference(ran[side]) {
+			side.endJob(job)
+		}
+		side.await("all jobs are gone", func(s tenantState) bool { return len(s.workloads) == 0 && len(s.pods) == 0 })
+	}
+}
+
+// endNextJobs waits until more jobs run completely on any side, ends them there, and adds them to ran. It reports whether there were any.
+func (w *twins) endNextJobs(ran map[*tenant]sets.Set[string]) bool {
+	ctx, cancel := context.WithTimeout(w.t.Context(), waitTimeout)
+	defer cancel()
+	_, ok := poll(ctx, func(context.Context) (bool, string) {
+		ended := false
+		for _, side := range w.sides() {
+			s := side.state()
+			for job := range s.workloads {
+				if s.runsCompletely(job) && !ran[side].Has(job) {
+					side.endJob(job)
+					ran[side].Insert(job)
+					ended = true
+				}
+			}
+		}
+		return ended, ""
+	})
+	return ok
+}
+
+func (w *twins) expectRunning(when string, jobs ...twinJob) {
+	w.t.Helper()
+	for _, j := range jobs {
+		runs := func(s tenantState) bool { return s.runsCompletely(j.name) }
+		w.plain.await(fmt.Sprintf("%s runs %s, as the plan assumes", j.name, when), runs)
+		w.checked.await(fmt.Sprintf("%s runs %s, as it does without the check", j.name, when), runs)
+	}
+}
+
+func (w *twins) setStock(stock stocks) {
+	if maps.Equal(stock, w.stock) {
+		return
+	}
+	w.stock = stock
+	for _, side := range w.sides() {
+		side.offer(gpuOffering("spot", 10, stocks{spotZone: stock[spotZone]}), gpuOffering("demand", 30, stocks{demandZone: stock[demandZone]}))
+	}
+}
+
+// loseNodeIn takes the node with the most pods from each side that has nodes in the zone.
+func (w *twins) loseNodeIn(zone string) {
+	for _, side := range w.sides() {
+		s := side.state()
+		pods := hostsOf(s.pods)
+		names := slices.DeleteFunc(slices.Sorted(maps.Keys(s.nodes)), func(name string) bool {
+			return s.nodes[name].Labels[corev1.LabelTopologyZone] != zone
+		})
+		if len(names) > 0 {
+			side.loseNode(slices.MaxFunc(names, func(a, b string) int { return cmp.Compare(pods[a], pods[b]) }))
+		}
+	}
+}
+
+func (w *twins) submit(j twinJob) {
+	options := []jobOption{podsNeed(j.gpus, "nvidia.com/gpu"), backoffPerIndex}
+	switch j.priority {
+	case podPriority:
+		options = append(options, urgentPods)
+	case workloadPriority:
+		options = append(options, urgentWorkload)
+	}
+	if j.volumeZone != "" {
+		options = append(options, volumeIn(j.volumeZone))
+	}
+	for _, side := range w.sides() {
+		side.addJob(j.name, j.pods, options...)
+	}
+}
+
+// backoffPerIndex makes the Job controller keep a deleted pod until it replaces it, and count the back-off from the end of that pod.
+func backoffPerIndex(j *batchv1.Job) {
+	j.Spec.CompletionMode = new(batchv1.IndexedCompletion)
+	j.Spec.BackoffLimitPerIndex = new(int32(100))
+}
+
+// skipJobBackoffs reports that deleted pods have failed, as a kubelet does, but an hour ago. So Jobs with backoffPerIndex replace them at
+// once. They would otherwise wait for minutes after a few preemptions.
+func skipJobBackoffs(t *testing.T) {
+	fail := func(_, object any) {
+		pod := object.(*corev1.Pod)
+		if pod.DeletionTimestamp == nil || len(pod.Finalizers) == 0 || pod.Status.Phase == corev1.PodFailed {
+			return
+		}
+		failed := pod.DeepCopy()
+		failed.Status.Phase = corev1.PodFailed
+		failed.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: pod.Spec.Containers[0].Name, State: corev1.ContainerState{
+			Terminated: &corev1.ContainerStateTerminated{ExitCode: 137, FinishedAt: metav1.NewTime(time.Now().Add(-time.Hour))},
+		}}}
+		err := env.client.Status().Patch(t.Context(), failed, client.MergeFrom(pod))
+		if client.IgnoreNotFound(err) != nil && t.Context().Err() == nil {
+			t.Errorf("ending pod %s: %v", pod.Name, err)
+		}
+	}
+	follow(t, cache.Options{Scheme: env.client.Scheme()}, toolscache.ResourceEventHandlerFuncs{UpdateFunc: fail}, &corev1.Pod{})
+}
