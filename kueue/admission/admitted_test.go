@@ -167,6 +167,7 @@ func TestAGangThatWasEvictedForALostNodeIsAdmittedFirst(t *testing.T) {
 	l.remove(pods[0])
 	l.remove(pods[1])
 	step(map[string]metav1.ConditionStatus{kueue.WorkloadEvicted: "True"})
+	l.spareRequests(2)
 	step(map[string]metav1.ConditionStatus{kueue.WorkloadQuotaReserved: "False", kueue.WorkloadAdmitted: "False", kueue.WorkloadRequeued: "True"})
 	step(map[string]metav1.ConditionStatus{kueue.WorkloadQuotaReserved: "True", kueue.WorkloadEvicted: "False"})
 	l.count(1)

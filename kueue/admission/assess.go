@@ -48,7 +48,7 @@ type assessment struct {
 	hints   []*Hint
 	// oneByOne: a gang needs nodes that are not launched all together or not at all.
 	oneByOne bool
-	// behind: an earlier workload collects nodes of one of the hints.
+	// behind: an earlier workload waits for nodes of one of the hints.
 	behind bool
 	// declined: the counts of the hints may be enough, but the autoscaler launches no more nodes.
 	declined bool
@@ -100,7 +100,7 @@ func assessWith(w *Workload, world World, launched bool) assessment {
 		a = attempt(s, free())
 	}
 	a.wanted, a.ready = p.Wanted, p.Placed
-	a.behind = slices.ContainsFunc(a.hints, func(h *Hint) bool { return world.taken.Closed(h.Name, w.strictQueue) })
+	a.behind = slices.ContainsFunc(a.hints, func(h *Hint) bool { return world.taken.Contested(h.Name, w.strictQueue) })
 	return a
 }
 

@@ -9,6 +9,11 @@ func (it *waiter) recordLaunch(a *assessment, world World) {
 	if a.outlook == launchFirst || a.outlook == roomOnNodes {
 		world.taken.Launch(it.w.Key, a.nodes, it.launch.exists)
 	}
+	if a.outlook == noCapacity && !it.stuck(a) {
+		it.history.uninvited = true
+	} else if a.outlook == launchFirst && len(a.nodes) > 0 && a.found == a.ready {
+		it.history.uninvited = false
+	}
 	if a.settling { // it holds nothing, and may need all
 		for _, h := range a.hints {
 			world.taken.Doubt(h.Name, h.Count, it.history.moved.Add(settle))

@@ -1,10 +1,13 @@
 package admission
 
 import (
+	"cmp"
+	"context"
 	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
@@ -15,9 +18,35 @@ import (
 
 const dormantText = "it stays inactive until the known stock can carry it, as Kueue would preempt other workloads for it in vain"
 
-// dormant reports whether a workload stays inactive after its back-off: Kueue may preempt for it, and it could not start even if all other
-// workloads were gone.
-func (c *cluster) dormant(wl *kueue.Workload, now time.Time) bool {
+// findDormant returns the workloads that stay inactive after their back-off. A new node and its place in the stock may both count for a
+// moment, so a workload that was hopeless stays dormant until that has been over for settle.
+func (r *round) findDormant(ctx context.Context) map[types.UID]bool {
+	workloads, err := r.workloads.sentBack(ctx)
+	r.report(err)
+	before := r.hopefulSince
+	r.hopefulSince = map[types.UID]*time.Time{}
+	dormant := map[types.UID]bool{}
+	for _, wl := range workloads {
+		since, wasHopeless := before[wl.UID]
+		switch {
+		case r.cluster.hopeless(wl, r.now):
+			since = nil
+		case !wasHopeless || queuedAgainAt(wl).IsZero() || courseOf(wl).Moved.Equal(queuedAgainAt(wl)): // a move has found capacity
+			continue
+		case since == nil || r.now.Sub(*since) < settle:
+			since = cmp.Or(since, new(r.now))
+			r.againAt(since.Add(settle))
+		default:
+			continue
+		}
+		r.hopefulSince[wl.UID] = since
+		dormant[wl.UID] = !inBackoff(wl, r.now)
+	}
+	return dormant
+}
+
+// hopeless reports whether Kueue may preempt for an inactive workload that could not start even if all other workloads were gone.
+func (c *cluster) hopeless(wl *kueue.Workload, now time.Time) bool {
 	course := courseOf(wl)
 	k := checkOf(c, &course)
 	queue := c.queues[course.Queue]
@@ -25,7 +54,7 @@ func (c *cluster) dormant(wl *kueue.Workload, now time.Time) bool {
 		return false
 	}
 	it := restingItem(c, wl, k, course)
-	if it.w.dispatched || !it.paused(now) || inBackoff(wl, now) {
+	if it.w.dispatched || !it.paused(now) {
 		return false
 	}
 	if c.bare == nil {

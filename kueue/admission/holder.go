@@ -16,8 +16,14 @@ import (
 // holdBooked takes the capacity that the class and other holders have promised.
 func (r *round) holdBooked(world World) {
 	for _, b := range r.booked {
+		var w Workload
+		if b.Workload != nil && reserved(b.Workload) {
+			w = r.cluster.workload(b.Workload, checkOf(r.cluster, &course{Class: true}), &kueue.AdmissionCheckState{})
+		}
+		if w.resumes(r.now) {
+			contest(&w, world)
+		}
 		if b.Preempts() && reserved(b.Workload) {
-			w := r.cluster.workload(b.Workload, checkOf(r.cluster, &course{Class: true}), &kueue.AdmissionCheckState{})
 			newHolder(&w, b.PodSets, world).holdAll()
 			continue
 		}
@@ -36,6 +42,9 @@ func (r *round) holdAdmitted(world World) {
 			capacity.CompareBools(len(b.promised) > 0, len(a.promised) > 0), cmp.Compare(a.w.Key, b.w.Key))
 	})
 	for _, a := range incomplete {
+		if a.evicted || a.w.resumes(r.now) {
+			contest(&a.w, world)
+		}
 		h := newHolder(&a.w, a.lacking, world)
 		if a.holds || a.patient(h.hasAny, r.now) {
 			h.holdAll()

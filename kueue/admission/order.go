@@ -21,12 +21,26 @@ func byTurn(now time.Time) func(a, b *waiter) int {
 		first := func(isA, isB bool) int { return capacity.CompareBools(isB && !b.away, isA && !a.away) }
 		return cmp.Or(
 			first(a.w.resumes(now), b.w.resumes(now)),
-			first(a.underWay(), b.underWay()),     // it has its nodes
+			first(a.ownsLaunch(), b.ownsLaunch()),
 			first(a.w.dispatched, b.w.dispatched), // the dispatcher has reserved its stock
 			first(a.course.goesFirst(now), b.course.goesFirst(now)),
 			cmp.Compare(b.w.Priority, a.w.Priority),
 			capacity.CompareBools(b.old, a.old),
 		)
+	}
+}
+
+// ownsLaunch reports whether the workload has a launch under way for which it has got the stock in its turn.
+func (it *waiter) ownsLaunch() bool { return it.underWay() && !it.history.uninvited }
+
+// contest withdraws the standing requests of later workloads for the offerings of an interrupted one. The autoscaler would plan them on its
+// nodes, and reclaim the rest of these.
+func contest(w *Workload, world World) {
+	s := newStock(w, world)
+	for _, set := range w.concerned() {
+		for _, h := range s.matching(set) {
+			world.taken.Contest(h.Name)
+		}
 	}
 }
 

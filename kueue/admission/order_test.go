@@ -150,3 +150,15 @@ func TestTheHeadKeepsItsPlaceWhileASoldOutCloudIsTriedAgain(t *testing.T) {
 		l.launch("head", 1, fleetv1alpha1.UpcomingNodeProvisioning)
 	}
 }
+
+func TestNodesThatWereLaunchedOutOfTurnGoToTheEarlierWorkload(t *testing.T) {
+	l := newTimeline(t, provisionMode, exact, 0, reservedFor("early", 2, 0), reservedFor("late", 1, 0))
+	l.pass()
+	l.acknowledge()
+	l.launch("late", 1, fleetv1alpha1.UpcomingNodeProvisioning)
+	l.pass()
+	l.is("late", ReasonProvisioning, 1, keepsQuota)
+	l.ready(2)
+	l.pass()
+	l.is("early", ReasonNodesReady, 2, keepsQuota)
+}

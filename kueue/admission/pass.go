@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/events"
 	"k8s.io/utils/clock"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -38,7 +39,9 @@ type Pass struct {
 	workloads *workloadStore
 	histories map[string]*history  // of the waiting workloads, by key
 	admitted  map[string]*admitted // by key
-	shrunk    time.Time            // when a hint was last deleted
+	// hopefulSince has the dormant workloads, each with the time since which it could start; nil: it cannot.
+	hopefulSince map[types.UID]*time.Time
+	shrunk       time.Time // when a hint was last deleted
 }
 
 var _ reconcile.Reconciler = &Pass{}
@@ -87,6 +90,7 @@ func (p *Pass) reset() {
 	p.ledger, p.workloads = NewLedger(), &workloadStore{client: p.client, live: p.live, written: lag.Written[*kueue.Workload]{}}
 	p.histories = nil
 	p.admitted = nil
+	p.hopefulSince = nil
 	p.shrunk = time.Time{}
 	p.metrics.show(p.ledger, nil, nil)
 }

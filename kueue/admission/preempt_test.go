@@ -164,7 +164,14 @@ func TestNoWorkloadIsActivatedToPreemptInVain(t *testing.T) {
 				r.is("w", "inactive", 1)
 			}
 			r.considered("w", "flavor a: needs 8", dormantText)
+			for _, count := range []int32{4, 0} { // a count that is behind for a moment
+				r.stock("a", count, exact)
+				r.settle("w")
+				r.is("w", "inactive", 1)
+			}
 			change(r)
+			r.pass()
+			r.wait(settle)
 			r.pass()
 			r.is("w", "queued", 1)
 		})

@@ -88,7 +88,7 @@ func (p provisioner) provision(ctx context.Context, it *waiter, a *assessment, w
 
 // withdraw deletes the requests of a workload that still has its quota.
 func (p provisioner) withdraw(ctx context.Context, it *waiter) error {
-	return booking.Release(ctx, p.client, p.cluster.Requests[it.w.Key])
+	return booking.Withdraw(ctx, p.client, p.cluster.Cluster, it.w.Key)
 }
 
 // provisioningTime returns the shortest provisioning time of the hints; 0: unknown.

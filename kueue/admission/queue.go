@@ -59,8 +59,8 @@ type item struct {
 	state  *kueue.AdmissionCheckState
 	w      Workload
 	course course
-	// resting: the workload has no quota, and w has no pod sets.
-	resting bool
+	// resting: the workload has no quota, and w has no pod sets. dormant: it stays so although its back-off is over.
+	resting, dormant bool
 	// request is that of a waiting workload of the ProvisioningRequest class; nil for others.
 	request *booking.Waiting
 

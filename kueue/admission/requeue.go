@@ -12,6 +12,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
@@ -109,7 +110,7 @@ func (s *workloadStore) hasOldTemplates(ctx context.Context, wl *kueue.Workload,
 // requeueExpired activates workloads whose back-off has expired and whose quota is released, even if their check was
 // deleted, unless they are dormant. It returns when the next one is due. It removes the annotations of active workloads, so that one that a user
 // deactivates later stays inactive, and the retries of admitted workloads, so that their next back-off is short again.
-func (s *workloadStore) requeueExpired(ctx context.Context, in *cluster, now time.Time) (next time.Time, err error) {
+func (s *workloadStore) requeueExpired(ctx context.Context, dormant map[types.UID]bool, now time.Time) (next time.Time, err error) {
 	workloads, err := s.sentBack(ctx)
 	if err != nil {
 		return next, err
@@ -135,7 +136,7 @@ func (s *workloadStore) requeueExpired(ctx context.Context, in *cluster, now tim
 			continue
 		case wl.DeletionTimestamp != nil, is(kueue.WorkloadQuotaReserved):
 			continue // the release of the quota triggers the next pass
-		case in.dormant(wl, now):
+		case dormant[wl.UID]:
 			continue
 		case s.hasOldTemplates(ctx, wl, now):
 			next = sooner(next, now.Add(templatePoll))

@@ -30,7 +30,7 @@ func (f *fallback) rest(it *item) Decision {
 		f.waitsWithoutQuota(it, &reachable)
 	}
 	f.next = sooner(f.next, now.Add(it.w.Config.CheckPeriod.Duration))
-	if paused && len(targets) == 0 && f.cluster.dormant(it.object, now) {
+	if it.dormant && len(targets) == 0 {
 		return Decision{Reason: ReasonCapacityShort, options: o.lines("", nil, gateText) + "\n" + dormantText}
 	}
 	if !paused && c.Move == nil { // Kueue is about to give it quota

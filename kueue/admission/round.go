@@ -76,11 +76,15 @@ func (r *round) run(ctx context.Context) error {
 		r.againAt(until)
 	}
 	r.report(r.nodes.updateRequests(ctx, r.queue))
-	due, err := r.workloads.requeueExpired(ctx, r.cluster, r.now)
+	dormant := r.findDormant(ctx)
+	due, err := r.workloads.requeueExpired(ctx, dormant, r.now)
 	r.report(err)
 	r.againAt(due)
 	resting, ended, err := readResting(ctx, r.workloads, r.cluster, r.now)
 	r.report(err, endCourses(ctx, r.workloads, ended, r.now))
+	for _, it := range resting {
+		it.dormant = dormant[it.w.UID]
+	}
 	r.queue.resting = resting
 	if err := r.decideAll(ctx); err != nil {
 		return err
@@ -128,6 +132,9 @@ func (r *round) decideAll(ctx context.Context) error {
 			r.serveRequest(ctx, f, it)
 		case !f.leaving[it.w.UID]: // by another of its checks
 			r.serveCheck(ctx, f, it)
+		}
+		if it.w.resumes(r.now) {
+			contest(&it.w, f.world)
 		}
 	}
 	r.againAt(f.next)

@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/types"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/capacity"
@@ -89,10 +90,14 @@ func onMachines(p room.Placement) (pods int32) {
 }
 
 // replaceNodes wants spare requests for the pods that Topology Aware Scheduling has assigned to lost nodes. After Kueue has swapped a
-// node in, they stay until the pods exist.
+// node in, they stay until the pods exist. A gang that Kueue has evicted keeps its nodes with them.
 func (r *round) replaceNodes() {
 	for _, a := range r.admitted {
-		if a.evicted || a.hadPods && a.short == 0 {
+		if a.evicted {
+			r.nodes.wantSpare(a.item, a.stopped(r.cluster))
+			continue
+		}
+		if a.hadPods && a.short == 0 {
 			continue
 		}
 		if sets := a.onLostNodes(r.cluster); len(sets) > 0 {
@@ -122,6 +127,26 @@ func (a *admitted) onLostNodes(c *cluster) (sets []room.PodSet) {
 		if set.Concerned && pods > 0 {
 			sets = append(sets, a.members(set, pods))
 		}
+	}
+	return sets
+}
+
+// stopped returns the pods of an evicted workload that no longer count as demand themselves.
+func (a *admitted) stopped(c *cluster) (sets []room.PodSet) {
+	running := map[types.UID]bool{}
+	for _, pod := range c.Pods {
+		if pod.Namespace == a.object.Namespace && pod.DeletionTimestamp == nil && !capacity.IsTerminal(pod) {
+			running[pod.UID] = true
+		}
+	}
+	for _, set := range a.w.concerned() {
+		pods := set.Count
+		for _, pod := range a.podsOf(set, c) {
+			if running[pod.UID] {
+				pods--
+			}
+		}
+		sets = append(sets, a.members(set, max(pods, 0)))
 	}
 	return sets
 }

@@ -32,6 +32,8 @@ type history struct {
 	proven bool
 	// deferred is that of the last assessment. The autoscaler may launch for its requests meanwhile.
 	deferred bool
+	// uninvited: the autoscaler may have launched for its requests while no pass had stock for it.
+	uninvited bool
 	// behind is when its ProvisioningRequest was last withheld to wait for capacity.
 	behind time.Time
 	// scattered: its launch has given up the domain that its pods prefer.

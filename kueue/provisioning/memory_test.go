@@ -21,10 +21,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/ledger"
 )
 
 // inMemory returns a reconciler for objects in memory, one minute after the epoch.
@@ -111,21 +113,9 @@ func TestGatedPodConsumesItsBooking(t *testing.T) {
 func TestAPodTakesOverOneRequestThoughTheCacheIsBehind(t *testing.T) {
 	pr := created(request("train", 3))
 	r := inMemory(t, pr, podTemplate(gpus("8").Obj().Spec))
-	live := r.Client.(client.WithWatch)
-	var seen *fleetv1alpha1.CapacityRequestList // what the cache shows from then on
-	r.Client = interceptor.NewClient(live, interceptor.Funcs{
-		Create: func(ctx context.Context, c client.WithWatch, object client.Object, opts ...client.CreateOption) error {
-			object.SetUID(types.UID(object.GetName()))
-			return c.Create(ctx, object, opts...)
-		},
-		List: func(ctx context.Context, c client.WithWatch, list client.ObjectList, opts ...client.ListOption) error {
-			if requests, is := list.(*fleetv1alpha1.CapacityRequestList); is && seen != nil {
-				seen.DeepCopyInto(requests)
-				return nil
-			}
-			return c.List(ctx, list, opts...)
-		},
-	})
+	live := r.Client
+	var seen *fleetv1alpha1.CapacityRequestList
+	r.freezeRequests(&seen)
 	r.pass(t)
 	seen = &fleetv1alpha1.CapacityRequestList{Items: r.acknowledge(t)}
 	for _, name := range []string{"c", "b", "a"} { // each is the first by name
@@ -318,5 +308,40 @@ func TestResetRemovesBookings(t *testing.T) {
 	r.reset()
 	if n := testutil.ToFloat64(activeBookings) + testutil.ToFloat64(heldPods); n != 0 || len(r.written) > 0 {
 		t.Errorf("another member decides, but %v is shown and %d are remembered", n, len(r.written))
+	}
+}
+
+// freezeRequests makes the cache show a list of CapacityRequests, once that is set.
+func (r *Reconciler) freezeRequests(seen **fleetv1alpha1.CapacityRequestList) {
+	r.Client = interceptor.NewClient(r.Client.(client.WithWatch), interceptor.Funcs{
+		Create: func(ctx context.Context, c client.WithWatch, object client.Object, opts ...client.CreateOption) error {
+			object.SetUID(types.UID(object.GetName()))
+			return c.Create(ctx, object, opts...)
+		},
+		List: func(ctx context.Context, c client.WithWatch, list client.ObjectList, opts ...client.ListOption) error {
+			if requests, is := list.(*fleetv1alpha1.CapacityRequestList); is && *seen != nil {
+				(*seen).DeepCopyInto(requests)
+				return nil
+			}
+			return c.List(ctx, list, opts...)
+		},
+	})
+}
+
+func TestWithdrawnRequestsBookNothingThoughTheCacheIsBehind(t *testing.T) {
+	r, pr, _ := ofWorkload(t, nil, kueue.PodSet{Name: "main", Count: 1})
+	var seen *fleetv1alpha1.CapacityRequestList
+	r.freezeRequests(&seen)
+	var turn booking.Turn
+	r.withCheck(func(booking.Waiting, *ledger.Snapshot) booking.Turn { return turn })
+	r.pass(t)
+	seen = &fleetv1alpha1.CapacityRequestList{Items: r.acknowledge(t)}
+	turn = booking.Turn{Withheld: "pods are terminating", Behind: true}
+	r.pass(t)
+	turn = booking.Turn{}
+	r.addNodes(t, "r1", 0, 1)
+	r.pass(t)
+	if got := r.condition(t, pr, autoscalingv1.Provisioned); got.Status != metav1.ConditionFalse {
+		t.Errorf("the request is %v without any CapacityRequest", got)
 	}
 }

@@ -92,7 +92,7 @@ func (p *pass) serve(ctx context.Context, e *entry, taken func() *ledger.Snapsho
 		p.held += o.Held
 		p.again = min(cmp.Or(p.again, booking.Review), cmp.Or(d.Again, booking.Review))
 	}
-	return booked, lag.IgnoreStale(p.reconciler.act(ctx, e, o, d))
+	return booked, lag.IgnoreStale(p.reconciler.act(ctx, p.Cluster, e, o, d))
 }
 
 // room returns the free room on nodes, without what others and all requests except one hold.

@@ -241,7 +241,7 @@ func (r *Reconciler) observeNodes(ctx context.Context, p *pass, e *entry, o *Obs
 	return err
 }
 
-func (r *Reconciler) act(ctx context.Context, e *entry, o Observation, d Decision) error {
+func (r *Reconciler) act(ctx context.Context, c *Cluster, e *entry, o Observation, d Decision) error {
 	if d.Write {
 		if err := e.Write(ctx, r.Client); err != nil {
 			return err
@@ -251,7 +251,7 @@ func (r *Reconciler) act(ctx context.Context, e *entry, o Observation, d Decisio
 		return err
 	}
 	if d.Release {
-		return e.Release(ctx, r.Client)
+		return booking.Withdraw(ctx, r.Client, c, booking.KeyOf("", e.pr.UID))
 	}
 	return nil
 }

@@ -325,3 +325,19 @@ func Release(ctx context.Context, c client.Client, requests map[string]*fleetv1a
 		return nil
 	})
 }
+
+// Withdraw is Release for requests that may be written again. Later passes do not see them, even if the cache still has them: they would
+// take the demand for acknowledged, and then for consumed.
+func Withdraw(ctx context.Context, c client.Client, in *Cluster, key string) error {
+	if err := Release(ctx, c, in.Requests[key]); err != nil {
+		return err
+	}
+	for _, cr := range in.Requests[key] {
+		if podOf(cr) == "" && cr.UID != "" {
+			deleted := cr.DeepCopy()
+			deleted.DeletionTimestamp = &metav1.Time{}
+			in.written.Add(cr, deleted)
+		}
+	}
+	return nil
+}

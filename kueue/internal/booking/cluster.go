@@ -100,6 +100,9 @@ func ReadCluster(ctx context.Context, reader client.Reader, namespace string, de
 	for _, cr := range append(pointers(requests.Items), pointers(earlier.Items)...) {
 		seen[cr.UID] = true
 		cr = c.written.Newest(cr)
+		if cr.DeletionTimestamp != nil {
+			continue
+		}
 		key := bookingOf(cr)
 		if c.Requests[key] == nil {
 			c.Requests[key] = map[string]*fleetv1alpha1.CapacityRequest{}

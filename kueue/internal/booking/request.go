@@ -1,7 +1,6 @@
 package booking
 
 import (
-	"context"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,7 +9,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	autoscalingv1 "k8s.io/autoscaler/cluster-autoscaler/apis/provisioningrequest/autoscaling.x-k8s.io/v1"
 	"k8s.io/utils/ptr"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/capacity"
@@ -112,11 +110,6 @@ func (b OfRequest) Shrunk() bool {
 func (b OfRequest) SetTemplates(pods []*corev1.Pod) {
 	describe(b.PodSets, b.pr, pods, b.workload)
 	b.keepGroupNames(pods)
-}
-
-// Release deletes the CapacityRequests that no pod has taken over.
-func (b OfRequest) Release(ctx context.Context, c client.Client) error {
-	return Release(ctx, c, b.requests)
 }
 
 // PodSetsOf returns the pod sets of a ProvisioningRequest. pods has a pod for each of their templates, in order.

@@ -78,6 +78,7 @@ type Snapshot struct {
 	// closedNodes has the highest priority for which each node is closed.
 	closedNodes map[inQueue]int32
 	closedHints sets.Set[inQueue]
+	contested   sets.Set[string]
 
 	lastLaunches map[string]Stock
 	doubted      map[string]int64
@@ -94,7 +95,7 @@ func (l *Ledger) Begin(nodes Nodes, now time.Time) *Snapshot {
 		ready: newPool(nodes.Ready), launched: newPool(nodes.Launched), upcoming: newPool(nodes.Upcoming),
 		shared: map[Kind]*pool{}, hintOf: map[*fit.Node]string{}, future: sets.New(nodes.Launched...).Insert(nodes.Upcoming...),
 		vacated: map[Victims]*pool{}, vacate: nodes.Vacated,
-		stock: map[Kind]Stock{}, closedNodes: map[inQueue]int32{}, closedHints: sets.New[inQueue](),
+		stock: map[Kind]Stock{}, closedNodes: map[inQueue]int32{}, closedHints: sets.New[inQueue](), contested: sets.New[string](),
 	}
 	for _, kind := range []Kind{Waiting, Moving, Launching, Promised} {
 		s.shared[kind] = newPool(nil)
@@ -161,6 +162,14 @@ func (s *Snapshot) Close(c Closure) {
 // Closed reports whether a hint is closed to the workloads of a queue.
 func (s *Snapshot) Closed(hint, queue string) bool {
 	return s.closedHints.HasAny(inQueue{"", hint}, inQueue{queue, hint})
+}
+
+// Contest notes that later workloads may request nodes of a hint only if there are enough for them.
+func (s *Snapshot) Contest(hint string) { s.contested.Insert(hint) }
+
+// Contested reports whether a hint is contested, or closed to the workloads of a queue.
+func (s *Snapshot) Contested(hint, queue string) bool {
+	return s.contested.Has(hint) || s.Closed(hint, queue)
 }
 
 // Taken returns on how many nodes of a hint the holds count, and the promises of others than the owner.
