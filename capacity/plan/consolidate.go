@@ -38,7 +38,7 @@ func (c consolidation) run(plan *Plan) {
 			worth += h.worth()
 		}
 	}
-	if price-worth < minSaving*price && (review.Skip || !c.repackingSaves()) {
+	if !review.Resume && price-worth < minSaving*price && (review.Skip || !c.repackingSaves()) {
 		plan.Reviewed = !review.Skip
 		return
 	}
@@ -95,10 +95,18 @@ func (c consolidation) consolidate(plan *Plan) {
 	}
 	limited, complete, bill := c.in.MaxMoves > 0 || len(c.in.GroupMoves) > 0, false, c.bill()
 	allowed := c.in.Consolidate && !c.in.Held && (!limited || moves > 0)
+	step := c.stepLeft()
+	needsSteps := c.stepCheck(step)
 	c.try(func() bool {
-		plan.Wasteful, complete = c.search(math.MaxInt32, (1-minSaving)*c.price())
-		return plan.Wasteful && allowed && !limited
+		plan.Wasteful, complete = c.search(math.MaxInt32, (1-c.leastSaving())*c.price())
+		plan.Unfinished = plan.Wasteful && allowed && !limited && needsSteps()
+		return plan.Wasteful && allowed && !limited && !plan.Unfinished
 	})
+	if plan.Unfinished {
+		limited = true
+		moves = step
+		allowed = step > 0
+	}
 	if !plan.Wasteful || !allowed {
 		return
 	}
@@ -156,7 +164,7 @@ func (c consolidation) repackingSaves() (saves bool) {
 		for _, h := range leastUsed(c.hosts, (*host).movable) {
 			m.vacate(h.host, false)
 		}
-		merge(c.placement, nil, func() bool { return true })
+		merge(c.placement, nil, math.MaxInt32, func() bool { return true })
 		saves = c.price() <= limit
 	})
 	return saves

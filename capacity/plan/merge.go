@@ -9,8 +9,8 @@ import (
 const maxMerged = 128
 
 // merge replaces a set of machines by a cheaper set of new ones for the same pods, if the Review asks for it. It tries the 2, 4, 8 and so on
-// machines that waste most, and takes the set that saves most after its tolls, if works accepts it.
-func merge(p *placement, left groupMoves, works func() bool) {
+// machines that waste most, and takes the set that saves most after its tolls, if works accepts it. Sets that launch at most step nodes come first.
+func merge(p *placement, left groupMoves, step int32, works func() bool) {
 	// The target of an earlier consolidation may have room once its pods have arrived.
 	if p.in.Review == nil || !p.in.Review.Merge || slices.ContainsFunc(p.hosts, func(h *host) bool { return h.busy && h.keeps > 0 && h.pods > 0 }) {
 		return
@@ -30,7 +30,9 @@ func merge(p *placement, left groupMoves, works func() bool) {
 			found = append(found, m)
 		}
 	}
-	slices.SortStableFunc(found, func(a, b merger) int { return cmp.Compare(b.gain, a.gain) })
+	slices.SortStableFunc(found, func(a, b merger) int {
+		return cmp.Or(cmp.Compare(max(len(a.hosts), int(step)), max(len(b.hosts), int(step))), cmp.Compare(b.gain, a.gain))
+	})
 	for _, m := range found {
 		if p.try(func() bool { return keepsAllWidths(p, func() bool { m.apply(); return works() }) }) {
 			return

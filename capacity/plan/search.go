@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"maps"
 	"math"
 )
@@ -70,7 +71,11 @@ func (c consolidation) addedPrepaid() (n int) {
 func (c consolidation) mergeBeside(most int32, vacate func(int32), works func() bool) {
 	before := c.price()
 	if vacate(most); most == math.MaxInt32 && !c.in.IgnoresPlans || c.price() == before {
-		merge(c.placement, c.movesLeft(most), works)
+		step := int32(math.MaxInt32)
+		if most != math.MaxInt32 && c.in.Review != nil {
+			step = cmp.Or(c.in.Review.Step, step)
+		}
+		merge(c.placement, c.movesLeft(most), step, works)
 	}
 }
 

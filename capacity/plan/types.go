@@ -144,6 +144,10 @@ type Review struct {
 	Merge bool
 	// EvictionPrice is the price of an eviction of weight 1. nil: that of one core for evictionHours.
 	EvictionPrice *float64
+	// Step is for how many machines at a time a saving launches nodes, as the others would wait idle for the drains; 0: for any number.
+	Step int32
+	// Resume: the last consolidation was Plan.Unfinished, so the rest need not save a share of the cluster's cost by itself.
+	Resume bool
 }
 
 // Occupied are machines of other clusters. Only needs with a priority above Priority may get them.
@@ -272,6 +276,8 @@ type Plan struct {
 	NeedsStanding bool
 	// Wasteful: moving pods would save enough. Pods move only if Cluster.Consolidate is set.
 	Wasteful bool
+	// Unfinished: Review.Step has left a part of the saving to later plans.
+	Unfinished bool
 	// Reviewed: the search for savings has not been skipped, and did not lack Standing.
 	Reviewed bool
 	// Setbacks are the new setbacks.

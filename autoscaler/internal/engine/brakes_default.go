@@ -60,6 +60,18 @@ func (b *brakes) defaultBudget(now time.Time) int32 {
 	return int32(max(size-draining, 0))
 }
 
+// defaultStep returns for how many machines a saving has new nodes at a time: as many as the default budget drains, and at least
+// one for each of three zones. It is 0 if that budget applies to none.
+func (b *brakes) defaultStep() int32 {
+	const least = 3
+	machines := b.machines.count(func(m *machine) bool { return m.up() && b.hasDefaultBudget(m, consolidation) })
+	if machines == 0 {
+		return 0
+	}
+	size, _ := intstr.GetScaledValueFromIntOrPercent(&defaultBudget, machines, true)
+	return int32(max(size, least))
+}
+
 // everAllow reports whether a machine may be replaced as soon as others have been.
 func (b *brakes) everAllow(now time.Time, m *machine) bool {
 	return b.replacementsAtOnce(now) > 0 && (m.group == nil || b.groups.size(now, m.group, replacement.Cause) > 0)

@@ -25,6 +25,8 @@ type reviews struct {
 	wastefulSince time.Time
 	// needsSurvey: the last search that was due needed one.
 	needsSurvey bool
+	// unfinished: a saving is carried out in steps.
+	unfinished bool
 }
 
 // describe sets Review, Consolidate and MaxMoves. With wait, no pods move.
@@ -36,7 +38,7 @@ func (r *reviews) describe(now time.Time, in *plan.Cluster, wait bool) {
 	}
 	next := r.reviewedAt.Add(min(reviewPeriod, 2*r.policy.ConsolidationDelay))
 	in.Review = &plan.Review{Skip: !in.Consolidate && r.before(now, next), EvictionPrice: r.policy.EvictionPrice,
-		Merge: wasteful || now.Sub(r.mergedAt) >= mergePeriod}
+		Merge: wasteful || now.Sub(r.mergedAt) >= mergePeriod, Step: r.brakes.defaultStep(), Resume: r.unfinished}
 }
 
 // record takes the result of a plan.
@@ -47,6 +49,8 @@ func (r *reviews) record(now time.Time, in *plan.Cluster, p *plan.Plan) {
 	if r.needsSurvey = p.NeedsStanding && (!p.Reviewed || p.Wasteful); !p.Reviewed {
 		return
 	}
+	goesOn := r.unfinished && (p.Wasteful || r.brakes.machines.count(isMoving) > 0)
+	r.unfinished = p.Unfinished || goesOn
 	switch r.reviewedAt = now; {
 	case !p.Wasteful || in.Consolidate:
 		if r.wastefulSince = (time.Time{}); in.Review.Merge {
@@ -56,4 +60,8 @@ func (r *reviews) record(now time.Time, in *plan.Cluster, p *plan.Plan) {
 		r.wastefulSince = now
 		r.after(now, r.policy.ConsolidationDelay)
 	}
+}
+
+func isMoving(m *machine) bool {
+	return m.State == Reclaiming || m.State == Active && m.Allotment.Leaving
 }

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"reflect"
@@ -136,12 +137,25 @@ func (s *surplus) reclaim(now time.Time, p *plan.Plan) {
 	}
 	ages := map[pool][]time.Time{}
 	s.ends = map[pool][]time.Time{}
-	for _, at := range sortedPools(wanted) {
+	for _, at := range s.refusedLast(wanted) {
 		if left := s.adjust(now, at, wanted[at]); len(left) > 0 {
 			ages[at] = left
 		}
 	}
 	s.ages = ages
+}
+
+// refusedLast returns the pools in the order in which they get the budget. Machines that cannot be drained must not take turns in using it.
+func (s *surplus) refusedLast(sets map[pool]plan.ReclaimSet) []pool {
+	fewest := map[pool]int{}
+	for at, set := range sets {
+		for i, id := range set.Surplus {
+			if m := s.machines.byID[id]; m != nil && (i == 0 || m.refusals < fewest[at]) {
+				fewest[at] = m.refusals
+			}
+		}
+	}
+	return slices.SortedStableFunc(slices.Values(sortedPools(sets)), func(a, b pool) int { return cmp.Compare(fewest[a], fewest[b]) })
 }
 
 // adjust reduces the instruction of a pool to the surplus of the plan, and increases it as far as the brakes allow. It returns the new ages.

@@ -1,9 +1,8 @@
-# Another offering becomes 14% cheaper. All 12 new nodes are launched at once, but the pods move one at a time, for two hours. Without the
-# saving the total would be 36.9. Right: nodes are launched as the drains advance. Each pod still has its place before its eviction. With a
-# configured budget of one node, the total is 34.3.
+# Another offering becomes 14% cheaper, and the pods of 12 nodes take two hours to move. Nodes are launched as the drains advance.
+# Without the saving, the total would be 36.9.
 # expect: pending == 0
-# known fault: peakNodes <= 15
-# known fault: costTotal <= 35
+# expect: peakNodes <= 15
+# expect: costTotal <= 35
 # expect: costPerHour <= 4.2
 # expect: excessEvictions == 0
 # expect: nodesKilled == 0
