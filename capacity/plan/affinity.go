@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/drover-sh/drover/capacity"
 )
 
@@ -33,7 +35,29 @@ func (p *placement) allowed(h *host, d *demand) int32 {
 // joined reports whether the host meets a term of affinity.
 func (p *placement) joined(h *host, r *rule) bool {
 	pods, applies := p.near(h, r)
+	if running := p.runningIn(r); applies && running.Len() > 0 {
+		return pods > 0 || running.Has(h.shape.labels[r.key])
+	}
 	return pods > 0 || applies && (slices.Contains(h.shape.daemons.sets, r.name) || p.first(r))
+}
+
+// runningIn returns the domains in which the survey has pods that join each other, also on machines that go. They move one by one, so each
+// has to join the others there.
+func (p *placement) runningIn(r *rule) sets.Set[string] {
+	if !r.self || r.key == hostnameKey || r.running != nil {
+		return r.running
+	}
+	r.running = sets.New[string]()
+	for _, machines := range [][]Machine{p.in.Machines, p.in.Replaced} {
+		for i := range machines {
+			for d := range r.demands {
+				if value, labelled := machines[i].Labels[r.key]; labelled && p.in.Standing[machines[i].ID][d.ID] > 0 {
+					r.running.Insert(value)
+				}
+			}
+		}
+	}
+	return r.running
 }
 
 // repels reports whether there is anti-affinity between pods of d and a DaemonSet of the nodes.
@@ -66,7 +90,7 @@ func joinsItself(p *capacity.Profile) bool {
 
 // grouped reports whether the pods can move only together: the first one to be evicted would have to join the others.
 func (d *demand) grouped() bool {
-	return d.unit.gang() || slices.ContainsFunc(d.joins, func(r rule) bool { return r.self })
+	return d.unit.gang() || slices.ContainsFunc(d.joins, func(r rule) bool { return r.self && r.key == hostnameKey })
 }
 
 // dissolveGroups takes demands out of such a group if a pod of its set runs, or if the group's first node has got none. The group selects a domain

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/drover-sh/drover/capacity"
 )
@@ -15,6 +16,8 @@ type rule struct {
 	self bool
 	// others are the pods of the set that have no places in the plan, by domain.
 	others map[string]int32
+	// running is the result of runningIn; nil until then.
+	running sets.Set[string]
 }
 
 // term is a set and a topology key.
@@ -213,7 +216,7 @@ func (b ruleBook) rule(d *demand, t term, others map[string]int32) rule {
 			}
 		}
 	}
-	return rule{t, t.demands[d], others}
+	return rule{term: t, self: t.demands[d], others: others}
 }
 
 func (b ruleBook) addSpreads(d *demand) {

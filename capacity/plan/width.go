@@ -100,6 +100,10 @@ func replaceWidths(p *placer) {
 
 // replaceWidth is for the pods of one machine. own is its host if it may also stay, and else nil.
 func replaceWidth(p *placer, d *demand, m *Machine, own *host) {
+	// While the pods of a node move, their workload may be wider than it was. The drain keeps only the width that it has begun with.
+	if own != nil && own.state() == MachineReclaiming && p.missing(d) == 0 {
+		return
+	}
 	zone := m.Labels[corev1.LabelTopologyZone]
 	zones, hosts := zonesOf(p.placement, d)
 	if hosts > 1 && (zones.Has(zone) || !d.wish.Zones) {
@@ -117,7 +121,8 @@ func replaceWidth(p *placer, d *demand, m *Machine, own *host) {
 			}
 		}
 		pods := min(p.missing(d), p.in.Standing[m.ID][d.ID])
-		if d.spreadHard() {
+		// Pods that run in one zone stay there. A node in another one would count for all spreads, also of pods that volumes tie to this one.
+		if d.spreadHard() && (running.Zones > 1 || len(d.spreads) == 0) {
 			pods = min(pods, 1) // the skew decides about the others
 		}
 		if lacksZone {

@@ -1,8 +1,7 @@
-# A StatefulSet with volumes and a Deployment, both with a hard zone spread, run in the only zone that has a node. That node is never
-# replaced: "there is no other place for its pods". Right: each replacement is launched in the zone of the old node. The scheduler then
-# counts the same zones as before, each pod has a place, and no spread is narrower.
+# A StatefulSet with volumes and a Deployment, both with a hard zone spread, run in the only zone that has a node. Each replacement is
+# launched in that zone, so the scheduler counts the same zones as before.
 # expect: pending == 0
-# known fault: oldestNodeSeconds <= 90000
+# expect: oldestNodeSeconds <= 90000
 # expect: podDays >= 13.6
 # expect: excessEvictions == 0
 # expect: nodesKilled == 0

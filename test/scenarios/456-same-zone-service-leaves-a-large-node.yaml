@@ -1,6 +1,6 @@
-# A Deployment whose pods have to share a zone counts as a gang, and is never moved. A small node in that zone would do.
+# A Deployment whose pods have to share a zone moves from a large node to a small one in that zone.
 # expect: pending == 0
-# known fault: costPerHour <= 0.2
+# expect: costPerHour <= 0.2
 # expect: excessEvictions == 0
 # expect: nodesKilled == 0
 seed: 1

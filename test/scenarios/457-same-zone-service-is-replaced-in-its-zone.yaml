@@ -1,9 +1,7 @@
-# A Deployment has a required affinity to its own zone. When its node expires, the replacement is launched in another zone, where no pod can
-# go while another one runs. The node stays, and the launches repeat. Right: the replacement is launched in the zone of the running pods,
-# which has stock. Each pod then has a place.
+# A Deployment has a required affinity to its own zone. When its node expires, the replacement is launched in that zone.
 # expect: pending == 0
-# known fault: oldestNodeSeconds <= 46800
-# known fault: launches <= 10
+# expect: oldestNodeSeconds <= 46800
+# expect: launches <= 10
 # expect: excessEvictions == 0
 # expect: nodesKilled == 0
 seed: 1
