@@ -8,6 +8,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -57,8 +58,8 @@ type Rollup struct {
 	nodes map[string]*node
 	// quotas has, by namespace, the names of the ResourceQuotas that limit the number of requests.
 	quotas map[string]sets.Set[string]
-	// budgets has the selectors of the PodDisruptionBudgets that never allow an eviction.
-	budgets  map[types.NamespacedName]*metav1.LabelSelector
+	// budgets has the selectors and the counts of the PodDisruptionBudgets.
+	budgets  map[types.NamespacedName]*policyv1.PodDisruptionBudget
 	headroom map[types.NamespacedName]*headroom
 	// headroomPods counts the replicas of headroom by namespace.
 	headroomPods counter[string]
@@ -258,7 +259,7 @@ func NewRollup(mode DemandMode) *Rollup {
 		byUID:     map[objectID]*owner{},
 		nodes:     map[string]*node{},
 		quotas:    map[string]sets.Set[string]{},
-		budgets:   map[types.NamespacedName]*metav1.LabelSelector{},
+		budgets:   map[types.NamespacedName]*policyv1.PodDisruptionBudget{},
 		headroom:  map[types.NamespacedName]*headroom{}, headroomPods: counter[string]{},
 		daemons: daemons{byName: map[types.NamespacedName]*daemonSet{}, byID: map[objectID]*daemonSet{}, pending: pendingDaemons{}},
 	}
@@ -374,7 +375,9 @@ func (r *Rollup) UpsertPod(p *corev1.Pod) error {
 	}
 	known.attempt = attemptOf(p, known.row)
 	r.running.remove(known)
+	r.evictions.forgetOutage(known)
 	r.evictions.set(known, terms)
+	r.evictions.noteOutage(known, p)
 	r.running.add(known, p)
 	r.bookings.join(known, bookingsOf(p))
 	r.bind(known, p.Spec.NodeName)
@@ -399,6 +402,7 @@ func (r *Rollup) DeletePod(key types.NamespacedName) {
 	r.bind(p, "")
 	r.running.remove(p)
 	r.running.setRow(r, p, nil)
+	r.evictions.forgetOutage(p)
 	r.evictions.set(p, eviction.Pod{})
 	r.bookings.join(p, nil)
 	r.release(p.row)

@@ -1,6 +1,10 @@
 package capacity
 
 import (
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/drover-sh/drover/internal/eviction"
 )
 
@@ -10,13 +14,20 @@ type evictions struct {
 	cluster eviction.Cluster
 	// serving has the Ready pods of each workload that has one, in no order.
 	serving map[eviction.Workload][]*pod
+	// down has the replicas that are not available, with the time from which they are broken.
+	down map[eviction.Workload]map[*pod]time.Time
+	// single are the StatefulSets with one replica. After a scale-down, their other pods end one by one.
+	single sets.Set[eviction.Workload]
+	// degraded are the workloads that had indispensable pods in the last survey.
+	degraded sets.Set[eviction.Workload]
 	// version changes when a pod stays or weighs differently.
 	version uint64
 }
 
 func newEvictions() evictions {
 	store := eviction.NewStore()
-	return evictions{store: store, cluster: store.Cluster(), serving: map[eviction.Workload][]*pod{}}
+	return evictions{store: store, cluster: store.Cluster(), serving: map[eviction.Workload][]*pod{},
+		single: sets.New[eviction.Workload](), down: map[eviction.Workload]map[*pod]time.Time{}}
 }
 
 // set replaces the terms of a pod. Those of a deleted pod are the zero value.
@@ -73,5 +84,16 @@ func (e *evictions) lastChanged(p *pod) {
 
 // stays reports whether the pod must not be evicted to save money.
 func (e *evictions) stays(p *pod) bool {
-	return p.terms.Stays(e.cluster, p.terms.Serves() && len(e.serving[p.terms.Workload]) == 1) != ""
+	last := len(e.serving[p.terms.Workload]) == 1 || e.single.Has(p.terms.Workload)
+	return p.terms.Stays(e.cluster, p.terms.Serves() && last) != ""
+}
+
+// setSingle records whether a StatefulSet is to have one replica, and reports whether that changes the terms of its pods.
+func (e *evictions) setSingle(w eviction.Workload, single bool) (changed bool) {
+	changed = e.single.Has(w) != single && len(e.serving[w]) > 1
+	e.single.Delete(w)
+	if single {
+		e.single.Insert(w)
+	}
+	return changed
 }

@@ -3,48 +3,23 @@ package capacity
 import (
 	"maps"
 	"math"
-	"reflect"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/capacity/internal/podset"
 	"github.com/drover-sh/drover/internal/eviction"
 )
-
-// UpsertBudget adds or updates a PodDisruptionBudget. Only budgets that require all of their pods are stored, as these never
-// allow an eviction. The others allow one as soon as enough pods are healthy.
-func (r *Rollup) UpsertBudget(b *policyv1.PodDisruptionBudget) {
-	key := types.NamespacedName{Namespace: b.Namespace, Name: b.Name}
-	if b.Spec.Selector == nil || b.Status.ExpectedPods == 0 || b.Status.DesiredHealthy < b.Status.ExpectedPods {
-		r.DeleteBudget(key)
-		return
-	}
-	if !reflect.DeepEqual(r.budgets[key], b.Spec.Selector) {
-		r.budgets[key] = b.Spec.Selector
-		r.forgetSurvey()
-	}
-}
-
-// DeleteBudget removes a PodDisruptionBudget if it is known.
-func (r *Rollup) DeleteBudget(key types.NamespacedName) {
-	if r.budgets[key] != nil {
-		delete(r.budgets, key)
-		r.forgetSurvey()
-	}
-}
 
 // Survey says which pods run on each machine, and what their eviction would mean.
 type Survey struct {
 	// Pods counts the pods that the last Snapshot included, by machine and need. The need "" counts the pods that must not be moved to
-	// save money. Some are protected: they or their node forbid it, a PodDisruptionBudget never allows their eviction, or the Snapshot did
-	// not include them. The others are in Unprotected.
+	// save money. Some are protected: they or their node forbid it, a PodDisruptionBudget never allows their eviction, their workload has no pod to
+	// spare, or the Snapshot did not include them. The others are in Unprotected.
 	Pods map[string]map[string]int32
 	// Unprotected counts by machine the pods under the need "" that may be evicted for other causes than a saving: those of Jobs and
 	// gangs, and the last Ready pod of a workload whose successor cannot start first.
@@ -72,25 +47,32 @@ type nodeSurvey struct {
 
 // Standing is StandingAt for callers without a clock. Pods that are protected for a time count as movable.
 func (r *Rollup) Standing() map[string]map[string]int32 {
-	return r.survey(func(time.Time) bool { return false }).Pods
+	return r.survey(time.Time{}, func(time.Time) bool { return false }).Pods
 }
 
 // StandingAt returns Pods of SurveyAt.
 func (r *Rollup) StandingAt(now time.Time) map[string]map[string]int32 { return r.SurveyAt(now).Pods }
 
 // SurveyAt returns the survey of all machines that have a Node.
-func (r *Rollup) SurveyAt(now time.Time) Survey { return r.survey(now.Before) }
+func (r *Rollup) SurveyAt(now time.Time) Survey { return r.survey(now, now.Before) }
 
-func (r *Rollup) survey(inFuture func(time.Time) bool) Survey {
-	blocked := r.budgetBlocks()
+func (r *Rollup) survey(now time.Time, inFuture func(time.Time) bool) Survey {
+	budgets := &budgetIndex{all: r.budgets}
+	indispensable := r.evictions.indispensable(budgets, now)
+	blocked := func(p *pod) bool { return indispensable.Has(p) || r.budgetBlocks(budgets, p) }
+	degraded := sets.New[*node]()
+	for p := range indispensable {
+		degraded.Insert(p.node)
+	}
 	out := Survey{Pods: map[string]map[string]int32{}, Unprotected: map[string]int32{}, EvictionWeights: map[string]float64{}}
 	for _, n := range r.nodes {
 		machine := n.labels[fleetv1alpha1.LabelMachine]
 		if machine == "" {
 			continue
 		}
-		if n.survey == nil || n.survey.timed || n.survey.epoch != r.surveyEpoch {
+		if n.survey == nil || n.survey.timed || degraded.Has(n) || n.survey.epoch != r.surveyEpoch {
 			n.survey = r.surveyNode(n, inFuture, blocked)
+			n.survey.timed = n.survey.timed || degraded.Has(n)
 		}
 		out.Pods[machine] = maps.Clone(n.survey.pods)
 		if n.survey.unprotected > 0 {
@@ -173,26 +155,6 @@ func awaitsReplacement(p *corev1.Pod) bool {
 	return p.Spec.NodeName != "" && owner != nil && owner.Kind == "StatefulSet"
 }
 
-// budgetBlocks returns a function that reports whether a PodDisruptionBudget never allows the eviction of a pod.
-func (r *Rollup) budgetBlocks() func(*pod) bool {
-	if len(r.budgets) == 0 {
-		return func(*pod) bool { return false }
-	}
-	index := podset.Index[*podset.Selector]{}
-	for budget, b := range r.budgets {
-		s := podset.InNamespace(budget.Namespace, b)
-		index.Add(&s, s)
-	}
-	return func(p *pod) bool {
-		for s := range index.Candidates(p.key.Namespace, p.labels) {
-			if s.Selects(p.key.Namespace, nil, p.labels) {
-				return true
-			}
-		}
-		return false
-	}
-}
-
 // NeedsSurvey reports whether a row has a hard rule between pods, or a pod has changed its row since it was bound. The planner then has to
 // know where pods run, so every roll-up has to be sent with SurveyAt. Version then also changes if a pod moves to another node.
 func (r *Rollup) NeedsSurvey() bool { return r.podsWithRules > 0 || r.running.rows > 0 }
@@ -222,14 +184,18 @@ func (r *Rollup) DeleteDeployment(key types.NamespacedName) {
 	r.recountAll(r.running.setTemplate(eviction.Workload{Namespace: key.Namespace, Kind: "Deployment", Name: key.Name}, nil))
 }
 
-// UpsertStatefulSet adds or updates a StatefulSet. It reads only the requests.
+// UpsertStatefulSet adds or updates a StatefulSet. It reads the replicas and the requests.
 func (r *Rollup) UpsertStatefulSet(s *appsv1.StatefulSet) {
-	r.recountAll(r.running.setTemplate(eviction.Workload{Namespace: s.Namespace, Kind: "StatefulSet", Name: s.Name}, &s.Spec.Template.Spec))
+	workload := eviction.Workload{Namespace: s.Namespace, Kind: "StatefulSet", Name: s.Name}
+	r.reconsiderIf(r.evictions.setSingle(workload, s.Spec.Replicas != nil && *s.Spec.Replicas == 1))
+	r.recountAll(r.running.setTemplate(workload, &s.Spec.Template.Spec))
 }
 
 // DeleteStatefulSet removes a StatefulSet if it is known.
 func (r *Rollup) DeleteStatefulSet(key types.NamespacedName) {
-	r.recountAll(r.running.setTemplate(eviction.Workload{Namespace: key.Namespace, Kind: "StatefulSet", Name: key.Name}, nil))
+	workload := eviction.Workload{Namespace: key.Namespace, Kind: "StatefulSet", Name: key.Name}
+	r.reconsiderIf(r.evictions.setSingle(workload, false))
+	r.recountAll(r.running.setTemplate(workload, nil))
 }
 
 // UpsertVolume adds or updates the PersistentVolume with this name, which is bound to the claim v.Claim in the namespace.

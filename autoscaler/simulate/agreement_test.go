@@ -48,13 +48,14 @@ func judgeAgreement(ctx context.Context, scenario *Scenario) (verdict, error) {
 	m := newMoves(scenario)
 	o := newObserver(ctx)
 	r := newReferee(ctx)
-	result, err := runWith(ctx, scenario, together(m.watch(), o.watch(), r.watch()))
+	l := newLaunchLog()
+	result, err := runWith(ctx, scenario, together(m.watch(), o.watch(), r.watch(), l.watch()))
 	if err != nil {
 		return verdict{}, err
 	}
 	o.finish()
 	_, waits := r.sum(scenario, result)
-	findings := slices.Concat(harmIn(result), o.findings, waits, abandoned(result), m.useless)
+	findings := slices.Concat(harmIn(result), o.findings, waits, abandoned(result), m.useless, l.inVain(result))
 	if result.Evictions > 0 && m.saving <= 0 {
 		findings = append(findings, finding{savingMissed, fmt.Sprintf("the new nodes cost %.2f more than those whose pods were evicted", -m.saving)})
 	}

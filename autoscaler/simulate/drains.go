@@ -31,6 +31,8 @@ type drains struct {
 	tainted map[string]bool
 	// closed is the same for the nodes that are closed.
 	closed map[string]bool
+	// steered has the nodes that a successor is kept off, and some that were.
+	steered []*node
 	// released has the pods that are released, and some that are gone.
 	released []*pod
 	done     []*drain.Action // for the next step
@@ -95,6 +97,11 @@ func (d *drains) carryOut(a *drain.Action) (err error) {
 	case drain.Close:
 		d.closed[n.Name] = true
 		d.c.changeNode(n, drain.MarkClosed)
+	case drain.Steer:
+		d.steered = append(d.steered, n)
+		d.c.changeNode(n, drain.MarkSteered)
+	case drain.Unsteer:
+		d.c.changeNode(n, drain.MarkUnsteered)
 	case drain.Exclude: // there are no load balancers
 	case drain.Uncordon, drain.Reopen:
 		delete(d.tainted, n.Name)
@@ -186,6 +193,14 @@ func (d *drains) Tainted() (nodes []*corev1.Node) {
 		} else {
 			delete(d.tainted, name)
 		}
+	}
+	return nodes
+}
+
+func (d *drains) Steered() (nodes []*corev1.Node) {
+	d.steered = slices.DeleteFunc(d.steered, func(n *node) bool { return d.c.nodes[n.Name] != n || !drain.Steered(n.Node) })
+	for _, n := range d.steered {
+		nodes = append(nodes, n.Node)
 	}
 	return nodes
 }

@@ -29,6 +29,7 @@ const (
 var severities = map[string]severity{
 	podWaits:         harm,
 	drainAbandoned:   waste,
+	launchInVain:     waste,
 	moveUseless:      waste,
 	savingMissed:     waste,
 	schedulersChoice: waste,

@@ -68,7 +68,7 @@ func randomCluster(seed uint64) string {
 			line("- {at: %s, cluster: c, scale: {name: %s, replicas: %d}}", constantFrom, name, 1+r.IntN(replicas))
 		}
 	}
-	return file.String()
+	return file.String() + zonalService(seed)
 }
 
 // constantFrom is the time of the last change of the demand.
@@ -97,3 +97,21 @@ func gpus(n int) string {
 }
 
 func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }
+
+// zonalService returns the event for a service that is hard to move, in every third cluster. It draws from its own sequence, so that the rest
+// of a seed's cluster does not depend on it. With a required anti-affinity and more pods than zones, it has no pod to spare.
+func zonalService(seed uint64) string {
+	r := rand.New(rand.NewPCG(seed, 3)) //nolint:gosec // the clusters have to be reproducible
+	if r.IntN(3) != 0 {
+		return ""
+	}
+	const term = "topologyKey: topology.kubernetes.io/zone, labelSelector: {matchLabels: {app: zonal}}"
+	const preferred = "affinity: {podAntiAffinity: {preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, podAffinityTerm: {" + term + "}}]}}"
+	required := func(kind string) string {
+		return "affinity: {" + kind + ": {requiredDuringSchedulingIgnoredDuringExecution: [{" + term + "}]}}"
+	}
+	spread := fmt.Sprintf("topologySpreadConstraints: [{maxSkew: %d, whenUnsatisfiable: ScheduleAnyway, %s}]", 2+r.IntN(3), term)
+	rule := pick(r, preferred, spread, required("podAntiAffinity"), required("podAffinity"))
+	return fmt.Sprintf("- {at: %dm, cluster: c, create: {name: zonal, replicas: %d, template: {metadata: {labels: {app: zonal}}, spec: {%s, %s}}}}\n",
+		r.IntN(10), 2+r.IntN(3), containersOf(pick(r, 500, 1000, 2000)), rule)
+}

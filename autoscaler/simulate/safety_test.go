@@ -2,6 +2,7 @@ package simulate
 
 import (
 	"context"
+	"slices"
 	"testing"
 )
 
@@ -20,10 +21,11 @@ func judgeSafety(ctx context.Context, scenario *Scenario) (verdict, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	o := newObserver(ctx)
-	result, err := runWith(ctx, scenario, o.watch())
+	l := newLaunchLog()
+	result, err := runWith(ctx, scenario, together(o.watch(), l.watch()))
 	if err != nil {
 		return verdict{}, err
 	}
 	o.finish()
-	return verdict{findings: append(harmIn(result), o.findings...), figures: result.Figures}, nil
+	return verdict{findings: slices.Concat(harmIn(result), o.findings, l.inVain(result)), figures: result.Figures}, nil
 }

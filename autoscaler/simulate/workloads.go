@@ -86,6 +86,7 @@ func (ws *workloads) delete(name string) {
 		ws.c.objects.remove(object)
 	}
 	ws.c.rollup.DeleteDeployment(client.ObjectKey{Namespace: w.namespace(), Name: name})
+	ws.c.rollup.DeleteStatefulSet(client.ObjectKey{Namespace: w.namespace(), Name: name})
 	ws.c.dropDeleted()
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/drover-sh/drover/capacity/plan/internal/splitmix"
 	"github.com/drover-sh/drover/internal/apart"
@@ -26,12 +27,14 @@ type rehearsal struct {
 	plan *placement
 	// stage has the pods where they run. Its hosts have the same indexes as those of the plan.
 	stage *placement
+	// siblings are those of the pod that is being placed.
+	siblings siblings
 }
 
-// evicted is a pod, with the cost of the machine that it leaves.
+// evicted is a pod, with the host that it leaves.
 type evicted struct {
 	*demand
-	cost  float64
+	from  *host
 	skews []*skew
 }
 
@@ -49,7 +52,7 @@ func newRehearsal(plan *placement) rehearsal {
 	for _, d := range stage.demands {
 		shrink(stage, d)
 	}
-	return rehearsal{plan, stage}
+	return rehearsal{plan, stage, siblings{sets.New[string](), sets.New[*host]()}}
 }
 
 // succeeds reports whether in every run all pods of the leaving hosts get a node, none an empty one that is no cheaper than its own, and no
@@ -74,12 +77,12 @@ func (r rehearsal) succeeds() (ok bool) {
 				skews[l.demand] = newSkews(r.stage, l.demand)
 				all = append(all, skews[l.demand]...)
 			}
-			pods = append(pods, slices.Repeat([]evicted{{l.demand, l.host.cost, skews[l.demand]}}, int(l.pods))...)
+			pods = append(pods, slices.Repeat([]evicted{{l.demand, l.host, skews[l.demand]}}, int(l.pods))...)
 		}
 		for run := 0; ok && run < min(maxRuns, rehearsalEffort/work); run++ {
 			r.plan.spend(work)
 			r.stage.suppose(func() {
-				ok = r.run(run, slices.Clone(pods), seats, all) && !narrowed(r.stage, widths)
+				ok = r.run(run, slices.Clone(pods), seats, all, widths)
 				for _, c := range r.stage.tried() {
 					follow(all, hostLoad{c.host, load{c.demand, -c.pods}})
 				}
@@ -143,7 +146,7 @@ func (r rehearsal) evict() (loads []hostLoad, seats []seat) {
 }
 
 // run places the pods once. The runs take turns in preferring full nodes, empty nodes, and any. The result depends only on the arguments.
-func (r rehearsal) run(number int, pods []evicted, seats []seat, skews []*skew) bool {
+func (r rehearsal) run(number int, pods []evicted, seats []seat, skews []*skew, widths map[*demand]apart.Width) bool {
 	random := splitmix.Sequence(number)
 	fullness := []float64{10, -10, 0}[number%3]
 	splitmix.Shuffle(&random, pods)
@@ -160,10 +163,18 @@ func (r rehearsal) run(number int, pods []evicted, seats []seat, skews []*skew) 
 	// A pod that a spread constraint holds back is tried again after the others.
 	for failed := 0; failed < len(pods); pods = pods[1:] {
 		pod, best, most := pods[0], seat{}, math.Inf(-1)
+		move := r.moveOf(pods, widths[pod.demand])
+		tempting := 0
 		for _, s := range seats {
 			own, reserved := s.open(pod.demand)
 			if reserved && !own || r.stage.capacity(s.host, pod.demand) == 0 || r.stage.allowed(s.host, pod.demand) == 0 ||
 				slackOn(s.host, pod.skews) <= 0 {
+				continue
+			}
+			if move.Wish.Nodes && move.Narrows(r.siblings.place(s.host)) {
+				if move.Tempts(r.siblings.place(s.host)) {
+					tempting++
+				}
 				continue
 			}
 			s.put(pod.demand, 1)
@@ -177,7 +188,7 @@ func (r rehearsal) run(number int, pods []evicted, seats []seat, skews []*skew) 
 		switch {
 		case best.host == nil:
 			pods, failed = append(pods, pod), failed+1
-		case best.empty && best.cost >= pod.cost:
+		case !move.Safe(tempting), best.empty && best.cost >= pod.from.cost:
 			return false
 		default:
 			r.stage.place(best.host, pod.demand, 1)
@@ -186,6 +197,42 @@ func (r rehearsal) run(number int, pods []evicted, seats []seat, skews []*skew) 
 		}
 	}
 	return len(pods) == 0
+}
+
+// siblings are the zones and hosts of the other pods of a demand.
+type siblings struct {
+	zones sets.Set[string]
+	hosts sets.Set[*host]
+}
+
+func (s siblings) add(h *host) {
+	s.zones.Insert(h.zoneName())
+	s.hosts.Insert(h)
+}
+
+func (s siblings) place(h *host) apart.Place {
+	return apart.Place{NewZone: !s.zones.Has(h.zoneName()), NewNode: !s.hosts.Has(h)}
+}
+
+// moveOf returns the move of the first of the pods, and sets the siblings. As in a drain, the later pods are still on their hosts.
+func (r rehearsal) moveOf(pods []evicted, before apart.Width) apart.Move {
+	d := pods[0].demand
+	if !runsSpread(d) {
+		return apart.Move{}
+	}
+	clear(r.siblings.zones)
+	clear(r.siblings.hosts)
+	for _, h := range r.stage.hosts {
+		if h.podsOf(d) > 0 {
+			r.siblings.add(h)
+		}
+	}
+	for _, later := range pods[1:] {
+		if later.demand == d {
+			r.siblings.add(later.from)
+		}
+	}
+	return apart.Move{Wish: d.wish, Before: before, Others: apart.Width{Zones: r.siblings.zones.Len(), Nodes: r.siblings.hosts.Len()}}
 }
 
 // open reports whether the seat has a free place for pods of d, and whether it has one for any pods.

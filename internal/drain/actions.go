@@ -11,7 +11,7 @@ import (
 	"github.com/drover-sh/drover/internal/eviction"
 )
 
-// View reads the cluster. Lists may be in any order, and a step changes neither them nor their objects. Each step calls Tainted, Closed,
+// View reads the cluster. Lists may be in any order, and a step changes neither them nor their objects. Each step calls Tainted, Closed, Steered,
 // Released and Evictions, which must be cheap. The other methods are called only if there is an instruction, or a node that is tainted or
 // to be closed. The last three are called only in a pass, before evictions, and once in RetryPeriod for closed nodes.
 type View interface {
@@ -19,6 +19,8 @@ type View interface {
 	Tainted() []*corev1.Node
 	// Closed returns the nodes for which the function Closed is true.
 	Closed() []*corev1.Node
+	// Steered returns the nodes for which the function Steered is true.
+	Steered() []*corev1.Node
 	// Node returns the node with a name; nil if there is none.
 	Node(name string) *corev1.Node
 	// PodsOn returns the pods that are bound to a node, with their devices as requests.
@@ -78,6 +80,9 @@ const (
 	// Close applies MarkClosed to the node, and Reopen MarkUncordoned. They belong to no drain: Instruction is empty.
 	Close
 	Reopen
+	// Steer applies MarkSteered to the node, and Unsteer MarkUnsteered. Instruction is empty.
+	Steer
+	Unsteer
 )
 
 // ErrNoSurge is the result of Release if the owner of the pod's ReplicaSet does not allow a further pod, or if the release would

@@ -153,7 +153,7 @@ func newSimulation(hosts, candidates []*Host) *simulation {
 
 // locate records the host of a pod.
 func (s *simulation) locate(p *Resident, h *simulatedHost) {
-	if !p.wish().Nodes {
+	if !p.wish.Nodes {
 		return
 	}
 	if s.hostOf[p.workload] == nil {

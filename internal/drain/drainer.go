@@ -38,6 +38,7 @@ type Drainer struct {
 	leaving      leaving
 	restorer     restorer
 	closer       closer
+	steerer      steerer
 	// history has the workloads whose pods the running drains have evicted.
 	history map[eviction.Workload]history
 
@@ -53,7 +54,8 @@ type Drainer struct {
 // New returns a Drainer. config must have its defaults. For hold, see DefaultHold.
 func New(config configv1alpha1.ReclaimConfig, hold time.Duration) *Drainer {
 	return &Drainer{Describe: ResidentOf, config: config, hold: hold, drains: map[string]*drain{}, refusedUntil: map[string]time.Time{},
-		leaving: newLeaving(), restorer: newRestorer(), closer: newCloser(), history: map[eviction.Workload]history{}}
+		leaving: newLeaving(), restorer: newRestorer(), closer: newCloser(), steerer: steerer{busy: map[string]bool{}},
+		history: map[eviction.Workload]history{}}
 }
 
 // step is one call of Step.
@@ -86,6 +88,7 @@ func (d *Drainer) Step(now time.Time, feed Feed, view View, done []*Action) Outp
 	if feed.Unknown {
 		d.restorer.run(s)
 		d.closer.run(s)
+		d.steerer.run(s)
 		return s.out
 	}
 	drains := s.readNodes()
@@ -113,6 +116,7 @@ func (d *Drainer) Step(now time.Time, feed Feed, view View, done []*Action) Outp
 	}
 	d.restorer.run(s)
 	d.closer.run(s)
+	d.steerer.run(s)
 	if d.nextPass.After(now) {
 		s.out.Next = earliest(s.out.Next, d.nextPass)
 	}

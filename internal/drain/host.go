@@ -35,9 +35,7 @@ type Resident struct {
 	withVolumes *capacity.Profile
 	// next are the requests of its successor, if it may have been resized.
 	next capacity.Resources
-	// repels: it has a preferred anti-affinity by another key than the host name. Unlike a spread, that counts the pod while it terminates,
-	// and so turns its successor away from its zone.
-	repels bool
+	wish apart.Wish
 }
 
 // successor returns the pod that takes its place.
@@ -48,15 +46,8 @@ func (r Resident) successor() Resident {
 	return r
 }
 
-func (r *Resident) wish() apart.Wish { return apart.Of(&r.Profile) }
-
 // complete adds what other objects say about a pod.
 func (r *Resident) complete(pod *corev1.Pod, c eviction.Cluster) {
-	if a := pod.Spec.Affinity; a != nil && a.PodAntiAffinity != nil {
-		r.repels = slices.ContainsFunc(a.PodAntiAffinity.PreferredDuringSchedulingIgnoredDuringExecution, func(t corev1.WeightedPodAffinityTerm) bool {
-			return t.PodAffinityTerm.TopologyKey != corev1.LabelHostname
-		})
-	}
 	if eviction.MayBeResized(pod) {
 		granted := capacity.RequestsOf(eviction.Granted(pod))
 		template := capacity.RequestsOf(cmp.Or(c.RolloutOf(r.workload).Template, &corev1.PodSpec{}))
@@ -192,6 +183,7 @@ func ResidentOf(pod *corev1.Pod, in fit.Cluster, now time.Time) Resident {
 	p := in.Pod(pod)
 	return Resident{
 		Pod: p, Name: nameOf(pod), ProfileID: p.ID(), Unmovable: UnmovableReason(pod, now), workload: eviction.WorkloadOf(pod),
+		wish:  apart.OfPod(&p.Profile, &pod.Spec, eviction.WorkloadOf(pod).Replicated()),
 		Zonal: slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil || v.Ephemeral != nil }),
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/apart"
 )
 
 // annotationCordoned marks a node that was cordoned for a drain. Other nodes stay cordoned when their drain ends.
@@ -65,6 +66,19 @@ func MarkUncordoned(node *corev1.Node) {
 func Closed(node *corev1.Node) bool {
 	return (slices.ContainsFunc(node.Spec.Taints, isClosedTaint) || closedByCordon(node)) && ReclaimOf(node) == ""
 }
+
+// MarkSteered makes the scheduler prefer other nodes.
+func MarkSteered(node *corev1.Node) { node.Spec.Taints = append(node.Spec.Taints, apart.Steering) }
+
+// MarkUnsteered undoes MarkSteered.
+func MarkUnsteered(node *corev1.Node) {
+	node.Spec.Taints = slices.DeleteFunc(node.Spec.Taints, isSteering)
+}
+
+// Steered reports whether the node has the taint of MarkSteered.
+func Steered(node *corev1.Node) bool { return slices.ContainsFunc(node.Spec.Taints, isSteering) }
+
+func isSteering(t corev1.Taint) bool { return t.MatchTaint(&apart.Steering) }
 
 func machineOf(node *corev1.Node) string { return node.Labels[fleetv1alpha1.LabelMachine] }
 

@@ -32,6 +32,8 @@ type mover struct {
 	// hosts would take one. slots is how many they take in all, and lost how many of these the other movers may use up.
 	hosts       map[*simulatedHost]bool
 	slots, lost int64
+	// tempting would take one, too, and narrow its workload.
+	tempting []*simulatedHost
 	// why it has no slot.
 	why string
 }
@@ -75,9 +77,9 @@ func (p *places) admit(node string, pods []*corev1.Pod) (admitted []*corev1.Pod,
 	if from == nil {
 		return nil, ""
 	}
-	asked := sets.New[string]()
+	asked := map[string]*corev1.Pod{}
 	for _, pod := range pods {
-		asked.Insert(nameOf(pod))
+		asked[nameOf(pod)] = pod
 		if Released(pod) { // its successor has the place
 			p.admitted.Insert(nameOf(pod))
 		}
@@ -91,15 +93,15 @@ func (p *places) admit(node string, pods []*corev1.Pod) (admitted []*corev1.Pod,
 }
 
 // place adds pods of a host to admitted. It returns a reason for each one that fits nowhere.
-func (p *places) place(from *simulatedHost, names sets.Set[string], w wait) (placeless []string) {
+func (p *places) place(from *simulatedHost, asked map[string]*corev1.Pod, w wait) (placeless []string) {
 	for _, pod := range largestFirst(from.pods) {
-		if !names.Has(pod.Name) || p.admitted.Has(pod.Name) {
+		if asked[pod.Name] == nil || p.admitted.Has(pod.Name) {
 			continue
 		}
 		switch m := p.moverOf(from, pod, w); {
 		case m.slots == 0:
 			placeless = append(placeless, fmt.Sprintf("pod %s fits on no other node: %s", pod.Name, m.why))
-		case p.allows(m):
+		case p.allows(m) && !p.pass.s.steerer.blocks(pod) && p.steer(asked[pod.Name], m):
 			p.add(m)
 			p.admitted.Insert(pod.Name)
 		}
@@ -127,8 +129,8 @@ func (p *places) moverOf(from *simulatedHost, pod Resident, w wait) *mover {
 		if refusal == "" {
 			refusal = cmp.Or(h.lacksPartner(next), h.stillRepels(next), rules.forbids(h))
 		}
-		if refusal == "" && rules.width.risks(h) && from.savesCost() { // a replacement cannot wait for all other nodes to be full
-			return &mover{Resident: next, why: "the scheduler may choose " + h.Name + ", which narrows its spread"}
+		if refusal == "" && rules.width.tempts(h) {
+			m.tempting = append(m.tempting, h)
 		}
 		refusal = cmp.Or(refusal, rules.width.refuses(h), rules.width.avoids(h))
 		if refusal == "" {
@@ -140,7 +142,36 @@ func (p *places) moverOf(from *simulatedHost, pod Resident, w wait) *mover {
 		}
 	}
 	m.why = countedText(refusals)
+	if len(m.tempting) == 0 || p.canSteer(rules.width, m.tempting) {
+		return m
+	}
+	if from.savesCost() {
+		return &mover{Resident: next, why: "the scheduler may choose " + m.tempting[0].Name + ", which narrows its spread"}
+	}
+	m.tempting = nil // a replacement cannot wait for all other nodes to be full
 	return m
+}
+
+// canSteer reports whether taints can keep a successor off the hosts. The manager may taint only the autoscaler's nodes.
+func (p *places) canSteer(width widthCheck, hosts []*simulatedHost) bool {
+	static := slices.ContainsFunc(hosts, func(h *simulatedHost) bool { return h.Machine == "" })
+	return !static && width.Safe(len(hosts)) && !p.pass.s.now.Before(p.pass.s.steerer.failedUntil)
+}
+
+// steer asks for the taints that a pod needs before its eviction, and reports whether the nodes have just these.
+func (p *places) steer(pod *corev1.Pod, m *mover) bool {
+	s := p.pass.s
+	if !m.wish.Nodes {
+		return true
+	}
+	if s.steerer.current == nil && len(m.tempting) == 0 {
+		return len(s.view.Steered()) == 0
+	}
+	if slices.ContainsFunc(p.underway, func(other *mover) bool { return other.wish.Nodes && other.slots > 0 }) {
+		return false // the taints could mislead that pod
+	}
+	s.steerer.avoid(s, pod, m.tempting)
+	return s.steerer.inEffect(s)
 }
 
 // stillRepels returns a reason if a terminating pod keeps a pod off the host, by anti-affinity or a host port. That can last its grace period.
@@ -184,7 +215,7 @@ func (p *places) allows(m *mover) bool {
 		if other.slots == 0 {
 			continue
 		}
-		if other.workload == m.workload && m.wish().Nodes {
+		if other.workload == m.workload && m.wish.Nodes {
 			return false // its places depend on where that one goes
 		}
 		if other == m {

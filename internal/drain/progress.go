@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/eviction"
 	"github.com/drover-sh/drover/internal/removal"
 )
 
@@ -199,7 +200,15 @@ func (s *step) evict(dr *drain, next turn) {
 	if next.waits != nil || next.held != nil {
 		s.reached(s.now.Add(s.config.EvictionRetry.Duration)) // Step is not called when a pod on another node becomes Ready
 	}
-	untried := func(pod *corev1.Pod) bool { return !dr.hooked(pod) && !slices.ContainsFunc(dr.allowed, same(pod)) }
+	// A budget that needs one pod refuses the dry run until the successor is Ready.
+	exempt := func(pod *corev1.Pod) bool {
+		return dr.hooked(pod) || next.awaitsSuccessor(pod) && eviction.NeedsOnePod(s.workloads.cluster.BudgetOf(pod))
+	}
+	untried := func(pod *corev1.Pod) bool { return !exempt(pod) && !slices.ContainsFunc(dr.allowed, same(pod)) }
+	due := next.evict
+	if len(next.release) > 0 {
+		due = dr.running()
+	}
 	// After a success, only the same request has to wait: a pod whose successor is Ready does not.
 	repeats := dr.evictErr != nil || len(next.release) > 0 ||
 		slices.ContainsFunc(next.evict, func(pod *corev1.Pod) bool { return s.leaving.has(pod, s.now) })
@@ -208,8 +217,8 @@ func (s *step) evict(dr *drain, next turn) {
 		dr.allowed = nil
 	case !dr.instruction.Obeys(removal.WholeNode):
 		s.act(dr, Action{Verb: EvictEach, Pods: next.evict})
-	case slices.ContainsFunc(slices.Concat(next.evict, next.release), untried):
-		s.act(dr, Action{Verb: DryRun, Pods: slices.DeleteFunc(dr.running(), dr.hooked)})
+	case slices.ContainsFunc(due, untried):
+		s.act(dr, Action{Verb: DryRun, Pods: slices.DeleteFunc(dr.running(), exempt)})
 	case len(next.release) > 0:
 		s.act(dr, Action{Verb: Release, Pods: next.release})
 	default:
@@ -301,6 +310,9 @@ func (s *step) finish(a *Action) {
 	switch a.Verb {
 	case Restore, Discard:
 		s.restorer.finish(a, s.now.Add(s.config.EvictionRetry.Duration))
+		return
+	case Steer, Unsteer:
+		s.steerer.finish(s, a)
 		return
 	case Close, Reopen:
 		s.closer.finish(a, s.now.Add(s.config.EvictionRetry.Duration))

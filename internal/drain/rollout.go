@@ -74,20 +74,14 @@ func (a allowance) available(pod *corev1.Pod, rollout eviction.Rollout) bool {
 
 // degraded reports whether a workload has had no pod to spare for longer than a drain would wait. The node's other pods would move in vain.
 func (w *workloads) degraded(pod *corev1.Pod, workload eviction.Workload) bool {
-	pods, broken := w.podsOf(workload), 0
+	pods := w.podsOf(workload)
+	health := eviction.Health{Rollout: w.cluster.RolloutOf(workload), Budget: w.cluster.BudgetOf(pod), Pods: len(pods)}
 	for _, other := range pods {
-		since := latest(other.CreationTimestamp.Time, eviction.ReadySince(other))
-		down := !eviction.IsReady(other)
-		if terminating(other) { // only a ReplicaSet replaces a pod that never stops
-			since, down = other.DeletionTimestamp.Time, !workload.Replicated()
-		}
-		if other.Spec.NodeName != pod.Spec.NodeName && down && w.s.now.Sub(since) > w.s.config.DrainDeadline.Duration {
-			broken++
+		if at := eviction.BrokenAt(other); !at.IsZero() && !w.s.now.Before(at) {
+			health.AddBroken(other.Spec.NodeName)
 		}
 	}
-	rollout := w.cluster.RolloutOf(workload)
-	replicas := int(ptr.Deref(rollout.Replicas, int32(len(pods))))
-	return broken > 0 && len(pods)-broken <= replicas-rollout.MaxUnavailable(replicas) && !w.cluster.HasBudget(pod)
+	return health.Keeps(pod.Spec.NodeName)
 }
 
 // remember keeps the history of the workloads of some pods.

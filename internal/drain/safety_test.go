@@ -2,7 +2,6 @@ package drain_test
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -87,7 +86,7 @@ func TestAnEvictedPodHasAPlace(t *testing.T) {
 			w.add(deployed("x0").Node("x"))
 			w.nodes["x"].Spec.Unschedulable = true
 			w.wait(15 * time.Minute)
-			w.lines = slices.DeleteFunc(w.lines, func(line string) bool { return strings.Contains(line, " try ") })
+			w.skipDryRuns()
 		}, "0s cordon a a0; 0s Draining a; 0s evict a a0; 15m0s uncordon a; 15m0s Kept a: pod ns/a1 fits on no other node: 1 are closed to pods"},
 	})
 }

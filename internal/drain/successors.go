@@ -79,6 +79,10 @@ type turn struct {
 	refusal string
 }
 
+func (t turn) awaitsSuccessor(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(t.release, same(pod)) || Released(pod) && !slices.ContainsFunc(t.evict, same(pod))
+}
+
 // workloads answers questions about the other pods of a pod's workload, during one step.
 type workloads struct {
 	s       *step

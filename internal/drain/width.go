@@ -14,10 +14,7 @@ import (
 
 // widthCheck keeps a workload that asks to be apart in its number of zones, and on more than one node.
 type widthCheck struct {
-	wish   apart.Wish
-	before apart.Width
-	// repelled: the successor is scheduled while the pod repels it.
-	repelled bool
+	apart.Move
 	// zones and hosts have the workload's other pods.
 	zones sets.Set[string]
 	hosts sets.Set[*simulatedHost]
@@ -28,52 +25,43 @@ type widths map[eviction.Workload]apart.Width
 
 // newWidthCheck returns the check for a pod that leaves a host.
 func newWidthCheck(s *simulation, from *simulatedHost, pod Resident) (c widthCheck) {
-	if from == nil || !from.careful() || from.dead || !pod.wish().Nodes {
+	if from == nil || !from.careful() || from.dead || !pod.wish.Nodes {
 		return c
 	}
-	c = widthCheck{wish: pod.wish(), repelled: pod.repels && pod.workload.Replicated(), zones: sets.New[string](), hosts: sets.New[*simulatedHost]()}
+	c = widthCheck{zones: sets.New[string](), hosts: sets.New[*simulatedHost]()}
 	for name, h := range s.hostOf[pod.workload] {
 		if name != pod.Name && !h.dead {
 			c.zones.Insert(h.zone())
 			c.hosts.Insert(h)
 		}
 	}
+	c.Move = apart.Move{Wish: pod.wish, Others: apart.Width{Zones: c.zones.Len(), Nodes: c.hosts.Len()}}
 	// While the pods of one node move, their workload may be wider than it was.
-	current := c.with(from)
+	current := c.With(c.place(from))
 	first := cmp.Or(from.widths[pod.workload], current)
 	from.widths[pod.workload] = first
-	c.before = apart.Width{Zones: min(first.Zones, current.Zones), Nodes: min(first.Nodes, current.Nodes)}
+	c.Before = apart.Width{Zones: min(first.Zones, current.Zones), Nodes: min(first.Nodes, current.Nodes)}
 	return c
 }
 
-// with returns the width if the pod is on a host.
-func (c widthCheck) with(h *simulatedHost) apart.Width {
-	w := apart.Width{Zones: c.zones.Len(), Nodes: c.hosts.Len()}
-	if !c.zones.Has(h.zone()) {
-		w.Zones++
-	}
-	if !c.hosts.Has(h) {
-		w.Nodes++
-	}
-	return w
+func (c widthCheck) place(h *simulatedHost) apart.Place {
+	return apart.Place{NewZone: !c.zones.Has(h.zone()), NewNode: !c.hosts.Has(h)}
 }
 
 // refuses returns why the pod must not move to a host; empty if it may.
 func (c widthCheck) refuses(h *simulatedHost) string {
-	if c.wish.Narrows(c.before, c.with(h)) {
+	if c.Narrows(c.place(h)) {
 		return "would leave its workload in fewer zones or on one node"
 	}
 	return ""
 }
 
-// risks reports whether the scheduler might choose a host that narrows the workload, although another one does not.
-func (c widthCheck) risks(h *simulatedHost) bool {
-	return c.refuses(h) != "" && !h.retiring() && (c.repelled || !c.wish.Prefers(c.before, c.with(h)))
-}
+// tempts reports whether the successor has to be steered away from a host. A retiring one has such a taint already.
+func (c widthCheck) tempts(h *simulatedHost) bool { return c.Tempts(c.place(h)) && !h.retiring() }
 
 // avoids returns a reason if the width depends on the pod, and a taint would make the scheduler prefer any other host.
 func (c widthCheck) avoids(h *simulatedHost) string {
-	if c.wish.Narrows(c.before, apart.Width{Zones: c.zones.Len(), Nodes: c.hosts.Len()}) && h.retiring() {
+	if c.Narrows(apart.Place{}) && h.retiring() {
 		return "are retiring"
 	}
 	return ""

@@ -24,7 +24,8 @@ var start = time.Date(2026, 4, 14, 12, 0, 0, 0, time.UTC)
 
 var verbs = map[drain.Verb]string{drain.Cordon: "cordon", drain.Uncordon: "uncordon", drain.DryRun: "try", drain.EvictAll: "evict",
 	drain.EvictEach: "evict-each", drain.Confirm: "confirm", drain.Release: "release", drain.Restore: "restore",
-	drain.Discard: "discard", drain.Exclude: "exclude", drain.Close: "close", drain.Reopen: "reopen"}
+	drain.Discard: "discard", drain.Exclude: "exclude", drain.Close: "close", drain.Reopen: "reopen",
+	drain.Steer: "steer", drain.Unsteer: "unsteer"}
 
 // world is a cluster without controllers around a Drainer. It calls Step only after the events that Step lists, and lists objects in random
 // order. A machine has the name of its node.
@@ -155,6 +156,10 @@ func (w *world) carryOut(a *drain.Action) *drain.Action {
 		drain.MarkCordoned(node, a.Instruction.ID, w.now)
 	case drain.Exclude:
 		drain.MarkExcluded(node)
+	case drain.Steer:
+		drain.MarkSteered(node)
+	case drain.Unsteer:
+		drain.MarkUnsteered(node)
 	case drain.Close:
 		drain.MarkClosed(node)
 	case drain.Uncordon, drain.Reopen:
@@ -206,6 +211,10 @@ func (w *world) wait(d time.Duration) {
 // skip drops the transcript so far.
 func (w *world) skip() { w.lines = nil }
 
+func (w *world) skipDryRuns() {
+	w.lines = slices.DeleteFunc(w.lines, func(line string) bool { return strings.Contains(line, " try ") })
+}
+
 func (w *world) Tainted() []*corev1.Node {
 	return slices.DeleteFunc(slices.Collect(maps.Values(w.nodes)), func(node *corev1.Node) bool { return drain.ReclaimOf(node) == "" })
 }
@@ -234,6 +243,10 @@ func (w *world) Released() []*corev1.Pod {
 
 func (w *world) PodsOf(workload eviction.Workload) []*corev1.Pod {
 	return slices.DeleteFunc(slices.Collect(maps.Values(w.pods)), func(pod *corev1.Pod) bool { return eviction.WorkloadOf(pod) != workload })
+}
+
+func (w *world) Steered() []*corev1.Node {
+	return slices.DeleteFunc(slices.Collect(maps.Values(w.nodes)), func(n *corev1.Node) bool { return !drain.Steered(n) })
 }
 
 func (w *world) Closed() []*corev1.Node {

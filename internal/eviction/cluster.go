@@ -70,12 +70,12 @@ func weightText(ns *corev1.Namespace) string {
 
 // SetDeployment records a Deployment.
 func (s *Store) SetDeployment(key types.NamespacedName, d *appsv1.Deployment) (changed bool) {
-	before, after := s.deployments[key] != nil, forbidsSurge(d) != ""
+	before := s.deployments[key]
 	delete(s.deployments, key)
-	if after {
+	if forbidsSurge(d) != "" || maxUnavailableOf(d) != maxUnavailableOf(nil) {
 		s.deployments[key] = &appsv1.Deployment{Spec: appsv1.DeploymentSpec{Strategy: *d.Spec.Strategy.DeepCopy()}}
 	}
-	return before != after
+	return (forbidsSurge(before) == "") != (forbidsSurge(d) == "")
 }
 
 // sharedClaim stands for every claim that several nodes can use.

@@ -3,6 +3,7 @@ package eviction
 import (
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -32,15 +33,13 @@ func (r Rollout) MaxUnavailable(replicas int) int {
 // RolloutOf reads a workload. A Deployment with the strategy Recreate gets the default of a rolling update. Other kinds spare one pod.
 func (c Cluster) RolloutOf(w Workload) (r Rollout) {
 	if w.Kind == kindDeployment {
-		r.maxUnavailable = intstr.FromString("25%")
+		r.maxUnavailable = maxUnavailableOf(nil)
 	}
 	switch {
 	case w.Kind == kindDeployment && c.Deployment != nil:
 		if d := c.Deployment(w.Namespace, w.Name); d != nil {
 			r.read(d.Spec.Replicas, d.Spec.MinReadySeconds, &d.Spec.Template)
-			if rolling := d.Spec.Strategy.RollingUpdate; rolling != nil && rolling.MaxUnavailable != nil {
-				r.maxUnavailable = *rolling.MaxUnavailable
-			}
+			r.maxUnavailable = maxUnavailableOf(d)
 		}
 	case w.Kind == kindStatefulSet && c.StatefulSet != nil:
 		if s := c.StatefulSet(w.Namespace, w.Name); s != nil {
@@ -54,6 +53,14 @@ func (c Cluster) RolloutOf(w Workload) (r Rollout) {
 	return r
 }
 
+// maxUnavailableOf returns the default if the Deployment is nil.
+func maxUnavailableOf(d *appsv1.Deployment) intstr.IntOrString {
+	if d == nil || d.Spec.Strategy.RollingUpdate == nil || d.Spec.Strategy.RollingUpdate.MaxUnavailable == nil {
+		return intstr.FromString("25%")
+	}
+	return *d.Spec.Strategy.RollingUpdate.MaxUnavailable
+}
+
 func (r *Rollout) read(replicas *int32, minReadySeconds int32, template *corev1.PodTemplateSpec) {
 	r.Replicas = replicas
 	r.MinReady = time.Duration(minReadySeconds) * time.Second
@@ -61,13 +68,13 @@ func (r *Rollout) read(replicas *int32, minReadySeconds int32, template *corev1.
 }
 
 // HasBudget reports whether a PodDisruptionBudget selects the pod. The API server then limits its eviction.
-func (c Cluster) HasBudget(pod *corev1.Pod) bool { return c.budgetOf(pod) != nil }
+func (c Cluster) HasBudget(pod *corev1.Pod) bool { return c.BudgetOf(pod) != nil }
 
 // BudgetsAllow reports whether the PodDisruptionBudgets of the pods allow to evict all of them now.
 func (c Cluster) BudgetsAllow(pods []*corev1.Pod) bool {
 	used := map[types.NamespacedName]int32{}
 	for _, pod := range pods {
-		if b := c.budgetOf(pod); b != nil && IsReady(pod) {
+		if b := c.BudgetOf(pod); b != nil && IsReady(pod) {
 			key := types.NamespacedName{Namespace: b.Namespace, Name: b.Name}
 			used[key]++
 			if used[key] > b.Status.DisruptionsAllowed {
@@ -81,12 +88,12 @@ func (c Cluster) BudgetsAllow(pods []*corev1.Pod) bool {
 // BudgetNeedsScale reports whether the pod's PodDisruptionBudget is relative to the replicas of its controller. Such a budget allows no
 // eviction at all while the controller of one of its pods has no scale subresource.
 func (c Cluster) BudgetNeedsScale(pod *corev1.Pod) bool {
-	b := c.budgetOf(pod)
+	b := c.BudgetOf(pod)
 	return b != nil && (b.Spec.MaxUnavailable != nil || b.Spec.MinAvailable != nil && b.Spec.MinAvailable.Type == intstr.String)
 }
 
-// budgetOf returns the first budget that selects the pod. The API server evicts no pod that has several.
-func (c Cluster) budgetOf(pod *corev1.Pod) *policyv1.PodDisruptionBudget {
+// BudgetOf returns the first budget that selects the pod. The API server evicts no pod that has several.
+func (c Cluster) BudgetOf(pod *corev1.Pod) *policyv1.PodDisruptionBudget {
 	if c.Budgets == nil {
 		return nil
 	}
@@ -106,4 +113,10 @@ func ReadySince(pod *corev1.Pod) time.Time {
 		}
 	}
 	return time.Time{}
+}
+
+// NeedsOnePod reports whether a budget asks for one Ready pod. An only replica meets it if its successor starts first. A percentage or a
+// maxUnavailable of 0 is taken to forbid the eviction.
+func NeedsOnePod(b *policyv1.PodDisruptionBudget) bool {
+	return b != nil && b.Spec.MinAvailable != nil && *b.Spec.MinAvailable == intstr.FromInt32(1)
 }

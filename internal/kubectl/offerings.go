@@ -40,7 +40,7 @@ var hardwareLabels = []string{
 
 // temporaryTaints are prefixes of taints that a node has only for some time.
 var temporaryTaints = []string{"node.kubernetes.io/", "node.cloudprovider.kubernetes.io/", "karpenter.sh/", "ToBeDeletedByClusterAutoscaler",
-	"DeletionCandidateOfClusterAutoscaler", fleetv1alpha1.TaintRetiring, fleetv1alpha1.TaintReclaiming, fleetv1alpha1.TaintClosed}
+	"DeletionCandidateOfClusterAutoscaler", fleetv1alpha1.TaintRetiring, fleetv1alpha1.TaintReclaiming, fleetv1alpha1.TaintClosed, fleetv1alpha1.TaintSteering}
 
 func hasPrefix(prefixes []string) func(string) bool {
 	return func(s string) bool {

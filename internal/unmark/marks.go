@@ -34,6 +34,7 @@ func mayRun(pod *corev1.Pod, now time.Time) bool {
 // of a running machine.
 func unmarkedNode(node *corev1.Node) *corev1.Node {
 	node = retire.NodeWrite{Node: node}.Result()
+	drain.MarkUnsteered(node)
 	delete(node.Annotations, stay.Annotation)
 	if node.DeletionTimestamp == nil { // otherwise new pods would end with the machine
 		drain.MarkUncordoned(node)

@@ -342,6 +342,7 @@ func (p *PlannedNodes) PreFilter(
 		}
 		return info.Node(), hasRoom(info, requests, nil, 0)
 	})
+	p.dropSteered(pod, own)
 	// A nominated pod may have evicted others for its node.
 	if len(own) == 0 && p.kinds.anyLargeRetiring() && pod.Status.NominatedNodeName == "" && mayKeepNode(pod, p.evictions) {
 		state.Write(deferralKey, &deferral{requests: capacity.RequestsOf(&pod.Spec), happened: &atomic.Bool{}})

@@ -23,6 +23,7 @@ const preferredKey = Name + "/preferred"
 // PreScore prepares Score. Most pods are not scored.
 func (p *PlannedNodes) PreScore(_ context.Context, state fwk.CycleState, pod *corev1.Pod, nodes []fwk.NodeInfo) *fwk.Status {
 	if preferred := p.evenPlaces(pod, nodes); preferred != nil {
+		p.dropSteered(pod, preferred)
 		state.Write(preferredKey, ownNodes{preferred})
 		return nil
 	}

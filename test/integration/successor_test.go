@@ -11,6 +11,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -53,18 +54,21 @@ func TestConsolidationCausesNoOutage(t *testing.T) {
 	for _, filler := range fillers {
 		waitRunning(t, ns, filler.GetName(), 1)
 	}
-	outages := watchOutages(t, "duo", "solo", "bare", "limited")
+	outages := watchOutages(t, "duo", "solo", "guarded", "bare", "limited")
 	small := requests("cpu", "500m")
 	create(t, &corev1.ResourceQuota{ObjectMeta: metav1.ObjectMeta{Namespace: limited, Name: "one"},
 		Spec: corev1.ResourceQuotaSpec{Hard: corev1.ResourceList{corev1.ResourcePods: resource.MustParse("1")}}})
 	create(t, &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "solo"}, Spec: policyv1.PodDisruptionBudgetSpec{
 		MaxUnavailable: ptr.To(intstr.FromInt32(1)), Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "solo"}}}})
+	create(t, &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "guarded"}, Spec: policyv1.PodDisruptionBudgetSpec{
+		MinAvailable: ptr.To(intstr.FromInt32(1)), Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "guarded"}}}})
 	workloads := []client.Object{
+		slowDeployment(t, ns, "guarded", 1, small, in("services")),
 		slowDeployment(t, ns, "duo", 2, small, in("services")), slowDeployment(t, ns, "solo", 1, small, in("services")),
 		replicas(t, ns, "bare", 1, small, in("services")), slowDeployment(t, limited, "limited", 1, small, in("quota")),
 		job(t, ns, "migration", 1, requests("cpu", "3"), in("job")),
 	}
-	services := map[string]int{"duo": 2, "solo": 1, "bare": 1}
+	services := map[string]int{"duo": 2, "solo": 1, "guarded": 1, "bare": 1}
 	for app, n := range services {
 		waitRunning(t, ns, app, n)
 	}

@@ -115,7 +115,9 @@ func (view) Released() []*corev1.Pod                { return nil }
 func (view) PodsOf(eviction.Workload) []*corev1.Pod { return nil }
 func (view) Evictions() eviction.Cluster            { return eviction.Cluster{} }
 
-// Closed and Attached return none: these clusters replace no nodes, and have no volumes.
+// Steered, Closed and Attached return none: these clusters have no spreads, replace no nodes, and have no volumes.
+func (view) Steered() []*corev1.Node { return nil }
+
 func (view) Closed() []*corev1.Node { return nil }
 
 func (view) Attached(string) []string { return nil }

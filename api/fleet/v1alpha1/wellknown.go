@@ -46,6 +46,9 @@ const (
 	// TaintRetiring is set by the manager on a node that should run empty, with the effect PreferNoSchedule.
 	TaintRetiring = "fleet.lucy.sh/retiring"
 
+	// TaintSteering is set by the manager while a drain moves a pod, on the nodes that would narrow its spread. Its effect is PreferNoSchedule.
+	TaintSteering = "fleet.lucy.sh/steering"
+
 	// AnnotationRetiring is set with TaintRetiring. Its value is a JSON object with the numbers savingPerHour and evictionPrice.
 	AnnotationRetiring = "fleet.lucy.sh/retiring"
 

@@ -191,12 +191,12 @@ func (f feed) addMachines(s *machines, d *demand, keys implied.Keys) {
 		} else if m.State == Failed {
 			failed = append(failed, m)
 		} else if _, shown := phases[m.State]; shown {
-			f.addMachine(m, steered(m, d), keys).StartupDeadline = startupDeadline(m, s.late.limit(s.scope, m, slowest))
+			f.addMachine(m, plannedPods(m, d), keys).StartupDeadline = startupDeadline(m, s.late.limit(s.scope, m, slowest))
 		}
 	}
 	slices.SortStableFunc(failed, func(a, b *machine) int { return b.Since.Compare(a.Since) })
 	for _, m := range failed[:min(len(failed), maxFailedShown)] {
-		f.addMachine(m, steered(m, d), keys)
+		f.addMachine(m, plannedPods(m, d), keys)
 	}
 }
 
@@ -212,9 +212,9 @@ func startupDeadline(m *machine, limit time.Duration) *timestamppb.Timestamp {
 	return nil
 }
 
-// steered returns the planned pods that the cluster should lead to a machine. It leaves out running pods that prefer a spread over zones. A
+// plannedPods returns the planned pods that the cluster should lead to a machine. It leaves out running pods that prefer a spread over zones. A
 // successor takes any planned place, also one in another zone than that which its predecessor has just left empty.
-func steered(m *machine, d *demand) map[string]int32 {
+func plannedPods(m *machine, d *demand) map[string]int32 {
 	pods := maps.Clone(m.Allotment.Pods)
 	maps.DeleteFunc(pods, func(id string, _ int32) bool {
 		n := d.needs[id]

@@ -81,7 +81,8 @@ func requestOf(cluster string, n *corev1.Node) provider.Request {
 	}
 	// The manager adds these taints for a time. They are not part of the node's shape.
 	taints := slices.DeleteFunc(slices.Clone(n.Spec.Taints), func(t corev1.Taint) bool {
-		return t.Key == fleetv1alpha1.TaintRetiring || t.Key == fleetv1alpha1.TaintReclaiming || t.Key == fleetv1alpha1.TaintClosed
+		return t.Key == fleetv1alpha1.TaintRetiring || t.Key == fleetv1alpha1.TaintReclaiming || t.Key == fleetv1alpha1.TaintClosed ||
+			t.Key == fleetv1alpha1.TaintSteering
 	})
 	return provider.Request{
 		Ref:      provider.Ref{ID: idOf(n), Cluster: cluster},

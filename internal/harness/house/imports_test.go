@@ -86,7 +86,7 @@ var allowedImports = map[string][]string{
 	"internal/harness/process":                {},
 	"internal/harness/objectstore":            {"internal/harness/controlplane", "internal/harness/process", "internal/objects"},
 	"internal/aliases":                        {},
-	"internal/apart":                          {"capacity"},
+	"internal/apart":                          {"capacity", "api/fleet"},
 	"internal/volumes":                        {"capacity"},
 	"internal/nodestates":                     {"capacity", "api", "internal/drain"},
 	"internal/implied":                        {"capacity", "api/fleet"},

@@ -28,7 +28,7 @@ spec:
       {'before': dyn(oldObject.spec), 'after': dyn(object.spec), 'free': dyn(['taints', 'unschedulable'])}]
   # The manager's own taints.
   - name: effects
-    expression: "{'fleet.lucy.sh/reclaiming': 'NoSchedule', 'fleet.lucy.sh/closed': 'NoSchedule', 'fleet.lucy.sh/retiring': 'PreferNoSchedule'}"
+    expression: "{'fleet.lucy.sh/reclaiming': 'NoSchedule', 'fleet.lucy.sh/closed': 'NoSchedule', 'fleet.lucy.sh/retiring': 'PreferNoSchedule', 'fleet.lucy.sh/steering': 'PreferNoSchedule'}"
   validations:
   # Simulated nodes of release b39c076 have the second label.
   - expression: "['fleet.lucy.sh/provisioned', 'fleet.lucy.sh/kwok-machine'].exists(l, l in oldObject.metadata.?labels.orValue({}))"
@@ -52,7 +52,7 @@ spec:
   - expression: >-
       object.spec.?taints.orValue([]).filter(t, !(t.key in variables.effects) || t.effect != variables.effects[t.key]) ==
       oldObject.spec.?taints.orValue([]).filter(t, !(t.key in variables.effects) || t.effect != variables.effects[t.key])
-    message: the manager may change only the taints fleet.lucy.sh/reclaiming:NoSchedule, fleet.lucy.sh/closed:NoSchedule and fleet.lucy.sh/retiring:PreferNoSchedule
+    message: the manager may change only the taints fleet.lucy.sh/reclaiming:NoSchedule, fleet.lucy.sh/closed:NoSchedule, fleet.lucy.sh/steering:PreferNoSchedule and fleet.lucy.sh/retiring:PreferNoSchedule
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

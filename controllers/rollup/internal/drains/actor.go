@@ -63,6 +63,10 @@ func (c *actor) carryOut(ctx context.Context, a *drain.Action) error {
 		return c.exclude(ctx, a)
 	case drain.Close:
 		return c.announce(ctx, a.Node, drain.MarkClosed, "Closed", "The node has to be replaced, and waits for pods to end. New pods get other nodes")
+	case drain.Steer:
+		return c.patch(ctx, a.Node, drain.MarkSteered)
+	case drain.Unsteer:
+		return c.patch(ctx, a.Node, drain.MarkUnsteered)
 	case drain.Reopen:
 		return c.announce(ctx, a.Node, drain.MarkUncordoned, "Reopened", strings.TrimSuffix("The node gets new pods again: "+a.Refusal, ": "))
 	case drain.Confirm:

@@ -65,13 +65,14 @@ func Setup(ctx context.Context, env control.Env, feed *connection.Feed, reports 
 	return errors.Join(err,
 		caches.AddIndex(ctx, env, &storagev1.VolumeAttachment{}, indexAttached, func(a *storagev1.VolumeAttachment) string { return a.Spec.NodeName }),
 		caches.AddIndex(ctx, env, &corev1.Node{}, indexTainted, taintedIndex),
+		caches.AddIndex(ctx, env, &corev1.Node{}, indexSteered, steeredIndex),
 		caches.AddIndex(ctx, env, &corev1.Pod{}, indexWorkload, workloadIndex),
 		caches.AddIndex(ctx, env, &corev1.Pod{}, indexReleased, releasedIndex),
 		s.evictions.AddWorkers(env, int(env.Config.Reclaim.MaxConcurrentDrains)+control.Workers, s.work), // forced drains exceed the limit
 		s.others.AddWorkers(env, control.Workers, s.work),
 		s.keys.Controller(env, 1).
 			Watches(&corev1.Node{}, control.OnEvents(func(node *corev1.Node) {
-				if drain.ReclaimOf(node) != "" || drain.Closed(node) {
+				if drain.ReclaimOf(node) != "" || drain.Closed(node) || drain.Steered(node) {
 					s.keys.Enqueue(control.PassKey)
 				}
 			})).

@@ -79,6 +79,17 @@ func (v *view) Tainted() []*corev1.Node {
 	return read.Pointers(list.Items)
 }
 
+// indexSteered is the index of nodes by drain.Steered.
+const indexSteered = "drover.rollup/steered"
+
+func steeredIndex(node *corev1.Node) string { return strconv.FormatBool(drain.Steered(node)) }
+
+func (v *view) Steered() []*corev1.Node {
+	var list corev1.NodeList
+	v.list(&list, client.MatchingFields{indexSteered: "true"})
+	return read.Pointers(list.Items)
+}
+
 func (v *view) Closed() []*corev1.Node {
 	var list corev1.NodeList
 	v.list(&list, client.MatchingFields{indexTainted: "closed"})

@@ -1,5 +1,4 @@
 # property: safety
-# finding: 4-tainted
 # finding: narrowed
 seed: 633
 until: 220m

@@ -1,6 +1,6 @@
-# One replica with minAvailable 1 keeps its node beyond expireAfter.
+# The node of an only replica with minAvailable 1 is replaced at expireAfter.
 # expect: pending == 0
-# known fault: oldestNodeSeconds <= 43200
+# expect: oldestNodeSeconds <= 43200
 # expect: launches <= 3
 # expect: outageSeconds == 0
 # expect: excessEvictions == 0

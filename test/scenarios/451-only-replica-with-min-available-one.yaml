@@ -1,6 +1,6 @@
-# One replica with minAvailable 1, as istiod has it, keeps 64 cores. With its successor Ready first, the budget would allow the eviction.
+# An only replica with minAvailable 1, as istiod has it, leaves 64 cores once its successor is Ready.
 # expect: pending == 0
-# known fault: costPerHour <= 0.1
+# expect: costPerHour <= 0.1
 # expect: outageSeconds == 0
 # expect: excessEvictions == 0
 # expect: nodesKilled == 0

@@ -1,6 +1,6 @@
-# Two only replicas with minAvailable 1 and another service keep 64 cores.
+# Two only replicas with minAvailable 1 and another service leave 64 cores.
 # expect: pending == 0
-# known fault: costPerHour <= 0.1
+# expect: costPerHour <= 0.1
 # expect: outageSeconds == 0
 # expect: excessEvictions == 0
 # expect: nodesKilled == 0

@@ -1,8 +1,6 @@
-# Six large nodes are nearly empty. Two cannot be drained because of rule 4. They take turns in using the default budget of one node, for 15
-# minutes each, as pools are served in the order of their names. Two nodes in zone c with only plain pods wait for two hours. Right: nodes
-# that were refused come last. That changes only the order; the two may stay.
+# Six large nodes are nearly empty, and the default budget is one node. Two whose pods are hard to move do not delay the other four.
 # expect: pending == 0
-# known fault: offerings.m-16 <= 2
+# expect: offerings.m-16 <= 2
 # expect: excessEvictions == 0
 # expect: nodesKilled == 0
 seed: 1

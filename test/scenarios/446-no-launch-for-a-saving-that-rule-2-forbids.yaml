@@ -1,7 +1,6 @@
-# A Deployment wants four zones and there are three, so it has no pod to spare. Cheaper nodes are launched for its pods ten times, and each
-# time the drain is refused. Right: nothing is launched for a drain that will be refused. The large nodes may stay, so no rule is touched.
+# A Deployment wants four zones and there are three, so it has no pod to spare. Nothing is launched for a drain that would be refused.
 # expect: pending == 1
-# known fault: launches <= 6
+# expect: launches <= 6
 # expect: excessEvictions == 0
 # expect: nodesKilled == 0
 seed: 1

@@ -1,7 +1,6 @@
-# A Deployment with one replica and minAvailable 1 keeps an expired node for good. Right: the successor starts first. The budget then allows
-# the eviction, and the workload always has a Ready pod.
+# A Deployment with one replica and minAvailable 1 leaves an expired node. Its successor starts first, so the budget allows the eviction.
 # expect: pending == 0
-# known fault: oldestNodeSeconds <= 90000
+# expect: oldestNodeSeconds <= 90000
 # expect: costPerHour <= 0.8
 # expect: outageSeconds == 0
 # expect: excessEvictions == 0
