@@ -1,7 +1,6 @@
 package capacity
 
 import (
-	"cmp"
 	"reflect"
 	"time"
 
@@ -26,7 +25,7 @@ func (r *Rollup) UpsertBudget(b *policyv1.PodDisruptionBudget) {
 	kept := &policyv1.PodDisruptionBudget{
 		Spec: b.Spec, Status: policyv1.PodDisruptionBudgetStatus{ExpectedPods: b.Status.ExpectedPods, DesiredHealthy: b.Status.DesiredHealthy},
 	}
-	if before := r.budgets[key]; needsAll(before) != needsAll(kept) || needsAll(kept) && !reflect.DeepEqual(before.Spec, kept.Spec) {
+	if before := r.budgets[key]; before == nil || needsAll(before) != needsAll(kept) || !reflect.DeepEqual(before.Spec, kept.Spec) {
 		r.forgetSurvey()
 	}
 	r.budgets[key] = kept
@@ -34,7 +33,7 @@ func (r *Rollup) UpsertBudget(b *policyv1.PodDisruptionBudget) {
 
 // DeleteBudget removes a PodDisruptionBudget if it is known.
 func (r *Rollup) DeleteBudget(key types.NamespacedName) {
-	if needsAll(r.budgets[key]) {
+	if r.budgets[key] != nil {
 		r.forgetSurvey()
 	}
 	delete(r.budgets, key)
@@ -56,8 +55,8 @@ type selectingBudget struct {
 	budget *policyv1.PodDisruptionBudget
 }
 
-// of returns the budget of a pod that allows the fewest evictions; nil if it has none.
-func (x *budgetIndex) of(p *pod) (strictest *policyv1.PodDisruptionBudget) {
+// of returns the budget of a pod; nil if it has none. The API server evicts no pod that has several, so for these it returns one that needs all pods.
+func (x *budgetIndex) of(p *pod) (found *policyv1.PodDisruptionBudget) {
 	if len(x.all) == 0 {
 		return nil
 	}
@@ -69,16 +68,15 @@ func (x *budgetIndex) of(p *pod) (strictest *policyv1.PodDisruptionBudget) {
 		}
 	}
 	for s := range x.index.Candidates(p.key.Namespace, p.labels) {
-		if s.Selects(p.key.Namespace, nil, p.labels) && (strictest == nil || compareBudgets(s.budget, strictest) < 0) {
-			strictest = s.budget
+		if s.budget == found || !s.Selects(p.key.Namespace, nil, p.labels) {
+			continue
 		}
+		if found != nil {
+			return &policyv1.PodDisruptionBudget{}
+		}
+		found = s.budget
 	}
-	return strictest
-}
-
-func compareBudgets(a, b *policyv1.PodDisruptionBudget) int {
-	return cmp.Or(cmp.Compare(a.Status.ExpectedPods-a.Status.DesiredHealthy, b.Status.ExpectedPods-b.Status.DesiredHealthy),
-		CompareBools(eviction.NeedsOnePod(a), eviction.NeedsOnePod(b)))
+	return found
 }
 
 // budgetBlocks reports whether a PodDisruptionBudget never allows the eviction of a pod.
@@ -133,7 +131,8 @@ func (e *evictions) indispensable(budgets *budgetIndex, now time.Time) sets.Set[
 			}
 		}
 		for _, p := range serving {
-			if health.Keeps(p.nodeName()) {
+			draining := p.node != nil && p.node.draining // its drain knows how long to wait for a slow successor
+			if !draining && health.Keeps(p.nodeName()) {
 				out.Insert(p)
 			}
 		}

@@ -164,18 +164,19 @@ func (r rehearsal) run(number int, pods []evicted, seats []seat, skews []*skew, 
 	for failed := 0; failed < len(pods); pods = pods[1:] {
 		pod, best, most := pods[0], seat{}, math.Inf(-1)
 		move := r.moveOf(pods, widths[pod.demand])
-		tempting := 0
+		options := move.Options(pod.Profile.Tolerations)
 		for _, s := range seats {
 			own, reserved := s.open(pod.demand)
 			if reserved && !own || r.stage.capacity(s.host, pod.demand) == 0 || r.stage.allowed(s.host, pod.demand) == 0 ||
 				slackOn(s.host, pod.skews) <= 0 {
 				continue
 			}
-			if move.Wish.Nodes && move.Narrows(r.siblings.place(s.host)) {
-				if move.Tempts(r.siblings.place(s.host)) {
-					tempting++
+			if move.Wish.Nodes {
+				place := r.siblings.place(s.host)
+				options.Add(place, s.shape.taints, false)
+				if move.Narrows(place) {
+					continue
 				}
-				continue
 			}
 			s.put(pod.demand, 1)
 			score := fullness*s.used() + random.Next()
@@ -188,7 +189,7 @@ func (r rehearsal) run(number int, pods []evicted, seats []seat, skews []*skew, 
 		switch {
 		case best.host == nil:
 			pods, failed = append(pods, pod), failed+1
-		case !move.Safe(tempting), best.empty && best.cost >= pod.from.cost:
+		case options.Obstacle() != "", best.empty && best.cost >= pod.from.cost:
 			return false
 		default:
 			r.stage.place(best.host, pod.demand, 1)

@@ -3,7 +3,6 @@
 package apart
 
 import (
-	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -20,8 +19,6 @@ type Wish struct {
 	// prefersNodes and prefersZones: a soft rule with a skew of one gives a node or zone without such pods more points than the scheduler's
 	// scores for resources do. A hard rule gives none, and a larger skew fewer.
 	prefersNodes, prefersZones bool
-	// ignoresSteering: the pods tolerate the taint Steering.
-	ignoresSteering bool
 }
 
 func isZone(key string) bool {
@@ -46,9 +43,6 @@ func Of(p *capacity.Profile) (w Wish) {
 			add(a.TopologyKey)
 		}
 	}
-	w.ignoresSteering = slices.ContainsFunc(p.Tolerations, func(t corev1.Toleration) bool {
-		return (t.Key == "" || t.Key == Steering.Key) && (t.Effect == "" || t.Effect == Steering.Effect)
-	})
 	return w
 }
 

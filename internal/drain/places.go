@@ -12,6 +12,7 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/internal/apart"
 )
 
 // places decides which pods may be evicted now, during one step. A pod needs a place whatever nodes the scheduler chooses for the other
@@ -23,23 +24,26 @@ type places struct {
 	underway []*mover
 	// admitted has the names of those that are evicted.
 	admitted sets.Set[string]
+	// queued has the nodes with a pod that waits for its turn to be steered.
+	queued sets.Set[string]
 }
 
 // mover is a number of equal pods that need a place.
 type mover struct {
 	Resident
 	pods int64
-	// hosts would take one. slots is how many they take in all, and lost how many of these the other movers may use up.
-	hosts       map[*simulatedHost]bool
+	// hosts has how many each host would take. slots is their sum, and lost how many of these the other movers may use up.
+	hosts       map[*simulatedHost]int64
 	slots, lost int64
-	// tempting would take one, too, and narrow its workload.
-	tempting []*simulatedHost
+	// decisive: a further host would take one, and narrow its workload. tempting are those that the scheduler might choose.
+	decisive bool
+	tempting []string
 	// why it has no slot.
 	why string
 }
 
 func newPlaces(s *step) *places {
-	p := &places{pass: newPass(s), admitted: sets.New[string]()}
+	p := &places{pass: newPass(s), admitted: sets.New[string](), queued: sets.New[string]()}
 	p.sim = newSimulation(p.pass.cluster.Hosts(), nil)
 	for _, pod := range p.pass.cluster.Pending {
 		p.add(p.moverOf(nil, pod, wait{}))
@@ -101,7 +105,7 @@ func (p *places) place(from *simulatedHost, asked map[string]*corev1.Pod, w wait
 		switch m := p.moverOf(from, pod, w); {
 		case m.slots == 0:
 			placeless = append(placeless, fmt.Sprintf("pod %s fits on no other node: %s", pod.Name, m.why))
-		case p.allows(m) && !p.pass.s.steerer.blocks(pod) && p.steer(asked[pod.Name], m):
+		case p.allows(m) && p.steer(asked[pod.Name], m):
 			p.add(m)
 			p.admitted.Insert(pod.Name)
 		}
@@ -122,56 +126,60 @@ func (p *places) moverOf(from *simulatedHost, pod Resident, w wait) *mover {
 		from.node.Release(&pod.Pod, 1)
 		defer from.node.Take(&pod.Pod, 1)
 	}
-	m := &mover{Resident: next, hosts: map[*simulatedHost]bool{}}
+	m := &mover{Resident: next, hosts: map[*simulatedHost]int64{}}
 	rules, refusals := newSpreadCheck(p.sim, from, next, w), map[string]int{}
+	options := rules.width.Options(next.Tolerations)
 	for _, h := range p.sim.order {
 		refusal := h.refuses(from, next)
 		if refusal == "" {
 			refusal = cmp.Or(h.lacksPartner(next), h.stillRepels(next), rules.forbids(h))
 		}
 		if refusal == "" && rules.width.tempts(h) {
-			m.tempting = append(m.tempting, h)
+			m.tempting = append(m.tempting, h.Name)
+			options.Add(rules.width.place(h), h.Taints, h.Machine == "")
 		}
+		m.decisive = m.decisive || refusal == "" && rules.width.refuses(h) != ""
 		refusal = cmp.Or(refusal, rules.width.refuses(h), rules.width.avoids(h))
 		if refusal == "" {
 			slots, _ := h.node.Fits(&next.Pod)
-			m.hosts[h] = true
+			m.hosts[h] = int64(slots)
+			options.Add(rules.width.place(h), h.Taints, h.Machine == "")
 			m.slots += int64(slots)
 		} else if h != from {
 			refusals[refusal]++
 		}
 	}
 	m.why = countedText(refusals)
-	if len(m.tempting) == 0 || p.canSteer(rules.width, m.tempting) {
+	obstacle := options.Obstacle()
+	if len(m.tempting) > 0 && p.pass.s.now.Before(p.pass.s.steerer.failedUntil) {
+		obstacle = "the manager may not set the taint " + apart.Steering.Key
+	}
+	if obstacle == "" || m.slots == 0 {
 		return m
 	}
 	if from.savesCost() {
-		return &mover{Resident: next, why: "the scheduler may choose " + m.tempting[0].Name + ", which narrows its spread"}
+		return &mover{Resident: next, why: "the scheduler may choose one that narrows its spread, and " + obstacle}
 	}
 	m.tempting = nil // a replacement cannot wait for all other nodes to be full
 	return m
 }
 
-// canSteer reports whether taints can keep a successor off the hosts. The manager may taint only the autoscaler's nodes.
-func (p *places) canSteer(width widthCheck, hosts []*simulatedHost) bool {
-	static := slices.ContainsFunc(hosts, func(h *simulatedHost) bool { return h.Machine == "" })
-	return !static && width.Safe(len(hosts)) && !p.pass.s.now.Before(p.pass.s.steerer.failedUntil)
-}
-
-// steer asks for the taints that a pod needs before its eviction, and reports whether the nodes have just these.
+// steer asks for the taints that a pod needs before its eviction, and reports whether the nodes have them.
 func (p *places) steer(pod *corev1.Pod, m *mover) bool {
-	s := p.pass.s
-	if !m.wish.Nodes {
+	if !m.decisive {
 		return true
 	}
-	if s.steerer.current == nil && len(m.tempting) == 0 {
-		return len(s.view.Steered()) == 0
+	s := p.pass.s
+	good := map[string]int64{}
+	for h, slots := range m.hosts {
+		good[h.Name] = slots
 	}
-	if slices.ContainsFunc(p.underway, func(other *mover) bool { return other.wish.Nodes && other.slots > 0 }) {
-		return false // the taints could mislead that pod
+	c := newSteering(s, pod, sets.New(m.tempting...), good)
+	if !s.steerer.start(s, c) {
+		p.queued.Insert(pod.Spec.NodeName)
+		return false
 	}
-	s.steerer.avoid(s, pod, m.tempting)
-	return s.steerer.inEffect(s)
+	return s.steerer.inEffect(s, c)
 }
 
 // stillRepels returns a reason if a terminating pod keeps a pod off the host, by anti-affinity or a host port. That can last its grace period.
@@ -249,7 +257,7 @@ func (p *places) add(m *mover) {
 // displaces returns how many slots of another mover one pod may use up.
 func (m *mover) displaces(other *mover) (slots int64) {
 	for h := range m.hosts {
-		if other.hosts[h] {
+		if _, shared := other.hosts[h]; shared {
 			slots = 1
 			break
 		}

@@ -241,6 +241,9 @@ func (s *step) evictPlaced(dr *drain, next turn) {
 			s.nextPlaces = s.now.Add(s.places.pause())
 		}
 		pods, dr.placeless = s.places.admit(dr.node.Name, pods)
+		if s.places.queued.Has(dr.node.Name) { // drains take turns
+			dr.advancedAt = latest(dr.advancedAt, s.steerer.advancedAt)
+		}
 	}
 	if len(pods) > 0 {
 		s.act(dr, Action{Verb: EvictAll, Pods: pods, Witnesses: next.witnesses})

@@ -1,100 +1,104 @@
 package drain
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
-
-	"github.com/drover-sh/drover/internal/eviction"
 )
 
-const (
-	// steeredFor bounds a steering, as the taints also turn other pods away.
-	steeredFor = 5 * time.Minute
-	// unsteeredFor is how long no pod is steered after a node could not be tainted.
-	unsteeredFor = 10 * time.Minute
-)
+// unsteeredFor is how long no pod is steered after a taint was forbidden.
+const unsteeredFor = 10 * time.Minute
 
-// steerer taints the nodes that would narrow a workload, from before a pod's eviction until its successor has a node. It steers one pod at a
-// time, as a bad node for one may be the only good one for another.
+// steerer taints the nodes that would narrow a workload, from before a pod's eviction until its successor has a node. A bad node for one pod
+// may be the only good one for another, so such pods take turns.
 type steerer struct {
-	current *steering // nil: no pod is steered
+	// running has the steerings by the name of their pod. It is nil before the first step.
+	running map[string]*steering
+	// next has waited for longest. No steering starts that would delay it.
+	next *steering
+	// advancedAt is when a steered pod was last seen on its way.
+	advancedAt time.Time
 	// busy has the nodes whose action has no result yet.
 	busy map[string]bool
 	// No node is written before retryAt, and no pod is steered before failedUntil.
 	retryAt, failedUntil time.Time
 }
 
-type steering struct {
-	pod   *corev1.Pod
-	nodes sets.Set[string]
-	// bound are the pods of its workload that had a node at the start.
-	bound sets.Set[types.UID]
-	// seenAt is the start, or when the pod was last seen to terminate.
-	startedAt, seenAt time.Time
-}
-
-// blocks reports whether a pod has to wait for the steering of another one.
-func (t *steerer) blocks(pod Resident) bool {
-	return t.current != nil && pod.wish.Nodes && nameOf(t.current.pod) != pod.Name
-}
-
-// avoid asks to keep the successor of a pod off the hosts.
-func (t *steerer) avoid(s *step, pod *corev1.Pod, hosts []*simulatedHost) {
-	if t.current == nil {
-		t.current = &steering{pod: pod, nodes: sets.New[string](), bound: boundPods(s, pod), startedAt: s.now, seenAt: s.now}
+// inherit keeps the taints of an earlier Drainer for the pods that are still on their way.
+func (t *steerer) inherit(s *step) {
+	if t.running != nil {
+		return
 	}
-	for _, h := range hosts {
-		t.current.nodes.Insert(h.Name)
+	t.running = map[string]*steering{}
+	tainted := steeredNodes(s)
+	if tainted.Len() == 0 {
+		return
 	}
-}
-
-// inEffect reports whether the view shows the taints of the current steering, and no others.
-func (t *steerer) inEffect(s *step) bool {
-	tainted := sets.New[string]()
-	for _, node := range s.view.Steered() {
-		tainted.Insert(node.Name)
-	}
-	return len(t.busy) == 0 && tainted.Equal(t.current.nodes)
-}
-
-func boundPods(s *step, of *corev1.Pod) sets.Set[types.UID] {
-	bound := sets.New[types.UID]()
-	for _, pod := range s.workloads.podsOf(eviction.WorkloadOf(of)) {
-		if pod.Spec.NodeName != "" {
-			bound.Insert(pod.UID)
+	pods := slices.Clone(s.view.Pending())
+	for _, node := range s.view.Tainted() {
+		for _, pod := range s.view.PodsOn(node.Name) {
+			if terminating(pod) {
+				pods = append(pods, pod)
+			}
 		}
 	}
-	return bound
+	for _, pod := range pods {
+		t.running[nameOf(pod)] = newSteering(s, pod, tainted, nil)
+	}
 }
 
-// ended reports whether the successor has a node, or is not expected any more.
-func (c *steering) ended(s *step) bool {
-	pods := s.workloads.podsOf(eviction.WorkloadOf(c.pod))
-	i := slices.IndexFunc(pods, same(c.pod))
-	if i >= 0 && terminating(pods[i]) {
-		c.seenAt = s.now
+// start reports whether it is the turn of a steering, and if so, asks for its taints.
+func (t *steerer) start(s *step, c *steering) bool {
+	t.inherit(s)
+	name := nameOf(c.pod)
+	_, begun := t.running[name]
+	delete(t.running, name)
+	if t.next != nil && (nameOf(t.next.pod) == name || s.now.Sub(t.next.startedAt) > createdWithin) {
+		t.next = nil
 	}
-	evicted := i < 0 || terminating(pods[i])
-	if evicted && !c.bound.IsSuperset(boundPods(s, c.pod)) {
-		return true
+	all := append(slices.Collect(maps.Values(t.running)), c)
+	if !compatible(all...) || !begun && t.next != nil && !compatible(c, t.next) {
+		t.next = cmp.Or(t.next, c)
+		return false
 	}
-	s.reached(s.now.Add(shortPause)) // Step is not called when a pod is bound to another node
-	return s.reached(c.seenAt.Add(createdWithin)) || s.reached(c.startedAt.Add(steeredFor))
+	t.running[name] = c
+	return true
 }
 
-// run writes the taints. It also removes those of an earlier Drainer.
+// inEffect reports whether the view shows the taints that a steering needs, and none of ended ones on its good nodes.
+func (t *steerer) inEffect(s *step, c *steering) bool {
+	tainted := steeredNodes(s)
+	for name := range t.busy {
+		if c.bad.Has(name) {
+			return false
+		}
+	}
+	return tainted.IsSuperset(c.bad) && c.survives(tainted, len(t.running))
+}
+
+func steeredNodes(s *step) sets.Set[string] {
+	names := sets.New[string]()
+	for _, node := range s.view.Steered() {
+		names.Insert(node.Name)
+	}
+	return names
+}
+
+// run writes the taints.
 func (t *steerer) run(s *step) {
-	if t.current != nil && t.current.ended(s) {
-		t.current = nil
+	t.inherit(s)
+	maps.DeleteFunc(t.running, func(_ string, c *steering) bool { return c.ended(s) })
+	for _, c := range t.running {
+		t.advancedAt = latest(t.advancedAt, c.seenAt)
 	}
-	wanted := sets.New[string]()
-	if t.current != nil {
-		wanted = t.current.nodes
+	wanted := badNodes(slices.Collect(maps.Values(t.running)))
+	if wanted.Len() > 0 {
+		s.reached(s.now.Add(shortPause)) // Step is not called when a pod is bound to another node
 	}
 	for _, node := range sortedNodes(s.view.Steered()) {
 		if !wanted.Has(node.Name) {
@@ -121,8 +125,8 @@ func (t *steerer) finish(s *step, a *Action) {
 	case a.Err == nil:
 	case apierrors.IsConflict(a.Err), apierrors.IsNotFound(a.Err):
 		t.retryAt = s.now.Add(shortPause)
-	case a.Verb == Steer:
-		t.current = nil
+	case a.Verb == Steer && (apierrors.IsForbidden(a.Err) || apierrors.IsInvalid(a.Err) || apierrors.IsBadRequest(a.Err)):
+		maps.DeleteFunc(t.running, func(_ string, c *steering) bool { return c.bad.Has(a.Node.Name) })
 		t.failedUntil = s.now.Add(unsteeredFor)
 	default:
 		t.retryAt = s.now.Add(s.config.EvictionRetry.Duration)

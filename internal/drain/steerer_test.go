@@ -2,10 +2,13 @@ package drain_test
 
 import (
 	"errors"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/drover-sh/drover/internal/drain"
@@ -25,6 +28,7 @@ func twoZones(w *world) {
 		w.node(name, 4)
 		w.nodes[name].Labels[corev1.LabelTopologyZone] = name[:1]
 	}
+	w.add(replica("other").Node("a2"))
 	w.pods["p"] = zonal("p", "a")
 	w.pods["q"] = zonal("q", "b")
 }
@@ -32,7 +36,6 @@ func twoZones(w *world) {
 func TestASuccessorIsSteered(t *testing.T) {
 	saving := reclaim("r", surplus, 1, "a")
 	saving.Stated = true
-	saving.Targets = map[string]map[string]int32{"a2": nil}
 	evicted := func(w *world) {
 		twoZones(w)
 		w.send(saving)
@@ -48,14 +51,25 @@ func TestASuccessorIsSteered(t *testing.T) {
 			evicted(w)
 			w.skip()
 			w.wait(time.Hour)
-		}, "30s unsteer b"},
-		{"not by the taints of an earlier manager", func(w *world) {
+		}, "32s unsteer b"},
+		{"while it is pending, also after a restart", func(w *world) {
+			evicted(w)
+			w.pods["next"] = zonal("next", "")
+			w.drainer = nil
+			w.step()
+			w.skip()
+			w.wait(2 * time.Minute)
+			w.pods["next"] = zonal("next", "a2")
+			w.wait(5 * time.Second)
+			w.lines = slices.DeleteFunc(w.lines, func(line string) bool { return !strings.Contains(line, "steer") })
+		}, "2m6s unsteer b"},
+		{"not by taints that an earlier manager has left", func(w *world) {
 			twoZones(w)
 			drain.MarkSteered(w.nodes["b"])
 			w.step()
 		}, "0s unsteer b"},
 		{"or the pod stays, if the taint is refused", func(w *world) {
-			w.errs["steer b"] = errors.New("forbidden")
+			w.errs["steer b"] = apierrors.NewForbidden(corev1.Resource("nodes"), "b", errors.New("by a policy"))
 			evicted(w)
 			w.wait(9 * time.Minute)
 			w.skipDryRuns()
@@ -66,6 +80,6 @@ func TestASuccessorIsSteered(t *testing.T) {
 			w.send(saving)
 			w.wait(15 * time.Minute)
 			w.skipDryRuns()
-		}, "0s cordon a p; 0s Draining a; 15m0s uncordon a; 15m0s Kept a: pod ns/p fits on no other node: the scheduler may choose b..."},
+		}, "0s cordon a p; 0s Draining a; 15m0s uncordon a; 15m0s Kept a: pod ns/p fits on no other node: the scheduler may choose one..."},
 	})
 }

@@ -49,7 +49,8 @@ func (r *reviews) record(now time.Time, in *plan.Cluster, p *plan.Plan) {
 	if r.needsSurvey = p.NeedsStanding && (!p.Reviewed || p.Wasteful); !p.Reviewed {
 		return
 	}
-	goesOn := r.unfinished && (p.Wasteful || r.brakes.machines.count(isMoving) > 0)
+	lastStep := in.Consolidate && p.Wasteful && !in.Held
+	goesOn := r.unfinished && !lastStep && (p.Wasteful || r.brakes.machines.count(isMoving) > 0)
 	r.unfinished = p.Unfinished || goesOn
 	switch r.reviewedAt = now; {
 	case !p.Wasteful || in.Consolidate:
