@@ -15,6 +15,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/apart"
 	"github.com/drover-sh/drover/internal/eviction"
 )
 
@@ -172,6 +173,7 @@ type pod struct {
 	node                  *node // nil while unbound
 	ended                 bool  // terminal, released, or terminating; but see awaitsReplacement
 	terminal, terminating bool
+	wish                  apart.Wish
 	daemonSet             objectID // the DaemonSet that controls it, if any
 	terms                 eviction.Pod
 	servingIndex          int       // in evictions.serving, if terms.Serves()
@@ -200,14 +202,15 @@ type owner struct {
 }
 
 type node struct {
-	name       string
-	known      bool
-	doNotDrain bool
-	draining   bool
-	cordoned   bool
-	labels     map[string]string
-	taints     []corev1.Taint
-	pods       map[types.NamespacedName]*pod
+	name        string
+	known       bool
+	doNotDrain  bool
+	draining    bool
+	cordoned    bool
+	labels      map[string]string
+	taints      []corev1.Taint
+	allocatable corev1.ResourceList
+	pods        map[types.NamespacedName]*pod
 	// survey is its part of the last SurveyAt. It is nil after a change of the node or its pods.
 	survey *nodeSurvey
 }
@@ -378,6 +381,7 @@ func (r *Rollup) UpsertPod(p *corev1.Pod) error {
 	r.evictions.forgetOutage(known)
 	r.evictions.set(known, terms)
 	r.evictions.noteOutage(known, p)
+	known.wish = wishOf(known, &p.Spec)
 	r.running.add(known, p)
 	r.bookings.join(known, bookingsOf(p))
 	r.bind(known, p.Spec.NodeName)
@@ -411,9 +415,10 @@ func (r *Rollup) DeletePod(key types.NamespacedName) {
 	r.forget(p.owner)
 }
 
-// UpsertNode adds or updates a node. It does not read the status.
+// UpsertNode adds or updates a node. Of the status, it reads only the allocatable resources.
 func (r *Rollup) UpsertNode(n *corev1.Node) {
 	known := r.node(n.Name)
+	known.allocatable = n.Status.Allocatable
 	known.survey = nil
 	if protected := DoNotDrainReason(n) != ""; protected != known.doNotDrain {
 		known.doNotDrain = protected

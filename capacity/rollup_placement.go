@@ -22,7 +22,7 @@ type Survey struct {
 	// spare, or the Snapshot did not include them. The others are in Unprotected.
 	Pods map[string]map[string]int32
 	// Unprotected counts by machine the pods under the need "" that may be evicted for other causes than a saving: those of Jobs and
-	// gangs, and the last Ready pod of a workload whose successor cannot start first.
+	// gangs, those whose spread the scheduler might narrow, and the last Ready pod of a workload whose successor cannot start first.
 	Unprotected map[string]int32
 	// Jobs counts those of Unprotected that run to completion, and would lose their work. It is nil if there are none.
 	Jobs map[string]int32
@@ -60,9 +60,10 @@ func (r *Rollup) survey(now time.Time, inFuture func(time.Time) bool) Survey {
 	budgets := &budgetIndex{all: r.budgets}
 	indispensable := r.evictions.indispensable(budgets, now)
 	blocked := func(p *pod) bool { return indispensable.Has(p) || r.budgetBlocks(budgets, p) }
-	degraded := sets.New[*node]()
-	for p := range indispensable {
-		degraded.Insert(p.node)
+	unsteerable := r.unsteerable()
+	dependent := sets.New[*node]() // their survey depends on other nodes
+	for p := range indispensable.Union(unsteerable) {
+		dependent.Insert(p.node)
 	}
 	out := Survey{Pods: map[string]map[string]int32{}, Unprotected: map[string]int32{}, EvictionWeights: map[string]float64{}}
 	for _, n := range r.nodes {
@@ -70,9 +71,9 @@ func (r *Rollup) survey(now time.Time, inFuture func(time.Time) bool) Survey {
 		if machine == "" {
 			continue
 		}
-		if n.survey == nil || n.survey.timed || degraded.Has(n) || n.survey.epoch != r.surveyEpoch {
-			n.survey = r.surveyNode(n, inFuture, blocked)
-			n.survey.timed = n.survey.timed || degraded.Has(n)
+		if n.survey == nil || n.survey.timed || dependent.Has(n) || n.survey.epoch != r.surveyEpoch {
+			n.survey = r.surveyNode(n, inFuture, blocked, unsteerable)
+			n.survey.timed = n.survey.timed || dependent.Has(n)
 		}
 		out.Pods[machine] = maps.Clone(n.survey.pods)
 		if n.survey.unprotected > 0 {
@@ -103,7 +104,7 @@ func withCount(counts map[string]int32, machine string, n int32) map[string]int3
 // weightSteps is the number of steps in a weight of 1. Whole steps give the same sum in any order of the pods, which fractions do not.
 const weightSteps = 1e6
 
-func (r *Rollup) surveyNode(n *node, inFuture func(time.Time) bool, blocked func(*pod) bool) *nodeSurvey {
+func (r *Rollup) surveyNode(n *node, inFuture func(time.Time) bool, blocked func(*pod) bool, unsteerable sets.Set[*pod]) *nodeSurvey {
 	s := &nodeSurvey{epoch: r.surveyEpoch, pods: map[string]int32{}}
 	var steps int64
 	for _, p := range n.pods {
@@ -133,7 +134,7 @@ func (r *Rollup) surveyNode(n *node, inFuture func(time.Time) bool, blocked func
 		case inFuture(p.protected):
 			s.pods[""]++
 			s.transient++
-		case r.evictions.stays(p) || r.running.shrunk(p):
+		case r.evictions.stays(p) || r.running.shrunk(p) || unsteerable.Has(p):
 			s.pods[""]++
 			s.unprotected++
 			if p.terms.MustComplete(r.evictions.cluster) {

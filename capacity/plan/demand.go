@@ -8,6 +8,7 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/apart"
+	"github.com/drover-sh/drover/internal/apart/wishes"
 )
 
 // hostnameKey is the topology key with one domain for each node.
@@ -55,7 +56,7 @@ func newDemand(n *capacity.Need, space *resourceSpace, largest vector) *demand {
 		}
 	}
 	d.domainKeys = slices.Clone(d.soft)
-	d.wish = apart.Of(&n.Profile)
+	d.wish = wishes.Of(&n.Profile)
 	return d
 }
 

@@ -233,7 +233,7 @@ func (r rehearsal) moveOf(pods []evicted, before apart.Width) apart.Move {
 			r.siblings.add(later.from)
 		}
 	}
-	return apart.Move{Wish: d.wish, Before: before, Others: apart.Width{Zones: r.siblings.zones.Len(), Nodes: r.siblings.hosts.Len()}}
+	return apart.Move{Wish: d.wish.Unfiltered(), Before: before, Others: apart.Width{Zones: r.siblings.zones.Len(), Nodes: r.siblings.hosts.Len()}}
 }
 
 // open reports whether the seat has a free place for pods of d, and whether it has one for any pods.

@@ -1,13 +1,11 @@
 // Package apart says how pods ask to be kept apart. The planner, the drain and the deletion costs all ask here, so that they agree on the
-// workloads whose spread must not get worse. It places no pod. Start reading at Of.
+// workloads whose spread must not get worse. It places no pod. Start reading at Wish.
 package apart
 
 import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-
-	"github.com/drover-sh/drover/capacity"
 )
 
 // Wish is what a pod's spread constraints and its anti-affinity to its own kind ask for, hard or soft.
@@ -19,30 +17,36 @@ type Wish struct {
 	// prefersNodes and prefersZones: a soft rule with a skew of one gives a node or zone without such pods more points than the scheduler's
 	// scores for resources do. A hard rule gives none, and a larger skew fewer.
 	prefersNodes, prefersZones bool
+	// requiresNodes and requiresZones: a hard rule allows no other node or zone while one has no such pods.
+	requiresNodes, requiresZones bool
 }
 
 func isZone(key string) bool {
 	return strings.HasSuffix(key, "/zone") || strings.HasSuffix(key, "/zone-id")
 }
 
-// Of reads a profile.
-func Of(p *capacity.Profile) (w Wish) {
-	add := func(key string) {
-		w.Nodes = true
-		w.Zones = w.Zones || isZone(key)
+// AddSpread adds a spread constraint.
+func (w *Wish) AddSpread(key string, maxSkew int32, when corev1.UnsatisfiableConstraintAction) {
+	w.Nodes = true
+	w.Zones = w.Zones || isZone(key)
+	switch {
+	case maxSkew > 1:
+	case when == corev1.ScheduleAnyway:
+		w.prefersNodes = w.prefersNodes || key == corev1.LabelHostname
+		w.prefersZones = w.prefersZones || isZone(key)
+	default:
+		w.requiresNodes = w.requiresNodes || key == corev1.LabelHostname
+		w.requiresZones = w.requiresZones || isZone(key)
 	}
-	for _, s := range p.Spread {
-		add(s.TopologyKey)
-		if s.MaxSkew == 1 && s.WhenUnsatisfiable == corev1.ScheduleAnyway {
-			w.prefersNodes = w.prefersNodes || s.TopologyKey == corev1.LabelHostname
-			w.prefersZones = w.prefersZones || isZone(s.TopologyKey)
-		}
-	}
-	for _, a := range p.AntiAffinity {
-		if !strings.HasPrefix(a.Set, capacity.PortSet) {
-			add(a.TopologyKey)
-		}
-	}
+}
+
+// AddAntiAffinity adds a required anti-affinity to the pod's own kind.
+func (w *Wish) AddAntiAffinity(key string) { w.AddSpread(key, 1, corev1.DoNotSchedule) }
+
+// Unfiltered returns the wish for a caller that does not know which places the hard rules will exclude at the eviction.
+func (w Wish) Unfiltered() Wish {
+	w.prefersNodes = w.prefersNodes || w.requiresNodes
+	w.prefersZones = w.prefersZones || w.requiresZones
 	return w
 }
 

@@ -1,10 +1,6 @@
 package apart
 
-import (
-	corev1 "k8s.io/api/core/v1"
-
-	"github.com/drover-sh/drover/capacity"
-)
+import corev1 "k8s.io/api/core/v1"
 
 // Move is the eviction of one pod. It judges the places of the successor, for the planner and for the drain.
 type Move struct {
@@ -37,10 +33,9 @@ func (m Move) Narrows(p Place) bool { return m.Wish.Narrows(m.Before, m.With(p))
 // Tempts reports whether the scheduler might choose a place that narrows the workload, although another one does not.
 func (m Move) Tempts(p Place) bool { return m.Narrows(p) && !m.Wish.Prefers(m.Before, m.With(p)) }
 
-// OfPod is Of for a pod that is known. A profile shows a preferred anti-affinity as a spread. But unlike a spread, that counts the pod while it
+// OfPod corrects the wish of a profile for a pod. A profile shows a preferred anti-affinity as a spread. But unlike a spread, that counts the pod while it
 // terminates, so it does not lead a successor that is scheduled meanwhile to the same zone.
-func OfPod(p *capacity.Profile, spec *corev1.PodSpec, overlaps bool) Wish {
-	w := Of(p)
+func (w Wish) OfPod(spec *corev1.PodSpec, overlaps bool) Wish {
 	if a := spec.Affinity; overlaps && a != nil && a.PodAntiAffinity != nil {
 		for _, t := range a.PodAntiAffinity.PreferredDuringSchedulingIgnoredDuringExecution {
 			if t.PodAffinityTerm.TopologyKey != corev1.LabelHostname {

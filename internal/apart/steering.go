@@ -52,13 +52,16 @@ func (o *Options) Obstacle() string {
 		return "such a node is not the autoscaler's"
 	case o.tempting > MaxSteered:
 		return "these are too many to taint"
-	case o.tolerates(Steering):
+	case o.IgnoresSteering():
 		return "the pod tolerates the taint " + Steering.Key
 	case o.goodTaints != math.MaxInt && o.goodTaints > o.temptingTaints:
 		return "the others have a taint with the effect PreferNoSchedule"
 	}
 	return ""
 }
+
+// IgnoresSteering reports whether the pod tolerates the taint.
+func (o *Options) IgnoresSteering() bool { return o.tolerates(Steering) }
 
 // softTaints counts the lasting taints that lower a node's score.
 func (o *Options) softTaints(taints []corev1.Taint) (n int) {

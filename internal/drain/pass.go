@@ -159,6 +159,9 @@ func (p *pass) cordon(instruction *Instruction, free []*corev1.Node, count int) 
 		candidates[i] = p.host(node)
 		candidates[i].instruction, candidates[i].Below = instruction, instruction.Below
 		candidates[i].stays = func() string {
+			if why := p.s.steerer.needs(node.Name); why != "" && instruction.Obeys(removal.Rollout) {
+				return why
+			}
 			if claim := p.awaited().On(node); claim != "" && instruction.Obeys(removal.Rollout) {
 				return "a StatefulSet needs its local volume, of the claim " + claim
 			}

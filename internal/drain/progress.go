@@ -11,6 +11,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/eviction"
@@ -53,6 +54,8 @@ type drain struct {
 	widths  widths
 	// placeless is why a pod had no place at the last attempt.
 	placeless string
+	// returned are the pods that were created during the evictions, and got the node in spite of its cordon.
+	returned sets.Set[types.UID]
 	// exclusions counts the results of Exclude.
 	exclusions int
 	// aloneSince has the pods that wait for their controller to create a second pod, with the start of the wait.
@@ -87,8 +90,22 @@ func (dr *drain) start(now time.Time) {
 	if dr.phase != evicting {
 		dr.phase = evicting
 		dr.widths = widths{}
+		dr.returned = sets.New[types.UID]()
 		dr.startedAt, dr.advancedAt = now, now
 	}
+}
+
+// maxReturns is how many pods may return to a node before its drain is given up. A few do by chance.
+const maxReturns = 10
+
+// keepsReturning returns a pod that tolerates the cordon, if the successors of evicted pods have come back too often.
+func (dr *drain) keepsReturning() *corev1.Pod {
+	for _, pod := range dr.pods {
+		if pod.CreationTimestamp.After(dr.startedAt) && dr.returned.Insert(pod.UID).Len() > maxReturns {
+			return pod
+		}
+	}
+	return nil
 }
 
 // running returns the pods that are not terminating yet.
@@ -170,6 +187,9 @@ func (s *step) obstacle(dr *drain, next turn) string {
 	}
 	if dr.phase != evicting || len(dr.pods) == 0 || !dr.instruction.Obeys(removal.WholeNode) {
 		return ""
+	}
+	if pod := dr.keepsReturning(); pod != nil {
+		return fmt.Sprintf("pods like %s tolerate the cordon, and keep returning to the node", nameOf(pod))
 	}
 	if apierrors.IsForbidden(dr.evictErr) {
 		return dr.evictErr.Error() // the pod or the admission policy is newer than the choice of the node

@@ -81,6 +81,16 @@ func (t *steerer) inEffect(s *step, c *steering) bool {
 	return tainted.IsSuperset(c.bad) && c.survives(tainted, len(t.running))
 }
 
+// needs returns a reason if a node is the only good one for a successor.
+func (t *steerer) needs(node string) string {
+	for _, name := range slices.Sorted(maps.Keys(t.running)) {
+		if good := t.running[name].good; len(good) == 1 && good[node] > 0 {
+			return "the successor of pod " + name + " needs it to keep its spread"
+		}
+	}
+	return ""
+}
+
 func steeredNodes(s *step) sets.Set[string] {
 	names := sets.New[string]()
 	for _, node := range s.view.Steered() {

@@ -120,6 +120,13 @@ func obstacleOf(pod *corev1.Pod) string {
 			return "it holds the devices of the ResourceClaim " + *name
 		}
 	}
+	if a := pod.Spec.Affinity; a != nil && a.PodAffinity != nil {
+		for i := range a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
+			if term := &a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution[i]; term.TopologyKey == corev1.LabelHostname && selects(term, pod) {
+				return "a pod like itself has to join it on its node"
+			}
+		}
+	}
 	if a := pod.Spec.Affinity; a != nil && a.PodAntiAffinity != nil {
 		for i := range a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
 			if term := &a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution[i]; term.TopologyKey != corev1.LabelHostname && selects(term, pod) {

@@ -1,0 +1,17 @@
+# The successor of an only replica with minAvailable 1 would have to join it. Nothing is launched when its node expires.
+# expect: pending == 0
+# expect: launches == 1
+# expect: excessEvictions == 0
+seed: 1
+until: "11h"
+offerings:
+- {name: m-2, allocatable: {cpu: 1900m, memory: 8Gi, pods: "110"}, cost: 0.096, domains: [{name: a, stock: 300}, {name: b, stock: 300}, {name: c, stock: 300}]}
+- {name: m-4, allocatable: {cpu: 3900m, memory: 16Gi, pods: "110"}, cost: 0.192, domains: [{name: a, stock: 300}, {name: b, stock: 300}, {name: c, stock: 300}]}
+- {name: m-16, allocatable: {cpu: 15900m, memory: 64Gi, pods: "110"}, cost: 0.768, domains: [{name: a, stock: 300}, {name: b, stock: 300}, {name: c, stock: 300}]}
+nodes:
+- {offering: "", launch: 30s, register: 20s}
+clusters:
+- {id: p, scheduler: stock, pods: {start: 20s, stop: 10s}, objects: [{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: disk}, provisioner: ebs.csi.aws.com, volumeBindingMode: WaitForFirstConsumer}, {apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: a}, spec: {selector: {matchLabels: {app: a}}, minAvailable: 1}}], staticNodes: []}
+events:
+- {at: 5m, cluster: p, create: {name: a, replicas: 1, template: {metadata: {labels: {app: a}}, spec: {containers: [{name: c, resources: {requests: {cpu: 500m}}}], affinity: {podAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: a}}}]}}}}}}
+policy: {replacement: {expireAfter: 4h}}

@@ -1,0 +1,18 @@
+# Pods tolerate the cordon, and their successors return to the node. The drain is given up, and retried after growing pauses.
+# expect: pending == 0
+# expect: evictions <= 250
+# expect: excessEvictions == 0
+seed: 1
+until: "6h"
+offerings:
+- {name: m-2, allocatable: {cpu: 1900m, memory: 8Gi, pods: "110"}, cost: 0.096, domains: [{name: a, stock: 300}, {name: b, stock: 300}, {name: c, stock: 300}]}
+- {name: m-4, allocatable: {cpu: 3900m, memory: 16Gi, pods: "110"}, cost: 0.192, domains: [{name: a, stock: 300}, {name: b, stock: 300}, {name: c, stock: 300}]}
+- {name: m-16, allocatable: {cpu: 15900m, memory: 64Gi, pods: "110"}, cost: 0.768, domains: [{name: a, stock: 300}, {name: b, stock: 300}, {name: c, stock: 300}]}
+nodes:
+- {offering: "", launch: 30s, register: 20s}
+clusters:
+- {id: p, scheduler: stock, pods: {start: 20s, stop: 10s}, objects: [{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: disk}, provisioner: ebs.csi.aws.com, volumeBindingMode: WaitForFirstConsumer}], staticNodes: []}
+events:
+- {at: 0s, cluster: p, create: {name: job, replicas: 3, template: {metadata: {labels: {app: job}}, spec: {containers: [{name: c, resources: {requests: {cpu: 12000m}}}], topologySpreadConstraints: [{topologyKey: topology.kubernetes.io/zone, labelSelector: {matchLabels: {app: job}}, maxSkew: 1, whenUnsatisfiable: DoNotSchedule}]}}, kind: Job, duration: 1h}}
+- {at: 5m, cluster: p, create: {name: w, replicas: 3, template: {metadata: {labels: {app: w}}, spec: {containers: [{name: c, resources: {requests: {cpu: 1000m}}}], tolerations: [{operator: Exists}]}}}}
+policy: {replacement: {expireAfter: 4h}}
