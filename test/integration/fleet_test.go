@@ -94,6 +94,7 @@ func startFleet(t *testing.T, o fleetOptions) *fleet {
 func newFleet(t *testing.T, o fleetOptions) *fleet {
 	t.Helper()
 	dir := filepath.Join(env.dir, "fleets", strings.ReplaceAll(t.Name(), "/", "-"))
+	t.Cleanup(func() { _ = os.RemoveAll(filepath.Join(dir, "state")) }) // with -count, the next run would have lost these machines
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
