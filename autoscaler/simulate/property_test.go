@@ -20,6 +20,8 @@ type property struct {
 	judge    func(context.Context, *Scenario) (verdict, error)
 	// wastePercent is the share of clusters that may have waste: about twice the one that docs/simulate.md has for many seeds.
 	wastePercent float64
+	// vainPercent is a separate share for launches in vain, which faults cause, too. If it is 0, they count as waste.
+	vainPercent float64
 }
 
 var properties = []*property{&agreement, &guarantee, &safety}
@@ -55,17 +57,24 @@ func (p *property) check(t *testing.T, n int) (verdicts []verdict) {
 			})
 		}
 	})
-	var wasteful []string
+	var wasteful, inVain []string
 	for i, v := range judged {
 		if v == nil {
 			continue
 		}
 		verdicts = append(verdicts, *v)
-		if hasSeverity(v.findings, waste) {
+		others := slices.DeleteFunc(slices.Clone(v.findings), func(f finding) bool { return p.vainPercent > 0 && f.kind == launchInVain })
+		if len(others) < len(v.findings) {
+			inVain = append(inVain, names[i])
+		}
+		if hasSeverity(others, waste) {
 			wasteful = append(wasteful, names[i])
 		}
 	}
-	most := p.mostWasteful(len(verdicts))
+	if most := mostWasteful(p.vainPercent, len(verdicts)); len(inVain) > most {
+		t.Errorf("%d clusters have launches in vain, and %d may: %v", len(inVain), most, inVain)
+	}
+	most := mostWasteful(p.wastePercent, len(verdicts))
 	t.Logf("%d of %d clusters have waste, and %d may: %v", len(wasteful), len(verdicts), most, wasteful)
 	if len(wasteful) > most && slices.ContainsFunc(verdicts, func(v verdict) bool { return v.newWaste }) {
 		t.Errorf("more than %v%% of the clusters have waste; -v shows it", p.wastePercent)
@@ -74,11 +83,11 @@ func (p *property) check(t *testing.T, n int) (verdicts []verdict) {
 }
 
 // mostWasteful returns how many clusters may have waste. In a short run, two can have it by chance.
-func (p *property) mostWasteful(clusters int) int {
-	if p.wastePercent == 0 {
+func mostWasteful(percent float64, clusters int) int {
+	if percent == 0 {
 		return 0
 	}
-	return max(2, int(p.wastePercent*float64(clusters)/100))
+	return max(2, int(percent*float64(clusters)/100))
 }
 
 func (p *property) checkCluster(t *testing.T, name, file string, known records) verdict {
@@ -190,8 +199,7 @@ func TestTheLimitOfWasteIsAShareOfTheClusters(t *testing.T) {
 		percent        float64
 		clusters, want int
 	}{{3, 200, 6}, {3, 700, 21}, {2, 48, 2}, {0, 2000, 0}} {
-		p := property{wastePercent: test.percent}
-		if got := p.mostWasteful(test.clusters); got != test.want {
+		if got := mostWasteful(test.percent, test.clusters); got != test.want {
 			t.Errorf("%v%% of %d clusters: got %d, want %d", test.percent, test.clusters, got, test.want)
 		}
 	}

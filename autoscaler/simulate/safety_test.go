@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-var safety = property{name: "safety", generate: randomFaultyCluster, judge: judgeSafety, wastePercent: 2}
+var safety = property{name: "safety", generate: randomFaultyCluster, judge: judgeSafety, wastePercent: 1, vainPercent: 5}
 
 // faultyClusters is how many clusters TestDroverDoesNoHarm tries by default.
 var faultyClusters = 48
