@@ -105,7 +105,11 @@ func (p *places) place(from *simulatedHost, asked map[string]*corev1.Pod, w wait
 		switch m := p.moverOf(from, pod, w); {
 		case m.slots == 0:
 			placeless = append(placeless, fmt.Sprintf("pod %s fits on no other node: %s", pod.Name, m.why))
-		case p.allows(m) && p.steer(asked[pod.Name], m):
+		case p.allows(m):
+			ready := p.steer(asked[pod.Name], m)
+			if !ready {
+				continue
+			}
 			p.add(m)
 			p.admitted.Insert(pod.Name)
 		}

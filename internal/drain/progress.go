@@ -101,7 +101,11 @@ const maxReturns = 10
 // keepsReturning returns a pod that tolerates the cordon, if the successors of evicted pods have come back too often.
 func (dr *drain) keepsReturning() *corev1.Pod {
 	for _, pod := range dr.pods {
-		if pod.CreationTimestamp.After(dr.startedAt) && dr.returned.Insert(pod.UID).Len() > maxReturns {
+		if !pod.CreationTimestamp.After(dr.startedAt) {
+			continue
+		}
+		dr.returned.Insert(pod.UID)
+		if dr.returned.Len() > maxReturns {
 			return pod
 		}
 	}

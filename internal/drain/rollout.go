@@ -72,7 +72,7 @@ func (a allowance) available(pod *corev1.Pod, rollout eviction.Rollout) bool {
 	return a.dependable(pod) && !a.s.leaving.has(pod, a.s.now) && (rollout.MinReady == 0 || a.s.now.Sub(eviction.ReadySince(pod)) >= rollout.MinReady)
 }
 
-// degraded reports whether a workload has had no pod to spare for longer than a drain would wait. The node's other pods would move in vain.
+// degraded reports whether broken replicas leave a workload no pod to spare. The node's other pods would move in vain.
 func (w *workloads) degraded(pod *corev1.Pod, workload eviction.Workload) bool {
 	pods := w.podsOf(workload)
 	health := eviction.Health{Rollout: w.cluster.RolloutOf(workload), Budget: w.cluster.BudgetOf(pod), Pods: len(pods)}

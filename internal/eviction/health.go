@@ -15,7 +15,7 @@ const (
 	unreadyFor = 15 * time.Minute
 )
 
-// BrokenAt returns from when a pod that has not ended is broken; zero if it is available, or was replaced.
+// BrokenAt returns the time from which a pod counts as broken. It is zero for a Ready pod, and for a terminating pod of a ReplicaSet.
 func BrokenAt(pod *corev1.Pod) time.Time {
 	switch {
 	case pod.DeletionTimestamp != nil && !WorkloadOf(pod).Replicated(): // only a ReplicaSet replaces a pod that never stops

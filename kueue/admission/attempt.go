@@ -194,7 +194,7 @@ func (p *placer) shortage(set *PodSet, have int64, hints []*Hint) string {
 	return short
 }
 
-// closedText says for whom one of the hints is closed; empty if none is.
+// closedText returns the reason why one of the hints is closed to the workload. It is empty if all are open.
 func (s *stock) closedText(hints []*Hint) string {
 	for _, h := range hints {
 		if s.world.taken.Closed(h.Name, "") {

@@ -9,7 +9,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	schedulingv1 "k8s.io/api/scheduling/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
@@ -81,7 +80,7 @@ func (c *cluster) isVictim(pod *corev1.Pod, of ledger.Victims) bool {
 func (c *cluster) vacated(victims ledger.Victims, now time.Time) []*fit.Node {
 	leaves := func(pod *corev1.Pod) bool {
 		switch {
-		case pod.Spec.NodeName == "" || capacity.IsTerminal(pod) || belongsToNode(pod):
+		case pod.Spec.NodeName == "" || capacity.IsTerminal(pod) || capacity.IsDaemonPod(pod) || capacity.IsMirrorPod(pod):
 			return false
 		case pod.DeletionTimestamp != nil:
 			return now.Before(pod.DeletionTimestamp.Add(overdue))
@@ -92,12 +91,6 @@ func (c *cluster) vacated(victims ledger.Victims, now time.Time) []*fit.Node {
 		return nil
 	}
 	return c.readyWith(func(pod *corev1.Pod) bool { return !leaves(pod) })
-}
-
-// belongsToNode reports whether a pod is created on the same node again.
-func belongsToNode(pod *corev1.Pod) bool {
-	owner := metav1.GetControllerOfNoCopy(pod)
-	return owner != nil && (owner.Kind == "DaemonSet" || owner.Kind == "Node")
 }
 
 // afterOthers returns what a workload with the assessment a gets when other pods have left; nil if it has capacity now, or none then.

@@ -189,7 +189,7 @@ func (s *stock) take(set *PodSet, h *Hint, pods int32) {
 // maxOpened bounds how many equal new nodes of one workload others may share.
 const maxOpened = 64
 
-// opened returns the nodes that have got pods, by hint. It leaves out an unknown stock, of which nobody needs to share nodes.
+// opened returns the new nodes on which the trial has placed pods, by hint. It skips hints with an unknown stock, as these have no limit.
 func (s *stock) opened() map[string][]*fit.Node {
 	out := map[string][]*fit.Node{}
 	for _, h := range s.hints {

@@ -13,10 +13,10 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/kueue/internal/booking"
 	"github.com/drover-sh/drover/kueue/internal/lag"
 	"github.com/drover-sh/drover/kueue/internal/ledger"
+	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
 // pass has the requests of one pass. It implements booking.Class.
@@ -137,10 +137,7 @@ func (p *pass) upcoming(sets []PodSet) (count int) {
 			continue
 		}
 		node := p.New(u.Name, u.Spec.Labels, u.Spec.Taints, capacity.ResourcesOf(corev1.ResourceList(u.Spec.Resources)))
-		if slices.ContainsFunc(sets, func(s PodSet) bool {
-			pods, _ := node.Fits(&fit.Pod{Profile: s.Profile})
-			return pods > 0
-		}) {
+		if room.Suits(&node, sets) {
 			count++
 		}
 	}

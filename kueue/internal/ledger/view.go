@@ -32,8 +32,8 @@ const (
 	Kueue
 )
 
-// A View shows the nodes that have room for a pod of some sets. Whoever places pods in its rooms calls room.Return before the snapshot is
-// used again, and Snapshot.Add to keep the room.
+// A View shows the nodes that have room for at least one pod of a workload. After placing pods, call room.Return before using the
+// snapshot again. To keep the room, then call Snapshot.Add.
 type View struct {
 	snapshot *Snapshot
 	sets     []room.PodSet
