@@ -40,7 +40,7 @@ var gangSides = []gangSide{
 //
 //	make bench-gangs
 //
-// The sides run at the same time, each with its own clusters. docs/benchmarks.md has the method, the settings and the results.
+// The sides run at the same time, each with its own clusters. docs/reference/benchmarks.md has the method, the settings and the results.
 func BenchmarkGangs(b *testing.B) {
 	ctrllog.SetLogger(logr.Discard())
 	load := gangs.Load(size("DROVER_BENCH_GANGS", 200), uint64(size("DROVER_BENCH_GANGS_SEED", 1)))

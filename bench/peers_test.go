@@ -39,7 +39,7 @@ var peerZones = []string{"test-zone-a", "test-zone-b", "test-zone-c"}
 // BenchmarkPeers compares Drover with Karpenter, for the same pods, instance types, prices and start times of nodes. Each side
 // has its own control plane, one after the other. Only the nodes are simulated. `make bench-peers` builds Karpenter and runs the
 // benchmark. It has a part for each of peerCases, one for each burst of pods, one with rules between pods, and one with churn, whose sides run at the same time.
-// docs/benchmarks.md explains the results.
+// docs/reference/benchmarks.md explains the results.
 //
 // Environment variables:
 //

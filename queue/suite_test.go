@@ -483,7 +483,7 @@ func TestDispatchersShareAQueue(t *testing.T) {
 	})
 }
 
-// The numbers are in docs/queue.md.
+// The numbers are in docs/guides/queue.md.
 func TestRequestsPerKey(t *testing.T) {
 	storage, err := objects.Open(t.Context(), "mem://")
 	if err != nil {

@@ -21,7 +21,7 @@ func newSimulate() *cobra.Command {
 		Use:   "simulate -f FILE [-o json|html]",
 		Short: "Shows the nodes that would be launched for clusters and pods in a file",
 		Long: `Runs the autoscaler with simulated clusters in virtual time, and prints what it launches and terminates, and why.
-It needs no cluster and no configuration. docs/simulate.md describes the file.`,
+It needs no cluster and no configuration. docs/guides/simulate.md describes the file.`,
 		Args:          cobra.NoArgs,
 		SilenceUsage:  true,
 		SilenceErrors: true,

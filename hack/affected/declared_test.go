@@ -40,7 +40,7 @@ func TestChangesOfDroverSelectTheirTests(t *testing.T) {
 		"test/stored/testdata/new/share.json": {"test/stored autoscaler autoscaler/internal/engine queue kueue/admission", fleet},
 		"hack/machines/go.mod":                {"test/aws autoscaler/provider/clusterapi hack/machines/aws", library},
 		"hack/controlplane/programs/go.mod":   {fleet + " " + library + " autoscaler/provider/kwok", "capacity/plan"},
-		"docs/eks.md":                         {"test/docs test/aws", library + " test/integration"},
+		"docs/guides/eks.md":                  {"test/docs test/aws", library + " test/integration"},
 		".ci/passed":                          {"", fleet + " " + library},
 		"Makefile":                            {fleet + " " + library + " hack/compat", ""},
 	} {

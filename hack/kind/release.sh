@@ -35,7 +35,7 @@ unpack() {
 
 # simulate runs the first scenario of the docs.
 simulate() {
-	awk '/^```$/ {exit} inside; /^```yaml$/ {inside = 1}' "$root/docs/simulate.md" > "$work/web.yaml"
+	awk '/^```$/ {exit} inside; /^```yaml$/ {inside = 1}' "$root/docs/guides/simulate.md" > "$work/web.yaml"
 	drover-autoscaler simulate -f "$work/web.yaml"
 }
 

@@ -12,31 +12,31 @@ image:
 pod: {}
 
 # Each component has `resources` of its container, and `config`: fields of its configuration file that override config/<component>.yaml in
-# the chart. docs/configuration.md has all fields.
+# the chart. docs/reference/configuration.md has all fields.
 scheduler:
-  enabled: true # before Kubernetes 1.36 it is left out, and Drover serves the pods of the cluster's kube-scheduler: see docs/versions.md
+  enabled: true # before Kubernetes 1.36 it is left out, and Drover serves the pods of the cluster's kube-scheduler: see docs/reference/versions.md
   allowVersionSkew: false # installs it before 1.36, too, although Kubernetes does not support a scheduler that is newer than the API server
   replicas: 2
   resources: {}
   config: {}
 
-# Adds two profiles to the scheduler, which place pods by Virtual Nodes: see docs/vnaffinity.md.
+# Adds two profiles to the scheduler, which place pods by Virtual Nodes: see docs/guides/vnaffinity.md.
 vnaffinity:
   enabled: false
 
 manager:
   enabled: true
   replicas: 2
-  sharded: false # all replicas are active; requires the coordinator, see docs/sharding.md
+  sharded: false # all replicas are active; requires the coordinator, see docs/guides/sharding.md
   resources: {}
   config: {}
   # If the autoscaler runs in another cluster:
   # config: {autoscaler: {address: "autoscaler.fleet.example:9443"}}
 
-# Turns on the manager's controllers for Kueue, which has to be installed: see docs/kueue.md.
+# Turns on the manager's controllers for Kueue, which has to be installed: see docs/guides/kueue.md.
 kueue:
   enabled: false
-  # Runs the MultiKueue dispatcher in this cluster, which is the MultiKueue manager: see docs/multikueue.md. It implies `enabled`. The
+  # Runs the MultiKueue dispatcher in this cluster, which is the MultiKueue manager: see docs/guides/multikueue.md. It implies `enabled`. The
   # dispatcher is named after clusterID, has the certificate in the Secret drover-dispatcher-tls, and gets its right from an autoscaler of this release.
   dispatcher: false
 
@@ -44,9 +44,9 @@ kueue:
 autoscaler:
   enabled: true
   replicas: 1 # 0 stops it
-  sharded: false # several replicas share the clusters; requires the coordinator and a bucket, see docs/fleet.md
+  sharded: false # several replicas share the clusters; requires the coordinator and a bucket, see docs/guides/fleet.md
   credentials: "" # a Secret with environment variables for the bucket, such as AWS_ACCESS_KEY_ID
-  # For access to the bucket without keys: see docs/install.md.
+  # For access to the bucket without keys: see docs/guides/install.md.
   serviceAccount:
     annotations: {} # such as eks.amazonaws.com/role-arn
   podLabels: {} # such as azure.workload.identity/use
@@ -77,7 +77,7 @@ autoscaler:
     - {name: zone-a/rack-a1, stock: 64}
     - {name: zone-b/rack-b1, stock: 64}
 
-# Launches nodes with the cluster's Karpenter, instead of simulated nodes: see docs/providers.md.
+# Launches nodes with the cluster's Karpenter, instead of simulated nodes: see docs/guides/providers.md.
 karpenter:
   enabled: false
   # Takes over NodePools, for the pods of all schedulers. Drover's own pods then stay off the nodes of NodePools, unless you set
@@ -100,12 +100,12 @@ karpenter:
   # that no pod fits both an offering and a NodePool.
   fence: true
 
-# Launches nodes as Machines of Cluster API, instead of simulated nodes. The autoscaler runs in the management cluster: see docs/providers.md.
+# Launches nodes as Machines of Cluster API, instead of simulated nodes. The autoscaler runs in the management cluster: see docs/guides/providers.md.
 clusterapi:
   enabled: false
   clusters: [] # such as {id: east, namespace: default, name: east-1}, with namespace and name of the Cluster object
 
-# Assigns objects to the replicas of sharded controllers: see docs/sharding.md.
+# Assigns objects to the replicas of sharded controllers: see docs/guides/sharding.md.
 coordinator:
   enabled: false
   replicas: 2
@@ -137,7 +137,7 @@ dashboards:
   enabled: false
   labels: {grafana_dashboard: "1"} # that the sidecar selects
 
-# OpenTelemetry traces of pods that wait for capacity: see docs/operations.md.
+# OpenTelemetry traces of pods that wait for capacity: see docs/guides/operations.md.
 tracing:
   endpoint: "" # host:port of a collector that takes OTLP over gRPC; empty: no traces
   samplingRatePerMillion: 10000 # of the pods: 1%

@@ -40,7 +40,7 @@ func (noVictims) PodGroupPostFilter(
 	return nil, fwk.NewStatus(fwk.UnschedulableAndUnresolvable)
 }
 
-// beforePreemption is the configuration in docs/groups.md.
+// beforePreemption is the configuration in docs/guides/groups.md.
 func beforePreemption(registry *frameworkruntime.Registry, profile *schedulerconfig.KubeSchedulerProfile) {
 	preemption := schedulerconfig.Plugin{Name: noVictims{}.Name()}
 	if err := registry.Register(preemption.Name, func(context.Context, runtime.Object, fwk.Handle) (fwk.Plugin, error) {

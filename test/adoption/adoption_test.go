@@ -1,5 +1,5 @@
 // Package adoption tests that the controller managers of JobSet and LeaderWorkerSet run sharded after the changes in
-// docs/sharded-controller.md, in their default configuration with webhooks and certificates. It builds them from the
+// docs/guides/sharded-controller.md, in their default configuration with webhooks and certificates. It builds them from the
 // module cache, and compares the resulting objects with those of the unchanged programs. Their code is not part of
 // this repository. Start reading at TestAdoption.
 package adoption

@@ -27,7 +27,7 @@ type upstream struct {
 	// fixes are needed to build the program with Drover's version of controller-runtime, or to run several replicas on
 	// one machine. They are made in the unsharded program, too.
 	fixes []edit
-	// sharding are the lines that docs/sharded-controller.md adds or changes.
+	// sharding are the lines that docs/guides/sharded-controller.md adds or changes.
 	sharding []edit
 	steps    []step
 }
@@ -38,7 +38,7 @@ type step struct {
 	outcomes [][]string
 }
 
-// sharded returns the five lines of docs/sharded-controller.md: in main.go, and in the files that build controllers.
+// sharded returns the five lines of docs/guides/sharded-controller.md: in main.go, and in the files that build controllers.
 func sharded(group, main string, controllers ...string) []edit {
 	const imported = `ctrl "sigs.k8s.io/controller-runtime"`
 	const added = imported + "\n\t" + `"github.com/drover-sh/drover/controllers/sharded"`

@@ -325,10 +325,10 @@ func TestYAMLDecodes(t *testing.T) {
 	}
 }
 
-// TestQueueExample builds the program of docs/queue.md and runs it twice.
+// TestQueueExample builds the program of docs/guides/queue.md and runs it twice.
 func TestQueueExample(t *testing.T) {
 	root, _ := pagesOf(t)
-	page, err := os.ReadFile(filepath.Join(root, "docs/queue.md"))
+	page, err := os.ReadFile(filepath.Join(root, "docs/guides/queue.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

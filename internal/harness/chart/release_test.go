@@ -328,12 +328,12 @@ func TestRelease(t *testing.T) {
 	})
 }
 
-// documented returns the arguments of the only Helm command in a section of docs/install.md.
+// documented returns the arguments of the only Helm command in a section of docs/guides/install.md.
 func documented(t *testing.T, section string) []string {
 	t.Helper()
-	commands, err := pages.Commands("../../../docs/install.md", section, "helm")
+	commands, err := pages.Commands("../../../docs/guides/install.md", section, "helm")
 	if err != nil || len(commands) != 1 {
-		t.Fatalf("%d commands in section %s of docs/install.md, want 1 (%v)", len(commands), section, err)
+		t.Fatalf("%d commands in section %s of docs/guides/install.md, want 1 (%v)", len(commands), section, err)
 	}
 	return commands[0].Args[1:]
 }

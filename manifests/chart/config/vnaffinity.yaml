@@ -25,7 +25,7 @@
     score:
       enabled:
       - name: VNAffinity
-        weight: 20 # usually more than all other plugins together: see docs/vnaffinity.md
+        weight: 20 # usually more than all other plugins together: see docs/guides/vnaffinity.md
   pluginConfig:
   - name: CapacityRequest
     args:

@@ -20,7 +20,7 @@ have are read with dig: after `helm upgrade --reuse-values` they are missing. */
 anyway, because pods that name it would stay pending without it. */}}
 {{- define "drover.schedulerWarning" -}}
 {{- if and .Values.scheduler.enabled (semverCompare ">=1.38.0-0" .Capabilities.KubeVersion.Version) -}}
-drover-scheduler supports Kubernetes 1.36 and 1.37, and this is {{ .Capabilities.KubeVersion.Version }}. See "Kubernetes 1.38 and newer" in docs/versions.md.
+drover-scheduler supports Kubernetes 1.36 and 1.37, and this is {{ .Capabilities.KubeVersion.Version }}. See "Kubernetes 1.38 and newer" in docs/reference/versions.md.
 {{- end -}}
 {{- end -}}
 
