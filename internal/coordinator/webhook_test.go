@@ -62,7 +62,7 @@ func TestErrorNamesInvalidInputForTheWebhook(t *testing.T) {
 	}
 }
 
-// This is the command in docs/guides/sharding.md. After the last WatchGroup is deleted, the configuration has no rules.
+// This is the command in docs/guides/sharded-controller.md. After the last WatchGroup is deleted, the configuration has no rules.
 func TestKubectlAppliesTheWebhook(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: needs an API server")
