@@ -410,8 +410,8 @@ func TestManifestsWorkloadsCreateTheirPods(t *testing.T) {
 	})
 }
 
-// TestReadmeDeploys runs the commands of the README and docs/guides/install.md, except for those of the suite's own setup: images and
-// installation. Then a pod has a CapacityRequest and gets a node.
+// TestReadmeDeploys runs the commands of the README and the first pod of docs/guides/getting-started.md, except for those of the
+// suite's own setup: images and installation. Then a pod has a CapacityRequest and gets a node.
 func TestReadmeDeploys(t *testing.T) {
 	commands := commandsOf(t, "README.md", "Deploy it to a cluster")
 	if len(commands) != 4 || !slices.Equal(commands[0].Args[:2], []string{"make", "images"}) || !slices.Equal(commands[1].Args[:2], []string{"helm", "install"}) {
@@ -427,7 +427,7 @@ func TestReadmeDeploys(t *testing.T) {
 	if out, err := enter(t.Context(), commands[2], "-n", ns); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	firstPod := commandsOf(t, "docs/guides/install.md", "First pod")
+	firstPod := commandsOf(t, "docs/guides/getting-started.md", "First pod")
 	if len(firstPod) != 2 || !slices.Equal(firstPod[0].Args, commands[2].Args) {
 		t.Fatalf("commands %v", firstPod)
 	}
