@@ -40,7 +40,17 @@ var gangSides = []gangSide{
 //
 //	make bench-gangs
 //
-// The sides run at the same time, each with its own clusters. docs/reference/benchmarks.md has the method, the settings and the results.
+// The sides run at the same time, each with its own clusters. docs/reference/benchmarks.md has the method and the results.
+//
+// Environment variables:
+//
+//   - DROVER_BENCH_GANGS, DROVER_BENCH_GANGS_SEED: the number of gangs and the seed of the load (defaults: 200 and 1);
+//   - DROVER_BENCH_GANGS_SIDES: names of gangSides (default: drover,kueue-provision). With kueue-hint, both workers can admit gangs for the
+//     same stock, and one of these gangs then waits with pending pods;
+//   - DROVER_BENCH_GANGS_SPEED: how many times faster than production the run is (default: 5). At 8, the six control planes use up two
+//     cores, and the waits measure that. Kueue 0.19 also sends at most 5 requests a second for the Workloads of each worker;
+//   - DROVER_BENCH_GANGS_BASELINE: a directory with drover-manager of baselineCommit;
+//   - DROVER_BENCH_GANGS_LOGS: an empty directory for logs and configuration files.
 func BenchmarkGangs(b *testing.B) {
 	ctrllog.SetLogger(logr.Discard())
 	load := gangs.Load(size("DROVER_BENCH_GANGS", 200), uint64(size("DROVER_BENCH_GANGS_SEED", 1)))

@@ -19,9 +19,9 @@ var randomClusters = 200
 
 // Kinds of findings.
 const (
-	drainAbandoned = "abandoned"
-	moveUseless    = "useless"
-	savingMissed   = "dearer"
+	drainAbandoned = "abandoned" // a drain is refused or withdrawn while the demand is constant
+	moveUseless    = "useless"   // a pod is evicted to a node that was empty and is no cheaper
+	savingMissed   = "dearer"    // the new nodes cost at least as much as the drained ones
 )
 
 // The planner, the manager and the scheduler each decide where pods go. If they disagree, nodes are launched in vain, or pods

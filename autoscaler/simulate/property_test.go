@@ -13,12 +13,12 @@ import (
 	"testing"
 )
 
-// property is a test of random clusters. docs/guides/simulate.md describes the environment variables that all of them take.
+// property is a test of random clusters. docs/design/random-tests.md describes the environment variables that all of them take.
 type property struct {
 	name     string
 	generate func(seed uint64) string
 	judge    func(context.Context, *Scenario) (verdict, error)
-	// wastePercent is the share of clusters that may have waste: about twice the one that docs/guides/simulate.md has for many seeds.
+	// wastePercent is the share of clusters that may have waste: about twice the one that docs/design/random-tests.md has for many seeds.
 	wastePercent float64
 	// vainPercent is a separate share for launches in vain, which faults cause, too. If it is 0, they count as waste.
 	vainPercent float64
