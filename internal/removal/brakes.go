@@ -62,7 +62,7 @@ type Removal struct {
 	Forced bool
 }
 
-// brakes has the brakes of each removal. docs/concepts.md shows the same table.
+// brakes has the brakes of each removal. docs/reference/removal.md shows the same table.
 var brakes = map[Removal][]Brake{
 	{Cause: capacity.RemovalSurplus}:                   {Disabled, Hold, Delay, Rate, Budget, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode, Successor, Stay, Rollout},
 	{Cause: capacity.RemovalConsolidated}:              {Disabled, Hold, Delay, Rate, Budget, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode, Successor, Stay, Rollout},
