@@ -1,5 +1,5 @@
 // Command provider is a complete provider to start from. Its machines are entries in a file. Replace these by calls to your
-// infrastructure. docs/guides/providers.md has the rules for a provider, and a test.
+// infrastructure. provider.proto has the rules for a provider, and docs/guides/providers.md has a test.
 package main
 
 import (
