@@ -1,3 +1,5 @@
+# docs/reference/chart-values.md lists all values with their defaults.
+
 # Namespace of all components. It is created and deleted with the release, unless the release itself is in it (helm install -n).
 namespace: fleet-system
 # The cluster's name in the fleet. The manager's certificate has to contain it.

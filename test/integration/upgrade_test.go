@@ -144,10 +144,10 @@ func (r *release) upgrade(t *testing.T) {
 	seen.expect(t, slices.Concat(staying, trainers.Items), ending)
 }
 
-// documentedUpgrade returns the arguments of `helm upgrade` in docs/guides/install.md.
+// documentedUpgrade returns the arguments of `helm upgrade` in docs/guides/upgrade.md.
 func documentedUpgrade(t *testing.T) []string {
 	t.Helper()
-	commands := commandsOf(t, "docs/guides/install.md", "Upgrade")
+	commands := commandsOf(t, "docs/guides/upgrade.md", "Upgrade")
 	i := slices.IndexFunc(commands, func(c pages.Command) bool { return strings.HasPrefix(strings.Join(c.Args, " "), "helm upgrade ") })
 	if i < 0 {
 		t.Fatalf("no helm upgrade among %v", commands)

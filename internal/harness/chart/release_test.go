@@ -278,7 +278,7 @@ func TestRelease(t *testing.T) {
 		err := c.client.Get(ctx, client.ObjectKey{Name: "drover-coordinator-objects"}, aggregated)
 		return message(err) + cmp.Diff(objects.Rules, aggregated.Rules)
 	})
-	c.helm(append(documented(t, "Upgrade"), "--set", "coordinator.enabled=true,manager.sharded=true")...)
+	c.helm(append(documented(t, "docs/guides/upgrade.md", "Upgrade"), "--set", "coordinator.enabled=true,manager.sharded=true")...)
 	c.until("the API server serves the Lease of the scheduler as that of kube-scheduler", func(ctx context.Context) string {
 		level, err := c.clients.FlowcontrolV1().PriorityLevelConfigurations().Get(ctx, "leader-election", metav1.GetOptions{})
 		if err != nil {
@@ -294,7 +294,7 @@ func TestRelease(t *testing.T) {
 		t.Fatal(err)
 	}
 	const used = "coordinator.enabled: must be true until WatchGroup fleet-system/"
-	if _, err := Helm(t.Context(), append(documented(t, "Upgrade"), "--set", "coordinator.enabled=false,manager.sharded=false",
+	if _, err := Helm(t.Context(), append(documented(t, "docs/guides/upgrade.md", "Upgrade"), "--set", "coordinator.enabled=false,manager.sharded=false",
 		"--kubeconfig", c.plane.Kubeconfig())...); err == nil || !strings.Contains(err.Error(), used) {
 		t.Errorf("no coordinator while there are WatchGroups: got error %v, want one with %q", err, used)
 	}
@@ -315,7 +315,7 @@ func TestRelease(t *testing.T) {
 
 	hook := make(chan error, 1)
 	go func() { hook <- c.runHooks(t.Context()) }()
-	c.helm(documented(t, "Uninstall")...)
+	c.helm(documented(t, "docs/guides/install.md", "Uninstall")...)
 	if err := <-hook; err != nil {
 		t.Fatalf("the Jobs before the deletion: %v", err)
 	}
@@ -328,12 +328,12 @@ func TestRelease(t *testing.T) {
 	})
 }
 
-// documented returns the arguments of the only Helm command in a section of docs/guides/install.md.
-func documented(t *testing.T, section string) []string {
+// documented returns the arguments of the only Helm command in a section of a page.
+func documented(t *testing.T, page, section string) []string {
 	t.Helper()
-	commands, err := pages.Commands("../../../docs/guides/install.md", section, "helm")
+	commands, err := pages.Commands("../../../"+page, section, "helm")
 	if err != nil || len(commands) != 1 {
-		t.Fatalf("%d commands in section %s of docs/guides/install.md, want 1 (%v)", len(commands), section, err)
+		t.Fatalf("%d commands in section %s of %s, want 1 (%v)", len(commands), section, page, err)
 	}
 	return commands[0].Args[1:]
 }
