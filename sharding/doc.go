@@ -10,7 +10,7 @@
 // # From an object to its owner
 //
 // An object has a hash key (HashKey). The first level of the two-level hash maps the key to one of V Virtual Nodes
-// (VirtualNodeOf). The result never changes, and is written to a label of the object once. The second level maps
+// (VirtualNodeOf). The result is written to a label of the object, which changes only if the object is adopted. The second level maps
 // Virtual Nodes to members (Assignment). When members join or leave, only this level changes, and no object is
 // written. Balanced is the default; ConsistentHash is the paper's ring. Buckets keep label selectors short when V is
 // large. HashRanges are another first level, which the API server computes itself, so that objects need no label.

@@ -6,12 +6,15 @@ import (
 	"strconv"
 )
 
-// The paper's annotations and label (sections 5.4.2 and 6.3.2), and the label of Buckets.
+// The paper's annotations and label (sections 5.4.2 and 6.3.2), the annotation of transfers, and the label of Buckets.
 const (
 	// AnnotationLoadBalanced opts an object in if its value is "true".
 	AnnotationLoadBalanced = "loadbalance.k8s.io/loadbalanced"
 	// AnnotationHashKey opts an object in and has its hash key.
 	AnnotationHashKey = "loadbalance.k8s.io/hash-key"
+	// AnnotationTransferTo asks the owner of an object to transfer it to another Virtual Node, that of its parent. The value is
+	// namespace/group/number: the WatchGroup and the Virtual Node. Members set and remove it.
+	AnnotationTransferTo = "loadbalance.k8s.io/transfer-to"
 	// LabelVirtualNode has the number of the object's Virtual Node in decimal.
 	LabelVirtualNode = "loadbalance.k8s.io/vn"
 	// LabelBucket has the number of the bucket of the object's Virtual Node in decimal.

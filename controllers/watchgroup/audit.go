@@ -98,7 +98,7 @@ func (b *Backfill) auditIfDue(ctx context.Context, f *feed) error {
 	return err
 }
 
-// auditLabels replaces invalid labels. Valid labels stay, even if the object does not take part any more: a label never changes.
+// auditLabels replaces invalid labels. Valid labels stay, even if the object does not take part any more: a member may be working on it.
 func (b *Backfill) auditLabels(ctx context.Context, f *feed) (audit, error) {
 	all, _ := b.current(f.resource)
 	a := audit{buckets: all[f.resource].buckets}

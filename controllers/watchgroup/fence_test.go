@@ -100,6 +100,19 @@ func TestTheFenceRejectsWritesToObjectsOfOthers(t *testing.T) {
 		if err := writer[own].Patch(t.Context(), o.DeepCopy(), touch); err != nil {
 			t.Errorf("a write by the owner %s ended with %v", own, err)
 		}
+		const request = `"loadbalance.k8s.io/transfer-to":"ns/group/7"`
+		for patch, allowed := range map[string]bool{
+			`{"metadata":{"annotations":{` + request + `}}}`:                       true,
+			`{"metadata":{"annotations":{` + request + `}},"spec":{"more":1}}`:     false,
+			`{"metadata":{"annotations":{` + request + `}},"spec":null}`:           false,
+			`{"metadata":{"annotations":{` + request + `,"more":"1"}}}`:            false,
+			`{"metadata":{"annotations":{` + request + `},"labels":{"more":"1"}}}`: false,
+		} {
+			err := writer[other].Patch(t.Context(), o.DeepCopy(), client.RawPatch("application/merge-patch+json", []byte(patch)), client.DryRunAll)
+			if allowed && err != nil || !allowed && !apierrors.IsForbidden(err) {
+				t.Errorf("the patch %s by the other member ended with %v", patch, err)
+			}
+		}
 		child := e.object(childKind, fmt.Sprintf("c%02d", i), nil, o)
 		if err := writer[other].Create(t.Context(), child.DeepCopy()); !apierrors.IsForbidden(err) ||
 			!strings.Contains(err.Error(), "is not owned by "+other) {

@@ -9,7 +9,7 @@ import (
 	"github.com/drover-sh/drover/sharding"
 )
 
-// labels are the values of the two labels of an object that takes part. They never change.
+// labels are the values of the two labels of an object that takes part. The coordinator never changes valid ones.
 type labels struct {
 	virtualNode, bucket string
 }

@@ -9,31 +9,25 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/metadata"
-	"k8s.io/utils/lru"
 
 	"github.com/drover-sh/drover/sharding"
 )
 
-const (
-	// maxDepth bounds how many unlabelled owners above an object are read. If there are more, the object is treated as if it had none
-	// above these, until its owner is labelled.
-	maxDepth = 8
-	// maxCachedOwners bounds how many labelled owners are cached.
-	maxCachedOwners = 1 << 16
-)
+// maxDepth bounds how many unlabelled owners above an object are read. If there are more, the object is treated as if it had none
+// above these, until its owner is labelled.
+const maxDepth = 8
 
 // Owners finds out what objects inherit from their controller owners. Only owners whose resource is in the same group are read. From
-// any other owner an object inherits the hash key that the owner's name gives.
+// any other owner an object inherits the hash key that the owner's name gives. Owners are not cached, as a member may transfer one to
+// another Virtual Node.
 type Owners struct {
 	Metadata metadata.Interface
 	Mapper   meta.RESTMapper
-	// labelled has the labels of owners by UID. They stay valid, because labels never change.
-	labelled *lru.Cache
 }
 
 // NewOwners returns Owners that reads with these.
 func NewOwners(client metadata.Interface, mapper meta.RESTMapper) *Owners {
-	return &Owners{Metadata: client, Mapper: mapper, labelled: lru.New(maxCachedOwners)}
+	return &Owners{Metadata: client, Mapper: mapper}
 }
 
 // lineage returns what an object of a resource with scheme s inherits. namespace is that of the object.
@@ -67,11 +61,6 @@ func (w *Owners) climb(ctx context.Context, all map[schema.GroupResource]scheme,
 	if !s.siblings[resource] {
 		return lineage{key: self.Key()}, nil
 	}
-	if l, ok := w.labelled.Get(ref.UID); ok {
-		if vn, ok := l.(labels).valid(s.buckets); ok {
-			return lineage{takesPart: true, labelled: true, virtualNode: vn}, nil
-		}
-	}
 	owner, err := w.Metadata.Resource(mapping.Resource).Namespace(self.Namespace).Get(ctx, self.Name, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) || err == nil && owner.UID != ref.UID { // it has been deleted
 		return lineage{key: self.Key()}, nil
@@ -79,9 +68,7 @@ func (w *Owners) climb(ctx context.Context, all map[schema.GroupResource]scheme,
 	if err != nil {
 		return lineage{}, fmt.Errorf("owner %s %s/%s: %w", resource, self.Namespace, self.Name, err)
 	}
-	l := read(owner)
-	if vn, ok := l.valid(s.buckets); ok {
-		w.labelled.Add(ref.UID, l)
+	if vn, ok := read(owner).valid(s.buckets); ok {
 		return lineage{takesPart: true, labelled: true, virtualNode: vn}, nil
 	}
 	above, err := w.climb(ctx, all, all[resource], owner.Namespace, metav1.GetControllerOfNoCopy(owner), depth-1)

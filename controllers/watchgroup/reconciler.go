@@ -67,13 +67,17 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 		}
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
+	var all lbv1alpha1.WatchGroupList
+	if err := r.Client.List(ctx, &all); err != nil {
+		return ctrl.Result{}, fmt.Errorf("listing WatchGroups: %w", err)
+	}
 	status := &reporter{
-		client: r.Client, recorder: r.Recorder, metrics: r.Metrics, backfill: r.Backfill,
+		client: r.Client, recorder: r.Recorder, metrics: r.Metrics, backfill: r.Backfill, groups: all.Items,
 		webhook: webhookCheck{client: r.Client, certFile: r.WebhookCertFile},
 	}
 	if group.DeletionTimestamp == nil {
-		if why, err := refusalOf(ctx, r.Client, group); err != nil || why != nil {
-			return ctrl.Result{}, errors.Join(err, status.reportRefusal(ctx, group, why))
+		if why := refusalOf(ctx, r.Client.RESTMapper(), group, all.Items); why != nil {
+			return ctrl.Result{}, status.reportRefusal(ctx, group, why)
 		}
 		if before := group.DeepCopy(); controllerutil.AddFinalizer(group, lbv1alpha1.Finalizer) {
 			if err := r.Client.Patch(ctx, group, client.MergeFrom(before)); err != nil {

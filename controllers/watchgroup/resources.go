@@ -9,7 +9,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/sharding"
@@ -106,17 +105,37 @@ func labelsObjects(g *lbv1alpha1.WatchGroup) bool {
 	return !byRange(g) && g.Spec.OptIn != lbv1alpha1.OptInNone
 }
 
+// transferable returns the resources of a group that no other group labels. A refused group counts, as its members keep working.
+func transferable(group *lbv1alpha1.WatchGroup, all []lbv1alpha1.WatchGroup) []string {
+	if !labelsObjects(group) {
+		return nil
+	}
+	shared := make(map[schema.GroupResource]bool)
+	for i := range all {
+		other := &all[i]
+		if name(other) == name(group) || !labelsObjects(other) {
+			continue
+		}
+		for _, res := range other.Spec.Resources {
+			shared[res.GroupResource()] = true
+		}
+	}
+	var own []string
+	for _, res := range group.Spec.Resources {
+		if !shared[res.GroupResource()] {
+			own = append(own, string(wire.Resource(res.GroupResource())))
+		}
+	}
+	return own
+}
+
 func name(g *lbv1alpha1.WatchGroup) string { return g.Namespace + "/" + g.Name }
 
 // refusalOf returns why the group cannot be accepted, nil if it can.
-func refusalOf(ctx context.Context, c client.Client, group *lbv1alpha1.WatchGroup) (*refusal, error) {
-	var list lbv1alpha1.WatchGroupList
-	if err := c.List(ctx, &list); err != nil {
-		return nil, fmt.Errorf("listing WatchGroups: %w", err)
-	}
-	_, refused := schemes(list.Items)
+func refusalOf(ctx context.Context, mapper meta.RESTMapper, group *lbv1alpha1.WatchGroup, all []lbv1alpha1.WatchGroup) *refusal {
+	_, refused := schemes(all)
 	if why := refused[name(group)]; why != nil {
-		return why, nil
+		return why
 	}
-	return scopeRefusal(ctx, c.RESTMapper(), group.Spec), nil
+	return scopeRefusal(ctx, mapper, group.Spec)
 }

@@ -62,6 +62,7 @@ type reporter struct {
 	metrics  *Metrics
 	backfill *Backfill // nil: objects are not counted
 	webhook  webhookCheck
+	groups   []lbv1alpha1.WatchGroup // all of them
 }
 
 // report writes the group's status, if it has changed, and the metrics.
@@ -122,9 +123,6 @@ func (r *reporter) report(ctx context.Context, group *lbv1alpha1.WatchGroup, t *
 
 // reportRefusal writes why the group is not accepted. The members keep what they have.
 func (r *reporter) reportRefusal(ctx context.Context, group *lbv1alpha1.WatchGroup, why *refusal) error {
-	if why == nil {
-		return nil
-	}
 	return r.patchStatus(ctx, group, func(s *lbv1alpha1.WatchGroupStatus) {
 		set(group, s, metav1.Condition{Type: lbv1alpha1.ConditionAccepted, Status: metav1.ConditionFalse,
 			Reason: why.reason, Message: why.message})
@@ -149,6 +147,7 @@ func setProblem(group *lbv1alpha1.WatchGroup, s *lbv1alpha1.WatchGroupStatus, co
 func (r *reporter) patchStatus(ctx context.Context, group *lbv1alpha1.WatchGroup,
 	change func(*lbv1alpha1.WatchGroupStatus)) error {
 	before := group.DeepCopy()
+	group.Status.TransferableResources = transferable(group, r.groups)
 	group.Status.ObservedGeneration = group.Generation
 	change(&group.Status)
 	r.metrics.record(group)

@@ -29,6 +29,18 @@ spec:
       request.operation == 'CREATE' ?
       has(object.metadata.labels) && 'loadbalance.k8s.io/vn' in object.metadata.labels :
       has(oldObject.metadata.labels) && 'loadbalance.k8s.io/vn' in oldObject.metadata.labels
+  # A member that adopts a child of another member requests its transfer. That write adds one annotation, and changes nothing else.
+  - name: is-no-request-for-a-transfer
+    expression: >-
+      !(request.operation == 'UPDATE' &&
+      !oldObject.metadata.?annotations[?'loadbalance.k8s.io/transfer-to'].hasValue() &&
+      object.metadata.?annotations[?'loadbalance.k8s.io/transfer-to'].hasValue() &&
+      size(object.metadata.annotations) == size(oldObject.metadata.?annotations.orValue({})) + 1 &&
+      oldObject.metadata.?annotations.orValue({}).all(a, object.metadata.annotations[?a] == oldObject.metadata.annotations[?a]) &&
+      [[object, oldObject], [oldObject, object]].all(pair,
+      pair[0].all(f, f == 'metadata' || f in pair[1] && pair[0][f] == pair[1][f]) &&
+      pair[0].metadata.all(f, f in ['annotations', 'managedFields', 'generation'] ||
+      f in pair[1].metadata && pair[0].metadata[f] == pair[1].metadata[f])))
   variables:
   - name: pod
     expression: "request.userInfo.extra['authentication.kubernetes.io/pod-name'][0]"

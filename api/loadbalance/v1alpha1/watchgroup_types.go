@@ -348,7 +348,7 @@ const (
 	ReasonBackfillFailed = "BackfillFailed"
 )
 
-// WatchGroupStatus is the last state that the coordinator has observed. No decision depends on it.
+// WatchGroupStatus is the last state that the coordinator has observed. The coordinator decides nothing by it.
 type WatchGroupStatus struct {
 	// ObservedGeneration is the generation of the spec that the status describes.
 	// +optional
@@ -396,6 +396,12 @@ type WatchGroupStatus struct {
 	// OldestUnlabelled is when the oldest of them was created.
 	// +optional
 	OldestUnlabelled *metav1.Time `json:"oldestUnlabelled,omitempty"`
+
+	// TransferableResources are the resources whose objects members may transfer to the Virtual Node of their parent, such as
+	// "replicasets.apps". These are the resources that no other group labels: its members could be working on the object.
+	// +optional
+	// +listType=set
+	TransferableResources []string `json:"transferableResources,omitempty"`
 
 	// Conditions are Accepted, Unowned, Moving, Unlabelled, Empty, LabelledLate and Unprotected, and Unfiltered with selector ShardRange.
 	// +optional

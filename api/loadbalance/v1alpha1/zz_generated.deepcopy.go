@@ -372,6 +372,11 @@ func (in *WatchGroupStatus) DeepCopyInto(out *WatchGroupStatus) {
 		in, out := &in.OldestUnlabelled, &out.OldestUnlabelled
 		*out = (*in).DeepCopy()
 	}
+	if in.TransferableResources != nil {
+		in, out := &in.TransferableResources, &out.TransferableResources
+		*out = make([]string, len(*in))
+		copy(*out, *in)
+	}
 	if in.Conditions != nil {
 		in, out := &in.Conditions, &out.Conditions
 		*out = make([]v1.Condition, len(*in))

@@ -1,5 +1,6 @@
 # Refuses changes of an object's labels, which determine the member that owns it. It applies to resources that the coordinator may patch, which are
-# those of the WatchGroups: see object_role.yaml.
+# those of the WatchGroups: see object_role.yaml. The exception is a transfer: the old object has a request in the annotation
+# loadbalance.k8s.io/transfer-to, "namespace/group/number", and the writer has the rights of a member in that namespace.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -31,9 +32,17 @@ spec:
       ['loadbalance.k8s.io/vn', 'loadbalance.k8s.io/vn-bucket'].filter(l,
       (l in variables.before) != (l in variables.labels) ||
       l in variables.before && variables.before[l] != variables.labels[l])
+  - name: request
+    expression: "oldObject.metadata.?annotations[?'loadbalance.k8s.io/transfer-to'].orValue('').split('/')"
+  - name: isTransfer
+    expression: >-
+      size(variables.request) == 3 && 'loadbalance.k8s.io/vn-bucket' in variables.labels &&
+      variables.labels[?'loadbalance.k8s.io/vn'].orValue('') == variables.request[2] &&
+      authorizer.group('loadbalance.k8s.io').resource('virtualnodeslices').subresource('status')
+      .namespace(variables.request[0]).check('update').allowed()
   validations:
   - expression: >-
-      size(variables.changed) == 0 ||
+      size(variables.changed) == 0 || variables.isTransfer ||
       !authorizer.serviceAccount('fleet-system', 'drover-coordinator').group(request.resource.group)
       .resource(request.resource.resource).check('patch').allowed()
     messageExpression: >-

@@ -336,7 +336,7 @@ spec:
                 r.optIn != ''All'')'
           status:
             description: WatchGroupStatus is the last state that the coordinator has
-              observed. No decision depends on it.
+              observed. The coordinator decides nothing by it.
             properties:
               conditions:
                 description: Conditions are Accepted, Unowned, Moving, Unlabelled,
@@ -430,6 +430,14 @@ spec:
                   those that are about to move.
                 format: int32
                 type: integer
+              transferableResources:
+                description: |-
+                  TransferableResources are the resources whose objects members may transfer to the Virtual Node of their parent, such as
+                  "replicasets.apps". These are the resources that no other group labels: its members could be working on the object.
+                items:
+                  type: string
+                type: array
+                x-kubernetes-list-type: set
               unlabelledObjects:
                 default: 0
                 description: UnlabelledObjects is how many objects take part and have
