@@ -144,6 +144,9 @@ func (c *groupCache) Start(ctx context.Context) error {
 		stock <- err
 	}()
 	go c.caches.resync(ctx, c.resync)
+	if t := c.caches.transfers; t != nil {
+		go t.run(ctx)
+	}
 	err := c.caches.Run(ctx)
 	for _, k := range c.caches.kinds {
 		k.notifier.stop()

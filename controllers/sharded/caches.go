@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"slices"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/drover-sh/drover/controllers/membership"
 	"github.com/drover-sh/drover/sharding"
@@ -21,6 +23,8 @@ type caches struct {
 	metrics *metrics
 	kinds   []*kind // ascending by resource
 	byKind  map[schema.GroupKind]*kind
+	// transfers is nil with selector ShardRange.
+	transfers *transfers
 
 	// The member's lock guards the fields below.
 	progress []*progress // of the controllers
@@ -32,6 +36,8 @@ func newCaches(m *membership.Member, by mapping, kinds []*kind) *caches {
 	for _, k := range kinds {
 		c.byKind[k.gvk.GroupKind()] = k
 		k.caches, k.store = c, newStore(c)
+		k.held = make(holds[string])
+		k.allHeld = make(holds[sharding.VirtualNode])
 		k.notifier = &notifier{kind: k, listeners: make(map[*listener]bool)}
 	}
 	m.Use(c)
@@ -40,6 +46,26 @@ func newCaches(m *membership.Member, by mapping, kinds []*kind) *caches {
 
 func (c *caches) kind(r sharding.Resource) *kind {
 	return c.kinds[slices.IndexFunc(c.kinds, func(k *kind) bool { return k.resource == r })]
+}
+
+// parentOf returns the kind and key of an object's controller. The kind is nil if there is none of a kind of the group.
+func (c *caches) parentOf(obj client.Object) (*kind, client.ObjectKey) {
+	owner := metav1.GetControllerOfNoCopy(obj)
+	if owner == nil {
+		return nil, client.ObjectKey{}
+	}
+	k := c.byKind[schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind).GroupKind()]
+	key := client.ObjectKey{Name: owner.Name}
+	if k != nil && k.namespaced {
+		key.Namespace = obj.GetNamespace()
+	}
+	return k, key
+}
+
+// cachedIn reports whether the cache has an object in vn, and it is not in transit.
+func (c *caches) cachedIn(k *kind, key string, vn sharding.VirtualNode) (cached bool) {
+	c.Look(func(*sharding.Member) { cached = k.store.byVN[vn][key] != nil && !k.store.inTransit(key) })
+	return cached
 }
 
 // Proceed implements membership.Caches.
@@ -62,6 +88,7 @@ func (c *caches) Proceed(next sharding.Ready) {
 		notices := make([]notice, 0, k.store.count(next.Serve))
 		for vn, obj := range k.store.within(next.Serve) {
 			notices = append(notices, notice{object: obj, vn: vn, version: sharding.Version(obj.GetResourceVersion()), initial: k.initial(obj)})
+			c.transfers.consider(k, obj, vn)
 		}
 		k.notify(notices...)
 	}

@@ -43,6 +43,8 @@ type write struct {
 	noVersion bool
 	// deletes is set for the deletion of one object. The watch reports its version.
 	deletes bool
+	// creates is set for the creation of an object, and collection for DeleteAllOf.
+	creates, collection bool
 	// placed is set if vn is the Virtual Node of the write. Otherwise it is that of object.
 	placed bool
 	vn     sharding.VirtualNode
@@ -76,15 +78,35 @@ func (g *guard) do(ctx context.Context, w write) error {
 	if ctx.Value(unguardedKey{}) != nil || j == nil && k == nil {
 		return w.send(ctx)
 	}
-	j, done, err := g.jobFor(j, k, obj, w)
-	if err == nil {
-		defer done()
-		err = j.send(ctx, k, obj, w)
-	}
+	err = g.send(ctx, j, k, obj, w)
 	if errors.Is(err, ErrFenced) || errors.Is(err, ErrNotOwned) || errors.Is(err, ErrBlocked) {
 		return fmt.Errorf("%s %T %s: %w", w.verb, obj, client.ObjectKeyFromObject(obj), err)
 	}
 	return err
+}
+
+// send sends a write in the Virtual Node of its object. j is nil outside of a reconcile, and k for a kind outside the group.
+func (g *guard) send(ctx context.Context, j *job, k *kind, obj client.Object, w write) error {
+	t := g.caches.transfers
+	transferable := t != nil && k != nil && !w.creates
+	if transferable && !w.collection {
+		arrived, err := t.adopt(ctx, j, k, obj)
+		if err != nil {
+			return err
+		}
+		if arrived {
+			w.vn, w.placed = j.Ticket.VN, true
+		}
+	}
+	j, done, err := g.jobFor(j, k, obj, w)
+	if err != nil {
+		return err
+	}
+	defer done()
+	if transferable {
+		return t.send(ctx, j, k, obj, w)
+	}
+	return j.send(ctx, k, obj, w)
 }
 
 // send sends a write of an object, and reports its version.
@@ -154,16 +176,19 @@ func (g *guard) jobFor(j *job, k *kind, obj client.Object, w write) (*job, func(
 		return nil, nil, fmt.Errorf("a write of a kind of the group needs the context of Reconcile, or an object with its %s: %w",
 			g.caches.mapping.needs(), ErrNotOwned)
 	}
-	single := &job{caches: g.caches}
-	g.caches.DoWork(func(*sharding.Member) { single.Work, err = g.caches.BeginIn(vn) })
-	return single, single.end, err
+	var single *job
+	g.caches.DoWork(func(*sharding.Member) { single, err = g.caches.beginSingle(vn) })
+	if err != nil {
+		return nil, nil, err
+	}
+	return single, single.end, nil
 }
 
 // guarded returns a client that reads with one client and sends writes through the guard.
 func (g *guard) guarded(reads client.WithWatch) client.Client {
 	return interceptor.NewClient(reads, interceptor.Funcs{
 		Create: func(ctx context.Context, _ client.WithWatch, obj client.Object, opts ...client.CreateOption) error {
-			return g.do(ctx, write{verb: "create", object: of(obj), send: func(ctx context.Context) error {
+			return g.do(ctx, write{verb: "create", object: of(obj), creates: true, send: func(ctx context.Context) error {
 				return g.writer.Create(ctx, obj, opts...)
 			}})
 		},
@@ -225,7 +250,7 @@ func (g *guard) guarded(reads client.WithWatch) client.Client {
 func (g *guard) deleteAllOf(ctx context.Context, obj client.Object, opts ...client.DeleteAllOfOption) error {
 	var o client.DeleteAllOfOptions
 	o.ApplyOptions(opts)
-	w := write{verb: "delete all of", object: of(obj), noVersion: true}
+	w := write{verb: "delete all of", object: of(obj), noVersion: true, collection: true}
 	w.vn, w.placed = g.caches.mapping.at(client.ObjectKey{Namespace: o.Namespace})
 	if j := jobFrom(ctx); g.kindOf(obj) != nil && ctx.Value(unguardedKey{}) == nil {
 		if _, ok := g.caches.mapping.(byLabel); ok && j.reconciles() {

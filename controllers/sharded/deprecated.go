@@ -2,10 +2,8 @@ package sharded
 
 import (
 	"errors"
-	"net/http"
 
 	"github.com/prometheus/client_golang/prometheus"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/drover-sh/drover/controllers/membership"
 	"github.com/drover-sh/drover/sharding"
@@ -19,13 +17,7 @@ type Turn = sharding.Epoch
 // Refused reports whether the error of a write means that the API server did not carry it out.
 //
 // Deprecated: Use errors.Is with ErrFenced and ErrNotOwned, and k8s.io/apimachinery/pkg/api/errors for the rest.
-func Refused(err error) bool {
-	if status := apierrors.APIStatus(nil); errors.As(err, &status) {
-		code := status.Status().Code
-		return code >= http.StatusBadRequest && code < http.StatusInternalServerError && code != http.StatusRequestTimeout
-	}
-	return errors.Is(err, ErrFenced) || errors.Is(err, ErrNotOwned)
-}
+func Refused(err error) bool { return refused(err) }
 
 // RegisterMetrics registers the metrics of sharded controllers in another registry than that of controller-runtime. It may be
 // called again.

@@ -14,6 +14,8 @@
 //     a reconcile, as in a webhook, it returns all objects, from the API server.
 //   - A write fails with ErrFenced or ErrNotOwned once the member may not write any more. Writes need the context that
 //     Reconcile was called with.
+//   - A write that adopts an existing child first brings the child to this member. An Update then fails once with a conflict,
+//     and the reconcile is repeated.
 //
 // A controller whose objects are not labelled divides keys instead: see Keys.
 //
@@ -26,4 +28,5 @@
 // exchanges the slice with the coordinator, and handles the Member's Ready. In this package, caches.go and watch.go fill
 // the caches of kind.go, informer.go calls event handlers, handled.go sets the priority of objects that have moved,
 // reconcile.go drops requests for objects of other members, read.go handles reads, and client.go checks writes.
+// transfer.go explains how a child gets to the Virtual Node of its parent.
 package sharded

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"time"
 
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/util/flowcontrol"
@@ -78,7 +79,8 @@ func (g *Group) NewCache(config *rest.Config, opts cache.Options) (cache.Cache, 
 	g.limiter = limiterOf(config)
 	limited := rest.CopyConfig(config)
 	limited.RateLimiter = g.limiter
-	live, err := client.New(limited, client.Options{HTTPClient: opts.HTTPClient, Scheme: opts.Scheme, Mapper: opts.Mapper})
+	clientOptions := client.Options{HTTPClient: opts.HTTPClient, Scheme: opts.Scheme, Mapper: opts.Mapper}
+	live, err := client.New(limited, clientOptions)
 	if err != nil {
 		return nil, fmt.Errorf("client for live reads: %w", err)
 	}
@@ -87,6 +89,12 @@ func (g *Group) NewCache(config *rest.Config, opts cache.Options) (cache.Cache, 
 		return nil, err
 	}
 	g.caches = newCaches(m, by, kinds)
+	if labelled, ok := by.(byLabel); ok {
+		g.caches.transfers, err = newTransfers(g.caches, labelled.buckets, limited, clientOptions)
+		if err != nil {
+			return nil, fmt.Errorf("client for transfers: %w", err)
+		}
+	}
 	return &groupCache{Cache: stock, caches: g.caches, scheme: opts.Scheme, resync: g.options.Resync, reader: &reader{
 		caches: g.caches, live: live, slots: make(chan struct{}, g.options.MaxLiveReads), refuse: g.options.UnownedReads == RefuseRead,
 	}}, nil
@@ -113,9 +121,8 @@ func (g *Group) NewClient(config *rest.Config, opts client.Options) (client.Clie
 	if g.caches == nil {
 		return nil, errors.New("sharded.Group: ctrl.Options has its NewClient without its NewCache")
 	}
-	limited, unlimited := rest.CopyConfig(config), rest.CopyConfig(config)
+	limited := rest.CopyConfig(config)
 	limited.RateLimiter = g.limiter
-	unlimited.RateLimiter = flowcontrol.NewFakeAlwaysRateLimiter()
 	if opts.HTTPClient == nil {
 		var err error
 		if opts.HTTPClient, err = rest.HTTPClientFor(config); err != nil {
@@ -126,16 +133,23 @@ func (g *Group) NewClient(config *rest.Config, opts client.Options) (client.Clie
 	if err != nil {
 		return nil, err
 	}
-	// Each request has its timeout as a parameter, so that the API server also stops at the timeout. Otherwise, with
-	// a slow admission webhook, a write could succeed after another member has become the owner.
-	bounded := *opts.HTTPClient
-	bounded.Timeout = g.caches.Policy.RequestTimeout
-	opts.HTTPClient = &bounded
-	writer, err := client.New(unlimited, opts)
+	writer, err := newWriter(config, opts, g.caches.Policy.RequestTimeout)
 	if err != nil {
 		return nil, err
 	}
 	return (&guard{caches: g.caches, writer: writer, limiter: g.limiter}).guarded(reads), nil
+}
+
+// newWriter returns a client without a rate limiter. Each request has its timeout as a parameter, so that the API server
+// also stops at the timeout. Otherwise, with a slow admission webhook, a write could succeed after another member has
+// become the owner.
+func newWriter(config *rest.Config, opts client.Options, timeout time.Duration) (client.Client, error) {
+	unlimited := rest.CopyConfig(config)
+	unlimited.RateLimiter = flowcontrol.NewFakeAlwaysRateLimiter()
+	bounded := *opts.HTTPClient
+	bounded.Timeout = timeout
+	opts.HTTPClient = &bounded
+	return client.New(unlimited, opts)
 }
 
 // Ready is a healthz.Checker. It fails until the member holds its Lease and has served all of its first slice, while it

@@ -2,6 +2,7 @@ package sharded
 
 import (
 	"fmt"
+	"iter"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	toolscache "k8s.io/client-go/tools/cache"
@@ -25,6 +26,10 @@ type kind struct {
 	store     *store
 	notifier  *notifier
 
+	// The holds on single objects by key, and on all objects of a Virtual Node. The member's lock guards them.
+	held    holds[string]
+	allHeld holds[sharding.VirtualNode]
+
 	// handled: at the last list, all members had handled all events up to this version; "" if unknown. The member's lock guards it.
 	handled sharding.Version
 }
@@ -36,13 +41,21 @@ func (k *kind) put(m *sharding.Member, vn sharding.VirtualNode, obj client.Objec
 	if had && !older(sharding.Version(old.GetResourceVersion()), version) {
 		return
 	}
+	if had && k.store.byVN[vn][keyOf(obj)] == nil {
+		k.caches.transfers.considerChildren(k, keyOf(obj))
+	}
+	request := requestOf(obj) // a transform may remove annotations
 	obj = k.transformed(obj)
 	k.store.put(obj, vn)
+	if request != "" && k.caches.transfers != nil {
+		k.store.transit[keyOf(obj)] = requested
+	}
 	if obj.GetDeletionTimestamp() != nil {
 		m.Deleted(k.resource, keyOf(obj), version)
 	}
 	if m.Served().Has(vn) {
 		k.notify(notice{old: old, object: obj, vn: vn, version: version})
+		k.caches.transfers.consider(k, obj, vn)
 	}
 }
 
@@ -70,11 +83,44 @@ func (k *kind) remove(m *sharding.Member, obj client.Object, version sharding.Ve
 	if err != nil {
 		return
 	}
-	k.store.remove(old, vn)
 	m.Deleted(k.resource, keyOf(obj), version)
+	if k.wasTransferred(m, keyOf(old), vn) {
+		k.left(old, vn)
+		return
+	}
+	k.store.remove(old, vn)
 	if m.Served().Has(vn) {
 		k.notify(notice{old: obj, vn: vn, version: version, unseen: unseen})
 	}
+}
+
+// wasTransferred reports whether an object that the watch reports as deleted may have gone to another Virtual Node.
+func (k *kind) wasTransferred(m *sharding.Member, key string, vn sharding.VirtualNode) bool {
+	if m.Held().Has(vn) {
+		return k.store.transit[key] == relabelling
+	}
+	return k.store.inTransit(key)
+}
+
+// seenIn handles an object in a Virtual Node that the watch selects, but the member does not cache. The object may have
+// been transferred there.
+func (k *kind) seenIn(vn sharding.VirtualNode, obj client.Object) {
+	old, had := k.store.get(keyOf(obj))
+	if !had || old.GetUID() != obj.GetUID() {
+		return
+	}
+	if !older(sharding.Version(old.GetResourceVersion()), sharding.Version(obj.GetResourceVersion())) {
+		return
+	}
+	if before, err := k.caches.mapping.of(old); err == nil && before != vn {
+		k.left(old, before)
+	}
+}
+
+// left removes an object that has left vn from the cache.
+func (k *kind) left(obj client.Object, vn sharding.VirtualNode) {
+	k.store.drop(obj, vn)
+	k.caches.transfers.considerChildren(k, keyOf(obj))
 }
 
 // notify calls the event handlers of the kind.
@@ -112,15 +158,26 @@ func (k *kind) locate(key client.ObjectKey) (client.Object, sharding.VirtualNode
 	if vn, ok := k.store.deleted.Get(name); ok {
 		return nil, vn.(sharding.VirtualNode), true
 	}
-	for _, child := range k.caches.kinds {
-		objs, _ := child.store.indexer.ByIndex(ownerIndex, k.ownerKey(name))
-		for _, obj := range objs {
-			if vn, err := k.caches.mapping.of(obj.(client.Object)); err == nil {
-				return nil, vn, true
-			}
+	for _, child := range k.cachedChildren(name) {
+		if vn, err := k.caches.mapping.of(child); err == nil {
+			return nil, vn, true
 		}
 	}
 	return nil, 0, false
+}
+
+// cachedChildren returns the cached objects whose controller has this name, with their kinds.
+func (k *kind) cachedChildren(name string) iter.Seq2[*kind, client.Object] {
+	return func(yield func(*kind, client.Object) bool) {
+		for _, childKind := range k.caches.kinds {
+			objs, _ := childKind.store.indexer.ByIndex(ownerIndex, k.ownerKey(name))
+			for _, obj := range objs {
+				if !yield(childKind, obj.(client.Object)) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // ownerKey is the value of ownerIndex for an owner of this kind.

@@ -8,8 +8,8 @@ import (
 // The metrics of the caches. Package membership has those of the member.
 var (
 	blockedReads = counter("blocked_reads_total", "Reads that had to wait for a cache to become complete.")
-	liveReads    = counter("live_reads_total", "Reads that the API server answered: of what is not owned, of what the cache does not show, and "+
-		"lists outside of a reconcile.", "reason")
+	liveReads    = counter("live_reads_total", "Reads that the API server answered: of what is not owned, of what the cache does not show, "+
+		"lists outside of a reconcile, and checks for transfers.", "reason")
 	lists      = counter("lists_total", "Lists that were started for a handoff or after a watch was lost.", "resource")
 	unfiltered = gauge("unfiltered", "1 while the API server sends what was not selected; of groups with selector ShardRange.")
 	watched    = gauge("watched_virtual_nodes", "Virtual Nodes that the member's watches select. Others than its own are dropped.")

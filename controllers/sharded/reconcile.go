@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	ctrllog "sigs.k8s.io/controller-runtime/pkg/log"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
@@ -36,6 +37,7 @@ type job struct {
 	// The member's lock guards the fields below.
 	elsewhere  bool          // the object is in another Virtual Node
 	unlabelled time.Duration // requeue delay because of an object without a label; 0 if there is none
+	fetched    bool          // the reconcile has had a child transferred
 	progress   *progress     // of the controller; nil for a single write
 	markers    int           // progress.markers at the beginning
 }
@@ -49,6 +51,18 @@ func jobFrom(ctx context.Context) *job {
 
 // reconciles reports whether the job is a reconcile of an object of the group.
 func (j *job) reconciles() bool { return j != nil && j.kind != nil }
+
+// isOf reports whether the job is a reconcile of this object.
+func (j *job) isOf(k *kind, key string) bool { return j.reconciles() && j.kind == k && j.key == key }
+
+// beginSingle begins a job that is no reconcile. The caller holds the member's lock.
+func (c *caches) beginSingle(vn sharding.VirtualNode) (*job, error) {
+	w, err := c.BeginIn(vn)
+	if err != nil {
+		return nil, err
+	}
+	return &job{Work: w, caches: c}, nil
+}
 
 // SessionOf returns the session of the reconcile or single write that ctx belongs to, or "". The context of every
 // guarded request has it, so that a RoundTripper can record the session.
@@ -94,12 +108,17 @@ func (g *guardedReconciler) begin(key client.ObjectKey) (j *job, err error) {
 			err = ErrNotOwned
 			return
 		}
+		if k.store.inTransit(nameOf(key)) {
+			err = errInTransit
+			return
+		}
 		var w *membership.Work
 		if w, err = c.BeginIn(vn); err != nil {
 			return
 		}
 		j = &job{Work: w, caches: c, kind: k, key: nameOf(key), progress: p, markers: p.markers}
 		p.running[p.markers]++
+		k.held.add(j.key)
 		if _, ok := k.store.deleted.Get(j.key); ok {
 			k.store.deleted.Set(j.key, vn, deletedFor)
 		}
@@ -110,6 +129,9 @@ func (g *guardedReconciler) begin(key client.ObjectKey) (j *job, err error) {
 
 func (j *job) end() {
 	j.caches.DoWork(func(m *sharding.Member) {
+		if j.reconciles() {
+			j.kind.held.remove(j.key)
+		}
 		if j.reconciles() && j.Session.Err() == nil {
 			j.caches.Record(history.Record{Kind: history.Finished, Resource: j.kind.resource, Object: j.key, VN: j.Ticket.VN})
 		}
@@ -130,8 +152,13 @@ func (j *job) run(ctx context.Context, reconciler func(context.Context) (reconci
 	defer j.end() // also if the reconciler panics
 	result, err := reconciler(ctx)
 	var again time.Duration
-	var elsewhere bool
-	j.caches.Look(func(*sharding.Member) { again, elsewhere = j.unlabelled, j.elsewhere })
+	var elsewhere, fetched bool
+	j.caches.Look(func(*sharding.Member) { again, elsewhere, fetched = j.unlabelled, j.elsewhere, j.fetched })
+	if fetched && (err == nil || apierrors.IsConflict(err)) {
+		// The transfer has changed the child's version, so the adoption may have failed. Without a controller, the child
+		// causes no reconcile. During a back-off, another parent could fetch it.
+		return reconcile.Result{RequeueAfter: pollPeriod}, nil
+	}
 	if err != nil && (elsewhere || j.Session.Err() != nil) {
 		// Another member owns the object now, and has a request for it.
 		ctrllog.FromContext(ctx).V(1).Info("reconcile ended", "reason", err.Error())
@@ -146,7 +173,7 @@ func (j *job) run(ctx context.Context, reconciler func(context.Context) (reconci
 // isElsewhere reports whether the object that a job reconciles is in another Virtual Node, vn, than the job. Either the job was for a deleted
 // object, and another one has its name; or the object was located by a child that is not in the Virtual Node of its parent.
 func (j *job) isElsewhere(k *kind, key client.ObjectKey, vn sharding.VirtualNode) bool {
-	return j != nil && j.kind == k && j.key == nameOf(key) && vn != j.Ticket.VN
+	return j.isOf(k, nameOf(key)) && vn != j.Ticket.VN
 }
 
 // drop ends the reconcile. The request is then dropped, as the owner of the other Virtual Node has it, too.
@@ -160,8 +187,8 @@ func (j *job) drop() error {
 
 // refuse returns the result of a request that cannot be reconciled here and now.
 func refuse(ctx context.Context, err error, retry time.Duration) (reconcile.Result, error) {
-	if errors.Is(err, ErrFenced) {
-		// The first renewal of the Lease may be pending. If the session ends, the request is dropped later.
+	if errors.Is(err, ErrFenced) || errors.Is(err, errInTransit) {
+		// The first renewal of the Lease may be pending, or the transfer may be cancelled. Otherwise the request is dropped later.
 		return reconcile.Result{RequeueAfter: retry}, nil
 	}
 	ctrllog.FromContext(ctx).V(1).Info("request dropped", "reason", err.Error())

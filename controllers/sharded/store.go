@@ -4,8 +4,6 @@ import (
 	"iter"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 	expiring "k8s.io/apimachinery/pkg/util/cache"
 	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -21,6 +19,15 @@ const (
 	deletedFor = time.Hour
 )
 
+// A stage is how far the transfer of a cached object has come.
+type stage int
+
+const (
+	atRest      stage = iota
+	requested         // the object has a request
+	relabelling       // also, this member may have changed its labels
+)
+
 // A store has the objects of one kind in the Virtual Nodes that this member owns or is about to own. Reads of the
 // indexer need no lock. Everything else holds the member's lock, so that the store is consistent with the sharding.Member.
 type store struct {
@@ -29,25 +36,18 @@ type store struct {
 	// byVN has the same objects by Virtual Node and key. Handoffs read it, because it is faster than an index.
 	byVN    map[sharding.VirtualNode]map[string]client.Object
 	deleted *expiring.Expiring // the Virtual Nodes of deleted objects, by key
+	transit map[string]stage   // of the objects in transit, by key
 }
 
 func newStore(c *caches) *store {
-	s := &store{mapping: c.mapping, byVN: make(map[sharding.VirtualNode]map[string]client.Object), deleted: expiring.NewExpiring()}
+	s := &store{mapping: c.mapping, byVN: make(map[sharding.VirtualNode]map[string]client.Object), deleted: expiring.NewExpiring(),
+		transit: make(map[string]stage)}
 	s.indexer = toolscache.NewIndexer(toolscache.MetaNamespaceKeyFunc, toolscache.Indexers{
 		toolscache.NamespaceIndex: toolscache.MetaNamespaceIndexFunc,
 		ownerIndex: func(obj any) ([]string, error) {
-			o := obj.(client.Object)
-			owner := metav1.GetControllerOf(o)
-			if owner == nil {
-				return nil, nil
-			}
-			k := c.byKind[schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind).GroupKind()]
+			k, key := c.parentOf(obj.(client.Object))
 			if k == nil {
 				return nil, nil
-			}
-			key := client.ObjectKey{Name: owner.Name}
-			if k.namespaced {
-				key.Namespace = o.GetNamespace()
 			}
 			return []string{k.ownerKey(nameOf(key))}, nil
 		},
@@ -86,12 +86,30 @@ func (s *store) put(obj client.Object, vn sharding.VirtualNode) {
 	s.byVN[vn][key] = obj
 	_ = s.indexer.Update(obj) // fails only for objects without metadata
 	s.deleted.Delete(key)
+	delete(s.transit, key)
 }
 
+// relabelling records that the labels of an object in transit are about to be changed, if it is cached in this version.
+func (s *store) relabelling(obj client.Object) {
+	cached, ok := s.get(keyOf(obj))
+	if ok && cached.GetResourceVersion() == obj.GetResourceVersion() {
+		s.transit[keyOf(obj)] = relabelling
+	}
+}
+
+func (s *store) inTransit(key string) bool { return s.transit[key] != atRest }
+
+// remove removes a deleted object.
 func (s *store) remove(obj client.Object, vn sharding.VirtualNode) {
+	s.drop(obj, vn)
+	s.deleted.Set(keyOf(obj), vn, deletedFor)
+}
+
+// drop removes an object that may still exist.
+func (s *store) drop(obj client.Object, vn sharding.VirtualNode) {
 	s.removeFromVN(vn, keyOf(obj))
 	_ = s.indexer.Delete(obj)
-	s.deleted.Set(keyOf(obj), vn, deletedFor)
+	delete(s.transit, keyOf(obj))
 }
 
 func (s *store) removeFromVN(vn sharding.VirtualNode, key string) {
@@ -104,8 +122,9 @@ func (s *store) removeFromVN(vn sharding.VirtualNode, key string) {
 // forget removes the objects of vns from the store. They were not deleted.
 func (s *store) forget(vns sharding.Set) {
 	for vn := range vns.All() {
-		for _, obj := range s.byVN[vn] {
+		for key, obj := range s.byVN[vn] {
 			_ = s.indexer.Delete(obj)
+			delete(s.transit, key)
 		}
 		delete(s.byVN, vn)
 	}
@@ -113,6 +132,7 @@ func (s *store) forget(vns sharding.Set) {
 
 func (s *store) clear() {
 	clear(s.byVN)
+	clear(s.transit)
 	_ = s.indexer.Replace(nil, "")
 }
 

@@ -217,7 +217,9 @@ func (lw *listWatch) event(m *sharding.Member, w sharding.Watch, q query, event 
 	}
 	news, err := m.Event(w, vn, version)
 	switch {
-	case err != nil || !news:
+	case err != nil || vn < 0:
+	case !news:
+		lw.kind.seenIn(vn, obj)
 	case event == watch.Deleted:
 		lw.kind.remove(m, lw.kind.transformed(obj), version, false)
 	default:
