@@ -88,12 +88,13 @@ type ownership struct {
 
 // A state is the state of an object in the API server.
 type state struct {
-	vn      sharding.VirtualNode
-	exists  bool
-	version sharding.Version
-	digest  string
-	created time.Duration
-	first   sharding.Version // after it was created
+	vn        sharding.VirtualNode
+	exists    bool
+	version   sharding.Version
+	digest    string
+	inTransit bool
+	created   time.Duration
+	first     sharding.Version // after it was created
 	// seen has the last state that each member session has written, or read as the owner.
 	seen map[string]seen
 }

@@ -15,15 +15,18 @@ func (c *checker) wrote(r *Record) {
 		s = &state{vn: r.VN, seen: make(map[string]seen)}
 		c.objects[o] = s
 	}
-	if s.exists && s.vn != r.VN {
+	transfers := s.isTransfer(r)
+	if s.exists && s.vn != r.VN && !transfers {
 		c.violated(I5, "the Virtual Node of %s was changed from %d to %d", o, s.vn, r.VN)
 	}
-	switch r.Actor {
-	case User:
+	switch {
+	case transfers:
+		c.transferred(r, o, s)
+	case r.Actor == User:
 		if c.roots[o.resource] && !r.Deleted {
 			c.due[o] = r.At
 		}
-	case Reconciler:
+	case r.Actor == Reconciler:
 		c.mustOwn(r, "writes "+o.String())
 		if s.exists && !r.Deleted && r.Digest != "" && r.Digest == s.digest {
 			c.violated(I5, "%s writes %s and changes nothing", r.Session, o)
@@ -39,6 +42,42 @@ func (c *checker) wrote(r *Record) {
 	}
 	c.place(o, s, r.VN)
 	s.exists, s.version, s.digest = !r.Deleted, r.Version, r.Digest
+	s.inTransit = r.InTransit
+}
+
+// isTransfer reports whether a write is a step of a transfer. A member either adds or removes the request, or it changes the
+// Virtual Node of an object that has one. The content stays as it is.
+func (s *state) isTransfer(r *Record) bool {
+	if r.Actor != Reconciler || !s.exists || r.Deleted || r.Digest == "" || r.Digest != s.digest {
+		return false
+	}
+	if r.VN != s.vn {
+		return s.inTransit && r.InTransit
+	}
+	return s.inTransit != r.InTransit
+}
+
+// transferred checks a step of a transfer. Any member may request one. The other steps are the owner's.
+func (c *checker) transferred(r *Record, o object, s *state) {
+	if !s.inTransit {
+		if c.ended[r.Session] {
+			c.violated(I1, "%s requests a transfer of %s after its session has ended", r.Session, o)
+		}
+		return
+	}
+	before := *r
+	before.VN = s.vn
+	c.mustOwn(&before, "transfers "+o.String())
+	s.seen[r.Session] = seen{r.Version, false}
+	if r.VN == s.vn {
+		return
+	}
+	if run, ok := c.running[o]; ok && run.session == r.Session {
+		c.violated(I1, "%s transfers %s while it reconciles it", r.Session, o)
+	}
+	if c.roots[o.resource] {
+		c.due[o] = r.At
+	}
 }
 
 func (c *checker) place(o object, s *state, vn sharding.VirtualNode) {

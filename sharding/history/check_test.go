@@ -75,6 +75,14 @@ func with(r Record, change func(*Record)) Record {
 func server(r Record) Record  { r.FromServer = true; return r }
 func deleted(r Record) Record { r.Deleted = true; return r }
 
+// requested and transferred return the writes that take parent p, as user("1") has written it, to Virtual Node 2.
+func requested(s string) Record {
+	return Record{Kind: Wrote, Actor: Reconciler, Session: s, VN: 1, Resource: parents, Object: "p", Version: "2", Digest: "1", InTransit: true}
+}
+func transferred(s string) Record {
+	return Record{Kind: Wrote, Actor: Reconciler, Session: s, VN: 2, Resource: parents, Object: "p", Version: "3", Digest: "1", InTransit: true}
+}
+
 func TestCheck(t *testing.T) {
 	for _, tc := range []struct {
 		name    string
@@ -84,6 +92,24 @@ func TestCheck(t *testing.T) {
 		{"one owner after the other", []Record{
 			user("1"), grant("a"), start("a"), write("a", "1"), finish("a"), release("a"), grant("b"), start("b"), finish("b"),
 		}, nil},
+		{"the owner transfers an object on request", []Record{user("1"), grant("a"), requested("b"), transferred("a")}, nil},
+		{"the owner cancels a transfer", []Record{
+			user("1"), grant("a"), requested("b"), with(transferred("a"), func(r *Record) { r.VN, r.InTransit = 1, false }),
+		}, nil},
+		{"another member takes an object", []Record{user("1"), grant("a"), requested("b"), transferred("b")}, []Invariant{I1}},
+		{"an object is transferred during its reconcile", []Record{user("1"), grant("a"), start("a"), requested("b"), transferred("a")},
+			[]Invariant{I1}},
+		{"an object is transferred without a request", []Record{user("1"), grant("a"), transferred("a")}, []Invariant{I5, I1, I5}},
+		{"a request changes the object", []Record{
+			user("1"), grant("a"), with(requested("b"), func(r *Record) { r.Digest = "2" }),
+		}, []Invariant{I1}},
+		{"a request whose content is unknown", []Record{
+			with(user("1"), func(r *Record) { r.Digest = "" }), grant("a"), with(requested("b"), func(r *Record) { r.Digest = "" }),
+		}, []Invariant{I1}},
+		{"another member ends a transfer", []Record{
+			user("1"), grant("a"), requested("b"), with(transferred("b"), func(r *Record) { r.VN, r.InTransit = 1, false }),
+		}, []Invariant{I1}},
+		{"a request of a session that has ended", []Record{user("1"), grant("a"), end("b"), requested("b")}, []Invariant{I1}},
 		{"reconciles overlap", []Record{user("1"), grant("a"), start("a"), release("a"), grant("b"), start("b")},
 			[]Invariant{I1, I1}},
 		{"a session that ended takes its reconciles with it", []Record{

@@ -14,5 +14,7 @@
 //	I6  Virtual Nodes that stay at a member are neither listed nor delivered again
 //	I7  while nothing moves, each cache has exactly the objects that its member owns
 //
+// A member may ask for the transfer of an object that it does not own. That write must change nothing but the request.
+//
 // Start reading at Kind.
 package history

@@ -34,7 +34,7 @@ const (
 	Read Kind = "Read"
 	// Wrote: a write of Resource Object in VN succeeded and returned Version; Deleted if it was a deletion. Actor is
 	// the writer, with Member and Session if it is a member. Digest identifies the content without metadata; "" if
-	// unknown.
+	// unknown. InTransit is set if the object has a request for its transfer after the write.
 	Wrote Kind = "Wrote"
 	// Changed: What happened to Member or to a coordinator: a join, a leave, a crash, a pause, a partition, or its
 	// end.
@@ -79,6 +79,7 @@ type Record struct {
 	Version    sharding.Version     `json:"version,omitempty"`
 	FromServer bool                 `json:"fromServer,omitempty"`
 	Deleted    bool                 `json:"deleted,omitempty"`
+	InTransit  bool                 `json:"inTransit,omitempty"`
 	Actor      Actor                `json:"actor,omitempty"`
 	Digest     string               `json:"digest,omitempty"`
 	What       string               `json:"what,omitempty"`

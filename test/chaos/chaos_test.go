@@ -55,7 +55,7 @@ func settingsOf(t *testing.T) settings {
 	return s
 }
 
-// With the exclusive handoff, no fault violates an invariant, and in the end each Parent has its Child.
+// With the exclusive handoff, no fault violates an invariant, and in the end each Parent has its Child, also an adopted one.
 func TestChaosExclusive(t *testing.T) {
 	s := settingsOf(t)
 	c := start(t, options{handoff: lbv1alpha1.HandoffExclusive, members: 5, coordinators: 2})
@@ -63,6 +63,16 @@ func TestChaosExclusive(t *testing.T) {
 	c.quiet()
 	records := c.history()
 	c.report(records, check(records))
+	steps := 0
+	for _, r := range records {
+		if r.InTransit && r.Actor == history.Reconciler {
+			steps++
+		}
+	}
+	t.Logf("%d writes for transfers", steps)
+	if steps == 0 {
+		t.Error("no Parent has adopted a Child of another Virtual Node")
+	}
 }
 
 // report fails the test if there are violations, and shows the first three of each invariant.

@@ -198,7 +198,7 @@ func (c *cluster) setUp(o options) {
 				VirtualNodes: virtualNodes, Handoff: o.handoff,
 				Resources: []lbv1alpha1.Resource{
 					{Group: v1alpha1.GroupVersion.Group, Resource: "parents"},
-					{Group: v1alpha1.GroupVersion.Group, Resource: "children", OptIn: lbv1alpha1.OptInOwned},
+					{Group: v1alpha1.GroupVersion.Group, Resource: "children", OptIn: lbv1alpha1.OptInAnnotated},
 				},
 				Lease: lbv1alpha1.LeaseParameters{
 					LeaseDuration: seconds(lease), RenewDeadline: seconds(lease / 2),

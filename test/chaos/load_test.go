@@ -14,10 +14,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	v1alpha1 "github.com/drover-sh/drover/examples/parentchild/api/v1alpha1"
+	"github.com/drover-sh/drover/sharding"
 )
 
-// users creates, changes and deletes Parents, and sometimes a Child. It uses each name once, so that a deleted object never
-// reappears.
+// users creates, changes and deletes Parents, and sometimes a Child. Some Parents have to adopt their Child. It uses each name once, so
+// that a deleted object never reappears.
 type users struct {
 	c      *cluster
 	random *rand.Rand
@@ -37,18 +38,32 @@ func (u *users) create(n int) {
 	group, ctx := errgroup.WithContext(u.c.t.Context())
 	group.SetLimit(16)
 	for range n {
-		group.Go(func() error { return u.createOne(ctx) })
+		group.Go(func() error { return u.createOne(ctx, u.newName()) })
 	}
 	if err := group.Wait(); err != nil {
 		u.c.t.Fatal(err)
 	}
 }
 
-func (u *users) createOne(ctx context.Context) error {
+func (u *users) newName() string {
 	u.mu.Lock()
+	defer u.mu.Unlock()
 	name := fmt.Sprintf("parent-%06d", u.next)
 	u.next++
-	u.mu.Unlock()
+	return name
+}
+
+// createChildFirst creates a Child that takes part, and so gets its own Virtual Node. Then it creates the Parent that adopts it.
+func (u *users) createChildFirst(ctx context.Context, name string) error {
+	child := &v1alpha1.Child{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name,
+		Annotations: map[string]string{sharding.AnnotationLoadBalanced: "true"}}}
+	if err := u.c.client.Create(ctx, child); err != nil {
+		return err
+	}
+	return u.createOne(ctx, name)
+}
+
+func (u *users) createOne(ctx context.Context, name string) error {
 	p := &v1alpha1.Parent{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}, Spec: v1alpha1.ParentSpec{Value: "0"}}
 	if err := u.c.client.Create(ctx, p); err != nil {
 		return err
@@ -77,8 +92,12 @@ func (u *users) run(ctx context.Context, every time.Duration) {
 
 func (u *users) act(ctx context.Context, n int) {
 	dice := u.random.IntN(10)
-	if dice < 2 || len(u.names) == 0 {
-		_ = u.createOne(ctx)
+	if dice == 0 {
+		_ = u.createChildFirst(ctx, u.newName())
+		return
+	}
+	if dice == 1 || len(u.names) == 0 {
+		_ = u.createOne(ctx, u.newName())
 		return
 	}
 	i := u.random.IntN(len(u.names))
@@ -121,7 +140,8 @@ func (u *users) updateConstantly(ctx context.Context) {
 	wait.Wait()
 }
 
-// complete returns an error unless each Parent has exactly one Child, with its value, and each Child has a Parent.
+// complete returns an error unless each Parent has exactly one Child, with its value and in its Virtual Node, and the owner of each
+// Child exists.
 func (c *cluster) complete(ctx context.Context) error {
 	var ps v1alpha1.ParentList
 	var cs v1alpha1.ChildList
@@ -134,6 +154,9 @@ func (c *cluster) complete(ctx context.Context) error {
 	of := make(map[string][]*v1alpha1.Child)
 	for i := range cs.Items {
 		owner := metav1.GetControllerOf(&cs.Items[i])
+		if owner == nil && cs.Items[i].Annotations[sharding.AnnotationLoadBalanced] != "" {
+			continue // its Parent was not created, or was deleted before the adoption
+		}
 		if owner == nil {
 			return fmt.Errorf("child %s has no owner", cs.Items[i].Name)
 		}
@@ -147,6 +170,8 @@ func (c *cluster) complete(ctx context.Context) error {
 			wrong = append(wrong, fmt.Sprintf("%s (VN %q) has %d children", p.Name, p.Labels["loadbalance.k8s.io/vn"], len(own)))
 		case own[0].Spec.Value != p.Spec.Value:
 			wrong = append(wrong, fmt.Sprintf("%s has value %q, its child %q", p.Name, p.Spec.Value, own[0].Spec.Value))
+		case own[0].Labels[sharding.LabelVirtualNode] != p.Labels[sharding.LabelVirtualNode]:
+			wrong = append(wrong, fmt.Sprintf("%s has the labels %v, its child %v", p.Name, p.Labels, own[0].Labels))
 		}
 		delete(of, string(p.UID))
 	}

@@ -210,6 +210,7 @@ func objectOf(value []byte) (*merge.Object, error) {
 	sum := sha256.Sum256([]byte(uid + string(o.Spec)))
 	found := &merge.Object{
 		VN: sharding.VirtualNodeOf(root.Key(), virtualNodes), Digest: hex.EncodeToString(sum[:8]),
+		InTransit: o.Annotations[sharding.AnnotationTransferTo] != "",
 	}
 	if label, ok := o.Labels[sharding.LabelVirtualNode]; ok {
 		vn, err := sharding.ParseVirtualNode(label, virtualNodes)

@@ -1,4 +1,4 @@
-// Package controller is a simple controller that can run sharded: for each Parent it creates one Child, while the Gate is open.
+// Package controller is a simple controller that can run sharded: for each Parent it creates or adopts one Child, while the Gate is open.
 //
 // Only two things make it a sharded controller: sharded.ControllerManagedBy in SetupWithManager, and the manager's cache and
 // client, which main.go sets. Start reading at Reconciler.
@@ -68,6 +68,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, req reconcile.Request) (reco
 		return reconcile.Result{}, r.create(ctx, parent)
 	case err != nil:
 		return reconcile.Result{}, err
+	case metav1.GetControllerOf(child) == nil:
+		return reconcile.Result{}, r.adopt(ctx, parent, child)
 	case !metav1.IsControlledBy(child, parent):
 		// The Child belongs to a deleted Parent with the same name, and will be garbage-collected, or it has another owner.
 		return reconcile.Result{}, fmt.Errorf("child %s is not controlled by its parent, UID %s", req.NamespacedName, parent.UID)
@@ -103,6 +105,16 @@ func (r *Reconciler) create(ctx context.Context, parent *v1alpha1.Parent) error 
 		return err
 	}
 	return r.Client.Create(ctx, child)
+}
+
+// adopt makes a Parent the controller of an existing Child. The lock keeps it from replacing a controller that was set meanwhile.
+func (r *Reconciler) adopt(ctx context.Context, parent *v1alpha1.Parent, child *v1alpha1.Child) error {
+	adopted := child.DeepCopy()
+	adopted.Spec.Value = parent.Spec.Value
+	if err := ctrl.SetControllerReference(parent, adopted, r.Client.Scheme()); err != nil {
+		return err
+	}
+	return r.Client.Patch(ctx, adopted, client.MergeFromWithOptions(child, client.MergeFromWithOptimisticLock{}))
 }
 
 // open reports whether the Gate of a namespace is open.

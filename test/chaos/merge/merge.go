@@ -35,6 +35,8 @@ type Object struct {
 	// VN is computed from the hash key. Labelled: the object has the label.
 	VN       sharding.VirtualNode
 	Labelled bool
+	// InTransit: its transfer has been requested.
+	InTransit bool
 	// Digest is a hash of the content without metadata.
 	Digest string
 }
@@ -229,7 +231,7 @@ func (m *merger) applyObject(l *Change, r *request) {
 	before, existed := m.objects[at]
 	rec := history.Record{
 		Kind: history.Wrote, Actor: history.Machinery, VN: l.Object.VN, Resource: l.Resource, Object: l.Name,
-		Version: versionOf(l.Revision), Deleted: l.Deleted, Digest: l.Object.Digest,
+		Version: versionOf(l.Revision), Deleted: l.Deleted, Digest: l.Object.Digest, InTransit: l.Object.InTransit,
 	}
 	switch {
 	case r != nil:
