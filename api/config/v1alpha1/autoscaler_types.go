@@ -213,7 +213,8 @@ type PolicyConfig struct {
 	// Default: the price of one core. That is the lowest among the offerings, but at least two thirds of their lower quartile.
 	NodeCostPerHour *float64 `json:"nodeCostPerHour,omitempty"`
 	// EvictionPrice is what the eviction of one pod counts as, in the currency of the offerings. Pods are moved only if the saving pays for that
-	// in the time for which it is likely to last. A higher value leads to fewer evictions and a higher bill; with 0, every saving is taken.
+	// in the time for which it is likely to last. A higher value leads to fewer evictions and a higher bill. Also with 0, a saving has to be at
+	// least 5% of the price of the cluster.
 	// Default: the price of one core, as above, for two hours.
 	EvictionPrice *float64 `json:"evictionPrice,omitempty"`
 	// PreferenceShare is how much more a node may cost if it matches the pods' preferred node affinity. Default 0.05, which is 5%. With 0 the
