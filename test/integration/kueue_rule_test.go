@@ -228,7 +228,7 @@ func drainedNodeIsReplacedInItsRack(n *tenant) {
 	before := n.awaitRunning("gang")
 
 	drained := before.nodeOf("gang")
-	n.kubectl("drain", drained, "--timeout="+waitTimeout.String())
+	n.kubectl("drain", drained, "--ignore-daemonsets", "--timeout="+waitTimeout.String())
 	n.await("the Job has replaced the evicted pod", func(s tenantState) bool { return len(s.podsNotIn(before)) > 0 })
 	n.loseNode(drained)
 	after := n.awaitAdmissions("gang")
