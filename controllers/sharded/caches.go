@@ -62,6 +62,12 @@ func (c *caches) parentOf(obj client.Object) (*kind, client.ObjectKey) {
 	return k, key
 }
 
+// holdsVN reports whether the member owns a Virtual Node, or is draining it.
+func (c *caches) holdsVN(vn sharding.VirtualNode) (held bool) {
+	c.Look(func(m *sharding.Member) { held = m.Held().Has(vn) })
+	return held
+}
+
 // cachedIn reports whether the cache has an object in vn, and it is not in transit.
 func (c *caches) cachedIn(k *kind, key string, vn sharding.VirtualNode) (cached bool) {
 	c.Look(func(*sharding.Member) { cached = k.store.byVN[vn][key] != nil && !k.store.inTransit(key) })

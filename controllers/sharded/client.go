@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -89,24 +90,30 @@ func (g *guard) do(ctx context.Context, w write) error {
 func (g *guard) send(ctx context.Context, j *job, k *kind, obj client.Object, w write) error {
 	t := g.caches.transfers
 	transferable := t != nil && k != nil && !w.creates
+	adopted := inPlace
 	if transferable && !w.collection {
-		arrived, err := t.adopt(ctx, j, k, obj)
+		var err error
+		adopted, err = t.adopt(ctx, j, k, obj)
 		if err != nil {
 			return err
 		}
-		if arrived {
-			w.vn, w.placed = j.Ticket.VN, true
-		}
+	}
+	if adopted != inPlace {
+		w.vn, w.placed = j.Ticket.VN, true
 	}
 	j, done, err := g.jobFor(j, k, obj, w)
 	if err != nil {
 		return err
 	}
 	defer done()
-	if transferable {
-		return t.send(ctx, j, k, obj, w)
+	if !transferable {
+		return j.send(ctx, k, obj, w)
 	}
-	return j.send(ctx, k, obj, w)
+	err = t.send(ctx, j, k, obj, w)
+	if adopted == fetched && apierrors.IsConflict(err) {
+		j.repeat.Store(true)
+	}
+	return err
 }
 
 // send sends a write of an object, and reports its version.

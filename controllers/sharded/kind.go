@@ -166,6 +166,16 @@ func (k *kind) locate(key client.ObjectKey) (client.Object, sharding.VirtualNode
 	return nil, 0, false
 }
 
+// knownOnlyByChildren reports whether the cache has children of an object, but has not seen the object itself.
+func (k *kind) knownOnlyByChildren(key client.ObjectKey) bool {
+	cached, _, located := k.locate(key)
+	if cached != nil || !located {
+		return false
+	}
+	_, deleted := k.store.deleted.Get(nameOf(key))
+	return !deleted
+}
+
 // cachedChildren returns the cached objects whose controller has this name, with their kinds.
 func (k *kind) cachedChildren(name string) iter.Seq2[*kind, client.Object] {
 	return func(yield func(*kind, client.Object) bool) {

@@ -24,7 +24,6 @@ import (
 	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
-	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/controllers/sharded"
@@ -479,33 +478,24 @@ func TestReadsWaitForIncompleteCachesOnly(t *testing.T) {
 // events of the child, but does not reconcile the parent, which another member owns.
 func TestAChildInAnotherVirtualNodeDoesNotEnqueueItsParent(t *testing.T) {
 	w := newWorld(t)
-	results := make(chan error, 100)
+	reconciled := make(chan string, 100)
 	w.build = func(p *participant) error {
 		return sharded.ControllerManagedBy(p.mgr).For(&corev1.ConfigMap{}).Owns(&corev1.Secret{}).Complete(reconcile.Func(
-			func(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
-				err := p.mgr.GetClient().Get(ctx, req.NamespacedName, &corev1.ConfigMap{})
-				if req.Name == "p0" && p.name == "b" {
-					results <- err
+			func(_ context.Context, req reconcile.Request) (reconcile.Result, error) {
+				if req.Namespace == w.Namespace && p.name == "b" {
+					reconciled <- req.Name
 				}
-				return reconcile.Result{}, err
+				return reconcile.Result{}, nil
 			}))
 	}
 	a, b := w.join("a", nil), w.join("b", nil)
 	w.shared(a, b)
-	parent := &corev1.ConfigMap{ObjectMeta: w.metaOf("p0")}
-	parent.Labels = labelsOf(w.Slice("a").Owned[0].First)
-	if err := w.Client.Create(t.Context(), parent); err != nil {
-		t.Fatal(err)
-	}
-	child := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: w.Namespace, Name: "p0", Labels: labelsOf(w.Slice("b").Owned[0].First)}}
-	if err := controllerutil.SetControllerReference(parent, child, members.Scheme()); err != nil {
-		t.Fatal(err)
-	}
-	if err := w.Client.Create(t.Context(), child); err != nil {
-		t.Fatal(err)
-	}
-	if err := <-results; !errors.Is(err, sharded.ErrNotOwned) {
-		t.Errorf("b reads the parent, which a owns: %v, want ErrNotOwned", err)
+	w.create(&corev1.Secret{}, "first", w.firstOf("b"), w.create(&corev1.ConfigMap{}, "of-a", w.firstOf("a"), nil))
+	// A parent that does not exist has no other owner.
+	missing := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: w.Namespace, Name: "missing", UID: "1"}}
+	w.create(&corev1.Secret{}, "second", w.firstOf("b"), missing)
+	if name := <-reconciled; name != "missing" {
+		t.Errorf("b has reconciled %s", name)
 	}
 }
 

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	ctrllog "sigs.k8s.io/controller-runtime/pkg/log"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
@@ -33,11 +33,12 @@ type job struct {
 	caches *caches
 	kind   *kind  // of the reconciled object; nil if keys are divided, and for a single write
 	key    string // of that object
+	// repeat is set if an adoption has failed because its own transfer has changed the child's version.
+	repeat atomic.Bool
 
 	// The member's lock guards the fields below.
 	elsewhere  bool          // the object is in another Virtual Node
 	unlabelled time.Duration // requeue delay because of an object without a label; 0 if there is none
-	fetched    bool          // the reconcile has had a child transferred
 	progress   *progress     // of the controller; nil for a single write
 	markers    int           // progress.markers at the beginning
 }
@@ -89,19 +90,46 @@ func (g *guardedReconciler) Reconcile(ctx context.Context, req reconcile.Request
 		g.kind.caches.pass(&g.progress)
 		return reconcile.Result{}, nil
 	}
-	j, err := g.begin(req.NamespacedName)
-	if err != nil {
-		return refuse(ctx, err, g.kind.caches.Policy.RetryPeriod)
+	key := req.NamespacedName
+	if !g.kind.namespaced {
+		key.Namespace = ""
 	}
-	return j.run(ctx, func(ctx context.Context) (reconcile.Result, error) { return g.inner.Reconcile(ctx, req) })
+	foreign, err := g.isForeignParent(ctx, key)
+	if err != nil || foreign {
+		return reconcile.Result{}, err
+	}
+	for {
+		j, err := g.begin(key)
+		if err != nil {
+			return refuse(ctx, err, g.kind.caches.Policy.RetryPeriod)
+		}
+		result, err := j.run(ctx, func(ctx context.Context) (reconcile.Result, error) { return g.inner.Reconcile(ctx, req) })
+		// The adoption is repeated at once. While the request waits in the queue, another parent could fetch the child.
+		if !j.repeat.Load() {
+			return result, err
+		}
+	}
+}
+
+// isForeignParent reports whether the member knows an object only as the controller of its own objects, and may not work on
+// it. A child is in another Virtual Node than its parent until it is transferred, and its own children arrive before it.
+func (g *guardedReconciler) isForeignParent(ctx context.Context, key client.ObjectKey) (bool, error) {
+	k, c := g.kind, g.kind.caches
+	onlyChildren := false
+	c.Look(func(*sharding.Member) { onlyChildren = k.knownOnlyByChildren(key) })
+	if !onlyChildren || c.transfers == nil {
+		return false, nil
+	}
+	current, err := c.transfers.read(ctx, k, key)
+	if err != nil || current == nil {
+		return false, err
+	}
+	return current.inTransit() || !c.holdsVN(current.vn), nil
 }
 
 // begin begins the reconcile of an object.
 func (g *guardedReconciler) begin(key client.ObjectKey) (j *job, err error) {
 	k, c, p := g.kind, g.kind.caches, &g.progress
-	if !k.namespaced {
-		key.Namespace = ""
-	}
 	c.DoWork(func(*sharding.Member) {
 		_, vn, ok := k.locate(key)
 		if !ok {
@@ -152,13 +180,8 @@ func (j *job) run(ctx context.Context, reconciler func(context.Context) (reconci
 	defer j.end() // also if the reconciler panics
 	result, err := reconciler(ctx)
 	var again time.Duration
-	var elsewhere, fetched bool
-	j.caches.Look(func(*sharding.Member) { again, elsewhere, fetched = j.unlabelled, j.elsewhere, j.fetched })
-	if fetched && (err == nil || apierrors.IsConflict(err)) {
-		// The transfer has changed the child's version, so the adoption may have failed. Without a controller, the child
-		// causes no reconcile. During a back-off, another parent could fetch it.
-		return reconcile.Result{RequeueAfter: pollPeriod}, nil
-	}
+	var elsewhere bool
+	j.caches.Look(func(*sharding.Member) { again, elsewhere = j.unlabelled, j.elsewhere })
 	if err != nil && (elsewhere || j.Session.Err() != nil) {
 		// Another member owns the object now, and has a request for it.
 		ctrllog.FromContext(ctx).V(1).Info("reconcile ended", "reason", err.Error())

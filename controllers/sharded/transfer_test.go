@@ -87,10 +87,10 @@ func (w *world) restsIn(obj client.Object, vn sharding.VirtualNode) {
 	})
 }
 
-// An adoption makes the Secret with a parent's name its child, with the parent's data.
-type adoption func(context.Context, client.Client, *corev1.ConfigMap) error
+// An adopter makes the Secret with a parent's name its child, with the parent's data.
+type adopter func(context.Context, client.Client, *corev1.ConfigMap) error
 
-func adoptBy(write func(context.Context, client.Client, client.Object, controllerutil.MutateFn) (controllerutil.OperationResult, error)) adoption {
+func adoptBy(write func(context.Context, client.Client, client.Object, controllerutil.MutateFn) (controllerutil.OperationResult, error)) adopter {
 	return func(ctx context.Context, c client.Client, parent *corev1.ConfigMap) error {
 		child := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: parent.Namespace, Name: parent.Name}}
 		_, err := write(ctx, c, child, func() error {
@@ -109,7 +109,7 @@ func adoptByApply(ctx context.Context, c client.Client, parent *corev1.ConfigMap
 }
 
 // adopting builds a controller whose parents adopt their children. It reports the result of each attempt.
-func adopting(adopt adoption, report func(error)) func(*participant) error {
+func adopting(adopt adopter, report func(error)) func(*participant) error {
 	return func(p *participant) error {
 		c := p.mgr.GetClient()
 		return sharded.ControllerManagedBy(p.mgr).For(&corev1.ConfigMap{}).Owns(&corev1.Secret{}).Complete(reconcile.Func(
@@ -155,7 +155,7 @@ func (w *world) adopted(child, parent client.Object) {
 }
 
 func TestAnAdoptedChildComesToTheMemberOfItsParent(t *testing.T) {
-	for name, adopt := range map[string]adoption{
+	for name, adopt := range map[string]adopter{
 		"update": adoptBy(controllerutil.CreateOrUpdate), "patch": adoptBy(controllerutil.CreateOrPatch), "apply": adoptByApply,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -463,6 +463,31 @@ func TestOneOfTwoParentsGetsTheChild(t *testing.T) {
 	}
 }
 
+func TestACancelledTransferDoesNotBlockALaterAdoption(t *testing.T) {
+	w := newWorldOn(t, members.Shared(t), func(s *lbv1alpha1.WatchGroupSpec) { s.Lease.RequestTimeout.Duration = 3 * time.Second })
+	w.permit("secrets")
+	results := make(chan error, 1)
+	w.build = adopting(adoptBy(controllerutil.CreateOrUpdate), offer(results))
+	b := w.join("b", nil)
+	w.shared(w.join("a", nil), b)
+	b.gate.Fail(failLists)
+	child := w.create(&corev1.Secret{}, "p", w.firstOf("b"), nil)
+	parent := w.create(parentWithData(), "p", w.firstOf("a"), nil)
+	eventually(t, "the transfer is requested", func() error {
+		err := w.Client.Get(t.Context(), client.ObjectKeyFromObject(child), child)
+		if err == nil && child.GetAnnotations()[sharding.AnnotationTransferTo] == "" {
+			return errors.New("no request")
+		}
+		return err
+	})
+	w.annotate(child, sharding.AnnotationTransferTo, "")
+	if err := <-results; !errors.Is(err, sharded.ErrNotOwned) {
+		t.Errorf("the first attempt ended with %v, want ErrNotOwned", err)
+	}
+	b.gate.Fail(nil)
+	w.adopted(child, parent)
+}
+
 // An apply has no label, so the member assumes that it owns the object, as it does without transfers.
 func TestAnApplyAdoptsAChildWhoseOwnerCancelsTheTransfer(t *testing.T) {
 	w := newWorldOn(t, members.Shared(t), func(s *lbv1alpha1.WatchGroupSpec) { s.Lease.RequestTimeout.Duration = 3 * time.Second })
@@ -475,29 +500,35 @@ func TestAnApplyAdoptsAChildWhoseOwnerCancelsTheTransfer(t *testing.T) {
 	w.restsIn(child, w.firstOf("b"))
 }
 
-// For some seconds after a handoff, the watch still selects the Virtual Node that has moved. So the transfer to 1 is a change, and that to
-// 2 a deletion.
+// The watch reports a transfer as a deletion, or as a change if it selects more than the member owns, as it may with buckets.
 func TestAnObjectThatHasLeftIsNotCachedAndNotReportedAsDeleted(t *testing.T) {
-	f := follow(t)
-	f.permit("secrets")
-	objs := map[sharding.VirtualNode]client.Object{1: f.create(&corev1.Secret{}, "s1", 0, nil), 2: f.create(&corev1.Secret{}, "s2", 0, nil)}
-	f.grant(sharding.Span(0, 2), nil)
-	f.settled()
-	f.drain(sharding.SetOf(1))
-	for to, obj := range objs {
-		f.annotate(obj, sharding.AnnotationTransferTo, f.requestFor(to))
-		eventually(t, "the object has left", func() error {
-			if err := f.Client.Get(t.Context(), client.ObjectKeyFromObject(obj), obj); err != nil || f.vnOf(obj) == to {
-				return err
+	for name, selector := range map[string]string{"exact watch": " in (0)", "wider watch": " in (0,1)"} {
+		t.Run(name, func(t *testing.T) {
+			f := follow(t)
+			f.permit("secrets")
+			obj := f.create(&corev1.Secret{}, "s", 0, nil)
+			f.gate.Fail(func(r *http.Request) *http.Response {
+				if query := r.URL.Query(); query.Has("watch") {
+					query.Set("labelSelector", sharding.LabelVirtualNode+selector)
+					r.URL.RawQuery = query.Encode()
+				}
+				return nil
+			})
+			f.gate.EndWatches()
+			f.grant(sharding.SetOf(0), nil)
+			f.settled()
+			f.annotate(obj, sharding.AnnotationTransferTo, f.requestFor(1))
+			eventually(t, "the object has left", func() error {
+				if err := f.Client.Get(t.Context(), client.ObjectKeyFromObject(obj), obj); err != nil || f.vnOf(obj) == 1 {
+					return err
+				}
+				return fmt.Errorf("labels %v", obj.GetLabels())
+			})
+			f.write(children, "later", 0, false)
+			f.settled()
+			if calls := f.handlers[children].all(); slices.Contains(calls, "delete s") {
+				t.Errorf("the handler was called for a deletion: %v", calls)
 			}
-			return fmt.Errorf("labels %v", obj.GetLabels())
 		})
-	}
-	f.write(children, "later", 0, false)
-	f.settled()
-	for _, call := range f.handlers[children].all() {
-		if strings.HasPrefix(call, "delete") {
-			t.Errorf("a handler was called: %s", call)
-		}
 	}
 }
