@@ -97,6 +97,9 @@ type state struct {
 	first     sharding.Version // after it was created
 	// seen has the last state that each member session has written, or read as the owner.
 	seen map[string]seen
+	// The session and the version of an owner's last step in a transfer.
+	transferredBy string
+	transferredAt sharding.Version
 }
 
 type seen struct {
@@ -298,6 +301,11 @@ func (c *checker) read(r *Record) {
 			c.violated(I2, "%s sees %s at version %s, after %s has seen version %s",
 				r.Session, o, r.Version, other, w.version)
 		}
+	}
+	// A read from the API server may run at the same time as the step, so only caches have to show it.
+	if !r.FromServer && r.Version != "" && s.transferredBy != "" && s.transferredBy != r.Session && c.less(r.Version, s.transferredAt) {
+		c.violated(I2, "%s sees %s at version %s, after %s has transferred it at version %s",
+			r.Session, o, r.Version, s.transferredBy, s.transferredAt)
 	}
 	last := s.seen[r.Session].version
 	if r.Version != "" && c.owners[s.vn].session == r.Session && (last == "" || c.less(last, r.Version)) {

@@ -68,7 +68,7 @@ func (c *checker) transferred(r *Record, o object, s *state) {
 	before := *r
 	before.VN = s.vn
 	c.mustOwn(&before, "transfers "+o.String())
-	s.seen[r.Session] = seen{r.Version, false}
+	s.transferredBy, s.transferredAt = r.Session, r.Version
 	if r.VN == s.vn {
 		return
 	}

@@ -103,6 +103,12 @@ func TestCheck(t *testing.T) {
 		{"a request changes the object", []Record{
 			user("1"), grant("a"), with(requested("b"), func(r *Record) { r.Digest = "2" }),
 		}, []Invariant{I1}},
+		{"a cache does not show a transfer", []Record{
+			user("1"), grant("a"), requested("b"), transferred("a"), read("b", parents, "2"),
+		}, []Invariant{I2}},
+		{"a read from the server overlaps with a transfer", []Record{
+			user("1"), grant("a"), requested("b"), transferred("a"), server(read("b", parents, "2")),
+		}, nil},
 		{"a request whose content is unknown", []Record{
 			with(user("1"), func(r *Record) { r.Digest = "" }), grant("a"), with(requested("b"), func(r *Record) { r.Digest = "" }),
 		}, []Invariant{I1}},
