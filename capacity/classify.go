@@ -77,7 +77,7 @@ type Facts struct {
 	MissingClaims []string
 	// PendingClaim is a ResourceClaim that is not created from its template yet.
 	PendingClaim string
-	// UnclearClaim describes a request of a ResourceClaim that cannot be compared with offerings.
+	// UnclearClaim describes a request of a ResourceClaim that cannot be compared with offerings. Drover does not set it.
 	UnclearClaim string
 	// Node returns the node with a name. It is called for the pods of DaemonSets.
 	Node func(name string) (*corev1.Node, error)
@@ -129,6 +129,7 @@ const (
 	ReasonResourceClaimMissing   = "ResourceClaimMissing"
 	ReasonResourceClaimInUse     = "ResourceClaimInUse"
 	ReasonResourceClaimUnclear   = "ResourceClaimUnclear"
+	ReasonResourceClaimInvalid   = "ResourceClaimInvalid"
 
 	// The pod or the cluster has to be changed first.
 	ReasonPodInvalid          = "PodInvalid"
@@ -141,6 +142,7 @@ const (
 	ReasonNoOfferingTolerated   = "NoOfferingTolerated"
 	ReasonNoOfferingLargeEnough = "NoOfferingLargeEnough"
 	ReasonNoOfferingHasTopology = "NoOfferingHasTopology"
+	ReasonNoOfferingHasDevices  = "NoOfferingHasDevices"
 )
 
 // Classify decides whether a new node could help a pod that failed to schedule. For example, a new node does not help a pod

@@ -84,6 +84,10 @@ func (p Profile) id() string {
 			encodeRequirements(&e, r.Requirements)
 		}
 	}
+	if p.Devices != nil {
+		e.Count(math.MinInt32 + 1)
+		p.Devices.encode(&e)
+	}
 	return e.Sum()
 }
 

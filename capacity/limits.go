@@ -101,7 +101,7 @@ func (p Profile) Check() error {
 	if err := cmp.Or(checkRequirements(p.Requirements, true), checkSets("alternatives", p.Alternatives, maxAlternatives),
 		checkSets("preferences", p.Preferences, maxAlternatives), checkCommon(p.Resources, p.Tolerations, p.AntiAffinity),
 		checkEach("topologySpread", maxSpread, p.Spread, (*Spread).check), checkTerms("joins", p.Joins), checkTerms("avoids", p.Avoids),
-		checkEach("exclusions", maxExclusions, p.Exclusions, checkExclusion)); err != nil {
+		checkEach("exclusions", maxExclusions, p.Exclusions, checkExclusion), p.Devices.check(p.Resources)); err != nil {
 		return err
 	}
 	if g := p.Group; g != nil {
@@ -265,7 +265,7 @@ func (p Profile) Size() int {
 	if p.Group != nil {
 		n += perEntry + len(p.Group.Name) + len(p.Group.TopologyKey)
 	}
-	return max(n, minSize)
+	return max(n+p.Devices.size(), minSize)
 }
 
 // Size is Profile.Size for a DaemonSet. Sets are not counted: the rules of other pods must not push a DaemonSet over a limit.

@@ -32,6 +32,7 @@ func profileOf(pod *corev1.Pod, rules *podRules) Profile {
 		Group:        groupOf(pod, rules),
 		Joins:        rules.joins,
 		Avoids:       rules.avoids,
+		Devices:      deviceClaimsOf(pod),
 	}
 	p.setSets(canonicalSets(requirementSetsOf(&pod.Spec)))
 	return p.Canonical()
@@ -87,6 +88,7 @@ func profileOfRequest(spec *fleetv1alpha1.CapacityRequestSpec) Profile {
 		Group:        spec.Group.DeepCopy(),
 		Joins:        spec.Joins,
 		Avoids:       spec.Avoids,
+		Devices:      deviceClaimsFromAPI(spec.Devices),
 	}
 	for _, r := range spec.Exclusions {
 		p.Exclusions = append(p.Exclusions, Exclusion{Offerings: r.Offerings, Requirements: requirementsFromAPI(r.Requirements)})
@@ -127,6 +129,7 @@ func (p Profile) RequestSpec() fleetv1alpha1.CapacityRequestSpec {
 		Group:        p.Group,
 		Joins:        p.Joins,
 		Avoids:       p.Avoids,
+		Devices:      p.Devices.toAPI(),
 	}
 	for _, r := range p.Exclusions {
 		spec.Exclusions = append(spec.Exclusions, fleetv1alpha1.Exclusion{Offerings: r.Offerings, Requirements: requirementsToAPI(r.Requirements)})
@@ -175,7 +178,7 @@ func (p Profile) Canonical() Profile {
 			plain = append(plain, r)
 		}
 	}
-	c := Profile{Resources: p.Resources.Clone(), Priority: p.Priority}
+	c := Profile{Resources: p.Resources.Clone(), Priority: p.Priority, Devices: p.Devices}
 	if len(plain) > 0 {
 		c.setSets(canonicalSets(append([][]Requirement{plain}, p.Alternatives...)))
 	}

@@ -26,6 +26,8 @@ type Template struct {
 	Optional []string
 	// Summary: the template stands for several offerings, and has the most of each resource.
 	Summary bool
+	// Devices as in a NodeTemplate.
+	Devices []byte
 }
 
 // TemplateOf reads an AvailableCapacity. It ignores how many nodes are available now, as the stock changes and pods that
@@ -39,6 +41,7 @@ func TemplateOf(ac *fleetv1alpha1.AvailableCapacity) Template {
 		Allocatable:  ResourcesOf(corev1.ResourceList(ac.Spec.Resources)),
 		Optional:     ac.Spec.OptionalLabels,
 		Summary:      ac.Spec.Summarizes > 0,
+		Devices:      ac.Spec.NodeTemplate.Devices,
 	}
 	for _, r := range t.Requirements {
 		if r.Operator == OperatorIn && len(r.Values) == 1 && !slices.Contains(t.Optional, r.Key) {

@@ -87,6 +87,8 @@ type Profile struct {
 	Avoids []PodTerm
 	// Exclusions are the nodes that the scheduler rejects for a rule that the other fields do not express.
 	Exclusions []Exclusion
+	// Devices are the pod's ResourceClaims; nil if it has none. They are never modified.
+	Devices *DeviceClaims
 }
 
 // Need is a row of a roll-up: how many pods with one profile the cluster has to run.
@@ -168,6 +170,8 @@ type Offering struct {
 	Domains []Domain
 	// Atomic: several nodes are launched all together or not at all.
 	Atomic bool
+	// Spot: the provider may end a node at any time, and usually ends many nodes of a pool together. The price of running nodes changes.
+	Spot bool
 	// ProvisioningTime is the usual time from launch to Ready.
 	ProvisioningTime time.Duration
 
@@ -182,8 +186,6 @@ type Offering struct {
 	Interchangeable string
 	// MinValues is how many different values of a label a launch and its alternatives should have, by key.
 	MinValues map[string]int32
-	// Spot: the provider may end a node at any time, and usually ends many nodes of a pool together. The price of running nodes changes.
-	Spot bool
 }
 
 // Domain is where nodes of an offering can be launched: a zone, or a rack in a zone.

@@ -3,7 +3,6 @@ package demand
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -13,7 +12,10 @@ import (
 	"k8s.io/dynamic-resource-allocation/resourceclaim"
 	"k8s.io/utils/ptr"
 
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/devices"
+	"github.com/drover-sh/drover/internal/devices/allocation"
 	"github.com/drover-sh/drover/internal/volumes"
 )
 
@@ -24,6 +26,8 @@ type Devices struct {
 	// Template is for pods that do not exist yet. For existing ones, the scheduler waits for the claims from the templates.
 	Template func(namespace, name string) (*resourcev1.ResourceClaimTemplate, error)
 	Class    func(name string) (*resourcev1.DeviceClass, error)
+	// Classes returns all DeviceClasses. Without it, claims are only counted by class.
+	Classes func() ([]*resourcev1.DeviceClass, error)
 	// Pods returns a namespace's pods, which may share claims.
 	Pods func(namespace string) ([]*corev1.Pod, error)
 	// Offerings returns the available nodes; if there are none, they are unknown.
@@ -33,17 +37,15 @@ type Devices struct {
 }
 
 // ResourceOf returns the resource name for the devices of a class. Containers can request them by the same name.
-func ResourceOf(class *resourcev1.DeviceClass) corev1.ResourceName {
-	return corev1.ResourceName(cmp.Or(ptr.Deref(class.Spec.ExtendedResourceName, ""), resourcev1.ResourceDeviceClassPrefix+class.Name))
-}
+func ResourceOf(class *resourcev1.DeviceClass) corev1.ResourceName { return devices.ResourceOf(class) }
 
-// WithDevices returns the pod with the devices of its ResourceClaims in its overhead, so that they count as requests. A pod without devices is
-// returned unchanged.
+// WithDevices returns the pod with the devices of its ResourceClaims in its overhead, so that they count as requests. The copy
+// also carries the claims for its profile, and must not be stored. A pod without claims is returned unchanged.
 func (d Devices) WithDevices(pod *corev1.Pod) *corev1.Pod { return d.of(pod).addTo(pod) }
 
 // PodOf returns a pod of the template as the API server would store it, with requests if only limits are set, and with the devices of its
 // ResourceClaims. Claims that all pods of the template share are ignored.
-func PodOf(namespace string, template *corev1.PodTemplateSpec, devices Devices) *corev1.Pod {
+func PodOf(namespace string, template *corev1.PodTemplateSpec, d Devices) *corev1.Pod {
 	t := template.DeepCopy()
 	pod := &corev1.Pod{ObjectMeta: t.ObjectMeta, Spec: t.Spec}
 	pod.Namespace = namespace
@@ -58,29 +60,49 @@ func PodOf(namespace string, template *corev1.PodTemplateSpec, devices Devices) 
 			containers[i].Resources.Requests = requests
 		}
 	}
-	return devices.WithDevices(pod)
+	return d.WithDevices(pod)
 }
 
 // claimed is the result of a pod's ResourceClaims.
 type claimed struct {
 	devices capacity.Resources
+	// own are the claims whose devices count for the pod. selective: the counts do not show whether a node serves them.
+	own       []*resourcev1.ResourceClaim
+	selective bool
 	// places has the locations of allocated devices that other pods use, too, represented as volumes.
 	places []capacity.Volume
 	// shared is a claim that other pending pods have, too. All these pods have to run on one node.
 	shared *resourcev1.ResourceClaim
 	// The following are for capacity.Facts.
-	missing          []string
-	pending, unclear string
+	missing []string
+	pending string
 }
 
 func (c claimed) addTo(pod *corev1.Pod) *corev1.Pod {
-	if len(c.devices) == 0 {
+	if len(c.own) == 0 && devices.ClaimsOf(pod) == nil {
 		return pod
 	}
 	out := *pod
+	if len(c.own) == 0 {
+		devices.SetClaims(&out, nil) // the pod's author has set the annotation
+		return &out
+	}
 	out.Spec.Overhead = c.devices.List()
 	maps.Copy(out.Spec.Overhead, pod.Spec.Overhead)
+	devices.SetClaims(&out, &fleetv1alpha1.DeviceClaims{Claims: devices.EncodeClaims(c.own), Counts: c.devices, Selective: c.selective})
 	return &out
+}
+
+// take makes a claim one of the pod's own. One without requests only has a configuration, and fits everywhere.
+func (c *claimed) take(claim *resourcev1.ResourceClaim, classes func(name string) *resourcev1.DeviceClass) {
+	requests := claim.Spec.Devices.Requests
+	if len(requests) > 0 {
+		c.own = append(c.own, claim)
+	}
+	for i := range requests {
+		plain := func(a resourcev1.DeviceSubRequest) bool { return !selective(classes(a.DeviceClassName), &a) }
+		c.selective = c.selective || !slices.ContainsFunc(devices.Alternatives(&requests[i]), plain)
+	}
 }
 
 func (d Devices) of(pod *corev1.Pod) claimed {
@@ -121,17 +143,19 @@ func (d Devices) addTemplate(c *claimed, pod *corev1.Pod, name string) {
 
 // add adds the devices of a claim. A shared claim counts for one pod only: the first that it is reserved for, else the oldest pending one.
 func (d Devices) add(c *claimed, pod *corev1.Pod, claim *resourcev1.ResourceClaim) {
-	allocation := claim.Status.Allocation
+	allocated := claim.Status.Allocation
 	if users := claim.Status.ReservedFor; len(users) > 0 && users[0].UID != pod.UID {
 		place := capacity.Volume{Claim: claim.Name, State: capacity.VolumeBound}
-		if allocation != nil && allocation.NodeSelector != nil {
-			place.Requirements, place.AnyOf = volumes.Choice(capacity.TermsOf(allocation.NodeSelector))
+		if allocated != nil && allocated.NodeSelector != nil {
+			place.Requirements, place.AnyOf = volumes.Choice(capacity.TermsOf(allocated.NodeSelector))
 		}
 		c.places = append(c.places, place)
 		return
 	}
-	if allocation != nil {
-		for _, result := range allocation.Devices.Results {
+	known := func(name string) *resourcev1.DeviceClass { return d.class(&claimed{}, name) }
+	if allocated != nil {
+		c.take(claim, known)
+		for _, result := range allocated.Devices.Results {
 			if class := d.class(c, classOf(claim, result.Request)); class != nil && !ptr.Deref(result.AdminAccess, false) {
 				c.devices[ResourceOf(class)]++
 			}
@@ -146,8 +170,9 @@ func (d Devices) add(c *claimed, pod *corev1.Pod, claim *resourcev1.ResourceClai
 	if !first {
 		return
 	}
+	c.take(claim, known)
 	for i := range claim.Spec.Devices.Requests {
-		d.request(c, pod, claim, &claim.Spec.Devices.Requests[i])
+		d.request(c, pod, &claim.Spec.Devices.Requests[i])
 	}
 }
 
@@ -167,9 +192,9 @@ func (d Devices) sharing(pod *corev1.Pod, claim *resourcev1.ResourceClaim) []*co
 	})
 }
 
-// request adds the devices of a request. Of several alternatives, it chooses the first that an offering for the pod has; else the first that an
-// existing node has; else the first.
-func (d Devices) request(c *claimed, pod *corev1.Pod, claim *resourcev1.ResourceClaim, r *resourcev1.DeviceRequest) {
+// request counts the devices of a request. Of several alternatives, it chooses the first that an offering for the pod lists; else the first that an
+// existing node has; else the first. Selective alternatives count only if there is no other.
+func (d Devices) request(c *claimed, pod *corev1.Pod, r *resourcev1.DeviceRequest) {
 	var offerings []capacity.Template
 	if d.Offerings != nil {
 		profile := capacity.ProfileOfPod(pod)
@@ -177,14 +202,14 @@ func (d Devices) request(c *claimed, pod *corev1.Pod, claim *resourcev1.Resource
 	}
 	var classes []*resourcev1.DeviceClass
 	var counts []int64
-	unclear := ""
-	for _, a := range alternativesOf(r) {
-		class := d.class(c, a.DeviceClassName)
+	alternatives := devices.Alternatives(r)
+	plain := slices.DeleteFunc(slices.Clone(alternatives), func(a resourcev1.DeviceSubRequest) bool { return selective(d.class(c, a.DeviceClassName), &a) })
+	if len(plain) > 0 {
+		alternatives = plain
+	}
+	for _, a := range alternatives {
+		class := d.class(&claimed{}, a.DeviceClassName)
 		if class == nil {
-			continue
-		}
-		if extra := unsupported(class, &a); extra != "" {
-			unclear = cmp.Or(unclear, fmt.Sprintf("request %q of ResourceClaim %q asks for devices with %s", r.Name, claim.Name, extra))
 			continue
 		}
 		count, served := offered(offerings, ResourceOf(class), &a)
@@ -195,7 +220,6 @@ func (d Devices) request(c *claimed, pod *corev1.Pod, claim *resourcev1.Resource
 		classes, counts = append(classes, class), append(counts, count)
 	}
 	if len(classes) == 0 {
-		c.unclear = cmp.Or(c.unclear, unclear)
 		return
 	}
 	chosen := 0
@@ -205,39 +229,25 @@ func (d Devices) request(c *claimed, pod *corev1.Pod, claim *resourcev1.Resource
 	c.devices[ResourceOf(classes[chosen])] += counts[chosen]
 }
 
-// alternativesOf returns the alternatives of a request, in order of preference.
-func alternativesOf(r *resourcev1.DeviceRequest) []resourcev1.DeviceSubRequest {
-	if e := r.Exactly; e != nil {
-		return []resourcev1.DeviceSubRequest{{DeviceClassName: e.DeviceClassName, Selectors: e.Selectors,
-			AllocationMode: e.AllocationMode, Count: e.Count, Capacity: e.Capacity}}
-	}
-	return r.FirstAvailable
-}
-
 // exists reports whether a node has a device of the class.
 func (d Devices) exists(class *resourcev1.DeviceClass) bool {
 	if d.Slices == nil {
 		return false
 	}
 	published, err := d.Slices()
-	return err == nil && slices.ContainsFunc(published, func(s *resourcev1.ResourceSlice) bool {
-		return slices.ContainsFunc(s.Spec.Devices, func(device resourcev1.Device) bool { return selects(class, s.Spec.Driver, &device) })
-	})
+	return err == nil && slices.ContainsFunc(published, func(s *resourcev1.ResourceSlice) bool { return allocation.Has(s, class) })
 }
 
-// unsupported returns a condition for devices that the class does not have; may be empty. Such conditions are not evaluated.
-func unsupported(class *resourcev1.DeviceClass, a *resourcev1.DeviceSubRequest) string {
-	for _, s := range a.Selectors {
-		if s.CEL != nil && !slices.ContainsFunc(class.Spec.Selectors, func(own resourcev1.DeviceSelector) bool {
+// selective reports whether an alternative has a condition that its class does not have. The class may be nil.
+func selective(class *resourcev1.DeviceClass, a *resourcev1.DeviceSubRequest) bool {
+	if class == nil || a.Capacity != nil && len(a.Capacity.Requests) > 0 {
+		return true
+	}
+	return slices.ContainsFunc(a.Selectors, func(s resourcev1.DeviceSelector) bool {
+		return s.CEL != nil && !slices.ContainsFunc(class.Spec.Selectors, func(own resourcev1.DeviceSelector) bool {
 			return own.CEL != nil && own.CEL.Expression == s.CEL.Expression
-		}) {
-			return fmt.Sprintf("%.300q", s.CEL.Expression)
-		}
-	}
-	if a.Capacity != nil && len(a.Capacity.Requests) > 0 {
-		return "a capacity"
-	}
-	return ""
+		})
+	})
 }
 
 // offered returns the number of devices of an alternative, and whether an offering has as many. For allocation mode All, it is the number
@@ -280,7 +290,7 @@ func (d Devices) class(c *claimed, name string) *resourcev1.DeviceClass {
 func classOf(claim *resourcev1.ResourceClaim, name string) string {
 	for i := range claim.Spec.Devices.Requests {
 		r := &claim.Spec.Devices.Requests[i]
-		for _, a := range alternativesOf(r) {
+		for _, a := range devices.Alternatives(r) {
 			if name == r.Name || name == r.Name+"/"+a.Name {
 				return a.DeviceClassName
 			}

@@ -7,7 +7,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
 	resourcev1 "k8s.io/api/resource/v1"
-	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	clocktesting "k8s.io/utils/clock/testing"
@@ -273,8 +272,6 @@ func TestSharedClaimCountsForOnePodAndAllStandOnOneNode(t *testing.T) {
 }
 
 func TestUnavailableDevices(t *testing.T) {
-	capacious := exactly("gpu", 1)
-	capacious.Exactly.Capacity = &resourcev1.CapacityRequirements{Requests: map[resourcev1.QualifiedName]resource.Quantity{"memory": {}}}
 	for _, c := range []struct {
 		name   string
 		claim  *resourcev1.ResourceClaim
@@ -283,17 +280,6 @@ func TestUnavailableDevices(t *testing.T) {
 		text   string
 		silent bool
 	}{
-		{
-			name:  "a selector beyond the class",
-			claim: deviceClaim(exactly("gpu", 1, "device.attributes['gpu'].model == 'H100'")), want: capacity.ReasonResourceClaimUnclear,
-			text: `request "r" of ResourceClaim "c" asks for devices with "device.attributes['gpu'].model == 'H100'", ` +
-				"and offerings list devices by DeviceClass only: create a DeviceClass for these devices",
-		},
-		{
-			name: "a capacity", claim: deviceClaim(capacious), want: capacity.ReasonResourceClaimUnclear,
-			text: `request "r" of ResourceClaim "c" asks for devices with a capacity, ` +
-				"and offerings list devices by DeviceClass only: create a DeviceClass for these devices",
-		},
 		{
 			name: "a class that does not exist", claim: deviceClaim(exactly("tpu", 1)), want: capacity.ReasonResourceClaimMissing,
 			text: "the pod needs devices from DeviceClass tpu, which does not exist",

@@ -62,15 +62,16 @@ func (j *Judge) Decide(pod *corev1.Pod, rejections []capacity.Rejection) capacit
 	if j.heldElsewhere(pod) {
 		rejections = append(slices.Clone(rejections), inUse)
 	}
-	claimed := j.Devices.of(pod)
-	return capacity.Classify(claimed.addTo(pod), capacity.Facts{
+	alone := j.Devices
+	alone.Pods = nil // no pod with a shared claim can run unless a node serves the claim
+	claimed := alone.of(pod)
+	return j.Devices.classify(claimed.addTo(pod), capacity.Facts{
 		Rejections:    rejections,
 		Templates:     j.Offerings(),
 		Volumes:       slices.Concat(j.Volumes.Of(pod), claimed.places),
 		Affinity:      j.affinity(pod),
 		MissingClaims: claimed.missing,
 		PendingClaim:  claimed.pending,
-		UnclearClaim:  claimed.unclear,
 		Node:          j.Node,
 	})
 }

@@ -206,8 +206,9 @@ func RequestFor(pod *corev1.Pod, profile capacity.Profile) *fleetv1alpha1.Capaci
 func reviseSpec(spec *fleetv1alpha1.CapacityRequestSpec, want fleetv1alpha1.CapacityRequestSpec) {
 	h, w := capacity.ProfileOfRequest(spec), capacity.ProfileOfRequest(&want)
 	if !maps.Equal(h.Resources, w.Resources) { // a resize
-		spec.Resources = want.Resources
+		spec.Resources, spec.Devices = want.Resources, want.Devices
 	}
+	spec.Devices = cmp.Or(want.Devices, spec.Devices)
 	if len(w.Tolerations) > len(h.Tolerations) { // tolerations can only be added to a pod
 		spec.Tolerations = want.Tolerations
 	}

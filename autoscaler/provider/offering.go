@@ -27,6 +27,7 @@ func OfferingFrom(in *configv1alpha1.Offering) (Offering, error) {
 		Offering: capacity.Offering{Name: in.Name, Labels: labels, Allocatable: allocatable, Taints: in.Taints, Cost: in.Cost,
 			Atomic: in.Atomic, Spot: isSpot(labels)},
 		InstanceType: in.InstanceType, Availability: in.Availability, Template: in.Template, StockUnknown: in.StockUnknown, Clusters: in.Clusters,
+		Devices: in.Devices,
 	}
 	if in.ProvisioningTime != nil {
 		out.ProvisioningTime = in.ProvisioningTime.Duration

@@ -14,6 +14,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 )
 
@@ -125,8 +126,6 @@ type Offering struct {
 	Template string
 	// Templates has the templates of clusters that use a different one, by cluster ID.
 	Templates map[string]string
-	// StockUnknown: only a launch shows whether there are machines, as on a cloud. The stock of a domain is then a limit.
-	StockUnknown bool
 	// Clusters are the IDs of the clusters that may use the offering. Without any, all may.
 	Clusters []string
 	// OnRequest are resources in Allocatable that a node is expected to have only if a pod that is planned there requests them. Otherwise they
@@ -135,8 +134,6 @@ type Offering struct {
 	// AlsoUnrequested are those of OnRequest that a node gets without a request, too, if nodes get them at all. Plans count on them until the
 	// node is Ready.
 	AlsoUnrequested []corev1.ResourceName
-	// Prepaid: the stock is set aside for this customer, as by a capacity reservation. A machine that is terminated can be launched again.
-	Prepaid bool
 	// NodeGroup has the rules for the machines of this offering and others; nil if there are none. Its offerings share the pointer.
 	NodeGroup *NodeGroup
 	// LaunchedBy names another autoscaler that launches the offering, as text for users, such as "Karpenter's NodePool gpu". Such an offering
@@ -146,6 +143,12 @@ type Offering struct {
 	// Launching: the autoscaler in LaunchedBy is starting a node, or has just done so. Pending pods are left to it for up to 15 minutes
 	// then, and otherwise for one minute.
 	Launching bool
+	// StockUnknown: only a launch shows whether there are machines, as on a cloud. The stock of a domain is then a limit.
+	StockUnknown bool
+	// Prepaid: the stock is set aside for this customer, as by a capacity reservation. A machine that is terminated can be launched again.
+	Prepaid bool
+	// Devices are those that DRA drivers publish for one node. Without any, the autoscaler learns them from the nodes of each cluster.
+	Devices []configv1alpha1.DevicePool
 }
 
 // TemplateFor returns the template of a cluster's machines.

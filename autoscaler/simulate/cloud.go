@@ -19,6 +19,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/hidden"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/internal/aliases"
+	"github.com/drover-sh/drover/internal/devices"
 )
 
 // cloud is the provider. Its machines become Nodes of the clusters.
@@ -139,12 +140,18 @@ func (cl *cloud) register(m *machine, b *NodeBehaviour) {
 		Spec:   corev1.NodeSpec{Taints: slices.Concat(m.Taints, b.StartupTaints), ProviderID: "simulated://" + m.ID},
 		Status: corev1.NodeStatus{Allocatable: m.Allocatable.List()},
 	}}
-	if b.Usable.Duration > 0 {
-		// A device plugin adds these resources when it has started.
+	pools := cl.devicesOf(m, b)
+	if b.Usable.Duration > 0 || len(pools)+len(b.Labels) > 0 {
+		// A device plugin adds these resources when it has started. A node with pools has a DRA driver instead.
 		maps.DeleteFunc(n.Status.Allocatable, func(name corev1.ResourceName, _ resource.Quantity) bool { return strings.Contains(string(name), "/") })
 		cl.later(m, b.Usable.Duration, func() {
 			c.changeNode(n, func(node *corev1.Node) {
-				node.Status.Allocatable = m.Allocatable.List()
+				if len(pools) > 0 {
+					c.publish(n, devices.Slices(pools, node.Name)...)
+				} else {
+					node.Status.Allocatable = m.Allocatable.List()
+				}
+				maps.Copy(node.Labels, b.Labels)
 				node.Spec.Taints = slices.DeleteFunc(node.Spec.Taints, func(t corev1.Taint) bool {
 					return slices.ContainsFunc(b.StartupTaints, func(startup corev1.Taint) bool { return startup.MatchTaint(&t) })
 				})
@@ -155,6 +162,14 @@ func (cl *cloud) register(m *machine, b *NodeBehaviour) {
 		n.expiresAt = m.RequestedAt.Add(cl.expireAfter)
 	}
 	c.addNode(n)
+}
+
+// devicesOf returns the pools that drivers publish for a machine.
+func (cl *cloud) devicesOf(m *machine, b *NodeBehaviour) []devices.Pool {
+	if len(b.Devices) > 0 {
+		return b.Devices
+	}
+	return cl.offerings[slices.IndexFunc(cl.offerings, func(o provider.Offering) bool { return o.Name == m.Offering })].Devices
 }
 
 // list returns the machines of a cluster.

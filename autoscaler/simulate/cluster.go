@@ -21,6 +21,7 @@ import (
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/devices/allocation"
 	"github.com/drover-sh/drover/internal/nodestates"
 	"github.com/drover-sh/drover/internal/nomination"
 	"github.com/drover-sh/drover/internal/volumes"
@@ -81,6 +82,7 @@ type node struct {
 	machine, offering string
 	behaviour         *NodeBehaviour
 	devices           []*resourcev1.ResourceSlice
+	hardware          *allocation.Hardware
 	pods              []*pod
 	// allocatable and drained are what the manager has last reported.
 	allocatable capacity.Resources
@@ -233,6 +235,7 @@ func (c *cluster) apply(raw json.RawMessage) error {
 	case *policyv1.PodDisruptionBudget:
 		c.budgets.apply(o, c.pods).publish(c.rollup)
 	case *resourcev1.DeviceClass:
+		c.manager.heard = false
 		for _, n := range c.sortedNodes() {
 			c.changeNode(n, func(*corev1.Node) {}) // its driver takes over the devices
 		}
@@ -251,7 +254,7 @@ func (c *cluster) addNode(n *node) {
 	if len(n.behaviour.AttachLimits) > 0 {
 		c.objects.set(csiNodeOf(n))
 	}
-	publishDevices(c.objects, n)
+	c.publishListed(n)
 	c.scheduler.cache.AddNode(c.scheduler.logger, n.Node)
 	c.storeNode(n)
 }
@@ -263,7 +266,7 @@ func (c *cluster) changeNode(n *node, change func(*corev1.Node)) {
 	if nodestates.Differ(before, n.Node) {
 		c.manager.heard = false
 	}
-	publishDevices(c.objects, n)
+	c.publishListed(n)
 	c.scheduler.cache.UpdateNode(c.scheduler.logger, before, n.Node)
 	c.storeNode(n)
 }

@@ -11,7 +11,10 @@ import (
 	fwk "k8s.io/kube-scheduler/framework"
 	"k8s.io/utils/ptr"
 
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/devices/allocation"
 )
 
 // draManager reports allocations immediately, as there is no API call between Reserve and the changed claim.
@@ -34,10 +37,40 @@ func (t claimTracker) SignalClaimPendingAllocation(_ types.UID, claim *resourcev
 	return nil
 }
 
-// publishDevices moves the node's amount of a DeviceClass's resource to a ResourceSlice, like its driver. The driver's name
+// publish creates ResourceSlices for a node.
+func (c *cluster) publish(n *node, published ...*resourcev1.ResourceSlice) {
+	for _, slice := range published {
+		c.objects.set(slice)
+	}
+	n.devices = append(n.devices, published...)
+	n.hardware = allocation.HardwareOf(n.devices)
+	c.manager.heard = false
+}
+
+// classes returns nil if there are none.
+func (c *cluster) classes() *allocation.Classes {
+	return allocation.NewClasses(list[*resourcev1.DeviceClass](c.objects))
+}
+
+// supplies returns the devices of a roll-up.
+func (c *cluster) supplies(needs []capacity.Need, feed *fleetpb.FeedState) *fleetpb.ClusterDevices {
+	classes := c.classes()
+	if classes == nil {
+		return nil
+	}
+	machines := map[string]*allocation.Hardware{}
+	for _, n := range c.nodes {
+		if n.machine != "" && n.hardware != nil {
+			machines[n.machine] = n.hardware
+		}
+	}
+	return allocation.Supplies(classes, needs, feed.GetDeviceTemplates(), machines)
+}
+
+// publishListed moves the node's amount of a DeviceClass's resource to a ResourceSlice, like its driver. The driver's name
 // is that of the class.
-func publishDevices(o *objects, n *node) {
-	for _, class := range list[*resourcev1.DeviceClass](o) {
+func (c *cluster) publishListed(n *node) {
+	for _, class := range list[*resourcev1.DeviceClass](c.objects) {
 		name := demand.ResourceOf(class)
 		amount, ok := n.Status.Allocatable[name]
 		if !ok {
@@ -51,8 +84,7 @@ func publishDevices(o *objects, n *node) {
 		for i := range amount.Value() {
 			slice.Spec.Devices = append(slice.Spec.Devices, resourcev1.Device{Name: fmt.Sprintf("device-%d", i)})
 		}
-		n.devices = append(n.devices, slice)
-		o.set(slice)
+		c.publish(n, slice)
 	}
 }
 

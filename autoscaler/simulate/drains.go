@@ -9,6 +9,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	resourcev1 "k8s.io/api/resource/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -17,6 +18,7 @@ import (
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler"
 	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/internal/devices/allocation"
 	"github.com/drover-sh/drover/internal/drain"
 	drainwire "github.com/drover-sh/drover/internal/drain/wire"
 	"github.com/drover-sh/drover/internal/eviction"
@@ -254,7 +256,8 @@ func (d *drains) WithDevices(node *corev1.Node) *corev1.Node {
 }
 
 func (d *drains) Fit() fit.Cluster {
-	return fit.Cluster{Daemons: fit.DaemonsOf(values(list[*appsv1.DaemonSet](d.c.objects)), len(d.c.nodes))}.
+	free := allocation.OfNodes(d.c.classes(), d.c.judge.Devices.Claim, func(node string) []*resourcev1.ResourceSlice { return d.c.nodes[node].devices })
+	return fit.Cluster{Daemons: fit.DaemonsOf(values(list[*appsv1.DaemonSet](d.c.objects)), len(d.c.nodes)), Devices: free}.
 		WithVolumes(values(list[*corev1.PersistentVolume](d.c.objects)), values(list[*storagev1.CSINode](d.c.objects)))
 }
 

@@ -66,6 +66,9 @@ func (m *manager) repeat(n *node) {
 
 // receive takes a new state of the feed, and informs the scheduler of the machines on their way and their planned pods.
 func (m *manager) receive(feed *fleetpb.FeedState) {
+	m.heard = m.heard && slices.EqualFunc(feed.GetDeviceTemplates(), m.c.feed.GetDeviceTemplates(), func(a, b *fleetpb.DeviceTemplate) bool {
+		return a.GetId() == b.GetId()
+	})
 	m.c.feed = feed
 	m.c.drains.receive(feed)
 	m.c.marks.marker.Receive(retirewire.MachinesFromProto(feed))
@@ -118,7 +121,11 @@ func (m *manager) observe() (news []autoscaler.Observation) {
 		delete(m.changed, name)
 		if allocatable := capacity.ResourcesOf(whole.Status.Allocatable); drain.ReclaimOf(n.Node) == "" && !maps.Equal(n.allocatable, allocatable) {
 			n.allocatable = allocatable
-			news = append(news, autoscaler.Observation{ID: n.machine, State: autoscaler.ObservedReady, NodeName: n.Name, Allocatable: allocatable})
+			ready := autoscaler.Observation{ID: n.machine, State: autoscaler.ObservedReady, NodeName: n.Name, Allocatable: allocatable}
+			if len(n.behaviour.Labels) > 0 { // the autoscaler knows all others
+				ready.Labels = n.Labels
+			}
+			news = append(news, ready)
 		}
 	}
 	return news
@@ -160,6 +167,7 @@ func rollUpOf(c *cluster, feed *fleetpb.FeedState) *fleetpb.ClusterCapacityNeeds
 	snapshot := c.rollup.Snapshot()
 	message := wire.SnapshotToProto(snapshot)
 	message.ClusterId, message.ClusterUid = c.ID, c.ID
+	message.Devices = c.supplies(snapshot.Needs, feed)
 	message.IgnoresPlans = c.scheduler.planned == nil && len(c.waiting) > 0
 	message.Nodes = nodeStatesOf(c.drains.Nodes(), feed)
 	message.Nodes.Untried = snapshot.UntriedUsableNodes

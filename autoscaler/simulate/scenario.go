@@ -44,6 +44,10 @@ type NodeBehaviour struct {
 	// Usable is the time from then until the startup taints are removed and devices are allocatable.
 	Usable        metav1.Duration `json:"usable,omitempty"`
 	StartupTaints []corev1.Taint  `json:"startupTaints,omitempty"`
+	// Devices that drivers publish when the node is usable, in place of those of the offering. The autoscaler is not told of them.
+	Devices []configv1alpha1.DevicePool `json:"devices,omitempty"`
+	// Labels that a driver adds at that time.
+	Labels map[string]string `json:"labels,omitempty"`
 	// AttachLimits is how many volumes a node can attach, by CSI driver.
 	AttachLimits map[string]int32 `json:"attachLimits,omitempty"`
 	// Rejects selects pods that never fit, for a reason that neither the scheduler's plugins nor the autoscaler know.

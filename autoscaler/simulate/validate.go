@@ -11,6 +11,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	metav1validation "k8s.io/apimachinery/pkg/apis/meta/v1/validation"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	podapi "k8s.io/kubernetes/pkg/api/pod"
@@ -134,6 +135,8 @@ func (v *validator) nodeBehaviour(path *field.Path, n *NodeBehaviour) {
 	if len(n.StartupTaints) > 0 && n.Usable.Duration == 0 {
 		v.add(field.Required(path.Child("usable"), "how long the startupTaints stay"))
 	}
+	v.add(configv1alpha1.ValidateDevices(path.Child("devices"), n.Devices)...)
+	v.add(metav1validation.ValidateLabels(n.Labels, path.Child("labels"))...)
 	for _, driver := range slices.Sorted(maps.Keys(n.AttachLimits)) {
 		v.require(n.AttachLimits[driver] >= 0, path.Child("attachLimits").Key(driver), n.AttachLimits[driver], "must not be negative")
 	}

@@ -1,5 +1,5 @@
 // Package fit checks whether a pod fits on a node: an existing one, one on its way, or one that could be launched. Like the
-// scheduler's filters, it compares resources, the number of pods, attachable volumes, taints, labels, host ports and
+// scheduler's filters, it compares resources, devices, the number of pods, attachable volumes, taints, labels, host ports and
 // anti-affinity in both directions. Affinity to other pods and topology spread constraints are separate checks.
 //
 // For speed, package plan compares vectors instead. TestFits checks this package, the scheduler and the planner with the same table.
@@ -55,6 +55,8 @@ func DaemonsOf(sets []appsv1.DaemonSet, nodes int) []Daemon {
 // Cluster is what the checks depend on besides nodes and pods.
 type Cluster struct {
 	Daemons []Daemon
+	// Devices returns the devices of an existing node, without those that its pods hold. If it is nil, devices are only counted by class.
+	Devices func(node *corev1.Node, pods []*corev1.Pod) Devices
 	volumes map[string]Volume   // by claim, as namespace/name
 	limits  map[[2]string]int64 // how many volumes a node attaches, by node and driver
 }
@@ -102,6 +104,8 @@ type Node struct {
 	Taints []corev1.Taint
 	// Free is what is allocatable and not requested by pods, including "pods". It may be negative.
 	Free capacity.Resources
+	// Devices decides about the requests that it covers, in place of Free. It may be nil.
+	Devices Devices
 	// pods counts pods with anti-affinity by topology key, domain and set, and pods with a volume by driver, node and handle.
 	pods   map[[3]string]int64
 	limits map[[2]string]int64 // of the cluster
@@ -148,6 +152,9 @@ func (c Cluster) Node(node *corev1.Node, pods []*corev1.Pod) Node {
 		n.Take(&Pod{capacity.Profile{Resources: capacity.RequestsOf(&pod.Spec), AntiAffinity: capacity.AntiAffinityOf(pod)},
 			c.volumesOf(pod), identityOf(pod)}, 1)
 	}
+	if c.Devices != nil {
+		n.Devices = c.Devices(node, pods)
+	}
 	return n
 }
 
@@ -171,14 +178,15 @@ func Together(nodes []Node) []*Node {
 // several nodes, such as "have too little free cpu".
 func (n *Node) Fits(p *Pod) (pods int32, why string) {
 	count := min(n.Free[corev1.ResourcePods]/slots(p), math.MaxInt32)
-	for name, v := range p.Resources {
+	requests := n.Counted(&p.Profile)
+	for name, v := range requests {
 		if v > 0 {
 			count = min(count, n.Free[name]/v)
 		}
 	}
 	switch {
 	case count <= 0:
-		return 0, n.lacks(p)
+		return 0, n.lacks(requests)
 	case !capacity.Tolerates(p.Tolerations, n.Taints):
 		return 0, "have taints that it does not tolerate"
 	case !p.MatchesLabels(n.Labels):
@@ -214,14 +222,19 @@ func (n *Node) Fits(p *Pod) (pods int32, why string) {
 			}
 		}
 	}
+	if n.Devices != nil {
+		if count = min(count, int64(n.Devices.Room(&p.Profile))); count == 0 {
+			return 0, "have no free devices for it"
+		}
+	}
 	return int32(count), ""
 }
 
-// lacks names the first resource by name of which the node has too little for p. Most checks in a full cluster end here, so it builds no
+// lacks names the first resource by name of which the node has too little. Most checks in a full cluster end here, so it builds no
 // string for the usual resources.
-func (n *Node) lacks(p *Pod) string {
+func (n *Node) lacks(requests capacity.Resources) string {
 	var first corev1.ResourceName
-	for name, v := range p.Resources {
+	for name, v := range requests {
 		if v > 0 && v > n.Free[name] && (first == "" || name < first) {
 			first = name
 		}
@@ -267,6 +280,9 @@ func (n *Node) TakeEach(pods []Pod) {
 
 // note counts what pods take of the node besides resources.
 func (n *Node) note(p *Pod, count int64) {
+	if n.Devices != nil {
+		n.Devices = n.Devices.With(&p.Profile, int32(count))
+	}
 	if p.who != nil {
 		if n.guests = append(n.guests, guest{p.who, count}); n.crowd != nil {
 			n.crowd.add(n, guest{p.who, count})

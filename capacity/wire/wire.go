@@ -33,6 +33,7 @@ func NeedToProto(n capacity.Need) *pb.CapacityNeed {
 		Joins:        each(p.Joins, termToProto),
 		Avoids:       each(p.Avoids, termToProto),
 		Exclusions:   each(p.Exclusions, exclusionToProto),
+		Devices:      deviceClaimsToProto(p.Devices),
 	}
 	if p.Group != nil {
 		out.Group = &pb.Group{Name: p.Group.Name, MinCount: p.Group.MinCount}
@@ -59,6 +60,7 @@ func NeedFromProto(in *pb.CapacityNeed) (capacity.Need, error) {
 		Joins:        each(in.GetJoins(), termFromProto),
 		Avoids:       each(in.GetAvoids(), termFromProto),
 		Exclusions:   each(in.GetExclusions(), exclusionFromProto),
+		Devices:      deviceClaimsFromProto(in.GetDevices()),
 	}
 	if g := in.GetGroup(); g != nil {
 		p.Group = &capacity.Group{Name: g.GetName(), MinCount: g.GetMinCount()}

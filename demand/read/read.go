@@ -68,7 +68,8 @@ func Judge(reader client.Reader, namespace string) *demand.Judge {
 			obj := &resourcev1.DeviceClass{}
 			return obj, get("", name, obj)
 		},
-		Pods: judge.Pods, Offerings: judge.Offerings,
+		Classes: Classes(reader),
+		Pods:    judge.Pods, Offerings: judge.Offerings,
 		Slices: func() ([]*resourcev1.ResourceSlice, error) {
 			ctx, cancel := context.WithTimeout(context.Background(), Timeout)
 			defer cancel()
@@ -78,6 +79,17 @@ func Judge(reader client.Reader, namespace string) *demand.Judge {
 		},
 	}
 	return judge
+}
+
+// Classes returns a function for demand.Devices.Classes.
+func Classes(reader client.Reader) func() ([]*resourcev1.DeviceClass, error) {
+	return func() ([]*resourcev1.DeviceClass, error) {
+		ctx, cancel := context.WithTimeout(context.Background(), Timeout)
+		defer cancel()
+		var list resourcev1.DeviceClassList
+		err := reader.List(ctx, &list, client.UnsafeDisableDeepCopy)
+		return Pointers(list.Items), err
+	}
 }
 
 // Timeout bounds a read of the cache. The first read of a kind waits for its informer, which would be forever without a permission for the

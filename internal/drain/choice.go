@@ -216,6 +216,9 @@ func (s *simulation) move(host *Host) (reason string) {
 	if from == nil {
 		return "the node does not exist"
 	}
+	if host.sharedClaim != "" && host.savesCost() { // no successor starts before the last of them has ended
+		return "several pods share the devices of the ResourceClaim " + host.sharedClaim
+	}
 	for _, p := range from.pods {
 		if p.Unmovable != "" && host.obeys(removal.Protection) {
 			return fmt.Sprintf("pod %s %s", p.Name, p.Unmovable)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
@@ -107,6 +108,25 @@ type Host struct {
 	dead, tainted bool
 	// stays returns why a pod keeps the host; empty if none does. It is set only while the host is a candidate for a cordon.
 	stays func() string
+	// sharedClaim is a ResourceClaim that several of its pods use; empty if there is none.
+	sharedClaim string
+}
+
+func sharedClaimOf(pods []*corev1.Pod) string {
+	users := map[string]types.UID{}
+	for _, pod := range pods {
+		for _, ref := range pod.Spec.ResourceClaims {
+			if ref.ResourceClaimName == nil || !Evictable(pod) || pod.DeletionTimestamp != nil {
+				continue
+			}
+			name := pod.Namespace + "/" + *ref.ResourceClaimName
+			if user, used := users[name]; used && user != pod.UID {
+				return name
+			}
+			users[name] = pod.UID
+		}
+	}
+	return ""
 }
 
 // obeys reports whether a brake applies to the removal of the host.
@@ -162,6 +182,10 @@ func hostOf(node *corev1.Node, pods []*corev1.Pod, in fit.Cluster, now time.Time
 		taken = append(taken, resident.Pod)
 	}
 	h.TakeEach(taken)
+	if in.Devices != nil { // its pods hold the devices that they have got, and not those that they would get now
+		h.Devices = in.Devices(node, pods)
+	}
+	h.sharedClaim = sharedClaimOf(pods)
 	return h
 }
 

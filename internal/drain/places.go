@@ -262,8 +262,10 @@ func (p *places) add(m *mover) {
 func (m *mover) displaces(other *mover) (slots int64) {
 	for h := range m.hosts {
 		if _, shared := other.hosts[h]; shared {
-			slots = 1
-			break
+			slots = max(slots, 1, m.displacesDevices(other, h))
+			if m.Devices == nil && other.Devices == nil {
+				break
+			}
 		}
 	}
 	if slots == 0 {
@@ -275,4 +277,13 @@ func (m *mover) displaces(other *mover) (slots int64) {
 		}
 	}
 	return min(slots, other.slots)
+}
+
+// displacesDevices returns for how many pods of another mover the allocator finds no devices on a host after one pod has got its own.
+func (m *mover) displacesDevices(other *mover, h *simulatedHost) int64 {
+	free := h.node.Devices
+	if free == nil {
+		return 0
+	}
+	return other.hosts[h] - min(other.hosts[h], int64(free.With(&m.Profile, 1).Room(&other.Profile)))
 }

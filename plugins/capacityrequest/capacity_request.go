@@ -372,12 +372,14 @@ func JudgeOf(handle fwk.Handle) *demand.Judge {
 	if handle.SharedDRAManager() != nil { // otherwise dynamic resource allocation is disabled
 		resources := factory.Resource().V1()
 		claims, slices := resources.ResourceClaims().Lister(), resources.ResourceSlices().Lister()
+		classes := resources.DeviceClasses().Lister()
 		judge.Devices = demand.Devices{
 			Claim: func(namespace, name string) (*resourcev1.ResourceClaim, error) {
 				return claims.ResourceClaims(namespace).Get(name)
 			},
-			Class: resources.DeviceClasses().Lister().Get,
-			Pods:  judge.Pods, Offerings: judge.Offerings,
+			Class:   classes.Get,
+			Classes: func() ([]*resourcev1.DeviceClass, error) { return classes.List(labels.Everything()) },
+			Pods:    judge.Pods, Offerings: judge.Offerings,
 			Slices: func() ([]*resourcev1.ResourceSlice, error) { return slices.List(labels.Everything()) },
 		}
 	}

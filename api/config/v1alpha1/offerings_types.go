@@ -2,6 +2,7 @@ package v1alpha1
 
 import (
 	corev1 "k8s.io/api/core/v1"
+	resourcev1 "k8s.io/api/resource/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
@@ -40,6 +41,20 @@ type Offering struct {
 	Clusters []string `json:"clusters,omitempty"`
 	// Domains in which it can be launched.
 	Domains []OfferingDomain `json:"domains"`
+	// Devices that DRA drivers publish for one node. Default: they are learned from the first node.
+	Devices []DevicePool `json:"devices,omitempty"`
+}
+
+// DevicePool is a template for the ResourceSlices of one pool.
+type DevicePool struct {
+	// Driver is the name of the DRA driver.
+	Driver string `json:"driver"`
+	// Count is how many such pools a node has, for example one for each GPU. Default: 1.
+	Count int32 `json:"count,omitempty"`
+	// Devices as in a ResourceSlice.
+	Devices []resourcev1.Device `json:"devices"`
+	// SharedCounters as in a ResourceSlice.
+	SharedCounters []resourcev1.CounterSet `json:"sharedCounters,omitempty"`
 }
 
 // OfferingDomain is a zone, or a rack in a zone.

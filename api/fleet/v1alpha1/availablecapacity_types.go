@@ -91,6 +91,10 @@ type NodeTemplate struct {
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=64
 	Taints []corev1.Taint `json:"taints,omitempty"`
+	// Devices is the list `devices` of an offerings file, as JSON, compressed with gzip. It is not set if the devices are unknown.
+	// A summary has the largest list of its offerings.
+	// +optional
+	Devices []byte `json:"devices,omitempty"`
 }
 
 // AvailableCapacityStatus has the age of the hint.

@@ -90,6 +90,28 @@ type CapacityRequestSpec struct {
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=64
 	Exclusions []Exclusion `json:"exclusions,omitempty"`
+
+	// Devices are the pod's ResourceClaims.
+	// +optional
+	Devices *DeviceClaims `json:"devices,omitempty"`
+}
+
+// DeviceClaims describes the ResourceClaims of a pod.
+type DeviceClaims struct {
+	// Claims is a JSON list with spec.devices of each claim, without the configuration. It is text, so that no client parses its
+	// quantities when it lists requests. It is empty if the claims are too large.
+	// +optional
+	// +kubebuilder:validation:MaxLength=32768
+	Claims string `json:"claims,omitempty"`
+
+	// Counts is the part of resources.requests that counts the claims' devices by class. It is used for nodes whose devices are unknown.
+	// +optional
+	// +kubebuilder:validation:MaxProperties=15
+	Counts map[corev1.ResourceName]int64 `json:"counts,omitempty"`
+
+	// Selective is true if the claims have selectors or request a capacity. Counts then does not show whether a node serves them.
+	// +optional
+	Selective bool `json:"selective,omitempty"`
 }
 
 // Exclusion describes new nodes that the scheduler's filters reject.

@@ -15,6 +15,8 @@ type cluster struct {
 	demand   *demand
 	flapping *flapping
 	machines *machines
+	devices  *deviceTemplates
+	learning *learning
 	// reservations and room are for MultiKueue dispatchers.
 	reservations *reservations
 	room         room
@@ -35,6 +37,8 @@ type cluster struct {
 	claims       claims
 	attempts     *attempts
 	catalogue    catalogue
+	// expectedSizes is Allocatable of the plan in progress, without the resources that stand for devices.
+	expectedSizes map[string]capacity.Resources
 	// halted is why nothing is planned, launched, terminated or stored for the cluster: its stored state cannot be read, or
 	// another replica gets the cluster.
 	halted error
@@ -48,6 +52,8 @@ func newCluster(all *shared, id string, now time.Time) *cluster {
 	c.machines = &machines{scope: s, flapping: c.flapping, byID: map[string]*machine{}, backoffs: newBackoffs(s), late: lateness{},
 		interruptions: interruptions{s, map[pool]unrest{}},
 		corrections:   &corrections{scope: s}, evidence: evidence{s, c.demand}, failing: failing{s, map[area]failure{}, map[area]time.Time{}}}
+	c.devices = &deviceTemplates{scope: s, demand: c.demand, machines: c.machines}
+	c.learning = &learning{scope: s, demand: c.demand, machines: c.machines, templates: c.devices}
 	c.reservations = &reservations{scope: s, held: map[pool]int32{}, announced: map[*Reservation]map[pool]int32{}}
 	c.keeping = &keeping{scope: s, machines: c.machines, pools: map[pool]*keptPool{}}
 	c.setbacks = &setbacks{scope: s, demand: c.demand, machines: c.machines}
@@ -112,6 +118,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	c.machines.expire(now)
 	c.machines.reprice()
 	c.machines.corrections.update(now, c.machines.sorted())
+	c.devices.update(now)
 	if c.machines.count(func(m *machine) bool {
 		return m.unplanned && m.State == Active && len(c.demand.last.Standing[m.ID]) > 0
 	}) > 0 {
@@ -143,6 +150,10 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	c.replacer.daemons.describe(in)
 	c.reviews.describe(now, in, c.replacer.daemons.underway(now))
 	c.groups.describe(now, in)
+	assumeCliques(now, c.machines, c.devices, in)
+	c.expectedSizes = in.Allocatable
+	c.devices.describe(now, in)
+	c.learning.describe(now, in)
 	return in
 }
 
@@ -186,6 +197,8 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 	}
 	c.setbacks.add(now, p.Setbacks)
 	c.others.explain(p.Verdicts)
+	c.devices.explain(p.Verdicts)
+	p.Verdicts = c.learning.explain(now, p.Verdicts)
 	c.groups.restrict(now, p)
 	c.verdicts.set(now, p.Verdicts)
 	c.attempts.follow(now, p)
@@ -195,7 +208,7 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 		slices.ContainsFunc(in.Machines, func(m plan.Machine) bool { return m.Unschedulable }) ||
 		c.machines.count(func(m *machine) bool { return m.unproven }) > 0
 	if !c.policy.DryRun {
-		c.launcher.launch(now, offerings, in.Allocatable, p)
+		c.launcher.launch(now, offerings, c.expectedSizes, p)
 		markPartial(c.demand, c.machines, p.Verdicts)
 		c.flapping.remember(now, p.Verdicts)
 		if !c.brakes.stop(surplusRemoval) && !c.launcher.cancel(now, p.Cancel) {

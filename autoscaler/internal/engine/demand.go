@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"go.opentelemetry.io/otel/trace"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/drover-sh/drover/capacity"
 )
@@ -56,7 +57,8 @@ type demand struct {
 func (d *demand) update(now time.Time, r *RollUp) {
 	d.heard(now, r)
 	last := d.last
-	same := d.known && reflect.DeepEqual(last.Needs, r.Needs) && reflect.DeepEqual(last.Daemons, r.Daemons) && reflect.DeepEqual(last.Quotas, r.Quotas)
+	same := d.known && reflect.DeepEqual(last.Needs, r.Needs) && reflect.DeepEqual(last.Daemons, r.Daemons) && reflect.DeepEqual(last.Quotas, r.Quotas) &&
+		proto.Equal(last.Message.GetDevices(), r.Message.GetDevices())
 	// A new sequence without new content need not be stored, as a late message with the same content does no harm.
 	hasNodes := func(r *RollUp) bool { return r.Message.GetNodes().GetManaged() > 0 }
 	if !same || last.Session != r.Session || hasNodes(last) != hasNodes(r) {

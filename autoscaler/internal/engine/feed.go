@@ -31,7 +31,8 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 		c = newCluster(e.shared, clusterID, now)
 	}
 	out := &fleetpb.FeedState{ClusterId: clusterID, Survey: c.demand.survey, Staying: c.stays.rows(), Closed: c.replacer.closing.ids()}
-	f := feed{c.scope, out, c.reservations.usable(), c.machines.backoffs.closed(now), e.sharesStock(clusterID), map[string][]listedShape{}}
+	f := feed{c.scope, out, c.reservations.usable(), c.machines.backoffs.closed(now), e.sharesStock(clusterID), map[string][]listedShape{}, c.devices}
+	out.DeviceTemplates = c.devices.rows()
 	single, summaries := c.catalogue.rows(c.machines.corrections, c.machines.sorted())
 	for _, i := range single {
 		f.addOffering(i, c.catalogue.outline(c.machines.corrections, i))
@@ -81,7 +82,8 @@ type feed struct {
 	closed map[string][]string
 	coarse bool
 	// shapes are those of the feed, by offering.
-	shapes map[string][]listedShape
+	shapes  map[string][]listedShape
+	devices *deviceTemplates
 }
 
 type listedShape struct {
@@ -121,7 +123,8 @@ func (f feed) left(index int) (available, reserved int64) {
 func (f feed) addOffering(index int, nodes outline) {
 	o := &f.stock.offerings[index]
 	available, reserved := f.left(index)
-	f.addRow(o, nodes, available+reserved).Stock = string(stockOf(o, available, f.coarse))
+	row := f.addRow(o, nodes, available+reserved)
+	row.Stock, row.DeviceTemplate = string(stockOf(o, available, f.coarse)), f.devices.largest(index)
 }
 
 // addSummary adds a row with the best values of the members. Its stock is unknown, as a pod may fit only on some of them.
@@ -137,6 +140,7 @@ func (f feed) addSummary(s *summary) {
 	}
 	row := f.addRow(&best, s.nodes, count)
 	row.Stock, row.Summarizes = string(fleetv1alpha1.StockUnknown), int32(len(s.members))
+	row.DeviceTemplate = f.devices.largest(s.members...)
 }
 
 func (f feed) addRow(o *provider.Offering, nodes outline, count int64) *fleetpb.Offering {
@@ -224,7 +228,7 @@ func plannedPods(m *machine, d *demand) map[string]int32 {
 }
 
 func (f feed) addMachine(m *machine, pods map[string]int32, keys implied.Keys) *fleetpb.UpcomingMachine {
-	node := nodeShape{keys.Node(m.labels()), m.allocatable(), m.Taints}
+	node := nodeShape{keys.Node(m.labels()), f.devices.awaited(m), m.Taints}
 	index := f.shapeFor(m.Offering, node)
 	row := &fleetpb.UpcomingMachine{Id: m.ID, Shape: index, Labels: map[string]string{}, Phase: string(phases[m.State]),
 		NodeName: m.NodeName, ProviderId: m.ProviderID, Message: m.Message, Plan: pods}

@@ -130,6 +130,7 @@ var traits = []func(*provider.Offering) any{
 		})
 	},
 	deviceModels,
+	func(o *provider.Offering) any { return describedDevices(o).GetId() },
 	func(o *provider.Offering) any { return [...]bool{o.Spot, o.Prepaid, o.Atomic} },
 	func(o *provider.Offering) any { // memory per core, as a power of two
 		return bits.Len64(uint64(o.Allocatable[corev1.ResourceMemory] / max(o.Allocatable[corev1.ResourceCPU], 1)))

@@ -40,6 +40,8 @@ type RollUp struct {
 	// jobs, transient and local are those of capacity.Survey.
 	jobs, transient, local map[string]int32
 	nodes                  *nodeStates
+	// devices is nil if the cluster has no DeviceClass, or its manager is of an earlier release.
+	devices *clusterDevices
 }
 
 // late reports whether the same sender has sent a later message that was received before.
@@ -138,10 +140,14 @@ func RollUpFromProto(in *fleetpb.ClusterCapacityNeeds) (*RollUp, error) {
 	if err != nil {
 		return nil, err
 	}
+	devices, err := clusterDevicesFromProto(in.GetDevices())
+	if err != nil {
+		return nil, fmt.Errorf("devices.%w", err)
+	}
 	r := &RollUp{Cluster: in.GetClusterId(), Session: in.GetSession(), Sequence: in.GetSequence(),
 		Needs: snapshot.Needs, Daemons: snapshot.Daemons, Quotas: snapshot.Quotas, UntriedNodes: snapshot.UntriedNodes,
 		Standing: survey.Pods, EvictionWeights: survey.EvictionWeights, Unprotected: survey.Unprotected, Message: in,
-		jobs: survey.Jobs, transient: survey.Transient, local: survey.Local, nodes: nodes}
+		jobs: survey.Jobs, transient: survey.Transient, local: survey.Local, nodes: nodes, devices: devices}
 	if pods := r.pods(); pods > maxPods {
 		return nil, fmt.Errorf("needs: %d pods in total: must be at most %d", pods, maxPods)
 	}

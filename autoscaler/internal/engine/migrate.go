@@ -173,6 +173,9 @@ func carryPlans(before, after []capacity.Need, s *machines) {
 // earlierIDs returns the other IDs that the profile's pods may have had.
 func earlierIDs(p capacity.Profile) []string {
 	own := p.ID()
+	// Release cc418e07 only counted the devices of claims.
+	p.Devices = nil
+	counted := p.ID()
 	// Release afa68fa ignored selectors of spread constraints, nodeAffinityPolicy, and terms against other pods.
 	p.Joins, p.Avoids, p.Spread = nil, nil, slices.Clone(p.Spread)
 	for i := range p.Spread {
@@ -187,7 +190,7 @@ func earlierIDs(p capacity.Profile) []string {
 	for i := range p.Spread {
 		p.Spread[i].HonorTaints = false
 	}
-	for _, id := range idsWithFewerSpreads(p) {
+	for _, id := range append(idsWithFewerSpreads(p), counted) {
 		if !slices.Contains(ids, id) {
 			ids = append(ids, id)
 		}

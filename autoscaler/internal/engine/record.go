@@ -14,11 +14,13 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/devices"
 )
 
 // recordVersion is increased with every change of the stored form of a Record. Record.UnmarshalJSON converts the earlier forms, and
 // test/stored has a fixture of each. Version 2 adds the reservations, version 3 the corrections and the labels of Nodes,
-// version 4 has fields for the states that were sentences, and version 5 adds closed machines, outages and the guards against a cloned cluster.
+// version 4 has fields for the states that were sentences, and version 5 adds closed machines, outages, the guards against a cloned cluster
+// and learned devices.
 const recordVersion = 5
 
 // guardsVersion is the first version with those guards.
@@ -44,6 +46,9 @@ type Record struct {
 	NodeLabels []string `json:"nodeLabels,omitempty"`
 	// MovedAt is when another cluster took over the ID. It is stored while machines from before that are on their way.
 	MovedAt time.Time `json:"movedAt,omitzero"`
+	// Devices is what Nodes have shown, by device type. It refers to DeviceTemplates by ID.
+	Devices         map[string]learnedDevices `json:"devices,omitempty"`
+	DeviceTemplates []*devices.Template       `json:"deviceTemplates,omitempty"`
 
 	// flat is set if the record was read from the flat form.
 	flat *flatRecord
@@ -178,7 +183,8 @@ func (c *cluster) record() *Record {
 	if slices.ContainsFunc(out.Machines, func(m machineRecord) bool { return m.Replacement.Kind != "" || m.Adopted || m.Retried }) {
 		out.Version = typedVersion
 	}
-	if !out.MovedAt.IsZero() || slices.ContainsFunc(out.Machines, func(m machineRecord) bool { return m.Found || !m.TurnSince.IsZero() || !m.OutageSince.IsZero() }) {
+	out.Devices, out.DeviceTemplates = c.devices.record()
+	if len(out.Devices) > 0 || !out.MovedAt.IsZero() || slices.ContainsFunc(out.Machines, func(m machineRecord) bool { return m.Found || !m.TurnSince.IsZero() || !m.OutageSince.IsZero() }) {
 		out.Version = guardsVersion
 	}
 	return out
@@ -229,6 +235,11 @@ func DecodeRecord(cluster string, data []byte) (*Record, error) {
 		}
 		if !slices.Contains(States, m.State) {
 			return nil, fmt.Errorf("machines[%d].state: %q: not a state", i, m.State)
+		}
+	}
+	for i, t := range r.DeviceTemplates {
+		if t == nil || t.ID == "" {
+			return nil, fmt.Errorf(`deviceTemplates[%d].id: "": must not be empty`, i)
 		}
 	}
 	for i, stored := range r.Reservations {

@@ -59,6 +59,7 @@ func (c *cluster) restore(now time.Time, record *Record) {
 	c.outlook.returnedAt = now
 	c.contact.movedAt = notAfter(now, record.MovedAt)
 	c.machines.corrections.set(record.Corrections)
+	c.devices.restore(now, record.Devices, record.DeviceTemplates)
 	for i, g := range record.Grants {
 		record.Grants[i].At = notAfter(now, g.At)
 	}

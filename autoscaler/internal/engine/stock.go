@@ -24,6 +24,8 @@ type stock struct {
 	version int
 	// outlines caches catalogue.outline.
 	outlines map[int]outline
+	// hardware has the device types of the offerings; nil until a cluster needs it.
+	hardware *hardware
 	// ofOthers are the valid ones that another autoscaler launches. They are not among offerings.
 	ofOthers []provider.Offering
 	// othersVersion counts their changes. They change whenever that autoscaler launches.
@@ -52,6 +54,8 @@ func (s *stock) set(offerings []provider.Offering) (ignored []Note) {
 			ignored = append(ignored, Note{Subject: o.Name, Why: fmt.Sprintf("offering ignored: domains[%d].cost: %v is not a price", bad, o.Domains[bad].Cost)})
 		case !isPrice(o.Cost):
 			ignored = append(ignored, Note{Subject: o.Name, Why: fmt.Sprintf("offering ignored: cost: %v is not a price", o.Cost)})
+		case len(o.Devices) > 0 && checkDevices(o.Devices) != nil:
+			ignored = append(ignored, Note{Subject: o.Name, Why: "offering ignored: " + checkDevices(o.Devices).Error()})
 		case seen[o.Name]:
 			ignored = append(ignored, Note{Subject: o.Name, Why: "offering ignored: another one has the same name"})
 		case o.LaunchedBy != "":
@@ -69,7 +73,7 @@ func (s *stock) set(offerings []provider.Offering) (ignored []Note) {
 	s.left = nil
 	if !equalOfferings(last, s.offerings) {
 		s.version++
-		s.outlines = nil
+		s.outlines, s.hardware = nil, nil
 	}
 	if !equalOfferings(lastOfOthers, s.ofOthers) {
 		s.othersVersion++

@@ -121,7 +121,8 @@ func TestTheWholeStateIsSent(t *testing.T) {
 	state := &fleetpb.FeedState{ClusterId: "east", Survey: true, Terminating: []string{"m-1"}, Shapes: []*fleetpb.NodeShape{{}},
 		Machines: []*fleetpb.UpcomingMachine{{Id: "m-2"}}, Offerings: []*fleetpb.Offering{{Name: "small"}},
 		Reclaims: []*fleetpb.Reclaim{{Id: "r-1"}}, Verdicts: []*fleetpb.Verdict{{NeedId: "n"}},
-		Retiring: []*fleetpb.RetiringMachine{{}}, Staying: []*fleetpb.StayingMachine{{}}, Closed: []string{"m-3"}}
+		Retiring: []*fleetpb.RetiringMachine{{}}, Staying: []*fleetpb.StayingMachine{{}}, Closed: []string{"m-3"},
+		DeviceTemplates: []*fleetpb.DeviceTemplate{{}}}
 	clk := clocktesting.NewFakeClock(time.Unix(1000, 0))
 	s := &Server{clock: clk, session: "s", started: clk.Now()}
 	clk.Step(time.Second)

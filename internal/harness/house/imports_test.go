@@ -85,6 +85,9 @@ var allowedImports = map[string][]string{
 	"internal/harness/kueuemanager":           {"internal/harness/controlplane", "internal/harness/process"},
 	"internal/harness/process":                {},
 	"internal/harness/objectstore":            {"internal/harness/controlplane", "internal/harness/process", "internal/objects"},
+	"internal/devices":                        {"api"},
+	"internal/devices/allocation":             {"internal/devices", "capacity", "api"},
+	"internal/devices/amounts":                {"internal/devices", "capacity", "api"},
 	"internal/aliases":                        {},
 	"internal/apart":                          {"capacity", "api/fleet"},
 	"internal/volumes":                        {"capacity"},
@@ -117,7 +120,7 @@ var allowedImports = map[string][]string{
 }
 
 // forAll are packages of arithmetic that any package may import.
-var forAll = []string{"internal/aliases", "internal/implied", "internal/poollabels", "internal/backoff", "internal/money", "internal/topology"}
+var forAll = []string{"internal/devices", "internal/aliases", "internal/implied", "internal/poollabels", "internal/backoff", "internal/money", "internal/topology"}
 
 // forTests are folders that any test may import.
 var forTests = []string{"autoscaler/internal/engine", "internal/harness/builders", "internal/certificates", "internal/harness/controlplane", "internal/harness/process", "internal/harness/kueuemanager", "internal/harness/machines", "internal/harness/objectstore", "api", "bench/comparison", "internal/harness/members"}

@@ -94,6 +94,12 @@ spec:
                 description: NodeTemplate has labels and taints of the nodes that
                   Requirements do not contain.
                 properties:
+                  devices:
+                    description: |-
+                      Devices is the list `devices` of an offerings file, as JSON, compressed with gzip. It is not set if the devices are unknown.
+                      A summary has the largest list of its offerings.
+                    format: byte
+                    type: string
                   labels:
                     additionalProperties:
                       type: string

@@ -188,6 +188,30 @@ spec:
                 maxItems: 16
                 type: array
                 x-kubernetes-list-type: atomic
+              devices:
+                description: Devices are the pod's ResourceClaims.
+                properties:
+                  claims:
+                    description: |-
+                      Claims is a JSON list with spec.devices of each claim, without the configuration. It is text, so that no client parses its
+                      quantities when it lists requests. It is empty if the claims are too large.
+                    maxLength: 32768
+                    type: string
+                  counts:
+                    additionalProperties:
+                      format: int64
+                      type: integer
+                    description: Counts is the part of resources.requests that counts
+                      the claims' devices by class. It is used for nodes whose devices
+                      are unknown.
+                    maxProperties: 15
+                    type: object
+                  selective:
+                    description: Selective is true if the claims have selectors or
+                      request a capacity. Counts then does not show whether a node
+                      serves them.
+                    type: boolean
+                type: object
               exclusions:
                 description: Exclusions are the new nodes that the scheduler rejects
                   for a rule that the other fields do not express. They are not launched

@@ -512,9 +512,10 @@ type ClusterView struct {
 	// The pools that the cluster may use.
 	Pools []*Pool `protobuf:"bytes,4,rep,name=pools,proto3" json:"pools,omitempty"`
 	// The caller's reservations for the cluster.
-	Reservations  []*Reservation `protobuf:"bytes,5,rep,name=reservations,proto3" json:"reservations,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Reservations    []*Reservation    `protobuf:"bytes,5,rep,name=reservations,proto3" json:"reservations,omitempty"`
+	DeviceTemplates []*DeviceTemplate `protobuf:"bytes,6,rep,name=device_templates,json=deviceTemplates,proto3" json:"device_templates,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *ClusterView) Reset() {
@@ -582,6 +583,13 @@ func (x *ClusterView) GetReservations() []*Reservation {
 	return nil
 }
 
+func (x *ClusterView) GetDeviceTemplates() []*DeviceTemplate {
+	if x != nil {
+		return x.DeviceTemplates
+	}
+	return nil
+}
+
 // Pool is an offering in a domain.
 type Pool struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -600,9 +608,11 @@ type Pool struct {
 	Cost             float64              `protobuf:"fixed64,8,opt,name=cost,proto3" json:"cost,omitempty"`
 	ProvisioningTime *durationpb.Duration `protobuf:"bytes,9,opt,name=provisioning_time,json=provisioningTime,proto3" json:"provisioning_time,omitempty"`
 	// Labels whose value is chosen at the launch, for the pods that select it. A value has to meet all requirements with its key.
-	Choices       []*NodeSelectorRequirement `protobuf:"bytes,10,rep,name=choices,proto3" json:"choices,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Choices []*NodeSelectorRequirement `protobuf:"bytes,10,rep,name=choices,proto3" json:"choices,omitempty"`
+	// The id of one of ClusterView.device_templates; empty if the devices are unknown.
+	DeviceTemplate string `protobuf:"bytes,11,opt,name=device_template,json=deviceTemplate,proto3" json:"device_template,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Pool) Reset() {
@@ -703,6 +713,13 @@ func (x *Pool) GetChoices() []*NodeSelectorRequirement {
 		return x.Choices
 	}
 	return nil
+}
+
+func (x *Pool) GetDeviceTemplate() string {
+	if x != nil {
+		return x.DeviceTemplate
+	}
+	return ""
 }
 
 type Reservation struct {
@@ -1056,13 +1073,14 @@ const file_fleet_v1alpha1_dispatch_proto_rawDesc = "" +
 	"\x03uid\x18\x04 \x01(\tR\x03uid\"0\n" +
 	"\x0fDescribeRequest\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\x92\x02\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\xe5\x02\n" +
 	"\vClusterView\x12\x18\n" +
 	"\aproblem\x18\x01 \x01(\tR\aproblem\x126\n" +
 	"\x04room\x18\x02 \x01(\v2\".fleet.lucy.sh.v1alpha1.RoomReportR\x04room\x124\n" +
 	"\broom_age\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\aroomAge\x122\n" +
 	"\x05pools\x18\x04 \x03(\v2\x1c.fleet.lucy.sh.v1alpha1.PoolR\x05pools\x12G\n" +
-	"\freservations\x18\x05 \x03(\v2#.fleet.lucy.sh.v1alpha1.ReservationR\freservations\"\x87\x03\n" +
+	"\freservations\x18\x05 \x03(\v2#.fleet.lucy.sh.v1alpha1.ReservationR\freservations\x12Q\n" +
+	"\x10device_templates\x18\x06 \x03(\v2&.fleet.lucy.sh.v1alpha1.DeviceTemplateR\x0fdeviceTemplates\"\xb0\x03\n" +
 	"\x04Pool\x12\x1a\n" +
 	"\boffering\x18\x01 \x01(\tR\boffering\x12\x16\n" +
 	"\x06domain\x18\x02 \x01(\tR\x06domain\x127\n" +
@@ -1074,7 +1092,8 @@ const file_fleet_v1alpha1_dispatch_proto_rawDesc = "" +
 	"\x04cost\x18\b \x01(\x01R\x04cost\x12F\n" +
 	"\x11provisioning_time\x18\t \x01(\v2\x19.google.protobuf.DurationR\x10provisioningTime\x12I\n" +
 	"\achoices\x18\n" +
-	" \x03(\v2/.fleet.lucy.sh.v1alpha1.NodeSelectorRequirementR\achoices\"_\n" +
+	" \x03(\v2/.fleet.lucy.sh.v1alpha1.NodeSelectorRequirementR\achoices\x12'\n" +
+	"\x0fdevice_template\x18\v \x01(\tR\x0edeviceTemplate\"_\n" +
 	"\vReservation\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12@\n" +
 	"\bmachines\x18\x02 \x03(\v2$.fleet.lucy.sh.v1alpha1.PoolMachinesR\bmachines\"X\n" +
@@ -1136,7 +1155,8 @@ var file_fleet_v1alpha1_dispatch_proto_goTypes = []any{
 	(*Toleration)(nil),              // 18: fleet.lucy.sh.v1alpha1.Toleration
 	(*Taint)(nil),                   // 19: fleet.lucy.sh.v1alpha1.Taint
 	(*durationpb.Duration)(nil),     // 20: google.protobuf.Duration
-	(*NodeSelectorRequirement)(nil), // 21: fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	(*DeviceTemplate)(nil),          // 21: fleet.lucy.sh.v1alpha1.DeviceTemplate
+	(*NodeSelectorRequirement)(nil), // 22: fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
 }
 var file_fleet_v1alpha1_dispatch_proto_depIdxs = []int32{
 	2,  // 0: fleet.lucy.sh.v1alpha1.RoomReport.nodes:type_name -> fleet.lucy.sh.v1alpha1.FreeRoom
@@ -1152,26 +1172,27 @@ var file_fleet_v1alpha1_dispatch_proto_depIdxs = []int32{
 	20, // 10: fleet.lucy.sh.v1alpha1.ClusterView.room_age:type_name -> google.protobuf.Duration
 	9,  // 11: fleet.lucy.sh.v1alpha1.ClusterView.pools:type_name -> fleet.lucy.sh.v1alpha1.Pool
 	10, // 12: fleet.lucy.sh.v1alpha1.ClusterView.reservations:type_name -> fleet.lucy.sh.v1alpha1.Reservation
-	17, // 13: fleet.lucy.sh.v1alpha1.Pool.shape:type_name -> fleet.lucy.sh.v1alpha1.NodeShape
-	20, // 14: fleet.lucy.sh.v1alpha1.Pool.provisioning_time:type_name -> google.protobuf.Duration
-	21, // 15: fleet.lucy.sh.v1alpha1.Pool.choices:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	11, // 16: fleet.lucy.sh.v1alpha1.Reservation.machines:type_name -> fleet.lucy.sh.v1alpha1.PoolMachines
-	10, // 17: fleet.lucy.sh.v1alpha1.ReserveRequest.reservation:type_name -> fleet.lucy.sh.v1alpha1.Reservation
-	20, // 18: fleet.lucy.sh.v1alpha1.ReserveRequest.ttl:type_name -> google.protobuf.Duration
-	11, // 19: fleet.lucy.sh.v1alpha1.ReserveRequest.keep:type_name -> fleet.lucy.sh.v1alpha1.PoolMachines
-	0,  // 20: fleet.lucy.sh.v1alpha1.FleetDispatch.ReportRoom:input_type -> fleet.lucy.sh.v1alpha1.RoomReport
-	7,  // 21: fleet.lucy.sh.v1alpha1.FleetDispatch.Describe:input_type -> fleet.lucy.sh.v1alpha1.DescribeRequest
-	12, // 22: fleet.lucy.sh.v1alpha1.FleetDispatch.Reserve:input_type -> fleet.lucy.sh.v1alpha1.ReserveRequest
-	14, // 23: fleet.lucy.sh.v1alpha1.FleetDispatch.Release:input_type -> fleet.lucy.sh.v1alpha1.ReleaseRequest
-	1,  // 24: fleet.lucy.sh.v1alpha1.FleetDispatch.ReportRoom:output_type -> fleet.lucy.sh.v1alpha1.RoomReportAck
-	8,  // 25: fleet.lucy.sh.v1alpha1.FleetDispatch.Describe:output_type -> fleet.lucy.sh.v1alpha1.ClusterView
-	13, // 26: fleet.lucy.sh.v1alpha1.FleetDispatch.Reserve:output_type -> fleet.lucy.sh.v1alpha1.ReserveResponse
-	15, // 27: fleet.lucy.sh.v1alpha1.FleetDispatch.Release:output_type -> fleet.lucy.sh.v1alpha1.ReleaseResponse
-	24, // [24:28] is the sub-list for method output_type
-	20, // [20:24] is the sub-list for method input_type
-	20, // [20:20] is the sub-list for extension type_name
-	20, // [20:20] is the sub-list for extension extendee
-	0,  // [0:20] is the sub-list for field type_name
+	21, // 13: fleet.lucy.sh.v1alpha1.ClusterView.device_templates:type_name -> fleet.lucy.sh.v1alpha1.DeviceTemplate
+	17, // 14: fleet.lucy.sh.v1alpha1.Pool.shape:type_name -> fleet.lucy.sh.v1alpha1.NodeShape
+	20, // 15: fleet.lucy.sh.v1alpha1.Pool.provisioning_time:type_name -> google.protobuf.Duration
+	22, // 16: fleet.lucy.sh.v1alpha1.Pool.choices:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	11, // 17: fleet.lucy.sh.v1alpha1.Reservation.machines:type_name -> fleet.lucy.sh.v1alpha1.PoolMachines
+	10, // 18: fleet.lucy.sh.v1alpha1.ReserveRequest.reservation:type_name -> fleet.lucy.sh.v1alpha1.Reservation
+	20, // 19: fleet.lucy.sh.v1alpha1.ReserveRequest.ttl:type_name -> google.protobuf.Duration
+	11, // 20: fleet.lucy.sh.v1alpha1.ReserveRequest.keep:type_name -> fleet.lucy.sh.v1alpha1.PoolMachines
+	0,  // 21: fleet.lucy.sh.v1alpha1.FleetDispatch.ReportRoom:input_type -> fleet.lucy.sh.v1alpha1.RoomReport
+	7,  // 22: fleet.lucy.sh.v1alpha1.FleetDispatch.Describe:input_type -> fleet.lucy.sh.v1alpha1.DescribeRequest
+	12, // 23: fleet.lucy.sh.v1alpha1.FleetDispatch.Reserve:input_type -> fleet.lucy.sh.v1alpha1.ReserveRequest
+	14, // 24: fleet.lucy.sh.v1alpha1.FleetDispatch.Release:input_type -> fleet.lucy.sh.v1alpha1.ReleaseRequest
+	1,  // 25: fleet.lucy.sh.v1alpha1.FleetDispatch.ReportRoom:output_type -> fleet.lucy.sh.v1alpha1.RoomReportAck
+	8,  // 26: fleet.lucy.sh.v1alpha1.FleetDispatch.Describe:output_type -> fleet.lucy.sh.v1alpha1.ClusterView
+	13, // 27: fleet.lucy.sh.v1alpha1.FleetDispatch.Reserve:output_type -> fleet.lucy.sh.v1alpha1.ReserveResponse
+	15, // 28: fleet.lucy.sh.v1alpha1.FleetDispatch.Release:output_type -> fleet.lucy.sh.v1alpha1.ReleaseResponse
+	25, // [25:29] is the sub-list for method output_type
+	21, // [21:25] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_fleet_v1alpha1_dispatch_proto_init() }

@@ -53,7 +53,9 @@ type ClusterCapacityNeeds struct {
 	// The longest time between two roll-ups while the sender works.
 	Period *durationpb.Duration `protobuf:"bytes,14,opt,name=period,proto3" json:"period,omitempty"`
 	// Tells two clusters with the same cluster_id apart: the UID of the namespace kube-system.
-	ClusterUid    string `protobuf:"bytes,15,opt,name=cluster_uid,json=clusterUid,proto3" json:"cluster_uid,omitempty"`
+	ClusterUid string `protobuf:"bytes,15,opt,name=cluster_uid,json=clusterUid,proto3" json:"cluster_uid,omitempty"`
+	// Not set if the cluster has no DeviceClass.
+	Devices       *ClusterDevices `protobuf:"bytes,16,opt,name=devices,proto3" json:"devices,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -179,6 +181,404 @@ func (x *ClusterCapacityNeeds) GetClusterUid() string {
 	return ""
 }
 
+func (x *ClusterCapacityNeeds) GetDevices() *ClusterDevices {
+	if x != nil {
+		return x.Devices
+	}
+	return nil
+}
+
+// ClusterDevices has the answers of Kubernetes' allocator. The autoscaler evaluates no claim itself.
+type ClusterDevices struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// One for each template of the feed, and for each that a machine's ResourceSlices amount to.
+	Supplies []*DeviceSupply `protobuf:"bytes,1,rep,name=supplies,proto3" json:"supplies,omitempty"`
+	// The machines whose devices no supply describes, as there are too many different ones.
+	Undescribed []string `protobuf:"bytes,2,rep,name=undescribed,proto3" json:"undescribed,omitempty"`
+	// The DeviceClasses that needs use.
+	Classes       []*DeviceClass `protobuf:"bytes,3,rep,name=classes,proto3" json:"classes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClusterDevices) Reset() {
+	*x = ClusterDevices{}
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClusterDevices) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClusterDevices) ProtoMessage() {}
+
+func (x *ClusterDevices) ProtoReflect() protoreflect.Message {
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClusterDevices.ProtoReflect.Descriptor instead.
+func (*ClusterDevices) Descriptor() ([]byte, []int) {
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *ClusterDevices) GetSupplies() []*DeviceSupply {
+	if x != nil {
+		return x.Supplies
+	}
+	return nil
+}
+
+func (x *ClusterDevices) GetUndescribed() []string {
+	if x != nil {
+		return x.Undescribed
+	}
+	return nil
+}
+
+func (x *ClusterDevices) GetClasses() []*DeviceClass {
+	if x != nil {
+		return x.Classes
+	}
+	return nil
+}
+
+// DeviceSupply is what the devices of one node can serve. Its maps are by unit: DeviceClaims.id for the claims of one pod, or the resource
+// name of a DeviceClass for one device.
+type DeviceSupply struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// It has no pools if the feed has them, or if they describe only these machines and no new one.
+	Template *DeviceTemplate `protobuf:"bytes,1,opt,name=template,proto3" json:"template,omitempty"`
+	// The machines that have these devices, by id.
+	Machines []string `protobuf:"bytes,2,rep,name=machines,proto3" json:"machines,omitempty"`
+	// How many of a unit fit if the node has no others. A unit is left out if the node has no device of one of its classes.
+	Amounts map[string]int64 `protobuf:"bytes,3,rep,name=amounts,proto3" json:"amounts,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	Limits  []*DeviceLimit   `protobuf:"bytes,4,rep,name=limits,proto3" json:"limits,omitempty"`
+	// Why the allocator has failed.
+	Errors        map[string]string `protobuf:"bytes,5,rep,name=errors,proto3" json:"errors,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeviceSupply) Reset() {
+	*x = DeviceSupply{}
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeviceSupply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeviceSupply) ProtoMessage() {}
+
+func (x *DeviceSupply) ProtoReflect() protoreflect.Message {
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeviceSupply.ProtoReflect.Descriptor instead.
+func (*DeviceSupply) Descriptor() ([]byte, []int) {
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *DeviceSupply) GetTemplate() *DeviceTemplate {
+	if x != nil {
+		return x.Template
+	}
+	return nil
+}
+
+func (x *DeviceSupply) GetMachines() []string {
+	if x != nil {
+		return x.Machines
+	}
+	return nil
+}
+
+func (x *DeviceSupply) GetAmounts() map[string]int64 {
+	if x != nil {
+		return x.Amounts
+	}
+	return nil
+}
+
+func (x *DeviceSupply) GetLimits() []*DeviceLimit {
+	if x != nil {
+		return x.Limits
+	}
+	return nil
+}
+
+func (x *DeviceSupply) GetErrors() map[string]string {
+	if x != nil {
+		return x.Errors
+	}
+	return nil
+}
+
+// DeviceLimit is something that several units share, such as a set of GPUs or their memory.
+type DeviceLimit struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Capacity int64                  `protobuf:"varint,1,opt,name=capacity,proto3" json:"capacity,omitempty"`
+	// What one of each unit takes of it at least.
+	Uses          map[string]int64 `protobuf:"bytes,2,rep,name=uses,proto3" json:"uses,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeviceLimit) Reset() {
+	*x = DeviceLimit{}
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeviceLimit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeviceLimit) ProtoMessage() {}
+
+func (x *DeviceLimit) ProtoReflect() protoreflect.Message {
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeviceLimit.ProtoReflect.Descriptor instead.
+func (*DeviceLimit) Descriptor() ([]byte, []int) {
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *DeviceLimit) GetCapacity() int64 {
+	if x != nil {
+		return x.Capacity
+	}
+	return 0
+}
+
+func (x *DeviceLimit) GetUses() map[string]int64 {
+	if x != nil {
+		return x.Uses
+	}
+	return nil
+}
+
+// DeviceClass says which offerings may have devices of a class that they do not list.
+type DeviceClass struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name under which needs count its devices.
+	Resource string `protobuf:"bytes,1,opt,name=resource,proto3" json:"resource,omitempty"`
+	Name     string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// The domains in its name and its selectors, such as nvidia.com.
+	Vendors       []string `protobuf:"bytes,3,rep,name=vendors,proto3" json:"vendors,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeviceClass) Reset() {
+	*x = DeviceClass{}
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeviceClass) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeviceClass) ProtoMessage() {}
+
+func (x *DeviceClass) ProtoReflect() protoreflect.Message {
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeviceClass.ProtoReflect.Descriptor instead.
+func (*DeviceClass) Descriptor() ([]byte, []int) {
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *DeviceClass) GetResource() string {
+	if x != nil {
+		return x.Resource
+	}
+	return ""
+}
+
+func (x *DeviceClass) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *DeviceClass) GetVendors() []string {
+	if x != nil {
+		return x.Vendors
+	}
+	return nil
+}
+
+// DeviceTemplate describes the devices of a node.
+type DeviceTemplate struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Equal for equal devices; at most 64 bytes.
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// The list `devices` of an offerings file, as JSON, compressed with gzip; at most 64 KiB. The autoscaler only stores it and passes it on.
+	Pools []byte `protobuf:"bytes,2,opt,name=pools,proto3" json:"pools,omitempty"`
+	// The number of devices.
+	Devices       int32 `protobuf:"varint,3,opt,name=devices,proto3" json:"devices,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeviceTemplate) Reset() {
+	*x = DeviceTemplate{}
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeviceTemplate) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeviceTemplate) ProtoMessage() {}
+
+func (x *DeviceTemplate) ProtoReflect() protoreflect.Message {
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeviceTemplate.ProtoReflect.Descriptor instead.
+func (*DeviceTemplate) Descriptor() ([]byte, []int) {
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *DeviceTemplate) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *DeviceTemplate) GetPools() []byte {
+	if x != nil {
+		return x.Pools
+	}
+	return nil
+}
+
+func (x *DeviceTemplate) GetDevices() int32 {
+	if x != nil {
+		return x.Devices
+	}
+	return 0
+}
+
+// DeviceClaims stands for the ResourceClaims of one pod.
+type DeviceClaims struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A hash of their requests and constraints; at most 63 bytes.
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// The part of CapacityNeed.resources that counts their devices by class.
+	Counts map[string]int64 `protobuf:"bytes,2,rep,name=counts,proto3" json:"counts,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	// They have selectors or request a capacity, so the counts do not show whether a node serves them.
+	Selective     bool `protobuf:"varint,3,opt,name=selective,proto3" json:"selective,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeviceClaims) Reset() {
+	*x = DeviceClaims{}
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeviceClaims) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeviceClaims) ProtoMessage() {}
+
+func (x *DeviceClaims) ProtoReflect() protoreflect.Message {
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeviceClaims.ProtoReflect.Descriptor instead.
+func (*DeviceClaims) Descriptor() ([]byte, []int) {
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *DeviceClaims) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *DeviceClaims) GetCounts() map[string]int64 {
+	if x != nil {
+		return x.Counts
+	}
+	return nil
+}
+
+func (x *DeviceClaims) GetSelective() bool {
+	if x != nil {
+		return x.Selective
+	}
+	return false
+}
+
 // NodeStates lists machines by id, sorted.
 type NodeStates struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -197,7 +597,7 @@ type NodeStates struct {
 
 func (x *NodeStates) Reset() {
 	*x = NodeStates{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[1]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -209,7 +609,7 @@ func (x *NodeStates) String() string {
 func (*NodeStates) ProtoMessage() {}
 
 func (x *NodeStates) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[1]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -222,7 +622,7 @@ func (x *NodeStates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStates.ProtoReflect.Descriptor instead.
 func (*NodeStates) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{1}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *NodeStates) GetAbsent() []string {
@@ -275,7 +675,7 @@ type CapacityQuota struct {
 
 func (x *CapacityQuota) Reset() {
 	*x = CapacityQuota{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[2]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -287,7 +687,7 @@ func (x *CapacityQuota) String() string {
 func (*CapacityQuota) ProtoMessage() {}
 
 func (x *CapacityQuota) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[2]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -300,7 +700,7 @@ func (x *CapacityQuota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CapacityQuota.ProtoReflect.Descriptor instead.
 func (*CapacityQuota) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{2}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *CapacityQuota) GetName() string {
@@ -353,7 +753,7 @@ type MachinePods struct {
 
 func (x *MachinePods) Reset() {
 	*x = MachinePods{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[3]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -365,7 +765,7 @@ func (x *MachinePods) String() string {
 func (*MachinePods) ProtoMessage() {}
 
 func (x *MachinePods) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[3]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -378,7 +778,7 @@ func (x *MachinePods) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachinePods.ProtoReflect.Descriptor instead.
 func (*MachinePods) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{3}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *MachinePods) GetMachine() string {
@@ -476,14 +876,15 @@ type CapacityNeed struct {
 	// The nodes that the hard spreads count, if volumes or devices make `requirements` narrower than the pods' own node affinity.
 	NodeAffinity []*RequirementSet `protobuf:"bytes,21,rep,name=node_affinity,json=nodeAffinity,proto3" json:"node_affinity,omitempty"`
 	// The most persistent volumes that one of the pods has for itself. A node attaches only a limited number.
-	Volumes       int32 `protobuf:"varint,22,opt,name=volumes,proto3" json:"volumes,omitempty"`
+	Volumes       int32         `protobuf:"varint,22,opt,name=volumes,proto3" json:"volumes,omitempty"`
+	Devices       *DeviceClaims `protobuf:"bytes,23,opt,name=devices,proto3" json:"devices,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CapacityNeed) Reset() {
 	*x = CapacityNeed{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[4]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -495,7 +896,7 @@ func (x *CapacityNeed) String() string {
 func (*CapacityNeed) ProtoMessage() {}
 
 func (x *CapacityNeed) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[4]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -508,7 +909,7 @@ func (x *CapacityNeed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CapacityNeed.ProtoReflect.Descriptor instead.
 func (*CapacityNeed) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{4}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *CapacityNeed) GetRequirements() []*NodeSelectorRequirement {
@@ -665,6 +1066,13 @@ func (x *CapacityNeed) GetVolumes() int32 {
 	return 0
 }
 
+func (x *CapacityNeed) GetDevices() *DeviceClaims {
+	if x != nil {
+		return x.Devices
+	}
+	return nil
+}
+
 // PodTerm is a term of affinity or anti-affinity to a set of other pods.
 type PodTerm struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
@@ -677,7 +1085,7 @@ type PodTerm struct {
 
 func (x *PodTerm) Reset() {
 	*x = PodTerm{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[5]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -689,7 +1097,7 @@ func (x *PodTerm) String() string {
 func (*PodTerm) ProtoMessage() {}
 
 func (x *PodTerm) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[5]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -702,7 +1110,7 @@ func (x *PodTerm) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PodTerm.ProtoReflect.Descriptor instead.
 func (*PodTerm) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{5}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *PodTerm) GetTopologyKey() string {
@@ -731,7 +1139,7 @@ type Exclusion struct {
 
 func (x *Exclusion) Reset() {
 	*x = Exclusion{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[6]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -743,7 +1151,7 @@ func (x *Exclusion) String() string {
 func (*Exclusion) ProtoMessage() {}
 
 func (x *Exclusion) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[6]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -756,7 +1164,7 @@ func (x *Exclusion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exclusion.ProtoReflect.Descriptor instead.
 func (*Exclusion) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{6}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Exclusion) GetOfferings() []string {
@@ -785,7 +1193,7 @@ type Membership struct {
 
 func (x *Membership) Reset() {
 	*x = Membership{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[7]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -797,7 +1205,7 @@ func (x *Membership) String() string {
 func (*Membership) ProtoMessage() {}
 
 func (x *Membership) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[7]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -810,7 +1218,7 @@ func (x *Membership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Membership.ProtoReflect.Descriptor instead.
 func (*Membership) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{7}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Membership) GetSet() string {
@@ -845,7 +1253,7 @@ type TermPods struct {
 
 func (x *TermPods) Reset() {
 	*x = TermPods{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[8]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -857,7 +1265,7 @@ func (x *TermPods) String() string {
 func (*TermPods) ProtoMessage() {}
 
 func (x *TermPods) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[8]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -870,7 +1278,7 @@ func (x *TermPods) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TermPods.ProtoReflect.Descriptor instead.
 func (*TermPods) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{8}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *TermPods) GetTerm() *PodTerm {
@@ -897,7 +1305,7 @@ type Domains struct {
 
 func (x *Domains) Reset() {
 	*x = Domains{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[9]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -909,7 +1317,7 @@ func (x *Domains) String() string {
 func (*Domains) ProtoMessage() {}
 
 func (x *Domains) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[9]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -922,7 +1330,7 @@ func (x *Domains) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Domains.ProtoReflect.Descriptor instead.
 func (*Domains) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{9}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Domains) GetTopologyKey() string {
@@ -950,7 +1358,7 @@ type DomainPods struct {
 
 func (x *DomainPods) Reset() {
 	*x = DomainPods{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[10]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -962,7 +1370,7 @@ func (x *DomainPods) String() string {
 func (*DomainPods) ProtoMessage() {}
 
 func (x *DomainPods) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[10]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -975,7 +1383,7 @@ func (x *DomainPods) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DomainPods.ProtoReflect.Descriptor instead.
 func (*DomainPods) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{10}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *DomainPods) GetTopologyKey() string {
@@ -1011,7 +1419,7 @@ type TopologySpread struct {
 
 func (x *TopologySpread) Reset() {
 	*x = TopologySpread{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[11]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1023,7 +1431,7 @@ func (x *TopologySpread) String() string {
 func (*TopologySpread) ProtoMessage() {}
 
 func (x *TopologySpread) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[11]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1036,7 +1444,7 @@ func (x *TopologySpread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopologySpread.ProtoReflect.Descriptor instead.
 func (*TopologySpread) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{11}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *TopologySpread) GetTopologyKey() string {
@@ -1099,7 +1507,7 @@ type NodeSelectorRequirement struct {
 
 func (x *NodeSelectorRequirement) Reset() {
 	*x = NodeSelectorRequirement{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[12]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1111,7 +1519,7 @@ func (x *NodeSelectorRequirement) String() string {
 func (*NodeSelectorRequirement) ProtoMessage() {}
 
 func (x *NodeSelectorRequirement) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[12]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1124,7 +1532,7 @@ func (x *NodeSelectorRequirement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeSelectorRequirement.ProtoReflect.Descriptor instead.
 func (*NodeSelectorRequirement) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{12}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *NodeSelectorRequirement) GetKey() string {
@@ -1157,7 +1565,7 @@ type Acknowledgement struct {
 
 func (x *Acknowledgement) Reset() {
 	*x = Acknowledgement{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[13]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1169,7 +1577,7 @@ func (x *Acknowledgement) String() string {
 func (*Acknowledgement) ProtoMessage() {}
 
 func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[13]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1182,7 +1590,7 @@ func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acknowledgement.ProtoReflect.Descriptor instead.
 func (*Acknowledgement) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{13}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Acknowledgement) GetAcknowledged() bool {
@@ -1201,7 +1609,7 @@ type RequirementSet struct {
 
 func (x *RequirementSet) Reset() {
 	*x = RequirementSet{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[14]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1213,7 +1621,7 @@ func (x *RequirementSet) String() string {
 func (*RequirementSet) ProtoMessage() {}
 
 func (x *RequirementSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[14]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1226,7 +1634,7 @@ func (x *RequirementSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequirementSet.ProtoReflect.Descriptor instead.
 func (*RequirementSet) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{14}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RequirementSet) GetRequirements() []*NodeSelectorRequirement {
@@ -1248,7 +1656,7 @@ type Toleration struct {
 
 func (x *Toleration) Reset() {
 	*x = Toleration{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[15]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1260,7 +1668,7 @@ func (x *Toleration) String() string {
 func (*Toleration) ProtoMessage() {}
 
 func (x *Toleration) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[15]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1273,7 +1681,7 @@ func (x *Toleration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Toleration.ProtoReflect.Descriptor instead.
 func (*Toleration) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{15}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Toleration) GetKey() string {
@@ -1315,7 +1723,7 @@ type Taint struct {
 
 func (x *Taint) Reset() {
 	*x = Taint{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[16]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1327,7 +1735,7 @@ func (x *Taint) String() string {
 func (*Taint) ProtoMessage() {}
 
 func (x *Taint) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[16]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1340,7 +1748,7 @@ func (x *Taint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Taint.ProtoReflect.Descriptor instead.
 func (*Taint) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{16}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Taint) GetKey() string {
@@ -1375,7 +1783,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[17]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1387,7 +1795,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[17]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1400,7 +1808,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{17}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Group) GetName() string {
@@ -1428,7 +1836,7 @@ type AntiAffinity struct {
 
 func (x *AntiAffinity) Reset() {
 	*x = AntiAffinity{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[18]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1440,7 +1848,7 @@ func (x *AntiAffinity) String() string {
 func (*AntiAffinity) ProtoMessage() {}
 
 func (x *AntiAffinity) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[18]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1453,7 +1861,7 @@ func (x *AntiAffinity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AntiAffinity.ProtoReflect.Descriptor instead.
 func (*AntiAffinity) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{18}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *AntiAffinity) GetTopologyKey() string {
@@ -1492,7 +1900,7 @@ type DaemonOverhead struct {
 
 func (x *DaemonOverhead) Reset() {
 	*x = DaemonOverhead{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[19]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1504,7 +1912,7 @@ func (x *DaemonOverhead) String() string {
 func (*DaemonOverhead) ProtoMessage() {}
 
 func (x *DaemonOverhead) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[19]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1517,7 +1925,7 @@ func (x *DaemonOverhead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DaemonOverhead.ProtoReflect.Descriptor instead.
 func (*DaemonOverhead) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{19}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *DaemonOverhead) GetNodeAffinity() []*RequirementSet {
@@ -1592,7 +2000,7 @@ type PendingDaemon struct {
 
 func (x *PendingDaemon) Reset() {
 	*x = PendingDaemon{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[20]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1604,7 +2012,7 @@ func (x *PendingDaemon) String() string {
 func (*PendingDaemon) ProtoMessage() {}
 
 func (x *PendingDaemon) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[20]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1617,7 +2025,7 @@ func (x *PendingDaemon) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PendingDaemon.ProtoReflect.Descriptor instead.
 func (*PendingDaemon) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{20}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *PendingDaemon) GetResources() map[string]string {
@@ -1657,7 +2065,7 @@ type SubscribeRequest struct {
 
 func (x *SubscribeRequest) Reset() {
 	*x = SubscribeRequest{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[21]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1669,7 +2077,7 @@ func (x *SubscribeRequest) String() string {
 func (*SubscribeRequest) ProtoMessage() {}
 
 func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[21]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1682,7 +2090,7 @@ func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeRequest.ProtoReflect.Descriptor instead.
 func (*SubscribeRequest) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{21}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *SubscribeRequest) GetClusterId() string {
@@ -1717,14 +2125,16 @@ type FeedState struct {
 	// What keeps machines, as far as the cluster cannot see it. It is only shown to people. Sorted by id; a machine may have several entries.
 	Staying []*StayingMachine `protobuf:"bytes,13,rep,name=staying,proto3" json:"staying,omitempty"`
 	// Machines that have to be replaced, and wait for pods that end by themselves, by id. Their nodes should get no pods that can run elsewhere.
-	Closed        []string `protobuf:"bytes,14,rep,name=closed,proto3" json:"closed,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Closed []string `protobuf:"bytes,14,rep,name=closed,proto3" json:"closed,omitempty"`
+	// The templates of all offerings, sorted by id. The cluster answers each with a DeviceSupply.
+	DeviceTemplates []*DeviceTemplate `protobuf:"bytes,15,rep,name=device_templates,json=deviceTemplates,proto3" json:"device_templates,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *FeedState) Reset() {
 	*x = FeedState{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[22]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1736,7 +2146,7 @@ func (x *FeedState) String() string {
 func (*FeedState) ProtoMessage() {}
 
 func (x *FeedState) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[22]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1749,7 +2159,7 @@ func (x *FeedState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FeedState.ProtoReflect.Descriptor instead.
 func (*FeedState) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{22}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *FeedState) GetClusterId() string {
@@ -1850,6 +2260,13 @@ func (x *FeedState) GetClosed() []string {
 	return nil
 }
 
+func (x *FeedState) GetDeviceTemplates() []*DeviceTemplate {
+	if x != nil {
+		return x.DeviceTemplates
+	}
+	return nil
+}
+
 // RetiringMachine is a machine that the cluster does not need: it has no pods, or they fit on other machines. New pods should go there only
 // if they fit nowhere else, and workloads that shrink should lose their pods there first. Nothing is evicted for it.
 type RetiringMachine struct {
@@ -1865,7 +2282,7 @@ type RetiringMachine struct {
 
 func (x *RetiringMachine) Reset() {
 	*x = RetiringMachine{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[23]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1877,7 +2294,7 @@ func (x *RetiringMachine) String() string {
 func (*RetiringMachine) ProtoMessage() {}
 
 func (x *RetiringMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[23]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1890,7 +2307,7 @@ func (x *RetiringMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetiringMachine.ProtoReflect.Descriptor instead.
 func (*RetiringMachine) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{23}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *RetiringMachine) GetId() string {
@@ -1931,7 +2348,7 @@ type StayingMachine struct {
 
 func (x *StayingMachine) Reset() {
 	*x = StayingMachine{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[24]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1943,7 +2360,7 @@ func (x *StayingMachine) String() string {
 func (*StayingMachine) ProtoMessage() {}
 
 func (x *StayingMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[24]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1956,7 +2373,7 @@ func (x *StayingMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StayingMachine.ProtoReflect.Descriptor instead.
 func (*StayingMachine) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{24}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *StayingMachine) GetId() string {
@@ -1999,7 +2416,7 @@ type NodeShape struct {
 
 func (x *NodeShape) Reset() {
 	*x = NodeShape{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[25]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2011,7 +2428,7 @@ func (x *NodeShape) String() string {
 func (*NodeShape) ProtoMessage() {}
 
 func (x *NodeShape) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[25]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2024,7 +2441,7 @@ func (x *NodeShape) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeShape.ProtoReflect.Descriptor instead.
 func (*NodeShape) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{25}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *NodeShape) GetLabels() map[string]string {
@@ -2074,7 +2491,7 @@ type UpcomingMachine struct {
 
 func (x *UpcomingMachine) Reset() {
 	*x = UpcomingMachine{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[26]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2086,7 +2503,7 @@ func (x *UpcomingMachine) String() string {
 func (*UpcomingMachine) ProtoMessage() {}
 
 func (x *UpcomingMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[26]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2099,7 +2516,7 @@ func (x *UpcomingMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpcomingMachine.ProtoReflect.Descriptor instead.
 func (*UpcomingMachine) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{26}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *UpcomingMachine) GetId() string {
@@ -2196,13 +2613,15 @@ type Offering struct {
 	Summarizes int32 `protobuf:"varint,10,opt,name=summarizes,proto3" json:"summarizes,omitempty"`
 	// Labels that a node may lack. Their requirements apply to the nodes that have them.
 	OptionalLabels []string `protobuf:"bytes,11,rep,name=optional_labels,json=optionalLabels,proto3" json:"optional_labels,omitempty"`
+	// The id of one of FeedState.device_templates; empty if the devices are unknown. A summary has the largest template of its offerings.
+	DeviceTemplate string `protobuf:"bytes,12,opt,name=device_template,json=deviceTemplate,proto3" json:"device_template,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Offering) Reset() {
 	*x = Offering{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[27]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2214,7 +2633,7 @@ func (x *Offering) String() string {
 func (*Offering) ProtoMessage() {}
 
 func (x *Offering) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[27]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2227,7 +2646,7 @@ func (x *Offering) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offering.ProtoReflect.Descriptor instead.
 func (*Offering) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{27}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Offering) GetName() string {
@@ -2307,6 +2726,13 @@ func (x *Offering) GetOptionalLabels() []string {
 	return nil
 }
 
+func (x *Offering) GetDeviceTemplate() string {
+	if x != nil {
+		return x.DeviceTemplate
+	}
+	return ""
+}
+
 // Reclaim asks the operator to free `count` of the candidates. The operator chooses those whose loss disturbs least. An
 // instruction that is no longer listed is withdrawn: nodes that are being drained for it go back to service.
 type Reclaim struct {
@@ -2336,7 +2762,7 @@ type Reclaim struct {
 
 func (x *Reclaim) Reset() {
 	*x = Reclaim{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[28]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2348,7 +2774,7 @@ func (x *Reclaim) String() string {
 func (*Reclaim) ProtoMessage() {}
 
 func (x *Reclaim) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[28]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2361,7 +2787,7 @@ func (x *Reclaim) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reclaim.ProtoReflect.Descriptor instead.
 func (*Reclaim) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{28}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Reclaim) GetId() string {
@@ -2451,7 +2877,7 @@ type Verdict struct {
 
 func (x *Verdict) Reset() {
 	*x = Verdict{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[29]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2463,7 +2889,7 @@ func (x *Verdict) String() string {
 func (*Verdict) ProtoMessage() {}
 
 func (x *Verdict) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[29]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2476,7 +2902,7 @@ func (x *Verdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verdict.ProtoReflect.Descriptor instead.
 func (*Verdict) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{29}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Verdict) GetNeedId() string {
@@ -2538,7 +2964,7 @@ type MachineReport struct {
 
 func (x *MachineReport) Reset() {
 	*x = MachineReport{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[30]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2550,7 +2976,7 @@ func (x *MachineReport) String() string {
 func (*MachineReport) ProtoMessage() {}
 
 func (x *MachineReport) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[30]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2563,7 +2989,7 @@ func (x *MachineReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineReport.ProtoReflect.Descriptor instead.
 func (*MachineReport) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{30}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *MachineReport) GetClusterId() string {
@@ -2599,7 +3025,7 @@ type MachineObservation struct {
 
 func (x *MachineObservation) Reset() {
 	*x = MachineObservation{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[31]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2611,7 +3037,7 @@ func (x *MachineObservation) String() string {
 func (*MachineObservation) ProtoMessage() {}
 
 func (x *MachineObservation) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[31]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2624,7 +3050,7 @@ func (x *MachineObservation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineObservation.ProtoReflect.Descriptor instead.
 func (*MachineObservation) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{31}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *MachineObservation) GetId() string {
@@ -2685,7 +3111,7 @@ type MachineReportAck struct {
 
 func (x *MachineReportAck) Reset() {
 	*x = MachineReportAck{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[32]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2697,7 +3123,7 @@ func (x *MachineReportAck) String() string {
 func (*MachineReportAck) ProtoMessage() {}
 
 func (x *MachineReportAck) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[32]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2710,7 +3136,7 @@ func (x *MachineReportAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineReportAck.ProtoReflect.Descriptor instead.
 func (*MachineReportAck) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{32}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *MachineReportAck) GetAcknowledged() bool {
@@ -2724,7 +3150,7 @@ var File_fleet_v1alpha1_fleet_proto protoreflect.FileDescriptor
 
 const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\n" +
-	"\x1afleet/v1alpha1/fleet.proto\x12\x16fleet.lucy.sh.v1alpha1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xfb\x04\n" +
+	"\x1afleet/v1alpha1/fleet.proto\x12\x16fleet.lucy.sh.v1alpha1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xbd\x05\n" +
 	"\x14ClusterCapacityNeeds\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x128\n" +
@@ -2741,7 +3167,45 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x05nodes\x18\r \x01(\v2\".fleet.lucy.sh.v1alpha1.NodeStatesR\x05nodes\x121\n" +
 	"\x06period\x18\x0e \x01(\v2\x19.google.protobuf.DurationR\x06period\x12\x1f\n" +
 	"\vcluster_uid\x18\x0f \x01(\tR\n" +
-	"clusterUid\"\x91\x01\n" +
+	"clusterUid\x12@\n" +
+	"\adevices\x18\x10 \x01(\v2&.fleet.lucy.sh.v1alpha1.ClusterDevicesR\adevices\"\xb3\x01\n" +
+	"\x0eClusterDevices\x12@\n" +
+	"\bsupplies\x18\x01 \x03(\v2$.fleet.lucy.sh.v1alpha1.DeviceSupplyR\bsupplies\x12 \n" +
+	"\vundescribed\x18\x02 \x03(\tR\vundescribed\x12=\n" +
+	"\aclasses\x18\x03 \x03(\v2#.fleet.lucy.sh.v1alpha1.DeviceClassR\aclasses\"\xb9\x03\n" +
+	"\fDeviceSupply\x12B\n" +
+	"\btemplate\x18\x01 \x01(\v2&.fleet.lucy.sh.v1alpha1.DeviceTemplateR\btemplate\x12\x1a\n" +
+	"\bmachines\x18\x02 \x03(\tR\bmachines\x12K\n" +
+	"\aamounts\x18\x03 \x03(\v21.fleet.lucy.sh.v1alpha1.DeviceSupply.AmountsEntryR\aamounts\x12;\n" +
+	"\x06limits\x18\x04 \x03(\v2#.fleet.lucy.sh.v1alpha1.DeviceLimitR\x06limits\x12H\n" +
+	"\x06errors\x18\x05 \x03(\v20.fleet.lucy.sh.v1alpha1.DeviceSupply.ErrorsEntryR\x06errors\x1a:\n" +
+	"\fAmountsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a9\n" +
+	"\vErrorsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa5\x01\n" +
+	"\vDeviceLimit\x12\x1a\n" +
+	"\bcapacity\x18\x01 \x01(\x03R\bcapacity\x12A\n" +
+	"\x04uses\x18\x02 \x03(\v2-.fleet.lucy.sh.v1alpha1.DeviceLimit.UsesEntryR\x04uses\x1a7\n" +
+	"\tUsesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"W\n" +
+	"\vDeviceClass\x12\x1a\n" +
+	"\bresource\x18\x01 \x01(\tR\bresource\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
+	"\avendors\x18\x03 \x03(\tR\avendors\"P\n" +
+	"\x0eDeviceTemplate\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
+	"\x05pools\x18\x02 \x01(\fR\x05pools\x12\x18\n" +
+	"\adevices\x18\x03 \x01(\x05R\adevices\"\xc1\x01\n" +
+	"\fDeviceClaims\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12H\n" +
+	"\x06counts\x18\x02 \x03(\v20.fleet.lucy.sh.v1alpha1.DeviceClaims.CountsEntryR\x06counts\x12\x1c\n" +
+	"\tselective\x18\x03 \x01(\bR\tselective\x1a9\n" +
+	"\vCountsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\x91\x01\n" +
 	"\n" +
 	"NodeStates\x12\x16\n" +
 	"\x06absent\x18\x01 \x03(\tR\x06absent\x12\x1b\n" +
@@ -2771,7 +3235,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\tPodsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01B\x12\n" +
-	"\x10_eviction_weight\"\x8f\n" +
+	"\x10_eviction_weight\"\xcf\n" +
 	"\n" +
 	"\fCapacityNeed\x12S\n" +
 	"\frequirements\x18\x01 \x03(\v2/.fleet.lucy.sh.v1alpha1.NodeSelectorRequirementR\frequirements\x12Q\n" +
@@ -2798,7 +3262,8 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x06others\x18\x13 \x03(\v2 .fleet.lucy.sh.v1alpha1.TermPodsR\x06others\x127\n" +
 	"\x06barred\x18\x14 \x03(\v2\x1f.fleet.lucy.sh.v1alpha1.DomainsR\x06barred\x12K\n" +
 	"\rnode_affinity\x18\x15 \x03(\v2&.fleet.lucy.sh.v1alpha1.RequirementSetR\fnodeAffinity\x12\x18\n" +
-	"\avolumes\x18\x16 \x01(\x05R\avolumes\x1a<\n" +
+	"\avolumes\x18\x16 \x01(\x05R\avolumes\x12>\n" +
+	"\adevices\x18\x17 \x01(\v2$.fleet.lucy.sh.v1alpha1.DeviceClaimsR\adevices\x1a<\n" +
 	"\x0eResourcesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\">\n" +
@@ -2884,7 +3349,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"1\n" +
 	"\x10SubscribeRequest\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\xad\x05\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\x80\x06\n" +
 	"\tFeedState\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x18\n" +
@@ -2901,7 +3366,8 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x06survey\x18\v \x01(\bR\x06survey\x12C\n" +
 	"\bretiring\x18\f \x03(\v2'.fleet.lucy.sh.v1alpha1.RetiringMachineR\bretiring\x12@\n" +
 	"\astaying\x18\r \x03(\v2&.fleet.lucy.sh.v1alpha1.StayingMachineR\astaying\x12\x16\n" +
-	"\x06closed\x18\x0e \x03(\tR\x06closed\"p\n" +
+	"\x06closed\x18\x0e \x03(\tR\x06closed\x12Q\n" +
+	"\x10device_templates\x18\x0f \x03(\v2&.fleet.lucy.sh.v1alpha1.DeviceTemplateR\x0fdeviceTemplates\"p\n" +
 	"\x0fRetiringMachine\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12&\n" +
 	"\x0fsaving_per_hour\x18\x02 \x01(\x01R\rsavingPerHour\x12%\n" +
@@ -2940,7 +3406,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a7\n" +
 	"\tPlanEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"\xe6\x03\n" +
+	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"\x8f\x04\n" +
 	"\bOffering\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05shape\x18\x02 \x01(\x05R\x05shape\x12S\n" +
@@ -2955,7 +3421,8 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"summarizes\x18\n" +
 	" \x01(\x05R\n" +
 	"summarizes\x12'\n" +
-	"\x0foptional_labels\x18\v \x03(\tR\x0eoptionalLabels\"\xc8\x02\n" +
+	"\x0foptional_labels\x18\v \x03(\tR\x0eoptionalLabels\x12'\n" +
+	"\x0fdevice_template\x18\f \x01(\tR\x0edeviceTemplate\"\xc8\x02\n" +
 	"\aReclaim\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1e\n" +
 	"\n" +
@@ -3019,133 +3486,154 @@ func file_fleet_v1alpha1_fleet_proto_rawDescGZIP() []byte {
 	return file_fleet_v1alpha1_fleet_proto_rawDescData
 }
 
-var file_fleet_v1alpha1_fleet_proto_msgTypes = make([]protoimpl.MessageInfo, 47)
+var file_fleet_v1alpha1_fleet_proto_msgTypes = make([]protoimpl.MessageInfo, 57)
 var file_fleet_v1alpha1_fleet_proto_goTypes = []any{
 	(*ClusterCapacityNeeds)(nil),    // 0: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
-	(*NodeStates)(nil),              // 1: fleet.lucy.sh.v1alpha1.NodeStates
-	(*CapacityQuota)(nil),           // 2: fleet.lucy.sh.v1alpha1.CapacityQuota
-	(*MachinePods)(nil),             // 3: fleet.lucy.sh.v1alpha1.MachinePods
-	(*CapacityNeed)(nil),            // 4: fleet.lucy.sh.v1alpha1.CapacityNeed
-	(*PodTerm)(nil),                 // 5: fleet.lucy.sh.v1alpha1.PodTerm
-	(*Exclusion)(nil),               // 6: fleet.lucy.sh.v1alpha1.Exclusion
-	(*Membership)(nil),              // 7: fleet.lucy.sh.v1alpha1.Membership
-	(*TermPods)(nil),                // 8: fleet.lucy.sh.v1alpha1.TermPods
-	(*Domains)(nil),                 // 9: fleet.lucy.sh.v1alpha1.Domains
-	(*DomainPods)(nil),              // 10: fleet.lucy.sh.v1alpha1.DomainPods
-	(*TopologySpread)(nil),          // 11: fleet.lucy.sh.v1alpha1.TopologySpread
-	(*NodeSelectorRequirement)(nil), // 12: fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	(*Acknowledgement)(nil),         // 13: fleet.lucy.sh.v1alpha1.Acknowledgement
-	(*RequirementSet)(nil),          // 14: fleet.lucy.sh.v1alpha1.RequirementSet
-	(*Toleration)(nil),              // 15: fleet.lucy.sh.v1alpha1.Toleration
-	(*Taint)(nil),                   // 16: fleet.lucy.sh.v1alpha1.Taint
-	(*Group)(nil),                   // 17: fleet.lucy.sh.v1alpha1.Group
-	(*AntiAffinity)(nil),            // 18: fleet.lucy.sh.v1alpha1.AntiAffinity
-	(*DaemonOverhead)(nil),          // 19: fleet.lucy.sh.v1alpha1.DaemonOverhead
-	(*PendingDaemon)(nil),           // 20: fleet.lucy.sh.v1alpha1.PendingDaemon
-	(*SubscribeRequest)(nil),        // 21: fleet.lucy.sh.v1alpha1.SubscribeRequest
-	(*FeedState)(nil),               // 22: fleet.lucy.sh.v1alpha1.FeedState
-	(*RetiringMachine)(nil),         // 23: fleet.lucy.sh.v1alpha1.RetiringMachine
-	(*StayingMachine)(nil),          // 24: fleet.lucy.sh.v1alpha1.StayingMachine
-	(*NodeShape)(nil),               // 25: fleet.lucy.sh.v1alpha1.NodeShape
-	(*UpcomingMachine)(nil),         // 26: fleet.lucy.sh.v1alpha1.UpcomingMachine
-	(*Offering)(nil),                // 27: fleet.lucy.sh.v1alpha1.Offering
-	(*Reclaim)(nil),                 // 28: fleet.lucy.sh.v1alpha1.Reclaim
-	(*Verdict)(nil),                 // 29: fleet.lucy.sh.v1alpha1.Verdict
-	(*MachineReport)(nil),           // 30: fleet.lucy.sh.v1alpha1.MachineReport
-	(*MachineObservation)(nil),      // 31: fleet.lucy.sh.v1alpha1.MachineObservation
-	(*MachineReportAck)(nil),        // 32: fleet.lucy.sh.v1alpha1.MachineReportAck
-	nil,                             // 33: fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
-	nil,                             // 34: fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
-	nil,                             // 35: fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
-	nil,                             // 36: fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
-	nil,                             // 37: fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
-	nil,                             // 38: fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
-	nil,                             // 39: fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
-	nil,                             // 40: fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
-	nil,                             // 41: fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
-	nil,                             // 42: fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
-	nil,                             // 43: fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
-	nil,                             // 44: fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
-	nil,                             // 45: fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
-	nil,                             // 46: fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
-	(*timestamppb.Timestamp)(nil),   // 47: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),     // 48: google.protobuf.Duration
+	(*ClusterDevices)(nil),          // 1: fleet.lucy.sh.v1alpha1.ClusterDevices
+	(*DeviceSupply)(nil),            // 2: fleet.lucy.sh.v1alpha1.DeviceSupply
+	(*DeviceLimit)(nil),             // 3: fleet.lucy.sh.v1alpha1.DeviceLimit
+	(*DeviceClass)(nil),             // 4: fleet.lucy.sh.v1alpha1.DeviceClass
+	(*DeviceTemplate)(nil),          // 5: fleet.lucy.sh.v1alpha1.DeviceTemplate
+	(*DeviceClaims)(nil),            // 6: fleet.lucy.sh.v1alpha1.DeviceClaims
+	(*NodeStates)(nil),              // 7: fleet.lucy.sh.v1alpha1.NodeStates
+	(*CapacityQuota)(nil),           // 8: fleet.lucy.sh.v1alpha1.CapacityQuota
+	(*MachinePods)(nil),             // 9: fleet.lucy.sh.v1alpha1.MachinePods
+	(*CapacityNeed)(nil),            // 10: fleet.lucy.sh.v1alpha1.CapacityNeed
+	(*PodTerm)(nil),                 // 11: fleet.lucy.sh.v1alpha1.PodTerm
+	(*Exclusion)(nil),               // 12: fleet.lucy.sh.v1alpha1.Exclusion
+	(*Membership)(nil),              // 13: fleet.lucy.sh.v1alpha1.Membership
+	(*TermPods)(nil),                // 14: fleet.lucy.sh.v1alpha1.TermPods
+	(*Domains)(nil),                 // 15: fleet.lucy.sh.v1alpha1.Domains
+	(*DomainPods)(nil),              // 16: fleet.lucy.sh.v1alpha1.DomainPods
+	(*TopologySpread)(nil),          // 17: fleet.lucy.sh.v1alpha1.TopologySpread
+	(*NodeSelectorRequirement)(nil), // 18: fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	(*Acknowledgement)(nil),         // 19: fleet.lucy.sh.v1alpha1.Acknowledgement
+	(*RequirementSet)(nil),          // 20: fleet.lucy.sh.v1alpha1.RequirementSet
+	(*Toleration)(nil),              // 21: fleet.lucy.sh.v1alpha1.Toleration
+	(*Taint)(nil),                   // 22: fleet.lucy.sh.v1alpha1.Taint
+	(*Group)(nil),                   // 23: fleet.lucy.sh.v1alpha1.Group
+	(*AntiAffinity)(nil),            // 24: fleet.lucy.sh.v1alpha1.AntiAffinity
+	(*DaemonOverhead)(nil),          // 25: fleet.lucy.sh.v1alpha1.DaemonOverhead
+	(*PendingDaemon)(nil),           // 26: fleet.lucy.sh.v1alpha1.PendingDaemon
+	(*SubscribeRequest)(nil),        // 27: fleet.lucy.sh.v1alpha1.SubscribeRequest
+	(*FeedState)(nil),               // 28: fleet.lucy.sh.v1alpha1.FeedState
+	(*RetiringMachine)(nil),         // 29: fleet.lucy.sh.v1alpha1.RetiringMachine
+	(*StayingMachine)(nil),          // 30: fleet.lucy.sh.v1alpha1.StayingMachine
+	(*NodeShape)(nil),               // 31: fleet.lucy.sh.v1alpha1.NodeShape
+	(*UpcomingMachine)(nil),         // 32: fleet.lucy.sh.v1alpha1.UpcomingMachine
+	(*Offering)(nil),                // 33: fleet.lucy.sh.v1alpha1.Offering
+	(*Reclaim)(nil),                 // 34: fleet.lucy.sh.v1alpha1.Reclaim
+	(*Verdict)(nil),                 // 35: fleet.lucy.sh.v1alpha1.Verdict
+	(*MachineReport)(nil),           // 36: fleet.lucy.sh.v1alpha1.MachineReport
+	(*MachineObservation)(nil),      // 37: fleet.lucy.sh.v1alpha1.MachineObservation
+	(*MachineReportAck)(nil),        // 38: fleet.lucy.sh.v1alpha1.MachineReportAck
+	nil,                             // 39: fleet.lucy.sh.v1alpha1.DeviceSupply.AmountsEntry
+	nil,                             // 40: fleet.lucy.sh.v1alpha1.DeviceSupply.ErrorsEntry
+	nil,                             // 41: fleet.lucy.sh.v1alpha1.DeviceLimit.UsesEntry
+	nil,                             // 42: fleet.lucy.sh.v1alpha1.DeviceClaims.CountsEntry
+	nil,                             // 43: fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
+	nil,                             // 44: fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
+	nil,                             // 45: fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
+	nil,                             // 46: fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
+	nil,                             // 47: fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
+	nil,                             // 48: fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
+	nil,                             // 49: fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
+	nil,                             // 50: fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
+	nil,                             // 51: fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
+	nil,                             // 52: fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
+	nil,                             // 53: fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
+	nil,                             // 54: fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
+	nil,                             // 55: fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
+	nil,                             // 56: fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
+	(*timestamppb.Timestamp)(nil),   // 57: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),     // 58: google.protobuf.Duration
 }
 var file_fleet_v1alpha1_fleet_proto_depIdxs = []int32{
-	47, // 0: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.timestamp:type_name -> google.protobuf.Timestamp
-	4,  // 1: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.needs:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed
-	19, // 2: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.daemons:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead
-	3,  // 3: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.standing:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
-	2,  // 4: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.quotas:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota
-	1,  // 5: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.nodes:type_name -> fleet.lucy.sh.v1alpha1.NodeStates
-	48, // 6: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.period:type_name -> google.protobuf.Duration
-	12, // 7: fleet.lucy.sh.v1alpha1.CapacityQuota.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	33, // 8: fleet.lucy.sh.v1alpha1.CapacityQuota.limits:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
-	34, // 9: fleet.lucy.sh.v1alpha1.CapacityQuota.used:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
-	35, // 10: fleet.lucy.sh.v1alpha1.MachinePods.pods:type_name -> fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
-	12, // 11: fleet.lucy.sh.v1alpha1.CapacityNeed.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	36, // 12: fleet.lucy.sh.v1alpha1.CapacityNeed.resources:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
-	11, // 13: fleet.lucy.sh.v1alpha1.CapacityNeed.spread:type_name -> fleet.lucy.sh.v1alpha1.TopologySpread
-	15, // 14: fleet.lucy.sh.v1alpha1.CapacityNeed.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
-	17, // 15: fleet.lucy.sh.v1alpha1.CapacityNeed.group:type_name -> fleet.lucy.sh.v1alpha1.Group
-	18, // 16: fleet.lucy.sh.v1alpha1.CapacityNeed.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
-	14, // 17: fleet.lucy.sh.v1alpha1.CapacityNeed.alternatives:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	10, // 18: fleet.lucy.sh.v1alpha1.CapacityNeed.elsewhere:type_name -> fleet.lucy.sh.v1alpha1.DomainPods
-	14, // 19: fleet.lucy.sh.v1alpha1.CapacityNeed.preferences:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	5,  // 20: fleet.lucy.sh.v1alpha1.CapacityNeed.joins:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	5,  // 21: fleet.lucy.sh.v1alpha1.CapacityNeed.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	6,  // 22: fleet.lucy.sh.v1alpha1.CapacityNeed.exclusions:type_name -> fleet.lucy.sh.v1alpha1.Exclusion
-	7,  // 23: fleet.lucy.sh.v1alpha1.CapacityNeed.sets:type_name -> fleet.lucy.sh.v1alpha1.Membership
-	8,  // 24: fleet.lucy.sh.v1alpha1.CapacityNeed.others:type_name -> fleet.lucy.sh.v1alpha1.TermPods
-	9,  // 25: fleet.lucy.sh.v1alpha1.CapacityNeed.barred:type_name -> fleet.lucy.sh.v1alpha1.Domains
-	14, // 26: fleet.lucy.sh.v1alpha1.CapacityNeed.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	12, // 27: fleet.lucy.sh.v1alpha1.Exclusion.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	5,  // 28: fleet.lucy.sh.v1alpha1.TermPods.term:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	37, // 29: fleet.lucy.sh.v1alpha1.TermPods.pods:type_name -> fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
-	38, // 30: fleet.lucy.sh.v1alpha1.DomainPods.pods:type_name -> fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
-	12, // 31: fleet.lucy.sh.v1alpha1.RequirementSet.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	14, // 32: fleet.lucy.sh.v1alpha1.DaemonOverhead.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	15, // 33: fleet.lucy.sh.v1alpha1.DaemonOverhead.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
-	39, // 34: fleet.lucy.sh.v1alpha1.DaemonOverhead.resources:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
-	18, // 35: fleet.lucy.sh.v1alpha1.DaemonOverhead.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
-	5,  // 36: fleet.lucy.sh.v1alpha1.DaemonOverhead.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	20, // 37: fleet.lucy.sh.v1alpha1.DaemonOverhead.pending:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon
-	40, // 38: fleet.lucy.sh.v1alpha1.PendingDaemon.resources:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
-	18, // 39: fleet.lucy.sh.v1alpha1.PendingDaemon.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
-	47, // 40: fleet.lucy.sh.v1alpha1.FeedState.timestamp:type_name -> google.protobuf.Timestamp
-	25, // 41: fleet.lucy.sh.v1alpha1.FeedState.shapes:type_name -> fleet.lucy.sh.v1alpha1.NodeShape
-	26, // 42: fleet.lucy.sh.v1alpha1.FeedState.machines:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine
-	27, // 43: fleet.lucy.sh.v1alpha1.FeedState.offerings:type_name -> fleet.lucy.sh.v1alpha1.Offering
-	28, // 44: fleet.lucy.sh.v1alpha1.FeedState.reclaims:type_name -> fleet.lucy.sh.v1alpha1.Reclaim
-	29, // 45: fleet.lucy.sh.v1alpha1.FeedState.verdicts:type_name -> fleet.lucy.sh.v1alpha1.Verdict
-	23, // 46: fleet.lucy.sh.v1alpha1.FeedState.retiring:type_name -> fleet.lucy.sh.v1alpha1.RetiringMachine
-	24, // 47: fleet.lucy.sh.v1alpha1.FeedState.staying:type_name -> fleet.lucy.sh.v1alpha1.StayingMachine
-	47, // 48: fleet.lucy.sh.v1alpha1.StayingMachine.until:type_name -> google.protobuf.Timestamp
-	41, // 49: fleet.lucy.sh.v1alpha1.NodeShape.labels:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
-	42, // 50: fleet.lucy.sh.v1alpha1.NodeShape.resources:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
-	16, // 51: fleet.lucy.sh.v1alpha1.NodeShape.taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
-	43, // 52: fleet.lucy.sh.v1alpha1.UpcomingMachine.labels:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
-	47, // 53: fleet.lucy.sh.v1alpha1.UpcomingMachine.provisioning_start_time:type_name -> google.protobuf.Timestamp
-	47, // 54: fleet.lucy.sh.v1alpha1.UpcomingMachine.estimated_ready_time:type_name -> google.protobuf.Timestamp
-	44, // 55: fleet.lucy.sh.v1alpha1.UpcomingMachine.plan:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
-	47, // 56: fleet.lucy.sh.v1alpha1.UpcomingMachine.startup_deadline:type_name -> google.protobuf.Timestamp
-	12, // 57: fleet.lucy.sh.v1alpha1.Offering.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	48, // 58: fleet.lucy.sh.v1alpha1.Offering.estimated_provisioning_time:type_name -> google.protobuf.Duration
-	3,  // 59: fleet.lucy.sh.v1alpha1.Reclaim.targets:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
-	31, // 60: fleet.lucy.sh.v1alpha1.MachineReport.machines:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation
-	45, // 61: fleet.lucy.sh.v1alpha1.MachineObservation.allocatable:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
-	46, // 62: fleet.lucy.sh.v1alpha1.MachineObservation.labels:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
-	0,  // 63: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:input_type -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
-	21, // 64: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:input_type -> fleet.lucy.sh.v1alpha1.SubscribeRequest
-	30, // 65: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:input_type -> fleet.lucy.sh.v1alpha1.MachineReport
-	13, // 66: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
-	22, // 67: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:output_type -> fleet.lucy.sh.v1alpha1.FeedState
-	32, // 68: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:output_type -> fleet.lucy.sh.v1alpha1.MachineReportAck
-	66, // [66:69] is the sub-list for method output_type
-	63, // [63:66] is the sub-list for method input_type
-	63, // [63:63] is the sub-list for extension type_name
-	63, // [63:63] is the sub-list for extension extendee
-	0,  // [0:63] is the sub-list for field type_name
+	57, // 0: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.timestamp:type_name -> google.protobuf.Timestamp
+	10, // 1: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.needs:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed
+	25, // 2: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.daemons:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead
+	9,  // 3: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.standing:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
+	8,  // 4: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.quotas:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota
+	7,  // 5: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.nodes:type_name -> fleet.lucy.sh.v1alpha1.NodeStates
+	58, // 6: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.period:type_name -> google.protobuf.Duration
+	1,  // 7: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.devices:type_name -> fleet.lucy.sh.v1alpha1.ClusterDevices
+	2,  // 8: fleet.lucy.sh.v1alpha1.ClusterDevices.supplies:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
+	4,  // 9: fleet.lucy.sh.v1alpha1.ClusterDevices.classes:type_name -> fleet.lucy.sh.v1alpha1.DeviceClass
+	5,  // 10: fleet.lucy.sh.v1alpha1.DeviceSupply.template:type_name -> fleet.lucy.sh.v1alpha1.DeviceTemplate
+	39, // 11: fleet.lucy.sh.v1alpha1.DeviceSupply.amounts:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply.AmountsEntry
+	3,  // 12: fleet.lucy.sh.v1alpha1.DeviceSupply.limits:type_name -> fleet.lucy.sh.v1alpha1.DeviceLimit
+	40, // 13: fleet.lucy.sh.v1alpha1.DeviceSupply.errors:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply.ErrorsEntry
+	41, // 14: fleet.lucy.sh.v1alpha1.DeviceLimit.uses:type_name -> fleet.lucy.sh.v1alpha1.DeviceLimit.UsesEntry
+	42, // 15: fleet.lucy.sh.v1alpha1.DeviceClaims.counts:type_name -> fleet.lucy.sh.v1alpha1.DeviceClaims.CountsEntry
+	18, // 16: fleet.lucy.sh.v1alpha1.CapacityQuota.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	43, // 17: fleet.lucy.sh.v1alpha1.CapacityQuota.limits:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
+	44, // 18: fleet.lucy.sh.v1alpha1.CapacityQuota.used:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
+	45, // 19: fleet.lucy.sh.v1alpha1.MachinePods.pods:type_name -> fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
+	18, // 20: fleet.lucy.sh.v1alpha1.CapacityNeed.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	46, // 21: fleet.lucy.sh.v1alpha1.CapacityNeed.resources:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
+	17, // 22: fleet.lucy.sh.v1alpha1.CapacityNeed.spread:type_name -> fleet.lucy.sh.v1alpha1.TopologySpread
+	21, // 23: fleet.lucy.sh.v1alpha1.CapacityNeed.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
+	23, // 24: fleet.lucy.sh.v1alpha1.CapacityNeed.group:type_name -> fleet.lucy.sh.v1alpha1.Group
+	24, // 25: fleet.lucy.sh.v1alpha1.CapacityNeed.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
+	20, // 26: fleet.lucy.sh.v1alpha1.CapacityNeed.alternatives:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	16, // 27: fleet.lucy.sh.v1alpha1.CapacityNeed.elsewhere:type_name -> fleet.lucy.sh.v1alpha1.DomainPods
+	20, // 28: fleet.lucy.sh.v1alpha1.CapacityNeed.preferences:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	11, // 29: fleet.lucy.sh.v1alpha1.CapacityNeed.joins:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	11, // 30: fleet.lucy.sh.v1alpha1.CapacityNeed.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	12, // 31: fleet.lucy.sh.v1alpha1.CapacityNeed.exclusions:type_name -> fleet.lucy.sh.v1alpha1.Exclusion
+	13, // 32: fleet.lucy.sh.v1alpha1.CapacityNeed.sets:type_name -> fleet.lucy.sh.v1alpha1.Membership
+	14, // 33: fleet.lucy.sh.v1alpha1.CapacityNeed.others:type_name -> fleet.lucy.sh.v1alpha1.TermPods
+	15, // 34: fleet.lucy.sh.v1alpha1.CapacityNeed.barred:type_name -> fleet.lucy.sh.v1alpha1.Domains
+	20, // 35: fleet.lucy.sh.v1alpha1.CapacityNeed.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	6,  // 36: fleet.lucy.sh.v1alpha1.CapacityNeed.devices:type_name -> fleet.lucy.sh.v1alpha1.DeviceClaims
+	18, // 37: fleet.lucy.sh.v1alpha1.Exclusion.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	11, // 38: fleet.lucy.sh.v1alpha1.TermPods.term:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	47, // 39: fleet.lucy.sh.v1alpha1.TermPods.pods:type_name -> fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
+	48, // 40: fleet.lucy.sh.v1alpha1.DomainPods.pods:type_name -> fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
+	18, // 41: fleet.lucy.sh.v1alpha1.RequirementSet.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	20, // 42: fleet.lucy.sh.v1alpha1.DaemonOverhead.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	21, // 43: fleet.lucy.sh.v1alpha1.DaemonOverhead.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
+	49, // 44: fleet.lucy.sh.v1alpha1.DaemonOverhead.resources:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
+	24, // 45: fleet.lucy.sh.v1alpha1.DaemonOverhead.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
+	11, // 46: fleet.lucy.sh.v1alpha1.DaemonOverhead.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	26, // 47: fleet.lucy.sh.v1alpha1.DaemonOverhead.pending:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon
+	50, // 48: fleet.lucy.sh.v1alpha1.PendingDaemon.resources:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
+	24, // 49: fleet.lucy.sh.v1alpha1.PendingDaemon.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
+	57, // 50: fleet.lucy.sh.v1alpha1.FeedState.timestamp:type_name -> google.protobuf.Timestamp
+	31, // 51: fleet.lucy.sh.v1alpha1.FeedState.shapes:type_name -> fleet.lucy.sh.v1alpha1.NodeShape
+	32, // 52: fleet.lucy.sh.v1alpha1.FeedState.machines:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine
+	33, // 53: fleet.lucy.sh.v1alpha1.FeedState.offerings:type_name -> fleet.lucy.sh.v1alpha1.Offering
+	34, // 54: fleet.lucy.sh.v1alpha1.FeedState.reclaims:type_name -> fleet.lucy.sh.v1alpha1.Reclaim
+	35, // 55: fleet.lucy.sh.v1alpha1.FeedState.verdicts:type_name -> fleet.lucy.sh.v1alpha1.Verdict
+	29, // 56: fleet.lucy.sh.v1alpha1.FeedState.retiring:type_name -> fleet.lucy.sh.v1alpha1.RetiringMachine
+	30, // 57: fleet.lucy.sh.v1alpha1.FeedState.staying:type_name -> fleet.lucy.sh.v1alpha1.StayingMachine
+	5,  // 58: fleet.lucy.sh.v1alpha1.FeedState.device_templates:type_name -> fleet.lucy.sh.v1alpha1.DeviceTemplate
+	57, // 59: fleet.lucy.sh.v1alpha1.StayingMachine.until:type_name -> google.protobuf.Timestamp
+	51, // 60: fleet.lucy.sh.v1alpha1.NodeShape.labels:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
+	52, // 61: fleet.lucy.sh.v1alpha1.NodeShape.resources:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
+	22, // 62: fleet.lucy.sh.v1alpha1.NodeShape.taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
+	53, // 63: fleet.lucy.sh.v1alpha1.UpcomingMachine.labels:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
+	57, // 64: fleet.lucy.sh.v1alpha1.UpcomingMachine.provisioning_start_time:type_name -> google.protobuf.Timestamp
+	57, // 65: fleet.lucy.sh.v1alpha1.UpcomingMachine.estimated_ready_time:type_name -> google.protobuf.Timestamp
+	54, // 66: fleet.lucy.sh.v1alpha1.UpcomingMachine.plan:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
+	57, // 67: fleet.lucy.sh.v1alpha1.UpcomingMachine.startup_deadline:type_name -> google.protobuf.Timestamp
+	18, // 68: fleet.lucy.sh.v1alpha1.Offering.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	58, // 69: fleet.lucy.sh.v1alpha1.Offering.estimated_provisioning_time:type_name -> google.protobuf.Duration
+	9,  // 70: fleet.lucy.sh.v1alpha1.Reclaim.targets:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
+	37, // 71: fleet.lucy.sh.v1alpha1.MachineReport.machines:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation
+	55, // 72: fleet.lucy.sh.v1alpha1.MachineObservation.allocatable:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
+	56, // 73: fleet.lucy.sh.v1alpha1.MachineObservation.labels:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
+	0,  // 74: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:input_type -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
+	27, // 75: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:input_type -> fleet.lucy.sh.v1alpha1.SubscribeRequest
+	36, // 76: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:input_type -> fleet.lucy.sh.v1alpha1.MachineReport
+	19, // 77: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
+	28, // 78: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:output_type -> fleet.lucy.sh.v1alpha1.FeedState
+	38, // 79: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:output_type -> fleet.lucy.sh.v1alpha1.MachineReportAck
+	77, // [77:80] is the sub-list for method output_type
+	74, // [74:77] is the sub-list for method input_type
+	74, // [74:74] is the sub-list for extension type_name
+	74, // [74:74] is the sub-list for extension extendee
+	0,  // [0:74] is the sub-list for field type_name
 }
 
 func init() { file_fleet_v1alpha1_fleet_proto_init() }
@@ -3153,15 +3641,15 @@ func file_fleet_v1alpha1_fleet_proto_init() {
 	if File_fleet_v1alpha1_fleet_proto != nil {
 		return
 	}
-	file_fleet_v1alpha1_fleet_proto_msgTypes[3].OneofWrappers = []any{}
-	file_fleet_v1alpha1_fleet_proto_msgTypes[28].OneofWrappers = []any{}
+	file_fleet_v1alpha1_fleet_proto_msgTypes[9].OneofWrappers = []any{}
+	file_fleet_v1alpha1_fleet_proto_msgTypes[34].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fleet_v1alpha1_fleet_proto_rawDesc), len(file_fleet_v1alpha1_fleet_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   47,
+			NumMessages:   57,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

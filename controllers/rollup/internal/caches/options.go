@@ -80,18 +80,13 @@ func strip(obj any) (any, error) {
 		o.Labels, o.Status = nil, appsv1.ReplicaSetStatus{}
 		o.Spec = appsv1.ReplicaSetSpec{Replicas: o.Spec.Replicas, MinReadySeconds: o.Spec.MinReadySeconds, Template: onlyRequests(&o.Spec.Template.Spec)}
 	case *resourcev1.ResourceClaim:
-		o.Spec.Devices.Config, o.Spec.Devices.Constraints, o.Status.Devices = nil, nil, nil
+		o.Spec.Devices.Config, o.Status.Devices = nil, nil
 		if o.Status.Allocation != nil {
 			o.Status.Allocation.Devices.Config = nil
 		}
 	case *resourcev1.ResourceSlice:
-		o.Spec.SharedCounters = nil
 		if o.Spec.NodeName == nil {
-			o.Spec.Devices = nil
-		}
-		for i, d := range o.Spec.Devices {
-			o.Spec.Devices[i] = resourcev1.Device{Attributes: d.Attributes, Capacity: d.Capacity,
-				AllowMultipleAllocations: d.AllowMultipleAllocations}
+			o.Spec.Devices, o.Spec.SharedCounters = nil, nil
 		}
 	}
 	if o, ok := obj.(metav1.Object); ok {

@@ -98,6 +98,7 @@ func NewDevices(ctx context.Context, mgr manager.Manager) (Devices, error) {
 			class := &resourcev1.DeviceClass{}
 			return class, reader.Get(context.Background(), client.ObjectKey{Name: name}, class)
 		},
+		Classes: read.Classes(reader),
 	}}, nil
 }
 
@@ -106,13 +107,17 @@ func (d Devices) Of(ctx context.Context, node *corev1.Node) (*corev1.Node, error
 	if d.Reader == nil {
 		return node, nil
 	}
-	var slices resourcev1.ResourceSliceList
-	var classes resourcev1.DeviceClassList
-	if err := errors.Join(
-		d.Reader.List(ctx, &slices, client.MatchingFields{indexSliceNode: node.Name}, client.UnsafeDisableDeepCopy),
-		d.Reader.List(ctx, &classes, client.UnsafeDisableDeepCopy),
-	); err != nil {
+	slices, slicesErr := d.SlicesOf(ctx, node.Name)
+	classes, classesErr := d.Classes()
+	if err := errors.Join(slicesErr, classesErr); err != nil {
 		return nil, fmt.Errorf("reading the devices of node %s: %w", node.Name, err)
 	}
-	return demand.NodeWithDevices(node, read.Pointers(slices.Items), read.Pointers(classes.Items)), nil
+	return demand.NodeWithDevices(node, slices, classes), nil
+}
+
+// SlicesOf returns the ResourceSlices of a node. They are shared with the cache: read only.
+func (d Devices) SlicesOf(ctx context.Context, node string) ([]*resourcev1.ResourceSlice, error) {
+	var list resourcev1.ResourceSliceList
+	err := d.Reader.List(ctx, &list, client.MatchingFields{indexSliceNode: node}, client.UnsafeDisableDeepCopy)
+	return read.Pointers(list.Items), err
 }

@@ -1,11 +1,13 @@
 package connection
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,6 +23,7 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/capacity/wire"
 	"github.com/drover-sh/drover/controllers/rollup/internal/control"
+	"github.com/drover-sh/drover/internal/devices"
 	"github.com/drover-sh/drover/internal/drain"
 	drainwire "github.com/drover-sh/drover/internal/drain/wire"
 	"github.com/drover-sh/drover/internal/retire"
@@ -33,8 +36,10 @@ type State struct {
 	// byProviderID and byNodeName identify nodes without the machine label.
 	byProviderID, byNodeName map[string]*Machine
 	Offerings                map[string]*fleetv1alpha1.AvailableCapacitySpec
-	Verdicts                 map[string]Verdict
-	Drains                   drain.Feed
+	// DeviceTemplates are the valid ones.
+	DeviceTemplates []*fleetpb.DeviceTemplate
+	Verdicts        map[string]Verdict
+	Drains          drain.Feed
 	// Summarized is set if the catalogue is so large that some of the Offerings are summaries.
 	Summarized bool
 	// Retiring has the machines that should run empty, by ID.
@@ -117,8 +122,16 @@ func NewState(msg *fleetpb.FeedState, before *State, now time.Time) (s *State, p
 			s.Machines[known.ID], s.byProviderID[known.Status.ProviderID], s.byNodeName[known.NodeName] = known, known, known
 		}
 	}
+	pools := map[string][]byte{}
+	for i, t := range msg.GetDeviceTemplates() {
+		err := checkTemplate(t, before.DeviceTemplates)
+		if check("device_templates", i, t.GetId(), err); err == nil {
+			s.DeviceTemplates = append(s.DeviceTemplates, t)
+			pools[t.GetId()] = t.GetPools()
+		}
+	}
 	for i, o := range msg.GetOfferings() {
-		spec, err := offeringFromProto(o, msg.GetShapes())
+		spec, err := offeringFromProto(o, msg.GetShapes(), pools[o.GetDeviceTemplate()])
 		check("offerings", i, o.GetName(), err)
 		if spec = cmp.Or(spec, before.Offerings[o.GetName()]); spec != nil {
 			s.Offerings[o.GetName()], s.Summarized = spec, s.Summarized || spec.Summarizes > 0
@@ -128,6 +141,15 @@ func NewState(msg *fleetpb.FeedState, before *State, now time.Time) (s *State, p
 		s.Verdicts[v.GetNeedId()] = Verdict{plan.VerdictState(v.GetState()), v.GetShort(), v.GetReason(), v.GetNearestOffering()}
 	}
 	return s, problems
+}
+
+// checkTemplate reads a template, unless it is among the valid ones.
+func checkTemplate(t *fleetpb.DeviceTemplate, valid []*fleetpb.DeviceTemplate) error {
+	if slices.ContainsFunc(valid, func(known *fleetpb.DeviceTemplate) bool { return bytes.Equal(known.GetPools(), t.GetPools()) }) {
+		return nil
+	}
+	_, err := devices.Unpack(t.GetPools())
+	return err
 }
 
 func joined(messages []string) error { return errors.New(strings.Join(messages, "; ")) }
@@ -184,7 +206,7 @@ func timeOf(t *timestamppb.Timestamp) *metav1.Time {
 	return &metav1.Time{Time: t.AsTime().Truncate(time.Second)}
 }
 
-func offeringFromProto(o *fleetpb.Offering, shapes []*fleetpb.NodeShape) (*fleetv1alpha1.AvailableCapacitySpec, error) {
+func offeringFromProto(o *fleetpb.Offering, shapes []*fleetpb.NodeShape, pools []byte) (*fleetv1alpha1.AvailableCapacitySpec, error) {
 	if errs := validation.IsDNS1123Subdomain(o.GetName()); len(errs) > 0 {
 		return nil, fmt.Errorf("name: %w", joined(errs))
 	}
@@ -222,7 +244,7 @@ func offeringFromProto(o *fleetpb.Offering, shapes []*fleetpb.NodeShape) (*fleet
 		Stock:                      stock,
 		Cost:                       o.GetCost(),
 		SupportsAtomicProvisioning: o.GetSupportsAtomicProvisioning(),
-		NodeTemplate:               fleetv1alpha1.NodeTemplate{Labels: shape.Labels, Taints: shape.Taints},
+		NodeTemplate:               fleetv1alpha1.NodeTemplate{Labels: shape.Labels, Taints: shape.Taints, Devices: pools},
 	}
 	if d := o.GetEstimatedProvisioningTime(); d.IsValid() && d.AsDuration() > 0 {
 		spec.EstimatedProvisioningTime = &metav1.Duration{Duration: d.AsDuration()}

@@ -9,6 +9,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	resourcev1 "k8s.io/api/resource/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -16,6 +17,7 @@ import (
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/controllers/rollup/internal/caches"
 	"github.com/drover-sh/drover/demand/read"
+	"github.com/drover-sh/drover/internal/devices/allocation"
 	"github.com/drover-sh/drover/internal/drain"
 	"github.com/drover-sh/drover/internal/eviction"
 )
@@ -196,7 +198,21 @@ func (v *view) Fit() fit.Cluster {
 	for _, list := range []client.ObjectList{&daemons, &volumes, &limits} {
 		v.list(list)
 	}
-	return fit.Cluster{Daemons: fit.DaemonsOf(daemons.Items, len(v.Nodes()))}.WithVolumes(volumes.Items, limits.Items)
+	return fit.Cluster{Daemons: fit.DaemonsOf(daemons.Items, len(v.Nodes())), Devices: v.freeDevices()}.WithVolumes(volumes.Items, limits.Items)
+}
+
+// freeDevices returns a function for fit.Cluster.Devices; nil in a cluster without DeviceClasses.
+func (v *view) freeDevices() func(*corev1.Node, []*corev1.Pod) fit.Devices {
+	if v.devices.Reader == nil {
+		return nil
+	}
+	classes, err := v.devices.Classes()
+	v.err = cmp.Or(v.err, err)
+	return allocation.OfNodes(allocation.NewClasses(classes), v.devices.Claim, func(node string) []*resourcev1.ResourceSlice {
+		published, err := v.devices.SlicesOf(v.ctx, node)
+		v.err = cmp.Or(v.err, err)
+		return published
+	})
 }
 
 func (v *view) daemonSets() []*appsv1.DaemonSet {

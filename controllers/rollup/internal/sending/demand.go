@@ -27,6 +27,7 @@ import (
 	"github.com/drover-sh/drover/controllers/rollup/internal/caches"
 	"github.com/drover-sh/drover/controllers/rollup/internal/connection"
 	"github.com/drover-sh/drover/controllers/rollup/internal/control"
+	"github.com/drover-sh/drover/internal/devices/allocation"
 	"github.com/drover-sh/drover/internal/nodestates"
 	"github.com/drover-sh/drover/internal/volumes"
 )
@@ -38,8 +39,10 @@ type Demand struct {
 	mu     sync.Mutex
 	rollup *capacity.Rollup
 	nodes  nodes
-	quotas []capacity.Quota
-	feed   *connection.State // empty before the first
+	// hardware has the devices of the nodes that have any, by name.
+	hardware map[string]*allocation.Hardware
+	quotas   []capacity.Quota
+	feed     *connection.State // empty before the first
 	// clusterUID is that of the namespace kube-system.
 	clusterUID types.UID
 	// unacknowledged has every request whose phase in the cache is not Acknowledged.
@@ -57,8 +60,9 @@ type Demand struct {
 
 func newDemand(mode capacity.DemandMode) *Demand {
 	rollup := capacity.NewRollup(mode)
-	return &Demand{rollup: rollup, nodes: newNodes(rollup), feed: &connection.State{}, unacknowledged: map[types.NamespacedName]*request{},
-		invalid: map[types.UID]omission{}, invalidWeights: map[types.UID]omission{}, changed: make(chan struct{}, 1)}
+	return &Demand{rollup: rollup, nodes: newNodes(rollup), hardware: map[string]*allocation.Hardware{}, feed: &connection.State{},
+		unacknowledged: map[types.NamespacedName]*request{},
+		invalid:        map[types.UID]omission{}, invalidWeights: map[types.UID]omission{}, changed: make(chan struct{}, 1)}
 }
 
 // watch adds event handlers to the informers of all kinds that affect the roll-up.
@@ -67,7 +71,7 @@ func (d *Demand) watch(ctx context.Context, informers cache.Informers) error {
 	handlers := map[client.Object]toolscache.ResourceEventHandler{
 		&fleetv1alpha1.CapacityRequest{}: follow(d, d.upsertRequest, d.deleteRequest),
 		&corev1.Pod{}:                    follow(d, d.countPod, d.deletePod),
-		&corev1.Node{}:                   follow(d, d.upsertNode, d.nodes.delete),
+		&corev1.Node{}:                   follow(d, d.upsertNode, d.deleteNode),
 		&corev1.Namespace{}:              follow(d, d.upsertNamespace, func(key types.NamespacedName) { r.DeleteNamespace(key.Name) }),
 		&corev1.ResourceQuota{}:          follow(d, r.UpsertQuota, r.DeleteQuota),
 		&policyv1.PodDisruptionBudget{}:  follow(d, r.UpsertBudget, r.DeleteBudget),
@@ -80,6 +84,7 @@ func (d *Demand) watch(ctx context.Context, informers cache.Informers) error {
 	if d.devices.Reader != nil {
 		handlers[&resourcev1.ResourceClaim{}] = follow(d, d.claimChanged, func(types.NamespacedName) {})
 		handlers[&resourcev1.DeviceClass{}] = follow(d, d.classChanged, func(types.NamespacedName) { d.classChanged(nil) })
+		handlers[&resourcev1.ResourceSlice{}] = d.followSlices()
 	}
 	for object, handler := range handlers {
 		informer, err := informers.GetInformer(ctx, object)
@@ -157,7 +162,8 @@ func (d *Demand) upsertVolume(v *corev1.PersistentVolume) { volumes.Upsert(d.rol
 func (d *Demand) upsertNode(node *corev1.Node) {
 	if last := d.nodes.seen[node.Name]; last != nil {
 		retainted := d.nodes.late.Update(last, node, time.Now())
-		if retainted || nodestates.Differ(last, node) {
+		relabelled := machineOf(last) != machineOf(node) && d.hardware[node.Name] != nil
+		if retainted || relabelled || nodestates.Differ(last, node) {
 			d.signal()
 		}
 	}
@@ -169,43 +175,12 @@ func (d *Demand) upsertNode(node *corev1.Node) {
 // onFeed takes a new state of the feed.
 func (d *Demand) onFeed(c connection.Change) {
 	d.Use(func(*capacity.Rollup) {
-		if c.Survey != d.feed.Survey {
+		if c.Survey != d.feed.Survey || !sameTemplates(c.DeviceTemplates, d.feed.DeviceTemplates) {
 			d.signal()
 		}
 		d.feed = c.State
 		d.nodes.identify(c.State)
 	})
-}
-
-// claimChanged recounts the pods that own or use a claim.
-func (d *Demand) claimChanged(claim *resourcev1.ResourceClaim) {
-	recount := func(name string) {
-		var pod corev1.Pod
-		if d.devices.Reader.Get(context.Background(), client.ObjectKey{Namespace: claim.Namespace, Name: name}, &pod) == nil {
-			d.countPod(&pod)
-		}
-	}
-	if owner := metav1.GetControllerOfNoCopy(claim); owner != nil && owner.Kind == "Pod" {
-		recount(owner.Name)
-	}
-	for _, user := range claim.Status.ReservedFor {
-		if user.Resource == "pods" {
-			recount(user.Name)
-		}
-	}
-}
-
-// classChanged recounts all pods with devices.
-func (d *Demand) classChanged(*resourcev1.DeviceClass) {
-	var pods corev1.PodList
-	if d.devices.Reader.List(context.Background(), &pods, client.UnsafeDisableDeepCopy) != nil {
-		return // the cache is being stopped
-	}
-	for _, pod := range pods.Items {
-		if len(pod.Spec.ResourceClaims) > 0 {
-			d.countPod(&pod)
-		}
-	}
 }
 
 // Await adds a condition for the roll-up to be complete, before the manager starts.
@@ -260,8 +235,10 @@ func (d *Demand) snapshot(now time.Time, unplanned []string) (msg *fleetpb.Clust
 	}
 	omitted = d.omitted(snapshot.Omitted)
 	states, clusterUID := d.nodes.states(d.feed), d.clusterUID
+	offered, machines := d.feed.DeviceTemplates, d.hardwareByMachine()
 	d.mu.Unlock()
 	msg = wire.SnapshotToProto(snapshot)
+	msg.Devices = allocation.Supplies(d.classes(), snapshot.Needs, offered, machines)
 	msg.Standing, msg.IgnoresPlans = wire.SurveyToProto(survey), ignoresPlans
 	msg.ClusterUid = string(clusterUID)
 	msg.Nodes = states

@@ -1,0 +1,56 @@
+package engine
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/poollabels"
+)
+
+// labelClique names the nodes whose GPUs are connected by NVLink. NVIDIA's software sets it some time after a Node has registered.
+const labelClique = "nvidia.com/gpu.clique"
+
+// assumeCliques gives that label to new GPU nodes, if a group has to share it. The nodes of a pool are assumed to be in one clique: that of its
+// newest Node, if one has the label.
+func assumeCliques(now time.Time, s *machines, templates *deviceTemplates, in *plan.Cluster) {
+	if !slices.ContainsFunc(in.Needs, func(n capacity.Need) bool {
+		return n.Profile.Group != nil && n.Profile.Group.TopologyKey == labelClique
+	}) {
+		return
+	}
+	newest := map[pool]string{}
+	for _, m := range slices.SortedStableFunc(slices.Values(s.sorted()), func(a, b *machine) int { return a.RequestedAt.Compare(b.RequestedAt) }) {
+		if clique := m.labels()[labelClique]; m.up() && clique != "" {
+			newest[m.pool()] = clique
+		}
+	}
+	assumed := map[pool]labels.Set{}
+	for i := range s.stock.offerings {
+		o := &s.stock.offerings[i]
+		if o.Allocatable["nvidia.com/gpu"] == 0 && templates.of(i) == nil {
+			continue
+		}
+		byDomain := map[string]map[string]string{}
+		maps.Copy(byDomain, in.Labels[o.Name])
+		for _, d := range o.Domains {
+			if at := (pool{o.Name, d.Name}); d.Labels[labelClique] == "" && poollabels.Source(&o.Offering, labelClique)[labelClique] == "" {
+				assumed[at] = labels.Set{labelClique: cmp.Or(newest[at], "~"+o.Name+"/"+d.Name)}
+				byDomain[d.Name] = labels.Merge(byDomain[d.Name], assumed[at])
+			}
+		}
+		put(&in.Labels, o.Name, byDomain)
+	}
+	for i := range in.Machines {
+		next := &in.Machines[i]
+		m := s.byID[next.ID]
+		if assumed[m.pool()] != nil && (m.inFlight() || next.Labels[labelClique] == "" && s.before(now, m.readyAt.Add(labelTime))) {
+			next.Labels, next.Settled = labels.Merge(next.Labels, assumed[m.pool()]), false
+		}
+	}
+}

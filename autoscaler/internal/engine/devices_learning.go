@@ -1,0 +1,195 @@
+package engine
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/devices"
+)
+
+const (
+	// driverTime is how long a Ready node is kept for the devices that it was launched to show.
+	driverTime = 15 * time.Minute
+	// learningPause is how long after that no node with the same model of devices is launched to learn them.
+	learningPause = 24 * time.Hour
+	// learnPrefix and the ID of a need are the ID of the headroom that learns devices for it.
+	learnPrefix = "learn-"
+	// unknownPrefix and that ID are the resource that the headroom requests.
+	unknownPrefix = "~unknown/"
+	// maxLearning bounds the needs for which devices are learned at a time.
+	maxLearning = 32
+)
+
+// learning gets one node of an offering with unknown devices, for claims that no known offering serves. It asks the planner for headroom that
+// only such a node has, so stock, limits and prices apply as to any launch.
+type learning struct {
+	*scope
+	demand    *demand
+	machines  *machines
+	templates *deviceTemplates
+	// short are the needs with claims that were short in the last plan. asked are those with headroom in the plan in progress.
+	short, asked sets.Set[string]
+}
+
+// learnedFor returns the need for which headroom learns devices; empty for other IDs.
+func learnedFor(id string) string {
+	if need, learns := strings.CutPrefix(id, learnPrefix); learns {
+		return need
+	}
+	return ""
+}
+
+// describe adds the headroom to the planner's input.
+func (s *learning) describe(now time.Time, in *plan.Cluster) {
+	s.asked = nil
+	if len(s.short) == 0 || s.demand.last.devices == nil || len(in.Needs) == 0 {
+		return
+	}
+	s.giveUp(now)
+	in.Needs, in.Allocatable = slices.Clip(in.Needs), maps.Clone(in.Allocatable)
+	for _, id := range sets.List(s.short) {
+		n := s.demand.needs[id]
+		if n == nil || len(s.asked) == maxLearning {
+			continue
+		}
+		if candidates := s.candidates(now, n); len(candidates) > 0 {
+			s.ask(in, n, candidates)
+		}
+	}
+}
+
+// ask adds the headroom for a need, and gives the candidates and their machines a resource for it.
+func (s *learning) ask(in *plan.Cluster, n *capacity.Need, candidates sets.Set[string]) {
+	p := &n.Profile
+	unknown := capacity.Resources{corev1.ResourceName(unknownPrefix + n.ID): 1}
+	plain := slices.DeleteFunc(slices.Clone(p.Requirements), func(r capacity.Requirement) bool { return r.Operator == capacity.OperatorSame })
+	in.Needs = append(in.Needs, capacity.Need{ID: learnPrefix + n.ID, Count: 1, Headroom: 1, Profile: capacity.Profile{
+		Requirements: plain, Alternatives: p.Alternatives, Tolerations: p.Tolerations, Exclusions: p.Exclusions, Priority: p.Priority, Resources: unknown}})
+	for name := range candidates {
+		size := in.Allocatable[name]
+		if size == nil {
+			size = s.offering(name).Allocatable
+		}
+		put(&in.Allocatable, name, size.Add(unknown))
+	}
+	for i := range in.Machines {
+		if m := &in.Machines[i]; candidates.Has(m.Offering) && len(m.Allocatable) > 0 {
+			m.Allocatable = m.Allocatable.Add(unknown)
+		}
+	}
+	put(&s.asked, n.ID, sets.Empty{})
+}
+
+// candidates returns the offerings that may have devices for a need, and of which it is not known yet whether they do.
+func (s *learning) candidates(now time.Time, n *capacity.Need) sets.Set[string] {
+	claims, h := n.Profile.Devices, s.stock.deviceHardware()
+	rest := n.Profile
+	rest.Resources = rest.Resources.Sub(claims.Counts)
+	open, refuted := map[string]string{}, sets.New[string]() // open has the model of each offering
+	for i := range s.stock.offerings {
+		o := &s.stock.offerings[i]
+		if h.described[i] != nil || !mayUse(o, s.id) || devices.Guess(claims.Counts, o.Allocatable, s.demand.last.devices.classes) == 0 {
+			continue
+		}
+		entry := s.templates.learned[h.types[i]]
+		supply := s.templates.offered(o.Name)
+		amount, answered := supply.GetAmounts()[claims.ID]
+		switch {
+		case amount > 0, !claims.Selective && claims.Counts.Fits(o.Allocatable) && !answered: // the planner can use it
+		case answered && !s.before(now, entry.changedAt.Add(s.policy.SettleTime)): // before that, the driver may publish more
+			if !hasTooFew(supply, claims) {
+				refuted.Insert(h.models[i])
+			}
+		case !entry.TriedAt.IsZero() && s.before(now, entry.TriedAt.Add(learningPause)):
+			refuted.Insert(h.models[i])
+		case mayTake(o, &rest):
+			open[o.Name] = h.models[i]
+		}
+	}
+	maps.DeleteFunc(open, func(_, model string) bool { return refuted.Has(model) })
+	return sets.KeySet(open)
+}
+
+// hasTooFew reports whether a node has devices of one of the claims' classes, but fewer than they count. A larger node may serve them.
+func hasTooFew(supply *fleetpb.DeviceSupply, claims *capacity.DeviceClaims) bool {
+	for name, count := range claims.Counts {
+		if has := supply.GetAmounts()[string(name)]; has > 0 && has < count {
+			return true
+		}
+	}
+	return false
+}
+
+// giveUp records the types whose machines have not shown devices for their needs in time.
+func (s *learning) giveUp(now time.Time) {
+	for _, m := range s.machines.sorted() {
+		i, offered := s.stock.index.positions[m.Offering]
+		if !offered || m.State != Active || !s.awaitsDriver(m) || s.before(now, m.Since.Add(driverTime)) {
+			continue
+		}
+		kind := s.stock.deviceHardware().types[i]
+		entry := s.templates.learned[kind]
+		entry.TriedAt, entry.seenAt = now, now
+		put(&s.templates.learned, kind, entry)
+		s.store()
+		s.machines.remark(m, "its Node has no devices of the classes that it was launched for")
+	}
+}
+
+// awaitsDriver reports whether a machine learns devices for a need, and has shown none of its classes.
+func (s *learning) awaitsDriver(m *machine) bool {
+	for id := range m.Allotment.Pods {
+		if n := s.demand.needs[learnedFor(id)]; n != nil && n.Profile.Devices != nil {
+			if _, answered := s.templates.offered(m.Offering).GetAmounts()[n.Profile.Devices.ID]; !answered {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// explain returns the verdicts without those of the headroom. Pods that wait for its machine count as in flight.
+func (s *learning) explain(now time.Time, verdicts []plan.Verdict) []plan.Verdict {
+	if s.demand.last.devices == nil && len(s.asked) == 0 {
+		return verdicts
+	}
+	headroom := map[string]plan.Verdict{}
+	verdicts = slices.DeleteFunc(verdicts, func(v plan.Verdict) bool {
+		learns := s.asked.Has(learnedFor(v.NeedID))
+		if learns {
+			headroom[learnedFor(v.NeedID)] = v
+		}
+		return learns
+	})
+	before := s.short
+	s.short = nil
+	for i := range verdicts {
+		v := &verdicts[i]
+		n := s.demand.needs[v.NeedID]
+		if n == nil || n.Profile.Devices == nil || v.Short == 0 || s.demand.last.devices == nil {
+			continue
+		}
+		put(&s.short, n.ID, sets.Empty{})
+		own, asked := headroom[n.ID]
+		asksNext := !before.Has(n.ID) && len(s.candidates(now, n)) > 0
+		if asksNext {
+			s.wake(now)
+		}
+		switch {
+		case asksNext || asked && own.Short == 0:
+			*v = plan.Verdict{NeedID: v.NeedID, State: plan.VerdictInFlight, Met: v.Met, InFlight: v.InFlight + v.Short,
+				Reason: "one node is launched to learn whether its devices match the pods' ResourceClaims"}
+		case asked && !strings.Contains(own.Reason, unknownPrefix): // otherwise labels or taints rule the candidates out
+			v.Reason += "; no node is launched to learn unknown devices: " + own.Reason
+		}
+	}
+	return verdicts
+}

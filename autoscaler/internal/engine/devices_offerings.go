@@ -1,0 +1,76 @@
+package engine
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/internal/devices"
+)
+
+// hardware is what the offerings say about their devices. Its slices have the order of stock.offerings.
+type hardware struct {
+	// described are the providers' templates. An entry is nil if the devices have to be learned.
+	described []*fleetpb.DeviceTemplate
+	// types are equal for offerings that have the same devices, and models for those whose devices differ only in number. They are stored.
+	types, models []string
+	// anyDescribed: described has a template.
+	anyDescribed bool
+}
+
+// deviceHardware returns the hardware of the current offerings.
+func (s *stock) deviceHardware() *hardware {
+	if s.hardware != nil {
+		return s.hardware
+	}
+	s.hardware = &hardware{}
+	for i := range s.offerings {
+		o, h := &s.offerings[i], s.hardware
+		model, kind := deviceTypeOf(o)
+		template := describedDevices(o)
+		h.described, h.models, h.types = append(h.described, template), append(h.models, model), append(h.types, kind)
+		h.anyDescribed = h.anyDescribed || template != nil
+	}
+	return s.hardware
+}
+
+// deviceTypeOf returns the model and the type of an offering's devices. The offerings of a node group have the same drivers, so labels
+// and numbers tell their devices apart. Other offerings have nothing in common.
+func deviceTypeOf(o *provider.Offering) (model, kind string) {
+	listed := maps.Clone(o.Allocatable)
+	maps.DeleteFunc(listed, func(name corev1.ResourceName, _ int64) bool {
+		return !isDevice(name) || slices.Contains(o.AlsoUnrequested, name)
+	})
+	models, _ := deviceModels(o).(map[string]string)
+	model = o.Name
+	if o.NodeGroup != nil && len(models) > 0 {
+		model = fmt.Sprint(o.NodeGroup.Name, models)
+	}
+	return model, fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, model, listed)))
+}
+
+// describedDevices returns nil if the provider does not describe the devices.
+func describedDevices(o *provider.Offering) *fleetpb.DeviceTemplate {
+	if len(o.Devices) == 0 {
+		return nil
+	}
+	t, err := devices.Pack(o.Devices)
+	if err != nil {
+		return nil // stock.set ignores such an offering
+	}
+	return templateRow(t)
+}
+
+func checkDevices(pools []devices.Pool) error {
+	_, err := devices.Pack(pools)
+	return err
+}
+
+func templateRow(t *devices.Template) *fleetpb.DeviceTemplate {
+	return &fleetpb.DeviceTemplate{Id: t.ID, Pools: t.Packed, Devices: t.Devices}
+}
