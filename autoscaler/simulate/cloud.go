@@ -140,7 +140,7 @@ func (cl *cloud) register(m *machine, b *NodeBehaviour) {
 		Spec:   corev1.NodeSpec{Taints: slices.Concat(m.Taints, b.StartupTaints), ProviderID: "simulated://" + m.ID},
 		Status: corev1.NodeStatus{Allocatable: m.Allocatable.List()},
 	}}
-	pools := cl.devicesOf(m, b)
+	pools := cl.devicesOf(m.Offering, b)
 	if b.Usable.Duration > 0 || len(pools)+len(b.Labels) > 0 {
 		// A device plugin adds these resources when it has started. A node with pools has a DRA driver instead.
 		maps.DeleteFunc(n.Status.Allocatable, func(name corev1.ResourceName, _ resource.Quantity) bool { return strings.Contains(string(name), "/") })
@@ -164,12 +164,12 @@ func (cl *cloud) register(m *machine, b *NodeBehaviour) {
 	c.addNode(n)
 }
 
-// devicesOf returns the pools that drivers publish for a machine.
-func (cl *cloud) devicesOf(m *machine, b *NodeBehaviour) []devices.Pool {
+// devicesOf returns the pools that drivers publish for a node.
+func (cl *cloud) devicesOf(offering string, b *NodeBehaviour) []devices.Pool {
 	if len(b.Devices) > 0 {
 		return b.Devices
 	}
-	return cl.offerings[slices.IndexFunc(cl.offerings, func(o provider.Offering) bool { return o.Name == m.Offering })].Devices
+	return cl.offerings[slices.IndexFunc(cl.offerings, func(o provider.Offering) bool { return o.Name == offering })].Devices
 }
 
 // list returns the machines of a cluster.

@@ -113,6 +113,8 @@ func useDeviceClaims(o *objects, p *pod, allocated []*resourcev1.ResourceClaim) 
 		if metav1.IsControlledBy(claim, p) && claim.GenerateName != "" { // for an extended resource
 			claim.Name = claim.GenerateName + "1"
 			p.claims = append(p.claims, claim.Name)
+			p.Pod = ptr.To(*p.Pod) // the caller stores it
+			p.Status.ExtendedResourceClaimStatus = &corev1.PodExtendedResourceClaimStatus{ResourceClaimName: claim.Name}
 		}
 		o.set(claim)
 	}

@@ -108,7 +108,7 @@ func (t *tally) String() string {
 // sum counts the pods and nodes. Of the pods of a workload, only the one with the longest wait of each kind is a finding.
 func (r *referee) sum(scenario *Scenario, result *Result) (t tally, findings []finding) {
 	r.pass(epoch.Add(scenario.Until.Duration))
-	guaranteed := guaranteedLaunches * r.longestLaunch()
+	guaranteed := time.Duration(guaranteedLaunches+r.extraLaunches) * r.longestLaunch()
 	prompt := r.longestLaunch() + promptWithin
 	t = tally{clusters: 1, pods: len(r.waits), launched: result.Launches, unused: result.Launches}
 	worst := map[[2]string][]*wait{}

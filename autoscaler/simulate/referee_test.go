@@ -14,6 +14,8 @@ import (
 	"k8s.io/kubernetes/pkg/controller/daemon"
 	"k8s.io/kubernetes/pkg/scheduler/framework"
 	"k8s.io/utils/ptr"
+
+	"github.com/drover-sh/drover/internal/devices"
 )
 
 // referee follows the only cluster of a simulation. It asks kube-scheduler's plugins whether a new node would take a pending pod. It has
@@ -33,6 +35,8 @@ type referee struct {
 	pending []*wait
 	waits   map[*pod]*wait
 	uses    map[*node]*use
+	// extraLaunches are launch times that pods may wait beyond the guarantee.
+	extraLaunches int
 }
 
 // wait is the time of a pod without a node.
@@ -148,7 +152,8 @@ func (r *referee) start(s *simulation) {
 			all := s.cloud.behaviours
 			behaviour := cmp.Or(all[pool{o.Name, d.Name}], all[pool{o.Name, ""}], all[pool{"", d.Name}], all[pool{}])
 			name := fmt.Sprintf("new-%s-%s", o.Name, d.Name)
-			r.templates = append(r.templates, &node{behaviour: behaviour, Node: &corev1.Node{
+			pools := s.cloud.devicesOf(o.Name, behaviour)
+			r.templates = append(r.templates, &node{behaviour: behaviour, devices: devices.Slices(pools, name), Node: &corev1.Node{
 				ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels.Merge(labels.Merge(o.Labels, d.Labels), labels.Set{hostKey: name})},
 				Spec:       corev1.NodeSpec{Taints: o.Taints},
 				Status:     corev1.NodeStatus{Allocatable: o.Allocatable.List()},
@@ -215,6 +220,9 @@ func (r *referee) findHelpers() {
 func (r *referee) add(n *node) (remove func()) {
 	cache, logger := r.judge.cache, r.judge.logger
 	cache.AddNode(logger, n.Node)
+	for _, slice := range n.devices {
+		r.c.objects.set(slice)
+	}
 	var pods []*corev1.Pod
 	for _, s := range r.c.daemons.sets {
 		if run, _ := daemon.NodeShouldRunDaemonPod(logger, n.Node, s.DaemonSet); run {
@@ -228,6 +236,9 @@ func (r *referee) add(n *node) (remove func()) {
 	return func() {
 		for _, p := range pods {
 			must(cache.RemovePod(logger, p))
+		}
+		for _, slice := range n.devices {
+			r.c.objects.remove(slice)
 		}
 		must(cache.RemoveNode(logger, n.Node))
 	}

@@ -26,13 +26,17 @@ type generator struct {
 	// dedicated: an offering has a taint. spot: there are two capacity types.
 	dedicated, spot bool
 	services        []service
+	// gpus is nil for a cluster without devices.
+	gpus *randomGPUs
 }
 
 type service struct{ name, namespace, team, kind string }
 
 // randomServices returns the scenario file of a cluster with 6 to 12 services. They change in the first 15 minutes.
-func randomServices(seed uint64) string {
-	g := &generator{Rand: rand.New(rand.NewPCG(seed, 1))} //nolint:gosec // the clusters have to be reproducible
+func randomServices(seed uint64) string { return servicesWith(seed, nil) }
+
+func servicesWith(seed uint64, gpus *randomGPUs) string {
+	g := &generator{Rand: rand.New(rand.NewPCG(seed, 1)), gpus: gpus} //nolint:gosec // the clusters have to be reproducible
 	g.zones = []string{"a", "b", "c"}[:pick(g.Rand, 2, 3, 3)]
 	for i := range 6 + g.IntN(7) {
 		g.services = append(g.services, service{fmt.Sprint("s", i), pick(g.Rand, "default", "default", "shop", "data"),
@@ -93,8 +97,10 @@ func (g *generator) offerings() {
 	if g.dedicated {
 		offer("dedicated", "r8", 8, 64, 0.504, "labels: {capacity-type: on-demand, pool: dedicated}, taints: [{key: dedicated, effect: NoSchedule}]")
 	}
+	g.WriteString(g.gpus.offerings(join("[%s]", domains...)))
 	const times = "launch: 30s, register: 20s"
 	g.line("nodes:\n- {offering: '', %s}", times)
+	g.WriteString(g.gpus.nodes())
 	if g.chance(6) {
 		g.line("- {offering: %s, %s, rejects: {app: %s}}", pick(g.Rand, names...), times, pick(g.Rand, g.services...).name)
 	}
@@ -116,6 +122,7 @@ func (g *generator) cluster(seed uint64) {
 	g.line("  objects:")
 	g.line("  - {apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: disk}, provisioner: disk.example.com, " +
 		"volumeBindingMode: WaitForFirstConsumer}")
+	g.WriteString(g.gpus.objects(g.services))
 	daemon := func(name, spec, container string) {
 		g.line("  - {apiVersion: apps/v1, kind: DaemonSet, metadata: {name: %s, namespace: kube-system}, spec: {selector: {matchLabels: {app: %[1]s}}, "+
 			"template: {metadata: {labels: {app: %[1]s}}, spec: {%s, containers: [{name: c, %sresources: {requests: {cpu: 100m, memory: 200Mi}}}]}}}}",
@@ -151,7 +158,7 @@ func (g *generator) life(s service) {
 		"resources: {requests: "+pick(g.Rand, "{cpu: 250m, memory: 512Mi}", "{cpu: 500m, memory: 1Gi}", "{cpu: 500m, memory: 1Gi}",
 			"{cpu: '1', memory: 2Gi}", "{cpu: '1', memory: 2Gi}", "{cpu: '2', memory: 4Gi}", "{cpu: 500m, memory: 4Gi}", "{cpu: '3', memory: 2Gi}")+"}")
 	event("create: {name: %s, namespace: %s, kind: %s, replicas: %d, %stemplate: {metadata: {labels: {app: %[1]s, team: %[6]s}}, spec: %s}}",
-		s.name, s.namespace, s.kind, 1+g.IntN(most), fields, s.team, join("{%s}", g.rules(s), container))
+		s.name, s.namespace, s.kind, 1+g.IntN(most), fields, s.team, join("{%s}", g.rules(s), g.gpus.claimsOf(s), container))
 	for range g.IntN(4) {
 		if at = pick(g.Rand, at/60*60+60*(2+g.IntN(5)), at+20+g.IntN(400)); at > 15*60 {
 			return

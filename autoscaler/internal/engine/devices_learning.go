@@ -18,6 +18,8 @@ import (
 const (
 	// driverTime is how long a Ready node is kept for the devices that it was launched to show.
 	driverTime = 15 * time.Minute
+	// otherDriverTime replaces it when the node has shown some of these devices.
+	otherDriverTime = 2 * time.Minute
 	// learningPause is how long after that no node with the same model of devices is launched to learn them.
 	learningPause = 24 * time.Hour
 	// learnPrefix and the ID of a need are the ID of the headroom that learns devices for it.
@@ -132,11 +134,14 @@ func hasTooFew(supply *fleetpb.DeviceSupply, claims *capacity.DeviceClaims) bool
 func (s *learning) giveUp(now time.Time) {
 	for _, m := range s.machines.sorted() {
 		i, offered := s.stock.index.positions[m.Offering]
-		if !offered || m.State != Active || !s.awaitsDriver(m) || s.before(now, m.Since.Add(driverTime)) {
+		if !offered || m.State != Active {
 			continue
 		}
 		kind := s.stock.deviceHardware().types[i]
 		entry := s.templates.learned[kind]
+		if wait := s.driverWait(m); wait == 0 || s.before(now, latest(m.Since, entry.changedAt).Add(wait)) {
+			continue
+		}
 		entry.TriedAt, entry.seenAt = now, now
 		put(&s.templates.learned, kind, entry)
 		s.store()
@@ -144,16 +149,26 @@ func (s *learning) giveUp(now time.Time) {
 	}
 }
 
-// awaitsDriver reports whether a machine learns devices for a need, and has shown none of its classes.
-func (s *learning) awaitsDriver(m *machine) bool {
+// driverWait returns how long a machine waits for drivers; 0 unless it learns devices for claims that have no answer yet.
+func (s *learning) driverWait(m *machine) (wait time.Duration) {
+	amounts := s.templates.offered(m.Offering).GetAmounts()
 	for id := range m.Allotment.Pods {
-		if n := s.demand.needs[learnedFor(id)]; n != nil && n.Profile.Devices != nil {
-			if _, answered := s.templates.offered(m.Offering).GetAmounts()[n.Profile.Devices.ID]; !answered {
-				return true
+		n := s.demand.needs[learnedFor(id)]
+		if n == nil || n.Profile.Devices == nil {
+			continue
+		}
+		if _, answered := amounts[n.Profile.Devices.ID]; answered {
+			continue
+		}
+		own := driverTime
+		for name := range n.Profile.Devices.Counts {
+			if amounts[string(name)] > 0 {
+				own = otherDriverTime
 			}
 		}
+		wait = max(wait, own)
 	}
-	return false
+	return wait
 }
 
 // explain returns the verdicts without those of the headroom. Pods that wait for its machine count as in flight.

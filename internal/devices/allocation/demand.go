@@ -111,13 +111,24 @@ func requestsOf(claims []*resourcev1.ResourceClaim) (all []request) {
 	return all
 }
 
-// knows reports whether a driver has published devices for each request of the claims. Otherwise that driver may still start. Invalid claims
-// count as known, as no node serves them.
+// knows reports whether the node's devices decide about claims. They do not if a request lacks only its driver, which may still start.
 func (s state) knows(own *capacity.DeviceClaims) bool {
-	claims, _ := decode(own)
-	return !slices.ContainsFunc(requestsOf(claims), func(r request) bool {
-		return !slices.ContainsFunc(r.alternatives, func(a resourcev1.DeviceSubRequest) bool { return s.hasDriverOf(a.DeviceClassName) })
-	})
+	claims, _ := decode(own) // no node serves invalid claims
+	complete := true
+	for _, r := range requestsOf(claims) {
+		var published, selected int
+		for i := range r.alternatives {
+			if a := &r.alternatives[i]; s.hasDriverOf(a.DeviceClassName) {
+				published++
+				selected += len(s.match(a).devices)
+			}
+		}
+		if published == len(r.alternatives) && selected == 0 {
+			return true
+		}
+		complete = complete && published > 0
+	}
+	return complete
 }
 
 // hasDriverOf reports whether the node has a device of a class, or of a driver that the class names.
