@@ -44,6 +44,9 @@ type Request struct {
 	// Alternatives are offerings that the provider may launch instead, in the same domain. They are Interchangeable with Offering. A repeated
 	// request may lack them.
 	Alternatives []string `json:",omitempty"`
+	// FromDrivers are the resources in Allocatable that a DRA driver may provide in this cluster. The Node then never reports them, so a
+	// provider must not wait for them. A repeated request may have others.
+	FromDrivers []corev1.ResourceName `json:",omitempty"`
 }
 
 // EventType is what has happened to a machine.

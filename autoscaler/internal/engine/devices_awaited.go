@@ -9,6 +9,7 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/devices"
 )
 
 // maxShapeResources is how many resources an UpcomingNode can have.
@@ -22,20 +23,23 @@ func (s *deviceTemplates) awaited(m *machine) capacity.Resources {
 		return m.allocatable()
 	}
 	size, supply := m.allocatable().Clone(), s.offered(m.Offering)
-	var used, replaced []corev1.ResourceName
+	var used []corev1.ResourceName
+	var classes []devices.Class // those that the node is expected to have
 	for id := range m.Allotment.Pods {
 		n := cmp.Or(s.demand.needs[id], s.demand.needs[learnedFor(id)], &capacity.Need{})
 		used = append(used, usedDevices(&n.Profile, supply)...)
 		for counted := range cmp.Or(n.Profile.Devices, &capacity.DeviceClaims{}).Counts {
-			for name := range size {
-				if suggests, _ := reported.classes[counted].Suggests(name); suggests {
-					replaced = append(replaced, name)
-				}
-			}
+			classes = append(classes, reported.classes[counted])
 		}
 	}
+	for unit := range supply.GetAmounts() {
+		classes = append(classes, reported.classes[corev1.ResourceName(unit)])
+	}
 	maps.DeleteFunc(size, func(name corev1.ResourceName, _ int64) bool {
-		return slices.Contains(replaced, name) && !slices.Contains(used, name)
+		return !slices.Contains(used, name) && slices.ContainsFunc(classes, func(c devices.Class) bool {
+			suggests, _ := c.Suggests(name)
+			return suggests
+		})
 	})
 	slices.Sort(used)
 	for _, name := range used {
@@ -44,6 +48,24 @@ func (s *deviceTemplates) awaited(m *machine) capacity.Resources {
 		}
 	}
 	return size
+}
+
+// fromDrivers returns the resources of a machine that stand for a DeviceClass in use.
+func (s *deviceTemplates) fromDrivers(m *machine) (names []corev1.ResourceName) {
+	reported := s.demand.last.devices
+	if reported == nil {
+		return nil
+	}
+	for name := range m.Allocatable {
+		for counted, class := range reported.classes {
+			if _, same := class.Suggests(name); same || counted == name {
+				names = append(names, name)
+				break
+			}
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // usedDevices returns the resources that a pod uses on a node. If its claims count an alternative that the node lacks, they may use any class.

@@ -138,7 +138,9 @@ func (o outbox) Launch(cluster, offering, domain string) Call {
 	}
 	for _, m := range machines {
 		if group := cmp.Or(m.Group, m.ID); m.inFlight() && wanted[group] && !unstored[group] {
-			call.Requests = append(call.Requests, m.Request)
+			request := m.Request
+			request.FromDrivers = c.devices.fromDrivers(m)
+			call.Requests = append(call.Requests, request)
 		}
 	}
 	return call

@@ -44,7 +44,9 @@ var pinned = []string{corev1.LabelTopologyZone, labelCapacityType, corev1.LabelA
 
 // devices are the resources of devices that Karpenter knows. If a NodeClaim requested others, such as those of a custom
 // device plugin, no instance type would fit. EFA interfaces are attached only on request.
-var devices = []string{"nvidia.com/gpu", "amd.com/gpu", "aws.amazon.com/neuron", "aws.amazon.com/neuroncore", "habana.ai/gaudi", "vpc.amazonaws.com/efa"}
+var devices = []string{"nvidia.com/gpu", "amd.com/gpu", "aws.amazon.com/neuron", "aws.amazon.com/neuroncore", "habana.ai/gaudi", resourceEFA}
+
+const resourceEFA = "vpc.amazonaws.com/efa"
 
 // Offerings implements objects.Kind.
 func (k *claims) Offerings(context.Context) ([]provider.Offering, error) {
@@ -88,7 +90,7 @@ func (k *claims) create(ctx context.Context, request provider.Request, class con
 	// less than the offering's because of system reservations.
 	requests := map[string]any{}
 	for name, amount := range request.Allocatable.Strings() {
-		if slices.Contains(devices, name) {
+		if slices.Contains(devices, name) && !withoutRequest(&request, name) {
 			requests[name] = amount
 		}
 	}
@@ -106,6 +108,12 @@ func (k *claims) create(ctx context.Context, request provider.Request, class con
 	claim.SetOwnerReferences(meta.OwnerReferences)
 	_, err := k.client.Resource(nodeClaims).Create(ctx, claim, metav1.CreateOptions{DryRun: dryRun})
 	return err
+}
+
+// withoutRequest reports whether a NodeClaim must not request a device. Karpenter initializes a node only after it has reported all that is
+// requested, and it does not report the devices of DRA drivers. EFA has to be requested anyway, or the machine would have none.
+func withoutRequest(request *provider.Request, device string) bool {
+	return device != resourceEFA && slices.Contains(request.FromDrivers, corev1.ResourceName(device))
 }
 
 // temporary matches errors of a cloud's API that say nothing about its stock. Karpenter repeats the launch.
