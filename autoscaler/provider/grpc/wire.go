@@ -104,7 +104,7 @@ func eventFrom(e *pb.Event) (provider.Event, error) {
 func offeringTo(o provider.Offering) *pb.Offering {
 	out := &pb.Offering{Name: o.Name, InstanceType: o.InstanceType, Labels: o.Labels, Allocatable: o.Allocatable.Strings(),
 		Taints: taintsTo(o.Taints), Cost: o.Cost, Atomic: o.Atomic, Availability: o.Availability, Template: o.Template, Templates: o.Templates,
-		ProvisioningTime: durationpb.New(o.ProvisioningTime), Clusters: o.Clusters}
+		ProvisioningTime: durationpb.New(o.ProvisioningTime), Clusters: o.Clusters, Devices: devicesTo(o.Devices)}
 	// In the protocol, an unknown stock of 0 has no limit. So domains with a limit of 0 are left out, and if all have it, the stock is known.
 	out.StockUnknown = o.StockUnknown && slices.ContainsFunc(o.Domains, func(d capacity.Domain) bool { return d.Available > 0 })
 	for _, d := range o.Domains {
@@ -137,12 +137,17 @@ func offeringsFrom(in []*pb.Offering) (out []provider.Offering, errs error) {
 			errs = errors.Join(errs, invalid.ToAggregate())
 			continue
 		}
+		pools, err := devicesFrom(in[i].GetDevices())
+		if err != nil {
+			errs = errors.Join(errs, fmt.Errorf("offerings[%d]: %w", i, err))
+			continue
+		}
 		o, err := provider.OfferingFrom(&list.Offerings[i])
 		if err != nil {
 			errs = errors.Join(errs, fmt.Errorf("offerings[%d].allocatable: %w", i, err))
 			continue
 		}
-		o.Templates = in[i].GetTemplates()
+		o.Templates, o.Devices = in[i].GetTemplates(), pools
 		out = append(out, o)
 	}
 	return out, errs

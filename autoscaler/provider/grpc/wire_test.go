@@ -55,3 +55,39 @@ func TestAnOfferingForAnInvalidClusterIsLeftOut(t *testing.T) {
 		t.Errorf("got %v, %v, want the error %s", read, err, want)
 	}
 }
+
+func TestDevicesAreSentAsJSON(t *testing.T) {
+	const text = `[{"driver":"gpu.nvidia.com","count":8,"devices":[{"name":"gpu","attributes":{"type":{"string":"gpu"}},"capacity":{"memory":{"value":"80Gi"}}}]}]`
+	in := offeringTo(small)
+	in.Devices = text
+	read, err := offeringsFrom([]*pb.Offering{in})
+	if err != nil || len(read[0].Devices) != 1 || read[0].Devices[0].Count != 8 {
+		t.Fatalf("got %v, %v, want one pool for each of 8 GPUs", read, err)
+	}
+	if got := offeringTo(read[0]).GetDevices(); got != text {
+		t.Errorf("a server sends %s, want %s", got, text)
+	}
+}
+
+func TestInvalidDevicesLoseOnlyTheirOffering(t *testing.T) {
+	withMemory := func(value string) string {
+		return `[{"driver": "d", "devices": [{"name": "a", "capacity": {"memory": {"value": "` + value + `"}}}]}]`
+	}
+	for text, want := range map[string]string{
+		`- driver: d`:                    `devices: invalid character`,
+		`[], "more": 1`:                  `devices: invalid character`,
+		`{"driver": "d"}`:                `devices: Invalid value`,
+		`[{"drivers": "d"}]`:             `unknown field "devices[0].drivers"`,
+		`[{"driver": "d"}]`:              `devices[0].devices: Required value`,
+		`[{"driver": "d", "count": ""}]`: `devices[0].count: Invalid value: ""`,
+		withMemory("much"):               `devices[0].devices[0].capacity.memory.value: Invalid value: "much"`,
+		withMemory("1e999999999"):        `devices: value: "1e999999999"`,
+	} {
+		bad := offeringTo(small)
+		bad.Name, bad.Devices = "bad", text
+		read, err := offeringsFrom([]*pb.Offering{bad, offeringTo(small)})
+		if len(read) != 1 || read[0].Name != small.Name || !strings.Contains(fmt.Sprint(err), "offerings[0]: "+want) {
+			t.Errorf("%s: got %d offerings and the error %v, want the other one and %s", text, len(read), err, want)
+		}
+	}
+}

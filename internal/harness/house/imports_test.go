@@ -85,7 +85,7 @@ var allowedImports = map[string][]string{
 	"internal/harness/kueuemanager":           {"internal/harness/controlplane", "internal/harness/process"},
 	"internal/harness/process":                {},
 	"internal/harness/objectstore":            {"internal/harness/controlplane", "internal/harness/process", "internal/objects"},
-	"internal/devices":                        {"api"},
+	"internal/devices":                        {"api", "internal/decoding"},
 	"internal/devices/allocation":             {"internal/devices", "capacity", "api"},
 	"internal/devices/amounts":                {"internal/devices", "capacity", "api"},
 	"internal/aliases":                        {},

@@ -667,7 +667,12 @@ type Offering struct {
 	// Only a launch shows whether there are machines, as on a cloud. The stock of a domain is then a limit, if it has one.
 	StockUnknown bool `protobuf:"varint,13,opt,name=stock_unknown,json=stockUnknown,proto3" json:"stock_unknown,omitempty"`
 	// The ids of the clusters that may use the offering. Without any, all may.
-	Clusters      []string `protobuf:"bytes,14,rep,name=clusters,proto3" json:"clusters,omitempty"`
+	Clusters []string `protobuf:"bytes,14,rep,name=clusters,proto3" json:"clusters,omitempty"`
+	// The devices that DRA drivers publish for one Node, as a JSON list of pools. A pool has the fields driver, count (how many such pools a Node
+	// has; default 1), devices and sharedCounters. The last two are as in a ResourceSlice of resource.k8s.io/v1. Unknown fields are errors.
+	// Example: [{"driver": "gpu.nvidia.com", "count": 8, "devices": [{"name": "gpu", "attributes": {"type": {"string": "gpu"}}}]}]
+	// Empty: the autoscaler learns the devices from the first Node.
+	Devices       string `protobuf:"bytes,15,opt,name=devices,proto3" json:"devices,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -798,6 +803,13 @@ func (x *Offering) GetClusters() []string {
 		return x.Clusters
 	}
 	return nil
+}
+
+func (x *Offering) GetDevices() string {
+	if x != nil {
+		return x.Devices
+	}
+	return ""
 }
 
 // Domain is a place where an offering can be launched, such as a zone.
@@ -1040,7 +1052,7 @@ const file_provider_v1alpha1_provider_proto_rawDesc = "" +
 	"\vinterrupted\x18\x05 \x01(\bR\vinterrupted\"\x12\n" +
 	"\x10OfferingsRequest\"U\n" +
 	"\x11OfferingsResponse\x12@\n" +
-	"\tofferings\x18\x01 \x03(\v2\".drover.provider.v1alpha1.OfferingR\tofferings\"\xd6\x06\n" +
+	"\tofferings\x18\x01 \x03(\v2\".drover.provider.v1alpha1.OfferingR\tofferings\"\xf0\x06\n" +
 	"\bOffering\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
 	"\rinstance_type\x18\x02 \x01(\tR\finstanceType\x12F\n" +
@@ -1056,7 +1068,8 @@ const file_provider_v1alpha1_provider_proto_rawDesc = "" +
 	"\adomains\x18\v \x03(\v2 .drover.provider.v1alpha1.DomainR\adomains\x12O\n" +
 	"\ttemplates\x18\f \x03(\v21.drover.provider.v1alpha1.Offering.TemplatesEntryR\ttemplates\x12#\n" +
 	"\rstock_unknown\x18\r \x01(\bR\fstockUnknown\x12\x1a\n" +
-	"\bclusters\x18\x0e \x03(\tR\bclusters\x1a9\n" +
+	"\bclusters\x18\x0e \x03(\tR\bclusters\x12\x18\n" +
+	"\adevices\x18\x0f \x01(\tR\adevices\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a>\n" +
