@@ -14,7 +14,6 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/bound"
 	"github.com/drover-sh/drover/internal/money"
 )
 
@@ -56,14 +55,6 @@ func (c catalogue) priceOf(machine string, nodeLabels map[string]string) (price 
 	return prices[0], true
 }
 
-func (c catalogue) bound(needs []capacity.Need) float64 {
-	offerings := make([]capacity.Offering, len(c))
-	for i, o := range c {
-		offerings[i] = capacity.Offering{Cost: o.Spec.Cost, Allocatable: capacity.ResourcesOf(corev1.ResourceList(o.Spec.Resources))}
-	}
-	return bound.NewPrices(offerings).PerHour(needs)
-}
-
 // costOf returns nil if there are no offerings.
 func costOf(o *objects, needs []capacity.Need) *Cost {
 	offerings := catalogueOf(o)
@@ -83,7 +74,7 @@ func costOf(o *objects, needs []capacity.Need) *Cost {
 	}
 	cost := &Cost{NoBound: slices.ContainsFunc(offerings, func(o *fleetv1alpha1.AvailableCapacity) bool { return o.Spec.Summarizes > 0 })}
 	if !cost.NoBound {
-		cost.BoundPerHour = round(offerings.bound(needs))
+		cost.BoundPerHour = round(offerings.bound(needs, devicesOf(o)))
 	}
 	for machine, nodeLabels := range machines {
 		price, known := offerings.priceOf(machine, nodeLabels)

@@ -160,7 +160,11 @@ func (c *testCluster) decode(t *testing.T, text string) (objects []client.Object
 			case *fleetv1alpha1.UpcomingNode:
 				plan := map[string]int32{}
 				for pod, n := range o.Spec.Plan {
-					plan[needs[pod]] = n
+					if name, learns := strings.CutPrefix(pod, learnPrefix); learns {
+						plan[learnPrefix+needs[name]] = n
+					} else {
+						plan[needs[pod]] = n
+					}
 				}
 				o.Spec.Plan = plan
 			case *corev1.Event:

@@ -27,7 +27,7 @@ type offerings struct {
 type pool struct {
 	labels map[string]string
 	taints []corev1.Taint
-	// every has the smallest amount of each resource in its nodes, and some the largest.
+	// every has the smallest amount of each resource in its nodes, and some the largest. Only some counts the devices of DRA drivers.
 	every, some capacity.Resources
 }
 
@@ -65,7 +65,7 @@ func (c *comparison) offerings(demand *capacity.Snapshot) offerings {
 			examples[node.Labels[corev1.LabelInstanceTypeStable]] = node
 		}
 	}
-	pools, zones := poolsOf(nodes, keysOf(demand)), domainsOf(nodes)
+	pools, zones := poolsOf(nodes, keysOf(demand), c.devices), domainsOf(nodes)
 	devices := c.prices.devices()
 	var out offerings
 	for i := range c.prices.types {
@@ -110,7 +110,7 @@ func keysOf(demand *capacity.Snapshot) map[string]bool {
 }
 
 // poolsOf groups nodes by taints, and by the labels with the keys. Without nodes it returns one pool without labels and taints.
-func poolsOf(nodes []*corev1.Node, keys map[string]bool) []*pool {
+func poolsOf(nodes []*corev1.Node, keys map[string]bool, published *clusterDevices) []*pool {
 	byKey := map[string]*pool{}
 	for _, node := range nodes {
 		p := &pool{labels: map[string]string{}}
@@ -138,7 +138,7 @@ func poolsOf(nodes []*corev1.Node, keys map[string]bool) []*pool {
 		for name, amount := range p.every {
 			p.every[name] = min(amount, has[name])
 		}
-		for name, amount := range has {
+		for name, amount := range capacity.ResourcesOf(published.addTo(node).Status.Allocatable) {
 			p.some[name] = max(p.some[name], amount)
 		}
 	}

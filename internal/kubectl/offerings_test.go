@@ -41,7 +41,7 @@ func TestTheManagersTaintsMakeNoPool(t *testing.T) {
 		builders.Node("plain").Obj(),
 		builders.Node("retiring").Taint(fleetv1alpha1.TaintRetiring, "", corev1.TaintEffectPreferNoSchedule).Obj(),
 		builders.Node("drained").Taint(fleetv1alpha1.TaintReclaiming, "r-1", corev1.TaintEffectNoSchedule).Obj(),
-	}, nil)
+	}, nil, &clusterDevices{})
 	if len(pools) != 1 || len(pools[0].taints) > 0 {
 		t.Errorf("got %d pools, the first with the taints %v; want one without taints", len(pools), pools[0].taints)
 	}

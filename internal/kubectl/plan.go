@@ -2,6 +2,7 @@ package kubectl
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -100,10 +101,13 @@ type comparison struct {
 	objects *objects
 	prices  *prices
 	judge   *demand.Judge
+	devices *clusterDevices
 	nodes   []*corev1.Node
 	pods    map[string][]*corev1.Pod // by node
 	members map[string]int32         // of gangs, by podgroups.KeyOf
 	kept    map[string]string        // reason, by node
+	// typeDevices are the devices of new nodes.
+	typeDevices typeDevices
 	// unmanaged is the result of unmanagedNodes.
 	unmanaged map[string]string
 	// extra are the requirements of a pod that depend on the nodes of other pods.
@@ -152,6 +156,8 @@ func planFrom(o *objects, p *prices, blocked blockers) *Plan {
 			c.members[podgroups.KeyOf(pod)]++
 		}
 	}
+	c.devices = devicesOf(o)
+	c.typeDevices = newTypeDevices(p, c.nodes, c.devices)
 	c.unmanaged = unmanagedNodes(c.nodes, p)
 	c.findKept(blocked)
 	for again := true; again; again = c.keepUnserved() {
@@ -184,7 +190,7 @@ func isPerNode(pod *corev1.Pod) bool { return capacity.IsDaemonPod(pod) || capac
 func unbound(pod *corev1.Pod) *corev1.Pod {
 	free := *pod
 	free.Spec.NodeName = ""
-	free.Status = corev1.PodStatus{Phase: corev1.PodPending}
+	free.Status = corev1.PodStatus{Phase: corev1.PodPending, ResourceClaimStatuses: pod.Status.ResourceClaimStatuses}
 	return &free
 }
 
@@ -289,6 +295,9 @@ func (c *comparison) addPod(pod *corev1.Pod, node *corev1.Node) error {
 		}
 		extra = d.ExtraRequirements
 	}
+	if c.devices.lacksClaim(pod) {
+		return errors.New("their ResourceClaims were not read, so their devices are unknown")
+	}
 	free := unbound(pod)
 	profile := c.judge.Profile(free).WithRequirements(extra...).WithRequirements(c.sameHardware(pod, node)...)
 	if g, members := profile.Group, c.members[podgroups.KeyOf(pod)]; pod.Spec.NodeName == "" && g != nil && members < g.MinCount {
@@ -323,15 +332,22 @@ func (c *comparison) sameHardware(pod *corev1.Pod, node *corev1.Node) (reqs []ca
 		}
 	}
 	same(corev1.LabelArchStable, node.Labels[corev1.LabelArchStable])
-	if !hasDevice(capacity.RequestsOf(&pod.Spec)) {
+	if pod.Spec.NodeName == "" || !c.usesDevice(pod) {
 		return reqs
 	}
-	if t := c.prices.find(node); t != nil && t.Labels[gpuName] != "" {
+	switch t := c.prices.find(node); {
+	case t != nil && t.Labels[gpuName] != "":
 		same(gpuName, t.Labels[gpuName])
-	} else if t != nil {
+	case t != nil && cmp.Or(node.Labels[gpuModel], t.Labels[gpuModel]) != "":
 		same(gpuModel, cmp.Or(node.Labels[gpuModel], t.Labels[gpuModel]))
+	case hasClaims(pod):
+		reqs = append(reqs, capacity.Requirement{Key: corev1.LabelInstanceTypeStable, Operator: capacity.OperatorIn, Values: c.typesLike(node)})
 	}
 	return reqs
+}
+
+func (c *comparison) usesDevice(pod *corev1.Pod) bool {
+	return hasDevice(capacity.RequestsOf(&c.judge.Devices.WithDevices(pod).Spec))
 }
 
 func hasDevice(r capacity.Resources) bool {
@@ -405,9 +421,12 @@ func (c *comparison) plan() {
 	var policy configv1alpha1.AutoscalerConfiguration
 	policy.Default()
 	offerings := c.offerings(&snapshot)
-	made := plan.Make(offerings.list, &plan.Cluster{ID: "cluster", Needs: snapshot.Needs, Daemons: snapshot.Daemons, Limits: offerings.limits,
+	in := &plan.Cluster{ID: "cluster", Needs: snapshot.Needs, Daemons: snapshot.Daemons, Limits: offerings.limits,
 		Machines: c.keptMachines(daemons), NodeCost: policy.Policy.NodeCostPerHour, PreferenceShare: *policy.Policy.PreferenceShare,
-		SecondNode: len(c.prices.nodePools) > 0})
+		SecondNode: len(c.prices.nodePools) > 0}
+	answers := c.applyDevices(in, offerings.list)
+	made := plan.Make(offerings.list, in)
+	c.noteCounted(answers, made.Launches, needs)
 
 	c.addCurrentNodes(requestsByMachine(made.Allotments, needs))
 	for _, launch := range made.Launches {
@@ -430,7 +449,8 @@ func (c *comparison) plan() {
 		c.served[v.NeedID] = v.Short == 0
 		c.Waiting += max(0, c.waiting[v.NeedID]-v.Short)
 		if v.Short > 0 {
-			c.addUnplaced(v.Short, c.workloadsOf(v.NeedID), v.Reason)
+			profile := needs[v.NeedID].Profile
+			c.addUnplaced(v.Short, c.workloadsOf(v.NeedID), answers.explain(v.Reason, &profile))
 		}
 	}
 }
@@ -483,7 +503,7 @@ func (n *PlanNeed) cpu() int64 {
 func (c *comparison) addNotes() {
 	var bare, spot, unpriced, devices int
 	for _, pod := range c.pods[""] {
-		if hasDevice(capacity.RequestsOf(&pod.Spec)) {
+		if c.usesDevice(pod) {
 			devices++
 		}
 	}

@@ -81,7 +81,7 @@ func (s *blockerSearch) ofNode(node *corev1.Node, pods []*corev1.Pod) (found []b
 }
 
 func (s *blockerSearch) ofPod(pod *corev1.Pod) []blocker {
-	found := apply(pod, s.rules.localVolume)
+	found := apply(pod, s.rules.localVolume, s.rules.sharedClaim)
 	if s.survey.stays(pod) {
 		found = append(found, apply(pod, s.rules.protection, s.rules.workload, s.budget)...)
 		if len(found) == 0 {

@@ -21,6 +21,7 @@ const (
 	keptUnpriced     = "has no price"
 	keptTied         = "has pods that can run there only"
 	keptUnserved     = "has pods that the plan has no node for"
+	keptClaims       = "has ResourceClaims that no known offering serves"
 	keptProtected    = "is protected"
 	keptBlocked      = "has pods that Drover does not move"
 )
@@ -88,11 +89,17 @@ func (c *comparison) tied(pod *corev1.Pod) bool {
 // returns true, and the plan has to be made again.
 func (c *comparison) keepUnserved() (again bool) {
 	for _, node := range c.nodes {
-		if c.kept[node.Name] == "" && slices.ContainsFunc(c.pods[node.Name], func(pod *corev1.Pod) bool {
+		at := slices.IndexFunc(c.pods[node.Name], func(pod *corev1.Pod) bool {
 			need, _ := c.rollup.NeedOf(client.ObjectKeyFromObject(pod))
 			return !isPerNode(pod) && !c.served[need]
-		}) {
-			c.kept[node.Name], again = keptUnserved, true
+		})
+		if c.kept[node.Name] != "" || at < 0 {
+			continue
+		}
+		again = true
+		c.kept[node.Name] = keptUnserved
+		if hasClaims(c.pods[node.Name][at]) {
+			c.kept[node.Name] = keptClaims
 		}
 	}
 	return again
@@ -140,7 +147,7 @@ func (c *comparison) barUsedPorts(needs []capacity.Need) {
 		if !c.takesPods(node) {
 			continue
 		}
-		host := fit.Cluster{}.Node(node, c.pods[node.Name])
+		host := c.devices.host(node, c.pods[node.Name], c.judge.Devices)
 		for i := range needs {
 			need := &needs[i]
 			if len(need.Profile.AntiAffinity) == 0 { // a profile has its host ports there

@@ -30,7 +30,7 @@ type prices struct {
 	// title is the first line of the file, with cloud, region and date.
 	title string
 	types []instanceType
-	// offerings are the entries of the file.
+	// offerings are the entries of the file, also in a plan with NodePools.
 	offerings []provider.Offering
 
 	// nodePools has the rules of the NodePools that have offerings, by name. It is nil in a plan without NodePools.

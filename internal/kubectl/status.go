@@ -72,6 +72,8 @@ type Offering struct {
 	CostPerHour  float64 `json:"costPerHour"`
 	// Stock says what Available means, as in AvailableCapacity.
 	Stock fleetv1alpha1.Stock `json:"stock,omitempty"`
+	// Devices describes those that DRA drivers publish for one node. It is absent if they are unknown.
+	Devices string `json:"devices,omitempty"`
 }
 
 // count returns the number of available nodes, as far as it is known.
@@ -138,7 +140,8 @@ func (s *survey) status() *Status {
 		return cmp.Or(cmp.Compare(a.InstanceType, b.InstanceType), cmp.Compare(a.Phase, b.Phase))
 	})
 	for _, hint := range all[*fleetv1alpha1.AvailableCapacity](s.objects) {
-		out.Offerings = append(out.Offerings, Offering{hint.Name, hint.Spec.AvailableCount, string(hint.Spec.Availability), hint.Spec.Cost, hint.Spec.Stock})
+		out.Offerings = append(out.Offerings, Offering{hint.Name, hint.Spec.AvailableCount, string(hint.Spec.Availability), hint.Spec.Cost, hint.Spec.Stock,
+			offeredDevices(hint)})
 	}
 	for _, group := range all[*loadbalancev1alpha1.WatchGroup](s.objects) {
 		g := &group.Status
@@ -189,9 +192,13 @@ func (s *Status) print(out io.Writer) {
 	section("Shortfalls", "none", "WORKLOADS\tREASON", len(s.Shortfalls), func(i int) string {
 		return firstOf(s.Shortfalls[i].Workloads, 3) + "\t" + s.Shortfalls[i].Reason
 	})
-	section("Offerings", "none", "OFFERING\tAVAILABLE\tCONFIDENCE\tCOST/H", len(s.Offerings), func(i int) string {
+	head := "OFFERING\tAVAILABLE\tCONFIDENCE\tCOST/H"
+	if slices.ContainsFunc(s.Offerings, func(o Offering) bool { return o.Devices != "" }) {
+		head += "\tDEVICES"
+	}
+	section("Offerings", "none", head, len(s.Offerings), func(i int) string {
 		o := &s.Offerings[i]
-		return fmt.Sprintf("%s\t%s\t%s\t%s", o.Name, o.count(), o.Availability, strconv.FormatFloat(o.CostPerHour, 'f', -1, 64))
+		return fmt.Sprintf("%s\t%s\t%s\t%s\t%s", o.Name, o.count(), o.Availability, strconv.FormatFloat(o.CostPerHour, 'f', -1, 64), o.Devices)
 	})
 	section("Groups", "no scaled-out controller", "WATCHGROUP\tMEMBERS\tOWNED\tMOVING\tUNOWNED", len(s.Groups), func(i int) string {
 		g := &s.Groups[i]

@@ -30,10 +30,11 @@ func droverKinds() []client.ObjectList {
 // survey has the roll-up of a cluster, as Drover's manager sends it, and the autoscaler's response.
 type survey struct {
 	*objects
-	now    time.Time
-	judge  *demand.Judge
-	rollup *capacity.Rollup
-	needs  []capacity.Need
+	now     time.Time
+	judge   *demand.Judge
+	devices *clusterDevices
+	rollup  *capacity.Rollup
+	needs   []capacity.Need
 	// workloads, and the reason why the autoscaler has too few nodes, by need.
 	workloads map[string][]string
 	short     map[string]string
@@ -44,6 +45,7 @@ func newSurvey(o *objects, clock clock.PassiveClock) *survey {
 	s := &survey{objects: o, now: clock.Now(), judge: read.Judge(o, metav1.NamespaceAll), rollup: capacity.NewRollup(capacity.DemandTotal),
 		workloads: map[string][]string{}, short: map[string]string{}, upcoming: all[*fleetv1alpha1.UpcomingNode](o)}
 	s.judge.Clock = clock
+	s.devices = devicesOf(o)
 	// The manager ignores invalid objects, and reports them in events.
 	for _, node := range all[*corev1.Node](o) {
 		s.rollup.UpsertNode(node)

@@ -30,8 +30,8 @@ type Why struct {
 
 // Link is a step of the explanation.
 type Link struct {
-	// About is kueue, quota, check, considered, pods, pod, scheduler, request, roll-up, verdict, machine, time or rights. For a node it is
-	// node, machine, time, pods, use, retiring, drain, keeps, room, brake, remedy, feed or rights.
+	// About is kueue, quota, check, considered, pods, pod, scheduler, request, roll-up, verdict, devices, machine, time, remedy or
+	// rights. For a node it is node, machine, time, pods, devices, use, retiring, drain, keeps, room, brake, remedy, feed or rights.
 	About string `json:"about"`
 	Says  string `json:"says"`
 	// Cluster and Flavor name what was considered for a workload of Kueue. Only a MultiKueue manager considers clusters.
@@ -201,6 +201,7 @@ func (s *survey) explainPod(w *Why, pod *corev1.Pod) {
 		w.add("request", "There is none: %s.", d.Message)
 	case !d.Request:
 		w.add("request", "There is none, because no new node would help: %s.", d.Message)
+		s.explainClaims(w, pod, d)
 	case apierrors.IsForbidden(unread):
 		w.add("request", "A new node would help. You may not see whether one is asked for.")
 	case unread != nil:
@@ -242,12 +243,19 @@ func (s *survey) explainRequest(w *Why, request *fleetv1alpha1.CapacityRequest) 
 	w.add("roll-up", "Row %s has %s %s%s. %s.", need.ID, count(int(need.Count), "pod that needs", "pods that need"),
 		resourcesText(need.Profile.Resources), each, pending)
 	machines, pods := s.machines(need.ID)
+	learning, _ := s.machines(learnPrefix + need.ID)
 	switch short := s.short[need.ID]; {
+	case len(learning) > 0:
+		w.add("verdict", "One node is launched to learn whether its devices match the ResourceClaims of these pods. Further nodes follow if they do.")
+		machines = learning
 	case short != "":
 		w.add("verdict", "%s.", strings.TrimSuffix(short, "."))
+		if need.Profile.Devices != nil {
+			s.explainOffered(w, need.Profile)
+		}
 	case len(machines) > 0:
 		w.add("verdict", "%s on the way, with room for %d of these pods.", count(len(machines), "node is", "nodes are"), pods)
-	case !hasPodOwner(request):
+	case !hasPodOwner(request) || need.Profile.Devices != nil:
 		s.explainRoom(w, need)
 	default:
 		w.add("verdict", "No node is on the way for these pods yet. Drover waits for the scheduler to bind them to nodes that are ready. "+

@@ -117,8 +117,12 @@ func (a *nodeAnswer) explainLaunch(un *fleetv1alpha1.UpcomingNode) {
 	a.cluster.explainUpcoming(a.Why, un)
 	pods, workloads := 0, []string{}
 	for need, n := range un.Spec.Plan {
-		pods, workloads = pods+int(n), append(workloads, a.cluster.workloads[need]...)
+		if !strings.HasPrefix(need, learnPrefix) {
+			pods += int(n)
+			workloads = append(workloads, a.cluster.workloads[need]...)
+		}
 	}
+	a.explainLearning(un)
 	if workloads = slices.Compact(slices.Sorted(slices.Values(workloads))); len(workloads) > 0 {
 		a.add("pods", "It is launched for %s, of %s.", count(pods, "pod", "pods"), firstOf(workloads, 3))
 	} else if pods > 0 {
@@ -150,6 +154,9 @@ func (a *nodeAnswer) explainMachine(machine string) {
 		a.remedy("The autoscaler replaces a node that is not Ready for policy.replacement.unreadyAfter, unless too many are not.")
 	}
 	a.explainUse(machine)
+	if at := slices.IndexFunc(a.cluster.upcoming, func(un *fleetv1alpha1.UpcomingNode) bool { return un.Name == machine }); at >= 0 {
+		a.explainLearning(a.cluster.upcoming[at])
+	}
 	if drain.ReclaimOf(a.node) != "" {
 		a.explainDrain()
 	} else {
@@ -176,8 +183,9 @@ func (a *nodeAnswer) explainUse(machine string) {
 		if pod.Spec.NodeName != a.node.Name || capacity.IsTerminal(pod) || pod.DeletionTimestamp != nil {
 			continue
 		}
-		requests := capacity.RequestsOf(&a.cluster.judge.Devices.WithDevices(pod).Spec)
-		requested, needs = requested.Add(requests), append(needs, capacity.Need{Count: 1, Profile: capacity.Profile{Resources: requests}})
+		profile := capacity.ProfileOfPod(a.cluster.judge.Devices.WithDevices(pod))
+		requested = requested.Add(profile.Resources)
+		needs = append(needs, capacity.Need{Count: 1, Profile: profile})
 		if drain.Evictable(pod) {
 			a.pods, workloads = append(a.pods, pod), append(workloads, workloadOf(pod))
 		}
@@ -188,9 +196,10 @@ func (a *nodeAnswer) explainUse(machine string) {
 	}
 	a.add("pods", "It runs %s, of %s.", count(len(a.pods), "pod", "pods"), firstOf(slices.Compact(slices.Sorted(slices.Values(workloads))), 3))
 	var shares []string
-	room := capacity.ResourcesOf(devicesOf(a.cluster.objects)(a.node).Status.Allocatable)
+	room := capacity.ResourcesOf(a.cluster.devices.addTo(a.node).Status.Allocatable)
+	shareable := a.cluster.devices.shareable(a.cluster.devices.byNode[a.node.Name])
 	for _, name := range slices.Sorted(maps.Keys(requested)) {
-		if room[name] > 0 {
+		if room[name] > 0 && shareable[name] == 0 {
 			shares = append(shares, fmt.Sprintf("%.0f%% of its %s", 100*float64(requested[name])/float64(room[name]), name))
 		}
 	}
@@ -199,7 +208,8 @@ func (a *nodeAnswer) explainUse(machine string) {
 	}
 	offerings := catalogueOf(a.cluster.objects)
 	if price, known := offerings.priceOf(machine, a.node.Labels); known && price > 0 {
-		least, verdict := offerings.bound(needs), "On"
+		least := offerings.bound(needs, a.cluster.devices)
+		verdict := "On"
 		if least >= wellUsed*price {
 			verdict = "It is well used: on"
 		}

@@ -8,7 +8,6 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
-	resourcev1 "k8s.io/api/resource/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -18,7 +17,6 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
-	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/internal/drain"
 	"github.com/drover-sh/drover/internal/eviction"
 )
@@ -37,10 +35,12 @@ type podRules struct {
 	budgets []*policyv1.PodDisruptionBudget
 	// serving counts the Ready pods of each workload.
 	serving map[eviction.Workload]int
+	claims  sharedClaims
 }
 
 func newPodRules(o *objects, now time.Time) *podRules {
 	r := &podRules{now: now, budgets: all[*policyv1.PodDisruptionBudget](o), serving: map[eviction.Workload]int{}}
+	r.claims = sharedClaimsOf(all[*corev1.Pod](o))
 	r.cluster = eviction.Cluster{
 		Namespace: func(name string) *corev1.Namespace { return find[*corev1.Namespace](o, "", name) },
 		Deployment: func(namespace, name string) *appsv1.Deployment {
@@ -161,13 +161,12 @@ func lacksRoom(s *survey, node *corev1.Node) string {
 		podsOn[pod.Spec.NodeName] = append(podsOn[pod.Spec.NodeName], s.judge.Devices.WithDevices(pod))
 	}
 	nodes := all[*corev1.Node](s.objects)
-	in := fit.Cluster{Daemons: fit.DaemonsOf(values[appsv1.DaemonSet](s.objects), len(nodes))}.
+	in := fit.Cluster{Daemons: fit.DaemonsOf(values[appsv1.DaemonSet](s.objects), len(nodes)), Devices: s.devices.free(s.judge.Devices.Claim)}.
 		WithVolumes(values[corev1.PersistentVolume](s.objects), values[storagev1.CSINode](s.objects))
-	withDevices := devicesOf(s.objects)
 	var hosts []*drain.Host
 	var own *drain.Host
 	for _, n := range nodes {
-		if hosts = append(hosts, drain.HostOf(withDevices(n), podsOn[n.Name], in, s.now)); n == node {
+		if hosts = append(hosts, drain.HostOf(s.devices.addTo(n), podsOn[n.Name], in, s.now)); n == node {
 			own = hosts[len(hosts)-1]
 		}
 	}
@@ -192,15 +191,4 @@ func values[T any, P interface {
 		out = append(out, *object)
 	}
 	return out
-}
-
-// devicesOf returns a function that adds the devices of a node to its allocatable resources.
-func devicesOf(o *objects) func(*corev1.Node) *corev1.Node {
-	slices, classes := map[string][]*resourcev1.ResourceSlice{}, all[*resourcev1.DeviceClass](o)
-	for _, slice := range all[*resourcev1.ResourceSlice](o) {
-		if name := slice.Spec.NodeName; name != nil {
-			slices[*name] = append(slices[*name], slice)
-		}
-	}
-	return func(node *corev1.Node) *corev1.Node { return demand.NodeWithDevices(node, slices[node.Name], classes) }
 }

@@ -1,6 +1,7 @@
 package kubectl
 
 import (
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -42,7 +43,9 @@ func (a *nodeAnswer) lastEvent() *corev1.Event {
 // explainStay explains a node that is not being drained.
 func (a *nodeAnswer) explainStay() {
 	noRoom := ""
-	if len(a.pods) > 0 {
+	if slices.ContainsFunc(a.pods, hasClaims) && a.cluster.devices.unread() {
+		noRoom = "it is unknown whether other nodes have free devices for its pods"
+	} else if len(a.pods) > 0 {
 		noRoom = lacksRoom(a.cluster, a.node)
 	}
 	fits := noRoom == ""
@@ -73,6 +76,10 @@ func (a *nodeAnswer) explainStay() {
 	switch {
 	case len(a.pods) == 0 && !retiring && len(stays) == 0 && !kept:
 		a.add("brake", "The autoscaler has not reported it as surplus. It keeps a node on which it expects pods, as it does just after the launch.")
+		if a.awaitsDriver() {
+			a.add("devices", "It has no ResourceSlices, and pods with ResourceClaims are pending. The autoscaler may wait to learn its devices.")
+			a.remedy("If the node has devices, check that their DRA driver runs on it.")
+		}
 		a.remedy("It is reclaimed if no pod comes.")
 	case len(a.pods) == 0 && len(stays) == 0 && !kept:
 		a.remedy("The autoscaler reports no brake. It reclaims the node unless pods need it.")
@@ -115,7 +122,7 @@ func (a *nodeAnswer) explainKeepers() (kept bool) {
 	}
 	rules := newPodRules(a.cluster.objects, a.cluster.now)
 	for _, pod := range a.pods {
-		for _, rule := range []podRule{rules.protection, rules.workload, rules.localVolume, rules.budget, rules.admission} {
+		for _, rule := range []podRule{rules.protection, rules.workload, rules.localVolume, rules.sharedClaim, rules.budget, rules.admission} {
 			if why, remedy := rule(pod); why != "" {
 				kept = true
 				a.add("keeps", "Pod %s/%s %s.", pod.Namespace, pod.Name, why)

@@ -27,25 +27,24 @@ func (s *survey) podOf(request *fleetv1alpha1.CapacityRequest) *corev1.Pod {
 	return nil
 }
 
-// explainRoom explains a request without a pod for which no node is being launched. No object says on which node the autoscaler keeps
-// its room, so this looks for the nodes that have some.
+// explainRoom explains a request for which no node is being launched. No object says on which node the autoscaler keeps its room, so this
+// looks for the nodes that have some.
 func (s *survey) explainRoom(w *Why, need *capacity.Need) {
-	if s.unread[reflect.TypeFor[*corev1.Node]()] != nil {
+	if s.unread[reflect.TypeFor[*corev1.Node]()] != nil || need.Profile.Devices != nil && s.devices.unread() {
 		w.add("verdict", "You may not see whether a ready node has room for it.")
 		return
 	}
 	podsOn := map[string][]*corev1.Pod{}
 	for _, pod := range all[*corev1.Pod](s.objects) {
-		podsOn[pod.Spec.NodeName] = append(podsOn[pod.Spec.NodeName], s.judge.Devices.WithDevices(pod))
+		podsOn[pod.Spec.NodeName] = append(podsOn[pod.Spec.NodeName], pod)
 	}
-	withDevices := devicesOf(s.objects)
 	var names []string
 	room := 0
 	for _, node := range all[*corev1.Node](s.objects) {
 		if node.Labels[fleetv1alpha1.LabelMachine] == "" || !capacity.IsReady(node) || node.Spec.Unschedulable {
 			continue
 		}
-		host := fit.Cluster{}.Node(withDevices(node), podsOn[node.Name])
+		host := s.devices.host(node, podsOn[node.Name], s.judge.Devices)
 		if pods, _ := host.Fits(&fit.Pod{Profile: need.Profile}); pods > 0 {
 			names = append(names, node.Name)
 			room += int(pods)
