@@ -74,6 +74,9 @@ func assessWith(w *Workload, world World, launched bool) assessment {
 		if set.unusableVolume != "" {
 			return assessment{reason: reasonVolumeUnusable, text: needs(set) + set.unusableVolume}
 		}
+		if podsets.LacksClass(&set.Profile) {
+			return assessment{reason: reasonClassMissing, text: needs(set) + "the DeviceClass of its ResourceClaims does not exist"}
+		}
 	}
 	sets := w.forRoom(w.concerned())
 	view := world.taken.For(w.strictQueue, sets)
@@ -104,9 +107,9 @@ func assessWith(w *Workload, world World, launched bool) assessment {
 	return a
 }
 
-// waitsForClaim reports whether no new node is known to help, because of a volume or a device.
+// waitsForClaim reports whether no node can help, because of a volume or a missing DeviceClass.
 func (a *assessment) waitsForClaim() bool {
-	return a.reason == reasonVolumeUnusable || a.reason == reasonClaimUnclear
+	return a.reason == reasonVolumeUnusable || a.reason == reasonClassMissing
 }
 
 func (a *assessment) onUnknownStock() bool {

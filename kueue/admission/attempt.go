@@ -41,6 +41,9 @@ func attempt(s *stock, free *room.Room) assessment {
 		return a
 	}
 	a.updates = updates(s.w, p.used, a.room)
+	if guessesDevices(a.room) {
+		p.doubt = cmp.Or(p.doubt, "the devices of its new nodes are unknown")
+	}
 	switch {
 	case s.hopeful:
 		a.outlook, a.reason, a.text = launchFirst, ReasonProvisioning, needs(units[0][0])+"its nodes are launched first"

@@ -146,7 +146,7 @@ func (r *round) pursueRequest(ctx context.Context, it *waiter, a *assessment, v 
 	case v != nil:
 		turn.Note = v.note
 	}
-	if a.never || a.reason == ReasonNoOffering {
+	if a.never || a.reason == ReasonNoOffering || a.reason == reasonNoDevices {
 		turn.Note = "; " + a.text + turn.Note
 	}
 	turn.Together = together

@@ -59,7 +59,7 @@ func (f *forecast) of(check string, w *Workload) *prospect {
 	for _, unit := range unitsOf(w.concerned()) {
 		shape += fmt.Sprint(";", room.KindOf(w.forRoom(unit)), unit[0].Gang(), topologyKey(unit))
 		for _, set := range unit {
-			shape += fmt.Sprint(",", set.Count, set.slices, set.unclearClaim, set.unusableVolume)
+			shape += fmt.Sprint(",", set.Count, set.slices, set.unusableVolume)
 		}
 	}
 	if f.prospects[shape] == nil {

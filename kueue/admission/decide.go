@@ -29,7 +29,8 @@ const (
 	reasonPreempting      = "Preempting"
 	reasonPodsTerminating = "PodsTerminating"
 	reasonVolumeUnusable  = "VolumeUnusable"
-	reasonClaimUnclear    = capacity.ReasonResourceClaimUnclear
+	reasonClassMissing    = "DeviceClassMissing"
+	reasonNoDevices       = capacity.ReasonNoOfferingHasDevices
 )
 
 // Decision is the state of the check for one workload.

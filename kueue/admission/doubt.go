@@ -17,6 +17,8 @@ func doubt(s *stock, set *PodSet, h *Hint) string {
 	switch {
 	case h.stock == fleetv1alpha1.StockUnknown:
 		return "the stock of " + h.Name + " is unknown"
+	case h.guesses(set):
+		return "the devices of " + h.Name + " are unknown"
 	case !s.together(set, h):
 		return notAtomicText
 	case h.stock == fleetv1alpha1.StockRounded && s.nodes[h.Name]+s.promised(h) > h.Count:

@@ -13,6 +13,8 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/internal/aliases"
+	"github.com/drover-sh/drover/internal/devices/allocation"
+	"github.com/drover-sh/drover/kueue/internal/dra"
 	"github.com/drover-sh/drover/kueue/internal/ledger"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
@@ -39,6 +41,9 @@ type Hint struct {
 	// stock says what Count means; empty: it is exact.
 	stock fleetv1alpha1.Stock
 	empty *fit.Node
+	// classes is nil if devices are only counted. Otherwise hasNode reports whether a node of the hint exists or is on its way.
+	classes *allocation.Classes
+	hasNode func() bool
 }
 
 // HintOf reads an AvailableCapacity.
@@ -56,6 +61,7 @@ func HintOf(ac *fleetv1alpha1.AvailableCapacity, daemons []fit.Daemon) Hint {
 func (h *Hint) node() *fit.Node {
 	if h.empty == nil {
 		n := fit.Cluster{Daemons: h.Daemons}.New(h.Name, aliases.Add(h.Template.Labels), h.Template.Taints, h.Template.Room())
+		n.Devices = dra.Offered(h.classes, &h.Template)
 		n.Taints, h.empty = nil, &n
 	}
 	return h.empty
@@ -105,8 +111,8 @@ type PodSet struct {
 	chosen map[string]string
 	// started is how many pods an elastic job had before it grew. They are not part of Count.
 	started int32
-	// unusableVolume says why no pod of the set can start. unclearClaim names a ResourceClaimTemplate for which no node is launched.
-	unusableVolume, unclearClaim string
+	// unusableVolume says why no pod of the set can start.
+	unusableVolume string
 }
 
 // nested reports whether the pods have to share domains on several levels, such as each slice a rack and all of them a zone.
@@ -126,7 +132,7 @@ func (p *PodSet) onNodes(policy fleetv1alpha1.AtomicProvisioningPolicy) room.Pod
 
 // onHint returns a pod of the set for placement on nodes of a matching hint.
 func (p *PodSet) onHint() *fit.Pod {
-	return &fit.Pod{Profile: capacity.Profile{Resources: p.Profile.Resources, AntiAffinity: p.Profile.AntiAffinity}}
+	return &fit.Pod{Profile: capacity.Profile{Resources: p.Profile.Resources, AntiAffinity: p.Profile.AntiAffinity, Devices: p.Profile.Devices}}
 }
 
 // Gang reports whether the pods have to run together.

@@ -50,9 +50,13 @@ func (it *waiter) assessLaunch(world World) assessment {
 	case !it.launch.exists:
 		return a
 	}
-	still := h.advance(progress{a.found, a.found - a.ready, a.outlook == launchFirst, it.launch.acknowledged}, it.underWay(), world.Now)
+	learned := a.learning()
+	still := h.advance(progress{a.found, a.found - a.ready, a.outlook == launchFirst, it.launch.acknowledged, learned != nil}, it.underWay(), world.Now)
 	a.unseen = still < settle && it.launch.patience(a.hints) == 0
 	switch need := needs(it.w.concerned()[0]); {
+	case learned != nil && (a.outlook == launchFirst || a.reason == ReasonCapacityShort):
+		a.outlook, a.reason = launchFirst, ReasonProvisioning
+		a.text = need + "it waits until a node of " + learned.Name + " shows its devices"
 	case a.reason == ReasonCapacityShort && (it.underWay() || h.deferred) && still < it.launch.patience(a.hints):
 		a.outlook, a.reason, a.text, a.settling = launchFirst, ReasonProvisioning, need+"its nodes are launched first", true
 	case a.outlook == launchFirst && a.found < a.wanted && it.launch.acknowledged && still >= settle:

@@ -98,7 +98,7 @@ func (c *cluster) vacated(victims ledger.Victims, now time.Time) []*fit.Node {
 // It waits for terminating pods, such as those that Kueue has preempted for it. If these are not enough and its pods can preempt the rest, it
 // has to be admitted, as nothing is preempted for it before.
 func afterOthers(w *Workload, a *assessment, world World) *assessment {
-	if a.outlook != noCapacity || a.never || a.reason == reasonVolumeUnusable || w.dispatched {
+	if a.outlook != noCapacity || a.never || a.waitsForClaim() || w.dispatched {
 		return nil
 	}
 	world.wary = true

@@ -7,7 +7,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	nodev1 "k8s.io/api/node/v1"
-	resourcev1 "k8s.io/api/resource/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -16,7 +15,6 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/builders"
-	"github.com/drover-sh/drover/kueue/internal/booking"
 )
 
 // offering returns a hint of the flavor with one more label.
@@ -165,29 +163,6 @@ func TestAPodSetHasWhatItsPodsWillRequire(t *testing.T) {
 			l.submit(changed(reservedFor("w", 2, 0), c.change))
 			l.expect("w", c.state, c.says)
 		})
-	}
-}
-
-func TestAClaimWithSelectorsWaitsForFreeDevices(t *testing.T) {
-	for _, spec := range []fleetv1alpha1.CapacityCheckConfigSpec{defaultSpec, provisionMode} {
-		template := &resourcev1.ResourceClaimTemplate{ObjectMeta: metav1.ObjectMeta{Namespace: "w", Name: "large"}}
-		template.Spec.Spec.Devices.Requests = []resourcev1.DeviceRequest{{Exactly: &resourcev1.ExactDeviceRequest{
-			DeviceClassName: "gpu", Selectors: []resourcev1.DeviceSelector{{CEL: &resourcev1.CELDeviceSelector{Expression: "true"}}},
-		}}}
-		class := &resourcev1.DeviceClass{ObjectMeta: metav1.ObjectMeta{Name: "gpu"}, Spec: resourcev1.DeviceClassSpec{ExtendedResourceName: new("nvidia.com/gpu")}}
-		l := newTimeline(t, spec, exact, 9, template, class)
-		l.devices = booking.DevicesOf(l.client)
-		pods := l.busy(1, "8", corev1.RestartPolicyNever)
-		wl := changed(reservedFor("w", 1, 0), requesting("cpu", "1"))
-		podSpec(wl).ResourceClaims = []corev1.PodResourceClaim{{Name: "gpu", ResourceClaimTemplateName: new("large")}}
-		l.submit(wl)
-		l.is("w", reasonClaimUnclear, 0, keepsQuota)
-		l.expect("w", kueue.CheckStatePending, "ResourceClaimTemplate large has selectors")
-		l.remove(pods[0])
-		l.pass()
-		l.acknowledge()
-		l.pass()
-		l.expect("w", kueue.CheckStateReady, "have room")
 	}
 }
 

@@ -107,7 +107,7 @@ func readCluster(ctx context.Context, reader client.Reader, in *booking.Cluster)
 	}
 	for i := range c.Available {
 		if c.Available[i].DeletionTimestamp == nil {
-			c.hints = append(c.hints, HintOf(&c.Available[i], c.Daemons))
+			c.hints = append(c.hints, c.hintOf(&c.Available[i]))
 		}
 	}
 	for i := range flavors.Items {
@@ -117,6 +117,15 @@ func readCluster(ctx context.Context, reader client.Reader, in *booking.Cluster)
 		c.queues[queues.Items[i].Name] = &queues.Items[i]
 	}
 	return c, nil
+}
+
+// hintOf is HintOf with the cluster's DeviceClasses.
+func (c *cluster) hintOf(ac *fleetv1alpha1.AvailableCapacity) Hint {
+	h := HintOf(ac, c.Daemons)
+	if h.classes = booking.Classes(c.Cluster); h.classes != nil {
+		h.hasNode = sync.OnceValue(func() bool { return c.hasNode(&h) })
+	}
+	return h
 }
 
 // readParameters reads a check's configuration. An invalid reference is returned as a problem of the check, not as an error of the pass.
@@ -232,10 +241,6 @@ func (c *cluster) podSet(wl *kueue.Workload, set *podsets.Set, onFlavors []kueue
 	}
 	out.Profile = c.references.Apply(out.Profile, wl.Namespace, podsets.CommonSpec(wl, &set.Template.Spec, set.Count))
 	out.unusableVolume = c.references.UnusableVolume(wl, &set.Template.Spec)
-	if devices, template := podsets.SelectedDevices(wl.Namespace, set.Template, c.Devices); template != "" {
-		out.Profile.Resources = out.Profile.Resources.Add(devices)
-		out.unclearClaim = template
-	}
 	maps.Copy(out.Pinned, set.Template.Spec.NodeSelector)
 	maps.Copy(out.Pinned, set.NodeLabels)
 	maps.Copy(out.Annotated, set.Template.Annotations)

@@ -10,15 +10,11 @@ import (
 )
 
 // refuse returns an assessment if the hints have nothing for the set, whatever their counts are: they are stale, none matches, a pod is too
-// large for any node, or the configuration rejects a gang that no hint provides at once.
+// large for any node, none has its devices, or the configuration rejects a gang that no hint provides at once.
 func (s *stock) refuse(set *PodSet) (a assessment, refused bool) {
 	matching := s.matching(set)
 	fresh := s.fresh(matching)
 	switch {
-	case set.unclearClaim != "":
-		return assessment{reason: reasonClaimUnclear, text: fmt.Sprintf(
-			"%sResourceClaimTemplate %s has selectors that offerings cannot be compared with, so only free devices on Ready nodes count",
-			needs(set), set.unclearClaim)}, true
 	case len(fresh) == 0 && (len(matching) > 0 || len(s.fresh(s.hints)) == 0):
 		return assessment{reason: ReasonHintsStale, text: needs(set) + "hints are stale" + s.newest(matching)}, true
 	case len(fresh) == 0:
@@ -26,6 +22,9 @@ func (s *stock) refuse(set *PodSet) (a assessment, refused bool) {
 	}
 	if proof := tooLarge(set, matching, fresh, s.world); proof != "" {
 		return assessment{reason: ReasonPodTooLarge, text: proof, never: true}, true
+	}
+	if !slices.ContainsFunc(fresh, func(h *Hint) bool { return !h.lacksDevices(set) }) {
+		return assessment{reason: reasonNoDevices, text: needs(set) + "no matching offering has the devices for a pod"}, true
 	}
 	if slices.ContainsFunc(fresh, func(h *Hint) bool { return s.permits(set, h) }) {
 		return a, false
@@ -87,12 +86,13 @@ func tooLarge(set *PodSet, matching, fresh []*Hint, world World) string {
 	if len(matching) != len(fresh) || !world.hintsComplete() {
 		return ""
 	}
+	own := provable(set, fresh)
 	var largest *Hint
 	var most capacity.Resources
-	name, amount := dominant(set.Own)
+	name, amount := dominant(own)
 	for _, h := range fresh {
 		room := h.node().Free
-		if set.Own.Fits(room) {
+		if own.Fits(room) {
 			return ""
 		}
 		if largest == nil || room[name] > most[name] {
@@ -100,13 +100,13 @@ func tooLarge(set *PodSet, matching, fresh []*Hint, world World) string {
 		}
 	}
 	for _, n := range world.Nodes {
-		if set.Profile.MatchesLabels(n.Labels) && set.Own.Fits(n.Allocatable) {
+		if set.Profile.MatchesLabels(n.Labels) && own.Fits(n.Allocatable) {
 			return ""
 		}
 	}
-	if lacking := set.Own.Lacking(most); len(lacking) > 0 && !slices.Contains(lacking, name) {
+	if lacking := own.Lacking(most); len(lacking) > 0 && !slices.Contains(lacking, name) {
 		name = lacking[0]
-		amount = set.Own[name]
+		amount = own[name]
 	}
 	return fmt.Sprintf("can never run in flavor %s: a pod of set %s requests %s, and the largest available node, %s, has %s",
 		set.Flavor, set.Name, quantity(name, amount), largest.Name, quantity(name, most[name]))

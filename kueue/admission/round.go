@@ -202,6 +202,9 @@ func (r *round) decide(ctx context.Context, f *fallback, it *waiter) (d Decision
 // act writes or withdraws the workload's requests, takes what it gets or collects from the world, and returns the decision.
 func act(ctx context.Context, nodes provisioner, it *waiter, a assessment, world World) (Decision, error) {
 	it.pursue(&a, world)
+	if a.outlook < certainStock {
+		a.text += booking.ClaimFailure(nodes.cluster.Cluster, it.w.withClaims())
+	}
 	if a.keepsFreeNodes() {
 		nodes.keepFreeNodes(it, world)
 	}

@@ -101,9 +101,6 @@ func (s *stock) usable(h *Hint) bool {
 
 // matching returns the hints with nodes on which the pods could run, whatever their size.
 func (s *stock) matching(set *PodSet) []*Hint {
-	if set.unclearClaim != "" {
-		return nil
-	}
 	var out []*Hint
 	tolerations := slices.Concat(set.Profile.Tolerations, set.Extra)
 	for _, h := range s.hints {

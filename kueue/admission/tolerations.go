@@ -6,6 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/drover-sh/drover/kueue/internal/dra"
 	"github.com/drover-sh/drover/kueue/internal/podsets"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
@@ -19,7 +20,7 @@ func extraTolerations(set *PodSet, hints []Hint, selected bool) []corev1.Tolerat
 			continue
 		}
 		matching = append(matching, h.Template.Taints)
-		if set.Profile.Resources.Fits(h.node().Free) {
+		if dra.LargeEnough(h.node(), &set.Profile) {
 			large = append(large, h.Template.Taints)
 		}
 	}

@@ -15,6 +15,8 @@ type progress struct {
 	found, upcoming int32
 	// enough: the hints have nodes for the others.
 	enough, acknowledged bool
+	// learning: a node is to show its devices first.
+	learning bool
 }
 
 // history is what earlier passes have seen of a waiting workload since it got its quota.

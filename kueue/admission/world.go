@@ -120,7 +120,7 @@ func nodesOf(c *cluster, upcoming []fleetv1alpha1.UpcomingNode) []*fit.Node {
 	for i := range upcoming {
 		u := &upcoming[i]
 		if u.Status.Phase != fleetv1alpha1.UpcomingNodeFailed && u.Status.Phase != fleetv1alpha1.UpcomingNodeReady {
-			nodes = append(nodes, c.New(u.Name, u.Spec.Labels, u.Spec.Taints, capacity.ResourcesOf(corev1.ResourceList(u.Spec.Resources))))
+			nodes = append(nodes, booking.UpcomingNode(c.Cluster, u))
 		}
 	}
 	return room.Members(room.New(nodes))

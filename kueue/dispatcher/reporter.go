@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
+	resourcev1 "k8s.io/api/resource/v1"
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
@@ -76,31 +77,33 @@ func (r *reporter) read(ctx context.Context, report *fleetpb.RoomReport) error {
 	if err := booking.List(ctx, r.client, []client.ObjectList{&copies}, client.HasLabels{kueue.MultiKueueOriginLabel}); err != nil {
 		return err
 	}
-	free, err := r.room(ctx)
+	free, classes, err := r.room(ctx)
 	if err != nil {
 		return err
 	}
-	report.Complete, report.Nodes = true, dispatch.FreeRoom(room.Nodes(free))
+	report.Complete = true
+	report.Nodes, report.Devices = dispatch.Nodes(room.Nodes(free), classes)
 	report.Queues = dispatch.Queues(local.Items, queues.Items, flavors.Items)
 	report.Workloads = dispatch.Workloads(copies.Items, admission.ReasonProvisioning)
 	return nil
 }
 
-// room returns the free room on Ready nodes, without what the admission check and the ProvisioningRequest class have promised.
-func (r *reporter) room(ctx context.Context) (*room.Room, error) {
+// room returns the free room on Ready nodes, without what the admission check and the ProvisioningRequest class have promised,
+// and the DeviceClasses.
+func (r *reporter) room(ctx context.Context) (*room.Room, []*resourcev1.DeviceClass, error) {
 	r.claims.Lock()
 	defer r.claims.Unlock()
 	c, err := booking.ReadCluster(ctx, r.client, r.namespace, r.devices, r.claims)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	held, err := r.claims.Others(ctx, "", c)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	free := c.Room(booking.IsReady)
 	for _, h := range held {
 		free.Hold(h)
 	}
-	return free, nil
+	return free, booking.DeviceClasses(c), nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -236,9 +237,13 @@ func claimTemplate(count int64) *resourcev1.ResourceClaimTemplate {
 }
 
 func gpuSlice(node string, count int) *resourcev1.ResourceSlice {
+	devices := make([]resourcev1.Device, count)
+	for i := range devices {
+		devices[i].Name = "gpu-" + strconv.Itoa(i)
+	}
 	return &resourcev1.ResourceSlice{ObjectMeta: metav1.ObjectMeta{Name: node}, Spec: resourcev1.ResourceSliceSpec{
 		Driver: "gpu.example.com", NodeName: &node, Pool: resourcev1.ResourcePool{Name: node, ResourceSliceCount: 1},
-		Devices: make([]resourcev1.Device, count),
+		Devices: devices,
 	}}
 }
 

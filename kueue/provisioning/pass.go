@@ -136,7 +136,7 @@ func (p *pass) upcoming(sets []PodSet) (count int) {
 		if u.Status.Phase == fleetv1alpha1.UpcomingNodeReady || u.Status.Phase == fleetv1alpha1.UpcomingNodeFailed {
 			continue
 		}
-		node := p.New(u.Name, u.Spec.Labels, u.Spec.Taints, capacity.ResourcesOf(corev1.ResourceList(u.Spec.Resources)))
+		node := booking.UpcomingNode(p.Cluster, &u)
 		if room.Suits(&node, sets) {
 			count++
 		}

@@ -219,6 +219,7 @@ func (r *Reconciler) observe(ctx context.Context, p *pass, e *entry, taken func(
 	room.Return([]Placement{o.Placement})
 	if !o.Placement.Complete() {
 		o.Upcoming = p.upcoming(e.PodSets)
+		o.turn.Note += booking.ClaimFailure(p.Cluster, e.PodSets)
 		o.outdated = booking.Narrow(e.Booking, free) || o.outdated
 	}
 	return o, nil

@@ -157,6 +157,15 @@ func essentialsOf(spec *fleetv1alpha1.CapacityRequestSpec) capacity.Profile {
 	return p.Canonical()
 }
 
+// sameEssentials compares the essentials of an existing request with those of its pod. The same earlier release has not written the claims,
+// so a request without them is compared by its counts of devices.
+func sameEssentials(existing, asked capacity.Profile) bool {
+	if existing.Devices == nil {
+		asked.Devices = nil
+	}
+	return equality.Semantic.DeepEqual(existing, asked)
+}
+
 // request returns a new CapacityRequest. It counts as demand until it is deleted, or until the pod that takes it over has ended.
 func (b *Booking) request(name string) *fleetv1alpha1.CapacityRequest {
 	set := b.PodSets[b.names[name]]
@@ -282,7 +291,7 @@ func (b *Booking) Write(ctx context.Context, c client.Client) error {
 	obsolete := map[string]*fleetv1alpha1.CapacityRequest{}
 	for name, cr := range b.requests {
 		_, announced := b.names[name]
-		if podOf(cr) == "" && (!announced || !equality.Semantic.DeepEqual(essentialsOf(&cr.Spec), asked(name))) {
+		if podOf(cr) == "" && (!announced || !sameEssentials(essentialsOf(&cr.Spec), asked(name))) {
 			obsolete[name] = cr
 			delete(b.requests, name)
 		}

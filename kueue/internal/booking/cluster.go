@@ -18,6 +18,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/devices/allocation"
 	"github.com/drover-sh/drover/kueue/internal/lag"
 	"github.com/drover-sh/drover/kueue/internal/podsets"
 	"github.com/drover-sh/drover/kueue/internal/room"
@@ -39,6 +40,11 @@ type Cluster struct {
 	// Requests are the CapacityRequests of bookings, by KeyOf and name.
 	Requests map[string]map[string]*fleetv1alpha1.CapacityRequest
 	written  lag.Written[*fleetv1alpha1.CapacityRequest]
+	// deviceClasses are empty, and classes is nil, if devices are only counted.
+	deviceClasses []*resourcev1.DeviceClass
+	classes       *allocation.Classes
+	// failures has the results of ClaimFailure by kind of pod.
+	failures map[string]string
 }
 
 // ReadCluster reads the cluster. UpcomingNodes and AvailableCapacity are in the namespace. The caller holds the lock of claims.
@@ -73,7 +79,7 @@ func ReadCluster(ctx context.Context, reader client.Reader, namespace string, de
 	c := &Cluster{
 		Cluster:  fit.Cluster{Daemons: fit.DaemonsOf(daemonSets.Items, len(nodes.Items))},
 		Upcoming: upcoming.Items, Available: available.Items, Devices: devices,
-		Requests: map[string]map[string]*fleetv1alpha1.CapacityRequest{}, written: claims.requests,
+		Requests: map[string]map[string]*fleetv1alpha1.CapacityRequest{}, written: claims.requests, failures: map[string]string{},
 	}
 	c.Devices.Offerings = sync.OnceValue(func() (out []capacity.Template) {
 		for i := range available.Items {
@@ -82,17 +88,26 @@ func ReadCluster(ctx context.Context, reader client.Reader, namespace string, de
 		return out
 	})
 	c.Devices.Slices = func() ([]*resourcev1.ResourceSlice, error) { return pointers(resourceSlices.Items), nil }
-	c.Nodes = sync.OnceValue(func() (out []*corev1.Node) {
+	slicesByNode := sync.OnceValue(func() map[string][]*resourcev1.ResourceSlice {
 		onNode := map[string][]*resourcev1.ResourceSlice{}
 		for _, s := range pointers(resourceSlices.Items) {
 			name := ptr.Deref(s.Spec.NodeName, "")
 			onNode[name] = append(onNode[name], s)
 		}
+		return onNode
+	})
+	slicesOf := func(node string) []*resourcev1.ResourceSlice { return slicesByNode()[node] }
+	c.Nodes = sync.OnceValue(func() (out []*corev1.Node) {
 		for _, n := range pointers(nodes.Items) {
-			out = append(out, demand.NodeWithDevices(n, onNode[n.Name], pointers(classes.Items)))
+			out = append(out, demand.NodeWithDevices(n, slicesOf(n.Name), pointers(classes.Items)))
 		}
 		return out
 	})
+	if devices.Classes != nil && devices.Claim != nil {
+		c.deviceClasses = pointers(classes.Items)
+		c.classes = allocation.NewClasses(c.deviceClasses)
+		c.Cluster.Devices = allocation.OfNodes(c.classes, devices.Claim, slicesOf)
+	}
 	for _, pod := range pointers(pods.Items) {
 		c.Pods = append(c.Pods, c.Devices.WithDevices(pod))
 	}

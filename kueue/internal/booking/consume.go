@@ -8,7 +8,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/devices"
 	"github.com/drover-sh/drover/internal/topology"
 	"github.com/drover-sh/drover/kueue/internal/podsets"
 	"github.com/drover-sh/drover/kueue/internal/room"
@@ -25,8 +27,8 @@ type Slot struct {
 }
 
 // Match returns which pod takes over which request, by the request's name. A pod gets the request of its pod set with its own rank, which
-// is in its slice. Else it gets another of its pod set, else one with exactly its own resources, else one with enough, else any other.
-// A pod never gets a second request. If no request is left for a pod, it counts as additional demand.
+// is in its slice. Else it gets another of its pod set, else one with exactly its own resources, preferably with its claims, else one with
+// enough, else any other. A pod never gets a second request. If no request is left for a pod, it counts as additional demand.
 func Match(sets []room.PodSet, slots []Slot, pods []*corev1.Pod) map[string]*corev1.Pod {
 	served := map[types.UID]bool{}
 	var held []Slot
@@ -46,22 +48,21 @@ func Match(sets []room.PodSet, slots []Slot, pods []*corev1.Pod) map[string]*cor
 	out := matchRanks(sets, held, pods, served)
 	held = slices.DeleteFunc(held, func(s Slot) bool { return out[s.Name] != nil })
 	// Find all better matches first, so that a small pod does not take the request of a large one.
-	for _, suits := range []func(set *room.PodSet, podSet string, requests capacity.Resources) bool{
-		func(set *room.PodSet, podSet string, _ capacity.Resources) bool {
-			return podSet != "" && podSet == set.Name
+	for _, suits := range []func(*room.PodSet, *newPod) bool{
+		func(set *room.PodSet, c *newPod) bool { return c.podSet != "" && c.podSet == set.Name },
+		func(set *room.PodSet, c *newPod) bool {
+			return c.hasClaimsOf(set) && maps.Equal(set.Profile.Resources, c.requests)
 		},
-		func(set *room.PodSet, _ string, r capacity.Resources) bool {
-			return maps.Equal(set.Profile.Resources, r)
-		},
-		func(set *room.PodSet, _ string, r capacity.Resources) bool { return r.Fits(set.Profile.Resources) },
-		func(*room.PodSet, string, capacity.Resources) bool { return true },
+		func(set *room.PodSet, c *newPod) bool { return maps.Equal(set.Profile.Resources, c.requests) },
+		func(set *room.PodSet, c *newPod) bool { return c.requests.Fits(set.Profile.Resources) },
+		func(*room.PodSet, *newPod) bool { return true },
 	} {
 		for _, pod := range pods {
 			if len(held) == 0 || served[pod.UID] {
 				continue
 			}
-			podSet, requests := pod.Labels[podsets.LabelPodSet], capacity.RequestsOf(&pod.Spec)
-			i := slices.IndexFunc(held, func(s Slot) bool { return suits(&sets[s.PodSet], podSet, requests) })
+			c := &newPod{pod.Labels[podsets.LabelPodSet], capacity.RequestsOf(&pod.Spec), devices.ClaimsOf(pod)}
+			i := slices.IndexFunc(held, func(s Slot) bool { return suits(&sets[s.PodSet], c) })
 			if i < 0 {
 				continue
 			}
@@ -71,6 +72,21 @@ func Match(sets []room.PodSet, slots []Slot, pods []*corev1.Pod) map[string]*cor
 		}
 	}
 	return out
+}
+
+// newPod is what Match compares of a pod.
+type newPod struct {
+	podSet   string
+	requests capacity.Resources
+	// claims may be nil.
+	claims *fleetv1alpha1.DeviceClaims
+}
+
+func (c *newPod) hasClaimsOf(set *room.PodSet) bool {
+	if c.claims == nil || set.Profile.Devices == nil {
+		return c.claims == nil && set.Profile.Devices == nil
+	}
+	return c.claims.Claims == set.Profile.Devices.Claims
 }
 
 // matchRanks gives the pods of sets with slices the requests with their ranks, and adds them to served.

@@ -7,6 +7,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/devices"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
@@ -14,6 +17,22 @@ func consumer(name, gpu string) *corev1.Pod {
 	pod := gpus(gpu).Obj()
 	pod.Name, pod.UID = name, types.UID(name)
 	return pod
+}
+
+func TestAPodTakesTheRequestWithItsClaims(t *testing.T) {
+	var sets []room.PodSet
+	var pods []*corev1.Pod
+	for _, c := range []struct{ pod, claims string }{{"b", "large"}, {"a", "small"}} {
+		pod := consumer(c.pod, "1")
+		pod.Spec.ResourceClaims = []corev1.PodResourceClaim{{Name: "gpu"}}
+		devices.SetClaims(pod, &fleetv1alpha1.DeviceClaims{Claims: c.claims})
+		pods = append(pods, pod)
+		sets = append(sets, room.PodSet{Profile: capacity.ProfileOfPod(pod), Count: 1})
+	}
+	got := Match(sets, []Slot{{Name: "large", PodSet: 0}, {Name: "small", PodSet: 1}}, pods)
+	if got["large"] != pods[0] || got["small"] != pods[1] {
+		t.Errorf("the request for large devices went to %s, and that for small ones to %s", got["large"].Name, got["small"].Name)
+	}
 }
 
 func TestMatch(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
 	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/demand/read"
 	"github.com/drover-sh/drover/kueue/internal/podsets"
 )
 
@@ -36,6 +37,7 @@ func DevicesOf(reader client.Reader) demand.Devices {
 		Claim:    getter[resourcev1.ResourceClaim](reader),
 		Template: getter[resourcev1.ResourceClaimTemplate](reader),
 		Class:    clusterScoped(getter[resourcev1.DeviceClass](reader)),
+		Classes:  read.Classes(reader),
 	}
 }
 

@@ -146,7 +146,7 @@ func (d *Dispatcher) Decide(now time.Time, jobs []*Job, views map[string]View) (
 func (d *Dispatcher) newPass(now time.Time, jobs []*Job, views map[string]View) *pass {
 	p := &pass{Dispatcher: d, now: now, workers: map[string]*worker{}, free: machines{}, wanted: map[poolName]sets.Set[*worker]{}}
 	for name, v := range views {
-		p.workers[name] = newWorker(name, v)
+		p.workers[name] = newWorker(name, v, d.Devices)
 		// Replicas of the autoscaler may be behind each other.
 		for _, row := range v.GetPools() {
 			at := poolName{row.Offering, row.Domain}
@@ -248,7 +248,7 @@ func (p *pass) holdRoom(j *Job, w *worker) bool {
 		// Its nodes may have been surplus for long, so they would be reclaimed before its pods exist. Stock that it has not used is returned.
 		return len(w.reservations[j.ID]) == 0 && j.starts(p.now)
 	}
-	for _, o := range p.optionsIn(&coming, w) {
+	for _, o := range w.options(&coming) {
 		if o.flavors == j.flavors {
 			o.hold(j.nodes)
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/kueue/internal/dra"
 	"github.com/drover-sh/drover/kueue/internal/flavors"
 	"github.com/drover-sh/drover/kueue/internal/podsets"
 	"github.com/drover-sh/drover/kueue/internal/room"
@@ -48,7 +49,7 @@ func (p *pass) options(j *Job) (out []*option) {
 			out = append(out, &option{worker: w, lost: w.away})
 			continue
 		}
-		for _, o := range p.optionsIn(j, w) {
+		for _, o := range w.options(j) {
 			if o.lost = cmp.Or(o.lost, p.barred(j, o)); o.lost == "" {
 				o.place(p.available)
 			}
@@ -65,14 +66,14 @@ func (p *pass) options(j *Job) (out []*option) {
 	return out
 }
 
-// compare sorts by free room, then by the start, then by the price.
+// compare sorts by free room, then by known devices, then by the start, then by the price.
 func (a *placement) compare(b *placement) int {
-	return cmp.Or(capacity.CompareBools(len(a.machines) > 0, len(b.machines) > 0), cmp.Compare(a.start, b.start), cmp.Compare(a.cost, b.cost),
-		capacity.CompareBools(a.unknown, b.unknown))
+	return cmp.Or(capacity.CompareBools(len(a.machines) > 0, len(b.machines) > 0), capacity.CompareBools(a.guessed, b.guessed),
+		cmp.Compare(a.start, b.start), cmp.Compare(a.cost, b.cost), capacity.CompareBools(a.unknown, b.unknown))
 }
 
-// optionsIn returns the choices of flavors that the worker's queue has for a job, without looking at capacity.
-func (d *Dispatcher) optionsIn(j *Job, w *worker) (out []*option) {
+// options returns the choices of flavors that the worker's queue has for a job, without looking at capacity.
+func (w *worker) options(j *Job) (out []*option) {
 	first := j.Workloads[0]
 	local := first.Namespace + "/" + string(first.Spec.QueueName)
 	q := w.queues[local]
@@ -90,7 +91,10 @@ func (d *Dispatcher) optionsIn(j *Job, w *worker) (out []*option) {
 	for i, c := range choices {
 		o := &option{worker: w, flavors: strings.Join(c.Flavors, ","), rank: i}
 		for _, wl := range j.Workloads {
-			o.sets = append(o.sets, d.podSets(wl, c, q, w.pools)...)
+			o.sets = append(o.sets, w.podSets(wl, c, q)...)
+		}
+		if slices.ContainsFunc(o.sets, func(s room.PodSet) bool { return podsets.LacksClass(&s.Profile) }) {
+			o.lost = "it has no DeviceClass for the ResourceClaims of the pods"
 		}
 		out = append(out, o)
 	}
@@ -104,13 +108,13 @@ func (d *Dispatcher) optionsIn(j *Job, w *worker) (out []*option) {
 }
 
 // podSets returns the pods of a workload, with the tolerations that the worker's admission check may give them.
-func (d *Dispatcher) podSets(wl *kueue.Workload, c flavors.Choice, q *queue, pools []*pool) []room.PodSet {
-	sets := podsets.Read(wl, c.Assignments, q.Flavors, d.Devices)
+func (w *worker) podSets(wl *kueue.Workload, c flavors.Choice, q *queue) []room.PodSet {
+	sets := podsets.Read(wl, c.Assignments, q.Flavors, w.devices.claims)
 	for i := range sets {
 		set := &sets[i]
 		var kinds [][]corev1.Taint
-		for _, from := range launchedFor([]room.PodSet{{Profile: set.Profile}}, pools) {
-			if set.Profile.MatchesLabels(from.node.Labels) && set.Profile.Resources.Fits(from.node.Free) {
+		for _, from := range launchedFor([]room.PodSet{{Profile: set.Profile}}, w.pools) {
+			if set.Profile.MatchesLabels(from.node.Labels) && dra.LargeEnough(&from.node, &set.Profile) {
 				kinds = append(kinds, from.node.Taints)
 			}
 		}
@@ -163,9 +167,9 @@ func (o *option) lack(nodes []fit.Node, available func(*pool) int32) string {
 		switch needs := fmt.Sprintf("needs %d pods of set %s; Ready nodes have room for %d", set.Count, set.Name, onRoom); {
 		case onRoom+onStock >= int64(set.Count):
 		case !offered:
-			return needs + ", and no offering of the cluster fits them"
+			return needs + ", and no offering of the cluster fits them" + o.claimFailure(set, nodes)
 		default:
-			return fmt.Sprintf("%s, and the stock for %d%s", needs, onStock, limited)
+			return fmt.Sprintf("%s, and the stock for %d%s", needs, onStock, limited) + o.claimFailure(set, nodes)
 		}
 	}
 	return fmt.Sprintf("needs %d pods; free room and stock cannot carry all of them together in their topology", pods(o.sets))
@@ -185,6 +189,8 @@ func (o *option) line(best *option) string {
 		verdict = "chosen"
 	case len(best.machines) == 0 && len(o.machines) > 0:
 		verdict = "needs new nodes"
+	case o.guessed && !best.guessed:
+		verdict = "its devices are unknown"
 	case o.start > best.start:
 		verdict = "starts later"
 	case o.cost > best.cost:

@@ -21,6 +21,8 @@ type placement struct {
 	start   time.Duration
 	cost    float64
 	unknown bool
+	// guessed: only a launch can show whether the machines have the devices, and how many of them the pods need.
+	guessed bool
 }
 
 // placements returns the ways to place all pods on the nodes and on as few new machines as possible. stock returns the machines of a pool.
@@ -97,6 +99,7 @@ func place(sets []room.PodSet, nodes []fit.Node, pools []*pool, stock func(*pool
 		if from := of[name]; from != nil {
 			p.machines[from.poolName]++
 			p.start, p.cost, p.unknown = max(p.start, from.start), p.cost+from.cost, p.unknown || from.unknown
+			p.guessed = p.guessed || from.guessed(sets)
 		} else {
 			p.nodes = append(p.nodes, name)
 		}

@@ -32,7 +32,7 @@ func TestOnlyTheBestPoolsOfACloudAreTried(t *testing.T) {
 		f.views["east"].Pools[i].StockUnknown = true
 	}
 	f.views["east"].Pools[1999].Shape.Resources[gpu] = "16" // the dearest node, at the lowest price for a pod
-	o := option{worker: newWorker("east", f.views["east"]), sets: []room.PodSet{{Name: "main", Count: 4, Profile: capacity.Profile{
+	o := option{worker: newWorker("east", f.views["east"], f.dispatcher.Devices), sets: []room.PodSet{{Name: "main", Count: 4, Profile: capacity.Profile{
 		Resources: capacity.Resources{gpu: 8}, Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}}}}}}
 	stock := func(p *pool) int32 { return p.total }
 	o.place(stock)

@@ -26,8 +26,8 @@ const (
 	maxText = 500
 )
 
-// FreeRoom returns the rows of a worker's report for its nodes. If there are too many, it keeps those with the most free CPU.
-func FreeRoom(nodes []fit.Node) []*fleetpb.FreeRoom {
+// freeRoom returns the rows of a worker's report for its nodes. If there are too many, it keeps those with the most free CPU.
+func freeRoom(nodes []fit.Node, addDevices func(*fit.Node, *fleetpb.FreeRoom)) []*fleetpb.FreeRoom {
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n fit.Node) bool { return n.Free[corev1.ResourcePods] <= 0 })
 	slices.SortStableFunc(nodes, func(a, b fit.Node) int { return cmp.Compare(b.Free[corev1.ResourceCPU], a.Free[corev1.ResourceCPU]) })
 	var rows []*fleetpb.FreeRoom
@@ -37,12 +37,18 @@ func FreeRoom(nodes []fit.Node) []*fleetpb.FreeRoom {
 		delete(labels, corev1.LabelHostname)
 		delete(labels, fleetv1alpha1.LabelMachine)
 		maps.DeleteFunc(free, func(_ corev1.ResourceName, v int64) bool { return v <= 0 })
-		key := fmt.Sprint(labels, free, n.Taints)
-		if row := same[key]; row != nil {
-			row.Count++
+		row := &fleetpb.FreeRoom{Count: 1}
+		addDevices(&n, row)
+		key := fmt.Sprint(labels, free, n.Taints, row.DeviceTemplate)
+		for _, t := range row.TakenDevices {
+			key += fmt.Sprintln(t.Index, t.Shared, t.Consumed)
+		}
+		if known := same[key]; known != nil {
+			known.Count++
 		} else if len(rows) < maxRows {
-			same[key] = &fleetpb.FreeRoom{Count: 1, Shape: &fleetpb.NodeShape{Labels: labels, Resources: free.Strings(), Taints: wire.TaintsToProto(n.Taints)}}
-			rows = append(rows, same[key])
+			row.Shape = &fleetpb.NodeShape{Labels: labels, Resources: free.Strings(), Taints: wire.TaintsToProto(n.Taints)}
+			same[key] = row
+			rows = append(rows, row)
 		}
 	}
 	return rows

@@ -17,10 +17,10 @@ func TestEqualNodesAreOneRowAndFullOnesNone(t *testing.T) {
 	node := func(name string, free capacity.Resources) fit.Node {
 		return fit.Node{Name: name, Labels: map[string]string{corev1.LabelHostname: name, fleetv1alpha1.LabelMachine: name, labelKind: "h100"}, Free: free}
 	}
-	rows := FreeRoom([]fit.Node{
+	rows, _ := Nodes([]fit.Node{
 		node("overcommitted", capacity.Resources{"pods": 5, "cpu": -100}), node("a", capacity.Resources{"pods": 5, "cpu": 1000}),
 		node("full", capacity.Resources{"cpu": 1000}), node("b", capacity.Resources{"pods": 5, "cpu": 1000}),
-	})
+	}, nil)
 	if len(rows) != 2 || rows[0].Count != 2 || len(rows[0].Shape.Labels) != 1 || rows[1].Count != 1 || len(rows[1].Shape.Resources) != 1 {
 		t.Errorf("rows: %v", rows)
 	}

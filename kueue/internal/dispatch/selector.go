@@ -14,11 +14,11 @@ import (
 // kept for another job. A selector restricts the pods for their whole life, so it has only what is needed: the domain of pods that have to
 // share one, and while a job collects in the worker, all that tells the pools apart.
 //
-// There is none for an unknown stock, where the autoscaler has to try the other domains, or for an elastic job, which may outgrow its pools.
-// There is none for a LeaderWorkerSet either: after its first group is admitted, nothing could lift the selector of the others.
+// There is none for an unknown stock or unknown devices, where the autoscaler has to try the other pools, or for an elastic job, which may
+// outgrow its pools. There is none for a LeaderWorkerSet either: after its first group is admitted, nothing could lift the selector of the others.
 func (o *option) selector(j *Job) (shared labels.Set) {
 	w, first := o.worker, j.Workloads[0]
-	if o.unknown || podsets.IsElastic(first) || j.ID != string(first.UID) ||
+	if o.unknown || o.guessed || podsets.IsElastic(first) || j.ID != string(first.UID) ||
 		slices.ContainsFunc(o.nodes, func(name string) bool { return w.poolOf[name] == poolName{} }) {
 		return nil
 	}

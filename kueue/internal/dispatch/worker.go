@@ -17,6 +17,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/capacity/wire"
+	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/kueue/internal/flavors"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
@@ -95,7 +96,8 @@ type worker struct {
 	away  string
 	blind bool
 
-	room *room.Room
+	room    *room.Room
+	devices workerDevices
 	// collects: room or stock of the worker is kept for a job that cannot start yet.
 	collects bool
 	// pools are sorted by the time to start a node, then by price.
@@ -111,9 +113,9 @@ type queue struct {
 	problem string
 }
 
-func newWorker(name string, v View) *worker {
+func newWorker(name string, v View, manager demand.Devices) *worker {
 	w := &worker{name: name, room: room.New(nil), queues: map[string]*queue{}, workloads: map[string]*fleetpb.WorkerWorkload{},
-		reservations: map[string]machines{}, poolOf: map[string]poolName{}}
+		reservations: map[string]machines{}, poolOf: map[string]poolName{}, devices: newWorkerDevices(v.ClusterView, manager)}
 	for _, r := range v.GetReservations() {
 		w.reservations[r.Id] = machinesOf(r)
 	}
@@ -140,6 +142,7 @@ func (w *worker) read(v *fleetpb.ClusterView) error {
 		if err != nil {
 			return fmt.Errorf("pools[%d]: %w", i, err)
 		}
+		node.Devices = w.devices.ofPool(p, node.Free)
 		node.Free = capacity.Template{Allocatable: node.Free}.Room()
 		out := &pool{poolName{p.Offering, p.Domain}, node, p.Total, p.StockUnknown, p.Cost, p.ProvisioningTime.AsDuration(), math.MaxInt32,
 			wire.RequirementsFromProto(p.Choices)}
@@ -157,6 +160,7 @@ func (w *worker) read(v *fleetpb.ClusterView) error {
 		if err != nil {
 			return fmt.Errorf("nodes[%d]: %w", i, err)
 		}
+		node.Devices = w.devices.ofNode(row)
 		from := slices.IndexFunc(w.pools, func(p *pool) bool { return hasLabels(node.Labels, p.node.Labels) })
 		for range min(int(row.Count), maxNodes-len(nodes)) {
 			name := "existing-" + strconv.Itoa(len(nodes))

@@ -62,16 +62,23 @@ func Read(wl *kueue.Workload, assignments []kueue.PodSetAssignment, flavors map[
 	return sets
 }
 
+// LacksClass reports whether pods have claims, and none of their DeviceClasses exists.
+func LacksClass(p *capacity.Profile) bool { return p.Devices != nil && len(p.Devices.Counts) == 0 }
+
 // charged are the resources that LimitRanges and RuntimeClasses may add to a pod.
 var charged = map[corev1.ResourceName]bool{
 	corev1.ResourceCPU: true, corev1.ResourceMemory: true, corev1.ResourceEphemeralStorage: true,
 }
 
 // addUsage raises the requests to Kueue's resource usage, which includes defaults of LimitRanges and the overhead of RuntimeClasses. It
-// leaves out resources that exist only in the quota (transformations, device classes) and that no node has.
+// leaves out resources that exist only in the quota (transformations, device classes) and that no node has. The devices of claims stay as
+// they are, as Kueue may charge several classes under one name.
 func (s *Set) addUsage() {
 	pods := int64(max(s.Count, 1))
 	for name, v := range capacity.ResourcesOf(s.Assignment.ResourceUsage) {
+		if claims := s.Profile.Devices; claims != nil && claims.Counts[name] > 0 {
+			continue
+		}
 		if each, asked := s.Profile.Resources[name]; asked || charged[name] {
 			s.Profile.Resources[name] = max(each, (v+pods-1)/pods)
 		}

@@ -6,9 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	nodev1 "k8s.io/api/node/v1"
-	resourcev1 "k8s.io/api/resource/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/ptr"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/capacity"
@@ -85,45 +83,4 @@ func (r References) UnusableVolume(wl *kueue.Workload, spec *corev1.PodSpec) str
 		}
 	}
 	return ""
-}
-
-// SelectedDevices returns the devices that a pod's claims choose by selectors or by capacity, counted by class, and the name of one such
-// ResourceClaimTemplate. Read leaves them out, as offerings do not describe their devices.
-func SelectedDevices(namespace string, template *corev1.PodTemplateSpec, devices demand.Devices) (selected capacity.Resources, name string) {
-	if devices.Template == nil {
-		return nil, ""
-	}
-	byClass := devices
-	byClass.Template = func(namespace, name string) (*resourcev1.ResourceClaimTemplate, error) {
-		t, err := devices.Template(namespace, name)
-		if err != nil {
-			return nil, err
-		}
-		return withoutSelectors(t), nil
-	}
-	for _, claim := range template.Spec.ResourceClaims {
-		one := *template
-		one.Spec.ResourceClaims = []corev1.PodResourceClaim{claim}
-		counted := capacity.RequestsOf(&demand.PodOf(namespace, &one, devices).Spec)
-		for device, n := range capacity.RequestsOf(&demand.PodOf(namespace, &one, byClass).Spec) {
-			if n > counted[device] {
-				selected = selected.Add(capacity.Resources{device: n - counted[device]})
-				name = ptr.Deref(claim.ResourceClaimTemplateName, "")
-			}
-		}
-	}
-	return selected, name
-}
-
-// withoutSelectors returns a copy in which each request, or its last alternative, takes any device of its class.
-func withoutSelectors(t *resourcev1.ResourceClaimTemplate) *resourcev1.ResourceClaimTemplate {
-	t = t.DeepCopy()
-	for _, r := range t.Spec.Spec.Devices.Requests {
-		if r.Exactly != nil {
-			r.Exactly.Selectors, r.Exactly.Capacity = nil, nil
-		} else if n := len(r.FirstAvailable); n > 0 {
-			r.FirstAvailable[n-1].Selectors, r.FirstAvailable[n-1].Capacity = nil, nil
-		}
-	}
-	return t
 }

@@ -34,7 +34,9 @@ type RoomReport struct {
 	// The workloads that MultiKueue has copied to the cluster, and that have not finished.
 	Workloads []*WorkerWorkload `protobuf:"bytes,4,rep,name=workloads,proto3" json:"workloads,omitempty"`
 	// False if the report has only cluster_id.
-	Complete      bool `protobuf:"varint,5,opt,name=complete,proto3" json:"complete,omitempty"`
+	Complete bool `protobuf:"varint,5,opt,name=complete,proto3" json:"complete,omitempty"`
+	// Not set by an older manager, or if the devices take more than 1 MiB. Devices on Ready nodes are then only counted by class.
+	Devices       *WorkerDevices `protobuf:"bytes,6,opt,name=devices,proto3" json:"devices,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -104,6 +106,138 @@ func (x *RoomReport) GetComplete() bool {
 	return false
 }
 
+func (x *RoomReport) GetDevices() *WorkerDevices {
+	if x != nil {
+		return x.Devices
+	}
+	return nil
+}
+
+// WorkerDevices is what the dispatcher needs to ask Kubernetes' allocator about a cluster.
+type WorkerDevices struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Classes []*WorkerDeviceClass   `protobuf:"bytes,1,rep,name=classes,proto3" json:"classes,omitempty"`
+	// The templates that the rows of RoomReport.nodes name.
+	Templates     []*DeviceTemplate `protobuf:"bytes,2,rep,name=templates,proto3" json:"templates,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WorkerDevices) Reset() {
+	*x = WorkerDevices{}
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WorkerDevices) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WorkerDevices) ProtoMessage() {}
+
+func (x *WorkerDevices) ProtoReflect() protoreflect.Message {
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WorkerDevices.ProtoReflect.Descriptor instead.
+func (*WorkerDevices) Descriptor() ([]byte, []int) {
+	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *WorkerDevices) GetClasses() []*WorkerDeviceClass {
+	if x != nil {
+		return x.Classes
+	}
+	return nil
+}
+
+func (x *WorkerDevices) GetTemplates() []*DeviceTemplate {
+	if x != nil {
+		return x.Templates
+	}
+	return nil
+}
+
+// WorkerDeviceClass is a DeviceClass without its configuration.
+type WorkerDeviceClass struct {
+	state                protoimpl.MessageState `protogen:"open.v1"`
+	Name                 string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	ExtendedResourceName string                 `protobuf:"bytes,2,opt,name=extended_resource_name,json=extendedResourceName,proto3" json:"extended_resource_name,omitempty"`
+	// CEL expressions.
+	Selectors []string `protobuf:"bytes,3,rep,name=selectors,proto3" json:"selectors,omitempty"`
+	// Seconds since 1970. Of several classes with one extended resource name, the newest counts.
+	Created       int64 `protobuf:"varint,4,opt,name=created,proto3" json:"created,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WorkerDeviceClass) Reset() {
+	*x = WorkerDeviceClass{}
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WorkerDeviceClass) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WorkerDeviceClass) ProtoMessage() {}
+
+func (x *WorkerDeviceClass) ProtoReflect() protoreflect.Message {
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WorkerDeviceClass.ProtoReflect.Descriptor instead.
+func (*WorkerDeviceClass) Descriptor() ([]byte, []int) {
+	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *WorkerDeviceClass) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *WorkerDeviceClass) GetExtendedResourceName() string {
+	if x != nil {
+		return x.ExtendedResourceName
+	}
+	return ""
+}
+
+func (x *WorkerDeviceClass) GetSelectors() []string {
+	if x != nil {
+		return x.Selectors
+	}
+	return nil
+}
+
+func (x *WorkerDeviceClass) GetCreated() int64 {
+	if x != nil {
+		return x.Created
+	}
+	return 0
+}
+
 type RoomReportAck struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A dispatcher has asked for the cluster within the last minutes.
@@ -114,7 +248,7 @@ type RoomReportAck struct {
 
 func (x *RoomReportAck) Reset() {
 	*x = RoomReportAck{}
-	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[1]
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -126,7 +260,7 @@ func (x *RoomReportAck) String() string {
 func (*RoomReportAck) ProtoMessage() {}
 
 func (x *RoomReportAck) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[1]
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -139,7 +273,7 @@ func (x *RoomReportAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomReportAck.ProtoReflect.Descriptor instead.
 func (*RoomReportAck) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{1}
+	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *RoomReportAck) GetWanted() bool {
@@ -149,18 +283,21 @@ func (x *RoomReportAck) GetWanted() bool {
 	return false
 }
 
-// FreeRoom is a number of nodes with the same labels, taints and free resources.
+// FreeRoom is a number of nodes with the same labels, taints, free resources and free devices.
 type FreeRoom struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Shape         *NodeShape             `protobuf:"bytes,1,opt,name=shape,proto3" json:"shape,omitempty"`
-	Count         int32                  `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Shape *NodeShape             `protobuf:"bytes,1,opt,name=shape,proto3" json:"shape,omitempty"`
+	Count int32                  `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
+	// The id of one of WorkerDevices.templates; empty if the nodes have no devices.
+	DeviceTemplate string         `protobuf:"bytes,3,opt,name=device_template,json=deviceTemplate,proto3" json:"device_template,omitempty"`
+	TakenDevices   []*TakenDevice `protobuf:"bytes,4,rep,name=taken_devices,json=takenDevices,proto3" json:"taken_devices,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *FreeRoom) Reset() {
 	*x = FreeRoom{}
-	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[2]
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -172,7 +309,7 @@ func (x *FreeRoom) String() string {
 func (*FreeRoom) ProtoMessage() {}
 
 func (x *FreeRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[2]
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -185,7 +322,7 @@ func (x *FreeRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreeRoom.ProtoReflect.Descriptor instead.
 func (*FreeRoom) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{2}
+	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *FreeRoom) GetShape() *NodeShape {
@@ -202,6 +339,84 @@ func (x *FreeRoom) GetCount() int32 {
 	return 0
 }
 
+func (x *FreeRoom) GetDeviceTemplate() string {
+	if x != nil {
+		return x.DeviceTemplate
+	}
+	return ""
+}
+
+func (x *FreeRoom) GetTakenDevices() []*TakenDevice {
+	if x != nil {
+		return x.TakenDevices
+	}
+	return nil
+}
+
+// TakenDevice is a device that pods hold, or that is promised to them.
+type TakenDevice struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Its position in the template, from 0, with the pools sorted by driver.
+	Index int32 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	// Only shares of it are taken.
+	Shared bool `protobuf:"varint,2,opt,name=shared,proto3" json:"shared,omitempty"`
+	// The sum of these shares for each capacity, in thousandths.
+	Consumed      map[string]int64 `protobuf:"bytes,3,rep,name=consumed,proto3" json:"consumed,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TakenDevice) Reset() {
+	*x = TakenDevice{}
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TakenDevice) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TakenDevice) ProtoMessage() {}
+
+func (x *TakenDevice) ProtoReflect() protoreflect.Message {
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TakenDevice.ProtoReflect.Descriptor instead.
+func (*TakenDevice) Descriptor() ([]byte, []int) {
+	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *TakenDevice) GetIndex() int32 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *TakenDevice) GetShared() bool {
+	if x != nil {
+		return x.Shared
+	}
+	return false
+}
+
+func (x *TakenDevice) GetConsumed() map[string]int64 {
+	if x != nil {
+		return x.Consumed
+	}
+	return nil
+}
+
 // WorkerQueue is a ClusterQueue.
 type WorkerQueue struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -216,7 +431,7 @@ type WorkerQueue struct {
 
 func (x *WorkerQueue) Reset() {
 	*x = WorkerQueue{}
-	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[3]
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -228,7 +443,7 @@ func (x *WorkerQueue) String() string {
 func (*WorkerQueue) ProtoMessage() {}
 
 func (x *WorkerQueue) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[3]
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -241,7 +456,7 @@ func (x *WorkerQueue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerQueue.ProtoReflect.Descriptor instead.
 func (*WorkerQueue) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{3}
+	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *WorkerQueue) GetLocalQueues() []string {
@@ -276,7 +491,7 @@ type ResourceGroup struct {
 
 func (x *ResourceGroup) Reset() {
 	*x = ResourceGroup{}
-	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[4]
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -288,7 +503,7 @@ func (x *ResourceGroup) String() string {
 func (*ResourceGroup) ProtoMessage() {}
 
 func (x *ResourceGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[4]
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -301,7 +516,7 @@ func (x *ResourceGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceGroup.ProtoReflect.Descriptor instead.
 func (*ResourceGroup) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{4}
+	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ResourceGroup) GetResources() []string {
@@ -330,7 +545,7 @@ type Flavor struct {
 
 func (x *Flavor) Reset() {
 	*x = Flavor{}
-	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[5]
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -342,7 +557,7 @@ func (x *Flavor) String() string {
 func (*Flavor) ProtoMessage() {}
 
 func (x *Flavor) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[5]
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -355,7 +570,7 @@ func (x *Flavor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Flavor.ProtoReflect.Descriptor instead.
 func (*Flavor) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{5}
+	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Flavor) GetName() string {
@@ -402,7 +617,7 @@ type WorkerWorkload struct {
 
 func (x *WorkerWorkload) Reset() {
 	*x = WorkerWorkload{}
-	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[6]
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -414,7 +629,7 @@ func (x *WorkerWorkload) String() string {
 func (*WorkerWorkload) ProtoMessage() {}
 
 func (x *WorkerWorkload) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[6]
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -427,7 +642,7 @@ func (x *WorkerWorkload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerWorkload.ProtoReflect.Descriptor instead.
 func (*WorkerWorkload) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{6}
+	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *WorkerWorkload) GetName() string {
@@ -467,7 +682,7 @@ type DescribeRequest struct {
 
 func (x *DescribeRequest) Reset() {
 	*x = DescribeRequest{}
-	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[7]
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -479,7 +694,7 @@ func (x *DescribeRequest) String() string {
 func (*DescribeRequest) ProtoMessage() {}
 
 func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[7]
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -492,7 +707,7 @@ func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeRequest.ProtoReflect.Descriptor instead.
 func (*DescribeRequest) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{7}
+	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *DescribeRequest) GetClusterId() string {
@@ -520,7 +735,7 @@ type ClusterView struct {
 
 func (x *ClusterView) Reset() {
 	*x = ClusterView{}
-	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[8]
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -532,7 +747,7 @@ func (x *ClusterView) String() string {
 func (*ClusterView) ProtoMessage() {}
 
 func (x *ClusterView) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[8]
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -545,7 +760,7 @@ func (x *ClusterView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterView.ProtoReflect.Descriptor instead.
 func (*ClusterView) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{8}
+	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ClusterView) GetProblem() string {
@@ -617,7 +832,7 @@ type Pool struct {
 
 func (x *Pool) Reset() {
 	*x = Pool{}
-	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[9]
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -629,7 +844,7 @@ func (x *Pool) String() string {
 func (*Pool) ProtoMessage() {}
 
 func (x *Pool) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[9]
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -642,7 +857,7 @@ func (x *Pool) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pool.ProtoReflect.Descriptor instead.
 func (*Pool) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{9}
+	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Pool) GetOffering() string {
@@ -734,7 +949,7 @@ type Reservation struct {
 
 func (x *Reservation) Reset() {
 	*x = Reservation{}
-	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[10]
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -746,7 +961,7 @@ func (x *Reservation) String() string {
 func (*Reservation) ProtoMessage() {}
 
 func (x *Reservation) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[10]
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -759,7 +974,7 @@ func (x *Reservation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reservation.ProtoReflect.Descriptor instead.
 func (*Reservation) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{10}
+	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Reservation) GetId() string {
@@ -787,7 +1002,7 @@ type PoolMachines struct {
 
 func (x *PoolMachines) Reset() {
 	*x = PoolMachines{}
-	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[11]
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -799,7 +1014,7 @@ func (x *PoolMachines) String() string {
 func (*PoolMachines) ProtoMessage() {}
 
 func (x *PoolMachines) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[11]
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -812,7 +1027,7 @@ func (x *PoolMachines) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PoolMachines.ProtoReflect.Descriptor instead.
 func (*PoolMachines) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{11}
+	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *PoolMachines) GetOffering() string {
@@ -851,7 +1066,7 @@ type ReserveRequest struct {
 
 func (x *ReserveRequest) Reset() {
 	*x = ReserveRequest{}
-	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[12]
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -863,7 +1078,7 @@ func (x *ReserveRequest) String() string {
 func (*ReserveRequest) ProtoMessage() {}
 
 func (x *ReserveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[12]
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -876,7 +1091,7 @@ func (x *ReserveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReserveRequest.ProtoReflect.Descriptor instead.
 func (*ReserveRequest) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{12}
+	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ReserveRequest) GetClusterId() string {
@@ -915,7 +1130,7 @@ type ReserveResponse struct {
 
 func (x *ReserveResponse) Reset() {
 	*x = ReserveResponse{}
-	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[13]
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -927,7 +1142,7 @@ func (x *ReserveResponse) String() string {
 func (*ReserveResponse) ProtoMessage() {}
 
 func (x *ReserveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[13]
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -940,7 +1155,7 @@ func (x *ReserveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReserveResponse.ProtoReflect.Descriptor instead.
 func (*ReserveResponse) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{13}
+	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{16}
 }
 
 type ReleaseRequest struct {
@@ -953,7 +1168,7 @@ type ReleaseRequest struct {
 
 func (x *ReleaseRequest) Reset() {
 	*x = ReleaseRequest{}
-	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[14]
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -965,7 +1180,7 @@ func (x *ReleaseRequest) String() string {
 func (*ReleaseRequest) ProtoMessage() {}
 
 func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[14]
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -978,7 +1193,7 @@ func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseRequest) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{14}
+	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ReleaseRequest) GetClusterId() string {
@@ -1003,7 +1218,7 @@ type ReleaseResponse struct {
 
 func (x *ReleaseResponse) Reset() {
 	*x = ReleaseResponse{}
-	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[15]
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1015,7 +1230,7 @@ func (x *ReleaseResponse) String() string {
 func (*ReleaseResponse) ProtoMessage() {}
 
 func (x *ReleaseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[15]
+	mi := &file_fleet_v1alpha1_dispatch_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1028,14 +1243,14 @@ func (x *ReleaseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseResponse) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{15}
+	return file_fleet_v1alpha1_dispatch_proto_rawDescGZIP(), []int{18}
 }
 
 var File_fleet_v1alpha1_dispatch_proto protoreflect.FileDescriptor
 
 const file_fleet_v1alpha1_dispatch_proto_rawDesc = "" +
 	"\n" +
-	"\x1dfleet/v1alpha1/dispatch.proto\x12\x16fleet.lucy.sh.v1alpha1\x1a\x1afleet/v1alpha1/fleet.proto\x1a\x1egoogle/protobuf/duration.proto\"\x82\x02\n" +
+	"\x1dfleet/v1alpha1/dispatch.proto\x12\x16fleet.lucy.sh.v1alpha1\x1a\x1afleet/v1alpha1/fleet.proto\x1a\x1egoogle/protobuf/duration.proto\"\xc3\x02\n" +
 	"\n" +
 	"RoomReport\x12\x1d\n" +
 	"\n" +
@@ -1043,12 +1258,30 @@ const file_fleet_v1alpha1_dispatch_proto_rawDesc = "" +
 	"\x05nodes\x18\x02 \x03(\v2 .fleet.lucy.sh.v1alpha1.FreeRoomR\x05nodes\x12;\n" +
 	"\x06queues\x18\x03 \x03(\v2#.fleet.lucy.sh.v1alpha1.WorkerQueueR\x06queues\x12D\n" +
 	"\tworkloads\x18\x04 \x03(\v2&.fleet.lucy.sh.v1alpha1.WorkerWorkloadR\tworkloads\x12\x1a\n" +
-	"\bcomplete\x18\x05 \x01(\bR\bcomplete\"'\n" +
+	"\bcomplete\x18\x05 \x01(\bR\bcomplete\x12?\n" +
+	"\adevices\x18\x06 \x01(\v2%.fleet.lucy.sh.v1alpha1.WorkerDevicesR\adevices\"\x9a\x01\n" +
+	"\rWorkerDevices\x12C\n" +
+	"\aclasses\x18\x01 \x03(\v2).fleet.lucy.sh.v1alpha1.WorkerDeviceClassR\aclasses\x12D\n" +
+	"\ttemplates\x18\x02 \x03(\v2&.fleet.lucy.sh.v1alpha1.DeviceTemplateR\ttemplates\"\x95\x01\n" +
+	"\x11WorkerDeviceClass\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x124\n" +
+	"\x16extended_resource_name\x18\x02 \x01(\tR\x14extendedResourceName\x12\x1c\n" +
+	"\tselectors\x18\x03 \x03(\tR\tselectors\x12\x18\n" +
+	"\acreated\x18\x04 \x01(\x03R\acreated\"'\n" +
 	"\rRoomReportAck\x12\x16\n" +
-	"\x06wanted\x18\x01 \x01(\bR\x06wanted\"Y\n" +
+	"\x06wanted\x18\x01 \x01(\bR\x06wanted\"\xcc\x01\n" +
 	"\bFreeRoom\x127\n" +
 	"\x05shape\x18\x01 \x01(\v2!.fleet.lucy.sh.v1alpha1.NodeShapeR\x05shape\x12\x14\n" +
-	"\x05count\x18\x02 \x01(\x05R\x05count\"\x89\x01\n" +
+	"\x05count\x18\x02 \x01(\x05R\x05count\x12'\n" +
+	"\x0fdevice_template\x18\x03 \x01(\tR\x0edeviceTemplate\x12H\n" +
+	"\rtaken_devices\x18\x04 \x03(\v2#.fleet.lucy.sh.v1alpha1.TakenDeviceR\ftakenDevices\"\xc7\x01\n" +
+	"\vTakenDevice\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x05R\x05index\x12\x16\n" +
+	"\x06shared\x18\x02 \x01(\bR\x06shared\x12M\n" +
+	"\bconsumed\x18\x03 \x03(\v21.fleet.lucy.sh.v1alpha1.TakenDevice.ConsumedEntryR\bconsumed\x1a;\n" +
+	"\rConsumedEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\x89\x01\n" +
 	"\vWorkerQueue\x12!\n" +
 	"\flocal_queues\x18\x01 \x03(\tR\vlocalQueues\x12=\n" +
 	"\x06groups\x18\x02 \x03(\v2%.fleet.lucy.sh.v1alpha1.ResourceGroupR\x06groups\x12\x18\n" +
@@ -1132,67 +1365,76 @@ func file_fleet_v1alpha1_dispatch_proto_rawDescGZIP() []byte {
 	return file_fleet_v1alpha1_dispatch_proto_rawDescData
 }
 
-var file_fleet_v1alpha1_dispatch_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_fleet_v1alpha1_dispatch_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_fleet_v1alpha1_dispatch_proto_goTypes = []any{
 	(*RoomReport)(nil),              // 0: fleet.lucy.sh.v1alpha1.RoomReport
-	(*RoomReportAck)(nil),           // 1: fleet.lucy.sh.v1alpha1.RoomReportAck
-	(*FreeRoom)(nil),                // 2: fleet.lucy.sh.v1alpha1.FreeRoom
-	(*WorkerQueue)(nil),             // 3: fleet.lucy.sh.v1alpha1.WorkerQueue
-	(*ResourceGroup)(nil),           // 4: fleet.lucy.sh.v1alpha1.ResourceGroup
-	(*Flavor)(nil),                  // 5: fleet.lucy.sh.v1alpha1.Flavor
-	(*WorkerWorkload)(nil),          // 6: fleet.lucy.sh.v1alpha1.WorkerWorkload
-	(*DescribeRequest)(nil),         // 7: fleet.lucy.sh.v1alpha1.DescribeRequest
-	(*ClusterView)(nil),             // 8: fleet.lucy.sh.v1alpha1.ClusterView
-	(*Pool)(nil),                    // 9: fleet.lucy.sh.v1alpha1.Pool
-	(*Reservation)(nil),             // 10: fleet.lucy.sh.v1alpha1.Reservation
-	(*PoolMachines)(nil),            // 11: fleet.lucy.sh.v1alpha1.PoolMachines
-	(*ReserveRequest)(nil),          // 12: fleet.lucy.sh.v1alpha1.ReserveRequest
-	(*ReserveResponse)(nil),         // 13: fleet.lucy.sh.v1alpha1.ReserveResponse
-	(*ReleaseRequest)(nil),          // 14: fleet.lucy.sh.v1alpha1.ReleaseRequest
-	(*ReleaseResponse)(nil),         // 15: fleet.lucy.sh.v1alpha1.ReleaseResponse
-	nil,                             // 16: fleet.lucy.sh.v1alpha1.Flavor.NodeLabelsEntry
-	(*NodeShape)(nil),               // 17: fleet.lucy.sh.v1alpha1.NodeShape
-	(*Toleration)(nil),              // 18: fleet.lucy.sh.v1alpha1.Toleration
-	(*Taint)(nil),                   // 19: fleet.lucy.sh.v1alpha1.Taint
-	(*durationpb.Duration)(nil),     // 20: google.protobuf.Duration
+	(*WorkerDevices)(nil),           // 1: fleet.lucy.sh.v1alpha1.WorkerDevices
+	(*WorkerDeviceClass)(nil),       // 2: fleet.lucy.sh.v1alpha1.WorkerDeviceClass
+	(*RoomReportAck)(nil),           // 3: fleet.lucy.sh.v1alpha1.RoomReportAck
+	(*FreeRoom)(nil),                // 4: fleet.lucy.sh.v1alpha1.FreeRoom
+	(*TakenDevice)(nil),             // 5: fleet.lucy.sh.v1alpha1.TakenDevice
+	(*WorkerQueue)(nil),             // 6: fleet.lucy.sh.v1alpha1.WorkerQueue
+	(*ResourceGroup)(nil),           // 7: fleet.lucy.sh.v1alpha1.ResourceGroup
+	(*Flavor)(nil),                  // 8: fleet.lucy.sh.v1alpha1.Flavor
+	(*WorkerWorkload)(nil),          // 9: fleet.lucy.sh.v1alpha1.WorkerWorkload
+	(*DescribeRequest)(nil),         // 10: fleet.lucy.sh.v1alpha1.DescribeRequest
+	(*ClusterView)(nil),             // 11: fleet.lucy.sh.v1alpha1.ClusterView
+	(*Pool)(nil),                    // 12: fleet.lucy.sh.v1alpha1.Pool
+	(*Reservation)(nil),             // 13: fleet.lucy.sh.v1alpha1.Reservation
+	(*PoolMachines)(nil),            // 14: fleet.lucy.sh.v1alpha1.PoolMachines
+	(*ReserveRequest)(nil),          // 15: fleet.lucy.sh.v1alpha1.ReserveRequest
+	(*ReserveResponse)(nil),         // 16: fleet.lucy.sh.v1alpha1.ReserveResponse
+	(*ReleaseRequest)(nil),          // 17: fleet.lucy.sh.v1alpha1.ReleaseRequest
+	(*ReleaseResponse)(nil),         // 18: fleet.lucy.sh.v1alpha1.ReleaseResponse
+	nil,                             // 19: fleet.lucy.sh.v1alpha1.TakenDevice.ConsumedEntry
+	nil,                             // 20: fleet.lucy.sh.v1alpha1.Flavor.NodeLabelsEntry
 	(*DeviceTemplate)(nil),          // 21: fleet.lucy.sh.v1alpha1.DeviceTemplate
-	(*NodeSelectorRequirement)(nil), // 22: fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	(*NodeShape)(nil),               // 22: fleet.lucy.sh.v1alpha1.NodeShape
+	(*Toleration)(nil),              // 23: fleet.lucy.sh.v1alpha1.Toleration
+	(*Taint)(nil),                   // 24: fleet.lucy.sh.v1alpha1.Taint
+	(*durationpb.Duration)(nil),     // 25: google.protobuf.Duration
+	(*NodeSelectorRequirement)(nil), // 26: fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
 }
 var file_fleet_v1alpha1_dispatch_proto_depIdxs = []int32{
-	2,  // 0: fleet.lucy.sh.v1alpha1.RoomReport.nodes:type_name -> fleet.lucy.sh.v1alpha1.FreeRoom
-	3,  // 1: fleet.lucy.sh.v1alpha1.RoomReport.queues:type_name -> fleet.lucy.sh.v1alpha1.WorkerQueue
-	6,  // 2: fleet.lucy.sh.v1alpha1.RoomReport.workloads:type_name -> fleet.lucy.sh.v1alpha1.WorkerWorkload
-	17, // 3: fleet.lucy.sh.v1alpha1.FreeRoom.shape:type_name -> fleet.lucy.sh.v1alpha1.NodeShape
-	4,  // 4: fleet.lucy.sh.v1alpha1.WorkerQueue.groups:type_name -> fleet.lucy.sh.v1alpha1.ResourceGroup
-	5,  // 5: fleet.lucy.sh.v1alpha1.ResourceGroup.flavors:type_name -> fleet.lucy.sh.v1alpha1.Flavor
-	16, // 6: fleet.lucy.sh.v1alpha1.Flavor.node_labels:type_name -> fleet.lucy.sh.v1alpha1.Flavor.NodeLabelsEntry
-	18, // 7: fleet.lucy.sh.v1alpha1.Flavor.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
-	19, // 8: fleet.lucy.sh.v1alpha1.Flavor.node_taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
-	0,  // 9: fleet.lucy.sh.v1alpha1.ClusterView.room:type_name -> fleet.lucy.sh.v1alpha1.RoomReport
-	20, // 10: fleet.lucy.sh.v1alpha1.ClusterView.room_age:type_name -> google.protobuf.Duration
-	9,  // 11: fleet.lucy.sh.v1alpha1.ClusterView.pools:type_name -> fleet.lucy.sh.v1alpha1.Pool
-	10, // 12: fleet.lucy.sh.v1alpha1.ClusterView.reservations:type_name -> fleet.lucy.sh.v1alpha1.Reservation
-	21, // 13: fleet.lucy.sh.v1alpha1.ClusterView.device_templates:type_name -> fleet.lucy.sh.v1alpha1.DeviceTemplate
-	17, // 14: fleet.lucy.sh.v1alpha1.Pool.shape:type_name -> fleet.lucy.sh.v1alpha1.NodeShape
-	20, // 15: fleet.lucy.sh.v1alpha1.Pool.provisioning_time:type_name -> google.protobuf.Duration
-	22, // 16: fleet.lucy.sh.v1alpha1.Pool.choices:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	11, // 17: fleet.lucy.sh.v1alpha1.Reservation.machines:type_name -> fleet.lucy.sh.v1alpha1.PoolMachines
-	10, // 18: fleet.lucy.sh.v1alpha1.ReserveRequest.reservation:type_name -> fleet.lucy.sh.v1alpha1.Reservation
-	20, // 19: fleet.lucy.sh.v1alpha1.ReserveRequest.ttl:type_name -> google.protobuf.Duration
-	11, // 20: fleet.lucy.sh.v1alpha1.ReserveRequest.keep:type_name -> fleet.lucy.sh.v1alpha1.PoolMachines
-	0,  // 21: fleet.lucy.sh.v1alpha1.FleetDispatch.ReportRoom:input_type -> fleet.lucy.sh.v1alpha1.RoomReport
-	7,  // 22: fleet.lucy.sh.v1alpha1.FleetDispatch.Describe:input_type -> fleet.lucy.sh.v1alpha1.DescribeRequest
-	12, // 23: fleet.lucy.sh.v1alpha1.FleetDispatch.Reserve:input_type -> fleet.lucy.sh.v1alpha1.ReserveRequest
-	14, // 24: fleet.lucy.sh.v1alpha1.FleetDispatch.Release:input_type -> fleet.lucy.sh.v1alpha1.ReleaseRequest
-	1,  // 25: fleet.lucy.sh.v1alpha1.FleetDispatch.ReportRoom:output_type -> fleet.lucy.sh.v1alpha1.RoomReportAck
-	8,  // 26: fleet.lucy.sh.v1alpha1.FleetDispatch.Describe:output_type -> fleet.lucy.sh.v1alpha1.ClusterView
-	13, // 27: fleet.lucy.sh.v1alpha1.FleetDispatch.Reserve:output_type -> fleet.lucy.sh.v1alpha1.ReserveResponse
-	15, // 28: fleet.lucy.sh.v1alpha1.FleetDispatch.Release:output_type -> fleet.lucy.sh.v1alpha1.ReleaseResponse
-	25, // [25:29] is the sub-list for method output_type
-	21, // [21:25] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	4,  // 0: fleet.lucy.sh.v1alpha1.RoomReport.nodes:type_name -> fleet.lucy.sh.v1alpha1.FreeRoom
+	6,  // 1: fleet.lucy.sh.v1alpha1.RoomReport.queues:type_name -> fleet.lucy.sh.v1alpha1.WorkerQueue
+	9,  // 2: fleet.lucy.sh.v1alpha1.RoomReport.workloads:type_name -> fleet.lucy.sh.v1alpha1.WorkerWorkload
+	1,  // 3: fleet.lucy.sh.v1alpha1.RoomReport.devices:type_name -> fleet.lucy.sh.v1alpha1.WorkerDevices
+	2,  // 4: fleet.lucy.sh.v1alpha1.WorkerDevices.classes:type_name -> fleet.lucy.sh.v1alpha1.WorkerDeviceClass
+	21, // 5: fleet.lucy.sh.v1alpha1.WorkerDevices.templates:type_name -> fleet.lucy.sh.v1alpha1.DeviceTemplate
+	22, // 6: fleet.lucy.sh.v1alpha1.FreeRoom.shape:type_name -> fleet.lucy.sh.v1alpha1.NodeShape
+	5,  // 7: fleet.lucy.sh.v1alpha1.FreeRoom.taken_devices:type_name -> fleet.lucy.sh.v1alpha1.TakenDevice
+	19, // 8: fleet.lucy.sh.v1alpha1.TakenDevice.consumed:type_name -> fleet.lucy.sh.v1alpha1.TakenDevice.ConsumedEntry
+	7,  // 9: fleet.lucy.sh.v1alpha1.WorkerQueue.groups:type_name -> fleet.lucy.sh.v1alpha1.ResourceGroup
+	8,  // 10: fleet.lucy.sh.v1alpha1.ResourceGroup.flavors:type_name -> fleet.lucy.sh.v1alpha1.Flavor
+	20, // 11: fleet.lucy.sh.v1alpha1.Flavor.node_labels:type_name -> fleet.lucy.sh.v1alpha1.Flavor.NodeLabelsEntry
+	23, // 12: fleet.lucy.sh.v1alpha1.Flavor.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
+	24, // 13: fleet.lucy.sh.v1alpha1.Flavor.node_taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
+	0,  // 14: fleet.lucy.sh.v1alpha1.ClusterView.room:type_name -> fleet.lucy.sh.v1alpha1.RoomReport
+	25, // 15: fleet.lucy.sh.v1alpha1.ClusterView.room_age:type_name -> google.protobuf.Duration
+	12, // 16: fleet.lucy.sh.v1alpha1.ClusterView.pools:type_name -> fleet.lucy.sh.v1alpha1.Pool
+	13, // 17: fleet.lucy.sh.v1alpha1.ClusterView.reservations:type_name -> fleet.lucy.sh.v1alpha1.Reservation
+	21, // 18: fleet.lucy.sh.v1alpha1.ClusterView.device_templates:type_name -> fleet.lucy.sh.v1alpha1.DeviceTemplate
+	22, // 19: fleet.lucy.sh.v1alpha1.Pool.shape:type_name -> fleet.lucy.sh.v1alpha1.NodeShape
+	25, // 20: fleet.lucy.sh.v1alpha1.Pool.provisioning_time:type_name -> google.protobuf.Duration
+	26, // 21: fleet.lucy.sh.v1alpha1.Pool.choices:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	14, // 22: fleet.lucy.sh.v1alpha1.Reservation.machines:type_name -> fleet.lucy.sh.v1alpha1.PoolMachines
+	13, // 23: fleet.lucy.sh.v1alpha1.ReserveRequest.reservation:type_name -> fleet.lucy.sh.v1alpha1.Reservation
+	25, // 24: fleet.lucy.sh.v1alpha1.ReserveRequest.ttl:type_name -> google.protobuf.Duration
+	14, // 25: fleet.lucy.sh.v1alpha1.ReserveRequest.keep:type_name -> fleet.lucy.sh.v1alpha1.PoolMachines
+	0,  // 26: fleet.lucy.sh.v1alpha1.FleetDispatch.ReportRoom:input_type -> fleet.lucy.sh.v1alpha1.RoomReport
+	10, // 27: fleet.lucy.sh.v1alpha1.FleetDispatch.Describe:input_type -> fleet.lucy.sh.v1alpha1.DescribeRequest
+	15, // 28: fleet.lucy.sh.v1alpha1.FleetDispatch.Reserve:input_type -> fleet.lucy.sh.v1alpha1.ReserveRequest
+	17, // 29: fleet.lucy.sh.v1alpha1.FleetDispatch.Release:input_type -> fleet.lucy.sh.v1alpha1.ReleaseRequest
+	3,  // 30: fleet.lucy.sh.v1alpha1.FleetDispatch.ReportRoom:output_type -> fleet.lucy.sh.v1alpha1.RoomReportAck
+	11, // 31: fleet.lucy.sh.v1alpha1.FleetDispatch.Describe:output_type -> fleet.lucy.sh.v1alpha1.ClusterView
+	16, // 32: fleet.lucy.sh.v1alpha1.FleetDispatch.Reserve:output_type -> fleet.lucy.sh.v1alpha1.ReserveResponse
+	18, // 33: fleet.lucy.sh.v1alpha1.FleetDispatch.Release:output_type -> fleet.lucy.sh.v1alpha1.ReleaseResponse
+	30, // [30:34] is the sub-list for method output_type
+	26, // [26:30] is the sub-list for method input_type
+	26, // [26:26] is the sub-list for extension type_name
+	26, // [26:26] is the sub-list for extension extendee
+	0,  // [0:26] is the sub-list for field type_name
 }
 
 func init() { file_fleet_v1alpha1_dispatch_proto_init() }
@@ -1207,7 +1449,7 @@ func file_fleet_v1alpha1_dispatch_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fleet_v1alpha1_dispatch_proto_rawDesc), len(file_fleet_v1alpha1_dispatch_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   17,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
