@@ -19,9 +19,7 @@ const labelClique = "nvidia.com/gpu.clique"
 // assumeCliques gives that label to new GPU nodes, if a group has to share it. The nodes of a pool are assumed to be in one clique: that of its
 // newest Node, if one has the label.
 func assumeCliques(now time.Time, s *machines, templates *deviceTemplates, in *plan.Cluster) {
-	if !slices.ContainsFunc(in.Needs, func(n capacity.Need) bool {
-		return n.Profile.Group != nil && n.Profile.Group.TopologyKey == labelClique
-	}) {
+	if !slices.ContainsFunc(in.Needs, func(n capacity.Need) bool { return sharesClique(&n) }) {
 		return
 	}
 	newest := map[pool]string{}
@@ -50,7 +48,14 @@ func assumeCliques(now time.Time, s *machines, templates *deviceTemplates, in *p
 		next := &in.Machines[i]
 		m := s.byID[next.ID]
 		if assumed[m.pool()] != nil && (m.inFlight() || next.Labels[labelClique] == "" && s.before(now, m.readyAt.Add(labelTime))) {
-			next.Labels, next.Settled = labels.Merge(next.Labels, assumed[m.pool()]), false
+			next.Labels = labels.Merge(next.Labels, assumed[m.pool()])
+			if templates.demand.needOf(m.Allotment.Pods, sharesClique) != nil { // these pods wait for the label
+				next.Settled = false
+			}
 		}
 	}
+}
+
+func sharesClique(n *capacity.Need) bool {
+	return n.Profile.Group != nil && n.Profile.Group.TopologyKey == labelClique
 }
