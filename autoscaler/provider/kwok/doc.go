@@ -2,6 +2,8 @@
 // controller keeps Ready. It can simulate the faults of a cloud: slow and failed launches, limited stock, lost machines, and
 // events that are lost, repeated or out of order. The faults are configured, and reproducible with a seed.
 //
+// It also stands in for DRA drivers: it publishes the devices of an offering as ResourceSlices of each Node.
+//
 // It stores no state. After a restart it finds its machines in the annotations of the Nodes, and in the requests that the
 // autoscaler repeats.
 //
@@ -12,6 +14,7 @@
 // Start reading at Provider.
 package kwok
 
-// Rights of the provider in a cluster. The integration tests run it with exactly these.
+// Rights of the provider in a cluster. The integration tests run it with exactly these. The chart's folder kwok-devices has the right
+// to create ResourceSlices, as few installations need it.
 //
 // +kubebuilder:rbac:groups="",resources=nodes,verbs=list;watch;create;delete

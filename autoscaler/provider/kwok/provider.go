@@ -92,6 +92,9 @@ type machine struct {
 	launched, registered bool
 	// uid of its Node, if known.
 	uid types.UID
+	// unpublished is the Node's annotationDevices until its ResourceSlices exist. They are due at publishAt.
+	unpublished string
+	publishAt   time.Time
 	// lost: its Node will never register.
 	lost bool
 	// failed is why the launch has failed.

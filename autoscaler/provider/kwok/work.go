@@ -44,6 +44,10 @@ func (p *Provider) reconcile(ctx context.Context, ref provider.Ref) error {
 	switch {
 	case event.Type == provider.Named:
 		c.queue.AddAfter(ref, state.launchAt.Sub(now))
+	case state.unpublished != "" && now.Before(state.publishAt):
+		c.queue.AddAfter(ref, state.publishAt.Sub(now))
+	case state.unpublished != "":
+		return p.publish(ctx, c, m)
 	case state.failed != "" || state.lost || state.registered:
 	case now.Before(state.registerAt):
 		c.queue.AddAfter(ref, state.registerAt.Sub(now))
@@ -106,7 +110,11 @@ var errTaken = errors.New("a node with this name exists that the provider has no
 func (p *Provider) register(ctx context.Context, c *cluster, m *machine, request provider.Request) error {
 	ctx, cancel := context.WithTimeout(ctx, p.options.CallTimeout)
 	defer cancel()
-	made, err := c.client.CoreV1().Nodes().Create(ctx, node(request), metav1.CreateOptions{})
+	n := node(request)
+	if err := addDevices(n, p.devicesOf(request.Offering)); err != nil {
+		return fmt.Errorf("offering %s: %w", request.Offering, err)
+	}
+	made, err := c.client.CoreV1().Nodes().Create(ctx, n, metav1.CreateOptions{})
 	if apierrors.IsAlreadyExists(err) {
 		if made, err = c.find(ctx, request.Ref); err == nil && made == nil {
 			err = errTaken
@@ -189,6 +197,11 @@ func (p *Provider) nodeSeen(c *cluster, n *corev1.Node) {
 	m.launched, m.registered, m.failed, m.uid = true, true, "", n.UID
 	if m.Offering == "" {
 		m.Request = request
+	}
+	m.unpublished = n.Annotations[annotationDevices]
+	if m.unpublished != "" {
+		m.publishAt = p.options.Clock.Now().Add(driverLatency)
+		c.queue.Add(m.Ref)
 	}
 }
 

@@ -52,6 +52,8 @@ func TestObjectsFollowTheModeAndTheVersion(t *testing.T) {
 		identity         = "NetworkPolicy autoscaler-identity"
 		offNodePools     = `{"key":"karpenter.sh/nodepool","operator":"DoesNotExist"}`
 		exists           = "apiVersion"
+		slicesRole       = "ClusterRole autoscaler-devices"
+		withDevices      = "autoscaler.offerings[0].name=gpu,autoscaler.offerings[0].devices[0].driver=gpu.nvidia.com"
 	)
 	type byObject = map[string]string
 	for name, c := range map[string]struct {
@@ -84,6 +86,10 @@ func TestObjectsFollowTheModeAndTheVersion(t *testing.T) {
 			has:    byObject{autoscalerConfig: "startupTaints: - effect: NoExecute key: cni terminationGracePeriod: 48h"}},
 		"an offerings file on 1.34": {values: fileMode + "karpenter.fence=false", flags: oldest,
 			has: byObject{managerConfig: "schedulerNames: - default-scheduler"}, lacks: byObject{fence: exists}},
+		"kwok with devices":      {values: withDevices, has: byObject{slicesRole: "resourceslices", "ClusterRoleBinding autoscaler-devices": exists}},
+		"Karpenter with devices": {values: fileMode + withDevices, lacks: byObject{slicesRole: exists}},
+		"gRPC with devices": {values: withDevices, lacks: byObject{slicesRole: exists},
+			flags: `--set-json autoscaler.config.provider={"kwok":null,"grpc":{"address":"p:1","tls":{"caFile":"a","certFile":"b","keyFile":"c"}}}`},
 		"1.35": {flags: "--kube-version=1.35.8",
 			has:   byObject{managerConfig: "schedulerNames: - default-scheduler", "Deployment manager": "drover.sh/serves-kube-scheduler"},
 			lacks: byObject{scheduler: exists}},

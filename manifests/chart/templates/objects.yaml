@@ -1,6 +1,9 @@
 {{- /* Installs the files in the folder of each enabled part. */}}
 {{- $values := .Values }}
 {{- range list "version" "components" "storage" "karpenter" }}{{ include (print "drover.check." .) $ }}{{ end }}
+{{- $kwok := and $values.autoscaler.enabled (not (or $values.karpenter.enabled $values.clusterapi.enabled)) }}
+{{- $devices := false }}
+{{- range $values.autoscaler.offerings }}{{ $devices = or $devices .devices }}{{ end }}
 {{- $parts := dict
   "common" true
   "scheduler" (include "drover.installs" (list . "scheduler"))
@@ -10,7 +13,8 @@
   "sharded-manager" (and $values.manager.enabled $values.manager.sharded)
   "kueue" (and $values.manager.enabled (or $values.kueue.enabled $values.kueue.dispatcher))
   "autoscaler" $values.autoscaler.enabled
-  "kwok" (and $values.autoscaler.enabled (not (or $values.karpenter.enabled $values.clusterapi.enabled)))
+  "kwok" $kwok
+  "kwok-devices" (and $kwok $devices (not (dig "config" "provider" "grpc" nil $values.autoscaler)))
   "karpenter" (and $values.autoscaler.enabled $values.karpenter.enabled)
   "nodepools" (include "drover.nodePools" .)
   "clusterapi" (and $values.autoscaler.enabled $values.clusterapi.enabled)
