@@ -28,6 +28,7 @@ type settings struct {
 	Images         map[string]int
 	Notices        []notice
 	HoldBoots      bool
+	NoDevicePlugin bool
 	MemoryOverhead float64
 	BootTime       time.Duration
 	NewTypes       map[string]string

@@ -81,6 +81,9 @@ func newNode(ctx context.Context, s settings, l *launch, hardware ec2types.Insta
 		return strings.HasPrefix(lo.FromPtr(n.InterfaceType), "efa")
 	})
 	t.Capacity[awsv1.ResourceEFA] = *resource.NewQuantity(int64(efas), resource.DecimalSI)
+	if s.NoDevicePlugin {
+		delete(t.Capacity, awsv1.ResourceNVIDIAGPU)
+	}
 
 	// The labels of kubelet, the cloud controller manager and the EBS driver.
 	arch := t.Requirements.Get(corev1.LabelArchStable).Any()

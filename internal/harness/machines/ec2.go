@@ -31,6 +31,8 @@ type EC2 struct {
 	Notices []Notice
 	// HoldBoots keeps all Nodes from registering while it is set.
 	HoldBoots bool
+	// NoDevicePlugin: new Nodes do not report nvidia.com/gpu, as with a DRA driver.
+	NoDevicePlugin bool
 	// MemoryOverhead is the part of the memory that a Node does not report. Default 0.06: as on AWS, it is a little less than Karpenter expects.
 	MemoryOverhead float64
 	// BootTime is the time from a launch until the Node registers.
