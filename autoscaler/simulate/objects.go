@@ -28,6 +28,8 @@ import (
 	resourcev1defaults "k8s.io/kubernetes/pkg/apis/resource/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kjson "sigs.k8s.io/json"
+
+	"github.com/drover-sh/drover/internal/devices"
 )
 
 // objects has the Kubernetes objects of a cluster. The scheduler's plugins read them through informers that are always up to
@@ -77,8 +79,18 @@ func decode(raw []byte) (client.Object, error) {
 	switch o := object.(type) {
 	case *resourcev1.ResourceClaim:
 		resourcev1defaults.SetObjectDefaults_ResourceClaim(o)
+		if err := devices.CheckClaim(&o.Spec.Devices); err != nil {
+			return nil, fmt.Errorf("spec.devices.%w", err)
+		}
 	case *resourcev1.ResourceClaimTemplate:
 		resourcev1defaults.SetObjectDefaults_ResourceClaimTemplate(o)
+		if err := devices.CheckClaim(&o.Spec.Spec.Devices); err != nil {
+			return nil, fmt.Errorf("spec.spec.devices.%w", err)
+		}
+	case *resourcev1.DeviceClass:
+		if err := devices.CheckSelectors(o.Spec.Selectors); err != nil {
+			return nil, fmt.Errorf("spec.%w", err)
+		}
 	case *policyv1.PodDisruptionBudget:
 		spec := policy.PodDisruptionBudgetSpec{MinAvailable: o.Spec.MinAvailable, MaxUnavailable: o.Spec.MaxUnavailable, Selector: o.Spec.Selector}
 		errs := policyvalidation.ValidatePodDisruptionBudgetSpec(spec, policyvalidation.PodDisruptionBudgetValidationOptions{}, field.NewPath("spec"))

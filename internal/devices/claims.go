@@ -39,10 +39,39 @@ func DecodeClaims(text string) ([]*resourcev1.ResourceClaim, error) {
 	}
 	claims := make([]*resourcev1.ResourceClaim, len(specs))
 	for i := range specs {
+		if err := CheckClaim(&specs[i]); err != nil {
+			return nil, fmt.Errorf("devices.claims[%d].%w", i, err)
+		}
 		claims[i] = &resourcev1.ResourceClaim{Spec: resourcev1.ResourceClaimSpec{Devices: specs[i]}}
 		claims[i].Name = fmt.Sprint(i + 1)
 	}
 	return claims, nil
+}
+
+// CheckClaim checks what the allocator assumes of a claim, as the API server does for a ResourceClaim.
+func CheckClaim(claim *resourcev1.DeviceClaim) error {
+	for i := range claim.Requests {
+		r := &claim.Requests[i]
+		if (r.Exactly != nil) == (len(r.FirstAvailable) > 0) {
+			return fmt.Errorf("requests[%d]: %q: must have either exactly or firstAvailable", i, r.Name)
+		}
+		for _, a := range Alternatives(r) {
+			if err := CheckSelectors(a.Selectors); err != nil {
+				return fmt.Errorf("requests[%d].%w", i, err)
+			}
+		}
+	}
+	return nil
+}
+
+// CheckSelectors is CheckClaim for the selectors of a request or a class.
+func CheckSelectors(selectors []resourcev1.DeviceSelector) error {
+	for i, s := range selectors {
+		if s.CEL == nil {
+			return fmt.Errorf("selectors[%d].cel: null: must have an expression", i)
+		}
+	}
+	return nil
 }
 
 // Alternatives returns the alternatives of a request, in order of preference. That of an exact request has no name.

@@ -19,6 +19,9 @@ import (
 // Pool is a template for the ResourceSlices of one pool.
 type Pool = configv1alpha1.DevicePool
 
+// LearnPrefix and the ID of a need are the entry in the plan of a node that is launched to learn its devices.
+const LearnPrefix = "learn-"
+
 // MaxPacked bounds Template.Packed, and maxUnpacked the JSON in it.
 const MaxPacked, maxUnpacked = 64 << 10, 8 << 20
 

@@ -160,8 +160,8 @@ func (c *testCluster) decode(t *testing.T, text string) (objects []client.Object
 			case *fleetv1alpha1.UpcomingNode:
 				plan := map[string]int32{}
 				for pod, n := range o.Spec.Plan {
-					if name, learns := strings.CutPrefix(pod, learnPrefix); learns {
-						plan[learnPrefix+needs[name]] = n
+					if name, learns := strings.CutPrefix(pod, devices.LearnPrefix); learns {
+						plan[devices.LearnPrefix+needs[name]] = n
 					} else {
 						plan[needs[pod]] = n
 					}

@@ -18,6 +18,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/devices"
 	"github.com/drover-sh/drover/internal/nodepool"
 )
 
@@ -243,7 +244,7 @@ func (s *survey) explainRequest(w *Why, request *fleetv1alpha1.CapacityRequest) 
 	w.add("roll-up", "Row %s has %s %s%s. %s.", need.ID, count(int(need.Count), "pod that needs", "pods that need"),
 		resourcesText(need.Profile.Resources), each, pending)
 	machines, pods := s.machines(need.ID)
-	learning, _ := s.machines(learnPrefix + need.ID)
+	learning, _ := s.machines(devices.LearnPrefix + need.ID)
 	switch short := s.short[need.ID]; {
 	case len(learning) > 0:
 		w.add("verdict", "One node is launched to learn whether its devices match the ResourceClaims of these pods. Further nodes follow if they do.")

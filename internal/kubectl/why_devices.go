@@ -9,10 +9,8 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/devices"
 )
-
-// learnPrefix and the ID of a need are the entry in the plan of a node that is launched to learn its devices.
-const learnPrefix = "learn-"
 
 // explainClaims adds details to a decision against a pod's ResourceClaims. It adds nothing to other decisions.
 func (s *survey) explainClaims(w *Why, pod *corev1.Pod, d capacity.Decision) {
@@ -75,7 +73,7 @@ func (a *nodeAnswer) explainLearning(un *fleetv1alpha1.UpcomingNode) {
 	var workloads []string
 	learns := false
 	for id := range un.Spec.Plan {
-		if need, found := strings.CutPrefix(id, learnPrefix); found {
+		if need, found := strings.CutPrefix(id, devices.LearnPrefix); found {
 			learns = true
 			workloads = append(workloads, a.cluster.workloads[need]...)
 		}
@@ -90,10 +88,4 @@ func (a *nodeAnswer) explainLearning(un *fleetv1alpha1.UpcomingNode) {
 	}
 	a.add("devices", "It is launched to learn whether its devices match the ResourceClaims of %s.", whose)
 	a.remedy("To avoid such launches, describe the devices in the field devices of the offering.")
-}
-
-// awaitsDriver reports whether the node has published no devices while pods with claims are pending.
-func (a *nodeAnswer) awaitsDriver() bool {
-	pending := slices.ContainsFunc(a.cluster.needs, func(n capacity.Need) bool { return n.Profile.Devices != nil && n.Pending > 0 })
-	return pending && len(a.cluster.devices.byNode[a.node.Name]) == 0 && !a.cluster.devices.unread()
 }

@@ -65,8 +65,8 @@ func TestWhyExplainsANodeThatIsLaunchedToLearnItsDevices(t *testing.T) {
 	c = clusterOf(t, pending, upcoming("Ready"), gpuNode("n1", "h", "", ""))
 	wantLines(t, c.run("why", "node/n1"), purpose)
 
-	c = clusterOf(t, pending, gpuNode("n1", "h", "", ""))
-	wantLines(t, c.run("why", "node/n1"), "The autoscaler may wait to learn its devices.", "check that their DRA driver runs")
+	c = clusterOf(t, pending, gpuNode("n1", "h", `annotations: {fleet.lucy.sh/stays: '[{"reason": "Learning"}]'}`, ""))
+	wantLines(t, c.run("why", "node/n1"), "The autoscaler keeps it to learn its devices", "check that their DRA driver runs")
 }
 
 func TestStatusShowsTheDevicesOfOfferings(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/devices"
 	"github.com/drover-sh/drover/internal/drain"
 	"github.com/drover-sh/drover/internal/money"
 	"github.com/drover-sh/drover/internal/nodepool"
@@ -117,7 +118,7 @@ func (a *nodeAnswer) explainLaunch(un *fleetv1alpha1.UpcomingNode) {
 	a.cluster.explainUpcoming(a.Why, un)
 	pods, workloads := 0, []string{}
 	for need, n := range un.Spec.Plan {
-		if !strings.HasPrefix(need, learnPrefix) {
+		if !strings.HasPrefix(need, devices.LearnPrefix) {
 			pods += int(n)
 			workloads = append(workloads, a.cluster.workloads[need]...)
 		}

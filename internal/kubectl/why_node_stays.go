@@ -76,10 +76,6 @@ func (a *nodeAnswer) explainStay() {
 	switch {
 	case len(a.pods) == 0 && !retiring && len(stays) == 0 && !kept:
 		a.add("brake", "The autoscaler has not reported it as surplus. It keeps a node on which it expects pods, as it does just after the launch.")
-		if a.awaitsDriver() {
-			a.add("devices", "It has no ResourceSlices, and pods with ResourceClaims are pending. The autoscaler may wait to learn its devices.")
-			a.remedy("If the node has devices, check that their DRA driver runs on it.")
-		}
 		a.remedy("It is reclaimed if no pod comes.")
 	case len(a.pods) == 0 && len(stays) == 0 && !kept:
 		a.remedy("The autoscaler reports no brake. It reclaims the node unless pods need it.")
@@ -163,6 +159,9 @@ func (a *nodeAnswer) explainBrake(s stay.Stay) {
 			a.add("brake", "The room that its pods leave free may be kept as headroom, for pods to come.")
 		}
 		a.remedy("Reduce or delete the CapacityBuffer: see kubectl get capacitybuffers -A.")
+	case stay.Learning:
+		a.add("devices", "The autoscaler keeps it to learn its devices, for pods with ResourceClaims.")
+		a.remedy("If it has no ResourceSlices after a few minutes, check that their DRA driver runs on it.")
 	case stay.Group:
 		a.add("brake", "It is kept, as %s.", s.Message)
 		a.remedy("For a NodePool, these rules are in spec.disruption.")

@@ -28,6 +28,8 @@ const (
 const (
 	// Headroom means that the plan has a need with headroom on the machine.
 	Headroom Reason = "Headroom"
+	// Learning means that the autoscaler waits for the machine's ResourceSlices.
+	Learning Reason = "Learning"
 	// Leaving means that the autoscaler has decided to remove the machine, and that its drain has not begun.
 	Leaving Reason = "Leaving"
 	// Group means that a rule of the machine's node group, such as a NodePool, keeps it. The message names both.

@@ -133,7 +133,7 @@ type Status struct {
 	RepairsHeld bool
 	// CostPerHour is that of all machines that exist or are requested, at the current prices.
 	CostPerHour float64
-	// Needs are those of the last roll-up. They never change, so they may be read without the engine's lock.
+	// Needs are those of the last roll-up, for the lower bound of the price. They never change, so they may be read without the engine's lock.
 	Needs []capacity.Need
 	// Barred are the names of the offerings that the cluster may not use.
 	Barred []string
@@ -143,7 +143,7 @@ type Status struct {
 func (e Control) Status(id string) Status {
 	c := e.clusters[id]
 	s := Status{Machines: map[MachineState]int{}, Pods: map[plan.VerdictState]int64{}, Held: c.brakes.held != "", Silent: c.demand.silent,
-		Halted: c.halted != nil, Reclaims: c.reclaims.wanted(), Needs: c.demand.last.Needs, Barred: c.barred(),
+		Halted: c.halted != nil, Reclaims: c.reclaims.wanted(), Needs: c.devices.boundNeeds(), Barred: c.barred(),
 		RepairsHeld: c.replacer.repairs.held, Closed: len(c.replacer.closing.ids())}
 	for _, m := range c.machines.sorted() {
 		s.Machines[m.State]++

@@ -7,7 +7,11 @@ import (
 	"sync"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/internal/devices"
 	"github.com/drover-sh/drover/internal/devices/amounts"
@@ -44,7 +48,7 @@ type deviceTemplates struct {
 
 // unused reports whether no offering has a template.
 func (s *deviceTemplates) unused() bool {
-	return len(s.templates) == 0 && !s.stock.deviceHardware().anyDescribed
+	return len(s.templates) == 0 && !s.stock.index.describesDevices
 }
 
 // of returns the template of the offering with this index; nil if its devices are unknown.
@@ -84,7 +88,7 @@ func (s *deviceTemplates) rows() []*fleetpb.DeviceTemplate {
 // update learns from the last roll-up, and forgets what is old.
 func (s *deviceTemplates) update(now time.Time) {
 	reported := s.demand.last.devices
-	if reported != nil {
+	if reported != nil && len(reported.byMachine) > 0 {
 		s.learn(now, reported)
 	}
 	s.expire(now)
@@ -210,6 +214,31 @@ func (s *deviceTemplates) explain(verdicts []plan.Verdict) {
 			v.Reason = amounts.Explain(v.Reason, &n.Profile, s.demand.last.Message.GetDevices().GetSupplies())
 		}
 	}
+}
+
+// boundNeeds returns the needs for the lower bound of the price. It adds up what offerings list, so it leaves out the devices of
+// pods that may share one.
+func (s *deviceTemplates) boundNeeds() []capacity.Need {
+	if s.demand.last.devices == nil {
+		return s.demand.last.Needs
+	}
+	needs := slices.Clone(s.demand.last.Needs)
+	for i := range needs {
+		p := &needs[i].Profile
+		p.Resources = p.Resources.Clone()
+		maps.DeleteFunc(p.Resources, func(name corev1.ResourceName, _ int64) bool {
+			_, ofClass := s.demand.last.devices.classes[name]
+			return ofClass && (p.Devices != nil && p.Devices.Selective || s.exceedsListed(name))
+		})
+	}
+	return needs
+}
+
+// exceedsListed reports whether a node serves more claims for a class than its offering lists devices.
+func (s *deviceTemplates) exceedsListed(name corev1.ResourceName) bool {
+	return len(s.supplies) > 0 && slices.ContainsFunc(s.stock.offerings, func(o provider.Offering) bool {
+		return s.offered(o.Name).GetAmounts()[string(name)] > o.Allocatable[name]
+	})
 }
 
 // record returns copies of what is stored.

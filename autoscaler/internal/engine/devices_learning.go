@@ -22,9 +22,7 @@ const (
 	otherDriverTime = 2 * time.Minute
 	// learningPause is how long after that no node with the same model of devices is launched to learn them.
 	learningPause = 24 * time.Hour
-	// learnPrefix and the ID of a need are the ID of the headroom that learns devices for it.
-	learnPrefix = "learn-"
-	// unknownPrefix and that ID are the resource that the headroom requests.
+	// unknownPrefix and the ID of a need are the resource that the headroom for it requests.
 	unknownPrefix = "~unknown/"
 	// maxLearning bounds the needs for which devices are learned at a time.
 	maxLearning = 32
@@ -43,10 +41,20 @@ type learning struct {
 
 // learnedFor returns the need for which headroom learns devices; empty for other IDs.
 func learnedFor(id string) string {
-	if need, learns := strings.CutPrefix(id, learnPrefix); learns {
+	if need, learns := strings.CutPrefix(id, devices.LearnPrefix); learns {
 		return need
 	}
 	return ""
+}
+
+// learns reports whether the last plan keeps a machine to learn its devices.
+func (m *machine) learns() bool {
+	for id := range m.Allotment.Pods {
+		if learnedFor(id) != "" {
+			return true
+		}
+	}
+	return false
 }
 
 // describe adds the headroom to the planner's input.
@@ -73,7 +81,7 @@ func (s *learning) ask(in *plan.Cluster, n *capacity.Need, candidates sets.Set[s
 	p := &n.Profile
 	unknown := capacity.Resources{corev1.ResourceName(unknownPrefix + n.ID): 1}
 	plain := slices.DeleteFunc(slices.Clone(p.Requirements), func(r capacity.Requirement) bool { return r.Operator == capacity.OperatorSame })
-	in.Needs = append(in.Needs, capacity.Need{ID: learnPrefix + n.ID, Count: 1, Headroom: 1, Profile: capacity.Profile{
+	in.Needs = append(in.Needs, capacity.Need{ID: devices.LearnPrefix + n.ID, Count: 1, Headroom: 1, Profile: capacity.Profile{
 		Requirements: plain, Alternatives: p.Alternatives, Tolerations: p.Tolerations, Exclusions: p.Exclusions, Priority: p.Priority, Resources: unknown}})
 	for name := range candidates {
 		size := in.Allocatable[name]

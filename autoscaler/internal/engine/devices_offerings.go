@@ -19,8 +19,6 @@ type hardware struct {
 	described []*fleetpb.DeviceTemplate
 	// types are equal for offerings that have the same devices, and models for those whose devices differ only in number. They are stored.
 	types, models []string
-	// anyDescribed: described has a template.
-	anyDescribed bool
 }
 
 // deviceHardware returns the hardware of the current offerings.
@@ -32,9 +30,9 @@ func (s *stock) deviceHardware() *hardware {
 	for i := range s.offerings {
 		o, h := &s.offerings[i], s.hardware
 		model, kind := deviceTypeOf(o)
-		template := describedDevices(o)
-		h.described, h.models, h.types = append(h.described, template), append(h.models, model), append(h.types, kind)
-		h.anyDescribed = h.anyDescribed || template != nil
+		h.described = append(h.described, describedDevices(o))
+		h.models = append(h.models, model)
+		h.types = append(h.types, kind)
 	}
 	return s.hardware
 }

@@ -20,6 +20,8 @@ type offeringIndex struct {
 	groups     []*provider.NodeGroup
 	// corePrice is the lowest price of a core among the offerings that are not restricted.
 	corePrice float64
+	// describesDevices: an offering has Devices.
+	describesDevices bool
 }
 
 func newOfferingIndex(offerings []provider.Offering) *offeringIndex {
@@ -27,6 +29,7 @@ func newOfferingIndex(offerings []provider.Offering) *offeringIndex {
 	for i := range offerings {
 		o := &offerings[i]
 		x.positions[o.Name] = i
+		x.describesDevices = x.describesDevices || len(o.Devices) > 0
 		if len(o.Clusters) > 0 {
 			x.restricted = append(x.restricted, o)
 		} else {

@@ -99,7 +99,13 @@ func (s state) fill(d demand) answer {
 
 // allocate calls the allocator for one pod. It returns nil if the pod does not get all devices.
 func (s state) allocate(ctx context.Context, published []*resourcev1.ResourceSlice, allocated structured.AllocatedState,
-	claims []*resourcev1.ResourceClaim) ([]resourcev1.AllocationResult, error) {
+	claims []*resourcev1.ResourceClaim) (results []resourcev1.AllocationResult, err error) {
+	// The allocator relies on the API server's validation, which templates and CapacityRequests have not passed.
+	defer func() {
+		if cause := recover(); cause != nil {
+			results, err = nil, fmt.Errorf("the claims or the devices are invalid: %v", cause)
+		}
+	}()
 	// An allocator caches the free counters, so it is valid for one state only.
 	allocator, err := structured.NewAllocator(ctx, features, allocated, classLister{s.classes}, published, selectors)
 	if err != nil {
@@ -107,7 +113,7 @@ func (s state) allocate(ctx context.Context, published []*resourcev1.ResourceSli
 	}
 	node := &corev1.Node{}
 	node.Name = s.node
-	results, err := allocator.Allocate(ctx, node, claims)
+	results, err = allocator.Allocate(ctx, node, claims)
 	if errors.Is(err, errTooManySteps) {
 		return nil, errTooManySteps
 	}

@@ -62,6 +62,9 @@ func Supplies(classes *Classes, needs []capacity.Need, offered []*fleetpb.Device
 		return nil
 	}
 	out, units := &fleetpb.ClusterDevices{}, classes.unitsOf(needs)
+	for _, t := range offered {
+		state{inventory: unpack(t.GetPools()), classes: classes}.addClasses(units)
+	}
 	byID := map[string]*fleetpb.DeviceSupply{}
 	add := func(id string, packed []byte, count int32) *fleetpb.DeviceSupply {
 		if byID[id] == nil {
@@ -117,6 +120,15 @@ func (c *Classes) unitsOf(needs []capacity.Need) map[string]demand {
 		}
 	}
 	return units
+}
+
+// addClasses adds a unit for each class of the node's devices. They show what its drivers provide, also while no need uses it.
+func (s state) addClasses(units map[string]demand) {
+	for name := range s.classes.hints {
+		if s.has(s.classes.byResource[name].Name) {
+			units[string(name)] = demand{direct: capacity.Resources{name: 1}}
+		}
+	}
 }
 
 // supply returns what an empty node has for the units.

@@ -195,7 +195,7 @@ type ClusterDevices struct {
 	Supplies []*DeviceSupply `protobuf:"bytes,1,rep,name=supplies,proto3" json:"supplies,omitempty"`
 	// The machines whose devices no supply describes, as there are too many different ones.
 	Undescribed []string `protobuf:"bytes,2,rep,name=undescribed,proto3" json:"undescribed,omitempty"`
-	// The DeviceClasses that needs use.
+	// The DeviceClasses that needs use, or that an offering has devices of.
 	Classes       []*DeviceClass `protobuf:"bytes,3,rep,name=classes,proto3" json:"classes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2336,7 +2336,7 @@ type StayingMachine struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// A brake: Disabled | Hold | Delay | Rate | Budget | Refusal. Or Headroom: the plan keeps room free there. Or Leaving: the machine is
-	// going to be removed when the machines for its pods are Ready. Receivers have to accept other values.
+	// going to be removed when the machines for its pods are Ready. Or Learning: its devices are awaited. Receivers have to accept other values.
 	Reason string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
 	// Details for people.
 	Message string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
