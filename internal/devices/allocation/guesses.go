@@ -21,4 +21,6 @@ func (n Node) Guesses(p *capacity.Profile) (guesses, possible bool) {
 }
 
 // Provide reports whether containers can request the devices of a class by this resource name.
-func (c *Classes) Provide(name corev1.ResourceName) bool { return c != nil && c.byResource[name] != nil }
+func (c *Classes) Provide(name corev1.ResourceName) bool {
+	return c != nil && c.byResource[name] != nil
+}

@@ -242,4 +242,3 @@ func (t *table) requestsOf(p *capacity.Profile) capacity.Resources {
 
 // saturate converts an amount, and caps it so that the planner's sums do not overflow.
 func saturate(amount float64) int64 { return int64(min(amount, 1<<48)) }
-
