@@ -45,8 +45,8 @@ type Request struct {
 	// request may lack them.
 	Alternatives []string `json:",omitempty"`
 	// FromDrivers are the resources in Allocatable that a DRA driver may provide in this cluster. The Node then never reports them, so a
-	// provider must not wait for them. A repeated request may have others.
-	FromDrivers []corev1.ResourceName `json:",omitempty"`
+	// provider must not wait for them. They are not stored, and a repeated request may have others.
+	FromDrivers []corev1.ResourceName `json:"-"`
 }
 
 // EventType is what has happened to a machine.
