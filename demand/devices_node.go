@@ -4,6 +4,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	resourcev1 "k8s.io/api/resource/v1"
 
+	"github.com/drover-sh/drover/internal/devices"
 	"github.com/drover-sh/drover/internal/devices/allocation"
 )
 
@@ -15,16 +16,9 @@ func NodeWithDevices(node *corev1.Node, slices []*resourcev1.ResourceSlice, clas
 	if len(slices) == 0 {
 		return node
 	}
-	devices := allocation.Count(slices, allocation.NewClasses(classes))
-	if len(devices) == 0 {
+	counts := allocation.Count(slices, allocation.NewClasses(classes))
+	if len(counts) == 0 {
 		return node
 	}
-	out := *node
-	out.Status.Allocatable = devices.List()
-	for name, amount := range node.Status.Allocatable {
-		if !amount.IsZero() || devices[name] == 0 {
-			out.Status.Allocatable[name] = amount
-		}
-	}
-	return &out
+	return devices.AddCounts(node, counts.List())
 }

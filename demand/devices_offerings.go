@@ -28,10 +28,10 @@ func (d Devices) classify(pod *corev1.Pod, facts capacity.Facts) capacity.Decisi
 			continue
 		}
 		free := allocation.OfOffering(classes, t.Devices, t.Allocatable)
-		pods, err := free.Try(&profile)
+		pods, err := free.Try(&profile, 1)
 		if pods == 0 && t.Summary { // its other offerings may have other devices
 			free = allocation.OfOffering(classes, nil, t.Allocatable)
-			pods, err = free.Try(&profile)
+			pods, err = free.Try(&profile, 1)
 		}
 		t.Allocatable = t.Allocatable.Add(free.Covers(&profile))
 		if pods > 0 {

@@ -139,7 +139,12 @@ func only(condition bool, text string) string {
 
 func (g gpuCluster) run(t *testing.T) *Result {
 	t.Helper()
-	result, err := Run(t.Context(), parse(t, g.file()))
+	return runGPUFile(t, g.file())
+}
+
+func runGPUFile(t *testing.T, file string) *Result {
+	t.Helper()
+	result, err := Run(t.Context(), parse(t, file))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,8 +6,8 @@ import "github.com/drover-sh/drover/capacity"
 type Devices interface {
 	// Covers returns the part of a pod's requests that Room decides about.
 	Covers(p *capacity.Profile) capacity.Resources
-	// Room returns how many more such pods get their devices. It is math.MaxInt32 for pods that need none.
-	Room(p *capacity.Profile) int32
+	// Room returns how many more such pods get their devices, but no more than most.
+	Room(p *capacity.Profile, most int32) int32
 	// With returns the devices that are free after so many more pods have got theirs. A negative number returns those of earlier calls.
 	With(p *capacity.Profile, pods int32) Devices
 }

@@ -223,7 +223,7 @@ func (n *Node) Fits(p *Pod) (pods int32, why string) {
 		}
 	}
 	if n.Devices != nil {
-		if count = min(count, int64(n.Devices.Room(&p.Profile))); count == 0 {
+		if count = int64(n.Devices.Room(&p.Profile, int32(count))); count == 0 {
 			return 0, "have no free devices for it"
 		}
 	}

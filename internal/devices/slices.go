@@ -102,8 +102,8 @@ func (n numbering) of(prefix, text string) string {
 }
 
 // Anonymize replaces the attributes that identify a single device, so that nodes with the same hardware have equal pools. Equal values stay
-// equal, as constraints compare them. It returns the values that it has replaced.
-func Anonymize(pools []Pool) (anonymous []Pool, replaced []string) {
+// equal, as constraints compare them. It also returns the names of these attributes.
+func Anonymize(pools []Pool) (anonymous []Pool, names []string) {
 	identifiers := numbering{}
 	anonymous = slices.Clone(pools)
 	for i := range anonymous {
@@ -114,11 +114,13 @@ func Anonymize(pools []Pool) (anonymous []Pool, replaced []string) {
 			for _, name := range slices.Sorted(maps.Keys(d.Attributes)) {
 				if value := d.Attributes[name].StringValue; value != nil && identifies(string(name), *value) {
 					d.Attributes[name] = resourcev1.DeviceAttribute{StringValue: new(identifiers.of("id", *value))}
+					names = append(names, string(name))
 				}
 			}
 		}
 	}
-	return anonymous, slices.Sorted(maps.Keys(identifiers))
+	slices.Sort(names)
+	return anonymous, slices.Compact(names)
 }
 
 var (

@@ -285,5 +285,5 @@ func (m *mover) displacesDevices(other *mover, h *simulatedHost) int64 {
 	if free == nil {
 		return 0
 	}
-	return other.hosts[h] - min(other.hosts[h], int64(free.With(&m.Profile, 1).Room(&other.Profile)))
+	return other.hosts[h] - int64(free.With(&m.Profile, 1).Room(&other.Profile, int32(other.hosts[h])))
 }

@@ -27,6 +27,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/devices"
 )
 
 // now is the time in all tests.

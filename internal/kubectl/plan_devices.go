@@ -3,6 +3,7 @@ package kubectl
 import (
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -74,10 +75,10 @@ func (c *comparison) freeSupply(name string, needs []capacity.Need) *fleetpb.Dev
 	switch {
 	case best == nil:
 	case best.Devices != nil:
-		supply.Amounts[best.Devices.ID] = int64(host.Devices.Room(best))
+		supply.Amounts[best.Devices.ID] = int64(host.Devices.Room(best, math.MaxInt32))
 	default:
 		for resource := range host.Devices.Covers(best) {
-			supply.Amounts[string(resource)] = int64(host.Devices.Room(&capacity.Profile{Resources: capacity.Resources{resource: 1}}))
+			supply.Amounts[string(resource)] = int64(host.Devices.Room(&capacity.Profile{Resources: capacity.Resources{resource: 1}}, math.MaxInt32))
 		}
 	}
 	return supply

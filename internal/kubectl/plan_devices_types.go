@@ -45,8 +45,7 @@ func newTypeDevices(p *prices, nodes []*corev1.Node, d *clusterDevices) typeDevi
 		}
 	}
 	for _, node := range nodes {
-		// A new node has devices with other UUIDs.
-		if pools, _ := devices.Anonymize(devices.PoolsOf(d.byNode[node.Name])); len(pools) > 0 {
+		if pools := devices.PoolsOf(d.byNode[node.Name]); len(pools) > 0 {
 			name := node.Labels[corev1.LabelInstanceTypeStable]
 			known.running[name] = append(known.running[name], newDeviceSet(node.Labels, pools))
 		}

@@ -152,7 +152,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	c.groups.describe(now, in)
 	assumeCliques(now, c.machines, c.devices, in)
 	c.expectedSizes = in.Allocatable
-	c.devices.describe(now, in)
+	c.devices.describe(in)
 	c.learning.describe(now, in)
 	return in
 }

@@ -16,22 +16,24 @@ import (
 // labelClique names the nodes whose GPUs are connected by NVLink. NVIDIA's software sets it some time after a Node has registered.
 const labelClique = "nvidia.com/gpu.clique"
 
-// assumeCliques gives that label to new GPU nodes, if a group has to share it. The nodes of a pool are assumed to be in one clique: that of its
+// assumeCliques gives that label to new GPU nodes, if a group with claims has to share it. The nodes of a pool are assumed to be in one clique: that of its
 // newest Node, if one has the label.
 func assumeCliques(now time.Time, s *machines, templates *deviceTemplates, in *plan.Cluster) {
 	if !slices.ContainsFunc(in.Needs, func(n capacity.Need) bool { return sharesClique(&n) }) {
 		return
 	}
-	newest := map[pool]string{}
+	newest, lacking := map[pool]string{}, map[string]bool{} // lacking has the offerings whose newest Node has not got the label
 	for _, m := range slices.SortedStableFunc(slices.Values(s.sorted()), func(a, b *machine) int { return a.RequestedAt.Compare(b.RequestedAt) }) {
 		if clique := m.labels()[labelClique]; m.up() && clique != "" {
-			newest[m.pool()] = clique
+			newest[m.pool()], lacking[m.Offering] = clique, false
+		} else if m.State == Active && now.Sub(m.Since) >= labelTime {
+			lacking[m.Offering] = true
 		}
 	}
 	assumed := map[pool]labels.Set{}
 	for i := range s.stock.offerings {
 		o := &s.stock.offerings[i]
-		if o.Allocatable["nvidia.com/gpu"] == 0 && templates.of(i) == nil {
+		if lacking[o.Name] || o.Allocatable["nvidia.com/gpu"] == 0 && templates.of(i) == nil {
 			continue
 		}
 		byDomain := map[string]map[string]string{}
@@ -57,5 +59,5 @@ func assumeCliques(now time.Time, s *machines, templates *deviceTemplates, in *p
 }
 
 func sharesClique(n *capacity.Need) bool {
-	return n.Profile.Group != nil && n.Profile.Group.TopologyKey == labelClique
+	return n.Profile.Devices != nil && n.Profile.Group != nil && n.Profile.Group.TopologyKey == labelClique
 }

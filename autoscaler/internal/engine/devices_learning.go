@@ -79,53 +79,81 @@ func (s *learning) describe(now time.Time, in *plan.Cluster) {
 // ask adds the headroom for a need, and gives the candidates and their machines a resource for it.
 func (s *learning) ask(in *plan.Cluster, n *capacity.Need, candidates sets.Set[string]) {
 	p := &n.Profile
-	unknown := capacity.Resources{corev1.ResourceName(unknownPrefix + n.ID): 1}
+	resource := capacity.Resources{corev1.ResourceName(unknownPrefix + n.ID): 1}
 	plain := slices.DeleteFunc(slices.Clone(p.Requirements), func(r capacity.Requirement) bool { return r.Operator == capacity.OperatorSame })
 	in.Needs = append(in.Needs, capacity.Need{ID: devices.LearnPrefix + n.ID, Count: 1, Headroom: 1, Profile: capacity.Profile{
-		Requirements: plain, Alternatives: p.Alternatives, Tolerations: p.Tolerations, Exclusions: p.Exclusions, Priority: p.Priority, Resources: unknown}})
+		Requirements: plain, Alternatives: p.Alternatives, Tolerations: p.Tolerations, Exclusions: p.Exclusions, Priority: p.Priority, Resources: resource}})
 	for name := range candidates {
 		size := in.Allocatable[name]
 		if size == nil {
 			size = s.offering(name).Allocatable
 		}
-		put(&in.Allocatable, name, size.Add(unknown))
+		put(&in.Allocatable, name, size.Add(resource))
 	}
 	for i := range in.Machines {
-		if m := &in.Machines[i]; candidates.Has(m.Offering) && len(m.Allocatable) > 0 {
-			m.Allocatable = m.Allocatable.Add(unknown)
+		if m := &in.Machines[i]; candidates.Has(m.Offering) && len(m.Allocatable) > 0 && s.mayShowMore(m, p.Devices) {
+			m.Allocatable = m.Allocatable.Add(resource)
 		}
 	}
 	put(&s.asked, n.ID, sets.Empty{})
 }
 
+// prospect is what is known about the devices of an offering for some claims.
+type prospect int
+
+const (
+	// decided: there is nothing to learn from a node of this offering.
+	decided prospect = iota
+	// refuted is decided, also for the other offerings with its model.
+	refuted
+	unknown
+)
+
 // candidates returns the offerings that may have devices for a need, and of which it is not known yet whether they do.
 func (s *learning) candidates(now time.Time, n *capacity.Need) sets.Set[string] {
-	claims, h := n.Profile.Devices, s.stock.deviceHardware()
-	rest := n.Profile
-	rest.Resources = rest.Resources.Sub(claims.Counts)
-	open, refuted := map[string]string{}, sets.New[string]() // open has the model of each offering
+	models, rest := s.stock.deviceHardware().models, n.Profile
+	rest.Resources = rest.Resources.Sub(rest.Devices.Counts)
+	open, refutedModels := map[string]string{}, sets.New[string]() // open has the model of each offering
 	for i := range s.stock.offerings {
 		o := &s.stock.offerings[i]
-		if h.described[i] != nil || !mayUse(o, s.id) || devices.Guess(claims.Counts, o.Allocatable, s.demand.last.devices.classes) == 0 {
-			continue
-		}
-		entry := s.templates.learned[h.types[i]]
-		supply := s.templates.offered(o.Name)
-		amount, answered := supply.GetAmounts()[claims.ID]
-		switch {
-		case amount > 0, !claims.Selective && claims.Counts.Fits(o.Allocatable) && !answered: // the planner can use it
-		case answered && !s.before(now, entry.changedAt.Add(s.policy.SettleTime)): // before that, the driver may publish more
-			if !hasTooFew(supply, claims) {
-				refuted.Insert(h.models[i])
-			}
-		case !entry.TriedAt.IsZero() && s.before(now, entry.TriedAt.Add(learningPause)):
-			refuted.Insert(h.models[i])
-		case mayTake(o, &rest):
-			open[o.Name] = h.models[i]
+		switch prospect := s.prospectOf(now, i, n.Profile.Devices); {
+		case prospect == refuted:
+			refutedModels.Insert(models[i])
+		case prospect == unknown && mayTake(o, &rest):
+			open[o.Name] = models[i]
 		}
 	}
-	maps.DeleteFunc(open, func(_, model string) bool { return refuted.Has(model) })
+	maps.DeleteFunc(open, func(_, model string) bool { return refutedModels.Has(model) })
 	return sets.KeySet(open)
+}
+
+func (s *learning) prospectOf(now time.Time, index int, claims *capacity.DeviceClaims) prospect {
+	o, h := &s.stock.offerings[index], s.stock.deviceHardware()
+	if h.described[index] != nil || !mayUse(o, s.id) || devices.Guess(claims.Counts, o.Allocatable, s.demand.last.devices.classes) == 0 {
+		return decided
+	}
+	entry, supply := s.templates.learned[h.types[index]], s.templates.offered(o.Name)
+	amount, answered := supply.GetAmounts()[claims.ID]
+	counted := !answered && !claims.Selective && claims.Counts.Fits(o.Allocatable)
+	switch {
+	case amount > 0 || counted: // the planner can use it
+		return decided
+	case answered && s.before(now, entry.changedAt.Add(s.policy.SettleTime)): // the driver may publish more
+		return unknown
+	case answered && hasTooFew(supply, claims):
+		return decided
+	case answered, s.before(now, entry.TriedAt.Add(learningPause)):
+		return refuted
+	}
+	return unknown
+}
+
+// mayShowMore reports whether a machine can still show something about claims. It cannot if its own devices have an answer, and the
+// template of its type is only provisional.
+func (s *learning) mayShowMore(m *plan.Machine, claims *capacity.DeviceClaims) bool {
+	_, own := s.demand.last.devices.byMachine[m.ID].GetAmounts()[claims.ID]
+	_, ofType := s.templates.offered(m.Offering).GetAmounts()[claims.ID]
+	return !own || ofType
 }
 
 // hasTooFew reports whether a node has devices of one of the claims' classes, but fewer than they count. A larger node may serve them.
@@ -150,7 +178,8 @@ func (s *learning) giveUp(now time.Time) {
 		if wait := s.driverWait(m); wait == 0 || s.before(now, latest(m.Since, entry.changedAt).Add(wait)) {
 			continue
 		}
-		entry.TriedAt, entry.seenAt = now, now
+		entry.TriedAt, entry.SeenAt = now, now
+		entry.Offering, entry.Version = m.Offering, m.Template
 		put(&s.templates.learned, kind, entry)
 		s.store()
 		s.machines.remark(m, "its Node has no devices of the classes that it was launched for")

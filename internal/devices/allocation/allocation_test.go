@@ -90,7 +90,7 @@ func TestRoomOnAnExistingNode(t *testing.T) {
 		{"but it may have a device plugin", "", "[]", 0, &capacity.Profile{Resources: capacity.Resources{"example.com/gpu": 2}}, math.MaxInt32},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if got := holding(t, gpusOf(t, "n", c.gpus, c.fields), c.held).Room(c.pod); got != c.want {
+			if got := holding(t, gpusOf(t, "n", c.gpus, c.fields), c.held).Room(c.pod, math.MaxInt32); got != c.want {
 				t.Errorf("room for %d pods, want %d", got, c.want)
 			}
 		})
@@ -101,7 +101,7 @@ func TestPodsTakeAndReturnDevicesWithoutChangingTheOriginal(t *testing.T) {
 	one, three := claiming(t, "deviceClassName: large"), claiming(t, "deviceClassName: any, count: 3")
 	empty := holding(t, gpusOf(t, "n", 8, ""), "[]")
 	used := empty.With(three, 2)
-	if got := fmt.Sprint(empty.Room(one), used.Room(one), used.With(three, -1).Room(one), used.With(one, -5).Room(one)); got != "8 2 5 2" {
+	if got := fmt.Sprint(empty.Room(one, math.MaxInt32), used.Room(one, math.MaxInt32), used.With(three, -1).Room(one, math.MaxInt32), used.With(one, -5).Room(one, math.MaxInt32)); got != "8 2 5 2" {
 		t.Errorf("room for %s pods, want 8 2 5 2", got)
 	}
 }
@@ -123,7 +123,7 @@ func TestBadClaimsAreErrors(t *testing.T) {
 		"has found no devices in 50000 steps":    withClaims(`[{"requests": [{"name": "a", "exactly": {"deviceClassName": "any", "count": 32}}]}, {"requests": [{"name": "a", "exactly": {"deviceClassName": "any", "count": 32}}]}, {"requests": [{"name": "a", "exactly": {"deviceClassName": "any"}}]}]`),
 		"devices.claims: unexpected end of JSON": withClaims("["),
 	} {
-		pods, err := OfOffering(twoClasses(t), template.Packed, nil).Try(pod)
+		pods, err := OfOffering(twoClasses(t), template.Packed, nil).Try(pod, 1)
 		if pods != 0 || err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%d pods and the error %v, want none and %q", pods, err, want)
 		}
@@ -160,10 +160,10 @@ func TestOnlyItsOwnNodeServesAClaimForOneDevice(t *testing.T) {
 	machines := map[string]*Hardware{"a": HardwareOf(gpusOf(t, "node-a", 8, "")), "b": HardwareOf(gpusOf(t, "node-b", 8, ""))}
 	got := map[string]string{}
 	for _, s := range suppliesOf(t, machines, nil, named).GetSupplies() {
-		got[fmt.Sprint(s.GetMachines())] = fmt.Sprint(s.GetAmounts()[named.Devices.ID], " ", s.GetTemplate().GetPools() != nil)
+		got[fmt.Sprint(s.GetMachines())] = fmt.Sprint(s.GetAmounts()[named.Devices.ID])
 	}
-	if want := "map[[a]:0 true [b]:1 false]"; fmt.Sprint(got) != want {
-		t.Errorf("the amounts, and whether new nodes are like that: %v, want %s", got, want)
+	if want := "map[[a]:0 [b]:1]"; fmt.Sprint(got) != want {
+		t.Errorf("the amounts are %v, want %s", got, want)
 	}
 }
 
@@ -174,5 +174,16 @@ func TestTheTemplatesOfARollUpAreBounded(t *testing.T) {
 	}
 	if got := suppliesOf(t, machines, nil); len(got.GetSupplies()) != maxTemplates || len(got.GetUndescribed()) != 3 {
 		t.Errorf("%d supplies and the undescribed %v, want %d and 3", len(got.GetSupplies()), got.GetUndescribed(), maxTemplates)
+	}
+}
+
+func TestTheRequestsOfContainersAreLeftToADevicePlugin(t *testing.T) {
+	published, pod := gpusOf(t, "n", 2, ""), &capacity.Profile{Resources: capacity.Resources{"example.com/gpu": 1}}
+	ofNode := OfNodes(twoClasses(t), nil, func(string) []*resourcev1.ResourceSlice { return published })
+	for status, want := range map[string]int{"{}": 1, `{example.com/gpu: "0"}`: 1, `{example.com/gpu: "2"}`: 0} {
+		node := devices.AddCounts(fromYAML[*corev1.Node](t, "status: {allocatable: "+status+"}"), Count(published, twoClasses(t)).List())
+		if covered := ofNode(node, nil).Covers(pod); len(covered) != want {
+			t.Errorf("on a Node with %s, the allocator decides about %v, want %d resources", status, covered, want)
+		}
 	}
 }

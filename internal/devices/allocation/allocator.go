@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/bits"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -67,34 +68,55 @@ type answer struct {
 	err error
 }
 
-type answerKey struct{ inventory, classes, taken, demand string }
+// fill returns the answer for so many pods with a demand. It is too large for the cache: room, after and unit keep what they need of it.
+func (s state) fill(d demand, pods int32) (a answer) {
+	claims, err := d.claims(s.classes)
+	if err != nil {
+		return answer{err: err}
+	}
+	drivers, cost, err := s.examine(claims)
+	if err != nil {
+		return answer{err: err}
+	}
+	published := slices.DeleteFunc(slices.Clone(s.slices), func(slice *resourcev1.ResourceSlice) bool { return !drivers.Has(slice.Spec.Driver) })
+	allocated, ctx := newAllocated(s.taken), &budget{Context: context.Background(), steps: maxSteps}
+	for range min(int(pods), maxPods, max(1, int(maxCost/max(cost, 1)))) {
+		results, err := s.allocate(ctx, published, allocated, claims)
+		if results == nil {
+			a.err = err
+			break
+		}
+		a.pods = append(a.pods, results)
+		for i := range results {
+			addGrants(allocated, results[i].Devices.Results)
+		}
+	}
+	return a
+}
 
-// fill returns the answer for pods with a demand.
-func (s state) fill(d demand) answer {
-	return cached(answerKey{s.id, s.classes.id, s.takenID, d.id()}, func() (a answer) {
-		claims, err := d.claims(s.classes)
-		if err != nil {
-			return answer{err: err}
-		}
-		drivers, cost, err := s.examine(claims)
-		if err != nil {
-			return answer{err: err}
-		}
-		published := slices.DeleteFunc(slices.Clone(s.slices), func(slice *resourcev1.ResourceSlice) bool { return !drivers.Has(slice.Spec.Driver) })
-		allocated, ctx := newAllocated(s.taken), &budget{Context: context.Background(), steps: maxSteps}
-		for range min(maxPods, max(1, maxCost/max(cost, 1))) {
-			results, err := s.allocate(ctx, published, allocated, claims)
-			if results == nil {
-				a.err = err
-				break
-			}
-			a.pods = append(a.pods, results)
-			for i := range results {
-				addGrants(allocated, results[i].Devices.Results)
-			}
-		}
-		return a
+// question is what an answer depends on.
+type question struct {
+	inventory, classes, taken, demand string
+	pods                              int32
+}
+
+func (s state) question(d demand, pods int32) question {
+	return question{s.id, s.classes.id, s.takenID, d.id(), min(pods, maxPods)}
+}
+
+// room returns how many of so many pods get their devices, and the allocator's error if that is why none does.
+func (s state) room(d demand, pods int32) (int32, error) {
+	type key question
+	type result struct {
+		pods int32
+		err  error
+	}
+	tried := int32(1) << bits.Len32(uint32(min(pods, maxPods)-1)) // a power of two, so that few questions differ
+	r := cached(key(s.question(d, tried)), func() result {
+		a := s.fill(d, tried)
+		return result{int32(len(a.pods)), a.failure()}
 	})
+	return min(r.pods, pods), r.err
 }
 
 // allocate calls the allocator for one pod. It returns nil if the pod does not get all devices.
@@ -138,16 +160,17 @@ func (s state) examine(claims []*resourcev1.ResourceClaim) (drivers sets.Set[str
 
 // after returns the state in which so many pods with a demand have their devices, as far as they get any.
 func (s state) after(d demand, pods int32) state {
-	got := s.fill(d).pods
-	got = got[:min(len(got), int(pods))]
-	if len(got) == 0 {
-		return s
+	type key question
+	got := cached(key(s.question(d, pods)), func() (grants []grant) {
+		for _, result := range slices.Concat(s.fill(d, pods).pods...) {
+			grants = append(grants, result.Devices.Results...)
+		}
+		return grants
+	})
+	if len(got) > 0 {
+		s.taken = slices.Concat(s.taken, got)
+		s.takenID = digest(s.takenID, d.id(), fmt.Sprint(pods))
 	}
-	s.taken = slices.Clone(s.taken)
-	for _, result := range slices.Concat(got...) {
-		s.taken = append(s.taken, result.Devices.Results...)
-	}
-	s.takenID = digest(s.takenID, d.id(), fmt.Sprint(len(got)))
 	return s
 }
 

@@ -37,7 +37,8 @@ func newInventory(published []*resourcev1.ResourceSlice) *inventory {
 	var texts []string
 	for _, s := range inv.slices {
 		inv.node = ptr.Deref(s.Spec.NodeName, "")
-		text, _ := s.Spec.Marshal() // generated code that does not fail
+		// Marshal does not fail. It writes to quantities, and the slices belong to a cache.
+		text, _ := s.Spec.DeepCopy().Marshal()
 		texts = append(texts, string(text))
 		for i := range s.Spec.Devices {
 			inv.devices = append(inv.devices, device{&s.Spec.Devices[i], s.Spec.Driver, s.Spec.Pool.Name})

@@ -3,7 +3,6 @@ package allocation
 import (
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"sync"
 
@@ -24,6 +23,8 @@ type Node struct {
 	start   func() state
 	// listed is set for a node that does not exist yet. It has the allocatable resources of its offering.
 	listed capacity.Resources
+	// ofPlugins are the resources of classes that the Node reports itself. The scheduler leaves a container's request for one to its device plugin.
+	ofPlugins []corev1.ResourceName
 	// added are the pods of With, in the order in which they get their devices.
 	added []added
 }
@@ -43,7 +44,13 @@ func OfNodes(classes *Classes, claims Claims, slicesOf func(node string) []*reso
 		return nil
 	}
 	return func(node *corev1.Node, pods []*corev1.Pod) fit.Devices {
-		return Node{classes: classes, start: sync.OnceValue(func() state { return stateOf(classes, slicesOf(node.Name), pods, claims) })}
+		n := Node{classes: classes, start: sync.OnceValue(func() state { return stateOf(classes, slicesOf(node.Name), pods, claims) })}
+		for name := range classes.byResource {
+			if devices.ReportsItself(node, name) {
+				n.ofPlugins = append(n.ofPlugins, name)
+			}
+		}
+		return n
 	}
 }
 
@@ -121,8 +128,9 @@ func (n Node) split(d demand) (asked demand, guessed capacity.Resources) {
 	}
 	s := n.start()
 	asked = demand{own: d.own, direct: maps.Clone(d.direct)}
-	// A device plugin may provide the others.
-	maps.DeleteFunc(asked.direct, func(name corev1.ResourceName, _ int64) bool { return !s.has(n.classes.byResource[name].Name) })
+	maps.DeleteFunc(asked.direct, func(name corev1.ResourceName, _ int64) bool {
+		return slices.Contains(n.ofPlugins, name) || !s.has(n.classes.byResource[name].Name)
+	})
 	if d.own != nil && n.listed != nil && !s.knows(d.own) {
 		asked.own = nil
 		guessed = d.own.Counts.Clone()
@@ -143,35 +151,47 @@ func (n Node) Covers(p *capacity.Profile) capacity.Resources {
 }
 
 // Room implements fit.Devices.
-func (n Node) Room(p *capacity.Profile) int32 {
-	pods, _ := n.Try(p)
+func (n Node) Room(p *capacity.Profile, most int32) int32 {
+	pods, _ := n.Try(p, most)
 	return pods
 }
 
 // Try is Room with the error of the allocator, if that is why no pod fits.
-func (n Node) Try(p *capacity.Profile) (int32, error) {
+func (n Node) Try(p *capacity.Profile, most int32) (int32, error) {
 	asked, guessed := n.split(n.demandOf(p))
-	if asked.empty() && len(guessed) == 0 {
-		return math.MaxInt32, nil
+	if len(guessed) > 0 {
+		most = int32(min(int64(most), n.guess(guessed)))
 	}
-	s, guess := n.start(), devices.Guess(guessed, n.listed, n.classes.hints)
-	for _, other := range n.added {
-		ownAsked, ownGuessed := n.split(other.demand)
-		if other.pods > 0 && !ownAsked.empty() {
-			s = s.after(ownAsked, other.pods)
-		}
-		if other.pods > 0 && len(ownGuessed) > 0 && len(guessed) > 0 {
-			guess = max(guess-int64(other.pods), 0)
-		}
+	if asked.empty() || most <= 0 {
+		return max(most, 0), nil
 	}
-	if asked.empty() {
-		return int32(guess), nil
-	}
-	a := s.fill(asked)
-	if err := a.failure(); err != nil {
+	pods, err := n.current().room(asked, most)
+	if err != nil {
 		return 0, fmt.Errorf("allocating devices: %w", err)
 	}
-	return int32(min(guess, int64(len(a.pods)))), nil
+	return pods, nil
+}
+
+// current returns the state in which the pods of With have their devices.
+func (n Node) current() state {
+	s := n.start()
+	for _, other := range n.added {
+		if asked, _ := n.split(other.demand); other.pods > 0 && !asked.empty() {
+			s = s.after(asked, other.pods)
+		}
+	}
+	return s
+}
+
+// guess returns how many more pods may get devices that the node does not list. Each pod of With that has such devices takes a place.
+func (n Node) guess(counts capacity.Resources) int64 {
+	pods := devices.Guess(counts, n.listed, n.classes.hints)
+	for _, other := range n.added {
+		if _, guessed := n.split(other.demand); other.pods > 0 && len(guessed) > 0 {
+			pods -= int64(other.pods)
+		}
+	}
+	return pods
 }
 
 // With implements fit.Devices. The devices of the pods that were bound at the start stay taken.

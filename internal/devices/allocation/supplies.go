@@ -2,56 +2,17 @@ package allocation
 
 import (
 	"cmp"
-	"encoding/json"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	resourcev1 "k8s.io/api/resource/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/devices"
 )
-
-// Hardware is what a roll-up needs of a node's slices. It never changes, so a caller keeps it until the slices change.
-type Hardware struct {
-	published []*resourcev1.ResourceSlice
-	// template is equal for nodes with the same kind of devices; nil if they are too many for one. identifiers are the values that it lacks.
-	template    *devices.Template
-	identifiers []string
-}
-
-// HardwareOf returns nil if the slices have no devices.
-func HardwareOf(published []*resourcev1.ResourceSlice) *Hardware {
-	pools := devices.PoolsOf(published)
-	if len(pools) == 0 {
-		return nil
-	}
-	pools, identifiers := devices.Anonymize(pools)
-	return &Hardware{published, pack(pools), identifiers}
-}
-
-// Equal reports whether two nodes have the same devices. Either may be nil.
-func (h *Hardware) Equal(other *Hardware) bool {
-	if h == nil || other == nil {
-		return h == other
-	}
-	return h.template == other.template && slices.Equal(h.identifiers, other.identifiers)
-}
-
-// pack returns one object for equal pools; nil if they are invalid.
-func pack(pools []devices.Pool) *devices.Template {
-	type key string
-	text, _ := json.Marshal(pools) // if it fails, Pack does, too
-	return cached(key(digest(string(text))), func() *devices.Template {
-		t, _ := devices.Pack(pools)
-		return t
-	})
-}
 
 // maxTemplates bounds the templates of machines in a roll-up, and maxError the text of an error.
 const maxTemplates, maxError = 32, 300
@@ -76,11 +37,11 @@ func Supplies(classes *Classes, needs []capacity.Need, offered []*fleetpb.Device
 	for _, t := range offered {
 		add(t.GetId(), t.GetPools(), t.GetDevices())
 	}
-	groups, undescribed := groupMachines(machines, literalsOf(units))
+	groups, undescribed := groupMachines(machines, classes.selectorsOf(units))
 	for _, g := range groups {
 		_, known := byID[g.ID]
 		supply := add(g.ID, g.Packed, g.Devices)
-		if supply.Machines = g.machines; !known && !g.particular {
+		if supply.Machines = g.machines; !known {
 			supply.Template.Pools = g.Packed
 		}
 	}
@@ -161,12 +122,12 @@ type unit struct {
 }
 
 func (s state) unit(name string, d demand) unit {
-	type key struct{ inventory, classes, unit string }
-	return cached(key{s.id, s.classes.id, name}, func() unit {
+	type key question
+	return cached(key(s.question(d, maxPods)), func() unit {
 		if d.own != nil && !s.knows(d.own) || d.own == nil && !s.has(s.classes.byResource[corev1.ResourceName(name)].Name) {
 			return unit{}
 		}
-		a := s.fill(d)
+		a := s.fill(d, maxPods)
 		claims, _ := d.claims(s.classes) // the answer has the error
 		u := unit{known: true, amount: int64(len(a.pods)), footprints: s.footprints(name, claims, a), err: a.failure()}
 		if d.own == nil && len(a.pods) == maxPods { // a container may request many devices
@@ -180,19 +141,13 @@ func (s state) unit(name string, d demand) unit {
 type group struct {
 	*devices.Template
 	machines []string
-	// particular: the template has the identifiers of one node's devices, as a claim names one of them.
-	particular bool
 }
 
 // groupMachines returns the largest groups, and the other machines.
-func groupMachines(machines map[string]*Hardware, literals sets.Set[string]) (groups []*group, undescribed []string) {
+func groupMachines(machines map[string]*Hardware, selectors string) (groups []*group, undescribed []string) {
 	byID := map[string]*group{}
 	for _, machine := range slices.Sorted(maps.Keys(machines)) {
-		h := machines[machine]
-		g := &group{Template: h.template, particular: literals.HasAny(h.identifiers...)}
-		if g.particular {
-			g.Template = pack(devices.PoolsOf(h.published))
-		}
+		g := &group{Template: machines[machine].templateFor(selectors)}
 		if g.Template == nil {
 			undescribed = append(undescribed, machine)
 			continue
@@ -210,16 +165,19 @@ func groupMachines(machines map[string]*Hardware, literals sets.Set[string]) (gr
 	return groups[:described], undescribed
 }
 
-// word matches what may be an identifier in a selector.
-var word = regexp.MustCompile(`[\w.:/-]{8,}`)
-
-// literalsOf returns the words in the claims of the units.
-func literalsOf(units map[string]demand) sets.Set[string] {
-	literals := sets.New[string]()
+// selectorsOf returns the expressions of the classes and of the units' claims.
+func (c *Classes) selectorsOf(units map[string]demand) string {
+	expressions := sets.New[string]()
+	for _, class := range c.byName {
+		expressions.Insert(expressionsOf(class.Spec.Selectors))
+	}
 	for _, d := range units {
-		if d.own != nil && d.own.Selective {
-			literals.Insert(word.FindAllString(d.own.Claims, -1)...)
+		claims, _ := d.claims(c) // its supply has the error
+		for _, r := range requestsOf(claims) {
+			for _, a := range r.alternatives {
+				expressions.Insert(expressionsOf(a.Selectors))
+			}
 		}
 	}
-	return literals
+	return strings.Join(sets.List(expressions), "")
 }

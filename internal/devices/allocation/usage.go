@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	corev1 "k8s.io/api/core/v1"
 	resourcev1 "k8s.io/api/resource/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/types"
@@ -17,16 +18,14 @@ import (
 // Usage describes an existing node to another process: the template of its devices, and which of them are taken, also by the pods of With.
 // A template has no taints, so a tainted device counts as taken. The template is nil if the node has no devices, or too many.
 func (n Node) Usage() (template *devices.Template, taken []*fleetpb.TakenDevice) {
-	s := n.start()
+	s := n.current()
+	if slices.ContainsFunc(n.ofPlugins, func(name corev1.ResourceName) bool { return s.has(n.classes.byResource[name].Name) }) {
+		return nil, nil // no claim shows which of them a device plugin has given away
+	}
 	type key string
 	hardware := cached(key(s.id), func() *Hardware { return HardwareOf(s.slices) })
 	if hardware == nil || hardware.template == nil {
 		return nil, nil
-	}
-	for _, other := range n.added {
-		if asked, _ := n.split(other.demand); other.pods > 0 && !asked.empty() {
-			s = s.after(asked, other.pods)
-		}
 	}
 	grants := map[[3]string][]grant{}
 	for _, g := range s.taken {

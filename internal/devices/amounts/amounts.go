@@ -89,6 +89,26 @@ func None(needs []capacity.Need) *fleetpb.DeviceSupply {
 	return supply
 }
 
+// Most returns a supply with the larger amount of each unit. It has limits only if it is one of the two.
+func Most(a, b *fleetpb.DeviceSupply) *fleetpb.DeviceSupply {
+	most := maps.Clone(a.GetAmounts())
+	for unit, amount := range b.GetAmounts() {
+		if own, answered := most[unit]; !answered || own < amount {
+			if most == nil {
+				most = map[string]int64{}
+			}
+			most[unit] = amount
+		}
+	}
+	switch {
+	case maps.Equal(most, a.GetAmounts()):
+		return a
+	case maps.Equal(most, b.GetAmounts()):
+		return b
+	}
+	return &fleetpb.DeviceSupply{Amounts: most}
+}
+
 // Explain returns the reason of a verdict without the names of added resources.
 func Explain(reason string, p *capacity.Profile, supplies []*fleetpb.DeviceSupply) string {
 	switch {

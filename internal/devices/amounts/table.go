@@ -142,9 +142,13 @@ const ample = 1 << 20
 
 func (t *table) newNode(supply *fleetpb.DeviceSupply, allocatable capacity.Resources) *node {
 	n := &node{supply: supply, amounts: make([]int64, len(t.units)), resources: capacity.Resources{}}
-	byCounts := map[corev1.ResourceName][]int64{}
+	byCounts, ofPlugin := map[corev1.ResourceName][]int64{}, map[int]bool{}
 	for i, u := range t.units {
 		amount, answered := supply.GetAmounts()[u.name]
+		if answered && u.claims == nil && amount < allocatable[corev1.ResourceName(u.name)] {
+			answered = false // a device plugin may provide more
+			ofPlugin[i] = true
+		}
 		if answered || u.claims != nil && (u.claims.Selective || len(u.counts) == 0) {
 			n.amounts[i] = amount
 			continue
@@ -172,7 +176,9 @@ func (t *table) newNode(supply *fleetpb.DeviceSupply, allocatable capacity.Resou
 	for _, l := range supply.GetLimits() {
 		uses := make([]int64, len(t.units))
 		for i, u := range t.units {
-			uses[i] = l.GetUses()[u.name]
+			if !ofPlugin[i] {
+				uses[i] = l.GetUses()[u.name]
+			}
 		}
 		n.addLimit(t, l.GetCapacity(), uses)
 	}

@@ -6,7 +6,6 @@ package dra
 
 import (
 	"fmt"
-	"math"
 	"strings"
 
 	"github.com/drover-sh/drover/capacity"
@@ -37,7 +36,7 @@ type offered struct {
 // guesses is like allocation.Node.Guesses.
 func (o offered) guesses(p *capacity.Profile) (guesses, possible bool) {
 	guesses, possible = o.empty.Guesses(p)
-	if o.oneOfSeveral && (guesses || o.empty.Room(p) == 0) {
+	if o.oneOfSeveral && (guesses || o.empty.Room(p, 1) == 0) {
 		return true, true
 	}
 	return guesses, possible
@@ -55,12 +54,12 @@ func (o offered) Covers(p *capacity.Profile) capacity.Resources {
 	return covered
 }
 
-func (o offered) Room(p *capacity.Profile) int32 {
+func (o offered) Room(p *capacity.Profile, most int32) int32 {
 	switch guesses, possible := o.guesses(p); {
 	case !guesses:
-		return o.left.Room(p)
+		return o.left.Room(p, most)
 	case possible:
-		return math.MaxInt32
+		return most
 	}
 	return 0
 }
@@ -81,7 +80,7 @@ func Guessed(n *fit.Node, p *capacity.Profile) bool {
 }
 
 // Serves reports whether the node has the devices for one such pod, as far as its Devices decide.
-func Serves(n *fit.Node, p *capacity.Profile) bool { return n.Devices == nil || n.Devices.Room(p) > 0 }
+func Serves(n *fit.Node, p *capacity.Profile) bool { return n.Devices == nil || n.Devices.Room(p, 1) > 0 }
 
 // LargeEnough reports whether the node has the resources and the devices for one such pod.
 func LargeEnough(n *fit.Node, p *capacity.Profile) bool {
@@ -96,9 +95,9 @@ func Failure(n *fit.Node, p *capacity.Profile) string {
 	var err error
 	switch d := n.Devices.(type) {
 	case offered:
-		_, err = d.empty.Try(p)
+		_, err = d.empty.Try(p, 1)
 	case allocation.Node:
-		_, err = d.Try(p)
+		_, err = d.Try(p, 1)
 	}
 	if err == nil {
 		return ""

@@ -256,7 +256,7 @@ func (x *ClusterDevices) GetClasses() []*DeviceClass {
 // name of a DeviceClass for one device.
 type DeviceSupply struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// It has no pools if the feed has them, or if they describe only these machines and no new one.
+	// It has no pools if the feed has them.
 	Template *DeviceTemplate `protobuf:"bytes,1,opt,name=template,proto3" json:"template,omitempty"`
 	// The machines that have these devices, by id.
 	Machines []string `protobuf:"bytes,2,rep,name=machines,proto3" json:"machines,omitempty"`
@@ -454,7 +454,7 @@ func (x *DeviceClass) GetVendors() []string {
 // DeviceTemplate describes the devices of a node.
 type DeviceTemplate struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Equal for equal devices; at most 64 bytes.
+	// Equal for devices that differ at most in attributes such as their UUID; at most 64 bytes.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// The list `devices` of an offerings file, as JSON, compressed with gzip; at most 64 KiB. The autoscaler only stores it and passes it on.
 	Pools []byte `protobuf:"bytes,2,opt,name=pools,proto3" json:"pools,omitempty"`

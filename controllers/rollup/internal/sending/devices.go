@@ -68,7 +68,8 @@ func (d *Demand) readHardware(node string) {
 	hardware := allocation.HardwareOf(published)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	// A driver that restarts or updates its slices withdraws them for a moment. Its pods keep their devices meanwhile.
+	// A driver withdraws its slices when it restarts or fails. Its pods keep their devices, so they count until the Node is gone. If further
+	// pods get none, the autoscaler sees them stay pending.
 	if hardware == nil && d.nodes.seen[node] != nil || hardware.Equal(d.hardware[node]) {
 		return
 	}

@@ -1,0 +1,155 @@
+package engine
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/internal/devices"
+)
+
+const (
+	// templateLife is how long a learned template stays after the last node of its type. Drivers and their configuration change.
+	templateLife = 7 * 24 * time.Hour
+	// maxLearnedTemplates bounds the different templates that a cluster teaches, and maxLearnedTypes the types that have one.
+	maxLearnedTemplates, maxLearnedTypes = 64, 1024
+)
+
+// learnedDevices is what the Nodes of a device type have shown. Fields with capital letters are stored.
+type learnedDevices struct {
+	// Template is an ID; empty if no Node had devices. Confirmed: requiredNodes have shown it.
+	Template  string `json:"template,omitempty"`
+	Confirmed bool   `json:"confirmed,omitempty"`
+	// Offering is that of the last machine of the type, and Version is its provider.Request.Template.
+	Offering string `json:"offering"`
+	Version  string `json:"version,omitempty"`
+	// SeenAt is when the type last had a node.
+	SeenAt time.Time `json:"seenAt"`
+	// TriedAt is when a node had waited in vain for the devices for which it was launched.
+	TriedAt time.Time `json:"triedAt,omitzero"`
+	// changedAt is when Template last changed.
+	changedAt time.Time
+}
+
+// witness is a machine, and the template of its devices.
+type witness struct {
+	*machine
+	template *fleetpb.DeviceTemplate
+}
+
+// learn takes the template of each device type from its newest machines.
+func (s *deviceTemplates) learn(now time.Time, reported *clusterDevices) {
+	h, newest := s.stock.deviceHardware(), map[string][]witness{}
+	newestFirst := func(a, b *machine) int { return b.RequestedAt.Compare(a.RequestedAt) }
+	for _, m := range slices.SortedStableFunc(slices.Values(s.machines.sorted()), newestFirst) {
+		i, offered := s.stock.index.positions[m.Offering]
+		t := reported.byMachine[m.ID].GetTemplate()
+		if !offered || t == nil || !m.up() || h.described[i] != nil {
+			continue
+		}
+		if len(t.GetPools()) == 0 {
+			t = s.templates[t.GetId()]
+		}
+		if t != nil && len(newest[h.types[i]]) < requiredNodes {
+			newest[h.types[i]] = append(newest[h.types[i]], witness{m, t})
+		}
+	}
+	for _, kind := range slices.Sorted(maps.Keys(newest)) {
+		s.teach(now, kind, newest[kind])
+	}
+}
+
+// teach updates the template of a type. One node may be broken or wait for a driver, so it replaces a template only by a larger one, or if it
+// has another version.
+func (s *deviceTemplates) teach(now time.Time, kind string, newest []witness) {
+	entry, known := s.learned[kind]
+	before, w := entry, newest[0]
+	agree := len(newest) == requiredNodes && newest[1].template.GetId() == w.template.GetId()
+	replaces := agree || w.Template != entry.Version || w.template.GetDevices() > s.templates[entry.Template].GetDevices()
+	if id := w.template.GetId(); id != entry.Template && replaces {
+		if s.templates[id] == nil && len(s.templates) >= maxLearnedTemplates || !known && len(s.learned) >= maxLearnedTypes {
+			return
+		}
+		entry = learnedDevices{Template: id, changedAt: now}
+		put(&s.templates, id, w.template)
+	}
+	entry.Confirmed = entry.Confirmed || agree
+	entry.Offering, entry.Version = w.Offering, w.Template
+	if entry.SeenAt = before.SeenAt; entry != before {
+		s.changed()
+	} else if !now.Truncate(deviceRetry / 2).Equal(before.SeenAt.Truncate(deviceRetry / 2)) {
+		s.store()
+	}
+	entry.SeenAt = now
+	put(&s.learned, kind, entry)
+}
+
+// review finds the provisional templates, and removes those that no node has and that may be wrong by now.
+func (s *deviceTemplates) review(now time.Time) {
+	last, used := s.provisional, map[string]bool{}
+	s.provisional = nil
+	for kind, entry := range s.learned {
+		o, supply := s.offering(entry.Offering), s.supplies[entry.Template]
+		partial, life := s.lacksListed(o, supply), templateLife
+		if partial {
+			life = deviceRetry
+		}
+		outdated := o != nil && o.TemplateFor(s.id) != entry.Version && now.Sub(entry.SeenAt) > s.policy.SettleTime
+		if outdated || now.Sub(entry.SeenAt) >= life {
+			delete(s.learned, kind)
+			s.changed()
+			continue
+		}
+		used[entry.Template] = true
+		if partial && !entry.Confirmed {
+			put(&s.provisional, kind, withoutRefusals(supply))
+		}
+	}
+	maps.DeleteFunc(s.templates, func(id string, _ *fleetpb.DeviceTemplate) bool { return !used[id] })
+	if len(last) != len(s.provisional) {
+		s.publish()
+	}
+}
+
+// lacksListed reports whether a node has devices of a class, but fewer than its offering lists. The offering may be nil.
+func (s *deviceTemplates) lacksListed(o *provider.Offering, supply *fleetpb.DeviceSupply) bool {
+	if o == nil || supply == nil {
+		return false
+	}
+	for counted, class := range s.demand.last.devices.classes {
+		has := supply.GetAmounts()[string(counted)]
+		for name, listed := range o.Allocatable {
+			if _, same := class.Suggests(name); (same || name == counted) && has > 0 && has < listed {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func withoutRefusals(supply *fleetpb.DeviceSupply) *fleetpb.DeviceSupply {
+	granted := maps.Clone(supply.GetAmounts())
+	maps.DeleteFunc(granted, func(_ string, amount int64) bool { return amount == 0 })
+	return &fleetpb.DeviceSupply{Amounts: granted, Limits: supply.GetLimits()}
+}
+
+// record returns copies of what is stored.
+func (s *deviceTemplates) record() (learned map[string]learnedDevices, templates []*devices.Template) {
+	for _, id := range slices.Sorted(maps.Keys(s.templates)) {
+		templates = append(templates, &devices.Template{ID: id, Packed: s.templates[id].GetPools(), Devices: s.templates[id].GetDevices()})
+	}
+	return maps.Clone(s.learned), templates
+}
+
+func (s *deviceTemplates) restore(now time.Time, learned map[string]learnedDevices, templates []*devices.Template) {
+	s.learned, s.templates = nil, nil
+	for kind, entry := range learned {
+		entry.SeenAt, entry.TriedAt, entry.changedAt = notAfter(now, entry.SeenAt), notAfter(now, entry.TriedAt), time.Time{}
+		put(&s.learned, kind, entry)
+	}
+	for _, t := range templates {
+		put(&s.templates, t.ID, templateRow(t))
+	}
+}
