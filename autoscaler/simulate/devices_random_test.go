@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	resourcev1 "k8s.io/api/resource/v1"
-	"k8s.io/apimachinery/pkg/types"
 )
 
 var deviceGuarantee = property{name: "devices", generate: randomGPUServices, judge: judgeDevices, wastePercent: 2}
@@ -56,7 +55,7 @@ func (r *referee) findsDevices(p *pod) bool {
 	r.copyCluster()
 	must(r.judge.cache.UpdateSnapshot(r.judge.logger, r.judge.snapshot))
 	successor := &pod{Pod: p.revision.template.DeepCopy()}
-	successor.UID = types.UID("successor-of-" + p.UID)
+	successor.UID = "successor-of-" + p.UID
 	successor.Labels, successor.Spec.Affinity, successor.Spec.TopologySpreadConstraints, successor.Spec.Volumes = nil, nil, nil, nil
 	successor.Spec.Containers[0].Ports = nil
 	makeDeviceClaims(r.c.objects, successor)

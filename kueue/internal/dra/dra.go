@@ -80,7 +80,9 @@ func Guessed(n *fit.Node, p *capacity.Profile) bool {
 }
 
 // Serves reports whether the node has the devices for one such pod, as far as its Devices decide.
-func Serves(n *fit.Node, p *capacity.Profile) bool { return n.Devices == nil || n.Devices.Room(p, 1) > 0 }
+func Serves(n *fit.Node, p *capacity.Profile) bool {
+	return n.Devices == nil || n.Devices.Room(p, 1) > 0
+}
 
 // LargeEnough reports whether the node has the resources and the devices for one such pod.
 func LargeEnough(n *fit.Node, p *capacity.Profile) bool {
