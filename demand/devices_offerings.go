@@ -21,7 +21,8 @@ func (d Devices) classify(pod *corev1.Pod, facts capacity.Facts) capacity.Decisi
 	}
 	var serving []capacity.Template
 	var failure error
-	facts.Templates = slices.Clone(facts.Templates)
+	all := facts.Templates
+	facts.Templates = slices.Clone(all)
 	for i := range facts.Templates {
 		t := &facts.Templates[i]
 		if !t.Admits(profile) {
@@ -51,7 +52,20 @@ func (d Devices) classify(pod *corev1.Pod, facts capacity.Facts) capacity.Decisi
 			Message: fmt.Sprintf("the pod's ResourceClaims cannot be evaluated for the devices of an offering: %.500v; correct the claims", failure)}
 	}
 	return capacity.Decision{Reason: capacity.ReasonNoOfferingHasDevices,
-		Message: "no offering that the pod could use has devices that match its ResourceClaims and requests: " + deviceRequests(profile.Resources)}
+		Message: "no offering that the pod could use has devices that match its ResourceClaims and requests: " + deviceRequests(profile.Resources) +
+			taintedMatch(classes, all, &profile)}
+}
+
+// taintedMatch names a template that has the devices of a pod, and a taint against it. It is empty if there is none.
+func taintedMatch(classes *allocation.Classes, templates []capacity.Template, p *capacity.Profile) string {
+	for i := range templates {
+		t := &templates[i]
+		taint := capacity.FirstUntolerated(p.Tolerations, t.Taints)
+		if taint != nil && len(t.Devices) > 0 && allocation.OfOffering(classes, t.Devices, t.Allocatable).Room(p, 1) > 0 {
+			return fmt.Sprintf("; %s has such devices, but the pod does not tolerate its taint %s", t.Name, taint.ToString())
+		}
+	}
+	return ""
 }
 
 // classesFor returns nil if the pod can have no devices of a class.

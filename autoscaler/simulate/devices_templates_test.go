@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -70,4 +71,39 @@ func TestASelectorMayReadAPartOfAnIdentifier(t *testing.T) {
 				t.Errorf("%d pods are pending after %d launches, want none after 3", r.Pending, r.Launches)
 			}
 		})
+}
+
+func TestNodesAreNotReplacedForTheDevicesThatADescriptionPromises(t *testing.T) {
+	right := memoryGPUs("H100", 8)
+	g := gpuCluster{types: []gpuType{{"gpu", 30, eightGPUs, right}}, described: true, scheduler: schedulerDrover,
+		claimants: []claimant{{replicas: 32, requests: ofMemory("40Gi")}}}
+	r := runGPUFile(t, strings.ReplaceAll(g.file(), "usable: 2m, devices: ["+right, "usable: 2m, devices: ["+strings.Replace(right, "80Gi", "79Gi", 1)))
+	if r.Pending > 0 || r.Launches != 4 || r.Evictions > 0 {
+		t.Errorf("%d pods are pending after %d launches and %d evictions, want none after 4 and none", r.Pending, r.Launches, r.Evictions)
+	}
+}
+
+// twoSizes are offerings with the same model.
+var twoSizes = []gpuType{{"small", 6, `nvidia.com/gpu: "1"`, gpuPool("H100", 1, "")}, {"large", 40, eightGPUs, gpuPool("H100", 8, "")}}
+
+func TestLearningEndsWithTheFirstTypeThatServesAClaim(t *testing.T) {
+	r := gpuCluster{types: twoSizes, scheduler: schedulerDrover, claimants: []claimant{{replicas: 1, requests: selectedH100}}}.run(t)
+	for _, d := range r.Timeline {
+		if text := fmt.Sprint(d); strings.Contains(text, "large") {
+			t.Errorf("a second type is tried: %s", text)
+		}
+	}
+	if r.Pending > 0 {
+		t.Error("the pod is pending")
+	}
+}
+
+func TestASmallTypeIsLearnedIfALargeNodeIsMostlyIdle(t *testing.T) {
+	gpuCluster{types: twoSizes, until: 6 * time.Hour, events: "- {at: 1h, cluster: c, delete: {name: w0}}\n",
+		claimants: []claimant{{replicas: 1, requests: "{name: a, exactly: {deviceClassName: h100, count: 6}}"}, {at: 10 * time.Minute, replicas: 1, requests: selectedH100}},
+	}.eachWay(t, func(t *testing.T, g gpuCluster) {
+		if r := g.run(t); r.Pending > 0 || r.Nodes != 1 || r.Offerings["small"] != 1 || r.ActionsInLastHalf > 0 {
+			t.Errorf("%d pods are pending on %v, with %d late actions; want none on 1 of small", r.Pending, r.Offerings, r.ActionsInLastHalf)
+		}
+	})
 }

@@ -262,11 +262,7 @@ func TestClaimsThatNothingServesDelayNoOthersAndCostOneNodeOfEachType(t *testing
 					if waited, _ := time.ParseDuration(r.TimeToBound.Max); waited > 4*time.Minute {
 						t.Errorf("the other pods have waited for %s, more than one launch", waited)
 					}
-					for reason := range r.PendingReasons {
-						if !strings.Contains(reason, c.reason) {
-							t.Errorf("the reason is %q, want one with %q", reason, c.reason)
-						}
-					}
+					wantReason(t, r, c.reason)
 				})
 		})
 	}
@@ -278,6 +274,37 @@ func TestAnOfferingWithoutADriverIsTriedOnceADay(t *testing.T) {
 	if r.Launches != 2 || r.Nodes != 0 || r.CostTotal > 30 {
 		t.Errorf("%d launches have cost %.0f and left %d nodes, want 2 that cost at most half an hour each", r.Launches, r.CostTotal, r.Nodes)
 	}
+	wantReason(t, r, "no driver has published such devices for a node of gpu")
+}
+
+// wantReason checks that pods are pending, and that each reason contains a text.
+func wantReason(t *testing.T, r *Result, text string) {
+	t.Helper()
+	if len(r.PendingReasons) == 0 {
+		t.Errorf("no pod is pending, want some with %q", text)
+	}
+	for reason := range r.PendingReasons {
+		if !strings.Contains(reason, text) {
+			t.Errorf("the reason is %q, want one with %q", reason, text)
+		}
+	}
+}
+
+func TestTheReasonNamesTheTaintOfAnOfferingWithTheDevices(t *testing.T) {
+	g := gpuCluster{types: threeModels, described: true, scheduler: schedulerDrover, claimants: []claimant{{replicas: 1, requests: selectedH100}}}
+	r := runGPUFile(t, strings.Replace(g.file(), "{name: h100, cost:", "{name: h100, taints: [{key: gpu, effect: NoSchedule}], cost:", 1))
+	wantReason(t, r, "h100 has such devices, but the pods do not tolerate its taint gpu:NoSchedule")
+}
+
+func TestASelectorThatFailsOnAFreeDeviceEndsTheAttemptOfTheScheduler(t *testing.T) {
+	const request = `{name: a, exactly: {deviceClassName: gpu.nvidia.com, selectors: [{cel: {expression: 'device.attributes["gpu.nvidia.com"].new'}}]}}`
+	newer := gpuType{"new", 30, eightGPUs, strings.Replace(gpuPool("H100", 8, ""), "attributes: {", "attributes: {new: {bool: true}, ", 1)}
+	r := gpuCluster{types: []gpuType{threeModels[0], newer}, described: true, scheduler: schedulerDrover,
+		claimants: []claimant{{replicas: 1, requests: anyGPU}, {at: time.Hour, replicas: 1, requests: request}}}.run(t)
+	if r.Launches != 1 {
+		t.Errorf("%d launches, want none for the second pod", r.Launches)
+	}
+	wantReason(t, r, "no such key: new")
 }
 
 func TestPodsWithClaimsAreConsolidatedWhereDevicesAreFree(t *testing.T) {
@@ -299,6 +326,7 @@ func TestAnInvalidDeviceIsAnErrorThatNamesItsField(t *testing.T) {
 		{`{driver: d, count: 9000, devices: [{name: a}]}`, `devices: Too many: 9000`},
 		{`{driver: d, devices: [{name: a}, {name: a}]}`, `devices[0].devices[1].name: Duplicate value: "a"`},
 		{`{driver: d, devices: [{name: a, attributes: {model: {}}}]}`, `devices[0].devices[0].attributes[model]: Invalid value`},
+		{`{driver: d, devices: [{name: a, attributes: {driver: {version: "550.54"}}}]}`, `attributes[driver].version: Invalid value: "550.54"`},
 		{`{driver: d, devices: [{name: a, consumesCounters: [{counterSet: gpu}]}]}`, `consumesCounters[0].counterSet: Not found: "gpu"`},
 	} {
 		_, err := Parse([]byte(gpuCluster{types: []gpuType{{"gpu", 1, "", c.pools}}, described: true, scheduler: schedulerDrover}.file()))

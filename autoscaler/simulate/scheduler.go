@@ -3,6 +3,7 @@ package simulate
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -145,14 +146,15 @@ func (s *scheduler) held(ctx context.Context, pod *corev1.Pod) bool {
 func (s *scheduler) place(ctx context.Context, pod *corev1.Pod) (node string, statuses *framework.NodeToStatus, err error) {
 	state := framework.NewCycleState()
 	feasible, statuses, err := s.filter(ctx, state, pod)
+	if err != nil {
+		return "", nil, err
+	}
 	if len(feasible) == 0 {
 		if _, missing := state.Read(capacity.NodesLeftKey); missing == nil {
-			return "", nil, err
+			return "", nil, nil
 		}
-		if err == nil {
-			s.asking.postFilter(ctx, state, pod, statuses)
-		}
-		return "", statuses, err
+		s.asking.postFilter(ctx, state, pod, statuses)
+		return "", statuses, nil
 	}
 	if node, err = s.best(ctx, state, pod, feasible); err != nil {
 		return "", nil, err
@@ -162,6 +164,9 @@ func (s *scheduler) place(ctx context.Context, pod *corev1.Pod) (node string, st
 	}
 	return node, nil, s.devices.Reserve(ctx, state, pod, node).AsError()
 }
+
+// errFilter ends an attempt although other nodes may be feasible, as in kube-scheduler. A selector of a claim can cause it.
+var errFilter = errors.New("a filter has failed")
 
 // filter returns as many feasible nodes as kube-scheduler looks for. If there is none, it returns why each node was rejected.
 func (s *scheduler) filter(ctx context.Context, state fwk.CycleState, pod *corev1.Pod) ([]fwk.NodeInfo, *framework.NodeToStatus, error) {
@@ -180,12 +185,15 @@ func (s *scheduler) filter(ctx context.Context, state fwk.CycleState, pod *corev
 		statuses.SetAbsentNodesStatus(fwk.NewStatus(fwk.UnschedulableAndUnresolvable, "node(s) were left out by a plugin"))
 	}
 	var feasible, full []fwk.NodeInfo
+	var failure error
 	try := func(info fwk.NodeInfo) {
 		run := s.framework.RunFilterPlugins
 		if len(s.nominated.pods[info.Node().Name]) > 0 {
 			run = s.framework.RunFilterPluginsWithNominatedPods // it is slower
 		}
 		switch status := run(ctx, state, pod, info); {
+		case status.Code() == fwk.Error:
+			failure = fmt.Errorf("%w: %s", errFilter, status.Message())
 		case !status.IsSuccess():
 			statuses.Set(info.Node().Name, status)
 		case s.refuses(info.Node(), pod):
@@ -221,7 +229,7 @@ func (s *scheduler) filter(ctx context.Context, state fwk.CycleState, pod *corev
 			try(info)
 		}
 	}
-	return feasible, statuses, nil
+	return feasible, statuses, failure
 }
 
 // best returns one of the nodes with the highest score.

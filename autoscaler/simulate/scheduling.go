@@ -3,6 +3,7 @@ package simulate
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -40,6 +41,10 @@ func (c *cluster) schedule(ctx context.Context) error {
 			if !known || c.scheduler.nominated.nodes[p.UID] != "" {
 				name, statuses, err := c.scheduler.place(ctx, p.Pod)
 				switch {
+				case errors.Is(err, errFilter):
+					c.markWaiting(p, corev1.PodReasonSchedulerError, err.Error())
+					p.why, p.hopeless = err.Error(), true
+					continue
 				case err != nil:
 					return fmt.Errorf("scheduling pod %s: %w", p.Name, err)
 				case name != "":
@@ -114,10 +119,14 @@ func unschedulableMessage(nodes int, rejections []capacity.Rejection) string {
 }
 
 func (c *cluster) markUnschedulable(p *pod, message string) {
+	c.markWaiting(p, corev1.PodReasonUnschedulable, message)
+}
+
+func (c *cluster) markWaiting(p *pod, reason, message string) {
 	if len(p.Status.Conditions) == 0 || p.Status.Conditions[0].Message != message {
 		c.change(p, func(pod *corev1.Pod) {
 			pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse,
-				Reason: corev1.PodReasonUnschedulable, Message: message}}
+				Reason: reason, Message: message}}
 		})
 	}
 }

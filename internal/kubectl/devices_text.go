@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	resourcev1 "k8s.io/api/resource/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/utils/ptr"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
@@ -64,8 +65,28 @@ func detailsOf(pools []devices.Pool) (details []string) {
 	}
 	if slices.ContainsFunc(pools, func(p devices.Pool) bool { return slices.ContainsFunc(p.Devices, isShareable) }) {
 		details = append(details, "shareable")
+		details = append(details, sharedCapacities(pools)...)
 	}
 	return details
+}
+
+// sharedCapacities returns the largest amount of each capacity of a shareable device, such as "memory 80Gi".
+func sharedCapacities(pools []devices.Pool) (texts []string) {
+	most := map[resourcev1.QualifiedName]resource.Quantity{}
+	for _, pool := range pools {
+		for _, d := range pool.Devices {
+			for name, c := range d.Capacity {
+				if isShareable(d) && c.Value.Cmp(most[name]) > 0 {
+					most[name] = c.Value
+				}
+			}
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(most)) {
+		amount := most[name]
+		texts = append(texts, fmt.Sprint(name, " ", &amount))
+	}
+	return texts
 }
 
 func isShareable(d resourcev1.Device) bool { return ptr.Deref(d.AllowMultipleAllocations, false) }

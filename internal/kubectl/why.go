@@ -183,6 +183,10 @@ func (s *survey) explainPod(w *Why, pod *corev1.Pod) {
 	default:
 		w.add("scheduler", "%s has not tried the pod yet.", cmp.Or(pod.Spec.SchedulerName, corev1.DefaultSchedulerName))
 	}
+	if condition.Reason == corev1.PodReasonSchedulerError {
+		explainSchedulerError(w, pod, condition.Message)
+		return
+	}
 	name := demand.Name(pod.Name, pod.UID)
 	for _, request := range all[*fleetv1alpha1.CapacityRequest](s.objects) {
 		if request.Namespace == pod.Namespace && request.Name == name {

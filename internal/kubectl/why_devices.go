@@ -24,6 +24,15 @@ func (s *survey) explainClaims(w *Why, pod *corev1.Pod, d capacity.Decision) {
 	}
 }
 
+// explainSchedulerError explains a pod whose last attempt has ended with an error.
+func explainSchedulerError(w *Why, pod *corev1.Pod, message string) {
+	w.add("request", "A new node does not help while the scheduler ends each attempt with this error.")
+	if strings.Contains(message, "no such key") {
+		w.add("remedy", `A selector%s reads an attribute that the devices of one node lack. Test for it first: "name" in device.attributes["driver"] && ...`,
+			claimsText(pod))
+	}
+}
+
 // claimsText names a pod's ResourceClaims in parentheses. It is empty if there are none.
 func claimsText(pod *corev1.Pod) string {
 	var names []string

@@ -2,6 +2,7 @@ package kubectl
 
 import (
 	"encoding/json"
+	"strings"
 	"testing"
 )
 
@@ -73,7 +74,7 @@ func TestStatusShowsTheDevicesOfOfferings(t *testing.T) {
 	c := clusterOf(t, gpuOffering(t, "h", gpus("H100", 8, "")), gpuOffering(t, "m", partitions()), gpuOffering(t, "s", gpus("L4", 1, shareable)),
 		gpuOffering(t, "u", ""))
 	want := []string{"8 devices of gpu.nvidia.com (productName H100)", "9 devices of gpu.nvidia.com (profile 1g.10gb, 3g.40gb)",
-		"1 device of gpu.nvidia.com (productName L4; shareable)"}
+		"1 device of gpu.nvidia.com (productName L4; shareable; memory 80Gi)"}
 	wantLines(t, c.run("status"), append(want, "COST/H  DEVICES")...)
 	wantLines(t, c.run("status", "-o=json"), want...)
 }
@@ -99,4 +100,16 @@ func TestTheBoundIsAtMostTheCostOfTheNodesThatPodsNeed(t *testing.T) {
 			t.Errorf("%s: the bound is %v, want %v", c.rule, s.Cost.BoundPerHour, c.want)
 		}
 	}
+}
+
+func TestWhyNamesTheTaintOfAnOfferingWithTheDevices(t *testing.T) {
+	tainted := strings.Replace(gpuOffering(t, "h", gpus("H100", 8, "")), "nodeTemplate: {", "nodeTemplate: {taints: [{key: gpu, effect: NoSchedule}], ", 1)
+	c := clusterOf(t, yamlClasses(), gpuOffering(t, "a", gpus("A100", 8, "")), tainted, waiting("p", 1, selectedH100))
+	wantLines(t, c.run("why", "pod/p-0", "-n=shop"), "h has such devices, but the pod does not tolerate its taint gpu:NoSchedule")
+}
+
+func TestWhyExplainsAnErrorOfTheScheduler(t *testing.T) {
+	const failed = `conditions: [{type: PodScheduled, status: "False", reason: SchedulerError, message: "no such key: missing"}], phase: Pending`
+	c := clusterOf(t, yamlClasses(), strings.Replace(waiting("p", 1, brokenCEL), "phase: Pending", failed, 1))
+	wantLines(t, c.run("why", "pod/p-0", "-n=shop"), "A new node does not help", "A selector (ResourceClaim p-0) reads an attribute", "not nothing has asked")
 }

@@ -3,11 +3,13 @@ package v1alpha1
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	resourcev1 "k8s.io/api/resource/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
+	"k8s.io/apimachinery/pkg/util/version"
 )
 
 // maxDevices bounds the devices of one node.
@@ -59,6 +61,8 @@ func validateDevice(path *field.Path, d *resourcev1.Device, counters map[string]
 	for _, name := range slices.Sorted(maps.Keys(d.Attributes)) {
 		if a := d.Attributes[name]; valuesOf(&a) != 1 {
 			errs = append(errs, field.Invalid(path.Child("attributes").Key(string(name)), a, "must have exactly one of string, int, bool and version"))
+		} else if a.VersionValue != nil && !isSemantic(*a.VersionValue) {
+			errs = append(errs, field.Invalid(path.Child("attributes").Key(string(name)).Child("version"), *a.VersionValue, "must be like 1.2.3"))
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(d.Capacity)) {
@@ -80,6 +84,11 @@ func validateDevice(path *field.Path, d *resourcev1.Device, counters map[string]
 		}
 	}
 	return errs
+}
+
+func isSemantic(text string) bool {
+	_, err := version.ParseSemantic(text)
+	return err == nil && !strings.HasPrefix(text, "v")
 }
 
 // valuesOf counts the fields of an attribute that are set.

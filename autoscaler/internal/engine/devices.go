@@ -2,6 +2,7 @@ package engine
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -28,6 +29,8 @@ type deviceTemplates struct {
 	supplies map[string]*fleetpb.DeviceSupply
 	// provisional has, by type, the answers without their refusals, for templates from a single node that may be broken.
 	provisional map[string]*fleetpb.DeviceSupply
+	// corrected has, by type, the answers that replace those for a wrong description.
+	corrected map[string]*fleetpb.DeviceSupply
 }
 
 // unused reports whether no offering has a template.
@@ -73,8 +76,9 @@ func (s *deviceTemplates) rows() []*fleetpb.DeviceTemplate {
 // update learns from the last roll-up, and forgets what is old.
 func (s *deviceTemplates) update(now time.Time) {
 	reported := s.demand.last.devices
-	if reported != nil && len(reported.byMachine) > 0 {
-		s.learn(now, reported)
+	ofDescribed, ofOthers := s.witnesses()
+	for _, kind := range slices.Sorted(maps.Keys(ofOthers)) {
+		s.teach(now, kind, ofOthers[kind])
 	}
 	last := s.supplies
 	if s.supplies = nil; reported != nil {
@@ -83,6 +87,7 @@ func (s *deviceTemplates) update(now time.Time) {
 		}
 	}
 	s.review(now)
+	s.correct(ofDescribed)
 }
 
 // offered returns the answer for an offering; nil if there is none.
@@ -91,7 +96,8 @@ func (s *deviceTemplates) offered(name string) *fleetpb.DeviceSupply {
 	if !found || len(s.supplies) == 0 {
 		return nil
 	}
-	return cmp.Or(s.provisional[s.stock.deviceHardware().types[i]], s.supplies[s.of(i).GetId()])
+	kind := s.stock.deviceHardware().types[i]
+	return cmp.Or(s.corrected[kind], s.provisional[kind], s.supplies[s.of(i).GetId()])
 }
 
 // supplyOf returns the answer for a machine. While pods wait for it, it also counts with what its offering promises: its drivers may still
@@ -130,10 +136,28 @@ func (s *deviceTemplates) describe(in *plan.Cluster) {
 func (s *deviceTemplates) explain(verdicts []plan.Verdict) {
 	for i := range verdicts {
 		v := &verdicts[i]
-		if n := s.demand.needs[v.NeedID]; n != nil && v.Reason != "" {
-			v.Reason = amounts.Explain(v.Reason, &n.Profile, s.demand.last.Message.GetDevices().GetSupplies())
+		n := s.demand.needs[v.NeedID]
+		if n == nil || v.Reason == "" {
+			continue
+		}
+		if plain := amounts.Explain(v.Reason, &n.Profile, s.demand.last.Message.GetDevices().GetSupplies()); plain != v.Reason {
+			v.Reason = plain + s.taintedMatch(&n.Profile)
 		}
 	}
+}
+
+// taintedMatch names an offering that serves the claims of a pod, and has a taint against it. It is empty if there is none.
+func (s *deviceTemplates) taintedMatch(p *capacity.Profile) string {
+	if p.Devices == nil {
+		return ""
+	}
+	for i := range s.stock.offerings {
+		o := &s.stock.offerings[i]
+		if taint := capacity.FirstUntolerated(p.Tolerations, o.Taints); taint != nil && mayUse(o, s.id) && s.offered(o.Name).GetAmounts()[p.Devices.ID] > 0 {
+			return fmt.Sprintf("; %s has such devices, but the pods do not tolerate its taint %s", o.Name, taint.ToString())
+		}
+	}
+	return ""
 }
 
 // boundNeeds returns the needs for the lower bound of the price. It adds up what offerings list, so it leaves out the devices of

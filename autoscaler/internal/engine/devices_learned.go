@@ -39,26 +39,37 @@ type witness struct {
 	template *fleetpb.DeviceTemplate
 }
 
-// learn takes the template of each device type from its newest machines.
-func (s *deviceTemplates) learn(now time.Time, reported *clusterDevices) {
-	h, newest := s.stock.deviceHardware(), map[string][]witness{}
+// witnesses returns the newest machines with devices of each type: for offerings that describe their devices, and for the others.
+func (s *deviceTemplates) witnesses() (ofDescribed, ofOthers map[string][]witness) {
+	reported := s.demand.last.devices
+	if reported == nil || len(reported.byMachine) == 0 {
+		return nil, nil
+	}
+	h := s.stock.deviceHardware()
+	ofDescribed, ofOthers = map[string][]witness{}, map[string][]witness{}
 	newestFirst := func(a, b *machine) int { return b.RequestedAt.Compare(a.RequestedAt) }
 	for _, m := range slices.SortedStableFunc(slices.Values(s.machines.sorted()), newestFirst) {
 		i, offered := s.stock.index.positions[m.Offering]
 		t := reported.byMachine[m.ID].GetTemplate()
-		if !offered || t == nil || !m.up() || h.described[i] != nil {
+		if !offered || t == nil || !m.up() {
 			continue
 		}
-		if len(t.GetPools()) == 0 {
+		newest := ofOthers
+		if h.described[i] != nil {
+			newest = ofDescribed
+		} else if len(t.GetPools()) == 0 {
 			t = s.templates[t.GetId()]
 		}
 		if t != nil && len(newest[h.types[i]]) < requiredNodes {
 			newest[h.types[i]] = append(newest[h.types[i]], witness{m, t})
 		}
 	}
-	for _, kind := range slices.Sorted(maps.Keys(newest)) {
-		s.teach(now, kind, newest[kind])
-	}
+	return ofDescribed, ofOthers
+}
+
+// agree reports whether enough machines have the same devices.
+func agree(newest []witness) bool {
+	return len(newest) == requiredNodes && newest[1].template.GetId() == newest[0].template.GetId()
 }
 
 // teach updates the template of a type. One node may be broken or wait for a driver, so it replaces a template only by a larger one, or if it
@@ -66,8 +77,7 @@ func (s *deviceTemplates) learn(now time.Time, reported *clusterDevices) {
 func (s *deviceTemplates) teach(now time.Time, kind string, newest []witness) {
 	entry, known := s.learned[kind]
 	before, w := entry, newest[0]
-	agree := len(newest) == requiredNodes && newest[1].template.GetId() == w.template.GetId()
-	replaces := agree || w.Template != entry.Version || w.template.GetDevices() > s.templates[entry.Template].GetDevices()
+	replaces := agree(newest) || w.Template != entry.Version || w.template.GetDevices() > s.templates[entry.Template].GetDevices()
 	if id := w.template.GetId(); id != entry.Template && replaces {
 		if s.templates[id] == nil && len(s.templates) >= maxLearnedTemplates || !known && len(s.learned) >= maxLearnedTypes {
 			return
@@ -75,7 +85,7 @@ func (s *deviceTemplates) teach(now time.Time, kind string, newest []witness) {
 		entry = learnedDevices{Template: id, changedAt: now}
 		put(&s.templates, id, w.template)
 	}
-	entry.Confirmed = entry.Confirmed || agree
+	entry.Confirmed = entry.Confirmed || agree(newest)
 	entry.Offering, entry.Version = w.Offering, w.Template
 	if entry.SeenAt = before.SeenAt; entry != before {
 		s.changed()

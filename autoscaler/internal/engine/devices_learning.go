@@ -2,6 +2,7 @@ package engine
 
 import (
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -26,17 +27,21 @@ const (
 	unknownPrefix = "~unknown/"
 	// maxLearning bounds the needs for which devices are learned at a time.
 	maxLearning = 32
+	// smallShare: if pods use at most this share of a node's devices, the types below this share of its price are learned.
+	smallShare = 0.5
 )
 
-// learning gets one node of an offering with unknown devices, for claims that no known offering serves. It asks the planner for headroom that
+// learning gets one node of an offering with unknown devices, for claims that no known offering serves, or only a large one. It asks the planner for headroom that
 // only such a node has, so stock, limits and prices apply as to any launch.
 type learning struct {
 	*scope
 	demand    *demand
 	machines  *machines
 	templates *deviceTemplates
-	// short are the needs with claims that were short in the last plan. asked are those with headroom in the plan in progress.
-	short, asked sets.Set[string]
+	// short has the needs with claims that were short in the last plan, and how many offerings served each.
+	short map[string]int
+	// asked are the needs with headroom in the plan in progress.
+	asked sets.Set[string]
 }
 
 // learnedFor returns the need for which headroom learns devices; empty for other IDs.
@@ -60,20 +65,66 @@ func (m *machine) learns() bool {
 // describe adds the headroom to the planner's input.
 func (s *learning) describe(now time.Time, in *plan.Cluster) {
 	s.asked = nil
-	if len(s.short) == 0 || s.demand.last.devices == nil || len(in.Needs) == 0 {
+	if s.demand.last.devices == nil || len(in.Needs) == 0 {
+		return
+	}
+	// If a further offering serves a need, this plan shows whether it is still short.
+	maps.DeleteFunc(s.short, func(id string, served int) bool {
+		return s.demand.needs[id] == nil || s.serving(s.demand.needs[id]) > served
+	})
+	prices := s.pricesWorthPaying(now)
+	for id := range s.short {
+		put(&prices, id, math.Inf(1))
+	}
+	if len(prices) == 0 {
 		return
 	}
 	s.giveUp(now)
 	in.Needs, in.Allocatable = slices.Clip(in.Needs), maps.Clone(in.Allocatable)
-	for _, id := range sets.List(s.short) {
+	for _, id := range slices.Sorted(maps.Keys(prices)) {
 		n := s.demand.needs[id]
-		if n == nil || len(s.asked) == maxLearning {
-			continue
-		}
-		if candidates := s.candidates(now, n); len(candidates) > 0 {
+		candidates := s.candidates(now, n)
+		maps.DeleteFunc(candidates, func(name string, _ sets.Empty) bool { return s.offering(name).Cost >= prices[id] })
+		if len(candidates) > 0 && len(s.asked) < maxLearning {
 			s.ask(in, n, candidates)
 		}
 	}
+}
+
+// serving counts the offerings that are known to serve the claims of a need.
+func (s *learning) serving(n *capacity.Need) (count int) {
+	for i := range s.stock.offerings {
+		if s.templates.offered(s.stock.offerings[i].Name).GetAmounts()[n.Profile.Devices.ID] > 0 {
+			count++
+		}
+	}
+	return count
+}
+
+// pricesWorthPaying returns, by need, the price below which an unknown type is worth a launch although the need has nodes. These are
+// nodes that have long had few pods with devices, so that a smaller type might replace them.
+func (s *learning) pricesWorthPaying(now time.Time) (prices map[string]float64) {
+	for _, m := range s.machines.sorted() {
+		amounts := s.demand.last.devices.byMachine[m.ID].GetAmounts()
+		if len(amounts) == 0 || m.State != Active {
+			continue
+		}
+		var needs []string
+		var used float64
+		for _, id := range slices.Sorted(maps.Keys(m.Allotment.Pods)) {
+			if n := s.demand.needs[id]; n != nil && n.Profile.Devices != nil && amounts[n.Profile.Devices.ID] > 0 {
+				needs = append(needs, id)
+				used += float64(m.Allotment.Pods[id]) / float64(amounts[n.Profile.Devices.ID])
+			}
+		}
+		if len(needs) == 0 || used > smallShare || s.before(now, m.Since.Add(driverTime)) {
+			continue
+		}
+		for _, id := range needs {
+			put(&prices, id, max(prices[id], m.Cost*smallShare))
+		}
+	}
+	return prices
 }
 
 // ask adds the headroom for a need, and gives the candidates and their machines a resource for it.
@@ -206,42 +257,4 @@ func (s *learning) driverWait(m *machine) (wait time.Duration) {
 		wait = max(wait, own)
 	}
 	return wait
-}
-
-// explain returns the verdicts without those of the headroom. Pods that wait for its machine count as in flight.
-func (s *learning) explain(now time.Time, verdicts []plan.Verdict) []plan.Verdict {
-	if s.demand.last.devices == nil && len(s.asked) == 0 {
-		return verdicts
-	}
-	headroom := map[string]plan.Verdict{}
-	verdicts = slices.DeleteFunc(verdicts, func(v plan.Verdict) bool {
-		learns := s.asked.Has(learnedFor(v.NeedID))
-		if learns {
-			headroom[learnedFor(v.NeedID)] = v
-		}
-		return learns
-	})
-	before := s.short
-	s.short = nil
-	for i := range verdicts {
-		v := &verdicts[i]
-		n := s.demand.needs[v.NeedID]
-		if n == nil || n.Profile.Devices == nil || v.Short == 0 || s.demand.last.devices == nil {
-			continue
-		}
-		put(&s.short, n.ID, sets.Empty{})
-		own, asked := headroom[n.ID]
-		asksNext := !before.Has(n.ID) && len(s.candidates(now, n)) > 0
-		if asksNext {
-			s.wake(now)
-		}
-		switch {
-		case asksNext || asked && own.Short == 0:
-			*v = plan.Verdict{NeedID: v.NeedID, State: plan.VerdictInFlight, Met: v.Met, InFlight: v.InFlight + v.Short,
-				Reason: "one node is launched to learn whether its devices match the pods' ResourceClaims"}
-		case asked && !strings.Contains(own.Reason, unknownPrefix): // otherwise labels or taints rule the candidates out
-			v.Reason += "; no node is launched to learn unknown devices: " + own.Reason
-		}
-	}
-	return verdicts
 }

@@ -1,0 +1,34 @@
+package engine
+
+import (
+	"maps"
+	"slices"
+
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+)
+
+// correct finds the descriptions that the newest machines of their types contradict. Otherwise the planner would replace these machines
+// by new ones, to get the devices that the description promises. A correction refuses no claim, as the machines may be broken.
+func (s *deviceTemplates) correct(newest map[string][]witness) {
+	last := s.corrected
+	s.corrected = nil
+	for _, kind := range slices.Sorted(maps.Keys(newest)) {
+		witnesses := newest[kind]
+		m := witnesses[0].machine
+		described := s.supplies[s.stock.deviceHardware().described[s.stock.index.positions[m.Offering]].GetId()]
+		if described == nil || !agree(witnesses) {
+			continue
+		}
+		shown := withoutRefusals(s.demand.last.devices.byMachine[m.ID])
+		amounts := map[string]int64{}
+		maps.Copy(amounts, described.GetAmounts())
+		maps.Copy(amounts, shown.GetAmounts())
+		if maps.Equal(amounts, described.GetAmounts()) {
+			continue
+		}
+		put(&s.corrected, kind, &fleetpb.DeviceSupply{Amounts: amounts, Limits: shown.GetLimits()})
+		if last[kind] == nil {
+			s.machines.remark(m, "its devices differ from those that its offering describes, so plans count with these")
+		}
+	}
+}
