@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/drover-sh/drover/internal/objects"
@@ -33,5 +34,32 @@ func TestAKeyThatIsAddedBetweenTwoReadsDoesNotWaitForThePoll(t *testing.T) {
 		if key == "c" && p.done[key] == 0 && (next.IsZero() || next.Sub(p.clock.Now()) > minPause) {
 			t.Errorf("the next pass is at %v, want it within %s", next, minPause)
 		}
+	}
+}
+
+// An Add writes its entry first. A dispatcher may claim that entry before the Add writes the marker.
+func TestALateMarkerIsDeleted(t *testing.T) {
+	for at, reached := 1, true; reached; at++ {
+		storage, err := objects.Open(t.Context(), "mem://")
+		if err != nil {
+			t.Fatal(err)
+		}
+		w, requests := newWorld(t, storage), 0
+		adder := In(storage, w.clock)
+		name, marker := adder.entryOf(Item{Key: "plain"}).name(), queuedPrefix+"plain"
+		if err := storage.Write(t.Context(), name, nil); err != nil {
+			t.Fatal(err)
+		}
+		p := w.start("d", faulty{storage, func(apply func() error) error {
+			if requests++; requests == at {
+				if err := errors.Join(storage.Create(t.Context(), marker, []byte(name)), adder.deleteStaleMarker(t.Context(), name, marker)); err != nil {
+					t.Error(err)
+				}
+			}
+			return apply()
+		}})
+		p.work(nil) // it fails if an object is left
+		reached = requests >= at
+		_ = storage.Close()
 	}
 }

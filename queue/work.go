@@ -139,11 +139,12 @@ func (d *Dispatcher) claimEntry(ctx context.Context, t *task) (bool, error) {
 		}
 		t.taken = true
 	}
-	if err := bucket.Delete(ctx, queuedPrefix+escape(t.key)); err != nil {
+	// The Reconciler is called after this, so that an Add that has found the entry does not need another one.
+	if err := bucket.Delete(ctx, t.name()); err != nil {
 		return false, err
 	}
-	// The Reconciler is called after this, so that an Add that has found the entry does not need another one.
-	err := bucket.Delete(ctx, t.name())
+	// An Add that writes the marker after this finds no entry, and deletes the marker itself.
+	err := bucket.Delete(ctx, queuedPrefix+escape(t.key))
 	return err == nil, err
 }
 
