@@ -201,7 +201,7 @@ func TestDevicesOfAClaimAreRequested(t *testing.T) {
 	})
 	shown(t, cached, class)
 	for name, selectors := range map[string][]resourcev1.DeviceSelector{
-		"clear": nil, "unclear": {{CEL: &resourcev1.CELDeviceSelector{Expression: `device.driver == "new"`}}},
+		"plain": nil, "selective": {{CEL: &resourcev1.CELDeviceSelector{Expression: `device.driver == "new"`}}},
 	} {
 		claim := &resourcev1.ResourceClaim{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: name}}
 		claim.Spec.Devices.Requests = []resourcev1.DeviceRequest{{Name: "gpu", Exactly: &resourcev1.ExactDeviceRequest{
@@ -214,22 +214,19 @@ func TestDevicesOfAClaimAreRequested(t *testing.T) {
 		unschedulable(t, c, pod)
 	}
 	var all []fleetv1alpha1.CapacityRequest
-	var events eventsv1.EventList
-	eventually(t, "a request and an event", func(ctx context.Context) (bool, error) {
-		err := c.List(ctx, &events, client.InNamespace(ns))
-		if err == nil {
-			all, err = requests(ctx, c, ns)
-		}
-		return len(all) == 1 && len(events.Items) == 1, err
+	eventually(t, "two requests", func(ctx context.Context) (_ bool, err error) {
+		all, err = requests(ctx, c, ns)
+		return len(all) == 2, err
 	})
 	want := capacity.Resources{"cpu": 1000, corev1.ResourceName("deviceclass.resource.kubernetes.io/" + ns): 2}
-	if diff := cmp.Diff(want, capacity.ProfileOfRequest(&all[0].Spec).Resources); diff != "" || all[0].OwnerReferences[0].Name != "clear" {
-		t.Errorf("pod %s asks for (-want +got):\n%s", all[0].OwnerReferences[0].Name, diff)
-	}
-	e := events.Items[0]
-	if text := `request "gpu" of ResourceClaim "unclear" asks for devices with "device.driver == \"new\""`; e.Regarding.Name != "unclear" ||
-		e.Reason != capacity.ReasonResourceClaimUnclear || !strings.Contains(e.Note, text) {
-		t.Errorf("pod %s has event %s: %s; want %q in it", e.Regarding.Name, e.Reason, e.Note, text)
+	for i := range all {
+		pod, got := all[i].OwnerReferences[0].Name, capacity.ProfileOfRequest(&all[i].Spec)
+		if diff := cmp.Diff(want, got.Resources); diff != "" {
+			t.Errorf("pod %s asks for (-want +got):\n%s", pod, diff)
+		}
+		if got.Devices == nil || got.Devices.Selective != (pod == "selective") {
+			t.Errorf("pod %s has the claims %+v", pod, got.Devices)
+		}
 	}
 }
 
