@@ -185,7 +185,7 @@ func addGrants(allocated structured.AllocatedState, grants []grant) {
 	for i := range grants {
 		g := &grants[i]
 		switch device := structured.MakeDeviceID(g.Driver, g.Pool, g.Device); {
-		case ptr.Deref(g.AdminAccess, false): // it keeps nobody from the device
+		case ptr.Deref(g.AdminAccess, false): // other claims can still get the device
 		case g.ShareID == nil:
 			allocated.AllocatedDevices.Insert(device)
 		default:
