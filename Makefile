@@ -63,8 +63,8 @@ NOT_AFFECTED = echo '$@ is left out: no change affects it'
 # The suites that start whole clusters.
 E2E := ./test/integration ./test/chaos ./test/replicas ./test/aws ./playground
 # The packages with goroutines. api, capacity and sharding have none.
-CONCURRENT := queue internal/objects demand transport autoscaler $(wildcard controllers/*) internal/harness/process internal/harness/link \
-	internal/manager internal/coordinator internal/kubectl kueue/admission kueue/dispatcher kueue/internal kueue/provisioning plugins examples
+CONCURRENT := queue internal/base/blobstore demand transport autoscaler $(wildcard controllers/*) internal/harness/process internal/harness/link \
+	internal/app/manager internal/app/coordinator internal/app/kubectl kueue/admission kueue/dispatcher kueue/internal kueue/provisioning plugins examples
 RACE = $(call packages,$(CONCURRENT:%=./%/...))
 # With WITHOUT_RACE_PACKAGES=1, `make test` leaves these to `make test-race`. The exceptions are the packages with a race_test.go: they
 # try fewer cases under the race detector.
@@ -246,10 +246,10 @@ generate: tools ## Regenerate deep copies, CRDs, RBAC and protobuf code
 	$(TOOLS)/controller-gen crd:allowDangerousTypes=true,generateEmbeddedObjectMeta=true paths=./api/fleet/... paths=./api/loadbalance/... output:crd:dir=manifests/chart/crd
 	$(TOOLS)/controller-gen rbac:roleName=drover-scheduler paths=./plugins/capacityrequest/... paths=./demand/... output:rbac:dir=manifests/chart/scheduler
 	$(TOOLS)/controller-gen rbac:roleName=drover-scheduler-vnaffinity paths=./plugins/vnaffinity/... output:rbac:dir=manifests/chart/vnaffinity
-	$(TOOLS)/controller-gen rbac:roleName=drover-manager paths=./controllers/rollup/... paths=./controllers/backstop/... paths=./internal/manager/... paths=./demand/... output:rbac:dir=manifests/chart/manager
+	$(TOOLS)/controller-gen rbac:roleName=drover-manager paths=./controllers/rollup/... paths=./controllers/backstop/... paths=./internal/app/manager/... paths=./demand/... output:rbac:dir=manifests/chart/manager
 	$(TOOLS)/controller-gen rbac:roleName=drover-manager-kueue paths=./kueue/... output:rbac:dir=manifests/chart/kueue
-	$(TOOLS)/controller-gen rbac:roleName=drover-coordinator paths=./controllers/watchgroup/... paths=./internal/coordinator/... output:rbac:dir=manifests/chart/coordinator
-	$(TOOLS)/controller-gen rbac:roleName=drover-certificates paths=./internal/certificates/... output:rbac:dir=manifests/chart/certificates
+	$(TOOLS)/controller-gen rbac:roleName=drover-coordinator paths=./controllers/watchgroup/... paths=./internal/app/coordinator/... output:rbac:dir=manifests/chart/coordinator
+	$(TOOLS)/controller-gen rbac:roleName=drover-certificates paths=./internal/app/certificates/... output:rbac:dir=manifests/chart/certificates
 	for provider in kwok karpenter clusterapi; do $(TOOLS)/controller-gen rbac:roleName=drover-autoscaler \
 		paths=./autoscaler/provider/$$provider/... output:rbac:dir=manifests/chart/$$provider || exit 1; done
 	$(TOOLS)/controller-gen crd paths=./examples/parentchild/api/... output:crd:dir=examples/parentchild/crd

@@ -15,7 +15,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/autoscaler/provider/fake"
-	"github.com/drover-sh/drover/internal/objects"
+	"github.com/drover-sh/drover/internal/base/blobstore"
 	"github.com/drover-sh/drover/queue"
 )
 
@@ -49,7 +49,7 @@ type mortalStore struct {
 	Store
 	k *killer
 	// queue is set if the writes to the queue are steps, too.
-	queue *objects.Bucket
+	queue *blobstore.Bucket
 }
 
 func (s mortalStore) SaveRollUp(ctx context.Context, r *RollUp) error {
@@ -68,7 +68,7 @@ func (s mortalStore) Queue(c clock.Clock) *queue.Queue {
 }
 
 type mortalBucket struct {
-	*objects.Bucket
+	*blobstore.Bucket
 	k *killer
 }
 
@@ -110,7 +110,7 @@ func TestAKillAtAnyStepIsHarmless(t *testing.T) {
 			w := newWorld(t, testPolicy(), small(100))
 			store := mortalStore{Store: w.store, k: k}
 			if test.queue {
-				store.queue = objects.New(w.bucket).Sub("queue/")
+				store.queue = blobstore.New(w.bucket).Sub("queue/")
 			}
 			w.store = store
 			w.wrap = func(p provider.Interface) provider.Interface { return mortalProvider{p, k} }
@@ -243,7 +243,7 @@ func (s stoppedStore) SaveRecord(ctx context.Context, r *Record) error {
 // The next process makes the calls at once, not only after listing the machines.
 func TestTheCallsOfAStoredRecordAreQueuedAtAShutdown(t *testing.T) {
 	w := newWorld(t, testPolicy(), small(100))
-	bucket := objects.New(w.bucket)
+	bucket := blobstore.New(w.bucket)
 	ctx, stop := context.WithCancel(t.Context())
 	w.store = stoppedStore{w.store, stop}
 	w.start()

@@ -19,7 +19,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
-	"github.com/drover-sh/drover/internal/objects"
+	"github.com/drover-sh/drover/internal/base/blobstore"
 )
 
 // In these tests something fails for the cluster east, and the other clusters must not be affected.
@@ -87,7 +87,7 @@ func TestACorruptStateAffectsOnlyItsCluster(t *testing.T) {
 				w := newWorld(t, testPolicy(), small(7))
 				w.active("east", 3)
 				w.active("west", 1)
-				bucket, key := objects.New(w.bucket), w.key(prefix+"east/")
+				bucket, key := blobstore.New(w.bucket), w.key(prefix+"east/")
 				good, exists, err := bucket.Read(t.Context(), key)
 				if err != nil || !exists {
 					t.Fatal(exists, err)

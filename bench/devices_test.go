@@ -16,8 +16,8 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/capacity/wire"
-	"github.com/drover-sh/drover/internal/devices"
-	"github.com/drover-sh/drover/internal/devices/allocation"
+	"github.com/drover-sh/drover/internal/model/devices"
+	"github.com/drover-sh/drover/internal/model/devices/allocation"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 
 	"k8s.io/utils/clock"
 
-	"github.com/drover-sh/drover/internal/objects"
+	"github.com/drover-sh/drover/internal/base/blobstore"
 	"github.com/drover-sh/drover/queue"
 )
 
@@ -43,7 +43,7 @@ func BenchmarkParkedKeys(b *testing.B) {
 // parked returns a function that measures the time for ten keys, in a queue with so many other keys that are due in an hour.
 func parked(b *testing.B, keys int) func() time.Duration {
 	dir := b.TempDir()
-	bucket, err := objects.Open(b.Context(), "file://"+dir)
+	bucket, err := blobstore.Open(b.Context(), "file://"+dir)
 	if err != nil {
 		b.Fatal(err)
 	}

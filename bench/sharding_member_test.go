@@ -37,7 +37,7 @@ import (
 	v1alpha1 "github.com/drover-sh/drover/examples/parentchild/api/v1alpha1"
 	"github.com/drover-sh/drover/examples/parentchild/controller"
 	"github.com/drover-sh/drover/examples/parentchild/recording"
-	"github.com/drover-sh/drover/internal/coordinator"
+	"github.com/drover-sh/drover/internal/app/coordinator"
 	"github.com/drover-sh/drover/internal/harness/autoscalers"
 	"github.com/drover-sh/drover/sharding"
 	"github.com/drover-sh/drover/sharding/history"

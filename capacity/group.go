@@ -11,9 +11,9 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity/internal/digest"
 	"github.com/drover-sh/drover/capacity/internal/podset"
-	"github.com/drover-sh/drover/internal/apart"
-	"github.com/drover-sh/drover/internal/eviction"
-	"github.com/drover-sh/drover/internal/topology"
+	"github.com/drover-sh/drover/internal/model/apart"
+	"github.com/drover-sh/drover/internal/model/eviction"
+	"github.com/drover-sh/drover/internal/model/topology"
 )
 
 // Labels and annotations that other projects define. They are copied because this package must not import those projects.

@@ -15,8 +15,8 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/apart"
-	"github.com/drover-sh/drover/internal/eviction"
+	"github.com/drover-sh/drover/internal/model/apart"
+	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
 // DemandMode selects what a roll-up counts.

@@ -9,7 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/drover-sh/drover/internal/apart"
+	"github.com/drover-sh/drover/internal/model/apart"
 )
 
 // This file finds the pods that a saving cannot move, because the scheduler might narrow their workload and no taint would prevent that.

@@ -10,7 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/aliases"
+	"github.com/drover-sh/drover/internal/model/aliases"
 )
 
 // Template describes the nodes of an AvailableCapacity.

@@ -14,9 +14,9 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/devices"
-	"github.com/drover-sh/drover/internal/devices/allocation"
-	"github.com/drover-sh/drover/internal/volumes"
+	"github.com/drover-sh/drover/internal/model/devices"
+	"github.com/drover-sh/drover/internal/model/devices/allocation"
+	"github.com/drover-sh/drover/internal/model/volumes"
 )
 
 // Devices determines the devices in a pod's ResourceClaims. The functions must only read caches, and return NotFound errors like the API

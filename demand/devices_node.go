@@ -4,8 +4,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	resourcev1 "k8s.io/api/resource/v1"
 
-	"github.com/drover-sh/drover/internal/devices"
-	"github.com/drover-sh/drover/internal/devices/allocation"
+	"github.com/drover-sh/drover/internal/model/devices"
+	"github.com/drover-sh/drover/internal/model/devices/allocation"
 )
 
 // NodeWithDevices returns the node with the devices of its ResourceSlices in its allocatable resources; see ResourceOf. Resources that the node

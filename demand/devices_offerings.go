@@ -9,7 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/devices/allocation"
+	"github.com/drover-sh/drover/internal/model/devices/allocation"
 )
 
 // classify is capacity.Classify with the allocator's answers for the devices of the templates.

@@ -11,7 +11,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/volumes"
+	"github.com/drover-sh/drover/internal/model/volumes"
 )
 
 // Volumes determines the requirements of a pod's volumes on its node. The functions must only read caches, and return NotFound errors like the

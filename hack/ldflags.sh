@@ -23,5 +23,5 @@ case $version in
 	exit 1
 	;;
 esac
-package=github.com/drover-sh/drover/internal/version
+package=github.com/drover-sh/drover/internal/base/version
 echo "-X $package.linkedVersion=${version:-devel} -X $package.linkedCommit=$commit"

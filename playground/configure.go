@@ -16,7 +16,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/certificates"
+	"github.com/drover-sh/drover/internal/app/certificates"
 	"github.com/drover-sh/drover/internal/harness/process"
 )
 

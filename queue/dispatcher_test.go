@@ -4,12 +4,12 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/drover-sh/drover/internal/objects"
+	"github.com/drover-sh/drover/internal/base/blobstore"
 )
 
 // Run makes one pass for an added key. That pass may only start the entries of the last read.
 func TestAKeyThatIsAddedBetweenTwoReadsDoesNotWaitForThePoll(t *testing.T) {
-	storage, err := objects.Open(t.Context(), "mem://")
+	storage, err := blobstore.Open(t.Context(), "mem://")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,7 +40,7 @@ func TestAKeyThatIsAddedBetweenTwoReadsDoesNotWaitForThePoll(t *testing.T) {
 // An Add writes its entry first. A dispatcher may claim that entry before the Add writes the marker.
 func TestALateMarkerIsDeleted(t *testing.T) {
 	for at, reached := 1, true; reached; at++ {
-		storage, err := objects.Open(t.Context(), "mem://")
+		storage, err := blobstore.Open(t.Context(), "mem://")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/drover-sh/drover/internal/objects"
+	"github.com/drover-sh/drover/internal/base/blobstore"
 	"github.com/drover-sh/drover/sharding"
 )
 
@@ -21,7 +21,7 @@ func everyObject(t *testing.T) map[string][]byte {
 			t.Fatal(err)
 		}
 	}
-	bucket, err := objects.Open(t.Context(), "mem://")
+	bucket, err := blobstore.Open(t.Context(), "mem://")
 	check(err)
 	defer bucket.Close()
 	w, files := newWorld(t, bucket), map[string][]byte{}

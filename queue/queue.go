@@ -10,7 +10,7 @@ import (
 
 	"k8s.io/utils/clock"
 
-	"github.com/drover-sh/drover/internal/objects"
+	"github.com/drover-sh/drover/internal/base/blobstore"
 )
 
 // Queue is a durable queue of keys. Several processes can use it at the same time, unless it is in a directory.
@@ -21,7 +21,7 @@ type Queue struct {
 	added chan struct{}
 }
 
-// bucket is an objects.Bucket, or one with faults in tests.
+// bucket is a blobstore.Bucket, or one with faults in tests.
 type bucket interface {
 	Read(ctx context.Context, key string) ([]byte, bool, error)
 	Exists(ctx context.Context, key string) (bool, error)
@@ -36,14 +36,14 @@ type bucket interface {
 // Open returns the queue in the bucket with a gocloud.dev/blob URL. A missing directory, as in file:///var/lib/queue, is created. Other
 // URLs need an import of the driver, for example gocloud.dev/blob/s3blob.
 func Open(ctx context.Context, address string) (*Queue, error) {
-	bucket, err := objects.Open(ctx, address)
+	bucket, err := blobstore.Open(ctx, address)
 	if err != nil {
 		return nil, err
 	}
 	return In(bucket, clock.RealClock{}), nil
 }
 
-// In returns the queue in an objects.Bucket.
+// In returns the queue in a blobstore.Bucket.
 func In(b bucket, c clock.Clock) *Queue {
 	return &Queue{bucket: b, clock: c, added: make(chan struct{}, 1)}
 }
@@ -113,7 +113,7 @@ func (q *Queue) add(ctx context.Context, e entry) error {
 		} else {
 			err = q.bucket.Create(ctx, marker, []byte(name))
 		}
-		if errors.Is(err, objects.ErrExists) { // another call added the key at the same time
+		if errors.Is(err, blobstore.ErrExists) { // another call added the key at the same time
 			if err := q.bucket.Delete(ctx, name); err != nil {
 				return err
 			}

@@ -10,21 +10,21 @@ import (
 
 	clocktesting "k8s.io/utils/clock/testing"
 
-	"github.com/drover-sh/drover/internal/objects"
+	"github.com/drover-sh/drover/internal/base/blobstore"
 	"github.com/drover-sh/drover/sharding"
 )
 
 // day returns a Resync of some keys with a period of 24 hours and ticks of 15 minutes.
 type day struct {
 	*testing.T
-	bucket *objects.Bucket
+	bucket *blobstore.Bucket
 	clock  *clocktesting.FakeClock
 	keys   int
 	added  map[string]int
 }
 
 func newDay(t *testing.T, keys int) *day {
-	bucket, err := objects.Open(t.Context(), "mem://")
+	bucket, err := blobstore.Open(t.Context(), "mem://")
 	if err != nil {
 		t.Fatal(err)
 	}

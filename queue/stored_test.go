@@ -13,7 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/drover-sh/drover/internal/objects"
+	"github.com/drover-sh/drover/internal/base/blobstore"
 )
 
 // fixtures has the queues of the releases. Its README says how they are written.
@@ -45,7 +45,7 @@ func TestTheQueueOfEveryReleaseIsProcessed(t *testing.T) {
 	for _, dir := range dirs {
 		release := filepath.Base(filepath.Dir(dir))
 		t.Run(release, func(t *testing.T) {
-			onEveryBackend(t, func(t *testing.T, bucket *objects.Bucket, _ int) {
+			onEveryBackend(t, func(t *testing.T, bucket *blobstore.Bucket, _ int) {
 				for name, data := range filesOf(t, release) {
 					if err := bucket.Write(t.Context(), name, data); err != nil {
 						t.Fatal(err)

@@ -17,8 +17,8 @@ import (
 	"k8s.io/utils/clock"
 	clocktesting "k8s.io/utils/clock/testing"
 
+	"github.com/drover-sh/drover/internal/base/blobstore"
 	"github.com/drover-sh/drover/internal/harness/objectstore"
-	"github.com/drover-sh/drover/internal/objects"
 )
 
 // backends are the kinds of object storage for the suite. If requests are slow, TestFaults tests only every stride-th request.
@@ -35,10 +35,10 @@ var backends = []struct {
 // stride is larger with the race detector, which takes ten times as long.
 var stride = 1
 
-func onEveryBackend(t *testing.T, test func(t *testing.T, bucket *objects.Bucket, stride int)) {
+func onEveryBackend(t *testing.T, test func(t *testing.T, bucket *blobstore.Bucket, stride int)) {
 	for _, b := range backends {
 		t.Run(b.name, func(t *testing.T) {
-			bucket, err := objects.Open(t.Context(), b.address(t))
+			bucket, err := blobstore.Open(t.Context(), b.address(t))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -205,7 +205,7 @@ func (p *process) left() []string {
 // At each request to object storage, there is one fault: an error before or after the request was executed, or the end of the process, or a
 // suspension until others have retried its keys. No key is lost, and no objects are left. After errors, no call is repeated.
 func TestFaults(t *testing.T) {
-	onEveryBackend(t, func(t *testing.T, storage *objects.Bucket, stride int) {
+	onEveryBackend(t, func(t *testing.T, storage *blobstore.Bucket, stride int) {
 		for _, kind := range []string{"error", "death", "restart", "pause"} {
 			for _, late := range []bool{false, true} {
 				t.Run(fmt.Sprintf("%s/late=%t", kind, late), func(t *testing.T) {
@@ -296,7 +296,7 @@ func faultAt(t *testing.T, storage bucket, kind string, late bool, at int) bool 
 
 // A dispatcher that cannot renew its lease has to cancel its calls before another one retries the keys.
 func TestALostLeaseEndsTheWork(t *testing.T) {
-	onEveryBackend(t, func(t *testing.T, storage *objects.Bucket, _ int) {
+	onEveryBackend(t, func(t *testing.T, storage *blobstore.Bucket, _ int) {
 		w := newWorld(t, storage)
 		down := false
 		second := w.start("second", storage)
@@ -346,7 +346,7 @@ func TestALostLeaseEndsTheWork(t *testing.T) {
 
 // Without a lease, other dispatchers would immediately retry the key.
 func TestNoWorkStartsWithoutALease(t *testing.T) {
-	onEveryBackend(t, func(t *testing.T, storage *objects.Bucket, _ int) {
+	onEveryBackend(t, func(t *testing.T, storage *blobstore.Bucket, _ int) {
 		p := newWorld(t, storage).start("only", storage)
 		d := p.dispatcher
 		if err := p.queue.Add(t.Context(), Item{Key: "plain"}); err != nil {
@@ -372,7 +372,7 @@ func TestNoWorkStartsWithoutALease(t *testing.T) {
 
 // The state of a group is removed after its last key.
 func TestGroupsWithoutKeysAreForgotten(t *testing.T) {
-	bucket, err := objects.Open(t.Context(), "mem://")
+	bucket, err := blobstore.Open(t.Context(), "mem://")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -394,7 +394,7 @@ func TestGroupsWithoutKeysAreForgotten(t *testing.T) {
 // a time, and one after each Add.
 func TestDispatchersShareAQueue(t *testing.T) {
 	const keys, adders, rounds = 40, 4, 10
-	onEveryBackend(t, func(t *testing.T, storage *objects.Bucket, _ int) {
+	onEveryBackend(t, func(t *testing.T, storage *blobstore.Bucket, _ int) {
 		var mu sync.Mutex
 		requests := 0
 		flaky := faulty{storage, func(apply func() error) error {
@@ -485,7 +485,7 @@ func TestDispatchersShareAQueue(t *testing.T) {
 
 // The numbers are in docs/guides/queue.md.
 func TestRequestsPerKey(t *testing.T) {
-	storage, err := objects.Open(t.Context(), "mem://")
+	storage, err := blobstore.Open(t.Context(), "mem://")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -518,7 +518,7 @@ func TestRequestsPerKey(t *testing.T) {
 // A list request costs as much as a write. After the last key, the queue is not read until it may have changed.
 func TestTheQueueIsNotReadWhenItIsEmpty(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		storage, err := objects.Open(t.Context(), "mem://")
+		storage, err := blobstore.Open(t.Context(), "mem://")
 		if err != nil {
 			t.Fatal(err)
 		}

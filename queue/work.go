@@ -8,8 +8,8 @@ import (
 	randv2 "math/rand/v2"
 	"time"
 
-	"github.com/drover-sh/drover/internal/backoff"
-	"github.com/drover-sh/drover/internal/objects"
+	"github.com/drover-sh/drover/internal/base/backoff"
+	"github.com/drover-sh/drover/internal/base/blobstore"
 )
 
 // task processes an entry.
@@ -114,7 +114,7 @@ func (d *Dispatcher) claimEntry(ctx context.Context, t *task) (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		if err := bucket.Create(ctx, name, data); errors.Is(err, objects.ErrExists) {
+		if err := bucket.Create(ctx, name, data); errors.Is(err, blobstore.ErrExists) {
 			d.skip(t.key)
 			return false, nil
 		} else if err != nil {

@@ -16,7 +16,7 @@ import (
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/wire"
-	"github.com/drover-sh/drover/internal/exclusions"
+	"github.com/drover-sh/drover/internal/scheduling/exclusions"
 )
 
 // unknownPlugin is the name of the filter that applies NodeBehaviour.Rejects.

@@ -18,8 +18,8 @@ import (
 	"github.com/drover-sh/drover/autoscaler"
 	"github.com/drover-sh/drover/autoscaler/internal/hidden"
 	"github.com/drover-sh/drover/autoscaler/provider"
-	"github.com/drover-sh/drover/internal/aliases"
-	"github.com/drover-sh/drover/internal/devices"
+	"github.com/drover-sh/drover/internal/model/aliases"
+	"github.com/drover-sh/drover/internal/model/devices"
 )
 
 // cloud is the provider. Its machines become Nodes of the clusters.

@@ -21,10 +21,10 @@ import (
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
-	"github.com/drover-sh/drover/internal/devices/allocation"
-	"github.com/drover-sh/drover/internal/nodestates"
-	"github.com/drover-sh/drover/internal/nomination"
-	"github.com/drover-sh/drover/internal/volumes"
+	"github.com/drover-sh/drover/internal/model/devices/allocation"
+	"github.com/drover-sh/drover/internal/model/volumes"
+	"github.com/drover-sh/drover/internal/removal/nodestates"
+	"github.com/drover-sh/drover/internal/scheduling/nomination"
 	"github.com/drover-sh/drover/plugins/capacityrequest"
 )
 

@@ -14,7 +14,7 @@ import (
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
-	"github.com/drover-sh/drover/internal/devices/allocation"
+	"github.com/drover-sh/drover/internal/model/devices/allocation"
 )
 
 // draManager reports allocations immediately, as there is no API call between Reserve and the changed claim.

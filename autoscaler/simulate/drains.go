@@ -18,10 +18,10 @@ import (
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler"
 	"github.com/drover-sh/drover/capacity/fit"
-	"github.com/drover-sh/drover/internal/devices/allocation"
-	"github.com/drover-sh/drover/internal/drain"
-	drainwire "github.com/drover-sh/drover/internal/drain/wire"
-	"github.com/drover-sh/drover/internal/eviction"
+	"github.com/drover-sh/drover/internal/model/devices/allocation"
+	"github.com/drover-sh/drover/internal/model/eviction"
+	"github.com/drover-sh/drover/internal/removal/drain"
+	drainwire "github.com/drover-sh/drover/internal/removal/drain/wire"
 )
 
 // drains carries out the actions of the manager's drain state machine, with its default configuration. It is also its drain.View.

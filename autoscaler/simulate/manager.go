@@ -13,9 +13,9 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/wire"
 	"github.com/drover-sh/drover/controllers/rollup"
-	"github.com/drover-sh/drover/internal/drain"
-	"github.com/drover-sh/drover/internal/nodestates"
-	retirewire "github.com/drover-sh/drover/internal/retire/wire"
+	"github.com/drover-sh/drover/internal/removal/drain"
+	"github.com/drover-sh/drover/internal/removal/nodestates"
+	retirewire "github.com/drover-sh/drover/internal/removal/retire/wire"
 )
 
 // manager is the part of Drover's manager that talks to the autoscaler. Its drains are in drains.go.

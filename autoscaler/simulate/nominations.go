@@ -14,7 +14,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/nomination"
+	"github.com/drover-sh/drover/internal/scheduling/nomination"
 )
 
 // nominations is the part of Drover's manager that nominates pods of kube-scheduler for the nodes that were launched for them.

@@ -29,7 +29,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kjson "sigs.k8s.io/json"
 
-	"github.com/drover-sh/drover/internal/devices"
+	"github.com/drover-sh/drover/internal/model/devices"
 )
 
 // objects has the Kubernetes objects of a cluster. The scheduler's plugins read them through informers that are always up to

@@ -16,7 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/drover-sh/drover/capacity/fit"
-	"github.com/drover-sh/drover/internal/drain"
+	"github.com/drover-sh/drover/internal/removal/drain"
 )
 
 // revision is a template for equal pods.

@@ -12,7 +12,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
-	"github.com/drover-sh/drover/internal/decoding"
+	"github.com/drover-sh/drover/internal/base/decoding"
 )
 
 // Scenario is one simulation.

@@ -11,7 +11,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/volumes"
+	"github.com/drover-sh/drover/internal/model/volumes"
 )
 
 // csiNodeOf returns the object with the node's limits for volumes.

@@ -10,8 +10,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/drain"
-	"github.com/drover-sh/drover/internal/retire"
+	"github.com/drover-sh/drover/internal/removal/drain"
+	"github.com/drover-sh/drover/internal/removal/retire"
 )
 
 // workloads has the Deployments, StatefulSets and Jobs of a cluster.

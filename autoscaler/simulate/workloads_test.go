@@ -14,7 +14,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
-	"github.com/drover-sh/drover/internal/drain"
+	"github.com/drover-sh/drover/internal/removal/drain"
 )
 
 // hashes returns the distinct values of the label of revisions.

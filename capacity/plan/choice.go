@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/choices"
+	choices "github.com/drover-sh/drover/internal/model/nodelabels"
 )
 
 // menu is the Choices that some offerings have in common.

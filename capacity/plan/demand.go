@@ -7,7 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/apart"
+	"github.com/drover-sh/drover/internal/model/apart"
 )
 
 // hostnameKey is the topology key with one domain for each node.

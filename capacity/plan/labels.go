@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/implied"
-	"github.com/drover-sh/drover/internal/poollabels"
+	implied "github.com/drover-sh/drover/internal/model/nodelabels"
+	"github.com/drover-sh/drover/internal/model/poollabels"
 )
 
 // withNodeLabels returns the offerings and the cluster with the labels that nodes have beyond those of their offerings: Cluster.Labels, and

@@ -7,7 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/poollabels"
+	"github.com/drover-sh/drover/internal/model/poollabels"
 )
 
 // pool is an offering in one of its domains, from which nodes can be launched. A plan may have 250,000 of them, so its size matters.

@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/drover-sh/drover/capacity/plan/internal/splitmix"
-	"github.com/drover-sh/drover/internal/apart"
+	"github.com/drover-sh/drover/internal/model/apart"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/drover-sh/drover/internal/apart"
+	"github.com/drover-sh/drover/internal/model/apart"
 )
 
 // Running pods that ask to be apart keep their number of zones, and a second node. The manager enforces that before each eviction. The functions

@@ -23,7 +23,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider/karpenter"
 	"github.com/drover-sh/drover/autoscaler/provider/kwok"
 	"github.com/drover-sh/drover/autoscaler/replicas"
-	"github.com/drover-sh/drover/internal/version"
+	"github.com/drover-sh/drover/internal/base/version"
 )
 
 func main() {

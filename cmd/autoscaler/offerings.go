@@ -16,7 +16,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider/karpenter"
-	"github.com/drover-sh/drover/internal/ec2"
+	"github.com/drover-sh/drover/internal/cloud/ec2"
 )
 
 // forwardToLeader is a shell command. The holder of the Lease is the pod's name, an underscore and an ID.

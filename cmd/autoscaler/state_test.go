@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/drover-sh/drover/autoscaler"
-	"github.com/drover-sh/drover/internal/objects"
+	"github.com/drover-sh/drover/internal/base/blobstore"
 )
 
 // The tests are in this package because only the program links the drivers, which take long to compile.
@@ -44,7 +44,7 @@ func testTakeOver(t *testing.T, address string) {
 }
 
 func testRefusal(t *testing.T, address string, fake *fakeBucket) {
-	bucket, err := objects.Open(t.Context(), address)
+	bucket, err := blobstore.Open(t.Context(), address)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,9 +14,9 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/klog/v2"
 
-	"github.com/drover-sh/drover/internal/certificates"
-	"github.com/drover-sh/drover/internal/component"
-	"github.com/drover-sh/drover/internal/version"
+	"github.com/drover-sh/drover/internal/app/certificates"
+	"github.com/drover-sh/drover/internal/app/component"
+	"github.com/drover-sh/drover/internal/base/version"
 )
 
 func main() { component.Execute(command()) }

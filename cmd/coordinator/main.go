@@ -8,8 +8,8 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/component"
-	"github.com/drover-sh/drover/internal/coordinator"
+	"github.com/drover-sh/drover/internal/app/component"
+	"github.com/drover-sh/drover/internal/app/coordinator"
 )
 
 func main() { component.Execute(command()) }

@@ -7,8 +7,8 @@ import (
 	_ "golang.org/x/crypto/x509roots/fallback" // the image has no certificate authorities
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
-	"github.com/drover-sh/drover/internal/component"
-	"github.com/drover-sh/drover/internal/manager"
+	"github.com/drover-sh/drover/internal/app/component"
+	"github.com/drover-sh/drover/internal/app/manager"
 )
 
 func main() { component.Execute(command()) }

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	ctrllog "sigs.k8s.io/controller-runtime/pkg/log"
 
-	"github.com/drover-sh/drover/internal/version"
+	"github.com/drover-sh/drover/internal/base/version"
 	"github.com/drover-sh/drover/playground"
 )
 

@@ -15,7 +15,7 @@ import (
 	"k8s.io/component-base/version/verflag"
 	"k8s.io/kubernetes/cmd/kube-scheduler/app"
 
-	"github.com/drover-sh/drover/internal/version"
+	"github.com/drover-sh/drover/internal/base/version"
 	"github.com/drover-sh/drover/plugins/capacityrequest"
 	"github.com/drover-sh/drover/plugins/plannednodes"
 	"github.com/drover-sh/drover/plugins/untriedfirst"

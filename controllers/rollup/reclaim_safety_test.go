@@ -31,7 +31,7 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/controllers/rollup/internal/connection"
-	"github.com/drover-sh/drover/internal/drain"
+	"github.com/drover-sh/drover/internal/removal/drain"
 )
 
 // Operators such as Strimzi deny each eviction, and move the pod themselves unless it was a dry run.

@@ -33,7 +33,7 @@ import (
 	"github.com/drover-sh/drover/controllers/rollup/internal/nominations"
 	"github.com/drover-sh/drover/controllers/rollup/internal/sending"
 	"github.com/drover-sh/drover/controllers/rollup/internal/stays"
-	"github.com/drover-sh/drover/internal/drain"
+	"github.com/drover-sh/drover/internal/removal/drain"
 )
 
 // Permissions for the demand, which other jobs use, too. The markers of the others are in their packages.

@@ -26,7 +26,7 @@ import (
 	"github.com/drover-sh/drover/examples/parentchild/creation"
 	"github.com/drover-sh/drover/examples/parentchild/recording"
 	"github.com/drover-sh/drover/examples/parentchild/scrape"
-	"github.com/drover-sh/drover/internal/version"
+	"github.com/drover-sh/drover/internal/base/version"
 	"github.com/drover-sh/drover/sharding/history"
 )
 

@@ -27,7 +27,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider"
 	providergrpc "github.com/drover-sh/drover/autoscaler/provider/grpc"
 	"github.com/drover-sh/drover/autoscaler/provider/providertest"
-	"github.com/drover-sh/drover/internal/certificates"
+	"github.com/drover-sh/drover/internal/app/certificates"
 	"github.com/drover-sh/drover/internal/harness/process"
 	"github.com/drover-sh/drover/transport"
 )

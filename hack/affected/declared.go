@@ -27,7 +27,7 @@ var declared = map[string]inputs{
 }
 
 // alwaysAffected are the packages whose tests read the whole repository.
-var alwaysAffected = []string{"hack/affected", "internal/harness/house", "test/docs"}
+var alwaysAffected = []string{"hack/affected", "internal/harness/architecture", "test/docs"}
 
 // outsideBuilds are files and directories that have no effect on how tests are built and run. Like Markdown files, they affect only the
 // packages that name them. `make verify` checks some of them, and is never left out.

@@ -31,7 +31,7 @@ func TestChangesOfDroverSelectTheirTests(t *testing.T) {
 	for file, test := range map[string]struct{ affected, spared string }{
 		"sharding/history/history.go":         {library, ""},
 		"api/loadbalance/v1alpha1/doc.go":     {library, ""},
-		"capacity/plan/merge.go":              {fleet + " test/scenarios internal/kubectl", library + " autoscaler/provider/clusterapi queue"},
+		"capacity/plan/merge.go":              {fleet + " test/scenarios internal/app/kubectl", library + " autoscaler/provider/clusterapi queue"},
 		"capacity/plan/merge_test.go":         {"capacity/plan", fleet + " test/scenarios"},
 		"autoscaler/simulate/testdata/a.yaml": {"autoscaler/simulate", fleet},
 		"cmd/coordinator/main.go":             {"test/chaos test/adoption test/integration", "controllers/sharded"},

@@ -89,11 +89,11 @@ func TestEachBreakFails(t *testing.T) {
 		{edit{provider, `"v"`, `"verbose"`}, "flag: examples/provider --v: removed"},
 		{edit{provider, "a:1", "a:2"}, `flag: examples/provider --listen: default changed from "a:1" to "a:2"`},
 
-		{edit{status, `"pods"`, `"count"`}, "JSON output: internal/kubectl.Status.rows[].pods: removed"},
-		{edit{status, "map[string]string", "struct{ CPU string }"}, "JSON output: internal/kubectl.Status.rows[].sizes: additionalProperties changed"},
-		{edit{status, "Total int", "Total float64"}, `JSON output: internal/kubectl.Status.total: type changed from "integer" to "number"`},
-		{edit{status, `"phase"`, `"phase,omitempty"`}, "JSON output: internal/kubectl.Status.rows[].phase: always printed changed from true to false"},
-		{edit{status, "Why struct {\n\tSubject string `json:\"subject", "Reason struct {\n\tSubject string `json:\"about"}, "JSON output: internal/kubectl.Why: removed"},
+		{edit{status, `"pods"`, `"count"`}, "JSON output: internal/app/kubectl.Status.rows[].pods: removed"},
+		{edit{status, "map[string]string", "struct{ CPU string }"}, "JSON output: internal/app/kubectl.Status.rows[].sizes: additionalProperties changed"},
+		{edit{status, "Total int", "Total float64"}, `JSON output: internal/app/kubectl.Status.total: type changed from "integer" to "number"`},
+		{edit{status, `"phase"`, `"phase,omitempty"`}, "JSON output: internal/app/kubectl.Status.rows[].phase: always printed changed from true to false"},
+		{edit{status, "Why struct {\n\tSubject string `json:\"subject", "Reason struct {\n\tSubject string `json:\"about"}, "JSON output: internal/app/kubectl.Why: removed"},
 		{edit{simulate, `"launched"`, `"started"`}, "JSON output: autoscaler/simulate.Result.launched: removed"},
 
 		{edit{metricsFile, `"rows"`, `"lines"`}, "metric: drover_rows: removed"},
@@ -192,6 +192,17 @@ func (n Need) Fits(other *Need) bool { return true }
 	}
 	if text, passed := r.gate(); !passed {
 		t.Error(text)
+	}
+}
+
+func TestOutputOfAMovedPackageIsCompared(t *testing.T) {
+	r := newRepository(t)
+	r.apply(edit{status, `"pods"`, `"count"`})
+	r.apply(edit{"internal/app/doc.go", "", "package app"})
+	r.git("mv", "internal/kubectl", "internal/app/kubectl")
+	const want = "internal/app/kubectl.Status.rows[].pods: removed"
+	if text, passed := r.gate("JSON output"); passed || !strings.Contains(text, want) {
+		t.Errorf("passed: %t, with %q; want %q", passed, text, want)
 	}
 }
 

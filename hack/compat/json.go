@@ -14,8 +14,11 @@ import (
 // The Go types whose JSON form users write or read, as PACKAGE.TYPE. Those that are fields of others are compared as part of these.
 var (
 	fileTypes   = regexp.MustCompile(`^api/config/[^.]+\.[A-Z]|^autoscaler/simulate\.Scenario$`)
-	outputTypes = regexp.MustCompile(`^(cmd/[^.]+|internal/kubectl|autoscaler/simulate|sharding/history|examples/parentchild/recording)\.`)
+	outputTypes = regexp.MustCompile(`^(cmd/[^.]+|internal/app/kubectl|autoscaler/simulate|sharding/history|examples/parentchild/recording)\.`)
 )
+
+// movedPackages maps the path of a package in a release to its path today, so that its types are compared field by field.
+var movedPackages = map[string]string{"internal/kubectl": "internal/app/kubectl"}
 
 // alwaysPrinted is a keyword in the schema of an output field that has neither omitempty nor omitzero.
 const alwaysPrinted = "always printed"
@@ -71,6 +74,7 @@ func readForms(t *tree, printed bool) (forms, error) {
 	d := describer{printed: printed, nested: map[types.Type]bool{}}
 	found := map[string]types.Type{}
 	for path, p := range all {
+		path = cmp.Or(movedPackages[path], path)
 		for _, name := range p.Types.Scope().Names() {
 			object, ok := p.Types.Scope().Lookup(name).(*types.TypeName)
 			name = path + "." + name

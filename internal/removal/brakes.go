@@ -1,5 +1,7 @@
 // Package removal has the table that says which brakes apply to which cause of a node's removal. The autoscaler and the manager both
 // read it. The package does not evaluate brakes: the side that has their state does.
+//
+// The packages in its subfolders decide how a node is drained or retires, and say why one stays.
 package removal
 
 import (

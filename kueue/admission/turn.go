@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/drover-sh/drover/internal/backoff"
+	"github.com/drover-sh/drover/internal/base/backoff"
 	"github.com/drover-sh/drover/kueue/internal/flavors"
 	"github.com/drover-sh/drover/kueue/internal/ledger"
 )

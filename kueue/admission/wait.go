@@ -6,7 +6,7 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/backoff"
+	"github.com/drover-sh/drover/internal/base/backoff"
 	"github.com/drover-sh/drover/kueue/internal/ledger"
 )
 

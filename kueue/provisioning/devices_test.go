@@ -10,8 +10,8 @@ import (
 	autoscalingv1 "k8s.io/autoscaler/cluster-autoscaler/apis/provisioningrequest/autoscaling.x-k8s.io/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/drover-sh/drover/internal/devices"
 	"github.com/drover-sh/drover/internal/harness/builders"
+	"github.com/drover-sh/drover/internal/model/devices"
 	"github.com/drover-sh/drover/kueue/internal/dra/dratest"
 )
 

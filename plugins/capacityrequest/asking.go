@@ -11,7 +11,7 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
-	"github.com/drover-sh/drover/internal/exclusions"
+	"github.com/drover-sh/drover/internal/scheduling/exclusions"
 )
 
 // duePeriod is how often the pods with an outdated answer are activated.

@@ -6,7 +6,7 @@
 // # Rules that a profile does not express
 //
 // If the scheduler has such a rule for the pod, PostFilter also runs the filters on templates of new nodes. The rejected ones are the
-// exclusions of the request. Package internal/exclusions has the details.
+// exclusions of the request. Package internal/scheduling/exclusions has the details.
 //
 // # Order
 //
@@ -59,7 +59,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/demand/podgroups"
-	"github.com/drover-sh/drover/internal/exclusions"
+	"github.com/drover-sh/drover/internal/scheduling/exclusions"
 	"github.com/drover-sh/drover/tracing/provider"
 )
 

@@ -8,7 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/drover-sh/drover/internal/retire"
+	"github.com/drover-sh/drover/internal/removal/retire"
 )
 
 // kinds records which special nodes the cluster has, so that the plugin is skipped for most pods. The zero value is ready to use.

@@ -51,8 +51,8 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
-	"github.com/drover-sh/drover/internal/eviction"
-	"github.com/drover-sh/drover/internal/retire"
+	"github.com/drover-sh/drover/internal/model/eviction"
+	"github.com/drover-sh/drover/internal/removal/retire"
 )
 
 // Name of the plugin in the registry and in configurations.

@@ -5,7 +5,7 @@ import (
 	fwk "k8s.io/kube-scheduler/framework"
 
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/eviction"
+	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
 // Parts of the score for how a node suits a pod. With the chart's weight of 10, their sum is comparable with packing, and counts less than

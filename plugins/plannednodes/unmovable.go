@@ -9,7 +9,7 @@ import (
 	fwk "k8s.io/kube-scheduler/framework"
 
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/eviction"
+	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
 // unmovable reports whether no consolidation would evict the pod, so that it keeps its node until it ends.

@@ -15,7 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/drover-sh/drover/internal/fallback"
+	"github.com/drover-sh/drover/internal/cloud/fallback"
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/internal/harness/machines"
 	"github.com/drover-sh/drover/internal/harness/pages"

@@ -27,10 +27,10 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
+	"github.com/drover-sh/drover/internal/app/kubectl"
 	"github.com/drover-sh/drover/internal/harness/chart"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
 	"github.com/drover-sh/drover/internal/harness/pages"
-	"github.com/drover-sh/drover/internal/kubectl"
 )
 
 // pagesOf returns the root of the repository and its Markdown files.

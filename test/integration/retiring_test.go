@@ -16,7 +16,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/retire"
+	"github.com/drover-sh/drover/internal/removal/retire"
 )
 
 // Of two nodes that are less than half full, one retires. New pods avoid it, a scale-down empties it, and it is removed without an eviction.

@@ -25,7 +25,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	retiring "github.com/drover-sh/drover/internal/retire"
+	retiring "github.com/drover-sh/drover/internal/removal/retire"
 )
 
 // as returns a client that impersonates a ServiceAccount. So TestRBAC can distinguish its requests in the audit log from those of

@@ -29,8 +29,8 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
+	"github.com/drover-sh/drover/internal/app/manager"
 	"github.com/drover-sh/drover/internal/harness/chart"
-	"github.com/drover-sh/drover/internal/manager"
 	"github.com/drover-sh/drover/kueue/provisioning"
 	"github.com/drover-sh/drover/sharding"
 )

@@ -24,9 +24,9 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/drain"
-	"github.com/drover-sh/drover/internal/eviction"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
+	"github.com/drover-sh/drover/internal/model/eviction"
+	"github.com/drover-sh/drover/internal/removal/drain"
 )
 
 // Three large nodes become too large for their pods. The services move to a small node and always have a Ready pod. The Job keeps its node.

@@ -25,7 +25,7 @@ import (
 	_ "github.com/drover-sh/drover/controllers/sharded"
 	"github.com/drover-sh/drover/controllers/watchgroup"
 	"github.com/drover-sh/drover/demand"
-	"github.com/drover-sh/drover/internal/version"
+	"github.com/drover-sh/drover/internal/base/version"
 )
 
 const root = "../../"

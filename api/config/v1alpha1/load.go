@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"sigs.k8s.io/yaml"
 
-	"github.com/drover-sh/drover/internal/decoding"
+	"github.com/drover-sh/drover/internal/base/decoding"
 )
 
 // GroupVersion is the apiVersion of every configuration file: config.drover.sh/v1alpha1.

@@ -16,8 +16,8 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/implied"
-	"github.com/drover-sh/drover/internal/poollabels"
+	implied "github.com/drover-sh/drover/internal/model/nodelabels"
+	"github.com/drover-sh/drover/internal/model/poollabels"
 )
 
 const (

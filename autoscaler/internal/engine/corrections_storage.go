@@ -9,7 +9,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/aliases"
+	"github.com/drover-sh/drover/internal/model/aliases"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/implied"
+	implied "github.com/drover-sh/drover/internal/model/nodelabels"
 )
 
 // daemonPause is the first pause after new machines did not run a DaemonSet either. It is doubled each time.

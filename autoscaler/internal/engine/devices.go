@@ -14,7 +14,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
-	"github.com/drover-sh/drover/internal/devices/amounts"
+	"github.com/drover-sh/drover/internal/model/devices/amounts"
 )
 
 // deviceTemplates knows the devices of a cluster's machines and offerings, and what the cluster's allocator says about them.

@@ -9,7 +9,7 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/devices"
+	"github.com/drover-sh/drover/internal/model/devices"
 )
 
 // maxShapeResources is how many resources an UpcomingNode can have.

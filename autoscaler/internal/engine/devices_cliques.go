@@ -10,7 +10,7 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
-	"github.com/drover-sh/drover/internal/poollabels"
+	"github.com/drover-sh/drover/internal/model/poollabels"
 )
 
 // labelClique names the nodes whose GPUs are connected by NVLink. NVIDIA's software sets it some time after a Node has registered.

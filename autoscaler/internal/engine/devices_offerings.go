@@ -10,7 +10,7 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
-	"github.com/drover-sh/drover/internal/devices"
+	"github.com/drover-sh/drover/internal/model/devices"
 )
 
 // hardware is what the offerings say about their devices. Its slices have the order of stock.offerings.

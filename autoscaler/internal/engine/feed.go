@@ -16,8 +16,8 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/capacity/wire"
-	"github.com/drover-sh/drover/internal/apart"
-	"github.com/drover-sh/drover/internal/implied"
+	"github.com/drover-sh/drover/internal/model/apart"
+	implied "github.com/drover-sh/drover/internal/model/nodelabels"
 )
 
 // maxFailedShown bounds the failed machines in a feed, the latest first, as an offering may fail for hours.

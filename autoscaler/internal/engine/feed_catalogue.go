@@ -13,7 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
-	"github.com/drover-sh/drover/internal/poollabels"
+	"github.com/drover-sh/drover/internal/model/poollabels"
 )
 
 const (

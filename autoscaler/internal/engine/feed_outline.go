@@ -11,7 +11,7 @@ import (
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/poollabels"
+	"github.com/drover-sh/drover/internal/model/poollabels"
 )
 
 // outline describes the nodes of one or more offerings. It never excludes a pod that one of these nodes could run.

@@ -12,7 +12,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
-	"github.com/drover-sh/drover/internal/poollabels"
+	"github.com/drover-sh/drover/internal/model/poollabels"
 )
 
 // launchWindow is the unit of time of a limit's launchesPerMinute.

@@ -8,7 +8,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
-	"github.com/drover-sh/drover/internal/stay"
+	"github.com/drover-sh/drover/internal/removal/stay"
 )
 
 // nodeGroups applies the rules of the provider's node groups to the removal of a cluster's machines. Their limits are in limit.go.

@@ -14,7 +14,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/capacity/plan"
-	"github.com/drover-sh/drover/internal/choices"
+	choices "github.com/drover-sh/drover/internal/model/nodelabels"
 )
 
 // others keeps pods out of the plans: those for which another autoscaler launches nodes, and protected pods on a machine that the provider

@@ -14,7 +14,7 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
-	"github.com/drover-sh/drover/internal/devices"
+	"github.com/drover-sh/drover/internal/model/devices"
 )
 
 // recordVersion is increased with every change of the stored form of a Record. Record.UnmarshalJSON converts the earlier forms, and

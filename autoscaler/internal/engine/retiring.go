@@ -7,7 +7,7 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
-	"github.com/drover-sh/drover/internal/apart"
+	"github.com/drover-sh/drover/internal/model/apart"
 )
 
 // retiring are the machines that a cluster should let run empty.

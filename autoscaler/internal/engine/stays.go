@@ -11,7 +11,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
-	"github.com/drover-sh/drover/internal/stay"
+	"github.com/drover-sh/drover/internal/removal/stay"
 )
 
 // stays tells the cluster why machines are not reclaimed. It only reports what the other parts have decided, and schedules no plan.

@@ -10,7 +10,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
-	"github.com/drover-sh/drover/internal/implied"
+	implied "github.com/drover-sh/drover/internal/model/nodelabels"
 )
 
 // verdicts are the answers of the last plan to a cluster's needs.

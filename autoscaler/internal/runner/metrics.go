@@ -11,7 +11,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
-	"github.com/drover-sh/drover/internal/bound"
+	"github.com/drover-sh/drover/internal/model/bound"
 )
 
 // Metrics of the autoscaler; all names begin with drover_autoscaler_.

@@ -33,7 +33,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider/fake"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
-	"github.com/drover-sh/drover/internal/certificates"
+	"github.com/drover-sh/drover/internal/app/certificates"
 	"github.com/drover-sh/drover/transport"
 )
 

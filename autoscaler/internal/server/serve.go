@@ -33,7 +33,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/store"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity/plan"
-	"github.com/drover-sh/drover/internal/version"
+	"github.com/drover-sh/drover/internal/base/version"
 	tracingprovider "github.com/drover-sh/drover/tracing/provider"
 	"github.com/drover-sh/drover/transport"
 )

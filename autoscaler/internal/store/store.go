@@ -26,7 +26,7 @@ import (
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine"
 	"github.com/drover-sh/drover/capacity/wire"
-	"github.com/drover-sh/drover/internal/objects"
+	"github.com/drover-sh/drover/internal/base/blobstore"
 	"github.com/drover-sh/drover/queue"
 )
 
@@ -62,7 +62,7 @@ const Concurrency = 64
 
 // BlobStore is a Store in a directory or in object storage that gocloud.dev/blob supports.
 type BlobStore struct {
-	bucket *objects.Bucket
+	bucket *blobstore.Bucket
 	// writer identifies this process in the objects that it writes.
 	writer string
 
@@ -76,7 +76,7 @@ var _ Store = &BlobStore{}
 // Open opens the store at a gocloud.dev/blob URL. The directory of a file URL is created if necessary. Only one process
 // can use it at a time, and saved objects survive a power failure.
 func Open(ctx context.Context, address string) (*BlobStore, error) {
-	bucket, err := objects.Open(ctx, address)
+	bucket, err := blobstore.Open(ctx, address)
 	if err != nil {
 		return nil, fmt.Errorf("state store: %w", err)
 	}
@@ -84,9 +84,9 @@ func Open(ctx context.Context, address string) (*BlobStore, error) {
 }
 
 // New returns a store in bucket.
-func New(bucket *blob.Bucket) *BlobStore { return newStore(objects.New(bucket)) }
+func New(bucket *blob.Bucket) *BlobStore { return newStore(blobstore.New(bucket)) }
 
-func newStore(bucket *objects.Bucket) *BlobStore {
+func newStore(bucket *blobstore.Bucket) *BlobStore {
 	return &BlobStore{bucket: bucket, writer: rand.Text(), versions: map[string]int64{}}
 }
 
@@ -277,7 +277,7 @@ func (s *BlobStore) save(ctx context.Context, prefix, cluster string, data []byt
 		next := before
 		next.version++
 		err := s.bucket.Create(ctx, next.key(), data)
-		if errors.Is(err, objects.ErrExists) {
+		if errors.Is(err, blobstore.ErrExists) {
 			found, _, err := s.bucket.Read(ctx, next.key())
 			if err != nil {
 				return err

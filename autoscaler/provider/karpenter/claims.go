@@ -23,7 +23,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/autoscaler/provider/objects"
-	"github.com/drover-sh/drover/internal/nodepool"
+	"github.com/drover-sh/drover/internal/cloud/nodepool"
 )
 
 // claims is what NodeClaims with and without a NodePool have in common.

@@ -15,7 +15,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider/objects"
-	"github.com/drover-sh/drover/internal/fallback"
+	"github.com/drover-sh/drover/internal/cloud/fallback"
 )
 
 // GiveBack gives all NodePools back to Karpenter, with their nodes, and returns when that is complete. It needs no running autoscaler.

@@ -8,7 +8,7 @@ import (
 	coordinationclient "k8s.io/client-go/kubernetes/typed/coordination/v1"
 
 	"github.com/drover-sh/drover/autoscaler/provider/objects"
-	"github.com/drover-sh/drover/internal/fallback"
+	"github.com/drover-sh/drover/internal/cloud/fallback"
 )
 
 // heartbeat renews the Lease while the autoscaler stores the manager's roll-ups. Only the passes use it, except for served.

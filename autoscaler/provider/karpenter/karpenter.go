@@ -20,8 +20,8 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/autoscaler/provider/objects"
-	"github.com/drover-sh/drover/internal/fallback"
-	"github.com/drover-sh/drover/internal/nodepool"
+	"github.com/drover-sh/drover/internal/cloud/fallback"
+	"github.com/drover-sh/drover/internal/cloud/nodepool"
 )
 
 var (

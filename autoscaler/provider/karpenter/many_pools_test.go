@@ -23,8 +23,8 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
-	"github.com/drover-sh/drover/internal/ec2"
-	"github.com/drover-sh/drover/internal/nodepool"
+	"github.com/drover-sh/drover/internal/cloud/ec2"
+	"github.com/drover-sh/drover/internal/cloud/nodepool"
 )
 
 // broadPools is an engine with NodePools that allow all instance types, as spot and on demand, in three zones. Each NodePool has

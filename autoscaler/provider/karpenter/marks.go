@@ -20,8 +20,8 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/drain"
-	"github.com/drover-sh/drover/internal/nodepool"
+	"github.com/drover-sh/drover/internal/cloud/nodepool"
+	"github.com/drover-sh/drover/internal/removal/drain"
 )
 
 // This file has all changes to the objects of a NodePool that is taken over, and their reversals.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/nodepool"
-	"github.com/drover-sh/drover/internal/poollabels"
+	"github.com/drover-sh/drover/internal/cloud/nodepool"
+	"github.com/drover-sh/drover/internal/model/poollabels"
 )
 
 // inventoryOf returns the offerings of all NodePools. Drover's come before Karpenter's, so that the engine can use both parts without a copy.

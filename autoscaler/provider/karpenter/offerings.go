@@ -14,7 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
-	"github.com/drover-sh/drover/internal/ec2"
+	"github.com/drover-sh/drover/internal/cloud/ec2"
 )
 
 // Selection selects the offerings of a catalogue.

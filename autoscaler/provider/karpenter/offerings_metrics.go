@@ -10,7 +10,7 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/ec2"
+	"github.com/drover-sh/drover/internal/cloud/ec2"
 )
 
 // FromMetrics returns the offerings in the metrics of Karpenter's leader, which only its AWS provider has. They have the labels and allocatable

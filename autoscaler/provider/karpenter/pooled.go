@@ -17,7 +17,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/nodepool"
+	"github.com/drover-sh/drover/internal/cloud/nodepool"
 )
 
 // pooled launches the offerings of NodePools. Its NodeClaims are like Karpenter's own, so Karpenter reports their drift, lets them expire,

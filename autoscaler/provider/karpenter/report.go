@@ -9,8 +9,8 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/fallback"
-	"github.com/drover-sh/drover/internal/nodepool"
+	"github.com/drover-sh/drover/internal/cloud/fallback"
+	"github.com/drover-sh/drover/internal/cloud/nodepool"
 )
 
 // report returns what the users of each NodePool have to know.

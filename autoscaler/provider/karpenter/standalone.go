@@ -15,8 +15,8 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
-	"github.com/drover-sh/drover/internal/ec2"
-	"github.com/drover-sh/drover/internal/nodepool"
+	"github.com/drover-sh/drover/internal/cloud/ec2"
+	"github.com/drover-sh/drover/internal/cloud/nodepool"
 )
 
 // standalone launches the offerings of a file, as NodeClaims without a NodePool.

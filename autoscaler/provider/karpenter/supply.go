@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/fallback"
+	"github.com/drover-sh/drover/internal/cloud/fallback"
 )
 
 // launchGap is how long Karpenter still counts as launching after a NodeClaim has started or failed. In that time the scheduler binds the

@@ -8,7 +8,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"github.com/drover-sh/drover/internal/nodepool"
+	"github.com/drover-sh/drover/internal/cloud/nodepool"
 )
 
 // This file finds the NodePools for whose pods Karpenter would launch nodes, and Drover might not. Karpenter keeps these, or gets them back.

@@ -14,9 +14,9 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/ec2"
-	"github.com/drover-sh/drover/internal/fallback"
-	"github.com/drover-sh/drover/internal/nodepool"
+	"github.com/drover-sh/drover/internal/cloud/ec2"
+	"github.com/drover-sh/drover/internal/cloud/fallback"
+	"github.com/drover-sh/drover/internal/cloud/nodepool"
 )
 
 func defaultTypes() *instanceTypes {

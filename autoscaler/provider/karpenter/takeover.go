@@ -15,8 +15,8 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
-	"github.com/drover-sh/drover/internal/fallback"
-	"github.com/drover-sh/drover/internal/nodepool"
+	"github.com/drover-sh/drover/internal/cloud/fallback"
+	"github.com/drover-sh/drover/internal/cloud/nodepool"
 )
 
 // takeover takes NodePools over and gives them back, and keeps the inventory up to date. Its progress is in the cluster's objects,

@@ -13,7 +13,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
-	"github.com/drover-sh/drover/internal/ec2"
+	"github.com/drover-sh/drover/internal/cloud/ec2"
 )
 
 // instanceTypes knows what each node class can launch: on AWS from the class and Karpenter's prices, elsewhere from the offerings file.

@@ -18,8 +18,8 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
-	"github.com/drover-sh/drover/internal/certificates"
-	"github.com/drover-sh/drover/internal/coordinator"
+	"github.com/drover-sh/drover/internal/app/certificates"
+	"github.com/drover-sh/drover/internal/app/coordinator"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
 	"github.com/drover-sh/drover/internal/harness/objectstore"
 	"github.com/drover-sh/drover/internal/harness/process"

@@ -18,7 +18,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler"
 	"github.com/drover-sh/drover/autoscaler/provider/grpc"
 	"github.com/drover-sh/drover/autoscaler/replicas"
-	"github.com/drover-sh/drover/internal/coordinator"
+	"github.com/drover-sh/drover/internal/app/coordinator"
 )
 
 // Environment variables of the processes that a Fleet starts.

@@ -24,11 +24,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/drain"
+	"github.com/drover-sh/drover/internal/app/unmark"
 	"github.com/drover-sh/drover/internal/harness/builders"
-	"github.com/drover-sh/drover/internal/retire"
-	"github.com/drover-sh/drover/internal/stay"
-	"github.com/drover-sh/drover/internal/unmark"
+	"github.com/drover-sh/drover/internal/removal/drain"
+	"github.com/drover-sh/drover/internal/removal/retire"
+	"github.com/drover-sh/drover/internal/removal/stay"
 )
 
 const removeMarks = "drover-remove-marks"

@@ -30,12 +30,12 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
-	"github.com/drover-sh/drover/internal/certificates"
-	"github.com/drover-sh/drover/internal/component"
-	"github.com/drover-sh/drover/internal/coordinator"
+	"github.com/drover-sh/drover/internal/app/certificates"
+	"github.com/drover-sh/drover/internal/app/component"
+	"github.com/drover-sh/drover/internal/app/coordinator"
+	"github.com/drover-sh/drover/internal/app/unmark"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
 	"github.com/drover-sh/drover/internal/harness/pages"
-	"github.com/drover-sh/drover/internal/unmark"
 )
 
 const system = fleetv1alpha1.SystemNamespace

@@ -15,7 +15,7 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/certificates"
+	"github.com/drover-sh/drover/internal/app/certificates"
 	"github.com/drover-sh/drover/transport"
 )
 

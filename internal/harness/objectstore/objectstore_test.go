@@ -7,12 +7,12 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/drover-sh/drover/internal/objects"
+	"github.com/drover-sh/drover/internal/base/blobstore"
 )
 
 // As with S3, one succeeds of several concurrent writers that create an object.
 func TestOneWriterCreatesAnObject(t *testing.T) {
-	bucket, err := objects.Open(t.Context(), Bucket(t))
+	bucket, err := blobstore.Open(t.Context(), Bucket(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,7 +31,7 @@ func TestOneWriterCreatesAnObject(t *testing.T) {
 			t.Fatalf("object %s: read %q, %v, %v, want %d", key, data, exists, err, created)
 		}
 		for i, err := range results {
-			if i != created && !errors.Is(err, objects.ErrExists) {
+			if i != created && !errors.Is(err, blobstore.ErrExists) {
 				t.Errorf("object %s: writer %d got %v, want ErrExists", key, i, err)
 			}
 		}

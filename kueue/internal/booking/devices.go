@@ -10,7 +10,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
-	"github.com/drover-sh/drover/internal/devices/allocation"
+	"github.com/drover-sh/drover/internal/model/devices/allocation"
 	"github.com/drover-sh/drover/kueue/internal/dra"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/capacity/fit"
-	"github.com/drover-sh/drover/internal/backoff"
+	"github.com/drover-sh/drover/internal/base/backoff"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/demand"
-	"github.com/drover-sh/drover/internal/backoff"
+	"github.com/drover-sh/drover/internal/base/backoff"
 )
 
 // Reasons of the condition CapacityChosen.

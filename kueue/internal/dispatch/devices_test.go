@@ -13,9 +13,9 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/demand"
-	"github.com/drover-sh/drover/internal/devices"
-	"github.com/drover-sh/drover/internal/devices/allocation"
 	"github.com/drover-sh/drover/internal/harness/builders"
+	"github.com/drover-sh/drover/internal/model/devices"
+	"github.com/drover-sh/drover/internal/model/devices/allocation"
 	"github.com/drover-sh/drover/kueue/internal/dra/dratest"
 )
 

@@ -9,8 +9,7 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
-	"github.com/drover-sh/drover/internal/choices"
-	"github.com/drover-sh/drover/internal/implied"
+	"github.com/drover-sh/drover/internal/model/nodelabels"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
@@ -20,7 +19,7 @@ func launchedFor(sets []room.PodSet, pools []*pool) []*pool {
 	for i := range sets {
 		needs = append(needs, capacity.Need{Profile: sets[i].Profile})
 	}
-	keys, out := implied.KeysOf(needs, nil), slices.Clone(pools)
+	keys, out := nodelabels.KeysOf(needs, nil), slices.Clone(pools)
 	for i, from := range pools {
 		if len(keys)+len(from.choices) == 0 {
 			continue
@@ -37,7 +36,7 @@ func launchedFor(sets []room.PodSet, pools []*pool) []*pool {
 func choose(node map[string]string, open []capacity.Requirement, p *capacity.Profile) map[string]string {
 	if !p.MatchesLabels(node) {
 		for _, wanted := range p.Sets() {
-			if chosen, found := choices.For(node, open, wanted); found {
+			if chosen, found := nodelabels.For(node, open, wanted); found {
 				return labels.Merge(node, chosen)
 			}
 		}

@@ -11,7 +11,7 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity/fit"
-	"github.com/drover-sh/drover/internal/devices/allocation"
+	"github.com/drover-sh/drover/internal/model/devices/allocation"
 )
 
 // maxDeviceBytes keeps the devices in a report within the autoscaler's limit.

@@ -9,7 +9,7 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/topology"
+	"github.com/drover-sh/drover/internal/model/topology"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
 

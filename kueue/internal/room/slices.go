@@ -7,7 +7,7 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
-	"github.com/drover-sh/drover/internal/topology"
+	"github.com/drover-sh/drover/internal/model/topology"
 )
 
 // Slice requires that each Size consecutive pods of a set run in one domain of the node label Key.

@@ -26,7 +26,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/controllers/rollup/internal/control"
 	"github.com/drover-sh/drover/controllers/rollup/internal/sending"
-	"github.com/drover-sh/drover/internal/crds"
+	"github.com/drover-sh/drover/internal/base/crds"
 )
 
 const (

@@ -11,9 +11,9 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/drain"
-	"github.com/drover-sh/drover/internal/eviction"
 	"github.com/drover-sh/drover/internal/harness/builders"
+	"github.com/drover-sh/drover/internal/model/eviction"
+	"github.com/drover-sh/drover/internal/removal/drain"
 )
 
 var noon = time.Date(2026, 4, 14, 12, 0, 0, 0, time.UTC)

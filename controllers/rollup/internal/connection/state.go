@@ -23,11 +23,11 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/capacity/wire"
 	"github.com/drover-sh/drover/controllers/rollup/internal/control"
-	"github.com/drover-sh/drover/internal/devices"
-	"github.com/drover-sh/drover/internal/drain"
-	drainwire "github.com/drover-sh/drover/internal/drain/wire"
-	"github.com/drover-sh/drover/internal/retire"
-	retirewire "github.com/drover-sh/drover/internal/retire/wire"
+	"github.com/drover-sh/drover/internal/model/devices"
+	"github.com/drover-sh/drover/internal/removal/drain"
+	drainwire "github.com/drover-sh/drover/internal/removal/drain/wire"
+	"github.com/drover-sh/drover/internal/removal/retire"
+	retirewire "github.com/drover-sh/drover/internal/removal/retire/wire"
 )
 
 // State is a validated message of the feed. It is immutable.

@@ -5,7 +5,7 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/controllers/rollup/internal/control"
-	"github.com/drover-sh/drover/internal/stay"
+	"github.com/drover-sh/drover/internal/removal/stay"
 )
 
 // maxStays bounds the entries of a machine, and with them the size of its Node.

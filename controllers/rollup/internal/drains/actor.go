@@ -23,7 +23,7 @@ import (
 	"github.com/drover-sh/drover/controllers/rollup/internal/caches"
 	"github.com/drover-sh/drover/controllers/rollup/internal/control"
 	"github.com/drover-sh/drover/controllers/rollup/internal/metrics"
-	"github.com/drover-sh/drover/internal/drain"
+	"github.com/drover-sh/drover/internal/removal/drain"
 )
 
 const (

@@ -20,8 +20,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"github.com/drover-sh/drover/controllers/rollup/internal/metrics"
-	"github.com/drover-sh/drover/internal/drain"
 	"github.com/drover-sh/drover/internal/harness/builders"
+	"github.com/drover-sh/drover/internal/removal/drain"
 )
 
 // actorFor returns an actor, and an action for its only node with a number of pods.

@@ -6,8 +6,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/controllers/rollup/internal/control"
-	"github.com/drover-sh/drover/internal/drain"
-	"github.com/drover-sh/drover/internal/money"
+	"github.com/drover-sh/drover/internal/base/money"
+	"github.com/drover-sh/drover/internal/removal/drain"
 )
 
 // recordEviction shows an eviction in the metrics and in an event of the pod. kubectl drover status counts these events by their reason.

@@ -11,7 +11,7 @@ import (
 	"k8s.io/client-go/tools/events"
 
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/drain"
+	"github.com/drover-sh/drover/internal/removal/drain"
 )
 
 func TestOnlyEvictedPodsGetAnEventAndAreCounted(t *testing.T) {

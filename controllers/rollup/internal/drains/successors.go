@@ -16,8 +16,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/drover-sh/drover/controllers/rollup/internal/caches"
-	"github.com/drover-sh/drover/internal/drain"
-	"github.com/drover-sh/drover/internal/eviction"
+	"github.com/drover-sh/drover/internal/model/eviction"
+	"github.com/drover-sh/drover/internal/removal/drain"
 )
 
 // +kubebuilder:rbac:groups="",resources=pods,verbs=patch

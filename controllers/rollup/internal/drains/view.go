@@ -17,9 +17,9 @@ import (
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/controllers/rollup/internal/caches"
 	"github.com/drover-sh/drover/demand/read"
-	"github.com/drover-sh/drover/internal/devices/allocation"
-	"github.com/drover-sh/drover/internal/drain"
-	"github.com/drover-sh/drover/internal/eviction"
+	"github.com/drover-sh/drover/internal/model/devices/allocation"
+	"github.com/drover-sh/drover/internal/model/eviction"
+	"github.com/drover-sh/drover/internal/removal/drain"
 )
 
 // indexTainted indexes nodes by whether they are being drained, or closed.

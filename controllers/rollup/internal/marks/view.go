@@ -13,7 +13,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/controllers/rollup/internal/caches"
 	"github.com/drover-sh/drover/demand/read"
-	"github.com/drover-sh/drover/internal/retire"
+	"github.com/drover-sh/drover/internal/removal/retire"
 )
 
 // Indexes of the cache.

@@ -11,7 +11,7 @@ import (
 	"github.com/drover-sh/drover/controllers/rollup/internal/caches"
 	"github.com/drover-sh/drover/controllers/rollup/internal/control"
 	"github.com/drover-sh/drover/controllers/rollup/internal/metrics"
-	"github.com/drover-sh/drover/internal/retire"
+	"github.com/drover-sh/drover/internal/removal/retire"
 )
 
 // write carries out the writes of a step. It returns when the cache has them, so that the next step does not repeat them.

@@ -24,7 +24,7 @@ import (
 	"github.com/drover-sh/drover/controllers/rollup/internal/caches"
 	"github.com/drover-sh/drover/controllers/rollup/internal/connection"
 	"github.com/drover-sh/drover/controllers/rollup/internal/control"
-	"github.com/drover-sh/drover/internal/drain"
+	"github.com/drover-sh/drover/internal/removal/drain"
 )
 
 // reportInterval is how often a report is repeated after it was acknowledged, as long as the feed does not reflect it.

@@ -1,5 +1,5 @@
 // Package nominations nominates pending pods for the nodes that were launched for them. It never binds a pod, and never changes a
-// nomination of a scheduler. Start reading at package internal/nomination, then reconciler.
+// nomination of a scheduler. Start reading at package internal/scheduling/nomination, then reconciler.
 package nominations
 
 import (
@@ -31,7 +31,7 @@ import (
 	"github.com/drover-sh/drover/controllers/rollup/internal/metrics"
 	"github.com/drover-sh/drover/controllers/rollup/internal/mirrors"
 	"github.com/drover-sh/drover/controllers/rollup/internal/sending"
-	"github.com/drover-sh/drover/internal/nomination"
+	"github.com/drover-sh/drover/internal/scheduling/nomination"
 )
 
 // +kubebuilder:rbac:groups="",resources=pods/status,verbs=patch

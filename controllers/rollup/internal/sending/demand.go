@@ -27,9 +27,9 @@ import (
 	"github.com/drover-sh/drover/controllers/rollup/internal/caches"
 	"github.com/drover-sh/drover/controllers/rollup/internal/connection"
 	"github.com/drover-sh/drover/controllers/rollup/internal/control"
-	"github.com/drover-sh/drover/internal/devices/allocation"
-	"github.com/drover-sh/drover/internal/nodestates"
-	"github.com/drover-sh/drover/internal/volumes"
+	"github.com/drover-sh/drover/internal/model/devices/allocation"
+	"github.com/drover-sh/drover/internal/model/volumes"
+	"github.com/drover-sh/drover/internal/removal/nodestates"
 )
 
 // Demand keeps the roll-up up to date from informer events. It runs on every replica, so that a new leader can send at once.

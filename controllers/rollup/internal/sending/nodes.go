@@ -15,7 +15,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/controllers/rollup/internal/caches"
 	"github.com/drover-sh/drover/controllers/rollup/internal/connection"
-	"github.com/drover-sh/drover/internal/nodestates"
+	"github.com/drover-sh/drover/internal/removal/nodestates"
 )
 
 // nodes keeps a pod in the demand while the manager's view of its Node is behind. Pods and Nodes have separate watches, and a roll-up counts

@@ -15,7 +15,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/controllers/rollup/internal/control"
-	"github.com/drover-sh/drover/internal/eviction"
+	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
 // omission is an object that is not in the roll-up, or not with all that it says.

@@ -18,8 +18,8 @@ import (
 	"github.com/drover-sh/drover/controllers/rollup/internal/caches"
 	"github.com/drover-sh/drover/controllers/rollup/internal/connection"
 	"github.com/drover-sh/drover/controllers/rollup/internal/control"
-	"github.com/drover-sh/drover/internal/drain"
-	"github.com/drover-sh/drover/internal/stay"
+	"github.com/drover-sh/drover/internal/removal/drain"
+	"github.com/drover-sh/drover/internal/removal/stay"
 )
 
 // pause is the wait before a write. Most stays end because a drain begins, and a write at that moment would make the cordon fail with a

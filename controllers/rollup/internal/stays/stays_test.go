@@ -15,9 +15,9 @@ import (
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/controllers/rollup/internal/connection"
 	"github.com/drover-sh/drover/controllers/rollup/internal/control"
-	"github.com/drover-sh/drover/internal/drain"
 	"github.com/drover-sh/drover/internal/harness/builders"
-	"github.com/drover-sh/drover/internal/stay"
+	"github.com/drover-sh/drover/internal/removal/drain"
+	"github.com/drover-sh/drover/internal/removal/stay"
 )
 
 func TestTheAnnotationFollowsTheFeed(t *testing.T) {

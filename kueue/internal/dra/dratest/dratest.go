@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/drover-sh/drover/internal/devices"
+	"github.com/drover-sh/drover/internal/model/devices"
 )
 
 const driver = "gpu.nvidia.com"

@@ -1,0 +1,113 @@
+package coordinator
+
+import (
+	"bytes"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/drover-sh/drover/internal/harness/controlplane"
+)
+
+const parents = `
+apiVersion: loadbalance.k8s.io/v1alpha1
+kind: WatchGroup
+metadata: {namespace: example, name: parents}
+spec:
+  resources:
+  - {group: example.com, resource: parents}
+`
+
+// list is what kubectl prints for groups.
+func list(groups ...string) string {
+	out := "apiVersion: v1\nkind: List\nitems:"
+	for _, group := range groups {
+		out += "\n- " + strings.ReplaceAll(strings.TrimSpace(group), "\n", "\n  ")
+	}
+	return out
+}
+
+// Invalid input prints nothing, except that an invalid WatchGroup is left out.
+func TestErrorNamesInvalidInputForTheWebhook(t *testing.T) {
+	empty := filepath.Join(t.TempDir(), "ca.crt")
+	if err := os.WriteFile(empty, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	refused := strings.NewReplacer("name: parents}", "name: refused}", "spec:", "spec:\n  virtualNodes: 100001").Replace(parents)
+	for _, test := range []struct {
+		what, in, caFile string
+		prints           bool
+		want             []string
+	}{
+		{"no input, as when kubectl has failed", "", "", false, []string{"kind"}},
+		{"a group without a list", parents, "", false, []string{"WatchGroup"}},
+		{"a field that does not exist", list(parents + "  vns: 7"), "", false, []string{"vns"}},
+		{"a missing authority", list(parents), "/nowhere/ca.crt", false, []string{"--ca-file", "/nowhere/ca.crt"}},
+		{"an empty authority", list(parents), empty, false, []string{"--ca-file", empty}},
+		{"a refused group", list(parents, refused), "", true, []string{"example/refused", "100001"}},
+	} {
+		var out bytes.Buffer
+		err := WriteWebhook(strings.NewReader(test.in), &out, "fleet-system", test.caFile)
+		for _, part := range test.want {
+			if err == nil || !strings.Contains(err.Error(), part) {
+				t.Errorf("%s: error %v does not mention %s", test.what, err, part)
+			}
+		}
+		if strings.Contains(out.String(), "resources:") != test.prints {
+			t.Errorf("%s: printed %q", test.what, out.String())
+		}
+	}
+}
+
+// This is the command in docs/guides/sharded-controller.md. After the last WatchGroup is deleted, the configuration has no rules.
+func TestKubectlAppliesTheWebhook(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: needs an API server")
+	}
+	plane, err := controlplane.Start(t.Context(), controlplane.Options{
+		Dir: t.TempDir(), CRDPaths: []string{filepath.Join("..", "..", "..", "manifests", "chart", "crd")},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := plane.Stop(); err != nil {
+			t.Error(err)
+		}
+	})
+	path, err := controlplane.Binary("kubectl")
+	if err != nil {
+		t.Fatal(err)
+	}
+	kubectl := func(in io.Reader, args ...string) *bytes.Buffer {
+		t.Helper()
+		var out, stderr bytes.Buffer
+		cmd := exec.CommandContext(t.Context(), path, append([]string{"--kubeconfig", plane.Kubeconfig()}, args...)...)
+		cmd.Stdin, cmd.Stdout, cmd.Stderr = in, &out, &stderr
+		if err := cmd.Run(); err != nil {
+			t.Fatalf("kubectl %s: %v\n%s", strings.Join(args, " "), err, stderr.String())
+		}
+		return &out
+	}
+	group := strings.Replace(parents, "namespace: example", "namespace: default", 1)
+	for _, test := range []struct{ verb, group, want string }{
+		{"apply", group, `["parents"]`},
+		{"apply", group + "  - {group: example.com, resource: children}\n", `["children","parents"]`},
+		{"delete", group, ""},
+	} {
+		kubectl(strings.NewReader(test.group), test.verb, "-f", "-")
+		var config bytes.Buffer
+		if err := WriteWebhook(kubectl(nil, "get", "watchgroups", "-A", "-o", "yaml"), &config, "fleet-system", ""); err != nil {
+			t.Fatal(err)
+		}
+		kubectl(&config, "apply", "-f", "-")
+		got := kubectl(nil, "get", "mutatingwebhookconfiguration", "drover-watchgroup", "-o",
+			"jsonpath={.webhooks[*].rules[*].resources}")
+		if got.String() != test.want {
+			t.Errorf("after %s of %s the webhook is called for %s, want %s", test.verb, test.group, got, test.want)
+		}
+	}
+}

@@ -1,0 +1,244 @@
+package kubectl
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/yaml"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/internal/cloud/ec2"
+	"github.com/drover-sh/drover/internal/cloud/nodepool"
+)
+
+var (
+	nodePoolKind = schema.GroupVersionKind{Group: "karpenter.sh", Version: "v1", Kind: "NodePool"}
+	ec2ClassKind = schema.GroupVersionKind{Group: "karpenter.k8s.aws", Version: "v1", Kind: "EC2NodeClass"}
+	overlayKind  = schema.GroupVersionKind{Group: "karpenter.sh", Version: "v1alpha1", Kind: "NodeOverlay"}
+)
+
+// karpenterObjects are the NodePools, EC2NodeClasses and NodeOverlays of the cluster and of files, by name.
+type karpenterObjects struct {
+	pools, classes, overlays map[string]*unstructured.Unstructured
+	// clusterPools are the NodePools without the changes of files.
+	clusterPools map[string]*unstructured.Unstructured
+	// partitioned are the nodes in placement groups with partitions.
+	partitioned corev1.NodeList
+	// classesFromFiles are the names of classes whose status Karpenter may not have written.
+	classesFromFiles []string
+	notes            []string
+}
+
+// readKarpenter reads the objects of the cluster, and then those of the files, which replace objects with the same name.
+func readKarpenter(ctx context.Context, reader client.Reader, files []string, stdin io.Reader) (k *karpenterObjects, err error) {
+	k = &karpenterObjects{}
+	if k.pools, err = k.list(ctx, reader, nodePoolKind); err != nil {
+		return nil, err
+	}
+	if k.classes, err = k.list(ctx, reader, ec2ClassKind); err != nil {
+		return nil, err
+	}
+	if k.overlays, err = k.list(ctx, reader, overlayKind); err != nil {
+		return nil, err
+	}
+	if len(k.pools) > 0 {
+		if err := reader.List(ctx, &k.partitioned, client.HasLabels{nodepool.LabelPartition}); err != nil {
+			return nil, fmt.Errorf("listing nodes: %w", err)
+		}
+	}
+	k.clusterPools = maps.Clone(k.pools)
+	for _, path := range files {
+		if err := k.readFile(path, stdin); err != nil {
+			return nil, fmt.Errorf("--filename %q: %w", path, err)
+		}
+	}
+	return k, nil
+}
+
+func (k *karpenterObjects) list(ctx context.Context, reader client.Reader, kind schema.GroupVersionKind) (map[string]*unstructured.Unstructured, error) {
+	var list unstructured.UnstructuredList
+	list.SetGroupVersionKind(kind.GroupVersion().WithKind(kind.Kind + "List"))
+	if err := reader.List(ctx, &list); apierrors.IsForbidden(err) {
+		k.note("You may not list the kind %s. --filename reads it from a file", kind.Kind)
+	} else if err != nil && !isUnavailable(err) {
+		return nil, fmt.Errorf("listing the kind %s: %w", kind.Kind, err)
+	}
+	byName := map[string]*unstructured.Unstructured{}
+	for i := range list.Items {
+		byName[list.Items[i].GetName()] = &list.Items[i]
+	}
+	return byName, nil
+}
+
+// readFile ignores other kinds, so that it can read all manifests of a chart.
+func (k *karpenterObjects) readFile(path string, in io.Reader) error {
+	if path != "-" {
+		file, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+		in = file
+	}
+	objects, err := decodeObjects(in)
+	if err != nil {
+		return err
+	}
+	objects = slices.DeleteFunc(objects, func(o *unstructured.Unstructured) bool {
+		return o.GetKind() != nodePoolKind.Kind && o.GetKind() != ec2ClassKind.Kind && o.GroupVersionKind() != overlayKind
+	})
+	if len(objects) == 0 {
+		return errors.New("it has no NodePool and no EC2NodeClass")
+	}
+	for _, object := range objects {
+		if err := k.add(object); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (k *karpenterObjects) add(object *unstructured.Unstructured) error {
+	switch name, kind := object.GetName(), object.GroupVersionKind(); {
+	case name == "":
+		return fmt.Errorf("%s: metadata.name: Required value", kind.Kind)
+	case kind == nodePoolKind:
+		k.pools[name] = object
+		_, err := nodepool.Parse(object)
+		return err
+	case kind == overlayKind:
+		k.overlays[name] = object
+		return nil
+	case kind == ec2ClassKind:
+		if old := k.classes[name]; old != nil && object.Object["status"] == nil {
+			object.Object["status"] = old.Object["status"]
+		}
+		k.classes[name], k.classesFromFiles = object, append(k.classesFromFiles, name)
+		return nil
+	default:
+		return fmt.Errorf("%s %s: apiVersion: %q: must be version v1 of Karpenter's API", kind.Kind, name, object.GetAPIVersion())
+	}
+}
+
+// decodeObjects reads documents in YAML or JSON, and the items of lists.
+func decodeObjects(in io.Reader) (objects []*unstructured.Unstructured, _ error) {
+	for documents := yaml.NewYAMLReader(bufio.NewReader(in)); ; {
+		document, err := documents.Read()
+		if errors.Is(err, io.EOF) {
+			return objects, nil
+		}
+		object := &unstructured.Unstructured{}
+		if err == nil {
+			err = yaml.Unmarshal(document, &object.Object)
+		}
+		if objects = append(objects, object); err == nil && object.IsList() {
+			err = object.EachListItem(func(item runtime.Object) error {
+				objects = append(objects, item.(*unstructured.Unstructured))
+				return nil
+			})
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+}
+
+// prices returns the offerings of the NodePools, as an installation makes them. It is nil if no instance types are known for any NodePool.
+func (k *karpenterObjects) prices(m *market) *prices {
+	p := &prices{title: m.title, offerings: m.listed, nodePools: map[string]*provider.NodeGroup{}, karpenter: k,
+		replacesAll: len(k.clusterPools) == 0, editedClasses: len(k.classesFromFiles) > 0}
+	known := false
+	for _, name := range slices.Sorted(maps.Keys(k.pools)) {
+		pool, err := nodepool.Parse(k.pools[name])
+		if err != nil {
+			k.note("%v", err)
+			continue
+		}
+		for _, note := range pool.Notes {
+			k.note("NodePool %s: %s", name, note)
+		}
+		known = known || k.classes[pool.Class.Name] != nil || m.listed != nil
+		offerings, err := k.offeringsOf(pool, m)
+		if err != nil {
+			k.note("NodePool %s is left out: %v", name, err)
+		}
+		for _, o := range offerings {
+			p.nodePools[name] = o.NodeGroup
+		}
+		p.add(offerings)
+	}
+	if !known {
+		return nil
+	}
+	others, _ := ec2.DefaultOfferings(m.ec2) // for the prices of nodes that no NodePool allows
+	p.add(slices.Concat(m.listed, others))
+	return p
+}
+
+// offeringsOf returns the offerings of a NodePool, or why Karpenter would keep it.
+func (k *karpenterObjects) offeringsOf(pool *nodepool.Pool, m *market) ([]provider.Offering, error) {
+	types, err := k.typesFor(pool, m)
+	if err != nil {
+		return nil, err
+	}
+	offerings := pool.Offerings(types)
+	if len(offerings) == 0 && !pool.Static {
+		return nil, errors.New(pool.Unmet(types))
+	}
+	if slices.ContainsFunc(k.partitioned.Items, func(n corev1.Node) bool { return n.Labels[nodepool.LabelNodePool] == pool.Name }) {
+		return nil, errors.New("its placement group has partitions")
+	}
+	unsupported, notes := pool.Overlaid(k.overlays, offerings)
+	if unsupported != "" {
+		return nil, errors.New(unsupported)
+	}
+	for _, note := range notes {
+		k.note("%s", note)
+	}
+	return offerings, nil
+}
+
+// typesFor returns the offerings of a NodePool's class.
+func (k *karpenterObjects) typesFor(pool *nodepool.Pool, m *market) ([]provider.Offering, error) {
+	const field = "spec.template.spec.nodeClassRef"
+	class := k.classes[pool.Class.Name]
+	switch onAWS := pool.Class.Group == ec2ClassKind.Group; {
+	case pool.Class.Group == "eks.amazonaws.com":
+		return nil, fmt.Errorf("%s.group: %q: Drover does not work with EKS Auto Mode", field, pool.Class.Group)
+	case !onAWS && m.listed == nil:
+		return nil, fmt.Errorf("%s.kind: %q: its instance types have to be in a file for --prices", field, pool.Class.Kind)
+	case !onAWS:
+		return m.listed, nil
+	case class == nil:
+		return nil, fmt.Errorf("%s.name: %q: this EC2NodeClass was not found", field, pool.Class.Name)
+	case slices.Contains(k.classesFromFiles, pool.Class.Name):
+		class = ec2.Assume(class, m.ec2.Zones())
+	}
+	if advice := pool.AllowsUnknown(ec2.Unknown(class, m.ec2, m.settings)); advice != "" {
+		return nil, errors.New(advice)
+	}
+	types, notes, err := ec2.Offerings(class, m.ec2, m.settings)
+	for _, note := range notes {
+		k.note("%s", note)
+	}
+	return types, err
+}
+
+// note adds a sentence once.
+func (k *karpenterObjects) note(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...) + "."; !slices.Contains(k.notes, text) {
+		k.notes = append(k.notes, text)
+	}
+}

@@ -1,0 +1,130 @@
+package kubectl
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/cloud/nodepool"
+)
+
+const labelReservation = "karpenter.k8s.aws/capacity-reservation-id"
+
+// nodePoolOfferings returns the offerings and limits of the NodePools.
+func (c *comparison) nodePoolOfferings() (out offerings) {
+	kind := func(labels map[string]string) [2]string {
+		return [2]string{labels[nodepool.LabelNodePool], labels[corev1.LabelInstanceTypeStable]}
+	}
+	running := map[[2]string][]*corev1.Node{}
+	for _, node := range c.nodes {
+		running[kind(node.Labels)] = append(running[kind(node.Labels)], node)
+	}
+	for i := range c.prices.types {
+		o := c.prices.types[i].Offering
+		if c.prices.nodePools[o.Labels[nodepool.LabelNodePool]] == nil {
+			continue
+		}
+		if nodes := running[kind(o.Labels)]; len(nodes) > 1 && !c.prices.editedClasses {
+			correct(&o, nodes)
+		}
+		if o.Labels[labelReservation] != "" {
+			out.limits = append(out.limits, c.reservationLimit(&o))
+			o.Domains = slices.Clone(o.Domains)
+			o.Domains[0].Available = stock
+		}
+		out.list = append(out.list, o)
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.prices.nodePools)) {
+		out.limits = append(out.limits, c.nodePoolLimits(name)...)
+	}
+	return out
+}
+
+// correct gives an offering the resources and the labels of hardware that all its running nodes have. An installation learns them, too,
+// from two nodes on.
+func correct(o *capacity.Offering, nodes []*corev1.Node) {
+	labels, least := maps.Clone(nodes[0].Labels), capacity.ResourcesOf(nodes[0].Status.Allocatable)
+	for _, node := range nodes {
+		maps.DeleteFunc(labels, func(key, value string) bool { return node.Labels[key] != value || !hasPrefix(hardwareLabels)(key) })
+		has := capacity.ResourcesOf(node.Status.Allocatable)
+		for name, amount := range least {
+			least[name] = min(amount, has[name])
+		}
+	}
+	maps.Copy(labels, o.Labels)
+	o.Labels, o.Allocatable = labels, o.Allocatable.Clone()
+	for name, amount := range least {
+		if amount > 0 {
+			o.Allocatable[name] = amount
+		}
+	}
+}
+
+// reservationLimit is the number of nodes that a reservation is known to hold: those that are replaced, and one more unless it is full.
+func (c *comparison) reservationLimit(o *capacity.Offering) plan.Limit {
+	id := o.Labels[labelReservation]
+	limit := plan.Limit{Text: "the known size of the reservation " + id, Unit: plan.UnitMachines, Left: float64(min(o.Domains[0].Available, 1)),
+		Requirements: []capacity.Requirement{{Key: labelReservation, Operator: capacity.OperatorIn, Values: []string{id}}}}
+	for _, node := range c.nodes {
+		if node.Labels[labelReservation] == id && c.kept[node.Name] == "" {
+			limit.Left++
+		}
+	}
+	return limit
+}
+
+// nodePoolLimits returns what the nodes that stay leave of a NodePool's limits.
+func (c *comparison) nodePoolLimits(name string) (limits []plan.Limit) {
+	group, used := c.prices.nodePools[name], capacity.Resources{}
+	for _, node := range c.nodes {
+		if c.kept[node.Name] != "" && node.Labels[nodepool.LabelNodePool] == name {
+			used = used.Add(countedInLimits(node))
+		}
+	}
+	for _, resource := range slices.Sorted(maps.Keys(group.Limits)) {
+		amount := group.Limits.List()[resource]
+		limit := plan.Limit{Text: fmt.Sprintf("%s %s of %s", resource, &amount, group.Name), Requirements: group.Requirements,
+			Unit: plan.UnitCapacity, Resource: resource, Left: float64(max(group.Limits[resource]-used[resource], 0))}
+		if resource == capacity.ResourceNodes {
+			limit.Unit, limit.Resource = plan.UnitMachines, ""
+		}
+		limits = append(limits, limit)
+	}
+	return limits
+}
+
+// countedInLimits returns what a node takes of its NodePool's limits.
+func countedInLimits(node *corev1.Node) capacity.Resources {
+	return capacity.ResourcesOf(node.Status.Capacity).Add(capacity.Resources{capacity.ResourceNodes: 1})
+}
+
+// keptByNodePool returns why an installation would not replace a node, or "" if it may.
+func (c *comparison) keptByNodePool(node *corev1.Node) string {
+	group, cause := c.prices.nodePools[node.Labels[nodepool.LabelNodePool]], capacity.RemovalSurplus
+	if slices.ContainsFunc(c.pods[node.Name], func(pod *corev1.Pod) bool { return !isPerNode(pod) }) {
+		cause = capacity.RemovalConsolidated
+	}
+	switch {
+	case group == nil || c.prices.replacesAll:
+		return ""
+	case group.NeverConsolidate:
+		return "its NodePool never consolidates"
+	case group.OnlyEmpty && cause != capacity.RemovalSurplus:
+		return "its NodePool removes only empty nodes"
+	case slices.ContainsFunc(group.Budgets, func(b provider.Budget) bool { return neverAllows(b, cause) }):
+		return "its NodePool has a budget of 0"
+	}
+	return ""
+}
+
+// neverAllows reports whether a budget forbids removals with this cause at all times. A budget with a schedule only delays them.
+func neverAllows(b provider.Budget, cause capacity.RemovalCause) bool {
+	nodes, _ := intstr.GetScaledValueFromIntOrPercent(&b.Nodes, 1, true) // an invalid number is 0, as for the autoscaler
+	return nodes <= 0 && b.Schedule == "" && (len(b.Causes) == 0 || slices.Contains(b.Causes, cause))
+}

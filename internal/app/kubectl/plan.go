@@ -1,0 +1,561 @@
+package kubectl
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/clock"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/demand/podgroups"
+	"github.com/drover-sh/drover/demand/read"
+	"github.com/drover-sh/drover/internal/cloud/nodepool"
+)
+
+// Plan compares the nodes of a cluster with those that Drover would launch for the same pods.
+type Plan struct {
+	// Prices is the title of the price list.
+	Prices string `json:"prices"`
+	// Needs are the pods for which nodes are planned. Those that request the most CPU in total come first.
+	Needs  []PlanNeed `json:"needs"`
+	Now    Fleet      `json:"now"`
+	Drover Fleet      `json:"drover"`
+	// SameTypes is absent if no instance type of the cluster has a price.
+	SameTypes *SameTypes `json:"sameTypes,omitempty"`
+	// Waiting is the number of pending pods that would have a node.
+	Waiting int32 `json:"waiting"`
+	// Unplaced are pods for which the plan has no node. The most frequent reason comes first.
+	Unplaced []Unplaced `json:"unplaced,omitempty"`
+	// Blockers keep nodes from being replaced. Those that keep the most nodes come first.
+	Blockers []Blocker `json:"blockers,omitempty"`
+	// WithoutBlockers is what Drover would run if the blockers were gone. It is absent if there are none.
+	WithoutBlockers *Fleet `json:"withoutBlockers,omitempty"`
+	// Differences are those from Karpenter that apply to the NodePools.
+	Differences []Difference `json:"differences,omitempty"`
+	Notes       []string     `json:"notes,omitempty"`
+}
+
+// SameTypes is a plan with only the instance types of the cluster's nodes.
+type SameTypes struct {
+	Fleet
+	// Waiting is as in Plan.
+	Waiting int32 `json:"waiting"`
+}
+
+// PlanNeed is a number of pods with equal requirements.
+type PlanNeed struct {
+	Pods int32 `json:"pods"`
+	// Requests of one pod.
+	Requests  map[string]string `json:"requests"`
+	Workloads []string          `json:"workloads"`
+}
+
+// Fleet is a set of nodes by instance type.
+type Fleet struct {
+	Nodes []NodeGroup `json:"nodes"`
+	Total NodeGroup   `json:"total"`
+}
+
+// NodeGroup is a number of nodes.
+type NodeGroup struct {
+	InstanceType string `json:"instanceType,omitempty"`
+	// NodePool and CapacityType are set in a plan with NodePools.
+	NodePool     string `json:"nodePool,omitempty"`
+	CapacityType string `json:"capacityType,omitempty"`
+	Nodes        int    `json:"nodes"`
+	// CPU and Memory are the requested fractions of the allocatable resources, from 0 to 1.
+	CPU    float64 `json:"cpu"`
+	Memory float64 `json:"memory"`
+	// CostPerHour of all these nodes, or 0 if they have no price.
+	CostPerHour float64 `json:"costPerHour"`
+	// Kept is the reason why these nodes are not replaced.
+	Kept string `json:"kept,omitempty"`
+
+	allocatable, free capacity.Resources
+}
+
+// Unplaced are pods for which the plan has no node.
+type Unplaced struct {
+	Pods      int32    `json:"pods"`
+	Workloads []string `json:"workloads"`
+	Reason    string   `json:"reason"`
+}
+
+// comparison is a Plan in the making.
+type comparison struct {
+	Plan
+	objects *objects
+	prices  *prices
+	judge   *demand.Judge
+	devices *clusterDevices
+	nodes   []*corev1.Node
+	pods    map[string][]*corev1.Pod // by node
+	members map[string]int32         // of gangs, by podgroups.KeyOf
+	kept    map[string]string        // reason, by node
+	// typeDevices are the devices of new nodes.
+	typeDevices typeDevices
+	// unmanaged is the result of unmanagedNodes.
+	unmanaged map[string]string
+	// extra are the requirements of a pod that depend on the nodes of other pods.
+	extra  map[*corev1.Pod][]capacity.Requirement
+	rollup *capacity.Rollup
+	// workloads and waiting are the workloads and the number of pending pods, by need.
+	workloads map[string]map[string]bool
+	waiting   map[string]int32
+	// served are the needs for whose pods the plan has enough nodes.
+	served map[string]bool
+}
+
+// makePlan plans with all instance types, then without the blockers, and then with the instance types of the cluster's nodes.
+func makePlan(o *objects, p *prices, blocked blockers) *Plan {
+	made := planFrom(o, p, blocked)
+	if len(made.Blockers) > 0 {
+		made.WithoutBlockers = &planFrom(o, p, nil).Drover
+	}
+	if own := p.typesOf(all[*corev1.Node](o)); len(own.types) > 0 {
+		same := planFrom(o, own, blocked)
+		made.SameTypes = &SameTypes{same.Drover, same.Waiting}
+	}
+	return made
+}
+
+// planFrom plans as if the cluster's nodes did not exist and their pods were pending, except for nodes that are kept.
+func planFrom(o *objects, p *prices, blocked blockers) *Plan {
+	c := &comparison{
+		objects: o, prices: p, judge: read.Judge(o, metav1.NamespaceAll),
+		pods: map[string][]*corev1.Pod{}, members: map[string]int32{}, kept: map[string]string{}, extra: map[*corev1.Pod][]capacity.Requirement{},
+	}
+	c.judge.Clock, c.judge.Groups = clock.RealClock{}, o.groups
+	for _, node := range all[*corev1.Node](o) {
+		// Pods with affinity to each other can move together if all nodes are the autoscaler's.
+		node = asMachine(node, node.Name)
+		o.found[kindOf(&corev1.NodeList{})][client.ObjectKeyFromObject(node)] = node
+		c.nodes = append(c.nodes, node)
+	}
+	inNamespace := map[string][]*corev1.Pod{}
+	c.judge.Pods = func(namespace string) ([]*corev1.Pod, error) { return inNamespace[namespace], nil }
+	c.judge.Devices.Pods = c.judge.Pods
+	for _, pod := range all[*corev1.Pod](o) {
+		inNamespace[pod.Namespace] = append(inNamespace[pod.Namespace], pod)
+		if !capacity.IsTerminal(pod) && pod.DeletionTimestamp == nil {
+			c.pods[pod.Spec.NodeName] = append(c.pods[pod.Spec.NodeName], pod)
+			c.members[podgroups.KeyOf(pod)]++
+		}
+	}
+	c.devices = devicesOf(o)
+	c.typeDevices = newTypeDevices(p, c.nodes, c.devices)
+	c.unmanaged = unmanagedNodes(c.nodes, p)
+	c.findKept(blocked)
+	for again := true; again; again = c.keepUnserved() {
+		c.Plan = Plan{Prices: p.title, Needs: []PlanNeed{}, Now: Fleet{Nodes: []NodeGroup{}}, Drover: Fleet{Nodes: []NodeGroup{}}}
+		c.rollup = capacity.NewRollup(capacity.DemandRequestsOnly) // the pods of kept nodes get no request
+		c.workloads = map[string]map[string]bool{}
+		c.waiting = map[string]int32{}
+		c.rollUp()
+		c.plan()
+	}
+	slices.SortStableFunc(c.Unplaced, func(a, b Unplaced) int { return cmp.Compare(b.Pods, a.Pods) })
+	c.addBlockers(blocked)
+	c.addNotes()
+	return &c.Plan
+}
+
+func with(labels map[string]string, key, value string) map[string]string {
+	labels = maps.Clone(labels)
+	if labels == nil {
+		labels = map[string]string{}
+	}
+	labels[key] = value
+	return labels
+}
+
+// isPerNode reports whether every node has such a pod: of a DaemonSet, or a static pod.
+func isPerNode(pod *corev1.Pod) bool { return capacity.IsDaemonPod(pod) || capacity.IsMirrorPod(pod) }
+
+// unbound returns a copy of the pod as if it were pending.
+func unbound(pod *corev1.Pod) *corev1.Pod {
+	free := *pod
+	free.Spec.NodeName = ""
+	free.Status = corev1.PodStatus{Phase: corev1.PodPending, ResourceClaimStatuses: pod.Status.ResourceClaimStatuses}
+	return &free
+}
+
+// addCurrentNodes adds the cluster's nodes to the fleets. arriving has the requests of the pods that the plan moves to each kept node.
+func (c *comparison) addCurrentNodes(arriving map[string]capacity.Resources) {
+	for _, node := range c.nodes {
+		group := NodeGroup{InstanceType: cmp.Or(node.Labels[corev1.LabelInstanceTypeStable], "unknown"), Nodes: 1, Kept: c.kept[node.Name],
+			allocatable: capacity.ResourcesOf(node.Status.Allocatable), free: fit.Cluster{}.Node(node, c.pods[node.Name]).Free}
+		if t := c.prices.find(node); t != nil {
+			group.CostPerHour = domainOf(&t.Offering, node.Labels[corev1.LabelTopologyZone]).Cost
+		}
+		if c.prices.nodePools != nil {
+			group.NodePool, group.CapacityType = node.Labels[nodepool.LabelNodePool], capacityTypeOf(node)
+		}
+		c.Now.add(group)
+		if group.Kept != "" {
+			group.free = group.free.Sub(arriving[node.Name])
+			c.Drover.add(group)
+		}
+	}
+}
+
+// add adds nodes to those of the same type, and to the total.
+func (f *Fleet) add(g NodeGroup) {
+	at, found := slices.BinarySearchFunc(f.Nodes, g, func(a, b NodeGroup) int {
+		return cmp.Or(cmp.Compare(a.Kept, b.Kept), cmp.Compare(a.NodePool, b.NodePool), cmp.Compare(a.InstanceType, b.InstanceType),
+			cmp.Compare(a.CapacityType, b.CapacityType))
+	})
+	if !found {
+		f.Nodes = slices.Insert(f.Nodes, at, NodeGroup{InstanceType: g.InstanceType, NodePool: g.NodePool, CapacityType: g.CapacityType, Kept: g.Kept})
+	}
+	for _, sum := range []*NodeGroup{&f.Nodes[at], &f.Total} {
+		sum.Nodes += g.Nodes
+		sum.CostPerHour = round(sum.CostPerHour + g.CostPerHour)
+		sum.allocatable, sum.free = sum.allocatable.Add(g.allocatable), sum.free.Add(g.free)
+		sum.CPU, sum.Memory = sum.requested(corev1.ResourceCPU), sum.requested(corev1.ResourceMemory)
+	}
+}
+
+func (g *NodeGroup) requested(name corev1.ResourceName) float64 {
+	if g.allocatable[name] == 0 {
+		return 0
+	}
+	return round(1 - float64(g.free[name])/float64(g.allocatable[name]))
+}
+
+// round removes rounding errors of sums.
+func round(x float64) float64 { return math.Round(x*1e6) / 1e6 }
+
+// rollUp computes the demand, like Drover's manager.
+func (c *comparison) rollUp() {
+	for _, set := range all[*appsv1.DaemonSet](c.objects) {
+		_ = c.rollup.UpsertDaemonSet(set) // the manager also ignores DaemonSets beyond the limits of a roll-up
+	}
+	for _, node := range c.nodes {
+		if c.takesPods(node) {
+			c.rollup.UpsertNode(node)
+		} else if c.kept[node.Name] != "" {
+			c.rollup.UpsertNode(asStatic(node))
+		}
+	}
+	for _, node := range slices.Concat(c.nodes, []*corev1.Node{{}}) { // the last one is for pending pods
+		for _, pod := range c.pods[node.Name] {
+			if isPerNode(pod) || c.kept[node.Name] != "" {
+				_ = c.rollup.UpsertPod(pod)
+				continue
+			}
+			if err := c.addPod(pod, node); err != nil {
+				c.addUnplaced(1, []string{workloadOf(pod)}, err.Error())
+			}
+		}
+	}
+}
+
+// asStatic returns a copy of the node that is not the autoscaler's.
+func asStatic(node *corev1.Node) *corev1.Node {
+	static := *node
+	static.Labels = maps.Clone(node.Labels)
+	delete(static.Labels, fleetv1alpha1.LabelMachine)
+	delete(static.Labels, fleetv1alpha1.LabelProvisioned)
+	return &static
+}
+
+// asMachine returns a copy of the node that is the autoscaler's. The node and its machine have the name.
+func asMachine(node *corev1.Node, name string) *corev1.Node {
+	machine := *node
+	machine.Name = name
+	machine.Labels = with(node.Labels, fleetv1alpha1.LabelMachine, name)
+	return &machine
+}
+
+// addPod adds a pod for which the plan needs room. The node is empty if the pod is pending.
+func (c *comparison) addPod(pod *corev1.Pod, node *corev1.Node) error {
+	extra := c.extra[pod]
+	if pod.Spec.NodeName == "" {
+		d := c.judge.Decide(pod, capacity.RejectionsOfMessage(scheduled(pod).Message))
+		if !d.Request {
+			if !d.Silent {
+				c.addUnplaced(1, []string{workloadOf(pod)}, d.Message)
+			}
+			return nil
+		}
+		extra = d.ExtraRequirements
+	}
+	if c.devices.lacksClaim(pod) {
+		return errors.New("their ResourceClaims were not read, so their devices are unknown")
+	}
+	free := unbound(pod)
+	profile := c.judge.Profile(free).WithRequirements(extra...).WithRequirements(c.sameHardware(pod, node)...)
+	if g, members := profile.Group, c.members[podgroups.KeyOf(pod)]; pod.Spec.NodeName == "" && g != nil && members < g.MinCount {
+		c.addUnplaced(1, []string{workloadOf(pod)}, fmt.Sprintf("the gang %s starts with %d pods, and has %d", g.Name, g.MinCount, members))
+		return nil
+	}
+	if err := cmp.Or(c.rollup.UpsertPod(free), c.rollup.UpsertRequest(demand.RequestFor(free, profile))); err != nil {
+		return err
+	}
+	id, _ := c.rollup.NeedOf(client.ObjectKeyFromObject(pod))
+	if c.workloads[id] == nil {
+		c.workloads[id] = map[string]bool{}
+	}
+	c.workloads[id][workloadOf(pod)] = true
+	if pod.Spec.NodeName == "" {
+		c.waiting[id]++
+	}
+	return nil
+}
+
+// Labels with the model of a node's GPUs, as NVIDIA's feature discovery and Karpenter set them.
+const (
+	gpuModel = "nvidia.com/gpu.product"
+	gpuName  = "karpenter.k8s.aws/instance-gpu-name"
+)
+
+// sameHardware returns requirements for the architecture and the GPU model of a running pod's node: the pod may not run with others.
+func (c *comparison) sameHardware(pod *corev1.Pod, node *corev1.Node) (reqs []capacity.Requirement) {
+	same := func(key, value string) {
+		if value != "" {
+			reqs = append(reqs, capacity.Requirement{Key: key, Operator: capacity.OperatorIn, Values: []string{value}})
+		}
+	}
+	same(corev1.LabelArchStable, node.Labels[corev1.LabelArchStable])
+	if pod.Spec.NodeName == "" || !c.usesDevice(pod) {
+		return reqs
+	}
+	switch t := c.prices.find(node); {
+	case t != nil && t.Labels[gpuName] != "":
+		same(gpuName, t.Labels[gpuName])
+	case t != nil && cmp.Or(node.Labels[gpuModel], t.Labels[gpuModel]) != "":
+		same(gpuModel, cmp.Or(node.Labels[gpuModel], t.Labels[gpuModel]))
+	case hasClaims(pod):
+		reqs = append(reqs, capacity.Requirement{Key: corev1.LabelInstanceTypeStable, Operator: capacity.OperatorIn, Values: c.typesLike(node)})
+	}
+	return reqs
+}
+
+func (c *comparison) usesDevice(pod *corev1.Pod) bool {
+	return hasDevice(capacity.RequestsOf(&c.judge.Devices.WithDevices(pod).Spec))
+}
+
+func hasDevice(r capacity.Resources) bool {
+	for name := range r {
+		if strings.Contains(string(name), "/") {
+			return true
+		}
+	}
+	return false
+}
+
+// scheduled returns the pod's condition PodScheduled, or an empty one.
+func scheduled(pod *corev1.Pod) corev1.PodCondition {
+	for _, condition := range pod.Status.Conditions {
+		if condition.Type == corev1.PodScheduled {
+			return condition
+		}
+	}
+	return corev1.PodCondition{}
+}
+
+// workloadOf returns the namespace and name of the pod's controller. For a pod of a Deployment, it is the Deployment.
+func workloadOf(pod *corev1.Pod) string {
+	_, name := ownerOf(pod)
+	return pod.Namespace + "/" + name
+}
+
+func ownerOf(pod *corev1.Pod) (kind, name string) {
+	owner := metav1.GetControllerOfNoCopy(pod)
+	if owner == nil {
+		return "Pod", pod.Name
+	}
+	if hash := pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey]; owner.Kind == "ReplicaSet" && hash != "" {
+		return "Deployment", strings.TrimSuffix(owner.Name, "-"+hash)
+	}
+	return owner.Kind, owner.Name
+}
+
+func (c *comparison) addUnplaced(pods int32, workloads []string, reason string) {
+	i := slices.IndexFunc(c.Unplaced, func(u Unplaced) bool { return u.Reason == reason })
+	if i < 0 {
+		i = len(c.Unplaced)
+		c.Unplaced = append(c.Unplaced, Unplaced{Reason: reason})
+	}
+	u := &c.Unplaced[i]
+	u.Pods += pods
+	u.Workloads = slices.Compact(slices.Sorted(slices.Values(slices.Concat(u.Workloads, workloads))))
+}
+
+func (c *comparison) plan() {
+	snapshot := c.rollup.Snapshot()
+	c.barUsedPorts(snapshot.Needs)
+	needs := map[string]capacity.Need{}
+	for _, need := range snapshot.Needs {
+		needs[need.ID] = need
+		c.Needs = append(c.Needs, PlanNeed{Pods: need.Count, Requests: need.Profile.Resources.Strings(), Workloads: c.workloadsOf(need.ID)})
+	}
+	slices.SortStableFunc(c.Needs, func(a, b PlanNeed) int { return cmp.Compare(b.cpu(), a.cpu()) })
+	for namespace, rows := range snapshot.Omitted {
+		c.Notes = append(c.Notes, fmt.Sprintf("Namespace %s has more kinds of pods than Drover plans for: %d are left out.", namespace, rows))
+	}
+	slices.Sort(c.Notes)
+
+	snapshot.Daemons = append(snapshot.Daemons, capacity.Daemon{Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}},
+		Resources: c.staticPods()})
+
+	var daemons fit.Cluster
+	for _, d := range snapshot.Daemons {
+		daemons.Daemons = append(daemons.Daemons, fit.Daemon{Daemon: d})
+	}
+	var policy configv1alpha1.AutoscalerConfiguration
+	policy.Default()
+	offerings := c.offerings(&snapshot)
+	in := &plan.Cluster{ID: "cluster", Needs: snapshot.Needs, Daemons: snapshot.Daemons, Limits: offerings.limits,
+		Machines: c.keptMachines(daemons), NodeCost: policy.Policy.NodeCostPerHour, PreferenceShare: *policy.Policy.PreferenceShare,
+		SecondNode: len(c.prices.nodePools) > 0}
+	answers := c.applyDevices(in, offerings.list)
+	made := plan.Make(offerings.list, in)
+	c.noteCounted(answers, made.Launches, needs)
+
+	c.addCurrentNodes(requestsByMachine(made.Allotments, needs))
+	for _, launch := range made.Launches {
+		o := &offerings.list[slices.IndexFunc(offerings.list, func(o capacity.Offering) bool { return o.Name == launch.Offering })]
+		domain, labels := domainOf(o, launch.Domain), maps.Clone(o.Labels)
+		maps.Copy(labels, domain.Labels)
+		maps.Copy(labels, launch.Labels)
+		node := daemons.New(launch.Offering, labels, o.Taints, o.Allocatable)
+		for id, pods := range launch.Allotment.Pods {
+			node.Take(&fit.Pod{Profile: capacity.Profile{Resources: needs[id].Profile.Resources}}, pods)
+		}
+		group := NodeGroup{InstanceType: instanceTypeOf(labels), Nodes: 1, CostPerHour: domain.Cost, allocatable: o.Allocatable, free: node.Free}
+		if c.prices.nodePools != nil {
+			group.NodePool, group.CapacityType = labels[nodepool.LabelNodePool], labels[nodepool.LabelCapacityType]
+		}
+		c.Drover.add(group)
+	}
+	c.served = map[string]bool{}
+	for _, v := range made.Verdicts {
+		c.served[v.NeedID] = v.Short == 0
+		c.Waiting += max(0, c.waiting[v.NeedID]-v.Short)
+		if v.Short > 0 {
+			profile := needs[v.NeedID].Profile
+			c.addUnplaced(v.Short, c.workloadsOf(v.NeedID), answers.explain(v.Reason, &profile))
+		}
+	}
+}
+
+// requestsByMachine adds up the requests of the pods that are planned on each machine.
+func requestsByMachine(allotments map[string]plan.Allotment, needs map[string]capacity.Need) map[string]capacity.Resources {
+	requests := map[string]capacity.Resources{}
+	for machine, allotment := range allotments {
+		for id, pods := range allotment.Pods {
+			for range pods {
+				requests[machine] = requests[machine].Add(needs[id].Profile.Resources)
+			}
+		}
+	}
+	return requests
+}
+
+// staticPods returns the requests of static pods that all example nodes have, such as kube-proxy on GKE. New nodes will have them, too.
+func (c *comparison) staticPods() (least capacity.Resources) {
+	for _, node := range c.nodes {
+		if !c.isExample(node) {
+			continue
+		}
+		requests := capacity.Resources{}
+		for _, pod := range c.pods[node.Name] {
+			if capacity.IsMirrorPod(pod) {
+				requests = requests.Add(capacity.RequestsOf(&pod.Spec))
+			}
+		}
+		if least == nil {
+			least = requests
+		}
+		for name, amount := range least {
+			least[name] = min(amount, requests[name])
+		}
+	}
+	return least
+}
+
+func (c *comparison) workloadsOf(need string) []string {
+	return slices.Sorted(maps.Keys(c.workloads[need]))
+}
+
+func (n *PlanNeed) cpu() int64 {
+	r, _ := capacity.ParseResources(n.Requests)
+	return r[corev1.ResourceCPU] * int64(n.Pods)
+}
+
+// addNotes explains limitations of the figures.
+func (c *comparison) addNotes() {
+	var bare, spot, unpriced, devices int
+	for _, pod := range c.pods[""] {
+		if c.usesDevice(pod) {
+			devices++
+		}
+	}
+	for _, node := range c.nodes {
+		if c.prices.find(node) == nil {
+			unpriced++
+		}
+		if !c.isExample(node) {
+			continue
+		}
+		if isSpot(node) && c.prices.nodePools == nil {
+			spot++
+		}
+		for _, pod := range c.pods[node.Name] {
+			if r := capacity.RequestsOf(&pod.Spec); !isPerNode(pod) && (r[corev1.ResourceCPU] == 0 || r[corev1.ResourceMemory] == 0) {
+				bare++
+			}
+		}
+	}
+	note := func(n int, format string, args ...any) {
+		if n > 0 {
+			c.Notes = append(c.Notes, fmt.Sprintf(format, args...))
+		}
+	}
+	note(bare, "%s no CPU or no memory. The plan has no room for what they really use, and costs too little.", count(bare, "pod requests", "pods request"))
+	if c.Now.Total.CostPerHour > 0 {
+		note(unpriced, "%s without a price in the list, and counted as 0 in both sums.", count(unpriced, "node is", "nodes are"))
+	}
+	note(spot, "%s. The price list has on-demand prices, and counts them so.", count(spot, "node is a spot node", "nodes are spot nodes"))
+	note(devices, "%s a GPU or another device. Where no model is named, the plan takes the cheapest.", count(devices, "pod without a node requests",
+		"pods without a node request"))
+	if slices.ContainsFunc(c.Drover.Nodes, func(g NodeGroup) bool { return g.CapacityType == "reserved" }) {
+		c.Notes = append(c.Notes, "Reserved nodes count as free. The size of a reservation is unknown, so the plan adds at most one node to each.")
+	}
+	if names := c.objects.forbidden(); len(names) > 0 {
+		c.Notes = append(c.Notes, fmt.Sprintf("You may not read %s. The plan ignores them.", strings.Join(names, ", ")))
+	}
+	if unknown := unknownBlockers(c.objects); len(unknown) > 0 {
+		c.Notes = append(c.Notes, fmt.Sprintf("The saving may be too high. It is unknown whether these keep nodes: %s.", strings.Join(unknown, ", ")))
+	}
+}
+
+// isSpot checks the labels of the large clouds and of Karpenter.
+func isSpot(node *corev1.Node) bool {
+	return node.Labels["karpenter.sh/capacity-type"] == "spot" || node.Labels["eks.amazonaws.com/capacityType"] == "SPOT" ||
+		node.Labels["cloud.google.com/gke-spot"] == "true" || node.Labels["kubernetes.azure.com/scalesetpriority"] == "spot"
+}
+
+// count returns the number with the singular or the plural.
+func count(n int, one, many string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return fmt.Sprintf("%d %s", n, many)
+}

@@ -1,0 +1,165 @@
+package kubectl
+
+import (
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/cloud/nodepool"
+)
+
+// This file finds the nodes that a plan keeps, and the room that they have for other pods.
+
+// Reasons not to replace a node.
+const (
+	keptControlPlane = "runs the control plane"
+	keptVirtual      = "is not a machine"
+	keptUnpriced     = "has no price"
+	keptTied         = "has pods that can run there only"
+	keptUnserved     = "has pods that the plan has no node for"
+	keptClaims       = "has ResourceClaims that no known offering serves"
+	keptProtected    = "is protected"
+	keptBlocked      = "has pods that Drover does not move"
+)
+
+// unmanagedNodes returns the reason for each node that the plan does not treat as Drover's. A missing price is no reason if no node has one.
+func unmanagedNodes(nodes []*corev1.Node, p *prices) map[string]string {
+	reasons := map[string]string{}
+	priced := slices.ContainsFunc(nodes, func(node *corev1.Node) bool { return p.find(node) != nil })
+	for _, node := range nodes {
+		system := node.Labels[corev1.LabelOSStable]
+		switch {
+		case runsControlPlane(node):
+			reasons[node.Name] = keptControlPlane
+		case node.Labels["eks.amazonaws.com/compute-type"] == "fargate" || node.Labels["type"] == "virtual-kubelet":
+			reasons[node.Name] = keptVirtual
+		case p.nodePools != nil && !p.replacesAll && p.nodePools[node.Labels[nodepool.LabelNodePool]] == nil:
+			reasons[node.Name] = "is in no NodePool of the plan"
+		case system != "" && system != "linux":
+			reasons[node.Name] = "runs " + system
+		case priced && p.find(node) == nil:
+			reasons[node.Name] = keptUnpriced
+		}
+	}
+	return reasons
+}
+
+// findKept finds the nodes that are not replaced.
+func (c *comparison) findKept(blocked blockers) {
+	for _, node := range c.nodes {
+		byNodePool := c.keptByNodePool(node)
+		switch {
+		case c.unmanaged[node.Name] != "":
+			c.kept[node.Name] = c.unmanaged[node.Name]
+		case byNodePool != "":
+			c.kept[node.Name] = byNodePool
+		case slices.ContainsFunc(c.pods[node.Name], c.tied):
+			c.kept[node.Name] = keptTied
+		case len(blocked[node.Name]) == 0:
+		case capacity.DoNotDrainReason(node) != "":
+			c.kept[node.Name] = keptProtected
+		default:
+			c.kept[node.Name] = keptBlocked
+		}
+	}
+}
+
+// runsControlPlane checks kubeadm's taint and label. The node has only the label if other pods may run there, as in k3s.
+func runsControlPlane(node *corev1.Node) bool {
+	const role = "node-role.kubernetes.io/control-plane"
+	_, labelled := node.Labels[role]
+	return labelled || slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool { return t.Key == role })
+}
+
+// tied reports whether a running pod cannot run on another node, for example because of a local volume.
+func (c *comparison) tied(pod *corev1.Pod) bool {
+	if isPerNode(pod) {
+		return false
+	}
+	d := c.judge.Decide(unbound(pod), nil)
+	c.extra[pod] = d.ExtraRequirements
+	return d.Reason == capacity.ReasonTiedToNode || d.Reason == capacity.ReasonTiedToPods
+}
+
+// keepUnserved keeps the nodes of running pods for which the plan has no node: else the plan would seem cheaper than it is. If there are any, it
+// returns true, and the plan has to be made again.
+func (c *comparison) keepUnserved() (again bool) {
+	for _, node := range c.nodes {
+		at := slices.IndexFunc(c.pods[node.Name], func(pod *corev1.Pod) bool {
+			need, _ := c.rollup.NeedOf(client.ObjectKeyFromObject(pod))
+			return !isPerNode(pod) && !c.served[need]
+		})
+		if c.kept[node.Name] != "" || at < 0 {
+			continue
+		}
+		again = true
+		c.kept[node.Name] = keptUnserved
+		if hasClaims(c.pods[node.Name][at]) {
+			c.kept[node.Name] = keptClaims
+		}
+	}
+	return again
+}
+
+// isExample reports whether new nodes may be like this one, with its zone, labels, taints and static pods.
+func (c *comparison) isExample(node *corev1.Node) bool {
+	reason := c.kept[node.Name]
+	return reason == "" || reason == keptProtected || reason == keptBlocked
+}
+
+// takesPods reports whether a node is kept, and the plan may move other pods there.
+func (c *comparison) takesPods(node *corev1.Node) bool {
+	if c.kept[node.Name] == "" || c.unmanaged[node.Name] != "" {
+		return false
+	}
+	return capacity.IsReady(node) && !node.Spec.Unschedulable && node.DeletionTimestamp == nil
+}
+
+// keptMachines returns the free room of the nodes that take pods. It costs nothing, as these nodes run in any case.
+func (c *comparison) keptMachines(daemons fit.Cluster) (machines []plan.Machine) {
+	// The planner subtracts only a part of the expected DaemonSets, so their room must not be added below.
+	daemons.Daemons = slices.DeleteFunc(slices.Clone(daemons.Daemons), func(d fit.Daemon) bool { return d.Expected })
+	for _, node := range c.nodes {
+		if !c.takesPods(node) {
+			continue
+		}
+		allocatable := capacity.ResourcesOf(node.Status.Allocatable)
+		empty := daemons.New(node.Name, node.Labels, node.Spec.Taints, allocatable)
+		free := fit.Cluster{}.Node(node, c.pods[node.Name]).Free
+		room := capacity.Resources{}
+		for name, amount := range allocatable {
+			forDaemons := amount - empty.Free[name] // the planner subtracts this again
+			room[name] = max(free[name], 0) + forDaemons
+		}
+		machines = append(machines, plan.Machine{ID: node.Name, Domain: node.Labels[corev1.LabelTopologyZone], State: plan.MachineActive,
+			Labels: node.Labels, Taints: node.Spec.Taints, Allocatable: room})
+	}
+	return machines
+}
+
+// barUsedPorts keeps pods off the kept nodes on which their host ports are in use. The planner knows only the ports of the pods that it places.
+func (c *comparison) barUsedPorts(needs []capacity.Need) {
+	for _, node := range c.nodes {
+		if !c.takesPods(node) {
+			continue
+		}
+		host := c.devices.host(node, c.pods[node.Name], c.judge.Devices)
+		for i := range needs {
+			need := &needs[i]
+			if len(need.Profile.AntiAffinity) == 0 { // a profile has its host ports there
+				continue
+			}
+			if pods, _ := host.Fits(&fit.Pod{Profile: need.Profile}); pods > 0 {
+				continue
+			}
+			if need.Barred == nil {
+				need.Barred = map[string][]string{}
+			}
+			need.Barred[corev1.LabelHostname] = append(need.Barred[corev1.LabelHostname], node.Name)
+		}
+	}
+}

@@ -1,0 +1,87 @@
+package kubectl
+
+import (
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/model/volumes"
+	"github.com/drover-sh/drover/internal/removal/drain"
+)
+
+// moveSurvey is the survey that the manager would send if Drover managed the nodes now. It decides which pods a saving does not move.
+type moveSurvey struct {
+	byNode capacity.Survey
+	// byPod has a machine for each pod of the nodes that stay, with the name podName. A survey has only counts by machine.
+	byPod capacity.Survey
+}
+
+func surveyMoves(o *objects, unmanaged map[string]string, now time.Time) moveSurvey {
+	rollup := managerRollup(o, unmanaged)
+	s := moveSurvey{byNode: rollup.SurveyAt(now)}
+	for name, pods := range podsToEvict(o) {
+		if !s.keepsNode(name) {
+			continue
+		}
+		for _, pod := range pods {
+			alone := *pod
+			alone.Spec.NodeName = podName(pod)
+			node := asMachine(find[*corev1.Node](o, "", name), alone.Spec.NodeName)
+			node.Annotations = nil // the node's protection is not the pod's
+			rollup.UpsertNode(node)
+			_ = rollup.UpsertPod(&alone)
+		}
+	}
+	s.byPod = rollup.SurveyAt(now)
+	return s
+}
+
+func (s *moveSurvey) keepsNode(name string) bool { return s.byNode.Pods[name][""] > 0 }
+
+// stays reports whether a saving does not move the pod.
+func (s *moveSurvey) stays(pod *corev1.Pod) bool { return s.byPod.Pods[podName(pod)][""] > 0 }
+
+// counts reports whether the roll-up has a need for a pod that stays. The other entry of its machine is the need "".
+func (s *moveSurvey) counts(pod *corev1.Pod) bool { return len(s.byPod.Pods[podName(pod)]) > 1 }
+
+// protects reports whether only a forced removal evicts the pod.
+func (s *moveSurvey) protects(pod *corev1.Pod) bool {
+	return s.stays(pod) && s.byPod.Unprotected[podName(pod)] == 0
+}
+
+// managerRollup returns a roll-up with the objects on which the manager's survey depends.
+func managerRollup(o *objects, unmanaged map[string]string) *capacity.Rollup {
+	r := capacity.NewRollup(capacity.DemandTotal)
+	each(o, func(node *corev1.Node) {
+		if unmanaged[node.Name] != "" {
+			r.UpsertNode(asStatic(node))
+		} else {
+			r.UpsertNode(asMachine(node, node.Name))
+		}
+	})
+	each(o, r.UpsertNamespace)
+	each(o, r.UpsertDeployment)
+	each(o, r.UpsertStatefulSet)
+	each(o, r.UpsertBudget)
+	each(o, r.UpsertVolumeClaim)
+	each(o, func(v *corev1.PersistentVolume) { volumes.Upsert(r, v) })
+	each(o, func(set *appsv1.DaemonSet) { _ = r.UpsertDaemonSet(set) })
+	each(o, func(pod *corev1.Pod) { _ = r.UpsertPod(pod) }) // an invalid pod keeps its node
+	r.Snapshot()                                            // so does a pod that this leaves out
+	return r
+}
+
+// podsToEvict returns the pods that a drain would evict, by node.
+func podsToEvict(o *objects) map[string][]*corev1.Pod {
+	pods := map[string][]*corev1.Pod{}
+	for _, pod := range all[*corev1.Pod](o) {
+		if drain.Evictable(pod) && pod.DeletionTimestamp == nil {
+			pods[pod.Spec.NodeName] = append(pods[pod.Spec.NodeName], pod)
+		}
+	}
+	return pods
+}
+
+func podName(pod *corev1.Pod) string { return pod.Namespace + "/" + pod.Name }

@@ -1,0 +1,178 @@
+package kubectl
+
+import (
+	"cmp"
+	"embed"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/cloud/nodepool"
+)
+
+// priceFiles are price lists in the format of the autoscaler's offerings.
+//
+//go:embed prices/*.yaml
+var priceFiles embed.FS
+
+// clouds are the names of the price lists, by the scheme of spec.providerID.
+var clouds = map[string]string{"aws": "aws", "gce": "gcp", "azure": "azure"}
+
+// prices are the instance types of a price list, or of NodePools.
+type prices struct {
+	// title is the first line of the file, with cloud, region and date.
+	title string
+	types []instanceType
+	// offerings are the entries of the file, also in a plan with NodePools.
+	offerings []provider.Offering
+
+	// nodePools has the rules of the NodePools that have offerings, by name. It is nil in a plan without NodePools.
+	nodePools map[string]*provider.NodeGroup
+	// karpenter has the objects from which nodePools were read.
+	karpenter *karpenterObjects
+	// replacesAll: nodes outside of the NodePools are replaced, too.
+	replacesAll bool
+	// editedClasses: node classes are from files, so new nodes may differ from the running ones.
+	editedClasses bool
+}
+
+type instanceType struct {
+	capacity.Offering
+	name string // value of the label node.kubernetes.io/instance-type
+	// priced: the type is in the list only for its price, not for new nodes.
+	priced bool
+}
+
+func isCloud(name string) bool { return slices.Contains(slices.Collect(maps.Values(clouds)), name) }
+
+func readPrices(name string) (*prices, error) {
+	data, err := priceList(name)
+	if err != nil {
+		return nil, err
+	}
+	return parsePrices(name, data)
+}
+
+// priceList returns the text of the embedded list for a cloud, or of a file.
+func priceList(name string) ([]byte, error) {
+	if isCloud(name) {
+		return priceFiles.ReadFile("prices/" + name + ".yaml")
+	}
+	data, err := os.ReadFile(name)
+	if err != nil {
+		return nil, fmt.Errorf("--prices %q: must be aws, azure, gcp or a file: %w", name, err)
+	}
+	return data, nil
+}
+
+func parsePrices(name string, data []byte) (*prices, error) {
+	var list configv1alpha1.OfferingList
+	if err := configv1alpha1.Decode(data, &list); err != nil {
+		return nil, fmt.Errorf("price list %s: %w", name, err)
+	}
+	p := &prices{title: name}
+	first, _, _ := strings.Cut(string(data), "\n")
+	if title, commented := strings.CutPrefix(first, "#"); commented {
+		p.title = strings.TrimSpace(title)
+	}
+	if len(list.Offerings) == 0 {
+		return nil, fmt.Errorf("price list %s: offerings: Required value", name)
+	}
+	for i := range list.Offerings {
+		if list.Offerings[i].Cost == 0 { // the plan would use only this type
+			return nil, fmt.Errorf("price list %s: offerings[%d].cost: Required value", name, i)
+		}
+		o, err := provider.OfferingFrom(&list.Offerings[i])
+		if err != nil {
+			return nil, fmt.Errorf("price list %s: offerings[%d]: %w", name, i, err)
+		}
+		p.offerings = append(p.offerings, o)
+	}
+	p.add(p.offerings)
+	return p, nil
+}
+
+func (p *prices) add(offerings []provider.Offering) {
+	for _, o := range offerings {
+		p.types = append(p.types, instanceType{Offering: o.Offering, name: o.InstanceType, priced: o.Availability == "None"})
+	}
+}
+
+// cloudOf returns the name of the price list for most of the nodes, or "" if there is none.
+func cloudOf(nodes []*corev1.Node) (name string) {
+	count := map[string]int{}
+	for _, node := range nodes {
+		scheme, _, _ := strings.Cut(node.Spec.ProviderID, "://")
+		if cloud := clouds[scheme]; cloud != "" {
+			count[cloud]++
+		}
+	}
+	for _, cloud := range slices.Sorted(maps.Keys(count)) {
+		if name == "" || count[cloud] > count[name] {
+			name = cloud
+		}
+	}
+	return name
+}
+
+// typesOf returns the list with only the instance types of the nodes, which can all be used for new nodes.
+func (p *prices) typesOf(nodes []*corev1.Node) *prices {
+	own, running := *p, map[string]bool{}
+	own.types = nil
+	for _, node := range nodes {
+		running[node.Labels[corev1.LabelInstanceTypeStable]] = true
+	}
+	for _, t := range p.types {
+		if running[t.name] {
+			t.priced = false
+			own.types = append(own.types, t)
+		}
+	}
+	return &own
+}
+
+// find returns the entry for a node, or nil. If there are several for its instance type, such as spot and on-demand, it prefers one with the node's
+// labels, and then one with its capacity type.
+func (p *prices) find(node *corev1.Node) (found *instanceType) {
+	name, sold := node.Labels[corev1.LabelInstanceTypeStable], capacityTypeOf(node)
+	for i := range p.types {
+		t := &p.types[i]
+		if t.name != name {
+			continue
+		}
+		same := true
+		for key, value := range t.Labels {
+			same = same && node.Labels[key] == value
+		}
+		if same {
+			return t
+		}
+		if found == nil || t.Labels[nodepool.LabelCapacityType] == sold {
+			found = t
+		}
+	}
+	return found
+}
+
+func capacityTypeOf(node *corev1.Node) string {
+	if isSpot(node) {
+		return "spot"
+	}
+	return cmp.Or(node.Labels[nodepool.LabelCapacityType], "on-demand")
+}
+
+// domainOf returns a domain of an offering with its price. If there is none of that name, it has only the offering's price.
+func domainOf(o *capacity.Offering, name string) (domain capacity.Domain) {
+	if at := slices.IndexFunc(o.Domains, func(d capacity.Domain) bool { return d.Name == name }); at >= 0 {
+		domain = o.Domains[at]
+	}
+	domain.Cost = cmp.Or(domain.Cost, o.Cost)
+	return domain
+}

@@ -1,0 +1,320 @@
+package kubectl
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/duration"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/cloud/nodepool"
+	"github.com/drover-sh/drover/internal/model/devices"
+)
+
+// Why explains why a pod or CapacityRequest is pending, from the scheduler's message to the node that is launched for it. Or it explains
+// why a node exists.
+type Why struct {
+	Subject string `json:"subject"`
+	Chain   []Link `json:"chain"`
+}
+
+// Link is a step of the explanation.
+type Link struct {
+	// About is kueue, quota, check, considered, pods, pod, scheduler, request, roll-up, verdict, devices, machine, time, remedy or
+	// rights. For a node it is node, machine, time, pods, devices, use, retiring, drain, keeps, room, brake, remedy, feed or rights.
+	About string `json:"about"`
+	Says  string `json:"says"`
+	// Cluster and Flavor name what was considered for a workload of Kueue. Only a MultiKueue manager considers clusters.
+	Cluster string `json:"cluster,omitempty"`
+	Flavor  string `json:"flavor,omitempty"`
+}
+
+func (w *Why) add(about, format string, args ...any) {
+	w.Chain = append(w.Chain, Link{About: about, Says: fmt.Sprintf(format, args...)})
+}
+
+func (w *Why) print(out io.Writer) {
+	fmt.Fprintln(out, w.Subject)
+	for _, link := range w.Chain {
+		fmt.Fprintf(out, "  %-10s %s\n", link.About, link.Says)
+	}
+}
+
+// explain explains a pod, a CapacityRequest or a workload. target is NAME or TYPE/NAME.
+func (s *survey) explain(namespace, target string) (*Why, error) {
+	kind, name, typed := strings.Cut(target, "/")
+	if !typed {
+		kind, name = "", target
+	}
+	kind, _, _ = strings.Cut(kind, ".") // as in deployment.apps/web
+	is := func(kinds ...string) bool { return kind == "" || slices.Contains(kinds, strings.ToLower(kind)) }
+	var pods []*corev1.Pod
+	var subject string
+	for _, pod := range all[*corev1.Pod](s.objects) {
+		owner, workload := ownerOf(pod)
+		switch {
+		case pod.Namespace != namespace:
+		case pod.Name == name && is("pod", "pods", "po"):
+			w := &Why{Subject: fmt.Sprintf("Pod %s/%s", namespace, name)}
+			s.explainPod(w, pod)
+			if queued := workloadsOfGated(all[*kueue.Workload](s.objects), pod); len(queued) > 0 {
+				s.explainQueued(w, current(queued))
+			}
+			return w, nil
+		case workload == name && owner != "Pod" && is(namesOf(owner)...):
+			subject = owner
+			pods = append(pods, pod)
+		}
+	}
+	for _, request := range all[*fleetv1alpha1.CapacityRequest](s.objects) {
+		if request.Namespace == namespace && request.Name == name && is("capacityrequest", "capacityrequests", "cr") {
+			w := &Why{Subject: fmt.Sprintf("CapacityRequest %s/%s", namespace, name)}
+			s.explainRequest(w, request)
+			return w, nil
+		}
+	}
+	var queued []*kueue.Workload
+	for _, workload := range all[*kueue.Workload](s.objects) {
+		owner := jobOf(workload)
+		switch {
+		case workload.Namespace != namespace:
+		case workload.Name == name && is("workload", "workloads", "wl"):
+			if owner := metav1.GetControllerOfNoCopy(workload); owner != nil {
+				return s.explain(namespace, owner.Kind+"/"+owner.Name)
+			}
+			subject, queued = "Workload", append(queued, workload)
+		case owner != nil && owner.Kind != "Workload" && owner.Name == name && is(namesOf(owner.Kind)...):
+			subject, queued = owner.Kind, append(queued, workload)
+		}
+	}
+	if subject == "" {
+		return nil, fmt.Errorf("%q: namespace %s has no such pod or CapacityRequest, and no workload of that name with pods or in a queue of Kueue",
+			target, namespace)
+	}
+	w := &Why{Subject: fmt.Sprintf("%s %s/%s", subject, namespace, name)}
+	if len(queued) > 0 {
+		s.explainQueued(w, current(queued))
+	}
+	if len(pods) > 0 {
+		s.explainPods(w, pods)
+	}
+	return w, nil
+}
+
+// namesOf returns the names of a kind in kubectl.
+func namesOf(kind string) []string {
+	kind = strings.ToLower(kind)
+	short := map[string]string{"deployment": "deploy", "replicaset": "rs", "statefulset": "sts", "daemonset": "ds"}[kind]
+	return []string{kind, kind + "s", cmp.Or(short, kind)}
+}
+
+// explainQueued explains why a workload is in a queue of Kueue, its variants, and its CapacityRequest.
+func (s *survey) explainQueued(w *Why, workload *kueue.Workload) {
+	if waits := w.addWorkload(workload, s.since(workload.CreationTimestamp.Time)); !waits {
+		return
+	}
+	family := []*kueue.Workload{workload}
+	for _, variant := range all[*kueue.Workload](s.objects) {
+		if metav1.IsControlledBy(variant, workload) && jobOf(variant).Kind == "Workload" {
+			family = append(family, variant)
+			w.addConsidered(ofVariant(variant))
+		}
+	}
+	for _, request := range all[*fleetv1alpha1.CapacityRequest](s.objects) {
+		if slices.ContainsFunc(family, func(owner *kueue.Workload) bool { return metav1.IsControlledBy(request, owner) }) {
+			s.explainRequest(w, request)
+			return
+		}
+	}
+}
+
+// explainPods explains the oldest pending pod of a workload.
+func (s *survey) explainPods(w *Why, pods []*corev1.Pod) {
+	var waiting []*corev1.Pod
+	for _, pod := range pods {
+		if pod.Spec.NodeName == "" && !capacity.IsTerminal(pod) {
+			waiting = append(waiting, pod)
+		}
+	}
+	w.add("pods", "%s, %d without a node.", count(len(pods), "pod", "pods"), len(waiting))
+	if len(waiting) > 0 {
+		s.explainPod(w, slices.MinFunc(waiting, func(a, b *corev1.Pod) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) }))
+	}
+}
+
+func (s *survey) since(t time.Time) string { return duration.HumanDuration(s.now.Sub(t)) }
+
+func (s *survey) explainPod(w *Why, pod *corev1.Pod) {
+	if capacity.IsTerminal(pod) {
+		w.add("pod", "%s has ended: %s.", pod.Name, pod.Status.Phase)
+		return
+	}
+	if node := pod.Spec.NodeName; node != "" {
+		w.add("pod", "%s has node %s.", pod.Name, node)
+		for _, n := range all[*corev1.Node](s.objects) {
+			if machine := n.Labels[fleetv1alpha1.LabelMachine]; n.Name == node && machine != "" {
+				verb := "launched"
+				if inNodePool(n) {
+					verb = "manages"
+				}
+				w.add("machine", "Drover %s the node as machine %s (%s).", verb, machine, instanceTypeOf(n.Labels))
+			}
+		}
+		return
+	}
+	w.add("pod", "%s has waited for a node for %s.", pod.Name, s.since(pod.CreationTimestamp.Time))
+	condition, gates := scheduled(pod), pod.Spec.SchedulingGates
+	switch {
+	case len(gates) > 0:
+		w.add("scheduler", "It does not try the pod until the scheduling gate %s is removed.", gates[0].Name)
+	case condition.Status == corev1.ConditionFalse:
+		w.add("scheduler", "%s says: %s", cmp.Or(pod.Spec.SchedulerName, corev1.DefaultSchedulerName), condition.Message)
+	default:
+		w.add("scheduler", "%s has not tried the pod yet.", cmp.Or(pod.Spec.SchedulerName, corev1.DefaultSchedulerName))
+	}
+	if condition.Reason == corev1.PodReasonSchedulerError {
+		explainSchedulerError(w, pod, condition.Message)
+		return
+	}
+	name := demand.Name(pod.Name, pod.UID)
+	for _, request := range all[*fleetv1alpha1.CapacityRequest](s.objects) {
+		if request.Namespace == pod.Namespace && request.Name == name {
+			s.explainRequest(w, request)
+			return
+		}
+	}
+	if len(gates) > 0 {
+		return
+	}
+	d := s.judge.Decide(pod, capacity.RejectionsOfMessage(condition.Message))
+	unread := s.unread[reflect.TypeFor[*fleetv1alpha1.CapacityRequest]()]
+	switch {
+	case d.Reason == capacity.ReasonNoRoomForDaemon:
+		s.explainDaemon(w, pod, d)
+	case d.Silent:
+		w.add("request", "There is none: %s.", d.Message)
+	case !d.Request:
+		w.add("request", "There is none, because no new node would help: %s.", d.Message)
+		s.explainClaims(w, pod, d)
+	case apierrors.IsForbidden(unread):
+		w.add("request", "A new node would help. You may not see whether one is asked for.")
+	case unread != nil:
+		w.add("request", "A new node would help, but Drover is not installed in this cluster.")
+	default:
+		w.add("request", "A new node would help, but nothing has asked for one yet. Drover serves the schedulers with its plugin, and those in "+
+			"backstop.schedulerNames.")
+	}
+}
+
+func (s *survey) explainRequest(w *Why, request *fleetv1alpha1.CapacityRequest) {
+	if request.Status.Phase != fleetv1alpha1.CapacityRequestAcknowledged {
+		w.add("request", "%s was written %s ago. The autoscaler has not received it yet.", request.Name, s.since(request.CreationTimestamp.Time))
+		return
+	}
+	w.add("request", "%s was written %s ago, and the autoscaler has received it.", request.Name, s.since(request.CreationTimestamp.Time))
+	pod := s.podOf(request)
+	if pod != nil && pod.Spec.NodeName != "" {
+		s.explainPod(w, pod)
+		return
+	}
+	id := needOfRequest(request)
+	at := slices.IndexFunc(s.needs, func(n capacity.Need) bool { return n.ID == id })
+	if at < 0 {
+		w.add("roll-up", "It does not count: its pod has ended, or has room on a node that is not Drover's.")
+		return
+	}
+	need := &s.needs[at]
+	each := " each"
+	if need.Count == 1 {
+		each = ""
+	}
+	pending := count(int(need.Pending), "has", "have") + " no node"
+	if owner := metav1.GetControllerOfNoCopy(request); owner != nil && slices.Contains([]string{"Workload", "ProvisioningRequest"}, owner.Kind) {
+		pending = "It includes the pods that the " + owner.Kind + " is going to get"
+	} else if !hasPodOwner(request) {
+		pending = "This request has no pod, and counts as one"
+	}
+	w.add("roll-up", "Row %s has %s %s%s. %s.", need.ID, count(int(need.Count), "pod that needs", "pods that need"),
+		resourcesText(need.Profile.Resources), each, pending)
+	machines, pods := s.machines(need.ID)
+	learning, _ := s.machines(devices.LearnPrefix + need.ID)
+	switch short := s.short[need.ID]; {
+	case len(learning) > 0:
+		w.add("verdict", "One node is launched to learn whether its devices match the ResourceClaims of these pods. Further nodes follow if they do.")
+		machines = learning
+	case short != "":
+		w.add("verdict", "%s.", strings.TrimSuffix(short, "."))
+		if need.Profile.Devices != nil {
+			s.explainOffered(w, need.Profile)
+		}
+	case len(machines) > 0:
+		w.add("verdict", "%s on the way, with room for %d of these pods.", count(len(machines), "node is", "nodes are"), pods)
+	case !hasPodOwner(request) || need.Profile.Devices != nil:
+		s.explainRoom(w, need)
+	default:
+		w.add("verdict", "No node is on the way for these pods yet. Drover waits for the scheduler to bind them to nodes that are ready. "+
+			"If they are still pending after policy.settleTime, it launches other nodes.")
+		if slices.ContainsFunc(all[*corev1.Node](s.objects), inNodePool) {
+			w.add("verdict", "If they fit a NodePool that is not taken over, Drover first leaves them to Karpenter.")
+		}
+	}
+	if len(machines) == 0 {
+		return
+	}
+	s.explainUpcoming(w, machines[0])
+}
+
+func (s *survey) explainUpcoming(w *Why, un *fleetv1alpha1.UpcomingNode) {
+	w.add("machine", "%s (%s) is %s.", un.Name, typeAndZone(un.Spec.Labels), cmp.Or(un.Status.Phase, fleetv1alpha1.UpcomingNodeProvisioning))
+	if un.Status.Message != "" {
+		w.add("machine", "The provider says: %s", un.Status.Message)
+	}
+	if taints := s.startupTaints(un); len(taints) > 0 {
+		w.add("machine", "Its Node takes no pods until it loses %s: %s.", count(len(taints), "taint", "taints"), strings.Join(taints, ", "))
+	}
+	switch expected := un.Status.EstimatedReadyTime; {
+	case un.Status.Phase == fleetv1alpha1.UpcomingNodeFailed || un.Status.Phase == fleetv1alpha1.UpcomingNodeReady:
+	case expected == nil:
+		w.add("time", "There is no estimate of when it will be ready.")
+	case expected.After(s.now):
+		w.add("time", "It is expected to be ready in %s.", duration.HumanDuration(expected.Sub(s.now)))
+	default:
+		w.add("time", "It was expected to be ready %s ago.", s.since(expected.Time))
+	}
+}
+
+// startupTaints returns the taints of a machine's Node that its offering does not have, and that keep pods away.
+func (s *survey) startupTaints(un *fleetv1alpha1.UpcomingNode) (taints []string) {
+	for _, node := range all[*corev1.Node](s.objects) {
+		if un.Status.NodeRef == nil || un.Status.NodeRef.Name != node.Name {
+			continue
+		}
+		for _, t := range node.Spec.Taints {
+			if t.Effect != corev1.TaintEffectPreferNoSchedule && !slices.ContainsFunc(un.Spec.Taints, func(own corev1.Taint) bool { return own.MatchTaint(&t) }) {
+				taints = append(taints, t.ToString())
+			}
+		}
+	}
+	return taints
+}
+
+func inNodePool(n *corev1.Node) bool { return n.Labels[nodepool.LabelNodePool] != "" }
+
+// typeAndZone describes a node by its instance type and zone.
+func typeAndZone(labels map[string]string) string {
+	if zone := labels[corev1.LabelTopologyZone]; zone != "" {
+		return instanceTypeOf(labels) + " in " + zone
+	}
+	return instanceTypeOf(labels)
+}

@@ -1,0 +1,176 @@
+package kubectl
+
+import (
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/duration"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/base/money"
+	"github.com/drover-sh/drover/internal/removal/drain"
+	"github.com/drover-sh/drover/internal/removal/retire"
+	"github.com/drover-sh/drover/internal/removal/stay"
+)
+
+// explainDrain explains a node that is being drained.
+func (a *nodeAnswer) explainDrain() {
+	if event := a.lastEvent(); event != nil && isCause(event) {
+		a.add("drain", "%s ago: %s", a.cluster.since(timeOf(event)), sentence(event.Message))
+	} else {
+		a.add("drain", "It is being drained for reclaim %s. No event with the cause was found.", drain.ReclaimOf(a.node))
+	}
+	rules := newPodRules(a.cluster.objects, a.cluster.now)
+	for _, pod := range a.pods {
+		if _, released := pod.Annotations[fleetv1alpha1.AnnotationReleased]; released {
+			a.add("keeps", "Pod %s/%s is evicted when its successor is Ready.", pod.Namespace, pod.Name)
+		} else if why, remedy := rules.budget(pod); why != "" {
+			a.add("keeps", "Pod %s/%s %s.", pod.Namespace, pod.Name, why)
+			a.remedy("%s", remedy)
+		}
+	}
+	a.remedy("The autoscaler terminates the machine when the drain has ended.")
+}
+
+func (a *nodeAnswer) lastEvent() *corev1.Event {
+	return lastEvent(a.cluster.objects, func(e *corev1.Event) bool {
+		return e.InvolvedObject.Name == a.node.Name && e.InvolvedObject.UID == a.node.UID
+	})
+}
+
+// explainStay explains a node that is not being drained.
+func (a *nodeAnswer) explainStay() {
+	noRoom := ""
+	if slices.ContainsFunc(a.pods, hasClaims) && a.cluster.devices.unread() {
+		noRoom = "it is unknown whether other nodes have free devices for its pods"
+	} else if len(a.pods) > 0 {
+		noRoom = lacksRoom(a.cluster, a.node)
+	}
+	fits := noRoom == ""
+	figures, retiring := retire.FiguresOf(a.node)
+	if retiring {
+		a.explainRetiring(figures, fits)
+	}
+	if drain.Closed(a.node) {
+		a.add("drain", "Drover has closed it, so that it can be replaced. It opens for a pod that gets no other node.")
+	}
+	kept := a.explainKeepers()
+	if !fits {
+		a.add("room", "At the moment, %s.", noRoom)
+	} else if len(a.pods) > 0 {
+		a.add("room", "Its pods would fit on the other nodes.")
+	}
+	stays, err := stay.Of(a.node, a.cluster.now)
+	if err != nil {
+		a.add("brake", "The annotation %s cannot be read: %v.", stay.Annotation, err)
+	}
+	for _, s := range stays {
+		a.explainBrake(s)
+		kept = kept || s.Reason == stay.Group
+	}
+	if event := a.lastEvent(); event != nil && event.Reason == "DrainRefused" {
+		a.add("drain", "%s ago: %s", a.cluster.since(timeOf(event)), sentence(event.Message))
+	}
+	switch {
+	case len(a.pods) == 0 && !retiring && len(stays) == 0 && !kept:
+		a.add("brake", "The autoscaler has not reported it as surplus. It keeps a node on which it expects pods, as it does just after the launch.")
+		a.remedy("It is reclaimed if no pod comes.")
+	case len(a.pods) == 0 && len(stays) == 0 && !kept:
+		a.remedy("The autoscaler reports no brake. It reclaims the node unless pods need it.")
+	case len(a.pods) == 0:
+	case kept:
+		a.remedy("It is reclaimed when nothing keeps it, and its pods have ended or moving them pays.")
+	case retiring && figures.EvictionPrice > 0:
+		a.remedy("It is reclaimed when its pods have ended. They are evicted earlier only if the saving is likely to pay for that: to "+
+			"make it cheaper, lower policy.evictionPrice, or the annotation %s of the pods or their namespace.", fleetv1alpha1.AnnotationEvictionWeight)
+	case fits || retiring:
+		a.remedy("It is reclaimed when its pods have ended, or when the autoscaler finds that moving them pays.")
+	default:
+		a.remedy("It is reclaimed when its pods have ended, or when other nodes have room for them or cost less, and moving them pays.")
+	}
+}
+
+// explainRetiring explains the marks of a node. One that is little used may have them although its pods fit on no other node yet.
+func (a *nodeAnswer) explainRetiring(f retire.Figures, fits bool) {
+	when := ""
+	if !fits {
+		when = ", once its pods have ended or have room elsewhere"
+	}
+	a.add("retiring", "It gets new pods only if they fit nowhere else. Removing it saves about %s an hour%s.", money.Format(f.SavingPerHour), when)
+	if len(a.pods) == 0 || f.EvictionPrice <= 0 {
+		return
+	}
+	payback := ""
+	if hours := f.EvictionPrice / f.SavingPerHour; f.SavingPerHour > 0 && hours < 365*24 {
+		payback = " The saving pays for that in " + duration.HumanDuration(time.Duration(hours*float64(time.Hour)).Round(time.Second)) + "."
+	}
+	a.add("retiring", "Evicting its pods has a price of about %s.%s", money.Format(f.EvictionPrice), payback)
+}
+
+// explainKeepers names the node's protection and the pods that must not be moved, and reports whether there are any.
+func (a *nodeAnswer) explainKeepers() (kept bool) {
+	if why := capacity.DoNotDrainReason(a.node); why != "" {
+		kept = true
+		a.add("keeps", "It must not be drained: %s.", why)
+		a.remedy("Remove the annotation from the node.")
+	}
+	rules := newPodRules(a.cluster.objects, a.cluster.now)
+	for _, pod := range a.pods {
+		for _, rule := range []podRule{rules.protection, rules.workload, rules.localVolume, rules.sharedClaim, rules.budget, rules.admission} {
+			if why, remedy := rule(pod); why != "" {
+				kept = true
+				a.add("keeps", "Pod %s/%s %s.", pod.Namespace, pod.Name, why)
+				a.remedy("%s", remedy)
+			}
+		}
+	}
+	return kept
+}
+
+func (a *nodeAnswer) explainBrake(s stay.Stay) {
+	until := ""
+	if !s.Until.IsZero() {
+		until = " for another " + duration.HumanDuration(s.Until.Sub(a.cluster.now)) + ", until " + s.Until.UTC().Format(time.RFC3339)
+	}
+	switch s.Reason {
+	case stay.Disabled:
+		a.add("brake", "The autoscaler reclaims no nodes: %s.", s.Message)
+		a.remedy("Switch off policy.disableReclaim and policy.dryRun.")
+	case stay.Hold:
+		a.add("brake", "The autoscaler holds back the reclaims of this cluster: %s.", s.Message)
+		a.remedy("A hold ends by itself when the roll-ups are complete and can be planned. If it does not, see the autoscaler's log.")
+	case stay.Delay:
+		a.add("brake", "No pod needs it. It is kept%s, in case the demand returns.", until)
+		a.remedy("Wait. The time is at least policy.consolidationDelay, and longer in a pool that was soon needed again.")
+	case stay.Rate:
+		a.add("brake", "No pod needs it, but policy.maxReclaimsPerMinute is used up.")
+		a.remedy("Wait, or raise policy.maxReclaimsPerMinute.")
+	case stay.Budget:
+		a.add("brake", "The disruption budgets allow no further reclaim now.")
+		a.remedy("Wait for other drains or the end of the budget's schedule, or raise policy.disruptionBudgets.")
+	case stay.Refusal:
+		a.add("brake", "The manager has refused to drain it, so the autoscaler moves no pods off it%s.", until)
+	case stay.Headroom:
+		if len(a.pods) == 0 {
+			a.add("brake", "It is kept as headroom, for pods to come.")
+		} else {
+			a.add("brake", "The room that its pods leave free may be kept as headroom, for pods to come.")
+		}
+		a.remedy("Reduce or delete the CapacityBuffer: see kubectl get capacitybuffers -A.")
+	case stay.Learning:
+		a.add("devices", "The autoscaler keeps it to learn its devices, for pods with ResourceClaims.")
+		a.remedy("If it has no ResourceSlices after a few minutes, check that their DRA driver runs on it.")
+	case stay.Group:
+		a.add("brake", "It is kept, as %s.", s.Message)
+		a.remedy("For a NodePool, these rules are in spec.disruption.")
+	case stay.Outdated:
+		a.add("brake", "It has to be replaced: %s. That has not begun.", s.Message)
+		a.remedy("A replacement waits for the budgets, for protected pods and gangs, and until the limits and the stock allow another node.")
+	case stay.Leaving:
+		a.add("drain", "The autoscaler is going to remove it (%s). The drain has not begun.", s.Message)
+	default:
+		a.add("brake", "The autoscaler keeps it%s: %s", until, sentence(string(s.Reason)+" "+s.Message))
+	}
+}

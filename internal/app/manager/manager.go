@@ -1,0 +1,204 @@
+// Package manager implements cmd/manager: it runs the controllers of package rollup, the back-stop and the controllers for Kueue. With sharding, the
+// latter two run on all replicas, else only on the leader. Start reading at Run.
+package manager
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/go-logr/logr"
+	"google.golang.org/grpc"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
+	autoscalingv1 "k8s.io/autoscaler/cluster-autoscaler/apis/provisioningrequest/autoscaling.x-k8s.io/v1"
+	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
+	"k8s.io/client-go/rest"
+	"k8s.io/utils/clock"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/healthz"
+	ctrlmanager "sigs.k8s.io/controller-runtime/pkg/manager"
+	kueuev1beta2 "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	autoscalingv1beta1 "github.com/drover-sh/drover/api/autoscaling/v1beta1"
+	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/controllers/backstop"
+	"github.com/drover-sh/drover/controllers/rollup"
+	"github.com/drover-sh/drover/controllers/sharded"
+	"github.com/drover-sh/drover/internal/app/component"
+	"github.com/drover-sh/drover/internal/base/crds"
+	"github.com/drover-sh/drover/kueue/admission"
+	"github.com/drover-sh/drover/kueue/dispatcher"
+	"github.com/drover-sh/drover/kueue/provisioning"
+	"github.com/drover-sh/drover/transport"
+	"github.com/drover-sh/drover/transport/watches"
+)
+
+// LeaseName is the name of the Lease for leader election, and the user agent.
+const LeaseName = "drover-manager"
+
+// Run runs the manager until ctx ends, which is not an error. An empty kubeconfig means the pod's service account. config has to be valid.
+func Run(ctx context.Context, config *configv1alpha1.ManagerConfiguration, kubeconfig string, log logr.Logger) error {
+	restConfig, err := component.RESTConfig(kubeconfig, LeaseName)
+	if err != nil {
+		return err
+	}
+	traces, err := newTraces(ctx, config.Tracing)
+	if err != nil {
+		return &component.ConfigError{Err: err}
+	}
+	defer traces.close()
+	conn, err := rollup.Dial(config.Autoscaler, traces.dial...)
+	if err != nil {
+		return &component.ConfigError{Err: err}
+	}
+	defer conn.Close()
+	group := groupOf(config)
+	mgr, err := build(ctx, restConfig, config, conn, traces, group, log)
+	if err != nil {
+		return err
+	}
+	// A leader that is asked to stop continues until it has left the group; one that has lost its Lease ends at once, as in a crash.
+	if err := mgr.Start(group.LeaveOn(ctx)); err != nil {
+		return fmt.Errorf("running the manager: %w", err)
+	}
+	return nil
+}
+
+// groupOf returns the WatchGroup of the process, nil if it has none.
+func groupOf(config *configv1alpha1.ManagerConfiguration) *sharded.Group {
+	if !config.Sharding.Enabled {
+		return nil
+	}
+	return sharded.New(sharded.Options{
+		WatchGroup: config.Sharding.WatchGroup, Namespace: config.Sharding.Namespace,
+		LeaveTimeout: config.Sharding.LeaveTimeout.Duration,
+	})
+}
+
+func build(ctx context.Context, restConfig *rest.Config, config *configv1alpha1.ManagerConfiguration,
+	conn grpc.ClientConnInterface, traces tracers, group *sharded.Group, log logr.Logger) (ctrlmanager.Manager, error) {
+	watches := watches.Retry(restConfig)
+	o := component.Options(LeaseName, &config.ComponentConfig, Scheme(), log)
+	o.Cache = rollup.CacheOptions(config.Namespace)
+	o.NewCache, o.NewClient = group.NewCache, group.NewClient
+	if group != nil {
+		grace := config.Sharding.LeaveTimeout.Duration + component.ShutdownGrace
+		o.GracefulShutdownTimeout = &grace
+	}
+	mgr, err := ctrl.NewManager(restConfig, o)
+	if err != nil && group != nil {
+		return nil, fmt.Errorf("building the manager, with sharding.watchGroup %q in namespace %q: %w",
+			config.Sharding.WatchGroup, config.Sharding.Namespace, err)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("building the manager: %w", err)
+	}
+	if err := mgr.AddHealthzCheck("ping", healthz.Ping); err != nil {
+		return nil, fmt.Errorf("adding the health check: %w", err)
+	}
+	if err := mgr.AddReadyzCheck("sharding", group.Ready); err != nil {
+		return nil, fmt.Errorf("adding the readiness check: %w", err)
+	}
+	if config.NodePoolFallback {
+		guard := &rightsGuard{ClientConnInterface: conn, client: mgr.GetClient()}
+		conn = guard
+		if err := errors.Join(mgr.Add(guard), setupFallback(mgr, config.Namespace)); err != nil {
+			return nil, fmt.Errorf("setting up the fallback to Karpenter: %w", err)
+		}
+	}
+	if err := rollup.Setup(ctx, mgr, rollup.Options{Config: config, Conn: conn, Tracer: traces.rollUps,
+		CurrentAt: watches.CurrentAt}); err != nil {
+		return nil, fmt.Errorf("setting up the controllers of package rollup: %w", err)
+	}
+	if err := backstop.SetupWithManager(mgr, backstop.Options{
+		Config: config.Backstop, NoPlugin: config.Nominations.SchedulerNames, Namespace: config.Namespace, Demand: config.Demand,
+		Group: group, Tracer: traces.pods,
+	}); err != nil {
+		return nil, fmt.Errorf("setting up the back-stop: %w", err)
+	}
+	if config.Kueue.Enabled {
+		if err := setupKueue(ctx, mgr, config, conn); err != nil {
+			return nil, err
+		}
+	}
+	return mgr, nil
+}
+
+// setupKueue adds the controllers for Kueue. Without Kueue's CRDs it returns an error, because the caches would never sync. If their
+// objects cannot be listed, the manager runs without these controllers: the pod of Kueue's conversion webhook may be waiting for a node.
+func setupKueue(ctx context.Context, mgr ctrlmanager.Manager, config *configv1alpha1.ManagerConfiguration, conn grpc.ClientConnInterface) error {
+	kueue := kueuev1beta2.SchemeGroupVersion.WithKind
+	kind := kueue("Workload")
+	if _, err := mgr.GetRESTMapper().RESTMapping(kind.GroupKind(), kind.Version); err != nil {
+		return fmt.Errorf("kueue.enabled is true, but the cluster does not serve %s: %w", kind, err)
+	}
+	for _, kind := range []schema.GroupVersionKind{kind, kueue("AdmissionCheck"), kueue("ResourceFlavor"), kueue("ClusterQueue"),
+		autoscalingv1.SchemeGroupVersion.WithKind("ProvisioningRequest")} {
+		if err := crds.Check(ctx, mgr.GetAPIReader(), kind); err != nil && !meta.IsNoMatchError(err) {
+			return crds.Await(mgr, clock.RealClock{}, kind, func(err error) time.Duration {
+				mgr.GetLogger().Error(err, "The controllers for Kueue do not run until their kinds can be listed")
+				return 10 * time.Second
+			}, func() error {
+				// They cannot be added to a running manager: they share their promises, so none may start before all are set up.
+				return fmt.Errorf("%s can be listed again: the manager ends, to be restarted with the controllers for Kueue", kind.Kind)
+			})
+		}
+	}
+	claims := provisioning.NewClaims()
+	if config.Sharding.Enabled {
+		claims.Shard(mgr)
+	}
+	if err := admission.SetupWithManager(ctx, mgr, config.Namespace, claims); err != nil {
+		return fmt.Errorf("setting up Kueue's admission check: %w", err)
+	}
+	if err := provisioning.SetupWithManager(mgr, provisioning.Options{
+		Namespace: config.Namespace, Claims: claims, Clock: clock.RealClock{}, Terms: provisioning.Terms{
+			ProvisionTimeout: config.Kueue.ProvisionTimeout.Duration, BookingTTL: config.Kueue.BookingTTL.Duration,
+		},
+	}); err != nil {
+		return fmt.Errorf("setting up the ProvisioningRequest class: %w", err)
+	}
+	if err := dispatcher.SetupWorker(mgr, conn, config.ClusterID, config.Namespace, claims); err != nil {
+		return fmt.Errorf("setting up the reports for a dispatcher: %w", err)
+	}
+	if config.Kueue.Dispatcher.Enabled {
+		return setupDispatcher(ctx, mgr, config)
+	}
+	return nil
+}
+
+// setupDispatcher adds the MultiKueue dispatcher. It has a connection of its own, as it has its own certificate.
+func setupDispatcher(ctx context.Context, mgr ctrlmanager.Manager, config *configv1alpha1.ManagerConfiguration) error {
+	autoscaler := config.Autoscaler
+	if own := config.Kueue.Dispatcher.TLS; own != (configv1alpha1.ClientTLS{}) || !autoscaler.TLS.Insecure {
+		autoscaler.TLS = own
+	}
+	if _, err := transport.ClientCredentials(autoscaler.TLS); err != nil {
+		return &component.ConfigError{Err: fmt.Errorf("kueue.dispatcher.%w", err)}
+	}
+	conn, err := rollup.Dial(autoscaler)
+	if err != nil {
+		return &component.ConfigError{Err: err}
+	}
+	context.AfterFunc(ctx, func() { _ = conn.Close() })
+	if err := dispatcher.SetupWithManager(mgr, conn, config.Kueue.Dispatcher); err != nil {
+		return fmt.Errorf("setting up the dispatcher: %w", err)
+	}
+	return nil
+}
+
+// Scheme returns a scheme with all types that the manager reads or writes.
+func Scheme() *runtime.Scheme {
+	scheme := runtime.NewScheme()
+	utilruntime.Must(clientgoscheme.AddToScheme(scheme))
+	utilruntime.Must(fleetv1alpha1.AddToScheme(scheme))
+	utilruntime.Must(kueuev1beta2.AddToScheme(scheme))
+	utilruntime.Must(autoscalingv1.AddToScheme(scheme))
+	utilruntime.Must(autoscalingv1beta1.AddToScheme(scheme))
+	return scheme
+}

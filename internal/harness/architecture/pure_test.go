@@ -1,0 +1,125 @@
+package architecture
+
+import (
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+var (
+	// pure are the folders whose packages only decide: they have no I/O, no clock, no randomness and no goroutines.
+	pure = []string{"capacity", "sharding", "internal/base/backoff", "internal/model/nodelabels", "internal/removal/drain", "internal/removal/retire", "internal/model/eviction", "internal/scheduling/nomination", "internal/removal", "internal/model/topology", "kueue/internal/room", "kueue/internal/ledger"}
+	// clients are modules that pure packages must not depend on, directly or indirectly.
+	clients = []string{"k8s.io/client-go", "sigs.k8s.io/controller-runtime", "k8s.io/kubernetes", "google.golang.org/grpc", "k8s.io/component-base"}
+	// impureImports are packages that pure ones must not import, with their subfolders.
+	impureImports = []string{"os", "net", "syscall", "log", "io/ioutil", "math/rand", "crypto/rand", "context", "golang.org/x/sync", "k8s.io/klog",
+		"k8s.io/utils/clock", "k8s.io/apimachinery/pkg/util/wait", "k8s.io/apimachinery/pkg/util/rand", "k8s.io/apimachinery/pkg/util/uuid"}
+	// impureNames are, by package, the names that read the clock, start goroutines or print.
+	impureNames = map[string][]string{
+		"time":                                 {"Now", "Since", "Until", "Sleep", "After", "AfterFunc", "Tick", "NewTimer", "NewTicker"},
+		"k8s.io/apimachinery/pkg/apis/meta/v1": {"Now", "NowMicro"},
+		"sync":                                 {"WaitGroup"},
+		"fmt":                                  {"Print", "Printf", "Println"},
+	}
+)
+
+// messages is the generated package of the protocol. It also has the gRPC stubs, so a package that converts messages depends on gRPC.
+const messages = modulePath + "/api/rpc"
+
+func TestPurePackagesDoNoIO(t *testing.T) {
+	all := map[string]goPackage{}
+	for _, p := range list(t, "-deps", modulePath+"/capacity/...", modulePath+"/sharding/...", modulePath+"/internal/removal/retire/...", modulePath+"/internal/removal/drain/...", modulePath+"/internal/base/backoff",
+		modulePath+"/internal/scheduling/nomination",
+		modulePath+"/kueue/internal/ledger") {
+		all[p.ImportPath] = p
+	}
+	if _, ok := all[modulePath+"/capacity/plan"]; !ok {
+		t.Fatal("go list has not found the planner")
+	}
+	for _, p := range all {
+		own := folder(p.ImportPath)
+		if !anyWithin(own, pure) {
+			continue
+		}
+		for _, i := range p.Imports {
+			if path.Base(own) == "wire" && (within(i, messages) || folder(i) == "capacity/wire") {
+				continue
+			}
+			deps := append([]string{i}, all[i].Deps...)
+			if at := slices.IndexFunc(deps, func(dep string) bool { return anyWithin(dep, clients) }); at >= 0 {
+				t.Errorf("%s depends on %s, through %s: it must not have clients or servers", own, deps[at], i)
+			}
+		}
+		for _, file := range p.GoFiles {
+			source, err := os.ReadFile(filepath.Join(p.Dir, file))
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, fault := range impurities(t, string(source)) {
+				t.Errorf("%s/%s:%s, but the package must be pure", own, file, fault)
+			}
+		}
+	}
+}
+
+func TestImpuritiesAreFound(t *testing.T) {
+	for source, want := range map[string]string{
+		`import "time"; func f(now time.Time) bool { return now.After(now.Add(time.Hour)) }`: "",
+		`import "time"; var t = time.Now()`:                                                  "1: uses time.Now",
+		`import clock "time"; var since = clock.Since`:                                       "1: uses time.Since",
+		`import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"; var t = metav1.Now()`:         "1: uses k8s.io/apimachinery/pkg/apis/meta/v1.Now",
+		`func f() { go f() }`: "1: starts a goroutine",
+		`import "sync"; func f() { var w sync.WaitGroup; w.Go(f) }`: "1: uses sync.WaitGroup",
+		`import "os"`:           "1: imports os",
+		`import "math/rand/v2"`: "1: imports math/rand/v2",
+		`import . "time"`:       "1: imports time",
+	} {
+		if got := strings.Join(impurities(t, "package p; "+source), "; "); got != want {
+			t.Errorf("%s: found %q, want %q", source, got, want)
+		}
+	}
+}
+
+// impurities returns the lines of a file that a pure package must not have.
+func impurities(t *testing.T, source string) (faults []string) {
+	t.Helper()
+	positions := token.NewFileSet()
+	file, err := parser.ParseFile(positions, "", source, parser.SkipObjectResolution)
+	if err != nil {
+		t.Fatal(err)
+	}
+	imported := map[string]string{} // paths by name
+	ast.Inspect(file, func(node ast.Node) bool {
+		report := func(what string) {
+			faults = append(faults, fmt.Sprintf("%d: %s", positions.Position(node.Pos()).Line, what))
+		}
+		switch n := node.(type) {
+		case *ast.ImportSpec:
+			pkg, _ := strconv.Unquote(n.Path.Value)
+			name := path.Base(pkg)
+			if n.Name != nil {
+				name = n.Name.Name
+			}
+			imported[name] = pkg
+			if anyWithin(pkg, impureImports) || name == "." {
+				report("imports " + pkg)
+			}
+		case *ast.SelectorExpr:
+			if x, ok := n.X.(*ast.Ident); ok && slices.Contains(impureNames[imported[x.Name]], n.Sel.Name) {
+				report("uses " + imported[x.Name] + "." + n.Sel.Name)
+			}
+		case *ast.GoStmt:
+			report("starts a goroutine")
+		}
+		return true
+	})
+	return faults
+}

@@ -1,0 +1,39 @@
+package architecture
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// TestVersionsPageIsUpToDate compares docs/reference/versions.md with go.mod, with the control plane that the tests use, and with the versions of `make test-next`.
+func TestVersionsPageIsUpToDate(t *testing.T) {
+	root := repositoryRoot(t)
+	read := func(name string) string {
+		data, err := os.ReadFile(filepath.Join(root, name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(data)
+	}
+	page := read("docs/reference/versions.md")
+	for name, module := range map[string]string{
+		"Kubernetes": "k8s.io/kubernetes", "Kueue": "sigs.k8s.io/kueue", "controller-runtime": "sigs.k8s.io/controller-runtime",
+	} {
+		version := strings.TrimPrefix(requiredVersion(t, module), "v")
+		programs := string(run(t, filepath.Join(root, "hack/controlplane/programs"), nil, "go", "list", "-m", "-f", "{{.Version}}", module))
+		if got := strings.TrimPrefix(strings.TrimSpace(programs), "v"); got != version {
+			t.Errorf("hack/controlplane/programs/go.mod requires %s %s, and go.mod %s", module, got, version)
+		}
+		minor := version[:strings.LastIndex(version, ".")]
+		if row := "| " + name + " | " + version + " | "; !strings.Contains(page, row+minor) && !strings.Contains(page, row+"|") {
+			t.Errorf("the page has no row that begins with %q, followed by clusters of version %s or none", row, minor)
+		}
+	}
+	next := regexp.MustCompile(`(?m)^NEXT := (.+)$`).FindStringSubmatch(read("Makefile"))
+	if next == nil || !strings.Contains(page, "hack/kubernetes.sh "+next[1]+" build") {
+		t.Errorf("the page does not build for the versions in the Makefile, %q", next)
+	}
+}
