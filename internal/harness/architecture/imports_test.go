@@ -7,6 +7,7 @@ import (
 	"io"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -30,97 +31,65 @@ func folder(importPath string) string {
 }
 
 // allowedImports maps a folder to the other folders that its packages may import. Folders include their subfolders. The longest key that contains a
-// package applies to it.
+// package applies to it. The rules for internal/ come from groups.
 var allowedImports = map[string][]string{
 	"api/fleet":                               {},
 	"api/loadbalance":                         {},
 	"api/autoscaling":                         {},
 	"api/config":                              {"api/fleet", "internal/base/decoding"},
 	"api/rpc":                                 {},
-	"capacity":                                {"api/fleet", "api/config", "internal/model/eviction", "internal/model/nodelabels", "internal/model/apart"},
-	"capacity/fit":                            {"capacity"},
-	"capacity/wire":                           {"capacity", "api"},
+	"capacity":                                {"api/fleet", "api/config", "internal/model"},
+	"capacity/fit":                            {"capacity", "internal/model"},
+	"capacity/wire":                           {"capacity", "api", "internal/model"},
 	"sharding":                                {},
 	"sharding/wire":                           {"sharding", "api"},
-	"queue":                                   {"sharding", "api", "internal/base/blobstore"},
-	"internal/base/blobstore":                 {},
+	"queue":                                   {"sharding", "api", "internal/base"},
 	"tracing":                                 {"api"},
-	"demand":                                  {"capacity", "api", "tracing", "internal/model/volumes"},
+	"demand":                                  {"capacity", "api", "tracing", "internal/model"},
 	"transport":                               {"api"},
-	"plugins/capacityrequest":                 {"demand", "capacity", "api", "tracing", "internal/scheduling/exclusions"},
-	"plugins/plannednodes":                    {"demand", "capacity", "api", "internal/removal/retire", "internal/model/eviction"},
+	"plugins/capacityrequest":                 {"demand", "capacity", "api", "tracing", "internal/model", "internal/scheduling"},
+	"plugins/plannednodes":                    {"demand", "capacity", "api", "internal/model", "internal/removal"},
 	"plugins/untriedfirst":                    {},
-	"plugins/vnaffinity":                      {"demand", "capacity", "sharding", "api"},
-	"kueue/admission":                         {"demand", "capacity", "sharding", "api", "controllers/sharded", "kueue/internal"},
+	"plugins/vnaffinity":                      {"demand", "capacity", "sharding", "api", "internal/model"},
+	"kueue/admission":                         {"demand", "capacity", "sharding", "api", "controllers/sharded", "kueue/internal", "internal/base", "internal/model"},
 	"kueue/dispatcher":                        {"demand", "api", "kueue/admission", "kueue/internal"},
-	"kueue/internal":                          {"demand", "capacity", "sharding", "api", "controllers/sharded", "internal/model/nodelabels"},
-	"kueue/internal/room":                     {"capacity"},
-	"kueue/internal/ledger":                   {"capacity", "kueue/internal/room"},
+	"kueue/internal":                          {"demand", "capacity", "sharding", "api", "controllers/sharded", "internal/base", "internal/model"},
+	"kueue/internal/room":                     {"capacity", "internal/model"},
+	"kueue/internal/ledger":                   {"capacity", "kueue/internal/room", "internal/model"},
 	"kueue/internal/lag":                      {},
 	"kueue/kueuetest":                         {"internal/harness/kueuemanager"},
-	"kueue/provisioning":                      {"demand", "capacity", "sharding", "api", "controllers/sharded", "kueue/internal"},
+	"kueue/provisioning":                      {"demand", "capacity", "sharding", "api", "controllers/sharded", "kueue/internal", "internal/model"},
 	"controllers/membership":                  {"sharding", "api"},
-	"internal/harness/members":                {"controllers/membership", "sharding", "api", "internal/harness/controlplane"},
 	"controllers/sharded":                     {"sharding", "api", "controllers/membership"},
 	"controllers/watchgroup":                  {"sharding", "api"},
-	"controllers/backstop":                    {"demand", "capacity", "sharding", "api", "controllers/sharded"},
-	"controllers/rollup":                      {"demand", "capacity", "api", "controllers/sharded", "transport", "tracing", "internal/removal/drain", "internal/scheduling/nomination", "internal/removal", "internal/base/crds", "internal/removal/stay", "internal/removal/retire", "internal/model/eviction", "internal/removal/nodestates", "internal/model/volumes"},
-	"autoscaler":                              {"capacity", "sharding", "api", "transport", "tracing", "queue", "internal/base/blobstore", "internal/base/version", "internal/removal"},
-	"autoscaler/internal/engine":              {"autoscaler/provider", "capacity", "api", "internal/removal", "internal/removal/stay", "internal/model/nodelabels", "internal/model/apart"},
-	"autoscaler/internal/store":               {"autoscaler/internal/engine", "capacity", "api", "queue", "internal/base/blobstore"},
+	"controllers/backstop":                    {"demand", "capacity", "sharding", "api", "controllers/sharded", "internal/model"},
+	"controllers/rollup":                      {"demand", "capacity", "api", "controllers/sharded", "transport", "tracing", "internal/base", "internal/model", "internal/removal", "internal/scheduling"},
+	"autoscaler":                              {"capacity", "sharding", "api", "transport", "tracing", "queue", "internal/base", "internal/model", "internal/removal"},
+	"autoscaler/internal/engine":              {"autoscaler/provider", "capacity", "api", "internal/model", "internal/removal"},
+	"autoscaler/internal/store":               {"autoscaler/internal/engine", "capacity", "api", "queue", "internal/base", "internal/model"},
 	"autoscaler/internal/replica":             {"autoscaler/internal/engine", "autoscaler/internal/store", "sharding"},
-	"autoscaler/internal/runner":              {"autoscaler/internal/engine", "autoscaler/internal/store", "autoscaler/internal/replica", "autoscaler/provider", "capacity", "sharding", "api", "queue", "tracing", "internal/model/bound"},
-	"autoscaler/provider/karpenter":           {"autoscaler/provider", "capacity", "api", "internal/cloud/nodepool", "internal/cloud/ec2", "internal/removal/drain", "internal/cloud/fallback"},
+	"autoscaler/internal/runner":              {"autoscaler/internal/engine", "autoscaler/internal/store", "autoscaler/internal/replica", "autoscaler/provider", "capacity", "sharding", "api", "queue", "tracing", "internal/model"},
+	"autoscaler/provider/karpenter":           {"autoscaler/provider", "capacity", "api", "internal/model", "internal/removal", "internal/cloud"},
 	"autoscaler/replicas":                     {"autoscaler", "sharding", "api", "controllers/membership"},
 	"autoscaler/provider/objects/objectstest": {"autoscaler/provider", "capacity", "api", "internal"},
-	"autoscaler/simulate":                     {"autoscaler", "capacity", "api", "demand", "controllers/rollup", "plugins", "manifests", "internal/base/decoding", "internal/removal/drain", "internal/scheduling/nomination", "internal/removal", "internal/scheduling/exclusions", "internal/removal/retire", "internal/model/eviction", "internal/removal/nodestates", "internal/model/volumes"},
+	"autoscaler/simulate":                     {"autoscaler", "capacity", "api", "demand", "controllers/rollup", "plugins", "manifests", "internal/base", "internal/model", "internal/removal", "internal/scheduling"},
 	"manifests":                               {},
 	"playground":                              {"api", "capacity", "sharding", "internal"},
 	"cmd":                                     {"api", "capacity", "sharding", "demand", "transport", "plugins", "kueue", "controllers", "autoscaler", "playground", "internal"},
-	"examples":                                {"api", "sharding", "controllers/sharded", "internal/base/version"},
-	"examples/provider":                       {"api", "capacity", "transport", "autoscaler/provider"},
-	"internal":                                {"api", "capacity", "sharding", "demand", "transport", "controllers", "kueue", "tracing"},
-	"internal/harness/controlplane":           {"internal/app/certificates", "internal/harness/process"},
-	"internal/app/kubectl":                    {"api", "capacity", "demand", "autoscaler/provider", "internal/cloud/ec2", "internal/cloud/nodepool", "internal/base/version", "internal/model/bound", "internal/removal/drain", "internal/model/eviction", "internal/removal/retire", "internal/removal/stay", "internal/model/volumes"},
-	"internal/harness/kueuemanager":           {"internal/harness/controlplane", "internal/harness/process"},
-	"internal/harness/process":                {},
-	"internal/harness/objectstore":            {"internal/harness/controlplane", "internal/harness/process", "internal/base/blobstore"},
-	"internal/model/devices":                  {"api", "internal/base/decoding"},
-	"internal/model/devices/allocation":       {"internal/model/devices", "capacity", "api"},
-	"internal/model/devices/amounts":          {"internal/model/devices", "capacity", "api"},
-	"internal/model/aliases":                  {},
-	"internal/model/apart":                    {"capacity", "api/fleet"},
-	"internal/model/volumes":                  {"capacity"},
-	"internal/removal/nodestates":             {"capacity", "api", "internal/removal/drain"},
-	"internal/model/nodelabels":               {"capacity", "api/fleet"},
-	"internal/model/poollabels":               {"capacity", "api/fleet"},
-	"internal/base/backoff":                   {},
-	"internal/model/bound":                    {"capacity"},
-	"internal/removal/stay":                   {},
-	"internal/base/money":                     {},
-	"internal/model/topology":                 {},
-	"internal/base/crds":                      {},
-	"internal/base/version":                   {},
-	"internal/harness/link":                   {},
-	"internal/harness/autoscalers":            {"api", "autoscaler", "capacity", "sharding", "transport", "internal"},
-	"internal/harness/builders":               {"api"},
-	"internal/harness/architecture":           {},
-	"internal/scheduling/exclusions":          {"demand", "capacity", "api"},
-	"internal/cloud/ec2":                      {"api/fleet", "capacity", "autoscaler/provider"},
-	"internal/removal":                        {"capacity"},
-	"internal/removal/retire":                 {"capacity", "api", "internal/removal/drain", "internal/model/apart"},
-	"internal/model/eviction":                 {"api/fleet"},
-	"internal/cloud/nodepool":                 {"autoscaler/provider", "capacity", "api", "internal/model/nodelabels"},
-	"internal/cloud/fallback":                 {"api/fleet"},
-	"internal/scheduling/nomination":          {"capacity"},
-	"internal/removal/drain":                  {"capacity", "api", "internal/removal", "internal/model/eviction", "internal/model/apart", "internal/model/volumes"},
+	"examples":                                {"api", "sharding", "controllers/sharded", "internal/base"},
+	"examples/provider":                       {"api", "capacity", "transport", "autoscaler/provider", "internal/model"},
 	"hack":                                    {},
-	"test":                                    {"api", "capacity", "sharding", "demand", "transport", "plugins", "kueue", "controllers", "autoscaler", "examples", "internal", "tracing", "manifests"},
-	"bench":                                   {"api", "capacity", "sharding", "demand", "transport", "plugins", "kueue", "controllers", "autoscaler", "examples", "internal", "queue", "playground"},
-}
+	"test":                                    {"api", "capacity", "sharding", "demand", "transport", "plugins", "kueue", "controllers", "autoscaler", "examples", "tracing", "manifests", "internal"},
+	"bench":                                   {"api", "capacity", "sharding", "demand", "transport", "plugins", "kueue", "controllers", "autoscaler", "examples", "queue", "playground", "internal"},
 
-// forAll are packages of arithmetic that any package may import.
-var forAll = []string{"internal/model/devices", "internal/model/aliases", "internal/model/nodelabels", "internal/model/poollabels", "internal/base/backoff", "internal/base/money", "internal/model/topology"}
+	// Any test may import these, so they may import less than the rest of their group.
+	"internal/harness/members":      {"controllers/membership", "sharding", "api", "internal/harness/controlplane"},
+	"internal/harness/controlplane": {"internal/app/certificates", "internal/harness/process"},
+	"internal/harness/kueuemanager": {"internal/harness/controlplane", "internal/harness/process"},
+	"internal/harness/process":      {},
+	"internal/harness/objectstore":  {"internal/harness/controlplane", "internal/harness/process", "internal/base/blobstore"},
+	"internal/harness/builders":     {"api"},
+}
 
 // forTests are folders that any test may import.
 var forTests = []string{"autoscaler/internal/engine", "internal/harness/builders", "internal/app/certificates", "internal/harness/controlplane", "internal/harness/process", "internal/harness/kueuemanager", "internal/harness/machines", "internal/harness/objectstore", "api", "bench/comparison", "internal/harness/members"}
@@ -134,7 +103,7 @@ func TestImportsAreAllowed(t *testing.T) {
 		own := folder(p.ImportPath)
 		rule, allowed := ruleFor(own)
 		if rule == "" {
-			t.Errorf("%s is in no folder of allowedImports: add it, with the folders that it may import", own)
+			t.Errorf("%s has no rule: move it into a group of internal/, or add it to allowedImports with the folders that it may import", own)
 			continue
 		}
 		check := func(imports []string, extra []string) {
@@ -146,7 +115,7 @@ func TestImportsAreAllowed(t *testing.T) {
 				switch {
 				case within(to, "cmd"):
 					t.Errorf("%s imports %s: nothing imports cmd", own, to)
-				case within(to, rule), anyWithin(to, forAll), anyWithin(to, allowed), anyWithin(to, extra):
+				case within(to, rule), anyWithin(to, allowed), anyWithin(to, extra):
 				default:
 					t.Errorf("%s imports %s: packages of %s may import %v only", own, to, rule, allowed)
 				}
@@ -159,6 +128,12 @@ func TestImportsAreAllowed(t *testing.T) {
 }
 
 func ruleFor(own string) (rule string, allowed []string) {
+	if at := groupOf(own); at >= 0 {
+		rule, allowed = groups[at].folder, slices.Clone(groups[at].outside)
+		for _, lower := range groups[:at] {
+			allowed = append(allowed, lower.folder)
+		}
+	}
 	for r, a := range allowedImports {
 		if within(own, r) && len(r) > len(rule) {
 			rule, allowed = r, a

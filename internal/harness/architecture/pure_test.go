@@ -16,7 +16,10 @@ import (
 
 var (
 	// pure are the folders whose packages only decide: they have no I/O, no clock, no randomness and no goroutines.
-	pure = []string{"capacity", "sharding", "internal/base/backoff", "internal/model/nodelabels", "internal/removal/drain", "internal/removal/retire", "internal/model/eviction", "internal/scheduling/nomination", "internal/removal", "internal/model/topology", "kueue/internal/room", "kueue/internal/ledger"}
+	pure = []string{"capacity", "sharding", "internal/base/backoff", "internal/base/decoding", "internal/base/money", "internal/model", "internal/removal",
+		"internal/scheduling/nomination", "kueue/internal/room", "kueue/internal/ledger"}
+	// notPure are the exceptions in these folders. They use Kubernetes' allocator or the messages of the protocol, which depend on clients.
+	notPure = []string{"internal/model/devices/allocation", "internal/model/devices/amounts", "internal/removal/nodestates"}
 	// clients are modules that pure packages must not depend on, directly or indirectly.
 	clients = []string{"k8s.io/client-go", "sigs.k8s.io/controller-runtime", "k8s.io/kubernetes", "google.golang.org/grpc", "k8s.io/component-base"}
 	// impureImports are packages that pure ones must not import, with their subfolders.
@@ -36,9 +39,7 @@ const messages = modulePath + "/api/rpc"
 
 func TestPurePackagesDoNoIO(t *testing.T) {
 	all := map[string]goPackage{}
-	for _, p := range list(t, "-deps", modulePath+"/capacity/...", modulePath+"/sharding/...", modulePath+"/internal/removal/retire/...", modulePath+"/internal/removal/drain/...", modulePath+"/internal/base/backoff",
-		modulePath+"/internal/scheduling/nomination",
-		modulePath+"/kueue/internal/ledger") {
+	for _, p := range list(t, "-deps", modulePath+"/...") {
 		all[p.ImportPath] = p
 	}
 	if _, ok := all[modulePath+"/capacity/plan"]; !ok {
@@ -46,12 +47,15 @@ func TestPurePackagesDoNoIO(t *testing.T) {
 	}
 	for _, p := range all {
 		own := folder(p.ImportPath)
-		if !anyWithin(own, pure) {
+		if !isPure(p.ImportPath) {
 			continue
 		}
 		for _, i := range p.Imports {
 			if path.Base(own) == "wire" && (within(i, messages) || folder(i) == "capacity/wire") {
 				continue
+			}
+			if within(i, modulePath) && !within(folder(i), "api") && !isPure(i) {
+				t.Errorf("%s imports %s, which is not pure", own, folder(i))
 			}
 			deps := append([]string{i}, all[i].Deps...)
 			if at := slices.IndexFunc(deps, func(dep string) bool { return anyWithin(dep, clients) }); at >= 0 {
@@ -64,10 +68,17 @@ func TestPurePackagesDoNoIO(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, fault := range impurities(t, string(source)) {
+				if own == "internal/model/devices" && strings.HasSuffix(fault, "imports net") {
+					continue // it only parses addresses
+				}
 				t.Errorf("%s/%s:%s, but the package must be pure", own, file, fault)
 			}
 		}
 	}
+}
+
+func isPure(importPath string) bool {
+	return anyWithin(folder(importPath), pure) && !anyWithin(folder(importPath), notPure)
 }
 
 func TestImpuritiesAreFound(t *testing.T) {

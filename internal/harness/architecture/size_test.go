@@ -1,0 +1,39 @@
+package architecture
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"path/filepath"
+	"slices"
+	"testing"
+)
+
+// maxSourceFiles limits the files of a package. Tests and generated files do not count.
+const maxSourceFiles = 40
+
+// tooLarge are the packages that may exceed maxSourceFiles.
+var tooLarge = []string{"capacity/plan", "autoscaler/internal/engine", "kueue/admission"}
+
+func TestNoPackageHasTooManyFiles(t *testing.T) {
+	for _, p := range list(t, modulePath+"/...") {
+		own := folder(p.ImportPath)
+		if count := sourceFiles(t, p); count > maxSourceFiles && !slices.Contains(tooLarge, own) {
+			t.Errorf("%s has %d source files, want at most %d: move a part that needs little of the rest into its own package", own, count, maxSourceFiles)
+		}
+	}
+}
+
+func sourceFiles(t *testing.T, p goPackage) (count int) {
+	t.Helper()
+	for _, name := range p.GoFiles {
+		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(p.Dir, name), nil, parser.PackageClauseOnly|parser.ParseComments)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !ast.IsGenerated(file) {
+			count++
+		}
+	}
+	return count
+}
