@@ -11,15 +11,17 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	autoscalingv1 "k8s.io/autoscaler/cluster-autoscaler/apis/provisioningrequest/autoscaling.x-k8s.io/v1"
-	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/courses"
+	"github.com/drover-sh/drover/kueue/internal/marks"
 	"github.com/drover-sh/drover/kueue/internal/podsets"
 	"github.com/drover-sh/drover/kueue/internal/room"
+	"github.com/drover-sh/drover/kueue/internal/workloads"
 )
 
 // This file finds the pods that admitted workloads lack. They get capacity before any workload that waits.
@@ -86,8 +88,8 @@ func (r *round) admittedByClass(ctx context.Context) (items []*item, err error) 
 	if r.class == nil {
 		return nil, nil
 	}
-	var workloads kueue.WorkloadList
-	if err := booking.List(ctx, r.client, []client.ObjectList{&workloads}); err != nil {
+	var all kueue.WorkloadList
+	if err := booking.List(ctx, r.client, []client.ObjectList{&all}); err != nil {
 		return nil, err
 	}
 	holds := map[types.UID]bool{}
@@ -97,14 +99,14 @@ func (r *round) admittedByClass(ctx context.Context) (items []*item, err error) 
 		}
 	}
 	byRequest := map[types.NamespacedName]*item{}
-	for i := range workloads.Items {
-		wl := &workloads.Items[i]
-		state, request := consumedBy(wl)
-		if state == nil || !reserved(wl) || holds[wl.UID] {
+	for i := range all.Items {
+		wl := &all.Items[i]
+		state, request := workloads.ConsumedBy(wl)
+		if state == nil || !workloads.Reserved(wl) || holds[wl.UID] {
 			continue
 		}
 		it := &item{object: wl, check: string(state.Name), state: state}
-		it.w = r.cluster.workload(wl, checkOf(r.cluster, &course{Check: it.check, Class: true}), state)
+		it.w = r.cluster.workload(wl, checkOf(r.cluster, &courses.Course{Check: it.check, Class: true}), state)
 		items = append(items, it)
 		byRequest[types.NamespacedName{Namespace: wl.Namespace, Name: request}] = it
 	}
@@ -117,39 +119,17 @@ func (r *round) admittedByClass(ctx context.Context) (items []*item, err error) 
 	return items, nil
 }
 
-// consumedBy returns the check by which a workload has got nodes from the class, and the name of its request; nil if there is none.
-func consumedBy(wl *kueue.Workload) (*kueue.AdmissionCheckState, string) {
-	for i := range wl.Status.AdmissionChecks {
-		state := &wl.Status.AdmissionChecks[i]
-		for _, u := range state.PodSetUpdates {
-			if state.State == kueue.CheckStateReady && u.Annotations[autoscalingv1.ProvisioningClassPodAnnotationKey] == booking.ClassName {
-				return state, u.Annotations[autoscalingv1.ProvisioningRequestPodAnnotationKey]
-			}
-		}
-	}
-	return nil, ""
-}
-
-// interrupted reports whether Kueue's last eviction of the workload was for a lost node.
-func interrupted(wl *kueue.Workload) bool {
-	last := apimeta.FindStatusCondition(wl.Status.Conditions, kueue.WorkloadEvicted)
-	if last == nil || last.Status != metav1.ConditionTrue {
-		last = apimeta.FindStatusCondition(wl.Status.Conditions, kueue.WorkloadRequeued) // it keeps the reason
-	}
-	return last != nil && last.Reason == kueue.WorkloadEvictedDueToNodeFailures && ptr.Deref(wl.Spec.Active, true)
-}
-
 // returnsSoon reports whether an interrupted workload is between its eviction and its next turn.
 func (r *round) returnsSoon(ctx context.Context, known *kueue.Workload) bool {
 	var wl kueue.Workload
 	if err := r.client.Get(ctx, client.ObjectKeyFromObject(known), &wl); err != nil {
 		return false // a cache fails only for a missing object
 	}
-	if wl.UID != known.UID || !interrupted(&wl) || apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadFinished) {
+	if wl.UID != known.UID || !workloads.Interrupted(&wl) || apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadFinished) {
 		return false
 	}
 	for _, c := range wl.Status.Conditions {
-		until := c.LastTransitionTime.Add(transit)
+		until := c.LastTransitionTime.Add(courses.Transit)
 		if c.Type == kueue.WorkloadEvicted && c.Status == metav1.ConditionTrue && wl.Status.Admission != nil {
 			until = c.LastTransitionTime.Add(recreation) // its pods are stopping
 		}
@@ -239,7 +219,7 @@ func (a *admitted) podsOf(set *PodSet, c *cluster) []*corev1.Pod {
 		return a.pods
 	}
 	return slices.DeleteFunc(slices.Clone(a.pods), func(pod *corev1.Pod) bool {
-		m, _ := readMark(pod.Annotations[promiseAnnotation(a.check)])
+		m, _ := marks.Read(pod.Annotations[marks.Annotation(a.check)])
 		return cmp.Or(m.PodSet, pod.Labels[podsets.LabelPodSet]) != set.Name
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/kueue/internal/describe"
 	"github.com/drover-sh/drover/kueue/internal/ledger"
 	"github.com/drover-sh/drover/kueue/internal/podsets"
 	"github.com/drover-sh/drover/kueue/internal/room"
@@ -144,8 +145,8 @@ func (w *Workload) forRoom(sets []*PodSet) []room.PodSet {
 // they have the fewest possible places.
 func unitsOf(sets []*PodSet) [][]*PodSet {
 	slices.SortStableFunc(sets, func(a, b *PodSet) int {
-		_, x := dominant(a.Profile.Resources)
-		_, y := dominant(b.Profile.Resources)
+		_, x := describe.Dominant(a.Profile.Resources)
+		_, y := describe.Dominant(b.Profile.Resources)
 		return cmp.Or(capacity.CompareBools(b.Gang(), a.Gang()), cmp.Compare(y, x))
 	})
 	var units [][]*PodSet

@@ -14,7 +14,9 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/courses"
 	"github.com/drover-sh/drover/kueue/internal/ledger"
+	"github.com/drover-sh/drover/kueue/internal/workloads"
 )
 
 // readClass adds the waiting workloads of the ProvisioningRequest class to the queue.
@@ -33,7 +35,7 @@ func (r *round) readClass(ctx context.Context) (err error) {
 	}
 	for _, q := range r.class.Waiting() {
 		switch {
-		case !reserved(q.Workload):
+		case !workloads.Reserved(q.Workload):
 			_, err := r.class.Serve(ctx, q, booking.Turn{Withheld: "the workload is losing its quota"}, nil)
 			r.report(err)
 		case !ofCheck[q.Workload.UID]: // a workload with both would compete with itself
@@ -57,13 +59,13 @@ func (r *round) finishClass(ctx context.Context) {
 
 // itemOf returns the workload of a request, with the key of its booking.
 func itemOf(c *cluster, q booking.Waiting) *item {
-	it := &item{object: q.Workload, request: &q, state: &kueue.AdmissionCheckState{}, course: courseOf(q.Workload)}
+	it := &item{object: q.Workload, request: &q, state: &kueue.AdmissionCheckState{}, course: courses.Of(q.Workload)}
 	for _, s := range q.Workload.Status.AdmissionChecks {
 		if strings.HasPrefix(q.Request.Name, q.Workload.Name+"-"+string(s.Name)+"-") {
 			it.check = string(s.Name)
 		}
 	}
-	it.w = c.workload(q.Workload, checkOf(c, &course{Check: it.check, Class: true}), it.state)
+	it.w = c.workload(q.Workload, checkOf(c, &courses.Course{Check: it.check, Class: true}), it.state)
 	for i := range it.w.PodSets {
 		it.w.PodSets[i].Extra = nil // the class adds no tolerations
 	}
@@ -181,7 +183,7 @@ func (r *round) moveRequest(ctx context.Context, it *waiter, v *verdict) Decisio
 	r.giveTurn(ctx, it, booking.Turn{Withheld: d.Message})
 	templates, err := r.templates(ctx, it.request)
 	if errors.Is(err, errNotHandedOver) {
-		r.againAt(r.now.Add(templatePoll))
+		r.againAt(r.now.Add(workloads.TemplatePoll))
 		return Decision{}
 	} else if err != nil {
 		r.report(err)
@@ -200,10 +202,10 @@ func (r *round) templates(ctx context.Context, q *booking.Waiting) (names []stri
 	for _, set := range q.Request.Spec.PodSets {
 		var t corev1.PodTemplate
 		key := client.ObjectKey{Namespace: q.Request.Namespace, Name: set.PodTemplateRef.Name}
-		if err := r.workloads.live.Get(ctx, key, &t); client.IgnoreNotFound(err) != nil {
+		if err := r.live.Get(ctx, key, &t); client.IgnoreNotFound(err) != nil {
 			return nil, fmt.Errorf("reading PodTemplate %s: %w", key, err)
 		}
-		if metav1.IsControlledBy(&t, q.Workload) && r.now.Before(q.Request.CreationTimestamp.Add(transit)) {
+		if metav1.IsControlledBy(&t, q.Workload) && r.now.Before(q.Request.CreationTimestamp.Add(courses.Transit)) {
 			return nil, errNotHandedOver
 		}
 		names = append(names, key.Name)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/kueue/internal/ledger"
+	"github.com/drover-sh/drover/kueue/internal/marks"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
@@ -30,7 +31,7 @@ func (w *Workload) mayCollect(now time.Time) bool {
 
 // lasts reports whether no gang can wait for the end of a pod: it is restarted for ever, and is not of a workload of the check.
 func lasts(pod *corev1.Pod) bool {
-	return isService(pod) && !promised(pod)
+	return isService(pod) && !marks.Promised(pod)
 }
 
 func isService(pod *corev1.Pod) bool { return pod.Spec.RestartPolicy == corev1.RestartPolicyAlways }

@@ -26,6 +26,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/workloads"
 )
 
 // plainCache is a client that costs what a manager's cache costs. The fake client encodes every object that it lists, which would hide the
@@ -58,7 +59,7 @@ func (c *plainCache) List(_ context.Context, list client.ObjectList, opts ...cli
 	var o client.ListOptions
 	o.ApplyOptions(opts)
 	if o.FieldSelector != nil {
-		if _, byCheck := o.FieldSelector.RequiresExactMatch(indexCheck); !byCheck {
+		if _, byCheck := o.FieldSelector.RequiresExactMatch(workloads.IndexCheck); !byCheck {
 			return nil // the other indexes select workloads that were sent back or moved
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/kueue/internal/courses"
 	"github.com/drover-sh/drover/kueue/internal/ledger"
 )
 
@@ -48,7 +49,7 @@ type Decision struct {
 	// options has a line for each flavor that was considered. It is the message of the condition CapacityChosen.
 	options string
 	// course is written with a Retry; nil: it stays as it is.
-	course *course
+	course *courses.Course
 	// byRetry: a move to other flavors sets the check's state, and does not deactivate the workload.
 	byRetry bool
 }

@@ -14,6 +14,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/kueue/internal/marks"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
@@ -332,16 +333,16 @@ func TestUpdatesAreAdditive(t *testing.T) {
 	}
 	for _, check := range []string{"fleet-capacity", strings.Repeat("long.", 40)} {
 		us := writePromise(d.Updates, check, w, d.Nodes)
-		got, made := readPromise(us, check)
+		got, made := marks.ReadPromise(us, check)
 		if diff := cmp.Diff(d.Nodes, got); diff != "" || !made {
 			t.Errorf("the promise of check %q is not what was written (-expected +read):\n%s", check, diff)
 		}
 	}
-	if got, made := readPromise(d.Updates, "another"); made {
+	if got, made := marks.ReadPromise(d.Updates, "another"); made {
 		t.Errorf("a promise %v of a check that made none", got)
 	}
 	// A Job that is a copy of a running one already has the annotation: Kueue would reject another value for good.
-	w.PodSets[0].Annotated = map[string]string{promiseAnnotation("fleet-capacity"): "old"}
+	w.PodSets[0].Annotated = map[string]string{marks.Annotation("fleet-capacity"): "old"}
 	for _, u := range writePromise(nil, "fleet-capacity", w, d.Nodes) {
 		t.Errorf("update %+v writes over an annotation of the template", u)
 	}

@@ -14,7 +14,8 @@
 // them, or lets the workload wait.
 //
 // Before the pass acts, the fallback assesses the queue's other flavors, and moves a workload without capacity to one that has some. It also
-// does that for the ProvisioningRequest class (class.go). Start reading at fallback.consider; course is what it stores.
+// does that for the ProvisioningRequest class (class.go). Start reading at fallback.consider.
+// kueue/internal/courses has what it stores, and kueue/internal/workloads sends a workload back to its queue.
 //
 // assess, Decide and Ledger are pure; start reading at assess, then at round.run. A round reads the cluster, calls them, and writes the results.
 package admission

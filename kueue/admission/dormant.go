@@ -12,8 +12,10 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/kueue/internal/courses"
 	"github.com/drover-sh/drover/kueue/internal/flavors"
 	"github.com/drover-sh/drover/kueue/internal/podsets"
+	"github.com/drover-sh/drover/kueue/internal/workloads"
 )
 
 const dormantText = "it stays inactive until the known stock can carry it, as Kueue would preempt other workloads for it in vain"
@@ -21,17 +23,18 @@ const dormantText = "it stays inactive until the known stock can carry it, as Ku
 // findDormant returns the workloads that stay inactive after their back-off. A new node and its place in the stock may both count for a
 // moment, so a workload that was hopeless stays dormant until that has been over for settle.
 func (r *round) findDormant(ctx context.Context) map[types.UID]bool {
-	workloads, err := r.workloads.sentBack(ctx)
+	sentBack, err := r.workloads.SentBack(ctx)
 	r.report(err)
 	before := r.hopefulSince
 	r.hopefulSince = map[types.UID]*time.Time{}
 	dormant := map[types.UID]bool{}
-	for _, wl := range workloads {
+	for _, wl := range sentBack {
 		since, wasHopeless := before[wl.UID]
+		due := workloads.QueuedAgainAt(wl)
 		switch {
 		case r.cluster.hopeless(wl, r.now):
 			since = nil
-		case !wasHopeless || queuedAgainAt(wl).IsZero() || courseOf(wl).Moved.Equal(queuedAgainAt(wl)): // a move has found capacity
+		case !wasHopeless || due.IsZero() || courses.Of(wl).Moved.Equal(due): // a move has found capacity
 			continue
 		case since == nil || r.now.Sub(*since) < settle:
 			since = cmp.Or(since, new(r.now))
@@ -40,17 +43,17 @@ func (r *round) findDormant(ctx context.Context) map[types.UID]bool {
 			continue
 		}
 		r.hopefulSince[wl.UID] = since
-		dormant[wl.UID] = !inBackoff(wl, r.now)
+		dormant[wl.UID] = !workloads.InBackoff(wl, r.now)
 	}
 	return dormant
 }
 
 // hopeless reports whether Kueue may preempt for an inactive workload that could not start even if all other workloads were gone.
 func (c *cluster) hopeless(wl *kueue.Workload, now time.Time) bool {
-	course := courseOf(wl)
+	course := courses.Of(wl)
 	k := checkOf(c, &course)
 	queue := c.queues[course.Queue]
-	if k == nil || k.problem != "" || queue == nil || !flavors.Preempts(queue) || !usesCheck(queue, course.Check) || course.LocalQueue != wl.Spec.QueueName {
+	if k == nil || k.Problem != "" || queue == nil || !flavors.Preempts(queue) || !usesCheck(queue, course.Check) || course.LocalQueue != wl.Spec.QueueName {
 		return false
 	}
 	it := restingItem(c, wl, k, course)
@@ -67,9 +70,9 @@ func (c *cluster) hopeless(wl *kueue.Workload, now time.Time) bool {
 	switch {
 	case len(choices) == 0:
 		return false
-	case free == 0 && k.config.Mode == fleetv1alpha1.CapacityCheckProvision:
+	case free == 0 && k.Config.Mode == fleetv1alpha1.CapacityCheckProvision:
 		return false // its requests may get it the machines of other clusters
-	case course.ignored() && queue.Spec.CohortName == "":
+	case course.Ignored() && queue.Spec.CohortName == "":
 		choices = choices[max(free, 0):][:1] // the one that Kueue assigns
 	}
 	return !slices.ContainsFunc(choices, func(choice flavors.Choice) bool {

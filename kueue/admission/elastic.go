@@ -2,11 +2,13 @@ package admission
 
 import (
 	"slices"
+	"strings"
 
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/types"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
+	"github.com/drover-sh/drover/kueue/internal/marks"
 	"github.com/drover-sh/drover/kueue/internal/podsets"
 )
 
@@ -20,7 +22,7 @@ func (c *cluster) countAdded(w *Workload, wl *kueue.Workload, state *kueue.Admis
 		// The added pods may have started too. The promise has the numbers from before.
 		started = map[string]int32{}
 		for _, u := range state.PodSetUpdates {
-			if m, _ := readMark(u.Annotations[promiseAnnotation(w.promiser(string(state.Name)))]); m.Started > 0 {
+			if m, _ := marks.Read(u.Annotations[marks.Annotation(w.promiser(string(state.Name)))]); m.Started > 0 {
 				started[string(u.Name)] = m.Started
 			}
 		}
@@ -76,4 +78,20 @@ func (it *item) findAddedPods(jobs *podsets.Elastic) {
 		}
 		it.pods = append(it.pods, pods...)
 	}
+}
+
+// spareText ends the message of a workload that waits because its pods run.
+const spareText = "; the job's other pods run, so it keeps its quota and waits"
+
+// spare returns a decision that stops no pods. Every decision passes through it before it is written.
+//
+// When an elastic job grows, Kueue finishes its old Workload as soon as the new one has quota. If the new one then loses the quota, by
+// Retry, Rejected or deactivation, Kueue deletes all pods of the job. So it stays Pending, whatever the reason and however long.
+func spare(w *Workload, d Decision) Decision {
+	if !w.hasPods || d.State != kueue.CheckStateRetry && d.State != kueue.CheckStateRejected {
+		return d
+	}
+	why, _, _ := strings.Cut(d.Message, pauseText)
+	why, _, _ = strings.Cut(why, releasedText)
+	return Decision{State: kueue.CheckStatePending, Reason: d.Reason, Message: why + spareText}
 }

@@ -1,7 +1,6 @@
 package admission
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,7 +10,9 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/kueue/internal/courses"
 	"github.com/drover-sh/drover/kueue/internal/flavors"
+	"github.com/drover-sh/drover/kueue/internal/workloads"
 )
 
 // reasonMoving is the reason of a Retry without a back-off, after which Kueue assigns other flavors.
@@ -35,12 +36,11 @@ type fallback struct {
 	next time.Time
 }
 
-func newFallback(ctx context.Context, store *workloadStore, c *cluster, world World, waiters []*waiter) (*fallback, error) {
-	families, err := readFamilies(ctx, store, waiters)
+func newFallback(c *cluster, world World, families families) *fallback {
 	return &fallback{
 		scale:    scale{cluster: c, world: world, quotas: map[string]*flavors.Quota{}},
 		families: families, leaving: map[types.UID]bool{},
-	}, err
+	}
 }
 
 // yields returns why a workload gets no nodes for the sake of another variant; empty if it may get them.
@@ -58,7 +58,7 @@ func (f *fallback) yields(it *waiter) string {
 // verdict is what the fallback has found for a workload with quota.
 type verdict struct {
 	options
-	course course
+	course courses.Course
 	// to is where the workload moves; nil if it stays. Then but says why options with capacity are not taken.
 	to  *option
 	but string
@@ -81,7 +81,7 @@ func (f *fallback) consider(it *waiter, a *assessment, class bool) *verdict {
 	if len(q.Groups) == 0 || parentOf(it.object) != "" {
 		return nil
 	}
-	v := &verdict{course: continued(it.item, class), before: *a}
+	v := &verdict{course: courses.Continued(it.object, it.check, class), before: *a}
 	if !several {
 		v.assigned = flavors.Assigned(it.object.Status.Admission, q).Name()
 		return v
@@ -89,7 +89,7 @@ func (f *fallback) consider(it *waiter, a *assessment, class bool) *verdict {
 	v.options = f.weigh(it.item, &v.course)
 	has := chanceOf(it, v.assigned, a, f.world)
 	targets := v.open(has)
-	v.spentIn = v.course.spentIn(v.assigned, &it.w, f.world.Now)
+	v.spentIn = it.w.spentIn(&v.course, v.assigned, f.world.Now)
 	switch {
 	case it.w.hasPods:
 		v.but = "a running job keeps its flavors"
@@ -116,15 +116,15 @@ func (f *fallback) consider(it *waiter, a *assessment, class bool) *verdict {
 		v.but, f.next = "an offering for flavor "+v.assigned+" may be published in a moment", sooner(f.next, f.offeringsKnownAt())
 		return v
 	}
-	if a.never && !v.course.ignored() && !it.w.dispatched {
+	if a.never && !v.course.Ignored() && !it.w.dispatched {
 		a.never = !slices.ContainsFunc(v.others(), func(o *option) bool { return !o.never && o.reason != ReasonNoOffering })
 	}
-	switch next := v.course.nextMove(len(v.all), it.w.Config.CheckPeriod.Duration); {
+	switch next := v.course.NextMove(len(v.all), it.w.Config.CheckPeriod.Duration); {
 	case len(targets) == 0:
-	case v.course.ignored():
+	case v.course.Ignored():
 		v.but = gateText
 		v.note = fmt.Sprintf("; it could go to flavor %s, but %s", targets[0].Name(), gateText)
-	case class && isCopy(it.object):
+	case class && workloads.IsCopy(it.object):
 		v.but = "a copy of MultiKueue that waits for a ProvisioningRequest cannot move"
 	case targets[0].deferred:
 		v.but = doubtedText
@@ -135,10 +135,10 @@ func (f *fallback) consider(it *waiter, a *assessment, class bool) *verdict {
 		v.byRetry = !class && it.w.strictQueue == ""
 		if unreliable(a) {
 			pause := Backoff(it.w.Config, int32(v.course.Moves), func() float64 { return 0 })
-			v.course.fail(v.assigned, f.world.Now, f.world.Now.Add(pause))
+			v.course.Fail(v.assigned, f.world.Now, f.world.Now.Add(pause))
 		}
 		if has != noChance && has != vacating && v.to.outlook == launchFirst {
-			v.course.collectIn(v.assigned, &it.w)
+			it.w.collectIn(&v.course, v.assigned)
 		}
 		f.leave(it.item, &v.course, targets)
 	}
@@ -146,10 +146,10 @@ func (f *fallback) consider(it *waiter, a *assessment, class bool) *verdict {
 }
 
 // leave restricts a workload to the targets, and keeps for it what it has in the first. If it collects, it keeps those nodes, too.
-func (f *fallback) leave(it *item, c *course, targets []*option) {
-	c.moveTo(it.object, choicesOf(targets), f.world.Now)
+func (f *fallback) leave(it *item, c *courses.Course, targets []*option) {
+	c.MoveTo(it.object, choicesOf(targets), f.world.Now)
 	if to := targets[0]; to.chance != noChance {
-		c.collectIn(to.Name(), &it.w)
+		it.w.collectIn(c, to.Name())
 	}
 	if f.keep(targets[0], c.Queue); c.Turn != nil {
 		collectAway(&f.scale, it, c)
@@ -208,9 +208,9 @@ func (v *verdict) stay(d Decision, now time.Time) Decision {
 	}
 	if d.State == kueue.CheckStateRetry {
 		if v.before.outlook != noCapacity || unreliable(&v.before) {
-			v.course.fail(v.assigned, now, now.Add(d.RequeueAfter))
+			v.course.Fail(v.assigned, now, now.Add(d.RequeueAfter))
 		}
-		v.course.endTurn(v.spentIn)
+		v.course.EndTurn(v.spentIn)
 		d.course = &v.course
 	}
 	return d

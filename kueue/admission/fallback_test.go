@@ -22,7 +22,10 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/courses"
 	"github.com/drover-sh/drover/kueue/internal/flavors"
+	"github.com/drover-sh/drover/kueue/internal/marks"
+	"github.com/drover-sh/drover/kueue/internal/workloads"
 )
 
 // flavorRig is a pass in memory with a queue of the flavors a, b and c, and a stand-in for Kueue that acts only when the test says so.
@@ -84,7 +87,7 @@ func (r *flavorRig) condition(wl *kueue.Workload, kind string, status metav1.Con
 
 func (r *flavorRig) evict(wl *kueue.Workload) {
 	wl.Status.Admission, wl.Status.AdmissionChecks = nil, []kueue.AdmissionCheckState{{Name: "check", State: kueue.CheckStatePending}}
-	wl.Status.SchedulingStats = &kueue.SchedulingStats{Evictions: []kueue.WorkloadSchedulingStatsEviction{{Count: evictions(wl) + 1}}}
+	wl.Status.SchedulingStats = &kueue.SchedulingStats{Evictions: []kueue.WorkloadSchedulingStatsEviction{{Count: courses.Evictions(wl) + 1}}}
 	r.condition(wl, kueue.WorkloadQuotaReserved, metav1.ConditionFalse)
 	r.condition(wl, kueue.WorkloadAdmitted, metav1.ConditionFalse)
 	r.save(wl)
@@ -104,7 +107,7 @@ func (r *flavorRig) kueue(names ...string) {
 		case len(wl.OwnerReferences) == 0 && state == kueue.CheckStateRetry:
 			// There is no job, whose controller would release the quota.
 			wl.Status.AdmissionChecks[0].State = kueue.CheckStatePending
-			wl.Status.SchedulingStats = &kueue.SchedulingStats{Evictions: []kueue.WorkloadSchedulingStatsEviction{{Count: evictions(wl) + 1}}}
+			wl.Status.SchedulingStats = &kueue.SchedulingStats{Evictions: []kueue.WorkloadSchedulingStatsEviction{{Count: courses.Evictions(wl) + 1}}}
 			apimeta.SetStatusCondition(&wl.Status.Conditions, metav1.Condition{
 				Type: kueue.WorkloadEvicted, Status: metav1.ConditionTrue, Reason: kueue.WorkloadEvictedByAdmissionCheck})
 			r.save(wl)
@@ -166,8 +169,8 @@ func (r *flavorRig) is(name, want string, evicted int32) {
 	case wl.Status.Admission != nil:
 		got = "waits in " + flavors.Assigned(wl.Status.Admission, flavors.Queue{}).Name()
 	}
-	if got != want || evictions(wl) != evicted {
-		r.t.Fatalf("%s: %s after %d evictions, want %s after %d\n%v\n%v", name, got, evictions(wl), want, evicted, wl.Annotations, wl.Status.Conditions)
+	if got != want || courses.Evictions(wl) != evicted {
+		r.t.Fatalf("%s: %s after %d evictions, want %s after %d\n%v\n%v", name, got, courses.Evictions(wl), want, evicted, wl.Annotations, wl.Status.Conditions)
 	}
 }
 
@@ -330,7 +333,7 @@ func TestAWorkloadThatAUserHasDeactivatedStaysInactive(t *testing.T) {
 	r.submit("w", 4)
 	r.pass()
 	wl := r.workload("w")
-	r.update(wl, func() { delete(wl.Annotations, annotationQueuedAgain) })
+	r.update(wl, func() { delete(wl.Annotations, workloads.AnnotationQueuedAgain) })
 	r.settle("w")
 	r.is("w", "inactive", 1)
 	if a := r.workload("w").Annotations; len(a) > 0 {
@@ -465,7 +468,7 @@ func TestASliceOfARunningJobDoesNotMove(t *testing.T) {
 // submitVariant creates the variant of a flavor, with the name of the flavor.
 func (r *flavorRig) submitVariant(flavor string) {
 	r.t.Helper()
-	parent := &kueue.Workload{ObjectMeta: metav1.ObjectMeta{Namespace: flavor, Name: "parent", Labels: map[string]string{labelParent: "true"}}}
+	parent := &kueue.Workload{ObjectMeta: metav1.ObjectMeta{Namespace: flavor, Name: "parent", Labels: map[string]string{workloads.LabelParent: "true"}}}
 	r.create(parent) // the rig has a namespace for each workload
 	r.submit(flavor, 4, annotated(flavors.AnnotationAllowed, flavor), func(wl *kueue.Workload) {
 		wl.OwnerReferences = []metav1.OwnerReference{{APIVersion: kueue.SchemeGroupVersion.String(), Kind: "Workload", Name: "parent", UID: "parent", Controller: ptr.To(true)}}
@@ -509,7 +512,7 @@ func TestNodesArePromisedToOneVariantAndTheOthersKeepTheirQuota(t *testing.T) {
 	if err := r.client.Get(t.Context(), client.ObjectKey{Namespace: "b", Name: "parent"}, &parent); err != nil || len(parent.Status.AdmissionChecks) != 1 {
 		t.Fatalf("the parent has the checks %v: %v", parent.Status.AdmissionChecks, err)
 	}
-	if nodes, _ := readPromise(parent.Status.AdmissionChecks[0].PodSetUpdates, "check"); nodes["b"] != 4 {
+	if nodes, _ := marks.ReadPromise(parent.Status.AdmissionChecks[0].PodSetUpdates, "check"); nodes["b"] != 4 {
 		t.Errorf("the job's pods would get the promise %v", nodes)
 	}
 }

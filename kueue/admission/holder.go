@@ -9,21 +9,23 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/kueue/internal/courses"
 	"github.com/drover-sh/drover/kueue/internal/ledger"
 	"github.com/drover-sh/drover/kueue/internal/room"
+	"github.com/drover-sh/drover/kueue/internal/workloads"
 )
 
 // holdBooked takes the capacity that the class and other holders have promised.
 func (r *round) holdBooked(world World) {
 	for _, b := range r.booked {
 		var w Workload
-		if b.Workload != nil && reserved(b.Workload) {
-			w = r.cluster.workload(b.Workload, checkOf(r.cluster, &course{Class: true}), &kueue.AdmissionCheckState{})
+		if b.Workload != nil && workloads.Reserved(b.Workload) {
+			w = r.cluster.workload(b.Workload, checkOf(r.cluster, &courses.Course{Class: true}), &kueue.AdmissionCheckState{})
 		}
 		if w.resumes(r.now) {
 			contest(&w, world)
 		}
-		if b.Preempts() && reserved(b.Workload) {
+		if b.Preempts() && workloads.Reserved(b.Workload) {
 			newHolder(&w, b.PodSets, world).holdAll()
 			continue
 		}

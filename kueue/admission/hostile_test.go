@@ -15,6 +15,7 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/kueue/internal/workloads"
 )
 
 // A user activates a workload before its back-off has expired. Later it is deactivated by kueuectl stop or a rejection.
@@ -22,7 +23,7 @@ func TestWorkloadsDeactivatedByOthersStayInactive(t *testing.T) {
 	d := newMemoryPass(t, append(theCheck(fleetv1alpha1.CapacityCheckConfigSpec{}, 0), reservedFor("w", 1, time.Hour))...)
 	d.pass() // sent back
 	wl := d.workload("w")
-	if ptr.Deref(wl.Spec.Active, true) || wl.Annotations[annotationQueuedAgain] == "" {
+	if ptr.Deref(wl.Spec.Active, true) || wl.Annotations[workloads.AnnotationQueuedAgain] == "" {
 		t.Fatal("not sent back")
 	}
 	// A user runs kubectl patch active=true.

@@ -14,6 +14,8 @@ import (
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/internal/model/aliases"
 	"github.com/drover-sh/drover/internal/model/devices/allocation"
+	"github.com/drover-sh/drover/kueue/internal/checks"
+	"github.com/drover-sh/drover/kueue/internal/describe"
 	"github.com/drover-sh/drover/kueue/internal/dra"
 	"github.com/drover-sh/drover/kueue/internal/ledger"
 	"github.com/drover-sh/drover/kueue/internal/room"
@@ -69,7 +71,16 @@ func (h *Hint) node() *fit.Node {
 
 // Fresh reports whether the hint was confirmed recently.
 func (h *Hint) Fresh(now time.Time, staleAfter time.Duration) bool {
-	return !h.Observed.IsZero() && now.Sub(h.Observed) <= staleAfter
+	return checks.Fresh(h.Observed, now, staleAfter)
+}
+
+// observedTimes returns when each hint was last confirmed.
+func observedTimes(hints []Hint) []time.Time {
+	times := make([]time.Time, len(hints))
+	for i := range hints {
+		times[i] = hints[i].Observed
+	}
+	return times
 }
 
 // confidence lists availabilities, best first.
@@ -137,6 +148,12 @@ func (p *PodSet) onHint() *fit.Pod {
 
 // Gang reports whether the pods have to run together.
 func (p *PodSet) Gang() bool { return p.Profile.Group != nil }
+
+// asks returns what a pod set needs, as text.
+func asks(set *PodSet) string { return describe.Pods(set.Count, set.Profile.Resources, set.Flavor) }
+
+// needs returns the start of a message about a pod set that waits.
+func needs(set *PodSet) string { return "needs " + asks(set) + "; " }
 
 // concerned returns the pod sets that the check applies to.
 func (w *Workload) concerned() []*PodSet {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/kueue/internal/checks"
 	"github.com/drover-sh/drover/kueue/internal/ledger"
 )
 
@@ -27,7 +28,7 @@ type launch struct {
 // underWay reports whether the workload has a launch that was not seen to fail. A check that is not active has not looked at it.
 func (it *waiter) underWay() bool {
 	r := it.history.reason
-	return it.launch.exists && (r == ReasonProvisioning || r == reasonBadParameters || r == "")
+	return it.launch.exists && (r == ReasonProvisioning || r == checks.ReasonBadParameters || r == "")
 }
 
 // assess returns what the workload can get in its assigned flavors, with its launch. It changes only the workload's history.

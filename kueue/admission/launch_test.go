@@ -20,6 +20,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/checks"
 	"github.com/drover-sh/drover/kueue/internal/podsets"
 )
 
@@ -450,7 +451,7 @@ func TestAMissingConfigurationLosesNothing(t *testing.T) {
 	l.remove(theCheck(spec, 0)[0])
 	for range 2 {
 		l.after(time.Minute)
-		l.is("gang", reasonBadParameters, 3, keepsQuota)
+		l.is("gang", checks.ReasonBadParameters, 3, keepsQuota)
 		if got := l.ledger.Totals()["gpu-h100"]; got != 2 {
 			t.Errorf("%d nodes are promised, expected 2", got)
 		}

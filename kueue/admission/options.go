@@ -10,6 +10,7 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/kueue/internal/courses"
 	"github.com/drover-sh/drover/kueue/internal/flavors"
 	"github.com/drover-sh/drover/kueue/internal/ledger"
 )
@@ -59,7 +60,7 @@ func (s *scale) quota(queue string) *flavors.Quota {
 }
 
 // weigh assesses the workload in each choice of flavors that it does not have. It changes nothing.
-func (s *scale) weigh(it *item, c *course) (o options) {
+func (s *scale) weigh(it *item, c *courses.Course) (o options) {
 	wl := it.object
 	q, _ := queueOf(s.cluster, c.Queue)
 	var choices []flavors.Choice
@@ -82,14 +83,14 @@ func (s *scale) weigh(it *item, c *course) (o options) {
 }
 
 // choicesFor returns the choices that a workload is allowed in its queue.
-func choicesFor(q flavors.Queue, it *item, c *course) ([]flavors.Choice, []flavors.Excluded) {
+func choicesFor(q flavors.Queue, it *item, c *courses.Course) ([]flavors.Choice, []flavors.Excluded) {
 	wl := it.object
 	if wl.Status.Admission == nil && len(wl.Status.ResourceRequests) == 0 {
 		charged := *wl
 		charged.Status.ResourceRequests, wl = c.Requests, &charged
 	}
 	var allowed []string
-	if own := ownRestriction(wl); own != nil {
+	if own := courses.OwnRestriction(wl); own != nil {
 		allowed = flavors.Parse(*own)
 	}
 	if it.w.dispatched {
@@ -100,7 +101,7 @@ func choicesFor(q flavors.Queue, it *item, c *course) ([]flavors.Choice, []flavo
 
 // movedTo reads a workload as if it had a choice of flavors. These may have other checks, which would move it back if they find no capacity.
 // So a pod set counts if any check for capacity applies to it.
-func movedTo(in *cluster, it *item, c *course, choice flavors.Choice) Workload {
+func movedTo(in *cluster, it *item, c *courses.Course, choice flavors.Choice) Workload {
 	admission := &kueue.Admission{ClusterQueue: kueue.ClusterQueueReference(c.Queue), PodSetAssignments: choice.Assignments}
 	w := in.workloadIn(it.object, checkOf(in, c), it.state, admission)
 	strategy := in.queues[c.Queue].Spec.AdmissionChecksStrategy
@@ -119,7 +120,7 @@ func movedTo(in *cluster, it *item, c *course, choice flavors.Choice) Workload {
 	return w
 }
 
-func (s *scale) option(it *item, c *course, choice flavors.Choice) option {
+func (s *scale) option(it *item, c *courses.Course, choice flavors.Choice) option {
 	w := movedTo(s.cluster, it, c, choice)
 	o := option{Choice: choice, assessment: assess(&w, s.world), workload: &w}
 	o.deferred = dependsOnDoubted(&w, &o.assessment, s.world, false)
@@ -131,15 +132,15 @@ func (s *scale) option(it *item, c *course, choice flavors.Choice) option {
 	switch until := c.Failed[choice.Name()]; {
 	case o.outlook == noCapacity:
 		o.lost = o.text
-		if o.never || w.dispatched || !c.hasTurn(&w, s.world.Now) ||
-			!c.collectsIn(choice.Name()) && (until.After(s.world.Now) || !s.world.emptied.of(it.check, &w).suffices(&o.assessment)) {
+		if o.never || w.dispatched || !w.hasTurn(c, s.world.Now) ||
+			!c.CollectsIn(choice.Name()) && (until.After(s.world.Now) || !s.world.emptied.of(it.check, &w).suffices(&o.assessment)) {
 			break
 		}
 		// In a StrictFIFO queue, the workload collects the quota, too: later ones wait behind it.
 		if why := s.lacksQuota(it, c, choice); why != "" && w.strictQueue == "" {
 			o.lost += "; it could collect nodes there, but " + why
 		} else {
-			o.chance = c.chanceIn(choice.Name(), &o.assessment, false)
+			o.chance = chanceIn(c, choice.Name(), &o.assessment, false)
 		}
 	case o.reason == ReasonHintsStaleOpen:
 		o.lost = "its hints are stale"
@@ -152,11 +153,11 @@ func (s *scale) option(it *item, c *course, choice flavors.Choice) option {
 }
 
 // lacksQuota returns why Kueue would give the workload no quota in a choice; empty if it may.
-func (s *scale) lacksQuota(it *item, c *course, choice flavors.Choice) string {
+func (s *scale) lacksQuota(it *item, c *courses.Course, choice flavors.Choice) string {
 	switch {
 	case c.NoQuota[choice.Name()].After(s.world.Now):
 		return "Kueue has given it no quota there, and it does not move there again before " + c.NoQuota[choice.Name()].Format(time.RFC3339)
-	case it.resting && c.inTransit(s.world.Now) && c.Move.To == choice.Name():
+	case it.resting && c.InTransit(s.world.Now) && c.Move.To == choice.Name():
 		return "" // the queue's status may still have the quota that the workload has just released
 	}
 	return s.quota(c.Queue).Lacks(it.object, choice)

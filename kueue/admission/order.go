@@ -23,7 +23,7 @@ func byTurn(now time.Time) func(a, b *waiter) int {
 			first(a.w.resumes(now), b.w.resumes(now)),
 			first(a.ownsLaunch(), b.ownsLaunch()),
 			first(a.w.dispatched, b.w.dispatched), // the dispatcher has reserved its stock
-			first(a.course.goesFirst(now), b.course.goesFirst(now)),
+			first(a.course.GoesFirst(now), b.course.GoesFirst(now)),
 			cmp.Compare(b.w.Priority, a.w.Priority),
 			capacity.CompareBools(b.old, a.old),
 		)

@@ -11,6 +11,8 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/builders"
+	"github.com/drover-sh/drover/kueue/internal/courses"
+	"github.com/drover-sh/drover/kueue/internal/marks"
 )
 
 func TestWhoOvertakesTheHeadOfAQueue(t *testing.T) {
@@ -119,7 +121,7 @@ func TestSmallJobsStayInTheFirstFlavor(t *testing.T) {
 		r.pass()
 		r.pass()
 		for i := range 9 {
-			if moves := courseOf(r.workload(fmt.Sprint("w", i))).Move != nil; moves != (i == 8) {
+			if moves := courses.Of(r.workload(fmt.Sprint("w", i))).Move != nil; moves != (i == 8) {
 				t.Errorf("mode %s: job %d of nine on a node with eight GPUs moves: %t", spec.Mode, i, moves)
 			}
 		}
@@ -131,7 +133,7 @@ func TestAHeadThatWaitsForAServiceBlocksNone(t *testing.T) {
 	strict(queue)
 	l := newTimeline(t, defaultSpec, exact, 0, queue, reservedFor("head", 1, 0))
 	service := l.busy(1, "1", corev1.RestartPolicyAlways)[0]
-	l.update(service, func() { service.Annotations = map[string]string{promiseAnnotation("check"): "{}"} })
+	l.update(service, func() { service.Annotations = map[string]string{marks.Annotation("check"): "{}"} })
 	l.submit(changed(reservedFor("small", 1, 0), requesting("nvidia.com/gpu", "1")))
 	l.is("small", ReasonNodesReady, 0, keepsQuota)
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/drover-sh/drover/kueue/internal/booking"
 	"github.com/drover-sh/drover/kueue/internal/lag"
 	"github.com/drover-sh/drover/kueue/internal/room"
+	"github.com/drover-sh/drover/kueue/internal/workloads"
 )
 
 // Pass is a reconciler with a single key. It decides about the waiting workloads of all checks and of the ProvisioningRequest class in one
@@ -36,7 +37,7 @@ type Pass struct {
 	random func() float64 // numbers in [0, 1) for jitter
 
 	ledger    *Ledger
-	workloads *workloadStore
+	workloads *workloads.Store
 	histories map[string]*history  // of the waiting workloads, by key
 	admitted  map[string]*admitted // by key
 	// hopefulSince has the dormant workloads, each with the time since which it could start; nil: it cannot.
@@ -65,7 +66,7 @@ func (p *Pass) held(ctx context.Context, in *booking.Cluster) ([]room.Holding, e
 	if err != nil {
 		return nil, err
 	}
-	q, err := p.workloads.queue(ctx, c, p.clock.Now())
+	q, err := readQueue(ctx, p.workloads, c, p.clock.Now())
 	if err != nil {
 		return nil, err
 	}
@@ -87,7 +88,7 @@ func (p *Pass) held(ctx context.Context, in *booking.Cluster) ([]room.Holding, e
 // reset removes all state, like a restart: promises are read back from the workloads. Otherwise, observations from before
 // another member's turn could reduce a promise twice.
 func (p *Pass) reset() {
-	p.ledger, p.workloads = NewLedger(), &workloadStore{client: p.client, live: p.live, written: lag.Written[*kueue.Workload]{}}
+	p.ledger, p.workloads = NewLedger(), workloads.NewStore(p.client, p.live, ControllerName)
 	p.histories = nil
 	p.admitted = nil
 	p.hopefulSince = nil

@@ -33,7 +33,9 @@ import (
 	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/marks"
 	"github.com/drover-sh/drover/kueue/internal/room"
+	"github.com/drover-sh/drover/kueue/internal/workloads"
 )
 
 // memoryPass is a Pass for objects in memory. It simulates errors and a stale cache, which a real API server cannot do on demand.
@@ -59,7 +61,7 @@ func newMemoryPass(t *testing.T, objects ...client.Object) *memoryPass {
 	d := &memoryPass{t: t, clock: clocktesting.NewFakePassiveClock(now), refuse: map[string]bool{}}
 	c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).
 		WithStatusSubresource(&kueue.Workload{}, &kueue.AdmissionCheck{}, &fleetv1alpha1.CapacityRequest{}).
-		WithIndex(&kueue.Workload{}, indexCheck, checksOf).WithIndex(&kueue.Workload{}, indexSentBack, sentBack).
+		WithIndex(&kueue.Workload{}, workloads.IndexCheck, workloads.ChecksOf).WithIndex(&kueue.Workload{}, workloads.IndexSentBack, workloads.WasSentBack).
 		WithInterceptorFuncs(interceptor.Funcs{
 			SubResourcePatch: func(ctx context.Context, c client.Client, sub string, o client.Object, p client.Patch, opts ...client.SubResourcePatchOption) error {
 				if d.refuse[o.GetName()] {
@@ -301,15 +303,15 @@ func TestAStaleCacheKeepsPromises(t *testing.T) {
 // After an admission the next back-off is the shortest again.
 func TestRetriesAreForgottenOnAdmission(t *testing.T) {
 	wl := reservedFor("w", 1, time.Minute)
-	wl.Annotations = map[string]string{annotationRetries: "5"}
+	wl.Annotations = map[string]string{workloads.AnnotationRetries: "5"}
 	d := newMemoryPass(t, append(theCheck(fleetv1alpha1.CapacityCheckConfigSpec{}, 4), wl)...)
 	d.pass()
-	if got := retriesOf(d.workload("w")); got != 5 {
+	if got := workloads.RetriesOf(d.workload("w")); got != 5 {
 		t.Errorf("%d retries are left of a workload that is not admitted yet", got)
 	}
 	d.admit("w")
 	d.pass()
-	if got := retriesOf(d.workload("w")); got != 0 {
+	if got := workloads.RetriesOf(d.workload("w")); got != 0 {
 		t.Errorf("%d retries are left of an admitted workload", got)
 	}
 }
@@ -347,7 +349,7 @@ func TestAPromiseEndsWhenThePodsHaveNodes(t *testing.T) {
 	earlier := d.podOf("w", "p0", "n0") // it ran before the workload was preempted
 	earlier.CreationTimestamp, earlier.Status.Phase = metav1.Time{Time: now.Add(-time.Hour)}, corev1.PodSucceeded
 	for name, text := range earlier.Annotations {
-		m, _ := readMark(text)
+		m, _ := marks.Read(text)
 		earlier.Annotations[name] = strings.Replace(text, fmt.Sprint(m.Reserved), fmt.Sprint(m.Reserved-3600), 1)
 	}
 	d.create(earlier)

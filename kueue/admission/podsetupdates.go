@@ -1,24 +1,20 @@
 package admission
 
 import (
-	"cmp"
-	"encoding/json"
-	"maps"
+	"fmt"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
-	"k8s.io/apimachinery/pkg/types"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
-	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/dra"
+	"github.com/drover-sh/drover/kueue/internal/marks"
 	"github.com/drover-sh/drover/kueue/internal/podsets"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
-// annotationPromise is the prefix of an annotation on the pods of a workload with its promise, followed by the check's ID. A new leader
-// reads the promises from it, and pods with a node are counted by it. It also shows users on which nodes the pods are expected.
-const annotationPromise = "fleet.lucy.sh/promise-"
+// This file has what the check adds to the pods of a workload: tolerations, a node selector and the promise.
 
 // maxTolerations is how many tolerations Kueue's API allows in one update.
 const maxTolerations = 8
@@ -61,8 +57,6 @@ func updates(w *Workload, used map[string][]*Hint, placed []room.Placement) []ku
 	return out
 }
 
-func promiseAnnotation(check string) string { return annotationPromise + checkID(check) }
-
 // promiser returns the name under which the check writes its promise for the workload. The template of an elastic job that has grown has
 // the annotation of an earlier workload, which must not be changed. So each later workload has a name of its own.
 func (w *Workload) promiser(check string) string {
@@ -72,62 +66,70 @@ func (w *Workload) promiser(check string) string {
 	return check
 }
 
-// checkID returns the name of a check, shortened to fit into a label's value and an annotation's name.
-func checkID(check string) string { return booking.Short(check, 44) }
-
-// mark is the value of the annotation. Reserved is when the workload got its quota, as the creation time of a pod may be
-// earlier: Kueue gates pods without a controller. Only the first pod set has the promised nodes.
-type mark struct {
-	Workload types.UID        `json:"workload"`
-	Reserved int64            `json:"reserved,omitempty"` // seconds since 1970
-	PodSet   string           `json:"podSet"`
-	Nodes    map[string]int32 `json:"nodes,omitempty"`
-	Started  int32            `json:"started,omitempty"` // pods that an elastic job had before
-}
-
 // writePromise adds the annotation to all pod sets that the check applies to.
 func writePromise(us []kueue.PodSetUpdate, check string, w *Workload, nodes map[string]int32) []kueue.PodSetUpdate {
-	name := promiseAnnotation(w.promiser(check))
+	name := marks.Annotation(w.promiser(check))
 	for i := range w.PodSets {
 		set := &w.PodSets[i]
 		if !set.Concerned || set.Count+set.started == 0 {
 			continue
 		}
-		m := mark{Workload: w.UID, Reserved: w.Reserved.Unix(), PodSet: set.Name, Nodes: nodes, Started: set.started}
+		m := marks.Mark{Workload: w.UID, Reserved: w.Reserved.Unix(), PodSet: set.Name, Nodes: nodes, Started: set.started}
 		nodes = nil
-		text, err := json.Marshal(m)
-		if _, there := set.Annotated[name]; there || err != nil {
-			continue // err is always nil
+		if _, there := set.Annotated[name]; !there {
+			us = m.Put(us, name)
 		}
-		j := slices.IndexFunc(us, func(u kueue.PodSetUpdate) bool { return string(u.Name) == set.Name })
-		if j < 0 {
-			us = append(us, kueue.PodSetUpdate{Name: kueue.PodSetReference(set.Name)})
-			j = len(us) - 1
-		}
-		if us[j].Annotations == nil {
-			us[j].Annotations = map[string]string{}
-		}
-		us[j].Annotations[name] = string(text)
 	}
 	return us
 }
 
-// readPromise is the inverse of writePromise. made is false if there is no annotation of the check.
-func readPromise(us []kueue.PodSetUpdate, check string) (nodes map[string]int32, made bool) {
-	for _, u := range us {
-		m, ok := readMark(cmp.Or(u.Annotations[promiseAnnotation(check)], u.Annotations[earlierPromiseAnnotation(check)]))
-		made = made || ok
-		if maps.DeleteFunc(m.Nodes, func(_ string, n int32) bool { return n <= 0 }); len(m.Nodes) > 0 {
-			nodes = m.Nodes
+// extraTolerations returns the tolerations that the pods of a set may get for the nodes of hints.
+func extraTolerations(set *PodSet, hints []Hint, selected bool) []corev1.Toleration {
+	var matching, large [][]corev1.Taint
+	for i := range hints {
+		h := &hints[i]
+		if !meets(&h.Template, &set.Profile) {
+			continue
+		}
+		matching = append(matching, h.Template.Taints)
+		if dra.LargeEnough(h.node(), &set.Profile) {
+			large = append(large, h.Template.Taints)
 		}
 	}
-	return nodes, made
+	if len(large) == 0 {
+		large = matching // so that the rejection can name the largest node
+	}
+	return podsets.NeededTolerations(&set.Profile, large, selected)
 }
 
-func readMark(text string) (mark, bool) {
-	var m mark
-	if text == "" || json.Unmarshal([]byte(text), &m) != nil {
-		return mark{}, false
+// tolerationsOf is extraTolerations for a cluster, whose own nodes may make tainted offerings unnecessary.
+func (c *cluster) tolerationsOf(set *PodSet) []corev1.Toleration {
+	extra := extraTolerations(set, c.hints, set.Selected)
+	if len(extra) > 0 && c.carries(set) {
+		return extraTolerations(set, c.hints, false)
 	}
-	return m, true
+	return extra
+}
+
+// carries reports whether the Ready nodes have room for a set without further tolerations, when the pods that can end have ended.
+func (c *cluster) carries(set *PodSet) bool {
+	sets := []room.PodSet{{Profile: set.Profile, Count: set.Count, Slices: set.slices}}
+	shape := fmt.Sprintln(room.KindOf(sets), set.Count, topologyKey([]*PodSet{set}), set.slices)
+	if _, known := c.carried[shape]; !known {
+		p := room.Of(c.emptied()).Place(sets)
+		p.GiveBack()
+		c.carried[shape] = p.Complete()
+	}
+	return c.carried[shape]
+}
+
+// withTolerations returns a copy of a caller's workload in which the sets have the tolerations that a pass would give them.
+func withTolerations(w *Workload, hints []Hint) *Workload {
+	out := *w
+	out.PodSets = slices.Clone(w.PodSets)
+	for i := range out.PodSets {
+		set := &out.PodSets[i]
+		set.Extra = slices.Concat(set.Extra, extraTolerations(set, hints, set.Selected))
+	}
+	return &out
 }

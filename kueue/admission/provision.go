@@ -17,6 +17,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/kueue/internal/booking"
 	"github.com/drover-sh/drover/kueue/internal/lag"
+	"github.com/drover-sh/drover/kueue/internal/marks"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
 
@@ -26,7 +27,7 @@ func (it *item) owner() metav1.OwnerReference {
 
 func (it *item) booking(c *cluster) *booking.Booking {
 	round := strconv.FormatInt(it.w.Reserved.Unix(), 10)
-	return booking.New(c.Cluster, it.object.Namespace, it.owner(), checkID(it.check), round, it.podSets(), it.pods)
+	return booking.New(c.Cluster, it.object.Namespace, it.owner(), marks.CheckID(it.check), round, it.podSets(), it.pods)
 }
 
 // A provisioner maintains the bookings of workloads whose nodes are launched first, for one pass.

@@ -2,7 +2,6 @@ package admission
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -10,38 +9,15 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/utils/ptr"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/kueue/internal/booking"
-	"github.com/drover-sh/drover/kueue/internal/lag"
+	"github.com/drover-sh/drover/kueue/internal/courses"
 	"github.com/drover-sh/drover/kueue/internal/ledger"
+	"github.com/drover-sh/drover/kueue/internal/marks"
 	"github.com/drover-sh/drover/kueue/internal/room"
+	"github.com/drover-sh/drover/kueue/internal/workloads"
 )
-
-// workloadStore reads workloads from the cache and writes them. It reads its own writes back, even if the cache does not show them yet.
-type workloadStore struct {
-	client  client.Client
-	live    client.Reader // of what the cache does not have
-	written lag.Written[*kueue.Workload]
-}
-
-func (s *workloadStore) patch(ctx context.Context, before, after *kueue.Workload) error {
-	err := s.client.Patch(ctx, after, lag.ChangeOf(before), client.FieldOwner(ControllerName))
-	if err == nil {
-		s.written.Add(before, after)
-	}
-	return err
-}
-
-func (s *workloadStore) patchStatus(ctx context.Context, before, after *kueue.Workload) error {
-	err := s.client.Status().Patch(ctx, after, lag.ChangeOf(before), client.FieldOwner(ControllerName))
-	if err == nil {
-		s.written.Add(before, after)
-	}
-	return err
-}
 
 // queue has the workloads of the checks: the waiting ones in the order of decision, those that have passed, and those without quota for
 // which the fallback looks for capacity.
@@ -58,7 +34,7 @@ type item struct {
 	check  string
 	state  *kueue.AdmissionCheckState
 	w      Workload
-	course course
+	course courses.Course
 	// resting: the workload has no quota, and w has no pod sets. dormant: it stays so although its back-off is over.
 	resting, dormant bool
 	// request is that of a waiting workload of the ProvisioningRequest class; nil for others.
@@ -73,24 +49,23 @@ type item struct {
 	promised ledger.Stock
 }
 
-// queue returns the workloads of the checks that have quota.
-func (s *workloadStore) queue(ctx context.Context, c *cluster, now time.Time) (*queue, error) {
+// readQueue returns the workloads of the checks that have quota.
+func readQueue(ctx context.Context, s *workloads.Store, c *cluster, now time.Time) (*queue, error) {
 	q, seen := &queue{}, map[types.UID]bool{}
 	for _, check := range c.checks {
-		var workloads kueue.WorkloadList
-		if err := s.client.List(ctx, &workloads, client.MatchingFields{indexCheck: check.object.Name}); err != nil {
-			return nil, fmt.Errorf("listing workloads of check %s: %w", check.object.Name, err)
+		listed, err := s.OfCheck(ctx, check.Object.Name)
+		if err != nil {
+			return nil, err
 		}
-		for i := range workloads.Items {
-			wl := s.written.Newest(&workloads.Items[i])
+		for _, wl := range listed {
 			seen[wl.UID] = true
 			j := slices.IndexFunc(wl.Status.AdmissionChecks, func(state kueue.AdmissionCheckState) bool {
-				return string(state.Name) == check.object.Name
+				return string(state.Name) == check.Object.Name
 			})
-			if j < 0 || isParent(wl) || !reserved(wl) && !outlives(wl, &wl.Status.AdmissionChecks[j]) {
+			if j < 0 || workloads.IsParent(wl) || !workloads.Reserved(wl) && !outlives(wl, &wl.Status.AdmissionChecks[j]) {
 				continue
 			}
-			it := &item{object: wl, check: check.object.Name, state: &wl.Status.AdmissionChecks[j], course: courseOf(wl)}
+			it := &item{object: wl, check: check.Object.Name, state: &wl.Status.AdmissionChecks[j], course: courses.Of(wl)}
 			it.w = c.workload(wl, check, it.state)
 			switch it.state.State {
 			case kueue.CheckStatePending:
@@ -100,18 +75,11 @@ func (s *workloadStore) queue(ctx context.Context, c *cluster, now time.Time) (*
 			}
 		}
 	}
-	s.written.Keep(seen)
+	s.Keep(seen)
 	q.dropReplaced()
 	slices.SortStableFunc(q.waiting, byQueueOrder)
 	q.findPods(c, now)
 	return q, nil
-}
-
-// reserved reports whether a workload may be written to: it has quota, and is not evicted, finished or inactive.
-func reserved(wl *kueue.Workload) bool {
-	is := func(condition string) bool { return apimeta.IsStatusConditionTrue(wl.Status.Conditions, condition) }
-	return wl.DeletionTimestamp == nil && wl.Status.Admission != nil && is(kueue.WorkloadQuotaReserved) &&
-		!is(kueue.WorkloadEvicted) && !is(kueue.WorkloadFinished) && ptr.Deref(wl.Spec.Active, true)
 }
 
 // findPods assigns pods to the workloads that have passed, and counts those without a node. Ended pods count as having a node, and pods of
@@ -127,15 +95,15 @@ func (q *queue) findPods(c *cluster, now time.Time) {
 			it.findAddedPods(c.elastic)
 			continue
 		}
-		passed[promiseAnnotation(it.check)+"/"+string(it.w.UID)] = it
-		passed[earlierPromiseAnnotation(it.check)+"/"+string(it.w.UID)] = it
+		passed[marks.Annotation(it.check)+"/"+string(it.w.UID)] = it
+		passed[marks.EarlierAnnotation(it.check)+"/"+string(it.w.UID)] = it
 	}
 	for _, pod := range c.Pods {
 		for name, text := range pod.Annotations {
-			if !strings.HasPrefix(name, annotationPromise) || pod.DeletionTimestamp != nil {
+			if !strings.HasPrefix(name, marks.Prefix) || pod.DeletionTimestamp != nil {
 				continue
 			}
-			m, _ := readMark(text)
+			m, _ := marks.Read(text)
 			it := passed[name+"/"+string(m.Workload)]
 			if it == nil || m.Reserved != it.w.Reserved.Unix() {
 				continue
@@ -152,7 +120,7 @@ func (q *queue) findPods(c *cluster, now time.Time) {
 			it.waits = it.waits || missing > 0 && !ready && it.until().After(now)
 		}
 		var made bool
-		it.promised, made = readPromise(it.state.PodSetUpdates, it.w.promiser(it.check))
+		it.promised, made = marks.ReadPromise(it.state.PodSetUpdates, it.w.promiser(it.check))
 		it.holds = made && it.waits
 	}
 }

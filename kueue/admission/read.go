@@ -2,17 +2,13 @@ package admission
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	schedulingv1 "k8s.io/api/scheduling/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
@@ -20,22 +16,18 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/checks"
+	"github.com/drover-sh/drover/kueue/internal/describe"
 	"github.com/drover-sh/drover/kueue/internal/flavors"
+	"github.com/drover-sh/drover/kueue/internal/marks"
 	"github.com/drover-sh/drover/kueue/internal/podsets"
+	"github.com/drover-sh/drover/kueue/internal/workloads"
 )
-
-// check is an AdmissionCheck of our controller with its parameters.
-type check struct {
-	object *kueue.AdmissionCheck
-	config fleetv1alpha1.CapacityCheckConfigSpec
-	// problem is why the parameters are invalid.
-	problem string
-}
 
 // cluster is the input of one pass.
 type cluster struct {
 	*booking.Cluster
-	checks  []*check
+	checks  []*checks.Check
 	hints   []Hint
 	flavors map[string]*kueue.ResourceFlavor
 	queues  map[string]*kueue.ClusterQueue
@@ -54,20 +46,20 @@ type cluster struct {
 	carried map[string]bool
 }
 
-func (c *cluster) check(name string) *check {
-	i := slices.IndexFunc(c.checks, func(k *check) bool { return k.object.Name == name })
+func (c *cluster) check(name string) *checks.Check {
+	i := slices.IndexFunc(c.checks, func(k *checks.Check) bool { return k.Object.Name == name })
 	return c.checks[i]
 }
 
 // readCluster adds the checks, hints, flavors and queues to what both controllers read.
 func readCluster(ctx context.Context, reader client.Reader, in *booking.Cluster) (*cluster, error) {
 	var (
-		checks     kueue.AdmissionCheckList
+		all        kueue.AdmissionCheckList
 		flavors    kueue.ResourceFlavorList
 		queues     kueue.ClusterQueueList
 		priorities schedulingv1.PriorityClassList
 	)
-	if err := booking.List(ctx, reader, []client.ObjectList{&checks, &flavors, &queues, &priorities}); err != nil {
+	if err := booking.List(ctx, reader, []client.ObjectList{&all, &flavors, &queues, &priorities}); err != nil {
 		return nil, err
 	}
 	c := &cluster{Cluster: in, flavors: map[string]*kueue.ResourceFlavor{}, queues: map[string]*kueue.ClusterQueue{}}
@@ -92,16 +84,15 @@ func readCluster(ctx context.Context, reader client.Reader, in *booking.Cluster)
 	}
 	c.carried = map[string]bool{}
 	c.forCapacity = map[string]bool{}
-	for i := range checks.Items {
-		controller := checks.Items[i].Spec.ControllerName
-		c.forCapacity[checks.Items[i].Name] = controller == ControllerName || controller == kueue.ProvisioningRequestControllerName
+	for i := range all.Items {
+		controller := all.Items[i].Spec.ControllerName
+		c.forCapacity[all.Items[i].Name] = controller == ControllerName || controller == kueue.ProvisioningRequestControllerName
 		if controller != ControllerName {
 			continue
 		}
-		k := &check{object: &checks.Items[i]}
-		var err error
-		if k.config, k.problem, err = readParameters(ctx, reader, k.object.Spec.Parameters); err != nil {
-			return nil, fmt.Errorf("reading the parameters of AdmissionCheck %s: %w", k.object.Name, err)
+		k, err := checks.Read(ctx, reader, &all.Items[i])
+		if err != nil {
+			return nil, err
 		}
 		c.checks = append(c.checks, k)
 	}
@@ -128,54 +119,32 @@ func (c *cluster) hintOf(ac *fleetv1alpha1.AvailableCapacity) Hint {
 	return h
 }
 
-// readParameters reads a check's configuration. An invalid reference is returned as a problem of the check, not as an error of the pass.
-func readParameters(ctx context.Context, reader client.Reader, ref *kueue.AdmissionCheckParametersReference,
-) (spec fleetv1alpha1.CapacityCheckConfigSpec, problem string, err error) {
-	var config fleetv1alpha1.CapacityCheckConfig
-	switch {
-	case ref == nil:
-	case ref.APIGroup != fleetv1alpha1.GroupName || ref.Kind != "CapacityCheckConfig":
-		problem = fmt.Sprintf("parameters: %s %q of group %q is not a CapacityCheckConfig of group %s",
-			ref.Kind, ref.Name, ref.APIGroup, fleetv1alpha1.GroupName)
-	default:
-		err = reader.Get(ctx, client.ObjectKey{Name: ref.Name}, &config)
-		if apierrors.IsNotFound(err) {
-			problem, err = fmt.Sprintf("parameters: there is no CapacityCheckConfig %q", ref.Name), nil
-		}
-	}
-	if problem != "" {
-		// The configured value is unknown, and the default could end promises early.
-		config.Spec.PromiseTimeout = &metav1.Duration{Duration: 24 * time.Hour}
-	}
-	return config.Spec.WithDefaults(), problem, err
-}
-
 // workload reads a workload with quota, in the flavors that Kueue has assigned.
-func (c *cluster) workload(wl *kueue.Workload, k *check, state *kueue.AdmissionCheckState) Workload {
+func (c *cluster) workload(wl *kueue.Workload, k *checks.Check, state *kueue.AdmissionCheckState) Workload {
 	return c.workloadIn(wl, k, state, wl.Status.Admission)
 }
 
 // workloadIn reads a workload as if it had the admission.
-func (c *cluster) workloadIn(wl *kueue.Workload, k *check, state *kueue.AdmissionCheckState, admission *kueue.Admission) Workload {
+func (c *cluster) workloadIn(wl *kueue.Workload, k *checks.Check, state *kueue.AdmissionCheckState, admission *kueue.Admission) Workload {
 	w := Workload{
-		Key: booking.KeyOf(checkID(k.object.Name), wl.UID), UID: wl.UID, Name: wl.Namespace + "/" + wl.Name,
+		Key: booking.KeyOf(marks.CheckID(k.Object.Name), wl.UID), UID: wl.UID, Name: wl.Namespace + "/" + wl.Name,
 		Priority: ptr.Deref(wl.Spec.Priority, 0), Queued: wl.CreationTimestamp.Time,
-		Retries: backoffsOf(wl, state), Config: k.config,
-		strictQueue: c.strictQueue(string(admission.ClusterQueue)), interrupted: interrupted(wl),
+		Retries: workloads.BackoffsOf(wl, state), Config: k.Config,
+		strictQueue: c.strictQueue(string(admission.ClusterQueue)), interrupted: workloads.Interrupted(wl),
 		dispatched: wl.Annotations[fleetv1alpha1.AnnotationDispatchedFlavors] != "",
 		Running:    apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadAdmitted),
 	}
 	if cond := apimeta.FindStatusCondition(wl.Status.Conditions, kueue.WorkloadQuotaReserved); cond != nil {
 		w.Reserved = cond.LastTransitionTime.Time
 	}
-	onFlavors := c.onFlavors(string(admission.ClusterQueue), k.object.Name)
+	onFlavors := c.onFlavors(string(admission.ClusterQueue), k.Object.Name)
 	sets := podsets.Read(wl, admission.PodSetAssignments, c.flavors, c.Devices)
 	for _, set := range sets {
 		out := c.podSet(wl, &set, onFlavors)
 		if chosen := chosenNodes(wl, set.Assignment); chosen != nil && slices.Contains(c.checks, k) { // the class gives pods no selector
 			out.chosen, out.Profile = chosen, podsets.Select(out.Profile, chosen)
 		}
-		out.applyUpdates(wl, k.object.Name)
+		out.applyUpdates(wl, k.Object.Name)
 		if state.State != kueue.CheckStateReady {
 			out.Extra = c.tolerationsOf(&out)
 		}
@@ -248,7 +217,7 @@ func (c *cluster) podSet(wl *kueue.Workload, set *podsets.Set, onFlavors []kueue
 	for _, name := range flavors {
 		out.Concerned = out.Concerned || slices.Contains(onFlavors, name)
 	}
-	name, _ := dominant(out.Profile.Resources)
+	name, _ := describe.Dominant(out.Profile.Resources)
 	out.Flavor = string(flavors[name])
 	if out.Flavor == "" && len(flavors) > 0 {
 		out.Flavor = string(flavors[slices.Sorted(maps.Keys(flavors))[0]])

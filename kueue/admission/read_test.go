@@ -14,6 +14,8 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/checks"
+	"github.com/drover-sh/drover/kueue/internal/workloads"
 )
 
 // A workload is written to only while it has quota and has not ended: if a state was written to an evicted one, it would
@@ -44,7 +46,7 @@ func TestOnlyReservedWorkloadsAreWrittenTo(t *testing.T) {
 		"reactivated, no quota":  {with(func(wl *kueue.Workload) { wl.Spec.Active = ptr.To(true) }), false},
 		"reactivated, has quota": {with(func(wl *kueue.Workload) { wl.Spec.Active = ptr.To(true) }, kueue.WorkloadQuotaReserved), true},
 	} {
-		if got := reserved(c.wl); got != c.want {
+		if got := workloads.Reserved(c.wl); got != c.want {
 			t.Errorf("%s: written to is %t, expected %t", name, got, c.want)
 		}
 	}
@@ -88,7 +90,7 @@ func TestPodSetsAreReadWithTheirFlavors(t *testing.T) {
 			{Name: "driver", Flavors: map[corev1.ResourceName]kueue.ResourceFlavorReference{"cpu": "default"}},
 		}}},
 	}
-	w := c.workload(wl, &check{object: &kueue.AdmissionCheck{ObjectMeta: metav1.ObjectMeta{Name: "capacity"}}}, &kueue.AdmissionCheckState{})
+	w := c.workload(wl, &checks.Check{Object: &kueue.AdmissionCheck{ObjectMeta: metav1.ObjectMeta{Name: "capacity"}}}, &kueue.AdmissionCheckState{})
 	workers, driver := w.PodSets[0], w.PodSets[1]
 	if workers.Count != 4 || !workers.Concerned || workers.Flavor != "gpu" || !workers.Selected {
 		t.Errorf("workers are read as %+v", workers)
@@ -119,15 +121,15 @@ func TestActive(t *testing.T) {
 		status  metav1.ConditionStatus
 		reason  string
 	}{
-		"all is fresh":           {hints: []Hint{fresh}, status: metav1.ConditionTrue, reason: reasonActive},
-		"one of two is stale":    {hints: []Hint{fresh, old}, status: metav1.ConditionTrue, reason: reasonStale},
-		"all is stale":           {hints: []Hint{old}, status: metav1.ConditionFalse, reason: reasonUnreachable},
-		"no hint at all":         {status: metav1.ConditionFalse, reason: reasonUnreachable},
-		"all is stale, FailOpen": {config: open, hints: []Hint{old}, status: metav1.ConditionTrue, reason: reasonStale},
-		"bad parameters":         {problem: "no such config", hints: []Hint{fresh}, status: metav1.ConditionFalse, reason: reasonBadParameters},
+		"all is fresh":           {hints: []Hint{fresh}, status: metav1.ConditionTrue, reason: checks.ReasonActive},
+		"one of two is stale":    {hints: []Hint{fresh, old}, status: metav1.ConditionTrue, reason: checks.ReasonStale},
+		"all is stale":           {hints: []Hint{old}, status: metav1.ConditionFalse, reason: checks.ReasonUnreachable},
+		"no hint at all":         {status: metav1.ConditionFalse, reason: checks.ReasonUnreachable},
+		"all is stale, FailOpen": {config: open, hints: []Hint{old}, status: metav1.ConditionTrue, reason: checks.ReasonStale},
+		"bad parameters":         {problem: "no such config", hints: []Hint{fresh}, status: metav1.ConditionFalse, reason: checks.ReasonBadParameters},
 	} {
-		k := &check{object: &kueue.AdmissionCheck{}, config: c.config.WithDefaults(), problem: c.problem}
-		cond, until := active(k, c.hints, now)
+		k := &checks.Check{Object: &kueue.AdmissionCheck{}, Config: c.config.WithDefaults(), Problem: c.problem}
+		cond, until := k.Active(observedTimes(c.hints), now)
 		if cond.Status != c.status || cond.Reason != c.reason || cond.Message == "" {
 			t.Errorf("%s: Active is %s (%s: %s), expected %s (%s)", name, cond.Status, cond.Reason, cond.Message, c.status, c.reason)
 		}
@@ -146,12 +148,12 @@ func TestOnlyWorkloadsThatTheCheckDeactivatedAreActivated(t *testing.T) {
 		want        bool
 		retries     int32
 	}{
-		"deactivated by the check":    {false, map[string]string{annotationQueuedAgain: due, annotationRetries: "3"}, true, 3},
-		"not due yet":                 {false, map[string]string{annotationQueuedAgain: now.Add(time.Minute).Format(time.RFC3339)}, false, 0},
+		"deactivated by the check":    {false, map[string]string{workloads.AnnotationQueuedAgain: due, workloads.AnnotationRetries: "3"}, true, 3},
+		"not due yet":                 {false, map[string]string{workloads.AnnotationQueuedAgain: now.Add(time.Minute).Format(time.RFC3339)}, false, 0},
 		"deactivated by a user":       {false, nil, false, 0},
-		"a user has removed the time": {false, map[string]string{annotationRetries: "3"}, false, 3},
-		"activated by a user earlier": {true, map[string]string{annotationQueuedAgain: due, annotationRetries: "3"}, true, 3},
-		"invalid annotations":         {false, map[string]string{annotationQueuedAgain: "soon", annotationRetries: "many"}, false, 0},
+		"a user has removed the time": {false, map[string]string{workloads.AnnotationRetries: "3"}, false, 3},
+		"activated by a user earlier": {true, map[string]string{workloads.AnnotationQueuedAgain: due, workloads.AnnotationRetries: "3"}, true, 3},
+		"invalid annotations":         {false, map[string]string{workloads.AnnotationQueuedAgain: "soon", workloads.AnnotationRetries: "many"}, false, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newMemoryPass(t, &kueue.Workload{
@@ -160,10 +162,10 @@ func TestOnlyWorkloadsThatTheCheckDeactivatedAreActivated(t *testing.T) {
 			})
 			d.pass()
 			wl := d.workload("w")
-			if got := ptr.Deref(wl.Spec.Active, true); got != c.want || retriesOf(wl) != c.retries {
-				t.Errorf("active is %t after %d retries, expected %t after %d", got, retriesOf(wl), c.want, c.retries)
+			if got := ptr.Deref(wl.Spec.Active, true); got != c.want || workloads.RetriesOf(wl) != c.retries {
+				t.Errorf("active is %t after %d retries, expected %t after %d", got, workloads.RetriesOf(wl), c.want, c.retries)
 			}
-			if *wl.Spec.Active && wl.Annotations[annotationQueuedAgain] != "" {
+			if *wl.Spec.Active && wl.Annotations[workloads.AnnotationQueuedAgain] != "" {
 				t.Error("who is active has a time of return: it would be switched on again when a user switches it off")
 			}
 		})

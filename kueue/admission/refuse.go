@@ -7,6 +7,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/kueue/internal/describe"
 )
 
 // refuse returns an assessment if the hints have nothing for the set, whatever their counts are: they are stale, none matches, a pod is too
@@ -18,7 +19,8 @@ func (s *stock) refuse(set *PodSet) (a assessment, refused bool) {
 	case len(fresh) == 0 && (len(matching) > 0 || len(s.fresh(s.hints)) == 0):
 		return assessment{reason: ReasonHintsStale, text: needs(set) + "hints are stale" + s.newest(matching)}, true
 	case len(fresh) == 0:
-		return assessment{reason: ReasonNoOffering, text: needs(set) + "no AvailableCapacity matches" + demanded(set) + s.taintText(set)}, true
+		demanded := describe.Requirements(set.Profile.Requirements)
+		return assessment{reason: ReasonNoOffering, text: needs(set) + "no AvailableCapacity matches" + demanded + s.taintText(set)}, true
 	}
 	if proof := tooLarge(set, matching, fresh, s.world); proof != "" {
 		return assessment{reason: ReasonPodTooLarge, text: proof, never: true}, true
@@ -89,7 +91,7 @@ func tooLarge(set *PodSet, matching, fresh []*Hint, world World) string {
 	own := provable(set, fresh)
 	var largest *Hint
 	var most capacity.Resources
-	name, amount := dominant(own)
+	name, amount := describe.Dominant(own)
 	for _, h := range fresh {
 		room := h.node().Free
 		if own.Fits(room) {
@@ -109,5 +111,5 @@ func tooLarge(set *PodSet, matching, fresh []*Hint, world World) string {
 		amount = own[name]
 	}
 	return fmt.Sprintf("can never run in flavor %s: a pod of set %s requests %s, and the largest available node, %s, has %s",
-		set.Flavor, set.Name, quantity(name, amount), largest.Name, quantity(name, most[name]))
+		set.Flavor, set.Name, describe.Quantity(name, amount), largest.Name, describe.Quantity(name, most[name]))
 }

@@ -2,21 +2,25 @@ package admission
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/utils/ptr"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/kueue/internal/checks"
+	"github.com/drover-sh/drover/kueue/internal/courses"
 	"github.com/drover-sh/drover/kueue/internal/flavors"
 	"github.com/drover-sh/drover/kueue/internal/lag"
+	"github.com/drover-sh/drover/kueue/internal/ledger"
 	"github.com/drover-sh/drover/kueue/internal/room"
+	"github.com/drover-sh/drover/kueue/internal/workloads"
 )
+
+// This file has the fallback for workloads without quota.
 
 // classConfig is the configuration by which workloads of the ProvisioningRequest class are assessed. The class launches whatever the
 // availability is.
@@ -25,13 +29,13 @@ var classConfig = fleetv1alpha1.CapacityCheckConfigSpec{
 }.WithDefaults()
 
 // checkOf returns the check of a course; nil if it was deleted.
-func checkOf(c *cluster, of *course) *check {
+func checkOf(c *cluster, of *courses.Course) *checks.Check {
 	if of.Class {
-		k := &check{object: &kueue.AdmissionCheck{}, config: classConfig}
-		k.object.Name = of.Check
+		k := &checks.Check{Object: &kueue.AdmissionCheck{}, Config: classConfig}
+		k.Object.Name = of.Check
 		return k
 	}
-	if i := slices.IndexFunc(c.checks, func(k *check) bool { return k.object.Name == of.Check }); i >= 0 {
+	if i := slices.IndexFunc(c.checks, func(k *checks.Check) bool { return k.Object.Name == of.Check }); i >= 0 {
 		return c.checks[i]
 	}
 	return nil
@@ -39,68 +43,46 @@ func checkOf(c *cluster, of *course) *check {
 
 // readResting returns the workloads without quota for which the fallback looks for capacity: they are restricted to some flavors, are in a
 // back-off, or have just ended one. It also returns those whose course has ended.
-func readResting(ctx context.Context, s *workloadStore, c *cluster, now time.Time) (resting []*item, ended []*kueue.Workload, err error) {
-	workloads, err := s.sentBack(ctx)
-	for _, wl := range workloads {
-		if wl.Annotations[annotationCourse] == "" || wl.DeletionTimestamp != nil {
+func readResting(ctx context.Context, s *workloads.Store, c *cluster, now time.Time) (resting []*item, ended []*kueue.Workload, err error) {
+	sentBack, err := s.SentBack(ctx)
+	for _, wl := range sentBack {
+		if wl.Annotations[courses.Annotation] == "" || wl.DeletionTimestamp != nil {
 			continue
 		}
 		is := func(condition string) bool { return apimeta.IsStatusConditionTrue(wl.Status.Conditions, condition) }
-		course := courseOf(wl)
+		course := courses.Of(wl)
 		k := checkOf(c, &course)
 		switch {
 		case is(kueue.WorkloadFinished):
 		case is(kueue.WorkloadAdmitted), k == nil, c.queues[course.Queue] == nil, course.LocalQueue != wl.Spec.QueueName,
-			!ptr.Deref(wl.Spec.Active, true) && wl.Annotations[annotationQueuedAgain] == "": // deactivated by others
+			!ptr.Deref(wl.Spec.Active, true) && wl.Annotations[workloads.AnnotationQueuedAgain] == "": // deactivated by others
 			ended = append(ended, wl)
-		case k.problem != "", reserved(wl) && (course.Class || !isRetried(wl, course.Check)):
-		case course.Move != nil, !queuedAgainAt(wl).IsZero(), now.Before(course.Requeued.Add(transit)):
+		case k.Problem != "", workloads.Reserved(wl) && (course.Class || !workloads.IsRetried(wl, course.Check)):
+		case course.Move != nil, !workloads.QueuedAgainAt(wl).IsZero(), now.Before(course.Requeued.Add(courses.Transit)):
 			resting = append(resting, restingItem(c, wl, k, course))
 		}
 	}
 	return resting, ended, err
 }
 
-func restingItem(c *cluster, wl *kueue.Workload, k *check, course course) *item {
+func restingItem(c *cluster, wl *kueue.Workload, k *checks.Check, course courses.Course) *item {
 	it := &item{object: wl, check: course.Check, state: &kueue.AdmissionCheckState{}, course: course, resting: true}
 	it.w = c.workloadIn(wl, k, it.state, &kueue.Admission{ClusterQueue: kueue.ClusterQueueReference(course.Queue)})
 	return it
 }
 
-func isRetried(wl *kueue.Workload, check string) bool {
-	return slices.ContainsFunc(wl.Status.AdmissionChecks, func(s kueue.AdmissionCheckState) bool {
-		return string(s.Name) == check && s.State == kueue.CheckStateRetry
-	})
-}
-
-// endCourses lifts the restrictions of workloads, so that each starts at the queue's first flavor after a later eviction.
-func endCourses(ctx context.Context, s *workloadStore, workloads []*kueue.Workload, now time.Time) error {
-	var errs []error
-	for _, wl := range workloads {
-		after := wl.DeepCopy()
-		setCourse(after, course{})
-		if courseOf(wl).Move != nil && wl.Status.Admission == nil && ptr.Deref(wl.Spec.Active, true) && !isCopy(wl) {
-			deactivate(after, now)
-		}
-		if err := s.patch(ctx, wl, after); lag.IgnoreStale(err) != nil {
-			errs = append(errs, fmt.Errorf("lifting the restriction of flavors of workload %s: %w", client.ObjectKeyFromObject(wl), err))
-		}
-	}
-	return errors.Join(errs...)
-}
-
 // writeCourse writes a decision of the fallback for a workload that has no state of the check to be written: it has no quota, or its check is
 // Kueue's own. A change of the workload meanwhile is no error: it triggers the next pass.
-func writeCourse(ctx context.Context, s *workloadStore, it *item, d Decision, now time.Time) (err error) {
+func writeCourse(ctx context.Context, s *workloads.Store, it *item, d Decision, now time.Time) (err error) {
 	wl := it.object
 	if cond, changed := chosen(&cluster{}, it, d, now); d.options != "" && changed {
 		after := wl.DeepCopy()
 		apimeta.RemoveStatusCondition(&after.Status.Conditions, cond.Type)
 		after.Status.Conditions = append(after.Status.Conditions, cond)
-		wl, err = after, s.patchStatus(ctx, wl, after)
+		wl, err = after, s.PatchStatus(ctx, wl, after)
 	}
 	if err == nil && d.State == kueue.CheckStateRetry {
-		err = s.sendBack(ctx, wl, d, retriesOf(wl), now)
+		err = s.SendBack(ctx, wl, d.asReturn(), workloads.RetriesOf(wl), now)
 	}
 	if lag.IgnoreStale(err) != nil {
 		return fmt.Errorf("writing the flavors of workload %s: %w", it.w.Name, err)
@@ -111,7 +93,7 @@ func writeCourse(ctx context.Context, s *workloadStore, it *item, d Decision, no
 // heldInTransit returns the pods of the workloads that move, in the flavors to which they go.
 func heldInTransit(c *cluster, resting []*item, now time.Time) (held []room.Holding) {
 	for _, it := range resting {
-		if !it.course.inTransit(now) || inBackoff(it.object, now) {
+		if !it.course.InTransit(now) || workloads.InBackoff(it.object, now) {
 			continue
 		}
 		q, _ := queueOf(c, it.course.Queue)
@@ -126,6 +108,121 @@ func heldInTransit(c *cluster, resting []*item, now time.Time) (held []room.Hold
 
 // paused reports whether the workload is in a back-off, or has not been activated after it yet. A move also deactivates it, for a moment.
 func (it *item) paused(now time.Time) bool {
-	due := queuedAgainAt(it.object)
+	due := workloads.QueuedAgainAt(it.object)
 	return due.After(now) || !due.IsZero() && (it.course.Move == nil || due.After(it.course.Moved))
+}
+
+// rest decides about a workload without quota: one on its way to other flavors, or one in a back-off. The result has the lines of its
+// condition. It is a move if other flavors are to be allowed, or if the back-off is to end.
+func (f *fallback) rest(it *item) Decision {
+	c, now := it.course, f.world.Now
+	o, paused := f.weigh(it, &c), it.paused(now)
+	if !paused && barWithoutQuota(it, &c, &o, now) {
+		o = f.weigh(it, &c)
+	}
+	reachable := o
+	if c.Ignored() && paused {
+		reachable = f.onlyFirst(it, &c, o)
+	}
+	targets := reachable.open(noChance)
+	if paused || c.Move == nil {
+		targets = reachable.open(begun) // a back-off also ends a turn at collecting, so only capacity ends it early
+	}
+	if len(targets) == 0 {
+		f.waitsWithoutQuota(it, &reachable)
+	}
+	f.next = sooner(f.next, now.Add(it.w.Config.CheckPeriod.Duration))
+	if it.dormant && len(targets) == 0 {
+		return Decision{Reason: ReasonCapacityShort, options: o.lines("", nil, gateText) + "\n" + dormantText}
+	}
+	if !paused && c.Move == nil { // Kueue is about to give it quota
+		f.next = sooner(f.next, c.Requeued.Add(courses.Transit))
+		if len(targets) > 0 {
+			f.keep(targets[0], c.Queue)
+		}
+		return Decision{}
+	}
+	if c.InTransit(now) && !paused {
+		f.next = sooner(f.next, c.Moved.Add(courses.Transit))
+		if i := slices.IndexFunc(targets, func(o *option) bool { return o.Name() == c.Move.To }); i >= 0 {
+			f.keep(targets[i], c.Queue)
+			return Decision{}
+		}
+	}
+	return f.redirect(it, c, &o, targets)
+}
+
+// barWithoutQuota bars the flavors in which a moving workload has waited for quota in vain, and reports whether its time is over. Only Kueue
+// knows whether there is quota to borrow or to preempt. If none comes, the workload gets as long a turn in the other flavors.
+func barWithoutQuota(it *item, c *courses.Course, o *options, now time.Time) bool {
+	patience := max(courses.Transit, it.w.Config.Timeout.Duration)
+	if c.Move == nil || it.w.dispatched || min(now.Sub(c.Moved), now.Sub(it.w.Reserved)) < patience {
+		return false
+	}
+	until := now.Add(patience + Backoff(it.w.Config, int32(c.Moves), func() float64 { return 0 }))
+	for _, each := range o.open(noChance) {
+		if flavors.Permits(flavors.Parse(c.Move.Allowed), each.Flavors...) {
+			c.NoQuota = courses.Bar(c.NoQuota, each.Name(), now, until)
+		}
+	}
+	return true
+}
+
+// redirect restricts a resting workload to the targets, which ends a back-off. Without targets, it lifts the restriction.
+func (f *fallback) redirect(it *item, c courses.Course, o *options, targets []*option) Decision {
+	now := f.world.Now
+	paused := it.paused(now)
+	var allowed, wanted string
+	if c.Move != nil {
+		allowed = c.Move.Allowed
+	}
+	if len(targets) > 0 {
+		wanted = flavors.AnyOf(flavors.Compatible(choicesOf(targets))...)
+	}
+	switch next := c.NextMove(len(o.all), it.w.Config.CheckPeriod.Duration); {
+	case it.w.dispatched:
+		return Decision{}
+	case paused && c.Ignored() && wanted == "":
+		return Decision{Reason: ReasonCapacityShort, options: o.lines("", nil, gateText)}
+	case wanted == allowed && (!paused || wanted == ""):
+		return Decision{Reason: ReasonCapacityShort, options: o.lines("", nil, "Kueue has not given it the quota")}
+	case wanted != "" && targets[0].deferred:
+		targets[0].hold(f.world, ledger.Waiting)
+		return Decision{Reason: ReasonCapacityShort, options: o.lines("", nil, doubtedText)}
+	case next.After(now) && wanted != "":
+		f.next = sooner(f.next, next)
+		return Decision{Reason: ReasonCapacityShort, options: o.lines("", nil, "the workload has just moved")}
+	}
+	d := Decision{State: kueue.CheckStateRetry, Reason: reasonMoving, course: &c}
+	if len(targets) == 0 {
+		c.MoveTo(it.object, nil, now)
+		// Any flavor may be the first to get capacity. A back-off goes on.
+		d.options, d.RequeueAfter = o.lines("", nil, ""), max(0, workloads.QueuedAgainAt(it.object).Sub(now))
+		return d
+	}
+	f.leave(it, &c, targets)
+	d.options = o.lines("", targets[0], laterText)
+	return d
+}
+
+// waitsWithoutQuota keeps the place of a resting workload in a StrictFIFO queue, in the first flavors in which it could start. That
+// ends after a turn, as the jobs for whose nodes it waits may never end.
+func (f *fallback) waitsWithoutQuota(it *item, o *options) {
+	if f.world.Now.Sub(it.w.Queued) >= firstTurn {
+		return
+	}
+	for _, each := range o.others() {
+		if blockQueue(it.check, each.workload, &history{}, &each.assessment, f.world) {
+			return
+		}
+	}
+}
+
+// onlyFirst returns the options of a workload whose restriction Kueue ignores: the first that has quota.
+func (f *fallback) onlyFirst(it *item, c *courses.Course, o options) options {
+	i := slices.IndexFunc(o.all, func(each option) bool { return f.lacksQuota(it, c, each.Choice) == "" })
+	if i < 0 {
+		return options{}
+	}
+	return options{all: o.all[i : i+1]}
 }

@@ -43,7 +43,7 @@ func (p *Pass) read(ctx context.Context) (*round, error) {
 	if r.cluster, err = readCluster(ctx, p.client, in); err != nil {
 		return nil, err
 	}
-	if r.queue, err = p.workloads.queue(ctx, r.cluster, r.now); err != nil {
+	if r.queue, err = readQueue(ctx, p.workloads, r.cluster, r.now); err != nil {
 		return nil, err
 	}
 	others, err := booking.HeldExcept(ctx, p.claims, in, claimant, booking.ClassHolder)
@@ -71,17 +71,17 @@ func (p *Pass) read(ctx context.Context) (*round, error) {
 func (r *round) run(ctx context.Context) error {
 	r.followPromises()
 	for _, check := range r.cluster.checks {
-		until, err := check.updateActive(ctx, r.client, r.recorder, r.cluster.hints, r.now)
+		until, err := check.UpdateActive(ctx, r.client, r.recorder, observedTimes(r.cluster.hints), r.now)
 		r.report(err)
 		r.againAt(until)
 	}
 	r.report(r.nodes.updateRequests(ctx, r.queue))
 	dormant := r.findDormant(ctx)
-	due, err := r.workloads.requeueExpired(ctx, dormant, r.now)
+	due, err := r.workloads.RequeueExpired(ctx, dormant, r.now)
 	r.report(err)
 	r.againAt(due)
 	resting, ended, err := readResting(ctx, r.workloads, r.cluster, r.now)
-	r.report(err, endCourses(ctx, r.workloads, ended, r.now))
+	r.report(err, r.workloads.EndCourses(ctx, ended, r.now))
 	for _, it := range resting {
 		it.dormant = dormant[it.w.UID]
 	}
@@ -117,10 +117,12 @@ func (r *round) decideAll(ctx context.Context) error {
 		r.histories = nil
 		return nil
 	}
-	f, err := newFallback(ctx, r.workloads, r.cluster, r.fleet(), waiters)
+	world := r.fleet()
+	families, err := readFamilies(ctx, r.client, r.workloads, waiters)
 	if err != nil {
 		return err
 	}
+	f := newFallback(r.cluster, world, families)
 	r.histories = make(map[string]*history, len(waiters))
 	for _, it := range waiters {
 		switch {
@@ -146,9 +148,11 @@ func (r *round) decideAll(ctx context.Context) error {
 func (r *round) serveCheck(ctx context.Context, f *fallback, it *waiter) {
 	d, err := r.decide(ctx, f, it)
 	r.report(err)
-	if err := updateParent(ctx, r.workloads, it.item, d, r.now); err != nil {
-		r.report(lag.IgnoreStale(err))
-		return
+	if parentOf(it.object) != "" && d.State == kueue.CheckStateReady && !it.w.Running {
+		if err := r.workloads.UpdateParent(ctx, it.object, it.check, d.Updates, r.now); err != nil {
+			r.report(lag.IgnoreStale(err))
+			return
+		}
 	}
 	r.report(r.write(ctx, r.cluster, it.item, d, r.now))
 	r.remember(it, d.Reason)
@@ -170,10 +174,10 @@ func (r *round) decide(ctx context.Context, f *fallback, it *waiter) (d Decision
 	c, world := f.cluster, f.world
 	check, nodes := c.check(it.check), r.nodes
 	switch plain, done := trivial(&it.w); {
-	case it.w.Running, done && check.problem == "":
+	case it.w.Running, done && check.Problem == "":
 		d, err = plain, nodes.withdraw(ctx, it)
-	case check.problem != "":
-		d = it.suspend(world, check.problem)
+	case check.Problem != "":
+		d = it.suspend(world, check.Problem)
 	default:
 		a := it.assess(world)
 		if why := f.yields(it); why != "" {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -24,6 +23,8 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/controllers/sharded"
 	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/marks"
+	"github.com/drover-sh/drover/kueue/internal/workloads"
 )
 
 // The check writes its own state to a workload's status, its condition to the status of an AdmissionCheck, and
@@ -42,12 +43,6 @@ import (
 // ControllerName is the spec.controllerName of AdmissionChecks that this package serves.
 const ControllerName = "fleet.lucy.sh/available-capacity"
 
-// indexCheck is the index of workloads by the names of their checks.
-const indexCheck = "drover.kueue/check"
-
-// indexSentBack is the index of workloads after a Retry.
-const indexSentBack = "drover.kueue/sent-back"
-
 // SetupWithManager adds the check to mgr. The manager's scheme must have Kueue's v1beta2, the built-in types and fleet.lucy.sh, and Kueue's
 // CRDs must be installed, or the manager will not start. AvailableCapacity is in the namespace. The claims, from
 // provisioning.NewClaims, are shared with the ProvisioningRequest class; if they are sharded, the check runs on the member that owns
@@ -61,10 +56,10 @@ func SetupWithManager(ctx context.Context, mgr manager.Manager, namespace string
 	if err != nil {
 		return err
 	}
-	if err := mgr.GetFieldIndexer().IndexField(ctx, &kueue.Workload{}, indexCheck, checksOf); err != nil {
+	if err := mgr.GetFieldIndexer().IndexField(ctx, &kueue.Workload{}, workloads.IndexCheck, workloads.ChecksOf); err != nil {
 		return fmt.Errorf("indexing workloads by check: %w", err)
 	}
-	if err := mgr.GetFieldIndexer().IndexField(ctx, &kueue.Workload{}, indexSentBack, sentBack); err != nil {
+	if err := mgr.GetFieldIndexer().IndexField(ctx, &kueue.Workload{}, workloads.IndexSentBack, workloads.WasSentBack); err != nil {
 		return fmt.Errorf("indexing workloads that were sent back: %w", err)
 	}
 	p := &Pass{
@@ -105,25 +100,7 @@ func SetupWithManager(ctx context.Context, mgr manager.Manager, namespace string
 		Complete(p)
 }
 
-func checksOf(obj client.Object) []string {
-	var names []string
-	for _, c := range obj.(*kueue.Workload).Status.AdmissionChecks {
-		names = append(names, string(c.Name))
-	}
-	return names
-}
-
-// promised reports whether a pod has a promise of a check.
-func promised(pod client.Object) bool {
-	for name := range pod.GetAnnotations() {
-		if strings.HasPrefix(name, annotationPromise) {
-			return true
-		}
-	}
-	return false
-}
-
 // expected reports whether a pod belongs to a workload of the check or of the class.
 func expected(pod client.Object) bool {
-	return promised(pod) || pod.GetAnnotations()[autoscalingv1.ProvisioningClassPodAnnotationKey] == booking.ClassName
+	return marks.Promised(pod) || pod.GetAnnotations()[autoscalingv1.ProvisioningClassPodAnnotationKey] == booking.ClassName
 }

@@ -5,8 +5,10 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/internal/base/backoff"
+	"github.com/drover-sh/drover/kueue/internal/courses"
 	"github.com/drover-sh/drover/kueue/internal/flavors"
 	"github.com/drover-sh/drover/kueue/internal/ledger"
+	"github.com/drover-sh/drover/kueue/internal/workloads"
 )
 
 // This file decides when and in which flavors a workload collects.
@@ -15,15 +17,8 @@ import (
 // end. The turn doubles with each retry, so that it outlasts long jobs.
 const firstTurn, longestTurn = 6 * time.Hour, 7 * 24 * time.Hour
 
-// turn is a turn at collecting in which the workload has moved. It ends with the next back-off.
-type turn struct {
-	// In is the choice of flavors whose nodes it collects.
-	In    string    `json:"in"`
-	Since time.Time `json:"since"`
-}
-
 // turnSince returns when the workload's turn began: when it got its quota, unless it has moved since.
-func (c *course) turnSince(w *Workload) time.Time {
+func (w *Workload) turnSince(c *courses.Course) time.Time {
 	if c.Turn != nil {
 		return c.Turn.Since
 	}
@@ -32,9 +27,9 @@ func (c *course) turnSince(w *Workload) time.Time {
 
 // hasTurn reports whether the workload may collect now. One that has had no back-off since its turn, like a variant, pauses for long
 // enough to get one, and then has the next turn.
-func (c *course) hasTurn(w *Workload, now time.Time) bool {
+func (w *Workload) hasTurn(c *courses.Course, now time.Time) bool {
 	pause := max(w.Config.BackoffMax.Duration, w.Config.Timeout.Duration) + w.Config.CheckPeriod.Duration
-	for n, passed := int(w.Retries), now.Sub(c.turnSince(w)); passed >= 0 || n == int(w.Retries); n++ {
+	for n, passed := int(w.Retries), now.Sub(w.turnSince(c)); passed >= 0 || n == int(w.Retries); n++ {
 		if passed -= backoff.Doubled(firstTurn, n, longestTurn) + w.Config.CollectAfter.Duration; passed < 0 {
 			return w.mayCollect(now)
 		}
@@ -44,29 +39,20 @@ func (c *course) hasTurn(w *Workload, now time.Time) bool {
 }
 
 // collectIn notes that the workload collects the nodes of a choice, also while it does not have it.
-func (c *course) collectIn(choice string, w *Workload) {
-	c.Turn = &turn{In: choice, Since: c.turnSince(w).UTC()}
+func (w *Workload) collectIn(c *courses.Course, choice string) {
+	c.Turn = &courses.Turn{In: choice, Since: w.turnSince(c).UTC()}
 }
-
-func (c *course) collectsIn(choice string) bool { return c.Turn != nil && c.Turn.In == choice }
 
 // spentIn returns the choice in which the workload has spent a turn that is over; empty if it is not. Only a move changes Turn, so this is
 // the assigned choice if the workload has had that for most of the turn.
-func (c *course) spentIn(assigned string, w *Workload, now time.Time) string {
+func (w *Workload) spentIn(c *courses.Course, assigned string, now time.Time) string {
 	switch {
-	case !w.mayCollect(now) || c.hasTurn(w, now):
+	case !w.mayCollect(now) || w.hasTurn(c, now):
 		return ""
 	case c.Turn != nil && now.Sub(w.Reserved) < w.Reserved.Sub(c.Turn.Since):
 		return c.Turn.In
 	}
 	return assigned
-}
-
-// endTurn is called when a back-off begins, with the result of spentIn.
-func (c *course) endTurn(spentIn string) {
-	if c.Turn = nil; spentIn != "" && !slices.Contains(c.InVain, spentIn) {
-		c.InVain = append(c.InVain, spentIn)
-	}
 }
 
 // chance is how well a workload without capacity can collect in a choice of flavors. A greater one is better.
@@ -86,11 +72,11 @@ const (
 )
 
 // chanceIn ranks a choice in which the workload can collect.
-func (c *course) chanceIn(choice string, a *assessment, collecting bool) chance {
+func chanceIn(c *courses.Course, choice string, a *assessment, collecting bool) chance {
 	switch {
 	case a.behind:
 		return behindOthers
-	case collecting || c.collectsIn(choice):
+	case collecting || c.CollectsIn(choice):
 		return begun
 	case slices.Contains(c.InVain, choice):
 		return triedInVain
@@ -103,11 +89,11 @@ func chanceOf(it *waiter, assigned string, a *assessment, world World) chance {
 	if a.afterwards != nil {
 		return vacating
 	}
-	if a.outlook != noCapacity || a.never || a.reason == reasonLaunchTimeout || !it.course.hasTurn(&it.w, world.Now) ||
+	if a.outlook != noCapacity || a.never || a.reason == reasonLaunchTimeout || !it.w.hasTurn(&it.course, world.Now) ||
 		!it.history.hasFitted(world.Now) && !world.emptied.of(it.check, &it.w).suffices(a) {
 		return noChance
 	}
-	return it.course.chanceIn(assigned, a, it.history.reason == reasonCollecting)
+	return chanceIn(&it.course, assigned, a, it.history.reason == reasonCollecting)
 }
 
 // isAway reports whether a workload keeps the nodes of flavors that it does not have: on its way there, or for the time of one launch
@@ -118,24 +104,24 @@ func isAway(in *cluster, it *item, now time.Time) bool {
 		return false
 	}
 	if it.resting {
-		return c.inTransit(now) && !inBackoff(it.object, now)
+		return c.InTransit(now) && !workloads.InBackoff(it.object, now)
 	}
-	c = continued(it, c.Class)
+	c = courses.Continued(it.object, it.check, c.Class)
 	q, _ := queueOf(in, c.Queue)
-	return !c.ignored() && !c.collectsIn(flavors.Assigned(it.object.Status.Admission, q).Name()) &&
-		now.Before(c.Moved.Add(it.w.Config.LaunchTimeout.Duration+transit))
+	return !c.Ignored() && !c.CollectsIn(flavors.Assigned(it.object.Status.Admission, q).Name()) &&
+		now.Before(c.Moved.Add(it.w.Config.LaunchTimeout.Duration+courses.Transit))
 }
 
 // collectAway takes the nodes of the workload's turn from the world.
-func collectAway(s *scale, it *item, c *course) {
+func collectAway(s *scale, it *item, c *courses.Course) {
 	q, _ := queueOf(s.cluster, c.Queue)
 	choices, _ := choicesFor(q, it, c)
-	i := slices.IndexFunc(choices, func(choice flavors.Choice) bool { return c.collectsIn(choice.Name()) })
+	i := slices.IndexFunc(choices, func(choice flavors.Choice) bool { return c.CollectsIn(choice.Name()) })
 	if i < 0 {
 		return
 	}
 	w := movedTo(s.cluster, it, c, choices[i])
-	if !c.hasTurn(&w, s.world.Now) {
+	if !w.hasTurn(c, s.world.Now) {
 		return
 	}
 	a := assess(&w, s.world)

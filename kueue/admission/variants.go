@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -15,7 +16,9 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/courses"
 	"github.com/drover-sh/drover/kueue/internal/flavors"
+	"github.com/drover-sh/drover/kueue/internal/workloads"
 )
 
 // reasonOtherVariant is the reason of a variant that could get nodes, while another variant of its workload does.
@@ -46,7 +49,7 @@ type family struct {
 // families are those of the waiting workloads of one pass, by parent.
 type families map[types.UID]*family
 
-func readFamilies(ctx context.Context, store *workloadStore, waiters []*waiter) (families, error) {
+func readFamilies(ctx context.Context, reader client.Reader, store *workloads.Store, waiters []*waiter) (families, error) {
 	out := families{}
 	for _, it := range waiters {
 		if parent := parentOf(it.object); parent != "" && !it.resting {
@@ -58,12 +61,12 @@ func readFamilies(ctx context.Context, store *workloadStore, waiters []*waiter) 
 		return out, nil
 	}
 	var all kueue.WorkloadList
-	if err := booking.List(ctx, store.client, []client.ObjectList{&all}); err != nil {
+	if err := booking.List(ctx, reader, []client.ObjectList{&all}); err != nil {
 		return nil, err
 	}
 	for i := range all.Items {
 		if f := out[parentOf(&all.Items[i])]; f != nil {
-			f.variants = append(f.variants, store.written.Newest(&all.Items[i]))
+			f.variants = append(f.variants, store.Newest(&all.Items[i]))
 		}
 	}
 	return out, nil
@@ -83,7 +86,7 @@ func (f *family) yields(it *waiter, c *cluster, world World) string {
 // choose returns the flavor of the variant that has its nodes or is getting them, and otherwise the first that can get or collect some.
 func (f *family) choose(c *cluster, world World) string {
 	first := f.waiting[0]
-	if i := slices.IndexFunc(f.variants, func(wl *kueue.Workload) bool { return hasPassed(wl, first.check) }); i >= 0 {
+	if i := slices.IndexFunc(f.variants, func(wl *kueue.Workload) bool { return workloads.HasPassed(wl, first.check) }); i >= 0 {
 		return flavorOfVariant(f.variants[i])
 	}
 	var order []kueue.FlavorQuotas
@@ -127,13 +130,6 @@ func (f *family) considered(flavor string) bool {
 		})
 }
 
-func hasPassed(wl *kueue.Workload, check string) bool {
-	return reserved(wl) && (apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadAdmitted) ||
-		slices.ContainsFunc(wl.Status.AdmissionChecks, func(s kueue.AdmissionCheckState) bool {
-			return string(s.Name) == check && s.State == kueue.CheckStateReady
-		}))
-}
-
 // yielding returns the decision for a variant that gets no nodes.
 func yielding(w *Workload, a *assessment, why string) Decision {
 	if a.outlook == noCapacity {
@@ -156,14 +152,27 @@ func keepQuota(it *item, d Decision) Decision {
 // neverRuns reports whether the workload is a variant whose parent could run in no flavor. Variants without quota count, too.
 func (f *fallback) neverRuns(it *waiter, class bool) bool {
 	family := f.families[parentOf(it.object)]
-	if family == nil || slices.ContainsFunc(family.variants, func(wl *kueue.Workload) bool { return hasPassed(wl, it.check) }) {
+	if family == nil || slices.ContainsFunc(family.variants, func(wl *kueue.Workload) bool { return workloads.HasPassed(wl, it.check) }) {
 		return false
 	}
-	c := continued(it.item, class)
+	c := courses.Continued(it.object, it.check, class)
 	q, _ := queueOf(f.cluster, c.Queue)
 	choices, _ := flavors.Choices(it.object, q, nil)
 	return len(choices) > 0 && !slices.ContainsFunc(choices, func(choice flavors.Choice) bool {
 		o := f.option(it.item, &c, choice)
 		return !o.never && o.reason != ReasonNoOffering
 	})
+}
+
+// rejectParent deactivates the parent of a variant, as Kueue does with a rejected workload. A rejected variant it would activate again.
+func (p *Pass) rejectParent(ctx context.Context, it *waiter, d Decision) error {
+	if it.w.hasPods {
+		return nil
+	}
+	parent, err := p.workloads.DeactivateParent(ctx, it.object)
+	if parent != nil {
+		why, _, _ := strings.Cut("deactivated, as no variant can run: "+d.Message, nextCheckText)
+		p.recorder.Eventf(parent, nil, corev1.EventTypeWarning, d.Reason, "AdmissionCheckRejected", "%s", strings.ToValidUTF8(why[:min(len(why), maxMessage)], ""))
+	}
+	return err
 }

@@ -7,11 +7,16 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/base/backoff"
+	"github.com/drover-sh/drover/kueue/internal/checks"
+	"github.com/drover-sh/drover/kueue/internal/describe"
 	"github.com/drover-sh/drover/kueue/internal/ledger"
 )
 
 // pauseText precedes the pause in the message of a Retry.
 const pauseText = "; queued again in "
+
+// releasedText precedes the timeout in the message of a Retry.
+const releasedText = "; released its quota after "
 
 // wait returns Pending, or Retry if the workload has held its quota for the timeout.
 func wait(w *Workload, world World, reason, why string) Decision {
@@ -23,7 +28,7 @@ func wait(w *Workload, world World, reason, why string) Decision {
 
 // pending returns the decision that the workload keeps its quota.
 func pending(w *Workload, reason, why string) Decision {
-	return Decision{State: kueue.CheckStatePending, Reason: reason, Message: why + nextCheckText + seconds(w.Config.CheckPeriod.Duration)}
+	return Decision{State: kueue.CheckStatePending, Reason: reason, Message: why + nextCheckText + describe.Seconds(w.Config.CheckPeriod.Duration)}
 }
 
 // nextCheckText precedes the check period in the message of a Pending.
@@ -35,7 +40,7 @@ func retry(w *Workload, world World, reason, why string, timeout time.Duration) 
 	if timeout > 0 {
 		why += releasedText + timeout.String()
 	}
-	return Decision{State: kueue.CheckStateRetry, Reason: reason, Message: why + pauseText + seconds(after), RequeueAfter: after}
+	return Decision{State: kueue.CheckStateRetry, Reason: reason, Message: why + pauseText + describe.Seconds(after), RequeueAfter: after}
 }
 
 // Backoff returns the pause before a workload is queued again. It is doubled with each retry, up to the configured maximum,
@@ -77,11 +82,11 @@ func (it *waiter) wait(a *assessment, world World, requested bool, why string) D
 func (it *waiter) suspend(world World, problem string) Decision {
 	why := "the admission check is not active: " + problem
 	if !it.launch.exists || !world.Now.Before(it.launchEnds()) {
-		return wait(&it.w, world, reasonBadParameters, why)
+		return wait(&it.w, world, checks.ReasonBadParameters, why)
 	}
 	a := assessWith(&it.w, world, true)
 	a.hold(world, ledger.Launching)
-	return pending(&it.w, reasonBadParameters, why)
+	return pending(&it.w, checks.ReasonBadParameters, why)
 }
 
 // next returns when the decision about a Pending workload may change without an event.

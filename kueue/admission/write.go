@@ -14,7 +14,9 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/kueue/internal/checks"
 	"github.com/drover-sh/drover/kueue/internal/lag"
+	"github.com/drover-sh/drover/kueue/internal/workloads"
 )
 
 // maxMessage is the limit of Kueue's schema and of an Event's note.
@@ -44,7 +46,7 @@ func (p *Pass) write(ctx context.Context, c *cluster, it *item, d Decision, now 
 		if string(s.Name) != it.check {
 			continue
 		}
-		// Retry does not change the state: see sendBack.
+		// Retry does not change the state: see workloads.Store.SendBack.
 		if s.State != d.State && d.State != kueue.CheckStateRetry {
 			s.State, s.LastTransitionTime = d.State, metav1.NewTime(now)
 		}
@@ -54,10 +56,10 @@ func (p *Pass) write(ctx context.Context, c *cluster, it *item, d Decision, now 
 	if d.State == kueue.CheckStateRetry && saidBefore(it.state.Message, d.Message) {
 		after = it.object // deactivating it has failed before; another message would trigger the next pass immediately
 	} else {
-		err = p.workloads.patchStatus(ctx, it.object, after)
+		err = p.workloads.PatchStatus(ctx, it.object, after)
 	}
 	if err == nil && d.State == kueue.CheckStateRetry {
-		err = p.workloads.sendBack(ctx, after, d, it.w.Retries+1, now)
+		err = p.workloads.SendBack(ctx, after, d.asReturn(), it.w.Retries+1, now)
 	}
 	if err != nil {
 		if lag.IgnoreStale(err) == nil {
@@ -80,6 +82,11 @@ func (p *Pass) write(ctx context.Context, c *cluster, it *item, d Decision, now 
 	return nil
 }
 
+// asReturn returns how a Retry sends its workload back.
+func (d *Decision) asReturn() workloads.Return {
+	return workloads.Return{After: d.RequeueAfter, Course: d.course, Moves: d.Reason == reasonMoving, ByRetry: d.byRetry}
+}
+
 // saidBefore reports whether two messages of a Retry differ only in the pause.
 func saidBefore(have, want string) bool {
 	have, sent, _ := strings.Cut(have, pauseText)
@@ -91,7 +98,7 @@ func saidBefore(have, want string) bool {
 // since the workload got its quota. Of several checks of a workload, the first one that waits writes it.
 func chosen(c *cluster, it *item, d Decision, now time.Time) (cond metav1.Condition, changed bool) {
 	for _, s := range it.object.Status.AdmissionChecks {
-		ours := slices.ContainsFunc(c.checks, func(k *check) bool { return k.object.Name == string(s.Name) })
+		ours := slices.ContainsFunc(c.checks, func(k *checks.Check) bool { return k.Object.Name == string(s.Name) })
 		if string(s.Name) == it.check && d.State != kueue.CheckStateReady {
 			break
 		} else if string(s.Name) != it.check && ours && s.State == kueue.CheckStatePending {

@@ -1,4 +1,4 @@
-package admission
+package workloads
 
 import (
 	"context"
@@ -9,20 +9,24 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
+	"github.com/drover-sh/drover/kueue/internal/courses"
 	"github.com/drover-sh/drover/kueue/internal/lag"
 )
+
+// IsCopy reports whether MultiKueue has copied the workload to this cluster. MultiKueue replaces a copy whose spec was changed.
+func IsCopy(wl *kueue.Workload) bool { return wl.Labels[kueue.MultiKueueOriginLabel] != "" }
 
 // evictedWithoutJob reports whether Kueue has evicted a copy of MultiKueue, and will never release its quota. Kueue leaves that to the
 // controller of the workload's job, and MultiKueue creates the job only after the admission. The same goes for a workload that was made
 // without a job, if it is evicted for a move.
 func evictedWithoutJob(wl *kueue.Workload) bool {
 	is := func(condition string) bool { return apimeta.IsStatusConditionTrue(wl.Status.Conditions, condition) }
-	return (isCopy(wl) || courseOf(wl).Move != nil) && len(wl.OwnerReferences) == 0 &&
+	return (IsCopy(wl) || courses.Of(wl).Move != nil) && len(wl.OwnerReferences) == 0 &&
 		is(kueue.WorkloadEvicted) && is(kueue.WorkloadQuotaReserved) && !is(kueue.WorkloadAdmitted)
 }
 
 // finishEviction releases the quota of a workload and queues it again, as the controller of its job would.
-func finishEviction(ctx context.Context, s *workloadStore, wl *kueue.Workload, now time.Time) error {
+func finishEviction(ctx context.Context, s *Store, wl *kueue.Workload, now time.Time) error {
 	evicted, after := apimeta.FindStatusCondition(wl.Status.Conditions, kueue.WorkloadEvicted), wl.DeepCopy()
 	after.Status.Admission = nil
 	for _, c := range []metav1.Condition{
@@ -32,7 +36,7 @@ func finishEviction(ctx context.Context, s *workloadStore, wl *kueue.Workload, n
 		c.Message, c.LastTransitionTime, c.ObservedGeneration = evicted.Message, metav1.NewTime(now), wl.Generation
 		apimeta.SetStatusCondition(&after.Status.Conditions, c)
 	}
-	if err := s.patchStatus(ctx, wl, after); lag.IgnoreStale(err) != nil {
+	if err := s.PatchStatus(ctx, wl, after); lag.IgnoreStale(err) != nil {
 		return fmt.Errorf("releasing the quota of workload %s/%s: %w", wl.Namespace, wl.Name, err)
 	}
 	return nil

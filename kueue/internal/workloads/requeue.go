@@ -1,0 +1,199 @@
+package workloads
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	"github.com/drover-sh/drover/kueue/internal/courses"
+	"github.com/drover-sh/drover/kueue/internal/lag"
+)
+
+// Annotations of a workload after a Retry: when it is queued again, and how many retries there were.
+const (
+	AnnotationQueuedAgain = "fleet.lucy.sh/queued-again-at"
+	AnnotationRetries     = "fleet.lucy.sh/retries"
+)
+
+// TemplatePoll is how often PodTemplates are read while a move waits for them. They are not in the cache.
+const TemplatePoll = 200 * time.Millisecond
+
+// Return says how a workload is sent back to its queue.
+type Return struct {
+	// After is the back-off.
+	After time.Duration
+	// Course is written to the workload; nil: it stays as it is.
+	Course *courses.Course
+	// Moves: the workload goes to other flavors, which does not count as a retry.
+	Moves bool
+	// ByRetry: a move sets the check's state, and does not deactivate the workload.
+	ByRetry bool
+}
+
+// SendBack deactivates the workload (spec.active) until its back-off has expired, which releases its quota immediately. The check state
+// Retry does not: Kueue v0.17 evicts the workload only at requeueState.requeueAt and queues it again immediately, so that it would always
+// hold its quota. An annotation has the time to activate the workload again. If a user removes the annotation, the workload stays inactive.
+//
+// A move to other flavors needs no back-off, so the state Retry does for it. If that cannot be used, the move is a back-off that has expired
+// already. Such a change of the spec also wakes a workload that Kueue has set aside for lack of quota, which a changed annotation does not.
+func (s *Store) SendBack(ctx context.Context, wl *kueue.Workload, r Return, retries int32, now time.Time) error {
+	after := wl.DeepCopy()
+	if r.Course != nil {
+		courses.Set(after, *r.Course)
+	}
+	if r.ByRetry || r.Moves && IsCopy(wl) && ptr.Deref(wl.Spec.Active, true) {
+		if err := s.patch(ctx, wl, after); err != nil {
+			return err
+		}
+		return s.retry(ctx, after, r.Course.Check, now)
+	}
+	deactivate(after, now.Add(r.After))
+	if !r.Moves {
+		after.Annotations[AnnotationRetries] = strconv.Itoa(int(retries))
+	}
+	return s.patch(ctx, wl, after)
+}
+
+func deactivate(wl *kueue.Workload, until time.Time) {
+	wl.Spec.Active = ptr.To(false)
+	metav1.SetMetaDataAnnotation(&wl.ObjectMeta, AnnotationQueuedAgain, until.UTC().Format(time.RFC3339))
+}
+
+// retry makes Kueue evict a workload that has quota, and queue it again at once.
+func (s *Store) retry(ctx context.Context, wl *kueue.Workload, check string, now time.Time) error {
+	if !Reserved(wl) {
+		return nil
+	}
+	after := wl.DeepCopy()
+	for i := range after.Status.AdmissionChecks {
+		if state := &after.Status.AdmissionChecks[i]; string(state.Name) == check {
+			state.State, state.LastTransitionTime, state.RequeueAfterSeconds = kueue.CheckStateRetry, metav1.NewTime(now), nil
+		}
+	}
+	return s.PatchStatus(ctx, wl, after)
+}
+
+// QueuedAgainAt returns when a deactivated workload is due; zero if Drover has not deactivated it.
+func QueuedAgainAt(wl *kueue.Workload) time.Time {
+	due, err := time.Parse(time.RFC3339, wl.Annotations[AnnotationQueuedAgain])
+	if err != nil || ptr.Deref(wl.Spec.Active, true) {
+		return time.Time{}
+	}
+	return due
+}
+
+// InBackoff reports whether the workload is deactivated and not due yet.
+func InBackoff(wl *kueue.Workload, now time.Time) bool { return QueuedAgainAt(wl).After(now) }
+
+// hasOldTemplates reports whether a workload that moves still has PodTemplates for its earlier flavors. Kueue would use them again.
+func (s *Store) hasOldTemplates(ctx context.Context, wl *kueue.Workload, now time.Time) bool {
+	c := courses.Of(wl)
+	return c.InTransit(now) && slices.ContainsFunc(c.Move.Templates, func(name string) bool {
+		return !apierrors.IsNotFound(s.live.Get(ctx, client.ObjectKey{Namespace: wl.Namespace, Name: name}, &corev1.PodTemplate{}))
+	})
+}
+
+// RequeueExpired activates workloads whose back-off has expired and whose quota is released, even if their check was
+// deleted, unless they are dormant. It returns when the next one is due. It removes the annotations of active workloads, so that one that a user
+// deactivates later stays inactive, and the retries of admitted workloads, so that their next back-off is short again.
+func (s *Store) RequeueExpired(ctx context.Context, dormant map[types.UID]bool, now time.Time) (next time.Time, err error) {
+	workloads, err := s.SentBack(ctx)
+	if err != nil {
+		return next, err
+	}
+	var errs []error
+	for _, wl := range workloads {
+		is := func(condition string) bool { return apimeta.IsStatusConditionTrue(wl.Status.Conditions, condition) }
+		after := wl.DeepCopy()
+		due, err := time.Parse(time.RFC3339, wl.Annotations[AnnotationQueuedAgain])
+		switch {
+		case evictedWithoutJob(wl):
+			errs = append(errs, finishEviction(ctx, s, wl, now))
+			continue
+		case ptr.Deref(wl.Spec.Active, true):
+			delete(after.Annotations, AnnotationQueuedAgain)
+			if is(kueue.WorkloadAdmitted) {
+				delete(after.Annotations, AnnotationRetries)
+			}
+		case err != nil:
+			continue // deactivated by others
+		case due.After(now):
+			next = sooner(next, due)
+			continue
+		case wl.DeletionTimestamp != nil, is(kueue.WorkloadQuotaReserved):
+			continue // the release of the quota triggers the next pass
+		case dormant[wl.UID]:
+			continue
+		case s.hasOldTemplates(ctx, wl, now):
+			next = sooner(next, now.Add(TemplatePoll))
+			continue
+		default:
+			after.Spec.Active = ptr.To(true)
+			delete(after.Annotations, AnnotationQueuedAgain)
+			if c := courses.Of(wl); c.Queue != "" && c.Move == nil {
+				c.Requeued = now.UTC().Truncate(time.Second)
+				courses.Set(after, c)
+			}
+		}
+		if len(after.Annotations) == len(wl.Annotations) {
+			continue
+		}
+		if err := s.patch(ctx, wl, after); lag.IgnoreStale(err) != nil {
+			errs = append(errs, fmt.Errorf("queueing workload %s/%s again: %w", wl.Namespace, wl.Name, err))
+		}
+	}
+	return next, errors.Join(errs...)
+}
+
+// BackoffsOf returns how often a workload has been sent back. Kueue's count of retries includes the moves to other flavors.
+func BackoffsOf(wl *kueue.Workload, state *kueue.AdmissionCheckState) int32 {
+	if wl.Annotations[courses.Annotation] != "" {
+		return RetriesOf(wl)
+	}
+	return max(ptr.Deref(state.RetryCount, 0), RetriesOf(wl))
+}
+
+// RetriesOf returns the number in the workload's AnnotationRetries; 0 if it is absent or invalid.
+func RetriesOf(wl *kueue.Workload) int32 {
+	n, err := strconv.ParseInt(wl.Annotations[AnnotationRetries], 10, 32)
+	if err != nil || n < 0 {
+		return 0
+	}
+	return int32(n)
+}
+
+// EndCourses lifts the restrictions of workloads, so that each starts at the queue's first flavor after a later eviction.
+func (s *Store) EndCourses(ctx context.Context, workloads []*kueue.Workload, now time.Time) error {
+	var errs []error
+	for _, wl := range workloads {
+		after := wl.DeepCopy()
+		courses.Set(after, courses.Course{})
+		if courses.Of(wl).Move != nil && wl.Status.Admission == nil && ptr.Deref(wl.Spec.Active, true) && !IsCopy(wl) {
+			deactivate(after, now)
+		}
+		if err := s.patch(ctx, wl, after); lag.IgnoreStale(err) != nil {
+			errs = append(errs, fmt.Errorf("lifting the restriction of flavors of workload %s: %w", client.ObjectKeyFromObject(wl), err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// sooner returns the earlier of two times. A zero time means never.
+func sooner(a, b time.Time) time.Time {
+	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
+		return b
+	}
+	return a
+}

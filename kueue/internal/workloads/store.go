@@ -1,0 +1,102 @@
+// Package workloads reads and writes Kueue's Workloads for the admission check. It knows how to make Kueue release a workload's quota and
+// queue it again, and how to treat the copies of MultiKueue and the parents of variants.
+//
+// It knows nothing about nodes or stock: the admission check decides which workload is sent back. Start reading at Store.SendBack.
+package workloads
+
+import (
+	"context"
+	"fmt"
+
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	"github.com/drover-sh/drover/kueue/internal/courses"
+	"github.com/drover-sh/drover/kueue/internal/lag"
+)
+
+// Store reads workloads from the cache and writes them. It reads its own writes back, even if the cache does not show them yet.
+type Store struct {
+	client  client.Client
+	live    client.Reader // of what the cache does not have
+	owner   client.FieldOwner
+	written lag.Written[*kueue.Workload]
+}
+
+// NewStore returns a store that writes as the field manager owner. The cache of c needs IndexCheck and IndexSentBack.
+func NewStore(c client.Client, live client.Reader, owner string) *Store {
+	return &Store{client: c, live: live, owner: client.FieldOwner(owner), written: lag.Written[*kueue.Workload]{}}
+}
+
+// Newest returns the workload, or the result of the store's last write if the cache does not show that yet.
+func (s *Store) Newest(wl *kueue.Workload) *kueue.Workload { return s.written.Newest(wl) }
+
+// Keep forgets the writes to all workloads except these.
+func (s *Store) Keep(workloads map[types.UID]bool) { s.written.Keep(workloads) }
+
+// OfCheck returns the workloads that have a state of the check.
+func (s *Store) OfCheck(ctx context.Context, check string) ([]*kueue.Workload, error) {
+	var workloads kueue.WorkloadList
+	if err := s.client.List(ctx, &workloads, client.MatchingFields{IndexCheck: check}); err != nil {
+		return nil, fmt.Errorf("listing workloads of check %s: %w", check, err)
+	}
+	return s.newestOf(&workloads), nil
+}
+
+// SentBack returns the workloads that have one of the annotations of a Retry, or a course. They must not be changed.
+func (s *Store) SentBack(ctx context.Context) ([]*kueue.Workload, error) {
+	var workloads kueue.WorkloadList
+	if err := s.client.List(ctx, &workloads, client.MatchingFields{IndexSentBack: "true"}, client.UnsafeDisableDeepCopy); err != nil {
+		return nil, fmt.Errorf("listing workloads that were sent back: %w", err)
+	}
+	return s.newestOf(&workloads), nil
+}
+
+func (s *Store) newestOf(workloads *kueue.WorkloadList) []*kueue.Workload {
+	out := make([]*kueue.Workload, len(workloads.Items))
+	for i := range out {
+		out[i] = s.written.Newest(&workloads.Items[i])
+	}
+	return out
+}
+
+func (s *Store) patch(ctx context.Context, before, after *kueue.Workload) error {
+	err := s.client.Patch(ctx, after, lag.ChangeOf(before), s.owner)
+	if err == nil {
+		s.written.Add(before, after)
+	}
+	return err
+}
+
+// PatchStatus writes the change of the status. It fails if others have changed the workload meanwhile.
+func (s *Store) PatchStatus(ctx context.Context, before, after *kueue.Workload) error {
+	err := s.client.Status().Patch(ctx, after, lag.ChangeOf(before), s.owner)
+	if err == nil {
+		s.written.Add(before, after)
+	}
+	return err
+}
+
+// IndexCheck is the index of workloads by the names of their checks.
+const IndexCheck = "drover.kueue/check"
+
+// IndexSentBack is the index of workloads after a Retry.
+const IndexSentBack = "drover.kueue/sent-back"
+
+// ChecksOf is the function of IndexCheck.
+func ChecksOf(obj client.Object) []string {
+	var names []string
+	for _, c := range obj.(*kueue.Workload).Status.AdmissionChecks {
+		names = append(names, string(c.Name))
+	}
+	return names
+}
+
+// WasSentBack is the function of IndexSentBack: it selects workloads with one of the annotations.
+func WasSentBack(obj client.Object) []string {
+	if a := obj.GetAnnotations(); a[AnnotationQueuedAgain] == "" && a[AnnotationRetries] == "" && a[courses.Annotation] == "" {
+		return nil
+	}
+	return []string{"true"}
+}
