@@ -194,6 +194,21 @@ func readFiles(t *testing.T, pattern string) map[string]string {
 	return files
 }
 
+// TestWriteRandomClusters gives hack/compare its random clusters: the same seeds for each property.
+func TestWriteRandomClusters(t *testing.T) {
+	dir := os.Getenv("DROVER_WRITE_CLUSTERS")
+	if dir == "" {
+		t.Skip("only hack/compare runs it")
+	}
+	for _, p := range properties {
+		for seed, file := range p.clusters(t, 1) {
+			if err := os.WriteFile(filepath.Join(dir, p.name+"-"+seed+".yaml"), []byte(file), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+}
+
 func TestTheLimitOfWasteIsAShareOfTheClusters(t *testing.T) {
 	for _, test := range []struct {
 		percent        float64
