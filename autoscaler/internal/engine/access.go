@@ -6,11 +6,6 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider"
 )
 
-// mayUse reports whether an offering is for a cluster.
-func mayUse(o *provider.Offering, cluster string) bool {
-	return len(o.Clusters) == 0 || slices.Contains(o.Clusters, cluster)
-}
-
 // offerings returns the offerings that the cluster may use. To the cluster, all others do not exist. The caller must not change them.
 func (s *scope) offerings() []provider.Offering {
 	if len(s.barred()) == 0 {

@@ -21,6 +21,7 @@ type backoffs struct {
 	quotas map[string]*quotaBackoff
 }
 
+// newBackoffs returns the state without pauses.
 func newBackoffs(s *scope) backoffs {
 	return backoffs{s, map[pool]*backoff{}, map[string]*quotaBackoff{}}
 }
@@ -105,6 +106,12 @@ func (s backoffs) covering(at pool) (all []*backoff) {
 	}
 	return all
 }
+
+// has reports whether a pool has a pause of its own, ended or not.
+func (s backoffs) has(at pool) bool { return s.of[at] != nil }
+
+// end removes that pause.
+func (s backoffs) end(at pool) { delete(s.of, at) }
 
 // failedBeside reports whether a launch in the machine's pool has failed since it was requested.
 func (s backoffs) failedBeside(m *machine) bool {

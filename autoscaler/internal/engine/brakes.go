@@ -34,12 +34,6 @@ type brakes struct {
 	grants []grant
 }
 
-// grant is a number of reclaims at a time, for the brake Rate.
-type grant struct {
-	At    time.Time `json:"at"`
-	Count int32     `json:"count"`
-}
-
 // reclaimWindow is the unit of time of Policy.MaxReclaimsPerMinute.
 const reclaimWindow = time.Minute
 
@@ -55,7 +49,7 @@ func (b *brakes) disabled() string {
 }
 
 func (b *brakes) updateHold(now time.Time) {
-	reason, until := b.demand.history.collapsed(now, b.policy.CollapseHold, b.policy.CollapseFraction)
+	reason, until := b.demand.collapsed(now)
 	b.before(now, until)
 	if reason = cmp.Or(b.demand.blocked(now), reason); !b.demand.reported {
 		reason = "no roll-up since the autoscaler started"

@@ -25,18 +25,6 @@ type closing struct {
 	brakes   *brakes
 }
 
-// closure is the part of a machine's state that closing owns. Fields with capital letters are stored.
-type closure struct {
-	// Closed: the feed lists the machine as closed. TurnSince is the start of its last turn, in which it may also be open at times.
-	Closed    bool
-	TurnSince time.Time
-	// openedAt is when Closed last ended, and spreadAt when a spread last needed the machine.
-	openedAt, spreadAt time.Time
-	// lastTurnAt is TurnSince after the pause.
-	lastTurnAt time.Time
-	turnover   turnover
-}
-
 // update closes as many machines as may be replaced at a time.
 func (s closing) update(now time.Time) {
 	spreads := s.pendingSpreads()
@@ -93,7 +81,7 @@ func (s closing) helps(now time.Time, m *machine) bool {
 		return false
 	}
 	last := s.demand.last
-	lasting := last.Standing[m.ID][""] - last.Unprotected[m.ID] - last.transient[m.ID]
+	lasting := last.Standing[m.ID][""] - last.Unprotected[m.ID] - last.Transient()[m.ID]
 	return lasting <= 0 && (m.held || m.Closed)
 }
 
@@ -124,7 +112,7 @@ func (s closing) skews(m *machine, n *capacity.Need) bool {
 
 // endingPods counts the pods that may hold a machine, and end by themselves.
 func (s closing) endingPods(m *machine) int32 {
-	return s.demand.last.transient[m.ID] + s.demand.last.jobs[m.ID]
+	return s.demand.last.Transient()[m.ID] + s.demand.last.Jobs()[m.ID]
 }
 
 func (s closing) set(now time.Time, m *machine, closed bool) {

@@ -27,23 +27,3 @@ func sortForClosing(now time.Time, machines []*machine) {
 			latest(a.RequestedAt, a.lastTurnAt).Compare(latest(b.RequestedAt, b.lastTurnAt)))
 	})
 }
-
-// turnover measures how fast the pods that hold a machine end. It is not stored.
-type turnover struct {
-	since time.Time
-	pods  int32
-	// rounds grows by 1 when as many pods have ended as run at a time.
-	rounds float64
-}
-
-func (t *turnover) follow(now time.Time, pods int32) {
-	t.since = earliest(t.since, now)
-	if pods < t.pods {
-		t.rounds += float64(t.pods-pods) / float64(t.pods)
-	}
-	t.pods = pods
-}
-
-func (t *turnover) secondsPerRound(now time.Time) float64 {
-	return now.Sub(t.since).Seconds() / max(t.rounds, 1)
-}

@@ -11,6 +11,7 @@ import (
 // cluster is the engine's state of a cluster. Each part owns its state, and uses only the parts above it.
 type cluster struct {
 	*scope
+	contest  *contest
 	sessions *sessions
 	demand   *demand
 	flapping *flapping
@@ -44,32 +45,31 @@ type cluster struct {
 	halted error
 }
 
-func newCluster(all *shared, id string, now time.Time) *cluster {
-	s := &scope{shared: all, id: id, pending: pending{calls: map[string]bool{}}}
-	c := &cluster{scope: s, demand: &demand{scope: s, last: &RollUp{}, heardAt: now}, claims: claims{claimant: id}, attempts: &attempts{scope: s}}
+func newCluster(all *shared, contest *contest, id string, now time.Time) *cluster {
+	s := newScope(all, id)
+	c := &cluster{scope: s, contest: contest, demand: newDemand(s, now), claims: claims{claimant: id}, attempts: &attempts{scope: s}}
 	c.sessions = &sessions{scope: s}
-	c.flapping = &flapping{scope: s, demand: c.demand, pools: map[pool]*flaps{}}
-	c.machines = &machines{scope: s, flapping: c.flapping, byID: map[string]*machine{}, backoffs: newBackoffs(s), late: lateness{},
-		interruptions: interruptions{s, map[pool]unrest{}},
-		corrections:   &corrections{scope: s}, evidence: evidence{s, c.demand}, failing: failing{s, map[area]failure{}, map[area]time.Time{}}}
-	c.devices = &deviceTemplates{scope: s, demand: c.demand, machines: c.machines}
-	c.learning = &learning{scope: s, demand: c.demand, machines: c.machines, templates: c.devices}
+	c.flapping = newFlapping(s, c.demand)
+	c.machines = newMachines(s, c.demand, c.flapping)
+	index := &c.machines.machineIndex
+	c.devices = newDeviceTemplates(s, c.demand, index)
+	c.learning = newLearning(c.devices)
 	c.reservations = &reservations{scope: s, held: map[pool]int32{}, announced: map[*Reservation]map[pool]int32{}}
-	c.keeping = &keeping{scope: s, machines: c.machines, pools: map[pool]*keptPool{}}
-	c.setbacks = &setbacks{scope: s, demand: c.demand, machines: c.machines}
+	c.keeping = newKeeping(s, index, contest.othersWant)
+	c.setbacks = newSetbacks(s, c.demand, index)
 	c.verdicts = &verdicts{scope: s, demand: c.demand, setbacks: c.setbacks, backoffs: c.machines.backoffs, failing: c.machines.failing,
 		corrections: c.machines.corrections}
 	c.launcher = launcher{s, c.demand, c.flapping, c.machines, c.keeping, c.setbacks, c.reservations}
 	c.reclaims = &reclaims{scope: s, demand: c.demand, machines: c.machines}
 	c.groups = &nodeGroups{scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims}
 	c.brakes = &brakes{scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims, groups: c.groups}
-	c.others = &others{scope: s, demand: c.demand, machines: c.machines}
+	c.others = newOthers(s, c.demand, index)
 	c.surplus = &surplus{scope: s, flapping: c.flapping, keeping: c.keeping, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes,
 		reserved: c.reservations}
 	c.retiring = &retiring{scope: s, machines: c.machines, flapping: c.flapping, reserved: c.reservations}
 	c.reviews = &reviews{scope: s, brakes: c.brakes, mergedAt: now}
 	c.outlook = &outlook{demand: c.demand, retiring: c.retiring, needs: map[string]course{}}
-	c.replacer = replacer{s, c.demand, c.machines, c.reclaims, c.brakes, &pendingDaemons{scope: s, demand: c.demand, machines: c.machines},
+	c.replacer = replacer{s, c.demand, c.machines, c.reclaims, c.brakes, newPendingDaemons(s, c.demand, index, c.machines.corrections),
 		renewals{c.demand, c.machines, map[pool]gap{}}, closing{s, c.demand, c.machines, c.brakes},
 		&repairs{scope: s, machines: c.machines, brakes: c.brakes}}
 	c.stays = &stays{scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes, surplus: c.surplus}
@@ -77,7 +77,7 @@ func newCluster(all *shared, id string, now time.Time) *cluster {
 }
 
 // accept takes a roll-up, or returns why it is ignored.
-func (c *cluster) accept(now time.Time, r *RollUp) error {
+func (c *cluster) accept(now time.Time, r Detailed) error {
 	if err := c.sessions.admit(now, r, c.demand.last, now.Sub(c.demand.heardAt) >= c.policy.SilentAfter); err != nil {
 		return err
 	}
@@ -139,10 +139,10 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	c.machines.failing.describe(now, in, c.machines.sorted(), c.machines.backoffs)
 	in.Allocatable, in.Labels = c.machines.corrections.forPlan(c.demand.last)
 	c.outlook.follow(now)
-	share := c.policy.shareOf(c.id)
+	share := c.shareOf(c.id)
 	in.Weight, in.Guaranteed = share.Weight, share.Guaranteed
 	if r := c.demand.last; c.demand.known && c.demand.blocked(now) == "" {
-		in.Needs, in.Daemons, in.Standing = r.Needs, r.Daemons, c.demand.standing(now, c.machines)
+		in.Needs, in.Daemons, in.Standing = r.Needs, r.Daemons, c.demand.standing(now, &c.machines.machineIndex)
 		in.IgnoresPlans, in.Correct, in.EvictionWeights = c.demand.ignoresPlans, c.demand.corrects(now), r.EvictionWeights
 	}
 	c.describeMachines(now, in)
@@ -150,7 +150,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	c.replacer.daemons.describe(in)
 	c.reviews.describe(now, in, c.replacer.daemons.underway(now))
 	c.groups.describe(now, in)
-	assumeCliques(now, c.machines, c.devices, in)
+	c.devices.assumeCliques(now, in)
 	c.expectedSizes = in.Allocatable
 	c.devices.describe(in)
 	c.learning.describe(now, in)
@@ -159,7 +159,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 
 // describeMachines sets Machines and Replaced.
 func (c *cluster) describeMachines(now time.Time, in *plan.Cluster) {
-	untried, slowest := untriedMachines(c.demand, c.machines), slowestStarts(c.machines.sorted())
+	untried, slowest := c.demand.untried(&c.machines.machineIndex), slowestStarts(c.machines.sorted())
 	for _, m := range c.machines.sorted() {
 		if m.up() && m.cause == capacity.RemovalReplaced {
 			in.Replaced = append(in.Replaced, plan.Machine{ID: m.ID, Labels: m.labels()})
@@ -203,7 +203,7 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 	c.verdicts.set(now, p.Verdicts)
 	c.attempts.follow(now, p)
 	_, drains := c.others.lastDrain()
-	survey := p.NeedsStanding || c.reviews.needsSurvey || c.replacer.needsSurvey() || len(c.setbacks.stalls.last) > 0 || c.groups.needsSurvey ||
+	survey := p.NeedsStanding || c.reviews.needsSurvey || c.replacer.needsSurvey() || c.setbacks.needsSurvey() || c.groups.needsSurvey ||
 		c.machines.handover.needsSurvey(now, c.scope) || drains || c.machines.evidence.missesNodes(now, c.machines.sorted()) ||
 		slices.ContainsFunc(in.Machines, func(m plan.Machine) bool { return m.Unschedulable }) ||
 		c.machines.count(func(m *machine) bool { return m.unproven }) > 0

@@ -95,7 +95,7 @@ func (s *contest) waiting() (out []plan.Rival) {
 	add := func(id string, since time.Time, wants []plan.Want, has func(pool) int32) {
 		for _, w := range wants {
 			if at := (pool{w.Offering, w.Domain}); s.fleet.stock.free(at) > 0 {
-				share := s.fleet.policy.shareOf(id)
+				share := s.fleet.shareOf(id)
 				out = append(out, plan.Rival{ID: id, Weight: share.Weight, Guaranteed: share.Guaranteed, ShortSince: since, Want: w, Has: has(at)})
 			}
 		}

@@ -19,10 +19,10 @@ type Control struct{ *Engine }
 const MaxClusters = 100_000
 
 // Policy returns the current policy.
-func (e Control) Policy() Policy { return e.policy }
+func (e Control) Policy() Policy { return e.shared.policy }
 
 // RequireLists makes each cluster wait for its first Survey before it is planned. The caller has to call TakeUnlisted.
-func (e Control) RequireLists() { e.listsFirst = true }
+func (e Control) RequireLists() { e.shared.listsFirst = true }
 
 // Unlistable records that the provider does not know a cluster. It is planned without a list, so that its verdicts get the error of the launch.
 func (e Control) Unlistable(now time.Time, id string) {
@@ -33,20 +33,20 @@ func (e Control) Unlistable(now time.Time, id string) {
 
 // Accept is RollUp with the reason for a roll-up that is ignored. Its sender has to learn of an ErrOtherSender.
 func (e Control) Accept(now time.Time, r *RollUp) error {
-	return e.cluster(r.Cluster, now).accept(now, r)
+	return e.cluster(r.Cluster, now).accept(now, Detailed{r})
 }
 
 // Planner returns the engine's planner.
 func (e Control) Planner() Planner { return e.plan }
 
 // Stock returns the offerings with the stock that is left. The caller must not change them.
-func (e Control) Stock() []capacity.Offering { return e.stock.remaining() }
+func (e Control) Stock() []capacity.Offering { return e.shared.stock.remaining() }
 
 // NotableStock is Stock for metrics. If there are more than limit pools, it leaves out the offerings that are not in use and whose stock is unknown.
 func (e Control) NotableStock(limit int) (notable []capacity.Offering) {
-	pools, inUse := 0, e.stock.inUse()
+	pools, inUse := 0, e.shared.stock.inUse()
 	for i, o := range e.Stock() {
-		if pools += len(o.Domains); inUse[o.Name] || !e.stock.offerings[i].StockUnknown {
+		if pools += len(o.Domains); inUse[o.Name] || !e.shared.stock.offerings[i].StockUnknown {
 			notable = append(notable, o)
 		}
 	}
@@ -58,10 +58,10 @@ func (e Control) NotableStock(limit int) (notable []capacity.Offering) {
 
 // TakeUnlisted returns the clusters whose machines should be listed now, except the busy ones, which a later call returns.
 func (e Control) TakeUnlisted(busy map[string]bool) (ids []string) {
-	for _, id := range slices.Sorted(maps.Keys(e.unlisted)) {
+	for _, id := range slices.Sorted(maps.Keys(e.shared.unlisted)) {
 		if !busy[id] {
 			ids = append(ids, id)
-			delete(e.unlisted, id)
+			delete(e.shared.unlisted, id)
 		}
 	}
 	return ids

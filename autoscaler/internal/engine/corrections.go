@@ -8,7 +8,6 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -29,16 +28,6 @@ const (
 	// broken, and a pod that needs all of them would never launch the node that shows it.
 	deviceRetry = time.Hour
 )
-
-// correction is how a cluster's Nodes differ from their offering. It is stored, and its maps are not modified.
-type correction struct {
-	// Digest identifies the offering's resources, labels and template. The correction ends when they change.
-	Digest      string             `json:"digest"`
-	Allocatable capacity.Resources `json:"allocatable,omitempty"`
-	// Labels apply to all domains, and DomainLabels to one each.
-	Labels       map[string]string            `json:"labels,omitempty"`
-	DomainLabels map[string]map[string]string `json:"domainLabels,omitempty"`
-}
 
 // corrections has what a cluster's Nodes have shown about the offerings. Nodes of other clusters do not count.
 type corrections struct {
@@ -90,7 +79,7 @@ func (s *corrections) update(now time.Time, machines []*machine) {
 			seen = now
 		}
 		if o := s.offering(name); o != nil { // else it may come back, as after a restart of the provider
-			if c = c.revised(now, o, o.TemplateFor(s.id), own); now.Sub(seen) >= deviceRetry {
+			if c = revised(c, now, o, o.TemplateFor(s.id), own); now.Sub(seen) >= deviceRetry {
 				maps.DeleteFunc(c.Allocatable, func(r corev1.ResourceName, n int64) bool { return isDevice(r) && n < o.Allocatable[r] })
 			}
 		}
@@ -112,10 +101,8 @@ func (s *corrections) set(byOffering map[string]correction) {
 	s.byOffering, s.version, s.dueAt = byOffering, s.version+1, time.Time{}
 }
 
-func isDevice(name corev1.ResourceName) bool { return strings.Contains(string(name), "/") }
-
 // revised returns the correction after a look at the offering's machines.
-func (c correction) revised(now time.Time, o *provider.Offering, template string, machines []*machine) correction {
+func revised(c correction, now time.Time, o *provider.Offering, template string, machines []*machine) correction {
 	expanded := *o
 	expanded.Offering = poollabels.Expand(o.Offering)
 	o = &expanded
@@ -170,7 +157,7 @@ func (s *corrections) apply(o provider.Offering) provider.Offering {
 }
 
 // forPlan returns the fields Allocatable and Labels of plan.Cluster.
-func (s *corrections) forPlan(r *RollUp) (sizes map[string]capacity.Resources, byDomain map[string]map[string]map[string]string) {
+func (s *corrections) forPlan(r Detailed) (sizes map[string]capacity.Resources, byDomain map[string]map[string]map[string]string) {
 	sizes = map[string]capacity.Resources{}
 	for name, c := range s.byOffering {
 		o := s.offering(name)
@@ -192,7 +179,7 @@ func (s *corrections) forPlan(r *RollUp) (sizes map[string]capacity.Resources, b
 }
 
 // expected returns the cluster's offerings as a plan for the roll-up sees them. It makes them one at a time, from the current stock.
-func (s *corrections) expected(r *RollUp) iter.Seq[provider.Offering] {
+func (s *corrections) expected(r Detailed) iter.Seq[provider.Offering] {
 	keys := implied.KeysOf(r.Needs, r.Daemons)
 	sizes, _ := s.forPlan(r)
 	return func(yield func(provider.Offering) bool) {
@@ -233,12 +220,4 @@ func (s *corrections) plannedSize(m *machine) capacity.Resources {
 		}
 	}
 	return size
-}
-
-// put sets an entry of a map that may be nil.
-func put[M ~map[K]V, K comparable, V any](m *M, key K, value V) {
-	if *m == nil {
-		*m = M{}
-	}
-	(*m)[key] = value
 }

@@ -143,8 +143,3 @@ func unforeseenLabels(m *machine, reported map[string]string) (out map[string]st
 	}
 	return out
 }
-
-func hasLabel(labels map[string]string, key, value string) bool {
-	own, has := labels[key]
-	return has && own == value
-}

@@ -22,7 +22,7 @@ const (
 
 // assumeStorage adds ephemeral storage to the sizes of the offerings that state none, if a pod requests some. Every node has a disk, and only
 // a launch shows its size. sizes has the corrected offerings.
-func assumeStorage(sizes map[string]capacity.Resources, offerings []provider.Offering, r *RollUp) {
+func assumeStorage(sizes map[string]capacity.Resources, offerings []provider.Offering, r Detailed) {
 	var daemons, reported int64
 	for _, d := range r.Daemons {
 		daemons += d.Resources[storage]

@@ -11,7 +11,6 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 )
@@ -60,7 +59,7 @@ func parseNode(text string) (capacity.Resources, labels.Set) {
 // report adds a Ready machine for each part of the text. A part begins with the zone.
 func (r *correctionRig) report(text string) {
 	for node := range strings.SplitSeq(text, ", ") {
-		m := &machine{State: Launched, Request: provider.Request{Ref: provider.Ref{ID: r.newID()}, Offering: r.offered.Name, Domain: node[:1],
+		m := &machine{State: Launched, Request: provider.Request{Ref: provider.Ref{ID: r.shared.newID()}, Offering: r.offered.Name, Domain: node[:1],
 			Labels: labelsIn(&r.offered.Offering, node[:1]), Allocatable: r.offered.Allocatable.Clone(), RequestedAt: r.now}}
 		if delete(m.Allocatable, "x/efa"); strings.Contains(node, "outdated") {
 			m.outdated = "drifted"
@@ -81,12 +80,12 @@ func (r *correctionRig) removeAll() {
 
 func (r *correctionRig) restart() {
 	data, _ := json.Marshal(r.cluster("east", r.now).record())
-	record, err := DecodeRecord("east", data)
+	rec, err := DecodeRecord("east", data)
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	r.Engine = New(testPolicy(), r.plan, r.newID)
-	r.Restore(r.now, Saved{Records: []*Record{record}})
+	r.Engine = New(testPolicy(), r.plan, r.shared.newID)
+	r.Restore(r.now, Saved{Records: []*Record{rec}})
 	r.passAfter(time.Second) // the offerings are not known yet
 	r.SetOfferings(r.now, []provider.Offering{r.offered})
 	r.passAfter(time.Second)
@@ -180,14 +179,15 @@ func TestAMachineIsPlannedWithTheLabelsOfItsNode(t *testing.T) {
 }
 
 func TestCorrectionsAreBounded(t *testing.T) {
+	const most = 512
 	r := newCorrectionRig(t)
-	for i := range maxCorrections + 1 {
+	for i := range most + 1 {
 		r.offered.Name = fmt.Sprint("m", i)
 		r.SetOfferings(r.now, []provider.Offering{r.offered})
 		r.report("a cpu:3, a cpu:3")
 		r.removeAll()
 	}
-	if stored := r.clusters["east"].record().Corrections; len(stored) != maxCorrections || stored["m0"].Digest != "" {
+	if stored := r.clusters["east"].record().Corrections; len(stored) != most || stored["m0"].Digest != "" {
 		t.Errorf("%d corrections, and the oldest is %v", len(stored), stored["m0"])
 	}
 }
@@ -203,7 +203,7 @@ func TestAPodWithTooMuchStorageTriesFewOfferings(t *testing.T) {
 	r.launchesFor("ephemeral-storage:1Ti")
 	for range 20 {
 		for id := range r.east().byID {
-			r.Report(r.now, "east", []Observation{{ID: id, State: ObservedReady, Allocatable: capacity.Resources{storage: 17 << 30}}})
+			r.Report(r.now, "east", []Observation{{ID: id, State: ObservedReady, Allocatable: capacity.Resources{corev1.ResourceEphemeralStorage: 17 << 30}}})
 		}
 		r.passAfter(time.Second)
 	}
@@ -229,19 +229,6 @@ func TestOfferingsHaveImpliedLabels(t *testing.T) {
 	} {
 		if got := newCorrectionRig(t).launchesFor("cpu:1", test.rule); got != test.want {
 			t.Errorf("%s: launches in %q, want %q", test.rule, got, test.want)
-		}
-	}
-}
-
-func TestReportedLabelsAreChecked(t *testing.T) {
-	many := map[string]string{}
-	for i := range 257 {
-		many[fmt.Sprint(i)] = ""
-	}
-	for want, set := range map[string]map[string]string{"257 labels": many, `"a=b"`: {"a=b": ""}, `"a=xxx`: {"a": strings.Repeat("x", 400)}} {
-		_, err := ObservationsFromProto(&fleetpb.MachineReport{ClusterId: "east", Machines: []*fleetpb.MachineObservation{{Id: "m", State: ObservedReady, Labels: set}}})
-		if err == nil || !strings.Contains(err.Error(), "machines[0].labels: "+want) {
-			t.Errorf("got %v, want an error with %s", err, want)
 		}
 	}
 }

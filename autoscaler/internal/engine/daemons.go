@@ -22,14 +22,20 @@ const (
 // roll-up names the machines again after a restart.
 type pendingDaemons struct {
 	*scope
-	demand   *demand
-	machines *machines
+	demand      *demand
+	machines    *machineIndex
+	corrections *corrections
 	// waits has an entry for each row of the roll-up with pending pods, by the ID of such a pod.
 	waits map[string]*daemonWait
 	// current has those of the rows whose turn it is.
 	current []pendingDaemon
 	// underwayUntil outlasts the waits, as no pod is pending between the steps of a rolling update.
 	underwayUntil time.Time
+}
+
+// newPendingDaemons returns the state in which no DaemonSet waits.
+func newPendingDaemons(s *scope, d *demand, machines *machineIndex, c *corrections) *pendingDaemons {
+	return &pendingDaemons{scope: s, demand: d, machines: machines, corrections: c}
 }
 
 // daemonWait is what is kept about a DaemonSet while it has pending pods.
@@ -101,8 +107,8 @@ func (s *pendingDaemons) update(now time.Time) {
 	for i := range s.current {
 		d := &s.current[i]
 		if d.possible {
-			if in := roomInputOf(s.demand.last, d.index, s.machines.corrections); !reflect.DeepEqual(in, d.roomInput) {
-				d.lastRoom, d.roomInput = newDaemonRoom(rows, d.index, s.machines.corrections.expected(s.demand.last)), in
+			if in := roomInputOf(s.demand.last, d.index, s.corrections); !reflect.DeepEqual(in, d.roomInput) {
+				d.lastRoom, d.roomInput = newDaemonRoom(rows, d.index, s.corrections.expected(s.demand.last)), in
 			}
 			d.room = d.lastRoom
 		}
@@ -200,8 +206,7 @@ func (s *pendingDaemons) prepared(m *machine, after time.Time) (ready bool) {
 	return ready
 }
 
-// started records that a replacement for the DaemonSet begins. The plan starts from the survey then: the scheduler may have placed pods
-// elsewhere than planned, and the new nodes have to suit those that really leave.
+// started records that a replacement for the DaemonSet begins.
 func (s *pendingDaemons) started(now time.Time, d pendingDaemon) {
 	d.trial.next(now)
 	d.turnEnds = now.Add(daemonPause)
@@ -209,5 +214,4 @@ func (s *pendingDaemons) started(now time.Time, d pendingDaemon) {
 	if d.trial.at.Equal(now) {
 		s.underwayUntil = now.Add(daemonPause)
 	}
-	s.machines.followSurvey(s.demand.last.Standing)
 }

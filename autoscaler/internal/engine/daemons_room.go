@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strconv"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
@@ -33,7 +31,7 @@ type roomInput struct {
 	avoids map[string]bool
 }
 
-func roomInputOf(r *RollUp, index int, c *corrections) roomInput {
+func roomInputOf(r Detailed, index int, c *corrections) roomInput {
 	in := roomInput{index, c.stock.version, c.version, r.Daemons, make(map[string]bool, len(r.Needs))}
 	for i := range r.Needs {
 		in.avoids[r.Needs[i].ID] = avoid(&r.Daemons[index], &r.Needs[i])
@@ -91,20 +89,6 @@ func (r *daemonRoom) fitsAny(n *capacity.Need, prepare func(*fit.Node) bool) boo
 		}
 	}
 	return false
-}
-
-// startDaemon adds the pod that a new node gets of a DaemonSet, and reports whether it has room.
-func startDaemon(node *fit.Node, d *capacity.Daemon) bool {
-	pod := &fit.Pod{Profile: capacity.Profile{Resources: d.Resources, AntiAffinity: d.AntiAffinity,
-		Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}}}}
-	if d.Pending != nil {
-		pod.Resources, pod.AntiAffinity = d.Pending.Resources, d.Pending.AntiAffinity
-	}
-	room, _ := node.Fits(pod)
-	if room > 0 {
-		node.Take(pod, 1)
-	}
-	return room > 0
 }
 
 // takes reports whether a pod of the need fits on a new node.

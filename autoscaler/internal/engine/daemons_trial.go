@@ -7,8 +7,8 @@ import (
 	implied "github.com/drover-sh/drover/internal/model/nodelabels"
 )
 
-// daemonPause is the first pause after new machines did not run a DaemonSet either. It is doubled each time.
-const daemonPause = 10 * time.Minute
+// daemonPause is the first pause after new machines did not run a DaemonSet either. It is doubled up to maxDaemonFailures times.
+const daemonPause, maxDaemonFailures = 10 * time.Minute, 10
 
 // daemonTrial checks that replacements help a DaemonSet. They may not for a cause that the planner does not know, such as a static pod on
 // each node.
@@ -41,7 +41,7 @@ func (t *daemonTrial) examine(now time.Time, d pendingDaemon, machines []*machin
 	if t.helped {
 		t.pausedUntil = time.Time{}
 	} else if !readyAt.IsZero() {
-		t.pausedUntil = readyAt.Add(daemonPause << min(t.failures, maxRefusals))
+		t.pausedUntil = readyAt.Add(daemonPause << min(t.failures, maxDaemonFailures))
 	}
 }
 

@@ -26,7 +26,7 @@ const (
 type demand struct {
 	*scope
 	// last is the last roll-up, and needs are its needs by ID. Both are empty unless known is set.
-	last  *RollUp
+	last  Detailed
 	needs map[string]*capacity.Need
 	known bool
 	// planned are the needs for which the machines' plans were made, if the needs have changed since.
@@ -53,14 +53,19 @@ type demand struct {
 	spans int
 }
 
+// newDemand returns the demand of a cluster without a roll-up. Its silence counts from now.
+func newDemand(s *scope, now time.Time) *demand {
+	return &demand{scope: s, last: Detailed{&RollUp{}}, heardAt: now}
+}
+
 // update takes a roll-up that is accepted.
-func (d *demand) update(now time.Time, r *RollUp) {
+func (d *demand) update(now time.Time, r Detailed) {
 	d.heard(now, r)
 	last := d.last
 	same := d.known && reflect.DeepEqual(last.Needs, r.Needs) && reflect.DeepEqual(last.Daemons, r.Daemons) && reflect.DeepEqual(last.Quotas, r.Quotas) &&
 		proto.Equal(last.Message.GetDevices(), r.Message.GetDevices())
 	// A new sequence without new content need not be stored, as a late message with the same content does no harm.
-	hasNodes := func(r *RollUp) bool { return r.Message.GetNodes().GetManaged() > 0 }
+	hasNodes := func(r Detailed) bool { return r.Message.GetNodes().GetManaged() > 0 }
 	if !same || last.Session != r.Session || hasNodes(last) != hasNodes(r) {
 		d.pending.rollUp, d.touched[d.id] = true, true
 	}
@@ -83,7 +88,7 @@ func (d *demand) update(now time.Time, r *RollUp) {
 		d.planned = last.Needs
 	}
 	tried := r.UntriedNodes < last.UntriedNodes || r.untriedUsable() < last.untriedUsable()
-	if !same || !d.reported || last.Session != r.Session || tried || !r.sameSurvey(last) || !r.nodes.sameRoom(last.nodes) {
+	if !same || !d.reported || last.Session != r.Session || tried || !r.sameSurvey(last) || !r.Nodes().sameRoom(last.Nodes()) {
 		d.wake(now)
 	}
 	if slices.ContainsFunc(r.Needs, func(n capacity.Need) bool { return n.Pending > 0 }) {
@@ -94,7 +99,7 @@ func (d *demand) update(now time.Time, r *RollUp) {
 }
 
 // set replaces the last roll-up.
-func (d *demand) set(now time.Time, r *RollUp) {
+func (d *demand) set(now time.Time, r Detailed) {
 	d.last, d.known, d.needs = r, true, make(map[string]*capacity.Need, len(r.Needs))
 	pendingSince := map[string]time.Time{}
 	for i := range r.Needs {
@@ -105,6 +110,12 @@ func (d *demand) set(now time.Time, r *RollUp) {
 	}
 	d.pendingSince = pendingSince
 	d.history.set(now, r.pods())
+}
+
+// restore takes a stored roll-up.
+func (d *demand) restore(now time.Time, r Detailed) {
+	d.set(now, r)
+	d.ignoresPlans = r.Message.GetIgnoresPlans()
 }
 
 // ranEmpty reports whether pods may have run on a machine, and the survey shows that none does any more.
@@ -127,7 +138,7 @@ func (d *demand) unprotected(m *machine) bool {
 }
 
 // heard records that the cluster is not silent.
-func (d *demand) heard(now time.Time, r *RollUp) {
+func (d *demand) heard(now time.Time, r Detailed) {
 	// A manager of an earlier release does not state its period.
 	period := cmp.Or(r.Message.GetPeriod().AsDuration(), min(now.Sub(d.contact.heardAt), d.policy.SilentAfter/missedRollUps))
 	d.contact.heard(now, max(missedRollUps*period, shortestGap))
@@ -250,4 +261,12 @@ func (d *demand) span() trace.SpanContext {
 		return trace.SpanContext{}
 	}
 	return d.trace
+}
+
+// isGang reports whether all pods of the need start again if one is evicted. Neither a new template nor a DaemonSet is worth that.
+func isGang(n *capacity.Need) bool { return n.Profile.Group != nil && n.Profile.Group.MinCount > 1 }
+
+// blocksReplacement reports whether the survey shows protected pods on an outdated machine that waits for its drain.
+func (d *demand) blocksReplacement(m *machine) bool {
+	return m.awaitsReplacement() && m.replacedAsOutdated() && d.last.Standing[m.ID] != nil && !d.unprotected(m)
 }

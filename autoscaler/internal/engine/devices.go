@@ -21,7 +21,7 @@ import (
 type deviceTemplates struct {
 	*scope
 	demand   *demand
-	machines *machines
+	machines *machineIndex
 	// learned is by device type, and templates by ID.
 	learned   map[string]learnedDevices
 	templates map[string]*fleetpb.DeviceTemplate
@@ -31,6 +31,11 @@ type deviceTemplates struct {
 	provisional map[string]*fleetpb.DeviceSupply
 	// corrected has, by type, the answers that replace those for a wrong description.
 	corrected map[string]*fleetpb.DeviceSupply
+}
+
+// newDeviceTemplates returns the state of a cluster that has learned no devices.
+func newDeviceTemplates(s *scope, d *demand, machines *machineIndex) *deviceTemplates {
+	return &deviceTemplates{scope: s, demand: d, machines: machines}
 }
 
 // unused reports whether no offering has a template.
@@ -75,7 +80,7 @@ func (s *deviceTemplates) rows() []*fleetpb.DeviceTemplate {
 
 // update learns from the last roll-up, and forgets what is old.
 func (s *deviceTemplates) update(now time.Time) {
-	reported := s.demand.last.devices
+	reported := s.demand.last.Devices()
 	ofDescribed, ofOthers := s.witnesses()
 	for _, kind := range slices.Sorted(maps.Keys(ofOthers)) {
 		s.teach(now, kind, ofOthers[kind])
@@ -103,7 +108,7 @@ func (s *deviceTemplates) offered(name string) *fleetpb.DeviceSupply {
 // supplyOf returns the answer for a machine. While pods wait for it, it also counts with what its offering promises: its drivers may still
 // start. If the pods then stay pending, the planner records a setback. Otherwise it would launch one such machine after the other.
 func (s *deviceTemplates) supplyOf(m *machine) *fleetpb.DeviceSupply {
-	reported := s.demand.last.devices
+	reported := s.demand.last.Devices()
 	if reported == nil {
 		return nil
 	}
@@ -163,7 +168,7 @@ func (s *deviceTemplates) taintedMatch(p *capacity.Profile) string {
 // boundNeeds returns the needs for the lower bound of the price. It adds up what offerings list, so it leaves out the devices of
 // pods that may share one.
 func (s *deviceTemplates) boundNeeds() []capacity.Need {
-	if s.demand.last.devices == nil {
+	if s.demand.last.Devices() == nil {
 		return s.demand.last.Needs
 	}
 	needs := slices.Clone(s.demand.last.Needs)
@@ -171,7 +176,7 @@ func (s *deviceTemplates) boundNeeds() []capacity.Need {
 		p := &needs[i].Profile
 		p.Resources = p.Resources.Clone()
 		maps.DeleteFunc(p.Resources, func(name corev1.ResourceName, _ int64) bool {
-			_, ofClass := s.demand.last.devices.classes[name]
+			_, ofClass := s.demand.last.Devices().classes[name]
 			return ofClass && (p.Devices != nil && p.Devices.Selective || s.exceedsListed(name))
 		})
 	}

@@ -18,7 +18,7 @@ const maxShapeResources = 15
 // awaited returns the resources of a machine on its way. The manager waits for all devices among them. So they include the classes that
 // the planned pods use, and lack an extended resource that a DRA driver provides under another name.
 func (s *deviceTemplates) awaited(m *machine) capacity.Resources {
-	reported := s.demand.last.devices
+	reported := s.demand.last.Devices()
 	if reported == nil {
 		return m.allocatable()
 	}
@@ -52,7 +52,7 @@ func (s *deviceTemplates) awaited(m *machine) capacity.Resources {
 
 // fromDrivers returns the resources of a machine that stand for a DeviceClass in use.
 func (s *deviceTemplates) fromDrivers(m *machine) (names []corev1.ResourceName) {
-	reported := s.demand.last.devices
+	reported := s.demand.last.Devices()
 	if reported == nil {
 		return nil
 	}

@@ -18,12 +18,12 @@ const labelClique = "nvidia.com/gpu.clique"
 
 // assumeCliques gives that label to new GPU nodes, if a group with claims has to share it. The nodes of a pool are assumed to be in one clique: that of its
 // newest Node, if one has the label.
-func assumeCliques(now time.Time, s *machines, templates *deviceTemplates, in *plan.Cluster) {
+func (s *deviceTemplates) assumeCliques(now time.Time, in *plan.Cluster) {
 	if !slices.ContainsFunc(in.Needs, func(n capacity.Need) bool { return sharesClique(&n) }) {
 		return
 	}
 	newest, lacking := map[pool]string{}, map[string]bool{} // lacking has the offerings whose newest Node has not got the label
-	for _, m := range slices.SortedStableFunc(slices.Values(s.sorted()), func(a, b *machine) int { return a.RequestedAt.Compare(b.RequestedAt) }) {
+	for _, m := range slices.SortedStableFunc(slices.Values(s.machines.sorted()), func(a, b *machine) int { return a.RequestedAt.Compare(b.RequestedAt) }) {
 		if clique := m.labels()[labelClique]; m.up() && clique != "" {
 			newest[m.pool()], lacking[m.Offering] = clique, false
 		} else if m.State == Active && now.Sub(m.Since) >= labelTime {
@@ -33,7 +33,7 @@ func assumeCliques(now time.Time, s *machines, templates *deviceTemplates, in *p
 	assumed := map[pool]labels.Set{}
 	for i := range s.stock.offerings {
 		o := &s.stock.offerings[i]
-		if lacking[o.Name] || o.Allocatable["nvidia.com/gpu"] == 0 && templates.of(i) == nil {
+		if lacking[o.Name] || o.Allocatable["nvidia.com/gpu"] == 0 && s.of(i) == nil {
 			continue
 		}
 		byDomain := map[string]map[string]string{}
@@ -48,10 +48,10 @@ func assumeCliques(now time.Time, s *machines, templates *deviceTemplates, in *p
 	}
 	for i := range in.Machines {
 		next := &in.Machines[i]
-		m := s.byID[next.ID]
+		m := s.machines.byID[next.ID]
 		if assumed[m.pool()] != nil && (m.inFlight() || next.Labels[labelClique] == "" && s.before(now, m.readyAt.Add(labelTime))) {
 			next.Labels = labels.Merge(next.Labels, assumed[m.pool()])
-			if templates.demand.needOf(m.Allotment.Pods, sharesClique) != nil { // these pods wait for the label
+			if s.demand.needOf(m.Allotment.Pods, sharesClique) != nil { // these pods wait for the label
 				next.Settled = false
 			}
 		}

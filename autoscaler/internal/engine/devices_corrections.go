@@ -19,7 +19,7 @@ func (s *deviceTemplates) correct(newest map[string][]witness) {
 		if described == nil || !agree(witnesses) {
 			continue
 		}
-		shown := withoutRefusals(s.demand.last.devices.byMachine[m.ID])
+		shown := withoutRefusals(s.demand.last.Devices().byMachine[m.ID])
 		amounts := map[string]int64{}
 		maps.Copy(amounts, described.GetAmounts())
 		maps.Copy(amounts, shown.GetAmounts())
@@ -28,7 +28,7 @@ func (s *deviceTemplates) correct(newest map[string][]witness) {
 		}
 		put(&s.corrected, kind, &fleetpb.DeviceSupply{Amounts: amounts, Limits: shown.GetLimits()})
 		if last[kind] == nil {
-			s.machines.remark(m, "its devices differ from those that its offering describes, so plans count with these")
+			s.remark(m, "its devices differ from those that its offering describes, so plans count with these")
 		}
 	}
 }

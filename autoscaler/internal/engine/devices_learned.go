@@ -17,19 +17,10 @@ const (
 	maxLearnedTemplates, maxLearnedTypes = 64, 1024
 )
 
-// learnedDevices is what the Nodes of a device type have shown. Fields with capital letters are stored.
+// learnedDevices is what the Nodes of a device type have shown.
 type learnedDevices struct {
-	// Template is an ID; empty if no Node had devices. Confirmed: requiredNodes have shown it.
-	Template  string `json:"template,omitempty"`
-	Confirmed bool   `json:"confirmed,omitempty"`
-	// Offering is that of the last machine of the type, and Version is its provider.Request.Template.
-	Offering string `json:"offering"`
-	Version  string `json:"version,omitempty"`
-	// SeenAt is when the type last had a node.
-	SeenAt time.Time `json:"seenAt"`
-	// TriedAt is when a node had waited in vain for the devices for which it was launched.
-	TriedAt time.Time `json:"triedAt,omitzero"`
-	// changedAt is when Template last changed.
+	deviceRecord
+	// changedAt is when Template last changed. It is not stored.
 	changedAt time.Time
 }
 
@@ -41,7 +32,7 @@ type witness struct {
 
 // witnesses returns the newest machines with devices of each type: for offerings that describe their devices, and for the others.
 func (s *deviceTemplates) witnesses() (ofDescribed, ofOthers map[string][]witness) {
-	reported := s.demand.last.devices
+	reported := s.demand.last.Devices()
 	if reported == nil || len(reported.byMachine) == 0 {
 		return nil, nil
 	}
@@ -82,7 +73,7 @@ func (s *deviceTemplates) teach(now time.Time, kind string, newest []witness) {
 		if s.templates[id] == nil && len(s.templates) >= maxLearnedTemplates || !known && len(s.learned) >= maxLearnedTypes {
 			return
 		}
-		entry = learnedDevices{Template: id, changedAt: now}
+		entry = learnedDevices{deviceRecord{Template: id}, now}
 		put(&s.templates, id, w.template)
 	}
 	entry.Confirmed = entry.Confirmed || agree(newest)
@@ -128,7 +119,7 @@ func (s *deviceTemplates) lacksListed(o *provider.Offering, supply *fleetpb.Devi
 	if o == nil || supply == nil {
 		return false
 	}
-	for counted, class := range s.demand.last.devices.classes {
+	for counted, class := range s.demand.last.Devices().classes {
 		has := supply.GetAmounts()[string(counted)]
 		for name, listed := range o.Allocatable {
 			if _, same := class.Suggests(name); (same || name == counted) && has > 0 && has < listed {
@@ -146,18 +137,21 @@ func withoutRefusals(supply *fleetpb.DeviceSupply) *fleetpb.DeviceSupply {
 }
 
 // record returns copies of what is stored.
-func (s *deviceTemplates) record() (learned map[string]learnedDevices, templates []*devices.Template) {
+func (s *deviceTemplates) record() (learned map[string]deviceRecord, templates []*devices.Template) {
 	for _, id := range slices.Sorted(maps.Keys(s.templates)) {
 		templates = append(templates, &devices.Template{ID: id, Packed: s.templates[id].GetPools(), Devices: s.templates[id].GetDevices()})
 	}
-	return maps.Clone(s.learned), templates
+	for kind, entry := range s.learned {
+		put(&learned, kind, entry.deviceRecord)
+	}
+	return learned, templates
 }
 
-func (s *deviceTemplates) restore(now time.Time, learned map[string]learnedDevices, templates []*devices.Template) {
+func (s *deviceTemplates) restore(now time.Time, learned map[string]deviceRecord, templates []*devices.Template) {
 	s.learned, s.templates = nil, nil
 	for kind, entry := range learned {
-		entry.SeenAt, entry.TriedAt, entry.changedAt = notAfter(now, entry.SeenAt), notAfter(now, entry.TriedAt), time.Time{}
-		put(&s.learned, kind, entry)
+		entry.SeenAt, entry.TriedAt = notAfter(now, entry.SeenAt), notAfter(now, entry.TriedAt)
+		put(&s.learned, kind, learnedDevices{deviceRecord: entry})
 	}
 	for _, t := range templates {
 		put(&s.templates, t.ID, templateRow(t))

@@ -36,12 +36,17 @@ const (
 type learning struct {
 	*scope
 	demand    *demand
-	machines  *machines
+	machines  *machineIndex
 	templates *deviceTemplates
 	// short has the needs with claims that were short in the last plan, and how many offerings served each.
 	short map[string]int
 	// asked are the needs with headroom in the plan in progress.
 	asked sets.Set[string]
+}
+
+// newLearning returns the part that gets nodes for the templates to learn from.
+func newLearning(t *deviceTemplates) *learning {
+	return &learning{scope: t.scope, demand: t.demand, machines: t.machines, templates: t}
 }
 
 // learnedFor returns the need for which headroom learns devices; empty for other IDs.
@@ -53,7 +58,7 @@ func learnedFor(id string) string {
 }
 
 // learns reports whether the last plan keeps a machine to learn its devices.
-func (m *machine) learns() bool {
+func learns(m *machine) bool {
 	for id := range m.Allotment.Pods {
 		if learnedFor(id) != "" {
 			return true
@@ -65,7 +70,7 @@ func (m *machine) learns() bool {
 // describe adds the headroom to the planner's input.
 func (s *learning) describe(now time.Time, in *plan.Cluster) {
 	s.asked = nil
-	if s.demand.last.devices == nil || len(in.Needs) == 0 {
+	if s.demand.last.Devices() == nil || len(in.Needs) == 0 {
 		return
 	}
 	// If a further offering serves a need, this plan shows whether it is still short.
@@ -105,7 +110,7 @@ func (s *learning) serving(n *capacity.Need) (count int) {
 // nodes that have long had few pods with devices, so that a smaller type might replace them.
 func (s *learning) pricesWorthPaying(now time.Time) (prices map[string]float64) {
 	for _, m := range s.machines.sorted() {
-		amounts := s.demand.last.devices.byMachine[m.ID].GetAmounts()
+		amounts := s.demand.last.Devices().byMachine[m.ID].GetAmounts()
 		if len(amounts) == 0 || m.State != Active {
 			continue
 		}
@@ -180,7 +185,7 @@ func (s *learning) candidates(now time.Time, n *capacity.Need) sets.Set[string] 
 
 func (s *learning) prospectOf(now time.Time, index int, claims *capacity.DeviceClaims) prospect {
 	o, h := &s.stock.offerings[index], s.stock.deviceHardware()
-	if h.described[index] != nil || !mayUse(o, s.id) || devices.Guess(claims.Counts, o.Allocatable, s.demand.last.devices.classes) == 0 {
+	if h.described[index] != nil || !mayUse(o, s.id) || devices.Guess(claims.Counts, o.Allocatable, s.demand.last.Devices().classes) == 0 {
 		return decided
 	}
 	entry, supply := s.templates.learned[h.types[index]], s.templates.offered(o.Name)
@@ -202,7 +207,7 @@ func (s *learning) prospectOf(now time.Time, index int, claims *capacity.DeviceC
 // mayShowMore reports whether a machine can still show something about claims. It cannot if its own devices have an answer, and the
 // template of its type is only provisional.
 func (s *learning) mayShowMore(m *plan.Machine, claims *capacity.DeviceClaims) bool {
-	_, own := s.demand.last.devices.byMachine[m.ID].GetAmounts()[claims.ID]
+	_, own := s.demand.last.Devices().byMachine[m.ID].GetAmounts()[claims.ID]
 	_, ofType := s.templates.offered(m.Offering).GetAmounts()[claims.ID]
 	return !own || ofType
 }
@@ -233,7 +238,7 @@ func (s *learning) giveUp(now time.Time) {
 		entry.Offering, entry.Version = m.Offering, m.Template
 		put(&s.templates.learned, kind, entry)
 		s.store()
-		s.machines.remark(m, "its Node has no devices of the classes that it was launched for")
+		s.remark(m, "its Node has no devices of the classes that it was launched for")
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 
 // explain returns the verdicts without those of the headroom. Pods that wait for its machine count as in flight.
 func (s *learning) explain(now time.Time, verdicts []plan.Verdict) []plan.Verdict {
-	if s.demand.last.devices == nil && len(s.asked) == 0 {
+	if s.demand.last.Devices() == nil && len(s.asked) == 0 {
 		return verdicts
 	}
 	headroom := map[string]plan.Verdict{}
@@ -30,7 +30,7 @@ func (s *learning) explain(now time.Time, verdicts []plan.Verdict) []plan.Verdic
 	for i := range verdicts {
 		v := &verdicts[i]
 		n := s.demand.needs[v.NeedID]
-		if n == nil || n.Profile.Devices == nil || v.Short == 0 || s.demand.last.devices == nil {
+		if n == nil || n.Profile.Devices == nil || v.Short == 0 || s.demand.last.Devices() == nil {
 			continue
 		}
 		put(&s.short, n.ID, s.serving(n))
@@ -59,7 +59,7 @@ func (s *learning) withoutDriver(now time.Time, claims *capacity.DeviceClaims) s
 		entry := s.templates.learned[kind]
 		o, next := s.offering(entry.Offering), entry.TriedAt.Add(learningPause)
 		_, answered := s.templates.offered(entry.Offering).GetAmounts()[claims.ID]
-		if o != nil && !answered && now.Before(next) && devices.Guess(claims.Counts, o.Allocatable, s.demand.last.devices.classes) > 0 {
+		if o != nil && !answered && now.Before(next) && devices.Guess(claims.Counts, o.Allocatable, s.demand.last.Devices().classes) > 0 {
 			return fmt.Sprintf("; no driver has published such devices for a node of %s; another is tried after %s", o.Name, next.UTC().Format(time.RFC3339))
 		}
 	}

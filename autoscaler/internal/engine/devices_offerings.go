@@ -52,23 +52,7 @@ func deviceTypeOf(o *provider.Offering) (model, kind string) {
 	return model, fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, model, listed)))
 }
 
-// describedDevices returns nil if the provider does not describe the devices.
-func describedDevices(o *provider.Offering) *fleetpb.DeviceTemplate {
-	if len(o.Devices) == 0 {
-		return nil
-	}
-	t, err := devices.Pack(o.Devices)
-	if err != nil {
-		return nil // stock.set ignores such an offering
-	}
-	return templateRow(t)
-}
-
 func checkDevices(pools []devices.Pool) error {
 	_, err := devices.Pack(pools)
 	return err
-}
-
-func templateRow(t *devices.Template) *fleetpb.DeviceTemplate {
-	return &fleetpb.DeviceTemplate{Id: t.ID, Pools: t.Packed, Devices: t.Devices}
 }

@@ -70,13 +70,6 @@ func poolMachinesFromProto(field string, rows []*fleetpb.PoolMachines) (map[pool
 // CheckReservationID returns an error that names the field and the value.
 func CheckReservationID(field, id string) error { return checkName(field, id, maxReservationID) }
 
-func checkName(field, name string, limit int) error {
-	if name == "" {
-		return fmt.Errorf("%s: %q: must not be empty", field, name)
-	}
-	return checkText(field, name, limit)
-}
-
 // CheckRoomReport validates a report, so that one cluster cannot send a dispatcher what it cannot read. Errors name the field and the value.
 func CheckRoomReport(in *fleetpb.RoomReport) error {
 	if err := CheckClusterID(in.GetClusterId()); err != nil {
@@ -110,3 +103,6 @@ func CheckRoomReport(in *fleetpb.RoomReport) error {
 	}
 	return nil
 }
+
+// reservationKey has no dispatcher if the autoscaler runs without TLS.
+type reservationKey struct{ dispatcher, id string }

@@ -5,14 +5,10 @@
 package engine
 
 import (
-	"cmp"
-	"fmt"
 	"maps"
 	"reflect"
 	"slices"
 	"time"
-
-	"go.opentelemetry.io/otel/trace"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -25,9 +21,12 @@ import (
 //
 // A crash does no harm if the records of a Work are stored before the rest of it is carried out.
 type Engine struct {
-	*shared
+	// shared is not embedded, as its exported names would become public through the alias of Engine.
+	shared *shared
 	outbox
 	*preemption
+	contest  *contest
+	outlines commonOutlines
 	plan     Planner
 	clusters map[string]*cluster
 }
@@ -37,24 +36,22 @@ type Planner func(offerings []capacity.Offering, clusters []*plan.Cluster) []pla
 
 // New returns an engine without any state. newID returns unique strings of ten lower-case letters and digits.
 func New(policy Policy, planner Planner, newID func() string) *Engine {
-	s := &shared{policy: policy, newID: newID, touched: map[string]bool{}, owner: map[string]string{}, tombstones: map[string]time.Time{},
-		unlisted: map[string]bool{},
-		stock:    stock{index: newOfferingIndex(nil), used: map[pool]int32{}, held: map[pool]int32{}}, agenda: agenda{short: map[string]*scope{}}}
+	s := newShared(policy, newID)
 	clusters := map[string]*cluster{}
 	others := map[string]*foreign{}
-	s.contest = &contest{fleet: s, own: clusters, foreign: others}
-	return &Engine{s, outbox{s.touched, clusters}, &preemption{fleet: s, own: clusters, foreign: others}, planner, clusters}
+	return &Engine{shared: s, outbox: outbox{s.touched, clusters}, preemption: &preemption{fleet: s, own: clusters, foreign: others},
+		contest: &contest{fleet: s, own: clusters, foreign: others}, plan: planner, clusters: clusters}
 }
 
 // cluster returns the cluster with this ID, and adds it if it is new.
 func (e *Engine) cluster(id string, now time.Time) *cluster {
 	c := e.clusters[id]
 	if c == nil {
-		c = newCluster(e.shared, id, now)
+		c = newCluster(e.shared, e.contest, id, now)
 		e.clusters[id] = c
 		c.publish()
 		e.foreignToOwn(c)
-		if len(e.stock.index.groups) > 0 || e.listsFirst {
+		if len(e.shared.stock.index.groups) > 0 || e.shared.listsFirst {
 			c.machines.handover.listFirst(now, c.scope)
 		}
 	}
@@ -69,7 +66,7 @@ func (e *Engine) sharesStock(id string) bool {
 // RollUp updates the demand of a cluster. It returns false for a message that is ignored: it has a lower sequence than an earlier one of
 // its session, or another session is served.
 func (e *Engine) RollUp(now time.Time, r *RollUp) bool {
-	return e.cluster(r.Cluster, now).accept(now, r) == nil
+	return e.cluster(r.Cluster, now).accept(now, Detailed{r}) == nil
 }
 
 // Seen records a roll-up that is equal to the last one.
@@ -112,29 +109,31 @@ func (e *Engine) Event(now time.Time, event provider.Event) {
 func (e *Engine) Survey(now, started time.Time, clusterID string, instances []provider.Instance) {
 	c := e.cluster(clusterID, now)
 	if found := c.machines.compare(now, started, instances); found > 0 {
-		c.demand.history.push(level{now, found}) // the demand for these machines is unknown, so hold reclaims for a while
+		c.demand.assumePast(now, found) // the demand for these machines is unknown, so hold reclaims for a while
 	}
 }
 
 // SetOfferings updates the provider's offerings. Their Available is the total stock. Invalid ones are ignored: a price of
 // NaN, for example, would compare as the lowest.
 func (e *Engine) SetOfferings(now time.Time, offerings []provider.Offering) {
-	if sameSlice(e.stock.received, offerings) {
+	if e.shared.stock.sameList(offerings) {
 		return
 	}
-	unchanged := equalOfferings(e.stock.received, offerings)
-	last, version := e.stock.index, e.stock.version
-	ignored := e.stock.set(offerings)
+	unchanged := e.shared.stock.equalList(offerings)
+	last, version := e.shared.stock.index, e.shared.stock.version
+	ignored := e.shared.stock.set(offerings)
 	if unchanged {
 		return
 	}
-	e.notes = append(e.notes, ignored...)
-	if e.stock.version != version {
+	for _, o := range ignored {
+		e.shared.notes = append(e.shared.notes, Note{Subject: o.name, Why: o.why})
+	}
+	if e.shared.stock.version != version {
 		e.publishAll()
 	}
 	e.wakeAll(now)
 	// A new node group may have machines already.
-	newGroup := slices.ContainsFunc(e.stock.index.groups, func(g *provider.NodeGroup) bool { return !last.hasGroup(g.Name) })
+	newGroup := slices.ContainsFunc(e.shared.stock.index.groups, func(g *provider.NodeGroup) bool { return !last.hasGroup(g.Name) })
 	for _, c := range e.clusters {
 		c.machines.corrections.update(now, c.machines.sorted())
 		if newGroup {
@@ -145,8 +144,8 @@ func (e *Engine) SetOfferings(now time.Time, offerings []provider.Offering) {
 
 // SetPolicy changes the policy.
 func (e *Engine) SetPolicy(now time.Time, policy Policy) {
-	if !reflect.DeepEqual(policy, e.policy) {
-		e.policy = policy
+	if !reflect.DeepEqual(policy, e.shared.policy) {
+		e.shared.policy = policy
 		e.wakeAll(now)
 	}
 }
@@ -165,30 +164,7 @@ func (e *Engine) publishAll() {
 
 // Notes returns the notes since the last call.
 func (e *Engine) Notes() []Note {
-	notes := e.notes
-	e.notes = nil
+	notes := e.shared.notes
+	e.shared.notes = nil
 	return notes
-}
-
-// Note is a decision or observation for the log.
-type Note struct {
-	Cluster  string
-	Subject  string // a machine, an instruction, or empty
-	From, To MachineState
-	Why      string
-	// Took is the time from the request of a machine until its Node was Ready, or until the launch failed. In other notes it is 0.
-	Took time.Duration
-	// Trace is that of the roll-up for which the machine was requested.
-	Trace trace.SpanContext
-}
-
-func (n Note) String() string {
-	head := n.Cluster
-	if n.Subject != "" {
-		head += "/" + n.Subject
-	}
-	if n.From == n.To {
-		return fmt.Sprintf("%s: %s", head, n.Why)
-	}
-	return fmt.Sprintf("%s: %s -> %s: %s", head, cmp.Or(n.From, "-"), cmp.Or(n.To, "-"), n.Why)
 }

@@ -79,7 +79,7 @@ func TestForgetRemovesAllState(t *testing.T) {
 		Allocatable: capacity.Resources{"cpu": 4000, "pods": 10}, Domains: []capacity.Domain{{Name: "a", Available: 4}}}}})
 	e.RollUp(now, &RollUp{Cluster: "west", Needs: []capacity.Need{{ID: "low", Profile: capacity.Profile{Resources: cores}, Count: 4}}})
 	e.Pass(now)
-	for id := range e.owner {
+	for id := range e.shared.owner {
 		e.Report(now, "west", []Observation{{ID: id, State: ObservedReady}})
 	}
 	e.RollUp(now, &RollUp{Cluster: "east", Needs: []capacity.Need{{ID: "high", Profile: capacity.Profile{Resources: cores, Priority: 1000}, Count: 3, Pending: 3}}})
@@ -100,8 +100,9 @@ func TestForgetRemovesAllState(t *testing.T) {
 			t.Errorf("%s is not forgotten", id)
 		}
 	}
-	a := &e.agenda
-	for name, n := range map[string]int{"clusters": len(e.clusters), "owner": len(e.owner), "used": len(e.stock.used), "touched": len(e.touched),
+	e.SetPeers(now.Add(PeerLife), nil) // until then, their machines count as those of another replica
+	a := &e.shared.agenda
+	for name, n := range map[string]int{"clusters": len(e.clusters), "owner": len(e.shared.owner), "used": len(e.shared.stock.inUse()), "touched": len(e.shared.touched),
 		"due": len(a.due), "timers": len(a.timers), "short": len(a.short)} {
 		if n > 0 {
 			t.Errorf("%d entries are left in %s", n, name)

@@ -74,9 +74,9 @@ func (s *machines) advance(now time.Time, m *machine, to MachineState, why strin
 	}
 	// Only a whole launch after the failure ends the pause. Otherwise a gang would hold the part that the provider has, and ask for the rest
 	// every few seconds.
-	if b := s.backoffs.of[m.pool()]; b != nil && m.RequestedAt.After(b.failedAt) && (m.awaits == "" ||
+	if s.backoffs.has(m.pool()) && !s.backoffs.failedBeside(m) && (m.awaits == "" ||
 		!slices.ContainsFunc(s.in(m.pool()), func(other *machine) bool { return other != m && other.State == Requested })) {
-		delete(s.backoffs.of, m.pool())
+		s.backoffs.end(m.pool())
 	}
 	s.enter(now, m, to, why)
 }
@@ -128,9 +128,9 @@ func (s *machines) refused(now time.Time, m *machine, e provider.Event) {
 }
 
 // become moves a machine to the offering that the provider has launched. It keeps the labels that were chosen for its pods.
-func (s *machines) become(now time.Time, m *machine, offering string) {
-	o := s.offering(offering)
-	if o == nil || offering == m.Offering || !m.inFlight() && m.State != Active {
+func (s *machines) become(now time.Time, m *machine, name string) {
+	o := s.offering(name)
+	if o == nil || name == m.Offering || !m.inFlight() && m.State != Active {
 		return
 	}
 	labels, planned := labelsIn(&o.Offering, m.Domain), map[string]string{}
@@ -144,14 +144,14 @@ func (s *machines) become(now time.Time, m *machine, offering string) {
 		return (labels[key] != "" || planned[key] != "") && !slices.ContainsFunc(o.Choices, func(r capacity.Requirement) bool { return r.Key == key })
 	})
 	maps.Copy(labels, own)
-	s.remark(m, "the provider has made it a machine of "+offering)
+	s.remark(m, "the provider has made it a machine of "+name)
 	s.drop(now, m)
-	m.Offering, m.Labels, m.Cost = offering, labels, costIn(&o.Offering, m.Domain)
-	m.Allocatable = withoutUnrequested(o.Allocatable, o, func(name corev1.ResourceName) bool { return m.Allocatable[name] > 0 })
+	m.Offering, m.Labels, m.Cost = name, labels, costIn(&o.Offering, m.Domain)
+	m.Allocatable = withoutUnrequested(o.Allocatable, o, func(r corev1.ResourceName) bool { return m.Allocatable[r] > 0 })
 	if m.inFlight() {
 		m.Learned, m.NodeLabels = nil, s.corrections.labelsIn(m.pool()) // they were from nodes of the other offering
 	}
-	m.allLabels = nil
+	m.setNodeLabels(m.NodeLabels) // they are merged with the new Labels
 	s.add(m)
 	s.updated(now)
 }
@@ -177,6 +177,9 @@ func (s *machines) launched(now time.Time, m *machine, providerID, nodeName stri
 	}
 }
 
+// interruptedReason is why an interrupted machine leaves.
+const interruptedReason = "the provider will end it"
+
 func (s *machines) interrupted(now time.Time, m *machine, providerDrains bool) {
 	if providerDrains && !m.providerDrains {
 		m.providerDrains = true
@@ -198,5 +201,12 @@ func (s *machines) release(now time.Time, m *machine) {
 		s.freeStock(now, m)
 		m.Released = true
 		s.updated(now)
+	}
+}
+
+func (s *machines) endOutage(m *machine) {
+	if !m.OutageSince.IsZero() {
+		m.OutageSince = time.Time{}
+		s.store()
 	}
 }

@@ -1,61 +1,21 @@
 package engine
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"time"
-
-	"k8s.io/apimachinery/pkg/util/sets"
-
-	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 )
 
 // Silence is no evidence: a machine is terminated only after its drain, or while its cluster reports that it has no working Node.
-
-// maxListedNodes bounds each list of NodeStates.
-const maxListedNodes = 100_000
-
-// nodeStates is a validated fleetpb.NodeStates. It is nil for a manager of an earlier release.
-type nodeStates struct {
-	absent, notReady, cordoned sets.Set[string]
-}
-
-func nodeStatesFromProto(in *fleetpb.NodeStates) (*nodeStates, error) {
-	if n := max(len(in.GetAbsent()), len(in.GetNotReady()), len(in.GetCordoned())); n > maxListedNodes {
-		return nil, fmt.Errorf("nodes: a list of %d machines: must have at most %d", n, maxListedNodes)
-	}
-	if n := in.GetManaged(); n < 0 {
-		return nil, fmt.Errorf("nodes.managed: %d: must not be negative", n)
-	}
-	if n := in.GetUntried(); n < 0 {
-		return nil, fmt.Errorf("nodes.untried: %d: must not be negative", n)
-	}
-	var out *nodeStates
-	if in != nil {
-		out = &nodeStates{sets.New(in.GetAbsent()...), sets.New(in.GetNotReady()...), sets.New(in.GetCordoned()...)}
-	}
-	return out, nil
-}
-
-// confirmsDown reports whether the machine has no Ready Node. Without states, that follows from a cluster that reports nothing else.
-func (n *nodeStates) confirmsDown(m *machine) bool {
-	return n == nil || n.absent.Has(m.ID) || n.notReady.Has(m.ID)
-}
-
-// sameRoom reports whether the same nodes can get pods.
-func (n *nodeStates) sameRoom(o *nodeStates) bool {
-	if n == nil || o == nil {
-		return n == o
-	}
-	return n.notReady.Equal(o.notReady) && n.cordoned.Equal(o.cordoned)
-}
 
 // evidence says what the cluster's reports show about the Nodes of machines.
 type evidence struct {
 	*scope
 	demand *demand
 }
+
+// newEvidence returns the evidence in the roll-ups of a cluster.
+func newEvidence(s *scope, d *demand) evidence { return evidence{s, d} }
 
 // downFor reports whether the cluster has reported for so long since start, and reports now that the machine has no Ready Node.
 func (e evidence) downFor(now time.Time, m *machine, start time.Time, limit time.Duration) bool {
@@ -73,16 +33,16 @@ func (e evidence) down(m *machine) bool {
 	if e.vanished(m) {
 		return slices.ContainsFunc(slices.Collect(maps.Keys(e.demand.last.Standing)), func(id string) bool { return e.owner[id] == e.id })
 	}
-	unclaimed := m.Found && m.pods() == 0 && e.demand.last.nodes != nil
+	unclaimed := m.Found && m.pods() == 0 && e.demand.last.Nodes() != nil
 	own := !unclaimed && m.RequestedAt.After(e.contact.movedAt)
-	return e.demand.last.nodes.confirmsDown(m) && (e.managed() > 0 || own)
+	return e.demand.last.Nodes().confirmsDown(m.ID) && (e.managed() > 0 || own)
 }
 
 func (e evidence) managed() int { return int(e.demand.last.Message.GetNodes().GetManaged()) }
 
 // expected reports whether the last roll-up is late enough to have the Node of a machine in service.
 func (e evidence) expected(m *machine) bool {
-	return m.up() && e.demand.last.nodes != nil && e.contact.heardAt.Sub(m.Since) > reportPeriod && e.contact.heardAt.After(e.contact.caughtUpAt())
+	return m.up() && e.demand.last.Nodes() != nil && e.contact.heardAt.Sub(m.Since) > reportPeriod && e.contact.heardAt.After(e.contact.caughtUpAt())
 }
 
 // missesNodes reports whether the cluster has fewer Nodes than machines in service. A survey shows which ones.
@@ -96,7 +56,7 @@ func (e evidence) missesNodes(now time.Time, machines []*machine) bool {
 			n++
 		}
 	}
-	if up > e.managed() && e.demand.last.nodes != nil {
+	if up > e.managed() && e.demand.last.Nodes() != nil {
 		e.after(now, reportPeriod/2)
 	}
 	return n > e.managed()
@@ -110,13 +70,13 @@ func (e evidence) vanished(m *machine) bool {
 
 // absent reports whether the cluster has said that the machine has no Node.
 func (e evidence) absent(m *machine) bool {
-	return e.demand.last.nodes != nil && e.demand.last.nodes.absent.Has(m.ID)
+	return e.demand.last.Nodes() != nil && e.demand.last.Nodes().absent.Has(m.ID)
 }
 
 // diedInService reports whether a Node that is not Ready has pods, so that it is not just starting.
 func (e evidence) diedInService(m *machine) bool {
 	last := e.demand.last
-	return last.nodes != nil && last.nodes.notReady.Has(m.ID) && len(last.Standing[m.ID]) > 0
+	return last.Nodes() != nil && last.Nodes().notReady.Has(m.ID) && len(last.Standing[m.ID]) > 0
 }
 
 // mayEnd reports whether the provider may be called to terminate a machine. Each call passes here. If one is delayed, the Node may become
@@ -130,20 +90,20 @@ func (e evidence) mayEnd(m *machine) bool {
 
 // dead reports whether the Node of a machine in service is not Ready. Observations and roll-ups can overtake each other, so both have to say that.
 func (e evidence) dead(now time.Time, m *machine) bool {
-	return m.unready(now) && e.demand.last.nodes.confirmsDown(m)
+	return m.unready(now) && e.demand.last.Nodes().confirmsDown(m.ID)
 }
 
 // unschedulable reports whether the machine's free room is of no use. If nodes are cordoned from their start, more launches would not help:
 // setbacks deal with that. A machine that is no longer closed is about to lose its taint.
 func (e evidence) unschedulable(now time.Time, m *machine) bool {
-	nodes := e.demand.last.nodes
+	nodes := e.demand.last.Nodes()
 	cordoned := nodes != nil && m.State == Active && nodes.cordoned.Has(m.ID)
 	return e.dead(now, m) || cordoned && !e.before(now, latest(m.readyAt, m.openedAt).Add(e.policy.SettleTime))
 }
 
 // follow takes from the roll-up what no observation says: that a Node has vanished, or is not Ready while it is being drained.
 func (e evidence) follow(now time.Time, m *machine) {
-	nodes := e.demand.last.nodes
+	nodes := e.demand.last.Nodes()
 	switch drained := m.State == Reclaiming && nodes != nil; {
 	case drained && nodes.notReady.Has(m.ID), e.vanished(m):
 		if !m.unready(now) {

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -37,10 +38,6 @@ func areasOf(at pool, zone string) [3]area {
 	return [...]area{{zone: cmp.Or(zone, at.domain)}, {pool: pool{offering: at.offering}}, {pool: at}}
 }
 
-func zoneIn(o *capacity.Offering, d capacity.Domain) string {
-	return cmp.Or(d.Labels[corev1.LabelTopologyZone], o.Labels[corev1.LabelTopologyZone])
-}
-
 // failing has the areas whose machines do not become Ready nodes. They get launches only for pods that can run nowhere else, and one at
 // a time: a probe. It is not stored. Launches that the provider refuses fail at once, and are left to backoffs.
 type failing struct {
@@ -49,6 +46,9 @@ type failing struct {
 	// workedAt is when a Node of each area last became Ready.
 	workedAt map[area]time.Time
 }
+
+// newFailing returns the state in which no area fails.
+func newFailing(s *scope) failing { return failing{s, map[area]failure{}, map[area]time.Time{}} }
 
 type failure struct {
 	times int
@@ -62,7 +62,7 @@ func (f failure) until() time.Time { return f.at.Add(failingTime << min(f.times-
 // fail records a machine that has not become Ready. That counts for each area in which no other one has meanwhile. Machines that were
 // launched together count once.
 func (s failing) fail(now time.Time, m *machine) {
-	for _, a := range m.areas() {
+	for _, a := range areasOfMachine(m) {
 		if last := s.of[a]; !s.workedAt[a].After(m.RequestedAt) && (m.probe || !m.RequestedAt.Before(last.at)) {
 			s.of[a] = failure{last.times + 1, now, last.dead}
 		}
@@ -71,7 +71,7 @@ func (s failing) fail(now time.Time, m *machine) {
 
 // work records that the Node of a machine has become Ready.
 func (s failing) work(now time.Time, m *machine) {
-	for _, a := range m.areas() {
+	for _, a := range areasOfMachine(m) {
 		s.workedAt[a] = now
 		delete(s.of, a)
 	}
@@ -82,7 +82,7 @@ func (s failing) update(now time.Time, machines []*machine, e evidence) {
 	maps.DeleteFunc(s.of, func(_ area, f failure) bool { return now.Sub(f.until()) >= failingMemory })
 	alive := map[area]bool{}
 	for _, m := range machines {
-		if zone := m.areas()[0]; m.up() {
+		if zone := areasOfMachine(m)[0]; m.up() {
 			alive[zone] = alive[zone] || !e.dead(now, m)
 		}
 	}
@@ -98,7 +98,7 @@ func (s failing) probes(machines []*machine) sets.Set[area] {
 	probed := sets.New[area]()
 	for _, m := range machines {
 		if m.probe && m.inFlight() {
-			probed.Insert(s.tested(m.areas())...)
+			probed.Insert(s.tested(areasOfMachine(m))...)
 		}
 	}
 	return probed
@@ -119,7 +119,7 @@ func (s failing) among(areas [3]area) []area {
 
 // overdue reports whether a machine is on its way to a failing area for so long that pods should not wait for it.
 func (s failing) overdue(now time.Time, m *machine, slowest map[string]time.Duration) bool {
-	if !m.inFlight() || m.State == Requested || m.adopted() || len(s.among(m.areas())) == 0 || len(slowest) == 0 {
+	if !m.inFlight() || m.State == Requested || m.adopted() || len(s.among(areasOfMachine(m))) == 0 || len(slowest) == 0 {
 		return false
 	}
 	usual := cmp.Or(slowest[m.Offering], slices.Max(slices.Collect(maps.Values(slowest))))
@@ -181,4 +181,30 @@ func (s failing) reason(usable func(area) bool) string {
 	slices.Sort(names)
 	const most = 4
 	return "nodes " + strings.Join(names[:min(len(names), most)], " and ") + " have failed, so one is launched at a time"
+}
+
+// areasOfMachine is areasOf for the pool of a machine.
+func areasOfMachine(m *machine) [3]area { return areasOf(m.pool(), m.Labels[corev1.LabelTopologyZone]) }
+
+// mayRunIn reports whether the size, taints and labels of a pool in the area allow the pods of a need. Failures elsewhere are not why they wait.
+func mayRunIn(a area, need *capacity.Need, offerings map[string]*provider.Offering) bool {
+	if need == nil {
+		return false
+	}
+	sets := need.Profile.Sets()
+	suits := func(o *provider.Offering) bool {
+		return o != nil && mayTake(o, &need.Profile) && slices.ContainsFunc(o.Domains, func(d capacity.Domain) bool {
+			areas := areasOf(pool{offering: o.Name, domain: d.Name}, zoneIn(&o.Offering, d))
+			return slices.Contains(areas[:], a) && slices.ContainsFunc(sets, func(set []capacity.Requirement) bool { return mayMeet(o, d, set) })
+		})
+	}
+	if a.offering != "" {
+		return suits(offerings[a.offering])
+	}
+	for _, o := range offerings {
+		if suits(o) {
+			return true
+		}
+	}
+	return false
 }

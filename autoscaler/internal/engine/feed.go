@@ -28,14 +28,14 @@ const maxFailedShown = 100
 func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 	c := e.clusters[clusterID]
 	if c == nil {
-		c = newCluster(e.shared, clusterID, now)
+		c = newCluster(e.shared, e.contest, clusterID, now)
 	}
 	out := &fleetpb.FeedState{ClusterId: clusterID, Survey: c.demand.survey, Staying: c.stays.rows(), Closed: c.replacer.closing.ids()}
 	f := feed{c.scope, out, c.reservations.usable(), c.machines.backoffs.closed(now), e.sharesStock(clusterID), map[string][]listedShape{}, c.devices}
 	out.DeviceTemplates = c.devices.rows()
 	single, summaries := c.catalogue.rows(c.machines.corrections, c.machines.sorted())
 	for _, i := range single {
-		f.addOffering(i, c.catalogue.outline(c.machines.corrections, i))
+		f.addOffering(i, c.catalogue.outline(c.machines.corrections, &e.outlines, i))
 	}
 	for i := range summaries {
 		f.addSummary(&summaries[i])

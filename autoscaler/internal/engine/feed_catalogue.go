@@ -7,13 +7,11 @@ import (
 	"maps"
 	"math/bits"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
-	"github.com/drover-sh/drover/internal/model/poollabels"
 )
 
 const (
@@ -31,6 +29,12 @@ type catalogue struct {
 	// listed always have a row of their own. The other offerings get one while they have machines.
 	listed []int
 	// outlines caches outline.
+	outlines map[int]outline
+}
+
+// commonOutlines caches the outlines that all clusters share, for one version of the stock.
+type commonOutlines struct {
+	version  int
 	outlines map[int]outline
 }
 
@@ -68,8 +72,11 @@ func (c *catalogue) rows(s *corrections, machines []*machine) (single []int, sum
 }
 
 // outline describes an offering that rows has returned. Without a correction, all clusters share the result.
-func (c *catalogue) outline(s *corrections, index int) outline {
-	o, cache := &s.stock.offerings[index], &s.stock.outlines
+func (c *catalogue) outline(s *corrections, common *commonOutlines, index int) outline {
+	if common.version != s.stock.version {
+		*common = commonOutlines{version: s.stock.version}
+	}
+	o, cache := &s.stock.offerings[index], &common.outlines
 	if _, corrected := s.byOffering[o.Name]; corrected {
 		cache = &c.outlines
 	}
@@ -138,15 +145,4 @@ var traits = []func(*provider.Offering) any{
 	func(o *provider.Offering) any {
 		return o.Labels[corev1.LabelOSStable] + " " + o.Labels[corev1.LabelArchStable]
 	},
-}
-
-// deviceModels returns the labels that name a GPU or another accelerator. Each cloud has its own keys for them.
-func deviceModels(o *provider.Offering) any {
-	var models map[string]string
-	for key, value := range poollabels.All(&o.Offering) {
-		if (strings.Contains(key, "gpu") || strings.Contains(key, "accelerator")) && strings.Trim(value, "0123456789") != "" {
-			put(&models, key, value)
-		}
-	}
-	return models
 }

@@ -37,7 +37,7 @@ func outlineOf(offerings ...provider.Offering) outline {
 		for name, amount := range o.Allocatable {
 			out.allocatable[name] = max(out.allocatable[name], amount)
 		}
-		for _, name := range []corev1.ResourceName{corev1.ResourcePods, storage} {
+		for _, name := range []corev1.ResourceName{corev1.ResourcePods, corev1.ResourceEphemeralStorage} {
 			if _, stated := o.Allocatable[name]; !stated {
 				unlimited.Insert(name)
 			}

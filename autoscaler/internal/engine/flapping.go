@@ -20,6 +20,11 @@ type flapping struct {
 	peaks map[string]peak
 }
 
+// newFlapping returns the state in which no pool is delayed.
+func newFlapping(s *scope, d *demand) *flapping {
+	return &flapping{scope: s, demand: d, pools: map[pool]*flaps{}}
+}
+
 // flaps is the state of one pool.
 type flaps struct {
 	// level is how often the delay is doubled.

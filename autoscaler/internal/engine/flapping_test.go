@@ -31,10 +31,10 @@ func TestOnlyADrainOfRunningPodsStartsFlappingAndOnlyInItsPool(t *testing.T) {
 			m.ranEmpty = cluster.demand.ranEmpty(m)
 			u.removed(epoch, m)
 			u.launched(epoch.Add(time.Second), plan.Launch{Offering: c.launched, Domain: "a", Allotment: plan.Allotment{Pods: map[string]int32{"n": 1}}})
-			if got := u.delay(m.pool()); got > e.policy.ConsolidationDelay != c.flaps {
+			if got := u.delay(m.pool()); got > e.shared.policy.ConsolidationDelay != c.flaps {
 				t.Errorf("the delay of the pool is %s, want it to be longer: %v", got, c.flaps)
 			}
-			if got := u.delay(pool{"large", "a"}); got != e.policy.ConsolidationDelay {
+			if got := u.delay(pool{"large", "a"}); got != e.shared.policy.ConsolidationDelay {
 				t.Errorf("the delay of another pool is %s", got)
 			}
 		})

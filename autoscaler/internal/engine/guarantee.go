@@ -79,7 +79,7 @@ func (h *holder) pop(priority int32) (v victim, found bool) {
 // one of pending. For a claimant of another replica, the clusters of that replica are left out: it has asked them already.
 func (p *preemption) holders(now time.Time, c *claims, at pool, pending []claimed) (out holders) {
 	add := func(id string, has int32) *holder {
-		share := p.fleet.policy.shareOf(id)
+		share := p.fleet.shareOf(id)
 		out = append(out, &holder{id: id, has: has, guaranteed: share.Guaranteed, weight: share.Weight, offers: map[int32]int32{}})
 		return out[len(out)-1]
 	}
@@ -116,7 +116,7 @@ func (p *preemption) holders(now time.Time, c *claims, at pool, pending []claime
 
 // lacks returns how far a cluster is below its guaranteed number in a pool.
 func (p *preemption) lacks(id string, at pool) int32 {
-	guaranteed := p.fleet.policy.shareOf(id).Guaranteed
+	guaranteed := p.fleet.shareOf(id).Guaranteed
 	if c := p.own[id]; c != nil {
 		return guaranteed - c.machines.staying(at) - c.reservations.held[at]
 	}

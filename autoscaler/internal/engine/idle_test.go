@@ -32,7 +32,7 @@ func TestIdleMachinesAreKeptIfThatWouldHavePaid(t *testing.T) {
 		"pauses that the least time covers":        {cheap, []round{{1, 1, time.Second}, {1, 1, time.Second}}, cheap.least, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h, now := &idleHistory{}, epoch
+			h, now := &idleHistory{}, time.Unix(1e9, 0)
 			for _, r := range c.rounds {
 				h.setIdle(now, r.idle, c.terms.least)
 				for range r.idle {

@@ -16,6 +16,9 @@ type interruptions struct {
 	of map[pool]unrest
 }
 
+// newInterruptions returns the state in which all pools are calm.
+func newInterruptions(s *scope) interruptions { return interruptions{s, map[pool]unrest{}} }
+
 type unrest struct {
 	// at is when the pool was last interrupted, or was sold out after that.
 	at   time.Time

@@ -10,8 +10,14 @@ import (
 // It is not stored, so after a restart they are kept for Policy.ConsolidationDelay until the pattern has shown again.
 type keeping struct {
 	*scope
-	machines *machines
-	pools    map[pool]*keptPool
+	machines   *machineIndex
+	othersWant func(cluster string, at pool) bool
+	pools      map[pool]*keptPool
+}
+
+// newKeeping returns the state without a history. othersWant reports whether another cluster than this one waits for a pool.
+func newKeeping(s *scope, machines *machineIndex, othersWant func(cluster string, at pool) bool) *keeping {
+	return &keeping{scope: s, machines: machines, othersWant: othersWant, pools: map[pool]*keptPool{}}
 }
 
 type keptPool struct {
@@ -65,7 +71,7 @@ func (k *keeping) longer(now time.Time, at pool) (keep time.Duration, machines i
 		return k.policy.ConsolidationDelay, 0
 	}
 	keep, machines = p.best(now, k.terms(at))
-	if machines > 0 && k.contest.othersWant(k.id, at) {
+	if machines > 0 && k.othersWant(k.id, at) {
 		return k.policy.ConsolidationDelay, 0
 	}
 	if machines > 0 && k.stock.free(at) == 0 {

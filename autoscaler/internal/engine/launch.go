@@ -39,7 +39,7 @@ func (s launcher) allot(now time.Time, p *plan.Plan) {
 		s.demand.allot(now, m, next.Pods)
 		for _, need := range next.Full {
 			if !slices.Contains(m.Allotment.Full, need) {
-				s.setbacks.stalls.missed(now, need, s.demand)
+				s.setbacks.missed(now, need)
 			}
 		}
 		m.Allotment = next
@@ -98,7 +98,7 @@ func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected 
 		}
 		m := s.request(now, &offerings[i], l, expected[l.Offering])
 		m.probe = len(failing) > 0
-		probed.Insert(s.machines.failing.tested(m.areas())...)
+		probed.Insert(s.machines.failing.tested(areasOfMachine(m))...)
 		s.machines.corrections.expect(m)
 		if offerings[i].Atomic && gang != "" {
 			groups[gang] = cmp.Or(groups[gang], m.ID)

@@ -73,12 +73,12 @@ func alternativesOf(s *machines, m *machine) (out []*provider.Offering) {
 }
 
 // usageOf returns how much a machine uses of the policy's limit for an offering, or for all offerings if that is empty.
-func usageOf(s *machines, m *machine, offering string) (count, millicores, cost float64) {
-	if offering == "" || offering == m.Offering {
+func usageOf(s *machines, m *machine, name string) (count, millicores, cost float64) {
+	if name == "" || name == m.Offering {
 		count, millicores, cost = 1, float64(m.Allocatable[corev1.ResourceCPU]), m.Cost
 	}
 	for _, o := range alternativesOf(s, m) {
-		if offering == "" || offering == o.Name {
+		if name == "" || name == o.Name {
 			count, millicores, cost = 1, max(millicores, float64(o.Allocatable[corev1.ResourceCPU])), max(cost, costIn(&o.Offering, m.Domain))
 		}
 	}

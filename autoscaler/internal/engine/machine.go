@@ -2,10 +2,10 @@ package engine
 
 import (
 	"maps"
+	"math"
 	"time"
 
 	"go.opentelemetry.io/otel/trace"
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -41,7 +41,7 @@ const (
 // States are all states of a machine.
 var States = []MachineState{Requested, Launched, Registered, Active, Reclaiming, Terminating, Failed}
 
-// machine is the state of a machine. Fields with capital letters are stored.
+// machine is the state of a machine. The package record says which fields are stored.
 type machine struct {
 	provider.Request
 	departure
@@ -100,7 +100,7 @@ type machine struct {
 	awaits  string
 	partial bool
 	// reservation is the one from which it was launched, if any.
-	reservation *reservation
+	reservation interface{ Ended() bool }
 	// keptUntil is until when it is no candidate, as the cluster has refused to drain it.
 	keptUntil time.Time
 	// refusals is how often the cluster has refused. No plan moves its pods before doNotMoveUntil. As each
@@ -130,40 +130,6 @@ type machine struct {
 	trace trace.SpanContext
 }
 
-// departure is why a machine leaves, and how far it has got. It is zero while the machine stays.
-type departure struct {
-	cause capacity.RemovalCause
-	// causedAt is when the replacement or the interruption began, or the last restart.
-	causedAt time.Time
-	// Replaced is zero for other causes.
-	Replaced replacementReason
-	// Renewed: it is terminated before its replacement is launched.
-	Renewed bool
-	// Reclaim is the ID of the instruction for which it is drained. Drained: the cluster has reported the end of the drain.
-	Reclaim string
-	Drained bool
-	// ranEmpty: its pods had ended before the cluster selected it.
-	ranEmpty bool
-	// wasEmpty: it had no pods when the cluster selected it.
-	wasEmpty bool
-	// stoppingSince is when the cluster first reported that all its pods are evicted.
-	stoppingSince time.Time
-}
-
-// leaving reports whether the machine is removed whatever the demand, so that no pods are planned there.
-func (d *departure) leaving() bool {
-	return d.cause == capacity.RemovalReplaced || d.cause == capacity.RemovalPreempted || d.cause == capacity.RemovalInterrupted
-}
-
-// cancel cancels the drain. Only an interruption remains.
-func (d *departure) cancel() {
-	if d.cause == capacity.RemovalInterrupted {
-		*d = departure{cause: d.cause, causedAt: d.causedAt}
-	} else {
-		*d = departure{}
-	}
-}
-
 func (m *machine) pool() pool { return pool{m.Offering, m.Domain} }
 
 // groupName is empty for a machine without a node group.
@@ -175,7 +141,7 @@ func (m *machine) groupName() string {
 }
 
 // reserved reports whether it was launched from a reservation that has not ended. No other cluster may get it then.
-func (m *machine) reserved() bool { return m.reservation != nil && !m.reservation.ended }
+func (m *machine) reserved() bool { return m.reservation != nil && !m.reservation.Ended() }
 
 // inFlight reports whether it is on its way.
 func (m *machine) inFlight() bool {
@@ -250,4 +216,19 @@ func (m *machine) endsUndrained() bool {
 // revocable reports whether such a termination is delayed, and can still be taken back.
 func (m *machine) revocable() bool { return m.endsUndrained() && !m.delayedAt.IsZero() }
 
-func (m *machine) areas() [3]area { return areasOf(m.pool(), m.Labels[corev1.LabelTopologyZone]) }
+// steadiness is since when a machine has had about these pods, and has retired or not.
+type steadiness struct {
+	since    time.Time
+	pods     int64
+	retiring bool
+	// keepsSince is since when its allotment has Keeps.
+	keepsSince time.Time
+}
+
+// Priorities of machines that are below those of all pods.
+const (
+	// priorityEnding is the priority of a machine that will end even without preemption.
+	priorityEnding = int32(math.MinInt32)
+	// priorityNoPods is the priority of a machine without pods.
+	priorityNoPods = priorityEnding + 1
+)

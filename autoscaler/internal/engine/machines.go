@@ -3,8 +3,6 @@ package engine
 import (
 	"fmt"
 	"maps"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/drover-sh/drover/capacity"
@@ -14,6 +12,8 @@ import (
 // machines are the machines of a cluster. Only its methods change their states.
 type machines struct {
 	*scope
+	machineIndex
+	demand        *demand
 	flapping      *flapping
 	backoffs      backoffs
 	interruptions interruptions
@@ -22,54 +22,20 @@ type machines struct {
 	evidence      evidence
 	handover      handover
 	corrections   *corrections
-	byID          map[string]*machine
-	// order and pools are indexes. They are rebuilt after a machine was added or removed.
-	order []*machine
-	pools map[pool][]*machine
 	// listIncomplete: most machines were missing in the provider's last list.
 	listIncomplete bool
 }
 
-// sorted returns the machines sorted by ID. The slice is not modified later.
-func (s *machines) sorted() []*machine {
-	if s.order == nil {
-		s.order = slices.SortedFunc(maps.Values(s.byID), func(a, b *machine) int { return strings.Compare(a.ID, b.ID) })
-		s.pools = map[pool][]*machine{}
-		for _, m := range s.order {
-			s.pools[m.pool()] = append(s.pools[m.pool()], m)
-		}
-	}
-	return s.order
-}
-
-// in returns the machines of a pool, sorted by ID.
-func (s *machines) in(p pool) []*machine {
-	s.sorted()
-	return s.pools[p]
-}
-
-func (s *machines) count(is func(*machine) bool) (n int) {
-	for _, m := range s.sorted() {
-		if is(m) {
-			n++
-		}
-	}
-	return n
-}
-
-// staying counts the machines of a pool that are not being removed.
-func (s *machines) staying(at pool) (n int32) {
-	for _, m := range s.in(at) {
-		if (m.inFlight() || m.State == Active) && !m.leaving() {
-			n++
-		}
-	}
-	return n
+// newMachines returns the state of a cluster without machines.
+func newMachines(s *scope, d *demand, flapping *flapping) *machines {
+	return &machines{scope: s, demand: d, flapping: flapping, backoffs: newBackoffs(s), late: lateness{}, interruptions: newInterruptions(s),
+		corrections: &corrections{scope: s}, evidence: newEvidence(s, d), failing: newFailing(s)}
 }
 
 func (s *machines) add(m *machine) {
 	m.Cluster = s.id
-	s.byID[m.ID], s.owner[m.ID], s.order = m, s.id, nil
+	s.insert(m)
+	s.owner[m.ID] = s.id
 	if m.usesStock() {
 		s.stock.use(m.pool(), 1)
 	}
@@ -80,21 +46,13 @@ func (s *machines) drop(now time.Time, m *machine) {
 	if m.usesStock() {
 		s.freeStock(now, m)
 	}
-	delete(s.byID, m.ID)
+	s.delete(m)
 	delete(s.owner, m.ID)
-	s.order = nil
 }
 
 func (s *machines) freeStock(now time.Time, m *machine) {
 	s.stock.use(m.pool(), -1)
 	s.agenda.stockFreed(now.Add(s.policy.PassDebounce))
-}
-
-// remark notes something about a machine that keeps its state.
-func (s *machines) remark(m *machine, why string) { s.noteState(m, m.State, m.State, why) }
-
-func (s *machines) noteState(m *machine, from, to MachineState, why string) {
-	s.notes = append(s.notes, Note{Cluster: s.id, Subject: m.ID, From: from, To: to, Why: why})
 }
 
 // updated schedules storing, publishing and planning after a change of a machine.
@@ -161,7 +119,7 @@ func (s *machines) removeDeleted(now time.Time, m *machine, why string) {
 	s.remove(now, m, why)
 	s.tombstones[m.ID] = now
 	if o := s.offering(m.Offering); o != nil && o.Prepaid && m.State != Failed && !m.LaunchedAt.IsZero() {
-		delete(s.backoffs.of, m.pool()) // its stock is free
+		s.backoffs.end(m.pool()) // its stock is free
 	}
 }
 
@@ -215,7 +173,7 @@ func (s *machines) startedLate(now time.Time, m *machine) bool {
 
 // prove counts such a machine as a failure if it gets no pod. Its taint may also be a permanent one that its pods tolerate.
 func (s *machines) prove(now time.Time, m *machine) {
-	switch pods, surveyed := s.evidence.demand.last.Standing[m.ID]; {
+	switch pods, surveyed := s.demand.last.Standing[m.ID]; {
 	case len(pods) > 0:
 		m.unproven = false
 		s.failing.work(now, m)

@@ -2,19 +2,14 @@ package engine
 
 import (
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
 	"strings"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/capacity/plan"
-	choices "github.com/drover-sh/drover/internal/model/nodelabels"
 )
 
 // others keeps pods out of the plans: those for which another autoscaler launches nodes, and protected pods on a machine that the provider
@@ -22,11 +17,16 @@ import (
 type others struct {
 	*scope
 	demand   *demand
-	machines *machines
+	machines *machineIndex
 	// needs has the needs with pods that are pending or drained. Their offerings were selected at this stock.othersVersion, with room for daemons.
 	needs   map[string]omission
 	version int
 	daemons []capacity.Daemon
+}
+
+// newOthers returns the state in which no pod is left out.
+func newOthers(s *scope, d *demand, machines *machineIndex) *others {
+	return &others{scope: s, demand: d, machines: machines}
 }
 
 // omission is what the plan in progress lacks of a need.
@@ -125,65 +125,4 @@ func (s *others) explain(verdicts []plan.Verdict) {
 			v.Reason = strings.TrimSuffix(fmt.Sprintf("%s launches the nodes for %d pods; %s", o.offering.LaunchedBy, o.left, v.Reason), "; ")
 		}
 	}
-}
-
-// takesPod reports whether a pod fits on a new node of an offering, beside the DaemonSets, in one of the domains that have stock.
-func takesPod(o *provider.Offering, domains []capacity.Domain, p *capacity.Profile, daemons []capacity.Daemon) bool {
-	if !mayTake(o, p) {
-		return false
-	}
-	return slices.ContainsFunc(domains, func(d capacity.Domain) bool {
-		fits := func(wanted []capacity.Requirement) bool {
-			labels, found := labelsFor(o, d, wanted)
-			if !found || slices.ContainsFunc(p.Spread, func(s capacity.Spread) bool {
-				return s.WhenUnsatisfiable == corev1.DoNotSchedule && s.TopologyKey != corev1.LabelHostname && labels[s.TopologyKey] == ""
-			}) {
-				return false
-			}
-			node := fit.Cluster{}.New(o.Name, labels, o.Taints, o.Allocatable)
-			for i := range daemons {
-				if daemons[i].RunsOn(labels, o.Taints) && !startDaemon(&node, &daemons[i]) {
-					return false
-				}
-			}
-			room, _ := node.Fits(&fit.Pod{Profile: *p})
-			return room > 0
-		}
-		return d.Available > 0 && (fits(p.Requirements) || slices.ContainsFunc(p.Alternatives, fits))
-	})
-}
-
-// mayTake reports whether the size and the taints of an offering allow a pod.
-func mayTake(o *provider.Offering, p *capacity.Profile) bool {
-	for name, amount := range p.Resources {
-		if name != corev1.ResourcePods && amount > o.Allocatable[name] {
-			return false
-		}
-	}
-	return capacity.Tolerates(p.Tolerations, o.Taints)
-}
-
-// mayMeet reports whether the labels of a pool meet the requirements, except those that a launch chooses. It copies no label.
-func mayMeet(o *provider.Offering, d capacity.Domain, wanted []capacity.Requirement) bool {
-	for _, r := range wanted {
-		source := o.Labels
-		if _, ofDomain := d.Labels[r.Key]; ofDomain {
-			source = d.Labels
-		}
-		if !r.Matches(source) && !slices.ContainsFunc(o.Choices, func(c capacity.Requirement) bool { return c.Key == r.Key }) {
-			return false
-		}
-	}
-	return true
-}
-
-// labelsFor returns the labels of a new node that meets the requirements, if there can be one.
-func labelsFor(o *provider.Offering, d capacity.Domain, wanted []capacity.Requirement) (labels map[string]string, found bool) {
-	if !mayMeet(o, d, wanted) {
-		return nil, false
-	}
-	labels = labelsIn(&o.Offering, d.Name)
-	chosen, found := choices.For(labels, o.Choices, wanted)
-	maps.Copy(labels, chosen)
-	return labels, found
 }

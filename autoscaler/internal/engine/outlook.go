@@ -45,15 +45,6 @@ type course struct {
 	returnedAt time.Time
 }
 
-// steadiness is since when a machine has had about these pods, and has retired or not.
-type steadiness struct {
-	since    time.Time
-	pods     int64
-	retiring bool
-	// keepsSince is since when its allotment has Keeps.
-	keepsSince time.Time
-}
-
 // follow compares the demand with that of the last plan.
 func (o *outlook) follow(now time.Time) {
 	for id, c := range o.needs {

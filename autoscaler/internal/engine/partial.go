@@ -29,6 +29,6 @@ func markPartial(d *demand, machines *machines, verdicts []plan.Verdict) {
 			m.awaits = n.ID
 		}
 		// If the need still waits although no launch has failed, the nodes may not suit it. Launching them again soon would be flapping.
-		m.partial = m.awaits != "" && (!waits[m.awaits] || machines.backoffs.of[m.pool()] != nil)
+		m.partial = m.awaits != "" && (!waits[m.awaits] || machines.backoffs.has(m.pool()))
 	}
 }

@@ -50,9 +50,9 @@ func Batches(begin func() (Batch, bool)) (out []Batch) {
 
 // PassDue returns when the next pass is due; zero: not before another input.
 func (e *Engine) PassDue() time.Time {
-	due := earliest(e.agenda.passAt, e.stock.publishAt)
-	if len(e.agenda.timers) > 0 {
-		due = earliest(due, e.agenda.timers[0].turn.timer)
+	due := earliest(e.shared.agenda.passAt, e.shared.stock.publishAt)
+	if len(e.shared.agenda.timers) > 0 {
+		due = earliest(due, e.shared.agenda.timers[0].turn.timer)
 	}
 	return due
 }
@@ -67,11 +67,11 @@ const (
 // Begin returns clusters to plan now, and whether there are more. The engine may get other inputs while the plans are made.
 // Pass the plans to Finish.
 func (e *Engine) Begin(now time.Time) (b Batch, more bool) {
-	maps.DeleteFunc(e.tombstones, func(_ string, at time.Time) bool { return now.Sub(at) >= tombstoneLife })
-	if at := e.stock.publishAt; !at.IsZero() && !now.Before(at) {
+	maps.DeleteFunc(e.shared.tombstones, func(_ string, at time.Time) bool { return now.Sub(at) >= tombstoneLife })
+	if at := e.shared.stock.publishAt; !at.IsZero() && !now.Before(at) {
 		e.publishStock(now)
 	}
-	for _, s := range e.agenda.take(now, MaxDue) {
+	for _, s := range e.shared.agenda.take(now, MaxDue) {
 		if c := e.clusters[s.id]; c.halted == nil && !c.awaitsHandover(now) {
 			c.turn.planning, c.turn.machinesAtBegin, c.turn.deadline = true, len(c.machines.byID), now.Add(replanPeriod)
 			in := c.begin(now)
@@ -84,8 +84,8 @@ func (e *Engine) Begin(now time.Time) (b Batch, more bool) {
 	for _, in := range b.Clusters {
 		in.Rivals = rivals
 	}
-	b.Offerings = e.stock.remaining()
-	return b, len(e.agenda.due) > 0
+	b.Offerings = e.shared.stock.remaining()
+	return b, len(e.shared.agenda.due) > 0
 }
 
 // Finish carries out the plans of a batch. A plan is dropped and made again if the stock is no longer sufficient, if the
@@ -109,7 +109,7 @@ func (e *Engine) Finish(now time.Time, b Batch, plans []plan.Plan) {
 			if len(p.Wants) > 0 && len(in.Rivals) > 0 {
 				c.after(now, prizeTime)
 			}
-			e.agenda.setTimer(c.scope, c.turn.deadline)
+			e.shared.agenda.setTimer(c.scope, c.turn.deadline)
 		}
 		if c.turn.again || !valid {
 			c.wake(now)
@@ -119,7 +119,7 @@ func (e *Engine) Finish(now time.Time, b Batch, plans []plan.Plan) {
 }
 
 func (e *Engine) publishStock(now time.Time) {
-	if e.stock.outdated(now, len(e.clusters), len(e.clusters) > 1 || len(e.foreign) > 0) {
+	if e.shared.stock.outdated(now, len(e.clusters), len(e.clusters) > 1 || len(e.foreign) > 0) {
 		e.publishAll()
 	}
 }

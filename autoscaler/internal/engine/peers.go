@@ -159,7 +159,7 @@ func (p *preemption) reserve() {
 			reserved[pool{o.Offering, o.Domain}] += o.Machines
 		}
 	}
-	p.fleet.stock.usedElsewhere, p.fleet.stock.reserved, p.fleet.stock.left = used, reserved, nil
+	p.fleet.stock.setElsewhere(used, reserved)
 }
 
 // foreignToOwn records that this replica now owns a cluster of another one.

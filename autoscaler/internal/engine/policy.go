@@ -36,11 +36,11 @@ type Policy struct {
 	ExpireAfter, UnreadyAfter time.Duration
 }
 
-// shareOf returns a cluster's entry in Shares, with defaults.
-func (p *Policy) shareOf(cluster string) (share configv1alpha1.Share) {
-	for _, s := range p.Shares {
-		if s.Cluster == cluster {
-			share = s
+// shareOf returns a cluster's entry in Policy.Shares, with defaults.
+func (s *shared) shareOf(cluster string) (share configv1alpha1.Share) {
+	for _, each := range s.policy.Shares {
+		if each.Cluster == cluster {
+			share = each
 		}
 	}
 	if share.Weight <= 0 {

@@ -44,11 +44,6 @@ type victim struct {
 }
 
 const (
-	// priorityEnding is the priority of a machine that will end even without preemption.
-	priorityEnding = int32(math.MinInt32)
-	// priorityNoPods is the priority of a machine without pods.
-	priorityNoPods = priorityEnding + 1
-
 	preemptedReason = "pods of a higher priority in another cluster need it"
 	owedReason      = "another cluster has fewer machines than are guaranteed to it"
 )

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -212,4 +213,15 @@ func (s *reclaims) withdrawAll(now time.Time, why string) {
 		}
 	}
 	s.remove(func(*instruction) bool { return true })
+}
+
+// below returns the field of that name in the record and in the feed. There, a forced removal is a preemption by the highest priority.
+func (r *instruction) below() *int32 {
+	switch {
+	case r.Forced:
+		return new(int32(math.MaxInt32))
+	case r.Cause == capacity.RemovalPreempted:
+		return new(r.Below)
+	}
+	return nil
 }

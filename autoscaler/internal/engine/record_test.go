@@ -95,29 +95,3 @@ func emptyFields(path string, v reflect.Value) (empty []string) {
 	}
 	return empty
 }
-
-// While two clusters have a record of the same machine, the second one is restored repeatedly.
-func TestRestoringTwiceAddsNothing(t *testing.T) {
-	machines := []machineRecord{{ID: "m", State: Active}}
-	saved := Saved{Records: []*Record{{Cluster: "east", Shapes: []shapeRecord{{}}, Machines: machines},
-		{Cluster: "west", Shapes: []shapeRecord{{}}, Machines: machines, Reclaims: []reclaim{{ID: "r"}}}}}
-	e := Control{newEngine(testPolicy())}
-	for range 2 {
-		e.Restore(epoch, saved)
-	}
-	if e.Refuses("east") != nil || e.Refuses("west") == nil {
-		t.Errorf("east is refused with %v, west with %v, want west only", e.Refuses("east"), e.Refuses("west"))
-	}
-	if got := len(e.clusters["west"].reclaims.all); got != 1 {
-		t.Errorf("%d reclaims, want 1", got)
-	}
-}
-
-func TestOnlyARecordWithReservationsHasVersion2(t *testing.T) {
-	c := newEngine(testPolicy()).cluster("east", epoch)
-	without := c.record().Version
-	c.reservations.restore(epoch, []reservationRecord{{ID: "job", Until: epoch.Add(maxTTL)}})
-	if with := c.record().Version; without != 1 || with != 2 {
-		t.Errorf("version %d without a reservation, and %d with one", without, with)
-	}
-}

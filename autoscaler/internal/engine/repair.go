@@ -53,7 +53,7 @@ func (s *repairs) run(now time.Time) {
 		if s.outlastsHold(now, m) {
 			s.held = true
 			// The pods of a local volume can run nowhere else, so a repair would only destroy their data.
-			allowed = anyReady && running == 0 && !s.before(now, s.lastAt.Add(outagePause)) && s.brakes.demand.last.local[m.ID] == 0
+			allowed = anyReady && running == 0 && !s.before(now, s.lastAt.Add(outagePause)) && s.brakes.demand.last.Local()[m.ID] == 0
 		}
 		if allowed && running < limit && !s.brakes.stop(repair) && s.machines.evidence.downFor(now, m, m.unreadySince, s.policy.UnreadyAfter) {
 			running++
@@ -73,13 +73,6 @@ func (s *repairs) outlastsHold(now time.Time, m *machine) bool {
 		s.store()
 	}
 	return !m.OutageSince.IsZero() && !s.before(now, m.OutageSince.Add(outageHold))
-}
-
-func (s *machines) endOutage(m *machine) {
-	if !m.OutageSince.IsZero() {
-		m.OutageSince = time.Time{}
-		s.store()
-	}
 }
 
 func (s *repairs) start(now time.Time, m *machine) {

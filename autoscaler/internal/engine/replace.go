@@ -30,11 +30,6 @@ var (
 	renewal     = removalOf(capacity.RemovalRenewed)
 )
 
-// awaitsReplacement reports whether the machine will be replaced, and its drain has not started.
-func (m *machine) awaitsReplacement() bool {
-	return m.State == Active && m.cause == capacity.RemovalReplaced
-}
-
 // start selects the machines to replace. Machines whose Node is not Ready are terminated. The others get no more pods, and are drained
 // once their pods fit elsewhere.
 func (s replacer) start(now time.Time) {
@@ -85,6 +80,8 @@ func (s replacer) start(now time.Time) {
 		m.Replaced = m.dueFor
 		if m.Replaced.Kind == replacedNoRoom {
 			s.daemons.started(now, withoutRoom[m])
+			// The scheduler may have placed pods elsewhere than planned, and the new nodes have to suit those that really leave.
+			s.machines.followSurvey(s.demand.last.Standing)
 		}
 		s.machines.leave(now, m, replacement.Cause, "it is replaced: "+m.replacedText())
 	}
@@ -107,9 +104,6 @@ func (s replacer) reconsider(m *machine) {
 func (s replacer) needsSurvey() bool {
 	return s.daemons.needsSurvey() || s.machines.count(func(m *machine) bool { return m.due() || m.outdated != "" }) > 0
 }
-
-// isGang reports whether all pods of the need start again if one is evicted. Neither a new template nor a DaemonSet is worth that.
-func isGang(n *capacity.Need) bool { return n.Profile.Group != nil && n.Profile.Group.MinCount > 1 }
 
 // postpone cancels the replacements of machines whose pods have no other place in the plan, because of the stock or a limit. Other
 // clusters must not give up machines for that. Prepaid machines are renewed instead. It reports whether it has cancelled any.
@@ -169,12 +163,9 @@ func (s replacer) keep(m *machine, why string) {
 	s.changed()
 }
 
-const (
-	// noticeTime is how long pods of an interrupted machine may wait for another place. Clouds end such a machine after 30
-	// seconds to two minutes.
-	noticeTime        = 75 * time.Second
-	interruptedReason = "the provider will end it"
-)
+// noticeTime is how long pods of an interrupted machine may wait for another place. Clouds end such a machine after 30
+// seconds to two minutes.
+const noticeTime = 75 * time.Second
 
 // instruct asks the cluster to drain the machines that are replaced or interrupted. It does so once their pods have another place, and for an
 // interrupted machine in any case before it ends.
@@ -234,9 +225,4 @@ func (s replacer) targets(m *machine) (targets map[string]map[string]int32) {
 		}
 	}
 	return targets
-}
-
-// sparesJobs reports whether a replacement waits for the machine's Jobs. It does unless the user has set a deadline.
-func (m *machine) sparesJobs(kind replacementKind) bool {
-	return kind == replacedTemplate || kind == replacedNoRoom || kind == replacedOutdated && !m.grace.granted
 }

@@ -5,51 +5,6 @@ import (
 	"time"
 )
 
-// replacementKind is why a machine is replaced. The values are stored.
-type replacementKind string
-
-const (
-	replacedExpired  replacementKind = "Expired"
-	replacedTemplate replacementKind = "Template"
-	// replacedOutdated: the provider has given the reason.
-	replacedOutdated replacementKind = "Outdated"
-	// replacedNoRoom: the pod of a DaemonSet is pending on it.
-	replacedNoRoom  replacementKind = "NoRoom"
-	replacedUnready replacementKind = "Unready"
-)
-
-var replacementKinds = []replacementKind{replacedExpired, replacedTemplate, replacedOutdated, replacedNoRoom, replacedUnready}
-
-// replacementReason is a kind with its details for people.
-type replacementReason struct {
-	Kind   replacementKind `json:"kind"`
-	Detail string          `json:"detail,omitempty"`
-}
-
-func (d *departure) replaced() bool { return d.Replaced.Kind != "" }
-
-// replacedText describes a replacement; empty if there is none.
-func (d *departure) replacedText() string {
-	text := d.Replaced.Detail
-	if d.Replaced.Kind == replacedOutdated {
-		text = "it is outdated: " + text
-	}
-	if d.Renewed {
-		text += "; its prepaid stock is used up, so its pods wait for the new machine"
-	}
-	return text
-}
-
-// dueState is what the last pass has found about a machine that has to be replaced. It is zero for other machines.
-type dueState struct {
-	dueFor   replacementReason
-	dueSince time.Time
-	// held: its pods forbid the replacement.
-	held bool
-}
-
-func (d *dueState) due() bool { return d.dueFor.Kind != "" }
-
 // examine updates the dueState of a machine.
 func (s replacer) examine(now time.Time, m *machine, lacksRoom bool) {
 	since := earliest(m.dueSince, now)
@@ -91,13 +46,13 @@ func (s replacer) heldByPods(m *machine, kind replacementKind) bool {
 	if _, surveyed := s.demand.last.Standing[m.ID]; !surveyed || kind == replacedOutdated && m.grace.granted {
 		return false
 	}
-	return !s.demand.unprotected(m) || m.sparesJobs(kind) && s.demand.last.jobs[m.ID] > 0
+	return !s.demand.unprotected(m) || m.sparesJobs(kind) && s.demand.last.Jobs()[m.ID] > 0
 }
 
 // knowsPods reports whether heldByPods can be trusted. Without it, a new machine would be paid for while the cluster refuses the drain.
 func (s replacer) knowsPods(now time.Time, m *machine, kind replacementKind) bool {
 	_, surveyed := s.demand.last.Standing[m.ID]
-	if s.demand.last.nodes == nil { // that sender may never send a survey
+	if s.demand.last.Nodes() == nil { // that sender may never send a survey
 		return surveyed || kind != replacedOutdated
 	}
 	if !surveyed || kind != replacedOutdated {

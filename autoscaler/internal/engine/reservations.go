@@ -43,8 +43,8 @@ type reservation struct {
 	ended bool
 }
 
-// reservationKey has no dispatcher if the autoscaler runs without TLS.
-type reservationKey struct{ dispatcher, id string }
+// Ended reports whether the reservation has expired or was released.
+func (r *reservation) Ended() bool { return r.ended }
 
 func (s *reservations) find(key reservationKey) *reservation {
 	if i := slices.IndexFunc(s.all, func(r *reservation) bool { return r.reservationKey == key }); i >= 0 {

@@ -45,11 +45,11 @@ func TestOtherClustersGetANewFeedIfAReservationChangesIt(t *testing.T) {
 }
 
 func TestTheReservationsOfAClusterAreLimited(t *testing.T) {
-	e, record := withGPUs(capacity.Domain{Name: "a", Available: 8}), &Record{Cluster: "east"}
+	e, rec := withGPUs(capacity.Domain{Name: "a", Available: 8}), &Record{Cluster: "east"}
 	for i := range maxReservations {
-		record.Reservations = append(record.Reservations, reservationRecord{ID: fmt.Sprint(i), Until: epoch.Add(time.Hour)})
+		rec.Reservations = append(rec.Reservations, reservationRecord{ID: fmt.Sprint(i), Until: epoch.Add(time.Hour)})
 	}
-	e.Restore(epoch, Saved{Records: []*Record{record}})
+	e.Restore(epoch, Saved{Records: []*Record{rec}})
 	if err := e.Dispatch().Reserve(epoch, oneGPU("one more")); !errors.Is(err, ErrTooManyReservations) {
 		t.Errorf("a new reservation: %v", err)
 	}
@@ -60,12 +60,12 @@ func TestTheReservationsOfAClusterAreLimited(t *testing.T) {
 
 // A cluster that is held is not planned, and a wrong clock may have stored any time.
 func TestNoStoredReservationHoldsStockForEver(t *testing.T) {
-	record := func(cluster string) *Record {
+	rec := func(cluster string) *Record {
 		return &Record{Cluster: cluster, Shapes: []shapeRecord{{}}, Machines: []machineRecord{{ID: "in both records", State: Active}},
 			Reservations: []reservationRecord{{ID: "job", Until: epoch.AddDate(10, 0, 0), Machines: []reservedRecord{{"gpu", "a", 3}}}}}
 	}
 	e := withGPUs(capacity.Domain{Name: "a", Available: 8})
-	e.Restore(epoch, Saved{Records: []*Record{record("east"), record("west")}})
+	e.Restore(epoch, Saved{Records: []*Record{rec("east"), rec("west")}})
 	for _, step := range []struct {
 		after time.Duration
 		free  int32

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 )
 
@@ -30,7 +29,7 @@ func (e *Engine) Restore(now time.Time, saved Saved) {
 	skip := map[string]bool{}
 	for id, c := range e.clusters {
 		if skip[id] = c.halted == nil || saved.Own != nil && !saved.Own(id); !skip[id] {
-			c.halted, e.touched[id] = nil, true
+			c.halted, e.shared.touched[id] = nil, true
 		}
 	}
 	for id, err := range saved.Corrupt {
@@ -41,31 +40,30 @@ func (e *Engine) Restore(now time.Time, saved Saved) {
 	for _, r := range saved.RollUps {
 		if !skip[r.Cluster] {
 			c := e.cluster(r.Cluster, now)
-			c.demand.set(now, r)
-			c.demand.ignoresPlans = r.Message.GetIgnoresPlans()
+			c.demand.restore(now, Detailed{r})
 			c.publish()
 			c.wake(now)
 		}
 	}
-	for _, record := range saved.Records {
-		if !skip[record.Cluster] {
-			e.cluster(record.Cluster, now).restore(now, record)
+	for _, rec := range saved.Records {
+		if !skip[rec.Cluster] {
+			e.cluster(rec.Cluster, now).restore(now, rec)
 		}
 	}
 }
 
-func (c *cluster) restore(now time.Time, record *Record) {
-	c.brakes.grants, c.setbacks.all, c.sessions.former, c.reclaims.all = record.Grants, record.Setbacks, record.Former, nil
+func (c *cluster) restore(now time.Time, rec *Record) {
+	c.brakes.grants, c.setbacks.all, c.sessions.former, c.reclaims.all = rec.Grants, rec.Setbacks, rec.Former, nil
 	c.outlook.returnedAt = now
-	c.contact.movedAt = notAfter(now, record.MovedAt)
-	c.machines.corrections.set(record.Corrections)
-	c.devices.restore(now, record.Devices, record.DeviceTemplates)
-	for i, g := range record.Grants {
-		record.Grants[i].At = notAfter(now, g.At)
+	c.contact.movedAt = notAfter(now, rec.MovedAt)
+	c.machines.corrections.set(rec.Corrections)
+	c.devices.restore(now, rec.Devices, rec.DeviceTemplates)
+	for i, g := range rec.Grants {
+		rec.Grants[i].At = notAfter(now, g.At)
 	}
 	// The targets of a consolidation are not stored, but they are among the machines that keep their pods.
 	targets := map[string]map[string]int32{}
-	for _, stored := range record.Machines {
+	for _, stored := range rec.Machines {
 		if stored.Allotment.Keeps > 0 {
 			targets[stored.ID] = stored.Allotment.Pods
 		}
@@ -75,14 +73,7 @@ func (c *cluster) restore(now time.Time, record *Record) {
 		} else if other != "" { // Restore is called again
 			c.machines.drop(now, c.machines.byID[stored.ID])
 		}
-		if record.Version < typedVersion {
-			stored.readSentences()
-		}
-		if record.Version < guardsVersion { // each adopted machine was found
-			stored.Found = stored.Adopted
-		}
-		m := stored.machine(now, record.Shapes[stored.Shape])
-		m.setNodeLabels(record.labelsAt(stored.NodeLabels))
+		m := restoreMachine(now, rec, stored)
 		if stored.Interrupted { // only the list says whether the provider drains it
 			c.machines.handover.listFirst(now, c.scope)
 		}
@@ -90,7 +81,7 @@ func (c *cluster) restore(now time.Time, record *Record) {
 			c.machines.backoffs.fail(m.Since, m, strings.TrimPrefix(m.Message, failedPrefix))
 		}
 	}
-	for _, stored := range record.Reclaims {
+	for _, stored := range rec.Reclaims {
 		r := &instruction{Removal: surplusRemoval, ID: stored.ID, Reason: stored.Reason, pool: pool{stored.Offering, stored.Domain},
 			Want: stored.Want, Excluded: map[string]bool{}, Machine: stored.Machine}
 		maps.Copy(r.Excluded, stored.Excluded)
@@ -113,10 +104,10 @@ func (c *cluster) restore(now time.Time, record *Record) {
 		}
 	}
 	if c.halted == nil { // otherwise they would never expire; they stay in the store
-		c.reservations.restore(now, record.Reservations)
+		c.reservations.restore(now, rec.Reservations)
 	}
-	if record.flat != nil {
-		record.flat.restore(now, c)
+	if setbacks, flat := flatSetbacks(rec); flat {
+		c.restoreFlat(now, setbacks)
 	}
 	c.publish()
 	c.wake(now)
@@ -131,41 +122,6 @@ func (s *reservations) restore(now time.Time, records []reservationRecord) {
 		r.until, s.all = notAfter(now.Add(maxTTL), stored.Until), append(s.all, r)
 		s.set(now, r, machines)
 	}
-}
-
-func notAfter(now, t time.Time) time.Time {
-	if t.After(now) {
-		return now
-	}
-	return t
-}
-
-func (r *machineRecord) machine(now time.Time, shape shapeRecord) *machine {
-	m := &machine{
-		Request: provider.Request{Ref: provider.Ref{ID: r.ID}, Offering: shape.Offering, Domain: shape.Domain, Labels: shape.Labels,
-			Allocatable: shape.Allocatable, Taints: shape.Taints, RequestedAt: notAfter(now, r.RequestedAt), Template: shape.Template, Group: r.Group},
-		departure: departure{causedAt: now, Replaced: r.Replacement, Renewed: r.Renewed, Reclaim: r.Reclaim, Drained: r.Drained},
-		Cost:      shape.Cost, State: r.State, Since: notAfter(now, r.Since), LaunchedAt: notAfter(now, r.LaunchedAt), ProviderID: r.ProviderID,
-		NodeName: r.NodeName, Message: r.Message, Allotment: r.Allotment, Released: r.Released, Learned: r.Learned, grownAt: now, offered: true,
-		Adopted: r.Adopted, Retried: r.Retried, Found: r.Found, closure: closure{Closed: r.Closed, TurnSince: notAfter(now, r.TurnSince)},
-		OutageSince: notAfter(now, r.OutageSince),
-	}
-	if m.replacedAsOutdated() {
-		m.outdated = m.Replaced.Detail
-	}
-	m.delay(now)
-	m.unplanned = m.adopted()
-	switch {
-	case r.Interrupted:
-		m.cause = capacity.RemovalInterrupted
-	case m.replaced():
-		m.cause = capacity.RemovalReplaced
-	case r.Leaving:
-		m.cause = capacity.RemovalPreempted
-	case r.State == Reclaiming:
-		m.cause = capacity.RemovalSurplus
-	}
-	return m
 }
 
 // ErrNotOwned is the error of calls for a cluster that this replica does not own or has not loaded yet. The caller retries.
@@ -185,9 +141,9 @@ func (e *Engine) Forget(now time.Time, id string) bool {
 		c.machines.drop(now, m)
 	}
 	c.reservations.clear(now)
-	e.agenda.forget(c.scope)
-	delete(e.touched, id)
-	delete(e.unlisted, id)
+	e.shared.agenda.forget(c.scope)
+	delete(e.shared.touched, id)
+	delete(e.shared.unlisted, id)
 	delete(e.clusters, id)
 	return true
 }

@@ -4,11 +4,10 @@ import "time"
 
 // shared is the state that all clusters use.
 type shared struct {
-	policy  Policy
-	newID   func() string
-	stock   stock
-	agenda  agenda
-	contest *contest
+	policy Policy
+	newID  func() string
+	stock  stock
+	agenda agenda
 	// touched are the clusters that may have Work.
 	touched map[string]bool
 	// unlisted are the clusters whose machines should be listed now.
@@ -21,6 +20,12 @@ type shared struct {
 	notes      []Note
 }
 
+// newShared returns the state for an engine without clusters and offerings.
+func newShared(policy Policy, newID func() string) *shared {
+	return &shared{policy: policy, newID: newID, touched: map[string]bool{}, owner: map[string]string{}, tombstones: map[string]time.Time{},
+		unlisted: map[string]bool{}, stock: newStock(), agenda: agenda{short: map[string]*scope{}}}
+}
+
 // scope is what the parts of one cluster have in common. Through it, they say what has to be stored, published and planned.
 type scope struct {
 	*shared
@@ -30,8 +35,9 @@ type scope struct {
 	contact contact
 }
 
-func (s *scope) note(subject, why string) {
-	s.notes = append(s.notes, Note{Cluster: s.id, Subject: subject, Why: why})
+// newScope returns the scope of a new cluster.
+func newScope(all *shared, id string) *scope {
+	return &scope{shared: all, id: id, pending: pending{calls: map[string]bool{}}}
 }
 
 // store schedules storing the cluster's record, publish publishing its feed, and changed both.
@@ -69,10 +75,13 @@ func (s *scope) after(now time.Time, pause time.Duration) time.Time {
 	return now.Add(pause)
 }
 
-// earliest returns the earlier time, and ignores zero.
-func earliest(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
-		return b
-	}
-	return a
+// pending is the content of a cluster's next Work.
+type pending struct {
+	rollUp, record, feed bool
+	// calls are the machines with a provider call in the next Work, and storing those of the Work in progress.
+	calls, storing map[string]bool
+	// working: a Work is in progress.
+	working bool
+	// notBefore delays the next Work after a failure.
+	notBefore time.Time
 }

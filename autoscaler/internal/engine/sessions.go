@@ -27,7 +27,7 @@ type sessions struct {
 }
 
 // admit returns why a roll-up does not replace the last one; nil if it does. silent: there was none for Policy.SilentAfter.
-func (s *sessions) admit(now time.Time, r, last *RollUp, silent bool) error {
+func (s *sessions) admit(now time.Time, r, last Detailed, silent bool) error {
 	if r.Session == last.Session {
 		if r.late(last) {
 			return errLate
@@ -59,7 +59,7 @@ func (s *sessions) admit(now time.Time, r, last *RollUp, silent bool) error {
 	return nil
 }
 
-func (s *sessions) refusal(now time.Time, r, last *RollUp, silent bool) error {
+func (s *sessions) refusal(now time.Time, r, last Detailed, silent bool) error {
 	if r.fromOtherCluster(last) {
 		hasNodes := r.Message.GetNodes().GetManaged() > 0 && last.Message.GetNodes().GetManaged() == 0
 		if hasNodes || silent {
@@ -77,7 +77,7 @@ func (s *sessions) refusal(now time.Time, r, last *RollUp, silent bool) error {
 	return nil
 }
 
-func (s *sessions) refuse(r *RollUp, err error) {
+func (s *sessions) refuse(r Detailed, err error) {
 	if _, noted := s.refused[r.Session]; !noted {
 		s.note("", "a roll-up is refused: "+err.Error())
 		if len(s.refused) >= 2*maxSessions {

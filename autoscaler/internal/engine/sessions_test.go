@@ -11,13 +11,13 @@ import (
 )
 
 func TestWhichManagerIsServed(t *testing.T) {
-	type message struct {
+	type sent struct {
 		second           int
 		session, cluster string
 		nodes            int32
 		served           bool
 	}
-	for name, messages := range map[string][]message{
+	for name, messages := range map[string][]sent{
 		"the next leader, at once": {{0, "a", "x", 1, true}, {1, "b", "x", 1, true}, {2, "a", "x", 1, false}, {3, "b", "x", 1, true}},
 		"the older one while both send": {{0, "a", "x", 1, true}, {1, "b", "x", 1, true}, {10, "a", "x", 1, false}, {11, "a", "x", 1, true},
 			{12, "b", "x", 1, false}, {40, "b", "x", 1, false}, {42, "b", "x", 1, true}},
@@ -34,18 +34,6 @@ func TestWhichManagerIsServed(t *testing.T) {
 			if err := e.Accept(time.Unix(int64(m.second), 0), r); (err == nil) != m.served || err != nil && !errors.Is(err, ErrOtherSender) {
 				t.Errorf("%s: %+v: got the error %v", name, m, err)
 			}
-		}
-	}
-}
-
-func TestADeadlineRunsOnlyWhileTheClusterReports(t *testing.T) {
-	var c contact
-	for _, second := range []int64{0, 20, 40, 1000, 1020} {
-		c.heard(time.Unix(second, 0), 30*time.Second)
-	}
-	for start, want := range map[int64]int64{-5000: 1060, 10: 1070, 500: 1100, 1010: 1110} {
-		if got := c.deadline(time.Unix(start, 0), 100*time.Second).Unix(); got != want {
-			t.Errorf("100 s from second %d end at %d, want %d", start, got, want)
 		}
 	}
 }

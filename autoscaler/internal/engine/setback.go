@@ -7,27 +7,8 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-// setback is a plan.Setback with a time limit.
-//
-//   - Without an offering, it lasts while pods of the need are pending. Until is the end of the search's pause.
-//   - With Pods, nodes of the pool get at most that many pods before Until.
-//   - Otherwise a node of the pool got no pod. The pool is avoided while the search lasts, and then before Until.
-type setback struct {
-	Need     string `json:"need"`
-	Offering string `json:"offering,omitempty"`
-	Domain   string `json:"domain,omitempty"`
-	Pods     int32  `json:"pods,omitempty"`
-	// Failures is how many times in a row nodes have not helped. If Pods is 0, a pool with failures is closed.
-	Failures int       `json:"failures,omitempty"`
-	Until    time.Time `json:"until,omitzero"`
-	// PortUntil is until when plan.Setback.HostPort is set.
-	PortUntil time.Time `json:"portUntil,omitzero"`
-	// Running is how many pods of the need had a node at that time. If there are more later, the pause ends.
-	Running int32 `json:"running,omitempty"`
-}
-
-func (b *setback) isSearch() bool  { return b.Offering == "" }
-func (b *setback) isFailure() bool { return b.Offering != "" && b.Pods == 0 }
+func isSearch(b setback) bool  { return b.Offering == "" }
+func isFailure(b setback) bool { return b.Offering != "" && b.Pods == 0 }
 
 const (
 	// retryFirst is the first pause before another node is tried. It is multiplied by retryFactor each time, up to retryMax.
@@ -48,9 +29,14 @@ func retryPause(failures int) time.Duration {
 type setbacks struct {
 	*scope
 	demand   *demand
-	machines *machines
+	machines *machineIndex
 	stalls   stalls
 	all      []setback
+}
+
+// newSetbacks returns the state without setbacks.
+func newSetbacks(s *scope, d *demand, machines *machineIndex) *setbacks {
+	return &setbacks{scope: s, demand: d, machines: machines}
 }
 
 // current returns the setbacks for a plan, after it has removed those that are over or have turned out to be wrong.
@@ -62,7 +48,7 @@ func (s *setbacks) current(now time.Time) (out []plan.Setback) {
 	s.prune()
 	searching := map[string]bool{}
 	for i := range s.all {
-		if b := &s.all[i]; b.isSearch() {
+		if b := &s.all[i]; isSearch(*b) {
 			searching[b.Need] = true
 			if running := s.demand.running(b.Need); b.Until.IsZero() || s.before(now, b.Until) && running <= b.Running {
 				b.Running = running
@@ -72,8 +58,8 @@ func (s *setbacks) current(now time.Time) (out []plan.Setback) {
 		}
 	}
 	for _, b := range s.all {
-		next := plan.Setback{Need: b.Need, Offering: b.Offering, Domain: b.Domain, Pods: b.Pods, Closed: b.isFailure() && b.Failures > 0}
-		if b.isSearch() {
+		next := plan.Setback{Need: b.Need, Offering: b.Offering, Domain: b.Domain, Pods: b.Pods, Closed: isFailure(b) && b.Failures > 0}
+		if isSearch(b) {
 			next.Closed, next.HostPort = !b.Until.IsZero(), s.before(now, b.PortUntil)
 			next.Watch = !next.HostPort && s.before(now, s.stalls.possibleUntil(b.Need, s.demand))
 		}
@@ -106,7 +92,7 @@ func (s *setbacks) prune() {
 	}
 	s.remove(func(b setback) bool {
 		n := s.demand.needs[b.Need]
-		return n == nil || b.isSearch() && n.Pending == 0 || b.isFailure() && passed[setback{Need: b.Need, Offering: b.Offering, Domain: b.Domain}]
+		return n == nil || isSearch(b) && n.Pending == 0 || isFailure(b) && passed[setback{Need: b.Need, Offering: b.Offering, Domain: b.Domain}]
 	})
 }
 
@@ -130,7 +116,7 @@ func (s *setbacks) forget(needs []string) {
 func (s *setbacks) resume(search *setback) {
 	var closed []*setback
 	for i := range s.all {
-		if b := &s.all[i]; b.Need == search.Need && b.isFailure() && b.Failures > 0 {
+		if b := &s.all[i]; b.Need == search.Need && isFailure(*b) && b.Failures > 0 {
 			closed = append(closed, b)
 		}
 	}
@@ -145,7 +131,7 @@ func (s *setbacks) resume(search *setback) {
 // nextTry describes when another node is launched for a need that the last ones have not helped.
 func (s *setbacks) nextTry(now time.Time, need string) string {
 	for _, b := range s.all {
-		if b.Need == need && b.isSearch() && now.Before(b.Until) {
+		if b.Need == need && isSearch(b) && now.Before(b.Until) {
 			return "another node is tried after " + b.Until.UTC().Format(time.TimeOnly) + " UTC"
 		}
 	}
@@ -168,7 +154,7 @@ func (s *setbacks) add(now time.Time, learned []plan.Setback) {
 			b.Failures, b.Until, again = 0, time.Time{}, false
 		}
 		switch b.Pods = l.Pods; {
-		case b.isFailure():
+		case isFailure(*b):
 			// A single node may be broken. If more fail, there is a rule, and consolidations must not evict pods to test it every few minutes.
 			if b.Until = s.after(now, retryFirst); again || l.Closed || s.emptyMachines(l.Need) > 1 {
 				b.Until = s.after(now, retryMax)
@@ -194,7 +180,7 @@ func (s *setbacks) add(now time.Time, learned []plan.Setback) {
 // tried reports whether a node of the machine's pool got no pod of a need for which the machine counts as full. Its reclaim says nothing about the load.
 func (s *setbacks) tried(m *machine) bool {
 	return slices.ContainsFunc(s.all, func(b setback) bool {
-		return b.isFailure() && m.pool() == pool{b.Offering, b.Domain} && slices.Contains(m.Allotment.Full, b.Need)
+		return isFailure(b) && m.pool() == pool{b.Offering, b.Domain} && slices.Contains(m.Allotment.Full, b.Need)
 	})
 }
 
@@ -202,3 +188,9 @@ func (s *setbacks) tried(m *machine) bool {
 func (s *setbacks) emptyMachines(need string) int {
 	return s.machines.count(func(m *machine) bool { return m.Allotment.Pods[need] == 0 && slices.Contains(m.Allotment.Full, need) })
 }
+
+// missed records that pods of a need have stayed pending although a machine had room.
+func (s *setbacks) missed(now time.Time, need string) { s.stalls.missed(now, need, s.demand) }
+
+// needsSurvey reports whether a survey may still show that the scheduler had stalled.
+func (s *setbacks) needsSurvey() bool { return len(s.stalls.last) > 0 }

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"maps"
+	"slices"
 	"time"
 )
 
@@ -16,8 +17,8 @@ const (
 
 // settleTime returns how long the scheduler has to bind the first pods to a new machine. No terminating pod holds its room, so that
 // may be less than Policy.SettleTime.
-func (m *machine) settleTime(p Policy) time.Duration {
-	return min(max(m.readyAt.Sub(m.RequestedAt), p.SettleTime)/newFactor, p.SettleTime)
+func (d *demand) settleTime(m *machine) time.Duration {
+	return min(max(m.readyAt.Sub(m.RequestedAt), d.policy.SettleTime)/newFactor, d.policy.SettleTime)
 }
 
 // settling returns Settled and Reused of plan.Machine for an Active machine. untried: the scheduler has tried no pod since it was added.
@@ -33,7 +34,7 @@ func (d *demand) settling(now time.Time, m *machine, untried bool) (settled, reu
 	wait := d.policy.SettleTime
 	// Without pending pods there is no hurry.
 	if reused = since.After(m.readyAt.Add(wait)); !reused && d.awaits(m) {
-		wait = m.settleTime(d.policy)
+		wait = d.settleTime(m)
 	}
 	if d.before(now, since.Add(wait)) {
 		return false, reused
@@ -71,20 +72,13 @@ func (d *demand) allot(now time.Time, m *machine, next map[string]int32) {
 	}
 	if grown && !unused {
 		m.grownAt, m.grownFrom = now, running
-		d.after(now, m.settleTime(d.policy))
+		d.after(now, d.settleTime(m))
 	}
-}
-
-func latest(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
 }
 
 // standing returns the survey for a plan. Pods with a spread constraint may wait until a drained node is gone, and the planner
 // expects that. So the survey leaves out drained nodes that linger, for example because their pods take long to stop.
-func (d *demand) standing(now time.Time, all *machines) map[string]map[string]int32 {
+func (d *demand) standing(now time.Time, all *machineIndex) map[string]map[string]int32 {
 	survey, copied := d.last.Standing, false
 	if len(d.pendingSince) == 0 {
 		return survey
@@ -99,4 +93,24 @@ func (d *demand) standing(now time.Time, all *machines) map[string]map[string]in
 		}
 	}
 	return survey
+}
+
+// maxStall bounds how long a new machine waits for the scheduler to try a pod, if only UntriedNodes says that it has not. That number also
+// counts nodes for which a working scheduler tries no pod.
+const maxStall = 10 * time.Minute
+
+// untried returns the Ready machines that were added after the scheduler last tried or bound a pod. That they got no pod shows nothing.
+func (d *demand) untried(machines *machineIndex) map[*machine]bool {
+	if d.last.UntriedNodes == 0 && d.last.untriedUsable() == 0 {
+		return nil
+	}
+	// The roll-up has only their number. They are the newest nodes, and those that are not Ready yet are the newest of all.
+	n := int(d.last.UntriedNodes) - machines.count(func(m *machine) bool { return m.State == Registered })
+	ready := slices.DeleteFunc(slices.Clone(machines.sorted()), func(m *machine) bool { return !m.up() || !m.readyAt.After(d.boundAt) })
+	slices.SortStableFunc(ready, func(a, b *machine) int { return b.readyAt.Compare(a.readyAt) })
+	untried := map[*machine]bool{}
+	for _, m := range ready[:min(max(n, int(d.last.untriedUsable())), len(ready))] {
+		untried[m] = true
+	}
+	return untried
 }

@@ -12,9 +12,9 @@ import (
 func TestPendingPodsDoNotWaitForADrainedNodeThatLingers(t *testing.T) {
 	c := New(Policy{SettleTime: 30 * time.Second}, nil, nil).cluster("east", epoch)
 	c.machines.add(&machine{Request: provider.Request{Ref: provider.Ref{ID: "m"}}, State: Reclaiming, Since: epoch})
-	c.demand.set(epoch, &RollUp{Needs: []capacity.Need{{ID: "n", Count: 1, Pending: 1}}, Standing: map[string]map[string]int32{"m": {}}})
+	c.demand.restore(epoch, Detailed{&RollUp{Needs: []capacity.Need{{ID: "n", Count: 1, Pending: 1}}, Standing: map[string]map[string]int32{"m": {}}}})
 	for after, want := range map[time.Duration]bool{59 * time.Second: true, time.Minute: false} {
-		if _, got := c.demand.standing(epoch.Add(after), c.machines)["m"]; got != want {
+		if _, got := c.demand.standing(epoch.Add(after), &c.machines.machineIndex)["m"]; got != want {
 			t.Errorf("after %s, the survey has the node: %v, want %v", after, got, want)
 		}
 	}

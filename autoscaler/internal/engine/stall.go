@@ -1,29 +1,6 @@
 package engine
 
-import (
-	"slices"
-	"time"
-)
-
-// maxStall bounds how long a new machine waits for the scheduler to try a pod, if only UntriedNodes says that it has not. That number also
-// counts nodes for which a working scheduler tries no pod.
-const maxStall = 10 * time.Minute
-
-// untriedMachines returns the Ready machines that were added after the scheduler last tried or bound a pod. That they got no pod shows nothing.
-func untriedMachines(d *demand, machines *machines) map[*machine]bool {
-	if d.last.UntriedNodes == 0 && d.last.untriedUsable() == 0 {
-		return nil
-	}
-	// The roll-up has only their number. They are the newest nodes, and those that are not Ready yet are the newest of all.
-	n := int(d.last.UntriedNodes) - machines.count(func(m *machine) bool { return m.State == Registered })
-	ready := slices.DeleteFunc(slices.Clone(machines.sorted()), func(m *machine) bool { return !m.up() || !m.readyAt.After(d.boundAt) })
-	slices.SortStableFunc(ready, func(a, b *machine) int { return b.readyAt.Compare(a.readyAt) })
-	untried := map[*machine]bool{}
-	for _, m := range ready[:min(max(n, int(d.last.untriedUsable())), len(ready))] {
-		untried[m] = true
-	}
-	return untried
-}
+import "time"
 
 // stalls notices a stall afterwards, if the roll-up has not shown it or it took longer than maxStall: a scheduler that continues binds
 // the pods to machines that it had left unused. It is not stored: after a restart, what a stall has taught ends with its time limit.
@@ -48,12 +25,12 @@ func (s *stalls) missed(now time.Time, need string, d *demand) {
 }
 
 // ended returns the needs that have more pods than at their last miss on a machine that the scheduler had had time to use.
-func (s *stalls) ended(d *demand, machines *machines) (needs []string) {
+func (s *stalls) ended(d *demand, machines *machineIndex) (needs []string) {
 	for need, r := range s.last {
 		late := false
 		for _, m := range machines.sorted() {
 			before, known := r.standing[m.ID]
-			overdue := m.stalled || known && !m.Since.Add(m.settleTime(d.policy)).After(r.at)
+			overdue := m.stalled || known && !m.Since.Add(d.settleTime(m)).After(r.at)
 			late = late || overdue && m.up() && d.last.Standing[m.ID][need] > before[need]
 		}
 		if late {

@@ -65,7 +65,7 @@ func (s *stays) update(now time.Time, p *plan.Plan) {
 		if brake, applies := s.brake(now, m, unneeded[m.ID], waits, groupBudget(m, s.brakes.groups.savingCause(m)) == 0); applies {
 			all = append(all, machineStay{m.ID, brake})
 		}
-		if s.demand.last.devices != nil && m.learns() {
+		if s.demand.last.Devices() != nil && learns(m) {
 			all = append(all, machineStay{m.ID, stay.Stay{Reason: stay.Learning}})
 		}
 		if headroom && s.demand.needOf(m.Allotment.Pods, func(n *capacity.Need) bool { return n.Headroom > 0 }) != nil {

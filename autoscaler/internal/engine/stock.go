@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"reflect"
 	"slices"
 	"time"
@@ -22,8 +23,6 @@ type stock struct {
 	received, offerings []provider.Offering
 	// version counts the changes of the offerings.
 	version int
-	// outlines caches catalogue.outline.
-	outlines map[int]outline
 	// hardware has the device types of the offerings; nil until a cluster needs it.
 	hardware *hardware
 	// ofOthers are the valid ones that another autoscaler launches. They are not among offerings.
@@ -44,20 +43,38 @@ type stock struct {
 	publishAfter, publishAt time.Time
 }
 
-// set replaces the offerings, and returns a note for each invalid one.
-func (s *stock) set(offerings []provider.Offering) (ignored []Note) {
+// newStock returns a stock without offerings.
+func newStock() stock {
+	return stock{index: newOfferingIndex(nil), used: map[pool]int32{}, held: map[pool]int32{}}
+}
+
+// ignoredOffering is an offering that is invalid.
+type ignoredOffering struct{ name, why string }
+
+// sameList reports whether the provider's last list is the same memory as this one.
+func (s *stock) sameList(offerings []provider.Offering) bool {
+	return len(s.received) == len(offerings) && (len(offerings) == 0 || &s.received[0] == &offerings[0])
+}
+
+// equalList reports whether the provider's last list has the same content as this one.
+func (s *stock) equalList(offerings []provider.Offering) bool {
+	return equalOfferings(s.received, offerings)
+}
+
+// set replaces the offerings, and returns the invalid ones.
+func (s *stock) set(offerings []provider.Offering) (ignored []ignoredOffering) {
 	var own, ofOthers []int
 	seen := make(map[string]bool, len(offerings))
 	for i, o := range offerings {
 		switch bad := slices.IndexFunc(o.Domains, func(d capacity.Domain) bool { return !isPrice(d.Cost) }); {
 		case bad >= 0:
-			ignored = append(ignored, Note{Subject: o.Name, Why: fmt.Sprintf("offering ignored: domains[%d].cost: %v is not a price", bad, o.Domains[bad].Cost)})
+			ignored = append(ignored, ignoredOffering{o.Name, fmt.Sprintf("offering ignored: domains[%d].cost: %v is not a price", bad, o.Domains[bad].Cost)})
 		case !isPrice(o.Cost):
-			ignored = append(ignored, Note{Subject: o.Name, Why: fmt.Sprintf("offering ignored: cost: %v is not a price", o.Cost)})
+			ignored = append(ignored, ignoredOffering{o.Name, fmt.Sprintf("offering ignored: cost: %v is not a price", o.Cost)})
 		case len(o.Devices) > 0 && checkDevices(o.Devices) != nil:
-			ignored = append(ignored, Note{Subject: o.Name, Why: "offering ignored: " + checkDevices(o.Devices).Error()})
+			ignored = append(ignored, ignoredOffering{o.Name, "offering ignored: " + checkDevices(o.Devices).Error()})
 		case seen[o.Name]:
-			ignored = append(ignored, Note{Subject: o.Name, Why: "offering ignored: another one has the same name"})
+			ignored = append(ignored, ignoredOffering{o.Name, "offering ignored: another one has the same name"})
 		case o.LaunchedBy != "":
 			ofOthers = append(ofOthers, i)
 		default:
@@ -73,7 +90,7 @@ func (s *stock) set(offerings []provider.Offering) (ignored []Note) {
 	s.left = nil
 	if !equalOfferings(last, s.offerings) {
 		s.version++
-		s.outlines, s.hardware = nil, nil
+		s.hardware = nil
 	}
 	if !equalOfferings(lastOfOthers, s.ofOthers) {
 		s.othersVersion++
@@ -95,11 +112,6 @@ func offeringsAt(all []provider.Offering, positions []int) []provider.Offering {
 		out[i] = all[at]
 	}
 	return out
-}
-
-// sameSlice reports whether two lists are the same memory.
-func sameSlice(a, b []provider.Offering) bool {
-	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0])
 }
 
 // equalOfferings compares one offering at a time, as reflect.DeepEqual keeps a record of each map and slice that it visits.
@@ -133,6 +145,11 @@ func (s *stock) use(at pool, n int32) {
 func (s *stock) hold(at pool, n int32) {
 	s.left = nil
 	addTo(s.held, at, n)
+}
+
+// setElsewhere sets what the clusters of other replicas use, and what they use or claim.
+func (s *stock) setElsewhere(used, reserved map[pool]int32) {
+	s.usedElsewhere, s.reserved, s.left = used, reserved, nil
 }
 
 // addTo changes a count, and removes it at zero.
@@ -231,3 +248,5 @@ func sortedPools[V any](pools map[pool]V) []pool {
 		return cmp.Or(cmp.Compare(a.offering, b.offering), cmp.Compare(a.domain, b.domain))
 	})
 }
+
+func isPrice(cost float64) bool { return cost >= 0 && !math.IsInf(cost, 0) }

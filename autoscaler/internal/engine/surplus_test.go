@@ -8,7 +8,7 @@ import (
 )
 
 func TestPoolsWithRefusedDrainsGetTheBudgetLast(t *testing.T) {
-	s := surplus{machines: &machines{byID: map[string]*machine{}}}
+	s := surplus{machines: &machines{machineIndex: machineIndex{byID: map[string]*machine{}}}}
 	for id, refusals := range map[string]int{"a": 2, "b": 1, "c1": 3, "c2": 0} {
 		m := &machine{}
 		m.refusals = refusals

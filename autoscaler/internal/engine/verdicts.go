@@ -73,29 +73,6 @@ func (s *verdicts) expectedOfferings() map[string]*provider.Offering {
 	return byName
 }
 
-// mayRunIn reports whether the size, taints and labels of a pool in the area allow the pods of a need. Failures elsewhere are not why they wait.
-func mayRunIn(a area, need *capacity.Need, offerings map[string]*provider.Offering) bool {
-	if need == nil {
-		return false
-	}
-	sets := need.Profile.Sets()
-	suits := func(o *provider.Offering) bool {
-		return o != nil && mayTake(o, &need.Profile) && slices.ContainsFunc(o.Domains, func(d capacity.Domain) bool {
-			areas := areasOf(pool{offering: o.Name, domain: d.Name}, zoneIn(&o.Offering, d))
-			return slices.Contains(areas[:], a) && slices.ContainsFunc(sets, func(set []capacity.Requirement) bool { return mayMeet(o, d, set) })
-		})
-	}
-	if a.offering != "" {
-		return suits(offerings[a.offering])
-	}
-	for _, o := range offerings {
-		if suits(o) {
-			return true
-		}
-	}
-	return false
-}
-
 // setWants stores the wants of a plan, and reports whether there is one for another pool or priority than before. If a want ends while its pool
 // has free machines, others may use those that were left for it.
 func (s *verdicts) setWants(now time.Time, wants []plan.Want) (added bool) {

@@ -29,17 +29,6 @@ type Call struct {
 	Requests []provider.Request
 }
 
-// pending is the content of a cluster's next Work.
-type pending struct {
-	rollUp, record, feed bool
-	// calls are the machines with a provider call in the next Work, and storing those of the Work in progress.
-	calls, storing map[string]bool
-	// working: a Work is in progress.
-	working bool
-	// notBefore delays the next Work after a failure.
-	notBefore time.Time
-}
-
 const (
 	// maxWork bounds the result of Ready, as the engine is locked meanwhile.
 	maxWork = 256
@@ -76,7 +65,7 @@ func (o outbox) Ready(now time.Time) (out []Work, next time.Time) {
 			w.Record = c.record()
 		}
 		if p.rollUp {
-			w.RollUp = c.demand.last
+			w.RollUp = c.demand.last.RollUp
 		}
 		p.rollUp, p.record, p.feed, p.working, p.storing = false, false, false, true, called
 		out = append(out, w)

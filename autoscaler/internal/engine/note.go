@@ -1,0 +1,43 @@
+package engine
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"go.opentelemetry.io/otel/trace"
+)
+
+// Note is a decision or observation for the log.
+type Note struct {
+	Cluster  string
+	Subject  string // a machine, an instruction, or empty
+	From, To MachineState
+	Why      string
+	// Took is the time from the request of a machine until its Node was Ready, or until the launch failed. In other notes it is 0.
+	Took time.Duration
+	// Trace is that of the roll-up for which the machine was requested.
+	Trace trace.SpanContext
+}
+
+func (n Note) String() string {
+	head := n.Cluster
+	if n.Subject != "" {
+		head += "/" + n.Subject
+	}
+	if n.From == n.To {
+		return fmt.Sprintf("%s: %s", head, n.Why)
+	}
+	return fmt.Sprintf("%s: %s -> %s: %s", head, cmp.Or(n.From, "-"), cmp.Or(n.To, "-"), n.Why)
+}
+
+func (s *scope) note(subject, why string) {
+	s.notes = append(s.notes, Note{Cluster: s.id, Subject: subject, Why: why})
+}
+
+// remark notes something about a machine that keeps its state.
+func (s *scope) remark(m *machine, why string) { s.noteState(m, m.State, m.State, why) }
+
+func (s *scope) noteState(m *machine, from, to MachineState, why string) {
+	s.notes = append(s.notes, Note{Cluster: s.id, Subject: m.ID, From: from, To: to, Why: why})
+}

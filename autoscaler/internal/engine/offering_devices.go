@@ -1,0 +1,41 @@
+package engine
+
+import (
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/internal/model/devices"
+	"github.com/drover-sh/drover/internal/model/poollabels"
+)
+
+func isDevice(name corev1.ResourceName) bool { return strings.Contains(string(name), "/") }
+
+// deviceModels returns the labels that name a GPU or another accelerator. Each cloud has its own keys for them.
+func deviceModels(o *provider.Offering) any {
+	var models map[string]string
+	for key, value := range poollabels.All(&o.Offering) {
+		if (strings.Contains(key, "gpu") || strings.Contains(key, "accelerator")) && strings.Trim(value, "0123456789") != "" {
+			put(&models, key, value)
+		}
+	}
+	return models
+}
+
+// describedDevices returns nil if the provider does not describe the devices.
+func describedDevices(o *provider.Offering) *fleetpb.DeviceTemplate {
+	if len(o.Devices) == 0 {
+		return nil
+	}
+	t, err := devices.Pack(o.Devices)
+	if err != nil {
+		return nil // stock.set ignores such an offering
+	}
+	return templateRow(t)
+}
+
+func templateRow(t *devices.Template) *fleetpb.DeviceTemplate {
+	return &fleetpb.DeviceTemplate{Id: t.ID, Pools: t.Packed, Devices: t.Devices}
+}

@@ -1,0 +1,146 @@
+package engine
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+type shapeRecord struct {
+	Offering    string             `json:"offering"`
+	Domain      string             `json:"domain"`
+	Labels      map[string]string  `json:"labels,omitempty"`
+	Allocatable capacity.Resources `json:"allocatable,omitempty"`
+	Taints      []corev1.Taint     `json:"taints,omitempty"`
+	Cost        float64            `json:"cost,omitempty"`
+	Template    string             `json:"template,omitempty"`
+}
+
+type machineRecord struct {
+	ID          string         `json:"id"`
+	Shape       int            `json:"shape"`
+	State       MachineState   `json:"state"`
+	Since       time.Time      `json:"since"`
+	RequestedAt time.Time      `json:"requestedAt,omitzero"`
+	LaunchedAt  time.Time      `json:"launchedAt,omitzero"`
+	ProviderID  string         `json:"providerID,omitempty"`
+	NodeName    string         `json:"nodeName,omitempty"`
+	Message     string         `json:"message,omitempty"`
+	Allotment   plan.Allotment `json:"allotment,omitzero"`
+	Reclaim     string         `json:"reclaim,omitempty"`
+	Drained     bool           `json:"drained,omitempty"`
+	Released    bool           `json:"released,omitempty"`
+	Leaving     bool           `json:"leaving,omitempty"`
+	Interrupted bool           `json:"interrupted,omitempty"`
+	// Replaced describes Replacement. From typedVersion on, only people read it.
+	Replaced    string             `json:"replaced,omitempty"`
+	Replacement replacementReason  `json:"replacement,omitzero"`
+	Renewed     bool               `json:"renewed,omitempty"`
+	Adopted     bool               `json:"adopted,omitempty"`
+	Retried     bool               `json:"retried,omitempty"`
+	Group       string             `json:"group,omitempty"`
+	Learned     capacity.Resources `json:"learned,omitempty"`
+	NodeLabels  []int              `json:"nodeLabels,omitempty"`
+	Found       bool               `json:"found,omitempty"`
+	Closed      bool               `json:"closed,omitempty"`
+	TurnSince   time.Time          `json:"turnSince,omitzero"`
+	OutageSince time.Time          `json:"outageSince,omitzero"`
+}
+
+// setMachines sets Machines, Shapes and NodeLabels of a new record.
+func setMachines(out *Record, machines []*machine) {
+	shapes, labels := map[pool][]int{}, map[[2]string]int{}
+	for _, m := range machines {
+		shape := shapeRecord{m.Offering, m.Domain, m.Labels, m.Allocatable, m.Taints, m.Cost, m.Template}
+		index := -1
+		for _, i := range shapes[m.pool()] {
+			if reflect.DeepEqual(out.Shapes[i], shape) {
+				index = i
+			}
+		}
+		if index < 0 {
+			index = len(out.Shapes)
+			out.Shapes = append(out.Shapes, shape)
+			shapes[m.pool()] = append(shapes[m.pool()], index)
+		}
+		out.Machines = append(out.Machines, machineRecord{
+			ID: m.ID, Shape: index, State: m.State, Since: m.Since, RequestedAt: m.RequestedAt, LaunchedAt: m.LaunchedAt,
+			ProviderID: m.ProviderID, NodeName: m.NodeName, Message: m.Message, Allotment: m.Allotment, Reclaim: m.Reclaim,
+			Drained: m.Drained, Released: m.Released, Leaving: m.leaving() && !m.replaced(), Learned: m.Learned,
+			Interrupted: m.cause == capacity.RemovalInterrupted, Group: m.Group, NodeLabels: out.addLabels(m.NodeLabels, labels),
+			Replaced: m.replacedText(), Replacement: m.Replaced, Renewed: m.Renewed, Adopted: m.adopted(), Retried: m.Retried && m.State == Requested,
+			Found: m.Found && m.inFlight(), Closed: m.Closed, TurnSince: m.TurnSince, OutageSince: m.OutageSince,
+		})
+	}
+}
+
+// addLabels returns the indexes of the labels in NodeLabels. known has those that were added before.
+func (r *Record) addLabels(labels map[string]string, known map[[2]string]int) (indexes []int) {
+	for _, key := range slices.Sorted(maps.Keys(labels)) {
+		label := [2]string{key, labels[key]}
+		if _, found := known[label]; !found {
+			known[label] = len(r.NodeLabels)
+			r.NodeLabels = append(r.NodeLabels, key+"="+labels[key])
+		}
+		indexes = append(indexes, known[label])
+	}
+	return indexes
+}
+
+// labelsAt is the reverse of addLabels.
+func (r *Record) labelsAt(indexes []int) (labels map[string]string) {
+	for _, i := range indexes {
+		key, value, _ := strings.Cut(r.NodeLabels[i], "=")
+		put(&labels, key, value)
+	}
+	return labels
+}
+
+// restoreMachine returns one of the Machines of a record of any version.
+func restoreMachine(now time.Time, r *Record, stored machineRecord) *machine {
+	if r.Version < typedVersion {
+		stored.readSentences()
+	}
+	if r.Version < guardsVersion { // each adopted machine was found
+		stored.Found = stored.Adopted
+	}
+	m := stored.machine(now, r.Shapes[stored.Shape])
+	m.setNodeLabels(r.labelsAt(stored.NodeLabels))
+	return m
+}
+
+func (r *machineRecord) machine(now time.Time, shape shapeRecord) *machine {
+	m := &machine{
+		Request: provider.Request{Ref: provider.Ref{ID: r.ID}, Offering: shape.Offering, Domain: shape.Domain, Labels: shape.Labels,
+			Allocatable: shape.Allocatable, Taints: shape.Taints, RequestedAt: notAfter(now, r.RequestedAt), Template: shape.Template, Group: r.Group},
+		departure: departure{causedAt: now, Replaced: r.Replacement, Renewed: r.Renewed, Reclaim: r.Reclaim, Drained: r.Drained},
+		Cost:      shape.Cost, State: r.State, Since: notAfter(now, r.Since), LaunchedAt: notAfter(now, r.LaunchedAt), ProviderID: r.ProviderID,
+		NodeName: r.NodeName, Message: r.Message, Allotment: r.Allotment, Released: r.Released, Learned: r.Learned, grownAt: now, offered: true,
+		Adopted: r.Adopted, Retried: r.Retried, Found: r.Found, closure: closure{Closed: r.Closed, TurnSince: notAfter(now, r.TurnSince)},
+		OutageSince: notAfter(now, r.OutageSince),
+	}
+	if m.replacedAsOutdated() {
+		m.outdated = m.Replaced.Detail
+	}
+	m.delay(now)
+	m.unplanned = m.adopted()
+	switch {
+	case r.Interrupted:
+		m.cause = capacity.RemovalInterrupted
+	case m.replaced():
+		m.cause = capacity.RemovalReplaced
+	case r.Leaving:
+		m.cause = capacity.RemovalPreempted
+	case r.State == Reclaiming:
+		m.cause = capacity.RemovalSurplus
+	}
+	return m
+}

@@ -1,0 +1,77 @@
+package engine
+
+import (
+	"cmp"
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+)
+
+func TestTheSentencesOfAReleaseBecomeFields(t *testing.T) {
+	type fields struct {
+		kind                      replacementKind
+		renewed, adopted, retried bool
+	}
+	for name, want := range map[string]fields{
+		"adopted": {adopted: true}, "refused": {retried: true}, "failed": {},
+		"expired": {kind: replacedExpired}, "template": {kind: replacedTemplate}, "outdated": {kind: replacedOutdated},
+		"no-room": {kind: replacedNoRoom}, "unready": {kind: replacedUnready},
+		"renewed-expired":  {kind: replacedExpired, renewed: true},
+		"renewed-template": {kind: replacedTemplate, renewed: true},
+		"renewed-outdated": {kind: replacedOutdated, renewed: true},
+	} {
+		data, err := os.ReadFile(filepath.Join("../../../test/stored/testdata/bd2cd162/sentences", name+".json"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, round := range []string{"migrated", "stored again"} {
+			rec, err := DecodeRecord("east", data)
+			if err != nil {
+				t.Fatal(err)
+			}
+			e := Control{New(Policy{}, nil, nil)}
+			e.Restore(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC), Saved{Records: []*Record{rec}})
+			var got fields
+			for i, m := range e.Record("east").Machines {
+				got = cmp.Or(got, fields{m.Replacement.Kind, m.Renewed, m.Adopted, m.Retried})
+				if was := rec.Machines[i]; m.Replaced != was.Replaced || m.Message != was.Message {
+					t.Errorf("%s, %s: got the texts %q and %q, want %q and %q", name, round, m.Replaced, m.Message, was.Replaced, was.Message)
+				}
+			}
+			if got != want {
+				t.Errorf("%s, %s: got %+v, want %+v", name, round, got, want)
+			}
+			if data, err = json.Marshal(e.Record("east")); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+}
+
+// While two clusters have a record of the same machine, the second one is restored repeatedly.
+func TestRestoringTwiceAddsNothing(t *testing.T) {
+	machines := []machineRecord{{ID: "m", State: Active}}
+	saved := Saved{Records: []*Record{{Cluster: "east", Shapes: []shapeRecord{{}}, Machines: machines},
+		{Cluster: "west", Shapes: []shapeRecord{{}}, Machines: machines, Reclaims: []reclaim{{ID: "r"}}}}}
+	e := Control{newEngine(testPolicy())}
+	for range 2 {
+		e.Restore(epoch, saved)
+	}
+	if e.Refuses("east") != nil || e.Refuses("west") == nil {
+		t.Errorf("east is refused with %v, west with %v, want west only", e.Refuses("east"), e.Refuses("west"))
+	}
+	if got := len(e.clusters["west"].reclaims.all); got != 1 {
+		t.Errorf("%d reclaims, want 1", got)
+	}
+}
+
+func TestOnlyARecordWithReservationsHasVersion2(t *testing.T) {
+	c := newEngine(testPolicy()).cluster("east", epoch)
+	without := c.record().Version
+	c.reservations.restore(epoch, []reservationRecord{{ID: "job", Until: epoch.Add(maxTTL)}})
+	if with := c.record().Version; without != 1 || with != 2 {
+		t.Errorf("version %d without a reservation, and %d with one", without, with)
+	}
+}

@@ -1,0 +1,36 @@
+package engine
+
+import (
+	"maps"
+	"slices"
+)
+
+// record returns a copy of the state to store, so that it can be written while the engine continues.
+func (c *cluster) record() *Record {
+	out := &Record{Cluster: c.id, Grants: slices.Clone(c.brakes.grants), Former: c.sessions.former,
+		Setbacks: slices.Clone(c.setbacks.all)}
+	setMachines(out, c.machines.sorted())
+	for _, m := range c.machines.sorted() {
+		if m.inFlight() && !m.RequestedAt.After(c.contact.movedAt) {
+			out.MovedAt = c.contact.movedAt
+		}
+	}
+	for _, r := range c.reclaims.all {
+		stored := reclaim{r.ID, r.pool.offering, r.pool.domain, r.Want, nil, r.Reason, r.below(), r.Machine}
+		if len(r.Excluded) > 0 {
+			stored.Excluded = maps.Clone(r.Excluded)
+		}
+		out.Reclaims = append(out.Reclaims, stored)
+	}
+	for _, r := range c.reservations.all {
+		stored := reservationRecord{Dispatcher: r.dispatcher, ID: r.id, Until: r.until}
+		for _, at := range sortedPools(r.machines) {
+			stored.Machines = append(stored.Machines, reservedRecord{at.offering, at.domain, r.machines[at]})
+		}
+		out.Reservations = append(out.Reservations, stored)
+	}
+	out.Corrections = c.machines.corrections.byOffering
+	out.Devices, out.DeviceTemplates = c.devices.record()
+	out.Version = lowestVersion(out)
+	return out
+}
