@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 )
 
 // agenda says which clusters are planned when.
@@ -31,7 +33,7 @@ type turn struct {
 // stockFreed schedules a pass for the clusters that are short.
 func (a *agenda) stockFreed(at time.Time) {
 	if len(a.short) > 0 {
-		a.freed, a.passAt = true, earliest(a.passAt, at)
+		a.freed, a.passAt = true, times.Earliest(a.passAt, at)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
 )
@@ -122,7 +123,7 @@ func (s closing) set(now time.Time, m *machine, closed bool) {
 	m.Closed = closed
 	s.changed()
 	if closed {
-		m.TurnSince = earliest(m.TurnSince, now)
+		m.TurnSince = times.Earliest(m.TurnSince, now)
 		s.machines.remark(m, "it is closed until its pods have ended: "+m.dueFor.Detail)
 		return
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 )
 
@@ -24,6 +25,6 @@ func sortForClosing(now time.Time, machines []*machine) {
 	slow := func(m *machine) bool { return m.held && m.turnover.secondsPerRound(now) > slowFactor*fastest }
 	slices.SortStableFunc(machines, func(a, b *machine) int {
 		return cmp.Or(capacity.CompareBools(slow(a), slow(b)), capacity.CompareBools(b.Closed, a.Closed),
-			latest(a.RequestedAt, a.lastTurnAt).Compare(latest(b.RequestedAt, b.lastTurnAt)))
+			times.Latest(a.RequestedAt, a.lastTurnAt).Compare(times.Latest(b.RequestedAt, b.lastTurnAt)))
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -97,7 +98,7 @@ func (c *cluster) awaitsHandover(now time.Time) bool {
 	until := h.delaysUntil(now, c.demand, c.machines)
 	drainedAt, drains := c.others.lastDrain()
 	if drains && c.demand.last.Standing == nil {
-		until = latest(until, drainedAt.Add(c.policy.SettleTime))
+		until = times.Latest(until, drainedAt.Add(c.policy.SettleTime))
 	}
 	if until.After(now) {
 		c.demand.setSurvey(now, c.demand.survey || drains || h.needsSurvey(now, c.scope))

@@ -2,6 +2,8 @@ package engine
 
 import (
 	"time"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 )
 
 const (
@@ -37,7 +39,7 @@ func (c *contact) heard(now time.Time, patience time.Duration) {
 		c.gaps[1].from = c.gaps[0].from
 		c.gaps = c.gaps[1:]
 	}
-	c.heardAt = latest(c.heardAt, now)
+	c.heardAt = times.Latest(c.heardAt, now)
 	c.lapsesAt = c.heardAt.Add(patience)
 }
 
@@ -56,10 +58,10 @@ func (c *contact) deadline(start time.Time, limit time.Duration) time.Time {
 	end := start.Add(limit)
 	for _, gap := range c.gaps {
 		if gap.to.After(start) && gap.from.Before(end) {
-			end = end.Add(gap.to.Sub(latest(gap.from, start)))
+			end = end.Add(gap.to.Sub(times.Latest(gap.from, start)))
 		}
 		if gap.to.After(start) {
-			end = latest(end, gap.to.Add(catchUp))
+			end = times.Latest(end, gap.to.Add(catchUp))
 		}
 	}
 	return end

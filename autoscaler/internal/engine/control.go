@@ -8,6 +8,7 @@ import (
 
 	"go.opentelemetry.io/otel/trace"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -149,7 +150,7 @@ func (e Control) Status(id string) Status {
 		s.Machines[m.State]++
 		if m.due() {
 			s.Overdue++
-			s.OverdueSince = earliest(s.OverdueSince, m.dueSince)
+			s.OverdueSince = times.Earliest(s.OverdueSince, m.dueSince)
 		}
 		switch o := c.offering(m.Offering); {
 		case !m.usesStock():

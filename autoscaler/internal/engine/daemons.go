@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 )
 
@@ -140,7 +141,7 @@ func (w *daemonWait) follow(now time.Time, machines []string) {
 	last := w.since
 	w.since = make(map[string]time.Time, len(machines))
 	for _, id := range machines {
-		w.since[id] = earliest(last[id], now)
+		w.since[id] = times.Earliest(last[id], now)
 	}
 }
 

@@ -2,6 +2,8 @@ package engine
 
 import (
 	"time"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 )
 
 // lateness has, by startKey, how often in a row machines have missed their deadline. It is not stored.
@@ -45,7 +47,7 @@ func slowestStarts(machines []*machine) map[string]time.Duration {
 	slowest := map[string]time.Duration{}
 	for _, m := range machines {
 		if m.State == Active {
-			slowest[m.Offering] = max(slowest[m.Offering], earliest(m.readyAt, m.Since).Sub(m.RequestedAt))
+			slowest[m.Offering] = max(slowest[m.Offering], times.Earliest(m.readyAt, m.Since).Sub(m.RequestedAt))
 		}
 	}
 	return slowest

@@ -11,6 +11,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 )
 
@@ -105,7 +106,7 @@ func (d *demand) set(now time.Time, r Detailed) {
 	for i := range r.Needs {
 		n := &r.Needs[i]
 		if d.needs[n.ID] = n; n.Pending > 0 {
-			pendingSince[n.ID] = earliest(d.pendingSince[n.ID], now)
+			pendingSince[n.ID] = times.Earliest(d.pendingSince[n.ID], now)
 		}
 	}
 	d.pendingSince = pendingSince
@@ -202,13 +203,13 @@ func (d *demand) nextCorrection() time.Time {
 		return d.boundAt.Add(correctDelay)
 	}
 	// Pods that the scheduler does not bind must not wait until it has nothing else to do.
-	return earliest(d.dequeuedAt.Add(correctDelay), latest(d.correctedAt, d.firstPending()).Add(busyFactor*d.policy.SettleTime))
+	return times.Earliest(d.dequeuedAt.Add(correctDelay), times.Latest(d.correctedAt, d.firstPending()).Add(busyFactor*d.policy.SettleTime))
 }
 
 // firstPending returns since when the cluster has had pending pods.
 func (d *demand) firstPending() (since time.Time) {
 	for _, at := range d.pendingSince {
-		since = earliest(since, at)
+		since = times.Earliest(since, at)
 	}
 	return since
 }

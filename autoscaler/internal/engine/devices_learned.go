@@ -6,6 +6,7 @@ import (
 	"time"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/internal/model/devices"
 )
@@ -150,7 +151,7 @@ func (s *deviceTemplates) record() (learned map[string]deviceRecord, templates [
 func (s *deviceTemplates) restore(now time.Time, learned map[string]deviceRecord, templates []*devices.Template) {
 	s.learned, s.templates = nil, nil
 	for kind, entry := range learned {
-		entry.SeenAt, entry.TriedAt = notAfter(now, entry.SeenAt), notAfter(now, entry.TriedAt)
+		entry.SeenAt, entry.TriedAt = times.NotAfter(now, entry.SeenAt), times.NotAfter(now, entry.TriedAt)
 		put(&s.learned, kind, learnedDevices{deviceRecord: entry})
 	}
 	for _, t := range templates {

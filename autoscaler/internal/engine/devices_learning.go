@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/internal/model/devices"
@@ -231,7 +232,7 @@ func (s *learning) giveUp(now time.Time) {
 		}
 		kind := s.stock.deviceHardware().types[i]
 		entry := s.templates.learned[kind]
-		if wait := s.driverWait(m); wait == 0 || s.before(now, latest(m.Since, entry.changedAt).Add(wait)) {
+		if wait := s.driverWait(m); wait == 0 || s.before(now, times.Latest(m.Since, entry.changedAt).Add(wait)) {
 			continue
 		}
 		entry.TriedAt, entry.SeenAt = now, now

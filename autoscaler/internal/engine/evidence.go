@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 )
 
 // Silence is no evidence: a machine is terminated only after its drain, or while its cluster reports that it has no working Node.
@@ -98,7 +100,7 @@ func (e evidence) dead(now time.Time, m *machine) bool {
 func (e evidence) unschedulable(now time.Time, m *machine) bool {
 	nodes := e.demand.last.Nodes()
 	cordoned := nodes != nil && m.State == Active && nodes.cordoned.Has(m.ID)
-	return e.dead(now, m) || cordoned && !e.before(now, latest(m.readyAt, m.openedAt).Add(e.policy.SettleTime))
+	return e.dead(now, m) || cordoned && !e.before(now, times.Latest(m.readyAt, m.openedAt).Add(e.policy.SettleTime))
 }
 
 // follow takes from the roll-up what no observation says: that a Node has vanished, or is not Ready while it is being drained.

@@ -1,6 +1,10 @@
 package engine
 
-import "time"
+import (
+	"time"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
+)
 
 // closure is whether a machine is closed, so that it gets no new pods.
 type closure struct {
@@ -23,7 +27,7 @@ type turnover struct {
 }
 
 func (t *turnover) follow(now time.Time, pods int32) {
-	t.since = earliest(t.since, now)
+	t.since = times.Earliest(t.since, now)
 	if pods < t.pods {
 		t.rounds += float64(t.pods-pods) / float64(t.pods)
 	}

@@ -3,6 +3,7 @@ package engine
 import (
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 )
 
@@ -114,7 +115,7 @@ func (g *grace) confirmed(now time.Time, protected bool) bool {
 		g.protectedSince = time.Time{}
 		return true
 	}
-	g.protectedSince = earliest(g.protectedSince, now)
+	g.protectedSince = times.Earliest(g.protectedSince, now)
 	return g.listedAt.Sub(g.protectedSince) >= protectionLag
 }
 

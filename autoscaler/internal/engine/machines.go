@@ -5,6 +5,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -150,7 +151,7 @@ func (s *machines) expire(now time.Time) {
 func (s *machines) expireStart(now time.Time, m *machine, slowest map[string]time.Duration) {
 	switch limit := s.late.limit(s.scope, m, slowest); {
 	case m.adopted() && !s.evidence.absent(m):
-		old := !s.before(now, latest(m.RequestedAt.Add(2*limit), m.LaunchedAt.Add(s.policy.SettleTime)))
+		old := !s.before(now, times.Latest(m.RequestedAt.Add(2*limit), m.LaunchedAt.Add(s.policy.SettleTime)))
 		if m.State == Registered && (old || s.evidence.diedInService(m)) {
 			m.Message = ""
 			s.enter(now, m, Active, "its Node is too old to be starting, and counts as one that is no longer Ready")

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -65,7 +66,7 @@ func (s *nodeGroups) size(now time.Time, g *provider.NodeGroup, cause capacity.R
 	var replacing time.Time
 	for _, m := range s.members[g.Name] {
 		if m.up() && m.cause == capacity.RemovalReplaced {
-			replacing = earliest(replacing, m.causedAt)
+			replacing = times.Earliest(replacing, m.causedAt)
 		}
 	}
 	size, total := int32(unlimited), 0

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 )
 
 func drainedByProvider(m *machine) bool { return m.providerDrains && m.up() || m.inGracePeriod() }
@@ -13,7 +15,7 @@ func drainedByProvider(m *machine) bool { return m.providerDrains && m.up() || m
 func (s *others) lastDrain() (at time.Time, found bool) {
 	for _, m := range s.machines.sorted() {
 		if drainedByProvider(m) {
-			at, found = latest(at, m.causedAt), true
+			at, found = times.Latest(at, m.causedAt), true
 		}
 	}
 	return at, found

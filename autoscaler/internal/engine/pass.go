@@ -4,6 +4,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -50,9 +51,9 @@ func Batches(begin func() (Batch, bool)) (out []Batch) {
 
 // PassDue returns when the next pass is due; zero: not before another input.
 func (e *Engine) PassDue() time.Time {
-	due := earliest(e.shared.agenda.passAt, e.shared.stock.publishAt)
+	due := times.Earliest(e.shared.agenda.passAt, e.shared.stock.publishAt)
 	if len(e.shared.agenda.timers) > 0 {
-		due = earliest(due, e.shared.agenda.timers[0].turn.timer)
+		due = times.Earliest(due, e.shared.agenda.timers[0].turn.timer)
 	}
 	return due
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/internal/removal"
@@ -169,7 +170,7 @@ func (s *reclaims) refused(now time.Time, r *instruction, m *machine, message st
 	if m.keptUntil = now.Add(pause); m.cause == capacity.RemovalInterrupted {
 		m.keptUntil = now.Add(min(pause, noticeTime/10))
 		if forcedAt := m.causedAt.Add(noticeTime); !r.Forced {
-			m.keptUntil = earliest(m.keptUntil, forcedAt)
+			m.keptUntil = times.Earliest(m.keptUntil, forcedAt)
 		}
 	}
 	// The pods of a machine that is replaced may wait for their new node.

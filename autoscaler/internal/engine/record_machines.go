@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -120,12 +121,12 @@ func restoreMachine(now time.Time, r *Record, stored machineRecord) *machine {
 func (r *machineRecord) machine(now time.Time, shape shapeRecord) *machine {
 	m := &machine{
 		Request: provider.Request{Ref: provider.Ref{ID: r.ID}, Offering: shape.Offering, Domain: shape.Domain, Labels: shape.Labels,
-			Allocatable: shape.Allocatable, Taints: shape.Taints, RequestedAt: notAfter(now, r.RequestedAt), Template: shape.Template, Group: r.Group},
+			Allocatable: shape.Allocatable, Taints: shape.Taints, RequestedAt: times.NotAfter(now, r.RequestedAt), Template: shape.Template, Group: r.Group},
 		departure: departure{causedAt: now, Replaced: r.Replacement, Renewed: r.Renewed, Reclaim: r.Reclaim, Drained: r.Drained},
-		Cost:      shape.Cost, State: r.State, Since: notAfter(now, r.Since), LaunchedAt: notAfter(now, r.LaunchedAt), ProviderID: r.ProviderID,
+		Cost:      shape.Cost, State: r.State, Since: times.NotAfter(now, r.Since), LaunchedAt: times.NotAfter(now, r.LaunchedAt), ProviderID: r.ProviderID,
 		NodeName: r.NodeName, Message: r.Message, Allotment: r.Allotment, Released: r.Released, Learned: r.Learned, grownAt: now, offered: true,
-		Adopted: r.Adopted, Retried: r.Retried, Found: r.Found, closure: closure{Closed: r.Closed, TurnSince: notAfter(now, r.TurnSince)},
-		OutageSince: notAfter(now, r.OutageSince),
+		Adopted: r.Adopted, Retried: r.Retried, Found: r.Found, closure: closure{Closed: r.Closed, TurnSince: times.NotAfter(now, r.TurnSince)},
+		OutageSince: times.NotAfter(now, r.OutageSince),
 	}
 	if m.replacedAsOutdated() {
 		m.outdated = m.Replaced.Detail

@@ -3,18 +3,20 @@ package engine
 import (
 	"fmt"
 	"time"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 )
 
 // examine updates the dueState of a machine.
 func (s replacer) examine(now time.Time, m *machine, lacksRoom bool) {
-	since := earliest(m.dueSince, now)
+	since := times.Earliest(m.dueSince, now)
 	m.dueState = dueState{}
 	if !m.up() || m.unready(now) {
 		return
 	}
 	why, due := s.due(now, m, lacksRoom)
 	if why.Kind == replacedExpired {
-		since = earliest(since, m.RequestedAt.Add(s.policy.ExpireAfter))
+		since = times.Earliest(since, m.RequestedAt.Add(s.policy.ExpireAfter))
 	}
 	if due {
 		m.dueState = dueState{why, since, s.heldByPods(m, why.Kind)}

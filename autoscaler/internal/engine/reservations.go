@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
@@ -170,7 +171,7 @@ func (s *reservations) launched(now time.Time, machines map[pool][]*machine) {
 func (s *reservations) kept(at pool) (machines int, until time.Time) {
 	for _, r := range s.all {
 		if n := r.keep[at]; n > 0 {
-			machines, until = machines+int(n), latest(until, r.until)
+			machines, until = machines+int(n), times.Latest(until, r.until)
 		}
 	}
 	return machines, until

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 )
 
@@ -55,11 +56,11 @@ func (e *Engine) Restore(now time.Time, saved Saved) {
 func (c *cluster) restore(now time.Time, rec *Record) {
 	c.brakes.grants, c.setbacks.all, c.sessions.former, c.reclaims.all = rec.Grants, rec.Setbacks, rec.Former, nil
 	c.outlook.returnedAt = now
-	c.contact.movedAt = notAfter(now, rec.MovedAt)
+	c.contact.movedAt = times.NotAfter(now, rec.MovedAt)
 	c.machines.corrections.set(rec.Corrections)
 	c.devices.restore(now, rec.Devices, rec.DeviceTemplates)
 	for i, g := range rec.Grants {
-		rec.Grants[i].At = notAfter(now, g.At)
+		rec.Grants[i].At = times.NotAfter(now, g.At)
 	}
 	// The targets of a consolidation are not stored, but they are among the machines that keep their pods.
 	targets := map[string]map[string]int32{}
@@ -119,7 +120,7 @@ func (s *reservations) restore(now time.Time, records []reservationRecord) {
 		for _, m := range stored.Machines {
 			addTo(machines, pool{m.Offering, m.Domain}, m.Count)
 		}
-		r.until, s.all = notAfter(now.Add(maxTTL), stored.Until), append(s.all, r)
+		r.until, s.all = times.NotAfter(now.Add(maxTTL), stored.Until), append(s.all, r)
 		s.set(now, r, machines)
 	}
 }

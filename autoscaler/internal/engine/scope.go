@@ -1,6 +1,10 @@
 package engine
 
-import "time"
+import (
+	"time"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
+)
 
 // shared is the state that all clusters use.
 type shared struct {
@@ -65,7 +69,7 @@ func (s *scope) before(now, t time.Time) bool {
 	if !now.Before(t) {
 		return false
 	}
-	s.turn.deadline = earliest(s.turn.deadline, t)
+	s.turn.deadline = times.Earliest(s.turn.deadline, t)
 	return true
 }
 

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 )
 
 // A machine is settled when the scheduler has had time to bind the pods that are planned there.
@@ -23,11 +25,11 @@ func (d *demand) settleTime(m *machine) time.Duration {
 
 // settling returns Settled and Reused of plan.Machine for an Active machine. untried: the scheduler has tried no pod since it was added.
 func (d *demand) settling(now time.Time, m *machine, untried bool) (settled, reused bool) {
-	since := latest(m.Since, m.grownAt)
+	since := times.Latest(m.Since, m.grownAt)
 	if len(d.pendingSince) > 0 {
 		for need, pods := range m.Allotment.Pods {
 			if pods > d.last.Standing[m.ID][need] {
-				since = latest(since, d.pendingSince[need])
+				since = times.Latest(since, d.pendingSince[need])
 			}
 		}
 	}
@@ -46,7 +48,7 @@ func (d *demand) settling(now time.Time, m *machine, untried bool) (settled, reu
 	if m.stalled {
 		m.stalled, m.resumedAt = false, now
 	}
-	quietAt := earliest(latest(since, m.resumedAt).Add(busyFactor*d.policy.SettleTime), latest(d.dequeuedAt, m.resumedAt).Add(correctDelay))
+	quietAt := times.Earliest(times.Latest(since, m.resumedAt).Add(busyFactor*d.policy.SettleTime), times.Latest(d.dequeuedAt, m.resumedAt).Add(correctDelay))
 	return !d.before(now, quietAt), reused
 }
 

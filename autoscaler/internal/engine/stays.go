@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -90,7 +91,7 @@ func leavingText(m *machine) string {
 func (s *stays) brake(now time.Time, m *machine, unneeded, noBudget, noGroupBudget bool) (brake stay.Stay, applies bool) {
 	spare, surplus := s.spare[m.ID]
 	rule, kept := s.brakes.groups.keeps(now, m)
-	switch refusedUntil := latest(m.keptUntil, m.doNotMoveUntil); {
+	switch refusedUntil := times.Latest(m.keptUntil, m.doNotMoveUntil); {
 	case s.brakes.disabled() != "":
 		return stay.Stay{Reason: stay.Disabled, Message: s.brakes.disabled()}, true
 	case unneeded && s.brakes.held != "":

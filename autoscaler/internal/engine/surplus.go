@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -100,7 +101,7 @@ func (s *surplus) delayEnds(now time.Time, at pool, set plan.ReclaimSet, ages []
 			delay = max(delay, keep)
 		}
 		if ends[i] = since.Add(delay); i >= len(ages)-reserved {
-			ends[i] = latest(ends[i], until)
+			ends[i] = times.Latest(ends[i], until)
 		}
 	}
 	return ends

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/autoscaler/provider"
 )
 
@@ -55,7 +56,7 @@ func (o outbox) Ready(now time.Time) (out []Work, next time.Time) {
 		case len(out) == maxWork:
 			return out, now
 		case now.Before(p.notBefore):
-			next = earliest(next, p.notBefore)
+			next = times.Earliest(next, p.notBefore)
 			continue
 		}
 		called := p.calls
@@ -179,7 +180,7 @@ func (o outbox) Accepted(now time.Time, call Call, err error) {
 			message = "the provider does not answer: " + err.Error()
 			m.delay(now)
 		default:
-			m.acceptedAt = earliest(m.acceptedAt, now)
+			m.acceptedAt = times.Earliest(m.acceptedAt, now)
 			m.delayedAt = time.Time{}
 		}
 		m.Retried = call.Launch && err != nil
