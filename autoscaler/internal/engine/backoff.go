@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/model/poollabels"
@@ -158,7 +159,7 @@ func (s backoffs) byZone() (pools map[string]int) {
 	for at := range s.of {
 		if o := s.offering(at.offering); o != nil {
 			zone := zoneIn(&o.Offering, domainOf(&o.Offering, at.domain))
-			put(&pools, zone, pools[zone]+1)
+			lazymap.Put(&pools, zone, pools[zone]+1)
 		}
 	}
 	return pools

@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	implied "github.com/drover-sh/drover/internal/model/nodelabels"
@@ -120,7 +121,7 @@ func revised(c correction, now time.Time, o *provider.Offering, template string,
 	for _, d := range o.Domains {
 		own := in[d.Name].labels(now, o, c.DomainLabels[d.Name], 1)
 		if maps.DeleteFunc(own, func(key, value string) bool { return hasLabel(next.Labels, key, value) }); len(own) > 0 {
-			put(&next.DomainLabels, d.Name, own)
+			lazymap.Put(&next.DomainLabels, d.Name, own)
 		}
 	}
 	return next
@@ -168,7 +169,7 @@ func (s *corrections) forPlan(r Detailed) (sizes map[string]capacity.Resources, 
 			sizes[name] = s.apply(*o).Allocatable
 		}
 		if len(c.Labels)+len(c.DomainLabels) > 0 {
-			put(&byDomain, name, map[string]map[string]string{})
+			lazymap.Put(&byDomain, name, map[string]map[string]string{})
 			for _, d := range o.Domains {
 				byDomain[name][d.Name] = s.labelsIn(pool{name, d.Name})
 			}

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/model/aliases"
@@ -94,7 +95,7 @@ func (s samples) resources(o *provider.Offering, last capacity.Resources) (out c
 			amount = min(max(amount, promised, slices.Min(newest)), slices.Max(newest))
 		}
 		if amount != promised && (stated || amount > 0) && len(out) < maxNodeResources {
-			put(&out, name, amount)
+			lazymap.Put(&out, name, amount)
 		}
 	}
 	return out
@@ -105,7 +106,7 @@ func (s samples) resources(o *provider.Offering, last capacity.Resources) (out c
 func (s samples) labels(now time.Time, o *provider.Offering, last map[string]string, domains int) (out map[string]string) {
 	for key, value := range last {
 		if _, against := s.vote(now, key, value); against < requiredNodes {
-			put(&out, key, value)
+			lazymap.Put(&out, key, value)
 		}
 	}
 	for _, m := range s[:min(len(s), requiredNodes)] { // one of them has each label that at most one node lacks
@@ -113,7 +114,7 @@ func (s samples) labels(now time.Time, o *provider.Offering, last map[string]str
 			with, _ := s.vote(now, key, m.NodeLabels[key])
 			agreed := len(with) >= requiredNodes && len(with) == len(s) || len(with) > requiredNodes && len(with) == len(s)-1
 			if agreed && sets.New(with...).Len() >= domains && !setAtLaunch(o, key) && len(out) < maxNodeLabels {
-				put(&out, key, m.NodeLabels[key])
+				lazymap.Put(&out, key, m.NodeLabels[key])
 			}
 		}
 	}
@@ -138,7 +139,7 @@ func unforeseenLabels(m *machine, reported map[string]string) (out map[string]st
 	requested := aliases.Add(m.Labels)
 	for key, value := range reported {
 		if !hasLabel(requested, key, value) && key != corev1.LabelHostname && !strings.HasPrefix(key, fleetv1alpha1.GroupVersion.Group+"/") {
-			put(&out, key, value)
+			lazymap.Put(&out, key, value)
 		}
 	}
 	return out

@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -88,7 +89,7 @@ func (s *deviceTemplates) update(now time.Time) {
 	last := s.supplies
 	if s.supplies = nil; reported != nil {
 		for _, t := range s.rows() {
-			put(&s.supplies, t.GetId(), cmp.Or(reported.byTemplate[t.GetId()], last[t.GetId()]))
+			lazymap.Put(&s.supplies, t.GetId(), cmp.Or(reported.byTemplate[t.GetId()], last[t.GetId()]))
 		}
 	}
 	s.review(now)

@@ -8,6 +8,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/internal/model/poollabels"
@@ -44,7 +45,7 @@ func (s *deviceTemplates) assumeCliques(now time.Time, in *plan.Cluster) {
 				byDomain[d.Name] = labels.Merge(byDomain[d.Name], assumed[at])
 			}
 		}
-		put(&in.Labels, o.Name, byDomain)
+		lazymap.Put(&in.Labels, o.Name, byDomain)
 	}
 	for i := range in.Machines {
 		next := &in.Machines[i]

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 )
 
 // correct finds the descriptions that the newest machines of their types contradict. Otherwise the planner would replace these machines
@@ -26,7 +27,7 @@ func (s *deviceTemplates) correct(newest map[string][]witness) {
 		if maps.Equal(amounts, described.GetAmounts()) {
 			continue
 		}
-		put(&s.corrected, kind, &fleetpb.DeviceSupply{Amounts: amounts, Limits: shown.GetLimits()})
+		lazymap.Put(&s.corrected, kind, &fleetpb.DeviceSupply{Amounts: amounts, Limits: shown.GetLimits()})
 		if last[kind] == nil {
 			s.remark(m, "its devices differ from those that its offering describes, so plans count with these")
 		}

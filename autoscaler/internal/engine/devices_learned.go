@@ -6,6 +6,7 @@ import (
 	"time"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/internal/model/devices"
@@ -75,7 +76,7 @@ func (s *deviceTemplates) teach(now time.Time, kind string, newest []witness) {
 			return
 		}
 		entry = learnedDevices{deviceRecord{Template: id}, now}
-		put(&s.templates, id, w.template)
+		lazymap.Put(&s.templates, id, w.template)
 	}
 	entry.Confirmed = entry.Confirmed || agree(newest)
 	entry.Offering, entry.Version = w.Offering, w.Template
@@ -85,7 +86,7 @@ func (s *deviceTemplates) teach(now time.Time, kind string, newest []witness) {
 		s.store()
 	}
 	entry.SeenAt = now
-	put(&s.learned, kind, entry)
+	lazymap.Put(&s.learned, kind, entry)
 }
 
 // review finds the provisional templates, and removes those that no node has and that may be wrong by now.
@@ -106,7 +107,7 @@ func (s *deviceTemplates) review(now time.Time) {
 		}
 		used[entry.Template] = true
 		if partial && !entry.Confirmed {
-			put(&s.provisional, kind, withoutRefusals(supply))
+			lazymap.Put(&s.provisional, kind, withoutRefusals(supply))
 		}
 	}
 	maps.DeleteFunc(s.templates, func(id string, _ *fleetpb.DeviceTemplate) bool { return !used[id] })
@@ -143,7 +144,7 @@ func (s *deviceTemplates) record() (learned map[string]deviceRecord, templates [
 		templates = append(templates, &devices.Template{ID: id, Packed: s.templates[id].GetPools(), Devices: s.templates[id].GetDevices()})
 	}
 	for kind, entry := range s.learned {
-		put(&learned, kind, entry.deviceRecord)
+		lazymap.Put(&learned, kind, entry.deviceRecord)
 	}
 	return learned, templates
 }
@@ -152,9 +153,9 @@ func (s *deviceTemplates) restore(now time.Time, learned map[string]deviceRecord
 	s.learned, s.templates = nil, nil
 	for kind, entry := range learned {
 		entry.SeenAt, entry.TriedAt = times.NotAfter(now, entry.SeenAt), times.NotAfter(now, entry.TriedAt)
-		put(&s.learned, kind, learnedDevices{deviceRecord: entry})
+		lazymap.Put(&s.learned, kind, learnedDevices{deviceRecord: entry})
 	}
 	for _, t := range templates {
-		put(&s.templates, t.ID, templateRow(t))
+		lazymap.Put(&s.templates, t.ID, templateRow(t))
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -80,7 +81,7 @@ func (s *learning) describe(now time.Time, in *plan.Cluster) {
 	})
 	prices := s.pricesWorthPaying(now)
 	for id := range s.short {
-		put(&prices, id, math.Inf(1))
+		lazymap.Put(&prices, id, math.Inf(1))
 	}
 	if len(prices) == 0 {
 		return
@@ -127,7 +128,7 @@ func (s *learning) pricesWorthPaying(now time.Time) (prices map[string]float64) 
 			continue
 		}
 		for _, id := range needs {
-			put(&prices, id, max(prices[id], m.Cost*smallShare))
+			lazymap.Put(&prices, id, max(prices[id], m.Cost*smallShare))
 		}
 	}
 	return prices
@@ -145,14 +146,14 @@ func (s *learning) ask(in *plan.Cluster, n *capacity.Need, candidates sets.Set[s
 		if size == nil {
 			size = s.offering(name).Allocatable
 		}
-		put(&in.Allocatable, name, size.Add(resource))
+		lazymap.Put(&in.Allocatable, name, size.Add(resource))
 	}
 	for i := range in.Machines {
 		if m := &in.Machines[i]; candidates.Has(m.Offering) && len(m.Allocatable) > 0 && s.mayShowMore(m, p.Devices) {
 			m.Allocatable = m.Allocatable.Add(resource)
 		}
 	}
-	put(&s.asked, n.ID, sets.Empty{})
+	lazymap.Put(&s.asked, n.ID, sets.Empty{})
 }
 
 // prospect is what is known about the devices of an offering for some claims.
@@ -237,7 +238,7 @@ func (s *learning) giveUp(now time.Time) {
 		}
 		entry.TriedAt, entry.SeenAt = now, now
 		entry.Offering, entry.Version = m.Offering, m.Template
-		put(&s.templates.learned, kind, entry)
+		lazymap.Put(&s.templates.learned, kind, entry)
 		s.store()
 		s.remark(m, "its Node has no devices of the classes that it was launched for")
 	}

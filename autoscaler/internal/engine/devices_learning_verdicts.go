@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/internal/model/devices"
@@ -33,7 +34,7 @@ func (s *learning) explain(now time.Time, verdicts []plan.Verdict) []plan.Verdic
 		if n == nil || n.Profile.Devices == nil || v.Short == 0 || s.demand.last.Devices() == nil {
 			continue
 		}
-		put(&s.short, n.ID, s.serving(n))
+		lazymap.Put(&s.short, n.ID, s.serving(n))
 		own, asked := headroom[n.ID]
 		_, wasShort := before[n.ID]
 		asksNext := !wasShort && len(s.candidates(now, n)) > 0

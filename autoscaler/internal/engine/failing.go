@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -145,11 +146,11 @@ func (s failing) describe(now time.Time, in *plan.Cluster, machines []*machine, 
 				in.Avoided[o.Name] = append(in.Avoided[o.Name], d.Name)
 			}
 			if n := s.count(now, areas); n > 0 {
-				put(&failures, d.Name, n)
+				lazymap.Put(&failures, d.Name, n)
 			}
 		}
 		if failures != nil {
-			put(&in.Failing, o.Name, failures)
+			lazymap.Put(&in.Failing, o.Name, failures)
 		}
 	}
 }

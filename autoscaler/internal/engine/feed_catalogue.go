@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/provider"
 )
 
@@ -81,7 +82,7 @@ func (c *catalogue) outline(s *corrections, common *commonOutlines, index int) o
 		cache = &c.outlines
 	}
 	if _, known := (*cache)[index]; !known {
-		put(cache, index, outlineOf(s.apply(*o)))
+		lazymap.Put(cache, index, outlineOf(s.apply(*o)))
 	}
 	return (*cache)[index]
 }

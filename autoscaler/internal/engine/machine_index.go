@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 )
 
 // machineIndex has the machines of a cluster. Its zero value is empty.
@@ -17,7 +19,7 @@ type machineIndex struct {
 
 // insert adds a machine. Its pool must not change until it is deleted.
 func (s *machineIndex) insert(m *machine) {
-	put(&s.byID, m.ID, m)
+	lazymap.Put(&s.byID, m.ID, m)
 	s.order = nil
 }
 

@@ -6,6 +6,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/internal/model/devices"
 	"github.com/drover-sh/drover/internal/model/poollabels"
@@ -18,7 +19,7 @@ func deviceModels(o *provider.Offering) any {
 	var models map[string]string
 	for key, value := range poollabels.All(&o.Offering) {
 		if (strings.Contains(key, "gpu") || strings.Contains(key, "accelerator")) && strings.Trim(value, "0123456789") != "" {
-			put(&models, key, value)
+			lazymap.Put(&models, key, value)
 		}
 	}
 	return models

@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -100,7 +101,7 @@ func (r *Record) addLabels(labels map[string]string, known map[[2]string]int) (i
 func (r *Record) labelsAt(indexes []int) (labels map[string]string) {
 	for _, i := range indexes {
 		key, value, _ := strings.Cut(r.NodeLabels[i], "=")
-		put(&labels, key, value)
+		lazymap.Put(&labels, key, value)
 	}
 	return labels
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 )
 
 // ErrOtherSender is the error of a roll-up that is not accepted, because another manager with its cluster ID is served.
@@ -84,7 +86,7 @@ func (s *sessions) refuse(r Detailed, err error) {
 			clear(s.refused)
 		}
 	}
-	put(&s.refused, r.Session, max(s.refused[r.Session], r.Sequence))
+	lazymap.Put(&s.refused, r.Session, max(s.refused[r.Session], r.Sequence))
 }
 
 // without and withLatest return a copy, as a record that is being saved may share the list.

@@ -1,9 +1,0 @@
-package engine
-
-// put sets an entry of a map that may be nil.
-func put[M ~map[K]V, K comparable, V any](m *M, key K, value V) {
-	if *m == nil {
-		*m = M{}
-	}
-	(*m)[key] = value
-}

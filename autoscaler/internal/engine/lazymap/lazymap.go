@@ -1,0 +1,10 @@
+// Package lazymap writes to maps that stay nil while they are empty. It takes no locks. Its only function is Put.
+package lazymap
+
+// Put sets an entry of a map that may be nil.
+func Put[M ~map[K]V, K comparable, V any](m *M, key K, value V) {
+	if *m == nil {
+		*m = M{}
+	}
+	(*m)[key] = value
+}
