@@ -3,6 +3,7 @@ package engine
 import (
 	"slices"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 )
 
@@ -11,12 +12,12 @@ func (s *scope) offerings() []provider.Offering {
 	if len(s.barred()) == 0 {
 		return s.stock.offerings
 	}
-	return slices.DeleteFunc(slices.Clone(s.stock.offerings), func(o provider.Offering) bool { return !mayUse(&o, s.id) })
+	return slices.DeleteFunc(slices.Clone(s.stock.offerings), func(o provider.Offering) bool { return !offering.MayUse(&o, s.id) })
 }
 
 // offering returns an offering by its name; nil if there is none that the cluster may use.
 func (s *scope) offering(name string) *provider.Offering {
-	if o := s.stock.offering(name); o != nil && mayUse(o, s.id) {
+	if o := s.stock.offering(name); o != nil && offering.MayUse(o, s.id) {
 		return o
 	}
 	return nil
@@ -25,7 +26,7 @@ func (s *scope) offering(name string) *provider.Offering {
 // barred returns the names of the offerings that the cluster may not use.
 func (s *scope) barred() (names []string) {
 	for _, o := range s.stock.index.restricted {
-		if !mayUse(o, s.id) {
+		if !offering.MayUse(o, s.id) {
 			names = append(names, o.Name)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/model/poollabels"
@@ -76,7 +77,7 @@ func (s backoffs) failLate(now time.Time, m *machine, message string, times int)
 func (s backoffs) exceed(now time.Time, m *machine, quota provider.Quota, message string) {
 	key, size := fmt.Sprint(quota.Requirements), m.Allocatable[corev1.ResourceCPU]
 	if o := s.offering(m.Offering); o != nil {
-		size = capacityOf(o, corev1.ResourceCPU)
+		size = offering.CapacityOf(o, corev1.ResourceCPU)
 	}
 	if s.quotas[key] == nil {
 		s.quotas[key] = &quotaBackoff{Quota: quota}
@@ -143,7 +144,7 @@ func (s backoffs) closed(now time.Time) map[string][]string {
 			continue
 		}
 		for i := range s.stock.offerings {
-			if o := &s.stock.offerings[i]; capacityOf(o, corev1.ResourceCPU) >= q.millicores && q.counts(o) {
+			if o := &s.stock.offerings[i]; offering.CapacityOf(o, corev1.ResourceCPU) >= q.millicores && q.counts(o) {
 				out[o.Name] = make([]string, len(o.Domains))
 				for j, d := range o.Domains {
 					out[o.Name][j] = d.Name
@@ -158,7 +159,7 @@ func (s backoffs) closed(now time.Time) map[string][]string {
 func (s backoffs) byZone() (pools map[string]int) {
 	for at := range s.of {
 		if o := s.offering(at.offering); o != nil {
-			zone := zoneIn(&o.Offering, domainOf(&o.Offering, at.domain))
+			zone := offering.ZoneIn(&o.Offering, offering.DomainOf(&o.Offering, at.domain))
 			lazymap.Put(&pools, zone, pools[zone]+1)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"go.opentelemetry.io/otel/trace"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -155,7 +156,7 @@ func (e Control) Status(id string) Status {
 		switch o := c.offering(m.Offering); {
 		case !m.usesStock():
 		case o != nil:
-			s.CostPerHour += costIn(&o.Offering, m.Domain)
+			s.CostPerHour += offering.CostIn(&o.Offering, m.Domain)
 		default:
 			s.CostPerHour += m.Cost
 		}

@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	implied "github.com/drover-sh/drover/internal/model/nodelabels"
@@ -81,7 +82,7 @@ func (s *corrections) update(now time.Time, machines []*machine) {
 		}
 		if o := s.offering(name); o != nil { // else it may come back, as after a restart of the provider
 			if c = revised(c, now, o, o.TemplateFor(s.id), own); now.Sub(seen) >= deviceRetry {
-				maps.DeleteFunc(c.Allocatable, func(r corev1.ResourceName, n int64) bool { return isDevice(r) && n < o.Allocatable[r] })
+				maps.DeleteFunc(c.Allocatable, func(r corev1.ResourceName, n int64) bool { return offering.IsDevice(r) && n < o.Allocatable[r] })
 			}
 		}
 		if len(c.Allocatable)+len(c.Labels)+len(c.DomainLabels) > 0 {
@@ -120,7 +121,7 @@ func revised(c correction, now time.Time, o *provider.Offering, template string,
 	}
 	for _, d := range o.Domains {
 		own := in[d.Name].labels(now, o, c.DomainLabels[d.Name], 1)
-		if maps.DeleteFunc(own, func(key, value string) bool { return hasLabel(next.Labels, key, value) }); len(own) > 0 {
+		if maps.DeleteFunc(own, func(key, value string) bool { return offering.HasLabel(next.Labels, key, value) }); len(own) > 0 {
 			lazymap.Put(&next.DomainLabels, d.Name, own)
 		}
 	}

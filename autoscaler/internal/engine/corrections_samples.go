@@ -12,6 +12,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/model/aliases"
@@ -138,7 +139,7 @@ func (s samples) vote(now time.Time, key, value string) (with []string, against 
 func unforeseenLabels(m *machine, reported map[string]string) (out map[string]string) {
 	requested := aliases.Add(m.Labels)
 	for key, value := range reported {
-		if !hasLabel(requested, key, value) && key != corev1.LabelHostname && !strings.HasPrefix(key, fleetv1alpha1.GroupVersion.Group+"/") {
+		if !offering.HasLabel(requested, key, value) && key != corev1.LabelHostname && !strings.HasPrefix(key, fleetv1alpha1.GroupVersion.Group+"/") {
 			lazymap.Put(&out, key, value)
 		}
 	}

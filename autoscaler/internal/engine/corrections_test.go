@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 )
@@ -60,7 +61,7 @@ func parseNode(text string) (capacity.Resources, labels.Set) {
 func (r *correctionRig) report(text string) {
 	for node := range strings.SplitSeq(text, ", ") {
 		m := &machine{State: Launched, Request: provider.Request{Ref: provider.Ref{ID: r.shared.newID()}, Offering: r.offered.Name, Domain: node[:1],
-			Labels: labelsIn(&r.offered.Offering, node[:1]), Allocatable: r.offered.Allocatable.Clone(), RequestedAt: r.now}}
+			Labels: offering.LabelsIn(&r.offered.Offering, node[:1]), Allocatable: r.offered.Allocatable.Clone(), RequestedAt: r.now}}
 		if delete(m.Allocatable, "x/efa"); strings.Contains(node, "outdated") {
 			m.outdated = "drifted"
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
@@ -49,7 +50,7 @@ func newDaemonRoom(rows []capacity.Daemon, index int, offerings iter.Seq[provide
 		taken: map[string]bool{}, excluded: map[string]bool{}}
 	for o := range offerings {
 		for _, d := range o.Domains {
-			if labels := labelsIn(&o.Offering, d.Name); room.row.RunsOn(labels, o.Taints) && startDaemon(room.emptyNode(&o, labels), room.row) {
+			if labels := offering.LabelsIn(&o.Offering, d.Name); room.row.RunsOn(labels, o.Taints) && offering.StartDaemon(room.emptyNode(&o, labels), room.row) {
 				return room
 			}
 		}
@@ -62,7 +63,7 @@ func (r *daemonRoom) emptyNode(o *provider.Offering, labels map[string]string) *
 	node := fit.Cluster{}.New(o.Name, labels, o.Taints, o.Allocatable)
 	for i := range r.others {
 		if r.others[i].RunsOn(labels, o.Taints) {
-			startDaemon(&node, &r.others[i])
+			offering.StartDaemon(&node, &r.others[i])
 		}
 	}
 	return &node
@@ -72,14 +73,14 @@ func (r *daemonRoom) emptyNode(o *provider.Offering, labels map[string]string) *
 func (r *daemonRoom) fitsAny(n *capacity.Need, prepare func(*fit.Node) bool) bool {
 	pod, sets := &fit.Pod{Profile: n.Profile}, n.Profile.Sets()
 	for o := range r.offerings {
-		if !mayTake(&o, &n.Profile) {
+		if !offering.MayTake(&o, &n.Profile) {
 			continue
 		}
 		for _, d := range o.Domains {
-			if !slices.ContainsFunc(sets, func(wanted []capacity.Requirement) bool { return mayMeet(&o, d, wanted) }) {
+			if !slices.ContainsFunc(sets, func(wanted []capacity.Requirement) bool { return offering.MayMeet(&o, d, wanted) }) {
 				continue
 			}
-			node := r.emptyNode(&o, labelsIn(&o.Offering, d.Name))
+			node := r.emptyNode(&o, offering.LabelsIn(&o.Offering, d.Name))
 			if !prepare(node) {
 				continue
 			}
@@ -95,7 +96,7 @@ func (r *daemonRoom) fitsAny(n *capacity.Need, prepare func(*fit.Node) bool) boo
 func (r *daemonRoom) takes(n *capacity.Need) bool {
 	if _, known := r.taken[n.ID]; !known {
 		r.taken[n.ID] = r.fitsAny(n, func(node *fit.Node) bool {
-			return !r.row.RunsOn(node.Labels, node.Taints) || !avoid(r.row, n) && startDaemon(node, r.row)
+			return !r.row.RunsOn(node.Labels, node.Taints) || !avoid(r.row, n) && offering.StartDaemon(node, r.row)
 		})
 	}
 	return r.taken[n.ID]

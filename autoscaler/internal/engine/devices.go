@@ -12,6 +12,7 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -72,7 +73,7 @@ func (s *deviceTemplates) rows() []*fleetpb.DeviceTemplate {
 	}
 	byID := map[string]*fleetpb.DeviceTemplate{}
 	for i := range s.stock.offerings {
-		if t := s.of(i); t != nil && mayUse(&s.stock.offerings[i], s.id) {
+		if t := s.of(i); t != nil && offering.MayUse(&s.stock.offerings[i], s.id) {
 			byID[t.GetId()] = t
 		}
 	}
@@ -159,7 +160,7 @@ func (s *deviceTemplates) taintedMatch(p *capacity.Profile) string {
 	}
 	for i := range s.stock.offerings {
 		o := &s.stock.offerings[i]
-		if taint := capacity.FirstUntolerated(p.Tolerations, o.Taints); taint != nil && mayUse(o, s.id) && s.offered(o.Name).GetAmounts()[p.Devices.ID] > 0 {
+		if taint := capacity.FirstUntolerated(p.Tolerations, o.Taints); taint != nil && offering.MayUse(o, s.id) && s.offered(o.Name).GetAmounts()[p.Devices.ID] > 0 {
 			return fmt.Sprintf("; %s has such devices, but the pods do not tolerate its taint %s", o.Name, taint.ToString())
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/model/devices"
 )
@@ -81,7 +82,7 @@ func usedDevices(p *capacity.Profile, supply *fleetpb.DeviceSupply) []corev1.Res
 		return used
 	}
 	for unit := range supply.GetAmounts() {
-		if name := corev1.ResourceName(unit); isDevice(name) {
+		if name := corev1.ResourceName(unit); offering.IsDevice(name) {
 			used = append(used, name)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/internal/model/devices"
@@ -156,6 +157,6 @@ func (s *deviceTemplates) restore(now time.Time, learned map[string]deviceRecord
 		lazymap.Put(&s.learned, kind, learnedDevices{deviceRecord: entry})
 	}
 	for _, t := range templates {
-		lazymap.Put(&s.templates, t.ID, templateRow(t))
+		lazymap.Put(&s.templates, t.ID, offering.TemplateRow(t))
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -177,7 +178,7 @@ func (s *learning) candidates(now time.Time, n *capacity.Need) sets.Set[string] 
 		switch prospect := s.prospectOf(now, i, n.Profile.Devices); {
 		case prospect == refuted:
 			refutedModels.Insert(models[i])
-		case prospect == unknown && mayTake(o, &rest):
+		case prospect == unknown && offering.MayTake(o, &rest):
 			open[o.Name] = models[i]
 		}
 	}
@@ -187,7 +188,7 @@ func (s *learning) candidates(now time.Time, n *capacity.Need) sets.Set[string] 
 
 func (s *learning) prospectOf(now time.Time, index int, claims *capacity.DeviceClaims) prospect {
 	o, h := &s.stock.offerings[index], s.stock.deviceHardware()
-	if h.described[index] != nil || !mayUse(o, s.id) || devices.Guess(claims.Counts, o.Allocatable, s.demand.last.Devices().classes) == 0 {
+	if h.described[index] != nil || !offering.MayUse(o, s.id) || devices.Guess(claims.Counts, o.Allocatable, s.demand.last.Devices().classes) == 0 {
 		return decided
 	}
 	entry, supply := s.templates.learned[h.types[index]], s.templates.offered(o.Name)

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/internal/model/devices"
 )
@@ -30,7 +31,7 @@ func (s *stock) deviceHardware() *hardware {
 	for i := range s.offerings {
 		o, h := &s.offerings[i], s.hardware
 		model, kind := deviceTypeOf(o)
-		h.described = append(h.described, describedDevices(o))
+		h.described = append(h.described, offering.DescribedDevices(o))
 		h.models = append(h.models, model)
 		h.types = append(h.types, kind)
 	}
@@ -42,9 +43,9 @@ func (s *stock) deviceHardware() *hardware {
 func deviceTypeOf(o *provider.Offering) (model, kind string) {
 	listed := maps.Clone(o.Allocatable)
 	maps.DeleteFunc(listed, func(name corev1.ResourceName, _ int64) bool {
-		return !isDevice(name) || slices.Contains(o.AlsoUnrequested, name)
+		return !offering.IsDevice(name) || slices.Contains(o.AlsoUnrequested, name)
 	})
-	models, _ := deviceModels(o).(map[string]string)
+	models, _ := offering.DeviceModels(o).(map[string]string)
 	model = o.Name
 	if o.NodeGroup != nil && len(models) > 0 {
 		model = fmt.Sprint(o.NodeGroup.Name, models)

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -27,7 +28,7 @@ func poolsOf(now time.Time, c *cluster) (out []*fleetpb.Pool) {
 	var offerings []*provider.Offering // of each row
 	for i := range c.stock.offerings {
 		o := &c.stock.offerings[i]
-		if !mayUse(o, c.id) {
+		if !offering.MayUse(o, c.id) {
 			continue
 		}
 		expected, choices := c.machines.corrections.apply(*o), requirementRows(o.Choices)
@@ -37,7 +38,7 @@ func poolsOf(now time.Time, c *cluster) (out []*fleetpb.Pool) {
 			maps.Copy(labels, d.Labels)
 			row := &fleetpb.Pool{Offering: o.Name, Domain: d.Name, Total: d.Available, Choices: choices, DeviceTemplate: c.devices.largest(i),
 				Free:         max(remaining[i].Domains[j].Available-owed[pool{o.Name, d.Name}], 0),
-				StockUnknown: o.StockUnknown, Cost: costIn(&o.Offering, d.Name), Shape: &fleetpb.NodeShape{Labels: labels, Taints: wire.TaintsToProto(o.Taints),
+				StockUnknown: o.StockUnknown, Cost: offering.CostIn(&o.Offering, d.Name), Shape: &fleetpb.NodeShape{Labels: labels, Taints: wire.TaintsToProto(o.Taints),
 					Resources: besideDaemons(expected.Allocatable, c.demand.last.Daemons, labels, o.Taints).Strings()}}
 			if !slices.Contains(closed[o.Name], d.Name) {
 				row.Available = row.Free
@@ -77,7 +78,7 @@ func useOf(l *plan.Limit, o *provider.Offering, labels map[string]string) float6
 	case l.Unit == plan.UnitResource:
 		return float64(o.Allocatable[l.Resource])
 	case l.Unit == plan.UnitCapacity:
-		return float64(capacityOf(o, l.Resource))
+		return float64(offering.CapacityOf(o, l.Resource))
 	case l.Unit == plan.UnitCost:
 		return o.Cost
 	}

@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 )
@@ -133,9 +134,9 @@ func (s *machines) become(now time.Time, m *machine, name string) {
 	if o == nil || name == m.Offering || !m.inFlight() && m.State != Active {
 		return
 	}
-	labels, planned := labelsIn(&o.Offering, m.Domain), map[string]string{}
+	labels, planned := offering.LabelsIn(&o.Offering, m.Domain), map[string]string{}
 	if last := s.offering(m.Offering); last != nil {
-		if planned = labelsIn(&last.Offering, m.Domain); m.Template == last.TemplateFor(s.id) {
+		if planned = offering.LabelsIn(&last.Offering, m.Domain); m.Template == last.TemplateFor(s.id) {
 			m.Template = o.TemplateFor(s.id)
 		}
 	}
@@ -146,8 +147,8 @@ func (s *machines) become(now time.Time, m *machine, name string) {
 	maps.Copy(labels, own)
 	s.remark(m, "the provider has made it a machine of "+name)
 	s.drop(now, m)
-	m.Offering, m.Labels, m.Cost = name, labels, costIn(&o.Offering, m.Domain)
-	m.Allocatable = withoutUnrequested(o.Allocatable, o, func(r corev1.ResourceName) bool { return m.Allocatable[r] > 0 })
+	m.Offering, m.Labels, m.Cost = name, labels, offering.CostIn(&o.Offering, m.Domain)
+	m.Allocatable = offering.WithoutUnrequested(o.Allocatable, o, func(r corev1.ResourceName) bool { return m.Allocatable[r] > 0 })
 	if m.inFlight() {
 		m.Learned, m.NodeLabels = nil, s.corrections.labelsIn(m.pool()) // they were from nodes of the other offering
 	}

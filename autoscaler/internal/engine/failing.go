@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -138,11 +139,11 @@ func (s failing) describe(now time.Time, in *plan.Cluster, machines []*machine, 
 		o := &s.stock.offerings[i].Offering
 		var failures map[string]int
 		for _, d := range o.Domains {
-			areas := areasOf(pool{o.Name, d.Name}, zoneIn(o, d))
+			areas := areasOf(pool{o.Name, d.Name}, offering.ZoneIn(o, d))
 			if probed.HasAny(areas[:]...) {
 				in.Closed[o.Name] = append(in.Closed[o.Name], d.Name)
 			}
-			if refusing[zoneIn(o, d)] >= refusingPools && !s.stock.offerings[i].Prepaid {
+			if refusing[offering.ZoneIn(o, d)] >= refusingPools && !s.stock.offerings[i].Prepaid {
 				in.Avoided[o.Name] = append(in.Avoided[o.Name], d.Name)
 			}
 			if n := s.count(now, areas); n > 0 {
@@ -194,9 +195,9 @@ func mayRunIn(a area, need *capacity.Need, offerings map[string]*provider.Offeri
 	}
 	sets := need.Profile.Sets()
 	suits := func(o *provider.Offering) bool {
-		return o != nil && mayTake(o, &need.Profile) && slices.ContainsFunc(o.Domains, func(d capacity.Domain) bool {
-			areas := areasOf(pool{offering: o.Name, domain: d.Name}, zoneIn(&o.Offering, d))
-			return slices.Contains(areas[:], a) && slices.ContainsFunc(sets, func(set []capacity.Requirement) bool { return mayMeet(o, d, set) })
+		return o != nil && offering.MayTake(o, &need.Profile) && slices.ContainsFunc(o.Domains, func(d capacity.Domain) bool {
+			areas := areasOf(pool{offering: o.Name, domain: d.Name}, offering.ZoneIn(&o.Offering, d))
+			return slices.Contains(areas[:], a) && slices.ContainsFunc(sets, func(set []capacity.Requirement) bool { return offering.MayMeet(o, d, set) })
 		})
 	}
 	if a.offering != "" {

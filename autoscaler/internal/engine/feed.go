@@ -12,6 +12,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -233,7 +234,7 @@ func (f feed) addMachine(m *machine, pods map[string]int32, keys implied.Keys) *
 	row := &fleetpb.UpcomingMachine{Id: m.ID, Shape: index, Labels: map[string]string{}, Phase: string(phases[m.State]),
 		NodeName: m.NodeName, ProviderId: m.ProviderID, Message: m.Message, Plan: pods}
 	for key, value := range node.labels {
-		if !hasLabel(f.out.Shapes[index].Labels, key, value) {
+		if !offering.HasLabel(f.out.Shapes[index].Labels, key, value) {
 			row.Labels[key] = value
 		}
 	}

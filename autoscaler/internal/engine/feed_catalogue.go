@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 )
 
@@ -52,7 +53,7 @@ func (c *catalogue) rows(s *corrections, machines []*machine) (single []int, sum
 		*c = catalogue{versions: versions}
 	}
 	for i := range s.stock.offerings {
-		if mayUse(&s.stock.offerings[i], s.id) {
+		if offering.MayUse(&s.stock.offerings[i], s.id) {
 			single = append(single, i)
 		}
 	}
@@ -134,11 +135,11 @@ var traits = []func(*provider.Offering) any{
 	func(o *provider.Offering) any { return cmp.Or(o.NodeGroup, &provider.NodeGroup{}).Name },
 	func(o *provider.Offering) any {
 		return slices.DeleteFunc(slices.Sorted(maps.Keys(o.Allocatable)), func(name corev1.ResourceName) bool {
-			return !isDevice(name) || slices.Contains(o.OnRequest, name)
+			return !offering.IsDevice(name) || slices.Contains(o.OnRequest, name)
 		})
 	},
-	deviceModels,
-	func(o *provider.Offering) any { return describedDevices(o).GetId() },
+	offering.DeviceModels,
+	func(o *provider.Offering) any { return offering.DescribedDevices(o).GetId() },
 	func(o *provider.Offering) any { return [...]bool{o.Spot, o.Prepaid, o.Atomic} },
 	func(o *provider.Offering) any { // memory per core, as a power of two
 		return bits.Len64(uint64(o.Allocatable[corev1.ResourceMemory] / max(o.Allocatable[corev1.ResourceCPU], 1)))

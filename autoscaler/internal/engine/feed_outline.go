@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/model/poollabels"
@@ -91,12 +92,12 @@ func sameTaint(a, b corev1.Taint) bool { return a.MatchTaint(&b) && a.Value == b
 // addVarying adds the keys in which nodes of an offering may differ from these labels.
 func addVarying(keys sets.Set[string], o *provider.Offering, labels map[string]string) {
 	for key, value := range poollabels.All(&o.Offering) {
-		if !hasLabel(labels, key, value) {
+		if !offering.HasLabel(labels, key, value) {
 			keys.Insert(key)
 		}
 	}
 	for key, value := range labels {
-		if !keys.Has(key) && !hasLabel(poollabels.Source(&o.Offering, key), key, value) {
+		if !keys.Has(key) && !offering.HasLabel(poollabels.Source(&o.Offering, key), key, value) {
 			keys.Insert(key)
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"time"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 )
 
 // keeping decides how long the idle machines of each pool are kept, from their price, their launch time and the pool's idleHistory.
@@ -109,7 +111,7 @@ func (k *keeping) terms(at pool) keepTerms {
 func (k *keeping) corePrice() float64 {
 	lowest := k.stock.index.corePrice
 	for _, o := range k.stock.index.restricted {
-		if mayUse(o, k.id) {
+		if offering.MayUse(o, k.id) {
 			lowest = lowerCorePrice(lowest, o)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -83,7 +84,7 @@ func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected 
 		if !found {
 			continue
 		}
-		failing := s.machines.failing.among(areasOf(at, zoneIn(&offerings[i], domainOf(&offerings[i], l.Domain))))
+		failing := s.machines.failing.among(areasOf(at, offering.ZoneIn(&offerings[i], offering.DomainOf(&offerings[i], l.Domain))))
 		if pauses := s.machines.backoffs.covering(at); gang == "" {
 			if probed.HasAny(failing...) {
 				s.wake(now) // the next plan has other places for the pods
@@ -136,9 +137,9 @@ func machineID(offering, random string) string {
 
 // request returns a new machine. expected are the resources of earlier nodes, if they differ from the offering.
 func (s launcher) request(now time.Time, o *capacity.Offering, l plan.Launch, expected capacity.Resources) *machine {
-	m := &machine{Cost: costIn(o, l.Domain), State: Requested, Since: now, trace: s.demand.span(), Allotment: l.Allotment, trial: l.Trial, Learned: expected,
+	m := &machine{Cost: offering.CostIn(o, l.Domain), State: Requested, Since: now, trace: s.demand.span(), Allotment: l.Allotment, trial: l.Trial, Learned: expected,
 		Request: provider.Request{Ref: provider.Ref{ID: machineID(o.Name, s.newID())}, Offering: o.Name, Domain: l.Domain, Alternatives: l.Alternatives,
-			Labels: labelsIn(o, l.Domain), Allocatable: o.Allocatable, Taints: slices.Clone(o.Taints), RequestedAt: now}}
+			Labels: offering.LabelsIn(o, l.Domain), Allocatable: o.Allocatable, Taints: slices.Clone(o.Taints), RequestedAt: now}}
 	maps.Copy(m.Labels, l.Labels)
 	if offered := s.offering(o.Name); offered != nil {
 		requested := func(name corev1.ResourceName) bool {
@@ -147,7 +148,7 @@ func (s launcher) request(now time.Time, o *capacity.Offering, l plan.Launch, ex
 			})
 		}
 		m.Template = offered.TemplateFor(s.id)
-		m.Allocatable, m.Learned = withoutUnrequested(m.Allocatable, offered, requested), withoutUnrequested(m.Learned, offered, requested)
+		m.Allocatable, m.Learned = offering.WithoutUnrequested(m.Allocatable, offered, requested), offering.WithoutUnrequested(m.Learned, offered, requested)
 	}
 	return m
 }

@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -79,7 +80,7 @@ func usageOf(s *machines, m *machine, name string) (count, millicores, cost floa
 	}
 	for _, o := range alternativesOf(s, m) {
 		if name == "" || name == o.Name {
-			count, millicores, cost = 1, max(millicores, float64(o.Allocatable[corev1.ResourceCPU])), max(cost, costIn(&o.Offering, m.Domain))
+			count, millicores, cost = 1, max(millicores, float64(o.Allocatable[corev1.ResourceCPU])), max(cost, offering.CostIn(&o.Offering, m.Domain))
 		}
 	}
 	return count, millicores, cost
@@ -132,7 +133,7 @@ func amountOf(allocatable, learned capacity.Resources, o *provider.Offering, nam
 	case name == capacity.ResourceNodes:
 		return 1
 	case unit == plan.UnitCapacity && o != nil:
-		return capacityOf(o, name)
+		return offering.CapacityOf(o, name)
 	case reported:
 		return amount
 	}

@@ -3,6 +3,7 @@ package engine
 import (
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 )
 
@@ -108,7 +109,7 @@ func (s *machines) adopt(now time.Time, m *machine, launched bool) {
 		s.handover.movedAt = now
 	}
 	if o := s.offering(m.Offering); o != nil {
-		m.Cost = costIn(&o.Offering, m.Domain)
+		m.Cost = offering.CostIn(&o.Offering, m.Domain)
 	}
 	s.add(m)
 	s.noteState(m, "", m.State, "the provider lists it and there was no record of it")

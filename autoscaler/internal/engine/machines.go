@@ -5,6 +5,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -195,7 +196,7 @@ func (s *machines) failLate(now time.Time, m *machine, why string) {
 func (s *machines) reprice() {
 	for _, m := range s.sorted() {
 		if o := s.offering(m.Offering); o != nil && (o.Spot || m.Cost == 0) {
-			m.Cost = costIn(&o.Offering, m.Domain)
+			m.Cost = offering.CostIn(&o.Offering, m.Domain)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -104,7 +105,7 @@ func removePods(n *capacity.Need, pending, running int32) {
 func (s *others) offeringFor(p *capacity.Profile) *provider.Offering {
 	for _, launching := range []bool{true, false} {
 		for i := range s.stock.ofOthers {
-			if o := &s.stock.ofOthers[i]; o.Launching == launching && mayUse(o, s.id) && takesPod(o, o.Domains, p, s.daemons) {
+			if o := &s.stock.ofOthers[i]; o.Launching == launching && offering.MayUse(o, s.id) && offering.TakesPod(o, o.Domains, p, s.daemons) {
 				found := *o // a pointer into the list would keep all of it in memory
 				return &found
 			}

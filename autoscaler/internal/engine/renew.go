@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -74,9 +75,9 @@ func (s renewals) returns(m *machine) bool {
 	if o == nil || !o.Prepaid {
 		return false
 	}
-	domains := []capacity.Domain{domainOf(&o.Offering, m.Domain)}
+	domains := []capacity.Domain{offering.DomainOf(&o.Offering, m.Domain)}
 	return int(domains[0].Available) >= s.count(m.pool(), (*machine).up) &&
-		s.demand.needOf(s.podsOf(m), func(n *capacity.Need) bool { return !takesPod(o, domains, &n.Profile, s.demand.last.Daemons) }) == nil
+		s.demand.needOf(s.podsOf(m), func(n *capacity.Need) bool { return !offering.TakesPod(o, domains, &n.Profile, s.demand.last.Daemons) }) == nil
 }
 
 // finish closes the gaps of pools that have as many machines as before, or whose pods do without them. It reports whether there were any.

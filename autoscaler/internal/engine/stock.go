@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -162,7 +163,7 @@ func addTo(counts map[pool]int32, at pool, n int32) {
 // total returns the whole stock of a pool; 0 if it does not exist.
 func (s *stock) total(at pool) int32 {
 	if o := s.offering(at.offering); o != nil {
-		return domainOf(&o.Offering, at.domain).Available
+		return offering.DomainOf(&o.Offering, at.domain).Available
 	}
 	return 0
 }

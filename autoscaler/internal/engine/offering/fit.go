@@ -1,4 +1,4 @@
-package engine
+package offering
 
 import (
 	"maps"
@@ -12,9 +12,9 @@ import (
 	choices "github.com/drover-sh/drover/internal/model/nodelabels"
 )
 
-// takesPod reports whether a pod fits on a new node of an offering, beside the DaemonSets, in one of the domains that have stock.
-func takesPod(o *provider.Offering, domains []capacity.Domain, p *capacity.Profile, daemons []capacity.Daemon) bool {
-	if !mayTake(o, p) {
+// TakesPod reports whether a pod fits on a new node of an offering, beside the DaemonSets, in one of the domains that have stock.
+func TakesPod(o *provider.Offering, domains []capacity.Domain, p *capacity.Profile, daemons []capacity.Daemon) bool {
+	if !MayTake(o, p) {
 		return false
 	}
 	return slices.ContainsFunc(domains, func(d capacity.Domain) bool {
@@ -27,7 +27,7 @@ func takesPod(o *provider.Offering, domains []capacity.Domain, p *capacity.Profi
 			}
 			node := fit.Cluster{}.New(o.Name, labels, o.Taints, o.Allocatable)
 			for i := range daemons {
-				if daemons[i].RunsOn(labels, o.Taints) && !startDaemon(&node, &daemons[i]) {
+				if daemons[i].RunsOn(labels, o.Taints) && !StartDaemon(&node, &daemons[i]) {
 					return false
 				}
 			}
@@ -38,8 +38,8 @@ func takesPod(o *provider.Offering, domains []capacity.Domain, p *capacity.Profi
 	})
 }
 
-// mayTake reports whether the size and the taints of an offering allow a pod.
-func mayTake(o *provider.Offering, p *capacity.Profile) bool {
+// MayTake reports whether the size and the taints of an offering allow a pod.
+func MayTake(o *provider.Offering, p *capacity.Profile) bool {
 	for name, amount := range p.Resources {
 		if name != corev1.ResourcePods && amount > o.Allocatable[name] {
 			return false
@@ -48,8 +48,8 @@ func mayTake(o *provider.Offering, p *capacity.Profile) bool {
 	return capacity.Tolerates(p.Tolerations, o.Taints)
 }
 
-// mayMeet reports whether the labels of a pool meet the requirements, except those that a launch chooses. It copies no label.
-func mayMeet(o *provider.Offering, d capacity.Domain, wanted []capacity.Requirement) bool {
+// MayMeet reports whether the labels of a pool meet the requirements, except those that a launch chooses. It copies no label.
+func MayMeet(o *provider.Offering, d capacity.Domain, wanted []capacity.Requirement) bool {
 	for _, r := range wanted {
 		source := o.Labels
 		if _, ofDomain := d.Labels[r.Key]; ofDomain {
@@ -64,17 +64,17 @@ func mayMeet(o *provider.Offering, d capacity.Domain, wanted []capacity.Requirem
 
 // labelsFor returns the labels of a new node that meets the requirements, if there can be one.
 func labelsFor(o *provider.Offering, d capacity.Domain, wanted []capacity.Requirement) (labels map[string]string, found bool) {
-	if !mayMeet(o, d, wanted) {
+	if !MayMeet(o, d, wanted) {
 		return nil, false
 	}
-	labels = labelsIn(&o.Offering, d.Name)
+	labels = LabelsIn(&o.Offering, d.Name)
 	chosen, found := choices.For(labels, o.Choices, wanted)
 	maps.Copy(labels, chosen)
 	return labels, found
 }
 
-// startDaemon adds the pod that a new node gets of a DaemonSet, and reports whether it has room.
-func startDaemon(node *fit.Node, d *capacity.Daemon) bool {
+// StartDaemon adds the pod that a new node gets of a DaemonSet, and reports whether it has room.
+func StartDaemon(node *fit.Node, d *capacity.Daemon) bool {
 	pod := &fit.Pod{Profile: capacity.Profile{Resources: d.Resources, AntiAffinity: d.AntiAffinity,
 		Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}}}}
 	if d.Pending != nil {

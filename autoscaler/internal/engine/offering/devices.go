@@ -1,4 +1,4 @@
-package engine
+package offering
 
 import (
 	"strings"
@@ -12,10 +12,10 @@ import (
 	"github.com/drover-sh/drover/internal/model/poollabels"
 )
 
-func isDevice(name corev1.ResourceName) bool { return strings.Contains(string(name), "/") }
+func IsDevice(name corev1.ResourceName) bool { return strings.Contains(string(name), "/") }
 
-// deviceModels returns the labels that name a GPU or another accelerator. Each cloud has its own keys for them.
-func deviceModels(o *provider.Offering) any {
+// DeviceModels returns the labels that name a GPU or another accelerator. Each cloud has its own keys for them.
+func DeviceModels(o *provider.Offering) any {
 	var models map[string]string
 	for key, value := range poollabels.All(&o.Offering) {
 		if (strings.Contains(key, "gpu") || strings.Contains(key, "accelerator")) && strings.Trim(value, "0123456789") != "" {
@@ -25,8 +25,8 @@ func deviceModels(o *provider.Offering) any {
 	return models
 }
 
-// describedDevices returns nil if the provider does not describe the devices.
-func describedDevices(o *provider.Offering) *fleetpb.DeviceTemplate {
+// DescribedDevices returns nil if the provider does not describe the devices.
+func DescribedDevices(o *provider.Offering) *fleetpb.DeviceTemplate {
 	if len(o.Devices) == 0 {
 		return nil
 	}
@@ -34,9 +34,9 @@ func describedDevices(o *provider.Offering) *fleetpb.DeviceTemplate {
 	if err != nil {
 		return nil // stock.set ignores such an offering
 	}
-	return templateRow(t)
+	return TemplateRow(t)
 }
 
-func templateRow(t *devices.Template) *fleetpb.DeviceTemplate {
+func TemplateRow(t *devices.Template) *fleetpb.DeviceTemplate {
 	return &fleetpb.DeviceTemplate{Id: t.ID, Pools: t.Packed, Devices: t.Devices}
 }
