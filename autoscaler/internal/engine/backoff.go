@@ -10,6 +10,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/model/poollabels"
@@ -18,14 +19,14 @@ import (
 // backoffs are the pauses without launches for a cluster, in the pools where launches have failed.
 type backoffs struct {
 	*scope
-	of map[pool]*backoff
+	of map[stock.Pool]*backoff
 	// quotas are the pauses that many pools share, by their requirements as text.
 	quotas map[string]*quotaBackoff
 }
 
 // newBackoffs returns the state without pauses.
 func newBackoffs(s *scope) backoffs {
-	return backoffs{s, map[pool]*backoff{}, map[string]*quotaBackoff{}}
+	return backoffs{s, map[stock.Pool]*backoff{}, map[string]*quotaBackoff{}}
 }
 
 type backoff struct {
@@ -97,12 +98,12 @@ func (s backoffs) launched(m *machine) {
 }
 
 // covering returns the pauses that apply to a pool, ended or not.
-func (s backoffs) covering(at pool) (all []*backoff) {
+func (s backoffs) covering(at stock.Pool) (all []*backoff) {
 	if b := s.of[at]; b != nil {
 		all = append(all, b)
 	}
 	for _, q := range s.quotas {
-		if q.counts(s.offering(at.offering)) {
+		if q.counts(s.offering(at.Offering)) {
 			all = append(all, &q.backoff)
 		}
 	}
@@ -110,10 +111,10 @@ func (s backoffs) covering(at pool) (all []*backoff) {
 }
 
 // has reports whether a pool has a pause of its own, ended or not.
-func (s backoffs) has(at pool) bool { return s.of[at] != nil }
+func (s backoffs) has(at stock.Pool) bool { return s.of[at] != nil }
 
 // end removes that pause.
-func (s backoffs) end(at pool) { delete(s.of, at) }
+func (s backoffs) end(at stock.Pool) { delete(s.of, at) }
 
 // failedBeside reports whether a launch in the machine's pool has failed since it was requested.
 func (s backoffs) failedBeside(m *machine) bool {
@@ -124,7 +125,7 @@ func (s backoffs) failedBeside(m *machine) bool {
 // expire removes pauses that are so old that the next launches may succeed. The feed shows the others as missing stock.
 func (s backoffs) expire(now time.Time, trials map[*backoff]bool) {
 	old := func(b *backoff) bool { return !trials[b] && !now.Before(b.until().Add(s.policy.BackoffMax)) }
-	maps.DeleteFunc(s.of, func(_ pool, b *backoff) bool { return old(b) })
+	maps.DeleteFunc(s.of, func(_ stock.Pool, b *backoff) bool { return old(b) })
 	maps.DeleteFunc(s.quotas, func(_ string, q *quotaBackoff) bool { return old(&q.backoff) })
 	if len(s.of)+len(s.quotas) > 0 {
 		s.publish()
@@ -134,17 +135,17 @@ func (s backoffs) expire(now time.Time, trials map[*backoff]bool) {
 // closed returns the domains in which launches are paused, by offering.
 func (s backoffs) closed(now time.Time) map[string][]string {
 	out := map[string][]string{}
-	for _, at := range sortedPools(s.of) {
+	for _, at := range stock.SortedPools(s.of) {
 		if s.before(now, s.of[at].until()) {
-			out[at.offering] = append(out[at.offering], at.domain)
+			out[at.Offering] = append(out[at.Offering], at.Domain)
 		}
 	}
 	for _, q := range s.quotas {
 		if !s.before(now, q.until()) {
 			continue
 		}
-		for i := range s.stock.offerings {
-			if o := &s.stock.offerings[i]; offering.CapacityOf(o, corev1.ResourceCPU) >= q.millicores && q.counts(o) {
+		for i := range s.stock.Offerings {
+			if o := &s.stock.Offerings[i]; offering.CapacityOf(o, corev1.ResourceCPU) >= q.millicores && q.counts(o) {
 				out[o.Name] = make([]string, len(o.Domains))
 				for j, d := range o.Domains {
 					out[o.Name][j] = d.Name
@@ -158,8 +159,8 @@ func (s backoffs) closed(now time.Time) map[string][]string {
 // byZone counts the pools in which launches have failed lately.
 func (s backoffs) byZone() (pools map[string]int) {
 	for at := range s.of {
-		if o := s.offering(at.offering); o != nil {
-			zone := offering.ZoneIn(&o.Offering, offering.DomainOf(&o.Offering, at.domain))
+		if o := s.offering(at.Offering); o != nil {
+			zone := offering.ZoneIn(&o.Offering, offering.DomainOf(&o.Offering, at.Domain))
 			lazymap.Put(&pools, zone, pools[zone]+1)
 		}
 	}
@@ -174,16 +175,16 @@ func (s backoffs) describe(now time.Time, offering string, usable func(area) boo
 	for _, key := range slices.Sorted(maps.Keys(s.quotas)) {
 		q := s.quotas[key]
 		affects := func(o provider.Offering) bool {
-			return (offering == "" || o.Name == offering) && q.counts(&o) && usable(area{pool: pool{offering: o.Name}})
+			return (offering == "" || o.Name == offering) && q.counts(&o) && usable(area{Pool: stock.Pool{Offering: o.Name}})
 		}
-		if now.Before(q.until()) && slices.ContainsFunc(s.stock.offerings, affects) {
+		if now.Before(q.until()) && slices.ContainsFunc(s.stock.Offerings, affects) {
 			return text("a quota of the provider is used up", &q.backoff)
 		}
 	}
-	paused := slices.DeleteFunc(sortedPools(s.of), func(at pool) bool { return !now.Before(s.of[at].until()) || !usable(area{pool: at}) })
+	paused := slices.DeleteFunc(stock.SortedPools(s.of), func(at stock.Pool) bool { return !now.Before(s.of[at].until()) || !usable(area{Pool: at}) })
 	if len(paused) == 0 {
 		return ""
 	}
-	at := paused[max(0, slices.IndexFunc(paused, func(at pool) bool { return at.offering == offering }))]
-	return text(fmt.Sprintf("launching %s in %s failed", at.offering, at.domain), s.of[at])
+	at := paused[max(0, slices.IndexFunc(paused, func(at stock.Pool) bool { return at.Offering == offering }))]
+	return text(fmt.Sprintf("launching %s in %s failed", at.Offering, at.Domain), s.of[at])
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -55,7 +56,7 @@ func newCluster(all *shared, contest *contest, id string, now time.Time) *cluste
 	index := &c.machines.machineIndex
 	c.devices = newDeviceTemplates(s, c.demand, index)
 	c.learning = newLearning(c.devices)
-	c.reservations = &reservations{scope: s, held: map[pool]int32{}, announced: map[*Reservation]map[pool]int32{}}
+	c.reservations = &reservations{scope: s, held: map[stock.Pool]int32{}, announced: map[*Reservation]map[stock.Pool]int32{}}
 	c.keeping = newKeeping(s, index, contest.othersWant)
 	c.setbacks = newSetbacks(s, c.demand, index)
 	c.verdicts = &verdicts{scope: s, demand: c.demand, setbacks: c.setbacks, backoffs: c.machines.backoffs, failing: c.machines.failing,
@@ -71,7 +72,7 @@ func newCluster(all *shared, contest *contest, id string, now time.Time) *cluste
 	c.reviews = &reviews{scope: s, brakes: c.brakes, mergedAt: now}
 	c.outlook = &outlook{demand: c.demand, retiring: c.retiring, needs: map[string]course{}}
 	c.replacer = replacer{s, c.demand, c.machines, c.reclaims, c.brakes, newPendingDaemons(s, c.demand, index, c.machines.corrections),
-		renewals{c.demand, c.machines, map[pool]gap{}}, closing{s, c.demand, c.machines, c.brakes},
+		renewals{c.demand, c.machines, map[stock.Pool]gap{}}, closing{s, c.demand, c.machines, c.brakes},
 		&repairs{scope: s, machines: c.machines, brakes: c.brakes}}
 	c.stays = &stays{scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes, surplus: c.surplus}
 	return c

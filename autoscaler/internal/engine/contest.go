@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
@@ -15,7 +16,7 @@ type contest struct {
 	own     map[string]*cluster
 	foreign map[string]*foreign
 	// prizes are the pools with free machines for which clusters wait.
-	prizes map[pool]prize
+	prizes map[stock.Pool]prize
 }
 
 // prize is the number of free machines of a pool, and until when the shares of waiting clusters are kept for them.
@@ -31,15 +32,15 @@ const prizeTime = 15 * time.Second
 // rivals returns the clusters whose shares of the free machines a plan has to leave.
 func (s *contest) rivals(now time.Time) (out []plan.Rival) {
 	last := s.prizes
-	s.prizes = map[pool]prize{}
+	s.prizes = map[stock.Pool]prize{}
 	for _, r := range s.waiting() {
-		at := pool{r.Offering, r.Domain}
-		p := prize{s.fleet.stock.free(at), last[at].until}
+		at := stock.Pool{Offering: r.Offering, Domain: r.Domain}
+		p := prize{s.fleet.stock.Free(at), last[at].until}
 		if p.free > last[at].free {
 			p.until = now.Add(prizeTime)
 		}
 		s.prizes[at] = p
-		if r.Collects = r.AtOnce > 1 && r.Has+r.AtOnce <= min(r.Guaranteed, s.fleet.stock.total(at)); r.Collects {
+		if r.Collects = r.AtOnce > 1 && r.Has+r.AtOnce <= min(r.Guaranteed, s.fleet.stock.Total(at)); r.Collects {
 			r.Machines = min(r.Machines, r.Guaranteed-r.Has)
 		}
 		if r.Collects || r.AtOnce <= p.free && now.Before(p.until) {
@@ -51,15 +52,15 @@ func (s *contest) rivals(now time.Time) (out []plan.Rival) {
 
 // owed returns the free machines that no dispatcher may reserve for a cluster: those that other clusters wait for and are guaranteed, or
 // have preempted.
-func (s *contest) owed(cluster string) map[pool]int32 {
+func (s *contest) owed(cluster string) map[stock.Pool]int32 {
 	type key struct {
 		cluster string
-		at      pool
+		at      stock.Pool
 	}
-	each, out := map[key]int32{}, map[pool]int32{}
+	each, out := map[key]int32{}, map[stock.Pool]int32{}
 	for _, r := range s.waiting() {
-		k := key{r.ID, pool{r.Offering, r.Domain}}
-		if r.Has+r.AtOnce <= min(r.Guaranteed, s.fleet.stock.total(k.at)) {
+		k := key{r.ID, stock.Pool{Offering: r.Offering, Domain: r.Domain}}
+		if r.Has+r.AtOnce <= min(r.Guaranteed, s.fleet.stock.Total(k.at)) {
 			each[k] = max(each[k], min(r.Machines, r.Guaranteed-r.Has))
 		}
 		if c := s.own[r.ID]; c != nil { // the claims of other replicas are subtracted from the stock already
@@ -75,8 +76,8 @@ func (s *contest) owed(cluster string) map[pool]int32 {
 }
 
 // othersWant reports whether another cluster than this one waits for machines of a pool.
-func (s *contest) othersWant(cluster string, at pool) bool {
-	inPool := func(w plan.Want) bool { return pool{w.Offering, w.Domain} == at }
+func (s *contest) othersWant(cluster string, at stock.Pool) bool {
+	inPool := func(w plan.Want) bool { return stock.Pool{Offering: w.Offering, Domain: w.Domain} == at }
 	for id := range s.fleet.agenda.short {
 		if c := s.own[id]; c != nil && id != cluster && slices.ContainsFunc(c.verdicts.wants, inPool) {
 			return true
@@ -92,9 +93,9 @@ func (s *contest) othersWant(cluster string, at pool) bool {
 
 // waiting returns the wants of all clusters for pools that have free machines.
 func (s *contest) waiting() (out []plan.Rival) {
-	add := func(id string, since time.Time, wants []plan.Want, has func(pool) int32) {
+	add := func(id string, since time.Time, wants []plan.Want, has func(stock.Pool) int32) {
 		for _, w := range wants {
-			if at := (pool{w.Offering, w.Domain}); s.fleet.stock.free(at) > 0 {
+			if at := (stock.Pool{Offering: w.Offering, Domain: w.Domain}); s.fleet.stock.Free(at) > 0 {
 				share := s.fleet.shareOf(id)
 				out = append(out, plan.Rival{ID: id, Weight: share.Weight, Guaranteed: share.Guaranteed, ShortSince: since, Want: w, Has: has(at)})
 			}
@@ -108,7 +109,7 @@ func (s *contest) waiting() (out []plan.Rival) {
 	for _, id := range slices.Sorted(maps.Keys(s.foreign)) {
 		f := s.foreign[id]
 		// What it claims is subtracted from the stock already.
-		add(id, f.ShortSince, f.Wants, func(at pool) int32 { return f.staying(at) + machinesIn(f.Claims, at) })
+		add(id, f.ShortSince, f.Wants, func(at stock.Pool) int32 { return f.staying(at) + machinesIn(f.Claims, at) })
 	}
 	return out
 }

@@ -42,13 +42,13 @@ func (e Control) Accept(now time.Time, r *RollUp) error {
 func (e Control) Planner() Planner { return e.plan }
 
 // Stock returns the offerings with the stock that is left. The caller must not change them.
-func (e Control) Stock() []capacity.Offering { return e.shared.stock.remaining() }
+func (e Control) Stock() []capacity.Offering { return e.shared.stock.Remaining() }
 
 // NotableStock is Stock for metrics. If there are more than limit pools, it leaves out the offerings that are not in use and whose stock is unknown.
 func (e Control) NotableStock(limit int) (notable []capacity.Offering) {
-	pools, inUse := 0, e.shared.stock.inUse()
+	pools, inUse := 0, e.shared.stock.InUse()
 	for i, o := range e.Stock() {
-		if pools += len(o.Domains); inUse[o.Name] || !e.shared.stock.offerings[i].StockUnknown {
+		if pools += len(o.Domains); inUse[o.Name] || !e.shared.stock.Offerings[i].StockUnknown {
 			notable = append(notable, o)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	implied "github.com/drover-sh/drover/internal/model/nodelabels"
@@ -62,10 +63,10 @@ func (s *corrections) report(m *machine, o Observation) (changed bool) {
 
 // update derives the corrections from the machines. An offering without machines keeps its correction.
 func (s *corrections) update(now time.Time, machines []*machine) {
-	if now.Before(s.dueAt) && s.stockVersion == s.stock.version {
+	if now.Before(s.dueAt) && s.stockVersion == s.stock.Version {
 		return
 	}
-	s.dueAt, s.stockVersion = now.Add(correctionPeriod), s.stock.version
+	s.dueAt, s.stockVersion = now.Add(correctionPeriod), s.stock.Version
 	of, next, seenAt := map[string][]*machine{}, map[string]correction{}, map[string]time.Time{}
 	for name := range s.byOffering {
 		of[name] = nil
@@ -129,9 +130,9 @@ func revised(c correction, now time.Time, o *provider.Offering, template string,
 }
 
 // labelsIn returns the corrected labels of a pool; nil if there are none.
-func (s *corrections) labelsIn(at pool) map[string]string {
-	c := s.byOffering[at.offering]
-	if own := c.DomainLabels[at.domain]; own != nil {
+func (s *corrections) labelsIn(at stock.Pool) map[string]string {
+	c := s.byOffering[at.Offering]
+	if own := c.DomainLabels[at.Domain]; own != nil {
 		return labels.Merge(c.Labels, own)
 	}
 	return c.Labels
@@ -153,7 +154,7 @@ func (s *corrections) apply(o provider.Offering) provider.Offering {
 		delete(o.Labels, key)
 	}
 	for i, d := range o.Domains {
-		o.Domains[i].Labels = labels.Merge(d.Labels, s.labelsIn(pool{o.Name, d.Name}))
+		o.Domains[i].Labels = labels.Merge(d.Labels, s.labelsIn(stock.Pool{Offering: o.Name, Domain: d.Name}))
 	}
 	return o
 }
@@ -172,7 +173,7 @@ func (s *corrections) forPlan(r Detailed) (sizes map[string]capacity.Resources, 
 		if len(c.Labels)+len(c.DomainLabels) > 0 {
 			lazymap.Put(&byDomain, name, map[string]map[string]string{})
 			for _, d := range o.Domains {
-				byDomain[name][d.Name] = s.labelsIn(pool{name, d.Name})
+				byDomain[name][d.Name] = s.labelsIn(stock.Pool{Offering: name, Domain: d.Name})
 			}
 		}
 	}

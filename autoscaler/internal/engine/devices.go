@@ -42,13 +42,13 @@ func newDeviceTemplates(s *scope, d *demand, machines *machineIndex) *deviceTemp
 
 // unused reports whether no offering has a template.
 func (s *deviceTemplates) unused() bool {
-	return len(s.templates) == 0 && !s.stock.index.describesDevices
+	return len(s.templates) == 0 && !s.stock.Index.DescribesDevices
 }
 
 // of returns the template of the offering with this index; nil if its devices are unknown.
 func (s *deviceTemplates) of(index int) *fleetpb.DeviceTemplate {
-	h := s.stock.deviceHardware()
-	return cmp.Or(h.described[index], s.templates[s.learned[h.types[index]].Template])
+	h := s.stock.DeviceHardware()
+	return cmp.Or(h.Described[index], s.templates[s.learned[h.Types[index]].Template])
 }
 
 // largest returns the ID of the template with the most devices among offerings; empty if they have none. The cluster
@@ -59,7 +59,7 @@ func (s *deviceTemplates) largest(indexes ...int) string {
 	}
 	var most *fleetpb.DeviceTemplate
 	for _, i := range indexes {
-		if t := s.of(i); t.GetDevices() > most.GetDevices() && s.provisional[s.stock.deviceHardware().types[i]] == nil {
+		if t := s.of(i); t.GetDevices() > most.GetDevices() && s.provisional[s.stock.DeviceHardware().Types[i]] == nil {
 			most = t
 		}
 	}
@@ -72,8 +72,8 @@ func (s *deviceTemplates) rows() []*fleetpb.DeviceTemplate {
 		return nil
 	}
 	byID := map[string]*fleetpb.DeviceTemplate{}
-	for i := range s.stock.offerings {
-		if t := s.of(i); t != nil && offering.MayUse(&s.stock.offerings[i], s.id) {
+	for i := range s.stock.Offerings {
+		if t := s.of(i); t != nil && offering.MayUse(&s.stock.Offerings[i], s.id) {
 			byID[t.GetId()] = t
 		}
 	}
@@ -99,11 +99,11 @@ func (s *deviceTemplates) update(now time.Time) {
 
 // offered returns the answer for an offering; nil if there is none.
 func (s *deviceTemplates) offered(name string) *fleetpb.DeviceSupply {
-	i, found := s.stock.index.positions[name]
+	i, found := s.stock.Index.Positions[name]
 	if !found || len(s.supplies) == 0 {
 		return nil
 	}
-	kind := s.stock.deviceHardware().types[i]
+	kind := s.stock.DeviceHardware().Types[i]
 	return cmp.Or(s.corrected[kind], s.provisional[kind], s.supplies[s.of(i).GetId()])
 }
 
@@ -128,9 +128,9 @@ func (s *deviceTemplates) supplyOf(m *machine) *fleetpb.DeviceSupply {
 func (s *deviceTemplates) describe(in *plan.Cluster) {
 	// Claims wait for the cluster's answer to a new template. It comes with the next roll-up.
 	unanswered := sync.OnceValue(func() *fleetpb.DeviceSupply { return amounts.None(in.Needs) })
-	amounts.Apply(in, s.stock.remaining(), amounts.Supplies{
+	amounts.Apply(in, s.stock.Remaining(), amounts.Supplies{
 		Offering: func(name string) *fleetpb.DeviceSupply {
-			if len(s.supplies) > 0 && s.offered(name) == nil && s.of(s.stock.index.positions[name]) != nil {
+			if len(s.supplies) > 0 && s.offered(name) == nil && s.of(s.stock.Index.Positions[name]) != nil {
 				return unanswered()
 			}
 			return s.offered(name)
@@ -158,8 +158,8 @@ func (s *deviceTemplates) taintedMatch(p *capacity.Profile) string {
 	if p.Devices == nil {
 		return ""
 	}
-	for i := range s.stock.offerings {
-		o := &s.stock.offerings[i]
+	for i := range s.stock.Offerings {
+		o := &s.stock.Offerings[i]
 		if taint := capacity.FirstUntolerated(p.Tolerations, o.Taints); taint != nil && offering.MayUse(o, s.id) && s.offered(o.Name).GetAmounts()[p.Devices.ID] > 0 {
 			return fmt.Sprintf("; %s has such devices, but the pods do not tolerate its taint %s", o.Name, taint.ToString())
 		}
@@ -187,7 +187,7 @@ func (s *deviceTemplates) boundNeeds() []capacity.Need {
 
 // exceedsListed reports whether a node serves more claims for a class than its offering lists devices.
 func (s *deviceTemplates) exceedsListed(name corev1.ResourceName) bool {
-	return len(s.supplies) > 0 && slices.ContainsFunc(s.stock.offerings, func(o provider.Offering) bool {
+	return len(s.supplies) > 0 && slices.ContainsFunc(s.stock.Offerings, func(o provider.Offering) bool {
 		return s.offered(o.Name).GetAmounts()[string(name)] > o.Allocatable[name]
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/internal/model/poollabels"
@@ -23,7 +24,7 @@ func (s *deviceTemplates) assumeCliques(now time.Time, in *plan.Cluster) {
 	if !slices.ContainsFunc(in.Needs, func(n capacity.Need) bool { return sharesClique(&n) }) {
 		return
 	}
-	newest, lacking := map[pool]string{}, map[string]bool{} // lacking has the offerings whose newest Node has not got the label
+	newest, lacking := map[stock.Pool]string{}, map[string]bool{} // lacking has the offerings whose newest Node has not got the label
 	for _, m := range slices.SortedStableFunc(slices.Values(s.machines.sorted()), func(a, b *machine) int { return a.RequestedAt.Compare(b.RequestedAt) }) {
 		if clique := m.labels()[labelClique]; m.up() && clique != "" {
 			newest[m.pool()], lacking[m.Offering] = clique, false
@@ -31,16 +32,16 @@ func (s *deviceTemplates) assumeCliques(now time.Time, in *plan.Cluster) {
 			lacking[m.Offering] = true
 		}
 	}
-	assumed := map[pool]labels.Set{}
-	for i := range s.stock.offerings {
-		o := &s.stock.offerings[i]
+	assumed := map[stock.Pool]labels.Set{}
+	for i := range s.stock.Offerings {
+		o := &s.stock.Offerings[i]
 		if lacking[o.Name] || o.Allocatable["nvidia.com/gpu"] == 0 && s.of(i) == nil {
 			continue
 		}
 		byDomain := map[string]map[string]string{}
 		maps.Copy(byDomain, in.Labels[o.Name])
 		for _, d := range o.Domains {
-			if at := (pool{o.Name, d.Name}); d.Labels[labelClique] == "" && poollabels.Source(&o.Offering, labelClique)[labelClique] == "" {
+			if at := (stock.Pool{Offering: o.Name, Domain: d.Name}); d.Labels[labelClique] == "" && poollabels.Source(&o.Offering, labelClique)[labelClique] == "" {
 				assumed[at] = labels.Set{labelClique: cmp.Or(newest[at], "~"+o.Name+"/"+d.Name)}
 				byDomain[d.Name] = labels.Merge(byDomain[d.Name], assumed[at])
 			}

@@ -16,7 +16,7 @@ func (s *deviceTemplates) correct(newest map[string][]witness) {
 	for _, kind := range slices.Sorted(maps.Keys(newest)) {
 		witnesses := newest[kind]
 		m := witnesses[0].machine
-		described := s.supplies[s.stock.deviceHardware().described[s.stock.index.positions[m.Offering]].GetId()]
+		described := s.supplies[s.stock.DeviceHardware().Described[s.stock.Index.Positions[m.Offering]].GetId()]
 		if described == nil || !agree(witnesses) {
 			continue
 		}

@@ -39,23 +39,23 @@ func (s *deviceTemplates) witnesses() (ofDescribed, ofOthers map[string][]witnes
 	if reported == nil || len(reported.byMachine) == 0 {
 		return nil, nil
 	}
-	h := s.stock.deviceHardware()
+	h := s.stock.DeviceHardware()
 	ofDescribed, ofOthers = map[string][]witness{}, map[string][]witness{}
 	newestFirst := func(a, b *machine) int { return b.RequestedAt.Compare(a.RequestedAt) }
 	for _, m := range slices.SortedStableFunc(slices.Values(s.machines.sorted()), newestFirst) {
-		i, offered := s.stock.index.positions[m.Offering]
+		i, offered := s.stock.Index.Positions[m.Offering]
 		t := reported.byMachine[m.ID].GetTemplate()
 		if !offered || t == nil || !m.up() {
 			continue
 		}
 		newest := ofOthers
-		if h.described[i] != nil {
+		if h.Described[i] != nil {
 			newest = ofDescribed
 		} else if len(t.GetPools()) == 0 {
 			t = s.templates[t.GetId()]
 		}
-		if t != nil && len(newest[h.types[i]]) < requiredNodes {
-			newest[h.types[i]] = append(newest[h.types[i]], witness{m, t})
+		if t != nil && len(newest[h.Types[i]]) < requiredNodes {
+			newest[h.Types[i]] = append(newest[h.Types[i]], witness{m, t})
 		}
 	}
 	return ofDescribed, ofOthers

@@ -101,8 +101,8 @@ func (s *learning) describe(now time.Time, in *plan.Cluster) {
 
 // serving counts the offerings that are known to serve the claims of a need.
 func (s *learning) serving(n *capacity.Need) (count int) {
-	for i := range s.stock.offerings {
-		if s.templates.offered(s.stock.offerings[i].Name).GetAmounts()[n.Profile.Devices.ID] > 0 {
+	for i := range s.stock.Offerings {
+		if s.templates.offered(s.stock.Offerings[i].Name).GetAmounts()[n.Profile.Devices.ID] > 0 {
 			count++
 		}
 	}
@@ -170,11 +170,11 @@ const (
 
 // candidates returns the offerings that may have devices for a need, and of which it is not known yet whether they do.
 func (s *learning) candidates(now time.Time, n *capacity.Need) sets.Set[string] {
-	models, rest := s.stock.deviceHardware().models, n.Profile
+	models, rest := s.stock.DeviceHardware().Models, n.Profile
 	rest.Resources = rest.Resources.Sub(rest.Devices.Counts)
 	open, refutedModels := map[string]string{}, sets.New[string]() // open has the model of each offering
-	for i := range s.stock.offerings {
-		o := &s.stock.offerings[i]
+	for i := range s.stock.Offerings {
+		o := &s.stock.Offerings[i]
 		switch prospect := s.prospectOf(now, i, n.Profile.Devices); {
 		case prospect == refuted:
 			refutedModels.Insert(models[i])
@@ -187,11 +187,11 @@ func (s *learning) candidates(now time.Time, n *capacity.Need) sets.Set[string] 
 }
 
 func (s *learning) prospectOf(now time.Time, index int, claims *capacity.DeviceClaims) prospect {
-	o, h := &s.stock.offerings[index], s.stock.deviceHardware()
-	if h.described[index] != nil || !offering.MayUse(o, s.id) || devices.Guess(claims.Counts, o.Allocatable, s.demand.last.Devices().classes) == 0 {
+	o, h := &s.stock.Offerings[index], s.stock.DeviceHardware()
+	if h.Described[index] != nil || !offering.MayUse(o, s.id) || devices.Guess(claims.Counts, o.Allocatable, s.demand.last.Devices().classes) == 0 {
 		return decided
 	}
-	entry, supply := s.templates.learned[h.types[index]], s.templates.offered(o.Name)
+	entry, supply := s.templates.learned[h.Types[index]], s.templates.offered(o.Name)
 	amount, answered := supply.GetAmounts()[claims.ID]
 	counted := !answered && !claims.Selective && claims.Counts.Fits(o.Allocatable)
 	switch {
@@ -228,11 +228,11 @@ func hasTooFew(supply *fleetpb.DeviceSupply, claims *capacity.DeviceClaims) bool
 // giveUp records the types whose machines have not shown devices for their needs in time.
 func (s *learning) giveUp(now time.Time) {
 	for _, m := range s.machines.sorted() {
-		i, offered := s.stock.index.positions[m.Offering]
+		i, offered := s.stock.Index.Positions[m.Offering]
 		if !offered || m.State != Active {
 			continue
 		}
-		kind := s.stock.deviceHardware().types[i]
+		kind := s.stock.DeviceHardware().Types[i]
 		entry := s.templates.learned[kind]
 		if wait := s.driverWait(m); wait == 0 || s.before(now, times.Latest(m.Since, entry.changedAt).Add(wait)) {
 			continue

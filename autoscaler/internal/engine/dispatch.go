@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 )
 
 // wantedFor is how long after a dispatcher's last question a cluster has to report its room.
@@ -55,8 +56,8 @@ func (d Dispatch) Describe(now time.Time, dispatcher, id string) *fleetpb.Cluste
 			continue
 		}
 		row := &fleetpb.Reservation{Id: r.id}
-		for _, at := range sortedPools(r.machines) {
-			row.Machines = append(row.Machines, &fleetpb.PoolMachines{Offering: at.offering, Domain: at.domain, Count: r.machines[at]})
+		for _, at := range stock.SortedPools(r.machines) {
+			row.Machines = append(row.Machines, &fleetpb.PoolMachines{Offering: at.Offering, Domain: at.Domain, Count: r.machines[at]})
 		}
 		view.Reservations = append(view.Reservations, row)
 	}
@@ -125,6 +126,6 @@ func (d Dispatch) Release(now time.Time, dispatcher, cluster, id string) bool {
 // Reserved calls each with the number of machines that a known cluster's reservations hold in a pool.
 func (d Dispatch) Reserved(id string, each func(offering, domain string, machines int32)) {
 	for at, n := range d.clusters[id].reservations.held {
-		each(at.offering, at.domain, n)
+		each(at.Offering, at.Domain, n)
 	}
 }

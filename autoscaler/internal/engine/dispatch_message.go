@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/wire"
 )
@@ -24,8 +25,8 @@ const (
 type Reservation struct {
 	Cluster  string
 	key      reservationKey
-	machines map[pool]int32
-	keep     map[pool]int32
+	machines map[stock.Pool]int32
+	keep     map[stock.Pool]int32
 	ttl      time.Duration
 }
 
@@ -49,11 +50,11 @@ func ReservationFromProto(dispatcher string, in *fleetpb.ReserveRequest) (*Reser
 	return out, nil
 }
 
-func poolMachinesFromProto(field string, rows []*fleetpb.PoolMachines) (map[pool]int32, error) {
+func poolMachinesFromProto(field string, rows []*fleetpb.PoolMachines) (map[stock.Pool]int32, error) {
 	if len(rows) > maxReservedPools {
 		return nil, fmt.Errorf("%s: %d rows: must be at most %d", field, len(rows), maxReservedPools)
 	}
-	out := map[pool]int32{}
+	out := map[stock.Pool]int32{}
 	for i, row := range rows {
 		err := cmp.Or(checkName("offering", row.GetOffering(), maxText), checkText("domain", row.GetDomain(), maxText))
 		if n := row.GetCount(); n < 0 || n > maxReservedMachines {
@@ -62,7 +63,7 @@ func poolMachinesFromProto(field string, rows []*fleetpb.PoolMachines) (map[pool
 		if err != nil {
 			return nil, fmt.Errorf("%s[%d].%w", field, i, err)
 		}
-		addTo(out, pool{row.GetOffering(), row.GetDomain()}, row.GetCount())
+		stock.AddTo(out, stock.Pool{Offering: row.GetOffering(), Domain: row.GetDomain()}, row.GetCount())
 	}
 	return out, nil
 }

@@ -11,6 +11,7 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -19,15 +20,15 @@ import (
 
 // poolsOf returns the pools that a cluster may use, with their exact stock.
 func poolsOf(now time.Time, c *cluster) (out []*fleetpb.Pool) {
-	closed, remaining := c.machines.backoffs.closed(now), c.stock.remaining()
+	closed, remaining := c.machines.backoffs.closed(now), c.stock.Remaining()
 	boundsOf := func(s *machines) []plan.Limit {
 		// A limit on the rate only delays launches.
 		return slices.DeleteFunc(limits(now, s, c.demand.last.Quotas), func(l plan.Limit) bool { return l.Unit == plan.UnitLaunches })
 	}
 	bounds, whole, owed := boundsOf(c.machines), boundsOf(&machines{scope: c.scope}), c.contest.owed(c.id)
 	var offerings []*provider.Offering // of each row
-	for i := range c.stock.offerings {
-		o := &c.stock.offerings[i]
+	for i := range c.stock.Offerings {
+		o := &c.stock.Offerings[i]
 		if !offering.MayUse(o, c.id) {
 			continue
 		}
@@ -37,7 +38,7 @@ func poolsOf(now time.Time, c *cluster) (out []*fleetpb.Pool) {
 			maps.Copy(labels, expected.Labels)
 			maps.Copy(labels, d.Labels)
 			row := &fleetpb.Pool{Offering: o.Name, Domain: d.Name, Total: d.Available, Choices: choices, DeviceTemplate: c.devices.largest(i),
-				Free:         max(remaining[i].Domains[j].Available-owed[pool{o.Name, d.Name}], 0),
+				Free:         max(remaining[i].Domains[j].Available-owed[stock.Pool{Offering: o.Name, Domain: d.Name}], 0),
 				StockUnknown: o.StockUnknown, Cost: offering.CostIn(&o.Offering, d.Name), Shape: &fleetpb.NodeShape{Labels: labels, Taints: wire.TaintsToProto(o.Taints),
 					Resources: besideDaemons(expected.Allocatable, c.demand.last.Daemons, labels, o.Taints).Strings()}}
 			if !slices.Contains(closed[o.Name], d.Name) {
@@ -47,7 +48,7 @@ func poolsOf(now time.Time, c *cluster) (out []*fleetpb.Pool) {
 				row.ProvisioningTime = durationpb.New(o.ProvisioningTime)
 			}
 			for k := range bounds { // the reserved machines will count when they are launched
-				bounds[k].Left -= float64(c.reservations.held[pool{o.Name, d.Name}]) * useOf(&bounds[k], o, labels)
+				bounds[k].Left -= float64(c.reservations.held[stock.Pool{Offering: o.Name, Domain: d.Name}]) * useOf(&bounds[k], o, labels)
 			}
 			out, offerings = append(out, row), append(offerings, o)
 		}

@@ -51,7 +51,7 @@ func (e *Engine) cluster(id string, now time.Time) *cluster {
 		e.clusters[id] = c
 		c.publish()
 		e.foreignToOwn(c)
-		if len(e.shared.stock.index.groups) > 0 || e.shared.listsFirst {
+		if len(e.shared.stock.Index.Groups) > 0 || e.shared.listsFirst {
 			c.machines.handover.listFirst(now, c.scope)
 		}
 	}
@@ -116,24 +116,24 @@ func (e *Engine) Survey(now, started time.Time, clusterID string, instances []pr
 // SetOfferings updates the provider's offerings. Their Available is the total stock. Invalid ones are ignored: a price of
 // NaN, for example, would compare as the lowest.
 func (e *Engine) SetOfferings(now time.Time, offerings []provider.Offering) {
-	if e.shared.stock.sameList(offerings) {
+	if e.shared.stock.SameList(offerings) {
 		return
 	}
-	unchanged := e.shared.stock.equalList(offerings)
-	last, version := e.shared.stock.index, e.shared.stock.version
-	ignored := e.shared.stock.set(offerings)
+	unchanged := e.shared.stock.EqualList(offerings)
+	last, version := e.shared.stock.Index, e.shared.stock.Version
+	ignored := e.shared.stock.Set(offerings)
 	if unchanged {
 		return
 	}
 	for _, o := range ignored {
-		e.shared.notes = append(e.shared.notes, Note{Subject: o.name, Why: o.why})
+		e.shared.notes = append(e.shared.notes, Note{Subject: o.Name, Why: o.Why})
 	}
-	if e.shared.stock.version != version {
+	if e.shared.stock.Version != version {
 		e.publishAll()
 	}
 	e.wakeAll(now)
 	// A new node group may have machines already.
-	newGroup := slices.ContainsFunc(e.shared.stock.index.groups, func(g *provider.NodeGroup) bool { return !last.hasGroup(g.Name) })
+	newGroup := slices.ContainsFunc(e.shared.stock.Index.Groups, func(g *provider.NodeGroup) bool { return !last.HasGroup(g.Name) })
 	for _, c := range e.clusters {
 		c.machines.corrections.update(now, c.machines.sorted())
 		if newGroup {

@@ -102,7 +102,7 @@ func TestForgetRemovesAllState(t *testing.T) {
 	}
 	e.SetPeers(now.Add(PeerLife), nil) // until then, their machines count as those of another replica
 	a := &e.shared.agenda
-	for name, n := range map[string]int{"clusters": len(e.clusters), "owner": len(e.shared.owner), "used": len(e.shared.stock.inUse()), "touched": len(e.shared.touched),
+	for name, n := range map[string]int{"clusters": len(e.clusters), "owner": len(e.shared.owner), "used": len(e.shared.stock.InUse()), "touched": len(e.shared.touched),
 		"due": len(a.due), "timers": len(a.timers), "short": len(a.short)} {
 		if n > 0 {
 			t.Errorf("%d entries are left in %s", n, name)

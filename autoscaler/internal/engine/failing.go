@@ -12,6 +12,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -33,11 +34,11 @@ const (
 // area is a zone, an offering or a pool. The other fields are empty.
 type area struct {
 	zone string
-	pool
+	stock.Pool
 }
 
-func areasOf(at pool, zone string) [3]area {
-	return [...]area{{zone: cmp.Or(zone, at.domain)}, {pool: pool{offering: at.offering}}, {pool: at}}
+func areasOf(at stock.Pool, zone string) [3]area {
+	return [...]area{{zone: cmp.Or(zone, at.Domain)}, {Pool: stock.Pool{Offering: at.Offering}}, {Pool: at}}
 }
 
 // failing has the areas whose machines do not become Ready nodes. They get launches only for pods that can run nowhere else, and one at
@@ -135,15 +136,15 @@ func (s failing) describe(now time.Time, in *plan.Cluster, machines []*machine, 
 		return
 	}
 	probed := s.probes(machines)
-	for i := range s.stock.offerings {
-		o := &s.stock.offerings[i].Offering
+	for i := range s.stock.Offerings {
+		o := &s.stock.Offerings[i].Offering
 		var failures map[string]int
 		for _, d := range o.Domains {
-			areas := areasOf(pool{o.Name, d.Name}, offering.ZoneIn(o, d))
+			areas := areasOf(stock.Pool{Offering: o.Name, Domain: d.Name}, offering.ZoneIn(o, d))
 			if probed.HasAny(areas[:]...) {
 				in.Closed[o.Name] = append(in.Closed[o.Name], d.Name)
 			}
-			if refusing[offering.ZoneIn(o, d)] >= refusingPools && !s.stock.offerings[i].Prepaid {
+			if refusing[offering.ZoneIn(o, d)] >= refusingPools && !s.stock.Offerings[i].Prepaid {
 				in.Avoided[o.Name] = append(in.Avoided[o.Name], d.Name)
 			}
 			if n := s.count(now, areas); n > 0 {
@@ -173,8 +174,8 @@ func (s failing) reason(usable func(area) bool) string {
 		case !usable(a):
 		case a.zone != "":
 			names = append(names, "in "+a.zone)
-		case a.domain == "":
-			names = append(names, "of "+a.offering)
+		case a.Domain == "":
+			names = append(names, "of "+a.Offering)
 		}
 	}
 	if len(names) == 0 {
@@ -196,12 +197,12 @@ func mayRunIn(a area, need *capacity.Need, offerings map[string]*provider.Offeri
 	sets := need.Profile.Sets()
 	suits := func(o *provider.Offering) bool {
 		return o != nil && offering.MayTake(o, &need.Profile) && slices.ContainsFunc(o.Domains, func(d capacity.Domain) bool {
-			areas := areasOf(pool{offering: o.Name, domain: d.Name}, offering.ZoneIn(&o.Offering, d))
+			areas := areasOf(stock.Pool{Offering: o.Name, Domain: d.Name}, offering.ZoneIn(&o.Offering, d))
 			return slices.Contains(areas[:], a) && slices.ContainsFunc(sets, func(set []capacity.Requirement) bool { return offering.MayMeet(o, d, set) })
 		})
 	}
-	if a.offering != "" {
-		return suits(offerings[a.offering])
+	if a.Offering != "" {
+		return suits(offerings[a.Offering])
 	}
 	for _, o := range offerings {
 		if suits(o) {

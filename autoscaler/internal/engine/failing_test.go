@@ -5,6 +5,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 )
@@ -18,13 +19,13 @@ func TestOnlyFailuresWherePodsMayRunExplainTheirVerdict(t *testing.T) {
 	}
 	need := &capacity.Need{Profile: capacity.ProfileOfPod(&corev1.Pod{Spec: corev1.PodSpec{NodeSelector: zone("a")}})}
 	for a, want := range map[area]bool{
-		{zone: "a"}:                     true,
-		{zone: "b"}:                     false,
-		{pool: pool{offering: "plain"}}: true,
-		{pool: pool{offering: "plain", domain: "a"}}: true,
-		{pool: pool{offering: "plain", domain: "b"}}: false,
-		{pool: pool{offering: "tainted"}}:            false,
-		{pool: pool{offering: "removed"}}:            false,
+		{zone: "a"}:                           true,
+		{zone: "b"}:                           false,
+		{Pool: stock.Pool{Offering: "plain"}}: true,
+		{Pool: stock.Pool{Offering: "plain", Domain: "a"}}: true,
+		{Pool: stock.Pool{Offering: "plain", Domain: "b"}}: false,
+		{Pool: stock.Pool{Offering: "tainted"}}:            false,
+		{Pool: stock.Pool{Offering: "removed"}}:            false,
 	} {
 		if got := mayRunIn(a, need, offerings); got != want {
 			t.Errorf("%+v: got %t, want %t", a, got, want)

@@ -108,7 +108,7 @@ func (f feed) shapeFor(offering string, node nodeShape) int32 {
 
 // left returns the free stock of the offering with this index as the cluster may see it, and the cluster's reserved machines.
 func (f feed) left(index int) (available, reserved int64) {
-	o := &f.stock.remaining()[index]
+	o := &f.stock.Remaining()[index]
 	for _, d := range o.Domains {
 		if !slices.Contains(f.closed[o.Name], d.Name) {
 			available += int64(d.Available)
@@ -122,7 +122,7 @@ func (f feed) left(index int) (available, reserved int64) {
 }
 
 func (f feed) addOffering(index int, nodes outline) {
-	o := &f.stock.offerings[index]
+	o := &f.stock.Offerings[index]
 	available, reserved := f.left(index)
 	row := f.addRow(o, nodes, available+reserved)
 	row.Stock, row.DeviceTemplate = string(stockOf(o, available, f.coarse)), f.devices.largest(index)
@@ -133,7 +133,7 @@ func (f feed) addSummary(s *summary) {
 	best, count := provider.Offering{StockUnknown: true}, int64(0)
 	best.Name, best.Cost = s.name, math.Inf(1)
 	for _, i := range s.members {
-		o := &f.stock.offerings[i]
+		o := &f.stock.Offerings[i]
 		best.Cost, best.Atomic = min(best.Cost, o.Cost), best.Atomic || o.Atomic
 		if available, reserved := f.left(i); availability(o, available+reserved) != fleetv1alpha1.AvailabilityNone {
 			count += available + reserved

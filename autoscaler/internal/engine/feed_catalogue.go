@@ -49,11 +49,11 @@ type summary struct {
 
 // rows returns the offerings that have a row of their own, and the summaries.
 func (c *catalogue) rows(s *corrections, machines []*machine) (single []int, summaries []summary) {
-	if versions := [2]int{s.stock.version, s.version}; c.versions != versions {
+	if versions := [2]int{s.stock.Version, s.version}; c.versions != versions {
 		*c = catalogue{versions: versions}
 	}
-	for i := range s.stock.offerings {
-		if offering.MayUse(&s.stock.offerings[i], s.id) {
+	for i := range s.stock.Offerings {
+		if offering.MayUse(&s.stock.Offerings[i], s.id) {
 			single = append(single, i)
 		}
 	}
@@ -67,7 +67,7 @@ func (c *catalogue) rows(s *corrections, machines []*machine) (single []int, sum
 	// The oldest machines come first, so that a launch takes no row away.
 	for _, m := range slices.SortedStableFunc(slices.Values(machines), func(a, b *machine) int { return a.RequestedAt.Compare(b.RequestedAt) }) {
 		if s.offering(m.Offering) != nil && shown.Len()+len(c.summaries) < maxRows {
-			shown.Insert(s.stock.index.positions[m.Offering])
+			shown.Insert(s.stock.Index.Positions[m.Offering])
 		}
 	}
 	return sets.List(shown), c.summaries
@@ -75,10 +75,10 @@ func (c *catalogue) rows(s *corrections, machines []*machine) (single []int, sum
 
 // outline describes an offering that rows has returned. Without a correction, all clusters share the result.
 func (c *catalogue) outline(s *corrections, common *commonOutlines, index int) outline {
-	if common.version != s.stock.version {
-		*common = commonOutlines{version: s.stock.version}
+	if common.version != s.stock.Version {
+		*common = commonOutlines{version: s.stock.Version}
 	}
-	o, cache := &s.stock.offerings[index], &common.outlines
+	o, cache := &s.stock.Offerings[index], &common.outlines
 	if _, corrected := s.byOffering[o.Name]; corrected {
 		cache = &c.outlines
 	}
@@ -89,7 +89,7 @@ func (c *catalogue) outline(s *corrections, common *commonOutlines, index int) o
 }
 
 func (c *catalogue) summarize(s *corrections, usable []int) {
-	all := s.stock.offerings
+	all := s.stock.Offerings
 	// A summary has no exact count, so a few offerings with a known stock stay apart.
 	unknown := func(i int) bool { return all[i].StockUnknown }
 	if known := slices.DeleteFunc(slices.Clone(usable), unknown); len(known) <= maxSummaries {

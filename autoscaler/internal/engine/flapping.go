@@ -5,6 +5,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -15,14 +16,14 @@ import (
 type flapping struct {
 	*scope
 	demand *demand
-	pools  map[pool]*flaps
+	pools  map[stock.Pool]*flaps
 	// peaks are the highest numbers of pods of each need within flappingWindow.
 	peaks map[string]peak
 }
 
 // newFlapping returns the state in which no pool is delayed.
 func newFlapping(s *scope, d *demand) *flapping {
-	return &flapping{scope: s, demand: d, pools: map[pool]*flaps{}}
+	return &flapping{scope: s, demand: d, pools: map[stock.Pool]*flaps{}}
 }
 
 // flaps is the state of one pool.
@@ -48,7 +49,7 @@ const (
 )
 
 // delay returns how long a machine of a pool has to be surplus.
-func (u *flapping) delay(at pool) time.Duration {
+func (u *flapping) delay(at stock.Pool) time.Duration {
 	if f := u.pools[at]; f != nil {
 		return u.policy.ConsolidationDelay << f.level
 	}
@@ -109,7 +110,7 @@ func (u *flapping) expectLaunch() {
 // launched compares a launch with the last machine that was reclaimed in its pool: if the delay had lasted until now, the machine
 // would still be there. So it increases the delay.
 func (u *flapping) launched(now time.Time, l plan.Launch) {
-	at := pool{l.Offering, l.Domain}
+	at := stock.Pool{Offering: l.Offering, Domain: l.Domain}
 	f := u.pools[at]
 	if f == nil || !f.reclaimed || now.Sub(f.reclaimedAt) >= flappingWindow || u.grown(l) {
 		return
@@ -120,11 +121,11 @@ func (u *flapping) launched(now time.Time, l plan.Launch) {
 	}
 	f.level, f.raisedAt, f.reclaimed = min(f.level, maxFlapping), now, false
 	u.note("", fmt.Sprintf("a machine of %s in %s was reclaimed and is needed again although no need has grown: from now on a "+
-		"machine there has to be surplus for %s", at.offering, at.domain, u.delay(at)))
+		"machine there has to be surplus for %s", at.Offering, at.Domain, u.delay(at)))
 }
 
 // used records that surplus machines of a pool are in use again, which extends its delay.
-func (u *flapping) used(now time.Time, at pool, machines int) {
+func (u *flapping) used(now time.Time, at stock.Pool, machines int) {
 	if f := u.pools[at]; f != nil && machines > 0 {
 		f.raisedAt = now
 	}
@@ -132,7 +133,7 @@ func (u *flapping) used(now time.Time, at pool, machines int) {
 
 // expire resets the delays after long enough.
 func (u *flapping) expire(now time.Time) {
-	maps.DeleteFunc(u.pools, func(at pool, f *flaps) bool {
+	maps.DeleteFunc(u.pools, func(at stock.Pool, f *flaps) bool {
 		if f.level > 0 && !u.before(now, f.raisedAt.Add(max(flappingWindow, 4*u.delay(at)))) {
 			f.level = 0
 		}

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -34,7 +35,7 @@ func TestOnlyADrainOfRunningPodsStartsFlappingAndOnlyInItsPool(t *testing.T) {
 			if got := u.delay(m.pool()); got > e.shared.policy.ConsolidationDelay != c.flaps {
 				t.Errorf("the delay of the pool is %s, want it to be longer: %v", got, c.flaps)
 			}
-			if got := u.delay(pool{"large", "a"}); got != e.shared.policy.ConsolidationDelay {
+			if got := u.delay(stock.Pool{Offering: "large", Domain: "a"}); got != e.shared.policy.ConsolidationDelay {
 				t.Errorf("the delay of another pool is %s", got)
 			}
 		})

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -77,7 +78,7 @@ func (h *holder) pop(priority int32) (v victim, found bool) {
 
 // holders returns the other clusters with machines in a pool. Machines that instructions ask for count as given up, unless the instruction is
 // one of pending. For a claimant of another replica, the clusters of that replica are left out: it has asked them already.
-func (p *preemption) holders(now time.Time, c *claims, at pool, pending []claimed) (out holders) {
+func (p *preemption) holders(now time.Time, c *claims, at stock.Pool, pending []claimed) (out holders) {
 	add := func(id string, has int32) *holder {
 		share := p.fleet.shareOf(id)
 		out = append(out, &holder{id: id, has: has, guaranteed: share.Guaranteed, weight: share.Weight, offers: map[int32]int32{}})
@@ -106,7 +107,7 @@ func (p *preemption) holders(now time.Time, c *claims, at pool, pending []claime
 		}
 		h := add(id, f.staying(at))
 		for _, o := range f.Offers {
-			if (pool{o.Offering, o.Domain}) == at && o.Priority != priorityEnding {
+			if (stock.Pool{Offering: o.Offering, Domain: o.Domain}) == at && o.Priority != priorityEnding {
 				h.offers[o.Priority] += o.Machines
 			}
 		}
@@ -115,7 +116,7 @@ func (p *preemption) holders(now time.Time, c *claims, at pool, pending []claime
 }
 
 // lacks returns how far a cluster is below its guaranteed number in a pool.
-func (p *preemption) lacks(id string, at pool) int32 {
+func (p *preemption) lacks(id string, at stock.Pool) int32 {
 	guaranteed := p.fleet.shareOf(id).Guaranteed
 	if c := p.own[id]; c != nil {
 		return guaranteed - c.machines.staying(at) - c.reservations.held[at]
@@ -125,16 +126,16 @@ func (p *preemption) lacks(id string, at pool) int32 {
 
 // addOwed adds the machines that a cluster is owed to those that it may get anyway. These have a priority below its highest one.
 func (p *preemption) addOwed(now time.Time, c *cluster, machines map[plan.Occupied]int32, highest int32) {
-	wanted := map[pool][]int32{}
+	wanted := map[stock.Pool][]int32{}
 	for _, w := range c.verdicts.wants {
-		at := pool{w.Offering, w.Domain}
+		at := stock.Pool{Offering: w.Offering, Domain: w.Domain}
 		wanted[at] = append(wanted[at], w.Priority)
 	}
 	for at, priorities := range wanted {
 		row := func(priority int32) plan.Occupied {
-			return plan.Occupied{Offering: at.offering, Domain: at.domain, Priority: priority}
+			return plan.Occupied{Offering: at.Offering, Domain: at.Domain, Priority: priority}
 		}
-		owed := p.lacks(c.id, at) - p.fleet.stock.free(at) - machines[row(priorityEnding)]
+		owed := p.lacks(c.id, at) - p.fleet.stock.Free(at) - machines[row(priorityEnding)]
 		if owed <= 0 {
 			continue
 		}
@@ -157,7 +158,7 @@ func (p *preemption) addOwed(now time.Time, c *cluster, machines map[plan.Occupi
 // claimOwed makes clusters of this replica give up their part of the claimed machines that are owed, and subtracts them from want.
 func (p *preemption) claimOwed(now time.Time, c *claims, want map[plan.Occupied]int32) {
 	for _, o := range slices.SortedFunc(maps.Keys(want), compareOccupied) {
-		at := pool{o.Offering, o.Domain}
+		at := stock.Pool{Offering: o.Offering, Domain: o.Domain}
 		if want[o] <= 0 || p.lacks(c.claimant, at) <= 0 {
 			continue
 		}
@@ -178,7 +179,7 @@ func (p *preemption) claimOwed(now time.Time, c *claims, want map[plan.Occupied]
 }
 
 // underway returns how many machines of a pool the clusters of this replica are giving up for a claimant.
-func (p *preemption) underway(c *claims, at pool) (n int32) {
+func (p *preemption) underway(c *claims, at stock.Pool) (n int32) {
 	for _, l := range c.here {
 		v := p.own[l.cluster]
 		if r := v.reclaims.byID(l.reclaim); r != nil && r.pool == at {

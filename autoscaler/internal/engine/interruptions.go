@@ -2,6 +2,8 @@ package engine
 
 import (
 	"time"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 )
 
 // A spot pool is avoided until it has been calm for calmTime. If it is interrupted again soon after that, the time is doubled, up to maxCalmTime.
@@ -13,11 +15,11 @@ const (
 // interruptions has the spot pools that were interrupted lately. It is not stored.
 type interruptions struct {
 	*scope
-	of map[pool]unrest
+	of map[stock.Pool]unrest
 }
 
 // newInterruptions returns the state in which all pools are calm.
-func newInterruptions(s *scope) interruptions { return interruptions{s, map[pool]unrest{}} }
+func newInterruptions(s *scope) interruptions { return interruptions{s, map[stock.Pool]unrest{}} }
 
 type unrest struct {
 	// at is when the pool was last interrupted, or was sold out after that.
@@ -30,7 +32,7 @@ func (u unrest) until() time.Time { return u.at.Add(u.calm) }
 func (u unrest) forgotten(now time.Time) bool { return now.Sub(u.until()) >= calmTime }
 
 // record records an interruption.
-func (s interruptions) record(now time.Time, at pool) {
+func (s interruptions) record(now time.Time, at stock.Pool) {
 	switch last := s.of[at]; {
 	case last.forgotten(now):
 		s.of[at] = unrest{now, calmTime}
@@ -44,12 +46,12 @@ func (s interruptions) record(now time.Time, at pool) {
 // avoided returns the domains that have not been calm for long enough, by offering.
 func (s interruptions) avoided(now time.Time) map[string][]string {
 	out := map[string][]string{}
-	for _, at := range sortedPools(s.of) {
-		if s.offering(at.offering) != nil && s.stock.total(at) == 0 {
+	for _, at := range stock.SortedPools(s.of) {
+		if s.offering(at.Offering) != nil && s.stock.Total(at) == 0 {
 			s.of[at] = unrest{now, s.of[at].calm}
 		}
 		if s.before(now, s.of[at].until()) {
-			out[at.offering] = append(out[at.offering], at.domain)
+			out[at.Offering] = append(out[at.Offering], at.Domain)
 		} else if s.of[at].forgotten(now) {
 			delete(s.of, at)
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 )
 
 // keeping decides how long the idle machines of each pool are kept, from their price, their launch time and the pool's idleHistory.
@@ -13,13 +14,13 @@ import (
 type keeping struct {
 	*scope
 	machines   *machineIndex
-	othersWant func(cluster string, at pool) bool
-	pools      map[pool]*keptPool
+	othersWant func(cluster string, at stock.Pool) bool
+	pools      map[stock.Pool]*keptPool
 }
 
 // newKeeping returns the state without a history. othersWant reports whether another cluster than this one waits for a pool.
-func newKeeping(s *scope, machines *machineIndex, othersWant func(cluster string, at pool) bool) *keeping {
-	return &keeping{scope: s, machines: machines, othersWant: othersWant, pools: map[pool]*keptPool{}}
+func newKeeping(s *scope, machines *machineIndex, othersWant func(cluster string, at stock.Pool) bool) *keeping {
+	return &keeping{scope: s, machines: machines, othersWant: othersWant, pools: map[stock.Pool]*keptPool{}}
 }
 
 type keptPool struct {
@@ -37,7 +38,7 @@ const (
 )
 
 // setIdle records how many machines of a pool no pod needs.
-func (k *keeping) setIdle(now time.Time, at pool, n int) {
+func (k *keeping) setIdle(now time.Time, at stock.Pool, n int) {
 	if k.pools[at] == nil {
 		if n == 0 {
 			return
@@ -48,26 +49,26 @@ func (k *keeping) setIdle(now time.Time, at pool, n int) {
 }
 
 // reclaimed records that the cluster has selected an idle machine.
-func (k *keeping) reclaimed(at pool) {
+func (k *keeping) reclaimed(at stock.Pool) {
 	if p := k.pools[at]; p != nil {
 		p.reclaimed()
 	}
 }
 
 // launched records a launch for pending pods.
-func (k *keeping) launched(now time.Time, at pool) {
+func (k *keeping) launched(now time.Time, at stock.Pool) {
 	if p := k.pools[at]; p != nil {
 		p.needed(now, k.policy.ConsolidationDelay)
 	}
 }
 
 func (k *keeping) expire(now time.Time) {
-	maps.DeleteFunc(k.pools, func(_ pool, p *keptPool) bool { return p.forget(now) })
+	maps.DeleteFunc(k.pools, func(_ stock.Pool, p *keptPool) bool { return p.forget(now) })
 }
 
 // longer returns how many idle machines of a pool are kept for longer than Policy.ConsolidationDelay, and for how long in all. None
 // is while another cluster waits for the pool.
-func (k *keeping) longer(now time.Time, at pool) (keep time.Duration, machines int) {
+func (k *keeping) longer(now time.Time, at stock.Pool) (keep time.Duration, machines int) {
 	p := k.pools[at]
 	if p == nil || p.idle == 0 {
 		return k.policy.ConsolidationDelay, 0
@@ -76,20 +77,20 @@ func (k *keeping) longer(now time.Time, at pool) (keep time.Duration, machines i
 	if machines > 0 && k.othersWant(k.id, at) {
 		return k.policy.ConsolidationDelay, 0
 	}
-	if machines > 0 && k.stock.free(at) == 0 {
+	if machines > 0 && k.stock.Free(at) == 0 {
 		k.after(now, time.Minute) // another cluster may wait by then
 	}
 	if machines > 0 && keep != p.noted {
 		p.noted = keep
-		k.note("", fmt.Sprintf("%s in %s is often needed again soon: a machine there has to be surplus for %s", at.offering, at.domain, keep))
+		k.note("", fmt.Sprintf("%s in %s is often needed again soon: a machine there has to be surplus for %s", at.Offering, at.Domain, keep))
 	}
 	return keep, min(machines, p.idle)
 }
 
 // terms returns the terms of a pool. A launch costs the machine's price and the wait of its pods, both for the launch time.
-func (k *keeping) terms(at pool) keepTerms {
+func (k *keeping) terms(at stock.Pool) keepTerms {
 	t := keepTerms{least: k.policy.ConsolidationDelay, launch: assumedLaunchTime}
-	if o := k.offering(at.offering); o != nil && o.ProvisioningTime > 0 {
+	if o := k.offering(at.Offering); o != nil && o.ProvisioningTime > 0 {
 		t.launch = o.ProvisioningTime
 	}
 	var price float64
@@ -109,10 +110,10 @@ func (k *keeping) terms(at pool) keepTerms {
 
 // corePrice returns the lowest price of one core among the offerings that have a price.
 func (k *keeping) corePrice() float64 {
-	lowest := k.stock.index.corePrice
-	for _, o := range k.stock.index.restricted {
+	lowest := k.stock.Index.CorePrice
+	for _, o := range k.stock.Index.Restricted {
 		if offering.MayUse(o, k.id) {
-			lowest = lowerCorePrice(lowest, o)
+			lowest = stock.LowerCorePrice(lowest, o)
 		}
 	}
 	return lowest

@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -76,10 +77,10 @@ func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected 
 		positions[offerings[i].Name] = i
 	}
 	groups := map[string]string{} // the first machine of each
-	trials, launched := s.machines.trials(), map[pool][]*machine{}
+	trials, launched := s.machines.trials(), map[stock.Pool][]*machine{}
 	probed := s.machines.failing.probes(s.machines.sorted())
 	for _, l := range p.Launches {
-		gang, at := s.gang(l), pool{l.Offering, l.Domain}
+		gang, at := s.gang(l), stock.Pool{Offering: l.Offering, Domain: l.Domain}
 		i, found := positions[l.Offering]
 		if !found {
 			continue

@@ -54,7 +54,7 @@ func limits(now time.Time, s *machines, quotas []capacity.Quota) (out []plan.Lim
 		q.Name = "CapacityQuota " + q.Name
 		out = append(out, quotaLimits(s, q, plan.UnitResource)...)
 	}
-	for _, g := range s.stock.index.groups {
+	for _, g := range s.stock.Index.Groups {
 		out = append(out, quotaLimits(s, capacity.Quota{Name: g.Name, Requirements: g.Requirements, Limits: g.Limits}, plan.UnitCapacity)...)
 	}
 	return out

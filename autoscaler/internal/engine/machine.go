@@ -8,6 +8,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -130,7 +131,7 @@ type machine struct {
 	trace trace.SpanContext
 }
 
-func (m *machine) pool() pool { return pool{m.Offering, m.Domain} }
+func (m *machine) pool() stock.Pool { return stock.Pool{Offering: m.Offering, Domain: m.Domain} }
 
 // groupName is empty for a machine without a node group.
 func (m *machine) groupName() string {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 )
 
 // machineIndex has the machines of a cluster. Its zero value is empty.
@@ -14,7 +15,7 @@ type machineIndex struct {
 	byID map[string]*machine
 	// order and pools are rebuilt after a machine was inserted or deleted.
 	order []*machine
-	pools map[pool][]*machine
+	pools map[stock.Pool][]*machine
 }
 
 // insert adds a machine. Its pool must not change until it is deleted.
@@ -33,7 +34,7 @@ func (s *machineIndex) delete(m *machine) {
 func (s *machineIndex) sorted() []*machine {
 	if s.order == nil {
 		s.order = slices.SortedFunc(maps.Values(s.byID), func(a, b *machine) int { return strings.Compare(a.ID, b.ID) })
-		s.pools = map[pool][]*machine{}
+		s.pools = map[stock.Pool][]*machine{}
 		for _, m := range s.order {
 			s.pools[m.pool()] = append(s.pools[m.pool()], m)
 		}
@@ -42,7 +43,7 @@ func (s *machineIndex) sorted() []*machine {
 }
 
 // in returns the machines of a pool, sorted by ID.
-func (s *machineIndex) in(p pool) []*machine {
+func (s *machineIndex) in(p stock.Pool) []*machine {
 	s.sorted()
 	return s.pools[p]
 }
@@ -57,7 +58,7 @@ func (s *machineIndex) count(is func(*machine) bool) (n int) {
 }
 
 // staying counts the machines of a pool that are not being removed.
-func (s *machineIndex) staying(at pool) (n int32) {
+func (s *machineIndex) staying(at stock.Pool) (n int32) {
 	for _, m := range s.in(at) {
 		if (m.inFlight() || m.State == Active) && !m.leaving() {
 			n++

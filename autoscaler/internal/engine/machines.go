@@ -39,7 +39,7 @@ func (s *machines) add(m *machine) {
 	s.insert(m)
 	s.owner[m.ID] = s.id
 	if m.usesStock() {
-		s.stock.use(m.pool(), 1)
+		s.stock.Use(m.pool(), 1)
 	}
 }
 
@@ -53,7 +53,7 @@ func (s *machines) drop(now time.Time, m *machine) {
 }
 
 func (s *machines) freeStock(now time.Time, m *machine) {
-	s.stock.use(m.pool(), -1)
+	s.stock.Use(m.pool(), -1)
 	s.agenda.stockFreed(now.Add(s.policy.PassDebounce))
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -36,7 +37,7 @@ type groupCause struct {
 // update finds the group of each machine. A machine keeps its rules while the group has no offering.
 func (s *nodeGroups) update(now time.Time) {
 	s.members, s.sizes, s.needsSurvey = map[string][]*machine{}, map[groupCause]int32{}, false
-	groups := s.stock.index.groups
+	groups := s.stock.Index.Groups
 	for _, m := range s.machines.sorted() {
 		if i := slices.IndexFunc(groups, func(g *provider.NodeGroup) bool { return capacity.MatchesAll(g.Requirements, m.Labels) }); i >= 0 {
 			m.group = groups[i]
@@ -90,7 +91,7 @@ func (s *nodeGroups) budget(now time.Time, g *provider.NodeGroup, cause capacity
 	if g == nil || s.size(now, g, cause) == unlimited {
 		return unlimited
 	}
-	left, pools := s.size(now, g, cause), map[pool]bool{}
+	left, pools := s.size(now, g, cause), map[stock.Pool]bool{}
 	for _, m := range s.members[g.Name] {
 		if pools[m.pool()] = true; m.State == Reclaiming || m.State == Active && m.leaving() || m.inGracePeriod() || m.unready(now) {
 			left--

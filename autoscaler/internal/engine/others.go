@@ -19,7 +19,7 @@ type others struct {
 	*scope
 	demand   *demand
 	machines *machineIndex
-	// needs has the needs with pods that are pending or drained. Their offerings were selected at this stock.othersVersion, with room for daemons.
+	// needs has the needs with pods that are pending or drained. Their offerings were selected at this stock.OthersVersion, with room for daemons.
 	needs   map[string]omission
 	version int
 	daemons []capacity.Daemon
@@ -44,11 +44,11 @@ type omission struct {
 func (s *others) leaveOut(now time.Time, in *plan.Cluster) {
 	last := s.needs
 	evictable, protected := s.drainedPods()
-	if s.needs = nil; len(s.stock.ofOthers)+len(protected) == 0 {
+	if s.needs = nil; len(s.stock.OfOthers)+len(protected) == 0 {
 		return
 	}
-	same := s.version == s.stock.othersVersion && reflect.DeepEqual(s.daemons, in.Daemons)
-	s.needs, s.version, s.daemons = map[string]omission{}, s.stock.othersVersion, in.Daemons
+	same := s.version == s.stock.OthersVersion && reflect.DeepEqual(s.daemons, in.Daemons)
+	s.needs, s.version, s.daemons = map[string]omission{}, s.stock.OthersVersion, in.Daemons
 	places, newPlaces := countPlaces(in.Machines)
 	in.Needs = slices.Clone(in.Needs)
 	for i := range in.Needs {
@@ -104,8 +104,8 @@ func removePods(n *capacity.Need, pending, running int32) {
 // offeringFor returns an offering of another autoscaler that takes the pod, if possible one that is Launching; nil if there is none.
 func (s *others) offeringFor(p *capacity.Profile) *provider.Offering {
 	for _, launching := range []bool{true, false} {
-		for i := range s.stock.ofOthers {
-			if o := &s.stock.ofOthers[i]; o.Launching == launching && offering.MayUse(o, s.id) && offering.TakesPod(o, o.Domains, p, s.daemons) {
+		for i := range s.stock.OfOthers {
+			if o := &s.stock.OfOthers[i]; o.Launching == launching && offering.MayUse(o, s.id) && offering.TakesPod(o, o.Domains, p, s.daemons) {
 				found := *o // a pointer into the list would keep all of it in memory
 				return &found
 			}

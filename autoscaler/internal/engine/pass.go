@@ -51,7 +51,7 @@ func Batches(begin func() (Batch, bool)) (out []Batch) {
 
 // PassDue returns when the next pass is due; zero: not before another input.
 func (e *Engine) PassDue() time.Time {
-	due := times.Earliest(e.shared.agenda.passAt, e.shared.stock.publishAt)
+	due := times.Earliest(e.shared.agenda.passAt, e.shared.stock.PublishAt)
 	if len(e.shared.agenda.timers) > 0 {
 		due = times.Earliest(due, e.shared.agenda.timers[0].turn.timer)
 	}
@@ -69,7 +69,7 @@ const (
 // Pass the plans to Finish.
 func (e *Engine) Begin(now time.Time) (b Batch, more bool) {
 	maps.DeleteFunc(e.shared.tombstones, func(_ string, at time.Time) bool { return now.Sub(at) >= tombstoneLife })
-	if at := e.shared.stock.publishAt; !at.IsZero() && !now.Before(at) {
+	if at := e.shared.stock.PublishAt; !at.IsZero() && !now.Before(at) {
 		e.publishStock(now)
 	}
 	for _, s := range e.shared.agenda.take(now, MaxDue) {
@@ -85,7 +85,7 @@ func (e *Engine) Begin(now time.Time) (b Batch, more bool) {
 	for _, in := range b.Clusters {
 		in.Rivals = rivals
 	}
-	b.Offerings = e.shared.stock.remaining()
+	b.Offerings = e.shared.stock.Remaining()
 	return b, len(e.shared.agenda.due) > 0
 }
 
@@ -120,7 +120,7 @@ func (e *Engine) Finish(now time.Time, b Batch, plans []plan.Plan) {
 }
 
 func (e *Engine) publishStock(now time.Time) {
-	if e.shared.stock.outdated(now, len(e.clusters), len(e.clusters) > 1 || len(e.foreign) > 0) {
+	if e.shared.stock.Outdated(now, len(e.clusters), len(e.clusters) > 1 || len(e.foreign) > 0) {
 		e.publishAll()
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
@@ -43,7 +44,7 @@ type clusterShare struct {
 }
 
 // staying counts the machines of a pool that are not known to be removed.
-func (s *clusterShare) staying(at pool) int32 {
+func (s *clusterShare) staying(at stock.Pool) int32 {
 	ending := slices.DeleteFunc(slices.Clone(s.Offers), func(o plan.Occupied) bool { return o.Priority != priorityEnding })
 	n := machinesIn(s.Used, at) - machinesIn(ending, at)
 	for _, given := range s.Given {
@@ -52,9 +53,9 @@ func (s *clusterShare) staying(at pool) int32 {
 	return n
 }
 
-func machinesIn(rows []plan.Occupied, at pool) (n int32) {
+func machinesIn(rows []plan.Occupied, at stock.Pool) (n int32) {
 	for _, o := range rows {
-		if (pool{o.Offering, o.Domain}) == at {
+		if (stock.Pool{Offering: o.Offering, Domain: o.Domain}) == at {
 			n += o.Machines
 		}
 	}
@@ -143,23 +144,23 @@ func (p *preemption) SetPeers(now time.Time, shares []Share) {
 	}
 	if changed {
 		p.reserve()
-		p.fleet.stock.publishAt = now
+		p.fleet.stock.PublishAt = now
 		p.fleet.agenda.stockFreed(now.Add(p.fleet.policy.PassDebounce))
 	}
 }
 
 // reserve counts the stock that clusters of other replicas use or claim.
 func (p *preemption) reserve() {
-	used, reserved := map[pool]int32{}, map[pool]int32{}
+	used, reserved := map[stock.Pool]int32{}, map[stock.Pool]int32{}
 	for _, f := range p.foreign {
 		for _, o := range f.Used {
-			used[pool{o.Offering, o.Domain}] += o.Machines
+			used[stock.Pool{Offering: o.Offering, Domain: o.Domain}] += o.Machines
 		}
 		for _, o := range slices.Concat(f.Used, f.Claims) {
-			reserved[pool{o.Offering, o.Domain}] += o.Machines
+			reserved[stock.Pool{Offering: o.Offering, Domain: o.Domain}] += o.Machines
 		}
 	}
-	p.fleet.stock.setElsewhere(used, reserved)
+	p.fleet.stock.SetElsewhere(used, reserved)
 }
 
 // foreignToOwn records that this replica now owns a cluster of another one.

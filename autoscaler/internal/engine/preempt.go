@@ -123,7 +123,7 @@ func (p *preemption) claim(now time.Time, c *claims, planned []plan.Occupied) {
 		if r == nil {
 			return true
 		}
-		o := plan.Occupied{Offering: r.pool.offering, Domain: r.pool.domain, Priority: r.Below - 1}
+		o := plan.Occupied{Offering: r.pool.Offering, Domain: r.pool.Domain, Priority: r.Below - 1}
 		most := int32(unlimited)
 		if r.owed {
 			o.Priority--

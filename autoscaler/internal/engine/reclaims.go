@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -17,7 +18,7 @@ import (
 type instruction struct {
 	removal.Removal
 	ID, Reason string
-	pool       pool
+	pool       stock.Pool
 	// Want is how many machines the cluster still has to select.
 	Want int32
 	// Excluded machines are no longer candidates, as their drain was cancelled or refused. Otherwise a late report could

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -59,7 +60,7 @@ type machineRecord struct {
 
 // setMachines sets Machines, Shapes and NodeLabels of a new record.
 func setMachines(out *Record, machines []*machine) {
-	shapes, labels := map[pool][]int{}, map[[2]string]int{}
+	shapes, labels := map[stock.Pool][]int{}, map[[2]string]int{}
 	for _, m := range machines {
 		shape := shapeRecord{m.Offering, m.Domain, m.Labels, m.Allocatable, m.Taints, m.Cost, m.Template}
 		index := -1

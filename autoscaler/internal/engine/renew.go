@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -15,7 +16,7 @@ type renewals struct {
 	machines *machines
 	// gaps are the pools that have not got their machines back yet. No further replacement of a prepaid machine begins meanwhile, as the
 	// stock may never return. They are not stored.
-	gaps map[pool]gap
+	gaps map[stock.Pool]gap
 }
 
 // gap is how many machines a pool had before a renewal, and the needs whose pods lose their place.
@@ -60,7 +61,7 @@ func (s renewals) podsOf(m *machine) map[string]int32 {
 	return m.Allotment.Pods
 }
 
-func (s renewals) count(at pool, is func(*machine) bool) (n int) {
+func (s renewals) count(at stock.Pool, is func(*machine) bool) (n int) {
 	for _, m := range s.machines.in(at) {
 		if is(m) {
 			n++
@@ -83,7 +84,7 @@ func (s renewals) returns(m *machine) bool {
 // finish closes the gaps of pools that have as many machines as before, or whose pods do without them. It reports whether there were any.
 func (s renewals) finish(verdicts []plan.Verdict) bool {
 	before := len(s.gaps)
-	maps.DeleteFunc(s.gaps, func(at pool, g gap) bool {
+	maps.DeleteFunc(s.gaps, func(at stock.Pool, g gap) bool {
 		return s.count(at, isRenewed) == 0 && (s.count(at, (*machine).up) >= g.machines ||
 			!slices.ContainsFunc(verdicts, func(v plan.Verdict) bool { return g.needs[v.NeedID] > 0 && v.State != plan.VerdictMet }))
 	})

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -27,9 +28,9 @@ type reservations struct {
 	// all has the oldest first.
 	all []*reservation
 	// held is the sum of all.
-	held map[pool]int32
+	held map[stock.Pool]int32
 	// announced is what requests in progress would add. Only other replicas count it.
-	announced map[*Reservation]map[pool]int32
+	announced map[*Reservation]map[stock.Pool]int32
 	// changedAt is when a reservation last changed or was announced.
 	changedAt time.Time
 }
@@ -37,9 +38,9 @@ type reservations struct {
 // reservation holds stock until it ends. It stays when all its machines are launched, so that its dispatcher can see that.
 type reservation struct {
 	reservationKey
-	machines map[pool]int32
+	machines map[stock.Pool]int32
 	// keep is how many surplus machines stay for its pods.
-	keep  map[pool]int32
+	keep  map[stock.Pool]int32
 	until time.Time
 	ended bool
 }
@@ -55,23 +56,23 @@ func (s *reservations) find(key reservationKey) *reservation {
 }
 
 // growth returns what a request takes besides what its reservation still holds, or an error if that is not free.
-func (s *reservations) growth(want *Reservation) (map[pool]int32, error) {
-	has, more := s.find(want.key), map[pool]int32{}
+func (s *reservations) growth(want *Reservation) (map[stock.Pool]int32, error) {
+	has, more := s.find(want.key), map[stock.Pool]int32{}
 	if has == nil {
 		if has = (&reservation{}); len(s.all) >= maxReservations {
 			return nil, fmt.Errorf("%w: %d is the limit", ErrTooManyReservations, maxReservations)
 		}
 	}
-	for _, at := range sortedPools(want.machines) {
+	for _, at := range stock.SortedPools(want.machines) {
 		n := want.machines[at] - has.machines[at]
 		if n <= 0 {
 			continue
 		}
-		if s.offering(at.offering) == nil {
-			return nil, fmt.Errorf("%w: cluster %q has no offering %q", ErrNoStock, s.id, at.offering)
+		if s.offering(at.Offering) == nil {
+			return nil, fmt.Errorf("%w: cluster %q has no offering %q", ErrNoStock, s.id, at.Offering)
 		}
-		if free := s.stock.free(at); n > free {
-			return nil, fmt.Errorf("%w: %d more machines of %s in %s are wanted, and %d are free", ErrNoStock, n, at.offering, at.domain, free)
+		if free := s.stock.Free(at); n > free {
+			return nil, fmt.Errorf("%w: %d more machines of %s in %s are wanted, and %d are free", ErrNoStock, n, at.Offering, at.Domain, free)
 		}
 		more[at] = n
 	}
@@ -96,7 +97,7 @@ func (s *reservations) reserve(now time.Time, want *Reservation) error {
 }
 
 // set changes what a reservation holds, and tells the clusters whose stock changes.
-func (s *reservations) set(now time.Time, r *reservation, machines map[pool]int32) {
+func (s *reservations) set(now time.Time, r *reservation, machines map[stock.Pool]int32) {
 	if maps.Equal(r.machines, machines) {
 		return
 	}
@@ -108,13 +109,13 @@ func (s *reservations) set(now time.Time, r *reservation, machines map[pool]int3
 	for at, n := range machines {
 		s.hold(at, n)
 	}
-	r.machines, s.changedAt, s.stock.publishAt = maps.Clone(machines), now, now
+	r.machines, s.changedAt, s.stock.PublishAt = maps.Clone(machines), now, now
 	s.publish()
 }
 
-func (s *reservations) hold(at pool, n int32) {
-	addTo(s.held, at, n)
-	s.stock.hold(at, n)
+func (s *reservations) hold(at stock.Pool, n int32) {
+	stock.AddTo(s.held, at, n)
+	s.stock.Hold(at, n)
 }
 
 // end removes the reservations that match.
@@ -141,23 +142,23 @@ func (s *reservations) expire(now time.Time) {
 
 // launched subtracts new machines from the oldest reservations of their pools. Those that remain are subtracted from other pools of the same
 // offering: the cluster has chosen another domain than the dispatcher.
-func (s *reservations) launched(now time.Time, machines map[pool][]*machine) {
+func (s *reservations) launched(now time.Time, machines map[stock.Pool][]*machine) {
 	if len(s.held) == 0 {
 		return
 	}
 	for _, samePool := range []bool{true, false} {
-		for _, at := range sortedPools(machines) {
+		for _, at := range stock.SortedPools(machines) {
 			for _, r := range s.all {
-				for _, from := range sortedPools(r.machines) {
+				for _, from := range stock.SortedPools(r.machines) {
 					n := min(int32(len(machines[at])), r.machines[from])
-					if n == 0 || from.offering != at.offering || samePool && from != at {
+					if n == 0 || from.Offering != at.Offering || samePool && from != at {
 						continue
 					}
 					for _, m := range machines[at][:n] {
 						m.reservation = r
 					}
 					machines[at] = machines[at][n:]
-					addTo(r.machines, from, -n)
+					stock.AddTo(r.machines, from, -n)
 					if s.hold(from, -n); from != at {
 						s.agenda.stockFreed(now.Add(s.policy.PassDebounce))
 					}
@@ -168,7 +169,7 @@ func (s *reservations) launched(now time.Time, machines map[pool][]*machine) {
 }
 
 // kept returns how many surplus machines of a pool stay for the pods of reservations, and until when at most.
-func (s *reservations) kept(at pool) (machines int, until time.Time) {
+func (s *reservations) kept(at stock.Pool) (machines int, until time.Time) {
 	for _, r := range s.all {
 		if n := r.keep[at]; n > 0 {
 			machines, until = machines+int(n), times.Latest(until, r.until)
@@ -183,22 +184,22 @@ func (s *reservations) usable() (out map[string]map[string]int32) {
 		if out == nil {
 			out = map[string]map[string]int32{}
 		}
-		if out[at.offering] == nil {
-			out[at.offering] = map[string]int32{}
+		if out[at.Offering] == nil {
+			out[at.Offering] = map[string]int32{}
 		}
-		out[at.offering][at.domain] = min(n, s.stock.unused(at))
+		out[at.Offering][at.Domain] = min(n, s.stock.Unused(at))
 	}
 	return out
 }
 
 // affords reports whether the cluster can make the launches, from its reservations and from the free stock.
 func (s *reservations) affords(launches []plan.Launch) bool {
-	wanted, usable := map[pool]int32{}, s.usable()
+	wanted, usable := map[stock.Pool]int32{}, s.usable()
 	for _, l := range launches {
-		wanted[pool{l.Offering, l.Domain}]++
+		wanted[stock.Pool{Offering: l.Offering, Domain: l.Domain}]++
 	}
 	for at, n := range wanted {
-		if s.offering(at.offering) == nil || n-usable[at.offering][at.domain] > s.stock.free(at) {
+		if s.offering(at.Offering) == nil || n-usable[at.Offering][at.Domain] > s.stock.Free(at) {
 			return false
 		}
 	}
@@ -210,7 +211,7 @@ func (s *reservations) shared() []plan.Occupied {
 	rows := map[plan.Occupied]int32{}
 	for _, machines := range append(slices.Collect(maps.Values(s.announced)), s.held) {
 		for at, n := range machines {
-			rows[plan.Occupied{Offering: at.offering, Domain: at.domain}] += n
+			rows[plan.Occupied{Offering: at.Offering, Domain: at.Domain}] += n
 		}
 	}
 	return occupiedRows(rows)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 )
@@ -17,7 +18,7 @@ func withGPUs(domains ...capacity.Domain) Control {
 }
 
 func oneGPU(id string) *Reservation {
-	return &Reservation{"east", reservationKey{id: id}, map[pool]int32{{"gpu", "a"}: 1}, nil, time.Hour}
+	return &Reservation{"east", reservationKey{id: id}, map[stock.Pool]int32{{Offering: "gpu", Domain: "a"}: 1}, nil, time.Hour}
 }
 
 // A feed has the rounded sum of an offering's domains. That can change while each domain rounds to the same number as before.

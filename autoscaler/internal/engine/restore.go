@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 )
@@ -83,7 +84,7 @@ func (c *cluster) restore(now time.Time, rec *Record) {
 		}
 	}
 	for _, stored := range rec.Reclaims {
-		r := &instruction{Removal: surplusRemoval, ID: stored.ID, Reason: stored.Reason, pool: pool{stored.Offering, stored.Domain},
+		r := &instruction{Removal: surplusRemoval, ID: stored.ID, Reason: stored.Reason, pool: stock.Pool{Offering: stored.Offering, Domain: stored.Domain},
 			Want: stored.Want, Excluded: map[string]bool{}, Machine: stored.Machine}
 		maps.Copy(r.Excluded, stored.Excluded)
 		if m := c.machines.byID[r.Machine]; m != nil && m.cause == capacity.RemovalInterrupted {
@@ -116,9 +117,9 @@ func (c *cluster) restore(now time.Time, rec *Record) {
 
 func (s *reservations) restore(now time.Time, records []reservationRecord) {
 	for _, stored := range records {
-		r, machines := &reservation{reservationKey: reservationKey{stored.Dispatcher, stored.ID}}, map[pool]int32{}
+		r, machines := &reservation{reservationKey: reservationKey{stored.Dispatcher, stored.ID}}, map[stock.Pool]int32{}
 		for _, m := range stored.Machines {
-			addTo(machines, pool{m.Offering, m.Domain}, m.Count)
+			stock.AddTo(machines, stock.Pool{Offering: m.Offering, Domain: m.Domain}, m.Count)
 		}
 		r.until, s.all = times.NotAfter(now.Add(maxTTL), stored.Until), append(s.all, r)
 		s.set(now, r, machines)

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/internal/model/apart"
@@ -21,7 +22,7 @@ type retiring struct {
 
 // set takes the machines of a plan, except those that are never consolidated, and the empty ones that reservations keep: the scheduler would turn their pods away.
 func (r *retiring) set(now time.Time, machines []plan.Retiring) {
-	spared := map[pool]int{}
+	spared := map[stock.Pool]int{}
 	machines = slices.DeleteFunc(slices.Clone(machines), func(e plan.Retiring) bool {
 		m := r.machines.byID[e.Machine]
 		if m != nil && m.group != nil && m.group.NeverConsolidate {

@@ -3,6 +3,8 @@ package engine
 import (
 	"maps"
 	"slices"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 )
 
 // record returns a copy of the state to store, so that it can be written while the engine continues.
@@ -16,7 +18,7 @@ func (c *cluster) record() *Record {
 		}
 	}
 	for _, r := range c.reclaims.all {
-		stored := reclaim{r.ID, r.pool.offering, r.pool.domain, r.Want, nil, r.Reason, r.below(), r.Machine}
+		stored := reclaim{r.ID, r.pool.Offering, r.pool.Domain, r.Want, nil, r.Reason, r.below(), r.Machine}
 		if len(r.Excluded) > 0 {
 			stored.Excluded = maps.Clone(r.Excluded)
 		}
@@ -24,8 +26,8 @@ func (c *cluster) record() *Record {
 	}
 	for _, r := range c.reservations.all {
 		stored := reservationRecord{Dispatcher: r.dispatcher, ID: r.id, Until: r.until}
-		for _, at := range sortedPools(r.machines) {
-			stored.Machines = append(stored.Machines, reservedRecord{at.offering, at.domain, r.machines[at]})
+		for _, at := range stock.SortedPools(r.machines) {
+			stored.Machines = append(stored.Machines, reservedRecord{at.Offering, at.Domain, r.machines[at]})
 		}
 		out.Reservations = append(out.Reservations, stored)
 	}

@@ -3,6 +3,7 @@ package engine
 import (
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 )
 
@@ -10,7 +11,7 @@ import (
 type shared struct {
 	policy Policy
 	newID  func() string
-	stock  stock
+	stock  stock.Stock
 	agenda agenda
 	// touched are the clusters that may have Work.
 	touched map[string]bool
@@ -27,7 +28,7 @@ type shared struct {
 // newShared returns the state for an engine without clusters and offerings.
 func newShared(policy Policy, newID func() string) *shared {
 	return &shared{policy: policy, newID: newID, touched: map[string]bool{}, owner: map[string]string{}, tombstones: map[string]time.Time{},
-		unlisted: map[string]bool{}, stock: newStock(), agenda: agenda{short: map[string]*scope{}}}
+		unlisted: map[string]bool{}, stock: stock.New(), agenda: agenda{short: map[string]*scope{}}}
 }
 
 // scope is what the parts of one cluster have in common. Through it, they say what has to be stored, published and planned.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
@@ -180,7 +181,7 @@ func (s *setbacks) add(now time.Time, learned []plan.Setback) {
 // tried reports whether a node of the machine's pool got no pod of a need for which the machine counts as full. Its reclaim says nothing about the load.
 func (s *setbacks) tried(m *machine) bool {
 	return slices.ContainsFunc(s.all, func(b setback) bool {
-		return isFailure(b) && m.pool() == pool{b.Offering, b.Domain} && slices.Contains(m.Allotment.Full, b.Need)
+		return isFailure(b) && m.pool() == stock.Pool{Offering: b.Offering, Domain: b.Domain} && slices.Contains(m.Allotment.Full, b.Need)
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -121,7 +122,7 @@ func noBudgetIn(g *provider.NodeGroup) stay.Stay {
 func (s *stays) match(sets []plan.ReclaimSet) map[string]spareMachine {
 	spare := map[string]spareMachine{}
 	for _, set := range sets {
-		at, instructed := pool{set.Offering, set.Domain}, 0
+		at, instructed := stock.Pool{Offering: set.Offering, Domain: set.Domain}, 0
 		if r := s.reclaims.find(func(r *instruction) bool { return r.fromPlan() && r.pool == at }); r != nil {
 			instructed = int(r.Want)
 		}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -24,9 +25,9 @@ type surplus struct {
 	reserved *reservations
 	// ages has, for each pool, the times since when there is each surplus machine, the oldest first. They are not assigned to machines: the
 	// surplus does not become younger if other machines of the pool become the surplus ones.
-	ages map[pool][]time.Time
+	ages map[stock.Pool][]time.Time
 	// ends has the end of the brake Delay for each of the ages.
-	ends map[pool][]time.Time
+	ends map[stock.Pool][]time.Time
 }
 
 // resized returns the ages of n machines: new ones start now, and the youngest are removed first.
@@ -39,10 +40,10 @@ func resized(ages []time.Time, n int, now time.Time) []time.Time {
 
 // track updates the ages while nothing may be reclaimed.
 func (s *surplus) track(now time.Time, sets []plan.ReclaimSet) {
-	ages := map[pool][]time.Time{}
-	s.ends = map[pool][]time.Time{}
+	ages := map[stock.Pool][]time.Time{}
+	s.ends = map[stock.Pool][]time.Time{}
 	for _, set := range sets {
-		at := pool{set.Offering, set.Domain}
+		at := stock.Pool{Offering: set.Offering, Domain: set.Domain}
 		ages[at] = resized(s.ages[at], int(set.Count), now)
 		s.keeping.setIdle(now, at, s.idle(set))
 		s.ends[at] = s.delayEnds(now, at, set, ages[at])
@@ -77,11 +78,11 @@ func (s *surplus) idle(set plan.ReclaimSet) (n int) {
 }
 
 // keptUntil returns when the brake Delay ends for each surplus machine of a pool, the earliest first, as of the last plan.
-func (s *surplus) keptUntil(at pool) []time.Time { return s.ends[at] }
+func (s *surplus) keptUntil(at stock.Pool) []time.Time { return s.ends[at] }
 
 // delayEnds returns when the brake Delay ends for surplus machines of these ages. The youngest are those that may be kept for longer.
 // The oldest stand for the machines of a partial launch, which are never kept for longer.
-func (s *surplus) delayEnds(now time.Time, at pool, set plan.ReclaimSet, ages []time.Time) []time.Time {
+func (s *surplus) delayEnds(now time.Time, at stock.Pool, set plan.ReclaimSet, ages []time.Time) []time.Time {
 	keep, kept := s.keeping.longer(now, at)
 	if set.Cause == capacity.RemovalConsolidated { // the cluster chooses among the candidates, so it could keep the one with pods
 		kept = 0
@@ -119,7 +120,7 @@ func (s *surplus) reclaim(now time.Time, p *plan.Plan) {
 	for _, m := range s.machines.sorted() {
 		m.offered = false
 	}
-	wanted := map[pool]plan.ReclaimSet{}
+	wanted := map[stock.Pool]plan.ReclaimSet{}
 	for _, r := range s.reclaims.all {
 		if r.fromPlan() {
 			wanted[r.pool] = plan.ReclaimSet{}
@@ -129,15 +130,15 @@ func (s *surplus) reclaim(now time.Time, p *plan.Plan) {
 		wanted[at] = plan.ReclaimSet{}
 	}
 	for _, set := range sets {
-		wanted[pool{set.Offering, set.Domain}] = set
+		wanted[stock.Pool{Offering: set.Offering, Domain: set.Domain}] = set
 		for _, id := range set.Candidates {
 			if m := s.machines.byID[id]; m != nil { // it may be removed already
 				m.offered = slices.Contains(set.Surplus, id) || s.brakes.mayStandIn(m)
 			}
 		}
 	}
-	ages := map[pool][]time.Time{}
-	s.ends = map[pool][]time.Time{}
+	ages := map[stock.Pool][]time.Time{}
+	s.ends = map[stock.Pool][]time.Time{}
 	for _, at := range s.refusedLast(wanted) {
 		if left := s.adjust(now, at, wanted[at]); len(left) > 0 {
 			ages[at] = left
@@ -147,8 +148,8 @@ func (s *surplus) reclaim(now time.Time, p *plan.Plan) {
 }
 
 // refusedLast returns the pools in the order in which they get the budget. Machines that cannot be drained must not take turns in using it.
-func (s *surplus) refusedLast(sets map[pool]plan.ReclaimSet) []pool {
-	fewest := map[pool]int{}
+func (s *surplus) refusedLast(sets map[stock.Pool]plan.ReclaimSet) []stock.Pool {
+	fewest := map[stock.Pool]int{}
 	for at, set := range sets {
 		for i, id := range set.Surplus {
 			if m := s.machines.byID[id]; m != nil && (i == 0 || m.refusals < fewest[at]) {
@@ -156,11 +157,11 @@ func (s *surplus) refusedLast(sets map[pool]plan.ReclaimSet) []pool {
 			}
 		}
 	}
-	return slices.SortedStableFunc(slices.Values(sortedPools(sets)), func(a, b pool) int { return cmp.Compare(fewest[a], fewest[b]) })
+	return slices.SortedStableFunc(slices.Values(stock.SortedPools(sets)), func(a, b stock.Pool) int { return cmp.Compare(fewest[a], fewest[b]) })
 }
 
 // adjust reduces the instruction of a pool to the surplus of the plan, and increases it as far as the brakes allow. It returns the new ages.
-func (s *surplus) adjust(now time.Time, at pool, set plan.ReclaimSet) []time.Time {
+func (s *surplus) adjust(now time.Time, at stock.Pool, set plan.ReclaimSet) []time.Time {
 	r := s.reclaims.find(func(r *instruction) bool { return r.fromPlan() && r.pool == at })
 	if r == nil {
 		r = &instruction{Removal: surplusRemoval, pool: at}
@@ -201,7 +202,7 @@ func (s *surplus) adjust(now time.Time, at pool, set plan.ReclaimSet) []time.Tim
 		r.Want, r.Reason = r.Want+more, set.Reason
 		r.takeSaving(set)
 		if s.brakes.started(now, r.Removal, more); r.ID == "" {
-			s.reclaims.add(r, fmt.Sprintf("%d of %s in %s", r.Want, at.offering, at.domain))
+			s.reclaims.add(r, fmt.Sprintf("%d of %s in %s", r.Want, at.Offering, at.Domain))
 		}
 	}
 	return ages

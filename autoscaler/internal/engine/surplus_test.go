@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
@@ -14,9 +15,9 @@ func TestPoolsWithRefusedDrainsGetTheBudgetLast(t *testing.T) {
 		m.refusals = refusals
 		s.machines.byID[id] = m
 	}
-	a, b, c := pool{"m", "a"}, pool{"m", "b"}, pool{"m", "c"}
-	got := s.refusedLast(map[pool]plan.ReclaimSet{a: {Surplus: []string{"a"}}, b: {Surplus: []string{"b"}}, c: {Surplus: []string{"c1", "c2"}}})
-	if want := []pool{c, b, a}; !slices.Equal(got, want) {
+	a, b, c := stock.Pool{Offering: "m", Domain: "a"}, stock.Pool{Offering: "m", Domain: "b"}, stock.Pool{Offering: "m", Domain: "c"}
+	got := s.refusedLast(map[stock.Pool]plan.ReclaimSet{a: {Surplus: []string{"a"}}, b: {Surplus: []string{"b"}}, c: {Surplus: []string{"c1", "c2"}}})
+	if want := []stock.Pool{c, b, a}; !slices.Equal(got, want) {
 		t.Errorf("the order is %v, want %v", got, want)
 	}
 }

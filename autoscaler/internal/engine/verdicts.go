@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -77,20 +78,20 @@ func (s *verdicts) expectedOfferings() map[string]*provider.Offering {
 // has free machines, others may use those that were left for it.
 func (s *verdicts) setWants(now time.Time, wants []plan.Want) (added bool) {
 	type key struct {
-		pool
+		stock.Pool
 		priority int32
 	}
 	ended := map[key]bool{}
 	for _, w := range s.wants {
-		ended[key{pool{w.Offering, w.Domain}, w.Priority}] = true
+		ended[key{stock.Pool{Offering: w.Offering, Domain: w.Domain}, w.Priority}] = true
 	}
 	for _, w := range wants {
-		k := key{pool{w.Offering, w.Domain}, w.Priority}
+		k := key{stock.Pool{Offering: w.Offering, Domain: w.Domain}, w.Priority}
 		added = added || !ended[k]
 		delete(ended, k)
 	}
 	for k := range ended {
-		if s.stock.free(k.pool) > 0 {
+		if s.stock.Free(k.Pool) > 0 {
 			s.agenda.stockFreed(now.Add(s.policy.PassDebounce))
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/autoscaler/provider"
 )
@@ -76,7 +77,7 @@ func (o outbox) Ready(now time.Time) (out []Work, next time.Time) {
 
 // callsFor returns the calls that some machines of a cluster need.
 func (o outbox) callsFor(c *cluster, machines map[string]bool) (calls []Call) {
-	launched := map[pool]bool{}
+	launched := map[stock.Pool]bool{}
 	for _, id := range slices.Sorted(maps.Keys(machines)) {
 		call := o.Terminate(c.id, id)
 		if m := c.machines.byID[id]; m != nil && m.inFlight() && !launched[m.pool()] {
@@ -120,7 +121,7 @@ func (o outbox) Launch(cluster, offering, domain string) Call {
 	}
 	// A machine without a group is a group by itself.
 	wanted, unstored := map[string]bool{}, map[string]bool{}
-	machines := c.machines.in(pool{offering, domain})
+	machines := c.machines.in(stock.Pool{Offering: offering, Domain: domain})
 	for _, m := range machines {
 		group := cmp.Or(m.Group, m.ID)
 		wanted[group] = wanted[group] || m.inFlight() && !m.adopted() && m.acceptedAt.IsZero()

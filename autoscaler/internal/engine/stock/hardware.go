@@ -1,4 +1,4 @@
-package engine
+package stock
 
 import (
 	"crypto/sha256"
@@ -14,26 +14,26 @@ import (
 	"github.com/drover-sh/drover/internal/model/devices"
 )
 
-// hardware is what the offerings say about their devices. Its slices have the order of stock.offerings.
-type hardware struct {
-	// described are the providers' templates. An entry is nil if the devices have to be learned.
-	described []*fleetpb.DeviceTemplate
-	// types are equal for offerings that have the same devices, and models for those whose devices differ only in number. They are stored.
-	types, models []string
+// Hardware is what the offerings say about their devices. Its slices have the order of stock.offerings.
+type Hardware struct {
+	// Described are the providers' templates. An entry is nil if the devices have to be learned.
+	Described []*fleetpb.DeviceTemplate
+	// Types are equal for offerings that have the same devices, and Models for those whose devices differ only in number. They are stored.
+	Types, Models []string
 }
 
-// deviceHardware returns the hardware of the current offerings.
-func (s *stock) deviceHardware() *hardware {
+// DeviceHardware returns the hardware of the current offerings.
+func (s *Stock) DeviceHardware() *Hardware {
 	if s.hardware != nil {
 		return s.hardware
 	}
-	s.hardware = &hardware{}
-	for i := range s.offerings {
-		o, h := &s.offerings[i], s.hardware
+	s.hardware = &Hardware{}
+	for i := range s.Offerings {
+		o, h := &s.Offerings[i], s.hardware
 		model, kind := deviceTypeOf(o)
-		h.described = append(h.described, offering.DescribedDevices(o))
-		h.models = append(h.models, model)
-		h.types = append(h.types, kind)
+		h.Described = append(h.Described, offering.DescribedDevices(o))
+		h.Models = append(h.Models, model)
+		h.Types = append(h.Types, kind)
 	}
 	return s.hardware
 }

@@ -1,0 +1,255 @@
+// Package stock has the provider's valid offerings, and counts how much of each pool is used. All clusters share it. It never decides who
+// gets a free machine. Start reading at Stock.
+package stock
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+// Pool is an offering in a domain. Each pool has its own stock.
+type Pool struct{ Offering, Domain string }
+
+// Stock has the provider's offerings, and how much of each pool is used.
+type Stock struct {
+	// received are the provider's last offerings, and Offerings the valid ones of them.
+	received, Offerings []provider.Offering
+	// Version counts the changes of the offerings.
+	Version int
+	// hardware has the device types of the offerings; nil until a cluster needs it.
+	hardware *Hardware
+	// OfOthers are the valid ones that another autoscaler launches. They are not among offerings.
+	OfOthers []provider.Offering
+	// OthersVersion counts their changes. They change whenever that autoscaler launches.
+	OthersVersion int
+	Index         *Index
+	// used counts the machines of this replica, and reserved those that clusters of other replicas use or claim.
+	used, reserved map[Pool]int32
+	// usedElsewhere is reserved without the claims. held counts the reservations of dispatchers for this replica's clusters.
+	usedElsewhere, held map[Pool]int32
+	// left caches the result of remaining.
+	left []capacity.Offering
+
+	// published is the stock in the clusters' last feeds, and publishAfter is when they may be updated again. PublishAt is when that is
+	// due; zero: the stock has not changed.
+	published               []int64
+	publishAfter, PublishAt time.Time
+}
+
+// New returns a stock without offerings.
+func New() Stock {
+	return Stock{Index: newOfferingIndex(nil), used: map[Pool]int32{}, held: map[Pool]int32{}}
+}
+
+// Ignored is an offering that is invalid.
+type Ignored struct{ Name, Why string }
+
+// SameList reports whether the provider's last list is the same memory as this one.
+func (s *Stock) SameList(offerings []provider.Offering) bool {
+	return len(s.received) == len(offerings) && (len(offerings) == 0 || &s.received[0] == &offerings[0])
+}
+
+// EqualList reports whether the provider's last list has the same content as this one.
+func (s *Stock) EqualList(offerings []provider.Offering) bool {
+	return equalOfferings(s.received, offerings)
+}
+
+// Set replaces the offerings, and returns the invalid ones.
+func (s *Stock) Set(offerings []provider.Offering) (ignored []Ignored) {
+	var own, ofOthers []int
+	seen := make(map[string]bool, len(offerings))
+	for i, o := range offerings {
+		switch bad := slices.IndexFunc(o.Domains, func(d capacity.Domain) bool { return !isPrice(d.Cost) }); {
+		case bad >= 0:
+			ignored = append(ignored, Ignored{o.Name, fmt.Sprintf("offering ignored: domains[%d].cost: %v is not a price", bad, o.Domains[bad].Cost)})
+		case !isPrice(o.Cost):
+			ignored = append(ignored, Ignored{o.Name, fmt.Sprintf("offering ignored: cost: %v is not a price", o.Cost)})
+		case len(o.Devices) > 0 && checkDevices(o.Devices) != nil:
+			ignored = append(ignored, Ignored{o.Name, "offering ignored: " + checkDevices(o.Devices).Error()})
+		case seen[o.Name]:
+			ignored = append(ignored, Ignored{o.Name, "offering ignored: another one has the same name"})
+		case o.LaunchedBy != "":
+			ofOthers = append(ofOthers, i)
+		default:
+			own = append(own, i)
+		}
+		seen[o.Name] = true
+	}
+	last, lastOfOthers := s.Offerings, s.OfOthers
+	// Equal offerings are replaced, too. Otherwise they would keep the provider's last list in memory.
+	s.received = offerings
+	s.Offerings = offeringsAt(offerings, own)
+	s.OfOthers = offeringsAt(offerings, ofOthers)
+	s.left = nil
+	if !equalOfferings(last, s.Offerings) {
+		s.Version++
+		s.hardware = nil
+	}
+	if !equalOfferings(lastOfOthers, s.OfOthers) {
+		s.OthersVersion++
+	}
+	s.Index = newOfferingIndex(s.Offerings)
+	return ignored
+}
+
+// offeringsAt returns the offerings at ascending positions. It copies them only if there are gaps between them.
+func offeringsAt(all []provider.Offering, positions []int) []provider.Offering {
+	if len(positions) == 0 {
+		return nil
+	}
+	if span := all[positions[0] : positions[len(positions)-1]+1]; len(span) == len(positions) {
+		return slices.Clip(span)
+	}
+	out := make([]provider.Offering, len(positions))
+	for i, at := range positions {
+		out[i] = all[at]
+	}
+	return out
+}
+
+// equalOfferings compares one offering at a time, as reflect.DeepEqual keeps a record of each map and slice that it visits.
+func equalOfferings(a, b []provider.Offering) bool {
+	if len(a) != len(b) {
+		return false
+	}
+	for i := range a {
+		if !reflect.DeepEqual(&a[i], &b[i]) {
+			return false
+		}
+	}
+	return true
+}
+
+// Offering returns an offering by its name; nil if there is none.
+func (s *Stock) Offering(name string) *provider.Offering {
+	if i, offered := s.Index.Positions[name]; offered {
+		return &s.Offerings[i]
+	}
+	return nil
+}
+
+// Use takes n machines from a pool; a negative n returns them.
+func (s *Stock) Use(at Pool, n int32) {
+	s.left = nil
+	AddTo(s.used, at, n)
+}
+
+// Hold is use for a reservation.
+func (s *Stock) Hold(at Pool, n int32) {
+	s.left = nil
+	AddTo(s.held, at, n)
+}
+
+// SetElsewhere sets what the clusters of other replicas use, and what they use or claim.
+func (s *Stock) SetElsewhere(used, reserved map[Pool]int32) {
+	s.usedElsewhere, s.reserved, s.left = used, reserved, nil
+}
+
+// AddTo changes a count, and removes it at zero.
+func AddTo(counts map[Pool]int32, at Pool, n int32) {
+	if counts[at] += n; counts[at] == 0 {
+		delete(counts, at)
+	}
+}
+
+// Total returns the whole stock of a pool; 0 if it does not exist.
+func (s *Stock) Total(at Pool) int32 {
+	if o := s.Offering(at.Offering); o != nil {
+		return offering.DomainOf(&o.Offering, at.Domain).Available
+	}
+	return 0
+}
+
+// taken returns how much of a pool is not free.
+func (s *Stock) taken(at Pool) int32 { return s.used[at] + s.reserved[at] + s.held[at] }
+
+// Free returns the stock of a pool that any cluster may take.
+func (s *Stock) Free(at Pool) int32 { return max(s.Total(at)-s.taken(at), 0) }
+
+// Unused returns the stock of a pool from which the reservations of this replica's clusters can be launched.
+func (s *Stock) Unused(at Pool) int32 { return max(s.Total(at)-s.used[at]-s.usedElsewhere[at], 0) }
+
+// Remaining returns the offerings with the stock that no machine uses and no reservation holds. The result is not modified later.
+func (s *Stock) Remaining() []capacity.Offering {
+	if s.left != nil {
+		return s.left
+	}
+	inUse := s.InUse()
+	s.left = make([]capacity.Offering, len(s.Offerings))
+	for i := range s.Offerings {
+		o := &s.left[i]
+		if *o = s.Offerings[i].Offering; inUse[o.Name] || slices.ContainsFunc(o.Domains, func(d capacity.Domain) bool { return d.Available < 0 }) {
+			o.Domains = slices.Clone(o.Domains)
+			for j, d := range o.Domains {
+				o.Domains[j].Available = max(d.Available-s.taken(Pool{o.Name, d.Name}), 0)
+			}
+		}
+	}
+	return s.left
+}
+
+// InUse returns the names of the offerings whose stock is not all free.
+func (s *Stock) InUse() map[string]bool {
+	names := map[string]bool{}
+	for _, counts := range []map[Pool]int32{s.used, s.reserved, s.held} {
+		for at := range counts {
+			names[at.Offering] = true
+		}
+	}
+	return names
+}
+
+// publishPause is the pause between two updates of the stock, for each cluster, as every feed contains it.
+const publishPause = 500 * time.Microsecond
+
+// Outdated reports whether the feeds of all clusters have to be published now, as the stock in them has changed. If coarse is set, they
+// show it rounded.
+func (s *Stock) Outdated(now time.Time, clusters int, coarse bool) bool {
+	shown := make([]int64, 0, len(s.published))
+	show := func(n int64) {
+		if coarse {
+			n = plan.Coarse(n)
+		}
+		shown = append(shown, n)
+	}
+	for _, o := range s.Remaining() {
+		var sum int64 // what a feed shows, unless the cluster's launches pause in a domain
+		for _, d := range o.Domains {
+			sum += int64(d.Available)
+			show(int64(d.Available))
+		}
+		show(sum)
+	}
+	for _, at := range SortedPools(s.held) { // feeds show less than is reserved if the stock has shrunk
+		if unused := s.Unused(at); unused < s.held[at] {
+			shown = append(shown, int64(unused))
+		}
+	}
+	if s.PublishAt = (time.Time{}); slices.Equal(shown, s.published) {
+		return false
+	}
+	if now.Before(s.publishAfter) {
+		s.PublishAt = s.publishAfter
+		return false
+	}
+	s.published, s.publishAfter = shown, now.Add(time.Duration(clusters)*publishPause)
+	return true
+}
+
+func SortedPools[V any](pools map[Pool]V) []Pool {
+	return slices.SortedFunc(maps.Keys(pools), func(a, b Pool) int {
+		return cmp.Or(cmp.Compare(a.Offering, b.Offering), cmp.Compare(a.Domain, b.Domain))
+	})
+}
+
+func isPrice(cost float64) bool { return cost >= 0 && !math.IsInf(cost, 0) }
