@@ -12,6 +12,7 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/replica"
 	"github.com/drover-sh/drover/autoscaler/internal/runner"
 	"github.com/drover-sh/drover/autoscaler/internal/server"
@@ -39,7 +40,7 @@ type (
 	// Note is a decision or observation for the log.
 	Note = engine.Note
 	// MachineState is the state in a machine's life cycle.
-	MachineState = engine.MachineState
+	MachineState = machine.State
 	// Record is the stored state of a cluster besides its roll-up.
 	Record = engine.Record
 	// Saved is the content of a Store.
@@ -60,13 +61,13 @@ type (
 
 // States of a machine, and of an Observation.
 const (
-	Requested          = engine.Requested
-	Launched           = engine.Launched
-	Registered         = engine.Registered
-	Active             = engine.Active
-	Reclaiming         = engine.Reclaiming
-	Terminating        = engine.Terminating
-	Failed             = engine.Failed
+	Requested          = machine.Requested
+	Launched           = machine.Launched
+	Registered         = machine.Registered
+	Active             = machine.Active
+	Reclaiming         = machine.Reclaiming
+	Terminating        = machine.Terminating
+	Failed             = machine.Failed
 	ObservedRegistered = engine.ObservedRegistered
 	ObservedReady      = engine.ObservedReady
 	ObservedDraining   = engine.ObservedDraining

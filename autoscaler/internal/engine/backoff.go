@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -39,7 +40,7 @@ type backoff struct {
 func (b *backoff) until() time.Time { return b.failedAt.Add(b.pause) }
 
 // extend records a failed launch. Launches that were requested together extend the pause only once.
-func (b *backoff) extend(now time.Time, p *Policy, m *machine, message string) {
+func (b *backoff) extend(now time.Time, p *Policy, m *machine.Machine, message string) {
 	if b.message = message; b.pause == 0 || m.RequestedAt.After(b.failedAt) {
 		b.failedAt, b.pause = now, min(max(2*b.pause, p.BackoffBase), p.BackoffMax)
 	}
@@ -59,23 +60,23 @@ func (q *quotaBackoff) counts(o *provider.Offering) bool {
 }
 
 // fail records a failed launch.
-func (s backoffs) fail(now time.Time, m *machine, message string) {
-	if s.of[m.pool()] == nil {
-		s.of[m.pool()] = &backoff{}
+func (s backoffs) fail(now time.Time, m *machine.Machine, message string) {
+	if s.of[m.Pool()] == nil {
+		s.of[m.Pool()] = &backoff{}
 	}
-	s.of[m.pool()].extend(now, &s.policy, m, message)
+	s.of[m.Pool()].extend(now, &s.policy, m, message)
 }
 
 // failLate records that machines like m have not become Ready so many times in a row. Their launches have ended the earlier pauses.
-func (s backoffs) failLate(now time.Time, m *machine, message string, times int) {
+func (s backoffs) failLate(now time.Time, m *machine.Machine, message string, times int) {
 	s.fail(now, m, message)
 	if times > 1 {
-		s.of[m.pool()].pause = s.policy.BackoffMax
+		s.of[m.Pool()].pause = s.policy.BackoffMax
 	}
 }
 
 // exceed records a launch that has failed because of a quota.
-func (s backoffs) exceed(now time.Time, m *machine, quota provider.Quota, message string) {
+func (s backoffs) exceed(now time.Time, m *machine.Machine, quota provider.Quota, message string) {
 	key, size := fmt.Sprint(quota.Requirements), m.Allocatable[corev1.ResourceCPU]
 	if o := s.offering(m.Offering); o != nil {
 		size = offering.CapacityOf(o, corev1.ResourceCPU)
@@ -91,7 +92,7 @@ func (s backoffs) exceed(now time.Time, m *machine, quota provider.Quota, messag
 }
 
 // launched ends the pauses for quotas that a machine has shown to have room again.
-func (s backoffs) launched(m *machine) {
+func (s backoffs) launched(m *machine.Machine) {
 	maps.DeleteFunc(s.quotas, func(_ string, q *quotaBackoff) bool {
 		return q.counts(s.offering(m.Offering)) && !m.RequestedAt.Before(q.until())
 	})
@@ -117,8 +118,8 @@ func (s backoffs) has(at stock.Pool) bool { return s.of[at] != nil }
 func (s backoffs) end(at stock.Pool) { delete(s.of, at) }
 
 // failedBeside reports whether a launch in the machine's pool has failed since it was requested.
-func (s backoffs) failedBeside(m *machine) bool {
-	b := s.of[m.pool()]
+func (s backoffs) failedBeside(m *machine.Machine) bool {
+	b := s.of[m.Pool()]
 	return b != nil && !m.RequestedAt.After(b.failedAt)
 }
 

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/removal"
 )
@@ -74,9 +75,9 @@ func (b *brakes) allow(now time.Time, r removal.Removal) int32 {
 // a plan, and a group at its limit would try all of its machines in a row.
 func (b *brakes) noStock(now time.Time, r removal.Removal) map[string]bool {
 	paused := map[string]bool{}
-	for _, m := range b.machines.sorted() {
-		if r.Obeys(removal.NoStock) && b.before(now, m.postponedAt.Add(replanPeriod)) {
-			paused[m.groupName()] = true
+	for _, m := range b.machines.Sorted() {
+		if r.Obeys(removal.NoStock) && b.before(now, m.PostponedAt.Add(replanPeriod)) {
+			paused[m.GroupName()] = true
 		}
 	}
 	return paused
@@ -115,7 +116,7 @@ func (b *brakes) budget(now time.Time, r removal.Removal) int32 {
 		return left
 	}
 	for _, budget := range b.policy.DisruptionBudgets {
-		if size := budgetSize(now, b.scope, budget, b.machines.count((*machine).up)); size != unlimited {
+		if size := budgetSize(now, b.scope, budget, b.machines.Count((*machine.Machine).Up)); size != unlimited {
 			left = max(0, min(left, size-b.reclaims.wanted()))
 		}
 	}
@@ -151,8 +152,8 @@ func (b *brakes) replacements(r removal.Removal) int32 {
 // maxReplacements returns how many machines may be replaced at a time, and how many are. The new machines may exist already, so a percentage
 // is that of the others.
 func (b *brakes) maxReplacements() (limit, replaced int) {
-	replaced = b.machines.count(func(m *machine) bool { return m.replaced() && !m.inGracePeriod() })
+	replaced = b.machines.Count(func(m *machine.Machine) bool { return m.IsReplaced() && !m.InGracePeriod() })
 	// The configuration is validated, and an error would allow none.
-	limit, _ = intstr.GetScaledValueFromIntOrPercent(&b.policy.MaxReplacements, max(b.machines.count((*machine).up)-replaced, 1), true)
+	limit, _ = intstr.GetScaledValueFromIntOrPercent(&b.policy.MaxReplacements, max(b.machines.Count((*machine.Machine).Up)-replaced, 1), true)
 	return limit, replaced
 }

@@ -6,6 +6,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/removal"
 )
@@ -15,24 +16,24 @@ var defaultBudget = intstr.FromString("10%")
 
 // hasDefaultBudget reports whether the default budget applies to the removal of a machine. Another replacement.maxNodes than its default
 // is the user's budget for replacements.
-func (b *brakes) hasDefaultBudget(m *machine, r removal.Removal) bool {
-	configured := len(b.policy.DisruptionBudgets) > 0 || m.group != nil && len(m.group.Budgets) > 0 ||
+func (b *brakes) hasDefaultBudget(m *machine.Machine, r removal.Removal) bool {
+	configured := len(b.policy.DisruptionBudgets) > 0 || m.NodeGroup != nil && len(m.NodeGroup.Budgets) > 0 ||
 		r.Cause == capacity.RemovalReplaced && b.policy.MaxReplacements != defaultBudget
 	return !configured && b.demand.hasPods(m)
 }
 
 // mayStandIn reports whether the cluster may drain a machine in place of a surplus one. That may be empty, and so outside the default budget.
-func (b *brakes) mayStandIn(m *machine) bool {
+func (b *brakes) mayStandIn(m *machine.Machine) bool {
 	return len(b.demand.last.Standing[m.ID]) == 0 || !b.hasDefaultBudget(m, surplusRemoval)
 }
 
-// noteStopping updates stoppingSince of all machines.
+// noteStopping updates StoppingSince of all machines.
 func (b *brakes) noteStopping(now time.Time) {
-	for _, m := range b.machines.sorted() {
-		if m.State != Reclaiming || b.demand.hasPods(m) {
-			m.stoppingSince = time.Time{}
-		} else if m.stoppingSince.IsZero() {
-			m.stoppingSince = now
+	for _, m := range b.machines.Sorted() {
+		if m.State != machine.Reclaiming || b.demand.hasPods(m) {
+			m.StoppingSince = time.Time{}
+		} else if m.StoppingSince.IsZero() {
+			m.StoppingSince = now
 		}
 	}
 }
@@ -41,13 +42,13 @@ func (b *brakes) noteStopping(now time.Time) {
 // Nor does one count whose pods have only been stopping for long.
 func (b *brakes) defaultBudget(now time.Time) int32 {
 	withPods, draining := 0, 0
-	for _, m := range b.machines.sorted() {
-		if m.up() && b.demand.hasPods(m) {
+	for _, m := range b.machines.Sorted() {
+		if m.Up() && b.demand.hasPods(m) {
 			withPods++
 		}
-		drains := m.State == Reclaiming && !m.wasEmpty && !m.Drained || m.awaitsReplacement() && b.demand.hasPods(m)
-		lingers := drains && !m.stoppingSince.IsZero() && !b.before(now, m.stoppingSince.Add(configv1alpha1.DefaultDrainDeadline))
-		if drains && !lingers && !m.unready(now) {
+		drains := m.State == machine.Reclaiming && !m.WasEmpty && !m.Drained || m.AwaitsReplacement() && b.demand.hasPods(m)
+		lingers := drains && !m.StoppingSince.IsZero() && !b.before(now, m.StoppingSince.Add(configv1alpha1.DefaultDrainDeadline))
+		if drains && !lingers && !m.Unready(now) {
 			draining++
 		}
 	}
@@ -64,7 +65,7 @@ func (b *brakes) defaultBudget(now time.Time) int32 {
 // one for each of three zones. It is 0 if that budget applies to none.
 func (b *brakes) defaultStep() int32 {
 	const least = 3
-	machines := b.machines.count(func(m *machine) bool { return m.up() && b.hasDefaultBudget(m, consolidation) })
+	machines := b.machines.Count(func(m *machine.Machine) bool { return m.Up() && b.hasDefaultBudget(m, consolidation) })
 	if machines == 0 {
 		return 0
 	}
@@ -73,8 +74,8 @@ func (b *brakes) defaultStep() int32 {
 }
 
 // everAllow reports whether a machine may be replaced as soon as others have been.
-func (b *brakes) everAllow(now time.Time, m *machine) bool {
-	return b.replacementsAtOnce(now) > 0 && (m.group == nil || b.groups.size(now, m.group, replacement.Cause) > 0)
+func (b *brakes) everAllow(now time.Time, m *machine.Machine) bool {
+	return b.replacementsAtOnce(now) > 0 && (m.NodeGroup == nil || b.groups.size(now, m.NodeGroup, replacement.Cause) > 0)
 }
 
 // replacementsAtOnce returns how many machines the policy allows to replace at a time, whatever is in progress.
@@ -85,7 +86,7 @@ func (b *brakes) replacementsAtOnce(now time.Time) int32 {
 	limit, _ := b.maxReplacements()
 	most := int32(limit)
 	for _, budget := range b.policy.DisruptionBudgets {
-		most = min(most, budgetSize(now, b.scope, budget, b.machines.count((*machine).up)))
+		most = min(most, budgetSize(now, b.scope, budget, b.machines.Count((*machine.Machine).Up)))
 	}
 	return most
 }

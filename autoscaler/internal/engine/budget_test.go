@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 )
 
 func TestBudget(t *testing.T) {
@@ -34,10 +35,10 @@ func TestBudget(t *testing.T) {
 		t.Run(test.rule, func(t *testing.T) {
 			c := New(Policy{DisruptionBudgets: test.budgets}, nil, nil).cluster("east", test.now)
 			for i := range 10 {
-				m := &machine{State: Active}
+				m := &machine.Machine{State: machine.Active}
 				m.ID = fmt.Sprint(i)
 				if i == 0 {
-					m.State = Reclaiming
+					m.State = machine.Reclaiming
 				}
 				c.machines.add(m)
 			}

@@ -6,6 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
@@ -29,13 +30,13 @@ type closing struct {
 // update closes as many machines as may be replaced at a time.
 func (s closing) update(now time.Time) {
 	spreads := s.pendingSpreads()
-	var candidates []*machine
-	for _, m := range s.machines.sorted() {
-		if m.held {
-			m.turnover.follow(now, s.endingPods(m))
+	var candidates []*machine.Machine
+	for _, m := range s.machines.Sorted() {
+		if m.Held {
+			m.Turnover.Follow(now, s.endingPods(m))
 		}
-		if m.held && slices.ContainsFunc(spreads, func(n *capacity.Need) bool { return s.skews(m, n) }) {
-			m.spreadAt = now
+		if m.Held && slices.ContainsFunc(spreads, func(n *capacity.Need) bool { return s.skews(m, n) }) {
+			m.SpreadAt = now
 		}
 		s.forgetTurn(now, m)
 		if s.helps(now, m) {
@@ -50,40 +51,40 @@ func (s closing) update(now time.Time) {
 	}
 	left, inGroup := s.brakes.replacementsAtOnce(now), map[string]int32{}
 	for _, m := range candidates {
-		allowed := left > 0 && (m.group == nil || inGroup[m.group.Name] < s.brakes.groups.size(now, m.group, replacement.Cause))
+		allowed := left > 0 && (m.NodeGroup == nil || inGroup[m.NodeGroup.Name] < s.brakes.groups.size(now, m.NodeGroup, replacement.Cause))
 		if allowed {
 			left--
-			inGroup[m.groupName()]++
+			inGroup[m.GroupName()]++
 		}
 		s.set(now, m, allowed)
 	}
 }
 
 // forgetTurn ends the pause after a turn. It also does so while reclaims are disabled, so that an earlier release can read the record.
-func (s closing) forgetTurn(now time.Time, m *machine) {
+func (s closing) forgetTurn(now time.Time, m *machine.Machine) {
 	if !m.TurnSince.IsZero() && (s.brakes.disabled() != "" || !s.before(now, m.TurnSince.Add(closingTurn+closingPause))) {
 		s.set(now, m, false)
-		m.lastTurnAt = m.TurnSince
+		m.LastTurnAt = m.TurnSince
 		m.TurnSince = time.Time{}
 		s.store()
 	}
 }
 
 // helps reports whether a machine can go if it is closed. It stays closed after its last Job, as the next one would come before the drain.
-func (s closing) helps(now time.Time, m *machine) bool {
+func (s closing) helps(now time.Time, m *machine.Machine) bool {
 	switch {
-	case !m.due(), m.dueFor.Kind == replacedNoRoom: // the pod of the DaemonSet has to get the room that a Job leaves
+	case !m.Due(), m.DueFor.Kind == machine.ReplacedNoRoom: // the pod of the DaemonSet has to get the room that a Job leaves
 		return false
 	case !m.TurnSince.IsZero() && !s.before(now, m.TurnSince.Add(closingTurn)):
 		return false
-	case s.before(now, m.doNotMoveUntil), s.before(now, m.postponedAt.Add(replanPeriod)): // its other pods cannot move
+	case s.before(now, m.DoNotMoveUntil), s.before(now, m.PostponedAt.Add(replanPeriod)): // its other pods cannot move
 		return false
-	case s.before(now, m.spreadAt.Add(replanPeriod)):
+	case s.before(now, m.SpreadAt.Add(replanPeriod)):
 		return false
 	}
 	last := s.demand.last
 	lasting := last.Standing[m.ID][""] - last.Unprotected[m.ID] - last.Transient()[m.ID]
-	return lasting <= 0 && (m.held || m.Closed)
+	return lasting <= 0 && (m.Held || m.Closed)
 }
 
 // pendingSpreads returns the needs with pending pods and a hard spread by host name that counts closed nodes. Beside a closed node without
@@ -101,22 +102,22 @@ func (s closing) pendingSpreads() (needs []*capacity.Need) {
 }
 
 // skews reports whether a machine has to be open for such a need. It does not if the pods of the need are those that hold it: it would never go.
-func (s closing) skews(m *machine, n *capacity.Need) bool {
+func (s closing) skews(m *machine.Machine, n *capacity.Need) bool {
 	pods := s.demand.last.Standing[m.ID]
 	others := -s.endingPods(m) - pods[""]
 	for _, count := range pods {
 		others += count
 	}
 	holds := pods[n.ID] > max(others, 0)
-	return !holds && fitsAny([]fit.Node{fit.Cluster{}.New(m.ID, m.labels(), m.Taints, m.allocatable())}, n)
+	return !holds && fitsAny([]fit.Node{fit.Cluster{}.New(m.ID, m.KnownLabels(), m.Taints, m.KnownAllocatable())}, n)
 }
 
 // endingPods counts the pods that may hold a machine, and end by themselves.
-func (s closing) endingPods(m *machine) int32 {
+func (s closing) endingPods(m *machine.Machine) int32 {
 	return s.demand.last.Transient()[m.ID] + s.demand.last.Jobs()[m.ID]
 }
 
-func (s closing) set(now time.Time, m *machine, closed bool) {
+func (s closing) set(now time.Time, m *machine.Machine, closed bool) {
 	if closed == m.Closed {
 		return
 	}
@@ -124,18 +125,18 @@ func (s closing) set(now time.Time, m *machine, closed bool) {
 	s.changed()
 	if closed {
 		m.TurnSince = times.Earliest(m.TurnSince, now)
-		s.machines.remark(m, "it is closed until its pods have ended: "+m.dueFor.Detail)
+		s.machines.remark(m, "it is closed until its pods have ended: "+m.DueFor.Detail)
 		return
 	}
-	m.openedAt = now
-	if m.up() {
+	m.OpenedAt = now
+	if m.Up() {
 		s.machines.remark(m, "it is no longer closed")
 	}
 }
 
 // ids returns the closed machines.
 func (s closing) ids() (ids []string) {
-	for _, m := range s.machines.sorted() {
+	for _, m := range s.machines.Sorted() {
 		if m.Closed {
 			ids = append(ids, m.ID)
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 )
@@ -15,16 +16,16 @@ const slowFactor = 4
 
 // sortForClosing puts the machines first that are closed already. The others take turns, and the oldest begin. Slow machines come last, so that
 // a long Job does not keep the machines with short ones waiting.
-func sortForClosing(now time.Time, machines []*machine) {
+func sortForClosing(now time.Time, machines []*machine.Machine) {
 	fastest := math.Inf(1)
 	for _, m := range machines {
-		if m.turnover.rounds >= 2 { // before that, the time says little
-			fastest = min(fastest, m.turnover.secondsPerRound(now))
+		if m.Turnover.Rounds >= 2 { // before that, the time says little
+			fastest = min(fastest, m.Turnover.SecondsPerRound(now))
 		}
 	}
-	slow := func(m *machine) bool { return m.held && m.turnover.secondsPerRound(now) > slowFactor*fastest }
-	slices.SortStableFunc(machines, func(a, b *machine) int {
+	slow := func(m *machine.Machine) bool { return m.Held && m.Turnover.SecondsPerRound(now) > slowFactor*fastest }
+	slices.SortStableFunc(machines, func(a, b *machine.Machine) int {
 		return cmp.Or(capacity.CompareBools(slow(a), slow(b)), capacity.CompareBools(b.Closed, a.Closed),
-			times.Latest(a.RequestedAt, a.lastTurnAt).Compare(times.Latest(b.RequestedAt, b.lastTurnAt)))
+			times.Latest(a.RequestedAt, a.LastTurnAt).Compare(times.Latest(b.RequestedAt, b.LastTurnAt)))
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
@@ -53,7 +54,7 @@ func newCluster(all *shared, contest *contest, id string, now time.Time) *cluste
 	c.sessions = &sessions{scope: s}
 	c.flapping = newFlapping(s, c.demand)
 	c.machines = newMachines(s, c.demand, c.flapping)
-	index := &c.machines.machineIndex
+	index := &c.machines.Index
 	c.devices = newDeviceTemplates(s, c.demand, index)
 	c.learning = newLearning(c.devices)
 	c.reservations = &reservations{scope: s, held: map[stock.Pool]int32{}, announced: map[*Reservation]map[stock.Pool]int32{}}
@@ -85,7 +86,7 @@ func (c *cluster) accept(now time.Time, r Detailed) error {
 	}
 	c.demand.update(now, r)
 	// The report that a Node exists may arrive after a roll-up with its pods.
-	for _, m := range c.machines.sorted() {
+	for _, m := range c.machines.Sorted() {
 		if _, exists := r.Standing[m.ID]; exists {
 			c.machines.registered(now, m)
 		}
@@ -119,10 +120,10 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	c.groups.update(now)
 	c.machines.expire(now)
 	c.machines.reprice()
-	c.machines.corrections.update(now, c.machines.sorted())
+	c.machines.corrections.update(now, c.machines.Sorted())
 	c.devices.update(now)
-	if c.machines.count(func(m *machine) bool {
-		return m.unplanned && m.State == Active && len(c.demand.last.Standing[m.ID]) > 0
+	if c.machines.Count(func(m *machine.Machine) bool {
+		return m.Unplanned && m.State == machine.Active && len(c.demand.last.Standing[m.ID]) > 0
 	}) > 0 {
 		c.machines.followSurvey(c.demand.last.Standing)
 	}
@@ -138,13 +139,13 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 		ShortSince: c.verdicts.shortSince, NodeCost: c.policy.NodeCostPerHour, PreferenceShare: c.policy.PreferenceShare, SecondNode: c.policy.SecondNode}
 	in.Barred, in.Reserved = c.barred(), c.reservations.usable()
 	in.Avoided = c.machines.interruptions.avoided(now)
-	c.machines.failing.describe(now, in, c.machines.sorted(), c.machines.backoffs)
+	c.machines.failing.describe(now, in, c.machines.Sorted(), c.machines.backoffs)
 	in.Allocatable, in.Labels = c.machines.corrections.forPlan(c.demand.last)
 	c.outlook.follow(now)
 	share := c.shareOf(c.id)
 	in.Weight, in.Guaranteed = share.Weight, share.Guaranteed
 	if r := c.demand.last; c.demand.known && c.demand.blocked(now) == "" {
-		in.Needs, in.Daemons, in.Standing = r.Needs, r.Daemons, c.demand.standing(now, &c.machines.machineIndex)
+		in.Needs, in.Daemons, in.Standing = r.Needs, r.Daemons, c.demand.standing(now, &c.machines.Index)
 		in.IgnoresPlans, in.Correct, in.EvictionWeights = c.demand.ignoresPlans, c.demand.corrects(now), r.EvictionWeights
 	}
 	c.describeMachines(now, in)
@@ -161,21 +162,21 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 
 // describeMachines sets Machines and Replaced.
 func (c *cluster) describeMachines(now time.Time, in *plan.Cluster) {
-	untried, slowest := c.demand.untried(&c.machines.machineIndex), slowestStarts(c.machines.sorted())
-	for _, m := range c.machines.sorted() {
-		if m.up() && m.cause == capacity.RemovalReplaced {
-			in.Replaced = append(in.Replaced, plan.Machine{ID: m.ID, Labels: m.labels()})
+	untried, slowest := c.demand.untried(&c.machines.Index), slowestStarts(c.machines.Sorted())
+	for _, m := range c.machines.Sorted() {
+		if m.Up() && m.Cause == capacity.RemovalReplaced {
+			in.Replaced = append(in.Replaced, plan.Machine{ID: m.ID, Labels: m.KnownLabels()})
 		}
 		state, isCapacity := plannerStates[m.State]
-		if !isCapacity || m.leaving() || c.lacksNode(now, m) || c.machines.evidence.vanished(m) || c.machines.failing.overdue(now, m, slowest) {
+		if !isCapacity || m.Leaving() || c.lacksNode(now, m) || c.machines.evidence.vanished(m) || c.machines.failing.overdue(now, m, slowest) {
 			continue
 		}
-		next := plan.Machine{ID: m.ID, Offering: m.Offering, Domain: m.Domain, State: state, Labels: m.labels(),
-			Allocatable: c.machines.corrections.plannedSize(m), Taints: m.Taints, Cost: m.Cost, Allotment: m.Allotment, Trial: m.trial,
-			Settled: m.State == Reclaiming, Unschedulable: c.machines.evidence.unschedulable(now, m)}
-		if m.State == Active {
+		next := plan.Machine{ID: m.ID, Offering: m.Offering, Domain: m.Domain, State: state, Labels: m.KnownLabels(),
+			Allocatable: c.machines.corrections.plannedSize(m), Taints: m.Taints, Cost: m.Cost, Allotment: m.Allotment, Trial: m.Trial,
+			Settled: m.State == machine.Reclaiming, Unschedulable: c.machines.evidence.unschedulable(now, m)}
+		if m.State == machine.Active {
 			next.Settled, next.Reused = c.demand.settling(now, m, untried[m])
-			next.ReclaimRefused = c.before(now, m.doNotMoveUntil) || c.machines.evidence.dead(now, m)
+			next.ReclaimRefused = c.before(now, m.DoNotMoveUntil) || c.machines.evidence.dead(now, m)
 			c.outlook.describe(now, m, &next)
 		}
 		in.Machines = append(in.Machines, next)
@@ -183,13 +184,13 @@ func (c *cluster) describeMachines(now time.Time, in *plan.Cluster) {
 }
 
 // lacksNode reports whether the cluster has had time to find the Node of an adopted machine, and has not. Pods must not wait for it.
-func (c *cluster) lacksNode(now time.Time, m *machine) bool {
-	return m.adopted() && c.reportedFor(now, m.LaunchedAt, c.policy.RegistrationDeadline)
+func (c *cluster) lacksNode(now time.Time, m *machine.Machine) bool {
+	return m.BeingAdopted() && c.reportedFor(now, m.LaunchedAt, c.policy.RegistrationDeadline)
 }
 
 // plannerStates has the states in which a machine is capacity.
-var plannerStates = map[MachineState]plan.MachineState{Requested: plan.MachineInFlight, Launched: plan.MachineInFlight,
-	Registered: plan.MachineInFlight, Active: plan.MachineActive, Reclaiming: plan.MachineReclaiming}
+var plannerStates = map[machine.State]plan.MachineState{machine.Requested: plan.MachineInFlight, machine.Launched: plan.MachineInFlight,
+	machine.Registered: plan.MachineInFlight, machine.Active: plan.MachineActive, machine.Reclaiming: plan.MachineReclaiming}
 
 // carryOut carries out the plan for the input of begin.
 func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *plan.Cluster, p *plan.Plan) {
@@ -206,9 +207,9 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 	c.attempts.follow(now, p)
 	_, drains := c.others.lastDrain()
 	survey := p.NeedsStanding || c.reviews.needsSurvey || c.replacer.needsSurvey() || c.setbacks.needsSurvey() || c.groups.needsSurvey ||
-		c.machines.handover.needsSurvey(now, c.scope) || drains || c.machines.evidence.missesNodes(now, c.machines.sorted()) ||
+		c.machines.handover.needsSurvey(now, c.scope) || drains || c.machines.evidence.missesNodes(now, c.machines.Sorted()) ||
 		slices.ContainsFunc(in.Machines, func(m plan.Machine) bool { return m.Unschedulable }) ||
-		c.machines.count(func(m *machine) bool { return m.unproven }) > 0
+		c.machines.Count(func(m *machine.Machine) bool { return m.Unproven }) > 0
 	if !c.policy.DryRun {
 		c.launcher.launch(now, offerings, c.expectedSizes, p)
 		markPartial(c.demand, c.machines, p.Verdicts)
@@ -233,8 +234,8 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 	}
 	c.reclaims.update(now)
 	c.replacer.instruct(now)
-	for _, m := range c.machines.sorted() {
-		if m.State == Reclaiming && m.Drained && !c.brakes.stop(removalOf(m.cause)) {
+	for _, m := range c.machines.Sorted() {
+		if m.State == machine.Reclaiming && m.Drained && !c.brakes.stop(removalOf(m.Cause)) {
 			c.machines.terminate(now, m, "drained")
 			if !c.setbacks.tried(m) {
 				c.flapping.removed(now, m)
@@ -245,7 +246,7 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 }
 
 // observe processes what the cluster reports about a machine.
-func (c *cluster) observe(now time.Time, m *machine, o Observation) {
+func (c *cluster) observe(now time.Time, m *machine.Machine, o Observation) {
 	c.machines.observe(now, m, o)
 	switch r := c.reclaims.byID(o.ReclaimID); {
 	case r == nil:
@@ -253,7 +254,7 @@ func (c *cluster) observe(now time.Time, m *machine, o Observation) {
 		c.reclaims.refused(now, r, m, o.Message)
 	case o.State == ObservedDraining || o.State == ObservedDrained:
 		if c.reclaims.progress(now, r, m, o.State == ObservedDrained) && r.Machine == "" {
-			m.ranEmpty = c.demand.ranEmpty(m)
+			m.RanEmpty = c.demand.ranEmpty(m)
 			c.surplus.selected(m)
 			c.verdicts.lost(m, r.Cause, r.owed)
 		}

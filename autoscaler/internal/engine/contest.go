@@ -103,7 +103,7 @@ func (s *contest) waiting() (out []plan.Rival) {
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.fleet.agenda.short)) {
 		if c := s.own[id]; c != nil && c.halted == nil {
-			add(id, c.verdicts.shortSince, c.verdicts.wants, c.machines.staying)
+			add(id, c.verdicts.shortSince, c.verdicts.wants, c.machines.Staying)
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.foreign)) {

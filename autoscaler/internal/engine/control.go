@@ -8,6 +8,7 @@ import (
 
 	"go.opentelemetry.io/otel/trace"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
@@ -114,7 +115,7 @@ func (e Control) Repeat(now time.Time, call Call) {
 	for _, r := range call.Requests {
 		if c, m := e.find(r.Ref); m != nil {
 			c.pending.notBefore = now.Add(storeRetry)
-			m.delay(now)
+			m.Delay(now)
 			c.machines.call(m)
 		}
 	}
@@ -122,7 +123,7 @@ func (e Control) Repeat(now time.Time, call Call) {
 
 // Status is the state of a cluster, for metrics.
 type Status struct {
-	Machines map[MachineState]int
+	Machines map[machine.State]int
 	// Pods is the demand without headroom, by verdict.
 	Pods                 map[plan.VerdictState]int64
 	Held, Silent, Halted bool
@@ -144,17 +145,17 @@ type Status struct {
 // Status returns the state of a known cluster.
 func (e Control) Status(id string) Status {
 	c := e.clusters[id]
-	s := Status{Machines: map[MachineState]int{}, Pods: map[plan.VerdictState]int64{}, Held: c.brakes.held != "", Silent: c.demand.silent,
+	s := Status{Machines: map[machine.State]int{}, Pods: map[plan.VerdictState]int64{}, Held: c.brakes.held != "", Silent: c.demand.silent,
 		Halted: c.halted != nil, Reclaims: c.reclaims.wanted(), Needs: c.devices.boundNeeds(), Barred: c.barred(),
 		RepairsHeld: c.replacer.repairs.held, Closed: len(c.replacer.closing.ids())}
-	for _, m := range c.machines.sorted() {
+	for _, m := range c.machines.Sorted() {
 		s.Machines[m.State]++
-		if m.due() {
+		if m.Due() {
 			s.Overdue++
-			s.OverdueSince = times.Earliest(s.OverdueSince, m.dueSince)
+			s.OverdueSince = times.Earliest(s.OverdueSince, m.DueSince)
 		}
 		switch o := c.offering(m.Offering); {
-		case !m.usesStock():
+		case !m.UsesStock():
 		case o != nil:
 			s.CostPerHour += offering.CostIn(&o.Offering, m.Domain)
 		default:

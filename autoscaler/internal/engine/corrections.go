@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -46,33 +47,33 @@ type corrections struct {
 }
 
 // report records the resources and labels of a Ready Node. It returns whether they have changed.
-func (s *corrections) report(m *machine, o Observation) (changed bool) {
+func (s *corrections) report(m *machine.Machine, o Observation) (changed bool) {
 	s.dueAt = time.Time{}
-	if known, last := m.allocatable(), m.Learned; len(o.Allocatable) > 0 {
+	if known, last := m.KnownAllocatable(), m.Learned; len(o.Allocatable) > 0 {
 		m.Learned = o.Allocatable
-		if changed = !maps.Equal(known, m.allocatable()); !changed {
+		if changed = !maps.Equal(known, m.KnownAllocatable()); !changed {
 			m.Learned = last
 		}
 	}
 	if own := unforeseenLabels(m, o.Labels); len(o.Labels) > 0 && !maps.Equal(own, m.NodeLabels) {
-		m.setNodeLabels(own)
+		m.SetNodeLabels(own)
 		return true
 	}
 	return changed
 }
 
 // update derives the corrections from the machines. An offering without machines keeps its correction.
-func (s *corrections) update(now time.Time, machines []*machine) {
+func (s *corrections) update(now time.Time, machines []*machine.Machine) {
 	if now.Before(s.dueAt) && s.stockVersion == s.stock.Version {
 		return
 	}
 	s.dueAt, s.stockVersion = now.Add(correctionPeriod), s.stock.Version
-	of, next, seenAt := map[string][]*machine{}, map[string]correction{}, map[string]time.Time{}
+	of, next, seenAt := map[string][]*machine.Machine{}, map[string]correction{}, map[string]time.Time{}
 	for name := range s.byOffering {
 		of[name] = nil
 	}
 	for _, m := range machines {
-		if m.up() {
+		if m.Up() {
 			of[m.Offering] = append(of[m.Offering], m)
 		}
 	}
@@ -105,14 +106,14 @@ func (s *corrections) set(byOffering map[string]correction) {
 }
 
 // revised returns the correction after a look at the offering's machines.
-func revised(c correction, now time.Time, o *provider.Offering, template string, machines []*machine) correction {
+func revised(c correction, now time.Time, o *provider.Offering, template string, machines []*machine.Machine) correction {
 	expanded := *o
 	expanded.Offering = poollabels.Expand(o.Offering)
 	o = &expanded
 	next := correction{Digest: fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, o.Allocatable, o.Labels, o.Choices, template)))}
 	all := samplesOf(o, template, machines)
 	// A provider without templates shows their change only by outdated machines.
-	if c.Digest != next.Digest || len(all) == 0 && slices.ContainsFunc(machines, func(m *machine) bool { return m.outdated != "" }) {
+	if c.Digest != next.Digest || len(all) == 0 && slices.ContainsFunc(machines, func(m *machine.Machine) bool { return m.Outdated != "" }) {
 		c = correction{}
 	}
 	next.Allocatable, next.Labels = all.resources(o, c.Allocatable), all.labels(now, o, c.Labels, min(len(o.Domains), requiredNodes))
@@ -201,17 +202,17 @@ func (s *corrections) expected(r Detailed) iter.Seq[provider.Offering] {
 
 // expect gives a new machine the labels that its Node is expected to have. Storage that its plan has assumed becomes part of the request, as
 // some providers make the Node from that.
-func (s *corrections) expect(m *machine) {
-	m.setNodeLabels(s.labelsIn(m.pool()))
+func (s *corrections) expect(m *machine.Machine) {
+	m.SetNodeLabels(s.labelsIn(m.Pool()))
 	if m.Learned[storage] > 0 && m.Allocatable[storage] == 0 && s.byOffering[m.Offering].Allocatable[storage] == 0 {
 		m.Allocatable = m.Allocatable.Add(capacity.Resources{storage: m.Learned[storage]})
 	}
 }
 
 // plannedSize returns the resources that plans count on. A machine on its way also has those that need no request.
-func (s *corrections) plannedSize(m *machine) capacity.Resources {
-	size := m.allocatable()
-	if o := s.offering(m.Offering); o != nil && m.inFlight() {
+func (s *corrections) plannedSize(m *machine.Machine) capacity.Resources {
+	size := m.KnownAllocatable()
+	if o := s.offering(m.Offering); o != nil && m.InFlight() {
 		for _, name := range o.AlsoUnrequested {
 			amount, corrected := s.byOffering[o.Name].Allocatable[name]
 			if !corrected {

@@ -12,6 +12,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -28,13 +29,13 @@ const (
 )
 
 // samples are machines that show what new nodes of their offering are like. The newest is first.
-type samples []*machine
+type samples []*machine.Machine
 
 // samplesOf returns the newest machines of each domain that were launched from the offering as it is now.
-func samplesOf(o *provider.Offering, template string, machines []*machine) (out samples) {
+func samplesOf(o *provider.Offering, template string, machines []*machine.Machine) (out samples) {
 	inDomain := map[string]int{}
-	for _, m := range slices.SortedStableFunc(slices.Values(machines), func(a, b *machine) int { return b.RequestedAt.Compare(a.RequestedAt) }) {
-		if inDomain[m.Domain] < maxSamples && m.outdated == "" && m.Template == template && requestedAs(o, m) {
+	for _, m := range slices.SortedStableFunc(slices.Values(machines), func(a, b *machine.Machine) int { return b.RequestedAt.Compare(a.RequestedAt) }) {
+		if inDomain[m.Domain] < maxSamples && m.Outdated == "" && m.Template == template && requestedAs(o, m) {
 			out = append(out, m)
 			inDomain[m.Domain]++
 		}
@@ -42,7 +43,7 @@ func samplesOf(o *provider.Offering, template string, machines []*machine) (out 
 	return out
 }
 
-func requestedAs(o *provider.Offering, m *machine) bool {
+func requestedAs(o *provider.Offering, m *machine.Machine) bool {
 	for name, amount := range o.Allocatable {
 		if m.Allocatable[name] != amount && !notRequested(o, m, name) {
 			return false
@@ -57,7 +58,7 @@ func requestedAs(o *provider.Offering, m *machine) bool {
 }
 
 // notRequested reports whether nodes have a resource only on request, and the machine was launched without.
-func notRequested(o *provider.Offering, m *machine, name corev1.ResourceName) bool {
+func notRequested(o *provider.Offering, m *machine.Machine, name corev1.ResourceName) bool {
 	return m.Allocatable[name] == 0 && slices.Contains(o.OnRequest, name)
 }
 
@@ -72,7 +73,7 @@ func setAtLaunch(o *provider.Offering, key string) bool {
 func (s samples) resources(o *provider.Offering, last capacity.Resources) (out capacity.Resources) {
 	names, reported := sets.KeySet(last), make([]capacity.Resources, len(s))
 	for i, m := range s {
-		reported[i] = m.allocatable()
+		reported[i] = m.KnownAllocatable()
 		names.Insert(slices.Collect(maps.Keys(reported[i]))...)
 	}
 	for _, name := range sets.List(names) {
@@ -125,9 +126,9 @@ func (s samples) labels(now time.Time, o *provider.Offering, last map[string]str
 // vote returns the domain of each node with the label, and the number of nodes that have another value, or will not get the label any more.
 func (s samples) vote(now time.Time, key, value string) (with []string, against int) {
 	for _, m := range s {
-		if own, has := m.labels()[key]; has && own == value {
+		if own, has := m.KnownLabels()[key]; has && own == value {
 			with = append(with, m.Domain)
-		} else if has || m.State == Reclaiming || now.Sub(m.Since) >= labelTime {
+		} else if has || m.State == machine.Reclaiming || now.Sub(m.Since) >= labelTime {
 			against++
 		}
 	}
@@ -136,7 +137,7 @@ func (s samples) vote(now time.Time, key, value string) (with []string, against 
 
 // unforeseenLabels returns the labels of a Node that do not follow from its request. Plans know a node by its machine's ID, so the host name and
 // Drover's own labels are left out.
-func unforeseenLabels(m *machine, reported map[string]string) (out map[string]string) {
+func unforeseenLabels(m *machine.Machine, reported map[string]string) (out map[string]string) {
 	requested := aliases.Add(m.Labels)
 	for key, value := range reported {
 		if !offering.HasLabel(requested, key, value) && key != corev1.LabelHostname && !strings.HasPrefix(key, fleetv1alpha1.GroupVersion.Group+"/") {

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -60,10 +61,10 @@ func parseNode(text string) (capacity.Resources, labels.Set) {
 // report adds a Ready machine for each part of the text. A part begins with the zone.
 func (r *correctionRig) report(text string) {
 	for node := range strings.SplitSeq(text, ", ") {
-		m := &machine{State: Launched, Request: provider.Request{Ref: provider.Ref{ID: r.shared.newID()}, Offering: r.offered.Name, Domain: node[:1],
+		m := &machine.Machine{State: machine.Launched, Request: provider.Request{Ref: provider.Ref{ID: r.shared.newID()}, Offering: r.offered.Name, Domain: node[:1],
 			Labels: offering.LabelsIn(&r.offered.Offering, node[:1]), Allocatable: r.offered.Allocatable.Clone(), RequestedAt: r.now}}
 		if delete(m.Allocatable, "x/efa"); strings.Contains(node, "outdated") {
-			m.outdated = "drifted"
+			m.Outdated = "drifted"
 		}
 		r.east().add(m)
 		resources, set := parseNode(node)
@@ -73,7 +74,7 @@ func (r *correctionRig) report(text string) {
 }
 
 func (r *correctionRig) removeAll() {
-	for _, m := range r.east().sorted() {
+	for _, m := range r.east().Sorted() {
 		r.Event(r.now, provider.Event{Type: provider.Terminated, Ref: m.Ref})
 	}
 	r.passAfter(time.Minute)
@@ -174,7 +175,7 @@ func TestAMachineIsPlannedWithTheLabelsOfItsNode(t *testing.T) {
 	r := newCorrectionRig(t)
 	r.report("a, a disk=ssd")
 	r.restart()
-	if r.launchesFor("cpu:1 disk=ssd"); r.east().sorted()[1].Allotment.Pods["n"] != 1 {
+	if r.launchesFor("cpu:1 disk=ssd"); r.east().Sorted()[1].Allotment.Pods["n"] != 1 {
 		t.Errorf("the pod is not planned on the node with the label: %v", r.Feed(r.now, "east").Verdicts)
 	}
 }
@@ -203,12 +204,12 @@ func TestAPodWithTooMuchStorageTriesFewOfferings(t *testing.T) {
 	r.SetOfferings(r.now, offerings)
 	r.launchesFor("ephemeral-storage:1Ti")
 	for range 20 {
-		for id := range r.east().byID {
+		for id := range r.east().ByID {
 			r.Report(r.now, "east", []Observation{{ID: id, State: ObservedReady, Allocatable: capacity.Resources{corev1.ResourceEphemeralStorage: 17 << 30}}})
 		}
 		r.passAfter(time.Second)
 	}
-	if n := len(r.east().byID); n != 4 {
+	if n := len(r.east().ByID); n != 4 {
 		t.Errorf("%d machines, want two of two offerings", n)
 	}
 }

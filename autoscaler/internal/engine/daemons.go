@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 )
@@ -24,7 +25,7 @@ const (
 type pendingDaemons struct {
 	*scope
 	demand      *demand
-	machines    *machineIndex
+	machines    *machine.Index
 	corrections *corrections
 	// waits has an entry for each row of the roll-up with pending pods, by the ID of such a pod.
 	waits map[string]*daemonWait
@@ -35,7 +36,7 @@ type pendingDaemons struct {
 }
 
 // newPendingDaemons returns the state in which no DaemonSet waits.
-func newPendingDaemons(s *scope, d *demand, machines *machineIndex, c *corrections) *pendingDaemons {
+func newPendingDaemons(s *scope, d *demand, machines *machine.Index, c *corrections) *pendingDaemons {
 	return &pendingDaemons{scope: s, demand: d, machines: machines, corrections: c}
 }
 
@@ -64,7 +65,7 @@ type pendingDaemon struct {
 	room *daemonRoom
 }
 
-func (d pendingDaemon) pendingOn(m *machine) bool {
+func (d pendingDaemon) pendingOn(m *machine.Machine) bool {
 	_, found := slices.BinarySearch(d.row.Pending.Machines, m.ID)
 	return found
 }
@@ -76,7 +77,7 @@ func (d pendingDaemon) usual() bool {
 }
 
 // runsOn reports whether a machine runs a pod like the pending ones.
-func (d pendingDaemon) runsOn(m *machine) bool {
+func (d pendingDaemon) runsOn(m *machine.Machine) bool {
 	_, found := slices.BinarySearch(d.row.Pending.Running, m.ID)
 	return found || d.usual() && !d.pendingOn(m)
 }
@@ -113,7 +114,7 @@ func (s *pendingDaemons) update(now time.Time) {
 			}
 			d.room = d.lastRoom
 		}
-		d.trial.examine(now, *d, s.machines.sorted())
+		d.trial.examine(now, *d, s.machines.Sorted())
 	}
 }
 
@@ -146,7 +147,7 @@ func (w *daemonWait) follow(now time.Time, machines []string) {
 }
 
 // waitFor reports whether a pod is pending on a machine for which a new node has room.
-func (s *pendingDaemons) waitFor(m *machine) bool {
+func (s *pendingDaemons) waitFor(m *machine.Machine) bool {
 	return slices.ContainsFunc(s.current, func(d pendingDaemon) bool { return d.room != nil && d.pendingOn(m) })
 }
 
@@ -160,15 +161,15 @@ func (s *pendingDaemons) needsSurvey() bool {
 func (s *pendingDaemons) underway(now time.Time) bool { return s.before(now, s.underwayUntil) }
 
 // due returns the machines that should be replaced now, each with the DaemonSet that needs it.
-func (s *pendingDaemons) due(now time.Time) map[*machine]pendingDaemon {
-	due := map[*machine]pendingDaemon{}
+func (s *pendingDaemons) due(now time.Time) map[*machine.Machine]pendingDaemon {
+	due := map[*machine.Machine]pendingDaemon{}
 	for _, d := range s.current {
 		if d.room == nil || s.before(now, d.trial.pausedUntil) {
 			continue
 		}
 		for _, id := range d.row.Pending.Machines {
 			// Pods that are terminating may free the room.
-			if m := s.machines.byID[id]; m != nil && !s.before(now, d.since[id].Add(s.policy.SettleTime)) && s.helps(d, m) {
+			if m := s.machines.ByID[id]; m != nil && !s.before(now, d.since[id].Add(s.policy.SettleTime)) && s.helps(d, m) {
 				due[m] = d
 			}
 		}
@@ -177,12 +178,12 @@ func (s *pendingDaemons) due(now time.Time) map[*machine]pendingDaemon {
 }
 
 // helps reports whether the pods of a machine may move, and whether new nodes have room for each of them and for the DaemonSet.
-func (s *pendingDaemons) helps(d pendingDaemon, m *machine) bool {
+func (s *pendingDaemons) helps(d pendingDaemon, m *machine.Machine) bool {
 	if !s.demand.unprotected(m) {
 		return false
 	}
 	// A DaemonSet that requests a device would move all pods to nodes with that device.
-	has := m.allocatable()
+	has := m.KnownAllocatable()
 	for name := range d.row.Pending.Resources {
 		if has[name] == 0 {
 			return false
@@ -192,12 +193,12 @@ func (s *pendingDaemons) helps(d pendingDaemon, m *machine) bool {
 }
 
 // prepared reports whether the machines that were launched to replace m have become Ready after a time, and run their DaemonSets.
-func (s *pendingDaemons) prepared(m *machine, after time.Time) (ready bool) {
-	for _, other := range s.machines.sorted() {
-		if other.RequestedAt.Before(m.causedAt) || !other.inFlight() && other.State != Active {
+func (s *pendingDaemons) prepared(m *machine.Machine, after time.Time) (ready bool) {
+	for _, other := range s.machines.Sorted() {
+		if other.RequestedAt.Before(m.CausedAt) || !other.InFlight() && other.State != machine.Active {
 			continue
 		}
-		if other.inFlight() || slices.ContainsFunc(s.current, func(d pendingDaemon) bool {
+		if other.InFlight() || slices.ContainsFunc(s.current, func(d pendingDaemon) bool {
 			return d.room != nil && d.row.RunsOn(other.Labels, other.Taints) && !d.runsOn(other)
 		}) {
 			return false

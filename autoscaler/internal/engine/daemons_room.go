@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -137,14 +138,14 @@ func (s *pendingDaemons) describe(in *plan.Cluster) {
 		maps.Copy(labels, in.Machines[i].Labels)
 		in.Machines[i].Labels = labels
 	}
-	replacing := s.machines.count(func(m *machine) bool { return m.Replaced.Kind == replacedNoRoom && m.up() }) > 0
+	replacing := s.machines.Count(func(m *machine.Machine) bool { return m.Replaced.Kind == machine.ReplacedNoRoom && m.Up() }) > 0
 	for _, d := range s.current {
 		key := "pod of DaemonSet " + strconv.Itoa(d.index) // no node has such a label
 		for i := range in.Machines {
-			switch m, labels := s.machines.byID[in.Machines[i].ID], in.Machines[i].Labels; {
+			switch m, labels := s.machines.ByID[in.Machines[i].ID], in.Machines[i].Labels; {
 			case d.pendingOn(m):
 				labels[key] = hasNoPod
-			case m.inFlight():
+			case m.InFlight():
 			case d.runsOn(m):
 				labels[key] = hasNewPod
 			case m.Since.Before(d.began):

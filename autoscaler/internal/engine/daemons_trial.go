@@ -3,6 +3,7 @@ package engine
 import (
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/capacity"
 	implied "github.com/drover-sh/drover/internal/model/nodelabels"
 )
@@ -25,14 +26,14 @@ type daemonTrial struct {
 func (t *daemonTrial) begun() bool { return !t.at.IsZero() }
 
 // examine updates the result. A pause remains when the new machines are gone.
-func (t *daemonTrial) examine(now time.Time, d pendingDaemon, machines []*machine) {
+func (t *daemonTrial) examine(now time.Time, d pendingDaemon, machines []*machine.Machine) {
 	var readyAt time.Time
 	t.helped = false
 	for _, m := range machines {
 		switch {
-		case !t.begun() && m.Replaced.Kind == replacedNoRoom && d.pendingOn(m):
+		case !t.begun() && m.Replaced.Kind == machine.ReplacedNoRoom && d.pendingOn(m):
 			t.at = now // the replacement began before a restart
-		case t.begun() && m.State == Active && !m.RequestedAt.Before(t.at) && d.row.RunsOn(implied.KeysOf(nil, []capacity.Daemon{*d.row}).Node(m.labels()), m.Taints):
+		case t.begun() && m.State == machine.Active && !m.RequestedAt.Before(t.at) && d.row.RunsOn(implied.KeysOf(nil, []capacity.Daemon{*d.row}).Node(m.KnownLabels()), m.Taints):
 			if t.helped = t.helped || d.runsOn(m); m.Since.After(readyAt) {
 				readyAt = m.Since
 			}

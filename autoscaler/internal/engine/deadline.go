@@ -3,6 +3,7 @@ package engine
 import (
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 )
 
@@ -20,15 +21,15 @@ type lateStarts struct {
 const maxLateStarts = 2
 
 // startKey identifies the machines that start alike. Those of a node group have the same image, and the next attempt is often another offering.
-func startKey(m *machine) string {
-	if m.group != nil {
-		return m.group.Name
+func startKey(m *machine.Machine) string {
+	if m.NodeGroup != nil {
+		return m.NodeGroup.Name
 	}
 	return m.Offering
 }
 
 // missed records that a machine has missed its deadline, and returns how often that has happened. Machines that were launched together count once.
-func (l lateness) missed(now time.Time, m *machine) int {
+func (l lateness) missed(now time.Time, m *machine.Machine) int {
 	if last := l[startKey(m)]; !m.RequestedAt.Before(last.at) {
 		l[startKey(m)] = lateStarts{last.failures + 1, now, m.Offering}
 	}
@@ -36,18 +37,18 @@ func (l lateness) missed(now time.Time, m *machine) int {
 }
 
 // punctual records that a machine has not needed a longer deadline.
-func (l lateness) punctual(m *machine) {
+func (l lateness) punctual(m *machine.Machine) {
 	if l[startKey(m)].offering == m.Offering {
 		delete(l, startKey(m))
 	}
 }
 
 // slowestStarts returns the longest time that an Active machine may have taken to become Ready, by offering.
-func slowestStarts(machines []*machine) map[string]time.Duration {
+func slowestStarts(machines []*machine.Machine) map[string]time.Duration {
 	slowest := map[string]time.Duration{}
 	for _, m := range machines {
-		if m.State == Active {
-			slowest[m.Offering] = max(slowest[m.Offering], times.Earliest(m.readyAt, m.Since).Sub(m.RequestedAt))
+		if m.State == machine.Active {
+			slowest[m.Offering] = max(slowest[m.Offering], times.Earliest(m.ReadyAt, m.Since).Sub(m.RequestedAt))
 		}
 	}
 	return slowest
@@ -55,11 +56,11 @@ func slowestStarts(machines []*machine) map[string]time.Duration {
 
 // limit returns how long a machine may stay Launched or Registered. It is Policy.RegistrationDeadline only if other nodes have shown
 // that this is ample: a slow machine that is terminated is paid for, and the next one is as slow.
-func (l lateness) limit(s *scope, m *machine, slowest map[string]time.Duration) time.Duration {
+func (l lateness) limit(s *scope, m *machine.Machine, slowest map[string]time.Duration) time.Duration {
 	limit := s.policy.RegistrationDeadline
 	if took, known := slowest[m.Offering]; !known || took > limit/2 {
 		limit *= 2
-	} else if m.probe {
+	} else if m.Probe {
 		return limit // the cause is not a slow start, and the next probe waits for this one
 	}
 	if o := s.offering(m.Offering); o != nil && o.ProvisioningTime > s.policy.RegistrationDeadline {

@@ -11,6 +11,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 )
@@ -120,12 +121,12 @@ func (d *demand) restore(now time.Time, r Detailed) {
 }
 
 // ranEmpty reports whether pods may have run on a machine, and the survey shows that none does any more.
-func (d *demand) ranEmpty(m *machine) bool {
-	return m.cause == capacity.RemovalSurplus && d.last.Standing != nil && len(d.last.Standing[m.ID]) == 0 && d.boundAt.After(m.readyAt)
+func (d *demand) ranEmpty(m *machine.Machine) bool {
+	return m.Cause == capacity.RemovalSurplus && d.last.Standing != nil && len(d.last.Standing[m.ID]) == 0 && d.boundAt.After(m.ReadyAt)
 }
 
 // hasPods reports whether pods run on a machine. Without a survey, the plan has to tell.
-func (d *demand) hasPods(m *machine) bool {
+func (d *demand) hasPods(m *machine.Machine) bool {
 	if pods, surveyed := d.last.Standing[m.ID]; surveyed {
 		return len(pods) > 0
 	}
@@ -133,7 +134,7 @@ func (d *demand) hasPods(m *machine) bool {
 }
 
 // unprotected reports whether the survey shows that no pod forbids to replace a machine.
-func (d *demand) unprotected(m *machine) bool {
+func (d *demand) unprotected(m *machine.Machine) bool {
 	pods, surveyed := d.last.Standing[m.ID]
 	return surveyed && pods[""] <= d.last.Unprotected[m.ID]
 }
@@ -244,8 +245,8 @@ func (d *demand) needOf(pods map[string]int32, matches func(*capacity.Need) bool
 }
 
 // priority returns the highest priority of the pods that run on a machine or are planned there.
-func (d *demand) priority(m *machine) int32 {
-	highest := priorityNoPods
+func (d *demand) priority(m *machine.Machine) int32 {
+	highest := machine.PriorityNoPods
 	for _, pods := range []map[string]int32{m.Allotment.Pods, d.last.Standing[m.ID]} {
 		for id, count := range pods {
 			if n := d.needs[id]; n != nil && count > 0 {
@@ -268,6 +269,6 @@ func (d *demand) span() trace.SpanContext {
 func isGang(n *capacity.Need) bool { return n.Profile.Group != nil && n.Profile.Group.MinCount > 1 }
 
 // blocksReplacement reports whether the survey shows protected pods on an outdated machine that waits for its drain.
-func (d *demand) blocksReplacement(m *machine) bool {
-	return m.awaitsReplacement() && m.replacedAsOutdated() && d.last.Standing[m.ID] != nil && !d.unprotected(m)
+func (d *demand) blocksReplacement(m *machine.Machine) bool {
+	return m.AwaitsReplacement() && m.ReplacedAsOutdated() && d.last.Standing[m.ID] != nil && !d.unprotected(m)
 }

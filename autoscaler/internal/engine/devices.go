@@ -12,6 +12,7 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -23,7 +24,7 @@ import (
 type deviceTemplates struct {
 	*scope
 	demand   *demand
-	machines *machineIndex
+	machines *machine.Index
 	// learned is by device type, and templates by ID.
 	learned   map[string]learnedDevices
 	templates map[string]*fleetpb.DeviceTemplate
@@ -36,7 +37,7 @@ type deviceTemplates struct {
 }
 
 // newDeviceTemplates returns the state of a cluster that has learned no devices.
-func newDeviceTemplates(s *scope, d *demand, machines *machineIndex) *deviceTemplates {
+func newDeviceTemplates(s *scope, d *demand, machines *machine.Index) *deviceTemplates {
 	return &deviceTemplates{scope: s, demand: d, machines: machines}
 }
 
@@ -109,7 +110,7 @@ func (s *deviceTemplates) offered(name string) *fleetpb.DeviceSupply {
 
 // supplyOf returns the answer for a machine. While pods wait for it, it also counts with what its offering promises: its drivers may still
 // start. If the pods then stay pending, the planner records a setback. Otherwise it would launch one such machine after the other.
-func (s *deviceTemplates) supplyOf(m *machine) *fleetpb.DeviceSupply {
+func (s *deviceTemplates) supplyOf(m *machine.Machine) *fleetpb.DeviceSupply {
 	reported := s.demand.last.Devices()
 	if reported == nil {
 		return nil
@@ -118,7 +119,7 @@ func (s *deviceTemplates) supplyOf(m *machine) *fleetpb.DeviceSupply {
 	switch {
 	case own == expected, reported.undescribed.Has(m.ID):
 		return expected
-	case !m.up(), len(m.trial) > 0, s.demand.needOf(m.Allotment.Pods, func(n *capacity.Need) bool { return n.Pending > 0 }) != nil:
+	case !m.Up(), len(m.Trial) > 0, s.demand.needOf(m.Allotment.Pods, func(n *capacity.Need) bool { return n.Pending > 0 }) != nil:
 		return amounts.Most(own, expected)
 	}
 	return own
@@ -135,7 +136,7 @@ func (s *deviceTemplates) describe(in *plan.Cluster) {
 			}
 			return s.offered(name)
 		},
-		Machine: func(id string) *fleetpb.DeviceSupply { return s.supplyOf(s.machines.byID[id]) },
+		Machine: func(id string) *fleetpb.DeviceSupply { return s.supplyOf(s.machines.ByID[id]) },
 	})
 }
 

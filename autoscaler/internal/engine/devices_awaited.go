@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/model/devices"
@@ -18,12 +19,12 @@ const maxShapeResources = 15
 
 // awaited returns the resources of a machine on its way. The manager waits for all devices among them. So they include the classes that
 // the planned pods use, and lack an extended resource that a DRA driver provides under another name.
-func (s *deviceTemplates) awaited(m *machine) capacity.Resources {
+func (s *deviceTemplates) awaited(m *machine.Machine) capacity.Resources {
 	reported := s.demand.last.Devices()
 	if reported == nil {
-		return m.allocatable()
+		return m.KnownAllocatable()
 	}
-	size, supply := m.allocatable().Clone(), s.offered(m.Offering)
+	size, supply := m.KnownAllocatable().Clone(), s.offered(m.Offering)
 	var used []corev1.ResourceName
 	var classes []devices.Class // those that the node is expected to have
 	for id := range m.Allotment.Pods {
@@ -52,7 +53,7 @@ func (s *deviceTemplates) awaited(m *machine) capacity.Resources {
 }
 
 // fromDrivers returns the resources of a machine that stand for a DeviceClass in use.
-func (s *deviceTemplates) fromDrivers(m *machine) (names []corev1.ResourceName) {
+func (s *deviceTemplates) fromDrivers(m *machine.Machine) (names []corev1.ResourceName) {
 	reported := s.demand.last.Devices()
 	if reported == nil {
 		return nil

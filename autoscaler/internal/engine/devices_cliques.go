@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -25,10 +26,10 @@ func (s *deviceTemplates) assumeCliques(now time.Time, in *plan.Cluster) {
 		return
 	}
 	newest, lacking := map[stock.Pool]string{}, map[string]bool{} // lacking has the offerings whose newest Node has not got the label
-	for _, m := range slices.SortedStableFunc(slices.Values(s.machines.sorted()), func(a, b *machine) int { return a.RequestedAt.Compare(b.RequestedAt) }) {
-		if clique := m.labels()[labelClique]; m.up() && clique != "" {
-			newest[m.pool()], lacking[m.Offering] = clique, false
-		} else if m.State == Active && now.Sub(m.Since) >= labelTime {
+	for _, m := range slices.SortedStableFunc(slices.Values(s.machines.Sorted()), func(a, b *machine.Machine) int { return a.RequestedAt.Compare(b.RequestedAt) }) {
+		if clique := m.KnownLabels()[labelClique]; m.Up() && clique != "" {
+			newest[m.Pool()], lacking[m.Offering] = clique, false
+		} else if m.State == machine.Active && now.Sub(m.Since) >= labelTime {
 			lacking[m.Offering] = true
 		}
 	}
@@ -50,9 +51,9 @@ func (s *deviceTemplates) assumeCliques(now time.Time, in *plan.Cluster) {
 	}
 	for i := range in.Machines {
 		next := &in.Machines[i]
-		m := s.machines.byID[next.ID]
-		if assumed[m.pool()] != nil && (m.inFlight() || next.Labels[labelClique] == "" && s.before(now, m.readyAt.Add(labelTime))) {
-			next.Labels = labels.Merge(next.Labels, assumed[m.pool()])
+		m := s.machines.ByID[next.ID]
+		if assumed[m.Pool()] != nil && (m.InFlight() || next.Labels[labelClique] == "" && s.before(now, m.ReadyAt.Add(labelTime))) {
+			next.Labels = labels.Merge(next.Labels, assumed[m.Pool()])
 			if s.demand.needOf(m.Allotment.Pods, sharesClique) != nil { // these pods wait for the label
 				next.Settled = false
 			}

@@ -15,7 +15,7 @@ func (s *deviceTemplates) correct(newest map[string][]witness) {
 	s.corrected = nil
 	for _, kind := range slices.Sorted(maps.Keys(newest)) {
 		witnesses := newest[kind]
-		m := witnesses[0].machine
+		m := witnesses[0].Machine
 		described := s.supplies[s.stock.DeviceHardware().Described[s.stock.Index.Positions[m.Offering]].GetId()]
 		if described == nil || !agree(witnesses) {
 			continue

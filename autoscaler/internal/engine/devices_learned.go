@@ -7,6 +7,7 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -29,7 +30,7 @@ type learnedDevices struct {
 
 // witness is a machine, and the template of its devices.
 type witness struct {
-	*machine
+	*machine.Machine
 	template *fleetpb.DeviceTemplate
 }
 
@@ -41,11 +42,11 @@ func (s *deviceTemplates) witnesses() (ofDescribed, ofOthers map[string][]witnes
 	}
 	h := s.stock.DeviceHardware()
 	ofDescribed, ofOthers = map[string][]witness{}, map[string][]witness{}
-	newestFirst := func(a, b *machine) int { return b.RequestedAt.Compare(a.RequestedAt) }
-	for _, m := range slices.SortedStableFunc(slices.Values(s.machines.sorted()), newestFirst) {
+	newestFirst := func(a, b *machine.Machine) int { return b.RequestedAt.Compare(a.RequestedAt) }
+	for _, m := range slices.SortedStableFunc(slices.Values(s.machines.Sorted()), newestFirst) {
 		i, offered := s.stock.Index.Positions[m.Offering]
 		t := reported.byMachine[m.ID].GetTemplate()
-		if !offered || t == nil || !m.up() {
+		if !offered || t == nil || !m.Up() {
 			continue
 		}
 		newest := ofOthers

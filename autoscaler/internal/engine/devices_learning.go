@@ -12,6 +12,7 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
@@ -39,7 +40,7 @@ const (
 type learning struct {
 	*scope
 	demand    *demand
-	machines  *machineIndex
+	machines  *machine.Index
 	templates *deviceTemplates
 	// short has the needs with claims that were short in the last plan, and how many offerings served each.
 	short map[string]int
@@ -61,7 +62,7 @@ func learnedFor(id string) string {
 }
 
 // learns reports whether the last plan keeps a machine to learn its devices.
-func learns(m *machine) bool {
+func learns(m *machine.Machine) bool {
 	for id := range m.Allotment.Pods {
 		if learnedFor(id) != "" {
 			return true
@@ -112,9 +113,9 @@ func (s *learning) serving(n *capacity.Need) (count int) {
 // pricesWorthPaying returns, by need, the price below which an unknown type is worth a launch although the need has nodes. These are
 // nodes that have long had few pods with devices, so that a smaller type might replace them.
 func (s *learning) pricesWorthPaying(now time.Time) (prices map[string]float64) {
-	for _, m := range s.machines.sorted() {
+	for _, m := range s.machines.Sorted() {
 		amounts := s.demand.last.Devices().byMachine[m.ID].GetAmounts()
-		if len(amounts) == 0 || m.State != Active {
+		if len(amounts) == 0 || m.State != machine.Active {
 			continue
 		}
 		var needs []string
@@ -227,9 +228,9 @@ func hasTooFew(supply *fleetpb.DeviceSupply, claims *capacity.DeviceClaims) bool
 
 // giveUp records the types whose machines have not shown devices for their needs in time.
 func (s *learning) giveUp(now time.Time) {
-	for _, m := range s.machines.sorted() {
+	for _, m := range s.machines.Sorted() {
 		i, offered := s.stock.Index.Positions[m.Offering]
-		if !offered || m.State != Active {
+		if !offered || m.State != machine.Active {
 			continue
 		}
 		kind := s.stock.DeviceHardware().Types[i]
@@ -246,7 +247,7 @@ func (s *learning) giveUp(now time.Time) {
 }
 
 // driverWait returns how long a machine waits for drivers; 0 unless it learns devices for claims that have no answer yet.
-func (s *learning) driverWait(m *machine) (wait time.Duration) {
+func (s *learning) driverWait(m *machine.Machine) (wait time.Duration) {
 	amounts := s.templates.offered(m.Offering).GetAmounts()
 	for id := range m.Allotment.Pods {
 		n := s.demand.needs[learnedFor(id)]

@@ -85,11 +85,11 @@ func (e *Engine) Report(now time.Time, clusterID string, observations []Observat
 		return
 	}
 	for _, o := range observations {
-		if m := c.machines.byID[o.ID]; m != nil {
+		if m := c.machines.ByID[o.ID]; m != nil {
 			c.observe(now, m, o)
 		}
 	}
-	c.machines.corrections.update(now, c.machines.sorted())
+	c.machines.corrections.update(now, c.machines.Sorted())
 }
 
 // Event processes a provider's event, which may be late, repeated or out of order. Events for the machine's ID from another
@@ -99,8 +99,8 @@ func (e *Engine) Event(now time.Time, event provider.Event) {
 	case c == nil:
 	case event.Type == provider.InventoryChanged:
 		c.machines.handover.listFirst(now, c.scope)
-	case c.machines.byID[event.ID] != nil:
-		c.machines.event(now, c.machines.byID[event.ID], event)
+	case c.machines.ByID[event.ID] != nil:
+		c.machines.event(now, c.machines.ByID[event.ID], event)
 	}
 }
 
@@ -135,7 +135,7 @@ func (e *Engine) SetOfferings(now time.Time, offerings []provider.Offering) {
 	// A new node group may have machines already.
 	newGroup := slices.ContainsFunc(e.shared.stock.Index.Groups, func(g *provider.NodeGroup) bool { return !last.HasGroup(g.Name) })
 	for _, c := range e.clusters {
-		c.machines.corrections.update(now, c.machines.sorted())
+		c.machines.corrections.update(now, c.machines.Sorted())
 		if newGroup {
 			c.machines.handover.listFirst(now, c.scope)
 		}

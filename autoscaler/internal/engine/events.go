@@ -7,77 +7,78 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 )
 
 // observe processes what the cluster reports about a machine's Node.
-func (s *machines) observe(now time.Time, m *machine, o Observation) {
-	m.recovered = o.State == ObservedReady && m.ending()
-	if m.recovered && m.revocable() {
+func (s *machines) observe(now time.Time, m *machine.Machine, o Observation) {
+	m.Recovered = o.State == ObservedReady && m.Ending()
+	if m.Recovered && m.Revocable() {
 		s.revoke(now, m, "its Node is Ready")
 	}
-	if o.NodeName != "" && m.NodeName != o.NodeName && m.State != Terminating {
+	if o.NodeName != "" && m.NodeName != o.NodeName && m.State != machine.Terminating {
 		m.NodeName = o.NodeName
 		s.changed()
 	}
 	switch {
-	case o.State == ObservedRegistered && m.State == Active:
-		if !m.unready(now) { // the last report is too old
-			m.unreadySince = now
+	case o.State == ObservedRegistered && m.State == machine.Active:
+		if !m.Unready(now) { // the last report is too old
+			m.UnreadySince = now
 			s.remark(m, "its Node is no longer Ready")
 		}
-		m.unreadyAt = now
+		m.UnreadyAt = now
 		s.wake(now)
 	case o.State == ObservedRegistered:
 		s.registered(now, m)
 	case o.State == ObservedReady:
 		if s.startedLate(now, m) {
-			m.unproven = true
-		} else if m.inFlight() || m.up() && !m.unreadySince.IsZero() {
+			m.Unproven = true
+		} else if m.InFlight() || m.Up() && !m.UnreadySince.IsZero() {
 			s.failing.work(now, m)
 			s.wake(now)
 		}
-		m.unreadySince = time.Time{}
+		m.UnreadySince = time.Time{}
 		s.endOutage(m)
-		if m.State == Reclaiming && m.Drained { // the Node has lost the taint of its drain, and may get pods
+		if m.State == machine.Reclaiming && m.Drained { // the Node has lost the taint of its drain, and may get pods
 			m.Drained = false
 			s.updated(now)
 		}
-		if (m.inFlight() || m.up()) && s.corrections.report(m, o) {
+		if (m.InFlight() || m.Up()) && s.corrections.report(m, o) {
 			s.updated(now)
 		}
-		if m.inFlight() {
-			m.Message, m.readyAt = "", now
+		if m.InFlight() {
+			m.Message, m.ReadyAt = "", now
 			if now.Sub(m.RequestedAt) < s.policy.RegistrationDeadline {
 				s.late.punctual(m)
 			}
-			s.advance(now, m, Active, "its Node is Ready")
+			s.advance(now, m, machine.Active, "its Node is Ready")
 		}
-	case o.State == ObservedGone && (m.State == Registered || m.up()):
-		m.nodeGone = true
+	case o.State == ObservedGone && (m.State == machine.Registered || m.Up()):
+		m.NodeGone = true
 		s.terminate(now, m, "its Node is gone from the cluster")
 	}
 }
 
-func (s *machines) registered(now time.Time, m *machine) {
-	if m.State == Requested || m.State == Launched {
-		s.advance(now, m, Registered, "its Node exists")
+func (s *machines) registered(now time.Time, m *machine.Machine) {
+	if m.State == machine.Requested || m.State == machine.Launched {
+		s.advance(now, m, machine.Registered, "its Node exists")
 	}
 }
 
 // advance moves a machine on its way to a state in which it exists.
-func (s *machines) advance(now time.Time, m *machine, to MachineState, why string) {
+func (s *machines) advance(now time.Time, m *machine.Machine, to machine.State, why string) {
 	if m.LaunchedAt.IsZero() {
 		m.LaunchedAt = now
 		s.backoffs.launched(m)
 	}
 	// Only a whole launch after the failure ends the pause. Otherwise a gang would hold the part that the provider has, and ask for the rest
 	// every few seconds.
-	if s.backoffs.has(m.pool()) && !s.backoffs.failedBeside(m) && (m.awaits == "" ||
-		!slices.ContainsFunc(s.in(m.pool()), func(other *machine) bool { return other != m && other.State == Requested })) {
-		s.backoffs.end(m.pool())
+	if s.backoffs.has(m.Pool()) && !s.backoffs.failedBeside(m) && (m.Awaits == "" ||
+		!slices.ContainsFunc(s.In(m.Pool()), func(other *machine.Machine) bool { return other != m && other.State == machine.Requested })) {
+		s.backoffs.end(m.Pool())
 	}
 	s.enter(now, m, to, why)
 }
@@ -86,17 +87,17 @@ func (s *machines) advance(now time.Time, m *machine, to MachineState, why strin
 const failedPrefix = "launch failed: "
 
 // event processes a provider's event.
-func (s *machines) event(now time.Time, m *machine, e provider.Event) {
+func (s *machines) event(now time.Time, m *machine.Machine, e provider.Event) {
 	switch {
-	case e.Type == provider.Named && m.State == Requested && m.NodeName == "":
+	case e.Type == provider.Named && m.State == machine.Requested && m.NodeName == "":
 		m.NodeName = e.NodeName
 		s.changed()
 	case e.Type == provider.Launched:
 		s.launched(now, m, e.ProviderID, e.NodeName)
 		s.become(now, m, e.Offering)
-	case e.Type == provider.LaunchFailed && m.State == Requested:
+	case e.Type == provider.LaunchFailed && m.State == machine.Requested:
 		s.refused(now, m, e)
-	case e.Type == provider.LaunchFailed && m.State == Terminating:
+	case e.Type == provider.LaunchFailed && m.State == machine.Terminating:
 		s.removeDeleted(now, m, "it never existed: "+e.Message)
 	case e.Type == provider.Interrupted:
 		s.interrupted(now, m, e.Draining)
@@ -104,34 +105,34 @@ func (s *machines) event(now time.Time, m *machine, e provider.Event) {
 		s.remove(now, m, "somebody else manages it now")
 		s.handover.movedAt, s.handover.releasedAt = now, now
 		s.handover.listFirst(now, s.scope) // the event may be late
-	case e.Type == provider.Terminated && m.State == Failed:
+	case e.Type == provider.Terminated && m.State == machine.Failed:
 		s.release(now, m)
-	case e.Type == provider.Terminated && m.State != Requested: // otherwise the event is about an earlier attempt
+	case e.Type == provider.Terminated && m.State != machine.Requested: // otherwise the event is about an earlier attempt
 		s.removeDeleted(now, m, "the provider says that it is gone")
 	}
 }
 
 // refused processes the event LaunchFailed.
-func (s *machines) refused(now time.Time, m *machine, e provider.Event) {
+func (s *machines) refused(now time.Time, m *machine.Machine, e provider.Event) {
 	if s.backoffs.fail(now, m, e.Message); e.Quota != nil {
 		s.backoffs.exceed(now, m, *e.Quota, e.Message)
 	}
 	s.fail(now, m, failedPrefix+e.Message)
 	s.release(now, m)
-	for _, other := range s.sorted() {
+	for _, other := range s.Sorted() {
 		switch {
-		case m.Group != "" && other.Group == m.Group && other.inFlight(): // the group must not be launched without it
+		case m.Group != "" && other.Group == m.Group && other.InFlight(): // the group must not be launched without it
 			s.fail(now, other, failedPrefix+e.Message)
-		case other.State == Requested && other.pool() == m.pool(): // its event may take minutes, or it may be starting
+		case other.State == machine.Requested && other.Pool() == m.Pool(): // its event may take minutes, or it may be starting
 			s.unlisted[s.id] = true
 		}
 	}
 }
 
 // become moves a machine to the offering that the provider has launched. It keeps the labels that were chosen for its pods.
-func (s *machines) become(now time.Time, m *machine, name string) {
+func (s *machines) become(now time.Time, m *machine.Machine, name string) {
 	o := s.offering(name)
-	if o == nil || name == m.Offering || !m.inFlight() && m.State != Active {
+	if o == nil || name == m.Offering || !m.InFlight() && m.State != machine.Active {
 		return
 	}
 	labels, planned := offering.LabelsIn(&o.Offering, m.Domain), map[string]string{}
@@ -149,19 +150,19 @@ func (s *machines) become(now time.Time, m *machine, name string) {
 	s.drop(now, m)
 	m.Offering, m.Labels, m.Cost = name, labels, offering.CostIn(&o.Offering, m.Domain)
 	m.Allocatable = offering.WithoutUnrequested(o.Allocatable, o, func(r corev1.ResourceName) bool { return m.Allocatable[r] > 0 })
-	if m.inFlight() {
-		m.Learned, m.NodeLabels = nil, s.corrections.labelsIn(m.pool()) // they were from nodes of the other offering
+	if m.InFlight() {
+		m.Learned, m.NodeLabels = nil, s.corrections.labelsIn(m.Pool()) // they were from nodes of the other offering
 	}
-	m.setNodeLabels(m.NodeLabels) // they are merged with the new Labels
+	m.SetNodeLabels(m.NodeLabels) // they are merged with the new Labels
 	s.add(m)
 	s.updated(now)
 }
 
-func (s *machines) launched(now time.Time, m *machine, providerID, nodeName string) {
-	if m.revocable() && (m.recovered || m.LaunchedAt.IsZero()) {
+func (s *machines) launched(now time.Time, m *machine.Machine, providerID, nodeName string) {
+	if m.Revocable() && (m.Recovered || m.LaunchedAt.IsZero()) {
 		s.revoke(now, m, "it runs")
 	}
-	if !m.inFlight() && !m.up() {
+	if !m.InFlight() && !m.Up() {
 		return
 	}
 	if providerID != "" && m.ProviderID != providerID {
@@ -172,32 +173,32 @@ func (s *machines) launched(now time.Time, m *machine, providerID, nodeName stri
 		m.NodeName = nodeName
 		s.changed()
 	}
-	if m.State == Requested {
+	if m.State == machine.Requested {
 		m.Message, m.Alternatives = "", nil
-		s.advance(now, m, Launched, "the provider has launched it")
+		s.advance(now, m, machine.Launched, "the provider has launched it")
 	}
 }
 
 // interruptedReason is why an interrupted machine leaves.
 const interruptedReason = "the provider will end it"
 
-func (s *machines) interrupted(now time.Time, m *machine, providerDrains bool) {
-	if providerDrains && !m.providerDrains {
-		m.providerDrains = true
+func (s *machines) interrupted(now time.Time, m *machine.Machine, providerDrains bool) {
+	if providerDrains && !m.ProviderDrains {
+		m.ProviderDrains = true
 		s.wake(now)
 	}
-	if m.cause != capacity.RemovalInterrupted && (m.inFlight() || m.up()) {
+	if m.Cause != capacity.RemovalInterrupted && (m.InFlight() || m.Up()) {
 		s.leave(now, m, capacity.RemovalInterrupted, interruptedReason)
-		m.keptUntil = time.Time{} // that refusal was for another cause
+		m.KeptUntil = time.Time{} // that refusal was for another cause
 		if o := s.offering(m.Offering); o != nil && o.Spot {
-			s.interruptions.record(now, m.pool())
+			s.interruptions.record(now, m.Pool())
 		}
 		s.wake(now)
 	}
 }
 
 // release records that a failed machine does not exist.
-func (s *machines) release(now time.Time, m *machine) {
+func (s *machines) release(now time.Time, m *machine.Machine) {
 	if !m.Released {
 		s.freeStock(now, m)
 		m.Released = true
@@ -205,7 +206,7 @@ func (s *machines) release(now time.Time, m *machine) {
 	}
 }
 
-func (s *machines) endOutage(m *machine) {
+func (s *machines) endOutage(m *machine.Machine) {
 	if !m.OutageSince.IsZero() {
 		m.OutageSince = time.Time{}
 		s.store()

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 )
 
@@ -20,7 +21,7 @@ type evidence struct {
 func newEvidence(s *scope, d *demand) evidence { return evidence{s, d} }
 
 // downFor reports whether the cluster has reported for so long since start, and reports now that the machine has no Ready Node.
-func (e evidence) downFor(now time.Time, m *machine, start time.Time, limit time.Duration) bool {
+func (e evidence) downFor(now time.Time, m *machine.Machine, start time.Time, limit time.Duration) bool {
 	if !e.reportedFor(now, start, limit) {
 		return false
 	}
@@ -31,11 +32,11 @@ func (e evidence) downFor(now time.Time, m *machine, start time.Time, limit time
 
 // down reports whether the last roll-up shows that the machine has no Ready Node. A cluster that has none of the Nodes may be another one
 // with the same ID, so it counts only for the machines that were launched for it, or that its pods wait for.
-func (e evidence) down(m *machine) bool {
+func (e evidence) down(m *machine.Machine) bool {
 	if e.vanished(m) {
 		return slices.ContainsFunc(slices.Collect(maps.Keys(e.demand.last.Standing)), func(id string) bool { return e.owner[id] == e.id })
 	}
-	unclaimed := m.Found && m.pods() == 0 && e.demand.last.Nodes() != nil
+	unclaimed := m.Found && m.PlannedPods() == 0 && e.demand.last.Nodes() != nil
 	own := !unclaimed && m.RequestedAt.After(e.contact.movedAt)
 	return e.demand.last.Nodes().confirmsDown(m.ID) && (e.managed() > 0 || own)
 }
@@ -43,15 +44,15 @@ func (e evidence) down(m *machine) bool {
 func (e evidence) managed() int { return int(e.demand.last.Message.GetNodes().GetManaged()) }
 
 // expected reports whether the last roll-up is late enough to have the Node of a machine in service.
-func (e evidence) expected(m *machine) bool {
-	return m.up() && e.demand.last.Nodes() != nil && e.contact.heardAt.Sub(m.Since) > reportPeriod && e.contact.heardAt.After(e.contact.caughtUpAt())
+func (e evidence) expected(m *machine.Machine) bool {
+	return m.Up() && e.demand.last.Nodes() != nil && e.contact.heardAt.Sub(m.Since) > machine.ReportPeriod && e.contact.heardAt.After(e.contact.caughtUpAt())
 }
 
 // missesNodes reports whether the cluster has fewer Nodes than machines in service. A survey shows which ones.
-func (e evidence) missesNodes(now time.Time, machines []*machine) bool {
+func (e evidence) missesNodes(now time.Time, machines []*machine.Machine) bool {
 	up, n := 0, 0
 	for _, m := range machines {
-		if m.up() {
+		if m.Up() {
 			up++
 		}
 		if e.expected(m) {
@@ -59,61 +60,61 @@ func (e evidence) missesNodes(now time.Time, machines []*machine) bool {
 		}
 	}
 	if up > e.managed() && e.demand.last.Nodes() != nil {
-		e.after(now, reportPeriod/2)
+		e.after(now, machine.ReportPeriod/2)
 	}
 	return n > e.managed()
 }
 
 // vanished reports whether a survey of all Nodes lacks that of a machine. No manager reports a Node that was deleted while none ran.
-func (e evidence) vanished(m *machine) bool {
+func (e evidence) vanished(m *machine.Machine) bool {
 	_, surveyed := e.demand.last.Standing[m.ID]
 	return !surveyed && e.expected(m) && len(e.demand.last.Standing) == e.managed()
 }
 
 // absent reports whether the cluster has said that the machine has no Node.
-func (e evidence) absent(m *machine) bool {
+func (e evidence) absent(m *machine.Machine) bool {
 	return e.demand.last.Nodes() != nil && e.demand.last.Nodes().absent.Has(m.ID)
 }
 
 // diedInService reports whether a Node that is not Ready has pods, so that it is not just starting.
-func (e evidence) diedInService(m *machine) bool {
+func (e evidence) diedInService(m *machine.Machine) bool {
 	last := e.demand.last
 	return last.Nodes() != nil && last.Nodes().notReady.Has(m.ID) && len(last.Standing[m.ID]) > 0
 }
 
 // mayEnd reports whether the provider may be called to terminate a machine. Each call passes here. If one is delayed, the Node may become
 // Ready meanwhile, so the cluster has to have reported since.
-func (e evidence) mayEnd(m *machine) bool {
-	if !m.endsUndrained() || m.delayedAt.IsZero() {
+func (e evidence) mayEnd(m *machine.Machine) bool {
+	if !m.EndsUndrained() || m.DelayedAt.IsZero() {
 		return true
 	}
-	return !m.recovered && e.contact.heardAt.After(m.delayedAt) && !e.contact.heardAt.Before(e.contact.caughtUpAt())
+	return !m.Recovered && e.contact.heardAt.After(m.DelayedAt) && !e.contact.heardAt.Before(e.contact.caughtUpAt())
 }
 
 // dead reports whether the Node of a machine in service is not Ready. Observations and roll-ups can overtake each other, so both have to say that.
-func (e evidence) dead(now time.Time, m *machine) bool {
-	return m.unready(now) && e.demand.last.Nodes().confirmsDown(m.ID)
+func (e evidence) dead(now time.Time, m *machine.Machine) bool {
+	return m.Unready(now) && e.demand.last.Nodes().confirmsDown(m.ID)
 }
 
 // unschedulable reports whether the machine's free room is of no use. If nodes are cordoned from their start, more launches would not help:
 // setbacks deal with that. A machine that is no longer closed is about to lose its taint.
-func (e evidence) unschedulable(now time.Time, m *machine) bool {
+func (e evidence) unschedulable(now time.Time, m *machine.Machine) bool {
 	nodes := e.demand.last.Nodes()
-	cordoned := nodes != nil && m.State == Active && nodes.cordoned.Has(m.ID)
-	return e.dead(now, m) || cordoned && !e.before(now, times.Latest(m.readyAt, m.openedAt).Add(e.policy.SettleTime))
+	cordoned := nodes != nil && m.State == machine.Active && nodes.cordoned.Has(m.ID)
+	return e.dead(now, m) || cordoned && !e.before(now, times.Latest(m.ReadyAt, m.OpenedAt).Add(e.policy.SettleTime))
 }
 
 // follow takes from the roll-up what no observation says: that a Node has vanished, or is not Ready while it is being drained.
-func (e evidence) follow(now time.Time, m *machine) {
+func (e evidence) follow(now time.Time, m *machine.Machine) {
 	nodes := e.demand.last.Nodes()
-	switch drained := m.State == Reclaiming && nodes != nil; {
+	switch drained := m.State == machine.Reclaiming && nodes != nil; {
 	case drained && nodes.notReady.Has(m.ID), e.vanished(m):
-		if !m.unready(now) {
-			m.unreadySince = now
+		if !m.Unready(now) {
+			m.UnreadySince = now
 		}
-		m.unreadyAt = now
-		e.after(now, reportPeriod/2)
+		m.UnreadyAt = now
+		e.after(now, machine.ReportPeriod/2)
 	case drained:
-		m.unreadySince = time.Time{}
+		m.UnreadySince = time.Time{}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -64,16 +65,16 @@ func (f failure) until() time.Time { return f.at.Add(failingTime << min(f.times-
 
 // fail records a machine that has not become Ready. That counts for each area in which no other one has meanwhile. Machines that were
 // launched together count once.
-func (s failing) fail(now time.Time, m *machine) {
+func (s failing) fail(now time.Time, m *machine.Machine) {
 	for _, a := range areasOfMachine(m) {
-		if last := s.of[a]; !s.workedAt[a].After(m.RequestedAt) && (m.probe || !m.RequestedAt.Before(last.at)) {
+		if last := s.of[a]; !s.workedAt[a].After(m.RequestedAt) && (m.Probe || !m.RequestedAt.Before(last.at)) {
 			s.of[a] = failure{last.times + 1, now, last.dead}
 		}
 	}
 }
 
 // work records that the Node of a machine has become Ready.
-func (s failing) work(now time.Time, m *machine) {
+func (s failing) work(now time.Time, m *machine.Machine) {
 	for _, a := range areasOfMachine(m) {
 		s.workedAt[a] = now
 		delete(s.of, a)
@@ -81,11 +82,11 @@ func (s failing) work(now time.Time, m *machine) {
 }
 
 // update adds the zones whose Nodes are all dead, and removes old failures.
-func (s failing) update(now time.Time, machines []*machine, e evidence) {
+func (s failing) update(now time.Time, machines []*machine.Machine, e evidence) {
 	maps.DeleteFunc(s.of, func(_ area, f failure) bool { return now.Sub(f.until()) >= failingMemory })
 	alive := map[area]bool{}
 	for _, m := range machines {
-		if zone := areasOfMachine(m)[0]; m.up() {
+		if zone := areasOfMachine(m)[0]; m.Up() {
 			alive[zone] = alive[zone] || !e.dead(now, m)
 		}
 	}
@@ -97,10 +98,10 @@ func (s failing) update(now time.Time, machines []*machine, e evidence) {
 }
 
 // probes returns the failing areas to which a machine is on its way.
-func (s failing) probes(machines []*machine) sets.Set[area] {
+func (s failing) probes(machines []*machine.Machine) sets.Set[area] {
 	probed := sets.New[area]()
 	for _, m := range machines {
-		if m.probe && m.inFlight() {
+		if m.Probe && m.InFlight() {
 			probed.Insert(s.tested(areasOfMachine(m))...)
 		}
 	}
@@ -121,8 +122,8 @@ func (s failing) among(areas [3]area) []area {
 }
 
 // overdue reports whether a machine is on its way to a failing area for so long that pods should not wait for it.
-func (s failing) overdue(now time.Time, m *machine, slowest map[string]time.Duration) bool {
-	if !m.inFlight() || m.State == Requested || m.adopted() || len(s.among(areasOfMachine(m))) == 0 || len(slowest) == 0 {
+func (s failing) overdue(now time.Time, m *machine.Machine, slowest map[string]time.Duration) bool {
+	if !m.InFlight() || m.State == machine.Requested || m.BeingAdopted() || len(s.among(areasOfMachine(m))) == 0 || len(slowest) == 0 {
 		return false
 	}
 	usual := cmp.Or(slowest[m.Offering], slices.Max(slices.Collect(maps.Values(slowest))))
@@ -130,7 +131,7 @@ func (s failing) overdue(now time.Time, m *machine, slowest map[string]time.Dura
 }
 
 // describe sets Failing. It adds the pools that wait for a probe to Closed, and those of zones with many refusals to Avoided.
-func (s failing) describe(now time.Time, in *plan.Cluster, machines []*machine, refused backoffs) {
+func (s failing) describe(now time.Time, in *plan.Cluster, machines []*machine.Machine, refused backoffs) {
 	refusing := refused.byZone()
 	if len(s.of)+len(refusing) == 0 {
 		return
@@ -187,7 +188,9 @@ func (s failing) reason(usable func(area) bool) string {
 }
 
 // areasOfMachine is areasOf for the pool of a machine.
-func areasOfMachine(m *machine) [3]area { return areasOf(m.pool(), m.Labels[corev1.LabelTopologyZone]) }
+func areasOfMachine(m *machine.Machine) [3]area {
+	return areasOf(m.Pool(), m.Labels[corev1.LabelTopologyZone])
+}
 
 // mayRunIn reports whether the size, taints and labels of a pool in the area allow the pods of a need. Failures elsewhere are not why they wait.
 func mayRunIn(a area, need *capacity.Need, offerings map[string]*provider.Offering) bool {

@@ -12,6 +12,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -34,7 +35,7 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 	out := &fleetpb.FeedState{ClusterId: clusterID, Survey: c.demand.survey, Staying: c.stays.rows(), Closed: c.replacer.closing.ids()}
 	f := feed{c.scope, out, c.reservations.usable(), c.machines.backoffs.closed(now), e.sharesStock(clusterID), map[string][]listedShape{}, c.devices}
 	out.DeviceTemplates = c.devices.rows()
-	single, summaries := c.catalogue.rows(c.machines.corrections, c.machines.sorted())
+	single, summaries := c.catalogue.rows(c.machines.corrections, c.machines.Sorted())
 	for _, i := range single {
 		f.addOffering(i, c.catalogue.outline(c.machines.corrections, &e.outlines, i))
 	}
@@ -46,8 +47,8 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 		draining, free := c.reclaims.candidates(now, r)
 		row := &fleetpb.Reclaim{Id: r.ID, Reason: r.Reason, Count: int32(len(draining)), Below: r.below(), Cause: string(r.Cause), Forced: r.Forced,
 			Targets: wire.StandingToProto(r.targets), SavingPerHour: r.saving}
-		if m := c.machines.byID[r.Machine]; m != nil && m.cause == capacity.RemovalReplaced {
-			row.SparesJobs = m.sparesJobs(m.Replaced.Kind)
+		if m := c.machines.ByID[r.Machine]; m != nil && m.Cause == capacity.RemovalReplaced {
+			row.SparesJobs = m.SparesJobs(m.Replaced.Kind)
 		}
 		if r.Want > 0 {
 			row.Count += min(r.Want, int32(len(free)))
@@ -179,27 +180,27 @@ func stockOf(o *provider.Offering, shown int64, coarse bool) fleetv1alpha1.Stock
 }
 
 // phases of an UpcomingMachine by state. Machines in other states are not listed.
-var phases = map[MachineState]fleetv1alpha1.UpcomingNodePhase{
-	Requested:  fleetv1alpha1.UpcomingNodeProvisioning,
-	Launched:   fleetv1alpha1.UpcomingNodeLaunched,
-	Registered: fleetv1alpha1.UpcomingNodeRegistered,
-	Failed:     fleetv1alpha1.UpcomingNodeFailed,
+var phases = map[machine.State]fleetv1alpha1.UpcomingNodePhase{
+	machine.Requested:  fleetv1alpha1.UpcomingNodeProvisioning,
+	machine.Launched:   fleetv1alpha1.UpcomingNodeLaunched,
+	machine.Registered: fleetv1alpha1.UpcomingNodeRegistered,
+	machine.Failed:     fleetv1alpha1.UpcomingNodeFailed,
 }
 
 // addMachines adds the machines on their way, and those that have failed recently.
 func (f feed) addMachines(s *machines, d *demand, keys implied.Keys) {
-	var failed []*machine
-	slowest := slowestStarts(s.sorted())
-	for _, m := range s.sorted() {
-		if m.State == Terminating {
+	var failed []*machine.Machine
+	slowest := slowestStarts(s.Sorted())
+	for _, m := range s.Sorted() {
+		if m.State == machine.Terminating {
 			f.out.Terminating = append(f.out.Terminating, m.ID)
-		} else if m.State == Failed {
+		} else if m.State == machine.Failed {
 			failed = append(failed, m)
 		} else if _, shown := phases[m.State]; shown {
 			f.addMachine(m, plannedPods(m, d), keys).StartupDeadline = startupDeadline(m, s.late.limit(s.scope, m, slowest))
 		}
 	}
-	slices.SortStableFunc(failed, func(a, b *machine) int { return b.Since.Compare(a.Since) })
+	slices.SortStableFunc(failed, func(a, b *machine.Machine) int { return b.Since.Compare(a.Since) })
 	for _, m := range failed[:min(len(failed), maxFailedShown)] {
 		f.addMachine(m, plannedPods(m, d), keys)
 	}
@@ -207,11 +208,11 @@ func (f feed) addMachines(s *machines, d *demand, keys implied.Keys) {
 
 // startupDeadline returns until when the manager waits for drivers and startup taints: for three quarters of the time that
 // machines.expireStart allows. A taint may be permanent, and a node that runs pods with it must not be terminated as late.
-func startupDeadline(m *machine, limit time.Duration) *timestamppb.Timestamp {
+func startupDeadline(m *machine.Machine, limit time.Duration) *timestamppb.Timestamp {
 	switch {
-	case m.adopted():
+	case m.BeingAdopted():
 		return timestamppb.New(m.RequestedAt.Add(2 * limit * 3 / 4))
-	case m.State == Registered:
+	case m.State == machine.Registered:
 		return timestamppb.New(m.Since.Add(2 * limit * 3 / 4))
 	}
 	return nil
@@ -219,7 +220,7 @@ func startupDeadline(m *machine, limit time.Duration) *timestamppb.Timestamp {
 
 // plannedPods returns the planned pods that the cluster should lead to a machine. It leaves out running pods that prefer a spread over zones. A
 // successor takes any planned place, also one in another zone than that which its predecessor has just left empty.
-func plannedPods(m *machine, d *demand) map[string]int32 {
+func plannedPods(m *machine.Machine, d *demand) map[string]int32 {
 	pods := maps.Clone(m.Allotment.Pods)
 	maps.DeleteFunc(pods, func(id string, _ int32) bool {
 		n := d.needs[id]
@@ -228,8 +229,8 @@ func plannedPods(m *machine, d *demand) map[string]int32 {
 	return pods
 }
 
-func (f feed) addMachine(m *machine, pods map[string]int32, keys implied.Keys) *fleetpb.UpcomingMachine {
-	node := nodeShape{keys.Node(m.labels()), f.devices.awaited(m), m.Taints}
+func (f feed) addMachine(m *machine.Machine, pods map[string]int32, keys implied.Keys) *fleetpb.UpcomingMachine {
+	node := nodeShape{keys.Node(m.KnownLabels()), f.devices.awaited(m), m.Taints}
 	index := f.shapeFor(m.Offering, node)
 	row := &fleetpb.UpcomingMachine{Id: m.ID, Shape: index, Labels: map[string]string{}, Phase: string(phases[m.State]),
 		NodeName: m.NodeName, ProviderId: m.ProviderID, Message: m.Message, Plan: pods}

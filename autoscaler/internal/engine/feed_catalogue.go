@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 )
@@ -48,7 +49,7 @@ type summary struct {
 }
 
 // rows returns the offerings that have a row of their own, and the summaries.
-func (c *catalogue) rows(s *corrections, machines []*machine) (single []int, summaries []summary) {
+func (c *catalogue) rows(s *corrections, machines []*machine.Machine) (single []int, summaries []summary) {
 	if versions := [2]int{s.stock.Version, s.version}; c.versions != versions {
 		*c = catalogue{versions: versions}
 	}
@@ -65,7 +66,7 @@ func (c *catalogue) rows(s *corrections, machines []*machine) (single []int, sum
 	}
 	shown := sets.New(c.listed...)
 	// The oldest machines come first, so that a launch takes no row away.
-	for _, m := range slices.SortedStableFunc(slices.Values(machines), func(a, b *machine) int { return a.RequestedAt.Compare(b.RequestedAt) }) {
+	for _, m := range slices.SortedStableFunc(slices.Values(machines), func(a, b *machine.Machine) int { return a.RequestedAt.Compare(b.RequestedAt) }) {
 		if s.offering(m.Offering) != nil && shown.Len()+len(c.summaries) < maxRows {
 			shown.Insert(s.stock.Index.Positions[m.Offering])
 		}

@@ -10,6 +10,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/wire"
@@ -85,7 +86,7 @@ func TestTheFeedOfALargeCatalogueIsBounded(t *testing.T) {
 		t.Error("the offering with a known stock has no row")
 	}
 	for _, o := range offerings[:1000] {
-		e.cluster("east", epoch).machines.add(&machine{State: Active, Request: provider.Request{Ref: provider.Ref{ID: o.Name}, Offering: o.Name}})
+		e.cluster("east", epoch).machines.add(&machine.Machine{State: machine.Active, Request: provider.Request{Ref: provider.Ref{ID: o.Name}, Offering: o.Name}})
 	}
 	before := names()
 	offerings = slices.Clone(offerings)

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -27,9 +28,9 @@ func TestAChangeOfOnlyTheCandidatesIsPublished(t *testing.T) {
 				return []plan.Plan{{Reclaims: []plan.ReclaimSet{{Candidates: offered, Count: 1}}}}
 			}, func() string { return "id" })
 			e.Restore(epoch, Saved{Records: []*Record{{Cluster: "east", Shapes: []shapeRecord{{}},
-				Machines: []machineRecord{{ID: "a", State: Active}, {ID: "b", State: Active}}}}})
+				Machines: []machineRecord{{ID: "a", State: machine.Active}, {ID: "b", State: machine.Active}}}}})
 			if test.refused {
-				e.clusters["east"].machines.byID["a"].keptUntil = epoch.Add(time.Minute)
+				e.clusters["east"].machines.ByID["a"].KeptUntil = epoch.Add(time.Minute)
 			}
 			var published []string
 			pass := func(now time.Time) {

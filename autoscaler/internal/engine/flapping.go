@@ -5,6 +5,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -88,15 +89,15 @@ func (u *flapping) grown(l plan.Launch) bool {
 
 // removed records that a drained machine is terminated. A later launch is no sign of flapping if it replaces the machine. Nor does
 // flapping begin with a machine whose pods had ended by themselves, as during a rollout, or that never had any.
-func (u *flapping) removed(now time.Time, m *machine) {
-	if m.cause == capacity.RemovalReplaced || m.cause == capacity.RemovalInterrupted || m.partial ||
-		m.ranEmpty && u.delay(m.pool()) == u.policy.ConsolidationDelay {
+func (u *flapping) removed(now time.Time, m *machine.Machine) {
+	if m.Cause == capacity.RemovalReplaced || m.Cause == capacity.RemovalInterrupted || m.Partial ||
+		m.RanEmpty && u.delay(m.Pool()) == u.policy.ConsolidationDelay {
 		return
 	}
-	if u.pools[m.pool()] == nil {
-		u.pools[m.pool()] = &flaps{}
+	if u.pools[m.Pool()] == nil {
+		u.pools[m.Pool()] = &flaps{}
 	}
-	f := u.pools[m.pool()]
+	f := u.pools[m.Pool()]
 	f.reclaimed, f.reclaimedAt = true, now
 }
 

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -27,12 +28,12 @@ func TestOnlyADrainOfRunningPodsStartsFlappingAndOnlyInItsPool(t *testing.T) {
 			cluster := e.clusters["east"]
 			u := cluster.flapping
 			u.remember(epoch, nil)
-			m := &machine{Request: provider.Request{Ref: provider.Ref{ID: "m"}, Offering: "small", Domain: "a"},
-				departure: departure{cause: capacity.RemovalSurplus}, readyAt: epoch.Add(-time.Hour)}
-			m.ranEmpty = cluster.demand.ranEmpty(m)
+			m := &machine.Machine{Request: provider.Request{Ref: provider.Ref{ID: "m"}, Offering: "small", Domain: "a"},
+				Departure: machine.Departure{Cause: capacity.RemovalSurplus}, ReadyAt: epoch.Add(-time.Hour)}
+			m.RanEmpty = cluster.demand.ranEmpty(m)
 			u.removed(epoch, m)
 			u.launched(epoch.Add(time.Second), plan.Launch{Offering: c.launched, Domain: "a", Allotment: plan.Allotment{Pods: map[string]int32{"n": 1}}})
-			if got := u.delay(m.pool()); got > e.shared.policy.ConsolidationDelay != c.flaps {
+			if got := u.delay(m.Pool()); got > e.shared.policy.ConsolidationDelay != c.flaps {
 				t.Errorf("the delay of the pool is %s, want it to be longer: %v", got, c.flaps)
 			}
 			if got := u.delay(stock.Pool{Offering: "large", Domain: "a"}); got != e.shared.policy.ConsolidationDelay {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -85,12 +86,12 @@ func (p *preemption) holders(now time.Time, c *claims, at stock.Pool, pending []
 		return out[len(out)-1]
 	}
 	for id, v := range p.own {
-		if id == c.claimant || len(v.machines.in(at)) == 0 {
+		if id == c.claimant || len(v.machines.In(at)) == 0 {
 			continue
 		}
-		h := add(id, v.machines.staying(at))
-		h.starting = slices.ContainsFunc(v.machines.in(at), func(m *machine) bool { return m.State == Launched || m.State == Registered })
-		h.victims = slices.DeleteFunc(victimsIn(now, v, c, math.MaxInt32), func(v victim) bool { return v.machine.pool() != at || v.priority == priorityEnding })
+		h := add(id, v.machines.Staying(at))
+		h.starting = slices.ContainsFunc(v.machines.In(at), func(m *machine.Machine) bool { return m.State == machine.Launched || m.State == machine.Registered })
+		h.victims = slices.DeleteFunc(victimsIn(now, v, c, math.MaxInt32), func(v victim) bool { return v.machine.Pool() != at || v.priority == machine.PriorityEnding })
 		slices.SortStableFunc(h.victims, leastDisruptiveFirst)
 		for _, victim := range h.victims {
 			h.offers[victim.priority]++
@@ -107,7 +108,7 @@ func (p *preemption) holders(now time.Time, c *claims, at stock.Pool, pending []
 		}
 		h := add(id, f.staying(at))
 		for _, o := range f.Offers {
-			if (stock.Pool{Offering: o.Offering, Domain: o.Domain}) == at && o.Priority != priorityEnding {
+			if (stock.Pool{Offering: o.Offering, Domain: o.Domain}) == at && o.Priority != machine.PriorityEnding {
 				h.offers[o.Priority] += o.Machines
 			}
 		}
@@ -119,7 +120,7 @@ func (p *preemption) holders(now time.Time, c *claims, at stock.Pool, pending []
 func (p *preemption) lacks(id string, at stock.Pool) int32 {
 	guaranteed := p.fleet.shareOf(id).Guaranteed
 	if c := p.own[id]; c != nil {
-		return guaranteed - c.machines.staying(at) - c.reservations.held[at]
+		return guaranteed - c.machines.Staying(at) - c.reservations.held[at]
 	}
 	return guaranteed - p.foreign[id].staying(at)
 }
@@ -135,11 +136,11 @@ func (p *preemption) addOwed(now time.Time, c *cluster, machines map[plan.Occupi
 		row := func(priority int32) plan.Occupied {
 			return plan.Occupied{Offering: at.Offering, Domain: at.Domain, Priority: priority}
 		}
-		owed := p.lacks(c.id, at) - p.fleet.stock.Free(at) - machines[row(priorityEnding)]
+		owed := p.lacks(c.id, at) - p.fleet.stock.Free(at) - machines[row(machine.PriorityEnding)]
 		if owed <= 0 {
 			continue
 		}
-		hs, lowest := p.holders(now, &c.claims, at, c.claims.here), max(slices.Min(priorities), priorityNoPods+1)
+		hs, lowest := p.holders(now, &c.claims, at, c.claims.here), max(slices.Min(priorities), machine.PriorityNoPods+1)
 		for owed -= hs.takeBelow(lowest); owed > 0; owed-- {
 			h, priority := hs.take(lowest, slices.Max(priorities))
 			if h == nil {
@@ -183,7 +184,7 @@ func (p *preemption) underway(c *claims, at stock.Pool) (n int32) {
 	for _, l := range c.here {
 		v := p.own[l.cluster]
 		if r := v.reclaims.byID(l.reclaim); r != nil && r.pool == at {
-			n += r.Want + int32(v.machines.count(func(m *machine) bool { return m.State == Reclaiming && m.Reclaim == r.ID }))
+			n += r.Want + int32(v.machines.Count(func(m *machine.Machine) bool { return m.State == machine.Reclaiming && m.Reclaim == r.ID }))
 		}
 	}
 	return n

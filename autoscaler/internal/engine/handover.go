@@ -70,7 +70,7 @@ func (h *handover) needsSurvey(now time.Time, s *scope) bool {
 func runsElsewhere(d *demand, s *machines) bool {
 	located := map[string]int32{}
 	for id, pods := range d.last.Standing {
-		if m := s.byID[id]; m != nil && !m.adopted() {
+		if m := s.ByID[id]; m != nil && !m.BeingAdopted() {
 			for need, n := range pods {
 				located[need] += n
 			}

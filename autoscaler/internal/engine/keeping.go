@@ -5,6 +5,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 )
@@ -13,13 +14,13 @@ import (
 // It is not stored, so after a restart they are kept for Policy.ConsolidationDelay until the pattern has shown again.
 type keeping struct {
 	*scope
-	machines   *machineIndex
+	machines   *machine.Index
 	othersWant func(cluster string, at stock.Pool) bool
 	pools      map[stock.Pool]*keptPool
 }
 
 // newKeeping returns the state without a history. othersWant reports whether another cluster than this one waits for a pool.
-func newKeeping(s *scope, machines *machineIndex, othersWant func(cluster string, at stock.Pool) bool) *keeping {
+func newKeeping(s *scope, machines *machine.Index, othersWant func(cluster string, at stock.Pool) bool) *keeping {
 	return &keeping{scope: s, machines: machines, othersWant: othersWant, pools: map[stock.Pool]*keptPool{}}
 }
 
@@ -95,9 +96,9 @@ func (k *keeping) terms(at stock.Pool) keepTerms {
 	}
 	var price float64
 	var newest time.Time
-	for _, m := range k.machines.in(at) {
-		if price = max(price, m.Cost); m.readyAt.After(newest) && !m.RequestedAt.IsZero() {
-			newest, t.launch = m.readyAt, min(m.readyAt.Sub(m.RequestedAt), k.policy.RegistrationDeadline)
+	for _, m := range k.machines.In(at) {
+		if price = max(price, m.Cost); m.ReadyAt.After(newest) && !m.RequestedAt.IsZero() {
+			newest, t.launch = m.ReadyAt, min(m.ReadyAt.Sub(m.RequestedAt), k.policy.RegistrationDeadline)
 		}
 	}
 	factor := 1.0 + waitingCores // without prices, as for a machine of one core

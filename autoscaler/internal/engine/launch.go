@@ -10,6 +10,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -31,11 +32,11 @@ type launcher struct {
 // allot stores the planned pods of each machine.
 func (s launcher) allot(now time.Time, p *plan.Plan) {
 	for id, next := range p.Allotments {
-		m := s.machines.byID[id]
+		m := s.machines.ByID[id]
 		if m == nil {
 			continue
 		}
-		if m.trial = p.Trials[id]; sameAllotment(m.Allotment, next) {
+		if m.Trial = p.Trials[id]; sameAllotment(m.Allotment, next) {
 			continue
 		}
 		s.demand.allot(now, m, next.Pods)
@@ -45,7 +46,7 @@ func (s launcher) allot(now time.Time, p *plan.Plan) {
 			}
 		}
 		m.Allotment = next
-		if s.store(); m.inFlight() { // the feed has the plans of machines on their way
+		if s.store(); m.InFlight() { // the feed has the plans of machines on their way
 			s.awaitRequested(m)
 			s.publish()
 		}
@@ -53,8 +54,8 @@ func (s launcher) allot(now time.Time, p *plan.Plan) {
 }
 
 // awaitRequested adds the resources that a machine's planned pods request to those without which its Node does not count as Ready.
-func (s launcher) awaitRequested(m *machine) {
-	awaited := m.allocatable()
+func (s launcher) awaitRequested(m *machine.Machine) {
+	awaited := m.KnownAllocatable()
 	for name, amount := range s.machines.corrections.plannedSize(m) {
 		if awaited[name] != amount && s.demand.needOf(m.Allotment.Pods, func(n *capacity.Need) bool { return n.Profile.Resources[name] > 0 }) != nil {
 			m.Learned = m.Learned.Add(capacity.Resources{name: amount})
@@ -77,8 +78,8 @@ func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected 
 		positions[offerings[i].Name] = i
 	}
 	groups := map[string]string{} // the first machine of each
-	trials, launched := s.machines.trials(), map[stock.Pool][]*machine{}
-	probed := s.machines.failing.probes(s.machines.sorted())
+	trials, launched := s.machines.trials(), map[stock.Pool][]*machine.Machine{}
+	probed := s.machines.failing.probes(s.machines.Sorted())
 	for _, l := range p.Launches {
 		gang, at := s.gang(l), stock.Pool{Offering: l.Offering, Domain: l.Domain}
 		i, found := positions[l.Offering]
@@ -99,7 +100,7 @@ func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected 
 			}
 		}
 		m := s.request(now, &offerings[i], l, expected[l.Offering])
-		m.probe = len(failing) > 0
+		m.Probe = len(failing) > 0
 		probed.Insert(s.machines.failing.tested(areasOfMachine(m))...)
 		s.machines.corrections.expect(m)
 		if offerings[i].Atomic && gang != "" {
@@ -116,7 +117,7 @@ func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected 
 		launched[at] = append(launched[at], m)
 		s.machines.add(m)
 		s.machines.call(m)
-		s.machines.noteState(m, "", Requested, "for "+describe(l))
+		s.machines.noteState(m, "", machine.Requested, "for "+describe(l))
 		s.changed()
 		s.after(now, s.policy.RegistrationDeadline)
 		if slices.ContainsFunc(p.Verdicts, isShort) {
@@ -137,8 +138,8 @@ func machineID(offering, random string) string {
 }
 
 // request returns a new machine. expected are the resources of earlier nodes, if they differ from the offering.
-func (s launcher) request(now time.Time, o *capacity.Offering, l plan.Launch, expected capacity.Resources) *machine {
-	m := &machine{Cost: offering.CostIn(o, l.Domain), State: Requested, Since: now, trace: s.demand.span(), Allotment: l.Allotment, trial: l.Trial, Learned: expected,
+func (s launcher) request(now time.Time, o *capacity.Offering, l plan.Launch, expected capacity.Resources) *machine.Machine {
+	m := &machine.Machine{Cost: offering.CostIn(o, l.Domain), State: machine.Requested, Since: now, Trace: s.demand.span(), Allotment: l.Allotment, Trial: l.Trial, Learned: expected,
 		Request: provider.Request{Ref: provider.Ref{ID: machineID(o.Name, s.newID())}, Offering: o.Name, Domain: l.Domain, Alternatives: l.Alternatives,
 			Labels: offering.LabelsIn(o, l.Domain), Allocatable: o.Allocatable, Taints: slices.Clone(o.Taints), RequestedAt: now}}
 	maps.Copy(m.Labels, l.Labels)
@@ -178,7 +179,7 @@ func describe(l plan.Launch) string {
 func (s launcher) cancel(now time.Time, ids []string) bool {
 	located := false
 	for _, id := range ids {
-		if m := s.machines.byID[id]; m != nil && m.State == Requested && s.reportedSince(now, time.Time{}) {
+		if m := s.machines.ByID[id]; m != nil && m.State == machine.Requested && s.reportedSince(now, time.Time{}) {
 			if located = located || s.demand.last.locatesAllPods(); !located {
 				return false
 			}

@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -26,12 +27,12 @@ func limits(now time.Time, s *machines, quotas []capacity.Quota) (out []plan.Lim
 			continue
 		}
 		var machines, millicores, cost, launches float64
-		for _, m := range s.sorted() {
+		for _, m := range s.Sorted() {
 			count, cpu, price := usageOf(s, m, l.Offering)
 			if count > 0 && l.LaunchesPerMinute > 0 && s.before(now, m.RequestedAt.Add(launchWindow)) {
 				launches++
 			}
-			if m.usesStock() {
+			if m.UsesStock() {
 				machines, millicores, cost = machines+count, millicores+cpu, cost+price
 			}
 		}
@@ -61,8 +62,8 @@ func limits(now time.Time, s *machines, quotas []capacity.Quota) (out []plan.Lim
 }
 
 // alternativesOf returns the offerings that the provider may still launch in place of the planned one. Each limit counts the one that uses most of it.
-func alternativesOf(s *machines, m *machine) (out []*provider.Offering) {
-	if m.State != Requested {
+func alternativesOf(s *machines, m *machine.Machine) (out []*provider.Offering) {
+	if m.State != machine.Requested {
 		return nil
 	}
 	for _, name := range m.Alternatives {
@@ -74,7 +75,7 @@ func alternativesOf(s *machines, m *machine) (out []*provider.Offering) {
 }
 
 // usageOf returns how much a machine uses of the policy's limit for an offering, or for all offerings if that is empty.
-func usageOf(s *machines, m *machine, name string) (count, millicores, cost float64) {
+func usageOf(s *machines, m *machine.Machine, name string) (count, millicores, cost float64) {
 	if name == "" || name == m.Offering {
 		count, millicores, cost = 1, float64(m.Allocatable[corev1.ResourceCPU]), m.Cost
 	}
@@ -87,21 +88,21 @@ func usageOf(s *machines, m *machine, name string) (count, millicores, cost floa
 }
 
 // matchesAs reports whether a machine would meet the requirements if it were launched from o.
-func matchesAs(m *machine, o *provider.Offering, requirements []capacity.Requirement) bool {
+func matchesAs(m *machine.Machine, o *provider.Offering, requirements []capacity.Requirement) bool {
 	return !slices.ContainsFunc(requirements, func(r capacity.Requirement) bool {
 		labels := poollabels.Source(&o.Offering, r.Key)
 		if _, stated := labels[r.Key]; stated && !slices.ContainsFunc(o.Choices, func(c capacity.Requirement) bool { return c.Key == r.Key }) {
 			return !r.Matches(labels)
 		}
-		return !r.Matches(m.labels())
+		return !r.Matches(m.KnownLabels())
 	})
 }
 
 // quotaUsed returns how much of a quota's resource the machines use.
 func quotaUsed(s *machines, q capacity.Quota, name corev1.ResourceName, unit plan.Unit) (used float64) {
-	for _, m := range s.sorted() {
+	for _, m := range s.Sorted() {
 		var most int64
-		if m.usesStock() && capacity.MatchesAll(q.Requirements, m.labels()) {
+		if m.UsesStock() && capacity.MatchesAll(q.Requirements, m.KnownLabels()) {
 			most = amountOf(m.Allocatable, m.Learned, s.offering(m.Offering), name, unit)
 		}
 		for _, o := range alternativesOf(s, m) {

@@ -3,6 +3,7 @@ package engine
 import (
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 )
@@ -13,12 +14,12 @@ func (s *machines) compare(now, started time.Time, instances []provider.Instance
 	listed := make(map[string]bool, len(instances))
 	for _, instance := range instances {
 		listed[instance.ID] = true
-		m, unrecorded := s.byID[instance.ID], machine{Request: instance.Request, ProviderID: instance.ProviderID, NodeName: instance.NodeName}
+		m, unrecorded := s.ByID[instance.ID], machine.Machine{Request: instance.Request, ProviderID: instance.ProviderID, NodeName: instance.NodeName}
 		switch {
 		case m == nil && !s.tombstones[instance.ID].IsZero():
 			// It was terminated. Either the list is old, or the machine exists again.
 			m = new(unrecorded)
-			m.nodeGone = true
+			m.NodeGone = true
 			s.add(m)
 			s.terminate(now, m, "it was terminated before and is listed again")
 		case m == nil && started.Before(s.handover.releasedAt): // it may be released since, and another list follows
@@ -29,11 +30,11 @@ func (s *machines) compare(now, started time.Time, instances []provider.Instance
 			found++
 		case m == nil: // the provider's list is wrong
 			s.note(instance.ID, "listed here, but it belongs to cluster "+s.owner[instance.ID])
-		case m.ending():
+		case m.Ending():
 			if instance.Launched {
 				s.launched(now, m, instance.ProviderID, instance.NodeName)
 			}
-			if m.ending() {
+			if m.Ending() {
 				s.call(m)
 			}
 		default:
@@ -41,13 +42,13 @@ func (s *machines) compare(now, started time.Time, instances []provider.Instance
 		}
 	}
 	// If most machines are missing, the provider may have lost its state temporarily. Replacing all machines would launch them twice.
-	expected := func(m *machine) bool { return m.up() && m.Since.Before(started) }
-	lost := s.count(func(m *machine) bool { return expected(m) && !listed[m.ID] })
-	if s.listIncomplete = !s.listIncomplete && lost > 1 && 2*lost > s.count(expected); s.listIncomplete {
+	expected := func(m *machine.Machine) bool { return m.Up() && m.Since.Before(started) }
+	lost := s.Count(func(m *machine.Machine) bool { return expected(m) && !listed[m.ID] })
+	if s.listIncomplete = !s.listIncomplete && lost > 1 && 2*lost > s.Count(expected); s.listIncomplete {
 		s.note("", "most machines are missing in the provider's list: they count as lost if they are missing in the next one too")
 		return found
 	}
-	for _, m := range s.sorted() {
+	for _, m := range s.Sorted() {
 		if !listed[m.ID] {
 			s.missing(now, started, m)
 		}
@@ -56,7 +57,7 @@ func (s *machines) compare(now, started time.Time, instances []provider.Instance
 }
 
 // follow takes what the list says about a machine.
-func (s *machines) follow(now, started time.Time, m *machine, instance provider.Instance) {
+func (s *machines) follow(now, started time.Time, m *machine.Machine, instance provider.Instance) {
 	if !instance.Launched {
 		return
 	}
@@ -65,46 +66,46 @@ func (s *machines) follow(now, started time.Time, m *machine, instance provider.
 	if instance.Interrupted {
 		s.interrupted(now, m, instance.Draining)
 	}
-	if m.outdated != instance.Outdated || m.grace.granted != instance.HasGracePeriod || m.grace.awaitsList() {
+	if m.Outdated != instance.Outdated || m.Grace.Granted != instance.HasGracePeriod || m.Grace.AwaitsList() {
 		s.wake(now)
 	}
-	if m.outdated == "" {
-		m.outdatedAt = now
+	if m.Outdated == "" {
+		m.OutdatedAt = now
 	}
-	m.outdated, m.grace.granted, m.grace.listedAt = instance.Outdated, instance.HasGracePeriod, started
+	m.Outdated, m.Grace.Granted, m.Grace.ListedAt = instance.Outdated, instance.HasGracePeriod, started
 }
 
 // missing handles a machine that is not in the list. Unless it is up, the list counts only if the provider had accepted the machine's call
 // before. So after a restart the call is repeated once.
-func (s *machines) missing(now, started time.Time, m *machine) {
-	accepted := !m.acceptedAt.IsZero() && m.acceptedAt.Before(started)
+func (s *machines) missing(now, started time.Time, m *machine.Machine) {
+	accepted := !m.AcceptedAt.IsZero() && m.AcceptedAt.Before(started)
 	switch {
-	case m.State == Terminating && accepted:
+	case m.State == machine.Terminating && accepted:
 		s.removeDeleted(now, m, "the provider no longer lists it")
-	case m.State == Failed && accepted:
+	case m.State == machine.Failed && accepted:
 		s.release(now, m)
-	case m.State == Requested && m.Retried:
-	case m.State == Requested && !m.acceptedAt.IsZero() && !m.acceptedAt.After(started) && s.backoffs.failedBeside(m):
+	case m.State == machine.Requested && m.Retried:
+	case m.State == machine.Requested && !m.AcceptedAt.IsZero() && !m.AcceptedAt.After(started) && s.backoffs.failedBeside(m):
 		s.terminate(now, m, "another launch there has failed, and the provider does not list this one")
-	case m.Since.Before(started) && (m.up() || m.adopted() || accepted && m.State != Requested):
+	case m.Since.Before(started) && (m.Up() || m.BeingAdopted() || accepted && m.State != machine.Requested):
 		s.remove(now, m, "the provider has lost it")
-	case m.inFlight() && !m.adopted() || m.ending():
+	case m.InFlight() && !m.BeingAdopted() || m.Ending():
 		s.call(m)
 	}
 }
 
 // adopt adds a machine that the provider lists.
-func (s *machines) adopt(now time.Time, m *machine, launched bool) {
-	m.State, m.Since, m.acceptedAt = Requested, now, now
+func (s *machines) adopt(now time.Time, m *machine.Machine, launched bool) {
+	m.State, m.Since, m.AcceptedAt = machine.Requested, now, now
 	m.Found = true
 	if m.RequestedAt.IsZero() { // unknown to the provider
 		m.RequestedAt = now
 	}
 	if launched {
-		m.State, m.LaunchedAt = Launched, now
+		m.State, m.LaunchedAt = machine.Launched, now
 	}
 	if launched && m.NodeName != "" {
-		m.Adopted, m.unplanned = true, true
+		m.Adopted, m.Unplanned = true, true
 		m.Message = adoptedMessage
 		s.handover.movedAt = now
 	}

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
@@ -14,7 +15,7 @@ import (
 // machines are the machines of a cluster. Only its methods change their states.
 type machines struct {
 	*scope
-	machineIndex
+	machine.Index
 	demand        *demand
 	flapping      *flapping
 	backoffs      backoffs
@@ -34,26 +35,26 @@ func newMachines(s *scope, d *demand, flapping *flapping) *machines {
 		corrections: &corrections{scope: s}, evidence: newEvidence(s, d), failing: newFailing(s)}
 }
 
-func (s *machines) add(m *machine) {
+func (s *machines) add(m *machine.Machine) {
 	m.Cluster = s.id
-	s.insert(m)
+	s.Insert(m)
 	s.owner[m.ID] = s.id
-	if m.usesStock() {
-		s.stock.Use(m.pool(), 1)
+	if m.UsesStock() {
+		s.stock.Use(m.Pool(), 1)
 	}
 }
 
 // drop is the reverse of add.
-func (s *machines) drop(now time.Time, m *machine) {
-	if m.usesStock() {
+func (s *machines) drop(now time.Time, m *machine.Machine) {
+	if m.UsesStock() {
 		s.freeStock(now, m)
 	}
-	s.delete(m)
+	s.Delete(m)
 	delete(s.owner, m.ID)
 }
 
-func (s *machines) freeStock(now time.Time, m *machine) {
-	s.stock.Use(m.pool(), -1)
+func (s *machines) freeStock(now time.Time, m *machine.Machine) {
+	s.stock.Use(m.Pool(), -1)
 	s.agenda.stockFreed(now.Add(s.policy.PassDebounce))
 }
 
@@ -63,130 +64,130 @@ func (s *machines) updated(now time.Time) {
 	s.wake(now)
 }
 
-func (s *machines) enter(now time.Time, m *machine, to MachineState, why string) {
+func (s *machines) enter(now time.Time, m *machine.Machine, to machine.State, why string) {
 	s.noteState(m, m.State, to, why)
-	if note := &s.notes[len(s.notes)-1]; m.inFlight() && !m.unplanned && (to == Active || to == Failed) {
-		note.Took, note.Trace = now.Sub(m.RequestedAt), m.trace
+	if note := &s.notes[len(s.notes)-1]; m.InFlight() && !m.Unplanned && (to == machine.Active || to == machine.Failed) {
+		note.Took, note.Trace = now.Sub(m.RequestedAt), m.Trace
 	}
 	m.State, m.Since = to, now
 	s.updated(now)
 }
 
 // call schedules the provider call that the machine's state requires, after the state is stored.
-func (s *machines) call(m *machine) {
-	m.acceptedAt = time.Time{}
+func (s *machines) call(m *machine.Machine) {
+	m.AcceptedAt = time.Time{}
 	s.pending.calls[m.ID], s.touched[s.id] = true, true
 }
 
 // terminate starts to terminate a machine, whatever its state.
-func (s *machines) terminate(now time.Time, m *machine, why string) {
-	s.enter(now, m, Terminating, why)
+func (s *machines) terminate(now time.Time, m *machine.Machine, why string) {
+	s.enter(now, m, machine.Terminating, why)
 	m.Reclaim = ""
 	s.call(m)
 }
 
 // fail terminates a machine that never became Ready. It remains visible for a while.
-func (s *machines) fail(now time.Time, m *machine, why string) {
+func (s *machines) fail(now time.Time, m *machine.Machine, why string) {
 	m.Message, m.Allotment = why, plan.Allotment{}
 	s.flapping.expectLaunch()
-	s.enter(now, m, Failed, why)
+	s.enter(now, m, machine.Failed, why)
 	s.call(m)
 }
 
 // revoke takes back a termination that has not reached the provider, as pods may run on the machine by now.
-func (s *machines) revoke(now time.Time, m *machine, why string) {
-	m.departure, m.Message = departure{}, ""
-	m.delayedAt, m.recovered = time.Time{}, false
-	m.acceptedAt, m.LaunchedAt = now, now
-	s.enter(now, m, Launched, "it is not terminated: "+why)
+func (s *machines) revoke(now time.Time, m *machine.Machine, why string) {
+	m.Departure, m.Message = machine.Departure{}, ""
+	m.DelayedAt, m.Recovered = time.Time{}, false
+	m.AcceptedAt, m.LaunchedAt = now, now
+	s.enter(now, m, machine.Launched, "it is not terminated: "+why)
 }
 
 // leave records that a machine has to be replaced.
-func (s *machines) leave(now time.Time, m *machine, cause capacity.RemovalCause, why string) {
-	m.cause, m.causedAt = cause, now
+func (s *machines) leave(now time.Time, m *machine.Machine, cause capacity.RemovalCause, why string) {
+	m.Cause, m.CausedAt = cause, now
 	s.flapping.expectLaunch()
 	s.remark(m, why)
 	s.changed()
 }
 
 // remove removes a machine that the provider does not list. It was not terminated: if it is listed again, it is added, as pods may run there.
-func (s *machines) remove(now time.Time, m *machine, why string) {
+func (s *machines) remove(now time.Time, m *machine.Machine, why string) {
 	s.noteState(m, m.State, "", why)
 	s.drop(now, m)
 	s.updated(now)
 }
 
 // removeDeleted removes a machine that no longer exists. If the provider lists it again, it is terminated.
-func (s *machines) removeDeleted(now time.Time, m *machine, why string) {
+func (s *machines) removeDeleted(now time.Time, m *machine.Machine, why string) {
 	s.remove(now, m, why)
 	s.tombstones[m.ID] = now
-	if o := s.offering(m.Offering); o != nil && o.Prepaid && m.State != Failed && !m.LaunchedAt.IsZero() {
-		s.backoffs.end(m.pool()) // its stock is free
+	if o := s.offering(m.Offering); o != nil && o.Prepaid && m.State != machine.Failed && !m.LaunchedAt.IsZero() {
+		s.backoffs.end(m.Pool()) // its stock is free
 	}
 }
 
 // expire ends the states that have a time limit.
 func (s *machines) expire(now time.Time) {
 	s.backoffs.expire(now, s.trials())
-	slowest := slowestStarts(s.sorted())
-	for _, m := range s.sorted() {
+	slowest := slowestStarts(s.Sorted())
+	for _, m := range s.Sorted() {
 		s.evidence.follow(now, m)
-		if m.inFlight() {
+		if m.InFlight() {
 			s.expireStart(now, m, slowest)
 		}
-		if m.unproven {
+		if m.Unproven {
 			s.prove(now, m)
 		}
 		switch {
-		case m.State != Failed || s.before(now, m.Since.Add(s.policy.FailedRetention)):
+		case m.State != machine.Failed || s.before(now, m.Since.Add(s.policy.FailedRetention)):
 		case m.Released:
 			s.removeDeleted(now, m, "failed long enough ago")
 		default:
 			s.terminate(now, m, "failed long enough ago")
 		}
 	}
-	s.failing.update(now, s.sorted(), s.evidence)
+	s.failing.update(now, s.Sorted(), s.evidence)
 }
 
 // expireStart applies the time limit of a machine on its way. Each state has its own.
-func (s *machines) expireStart(now time.Time, m *machine, slowest map[string]time.Duration) {
+func (s *machines) expireStart(now time.Time, m *machine.Machine, slowest map[string]time.Duration) {
 	switch limit := s.late.limit(s.scope, m, slowest); {
-	case m.adopted() && !s.evidence.absent(m):
+	case m.BeingAdopted() && !s.evidence.absent(m):
 		old := !s.before(now, times.Latest(m.RequestedAt.Add(2*limit), m.LaunchedAt.Add(s.policy.SettleTime)))
-		if m.State == Registered && (old || s.evidence.diedInService(m)) {
+		if m.State == machine.Registered && (old || s.evidence.diedInService(m)) {
 			m.Message = ""
-			s.enter(now, m, Active, "its Node is too old to be starting, and counts as one that is no longer Ready")
+			s.enter(now, m, machine.Active, "its Node is too old to be starting, and counts as one that is no longer Ready")
 		}
-	case m.State == Requested:
+	case m.State == machine.Requested:
 		if limit = s.policy.RegistrationDeadline; s.evidence.downFor(now, m, m.RequestedAt, limit) {
 			s.fail(now, m, fmt.Sprintf("the provider has not launched it within %s", limit))
 		}
-	case m.State == Launched && s.evidence.downFor(now, m, m.LaunchedAt, limit):
+	case m.State == machine.Launched && s.evidence.downFor(now, m, m.LaunchedAt, limit):
 		s.failLate(now, m, fmt.Sprintf("no Ready node within %s of its launch", limit))
-	case m.State == Registered && s.evidence.downFor(now, m, m.Since, 2*limit):
+	case m.State == machine.Registered && s.evidence.downFor(now, m, m.Since, 2*limit):
 		s.failLate(now, m, fmt.Sprintf("no Ready node within %s of its registration", 2*limit))
 	}
 }
 
 // startedLate reports whether a machine has been Registered for so long that the manager may have stopped to wait for its startup taints and devices.
-func (s *machines) startedLate(now time.Time, m *machine) bool {
-	return m.State == Registered && !m.adopted() && !now.Before(s.contact.deadline(m.Since, s.policy.RegistrationDeadline))
+func (s *machines) startedLate(now time.Time, m *machine.Machine) bool {
+	return m.State == machine.Registered && !m.BeingAdopted() && !now.Before(s.contact.deadline(m.Since, s.policy.RegistrationDeadline))
 }
 
 // prove counts such a machine as a failure if it gets no pod. Its taint may also be a permanent one that its pods tolerate.
-func (s *machines) prove(now time.Time, m *machine) {
+func (s *machines) prove(now time.Time, m *machine.Machine) {
 	switch pods, surveyed := s.demand.last.Standing[m.ID]; {
 	case len(pods) > 0:
-		m.unproven = false
+		m.Unproven = false
 		s.failing.work(now, m)
-	case surveyed && s.reportedFor(now, m.readyAt, s.policy.SettleTime):
-		m.unproven = false
+	case surveyed && s.reportedFor(now, m.ReadyAt, s.policy.SettleTime):
+		m.Unproven = false
 		s.failing.fail(now, m)
 		s.remark(m, "it counts as a failed launch: its Node was late, and has got no pod")
 	}
 }
 
-func (s *machines) failLate(now time.Time, m *machine, why string) {
+func (s *machines) failLate(now time.Time, m *machine.Machine, why string) {
 	s.backoffs.failLate(now, m, why, s.late.missed(now, m))
 	s.failing.fail(now, m)
 	s.fail(now, m, why)
@@ -194,7 +195,7 @@ func (s *machines) failLate(now time.Time, m *machine, why string) {
 
 // reprice gives the current price to spot machines, and to those whose offering was unknown.
 func (s *machines) reprice() {
-	for _, m := range s.sorted() {
+	for _, m := range s.Sorted() {
 		if o := s.offering(m.Offering); o != nil && (o.Spot || m.Cost == 0) {
 			m.Cost = offering.CostIn(&o.Offering, m.Domain)
 		}
@@ -203,9 +204,9 @@ func (s *machines) reprice() {
 
 // followSurvey makes the next plan start from where the pods run.
 func (s *machines) followSurvey(standing map[string]map[string]int32) {
-	for _, m := range s.sorted() {
-		if pods, surveyed := standing[m.ID]; surveyed && m.State == Active && !m.Allotment.Leaving {
-			m.Allotment.Pods, m.unplanned = maps.Clone(pods), false
+	for _, m := range s.Sorted() {
+		if pods, surveyed := standing[m.ID]; surveyed && m.State == machine.Active && !m.Allotment.Leaving {
+			m.Allotment.Pods, m.Unplanned = maps.Clone(pods), false
 			delete(m.Allotment.Pods, "")
 			s.store()
 		}
@@ -215,9 +216,9 @@ func (s *machines) followSurvey(standing map[string]map[string]int32) {
 // trials returns the pauses after which a launch is being tried again.
 func (s *machines) trials() map[*backoff]bool {
 	out := map[*backoff]bool{}
-	for _, m := range s.sorted() {
-		if m.State == Requested {
-			for _, b := range s.backoffs.covering(m.pool()) {
+	for _, m := range s.Sorted() {
+		if m.State == machine.Requested {
+			for _, b := range s.backoffs.covering(m.Pool()) {
 				out[b] = true
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -20,7 +21,7 @@ type nodeGroups struct {
 	machines *machines
 	reclaims *reclaims
 	// members has the machines of each group, by its name.
-	members map[string][]*machine
+	members map[string][]*machine.Machine
 	// sizes caches size during a pass.
 	sizes map[groupCause]int32
 	// queued is how many empty machines of each group waited for its budget after the last plan. They get it before replacements do.
@@ -36,19 +37,19 @@ type groupCause struct {
 
 // update finds the group of each machine. A machine keeps its rules while the group has no offering.
 func (s *nodeGroups) update(now time.Time) {
-	s.members, s.sizes, s.needsSurvey = map[string][]*machine{}, map[groupCause]int32{}, false
+	s.members, s.sizes, s.needsSurvey = map[string][]*machine.Machine{}, map[groupCause]int32{}, false
 	groups := s.stock.Index.Groups
-	for _, m := range s.machines.sorted() {
+	for _, m := range s.machines.Sorted() {
 		if i := slices.IndexFunc(groups, func(g *provider.NodeGroup) bool { return capacity.MatchesAll(g.Requirements, m.Labels) }); i >= 0 {
-			m.group = groups[i]
+			m.NodeGroup = groups[i]
 		}
-		if m.group == nil {
+		if m.NodeGroup == nil {
 			continue
 		}
-		s.members[m.group.Name] = append(s.members[m.group.Name], m)
-		s.needsSurvey = s.needsSurvey || s.waitsLonger(m.group)
-		if pods, surveyed := s.demand.last.Standing[m.ID]; !surveyed || m.quietSince.IsZero() || !maps.Equal(pods, m.quietPods) {
-			m.quietSince, m.quietPods = now, pods
+		s.members[m.NodeGroup.Name] = append(s.members[m.NodeGroup.Name], m)
+		s.needsSurvey = s.needsSurvey || s.waitsLonger(m.NodeGroup)
+		if pods, surveyed := s.demand.last.Standing[m.ID]; !surveyed || m.QuietSince.IsZero() || !maps.Equal(pods, m.QuietPods) {
+			m.QuietSince, m.QuietPods = now, pods
 		}
 	}
 }
@@ -66,13 +67,13 @@ func (s *nodeGroups) size(now time.Time, g *provider.NodeGroup, cause capacity.R
 	// Machines that were launched for a replacement in progress must not increase the budget.
 	var replacing time.Time
 	for _, m := range s.members[g.Name] {
-		if m.up() && m.cause == capacity.RemovalReplaced {
-			replacing = times.Earliest(replacing, m.causedAt)
+		if m.Up() && m.Cause == capacity.RemovalReplaced {
+			replacing = times.Earliest(replacing, m.CausedAt)
 		}
 	}
 	size, total := int32(unlimited), 0
 	for _, m := range s.members[g.Name] {
-		if m.up() && (replacing.IsZero() || m.RequestedAt.Before(replacing)) {
+		if m.Up() && (replacing.IsZero() || m.RequestedAt.Before(replacing)) {
 			total++
 		}
 	}
@@ -93,7 +94,7 @@ func (s *nodeGroups) budget(now time.Time, g *provider.NodeGroup, cause capacity
 	}
 	left, pools := s.size(now, g, cause), map[stock.Pool]bool{}
 	for _, m := range s.members[g.Name] {
-		if pools[m.pool()] = true; m.State == Reclaiming || m.State == Active && m.leaving() || m.inGracePeriod() || m.unready(now) {
+		if pools[m.Pool()] = true; m.State == machine.Reclaiming || m.State == machine.Active && m.Leaving() || m.InGracePeriod() || m.Unready(now) {
 			left--
 		}
 	}
@@ -106,15 +107,15 @@ func (s *nodeGroups) budget(now time.Time, g *provider.NodeGroup, cause capacity
 }
 
 // budgets returns budget for the group of a machine. It asks once for each group and cause, so it is valid until a removal starts.
-func (s *nodeGroups) budgets(now time.Time) func(*machine, capacity.RemovalCause) int32 {
+func (s *nodeGroups) budgets(now time.Time) func(*machine.Machine, capacity.RemovalCause) int32 {
 	known := map[groupCause]int32{}
-	return func(m *machine, cause capacity.RemovalCause) int32 {
-		if m.group == nil {
+	return func(m *machine.Machine, cause capacity.RemovalCause) int32 {
+		if m.NodeGroup == nil {
 			return unlimited
 		}
-		key := groupCause{m.group.Name, cause}
+		key := groupCause{m.NodeGroup.Name, cause}
 		if _, asked := known[key]; !asked {
-			known[key] = s.budget(now, m.group, cause)
+			known[key] = s.budget(now, m.NodeGroup, cause)
 		}
 		return known[key]
 	}
@@ -124,7 +125,7 @@ func (s *nodeGroups) budgets(now time.Time) func(*machine, capacity.RemovalCause
 func (s *nodeGroups) allow(now time.Time, set plan.ReclaimSet) int32 {
 	left, budget := int32(unlimited), s.budgets(now)
 	for _, id := range set.Surplus {
-		if m := s.machines.byID[id]; m != nil {
+		if m := s.machines.ByID[id]; m != nil {
 			left = min(left, budget(m, s.savingCause(m)))
 		}
 	}
@@ -134,20 +135,20 @@ func (s *nodeGroups) allow(now time.Time, set plan.ReclaimSet) int32 {
 // queue records that n machines of a set wait for a budget.
 func (s *nodeGroups) queue(set plan.ReclaimSet, n int32) {
 	for _, id := range set.Surplus {
-		if m := s.machines.byID[id]; n > 0 && m != nil && m.group != nil && s.empty(m) {
-			s.queued[m.group.Name]++
+		if m := s.machines.ByID[id]; n > 0 && m != nil && m.NodeGroup != nil && s.empty(m) {
+			s.queued[m.NodeGroup.Name]++
 			n--
 		}
 	}
 }
 
-func (s *nodeGroups) empty(m *machine) bool {
+func (s *nodeGroups) empty(m *machine.Machine) bool {
 	pods, surveyed := s.demand.last.Standing[m.ID]
 	return surveyed && len(pods) == 0
 }
 
 // savingCause returns the cause that a group sees in the removal of a machine to save cost. It is Surplus only if no pod runs there, whatever the plan has.
-func (s *nodeGroups) savingCause(m *machine) capacity.RemovalCause {
+func (s *nodeGroups) savingCause(m *machine.Machine) capacity.RemovalCause {
 	if s.empty(m) {
 		return capacity.RemovalSurplus
 	}
@@ -155,8 +156,8 @@ func (s *nodeGroups) savingCause(m *machine) capacity.RemovalCause {
 }
 
 // keeps returns the rule by which a machine's group forbids to remove it to save cost.
-func (s *nodeGroups) keeps(now time.Time, m *machine) (rule stay.Stay, applies bool) {
-	switch g, cause := m.group, s.savingCause(m); {
+func (s *nodeGroups) keeps(now time.Time, m *machine.Machine) (rule stay.Stay, applies bool) {
+	switch g, cause := m.NodeGroup, s.savingCause(m); {
 	case g == nil:
 	case g.NeverConsolidate:
 		return stay.Stay{Reason: stay.Group, Message: g.Name + " is never consolidated"}, true
@@ -164,7 +165,7 @@ func (s *nodeGroups) keeps(now time.Time, m *machine) (rule stay.Stay, applies b
 		return stay.Stay{Reason: stay.Group, Message: g.Name + " removes only empty nodes"}, true
 	case s.size(now, g, cause) == 0:
 		return noBudgetIn(g), true
-	case s.waitsLonger(g) && !m.Allotment.Leaving && s.before(now, m.quietSince.Add(g.ConsolidateAfter)):
+	case s.waitsLonger(g) && !m.Allotment.Leaving && s.before(now, m.QuietSince.Add(g.ConsolidateAfter)):
 		return stay.Stay{Reason: stay.Group, Message: g.Name + " waits for " + g.ConsolidateAfter.String() + " after a change of the node's pods"}, true
 	}
 	return stay.Stay{}, false
@@ -178,15 +179,15 @@ func (s *nodeGroups) describe(now time.Time, in *plan.Cluster) {
 	budget := s.budgets(now)
 	in.GroupMoves = map[string]int32{}
 	for i := range in.Machines {
-		m := s.machines.byID[in.Machines[i].ID]
-		if m.State != Active {
+		m := s.machines.ByID[in.Machines[i].ID]
+		if m.State != machine.Active {
 			continue
 		}
 		cause := s.savingCause(m)
 		if _, kept := s.keeps(now, m); kept || cause == capacity.RemovalConsolidated && budget(m, cause) == 0 && !m.Allotment.Leaving {
 			in.Machines[i].ReclaimRefused = true
 		} else if moves := budget(m, capacity.RemovalConsolidated); moves != unlimited {
-			in.Machines[i].Group, in.GroupMoves[m.group.Name] = m.group.Name, moves
+			in.Machines[i].Group, in.GroupMoves[m.NodeGroup.Name] = m.NodeGroup.Name, moves
 		}
 	}
 }
@@ -200,8 +201,8 @@ func (s *nodeGroups) restrict(now time.Time, p *plan.Plan) {
 	for i := range p.Reclaims {
 		set := &p.Reclaims[i]
 		set.Candidates = slices.DeleteFunc(set.Candidates, func(id string) bool {
-			m := s.machines.byID[id]
-			if m == nil || m.group == nil {
+			m := s.machines.ByID[id]
+			if m == nil || m.NodeGroup == nil {
 				return false
 			}
 			_, kept := s.keeps(now, m)

@@ -6,13 +6,15 @@ import (
 	"time"
 
 	"go.opentelemetry.io/otel/trace"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 )
 
 // Note is a decision or observation for the log.
 type Note struct {
 	Cluster  string
 	Subject  string // a machine, an instruction, or empty
-	From, To MachineState
+	From, To machine.State
 	Why      string
 	// Took is the time from the request of a machine until its Node was Ready, or until the launch failed. In other notes it is 0.
 	Took time.Duration
@@ -36,8 +38,8 @@ func (s *scope) note(subject, why string) {
 }
 
 // remark notes something about a machine that keeps its state.
-func (s *scope) remark(m *machine, why string) { s.noteState(m, m.State, m.State, why) }
+func (s *scope) remark(m *machine.Machine, why string) { s.noteState(m, m.State, m.State, why) }
 
-func (s *scope) noteState(m *machine, from, to MachineState, why string) {
+func (s *scope) noteState(m *machine.Machine, from, to machine.State, why string) {
 	s.notes = append(s.notes, Note{Cluster: s.id, Subject: m.ID, From: from, To: to, Why: why})
 }

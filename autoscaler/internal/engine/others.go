@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -18,7 +19,7 @@ import (
 type others struct {
 	*scope
 	demand   *demand
-	machines *machineIndex
+	machines *machine.Index
 	// needs has the needs with pods that are pending or drained. Their offerings were selected at this stock.OthersVersion, with room for daemons.
 	needs   map[string]omission
 	version int
@@ -26,7 +27,7 @@ type others struct {
 }
 
 // newOthers returns the state in which no pod is left out.
-func newOthers(s *scope, d *demand, machines *machineIndex) *others {
+func newOthers(s *scope, d *demand, machines *machine.Index) *others {
 	return &others{scope: s, demand: d, machines: machines}
 }
 

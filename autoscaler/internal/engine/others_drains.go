@@ -6,16 +6,19 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 )
 
-func drainedByProvider(m *machine) bool { return m.providerDrains && m.up() || m.inGracePeriod() }
+func drainedByProvider(m *machine.Machine) bool {
+	return m.ProviderDrains && m.Up() || m.InGracePeriod()
+}
 
 // lastDrain returns when the provider began the latest of its drains that are in progress. Plans need a survey while there is one.
 func (s *others) lastDrain() (at time.Time, found bool) {
-	for _, m := range s.machines.sorted() {
+	for _, m := range s.machines.Sorted() {
 		if drainedByProvider(m) {
-			at, found = times.Latest(at, m.causedAt), true
+			at, found = times.Latest(at, m.CausedAt), true
 		}
 	}
 	return at, found
@@ -27,12 +30,12 @@ func (s *others) lastDrain() (at time.Time, found bool) {
 // most for these. A wrong guess ends when the unprotected pods are evicted.
 func (s *others) drainedPods() (evictable, protected map[string]int32) {
 	evictable, protected = map[string]int32{}, map[string]int32{}
-	for _, m := range s.machines.sorted() {
+	for _, m := range s.machines.Sorted() {
 		if !drainedByProvider(m) {
 			continue
 		}
 		pods, shares := s.demand.last.Standing[m.ID], map[string]float64{}
-		for name, total := range m.allocatable() {
+		for name, total := range m.KnownAllocatable() {
 			for id := range pods {
 				if n := s.demand.needs[id]; n != nil && total > 0 {
 					shares[id] = max(shares[id], float64(n.Profile.Resources[name])/float64(total))
@@ -43,7 +46,7 @@ func (s *others) drainedPods() (evictable, protected map[string]int32) {
 		rest := pods[""] - s.demand.last.Unprotected[m.ID]
 		for _, id := range slices.SortedFunc(maps.Keys(shares), largestFirst) {
 			n := min(rest, pods[id])
-			if rest, protected[id] = rest-n, protected[id]+n; m.providerDrains { // in a grace period, the others have their new machines
+			if rest, protected[id] = rest-n, protected[id]+n; m.ProviderDrains { // in a grace period, the others have their new machines
 				evictable[id] += pods[id] - n
 			}
 		}

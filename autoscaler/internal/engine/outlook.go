@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
@@ -76,7 +77,7 @@ func (o *outlook) next(now time.Time, c course, pods int32) course {
 }
 
 // returns reports whether the machine has pods of a need that has lately returned.
-func (o *outlook) returns(now time.Time, m *machine) bool {
+func (o *outlook) returns(now time.Time, m *machine.Machine) bool {
 	for id := range m.Allotment.Pods {
 		if now.Sub(o.needs[id].returnedAt) < longestSaving {
 			return true
@@ -86,24 +87,24 @@ func (o *outlook) returns(now time.Time, m *machine) bool {
 }
 
 // describe sets Retiring and SavingLasts of an Active machine, and ends its Keeps after keepsFor.
-func (o *outlook) describe(now time.Time, m *machine, in *plan.Machine) {
+func (o *outlook) describe(now time.Time, m *machine.Machine, in *plan.Machine) {
 	in.Retiring = o.retiring.of(m.ID)
-	s, pods, retires := &m.steady, m.pods(), in.Retiring != nil && in.Retiring.Fits
-	changed := math.Abs(float64(pods-s.pods)) > steadyShare*float64(s.pods)
-	if s.since.IsZero() || changed || retires && !s.retiring {
-		s.since, s.pods = now, pods
+	s, pods, retires := &m.Steady, m.PlannedPods(), in.Retiring != nil && in.Retiring.Fits
+	changed := math.Abs(float64(pods-s.Pods)) > steadyShare*float64(s.Pods)
+	if s.Since.IsZero() || changed || retires && !s.Retiring {
+		s.Since, s.Pods = now, pods
 	}
-	steady := now.Sub(s.since)
-	if s.retiring = retires; !retires && o.returns(now, m) {
+	steady := now.Sub(s.Since)
+	if s.Retiring = retires; !retires && o.returns(now, m) {
 		steady /= roomFactor
 	}
 	in.SavingLasts = min(max(steady, now.Sub(o.returnedAt)), longestSaving)
 	switch {
 	case m.Allotment.Keeps == 0:
-		s.keepsSince = time.Time{}
-	case s.keepsSince.IsZero():
-		s.keepsSince = now
-	case now.Sub(s.keepsSince) >= keepsFor && o.changedAt.Sub(s.keepsSince) > keepsFor/4, now.Sub(s.keepsSince) >= 2*keepsFor && retires:
+		s.KeepsSince = time.Time{}
+	case s.KeepsSince.IsZero():
+		s.KeepsSince = now
+	case now.Sub(s.KeepsSince) >= keepsFor && o.changedAt.Sub(s.KeepsSince) > keepsFor/4, now.Sub(s.KeepsSince) >= 2*keepsFor && retires:
 		in.Allotment.Keeps = 0
 	}
 }

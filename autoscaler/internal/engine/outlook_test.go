@@ -4,12 +4,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
 func TestHowLongASavingLasts(t *testing.T) {
-	start, m := time.Unix(1e9, 0), &machine{}
+	start, m := time.Unix(1e9, 0), &machine.Machine{}
 	m.ID = "m"
 	o := &outlook{demand: &demand{}, retiring: &retiring{}, needs: map[string]course{}}
 	for _, step := range []struct {

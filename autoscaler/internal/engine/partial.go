@@ -3,6 +3,7 @@ package engine
 import (
 	"slices"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -10,7 +11,7 @@ import (
 // markPartial updates the fields awaits and partial of the machines after a plan. A need is served if all of its pods have a place on Ready
 // nodes, or if some run while others are pending. That none is pending proves nothing: requests without pods, as of Kueue's check, never are.
 func markPartial(d *demand, machines *machines, verdicts []plan.Verdict) {
-	if !slices.ContainsFunc(machines.sorted(), func(m *machine) bool { return m.awaits != "" || m.inFlight() }) {
+	if !slices.ContainsFunc(machines.Sorted(), func(m *machine.Machine) bool { return m.Awaits != "" || m.InFlight() }) {
 		return
 	}
 	waits := map[string]bool{}
@@ -19,16 +20,16 @@ func markPartial(d *demand, machines *machines, verdicts []plan.Verdict) {
 			waits[n.ID] = v.State != plan.VerdictMet && (n.Pending == 0 || n.Pending == n.Count)
 		}
 	}
-	for _, m := range machines.sorted() {
-		if m.awaits == "" && !m.inFlight() {
+	for _, m := range machines.Sorted() {
+		if m.Awaits == "" && !m.InFlight() {
 			continue
 		}
 		if d.needOf(m.Allotment.Pods, func(n *capacity.Need) bool { return !waits[n.ID] }) != nil {
-			m.awaits = ""
+			m.Awaits = ""
 		} else if n := d.needOf(m.Allotment.Pods, func(*capacity.Need) bool { return true }); n != nil {
-			m.awaits = n.ID
+			m.Awaits = n.ID
 		}
 		// If the need still waits although no launch has failed, the nodes may not suit it. Launching them again soon would be flapping.
-		m.partial = m.awaits != "" && (!waits[m.awaits] || machines.backoffs.has(m.pool()))
+		m.Partial = m.Awaits != "" && (!waits[m.Awaits] || machines.backoffs.has(m.Pool()))
 	}
 }

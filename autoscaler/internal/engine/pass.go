@@ -74,7 +74,7 @@ func (e *Engine) Begin(now time.Time) (b Batch, more bool) {
 	}
 	for _, s := range e.shared.agenda.take(now, MaxDue) {
 		if c := e.clusters[s.id]; c.halted == nil && !c.awaitsHandover(now) {
-			c.turn.planning, c.turn.machinesAtBegin, c.turn.deadline = true, len(c.machines.byID), now.Add(replanPeriod)
+			c.turn.planning, c.turn.machinesAtBegin, c.turn.deadline = true, len(c.machines.ByID), now.Add(replanPeriod)
 			in := c.begin(now)
 			in.SharesStock, in.Occupied = e.sharesStock(c.id), e.occupied(now, c)
 			b.Clusters = append(b.Clusters, in)
@@ -94,7 +94,7 @@ func (e *Engine) Begin(now time.Time) (b Batch, more bool) {
 func (e *Engine) Finish(now time.Time, b Batch, plans []plan.Plan) {
 	for i, in := range b.Clusters {
 		c, p := e.clusters[in.ID], &plans[i]
-		valid := len(c.machines.byID) <= c.turn.machinesAtBegin && c.reservations.affords(p.Launches) &&
+		valid := len(c.machines.ByID) <= c.turn.machinesAtBegin && c.reservations.affords(p.Launches) &&
 			!c.replacer.postpone(now, in.Needs, p.Verdicts)
 		if c.turn.planning = false; c.halted != nil {
 			continue

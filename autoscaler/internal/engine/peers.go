@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -45,7 +46,7 @@ type clusterShare struct {
 
 // staying counts the machines of a pool that are not known to be removed.
 func (s *clusterShare) staying(at stock.Pool) int32 {
-	ending := slices.DeleteFunc(slices.Clone(s.Offers), func(o plan.Occupied) bool { return o.Priority != priorityEnding })
+	ending := slices.DeleteFunc(slices.Clone(s.Offers), func(o plan.Occupied) bool { return o.Priority != machine.PriorityEnding })
 	n := machinesIn(s.Used, at) - machinesIn(ending, at)
 	for _, given := range s.Given {
 		n -= machinesIn(given, at)
@@ -83,23 +84,23 @@ func (p *preemption) Share(now time.Time, replica string) Share {
 }
 
 func (p *preemption) shareOf(now time.Time, c *cluster) clusterShare {
-	rows := func(priority int32, counts func(*machine) bool) []plan.Occupied {
+	rows := func(priority int32, counts func(*machine.Machine) bool) []plan.Occupied {
 		machines := map[plan.Occupied]int32{}
-		for _, m := range c.machines.sorted() {
+		for _, m := range c.machines.Sorted() {
 			if counts(m) {
 				machines[victim{c, m, priority}.occupied()]++
 			}
 		}
 		return occupiedRows(machines)
 	}
-	part := clusterShare{Used: append(rows(0, (*machine).usesStock), c.reservations.shared()...), Claims: c.claims.elsewhere, Wants: c.verdicts.wants,
+	part := clusterShare{Used: append(rows(0, (*machine.Machine).UsesStock), c.reservations.shared()...), Claims: c.claims.elsewhere, Wants: c.verdicts.wants,
 		ShortSince: c.verdicts.shortSince.UTC()}
 	if !p.preempts() {
 		return part
 	}
 	part.Offers = occupiedRows(countVictims(victimsIn(now, c, &claims{}, math.MaxInt32)))
 	for id, f := range p.foreign {
-		if given := rows(priorityEnding, f.claims.drains); given != nil {
+		if given := rows(machine.PriorityEnding, f.claims.drains); given != nil {
 			if part.Given == nil {
 				part.Given = map[string][]plan.Occupied{}
 			}

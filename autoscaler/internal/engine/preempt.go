@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -32,14 +33,14 @@ type claims struct {
 type claimed struct{ cluster, reclaim string }
 
 // drains reports whether a machine is being drained for the claimant.
-func (c *claims) drains(m *machine) bool {
-	return m.State == Reclaiming && slices.Contains(c.here, claimed{m.Cluster, m.Reclaim})
+func (c *claims) drains(m *machine.Machine) bool {
+	return m.State == machine.Reclaiming && slices.Contains(c.here, claimed{m.Cluster, m.Reclaim})
 }
 
 // victim is a machine whose stock another cluster may get, with the highest priority of its pods.
 type victim struct {
 	cluster  *cluster
-	machine  *machine
+	machine  *machine.Machine
 	priority int32
 }
 
@@ -70,12 +71,12 @@ func (p *preemption) victims(now time.Time, c *claims, priority int32) (out []vi
 
 func victimsIn(now time.Time, v *cluster, c *claims, priority int32) (out []victim) {
 	spared := v.id == c.claimant || v.halted != nil || v.brakes.stop(preempted)
-	for _, m := range v.machines.sorted() {
+	for _, m := range v.machines.Sorted() {
 		switch {
-		case m.State == Terminating, c.drains(m):
-			out = append(out, victim{v, m, priorityEnding})
-		case spared || m.leaving() || m.reserved() || v.reclaims.kept(now, preempted, m):
-		case m.State == Requested || m.State == Active:
+		case m.State == machine.Terminating, c.drains(m):
+			out = append(out, victim{v, m, machine.PriorityEnding})
+		case spared || m.Leaving() || m.Reserved() || v.reclaims.kept(now, preempted, m):
+		case m.State == machine.Requested || m.State == machine.Active:
 			if p := v.demand.priority(m); p < priority {
 				out = append(out, victim{v, m, p})
 			}
@@ -111,7 +112,7 @@ func (p *preemption) claim(now time.Time, c *claims, planned []plan.Occupied) {
 	want, free := map[plan.Occupied]int32{}, map[plan.Occupied]int32{}
 	for _, o := range planned {
 		n := o.Machines
-		if o.Machines = 0; o.Priority == priorityEnding {
+		if o.Machines = 0; o.Priority == machine.PriorityEnding {
 			free[o] += n
 		} else if p.preempts() {
 			want[o] += n
@@ -152,7 +153,7 @@ func (p *preemption) claim(now time.Time, c *claims, planned []plan.Occupied) {
 }
 
 func leastDisruptiveFirst(a, b victim) int {
-	return cmp.Or(capacity.CompareBools(b.machine.State == Requested, a.machine.State == Requested), cmp.Compare(a.machine.pods(), b.machine.pods()))
+	return cmp.Or(capacity.CompareBools(b.machine.State == machine.Requested, a.machine.State == machine.Requested), cmp.Compare(a.machine.PlannedPods(), b.machine.PlannedPods()))
 }
 
 // preempt makes a cluster give up a machine, within its brakes. A machine that is not launched yet is terminated, which disrupts no pod.
@@ -162,19 +163,19 @@ func (c *claims) preempt(now time.Time, victim victim, owed bool) bool {
 	if owed {
 		reason = owedReason
 	}
-	if v.brakes.rate(now, preempted) == 0 || m.State != Requested && min(v.brakes.allow(now, preempted), v.groups.budget(now, m.group, preempted.Cause)) == 0 {
+	if v.brakes.rate(now, preempted) == 0 || m.State != machine.Requested && min(v.brakes.allow(now, preempted), v.groups.budget(now, m.NodeGroup, preempted.Cause)) == 0 {
 		return false
 	}
-	if v.brakes.started(now, preempted, 1); m.State == Requested {
+	if v.brakes.started(now, preempted, 1); m.State == machine.Requested {
 		v.verdicts.lost(m, preempted.Cause, owed)
 		v.machines.terminate(now, m, reason)
 		return true
 	}
 	r := v.reclaims.find(func(r *instruction) bool {
-		return r.Below == below && r.owed == owed && r.pool == m.pool() && slices.Contains(c.here, claimed{v.id, r.ID})
+		return r.Below == below && r.owed == owed && r.pool == m.Pool() && slices.Contains(c.here, claimed{v.id, r.ID})
 	})
 	if r == nil {
-		r = &instruction{Removal: preempted, Reason: reason, pool: m.pool(), Below: below, owed: owed}
+		r = &instruction{Removal: preempted, Reason: reason, pool: m.Pool(), Below: below, owed: owed}
 		v.reclaims.add(r, fmt.Sprintf("%s in %s", m.Offering, m.Domain))
 		c.here = append(c.here, claimed{v.id, r.ID})
 	}

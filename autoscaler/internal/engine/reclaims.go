@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
@@ -37,7 +38,7 @@ type instruction struct {
 	// exempt is how many of its candidates the default budget did not apply to in the last pass. The cluster selects empty nodes first.
 	exempt int32
 	// free are the machines that the cluster could select after the last pass.
-	free []*machine
+	free []*machine.Machine
 }
 
 // fromPlan reports whether the instruction is for the surplus of a plan.
@@ -53,8 +54,8 @@ func (r *instruction) takeSaving(set plan.ReclaimSet) {
 }
 
 // covers reports whether the cluster may select a machine.
-func (r *instruction) covers(m *machine) bool {
-	return m.State == Active && m.pool() == r.pool && (r.Machine == "" || r.Machine == m.ID) && !r.Excluded[m.ID]
+func (r *instruction) covers(m *machine.Machine) bool {
+	return m.State == machine.Active && m.Pool() == r.pool && (r.Machine == "" || r.Machine == m.ID) && !r.Excluded[m.ID]
 }
 
 // reclaims are the instructions of a cluster. It follows their drains; other parts decide when to add one.
@@ -106,7 +107,7 @@ func (s *reclaims) update(now time.Time) {
 
 // wanted returns how many machines the cluster has to drain, selected or not.
 func (s *reclaims) wanted() int32 {
-	n := int32(s.machines.count(func(m *machine) bool { return m.State == Reclaiming }))
+	n := int32(s.machines.Count(func(m *machine.Machine) bool { return m.State == machine.Reclaiming }))
 	for _, r := range s.all {
 		n += r.Want
 	}
@@ -114,15 +115,15 @@ func (s *reclaims) wanted() int32 {
 }
 
 // kept evaluates the brake Refusal for a machine.
-func (s *reclaims) kept(now time.Time, r removal.Removal, m *machine) bool {
-	return r.Obeys(removal.Refusal) && s.before(now, m.keptUntil)
+func (s *reclaims) kept(now time.Time, r removal.Removal, m *machine.Machine) bool {
+	return r.Obeys(removal.Refusal) && s.before(now, m.KeptUntil)
 }
 
 // candidates returns the machines that the cluster may select: those that it is draining already, and the others.
-func (s *reclaims) candidates(now time.Time, r *instruction) (draining, free []*machine) {
-	for _, m := range s.machines.in(r.pool) {
+func (s *reclaims) candidates(now time.Time, r *instruction) (draining, free []*machine.Machine) {
+	for _, m := range s.machines.In(r.pool) {
 		switch {
-		case m.State == Reclaiming && m.Reclaim == r.ID:
+		case m.State == machine.Reclaiming && m.Reclaim == r.ID:
 			draining = append(draining, m)
 		case !s.kept(now, r.Removal, m) && r.covers(m) && s.suits(r, m):
 			free = append(free, m)
@@ -132,57 +133,57 @@ func (s *reclaims) candidates(now time.Time, r *instruction) (draining, free []*
 }
 
 // suits reports whether the cause of an instruction applies to a machine.
-func (s *reclaims) suits(r *instruction, m *machine) bool {
+func (s *reclaims) suits(r *instruction, m *machine.Machine) bool {
 	if r.Cause == capacity.RemovalPreempted {
-		return s.demand.priority(m) < r.Below && !m.reserved()
+		return s.demand.priority(m) < r.Below && !m.Reserved()
 	}
-	return m.offered || !r.fromPlan()
+	return m.Offered || !r.fromPlan()
 }
 
 // progress processes the report that a machine is being drained, or is drained. It returns true if the cluster has just selected it.
-func (s *reclaims) progress(now time.Time, r *instruction, m *machine, drained bool) (selected bool) {
+func (s *reclaims) progress(now time.Time, r *instruction, m *machine.Machine, drained bool) (selected bool) {
 	if selected = r.covers(m) && r.Want > 0; selected {
 		r.Want--
-		m.wasEmpty = !s.demand.hasPods(m)
-		if m.wasEmpty {
+		m.WasEmpty = !s.demand.hasPods(m)
+		if m.WasEmpty {
 			r.exempt = max(r.exempt-1, 0)
 		}
-		if m.Reclaim = r.ID; !m.leaving() {
-			m.cause = r.Cause
+		if m.Reclaim = r.ID; !m.Leaving() {
+			m.Cause = r.Cause
 		}
-		s.machines.enter(now, m, Reclaiming, "the cluster drains it")
+		s.machines.enter(now, m, machine.Reclaiming, "the cluster drains it")
 	}
-	if drained && m.State == Reclaiming && m.Reclaim == r.ID && !m.Drained {
+	if drained && m.State == machine.Reclaiming && m.Reclaim == r.ID && !m.Drained {
 		m.Drained = true
 		s.machines.updated(now)
 	}
 	return selected
 }
 
-// maxRefusals bounds how often the pause until doNotMoveUntil is doubled: one minute becomes 17 hours.
+// maxRefusals bounds how often the pause until DoNotMoveUntil is doubled: one minute becomes 17 hours.
 const maxRefusals = 10
 
 // refused processes the report that the cluster cannot drain a machine. The machine is no candidate for a while.
-func (s *reclaims) refused(now time.Time, r *instruction, m *machine, message string) {
-	if !m.up() || r.Excluded[m.ID] {
+func (s *reclaims) refused(now time.Time, r *instruction, m *machine.Machine, message string) {
+	if !m.Up() || r.Excluded[m.ID] {
 		return
 	}
 	pause, why := s.policy.KeptBackoff, "the cluster cannot drain it: "+message
-	if m.keptUntil = now.Add(pause); m.cause == capacity.RemovalInterrupted {
-		m.keptUntil = now.Add(min(pause, noticeTime/10))
-		if forcedAt := m.causedAt.Add(noticeTime); !r.Forced {
-			m.keptUntil = times.Earliest(m.keptUntil, forcedAt)
+	if m.KeptUntil = now.Add(pause); m.Cause == capacity.RemovalInterrupted {
+		m.KeptUntil = now.Add(min(pause, noticeTime/10))
+		if forcedAt := m.CausedAt.Add(noticeTime); !r.Forced {
+			m.KeptUntil = times.Earliest(m.KeptUntil, forcedAt)
 		}
 	}
 	// The pods of a machine that is replaced may wait for their new node.
-	if !m.awaitsReplacement() || !now.Before(m.causedAt.Add(s.policy.RegistrationDeadline)) {
-		m.doNotMoveUntil = now.Add(pause << min(m.refusals, maxRefusals))
-		m.refusals++
-		if m.State == Reclaiming {
+	if !m.AwaitsReplacement() || !now.Before(m.CausedAt.Add(s.policy.RegistrationDeadline)) {
+		m.DoNotMoveUntil = now.Add(pause << min(m.Refusals, maxRefusals))
+		m.Refusals++
+		if m.State == machine.Reclaiming {
 			s.withdraw(now, m, why)
 			return
 		}
-		m.cancel()
+		m.Cancel()
 	}
 	r.Excluded[m.ID] = true
 	s.machines.remark(m, why)
@@ -190,27 +191,27 @@ func (s *reclaims) refused(now time.Time, r *instruction, m *machine, message st
 }
 
 // withdraw cancels the drain of a machine.
-func (s *reclaims) withdraw(now time.Time, m *machine, why string) {
+func (s *reclaims) withdraw(now time.Time, m *machine.Machine, why string) {
 	if r := s.byID(m.Reclaim); r != nil {
 		r.Excluded[m.ID] = true
 	}
-	m.cancel()
-	s.machines.enter(now, m, Active, why)
+	m.Cancel()
+	s.machines.enter(now, m, machine.Active, why)
 }
 
 // withdrawNeeded cancels the drains of machines that the plan needs again.
 func (s *reclaims) withdrawNeeded(now time.Time, in *plan.Cluster, planned map[string]plan.Allotment) {
 	for i := range in.Machines {
-		m := s.machines.byID[in.Machines[i].ID]
-		if m != nil && m.State == Reclaiming && in.Machines[i].State == plan.MachineReclaiming && len(planned[m.ID].Pods) > 0 {
+		m := s.machines.ByID[in.Machines[i].ID]
+		if m != nil && m.State == machine.Reclaiming && in.Machines[i].State == plan.MachineReclaiming && len(planned[m.ID].Pods) > 0 {
 			s.withdraw(now, m, "the demand has returned")
 		}
 	}
 }
 
 func (s *reclaims) withdrawAll(now time.Time, why string) {
-	for _, m := range s.machines.sorted() {
-		if m.State == Reclaiming || m.State == Active && m.replaced() {
+	for _, m := range s.machines.Sorted() {
+		if m.State == machine.Reclaiming || m.State == machine.Active && m.IsReplaced() {
 			s.withdraw(now, m, why)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/internal/model/devices"
 )
 
@@ -82,10 +83,10 @@ func DecodeRecord(cluster string, data []byte) (*Record, error) {
 				return nil, fmt.Errorf("machines[%d].nodeLabels: %d: there are %d labels", i, label, len(r.NodeLabels))
 			}
 		}
-		if kind := m.Replacement.Kind; kind != "" && !slices.Contains(replacementKinds, kind) {
-			return nil, fmt.Errorf("machines[%d].replacement.kind: %q: must be one of %v", i, kind, replacementKinds)
+		if kind := m.Replacement.Kind; kind != "" && !slices.Contains(machine.ReplacementKinds, kind) {
+			return nil, fmt.Errorf("machines[%d].replacement.kind: %q: must be one of %v", i, kind, machine.ReplacementKinds)
 		}
-		if !slices.Contains(States, m.State) {
+		if !slices.Contains(machine.States, m.State) {
 			return nil, fmt.Errorf("machines[%d].state: %q: not a state", i, m.State)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -30,7 +31,7 @@ type shapeRecord struct {
 type machineRecord struct {
 	ID          string         `json:"id"`
 	Shape       int            `json:"shape"`
-	State       MachineState   `json:"state"`
+	State       machine.State  `json:"state"`
 	Since       time.Time      `json:"since"`
 	RequestedAt time.Time      `json:"requestedAt,omitzero"`
 	LaunchedAt  time.Time      `json:"launchedAt,omitzero"`
@@ -44,27 +45,27 @@ type machineRecord struct {
 	Leaving     bool           `json:"leaving,omitempty"`
 	Interrupted bool           `json:"interrupted,omitempty"`
 	// Replaced describes Replacement. From typedVersion on, only people read it.
-	Replaced    string             `json:"replaced,omitempty"`
-	Replacement replacementReason  `json:"replacement,omitzero"`
-	Renewed     bool               `json:"renewed,omitempty"`
-	Adopted     bool               `json:"adopted,omitempty"`
-	Retried     bool               `json:"retried,omitempty"`
-	Group       string             `json:"group,omitempty"`
-	Learned     capacity.Resources `json:"learned,omitempty"`
-	NodeLabels  []int              `json:"nodeLabels,omitempty"`
-	Found       bool               `json:"found,omitempty"`
-	Closed      bool               `json:"closed,omitempty"`
-	TurnSince   time.Time          `json:"turnSince,omitzero"`
-	OutageSince time.Time          `json:"outageSince,omitzero"`
+	Replaced    string                    `json:"replaced,omitempty"`
+	Replacement machine.ReplacementReason `json:"replacement,omitzero"`
+	Renewed     bool                      `json:"renewed,omitempty"`
+	Adopted     bool                      `json:"adopted,omitempty"`
+	Retried     bool                      `json:"retried,omitempty"`
+	Group       string                    `json:"group,omitempty"`
+	Learned     capacity.Resources        `json:"learned,omitempty"`
+	NodeLabels  []int                     `json:"nodeLabels,omitempty"`
+	Found       bool                      `json:"found,omitempty"`
+	Closed      bool                      `json:"closed,omitempty"`
+	TurnSince   time.Time                 `json:"turnSince,omitzero"`
+	OutageSince time.Time                 `json:"outageSince,omitzero"`
 }
 
 // setMachines sets Machines, Shapes and NodeLabels of a new record.
-func setMachines(out *Record, machines []*machine) {
+func setMachines(out *Record, machines []*machine.Machine) {
 	shapes, labels := map[stock.Pool][]int{}, map[[2]string]int{}
 	for _, m := range machines {
 		shape := shapeRecord{m.Offering, m.Domain, m.Labels, m.Allocatable, m.Taints, m.Cost, m.Template}
 		index := -1
-		for _, i := range shapes[m.pool()] {
+		for _, i := range shapes[m.Pool()] {
 			if reflect.DeepEqual(out.Shapes[i], shape) {
 				index = i
 			}
@@ -72,15 +73,15 @@ func setMachines(out *Record, machines []*machine) {
 		if index < 0 {
 			index = len(out.Shapes)
 			out.Shapes = append(out.Shapes, shape)
-			shapes[m.pool()] = append(shapes[m.pool()], index)
+			shapes[m.Pool()] = append(shapes[m.Pool()], index)
 		}
 		out.Machines = append(out.Machines, machineRecord{
 			ID: m.ID, Shape: index, State: m.State, Since: m.Since, RequestedAt: m.RequestedAt, LaunchedAt: m.LaunchedAt,
 			ProviderID: m.ProviderID, NodeName: m.NodeName, Message: m.Message, Allotment: m.Allotment, Reclaim: m.Reclaim,
-			Drained: m.Drained, Released: m.Released, Leaving: m.leaving() && !m.replaced(), Learned: m.Learned,
-			Interrupted: m.cause == capacity.RemovalInterrupted, Group: m.Group, NodeLabels: out.addLabels(m.NodeLabels, labels),
-			Replaced: m.replacedText(), Replacement: m.Replaced, Renewed: m.Renewed, Adopted: m.adopted(), Retried: m.Retried && m.State == Requested,
-			Found: m.Found && m.inFlight(), Closed: m.Closed, TurnSince: m.TurnSince, OutageSince: m.OutageSince,
+			Drained: m.Drained, Released: m.Released, Leaving: m.Leaving() && !m.IsReplaced(), Learned: m.Learned,
+			Interrupted: m.Cause == capacity.RemovalInterrupted, Group: m.Group, NodeLabels: out.addLabels(m.NodeLabels, labels),
+			Replaced: m.ReplacedText(), Replacement: m.Replaced, Renewed: m.Renewed, Adopted: m.BeingAdopted(), Retried: m.Retried && m.State == machine.Requested,
+			Found: m.Found && m.InFlight(), Closed: m.Closed, TurnSince: m.TurnSince, OutageSince: m.OutageSince,
 		})
 	}
 }
@@ -108,7 +109,7 @@ func (r *Record) labelsAt(indexes []int) (labels map[string]string) {
 }
 
 // restoreMachine returns one of the Machines of a record of any version.
-func restoreMachine(now time.Time, r *Record, stored machineRecord) *machine {
+func restoreMachine(now time.Time, r *Record, stored machineRecord) *machine.Machine {
 	if r.Version < typedVersion {
 		stored.readSentences()
 	}
@@ -116,34 +117,34 @@ func restoreMachine(now time.Time, r *Record, stored machineRecord) *machine {
 		stored.Found = stored.Adopted
 	}
 	m := stored.machine(now, r.Shapes[stored.Shape])
-	m.setNodeLabels(r.labelsAt(stored.NodeLabels))
+	m.SetNodeLabels(r.labelsAt(stored.NodeLabels))
 	return m
 }
 
-func (r *machineRecord) machine(now time.Time, shape shapeRecord) *machine {
-	m := &machine{
+func (r *machineRecord) machine(now time.Time, shape shapeRecord) *machine.Machine {
+	m := &machine.Machine{
 		Request: provider.Request{Ref: provider.Ref{ID: r.ID}, Offering: shape.Offering, Domain: shape.Domain, Labels: shape.Labels,
 			Allocatable: shape.Allocatable, Taints: shape.Taints, RequestedAt: times.NotAfter(now, r.RequestedAt), Template: shape.Template, Group: r.Group},
-		departure: departure{causedAt: now, Replaced: r.Replacement, Renewed: r.Renewed, Reclaim: r.Reclaim, Drained: r.Drained},
+		Departure: machine.Departure{CausedAt: now, Replaced: r.Replacement, Renewed: r.Renewed, Reclaim: r.Reclaim, Drained: r.Drained},
 		Cost:      shape.Cost, State: r.State, Since: times.NotAfter(now, r.Since), LaunchedAt: times.NotAfter(now, r.LaunchedAt), ProviderID: r.ProviderID,
-		NodeName: r.NodeName, Message: r.Message, Allotment: r.Allotment, Released: r.Released, Learned: r.Learned, grownAt: now, offered: true,
-		Adopted: r.Adopted, Retried: r.Retried, Found: r.Found, closure: closure{Closed: r.Closed, TurnSince: times.NotAfter(now, r.TurnSince)},
+		NodeName: r.NodeName, Message: r.Message, Allotment: r.Allotment, Released: r.Released, Learned: r.Learned, GrownAt: now, Offered: true,
+		Adopted: r.Adopted, Retried: r.Retried, Found: r.Found, Closure: machine.Closure{Closed: r.Closed, TurnSince: times.NotAfter(now, r.TurnSince)},
 		OutageSince: times.NotAfter(now, r.OutageSince),
 	}
-	if m.replacedAsOutdated() {
-		m.outdated = m.Replaced.Detail
+	if m.ReplacedAsOutdated() {
+		m.Outdated = m.Replaced.Detail
 	}
-	m.delay(now)
-	m.unplanned = m.adopted()
+	m.Delay(now)
+	m.Unplanned = m.BeingAdopted()
 	switch {
 	case r.Interrupted:
-		m.cause = capacity.RemovalInterrupted
-	case m.replaced():
-		m.cause = capacity.RemovalReplaced
+		m.Cause = capacity.RemovalInterrupted
+	case m.IsReplaced():
+		m.Cause = capacity.RemovalReplaced
 	case r.Leaving:
-		m.cause = capacity.RemovalPreempted
-	case r.State == Reclaiming:
-		m.cause = capacity.RemovalSurplus
+		m.Cause = capacity.RemovalPreempted
+	case r.State == machine.Reclaiming:
+		m.Cause = capacity.RemovalSurplus
 	}
 	return m
 }

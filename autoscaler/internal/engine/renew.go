@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/capacity"
@@ -28,22 +29,22 @@ type gap struct {
 // start turns the replacements of prepaid machines into renewals if their pods are among the homeless ones, which are counted by need. It
 // subtracts the pods of all renewals from these.
 func (s renewals) start(homeless map[string]int32) {
-	subtract := func(m *machine) {
-		if _, open := s.gaps[m.pool()]; !open {
-			s.gaps[m.pool()] = gap{s.count(m.pool(), (*machine).up), map[string]int32{}}
+	subtract := func(m *machine.Machine) {
+		if _, open := s.gaps[m.Pool()]; !open {
+			s.gaps[m.Pool()] = gap{s.count(m.Pool(), (*machine.Machine).Up), map[string]int32{}}
 		}
 		for id, n := range s.podsOf(m) {
 			homeless[id] -= n
-			s.gaps[m.pool()].needs[id] = n
+			s.gaps[m.Pool()].needs[id] = n
 		}
 	}
-	for _, m := range s.machines.sorted() {
-		if m.up() && isRenewed(m) {
+	for _, m := range s.machines.Sorted() {
+		if m.Up() && isRenewed(m) {
 			subtract(m)
 		}
 	}
-	for _, m := range s.machines.sorted() {
-		if m.awaitsReplacement() && !isRenewed(m) && m.Replaced.Kind != replacedNoRoom && s.returns(m) &&
+	for _, m := range s.machines.Sorted() {
+		if m.AwaitsReplacement() && !isRenewed(m) && m.Replaced.Kind != machine.ReplacedNoRoom && s.returns(m) &&
 			s.demand.needOf(s.podsOf(m), func(n *capacity.Need) bool { return homeless[n.ID] > 0 }) != nil {
 			m.Renewed = true
 			s.machines.changed()
@@ -52,17 +53,17 @@ func (s renewals) start(homeless map[string]int32) {
 	}
 }
 
-func isRenewed(m *machine) bool { return m.Renewed }
+func isRenewed(m *machine.Machine) bool { return m.Renewed }
 
-func (s renewals) podsOf(m *machine) map[string]int32 {
+func (s renewals) podsOf(m *machine.Machine) map[string]int32 {
 	if pods, surveyed := s.demand.last.Standing[m.ID]; surveyed {
 		return pods
 	}
 	return m.Allotment.Pods
 }
 
-func (s renewals) count(at stock.Pool, is func(*machine) bool) (n int) {
-	for _, m := range s.machines.in(at) {
+func (s renewals) count(at stock.Pool, is func(*machine.Machine) bool) (n int) {
+	for _, m := range s.machines.In(at) {
 		if is(m) {
 			n++
 		}
@@ -71,13 +72,13 @@ func (s renewals) count(at stock.Pool, is func(*machine) bool) (n int) {
 }
 
 // returns reports whether a machine can be launched again after its termination, and would suit its pods.
-func (s renewals) returns(m *machine) bool {
+func (s renewals) returns(m *machine.Machine) bool {
 	o := s.machines.offering(m.Offering)
 	if o == nil || !o.Prepaid {
 		return false
 	}
 	domains := []capacity.Domain{offering.DomainOf(&o.Offering, m.Domain)}
-	return int(domains[0].Available) >= s.count(m.pool(), (*machine).up) &&
+	return int(domains[0].Available) >= s.count(m.Pool(), (*machine.Machine).Up) &&
 		s.demand.needOf(s.podsOf(m), func(n *capacity.Need) bool { return !offering.TakesPod(o, domains, &n.Profile, s.demand.last.Daemons) }) == nil
 }
 
@@ -85,14 +86,14 @@ func (s renewals) returns(m *machine) bool {
 func (s renewals) finish(verdicts []plan.Verdict) bool {
 	before := len(s.gaps)
 	maps.DeleteFunc(s.gaps, func(at stock.Pool, g gap) bool {
-		return s.count(at, isRenewed) == 0 && (s.count(at, (*machine).up) >= g.machines ||
+		return s.count(at, isRenewed) == 0 && (s.count(at, (*machine.Machine).Up) >= g.machines ||
 			!slices.ContainsFunc(verdicts, func(v plan.Verdict) bool { return g.needs[v.NeedID] > 0 && v.State != plan.VerdictMet }))
 	})
 	return len(s.gaps) < before
 }
 
 // delays reports whether the replacement of a machine has to wait for earlier renewals.
-func (s renewals) delays(m *machine) bool {
+func (s renewals) delays(m *machine.Machine) bool {
 	o := s.machines.offering(m.Offering)
 	return len(s.gaps) > 0 && o != nil && o.Prepaid
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/removal"
 )
@@ -37,17 +38,17 @@ type repairs struct {
 }
 
 func (s *repairs) run(now time.Time) {
-	unready := slices.DeleteFunc(slices.Clone(s.machines.sorted()), func(m *machine) bool { return !m.unready(now) })
+	unready := slices.DeleteFunc(slices.Clone(s.machines.Sorted()), func(m *machine.Machine) bool { return !m.Unready(now) })
 	limit, _ := s.brakes.maxReplacements()
 	if len(unready) > limit && !s.outage {
 		s.note("", fmt.Sprintf("repairs are held back: %d nodes are not Ready, and replacement.maxNodes allows %d", len(unready), limit))
 	}
 	s.outage = len(unready) > limit
 	s.held = s.outage
-	running := s.machines.count(func(m *machine) bool {
-		return m.Replaced.Kind == replacedUnready && s.before(now, m.Since.Add(repairedWithin))
+	running := s.machines.Count(func(m *machine.Machine) bool {
+		return m.Replaced.Kind == machine.ReplacedUnready && s.before(now, m.Since.Add(repairedWithin))
 	})
-	anyReady := s.machines.count((*machine).up) > len(unready)
+	anyReady := s.machines.Count((*machine.Machine).Up) > len(unready)
 	for _, m := range unready {
 		allowed := !s.outage
 		if s.outlastsHold(now, m) {
@@ -55,7 +56,7 @@ func (s *repairs) run(now time.Time) {
 			// The pods of a local volume can run nowhere else, so a repair would only destroy their data.
 			allowed = anyReady && running == 0 && !s.before(now, s.lastAt.Add(outagePause)) && s.brakes.demand.last.Local()[m.ID] == 0
 		}
-		if allowed && running < limit && !s.brakes.stop(repair) && s.machines.evidence.downFor(now, m, m.unreadySince, s.policy.UnreadyAfter) {
+		if allowed && running < limit && !s.brakes.stop(repair) && s.machines.evidence.downFor(now, m, m.UnreadySince, s.policy.UnreadyAfter) {
 			running++
 			s.start(now, m)
 		}
@@ -64,24 +65,24 @@ func (s *repairs) run(now time.Time) {
 
 // outlastsHold records since when a Node is part of an outage, and reports whether the hold is over. With reclaims disabled it records nothing,
 // so that an earlier release can read the record.
-func (s *repairs) outlastsHold(now time.Time, m *machine) bool {
+func (s *repairs) outlastsHold(now time.Time, m *machine.Machine) bool {
 	switch {
 	case s.brakes.disabled() != "":
 		s.machines.endOutage(m)
 	case s.outage && m.OutageSince.IsZero():
-		m.OutageSince = m.unreadySince
+		m.OutageSince = m.UnreadySince
 		s.store()
 	}
 	return !m.OutageSince.IsZero() && !s.before(now, m.OutageSince.Add(outageHold))
 }
 
-func (s *repairs) start(now time.Time, m *machine) {
+func (s *repairs) start(now time.Time, m *machine.Machine) {
 	waited := s.policy.UnreadyAfter
 	if !m.OutageSince.IsZero() {
 		waited = now.Sub(m.OutageSince).Round(time.Second)
 	}
 	s.lastAt = now
-	m.cause, m.Renewed = repair.Cause, false
-	m.Replaced = replacementReason{replacedUnready, fmt.Sprintf("its Node has not been Ready for %s", waited)}
-	s.machines.terminate(now, m, m.replacedText())
+	m.Cause, m.Renewed = repair.Cause, false
+	m.Replaced = machine.ReplacementReason{Kind: machine.ReplacedUnready, Detail: fmt.Sprintf("its Node has not been Ready for %s", waited)}
+	s.machines.terminate(now, m, m.ReplacedText())
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -35,19 +36,19 @@ var (
 func (s replacer) start(now time.Time) {
 	s.daemons.update(now)
 	withoutRoom := s.daemons.due(now)
-	var expired []*machine
-	for _, m := range s.machines.sorted() {
+	var expired []*machine.Machine
+	for _, m := range s.machines.Sorted() {
 		s.reconsider(m)
 		_, lacksRoom := withoutRoom[m]
 		s.examine(now, m, lacksRoom)
-		if !m.due() || m.held || m.leaving() {
+		if !m.Due() || m.Held || m.Leaving() {
 			continue
 		}
-		if m.State == Reclaiming && !m.wasEmpty && s.brakes.everAllow(now, m) {
-			m.Replaced = m.dueFor // so new demand does not end its drain
-			s.machines.leave(now, m, replacement.Cause, "it is replaced: "+m.replacedText())
+		if m.State == machine.Reclaiming && !m.WasEmpty && s.brakes.everAllow(now, m) {
+			m.Replaced = m.DueFor // so new demand does not end its drain
+			s.machines.leave(now, m, replacement.Cause, "it is replaced: "+m.ReplacedText())
 		}
-		if m.State == Active && s.knowsPods(now, m, m.dueFor.Kind) && !s.before(now, m.doNotMoveUntil) {
+		if m.State == machine.Active && s.knowsPods(now, m, m.DueFor.Kind) && !s.before(now, m.DoNotMoveUntil) {
 			expired = append(expired, m)
 		}
 	}
@@ -58,15 +59,15 @@ func (s replacer) start(now time.Time) {
 	}
 	// Closed machines come first, and those that were tried in vain last. Of the others, empty ones come first.
 	groups, noStock := s.brakes.groups, s.brakes.noStock(now, replacement)
-	slices.SortStableFunc(expired, func(a, b *machine) int {
-		return cmp.Or(capacity.CompareBools(b.Closed, a.Closed), a.postponedAt.Compare(b.postponedAt), cmp.Compare(a.refusals, b.refusals),
+	slices.SortStableFunc(expired, func(a, b *machine.Machine) int {
+		return cmp.Or(capacity.CompareBools(b.Closed, a.Closed), a.PostponedAt.Compare(b.PostponedAt), cmp.Compare(a.Refusals, b.Refusals),
 			capacity.CompareBools(groups.empty(b), groups.empty(a)))
 	})
 	allowed, budget, started := s.brakes.allow(now, replacement), groups.budgets(now), map[*provider.NodeGroup]int32{}
 	drains := s.brakes.defaultBudget(now)
 	for _, m := range expired {
-		forEmpty := min(groups.queued[m.groupName()], budget(m, capacity.RemovalSurplus))
-		if allowed == 0 || started[m.group]+forEmpty >= budget(m, replacement.Cause) || noStock[m.groupName()] || s.renewals.delays(m) {
+		forEmpty := min(groups.queued[m.GroupName()], budget(m, capacity.RemovalSurplus))
+		if allowed == 0 || started[m.NodeGroup]+forEmpty >= budget(m, replacement.Cause) || noStock[m.GroupName()] || s.renewals.delays(m) {
 			continue
 		}
 		if s.brakes.hasDefaultBudget(m, replacement) {
@@ -76,24 +77,24 @@ func (s replacer) start(now time.Time) {
 			drains--
 		}
 		allowed--
-		started[m.group]++
-		m.Replaced = m.dueFor
-		if m.Replaced.Kind == replacedNoRoom {
+		started[m.NodeGroup]++
+		m.Replaced = m.DueFor
+		if m.Replaced.Kind == machine.ReplacedNoRoom {
 			s.daemons.started(now, withoutRoom[m])
 			// The scheduler may have placed pods elsewhere than planned, and the new nodes have to suit those that really leave.
 			s.machines.followSurvey(s.demand.last.Standing)
 		}
-		s.machines.leave(now, m, replacement.Cause, "it is replaced: "+m.replacedText())
+		s.machines.leave(now, m, replacement.Cause, "it is replaced: "+m.ReplacedText())
 	}
 }
 
 // reconsider cancels a replacement whose drain has not started, if its reason is gone or pods forbid it now.
-func (s replacer) reconsider(m *machine) {
+func (s replacer) reconsider(m *machine.Machine) {
 	switch kind := m.Replaced.Kind; {
-	case !m.awaitsReplacement():
-	case kind == replacedNoRoom && s.demand.reported && !s.daemons.waitFor(m):
+	case !m.AwaitsReplacement():
+	case kind == machine.ReplacedNoRoom && s.demand.reported && !s.daemons.waitFor(m):
 		s.keep(m, "no pod of a DaemonSet waits for room on it")
-	case kind == replacedOutdated && m.outdated == "":
+	case kind == machine.ReplacedOutdated && m.Outdated == "":
 		s.keep(m, "it is no longer outdated")
 	case s.heldByPods(m, kind):
 		s.keep(m, "it has protected pods")
@@ -102,7 +103,7 @@ func (s replacer) reconsider(m *machine) {
 
 // needsSurvey reports whether the replacement of a machine depends on its pods.
 func (s replacer) needsSurvey() bool {
-	return s.daemons.needsSurvey() || s.machines.count(func(m *machine) bool { return m.due() || m.outdated != "" }) > 0
+	return s.daemons.needsSurvey() || s.machines.Count(func(m *machine.Machine) bool { return m.Due() || m.Outdated != "" }) > 0
 }
 
 // postpone cancels the replacements of machines whose pods have no other place in the plan, because of the stock or a limit. Other
@@ -111,7 +112,7 @@ func (s replacer) postpone(now time.Time, needs []capacity.Need, verdicts []plan
 	if s.renewals.finish(verdicts) {
 		s.wake(now)
 	}
-	if s.machines.count(func(m *machine) bool { return m.awaitsReplacement() || isRenewed(m) }) == 0 {
+	if s.machines.Count(func(m *machine.Machine) bool { return m.AwaitsReplacement() || isRenewed(m) }) == 0 {
 		return false
 	}
 	pending := map[string]int32{}
@@ -128,8 +129,8 @@ func (s replacer) postpone(now time.Time, needs []capacity.Need, verdicts []plan
 	}
 	s.renewals.start(homeless)
 	// The latest are cancelled first, as the others may have their new machines already.
-	waiting := slices.DeleteFunc(slices.Clone(s.machines.sorted()), func(m *machine) bool { return !m.awaitsReplacement() || isRenewed(m) })
-	slices.SortStableFunc(waiting, func(a, b *machine) int { return b.causedAt.Compare(a.causedAt) })
+	waiting := slices.DeleteFunc(slices.Clone(s.machines.Sorted()), func(m *machine.Machine) bool { return !m.AwaitsReplacement() || isRenewed(m) })
+	slices.SortStableFunc(waiting, func(a, b *machine.Machine) int { return b.CausedAt.Compare(a.CausedAt) })
 	for _, m := range waiting {
 		pods := map[string]int32{}
 		maps.Copy(pods, s.demand.last.Standing[m.ID])
@@ -141,23 +142,23 @@ func (s replacer) postpone(now time.Time, needs []capacity.Need, verdicts []plan
 			homeless[id] -= n
 		}
 		s.keep(m, "there is no other place for its pods")
-		m.postponedAt, cancelled = now, true
+		m.PostponedAt, cancelled = now, true
 	}
 	return cancelled
 }
 
 // cancel cancels the replacements whose drain has not started.
 func (s replacer) cancel(why string) {
-	for _, m := range s.machines.sorted() {
-		if m.awaitsReplacement() {
+	for _, m := range s.machines.Sorted() {
+		if m.AwaitsReplacement() {
 			s.keep(m, why)
 		}
 	}
 }
 
 // keep cancels the replacement of a machine.
-func (s replacer) keep(m *machine, why string) {
-	m.cancel()
+func (s replacer) keep(m *machine.Machine, why string) {
+	m.Cancel()
 	s.reclaims.remove(func(r *instruction) bool { return r.Machine == m.ID })
 	s.machines.remark(m, "it is not replaced now: "+why)
 	s.changed()
@@ -170,38 +171,38 @@ const noticeTime = 75 * time.Second
 // instruct asks the cluster to drain the machines that are replaced or interrupted. It does so once their pods have another place, and for an
 // interrupted machine in any case before it ends.
 func (s replacer) instruct(now time.Time) {
-	for _, m := range s.machines.sorted() {
+	for _, m := range s.machines.Sorted() {
 		s.force(now, m)
-		want, reason := removalOf(m.cause), m.replacedText()
+		want, reason := removalOf(m.Cause), m.ReplacedText()
 		switch {
-		case m.providerDrains, s.demand.blocksReplacement(m): // a drain that has begun goes on, and is never forced
-			s.reclaims.remove(func(r *instruction) bool { return r.Machine == m.ID && m.State == Active })
+		case m.ProviderDrains, s.demand.blocksReplacement(m): // a drain that has begun goes on, and is never forced
+			s.reclaims.remove(func(r *instruction) bool { return r.Machine == m.ID && m.State == machine.Active })
 			continue
-		case m.cause == capacity.RemovalInterrupted:
-			want.Forced, reason = !s.before(now, m.causedAt.Add(noticeTime)), interruptedReason
+		case m.Cause == capacity.RemovalInterrupted:
+			want.Forced, reason = !s.before(now, m.CausedAt.Add(noticeTime)), interruptedReason
 		case isRenewed(m):
 			want = renewal
 		}
-		if reason == "" || !m.up() || m.Drained || s.brakes.stop(want) {
+		if reason == "" || !m.Up() || m.Drained || s.brakes.stop(want) {
 			continue
 		}
 		// The cluster has refused the drain while the new machines were missing.
-		if m.awaitsReplacement() && now.Before(m.keptUntil) && s.daemons.prepared(m, m.keptUntil.Add(-s.policy.KeptBackoff)) {
-			m.keptUntil = now
+		if m.AwaitsReplacement() && now.Before(m.KeptUntil) && s.daemons.prepared(m, m.KeptUntil.Add(-s.policy.KeptBackoff)) {
+			m.KeptUntil = now
 		}
 		// An instruction for several machines cannot be forced.
-		if r := s.reclaims.byID(m.Reclaim); want.Forced && m.State == Reclaiming && (r == nil || r.Machine == "") {
+		if r := s.reclaims.byID(m.Reclaim); want.Forced && m.State == machine.Reclaiming && (r == nil || r.Machine == "") {
 			s.reclaims.withdraw(now, m, "it may end before the drain does")
 		}
 		switch r := s.reclaims.find(func(r *instruction) bool { return r.Machine == m.ID }); {
-		case r == nil && m.State == Active && !s.reclaims.kept(now, want, m):
-			s.reclaims.add(&instruction{Removal: want, Reason: reason, pool: m.pool(), Machine: m.ID, Want: 1}, m.ID)
+		case r == nil && m.State == machine.Active && !s.reclaims.kept(now, want, m):
+			s.reclaims.add(&instruction{Removal: want, Reason: reason, pool: m.Pool(), Machine: m.ID, Want: 1}, m.ID)
 		case r != nil && r.Removal != want && !r.Forced: // a restart begins the notice time again
 			r.Removal, r.Reason = want, reason
 			s.note(r.ID, "reclaiming "+m.ID+": "+reason)
 			s.changed()
 		}
-		if r := s.reclaims.find(func(r *instruction) bool { return r.Machine == m.ID }); r != nil && m.State == Active {
+		if r := s.reclaims.find(func(r *instruction) bool { return r.Machine == m.ID }); r != nil && m.State == machine.Active {
 			if targets := s.targets(m); !reflect.DeepEqual(targets, r.targets) {
 				r.targets = targets
 				s.publish()
@@ -212,11 +213,11 @@ func (s replacer) instruct(now time.Time) {
 
 // targets returns the planned pods of the machines that have a free place for a pod of m. The manager may not find the plan's packing by
 // itself. There are none without a survey.
-func (s replacer) targets(m *machine) (targets map[string]map[string]int32) {
+func (s replacer) targets(m *machine.Machine) (targets map[string]map[string]int32) {
 	standing := s.demand.last.Standing
 	for need := range standing[m.ID] {
-		for _, to := range s.machines.sorted() {
-			if to.State == Active && !to.leaving() && targets[to.ID] == nil && to.Allotment.Pods[need] > standing[to.ID][need] {
+		for _, to := range s.machines.Sorted() {
+			if to.State == machine.Active && !to.Leaving() && targets[to.ID] == nil && to.Allotment.Pods[need] > standing[to.ID][need] {
 				if targets == nil {
 					targets = map[string]map[string]int32{}
 				}

@@ -4,62 +4,63 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 )
 
-// examine updates the dueState of a machine.
-func (s replacer) examine(now time.Time, m *machine, lacksRoom bool) {
-	since := times.Earliest(m.dueSince, now)
-	m.dueState = dueState{}
-	if !m.up() || m.unready(now) {
+// examine updates the machine.DueState of a machine.
+func (s replacer) examine(now time.Time, m *machine.Machine, lacksRoom bool) {
+	since := times.Earliest(m.DueSince, now)
+	m.DueState = machine.DueState{}
+	if !m.Up() || m.Unready(now) {
 		return
 	}
 	why, due := s.due(now, m, lacksRoom)
-	if why.Kind == replacedExpired {
+	if why.Kind == machine.ReplacedExpired {
 		since = times.Earliest(since, m.RequestedAt.Add(s.policy.ExpireAfter))
 	}
 	if due {
-		m.dueState = dueState{why, since, s.heldByPods(m, why.Kind)}
+		m.DueState = machine.DueState{DueFor: why, DueSince: since, Held: s.heldByPods(m, why.Kind)}
 	}
 }
 
 // due returns why a machine has to be replaced although its Node is Ready.
-func (s replacer) due(now time.Time, m *machine, lacksRoom bool) (why replacementReason, due bool) {
+func (s replacer) due(now time.Time, m *machine.Machine, lacksRoom bool) (why machine.ReplacementReason, due bool) {
 	age, template := s.policy.ExpireAfter, ""
 	if o := s.offering(m.Offering); o != nil && m.Template != "" {
 		template = o.TemplateFor(s.id)
 	}
 	hasGang := func() bool { return s.demand.needOf(m.Allotment.Pods, isGang) != nil }
 	switch {
-	case m.outdated != "" && m.grace.granted:
-		return replacementReason{replacedOutdated, m.outdated}, true
+	case m.Outdated != "" && m.Grace.Granted:
+		return machine.ReplacementReason{Kind: machine.ReplacedOutdated, Detail: m.Outdated}, true
 	case age > 0 && !s.before(now, m.RequestedAt.Add(age)):
-		return replacementReason{replacedExpired, fmt.Sprintf("it is older than %s", age)}, true
-	case m.outdated != "" && !hasGang():
-		return replacementReason{replacedOutdated, m.outdated}, true
+		return machine.ReplacementReason{Kind: machine.ReplacedExpired, Detail: fmt.Sprintf("it is older than %s", age)}, true
+	case m.Outdated != "" && !hasGang():
+		return machine.ReplacementReason{Kind: machine.ReplacedOutdated, Detail: m.Outdated}, true
 	case template != "" && template != m.Template && !hasGang():
-		return replacementReason{replacedTemplate, fmt.Sprintf("it was created from %s, and the offering now has %s", m.Template, template)}, true
+		return machine.ReplacementReason{Kind: machine.ReplacedTemplate, Detail: fmt.Sprintf("it was created from %s, and the offering now has %s", m.Template, template)}, true
 	}
-	return replacementReason{replacedNoRoom, "it has no room for the pod of a DaemonSet"}, lacksRoom
+	return machine.ReplacementReason{Kind: machine.ReplacedNoRoom, Detail: "it has no room for the pod of a DaemonSet"}, lacksRoom
 }
 
 // heldByPods reports whether the survey shows pods that forbid a replacement.
-func (s replacer) heldByPods(m *machine, kind replacementKind) bool {
-	if _, surveyed := s.demand.last.Standing[m.ID]; !surveyed || kind == replacedOutdated && m.grace.granted {
+func (s replacer) heldByPods(m *machine.Machine, kind machine.ReplacementKind) bool {
+	if _, surveyed := s.demand.last.Standing[m.ID]; !surveyed || kind == machine.ReplacedOutdated && m.Grace.Granted {
 		return false
 	}
-	return !s.demand.unprotected(m) || m.sparesJobs(kind) && s.demand.last.Jobs()[m.ID] > 0
+	return !s.demand.unprotected(m) || m.SparesJobs(kind) && s.demand.last.Jobs()[m.ID] > 0
 }
 
 // knowsPods reports whether heldByPods can be trusted. Without it, a new machine would be paid for while the cluster refuses the drain.
-func (s replacer) knowsPods(now time.Time, m *machine, kind replacementKind) bool {
+func (s replacer) knowsPods(now time.Time, m *machine.Machine, kind machine.ReplacementKind) bool {
 	_, surveyed := s.demand.last.Standing[m.ID]
 	if s.demand.last.Nodes() == nil { // that sender may never send a survey
-		return surveyed || kind != replacedOutdated
+		return surveyed || kind != machine.ReplacedOutdated
 	}
-	if !surveyed || kind != replacedOutdated {
+	if !surveyed || kind != machine.ReplacedOutdated {
 		return surveyed
 	}
 	// The provider and the manager learn of a protection at different times, so each has to have reported after the other.
-	return s.reportedSince(now, m.outdatedAt) && m.grace.confirmed(now, !s.demand.unprotected(m))
+	return s.reportedSince(now, m.OutdatedAt) && m.Grace.Confirmed(now, !s.demand.unprotected(m))
 }

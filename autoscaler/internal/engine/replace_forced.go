@@ -3,6 +3,7 @@ package engine
 import (
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/capacity"
 )
 
@@ -11,21 +12,21 @@ import (
 
 // force terminates a machine that blocks its replacement, once its pods have another place and a later list has confirmed the grace period.
 // Protected pods need that place, too: the provider may not know their protection, and evict them at once.
-func (s replacer) force(now time.Time, m *machine) {
+func (s replacer) force(now time.Time, m *machine.Machine) {
 	runsThere := func(n *capacity.Need) bool { return s.demand.last.Standing[m.ID][n.ID] > 0 }
-	starting := func(other *machine) bool { // later launches are for other pods of the same needs
-		return other.inFlight() && other.RequestedAt.Sub(m.causedAt) < s.policy.RegistrationDeadline && s.demand.needOf(other.Allotment.Pods, runsThere) != nil
+	starting := func(other *machine.Machine) bool { // later launches are for other pods of the same needs
+		return other.InFlight() && other.RequestedAt.Sub(m.CausedAt) < s.policy.RegistrationDeadline && s.demand.needOf(other.Allotment.Pods, runsThere) != nil
 	}
-	if s.demand.blocksReplacement(m) && m.group != nil && s.brakes.groups.size(now, m.group, replacement.Cause) == 0 {
-		s.keep(m, "the budgets of "+m.group.Name+" allow no replacement")
+	if s.demand.blocksReplacement(m) && m.NodeGroup != nil && s.brakes.groups.size(now, m.NodeGroup, replacement.Cause) == 0 {
+		s.keep(m, "the budgets of "+m.NodeGroup.Name+" allow no replacement")
 		s.wake(now)
 	}
-	switch g := &m.grace; {
-	case !g.granted || !s.demand.blocksReplacement(m) || s.brakes.stop(replacement) || s.machines.count(starting) > 0:
-		g.dueSince = time.Time{}
-	case g.dueSince.IsZero():
-		g.dueSince = now
-	case g.listedAt.Sub(g.dueSince) >= protectionLag:
-		s.machines.terminate(now, m, m.replacedText()+"; the provider ends its protected pods after the grace period")
+	switch g := &m.Grace; {
+	case !g.Granted || !s.demand.blocksReplacement(m) || s.brakes.stop(replacement) || s.machines.Count(starting) > 0:
+		g.DueSince = time.Time{}
+	case g.DueSince.IsZero():
+		g.DueSince = now
+	case g.ListedAt.Sub(g.DueSince) >= machine.ProtectionLag:
+		s.machines.terminate(now, m, m.ReplacedText()+"; the provider ends its protected pods after the grace period")
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -142,7 +143,7 @@ func (s *reservations) expire(now time.Time) {
 
 // launched subtracts new machines from the oldest reservations of their pools. Those that remain are subtracted from other pools of the same
 // offering: the cluster has chosen another domain than the dispatcher.
-func (s *reservations) launched(now time.Time, machines map[stock.Pool][]*machine) {
+func (s *reservations) launched(now time.Time, machines map[stock.Pool][]*machine.Machine) {
 	if len(s.held) == 0 {
 		return
 	}
@@ -155,7 +156,7 @@ func (s *reservations) launched(now time.Time, machines map[stock.Pool][]*machin
 						continue
 					}
 					for _, m := range machines[at][:n] {
-						m.reservation = r
+						m.Reservation = r
 					}
 					machines[at] = machines[at][n:]
 					stock.AddTo(r.machines, from, -n)

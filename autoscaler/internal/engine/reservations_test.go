@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -62,7 +63,7 @@ func TestTheReservationsOfAClusterAreLimited(t *testing.T) {
 // A cluster that is held is not planned, and a wrong clock may have stored any time.
 func TestNoStoredReservationHoldsStockForEver(t *testing.T) {
 	rec := func(cluster string) *Record {
-		return &Record{Cluster: cluster, Shapes: []shapeRecord{{}}, Machines: []machineRecord{{ID: "in both records", State: Active}},
+		return &Record{Cluster: cluster, Shapes: []shapeRecord{{}}, Machines: []machineRecord{{ID: "in both records", State: machine.Active}},
 			Reservations: []reservationRecord{{ID: "job", Until: epoch.AddDate(10, 0, 0), Machines: []reservedRecord{{"gpu", "a", 3}}}}}
 	}
 	e := withGPUs(capacity.Domain{Name: "a", Available: 8})

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
@@ -73,13 +74,13 @@ func (c *cluster) restore(now time.Time, rec *Record) {
 			c.halted = fmt.Errorf("machine %q is also recorded for cluster %q", stored.ID, other)
 			break
 		} else if other != "" { // Restore is called again
-			c.machines.drop(now, c.machines.byID[stored.ID])
+			c.machines.drop(now, c.machines.ByID[stored.ID])
 		}
 		m := restoreMachine(now, rec, stored)
 		if stored.Interrupted { // only the list says whether the provider drains it
 			c.machines.handover.listFirst(now, c.scope)
 		}
-		if c.machines.add(m); m.State == Failed && m.LaunchedAt.IsZero() {
+		if c.machines.add(m); m.State == machine.Failed && m.LaunchedAt.IsZero() {
 			c.machines.backoffs.fail(m.Since, m, strings.TrimPrefix(m.Message, failedPrefix))
 		}
 	}
@@ -87,8 +88,8 @@ func (c *cluster) restore(now time.Time, rec *Record) {
 		r := &instruction{Removal: surplusRemoval, ID: stored.ID, Reason: stored.Reason, pool: stock.Pool{Offering: stored.Offering, Domain: stored.Domain},
 			Want: stored.Want, Excluded: map[string]bool{}, Machine: stored.Machine}
 		maps.Copy(r.Excluded, stored.Excluded)
-		if m := c.machines.byID[r.Machine]; m != nil && m.cause == capacity.RemovalInterrupted {
-			r.Cause, r.Forced = m.cause, stored.Below != nil
+		if m := c.machines.ByID[r.Machine]; m != nil && m.Cause == capacity.RemovalInterrupted {
+			r.Cause, r.Forced = m.Cause, stored.Below != nil
 		} else if r.Machine != "" {
 			if r.Removal = replacement; m != nil && isRenewed(m) {
 				r.Removal = renewal
@@ -100,8 +101,8 @@ func (c *cluster) restore(now time.Time, rec *Record) {
 		}
 		c.reclaims.all = append(c.reclaims.all, r)
 	}
-	for _, m := range c.machines.sorted() {
-		if m.State == Reclaiming && c.reclaims.byID(m.Reclaim) == nil {
+	for _, m := range c.machines.Sorted() {
+		if m.State == machine.Reclaiming && c.reclaims.byID(m.Reclaim) == nil {
 			c.reclaims.withdraw(now, m, "no other cluster needs it any more")
 		}
 	}
@@ -139,7 +140,7 @@ func (e *Engine) Forget(now time.Time, id string) bool {
 		return false
 	}
 	e.ownToForeign(now, c)
-	for _, m := range c.machines.sorted() {
+	for _, m := range c.machines.Sorted() {
 		c.machines.drop(now, m)
 	}
 	c.reservations.clear(now)

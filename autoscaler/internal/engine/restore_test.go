@@ -7,20 +7,22 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 )
 
 func TestTheSentencesOfAReleaseBecomeFields(t *testing.T) {
 	type fields struct {
-		kind                      replacementKind
+		kind                      machine.ReplacementKind
 		renewed, adopted, retried bool
 	}
 	for name, want := range map[string]fields{
 		"adopted": {adopted: true}, "refused": {retried: true}, "failed": {},
-		"expired": {kind: replacedExpired}, "template": {kind: replacedTemplate}, "outdated": {kind: replacedOutdated},
-		"no-room": {kind: replacedNoRoom}, "unready": {kind: replacedUnready},
-		"renewed-expired":  {kind: replacedExpired, renewed: true},
-		"renewed-template": {kind: replacedTemplate, renewed: true},
-		"renewed-outdated": {kind: replacedOutdated, renewed: true},
+		"expired": {kind: machine.ReplacedExpired}, "template": {kind: machine.ReplacedTemplate}, "outdated": {kind: machine.ReplacedOutdated},
+		"no-room": {kind: machine.ReplacedNoRoom}, "unready": {kind: machine.ReplacedUnready},
+		"renewed-expired":  {kind: machine.ReplacedExpired, renewed: true},
+		"renewed-template": {kind: machine.ReplacedTemplate, renewed: true},
+		"renewed-outdated": {kind: machine.ReplacedOutdated, renewed: true},
 	} {
 		data, err := os.ReadFile(filepath.Join("../../../test/stored/testdata/bd2cd162/sentences", name+".json"))
 		if err != nil {
@@ -52,7 +54,7 @@ func TestTheSentencesOfAReleaseBecomeFields(t *testing.T) {
 
 // While two clusters have a record of the same machine, the second one is restored repeatedly.
 func TestRestoringTwiceAddsNothing(t *testing.T) {
-	machines := []machineRecord{{ID: "m", State: Active}}
+	machines := []machineRecord{{ID: "m", State: machine.Active}}
 	saved := Saved{Records: []*Record{{Cluster: "east", Shapes: []shapeRecord{{}}, Machines: machines},
 		{Cluster: "west", Shapes: []shapeRecord{{}}, Machines: machines, Reclaims: []reclaim{{ID: "r"}}}}}
 	e := Control{newEngine(testPolicy())}

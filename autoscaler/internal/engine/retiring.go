@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -24,16 +25,16 @@ type retiring struct {
 func (r *retiring) set(now time.Time, machines []plan.Retiring) {
 	spared := map[stock.Pool]int{}
 	machines = slices.DeleteFunc(slices.Clone(machines), func(e plan.Retiring) bool {
-		m := r.machines.byID[e.Machine]
-		if m != nil && m.group != nil && m.group.NeverConsolidate {
+		m := r.machines.ByID[e.Machine]
+		if m != nil && m.NodeGroup != nil && m.NodeGroup.NeverConsolidate {
 			return true
 		}
-		if m == nil || m.pods() > 0 {
+		if m == nil || m.PlannedPods() > 0 {
 			return false
 		}
-		kept, _ := r.reserved.kept(m.pool())
-		spared[m.pool()]++
-		return spared[m.pool()] <= kept
+		kept, _ := r.reserved.kept(m.Pool())
+		spared[m.Pool()]++
+		return spared[m.Pool()] <= kept
 	})
 	for i := range machines {
 		machines[i].Untainted = r.untainted(now, machines[i])
@@ -44,8 +45,8 @@ func (r *retiring) set(now time.Time, machines []plan.Retiring) {
 	}
 	r.publish()
 	for _, was := range last {
-		if m, is := r.machines.byID[was.Machine], r.of(was.Machine); was.Fits && m != nil && m.State == Active && (is == nil || !is.Fits) {
-			r.flapping.used(now, m.pool(), 1) // the demand is back
+		if m, is := r.machines.ByID[was.Machine], r.of(was.Machine); was.Fits && m != nil && m.State == machine.Active && (is == nil || !is.Fits) {
+			r.flapping.used(now, m.Pool(), 1) // the demand is back
 		}
 	}
 }
@@ -55,17 +56,17 @@ const spreadsFor = 5 * time.Minute
 
 // untainted reports whether the plan needs the machine without a taint, or a spread has lately.
 func (r *retiring) untainted(now time.Time, e plan.Retiring) bool {
-	m := r.machines.byID[e.Machine]
-	return e.Untainted || m != nil && r.before(now, m.spreadsUntil)
+	m := r.machines.ByID[e.Machine]
+	return e.Untainted || m != nil && r.before(now, m.SpreadsUntil)
 }
 
 // rememberSpreads delays new taints if a need that asks to be apart has just gone. before are the needs of the last plan.
 func (r *retiring) rememberSpreads(now time.Time, before []capacity.Need, needs map[string]*capacity.Need) {
 	for i := range before {
 		if n := &before[i]; needs[n.ID] == nil && apart.WishOf(n.Profile.Spread, n.Profile.AntiAffinity).Nodes {
-			for _, m := range r.machines.sorted() {
+			for _, m := range r.machines.Sorted() {
 				if last := r.of(m.ID); m.Allotment.Pods[n.ID] > 0 || last == nil || last.Untainted {
-					m.spreadsUntil = now.Add(spreadsFor)
+					m.SpreadsUntil = now.Add(spreadsFor)
 				}
 			}
 		}

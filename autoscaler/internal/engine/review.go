@@ -3,6 +3,7 @@ package engine
 import (
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -50,7 +51,7 @@ func (r *reviews) record(now time.Time, in *plan.Cluster, p *plan.Plan) {
 		return
 	}
 	lastStep := in.Consolidate && p.Wasteful && !in.Held
-	goesOn := r.unfinished && !lastStep && (p.Wasteful || r.brakes.machines.count(isMoving) > 0)
+	goesOn := r.unfinished && !lastStep && (p.Wasteful || r.brakes.machines.Count(isMoving) > 0)
 	r.unfinished = p.Unfinished || goesOn
 	switch r.reviewedAt = now; {
 	case !p.Wasteful || in.Consolidate:
@@ -63,6 +64,6 @@ func (r *reviews) record(now time.Time, in *plan.Cluster, p *plan.Plan) {
 	}
 }
 
-func isMoving(m *machine) bool {
-	return m.State == Reclaiming || m.State == Active && m.Allotment.Leaving
+func isMoving(m *machine.Machine) bool {
+	return m.State == machine.Reclaiming || m.State == machine.Active && m.Allotment.Leaving
 }

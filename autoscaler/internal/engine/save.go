@@ -11,9 +11,9 @@ import (
 func (c *cluster) record() *Record {
 	out := &Record{Cluster: c.id, Grants: slices.Clone(c.brakes.grants), Former: c.sessions.former,
 		Setbacks: slices.Clone(c.setbacks.all)}
-	setMachines(out, c.machines.sorted())
-	for _, m := range c.machines.sorted() {
-		if m.inFlight() && !m.RequestedAt.After(c.contact.movedAt) {
+	setMachines(out, c.machines.Sorted())
+	for _, m := range c.machines.Sorted() {
+		if m.InFlight() && !m.RequestedAt.After(c.contact.movedAt) {
 			out.MovedAt = c.contact.movedAt
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -20,7 +21,7 @@ func newScripted(policy Policy) *scripted {
 	s := &scripted{}
 	s.Engine = New(policy, func([]capacity.Offering, []*plan.Cluster) []plan.Plan { return []plan.Plan{s.plan} }, func() string { return "id" })
 	s.Restore(epoch, Saved{Records: []*Record{{Cluster: "east", Shapes: []shapeRecord{{Cost: 2}},
-		Machines: []machineRecord{{ID: "a", State: Active}, {ID: "b", State: Active}}}}})
+		Machines: []machineRecord{{ID: "a", State: machine.Active}, {ID: "b", State: machine.Active}}}}})
 	return s
 }
 

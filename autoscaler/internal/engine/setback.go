@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -30,13 +31,13 @@ func retryPause(failures int) time.Duration {
 type setbacks struct {
 	*scope
 	demand   *demand
-	machines *machineIndex
+	machines *machine.Index
 	stalls   stalls
 	all      []setback
 }
 
 // newSetbacks returns the state without setbacks.
-func newSetbacks(s *scope, d *demand, machines *machineIndex) *setbacks {
+func newSetbacks(s *scope, d *demand, machines *machine.Index) *setbacks {
 	return &setbacks{scope: s, demand: d, machines: machines}
 }
 
@@ -84,8 +85,8 @@ func (s *setbacks) prune() {
 		return
 	}
 	passed := map[setback]bool{}
-	for _, m := range s.machines.sorted() {
-		for _, need := range m.trial {
+	for _, m := range s.machines.Sorted() {
+		for _, need := range m.Trial {
 			if s.demand.last.Standing[m.ID][need] > 0 {
 				passed[setback{Need: need, Offering: m.Offering, Domain: m.Domain}] = true
 			}
@@ -104,9 +105,9 @@ func (s *setbacks) forget(needs []string) {
 	}
 	forgotten := func(need string) bool { return slices.Contains(needs, need) }
 	s.remove(func(b setback) bool { return forgotten(b.Need) })
-	for _, m := range s.machines.sorted() {
+	for _, m := range s.machines.Sorted() {
 		// A plan or a record in progress may share the slices.
-		if m.trial = slices.DeleteFunc(slices.Clone(m.trial), forgotten); slices.ContainsFunc(m.Allotment.Full, forgotten) {
+		if m.Trial = slices.DeleteFunc(slices.Clone(m.Trial), forgotten); slices.ContainsFunc(m.Allotment.Full, forgotten) {
 			m.Allotment.Full = slices.DeleteFunc(slices.Clone(m.Allotment.Full), forgotten)
 			s.store()
 		}
@@ -179,15 +180,17 @@ func (s *setbacks) add(now time.Time, learned []plan.Setback) {
 }
 
 // tried reports whether a node of the machine's pool got no pod of a need for which the machine counts as full. Its reclaim says nothing about the load.
-func (s *setbacks) tried(m *machine) bool {
+func (s *setbacks) tried(m *machine.Machine) bool {
 	return slices.ContainsFunc(s.all, func(b setback) bool {
-		return isFailure(b) && m.pool() == stock.Pool{Offering: b.Offering, Domain: b.Domain} && slices.Contains(m.Allotment.Full, b.Need)
+		return isFailure(b) && m.Pool() == stock.Pool{Offering: b.Offering, Domain: b.Domain} && slices.Contains(m.Allotment.Full, b.Need)
 	})
 }
 
 // emptyMachines returns how many machines got no pod of a need although they had room.
 func (s *setbacks) emptyMachines(need string) int {
-	return s.machines.count(func(m *machine) bool { return m.Allotment.Pods[need] == 0 && slices.Contains(m.Allotment.Full, need) })
+	return s.machines.Count(func(m *machine.Machine) bool {
+		return m.Allotment.Pods[need] == 0 && slices.Contains(m.Allotment.Full, need)
+	})
 }
 
 // missed records that pods of a need have stayed pending although a machine had room.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 )
 
@@ -19,13 +20,13 @@ const (
 
 // settleTime returns how long the scheduler has to bind the first pods to a new machine. No terminating pod holds its room, so that
 // may be less than Policy.SettleTime.
-func (d *demand) settleTime(m *machine) time.Duration {
-	return min(max(m.readyAt.Sub(m.RequestedAt), d.policy.SettleTime)/newFactor, d.policy.SettleTime)
+func (d *demand) settleTime(m *machine.Machine) time.Duration {
+	return min(max(m.ReadyAt.Sub(m.RequestedAt), d.policy.SettleTime)/newFactor, d.policy.SettleTime)
 }
 
 // settling returns Settled and Reused of plan.Machine for an Active machine. untried: the scheduler has tried no pod since it was added.
-func (d *demand) settling(now time.Time, m *machine, untried bool) (settled, reused bool) {
-	since := times.Latest(m.Since, m.grownAt)
+func (d *demand) settling(now time.Time, m *machine.Machine, untried bool) (settled, reused bool) {
+	since := times.Latest(m.Since, m.GrownAt)
 	if len(d.pendingSince) > 0 {
 		for need, pods := range m.Allotment.Pods {
 			if pods > d.last.Standing[m.ID][need] {
@@ -35,59 +36,59 @@ func (d *demand) settling(now time.Time, m *machine, untried bool) (settled, reu
 	}
 	wait := d.policy.SettleTime
 	// Without pending pods there is no hurry.
-	if reused = since.After(m.readyAt.Add(wait)); !reused && d.awaits(m) {
+	if reused = since.After(m.ReadyAt.Add(wait)); !reused && d.awaits(m) {
 		wait = d.settleTime(m)
 	}
 	if d.before(now, since.Add(wait)) {
 		return false, reused
 	}
-	if untried && d.awaits(m) && (d.last.untriedUsable() > 0 || d.before(now, m.readyAt.Add(maxStall))) {
-		m.stalled = true
+	if untried && d.awaits(m) && (d.last.untriedUsable() > 0 || d.before(now, m.ReadyAt.Add(maxStall))) {
+		m.Stalled = true
 		return false, reused
 	}
-	if m.stalled {
-		m.stalled, m.resumedAt = false, now
+	if m.Stalled {
+		m.Stalled, m.ResumedAt = false, now
 	}
-	quietAt := times.Earliest(times.Latest(since, m.resumedAt).Add(busyFactor*d.policy.SettleTime), times.Latest(d.dequeuedAt, m.resumedAt).Add(correctDelay))
+	quietAt := times.Earliest(times.Latest(since, m.ResumedAt).Add(busyFactor*d.policy.SettleTime), times.Latest(d.dequeuedAt, m.ResumedAt).Add(correctDelay))
 	return !d.before(now, quietAt), reused
 }
 
 // awaits reports whether the machine is a trial, or has had places for pods that are pending.
-func (d *demand) awaits(m *machine) bool {
+func (d *demand) awaits(m *machine.Machine) bool {
 	for need := range m.Allotment.Pods {
 		if !d.pendingSince[need].IsZero() {
 			return true
 		}
 	}
-	return len(m.trial)+len(m.Allotment.Full) > 0
+	return len(m.Trial)+len(m.Allotment.Full) > 0
 }
 
 // allot notes that a machine gets other planned pods. More pods start its settle time again, unless an earlier place is still
 // unused: otherwise a steady flow of other pods would keep a pending one waiting for ever.
-func (d *demand) allot(now time.Time, m *machine, next map[string]int32) {
+func (d *demand) allot(now time.Time, m *machine.Machine, next map[string]int32) {
 	running, known := d.last.Standing[m.ID]
 	grown, unused := false, false
 	for need, pods := range next {
 		last := m.Allotment.Pods[need]
 		grown = grown || pods > max(last, running[need])
-		unused = unused || known && !d.pendingSince[need].IsZero() && running[need] < min(last, pods) && running[need] <= m.grownFrom[need]
+		unused = unused || known && !d.pendingSince[need].IsZero() && running[need] < min(last, pods) && running[need] <= m.GrownFrom[need]
 	}
 	if grown && !unused {
-		m.grownAt, m.grownFrom = now, running
+		m.GrownAt, m.GrownFrom = now, running
 		d.after(now, d.settleTime(m))
 	}
 }
 
 // standing returns the survey for a plan. Pods with a spread constraint may wait until a drained node is gone, and the planner
 // expects that. So the survey leaves out drained nodes that linger, for example because their pods take long to stop.
-func (d *demand) standing(now time.Time, all *machineIndex) map[string]map[string]int32 {
+func (d *demand) standing(now time.Time, all *machine.Index) map[string]map[string]int32 {
 	survey, copied := d.last.Standing, false
 	if len(d.pendingSince) == 0 {
 		return survey
 	}
-	for _, m := range all.sorted() {
+	for _, m := range all.Sorted() {
 		pods, known := survey[m.ID]
-		if known && len(pods) == 0 && (m.State == Reclaiming || m.State == Terminating) && !d.before(now, m.Since.Add(2*d.policy.SettleTime)) {
+		if known && len(pods) == 0 && (m.State == machine.Reclaiming || m.State == machine.Terminating) && !d.before(now, m.Since.Add(2*d.policy.SettleTime)) {
 			if !copied {
 				survey, copied = maps.Clone(survey), true
 			}
@@ -102,15 +103,15 @@ func (d *demand) standing(now time.Time, all *machineIndex) map[string]map[strin
 const maxStall = 10 * time.Minute
 
 // untried returns the Ready machines that were added after the scheduler last tried or bound a pod. That they got no pod shows nothing.
-func (d *demand) untried(machines *machineIndex) map[*machine]bool {
+func (d *demand) untried(machines *machine.Index) map[*machine.Machine]bool {
 	if d.last.UntriedNodes == 0 && d.last.untriedUsable() == 0 {
 		return nil
 	}
 	// The roll-up has only their number. They are the newest nodes, and those that are not Ready yet are the newest of all.
-	n := int(d.last.UntriedNodes) - machines.count(func(m *machine) bool { return m.State == Registered })
-	ready := slices.DeleteFunc(slices.Clone(machines.sorted()), func(m *machine) bool { return !m.up() || !m.readyAt.After(d.boundAt) })
-	slices.SortStableFunc(ready, func(a, b *machine) int { return b.readyAt.Compare(a.readyAt) })
-	untried := map[*machine]bool{}
+	n := int(d.last.UntriedNodes) - machines.Count(func(m *machine.Machine) bool { return m.State == machine.Registered })
+	ready := slices.DeleteFunc(slices.Clone(machines.Sorted()), func(m *machine.Machine) bool { return !m.Up() || !m.ReadyAt.After(d.boundAt) })
+	slices.SortStableFunc(ready, func(a, b *machine.Machine) int { return b.ReadyAt.Compare(a.ReadyAt) })
+	untried := map[*machine.Machine]bool{}
 	for _, m := range ready[:min(max(n, int(d.last.untriedUsable())), len(ready))] {
 		untried[m] = true
 	}

@@ -1,6 +1,10 @@
 package engine
 
-import "time"
+import (
+	"time"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+)
 
 // stalls notices a stall afterwards, if the roll-up has not shown it or it took longer than maxStall: a scheduler that continues binds
 // the pods to machines that it had left unused. It is not stored: after a restart, what a stall has taught ends with its time limit.
@@ -25,13 +29,13 @@ func (s *stalls) missed(now time.Time, need string, d *demand) {
 }
 
 // ended returns the needs that have more pods than at their last miss on a machine that the scheduler had had time to use.
-func (s *stalls) ended(d *demand, machines *machineIndex) (needs []string) {
+func (s *stalls) ended(d *demand, machines *machine.Index) (needs []string) {
 	for need, r := range s.last {
 		late := false
-		for _, m := range machines.sorted() {
+		for _, m := range machines.Sorted() {
 			before, known := r.standing[m.ID]
-			overdue := m.stalled || known && !m.Since.Add(d.settleTime(m)).After(r.at)
-			late = late || overdue && m.up() && d.last.Standing[m.ID][need] > before[need]
+			overdue := m.Stalled || known && !m.Since.Add(d.settleTime(m)).After(r.at)
+			late = late || overdue && m.Up() && d.last.Standing[m.ID][need] > before[need]
 		}
 		if late {
 			needs = append(needs, need)

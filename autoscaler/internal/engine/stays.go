@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -52,16 +53,16 @@ func (s *stays) update(now time.Time, p *plan.Plan) {
 	headroom := slices.ContainsFunc(s.demand.last.Needs, func(n capacity.Need) bool { return n.Headroom > 0 })
 	noDefaultBudget := s.brakes.defaultBudget(now) == 0
 	var all []machineStay
-	for _, m := range s.machines.sorted() {
-		if m.State != Active {
+	for _, m := range s.machines.Sorted() {
+		if m.State != machine.Active {
 			continue
 		}
-		if m.leaving() || m.Allotment.Leaving {
+		if m.Leaving() || m.Allotment.Leaving {
 			all = append(all, machineStay{m.ID, stay.Stay{Reason: stay.Leaving, Message: leavingText(m)}})
-		} else if m.outdated != "" {
-			all = append(all, machineStay{m.ID, stay.Stay{Reason: stay.Outdated, Message: m.outdated}})
-		} else if m.held || m.due() && m.refusals > 0 { // not for all that are due: a new template would cause a write for each Node
-			all = append(all, machineStay{m.ID, stay.Stay{Reason: stay.Outdated, Message: m.dueFor.Detail}})
+		} else if m.Outdated != "" {
+			all = append(all, machineStay{m.ID, stay.Stay{Reason: stay.Outdated, Message: m.Outdated}})
+		} else if m.Held || m.Due() && m.Refusals > 0 { // not for all that are due: a new template would cause a write for each Node
+			all = append(all, machineStay{m.ID, stay.Stay{Reason: stay.Outdated, Message: m.DueFor.Detail}})
 		}
 		waits := noBudget || noDefaultBudget && m.Allotment.Leaving && s.brakes.hasDefaultBudget(m, consolidation)
 		if brake, applies := s.brake(now, m, unneeded[m.ID], waits, groupBudget(m, s.brakes.groups.savingCause(m)) == 0); applies {
@@ -80,24 +81,24 @@ func (s *stays) update(now time.Time, p *plan.Plan) {
 	}
 }
 
-func leavingText(m *machine) string {
-	text := "cause " + string(cmp.Or(m.cause, capacity.RemovalConsolidated))
-	if m.replaced() {
-		text += ": " + m.replacedText()
+func leavingText(m *machine.Machine) string {
+	text := "cause " + string(cmp.Or(m.Cause, capacity.RemovalConsolidated))
+	if m.IsReplaced() {
+		text += ": " + m.ReplacedText()
 	}
 	return text
 }
 
 // brake returns the first brake that keeps a machine.
-func (s *stays) brake(now time.Time, m *machine, unneeded, noBudget, noGroupBudget bool) (brake stay.Stay, applies bool) {
+func (s *stays) brake(now time.Time, m *machine.Machine, unneeded, noBudget, noGroupBudget bool) (brake stay.Stay, applies bool) {
 	spare, surplus := s.spare[m.ID]
 	rule, kept := s.brakes.groups.keeps(now, m)
-	switch refusedUntil := times.Latest(m.keptUntil, m.doNotMoveUntil); {
+	switch refusedUntil := times.Latest(m.KeptUntil, m.DoNotMoveUntil); {
 	case s.brakes.disabled() != "":
 		return stay.Stay{Reason: stay.Disabled, Message: s.brakes.disabled()}, true
 	case unneeded && s.brakes.held != "":
 		return stay.Stay{Reason: stay.Hold, Message: s.brakes.held}, true
-	case kept && (unneeded || m.group.NeverConsolidate || m.group.OnlyEmpty):
+	case kept && (unneeded || m.NodeGroup.NeverConsolidate || m.NodeGroup.OnlyEmpty):
 		return rule, true
 	case now.Before(refusedUntil):
 		return stay.Stay{Reason: stay.Refusal, Until: refusedUntil}, true
@@ -108,7 +109,7 @@ func (s *stays) brake(now time.Time, m *machine, unneeded, noBudget, noGroupBudg
 	case (unneeded || surplus) && noBudget:
 		return stay.Stay{Reason: stay.Budget}, true
 	case (unneeded || surplus) && noGroupBudget:
-		return noBudgetIn(m.group), true
+		return noBudgetIn(m.NodeGroup), true
 	}
 	return stay.Stay{Reason: stay.Rate}, surplus // no other brake is left
 }

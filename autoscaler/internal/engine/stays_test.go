@@ -10,6 +10,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -58,7 +59,7 @@ func TestTheFeedSaysWhyMachinesStay(t *testing.T) {
 			"a Disabled reclaim is disabled; b Disabled reclaim is disabled"},
 		{"only those that it keeps show a hold", plan.Plan{Retiring: []plan.Retiring{{Machine: "a"}}},
 			func(s *scripted) { s.clusters["east"].demand.block(epoch, "planning failed") }, "a Hold planning failed"},
-		{"a refusal", plan.Plan{}, func(s *scripted) { s.clusters["east"].machines.byID["b"].doNotMoveUntil = epoch.Add(time.Hour) }, "b Refusal 1h0m0s"},
+		{"a refusal", plan.Plan{}, func(s *scripted) { s.clusters["east"].machines.ByID["b"].DoNotMoveUntil = epoch.Add(time.Hour) }, "b Refusal 1h0m0s"},
 		{"a consolidation that waits", plan.Plan{Allotments: map[string]plan.Allotment{"a": {Leaving: true}}}, func(*scripted) {},
 			"a Leaving cause Consolidated"},
 		{"headroom", plan.Plan{Allotments: map[string]plan.Allotment{"a": {Pods: map[string]int32{"web": 1}}, "b": {Pods: map[string]int32{"spare": 1}}}},
@@ -97,9 +98,9 @@ func TestAnEmptyMachineKeepsItsTime(t *testing.T) {
 
 func TestTheCostIsAtTheCurrentPrices(t *testing.T) {
 	s := newScripted(testPolicy())
-	s.clusters["east"].machines.byID["a"].Offering = "spot"
+	s.clusters["east"].machines.ByID["a"].Offering = "spot"
 	s.SetOfferings(epoch, []provider.Offering{{Offering: capacity.Offering{Name: "spot", Cost: 0.5}}})
-	failed := &machine{State: Failed, Released: true, Cost: 100}
+	failed := &machine.Machine{State: machine.Failed, Released: true, Cost: 100}
 	s.clusters["east"].machines.add(failed)
 	if got := (Control{s.Engine}).Status("east").CostPerHour; got != 2.5 {
 		t.Errorf("the cost is %v, want 0.5 for a, and 2 for b, whose offering is gone", got)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
@@ -57,8 +58,8 @@ func (s *surplus) track(now time.Time, sets []plan.ReclaimSet) {
 }
 
 // selected records that the cluster has selected a machine of a pool. It counts as the oldest.
-func (s *surplus) selected(m *machine) {
-	at := m.pool()
+func (s *surplus) selected(m *machine.Machine) {
+	at := m.Pool()
 	if len(s.ages[at]) > 0 {
 		s.ages[at], s.ends[at] = s.ages[at][1:], s.ends[at][1:]
 	}
@@ -70,7 +71,7 @@ func (s *surplus) selected(m *machine) {
 // idle returns how many machines of a set are surplus without a consolidation.
 func (s *surplus) idle(set plan.ReclaimSet) (n int) {
 	for _, id := range set.Surplus {
-		if m := s.machines.byID[id]; m != nil && m.State == Active && !m.Allotment.Leaving {
+		if m := s.machines.ByID[id]; m != nil && m.State == machine.Active && !m.Allotment.Leaving {
 			n++
 		}
 	}
@@ -89,7 +90,7 @@ func (s *surplus) delayEnds(now time.Time, at stock.Pool, set plan.ReclaimSet, a
 	}
 	ends, partial := make([]time.Time, len(ages)), 0
 	for _, id := range set.Surplus {
-		if m := s.machines.byID[id]; m != nil && m.partial {
+		if m := s.machines.ByID[id]; m != nil && m.Partial {
 			partial++
 		}
 	}
@@ -117,8 +118,8 @@ func (s *surplus) reclaim(now time.Time, p *plan.Plan) {
 	}
 	sets := p.Reclaims
 	s.brakes.groups.queued = map[string]int32{}
-	for _, m := range s.machines.sorted() {
-		m.offered = false
+	for _, m := range s.machines.Sorted() {
+		m.Offered = false
 	}
 	wanted := map[stock.Pool]plan.ReclaimSet{}
 	for _, r := range s.reclaims.all {
@@ -132,8 +133,8 @@ func (s *surplus) reclaim(now time.Time, p *plan.Plan) {
 	for _, set := range sets {
 		wanted[stock.Pool{Offering: set.Offering, Domain: set.Domain}] = set
 		for _, id := range set.Candidates {
-			if m := s.machines.byID[id]; m != nil { // it may be removed already
-				m.offered = slices.Contains(set.Surplus, id) || s.brakes.mayStandIn(m)
+			if m := s.machines.ByID[id]; m != nil { // it may be removed already
+				m.Offered = slices.Contains(set.Surplus, id) || s.brakes.mayStandIn(m)
 			}
 		}
 	}
@@ -152,8 +153,8 @@ func (s *surplus) refusedLast(sets map[stock.Pool]plan.ReclaimSet) []stock.Pool 
 	fewest := map[stock.Pool]int{}
 	for at, set := range sets {
 		for i, id := range set.Surplus {
-			if m := s.machines.byID[id]; m != nil && (i == 0 || m.refusals < fewest[at]) {
-				fewest[at] = m.refusals
+			if m := s.machines.ByID[id]; m != nil && (i == 0 || m.Refusals < fewest[at]) {
+				fewest[at] = m.Refusals
 			}
 		}
 	}

@@ -4,16 +4,17 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
 func TestPoolsWithRefusedDrainsGetTheBudgetLast(t *testing.T) {
-	s := surplus{machines: &machines{machineIndex: machineIndex{byID: map[string]*machine{}}}}
+	s := surplus{machines: &machines{Index: machine.Index{ByID: map[string]*machine.Machine{}}}}
 	for id, refusals := range map[string]int{"a": 2, "b": 1, "c1": 3, "c2": 0} {
-		m := &machine{}
-		m.refusals = refusals
-		s.machines.byID[id] = m
+		m := &machine.Machine{}
+		m.Refusals = refusals
+		s.machines.ByID[id] = m
 	}
 	a, b, c := stock.Pool{Offering: "m", Domain: "a"}, stock.Pool{Offering: "m", Domain: "b"}, stock.Pool{Offering: "m", Domain: "c"}
 	got := s.refusedLast(map[stock.Pool]plan.ReclaimSet{a: {Surplus: []string{"a"}}, b: {Surplus: []string{"b"}}, c: {Surplus: []string{"c1", "c2"}}})

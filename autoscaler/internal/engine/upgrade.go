@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -19,8 +20,8 @@ func (c *cluster) restoreFlat(now time.Time, setbacks []plan.Setback) {
 		c.setbacks.add(now, setbacks)
 	}
 	// That release had no queue, so nothing else repeats a launch that the provider has refused.
-	for _, m := range c.machines.sorted() {
-		if m.State == Requested {
+	for _, m := range c.machines.Sorted() {
+		if m.State == machine.Requested {
 			c.machines.call(m)
 		}
 	}
@@ -114,8 +115,8 @@ func idsWithFewerSpreads(p capacity.Profile) (ids []string) {
 // movePlaces gives up to want places of a need to another, and returns how many. It takes one of each machine in turn, as pods with a
 // host port run on different nodes.
 func movePlaces(s *machines, from, to string, want int32) (moved int32) {
-	for machines := slices.Clone(s.sorted()); moved < want && len(machines) > 0; {
-		machines = slices.DeleteFunc(machines, func(m *machine) bool { return m.Allotment.Pods[from] <= 0 })
+	for machines := slices.Clone(s.Sorted()); moved < want && len(machines) > 0; {
+		machines = slices.DeleteFunc(machines, func(m *machine.Machine) bool { return m.Allotment.Pods[from] <= 0 })
 		for _, m := range machines[:min(len(machines), int(want-moved))] {
 			pods := maps.Clone(m.Allotment.Pods) // a record that is being saved may share the map
 			pods[to]++

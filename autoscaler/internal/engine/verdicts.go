@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -100,7 +101,7 @@ func (s *verdicts) setWants(now time.Time, wants []plan.Want) (added bool) {
 }
 
 // lost records that a machine is removed. owed is as in instruction.
-func (s *verdicts) lost(m *machine, cause capacity.RemovalCause, owed bool) {
+func (s *verdicts) lost(m *machine.Machine, cause capacity.RemovalCause, owed bool) {
 	switch {
 	case owed:
 		s.preempted = fmt.Sprintf("machines of %s went to another cluster, which had fewer than are guaranteed to it", m.Offering)
@@ -111,7 +112,7 @@ func (s *verdicts) lost(m *machine, cause capacity.RemovalCause, owed bool) {
 
 // shortPriority returns the highest priority of the needs that are short.
 func (s *verdicts) shortPriority() int32 {
-	highest := priorityEnding
+	highest := machine.PriorityEnding
 	for _, v := range s.all {
 		if n := s.demand.needs[v.NeedID]; n != nil && v.Short > 0 {
 			highest = max(highest, n.Profile.Priority)

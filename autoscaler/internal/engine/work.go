@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -80,8 +81,8 @@ func (o outbox) callsFor(c *cluster, machines map[string]bool) (calls []Call) {
 	launched := map[stock.Pool]bool{}
 	for _, id := range slices.Sorted(maps.Keys(machines)) {
 		call := o.Terminate(c.id, id)
-		if m := c.machines.byID[id]; m != nil && m.inFlight() && !launched[m.pool()] {
-			call, launched[m.pool()] = o.Launch(c.id, m.Offering, m.Domain), true
+		if m := c.machines.ByID[id]; m != nil && m.InFlight() && !launched[m.Pool()] {
+			call, launched[m.Pool()] = o.Launch(c.id, m.Offering, m.Domain), true
 		}
 		if len(call.Requests) > 0 {
 			calls = append(calls, call)
@@ -103,8 +104,8 @@ func (o outbox) Done(now time.Time, w Work, err error) {
 		}
 		maps.Copy(p.calls, p.storing)
 		for id := range p.calls {
-			if m := c.machines.byID[id]; m != nil {
-				m.delay(now)
+			if m := c.machines.ByID[id]; m != nil {
+				m.Delay(now)
 			}
 		}
 		p.record, p.rollUp, p.feed, p.notBefore = p.record || w.Record != nil, p.rollUp || w.RollUp != nil, p.feed || w.Feed, now.Add(storeRetry)
@@ -121,14 +122,14 @@ func (o outbox) Launch(cluster, offering, domain string) Call {
 	}
 	// A machine without a group is a group by itself.
 	wanted, unstored := map[string]bool{}, map[string]bool{}
-	machines := c.machines.in(stock.Pool{Offering: offering, Domain: domain})
+	machines := c.machines.In(stock.Pool{Offering: offering, Domain: domain})
 	for _, m := range machines {
 		group := cmp.Or(m.Group, m.ID)
-		wanted[group] = wanted[group] || m.inFlight() && !m.adopted() && m.acceptedAt.IsZero()
+		wanted[group] = wanted[group] || m.InFlight() && !m.BeingAdopted() && m.AcceptedAt.IsZero()
 		unstored[group] = unstored[group] || c.pending.calls[m.ID] || c.pending.storing[m.ID]
 	}
 	for _, m := range machines {
-		if group := cmp.Or(m.Group, m.ID); m.inFlight() && wanted[group] && !unstored[group] {
+		if group := cmp.Or(m.Group, m.ID); m.InFlight() && wanted[group] && !unstored[group] {
 			request := m.Request
 			request.FromDrivers = c.devices.fromDrivers(m)
 			call.Requests = append(call.Requests, request)
@@ -144,16 +145,16 @@ func (o outbox) Terminate(cluster, id string) (call Call) {
 	if m == nil || c.halted != nil || c.pending.calls[id] || c.pending.storing[id] {
 		return call
 	}
-	if m.ending() && c.machines.evidence.mayEnd(m) { // otherwise the next list repeats the call
+	if m.Ending() && c.machines.evidence.mayEnd(m) { // otherwise the next list repeats the call
 		call.Requests = []provider.Request{m.Request}
 	}
 	return call
 }
 
 // find returns a machine and its cluster; nil if there is no such machine.
-func (o outbox) find(ref provider.Ref) (*cluster, *machine) {
+func (o outbox) find(ref provider.Ref) (*cluster, *machine.Machine) {
 	if c := o.of[ref.Cluster]; c != nil {
-		return c, c.machines.byID[ref.ID]
+		return c, c.machines.ByID[ref.ID]
 	}
 	return nil, nil
 }
@@ -163,7 +164,7 @@ func (o outbox) Accepted(now time.Time, call Call, err error) {
 	noted := err == nil
 	for _, r := range call.Requests {
 		c, m := o.find(r.Ref)
-		if m == nil || call.Launch != m.inFlight() {
+		if m == nil || call.Launch != m.InFlight() {
 			continue // the state of the machine has changed
 		}
 		if !noted {
@@ -179,10 +180,10 @@ func (o outbox) Accepted(now time.Time, call Call, err error) {
 			continue
 		case err != nil:
 			message = "the provider does not answer: " + err.Error()
-			m.delay(now)
+			m.Delay(now)
 		default:
-			m.acceptedAt = times.Earliest(m.acceptedAt, now)
-			m.delayedAt = time.Time{}
+			m.AcceptedAt = times.Earliest(m.AcceptedAt, now)
+			m.DelayedAt = time.Time{}
 		}
 		m.Retried = call.Launch && err != nil
 		if call.Launch && m.Message != message {

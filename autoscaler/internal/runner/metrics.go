@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/internal/model/bound"
@@ -100,7 +101,7 @@ func (g gauges) Collect(ch chan<- prometheus.Metric) {
 		offerings = e.Stock()
 		for _, id := range e.Clusters() {
 			s := e.Status(id)
-			for _, state := range engine.States {
+			for _, state := range machine.States {
 				v.machines.WithLabelValues(id, string(state)).Set(float64(s.Machines[state]))
 			}
 			for _, verdict := range []plan.VerdictState{plan.VerdictMet, plan.VerdictInFlight, plan.VerdictShort} {

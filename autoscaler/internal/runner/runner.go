@@ -22,6 +22,7 @@ import (
 	"k8s.io/utils/clock"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/replica"
 	"github.com/drover-sh/drover/autoscaler/internal/store"
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -217,7 +218,7 @@ func (r *Runner) Turn(ctx context.Context) (next time.Time) {
 	})
 	for _, n := range notes {
 		if now := r.clock.Now(); n.Took > 0 {
-			if n.To == engine.Active {
+			if n.To == machine.Active {
 				r.Metrics.Launches.Observe(n.Took.Seconds())
 			}
 			tracing.Record(r.Tracer, n.Trace, "Launch machine", now.Add(-n.Took), now, trace.WithAttributes(

@@ -1,0 +1,39 @@
+package machine
+
+import (
+	"time"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
+)
+
+// Closure is whether a machine is closed, so that it gets no new pods.
+type Closure struct {
+	// Closed: the feed lists the machine as closed. TurnSince is the start of its last turn, in which it may also be open at times.
+	Closed    bool
+	TurnSince time.Time
+	// OpenedAt is when Closed last ended, and SpreadAt when a spread last needed the machine.
+	OpenedAt, SpreadAt time.Time
+	// LastTurnAt is TurnSince after the pause.
+	LastTurnAt time.Time
+	Turnover   Turnover
+}
+
+// Turnover measures how fast the pods that hold a machine end. It is not stored.
+type Turnover struct {
+	since time.Time
+	pods  int32
+	// Rounds grows by 1 when as many pods have ended as run at a time.
+	Rounds float64
+}
+
+func (t *Turnover) Follow(now time.Time, pods int32) {
+	t.since = times.Earliest(t.since, now)
+	if pods < t.pods {
+		t.Rounds += float64(t.pods-pods) / float64(t.pods)
+	}
+	t.pods = pods
+}
+
+func (t *Turnover) SecondsPerRound(now time.Time) float64 {
+	return now.Sub(t.since).Seconds() / max(t.Rounds, 1)
+}

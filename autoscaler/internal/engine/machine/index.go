@@ -1,0 +1,68 @@
+package machine
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
+)
+
+// Index has the machines of a cluster. Its zero value is empty.
+type Index struct {
+	// ByID is changed only by insert and delete.
+	ByID map[string]*Machine
+	// order and pools are rebuilt after a machine was inserted or deleted.
+	order []*Machine
+	pools map[stock.Pool][]*Machine
+}
+
+// Insert adds a machine. Its pool must not change until it is deleted.
+func (s *Index) Insert(m *Machine) {
+	lazymap.Put(&s.ByID, m.ID, m)
+	s.order = nil
+}
+
+// Delete is the reverse of insert.
+func (s *Index) Delete(m *Machine) {
+	delete(s.ByID, m.ID)
+	s.order = nil
+}
+
+// Sorted returns the machines sorted by ID. The slice is not modified later.
+func (s *Index) Sorted() []*Machine {
+	if s.order == nil {
+		s.order = slices.SortedFunc(maps.Values(s.ByID), func(a, b *Machine) int { return strings.Compare(a.ID, b.ID) })
+		s.pools = map[stock.Pool][]*Machine{}
+		for _, m := range s.order {
+			s.pools[m.Pool()] = append(s.pools[m.Pool()], m)
+		}
+	}
+	return s.order
+}
+
+// In returns the machines of a pool, sorted by ID.
+func (s *Index) In(p stock.Pool) []*Machine {
+	s.Sorted()
+	return s.pools[p]
+}
+
+func (s *Index) Count(is func(*Machine) bool) (n int) {
+	for _, m := range s.Sorted() {
+		if is(m) {
+			n++
+		}
+	}
+	return n
+}
+
+// Staying counts the machines of a pool that are not being removed.
+func (s *Index) Staying(at stock.Pool) (n int32) {
+	for _, m := range s.In(at) {
+		if (m.InFlight() || m.State == Active) && !m.Leaving() {
+			n++
+		}
+	}
+	return n
+}

@@ -1,0 +1,237 @@
+// Package machine has what the engine knows about one machine, and the index of a cluster's machines. It never changes the State of a
+// machine: package lifecycle does. Start reading at State, then Machine and Departure.
+package machine
+
+import (
+	"maps"
+	"math"
+	"time"
+
+	"go.opentelemetry.io/otel/trace"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+// State is the state in a machine's life cycle:
+//
+//	Requested -> Launched -> Registered -> Active -> Reclaiming -> Terminating -> gone
+//
+// Machines may fail in any state before Active, and be lost by the provider in any state.
+type State string
+
+// States of a machine.
+const (
+	// Requested: recorded, and requested from the provider or about to be.
+	Requested State = "Requested"
+	// Launched: the provider reports that it exists.
+	Launched State = "Launched"
+	// Registered: the cluster has a Node for it.
+	Registered State = "Registered"
+	// Active: its Node is Ready.
+	Active State = "Active"
+	// Reclaiming: the cluster drains it.
+	Reclaiming State = "Reclaiming"
+	// Terminating: the provider has to terminate it.
+	Terminating State = "Terminating"
+	// Failed: it was not launched, or never became Ready. It is terminated, and remains visible for a while.
+	Failed State = "Failed"
+)
+
+// States are all states of a machine.
+var States = []State{Requested, Launched, Registered, Active, Reclaiming, Terminating, Failed}
+
+// Machine is the state of a machine. The package record says which fields are stored.
+type Machine struct {
+	provider.Request
+	Departure
+	DueState
+	Closure
+
+	Cost  float64
+	State State
+	// Since is when State was entered, and LaunchedAt when the machine was first known to exist.
+	Since, LaunchedAt    time.Time
+	ProviderID, NodeName string
+	// Message is why it failed or is late.
+	Message   string
+	Allotment plan.Allotment
+	// Learned are the allocatable resources that its Node has reported, or before that, earlier nodes of the cluster.
+	Learned capacity.Resources
+	// NodeLabels are the same for labels, without those that follow from the request. allLabels caches the result of labels.
+	NodeLabels, allLabels map[string]string
+	// Released: it has failed, and the provider has confirmed that it does not exist.
+	Released bool
+	// Adopted: it had a Node before it had a record.
+	Adopted bool
+	// Found: the provider has listed it without a record.
+	Found bool
+	// Retried: the provider has not accepted its last launch call, which the queue repeats.
+	Retried bool
+	// NodeGone: it is terminated because its Node was deleted.
+	NodeGone bool
+	// DelayedAt is when its termination last failed to reach the provider; zero if it has reached it since.
+	DelayedAt time.Time
+	// Recovered: its Node was reported as Ready while it was being terminated.
+	Recovered bool
+	// Probe: it was launched into a failing area.
+	Probe bool
+	// OutdatedAt is when the provider's list first had it as outdated.
+	OutdatedAt time.Time
+	// SpreadsUntil is until when it gets no taint, because a spread has needed it.
+	SpreadsUntil time.Time
+
+	// NodeGroup is its node group; nil if it has none. Since QuietSince, the survey has shown QuietPods on a member.
+	NodeGroup  *provider.NodeGroup
+	QuietSince time.Time
+	QuietPods  map[string]int32
+	// Outdated and ProviderDrains are Outdated and Draining of provider.Instance.
+	Outdated       string
+	ProviderDrains bool
+	Grace          Grace
+	// Unproven: its Node has taken so long to start that it may have kept a startup taint. Only a pod shows that it works.
+	Unproven bool
+	// Unplanned: it was adopted, and its allotment is not taken from a survey yet.
+	Unplanned bool
+	// Offered: the last plan allows the cluster to select it for a reclaim.
+	Offered bool
+	// Awaits is the need for which it was launched, until it has pods of a need that is served. Partial: that need is withdrawn, or
+	// the rest of its launch has failed. Such a machine is never kept for longer than Policy.ConsolidationDelay.
+	Awaits  string
+	Partial bool
+	// Reservation is the one from which it was launched, if any.
+	Reservation interface{ Ended() bool }
+	// KeptUntil is until when it is no candidate, as the cluster has refused to drain it.
+	KeptUntil time.Time
+	// Refusals is how often the cluster has refused. No plan moves its pods before DoNotMoveUntil. As each
+	// attempt may have launched another machine in vain, this pause is doubled each time.
+	Refusals       int
+	DoNotMoveUntil time.Time
+	// PostponedAt is when its replacement was last cancelled because its pods had no other place.
+	PostponedAt time.Time
+	// UnreadySince is when its Node was first reported not Ready, and UnreadyAt when it was last reported.
+	UnreadySince, UnreadyAt time.Time
+	// OutageSince is UnreadySince if too many Nodes were not Ready at once. It is zero again when the Node is Ready.
+	OutageSince time.Time
+	// AcceptedAt is when the provider accepted the call for the current state; zero: not since the start of the process.
+	AcceptedAt time.Time
+	// GrownAt is when the plan last added pods to it, or the last restart. GrownFrom are the pods that ran there then.
+	GrownAt   time.Time
+	GrownFrom map[string]int32
+	// Stalled: it would be settled if the scheduler had tried a pod. ResumedAt is when that ended.
+	Stalled   bool
+	ResumedAt time.Time
+	Steady    Steadiness
+	// Trial is plan.Machine.Trial.
+	Trial []string
+	// ReadyAt is when its Node first became Ready; zero if that was before the last restart.
+	ReadyAt time.Time
+	// Trace is that of the roll-up for which it was requested, if there is one.
+	Trace trace.SpanContext
+}
+
+func (m *Machine) Pool() stock.Pool { return stock.Pool{Offering: m.Offering, Domain: m.Domain} }
+
+// GroupName is empty for a machine without a node group.
+func (m *Machine) GroupName() string {
+	if m.NodeGroup == nil {
+		return ""
+	}
+	return m.NodeGroup.Name
+}
+
+// Reserved reports whether it was launched from a reservation that has not ended. No other cluster may get it then.
+func (m *Machine) Reserved() bool { return m.Reservation != nil && !m.Reservation.Ended() }
+
+// InFlight reports whether it is on its way.
+func (m *Machine) InFlight() bool {
+	return m.State == Requested || m.State == Launched || m.State == Registered
+}
+
+// BeingAdopted reports whether it is on its way only because the cluster has not reported its Node yet. Pods may have run there for long.
+func (m *Machine) BeingAdopted() bool { return m.InFlight() && m.Adopted }
+
+// Up reports whether its Node has become Ready, and it is not terminated yet.
+func (m *Machine) Up() bool { return m.State == Active || m.State == Reclaiming }
+
+// Ending reports whether the provider has to terminate it.
+func (m *Machine) Ending() bool { return m.State == Terminating || m.State == Failed && !m.Released }
+
+// Delay records that a call for the machine has not reached the provider.
+func (m *Machine) Delay(now time.Time) {
+	if m.Ending() {
+		m.DelayedAt = now
+	}
+}
+
+// UsesStock reports whether it uses the stock of its pool.
+func (m *Machine) UsesStock() bool { return m.State != Failed || !m.Released }
+
+// ReportPeriod is how long a report of an unready Node is valid. The cluster repeats it every 30 seconds.
+const ReportPeriod = 2 * time.Minute
+
+// Unready reports whether the machine's Node is not Ready, according to a recent report.
+func (m *Machine) Unready(now time.Time) bool {
+	return m.Up() && !m.UnreadySince.IsZero() && now.Before(m.UnreadyAt.Add(ReportPeriod))
+}
+
+// KnownAllocatable returns the resources that the node has reported. Those that it has not reported are taken from the offering,
+// as a device plugin may report its devices some time after the node is Ready.
+func (m *Machine) KnownAllocatable() capacity.Resources {
+	if len(m.Learned) == 0 {
+		return m.Allocatable
+	}
+	out := make(capacity.Resources, len(m.Learned))
+	maps.Copy(out, m.Allocatable)
+	maps.Copy(out, m.Learned)
+	return out
+}
+
+// KnownLabels returns the labels of its Node, as far as they are known.
+func (m *Machine) KnownLabels() map[string]string {
+	switch {
+	case len(m.NodeLabels) == 0:
+		return m.Labels
+	case m.allLabels == nil:
+		m.allLabels = labels.Merge(m.Labels, m.NodeLabels)
+	}
+	return m.allLabels
+}
+
+func (m *Machine) SetNodeLabels(own map[string]string) { m.NodeLabels, m.allLabels = own, nil }
+
+// PlannedPods returns how many pods are planned on the machine.
+func (m *Machine) PlannedPods() (n int64) {
+	for _, count := range m.Allotment.Pods {
+		n += int64(count)
+	}
+	return n
+}
+
+// EndsUndrained reports whether the machine is terminated on the assumption that no pod runs there.
+func (m *Machine) EndsUndrained() bool {
+	return m.Ending() && !m.Drained && !m.InGracePeriod() && !m.NodeGone
+}
+
+// Revocable reports whether such a termination is delayed, and can still be taken back.
+func (m *Machine) Revocable() bool { return m.EndsUndrained() && !m.DelayedAt.IsZero() }
+
+// Steadiness is since when a machine has had about these pods, and has retired or not.
+type Steadiness struct {
+	Since    time.Time
+	Pods     int64
+	Retiring bool
+	// KeepsSince is since when its allotment has Keeps.
+	KeepsSince time.Time
+}
+
+// Priorities of machines that are below those of all pods.
+const (
+	// PriorityEnding is the priority of a machine that will end even without preemption.
+	PriorityEnding = int32(math.MinInt32)
+	// PriorityNoPods is the priority of a machine without pods.
+	PriorityNoPods = PriorityEnding + 1
+)
