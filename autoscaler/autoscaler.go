@@ -13,6 +13,7 @@ import (
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/replica"
 	"github.com/drover-sh/drover/autoscaler/internal/runner"
 	"github.com/drover-sh/drover/autoscaler/internal/server"
@@ -28,9 +29,9 @@ type (
 	// Planner is the type of plan.Fleet.
 	Planner = engine.Planner
 	// RollUp is a validated roll-up of a cluster.
-	RollUp = engine.RollUp
+	RollUp = message.RollUp
 	// Observation is what a cluster reports about a machine.
-	Observation = engine.Observation
+	Observation = message.Observation
 	// Batch is the input of one call of the Planner.
 	Batch = engine.Batch
 	// Work is what has to be done for one cluster.
@@ -68,12 +69,12 @@ const (
 	Reclaiming         = machine.Reclaiming
 	Terminating        = machine.Terminating
 	Failed             = machine.Failed
-	ObservedRegistered = engine.ObservedRegistered
-	ObservedReady      = engine.ObservedReady
-	ObservedDraining   = engine.ObservedDraining
-	ObservedDrained    = engine.ObservedDrained
-	ObservedKept       = engine.ObservedKept
-	ObservedGone       = engine.ObservedGone
+	ObservedRegistered = message.ObservedRegistered
+	ObservedReady      = message.ObservedReady
+	ObservedDraining   = message.ObservedDraining
+	ObservedDrained    = message.ObservedDrained
+	ObservedKept       = message.ObservedKept
+	ObservedGone       = message.ObservedGone
 )
 
 // ErrLost is returned by a Store if another process has loaded the cluster later.
@@ -99,7 +100,7 @@ func RandomID() string { return server.RandomID() }
 
 // RollUpFromProto converts and validates a roll-up. Errors name the field and the value.
 func RollUpFromProto(in *fleetpb.ClusterCapacityNeeds) (*RollUp, error) {
-	return engine.RollUpFromProto(in)
+	return message.RollUpFromProto(in)
 }
 
 // OpenStore opens the store at a gocloud.dev/blob URL. Only one process can use a directory at a time.

@@ -14,6 +14,7 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 )
@@ -40,9 +41,9 @@ func reserveRequest(cluster, id string, machines byZone) *fleetpb.ReserveRequest
 	return in
 }
 
-func reservation(t testing.TB, cluster, id string, machines byZone) *engine.Reservation {
+func reservation(t testing.TB, cluster, id string, machines byZone) *message.Reservation {
 	t.Helper()
-	r, err := engine.ReservationFromProto("main", reserveRequest(cluster, id, machines))
+	r, err := message.ReservationFromProto("main", reserveRequest(cluster, id, machines))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -316,7 +317,7 @@ func TestEmptyMachinesStayForAReservation(t *testing.T) {
 	w.advance(2 * time.Minute)
 	request := reserveRequest("east", "job", nil)
 	request.Keep = []*fleetpb.PoolMachines{{Offering: "cpu-4", Domain: "a", Count: 3}}
-	r, err := engine.ReservationFromProto("main", request)
+	r, err := message.ReservationFromProto("main", request)
 	if err == nil {
 		err = w.engine().Dispatch().Reserve(w.clock.Now(), r)
 	}

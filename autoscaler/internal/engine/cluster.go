@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
@@ -57,7 +58,7 @@ func newCluster(all *shared, contest *contest, id string, now time.Time) *cluste
 	index := &c.machines.Index
 	c.devices = newDeviceTemplates(s, c.demand, index)
 	c.learning = newLearning(c.devices)
-	c.reservations = &reservations{scope: s, held: map[stock.Pool]int32{}, announced: map[*Reservation]map[stock.Pool]int32{}}
+	c.reservations = &reservations{scope: s, held: map[stock.Pool]int32{}, announced: map[*message.Reservation]map[stock.Pool]int32{}}
 	c.keeping = newKeeping(s, index, contest.othersWant)
 	c.setbacks = newSetbacks(s, c.demand, index)
 	c.verdicts = &verdicts{scope: s, demand: c.demand, setbacks: c.setbacks, backoffs: c.machines.backoffs, failing: c.machines.failing,
@@ -80,7 +81,7 @@ func newCluster(all *shared, contest *contest, id string, now time.Time) *cluste
 }
 
 // accept takes a roll-up, or returns why it is ignored.
-func (c *cluster) accept(now time.Time, r Detailed) error {
+func (c *cluster) accept(now time.Time, r message.Detailed) error {
 	if err := c.sessions.admit(now, r, c.demand.last, now.Sub(c.demand.heardAt) >= c.policy.SilentAfter); err != nil {
 		return err
 	}
@@ -246,14 +247,14 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 }
 
 // observe processes what the cluster reports about a machine.
-func (c *cluster) observe(now time.Time, m *machine.Machine, o Observation) {
+func (c *cluster) observe(now time.Time, m *machine.Machine, o message.Observation) {
 	c.machines.observe(now, m, o)
 	switch r := c.reclaims.byID(o.ReclaimID); {
 	case r == nil:
-	case o.State == ObservedKept:
+	case o.State == message.ObservedKept:
 		c.reclaims.refused(now, r, m, o.Message)
-	case o.State == ObservedDraining || o.State == ObservedDrained:
-		if c.reclaims.progress(now, r, m, o.State == ObservedDrained) && r.Machine == "" {
+	case o.State == message.ObservedDraining || o.State == message.ObservedDrained:
+		if c.reclaims.progress(now, r, m, o.State == message.ObservedDrained) && r.Machine == "" {
 			m.RanEmpty = c.demand.ranEmpty(m)
 			c.surplus.selected(m)
 			c.verdicts.lost(m, r.Cause, r.owed)

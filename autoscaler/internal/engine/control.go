@@ -9,6 +9,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
@@ -35,8 +36,8 @@ func (e Control) Unlistable(now time.Time, id string) {
 }
 
 // Accept is RollUp with the reason for a roll-up that is ignored. Its sender has to learn of an ErrOtherSender.
-func (e Control) Accept(now time.Time, r *RollUp) error {
-	return e.cluster(r.Cluster, now).accept(now, Detailed{r})
+func (e Control) Accept(now time.Time, r *message.RollUp) error {
+	return e.cluster(r.Cluster, now).accept(now, message.Detailed{RollUp: r})
 }
 
 // Planner returns the engine's planner.

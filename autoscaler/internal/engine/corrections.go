@@ -15,6 +15,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -47,7 +48,7 @@ type corrections struct {
 }
 
 // report records the resources and labels of a Ready Node. It returns whether they have changed.
-func (s *corrections) report(m *machine.Machine, o Observation) (changed bool) {
+func (s *corrections) report(m *machine.Machine, o message.Observation) (changed bool) {
 	s.dueAt = time.Time{}
 	if known, last := m.KnownAllocatable(), m.Learned; len(o.Allocatable) > 0 {
 		m.Learned = o.Allocatable
@@ -161,7 +162,7 @@ func (s *corrections) apply(o provider.Offering) provider.Offering {
 }
 
 // forPlan returns the fields Allocatable and Labels of plan.Cluster.
-func (s *corrections) forPlan(r Detailed) (sizes map[string]capacity.Resources, byDomain map[string]map[string]map[string]string) {
+func (s *corrections) forPlan(r message.Detailed) (sizes map[string]capacity.Resources, byDomain map[string]map[string]map[string]string) {
 	sizes = map[string]capacity.Resources{}
 	for name, c := range s.byOffering {
 		o := s.offering(name)
@@ -183,7 +184,7 @@ func (s *corrections) forPlan(r Detailed) (sizes map[string]capacity.Resources, 
 }
 
 // expected returns the cluster's offerings as a plan for the roll-up sees them. It makes them one at a time, from the current stock.
-func (s *corrections) expected(r Detailed) iter.Seq[provider.Offering] {
+func (s *corrections) expected(r message.Detailed) iter.Seq[provider.Offering] {
 	keys := implied.KeysOf(r.Needs, r.Daemons)
 	sizes, _ := s.forPlan(r)
 	return func(yield func(provider.Offering) bool) {

@@ -13,6 +13,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -96,7 +97,7 @@ func (s samples) resources(o *provider.Offering, last capacity.Resources) (out c
 		if len(newest) == requiredNodes {
 			amount = min(max(amount, promised, slices.Min(newest)), slices.Max(newest))
 		}
-		if amount != promised && (stated || amount > 0) && len(out) < maxNodeResources {
+		if amount != promised && (stated || amount > 0) && len(out) < message.MaxNodeResources {
 			lazymap.Put(&out, name, amount)
 		}
 	}
@@ -115,7 +116,7 @@ func (s samples) labels(now time.Time, o *provider.Offering, last map[string]str
 		for _, key := range slices.Sorted(maps.Keys(m.NodeLabels)) {
 			with, _ := s.vote(now, key, m.NodeLabels[key])
 			agreed := len(with) >= requiredNodes && len(with) == len(s) || len(with) > requiredNodes && len(with) == len(s)-1
-			if agreed && sets.New(with...).Len() >= domains && !setAtLaunch(o, key) && len(out) < maxNodeLabels {
+			if agreed && sets.New(with...).Len() >= domains && !setAtLaunch(o, key) && len(out) < message.MaxNodeLabels {
 				lazymap.Put(&out, key, m.NodeLabels[key])
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/model/aliases"
@@ -22,7 +23,7 @@ const (
 
 // assumeStorage adds ephemeral storage to the sizes of the offerings that state none, if a pod requests some. Every node has a disk, and only
 // a launch shows its size. sizes has the corrected offerings.
-func assumeStorage(sizes map[string]capacity.Resources, offerings []provider.Offering, r Detailed) {
+func assumeStorage(sizes map[string]capacity.Resources, offerings []provider.Offering, r message.Detailed) {
 	var daemons, reported int64
 	for _, d := range r.Daemons {
 		daemons += d.Resources[storage]

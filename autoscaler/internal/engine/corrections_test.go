@@ -12,6 +12,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -68,7 +69,7 @@ func (r *correctionRig) report(text string) {
 		}
 		r.east().add(m)
 		resources, set := parseNode(node)
-		r.Report(r.now, "east", []Observation{{ID: m.ID, State: ObservedReady, Allocatable: resources, Labels: labels.Merge(m.Labels, set)}})
+		r.Report(r.now, "east", []message.Observation{{ID: m.ID, State: message.ObservedReady, Allocatable: resources, Labels: labels.Merge(m.Labels, set)}})
 		r.passAfter(time.Second)
 	}
 }
@@ -102,7 +103,7 @@ func (r *correctionRig) launchesFor(pod string, rules ...capacity.Requirement) (
 		p.Requirements = append(p.Requirements, oneOf(key, value))
 	}
 	offered := anyTakes(templatesIn(r.t, r.Feed(r.now, "east")), p)
-	r.RollUp(r.now, &RollUp{Cluster: "east", Needs: []capacity.Need{{ID: "n", Profile: p, Count: 1, Pending: 1}}})
+	r.RollUp(r.now, &message.RollUp{Cluster: "east", Needs: []capacity.Need{{ID: "n", Profile: p, Count: 1, Pending: 1}}})
 	r.passAfter(time.Second)
 	feed := r.Feed(r.now, "east")
 	for _, m := range feed.Machines {
@@ -205,7 +206,7 @@ func TestAPodWithTooMuchStorageTriesFewOfferings(t *testing.T) {
 	r.launchesFor("ephemeral-storage:1Ti")
 	for range 20 {
 		for id := range r.east().ByID {
-			r.Report(r.now, "east", []Observation{{ID: id, State: ObservedReady, Allocatable: capacity.Resources{corev1.ResourceEphemeralStorage: 17 << 30}}})
+			r.Report(r.now, "east", []message.Observation{{ID: id, State: message.ObservedReady, Allocatable: capacity.Resources{corev1.ResourceEphemeralStorage: 17 << 30}}})
 		}
 		r.passAfter(time.Second)
 	}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -33,7 +34,7 @@ type roomInput struct {
 	avoids map[string]bool
 }
 
-func roomInputOf(r Detailed, index int, c *corrections) roomInput {
+func roomInputOf(r message.Detailed, index int, c *corrections) roomInput {
 	in := roomInput{index, c.stock.Version, c.version, r.Daemons, make(map[string]bool, len(r.Needs))}
 	for i := range r.Needs {
 		in.avoids[r.Needs[i].ID] = avoid(&r.Daemons[index], &r.Needs[i])

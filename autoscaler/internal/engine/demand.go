@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 )
@@ -28,7 +29,7 @@ const (
 type demand struct {
 	*scope
 	// last is the last roll-up, and needs are its needs by ID. Both are empty unless known is set.
-	last  Detailed
+	last  message.Detailed
 	needs map[string]*capacity.Need
 	known bool
 	// planned are the needs for which the machines' plans were made, if the needs have changed since.
@@ -57,17 +58,17 @@ type demand struct {
 
 // newDemand returns the demand of a cluster without a roll-up. Its silence counts from now.
 func newDemand(s *scope, now time.Time) *demand {
-	return &demand{scope: s, last: Detailed{&RollUp{}}, heardAt: now}
+	return &demand{scope: s, last: message.Detailed{RollUp: &message.RollUp{}}, heardAt: now}
 }
 
 // update takes a roll-up that is accepted.
-func (d *demand) update(now time.Time, r Detailed) {
+func (d *demand) update(now time.Time, r message.Detailed) {
 	d.heard(now, r)
 	last := d.last
 	same := d.known && reflect.DeepEqual(last.Needs, r.Needs) && reflect.DeepEqual(last.Daemons, r.Daemons) && reflect.DeepEqual(last.Quotas, r.Quotas) &&
 		proto.Equal(last.Message.GetDevices(), r.Message.GetDevices())
 	// A new sequence without new content need not be stored, as a late message with the same content does no harm.
-	hasNodes := func(r Detailed) bool { return r.Message.GetNodes().GetManaged() > 0 }
+	hasNodes := func(r message.Detailed) bool { return r.Message.GetNodes().GetManaged() > 0 }
 	if !same || last.Session != r.Session || hasNodes(last) != hasNodes(r) {
 		d.pending.rollUp, d.touched[d.id] = true, true
 	}
@@ -89,8 +90,8 @@ func (d *demand) update(now time.Time, r Detailed) {
 	if !same && d.planned == nil {
 		d.planned = last.Needs
 	}
-	tried := r.UntriedNodes < last.UntriedNodes || r.untriedUsable() < last.untriedUsable()
-	if !same || !d.reported || last.Session != r.Session || tried || !r.sameSurvey(last) || !r.Nodes().sameRoom(last.Nodes()) {
+	tried := r.UntriedNodes < last.UntriedNodes || r.UntriedUsable() < last.UntriedUsable()
+	if !same || !d.reported || last.Session != r.Session || tried || !r.SameSurvey(last) || !r.Nodes().SameRoom(last.Nodes()) {
 		d.wake(now)
 	}
 	if slices.ContainsFunc(r.Needs, func(n capacity.Need) bool { return n.Pending > 0 }) {
@@ -101,7 +102,7 @@ func (d *demand) update(now time.Time, r Detailed) {
 }
 
 // set replaces the last roll-up.
-func (d *demand) set(now time.Time, r Detailed) {
+func (d *demand) set(now time.Time, r message.Detailed) {
 	d.last, d.known, d.needs = r, true, make(map[string]*capacity.Need, len(r.Needs))
 	pendingSince := map[string]time.Time{}
 	for i := range r.Needs {
@@ -111,11 +112,11 @@ func (d *demand) set(now time.Time, r Detailed) {
 		}
 	}
 	d.pendingSince = pendingSince
-	d.history.set(now, r.pods())
+	d.history.set(now, r.Pods())
 }
 
 // restore takes a stored roll-up.
-func (d *demand) restore(now time.Time, r Detailed) {
+func (d *demand) restore(now time.Time, r message.Detailed) {
 	d.set(now, r)
 	d.ignoresPlans = r.Message.GetIgnoresPlans()
 }
@@ -140,7 +141,7 @@ func (d *demand) unprotected(m *machine.Machine) bool {
 }
 
 // heard records that the cluster is not silent.
-func (d *demand) heard(now time.Time, r Detailed) {
+func (d *demand) heard(now time.Time, r message.Detailed) {
 	// A manager of an earlier release does not state its period.
 	period := cmp.Or(r.Message.GetPeriod().AsDuration(), min(now.Sub(d.contact.heardAt), d.policy.SilentAfter/missedRollUps))
 	d.contact.heard(now, max(missedRollUps*period, shortestGap))

@@ -91,7 +91,7 @@ func (s *deviceTemplates) update(now time.Time) {
 	last := s.supplies
 	if s.supplies = nil; reported != nil {
 		for _, t := range s.rows() {
-			lazymap.Put(&s.supplies, t.GetId(), cmp.Or(reported.byTemplate[t.GetId()], last[t.GetId()]))
+			lazymap.Put(&s.supplies, t.GetId(), cmp.Or(reported.ByTemplate[t.GetId()], last[t.GetId()]))
 		}
 	}
 	s.review(now)
@@ -115,9 +115,9 @@ func (s *deviceTemplates) supplyOf(m *machine.Machine) *fleetpb.DeviceSupply {
 	if reported == nil {
 		return nil
 	}
-	own, expected := reported.byMachine[m.ID], s.offered(m.Offering)
+	own, expected := reported.ByMachine[m.ID], s.offered(m.Offering)
 	switch {
-	case own == expected, reported.undescribed.Has(m.ID):
+	case own == expected, reported.Undescribed.Has(m.ID):
 		return expected
 	case !m.Up(), len(m.Trial) > 0, s.demand.needOf(m.Allotment.Pods, func(n *capacity.Need) bool { return n.Pending > 0 }) != nil:
 		return amounts.Most(own, expected)
@@ -179,7 +179,7 @@ func (s *deviceTemplates) boundNeeds() []capacity.Need {
 		p := &needs[i].Profile
 		p.Resources = p.Resources.Clone()
 		maps.DeleteFunc(p.Resources, func(name corev1.ResourceName, _ int64) bool {
-			_, ofClass := s.demand.last.Devices().classes[name]
+			_, ofClass := s.demand.last.Devices().Classes[name]
 			return ofClass && (p.Devices != nil && p.Devices.Selective || s.exceedsListed(name))
 		})
 	}

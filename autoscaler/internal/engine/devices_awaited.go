@@ -31,11 +31,11 @@ func (s *deviceTemplates) awaited(m *machine.Machine) capacity.Resources {
 		n := cmp.Or(s.demand.needs[id], s.demand.needs[learnedFor(id)], &capacity.Need{})
 		used = append(used, usedDevices(&n.Profile, supply)...)
 		for counted := range cmp.Or(n.Profile.Devices, &capacity.DeviceClaims{}).Counts {
-			classes = append(classes, reported.classes[counted])
+			classes = append(classes, reported.Classes[counted])
 		}
 	}
 	for unit := range supply.GetAmounts() {
-		classes = append(classes, reported.classes[corev1.ResourceName(unit)])
+		classes = append(classes, reported.Classes[corev1.ResourceName(unit)])
 	}
 	maps.DeleteFunc(size, func(name corev1.ResourceName, _ int64) bool {
 		return !slices.Contains(used, name) && slices.ContainsFunc(classes, func(c devices.Class) bool {
@@ -59,7 +59,7 @@ func (s *deviceTemplates) fromDrivers(m *machine.Machine) (names []corev1.Resour
 		return nil
 	}
 	for name := range m.Allocatable {
-		for counted, class := range reported.classes {
+		for counted, class := range reported.Classes {
 			if _, same := class.Suggests(name); same || counted == name {
 				names = append(names, name)
 				break

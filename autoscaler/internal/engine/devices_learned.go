@@ -37,7 +37,7 @@ type witness struct {
 // witnesses returns the newest machines with devices of each type: for offerings that describe their devices, and for the others.
 func (s *deviceTemplates) witnesses() (ofDescribed, ofOthers map[string][]witness) {
 	reported := s.demand.last.Devices()
-	if reported == nil || len(reported.byMachine) == 0 {
+	if reported == nil || len(reported.ByMachine) == 0 {
 		return nil, nil
 	}
 	h := s.stock.DeviceHardware()
@@ -45,7 +45,7 @@ func (s *deviceTemplates) witnesses() (ofDescribed, ofOthers map[string][]witnes
 	newestFirst := func(a, b *machine.Machine) int { return b.RequestedAt.Compare(a.RequestedAt) }
 	for _, m := range slices.SortedStableFunc(slices.Values(s.machines.Sorted()), newestFirst) {
 		i, offered := s.stock.Index.Positions[m.Offering]
-		t := reported.byMachine[m.ID].GetTemplate()
+		t := reported.ByMachine[m.ID].GetTemplate()
 		if !offered || t == nil || !m.Up() {
 			continue
 		}
@@ -123,7 +123,7 @@ func (s *deviceTemplates) lacksListed(o *provider.Offering, supply *fleetpb.Devi
 	if o == nil || supply == nil {
 		return false
 	}
-	for counted, class := range s.demand.last.Devices().classes {
+	for counted, class := range s.demand.last.Devices().Classes {
 		has := supply.GetAmounts()[string(counted)]
 		for name, listed := range o.Allocatable {
 			if _, same := class.Suggests(name); (same || name == counted) && has > 0 && has < listed {

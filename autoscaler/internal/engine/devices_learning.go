@@ -114,7 +114,7 @@ func (s *learning) serving(n *capacity.Need) (count int) {
 // nodes that have long had few pods with devices, so that a smaller type might replace them.
 func (s *learning) pricesWorthPaying(now time.Time) (prices map[string]float64) {
 	for _, m := range s.machines.Sorted() {
-		amounts := s.demand.last.Devices().byMachine[m.ID].GetAmounts()
+		amounts := s.demand.last.Devices().ByMachine[m.ID].GetAmounts()
 		if len(amounts) == 0 || m.State != machine.Active {
 			continue
 		}
@@ -189,7 +189,7 @@ func (s *learning) candidates(now time.Time, n *capacity.Need) sets.Set[string] 
 
 func (s *learning) prospectOf(now time.Time, index int, claims *capacity.DeviceClaims) prospect {
 	o, h := &s.stock.Offerings[index], s.stock.DeviceHardware()
-	if h.Described[index] != nil || !offering.MayUse(o, s.id) || devices.Guess(claims.Counts, o.Allocatable, s.demand.last.Devices().classes) == 0 {
+	if h.Described[index] != nil || !offering.MayUse(o, s.id) || devices.Guess(claims.Counts, o.Allocatable, s.demand.last.Devices().Classes) == 0 {
 		return decided
 	}
 	entry, supply := s.templates.learned[h.Types[index]], s.templates.offered(o.Name)
@@ -211,7 +211,7 @@ func (s *learning) prospectOf(now time.Time, index int, claims *capacity.DeviceC
 // mayShowMore reports whether a machine can still show something about claims. It cannot if its own devices have an answer, and the
 // template of its type is only provisional.
 func (s *learning) mayShowMore(m *plan.Machine, claims *capacity.DeviceClaims) bool {
-	_, own := s.demand.last.Devices().byMachine[m.ID].GetAmounts()[claims.ID]
+	_, own := s.demand.last.Devices().ByMachine[m.ID].GetAmounts()[claims.ID]
 	_, ofType := s.templates.offered(m.Offering).GetAmounts()[claims.ID]
 	return !own || ofType
 }

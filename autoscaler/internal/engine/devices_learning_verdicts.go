@@ -60,7 +60,7 @@ func (s *learning) withoutDriver(now time.Time, claims *capacity.DeviceClaims) s
 		entry := s.templates.learned[kind]
 		o, next := s.offering(entry.Offering), entry.TriedAt.Add(learningPause)
 		_, answered := s.templates.offered(entry.Offering).GetAmounts()[claims.ID]
-		if o != nil && !answered && now.Before(next) && devices.Guess(claims.Counts, o.Allocatable, s.demand.last.Devices().classes) > 0 {
+		if o != nil && !answered && now.Before(next) && devices.Guess(claims.Counts, o.Allocatable, s.demand.last.Devices().Classes) > 0 {
 			return fmt.Sprintf("; no driver has published such devices for a node of %s; another is tried after %s", o.Name, next.UTC().Format(time.RFC3339))
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 )
 
@@ -52,10 +53,10 @@ func (d Dispatch) Describe(now time.Time, dispatcher, id string) *fleetpb.Cluste
 		view.RoomAge = durationpb.New(now.Sub(c.room.reportedAt))
 	}
 	for _, r := range c.reservations.all {
-		if r.dispatcher != dispatcher || !now.Before(r.until) {
+		if r.Dispatcher != dispatcher || !now.Before(r.until) {
 			continue
 		}
-		row := &fleetpb.Reservation{Id: r.id}
+		row := &fleetpb.Reservation{Id: r.ID}
 		for _, at := range stock.SortedPools(r.machines) {
 			row.Machines = append(row.Machines, &fleetpb.PoolMachines{Offering: at.Offering, Domain: at.Domain, Count: r.machines[at]})
 		}
@@ -83,7 +84,7 @@ func problemOf(now time.Time, c *cluster) string {
 // request takes no further stock. Errors are those of Reserve.
 //
 // If replicas announce, write their share, read the others and only then reserve, at least one of two sees the other's request.
-func (d Dispatch) Announce(now time.Time, r *Reservation) (bool, error) {
+func (d Dispatch) Announce(now time.Time, r *message.Reservation) (bool, error) {
 	c := d.clusters[r.Cluster]
 	if c == nil {
 		return false, ErrUnknownCluster
@@ -96,14 +97,14 @@ func (d Dispatch) Announce(now time.Time, r *Reservation) (bool, error) {
 }
 
 // Withdraw is the reverse of Announce.
-func (d Dispatch) Withdraw(r *Reservation) {
+func (d Dispatch) Withdraw(r *message.Reservation) {
 	if c := d.clusters[r.Cluster]; c != nil {
 		delete(c.reservations.announced, r)
 	}
 }
 
 // Reserve makes or replaces a reservation. With an error, which wraps ErrNoStock, ErrUnknownCluster or ErrTooManyReservations, nothing changes.
-func (d Dispatch) Reserve(now time.Time, r *Reservation) error {
+func (d Dispatch) Reserve(now time.Time, r *message.Reservation) error {
 	c := d.clusters[r.Cluster]
 	if c == nil {
 		return ErrUnknownCluster
@@ -115,7 +116,9 @@ func (d Dispatch) Reserve(now time.Time, r *Reservation) error {
 // Release ends a reservation, and reports whether it existed.
 func (d Dispatch) Release(now time.Time, dispatcher, cluster, id string) bool {
 	c := d.clusters[cluster]
-	if c == nil || !c.reservations.end(now, func(r *reservation) bool { return r.reservationKey == reservationKey{dispatcher, id} }) {
+	if c == nil || !c.reservations.end(now, func(r *reservation) bool {
+		return r.ReservationKey == message.ReservationKey{Dispatcher: dispatcher, ID: id}
+	}) {
 		return false
 	}
 	c.store()

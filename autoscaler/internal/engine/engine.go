@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -65,8 +66,8 @@ func (e *Engine) sharesStock(id string) bool {
 
 // RollUp updates the demand of a cluster. It returns false for a message that is ignored: it has a lower sequence than an earlier one of
 // its session, or another session is served.
-func (e *Engine) RollUp(now time.Time, r *RollUp) bool {
-	return e.cluster(r.Cluster, now).accept(now, Detailed{r}) == nil
+func (e *Engine) RollUp(now time.Time, r *message.RollUp) bool {
+	return e.cluster(r.Cluster, now).accept(now, message.Detailed{RollUp: r}) == nil
 }
 
 // Seen records a roll-up that is equal to the last one.
@@ -79,7 +80,7 @@ func (e *Engine) Seen(at time.Time, clusterID string, sequence uint64) {
 
 // Report processes the observations of a cluster. Reports may be repeated or late: observations without news, or about
 // machines that the cluster does not have, are ignored.
-func (e *Engine) Report(now time.Time, clusterID string, observations []Observation) {
+func (e *Engine) Report(now time.Time, clusterID string, observations []message.Observation) {
 	c := e.clusters[clusterID]
 	if c == nil {
 		return

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -25,7 +26,7 @@ func newEngine(policy Policy) *Engine {
 func TestLateRollUpsAreIgnored(t *testing.T) {
 	e := newEngine(testPolicy())
 	roll := func(session string, sequence uint64, count int32) bool {
-		return e.RollUp(epoch, &RollUp{Cluster: "east", Session: session, Sequence: sequence,
+		return e.RollUp(epoch, &message.RollUp{Cluster: "east", Session: session, Sequence: sequence,
 			Needs: []capacity.Need{{ID: "n", Count: count}}})
 	}
 	for _, step := range []struct {
@@ -44,7 +45,7 @@ func TestLateRollUpsAreIgnored(t *testing.T) {
 		if got := roll(step.session, step.sequence, count); got != step.taken {
 			t.Errorf("session %q sequence %d: taken %v, want %v", step.session, step.sequence, got, step.taken)
 		}
-		if got := e.clusters["east"].demand.last.pods(); got != int64(step.count) {
+		if got := e.clusters["east"].demand.last.Pods(); got != int64(step.count) {
 			t.Errorf("session %q sequence %d: the demand is %d, want %d", step.session, step.sequence, got, step.count)
 		}
 	}
@@ -54,7 +55,7 @@ func TestLateRollUpsAreIgnored(t *testing.T) {
 func TestTheNumberOfClustersIsLimited(t *testing.T) {
 	e := Control{newEngine(testPolicy())}
 	for i := 0; e.Refuses(fmt.Sprint(i)) == nil; i++ {
-		e.RollUp(epoch, &RollUp{Cluster: fmt.Sprint(i)})
+		e.RollUp(epoch, &message.RollUp{Cluster: fmt.Sprint(i)})
 	}
 	if len(e.clusters) != MaxClusters || e.Refuses("0") != nil {
 		t.Errorf("%d clusters are known, want %d; a known one gets %v", len(e.clusters), MaxClusters, e.Refuses("0"))
@@ -77,12 +78,12 @@ func TestForgetRemovesAllState(t *testing.T) {
 	cores := capacity.Resources{"cpu": 4000}
 	e.SetOfferings(now, []provider.Offering{{Offering: capacity.Offering{Name: "cpu-4", Cost: 1,
 		Allocatable: capacity.Resources{"cpu": 4000, "pods": 10}, Domains: []capacity.Domain{{Name: "a", Available: 4}}}}})
-	e.RollUp(now, &RollUp{Cluster: "west", Needs: []capacity.Need{{ID: "low", Profile: capacity.Profile{Resources: cores}, Count: 4}}})
+	e.RollUp(now, &message.RollUp{Cluster: "west", Needs: []capacity.Need{{ID: "low", Profile: capacity.Profile{Resources: cores}, Count: 4}}})
 	e.Pass(now)
 	for id := range e.shared.owner {
-		e.Report(now, "west", []Observation{{ID: id, State: ObservedReady}})
+		e.Report(now, "west", []message.Observation{{ID: id, State: message.ObservedReady}})
 	}
-	e.RollUp(now, &RollUp{Cluster: "east", Needs: []capacity.Need{{ID: "high", Profile: capacity.Profile{Resources: cores, Priority: 1000}, Count: 3, Pending: 3}}})
+	e.RollUp(now, &message.RollUp{Cluster: "east", Needs: []capacity.Need{{ID: "high", Profile: capacity.Profile{Resources: cores, Priority: 1000}, Count: 3, Pending: 3}}})
 	e.Pass(now)
 	e.Pass(now)
 	if len(e.clusters["east"].claims.here) == 0 {
@@ -127,7 +128,7 @@ func TestAListedMachineWithoutResourcesGetsThoseOfItsNode(t *testing.T) {
 		return []plan.Plan{{}}
 	}, nil)
 	e.Survey(epoch, epoch, "east", []provider.Instance{{Request: provider.Request{Ref: provider.Ref{ID: "m"}}, Launched: true}})
-	e.Report(epoch, "east", []Observation{{ID: "m", State: ObservedReady, Allocatable: capacity.Resources{"cpu": 4000}}})
+	e.Report(epoch, "east", []message.Observation{{ID: "m", State: message.ObservedReady, Allocatable: capacity.Resources{"cpu": 4000}}})
 	if e.Pass(epoch); got["cpu"] != 4000 {
 		t.Errorf("the planner gets the resources %v, want 4 cores", got)
 	}

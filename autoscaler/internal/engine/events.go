@@ -8,14 +8,15 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 )
 
 // observe processes what the cluster reports about a machine's Node.
-func (s *machines) observe(now time.Time, m *machine.Machine, o Observation) {
-	m.Recovered = o.State == ObservedReady && m.Ending()
+func (s *machines) observe(now time.Time, m *machine.Machine, o message.Observation) {
+	m.Recovered = o.State == message.ObservedReady && m.Ending()
 	if m.Recovered && m.Revocable() {
 		s.revoke(now, m, "its Node is Ready")
 	}
@@ -24,16 +25,16 @@ func (s *machines) observe(now time.Time, m *machine.Machine, o Observation) {
 		s.changed()
 	}
 	switch {
-	case o.State == ObservedRegistered && m.State == machine.Active:
+	case o.State == message.ObservedRegistered && m.State == machine.Active:
 		if !m.Unready(now) { // the last report is too old
 			m.UnreadySince = now
 			s.remark(m, "its Node is no longer Ready")
 		}
 		m.UnreadyAt = now
 		s.wake(now)
-	case o.State == ObservedRegistered:
+	case o.State == message.ObservedRegistered:
 		s.registered(now, m)
-	case o.State == ObservedReady:
+	case o.State == message.ObservedReady:
 		if s.startedLate(now, m) {
 			m.Unproven = true
 		} else if m.InFlight() || m.Up() && !m.UnreadySince.IsZero() {
@@ -56,7 +57,7 @@ func (s *machines) observe(now time.Time, m *machine.Machine, o Observation) {
 			}
 			s.advance(now, m, machine.Active, "its Node is Ready")
 		}
-	case o.State == ObservedGone && (m.State == machine.Registered || m.Up()):
+	case o.State == message.ObservedGone && (m.State == machine.Registered || m.Up()):
 		m.NodeGone = true
 		s.terminate(now, m, "its Node is gone from the cluster")
 	}

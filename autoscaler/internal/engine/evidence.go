@@ -38,7 +38,7 @@ func (e evidence) down(m *machine.Machine) bool {
 	}
 	unclaimed := m.Found && m.PlannedPods() == 0 && e.demand.last.Nodes() != nil
 	own := !unclaimed && m.RequestedAt.After(e.contact.movedAt)
-	return e.demand.last.Nodes().confirmsDown(m.ID) && (e.managed() > 0 || own)
+	return e.demand.last.Nodes().ConfirmsDown(m.ID) && (e.managed() > 0 || own)
 }
 
 func (e evidence) managed() int { return int(e.demand.last.Message.GetNodes().GetManaged()) }
@@ -73,13 +73,13 @@ func (e evidence) vanished(m *machine.Machine) bool {
 
 // absent reports whether the cluster has said that the machine has no Node.
 func (e evidence) absent(m *machine.Machine) bool {
-	return e.demand.last.Nodes() != nil && e.demand.last.Nodes().absent.Has(m.ID)
+	return e.demand.last.Nodes() != nil && e.demand.last.Nodes().Absent.Has(m.ID)
 }
 
 // diedInService reports whether a Node that is not Ready has pods, so that it is not just starting.
 func (e evidence) diedInService(m *machine.Machine) bool {
 	last := e.demand.last
-	return last.Nodes() != nil && last.Nodes().notReady.Has(m.ID) && len(last.Standing[m.ID]) > 0
+	return last.Nodes() != nil && last.Nodes().NotReady.Has(m.ID) && len(last.Standing[m.ID]) > 0
 }
 
 // mayEnd reports whether the provider may be called to terminate a machine. Each call passes here. If one is delayed, the Node may become
@@ -93,14 +93,14 @@ func (e evidence) mayEnd(m *machine.Machine) bool {
 
 // dead reports whether the Node of a machine in service is not Ready. Observations and roll-ups can overtake each other, so both have to say that.
 func (e evidence) dead(now time.Time, m *machine.Machine) bool {
-	return m.Unready(now) && e.demand.last.Nodes().confirmsDown(m.ID)
+	return m.Unready(now) && e.demand.last.Nodes().ConfirmsDown(m.ID)
 }
 
 // unschedulable reports whether the machine's free room is of no use. If nodes are cordoned from their start, more launches would not help:
 // setbacks deal with that. A machine that is no longer closed is about to lose its taint.
 func (e evidence) unschedulable(now time.Time, m *machine.Machine) bool {
 	nodes := e.demand.last.Nodes()
-	cordoned := nodes != nil && m.State == machine.Active && nodes.cordoned.Has(m.ID)
+	cordoned := nodes != nil && m.State == machine.Active && nodes.Cordoned.Has(m.ID)
 	return e.dead(now, m) || cordoned && !e.before(now, times.Latest(m.ReadyAt, m.OpenedAt).Add(e.policy.SettleTime))
 }
 
@@ -108,7 +108,7 @@ func (e evidence) unschedulable(now time.Time, m *machine.Machine) bool {
 func (e evidence) follow(now time.Time, m *machine.Machine) {
 	nodes := e.demand.last.Nodes()
 	switch drained := m.State == machine.Reclaiming && nodes != nil; {
-	case drained && nodes.notReady.Has(m.ID), e.vanished(m):
+	case drained && nodes.NotReady.Has(m.ID), e.vanished(m):
 		if !m.Unready(now) {
 			m.UnreadySince = now
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -34,7 +35,7 @@ func TestAChangeOfOnlyTheCandidatesIsPublished(t *testing.T) {
 			}
 			var published []string
 			pass := func(now time.Time) {
-				e.RollUp(now, &RollUp{Cluster: "east"})
+				e.RollUp(now, &message.RollUp{Cluster: "east"})
 				e.wakeAll(now)
 				e.Pass(now)
 				work, _ := e.Ready(now)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -24,7 +25,7 @@ func TestOnlyADrainOfRunningPodsStartsFlappingAndOnlyInItsPool(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			e := newEngine(testPolicy())
-			e.RollUp(epoch, &RollUp{Cluster: "east", Needs: []capacity.Need{{ID: "n", Count: 2}}, Standing: c.survey})
+			e.RollUp(epoch, &message.RollUp{Cluster: "east", Needs: []capacity.Need{{ID: "n", Count: 2}}, Standing: c.survey})
 			cluster := e.clusters["east"]
 			u := cluster.flapping
 			u.remember(epoch, nil)

@@ -180,7 +180,7 @@ func (s launcher) cancel(now time.Time, ids []string) bool {
 	located := false
 	for _, id := range ids {
 		if m := s.machines.ByID[id]; m != nil && m.State == machine.Requested && s.reportedSince(now, time.Time{}) {
-			if located = located || s.demand.last.locatesAllPods(); !located {
+			if located = located || s.demand.last.LocatesAllPods(); !located {
 				return false
 			}
 			s.machines.terminate(now, m, "it is not needed any more")

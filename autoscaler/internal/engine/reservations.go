@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -31,14 +32,14 @@ type reservations struct {
 	// held is the sum of all.
 	held map[stock.Pool]int32
 	// announced is what requests in progress would add. Only other replicas count it.
-	announced map[*Reservation]map[stock.Pool]int32
+	announced map[*message.Reservation]map[stock.Pool]int32
 	// changedAt is when a reservation last changed or was announced.
 	changedAt time.Time
 }
 
 // reservation holds stock until it ends. It stays when all its machines are launched, so that its dispatcher can see that.
 type reservation struct {
-	reservationKey
+	message.ReservationKey
 	machines map[stock.Pool]int32
 	// keep is how many surplus machines stay for its pods.
 	keep  map[stock.Pool]int32
@@ -49,23 +50,23 @@ type reservation struct {
 // Ended reports whether the reservation has expired or was released.
 func (r *reservation) Ended() bool { return r.ended }
 
-func (s *reservations) find(key reservationKey) *reservation {
-	if i := slices.IndexFunc(s.all, func(r *reservation) bool { return r.reservationKey == key }); i >= 0 {
+func (s *reservations) find(key message.ReservationKey) *reservation {
+	if i := slices.IndexFunc(s.all, func(r *reservation) bool { return r.ReservationKey == key }); i >= 0 {
 		return s.all[i]
 	}
 	return nil
 }
 
 // growth returns what a request takes besides what its reservation still holds, or an error if that is not free.
-func (s *reservations) growth(want *Reservation) (map[stock.Pool]int32, error) {
-	has, more := s.find(want.key), map[stock.Pool]int32{}
+func (s *reservations) growth(want *message.Reservation) (map[stock.Pool]int32, error) {
+	has, more := s.find(want.Key), map[stock.Pool]int32{}
 	if has == nil {
 		if has = (&reservation{}); len(s.all) >= maxReservations {
 			return nil, fmt.Errorf("%w: %d is the limit", ErrTooManyReservations, maxReservations)
 		}
 	}
-	for _, at := range stock.SortedPools(want.machines) {
-		n := want.machines[at] - has.machines[at]
+	for _, at := range stock.SortedPools(want.Machines) {
+		n := want.Machines[at] - has.machines[at]
 		if n <= 0 {
 			continue
 		}
@@ -81,17 +82,17 @@ func (s *reservations) growth(want *Reservation) (map[stock.Pool]int32, error) {
 }
 
 // reserve adds or replaces a reservation. One that is replaced keeps its age.
-func (s *reservations) reserve(now time.Time, want *Reservation) error {
+func (s *reservations) reserve(now time.Time, want *message.Reservation) error {
 	if _, err := s.growth(want); err != nil {
 		return err
 	}
-	r := s.find(want.key)
+	r := s.find(want.Key)
 	if r == nil {
-		r = &reservation{reservationKey: want.key}
+		r = &reservation{ReservationKey: want.Key}
 		s.all = append(s.all, r)
 	}
-	r.until, r.keep = now.Add(want.ttl), want.keep
-	s.set(now, r, want.machines)
+	r.until, r.keep = now.Add(want.Ttl), want.Keep
+	s.set(now, r, want.Machines)
 	s.store()
 	s.wake(now) // the plan also sets the timer for the end
 	return nil

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -18,15 +19,15 @@ func withGPUs(domains ...capacity.Domain) Control {
 	return e
 }
 
-func oneGPU(id string) *Reservation {
-	return &Reservation{"east", reservationKey{id: id}, map[stock.Pool]int32{{Offering: "gpu", Domain: "a"}: 1}, nil, time.Hour}
+func oneGPU(id string) *message.Reservation {
+	return &message.Reservation{Cluster: "east", Key: message.ReservationKey{ID: id}, Machines: map[stock.Pool]int32{{Offering: "gpu", Domain: "a"}: 1}, Keep: nil, Ttl: time.Hour}
 }
 
 // A feed has the rounded sum of an offering's domains. That can change while each domain rounds to the same number as before.
 func TestOtherClustersGetANewFeedIfAReservationChangesIt(t *testing.T) {
 	e := withGPUs(capacity.Domain{Name: "a", Available: 9}, capacity.Domain{Name: "b", Available: 1})
-	e.RollUp(epoch, &RollUp{Cluster: "east"})
-	e.RollUp(epoch, &RollUp{Cluster: "west"})
+	e.RollUp(epoch, &message.RollUp{Cluster: "east"})
+	e.RollUp(epoch, &message.RollUp{Cluster: "west"})
 	published := func(now time.Time) (west bool) {
 		e.Pass(now)
 		work, _ := e.Ready(now)
@@ -71,7 +72,7 @@ func TestNoStoredReservationHoldsStockForEver(t *testing.T) {
 	for _, step := range []struct {
 		after time.Duration
 		free  int32
-	}{{0, 5}, {maxTTL, 8}} {
+	}{{0, 5}, {message.MaxTTL, 8}} {
 		if e.Pass(epoch.Add(step.after)); e.Stock()[0].Domains[0].Available != step.free {
 			t.Errorf("after %s, %d machines are free, want %d", step.after, e.Stock()[0].Domains[0].Available, step.free)
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
@@ -15,7 +16,7 @@ import (
 
 // Saved is the content of a state store.
 type Saved struct {
-	RollUps []*RollUp
+	RollUps []*message.RollUp
 	Records []*Record
 	// Corrupt has the errors of clusters with an unreadable object.
 	Corrupt map[string]error
@@ -43,7 +44,7 @@ func (e *Engine) Restore(now time.Time, saved Saved) {
 	for _, r := range saved.RollUps {
 		if !skip[r.Cluster] {
 			c := e.cluster(r.Cluster, now)
-			c.demand.restore(now, Detailed{r})
+			c.demand.restore(now, message.Detailed{RollUp: r})
 			c.publish()
 			c.wake(now)
 		}
@@ -118,11 +119,11 @@ func (c *cluster) restore(now time.Time, rec *Record) {
 
 func (s *reservations) restore(now time.Time, records []reservationRecord) {
 	for _, stored := range records {
-		r, machines := &reservation{reservationKey: reservationKey{stored.Dispatcher, stored.ID}}, map[stock.Pool]int32{}
+		r, machines := &reservation{ReservationKey: message.ReservationKey{Dispatcher: stored.Dispatcher, ID: stored.ID}}, map[stock.Pool]int32{}
 		for _, m := range stored.Machines {
 			stock.AddTo(machines, stock.Pool{Offering: m.Offering, Domain: m.Domain}, m.Count)
 		}
-		r.until, s.all = times.NotAfter(now.Add(maxTTL), stored.Until), append(s.all, r)
+		r.until, s.all = times.NotAfter(now.Add(message.MaxTTL), stored.Until), append(s.all, r)
 		s.set(now, r, machines)
 	}
 }

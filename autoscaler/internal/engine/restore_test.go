@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 )
 
 func TestTheSentencesOfAReleaseBecomeFields(t *testing.T) {
@@ -72,7 +73,7 @@ func TestRestoringTwiceAddsNothing(t *testing.T) {
 func TestOnlyARecordWithReservationsHasVersion2(t *testing.T) {
 	c := newEngine(testPolicy()).cluster("east", epoch)
 	without := c.record().Version
-	c.reservations.restore(epoch, []reservationRecord{{ID: "job", Until: epoch.Add(maxTTL)}})
+	c.reservations.restore(epoch, []reservationRecord{{ID: "job", Until: epoch.Add(message.MaxTTL)}})
 	if with := c.record().Version; without != 1 || with != 2 {
 		t.Errorf("version %d without a reservation, and %d with one", without, with)
 	}

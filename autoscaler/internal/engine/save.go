@@ -25,7 +25,7 @@ func (c *cluster) record() *Record {
 		out.Reclaims = append(out.Reclaims, stored)
 	}
 	for _, r := range c.reservations.all {
-		stored := reservationRecord{Dispatcher: r.dispatcher, ID: r.id, Until: r.until}
+		stored := reservationRecord{Dispatcher: r.Dispatcher, ID: r.ID, Until: r.until}
 		for _, at := range stock.SortedPools(r.machines) {
 			stored.Machines = append(stored.Machines, reservedRecord{at.Offering, at.Domain, r.machines[at]})
 		}

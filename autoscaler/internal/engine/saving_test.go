@@ -6,6 +6,7 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -27,7 +28,7 @@ func newScripted(policy Policy) *scripted {
 
 // pass makes a plan, and returns the feed that it publishes; nil if it publishes none.
 func (s *scripted) pass(now time.Time) (feed *fleetpb.FeedState) {
-	s.RollUp(now, &RollUp{Cluster: "east", Needs: s.needs})
+	s.RollUp(now, &message.RollUp{Cluster: "east", Needs: s.needs})
 	s.wakeAll(now)
 	s.Pass(now)
 	work, _ := s.Ready(now)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 )
 
 // ErrOtherSender is the error of a roll-up that is not accepted, because another manager with its cluster ID is served.
@@ -29,9 +30,9 @@ type sessions struct {
 }
 
 // admit returns why a roll-up does not replace the last one; nil if it does. silent: there was none for Policy.SilentAfter.
-func (s *sessions) admit(now time.Time, r, last Detailed, silent bool) error {
+func (s *sessions) admit(now time.Time, r, last message.Detailed, silent bool) error {
 	if r.Session == last.Session {
-		if r.late(last) {
+		if r.Late(last) {
 			return errLate
 		}
 		return nil
@@ -40,7 +41,7 @@ func (s *sessions) admit(now time.Time, r, last Detailed, silent bool) error {
 		s.refuse(r, err)
 		return err
 	}
-	if r.fromOtherCluster(last) {
+	if r.FromOtherCluster(last) {
 		s.contact.movedAt = now
 	}
 	returns := slices.Contains(s.former, r.Session)
@@ -61,8 +62,8 @@ func (s *sessions) admit(now time.Time, r, last Detailed, silent bool) error {
 	return nil
 }
 
-func (s *sessions) refusal(now time.Time, r, last Detailed, silent bool) error {
-	if r.fromOtherCluster(last) {
+func (s *sessions) refusal(now time.Time, r, last message.Detailed, silent bool) error {
+	if r.FromOtherCluster(last) {
 		hasNodes := r.Message.GetNodes().GetManaged() > 0 && last.Message.GetNodes().GetManaged() == 0
 		if hasNodes || silent {
 			return nil
@@ -79,7 +80,7 @@ func (s *sessions) refusal(now time.Time, r, last Detailed, silent bool) error {
 	return nil
 }
 
-func (s *sessions) refuse(r Detailed, err error) {
+func (s *sessions) refuse(r message.Detailed, err error) {
 	if _, noted := s.refused[r.Session]; !noted {
 		s.note("", "a roll-up is refused: "+err.Error())
 		if len(s.refused) >= 2*maxSessions {

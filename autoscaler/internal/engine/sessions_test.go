@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 )
 
 func TestWhichManagerIsServed(t *testing.T) {
@@ -26,7 +27,7 @@ func TestWhichManagerIsServed(t *testing.T) {
 	} {
 		e := Control{New(Policy{SilentAfter: time.Minute}, nil, nil)}
 		for i, m := range messages {
-			r, err := RollUpFromProto(&fleetpb.ClusterCapacityNeeds{ClusterId: "east", Session: m.session, Sequence: uint64(i), ClusterUid: m.cluster,
+			r, err := message.RollUpFromProto(&fleetpb.ClusterCapacityNeeds{ClusterId: "east", Session: m.session, Sequence: uint64(i), ClusterUid: m.cluster,
 				Period: durationpb.New(10 * time.Second), Nodes: &fleetpb.NodeStates{Managed: m.nodes}})
 			if err != nil {
 				t.Fatal(err)

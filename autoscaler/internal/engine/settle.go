@@ -42,7 +42,7 @@ func (d *demand) settling(now time.Time, m *machine.Machine, untried bool) (sett
 	if d.before(now, since.Add(wait)) {
 		return false, reused
 	}
-	if untried && d.awaits(m) && (d.last.untriedUsable() > 0 || d.before(now, m.ReadyAt.Add(maxStall))) {
+	if untried && d.awaits(m) && (d.last.UntriedUsable() > 0 || d.before(now, m.ReadyAt.Add(maxStall))) {
 		m.Stalled = true
 		return false, reused
 	}
@@ -104,7 +104,7 @@ const maxStall = 10 * time.Minute
 
 // untried returns the Ready machines that were added after the scheduler last tried or bound a pod. That they got no pod shows nothing.
 func (d *demand) untried(machines *machine.Index) map[*machine.Machine]bool {
-	if d.last.UntriedNodes == 0 && d.last.untriedUsable() == 0 {
+	if d.last.UntriedNodes == 0 && d.last.UntriedUsable() == 0 {
 		return nil
 	}
 	// The roll-up has only their number. They are the newest nodes, and those that are not Ready yet are the newest of all.
@@ -112,7 +112,7 @@ func (d *demand) untried(machines *machine.Index) map[*machine.Machine]bool {
 	ready := slices.DeleteFunc(slices.Clone(machines.Sorted()), func(m *machine.Machine) bool { return !m.Up() || !m.ReadyAt.After(d.boundAt) })
 	slices.SortStableFunc(ready, func(a, b *machine.Machine) int { return b.ReadyAt.Compare(a.ReadyAt) })
 	untried := map[*machine.Machine]bool{}
-	for _, m := range ready[:min(max(n, int(d.last.untriedUsable())), len(ready))] {
+	for _, m := range ready[:min(max(n, int(d.last.UntriedUsable())), len(ready))] {
 		untried[m] = true
 	}
 	return untried

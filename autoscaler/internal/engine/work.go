@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -19,7 +20,7 @@ type Work struct {
 	Cluster string
 	// Record and RollUp have to be stored, in this order; nil: unchanged.
 	Record *Record
-	RollUp *RollUp
+	RollUp *message.RollUp
 	// Feed: the cluster's feed may have changed.
 	Feed bool
 	// Calls have to be made to the provider, and repeated until it accepts them. Report each result with Accepted.

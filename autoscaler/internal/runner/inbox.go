@@ -10,6 +10,7 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 )
 
 // Inbox takes the calls of clusters, and answers each once its effect is stored. The engine's lock guards its maps.
@@ -34,15 +35,15 @@ func newInbox(e *env) *Inbox {
 }
 
 // RollUp gives a roll-up to the engine, and returns once it is stored.
-func (in *Inbox) RollUp(ctx context.Context, message *fleetpb.ClusterCapacityNeeds) error {
+func (in *Inbox) RollUp(ctx context.Context, needs *fleetpb.ClusterCapacityNeeds) error {
 	count := func(result string) { in.Metrics.RollUps.WithLabelValues(result).Inc() }
-	digest, err := digestOf(message)
-	if err == nil && in.cache.repeats(in.clock.Now(), message, digest) {
+	digest, err := digestOf(needs)
+	if err == nil && in.cache.repeats(in.clock.Now(), needs, digest) {
 		count("unchanged")
-		in.tellProvider(message.GetClusterId())
+		in.tellProvider(needs.GetClusterId())
 		return nil
 	}
-	rollUp, invalid := engine.RollUpFromProto(message)
+	rollUp, invalid := message.RollUpFromProto(needs)
 	if err = errors.Join(invalid, err); err != nil {
 		count("invalid")
 		return InvalidError{err}
@@ -85,7 +86,7 @@ func (in *Inbox) tellProvider(cluster string) {
 }
 
 // Report gives observations to the engine, and returns once their effect is stored.
-func (in *Inbox) Report(ctx context.Context, cluster string, observations []engine.Observation) error {
+func (in *Inbox) Report(ctx context.Context, cluster string, observations []message.Observation) error {
 	err := in.await(ctx, cluster, "report", func(now time.Time) { in.engine.Report(now, cluster, observations) })
 	in.Metrics.Reports.WithLabelValues(outcome(err, "stored", "unavailable")).Inc()
 	return err

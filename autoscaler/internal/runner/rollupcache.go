@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
-	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 )
 
 // digest identifies the content of a roll-up without session, sequence and time.
@@ -69,7 +69,7 @@ func (l *rollUpCache) repeats(now time.Time, m *fleetpb.ClusterCapacityNeeds, d 
 }
 
 // enter records a roll-up that was given to the engine. The caller holds the engine's lock.
-func (l *rollUpCache) enter(r *engine.RollUp, d digest) *cachedRollUp {
+func (l *rollUpCache) enter(r *message.RollUp, d digest) *cachedRollUp {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.entries[r.Cluster] = &cachedRollUp{digest: d, session: r.Session, sequence: r.Sequence}

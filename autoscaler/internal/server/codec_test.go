@@ -12,7 +12,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
-	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/wire"
 	"github.com/drover-sh/drover/internal/harness/builders"
@@ -41,7 +41,7 @@ func TestMessagesWithTooManyElementsAreRejected(t *testing.T) {
 func TestTheLargestReportIsDecoded(t *testing.T) {
 	codec := boundedCodec{encoding.GetCodecV2("proto")}
 	report := &fleetpb.MachineReport{}
-	for i := range engine.MaxObservations {
+	for i := range message.MaxObservations {
 		report.Machines = append(report.Machines, &fleetpb.MachineObservation{Id: fmt.Sprint(i),
 			Allocatable: map[string]string{"cpu": "1", "memory": "1Gi", "pods": "1", "nvidia.com/gpu": "8"}})
 	}
@@ -50,7 +50,7 @@ func TestTheLargestReportIsDecoded(t *testing.T) {
 		t.Fatal(err)
 	}
 	var received fleetpb.MachineReport
-	if err := codec.Unmarshal(data, &received); err != nil || len(received.Machines) != engine.MaxObservations {
+	if err := codec.Unmarshal(data, &received); err != nil || len(received.Machines) != message.MaxObservations {
 		t.Errorf("decoded %d observations: %v", len(received.Machines), err)
 	}
 }
@@ -88,10 +88,10 @@ func TestTheLargestRollUpsAreAccepted(t *testing.T) {
 				}
 				left = len(rollup.Snapshot().Omitted)
 			}
-			message := wire.SnapshotToProto(rollup.Snapshot())
-			message.ClusterId = "east"
+			sent := wire.SnapshotToProto(rollup.Snapshot())
+			sent.ClusterId = "east"
 			codec := boundedCodec{encoding.GetCodecV2("proto")}
-			data, err := codec.Marshal(message)
+			data, err := codec.Marshal(sent)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -99,7 +99,7 @@ func TestTheLargestRollUpsAreAccepted(t *testing.T) {
 			if err := codec.Unmarshal(data, &received); err != nil || data.Len() > MaxMessage {
 				t.Fatalf("%d bytes: %v", data.Len(), err)
 			}
-			if _, err := engine.RollUpFromProto(&received); err != nil {
+			if _, err := message.RollUpFromProto(&received); err != nil {
 				t.Error(err)
 			}
 		})

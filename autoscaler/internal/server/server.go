@@ -21,6 +21,7 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/runner"
 )
 
@@ -75,7 +76,7 @@ func statusOf(err error) error {
 
 // UpdateClusterNeeds implements fleetpb.InfrastructureAutoscalerServer.
 func (s *Server) UpdateClusterNeeds(ctx context.Context, in *fleetpb.ClusterCapacityNeeds) (answer *fleetpb.Acknowledgement, err error) {
-	if err := engine.CheckClusterID(in.GetClusterId()); err != nil {
+	if err := message.CheckClusterID(in.GetClusterId()); err != nil {
 		s.inbox.Metrics.RollUps.WithLabelValues("invalid").Inc()
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
@@ -92,7 +93,7 @@ func (s *Server) UpdateClusterNeeds(ctx context.Context, in *fleetpb.ClusterCapa
 
 // ReportMachines implements fleetpb.CapacityFeedServer. It returns once the effect of the report is stored.
 func (s *Server) ReportMachines(ctx context.Context, in *fleetpb.MachineReport) (answer *fleetpb.MachineReportAck, err error) {
-	observations, err := engine.ObservationsFromProto(in)
+	observations, err := message.ObservationsFromProto(in)
 	if err != nil {
 		s.inbox.Metrics.Reports.WithLabelValues("invalid").Inc()
 		return nil, status.Error(codes.InvalidArgument, err.Error())
@@ -112,7 +113,7 @@ func (s *Server) ReportMachines(ctx context.Context, in *fleetpb.MachineReport) 
 // after each period without one.
 func (s *Server) Subscribe(in *fleetpb.SubscribeRequest, stream grpc.ServerStreamingServer[fleetpb.FeedState]) error {
 	ctx, cluster := stream.Context(), in.GetClusterId()
-	if err := engine.CheckClusterID(cluster); err != nil {
+	if err := message.CheckClusterID(cluster); err != nil {
 		return status.Error(codes.InvalidArgument, err.Error())
 	}
 	if !s.inbox.Replicas.Owns(ctx, cluster) {

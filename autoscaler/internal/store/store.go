@@ -25,6 +25,7 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/capacity/wire"
 	"github.com/drover-sh/drover/internal/base/blobstore"
 	"github.com/drover-sh/drover/queue"
@@ -35,7 +36,7 @@ type Store interface {
 	// Load reads the state of the clusters for which own returns true (nil: all), and prevents earlier owners from saving them.
 	Load(ctx context.Context, own func(cluster string) bool) (engine.Saved, error)
 	// SaveRollUp and SaveRecord return an error that wraps ErrLost if another process has loaded or saved the cluster since.
-	SaveRollUp(ctx context.Context, r *engine.RollUp) error
+	SaveRollUp(ctx context.Context, r *message.RollUp) error
 	SaveRecord(ctx context.Context, r *engine.Record) error
 	// SaveShare and Shares exchange the shares of replicas.
 	SaveShare(ctx context.Context, s engine.Share) error
@@ -245,7 +246,7 @@ func takeOver[T any](ctx context.Context, s *BlobStore, o stored, decode func(cl
 }
 
 // SaveRollUp implements Store.
-func (s *BlobStore) SaveRollUp(ctx context.Context, r *engine.RollUp) error {
+func (s *BlobStore) SaveRollUp(ctx context.Context, r *message.RollUp) error {
 	data, err := protojson.Marshal(r.Message)
 	if err != nil {
 		return fmt.Errorf("encoding the roll-up of cluster %q: %w", r.Cluster, err)
@@ -325,31 +326,31 @@ func (s *BlobStore) setVersion(o stored) {
 }
 
 // DecodeRollUp reads the stored roll-up of a cluster.
-func DecodeRollUp(cluster string, data []byte) (*engine.RollUp, error) {
-	var message fleetpb.ClusterCapacityNeeds
+func DecodeRollUp(cluster string, data []byte) (*message.RollUp, error) {
+	var stored fleetpb.ClusterCapacityNeeds
 	// Ignore unknown fields of later versions: the next roll-up replaces this one anyway.
-	if err := (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(data, &message); err != nil {
+	if err := (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(data, &stored); err != nil {
 		return nil, err
 	}
-	if message.GetClusterId() != cluster {
-		return nil, fmt.Errorf("clusterId: %q: must be %q", message.GetClusterId(), cluster)
+	if stored.GetClusterId() != cluster {
+		return nil, fmt.Errorf("clusterId: %q: must be %q", stored.GetClusterId(), cluster)
 	}
-	if r, err := engine.RollUpFromProto(&message); err == nil {
+	if r, err := message.RollUpFromProto(&stored); err == nil {
 		return r, nil
 	}
 	// It was stored by a version with higher limits. The machines of the valid needs keep their plans, and nothing is reclaimed from the
 	// cluster before its next roll-up.
-	message.Needs = slices.DeleteFunc(message.Needs, func(n *fleetpb.CapacityNeed) bool {
+	stored.Needs = slices.DeleteFunc(stored.Needs, func(n *fleetpb.CapacityNeed) bool {
 		_, err := wire.NeedFromProto(n)
 		return err != nil
 	})
-	message.Daemons = slices.DeleteFunc(message.Daemons, func(d *fleetpb.DaemonOverhead) bool {
+	stored.Daemons = slices.DeleteFunc(stored.Daemons, func(d *fleetpb.DaemonOverhead) bool {
 		_, err := wire.DaemonFromProto(d)
 		return err != nil
 	})
-	if r, err := engine.RollUpFromProto(&message); err == nil {
+	if r, err := message.RollUpFromProto(&stored); err == nil {
 		return r, nil
 	}
-	message.Needs, message.Daemons, message.Quotas = nil, nil, nil
-	return engine.RollUpFromProto(&message)
+	stored.Needs, stored.Daemons, stored.Quotas = nil, nil, nil
+	return message.RollUpFromProto(&stored)
 }

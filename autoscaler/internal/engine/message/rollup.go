@@ -1,4 +1,6 @@
-package engine
+// Package message converts and validates what clusters and dispatchers send: roll-ups, reports about machines, and requests for
+// reservations. It has no state, and never compares a message with what the engine knows. Start reading at RollUpFromProto.
+package message
 
 import (
 	"cmp"
@@ -36,8 +38,8 @@ type RollUp struct {
 
 	// Detailed has a method for each of these.
 	jobs, transient, local map[string]int32
-	nodes                  *nodeStates
-	devices                *clusterDevices
+	nodes                  *NodeStates
+	devices                *Devices
 }
 
 // Detailed is a RollUp with the methods that only the engine needs. The names of RollUp itself are public, through an alias.
@@ -53,33 +55,33 @@ func (r Detailed) Transient() map[string]int32 { return r.transient }
 func (r Detailed) Local() map[string]int32 { return r.local }
 
 // Nodes returns nil if the manager is of an earlier release.
-func (r Detailed) Nodes() *nodeStates { return r.nodes }
+func (r Detailed) Nodes() *NodeStates { return r.nodes }
 
 // Devices returns nil if the cluster has no DeviceClass, or its manager is of an earlier release.
-func (r Detailed) Devices() *clusterDevices { return r.devices }
+func (r Detailed) Devices() *Devices { return r.devices }
 
-// late reports whether the same sender has sent a later message that was received before.
-func (r Detailed) late(stored Detailed) bool {
+// Late reports whether the same sender has sent a later message that was received before.
+func (r Detailed) Late(stored Detailed) bool {
 	return r.Session != "" && r.Session == stored.Session && r.Sequence < stored.Sequence
 }
 
-// fromOtherCluster reports whether two roll-ups are known to come from different clusters.
-func (r Detailed) fromOtherCluster(o Detailed) bool {
+// FromOtherCluster reports whether two roll-ups are known to come from different clusters.
+func (r Detailed) FromOtherCluster(o Detailed) bool {
 	own, other := r.Message.GetClusterUid(), o.Message.GetClusterUid()
 	return own != "" && other != "" && own != other
 }
 
-// sameSurvey reports whether two roll-ups say the same about the pods on each machine.
-func (r Detailed) sameSurvey(o Detailed) bool {
+// SameSurvey reports whether two roll-ups say the same about the pods on each machine.
+func (r Detailed) SameSurvey(o Detailed) bool {
 	return reflect.DeepEqual(r.Standing, o.Standing) && maps.Equal(r.EvictionWeights, o.EvictionWeights) && maps.Equal(r.Unprotected, o.Unprotected) &&
 		maps.Equal(r.jobs, o.jobs) && maps.Equal(r.transient, o.transient) && maps.Equal(r.local, o.local)
 }
 
-// untriedUsable is UntriedUsableNodes of capacity.Snapshot.
-func (r Detailed) untriedUsable() int32 { return r.Message.GetNodes().GetUntried() }
+// UntriedUsable is UntriedUsableNodes of capacity.Snapshot.
+func (r Detailed) UntriedUsable() int32 { return r.Message.GetNodes().GetUntried() }
 
-// pods returns the number of pods in the roll-up.
-func (r Detailed) pods() int64 {
+// Pods returns the number of pods in the roll-up.
+func (r Detailed) Pods() int64 {
 	var n int64
 	for _, need := range r.Needs {
 		n += int64(need.Count)
@@ -87,8 +89,8 @@ func (r Detailed) pods() int64 {
 	return n
 }
 
-// locatesAllPods reports whether the roll-up says on which machine each running pod is. That is also so if no pod runs.
-func (r Detailed) locatesAllPods() bool {
+// LocatesAllPods reports whether the roll-up says on which machine each running pod is. That is also so if no pod runs.
+func (r Detailed) LocatesAllPods() bool {
 	located := map[string]int32{}
 	for _, pods := range r.Standing {
 		for id, n := range pods {
@@ -132,7 +134,7 @@ func RollUpFromProto(in *fleetpb.ClusterCapacityNeeds) (*RollUp, error) {
 		Needs: snapshot.Needs, Daemons: snapshot.Daemons, Quotas: snapshot.Quotas, UntriedNodes: snapshot.UntriedNodes,
 		Standing: survey.Pods, EvictionWeights: survey.EvictionWeights, Unprotected: survey.Unprotected, Message: in,
 		jobs: survey.Jobs, transient: survey.Transient, local: survey.Local, nodes: nodes, devices: devices}
-	if pods := (Detailed{r}).pods(); pods > maxPods {
+	if pods := (Detailed{r}).Pods(); pods > maxPods {
 		return nil, fmt.Errorf("needs: %d pods in total: must be at most %d", pods, maxPods)
 	}
 	return r, nil

@@ -1,4 +1,4 @@
-package engine
+package message
 
 import (
 	"cmp"
@@ -18,16 +18,16 @@ const (
 	maxRoomReport = 3 << 20
 	// Bounds of a reservation.
 	maxReservationID, maxReservedPools, maxReservedMachines = 512, 1000, 1_000_000
-	minTTL, maxTTL                                          = time.Second, 24 * time.Hour
+	minTTL, MaxTTL                                          = time.Second, 24 * time.Hour
 )
 
 // Reservation is a validated request of a dispatcher.
 type Reservation struct {
 	Cluster  string
-	key      reservationKey
-	machines map[stock.Pool]int32
-	keep     map[stock.Pool]int32
-	ttl      time.Duration
+	Key      ReservationKey
+	Machines map[stock.Pool]int32
+	Keep     map[stock.Pool]int32
+	Ttl      time.Duration
 }
 
 // ReservationFromProto converts and validates a request. Errors name the field and the value.
@@ -36,15 +36,15 @@ func ReservationFromProto(dispatcher string, in *fleetpb.ReserveRequest) (*Reser
 	if err := cmp.Or(CheckClusterID(in.GetClusterId()), CheckReservationID("reservation.id", id)); err != nil {
 		return nil, err
 	}
-	out := &Reservation{Cluster: in.GetClusterId(), key: reservationKey{dispatcher, id}, ttl: in.GetTtl().AsDuration()}
-	if out.ttl < minTTL || out.ttl > maxTTL {
-		return nil, fmt.Errorf("ttl: %s: must be between %s and %s", out.ttl, minTTL, maxTTL)
+	out := &Reservation{Cluster: in.GetClusterId(), Key: ReservationKey{dispatcher, id}, Ttl: in.GetTtl().AsDuration()}
+	if out.Ttl < minTTL || out.Ttl > MaxTTL {
+		return nil, fmt.Errorf("ttl: %s: must be between %s and %s", out.Ttl, minTTL, MaxTTL)
 	}
 	var err error
-	if out.machines, err = poolMachinesFromProto("reservation.machines", in.GetReservation().GetMachines()); err != nil {
+	if out.Machines, err = poolMachinesFromProto("reservation.machines", in.GetReservation().GetMachines()); err != nil {
 		return nil, err
 	}
-	if out.keep, err = poolMachinesFromProto("keep", in.GetKeep()); err != nil {
+	if out.Keep, err = poolMachinesFromProto("keep", in.GetKeep()); err != nil {
 		return nil, err
 	}
 	return out, nil
@@ -105,5 +105,5 @@ func CheckRoomReport(in *fleetpb.RoomReport) error {
 	return nil
 }
 
-// reservationKey has no dispatcher if the autoscaler runs without TLS.
-type reservationKey struct{ dispatcher, id string }
+// ReservationKey has no dispatcher if the autoscaler runs without TLS.
+type ReservationKey struct{ Dispatcher, ID string }

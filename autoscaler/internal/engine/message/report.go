@@ -1,4 +1,4 @@
-package engine
+package message
 
 import (
 	"fmt"
@@ -9,10 +9,10 @@ import (
 )
 
 const (
-	// MaxObservations bounds a report. maxNodeName and maxNodeResources bound what is stored of an observation.
-	MaxObservations, maxNodeName, maxNodeResources = 10_000, 253, 100
-	// maxNodeLabels bounds the labels of an observation, and maxLabel the bytes of a key, an equals sign and a value.
-	maxNodeLabels, maxLabel = 256, 317 + 1 + 63
+	// MaxObservations bounds a report. maxNodeName and MaxNodeResources bound what is stored of an observation.
+	MaxObservations, maxNodeName, MaxNodeResources = 10_000, 253, 100
+	// MaxNodeLabels bounds the labels of an observation, and maxLabel the bytes of a key, an equals sign and a value.
+	MaxNodeLabels, maxLabel = 256, 317 + 1 + 63
 )
 
 // Observation is what a cluster reports about a machine.
@@ -51,8 +51,8 @@ func ObservationsFromProto(in *fleetpb.MachineReport) ([]Observation, error) {
 		if err := checkText("node_name", m.GetNodeName(), maxNodeName); err != nil {
 			return nil, fmt.Errorf("machines[%d].%w", i, err)
 		}
-		if n := len(m.GetAllocatable()); n > maxNodeResources {
-			return nil, fmt.Errorf("machines[%d].allocatable: %d resources: must be at most %d", i, n, maxNodeResources)
+		if n := len(m.GetAllocatable()); n > MaxNodeResources {
+			return nil, fmt.Errorf("machines[%d].allocatable: %d resources: must be at most %d", i, n, MaxNodeResources)
 		}
 		for name := range m.GetAllocatable() {
 			if err := checkText("allocatable", name, maxText); err != nil {
@@ -90,8 +90,8 @@ func ObservationsFromProto(in *fleetpb.MachineReport) ([]Observation, error) {
 }
 
 func checkLabels(labels map[string]string) error {
-	if len(labels) > maxNodeLabels {
-		return fmt.Errorf("labels: %d labels: must be at most %d", len(labels), maxNodeLabels)
+	if len(labels) > MaxNodeLabels {
+		return fmt.Errorf("labels: %d labels: must be at most %d", len(labels), MaxNodeLabels)
 	}
 	for key, value := range labels {
 		if key == "" || strings.Contains(key, "=") {

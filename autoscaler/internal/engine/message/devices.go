@@ -1,4 +1,4 @@
-package engine
+package message
 
 import (
 	"cmp"
@@ -11,11 +11,11 @@ import (
 	"github.com/drover-sh/drover/internal/model/devices"
 )
 
-// clusterDevices is the validated field devices of a roll-up.
-type clusterDevices struct {
-	byTemplate, byMachine map[string]*fleetpb.DeviceSupply
-	undescribed           sets.Set[string]
-	classes               map[corev1.ResourceName]devices.Class
+// Devices is the validated field devices of a roll-up.
+type Devices struct {
+	ByTemplate, ByMachine map[string]*fleetpb.DeviceSupply
+	Undescribed           sets.Set[string]
+	Classes               map[corev1.ResourceName]devices.Class
 }
 
 const (
@@ -25,26 +25,26 @@ const (
 	maxDeviceAmount = 1 << 40
 )
 
-func clusterDevicesFromProto(in *fleetpb.ClusterDevices) (*clusterDevices, error) {
+func clusterDevicesFromProto(in *fleetpb.ClusterDevices) (*Devices, error) {
 	if in == nil {
 		return nil, nil
 	}
-	d := &clusterDevices{byTemplate: map[string]*fleetpb.DeviceSupply{}, byMachine: map[string]*fleetpb.DeviceSupply{},
-		undescribed: sets.New(in.GetUndescribed()...), classes: map[corev1.ResourceName]devices.Class{}}
+	d := &Devices{ByTemplate: map[string]*fleetpb.DeviceSupply{}, ByMachine: map[string]*fleetpb.DeviceSupply{},
+		Undescribed: sets.New(in.GetUndescribed()...), Classes: map[corev1.ResourceName]devices.Class{}}
 	for i, s := range in.GetSupplies() {
 		if err := checkSupply(s); err != nil {
 			return nil, fmt.Errorf("supplies[%d].%w", i, err)
 		}
-		d.byTemplate[s.GetTemplate().GetId()] = s
+		d.ByTemplate[s.GetTemplate().GetId()] = s
 		for _, id := range s.GetMachines() {
-			d.byMachine[id] = s
+			d.ByMachine[id] = s
 		}
 	}
 	for i, c := range in.GetClasses() {
 		if n := len(c.GetVendors()); n > devices.MaxVendors {
 			return nil, fmt.Errorf("classes[%d].vendors: %d entries: must be at most %d", i, n, devices.MaxVendors)
 		}
-		d.classes[corev1.ResourceName(c.GetResource())] = devices.Class{Name: c.GetName(), Vendors: c.GetVendors()}
+		d.Classes[corev1.ResourceName(c.GetResource())] = devices.Class{Name: c.GetName(), Vendors: c.GetVendors()}
 	}
 	return d, nil
 }
