@@ -14,6 +14,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/replica"
 	"github.com/drover-sh/drover/autoscaler/internal/runner"
 	"github.com/drover-sh/drover/autoscaler/internal/server"
@@ -25,7 +26,7 @@ type (
 	// Engine is the state machine of the autoscaler.
 	Engine = engine.Engine
 	// Policy has the settings of an Engine.
-	Policy = engine.Policy
+	Policy = scope.Policy
 	// Planner is the type of plan.Fleet.
 	Planner = engine.Planner
 	// RollUp is a validated roll-up of a cluster.
@@ -39,7 +40,7 @@ type (
 	// Call is a call of the provider.
 	Call = engine.Call
 	// Note is a decision or observation for the log.
-	Note = engine.Note
+	Note = scope.Note
 	// MachineState is the state in a machine's life cycle.
 	MachineState = machine.State
 	// Record is the stored state of a cluster besides its roll-up.
@@ -93,7 +94,7 @@ func NewEngine(policy Policy, planner Planner, newID func() string) *Engine {
 }
 
 // PolicyFrom converts a configuration, and sets defaults for missing fields.
-func PolicyFrom(c configv1alpha1.PolicyConfig) Policy { return engine.PolicyFrom(c) }
+func PolicyFrom(c configv1alpha1.PolicyConfig) Policy { return scope.PolicyFrom(c) }
 
 // RandomID returns ten random lower-case letters and digits.
 func RandomID() string { return server.RandomID() }

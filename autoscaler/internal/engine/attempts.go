@@ -4,13 +4,14 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
 // attempts pauses the claims of gangs that have had to give them up, usually as the other cluster could not drain enough machines. Otherwise such a
 // gang would launch a part of its machines after each pause of the brake Refusal.
 type attempts struct {
-	*scope
+	*scope.Scope
 	// claiming: the last plan had claims.
 	claiming bool
 	// failures is how often in a row the claims for the needs in short were given up. They are not made again before retryAt.
@@ -33,15 +34,15 @@ func (a *attempts) follow(now time.Time, p *plan.Plan) {
 	switch onlyGangs := len(p.Wants) > 0 && !slices.ContainsFunc(p.Wants, func(w plan.Want) bool { return w.AtOnce == 1 }); {
 	case !onlyGangs || !slices.Equal(short, a.short):
 		if now.Before(a.retryAt) {
-			a.wake(now)
+			a.Wake(now)
 		}
 		a.failures, a.retryAt = 0, time.Time{}
 	case a.claiming && len(p.Claims) == 0:
 		a.failures = min(a.failures+1, maxClaimFailures)
-		a.retryAt = a.after(now, a.policy.KeptBackoff<<a.failures)
+		a.retryAt = a.After(now, a.Policy.KeptBackoff<<a.failures)
 	}
 	a.claiming, a.short = len(p.Claims) > 0, short
 }
 
 // paused reports whether the cluster may claim no machines now.
-func (a *attempts) paused(now time.Time) bool { return a.before(now, a.retryAt) }
+func (a *attempts) paused(now time.Time) bool { return a.Before(now, a.retryAt) }

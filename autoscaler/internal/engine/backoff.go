@@ -11,6 +11,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -19,14 +20,14 @@ import (
 
 // backoffs are the pauses without launches for a cluster, in the pools where launches have failed.
 type backoffs struct {
-	*scope
+	*scope.Scope
 	of map[stock.Pool]*backoff
 	// quotas are the pauses that many pools share, by their requirements as text.
 	quotas map[string]*quotaBackoff
 }
 
 // newBackoffs returns the state without pauses.
-func newBackoffs(s *scope) backoffs {
+func newBackoffs(s *scope.Scope) backoffs {
 	return backoffs{s, map[stock.Pool]*backoff{}, map[string]*quotaBackoff{}}
 }
 
@@ -40,7 +41,7 @@ type backoff struct {
 func (b *backoff) until() time.Time { return b.failedAt.Add(b.pause) }
 
 // extend records a failed launch. Launches that were requested together extend the pause only once.
-func (b *backoff) extend(now time.Time, p *Policy, m *machine.Machine, message string) {
+func (b *backoff) extend(now time.Time, p *scope.Policy, m *machine.Machine, message string) {
 	if b.message = message; b.pause == 0 || m.RequestedAt.After(b.failedAt) {
 		b.failedAt, b.pause = now, min(max(2*b.pause, p.BackoffBase), p.BackoffMax)
 	}
@@ -64,21 +65,21 @@ func (s backoffs) fail(now time.Time, m *machine.Machine, message string) {
 	if s.of[m.Pool()] == nil {
 		s.of[m.Pool()] = &backoff{}
 	}
-	s.of[m.Pool()].extend(now, &s.policy, m, message)
+	s.of[m.Pool()].extend(now, &s.Policy, m, message)
 }
 
 // failLate records that machines like m have not become Ready so many times in a row. Their launches have ended the earlier pauses.
 func (s backoffs) failLate(now time.Time, m *machine.Machine, message string, times int) {
 	s.fail(now, m, message)
 	if times > 1 {
-		s.of[m.Pool()].pause = s.policy.BackoffMax
+		s.of[m.Pool()].pause = s.Policy.BackoffMax
 	}
 }
 
 // exceed records a launch that has failed because of a quota.
 func (s backoffs) exceed(now time.Time, m *machine.Machine, quota provider.Quota, message string) {
 	key, size := fmt.Sprint(quota.Requirements), m.Allocatable[corev1.ResourceCPU]
-	if o := s.offering(m.Offering); o != nil {
+	if o := s.Offering(m.Offering); o != nil {
 		size = offering.CapacityOf(o, corev1.ResourceCPU)
 	}
 	if s.quotas[key] == nil {
@@ -88,13 +89,13 @@ func (s backoffs) exceed(now time.Time, m *machine.Machine, quota provider.Quota
 	if size < q.millicores || !m.RequestedAt.Before(q.until()) {
 		q.millicores = size
 	}
-	q.extend(now, &s.policy, m, message)
+	q.extend(now, &s.Policy, m, message)
 }
 
 // launched ends the pauses for quotas that a machine has shown to have room again.
 func (s backoffs) launched(m *machine.Machine) {
 	maps.DeleteFunc(s.quotas, func(_ string, q *quotaBackoff) bool {
-		return q.counts(s.offering(m.Offering)) && !m.RequestedAt.Before(q.until())
+		return q.counts(s.Offering(m.Offering)) && !m.RequestedAt.Before(q.until())
 	})
 }
 
@@ -104,7 +105,7 @@ func (s backoffs) covering(at stock.Pool) (all []*backoff) {
 		all = append(all, b)
 	}
 	for _, q := range s.quotas {
-		if q.counts(s.offering(at.Offering)) {
+		if q.counts(s.Offering(at.Offering)) {
 			all = append(all, &q.backoff)
 		}
 	}
@@ -125,11 +126,11 @@ func (s backoffs) failedBeside(m *machine.Machine) bool {
 
 // expire removes pauses that are so old that the next launches may succeed. The feed shows the others as missing stock.
 func (s backoffs) expire(now time.Time, trials map[*backoff]bool) {
-	old := func(b *backoff) bool { return !trials[b] && !now.Before(b.until().Add(s.policy.BackoffMax)) }
+	old := func(b *backoff) bool { return !trials[b] && !now.Before(b.until().Add(s.Policy.BackoffMax)) }
 	maps.DeleteFunc(s.of, func(_ stock.Pool, b *backoff) bool { return old(b) })
 	maps.DeleteFunc(s.quotas, func(_ string, q *quotaBackoff) bool { return old(&q.backoff) })
 	if len(s.of)+len(s.quotas) > 0 {
-		s.publish()
+		s.Publish()
 	}
 }
 
@@ -137,16 +138,16 @@ func (s backoffs) expire(now time.Time, trials map[*backoff]bool) {
 func (s backoffs) closed(now time.Time) map[string][]string {
 	out := map[string][]string{}
 	for _, at := range stock.SortedPools(s.of) {
-		if s.before(now, s.of[at].until()) {
+		if s.Before(now, s.of[at].until()) {
 			out[at.Offering] = append(out[at.Offering], at.Domain)
 		}
 	}
 	for _, q := range s.quotas {
-		if !s.before(now, q.until()) {
+		if !s.Before(now, q.until()) {
 			continue
 		}
-		for i := range s.stock.Offerings {
-			if o := &s.stock.Offerings[i]; offering.CapacityOf(o, corev1.ResourceCPU) >= q.millicores && q.counts(o) {
+		for i := range s.Stock.Offerings {
+			if o := &s.Stock.Offerings[i]; offering.CapacityOf(o, corev1.ResourceCPU) >= q.millicores && q.counts(o) {
 				out[o.Name] = make([]string, len(o.Domains))
 				for j, d := range o.Domains {
 					out[o.Name][j] = d.Name
@@ -160,7 +161,7 @@ func (s backoffs) closed(now time.Time) map[string][]string {
 // byZone counts the pools in which launches have failed lately.
 func (s backoffs) byZone() (pools map[string]int) {
 	for at := range s.of {
-		if o := s.offering(at.Offering); o != nil {
+		if o := s.Offering(at.Offering); o != nil {
 			zone := offering.ZoneIn(&o.Offering, offering.DomainOf(&o.Offering, at.Domain))
 			lazymap.Put(&pools, zone, pools[zone]+1)
 		}
@@ -178,7 +179,7 @@ func (s backoffs) describe(now time.Time, offering string, usable func(area) boo
 		affects := func(o provider.Offering) bool {
 			return (offering == "" || o.Name == offering) && q.counts(&o) && usable(area{Pool: stock.Pool{Offering: o.Name}})
 		}
-		if now.Before(q.until()) && slices.ContainsFunc(s.stock.Offerings, affects) {
+		if now.Before(q.until()) && slices.ContainsFunc(s.Stock.Offerings, affects) {
 			return text("a quota of the provider is used up", &q.backoff)
 		}
 	}

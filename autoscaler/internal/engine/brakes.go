@@ -11,6 +11,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/removal"
 )
@@ -25,7 +26,7 @@ const unlimited = math.MaxInt32
 // brakes evaluates the autoscaler's brakes for a cluster. The table in package removal says which of them apply to a removal. A brake
 // compares times with scope.before, which schedules the cluster's next plan.
 type brakes struct {
-	*scope
+	*scope.Scope
 	demand   *demand
 	machines *machines
 	reclaims *reclaims
@@ -41,9 +42,9 @@ const reclaimWindow = time.Minute
 // disabled returns why the policy allows no removal; empty if it does.
 func (b *brakes) disabled() string {
 	switch {
-	case b.policy.DryRun:
+	case b.Policy.DryRun:
 		return "dry run"
-	case b.policy.DisableReclaim:
+	case b.Policy.DisableReclaim:
 		return "reclaim is disabled"
 	}
 	return ""
@@ -51,7 +52,7 @@ func (b *brakes) disabled() string {
 
 func (b *brakes) updateHold(now time.Time) {
 	reason, until := b.demand.collapsed(now)
-	b.before(now, until)
+	b.Before(now, until)
 	if reason = cmp.Or(b.demand.blocked(now), reason); !b.demand.reported {
 		reason = "no roll-up since the autoscaler started"
 	}
@@ -76,7 +77,7 @@ func (b *brakes) allow(now time.Time, r removal.Removal) int32 {
 func (b *brakes) noStock(now time.Time, r removal.Removal) map[string]bool {
 	paused := map[string]bool{}
 	for _, m := range b.machines.Sorted() {
-		if r.Obeys(removal.NoStock) && b.before(now, m.PostponedAt.Add(replanPeriod)) {
+		if r.Obeys(removal.NoStock) && b.Before(now, m.PostponedAt.Add(replanPeriod)) {
 			paused[m.GroupName()] = true
 		}
 	}
@@ -87,13 +88,13 @@ func (b *brakes) noStock(now time.Time, r removal.Removal) map[string]bool {
 func (b *brakes) started(now time.Time, r removal.Removal, n int32) {
 	if r.Obeys(removal.Rate) {
 		b.grants = append(b.grants, grant{now, n})
-		b.changed()
+		b.Changed()
 	}
 }
 
 // delayedUntil evaluates the brake Delay for a machine whose delay ends at a time.
 func (b *brakes) delayedUntil(now time.Time, r removal.Removal, end time.Time) bool {
-	return r.Obeys(removal.Delay) && b.before(now, end)
+	return r.Obeys(removal.Delay) && b.Before(now, end)
 }
 
 // rate returns how many removals the limit per minute allows.
@@ -101,8 +102,8 @@ func (b *brakes) rate(now time.Time, r removal.Removal) int32 {
 	if !r.Obeys(removal.Rate) {
 		return unlimited
 	}
-	b.grants = slices.DeleteFunc(b.grants, func(g grant) bool { return !b.before(now, g.At.Add(reclaimWindow)) })
-	left := b.policy.MaxReclaimsPerMinute
+	b.grants = slices.DeleteFunc(b.grants, func(g grant) bool { return !b.Before(now, g.At.Add(reclaimWindow)) })
+	left := b.Policy.MaxReclaimsPerMinute
 	for _, g := range b.grants {
 		left -= g.Count
 	}
@@ -115,8 +116,8 @@ func (b *brakes) budget(now time.Time, r removal.Removal) int32 {
 	if !r.Obeys(removal.Budget) {
 		return left
 	}
-	for _, budget := range b.policy.DisruptionBudgets {
-		if size := budgetSize(now, b.scope, budget, b.machines.Count((*machine.Machine).Up)); size != unlimited {
+	for _, budget := range b.Policy.DisruptionBudgets {
+		if size := budgetSize(now, b.Scope, budget, b.machines.Count((*machine.Machine).Up)); size != unlimited {
 			left = max(0, min(left, size-b.reclaims.wanted()))
 		}
 	}
@@ -124,15 +125,15 @@ func (b *brakes) budget(now time.Time, r removal.Removal) int32 {
 }
 
 // budgetSize returns how many of some machines a budget allows to remove at a time. An invalid one allows none.
-func budgetSize(now time.Time, s *scope, budget configv1alpha1.DisruptionBudget, machines int) int32 {
+func budgetSize(now time.Time, s *scope.Scope, budget configv1alpha1.DisruptionBudget, machines int) int32 {
 	if budget.Schedule != "" {
 		schedule, err := cron.ParseStandard(budget.Schedule)
 		if err != nil || budget.Duration == nil {
 			return 0
 		}
-		s.before(now, schedule.Next(now.UTC()))
+		s.Before(now, schedule.Next(now.UTC()))
 		began := schedule.Next(now.UTC().Add(-budget.Duration.Duration))
-		if began.IsZero() || began.After(now) || !s.before(now, began.Add(budget.Duration.Duration)) {
+		if began.IsZero() || began.After(now) || !s.Before(now, began.Add(budget.Duration.Duration)) {
 			return unlimited
 		}
 	}
@@ -154,6 +155,6 @@ func (b *brakes) replacements(r removal.Removal) int32 {
 func (b *brakes) maxReplacements() (limit, replaced int) {
 	replaced = b.machines.Count(func(m *machine.Machine) bool { return m.IsReplaced() && !m.InGracePeriod() })
 	// The configuration is validated, and an error would allow none.
-	limit, _ = intstr.GetScaledValueFromIntOrPercent(&b.policy.MaxReplacements, max(b.machines.Count((*machine.Machine).Up)-replaced, 1), true)
+	limit, _ = intstr.GetScaledValueFromIntOrPercent(&b.Policy.MaxReplacements, max(b.machines.Count((*machine.Machine).Up)-replaced, 1), true)
 	return limit, replaced
 }

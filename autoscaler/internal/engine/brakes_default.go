@@ -17,8 +17,8 @@ var defaultBudget = intstr.FromString("10%")
 // hasDefaultBudget reports whether the default budget applies to the removal of a machine. Another replacement.maxNodes than its default
 // is the user's budget for replacements.
 func (b *brakes) hasDefaultBudget(m *machine.Machine, r removal.Removal) bool {
-	configured := len(b.policy.DisruptionBudgets) > 0 || m.NodeGroup != nil && len(m.NodeGroup.Budgets) > 0 ||
-		r.Cause == capacity.RemovalReplaced && b.policy.MaxReplacements != defaultBudget
+	configured := len(b.Policy.DisruptionBudgets) > 0 || m.NodeGroup != nil && len(m.NodeGroup.Budgets) > 0 ||
+		r.Cause == capacity.RemovalReplaced && b.Policy.MaxReplacements != defaultBudget
 	return !configured && b.demand.hasPods(m)
 }
 
@@ -47,7 +47,7 @@ func (b *brakes) defaultBudget(now time.Time) int32 {
 			withPods++
 		}
 		drains := m.State == machine.Reclaiming && !m.WasEmpty && !m.Drained || m.AwaitsReplacement() && b.demand.hasPods(m)
-		lingers := drains && !m.StoppingSince.IsZero() && !b.before(now, m.StoppingSince.Add(configv1alpha1.DefaultDrainDeadline))
+		lingers := drains && !m.StoppingSince.IsZero() && !b.Before(now, m.StoppingSince.Add(configv1alpha1.DefaultDrainDeadline))
 		if drains && !lingers && !m.Unready(now) {
 			draining++
 		}
@@ -85,8 +85,8 @@ func (b *brakes) replacementsAtOnce(now time.Time) int32 {
 	}
 	limit, _ := b.maxReplacements()
 	most := int32(limit)
-	for _, budget := range b.policy.DisruptionBudgets {
-		most = min(most, budgetSize(now, b.scope, budget, b.machines.Count((*machine.Machine).Up)))
+	for _, budget := range b.Policy.DisruptionBudgets {
+		most = min(most, budgetSize(now, b.Scope, budget, b.machines.Count((*machine.Machine).Up)))
 	}
 	return most
 }

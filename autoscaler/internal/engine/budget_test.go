@@ -11,6 +11,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 )
 
 func TestBudget(t *testing.T) {
@@ -33,7 +34,7 @@ func TestBudget(t *testing.T) {
 			budgets: []configv1alpha1.DisruptionBudget{{Nodes: intstr.FromInt32(0), Schedule: "0 9 * * 1-5", Duration: eight}}},
 	} {
 		t.Run(test.rule, func(t *testing.T) {
-			c := New(Policy{DisruptionBudgets: test.budgets}, nil, nil).cluster("east", test.now)
+			c := New(scope.Policy{DisruptionBudgets: test.budgets}, nil, nil).cluster("east", test.now)
 			for i := range 10 {
 				m := &machine.Machine{State: machine.Active}
 				m.ID = fmt.Sprint(i)
@@ -43,7 +44,7 @@ func TestBudget(t *testing.T) {
 				c.machines.add(m)
 			}
 			c.reclaims.all = []*instruction{{Want: 1}}
-			if got, changes := c.brakes.budget(test.now, surplusRemoval), c.turn.deadline; got != test.want || !changes.Equal(test.changes) {
+			if got, changes := c.brakes.budget(test.now, surplusRemoval), c.Turn.Deadline; got != test.want || !changes.Equal(test.changes) {
 				t.Errorf("got %d until %s, want %d until %s", got, changes, test.want, test.changes)
 			}
 		})

@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
@@ -21,7 +22,7 @@ const (
 // closing chooses the machines that get no new pods: they have to be replaced, and all pods that hold them end by themselves. Without that, one
 // Job would follow the other. The manager opens such a node for a pod that gets no other.
 type closing struct {
-	*scope
+	*scope.Scope
 	demand   *demand
 	machines *machines
 	brakes   *brakes
@@ -62,11 +63,11 @@ func (s closing) update(now time.Time) {
 
 // forgetTurn ends the pause after a turn. It also does so while reclaims are disabled, so that an earlier release can read the record.
 func (s closing) forgetTurn(now time.Time, m *machine.Machine) {
-	if !m.TurnSince.IsZero() && (s.brakes.disabled() != "" || !s.before(now, m.TurnSince.Add(closingTurn+closingPause))) {
+	if !m.TurnSince.IsZero() && (s.brakes.disabled() != "" || !s.Before(now, m.TurnSince.Add(closingTurn+closingPause))) {
 		s.set(now, m, false)
 		m.LastTurnAt = m.TurnSince
 		m.TurnSince = time.Time{}
-		s.store()
+		s.Store()
 	}
 }
 
@@ -75,11 +76,11 @@ func (s closing) helps(now time.Time, m *machine.Machine) bool {
 	switch {
 	case !m.Due(), m.DueFor.Kind == machine.ReplacedNoRoom: // the pod of the DaemonSet has to get the room that a Job leaves
 		return false
-	case !m.TurnSince.IsZero() && !s.before(now, m.TurnSince.Add(closingTurn)):
+	case !m.TurnSince.IsZero() && !s.Before(now, m.TurnSince.Add(closingTurn)):
 		return false
-	case s.before(now, m.DoNotMoveUntil), s.before(now, m.PostponedAt.Add(replanPeriod)): // its other pods cannot move
+	case s.Before(now, m.DoNotMoveUntil), s.Before(now, m.PostponedAt.Add(replanPeriod)): // its other pods cannot move
 		return false
-	case s.before(now, m.SpreadAt.Add(replanPeriod)):
+	case s.Before(now, m.SpreadAt.Add(replanPeriod)):
 		return false
 	}
 	last := s.demand.last
@@ -122,15 +123,15 @@ func (s closing) set(now time.Time, m *machine.Machine, closed bool) {
 		return
 	}
 	m.Closed = closed
-	s.changed()
+	s.Changed()
 	if closed {
 		m.TurnSince = times.Earliest(m.TurnSince, now)
-		s.machines.remark(m, "it is closed until its pods have ended: "+m.DueFor.Detail)
+		s.machines.Remark(m, "it is closed until its pods have ended: "+m.DueFor.Detail)
 		return
 	}
 	m.OpenedAt = now
 	if m.Up() {
-		s.machines.remark(m, "it is no longer closed")
+		s.machines.Remark(m, "it is no longer closed")
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
@@ -14,7 +15,7 @@ import (
 
 // cluster is the engine's state of a cluster. Each part owns its state, and uses only the parts above it.
 type cluster struct {
-	*scope
+	*scope.Scope
 	contest  *contest
 	sessions *sessions
 	demand   *demand
@@ -49,40 +50,40 @@ type cluster struct {
 	halted error
 }
 
-func newCluster(all *shared, contest *contest, id string, now time.Time) *cluster {
-	s := newScope(all, id)
-	c := &cluster{scope: s, contest: contest, demand: newDemand(s, now), claims: claims{claimant: id}, attempts: &attempts{scope: s}}
-	c.sessions = &sessions{scope: s}
+func newCluster(all *scope.Shared, contest *contest, id string, now time.Time) *cluster {
+	s := scope.New(all, id)
+	c := &cluster{Scope: s, contest: contest, demand: newDemand(s, now), claims: claims{claimant: id}, attempts: &attempts{Scope: s}}
+	c.sessions = &sessions{Scope: s}
 	c.flapping = newFlapping(s, c.demand)
 	c.machines = newMachines(s, c.demand, c.flapping)
 	index := &c.machines.Index
 	c.devices = newDeviceTemplates(s, c.demand, index)
 	c.learning = newLearning(c.devices)
-	c.reservations = &reservations{scope: s, held: map[stock.Pool]int32{}, announced: map[*message.Reservation]map[stock.Pool]int32{}}
+	c.reservations = &reservations{Scope: s, held: map[stock.Pool]int32{}, announced: map[*message.Reservation]map[stock.Pool]int32{}}
 	c.keeping = newKeeping(s, index, contest.othersWant)
 	c.setbacks = newSetbacks(s, c.demand, index)
-	c.verdicts = &verdicts{scope: s, demand: c.demand, setbacks: c.setbacks, backoffs: c.machines.backoffs, failing: c.machines.failing,
+	c.verdicts = &verdicts{Scope: s, demand: c.demand, setbacks: c.setbacks, backoffs: c.machines.backoffs, failing: c.machines.failing,
 		corrections: c.machines.corrections}
 	c.launcher = launcher{s, c.demand, c.flapping, c.machines, c.keeping, c.setbacks, c.reservations}
-	c.reclaims = &reclaims{scope: s, demand: c.demand, machines: c.machines}
-	c.groups = &nodeGroups{scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims}
-	c.brakes = &brakes{scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims, groups: c.groups}
+	c.reclaims = &reclaims{Scope: s, demand: c.demand, machines: c.machines}
+	c.groups = &nodeGroups{Scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims}
+	c.brakes = &brakes{Scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims, groups: c.groups}
 	c.others = newOthers(s, c.demand, index)
-	c.surplus = &surplus{scope: s, flapping: c.flapping, keeping: c.keeping, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes,
+	c.surplus = &surplus{Scope: s, flapping: c.flapping, keeping: c.keeping, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes,
 		reserved: c.reservations}
-	c.retiring = &retiring{scope: s, machines: c.machines, flapping: c.flapping, reserved: c.reservations}
-	c.reviews = &reviews{scope: s, brakes: c.brakes, mergedAt: now}
+	c.retiring = &retiring{Scope: s, machines: c.machines, flapping: c.flapping, reserved: c.reservations}
+	c.reviews = &reviews{Scope: s, brakes: c.brakes, mergedAt: now}
 	c.outlook = &outlook{demand: c.demand, retiring: c.retiring, needs: map[string]course{}}
 	c.replacer = replacer{s, c.demand, c.machines, c.reclaims, c.brakes, newPendingDaemons(s, c.demand, index, c.machines.corrections),
 		renewals{c.demand, c.machines, map[stock.Pool]gap{}}, closing{s, c.demand, c.machines, c.brakes},
-		&repairs{scope: s, machines: c.machines, brakes: c.brakes}}
-	c.stays = &stays{scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes, surplus: c.surplus}
+		&repairs{Scope: s, machines: c.machines, brakes: c.brakes}}
+	c.stays = &stays{Scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes, surplus: c.surplus}
 	return c
 }
 
 // accept takes a roll-up, or returns why it is ignored.
 func (c *cluster) accept(now time.Time, r message.Detailed) error {
-	if err := c.sessions.admit(now, r, c.demand.last, now.Sub(c.demand.heardAt) >= c.policy.SilentAfter); err != nil {
+	if err := c.sessions.admit(now, r, c.demand.last, now.Sub(c.demand.heardAt) >= c.Policy.SilentAfter); err != nil {
 		return err
 	}
 	c.demand.update(now, r)
@@ -101,11 +102,11 @@ func (c *cluster) awaitsHandover(now time.Time) bool {
 	until := h.delaysUntil(now, c.demand, c.machines)
 	drainedAt, drains := c.others.lastDrain()
 	if drains && c.demand.last.Standing == nil {
-		until = times.Latest(until, drainedAt.Add(c.policy.SettleTime))
+		until = times.Latest(until, drainedAt.Add(c.Policy.SettleTime))
 	}
 	if until.After(now) {
-		c.demand.setSurvey(now, c.demand.survey || drains || h.needsSurvey(now, c.scope))
-		c.agenda.setTimer(c.scope, until)
+		c.demand.setSurvey(now, c.demand.survey || drains || h.needsSurvey(now, c.Scope))
+		c.Agenda.SetTimer(c.Scope, until)
 	}
 	return until.After(now)
 }
@@ -135,15 +136,15 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	c.brakes.noteStopping(now)
 	c.replacer.start(now)
 
-	in := &plan.Cluster{ID: c.id, Held: c.brakes.held != "", HeldReason: c.brakes.held,
+	in := &plan.Cluster{ID: c.ID, Held: c.brakes.held != "", HeldReason: c.brakes.held,
 		Closed: c.machines.backoffs.closed(now), Limits: limits(now, c.machines, c.demand.last.Quotas), Setbacks: c.setbacks.current(now),
-		ShortSince: c.verdicts.shortSince, NodeCost: c.policy.NodeCostPerHour, PreferenceShare: c.policy.PreferenceShare, SecondNode: c.policy.SecondNode}
-	in.Barred, in.Reserved = c.barred(), c.reservations.usable()
+		ShortSince: c.verdicts.shortSince, NodeCost: c.Policy.NodeCostPerHour, PreferenceShare: c.Policy.PreferenceShare, SecondNode: c.Policy.SecondNode}
+	in.Barred, in.Reserved = c.Barred(), c.reservations.usable()
 	in.Avoided = c.machines.interruptions.avoided(now)
 	c.machines.failing.describe(now, in, c.machines.Sorted(), c.machines.backoffs)
 	in.Allocatable, in.Labels = c.machines.corrections.forPlan(c.demand.last)
 	c.outlook.follow(now)
-	share := c.shareOf(c.id)
+	share := c.ShareOf(c.ID)
 	in.Weight, in.Guaranteed = share.Weight, share.Guaranteed
 	if r := c.demand.last; c.demand.known && c.demand.blocked(now) == "" {
 		in.Needs, in.Daemons, in.Standing = r.Needs, r.Daemons, c.demand.standing(now, &c.machines.Index)
@@ -177,7 +178,7 @@ func (c *cluster) describeMachines(now time.Time, in *plan.Cluster) {
 			Settled: m.State == machine.Reclaiming, Unschedulable: c.machines.evidence.unschedulable(now, m)}
 		if m.State == machine.Active {
 			next.Settled, next.Reused = c.demand.settling(now, m, untried[m])
-			next.ReclaimRefused = c.before(now, m.DoNotMoveUntil) || c.machines.evidence.dead(now, m)
+			next.ReclaimRefused = c.Before(now, m.DoNotMoveUntil) || c.machines.evidence.dead(now, m)
 			c.outlook.describe(now, m, &next)
 		}
 		in.Machines = append(in.Machines, next)
@@ -186,7 +187,7 @@ func (c *cluster) describeMachines(now time.Time, in *plan.Cluster) {
 
 // lacksNode reports whether the cluster has had time to find the Node of an adopted machine, and has not. Pods must not wait for it.
 func (c *cluster) lacksNode(now time.Time, m *machine.Machine) bool {
-	return m.BeingAdopted() && c.reportedFor(now, m.LaunchedAt, c.policy.RegistrationDeadline)
+	return m.BeingAdopted() && c.ReportedFor(now, m.LaunchedAt, c.Policy.RegistrationDeadline)
 }
 
 // plannerStates has the states in which a machine is capacity.
@@ -196,7 +197,7 @@ var plannerStates = map[machine.State]plan.MachineState{machine.Requested: plan.
 // carryOut carries out the plan for the input of begin.
 func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *plan.Cluster, p *plan.Plan) {
 	c.reviews.record(now, in, p)
-	if !c.policy.DryRun {
+	if !c.Policy.DryRun {
 		c.launcher.allot(now, p)
 	}
 	c.setbacks.add(now, p.Setbacks)
@@ -208,10 +209,10 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 	c.attempts.follow(now, p)
 	_, drains := c.others.lastDrain()
 	survey := p.NeedsStanding || c.reviews.needsSurvey || c.replacer.needsSurvey() || c.setbacks.needsSurvey() || c.groups.needsSurvey ||
-		c.machines.handover.needsSurvey(now, c.scope) || drains || c.machines.evidence.missesNodes(now, c.machines.Sorted()) ||
+		c.machines.handover.needsSurvey(now, c.Scope) || drains || c.machines.evidence.missesNodes(now, c.machines.Sorted()) ||
 		slices.ContainsFunc(in.Machines, func(m plan.Machine) bool { return m.Unschedulable }) ||
 		c.machines.Count(func(m *machine.Machine) bool { return m.Unproven }) > 0
-	if !c.policy.DryRun {
+	if !c.Policy.DryRun {
 		c.launcher.launch(now, offerings, c.expectedSizes, p)
 		markPartial(c.demand, c.machines, p.Verdicts)
 		c.flapping.remember(now, p.Verdicts)

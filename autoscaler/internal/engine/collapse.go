@@ -55,5 +55,5 @@ func (d *demand) assumePast(now time.Time, pods int64) { d.history.push(level{no
 
 // collapsed returns why a collapse of the demand holds reclaims, and until when; empty if it does not.
 func (d *demand) collapsed(now time.Time) (reason string, until time.Time) {
-	return d.history.collapsed(now, d.policy.CollapseHold, d.policy.CollapseFraction)
+	return d.history.collapsed(now, d.Policy.CollapseHold, d.Policy.CollapseFraction)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -12,7 +13,7 @@ import (
 // contest names the clusters that wait for free machines. Without it, the cluster that is planned first would get all of them: one with
 // few needs, or one of the replica that has freed them.
 type contest struct {
-	fleet   *shared
+	fleet   *scope.Shared
 	own     map[string]*cluster
 	foreign map[string]*foreign
 	// prizes are the pools with free machines for which clusters wait.
@@ -35,12 +36,12 @@ func (s *contest) rivals(now time.Time) (out []plan.Rival) {
 	s.prizes = map[stock.Pool]prize{}
 	for _, r := range s.waiting() {
 		at := stock.Pool{Offering: r.Offering, Domain: r.Domain}
-		p := prize{s.fleet.stock.Free(at), last[at].until}
+		p := prize{s.fleet.Stock.Free(at), last[at].until}
 		if p.free > last[at].free {
 			p.until = now.Add(prizeTime)
 		}
 		s.prizes[at] = p
-		if r.Collects = r.AtOnce > 1 && r.Has+r.AtOnce <= min(r.Guaranteed, s.fleet.stock.Total(at)); r.Collects {
+		if r.Collects = r.AtOnce > 1 && r.Has+r.AtOnce <= min(r.Guaranteed, s.fleet.Stock.Total(at)); r.Collects {
 			r.Machines = min(r.Machines, r.Guaranteed-r.Has)
 		}
 		if r.Collects || r.AtOnce <= p.free && now.Before(p.until) {
@@ -60,7 +61,7 @@ func (s *contest) owed(cluster string) map[stock.Pool]int32 {
 	each, out := map[key]int32{}, map[stock.Pool]int32{}
 	for _, r := range s.waiting() {
 		k := key{r.ID, stock.Pool{Offering: r.Offering, Domain: r.Domain}}
-		if r.Has+r.AtOnce <= min(r.Guaranteed, s.fleet.stock.Total(k.at)) {
+		if r.Has+r.AtOnce <= min(r.Guaranteed, s.fleet.Stock.Total(k.at)) {
 			each[k] = max(each[k], min(r.Machines, r.Guaranteed-r.Has))
 		}
 		if c := s.own[r.ID]; c != nil { // the claims of other replicas are subtracted from the stock already
@@ -78,7 +79,7 @@ func (s *contest) owed(cluster string) map[stock.Pool]int32 {
 // othersWant reports whether another cluster than this one waits for machines of a pool.
 func (s *contest) othersWant(cluster string, at stock.Pool) bool {
 	inPool := func(w plan.Want) bool { return stock.Pool{Offering: w.Offering, Domain: w.Domain} == at }
-	for id := range s.fleet.agenda.short {
+	for id := range s.fleet.Agenda.Short {
 		if c := s.own[id]; c != nil && id != cluster && slices.ContainsFunc(c.verdicts.wants, inPool) {
 			return true
 		}
@@ -95,13 +96,13 @@ func (s *contest) othersWant(cluster string, at stock.Pool) bool {
 func (s *contest) waiting() (out []plan.Rival) {
 	add := func(id string, since time.Time, wants []plan.Want, has func(stock.Pool) int32) {
 		for _, w := range wants {
-			if at := (stock.Pool{Offering: w.Offering, Domain: w.Domain}); s.fleet.stock.Free(at) > 0 {
-				share := s.fleet.shareOf(id)
+			if at := (stock.Pool{Offering: w.Offering, Domain: w.Domain}); s.fleet.Stock.Free(at) > 0 {
+				share := s.fleet.ShareOf(id)
 				out = append(out, plan.Rival{ID: id, Weight: share.Weight, Guaranteed: share.Guaranteed, ShortSince: since, Want: w, Has: has(at)})
 			}
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(s.fleet.agenda.short)) {
+	for _, id := range slices.Sorted(maps.Keys(s.fleet.Agenda.Short)) {
 		if c := s.own[id]; c != nil && c.halted == nil {
 			add(id, c.verdicts.shortSince, c.verdicts.wants, c.machines.Staying)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -23,15 +24,15 @@ type Control struct{ *Engine }
 const MaxClusters = 100_000
 
 // Policy returns the current policy.
-func (e Control) Policy() Policy { return e.shared.policy }
+func (e Control) Policy() scope.Policy { return e.shared.Policy }
 
 // RequireLists makes each cluster wait for its first Survey before it is planned. The caller has to call TakeUnlisted.
-func (e Control) RequireLists() { e.shared.listsFirst = true }
+func (e Control) RequireLists() { e.shared.ListsFirst = true }
 
 // Unlistable records that the provider does not know a cluster. It is planned without a list, so that its verdicts get the error of the launch.
 func (e Control) Unlistable(now time.Time, id string) {
 	if c := e.clusters[id]; c != nil {
-		c.machines.handover.listed(now, now, c.scope)
+		c.machines.handover.listed(now, now, c.Scope)
 	}
 }
 
@@ -44,13 +45,13 @@ func (e Control) Accept(now time.Time, r *message.RollUp) error {
 func (e Control) Planner() Planner { return e.plan }
 
 // Stock returns the offerings with the stock that is left. The caller must not change them.
-func (e Control) Stock() []capacity.Offering { return e.shared.stock.Remaining() }
+func (e Control) Stock() []capacity.Offering { return e.shared.Stock.Remaining() }
 
 // NotableStock is Stock for metrics. If there are more than limit pools, it leaves out the offerings that are not in use and whose stock is unknown.
 func (e Control) NotableStock(limit int) (notable []capacity.Offering) {
-	pools, inUse := 0, e.shared.stock.InUse()
+	pools, inUse := 0, e.shared.Stock.InUse()
 	for i, o := range e.Stock() {
-		if pools += len(o.Domains); inUse[o.Name] || !e.shared.stock.Offerings[i].StockUnknown {
+		if pools += len(o.Domains); inUse[o.Name] || !e.shared.Stock.Offerings[i].StockUnknown {
 			notable = append(notable, o)
 		}
 	}
@@ -62,10 +63,10 @@ func (e Control) NotableStock(limit int) (notable []capacity.Offering) {
 
 // TakeUnlisted returns the clusters whose machines should be listed now, except the busy ones, which a later call returns.
 func (e Control) TakeUnlisted(busy map[string]bool) (ids []string) {
-	for _, id := range slices.Sorted(maps.Keys(e.shared.unlisted)) {
+	for _, id := range slices.Sorted(maps.Keys(e.shared.Unlisted)) {
 		if !busy[id] {
 			ids = append(ids, id)
-			delete(e.shared.unlisted, id)
+			delete(e.shared.Unlisted, id)
 		}
 	}
 	return ids
@@ -84,12 +85,12 @@ func (e Control) Span(id string) trace.SpanContext { return e.clusters[id].deman
 func (e Control) Record(id string) *Record { return e.clusters[id].record() }
 
 // Publish schedules the feed of a known cluster.
-func (e Control) Publish(id string) { e.clusters[id].publish() }
+func (e Control) Publish(id string) { e.clusters[id].Publish() }
 
 // Stored reports whether the whole state of a cluster is stored.
 func (e Control) Stored(id string) bool {
 	c := e.clusters[id]
-	return c == nil || !c.pending.working && !c.pending.record && !c.pending.rollUp
+	return c == nil || !c.Pending.Working && !c.Pending.Record && !c.Pending.RollUp
 }
 
 // Refuses returns an error if calls of the cluster have to be rejected.
@@ -106,16 +107,16 @@ func (e Control) Refuses(id string) error {
 // FailPlan replaces Finish for a cluster for which the planner has failed. It is planned again after a pause.
 func (e Control) FailPlan(now time.Time, id string) {
 	c := e.clusters[id]
-	c.turn.planning = false
+	c.Turn.Planning = false
 	c.demand.block(now, "planning failed for the cluster's needs: see the autoscaler's log")
-	c.wake(now)
+	c.Wake(now)
 }
 
 // Repeat adds a call to the cluster's next Work, after a pause.
 func (e Control) Repeat(now time.Time, call Call) {
 	for _, r := range call.Requests {
 		if c, m := e.find(r.Ref); m != nil {
-			c.pending.notBefore = now.Add(storeRetry)
+			c.Pending.NotBefore = now.Add(storeRetry)
 			m.Delay(now)
 			c.machines.call(m)
 		}
@@ -147,7 +148,7 @@ type Status struct {
 func (e Control) Status(id string) Status {
 	c := e.clusters[id]
 	s := Status{Machines: map[machine.State]int{}, Pods: map[plan.VerdictState]int64{}, Held: c.brakes.held != "", Silent: c.demand.silent,
-		Halted: c.halted != nil, Reclaims: c.reclaims.wanted(), Needs: c.devices.boundNeeds(), Barred: c.barred(),
+		Halted: c.halted != nil, Reclaims: c.reclaims.wanted(), Needs: c.devices.boundNeeds(), Barred: c.Barred(),
 		RepairsHeld: c.replacer.repairs.held, Closed: len(c.replacer.closing.ids())}
 	for _, m := range c.machines.Sorted() {
 		s.Machines[m.State]++
@@ -155,7 +156,7 @@ func (e Control) Status(id string) Status {
 			s.Overdue++
 			s.OverdueSince = times.Earliest(s.OverdueSince, m.DueSince)
 		}
-		switch o := c.offering(m.Offering); {
+		switch o := c.Offering(m.Offering); {
 		case !m.UsesStock():
 		case o != nil:
 			s.CostPerHour += offering.CostIn(&o.Offering, m.Domain)

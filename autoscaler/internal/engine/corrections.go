@@ -17,6 +17,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -36,7 +37,7 @@ const (
 
 // corrections has what a cluster's Nodes have shown about the offerings. Nodes of other clusters do not count.
 type corrections struct {
-	*scope
+	*scope.Scope
 	// byOffering is replaced, and never modified. seenAt is when each of these offerings last had a node, or the last restart.
 	byOffering map[string]correction
 	seenAt     map[string]time.Time
@@ -65,10 +66,10 @@ func (s *corrections) report(m *machine.Machine, o message.Observation) (changed
 
 // update derives the corrections from the machines. An offering without machines keeps its correction.
 func (s *corrections) update(now time.Time, machines []*machine.Machine) {
-	if now.Before(s.dueAt) && s.stockVersion == s.stock.Version {
+	if now.Before(s.dueAt) && s.stockVersion == s.Stock.Version {
 		return
 	}
-	s.dueAt, s.stockVersion = now.Add(correctionPeriod), s.stock.Version
+	s.dueAt, s.stockVersion = now.Add(correctionPeriod), s.Stock.Version
 	of, next, seenAt := map[string][]*machine.Machine{}, map[string]correction{}, map[string]time.Time{}
 	for name := range s.byOffering {
 		of[name] = nil
@@ -83,8 +84,8 @@ func (s *corrections) update(now time.Time, machines []*machine.Machine) {
 		if len(own) > 0 || seen.IsZero() {
 			seen = now
 		}
-		if o := s.offering(name); o != nil { // else it may come back, as after a restart of the provider
-			if c = revised(c, now, o, o.TemplateFor(s.id), own); now.Sub(seen) >= deviceRetry {
+		if o := s.Offering(name); o != nil { // else it may come back, as after a restart of the provider
+			if c = revised(c, now, o, o.TemplateFor(s.ID), own); now.Sub(seen) >= deviceRetry {
 				maps.DeleteFunc(c.Allocatable, func(r corev1.ResourceName, n int64) bool { return offering.IsDevice(r) && n < o.Allocatable[r] })
 			}
 		}
@@ -98,7 +99,7 @@ func (s *corrections) update(now time.Time, machines []*machine.Machine) {
 	}
 	if s.seenAt = seenAt; len(next)+len(s.byOffering) > 0 && !reflect.DeepEqual(next, s.byOffering) {
 		s.set(next)
-		s.changed()
+		s.Changed()
 	}
 }
 
@@ -165,7 +166,7 @@ func (s *corrections) apply(o provider.Offering) provider.Offering {
 func (s *corrections) forPlan(r message.Detailed) (sizes map[string]capacity.Resources, byDomain map[string]map[string]map[string]string) {
 	sizes = map[string]capacity.Resources{}
 	for name, c := range s.byOffering {
-		o := s.offering(name)
+		o := s.Offering(name)
 		if o == nil {
 			continue
 		}
@@ -179,7 +180,7 @@ func (s *corrections) forPlan(r message.Detailed) (sizes map[string]capacity.Res
 			}
 		}
 	}
-	assumeStorage(sizes, s.offerings(), r)
+	assumeStorage(sizes, s.Offerings(), r)
 	return sizes, byDomain
 }
 
@@ -188,7 +189,7 @@ func (s *corrections) expected(r message.Detailed) iter.Seq[provider.Offering] {
 	keys := implied.KeysOf(r.Needs, r.Daemons)
 	sizes, _ := s.forPlan(r)
 	return func(yield func(provider.Offering) bool) {
-		for _, o := range s.offerings() {
+		for _, o := range s.Offerings() {
 			o = s.apply(o)
 			if size := sizes[o.Name]; size != nil {
 				o.Allocatable = size
@@ -213,7 +214,7 @@ func (s *corrections) expect(m *machine.Machine) {
 // plannedSize returns the resources that plans count on. A machine on its way also has those that need no request.
 func (s *corrections) plannedSize(m *machine.Machine) capacity.Resources {
 	size := m.KnownAllocatable()
-	if o := s.offering(m.Offering); o != nil && m.InFlight() {
+	if o := s.Offering(m.Offering); o != nil && m.InFlight() {
 		for _, name := range o.AlsoUnrequested {
 			amount, corrected := s.byOffering[o.Name].Allocatable[name]
 			if !corrected {

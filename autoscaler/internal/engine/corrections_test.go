@@ -62,7 +62,7 @@ func parseNode(text string) (capacity.Resources, labels.Set) {
 // report adds a Ready machine for each part of the text. A part begins with the zone.
 func (r *correctionRig) report(text string) {
 	for node := range strings.SplitSeq(text, ", ") {
-		m := &machine.Machine{State: machine.Launched, Request: provider.Request{Ref: provider.Ref{ID: r.shared.newID()}, Offering: r.offered.Name, Domain: node[:1],
+		m := &machine.Machine{State: machine.Launched, Request: provider.Request{Ref: provider.Ref{ID: r.shared.NewID()}, Offering: r.offered.Name, Domain: node[:1],
 			Labels: offering.LabelsIn(&r.offered.Offering, node[:1]), Allocatable: r.offered.Allocatable.Clone(), RequestedAt: r.now}}
 		if delete(m.Allocatable, "x/efa"); strings.Contains(node, "outdated") {
 			m.Outdated = "drifted"
@@ -87,7 +87,7 @@ func (r *correctionRig) restart() {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	r.Engine = New(testPolicy(), r.plan, r.shared.newID)
+	r.Engine = New(testPolicy(), r.plan, r.shared.NewID)
 	r.Restore(r.now, Saved{Records: []*Record{rec}})
 	r.passAfter(time.Second) // the offerings are not known yet
 	r.SetOfferings(r.now, []provider.Offering{r.offered})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 )
@@ -23,7 +24,7 @@ const (
 // pendingDaemons finds the machines that have to be replaced because the pod of a DaemonSet has no room on them. Nothing of it is stored: the
 // roll-up names the machines again after a restart.
 type pendingDaemons struct {
-	*scope
+	*scope.Scope
 	demand      *demand
 	machines    *machine.Index
 	corrections *corrections
@@ -36,8 +37,8 @@ type pendingDaemons struct {
 }
 
 // newPendingDaemons returns the state in which no DaemonSet waits.
-func newPendingDaemons(s *scope, d *demand, machines *machine.Index, c *corrections) *pendingDaemons {
-	return &pendingDaemons{scope: s, demand: d, machines: machines, corrections: c}
+func newPendingDaemons(s *scope.Scope, d *demand, machines *machine.Index, c *corrections) *pendingDaemons {
+	return &pendingDaemons{Scope: s, demand: d, machines: machines, corrections: c}
 }
 
 // daemonWait is what is kept about a DaemonSet while it has pending pods.
@@ -102,7 +103,7 @@ func (s *pendingDaemons) update(now time.Time) {
 			continue
 		}
 		d.follow(now, row.Pending.Machines)
-		d.possible = (len(d.since) > 0 || d.trial.begun()) && fitsAnyOffering(row.Pending, s.offerings())
+		d.possible = (len(d.since) > 0 || d.trial.begun()) && fitsAnyOffering(row.Pending, s.Offerings())
 		s.waits[id], s.current = d.daemonWait, append(s.current, d)
 	}
 	s.takeTurns(now)
@@ -130,8 +131,8 @@ func (s *pendingDaemons) takeTurns(now time.Time) {
 	othersWait := s.current[maxPendingDaemons].possible
 	s.current = s.current[:maxPendingDaemons]
 	for _, d := range s.current {
-		if othersWait && !s.before(now, d.turnEnds) {
-			d.turnEnds = s.after(now, daemonTurn)
+		if othersWait && !s.Before(now, d.turnEnds) {
+			d.turnEnds = s.After(now, daemonTurn)
 		}
 	}
 	slices.SortFunc(s.current, func(a, b pendingDaemon) int { return a.index - b.index })
@@ -158,18 +159,18 @@ func (s *pendingDaemons) needsSurvey() bool {
 
 // underway reports whether a replacement for a DaemonSet has begun lately. A consolidation waits then, as it would move pods to machines that
 // are replaced next.
-func (s *pendingDaemons) underway(now time.Time) bool { return s.before(now, s.underwayUntil) }
+func (s *pendingDaemons) underway(now time.Time) bool { return s.Before(now, s.underwayUntil) }
 
 // due returns the machines that should be replaced now, each with the DaemonSet that needs it.
 func (s *pendingDaemons) due(now time.Time) map[*machine.Machine]pendingDaemon {
 	due := map[*machine.Machine]pendingDaemon{}
 	for _, d := range s.current {
-		if d.room == nil || s.before(now, d.trial.pausedUntil) {
+		if d.room == nil || s.Before(now, d.trial.pausedUntil) {
 			continue
 		}
 		for _, id := range d.row.Pending.Machines {
 			// Pods that are terminating may free the room.
-			if m := s.machines.ByID[id]; m != nil && !s.before(now, d.since[id].Add(s.policy.SettleTime)) && s.helps(d, m) {
+			if m := s.machines.ByID[id]; m != nil && !s.Before(now, d.since[id].Add(s.Policy.SettleTime)) && s.helps(d, m) {
 				due[m] = d
 			}
 		}

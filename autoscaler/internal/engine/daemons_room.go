@@ -35,7 +35,7 @@ type roomInput struct {
 }
 
 func roomInputOf(r message.Detailed, index int, c *corrections) roomInput {
-	in := roomInput{index, c.stock.Version, c.version, r.Daemons, make(map[string]bool, len(r.Needs))}
+	in := roomInput{index, c.Stock.Version, c.version, r.Daemons, make(map[string]bool, len(r.Needs))}
 	for i := range r.Needs {
 		in.avoids[r.Needs[i].ID] = avoid(&r.Daemons[index], &r.Needs[i])
 	}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 )
 
@@ -56,14 +57,14 @@ func slowestStarts(machines []*machine.Machine) map[string]time.Duration {
 
 // limit returns how long a machine may stay Launched or Registered. It is Policy.RegistrationDeadline only if other nodes have shown
 // that this is ample: a slow machine that is terminated is paid for, and the next one is as slow.
-func (l lateness) limit(s *scope, m *machine.Machine, slowest map[string]time.Duration) time.Duration {
-	limit := s.policy.RegistrationDeadline
+func (l lateness) limit(s *scope.Scope, m *machine.Machine, slowest map[string]time.Duration) time.Duration {
+	limit := s.Policy.RegistrationDeadline
 	if took, known := slowest[m.Offering]; !known || took > limit/2 {
 		limit *= 2
 	} else if m.Probe {
 		return limit // the cause is not a slow start, and the next probe waits for this one
 	}
-	if o := s.offering(m.Offering); o != nil && o.ProvisioningTime > s.policy.RegistrationDeadline {
+	if o := s.Offering(m.Offering); o != nil && o.ProvisioningTime > s.Policy.RegistrationDeadline {
 		limit = 2 * o.ProvisioningTime
 	}
 	last := l[startKey(m)]

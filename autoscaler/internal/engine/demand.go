@@ -13,6 +13,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 )
@@ -27,7 +28,7 @@ const (
 
 // demand is what a cluster's roll-ups have said.
 type demand struct {
-	*scope
+	*scope.Scope
 	// last is the last roll-up, and needs are its needs by ID. Both are empty unless known is set.
 	last  message.Detailed
 	needs map[string]*capacity.Need
@@ -57,8 +58,8 @@ type demand struct {
 }
 
 // newDemand returns the demand of a cluster without a roll-up. Its silence counts from now.
-func newDemand(s *scope, now time.Time) *demand {
-	return &demand{scope: s, last: message.Detailed{RollUp: &message.RollUp{}}, heardAt: now}
+func newDemand(s *scope.Scope, now time.Time) *demand {
+	return &demand{Scope: s, last: message.Detailed{RollUp: &message.RollUp{}}, heardAt: now}
 }
 
 // update takes a roll-up that is accepted.
@@ -70,7 +71,7 @@ func (d *demand) update(now time.Time, r message.Detailed) {
 	// A new sequence without new content need not be stored, as a late message with the same content does no harm.
 	hasNodes := func(r message.Detailed) bool { return r.Message.GetNodes().GetManaged() > 0 }
 	if !same || last.Session != r.Session || hasNodes(last) != hasNodes(r) {
-		d.pending.rollUp, d.touched[d.id] = true, true
+		d.Pending.RollUp, d.Touched[d.ID] = true, true
 	}
 	if !d.known {
 		d.boundAt, d.dequeuedAt = now, now
@@ -84,7 +85,7 @@ func (d *demand) update(now time.Time, r message.Detailed) {
 	}
 	if r.Trace.IsSampled() {
 		d.trace, d.spans = r.Trace, 0
-	} else if !d.turn.due && !d.turn.planning {
+	} else if !d.Turn.Due && !d.Turn.Planning {
 		d.trace = trace.SpanContext{}
 	}
 	if !same && d.planned == nil {
@@ -92,7 +93,7 @@ func (d *demand) update(now time.Time, r message.Detailed) {
 	}
 	tried := r.UntriedNodes < last.UntriedNodes || r.UntriedUsable() < last.UntriedUsable()
 	if !same || !d.reported || last.Session != r.Session || tried || !r.SameSurvey(last) || !r.Nodes().SameRoom(last.Nodes()) {
-		d.wake(now)
+		d.Wake(now)
 	}
 	if slices.ContainsFunc(r.Needs, func(n capacity.Need) bool { return n.Pending > 0 }) {
 		d.ignoresPlans = r.Message.GetIgnoresPlans()
@@ -143,39 +144,39 @@ func (d *demand) unprotected(m *machine.Machine) bool {
 // heard records that the cluster is not silent.
 func (d *demand) heard(now time.Time, r message.Detailed) {
 	// A manager of an earlier release does not state its period.
-	period := cmp.Or(r.Message.GetPeriod().AsDuration(), min(now.Sub(d.contact.heardAt), d.policy.SilentAfter/missedRollUps))
-	d.contact.heard(now, max(missedRollUps*period, shortestGap))
-	if d.contact.awaited {
-		d.contact.awaited = false
-		d.wake(now)
+	period := cmp.Or(r.Message.GetPeriod().AsDuration(), min(now.Sub(d.Contact.HeardAt), d.Policy.SilentAfter/scope.MissedRollUps))
+	d.Contact.Heard(now, max(scope.MissedRollUps*period, scope.ShortestGap))
+	if d.Contact.Awaited {
+		d.Contact.Awaited = false
+		d.Wake(now)
 	}
 	if d.heardAt = now; d.silent {
 		d.silent = false
-		d.note("", "roll-ups are received again")
-		d.publish()
-		d.wake(now)
+		d.Note("", "roll-ups are received again")
+		d.Publish()
+		d.Wake(now)
 	}
 }
 
 // fallsSilent reports whether the cluster has just become silent.
 func (d *demand) fallsSilent(now time.Time) bool {
-	if !d.known || d.silent || d.before(now, d.heardAt.Add(d.policy.SilentAfter)) {
+	if !d.known || d.silent || d.Before(now, d.heardAt.Add(d.Policy.SilentAfter)) {
 		return false
 	}
 	d.silent = true
-	d.note("", fmt.Sprintf("silent: no roll-up for %s; its machines stay", d.policy.SilentAfter))
-	d.publish()
+	d.Note("", fmt.Sprintf("silent: no roll-up for %s; its machines stay", d.Policy.SilentAfter))
+	d.Publish()
 	return true
 }
 
 // block pauses all launches for the cluster.
 func (d *demand) block(now time.Time, reason string) {
-	d.blockedReason, d.blockedUntil = reason, now.Add(d.policy.BackoffMax)
+	d.blockedReason, d.blockedUntil = reason, now.Add(d.Policy.BackoffMax)
 }
 
 // blocked returns why launches are paused; empty if they are not.
 func (d *demand) blocked(now time.Time) string {
-	if d.before(now, d.blockedUntil) {
+	if d.Before(now, d.blockedUntil) {
 		return d.blockedReason
 	}
 	return ""
@@ -205,7 +206,7 @@ func (d *demand) nextCorrection() time.Time {
 		return d.boundAt.Add(correctDelay)
 	}
 	// Pods that the scheduler does not bind must not wait until it has nothing else to do.
-	return times.Earliest(d.dequeuedAt.Add(correctDelay), times.Latest(d.correctedAt, d.firstPending()).Add(busyFactor*d.policy.SettleTime))
+	return times.Earliest(d.dequeuedAt.Add(correctDelay), times.Latest(d.correctedAt, d.firstPending()).Add(busyFactor*d.Policy.SettleTime))
 }
 
 // firstPending returns since when the cluster has had pending pods.
@@ -220,10 +221,10 @@ func (d *demand) firstPending() (since time.Time) {
 func (d *demand) setSurvey(now time.Time, survey bool) {
 	if survey != d.survey {
 		d.survey = survey
-		d.publish()
+		d.Publish()
 	}
 	if survey {
-		d.before(now, d.nextCorrection())
+		d.Before(now, d.nextCorrection())
 	}
 }
 

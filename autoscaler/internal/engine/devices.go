@@ -14,6 +14,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -22,7 +23,7 @@ import (
 
 // deviceTemplates knows the devices of a cluster's machines and offerings, and what the cluster's allocator says about them.
 type deviceTemplates struct {
-	*scope
+	*scope.Scope
 	demand   *demand
 	machines *machine.Index
 	// learned is by device type, and templates by ID.
@@ -37,18 +38,18 @@ type deviceTemplates struct {
 }
 
 // newDeviceTemplates returns the state of a cluster that has learned no devices.
-func newDeviceTemplates(s *scope, d *demand, machines *machine.Index) *deviceTemplates {
-	return &deviceTemplates{scope: s, demand: d, machines: machines}
+func newDeviceTemplates(s *scope.Scope, d *demand, machines *machine.Index) *deviceTemplates {
+	return &deviceTemplates{Scope: s, demand: d, machines: machines}
 }
 
 // unused reports whether no offering has a template.
 func (s *deviceTemplates) unused() bool {
-	return len(s.templates) == 0 && !s.stock.Index.DescribesDevices
+	return len(s.templates) == 0 && !s.Stock.Index.DescribesDevices
 }
 
 // of returns the template of the offering with this index; nil if its devices are unknown.
 func (s *deviceTemplates) of(index int) *fleetpb.DeviceTemplate {
-	h := s.stock.DeviceHardware()
+	h := s.Stock.DeviceHardware()
 	return cmp.Or(h.Described[index], s.templates[s.learned[h.Types[index]].Template])
 }
 
@@ -60,7 +61,7 @@ func (s *deviceTemplates) largest(indexes ...int) string {
 	}
 	var most *fleetpb.DeviceTemplate
 	for _, i := range indexes {
-		if t := s.of(i); t.GetDevices() > most.GetDevices() && s.provisional[s.stock.DeviceHardware().Types[i]] == nil {
+		if t := s.of(i); t.GetDevices() > most.GetDevices() && s.provisional[s.Stock.DeviceHardware().Types[i]] == nil {
 			most = t
 		}
 	}
@@ -73,8 +74,8 @@ func (s *deviceTemplates) rows() []*fleetpb.DeviceTemplate {
 		return nil
 	}
 	byID := map[string]*fleetpb.DeviceTemplate{}
-	for i := range s.stock.Offerings {
-		if t := s.of(i); t != nil && offering.MayUse(&s.stock.Offerings[i], s.id) {
+	for i := range s.Stock.Offerings {
+		if t := s.of(i); t != nil && offering.MayUse(&s.Stock.Offerings[i], s.ID) {
 			byID[t.GetId()] = t
 		}
 	}
@@ -100,11 +101,11 @@ func (s *deviceTemplates) update(now time.Time) {
 
 // offered returns the answer for an offering; nil if there is none.
 func (s *deviceTemplates) offered(name string) *fleetpb.DeviceSupply {
-	i, found := s.stock.Index.Positions[name]
+	i, found := s.Stock.Index.Positions[name]
 	if !found || len(s.supplies) == 0 {
 		return nil
 	}
-	kind := s.stock.DeviceHardware().Types[i]
+	kind := s.Stock.DeviceHardware().Types[i]
 	return cmp.Or(s.corrected[kind], s.provisional[kind], s.supplies[s.of(i).GetId()])
 }
 
@@ -129,9 +130,9 @@ func (s *deviceTemplates) supplyOf(m *machine.Machine) *fleetpb.DeviceSupply {
 func (s *deviceTemplates) describe(in *plan.Cluster) {
 	// Claims wait for the cluster's answer to a new template. It comes with the next roll-up.
 	unanswered := sync.OnceValue(func() *fleetpb.DeviceSupply { return amounts.None(in.Needs) })
-	amounts.Apply(in, s.stock.Remaining(), amounts.Supplies{
+	amounts.Apply(in, s.Stock.Remaining(), amounts.Supplies{
 		Offering: func(name string) *fleetpb.DeviceSupply {
-			if len(s.supplies) > 0 && s.offered(name) == nil && s.of(s.stock.Index.Positions[name]) != nil {
+			if len(s.supplies) > 0 && s.offered(name) == nil && s.of(s.Stock.Index.Positions[name]) != nil {
 				return unanswered()
 			}
 			return s.offered(name)
@@ -159,9 +160,9 @@ func (s *deviceTemplates) taintedMatch(p *capacity.Profile) string {
 	if p.Devices == nil {
 		return ""
 	}
-	for i := range s.stock.Offerings {
-		o := &s.stock.Offerings[i]
-		if taint := capacity.FirstUntolerated(p.Tolerations, o.Taints); taint != nil && offering.MayUse(o, s.id) && s.offered(o.Name).GetAmounts()[p.Devices.ID] > 0 {
+	for i := range s.Stock.Offerings {
+		o := &s.Stock.Offerings[i]
+		if taint := capacity.FirstUntolerated(p.Tolerations, o.Taints); taint != nil && offering.MayUse(o, s.ID) && s.offered(o.Name).GetAmounts()[p.Devices.ID] > 0 {
 			return fmt.Sprintf("; %s has such devices, but the pods do not tolerate its taint %s", o.Name, taint.ToString())
 		}
 	}
@@ -188,7 +189,7 @@ func (s *deviceTemplates) boundNeeds() []capacity.Need {
 
 // exceedsListed reports whether a node serves more claims for a class than its offering lists devices.
 func (s *deviceTemplates) exceedsListed(name corev1.ResourceName) bool {
-	return len(s.supplies) > 0 && slices.ContainsFunc(s.stock.Offerings, func(o provider.Offering) bool {
+	return len(s.supplies) > 0 && slices.ContainsFunc(s.Stock.Offerings, func(o provider.Offering) bool {
 		return s.offered(o.Name).GetAmounts()[string(name)] > o.Allocatable[name]
 	})
 }

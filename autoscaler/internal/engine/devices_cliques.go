@@ -34,8 +34,8 @@ func (s *deviceTemplates) assumeCliques(now time.Time, in *plan.Cluster) {
 		}
 	}
 	assumed := map[stock.Pool]labels.Set{}
-	for i := range s.stock.Offerings {
-		o := &s.stock.Offerings[i]
+	for i := range s.Stock.Offerings {
+		o := &s.Stock.Offerings[i]
 		if lacking[o.Name] || o.Allocatable["nvidia.com/gpu"] == 0 && s.of(i) == nil {
 			continue
 		}
@@ -52,7 +52,7 @@ func (s *deviceTemplates) assumeCliques(now time.Time, in *plan.Cluster) {
 	for i := range in.Machines {
 		next := &in.Machines[i]
 		m := s.machines.ByID[next.ID]
-		if assumed[m.Pool()] != nil && (m.InFlight() || next.Labels[labelClique] == "" && s.before(now, m.ReadyAt.Add(labelTime))) {
+		if assumed[m.Pool()] != nil && (m.InFlight() || next.Labels[labelClique] == "" && s.Before(now, m.ReadyAt.Add(labelTime))) {
 			next.Labels = labels.Merge(next.Labels, assumed[m.Pool()])
 			if s.demand.needOf(m.Allotment.Pods, sharesClique) != nil { // these pods wait for the label
 				next.Settled = false

@@ -16,7 +16,7 @@ func (s *deviceTemplates) correct(newest map[string][]witness) {
 	for _, kind := range slices.Sorted(maps.Keys(newest)) {
 		witnesses := newest[kind]
 		m := witnesses[0].Machine
-		described := s.supplies[s.stock.DeviceHardware().Described[s.stock.Index.Positions[m.Offering]].GetId()]
+		described := s.supplies[s.Stock.DeviceHardware().Described[s.Stock.Index.Positions[m.Offering]].GetId()]
 		if described == nil || !agree(witnesses) {
 			continue
 		}
@@ -29,7 +29,7 @@ func (s *deviceTemplates) correct(newest map[string][]witness) {
 		}
 		lazymap.Put(&s.corrected, kind, &fleetpb.DeviceSupply{Amounts: amounts, Limits: shown.GetLimits()})
 		if last[kind] == nil {
-			s.remark(m, "its devices differ from those that its offering describes, so plans count with these")
+			s.Remark(m, "its devices differ from those that its offering describes, so plans count with these")
 		}
 	}
 }

@@ -40,11 +40,11 @@ func (s *deviceTemplates) witnesses() (ofDescribed, ofOthers map[string][]witnes
 	if reported == nil || len(reported.ByMachine) == 0 {
 		return nil, nil
 	}
-	h := s.stock.DeviceHardware()
+	h := s.Stock.DeviceHardware()
 	ofDescribed, ofOthers = map[string][]witness{}, map[string][]witness{}
 	newestFirst := func(a, b *machine.Machine) int { return b.RequestedAt.Compare(a.RequestedAt) }
 	for _, m := range slices.SortedStableFunc(slices.Values(s.machines.Sorted()), newestFirst) {
-		i, offered := s.stock.Index.Positions[m.Offering]
+		i, offered := s.Stock.Index.Positions[m.Offering]
 		t := reported.ByMachine[m.ID].GetTemplate()
 		if !offered || t == nil || !m.Up() {
 			continue
@@ -83,9 +83,9 @@ func (s *deviceTemplates) teach(now time.Time, kind string, newest []witness) {
 	entry.Confirmed = entry.Confirmed || agree(newest)
 	entry.Offering, entry.Version = w.Offering, w.Template
 	if entry.SeenAt = before.SeenAt; entry != before {
-		s.changed()
+		s.Changed()
 	} else if !now.Truncate(deviceRetry / 2).Equal(before.SeenAt.Truncate(deviceRetry / 2)) {
-		s.store()
+		s.Store()
 	}
 	entry.SeenAt = now
 	lazymap.Put(&s.learned, kind, entry)
@@ -96,15 +96,15 @@ func (s *deviceTemplates) review(now time.Time) {
 	last, used := s.provisional, map[string]bool{}
 	s.provisional = nil
 	for kind, entry := range s.learned {
-		o, supply := s.offering(entry.Offering), s.supplies[entry.Template]
+		o, supply := s.Offering(entry.Offering), s.supplies[entry.Template]
 		partial, life := s.lacksListed(o, supply), templateLife
 		if partial {
 			life = deviceRetry
 		}
-		outdated := o != nil && o.TemplateFor(s.id) != entry.Version && now.Sub(entry.SeenAt) > s.policy.SettleTime
+		outdated := o != nil && o.TemplateFor(s.ID) != entry.Version && now.Sub(entry.SeenAt) > s.Policy.SettleTime
 		if outdated || now.Sub(entry.SeenAt) >= life {
 			delete(s.learned, kind)
-			s.changed()
+			s.Changed()
 			continue
 		}
 		used[entry.Template] = true
@@ -114,7 +114,7 @@ func (s *deviceTemplates) review(now time.Time) {
 	}
 	maps.DeleteFunc(s.templates, func(id string, _ *fleetpb.DeviceTemplate) bool { return !used[id] })
 	if len(last) != len(s.provisional) {
-		s.publish()
+		s.Publish()
 	}
 }
 

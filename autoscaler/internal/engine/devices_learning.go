@@ -14,6 +14,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -38,7 +39,7 @@ const (
 // learning gets one node of an offering with unknown devices, for claims that no known offering serves, or only a large one. It asks the planner for headroom that
 // only such a node has, so stock, limits and prices apply as to any launch.
 type learning struct {
-	*scope
+	*scope.Scope
 	demand    *demand
 	machines  *machine.Index
 	templates *deviceTemplates
@@ -50,7 +51,7 @@ type learning struct {
 
 // newLearning returns the part that gets nodes for the templates to learn from.
 func newLearning(t *deviceTemplates) *learning {
-	return &learning{scope: t.scope, demand: t.demand, machines: t.machines, templates: t}
+	return &learning{Scope: t.Scope, demand: t.demand, machines: t.machines, templates: t}
 }
 
 // learnedFor returns the need for which headroom learns devices; empty for other IDs.
@@ -93,7 +94,7 @@ func (s *learning) describe(now time.Time, in *plan.Cluster) {
 	for _, id := range slices.Sorted(maps.Keys(prices)) {
 		n := s.demand.needs[id]
 		candidates := s.candidates(now, n)
-		maps.DeleteFunc(candidates, func(name string, _ sets.Empty) bool { return s.offering(name).Cost >= prices[id] })
+		maps.DeleteFunc(candidates, func(name string, _ sets.Empty) bool { return s.Offering(name).Cost >= prices[id] })
 		if len(candidates) > 0 && len(s.asked) < maxLearning {
 			s.ask(in, n, candidates)
 		}
@@ -102,8 +103,8 @@ func (s *learning) describe(now time.Time, in *plan.Cluster) {
 
 // serving counts the offerings that are known to serve the claims of a need.
 func (s *learning) serving(n *capacity.Need) (count int) {
-	for i := range s.stock.Offerings {
-		if s.templates.offered(s.stock.Offerings[i].Name).GetAmounts()[n.Profile.Devices.ID] > 0 {
+	for i := range s.Stock.Offerings {
+		if s.templates.offered(s.Stock.Offerings[i].Name).GetAmounts()[n.Profile.Devices.ID] > 0 {
 			count++
 		}
 	}
@@ -126,7 +127,7 @@ func (s *learning) pricesWorthPaying(now time.Time) (prices map[string]float64) 
 				used += float64(m.Allotment.Pods[id]) / float64(amounts[n.Profile.Devices.ID])
 			}
 		}
-		if len(needs) == 0 || used > smallShare || s.before(now, m.Since.Add(driverTime)) {
+		if len(needs) == 0 || used > smallShare || s.Before(now, m.Since.Add(driverTime)) {
 			continue
 		}
 		for _, id := range needs {
@@ -146,7 +147,7 @@ func (s *learning) ask(in *plan.Cluster, n *capacity.Need, candidates sets.Set[s
 	for name := range candidates {
 		size := in.Allocatable[name]
 		if size == nil {
-			size = s.offering(name).Allocatable
+			size = s.Offering(name).Allocatable
 		}
 		lazymap.Put(&in.Allocatable, name, size.Add(resource))
 	}
@@ -171,11 +172,11 @@ const (
 
 // candidates returns the offerings that may have devices for a need, and of which it is not known yet whether they do.
 func (s *learning) candidates(now time.Time, n *capacity.Need) sets.Set[string] {
-	models, rest := s.stock.DeviceHardware().Models, n.Profile
+	models, rest := s.Stock.DeviceHardware().Models, n.Profile
 	rest.Resources = rest.Resources.Sub(rest.Devices.Counts)
 	open, refutedModels := map[string]string{}, sets.New[string]() // open has the model of each offering
-	for i := range s.stock.Offerings {
-		o := &s.stock.Offerings[i]
+	for i := range s.Stock.Offerings {
+		o := &s.Stock.Offerings[i]
 		switch prospect := s.prospectOf(now, i, n.Profile.Devices); {
 		case prospect == refuted:
 			refutedModels.Insert(models[i])
@@ -188,8 +189,8 @@ func (s *learning) candidates(now time.Time, n *capacity.Need) sets.Set[string] 
 }
 
 func (s *learning) prospectOf(now time.Time, index int, claims *capacity.DeviceClaims) prospect {
-	o, h := &s.stock.Offerings[index], s.stock.DeviceHardware()
-	if h.Described[index] != nil || !offering.MayUse(o, s.id) || devices.Guess(claims.Counts, o.Allocatable, s.demand.last.Devices().Classes) == 0 {
+	o, h := &s.Stock.Offerings[index], s.Stock.DeviceHardware()
+	if h.Described[index] != nil || !offering.MayUse(o, s.ID) || devices.Guess(claims.Counts, o.Allocatable, s.demand.last.Devices().Classes) == 0 {
 		return decided
 	}
 	entry, supply := s.templates.learned[h.Types[index]], s.templates.offered(o.Name)
@@ -198,11 +199,11 @@ func (s *learning) prospectOf(now time.Time, index int, claims *capacity.DeviceC
 	switch {
 	case amount > 0 || counted: // the planner can use it
 		return decided
-	case answered && s.before(now, entry.changedAt.Add(s.policy.SettleTime)): // the driver may publish more
+	case answered && s.Before(now, entry.changedAt.Add(s.Policy.SettleTime)): // the driver may publish more
 		return unknown
 	case answered && hasTooFew(supply, claims):
 		return decided
-	case answered, s.before(now, entry.TriedAt.Add(learningPause)):
+	case answered, s.Before(now, entry.TriedAt.Add(learningPause)):
 		return refuted
 	}
 	return unknown
@@ -229,20 +230,20 @@ func hasTooFew(supply *fleetpb.DeviceSupply, claims *capacity.DeviceClaims) bool
 // giveUp records the types whose machines have not shown devices for their needs in time.
 func (s *learning) giveUp(now time.Time) {
 	for _, m := range s.machines.Sorted() {
-		i, offered := s.stock.Index.Positions[m.Offering]
+		i, offered := s.Stock.Index.Positions[m.Offering]
 		if !offered || m.State != machine.Active {
 			continue
 		}
-		kind := s.stock.DeviceHardware().Types[i]
+		kind := s.Stock.DeviceHardware().Types[i]
 		entry := s.templates.learned[kind]
-		if wait := s.driverWait(m); wait == 0 || s.before(now, times.Latest(m.Since, entry.changedAt).Add(wait)) {
+		if wait := s.driverWait(m); wait == 0 || s.Before(now, times.Latest(m.Since, entry.changedAt).Add(wait)) {
 			continue
 		}
 		entry.TriedAt, entry.SeenAt = now, now
 		entry.Offering, entry.Version = m.Offering, m.Template
 		lazymap.Put(&s.templates.learned, kind, entry)
-		s.store()
-		s.remark(m, "its Node has no devices of the classes that it was launched for")
+		s.Store()
+		s.Remark(m, "its Node has no devices of the classes that it was launched for")
 	}
 }
 

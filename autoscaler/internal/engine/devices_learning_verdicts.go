@@ -39,7 +39,7 @@ func (s *learning) explain(now time.Time, verdicts []plan.Verdict) []plan.Verdic
 		_, wasShort := before[n.ID]
 		asksNext := !wasShort && len(s.candidates(now, n)) > 0
 		if asksNext {
-			s.wake(now)
+			s.Wake(now)
 		}
 		switch {
 		case asksNext || asked && own.Short == 0:
@@ -58,7 +58,7 @@ func (s *learning) explain(now time.Time, verdicts []plan.Verdict) []plan.Verdic
 func (s *learning) withoutDriver(now time.Time, claims *capacity.DeviceClaims) string {
 	for _, kind := range slices.Sorted(maps.Keys(s.templates.learned)) {
 		entry := s.templates.learned[kind]
-		o, next := s.offering(entry.Offering), entry.TriedAt.Add(learningPause)
+		o, next := s.Offering(entry.Offering), entry.TriedAt.Add(learningPause)
 		_, answered := s.templates.offered(entry.Offering).GetAmounts()[claims.ID]
 		if o != nil && !answered && now.Before(next) && devices.Guess(claims.Counts, o.Allocatable, s.demand.last.Devices().Classes) > 0 {
 			return fmt.Sprintf("; no driver has published such devices for a node of %s; another is tried after %s", o.Name, next.UTC().Format(time.RFC3339))

@@ -73,8 +73,8 @@ func problemOf(now time.Time, c *cluster) string {
 	case !c.demand.known:
 		return ErrUnknownCluster.Error()
 	case c.demand.silent:
-		return fmt.Sprintf("the cluster has sent no roll-up for %s", c.policy.SilentAfter)
-	case c.policy.DryRun:
+		return fmt.Sprintf("the cluster has sent no roll-up for %s", c.Policy.SilentAfter)
+	case c.Policy.DryRun:
 		return "the autoscaler is in a dry run"
 	}
 	return c.demand.blocked(now)
@@ -121,8 +121,8 @@ func (d Dispatch) Release(now time.Time, dispatcher, cluster, id string) bool {
 	}) {
 		return false
 	}
-	c.store()
-	c.wake(now)
+	c.Store()
+	c.Wake(now)
 	return true
 }
 

@@ -20,16 +20,16 @@ import (
 
 // poolsOf returns the pools that a cluster may use, with their exact stock.
 func poolsOf(now time.Time, c *cluster) (out []*fleetpb.Pool) {
-	closed, remaining := c.machines.backoffs.closed(now), c.stock.Remaining()
+	closed, remaining := c.machines.backoffs.closed(now), c.Stock.Remaining()
 	boundsOf := func(s *machines) []plan.Limit {
 		// A limit on the rate only delays launches.
 		return slices.DeleteFunc(limits(now, s, c.demand.last.Quotas), func(l plan.Limit) bool { return l.Unit == plan.UnitLaunches })
 	}
-	bounds, whole, owed := boundsOf(c.machines), boundsOf(&machines{scope: c.scope}), c.contest.owed(c.id)
+	bounds, whole, owed := boundsOf(c.machines), boundsOf(&machines{Scope: c.Scope}), c.contest.owed(c.ID)
 	var offerings []*provider.Offering // of each row
-	for i := range c.stock.Offerings {
-		o := &c.stock.Offerings[i]
-		if !offering.MayUse(o, c.id) {
+	for i := range c.Stock.Offerings {
+		o := &c.Stock.Offerings[i]
+		if !offering.MayUse(o, c.ID) {
 			continue
 		}
 		expected, choices := c.machines.corrections.apply(*o), requirementRows(o.Choices)

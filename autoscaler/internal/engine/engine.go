@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -23,7 +24,7 @@ import (
 // A crash does no harm if the records of a Work are stored before the rest of it is carried out.
 type Engine struct {
 	// shared is not embedded, as its exported names would become public through the alias of Engine.
-	shared *shared
+	shared *scope.Shared
 	outbox
 	*preemption
 	contest  *contest
@@ -35,12 +36,12 @@ type Engine struct {
 // Planner is the type of plan.Fleet, which tests replace. It must not change the offerings.
 type Planner func(offerings []capacity.Offering, clusters []*plan.Cluster) []plan.Plan
 
-// New returns an engine without any state. newID returns unique strings of ten lower-case letters and digits.
-func New(policy Policy, planner Planner, newID func() string) *Engine {
-	s := newShared(policy, newID)
+// New returns an engine without any state. NewID returns unique strings of ten lower-case letters and digits.
+func New(policy scope.Policy, planner Planner, newID func() string) *Engine {
+	s := scope.NewShared(policy, newID)
 	clusters := map[string]*cluster{}
 	others := map[string]*foreign{}
-	return &Engine{shared: s, outbox: outbox{s.touched, clusters}, preemption: &preemption{fleet: s, own: clusters, foreign: others},
+	return &Engine{shared: s, outbox: outbox{s.Touched, clusters}, preemption: &preemption{fleet: s, own: clusters, foreign: others},
 		contest: &contest{fleet: s, own: clusters, foreign: others}, plan: planner, clusters: clusters}
 }
 
@@ -50,10 +51,10 @@ func (e *Engine) cluster(id string, now time.Time) *cluster {
 	if c == nil {
 		c = newCluster(e.shared, e.contest, id, now)
 		e.clusters[id] = c
-		c.publish()
+		c.Publish()
 		e.foreignToOwn(c)
-		if len(e.shared.stock.Index.Groups) > 0 || e.shared.listsFirst {
-			c.machines.handover.listFirst(now, c.scope)
+		if len(e.shared.Stock.Index.Groups) > 0 || e.shared.ListsFirst {
+			c.machines.handover.listFirst(now, c.Scope)
 		}
 	}
 	return c
@@ -99,7 +100,7 @@ func (e *Engine) Event(now time.Time, event provider.Event) {
 	switch c := e.clusters[event.Cluster]; {
 	case c == nil:
 	case event.Type == provider.InventoryChanged:
-		c.machines.handover.listFirst(now, c.scope)
+		c.machines.handover.listFirst(now, c.Scope)
 	case c.machines.ByID[event.ID] != nil:
 		c.machines.event(now, c.machines.ByID[event.ID], event)
 	}
@@ -117,55 +118,55 @@ func (e *Engine) Survey(now, started time.Time, clusterID string, instances []pr
 // SetOfferings updates the provider's offerings. Their Available is the total stock. Invalid ones are ignored: a price of
 // NaN, for example, would compare as the lowest.
 func (e *Engine) SetOfferings(now time.Time, offerings []provider.Offering) {
-	if e.shared.stock.SameList(offerings) {
+	if e.shared.Stock.SameList(offerings) {
 		return
 	}
-	unchanged := e.shared.stock.EqualList(offerings)
-	last, version := e.shared.stock.Index, e.shared.stock.Version
-	ignored := e.shared.stock.Set(offerings)
+	unchanged := e.shared.Stock.EqualList(offerings)
+	last, version := e.shared.Stock.Index, e.shared.Stock.Version
+	ignored := e.shared.Stock.Set(offerings)
 	if unchanged {
 		return
 	}
 	for _, o := range ignored {
-		e.shared.notes = append(e.shared.notes, Note{Subject: o.Name, Why: o.Why})
+		e.shared.Notes = append(e.shared.Notes, scope.Note{Subject: o.Name, Why: o.Why})
 	}
-	if e.shared.stock.Version != version {
+	if e.shared.Stock.Version != version {
 		e.publishAll()
 	}
 	e.wakeAll(now)
 	// A new node group may have machines already.
-	newGroup := slices.ContainsFunc(e.shared.stock.Index.Groups, func(g *provider.NodeGroup) bool { return !last.HasGroup(g.Name) })
+	newGroup := slices.ContainsFunc(e.shared.Stock.Index.Groups, func(g *provider.NodeGroup) bool { return !last.HasGroup(g.Name) })
 	for _, c := range e.clusters {
 		c.machines.corrections.update(now, c.machines.Sorted())
 		if newGroup {
-			c.machines.handover.listFirst(now, c.scope)
+			c.machines.handover.listFirst(now, c.Scope)
 		}
 	}
 }
 
 // SetPolicy changes the policy.
-func (e *Engine) SetPolicy(now time.Time, policy Policy) {
-	if !reflect.DeepEqual(policy, e.shared.policy) {
-		e.shared.policy = policy
+func (e *Engine) SetPolicy(now time.Time, policy scope.Policy) {
+	if !reflect.DeepEqual(policy, e.shared.Policy) {
+		e.shared.Policy = policy
 		e.wakeAll(now)
 	}
 }
 
 func (e *Engine) wakeAll(now time.Time) {
 	for _, id := range slices.Sorted(maps.Keys(e.clusters)) {
-		e.clusters[id].wake(now)
+		e.clusters[id].Wake(now)
 	}
 }
 
 func (e *Engine) publishAll() {
 	for _, c := range e.clusters {
-		c.publish()
+		c.Publish()
 	}
 }
 
 // Notes returns the notes since the last call.
-func (e *Engine) Notes() []Note {
-	notes := e.shared.notes
-	e.shared.notes = nil
+func (e *Engine) Notes() []scope.Note {
+	notes := e.shared.Notes
+	e.shared.Notes = nil
 	return notes
 }

@@ -9,6 +9,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -16,9 +17,9 @@ import (
 
 var epoch = time.Date(2026, 4, 14, 10, 30, 0, 0, time.UTC)
 
-func testPolicy() Policy { return PolicyFrom(configv1alpha1.PolicyConfig{}) }
+func testPolicy() scope.Policy { return scope.PolicyFrom(configv1alpha1.PolicyConfig{}) }
 
-func newEngine(policy Policy) *Engine {
+func newEngine(policy scope.Policy) *Engine {
 	ids := 0
 	return New(policy, plan.Fleet, func() string { ids++; return fmt.Sprintf("%010d", ids) })
 }
@@ -80,7 +81,7 @@ func TestForgetRemovesAllState(t *testing.T) {
 		Allocatable: capacity.Resources{"cpu": 4000, "pods": 10}, Domains: []capacity.Domain{{Name: "a", Available: 4}}}}})
 	e.RollUp(now, &message.RollUp{Cluster: "west", Needs: []capacity.Need{{ID: "low", Profile: capacity.Profile{Resources: cores}, Count: 4}}})
 	e.Pass(now)
-	for id := range e.shared.owner {
+	for id := range e.shared.Owner {
 		e.Report(now, "west", []message.Observation{{ID: id, State: message.ObservedReady}})
 	}
 	e.RollUp(now, &message.RollUp{Cluster: "east", Needs: []capacity.Need{{ID: "high", Profile: capacity.Profile{Resources: cores, Priority: 1000}, Count: 3, Pending: 3}}})
@@ -102,16 +103,16 @@ func TestForgetRemovesAllState(t *testing.T) {
 		}
 	}
 	e.SetPeers(now.Add(PeerLife), nil) // until then, their machines count as those of another replica
-	a := &e.shared.agenda
-	for name, n := range map[string]int{"clusters": len(e.clusters), "owner": len(e.shared.owner), "used": len(e.shared.stock.InUse()), "touched": len(e.shared.touched),
-		"due": len(a.due), "timers": len(a.timers), "short": len(a.short)} {
+	a := &e.shared.Agenda
+	for name, n := range map[string]int{"clusters": len(e.clusters), "owner": len(e.shared.Owner), "used": len(e.shared.Stock.InUse()), "touched": len(e.shared.Touched),
+		"due": len(a.Due), "timers": len(a.Timers), "short": len(a.Short)} {
 		if n > 0 {
 			t.Errorf("%d entries are left in %s", n, name)
 		}
 	}
-	for _, s := range slices.Concat(a.timers[:cap(a.timers)], a.due[:cap(a.due)]) {
+	for _, s := range slices.Concat(a.Timers[:cap(a.Timers)], a.Due[:cap(a.Due)]) {
 		if s != nil {
-			t.Errorf("%s stays in memory", s.id)
+			t.Errorf("%s stays in memory", s.ID)
 		}
 	}
 	e.Pass(now)

@@ -22,16 +22,16 @@ func (s *machines) observe(now time.Time, m *machine.Machine, o message.Observat
 	}
 	if o.NodeName != "" && m.NodeName != o.NodeName && m.State != machine.Terminating {
 		m.NodeName = o.NodeName
-		s.changed()
+		s.Changed()
 	}
 	switch {
 	case o.State == message.ObservedRegistered && m.State == machine.Active:
 		if !m.Unready(now) { // the last report is too old
 			m.UnreadySince = now
-			s.remark(m, "its Node is no longer Ready")
+			s.Remark(m, "its Node is no longer Ready")
 		}
 		m.UnreadyAt = now
-		s.wake(now)
+		s.Wake(now)
 	case o.State == message.ObservedRegistered:
 		s.registered(now, m)
 	case o.State == message.ObservedReady:
@@ -39,7 +39,7 @@ func (s *machines) observe(now time.Time, m *machine.Machine, o message.Observat
 			m.Unproven = true
 		} else if m.InFlight() || m.Up() && !m.UnreadySince.IsZero() {
 			s.failing.work(now, m)
-			s.wake(now)
+			s.Wake(now)
 		}
 		m.UnreadySince = time.Time{}
 		s.endOutage(m)
@@ -52,7 +52,7 @@ func (s *machines) observe(now time.Time, m *machine.Machine, o message.Observat
 		}
 		if m.InFlight() {
 			m.Message, m.ReadyAt = "", now
-			if now.Sub(m.RequestedAt) < s.policy.RegistrationDeadline {
+			if now.Sub(m.RequestedAt) < s.Policy.RegistrationDeadline {
 				s.late.punctual(m)
 			}
 			s.advance(now, m, machine.Active, "its Node is Ready")
@@ -92,7 +92,7 @@ func (s *machines) event(now time.Time, m *machine.Machine, e provider.Event) {
 	switch {
 	case e.Type == provider.Named && m.State == machine.Requested && m.NodeName == "":
 		m.NodeName = e.NodeName
-		s.changed()
+		s.Changed()
 	case e.Type == provider.Launched:
 		s.launched(now, m, e.ProviderID, e.NodeName)
 		s.become(now, m, e.Offering)
@@ -105,7 +105,7 @@ func (s *machines) event(now time.Time, m *machine.Machine, e provider.Event) {
 	case e.Type == provider.Released:
 		s.remove(now, m, "somebody else manages it now")
 		s.handover.movedAt, s.handover.releasedAt = now, now
-		s.handover.listFirst(now, s.scope) // the event may be late
+		s.handover.listFirst(now, s.Scope) // the event may be late
 	case e.Type == provider.Terminated && m.State == machine.Failed:
 		s.release(now, m)
 	case e.Type == provider.Terminated && m.State != machine.Requested: // otherwise the event is about an earlier attempt
@@ -125,21 +125,21 @@ func (s *machines) refused(now time.Time, m *machine.Machine, e provider.Event) 
 		case m.Group != "" && other.Group == m.Group && other.InFlight(): // the group must not be launched without it
 			s.fail(now, other, failedPrefix+e.Message)
 		case other.State == machine.Requested && other.Pool() == m.Pool(): // its event may take minutes, or it may be starting
-			s.unlisted[s.id] = true
+			s.Unlisted[s.ID] = true
 		}
 	}
 }
 
 // become moves a machine to the offering that the provider has launched. It keeps the labels that were chosen for its pods.
 func (s *machines) become(now time.Time, m *machine.Machine, name string) {
-	o := s.offering(name)
+	o := s.Offering(name)
 	if o == nil || name == m.Offering || !m.InFlight() && m.State != machine.Active {
 		return
 	}
 	labels, planned := offering.LabelsIn(&o.Offering, m.Domain), map[string]string{}
-	if last := s.offering(m.Offering); last != nil {
-		if planned = offering.LabelsIn(&last.Offering, m.Domain); m.Template == last.TemplateFor(s.id) {
-			m.Template = o.TemplateFor(s.id)
+	if last := s.Offering(m.Offering); last != nil {
+		if planned = offering.LabelsIn(&last.Offering, m.Domain); m.Template == last.TemplateFor(s.ID) {
+			m.Template = o.TemplateFor(s.ID)
 		}
 	}
 	own := maps.Clone(m.Labels)
@@ -147,7 +147,7 @@ func (s *machines) become(now time.Time, m *machine.Machine, name string) {
 		return (labels[key] != "" || planned[key] != "") && !slices.ContainsFunc(o.Choices, func(r capacity.Requirement) bool { return r.Key == key })
 	})
 	maps.Copy(labels, own)
-	s.remark(m, "the provider has made it a machine of "+name)
+	s.Remark(m, "the provider has made it a machine of "+name)
 	s.drop(now, m)
 	m.Offering, m.Labels, m.Cost = name, labels, offering.CostIn(&o.Offering, m.Domain)
 	m.Allocatable = offering.WithoutUnrequested(o.Allocatable, o, func(r corev1.ResourceName) bool { return m.Allocatable[r] > 0 })
@@ -168,11 +168,11 @@ func (s *machines) launched(now time.Time, m *machine.Machine, providerID, nodeN
 	}
 	if providerID != "" && m.ProviderID != providerID {
 		m.ProviderID = providerID
-		s.changed()
+		s.Changed()
 	}
 	if nodeName != "" && m.NodeName == "" {
 		m.NodeName = nodeName
-		s.changed()
+		s.Changed()
 	}
 	if m.State == machine.Requested {
 		m.Message, m.Alternatives = "", nil
@@ -186,15 +186,15 @@ const interruptedReason = "the provider will end it"
 func (s *machines) interrupted(now time.Time, m *machine.Machine, providerDrains bool) {
 	if providerDrains && !m.ProviderDrains {
 		m.ProviderDrains = true
-		s.wake(now)
+		s.Wake(now)
 	}
 	if m.Cause != capacity.RemovalInterrupted && (m.InFlight() || m.Up()) {
 		s.leave(now, m, capacity.RemovalInterrupted, interruptedReason)
 		m.KeptUntil = time.Time{} // that refusal was for another cause
-		if o := s.offering(m.Offering); o != nil && o.Spot {
+		if o := s.Offering(m.Offering); o != nil && o.Spot {
 			s.interruptions.record(now, m.Pool())
 		}
-		s.wake(now)
+		s.Wake(now)
 	}
 }
 
@@ -210,6 +210,6 @@ func (s *machines) release(now time.Time, m *machine.Machine) {
 func (s *machines) endOutage(m *machine.Machine) {
 	if !m.OutageSince.IsZero() {
 		m.OutageSince = time.Time{}
-		s.store()
+		s.Store()
 	}
 }

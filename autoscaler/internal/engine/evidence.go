@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 )
 
@@ -13,20 +14,20 @@ import (
 
 // evidence says what the cluster's reports show about the Nodes of machines.
 type evidence struct {
-	*scope
+	*scope.Scope
 	demand *demand
 }
 
 // newEvidence returns the evidence in the roll-ups of a cluster.
-func newEvidence(s *scope, d *demand) evidence { return evidence{s, d} }
+func newEvidence(s *scope.Scope, d *demand) evidence { return evidence{s, d} }
 
 // downFor reports whether the cluster has reported for so long since start, and reports now that the machine has no Ready Node.
 func (e evidence) downFor(now time.Time, m *machine.Machine, start time.Time, limit time.Duration) bool {
-	if !e.reportedFor(now, start, limit) {
+	if !e.ReportedFor(now, start, limit) {
 		return false
 	}
 	down := e.down(m)
-	e.contact.awaited = e.contact.awaited || !down
+	e.Contact.Awaited = e.Contact.Awaited || !down
 	return down
 }
 
@@ -34,10 +35,10 @@ func (e evidence) downFor(now time.Time, m *machine.Machine, start time.Time, li
 // with the same ID, so it counts only for the machines that were launched for it, or that its pods wait for.
 func (e evidence) down(m *machine.Machine) bool {
 	if e.vanished(m) {
-		return slices.ContainsFunc(slices.Collect(maps.Keys(e.demand.last.Standing)), func(id string) bool { return e.owner[id] == e.id })
+		return slices.ContainsFunc(slices.Collect(maps.Keys(e.demand.last.Standing)), func(id string) bool { return e.Owner[id] == e.ID })
 	}
 	unclaimed := m.Found && m.PlannedPods() == 0 && e.demand.last.Nodes() != nil
-	own := !unclaimed && m.RequestedAt.After(e.contact.movedAt)
+	own := !unclaimed && m.RequestedAt.After(e.Contact.MovedAt)
 	return e.demand.last.Nodes().ConfirmsDown(m.ID) && (e.managed() > 0 || own)
 }
 
@@ -45,7 +46,7 @@ func (e evidence) managed() int { return int(e.demand.last.Message.GetNodes().Ge
 
 // expected reports whether the last roll-up is late enough to have the Node of a machine in service.
 func (e evidence) expected(m *machine.Machine) bool {
-	return m.Up() && e.demand.last.Nodes() != nil && e.contact.heardAt.Sub(m.Since) > machine.ReportPeriod && e.contact.heardAt.After(e.contact.caughtUpAt())
+	return m.Up() && e.demand.last.Nodes() != nil && e.Contact.HeardAt.Sub(m.Since) > machine.ReportPeriod && e.Contact.HeardAt.After(e.Contact.CaughtUpAt())
 }
 
 // missesNodes reports whether the cluster has fewer Nodes than machines in service. A survey shows which ones.
@@ -60,7 +61,7 @@ func (e evidence) missesNodes(now time.Time, machines []*machine.Machine) bool {
 		}
 	}
 	if up > e.managed() && e.demand.last.Nodes() != nil {
-		e.after(now, machine.ReportPeriod/2)
+		e.After(now, machine.ReportPeriod/2)
 	}
 	return n > e.managed()
 }
@@ -88,7 +89,7 @@ func (e evidence) mayEnd(m *machine.Machine) bool {
 	if !m.EndsUndrained() || m.DelayedAt.IsZero() {
 		return true
 	}
-	return !m.Recovered && e.contact.heardAt.After(m.DelayedAt) && !e.contact.heardAt.Before(e.contact.caughtUpAt())
+	return !m.Recovered && e.Contact.HeardAt.After(m.DelayedAt) && !e.Contact.HeardAt.Before(e.Contact.CaughtUpAt())
 }
 
 // dead reports whether the Node of a machine in service is not Ready. Observations and roll-ups can overtake each other, so both have to say that.
@@ -101,7 +102,7 @@ func (e evidence) dead(now time.Time, m *machine.Machine) bool {
 func (e evidence) unschedulable(now time.Time, m *machine.Machine) bool {
 	nodes := e.demand.last.Nodes()
 	cordoned := nodes != nil && m.State == machine.Active && nodes.Cordoned.Has(m.ID)
-	return e.dead(now, m) || cordoned && !e.before(now, times.Latest(m.ReadyAt, m.OpenedAt).Add(e.policy.SettleTime))
+	return e.dead(now, m) || cordoned && !e.Before(now, times.Latest(m.ReadyAt, m.OpenedAt).Add(e.Policy.SettleTime))
 }
 
 // follow takes from the roll-up what no observation says: that a Node has vanished, or is not Ready while it is being drained.
@@ -113,7 +114,7 @@ func (e evidence) follow(now time.Time, m *machine.Machine) {
 			m.UnreadySince = now
 		}
 		m.UnreadyAt = now
-		e.after(now, machine.ReportPeriod/2)
+		e.After(now, machine.ReportPeriod/2)
 	case drained:
 		m.UnreadySince = time.Time{}
 	}

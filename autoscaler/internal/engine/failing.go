@@ -13,6 +13,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -45,14 +46,14 @@ func areasOf(at stock.Pool, zone string) [3]area {
 // failing has the areas whose machines do not become Ready nodes. They get launches only for pods that can run nowhere else, and one at
 // a time: a probe. It is not stored. Launches that the provider refuses fail at once, and are left to backoffs.
 type failing struct {
-	*scope
+	*scope.Scope
 	of map[area]failure
 	// workedAt is when a Node of each area last became Ready.
 	workedAt map[area]time.Time
 }
 
 // newFailing returns the state in which no area fails.
-func newFailing(s *scope) failing { return failing{s, map[area]failure{}, map[area]time.Time{}} }
+func newFailing(s *scope.Scope) failing { return failing{s, map[area]failure{}, map[area]time.Time{}} }
 
 type failure struct {
 	times int
@@ -127,7 +128,7 @@ func (s failing) overdue(now time.Time, m *machine.Machine, slowest map[string]t
 		return false
 	}
 	usual := cmp.Or(slowest[m.Offering], slices.Max(slices.Collect(maps.Values(slowest))))
-	return s.reportedFor(now, m.RequestedAt, max(probeFactor*usual, shortestProbe))
+	return s.ReportedFor(now, m.RequestedAt, max(probeFactor*usual, shortestProbe))
 }
 
 // describe sets Failing. It adds the pools that wait for a probe to Closed, and those of zones with many refusals to Avoided.
@@ -137,15 +138,15 @@ func (s failing) describe(now time.Time, in *plan.Cluster, machines []*machine.M
 		return
 	}
 	probed := s.probes(machines)
-	for i := range s.stock.Offerings {
-		o := &s.stock.Offerings[i].Offering
+	for i := range s.Stock.Offerings {
+		o := &s.Stock.Offerings[i].Offering
 		var failures map[string]int
 		for _, d := range o.Domains {
 			areas := areasOf(stock.Pool{Offering: o.Name, Domain: d.Name}, offering.ZoneIn(o, d))
 			if probed.HasAny(areas[:]...) {
 				in.Closed[o.Name] = append(in.Closed[o.Name], d.Name)
 			}
-			if refusing[offering.ZoneIn(o, d)] >= refusingPools && !s.stock.Offerings[i].Prepaid {
+			if refusing[offering.ZoneIn(o, d)] >= refusingPools && !s.Stock.Offerings[i].Prepaid {
 				in.Avoided[o.Name] = append(in.Avoided[o.Name], d.Name)
 			}
 			if n := s.count(now, areas); n > 0 {
@@ -160,7 +161,7 @@ func (s failing) describe(now time.Time, in *plan.Cluster, machines []*machine.M
 
 func (s failing) count(now time.Time, areas [3]area) (failures int) {
 	for _, a := range s.among(areas) {
-		if s.before(now, s.of[a].until()) {
+		if s.Before(now, s.of[a].until()) {
 			failures += s.of[a].times
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -33,7 +34,7 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 		c = newCluster(e.shared, e.contest, clusterID, now)
 	}
 	out := &fleetpb.FeedState{ClusterId: clusterID, Survey: c.demand.survey, Staying: c.stays.rows(), Closed: c.replacer.closing.ids()}
-	f := feed{c.scope, out, c.reservations.usable(), c.machines.backoffs.closed(now), e.sharesStock(clusterID), map[string][]listedShape{}, c.devices}
+	f := feed{c.Scope, out, c.reservations.usable(), c.machines.backoffs.closed(now), e.sharesStock(clusterID), map[string][]listedShape{}, c.devices}
 	out.DeviceTemplates = c.devices.rows()
 	single, summaries := c.catalogue.rows(c.machines.corrections, c.machines.Sorted())
 	for _, i := range single {
@@ -76,7 +77,7 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 
 // feed builds the rows of a feed that refer to shapes.
 type feed struct {
-	*scope
+	*scope.Scope
 	out *fleetpb.FeedState
 	// reserved are the machines that only this cluster can launch, by offering and domain.
 	reserved map[string]map[string]int32
@@ -109,7 +110,7 @@ func (f feed) shapeFor(offering string, node nodeShape) int32 {
 
 // left returns the free stock of the offering with this index as the cluster may see it, and the cluster's reserved machines.
 func (f feed) left(index int) (available, reserved int64) {
-	o := &f.stock.Remaining()[index]
+	o := &f.Stock.Remaining()[index]
 	for _, d := range o.Domains {
 		if !slices.Contains(f.closed[o.Name], d.Name) {
 			available += int64(d.Available)
@@ -123,7 +124,7 @@ func (f feed) left(index int) (available, reserved int64) {
 }
 
 func (f feed) addOffering(index int, nodes outline) {
-	o := &f.stock.Offerings[index]
+	o := &f.Stock.Offerings[index]
 	available, reserved := f.left(index)
 	row := f.addRow(o, nodes, available+reserved)
 	row.Stock, row.DeviceTemplate = string(stockOf(o, available, f.coarse)), f.devices.largest(index)
@@ -134,7 +135,7 @@ func (f feed) addSummary(s *summary) {
 	best, count := provider.Offering{StockUnknown: true}, int64(0)
 	best.Name, best.Cost = s.name, math.Inf(1)
 	for _, i := range s.members {
-		o := &f.stock.Offerings[i]
+		o := &f.Stock.Offerings[i]
 		best.Cost, best.Atomic = min(best.Cost, o.Cost), best.Atomic || o.Atomic
 		if available, reserved := f.left(i); availability(o, available+reserved) != fleetv1alpha1.AvailabilityNone {
 			count += available + reserved
@@ -197,7 +198,7 @@ func (f feed) addMachines(s *machines, d *demand, keys implied.Keys) {
 		} else if m.State == machine.Failed {
 			failed = append(failed, m)
 		} else if _, shown := phases[m.State]; shown {
-			f.addMachine(m, plannedPods(m, d), keys).StartupDeadline = startupDeadline(m, s.late.limit(s.scope, m, slowest))
+			f.addMachine(m, plannedPods(m, d), keys).StartupDeadline = startupDeadline(m, s.late.limit(s.Scope, m, slowest))
 		}
 	}
 	slices.SortStableFunc(failed, func(a, b *machine.Machine) int { return b.Since.Compare(a.Since) })
@@ -241,7 +242,7 @@ func (f feed) addMachine(m *machine.Machine, pods map[string]int32, keys implied
 	}
 	if !m.RequestedAt.IsZero() {
 		row.ProvisioningStartTime = timestamppb.New(m.RequestedAt)
-		if o := f.offering(m.Offering); o != nil && o.ProvisioningTime > 0 {
+		if o := f.Offering(m.Offering); o != nil && o.ProvisioningTime > 0 {
 			row.EstimatedReadyTime = timestamppb.New(m.RequestedAt.Add(o.ProvisioningTime))
 		}
 	}

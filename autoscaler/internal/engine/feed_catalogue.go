@@ -50,11 +50,11 @@ type summary struct {
 
 // rows returns the offerings that have a row of their own, and the summaries.
 func (c *catalogue) rows(s *corrections, machines []*machine.Machine) (single []int, summaries []summary) {
-	if versions := [2]int{s.stock.Version, s.version}; c.versions != versions {
+	if versions := [2]int{s.Stock.Version, s.version}; c.versions != versions {
 		*c = catalogue{versions: versions}
 	}
-	for i := range s.stock.Offerings {
-		if offering.MayUse(&s.stock.Offerings[i], s.id) {
+	for i := range s.Stock.Offerings {
+		if offering.MayUse(&s.Stock.Offerings[i], s.ID) {
 			single = append(single, i)
 		}
 	}
@@ -67,8 +67,8 @@ func (c *catalogue) rows(s *corrections, machines []*machine.Machine) (single []
 	shown := sets.New(c.listed...)
 	// The oldest machines come first, so that a launch takes no row away.
 	for _, m := range slices.SortedStableFunc(slices.Values(machines), func(a, b *machine.Machine) int { return a.RequestedAt.Compare(b.RequestedAt) }) {
-		if s.offering(m.Offering) != nil && shown.Len()+len(c.summaries) < maxRows {
-			shown.Insert(s.stock.Index.Positions[m.Offering])
+		if s.Offering(m.Offering) != nil && shown.Len()+len(c.summaries) < maxRows {
+			shown.Insert(s.Stock.Index.Positions[m.Offering])
 		}
 	}
 	return sets.List(shown), c.summaries
@@ -76,10 +76,10 @@ func (c *catalogue) rows(s *corrections, machines []*machine.Machine) (single []
 
 // outline describes an offering that rows has returned. Without a correction, all clusters share the result.
 func (c *catalogue) outline(s *corrections, common *commonOutlines, index int) outline {
-	if common.version != s.stock.Version {
-		*common = commonOutlines{version: s.stock.Version}
+	if common.version != s.Stock.Version {
+		*common = commonOutlines{version: s.Stock.Version}
 	}
-	o, cache := &s.stock.Offerings[index], &common.outlines
+	o, cache := &s.Stock.Offerings[index], &common.outlines
 	if _, corrected := s.byOffering[o.Name]; corrected {
 		cache = &c.outlines
 	}
@@ -90,7 +90,7 @@ func (c *catalogue) outline(s *corrections, common *commonOutlines, index int) o
 }
 
 func (c *catalogue) summarize(s *corrections, usable []int) {
-	all := s.stock.Offerings
+	all := s.Stock.Offerings
 	// A summary has no exact count, so a few offerings with a known stock stay apart.
 	unknown := func(i int) bool { return all[i].StockUnknown }
 	if known := slices.DeleteFunc(slices.Clone(usable), unknown); len(known) <= maxSummaries {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -15,7 +16,7 @@ import (
 // The cause is probably a rule that neither the planner nor the manager knows. As each round evicts pods, the delay is doubled whatever
 // the machines cost, until there was no such launch for a while. It is not stored, so a restart resets it.
 type flapping struct {
-	*scope
+	*scope.Scope
 	demand *demand
 	pools  map[stock.Pool]*flaps
 	// peaks are the highest numbers of pods of each need within flappingWindow.
@@ -23,8 +24,8 @@ type flapping struct {
 }
 
 // newFlapping returns the state in which no pool is delayed.
-func newFlapping(s *scope, d *demand) *flapping {
-	return &flapping{scope: s, demand: d, pools: map[stock.Pool]*flaps{}}
+func newFlapping(s *scope.Scope, d *demand) *flapping {
+	return &flapping{Scope: s, demand: d, pools: map[stock.Pool]*flaps{}}
 }
 
 // flaps is the state of one pool.
@@ -52,9 +53,9 @@ const (
 // delay returns how long a machine of a pool has to be surplus.
 func (u *flapping) delay(at stock.Pool) time.Duration {
 	if f := u.pools[at]; f != nil {
-		return u.policy.ConsolidationDelay << f.level
+		return u.Policy.ConsolidationDelay << f.level
 	}
-	return u.policy.ConsolidationDelay
+	return u.Policy.ConsolidationDelay
 }
 
 // remember records the demand that a plan has met. Pods that were short, for example because of a limit, count as new when they get nodes.
@@ -91,7 +92,7 @@ func (u *flapping) grown(l plan.Launch) bool {
 // flapping begin with a machine whose pods had ended by themselves, as during a rollout, or that never had any.
 func (u *flapping) removed(now time.Time, m *machine.Machine) {
 	if m.Cause == capacity.RemovalReplaced || m.Cause == capacity.RemovalInterrupted || m.Partial ||
-		m.RanEmpty && u.delay(m.Pool()) == u.policy.ConsolidationDelay {
+		m.RanEmpty && u.delay(m.Pool()) == u.Policy.ConsolidationDelay {
 		return
 	}
 	if u.pools[m.Pool()] == nil {
@@ -121,7 +122,7 @@ func (u *flapping) launched(now time.Time, l plan.Launch) {
 		f.level++
 	}
 	f.level, f.raisedAt, f.reclaimed = min(f.level, maxFlapping), now, false
-	u.note("", fmt.Sprintf("a machine of %s in %s was reclaimed and is needed again although no need has grown: from now on a "+
+	u.Note("", fmt.Sprintf("a machine of %s in %s was reclaimed and is needed again although no need has grown: from now on a "+
 		"machine there has to be surplus for %s", at.Offering, at.Domain, u.delay(at)))
 }
 
@@ -135,7 +136,7 @@ func (u *flapping) used(now time.Time, at stock.Pool, machines int) {
 // expire resets the delays after long enough.
 func (u *flapping) expire(now time.Time) {
 	maps.DeleteFunc(u.pools, func(at stock.Pool, f *flaps) bool {
-		if f.level > 0 && !u.before(now, f.raisedAt.Add(max(flappingWindow, 4*u.delay(at)))) {
+		if f.level > 0 && !u.Before(now, f.raisedAt.Add(max(flappingWindow, 4*u.delay(at)))) {
 			f.level = 0
 		}
 		return f.level == 0 && now.Sub(f.reclaimedAt) >= flappingWindow

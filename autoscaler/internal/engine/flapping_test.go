@@ -34,10 +34,10 @@ func TestOnlyADrainOfRunningPodsStartsFlappingAndOnlyInItsPool(t *testing.T) {
 			m.RanEmpty = cluster.demand.ranEmpty(m)
 			u.removed(epoch, m)
 			u.launched(epoch.Add(time.Second), plan.Launch{Offering: c.launched, Domain: "a", Allotment: plan.Allotment{Pods: map[string]int32{"n": 1}}})
-			if got := u.delay(m.Pool()); got > e.shared.policy.ConsolidationDelay != c.flaps {
+			if got := u.delay(m.Pool()); got > e.shared.Policy.ConsolidationDelay != c.flaps {
 				t.Errorf("the delay of the pool is %s, want it to be longer: %v", got, c.flaps)
 			}
-			if got := u.delay(stock.Pool{Offering: "large", Domain: "a"}); got != e.shared.policy.ConsolidationDelay {
+			if got := u.delay(stock.Pool{Offering: "large", Domain: "a"}); got != e.shared.Policy.ConsolidationDelay {
 				t.Errorf("the delay of another pool is %s", got)
 			}
 		})

@@ -81,7 +81,7 @@ func (h *holder) pop(priority int32) (v victim, found bool) {
 // one of pending. For a claimant of another replica, the clusters of that replica are left out: it has asked them already.
 func (p *preemption) holders(now time.Time, c *claims, at stock.Pool, pending []claimed) (out holders) {
 	add := func(id string, has int32) *holder {
-		share := p.fleet.shareOf(id)
+		share := p.fleet.ShareOf(id)
 		out = append(out, &holder{id: id, has: has, guaranteed: share.Guaranteed, weight: share.Weight, offers: map[int32]int32{}})
 		return out[len(out)-1]
 	}
@@ -118,7 +118,7 @@ func (p *preemption) holders(now time.Time, c *claims, at stock.Pool, pending []
 
 // lacks returns how far a cluster is below its guaranteed number in a pool.
 func (p *preemption) lacks(id string, at stock.Pool) int32 {
-	guaranteed := p.fleet.shareOf(id).Guaranteed
+	guaranteed := p.fleet.ShareOf(id).Guaranteed
 	if c := p.own[id]; c != nil {
 		return guaranteed - c.machines.Staying(at) - c.reservations.held[at]
 	}
@@ -136,7 +136,7 @@ func (p *preemption) addOwed(now time.Time, c *cluster, machines map[plan.Occupi
 		row := func(priority int32) plan.Occupied {
 			return plan.Occupied{Offering: at.Offering, Domain: at.Domain, Priority: priority}
 		}
-		owed := p.lacks(c.id, at) - p.fleet.stock.Free(at) - machines[row(machine.PriorityEnding)]
+		owed := p.lacks(c.ID, at) - p.fleet.Stock.Free(at) - machines[row(machine.PriorityEnding)]
 		if owed <= 0 {
 			continue
 		}
@@ -151,7 +151,7 @@ func (p *preemption) addOwed(now time.Time, c *cluster, machines map[plan.Occupi
 			}
 		}
 		if owed > 0 && slices.ContainsFunc(hs, func(h *holder) bool { return h.starting && h.has > h.guaranteed }) {
-			c.after(now, recheckPeriod)
+			c.After(now, recheckPeriod)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/capacity"
 )
 
@@ -23,47 +24,47 @@ type handover struct {
 const adoptedMessage = "it was launched before the autoscaler knew it"
 
 // listFirst asks for the provider's list, and delays plans until it is there.
-func (h *handover) listFirst(now time.Time, s *scope) {
-	h.listAfter, s.unlisted[s.id] = now, true
-	s.wake(now)
+func (h *handover) listFirst(now time.Time, s *scope.Scope) {
+	h.listAfter, s.Unlisted[s.ID] = now, true
+	s.Wake(now)
 }
 
 // listed records a list that was requested at started.
-func (h *handover) listed(now, started time.Time, s *scope) {
+func (h *handover) listed(now, started time.Time, s *scope.Scope) {
 	h.everListed = true
 	if !h.listAfter.IsZero() && !started.Before(h.listAfter) {
 		h.listAfter = time.Time{}
-		s.wake(now)
+		s.Wake(now)
 	}
 }
 
 // delaysUntil returns until when no plan is made at most. It is not after now if one can be made.
 func (h *handover) delaysUntil(now time.Time, d *demand, s *machines) time.Time {
-	if s.listsFirst && !h.everListed { // the state may be lost
-		return h.relist(now, s.scope)
+	if s.ListsFirst && !h.everListed { // the state may be lost
+		return h.relist(now, s.Scope)
 	}
-	if until := h.listAfter.Add(2 * s.policy.SurveyPeriod); now.Before(until) {
+	if until := h.listAfter.Add(2 * s.Policy.SurveyPeriod); now.Before(until) {
 		return until
 	}
-	if h.needsSurvey(now, s.scope) && runsElsewhere(d, s) {
-		return h.movedAt.Add(s.policy.SettleTime)
+	if h.needsSurvey(now, s.Scope) && runsElsewhere(d, s) {
+		return h.movedAt.Add(s.Policy.SettleTime)
 	}
 	return now
 }
 
 // relist repeats the request for the first list with a growing pause, and returns its end. A provider that is starting refuses the first ones.
-func (h *handover) relist(now time.Time, s *scope) time.Time {
+func (h *handover) relist(now time.Time, s *scope.Scope) time.Time {
 	if !now.Before(h.relistAt) {
-		s.unlisted[s.id] = true
-		h.relistAt = now.Add(max(min(now.Sub(h.listAfter)/2, s.policy.SurveyPeriod), firstRelist))
+		s.Unlisted[s.ID] = true
+		h.relistAt = now.Add(max(min(now.Sub(h.listAfter)/2, s.Policy.SurveyPeriod), firstRelist))
 	}
 	return h.relistAt
 }
 
 const firstRelist = 250 * time.Millisecond
 
-func (h *handover) needsSurvey(now time.Time, s *scope) bool {
-	return now.Before(h.movedAt.Add(s.policy.SettleTime))
+func (h *handover) needsSurvey(now time.Time, s *scope.Scope) bool {
+	return now.Before(h.movedAt.Add(s.Policy.SettleTime))
 }
 
 // runsElsewhere reports whether the roll-up has running pods that the survey does not show on a machine whose Node is known.

@@ -3,6 +3,7 @@ package engine
 import (
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 )
 
@@ -14,12 +15,12 @@ const (
 
 // interruptions has the spot pools that were interrupted lately. It is not stored.
 type interruptions struct {
-	*scope
+	*scope.Scope
 	of map[stock.Pool]unrest
 }
 
 // newInterruptions returns the state in which all pools are calm.
-func newInterruptions(s *scope) interruptions { return interruptions{s, map[stock.Pool]unrest{}} }
+func newInterruptions(s *scope.Scope) interruptions { return interruptions{s, map[stock.Pool]unrest{}} }
 
 type unrest struct {
 	// at is when the pool was last interrupted, or was sold out after that.
@@ -47,10 +48,10 @@ func (s interruptions) record(now time.Time, at stock.Pool) {
 func (s interruptions) avoided(now time.Time) map[string][]string {
 	out := map[string][]string{}
 	for _, at := range stock.SortedPools(s.of) {
-		if s.offering(at.Offering) != nil && s.stock.Total(at) == 0 {
+		if s.Offering(at.Offering) != nil && s.Stock.Total(at) == 0 {
 			s.of[at] = unrest{now, s.of[at].calm}
 		}
-		if s.before(now, s.of[at].until()) {
+		if s.Before(now, s.of[at].until()) {
 			out[at.Offering] = append(out[at.Offering], at.Domain)
 		} else if s.of[at].forgotten(now) {
 			delete(s.of, at)

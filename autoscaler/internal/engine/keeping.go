@@ -7,21 +7,22 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 )
 
 // keeping decides how long the idle machines of each pool are kept, from their price, their launch time and the pool's idleHistory.
 // It is not stored, so after a restart they are kept for Policy.ConsolidationDelay until the pattern has shown again.
 type keeping struct {
-	*scope
+	*scope.Scope
 	machines   *machine.Index
 	othersWant func(cluster string, at stock.Pool) bool
 	pools      map[stock.Pool]*keptPool
 }
 
 // newKeeping returns the state without a history. othersWant reports whether another cluster than this one waits for a pool.
-func newKeeping(s *scope, machines *machine.Index, othersWant func(cluster string, at stock.Pool) bool) *keeping {
-	return &keeping{scope: s, machines: machines, othersWant: othersWant, pools: map[stock.Pool]*keptPool{}}
+func newKeeping(s *scope.Scope, machines *machine.Index, othersWant func(cluster string, at stock.Pool) bool) *keeping {
+	return &keeping{Scope: s, machines: machines, othersWant: othersWant, pools: map[stock.Pool]*keptPool{}}
 }
 
 type keptPool struct {
@@ -46,7 +47,7 @@ func (k *keeping) setIdle(now time.Time, at stock.Pool, n int) {
 		}
 		k.pools[at] = &keptPool{}
 	}
-	k.pools[at].setIdle(now, n, k.policy.ConsolidationDelay)
+	k.pools[at].setIdle(now, n, k.Policy.ConsolidationDelay)
 }
 
 // reclaimed records that the cluster has selected an idle machine.
@@ -59,7 +60,7 @@ func (k *keeping) reclaimed(at stock.Pool) {
 // launched records a launch for pending pods.
 func (k *keeping) launched(now time.Time, at stock.Pool) {
 	if p := k.pools[at]; p != nil {
-		p.needed(now, k.policy.ConsolidationDelay)
+		p.needed(now, k.Policy.ConsolidationDelay)
 	}
 }
 
@@ -72,33 +73,33 @@ func (k *keeping) expire(now time.Time) {
 func (k *keeping) longer(now time.Time, at stock.Pool) (keep time.Duration, machines int) {
 	p := k.pools[at]
 	if p == nil || p.idle == 0 {
-		return k.policy.ConsolidationDelay, 0
+		return k.Policy.ConsolidationDelay, 0
 	}
 	keep, machines = p.best(now, k.terms(at))
-	if machines > 0 && k.othersWant(k.id, at) {
-		return k.policy.ConsolidationDelay, 0
+	if machines > 0 && k.othersWant(k.ID, at) {
+		return k.Policy.ConsolidationDelay, 0
 	}
-	if machines > 0 && k.stock.Free(at) == 0 {
-		k.after(now, time.Minute) // another cluster may wait by then
+	if machines > 0 && k.Stock.Free(at) == 0 {
+		k.After(now, time.Minute) // another cluster may wait by then
 	}
 	if machines > 0 && keep != p.noted {
 		p.noted = keep
-		k.note("", fmt.Sprintf("%s in %s is often needed again soon: a machine there has to be surplus for %s", at.Offering, at.Domain, keep))
+		k.Note("", fmt.Sprintf("%s in %s is often needed again soon: a machine there has to be surplus for %s", at.Offering, at.Domain, keep))
 	}
 	return keep, min(machines, p.idle)
 }
 
 // terms returns the terms of a pool. A launch costs the machine's price and the wait of its pods, both for the launch time.
 func (k *keeping) terms(at stock.Pool) keepTerms {
-	t := keepTerms{least: k.policy.ConsolidationDelay, launch: assumedLaunchTime}
-	if o := k.offering(at.Offering); o != nil && o.ProvisioningTime > 0 {
+	t := keepTerms{least: k.Policy.ConsolidationDelay, launch: assumedLaunchTime}
+	if o := k.Offering(at.Offering); o != nil && o.ProvisioningTime > 0 {
 		t.launch = o.ProvisioningTime
 	}
 	var price float64
 	var newest time.Time
 	for _, m := range k.machines.In(at) {
 		if price = max(price, m.Cost); m.ReadyAt.After(newest) && !m.RequestedAt.IsZero() {
-			newest, t.launch = m.ReadyAt, min(m.ReadyAt.Sub(m.RequestedAt), k.policy.RegistrationDeadline)
+			newest, t.launch = m.ReadyAt, min(m.ReadyAt.Sub(m.RequestedAt), k.Policy.RegistrationDeadline)
 		}
 	}
 	factor := 1.0 + waitingCores // without prices, as for a machine of one core
@@ -111,9 +112,9 @@ func (k *keeping) terms(at stock.Pool) keepTerms {
 
 // corePrice returns the lowest price of one core among the offerings that have a price.
 func (k *keeping) corePrice() float64 {
-	lowest := k.stock.Index.CorePrice
-	for _, o := range k.stock.Index.Restricted {
-		if offering.MayUse(o, k.id) {
+	lowest := k.Stock.Index.CorePrice
+	for _, o := range k.Stock.Index.Restricted {
+		if offering.MayUse(o, k.ID) {
 			lowest = stock.LowerCorePrice(lowest, o)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -20,7 +21,7 @@ import (
 
 // launcher carries out the part of a plan that adds capacity.
 type launcher struct {
-	*scope
+	*scope.Scope
 	demand       *demand
 	flapping     *flapping
 	machines     *machines
@@ -46,9 +47,9 @@ func (s launcher) allot(now time.Time, p *plan.Plan) {
 			}
 		}
 		m.Allotment = next
-		if s.store(); m.InFlight() { // the feed has the plans of machines on their way
+		if s.Store(); m.InFlight() { // the feed has the plans of machines on their way
 			s.awaitRequested(m)
-			s.publish()
+			s.Publish()
 		}
 	}
 }
@@ -89,7 +90,7 @@ func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected 
 		failing := s.machines.failing.among(areasOf(at, offering.ZoneIn(&offerings[i], offering.DomainOf(&offerings[i], l.Domain))))
 		if pauses := s.machines.backoffs.covering(at); gang == "" {
 			if probed.HasAny(failing...) {
-				s.wake(now) // the next plan has other places for the pods
+				s.Wake(now) // the next plan has other places for the pods
 				continue
 			}
 			if slices.ContainsFunc(pauses, func(b *backoff) bool { return trials[b] }) {
@@ -117,11 +118,11 @@ func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected 
 		launched[at] = append(launched[at], m)
 		s.machines.add(m)
 		s.machines.call(m)
-		s.machines.noteState(m, "", machine.Requested, "for "+describe(l))
-		s.changed()
-		s.after(now, s.policy.RegistrationDeadline)
+		s.machines.NoteState(m, "", machine.Requested, "for "+describe(l))
+		s.Changed()
+		s.After(now, s.Policy.RegistrationDeadline)
 		if slices.ContainsFunc(p.Verdicts, isShort) {
-			s.after(now, launchWindow)
+			s.After(now, launchWindow)
 		}
 	}
 	s.reservations.launched(now, launched)
@@ -140,16 +141,16 @@ func machineID(offering, random string) string {
 // request returns a new machine. expected are the resources of earlier nodes, if they differ from the offering.
 func (s launcher) request(now time.Time, o *capacity.Offering, l plan.Launch, expected capacity.Resources) *machine.Machine {
 	m := &machine.Machine{Cost: offering.CostIn(o, l.Domain), State: machine.Requested, Since: now, Trace: s.demand.span(), Allotment: l.Allotment, Trial: l.Trial, Learned: expected,
-		Request: provider.Request{Ref: provider.Ref{ID: machineID(o.Name, s.newID())}, Offering: o.Name, Domain: l.Domain, Alternatives: l.Alternatives,
+		Request: provider.Request{Ref: provider.Ref{ID: machineID(o.Name, s.NewID())}, Offering: o.Name, Domain: l.Domain, Alternatives: l.Alternatives,
 			Labels: offering.LabelsIn(o, l.Domain), Allocatable: o.Allocatable, Taints: slices.Clone(o.Taints), RequestedAt: now}}
 	maps.Copy(m.Labels, l.Labels)
-	if offered := s.offering(o.Name); offered != nil {
+	if offered := s.Offering(o.Name); offered != nil {
 		requested := func(name corev1.ResourceName) bool {
 			return slices.ContainsFunc(slices.AppendSeq(slices.Clone(l.Trial), maps.Keys(l.Allotment.Pods)), func(id string) bool {
 				return s.demand.needs[id] != nil && s.demand.needs[id].Profile.Resources[name] > 0
 			})
 		}
-		m.Template = offered.TemplateFor(s.id)
+		m.Template = offered.TemplateFor(s.ID)
 		m.Allocatable, m.Learned = offering.WithoutUnrequested(m.Allocatable, offered, requested), offering.WithoutUnrequested(m.Learned, offered, requested)
 	}
 	return m
@@ -179,7 +180,7 @@ func describe(l plan.Launch) string {
 func (s launcher) cancel(now time.Time, ids []string) bool {
 	located := false
 	for _, id := range ids {
-		if m := s.machines.ByID[id]; m != nil && m.State == machine.Requested && s.reportedSince(now, time.Time{}) {
+		if m := s.machines.ByID[id]; m != nil && m.State == machine.Requested && s.ReportedSince(now, time.Time{}) {
 			if located = located || s.demand.last.LocatesAllPods(); !located {
 				return false
 			}

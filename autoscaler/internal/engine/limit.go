@@ -22,14 +22,14 @@ const launchWindow = time.Minute
 
 // limits returns the remaining limits for a cluster, from the policy, the cluster's quotas and the node groups.
 func limits(now time.Time, s *machines, quotas []capacity.Quota) (out []plan.Limit) {
-	for _, l := range s.policy.Limits {
-		if l.Cluster != "" && l.Cluster != s.id {
+	for _, l := range s.Policy.Limits {
+		if l.Cluster != "" && l.Cluster != s.ID {
 			continue
 		}
 		var machines, millicores, cost, launches float64
 		for _, m := range s.Sorted() {
 			count, cpu, price := usageOf(s, m, l.Offering)
-			if count > 0 && l.LaunchesPerMinute > 0 && s.before(now, m.RequestedAt.Add(launchWindow)) {
+			if count > 0 && l.LaunchesPerMinute > 0 && s.Before(now, m.RequestedAt.Add(launchWindow)) {
 				launches++
 			}
 			if m.UsesStock() {
@@ -55,7 +55,7 @@ func limits(now time.Time, s *machines, quotas []capacity.Quota) (out []plan.Lim
 		q.Name = "CapacityQuota " + q.Name
 		out = append(out, quotaLimits(s, q, plan.UnitResource)...)
 	}
-	for _, g := range s.stock.Index.Groups {
+	for _, g := range s.Stock.Index.Groups {
 		out = append(out, quotaLimits(s, capacity.Quota{Name: g.Name, Requirements: g.Requirements, Limits: g.Limits}, plan.UnitCapacity)...)
 	}
 	return out
@@ -67,7 +67,7 @@ func alternativesOf(s *machines, m *machine.Machine) (out []*provider.Offering) 
 		return nil
 	}
 	for _, name := range m.Alternatives {
-		if o := s.offering(name); o != nil {
+		if o := s.Offering(name); o != nil {
 			out = append(out, o)
 		}
 	}
@@ -103,7 +103,7 @@ func quotaUsed(s *machines, q capacity.Quota, name corev1.ResourceName, unit pla
 	for _, m := range s.Sorted() {
 		var most int64
 		if m.UsesStock() && capacity.MatchesAll(q.Requirements, m.KnownLabels()) {
-			most = amountOf(m.Allocatable, m.Learned, s.offering(m.Offering), name, unit)
+			most = amountOf(m.Allocatable, m.Learned, s.Offering(m.Offering), name, unit)
 		}
 		for _, o := range alternativesOf(s, m) {
 			if amount := amountOf(o.Allocatable, nil, o, name, unit); amount > most && matchesAs(m, o, q.Requirements) {

@@ -10,26 +10,26 @@ import (
 
 // compare implements Engine.Survey. It returns how many machines had no record.
 func (s *machines) compare(now, started time.Time, instances []provider.Instance) (found int64) {
-	s.handover.listed(now, started, s.scope)
+	s.handover.listed(now, started, s.Scope)
 	listed := make(map[string]bool, len(instances))
 	for _, instance := range instances {
 		listed[instance.ID] = true
 		m, unrecorded := s.ByID[instance.ID], machine.Machine{Request: instance.Request, ProviderID: instance.ProviderID, NodeName: instance.NodeName}
 		switch {
-		case m == nil && !s.tombstones[instance.ID].IsZero():
+		case m == nil && !s.Tombstones[instance.ID].IsZero():
 			// It was terminated. Either the list is old, or the machine exists again.
 			m = new(unrecorded)
 			m.NodeGone = true
 			s.add(m)
 			s.terminate(now, m, "it was terminated before and is listed again")
 		case m == nil && started.Before(s.handover.releasedAt): // it may be released since, and another list follows
-		case m == nil && s.owner[instance.ID] == "":
+		case m == nil && s.Owner[instance.ID] == "":
 			m = new(unrecorded)
 			s.adopt(now, m, instance.Launched)
 			s.follow(now, started, m, instance)
 			found++
 		case m == nil: // the provider's list is wrong
-			s.note(instance.ID, "listed here, but it belongs to cluster "+s.owner[instance.ID])
+			s.Note(instance.ID, "listed here, but it belongs to cluster "+s.Owner[instance.ID])
 		case m.Ending():
 			if instance.Launched {
 				s.launched(now, m, instance.ProviderID, instance.NodeName)
@@ -45,7 +45,7 @@ func (s *machines) compare(now, started time.Time, instances []provider.Instance
 	expected := func(m *machine.Machine) bool { return m.Up() && m.Since.Before(started) }
 	lost := s.Count(func(m *machine.Machine) bool { return expected(m) && !listed[m.ID] })
 	if s.listIncomplete = !s.listIncomplete && lost > 1 && 2*lost > s.Count(expected); s.listIncomplete {
-		s.note("", "most machines are missing in the provider's list: they count as lost if they are missing in the next one too")
+		s.Note("", "most machines are missing in the provider's list: they count as lost if they are missing in the next one too")
 		return found
 	}
 	for _, m := range s.Sorted() {
@@ -67,7 +67,7 @@ func (s *machines) follow(now, started time.Time, m *machine.Machine, instance p
 		s.interrupted(now, m, instance.Draining)
 	}
 	if m.Outdated != instance.Outdated || m.Grace.Granted != instance.HasGracePeriod || m.Grace.AwaitsList() {
-		s.wake(now)
+		s.Wake(now)
 	}
 	if m.Outdated == "" {
 		m.OutdatedAt = now
@@ -109,10 +109,10 @@ func (s *machines) adopt(now time.Time, m *machine.Machine, launched bool) {
 		m.Message = adoptedMessage
 		s.handover.movedAt = now
 	}
-	if o := s.offering(m.Offering); o != nil {
+	if o := s.Offering(m.Offering); o != nil {
 		m.Cost = offering.CostIn(&o.Offering, m.Domain)
 	}
 	s.add(m)
-	s.noteState(m, "", m.State, "the provider lists it and there was no record of it")
+	s.NoteState(m, "", m.State, "the provider lists it and there was no record of it")
 	s.updated(now)
 }

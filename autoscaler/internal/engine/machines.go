@@ -7,6 +7,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -14,7 +15,7 @@ import (
 
 // machines are the machines of a cluster. Only its methods change their states.
 type machines struct {
-	*scope
+	*scope.Scope
 	machine.Index
 	demand        *demand
 	flapping      *flapping
@@ -30,17 +31,17 @@ type machines struct {
 }
 
 // newMachines returns the state of a cluster without machines.
-func newMachines(s *scope, d *demand, flapping *flapping) *machines {
-	return &machines{scope: s, demand: d, flapping: flapping, backoffs: newBackoffs(s), late: lateness{}, interruptions: newInterruptions(s),
-		corrections: &corrections{scope: s}, evidence: newEvidence(s, d), failing: newFailing(s)}
+func newMachines(s *scope.Scope, d *demand, flapping *flapping) *machines {
+	return &machines{Scope: s, demand: d, flapping: flapping, backoffs: newBackoffs(s), late: lateness{}, interruptions: newInterruptions(s),
+		corrections: &corrections{Scope: s}, evidence: newEvidence(s, d), failing: newFailing(s)}
 }
 
 func (s *machines) add(m *machine.Machine) {
-	m.Cluster = s.id
+	m.Cluster = s.ID
 	s.Insert(m)
-	s.owner[m.ID] = s.id
+	s.Owner[m.ID] = s.ID
 	if m.UsesStock() {
-		s.stock.Use(m.Pool(), 1)
+		s.Stock.Use(m.Pool(), 1)
 	}
 }
 
@@ -50,23 +51,23 @@ func (s *machines) drop(now time.Time, m *machine.Machine) {
 		s.freeStock(now, m)
 	}
 	s.Delete(m)
-	delete(s.owner, m.ID)
+	delete(s.Owner, m.ID)
 }
 
 func (s *machines) freeStock(now time.Time, m *machine.Machine) {
-	s.stock.Use(m.Pool(), -1)
-	s.agenda.stockFreed(now.Add(s.policy.PassDebounce))
+	s.Stock.Use(m.Pool(), -1)
+	s.Agenda.StockFreed(now.Add(s.Policy.PassDebounce))
 }
 
 // updated schedules storing, publishing and planning after a change of a machine.
 func (s *machines) updated(now time.Time) {
-	s.changed()
-	s.wake(now)
+	s.Changed()
+	s.Wake(now)
 }
 
 func (s *machines) enter(now time.Time, m *machine.Machine, to machine.State, why string) {
-	s.noteState(m, m.State, to, why)
-	if note := &s.notes[len(s.notes)-1]; m.InFlight() && !m.Unplanned && (to == machine.Active || to == machine.Failed) {
+	s.NoteState(m, m.State, to, why)
+	if note := &s.Notes[len(s.Notes)-1]; m.InFlight() && !m.Unplanned && (to == machine.Active || to == machine.Failed) {
 		note.Took, note.Trace = now.Sub(m.RequestedAt), m.Trace
 	}
 	m.State, m.Since = to, now
@@ -76,7 +77,7 @@ func (s *machines) enter(now time.Time, m *machine.Machine, to machine.State, wh
 // call schedules the provider call that the machine's state requires, after the state is stored.
 func (s *machines) call(m *machine.Machine) {
 	m.AcceptedAt = time.Time{}
-	s.pending.calls[m.ID], s.touched[s.id] = true, true
+	s.Pending.Calls[m.ID], s.Touched[s.ID] = true, true
 }
 
 // terminate starts to terminate a machine, whatever its state.
@@ -106,13 +107,13 @@ func (s *machines) revoke(now time.Time, m *machine.Machine, why string) {
 func (s *machines) leave(now time.Time, m *machine.Machine, cause capacity.RemovalCause, why string) {
 	m.Cause, m.CausedAt = cause, now
 	s.flapping.expectLaunch()
-	s.remark(m, why)
-	s.changed()
+	s.Remark(m, why)
+	s.Changed()
 }
 
 // remove removes a machine that the provider does not list. It was not terminated: if it is listed again, it is added, as pods may run there.
 func (s *machines) remove(now time.Time, m *machine.Machine, why string) {
-	s.noteState(m, m.State, "", why)
+	s.NoteState(m, m.State, "", why)
 	s.drop(now, m)
 	s.updated(now)
 }
@@ -120,8 +121,8 @@ func (s *machines) remove(now time.Time, m *machine.Machine, why string) {
 // removeDeleted removes a machine that no longer exists. If the provider lists it again, it is terminated.
 func (s *machines) removeDeleted(now time.Time, m *machine.Machine, why string) {
 	s.remove(now, m, why)
-	s.tombstones[m.ID] = now
-	if o := s.offering(m.Offering); o != nil && o.Prepaid && m.State != machine.Failed && !m.LaunchedAt.IsZero() {
+	s.Tombstones[m.ID] = now
+	if o := s.Offering(m.Offering); o != nil && o.Prepaid && m.State != machine.Failed && !m.LaunchedAt.IsZero() {
 		s.backoffs.end(m.Pool()) // its stock is free
 	}
 }
@@ -139,7 +140,7 @@ func (s *machines) expire(now time.Time) {
 			s.prove(now, m)
 		}
 		switch {
-		case m.State != machine.Failed || s.before(now, m.Since.Add(s.policy.FailedRetention)):
+		case m.State != machine.Failed || s.Before(now, m.Since.Add(s.Policy.FailedRetention)):
 		case m.Released:
 			s.removeDeleted(now, m, "failed long enough ago")
 		default:
@@ -151,15 +152,15 @@ func (s *machines) expire(now time.Time) {
 
 // expireStart applies the time limit of a machine on its way. Each state has its own.
 func (s *machines) expireStart(now time.Time, m *machine.Machine, slowest map[string]time.Duration) {
-	switch limit := s.late.limit(s.scope, m, slowest); {
+	switch limit := s.late.limit(s.Scope, m, slowest); {
 	case m.BeingAdopted() && !s.evidence.absent(m):
-		old := !s.before(now, times.Latest(m.RequestedAt.Add(2*limit), m.LaunchedAt.Add(s.policy.SettleTime)))
+		old := !s.Before(now, times.Latest(m.RequestedAt.Add(2*limit), m.LaunchedAt.Add(s.Policy.SettleTime)))
 		if m.State == machine.Registered && (old || s.evidence.diedInService(m)) {
 			m.Message = ""
 			s.enter(now, m, machine.Active, "its Node is too old to be starting, and counts as one that is no longer Ready")
 		}
 	case m.State == machine.Requested:
-		if limit = s.policy.RegistrationDeadline; s.evidence.downFor(now, m, m.RequestedAt, limit) {
+		if limit = s.Policy.RegistrationDeadline; s.evidence.downFor(now, m, m.RequestedAt, limit) {
 			s.fail(now, m, fmt.Sprintf("the provider has not launched it within %s", limit))
 		}
 	case m.State == machine.Launched && s.evidence.downFor(now, m, m.LaunchedAt, limit):
@@ -171,7 +172,7 @@ func (s *machines) expireStart(now time.Time, m *machine.Machine, slowest map[st
 
 // startedLate reports whether a machine has been Registered for so long that the manager may have stopped to wait for its startup taints and devices.
 func (s *machines) startedLate(now time.Time, m *machine.Machine) bool {
-	return m.State == machine.Registered && !m.BeingAdopted() && !now.Before(s.contact.deadline(m.Since, s.policy.RegistrationDeadline))
+	return m.State == machine.Registered && !m.BeingAdopted() && !now.Before(s.Contact.Deadline(m.Since, s.Policy.RegistrationDeadline))
 }
 
 // prove counts such a machine as a failure if it gets no pod. Its taint may also be a permanent one that its pods tolerate.
@@ -180,10 +181,10 @@ func (s *machines) prove(now time.Time, m *machine.Machine) {
 	case len(pods) > 0:
 		m.Unproven = false
 		s.failing.work(now, m)
-	case surveyed && s.reportedFor(now, m.ReadyAt, s.policy.SettleTime):
+	case surveyed && s.ReportedFor(now, m.ReadyAt, s.Policy.SettleTime):
 		m.Unproven = false
 		s.failing.fail(now, m)
-		s.remark(m, "it counts as a failed launch: its Node was late, and has got no pod")
+		s.Remark(m, "it counts as a failed launch: its Node was late, and has got no pod")
 	}
 }
 
@@ -196,7 +197,7 @@ func (s *machines) failLate(now time.Time, m *machine.Machine, why string) {
 // reprice gives the current price to spot machines, and to those whose offering was unknown.
 func (s *machines) reprice() {
 	for _, m := range s.Sorted() {
-		if o := s.offering(m.Offering); o != nil && (o.Spot || m.Cost == 0) {
+		if o := s.Offering(m.Offering); o != nil && (o.Spot || m.Cost == 0) {
 			m.Cost = offering.CostIn(&o.Offering, m.Domain)
 		}
 	}
@@ -208,7 +209,7 @@ func (s *machines) followSurvey(standing map[string]map[string]int32) {
 		if pods, surveyed := standing[m.ID]; surveyed && m.State == machine.Active && !m.Allotment.Leaving {
 			m.Allotment.Pods, m.Unplanned = maps.Clone(pods), false
 			delete(m.Allotment.Pods, "")
-			s.store()
+			s.Store()
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -16,7 +17,7 @@ import (
 
 // nodeGroups applies the rules of the provider's node groups to the removal of a cluster's machines. Their limits are in limit.go.
 type nodeGroups struct {
-	*scope
+	*scope.Scope
 	demand   *demand
 	machines *machines
 	reclaims *reclaims
@@ -38,7 +39,7 @@ type groupCause struct {
 // update finds the group of each machine. A machine keeps its rules while the group has no offering.
 func (s *nodeGroups) update(now time.Time) {
 	s.members, s.sizes, s.needsSurvey = map[string][]*machine.Machine{}, map[groupCause]int32{}, false
-	groups := s.stock.Index.Groups
+	groups := s.Stock.Index.Groups
 	for _, m := range s.machines.Sorted() {
 		if i := slices.IndexFunc(groups, func(g *provider.NodeGroup) bool { return capacity.MatchesAll(g.Requirements, m.Labels) }); i >= 0 {
 			m.NodeGroup = groups[i]
@@ -55,7 +56,7 @@ func (s *nodeGroups) update(now time.Time) {
 }
 
 func (s *nodeGroups) waitsLonger(g *provider.NodeGroup) bool {
-	return g.ConsolidateAfter > s.policy.ConsolidationDelay
+	return g.ConsolidateAfter > s.Policy.ConsolidationDelay
 }
 
 // size returns how many machines of a group may be out of service at a time, for a cause.
@@ -79,7 +80,7 @@ func (s *nodeGroups) size(now time.Time, g *provider.NodeGroup, cause capacity.R
 	}
 	for _, b := range g.Budgets {
 		if len(b.Causes) == 0 || slices.Contains(b.Causes, cause) {
-			size = min(size, budgetSize(now, s.scope, b.DisruptionBudget, total))
+			size = min(size, budgetSize(now, s.Scope, b.DisruptionBudget, total))
 		}
 	}
 	s.sizes[key] = size
@@ -165,7 +166,7 @@ func (s *nodeGroups) keeps(now time.Time, m *machine.Machine) (rule stay.Stay, a
 		return stay.Stay{Reason: stay.Group, Message: g.Name + " removes only empty nodes"}, true
 	case s.size(now, g, cause) == 0:
 		return noBudgetIn(g), true
-	case s.waitsLonger(g) && !m.Allotment.Leaving && s.before(now, m.QuietSince.Add(g.ConsolidateAfter)):
+	case s.waitsLonger(g) && !m.Allotment.Leaving && s.Before(now, m.QuietSince.Add(g.ConsolidateAfter)):
 		return stay.Stay{Reason: stay.Group, Message: g.Name + " waits for " + g.ConsolidateAfter.String() + " after a change of the node's pods"}, true
 	}
 	return stay.Stay{}, false

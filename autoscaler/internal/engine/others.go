@@ -9,6 +9,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -17,7 +18,7 @@ import (
 // others keeps pods out of the plans: those for which another autoscaler launches nodes, and protected pods on a machine that the provider
 // drains, as they may stay there for weeks.
 type others struct {
-	*scope
+	*scope.Scope
 	demand   *demand
 	machines *machine.Index
 	// needs has the needs with pods that are pending or drained. Their offerings were selected at this stock.OthersVersion, with room for daemons.
@@ -27,8 +28,8 @@ type others struct {
 }
 
 // newOthers returns the state in which no pod is left out.
-func newOthers(s *scope, d *demand, machines *machine.Index) *others {
-	return &others{scope: s, demand: d, machines: machines}
+func newOthers(s *scope.Scope, d *demand, machines *machine.Index) *others {
+	return &others{Scope: s, demand: d, machines: machines}
 }
 
 // omission is what the plan in progress lacks of a need.
@@ -45,11 +46,11 @@ type omission struct {
 func (s *others) leaveOut(now time.Time, in *plan.Cluster) {
 	last := s.needs
 	evictable, protected := s.drainedPods()
-	if s.needs = nil; len(s.stock.OfOthers)+len(protected) == 0 {
+	if s.needs = nil; len(s.Stock.OfOthers)+len(protected) == 0 {
 		return
 	}
-	same := s.version == s.stock.OthersVersion && reflect.DeepEqual(s.daemons, in.Daemons)
-	s.needs, s.version, s.daemons = map[string]omission{}, s.stock.OthersVersion, in.Daemons
+	same := s.version == s.Stock.OthersVersion && reflect.DeepEqual(s.daemons, in.Daemons)
+	s.needs, s.version, s.daemons = map[string]omission{}, s.Stock.OthersVersion, in.Daemons
 	places, newPlaces := countPlaces(in.Machines)
 	in.Needs = slices.Clone(in.Needs)
 	for i := range in.Needs {
@@ -68,7 +69,7 @@ func (s *others) leaveOut(now time.Time, in *plan.Cluster) {
 			o.waiting = waitingPods{}
 		} else {
 			overdue := o.waiting.update(now, n.Pending, func(since time.Time) bool {
-				return s.before(now, since.Add(idleWait)) || o.offering.Launching && s.before(now, since.Add(launchWait))
+				return s.Before(now, since.Add(idleWait)) || o.offering.Launching && s.Before(now, since.Add(launchWait))
 			})
 			moving := n.Pending + min(evictable[n.ID], running-o.protected)
 			planned := max(overdue, min(moving, newPlaces[n.ID], places[n.ID]-(n.Count-moving)))
@@ -105,8 +106,8 @@ func removePods(n *capacity.Need, pending, running int32) {
 // offeringFor returns an offering of another autoscaler that takes the pod, if possible one that is Launching; nil if there is none.
 func (s *others) offeringFor(p *capacity.Profile) *provider.Offering {
 	for _, launching := range []bool{true, false} {
-		for i := range s.stock.OfOthers {
-			if o := &s.stock.OfOthers[i]; o.Launching == launching && offering.MayUse(o, s.id) && offering.TakesPod(o, o.Domains, p, s.daemons) {
+		for i := range s.Stock.OfOthers {
+			if o := &s.Stock.OfOthers[i]; o.Launching == launching && offering.MayUse(o, s.ID) && offering.TakesPod(o, o.Domains, p, s.daemons) {
 				found := *o // a pointer into the list would keep all of it in memory
 				return &found
 			}

@@ -51,9 +51,9 @@ func Batches(begin func() (Batch, bool)) (out []Batch) {
 
 // PassDue returns when the next pass is due; zero: not before another input.
 func (e *Engine) PassDue() time.Time {
-	due := times.Earliest(e.shared.agenda.passAt, e.shared.stock.PublishAt)
-	if len(e.shared.agenda.timers) > 0 {
-		due = times.Earliest(due, e.shared.agenda.timers[0].turn.timer)
+	due := times.Earliest(e.shared.Agenda.PassAt, e.shared.Stock.PublishAt)
+	if len(e.shared.Agenda.Timers) > 0 {
+		due = times.Earliest(due, e.shared.Agenda.Timers[0].Turn.Timer)
 	}
 	return due
 }
@@ -68,25 +68,25 @@ const (
 // Begin returns clusters to plan now, and whether there are more. The engine may get other inputs while the plans are made.
 // Pass the plans to Finish.
 func (e *Engine) Begin(now time.Time) (b Batch, more bool) {
-	maps.DeleteFunc(e.shared.tombstones, func(_ string, at time.Time) bool { return now.Sub(at) >= tombstoneLife })
-	if at := e.shared.stock.PublishAt; !at.IsZero() && !now.Before(at) {
+	maps.DeleteFunc(e.shared.Tombstones, func(_ string, at time.Time) bool { return now.Sub(at) >= tombstoneLife })
+	if at := e.shared.Stock.PublishAt; !at.IsZero() && !now.Before(at) {
 		e.publishStock(now)
 	}
-	for _, s := range e.shared.agenda.take(now, MaxDue) {
-		if c := e.clusters[s.id]; c.halted == nil && !c.awaitsHandover(now) {
-			c.turn.planning, c.turn.machinesAtBegin, c.turn.deadline = true, len(c.machines.ByID), now.Add(replanPeriod)
+	for _, s := range e.shared.Agenda.Take(now, MaxDue) {
+		if c := e.clusters[s.ID]; c.halted == nil && !c.awaitsHandover(now) {
+			c.Turn.Planning, c.Turn.MachinesAtBegin, c.Turn.Deadline = true, len(c.machines.ByID), now.Add(replanPeriod)
 			in := c.begin(now)
-			in.SharesStock, in.Occupied = e.sharesStock(c.id), e.occupied(now, c)
+			in.SharesStock, in.Occupied = e.sharesStock(c.ID), e.occupied(now, c)
 			b.Clusters = append(b.Clusters, in)
-			c.turn.again = false
+			c.Turn.Again = false
 		}
 	}
 	rivals := e.contest.rivals(now)
 	for _, in := range b.Clusters {
 		in.Rivals = rivals
 	}
-	b.Offerings = e.shared.stock.Remaining()
-	return b, len(e.shared.agenda.due) > 0
+	b.Offerings = e.shared.Stock.Remaining()
+	return b, len(e.shared.Agenda.Due) > 0
 }
 
 // Finish carries out the plans of a batch. A plan is dropped and made again if the stock is no longer sufficient, if the
@@ -94,9 +94,9 @@ func (e *Engine) Begin(now time.Time) (b Batch, more bool) {
 func (e *Engine) Finish(now time.Time, b Batch, plans []plan.Plan) {
 	for i, in := range b.Clusters {
 		c, p := e.clusters[in.ID], &plans[i]
-		valid := len(c.machines.ByID) <= c.turn.machinesAtBegin && c.reservations.affords(p.Launches) &&
+		valid := len(c.machines.ByID) <= c.Turn.MachinesAtBegin && c.reservations.affords(p.Launches) &&
 			!c.replacer.postpone(now, in.Needs, p.Verdicts)
-		if c.turn.planning = false; c.halted != nil {
+		if c.Turn.Planning = false; c.halted != nil {
 			continue
 		}
 		if valid {
@@ -106,21 +106,21 @@ func (e *Engine) Finish(now time.Time, b Batch, plans []plan.Plan) {
 			e.claim(now, &c.claims, p.Claims)
 			// The next plan may use machines of other clusters, or those that were left for them.
 			wantsMore := c.verdicts.setWants(now, p.Wants) && in.Guaranteed > 0
-			c.turn.again = c.turn.again || e.preempts() && (wantsMore || c.verdicts.shortPriority() > before)
+			c.Turn.Again = c.Turn.Again || e.preempts() && (wantsMore || c.verdicts.shortPriority() > before)
 			if len(p.Wants) > 0 && len(in.Rivals) > 0 {
-				c.after(now, prizeTime)
+				c.After(now, prizeTime)
 			}
-			e.shared.agenda.setTimer(c.scope, c.turn.deadline)
+			e.shared.Agenda.SetTimer(c.Scope, c.Turn.Deadline)
 		}
-		if c.turn.again || !valid {
-			c.wake(now)
+		if c.Turn.Again || !valid {
+			c.Wake(now)
 		}
 	}
 	e.publishStock(now)
 }
 
 func (e *Engine) publishStock(now time.Time) {
-	if e.shared.stock.Outdated(now, len(e.clusters), len(e.clusters) > 1 || len(e.foreign) > 0) {
+	if e.shared.Stock.Outdated(now, len(e.clusters), len(e.clusters) > 1 || len(e.foreign) > 0) {
 		e.publishAll()
 	}
 }

@@ -145,8 +145,8 @@ func (p *preemption) SetPeers(now time.Time, shares []Share) {
 	}
 	if changed {
 		p.reserve()
-		p.fleet.stock.PublishAt = now
-		p.fleet.agenda.stockFreed(now.Add(p.fleet.policy.PassDebounce))
+		p.fleet.Stock.PublishAt = now
+		p.fleet.Agenda.StockFreed(now.Add(p.fleet.Policy.PassDebounce))
 	}
 }
 
@@ -161,23 +161,23 @@ func (p *preemption) reserve() {
 			reserved[stock.Pool{Offering: o.Offering, Domain: o.Domain}] += o.Machines
 		}
 	}
-	p.fleet.stock.SetElsewhere(used, reserved)
+	p.fleet.Stock.SetElsewhere(used, reserved)
 }
 
 // foreignToOwn records that this replica now owns a cluster of another one.
 func (p *preemption) foreignToOwn(c *cluster) {
-	if f := p.foreign[c.id]; f != nil {
+	if f := p.foreign[c.ID]; f != nil {
 		c.claims.here = f.claims.here
-		delete(p.foreign, c.id)
+		delete(p.foreign, c.ID)
 		p.reserve()
 	}
 }
 
 // ownToForeign records that another replica will own a cluster of this one. Its instructions go with it.
 func (p *preemption) ownToForeign(now time.Time, c *cluster) {
-	p.foreign[c.id] = &foreign{clusterShare: p.shareOf(now, c), seenAt: now, claims: c.claims}
+	p.foreign[c.ID] = &foreign{clusterShare: p.shareOf(now, c), seenAt: now, claims: c.claims}
 	p.reserve()
-	gone := func(l claimed) bool { return l.cluster == c.id }
+	gone := func(l claimed) bool { return l.cluster == c.ID }
 	for _, other := range p.own {
 		other.claims.here = slices.DeleteFunc(other.claims.here, gone)
 	}

@@ -9,13 +9,14 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
 // preemption moves stock between clusters: the cause Preempted. It also knows the clusters of other replicas.
 type preemption struct {
-	fleet *shared
+	fleet *scope.Shared
 	own   map[string]*cluster
 	// peers are the last shares of the other replicas, and foreign their clusters by ID.
 	peers   map[string]Share
@@ -56,7 +57,7 @@ func (v victim) occupied() plan.Occupied {
 }
 
 func (p *preemption) preempts() bool {
-	return p.fleet.policy.Preemption && !p.fleet.policy.DryRun && !p.fleet.policy.DisableReclaim
+	return p.fleet.Policy.Preemption && !p.fleet.Policy.DryRun && !p.fleet.Policy.DisableReclaim
 }
 
 // victims returns the machines whose stock a claimant may get: those that end anyway or are being drained for it, and those of other clusters whose
@@ -70,7 +71,7 @@ func (p *preemption) victims(now time.Time, c *claims, priority int32) (out []vi
 }
 
 func victimsIn(now time.Time, v *cluster, c *claims, priority int32) (out []victim) {
-	spared := v.id == c.claimant || v.halted != nil || v.brakes.stop(preempted)
+	spared := v.ID == c.claimant || v.halted != nil || v.brakes.stop(preempted)
 	for _, m := range v.machines.Sorted() {
 		switch {
 		case m.State == machine.Terminating, c.drains(m):
@@ -90,11 +91,11 @@ func (p *preemption) occupied(now time.Time, c *cluster) []plan.Occupied {
 	if !p.preempts() || c.verdicts.shortSince.IsZero() || c.demand.silent || c.attempts.paused(now) {
 		return nil
 	}
-	c.after(now, reclaimWindow) // the brakes of other clusters may allow more then
+	c.After(now, reclaimWindow) // the brakes of other clusters may allow more then
 	priority := c.verdicts.shortPriority()
 	machines := countVictims(p.victims(now, &c.claims, priority))
 	for _, f := range p.foreign {
-		for _, o := range slices.Concat(f.Offers, f.Given[c.id]) {
+		for _, o := range slices.Concat(f.Offers, f.Given[c.ID]) {
 			if n := o.Machines; o.Priority < priority {
 				o.Machines = 0
 				machines[o] += n
@@ -128,11 +129,11 @@ func (p *preemption) claim(now time.Time, c *claims, planned []plan.Occupied) {
 		most := int32(unlimited)
 		if r.owed {
 			o.Priority--
-			most = max(-p.lacks(v.id, r.pool), 0)
+			most = max(-p.lacks(v.ID, r.pool), 0)
 		}
 		if most = min(most, want[o]); r.Want > most {
 			r.Want = most
-			v.changed()
+			v.Changed()
 			v.reclaims.update(now)
 		}
 		want[o] -= r.Want
@@ -172,12 +173,12 @@ func (c *claims) preempt(now time.Time, victim victim, owed bool) bool {
 		return true
 	}
 	r := v.reclaims.find(func(r *instruction) bool {
-		return r.Below == below && r.owed == owed && r.pool == m.Pool() && slices.Contains(c.here, claimed{v.id, r.ID})
+		return r.Below == below && r.owed == owed && r.pool == m.Pool() && slices.Contains(c.here, claimed{v.ID, r.ID})
 	})
 	if r == nil {
 		r = &instruction{Removal: preempted, Reason: reason, pool: m.Pool(), Below: below, owed: owed}
 		v.reclaims.add(r, fmt.Sprintf("%s in %s", m.Offering, m.Domain))
-		c.here = append(c.here, claimed{v.id, r.ID})
+		c.here = append(c.here, claimed{v.ID, r.ID})
 	}
 	r.Want++
 	return true

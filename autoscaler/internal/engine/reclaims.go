@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
@@ -60,7 +61,7 @@ func (r *instruction) covers(m *machine.Machine) bool {
 
 // reclaims are the instructions of a cluster. It follows their drains; other parts decide when to add one.
 type reclaims struct {
-	*scope
+	*scope.Scope
 	demand   *demand
 	machines *machines
 	all      []*instruction
@@ -80,16 +81,16 @@ func (s *reclaims) byID(id string) *instruction {
 
 // add adds an instruction. what describes its machines.
 func (s *reclaims) add(r *instruction, what string) {
-	r.ID, r.Excluded = "r-"+s.newID(), map[string]bool{}
+	r.ID, r.Excluded = "r-"+s.NewID(), map[string]bool{}
 	s.all = append(s.all, r)
-	s.note(r.ID, "reclaiming "+what+": "+r.Reason)
-	s.changed()
+	s.Note(r.ID, "reclaiming "+what+": "+r.Reason)
+	s.Changed()
 }
 
 func (s *reclaims) remove(matches func(*instruction) bool) {
 	before := len(s.all)
 	if s.all = slices.DeleteFunc(s.all, matches); len(s.all) != before {
-		s.changed()
+		s.Changed()
 	}
 }
 
@@ -99,7 +100,7 @@ func (s *reclaims) update(now time.Time) {
 		draining, free := s.candidates(now, r)
 		if r.Want > 0 && !slices.Equal(free, r.free) {
 			r.free = free
-			s.publish()
+			s.Publish()
 		}
 		return len(draining) == 0 && (r.Want == 0 || len(free) == 0)
 	})
@@ -116,7 +117,7 @@ func (s *reclaims) wanted() int32 {
 
 // kept evaluates the brake Refusal for a machine.
 func (s *reclaims) kept(now time.Time, r removal.Removal, m *machine.Machine) bool {
-	return r.Obeys(removal.Refusal) && s.before(now, m.KeptUntil)
+	return r.Obeys(removal.Refusal) && s.Before(now, m.KeptUntil)
 }
 
 // candidates returns the machines that the cluster may select: those that it is draining already, and the others.
@@ -168,7 +169,7 @@ func (s *reclaims) refused(now time.Time, r *instruction, m *machine.Machine, me
 	if !m.Up() || r.Excluded[m.ID] {
 		return
 	}
-	pause, why := s.policy.KeptBackoff, "the cluster cannot drain it: "+message
+	pause, why := s.Policy.KeptBackoff, "the cluster cannot drain it: "+message
 	if m.KeptUntil = now.Add(pause); m.Cause == capacity.RemovalInterrupted {
 		m.KeptUntil = now.Add(min(pause, noticeTime/10))
 		if forcedAt := m.CausedAt.Add(noticeTime); !r.Forced {
@@ -176,7 +177,7 @@ func (s *reclaims) refused(now time.Time, r *instruction, m *machine.Machine, me
 		}
 	}
 	// The pods of a machine that is replaced may wait for their new node.
-	if !m.AwaitsReplacement() || !now.Before(m.CausedAt.Add(s.policy.RegistrationDeadline)) {
+	if !m.AwaitsReplacement() || !now.Before(m.CausedAt.Add(s.Policy.RegistrationDeadline)) {
 		m.DoNotMoveUntil = now.Add(pause << min(m.Refusals, maxRefusals))
 		m.Refusals++
 		if m.State == machine.Reclaiming {
@@ -186,7 +187,7 @@ func (s *reclaims) refused(now time.Time, r *instruction, m *machine.Machine, me
 		m.Cancel()
 	}
 	r.Excluded[m.ID] = true
-	s.machines.remark(m, why)
+	s.machines.Remark(m, why)
 	s.machines.updated(now)
 }
 

@@ -47,7 +47,7 @@ func (s renewals) start(homeless map[string]int32) {
 		if m.AwaitsReplacement() && !isRenewed(m) && m.Replaced.Kind != machine.ReplacedNoRoom && s.returns(m) &&
 			s.demand.needOf(s.podsOf(m), func(n *capacity.Need) bool { return homeless[n.ID] > 0 }) != nil {
 			m.Renewed = true
-			s.machines.changed()
+			s.machines.Changed()
 			subtract(m)
 		}
 	}
@@ -73,7 +73,7 @@ func (s renewals) count(at stock.Pool, is func(*machine.Machine) bool) (n int) {
 
 // returns reports whether a machine can be launched again after its termination, and would suit its pods.
 func (s renewals) returns(m *machine.Machine) bool {
-	o := s.machines.offering(m.Offering)
+	o := s.machines.Offering(m.Offering)
 	if o == nil || !o.Prepaid {
 		return false
 	}
@@ -94,6 +94,6 @@ func (s renewals) finish(verdicts []plan.Verdict) bool {
 
 // delays reports whether the replacement of a machine has to wait for earlier renewals.
 func (s renewals) delays(m *machine.Machine) bool {
-	o := s.machines.offering(m.Offering)
+	o := s.machines.Offering(m.Offering)
 	return len(s.gaps) > 0 && o != nil && o.Prepaid
 }

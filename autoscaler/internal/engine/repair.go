@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/removal"
 )
@@ -26,7 +27,7 @@ const (
 // If more Nodes are not Ready than may be replaced, the cause is probably the network or the control plane, and they may come back. In such an
 // outage, they are repaired late, one at a time, and only while another Node is Ready.
 type repairs struct {
-	*scope
+	*scope.Scope
 	machines *machines
 	brakes   *brakes
 	// outage: too many Nodes were not Ready in the last pass.
@@ -41,12 +42,12 @@ func (s *repairs) run(now time.Time) {
 	unready := slices.DeleteFunc(slices.Clone(s.machines.Sorted()), func(m *machine.Machine) bool { return !m.Unready(now) })
 	limit, _ := s.brakes.maxReplacements()
 	if len(unready) > limit && !s.outage {
-		s.note("", fmt.Sprintf("repairs are held back: %d nodes are not Ready, and replacement.maxNodes allows %d", len(unready), limit))
+		s.Note("", fmt.Sprintf("repairs are held back: %d nodes are not Ready, and replacement.maxNodes allows %d", len(unready), limit))
 	}
 	s.outage = len(unready) > limit
 	s.held = s.outage
 	running := s.machines.Count(func(m *machine.Machine) bool {
-		return m.Replaced.Kind == machine.ReplacedUnready && s.before(now, m.Since.Add(repairedWithin))
+		return m.Replaced.Kind == machine.ReplacedUnready && s.Before(now, m.Since.Add(repairedWithin))
 	})
 	anyReady := s.machines.Count((*machine.Machine).Up) > len(unready)
 	for _, m := range unready {
@@ -54,9 +55,9 @@ func (s *repairs) run(now time.Time) {
 		if s.outlastsHold(now, m) {
 			s.held = true
 			// The pods of a local volume can run nowhere else, so a repair would only destroy their data.
-			allowed = anyReady && running == 0 && !s.before(now, s.lastAt.Add(outagePause)) && s.brakes.demand.last.Local()[m.ID] == 0
+			allowed = anyReady && running == 0 && !s.Before(now, s.lastAt.Add(outagePause)) && s.brakes.demand.last.Local()[m.ID] == 0
 		}
-		if allowed && running < limit && !s.brakes.stop(repair) && s.machines.evidence.downFor(now, m, m.UnreadySince, s.policy.UnreadyAfter) {
+		if allowed && running < limit && !s.brakes.stop(repair) && s.machines.evidence.downFor(now, m, m.UnreadySince, s.Policy.UnreadyAfter) {
 			running++
 			s.start(now, m)
 		}
@@ -71,13 +72,13 @@ func (s *repairs) outlastsHold(now time.Time, m *machine.Machine) bool {
 		s.machines.endOutage(m)
 	case s.outage && m.OutageSince.IsZero():
 		m.OutageSince = m.UnreadySince
-		s.store()
+		s.Store()
 	}
-	return !m.OutageSince.IsZero() && !s.before(now, m.OutageSince.Add(outageHold))
+	return !m.OutageSince.IsZero() && !s.Before(now, m.OutageSince.Add(outageHold))
 }
 
 func (s *repairs) start(now time.Time, m *machine.Machine) {
-	waited := s.policy.UnreadyAfter
+	waited := s.Policy.UnreadyAfter
 	if !m.OutageSince.IsZero() {
 		waited = now.Sub(m.OutageSince).Round(time.Second)
 	}

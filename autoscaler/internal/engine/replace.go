@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -15,7 +16,7 @@ import (
 
 // replacer removes machines whose pods need other ones: the causes Replaced and Interrupted.
 type replacer struct {
-	*scope
+	*scope.Scope
 	demand   *demand
 	machines *machines
 	reclaims *reclaims
@@ -48,7 +49,7 @@ func (s replacer) start(now time.Time) {
 			m.Replaced = m.DueFor // so new demand does not end its drain
 			s.machines.leave(now, m, replacement.Cause, "it is replaced: "+m.ReplacedText())
 		}
-		if m.State == machine.Active && s.knowsPods(now, m, m.DueFor.Kind) && !s.before(now, m.DoNotMoveUntil) {
+		if m.State == machine.Active && s.knowsPods(now, m, m.DueFor.Kind) && !s.Before(now, m.DoNotMoveUntil) {
 			expired = append(expired, m)
 		}
 	}
@@ -110,7 +111,7 @@ func (s replacer) needsSurvey() bool {
 // clusters must not give up machines for that. Prepaid machines are renewed instead. It reports whether it has cancelled any.
 func (s replacer) postpone(now time.Time, needs []capacity.Need, verdicts []plan.Verdict) (cancelled bool) {
 	if s.renewals.finish(verdicts) {
-		s.wake(now)
+		s.Wake(now)
 	}
 	if s.machines.Count(func(m *machine.Machine) bool { return m.AwaitsReplacement() || isRenewed(m) }) == 0 {
 		return false
@@ -160,8 +161,8 @@ func (s replacer) cancel(why string) {
 func (s replacer) keep(m *machine.Machine, why string) {
 	m.Cancel()
 	s.reclaims.remove(func(r *instruction) bool { return r.Machine == m.ID })
-	s.machines.remark(m, "it is not replaced now: "+why)
-	s.changed()
+	s.machines.Remark(m, "it is not replaced now: "+why)
+	s.Changed()
 }
 
 // noticeTime is how long pods of an interrupted machine may wait for another place. Clouds end such a machine after 30
@@ -179,7 +180,7 @@ func (s replacer) instruct(now time.Time) {
 			s.reclaims.remove(func(r *instruction) bool { return r.Machine == m.ID && m.State == machine.Active })
 			continue
 		case m.Cause == capacity.RemovalInterrupted:
-			want.Forced, reason = !s.before(now, m.CausedAt.Add(noticeTime)), interruptedReason
+			want.Forced, reason = !s.Before(now, m.CausedAt.Add(noticeTime)), interruptedReason
 		case isRenewed(m):
 			want = renewal
 		}
@@ -187,7 +188,7 @@ func (s replacer) instruct(now time.Time) {
 			continue
 		}
 		// The cluster has refused the drain while the new machines were missing.
-		if m.AwaitsReplacement() && now.Before(m.KeptUntil) && s.daemons.prepared(m, m.KeptUntil.Add(-s.policy.KeptBackoff)) {
+		if m.AwaitsReplacement() && now.Before(m.KeptUntil) && s.daemons.prepared(m, m.KeptUntil.Add(-s.Policy.KeptBackoff)) {
 			m.KeptUntil = now
 		}
 		// An instruction for several machines cannot be forced.
@@ -199,13 +200,13 @@ func (s replacer) instruct(now time.Time) {
 			s.reclaims.add(&instruction{Removal: want, Reason: reason, pool: m.Pool(), Machine: m.ID, Want: 1}, m.ID)
 		case r != nil && r.Removal != want && !r.Forced: // a restart begins the notice time again
 			r.Removal, r.Reason = want, reason
-			s.note(r.ID, "reclaiming "+m.ID+": "+reason)
-			s.changed()
+			s.Note(r.ID, "reclaiming "+m.ID+": "+reason)
+			s.Changed()
 		}
 		if r := s.reclaims.find(func(r *instruction) bool { return r.Machine == m.ID }); r != nil && m.State == machine.Active {
 			if targets := s.targets(m); !reflect.DeepEqual(targets, r.targets) {
 				r.targets = targets
-				s.publish()
+				s.Publish()
 			}
 		}
 	}

@@ -17,7 +17,7 @@ func (s replacer) examine(now time.Time, m *machine.Machine, lacksRoom bool) {
 	}
 	why, due := s.due(now, m, lacksRoom)
 	if why.Kind == machine.ReplacedExpired {
-		since = times.Earliest(since, m.RequestedAt.Add(s.policy.ExpireAfter))
+		since = times.Earliest(since, m.RequestedAt.Add(s.Policy.ExpireAfter))
 	}
 	if due {
 		m.DueState = machine.DueState{DueFor: why, DueSince: since, Held: s.heldByPods(m, why.Kind)}
@@ -26,15 +26,15 @@ func (s replacer) examine(now time.Time, m *machine.Machine, lacksRoom bool) {
 
 // due returns why a machine has to be replaced although its Node is Ready.
 func (s replacer) due(now time.Time, m *machine.Machine, lacksRoom bool) (why machine.ReplacementReason, due bool) {
-	age, template := s.policy.ExpireAfter, ""
-	if o := s.offering(m.Offering); o != nil && m.Template != "" {
-		template = o.TemplateFor(s.id)
+	age, template := s.Policy.ExpireAfter, ""
+	if o := s.Offering(m.Offering); o != nil && m.Template != "" {
+		template = o.TemplateFor(s.ID)
 	}
 	hasGang := func() bool { return s.demand.needOf(m.Allotment.Pods, isGang) != nil }
 	switch {
 	case m.Outdated != "" && m.Grace.Granted:
 		return machine.ReplacementReason{Kind: machine.ReplacedOutdated, Detail: m.Outdated}, true
-	case age > 0 && !s.before(now, m.RequestedAt.Add(age)):
+	case age > 0 && !s.Before(now, m.RequestedAt.Add(age)):
 		return machine.ReplacementReason{Kind: machine.ReplacedExpired, Detail: fmt.Sprintf("it is older than %s", age)}, true
 	case m.Outdated != "" && !hasGang():
 		return machine.ReplacementReason{Kind: machine.ReplacedOutdated, Detail: m.Outdated}, true
@@ -62,5 +62,5 @@ func (s replacer) knowsPods(now time.Time, m *machine.Machine, kind machine.Repl
 		return surveyed
 	}
 	// The provider and the manager learn of a protection at different times, so each has to have reported after the other.
-	return s.reportedSince(now, m.OutdatedAt) && m.Grace.Confirmed(now, !s.demand.unprotected(m))
+	return s.ReportedSince(now, m.OutdatedAt) && m.Grace.Confirmed(now, !s.demand.unprotected(m))
 }

@@ -15,11 +15,11 @@ import (
 func (s replacer) force(now time.Time, m *machine.Machine) {
 	runsThere := func(n *capacity.Need) bool { return s.demand.last.Standing[m.ID][n.ID] > 0 }
 	starting := func(other *machine.Machine) bool { // later launches are for other pods of the same needs
-		return other.InFlight() && other.RequestedAt.Sub(m.CausedAt) < s.policy.RegistrationDeadline && s.demand.needOf(other.Allotment.Pods, runsThere) != nil
+		return other.InFlight() && other.RequestedAt.Sub(m.CausedAt) < s.Policy.RegistrationDeadline && s.demand.needOf(other.Allotment.Pods, runsThere) != nil
 	}
 	if s.demand.blocksReplacement(m) && m.NodeGroup != nil && s.brakes.groups.size(now, m.NodeGroup, replacement.Cause) == 0 {
 		s.keep(m, "the budgets of "+m.NodeGroup.Name+" allow no replacement")
-		s.wake(now)
+		s.Wake(now)
 	}
 	switch g := &m.Grace; {
 	case !g.Granted || !s.demand.blocksReplacement(m) || s.brakes.stop(replacement) || s.machines.Count(starting) > 0:

@@ -9,6 +9,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -26,7 +27,7 @@ const maxReservations = 10_000
 
 // reservations are the stock that dispatchers have taken for a cluster. Only this cluster can launch these machines.
 type reservations struct {
-	*scope
+	*scope.Scope
 	// all has the oldest first.
 	all []*reservation
 	// held is the sum of all.
@@ -70,10 +71,10 @@ func (s *reservations) growth(want *message.Reservation) (map[stock.Pool]int32, 
 		if n <= 0 {
 			continue
 		}
-		if s.offering(at.Offering) == nil {
-			return nil, fmt.Errorf("%w: cluster %q has no offering %q", ErrNoStock, s.id, at.Offering)
+		if s.Offering(at.Offering) == nil {
+			return nil, fmt.Errorf("%w: cluster %q has no offering %q", ErrNoStock, s.ID, at.Offering)
 		}
-		if free := s.stock.Free(at); n > free {
+		if free := s.Stock.Free(at); n > free {
 			return nil, fmt.Errorf("%w: %d more machines of %s in %s are wanted, and %d are free", ErrNoStock, n, at.Offering, at.Domain, free)
 		}
 		more[at] = n
@@ -93,8 +94,8 @@ func (s *reservations) reserve(now time.Time, want *message.Reservation) error {
 	}
 	r.until, r.keep = now.Add(want.Ttl), want.Keep
 	s.set(now, r, want.Machines)
-	s.store()
-	s.wake(now) // the plan also sets the timer for the end
+	s.Store()
+	s.Wake(now) // the plan also sets the timer for the end
 	return nil
 }
 
@@ -105,19 +106,19 @@ func (s *reservations) set(now time.Time, r *reservation, machines map[stock.Poo
 	}
 	for at, n := range r.machines {
 		if s.hold(at, -n); n > machines[at] {
-			s.agenda.stockFreed(now.Add(s.policy.PassDebounce))
+			s.Agenda.StockFreed(now.Add(s.Policy.PassDebounce))
 		}
 	}
 	for at, n := range machines {
 		s.hold(at, n)
 	}
-	r.machines, s.changedAt, s.stock.PublishAt = maps.Clone(machines), now, now
-	s.publish()
+	r.machines, s.changedAt, s.Stock.PublishAt = maps.Clone(machines), now, now
+	s.Publish()
 }
 
 func (s *reservations) hold(at stock.Pool, n int32) {
 	stock.AddTo(s.held, at, n)
-	s.stock.Hold(at, n)
+	s.Stock.Hold(at, n)
 }
 
 // end removes the reservations that match.
@@ -137,8 +138,8 @@ func (s *reservations) end(now time.Time, matches func(*reservation) bool) (ende
 func (s *reservations) clear(now time.Time) { s.end(now, func(*reservation) bool { return true }) }
 
 func (s *reservations) expire(now time.Time) {
-	if s.end(now, func(r *reservation) bool { return !s.before(now, r.until) }) {
-		s.store()
+	if s.end(now, func(r *reservation) bool { return !s.Before(now, r.until) }) {
+		s.Store()
 	}
 }
 
@@ -162,7 +163,7 @@ func (s *reservations) launched(now time.Time, machines map[stock.Pool][]*machin
 					machines[at] = machines[at][n:]
 					stock.AddTo(r.machines, from, -n)
 					if s.hold(from, -n); from != at {
-						s.agenda.stockFreed(now.Add(s.policy.PassDebounce))
+						s.Agenda.StockFreed(now.Add(s.Policy.PassDebounce))
 					}
 				}
 			}
@@ -189,7 +190,7 @@ func (s *reservations) usable() (out map[string]map[string]int32) {
 		if out[at.Offering] == nil {
 			out[at.Offering] = map[string]int32{}
 		}
-		out[at.Offering][at.Domain] = min(n, s.stock.Unused(at))
+		out[at.Offering][at.Domain] = min(n, s.Stock.Unused(at))
 	}
 	return out
 }
@@ -201,7 +202,7 @@ func (s *reservations) affords(launches []plan.Launch) bool {
 		wanted[stock.Pool{Offering: l.Offering, Domain: l.Domain}]++
 	}
 	for at, n := range wanted {
-		if s.offering(at.Offering) == nil || n-usable[at.Offering][at.Domain] > s.stock.Free(at) {
+		if s.Offering(at.Offering) == nil || n-usable[at.Offering][at.Domain] > s.Stock.Free(at) {
 			return false
 		}
 	}

@@ -33,7 +33,7 @@ func (e *Engine) Restore(now time.Time, saved Saved) {
 	skip := map[string]bool{}
 	for id, c := range e.clusters {
 		if skip[id] = c.halted == nil || saved.Own != nil && !saved.Own(id); !skip[id] {
-			c.halted, e.shared.touched[id] = nil, true
+			c.halted, e.shared.Touched[id] = nil, true
 		}
 	}
 	for id, err := range saved.Corrupt {
@@ -45,8 +45,8 @@ func (e *Engine) Restore(now time.Time, saved Saved) {
 		if !skip[r.Cluster] {
 			c := e.cluster(r.Cluster, now)
 			c.demand.restore(now, message.Detailed{RollUp: r})
-			c.publish()
-			c.wake(now)
+			c.Publish()
+			c.Wake(now)
 		}
 	}
 	for _, rec := range saved.Records {
@@ -59,7 +59,7 @@ func (e *Engine) Restore(now time.Time, saved Saved) {
 func (c *cluster) restore(now time.Time, rec *Record) {
 	c.brakes.grants, c.setbacks.all, c.sessions.former, c.reclaims.all = rec.Grants, rec.Setbacks, rec.Former, nil
 	c.outlook.returnedAt = now
-	c.contact.movedAt = times.NotAfter(now, rec.MovedAt)
+	c.Contact.MovedAt = times.NotAfter(now, rec.MovedAt)
 	c.machines.corrections.set(rec.Corrections)
 	c.devices.restore(now, rec.Devices, rec.DeviceTemplates)
 	for i, g := range rec.Grants {
@@ -71,7 +71,7 @@ func (c *cluster) restore(now time.Time, rec *Record) {
 		if stored.Allotment.Keeps > 0 {
 			targets[stored.ID] = stored.Allotment.Pods
 		}
-		if other := c.owner[stored.ID]; other != "" && other != c.id {
+		if other := c.Owner[stored.ID]; other != "" && other != c.ID {
 			c.halted = fmt.Errorf("machine %q is also recorded for cluster %q", stored.ID, other)
 			break
 		} else if other != "" { // Restore is called again
@@ -79,7 +79,7 @@ func (c *cluster) restore(now time.Time, rec *Record) {
 		}
 		m := restoreMachine(now, rec, stored)
 		if stored.Interrupted { // only the list says whether the provider drains it
-			c.machines.handover.listFirst(now, c.scope)
+			c.machines.handover.listFirst(now, c.Scope)
 		}
 		if c.machines.add(m); m.State == machine.Failed && m.LaunchedAt.IsZero() {
 			c.machines.backoffs.fail(m.Since, m, strings.TrimPrefix(m.Message, failedPrefix))
@@ -113,8 +113,8 @@ func (c *cluster) restore(now time.Time, rec *Record) {
 	if setbacks, flat := flatSetbacks(rec); flat {
 		c.restoreFlat(now, setbacks)
 	}
-	c.publish()
-	c.wake(now)
+	c.Publish()
+	c.Wake(now)
 }
 
 func (s *reservations) restore(now time.Time, records []reservationRecord) {
@@ -137,7 +137,7 @@ func (e *Engine) Forget(now time.Time, id string) bool {
 	if c == nil {
 		return true
 	}
-	if c.halted = ErrNotOwned; c.pending.working || c.turn.planning {
+	if c.halted = ErrNotOwned; c.Pending.Working || c.Turn.Planning {
 		return false
 	}
 	e.ownToForeign(now, c)
@@ -145,9 +145,9 @@ func (e *Engine) Forget(now time.Time, id string) bool {
 		c.machines.drop(now, m)
 	}
 	c.reservations.clear(now)
-	e.shared.agenda.forget(c.scope)
-	delete(e.shared.touched, id)
-	delete(e.shared.unlisted, id)
+	e.shared.Agenda.Forget(c.Scope)
+	delete(e.shared.Touched, id)
+	delete(e.shared.Unlisted, id)
 	delete(e.clusters, id)
 	return true
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 )
 
 func TestTheSentencesOfAReleaseBecomeFields(t *testing.T) {
@@ -34,7 +35,7 @@ func TestTheSentencesOfAReleaseBecomeFields(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			e := Control{New(Policy{}, nil, nil)}
+			e := Control{New(scope.Policy{}, nil, nil)}
 			e.Restore(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC), Saved{Records: []*Record{rec}})
 			var got fields
 			for i, m := range e.Record("east").Machines {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -14,7 +15,7 @@ import (
 
 // retiring are the machines that a cluster should let run empty.
 type retiring struct {
-	*scope
+	*scope.Scope
 	machines *machines
 	flapping *flapping
 	reserved *reservations
@@ -43,7 +44,7 @@ func (r *retiring) set(now time.Time, machines []plan.Retiring) {
 	if r.all = machines; slices.Equal(last, machines) {
 		return
 	}
-	r.publish()
+	r.Publish()
 	for _, was := range last {
 		if m, is := r.machines.ByID[was.Machine], r.of(was.Machine); was.Fits && m != nil && m.State == machine.Active && (is == nil || !is.Fits) {
 			r.flapping.used(now, m.Pool(), 1) // the demand is back
@@ -57,7 +58,7 @@ const spreadsFor = 5 * time.Minute
 // untainted reports whether the plan needs the machine without a taint, or a spread has lately.
 func (r *retiring) untainted(now time.Time, e plan.Retiring) bool {
 	m := r.machines.ByID[e.Machine]
-	return e.Untainted || m != nil && r.before(now, m.SpreadsUntil)
+	return e.Untainted || m != nil && r.Before(now, m.SpreadsUntil)
 }
 
 // rememberSpreads delays new taints if a need that asks to be apart has just gone. before are the needs of the last plan.

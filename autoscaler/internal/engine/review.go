@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -18,7 +19,7 @@ var consolidation = removalOf(capacity.RemovalConsolidated)
 
 // reviews decides when the plans of a cluster search for savings, and when they may move pods.
 type reviews struct {
-	*scope
+	*scope.Scope
 	brakes *brakes
 	// reviewedAt and mergedAt are the times of the last search, and of the last one for merges that found none.
 	reviewedAt, mergedAt time.Time
@@ -33,12 +34,12 @@ type reviews struct {
 // describe sets Review, Consolidate and MaxMoves. With wait, no pods move.
 func (r *reviews) describe(now time.Time, in *plan.Cluster, wait bool) {
 	wasteful := !r.wastefulSince.IsZero()
-	in.Consolidate = wasteful && !in.Held && !wait && !r.before(now, r.wastefulSince.Add(r.policy.ConsolidationDelay))
+	in.Consolidate = wasteful && !in.Held && !wait && !r.Before(now, r.wastefulSince.Add(r.Policy.ConsolidationDelay))
 	if moves := r.brakes.budget(now, consolidation); moves != unlimited {
 		in.Consolidate, in.MaxMoves = in.Consolidate && moves > 0, moves
 	}
-	next := r.reviewedAt.Add(min(reviewPeriod, 2*r.policy.ConsolidationDelay))
-	in.Review = &plan.Review{Skip: !in.Consolidate && r.before(now, next), EvictionPrice: r.policy.EvictionPrice,
+	next := r.reviewedAt.Add(min(reviewPeriod, 2*r.Policy.ConsolidationDelay))
+	in.Review = &plan.Review{Skip: !in.Consolidate && r.Before(now, next), EvictionPrice: r.Policy.EvictionPrice,
 		Merge: wasteful || now.Sub(r.mergedAt) >= mergePeriod, Step: r.brakes.defaultStep(), Resume: r.unfinished}
 }
 
@@ -60,7 +61,7 @@ func (r *reviews) record(now time.Time, in *plan.Cluster, p *plan.Plan) {
 		}
 	case r.wastefulSince.IsZero():
 		r.wastefulSince = now
-		r.after(now, r.policy.ConsolidationDelay)
+		r.After(now, r.Policy.ConsolidationDelay)
 	}
 }
 

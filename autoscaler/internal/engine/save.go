@@ -9,12 +9,12 @@ import (
 
 // record returns a copy of the state to store, so that it can be written while the engine continues.
 func (c *cluster) record() *Record {
-	out := &Record{Cluster: c.id, Grants: slices.Clone(c.brakes.grants), Former: c.sessions.former,
+	out := &Record{Cluster: c.ID, Grants: slices.Clone(c.brakes.grants), Former: c.sessions.former,
 		Setbacks: slices.Clone(c.setbacks.all)}
 	setMachines(out, c.machines.Sorted())
 	for _, m := range c.machines.Sorted() {
-		if m.InFlight() && !m.RequestedAt.After(c.contact.movedAt) {
-			out.MovedAt = c.contact.movedAt
+		if m.InFlight() && !m.RequestedAt.After(c.Contact.MovedAt) {
+			out.MovedAt = c.Contact.MovedAt
 		}
 	}
 	for _, r := range c.reclaims.all {

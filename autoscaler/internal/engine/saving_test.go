@@ -7,6 +7,7 @@ import (
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -18,7 +19,7 @@ type scripted struct {
 	needs []capacity.Need
 }
 
-func newScripted(policy Policy) *scripted {
+func newScripted(policy scope.Policy) *scripted {
 	s := &scripted{}
 	s.Engine = New(policy, func([]capacity.Offering, []*plan.Cluster) []plan.Plan { return []plan.Plan{s.plan} }, func() string { return "id" })
 	s.Restore(epoch, Saved{Records: []*Record{{Cluster: "east", Shapes: []shapeRecord{{Cost: 2}},

@@ -8,6 +8,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 )
 
 // ErrOtherSender is the error of a roll-up that is not accepted, because another manager with its cluster ID is served.
@@ -22,7 +23,7 @@ const maxSessions = 16
 // sessions decides which manager of a cluster is served. A new one is served at once, as it is usually the next leader. If the one
 // before it goes on sending, that one is served again, and the new one only when it has stopped.
 type sessions struct {
-	*scope
+	*scope.Scope
 	// former have been replaced, the latest last. They are stored. displaced have had to give way to a former one.
 	former, displaced []string
 	// refused has the sequence of each session's last refused roll-up.
@@ -42,7 +43,7 @@ func (s *sessions) admit(now time.Time, r, last message.Detailed, silent bool) e
 		return err
 	}
 	if r.FromOtherCluster(last) {
-		s.contact.movedAt = now
+		s.Contact.MovedAt = now
 	}
 	returns := slices.Contains(s.former, r.Session)
 	s.former = without(s.former, r.Session)
@@ -53,12 +54,12 @@ func (s *sessions) admit(now time.Time, r, last message.Detailed, silent bool) e
 		return nil
 	case returns:
 		s.displaced = withLatest(s.displaced, last.Session)
-		s.note("", fmt.Sprintf("the manager with session %s is served again, in place of %s", r.Session, last.Session))
+		s.Note("", fmt.Sprintf("the manager with session %s is served again, in place of %s", r.Session, last.Session))
 	default:
 		s.former = withLatest(s.former, last.Session)
 	}
-	s.contact.lapsesAt = time.Time{} // the new manager has yet to report its Nodes
-	s.store()
+	s.Contact.LapsesAt = time.Time{} // the new manager has yet to report its Nodes
+	s.Store()
 	return nil
 }
 
@@ -74,7 +75,7 @@ func (s *sessions) refusal(now time.Time, r, last message.Detailed, silent bool)
 	// One roll-up of a replaced session may just be late. A later one shows that its sender runs.
 	sequence, refused := s.refused[r.Session]
 	runs := refused && r.Sequence > sequence
-	if slices.Contains(s.former, r.Session) && !runs || slices.Contains(s.displaced, r.Session) && s.contact.current(now) {
+	if slices.Contains(s.former, r.Session) && !runs || slices.Contains(s.displaced, r.Session) && s.Contact.Current(now) {
 		return fmt.Errorf("session: %q: %w: its session is %q", r.Session, ErrOtherSender, last.Session)
 	}
 	return nil
@@ -82,7 +83,7 @@ func (s *sessions) refusal(now time.Time, r, last message.Detailed, silent bool)
 
 func (s *sessions) refuse(r message.Detailed, err error) {
 	if _, noted := s.refused[r.Session]; !noted {
-		s.note("", "a roll-up is refused: "+err.Error())
+		s.Note("", "a roll-up is refused: "+err.Error())
 		if len(s.refused) >= 2*maxSessions {
 			clear(s.refused)
 		}

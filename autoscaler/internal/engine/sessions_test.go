@@ -9,6 +9,7 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 )
 
 func TestWhichManagerIsServed(t *testing.T) {
@@ -25,7 +26,7 @@ func TestWhichManagerIsServed(t *testing.T) {
 		"another cluster, when the first is gone": {{0, "a", "x", 0, true}, {1, "b", "y", 0, false}, {60, "b", "y", 0, true}},
 		"the cluster that has the Nodes":          {{0, "b", "y", 0, true}, {1, "a", "x", 1, true}, {2, "b", "y", 0, false}, {3, "b", "y", 0, false}},
 	} {
-		e := Control{New(Policy{SilentAfter: time.Minute}, nil, nil)}
+		e := Control{New(scope.Policy{SilentAfter: time.Minute}, nil, nil)}
 		for i, m := range messages {
 			r, err := message.RollUpFromProto(&fleetpb.ClusterCapacityNeeds{ClusterId: "east", Session: m.session, Sequence: uint64(i), ClusterUid: m.cluster,
 				Period: durationpb.New(10 * time.Second), Nodes: &fleetpb.NodeStates{Managed: m.nodes}})

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -29,7 +30,7 @@ func retryPause(failures int) time.Duration {
 
 // setbacks are a cluster's limits for launches, because pods stayed pending in spite of new nodes.
 type setbacks struct {
-	*scope
+	*scope.Scope
 	demand   *demand
 	machines *machine.Index
 	stalls   stalls
@@ -37,8 +38,8 @@ type setbacks struct {
 }
 
 // newSetbacks returns the state without setbacks.
-func newSetbacks(s *scope, d *demand, machines *machine.Index) *setbacks {
-	return &setbacks{scope: s, demand: d, machines: machines}
+func newSetbacks(s *scope.Scope, d *demand, machines *machine.Index) *setbacks {
+	return &setbacks{Scope: s, demand: d, machines: machines}
 }
 
 // current returns the setbacks for a plan, after it has removed those that are over or have turned out to be wrong.
@@ -52,7 +53,7 @@ func (s *setbacks) current(now time.Time) (out []plan.Setback) {
 	for i := range s.all {
 		if b := &s.all[i]; isSearch(*b) {
 			searching[b.Need] = true
-			if running := s.demand.running(b.Need); b.Until.IsZero() || s.before(now, b.Until) && running <= b.Running {
+			if running := s.demand.running(b.Need); b.Until.IsZero() || s.Before(now, b.Until) && running <= b.Running {
 				b.Running = running
 			} else {
 				s.resume(b)
@@ -62,10 +63,10 @@ func (s *setbacks) current(now time.Time) (out []plan.Setback) {
 	for _, b := range s.all {
 		next := plan.Setback{Need: b.Need, Offering: b.Offering, Domain: b.Domain, Pods: b.Pods, Closed: isFailure(b) && b.Failures > 0}
 		if isSearch(b) {
-			next.Closed, next.HostPort = !b.Until.IsZero(), s.before(now, b.PortUntil)
-			next.Watch = !next.HostPort && s.before(now, s.stalls.possibleUntil(b.Need, s.demand))
+			next.Closed, next.HostPort = !b.Until.IsZero(), s.Before(now, b.PortUntil)
+			next.Watch = !next.HostPort && s.Before(now, s.stalls.possibleUntil(b.Need, s.demand))
 		}
-		if b.Pods == 0 && searching[b.Need] || s.before(now, b.Until) {
+		if b.Pods == 0 && searching[b.Need] || s.Before(now, b.Until) {
 			out = append(out, next)
 		}
 	}
@@ -75,7 +76,7 @@ func (s *setbacks) current(now time.Time) (out []plan.Setback) {
 func (s *setbacks) remove(matches func(setback) bool) {
 	before := len(s.all)
 	if s.all = slices.DeleteFunc(s.all, matches); len(s.all) != before {
-		s.store()
+		s.Store()
 	}
 }
 
@@ -109,7 +110,7 @@ func (s *setbacks) forget(needs []string) {
 		// A plan or a record in progress may share the slices.
 		if m.Trial = slices.DeleteFunc(slices.Clone(m.Trial), forgotten); slices.ContainsFunc(m.Allotment.Full, forgotten) {
 			m.Allotment.Full = slices.DeleteFunc(slices.Clone(m.Allotment.Full), forgotten)
-			s.store()
+			s.Store()
 		}
 	}
 }
@@ -127,7 +128,7 @@ func (s *setbacks) resume(search *setback) {
 		b.Failures = 0
 	}
 	search.Until = time.Time{}
-	s.store()
+	s.Store()
 }
 
 // nextTry describes when another node is launched for a need that the last ones have not helped.
@@ -158,8 +159,8 @@ func (s *setbacks) add(now time.Time, learned []plan.Setback) {
 		switch b.Pods = l.Pods; {
 		case isFailure(*b):
 			// A single node may be broken. If more fail, there is a rule, and consolidations must not evict pods to test it every few minutes.
-			if b.Until = s.after(now, retryFirst); again || l.Closed || s.emptyMachines(l.Need) > 1 {
-				b.Until = s.after(now, retryMax)
+			if b.Until = s.After(now, retryFirst); again || l.Closed || s.emptyMachines(l.Need) > 1 {
+				b.Until = s.After(now, retryMax)
 			}
 			if l.Closed {
 				b.Failures++
@@ -168,14 +169,14 @@ func (s *setbacks) add(now time.Time, learned []plan.Setback) {
 			if !now.Before(b.Until) {
 				b.Failures++
 			}
-			b.Until = s.after(now, retryPause(b.Failures))
+			b.Until = s.After(now, retryPause(b.Failures))
 		}
 		if l.HostPort {
 			b.PortUntil = now.Add(retryMax)
 		}
 		b.Running = s.demand.running(l.Need)
 		s.stalls.missed(now, l.Need, s.demand)
-		s.store()
+		s.Store()
 	}
 }
 

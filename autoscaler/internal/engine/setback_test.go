@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -12,7 +13,7 @@ import (
 // A DaemonSet that never runs prevents nodes for a need for at most a day.
 func TestAHostPortSetbackLastsADay(t *testing.T) {
 	now := time.Unix(0, 0)
-	c := New(Policy{}, nil, nil).cluster("east", now)
+	c := New(scope.Policy{}, nil, nil).cluster("east", now)
 	c.demand.restore(now, message.Detailed{RollUp: &message.RollUp{Needs: []capacity.Need{{ID: "n", Count: 1, Pending: 1}}}})
 	c.setbacks.add(now, []plan.Setback{{Need: "n", HostPort: true}})
 	for after, want := range map[time.Duration]bool{0: true, 23 * time.Hour: true, 25 * time.Hour: false} {
@@ -25,7 +26,7 @@ func TestAHostPortSetbackLastsADay(t *testing.T) {
 // If nodes of a place have run only three pods of a need, more are planned there again after a pause, which grows.
 func TestNodesAreTriedWithMorePodsAfterAPause(t *testing.T) {
 	now := time.Unix(0, 0)
-	c := New(Policy{}, nil, nil).cluster("east", now)
+	c := New(scope.Policy{}, nil, nil).cluster("east", now)
 	c.demand.restore(now, message.Detailed{RollUp: &message.RollUp{Needs: []capacity.Need{{ID: "n", Count: 9, Pending: 3}}}})
 	for _, pause := range []time.Duration{10 * time.Minute, time.Hour} {
 		c.setbacks.add(now, []plan.Setback{{Need: "n", Offering: "o", Domain: "d", Pods: 3}})

@@ -21,7 +21,7 @@ const (
 // settleTime returns how long the scheduler has to bind the first pods to a new machine. No terminating pod holds its room, so that
 // may be less than Policy.SettleTime.
 func (d *demand) settleTime(m *machine.Machine) time.Duration {
-	return min(max(m.ReadyAt.Sub(m.RequestedAt), d.policy.SettleTime)/newFactor, d.policy.SettleTime)
+	return min(max(m.ReadyAt.Sub(m.RequestedAt), d.Policy.SettleTime)/newFactor, d.Policy.SettleTime)
 }
 
 // settling returns Settled and Reused of plan.Machine for an Active machine. untried: the scheduler has tried no pod since it was added.
@@ -34,23 +34,23 @@ func (d *demand) settling(now time.Time, m *machine.Machine, untried bool) (sett
 			}
 		}
 	}
-	wait := d.policy.SettleTime
+	wait := d.Policy.SettleTime
 	// Without pending pods there is no hurry.
 	if reused = since.After(m.ReadyAt.Add(wait)); !reused && d.awaits(m) {
 		wait = d.settleTime(m)
 	}
-	if d.before(now, since.Add(wait)) {
+	if d.Before(now, since.Add(wait)) {
 		return false, reused
 	}
-	if untried && d.awaits(m) && (d.last.UntriedUsable() > 0 || d.before(now, m.ReadyAt.Add(maxStall))) {
+	if untried && d.awaits(m) && (d.last.UntriedUsable() > 0 || d.Before(now, m.ReadyAt.Add(maxStall))) {
 		m.Stalled = true
 		return false, reused
 	}
 	if m.Stalled {
 		m.Stalled, m.ResumedAt = false, now
 	}
-	quietAt := times.Earliest(times.Latest(since, m.ResumedAt).Add(busyFactor*d.policy.SettleTime), times.Latest(d.dequeuedAt, m.ResumedAt).Add(correctDelay))
-	return !d.before(now, quietAt), reused
+	quietAt := times.Earliest(times.Latest(since, m.ResumedAt).Add(busyFactor*d.Policy.SettleTime), times.Latest(d.dequeuedAt, m.ResumedAt).Add(correctDelay))
+	return !d.Before(now, quietAt), reused
 }
 
 // awaits reports whether the machine is a trial, or has had places for pods that are pending.
@@ -75,7 +75,7 @@ func (d *demand) allot(now time.Time, m *machine.Machine, next map[string]int32)
 	}
 	if grown && !unused {
 		m.GrownAt, m.GrownFrom = now, running
-		d.after(now, d.settleTime(m))
+		d.After(now, d.settleTime(m))
 	}
 }
 
@@ -88,7 +88,7 @@ func (d *demand) standing(now time.Time, all *machine.Index) map[string]map[stri
 	}
 	for _, m := range all.Sorted() {
 		pods, known := survey[m.ID]
-		if known && len(pods) == 0 && (m.State == machine.Reclaiming || m.State == machine.Terminating) && !d.before(now, m.Since.Add(2*d.policy.SettleTime)) {
+		if known && len(pods) == 0 && (m.State == machine.Reclaiming || m.State == machine.Terminating) && !d.Before(now, m.Since.Add(2*d.Policy.SettleTime)) {
 			if !copied {
 				survey, copied = maps.Clone(survey), true
 			}

@@ -6,13 +6,14 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 )
 
 // While the survey has a drained node, the planner lets pods with a spread constraint wait for its end.
 func TestPendingPodsDoNotWaitForADrainedNodeThatLingers(t *testing.T) {
-	c := New(Policy{SettleTime: 30 * time.Second}, nil, nil).cluster("east", epoch)
+	c := New(scope.Policy{SettleTime: 30 * time.Second}, nil, nil).cluster("east", epoch)
 	c.machines.add(&machine.Machine{Request: provider.Request{Ref: provider.Ref{ID: "m"}}, State: machine.Reclaiming, Since: epoch})
 	c.demand.restore(epoch, message.Detailed{RollUp: &message.RollUp{Needs: []capacity.Need{{ID: "n", Count: 1, Pending: 1}}, Standing: map[string]map[string]int32{"m": {}}}})
 	for after, want := range map[time.Duration]bool{59 * time.Second: true, time.Minute: false} {

@@ -9,6 +9,7 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -19,7 +20,7 @@ import (
 
 // stays tells the cluster why machines are not reclaimed. It only reports what the other parts have decided, and schedules no plan.
 type stays struct {
-	*scope
+	*scope.Scope
 	demand   *demand
 	machines *machines
 	reclaims *reclaims
@@ -77,7 +78,7 @@ func (s *stays) update(now time.Time, p *plan.Plan) {
 	}
 	if !slices.Equal(s.all, all) {
 		s.all = all
-		s.publish()
+		s.Publish()
 	}
 }
 

@@ -40,7 +40,7 @@ func emptying(machines ...string) plan.Plan {
 func TestTheFeedSaysWhyMachinesStay(t *testing.T) {
 	budget := func(n int32) func(*scripted) {
 		return func(s *scripted) {
-			s.shared.policy.DisruptionBudgets = []configv1alpha1.DisruptionBudget{{Nodes: intstr.FromInt32(n)}}
+			s.shared.Policy.DisruptionBudgets = []configv1alpha1.DisruptionBudget{{Nodes: intstr.FromInt32(n)}}
 		}
 	}
 	for _, c := range []struct {
@@ -51,11 +51,11 @@ func TestTheFeedSaysWhyMachinesStay(t *testing.T) {
 	}{
 		{"machines that are needed have no entry", plan.Plan{}, budget(0), ""},
 		{"nor has one that the cluster is asked to drain", emptying("a"), budget(1), ""},
-		{"the delay", emptying("b"), func(s *scripted) { s.shared.policy.ConsolidationDelay = time.Minute }, "b Delay 1m0s"},
-		{"the rate", emptying("a", "b"), func(s *scripted) { s.shared.policy.MaxReclaimsPerMinute = 1 }, "b Rate"},
+		{"the delay", emptying("b"), func(s *scripted) { s.shared.Policy.ConsolidationDelay = time.Minute }, "b Delay 1m0s"},
+		{"the rate", emptying("a", "b"), func(s *scripted) { s.shared.Policy.MaxReclaimsPerMinute = 1 }, "b Rate"},
 		{"the budget", emptying("a", "b"), budget(1), "b Budget"},
 		{"the budget also keeps a machine with pods", plan.Plan{Retiring: []plan.Retiring{{Machine: "a"}}}, budget(0), "a Budget"},
-		{"all machines show that reclaims are disabled", emptying("a"), func(s *scripted) { s.shared.policy.DisableReclaim = true },
+		{"all machines show that reclaims are disabled", emptying("a"), func(s *scripted) { s.shared.Policy.DisableReclaim = true },
 			"a Disabled reclaim is disabled; b Disabled reclaim is disabled"},
 		{"only those that it keeps show a hold", plan.Plan{Retiring: []plan.Retiring{{Machine: "a"}}},
 			func(s *scripted) { s.clusters["east"].demand.block(epoch, "planning failed") }, "a Hold planning failed"},

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
@@ -17,7 +18,7 @@ import (
 
 // surplus removes the machines that the plans of a cluster do not need: the causes Surplus and Consolidated.
 type surplus struct {
-	*scope
+	*scope.Scope
 	flapping *flapping
 	keeping  *keeping
 	machines *machines
@@ -98,7 +99,7 @@ func (s *surplus) delayEnds(now time.Time, at stock.Pool, set plan.ReclaimSet, a
 	for i, since := range ages {
 		delay := s.flapping.delay(at)
 		if i < partial {
-			delay = s.policy.ConsolidationDelay
+			delay = s.Policy.ConsolidationDelay
 		} else if i >= len(ages)-kept {
 			delay = max(delay, keep)
 		}
@@ -113,7 +114,7 @@ func (s *surplus) delayEnds(now time.Time, at stock.Pool, set plan.ReclaimSet, a
 // trial, the surplus is still there, so all stays as it is until the next plan.
 func (s *surplus) reclaim(now time.Time, p *plan.Plan) {
 	if slices.ContainsFunc(p.Launches, func(l plan.Launch) bool { return len(l.Trial) > 0 }) {
-		s.after(now, time.Second)
+		s.After(now, time.Second)
 		return
 	}
 	sets := p.Reclaims
@@ -170,7 +171,7 @@ func (s *surplus) adjust(now time.Time, at stock.Pool, set plan.ReclaimSet) []ti
 	draining, free := s.reclaims.candidates(now, r)
 	if set.Count > 0 && r.follow(set, len(draining) > 0) {
 		r.takeSaving(set)
-		s.publish()
+		s.Publish()
 	}
 	spare := min(int(set.Count), len(free))
 	s.flapping.used(now, at, len(s.ages[at])-spare)
@@ -185,7 +186,7 @@ func (s *surplus) adjust(now time.Time, at stock.Pool, set plan.ReclaimSet) []ti
 	reserved, _ := s.reserved.kept(at)
 	if most := max(spare-reserved, 0); int(r.Want) > most {
 		r.Want = int32(most)
-		s.changed()
+		s.Changed()
 	}
 	s.ends[at] = s.delayEnds(now, at, set, ages)
 	ripe := r.Want

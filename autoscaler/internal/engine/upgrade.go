@@ -124,7 +124,7 @@ func movePlaces(s *machines, from, to string, want int32) (moved int32) {
 				delete(pods, from)
 			}
 			m.Allotment.Pods = pods
-			s.store()
+			s.Store()
 			moved++
 		}
 	}

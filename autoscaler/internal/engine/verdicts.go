@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -17,7 +18,7 @@ import (
 
 // verdicts are the answers of the last plan to a cluster's needs.
 type verdicts struct {
-	*scope
+	*scope.Scope
 	demand      *demand
 	setbacks    *setbacks
 	backoffs    backoffs
@@ -47,19 +48,19 @@ func (s *verdicts) set(now time.Time, all []plan.Verdict) {
 			reasons := []string{v.Reason, s.setbacks.nextTry(now, v.NeedID), s.preempted, s.backoffs.describe(now, v.Nearest, usable), s.failing.reason(usable)}
 			v.Reason = strings.Join(slices.DeleteFunc(reasons, func(r string) bool { return r == "" }), "; ")
 		}
-		if s.policy.DryRun {
+		if s.Policy.DryRun {
 			v.Reason = strings.TrimSuffix("dry run: "+v.Reason, ": ")
 		}
 	}
 	if !slices.ContainsFunc(all, isShort) {
-		delete(s.agenda.short, s.id)
+		delete(s.Agenda.Short, s.ID)
 		s.shortSince, s.preempted = time.Time{}, ""
-	} else if s.agenda.short[s.id] = s.scope; s.shortSince.IsZero() {
+	} else if s.Agenda.Short[s.ID] = s.Scope; s.shortSince.IsZero() {
 		s.shortSince = now
 	}
 	if !slices.Equal(s.all, all) {
 		s.all = all
-		s.publish()
+		s.Publish()
 	}
 }
 
@@ -67,7 +68,7 @@ func (s *verdicts) set(now time.Time, all []plan.Verdict) {
 func (s *verdicts) expectedOfferings() map[string]*provider.Offering {
 	keys := implied.KeysOf(s.demand.last.Needs, nil)
 	byName := map[string]*provider.Offering{}
-	for _, o := range s.offerings() {
+	for _, o := range s.Offerings() {
 		o = s.corrections.apply(o)
 		o.Offering = keys.Offering(o.Offering)
 		byName[o.Name] = &o
@@ -92,8 +93,8 @@ func (s *verdicts) setWants(now time.Time, wants []plan.Want) (added bool) {
 		delete(ended, k)
 	}
 	for k := range ended {
-		if s.stock.Free(k.Pool) > 0 {
-			s.agenda.stockFreed(now.Add(s.policy.PassDebounce))
+		if s.Stock.Free(k.Pool) > 0 {
+			s.Agenda.StockFreed(now.Add(s.Policy.PassDebounce))
 		}
 	}
 	s.wants = wants

@@ -51,27 +51,27 @@ type outbox struct {
 func (o outbox) Ready(now time.Time) (out []Work, next time.Time) {
 	for _, id := range slices.Sorted(maps.Keys(o.mayWork)) {
 		c := o.of[id]
-		p := &c.pending
+		p := &c.Pending
 		switch {
-		case p.working || c.halted != nil || !p.rollUp && !p.record && !p.feed && len(p.calls) == 0:
+		case p.Working || c.halted != nil || !p.RollUp && !p.Record && !p.Feed && len(p.Calls) == 0:
 			delete(o.mayWork, id) // Done and Restore add it again
 			continue
 		case len(out) == maxWork:
 			return out, now
-		case now.Before(p.notBefore):
-			next = times.Earliest(next, p.notBefore)
+		case now.Before(p.NotBefore):
+			next = times.Earliest(next, p.NotBefore)
 			continue
 		}
-		called := p.calls
-		p.calls = map[string]bool{}
-		w := Work{Cluster: id, Feed: p.feed, Calls: o.callsFor(c, called)}
-		if p.record {
+		called := p.Calls
+		p.Calls = map[string]bool{}
+		w := Work{Cluster: id, Feed: p.Feed, Calls: o.callsFor(c, called)}
+		if p.Record {
 			w.Record = c.record()
 		}
-		if p.rollUp {
+		if p.RollUp {
 			w.RollUp = c.demand.last.RollUp
 		}
-		p.rollUp, p.record, p.feed, p.working, p.storing = false, false, false, true, called
+		p.RollUp, p.Record, p.Feed, p.Working, p.Storing = false, false, false, true, called
 		out = append(out, w)
 	}
 	return out, next
@@ -81,9 +81,9 @@ func (o outbox) Ready(now time.Time) (out []Work, next time.Time) {
 func (o outbox) callsFor(c *cluster, machines map[string]bool) (calls []Call) {
 	launched := map[stock.Pool]bool{}
 	for _, id := range slices.Sorted(maps.Keys(machines)) {
-		call := o.Terminate(c.id, id)
+		call := o.Terminate(c.ID, id)
 		if m := c.machines.ByID[id]; m != nil && m.InFlight() && !launched[m.Pool()] {
-			call, launched[m.Pool()] = o.Launch(c.id, m.Offering, m.Domain), true
+			call, launched[m.Pool()] = o.Launch(c.ID, m.Offering, m.Domain), true
 		}
 		if len(call.Requests) > 0 {
 			calls = append(calls, call)
@@ -96,22 +96,22 @@ func (o outbox) callsFor(c *cluster, machines map[string]bool) (calls []Call) {
 // repeated after a pause.
 func (o outbox) Done(now time.Time, w Work, err error) {
 	c := o.of[w.Cluster]
-	p := &c.pending
+	p := &c.Pending
 	if err == nil {
-		p.notBefore = time.Time{}
+		p.NotBefore = time.Time{}
 	} else {
-		if p.notBefore.IsZero() {
-			c.note("", "nothing is acknowledged or done for the cluster until its state can be stored: "+err.Error())
+		if p.NotBefore.IsZero() {
+			c.Note("", "nothing is acknowledged or done for the cluster until its state can be stored: "+err.Error())
 		}
-		maps.Copy(p.calls, p.storing)
-		for id := range p.calls {
+		maps.Copy(p.Calls, p.Storing)
+		for id := range p.Calls {
 			if m := c.machines.ByID[id]; m != nil {
 				m.Delay(now)
 			}
 		}
-		p.record, p.rollUp, p.feed, p.notBefore = p.record || w.Record != nil, p.rollUp || w.RollUp != nil, p.feed || w.Feed, now.Add(storeRetry)
+		p.Record, p.RollUp, p.Feed, p.NotBefore = p.Record || w.Record != nil, p.RollUp || w.RollUp != nil, p.Feed || w.Feed, now.Add(storeRetry)
 	}
-	p.working, p.storing, o.mayWork[c.id] = false, nil, true
+	p.Working, p.Storing, o.mayWork[c.ID] = false, nil, true
 }
 
 // Launch returns the call that launches a cluster's machines in a pool. It leaves out machines that are not stored yet: a
@@ -127,7 +127,7 @@ func (o outbox) Launch(cluster, offering, domain string) Call {
 	for _, m := range machines {
 		group := cmp.Or(m.Group, m.ID)
 		wanted[group] = wanted[group] || m.InFlight() && !m.BeingAdopted() && m.AcceptedAt.IsZero()
-		unstored[group] = unstored[group] || c.pending.calls[m.ID] || c.pending.storing[m.ID]
+		unstored[group] = unstored[group] || c.Pending.Calls[m.ID] || c.Pending.Storing[m.ID]
 	}
 	for _, m := range machines {
 		if group := cmp.Or(m.Group, m.ID); m.InFlight() && wanted[group] && !unstored[group] {
@@ -143,7 +143,7 @@ func (o outbox) Launch(cluster, offering, domain string) Call {
 // state is not stored yet.
 func (o outbox) Terminate(cluster, id string) (call Call) {
 	c, m := o.find(provider.Ref{ID: id, Cluster: cluster})
-	if m == nil || c.halted != nil || c.pending.calls[id] || c.pending.storing[id] {
+	if m == nil || c.halted != nil || c.Pending.Calls[id] || c.Pending.Storing[id] {
 		return call
 	}
 	if m.Ending() && c.machines.evidence.mayEnd(m) { // otherwise the next list repeats the call
@@ -170,7 +170,7 @@ func (o outbox) Accepted(now time.Time, call Call, err error) {
 		}
 		if !noted {
 			noted = true
-			c.machines.remark(m, "the provider did not accept the call: "+err.Error())
+			c.machines.Remark(m, "the provider did not accept the call: "+err.Error())
 		}
 		message := ""
 		switch {
@@ -189,7 +189,7 @@ func (o outbox) Accepted(now time.Time, call Call, err error) {
 		m.Retried = call.Launch && err != nil
 		if call.Launch && m.Message != message {
 			m.Message = message
-			c.publish()
+			c.Publish()
 		}
 	}
 }

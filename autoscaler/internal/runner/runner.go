@@ -23,6 +23,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/replica"
 	"github.com/drover-sh/drover/autoscaler/internal/store"
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -41,7 +42,7 @@ type Runner struct {
 	Store  store.Store
 	Tracer trace.Tracer
 	// Note receives the notes of the engine; by default they are logged.
-	Note func(engine.Note)
+	Note func(scope.Note)
 	// Start runs the work for one cluster; by default in a goroutine, which running counts.
 	Start   func(func())
 	running sync.WaitGroup
@@ -104,7 +105,7 @@ func New(e *engine.Engine, s store.Store, p provider.Interface, replicas replica
 	r := &Runner{env: env, Inbox: newInbox(env), Store: s, Tracer: noop.Tracer{}, writes: make(chan struct{}, store.Concurrency), listing: map[string]bool{}}
 	r.Metrics, r.Calls, r.Start = newMetrics(registry, env, r.Hub), newCalls(env, s.Queue(c), r.Restore), r.running.Go
 	r.shares = replica.NewExchange(env.Replicas, c, env.With)
-	r.Note = func(n engine.Note) {
+	r.Note = func(n scope.Note) {
 		if n.From == n.To {
 			log.Info("Decision", "cluster", n.Cluster, "subject", n.Subject, "reason", n.Why)
 		} else {
@@ -156,7 +157,7 @@ func (r *Runner) Event(event provider.Event) {
 }
 
 // SetPolicy changes the policy.
-func (r *Runner) SetPolicy(p engine.Policy) {
+func (r *Runner) SetPolicy(p scope.Policy) {
 	r.With(func(now time.Time, e engine.Control) { e.SetPolicy(now, p) })
 }
 
@@ -202,7 +203,7 @@ func (r *Runner) Turn(ctx context.Context) (next time.Time) {
 			r.Start(func() { r.plan(b) })
 		}
 	}
-	var notes []engine.Note
+	var notes []scope.Note
 	var jobs []job
 	r.Read(func(now time.Time, e engine.Control) {
 		var work []engine.Work

@@ -26,6 +26,7 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/replica"
 	"github.com/drover-sh/drover/autoscaler/internal/runner"
 	"github.com/drover-sh/drover/autoscaler/internal/store"
@@ -109,7 +110,7 @@ func startPair(t *testing.T, withTLS bool) *pair {
 	for i, listener := range listeners {
 		cloud := fake.NewCloud(clk, provider.Offering{Offering: capacity.Offering{Name: "gpu", Domains: []capacity.Domain{{Name: "a", Available: 8}}}})
 		p.stores[i], p.metrics[i] = &breakable{Store: store.New(bucket)}, prometheus.NewRegistry()
-		r := runner.New(engine.New(engine.PolicyFrom(configv1alpha1.PolicyConfig{}), plan.Fleet, RandomID), p.stores[i], cloud.Provider(),
+		r := runner.New(engine.New(scope.PolicyFrom(configv1alpha1.PolicyConfig{}), plan.Fleet, RandomID), p.stores[i], cloud.Provider(),
 			half{pair: p, index: i}, clk, logr.Discard(), p.metrics[i])
 		if err := r.Restore(t.Context()); err != nil {
 			t.Fatal(err)

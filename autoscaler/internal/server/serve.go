@@ -28,6 +28,7 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/replica"
 	"github.com/drover-sh/drover/autoscaler/internal/runner"
 	"github.com/drover-sh/drover/autoscaler/internal/store"
@@ -71,7 +72,7 @@ func Serve(ctx context.Context, cfg *configv1alpha1.AutoscalerConfiguration, con
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), version.Metric())
 	clk := clock.RealClock{}
-	r := runner.New(engine.New(engine.PolicyFrom(cfg.Policy), plan.Fleet, RandomID), state, p, replicas, clk, log, registry)
+	r := runner.New(engine.New(scope.PolicyFrom(cfg.Policy), plan.Fleet, RandomID), state, p, replicas, clk, log, registry)
 	traces, err := tracingprovider.New(ctx, "drover-autoscaler", cfg.Tracing)
 	if err != nil {
 		return wrong("tracing", err)
@@ -178,7 +179,7 @@ func serveHTTP(ctx context.Context, field, address string, handler http.Handler)
 }
 
 // watchPolicy calls set whenever the policy in the file at path changes. An invalid file is logged once and ignored.
-func watchPolicy(ctx context.Context, path string, c clock.Clock, log logr.Logger, set func(engine.Policy)) error {
+func watchPolicy(ctx context.Context, path string, c clock.Clock, log logr.Logger, set func(scope.Policy)) error {
 	last, err := os.ReadFile(path)
 	if err != nil {
 		return fmt.Errorf("reading configuration: %w", err)
@@ -201,6 +202,6 @@ func watchPolicy(ctx context.Context, path string, c clock.Clock, log logr.Logge
 		}
 		log.Info("Reloaded the policy", "file", path, "dryRun", cfg.Policy.DryRun,
 			"disableReclaim", cfg.Policy.DisableReclaim)
-		set(engine.PolicyFrom(cfg.Policy))
+		set(scope.PolicyFrom(cfg.Policy))
 	}
 }

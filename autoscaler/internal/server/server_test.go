@@ -18,7 +18,7 @@ import (
 	clocktesting "k8s.io/utils/clock/testing"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
-	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/replica"
 )
 
@@ -37,12 +37,12 @@ func TestThePolicyFollowsItsFile(t *testing.T) {
 	}
 	write("{}")
 	clk := &stepClock{steps: make(chan func() bool)}
-	policies := make(chan engine.Policy, 1)
+	policies := make(chan scope.Policy, 1)
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		_ = watchPolicy(ctx, path, clk, logr.Discard(), func(p engine.Policy) { policies <- p })
+		_ = watchPolicy(ctx, path, clk, logr.Discard(), func(p scope.Policy) { policies <- p })
 	}()
 	look := func() { clk.steps <- nil }
 	look()

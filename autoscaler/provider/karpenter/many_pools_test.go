@@ -21,6 +21,7 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -56,7 +57,7 @@ func newBroadPools(tb testing.TB, count int) *broadPools {
 	}
 	return &broadPools{tb: tb, count: count, now: noon,
 		types:  defaultTypes(),
-		engine: engine.New(engine.PolicyFrom(configv1alpha1.PolicyConfig{}), plan.Fleet, newID)}
+		engine: engine.New(scope.PolicyFrom(configv1alpha1.PolicyConfig{}), plan.Fleet, newID)}
 }
 
 func (b *broadPools) check(err error) {

@@ -1,4 +1,4 @@
-package engine
+package scope
 
 import (
 	"time"
@@ -36,9 +36,9 @@ type Policy struct {
 	ExpireAfter, UnreadyAfter time.Duration
 }
 
-// shareOf returns a cluster's entry in Policy.Shares, with defaults.
-func (s *shared) shareOf(cluster string) (share configv1alpha1.Share) {
-	for _, each := range s.policy.Shares {
+// ShareOf returns a cluster's entry in Policy.Shares, with defaults.
+func (s *Shared) ShareOf(cluster string) (share configv1alpha1.Share) {
+	for _, each := range s.Policy.Shares {
 		if each.Cluster == cluster {
 			share = each
 		}

@@ -1,4 +1,4 @@
-package engine
+package scope
 
 import (
 	"cmp"
@@ -33,13 +33,13 @@ func (n Note) String() string {
 	return fmt.Sprintf("%s: %s -> %s: %s", head, cmp.Or(n.From, "-"), cmp.Or(n.To, "-"), n.Why)
 }
 
-func (s *scope) note(subject, why string) {
-	s.notes = append(s.notes, Note{Cluster: s.id, Subject: subject, Why: why})
+func (s *Scope) Note(subject, why string) {
+	s.Notes = append(s.Notes, Note{Cluster: s.ID, Subject: subject, Why: why})
 }
 
-// remark notes something about a machine that keeps its state.
-func (s *scope) remark(m *machine.Machine, why string) { s.noteState(m, m.State, m.State, why) }
+// Remark notes something about a machine that keeps its state.
+func (s *Scope) Remark(m *machine.Machine, why string) { s.NoteState(m, m.State, m.State, why) }
 
-func (s *scope) noteState(m *machine.Machine, from, to machine.State, why string) {
-	s.notes = append(s.notes, Note{Cluster: s.id, Subject: m.ID, From: from, To: to, Why: why})
+func (s *Scope) NoteState(m *machine.Machine, from, to machine.State, why string) {
+	s.Notes = append(s.Notes, Note{Cluster: s.ID, Subject: m.ID, From: from, To: to, Why: why})
 }

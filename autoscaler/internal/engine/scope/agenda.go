@@ -1,0 +1,78 @@
+package scope
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
+)
+
+// Agenda says which clusters are planned when.
+type Agenda struct {
+	// Due are the clusters to plan at PassAt, because of an input. PassAt is zero if there was none.
+	Due    []*Scope
+	PassAt time.Time
+	// Timers are the clusters that wait for a deadline, the earliest first.
+	Timers []*Scope
+	// Short are the clusters that are short of machines. They are planned again when stock was freed.
+	Short map[string]*Scope
+	freed bool
+}
+
+// Turn is a cluster's part of the agenda.
+type Turn struct {
+	// Due: it is in agenda.due. Planning: it is between Begin and Finish. Again: there was an input since Begin.
+	Due, Planning, Again bool
+	MachinesAtBegin      int
+	// Deadline is the earliest time that a rule has waited for since Begin, and Timer the time for which it is in agenda.timers.
+	Deadline, Timer time.Time
+}
+
+// StockFreed schedules a pass for the clusters that are short.
+func (a *Agenda) StockFreed(at time.Time) {
+	if len(a.Short) > 0 {
+		a.freed, a.PassAt = true, times.Earliest(a.PassAt, at)
+	}
+}
+
+// SetTimer sets the time at which a cluster is due without an input; zero: never.
+func (a *Agenda) SetTimer(s *Scope, at time.Time) {
+	order := func(a, b *Scope) int { return cmp.Or(a.Turn.Timer.Compare(b.Turn.Timer), cmp.Compare(a.ID, b.ID)) }
+	if i, found := slices.BinarySearchFunc(a.Timers, s, order); found {
+		a.Timers = slices.Delete(a.Timers, i, i+1)
+	}
+	if s.Turn.Timer = at; !at.IsZero() {
+		i, _ := slices.BinarySearchFunc(a.Timers, s, order)
+		a.Timers = slices.Insert(a.Timers, i, s)
+	}
+}
+
+// Take returns up to n of the clusters that are due.
+func (a *Agenda) Take(now time.Time, n int) (due []*Scope) {
+	if a.freed {
+		a.freed = false
+		for _, id := range slices.Sorted(maps.Keys(a.Short)) {
+			a.Short[id].Wake(now)
+		}
+	}
+	for len(a.Timers) > 0 && !a.Timers[0].Turn.Timer.After(now) {
+		a.Timers[0].Wake(now)
+		a.SetTimer(a.Timers[0], time.Time{})
+	}
+	n = min(n, len(a.Due))
+	if due, a.Due = a.Due[:n], a.Due[n:]; len(a.Due) == 0 {
+		a.Due, a.PassAt = nil, time.Time{}
+	}
+	for _, s := range due {
+		s.Turn.Due = false
+	}
+	return due
+}
+
+func (a *Agenda) Forget(s *Scope) {
+	a.SetTimer(s, time.Time{})
+	a.Due = slices.DeleteFunc(a.Due, func(o *Scope) bool { return o == s })
+	delete(a.Short, s.ID)
+}

@@ -1,0 +1,94 @@
+// Package scope has what all parts of a cluster's state need: the policy, the stock, and the means to schedule a plan, a write to the store
+// or a feed. It never reads the clock, and decides nothing about a machine. Start reading at Scope, then Scope.Before.
+package scope
+
+import (
+	"time"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
+)
+
+// Shared is the state that all clusters use.
+type Shared struct {
+	Policy Policy
+	NewID  func() string
+	Stock  stock.Stock
+	Agenda Agenda
+	// Touched are the clusters that may have Work.
+	Touched map[string]bool
+	// Unlisted are the clusters whose machines should be listed now.
+	Unlisted map[string]bool
+	// ListsFirst: no cluster is planned before its machines were listed.
+	ListsFirst bool
+	// Owner has the cluster of each machine. Tombstones are machines that no longer exist, so that a delayed list does not add them again.
+	Owner      map[string]string
+	Tombstones map[string]time.Time
+	Notes      []Note
+}
+
+// NewShared returns the state for an engine without clusters and offerings.
+func NewShared(policy Policy, newID func() string) *Shared {
+	return &Shared{Policy: policy, NewID: newID, Touched: map[string]bool{}, Owner: map[string]string{}, Tombstones: map[string]time.Time{},
+		Unlisted: map[string]bool{}, Stock: stock.New(), Agenda: Agenda{Short: map[string]*Scope{}}}
+}
+
+// Scope is what the parts of one cluster have in common. Through it, they say what has to be stored, published and planned.
+type Scope struct {
+	*Shared
+	ID      string
+	Pending Pending
+	Turn    Turn
+	Contact Contact
+}
+
+// New returns the scope of a new cluster.
+func New(all *Shared, id string) *Scope {
+	return &Scope{Shared: all, ID: id, Pending: Pending{Calls: map[string]bool{}}}
+}
+
+// Store schedules storing the cluster's record, publish publishing its feed, and changed both.
+func (s *Scope) Store()   { s.Pending.Record, s.Touched[s.ID] = true, true }
+func (s *Scope) Publish() { s.Pending.Feed, s.Touched[s.ID] = true, true }
+func (s *Scope) Changed() { s.Store(); s.Publish() }
+
+// Wake schedules a plan for the cluster. The first input sets the time, so that many inputs do not delay it forever.
+func (s *Scope) Wake(now time.Time) {
+	if s.Turn.Planning {
+		s.Turn.Again = true
+		return
+	}
+	if !s.Turn.Due {
+		s.Turn.Due, s.Agenda.Due = true, append(s.Agenda.Due, s)
+	}
+	if s.Agenda.PassAt.IsZero() {
+		s.Agenda.PassAt = now.Add(s.Policy.PassDebounce)
+	}
+}
+
+// Before reports whether it is too early for something that is due at t. If so, the cluster is planned again at t. Rules compare times only
+// with it, so the cluster's next deadline is the earliest time that one of them waits for.
+func (s *Scope) Before(now, t time.Time) bool {
+	if !now.Before(t) {
+		return false
+	}
+	s.Turn.Deadline = times.Earliest(s.Turn.Deadline, t)
+	return true
+}
+
+// After starts a pause during a pass, and returns its end. The cluster is planned again then.
+func (s *Scope) After(now time.Time, pause time.Duration) time.Time {
+	s.Before(now, now.Add(pause))
+	return now.Add(pause)
+}
+
+// Pending is the content of a cluster's next Work.
+type Pending struct {
+	RollUp, Record, Feed bool
+	// Calls are the machines with a provider call in the next Work, and Storing those of the Work in progress.
+	Calls, Storing map[string]bool
+	// Working: a Work is in progress.
+	Working bool
+	// NotBefore delays the next Work after a failure.
+	NotBefore time.Time
+}
