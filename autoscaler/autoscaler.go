@@ -14,6 +14,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/replica"
 	"github.com/drover-sh/drover/autoscaler/internal/runner"
@@ -44,7 +45,7 @@ type (
 	// MachineState is the state in a machine's life cycle.
 	MachineState = machine.State
 	// Record is the stored state of a cluster besides its roll-up.
-	Record = engine.Record
+	Record = record.Record
 	// Saved is the content of a Store.
 	Saved = engine.Saved
 	// Share is what a replica's clusters use of the stock.

@@ -11,6 +11,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/removal"
@@ -33,7 +34,7 @@ type brakes struct {
 	groups   *nodeGroups
 	// held is why the last pass found the brake Disabled or Hold applied; empty if it did not.
 	held   string
-	grants []grant
+	grants []record.Grant
 }
 
 // reclaimWindow is the unit of time of Policy.MaxReclaimsPerMinute.
@@ -87,7 +88,7 @@ func (b *brakes) noStock(now time.Time, r removal.Removal) map[string]bool {
 // started records the start of n removals.
 func (b *brakes) started(now time.Time, r removal.Removal, n int32) {
 	if r.Obeys(removal.Rate) {
-		b.grants = append(b.grants, grant{now, n})
+		b.grants = append(b.grants, record.Grant{At: now, Count: n})
 		b.Changed()
 	}
 }
@@ -102,7 +103,7 @@ func (b *brakes) rate(now time.Time, r removal.Removal) int32 {
 	if !r.Obeys(removal.Rate) {
 		return unlimited
 	}
-	b.grants = slices.DeleteFunc(b.grants, func(g grant) bool { return !b.Before(now, g.At.Add(reclaimWindow)) })
+	b.grants = slices.DeleteFunc(b.grants, func(g record.Grant) bool { return !b.Before(now, g.At.Add(reclaimWindow)) })
 	left := b.Policy.MaxReclaimsPerMinute
 	for _, g := range b.grants {
 		left -= g.Count

@@ -11,6 +11,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
@@ -82,7 +83,7 @@ func (e Control) Knows(id string) bool { return e.clusters[id] != nil }
 func (e Control) Span(id string) trace.SpanContext { return e.clusters[id].demand.span() }
 
 // Record returns the record of a known cluster.
-func (e Control) Record(id string) *Record { return e.clusters[id].record() }
+func (e Control) Record(id string) *record.Record { return e.clusters[id].record() }
 
 // Publish schedules the feed of a known cluster.
 func (e Control) Publish(id string) { e.clusters[id].Publish() }

@@ -17,6 +17,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -39,7 +40,7 @@ const (
 type corrections struct {
 	*scope.Scope
 	// byOffering is replaced, and never modified. seenAt is when each of these offerings last had a node, or the last restart.
-	byOffering map[string]correction
+	byOffering map[string]record.Correction
 	seenAt     map[string]time.Time
 	// version counts the changes of byOffering.
 	version int
@@ -70,7 +71,7 @@ func (s *corrections) update(now time.Time, machines []*machine.Machine) {
 		return
 	}
 	s.dueAt, s.stockVersion = now.Add(correctionPeriod), s.Stock.Version
-	of, next, seenAt := map[string][]*machine.Machine{}, map[string]correction{}, map[string]time.Time{}
+	of, next, seenAt := map[string][]*machine.Machine{}, map[string]record.Correction{}, map[string]time.Time{}
 	for name := range s.byOffering {
 		of[name] = nil
 	}
@@ -103,20 +104,20 @@ func (s *corrections) update(now time.Time, machines []*machine.Machine) {
 	}
 }
 
-func (s *corrections) set(byOffering map[string]correction) {
+func (s *corrections) set(byOffering map[string]record.Correction) {
 	s.byOffering, s.version, s.dueAt = byOffering, s.version+1, time.Time{}
 }
 
 // revised returns the correction after a look at the offering's machines.
-func revised(c correction, now time.Time, o *provider.Offering, template string, machines []*machine.Machine) correction {
+func revised(c record.Correction, now time.Time, o *provider.Offering, template string, machines []*machine.Machine) record.Correction {
 	expanded := *o
 	expanded.Offering = poollabels.Expand(o.Offering)
 	o = &expanded
-	next := correction{Digest: fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, o.Allocatable, o.Labels, o.Choices, template)))}
+	next := record.Correction{Digest: fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, o.Allocatable, o.Labels, o.Choices, template)))}
 	all := samplesOf(o, template, machines)
 	// A provider without templates shows their change only by outdated machines.
 	if c.Digest != next.Digest || len(all) == 0 && slices.ContainsFunc(machines, func(m *machine.Machine) bool { return m.Outdated != "" }) {
-		c = correction{}
+		c = record.Correction{}
 	}
 	next.Allocatable, next.Labels = all.resources(o, c.Allocatable), all.labels(now, o, c.Labels, min(len(o.Domains), requiredNodes))
 	in := map[string]samples{}

@@ -14,6 +14,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 )
@@ -83,12 +84,12 @@ func (r *correctionRig) removeAll() {
 
 func (r *correctionRig) restart() {
 	data, _ := json.Marshal(r.cluster("east", r.now).record())
-	rec, err := DecodeRecord("east", data)
+	rec, err := record.Decode("east", data)
 	if err != nil {
 		r.t.Fatal(err)
 	}
 	r.Engine = New(testPolicy(), r.plan, r.shared.NewID)
-	r.Restore(r.now, Saved{Records: []*Record{rec}})
+	r.Restore(r.now, Saved{Records: []*record.Record{rec}})
 	r.passAfter(time.Second) // the offerings are not known yet
 	r.SetOfferings(r.now, []provider.Offering{r.offered})
 	r.passAfter(time.Second)

@@ -9,6 +9,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/internal/model/devices"
@@ -23,7 +24,7 @@ const (
 
 // learnedDevices is what the Nodes of a device type have shown.
 type learnedDevices struct {
-	deviceRecord
+	record.DeviceType
 	// changedAt is when Template last changed. It is not stored.
 	changedAt time.Time
 }
@@ -77,7 +78,7 @@ func (s *deviceTemplates) teach(now time.Time, kind string, newest []witness) {
 		if s.templates[id] == nil && len(s.templates) >= maxLearnedTemplates || !known && len(s.learned) >= maxLearnedTypes {
 			return
 		}
-		entry = learnedDevices{deviceRecord{Template: id}, now}
+		entry = learnedDevices{record.DeviceType{Template: id}, now}
 		lazymap.Put(&s.templates, id, w.template)
 	}
 	entry.Confirmed = entry.Confirmed || agree(newest)
@@ -141,21 +142,21 @@ func withoutRefusals(supply *fleetpb.DeviceSupply) *fleetpb.DeviceSupply {
 }
 
 // record returns copies of what is stored.
-func (s *deviceTemplates) record() (learned map[string]deviceRecord, templates []*devices.Template) {
+func (s *deviceTemplates) record() (learned map[string]record.DeviceType, templates []*devices.Template) {
 	for _, id := range slices.Sorted(maps.Keys(s.templates)) {
 		templates = append(templates, &devices.Template{ID: id, Packed: s.templates[id].GetPools(), Devices: s.templates[id].GetDevices()})
 	}
 	for kind, entry := range s.learned {
-		lazymap.Put(&learned, kind, entry.deviceRecord)
+		lazymap.Put(&learned, kind, entry.DeviceType)
 	}
 	return learned, templates
 }
 
-func (s *deviceTemplates) restore(now time.Time, learned map[string]deviceRecord, templates []*devices.Template) {
+func (s *deviceTemplates) restore(now time.Time, learned map[string]record.DeviceType, templates []*devices.Template) {
 	s.learned, s.templates = nil, nil
 	for kind, entry := range learned {
 		entry.SeenAt, entry.TriedAt = times.NotAfter(now, entry.SeenAt), times.NotAfter(now, entry.TriedAt)
-		lazymap.Put(&s.learned, kind, learnedDevices{deviceRecord: entry})
+		lazymap.Put(&s.learned, kind, learnedDevices{DeviceType: entry})
 	}
 	for _, t := range templates {
 		lazymap.Put(&s.templates, t.ID, offering.TemplateRow(t))

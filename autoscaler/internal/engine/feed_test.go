@@ -7,6 +7,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -28,8 +29,8 @@ func TestAChangeOfOnlyTheCandidatesIsPublished(t *testing.T) {
 			e := New(policy, func([]capacity.Offering, []*plan.Cluster) []plan.Plan {
 				return []plan.Plan{{Reclaims: []plan.ReclaimSet{{Candidates: offered, Count: 1}}}}
 			}, func() string { return "id" })
-			e.Restore(epoch, Saved{Records: []*Record{{Cluster: "east", Shapes: []shapeRecord{{}},
-				Machines: []machineRecord{{ID: "a", State: machine.Active}, {ID: "b", State: machine.Active}}}}})
+			e.Restore(epoch, Saved{Records: []*record.Record{{Cluster: "east", Shapes: []record.Shape{{}},
+				Machines: []record.Machine{{ID: "a", State: machine.Active}, {ID: "b", State: machine.Active}}}}})
 			if test.refused {
 				e.clusters["east"].machines.ByID["a"].KeptUntil = epoch.Add(time.Minute)
 			}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -109,7 +110,7 @@ func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected 
 			m.Group = groups[gang]
 		}
 		// A consolidation launches machines without new demand, and so does a test of a setback.
-		if l.Allotment.Keeps == 0 && len(l.Trial) == 0 && !slices.ContainsFunc(s.setbacks.all, func(b setback) bool { return l.Allotment.Pods[b.Need] > 0 }) {
+		if l.Allotment.Keeps == 0 && len(l.Trial) == 0 && !slices.ContainsFunc(s.setbacks.all, func(b record.Setback) bool { return l.Allotment.Pods[b.Need] > 0 }) {
 			s.keeping.launched(now, at)
 			if !p.Wasteful {
 				s.flapping.launched(now, l)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -48,11 +49,11 @@ func TestOtherClustersGetANewFeedIfAReservationChangesIt(t *testing.T) {
 }
 
 func TestTheReservationsOfAClusterAreLimited(t *testing.T) {
-	e, rec := withGPUs(capacity.Domain{Name: "a", Available: 8}), &Record{Cluster: "east"}
+	e, rec := withGPUs(capacity.Domain{Name: "a", Available: 8}), &record.Record{Cluster: "east"}
 	for i := range maxReservations {
-		rec.Reservations = append(rec.Reservations, reservationRecord{ID: fmt.Sprint(i), Until: epoch.Add(time.Hour)})
+		rec.Reservations = append(rec.Reservations, record.Reservation{ID: fmt.Sprint(i), Until: epoch.Add(time.Hour)})
 	}
-	e.Restore(epoch, Saved{Records: []*Record{rec}})
+	e.Restore(epoch, Saved{Records: []*record.Record{rec}})
 	if err := e.Dispatch().Reserve(epoch, oneGPU("one more")); !errors.Is(err, ErrTooManyReservations) {
 		t.Errorf("a new reservation: %v", err)
 	}
@@ -63,12 +64,12 @@ func TestTheReservationsOfAClusterAreLimited(t *testing.T) {
 
 // A cluster that is held is not planned, and a wrong clock may have stored any time.
 func TestNoStoredReservationHoldsStockForEver(t *testing.T) {
-	rec := func(cluster string) *Record {
-		return &Record{Cluster: cluster, Shapes: []shapeRecord{{}}, Machines: []machineRecord{{ID: "in both records", State: machine.Active}},
-			Reservations: []reservationRecord{{ID: "job", Until: epoch.AddDate(10, 0, 0), Machines: []reservedRecord{{"gpu", "a", 3}}}}}
+	rec := func(cluster string) *record.Record {
+		return &record.Record{Cluster: cluster, Shapes: []record.Shape{{}}, Machines: []record.Machine{{ID: "in both records", State: machine.Active}},
+			Reservations: []record.Reservation{{ID: "job", Until: epoch.AddDate(10, 0, 0), Machines: []record.Reserved{{Offering: "gpu", Domain: "a", Count: 3}}}}}
 	}
 	e := withGPUs(capacity.Domain{Name: "a", Available: 8})
-	e.Restore(epoch, Saved{Records: []*Record{rec("east"), rec("west")}})
+	e.Restore(epoch, Saved{Records: []*record.Record{rec("east"), rec("west")}})
 	for _, step := range []struct {
 		after time.Duration
 		free  int32

@@ -9,6 +9,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
@@ -17,7 +18,7 @@ import (
 // Saved is the content of a state store.
 type Saved struct {
 	RollUps []*message.RollUp
-	Records []*Record
+	Records []*record.Record
 	// Corrupt has the errors of clusters with an unreadable object.
 	Corrupt map[string]error
 	// Own selects the clusters that were loaded; nil: all.
@@ -56,7 +57,7 @@ func (e *Engine) Restore(now time.Time, saved Saved) {
 	}
 }
 
-func (c *cluster) restore(now time.Time, rec *Record) {
+func (c *cluster) restore(now time.Time, rec *record.Record) {
 	c.brakes.grants, c.setbacks.all, c.sessions.former, c.reclaims.all = rec.Grants, rec.Setbacks, rec.Former, nil
 	c.outlook.returnedAt = now
 	c.Contact.MovedAt = times.NotAfter(now, rec.MovedAt)
@@ -77,7 +78,7 @@ func (c *cluster) restore(now time.Time, rec *Record) {
 		} else if other != "" { // Restore is called again
 			c.machines.drop(now, c.machines.ByID[stored.ID])
 		}
-		m := restoreMachine(now, rec, stored)
+		m := record.RestoreMachine(now, rec, stored)
 		if stored.Interrupted { // only the list says whether the provider drains it
 			c.machines.handover.listFirst(now, c.Scope)
 		}
@@ -110,14 +111,14 @@ func (c *cluster) restore(now time.Time, rec *Record) {
 	if c.halted == nil { // otherwise they would never expire; they stay in the store
 		c.reservations.restore(now, rec.Reservations)
 	}
-	if setbacks, flat := flatSetbacks(rec); flat {
+	if setbacks, flat := record.FlatSetbacks(rec); flat {
 		c.restoreFlat(now, setbacks)
 	}
 	c.Publish()
 	c.Wake(now)
 }
 
-func (s *reservations) restore(now time.Time, records []reservationRecord) {
+func (s *reservations) restore(now time.Time, records []record.Reservation) {
 	for _, stored := range records {
 		r, machines := &reservation{ReservationKey: message.ReservationKey{Dispatcher: stored.Dispatcher, ID: stored.ID}}, map[stock.Pool]int32{}
 		for _, m := range stored.Machines {

@@ -4,35 +4,36 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 )
 
 // record returns a copy of the state to store, so that it can be written while the engine continues.
-func (c *cluster) record() *Record {
-	out := &Record{Cluster: c.ID, Grants: slices.Clone(c.brakes.grants), Former: c.sessions.former,
+func (c *cluster) record() *record.Record {
+	out := &record.Record{Cluster: c.ID, Grants: slices.Clone(c.brakes.grants), Former: c.sessions.former,
 		Setbacks: slices.Clone(c.setbacks.all)}
-	setMachines(out, c.machines.Sorted())
+	record.SetMachines(out, c.machines.Sorted())
 	for _, m := range c.machines.Sorted() {
 		if m.InFlight() && !m.RequestedAt.After(c.Contact.MovedAt) {
 			out.MovedAt = c.Contact.MovedAt
 		}
 	}
 	for _, r := range c.reclaims.all {
-		stored := reclaim{r.ID, r.pool.Offering, r.pool.Domain, r.Want, nil, r.Reason, r.below(), r.Machine}
+		stored := record.Reclaim{ID: r.ID, Offering: r.pool.Offering, Domain: r.pool.Domain, Want: r.Want, Excluded: nil, Reason: r.Reason, Below: r.below(), Machine: r.Machine}
 		if len(r.Excluded) > 0 {
 			stored.Excluded = maps.Clone(r.Excluded)
 		}
 		out.Reclaims = append(out.Reclaims, stored)
 	}
 	for _, r := range c.reservations.all {
-		stored := reservationRecord{Dispatcher: r.Dispatcher, ID: r.ID, Until: r.until}
+		stored := record.Reservation{Dispatcher: r.Dispatcher, ID: r.ID, Until: r.until}
 		for _, at := range stock.SortedPools(r.machines) {
-			stored.Machines = append(stored.Machines, reservedRecord{at.Offering, at.Domain, r.machines[at]})
+			stored.Machines = append(stored.Machines, record.Reserved{Offering: at.Offering, Domain: at.Domain, Count: r.machines[at]})
 		}
 		out.Reservations = append(out.Reservations, stored)
 	}
 	out.Corrections = c.machines.corrections.byOffering
 	out.Devices, out.DeviceTemplates = c.devices.record()
-	out.Version = lowestVersion(out)
+	out.Version = record.LowestVersion(out)
 	return out
 }

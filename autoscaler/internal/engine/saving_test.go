@@ -7,6 +7,7 @@ import (
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -22,8 +23,8 @@ type scripted struct {
 func newScripted(policy scope.Policy) *scripted {
 	s := &scripted{}
 	s.Engine = New(policy, func([]capacity.Offering, []*plan.Cluster) []plan.Plan { return []plan.Plan{s.plan} }, func() string { return "id" })
-	s.Restore(epoch, Saved{Records: []*Record{{Cluster: "east", Shapes: []shapeRecord{{Cost: 2}},
-		Machines: []machineRecord{{ID: "a", State: machine.Active}, {ID: "b", State: machine.Active}}}}})
+	s.Restore(epoch, Saved{Records: []*record.Record{{Cluster: "east", Shapes: []record.Shape{{Cost: 2}},
+		Machines: []record.Machine{{ID: "a", State: machine.Active}, {ID: "b", State: machine.Active}}}}})
 	return s
 }
 

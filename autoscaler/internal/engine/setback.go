@@ -5,13 +5,14 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-func isSearch(b setback) bool  { return b.Offering == "" }
-func isFailure(b setback) bool { return b.Offering != "" && b.Pods == 0 }
+func isSearch(b record.Setback) bool  { return b.Offering == "" }
+func isFailure(b record.Setback) bool { return b.Offering != "" && b.Pods == 0 }
 
 const (
 	// retryFirst is the first pause before another node is tried. It is multiplied by retryFactor each time, up to retryMax.
@@ -34,7 +35,7 @@ type setbacks struct {
 	demand   *demand
 	machines *machine.Index
 	stalls   stalls
-	all      []setback
+	all      []record.Setback
 }
 
 // newSetbacks returns the state without setbacks.
@@ -73,7 +74,7 @@ func (s *setbacks) current(now time.Time) (out []plan.Setback) {
 	return out
 }
 
-func (s *setbacks) remove(matches func(setback) bool) {
+func (s *setbacks) remove(matches func(record.Setback) bool) {
 	before := len(s.all)
 	if s.all = slices.DeleteFunc(s.all, matches); len(s.all) != before {
 		s.Store()
@@ -85,17 +86,17 @@ func (s *setbacks) prune() {
 	if len(s.all) == 0 {
 		return
 	}
-	passed := map[setback]bool{}
+	passed := map[record.Setback]bool{}
 	for _, m := range s.machines.Sorted() {
 		for _, need := range m.Trial {
 			if s.demand.last.Standing[m.ID][need] > 0 {
-				passed[setback{Need: need, Offering: m.Offering, Domain: m.Domain}] = true
+				passed[record.Setback{Need: need, Offering: m.Offering, Domain: m.Domain}] = true
 			}
 		}
 	}
-	s.remove(func(b setback) bool {
+	s.remove(func(b record.Setback) bool {
 		n := s.demand.needs[b.Need]
-		return n == nil || isSearch(b) && n.Pending == 0 || isFailure(b) && passed[setback{Need: b.Need, Offering: b.Offering, Domain: b.Domain}]
+		return n == nil || isSearch(b) && n.Pending == 0 || isFailure(b) && passed[record.Setback{Need: b.Need, Offering: b.Offering, Domain: b.Domain}]
 	})
 }
 
@@ -105,7 +106,7 @@ func (s *setbacks) forget(needs []string) {
 		return
 	}
 	forgotten := func(need string) bool { return slices.Contains(needs, need) }
-	s.remove(func(b setback) bool { return forgotten(b.Need) })
+	s.remove(func(b record.Setback) bool { return forgotten(b.Need) })
 	for _, m := range s.machines.Sorted() {
 		// A plan or a record in progress may share the slices.
 		if m.Trial = slices.DeleteFunc(slices.Clone(m.Trial), forgotten); slices.ContainsFunc(m.Allotment.Full, forgotten) {
@@ -116,14 +117,14 @@ func (s *setbacks) forget(needs []string) {
 }
 
 // resume ends the pause of a search, and opens the pools that have been closed for longest.
-func (s *setbacks) resume(search *setback) {
-	var closed []*setback
+func (s *setbacks) resume(search *record.Setback) {
+	var closed []*record.Setback
 	for i := range s.all {
 		if b := &s.all[i]; b.Need == search.Need && isFailure(*b) && b.Failures > 0 {
 			closed = append(closed, b)
 		}
 	}
-	slices.SortStableFunc(closed, func(a, b *setback) int { return a.Until.Compare(b.Until) })
+	slices.SortStableFunc(closed, func(a, b *record.Setback) int { return a.Until.Compare(b.Until) })
 	for _, b := range closed[:min(len(closed), retryPools)] {
 		b.Failures = 0
 	}
@@ -144,13 +145,13 @@ func (s *setbacks) nextTry(now time.Time, need string) string {
 // add stores the setbacks of a plan, after its allotments.
 func (s *setbacks) add(now time.Time, learned []plan.Setback) {
 	for _, l := range learned {
-		i := slices.IndexFunc(s.all, func(b setback) bool {
+		i := slices.IndexFunc(s.all, func(b record.Setback) bool {
 			return b.Need == l.Need && b.Offering == l.Offering && b.Domain == l.Domain
 		})
 		again := i >= 0
 		if !again {
 			i = len(s.all)
-			s.all = append(s.all, setback{Need: l.Need, Offering: l.Offering, Domain: l.Domain})
+			s.all = append(s.all, record.Setback{Need: l.Need, Offering: l.Offering, Domain: l.Domain})
 		}
 		b := &s.all[i]
 		if (b.Pods == 0) != (l.Pods == 0) {
@@ -182,7 +183,7 @@ func (s *setbacks) add(now time.Time, learned []plan.Setback) {
 
 // tried reports whether a node of the machine's pool got no pod of a need for which the machine counts as full. Its reclaim says nothing about the load.
 func (s *setbacks) tried(m *machine.Machine) bool {
-	return slices.ContainsFunc(s.all, func(b setback) bool {
+	return slices.ContainsFunc(s.all, func(b record.Setback) bool {
 		return isFailure(b) && m.Pool() == stock.Pool{Offering: b.Offering, Domain: b.Domain} && slices.Contains(m.Allotment.Full, b.Need)
 	})
 }

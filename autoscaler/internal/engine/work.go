@@ -9,6 +9,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -19,7 +20,7 @@ import (
 type Work struct {
 	Cluster string
 	// Record and RollUp have to be stored, in this order; nil: unchanged.
-	Record *Record
+	Record *record.Record
 	RollUp *message.RollUp
 	// Feed: the cluster's feed may have changed.
 	Feed bool

@@ -26,6 +26,7 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/replica"
 	"github.com/drover-sh/drover/autoscaler/internal/runner"
@@ -73,7 +74,7 @@ type breakable struct {
 	noRecords, noShares atomic.Bool
 }
 
-func (s *breakable) SaveRecord(ctx context.Context, r *engine.Record) error {
+func (s *breakable) SaveRecord(ctx context.Context, r *record.Record) error {
 	if s.noRecords.Load() {
 		return os.ErrDeadlineExceeded
 	}

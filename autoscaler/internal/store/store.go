@@ -26,6 +26,7 @@ import (
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
 	"github.com/drover-sh/drover/capacity/wire"
 	"github.com/drover-sh/drover/internal/base/blobstore"
 	"github.com/drover-sh/drover/queue"
@@ -37,7 +38,7 @@ type Store interface {
 	Load(ctx context.Context, own func(cluster string) bool) (engine.Saved, error)
 	// SaveRollUp and SaveRecord return an error that wraps ErrLost if another process has loaded or saved the cluster since.
 	SaveRollUp(ctx context.Context, r *message.RollUp) error
-	SaveRecord(ctx context.Context, r *engine.Record) error
+	SaveRecord(ctx context.Context, r *record.Record) error
 	// SaveShare and Shares exchange the shares of replicas.
 	SaveShare(ctx context.Context, s engine.Share) error
 	Shares(ctx context.Context) ([]engine.Share, error)
@@ -161,7 +162,7 @@ func (s *BlobStore) Load(ctx context.Context, own func(cluster string) bool) (sa
 	if saved.RollUps, err = load(ctx, s, rollUpPrefix, own, saved.Corrupt, DecodeRollUp); err != nil {
 		return engine.Saved{}, err
 	}
-	if saved.Records, err = load(ctx, s, recordPrefix, own, saved.Corrupt, engine.DecodeRecord); err != nil {
+	if saved.Records, err = load(ctx, s, recordPrefix, own, saved.Corrupt, record.Decode); err != nil {
 		return engine.Saved{}, err
 	}
 	return saved, nil
@@ -255,7 +256,7 @@ func (s *BlobStore) SaveRollUp(ctx context.Context, r *message.RollUp) error {
 }
 
 // SaveRecord implements Store.
-func (s *BlobStore) SaveRecord(ctx context.Context, r *engine.Record) error {
+func (s *BlobStore) SaveRecord(ctx context.Context, r *record.Record) error {
 	data, err := json.Marshal(r)
 	if err != nil {
 		return fmt.Errorf("encoding the record of cluster %q: %w", r.Cluster, err)

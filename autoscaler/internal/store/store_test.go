@@ -8,7 +8,7 @@ import (
 
 	"gocloud.dev/blob/memblob"
 
-	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
 )
 
 // Release b39c076 had higher limits for a need.
@@ -22,9 +22,9 @@ func TestAStoredNeedAboveTheLimitsCostsNoOtherNeedItsPlan(t *testing.T) {
 }
 
 // record returns a record that a number of grants identifies.
-func record(t *testing.T, grants int32) *engine.Record {
+func newRecord(t *testing.T, grants int32) *record.Record {
 	t.Helper()
-	r, err := engine.DecodeRecord("east", fmt.Appendf(nil, `{"version":1,"cluster":"east","grants":[{"count":%d}]}`, grants))
+	r, err := record.Decode("east", fmt.Appendf(nil, `{"version":1,"cluster":"east","grants":[{"count":%d}]}`, grants))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,7 +38,7 @@ func TestAnEarlierOwnerCannotSave(t *testing.T) {
 	defer func() { _ = bucket.Close() }()
 	save := func(s *BlobStore, grants int32, want error) {
 		t.Helper()
-		if err := s.SaveRecord(ctx, record(t, grants)); !errors.Is(err, want) {
+		if err := s.SaveRecord(ctx, newRecord(t, grants)); !errors.Is(err, want) {
 			t.Fatalf("got %v, want %v", err, want)
 		}
 	}
@@ -96,7 +96,7 @@ func TestStateCanBeCopiedToADirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	store = open(7)
-	if err := store.SaveRecord(ctx, record(t, 8)); err != nil {
+	if err := store.SaveRecord(ctx, newRecord(t, 8)); err != nil {
 		t.Fatal(err)
 	}
 	if err := store.Close(); err != nil {

@@ -1,4 +1,7 @@
-package engine
+// Package record is the stored form of a cluster's state, in all its versions. It never reads or writes the store, and makes no decision.
+// Start reading at Record; migrate.go converts the earlier forms. Each change of a stored type needs a new version: see
+// test/stored/README.md.
+package record
 
 import (
 	"encoding/json"
@@ -24,34 +27,34 @@ type Record struct {
 	Version int    `json:"version"`
 	Cluster string `json:"cluster"`
 	// Shapes are the fields that many machines share.
-	Shapes   []shapeRecord   `json:"shapes,omitempty"`
-	Machines []machineRecord `json:"machines,omitempty"`
-	Reclaims []reclaim       `json:"reclaims,omitempty"`
-	Grants   []grant         `json:"grants,omitempty"`
-	Setbacks []setback       `json:"setbacks,omitempty"`
+	Shapes   []Shape   `json:"shapes,omitempty"`
+	Machines []Machine `json:"machines,omitempty"`
+	Reclaims []Reclaim `json:"reclaims,omitempty"`
+	Grants   []Grant   `json:"grants,omitempty"`
+	Setbacks []Setback `json:"setbacks,omitempty"`
 	// Former are the replaced sessions.
 	Former []string `json:"former,omitempty"`
 	// Reservations has the oldest first.
-	Reservations []reservationRecord `json:"reservations,omitempty"`
+	Reservations []Reservation `json:"reservations,omitempty"`
 	// Corrections are by offering.
-	Corrections map[string]correction `json:"corrections,omitempty"`
+	Corrections map[string]Correction `json:"corrections,omitempty"`
 	// NodeLabels have the form key=value. Machines refer to them by index.
 	NodeLabels []string `json:"nodeLabels,omitempty"`
 	// MovedAt is when another cluster took over the ID. It is stored while machines from before that are on their way.
 	MovedAt time.Time `json:"movedAt,omitzero"`
 	// Devices is what Nodes have shown, by device type. It refers to DeviceTemplates by ID.
-	Devices         map[string]deviceRecord `json:"devices,omitempty"`
-	DeviceTemplates []*devices.Template     `json:"deviceTemplates,omitempty"`
+	Devices         map[string]DeviceType `json:"devices,omitempty"`
+	DeviceTemplates []*devices.Template   `json:"deviceTemplates,omitempty"`
 
 	// flat is set if the record was read from the flat form.
 	flat *flatRecord
 }
 
-// lowestVersion returns the lowest version that holds a record. It is stored with that one, so that replicas of an earlier release can read it
+// LowestVersion returns the lowest version that holds a record. It is stored with that one, so that replicas of an earlier release can read it
 // during a rolling upgrade.
-func lowestVersion(r *Record) int {
-	guarded := func(m machineRecord) bool { return m.Found || !m.TurnSince.IsZero() || !m.OutageSince.IsZero() }
-	typed := func(m machineRecord) bool { return m.Replacement.Kind != "" || m.Adopted || m.Retried }
+func LowestVersion(r *Record) int {
+	guarded := func(m Machine) bool { return m.Found || !m.TurnSince.IsZero() || !m.OutageSince.IsZero() }
+	typed := func(m Machine) bool { return m.Replacement.Kind != "" || m.Adopted || m.Retried }
 	switch {
 	case len(r.Devices) > 0 || !r.MovedAt.IsZero() || slices.ContainsFunc(r.Machines, guarded):
 		return guardsVersion
@@ -65,8 +68,8 @@ func lowestVersion(r *Record) int {
 	return 1
 }
 
-// DecodeRecord reads and validates the stored record of a cluster.
-func DecodeRecord(cluster string, data []byte) (*Record, error) {
+// Decode reads and validates the stored record of a cluster.
+func Decode(cluster string, data []byte) (*Record, error) {
 	var r Record
 	if err := json.Unmarshal(data, &r); err != nil {
 		return nil, err

@@ -1,4 +1,4 @@
-package engine
+package record
 
 import (
 	"time"
@@ -6,18 +6,18 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
-// grant is a number of reclaims at a time, for the brake Rate.
-type grant struct {
+// Grant is a number of reclaims at a time, for the brake Rate.
+type Grant struct {
 	At    time.Time `json:"at"`
 	Count int32     `json:"count"`
 }
 
-// setback is a plan.Setback with a time limit.
+// Setback is a plan.Setback with a time limit.
 //
 //   - Without an offering, it lasts while pods of the need are pending. Until is the end of the search's pause.
 //   - With Pods, nodes of the pool get at most that many pods before Until.
 //   - Otherwise a node of the pool got no pod. The pool is avoided while the search lasts, and then before Until.
-type setback struct {
+type Setback struct {
 	Need     string `json:"need"`
 	Offering string `json:"offering,omitempty"`
 	Domain   string `json:"domain,omitempty"`
@@ -31,8 +31,8 @@ type setback struct {
 	Running int32 `json:"running,omitempty"`
 }
 
-// correction is how a cluster's Nodes differ from their offering. It is stored, and its maps are not modified.
-type correction struct {
+// Correction is how a cluster's Nodes differ from their offering. It is stored, and its maps are not modified.
+type Correction struct {
 	// Digest identifies the offering's resources, labels and template. The correction ends when they change.
 	Digest      string             `json:"digest"`
 	Allocatable capacity.Resources `json:"allocatable,omitempty"`
@@ -41,21 +41,21 @@ type correction struct {
 	DomainLabels map[string]map[string]string `json:"domainLabels,omitempty"`
 }
 
-type reservationRecord struct {
-	Dispatcher string           `json:"dispatcher,omitempty"`
-	ID         string           `json:"id"`
-	Until      time.Time        `json:"until"`
-	Machines   []reservedRecord `json:"machines,omitempty"`
+type Reservation struct {
+	Dispatcher string     `json:"dispatcher,omitempty"`
+	ID         string     `json:"id"`
+	Until      time.Time  `json:"until"`
+	Machines   []Reserved `json:"machines,omitempty"`
 }
 
-type reservedRecord struct {
+type Reserved struct {
 	Offering string `json:"offering"`
 	Domain   string `json:"domain"`
 	Count    int32  `json:"count"`
 }
 
-// reclaim is the stored form of an instruction. Its cause follows from the other fields, and from the machine.
-type reclaim struct {
+// Reclaim is the stored form of an instruction. Its cause follows from the other fields, and from the machine.
+type Reclaim struct {
 	ID       string          `json:"id"`
 	Offering string          `json:"offering"`
 	Domain   string          `json:"domain"`
@@ -66,8 +66,8 @@ type reclaim struct {
 	Machine  string          `json:"machine,omitempty"`
 }
 
-// deviceRecord is what the Nodes of a device type have shown.
-type deviceRecord struct {
+// DeviceType is what the Nodes of a device type have shown.
+type DeviceType struct {
 	// Template is an ID; empty if no Node had devices. Confirmed: enough nodes have shown it.
 	Template  string `json:"template,omitempty"`
 	Confirmed bool   `json:"confirmed,omitempty"`

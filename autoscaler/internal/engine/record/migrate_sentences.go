@@ -1,4 +1,4 @@
-package engine
+package record
 
 import (
 	"strings"
@@ -11,7 +11,7 @@ const typedVersion = 4
 
 // readSentences sets the fields that earlier versions expressed in Message and Replaced. The sentences are those of the releases, whatever
 // the engine writes today.
-func (r *machineRecord) readSentences() {
+func (r *Machine) readSentences() {
 	r.Adopted = r.Message == "it had a Node before the autoscaler knew it, and is not terminated for being late"
 	r.Retried = r.State == machine.Requested && r.Message != ""
 	var text string

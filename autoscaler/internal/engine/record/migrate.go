@@ -1,4 +1,4 @@
-package engine
+package record
 
 import (
 	"cmp"
@@ -47,7 +47,7 @@ func (r *Record) UnmarshalJSON(data []byte) error {
 		fields
 		Writer   string `json:"writer"` // added by BlobStore
 		Machines []struct {
-			machineRecord
+			Machine
 			Allotment json.RawMessage `json:"allotment"`
 		} `json:"machines"`
 	}
@@ -57,10 +57,10 @@ func (r *Record) UnmarshalJSON(data []byte) error {
 	*r = Record(in.fields)
 	for i, m := range in.Machines {
 		var err error
-		if m.machineRecord.Allotment, err = r.readAllotment(m.Allotment); err != nil {
+		if m.Machine.Allotment, err = r.readAllotment(m.Allotment); err != nil {
 			return fmt.Errorf("machines[%d].allotment: %.200s: %w", i, m.Allotment, err)
 		}
-		r.Machines = append(r.Machines, m.machineRecord)
+		r.Machines = append(r.Machines, m.Machine)
 	}
 	return nil
 }
@@ -112,8 +112,8 @@ func (f *flatRecord) allotment(flat map[string]int32) (out plan.Allotment, err e
 	return out, nil
 }
 
-// flatSetbacks reports whether a record was read from the flat form, and returns the setbacks that replace its rounds.
-func flatSetbacks(r *Record) (setbacks []plan.Setback, flat bool) {
+// FlatSetbacks reports whether a record was read from the flat form, and returns the setbacks that replace its rounds.
+func FlatSetbacks(r *Record) (setbacks []plan.Setback, flat bool) {
 	if r.flat == nil {
 		return nil, false
 	}

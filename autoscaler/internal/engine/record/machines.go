@@ -1,4 +1,4 @@
-package engine
+package record
 
 import (
 	"maps"
@@ -18,7 +18,7 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-type shapeRecord struct {
+type Shape struct {
 	Offering    string             `json:"offering"`
 	Domain      string             `json:"domain"`
 	Labels      map[string]string  `json:"labels,omitempty"`
@@ -28,7 +28,7 @@ type shapeRecord struct {
 	Template    string             `json:"template,omitempty"`
 }
 
-type machineRecord struct {
+type Machine struct {
 	ID          string         `json:"id"`
 	Shape       int            `json:"shape"`
 	State       machine.State  `json:"state"`
@@ -59,11 +59,11 @@ type machineRecord struct {
 	OutageSince time.Time                 `json:"outageSince,omitzero"`
 }
 
-// setMachines sets Machines, Shapes and NodeLabels of a new record.
-func setMachines(out *Record, machines []*machine.Machine) {
+// SetMachines sets Machines, Shapes and NodeLabels of a new record.
+func SetMachines(out *Record, machines []*machine.Machine) {
 	shapes, labels := map[stock.Pool][]int{}, map[[2]string]int{}
 	for _, m := range machines {
-		shape := shapeRecord{m.Offering, m.Domain, m.Labels, m.Allocatable, m.Taints, m.Cost, m.Template}
+		shape := Shape{m.Offering, m.Domain, m.Labels, m.Allocatable, m.Taints, m.Cost, m.Template}
 		index := -1
 		for _, i := range shapes[m.Pool()] {
 			if reflect.DeepEqual(out.Shapes[i], shape) {
@@ -75,7 +75,7 @@ func setMachines(out *Record, machines []*machine.Machine) {
 			out.Shapes = append(out.Shapes, shape)
 			shapes[m.Pool()] = append(shapes[m.Pool()], index)
 		}
-		out.Machines = append(out.Machines, machineRecord{
+		out.Machines = append(out.Machines, Machine{
 			ID: m.ID, Shape: index, State: m.State, Since: m.Since, RequestedAt: m.RequestedAt, LaunchedAt: m.LaunchedAt,
 			ProviderID: m.ProviderID, NodeName: m.NodeName, Message: m.Message, Allotment: m.Allotment, Reclaim: m.Reclaim,
 			Drained: m.Drained, Released: m.Released, Leaving: m.Leaving() && !m.IsReplaced(), Learned: m.Learned,
@@ -108,8 +108,8 @@ func (r *Record) labelsAt(indexes []int) (labels map[string]string) {
 	return labels
 }
 
-// restoreMachine returns one of the Machines of a record of any version.
-func restoreMachine(now time.Time, r *Record, stored machineRecord) *machine.Machine {
+// RestoreMachine returns one of the Machines of a record of any version.
+func RestoreMachine(now time.Time, r *Record, stored Machine) *machine.Machine {
 	if r.Version < typedVersion {
 		stored.readSentences()
 	}
@@ -121,7 +121,7 @@ func restoreMachine(now time.Time, r *Record, stored machineRecord) *machine.Mac
 	return m
 }
 
-func (r *machineRecord) machine(now time.Time, shape shapeRecord) *machine.Machine {
+func (r *Machine) machine(now time.Time, shape Shape) *machine.Machine {
 	m := &machine.Machine{
 		Request: provider.Request{Ref: provider.Ref{ID: r.ID}, Offering: shape.Offering, Domain: shape.Domain, Labels: shape.Labels,
 			Allocatable: shape.Allocatable, Taints: shape.Taints, RequestedAt: times.NotAfter(now, r.RequestedAt), Template: shape.Template, Group: r.Group},
