@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
@@ -28,7 +29,7 @@ const unlimited = math.MaxInt32
 // compares times with scope.before, which schedules the cluster's next plan.
 type brakes struct {
 	*scope.Scope
-	demand   *demand
+	demand   *demand.Demand
 	machines *machines
 	reclaims *reclaims
 	groups   *nodeGroups
@@ -52,9 +53,9 @@ func (b *brakes) disabled() string {
 }
 
 func (b *brakes) updateHold(now time.Time) {
-	reason, until := b.demand.collapsed(now)
+	reason, until := b.demand.Collapsed(now)
 	b.Before(now, until)
-	if reason = cmp.Or(b.demand.blocked(now), reason); !b.demand.reported {
+	if reason = cmp.Or(b.demand.Blocked(now), reason); !b.demand.Reported {
 		reason = "no roll-up since the autoscaler started"
 	}
 	b.held = cmp.Or(b.disabled(), reason)
@@ -62,7 +63,7 @@ func (b *brakes) updateHold(now time.Time) {
 
 // stop reports whether a brake stops every step of a removal. The other brakes apply only to its start.
 func (b *brakes) stop(r removal.Removal) bool {
-	return r.Obeys(removal.Disabled) && b.disabled() != "" || r.Obeys(removal.Hold) && b.held != "" || r.Obeys(removal.Silence) && b.demand.silent
+	return r.Obeys(removal.Disabled) && b.disabled() != "" || r.Obeys(removal.Hold) && b.held != "" || r.Obeys(removal.Silence) && b.demand.Silent
 }
 
 // allow returns how many more removals of a kind may start now.

@@ -19,18 +19,18 @@ var defaultBudget = intstr.FromString("10%")
 func (b *brakes) hasDefaultBudget(m *machine.Machine, r removal.Removal) bool {
 	configured := len(b.Policy.DisruptionBudgets) > 0 || m.NodeGroup != nil && len(m.NodeGroup.Budgets) > 0 ||
 		r.Cause == capacity.RemovalReplaced && b.Policy.MaxReplacements != defaultBudget
-	return !configured && b.demand.hasPods(m)
+	return !configured && b.demand.HasPods(m)
 }
 
 // mayStandIn reports whether the cluster may drain a machine in place of a surplus one. That may be empty, and so outside the default budget.
 func (b *brakes) mayStandIn(m *machine.Machine) bool {
-	return len(b.demand.last.Standing[m.ID]) == 0 || !b.hasDefaultBudget(m, surplusRemoval)
+	return len(b.demand.Last.Standing[m.ID]) == 0 || !b.hasDefaultBudget(m, surplusRemoval)
 }
 
 // noteStopping updates StoppingSince of all machines.
 func (b *brakes) noteStopping(now time.Time) {
 	for _, m := range b.machines.Sorted() {
-		if m.State != machine.Reclaiming || b.demand.hasPods(m) {
+		if m.State != machine.Reclaiming || b.demand.HasPods(m) {
 			m.StoppingSince = time.Time{}
 		} else if m.StoppingSince.IsZero() {
 			m.StoppingSince = now
@@ -43,10 +43,10 @@ func (b *brakes) noteStopping(now time.Time) {
 func (b *brakes) defaultBudget(now time.Time) int32 {
 	withPods, draining := 0, 0
 	for _, m := range b.machines.Sorted() {
-		if m.Up() && b.demand.hasPods(m) {
+		if m.Up() && b.demand.HasPods(m) {
 			withPods++
 		}
-		drains := m.State == machine.Reclaiming && !m.WasEmpty && !m.Drained || m.AwaitsReplacement() && b.demand.hasPods(m)
+		drains := m.State == machine.Reclaiming && !m.WasEmpty && !m.Drained || m.AwaitsReplacement() && b.demand.HasPods(m)
 		lingers := drains && !m.StoppingSince.IsZero() && !b.Before(now, m.StoppingSince.Add(configv1alpha1.DefaultDrainDeadline))
 		if drains && !lingers && !m.Unready(now) {
 			draining++

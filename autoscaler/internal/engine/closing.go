@@ -6,6 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
@@ -23,7 +24,7 @@ const (
 // Job would follow the other. The manager opens such a node for a pod that gets no other.
 type closing struct {
 	*scope.Scope
-	demand   *demand
+	demand   *demand.Demand
 	machines *machines
 	brakes   *brakes
 }
@@ -83,7 +84,7 @@ func (s closing) helps(now time.Time, m *machine.Machine) bool {
 	case s.Before(now, m.SpreadAt.Add(replanPeriod)):
 		return false
 	}
-	last := s.demand.last
+	last := s.demand.Last
 	lasting := last.Standing[m.ID][""] - last.Unprotected[m.ID] - last.Transient()[m.ID]
 	return lasting <= 0 && (m.Held || m.Closed)
 }
@@ -94,8 +95,8 @@ func (s closing) pendingSpreads() (needs []*capacity.Need) {
 	countsClosed := func(c capacity.Spread) bool {
 		return c.TopologyKey == corev1.LabelHostname && c.WhenUnsatisfiable == corev1.DoNotSchedule && !c.HonorTaints
 	}
-	for i := range s.demand.last.Needs {
-		if n := &s.demand.last.Needs[i]; n.Pending > 0 && slices.ContainsFunc(n.Profile.Spread, countsClosed) {
+	for i := range s.demand.Last.Needs {
+		if n := &s.demand.Last.Needs[i]; n.Pending > 0 && slices.ContainsFunc(n.Profile.Spread, countsClosed) {
 			needs = append(needs, n)
 		}
 	}
@@ -104,7 +105,7 @@ func (s closing) pendingSpreads() (needs []*capacity.Need) {
 
 // skews reports whether a machine has to be open for such a need. It does not if the pods of the need are those that hold it: it would never go.
 func (s closing) skews(m *machine.Machine, n *capacity.Need) bool {
-	pods := s.demand.last.Standing[m.ID]
+	pods := s.demand.Last.Standing[m.ID]
 	others := -s.endingPods(m) - pods[""]
 	for _, count := range pods {
 		others += count
@@ -115,7 +116,7 @@ func (s closing) skews(m *machine.Machine, n *capacity.Need) bool {
 
 // endingPods counts the pods that may hold a machine, and end by themselves.
 func (s closing) endingPods(m *machine.Machine) int32 {
-	return s.demand.last.Transient()[m.ID] + s.demand.last.Jobs()[m.ID]
+	return s.demand.Last.Transient()[m.ID] + s.demand.Last.Jobs()[m.ID]
 }
 
 func (s closing) set(now time.Time, m *machine.Machine, closed bool) {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
@@ -17,8 +18,8 @@ import (
 type cluster struct {
 	*scope.Scope
 	contest  *contest
-	sessions *sessions
-	demand   *demand
+	sessions *demand.Sessions
+	demand   *demand.Demand
 	flapping *flapping
 	machines *machines
 	devices  *deviceTemplates
@@ -52,8 +53,8 @@ type cluster struct {
 
 func newCluster(all *scope.Shared, contest *contest, id string, now time.Time) *cluster {
 	s := scope.New(all, id)
-	c := &cluster{Scope: s, contest: contest, demand: newDemand(s, now), claims: claims{claimant: id}, attempts: &attempts{Scope: s}}
-	c.sessions = &sessions{Scope: s}
+	c := &cluster{Scope: s, contest: contest, demand: demand.New(s, now), claims: claims{claimant: id}, attempts: &attempts{Scope: s}}
+	c.sessions = &demand.Sessions{Scope: s}
 	c.flapping = newFlapping(s, c.demand)
 	c.machines = newMachines(s, c.demand, c.flapping)
 	index := &c.machines.Index
@@ -83,10 +84,10 @@ func newCluster(all *scope.Shared, contest *contest, id string, now time.Time) *
 
 // accept takes a roll-up, or returns why it is ignored.
 func (c *cluster) accept(now time.Time, r message.Detailed) error {
-	if err := c.sessions.admit(now, r, c.demand.last, now.Sub(c.demand.heardAt) >= c.Policy.SilentAfter); err != nil {
+	if err := c.sessions.Admit(now, r, c.demand.Last, now.Sub(c.demand.HeardAt) >= c.Policy.SilentAfter); err != nil {
 		return err
 	}
-	c.demand.update(now, r)
+	c.demand.Update(now, r)
 	// The report that a Node exists may arrive after a roll-up with its pods.
 	for _, m := range c.machines.Sorted() {
 		if _, exists := r.Standing[m.ID]; exists {
@@ -101,11 +102,11 @@ func (c *cluster) awaitsHandover(now time.Time) bool {
 	h := &c.machines.handover
 	until := h.delaysUntil(now, c.demand, c.machines)
 	drainedAt, drains := c.others.lastDrain()
-	if drains && c.demand.last.Standing == nil {
+	if drains && c.demand.Last.Standing == nil {
 		until = times.Latest(until, drainedAt.Add(c.Policy.SettleTime))
 	}
 	if until.After(now) {
-		c.demand.setSurvey(now, c.demand.survey || drains || h.needsSurvey(now, c.Scope))
+		c.demand.SetSurvey(now, c.demand.Survey || drains || h.needsSurvey(now, c.Scope))
 		c.Agenda.SetTimer(c.Scope, until)
 	}
 	return until.After(now)
@@ -113,10 +114,10 @@ func (c *cluster) awaitsHandover(now time.Time) bool {
 
 // begin applies the rules that depend only on time, and returns the input for the planner.
 func (c *cluster) begin(now time.Time) *plan.Cluster {
-	planned := c.demand.takePlanned()
-	c.retiring.rememberSpreads(now, planned, c.demand.needs)
-	carryPlans(planned, c.demand.last.Needs, c.machines)
-	if c.demand.fallsSilent(now) {
+	planned := c.demand.TakePlanned()
+	c.retiring.rememberSpreads(now, planned, c.demand.Needs)
+	carryPlans(planned, c.demand.Last.Needs, c.machines)
+	if c.demand.FallsSilent(now) {
 		c.replacer.cancel("the cluster is silent")
 	}
 	c.groups.update(now)
@@ -125,9 +126,9 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	c.machines.corrections.update(now, c.machines.Sorted())
 	c.devices.update(now)
 	if c.machines.Count(func(m *machine.Machine) bool {
-		return m.Unplanned && m.State == machine.Active && len(c.demand.last.Standing[m.ID]) > 0
+		return m.Unplanned && m.State == machine.Active && len(c.demand.Last.Standing[m.ID]) > 0
 	}) > 0 {
-		c.machines.followSurvey(c.demand.last.Standing)
+		c.machines.followSurvey(c.demand.Last.Standing)
 	}
 	c.reservations.expire(now)
 	c.flapping.expire(now)
@@ -137,18 +138,18 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	c.replacer.start(now)
 
 	in := &plan.Cluster{ID: c.ID, Held: c.brakes.held != "", HeldReason: c.brakes.held,
-		Closed: c.machines.backoffs.closed(now), Limits: limits(now, c.machines, c.demand.last.Quotas), Setbacks: c.setbacks.current(now),
+		Closed: c.machines.backoffs.closed(now), Limits: limits(now, c.machines, c.demand.Last.Quotas), Setbacks: c.setbacks.current(now),
 		ShortSince: c.verdicts.shortSince, NodeCost: c.Policy.NodeCostPerHour, PreferenceShare: c.Policy.PreferenceShare, SecondNode: c.Policy.SecondNode}
 	in.Barred, in.Reserved = c.Barred(), c.reservations.usable()
 	in.Avoided = c.machines.interruptions.avoided(now)
 	c.machines.failing.describe(now, in, c.machines.Sorted(), c.machines.backoffs)
-	in.Allocatable, in.Labels = c.machines.corrections.forPlan(c.demand.last)
+	in.Allocatable, in.Labels = c.machines.corrections.forPlan(c.demand.Last)
 	c.outlook.follow(now)
 	share := c.ShareOf(c.ID)
 	in.Weight, in.Guaranteed = share.Weight, share.Guaranteed
-	if r := c.demand.last; c.demand.known && c.demand.blocked(now) == "" {
-		in.Needs, in.Daemons, in.Standing = r.Needs, r.Daemons, c.demand.standing(now, &c.machines.Index)
-		in.IgnoresPlans, in.Correct, in.EvictionWeights = c.demand.ignoresPlans, c.demand.corrects(now), r.EvictionWeights
+	if r := c.demand.Last; c.demand.Known && c.demand.Blocked(now) == "" {
+		in.Needs, in.Daemons, in.Standing = r.Needs, r.Daemons, c.demand.Standing(now, &c.machines.Index)
+		in.IgnoresPlans, in.Correct, in.EvictionWeights = c.demand.IgnoresPlans, c.demand.Corrects(now), r.EvictionWeights
 	}
 	c.describeMachines(now, in)
 	c.others.leaveOut(now, in)
@@ -164,7 +165,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 
 // describeMachines sets Machines and Replaced.
 func (c *cluster) describeMachines(now time.Time, in *plan.Cluster) {
-	untried, slowest := c.demand.untried(&c.machines.Index), slowestStarts(c.machines.Sorted())
+	untried, slowest := c.demand.Untried(&c.machines.Index), slowestStarts(c.machines.Sorted())
 	for _, m := range c.machines.Sorted() {
 		if m.Up() && m.Cause == capacity.RemovalReplaced {
 			in.Replaced = append(in.Replaced, plan.Machine{ID: m.ID, Labels: m.KnownLabels()})
@@ -177,7 +178,7 @@ func (c *cluster) describeMachines(now time.Time, in *plan.Cluster) {
 			Allocatable: c.machines.corrections.plannedSize(m), Taints: m.Taints, Cost: m.Cost, Allotment: m.Allotment, Trial: m.Trial,
 			Settled: m.State == machine.Reclaiming, Unschedulable: c.machines.evidence.unschedulable(now, m)}
 		if m.State == machine.Active {
-			next.Settled, next.Reused = c.demand.settling(now, m, untried[m])
+			next.Settled, next.Reused = c.demand.Settling(now, m, untried[m])
 			next.ReclaimRefused = c.Before(now, m.DoNotMoveUntil) || c.machines.evidence.dead(now, m)
 			c.outlook.describe(now, m, &next)
 		}
@@ -221,7 +222,7 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 		}
 		c.reclaims.withdrawNeeded(now, in, p.Allotments)
 	}
-	c.demand.setSurvey(now, survey)
+	c.demand.SetSurvey(now, survey)
 	if why := c.brakes.disabled(); why != "" {
 		c.reclaims.withdrawAll(now, why)
 		c.surplus.track(now, nil)
@@ -231,7 +232,7 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 	c.retiring.set(now, p.Retiring)
 	if !c.brakes.stop(surplusRemoval) {
 		c.surplus.reclaim(now, p)
-	} else if c.demand.reported { // the surplus gets older, and drains in progress continue
+	} else if c.demand.Reported { // the surplus gets older, and drains in progress continue
 		c.surplus.track(now, p.Withheld)
 	}
 	c.reclaims.update(now)
@@ -256,7 +257,7 @@ func (c *cluster) observe(now time.Time, m *machine.Machine, o message.Observati
 		c.reclaims.refused(now, r, m, o.Message)
 	case o.State == message.ObservedDraining || o.State == message.ObservedDrained:
 		if c.reclaims.progress(now, r, m, o.State == message.ObservedDrained) && r.Machine == "" {
-			m.RanEmpty = c.demand.ranEmpty(m)
+			m.RanEmpty = c.demand.RanEmpty(m)
 			c.surplus.selected(m)
 			c.verdicts.lost(m, r.Cause, r.owed)
 		}

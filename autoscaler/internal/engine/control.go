@@ -80,7 +80,7 @@ func (e Control) Clusters() []string { return slices.Sorted(maps.Keys(e.clusters
 func (e Control) Knows(id string) bool { return e.clusters[id] != nil }
 
 // Span returns the parent for another span in the trace of a known cluster's last roll-up.
-func (e Control) Span(id string) trace.SpanContext { return e.clusters[id].demand.span() }
+func (e Control) Span(id string) trace.SpanContext { return e.clusters[id].demand.Span() }
 
 // Record returns the record of a known cluster.
 func (e Control) Record(id string) *record.Record { return e.clusters[id].record() }
@@ -109,7 +109,7 @@ func (e Control) Refuses(id string) error {
 func (e Control) FailPlan(now time.Time, id string) {
 	c := e.clusters[id]
 	c.Turn.Planning = false
-	c.demand.block(now, "planning failed for the cluster's needs: see the autoscaler's log")
+	c.demand.Block(now, "planning failed for the cluster's needs: see the autoscaler's log")
 	c.Wake(now)
 }
 
@@ -148,7 +148,7 @@ type Status struct {
 // Status returns the state of a known cluster.
 func (e Control) Status(id string) Status {
 	c := e.clusters[id]
-	s := Status{Machines: map[machine.State]int{}, Pods: map[plan.VerdictState]int64{}, Held: c.brakes.held != "", Silent: c.demand.silent,
+	s := Status{Machines: map[machine.State]int{}, Pods: map[plan.VerdictState]int64{}, Held: c.brakes.held != "", Silent: c.demand.Silent,
 		Halted: c.halted != nil, Reclaims: c.reclaims.wanted(), Needs: c.devices.boundNeeds(), Barred: c.Barred(),
 		RepairsHeld: c.replacer.repairs.held, Closed: len(c.replacer.closing.ids())}
 	for _, m := range c.machines.Sorted() {
@@ -166,7 +166,7 @@ func (e Control) Status(id string) Status {
 		}
 	}
 	for _, v := range c.verdicts.all {
-		if n := c.demand.needs[v.NeedID]; n == nil || n.Headroom == 0 || n.Headroom != n.Count {
+		if n := c.demand.Needs[v.NeedID]; n == nil || n.Headroom == 0 || n.Headroom != n.Count {
 			s.Pods[plan.VerdictMet] += int64(v.Met)
 			s.Pods[plan.VerdictInFlight] += int64(v.InFlight)
 			s.Pods[plan.VerdictShort] += int64(v.Short)

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
@@ -25,7 +26,7 @@ const (
 // roll-up names the machines again after a restart.
 type pendingDaemons struct {
 	*scope.Scope
-	demand      *demand
+	demand      *demand.Demand
 	machines    *machine.Index
 	corrections *corrections
 	// waits has an entry for each row of the roll-up with pending pods, by the ID of such a pod.
@@ -37,7 +38,7 @@ type pendingDaemons struct {
 }
 
 // newPendingDaemons returns the state in which no DaemonSet waits.
-func newPendingDaemons(s *scope.Scope, d *demand, machines *machine.Index, c *corrections) *pendingDaemons {
+func newPendingDaemons(s *scope.Scope, d *demand.Demand, machines *machine.Index, c *corrections) *pendingDaemons {
 	return &pendingDaemons{Scope: s, demand: d, machines: machines, corrections: c}
 }
 
@@ -85,7 +86,7 @@ func (d pendingDaemon) runsOn(m *machine.Machine) bool {
 
 // update reads the last roll-up.
 func (s *pendingDaemons) update(now time.Time) {
-	rows, last, equal := s.demand.last.Daemons, s.waits, map[string]int{}
+	rows, last, equal := s.demand.Last.Daemons, s.waits, map[string]int{}
 	s.waits, s.current = map[string]*daemonWait{}, nil
 	for i, row := range rows {
 		pending := row.Pending != nil
@@ -110,8 +111,8 @@ func (s *pendingDaemons) update(now time.Time) {
 	for i := range s.current {
 		d := &s.current[i]
 		if d.possible {
-			if in := roomInputOf(s.demand.last, d.index, s.corrections); !reflect.DeepEqual(in, d.roomInput) {
-				d.lastRoom, d.roomInput = newDaemonRoom(rows, d.index, s.corrections.expected(s.demand.last)), in
+			if in := roomInputOf(s.demand.Last, d.index, s.corrections); !reflect.DeepEqual(in, d.roomInput) {
+				d.lastRoom, d.roomInput = newDaemonRoom(rows, d.index, s.corrections.expected(s.demand.Last)), in
 			}
 			d.room = d.lastRoom
 		}
@@ -180,7 +181,7 @@ func (s *pendingDaemons) due(now time.Time) map[*machine.Machine]pendingDaemon {
 
 // helps reports whether the pods of a machine may move, and whether new nodes have room for each of them and for the DaemonSet.
 func (s *pendingDaemons) helps(d pendingDaemon, m *machine.Machine) bool {
-	if !s.demand.unprotected(m) {
+	if !s.demand.Unprotected(m) {
 		return false
 	}
 	// A DaemonSet that requests a device would move all pods to nodes with that device.
@@ -190,7 +191,7 @@ func (s *pendingDaemons) helps(d pendingDaemon, m *machine.Machine) bool {
 			return false
 		}
 	}
-	return s.demand.needOf(s.demand.last.Standing[m.ID], func(n *capacity.Need) bool { return isGang(n) || !d.room.takes(n) }) == nil
+	return s.demand.NeedOf(s.demand.Last.Standing[m.ID], func(n *capacity.Need) bool { return demand.IsGang(n) || !d.room.takes(n) }) == nil
 }
 
 // prepared reports whether the machines that were launched to replace m have become Ready after a time, and run their DaemonSets.

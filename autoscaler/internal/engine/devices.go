@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
@@ -24,7 +25,7 @@ import (
 // deviceTemplates knows the devices of a cluster's machines and offerings, and what the cluster's allocator says about them.
 type deviceTemplates struct {
 	*scope.Scope
-	demand   *demand
+	demand   *demand.Demand
 	machines *machine.Index
 	// learned is by device type, and templates by ID.
 	learned   map[string]learnedDevices
@@ -38,7 +39,7 @@ type deviceTemplates struct {
 }
 
 // newDeviceTemplates returns the state of a cluster that has learned no devices.
-func newDeviceTemplates(s *scope.Scope, d *demand, machines *machine.Index) *deviceTemplates {
+func newDeviceTemplates(s *scope.Scope, d *demand.Demand, machines *machine.Index) *deviceTemplates {
 	return &deviceTemplates{Scope: s, demand: d, machines: machines}
 }
 
@@ -84,7 +85,7 @@ func (s *deviceTemplates) rows() []*fleetpb.DeviceTemplate {
 
 // update learns from the last roll-up, and forgets what is old.
 func (s *deviceTemplates) update(now time.Time) {
-	reported := s.demand.last.Devices()
+	reported := s.demand.Last.Devices()
 	ofDescribed, ofOthers := s.witnesses()
 	for _, kind := range slices.Sorted(maps.Keys(ofOthers)) {
 		s.teach(now, kind, ofOthers[kind])
@@ -112,7 +113,7 @@ func (s *deviceTemplates) offered(name string) *fleetpb.DeviceSupply {
 // supplyOf returns the answer for a machine. While pods wait for it, it also counts with what its offering promises: its drivers may still
 // start. If the pods then stay pending, the planner records a setback. Otherwise it would launch one such machine after the other.
 func (s *deviceTemplates) supplyOf(m *machine.Machine) *fleetpb.DeviceSupply {
-	reported := s.demand.last.Devices()
+	reported := s.demand.Last.Devices()
 	if reported == nil {
 		return nil
 	}
@@ -120,7 +121,7 @@ func (s *deviceTemplates) supplyOf(m *machine.Machine) *fleetpb.DeviceSupply {
 	switch {
 	case own == expected, reported.Undescribed.Has(m.ID):
 		return expected
-	case !m.Up(), len(m.Trial) > 0, s.demand.needOf(m.Allotment.Pods, func(n *capacity.Need) bool { return n.Pending > 0 }) != nil:
+	case !m.Up(), len(m.Trial) > 0, s.demand.NeedOf(m.Allotment.Pods, func(n *capacity.Need) bool { return n.Pending > 0 }) != nil:
 		return amounts.Most(own, expected)
 	}
 	return own
@@ -145,11 +146,11 @@ func (s *deviceTemplates) describe(in *plan.Cluster) {
 func (s *deviceTemplates) explain(verdicts []plan.Verdict) {
 	for i := range verdicts {
 		v := &verdicts[i]
-		n := s.demand.needs[v.NeedID]
+		n := s.demand.Needs[v.NeedID]
 		if n == nil || v.Reason == "" {
 			continue
 		}
-		if plain := amounts.Explain(v.Reason, &n.Profile, s.demand.last.Message.GetDevices().GetSupplies()); plain != v.Reason {
+		if plain := amounts.Explain(v.Reason, &n.Profile, s.demand.Last.Message.GetDevices().GetSupplies()); plain != v.Reason {
 			v.Reason = plain + s.taintedMatch(&n.Profile)
 		}
 	}
@@ -172,15 +173,15 @@ func (s *deviceTemplates) taintedMatch(p *capacity.Profile) string {
 // boundNeeds returns the needs for the lower bound of the price. It adds up what offerings list, so it leaves out the devices of
 // pods that may share one.
 func (s *deviceTemplates) boundNeeds() []capacity.Need {
-	if s.demand.last.Devices() == nil {
-		return s.demand.last.Needs
+	if s.demand.Last.Devices() == nil {
+		return s.demand.Last.Needs
 	}
-	needs := slices.Clone(s.demand.last.Needs)
+	needs := slices.Clone(s.demand.Last.Needs)
 	for i := range needs {
 		p := &needs[i].Profile
 		p.Resources = p.Resources.Clone()
 		maps.DeleteFunc(p.Resources, func(name corev1.ResourceName, _ int64) bool {
-			_, ofClass := s.demand.last.Devices().Classes[name]
+			_, ofClass := s.demand.Last.Devices().Classes[name]
 			return ofClass && (p.Devices != nil && p.Devices.Selective || s.exceedsListed(name))
 		})
 	}

@@ -20,7 +20,7 @@ const maxShapeResources = 15
 // awaited returns the resources of a machine on its way. The manager waits for all devices among them. So they include the classes that
 // the planned pods use, and lack an extended resource that a DRA driver provides under another name.
 func (s *deviceTemplates) awaited(m *machine.Machine) capacity.Resources {
-	reported := s.demand.last.Devices()
+	reported := s.demand.Last.Devices()
 	if reported == nil {
 		return m.KnownAllocatable()
 	}
@@ -28,7 +28,7 @@ func (s *deviceTemplates) awaited(m *machine.Machine) capacity.Resources {
 	var used []corev1.ResourceName
 	var classes []devices.Class // those that the node is expected to have
 	for id := range m.Allotment.Pods {
-		n := cmp.Or(s.demand.needs[id], s.demand.needs[learnedFor(id)], &capacity.Need{})
+		n := cmp.Or(s.demand.Needs[id], s.demand.Needs[learnedFor(id)], &capacity.Need{})
 		used = append(used, usedDevices(&n.Profile, supply)...)
 		for counted := range cmp.Or(n.Profile.Devices, &capacity.DeviceClaims{}).Counts {
 			classes = append(classes, reported.Classes[counted])
@@ -54,7 +54,7 @@ func (s *deviceTemplates) awaited(m *machine.Machine) capacity.Resources {
 
 // fromDrivers returns the resources of a machine that stand for a DeviceClass in use.
 func (s *deviceTemplates) fromDrivers(m *machine.Machine) (names []corev1.ResourceName) {
-	reported := s.demand.last.Devices()
+	reported := s.demand.Last.Devices()
 	if reported == nil {
 		return nil
 	}

@@ -54,7 +54,7 @@ func (s *deviceTemplates) assumeCliques(now time.Time, in *plan.Cluster) {
 		m := s.machines.ByID[next.ID]
 		if assumed[m.Pool()] != nil && (m.InFlight() || next.Labels[labelClique] == "" && s.Before(now, m.ReadyAt.Add(labelTime))) {
 			next.Labels = labels.Merge(next.Labels, assumed[m.Pool()])
-			if s.demand.needOf(m.Allotment.Pods, sharesClique) != nil { // these pods wait for the label
+			if s.demand.NeedOf(m.Allotment.Pods, sharesClique) != nil { // these pods wait for the label
 				next.Settled = false
 			}
 		}

@@ -20,7 +20,7 @@ func (s *deviceTemplates) correct(newest map[string][]witness) {
 		if described == nil || !agree(witnesses) {
 			continue
 		}
-		shown := withoutRefusals(s.demand.last.Devices().ByMachine[m.ID])
+		shown := withoutRefusals(s.demand.Last.Devices().ByMachine[m.ID])
 		amounts := map[string]int64{}
 		maps.Copy(amounts, described.GetAmounts())
 		maps.Copy(amounts, shown.GetAmounts())

@@ -37,7 +37,7 @@ type witness struct {
 
 // witnesses returns the newest machines with devices of each type: for offerings that describe their devices, and for the others.
 func (s *deviceTemplates) witnesses() (ofDescribed, ofOthers map[string][]witness) {
-	reported := s.demand.last.Devices()
+	reported := s.demand.Last.Devices()
 	if reported == nil || len(reported.ByMachine) == 0 {
 		return nil, nil
 	}
@@ -124,7 +124,7 @@ func (s *deviceTemplates) lacksListed(o *provider.Offering, supply *fleetpb.Devi
 	if o == nil || supply == nil {
 		return false
 	}
-	for counted, class := range s.demand.last.Devices().Classes {
+	for counted, class := range s.demand.Last.Devices().Classes {
 		has := supply.GetAmounts()[string(counted)]
 		for name, listed := range o.Allocatable {
 			if _, same := class.Suggests(name); (same || name == counted) && has > 0 && has < listed {

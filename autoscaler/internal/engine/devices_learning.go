@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
@@ -40,7 +41,7 @@ const (
 // only such a node has, so stock, limits and prices apply as to any launch.
 type learning struct {
 	*scope.Scope
-	demand    *demand
+	demand    *demand.Demand
 	machines  *machine.Index
 	templates *deviceTemplates
 	// short has the needs with claims that were short in the last plan, and how many offerings served each.
@@ -75,12 +76,12 @@ func learns(m *machine.Machine) bool {
 // describe adds the headroom to the planner's input.
 func (s *learning) describe(now time.Time, in *plan.Cluster) {
 	s.asked = nil
-	if s.demand.last.Devices() == nil || len(in.Needs) == 0 {
+	if s.demand.Last.Devices() == nil || len(in.Needs) == 0 {
 		return
 	}
 	// If a further offering serves a need, this plan shows whether it is still short.
 	maps.DeleteFunc(s.short, func(id string, served int) bool {
-		return s.demand.needs[id] == nil || s.serving(s.demand.needs[id]) > served
+		return s.demand.Needs[id] == nil || s.serving(s.demand.Needs[id]) > served
 	})
 	prices := s.pricesWorthPaying(now)
 	for id := range s.short {
@@ -92,7 +93,7 @@ func (s *learning) describe(now time.Time, in *plan.Cluster) {
 	s.giveUp(now)
 	in.Needs, in.Allocatable = slices.Clip(in.Needs), maps.Clone(in.Allocatable)
 	for _, id := range slices.Sorted(maps.Keys(prices)) {
-		n := s.demand.needs[id]
+		n := s.demand.Needs[id]
 		candidates := s.candidates(now, n)
 		maps.DeleteFunc(candidates, func(name string, _ sets.Empty) bool { return s.Offering(name).Cost >= prices[id] })
 		if len(candidates) > 0 && len(s.asked) < maxLearning {
@@ -115,14 +116,14 @@ func (s *learning) serving(n *capacity.Need) (count int) {
 // nodes that have long had few pods with devices, so that a smaller type might replace them.
 func (s *learning) pricesWorthPaying(now time.Time) (prices map[string]float64) {
 	for _, m := range s.machines.Sorted() {
-		amounts := s.demand.last.Devices().ByMachine[m.ID].GetAmounts()
+		amounts := s.demand.Last.Devices().ByMachine[m.ID].GetAmounts()
 		if len(amounts) == 0 || m.State != machine.Active {
 			continue
 		}
 		var needs []string
 		var used float64
 		for _, id := range slices.Sorted(maps.Keys(m.Allotment.Pods)) {
-			if n := s.demand.needs[id]; n != nil && n.Profile.Devices != nil && amounts[n.Profile.Devices.ID] > 0 {
+			if n := s.demand.Needs[id]; n != nil && n.Profile.Devices != nil && amounts[n.Profile.Devices.ID] > 0 {
 				needs = append(needs, id)
 				used += float64(m.Allotment.Pods[id]) / float64(amounts[n.Profile.Devices.ID])
 			}
@@ -190,7 +191,7 @@ func (s *learning) candidates(now time.Time, n *capacity.Need) sets.Set[string] 
 
 func (s *learning) prospectOf(now time.Time, index int, claims *capacity.DeviceClaims) prospect {
 	o, h := &s.Stock.Offerings[index], s.Stock.DeviceHardware()
-	if h.Described[index] != nil || !offering.MayUse(o, s.ID) || devices.Guess(claims.Counts, o.Allocatable, s.demand.last.Devices().Classes) == 0 {
+	if h.Described[index] != nil || !offering.MayUse(o, s.ID) || devices.Guess(claims.Counts, o.Allocatable, s.demand.Last.Devices().Classes) == 0 {
 		return decided
 	}
 	entry, supply := s.templates.learned[h.Types[index]], s.templates.offered(o.Name)
@@ -212,7 +213,7 @@ func (s *learning) prospectOf(now time.Time, index int, claims *capacity.DeviceC
 // mayShowMore reports whether a machine can still show something about claims. It cannot if its own devices have an answer, and the
 // template of its type is only provisional.
 func (s *learning) mayShowMore(m *plan.Machine, claims *capacity.DeviceClaims) bool {
-	_, own := s.demand.last.Devices().ByMachine[m.ID].GetAmounts()[claims.ID]
+	_, own := s.demand.Last.Devices().ByMachine[m.ID].GetAmounts()[claims.ID]
 	_, ofType := s.templates.offered(m.Offering).GetAmounts()[claims.ID]
 	return !own || ofType
 }
@@ -251,7 +252,7 @@ func (s *learning) giveUp(now time.Time) {
 func (s *learning) driverWait(m *machine.Machine) (wait time.Duration) {
 	amounts := s.templates.offered(m.Offering).GetAmounts()
 	for id := range m.Allotment.Pods {
-		n := s.demand.needs[learnedFor(id)]
+		n := s.demand.Needs[learnedFor(id)]
 		if n == nil || n.Profile.Devices == nil {
 			continue
 		}

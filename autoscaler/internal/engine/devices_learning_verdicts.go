@@ -15,7 +15,7 @@ import (
 
 // explain returns the verdicts without those of the headroom. Pods that wait for its machine count as in flight.
 func (s *learning) explain(now time.Time, verdicts []plan.Verdict) []plan.Verdict {
-	if s.demand.last.Devices() == nil && len(s.asked) == 0 {
+	if s.demand.Last.Devices() == nil && len(s.asked) == 0 {
 		return verdicts
 	}
 	headroom := map[string]plan.Verdict{}
@@ -30,8 +30,8 @@ func (s *learning) explain(now time.Time, verdicts []plan.Verdict) []plan.Verdic
 	s.short = nil
 	for i := range verdicts {
 		v := &verdicts[i]
-		n := s.demand.needs[v.NeedID]
-		if n == nil || n.Profile.Devices == nil || v.Short == 0 || s.demand.last.Devices() == nil {
+		n := s.demand.Needs[v.NeedID]
+		if n == nil || n.Profile.Devices == nil || v.Short == 0 || s.demand.Last.Devices() == nil {
 			continue
 		}
 		lazymap.Put(&s.short, n.ID, s.serving(n))
@@ -60,7 +60,7 @@ func (s *learning) withoutDriver(now time.Time, claims *capacity.DeviceClaims) s
 		entry := s.templates.learned[kind]
 		o, next := s.Offering(entry.Offering), entry.TriedAt.Add(learningPause)
 		_, answered := s.templates.offered(entry.Offering).GetAmounts()[claims.ID]
-		if o != nil && !answered && now.Before(next) && devices.Guess(claims.Counts, o.Allocatable, s.demand.last.Devices().Classes) > 0 {
+		if o != nil && !answered && now.Before(next) && devices.Guess(claims.Counts, o.Allocatable, s.demand.Last.Devices().Classes) > 0 {
 			return fmt.Sprintf("; no driver has published such devices for a node of %s; another is tried after %s", o.Name, next.UTC().Format(time.RFC3339))
 		}
 	}

@@ -70,14 +70,14 @@ func problemOf(now time.Time, c *cluster) string {
 	switch {
 	case c.halted != nil:
 		return "the autoscaler holds the cluster: " + c.halted.Error()
-	case !c.demand.known:
+	case !c.demand.Known:
 		return ErrUnknownCluster.Error()
-	case c.demand.silent:
+	case c.demand.Silent:
 		return fmt.Sprintf("the cluster has sent no roll-up for %s", c.Policy.SilentAfter)
 	case c.Policy.DryRun:
 		return "the autoscaler is in a dry run"
 	}
-	return c.demand.blocked(now)
+	return c.demand.Blocked(now)
 }
 
 // Announce adds a request to this replica's Share, until Reserve or Withdraw is called with it. It returns false, and adds nothing, if the

@@ -23,7 +23,7 @@ func poolsOf(now time.Time, c *cluster) (out []*fleetpb.Pool) {
 	closed, remaining := c.machines.backoffs.closed(now), c.Stock.Remaining()
 	boundsOf := func(s *machines) []plan.Limit {
 		// A limit on the rate only delays launches.
-		return slices.DeleteFunc(limits(now, s, c.demand.last.Quotas), func(l plan.Limit) bool { return l.Unit == plan.UnitLaunches })
+		return slices.DeleteFunc(limits(now, s, c.demand.Last.Quotas), func(l plan.Limit) bool { return l.Unit == plan.UnitLaunches })
 	}
 	bounds, whole, owed := boundsOf(c.machines), boundsOf(&machines{Scope: c.Scope}), c.contest.owed(c.ID)
 	var offerings []*provider.Offering // of each row
@@ -40,7 +40,7 @@ func poolsOf(now time.Time, c *cluster) (out []*fleetpb.Pool) {
 			row := &fleetpb.Pool{Offering: o.Name, Domain: d.Name, Total: d.Available, Choices: choices, DeviceTemplate: c.devices.largest(i),
 				Free:         max(remaining[i].Domains[j].Available-owed[stock.Pool{Offering: o.Name, Domain: d.Name}], 0),
 				StockUnknown: o.StockUnknown, Cost: offering.CostIn(&o.Offering, d.Name), Shape: &fleetpb.NodeShape{Labels: labels, Taints: wire.TaintsToProto(o.Taints),
-					Resources: besideDaemons(expected.Allocatable, c.demand.last.Daemons, labels, o.Taints).Strings()}}
+					Resources: besideDaemons(expected.Allocatable, c.demand.Last.Daemons, labels, o.Taints).Strings()}}
 			if !slices.Contains(closed[o.Name], d.Name) {
 				row.Available = row.Free
 			}

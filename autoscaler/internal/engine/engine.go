@@ -73,9 +73,9 @@ func (e *Engine) RollUp(now time.Time, r *message.RollUp) bool {
 
 // Seen records a roll-up that is equal to the last one.
 func (e *Engine) Seen(at time.Time, clusterID string, sequence uint64) {
-	if c := e.clusters[clusterID]; c != nil && c.demand.known {
-		c.demand.heard(at, c.demand.last)
-		c.demand.last.Sequence = max(c.demand.last.Sequence, sequence)
+	if c := e.clusters[clusterID]; c != nil && c.demand.Known {
+		c.demand.Heard(at, c.demand.Last)
+		c.demand.Last.Sequence = max(c.demand.Last.Sequence, sequence)
 	}
 }
 
@@ -111,7 +111,7 @@ func (e *Engine) Event(now time.Time, event provider.Event) {
 func (e *Engine) Survey(now, started time.Time, clusterID string, instances []provider.Instance) {
 	c := e.cluster(clusterID, now)
 	if found := c.machines.compare(now, started, instances); found > 0 {
-		c.demand.assumePast(now, found) // the demand for these machines is unknown, so hold reclaims for a while
+		c.demand.AssumePast(now, found) // the demand for these machines is unknown, so hold reclaims for a while
 	}
 }
 

@@ -46,7 +46,7 @@ func TestLateRollUpsAreIgnored(t *testing.T) {
 		if got := roll(step.session, step.sequence, count); got != step.taken {
 			t.Errorf("session %q sequence %d: taken %v, want %v", step.session, step.sequence, got, step.taken)
 		}
-		if got := e.clusters["east"].demand.last.Pods(); got != int64(step.count) {
+		if got := e.clusters["east"].demand.Last.Pods(); got != int64(step.count) {
 			t.Errorf("session %q sequence %d: the demand is %d, want %d", step.session, step.sequence, got, step.count)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
@@ -15,11 +16,11 @@ import (
 // evidence says what the cluster's reports show about the Nodes of machines.
 type evidence struct {
 	*scope.Scope
-	demand *demand
+	demand *demand.Demand
 }
 
 // newEvidence returns the evidence in the roll-ups of a cluster.
-func newEvidence(s *scope.Scope, d *demand) evidence { return evidence{s, d} }
+func newEvidence(s *scope.Scope, d *demand.Demand) evidence { return evidence{s, d} }
 
 // downFor reports whether the cluster has reported for so long since start, and reports now that the machine has no Ready Node.
 func (e evidence) downFor(now time.Time, m *machine.Machine, start time.Time, limit time.Duration) bool {
@@ -35,18 +36,18 @@ func (e evidence) downFor(now time.Time, m *machine.Machine, start time.Time, li
 // with the same ID, so it counts only for the machines that were launched for it, or that its pods wait for.
 func (e evidence) down(m *machine.Machine) bool {
 	if e.vanished(m) {
-		return slices.ContainsFunc(slices.Collect(maps.Keys(e.demand.last.Standing)), func(id string) bool { return e.Owner[id] == e.ID })
+		return slices.ContainsFunc(slices.Collect(maps.Keys(e.demand.Last.Standing)), func(id string) bool { return e.Owner[id] == e.ID })
 	}
-	unclaimed := m.Found && m.PlannedPods() == 0 && e.demand.last.Nodes() != nil
+	unclaimed := m.Found && m.PlannedPods() == 0 && e.demand.Last.Nodes() != nil
 	own := !unclaimed && m.RequestedAt.After(e.Contact.MovedAt)
-	return e.demand.last.Nodes().ConfirmsDown(m.ID) && (e.managed() > 0 || own)
+	return e.demand.Last.Nodes().ConfirmsDown(m.ID) && (e.managed() > 0 || own)
 }
 
-func (e evidence) managed() int { return int(e.demand.last.Message.GetNodes().GetManaged()) }
+func (e evidence) managed() int { return int(e.demand.Last.Message.GetNodes().GetManaged()) }
 
 // expected reports whether the last roll-up is late enough to have the Node of a machine in service.
 func (e evidence) expected(m *machine.Machine) bool {
-	return m.Up() && e.demand.last.Nodes() != nil && e.Contact.HeardAt.Sub(m.Since) > machine.ReportPeriod && e.Contact.HeardAt.After(e.Contact.CaughtUpAt())
+	return m.Up() && e.demand.Last.Nodes() != nil && e.Contact.HeardAt.Sub(m.Since) > machine.ReportPeriod && e.Contact.HeardAt.After(e.Contact.CaughtUpAt())
 }
 
 // missesNodes reports whether the cluster has fewer Nodes than machines in service. A survey shows which ones.
@@ -60,7 +61,7 @@ func (e evidence) missesNodes(now time.Time, machines []*machine.Machine) bool {
 			n++
 		}
 	}
-	if up > e.managed() && e.demand.last.Nodes() != nil {
+	if up > e.managed() && e.demand.Last.Nodes() != nil {
 		e.After(now, machine.ReportPeriod/2)
 	}
 	return n > e.managed()
@@ -68,18 +69,18 @@ func (e evidence) missesNodes(now time.Time, machines []*machine.Machine) bool {
 
 // vanished reports whether a survey of all Nodes lacks that of a machine. No manager reports a Node that was deleted while none ran.
 func (e evidence) vanished(m *machine.Machine) bool {
-	_, surveyed := e.demand.last.Standing[m.ID]
-	return !surveyed && e.expected(m) && len(e.demand.last.Standing) == e.managed()
+	_, surveyed := e.demand.Last.Standing[m.ID]
+	return !surveyed && e.expected(m) && len(e.demand.Last.Standing) == e.managed()
 }
 
 // absent reports whether the cluster has said that the machine has no Node.
 func (e evidence) absent(m *machine.Machine) bool {
-	return e.demand.last.Nodes() != nil && e.demand.last.Nodes().Absent.Has(m.ID)
+	return e.demand.Last.Nodes() != nil && e.demand.Last.Nodes().Absent.Has(m.ID)
 }
 
 // diedInService reports whether a Node that is not Ready has pods, so that it is not just starting.
 func (e evidence) diedInService(m *machine.Machine) bool {
-	last := e.demand.last
+	last := e.demand.Last
 	return last.Nodes() != nil && last.Nodes().NotReady.Has(m.ID) && len(last.Standing[m.ID]) > 0
 }
 
@@ -94,20 +95,20 @@ func (e evidence) mayEnd(m *machine.Machine) bool {
 
 // dead reports whether the Node of a machine in service is not Ready. Observations and roll-ups can overtake each other, so both have to say that.
 func (e evidence) dead(now time.Time, m *machine.Machine) bool {
-	return m.Unready(now) && e.demand.last.Nodes().ConfirmsDown(m.ID)
+	return m.Unready(now) && e.demand.Last.Nodes().ConfirmsDown(m.ID)
 }
 
 // unschedulable reports whether the machine's free room is of no use. If nodes are cordoned from their start, more launches would not help:
 // setbacks deal with that. A machine that is no longer closed is about to lose its taint.
 func (e evidence) unschedulable(now time.Time, m *machine.Machine) bool {
-	nodes := e.demand.last.Nodes()
+	nodes := e.demand.Last.Nodes()
 	cordoned := nodes != nil && m.State == machine.Active && nodes.Cordoned.Has(m.ID)
 	return e.dead(now, m) || cordoned && !e.Before(now, times.Latest(m.ReadyAt, m.OpenedAt).Add(e.Policy.SettleTime))
 }
 
 // follow takes from the roll-up what no observation says: that a Node has vanished, or is not Ready while it is being drained.
 func (e evidence) follow(now time.Time, m *machine.Machine) {
-	nodes := e.demand.last.Nodes()
+	nodes := e.demand.Last.Nodes()
 	switch drained := m.State == machine.Reclaiming && nodes != nil; {
 	case drained && nodes.NotReady.Has(m.ID), e.vanished(m):
 		if !m.Unready(now) {

@@ -12,6 +12,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
@@ -33,7 +34,7 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 	if c == nil {
 		c = newCluster(e.shared, e.contest, clusterID, now)
 	}
-	out := &fleetpb.FeedState{ClusterId: clusterID, Survey: c.demand.survey, Staying: c.stays.rows(), Closed: c.replacer.closing.ids()}
+	out := &fleetpb.FeedState{ClusterId: clusterID, Survey: c.demand.Survey, Staying: c.stays.rows(), Closed: c.replacer.closing.ids()}
 	f := feed{c.Scope, out, c.reservations.usable(), c.machines.backoffs.closed(now), e.sharesStock(clusterID), map[string][]listedShape{}, c.devices}
 	out.DeviceTemplates = c.devices.rows()
 	single, summaries := c.catalogue.rows(c.machines.corrections, c.machines.Sorted())
@@ -43,7 +44,7 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 	for i := range summaries {
 		f.addSummary(&summaries[i])
 	}
-	f.addMachines(c.machines, c.demand, implied.KeysOf(c.demand.last.Needs, c.demand.last.Daemons))
+	f.addMachines(c.machines, c.demand, implied.KeysOf(c.demand.Last.Needs, c.demand.Last.Daemons))
 	for _, r := range c.reclaims.all {
 		draining, free := c.reclaims.candidates(now, r)
 		row := &fleetpb.Reclaim{Id: r.ID, Reason: r.Reason, Count: int32(len(draining)), Below: r.below(), Cause: string(r.Cause), Forced: r.Forced,
@@ -189,7 +190,7 @@ var phases = map[machine.State]fleetv1alpha1.UpcomingNodePhase{
 }
 
 // addMachines adds the machines on their way, and those that have failed recently.
-func (f feed) addMachines(s *machines, d *demand, keys implied.Keys) {
+func (f feed) addMachines(s *machines, d *demand.Demand, keys implied.Keys) {
 	var failed []*machine.Machine
 	slowest := slowestStarts(s.Sorted())
 	for _, m := range s.Sorted() {
@@ -221,10 +222,10 @@ func startupDeadline(m *machine.Machine, limit time.Duration) *timestamppb.Times
 
 // plannedPods returns the planned pods that the cluster should lead to a machine. It leaves out running pods that prefer a spread over zones. A
 // successor takes any planned place, also one in another zone than that which its predecessor has just left empty.
-func plannedPods(m *machine.Machine, d *demand) map[string]int32 {
+func plannedPods(m *machine.Machine, d *demand.Demand) map[string]int32 {
 	pods := maps.Clone(m.Allotment.Pods)
 	maps.DeleteFunc(pods, func(id string, _ int32) bool {
-		n := d.needs[id]
+		n := d.Needs[id]
 		return n != nil && n.Pending+n.Headroom == 0 && n.Profile.Group == nil && apart.WishOf(n.Profile.Spread, n.Profile.AntiAffinity).PrefersZones()
 	})
 	return pods

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
@@ -17,14 +18,14 @@ import (
 // the machines cost, until there was no such launch for a while. It is not stored, so a restart resets it.
 type flapping struct {
 	*scope.Scope
-	demand *demand
+	demand *demand.Demand
 	pools  map[stock.Pool]*flaps
 	// peaks are the highest numbers of pods of each need within flappingWindow.
 	peaks map[string]peak
 }
 
 // newFlapping returns the state in which no pool is delayed.
-func newFlapping(s *scope.Scope, d *demand) *flapping {
+func newFlapping(s *scope.Scope, d *demand.Demand) *flapping {
 	return &flapping{Scope: s, demand: d, pools: map[stock.Pool]*flaps{}}
 }
 
@@ -65,8 +66,8 @@ func (u *flapping) remember(now time.Time, verdicts []plan.Verdict) {
 		short[verdicts[i].NeedID] = verdicts[i].Short
 	}
 	last := u.peaks
-	u.peaks = make(map[string]peak, len(u.demand.needs))
-	for id, n := range u.demand.needs {
+	u.peaks = make(map[string]peak, len(u.demand.Needs))
+	for id, n := range u.demand.Needs {
 		met := n.Count - short[id]
 		if p := last[id]; p.pods > met && now.Sub(p.at) < flappingWindow {
 			u.peaks[id] = p
@@ -79,8 +80,8 @@ func (u *flapping) remember(now time.Time, verdicts []plan.Verdict) {
 // grown reports whether a need that the launch is for has more pods than before. A launch for headroom may be caused by the
 // pods of any need.
 func (u *flapping) grown(l plan.Launch) bool {
-	headroom := u.demand.needOf(l.Allotment.Pods, func(n *capacity.Need) bool { return n.Headroom > 0 }) != nil
-	for id, n := range u.demand.needs {
+	headroom := u.demand.NeedOf(l.Allotment.Pods, func(n *capacity.Need) bool { return n.Headroom > 0 }) != nil
+	for id, n := range u.demand.Needs {
 		if (headroom || l.Allotment.Pods[id] > 0) && n.Count > u.peaks[id].pods {
 			return true
 		}

@@ -31,7 +31,7 @@ func TestOnlyADrainOfRunningPodsStartsFlappingAndOnlyInItsPool(t *testing.T) {
 			u.remember(epoch, nil)
 			m := &machine.Machine{Request: provider.Request{Ref: provider.Ref{ID: "m"}, Offering: "small", Domain: "a"},
 				Departure: machine.Departure{Cause: capacity.RemovalSurplus}, ReadyAt: epoch.Add(-time.Hour)}
-			m.RanEmpty = cluster.demand.ranEmpty(m)
+			m.RanEmpty = cluster.demand.RanEmpty(m)
 			u.removed(epoch, m)
 			u.launched(epoch.Add(time.Second), plan.Launch{Offering: c.launched, Domain: "a", Allotment: plan.Allotment{Pods: map[string]int32{"n": 1}}})
 			if got := u.delay(m.Pool()); got > e.shared.Policy.ConsolidationDelay != c.flaps {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/capacity"
 )
@@ -39,7 +40,7 @@ func (h *handover) listed(now, started time.Time, s *scope.Scope) {
 }
 
 // delaysUntil returns until when no plan is made at most. It is not after now if one can be made.
-func (h *handover) delaysUntil(now time.Time, d *demand, s *machines) time.Time {
+func (h *handover) delaysUntil(now time.Time, d *demand.Demand, s *machines) time.Time {
 	if s.ListsFirst && !h.everListed { // the state may be lost
 		return h.relist(now, s.Scope)
 	}
@@ -68,14 +69,14 @@ func (h *handover) needsSurvey(now time.Time, s *scope.Scope) bool {
 }
 
 // runsElsewhere reports whether the roll-up has running pods that the survey does not show on a machine whose Node is known.
-func runsElsewhere(d *demand, s *machines) bool {
+func runsElsewhere(d *demand.Demand, s *machines) bool {
 	located := map[string]int32{}
-	for id, pods := range d.last.Standing {
+	for id, pods := range d.Last.Standing {
 		if m := s.ByID[id]; m != nil && !m.BeingAdopted() {
 			for need, n := range pods {
 				located[need] += n
 			}
 		}
 	}
-	return slices.ContainsFunc(d.last.Needs, func(n capacity.Need) bool { return n.Count-n.Pending-n.Headroom > located[n.ID] })
+	return slices.ContainsFunc(d.Last.Needs, func(n capacity.Need) bool { return n.Count-n.Pending-n.Headroom > located[n.ID] })
 }

@@ -10,6 +10,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
@@ -23,7 +24,7 @@ import (
 // launcher carries out the part of a plan that adds capacity.
 type launcher struct {
 	*scope.Scope
-	demand       *demand
+	demand       *demand.Demand
 	flapping     *flapping
 	machines     *machines
 	keeping      *keeping
@@ -41,7 +42,7 @@ func (s launcher) allot(now time.Time, p *plan.Plan) {
 		if m.Trial = p.Trials[id]; sameAllotment(m.Allotment, next) {
 			continue
 		}
-		s.demand.allot(now, m, next.Pods)
+		s.demand.Allot(now, m, next.Pods)
 		for _, need := range next.Full {
 			if !slices.Contains(m.Allotment.Full, need) {
 				s.setbacks.missed(now, need)
@@ -59,7 +60,7 @@ func (s launcher) allot(now time.Time, p *plan.Plan) {
 func (s launcher) awaitRequested(m *machine.Machine) {
 	awaited := m.KnownAllocatable()
 	for name, amount := range s.machines.corrections.plannedSize(m) {
-		if awaited[name] != amount && s.demand.needOf(m.Allotment.Pods, func(n *capacity.Need) bool { return n.Profile.Resources[name] > 0 }) != nil {
+		if awaited[name] != amount && s.demand.NeedOf(m.Allotment.Pods, func(n *capacity.Need) bool { return n.Profile.Resources[name] > 0 }) != nil {
 			m.Learned = m.Learned.Add(capacity.Resources{name: amount})
 		}
 	}
@@ -141,14 +142,14 @@ func machineID(offering, random string) string {
 
 // request returns a new machine. expected are the resources of earlier nodes, if they differ from the offering.
 func (s launcher) request(now time.Time, o *capacity.Offering, l plan.Launch, expected capacity.Resources) *machine.Machine {
-	m := &machine.Machine{Cost: offering.CostIn(o, l.Domain), State: machine.Requested, Since: now, Trace: s.demand.span(), Allotment: l.Allotment, Trial: l.Trial, Learned: expected,
+	m := &machine.Machine{Cost: offering.CostIn(o, l.Domain), State: machine.Requested, Since: now, Trace: s.demand.Span(), Allotment: l.Allotment, Trial: l.Trial, Learned: expected,
 		Request: provider.Request{Ref: provider.Ref{ID: machineID(o.Name, s.NewID())}, Offering: o.Name, Domain: l.Domain, Alternatives: l.Alternatives,
 			Labels: offering.LabelsIn(o, l.Domain), Allocatable: o.Allocatable, Taints: slices.Clone(o.Taints), RequestedAt: now}}
 	maps.Copy(m.Labels, l.Labels)
 	if offered := s.Offering(o.Name); offered != nil {
 		requested := func(name corev1.ResourceName) bool {
 			return slices.ContainsFunc(slices.AppendSeq(slices.Clone(l.Trial), maps.Keys(l.Allotment.Pods)), func(id string) bool {
-				return s.demand.needs[id] != nil && s.demand.needs[id].Profile.Resources[name] > 0
+				return s.demand.Needs[id] != nil && s.demand.Needs[id].Profile.Resources[name] > 0
 			})
 		}
 		m.Template = offered.TemplateFor(s.ID)
@@ -159,7 +160,7 @@ func (s launcher) request(now time.Time, o *capacity.Offering, l plan.Launch, ex
 
 // gang identifies the pods of a launch that have to start together, and the pool; empty: there are none.
 func (s launcher) gang(l plan.Launch) string {
-	if n := s.demand.needOf(l.Allotment.Pods, func(n *capacity.Need) bool { return n.Profile.Group != nil }); n != nil {
+	if n := s.demand.NeedOf(l.Allotment.Pods, func(n *capacity.Need) bool { return n.Profile.Group != nil }); n != nil {
 		return n.ID + " " + l.Offering + " " + l.Domain
 	}
 	return ""
@@ -182,7 +183,7 @@ func (s launcher) cancel(now time.Time, ids []string) bool {
 	located := false
 	for _, id := range ids {
 		if m := s.machines.ByID[id]; m != nil && m.State == machine.Requested && s.ReportedSince(now, time.Time{}) {
-			if located = located || s.demand.last.LocatesAllPods(); !located {
+			if located = located || s.demand.Last.LocatesAllPods(); !located {
 				return false
 			}
 			s.machines.terminate(now, m, "it is not needed any more")

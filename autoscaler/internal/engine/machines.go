@@ -5,6 +5,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
@@ -17,7 +18,7 @@ import (
 type machines struct {
 	*scope.Scope
 	machine.Index
-	demand        *demand
+	demand        *demand.Demand
 	flapping      *flapping
 	backoffs      backoffs
 	interruptions interruptions
@@ -31,7 +32,7 @@ type machines struct {
 }
 
 // newMachines returns the state of a cluster without machines.
-func newMachines(s *scope.Scope, d *demand, flapping *flapping) *machines {
+func newMachines(s *scope.Scope, d *demand.Demand, flapping *flapping) *machines {
 	return &machines{Scope: s, demand: d, flapping: flapping, backoffs: newBackoffs(s), late: lateness{}, interruptions: newInterruptions(s),
 		corrections: &corrections{Scope: s}, evidence: newEvidence(s, d), failing: newFailing(s)}
 }
@@ -177,7 +178,7 @@ func (s *machines) startedLate(now time.Time, m *machine.Machine) bool {
 
 // prove counts such a machine as a failure if it gets no pod. Its taint may also be a permanent one that its pods tolerate.
 func (s *machines) prove(now time.Time, m *machine.Machine) {
-	switch pods, surveyed := s.demand.last.Standing[m.ID]; {
+	switch pods, surveyed := s.demand.Last.Standing[m.ID]; {
 	case len(pods) > 0:
 		m.Unproven = false
 		s.failing.work(now, m)

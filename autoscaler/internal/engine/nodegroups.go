@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
@@ -18,7 +19,7 @@ import (
 // nodeGroups applies the rules of the provider's node groups to the removal of a cluster's machines. Their limits are in limit.go.
 type nodeGroups struct {
 	*scope.Scope
-	demand   *demand
+	demand   *demand.Demand
 	machines *machines
 	reclaims *reclaims
 	// members has the machines of each group, by its name.
@@ -49,7 +50,7 @@ func (s *nodeGroups) update(now time.Time) {
 		}
 		s.members[m.NodeGroup.Name] = append(s.members[m.NodeGroup.Name], m)
 		s.needsSurvey = s.needsSurvey || s.waitsLonger(m.NodeGroup)
-		if pods, surveyed := s.demand.last.Standing[m.ID]; !surveyed || m.QuietSince.IsZero() || !maps.Equal(pods, m.QuietPods) {
+		if pods, surveyed := s.demand.Last.Standing[m.ID]; !surveyed || m.QuietSince.IsZero() || !maps.Equal(pods, m.QuietPods) {
 			m.QuietSince, m.QuietPods = now, pods
 		}
 	}
@@ -144,7 +145,7 @@ func (s *nodeGroups) queue(set plan.ReclaimSet, n int32) {
 }
 
 func (s *nodeGroups) empty(m *machine.Machine) bool {
-	pods, surveyed := s.demand.last.Standing[m.ID]
+	pods, surveyed := s.demand.Last.Standing[m.ID]
 	return surveyed && len(pods) == 0
 }
 
@@ -207,7 +208,7 @@ func (s *nodeGroups) restrict(now time.Time, p *plan.Plan) {
 				return false
 			}
 			_, kept := s.keeps(now, m)
-			_, surveyed := s.demand.last.Standing[id]
+			_, surveyed := s.demand.Last.Standing[id]
 			return kept || !surveyed || s.savingCause(m) != capacity.RemovalSurplus && !slices.Contains(set.Surplus, id)
 		})
 		set.Surplus = slices.DeleteFunc(set.Surplus, func(id string) bool { return !slices.Contains(set.Candidates, id) })

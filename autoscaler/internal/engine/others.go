@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
@@ -19,7 +20,7 @@ import (
 // drains, as they may stay there for weeks.
 type others struct {
 	*scope.Scope
-	demand   *demand
+	demand   *demand.Demand
 	machines *machine.Index
 	// needs has the needs with pods that are pending or drained. Their offerings were selected at this stock.OthersVersion, with room for daemons.
 	needs   map[string]omission
@@ -28,7 +29,7 @@ type others struct {
 }
 
 // newOthers returns the state in which no pod is left out.
-func newOthers(s *scope.Scope, d *demand, machines *machine.Index) *others {
+func newOthers(s *scope.Scope, d *demand.Demand, machines *machine.Index) *others {
 	return &others{Scope: s, demand: d, machines: machines}
 }
 

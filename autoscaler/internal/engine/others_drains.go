@@ -34,16 +34,16 @@ func (s *others) drainedPods() (evictable, protected map[string]int32) {
 		if !drainedByProvider(m) {
 			continue
 		}
-		pods, shares := s.demand.last.Standing[m.ID], map[string]float64{}
+		pods, shares := s.demand.Last.Standing[m.ID], map[string]float64{}
 		for name, total := range m.KnownAllocatable() {
 			for id := range pods {
-				if n := s.demand.needs[id]; n != nil && total > 0 {
+				if n := s.demand.Needs[id]; n != nil && total > 0 {
 					shares[id] = max(shares[id], float64(n.Profile.Resources[name])/float64(total))
 				}
 			}
 		}
 		largestFirst := func(a, b string) int { return cmp.Or(cmp.Compare(shares[b], shares[a]), cmp.Compare(a, b)) }
-		rest := pods[""] - s.demand.last.Unprotected[m.ID]
+		rest := pods[""] - s.demand.Last.Unprotected[m.ID]
 		for _, id := range slices.SortedFunc(maps.Keys(shares), largestFirst) {
 			n := min(rest, pods[id])
 			if rest, protected[id] = rest-n, protected[id]+n; m.ProviderDrains { // in a grace period, the others have their new machines

@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/capacity/plan"
 )
@@ -28,7 +29,7 @@ const (
 // if that is longer, the time since demand that had fallen last returned. So a machine never wastes much more than the eviction of its pods
 // would have cost. The outlook is not stored, so a restart counts as a return.
 type outlook struct {
-	demand   *demand
+	demand   *demand.Demand
 	retiring *retiring
 	// returnedAt is zero if no demand has returned.
 	returnedAt time.Time
@@ -49,11 +50,11 @@ type course struct {
 // follow compares the demand with that of the last plan.
 func (o *outlook) follow(now time.Time) {
 	for id, c := range o.needs {
-		if c.pods > 0 && o.demand.needs[id] == nil {
+		if c.pods > 0 && o.demand.Needs[id] == nil {
 			o.needs[id] = o.next(now, c, 0)
 		}
 	}
-	for id, n := range o.demand.needs {
+	for id, n := range o.demand.Needs {
 		if c := o.needs[id]; c.pods != n.Count {
 			o.needs[id] = o.next(now, c, n.Count)
 		}

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -12,7 +13,7 @@ import (
 func TestHowLongASavingLasts(t *testing.T) {
 	start, m := time.Unix(1e9, 0), &machine.Machine{}
 	m.ID = "m"
-	o := &outlook{demand: &demand{}, retiring: &retiring{}, needs: map[string]course{}}
+	o := &outlook{demand: &demand.Demand{}, retiring: &retiring{}, needs: map[string]course{}}
 	for _, step := range []struct {
 		rule          string
 		at            time.Duration
@@ -30,7 +31,7 @@ func TestHowLongASavingLasts(t *testing.T) {
 		{"they still do, although demand returns", 3 * time.Hour, 13, 7, true, 2 * time.Hour},
 		{"the machine is running empty", 4 * time.Hour, 14, 5, true, 0},
 	} {
-		o.demand.needs = map[string]*capacity.Need{"web": {Count: step.need}}
+		o.demand.Needs = map[string]*capacity.Need{"web": {Count: step.need}}
 		m.Allotment.Pods, o.retiring.all = map[string]int32{"web": step.machine}, []plan.Retiring{{Machine: "m", Fits: step.fits}}
 		var in plan.Machine
 		o.follow(start.Add(step.at))

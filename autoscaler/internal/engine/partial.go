@@ -3,6 +3,7 @@ package engine
 import (
 	"slices"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -10,13 +11,13 @@ import (
 
 // markPartial updates the fields awaits and partial of the machines after a plan. A need is served if all of its pods have a place on Ready
 // nodes, or if some run while others are pending. That none is pending proves nothing: requests without pods, as of Kueue's check, never are.
-func markPartial(d *demand, machines *machines, verdicts []plan.Verdict) {
+func markPartial(d *demand.Demand, machines *machines, verdicts []plan.Verdict) {
 	if !slices.ContainsFunc(machines.Sorted(), func(m *machine.Machine) bool { return m.Awaits != "" || m.InFlight() }) {
 		return
 	}
 	waits := map[string]bool{}
 	for _, v := range verdicts {
-		if n := d.needs[v.NeedID]; n != nil {
+		if n := d.Needs[v.NeedID]; n != nil {
 			waits[n.ID] = v.State != plan.VerdictMet && (n.Pending == 0 || n.Pending == n.Count)
 		}
 	}
@@ -24,9 +25,9 @@ func markPartial(d *demand, machines *machines, verdicts []plan.Verdict) {
 		if m.Awaits == "" && !m.InFlight() {
 			continue
 		}
-		if d.needOf(m.Allotment.Pods, func(n *capacity.Need) bool { return !waits[n.ID] }) != nil {
+		if d.NeedOf(m.Allotment.Pods, func(n *capacity.Need) bool { return !waits[n.ID] }) != nil {
 			m.Awaits = ""
-		} else if n := d.needOf(m.Allotment.Pods, func(*capacity.Need) bool { return true }); n != nil {
+		} else if n := d.NeedOf(m.Allotment.Pods, func(*capacity.Need) bool { return true }); n != nil {
 			m.Awaits = n.ID
 		}
 		// If the need still waits although no launch has failed, the nodes may not suit it. Launching them again soon would be flapping.

@@ -78,7 +78,7 @@ func victimsIn(now time.Time, v *cluster, c *claims, priority int32) (out []vict
 			out = append(out, victim{v, m, machine.PriorityEnding})
 		case spared || m.Leaving() || m.Reserved() || v.reclaims.kept(now, preempted, m):
 		case m.State == machine.Requested || m.State == machine.Active:
-			if p := v.demand.priority(m); p < priority {
+			if p := v.demand.Priority(m); p < priority {
 				out = append(out, victim{v, m, p})
 			}
 		}
@@ -88,7 +88,7 @@ func victimsIn(now time.Time, v *cluster, c *claims, priority int32) (out []vict
 
 // occupied returns the machines of other clusters that the planner may use, if needs of c were short in the last plan.
 func (p *preemption) occupied(now time.Time, c *cluster) []plan.Occupied {
-	if !p.preempts() || c.verdicts.shortSince.IsZero() || c.demand.silent || c.attempts.paused(now) {
+	if !p.preempts() || c.verdicts.shortSince.IsZero() || c.demand.Silent || c.attempts.paused(now) {
 		return nil
 	}
 	c.After(now, reclaimWindow) // the brakes of other clusters may allow more then

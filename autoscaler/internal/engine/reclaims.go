@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
@@ -62,7 +63,7 @@ func (r *instruction) covers(m *machine.Machine) bool {
 // reclaims are the instructions of a cluster. It follows their drains; other parts decide when to add one.
 type reclaims struct {
 	*scope.Scope
-	demand   *demand
+	demand   *demand.Demand
 	machines *machines
 	all      []*instruction
 }
@@ -136,7 +137,7 @@ func (s *reclaims) candidates(now time.Time, r *instruction) (draining, free []*
 // suits reports whether the cause of an instruction applies to a machine.
 func (s *reclaims) suits(r *instruction, m *machine.Machine) bool {
 	if r.Cause == capacity.RemovalPreempted {
-		return s.demand.priority(m) < r.Below && !m.Reserved()
+		return s.demand.Priority(m) < r.Below && !m.Reserved()
 	}
 	return m.Offered || !r.fromPlan()
 }
@@ -145,7 +146,7 @@ func (s *reclaims) suits(r *instruction, m *machine.Machine) bool {
 func (s *reclaims) progress(now time.Time, r *instruction, m *machine.Machine, drained bool) (selected bool) {
 	if selected = r.covers(m) && r.Want > 0; selected {
 		r.Want--
-		m.WasEmpty = !s.demand.hasPods(m)
+		m.WasEmpty = !s.demand.HasPods(m)
 		if m.WasEmpty {
 			r.exempt = max(r.exempt-1, 0)
 		}

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
@@ -13,7 +14,7 @@ import (
 
 // renewals replace prepaid machines whose pods have no other place: the cause Renewed.
 type renewals struct {
-	demand   *demand
+	demand   *demand.Demand
 	machines *machines
 	// gaps are the pools that have not got their machines back yet. No further replacement of a prepaid machine begins meanwhile, as the
 	// stock may never return. They are not stored.
@@ -45,7 +46,7 @@ func (s renewals) start(homeless map[string]int32) {
 	}
 	for _, m := range s.machines.Sorted() {
 		if m.AwaitsReplacement() && !isRenewed(m) && m.Replaced.Kind != machine.ReplacedNoRoom && s.returns(m) &&
-			s.demand.needOf(s.podsOf(m), func(n *capacity.Need) bool { return homeless[n.ID] > 0 }) != nil {
+			s.demand.NeedOf(s.podsOf(m), func(n *capacity.Need) bool { return homeless[n.ID] > 0 }) != nil {
 			m.Renewed = true
 			s.machines.Changed()
 			subtract(m)
@@ -56,7 +57,7 @@ func (s renewals) start(homeless map[string]int32) {
 func isRenewed(m *machine.Machine) bool { return m.Renewed }
 
 func (s renewals) podsOf(m *machine.Machine) map[string]int32 {
-	if pods, surveyed := s.demand.last.Standing[m.ID]; surveyed {
+	if pods, surveyed := s.demand.Last.Standing[m.ID]; surveyed {
 		return pods
 	}
 	return m.Allotment.Pods
@@ -79,7 +80,7 @@ func (s renewals) returns(m *machine.Machine) bool {
 	}
 	domains := []capacity.Domain{offering.DomainOf(&o.Offering, m.Domain)}
 	return int(domains[0].Available) >= s.count(m.Pool(), (*machine.Machine).Up) &&
-		s.demand.needOf(s.podsOf(m), func(n *capacity.Need) bool { return !offering.TakesPod(o, domains, &n.Profile, s.demand.last.Daemons) }) == nil
+		s.demand.NeedOf(s.podsOf(m), func(n *capacity.Need) bool { return !offering.TakesPod(o, domains, &n.Profile, s.demand.Last.Daemons) }) == nil
 }
 
 // finish closes the gaps of pools that have as many machines as before, or whose pods do without them. It reports whether there were any.

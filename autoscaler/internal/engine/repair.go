@@ -55,7 +55,7 @@ func (s *repairs) run(now time.Time) {
 		if s.outlastsHold(now, m) {
 			s.held = true
 			// The pods of a local volume can run nowhere else, so a repair would only destroy their data.
-			allowed = anyReady && running == 0 && !s.Before(now, s.lastAt.Add(outagePause)) && s.brakes.demand.last.Local()[m.ID] == 0
+			allowed = anyReady && running == 0 && !s.Before(now, s.lastAt.Add(outagePause)) && s.brakes.demand.Last.Local()[m.ID] == 0
 		}
 		if allowed && running < limit && !s.brakes.stop(repair) && s.machines.evidence.downFor(now, m, m.UnreadySince, s.Policy.UnreadyAfter) {
 			running++

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -17,7 +18,7 @@ import (
 // replacer removes machines whose pods need other ones: the causes Replaced and Interrupted.
 type replacer struct {
 	*scope.Scope
-	demand   *demand
+	demand   *demand.Demand
 	machines *machines
 	reclaims *reclaims
 	brakes   *brakes
@@ -83,7 +84,7 @@ func (s replacer) start(now time.Time) {
 		if m.Replaced.Kind == machine.ReplacedNoRoom {
 			s.daemons.started(now, withoutRoom[m])
 			// The scheduler may have placed pods elsewhere than planned, and the new nodes have to suit those that really leave.
-			s.machines.followSurvey(s.demand.last.Standing)
+			s.machines.followSurvey(s.demand.Last.Standing)
 		}
 		s.machines.leave(now, m, replacement.Cause, "it is replaced: "+m.ReplacedText())
 	}
@@ -93,7 +94,7 @@ func (s replacer) start(now time.Time) {
 func (s replacer) reconsider(m *machine.Machine) {
 	switch kind := m.Replaced.Kind; {
 	case !m.AwaitsReplacement():
-	case kind == machine.ReplacedNoRoom && s.demand.reported && !s.daemons.waitFor(m):
+	case kind == machine.ReplacedNoRoom && s.demand.Reported && !s.daemons.waitFor(m):
 		s.keep(m, "no pod of a DaemonSet waits for room on it")
 	case kind == machine.ReplacedOutdated && m.Outdated == "":
 		s.keep(m, "it is no longer outdated")
@@ -134,9 +135,9 @@ func (s replacer) postpone(now time.Time, needs []capacity.Need, verdicts []plan
 	slices.SortStableFunc(waiting, func(a, b *machine.Machine) int { return b.CausedAt.Compare(a.CausedAt) })
 	for _, m := range waiting {
 		pods := map[string]int32{}
-		maps.Copy(pods, s.demand.last.Standing[m.ID])
+		maps.Copy(pods, s.demand.Last.Standing[m.ID])
 		maps.Copy(pods, m.Allotment.Pods)
-		if s.demand.needOf(pods, func(n *capacity.Need) bool { return homeless[n.ID] > 0 }) == nil {
+		if s.demand.NeedOf(pods, func(n *capacity.Need) bool { return homeless[n.ID] > 0 }) == nil {
 			continue
 		}
 		for id, n := range pods {
@@ -176,7 +177,7 @@ func (s replacer) instruct(now time.Time) {
 		s.force(now, m)
 		want, reason := removalOf(m.Cause), m.ReplacedText()
 		switch {
-		case m.ProviderDrains, s.demand.blocksReplacement(m): // a drain that has begun goes on, and is never forced
+		case m.ProviderDrains, s.demand.BlocksReplacement(m): // a drain that has begun goes on, and is never forced
 			s.reclaims.remove(func(r *instruction) bool { return r.Machine == m.ID && m.State == machine.Active })
 			continue
 		case m.Cause == capacity.RemovalInterrupted:
@@ -215,7 +216,7 @@ func (s replacer) instruct(now time.Time) {
 // targets returns the planned pods of the machines that have a free place for a pod of m. The manager may not find the plan's packing by
 // itself. There are none without a survey.
 func (s replacer) targets(m *machine.Machine) (targets map[string]map[string]int32) {
-	standing := s.demand.last.Standing
+	standing := s.demand.Last.Standing
 	for need := range standing[m.ID] {
 		for _, to := range s.machines.Sorted() {
 			if to.State == machine.Active && !to.Leaving() && targets[to.ID] == nil && to.Allotment.Pods[need] > standing[to.ID][need] {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 )
@@ -30,7 +31,7 @@ func (s replacer) due(now time.Time, m *machine.Machine, lacksRoom bool) (why ma
 	if o := s.Offering(m.Offering); o != nil && m.Template != "" {
 		template = o.TemplateFor(s.ID)
 	}
-	hasGang := func() bool { return s.demand.needOf(m.Allotment.Pods, isGang) != nil }
+	hasGang := func() bool { return s.demand.NeedOf(m.Allotment.Pods, demand.IsGang) != nil }
 	switch {
 	case m.Outdated != "" && m.Grace.Granted:
 		return machine.ReplacementReason{Kind: machine.ReplacedOutdated, Detail: m.Outdated}, true
@@ -46,21 +47,21 @@ func (s replacer) due(now time.Time, m *machine.Machine, lacksRoom bool) (why ma
 
 // heldByPods reports whether the survey shows pods that forbid a replacement.
 func (s replacer) heldByPods(m *machine.Machine, kind machine.ReplacementKind) bool {
-	if _, surveyed := s.demand.last.Standing[m.ID]; !surveyed || kind == machine.ReplacedOutdated && m.Grace.Granted {
+	if _, surveyed := s.demand.Last.Standing[m.ID]; !surveyed || kind == machine.ReplacedOutdated && m.Grace.Granted {
 		return false
 	}
-	return !s.demand.unprotected(m) || m.SparesJobs(kind) && s.demand.last.Jobs()[m.ID] > 0
+	return !s.demand.Unprotected(m) || m.SparesJobs(kind) && s.demand.Last.Jobs()[m.ID] > 0
 }
 
 // knowsPods reports whether heldByPods can be trusted. Without it, a new machine would be paid for while the cluster refuses the drain.
 func (s replacer) knowsPods(now time.Time, m *machine.Machine, kind machine.ReplacementKind) bool {
-	_, surveyed := s.demand.last.Standing[m.ID]
-	if s.demand.last.Nodes() == nil { // that sender may never send a survey
+	_, surveyed := s.demand.Last.Standing[m.ID]
+	if s.demand.Last.Nodes() == nil { // that sender may never send a survey
 		return surveyed || kind != machine.ReplacedOutdated
 	}
 	if !surveyed || kind != machine.ReplacedOutdated {
 		return surveyed
 	}
 	// The provider and the manager learn of a protection at different times, so each has to have reported after the other.
-	return s.ReportedSince(now, m.OutdatedAt) && m.Grace.Confirmed(now, !s.demand.unprotected(m))
+	return s.ReportedSince(now, m.OutdatedAt) && m.Grace.Confirmed(now, !s.demand.Unprotected(m))
 }

@@ -13,16 +13,16 @@ import (
 // force terminates a machine that blocks its replacement, once its pods have another place and a later list has confirmed the grace period.
 // Protected pods need that place, too: the provider may not know their protection, and evict them at once.
 func (s replacer) force(now time.Time, m *machine.Machine) {
-	runsThere := func(n *capacity.Need) bool { return s.demand.last.Standing[m.ID][n.ID] > 0 }
+	runsThere := func(n *capacity.Need) bool { return s.demand.Last.Standing[m.ID][n.ID] > 0 }
 	starting := func(other *machine.Machine) bool { // later launches are for other pods of the same needs
-		return other.InFlight() && other.RequestedAt.Sub(m.CausedAt) < s.Policy.RegistrationDeadline && s.demand.needOf(other.Allotment.Pods, runsThere) != nil
+		return other.InFlight() && other.RequestedAt.Sub(m.CausedAt) < s.Policy.RegistrationDeadline && s.demand.NeedOf(other.Allotment.Pods, runsThere) != nil
 	}
-	if s.demand.blocksReplacement(m) && m.NodeGroup != nil && s.brakes.groups.size(now, m.NodeGroup, replacement.Cause) == 0 {
+	if s.demand.BlocksReplacement(m) && m.NodeGroup != nil && s.brakes.groups.size(now, m.NodeGroup, replacement.Cause) == 0 {
 		s.keep(m, "the budgets of "+m.NodeGroup.Name+" allow no replacement")
 		s.Wake(now)
 	}
 	switch g := &m.Grace; {
-	case !g.Granted || !s.demand.blocksReplacement(m) || s.brakes.stop(replacement) || s.machines.Count(starting) > 0:
+	case !g.Granted || !s.demand.BlocksReplacement(m) || s.brakes.stop(replacement) || s.machines.Count(starting) > 0:
 		g.DueSince = time.Time{}
 	case g.DueSince.IsZero():
 		g.DueSince = now

@@ -45,7 +45,7 @@ func (e *Engine) Restore(now time.Time, saved Saved) {
 	for _, r := range saved.RollUps {
 		if !skip[r.Cluster] {
 			c := e.cluster(r.Cluster, now)
-			c.demand.restore(now, message.Detailed{RollUp: r})
+			c.demand.Restore(now, message.Detailed{RollUp: r})
 			c.Publish()
 			c.Wake(now)
 		}
@@ -58,7 +58,7 @@ func (e *Engine) Restore(now time.Time, saved Saved) {
 }
 
 func (c *cluster) restore(now time.Time, rec *record.Record) {
-	c.brakes.grants, c.setbacks.all, c.sessions.former, c.reclaims.all = rec.Grants, rec.Setbacks, rec.Former, nil
+	c.brakes.grants, c.setbacks.all, c.sessions.Former, c.reclaims.all = rec.Grants, rec.Setbacks, rec.Former, nil
 	c.outlook.returnedAt = now
 	c.Contact.MovedAt = times.NotAfter(now, rec.MovedAt)
 	c.machines.corrections.set(rec.Corrections)

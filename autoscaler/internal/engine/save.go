@@ -10,7 +10,7 @@ import (
 
 // record returns a copy of the state to store, so that it can be written while the engine continues.
 func (c *cluster) record() *record.Record {
-	out := &record.Record{Cluster: c.ID, Grants: slices.Clone(c.brakes.grants), Former: c.sessions.former,
+	out := &record.Record{Cluster: c.ID, Grants: slices.Clone(c.brakes.grants), Former: c.sessions.Former,
 		Setbacks: slices.Clone(c.setbacks.all)}
 	record.SetMachines(out, c.machines.Sorted())
 	for _, m := range c.machines.Sorted() {

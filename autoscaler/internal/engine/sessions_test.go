@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 )
@@ -33,7 +34,7 @@ func TestWhichManagerIsServed(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := e.Accept(time.Unix(int64(m.second), 0), r); (err == nil) != m.served || err != nil && !errors.Is(err, ErrOtherSender) {
+			if err := e.Accept(time.Unix(int64(m.second), 0), r); (err == nil) != m.served || err != nil && !errors.Is(err, demand.ErrOtherSender) {
 				t.Errorf("%s: %+v: got the error %v", name, m, err)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
@@ -32,20 +33,20 @@ func retryPause(failures int) time.Duration {
 // setbacks are a cluster's limits for launches, because pods stayed pending in spite of new nodes.
 type setbacks struct {
 	*scope.Scope
-	demand   *demand
+	demand   *demand.Demand
 	machines *machine.Index
 	stalls   stalls
 	all      []record.Setback
 }
 
 // newSetbacks returns the state without setbacks.
-func newSetbacks(s *scope.Scope, d *demand, machines *machine.Index) *setbacks {
+func newSetbacks(s *scope.Scope, d *demand.Demand, machines *machine.Index) *setbacks {
 	return &setbacks{Scope: s, demand: d, machines: machines}
 }
 
 // current returns the setbacks for a plan, after it has removed those that are over or have turned out to be wrong.
 func (s *setbacks) current(now time.Time) (out []plan.Setback) {
-	if !s.demand.known {
+	if !s.demand.Known {
 		return nil
 	}
 	s.forget(s.stalls.ended(s.demand, s.machines))
@@ -54,7 +55,7 @@ func (s *setbacks) current(now time.Time) (out []plan.Setback) {
 	for i := range s.all {
 		if b := &s.all[i]; isSearch(*b) {
 			searching[b.Need] = true
-			if running := s.demand.running(b.Need); b.Until.IsZero() || s.Before(now, b.Until) && running <= b.Running {
+			if running := s.demand.Running(b.Need); b.Until.IsZero() || s.Before(now, b.Until) && running <= b.Running {
 				b.Running = running
 			} else {
 				s.resume(b)
@@ -89,13 +90,13 @@ func (s *setbacks) prune() {
 	passed := map[record.Setback]bool{}
 	for _, m := range s.machines.Sorted() {
 		for _, need := range m.Trial {
-			if s.demand.last.Standing[m.ID][need] > 0 {
+			if s.demand.Last.Standing[m.ID][need] > 0 {
 				passed[record.Setback{Need: need, Offering: m.Offering, Domain: m.Domain}] = true
 			}
 		}
 	}
 	s.remove(func(b record.Setback) bool {
-		n := s.demand.needs[b.Need]
+		n := s.demand.Needs[b.Need]
 		return n == nil || isSearch(b) && n.Pending == 0 || isFailure(b) && passed[record.Setback{Need: b.Need, Offering: b.Offering, Domain: b.Domain}]
 	})
 }
@@ -175,7 +176,7 @@ func (s *setbacks) add(now time.Time, learned []plan.Setback) {
 		if l.HostPort {
 			b.PortUntil = now.Add(retryMax)
 		}
-		b.Running = s.demand.running(l.Need)
+		b.Running = s.demand.Running(l.Need)
 		s.stalls.missed(now, l.Need, s.demand)
 		s.Store()
 	}

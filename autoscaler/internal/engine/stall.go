@@ -3,6 +3,7 @@ package engine
 import (
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 )
 
@@ -19,28 +20,28 @@ type miss struct {
 	standing map[string]map[string]int32
 }
 
-func (s *stalls) missed(now time.Time, need string, d *demand) {
+func (s *stalls) missed(now time.Time, need string, d *demand.Demand) {
 	if s.last == nil {
 		s.last = map[string]miss{}
 	}
-	if len(d.last.Standing) > 0 {
-		s.last[need] = miss{now, d.last.Standing}
+	if len(d.Last.Standing) > 0 {
+		s.last[need] = miss{now, d.Last.Standing}
 	}
 }
 
 // ended returns the needs that have more pods than at their last miss on a machine that the scheduler had had time to use.
-func (s *stalls) ended(d *demand, machines *machine.Index) (needs []string) {
+func (s *stalls) ended(d *demand.Demand, machines *machine.Index) (needs []string) {
 	for need, r := range s.last {
 		late := false
 		for _, m := range machines.Sorted() {
 			before, known := r.standing[m.ID]
-			overdue := m.Stalled || known && !m.Since.Add(d.settleTime(m)).After(r.at)
-			late = late || overdue && m.Up() && d.last.Standing[m.ID][need] > before[need]
+			overdue := m.Stalled || known && !m.Since.Add(d.SettleTime(m)).After(r.at)
+			late = late || overdue && m.Up() && d.Last.Standing[m.ID][need] > before[need]
 		}
 		if late {
 			needs = append(needs, need)
 		}
-		if n := d.needs[need]; late || n == nil || n.Pending == 0 {
+		if n := d.Needs[need]; late || n == nil || n.Pending == 0 {
 			delete(s.last, need)
 		}
 	}
@@ -48,8 +49,8 @@ func (s *stalls) ended(d *demand, machines *machine.Index) (needs []string) {
 }
 
 // possibleUntil returns until when a machine is kept on which the scheduler can show that it had stalled; zero if it has bound a pod since.
-func (s *stalls) possibleUntil(need string, d *demand) time.Time {
-	if r, known := s.last[need]; known && !d.boundAt.After(r.at) {
+func (s *stalls) possibleUntil(need string, d *demand.Demand) time.Time {
+	if r, known := s.last[need]; known && !d.BoundAt.After(r.at) {
 		return r.at.Add(retryFirst)
 	}
 	return time.Time{}

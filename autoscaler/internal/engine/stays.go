@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
@@ -21,7 +22,7 @@ import (
 // stays tells the cluster why machines are not reclaimed. It only reports what the other parts have decided, and schedules no plan.
 type stays struct {
 	*scope.Scope
-	demand   *demand
+	demand   *demand.Demand
 	machines *machines
 	reclaims *reclaims
 	brakes   *brakes
@@ -51,7 +52,7 @@ func (s *stays) update(now time.Time, p *plan.Plan) {
 		unneeded[r.Machine] = true
 	}
 	noBudget, groupBudget := s.brakes.budget(now, surplusRemoval) == 0, s.brakes.groups.budgets(now)
-	headroom := slices.ContainsFunc(s.demand.last.Needs, func(n capacity.Need) bool { return n.Headroom > 0 })
+	headroom := slices.ContainsFunc(s.demand.Last.Needs, func(n capacity.Need) bool { return n.Headroom > 0 })
 	noDefaultBudget := s.brakes.defaultBudget(now) == 0
 	var all []machineStay
 	for _, m := range s.machines.Sorted() {
@@ -69,10 +70,10 @@ func (s *stays) update(now time.Time, p *plan.Plan) {
 		if brake, applies := s.brake(now, m, unneeded[m.ID], waits, groupBudget(m, s.brakes.groups.savingCause(m)) == 0); applies {
 			all = append(all, machineStay{m.ID, brake})
 		}
-		if s.demand.last.Devices() != nil && learns(m) {
+		if s.demand.Last.Devices() != nil && learns(m) {
 			all = append(all, machineStay{m.ID, stay.Stay{Reason: stay.Learning}})
 		}
-		if headroom && s.demand.needOf(m.Allotment.Pods, func(n *capacity.Need) bool { return n.Headroom > 0 }) != nil {
+		if headroom && s.demand.NeedOf(m.Allotment.Pods, func(n *capacity.Need) bool { return n.Headroom > 0 }) != nil {
 			all = append(all, machineStay{m.ID, stay.Stay{Reason: stay.Headroom}})
 		}
 	}

@@ -58,7 +58,7 @@ func TestTheFeedSaysWhyMachinesStay(t *testing.T) {
 		{"all machines show that reclaims are disabled", emptying("a"), func(s *scripted) { s.shared.Policy.DisableReclaim = true },
 			"a Disabled reclaim is disabled; b Disabled reclaim is disabled"},
 		{"only those that it keeps show a hold", plan.Plan{Retiring: []plan.Retiring{{Machine: "a"}}},
-			func(s *scripted) { s.clusters["east"].demand.block(epoch, "planning failed") }, "a Hold planning failed"},
+			func(s *scripted) { s.clusters["east"].demand.Block(epoch, "planning failed") }, "a Hold planning failed"},
 		{"a refusal", plan.Plan{}, func(s *scripted) { s.clusters["east"].machines.ByID["b"].DoNotMoveUntil = epoch.Add(time.Hour) }, "b Refusal 1h0m0s"},
 		{"a consolidation that waits", plan.Plan{Allotments: map[string]plan.Allotment{"a": {Leaving: true}}}, func(*scripted) {},
 			"a Leaving cause Consolidated"},

@@ -16,7 +16,7 @@ import (
 // restoreFlat completes the restored state of a cluster whose record was in the flat form. setbacks stand for its rounds.
 func (c *cluster) restoreFlat(now time.Time, setbacks []plan.Setback) {
 	// Without them, nodes would be launched again for pods that new nodes have not helped.
-	if c.demand.known {
+	if c.demand.Known {
 		c.setbacks.add(now, setbacks)
 	}
 	// That release had no queue, so nothing else repeats a launch that the provider has refused.

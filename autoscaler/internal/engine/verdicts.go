@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
@@ -19,7 +20,7 @@ import (
 // verdicts are the answers of the last plan to a cluster's needs.
 type verdicts struct {
 	*scope.Scope
-	demand      *demand
+	demand      *demand.Demand
 	setbacks    *setbacks
 	backoffs    backoffs
 	failing     failing
@@ -35,8 +36,8 @@ func isShort(v plan.Verdict) bool { return v.Short > 0 }
 
 // set stores the verdicts. If a need is short, it adds reasons that the planner does not know, such as failed launches.
 func (s *verdicts) set(now time.Time, all []plan.Verdict) {
-	if reason := s.demand.blocked(now); reason != "" {
-		for _, need := range s.demand.last.Needs {
+	if reason := s.demand.Blocked(now); reason != "" {
+		for _, need := range s.demand.Last.Needs {
 			all = append(all, plan.Verdict{NeedID: need.ID, State: plan.VerdictShort, Short: need.Count, Reason: reason})
 		}
 	}
@@ -44,7 +45,7 @@ func (s *verdicts) set(now time.Time, all []plan.Verdict) {
 	for i := range all {
 		v := &all[i]
 		if v.Short > 0 {
-			usable := func(a area) bool { return mayRunIn(a, s.demand.needs[v.NeedID], expected()) }
+			usable := func(a area) bool { return mayRunIn(a, s.demand.Needs[v.NeedID], expected()) }
 			reasons := []string{v.Reason, s.setbacks.nextTry(now, v.NeedID), s.preempted, s.backoffs.describe(now, v.Nearest, usable), s.failing.reason(usable)}
 			v.Reason = strings.Join(slices.DeleteFunc(reasons, func(r string) bool { return r == "" }), "; ")
 		}
@@ -66,7 +67,7 @@ func (s *verdicts) set(now time.Time, all []plan.Verdict) {
 
 // expectedOfferings returns the offerings by name, with the labels and resources that the planner expects of their nodes.
 func (s *verdicts) expectedOfferings() map[string]*provider.Offering {
-	keys := implied.KeysOf(s.demand.last.Needs, nil)
+	keys := implied.KeysOf(s.demand.Last.Needs, nil)
 	byName := map[string]*provider.Offering{}
 	for _, o := range s.Offerings() {
 		o = s.corrections.apply(o)
@@ -115,7 +116,7 @@ func (s *verdicts) lost(m *machine.Machine, cause capacity.RemovalCause, owed bo
 func (s *verdicts) shortPriority() int32 {
 	highest := machine.PriorityEnding
 	for _, v := range s.all {
-		if n := s.demand.needs[v.NeedID]; n != nil && v.Short > 0 {
+		if n := s.demand.Needs[v.NeedID]; n != nil && v.Short > 0 {
 			highest = max(highest, n.Profile.Priority)
 		}
 	}

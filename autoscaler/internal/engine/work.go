@@ -70,7 +70,7 @@ func (o outbox) Ready(now time.Time) (out []Work, next time.Time) {
 			w.Record = c.record()
 		}
 		if p.RollUp {
-			w.RollUp = c.demand.last.RollUp
+			w.RollUp = c.demand.Last.RollUp
 		}
 		p.RollUp, p.Record, p.Feed, p.Working, p.Storing = false, false, false, true, called
 		out = append(out, w)
@@ -177,7 +177,7 @@ func (o outbox) Accepted(now time.Time, call Call, err error) {
 		switch {
 		case errors.Is(err, provider.ErrUnknownCluster) && call.Launch:
 			// The machine does not exist, and a retry would not help.
-			c.demand.block(now, err.Error())
+			c.demand.Block(now, err.Error())
 			c.machines.removeDeleted(now, m, "not launched: "+err.Error())
 			continue
 		case err != nil:

@@ -10,6 +10,7 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 )
 
@@ -58,7 +59,7 @@ func (in *Inbox) RollUp(ctx context.Context, needs *fleetpb.ClusterCapacityNeeds
 			entry = in.cache.enter(rollUp, digest)
 		}
 	})
-	if errors.Is(ignored, engine.ErrOtherSender) {
+	if errors.Is(ignored, demand.ErrOtherSender) {
 		count("refused")
 		return ignored
 	}

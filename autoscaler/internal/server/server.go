@@ -21,6 +21,7 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/runner"
 )
@@ -66,7 +67,7 @@ func statusOf(err error) error {
 		return status.Error(codes.InvalidArgument, err.Error())
 	case errors.Is(err, engine.ErrNoStock):
 		return status.Error(codes.ResourceExhausted, err.Error())
-	case errors.Is(err, engine.ErrUnknownCluster) || errors.Is(err, engine.ErrTooManyReservations) || errors.Is(err, engine.ErrOtherSender):
+	case errors.Is(err, engine.ErrUnknownCluster) || errors.Is(err, engine.ErrTooManyReservations) || errors.Is(err, demand.ErrOtherSender):
 		return status.Error(codes.FailedPrecondition, err.Error())
 	case errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded):
 		return status.FromContextError(err).Err()

@@ -1,4 +1,4 @@
-package engine
+package demand
 
 import (
 	"fmt"
@@ -50,10 +50,10 @@ func (h *demandHistory) collapsed(now time.Time, hold time.Duration, fraction fl
 	return "", time.Time{}
 }
 
-// assumePast records that the demand was so many pods until now.
-func (d *demand) assumePast(now time.Time, pods int64) { d.history.push(level{now, pods}) }
+// AssumePast records that the demand was so many pods until now.
+func (d *Demand) AssumePast(now time.Time, pods int64) { d.history.push(level{now, pods}) }
 
-// collapsed returns why a collapse of the demand holds reclaims, and until when; empty if it does not.
-func (d *demand) collapsed(now time.Time) (reason string, until time.Time) {
+// Collapsed returns why a collapse of the demand holds reclaims, and until when; empty if it does not.
+func (d *Demand) Collapsed(now time.Time) (reason string, until time.Time) {
 	return d.history.collapsed(now, d.Policy.CollapseHold, d.Policy.CollapseFraction)
 }

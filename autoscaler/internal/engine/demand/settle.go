@@ -1,4 +1,4 @@
-package engine
+package demand
 
 import (
 	"maps"
@@ -18,18 +18,18 @@ const (
 	newFactor = 3
 )
 
-// settleTime returns how long the scheduler has to bind the first pods to a new machine. No terminating pod holds its room, so that
+// SettleTime returns how long the scheduler has to bind the first pods to a new machine. No terminating pod holds its room, so that
 // may be less than Policy.SettleTime.
-func (d *demand) settleTime(m *machine.Machine) time.Duration {
+func (d *Demand) SettleTime(m *machine.Machine) time.Duration {
 	return min(max(m.ReadyAt.Sub(m.RequestedAt), d.Policy.SettleTime)/newFactor, d.Policy.SettleTime)
 }
 
-// settling returns Settled and Reused of plan.Machine for an Active machine. untried: the scheduler has tried no pod since it was added.
-func (d *demand) settling(now time.Time, m *machine.Machine, untried bool) (settled, reused bool) {
+// Settling returns Settled and Reused of plan.Machine for an Active machine. untried: the scheduler has tried no pod since it was added.
+func (d *Demand) Settling(now time.Time, m *machine.Machine, untried bool) (settled, reused bool) {
 	since := times.Latest(m.Since, m.GrownAt)
 	if len(d.pendingSince) > 0 {
 		for need, pods := range m.Allotment.Pods {
-			if pods > d.last.Standing[m.ID][need] {
+			if pods > d.Last.Standing[m.ID][need] {
 				since = times.Latest(since, d.pendingSince[need])
 			}
 		}
@@ -37,12 +37,12 @@ func (d *demand) settling(now time.Time, m *machine.Machine, untried bool) (sett
 	wait := d.Policy.SettleTime
 	// Without pending pods there is no hurry.
 	if reused = since.After(m.ReadyAt.Add(wait)); !reused && d.awaits(m) {
-		wait = d.settleTime(m)
+		wait = d.SettleTime(m)
 	}
 	if d.Before(now, since.Add(wait)) {
 		return false, reused
 	}
-	if untried && d.awaits(m) && (d.last.UntriedUsable() > 0 || d.Before(now, m.ReadyAt.Add(maxStall))) {
+	if untried && d.awaits(m) && (d.Last.UntriedUsable() > 0 || d.Before(now, m.ReadyAt.Add(maxStall))) {
 		m.Stalled = true
 		return false, reused
 	}
@@ -54,7 +54,7 @@ func (d *demand) settling(now time.Time, m *machine.Machine, untried bool) (sett
 }
 
 // awaits reports whether the machine is a trial, or has had places for pods that are pending.
-func (d *demand) awaits(m *machine.Machine) bool {
+func (d *Demand) awaits(m *machine.Machine) bool {
 	for need := range m.Allotment.Pods {
 		if !d.pendingSince[need].IsZero() {
 			return true
@@ -63,10 +63,10 @@ func (d *demand) awaits(m *machine.Machine) bool {
 	return len(m.Trial)+len(m.Allotment.Full) > 0
 }
 
-// allot notes that a machine gets other planned pods. More pods start its settle time again, unless an earlier place is still
+// Allot notes that a machine gets other planned pods. More pods start its settle time again, unless an earlier place is still
 // unused: otherwise a steady flow of other pods would keep a pending one waiting for ever.
-func (d *demand) allot(now time.Time, m *machine.Machine, next map[string]int32) {
-	running, known := d.last.Standing[m.ID]
+func (d *Demand) Allot(now time.Time, m *machine.Machine, next map[string]int32) {
+	running, known := d.Last.Standing[m.ID]
 	grown, unused := false, false
 	for need, pods := range next {
 		last := m.Allotment.Pods[need]
@@ -75,14 +75,14 @@ func (d *demand) allot(now time.Time, m *machine.Machine, next map[string]int32)
 	}
 	if grown && !unused {
 		m.GrownAt, m.GrownFrom = now, running
-		d.After(now, d.settleTime(m))
+		d.After(now, d.SettleTime(m))
 	}
 }
 
-// standing returns the survey for a plan. Pods with a spread constraint may wait until a drained node is gone, and the planner
+// Standing returns the survey for a plan. Pods with a spread constraint may wait until a drained node is gone, and the planner
 // expects that. So the survey leaves out drained nodes that linger, for example because their pods take long to stop.
-func (d *demand) standing(now time.Time, all *machine.Index) map[string]map[string]int32 {
-	survey, copied := d.last.Standing, false
+func (d *Demand) Standing(now time.Time, all *machine.Index) map[string]map[string]int32 {
+	survey, copied := d.Last.Standing, false
 	if len(d.pendingSince) == 0 {
 		return survey
 	}
@@ -102,17 +102,17 @@ func (d *demand) standing(now time.Time, all *machine.Index) map[string]map[stri
 // counts nodes for which a working scheduler tries no pod.
 const maxStall = 10 * time.Minute
 
-// untried returns the Ready machines that were added after the scheduler last tried or bound a pod. That they got no pod shows nothing.
-func (d *demand) untried(machines *machine.Index) map[*machine.Machine]bool {
-	if d.last.UntriedNodes == 0 && d.last.UntriedUsable() == 0 {
+// Untried returns the Ready machines that were added after the scheduler last tried or bound a pod. That they got no pod shows nothing.
+func (d *Demand) Untried(machines *machine.Index) map[*machine.Machine]bool {
+	if d.Last.UntriedNodes == 0 && d.Last.UntriedUsable() == 0 {
 		return nil
 	}
 	// The roll-up has only their number. They are the newest nodes, and those that are not Ready yet are the newest of all.
-	n := int(d.last.UntriedNodes) - machines.Count(func(m *machine.Machine) bool { return m.State == machine.Registered })
-	ready := slices.DeleteFunc(slices.Clone(machines.Sorted()), func(m *machine.Machine) bool { return !m.Up() || !m.ReadyAt.After(d.boundAt) })
+	n := int(d.Last.UntriedNodes) - machines.Count(func(m *machine.Machine) bool { return m.State == machine.Registered })
+	ready := slices.DeleteFunc(slices.Clone(machines.Sorted()), func(m *machine.Machine) bool { return !m.Up() || !m.ReadyAt.After(d.BoundAt) })
 	slices.SortStableFunc(ready, func(a, b *machine.Machine) int { return b.ReadyAt.Compare(a.ReadyAt) })
 	untried := map[*machine.Machine]bool{}
-	for _, m := range ready[:min(max(n, int(d.last.UntriedUsable())), len(ready))] {
+	for _, m := range ready[:min(max(n, int(d.Last.UntriedUsable())), len(ready))] {
 		untried[m] = true
 	}
 	return untried

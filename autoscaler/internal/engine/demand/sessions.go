@@ -1,4 +1,4 @@
-package engine
+package demand
 
 import (
 	"errors"
@@ -20,18 +20,18 @@ var errLate = errors.New("the roll-up is late")
 // maxSessions bounds the sessions of each list.
 const maxSessions = 16
 
-// sessions decides which manager of a cluster is served. A new one is served at once, as it is usually the next leader. If the one
+// Sessions decides which manager of a cluster is served. A new one is served at once, as it is usually the next leader. If the one
 // before it goes on sending, that one is served again, and the new one only when it has stopped.
-type sessions struct {
+type Sessions struct {
 	*scope.Scope
-	// former have been replaced, the latest last. They are stored. displaced have had to give way to a former one.
-	former, displaced []string
+	// Former have been replaced, the latest last. They are stored. displaced have had to give way to a former one.
+	Former, displaced []string
 	// refused has the sequence of each session's last refused roll-up.
 	refused map[string]uint64
 }
 
-// admit returns why a roll-up does not replace the last one; nil if it does. silent: there was none for Policy.SilentAfter.
-func (s *sessions) admit(now time.Time, r, last message.Detailed, silent bool) error {
+// Admit returns why a roll-up does not replace the last one; nil if it does. silent: there was none for Policy.SilentAfter.
+func (s *Sessions) Admit(now time.Time, r, last message.Detailed, silent bool) error {
 	if r.Session == last.Session {
 		if r.Late(last) {
 			return errLate
@@ -45,8 +45,8 @@ func (s *sessions) admit(now time.Time, r, last message.Detailed, silent bool) e
 	if r.FromOtherCluster(last) {
 		s.Contact.MovedAt = now
 	}
-	returns := slices.Contains(s.former, r.Session)
-	s.former = without(s.former, r.Session)
+	returns := slices.Contains(s.Former, r.Session)
+	s.Former = without(s.Former, r.Session)
 	s.displaced = without(s.displaced, r.Session)
 	delete(s.refused, r.Session)
 	switch {
@@ -56,14 +56,14 @@ func (s *sessions) admit(now time.Time, r, last message.Detailed, silent bool) e
 		s.displaced = withLatest(s.displaced, last.Session)
 		s.Note("", fmt.Sprintf("the manager with session %s is served again, in place of %s", r.Session, last.Session))
 	default:
-		s.former = withLatest(s.former, last.Session)
+		s.Former = withLatest(s.Former, last.Session)
 	}
 	s.Contact.LapsesAt = time.Time{} // the new manager has yet to report its Nodes
 	s.Store()
 	return nil
 }
 
-func (s *sessions) refusal(now time.Time, r, last message.Detailed, silent bool) error {
+func (s *Sessions) refusal(now time.Time, r, last message.Detailed, silent bool) error {
 	if r.FromOtherCluster(last) {
 		hasNodes := r.Message.GetNodes().GetManaged() > 0 && last.Message.GetNodes().GetManaged() == 0
 		if hasNodes || silent {
@@ -75,13 +75,13 @@ func (s *sessions) refusal(now time.Time, r, last message.Detailed, silent bool)
 	// One roll-up of a replaced session may just be late. A later one shows that its sender runs.
 	sequence, refused := s.refused[r.Session]
 	runs := refused && r.Sequence > sequence
-	if slices.Contains(s.former, r.Session) && !runs || slices.Contains(s.displaced, r.Session) && s.Contact.Current(now) {
+	if slices.Contains(s.Former, r.Session) && !runs || slices.Contains(s.displaced, r.Session) && s.Contact.Current(now) {
 		return fmt.Errorf("session: %q: %w: its session is %q", r.Session, ErrOtherSender, last.Session)
 	}
 	return nil
 }
 
-func (s *sessions) refuse(r message.Detailed, err error) {
+func (s *Sessions) refuse(r message.Detailed, err error) {
 	if _, noted := s.refused[r.Session]; !noted {
 		s.Note("", "a roll-up is refused: "+err.Error())
 		if len(s.refused) >= 2*maxSessions {
