@@ -33,17 +33,17 @@ without() {
 }
 
 status=0
-without 1-killed $engine/evidence.go downFor '!e.before(now, start.Add(limit))'
+without 1-killed $engine/failures/evidence.go DownFor '!e.Before(now, start.Add(limit))'
 without 2-excess internal/removal/drain/rollout.go take true
 without 2-budget $engine/brakes_default.go hasDefaultBudget false
 without 3-placeless internal/removal/drain/spread.go forbids '""'
 without 4-evicted internal/removal/drain/width.go refuses '""'
-without 5-launches $engine/failing.go among nil
+without 5-launches $engine/failures/failing.go Among nil
 without 6-closed $engine/brakes_default.go replacementsAtOnce unlimited
 without 404 internal/removal/drain/closer.go run ''                 # the closing of a node
 without 469 internal/removal/drain/closer_needs.go closedFor nil    # the reopening of a node
-without 437 $engine/failing.go fail ''                      # the counting of failed launches
-without 479 $engine/failing.go fail ''
+without 437 $engine/failures/failing.go Fail ''                      # the counting of failed launches
+without 479 $engine/failures/failing.go Fail ''
 without 480 internal/removal/drain/successors.go last true          # the successor before the last Ready pod
 without TestNothingIsLaunchedBeforeTheFirstList $engine/handover.go relist now
 exit $status

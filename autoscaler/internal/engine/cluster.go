@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/failures"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
@@ -20,7 +21,7 @@ type cluster struct {
 	contest  *contest
 	sessions *demand.Sessions
 	demand   *demand.Demand
-	flapping *flapping
+	flapping *failures.Flapping
 	machines *machines
 	devices  *deviceTemplates
 	learning *learning
@@ -28,7 +29,7 @@ type cluster struct {
 	reservations *reservations
 	room         room
 	keeping      *keeping
-	setbacks     *setbacks
+	setbacks     *failures.Setbacks
 	verdicts     *verdicts
 	launcher     launcher
 	reclaims     *reclaims
@@ -55,14 +56,14 @@ func newCluster(all *scope.Shared, contest *contest, id string, now time.Time) *
 	s := scope.New(all, id)
 	c := &cluster{Scope: s, contest: contest, demand: demand.New(s, now), claims: claims{claimant: id}, attempts: &attempts{Scope: s}}
 	c.sessions = &demand.Sessions{Scope: s}
-	c.flapping = newFlapping(s, c.demand)
+	c.flapping = failures.NewFlapping(s, c.demand)
 	c.machines = newMachines(s, c.demand, c.flapping)
 	index := &c.machines.Index
 	c.devices = newDeviceTemplates(s, c.demand, index)
 	c.learning = newLearning(c.devices)
 	c.reservations = &reservations{Scope: s, held: map[stock.Pool]int32{}, announced: map[*message.Reservation]map[stock.Pool]int32{}}
 	c.keeping = newKeeping(s, index, contest.othersWant)
-	c.setbacks = newSetbacks(s, c.demand, index)
+	c.setbacks = failures.NewSetbacks(s, c.demand, index)
 	c.verdicts = &verdicts{Scope: s, demand: c.demand, setbacks: c.setbacks, backoffs: c.machines.backoffs, failing: c.machines.failing,
 		corrections: c.machines.corrections}
 	c.launcher = launcher{s, c.demand, c.flapping, c.machines, c.keeping, c.setbacks, c.reservations}
@@ -131,18 +132,18 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 		c.machines.followSurvey(c.demand.Last.Standing)
 	}
 	c.reservations.expire(now)
-	c.flapping.expire(now)
+	c.flapping.Expire(now)
 	c.keeping.expire(now)
 	c.brakes.updateHold(now)
 	c.brakes.noteStopping(now)
 	c.replacer.start(now)
 
 	in := &plan.Cluster{ID: c.ID, Held: c.brakes.held != "", HeldReason: c.brakes.held,
-		Closed: c.machines.backoffs.closed(now), Limits: limits(now, c.machines, c.demand.Last.Quotas), Setbacks: c.setbacks.current(now),
+		Closed: c.machines.backoffs.Closed(now), Limits: limits(now, c.machines, c.demand.Last.Quotas), Setbacks: c.setbacks.Current(now),
 		ShortSince: c.verdicts.shortSince, NodeCost: c.Policy.NodeCostPerHour, PreferenceShare: c.Policy.PreferenceShare, SecondNode: c.Policy.SecondNode}
 	in.Barred, in.Reserved = c.Barred(), c.reservations.usable()
-	in.Avoided = c.machines.interruptions.avoided(now)
-	c.machines.failing.describe(now, in, c.machines.Sorted(), c.machines.backoffs)
+	in.Avoided = c.machines.interruptions.Avoided(now)
+	c.machines.failing.Describe(now, in, c.machines.Sorted(), c.machines.backoffs)
 	in.Allocatable, in.Labels = c.machines.corrections.forPlan(c.demand.Last)
 	c.outlook.follow(now)
 	share := c.ShareOf(c.ID)
@@ -165,21 +166,21 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 
 // describeMachines sets Machines and Replaced.
 func (c *cluster) describeMachines(now time.Time, in *plan.Cluster) {
-	untried, slowest := c.demand.Untried(&c.machines.Index), slowestStarts(c.machines.Sorted())
+	untried, slowest := c.demand.Untried(&c.machines.Index), failures.SlowestStarts(c.machines.Sorted())
 	for _, m := range c.machines.Sorted() {
 		if m.Up() && m.Cause == capacity.RemovalReplaced {
 			in.Replaced = append(in.Replaced, plan.Machine{ID: m.ID, Labels: m.KnownLabels()})
 		}
 		state, isCapacity := plannerStates[m.State]
-		if !isCapacity || m.Leaving() || c.lacksNode(now, m) || c.machines.evidence.vanished(m) || c.machines.failing.overdue(now, m, slowest) {
+		if !isCapacity || m.Leaving() || c.lacksNode(now, m) || c.machines.evidence.Vanished(m) || c.machines.failing.Overdue(now, m, slowest) {
 			continue
 		}
 		next := plan.Machine{ID: m.ID, Offering: m.Offering, Domain: m.Domain, State: state, Labels: m.KnownLabels(),
 			Allocatable: c.machines.corrections.plannedSize(m), Taints: m.Taints, Cost: m.Cost, Allotment: m.Allotment, Trial: m.Trial,
-			Settled: m.State == machine.Reclaiming, Unschedulable: c.machines.evidence.unschedulable(now, m)}
+			Settled: m.State == machine.Reclaiming, Unschedulable: c.machines.evidence.Unschedulable(now, m)}
 		if m.State == machine.Active {
 			next.Settled, next.Reused = c.demand.Settling(now, m, untried[m])
-			next.ReclaimRefused = c.Before(now, m.DoNotMoveUntil) || c.machines.evidence.dead(now, m)
+			next.ReclaimRefused = c.Before(now, m.DoNotMoveUntil) || c.machines.evidence.Dead(now, m)
 			c.outlook.describe(now, m, &next)
 		}
 		in.Machines = append(in.Machines, next)
@@ -201,7 +202,7 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 	if !c.Policy.DryRun {
 		c.launcher.allot(now, p)
 	}
-	c.setbacks.add(now, p.Setbacks)
+	c.setbacks.Add(now, p.Setbacks)
 	c.others.explain(p.Verdicts)
 	c.devices.explain(p.Verdicts)
 	p.Verdicts = c.learning.explain(now, p.Verdicts)
@@ -209,14 +210,14 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 	c.verdicts.set(now, p.Verdicts)
 	c.attempts.follow(now, p)
 	_, drains := c.others.lastDrain()
-	survey := p.NeedsStanding || c.reviews.needsSurvey || c.replacer.needsSurvey() || c.setbacks.needsSurvey() || c.groups.needsSurvey ||
-		c.machines.handover.needsSurvey(now, c.Scope) || drains || c.machines.evidence.missesNodes(now, c.machines.Sorted()) ||
+	survey := p.NeedsStanding || c.reviews.needsSurvey || c.replacer.needsSurvey() || c.setbacks.NeedsSurvey() || c.groups.needsSurvey ||
+		c.machines.handover.needsSurvey(now, c.Scope) || drains || c.machines.evidence.MissesNodes(now, c.machines.Sorted()) ||
 		slices.ContainsFunc(in.Machines, func(m plan.Machine) bool { return m.Unschedulable }) ||
 		c.machines.Count(func(m *machine.Machine) bool { return m.Unproven }) > 0
 	if !c.Policy.DryRun {
 		c.launcher.launch(now, offerings, c.expectedSizes, p)
 		markPartial(c.demand, c.machines, p.Verdicts)
-		c.flapping.remember(now, p.Verdicts)
+		c.flapping.Remember(now, p.Verdicts)
 		if !c.brakes.stop(surplusRemoval) && !c.launcher.cancel(now, p.Cancel) {
 			survey = true
 		}
@@ -240,8 +241,8 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 	for _, m := range c.machines.Sorted() {
 		if m.State == machine.Reclaiming && m.Drained && !c.brakes.stop(removalOf(m.Cause)) {
 			c.machines.terminate(now, m, "drained")
-			if !c.setbacks.tried(m) {
-				c.flapping.removed(now, m)
+			if !c.setbacks.Tried(m) {
+				c.flapping.Removed(now, m)
 			}
 		}
 	}

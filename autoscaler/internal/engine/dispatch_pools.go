@@ -20,7 +20,7 @@ import (
 
 // poolsOf returns the pools that a cluster may use, with their exact stock.
 func poolsOf(now time.Time, c *cluster) (out []*fleetpb.Pool) {
-	closed, remaining := c.machines.backoffs.closed(now), c.Stock.Remaining()
+	closed, remaining := c.machines.backoffs.Closed(now), c.Stock.Remaining()
 	boundsOf := func(s *machines) []plan.Limit {
 		// A limit on the rate only delays launches.
 		return slices.DeleteFunc(limits(now, s, c.demand.Last.Quotas), func(l plan.Limit) bool { return l.Unit == plan.UnitLaunches })

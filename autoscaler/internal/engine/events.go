@@ -38,7 +38,7 @@ func (s *machines) observe(now time.Time, m *machine.Machine, o message.Observat
 		if s.startedLate(now, m) {
 			m.Unproven = true
 		} else if m.InFlight() || m.Up() && !m.UnreadySince.IsZero() {
-			s.failing.work(now, m)
+			s.failing.Work(now, m)
 			s.Wake(now)
 		}
 		m.UnreadySince = time.Time{}
@@ -53,7 +53,7 @@ func (s *machines) observe(now time.Time, m *machine.Machine, o message.Observat
 		if m.InFlight() {
 			m.Message, m.ReadyAt = "", now
 			if now.Sub(m.RequestedAt) < s.Policy.RegistrationDeadline {
-				s.late.punctual(m)
+				s.late.Punctual(m)
 			}
 			s.advance(now, m, machine.Active, "its Node is Ready")
 		}
@@ -73,13 +73,13 @@ func (s *machines) registered(now time.Time, m *machine.Machine) {
 func (s *machines) advance(now time.Time, m *machine.Machine, to machine.State, why string) {
 	if m.LaunchedAt.IsZero() {
 		m.LaunchedAt = now
-		s.backoffs.launched(m)
+		s.backoffs.Launched(m)
 	}
 	// Only a whole launch after the failure ends the pause. Otherwise a gang would hold the part that the provider has, and ask for the rest
 	// every few seconds.
-	if s.backoffs.has(m.Pool()) && !s.backoffs.failedBeside(m) && (m.Awaits == "" ||
+	if s.backoffs.Has(m.Pool()) && !s.backoffs.FailedBeside(m) && (m.Awaits == "" ||
 		!slices.ContainsFunc(s.In(m.Pool()), func(other *machine.Machine) bool { return other != m && other.State == machine.Requested })) {
-		s.backoffs.end(m.Pool())
+		s.backoffs.End(m.Pool())
 	}
 	s.enter(now, m, to, why)
 }
@@ -115,8 +115,8 @@ func (s *machines) event(now time.Time, m *machine.Machine, e provider.Event) {
 
 // refused processes the event LaunchFailed.
 func (s *machines) refused(now time.Time, m *machine.Machine, e provider.Event) {
-	if s.backoffs.fail(now, m, e.Message); e.Quota != nil {
-		s.backoffs.exceed(now, m, *e.Quota, e.Message)
+	if s.backoffs.Fail(now, m, e.Message); e.Quota != nil {
+		s.backoffs.Exceed(now, m, *e.Quota, e.Message)
 	}
 	s.fail(now, m, failedPrefix+e.Message)
 	s.release(now, m)
@@ -192,7 +192,7 @@ func (s *machines) interrupted(now time.Time, m *machine.Machine, providerDrains
 		s.leave(now, m, capacity.RemovalInterrupted, interruptedReason)
 		m.KeptUntil = time.Time{} // that refusal was for another cause
 		if o := s.Offering(m.Offering); o != nil && o.Spot {
-			s.interruptions.record(now, m.Pool())
+			s.interruptions.Record(now, m.Pool())
 		}
 		s.Wake(now)
 	}

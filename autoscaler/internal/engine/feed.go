@@ -13,6 +13,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/failures"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
@@ -35,7 +36,7 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 		c = newCluster(e.shared, e.contest, clusterID, now)
 	}
 	out := &fleetpb.FeedState{ClusterId: clusterID, Survey: c.demand.Survey, Staying: c.stays.rows(), Closed: c.replacer.closing.ids()}
-	f := feed{c.Scope, out, c.reservations.usable(), c.machines.backoffs.closed(now), e.sharesStock(clusterID), map[string][]listedShape{}, c.devices}
+	f := feed{c.Scope, out, c.reservations.usable(), c.machines.backoffs.Closed(now), e.sharesStock(clusterID), map[string][]listedShape{}, c.devices}
 	out.DeviceTemplates = c.devices.rows()
 	single, summaries := c.catalogue.rows(c.machines.corrections, c.machines.Sorted())
 	for _, i := range single {
@@ -192,14 +193,14 @@ var phases = map[machine.State]fleetv1alpha1.UpcomingNodePhase{
 // addMachines adds the machines on their way, and those that have failed recently.
 func (f feed) addMachines(s *machines, d *demand.Demand, keys implied.Keys) {
 	var failed []*machine.Machine
-	slowest := slowestStarts(s.Sorted())
+	slowest := failures.SlowestStarts(s.Sorted())
 	for _, m := range s.Sorted() {
 		if m.State == machine.Terminating {
 			f.out.Terminating = append(f.out.Terminating, m.ID)
 		} else if m.State == machine.Failed {
 			failed = append(failed, m)
 		} else if _, shown := phases[m.State]; shown {
-			f.addMachine(m, plannedPods(m, d), keys).StartupDeadline = startupDeadline(m, s.late.limit(s.Scope, m, slowest))
+			f.addMachine(m, plannedPods(m, d), keys).StartupDeadline = startupDeadline(m, s.late.Limit(s.Scope, m, slowest))
 		}
 	}
 	slices.SortStableFunc(failed, func(a, b *machine.Machine) int { return b.Since.Compare(a.Since) })

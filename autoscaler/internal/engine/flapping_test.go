@@ -28,16 +28,16 @@ func TestOnlyADrainOfRunningPodsStartsFlappingAndOnlyInItsPool(t *testing.T) {
 			e.RollUp(epoch, &message.RollUp{Cluster: "east", Needs: []capacity.Need{{ID: "n", Count: 2}}, Standing: c.survey})
 			cluster := e.clusters["east"]
 			u := cluster.flapping
-			u.remember(epoch, nil)
+			u.Remember(epoch, nil)
 			m := &machine.Machine{Request: provider.Request{Ref: provider.Ref{ID: "m"}, Offering: "small", Domain: "a"},
 				Departure: machine.Departure{Cause: capacity.RemovalSurplus}, ReadyAt: epoch.Add(-time.Hour)}
 			m.RanEmpty = cluster.demand.RanEmpty(m)
-			u.removed(epoch, m)
-			u.launched(epoch.Add(time.Second), plan.Launch{Offering: c.launched, Domain: "a", Allotment: plan.Allotment{Pods: map[string]int32{"n": 1}}})
-			if got := u.delay(m.Pool()); got > e.shared.Policy.ConsolidationDelay != c.flaps {
+			u.Removed(epoch, m)
+			u.Launched(epoch.Add(time.Second), plan.Launch{Offering: c.launched, Domain: "a", Allotment: plan.Allotment{Pods: map[string]int32{"n": 1}}})
+			if got := u.Delay(m.Pool()); got > e.shared.Policy.ConsolidationDelay != c.flaps {
 				t.Errorf("the delay of the pool is %s, want it to be longer: %v", got, c.flaps)
 			}
-			if got := u.delay(stock.Pool{Offering: "large", Domain: "a"}); got != e.shared.Policy.ConsolidationDelay {
+			if got := u.Delay(stock.Pool{Offering: "large", Domain: "a"}); got != e.shared.Policy.ConsolidationDelay {
 				t.Errorf("the delay of another pool is %s", got)
 			}
 		})

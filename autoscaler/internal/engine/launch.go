@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/failures"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
@@ -25,10 +26,10 @@ import (
 type launcher struct {
 	*scope.Scope
 	demand       *demand.Demand
-	flapping     *flapping
+	flapping     *failures.Flapping
 	machines     *machines
 	keeping      *keeping
-	setbacks     *setbacks
+	setbacks     *failures.Setbacks
 	reservations *reservations
 }
 
@@ -45,7 +46,7 @@ func (s launcher) allot(now time.Time, p *plan.Plan) {
 		s.demand.Allot(now, m, next.Pods)
 		for _, need := range next.Full {
 			if !slices.Contains(m.Allotment.Full, need) {
-				s.setbacks.missed(now, need)
+				s.setbacks.Missed(now, need)
 			}
 		}
 		m.Allotment = next
@@ -82,20 +83,20 @@ func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected 
 	}
 	groups := map[string]string{} // the first machine of each
 	trials, launched := s.machines.trials(), map[stock.Pool][]*machine.Machine{}
-	probed := s.machines.failing.probes(s.machines.Sorted())
+	probed := s.machines.failing.Probes(s.machines.Sorted())
 	for _, l := range p.Launches {
 		gang, at := s.gang(l), stock.Pool{Offering: l.Offering, Domain: l.Domain}
 		i, found := positions[l.Offering]
 		if !found {
 			continue
 		}
-		failing := s.machines.failing.among(areasOf(at, offering.ZoneIn(&offerings[i], offering.DomainOf(&offerings[i], l.Domain))))
-		if pauses := s.machines.backoffs.covering(at); gang == "" {
+		failing := s.machines.failing.Among(failures.AreasOf(at, offering.ZoneIn(&offerings[i], offering.DomainOf(&offerings[i], l.Domain))))
+		if pauses := s.machines.backoffs.Covering(at); gang == "" {
 			if probed.HasAny(failing...) {
 				s.Wake(now) // the next plan has other places for the pods
 				continue
 			}
-			if slices.ContainsFunc(pauses, func(b *backoff) bool { return trials[b] }) {
+			if slices.ContainsFunc(pauses, func(b *failures.Backoff) bool { return trials[b] }) {
 				continue // wait for the result of the first launch
 			}
 			for _, b := range pauses {
@@ -104,17 +105,17 @@ func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected 
 		}
 		m := s.request(now, &offerings[i], l, expected[l.Offering])
 		m.Probe = len(failing) > 0
-		probed.Insert(s.machines.failing.tested(areasOfMachine(m))...)
+		probed.Insert(s.machines.failing.Tested(failures.AreasOfMachine(m))...)
 		s.machines.corrections.expect(m)
 		if offerings[i].Atomic && gang != "" {
 			groups[gang] = cmp.Or(groups[gang], m.ID)
 			m.Group = groups[gang]
 		}
 		// A consolidation launches machines without new demand, and so does a test of a setback.
-		if l.Allotment.Keeps == 0 && len(l.Trial) == 0 && !slices.ContainsFunc(s.setbacks.all, func(b record.Setback) bool { return l.Allotment.Pods[b.Need] > 0 }) {
+		if l.Allotment.Keeps == 0 && len(l.Trial) == 0 && !slices.ContainsFunc(s.setbacks.All, func(b record.Setback) bool { return l.Allotment.Pods[b.Need] > 0 }) {
 			s.keeping.launched(now, at)
 			if !p.Wasteful {
-				s.flapping.launched(now, l)
+				s.flapping.Launched(now, l)
 			}
 		}
 		launched[at] = append(launched[at], m)

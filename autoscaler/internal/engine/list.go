@@ -85,7 +85,7 @@ func (s *machines) missing(now, started time.Time, m *machine.Machine) {
 	case m.State == machine.Failed && accepted:
 		s.release(now, m)
 	case m.State == machine.Requested && m.Retried:
-	case m.State == machine.Requested && !m.AcceptedAt.IsZero() && !m.AcceptedAt.After(started) && s.backoffs.failedBeside(m):
+	case m.State == machine.Requested && !m.AcceptedAt.IsZero() && !m.AcceptedAt.After(started) && s.backoffs.FailedBeside(m):
 		s.terminate(now, m, "another launch there has failed, and the provider does not list this one")
 	case m.Since.Before(started) && (m.Up() || m.BeingAdopted() || accepted && m.State != machine.Requested):
 		s.remove(now, m, "the provider has lost it")

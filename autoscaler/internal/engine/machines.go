@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/failures"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
@@ -19,12 +20,12 @@ type machines struct {
 	*scope.Scope
 	machine.Index
 	demand        *demand.Demand
-	flapping      *flapping
-	backoffs      backoffs
-	interruptions interruptions
-	late          lateness
-	failing       failing
-	evidence      evidence
+	flapping      *failures.Flapping
+	backoffs      failures.Backoffs
+	interruptions failures.Interruptions
+	late          failures.Lateness
+	failing       failures.Failing
+	evidence      failures.Evidence
 	handover      handover
 	corrections   *corrections
 	// listIncomplete: most machines were missing in the provider's last list.
@@ -32,9 +33,9 @@ type machines struct {
 }
 
 // newMachines returns the state of a cluster without machines.
-func newMachines(s *scope.Scope, d *demand.Demand, flapping *flapping) *machines {
-	return &machines{Scope: s, demand: d, flapping: flapping, backoffs: newBackoffs(s), late: lateness{}, interruptions: newInterruptions(s),
-		corrections: &corrections{Scope: s}, evidence: newEvidence(s, d), failing: newFailing(s)}
+func newMachines(s *scope.Scope, d *demand.Demand, flapping *failures.Flapping) *machines {
+	return &machines{Scope: s, demand: d, flapping: flapping, backoffs: failures.NewBackoffs(s), late: failures.Lateness{}, interruptions: failures.NewInterruptions(s),
+		corrections: &corrections{Scope: s}, evidence: failures.NewEvidence(s, d), failing: failures.NewFailing(s)}
 }
 
 func (s *machines) add(m *machine.Machine) {
@@ -91,7 +92,7 @@ func (s *machines) terminate(now time.Time, m *machine.Machine, why string) {
 // fail terminates a machine that never became Ready. It remains visible for a while.
 func (s *machines) fail(now time.Time, m *machine.Machine, why string) {
 	m.Message, m.Allotment = why, plan.Allotment{}
-	s.flapping.expectLaunch()
+	s.flapping.ExpectLaunch()
 	s.enter(now, m, machine.Failed, why)
 	s.call(m)
 }
@@ -107,7 +108,7 @@ func (s *machines) revoke(now time.Time, m *machine.Machine, why string) {
 // leave records that a machine has to be replaced.
 func (s *machines) leave(now time.Time, m *machine.Machine, cause capacity.RemovalCause, why string) {
 	m.Cause, m.CausedAt = cause, now
-	s.flapping.expectLaunch()
+	s.flapping.ExpectLaunch()
 	s.Remark(m, why)
 	s.Changed()
 }
@@ -124,16 +125,16 @@ func (s *machines) removeDeleted(now time.Time, m *machine.Machine, why string) 
 	s.remove(now, m, why)
 	s.Tombstones[m.ID] = now
 	if o := s.Offering(m.Offering); o != nil && o.Prepaid && m.State != machine.Failed && !m.LaunchedAt.IsZero() {
-		s.backoffs.end(m.Pool()) // its stock is free
+		s.backoffs.End(m.Pool()) // its stock is free
 	}
 }
 
 // expire ends the states that have a time limit.
 func (s *machines) expire(now time.Time) {
-	s.backoffs.expire(now, s.trials())
-	slowest := slowestStarts(s.Sorted())
+	s.backoffs.Expire(now, s.trials())
+	slowest := failures.SlowestStarts(s.Sorted())
 	for _, m := range s.Sorted() {
-		s.evidence.follow(now, m)
+		s.evidence.Follow(now, m)
 		if m.InFlight() {
 			s.expireStart(now, m, slowest)
 		}
@@ -148,25 +149,25 @@ func (s *machines) expire(now time.Time) {
 			s.terminate(now, m, "failed long enough ago")
 		}
 	}
-	s.failing.update(now, s.Sorted(), s.evidence)
+	s.failing.Update(now, s.Sorted(), s.evidence)
 }
 
 // expireStart applies the time limit of a machine on its way. Each state has its own.
 func (s *machines) expireStart(now time.Time, m *machine.Machine, slowest map[string]time.Duration) {
-	switch limit := s.late.limit(s.Scope, m, slowest); {
-	case m.BeingAdopted() && !s.evidence.absent(m):
+	switch limit := s.late.Limit(s.Scope, m, slowest); {
+	case m.BeingAdopted() && !s.evidence.Absent(m):
 		old := !s.Before(now, times.Latest(m.RequestedAt.Add(2*limit), m.LaunchedAt.Add(s.Policy.SettleTime)))
-		if m.State == machine.Registered && (old || s.evidence.diedInService(m)) {
+		if m.State == machine.Registered && (old || s.evidence.DiedInService(m)) {
 			m.Message = ""
 			s.enter(now, m, machine.Active, "its Node is too old to be starting, and counts as one that is no longer Ready")
 		}
 	case m.State == machine.Requested:
-		if limit = s.Policy.RegistrationDeadline; s.evidence.downFor(now, m, m.RequestedAt, limit) {
+		if limit = s.Policy.RegistrationDeadline; s.evidence.DownFor(now, m, m.RequestedAt, limit) {
 			s.fail(now, m, fmt.Sprintf("the provider has not launched it within %s", limit))
 		}
-	case m.State == machine.Launched && s.evidence.downFor(now, m, m.LaunchedAt, limit):
+	case m.State == machine.Launched && s.evidence.DownFor(now, m, m.LaunchedAt, limit):
 		s.failLate(now, m, fmt.Sprintf("no Ready node within %s of its launch", limit))
-	case m.State == machine.Registered && s.evidence.downFor(now, m, m.Since, 2*limit):
+	case m.State == machine.Registered && s.evidence.DownFor(now, m, m.Since, 2*limit):
 		s.failLate(now, m, fmt.Sprintf("no Ready node within %s of its registration", 2*limit))
 	}
 }
@@ -181,17 +182,17 @@ func (s *machines) prove(now time.Time, m *machine.Machine) {
 	switch pods, surveyed := s.demand.Last.Standing[m.ID]; {
 	case len(pods) > 0:
 		m.Unproven = false
-		s.failing.work(now, m)
+		s.failing.Work(now, m)
 	case surveyed && s.ReportedFor(now, m.ReadyAt, s.Policy.SettleTime):
 		m.Unproven = false
-		s.failing.fail(now, m)
+		s.failing.Fail(now, m)
 		s.Remark(m, "it counts as a failed launch: its Node was late, and has got no pod")
 	}
 }
 
 func (s *machines) failLate(now time.Time, m *machine.Machine, why string) {
-	s.backoffs.failLate(now, m, why, s.late.missed(now, m))
-	s.failing.fail(now, m)
+	s.backoffs.FailLate(now, m, why, s.late.Missed(now, m))
+	s.failing.Fail(now, m)
 	s.fail(now, m, why)
 }
 
@@ -216,11 +217,11 @@ func (s *machines) followSurvey(standing map[string]map[string]int32) {
 }
 
 // trials returns the pauses after which a launch is being tried again.
-func (s *machines) trials() map[*backoff]bool {
-	out := map[*backoff]bool{}
+func (s *machines) trials() map[*failures.Backoff]bool {
+	out := map[*failures.Backoff]bool{}
 	for _, m := range s.Sorted() {
 		if m.State == machine.Requested {
-			for _, b := range s.backoffs.covering(m.Pool()) {
+			for _, b := range s.backoffs.Covering(m.Pool()) {
 				out[b] = true
 			}
 		}

@@ -31,6 +31,6 @@ func markPartial(d *demand.Demand, machines *machines, verdicts []plan.Verdict) 
 			m.Awaits = n.ID
 		}
 		// If the need still waits although no launch has failed, the nodes may not suit it. Launching them again soon would be flapping.
-		m.Partial = m.Awaits != "" && (!waits[m.Awaits] || machines.backoffs.has(m.Pool()))
+		m.Partial = m.Awaits != "" && (!waits[m.Awaits] || machines.backoffs.Has(m.Pool()))
 	}
 }

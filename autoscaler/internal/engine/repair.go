@@ -57,7 +57,7 @@ func (s *repairs) run(now time.Time) {
 			// The pods of a local volume can run nowhere else, so a repair would only destroy their data.
 			allowed = anyReady && running == 0 && !s.Before(now, s.lastAt.Add(outagePause)) && s.brakes.demand.Last.Local()[m.ID] == 0
 		}
-		if allowed && running < limit && !s.brakes.stop(repair) && s.machines.evidence.downFor(now, m, m.UnreadySince, s.Policy.UnreadyAfter) {
+		if allowed && running < limit && !s.brakes.stop(repair) && s.machines.evidence.DownFor(now, m, m.UnreadySince, s.Policy.UnreadyAfter) {
 			running++
 			s.start(now, m)
 		}

@@ -58,7 +58,7 @@ func (e *Engine) Restore(now time.Time, saved Saved) {
 }
 
 func (c *cluster) restore(now time.Time, rec *record.Record) {
-	c.brakes.grants, c.setbacks.all, c.sessions.Former, c.reclaims.all = rec.Grants, rec.Setbacks, rec.Former, nil
+	c.brakes.grants, c.setbacks.All, c.sessions.Former, c.reclaims.all = rec.Grants, rec.Setbacks, rec.Former, nil
 	c.outlook.returnedAt = now
 	c.Contact.MovedAt = times.NotAfter(now, rec.MovedAt)
 	c.machines.corrections.set(rec.Corrections)
@@ -83,7 +83,7 @@ func (c *cluster) restore(now time.Time, rec *record.Record) {
 			c.machines.handover.listFirst(now, c.Scope)
 		}
 		if c.machines.add(m); m.State == machine.Failed && m.LaunchedAt.IsZero() {
-			c.machines.backoffs.fail(m.Since, m, strings.TrimPrefix(m.Message, failedPrefix))
+			c.machines.backoffs.Fail(m.Since, m, strings.TrimPrefix(m.Message, failedPrefix))
 		}
 	}
 	for _, stored := range rec.Reclaims {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/failures"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
@@ -17,7 +18,7 @@ import (
 type retiring struct {
 	*scope.Scope
 	machines *machines
-	flapping *flapping
+	flapping *failures.Flapping
 	reserved *reservations
 	all      []plan.Retiring
 }
@@ -47,7 +48,7 @@ func (r *retiring) set(now time.Time, machines []plan.Retiring) {
 	r.Publish()
 	for _, was := range last {
 		if m, is := r.machines.ByID[was.Machine], r.of(was.Machine); was.Fits && m != nil && m.State == machine.Active && (is == nil || !is.Fits) {
-			r.flapping.used(now, m.Pool(), 1) // the demand is back
+			r.flapping.Used(now, m.Pool(), 1) // the demand is back
 		}
 	}
 }

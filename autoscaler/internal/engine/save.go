@@ -11,7 +11,7 @@ import (
 // record returns a copy of the state to store, so that it can be written while the engine continues.
 func (c *cluster) record() *record.Record {
 	out := &record.Record{Cluster: c.ID, Grants: slices.Clone(c.brakes.grants), Former: c.sessions.Former,
-		Setbacks: slices.Clone(c.setbacks.all)}
+		Setbacks: slices.Clone(c.setbacks.All)}
 	record.SetMachines(out, c.machines.Sorted())
 	for _, m := range c.machines.Sorted() {
 		if m.InFlight() && !m.RequestedAt.After(c.Contact.MovedAt) {

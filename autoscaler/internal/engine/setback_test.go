@@ -15,9 +15,9 @@ func TestAHostPortSetbackLastsADay(t *testing.T) {
 	now := time.Unix(0, 0)
 	c := New(scope.Policy{}, nil, nil).cluster("east", now)
 	c.demand.Restore(now, message.Detailed{RollUp: &message.RollUp{Needs: []capacity.Need{{ID: "n", Count: 1, Pending: 1}}}})
-	c.setbacks.add(now, []plan.Setback{{Need: "n", HostPort: true}})
+	c.setbacks.Add(now, []plan.Setback{{Need: "n", HostPort: true}})
 	for after, want := range map[time.Duration]bool{0: true, 23 * time.Hour: true, 25 * time.Hour: false} {
-		if got := c.setbacks.current(now.Add(after)); len(got) != 1 || got[0].HostPort != want || got[0].Closed {
+		if got := c.setbacks.Current(now.Add(after)); len(got) != 1 || got[0].HostPort != want || got[0].Closed {
 			t.Errorf("after %s: %+v, want HostPort %v, and not Closed", after, got, want)
 		}
 	}
@@ -29,12 +29,12 @@ func TestNodesAreTriedWithMorePodsAfterAPause(t *testing.T) {
 	c := New(scope.Policy{}, nil, nil).cluster("east", now)
 	c.demand.Restore(now, message.Detailed{RollUp: &message.RollUp{Needs: []capacity.Need{{ID: "n", Count: 9, Pending: 3}}}})
 	for _, pause := range []time.Duration{10 * time.Minute, time.Hour} {
-		c.setbacks.add(now, []plan.Setback{{Need: "n", Offering: "o", Domain: "d", Pods: 3}})
-		if got := c.setbacks.current(now.Add(pause - time.Second)); len(got) != 1 || got[0].Pods != 3 || got[0].Closed {
+		c.setbacks.Add(now, []plan.Setback{{Need: "n", Offering: "o", Domain: "d", Pods: 3}})
+		if got := c.setbacks.Current(now.Add(pause - time.Second)); len(got) != 1 || got[0].Pods != 3 || got[0].Closed {
 			t.Errorf("before %s are over: %+v, want three pods, and not Closed", pause, got)
 		}
 		now = now.Add(pause)
-		if got := c.setbacks.current(now); len(got) != 0 {
+		if got := c.setbacks.Current(now); len(got) != 0 {
 			t.Errorf("after %s: %+v, want none", pause, got)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/failures"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
@@ -19,7 +20,7 @@ import (
 // surplus removes the machines that the plans of a cluster do not need: the causes Surplus and Consolidated.
 type surplus struct {
 	*scope.Scope
-	flapping *flapping
+	flapping *failures.Flapping
 	keeping  *keeping
 	machines *machines
 	reclaims *reclaims
@@ -97,7 +98,7 @@ func (s *surplus) delayEnds(now time.Time, at stock.Pool, set plan.ReclaimSet, a
 	}
 	reserved, until := s.reserved.kept(at)
 	for i, since := range ages {
-		delay := s.flapping.delay(at)
+		delay := s.flapping.Delay(at)
 		if i < partial {
 			delay = s.Policy.ConsolidationDelay
 		} else if i >= len(ages)-kept {
@@ -174,7 +175,7 @@ func (s *surplus) adjust(now time.Time, at stock.Pool, set plan.ReclaimSet) []ti
 		s.Publish()
 	}
 	spare := min(int(set.Count), len(free))
-	s.flapping.used(now, at, len(s.ages[at])-spare)
+	s.flapping.Used(now, at, len(s.ages[at])-spare)
 	s.keeping.setIdle(now, at, s.idle(set))
 	ages := resized(s.ages[at], spare, now)
 	r.exempt = 0

@@ -17,7 +17,7 @@ import (
 func (c *cluster) restoreFlat(now time.Time, setbacks []plan.Setback) {
 	// Without them, nodes would be launched again for pods that new nodes have not helped.
 	if c.demand.Known {
-		c.setbacks.add(now, setbacks)
+		c.setbacks.Add(now, setbacks)
 	}
 	// That release had no queue, so nothing else repeats a launch that the provider has refused.
 	for _, m := range c.machines.Sorted() {

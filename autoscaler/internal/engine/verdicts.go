@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/failures"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
@@ -21,9 +22,9 @@ import (
 type verdicts struct {
 	*scope.Scope
 	demand      *demand.Demand
-	setbacks    *setbacks
-	backoffs    backoffs
-	failing     failing
+	setbacks    *failures.Setbacks
+	backoffs    failures.Backoffs
+	failing     failures.Failing
 	corrections *corrections
 	all         []plan.Verdict
 	wants       []plan.Want
@@ -45,8 +46,8 @@ func (s *verdicts) set(now time.Time, all []plan.Verdict) {
 	for i := range all {
 		v := &all[i]
 		if v.Short > 0 {
-			usable := func(a area) bool { return mayRunIn(a, s.demand.Needs[v.NeedID], expected()) }
-			reasons := []string{v.Reason, s.setbacks.nextTry(now, v.NeedID), s.preempted, s.backoffs.describe(now, v.Nearest, usable), s.failing.reason(usable)}
+			usable := func(a failures.Area) bool { return failures.MayRunIn(a, s.demand.Needs[v.NeedID], expected()) }
+			reasons := []string{v.Reason, s.setbacks.NextTry(now, v.NeedID), s.preempted, s.backoffs.Describe(now, v.Nearest, usable), s.failing.Reason(usable)}
 			v.Reason = strings.Join(slices.DeleteFunc(reasons, func(r string) bool { return r == "" }), "; ")
 		}
 		if s.Policy.DryRun {

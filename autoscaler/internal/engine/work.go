@@ -147,7 +147,7 @@ func (o outbox) Terminate(cluster, id string) (call Call) {
 	if m == nil || c.halted != nil || c.Pending.Calls[id] || c.Pending.Storing[id] {
 		return call
 	}
-	if m.Ending() && c.machines.evidence.mayEnd(m) { // otherwise the next list repeats the call
+	if m.Ending() && c.machines.evidence.MayEnd(m) { // otherwise the next list repeats the call
 		call.Requests = []provider.Request{m.Request}
 	}
 	return call

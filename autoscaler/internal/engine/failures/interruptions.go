@@ -1,4 +1,4 @@
-package engine
+package failures
 
 import (
 	"time"
@@ -13,14 +13,14 @@ const (
 	maxCalmTime = 2 * time.Hour
 )
 
-// interruptions has the spot pools that were interrupted lately. It is not stored.
-type interruptions struct {
+// Interruptions has the spot pools that were interrupted lately. It is not stored.
+type Interruptions struct {
 	*scope.Scope
 	of map[stock.Pool]unrest
 }
 
-// newInterruptions returns the state in which all pools are calm.
-func newInterruptions(s *scope.Scope) interruptions { return interruptions{s, map[stock.Pool]unrest{}} }
+// NewInterruptions returns the state in which all pools are calm.
+func NewInterruptions(s *scope.Scope) Interruptions { return Interruptions{s, map[stock.Pool]unrest{}} }
 
 type unrest struct {
 	// at is when the pool was last interrupted, or was sold out after that.
@@ -32,8 +32,8 @@ func (u unrest) until() time.Time { return u.at.Add(u.calm) }
 
 func (u unrest) forgotten(now time.Time) bool { return now.Sub(u.until()) >= calmTime }
 
-// record records an interruption.
-func (s interruptions) record(now time.Time, at stock.Pool) {
+// Record records an interruption.
+func (s Interruptions) Record(now time.Time, at stock.Pool) {
 	switch last := s.of[at]; {
 	case last.forgotten(now):
 		s.of[at] = unrest{now, calmTime}
@@ -44,8 +44,8 @@ func (s interruptions) record(now time.Time, at stock.Pool) {
 	}
 }
 
-// avoided returns the domains that have not been calm for long enough, by offering.
-func (s interruptions) avoided(now time.Time) map[string][]string {
+// Avoided returns the domains that have not been calm for long enough, by offering.
+func (s Interruptions) Avoided(now time.Time) map[string][]string {
 	out := map[string][]string{}
 	for _, at := range stock.SortedPools(s.of) {
 		if s.Offering(at.Offering) != nil && s.Stock.Total(at) == 0 {

@@ -1,4 +1,4 @@
-package engine
+package failures
 
 import (
 	"time"
@@ -8,8 +8,8 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 )
 
-// lateness has, by startKey, how often in a row machines have missed their deadline. It is not stored.
-type lateness map[string]lateStarts
+// Lateness has, by startKey, how often in a row machines have missed their deadline. It is not stored.
+type Lateness map[string]lateStarts
 
 type lateStarts struct {
 	failures int
@@ -29,23 +29,23 @@ func startKey(m *machine.Machine) string {
 	return m.Offering
 }
 
-// missed records that a machine has missed its deadline, and returns how often that has happened. Machines that were launched together count once.
-func (l lateness) missed(now time.Time, m *machine.Machine) int {
+// Missed records that a machine has missed its deadline, and returns how often that has happened. Machines that were launched together count once.
+func (l Lateness) Missed(now time.Time, m *machine.Machine) int {
 	if last := l[startKey(m)]; !m.RequestedAt.Before(last.at) {
 		l[startKey(m)] = lateStarts{last.failures + 1, now, m.Offering}
 	}
 	return l[startKey(m)].failures
 }
 
-// punctual records that a machine has not needed a longer deadline.
-func (l lateness) punctual(m *machine.Machine) {
+// Punctual records that a machine has not needed a longer deadline.
+func (l Lateness) Punctual(m *machine.Machine) {
 	if l[startKey(m)].offering == m.Offering {
 		delete(l, startKey(m))
 	}
 }
 
-// slowestStarts returns the longest time that an Active machine may have taken to become Ready, by offering.
-func slowestStarts(machines []*machine.Machine) map[string]time.Duration {
+// SlowestStarts returns the longest time that an Active machine may have taken to become Ready, by offering.
+func SlowestStarts(machines []*machine.Machine) map[string]time.Duration {
 	slowest := map[string]time.Duration{}
 	for _, m := range machines {
 		if m.State == machine.Active {
@@ -55,9 +55,9 @@ func slowestStarts(machines []*machine.Machine) map[string]time.Duration {
 	return slowest
 }
 
-// limit returns how long a machine may stay Launched or Registered. It is Policy.RegistrationDeadline only if other nodes have shown
+// Limit returns how long a machine may stay Launched or Registered. It is Policy.RegistrationDeadline only if other nodes have shown
 // that this is ample: a slow machine that is terminated is paid for, and the next one is as slow.
-func (l lateness) limit(s *scope.Scope, m *machine.Machine, slowest map[string]time.Duration) time.Duration {
+func (l Lateness) Limit(s *scope.Scope, m *machine.Machine, slowest map[string]time.Duration) time.Duration {
 	limit := s.Policy.RegistrationDeadline
 	if took, known := slowest[m.Offering]; !known || took > limit/2 {
 		limit *= 2

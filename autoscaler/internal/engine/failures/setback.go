@@ -1,4 +1,4 @@
-package engine
+package failures
 
 import (
 	"slices"
@@ -30,30 +30,30 @@ func retryPause(failures int) time.Duration {
 	return min(pause, retryMax)
 }
 
-// setbacks are a cluster's limits for launches, because pods stayed pending in spite of new nodes.
-type setbacks struct {
+// Setbacks are a cluster's limits for launches, because pods stayed pending in spite of new nodes.
+type Setbacks struct {
 	*scope.Scope
 	demand   *demand.Demand
 	machines *machine.Index
 	stalls   stalls
-	all      []record.Setback
+	All      []record.Setback
 }
 
-// newSetbacks returns the state without setbacks.
-func newSetbacks(s *scope.Scope, d *demand.Demand, machines *machine.Index) *setbacks {
-	return &setbacks{Scope: s, demand: d, machines: machines}
+// NewSetbacks returns the state without setbacks.
+func NewSetbacks(s *scope.Scope, d *demand.Demand, machines *machine.Index) *Setbacks {
+	return &Setbacks{Scope: s, demand: d, machines: machines}
 }
 
-// current returns the setbacks for a plan, after it has removed those that are over or have turned out to be wrong.
-func (s *setbacks) current(now time.Time) (out []plan.Setback) {
+// Current returns the setbacks for a plan, after it has removed those that are over or have turned out to be wrong.
+func (s *Setbacks) Current(now time.Time) (out []plan.Setback) {
 	if !s.demand.Known {
 		return nil
 	}
 	s.forget(s.stalls.ended(s.demand, s.machines))
 	s.prune()
 	searching := map[string]bool{}
-	for i := range s.all {
-		if b := &s.all[i]; isSearch(*b) {
+	for i := range s.All {
+		if b := &s.All[i]; isSearch(*b) {
 			searching[b.Need] = true
 			if running := s.demand.Running(b.Need); b.Until.IsZero() || s.Before(now, b.Until) && running <= b.Running {
 				b.Running = running
@@ -62,7 +62,7 @@ func (s *setbacks) current(now time.Time) (out []plan.Setback) {
 			}
 		}
 	}
-	for _, b := range s.all {
+	for _, b := range s.All {
 		next := plan.Setback{Need: b.Need, Offering: b.Offering, Domain: b.Domain, Pods: b.Pods, Closed: isFailure(b) && b.Failures > 0}
 		if isSearch(b) {
 			next.Closed, next.HostPort = !b.Until.IsZero(), s.Before(now, b.PortUntil)
@@ -75,16 +75,16 @@ func (s *setbacks) current(now time.Time) (out []plan.Setback) {
 	return out
 }
 
-func (s *setbacks) remove(matches func(record.Setback) bool) {
-	before := len(s.all)
-	if s.all = slices.DeleteFunc(s.all, matches); len(s.all) != before {
+func (s *Setbacks) remove(matches func(record.Setback) bool) {
+	before := len(s.All)
+	if s.All = slices.DeleteFunc(s.All, matches); len(s.All) != before {
 		s.Store()
 	}
 }
 
 // prune removes the setbacks of needs that are gone, searches without pending pods, and failures of pools whose trial has got a pod.
-func (s *setbacks) prune() {
-	if len(s.all) == 0 {
+func (s *Setbacks) prune() {
+	if len(s.All) == 0 {
 		return
 	}
 	passed := map[record.Setback]bool{}
@@ -102,7 +102,7 @@ func (s *setbacks) prune() {
 }
 
 // forget removes all that was learned about the needs.
-func (s *setbacks) forget(needs []string) {
+func (s *Setbacks) forget(needs []string) {
 	if len(needs) == 0 {
 		return
 	}
@@ -118,10 +118,10 @@ func (s *setbacks) forget(needs []string) {
 }
 
 // resume ends the pause of a search, and opens the pools that have been closed for longest.
-func (s *setbacks) resume(search *record.Setback) {
+func (s *Setbacks) resume(search *record.Setback) {
 	var closed []*record.Setback
-	for i := range s.all {
-		if b := &s.all[i]; b.Need == search.Need && isFailure(*b) && b.Failures > 0 {
+	for i := range s.All {
+		if b := &s.All[i]; b.Need == search.Need && isFailure(*b) && b.Failures > 0 {
 			closed = append(closed, b)
 		}
 	}
@@ -133,9 +133,9 @@ func (s *setbacks) resume(search *record.Setback) {
 	s.Store()
 }
 
-// nextTry describes when another node is launched for a need that the last ones have not helped.
-func (s *setbacks) nextTry(now time.Time, need string) string {
-	for _, b := range s.all {
+// NextTry describes when another node is launched for a need that the last ones have not helped.
+func (s *Setbacks) NextTry(now time.Time, need string) string {
+	for _, b := range s.All {
 		if b.Need == need && isSearch(b) && now.Before(b.Until) {
 			return "another node is tried after " + b.Until.UTC().Format(time.TimeOnly) + " UTC"
 		}
@@ -143,18 +143,18 @@ func (s *setbacks) nextTry(now time.Time, need string) string {
 	return ""
 }
 
-// add stores the setbacks of a plan, after its allotments.
-func (s *setbacks) add(now time.Time, learned []plan.Setback) {
+// Add stores the setbacks of a plan, after its allotments.
+func (s *Setbacks) Add(now time.Time, learned []plan.Setback) {
 	for _, l := range learned {
-		i := slices.IndexFunc(s.all, func(b record.Setback) bool {
+		i := slices.IndexFunc(s.All, func(b record.Setback) bool {
 			return b.Need == l.Need && b.Offering == l.Offering && b.Domain == l.Domain
 		})
 		again := i >= 0
 		if !again {
-			i = len(s.all)
-			s.all = append(s.all, record.Setback{Need: l.Need, Offering: l.Offering, Domain: l.Domain})
+			i = len(s.All)
+			s.All = append(s.All, record.Setback{Need: l.Need, Offering: l.Offering, Domain: l.Domain})
 		}
-		b := &s.all[i]
+		b := &s.All[i]
 		if (b.Pods == 0) != (l.Pods == 0) {
 			b.Failures, b.Until, again = 0, time.Time{}, false
 		}
@@ -182,22 +182,22 @@ func (s *setbacks) add(now time.Time, learned []plan.Setback) {
 	}
 }
 
-// tried reports whether a node of the machine's pool got no pod of a need for which the machine counts as full. Its reclaim says nothing about the load.
-func (s *setbacks) tried(m *machine.Machine) bool {
-	return slices.ContainsFunc(s.all, func(b record.Setback) bool {
+// Tried reports whether a node of the machine's pool got no pod of a need for which the machine counts as full. Its reclaim says nothing about the load.
+func (s *Setbacks) Tried(m *machine.Machine) bool {
+	return slices.ContainsFunc(s.All, func(b record.Setback) bool {
 		return isFailure(b) && m.Pool() == stock.Pool{Offering: b.Offering, Domain: b.Domain} && slices.Contains(m.Allotment.Full, b.Need)
 	})
 }
 
 // emptyMachines returns how many machines got no pod of a need although they had room.
-func (s *setbacks) emptyMachines(need string) int {
+func (s *Setbacks) emptyMachines(need string) int {
 	return s.machines.Count(func(m *machine.Machine) bool {
 		return m.Allotment.Pods[need] == 0 && slices.Contains(m.Allotment.Full, need)
 	})
 }
 
-// missed records that pods of a need have stayed pending although a machine had room.
-func (s *setbacks) missed(now time.Time, need string) { s.stalls.missed(now, need, s.demand) }
+// Missed records that pods of a need have stayed pending although a machine had room.
+func (s *Setbacks) Missed(now time.Time, need string) { s.stalls.missed(now, need, s.demand) }
 
-// needsSurvey reports whether a survey may still show that the scheduler had stalled.
-func (s *setbacks) needsSurvey() bool { return len(s.stalls.last) > 0 }
+// NeedsSurvey reports whether a survey may still show that the scheduler had stalled.
+func (s *Setbacks) NeedsSurvey() bool { return len(s.stalls.last) > 0 }

@@ -1,4 +1,4 @@
-package engine
+package failures
 
 import (
 	"fmt"
@@ -13,10 +13,10 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-// flapping delays the reclaims of a pool if a machine there is drained, and another one is soon launched although the demand has not grown.
+// Flapping delays the reclaims of a pool if a machine there is drained, and another one is soon launched although the demand has not grown.
 // The cause is probably a rule that neither the planner nor the manager knows. As each round evicts pods, the delay is doubled whatever
 // the machines cost, until there was no such launch for a while. It is not stored, so a restart resets it.
-type flapping struct {
+type Flapping struct {
 	*scope.Scope
 	demand *demand.Demand
 	pools  map[stock.Pool]*flaps
@@ -24,9 +24,9 @@ type flapping struct {
 	peaks map[string]peak
 }
 
-// newFlapping returns the state in which no pool is delayed.
-func newFlapping(s *scope.Scope, d *demand.Demand) *flapping {
-	return &flapping{Scope: s, demand: d, pools: map[stock.Pool]*flaps{}}
+// NewFlapping returns the state in which no pool is delayed.
+func NewFlapping(s *scope.Scope, d *demand.Demand) *Flapping {
+	return &Flapping{Scope: s, demand: d, pools: map[stock.Pool]*flaps{}}
 }
 
 // flaps is the state of one pool.
@@ -51,16 +51,16 @@ const (
 	flappingWindow = 15 * time.Minute
 )
 
-// delay returns how long a machine of a pool has to be surplus.
-func (u *flapping) delay(at stock.Pool) time.Duration {
+// Delay returns how long a machine of a pool has to be surplus.
+func (u *Flapping) Delay(at stock.Pool) time.Duration {
 	if f := u.pools[at]; f != nil {
 		return u.Policy.ConsolidationDelay << f.level
 	}
 	return u.Policy.ConsolidationDelay
 }
 
-// remember records the demand that a plan has met. Pods that were short, for example because of a limit, count as new when they get nodes.
-func (u *flapping) remember(now time.Time, verdicts []plan.Verdict) {
+// Remember records the demand that a plan has met. Pods that were short, for example because of a limit, count as new when they get nodes.
+func (u *Flapping) Remember(now time.Time, verdicts []plan.Verdict) {
 	short := map[string]int32{}
 	for i := range verdicts {
 		short[verdicts[i].NeedID] = verdicts[i].Short
@@ -79,7 +79,7 @@ func (u *flapping) remember(now time.Time, verdicts []plan.Verdict) {
 
 // grown reports whether a need that the launch is for has more pods than before. A launch for headroom may be caused by the
 // pods of any need.
-func (u *flapping) grown(l plan.Launch) bool {
+func (u *Flapping) grown(l plan.Launch) bool {
 	headroom := u.demand.NeedOf(l.Allotment.Pods, func(n *capacity.Need) bool { return n.Headroom > 0 }) != nil
 	for id, n := range u.demand.Needs {
 		if (headroom || l.Allotment.Pods[id] > 0) && n.Count > u.peaks[id].pods {
@@ -89,11 +89,11 @@ func (u *flapping) grown(l plan.Launch) bool {
 	return false
 }
 
-// removed records that a drained machine is terminated. A later launch is no sign of flapping if it replaces the machine. Nor does
+// Removed records that a drained machine is terminated. A later launch is no sign of flapping if it replaces the machine. Nor does
 // flapping begin with a machine whose pods had ended by themselves, as during a rollout, or that never had any.
-func (u *flapping) removed(now time.Time, m *machine.Machine) {
+func (u *Flapping) Removed(now time.Time, m *machine.Machine) {
 	if m.Cause == capacity.RemovalReplaced || m.Cause == capacity.RemovalInterrupted || m.Partial ||
-		m.RanEmpty && u.delay(m.Pool()) == u.Policy.ConsolidationDelay {
+		m.RanEmpty && u.Delay(m.Pool()) == u.Policy.ConsolidationDelay {
 		return
 	}
 	if u.pools[m.Pool()] == nil {
@@ -103,41 +103,41 @@ func (u *flapping) removed(now time.Time, m *machine.Machine) {
 	f.reclaimed, f.reclaimedAt = true, now
 }
 
-// expectLaunch records that the next launch replaces a machine. It may be in any pool.
-func (u *flapping) expectLaunch() {
+// ExpectLaunch records that the next launch replaces a machine. It may be in any pool.
+func (u *Flapping) ExpectLaunch() {
 	for _, f := range u.pools {
 		f.reclaimed = false
 	}
 }
 
-// launched compares a launch with the last machine that was reclaimed in its pool: if the delay had lasted until now, the machine
+// Launched compares a launch with the last machine that was reclaimed in its pool: if the delay had lasted until now, the machine
 // would still be there. So it increases the delay.
-func (u *flapping) launched(now time.Time, l plan.Launch) {
+func (u *Flapping) Launched(now time.Time, l plan.Launch) {
 	at := stock.Pool{Offering: l.Offering, Domain: l.Domain}
 	f := u.pools[at]
 	if f == nil || !f.reclaimed || now.Sub(f.reclaimedAt) >= flappingWindow || u.grown(l) {
 		return
 	}
-	surplus := now.Sub(f.reclaimedAt) + u.delay(at)
-	for f.level++; f.level < maxFlapping && u.delay(at) < surplus; {
+	surplus := now.Sub(f.reclaimedAt) + u.Delay(at)
+	for f.level++; f.level < maxFlapping && u.Delay(at) < surplus; {
 		f.level++
 	}
 	f.level, f.raisedAt, f.reclaimed = min(f.level, maxFlapping), now, false
 	u.Note("", fmt.Sprintf("a machine of %s in %s was reclaimed and is needed again although no need has grown: from now on a "+
-		"machine there has to be surplus for %s", at.Offering, at.Domain, u.delay(at)))
+		"machine there has to be surplus for %s", at.Offering, at.Domain, u.Delay(at)))
 }
 
-// used records that surplus machines of a pool are in use again, which extends its delay.
-func (u *flapping) used(now time.Time, at stock.Pool, machines int) {
+// Used records that surplus machines of a pool are in use again, which extends its delay.
+func (u *Flapping) Used(now time.Time, at stock.Pool, machines int) {
 	if f := u.pools[at]; f != nil && machines > 0 {
 		f.raisedAt = now
 	}
 }
 
-// expire resets the delays after long enough.
-func (u *flapping) expire(now time.Time) {
+// Expire resets the delays after long enough.
+func (u *Flapping) Expire(now time.Time) {
 	maps.DeleteFunc(u.pools, func(at stock.Pool, f *flaps) bool {
-		if f.level > 0 && !u.Before(now, f.raisedAt.Add(max(flappingWindow, 4*u.delay(at)))) {
+		if f.level > 0 && !u.Before(now, f.raisedAt.Add(max(flappingWindow, 4*u.Delay(at)))) {
 			f.level = 0
 		}
 		return f.level == 0 && now.Sub(f.reclaimedAt) >= flappingWindow

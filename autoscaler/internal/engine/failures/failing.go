@@ -1,4 +1,4 @@
-package engine
+package failures
 
 import (
 	"cmp"
@@ -33,27 +33,27 @@ const (
 	shortestProbe = time.Minute
 )
 
-// area is a zone, an offering or a pool. The other fields are empty.
-type area struct {
+// Area is a zone, an offering or a pool. The other fields are empty.
+type Area struct {
 	zone string
 	stock.Pool
 }
 
-func areasOf(at stock.Pool, zone string) [3]area {
-	return [...]area{{zone: cmp.Or(zone, at.Domain)}, {Pool: stock.Pool{Offering: at.Offering}}, {Pool: at}}
+func AreasOf(at stock.Pool, zone string) [3]Area {
+	return [...]Area{{zone: cmp.Or(zone, at.Domain)}, {Pool: stock.Pool{Offering: at.Offering}}, {Pool: at}}
 }
 
-// failing has the areas whose machines do not become Ready nodes. They get launches only for pods that can run nowhere else, and one at
+// Failing has the areas whose machines do not become Ready nodes. They get launches only for pods that can run nowhere else, and one at
 // a time: a probe. It is not stored. Launches that the provider refuses fail at once, and are left to backoffs.
-type failing struct {
+type Failing struct {
 	*scope.Scope
-	of map[area]failure
+	of map[Area]failure
 	// workedAt is when a Node of each area last became Ready.
-	workedAt map[area]time.Time
+	workedAt map[Area]time.Time
 }
 
-// newFailing returns the state in which no area fails.
-func newFailing(s *scope.Scope) failing { return failing{s, map[area]failure{}, map[area]time.Time{}} }
+// NewFailing returns the state in which no area fails.
+func NewFailing(s *scope.Scope) Failing { return Failing{s, map[Area]failure{}, map[Area]time.Time{}} }
 
 type failure struct {
 	times int
@@ -64,31 +64,31 @@ type failure struct {
 
 func (f failure) until() time.Time { return f.at.Add(failingTime << min(f.times-1, maxFailingDoubled)) }
 
-// fail records a machine that has not become Ready. That counts for each area in which no other one has meanwhile. Machines that were
+// Fail records a machine that has not become Ready. That counts for each area in which no other one has meanwhile. Machines that were
 // launched together count once.
-func (s failing) fail(now time.Time, m *machine.Machine) {
-	for _, a := range areasOfMachine(m) {
+func (s Failing) Fail(now time.Time, m *machine.Machine) {
+	for _, a := range AreasOfMachine(m) {
 		if last := s.of[a]; !s.workedAt[a].After(m.RequestedAt) && (m.Probe || !m.RequestedAt.Before(last.at)) {
 			s.of[a] = failure{last.times + 1, now, last.dead}
 		}
 	}
 }
 
-// work records that the Node of a machine has become Ready.
-func (s failing) work(now time.Time, m *machine.Machine) {
-	for _, a := range areasOfMachine(m) {
+// Work records that the Node of a machine has become Ready.
+func (s Failing) Work(now time.Time, m *machine.Machine) {
+	for _, a := range AreasOfMachine(m) {
 		s.workedAt[a] = now
 		delete(s.of, a)
 	}
 }
 
-// update adds the zones whose Nodes are all dead, and removes old failures.
-func (s failing) update(now time.Time, machines []*machine.Machine, e evidence) {
-	maps.DeleteFunc(s.of, func(_ area, f failure) bool { return now.Sub(f.until()) >= failingMemory })
-	alive := map[area]bool{}
+// Update adds the zones whose Nodes are all dead, and removes old failures.
+func (s Failing) Update(now time.Time, machines []*machine.Machine, e Evidence) {
+	maps.DeleteFunc(s.of, func(_ Area, f failure) bool { return now.Sub(f.until()) >= failingMemory })
+	alive := map[Area]bool{}
 	for _, m := range machines {
-		if zone := areasOfMachine(m)[0]; m.Up() {
-			alive[zone] = alive[zone] || !e.dead(now, m)
+		if zone := AreasOfMachine(m)[0]; m.Up() {
+			alive[zone] = alive[zone] || !e.Dead(now, m)
 		}
 	}
 	for zone, lives := range alive {
@@ -98,51 +98,51 @@ func (s failing) update(now time.Time, machines []*machine.Machine, e evidence) 
 	}
 }
 
-// probes returns the failing areas to which a machine is on its way.
-func (s failing) probes(machines []*machine.Machine) sets.Set[area] {
-	probed := sets.New[area]()
+// Probes returns the failing areas to which a machine is on its way.
+func (s Failing) Probes(machines []*machine.Machine) sets.Set[Area] {
+	probed := sets.New[Area]()
 	for _, m := range machines {
 		if m.Probe && m.InFlight() {
-			probed.Insert(s.tested(areasOfMachine(m))...)
+			probed.Insert(s.Tested(AreasOfMachine(m))...)
 		}
 	}
 	return probed
 }
 
-// tested returns the areas that wait for a probe with these. One of a failing offering says little about its zone.
-func (s failing) tested(areas [3]area) []area {
+// Tested returns the areas that wait for a probe with these. One of a failing offering says little about its zone.
+func (s Failing) Tested(areas [3]Area) []Area {
 	if zone, offering := areas[0], areas[1]; s.of[offering].times > 0 && !s.of[zone].dead {
 		areas[0] = offering
 	}
-	return s.among(areas)
+	return s.Among(areas)
 }
 
-// among returns those of the areas that are failing.
-func (s failing) among(areas [3]area) []area {
-	return slices.DeleteFunc(areas[:], func(a area) bool { return s.of[a].times == 0 })
+// Among returns those of the areas that are failing.
+func (s Failing) Among(areas [3]Area) []Area {
+	return slices.DeleteFunc(areas[:], func(a Area) bool { return s.of[a].times == 0 })
 }
 
-// overdue reports whether a machine is on its way to a failing area for so long that pods should not wait for it.
-func (s failing) overdue(now time.Time, m *machine.Machine, slowest map[string]time.Duration) bool {
-	if !m.InFlight() || m.State == machine.Requested || m.BeingAdopted() || len(s.among(areasOfMachine(m))) == 0 || len(slowest) == 0 {
+// Overdue reports whether a machine is on its way to a failing area for so long that pods should not wait for it.
+func (s Failing) Overdue(now time.Time, m *machine.Machine, slowest map[string]time.Duration) bool {
+	if !m.InFlight() || m.State == machine.Requested || m.BeingAdopted() || len(s.Among(AreasOfMachine(m))) == 0 || len(slowest) == 0 {
 		return false
 	}
 	usual := cmp.Or(slowest[m.Offering], slices.Max(slices.Collect(maps.Values(slowest))))
 	return s.ReportedFor(now, m.RequestedAt, max(probeFactor*usual, shortestProbe))
 }
 
-// describe sets Failing. It adds the pools that wait for a probe to Closed, and those of zones with many refusals to Avoided.
-func (s failing) describe(now time.Time, in *plan.Cluster, machines []*machine.Machine, refused backoffs) {
+// Describe sets Failing. It adds the pools that wait for a probe to Closed, and those of zones with many refusals to Avoided.
+func (s Failing) Describe(now time.Time, in *plan.Cluster, machines []*machine.Machine, refused Backoffs) {
 	refusing := refused.byZone()
 	if len(s.of)+len(refusing) == 0 {
 		return
 	}
-	probed := s.probes(machines)
+	probed := s.Probes(machines)
 	for i := range s.Stock.Offerings {
 		o := &s.Stock.Offerings[i].Offering
 		var failures map[string]int
 		for _, d := range o.Domains {
-			areas := areasOf(stock.Pool{Offering: o.Name, Domain: d.Name}, offering.ZoneIn(o, d))
+			areas := AreasOf(stock.Pool{Offering: o.Name, Domain: d.Name}, offering.ZoneIn(o, d))
 			if probed.HasAny(areas[:]...) {
 				in.Closed[o.Name] = append(in.Closed[o.Name], d.Name)
 			}
@@ -159,8 +159,8 @@ func (s failing) describe(now time.Time, in *plan.Cluster, machines []*machine.M
 	}
 }
 
-func (s failing) count(now time.Time, areas [3]area) (failures int) {
-	for _, a := range s.among(areas) {
+func (s Failing) count(now time.Time, areas [3]Area) (failures int) {
+	for _, a := range s.Among(areas) {
 		if s.Before(now, s.of[a].until()) {
 			failures += s.of[a].times
 		}
@@ -168,8 +168,8 @@ func (s failing) count(now time.Time, areas [3]area) (failures int) {
 	return failures
 }
 
-// reason tells pods that are short which of their usable areas are failing; empty if none is.
-func (s failing) reason(usable func(area) bool) string {
+// Reason tells pods that are short which of their usable areas are failing; empty if none is.
+func (s Failing) Reason(usable func(Area) bool) string {
 	var names []string
 	for a := range s.of {
 		switch {
@@ -188,20 +188,20 @@ func (s failing) reason(usable func(area) bool) string {
 	return "nodes " + strings.Join(names[:min(len(names), most)], " and ") + " have failed, so one is launched at a time"
 }
 
-// areasOfMachine is areasOf for the pool of a machine.
-func areasOfMachine(m *machine.Machine) [3]area {
-	return areasOf(m.Pool(), m.Labels[corev1.LabelTopologyZone])
+// AreasOfMachine is AreasOf for the pool of a machine.
+func AreasOfMachine(m *machine.Machine) [3]Area {
+	return AreasOf(m.Pool(), m.Labels[corev1.LabelTopologyZone])
 }
 
-// mayRunIn reports whether the size, taints and labels of a pool in the area allow the pods of a need. Failures elsewhere are not why they wait.
-func mayRunIn(a area, need *capacity.Need, offerings map[string]*provider.Offering) bool {
+// MayRunIn reports whether the size, taints and labels of a pool in the area allow the pods of a need. Failures elsewhere are not why they wait.
+func MayRunIn(a Area, need *capacity.Need, offerings map[string]*provider.Offering) bool {
 	if need == nil {
 		return false
 	}
 	sets := need.Profile.Sets()
 	suits := func(o *provider.Offering) bool {
 		return o != nil && offering.MayTake(o, &need.Profile) && slices.ContainsFunc(o.Domains, func(d capacity.Domain) bool {
-			areas := areasOf(stock.Pool{Offering: o.Name, Domain: d.Name}, offering.ZoneIn(&o.Offering, d))
+			areas := AreasOf(stock.Pool{Offering: o.Name, Domain: d.Name}, offering.ZoneIn(&o.Offering, d))
 			return slices.Contains(areas[:], a) && slices.ContainsFunc(sets, func(set []capacity.Requirement) bool { return offering.MayMeet(o, d, set) })
 		})
 	}

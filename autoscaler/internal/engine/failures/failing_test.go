@@ -1,4 +1,4 @@
-package engine
+package failures
 
 import (
 	"testing"
@@ -18,7 +18,7 @@ func TestOnlyFailuresWherePodsMayRunExplainTheirVerdict(t *testing.T) {
 		"tainted": {Offering: capacity.Offering{Name: "tainted", Domains: zones, Taints: []corev1.Taint{{Key: "gpu", Effect: corev1.TaintEffectNoSchedule}}}},
 	}
 	need := &capacity.Need{Profile: capacity.ProfileOfPod(&corev1.Pod{Spec: corev1.PodSpec{NodeSelector: zone("a")}})}
-	for a, want := range map[area]bool{
+	for a, want := range map[Area]bool{
 		{zone: "a"}:                           true,
 		{zone: "b"}:                           false,
 		{Pool: stock.Pool{Offering: "plain"}}: true,
@@ -27,7 +27,7 @@ func TestOnlyFailuresWherePodsMayRunExplainTheirVerdict(t *testing.T) {
 		{Pool: stock.Pool{Offering: "tainted"}}:            false,
 		{Pool: stock.Pool{Offering: "removed"}}:            false,
 	} {
-		if got := mayRunIn(a, need, offerings); got != want {
+		if got := MayRunIn(a, need, offerings); got != want {
 			t.Errorf("%+v: got %t, want %t", a, got, want)
 		}
 	}

@@ -1,4 +1,4 @@
-package engine
+package failures
 
 import (
 	"maps"
@@ -13,17 +13,17 @@ import (
 
 // Silence is no evidence: a machine is terminated only after its drain, or while its cluster reports that it has no working Node.
 
-// evidence says what the cluster's reports show about the Nodes of machines.
-type evidence struct {
+// Evidence says what the cluster's reports show about the Nodes of machines.
+type Evidence struct {
 	*scope.Scope
 	demand *demand.Demand
 }
 
-// newEvidence returns the evidence in the roll-ups of a cluster.
-func newEvidence(s *scope.Scope, d *demand.Demand) evidence { return evidence{s, d} }
+// NewEvidence returns the evidence in the roll-ups of a cluster.
+func NewEvidence(s *scope.Scope, d *demand.Demand) Evidence { return Evidence{s, d} }
 
-// downFor reports whether the cluster has reported for so long since start, and reports now that the machine has no Ready Node.
-func (e evidence) downFor(now time.Time, m *machine.Machine, start time.Time, limit time.Duration) bool {
+// DownFor reports whether the cluster has reported for so long since start, and reports now that the machine has no Ready Node.
+func (e Evidence) DownFor(now time.Time, m *machine.Machine, start time.Time, limit time.Duration) bool {
 	if !e.ReportedFor(now, start, limit) {
 		return false
 	}
@@ -34,8 +34,8 @@ func (e evidence) downFor(now time.Time, m *machine.Machine, start time.Time, li
 
 // down reports whether the last roll-up shows that the machine has no Ready Node. A cluster that has none of the Nodes may be another one
 // with the same ID, so it counts only for the machines that were launched for it, or that its pods wait for.
-func (e evidence) down(m *machine.Machine) bool {
-	if e.vanished(m) {
+func (e Evidence) down(m *machine.Machine) bool {
+	if e.Vanished(m) {
 		return slices.ContainsFunc(slices.Collect(maps.Keys(e.demand.Last.Standing)), func(id string) bool { return e.Owner[id] == e.ID })
 	}
 	unclaimed := m.Found && m.PlannedPods() == 0 && e.demand.Last.Nodes() != nil
@@ -43,15 +43,15 @@ func (e evidence) down(m *machine.Machine) bool {
 	return e.demand.Last.Nodes().ConfirmsDown(m.ID) && (e.managed() > 0 || own)
 }
 
-func (e evidence) managed() int { return int(e.demand.Last.Message.GetNodes().GetManaged()) }
+func (e Evidence) managed() int { return int(e.demand.Last.Message.GetNodes().GetManaged()) }
 
 // expected reports whether the last roll-up is late enough to have the Node of a machine in service.
-func (e evidence) expected(m *machine.Machine) bool {
+func (e Evidence) expected(m *machine.Machine) bool {
 	return m.Up() && e.demand.Last.Nodes() != nil && e.Contact.HeardAt.Sub(m.Since) > machine.ReportPeriod && e.Contact.HeardAt.After(e.Contact.CaughtUpAt())
 }
 
-// missesNodes reports whether the cluster has fewer Nodes than machines in service. A survey shows which ones.
-func (e evidence) missesNodes(now time.Time, machines []*machine.Machine) bool {
+// MissesNodes reports whether the cluster has fewer Nodes than machines in service. A survey shows which ones.
+func (e Evidence) MissesNodes(now time.Time, machines []*machine.Machine) bool {
 	up, n := 0, 0
 	for _, m := range machines {
 		if m.Up() {
@@ -67,50 +67,50 @@ func (e evidence) missesNodes(now time.Time, machines []*machine.Machine) bool {
 	return n > e.managed()
 }
 
-// vanished reports whether a survey of all Nodes lacks that of a machine. No manager reports a Node that was deleted while none ran.
-func (e evidence) vanished(m *machine.Machine) bool {
+// Vanished reports whether a survey of all Nodes lacks that of a machine. No manager reports a Node that was deleted while none ran.
+func (e Evidence) Vanished(m *machine.Machine) bool {
 	_, surveyed := e.demand.Last.Standing[m.ID]
 	return !surveyed && e.expected(m) && len(e.demand.Last.Standing) == e.managed()
 }
 
-// absent reports whether the cluster has said that the machine has no Node.
-func (e evidence) absent(m *machine.Machine) bool {
+// Absent reports whether the cluster has said that the machine has no Node.
+func (e Evidence) Absent(m *machine.Machine) bool {
 	return e.demand.Last.Nodes() != nil && e.demand.Last.Nodes().Absent.Has(m.ID)
 }
 
-// diedInService reports whether a Node that is not Ready has pods, so that it is not just starting.
-func (e evidence) diedInService(m *machine.Machine) bool {
+// DiedInService reports whether a Node that is not Ready has pods, so that it is not just starting.
+func (e Evidence) DiedInService(m *machine.Machine) bool {
 	last := e.demand.Last
 	return last.Nodes() != nil && last.Nodes().NotReady.Has(m.ID) && len(last.Standing[m.ID]) > 0
 }
 
-// mayEnd reports whether the provider may be called to terminate a machine. Each call passes here. If one is delayed, the Node may become
+// MayEnd reports whether the provider may be called to terminate a machine. Each call passes here. If one is delayed, the Node may become
 // Ready meanwhile, so the cluster has to have reported since.
-func (e evidence) mayEnd(m *machine.Machine) bool {
+func (e Evidence) MayEnd(m *machine.Machine) bool {
 	if !m.EndsUndrained() || m.DelayedAt.IsZero() {
 		return true
 	}
 	return !m.Recovered && e.Contact.HeardAt.After(m.DelayedAt) && !e.Contact.HeardAt.Before(e.Contact.CaughtUpAt())
 }
 
-// dead reports whether the Node of a machine in service is not Ready. Observations and roll-ups can overtake each other, so both have to say that.
-func (e evidence) dead(now time.Time, m *machine.Machine) bool {
+// Dead reports whether the Node of a machine in service is not Ready. Observations and roll-ups can overtake each other, so both have to say that.
+func (e Evidence) Dead(now time.Time, m *machine.Machine) bool {
 	return m.Unready(now) && e.demand.Last.Nodes().ConfirmsDown(m.ID)
 }
 
-// unschedulable reports whether the machine's free room is of no use. If nodes are cordoned from their start, more launches would not help:
+// Unschedulable reports whether the machine's free room is of no use. If nodes are cordoned from their start, more launches would not help:
 // setbacks deal with that. A machine that is no longer closed is about to lose its taint.
-func (e evidence) unschedulable(now time.Time, m *machine.Machine) bool {
+func (e Evidence) Unschedulable(now time.Time, m *machine.Machine) bool {
 	nodes := e.demand.Last.Nodes()
 	cordoned := nodes != nil && m.State == machine.Active && nodes.Cordoned.Has(m.ID)
-	return e.dead(now, m) || cordoned && !e.Before(now, times.Latest(m.ReadyAt, m.OpenedAt).Add(e.Policy.SettleTime))
+	return e.Dead(now, m) || cordoned && !e.Before(now, times.Latest(m.ReadyAt, m.OpenedAt).Add(e.Policy.SettleTime))
 }
 
-// follow takes from the roll-up what no observation says: that a Node has vanished, or is not Ready while it is being drained.
-func (e evidence) follow(now time.Time, m *machine.Machine) {
+// Follow takes from the roll-up what no observation says: that a Node has vanished, or is not Ready while it is being drained.
+func (e Evidence) Follow(now time.Time, m *machine.Machine) {
 	nodes := e.demand.Last.Nodes()
 	switch drained := m.State == machine.Reclaiming && nodes != nil; {
-	case drained && nodes.NotReady.Has(m.ID), e.vanished(m):
+	case drained && nodes.NotReady.Has(m.ID), e.Vanished(m):
 		if !m.Unready(now) {
 			m.UnreadySince = now
 		}
