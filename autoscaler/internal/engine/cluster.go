@@ -124,7 +124,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	c.groups.update(now)
 	c.machines.expire(now)
 	c.machines.reprice()
-	c.machines.corrections.update(now, c.machines.Sorted())
+	c.machines.corrections.Update(now, c.machines.Sorted())
 	c.devices.update(now)
 	if c.machines.Count(func(m *machine.Machine) bool {
 		return m.Unplanned && m.State == machine.Active && len(c.demand.Last.Standing[m.ID]) > 0
@@ -144,7 +144,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	in.Barred, in.Reserved = c.Barred(), c.reservations.usable()
 	in.Avoided = c.machines.interruptions.Avoided(now)
 	c.machines.failing.Describe(now, in, c.machines.Sorted(), c.machines.backoffs)
-	in.Allocatable, in.Labels = c.machines.corrections.forPlan(c.demand.Last)
+	in.Allocatable, in.Labels = c.machines.corrections.ForPlan(c.demand.Last)
 	c.outlook.follow(now)
 	share := c.ShareOf(c.ID)
 	in.Weight, in.Guaranteed = share.Weight, share.Guaranteed
@@ -176,7 +176,7 @@ func (c *cluster) describeMachines(now time.Time, in *plan.Cluster) {
 			continue
 		}
 		next := plan.Machine{ID: m.ID, Offering: m.Offering, Domain: m.Domain, State: state, Labels: m.KnownLabels(),
-			Allocatable: c.machines.corrections.plannedSize(m), Taints: m.Taints, Cost: m.Cost, Allotment: m.Allotment, Trial: m.Trial,
+			Allocatable: c.machines.corrections.PlannedSize(m), Taints: m.Taints, Cost: m.Cost, Allotment: m.Allotment, Trial: m.Trial,
 			Settled: m.State == machine.Reclaiming, Unschedulable: c.machines.evidence.Unschedulable(now, m)}
 		if m.State == machine.Active {
 			next.Settled, next.Reused = c.demand.Settling(now, m, untried[m])

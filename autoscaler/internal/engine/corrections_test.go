@@ -145,7 +145,7 @@ func TestNodesCorrectTheirOfferingBeyondTheirEndAndARestart(t *testing.T) {
 			r.report(test.nodes)
 			r.removeAll()
 			if r.restart(); r.launchesFor(test.pod) != test.want {
-				t.Errorf("want launches in %q; the corrections are %v", test.want, r.east().corrections.byOffering)
+				t.Errorf("want launches in %q; the corrections are %v", test.want, r.east().corrections.ByOffering)
 			}
 		})
 	}

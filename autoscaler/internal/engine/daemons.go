@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/corrections"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
@@ -28,7 +29,7 @@ type pendingDaemons struct {
 	*scope.Scope
 	demand      *demand.Demand
 	machines    *machine.Index
-	corrections *corrections
+	corrections *corrections.Corrections
 	// waits has an entry for each row of the roll-up with pending pods, by the ID of such a pod.
 	waits map[string]*daemonWait
 	// current has those of the rows whose turn it is.
@@ -38,7 +39,7 @@ type pendingDaemons struct {
 }
 
 // newPendingDaemons returns the state in which no DaemonSet waits.
-func newPendingDaemons(s *scope.Scope, d *demand.Demand, machines *machine.Index, c *corrections) *pendingDaemons {
+func newPendingDaemons(s *scope.Scope, d *demand.Demand, machines *machine.Index, c *corrections.Corrections) *pendingDaemons {
 	return &pendingDaemons{Scope: s, demand: d, machines: machines, corrections: c}
 }
 
@@ -112,7 +113,7 @@ func (s *pendingDaemons) update(now time.Time) {
 		d := &s.current[i]
 		if d.possible {
 			if in := roomInputOf(s.demand.Last, d.index, s.corrections); !reflect.DeepEqual(in, d.roomInput) {
-				d.lastRoom, d.roomInput = newDaemonRoom(rows, d.index, s.corrections.expected(s.demand.Last)), in
+				d.lastRoom, d.roomInput = newDaemonRoom(rows, d.index, s.corrections.Expected(s.demand.Last)), in
 			}
 			d.room = d.lastRoom
 		}

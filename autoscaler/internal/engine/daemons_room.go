@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/corrections"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
@@ -34,8 +35,8 @@ type roomInput struct {
 	avoids map[string]bool
 }
 
-func roomInputOf(r message.Detailed, index int, c *corrections) roomInput {
-	in := roomInput{index, c.Stock.Version, c.version, r.Daemons, make(map[string]bool, len(r.Needs))}
+func roomInputOf(r message.Detailed, index int, c *corrections.Corrections) roomInput {
+	in := roomInput{index, c.Stock.Version, c.Version, r.Daemons, make(map[string]bool, len(r.Needs))}
 	for i := range r.Needs {
 		in.avoids[r.Needs[i].ID] = avoid(&r.Daemons[index], &r.Needs[i])
 	}

@@ -8,6 +8,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/corrections"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
@@ -29,7 +30,7 @@ func (s *deviceTemplates) assumeCliques(now time.Time, in *plan.Cluster) {
 	for _, m := range slices.SortedStableFunc(slices.Values(s.machines.Sorted()), func(a, b *machine.Machine) int { return a.RequestedAt.Compare(b.RequestedAt) }) {
 		if clique := m.KnownLabels()[labelClique]; m.Up() && clique != "" {
 			newest[m.Pool()], lacking[m.Offering] = clique, false
-		} else if m.State == machine.Active && now.Sub(m.Since) >= labelTime {
+		} else if m.State == machine.Active && now.Sub(m.Since) >= corrections.LabelTime {
 			lacking[m.Offering] = true
 		}
 	}
@@ -52,7 +53,7 @@ func (s *deviceTemplates) assumeCliques(now time.Time, in *plan.Cluster) {
 	for i := range in.Machines {
 		next := &in.Machines[i]
 		m := s.machines.ByID[next.ID]
-		if assumed[m.Pool()] != nil && (m.InFlight() || next.Labels[labelClique] == "" && s.Before(now, m.ReadyAt.Add(labelTime))) {
+		if assumed[m.Pool()] != nil && (m.InFlight() || next.Labels[labelClique] == "" && s.Before(now, m.ReadyAt.Add(corrections.LabelTime))) {
 			next.Labels = labels.Merge(next.Labels, assumed[m.Pool()])
 			if s.demand.NeedOf(m.Allotment.Pods, sharesClique) != nil { // these pods wait for the label
 				next.Settled = false

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/corrections"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
@@ -56,7 +57,7 @@ func (s *deviceTemplates) witnesses() (ofDescribed, ofOthers map[string][]witnes
 		} else if len(t.GetPools()) == 0 {
 			t = s.templates[t.GetId()]
 		}
-		if t != nil && len(newest[h.Types[i]]) < requiredNodes {
+		if t != nil && len(newest[h.Types[i]]) < corrections.RequiredNodes {
 			newest[h.Types[i]] = append(newest[h.Types[i]], witness{m, t})
 		}
 	}
@@ -65,7 +66,7 @@ func (s *deviceTemplates) witnesses() (ofDescribed, ofOthers map[string][]witnes
 
 // agree reports whether enough machines have the same devices.
 func agree(newest []witness) bool {
-	return len(newest) == requiredNodes && newest[1].template.GetId() == newest[0].template.GetId()
+	return len(newest) == corrections.RequiredNodes && newest[1].template.GetId() == newest[0].template.GetId()
 }
 
 // teach updates the template of a type. One node may be broken or wait for a driver, so it replaces a template only by a larger one, or if it
@@ -85,7 +86,7 @@ func (s *deviceTemplates) teach(now time.Time, kind string, newest []witness) {
 	entry.Offering, entry.Version = w.Offering, w.Template
 	if entry.SeenAt = before.SeenAt; entry != before {
 		s.Changed()
-	} else if !now.Truncate(deviceRetry / 2).Equal(before.SeenAt.Truncate(deviceRetry / 2)) {
+	} else if !now.Truncate(corrections.DeviceRetry / 2).Equal(before.SeenAt.Truncate(corrections.DeviceRetry / 2)) {
 		s.Store()
 	}
 	entry.SeenAt = now
@@ -100,7 +101,7 @@ func (s *deviceTemplates) review(now time.Time) {
 		o, supply := s.Offering(entry.Offering), s.supplies[entry.Template]
 		partial, life := s.lacksListed(o, supply), templateLife
 		if partial {
-			life = deviceRetry
+			life = corrections.DeviceRetry
 		}
 		outdated := o != nil && o.TemplateFor(s.ID) != entry.Version && now.Sub(entry.SeenAt) > s.Policy.SettleTime
 		if outdated || now.Sub(entry.SeenAt) >= life {

@@ -32,7 +32,7 @@ func poolsOf(now time.Time, c *cluster) (out []*fleetpb.Pool) {
 		if !offering.MayUse(o, c.ID) {
 			continue
 		}
-		expected, choices := c.machines.corrections.apply(*o), requirementRows(o.Choices)
+		expected, choices := c.machines.corrections.Apply(*o), requirementRows(o.Choices)
 		for j, d := range expected.Domains {
 			labels := map[string]string{}
 			maps.Copy(labels, expected.Labels)

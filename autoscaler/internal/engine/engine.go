@@ -91,7 +91,7 @@ func (e *Engine) Report(now time.Time, clusterID string, observations []message.
 			c.observe(now, m, o)
 		}
 	}
-	c.machines.corrections.update(now, c.machines.Sorted())
+	c.machines.corrections.Update(now, c.machines.Sorted())
 }
 
 // Event processes a provider's event, which may be late, repeated or out of order. Events for the machine's ID from another
@@ -137,7 +137,7 @@ func (e *Engine) SetOfferings(now time.Time, offerings []provider.Offering) {
 	// A new node group may have machines already.
 	newGroup := slices.ContainsFunc(e.shared.Stock.Index.Groups, func(g *provider.NodeGroup) bool { return !last.HasGroup(g.Name) })
 	for _, c := range e.clusters {
-		c.machines.corrections.update(now, c.machines.Sorted())
+		c.machines.corrections.Update(now, c.machines.Sorted())
 		if newGroup {
 			c.machines.handover.listFirst(now, c.Scope)
 		}

@@ -47,7 +47,7 @@ func (s *machines) observe(now time.Time, m *machine.Machine, o message.Observat
 			m.Drained = false
 			s.updated(now)
 		}
-		if (m.InFlight() || m.Up()) && s.corrections.report(m, o) {
+		if (m.InFlight() || m.Up()) && s.corrections.Report(m, o) {
 			s.updated(now)
 		}
 		if m.InFlight() {
@@ -152,7 +152,7 @@ func (s *machines) become(now time.Time, m *machine.Machine, name string) {
 	m.Offering, m.Labels, m.Cost = name, labels, offering.CostIn(&o.Offering, m.Domain)
 	m.Allocatable = offering.WithoutUnrequested(o.Allocatable, o, func(r corev1.ResourceName) bool { return m.Allocatable[r] > 0 })
 	if m.InFlight() {
-		m.Learned, m.NodeLabels = nil, s.corrections.labelsIn(m.Pool()) // they were from nodes of the other offering
+		m.Learned, m.NodeLabels = nil, s.corrections.LabelsIn(m.Pool()) // they were from nodes of the other offering
 	}
 	m.SetNodeLabels(m.NodeLabels) // they are merged with the new Labels
 	s.add(m)

@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/corrections"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
@@ -49,8 +50,8 @@ type summary struct {
 }
 
 // rows returns the offerings that have a row of their own, and the summaries.
-func (c *catalogue) rows(s *corrections, machines []*machine.Machine) (single []int, summaries []summary) {
-	if versions := [2]int{s.Stock.Version, s.version}; c.versions != versions {
+func (c *catalogue) rows(s *corrections.Corrections, machines []*machine.Machine) (single []int, summaries []summary) {
+	if versions := [2]int{s.Stock.Version, s.Version}; c.versions != versions {
 		*c = catalogue{versions: versions}
 	}
 	for i := range s.Stock.Offerings {
@@ -75,21 +76,21 @@ func (c *catalogue) rows(s *corrections, machines []*machine.Machine) (single []
 }
 
 // outline describes an offering that rows has returned. Without a correction, all clusters share the result.
-func (c *catalogue) outline(s *corrections, common *commonOutlines, index int) outline {
+func (c *catalogue) outline(s *corrections.Corrections, common *commonOutlines, index int) outline {
 	if common.version != s.Stock.Version {
 		*common = commonOutlines{version: s.Stock.Version}
 	}
 	o, cache := &s.Stock.Offerings[index], &common.outlines
-	if _, corrected := s.byOffering[o.Name]; corrected {
+	if _, corrected := s.ByOffering[o.Name]; corrected {
 		cache = &c.outlines
 	}
 	if _, known := (*cache)[index]; !known {
-		lazymap.Put(cache, index, outlineOf(s.apply(*o)))
+		lazymap.Put(cache, index, outlineOf(s.Apply(*o)))
 	}
 	return (*cache)[index]
 }
 
-func (c *catalogue) summarize(s *corrections, usable []int) {
+func (c *catalogue) summarize(s *corrections.Corrections, usable []int) {
 	all := s.Stock.Offerings
 	// A summary has no exact count, so a few offerings with a known stock stay apart.
 	unknown := func(i int) bool { return all[i].StockUnknown }
@@ -99,7 +100,7 @@ func (c *catalogue) summarize(s *corrections, usable []int) {
 	for key, members := range groupOfferings(all, usable) {
 		corrected := make([]provider.Offering, len(members))
 		for j, i := range members {
-			corrected[j] = s.apply(all[i])
+			corrected[j] = s.Apply(all[i])
 		}
 		// No offering has a dot in its name.
 		c.summaries = append(c.summaries, summary{fmt.Sprintf("summary.%.5x", sha256.Sum256([]byte(key))), members, outlineOf(corrected...)})

@@ -60,7 +60,7 @@ func (s launcher) allot(now time.Time, p *plan.Plan) {
 // awaitRequested adds the resources that a machine's planned pods request to those without which its Node does not count as Ready.
 func (s launcher) awaitRequested(m *machine.Machine) {
 	awaited := m.KnownAllocatable()
-	for name, amount := range s.machines.corrections.plannedSize(m) {
+	for name, amount := range s.machines.corrections.PlannedSize(m) {
 		if awaited[name] != amount && s.demand.NeedOf(m.Allotment.Pods, func(n *capacity.Need) bool { return n.Profile.Resources[name] > 0 }) != nil {
 			m.Learned = m.Learned.Add(capacity.Resources{name: amount})
 		}
@@ -106,7 +106,7 @@ func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected 
 		m := s.request(now, &offerings[i], l, expected[l.Offering])
 		m.Probe = len(failing) > 0
 		probed.Insert(s.machines.failing.Tested(failures.AreasOfMachine(m))...)
-		s.machines.corrections.expect(m)
+		s.machines.corrections.Expect(m)
 		if offerings[i].Atomic && gang != "" {
 			groups[gang] = cmp.Or(groups[gang], m.ID)
 			m.Group = groups[gang]

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/corrections"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/failures"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
@@ -27,7 +28,7 @@ type machines struct {
 	failing       failures.Failing
 	evidence      failures.Evidence
 	handover      handover
-	corrections   *corrections
+	corrections   *corrections.Corrections
 	// listIncomplete: most machines were missing in the provider's last list.
 	listIncomplete bool
 }
@@ -35,7 +36,7 @@ type machines struct {
 // newMachines returns the state of a cluster without machines.
 func newMachines(s *scope.Scope, d *demand.Demand, flapping *failures.Flapping) *machines {
 	return &machines{Scope: s, demand: d, flapping: flapping, backoffs: failures.NewBackoffs(s), late: failures.Lateness{}, interruptions: failures.NewInterruptions(s),
-		corrections: &corrections{Scope: s}, evidence: failures.NewEvidence(s, d), failing: failures.NewFailing(s)}
+		corrections: &corrections.Corrections{Scope: s}, evidence: failures.NewEvidence(s, d), failing: failures.NewFailing(s)}
 }
 
 func (s *machines) add(m *machine.Machine) {

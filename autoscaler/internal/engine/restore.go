@@ -61,7 +61,7 @@ func (c *cluster) restore(now time.Time, rec *record.Record) {
 	c.brakes.grants, c.setbacks.All, c.sessions.Former, c.reclaims.all = rec.Grants, rec.Setbacks, rec.Former, nil
 	c.outlook.returnedAt = now
 	c.Contact.MovedAt = times.NotAfter(now, rec.MovedAt)
-	c.machines.corrections.set(rec.Corrections)
+	c.machines.corrections.Set(rec.Corrections)
 	c.devices.restore(now, rec.Devices, rec.DeviceTemplates)
 	for i, g := range rec.Grants {
 		rec.Grants[i].At = times.NotAfter(now, g.At)

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/corrections"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/failures"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
@@ -25,7 +26,7 @@ type verdicts struct {
 	setbacks    *failures.Setbacks
 	backoffs    failures.Backoffs
 	failing     failures.Failing
-	corrections *corrections
+	corrections *corrections.Corrections
 	all         []plan.Verdict
 	wants       []plan.Want
 	// shortSince is when the cluster became short of machines. preempted describes what it has given up for other clusters.
@@ -71,7 +72,7 @@ func (s *verdicts) expectedOfferings() map[string]*provider.Offering {
 	keys := implied.KeysOf(s.demand.Last.Needs, nil)
 	byName := map[string]*provider.Offering{}
 	for _, o := range s.Offerings() {
-		o = s.corrections.apply(o)
+		o = s.corrections.Apply(o)
 		o.Offering = keys.Offering(o.Offering)
 		byName[o.Name] = &o
 	}

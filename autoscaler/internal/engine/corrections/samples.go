@@ -1,4 +1,4 @@
-package engine
+package corrections
 
 import (
 	"maps"
@@ -21,12 +21,12 @@ import (
 )
 
 const (
-	// requiredNodes is how many nodes have to agree on a correction. A single one may have a broken device, or a label that somebody has added.
-	requiredNodes = 2
+	// RequiredNodes is how many nodes have to agree on a correction. A single one may have a broken device, or a label that somebody has added.
+	RequiredNodes = 2
 	// maxSamples bounds the machines of a pool that are compared.
 	maxSamples = 8
-	// labelTime is how long after a Node has become Ready an agent may still add its labels.
-	labelTime = 5 * time.Minute
+	// LabelTime is how long after a Node has become Ready an agent may still add its labels.
+	LabelTime = 5 * time.Minute
 )
 
 // samples are machines that show what new nodes of their offering are like. The newest is first.
@@ -86,7 +86,7 @@ func (s samples) resources(o *provider.Offering, last capacity.Resources) (out c
 		for i, m := range s {
 			// What only the request has was assumed, or is no longer offered.
 			repeatsRequest := !stated && m.Allocatable[name] > 0 && reported[i][name] == m.Allocatable[name]
-			if len(newest) < requiredNodes && !notRequested(o, m, name) && !repeatsRequest {
+			if len(newest) < RequiredNodes && !notRequested(o, m, name) && !repeatsRequest {
 				newest = append(newest, reported[i][name])
 			}
 		}
@@ -94,7 +94,7 @@ func (s samples) resources(o *provider.Offering, last capacity.Resources) (out c
 		if !corrected {
 			amount = promised
 		}
-		if len(newest) == requiredNodes {
+		if len(newest) == RequiredNodes {
 			amount = min(max(amount, promised, slices.Min(newest)), slices.Max(newest))
 		}
 		if amount != promised && (stated || amount > 0) && len(out) < message.MaxNodeResources {
@@ -105,17 +105,17 @@ func (s samples) resources(o *provider.Offering, last capacity.Resources) (out c
 }
 
 // labels returns the labels that the nodes have beyond their requests. A label is added if nodes in so many domains have it, and all nodes
-// agree, or all but one of four or more. A label of the last correction stays until requiredNodes contradict it.
+// agree, or all but one of four or more. A label of the last correction stays until RequiredNodes contradict it.
 func (s samples) labels(now time.Time, o *provider.Offering, last map[string]string, domains int) (out map[string]string) {
 	for key, value := range last {
-		if _, against := s.vote(now, key, value); against < requiredNodes {
+		if _, against := s.vote(now, key, value); against < RequiredNodes {
 			lazymap.Put(&out, key, value)
 		}
 	}
-	for _, m := range s[:min(len(s), requiredNodes)] { // one of them has each label that at most one node lacks
+	for _, m := range s[:min(len(s), RequiredNodes)] { // one of them has each label that at most one node lacks
 		for _, key := range slices.Sorted(maps.Keys(m.NodeLabels)) {
 			with, _ := s.vote(now, key, m.NodeLabels[key])
-			agreed := len(with) >= requiredNodes && len(with) == len(s) || len(with) > requiredNodes && len(with) == len(s)-1
+			agreed := len(with) >= RequiredNodes && len(with) == len(s) || len(with) > RequiredNodes && len(with) == len(s)-1
 			if agreed && sets.New(with...).Len() >= domains && !setAtLaunch(o, key) && len(out) < message.MaxNodeLabels {
 				lazymap.Put(&out, key, m.NodeLabels[key])
 			}
@@ -129,7 +129,7 @@ func (s samples) vote(now time.Time, key, value string) (with []string, against 
 	for _, m := range s {
 		if own, has := m.KnownLabels()[key]; has && own == value {
 			with = append(with, m.Domain)
-		} else if has || m.State == machine.Reclaiming || now.Sub(m.Since) >= labelTime {
+		} else if has || m.State == machine.Reclaiming || now.Sub(m.Since) >= LabelTime {
 			against++
 		}
 	}

@@ -1,4 +1,6 @@
-package engine
+// Package corrections learns how the resources and labels of a cluster's Nodes differ from their offerings, so that plans count on what new
+// nodes really have. It never changes the provider's offerings, and no cluster learns from another. Start reading at Corrections.Update.
+package corrections
 
 import (
 	"cmp"
@@ -31,26 +33,26 @@ const (
 	maxCorrections = 512
 	// correctionPeriod is the least time between two updates without a new report or new offerings.
 	correctionPeriod = time.Minute
-	// deviceRetry is how long after its last node an offering still counts with fewer devices than it promises. These may have been
+	// DeviceRetry is how long after its last node an offering still counts with fewer devices than it promises. These may have been
 	// broken, and a pod that needs all of them would never launch the node that shows it.
-	deviceRetry = time.Hour
+	DeviceRetry = time.Hour
 )
 
-// corrections has what a cluster's Nodes have shown about the offerings. Nodes of other clusters do not count.
-type corrections struct {
+// Corrections has what a cluster's Nodes have shown about the offerings. Nodes of other clusters do not count.
+type Corrections struct {
 	*scope.Scope
-	// byOffering is replaced, and never modified. seenAt is when each of these offerings last had a node, or the last restart.
-	byOffering map[string]record.Correction
+	// ByOffering is replaced, and never modified. seenAt is when each of these offerings last had a node, or the last restart.
+	ByOffering map[string]record.Correction
 	seenAt     map[string]time.Time
-	// version counts the changes of byOffering.
-	version int
+	// Version counts the changes of ByOffering.
+	Version int
 	// The next update is due at dueAt, or when the stock has another version than stockVersion.
 	dueAt        time.Time
 	stockVersion int
 }
 
-// report records the resources and labels of a Ready Node. It returns whether they have changed.
-func (s *corrections) report(m *machine.Machine, o message.Observation) (changed bool) {
+// Report records the resources and labels of a Ready Node. It returns whether they have changed.
+func (s *Corrections) Report(m *machine.Machine, o message.Observation) (changed bool) {
 	s.dueAt = time.Time{}
 	if known, last := m.KnownAllocatable(), m.Learned; len(o.Allocatable) > 0 {
 		m.Learned = o.Allocatable
@@ -65,14 +67,14 @@ func (s *corrections) report(m *machine.Machine, o message.Observation) (changed
 	return changed
 }
 
-// update derives the corrections from the machines. An offering without machines keeps its correction.
-func (s *corrections) update(now time.Time, machines []*machine.Machine) {
+// Update derives the corrections from the machines. An offering without machines keeps its correction.
+func (s *Corrections) Update(now time.Time, machines []*machine.Machine) {
 	if now.Before(s.dueAt) && s.stockVersion == s.Stock.Version {
 		return
 	}
 	s.dueAt, s.stockVersion = now.Add(correctionPeriod), s.Stock.Version
 	of, next, seenAt := map[string][]*machine.Machine{}, map[string]record.Correction{}, map[string]time.Time{}
-	for name := range s.byOffering {
+	for name := range s.ByOffering {
 		of[name] = nil
 	}
 	for _, m := range machines {
@@ -81,12 +83,12 @@ func (s *corrections) update(now time.Time, machines []*machine.Machine) {
 		}
 	}
 	for name, own := range of {
-		c, seen := s.byOffering[name], s.seenAt[name]
+		c, seen := s.ByOffering[name], s.seenAt[name]
 		if len(own) > 0 || seen.IsZero() {
 			seen = now
 		}
 		if o := s.Offering(name); o != nil { // else it may come back, as after a restart of the provider
-			if c = revised(c, now, o, o.TemplateFor(s.ID), own); now.Sub(seen) >= deviceRetry {
+			if c = revised(c, now, o, o.TemplateFor(s.ID), own); now.Sub(seen) >= DeviceRetry {
 				maps.DeleteFunc(c.Allocatable, func(r corev1.ResourceName, n int64) bool { return offering.IsDevice(r) && n < o.Allocatable[r] })
 			}
 		}
@@ -98,14 +100,14 @@ func (s *corrections) update(now time.Time, machines []*machine.Machine) {
 	for _, name := range latest[min(len(latest), maxCorrections):] {
 		delete(next, name)
 	}
-	if s.seenAt = seenAt; len(next)+len(s.byOffering) > 0 && !reflect.DeepEqual(next, s.byOffering) {
-		s.set(next)
+	if s.seenAt = seenAt; len(next)+len(s.ByOffering) > 0 && !reflect.DeepEqual(next, s.ByOffering) {
+		s.Set(next)
 		s.Changed()
 	}
 }
 
-func (s *corrections) set(byOffering map[string]record.Correction) {
-	s.byOffering, s.version, s.dueAt = byOffering, s.version+1, time.Time{}
+func (s *Corrections) Set(byOffering map[string]record.Correction) {
+	s.ByOffering, s.Version, s.dueAt = byOffering, s.Version+1, time.Time{}
 }
 
 // revised returns the correction after a look at the offering's machines.
@@ -119,7 +121,7 @@ func revised(c record.Correction, now time.Time, o *provider.Offering, template 
 	if c.Digest != next.Digest || len(all) == 0 && slices.ContainsFunc(machines, func(m *machine.Machine) bool { return m.Outdated != "" }) {
 		c = record.Correction{}
 	}
-	next.Allocatable, next.Labels = all.resources(o, c.Allocatable), all.labels(now, o, c.Labels, min(len(o.Domains), requiredNodes))
+	next.Allocatable, next.Labels = all.resources(o, c.Allocatable), all.labels(now, o, c.Labels, min(len(o.Domains), RequiredNodes))
 	in := map[string]samples{}
 	for _, m := range all {
 		in[m.Domain] = append(in[m.Domain], m)
@@ -133,19 +135,19 @@ func revised(c record.Correction, now time.Time, o *provider.Offering, template 
 	return next
 }
 
-// labelsIn returns the corrected labels of a pool; nil if there are none.
-func (s *corrections) labelsIn(at stock.Pool) map[string]string {
-	c := s.byOffering[at.Offering]
+// LabelsIn returns the corrected labels of a pool; nil if there are none.
+func (s *Corrections) LabelsIn(at stock.Pool) map[string]string {
+	c := s.ByOffering[at.Offering]
 	if own := c.DomainLabels[at.Domain]; own != nil {
 		return labels.Merge(c.Labels, own)
 	}
 	return c.Labels
 }
 
-// apply returns an offering as the cluster's new nodes are expected to be. Corrected labels are in its domains, so that a feed shows them as
+// Apply returns an offering as the cluster's new nodes are expected to be. Corrected labels are in its domains, so that a feed shows them as
 // requirements: Kueue's check makes pods select the other labels, and these may change.
-func (s *corrections) apply(o provider.Offering) provider.Offering {
-	c, corrected := s.byOffering[o.Name]
+func (s *Corrections) Apply(o provider.Offering) provider.Offering {
+	c, corrected := s.ByOffering[o.Name]
 	if !corrected {
 		return o
 	}
@@ -158,26 +160,26 @@ func (s *corrections) apply(o provider.Offering) provider.Offering {
 		delete(o.Labels, key)
 	}
 	for i, d := range o.Domains {
-		o.Domains[i].Labels = labels.Merge(d.Labels, s.labelsIn(stock.Pool{Offering: o.Name, Domain: d.Name}))
+		o.Domains[i].Labels = labels.Merge(d.Labels, s.LabelsIn(stock.Pool{Offering: o.Name, Domain: d.Name}))
 	}
 	return o
 }
 
-// forPlan returns the fields Allocatable and Labels of plan.Cluster.
-func (s *corrections) forPlan(r message.Detailed) (sizes map[string]capacity.Resources, byDomain map[string]map[string]map[string]string) {
+// ForPlan returns the fields Allocatable and Labels of plan.Cluster.
+func (s *Corrections) ForPlan(r message.Detailed) (sizes map[string]capacity.Resources, byDomain map[string]map[string]map[string]string) {
 	sizes = map[string]capacity.Resources{}
-	for name, c := range s.byOffering {
+	for name, c := range s.ByOffering {
 		o := s.Offering(name)
 		if o == nil {
 			continue
 		}
 		if len(c.Allocatable) > 0 {
-			sizes[name] = s.apply(*o).Allocatable
+			sizes[name] = s.Apply(*o).Allocatable
 		}
 		if len(c.Labels)+len(c.DomainLabels) > 0 {
 			lazymap.Put(&byDomain, name, map[string]map[string]string{})
 			for _, d := range o.Domains {
-				byDomain[name][d.Name] = s.labelsIn(stock.Pool{Offering: name, Domain: d.Name})
+				byDomain[name][d.Name] = s.LabelsIn(stock.Pool{Offering: name, Domain: d.Name})
 			}
 		}
 	}
@@ -185,13 +187,13 @@ func (s *corrections) forPlan(r message.Detailed) (sizes map[string]capacity.Res
 	return sizes, byDomain
 }
 
-// expected returns the cluster's offerings as a plan for the roll-up sees them. It makes them one at a time, from the current stock.
-func (s *corrections) expected(r message.Detailed) iter.Seq[provider.Offering] {
+// Expected returns the cluster's offerings as a plan for the roll-up sees them. It makes them one at a time, from the current stock.
+func (s *Corrections) Expected(r message.Detailed) iter.Seq[provider.Offering] {
 	keys := implied.KeysOf(r.Needs, r.Daemons)
-	sizes, _ := s.forPlan(r)
+	sizes, _ := s.ForPlan(r)
 	return func(yield func(provider.Offering) bool) {
 		for _, o := range s.Offerings() {
-			o = s.apply(o)
+			o = s.Apply(o)
 			if size := sizes[o.Name]; size != nil {
 				o.Allocatable = size
 			}
@@ -203,21 +205,21 @@ func (s *corrections) expected(r message.Detailed) iter.Seq[provider.Offering] {
 	}
 }
 
-// expect gives a new machine the labels that its Node is expected to have. Storage that its plan has assumed becomes part of the request, as
+// Expect gives a new machine the labels that its Node is expected to have. Storage that its plan has assumed becomes part of the request, as
 // some providers make the Node from that.
-func (s *corrections) expect(m *machine.Machine) {
-	m.SetNodeLabels(s.labelsIn(m.Pool()))
-	if m.Learned[storage] > 0 && m.Allocatable[storage] == 0 && s.byOffering[m.Offering].Allocatable[storage] == 0 {
+func (s *Corrections) Expect(m *machine.Machine) {
+	m.SetNodeLabels(s.LabelsIn(m.Pool()))
+	if m.Learned[storage] > 0 && m.Allocatable[storage] == 0 && s.ByOffering[m.Offering].Allocatable[storage] == 0 {
 		m.Allocatable = m.Allocatable.Add(capacity.Resources{storage: m.Learned[storage]})
 	}
 }
 
-// plannedSize returns the resources that plans count on. A machine on its way also has those that need no request.
-func (s *corrections) plannedSize(m *machine.Machine) capacity.Resources {
+// PlannedSize returns the resources that plans count on. A machine on its way also has those that need no request.
+func (s *Corrections) PlannedSize(m *machine.Machine) capacity.Resources {
 	size := m.KnownAllocatable()
 	if o := s.Offering(m.Offering); o != nil && m.InFlight() {
 		for _, name := range o.AlsoUnrequested {
-			amount, corrected := s.byOffering[o.Name].Allocatable[name]
+			amount, corrected := s.ByOffering[o.Name].Allocatable[name]
 			if !corrected {
 				amount = o.Allocatable[name]
 			}
