@@ -45,5 +45,5 @@ without 469 internal/removal/drain/closer_needs.go closedFor nil    # the reopen
 without 437 $engine/failures/failing.go Fail ''                      # the counting of failed launches
 without 479 $engine/failures/failing.go Fail ''
 without 480 internal/removal/drain/successors.go last true          # the successor before the last Ready pod
-without TestNothingIsLaunchedBeforeTheFirstList $engine/handover.go relist now
+without TestNothingIsLaunchedBeforeTheFirstList $engine/lifecycle/handover.go relist now
 exit $status

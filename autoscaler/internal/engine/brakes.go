@@ -11,6 +11,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
@@ -30,7 +31,7 @@ const unlimited = math.MaxInt32
 type brakes struct {
 	*scope.Scope
 	demand   *demand.Demand
-	machines *machines
+	machines *lifecycle.Machines
 	reclaims *reclaims
 	groups   *nodeGroups
 	// held is why the last pass found the brake Disabled or Hold applied; empty if it did not.

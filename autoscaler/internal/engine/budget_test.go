@@ -41,7 +41,7 @@ func TestBudget(t *testing.T) {
 				if i == 0 {
 					m.State = machine.Reclaiming
 				}
-				c.machines.add(m)
+				c.machines.Add(m)
 			}
 			c.reclaims.all = []*instruction{{Want: 1}}
 			if got, changes := c.brakes.budget(test.now, surplusRemoval), c.Turn.Deadline; got != test.want || !changes.Equal(test.changes) {

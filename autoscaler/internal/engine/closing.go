@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
@@ -25,7 +26,7 @@ const (
 type closing struct {
 	*scope.Scope
 	demand   *demand.Demand
-	machines *machines
+	machines *lifecycle.Machines
 	brakes   *brakes
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/failures"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
@@ -22,7 +23,7 @@ type cluster struct {
 	sessions *demand.Sessions
 	demand   *demand.Demand
 	flapping *failures.Flapping
-	machines *machines
+	machines *lifecycle.Machines
 	devices  *deviceTemplates
 	learning *learning
 	// reservations and room are for MultiKueue dispatchers.
@@ -57,15 +58,15 @@ func newCluster(all *scope.Shared, contest *contest, id string, now time.Time) *
 	c := &cluster{Scope: s, contest: contest, demand: demand.New(s, now), claims: claims{claimant: id}, attempts: &attempts{Scope: s}}
 	c.sessions = &demand.Sessions{Scope: s}
 	c.flapping = failures.NewFlapping(s, c.demand)
-	c.machines = newMachines(s, c.demand, c.flapping)
+	c.machines = lifecycle.New(s, c.demand, c.flapping)
 	index := &c.machines.Index
 	c.devices = newDeviceTemplates(s, c.demand, index)
 	c.learning = newLearning(c.devices)
 	c.reservations = &reservations{Scope: s, held: map[stock.Pool]int32{}, announced: map[*message.Reservation]map[stock.Pool]int32{}}
 	c.keeping = newKeeping(s, index, contest.othersWant)
 	c.setbacks = failures.NewSetbacks(s, c.demand, index)
-	c.verdicts = &verdicts{Scope: s, demand: c.demand, setbacks: c.setbacks, backoffs: c.machines.backoffs, failing: c.machines.failing,
-		corrections: c.machines.corrections}
+	c.verdicts = &verdicts{Scope: s, demand: c.demand, setbacks: c.setbacks, backoffs: c.machines.Backoffs, failing: c.machines.Failing,
+		corrections: c.machines.Corrections}
 	c.launcher = launcher{s, c.demand, c.flapping, c.machines, c.keeping, c.setbacks, c.reservations}
 	c.reclaims = &reclaims{Scope: s, demand: c.demand, machines: c.machines}
 	c.groups = &nodeGroups{Scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims}
@@ -76,7 +77,7 @@ func newCluster(all *scope.Shared, contest *contest, id string, now time.Time) *
 	c.retiring = &retiring{Scope: s, machines: c.machines, flapping: c.flapping, reserved: c.reservations}
 	c.reviews = &reviews{Scope: s, brakes: c.brakes, mergedAt: now}
 	c.outlook = &outlook{demand: c.demand, retiring: c.retiring, needs: map[string]course{}}
-	c.replacer = replacer{s, c.demand, c.machines, c.reclaims, c.brakes, newPendingDaemons(s, c.demand, index, c.machines.corrections),
+	c.replacer = replacer{s, c.demand, c.machines, c.reclaims, c.brakes, newPendingDaemons(s, c.demand, index, c.machines.Corrections),
 		renewals{c.demand, c.machines, map[stock.Pool]gap{}}, closing{s, c.demand, c.machines, c.brakes},
 		&repairs{Scope: s, machines: c.machines, brakes: c.brakes}}
 	c.stays = &stays{Scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes, surplus: c.surplus}
@@ -92,7 +93,7 @@ func (c *cluster) accept(now time.Time, r message.Detailed) error {
 	// The report that a Node exists may arrive after a roll-up with its pods.
 	for _, m := range c.machines.Sorted() {
 		if _, exists := r.Standing[m.ID]; exists {
-			c.machines.registered(now, m)
+			c.machines.Registered(now, m)
 		}
 	}
 	return nil
@@ -100,14 +101,14 @@ func (c *cluster) accept(now time.Time, r message.Detailed) error {
 
 // awaitsHandover reports whether the cluster cannot be planned now. If so, it sets the time at which it is planned anyway.
 func (c *cluster) awaitsHandover(now time.Time) bool {
-	h := &c.machines.handover
-	until := h.delaysUntil(now, c.demand, c.machines)
+	h := &c.machines.Handover
+	until := h.DelaysUntil(now, c.demand, c.machines)
 	drainedAt, drains := c.others.lastDrain()
 	if drains && c.demand.Last.Standing == nil {
 		until = times.Latest(until, drainedAt.Add(c.Policy.SettleTime))
 	}
 	if until.After(now) {
-		c.demand.SetSurvey(now, c.demand.Survey || drains || h.needsSurvey(now, c.Scope))
+		c.demand.SetSurvey(now, c.demand.Survey || drains || h.NeedsSurvey(now, c.Scope))
 		c.Agenda.SetTimer(c.Scope, until)
 	}
 	return until.After(now)
@@ -122,14 +123,14 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 		c.replacer.cancel("the cluster is silent")
 	}
 	c.groups.update(now)
-	c.machines.expire(now)
-	c.machines.reprice()
-	c.machines.corrections.Update(now, c.machines.Sorted())
+	c.machines.Expire(now)
+	c.machines.Reprice()
+	c.machines.Corrections.Update(now, c.machines.Sorted())
 	c.devices.update(now)
 	if c.machines.Count(func(m *machine.Machine) bool {
 		return m.Unplanned && m.State == machine.Active && len(c.demand.Last.Standing[m.ID]) > 0
 	}) > 0 {
-		c.machines.followSurvey(c.demand.Last.Standing)
+		c.machines.FollowSurvey(c.demand.Last.Standing)
 	}
 	c.reservations.expire(now)
 	c.flapping.Expire(now)
@@ -139,12 +140,12 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	c.replacer.start(now)
 
 	in := &plan.Cluster{ID: c.ID, Held: c.brakes.held != "", HeldReason: c.brakes.held,
-		Closed: c.machines.backoffs.Closed(now), Limits: limits(now, c.machines, c.demand.Last.Quotas), Setbacks: c.setbacks.Current(now),
+		Closed: c.machines.Backoffs.Closed(now), Limits: limits(now, c.machines, c.demand.Last.Quotas), Setbacks: c.setbacks.Current(now),
 		ShortSince: c.verdicts.shortSince, NodeCost: c.Policy.NodeCostPerHour, PreferenceShare: c.Policy.PreferenceShare, SecondNode: c.Policy.SecondNode}
 	in.Barred, in.Reserved = c.Barred(), c.reservations.usable()
-	in.Avoided = c.machines.interruptions.Avoided(now)
-	c.machines.failing.Describe(now, in, c.machines.Sorted(), c.machines.backoffs)
-	in.Allocatable, in.Labels = c.machines.corrections.ForPlan(c.demand.Last)
+	in.Avoided = c.machines.Interruptions.Avoided(now)
+	c.machines.Failing.Describe(now, in, c.machines.Sorted(), c.machines.Backoffs)
+	in.Allocatable, in.Labels = c.machines.Corrections.ForPlan(c.demand.Last)
 	c.outlook.follow(now)
 	share := c.ShareOf(c.ID)
 	in.Weight, in.Guaranteed = share.Weight, share.Guaranteed
@@ -172,15 +173,15 @@ func (c *cluster) describeMachines(now time.Time, in *plan.Cluster) {
 			in.Replaced = append(in.Replaced, plan.Machine{ID: m.ID, Labels: m.KnownLabels()})
 		}
 		state, isCapacity := plannerStates[m.State]
-		if !isCapacity || m.Leaving() || c.lacksNode(now, m) || c.machines.evidence.Vanished(m) || c.machines.failing.Overdue(now, m, slowest) {
+		if !isCapacity || m.Leaving() || c.lacksNode(now, m) || c.machines.Evidence.Vanished(m) || c.machines.Failing.Overdue(now, m, slowest) {
 			continue
 		}
 		next := plan.Machine{ID: m.ID, Offering: m.Offering, Domain: m.Domain, State: state, Labels: m.KnownLabels(),
-			Allocatable: c.machines.corrections.PlannedSize(m), Taints: m.Taints, Cost: m.Cost, Allotment: m.Allotment, Trial: m.Trial,
-			Settled: m.State == machine.Reclaiming, Unschedulable: c.machines.evidence.Unschedulable(now, m)}
+			Allocatable: c.machines.Corrections.PlannedSize(m), Taints: m.Taints, Cost: m.Cost, Allotment: m.Allotment, Trial: m.Trial,
+			Settled: m.State == machine.Reclaiming, Unschedulable: c.machines.Evidence.Unschedulable(now, m)}
 		if m.State == machine.Active {
 			next.Settled, next.Reused = c.demand.Settling(now, m, untried[m])
-			next.ReclaimRefused = c.Before(now, m.DoNotMoveUntil) || c.machines.evidence.Dead(now, m)
+			next.ReclaimRefused = c.Before(now, m.DoNotMoveUntil) || c.machines.Evidence.Dead(now, m)
 			c.outlook.describe(now, m, &next)
 		}
 		in.Machines = append(in.Machines, next)
@@ -211,7 +212,7 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 	c.attempts.follow(now, p)
 	_, drains := c.others.lastDrain()
 	survey := p.NeedsStanding || c.reviews.needsSurvey || c.replacer.needsSurvey() || c.setbacks.NeedsSurvey() || c.groups.needsSurvey ||
-		c.machines.handover.needsSurvey(now, c.Scope) || drains || c.machines.evidence.MissesNodes(now, c.machines.Sorted()) ||
+		c.machines.Handover.NeedsSurvey(now, c.Scope) || drains || c.machines.Evidence.MissesNodes(now, c.machines.Sorted()) ||
 		slices.ContainsFunc(in.Machines, func(m plan.Machine) bool { return m.Unschedulable }) ||
 		c.machines.Count(func(m *machine.Machine) bool { return m.Unproven }) > 0
 	if !c.Policy.DryRun {
@@ -240,7 +241,7 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 	c.replacer.instruct(now)
 	for _, m := range c.machines.Sorted() {
 		if m.State == machine.Reclaiming && m.Drained && !c.brakes.stop(removalOf(m.Cause)) {
-			c.machines.terminate(now, m, "drained")
+			c.machines.Terminate(now, m, "drained")
 			if !c.setbacks.Tried(m) {
 				c.flapping.Removed(now, m)
 			}
@@ -251,7 +252,7 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 
 // observe processes what the cluster reports about a machine.
 func (c *cluster) observe(now time.Time, m *machine.Machine, o message.Observation) {
-	c.machines.observe(now, m, o)
+	c.machines.Observe(now, m, o)
 	switch r := c.reclaims.byID(o.ReclaimID); {
 	case r == nil:
 	case o.State == message.ObservedKept:

@@ -33,7 +33,7 @@ func (e Control) RequireLists() { e.shared.ListsFirst = true }
 // Unlistable records that the provider does not know a cluster. It is planned without a list, so that its verdicts get the error of the launch.
 func (e Control) Unlistable(now time.Time, id string) {
 	if c := e.clusters[id]; c != nil {
-		c.machines.handover.listed(now, now, c.Scope)
+		c.machines.Handover.Listed(now, now, c.Scope)
 	}
 }
 
@@ -119,7 +119,7 @@ func (e Control) Repeat(now time.Time, call Call) {
 		if c, m := e.find(r.Ref); m != nil {
 			c.Pending.NotBefore = now.Add(storeRetry)
 			m.Delay(now)
-			c.machines.call(m)
+			c.machines.Call(m)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
@@ -38,7 +39,7 @@ func newCorrectionRig(t *testing.T) *correctionRig {
 	return r
 }
 
-func (r *correctionRig) east() *machines { return r.cluster("east", r.now).machines }
+func (r *correctionRig) east() *lifecycle.Machines { return r.cluster("east", r.now).machines }
 
 func (r *correctionRig) passAfter(d time.Duration) {
 	r.now = r.now.Add(d)
@@ -68,7 +69,7 @@ func (r *correctionRig) report(text string) {
 		if delete(m.Allocatable, "x/efa"); strings.Contains(node, "outdated") {
 			m.Outdated = "drifted"
 		}
-		r.east().add(m)
+		r.east().Add(m)
 		resources, set := parseNode(node)
 		r.Report(r.now, "east", []message.Observation{{ID: m.ID, State: message.ObservedReady, Allocatable: resources, Labels: labels.Merge(m.Labels, set)}})
 		r.passAfter(time.Second)
@@ -145,7 +146,7 @@ func TestNodesCorrectTheirOfferingBeyondTheirEndAndARestart(t *testing.T) {
 			r.report(test.nodes)
 			r.removeAll()
 			if r.restart(); r.launchesFor(test.pod) != test.want {
-				t.Errorf("want launches in %q; the corrections are %v", test.want, r.east().corrections.ByOffering)
+				t.Errorf("want launches in %q; the corrections are %v", test.want, r.east().Corrections.ByOffering)
 			}
 		})
 	}

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -20,19 +21,19 @@ import (
 
 // poolsOf returns the pools that a cluster may use, with their exact stock.
 func poolsOf(now time.Time, c *cluster) (out []*fleetpb.Pool) {
-	closed, remaining := c.machines.backoffs.Closed(now), c.Stock.Remaining()
-	boundsOf := func(s *machines) []plan.Limit {
+	closed, remaining := c.machines.Backoffs.Closed(now), c.Stock.Remaining()
+	boundsOf := func(s *lifecycle.Machines) []plan.Limit {
 		// A limit on the rate only delays launches.
 		return slices.DeleteFunc(limits(now, s, c.demand.Last.Quotas), func(l plan.Limit) bool { return l.Unit == plan.UnitLaunches })
 	}
-	bounds, whole, owed := boundsOf(c.machines), boundsOf(&machines{Scope: c.Scope}), c.contest.owed(c.ID)
+	bounds, whole, owed := boundsOf(c.machines), boundsOf(&lifecycle.Machines{Scope: c.Scope}), c.contest.owed(c.ID)
 	var offerings []*provider.Offering // of each row
 	for i := range c.Stock.Offerings {
 		o := &c.Stock.Offerings[i]
 		if !offering.MayUse(o, c.ID) {
 			continue
 		}
-		expected, choices := c.machines.corrections.Apply(*o), requirementRows(o.Choices)
+		expected, choices := c.machines.Corrections.Apply(*o), requirementRows(o.Choices)
 		for j, d := range expected.Domains {
 			labels := map[string]string{}
 			maps.Copy(labels, expected.Labels)

@@ -54,7 +54,7 @@ func (e *Engine) cluster(id string, now time.Time) *cluster {
 		c.Publish()
 		e.foreignToOwn(c)
 		if len(e.shared.Stock.Index.Groups) > 0 || e.shared.ListsFirst {
-			c.machines.handover.listFirst(now, c.Scope)
+			c.machines.Handover.ListFirst(now, c.Scope)
 		}
 	}
 	return c
@@ -91,7 +91,7 @@ func (e *Engine) Report(now time.Time, clusterID string, observations []message.
 			c.observe(now, m, o)
 		}
 	}
-	c.machines.corrections.Update(now, c.machines.Sorted())
+	c.machines.Corrections.Update(now, c.machines.Sorted())
 }
 
 // Event processes a provider's event, which may be late, repeated or out of order. Events for the machine's ID from another
@@ -100,9 +100,9 @@ func (e *Engine) Event(now time.Time, event provider.Event) {
 	switch c := e.clusters[event.Cluster]; {
 	case c == nil:
 	case event.Type == provider.InventoryChanged:
-		c.machines.handover.listFirst(now, c.Scope)
+		c.machines.Handover.ListFirst(now, c.Scope)
 	case c.machines.ByID[event.ID] != nil:
-		c.machines.event(now, c.machines.ByID[event.ID], event)
+		c.machines.Event(now, c.machines.ByID[event.ID], event)
 	}
 }
 
@@ -110,7 +110,7 @@ func (e *Engine) Event(now time.Time, event provider.Event) {
 // events and a lost state store: a machine without a record gets one, and can be reclaimed like any other.
 func (e *Engine) Survey(now, started time.Time, clusterID string, instances []provider.Instance) {
 	c := e.cluster(clusterID, now)
-	if found := c.machines.compare(now, started, instances); found > 0 {
+	if found := c.machines.Compare(now, started, instances); found > 0 {
 		c.demand.AssumePast(now, found) // the demand for these machines is unknown, so hold reclaims for a while
 	}
 }
@@ -137,9 +137,9 @@ func (e *Engine) SetOfferings(now time.Time, offerings []provider.Offering) {
 	// A new node group may have machines already.
 	newGroup := slices.ContainsFunc(e.shared.Stock.Index.Groups, func(g *provider.NodeGroup) bool { return !last.HasGroup(g.Name) })
 	for _, c := range e.clusters {
-		c.machines.corrections.Update(now, c.machines.Sorted())
+		c.machines.Corrections.Update(now, c.machines.Sorted())
 		if newGroup {
-			c.machines.handover.listFirst(now, c.Scope)
+			c.machines.Handover.ListFirst(now, c.Scope)
 		}
 	}
 }

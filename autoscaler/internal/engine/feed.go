@@ -14,6 +14,7 @@ import (
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/failures"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
@@ -36,11 +37,11 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 		c = newCluster(e.shared, e.contest, clusterID, now)
 	}
 	out := &fleetpb.FeedState{ClusterId: clusterID, Survey: c.demand.Survey, Staying: c.stays.rows(), Closed: c.replacer.closing.ids()}
-	f := feed{c.Scope, out, c.reservations.usable(), c.machines.backoffs.Closed(now), e.sharesStock(clusterID), map[string][]listedShape{}, c.devices}
+	f := feed{c.Scope, out, c.reservations.usable(), c.machines.Backoffs.Closed(now), e.sharesStock(clusterID), map[string][]listedShape{}, c.devices}
 	out.DeviceTemplates = c.devices.rows()
-	single, summaries := c.catalogue.rows(c.machines.corrections, c.machines.Sorted())
+	single, summaries := c.catalogue.rows(c.machines.Corrections, c.machines.Sorted())
 	for _, i := range single {
-		f.addOffering(i, c.catalogue.outline(c.machines.corrections, &e.outlines, i))
+		f.addOffering(i, c.catalogue.outline(c.machines.Corrections, &e.outlines, i))
 	}
 	for i := range summaries {
 		f.addSummary(&summaries[i])
@@ -191,7 +192,7 @@ var phases = map[machine.State]fleetv1alpha1.UpcomingNodePhase{
 }
 
 // addMachines adds the machines on their way, and those that have failed recently.
-func (f feed) addMachines(s *machines, d *demand.Demand, keys implied.Keys) {
+func (f feed) addMachines(s *lifecycle.Machines, d *demand.Demand, keys implied.Keys) {
 	var failed []*machine.Machine
 	slowest := failures.SlowestStarts(s.Sorted())
 	for _, m := range s.Sorted() {
@@ -200,7 +201,7 @@ func (f feed) addMachines(s *machines, d *demand.Demand, keys implied.Keys) {
 		} else if m.State == machine.Failed {
 			failed = append(failed, m)
 		} else if _, shown := phases[m.State]; shown {
-			f.addMachine(m, plannedPods(m, d), keys).StartupDeadline = startupDeadline(m, s.late.Limit(s.Scope, m, slowest))
+			f.addMachine(m, plannedPods(m, d), keys).StartupDeadline = startupDeadline(m, s.Late.Limit(s.Scope, m, slowest))
 		}
 	}
 	slices.SortStableFunc(failed, func(a, b *machine.Machine) int { return b.Since.Compare(a.Since) })

@@ -86,7 +86,7 @@ func TestTheFeedOfALargeCatalogueIsBounded(t *testing.T) {
 		t.Error("the offering with a known stock has no row")
 	}
 	for _, o := range offerings[:1000] {
-		e.cluster("east", epoch).machines.add(&machine.Machine{State: machine.Active, Request: provider.Request{Ref: provider.Ref{ID: o.Name}, Offering: o.Name}})
+		e.cluster("east", epoch).machines.Add(&machine.Machine{State: machine.Active, Request: provider.Request{Ref: provider.Ref{ID: o.Name}, Offering: o.Name}})
 	}
 	before := names()
 	offerings = slices.Clone(offerings)

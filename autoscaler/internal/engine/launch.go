@@ -12,6 +12,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/failures"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
@@ -27,7 +28,7 @@ type launcher struct {
 	*scope.Scope
 	demand       *demand.Demand
 	flapping     *failures.Flapping
-	machines     *machines
+	machines     *lifecycle.Machines
 	keeping      *keeping
 	setbacks     *failures.Setbacks
 	reservations *reservations
@@ -60,7 +61,7 @@ func (s launcher) allot(now time.Time, p *plan.Plan) {
 // awaitRequested adds the resources that a machine's planned pods request to those without which its Node does not count as Ready.
 func (s launcher) awaitRequested(m *machine.Machine) {
 	awaited := m.KnownAllocatable()
-	for name, amount := range s.machines.corrections.PlannedSize(m) {
+	for name, amount := range s.machines.Corrections.PlannedSize(m) {
 		if awaited[name] != amount && s.demand.NeedOf(m.Allotment.Pods, func(n *capacity.Need) bool { return n.Profile.Resources[name] > 0 }) != nil {
 			m.Learned = m.Learned.Add(capacity.Resources{name: amount})
 		}
@@ -82,16 +83,16 @@ func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected 
 		positions[offerings[i].Name] = i
 	}
 	groups := map[string]string{} // the first machine of each
-	trials, launched := s.machines.trials(), map[stock.Pool][]*machine.Machine{}
-	probed := s.machines.failing.Probes(s.machines.Sorted())
+	trials, launched := s.machines.Trials(), map[stock.Pool][]*machine.Machine{}
+	probed := s.machines.Failing.Probes(s.machines.Sorted())
 	for _, l := range p.Launches {
 		gang, at := s.gang(l), stock.Pool{Offering: l.Offering, Domain: l.Domain}
 		i, found := positions[l.Offering]
 		if !found {
 			continue
 		}
-		failing := s.machines.failing.Among(failures.AreasOf(at, offering.ZoneIn(&offerings[i], offering.DomainOf(&offerings[i], l.Domain))))
-		if pauses := s.machines.backoffs.Covering(at); gang == "" {
+		failing := s.machines.Failing.Among(failures.AreasOf(at, offering.ZoneIn(&offerings[i], offering.DomainOf(&offerings[i], l.Domain))))
+		if pauses := s.machines.Backoffs.Covering(at); gang == "" {
 			if probed.HasAny(failing...) {
 				s.Wake(now) // the next plan has other places for the pods
 				continue
@@ -105,8 +106,8 @@ func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected 
 		}
 		m := s.request(now, &offerings[i], l, expected[l.Offering])
 		m.Probe = len(failing) > 0
-		probed.Insert(s.machines.failing.Tested(failures.AreasOfMachine(m))...)
-		s.machines.corrections.Expect(m)
+		probed.Insert(s.machines.Failing.Tested(failures.AreasOfMachine(m))...)
+		s.machines.Corrections.Expect(m)
 		if offerings[i].Atomic && gang != "" {
 			groups[gang] = cmp.Or(groups[gang], m.ID)
 			m.Group = groups[gang]
@@ -119,8 +120,8 @@ func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected 
 			}
 		}
 		launched[at] = append(launched[at], m)
-		s.machines.add(m)
-		s.machines.call(m)
+		s.machines.Add(m)
+		s.machines.Call(m)
 		s.machines.NoteState(m, "", machine.Requested, "for "+describe(l))
 		s.Changed()
 		s.After(now, s.Policy.RegistrationDeadline)
@@ -187,7 +188,7 @@ func (s launcher) cancel(now time.Time, ids []string) bool {
 			if located = located || s.demand.Last.LocatesAllPods(); !located {
 				return false
 			}
-			s.machines.terminate(now, m, "it is not needed any more")
+			s.machines.Terminate(now, m, "it is not needed any more")
 		}
 	}
 	return true

@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -21,7 +22,7 @@ import (
 const launchWindow = time.Minute
 
 // limits returns the remaining limits for a cluster, from the policy, the cluster's quotas and the node groups.
-func limits(now time.Time, s *machines, quotas []capacity.Quota) (out []plan.Limit) {
+func limits(now time.Time, s *lifecycle.Machines, quotas []capacity.Quota) (out []plan.Limit) {
 	for _, l := range s.Policy.Limits {
 		if l.Cluster != "" && l.Cluster != s.ID {
 			continue
@@ -62,7 +63,7 @@ func limits(now time.Time, s *machines, quotas []capacity.Quota) (out []plan.Lim
 }
 
 // alternativesOf returns the offerings that the provider may still launch in place of the planned one. Each limit counts the one that uses most of it.
-func alternativesOf(s *machines, m *machine.Machine) (out []*provider.Offering) {
+func alternativesOf(s *lifecycle.Machines, m *machine.Machine) (out []*provider.Offering) {
 	if m.State != machine.Requested {
 		return nil
 	}
@@ -75,7 +76,7 @@ func alternativesOf(s *machines, m *machine.Machine) (out []*provider.Offering) 
 }
 
 // usageOf returns how much a machine uses of the policy's limit for an offering, or for all offerings if that is empty.
-func usageOf(s *machines, m *machine.Machine, name string) (count, millicores, cost float64) {
+func usageOf(s *lifecycle.Machines, m *machine.Machine, name string) (count, millicores, cost float64) {
 	if name == "" || name == m.Offering {
 		count, millicores, cost = 1, float64(m.Allocatable[corev1.ResourceCPU]), m.Cost
 	}
@@ -99,7 +100,7 @@ func matchesAs(m *machine.Machine, o *provider.Offering, requirements []capacity
 }
 
 // quotaUsed returns how much of a quota's resource the machines use.
-func quotaUsed(s *machines, q capacity.Quota, name corev1.ResourceName, unit plan.Unit) (used float64) {
+func quotaUsed(s *lifecycle.Machines, q capacity.Quota, name corev1.ResourceName, unit plan.Unit) (used float64) {
 	for _, m := range s.Sorted() {
 		var most int64
 		if m.UsesStock() && capacity.MatchesAll(q.Requirements, m.KnownLabels()) {
@@ -115,7 +116,7 @@ func quotaUsed(s *machines, q capacity.Quota, name corev1.ResourceName, unit pla
 	return used
 }
 
-func quotaLimits(s *machines, q capacity.Quota, unit plan.Unit) (out []plan.Limit) {
+func quotaLimits(s *lifecycle.Machines, q capacity.Quota, unit plan.Unit) (out []plan.Limit) {
 	for _, name := range slices.Sorted(maps.Keys(q.Limits)) {
 		value := cmp.Or(q.Limits.Strings()[string(name)], "0")
 		limit := plan.Limit{Text: fmt.Sprintf("%s %s of %s", name, value, q.Name), Requirements: q.Requirements,

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -11,7 +12,7 @@ import (
 
 // markPartial updates the fields awaits and partial of the machines after a plan. A need is served if all of its pods have a place on Ready
 // nodes, or if some run while others are pending. That none is pending proves nothing: requests without pods, as of Kueue's check, never are.
-func markPartial(d *demand.Demand, machines *machines, verdicts []plan.Verdict) {
+func markPartial(d *demand.Demand, machines *lifecycle.Machines, verdicts []plan.Verdict) {
 	if !slices.ContainsFunc(machines.Sorted(), func(m *machine.Machine) bool { return m.Awaits != "" || m.InFlight() }) {
 		return
 	}
@@ -31,6 +32,6 @@ func markPartial(d *demand.Demand, machines *machines, verdicts []plan.Verdict) 
 			m.Awaits = n.ID
 		}
 		// If the need still waits although no launch has failed, the nodes may not suit it. Launching them again soon would be flapping.
-		m.Partial = m.Awaits != "" && (!waits[m.Awaits] || machines.backoffs.Has(m.Pool()))
+		m.Partial = m.Awaits != "" && (!waits[m.Awaits] || machines.Backoffs.Has(m.Pool()))
 	}
 }

@@ -169,7 +169,7 @@ func (c *claims) preempt(now time.Time, victim victim, owed bool) bool {
 	}
 	if v.brakes.started(now, preempted, 1); m.State == machine.Requested {
 		v.verdicts.lost(m, preempted.Cause, owed)
-		v.machines.terminate(now, m, reason)
+		v.machines.Terminate(now, m, reason)
 		return true
 	}
 	r := v.reclaims.find(func(r *instruction) bool {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
@@ -64,7 +65,7 @@ func (r *instruction) covers(m *machine.Machine) bool {
 type reclaims struct {
 	*scope.Scope
 	demand   *demand.Demand
-	machines *machines
+	machines *lifecycle.Machines
 	all      []*instruction
 }
 
@@ -153,11 +154,11 @@ func (s *reclaims) progress(now time.Time, r *instruction, m *machine.Machine, d
 		if m.Reclaim = r.ID; !m.Leaving() {
 			m.Cause = r.Cause
 		}
-		s.machines.enter(now, m, machine.Reclaiming, "the cluster drains it")
+		s.machines.Enter(now, m, machine.Reclaiming, "the cluster drains it")
 	}
 	if drained && m.State == machine.Reclaiming && m.Reclaim == r.ID && !m.Drained {
 		m.Drained = true
-		s.machines.updated(now)
+		s.machines.Updated(now)
 	}
 	return selected
 }
@@ -189,7 +190,7 @@ func (s *reclaims) refused(now time.Time, r *instruction, m *machine.Machine, me
 	}
 	r.Excluded[m.ID] = true
 	s.machines.Remark(m, why)
-	s.machines.updated(now)
+	s.machines.Updated(now)
 }
 
 // withdraw cancels the drain of a machine.
@@ -198,7 +199,7 @@ func (s *reclaims) withdraw(now time.Time, m *machine.Machine, why string) {
 		r.Excluded[m.ID] = true
 	}
 	m.Cancel()
-	s.machines.enter(now, m, machine.Active, why)
+	s.machines.Enter(now, m, machine.Active, why)
 }
 
 // withdrawNeeded cancels the drains of machines that the plan needs again.

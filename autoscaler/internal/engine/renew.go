@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
@@ -15,7 +16,7 @@ import (
 // renewals replace prepaid machines whose pods have no other place: the cause Renewed.
 type renewals struct {
 	demand   *demand.Demand
-	machines *machines
+	machines *lifecycle.Machines
 	// gaps are the pools that have not got their machines back yet. No further replacement of a prepaid machine begins meanwhile, as the
 	// stock may never return. They are not stored.
 	gaps map[stock.Pool]gap

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/capacity"
@@ -28,7 +29,7 @@ const (
 // outage, they are repaired late, one at a time, and only while another Node is Ready.
 type repairs struct {
 	*scope.Scope
-	machines *machines
+	machines *lifecycle.Machines
 	brakes   *brakes
 	// outage: too many Nodes were not Ready in the last pass.
 	outage bool
@@ -57,7 +58,7 @@ func (s *repairs) run(now time.Time) {
 			// The pods of a local volume can run nowhere else, so a repair would only destroy their data.
 			allowed = anyReady && running == 0 && !s.Before(now, s.lastAt.Add(outagePause)) && s.brakes.demand.Last.Local()[m.ID] == 0
 		}
-		if allowed && running < limit && !s.brakes.stop(repair) && s.machines.evidence.DownFor(now, m, m.UnreadySince, s.Policy.UnreadyAfter) {
+		if allowed && running < limit && !s.brakes.stop(repair) && s.machines.Evidence.DownFor(now, m, m.UnreadySince, s.Policy.UnreadyAfter) {
 			running++
 			s.start(now, m)
 		}
@@ -69,7 +70,7 @@ func (s *repairs) run(now time.Time) {
 func (s *repairs) outlastsHold(now time.Time, m *machine.Machine) bool {
 	switch {
 	case s.brakes.disabled() != "":
-		s.machines.endOutage(m)
+		s.machines.EndOutage(m)
 	case s.outage && m.OutageSince.IsZero():
 		m.OutageSince = m.UnreadySince
 		s.Store()
@@ -85,5 +86,5 @@ func (s *repairs) start(now time.Time, m *machine.Machine) {
 	s.lastAt = now
 	m.Cause, m.Renewed = repair.Cause, false
 	m.Replaced = machine.ReplacementReason{Kind: machine.ReplacedUnready, Detail: fmt.Sprintf("its Node has not been Ready for %s", waited)}
-	s.machines.terminate(now, m, m.ReplacedText())
+	s.machines.Terminate(now, m, m.ReplacedText())
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -19,7 +20,7 @@ import (
 type replacer struct {
 	*scope.Scope
 	demand   *demand.Demand
-	machines *machines
+	machines *lifecycle.Machines
 	reclaims *reclaims
 	brakes   *brakes
 	daemons  *pendingDaemons
@@ -48,7 +49,7 @@ func (s replacer) start(now time.Time) {
 		}
 		if m.State == machine.Reclaiming && !m.WasEmpty && s.brakes.everAllow(now, m) {
 			m.Replaced = m.DueFor // so new demand does not end its drain
-			s.machines.leave(now, m, replacement.Cause, "it is replaced: "+m.ReplacedText())
+			s.machines.Leave(now, m, replacement.Cause, "it is replaced: "+m.ReplacedText())
 		}
 		if m.State == machine.Active && s.knowsPods(now, m, m.DueFor.Kind) && !s.Before(now, m.DoNotMoveUntil) {
 			expired = append(expired, m)
@@ -84,9 +85,9 @@ func (s replacer) start(now time.Time) {
 		if m.Replaced.Kind == machine.ReplacedNoRoom {
 			s.daemons.started(now, withoutRoom[m])
 			// The scheduler may have placed pods elsewhere than planned, and the new nodes have to suit those that really leave.
-			s.machines.followSurvey(s.demand.Last.Standing)
+			s.machines.FollowSurvey(s.demand.Last.Standing)
 		}
-		s.machines.leave(now, m, replacement.Cause, "it is replaced: "+m.ReplacedText())
+		s.machines.Leave(now, m, replacement.Cause, "it is replaced: "+m.ReplacedText())
 	}
 }
 
@@ -181,7 +182,7 @@ func (s replacer) instruct(now time.Time) {
 			s.reclaims.remove(func(r *instruction) bool { return r.Machine == m.ID && m.State == machine.Active })
 			continue
 		case m.Cause == capacity.RemovalInterrupted:
-			want.Forced, reason = !s.Before(now, m.CausedAt.Add(noticeTime)), interruptedReason
+			want.Forced, reason = !s.Before(now, m.CausedAt.Add(noticeTime)), lifecycle.InterruptedReason
 		case isRenewed(m):
 			want = renewal
 		}

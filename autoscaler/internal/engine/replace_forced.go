@@ -27,6 +27,6 @@ func (s replacer) force(now time.Time, m *machine.Machine) {
 	case g.DueSince.IsZero():
 		g.DueSince = now
 	case g.ListedAt.Sub(g.DueSince) >= machine.ProtectionLag:
-		s.machines.terminate(now, m, m.ReplacedText()+"; the provider ends its protected pods after the grace period")
+		s.machines.Terminate(now, m, m.ReplacedText()+"; the provider ends its protected pods after the grace period")
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
@@ -61,7 +62,7 @@ func (c *cluster) restore(now time.Time, rec *record.Record) {
 	c.brakes.grants, c.setbacks.All, c.sessions.Former, c.reclaims.all = rec.Grants, rec.Setbacks, rec.Former, nil
 	c.outlook.returnedAt = now
 	c.Contact.MovedAt = times.NotAfter(now, rec.MovedAt)
-	c.machines.corrections.Set(rec.Corrections)
+	c.machines.Corrections.Set(rec.Corrections)
 	c.devices.restore(now, rec.Devices, rec.DeviceTemplates)
 	for i, g := range rec.Grants {
 		rec.Grants[i].At = times.NotAfter(now, g.At)
@@ -76,14 +77,14 @@ func (c *cluster) restore(now time.Time, rec *record.Record) {
 			c.halted = fmt.Errorf("machine %q is also recorded for cluster %q", stored.ID, other)
 			break
 		} else if other != "" { // Restore is called again
-			c.machines.drop(now, c.machines.ByID[stored.ID])
+			c.machines.Drop(now, c.machines.ByID[stored.ID])
 		}
 		m := record.RestoreMachine(now, rec, stored)
 		if stored.Interrupted { // only the list says whether the provider drains it
-			c.machines.handover.listFirst(now, c.Scope)
+			c.machines.Handover.ListFirst(now, c.Scope)
 		}
-		if c.machines.add(m); m.State == machine.Failed && m.LaunchedAt.IsZero() {
-			c.machines.backoffs.Fail(m.Since, m, strings.TrimPrefix(m.Message, failedPrefix))
+		if c.machines.Add(m); m.State == machine.Failed && m.LaunchedAt.IsZero() {
+			c.machines.Backoffs.Fail(m.Since, m, strings.TrimPrefix(m.Message, lifecycle.FailedPrefix))
 		}
 	}
 	for _, stored := range rec.Reclaims {
@@ -143,7 +144,7 @@ func (e *Engine) Forget(now time.Time, id string) bool {
 	}
 	e.ownToForeign(now, c)
 	for _, m := range c.machines.Sorted() {
-		c.machines.drop(now, m)
+		c.machines.Drop(now, m)
 	}
 	c.reservations.clear(now)
 	e.shared.Agenda.Forget(c.Scope)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/failures"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
@@ -17,7 +18,7 @@ import (
 // retiring are the machines that a cluster should let run empty.
 type retiring struct {
 	*scope.Scope
-	machines *machines
+	machines *lifecycle.Machines
 	flapping *failures.Flapping
 	reserved *reservations
 	all      []plan.Retiring

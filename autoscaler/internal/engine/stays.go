@@ -9,6 +9,7 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
@@ -23,7 +24,7 @@ import (
 type stays struct {
 	*scope.Scope
 	demand   *demand.Demand
-	machines *machines
+	machines *lifecycle.Machines
 	reclaims *reclaims
 	brakes   *brakes
 	surplus  *surplus

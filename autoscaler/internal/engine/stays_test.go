@@ -101,7 +101,7 @@ func TestTheCostIsAtTheCurrentPrices(t *testing.T) {
 	s.clusters["east"].machines.ByID["a"].Offering = "spot"
 	s.SetOfferings(epoch, []provider.Offering{{Offering: capacity.Offering{Name: "spot", Cost: 0.5}}})
 	failed := &machine.Machine{State: machine.Failed, Released: true, Cost: 100}
-	s.clusters["east"].machines.add(failed)
+	s.clusters["east"].machines.Add(failed)
 	if got := (Control{s.Engine}).Status("east").CostPerHour; got != 2.5 {
 		t.Errorf("the cost is %v, want 0.5 for a, and 2 for b, whose offering is gone", got)
 	}

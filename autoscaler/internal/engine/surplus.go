@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/failures"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
@@ -22,7 +23,7 @@ type surplus struct {
 	*scope.Scope
 	flapping *failures.Flapping
 	keeping  *keeping
-	machines *machines
+	machines *lifecycle.Machines
 	reclaims *reclaims
 	brakes   *brakes
 	reserved *reservations

@@ -4,13 +4,14 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
 func TestPoolsWithRefusedDrainsGetTheBudgetLast(t *testing.T) {
-	s := surplus{machines: &machines{Index: machine.Index{ByID: map[string]*machine.Machine{}}}}
+	s := surplus{machines: &lifecycle.Machines{Index: machine.Index{ByID: map[string]*machine.Machine{}}}}
 	for id, refusals := range map[string]int{"a": 2, "b": 1, "c1": 3, "c2": 0} {
 		m := &machine.Machine{}
 		m.Refusals = refusals

@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -22,7 +23,7 @@ func (c *cluster) restoreFlat(now time.Time, setbacks []plan.Setback) {
 	// That release had no queue, so nothing else repeats a launch that the provider has refused.
 	for _, m := range c.machines.Sorted() {
 		if m.State == machine.Requested {
-			c.machines.call(m)
+			c.machines.Call(m)
 		}
 	}
 }
@@ -31,7 +32,7 @@ func (c *cluster) restoreFlat(now time.Time, setbacks []plan.Setback) {
 // for them may take more nodes than they run on.
 
 // carryPlans gives the places of pods that a need has lost to new needs that differ from it only in those rules.
-func carryPlans(before, after []capacity.Need, s *machines) {
+func carryPlans(before, after []capacity.Need, s *lifecycle.Machines) {
 	if len(before) == 0 {
 		return
 	}
@@ -114,7 +115,7 @@ func idsWithFewerSpreads(p capacity.Profile) (ids []string) {
 
 // movePlaces gives up to want places of a need to another, and returns how many. It takes one of each machine in turn, as pods with a
 // host port run on different nodes.
-func movePlaces(s *machines, from, to string, want int32) (moved int32) {
+func movePlaces(s *lifecycle.Machines, from, to string, want int32) (moved int32) {
 	for machines := slices.Clone(s.Sorted()); moved < want && len(machines) > 0; {
 		machines = slices.DeleteFunc(machines, func(m *machine.Machine) bool { return m.Allotment.Pods[from] <= 0 })
 		for _, m := range machines[:min(len(machines), int(want-moved))] {

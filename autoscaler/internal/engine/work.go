@@ -147,7 +147,7 @@ func (o outbox) Terminate(cluster, id string) (call Call) {
 	if m == nil || c.halted != nil || c.Pending.Calls[id] || c.Pending.Storing[id] {
 		return call
 	}
-	if m.Ending() && c.machines.evidence.MayEnd(m) { // otherwise the next list repeats the call
+	if m.Ending() && c.machines.Evidence.MayEnd(m) { // otherwise the next list repeats the call
 		call.Requests = []provider.Request{m.Request}
 	}
 	return call
@@ -178,7 +178,7 @@ func (o outbox) Accepted(now time.Time, call Call, err error) {
 		case errors.Is(err, provider.ErrUnknownCluster) && call.Launch:
 			// The machine does not exist, and a retry would not help.
 			c.demand.Block(now, err.Error())
-			c.machines.removeDeleted(now, m, "not launched: "+err.Error())
+			c.machines.RemoveDeleted(now, m, "not launched: "+err.Error())
 			continue
 		case err != nil:
 			message = "the provider does not answer: " + err.Error()

@@ -1,4 +1,7 @@
-package engine
+// Package lifecycle moves the machines of a cluster from state to state. It follows the cluster's reports, the provider's events and lists,
+// and time limits. It never chooses a machine to launch or to reclaim, and only schedules the calls to the provider. Start reading at
+// Machines, then events.go.
+package lifecycle
 
 import (
 	"fmt"
@@ -16,30 +19,30 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-// machines are the machines of a cluster. Only its methods change their states.
-type machines struct {
+// Machines are the machines of a cluster. Only its methods change their states.
+type Machines struct {
 	*scope.Scope
 	machine.Index
 	demand        *demand.Demand
 	flapping      *failures.Flapping
-	backoffs      failures.Backoffs
-	interruptions failures.Interruptions
-	late          failures.Lateness
-	failing       failures.Failing
-	evidence      failures.Evidence
-	handover      handover
-	corrections   *corrections.Corrections
+	Backoffs      failures.Backoffs
+	Interruptions failures.Interruptions
+	Late          failures.Lateness
+	Failing       failures.Failing
+	Evidence      failures.Evidence
+	Handover      Handover
+	Corrections   *corrections.Corrections
 	// listIncomplete: most machines were missing in the provider's last list.
 	listIncomplete bool
 }
 
-// newMachines returns the state of a cluster without machines.
-func newMachines(s *scope.Scope, d *demand.Demand, flapping *failures.Flapping) *machines {
-	return &machines{Scope: s, demand: d, flapping: flapping, backoffs: failures.NewBackoffs(s), late: failures.Lateness{}, interruptions: failures.NewInterruptions(s),
-		corrections: &corrections.Corrections{Scope: s}, evidence: failures.NewEvidence(s, d), failing: failures.NewFailing(s)}
+// New returns the state of a cluster without machines.
+func New(s *scope.Scope, d *demand.Demand, flapping *failures.Flapping) *Machines {
+	return &Machines{Scope: s, demand: d, flapping: flapping, Backoffs: failures.NewBackoffs(s), Late: failures.Lateness{}, Interruptions: failures.NewInterruptions(s),
+		Corrections: &corrections.Corrections{Scope: s}, Evidence: failures.NewEvidence(s, d), Failing: failures.NewFailing(s)}
 }
 
-func (s *machines) add(m *machine.Machine) {
+func (s *Machines) Add(m *machine.Machine) {
 	m.Cluster = s.ID
 	s.Insert(m)
 	s.Owner[m.ID] = s.ID
@@ -48,8 +51,8 @@ func (s *machines) add(m *machine.Machine) {
 	}
 }
 
-// drop is the reverse of add.
-func (s *machines) drop(now time.Time, m *machine.Machine) {
+// Drop is the reverse of add.
+func (s *Machines) Drop(now time.Time, m *machine.Machine) {
 	if m.UsesStock() {
 		s.freeStock(now, m)
 	}
@@ -57,57 +60,57 @@ func (s *machines) drop(now time.Time, m *machine.Machine) {
 	delete(s.Owner, m.ID)
 }
 
-func (s *machines) freeStock(now time.Time, m *machine.Machine) {
+func (s *Machines) freeStock(now time.Time, m *machine.Machine) {
 	s.Stock.Use(m.Pool(), -1)
 	s.Agenda.StockFreed(now.Add(s.Policy.PassDebounce))
 }
 
-// updated schedules storing, publishing and planning after a change of a machine.
-func (s *machines) updated(now time.Time) {
+// Updated schedules storing, publishing and planning after a change of a machine.
+func (s *Machines) Updated(now time.Time) {
 	s.Changed()
 	s.Wake(now)
 }
 
-func (s *machines) enter(now time.Time, m *machine.Machine, to machine.State, why string) {
+func (s *Machines) Enter(now time.Time, m *machine.Machine, to machine.State, why string) {
 	s.NoteState(m, m.State, to, why)
 	if note := &s.Notes[len(s.Notes)-1]; m.InFlight() && !m.Unplanned && (to == machine.Active || to == machine.Failed) {
 		note.Took, note.Trace = now.Sub(m.RequestedAt), m.Trace
 	}
 	m.State, m.Since = to, now
-	s.updated(now)
+	s.Updated(now)
 }
 
-// call schedules the provider call that the machine's state requires, after the state is stored.
-func (s *machines) call(m *machine.Machine) {
+// Call schedules the provider call that the machine's state requires, after the state is stored.
+func (s *Machines) Call(m *machine.Machine) {
 	m.AcceptedAt = time.Time{}
 	s.Pending.Calls[m.ID], s.Touched[s.ID] = true, true
 }
 
-// terminate starts to terminate a machine, whatever its state.
-func (s *machines) terminate(now time.Time, m *machine.Machine, why string) {
-	s.enter(now, m, machine.Terminating, why)
+// Terminate starts to terminate a machine, whatever its state.
+func (s *Machines) Terminate(now time.Time, m *machine.Machine, why string) {
+	s.Enter(now, m, machine.Terminating, why)
 	m.Reclaim = ""
-	s.call(m)
+	s.Call(m)
 }
 
 // fail terminates a machine that never became Ready. It remains visible for a while.
-func (s *machines) fail(now time.Time, m *machine.Machine, why string) {
+func (s *Machines) fail(now time.Time, m *machine.Machine, why string) {
 	m.Message, m.Allotment = why, plan.Allotment{}
 	s.flapping.ExpectLaunch()
-	s.enter(now, m, machine.Failed, why)
-	s.call(m)
+	s.Enter(now, m, machine.Failed, why)
+	s.Call(m)
 }
 
 // revoke takes back a termination that has not reached the provider, as pods may run on the machine by now.
-func (s *machines) revoke(now time.Time, m *machine.Machine, why string) {
+func (s *Machines) revoke(now time.Time, m *machine.Machine, why string) {
 	m.Departure, m.Message = machine.Departure{}, ""
 	m.DelayedAt, m.Recovered = time.Time{}, false
 	m.AcceptedAt, m.LaunchedAt = now, now
-	s.enter(now, m, machine.Launched, "it is not terminated: "+why)
+	s.Enter(now, m, machine.Launched, "it is not terminated: "+why)
 }
 
-// leave records that a machine has to be replaced.
-func (s *machines) leave(now time.Time, m *machine.Machine, cause capacity.RemovalCause, why string) {
+// Leave records that a machine has to be replaced.
+func (s *Machines) Leave(now time.Time, m *machine.Machine, cause capacity.RemovalCause, why string) {
 	m.Cause, m.CausedAt = cause, now
 	s.flapping.ExpectLaunch()
 	s.Remark(m, why)
@@ -115,27 +118,27 @@ func (s *machines) leave(now time.Time, m *machine.Machine, cause capacity.Remov
 }
 
 // remove removes a machine that the provider does not list. It was not terminated: if it is listed again, it is added, as pods may run there.
-func (s *machines) remove(now time.Time, m *machine.Machine, why string) {
+func (s *Machines) remove(now time.Time, m *machine.Machine, why string) {
 	s.NoteState(m, m.State, "", why)
-	s.drop(now, m)
-	s.updated(now)
+	s.Drop(now, m)
+	s.Updated(now)
 }
 
-// removeDeleted removes a machine that no longer exists. If the provider lists it again, it is terminated.
-func (s *machines) removeDeleted(now time.Time, m *machine.Machine, why string) {
+// RemoveDeleted removes a machine that no longer exists. If the provider lists it again, it is terminated.
+func (s *Machines) RemoveDeleted(now time.Time, m *machine.Machine, why string) {
 	s.remove(now, m, why)
 	s.Tombstones[m.ID] = now
 	if o := s.Offering(m.Offering); o != nil && o.Prepaid && m.State != machine.Failed && !m.LaunchedAt.IsZero() {
-		s.backoffs.End(m.Pool()) // its stock is free
+		s.Backoffs.End(m.Pool()) // its stock is free
 	}
 }
 
-// expire ends the states that have a time limit.
-func (s *machines) expire(now time.Time) {
-	s.backoffs.Expire(now, s.trials())
+// Expire ends the states that have a time limit.
+func (s *Machines) Expire(now time.Time) {
+	s.Backoffs.Expire(now, s.Trials())
 	slowest := failures.SlowestStarts(s.Sorted())
 	for _, m := range s.Sorted() {
-		s.evidence.Follow(now, m)
+		s.Evidence.Follow(now, m)
 		if m.InFlight() {
 			s.expireStart(now, m, slowest)
 		}
@@ -145,60 +148,60 @@ func (s *machines) expire(now time.Time) {
 		switch {
 		case m.State != machine.Failed || s.Before(now, m.Since.Add(s.Policy.FailedRetention)):
 		case m.Released:
-			s.removeDeleted(now, m, "failed long enough ago")
+			s.RemoveDeleted(now, m, "failed long enough ago")
 		default:
-			s.terminate(now, m, "failed long enough ago")
+			s.Terminate(now, m, "failed long enough ago")
 		}
 	}
-	s.failing.Update(now, s.Sorted(), s.evidence)
+	s.Failing.Update(now, s.Sorted(), s.Evidence)
 }
 
 // expireStart applies the time limit of a machine on its way. Each state has its own.
-func (s *machines) expireStart(now time.Time, m *machine.Machine, slowest map[string]time.Duration) {
-	switch limit := s.late.Limit(s.Scope, m, slowest); {
-	case m.BeingAdopted() && !s.evidence.Absent(m):
+func (s *Machines) expireStart(now time.Time, m *machine.Machine, slowest map[string]time.Duration) {
+	switch limit := s.Late.Limit(s.Scope, m, slowest); {
+	case m.BeingAdopted() && !s.Evidence.Absent(m):
 		old := !s.Before(now, times.Latest(m.RequestedAt.Add(2*limit), m.LaunchedAt.Add(s.Policy.SettleTime)))
-		if m.State == machine.Registered && (old || s.evidence.DiedInService(m)) {
+		if m.State == machine.Registered && (old || s.Evidence.DiedInService(m)) {
 			m.Message = ""
-			s.enter(now, m, machine.Active, "its Node is too old to be starting, and counts as one that is no longer Ready")
+			s.Enter(now, m, machine.Active, "its Node is too old to be starting, and counts as one that is no longer Ready")
 		}
 	case m.State == machine.Requested:
-		if limit = s.Policy.RegistrationDeadline; s.evidence.DownFor(now, m, m.RequestedAt, limit) {
+		if limit = s.Policy.RegistrationDeadline; s.Evidence.DownFor(now, m, m.RequestedAt, limit) {
 			s.fail(now, m, fmt.Sprintf("the provider has not launched it within %s", limit))
 		}
-	case m.State == machine.Launched && s.evidence.DownFor(now, m, m.LaunchedAt, limit):
+	case m.State == machine.Launched && s.Evidence.DownFor(now, m, m.LaunchedAt, limit):
 		s.failLate(now, m, fmt.Sprintf("no Ready node within %s of its launch", limit))
-	case m.State == machine.Registered && s.evidence.DownFor(now, m, m.Since, 2*limit):
+	case m.State == machine.Registered && s.Evidence.DownFor(now, m, m.Since, 2*limit):
 		s.failLate(now, m, fmt.Sprintf("no Ready node within %s of its registration", 2*limit))
 	}
 }
 
 // startedLate reports whether a machine has been Registered for so long that the manager may have stopped to wait for its startup taints and devices.
-func (s *machines) startedLate(now time.Time, m *machine.Machine) bool {
+func (s *Machines) startedLate(now time.Time, m *machine.Machine) bool {
 	return m.State == machine.Registered && !m.BeingAdopted() && !now.Before(s.Contact.Deadline(m.Since, s.Policy.RegistrationDeadline))
 }
 
 // prove counts such a machine as a failure if it gets no pod. Its taint may also be a permanent one that its pods tolerate.
-func (s *machines) prove(now time.Time, m *machine.Machine) {
+func (s *Machines) prove(now time.Time, m *machine.Machine) {
 	switch pods, surveyed := s.demand.Last.Standing[m.ID]; {
 	case len(pods) > 0:
 		m.Unproven = false
-		s.failing.Work(now, m)
+		s.Failing.Work(now, m)
 	case surveyed && s.ReportedFor(now, m.ReadyAt, s.Policy.SettleTime):
 		m.Unproven = false
-		s.failing.Fail(now, m)
+		s.Failing.Fail(now, m)
 		s.Remark(m, "it counts as a failed launch: its Node was late, and has got no pod")
 	}
 }
 
-func (s *machines) failLate(now time.Time, m *machine.Machine, why string) {
-	s.backoffs.FailLate(now, m, why, s.late.Missed(now, m))
-	s.failing.Fail(now, m)
+func (s *Machines) failLate(now time.Time, m *machine.Machine, why string) {
+	s.Backoffs.FailLate(now, m, why, s.Late.Missed(now, m))
+	s.Failing.Fail(now, m)
 	s.fail(now, m, why)
 }
 
-// reprice gives the current price to spot machines, and to those whose offering was unknown.
-func (s *machines) reprice() {
+// Reprice gives the current price to spot machines, and to those whose offering was unknown.
+func (s *Machines) Reprice() {
 	for _, m := range s.Sorted() {
 		if o := s.Offering(m.Offering); o != nil && (o.Spot || m.Cost == 0) {
 			m.Cost = offering.CostIn(&o.Offering, m.Domain)
@@ -206,8 +209,8 @@ func (s *machines) reprice() {
 	}
 }
 
-// followSurvey makes the next plan start from where the pods run.
-func (s *machines) followSurvey(standing map[string]map[string]int32) {
+// FollowSurvey makes the next plan start from where the pods run.
+func (s *Machines) FollowSurvey(standing map[string]map[string]int32) {
 	for _, m := range s.Sorted() {
 		if pods, surveyed := standing[m.ID]; surveyed && m.State == machine.Active && !m.Allotment.Leaving {
 			m.Allotment.Pods, m.Unplanned = maps.Clone(pods), false
@@ -217,12 +220,12 @@ func (s *machines) followSurvey(standing map[string]map[string]int32) {
 	}
 }
 
-// trials returns the pauses after which a launch is being tried again.
-func (s *machines) trials() map[*failures.Backoff]bool {
+// Trials returns the pauses after which a launch is being tried again.
+func (s *Machines) Trials() map[*failures.Backoff]bool {
 	out := map[*failures.Backoff]bool{}
 	for _, m := range s.Sorted() {
 		if m.State == machine.Requested {
-			for _, b := range s.backoffs.Covering(m.Pool()) {
+			for _, b := range s.Backoffs.Covering(m.Pool()) {
 				out[b] = true
 			}
 		}

@@ -1,4 +1,4 @@
-package engine
+package lifecycle
 
 import (
 	"time"
@@ -8,9 +8,9 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider"
 )
 
-// compare implements Engine.Survey. It returns how many machines had no record.
-func (s *machines) compare(now, started time.Time, instances []provider.Instance) (found int64) {
-	s.handover.listed(now, started, s.Scope)
+// Compare implements Engine.Survey. It returns how many machines had no record.
+func (s *Machines) Compare(now, started time.Time, instances []provider.Instance) (found int64) {
+	s.Handover.Listed(now, started, s.Scope)
 	listed := make(map[string]bool, len(instances))
 	for _, instance := range instances {
 		listed[instance.ID] = true
@@ -20,9 +20,9 @@ func (s *machines) compare(now, started time.Time, instances []provider.Instance
 			// It was terminated. Either the list is old, or the machine exists again.
 			m = new(unrecorded)
 			m.NodeGone = true
-			s.add(m)
-			s.terminate(now, m, "it was terminated before and is listed again")
-		case m == nil && started.Before(s.handover.releasedAt): // it may be released since, and another list follows
+			s.Add(m)
+			s.Terminate(now, m, "it was terminated before and is listed again")
+		case m == nil && started.Before(s.Handover.releasedAt): // it may be released since, and another list follows
 		case m == nil && s.Owner[instance.ID] == "":
 			m = new(unrecorded)
 			s.adopt(now, m, instance.Launched)
@@ -35,7 +35,7 @@ func (s *machines) compare(now, started time.Time, instances []provider.Instance
 				s.launched(now, m, instance.ProviderID, instance.NodeName)
 			}
 			if m.Ending() {
-				s.call(m)
+				s.Call(m)
 			}
 		default:
 			s.follow(now, started, m, instance)
@@ -57,7 +57,7 @@ func (s *machines) compare(now, started time.Time, instances []provider.Instance
 }
 
 // follow takes what the list says about a machine.
-func (s *machines) follow(now, started time.Time, m *machine.Machine, instance provider.Instance) {
+func (s *Machines) follow(now, started time.Time, m *machine.Machine, instance provider.Instance) {
 	if !instance.Launched {
 		return
 	}
@@ -77,25 +77,25 @@ func (s *machines) follow(now, started time.Time, m *machine.Machine, instance p
 
 // missing handles a machine that is not in the list. Unless it is up, the list counts only if the provider had accepted the machine's call
 // before. So after a restart the call is repeated once.
-func (s *machines) missing(now, started time.Time, m *machine.Machine) {
+func (s *Machines) missing(now, started time.Time, m *machine.Machine) {
 	accepted := !m.AcceptedAt.IsZero() && m.AcceptedAt.Before(started)
 	switch {
 	case m.State == machine.Terminating && accepted:
-		s.removeDeleted(now, m, "the provider no longer lists it")
+		s.RemoveDeleted(now, m, "the provider no longer lists it")
 	case m.State == machine.Failed && accepted:
 		s.release(now, m)
 	case m.State == machine.Requested && m.Retried:
-	case m.State == machine.Requested && !m.AcceptedAt.IsZero() && !m.AcceptedAt.After(started) && s.backoffs.FailedBeside(m):
-		s.terminate(now, m, "another launch there has failed, and the provider does not list this one")
+	case m.State == machine.Requested && !m.AcceptedAt.IsZero() && !m.AcceptedAt.After(started) && s.Backoffs.FailedBeside(m):
+		s.Terminate(now, m, "another launch there has failed, and the provider does not list this one")
 	case m.Since.Before(started) && (m.Up() || m.BeingAdopted() || accepted && m.State != machine.Requested):
 		s.remove(now, m, "the provider has lost it")
 	case m.InFlight() && !m.BeingAdopted() || m.Ending():
-		s.call(m)
+		s.Call(m)
 	}
 }
 
 // adopt adds a machine that the provider lists.
-func (s *machines) adopt(now time.Time, m *machine.Machine, launched bool) {
+func (s *Machines) adopt(now time.Time, m *machine.Machine, launched bool) {
 	m.State, m.Since, m.AcceptedAt = machine.Requested, now, now
 	m.Found = true
 	if m.RequestedAt.IsZero() { // unknown to the provider
@@ -107,12 +107,12 @@ func (s *machines) adopt(now time.Time, m *machine.Machine, launched bool) {
 	if launched && m.NodeName != "" {
 		m.Adopted, m.Unplanned = true, true
 		m.Message = adoptedMessage
-		s.handover.movedAt = now
+		s.Handover.movedAt = now
 	}
 	if o := s.Offering(m.Offering); o != nil {
 		m.Cost = offering.CostIn(&o.Offering, m.Domain)
 	}
-	s.add(m)
+	s.Add(m)
 	s.NoteState(m, "", m.State, "the provider lists it and there was no record of it")
-	s.updated(now)
+	s.Updated(now)
 }

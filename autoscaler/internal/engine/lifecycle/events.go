@@ -1,4 +1,4 @@
-package engine
+package lifecycle
 
 import (
 	"maps"
@@ -14,8 +14,8 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
-// observe processes what the cluster reports about a machine's Node.
-func (s *machines) observe(now time.Time, m *machine.Machine, o message.Observation) {
+// Observe processes what the cluster reports about a machine's Node.
+func (s *Machines) Observe(now time.Time, m *machine.Machine, o message.Observation) {
 	m.Recovered = o.State == message.ObservedReady && m.Ending()
 	if m.Recovered && m.Revocable() {
 		s.revoke(now, m, "its Node is Ready")
@@ -33,62 +33,62 @@ func (s *machines) observe(now time.Time, m *machine.Machine, o message.Observat
 		m.UnreadyAt = now
 		s.Wake(now)
 	case o.State == message.ObservedRegistered:
-		s.registered(now, m)
+		s.Registered(now, m)
 	case o.State == message.ObservedReady:
 		if s.startedLate(now, m) {
 			m.Unproven = true
 		} else if m.InFlight() || m.Up() && !m.UnreadySince.IsZero() {
-			s.failing.Work(now, m)
+			s.Failing.Work(now, m)
 			s.Wake(now)
 		}
 		m.UnreadySince = time.Time{}
-		s.endOutage(m)
+		s.EndOutage(m)
 		if m.State == machine.Reclaiming && m.Drained { // the Node has lost the taint of its drain, and may get pods
 			m.Drained = false
-			s.updated(now)
+			s.Updated(now)
 		}
-		if (m.InFlight() || m.Up()) && s.corrections.Report(m, o) {
-			s.updated(now)
+		if (m.InFlight() || m.Up()) && s.Corrections.Report(m, o) {
+			s.Updated(now)
 		}
 		if m.InFlight() {
 			m.Message, m.ReadyAt = "", now
 			if now.Sub(m.RequestedAt) < s.Policy.RegistrationDeadline {
-				s.late.Punctual(m)
+				s.Late.Punctual(m)
 			}
 			s.advance(now, m, machine.Active, "its Node is Ready")
 		}
 	case o.State == message.ObservedGone && (m.State == machine.Registered || m.Up()):
 		m.NodeGone = true
-		s.terminate(now, m, "its Node is gone from the cluster")
+		s.Terminate(now, m, "its Node is gone from the cluster")
 	}
 }
 
-func (s *machines) registered(now time.Time, m *machine.Machine) {
+func (s *Machines) Registered(now time.Time, m *machine.Machine) {
 	if m.State == machine.Requested || m.State == machine.Launched {
 		s.advance(now, m, machine.Registered, "its Node exists")
 	}
 }
 
 // advance moves a machine on its way to a state in which it exists.
-func (s *machines) advance(now time.Time, m *machine.Machine, to machine.State, why string) {
+func (s *Machines) advance(now time.Time, m *machine.Machine, to machine.State, why string) {
 	if m.LaunchedAt.IsZero() {
 		m.LaunchedAt = now
-		s.backoffs.Launched(m)
+		s.Backoffs.Launched(m)
 	}
 	// Only a whole launch after the failure ends the pause. Otherwise a gang would hold the part that the provider has, and ask for the rest
 	// every few seconds.
-	if s.backoffs.Has(m.Pool()) && !s.backoffs.FailedBeside(m) && (m.Awaits == "" ||
+	if s.Backoffs.Has(m.Pool()) && !s.Backoffs.FailedBeside(m) && (m.Awaits == "" ||
 		!slices.ContainsFunc(s.In(m.Pool()), func(other *machine.Machine) bool { return other != m && other.State == machine.Requested })) {
-		s.backoffs.End(m.Pool())
+		s.Backoffs.End(m.Pool())
 	}
-	s.enter(now, m, to, why)
+	s.Enter(now, m, to, why)
 }
 
-// failedPrefix is the prefix of the message of a failed launch.
-const failedPrefix = "launch failed: "
+// FailedPrefix is the prefix of the message of a failed launch.
+const FailedPrefix = "launch failed: "
 
-// event processes a provider's event.
-func (s *machines) event(now time.Time, m *machine.Machine, e provider.Event) {
+// Event processes a provider's event.
+func (s *Machines) Event(now time.Time, m *machine.Machine, e provider.Event) {
 	switch {
 	case e.Type == provider.Named && m.State == machine.Requested && m.NodeName == "":
 		m.NodeName = e.NodeName
@@ -99,31 +99,31 @@ func (s *machines) event(now time.Time, m *machine.Machine, e provider.Event) {
 	case e.Type == provider.LaunchFailed && m.State == machine.Requested:
 		s.refused(now, m, e)
 	case e.Type == provider.LaunchFailed && m.State == machine.Terminating:
-		s.removeDeleted(now, m, "it never existed: "+e.Message)
+		s.RemoveDeleted(now, m, "it never existed: "+e.Message)
 	case e.Type == provider.Interrupted:
 		s.interrupted(now, m, e.Draining)
 	case e.Type == provider.Released:
 		s.remove(now, m, "somebody else manages it now")
-		s.handover.movedAt, s.handover.releasedAt = now, now
-		s.handover.listFirst(now, s.Scope) // the event may be late
+		s.Handover.movedAt, s.Handover.releasedAt = now, now
+		s.Handover.ListFirst(now, s.Scope) // the event may be late
 	case e.Type == provider.Terminated && m.State == machine.Failed:
 		s.release(now, m)
 	case e.Type == provider.Terminated && m.State != machine.Requested: // otherwise the event is about an earlier attempt
-		s.removeDeleted(now, m, "the provider says that it is gone")
+		s.RemoveDeleted(now, m, "the provider says that it is gone")
 	}
 }
 
 // refused processes the event LaunchFailed.
-func (s *machines) refused(now time.Time, m *machine.Machine, e provider.Event) {
-	if s.backoffs.Fail(now, m, e.Message); e.Quota != nil {
-		s.backoffs.Exceed(now, m, *e.Quota, e.Message)
+func (s *Machines) refused(now time.Time, m *machine.Machine, e provider.Event) {
+	if s.Backoffs.Fail(now, m, e.Message); e.Quota != nil {
+		s.Backoffs.Exceed(now, m, *e.Quota, e.Message)
 	}
-	s.fail(now, m, failedPrefix+e.Message)
+	s.fail(now, m, FailedPrefix+e.Message)
 	s.release(now, m)
 	for _, other := range s.Sorted() {
 		switch {
 		case m.Group != "" && other.Group == m.Group && other.InFlight(): // the group must not be launched without it
-			s.fail(now, other, failedPrefix+e.Message)
+			s.fail(now, other, FailedPrefix+e.Message)
 		case other.State == machine.Requested && other.Pool() == m.Pool(): // its event may take minutes, or it may be starting
 			s.Unlisted[s.ID] = true
 		}
@@ -131,7 +131,7 @@ func (s *machines) refused(now time.Time, m *machine.Machine, e provider.Event) 
 }
 
 // become moves a machine to the offering that the provider has launched. It keeps the labels that were chosen for its pods.
-func (s *machines) become(now time.Time, m *machine.Machine, name string) {
+func (s *Machines) become(now time.Time, m *machine.Machine, name string) {
 	o := s.Offering(name)
 	if o == nil || name == m.Offering || !m.InFlight() && m.State != machine.Active {
 		return
@@ -148,18 +148,18 @@ func (s *machines) become(now time.Time, m *machine.Machine, name string) {
 	})
 	maps.Copy(labels, own)
 	s.Remark(m, "the provider has made it a machine of "+name)
-	s.drop(now, m)
+	s.Drop(now, m)
 	m.Offering, m.Labels, m.Cost = name, labels, offering.CostIn(&o.Offering, m.Domain)
 	m.Allocatable = offering.WithoutUnrequested(o.Allocatable, o, func(r corev1.ResourceName) bool { return m.Allocatable[r] > 0 })
 	if m.InFlight() {
-		m.Learned, m.NodeLabels = nil, s.corrections.LabelsIn(m.Pool()) // they were from nodes of the other offering
+		m.Learned, m.NodeLabels = nil, s.Corrections.LabelsIn(m.Pool()) // they were from nodes of the other offering
 	}
 	m.SetNodeLabels(m.NodeLabels) // they are merged with the new Labels
-	s.add(m)
-	s.updated(now)
+	s.Add(m)
+	s.Updated(now)
 }
 
-func (s *machines) launched(now time.Time, m *machine.Machine, providerID, nodeName string) {
+func (s *Machines) launched(now time.Time, m *machine.Machine, providerID, nodeName string) {
 	if m.Revocable() && (m.Recovered || m.LaunchedAt.IsZero()) {
 		s.revoke(now, m, "it runs")
 	}
@@ -180,34 +180,34 @@ func (s *machines) launched(now time.Time, m *machine.Machine, providerID, nodeN
 	}
 }
 
-// interruptedReason is why an interrupted machine leaves.
-const interruptedReason = "the provider will end it"
+// InterruptedReason is why an interrupted machine leaves.
+const InterruptedReason = "the provider will end it"
 
-func (s *machines) interrupted(now time.Time, m *machine.Machine, providerDrains bool) {
+func (s *Machines) interrupted(now time.Time, m *machine.Machine, providerDrains bool) {
 	if providerDrains && !m.ProviderDrains {
 		m.ProviderDrains = true
 		s.Wake(now)
 	}
 	if m.Cause != capacity.RemovalInterrupted && (m.InFlight() || m.Up()) {
-		s.leave(now, m, capacity.RemovalInterrupted, interruptedReason)
+		s.Leave(now, m, capacity.RemovalInterrupted, InterruptedReason)
 		m.KeptUntil = time.Time{} // that refusal was for another cause
 		if o := s.Offering(m.Offering); o != nil && o.Spot {
-			s.interruptions.Record(now, m.Pool())
+			s.Interruptions.Record(now, m.Pool())
 		}
 		s.Wake(now)
 	}
 }
 
 // release records that a failed machine does not exist.
-func (s *machines) release(now time.Time, m *machine.Machine) {
+func (s *Machines) release(now time.Time, m *machine.Machine) {
 	if !m.Released {
 		s.freeStock(now, m)
 		m.Released = true
-		s.updated(now)
+		s.Updated(now)
 	}
 }
 
-func (s *machines) endOutage(m *machine.Machine) {
+func (s *Machines) EndOutage(m *machine.Machine) {
 	if !m.OutageSince.IsZero() {
 		m.OutageSince = time.Time{}
 		s.Store()

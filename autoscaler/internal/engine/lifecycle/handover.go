@@ -1,4 +1,4 @@
-package engine
+package lifecycle
 
 import (
 	"slices"
@@ -9,9 +9,9 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
-// handover delays the plans of a cluster while running machines are taken over from another autoscaler, or released to it. The offerings, the
+// Handover delays the plans of a cluster while running machines are taken over from another autoscaler, or released to it. The offerings, the
 // provider's list and the roll-up show that at different times. A plan in between would launch machines for pods that have one.
-type handover struct {
+type Handover struct {
 	// listAfter is the time after which a list has to be requested before the next plan; zero: none has to.
 	listAfter time.Time
 	// everListed: there was a list since the start. Until then, the next one is requested at relistAt.
@@ -24,14 +24,14 @@ type handover struct {
 // adoptedMessage tells people why an adopted machine is on its way.
 const adoptedMessage = "it was launched before the autoscaler knew it"
 
-// listFirst asks for the provider's list, and delays plans until it is there.
-func (h *handover) listFirst(now time.Time, s *scope.Scope) {
+// ListFirst asks for the provider's list, and delays plans until it is there.
+func (h *Handover) ListFirst(now time.Time, s *scope.Scope) {
 	h.listAfter, s.Unlisted[s.ID] = now, true
 	s.Wake(now)
 }
 
-// listed records a list that was requested at started.
-func (h *handover) listed(now, started time.Time, s *scope.Scope) {
+// Listed records a list that was requested at started.
+func (h *Handover) Listed(now, started time.Time, s *scope.Scope) {
 	h.everListed = true
 	if !h.listAfter.IsZero() && !started.Before(h.listAfter) {
 		h.listAfter = time.Time{}
@@ -39,22 +39,22 @@ func (h *handover) listed(now, started time.Time, s *scope.Scope) {
 	}
 }
 
-// delaysUntil returns until when no plan is made at most. It is not after now if one can be made.
-func (h *handover) delaysUntil(now time.Time, d *demand.Demand, s *machines) time.Time {
+// DelaysUntil returns until when no plan is made at most. It is not after now if one can be made.
+func (h *Handover) DelaysUntil(now time.Time, d *demand.Demand, s *Machines) time.Time {
 	if s.ListsFirst && !h.everListed { // the state may be lost
 		return h.relist(now, s.Scope)
 	}
 	if until := h.listAfter.Add(2 * s.Policy.SurveyPeriod); now.Before(until) {
 		return until
 	}
-	if h.needsSurvey(now, s.Scope) && runsElsewhere(d, s) {
+	if h.NeedsSurvey(now, s.Scope) && runsElsewhere(d, s) {
 		return h.movedAt.Add(s.Policy.SettleTime)
 	}
 	return now
 }
 
 // relist repeats the request for the first list with a growing pause, and returns its end. A provider that is starting refuses the first ones.
-func (h *handover) relist(now time.Time, s *scope.Scope) time.Time {
+func (h *Handover) relist(now time.Time, s *scope.Scope) time.Time {
 	if !now.Before(h.relistAt) {
 		s.Unlisted[s.ID] = true
 		h.relistAt = now.Add(max(min(now.Sub(h.listAfter)/2, s.Policy.SurveyPeriod), firstRelist))
@@ -64,12 +64,12 @@ func (h *handover) relist(now time.Time, s *scope.Scope) time.Time {
 
 const firstRelist = 250 * time.Millisecond
 
-func (h *handover) needsSurvey(now time.Time, s *scope.Scope) bool {
+func (h *Handover) NeedsSurvey(now time.Time, s *scope.Scope) bool {
 	return now.Before(h.movedAt.Add(s.Policy.SettleTime))
 }
 
 // runsElsewhere reports whether the roll-up has running pods that the survey does not show on a machine whose Node is known.
-func runsElsewhere(d *demand.Demand, s *machines) bool {
+func runsElsewhere(d *demand.Demand, s *Machines) bool {
 	located := map[string]int32{}
 	for id, pods := range d.Last.Standing {
 		if m := s.ByID[id]; m != nil && !m.BeingAdopted() {
