@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/dra"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/failures"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
@@ -24,8 +25,8 @@ type cluster struct {
 	demand   *demand.Demand
 	flapping *failures.Flapping
 	machines *lifecycle.Machines
-	devices  *deviceTemplates
-	learning *learning
+	devices  *dra.Templates
+	learning *dra.Learning
 	// reservations and room are for MultiKueue dispatchers.
 	reservations *reservations
 	room         room
@@ -60,8 +61,8 @@ func newCluster(all *scope.Shared, contest *contest, id string, now time.Time) *
 	c.flapping = failures.NewFlapping(s, c.demand)
 	c.machines = lifecycle.New(s, c.demand, c.flapping)
 	index := &c.machines.Index
-	c.devices = newDeviceTemplates(s, c.demand, index)
-	c.learning = newLearning(c.devices)
+	c.devices = dra.NewTemplates(s, c.demand, index)
+	c.learning = dra.NewLearning(c.devices)
 	c.reservations = &reservations{Scope: s, held: map[stock.Pool]int32{}, announced: map[*message.Reservation]map[stock.Pool]int32{}}
 	c.keeping = newKeeping(s, index, contest.othersWant)
 	c.setbacks = failures.NewSetbacks(s, c.demand, index)
@@ -126,7 +127,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	c.machines.Expire(now)
 	c.machines.Reprice()
 	c.machines.Corrections.Update(now, c.machines.Sorted())
-	c.devices.update(now)
+	c.devices.Update(now)
 	if c.machines.Count(func(m *machine.Machine) bool {
 		return m.Unplanned && m.State == machine.Active && len(c.demand.Last.Standing[m.ID]) > 0
 	}) > 0 {
@@ -158,10 +159,10 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	c.replacer.daemons.describe(in)
 	c.reviews.describe(now, in, c.replacer.daemons.underway(now))
 	c.groups.describe(now, in)
-	c.devices.assumeCliques(now, in)
+	c.devices.AssumeCliques(now, in)
 	c.expectedSizes = in.Allocatable
-	c.devices.describe(in)
-	c.learning.describe(now, in)
+	c.devices.Describe(in)
+	c.learning.Describe(now, in)
 	return in
 }
 
@@ -205,8 +206,8 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 	}
 	c.setbacks.Add(now, p.Setbacks)
 	c.others.explain(p.Verdicts)
-	c.devices.explain(p.Verdicts)
-	p.Verdicts = c.learning.explain(now, p.Verdicts)
+	c.devices.Explain(p.Verdicts)
+	p.Verdicts = c.learning.Explain(now, p.Verdicts)
 	c.groups.restrict(now, p)
 	c.verdicts.set(now, p.Verdicts)
 	c.attempts.follow(now, p)

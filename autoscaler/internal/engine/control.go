@@ -149,7 +149,7 @@ type Status struct {
 func (e Control) Status(id string) Status {
 	c := e.clusters[id]
 	s := Status{Machines: map[machine.State]int{}, Pods: map[plan.VerdictState]int64{}, Held: c.brakes.held != "", Silent: c.demand.Silent,
-		Halted: c.halted != nil, Reclaims: c.reclaims.wanted(), Needs: c.devices.boundNeeds(), Barred: c.Barred(),
+		Halted: c.halted != nil, Reclaims: c.reclaims.wanted(), Needs: c.devices.BoundNeeds(), Barred: c.Barred(),
 		RepairsHeld: c.replacer.repairs.held, Closed: len(c.replacer.closing.ids())}
 	for _, m := range c.machines.Sorted() {
 		s.Machines[m.State]++

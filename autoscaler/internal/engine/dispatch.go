@@ -48,7 +48,7 @@ func (d Dispatch) Describe(now time.Time, dispatcher, id string) *fleetpb.Cluste
 		return &fleetpb.ClusterView{Problem: ErrUnknownCluster.Error()}
 	}
 	c.room.askedAt = now
-	view := &fleetpb.ClusterView{Problem: problemOf(now, c), Pools: poolsOf(now, c), Room: c.room.report, DeviceTemplates: c.devices.rows()}
+	view := &fleetpb.ClusterView{Problem: problemOf(now, c), Pools: poolsOf(now, c), Room: c.room.report, DeviceTemplates: c.devices.Rows()}
 	if view.Room != nil {
 		view.RoomAge = durationpb.New(now.Sub(c.room.reportedAt))
 	}

@@ -13,6 +13,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/dra"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/failures"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
@@ -38,7 +39,7 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 	}
 	out := &fleetpb.FeedState{ClusterId: clusterID, Survey: c.demand.Survey, Staying: c.stays.rows(), Closed: c.replacer.closing.ids()}
 	f := feed{c.Scope, out, c.reservations.usable(), c.machines.Backoffs.Closed(now), e.sharesStock(clusterID), map[string][]listedShape{}, c.devices}
-	out.DeviceTemplates = c.devices.rows()
+	out.DeviceTemplates = c.devices.Rows()
 	single, summaries := c.catalogue.rows(c.machines.Corrections, c.machines.Sorted())
 	for _, i := range single {
 		f.addOffering(i, c.catalogue.outline(c.machines.Corrections, &e.outlines, i))
@@ -89,7 +90,7 @@ type feed struct {
 	coarse bool
 	// shapes are those of the feed, by offering.
 	shapes  map[string][]listedShape
-	devices *deviceTemplates
+	devices *dra.Templates
 }
 
 type listedShape struct {
@@ -130,7 +131,7 @@ func (f feed) addOffering(index int, nodes outline) {
 	o := &f.Stock.Offerings[index]
 	available, reserved := f.left(index)
 	row := f.addRow(o, nodes, available+reserved)
-	row.Stock, row.DeviceTemplate = string(stockOf(o, available, f.coarse)), f.devices.largest(index)
+	row.Stock, row.DeviceTemplate = string(stockOf(o, available, f.coarse)), f.devices.Largest(index)
 }
 
 // addSummary adds a row with the best values of the members. Its stock is unknown, as a pod may fit only on some of them.
@@ -146,7 +147,7 @@ func (f feed) addSummary(s *summary) {
 	}
 	row := f.addRow(&best, s.nodes, count)
 	row.Stock, row.Summarizes = string(fleetv1alpha1.StockUnknown), int32(len(s.members))
-	row.DeviceTemplate = f.devices.largest(s.members...)
+	row.DeviceTemplate = f.devices.Largest(s.members...)
 }
 
 func (f feed) addRow(o *provider.Offering, nodes outline, count int64) *fleetpb.Offering {
@@ -234,7 +235,7 @@ func plannedPods(m *machine.Machine, d *demand.Demand) map[string]int32 {
 }
 
 func (f feed) addMachine(m *machine.Machine, pods map[string]int32, keys implied.Keys) *fleetpb.UpcomingMachine {
-	node := nodeShape{keys.Node(m.KnownLabels()), f.devices.awaited(m), m.Taints}
+	node := nodeShape{keys.Node(m.KnownLabels()), f.devices.Awaited(m), m.Taints}
 	index := f.shapeFor(m.Offering, node)
 	row := &fleetpb.UpcomingMachine{Id: m.ID, Shape: index, Labels: map[string]string{}, Phase: string(phases[m.State]),
 		NodeName: m.NodeName, ProviderId: m.ProviderID, Message: m.Message, Plan: pods}

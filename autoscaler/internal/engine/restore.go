@@ -63,7 +63,7 @@ func (c *cluster) restore(now time.Time, rec *record.Record) {
 	c.outlook.returnedAt = now
 	c.Contact.MovedAt = times.NotAfter(now, rec.MovedAt)
 	c.machines.Corrections.Set(rec.Corrections)
-	c.devices.restore(now, rec.Devices, rec.DeviceTemplates)
+	c.devices.Restore(now, rec.Devices, rec.DeviceTemplates)
 	for i, g := range rec.Grants {
 		rec.Grants[i].At = times.NotAfter(now, g.At)
 	}

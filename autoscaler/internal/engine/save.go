@@ -33,7 +33,7 @@ func (c *cluster) record() *record.Record {
 		out.Reservations = append(out.Reservations, stored)
 	}
 	out.Corrections = c.machines.Corrections.ByOffering
-	out.Devices, out.DeviceTemplates = c.devices.record()
+	out.Devices, out.DeviceTemplates = c.devices.Record()
 	out.Version = record.LowestVersion(out)
 	return out
 }

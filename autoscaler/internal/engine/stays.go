@@ -9,6 +9,7 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/dra"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
@@ -71,7 +72,7 @@ func (s *stays) update(now time.Time, p *plan.Plan) {
 		if brake, applies := s.brake(now, m, unneeded[m.ID], waits, groupBudget(m, s.brakes.groups.savingCause(m)) == 0); applies {
 			all = append(all, machineStay{m.ID, brake})
 		}
-		if s.demand.Last.Devices() != nil && learns(m) {
+		if s.demand.Last.Devices() != nil && dra.Learns(m) {
 			all = append(all, machineStay{m.ID, stay.Stay{Reason: stay.Learning}})
 		}
 		if headroom && s.demand.NeedOf(m.Allotment.Pods, func(n *capacity.Need) bool { return n.Headroom > 0 }) != nil {

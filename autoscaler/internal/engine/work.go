@@ -133,7 +133,7 @@ func (o outbox) Launch(cluster, offering, domain string) Call {
 	for _, m := range machines {
 		if group := cmp.Or(m.Group, m.ID); m.InFlight() && wanted[group] && !unstored[group] {
 			request := m.Request
-			request.FromDrivers = c.devices.fromDrivers(m)
+			request.FromDrivers = c.devices.FromDrivers(m)
 			call.Requests = append(call.Requests, request)
 		}
 	}

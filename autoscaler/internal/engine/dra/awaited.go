@@ -1,4 +1,4 @@
-package engine
+package dra
 
 import (
 	"cmp"
@@ -17,9 +17,9 @@ import (
 // maxShapeResources is how many resources an UpcomingNode can have.
 const maxShapeResources = 15
 
-// awaited returns the resources of a machine on its way. The manager waits for all devices among them. So they include the classes that
+// Awaited returns the resources of a machine on its way. The manager waits for all devices among them. So they include the classes that
 // the planned pods use, and lack an extended resource that a DRA driver provides under another name.
-func (s *deviceTemplates) awaited(m *machine.Machine) capacity.Resources {
+func (s *Templates) Awaited(m *machine.Machine) capacity.Resources {
 	reported := s.demand.Last.Devices()
 	if reported == nil {
 		return m.KnownAllocatable()
@@ -52,8 +52,8 @@ func (s *deviceTemplates) awaited(m *machine.Machine) capacity.Resources {
 	return size
 }
 
-// fromDrivers returns the resources of a machine that stand for a DeviceClass in use.
-func (s *deviceTemplates) fromDrivers(m *machine.Machine) (names []corev1.ResourceName) {
+// FromDrivers returns the resources of a machine that stand for a DeviceClass in use.
+func (s *Templates) FromDrivers(m *machine.Machine) (names []corev1.ResourceName) {
 	reported := s.demand.Last.Devices()
 	if reported == nil {
 		return nil

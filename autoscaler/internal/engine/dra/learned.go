@@ -1,4 +1,4 @@
-package engine
+package dra
 
 import (
 	"maps"
@@ -37,7 +37,7 @@ type witness struct {
 }
 
 // witnesses returns the newest machines with devices of each type: for offerings that describe their devices, and for the others.
-func (s *deviceTemplates) witnesses() (ofDescribed, ofOthers map[string][]witness) {
+func (s *Templates) witnesses() (ofDescribed, ofOthers map[string][]witness) {
 	reported := s.demand.Last.Devices()
 	if reported == nil || len(reported.ByMachine) == 0 {
 		return nil, nil
@@ -71,7 +71,7 @@ func agree(newest []witness) bool {
 
 // teach updates the template of a type. One node may be broken or wait for a driver, so it replaces a template only by a larger one, or if it
 // has another version.
-func (s *deviceTemplates) teach(now time.Time, kind string, newest []witness) {
+func (s *Templates) teach(now time.Time, kind string, newest []witness) {
 	entry, known := s.learned[kind]
 	before, w := entry, newest[0]
 	replaces := agree(newest) || w.Template != entry.Version || w.template.GetDevices() > s.templates[entry.Template].GetDevices()
@@ -94,7 +94,7 @@ func (s *deviceTemplates) teach(now time.Time, kind string, newest []witness) {
 }
 
 // review finds the provisional templates, and removes those that no node has and that may be wrong by now.
-func (s *deviceTemplates) review(now time.Time) {
+func (s *Templates) review(now time.Time) {
 	last, used := s.provisional, map[string]bool{}
 	s.provisional = nil
 	for kind, entry := range s.learned {
@@ -121,7 +121,7 @@ func (s *deviceTemplates) review(now time.Time) {
 }
 
 // lacksListed reports whether a node has devices of a class, but fewer than its offering lists. The offering may be nil.
-func (s *deviceTemplates) lacksListed(o *provider.Offering, supply *fleetpb.DeviceSupply) bool {
+func (s *Templates) lacksListed(o *provider.Offering, supply *fleetpb.DeviceSupply) bool {
 	if o == nil || supply == nil {
 		return false
 	}
@@ -142,8 +142,8 @@ func withoutRefusals(supply *fleetpb.DeviceSupply) *fleetpb.DeviceSupply {
 	return &fleetpb.DeviceSupply{Amounts: granted, Limits: supply.GetLimits()}
 }
 
-// record returns copies of what is stored.
-func (s *deviceTemplates) record() (learned map[string]record.DeviceType, templates []*devices.Template) {
+// Record returns copies of what is stored.
+func (s *Templates) Record() (learned map[string]record.DeviceType, templates []*devices.Template) {
 	for _, id := range slices.Sorted(maps.Keys(s.templates)) {
 		templates = append(templates, &devices.Template{ID: id, Packed: s.templates[id].GetPools(), Devices: s.templates[id].GetDevices()})
 	}
@@ -153,7 +153,7 @@ func (s *deviceTemplates) record() (learned map[string]record.DeviceType, templa
 	return learned, templates
 }
 
-func (s *deviceTemplates) restore(now time.Time, learned map[string]record.DeviceType, templates []*devices.Template) {
+func (s *Templates) Restore(now time.Time, learned map[string]record.DeviceType, templates []*devices.Template) {
 	s.learned, s.templates = nil, nil
 	for kind, entry := range learned {
 		entry.SeenAt, entry.TriedAt = times.NotAfter(now, entry.SeenAt), times.NotAfter(now, entry.TriedAt)

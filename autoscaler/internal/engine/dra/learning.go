@@ -1,4 +1,4 @@
-package engine
+package dra
 
 import (
 	"maps"
@@ -37,22 +37,22 @@ const (
 	smallShare = 0.5
 )
 
-// learning gets one node of an offering with unknown devices, for claims that no known offering serves, or only a large one. It asks the planner for headroom that
+// Learning gets one node of an offering with unknown devices, for claims that no known offering serves, or only a large one. It asks the planner for headroom that
 // only such a node has, so stock, limits and prices apply as to any launch.
-type learning struct {
+type Learning struct {
 	*scope.Scope
 	demand    *demand.Demand
 	machines  *machine.Index
-	templates *deviceTemplates
+	templates *Templates
 	// short has the needs with claims that were short in the last plan, and how many offerings served each.
 	short map[string]int
 	// asked are the needs with headroom in the plan in progress.
 	asked sets.Set[string]
 }
 
-// newLearning returns the part that gets nodes for the templates to learn from.
-func newLearning(t *deviceTemplates) *learning {
-	return &learning{Scope: t.Scope, demand: t.demand, machines: t.machines, templates: t}
+// NewLearning returns the part that gets nodes for the templates to learn from.
+func NewLearning(t *Templates) *Learning {
+	return &Learning{Scope: t.Scope, demand: t.demand, machines: t.machines, templates: t}
 }
 
 // learnedFor returns the need for which headroom learns devices; empty for other IDs.
@@ -63,8 +63,8 @@ func learnedFor(id string) string {
 	return ""
 }
 
-// learns reports whether the last plan keeps a machine to learn its devices.
-func learns(m *machine.Machine) bool {
+// Learns reports whether the last plan keeps a machine to learn its devices.
+func Learns(m *machine.Machine) bool {
 	for id := range m.Allotment.Pods {
 		if learnedFor(id) != "" {
 			return true
@@ -73,8 +73,8 @@ func learns(m *machine.Machine) bool {
 	return false
 }
 
-// describe adds the headroom to the planner's input.
-func (s *learning) describe(now time.Time, in *plan.Cluster) {
+// Describe adds the headroom to the planner's input.
+func (s *Learning) Describe(now time.Time, in *plan.Cluster) {
 	s.asked = nil
 	if s.demand.Last.Devices() == nil || len(in.Needs) == 0 {
 		return
@@ -103,7 +103,7 @@ func (s *learning) describe(now time.Time, in *plan.Cluster) {
 }
 
 // serving counts the offerings that are known to serve the claims of a need.
-func (s *learning) serving(n *capacity.Need) (count int) {
+func (s *Learning) serving(n *capacity.Need) (count int) {
 	for i := range s.Stock.Offerings {
 		if s.templates.offered(s.Stock.Offerings[i].Name).GetAmounts()[n.Profile.Devices.ID] > 0 {
 			count++
@@ -114,7 +114,7 @@ func (s *learning) serving(n *capacity.Need) (count int) {
 
 // pricesWorthPaying returns, by need, the price below which an unknown type is worth a launch although the need has nodes. These are
 // nodes that have long had few pods with devices, so that a smaller type might replace them.
-func (s *learning) pricesWorthPaying(now time.Time) (prices map[string]float64) {
+func (s *Learning) pricesWorthPaying(now time.Time) (prices map[string]float64) {
 	for _, m := range s.machines.Sorted() {
 		amounts := s.demand.Last.Devices().ByMachine[m.ID].GetAmounts()
 		if len(amounts) == 0 || m.State != machine.Active {
@@ -139,7 +139,7 @@ func (s *learning) pricesWorthPaying(now time.Time) (prices map[string]float64) 
 }
 
 // ask adds the headroom for a need, and gives the candidates and their machines a resource for it.
-func (s *learning) ask(in *plan.Cluster, n *capacity.Need, candidates sets.Set[string]) {
+func (s *Learning) ask(in *plan.Cluster, n *capacity.Need, candidates sets.Set[string]) {
 	p := &n.Profile
 	resource := capacity.Resources{corev1.ResourceName(unknownPrefix + n.ID): 1}
 	plain := slices.DeleteFunc(slices.Clone(p.Requirements), func(r capacity.Requirement) bool { return r.Operator == capacity.OperatorSame })
@@ -172,7 +172,7 @@ const (
 )
 
 // candidates returns the offerings that may have devices for a need, and of which it is not known yet whether they do.
-func (s *learning) candidates(now time.Time, n *capacity.Need) sets.Set[string] {
+func (s *Learning) candidates(now time.Time, n *capacity.Need) sets.Set[string] {
 	models, rest := s.Stock.DeviceHardware().Models, n.Profile
 	rest.Resources = rest.Resources.Sub(rest.Devices.Counts)
 	open, refutedModels := map[string]string{}, sets.New[string]() // open has the model of each offering
@@ -189,7 +189,7 @@ func (s *learning) candidates(now time.Time, n *capacity.Need) sets.Set[string] 
 	return sets.KeySet(open)
 }
 
-func (s *learning) prospectOf(now time.Time, index int, claims *capacity.DeviceClaims) prospect {
+func (s *Learning) prospectOf(now time.Time, index int, claims *capacity.DeviceClaims) prospect {
 	o, h := &s.Stock.Offerings[index], s.Stock.DeviceHardware()
 	if h.Described[index] != nil || !offering.MayUse(o, s.ID) || devices.Guess(claims.Counts, o.Allocatable, s.demand.Last.Devices().Classes) == 0 {
 		return decided
@@ -212,7 +212,7 @@ func (s *learning) prospectOf(now time.Time, index int, claims *capacity.DeviceC
 
 // mayShowMore reports whether a machine can still show something about claims. It cannot if its own devices have an answer, and the
 // template of its type is only provisional.
-func (s *learning) mayShowMore(m *plan.Machine, claims *capacity.DeviceClaims) bool {
+func (s *Learning) mayShowMore(m *plan.Machine, claims *capacity.DeviceClaims) bool {
 	_, own := s.demand.Last.Devices().ByMachine[m.ID].GetAmounts()[claims.ID]
 	_, ofType := s.templates.offered(m.Offering).GetAmounts()[claims.ID]
 	return !own || ofType
@@ -229,7 +229,7 @@ func hasTooFew(supply *fleetpb.DeviceSupply, claims *capacity.DeviceClaims) bool
 }
 
 // giveUp records the types whose machines have not shown devices for their needs in time.
-func (s *learning) giveUp(now time.Time) {
+func (s *Learning) giveUp(now time.Time) {
 	for _, m := range s.machines.Sorted() {
 		i, offered := s.Stock.Index.Positions[m.Offering]
 		if !offered || m.State != machine.Active {
@@ -249,7 +249,7 @@ func (s *learning) giveUp(now time.Time) {
 }
 
 // driverWait returns how long a machine waits for drivers; 0 unless it learns devices for claims that have no answer yet.
-func (s *learning) driverWait(m *machine.Machine) (wait time.Duration) {
+func (s *Learning) driverWait(m *machine.Machine) (wait time.Duration) {
 	amounts := s.templates.offered(m.Offering).GetAmounts()
 	for id := range m.Allotment.Pods {
 		n := s.demand.Needs[learnedFor(id)]

@@ -1,4 +1,4 @@
-package engine
+package dra
 
 import (
 	"fmt"
@@ -13,8 +13,8 @@ import (
 	"github.com/drover-sh/drover/internal/model/devices"
 )
 
-// explain returns the verdicts without those of the headroom. Pods that wait for its machine count as in flight.
-func (s *learning) explain(now time.Time, verdicts []plan.Verdict) []plan.Verdict {
+// Explain returns the verdicts without those of the headroom. Pods that wait for its machine count as in flight.
+func (s *Learning) Explain(now time.Time, verdicts []plan.Verdict) []plan.Verdict {
 	if s.demand.Last.Devices() == nil && len(s.asked) == 0 {
 		return verdicts
 	}
@@ -55,7 +55,7 @@ func (s *learning) explain(now time.Time, verdicts []plan.Verdict) []plan.Verdic
 }
 
 // withoutDriver names an offering whose node has waited in vain for devices that the claims may use. It is empty if there is none.
-func (s *learning) withoutDriver(now time.Time, claims *capacity.DeviceClaims) string {
+func (s *Learning) withoutDriver(now time.Time, claims *capacity.DeviceClaims) string {
 	for _, kind := range slices.Sorted(maps.Keys(s.templates.learned)) {
 		entry := s.templates.learned[kind]
 		o, next := s.Offering(entry.Offering), entry.TriedAt.Add(learningPause)

@@ -1,4 +1,4 @@
-package engine
+package dra
 
 import (
 	"cmp"
@@ -20,9 +20,9 @@ import (
 // labelClique names the nodes whose GPUs are connected by NVLink. NVIDIA's software sets it some time after a Node has registered.
 const labelClique = "nvidia.com/gpu.clique"
 
-// assumeCliques gives that label to new GPU nodes, if a group with claims has to share it. The nodes of a pool are assumed to be in one clique: that of its
+// AssumeCliques gives that label to new GPU nodes, if a group with claims has to share it. The nodes of a pool are assumed to be in one clique: that of its
 // newest Node, if one has the label.
-func (s *deviceTemplates) assumeCliques(now time.Time, in *plan.Cluster) {
+func (s *Templates) AssumeCliques(now time.Time, in *plan.Cluster) {
 	if !slices.ContainsFunc(in.Needs, func(n capacity.Need) bool { return sharesClique(&n) }) {
 		return
 	}

@@ -1,4 +1,7 @@
-package engine
+// Package dra knows the devices of a cluster's offerings and machines, for pods that use Dynamic Resource Allocation. It learns them from
+// Nodes if the provider does not describe them. It never evaluates a claim: the cluster's allocator does, and the roll-up has its answers.
+// Start reading at Templates, then Learning.
+package dra
 
 import (
 	"cmp"
@@ -22,8 +25,8 @@ import (
 	"github.com/drover-sh/drover/internal/model/devices/amounts"
 )
 
-// deviceTemplates knows the devices of a cluster's machines and offerings, and what the cluster's allocator says about them.
-type deviceTemplates struct {
+// Templates knows the devices of a cluster's machines and offerings, and what the cluster's allocator says about them.
+type Templates struct {
 	*scope.Scope
 	demand   *demand.Demand
 	machines *machine.Index
@@ -38,25 +41,25 @@ type deviceTemplates struct {
 	corrected map[string]*fleetpb.DeviceSupply
 }
 
-// newDeviceTemplates returns the state of a cluster that has learned no devices.
-func newDeviceTemplates(s *scope.Scope, d *demand.Demand, machines *machine.Index) *deviceTemplates {
-	return &deviceTemplates{Scope: s, demand: d, machines: machines}
+// NewTemplates returns the state of a cluster that has learned no devices.
+func NewTemplates(s *scope.Scope, d *demand.Demand, machines *machine.Index) *Templates {
+	return &Templates{Scope: s, demand: d, machines: machines}
 }
 
 // unused reports whether no offering has a template.
-func (s *deviceTemplates) unused() bool {
+func (s *Templates) unused() bool {
 	return len(s.templates) == 0 && !s.Stock.Index.DescribesDevices
 }
 
 // of returns the template of the offering with this index; nil if its devices are unknown.
-func (s *deviceTemplates) of(index int) *fleetpb.DeviceTemplate {
+func (s *Templates) of(index int) *fleetpb.DeviceTemplate {
 	h := s.Stock.DeviceHardware()
 	return cmp.Or(h.Described[index], s.templates[s.learned[h.Types[index]].Template])
 }
 
-// largest returns the ID of the template with the most devices among offerings; empty if they have none. The cluster
+// Largest returns the ID of the template with the most devices among offerings; empty if they have none. The cluster
 // refuses pods by it, so it is no provisional one.
-func (s *deviceTemplates) largest(indexes ...int) string {
+func (s *Templates) Largest(indexes ...int) string {
 	if s.unused() {
 		return ""
 	}
@@ -69,8 +72,8 @@ func (s *deviceTemplates) largest(indexes ...int) string {
 	return most.GetId()
 }
 
-// rows returns the templates of the offerings that the cluster may use.
-func (s *deviceTemplates) rows() []*fleetpb.DeviceTemplate {
+// Rows returns the templates of the offerings that the cluster may use.
+func (s *Templates) Rows() []*fleetpb.DeviceTemplate {
 	if s.unused() {
 		return nil
 	}
@@ -83,8 +86,8 @@ func (s *deviceTemplates) rows() []*fleetpb.DeviceTemplate {
 	return slices.SortedFunc(maps.Values(byID), func(a, b *fleetpb.DeviceTemplate) int { return cmp.Compare(a.GetId(), b.GetId()) })
 }
 
-// update learns from the last roll-up, and forgets what is old.
-func (s *deviceTemplates) update(now time.Time) {
+// Update learns from the last roll-up, and forgets what is old.
+func (s *Templates) Update(now time.Time) {
 	reported := s.demand.Last.Devices()
 	ofDescribed, ofOthers := s.witnesses()
 	for _, kind := range slices.Sorted(maps.Keys(ofOthers)) {
@@ -92,7 +95,7 @@ func (s *deviceTemplates) update(now time.Time) {
 	}
 	last := s.supplies
 	if s.supplies = nil; reported != nil {
-		for _, t := range s.rows() {
+		for _, t := range s.Rows() {
 			lazymap.Put(&s.supplies, t.GetId(), cmp.Or(reported.ByTemplate[t.GetId()], last[t.GetId()]))
 		}
 	}
@@ -101,7 +104,7 @@ func (s *deviceTemplates) update(now time.Time) {
 }
 
 // offered returns the answer for an offering; nil if there is none.
-func (s *deviceTemplates) offered(name string) *fleetpb.DeviceSupply {
+func (s *Templates) offered(name string) *fleetpb.DeviceSupply {
 	i, found := s.Stock.Index.Positions[name]
 	if !found || len(s.supplies) == 0 {
 		return nil
@@ -112,7 +115,7 @@ func (s *deviceTemplates) offered(name string) *fleetpb.DeviceSupply {
 
 // supplyOf returns the answer for a machine. While pods wait for it, it also counts with what its offering promises: its drivers may still
 // start. If the pods then stay pending, the planner records a setback. Otherwise it would launch one such machine after the other.
-func (s *deviceTemplates) supplyOf(m *machine.Machine) *fleetpb.DeviceSupply {
+func (s *Templates) supplyOf(m *machine.Machine) *fleetpb.DeviceSupply {
 	reported := s.demand.Last.Devices()
 	if reported == nil {
 		return nil
@@ -127,8 +130,8 @@ func (s *deviceTemplates) supplyOf(m *machine.Machine) *fleetpb.DeviceSupply {
 	return own
 }
 
-// describe replaces the claims in the planner's input by amounts.
-func (s *deviceTemplates) describe(in *plan.Cluster) {
+// Describe replaces the claims in the planner's input by amounts.
+func (s *Templates) Describe(in *plan.Cluster) {
 	// Claims wait for the cluster's answer to a new template. It comes with the next roll-up.
 	unanswered := sync.OnceValue(func() *fleetpb.DeviceSupply { return amounts.None(in.Needs) })
 	amounts.Apply(in, s.Stock.Remaining(), amounts.Supplies{
@@ -142,8 +145,8 @@ func (s *deviceTemplates) describe(in *plan.Cluster) {
 	})
 }
 
-// explain rewrites the reasons that name these amounts.
-func (s *deviceTemplates) explain(verdicts []plan.Verdict) {
+// Explain rewrites the reasons that name these amounts.
+func (s *Templates) Explain(verdicts []plan.Verdict) {
 	for i := range verdicts {
 		v := &verdicts[i]
 		n := s.demand.Needs[v.NeedID]
@@ -157,7 +160,7 @@ func (s *deviceTemplates) explain(verdicts []plan.Verdict) {
 }
 
 // taintedMatch names an offering that serves the claims of a pod, and has a taint against it. It is empty if there is none.
-func (s *deviceTemplates) taintedMatch(p *capacity.Profile) string {
+func (s *Templates) taintedMatch(p *capacity.Profile) string {
 	if p.Devices == nil {
 		return ""
 	}
@@ -170,9 +173,9 @@ func (s *deviceTemplates) taintedMatch(p *capacity.Profile) string {
 	return ""
 }
 
-// boundNeeds returns the needs for the lower bound of the price. It adds up what offerings list, so it leaves out the devices of
+// BoundNeeds returns the needs for the lower bound of the price. It adds up what offerings list, so it leaves out the devices of
 // pods that may share one.
-func (s *deviceTemplates) boundNeeds() []capacity.Need {
+func (s *Templates) BoundNeeds() []capacity.Need {
 	if s.demand.Last.Devices() == nil {
 		return s.demand.Last.Needs
 	}
@@ -189,7 +192,7 @@ func (s *deviceTemplates) boundNeeds() []capacity.Need {
 }
 
 // exceedsListed reports whether a node serves more claims for a class than its offering lists devices.
-func (s *deviceTemplates) exceedsListed(name corev1.ResourceName) bool {
+func (s *Templates) exceedsListed(name corev1.ResourceName) bool {
 	return len(s.supplies) > 0 && slices.ContainsFunc(s.Stock.Offerings, func(o provider.Offering) bool {
 		return s.offered(o.Name).GetAmounts()[string(name)] > o.Allocatable[name]
 	})

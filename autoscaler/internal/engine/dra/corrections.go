@@ -1,4 +1,4 @@
-package engine
+package dra
 
 import (
 	"maps"
@@ -10,7 +10,7 @@ import (
 
 // correct finds the descriptions that the newest machines of their types contradict. Otherwise the planner would replace these machines
 // by new ones, to get the devices that the description promises. A correction refuses no claim, as the machines may be broken.
-func (s *deviceTemplates) correct(newest map[string][]witness) {
+func (s *Templates) correct(newest map[string][]witness) {
 	last := s.corrected
 	s.corrected = nil
 	for _, kind := range slices.Sorted(maps.Keys(newest)) {
