@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/daemons"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/dra"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/failures"
@@ -78,7 +79,7 @@ func newCluster(all *scope.Shared, contest *contest, id string, now time.Time) *
 	c.retiring = &retiring{Scope: s, machines: c.machines, flapping: c.flapping, reserved: c.reservations}
 	c.reviews = &reviews{Scope: s, brakes: c.brakes, mergedAt: now}
 	c.outlook = &outlook{demand: c.demand, retiring: c.retiring, needs: map[string]course{}}
-	c.replacer = replacer{s, c.demand, c.machines, c.reclaims, c.brakes, newPendingDaemons(s, c.demand, index, c.machines.Corrections),
+	c.replacer = replacer{s, c.demand, c.machines, c.reclaims, c.brakes, daemons.New(s, c.demand, index, c.machines.Corrections),
 		renewals{c.demand, c.machines, map[stock.Pool]gap{}}, closing{s, c.demand, c.machines, c.brakes},
 		&repairs{Scope: s, machines: c.machines, brakes: c.brakes}}
 	c.stays = &stays{Scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes, surplus: c.surplus}
@@ -156,8 +157,8 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	}
 	c.describeMachines(now, in)
 	c.others.leaveOut(now, in)
-	c.replacer.daemons.describe(in)
-	c.reviews.describe(now, in, c.replacer.daemons.underway(now))
+	c.replacer.daemons.Describe(in)
+	c.reviews.describe(now, in, c.replacer.daemons.Underway(now))
 	c.groups.describe(now, in)
 	c.devices.AssumeCliques(now, in)
 	c.expectedSizes = in.Allocatable

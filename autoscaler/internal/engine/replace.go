@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/daemons"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
@@ -23,7 +24,7 @@ type replacer struct {
 	machines *lifecycle.Machines
 	reclaims *reclaims
 	brakes   *brakes
-	daemons  *pendingDaemons
+	daemons  *daemons.Pending
 	renewals renewals
 	closing  closing
 	repairs  *repairs
@@ -37,8 +38,8 @@ var (
 // start selects the machines to replace. Machines whose Node is not Ready are terminated. The others get no more pods, and are drained
 // once their pods fit elsewhere.
 func (s replacer) start(now time.Time) {
-	s.daemons.update(now)
-	withoutRoom := s.daemons.due(now)
+	s.daemons.Update(now)
+	withoutRoom := s.daemons.Due(now)
 	var expired []*machine.Machine
 	for _, m := range s.machines.Sorted() {
 		s.reconsider(m)
@@ -83,7 +84,7 @@ func (s replacer) start(now time.Time) {
 		started[m.NodeGroup]++
 		m.Replaced = m.DueFor
 		if m.Replaced.Kind == machine.ReplacedNoRoom {
-			s.daemons.started(now, withoutRoom[m])
+			s.daemons.Started(now, withoutRoom[m])
 			// The scheduler may have placed pods elsewhere than planned, and the new nodes have to suit those that really leave.
 			s.machines.FollowSurvey(s.demand.Last.Standing)
 		}
@@ -95,7 +96,7 @@ func (s replacer) start(now time.Time) {
 func (s replacer) reconsider(m *machine.Machine) {
 	switch kind := m.Replaced.Kind; {
 	case !m.AwaitsReplacement():
-	case kind == machine.ReplacedNoRoom && s.demand.Reported && !s.daemons.waitFor(m):
+	case kind == machine.ReplacedNoRoom && s.demand.Reported && !s.daemons.WaitFor(m):
 		s.keep(m, "no pod of a DaemonSet waits for room on it")
 	case kind == machine.ReplacedOutdated && m.Outdated == "":
 		s.keep(m, "it is no longer outdated")
@@ -106,7 +107,7 @@ func (s replacer) reconsider(m *machine.Machine) {
 
 // needsSurvey reports whether the replacement of a machine depends on its pods.
 func (s replacer) needsSurvey() bool {
-	return s.daemons.needsSurvey() || s.machines.Count(func(m *machine.Machine) bool { return m.Due() || m.Outdated != "" }) > 0
+	return s.daemons.NeedsSurvey() || s.machines.Count(func(m *machine.Machine) bool { return m.Due() || m.Outdated != "" }) > 0
 }
 
 // postpone cancels the replacements of machines whose pods have no other place in the plan, because of the stock or a limit. Other
@@ -190,7 +191,7 @@ func (s replacer) instruct(now time.Time) {
 			continue
 		}
 		// The cluster has refused the drain while the new machines were missing.
-		if m.AwaitsReplacement() && now.Before(m.KeptUntil) && s.daemons.prepared(m, m.KeptUntil.Add(-s.Policy.KeptBackoff)) {
+		if m.AwaitsReplacement() && now.Before(m.KeptUntil) && s.daemons.Prepared(m, m.KeptUntil.Add(-s.Policy.KeptBackoff)) {
 			m.KeptUntil = now
 		}
 		// An instruction for several machines cannot be forced.

@@ -1,4 +1,4 @@
-package engine
+package daemons
 
 import (
 	"iter"
@@ -128,9 +128,9 @@ const (
 	hasUsualPod = "usual"
 )
 
-// describe replaces each row with pending pods in the planner's input by one for each kind of node. With a single row, either new nodes would
+// Describe replaces each row with pending pods in the planner's input by one for each kind of node. With a single row, either new nodes would
 // be too small again, or the planner would launch nodes for pods that it wrongly takes to have no room where they run.
-func (s *pendingDaemons) describe(in *plan.Cluster) {
+func (s *Pending) Describe(in *plan.Cluster) {
 	if len(s.current) == 0 || len(in.Daemons) == 0 {
 		return
 	}

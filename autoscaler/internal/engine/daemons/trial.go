@@ -1,4 +1,4 @@
-package engine
+package daemons
 
 import (
 	"time"
@@ -26,7 +26,7 @@ type daemonTrial struct {
 func (t *daemonTrial) begun() bool { return !t.at.IsZero() }
 
 // examine updates the result. A pause remains when the new machines are gone.
-func (t *daemonTrial) examine(now time.Time, d pendingDaemon, machines []*machine.Machine) {
+func (t *daemonTrial) examine(now time.Time, d Daemon, machines []*machine.Machine) {
 	var readyAt time.Time
 	t.helped = false
 	for _, m := range machines {

@@ -1,4 +1,6 @@
-package engine
+// Package daemons finds the machines on which the pod of a DaemonSet has no room, and checks that new ones would have it. It never starts a
+// replacement, and stores nothing. Start reading at Pending.Update, then Pending.Due.
+package daemons
 
 import (
 	"cmp"
@@ -23,9 +25,9 @@ const (
 	daemonTurn = time.Minute
 )
 
-// pendingDaemons finds the machines that have to be replaced because the pod of a DaemonSet has no room on them. Nothing of it is stored: the
+// Pending finds the machines that have to be replaced because the pod of a DaemonSet has no room on them. Nothing of it is stored: the
 // roll-up names the machines again after a restart.
-type pendingDaemons struct {
+type Pending struct {
 	*scope.Scope
 	demand      *demand.Demand
 	machines    *machine.Index
@@ -33,14 +35,14 @@ type pendingDaemons struct {
 	// waits has an entry for each row of the roll-up with pending pods, by the ID of such a pod.
 	waits map[string]*daemonWait
 	// current has those of the rows whose turn it is.
-	current []pendingDaemon
+	current []Daemon
 	// underwayUntil outlasts the waits, as no pod is pending between the steps of a rolling update.
 	underwayUntil time.Time
 }
 
-// newPendingDaemons returns the state in which no DaemonSet waits.
-func newPendingDaemons(s *scope.Scope, d *demand.Demand, machines *machine.Index, c *corrections.Corrections) *pendingDaemons {
-	return &pendingDaemons{Scope: s, demand: d, machines: machines, corrections: c}
+// New returns the state in which no DaemonSet waits.
+func New(s *scope.Scope, d *demand.Demand, machines *machine.Index, c *corrections.Corrections) *Pending {
+	return &Pending{Scope: s, demand: d, machines: machines, corrections: c}
 }
 
 // daemonWait is what is kept about a DaemonSet while it has pending pods.
@@ -56,8 +58,8 @@ type daemonWait struct {
 	roomInput roomInput
 }
 
-// pendingDaemon is a DaemonSet with pending pods.
-type pendingDaemon struct {
+// Daemon is a DaemonSet with pending pods.
+type Daemon struct {
 	*daemonWait
 	// index is that of its row in the roll-up.
 	index int
@@ -68,25 +70,25 @@ type pendingDaemon struct {
 	room *daemonRoom
 }
 
-func (d pendingDaemon) pendingOn(m *machine.Machine) bool {
+func (d Daemon) pendingOn(m *machine.Machine) bool {
 	_, found := slices.BinarySearch(d.row.Pending.Machines, m.ID)
 	return found
 }
 
 // usual reports whether most pods that run are like the pending ones.
-func (d pendingDaemon) usual() bool {
+func (d Daemon) usual() bool {
 	p := d.row.Pending
 	return maps.Equal(p.Resources, d.row.Resources) && slices.Equal(p.AntiAffinity, d.row.AntiAffinity)
 }
 
 // runsOn reports whether a machine runs a pod like the pending ones.
-func (d pendingDaemon) runsOn(m *machine.Machine) bool {
+func (d Daemon) runsOn(m *machine.Machine) bool {
 	_, found := slices.BinarySearch(d.row.Pending.Running, m.ID)
 	return found || d.usual() && !d.pendingOn(m)
 }
 
-// update reads the last roll-up.
-func (s *pendingDaemons) update(now time.Time) {
+// Update reads the last roll-up.
+func (s *Pending) Update(now time.Time) {
 	rows, last, equal := s.demand.Last.Daemons, s.waits, map[string]int{}
 	s.waits, s.current = map[string]*daemonWait{}, nil
 	for i, row := range rows {
@@ -99,7 +101,7 @@ func (s *pendingDaemons) update(now time.Time) {
 			AntiAffinity: row.Pending.AntiAffinity}.ID()
 		equal[id]++ // DaemonSets may be equal
 		id += "+" + strconv.Itoa(equal[id])
-		d := pendingDaemon{daemonWait: cmp.Or(last[id], &daemonWait{began: now}), index: i, row: &row}
+		d := Daemon{daemonWait: cmp.Or(last[id], &daemonWait{began: now}), index: i, row: &row}
 		// A DaemonSet for which machines were replaced is followed until it is certain. Otherwise a consolidation would undo the replacements.
 		if !pending && !d.trial.begun() {
 			continue
@@ -122,11 +124,11 @@ func (s *pendingDaemons) update(now time.Time) {
 }
 
 // takeTurns limits current to the DaemonSets whose turn has not ended, and then to those that have waited longest.
-func (s *pendingDaemons) takeTurns(now time.Time) {
+func (s *Pending) takeTurns(now time.Time) {
 	if len(s.current) <= maxPendingDaemons {
 		return
 	}
-	slices.SortStableFunc(s.current, func(a, b pendingDaemon) int {
+	slices.SortStableFunc(s.current, func(a, b Daemon) int {
 		return cmp.Or(capacity.CompareBools(b.possible, a.possible), capacity.CompareBools(now.Before(b.turnEnds), now.Before(a.turnEnds)),
 			a.turnEnds.Compare(b.turnEnds))
 	})
@@ -137,7 +139,7 @@ func (s *pendingDaemons) takeTurns(now time.Time) {
 			d.turnEnds = s.After(now, daemonTurn)
 		}
 	}
-	slices.SortFunc(s.current, func(a, b pendingDaemon) int { return a.index - b.index })
+	slices.SortFunc(s.current, func(a, b Daemon) int { return a.index - b.index })
 }
 
 // follow sets the machines with a pending pod.
@@ -149,23 +151,23 @@ func (w *daemonWait) follow(now time.Time, machines []string) {
 	}
 }
 
-// waitFor reports whether a pod is pending on a machine for which a new node has room.
-func (s *pendingDaemons) waitFor(m *machine.Machine) bool {
-	return slices.ContainsFunc(s.current, func(d pendingDaemon) bool { return d.room != nil && d.pendingOn(m) })
+// WaitFor reports whether a pod is pending on a machine for which a new node has room.
+func (s *Pending) WaitFor(m *machine.Machine) bool {
+	return slices.ContainsFunc(s.current, func(d Daemon) bool { return d.room != nil && d.pendingOn(m) })
 }
 
-// needsSurvey reports whether a machine may have to be replaced. That depends on its pods.
-func (s *pendingDaemons) needsSurvey() bool {
-	return slices.ContainsFunc(s.current, func(d pendingDaemon) bool { return d.room != nil && len(d.since) > 0 })
+// NeedsSurvey reports whether a machine may have to be replaced. That depends on its pods.
+func (s *Pending) NeedsSurvey() bool {
+	return slices.ContainsFunc(s.current, func(d Daemon) bool { return d.room != nil && len(d.since) > 0 })
 }
 
-// underway reports whether a replacement for a DaemonSet has begun lately. A consolidation waits then, as it would move pods to machines that
+// Underway reports whether a replacement for a DaemonSet has begun lately. A consolidation waits then, as it would move pods to machines that
 // are replaced next.
-func (s *pendingDaemons) underway(now time.Time) bool { return s.Before(now, s.underwayUntil) }
+func (s *Pending) Underway(now time.Time) bool { return s.Before(now, s.underwayUntil) }
 
-// due returns the machines that should be replaced now, each with the DaemonSet that needs it.
-func (s *pendingDaemons) due(now time.Time) map[*machine.Machine]pendingDaemon {
-	due := map[*machine.Machine]pendingDaemon{}
+// Due returns the machines that should be replaced now, each with the DaemonSet that needs it.
+func (s *Pending) Due(now time.Time) map[*machine.Machine]Daemon {
+	due := map[*machine.Machine]Daemon{}
 	for _, d := range s.current {
 		if d.room == nil || s.Before(now, d.trial.pausedUntil) {
 			continue
@@ -181,7 +183,7 @@ func (s *pendingDaemons) due(now time.Time) map[*machine.Machine]pendingDaemon {
 }
 
 // helps reports whether the pods of a machine may move, and whether new nodes have room for each of them and for the DaemonSet.
-func (s *pendingDaemons) helps(d pendingDaemon, m *machine.Machine) bool {
+func (s *Pending) helps(d Daemon, m *machine.Machine) bool {
 	if !s.demand.Unprotected(m) {
 		return false
 	}
@@ -195,13 +197,13 @@ func (s *pendingDaemons) helps(d pendingDaemon, m *machine.Machine) bool {
 	return s.demand.NeedOf(s.demand.Last.Standing[m.ID], func(n *capacity.Need) bool { return demand.IsGang(n) || !d.room.takes(n) }) == nil
 }
 
-// prepared reports whether the machines that were launched to replace m have become Ready after a time, and run their DaemonSets.
-func (s *pendingDaemons) prepared(m *machine.Machine, after time.Time) (ready bool) {
+// Prepared reports whether the machines that were launched to replace m have become Ready after a time, and run their DaemonSets.
+func (s *Pending) Prepared(m *machine.Machine, after time.Time) (ready bool) {
 	for _, other := range s.machines.Sorted() {
 		if other.RequestedAt.Before(m.CausedAt) || !other.InFlight() && other.State != machine.Active {
 			continue
 		}
-		if other.InFlight() || slices.ContainsFunc(s.current, func(d pendingDaemon) bool {
+		if other.InFlight() || slices.ContainsFunc(s.current, func(d Daemon) bool {
 			return d.room != nil && d.row.RunsOn(other.Labels, other.Taints) && !d.runsOn(other)
 		}) {
 			return false
@@ -211,8 +213,8 @@ func (s *pendingDaemons) prepared(m *machine.Machine, after time.Time) (ready bo
 	return ready
 }
 
-// started records that a replacement for the DaemonSet begins.
-func (s *pendingDaemons) started(now time.Time, d pendingDaemon) {
+// Started records that a replacement for the DaemonSet begins.
+func (s *Pending) Started(now time.Time, d Daemon) {
 	d.trial.next(now)
 	d.turnEnds = now.Add(daemonPause)
 	// Replacements that are cancelled, as for lack of stock, begin no new trial. So they do not delay consolidations again.
