@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/catalogue"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/daemons"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/dra"
@@ -47,7 +48,7 @@ type cluster struct {
 	replacer     replacer
 	claims       claims
 	attempts     *attempts
-	catalogue    catalogue
+	catalogue    catalogue.Catalogue
 	// expectedSizes is Allocatable of the plan in progress, without the resources that stand for devices.
 	expectedSizes map[string]capacity.Resources
 	// halted is why nothing is planned, launched, terminated or stored for the cluster: its stored state cannot be read, or

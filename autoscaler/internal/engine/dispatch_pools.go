@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/catalogue"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
@@ -33,7 +34,7 @@ func poolsOf(now time.Time, c *cluster) (out []*fleetpb.Pool) {
 		if !offering.MayUse(o, c.ID) {
 			continue
 		}
-		expected, choices := c.machines.Corrections.Apply(*o), requirementRows(o.Choices)
+		expected, choices := c.machines.Corrections.Apply(*o), catalogue.RequirementRows(o.Choices)
 		for j, d := range expected.Domains {
 			labels := map[string]string{}
 			maps.Copy(labels, expected.Labels)

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/catalogue"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -28,7 +29,7 @@ type Engine struct {
 	outbox
 	*preemption
 	contest  *contest
-	outlines commonOutlines
+	outlines catalogue.CommonOutlines
 	plan     Planner
 	clusters map[string]*cluster
 }

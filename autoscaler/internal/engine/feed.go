@@ -12,6 +12,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/catalogue"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/dra"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/failures"
@@ -40,9 +41,9 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 	out := &fleetpb.FeedState{ClusterId: clusterID, Survey: c.demand.Survey, Staying: c.stays.rows(), Closed: c.replacer.closing.ids()}
 	f := feed{c.Scope, out, c.reservations.usable(), c.machines.Backoffs.Closed(now), e.sharesStock(clusterID), map[string][]listedShape{}, c.devices}
 	out.DeviceTemplates = c.devices.Rows()
-	single, summaries := c.catalogue.rows(c.machines.Corrections, c.machines.Sorted())
+	single, summaries := c.catalogue.Rows(c.machines.Corrections, c.machines.Sorted())
 	for _, i := range single {
-		f.addOffering(i, c.catalogue.outline(c.machines.Corrections, &e.outlines, i))
+		f.addOffering(i, c.catalogue.Outline(c.machines.Corrections, &e.outlines, i))
 	}
 	for i := range summaries {
 		f.addSummary(&summaries[i])
@@ -94,21 +95,21 @@ type feed struct {
 }
 
 type listedShape struct {
-	nodeShape
+	catalogue.NodeShape
 	index int32
 }
 
 // shapeFor returns the index of a shape with the node's resources and taints, and without labels that it lacks. It adds one if necessary.
-func (f feed) shapeFor(offering string, node nodeShape) int32 {
+func (f feed) shapeFor(offering string, node catalogue.NodeShape) int32 {
 	for _, s := range f.shapes[offering] {
-		if maps.Equal(s.allocatable, node.allocatable) && slices.EqualFunc(s.taints, node.taints, sameTaint) &&
-			labels.ValidatedSetSelector(s.labels).Matches(labels.Set(node.labels)) {
+		if maps.Equal(s.Allocatable, node.Allocatable) && slices.EqualFunc(s.Taints, node.Taints, catalogue.SameTaint) &&
+			labels.ValidatedSetSelector(s.Labels).Matches(labels.Set(node.Labels)) {
 			return s.index
 		}
 	}
 	index := int32(len(f.out.Shapes))
 	f.shapes[offering] = append(f.shapes[offering], listedShape{node, index})
-	f.out.Shapes = append(f.out.Shapes, &fleetpb.NodeShape{Labels: node.labels, Resources: node.allocatable.Strings(), Taints: wire.TaintsToProto(node.taints)})
+	f.out.Shapes = append(f.out.Shapes, &fleetpb.NodeShape{Labels: node.Labels, Resources: node.Allocatable.Strings(), Taints: wire.TaintsToProto(node.Taints)})
 	return index
 }
 
@@ -127,7 +128,7 @@ func (f feed) left(index int) (available, reserved int64) {
 	return available, reserved
 }
 
-func (f feed) addOffering(index int, nodes outline) {
+func (f feed) addOffering(index int, nodes catalogue.Outline) {
 	o := &f.Stock.Offerings[index]
 	available, reserved := f.left(index)
 	row := f.addRow(o, nodes, available+reserved)
@@ -135,23 +136,23 @@ func (f feed) addOffering(index int, nodes outline) {
 }
 
 // addSummary adds a row with the best values of the members. Its stock is unknown, as a pod may fit only on some of them.
-func (f feed) addSummary(s *summary) {
+func (f feed) addSummary(s *catalogue.Summary) {
 	best, count := provider.Offering{StockUnknown: true}, int64(0)
-	best.Name, best.Cost = s.name, math.Inf(1)
-	for _, i := range s.members {
+	best.Name, best.Cost = s.Name, math.Inf(1)
+	for _, i := range s.Members {
 		o := &f.Stock.Offerings[i]
 		best.Cost, best.Atomic = min(best.Cost, o.Cost), best.Atomic || o.Atomic
 		if available, reserved := f.left(i); availability(o, available+reserved) != fleetv1alpha1.AvailabilityNone {
 			count += available + reserved
 		}
 	}
-	row := f.addRow(&best, s.nodes, count)
-	row.Stock, row.Summarizes = string(fleetv1alpha1.StockUnknown), int32(len(s.members))
-	row.DeviceTemplate = f.devices.Largest(s.members...)
+	row := f.addRow(&best, s.Nodes, count)
+	row.Stock, row.Summarizes = string(fleetv1alpha1.StockUnknown), int32(len(s.Members))
+	row.DeviceTemplate = f.devices.Largest(s.Members...)
 }
 
-func (f feed) addRow(o *provider.Offering, nodes outline, count int64) *fleetpb.Offering {
-	row := &fleetpb.Offering{Name: o.Name, Shape: f.shapeFor(o.Name, nodes.nodeShape), Requirements: nodes.requirements, OptionalLabels: nodes.optional,
+func (f feed) addRow(o *provider.Offering, nodes catalogue.Outline, count int64) *fleetpb.Offering {
+	row := &fleetpb.Offering{Name: o.Name, Shape: f.shapeFor(o.Name, nodes.NodeShape), Requirements: nodes.Requirements, OptionalLabels: nodes.Optional,
 		AvailableCount: int32(min(count, math.MaxInt32)), Availability: string(availability(o, count)), Cost: o.Cost, SupportsAtomicProvisioning: o.Atomic}
 	if o.ProvisioningTime > 0 {
 		row.EstimatedProvisioningTime = durationpb.New(o.ProvisioningTime)
@@ -235,11 +236,11 @@ func plannedPods(m *machine.Machine, d *demand.Demand) map[string]int32 {
 }
 
 func (f feed) addMachine(m *machine.Machine, pods map[string]int32, keys implied.Keys) *fleetpb.UpcomingMachine {
-	node := nodeShape{keys.Node(m.KnownLabels()), f.devices.Awaited(m), m.Taints}
+	node := catalogue.NodeShape{Labels: keys.Node(m.KnownLabels()), Allocatable: f.devices.Awaited(m), Taints: m.Taints}
 	index := f.shapeFor(m.Offering, node)
 	row := &fleetpb.UpcomingMachine{Id: m.ID, Shape: index, Labels: map[string]string{}, Phase: string(phases[m.State]),
 		NodeName: m.NodeName, ProviderId: m.ProviderID, Message: m.Message, Plan: pods}
-	for key, value := range node.labels {
+	for key, value := range node.Labels {
 		if !offering.HasLabel(f.out.Shapes[index].Labels, key, value) {
 			row.Labels[key] = value
 		}

@@ -1,4 +1,4 @@
-package engine
+package catalogue
 
 import (
 	"cmp"
@@ -15,45 +15,45 @@ import (
 	"github.com/drover-sh/drover/internal/model/poollabels"
 )
 
-// outline describes the nodes of one or more offerings. It never excludes a pod that one of these nodes could run.
-type outline struct {
-	nodeShape
-	// requirements are about the labels that differ between the nodes, and the instance type. Some nodes lack the labels in optional.
-	requirements []*fleetpb.NodeSelectorRequirement
-	optional     []string
+// Outline describes the nodes of one or more offerings. It never excludes a pod that one of these nodes could run.
+type Outline struct {
+	NodeShape
+	// Requirements are about the labels that differ between the nodes, and the instance type. Some nodes lack the labels in optional.
+	Requirements []*fleetpb.NodeSelectorRequirement
+	Optional     []string
 }
 
-type nodeShape struct {
-	labels      map[string]string
-	allocatable capacity.Resources
-	taints      []corev1.Taint
+type NodeShape struct {
+	Labels      map[string]string
+	Allocatable capacity.Resources
+	Taints      []corev1.Taint
 }
 
-func outlineOf(offerings ...provider.Offering) outline {
+func outlineOf(offerings ...provider.Offering) Outline {
 	first := &offerings[0]
-	out := outline{nodeShape: nodeShape{maps.Clone(poollabels.Expand(first.Offering).Labels), capacity.Resources{}, slices.Clone(first.Taints)}}
+	out := Outline{NodeShape: NodeShape{maps.Clone(poollabels.Expand(first.Offering).Labels), capacity.Resources{}, slices.Clone(first.Taints)}}
 	varying, unlimited := sets.New[string](), sets.New[corev1.ResourceName]()
 	for i := range offerings {
 		o := &offerings[i]
 		for name, amount := range o.Allocatable {
-			out.allocatable[name] = max(out.allocatable[name], amount)
+			out.Allocatable[name] = max(out.Allocatable[name], amount)
 		}
 		for _, name := range []corev1.ResourceName{corev1.ResourcePods, corev1.ResourceEphemeralStorage} {
 			if _, stated := o.Allocatable[name]; !stated {
 				unlimited.Insert(name)
 			}
 		}
-		out.taints = slices.DeleteFunc(out.taints, func(t corev1.Taint) bool {
-			return !slices.ContainsFunc(o.Taints, func(own corev1.Taint) bool { return sameTaint(own, t) })
+		out.Taints = slices.DeleteFunc(out.Taints, func(t corev1.Taint) bool {
+			return !slices.ContainsFunc(o.Taints, func(own corev1.Taint) bool { return SameTaint(own, t) })
 		})
-		addVarying(varying, o, out.labels)
+		addVarying(varying, o, out.Labels)
 	}
-	maps.DeleteFunc(out.allocatable, func(name corev1.ResourceName, _ int64) bool { return unlimited.Has(name) })
-	maps.DeleteFunc(out.labels, func(key, _ string) bool { return varying.Has(key) })
+	maps.DeleteFunc(out.Allocatable, func(name corev1.ResourceName, _ int64) bool { return unlimited.Has(name) })
+	maps.DeleteFunc(out.Labels, func(key, _ string) bool { return varying.Has(key) })
 	if first.InstanceType != "" {
 		varying.Insert(corev1.LabelInstanceTypeStable)
 	}
-	out.requirements, out.optional = rangesOf(sets.List(varying), offerings)
+	out.Requirements, out.Optional = rangesOf(sets.List(varying), offerings)
 	return out
 }
 
@@ -84,10 +84,10 @@ func rangesOf(keys []string, offerings []provider.Offering) (rows []*fleetpb.Nod
 		}
 	}
 	slices.SortStableFunc(all, func(a, b capacity.Requirement) int { return cmp.Compare(a.Key, b.Key) })
-	return requirementRows(all), sets.List(lacking)
+	return RequirementRows(all), sets.List(lacking)
 }
 
-func sameTaint(a, b corev1.Taint) bool { return a.MatchTaint(&b) && a.Value == b.Value }
+func SameTaint(a, b corev1.Taint) bool { return a.MatchTaint(&b) && a.Value == b.Value }
 
 // addVarying adds the keys in which nodes of an offering may differ from these labels.
 func addVarying(keys sets.Set[string], o *provider.Offering, labels map[string]string) {
@@ -149,7 +149,7 @@ func rangeOf(key string, offerings []provider.Offering) (rules []capacity.Requir
 	return []capacity.Requirement{{Key: key, Operator: capacity.OperatorIn, Values: sets.List(values)}}, optional
 }
 
-func requirementRows(rules []capacity.Requirement) (out []*fleetpb.NodeSelectorRequirement) {
+func RequirementRows(rules []capacity.Requirement) (out []*fleetpb.NodeSelectorRequirement) {
 	for _, r := range rules {
 		out = append(out, &fleetpb.NodeSelectorRequirement{Key: r.Key, Operator: string(r.Operator), Values: r.Values})
 	}

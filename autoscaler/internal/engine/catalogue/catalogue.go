@@ -1,4 +1,6 @@
-package engine
+// Package catalogue describes the offerings for a cluster's feed in a bounded number of rows, with summaries of similar ones. A description
+// never excludes a pod that one of its offerings could run. Start reading at Catalogue.Rows.
+package catalogue
 
 import (
 	"cmp"
@@ -25,34 +27,34 @@ const (
 	maxExamples = 16
 )
 
-// catalogue is how a cluster's feed shows the offerings. It refers to offerings by their index in the stock.
-type catalogue struct {
+// Catalogue is how a cluster's feed shows the offerings. It refers to offerings by their index in the stock.
+type Catalogue struct {
 	// versions are those of the stock and of the corrections for which it was made.
 	versions  [2]int
-	summaries []summary
+	summaries []Summary
 	// listed always have a row of their own. The other offerings get one while they have machines.
 	listed []int
 	// outlines caches outline.
-	outlines map[int]outline
+	outlines map[int]Outline
 }
 
-// commonOutlines caches the outlines that all clusters share, for one version of the stock.
-type commonOutlines struct {
+// CommonOutlines caches the outlines that all clusters share, for one version of the stock.
+type CommonOutlines struct {
 	version  int
-	outlines map[int]outline
+	outlines map[int]Outline
 }
 
-// summary stands for similar offerings. Its name and its members depend neither on prices nor on the stock.
-type summary struct {
-	name    string
-	members []int
-	nodes   outline
+// Summary stands for similar offerings. Its name and its members depend neither on prices nor on the stock.
+type Summary struct {
+	Name    string
+	Members []int
+	Nodes   Outline
 }
 
-// rows returns the offerings that have a row of their own, and the summaries.
-func (c *catalogue) rows(s *corrections.Corrections, machines []*machine.Machine) (single []int, summaries []summary) {
+// Rows returns the offerings that have a row of their own, and the summaries.
+func (c *Catalogue) Rows(s *corrections.Corrections, machines []*machine.Machine) (single []int, summaries []Summary) {
 	if versions := [2]int{s.Stock.Version, s.Version}; c.versions != versions {
-		*c = catalogue{versions: versions}
+		*c = Catalogue{versions: versions}
 	}
 	for i := range s.Stock.Offerings {
 		if offering.MayUse(&s.Stock.Offerings[i], s.ID) {
@@ -75,10 +77,10 @@ func (c *catalogue) rows(s *corrections.Corrections, machines []*machine.Machine
 	return sets.List(shown), c.summaries
 }
 
-// outline describes an offering that rows has returned. Without a correction, all clusters share the result.
-func (c *catalogue) outline(s *corrections.Corrections, common *commonOutlines, index int) outline {
+// Outline describes an offering that rows has returned. Without a correction, all clusters share the result.
+func (c *Catalogue) Outline(s *corrections.Corrections, common *CommonOutlines, index int) Outline {
 	if common.version != s.Stock.Version {
-		*common = commonOutlines{version: s.Stock.Version}
+		*common = CommonOutlines{version: s.Stock.Version}
 	}
 	o, cache := &s.Stock.Offerings[index], &common.outlines
 	if _, corrected := s.ByOffering[o.Name]; corrected {
@@ -90,7 +92,7 @@ func (c *catalogue) outline(s *corrections.Corrections, common *commonOutlines, 
 	return (*cache)[index]
 }
 
-func (c *catalogue) summarize(s *corrections.Corrections, usable []int) {
+func (c *Catalogue) summarize(s *corrections.Corrections, usable []int) {
 	all := s.Stock.Offerings
 	// A summary has no exact count, so a few offerings with a known stock stay apart.
 	unknown := func(i int) bool { return all[i].StockUnknown }
@@ -103,11 +105,11 @@ func (c *catalogue) summarize(s *corrections.Corrections, usable []int) {
 			corrected[j] = s.Apply(all[i])
 		}
 		// No offering has a dot in its name.
-		c.summaries = append(c.summaries, summary{fmt.Sprintf("summary.%.5x", sha256.Sum256([]byte(key))), members, outlineOf(corrected...)})
+		c.summaries = append(c.summaries, Summary{fmt.Sprintf("summary.%.5x", sha256.Sum256([]byte(key))), members, outlineOf(corrected...)})
 	}
-	slices.SortFunc(c.summaries, func(a, b summary) int { return cmp.Or(len(b.members)-len(a.members), cmp.Compare(a.name, b.name)) })
+	slices.SortFunc(c.summaries, func(a, b Summary) int { return cmp.Or(len(b.Members)-len(a.Members), cmp.Compare(a.Name, b.Name)) })
 	for _, each := range c.summaries[:min(len(c.summaries), maxExamples)] {
-		c.listed = append(c.listed, slices.MaxFunc(each.members, func(a, b int) int {
+		c.listed = append(c.listed, slices.MaxFunc(each.Members, func(a, b int) int {
 			return cmp.Or(cmp.Compare(all[a].Allocatable[corev1.ResourceCPU], all[b].Allocatable[corev1.ResourceCPU]), cmp.Compare(all[a].Name, all[b].Name))
 		}))
 	}
