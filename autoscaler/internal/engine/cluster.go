@@ -12,6 +12,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/others"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
@@ -39,7 +40,7 @@ type cluster struct {
 	reclaims     *reclaims
 	groups       *nodeGroups
 	brakes       *brakes
-	others       *others
+	others       *others.Others
 	surplus      *surplus
 	retiring     *retiring
 	stays        *stays
@@ -74,7 +75,7 @@ func newCluster(all *scope.Shared, contest *contest, id string, now time.Time) *
 	c.reclaims = &reclaims{Scope: s, demand: c.demand, machines: c.machines}
 	c.groups = &nodeGroups{Scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims}
 	c.brakes = &brakes{Scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims, groups: c.groups}
-	c.others = newOthers(s, c.demand, index)
+	c.others = others.New(s, c.demand, index)
 	c.surplus = &surplus{Scope: s, flapping: c.flapping, keeping: c.keeping, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes,
 		reserved: c.reservations}
 	c.retiring = &retiring{Scope: s, machines: c.machines, flapping: c.flapping, reserved: c.reservations}
@@ -106,7 +107,7 @@ func (c *cluster) accept(now time.Time, r message.Detailed) error {
 func (c *cluster) awaitsHandover(now time.Time) bool {
 	h := &c.machines.Handover
 	until := h.DelaysUntil(now, c.demand, c.machines)
-	drainedAt, drains := c.others.lastDrain()
+	drainedAt, drains := c.others.LastDrain()
 	if drains && c.demand.Last.Standing == nil {
 		until = times.Latest(until, drainedAt.Add(c.Policy.SettleTime))
 	}
@@ -157,7 +158,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 		in.IgnoresPlans, in.Correct, in.EvictionWeights = c.demand.IgnoresPlans, c.demand.Corrects(now), r.EvictionWeights
 	}
 	c.describeMachines(now, in)
-	c.others.leaveOut(now, in)
+	c.others.LeaveOut(now, in)
 	c.replacer.daemons.Describe(in)
 	c.reviews.describe(now, in, c.replacer.daemons.Underway(now))
 	c.groups.describe(now, in)
@@ -207,13 +208,13 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 		c.launcher.allot(now, p)
 	}
 	c.setbacks.Add(now, p.Setbacks)
-	c.others.explain(p.Verdicts)
+	c.others.Explain(p.Verdicts)
 	c.devices.Explain(p.Verdicts)
 	p.Verdicts = c.learning.Explain(now, p.Verdicts)
 	c.groups.restrict(now, p)
 	c.verdicts.set(now, p.Verdicts)
 	c.attempts.follow(now, p)
-	_, drains := c.others.lastDrain()
+	_, drains := c.others.LastDrain()
 	survey := p.NeedsStanding || c.reviews.needsSurvey || c.replacer.needsSurvey() || c.setbacks.NeedsSurvey() || c.groups.needsSurvey ||
 		c.machines.Handover.NeedsSurvey(now, c.Scope) || drains || c.machines.Evidence.MissesNodes(now, c.machines.Sorted()) ||
 		slices.ContainsFunc(in.Machines, func(m plan.Machine) bool { return m.Unschedulable }) ||

@@ -1,4 +1,4 @@
-package engine
+package others
 
 import (
 	"cmp"
@@ -14,8 +14,8 @@ func drainedByProvider(m *machine.Machine) bool {
 	return m.ProviderDrains && m.Up() || m.InGracePeriod()
 }
 
-// lastDrain returns when the provider began the latest of its drains that are in progress. Plans need a survey while there is one.
-func (s *others) lastDrain() (at time.Time, found bool) {
+// LastDrain returns when the provider began the latest of its drains that are in progress. Plans need a survey while there is one.
+func (s *Others) LastDrain() (at time.Time, found bool) {
 	for _, m := range s.machines.Sorted() {
 		if drainedByProvider(m) {
 			at, found = times.Latest(at, m.CausedAt), true
@@ -28,7 +28,7 @@ func (s *others) lastDrain() (at time.Time, found bool) {
 //
 // The survey has only the number of a machine's protected pods. They are assumed to be the largest ones, as a needless launch costs
 // most for these. A wrong guess ends when the unprotected pods are evicted.
-func (s *others) drainedPods() (evictable, protected map[string]int32) {
+func (s *Others) drainedPods() (evictable, protected map[string]int32) {
 	evictable, protected = map[string]int32{}, map[string]int32{}
 	for _, m := range s.machines.Sorted() {
 		if !drainedByProvider(m) {

@@ -1,4 +1,6 @@
-package engine
+// Package others keeps pods out of the planner's input if another autoscaler launches their nodes, or if they stay on a machine that the
+// provider drains. It never changes a machine or the roll-up. Start reading at Others.LeaveOut.
+package others
 
 import (
 	"fmt"
@@ -16,9 +18,9 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-// others keeps pods out of the plans: those for which another autoscaler launches nodes, and protected pods on a machine that the provider
+// Others keeps pods out of the plans: those for which another autoscaler launches nodes, and protected pods on a machine that the provider
 // drains, as they may stay there for weeks.
-type others struct {
+type Others struct {
 	*scope.Scope
 	demand   *demand.Demand
 	machines *machine.Index
@@ -28,9 +30,9 @@ type others struct {
 	daemons []capacity.Daemon
 }
 
-// newOthers returns the state in which no pod is left out.
-func newOthers(s *scope.Scope, d *demand.Demand, machines *machine.Index) *others {
-	return &others{Scope: s, demand: d, machines: machines}
+// New returns the state in which no pod is left out.
+func New(s *scope.Scope, d *demand.Demand, machines *machine.Index) *Others {
+	return &Others{Scope: s, demand: d, machines: machines}
 }
 
 // omission is what the plan in progress lacks of a need.
@@ -42,9 +44,9 @@ type omission struct {
 	left, protected int32
 }
 
-// leaveOut removes these pods from the planner's input. Pods that have a place on a new machine keep it: the other autoscaler sees that
+// LeaveOut removes these pods from the planner's input. Pods that have a place on a new machine keep it: the other autoscaler sees that
 // machine, too. Running pods are left to it without a time-out, as its node may be Ready long before their eviction.
-func (s *others) leaveOut(now time.Time, in *plan.Cluster) {
+func (s *Others) LeaveOut(now time.Time, in *plan.Cluster) {
 	last := s.needs
 	evictable, protected := s.drainedPods()
 	if s.needs = nil; len(s.Stock.OfOthers)+len(protected) == 0 {
@@ -105,7 +107,7 @@ func removePods(n *capacity.Need, pending, running int32) {
 }
 
 // offeringFor returns an offering of another autoscaler that takes the pod, if possible one that is Launching; nil if there is none.
-func (s *others) offeringFor(p *capacity.Profile) *provider.Offering {
+func (s *Others) offeringFor(p *capacity.Profile) *provider.Offering {
 	for _, launching := range []bool{true, false} {
 		for i := range s.Stock.OfOthers {
 			if o := &s.Stock.OfOthers[i]; o.Launching == launching && offering.MayUse(o, s.ID) && offering.TakesPod(o, o.Domains, p, s.daemons) {
@@ -117,8 +119,8 @@ func (s *others) offeringFor(p *capacity.Profile) *provider.Offering {
 	return nil
 }
 
-// explain adds the pods that were left out to the verdicts of the plan.
-func (s *others) explain(verdicts []plan.Verdict) {
+// Explain adds the pods that were left out to the verdicts of the plan.
+func (s *Others) Explain(verdicts []plan.Verdict) {
 	for i := range verdicts {
 		v := &verdicts[i]
 		o := s.needs[v.NeedID]
