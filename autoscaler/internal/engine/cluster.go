@@ -9,6 +9,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/dra"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/failures"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/idle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
@@ -33,7 +34,7 @@ type cluster struct {
 	// reservations and room are for MultiKueue dispatchers.
 	reservations *reservations
 	room         room
-	keeping      *keeping
+	keeping      *idle.Keeping
 	setbacks     *failures.Setbacks
 	verdicts     *verdicts
 	launcher     launcher
@@ -67,7 +68,7 @@ func newCluster(all *scope.Shared, contest *contest, id string, now time.Time) *
 	c.devices = dra.NewTemplates(s, c.demand, index)
 	c.learning = dra.NewLearning(c.devices)
 	c.reservations = &reservations{Scope: s, held: map[stock.Pool]int32{}, announced: map[*message.Reservation]map[stock.Pool]int32{}}
-	c.keeping = newKeeping(s, index, contest.othersWant)
+	c.keeping = idle.NewKeeping(s, index, contest.othersWant)
 	c.setbacks = failures.NewSetbacks(s, c.demand, index)
 	c.verdicts = &verdicts{Scope: s, demand: c.demand, setbacks: c.setbacks, backoffs: c.machines.Backoffs, failing: c.machines.Failing,
 		corrections: c.machines.Corrections}
@@ -138,7 +139,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	}
 	c.reservations.expire(now)
 	c.flapping.Expire(now)
-	c.keeping.expire(now)
+	c.keeping.Expire(now)
 	c.brakes.updateHold(now)
 	c.brakes.noteStopping(now)
 	c.replacer.start(now)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/failures"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/idle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
@@ -29,7 +30,7 @@ type launcher struct {
 	demand       *demand.Demand
 	flapping     *failures.Flapping
 	machines     *lifecycle.Machines
-	keeping      *keeping
+	keeping      *idle.Keeping
 	setbacks     *failures.Setbacks
 	reservations *reservations
 }
@@ -114,7 +115,7 @@ func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected 
 		}
 		// A consolidation launches machines without new demand, and so does a test of a setback.
 		if l.Allotment.Keeps == 0 && len(l.Trial) == 0 && !slices.ContainsFunc(s.setbacks.All, func(b record.Setback) bool { return l.Allotment.Pods[b.Need] > 0 }) {
-			s.keeping.launched(now, at)
+			s.keeping.Launched(now, at)
 			if !p.Wasteful {
 				s.flapping.Launched(now, l)
 			}

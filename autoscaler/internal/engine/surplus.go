@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/failures"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/idle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
@@ -22,7 +23,7 @@ import (
 type surplus struct {
 	*scope.Scope
 	flapping *failures.Flapping
-	keeping  *keeping
+	keeping  *idle.Keeping
 	machines *lifecycle.Machines
 	reclaims *reclaims
 	brakes   *brakes
@@ -49,12 +50,12 @@ func (s *surplus) track(now time.Time, sets []plan.ReclaimSet) {
 	for _, set := range sets {
 		at := stock.Pool{Offering: set.Offering, Domain: set.Domain}
 		ages[at] = resized(s.ages[at], int(set.Count), now)
-		s.keeping.setIdle(now, at, s.idle(set))
+		s.keeping.SetIdle(now, at, s.idle(set))
 		s.ends[at] = s.delayEnds(now, at, set, ages[at])
 	}
 	for at := range s.ages {
 		if ages[at] == nil {
-			s.keeping.setIdle(now, at, 0)
+			s.keeping.SetIdle(now, at, 0)
 		}
 	}
 	s.ages = ages
@@ -67,7 +68,7 @@ func (s *surplus) selected(m *machine.Machine) {
 		s.ages[at], s.ends[at] = s.ages[at][1:], s.ends[at][1:]
 	}
 	if !m.Allotment.Leaving {
-		s.keeping.reclaimed(at)
+		s.keeping.Reclaimed(at)
 	}
 }
 
@@ -87,7 +88,7 @@ func (s *surplus) keptUntil(at stock.Pool) []time.Time { return s.ends[at] }
 // delayEnds returns when the brake Delay ends for surplus machines of these ages. The youngest are those that may be kept for longer.
 // The oldest stand for the machines of a partial launch, which are never kept for longer.
 func (s *surplus) delayEnds(now time.Time, at stock.Pool, set plan.ReclaimSet, ages []time.Time) []time.Time {
-	keep, kept := s.keeping.longer(now, at)
+	keep, kept := s.keeping.Longer(now, at)
 	if set.Cause == capacity.RemovalConsolidated { // the cluster chooses among the candidates, so it could keep the one with pods
 		kept = 0
 	}
@@ -177,7 +178,7 @@ func (s *surplus) adjust(now time.Time, at stock.Pool, set plan.ReclaimSet) []ti
 	}
 	spare := min(int(set.Count), len(free))
 	s.flapping.Used(now, at, len(s.ages[at])-spare)
-	s.keeping.setIdle(now, at, s.idle(set))
+	s.keeping.SetIdle(now, at, s.idle(set))
 	ages := resized(s.ages[at], spare, now)
 	r.exempt = 0
 	for _, m := range free {

@@ -1,4 +1,6 @@
-package engine
+// Package idle decides how long idle machines are kept, from how soon their pool has needed them again. It never reclaims a machine, and
+// stores nothing. Start reading at Keeping.Longer, then history.go.
+package idle
 
 import (
 	"fmt"
@@ -11,18 +13,18 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 )
 
-// keeping decides how long the idle machines of each pool are kept, from their price, their launch time and the pool's idleHistory.
+// Keeping decides how long the idle machines of each pool are kept, from their price, their launch time and the pool's idleHistory.
 // It is not stored, so after a restart they are kept for Policy.ConsolidationDelay until the pattern has shown again.
-type keeping struct {
+type Keeping struct {
 	*scope.Scope
 	machines   *machine.Index
 	othersWant func(cluster string, at stock.Pool) bool
 	pools      map[stock.Pool]*keptPool
 }
 
-// newKeeping returns the state without a history. othersWant reports whether another cluster than this one waits for a pool.
-func newKeeping(s *scope.Scope, machines *machine.Index, othersWant func(cluster string, at stock.Pool) bool) *keeping {
-	return &keeping{Scope: s, machines: machines, othersWant: othersWant, pools: map[stock.Pool]*keptPool{}}
+// NewKeeping returns the state without a history. othersWant reports whether another cluster than this one waits for a pool.
+func NewKeeping(s *scope.Scope, machines *machine.Index, othersWant func(cluster string, at stock.Pool) bool) *Keeping {
+	return &Keeping{Scope: s, machines: machines, othersWant: othersWant, pools: map[stock.Pool]*keptPool{}}
 }
 
 type keptPool struct {
@@ -39,8 +41,8 @@ const (
 	assumedLaunchTime = time.Minute
 )
 
-// setIdle records how many machines of a pool no pod needs.
-func (k *keeping) setIdle(now time.Time, at stock.Pool, n int) {
+// SetIdle records how many machines of a pool no pod needs.
+func (k *Keeping) SetIdle(now time.Time, at stock.Pool, n int) {
 	if k.pools[at] == nil {
 		if n == 0 {
 			return
@@ -50,27 +52,27 @@ func (k *keeping) setIdle(now time.Time, at stock.Pool, n int) {
 	k.pools[at].setIdle(now, n, k.Policy.ConsolidationDelay)
 }
 
-// reclaimed records that the cluster has selected an idle machine.
-func (k *keeping) reclaimed(at stock.Pool) {
+// Reclaimed records that the cluster has selected an idle machine.
+func (k *Keeping) Reclaimed(at stock.Pool) {
 	if p := k.pools[at]; p != nil {
 		p.reclaimed()
 	}
 }
 
-// launched records a launch for pending pods.
-func (k *keeping) launched(now time.Time, at stock.Pool) {
+// Launched records a launch for pending pods.
+func (k *Keeping) Launched(now time.Time, at stock.Pool) {
 	if p := k.pools[at]; p != nil {
 		p.needed(now, k.Policy.ConsolidationDelay)
 	}
 }
 
-func (k *keeping) expire(now time.Time) {
+func (k *Keeping) Expire(now time.Time) {
 	maps.DeleteFunc(k.pools, func(_ stock.Pool, p *keptPool) bool { return p.forget(now) })
 }
 
-// longer returns how many idle machines of a pool are kept for longer than Policy.ConsolidationDelay, and for how long in all. None
+// Longer returns how many idle machines of a pool are kept for longer than Policy.ConsolidationDelay, and for how long in all. None
 // is while another cluster waits for the pool.
-func (k *keeping) longer(now time.Time, at stock.Pool) (keep time.Duration, machines int) {
+func (k *Keeping) Longer(now time.Time, at stock.Pool) (keep time.Duration, machines int) {
 	p := k.pools[at]
 	if p == nil || p.idle == 0 {
 		return k.Policy.ConsolidationDelay, 0
@@ -90,7 +92,7 @@ func (k *keeping) longer(now time.Time, at stock.Pool) (keep time.Duration, mach
 }
 
 // terms returns the terms of a pool. A launch costs the machine's price and the wait of its pods, both for the launch time.
-func (k *keeping) terms(at stock.Pool) keepTerms {
+func (k *Keeping) terms(at stock.Pool) keepTerms {
 	t := keepTerms{least: k.Policy.ConsolidationDelay, launch: assumedLaunchTime}
 	if o := k.Offering(at.Offering); o != nil && o.ProvisioningTime > 0 {
 		t.launch = o.ProvisioningTime
@@ -111,7 +113,7 @@ func (k *keeping) terms(at stock.Pool) keepTerms {
 }
 
 // corePrice returns the lowest price of one core among the offerings that have a price.
-func (k *keeping) corePrice() float64 {
+func (k *Keeping) corePrice() float64 {
 	lowest := k.Stock.Index.CorePrice
 	for _, o := range k.Stock.Index.Restricted {
 		if offering.MayUse(o, k.ID) {
