@@ -21,7 +21,7 @@ func TestAStoredNeedAboveTheLimitsCostsNoOtherNeedItsPlan(t *testing.T) {
 	}
 }
 
-// record returns a record that a number of grants identifies.
+// newRecord returns a record that a number of grants identifies.
 func newRecord(t *testing.T, grants int32) *record.Record {
 	t.Helper()
 	r, err := record.Decode("east", fmt.Appendf(nil, `{"version":1,"cluster":"east","grants":[{"count":%d}]}`, grants))
