@@ -27,7 +27,7 @@ var surplusRemoval = removalOf(capacity.RemovalSurplus)
 const unlimited = math.MaxInt32
 
 // brakes evaluates the autoscaler's brakes for a cluster. The table in package removal says which of them apply to a removal. A brake
-// compares times with scope.before, which schedules the cluster's next plan.
+// compares times with Scope.Before, which schedules the cluster's next plan.
 type brakes struct {
 	*scope.Scope
 	demand   *demand.Demand

@@ -1,7 +1,24 @@
 // Package engine decides which machines the autoscaler launches and removes. It has no I/O, no clock and no goroutines, and the same
 // inputs give the same outputs.
 //
-// Start reading at Engine, then pass.go and cluster.go. The life of a machine is in machines.go, and its removal in brakes.go and reclaims.go.
+// Start reading at Engine, then pass.go and cluster.go. This package makes the passes and acts on their plans: it launches machines (launch.go),
+// removes them (surplus.go, replace.go, reclaims.go, brakes.go), and divides the stock among clusters (contest.go, preempt.go, reservations.go).
+//
+// The packages in its folders never import it. Each uses only packages that are earlier in this list:
+//
+//   - times, lazymap: functions for times and maps
+//   - offering, stock: what the provider offers, and how much of it is used
+//   - machine: what is known about a machine
+//   - message, record: the forms in which state is received and stored
+//   - scope: the policy, and when a cluster is planned, stored and published
+//   - demand: what a cluster's roll-ups have said
+//   - failures: what has gone wrong, and is avoided
+//   - corrections, dra: what Nodes have shown about their offerings and devices
+//   - lifecycle: how a machine gets from state to state
+//   - daemons: machines without room for a DaemonSet
+//   - others: pods that are left to another autoscaler
+//   - idle: how long idle machines are kept
+//   - catalogue: the offerings in a feed
 package engine
 
 import (
@@ -37,7 +54,7 @@ type Engine struct {
 // Planner is the type of plan.Fleet, which tests replace. It must not change the offerings.
 type Planner func(offerings []capacity.Offering, clusters []*plan.Cluster) []plan.Plan
 
-// New returns an engine without any state. NewID returns unique strings of ten lower-case letters and digits.
+// New returns an engine without any state. newID returns unique strings of ten lower-case letters and digits.
 func New(policy scope.Policy, planner Planner, newID func() string) *Engine {
 	s := scope.NewShared(policy, newID)
 	clusters := map[string]*cluster{}

@@ -213,7 +213,7 @@ func (f feed) addMachines(s *lifecycle.Machines, d *demand.Demand, keys implied.
 }
 
 // startupDeadline returns until when the manager waits for drivers and startup taints: for three quarters of the time that
-// machines.expireStart allows. A taint may be permanent, and a node that runs pods with it must not be terminated as late.
+// package lifecycle allows. A taint may be permanent, and a node that runs pods with it must not be terminated as late.
 func startupDeadline(m *machine.Machine, limit time.Duration) *timestamppb.Timestamp {
 	switch {
 	case m.BeingAdopted():

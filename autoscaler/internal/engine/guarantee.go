@@ -91,7 +91,9 @@ func (p *preemption) holders(now time.Time, c *claims, at stock.Pool, pending []
 		}
 		h := add(id, v.machines.Staying(at))
 		h.starting = slices.ContainsFunc(v.machines.In(at), func(m *machine.Machine) bool { return m.State == machine.Launched || m.State == machine.Registered })
-		h.victims = slices.DeleteFunc(victimsIn(now, v, c, math.MaxInt32), func(v victim) bool { return v.machine.Pool() != at || v.priority == machine.PriorityEnding })
+		h.victims = slices.DeleteFunc(victimsIn(now, v, c, math.MaxInt32), func(v victim) bool {
+			return v.machine.Pool() != at || v.priority == machine.PriorityEnding
+		})
 		slices.SortStableFunc(h.victims, leastDisruptiveFirst)
 		for _, victim := range h.victims {
 			h.offers[victim.priority]++

@@ -154,7 +154,8 @@ func (p *preemption) claim(now time.Time, c *claims, planned []plan.Occupied) {
 }
 
 func leastDisruptiveFirst(a, b victim) int {
-	return cmp.Or(capacity.CompareBools(b.machine.State == machine.Requested, a.machine.State == machine.Requested), cmp.Compare(a.machine.PlannedPods(), b.machine.PlannedPods()))
+	return cmp.Or(capacity.CompareBools(b.machine.State == machine.Requested, a.machine.State == machine.Requested),
+		cmp.Compare(a.machine.PlannedPods(), b.machine.PlannedPods()))
 }
 
 // preempt makes a cluster give up a machine, within its brakes. A machine that is not launched yet is terminated, which disrupts no pod.
@@ -164,7 +165,8 @@ func (c *claims) preempt(now time.Time, victim victim, owed bool) bool {
 	if owed {
 		reason = owedReason
 	}
-	if v.brakes.rate(now, preempted) == 0 || m.State != machine.Requested && min(v.brakes.allow(now, preempted), v.groups.budget(now, m.NodeGroup, preempted.Cause)) == 0 {
+	if v.brakes.rate(now, preempted) == 0 ||
+		m.State != machine.Requested && min(v.brakes.allow(now, preempted), v.groups.budget(now, m.NodeGroup, preempted.Cause)) == 0 {
 		return false
 	}
 	if v.brakes.started(now, preempted, 1); m.State == machine.Requested {

@@ -40,7 +40,8 @@ func (s replacer) due(now time.Time, m *machine.Machine, lacksRoom bool) (why ma
 	case m.Outdated != "" && !hasGang():
 		return machine.ReplacementReason{Kind: machine.ReplacedOutdated, Detail: m.Outdated}, true
 	case template != "" && template != m.Template && !hasGang():
-		return machine.ReplacementReason{Kind: machine.ReplacedTemplate, Detail: fmt.Sprintf("it was created from %s, and the offering now has %s", m.Template, template)}, true
+		return machine.ReplacementReason{Kind: machine.ReplacedTemplate,
+			Detail: fmt.Sprintf("it was created from %s, and the offering now has %s", m.Template, template)}, true
 	}
 	return machine.ReplacementReason{Kind: machine.ReplacedNoRoom, Detail: "it has no room for the pod of a DaemonSet"}, lacksRoom
 }

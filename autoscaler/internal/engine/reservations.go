@@ -92,7 +92,7 @@ func (s *reservations) reserve(now time.Time, want *message.Reservation) error {
 		r = &reservation{ReservationKey: want.Key}
 		s.all = append(s.all, r)
 	}
-	r.until, r.keep = now.Add(want.Ttl), want.Keep
+	r.until, r.keep = now.Add(want.TTL), want.Keep
 	s.set(now, r, want.Machines)
 	s.Store()
 	s.Wake(now) // the plan also sets the timer for the end

@@ -21,7 +21,7 @@ func withGPUs(domains ...capacity.Domain) Control {
 }
 
 func oneGPU(id string) *message.Reservation {
-	return &message.Reservation{Cluster: "east", Key: message.ReservationKey{ID: id}, Machines: map[stock.Pool]int32{{Offering: "gpu", Domain: "a"}: 1}, Keep: nil, Ttl: time.Hour}
+	return &message.Reservation{Cluster: "east", Key: message.ReservationKey{ID: id}, Machines: map[stock.Pool]int32{{Offering: "gpu", Domain: "a"}: 1}, TTL: time.Hour}
 }
 
 // A feed has the rounded sum of an offering's domains. That can change while each domain rounds to the same number as before.

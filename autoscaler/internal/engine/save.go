@@ -19,7 +19,8 @@ func (c *cluster) record() *record.Record {
 		}
 	}
 	for _, r := range c.reclaims.all {
-		stored := record.Reclaim{ID: r.ID, Offering: r.pool.Offering, Domain: r.pool.Domain, Want: r.Want, Excluded: nil, Reason: r.Reason, Below: r.below(), Machine: r.Machine}
+		stored := record.Reclaim{ID: r.ID, Offering: r.pool.Offering, Domain: r.pool.Domain, Want: r.Want, Reason: r.Reason,
+			Below: r.below(), Machine: r.Machine}
 		if len(r.Excluded) > 0 {
 			stored.Excluded = maps.Clone(r.Excluded)
 		}

@@ -43,7 +43,7 @@ const (
 
 // outbox hands out the Work of clusters, and takes its results.
 type outbox struct {
-	// mayWork is shared.touched.
+	// mayWork is scope.Shared.Touched.
 	mayWork map[string]bool
 	of      map[string]*cluster
 }

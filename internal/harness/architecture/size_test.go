@@ -13,7 +13,7 @@ import (
 const maxSourceFiles = 40
 
 // tooLarge are the packages that may exceed maxSourceFiles.
-var tooLarge = []string{"capacity/plan", "autoscaler/internal/engine"}
+var tooLarge = []string{"capacity/plan"}
 
 func TestNoPackageHasTooManyFiles(t *testing.T) {
 	for _, p := range list(t, modulePath+"/...") {

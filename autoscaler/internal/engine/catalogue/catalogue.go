@@ -34,7 +34,7 @@ type Catalogue struct {
 	summaries []Summary
 	// listed always have a row of their own. The other offerings get one while they have machines.
 	listed []int
-	// outlines caches outline.
+	// outlines caches Outline.
 	outlines map[int]Outline
 }
 
@@ -77,7 +77,7 @@ func (c *Catalogue) Rows(s *corrections.Corrections, machines []*machine.Machine
 	return sets.List(shown), c.summaries
 }
 
-// Outline describes an offering that rows has returned. Without a correction, all clusters share the result.
+// Outline describes an offering that Rows has returned. Without a correction, all clusters share the result.
 func (c *Catalogue) Outline(s *corrections.Corrections, common *CommonOutlines, index int) Outline {
 	if common.version != s.Stock.Version {
 		*common = CommonOutlines{version: s.Stock.Version}

@@ -18,11 +18,12 @@ import (
 // Outline describes the nodes of one or more offerings. It never excludes a pod that one of these nodes could run.
 type Outline struct {
 	NodeShape
-	// Requirements are about the labels that differ between the nodes, and the instance type. Some nodes lack the labels in optional.
+	// Requirements are about the labels that differ between the nodes, and the instance type. Some nodes lack the labels in Optional.
 	Requirements []*fleetpb.NodeSelectorRequirement
 	Optional     []string
 }
 
+// NodeShape is what a feed says about a kind of node.
 type NodeShape struct {
 	Labels      map[string]string
 	Allocatable capacity.Resources
@@ -87,6 +88,7 @@ func rangesOf(keys []string, offerings []provider.Offering) (rows []*fleetpb.Nod
 	return RequirementRows(all), sets.List(lacking)
 }
 
+// SameTaint reports whether two taints have the same key, value and effect.
 func SameTaint(a, b corev1.Taint) bool { return a.MatchTaint(&b) && a.Value == b.Value }
 
 // addVarying adds the keys in which nodes of an offering may differ from these labels.
@@ -149,6 +151,7 @@ func rangeOf(key string, offerings []provider.Offering) (rules []capacity.Requir
 	return []capacity.Requirement{{Key: key, Operator: capacity.OperatorIn, Values: sets.List(values)}}, optional
 }
 
+// RequirementRows converts requirements to their messages.
 func RequirementRows(rules []capacity.Requirement) (out []*fleetpb.NodeSelectorRequirement) {
 	for _, r := range rules {
 		out = append(out, &fleetpb.NodeSelectorRequirement{Key: r.Key, Operator: string(r.Operator), Values: r.Values})

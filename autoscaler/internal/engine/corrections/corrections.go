@@ -106,6 +106,7 @@ func (s *Corrections) Update(now time.Time, machines []*machine.Machine) {
 	}
 }
 
+// Set replaces all corrections.
 func (s *Corrections) Set(byOffering map[string]record.Correction) {
 	s.ByOffering, s.Version, s.dueAt = byOffering, s.Version+1, time.Time{}
 }

@@ -121,7 +121,7 @@ func (r *daemonRoom) excludes(n capacity.Need) bool {
 	return r.excluded[n.ID]
 }
 
-// Values of the label with which describe tells the planner which pod of a DaemonSet a Ready machine has. New nodes do not have the label.
+// Values of the label with which Describe tells the planner which pod of a DaemonSet a Ready machine has. New nodes do not have the label.
 const (
 	hasNoPod    = "none"
 	hasNewPod   = "new"

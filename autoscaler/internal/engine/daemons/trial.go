@@ -33,7 +33,8 @@ func (t *daemonTrial) examine(now time.Time, d Daemon, machines []*machine.Machi
 		switch {
 		case !t.begun() && m.Replaced.Kind == machine.ReplacedNoRoom && d.pendingOn(m):
 			t.at = now // the replacement began before a restart
-		case t.begun() && m.State == machine.Active && !m.RequestedAt.Before(t.at) && d.row.RunsOn(implied.KeysOf(nil, []capacity.Daemon{*d.row}).Node(m.KnownLabels()), m.Taints):
+		case t.begun() && m.State == machine.Active && !m.RequestedAt.Before(t.at) &&
+			d.row.RunsOn(implied.KeysOf(nil, []capacity.Daemon{*d.row}).Node(m.KnownLabels()), m.Taints):
 			if t.helped = t.helped || d.runsOn(m); m.Since.After(readyAt) {
 				readyAt = m.Since
 			}

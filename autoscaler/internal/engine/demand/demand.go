@@ -31,7 +31,7 @@ const (
 // Demand is what a cluster's roll-ups have said.
 type Demand struct {
 	*scope.Scope
-	// Last is the last roll-up, and Needs are its needs by ID. Both are empty unless known is set.
+	// Last is the last roll-up, and Needs are its needs by ID. Both are empty unless Known is set.
 	Last  message.Detailed
 	Needs map[string]*capacity.Need
 	Known bool

@@ -153,6 +153,7 @@ func (s *Templates) Record() (learned map[string]record.DeviceType, templates []
 	return learned, templates
 }
 
+// Restore is the reverse of Record.
 func (s *Templates) Restore(now time.Time, learned map[string]record.DeviceType, templates []*devices.Template) {
 	s.learned, s.templates = nil, nil
 	for kind, entry := range learned {

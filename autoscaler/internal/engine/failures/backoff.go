@@ -36,6 +36,7 @@ func NewBackoffs(s *scope.Scope) Backoffs {
 	return Backoffs{s, map[stock.Pool]*Backoff{}, map[string]*quotaBackoff{}}
 }
 
+// Backoff is one pause.
 type Backoff struct {
 	message string
 	// failedAt is the last failure that extended the pause.

@@ -39,12 +39,13 @@ type Area struct {
 	stock.Pool
 }
 
+// AreasOf returns the zone, the offering and the pool. Without a zone, the domain stands for it.
 func AreasOf(at stock.Pool, zone string) [3]Area {
 	return [...]Area{{zone: cmp.Or(zone, at.Domain)}, {Pool: stock.Pool{Offering: at.Offering}}, {Pool: at}}
 }
 
 // Failing has the areas whose machines do not become Ready nodes. They get launches only for pods that can run nowhere else, and one at
-// a time: a probe. It is not stored. Launches that the provider refuses fail at once, and are left to backoffs.
+// a time: a probe. It is not stored. Launches that the provider refuses fail at once, and are left to Backoffs.
 type Failing struct {
 	*scope.Scope
 	of map[Area]failure

@@ -7,7 +7,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 )
 
-// stalls notices a stall afterwards, if the roll-up has not shown it or it took longer than maxStall: a scheduler that continues binds
+// stalls notices a stall afterwards, if the roll-up has not shown it or it took longer than a new machine waits: a scheduler that continues binds
 // the pods to machines that it had left unused. It is not stored: after a restart, what a stall has taught ends with its time limit.
 type stalls struct {
 	// last has the last miss of each need that has had pending pods ever since.

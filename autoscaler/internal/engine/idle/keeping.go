@@ -66,6 +66,7 @@ func (k *Keeping) Launched(now time.Time, at stock.Pool) {
 	}
 }
 
+// Expire removes old history.
 func (k *Keeping) Expire(now time.Time) {
 	maps.DeleteFunc(k.pools, func(_ stock.Pool, p *keptPool) bool { return p.forget(now) })
 }

@@ -63,6 +63,7 @@ func (s *Machines) Observe(now time.Time, m *machine.Machine, o message.Observat
 	}
 }
 
+// Registered records that the cluster has a Node for a machine.
 func (s *Machines) Registered(now time.Time, m *machine.Machine) {
 	if m.State == machine.Requested || m.State == machine.Launched {
 		s.advance(now, m, machine.Registered, "its Node exists")
@@ -207,6 +208,7 @@ func (s *Machines) release(now time.Time, m *machine.Machine) {
 	}
 }
 
+// EndOutage records that a machine is no longer part of an outage.
 func (s *Machines) EndOutage(m *machine.Machine) {
 	if !m.OutageSince.IsZero() {
 		m.OutageSince = time.Time{}

@@ -64,6 +64,7 @@ func (h *Handover) relist(now time.Time, s *scope.Scope) time.Time {
 
 const firstRelist = 250 * time.Millisecond
 
+// NeedsSurvey reports whether a machine was adopted or released lately.
 func (h *Handover) NeedsSurvey(now time.Time, s *scope.Scope) bool {
 	return now.Before(h.movedAt.Add(s.Policy.SettleTime))
 }

@@ -38,10 +38,12 @@ type Machines struct {
 
 // New returns the state of a cluster without machines.
 func New(s *scope.Scope, d *demand.Demand, flapping *failures.Flapping) *Machines {
-	return &Machines{Scope: s, demand: d, flapping: flapping, Backoffs: failures.NewBackoffs(s), Late: failures.Lateness{}, Interruptions: failures.NewInterruptions(s),
-		Corrections: &corrections.Corrections{Scope: s}, Evidence: failures.NewEvidence(s, d), Failing: failures.NewFailing(s)}
+	return &Machines{Scope: s, demand: d, flapping: flapping, Backoffs: failures.NewBackoffs(s), Late: failures.Lateness{},
+		Interruptions: failures.NewInterruptions(s), Corrections: &corrections.Corrections{Scope: s},
+		Evidence: failures.NewEvidence(s, d), Failing: failures.NewFailing(s)}
 }
 
+// Add adds a machine to the cluster, and takes its stock.
 func (s *Machines) Add(m *machine.Machine) {
 	m.Cluster = s.ID
 	s.Insert(m)
@@ -51,7 +53,7 @@ func (s *Machines) Add(m *machine.Machine) {
 	}
 }
 
-// Drop is the reverse of add.
+// Drop is the reverse of Add.
 func (s *Machines) Drop(now time.Time, m *machine.Machine) {
 	if m.UsesStock() {
 		s.freeStock(now, m)
@@ -71,6 +73,7 @@ func (s *Machines) Updated(now time.Time) {
 	s.Wake(now)
 }
 
+// Enter changes the state of a machine, and notes why.
 func (s *Machines) Enter(now time.Time, m *machine.Machine, to machine.State, why string) {
 	s.NoteState(m, m.State, to, why)
 	if note := &s.Notes[len(s.Notes)-1]; m.InFlight() && !m.Unplanned && (to == machine.Active || to == machine.Failed) {

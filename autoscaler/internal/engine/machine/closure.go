@@ -26,6 +26,7 @@ type Turnover struct {
 	Rounds float64
 }
 
+// Follow records how many pods hold the machine now.
 func (t *Turnover) Follow(now time.Time, pods int32) {
 	t.since = times.Earliest(t.since, now)
 	if pods < t.pods {
@@ -34,6 +35,7 @@ func (t *Turnover) Follow(now time.Time, pods int32) {
 	t.pods = pods
 }
 
+// SecondsPerRound returns about how long one of these pods runs.
 func (t *Turnover) SecondsPerRound(now time.Time) float64 {
 	return now.Sub(t.since).Seconds() / max(t.Rounds, 1)
 }

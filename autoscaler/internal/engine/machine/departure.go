@@ -44,6 +44,7 @@ func (d *Departure) Cancel() {
 // ReplacementKind is why a machine is replaced. The values are stored.
 type ReplacementKind string
 
+// Kinds of replacements.
 const (
 	ReplacedExpired  ReplacementKind = "Expired"
 	ReplacedTemplate ReplacementKind = "Template"
@@ -54,6 +55,7 @@ const (
 	ReplacedUnready ReplacementKind = "Unready"
 )
 
+// ReplacementKinds are all kinds.
 var ReplacementKinds = []ReplacementKind{ReplacedExpired, ReplacedTemplate, ReplacedOutdated, ReplacedNoRoom, ReplacedUnready}
 
 // ReplacementReason is a kind with its details for people.
@@ -62,6 +64,7 @@ type ReplacementReason struct {
 	Detail string          `json:"detail,omitempty"`
 }
 
+// IsReplaced reports whether a replacement has begun.
 func (d *Departure) IsReplaced() bool { return d.Replaced.Kind != "" }
 
 // ReplacedText describes a replacement; empty if there is none.
@@ -84,6 +87,7 @@ type DueState struct {
 	Held bool
 }
 
+// Due reports whether the machine has to be replaced.
 func (d *DueState) Due() bool { return d.DueFor.Kind != "" }
 
 // AwaitsReplacement reports whether the machine will be replaced, and its drain has not started.
@@ -119,10 +123,12 @@ func (g *Grace) Confirmed(now time.Time, protected bool) bool {
 	return g.ListedAt.Sub(g.protectedSince) >= ProtectionLag
 }
 
+// AwaitsList reports whether a decision waits for the provider's next list.
 func (g *Grace) AwaitsList() bool {
 	return !g.DueSince.IsZero() || g.ListedAt.Before(g.protectedSince.Add(ProtectionLag)) && g.Granted
 }
 
+// ReplacedAsOutdated reports whether it is replaced for a reason that the provider has given.
 func (m *Machine) ReplacedAsOutdated() bool { return m.Replaced.Kind == ReplacedOutdated }
 
 // InGracePeriod reports whether the machine was terminated without a drain. Its protected pods may run for days.

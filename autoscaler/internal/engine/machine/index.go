@@ -11,7 +11,7 @@ import (
 
 // Index has the machines of a cluster. Its zero value is empty.
 type Index struct {
-	// ByID is changed only by insert and delete.
+	// ByID is changed only by Insert and Delete.
 	ByID map[string]*Machine
 	// order and pools are rebuilt after a machine was inserted or deleted.
 	order []*Machine
@@ -24,7 +24,7 @@ func (s *Index) Insert(m *Machine) {
 	s.order = nil
 }
 
-// Delete is the reverse of insert.
+// Delete is the reverse of Insert.
 func (s *Index) Delete(m *Machine) {
 	delete(s.ByID, m.ID)
 	s.order = nil
@@ -48,6 +48,7 @@ func (s *Index) In(p stock.Pool) []*Machine {
 	return s.pools[p]
 }
 
+// Count returns how many machines match.
 func (s *Index) Count(is func(*Machine) bool) (n int) {
 	for _, m := range s.Sorted() {
 		if is(m) {

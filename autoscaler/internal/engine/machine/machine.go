@@ -61,7 +61,7 @@ type Machine struct {
 	Allotment plan.Allotment
 	// Learned are the allocatable resources that its Node has reported, or before that, earlier nodes of the cluster.
 	Learned capacity.Resources
-	// NodeLabels are the same for labels, without those that follow from the request. allLabels caches the result of labels.
+	// NodeLabels are the same for labels, without those that follow from the request. allLabels caches the result of KnownLabels.
 	NodeLabels, allLabels map[string]string
 	// Released: it has failed, and the provider has confirmed that it does not exist.
 	Released bool
@@ -133,6 +133,7 @@ type Machine struct {
 	Trace trace.SpanContext
 }
 
+// Pool returns the pool whose stock it uses.
 func (m *Machine) Pool() stock.Pool { return stock.Pool{Offering: m.Offering, Domain: m.Domain} }
 
 // GroupName is empty for a machine without a node group.
@@ -201,6 +202,7 @@ func (m *Machine) KnownLabels() map[string]string {
 	return m.allLabels
 }
 
+// SetNodeLabels sets NodeLabels, and clears the cache of KnownLabels.
 func (m *Machine) SetNodeLabels(own map[string]string) { m.NodeLabels, m.allLabels = own, nil }
 
 // PlannedPods returns how many pods are planned on the machine.

@@ -18,7 +18,9 @@ const (
 	maxRoomReport = 3 << 20
 	// Bounds of a reservation.
 	maxReservationID, maxReservedPools, maxReservedMachines = 512, 1000, 1_000_000
-	minTTL, MaxTTL                                          = time.Second, 24 * time.Hour
+	minTTL                                                  = time.Second
+	// MaxTTL is the longest time for which a reservation is made.
+	MaxTTL = 24 * time.Hour
 )
 
 // Reservation is a validated request of a dispatcher.
@@ -27,7 +29,7 @@ type Reservation struct {
 	Key      ReservationKey
 	Machines map[stock.Pool]int32
 	Keep     map[stock.Pool]int32
-	Ttl      time.Duration
+	TTL      time.Duration
 }
 
 // ReservationFromProto converts and validates a request. Errors name the field and the value.
@@ -36,9 +38,9 @@ func ReservationFromProto(dispatcher string, in *fleetpb.ReserveRequest) (*Reser
 	if err := cmp.Or(CheckClusterID(in.GetClusterId()), CheckReservationID("reservation.id", id)); err != nil {
 		return nil, err
 	}
-	out := &Reservation{Cluster: in.GetClusterId(), Key: ReservationKey{dispatcher, id}, Ttl: in.GetTtl().AsDuration()}
-	if out.Ttl < minTTL || out.Ttl > MaxTTL {
-		return nil, fmt.Errorf("ttl: %s: must be between %s and %s", out.Ttl, minTTL, MaxTTL)
+	out := &Reservation{Cluster: in.GetClusterId(), Key: ReservationKey{dispatcher, id}, TTL: in.GetTtl().AsDuration()}
+	if out.TTL < minTTL || out.TTL > MaxTTL {
+		return nil, fmt.Errorf("ttl: %s: must be between %s and %s", out.TTL, minTTL, MaxTTL)
 	}
 	var err error
 	if out.Machines, err = poolMachinesFromProto("reservation.machines", in.GetReservation().GetMachines()); err != nil {

@@ -9,10 +9,14 @@ import (
 )
 
 const (
-	// MaxObservations bounds a report. maxNodeName and MaxNodeResources bound what is stored of an observation.
-	MaxObservations, maxNodeName, MaxNodeResources = 10_000, 253, 100
-	// MaxNodeLabels bounds the labels of an observation, and maxLabel the bytes of a key, an equals sign and a value.
-	MaxNodeLabels, maxLabel = 256, 317 + 1 + 63
+	// MaxObservations bounds a report.
+	MaxObservations = 10_000
+	// MaxNodeResources bounds the resources of an observation.
+	MaxNodeResources = 100
+	// MaxNodeLabels bounds its labels.
+	MaxNodeLabels = 256
+	// maxNodeName bounds the name of its Node, and maxLabel the bytes of a key, an equals sign and a value.
+	maxNodeName, maxLabel = 253, 317 + 1 + 63
 )
 
 // Observation is what a cluster reports about a machine.

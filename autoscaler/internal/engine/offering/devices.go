@@ -12,6 +12,7 @@ import (
 	"github.com/drover-sh/drover/internal/model/poollabels"
 )
 
+// IsDevice reports whether a resource is an extended one.
 func IsDevice(name corev1.ResourceName) bool { return strings.Contains(string(name), "/") }
 
 // DeviceModels returns the labels that name a GPU or another accelerator. Each cloud has its own keys for them.
@@ -32,11 +33,12 @@ func DescribedDevices(o *provider.Offering) *fleetpb.DeviceTemplate {
 	}
 	t, err := devices.Pack(o.Devices)
 	if err != nil {
-		return nil // stock.set ignores such an offering
+		return nil // Stock.Set ignores such an offering
 	}
 	return TemplateRow(t)
 }
 
+// TemplateRow converts a template to its message.
 func TemplateRow(t *devices.Template) *fleetpb.DeviceTemplate {
 	return &fleetpb.DeviceTemplate{Id: t.ID, Pools: t.Packed, Devices: t.Devices}
 }

@@ -61,10 +61,12 @@ func MayUse(o *provider.Offering, cluster string) bool {
 	return len(o.Clusters) == 0 || slices.Contains(o.Clusters, cluster)
 }
 
+// ZoneIn returns the zone of a domain; empty if it has none.
 func ZoneIn(o *capacity.Offering, d capacity.Domain) string {
 	return cmp.Or(d.Labels[corev1.LabelTopologyZone], o.Labels[corev1.LabelTopologyZone])
 }
 
+// HasLabel reports whether a label exists and has the value, which may be empty.
 func HasLabel(labels map[string]string, key, value string) bool {
 	own, has := labels[key]
 	return has && own == value

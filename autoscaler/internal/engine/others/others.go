@@ -24,7 +24,7 @@ type Others struct {
 	*scope.Scope
 	demand   *demand.Demand
 	machines *machine.Index
-	// needs has the needs with pods that are pending or drained. Their offerings were selected at this stock.OthersVersion, with room for daemons.
+	// needs has the needs with pods that are pending or drained. Their offerings were selected at this Stock.OthersVersion, with room for daemons.
 	needs   map[string]omission
 	version int
 	daemons []capacity.Daemon

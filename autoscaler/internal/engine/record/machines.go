@@ -18,6 +18,7 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
+// Shape has the fields that machines of a pool usually share.
 type Shape struct {
 	Offering    string             `json:"offering"`
 	Domain      string             `json:"domain"`
@@ -28,6 +29,7 @@ type Shape struct {
 	Template    string             `json:"template,omitempty"`
 }
 
+// Machine has the stored fields of a machine.Machine.
 type Machine struct {
 	ID          string         `json:"id"`
 	Shape       int            `json:"shape"`

@@ -41,6 +41,7 @@ type Correction struct {
 	DomainLabels map[string]map[string]string `json:"domainLabels,omitempty"`
 }
 
+// Reservation is the stock that a dispatcher has taken for the cluster.
 type Reservation struct {
 	Dispatcher string     `json:"dispatcher,omitempty"`
 	ID         string     `json:"id"`
@@ -48,6 +49,7 @@ type Reservation struct {
 	Machines   []Reserved `json:"machines,omitempty"`
 }
 
+// Reserved is the part of a Reservation in one pool.
 type Reserved struct {
 	Offering string `json:"offering"`
 	Domain   string `json:"domain"`

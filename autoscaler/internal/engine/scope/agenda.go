@@ -23,10 +23,10 @@ type Agenda struct {
 
 // Turn is a cluster's part of the agenda.
 type Turn struct {
-	// Due: it is in agenda.due. Planning: it is between Begin and Finish. Again: there was an input since Begin.
+	// Due: it is in Agenda.Due. Planning: it is between Begin and Finish. Again: there was an input since Begin.
 	Due, Planning, Again bool
 	MachinesAtBegin      int
-	// Deadline is the earliest time that a rule has waited for since Begin, and Timer the time for which it is in agenda.timers.
+	// Deadline is the earliest time that a rule has waited for since Begin, and Timer the time for which it is in Agenda.Timers.
 	Deadline, Timer time.Time
 }
 
@@ -71,6 +71,7 @@ func (a *Agenda) Take(now time.Time, n int) (due []*Scope) {
 	return due
 }
 
+// Forget removes a cluster.
 func (a *Agenda) Forget(s *Scope) {
 	a.SetTimer(s, time.Time{})
 	a.Due = slices.DeleteFunc(a.Due, func(o *Scope) bool { return o == s })

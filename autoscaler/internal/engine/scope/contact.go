@@ -7,16 +7,17 @@ import (
 )
 
 const (
-	// MissedRollUps is how many periods without a roll-up make a gap, but at least ShortestGap.
+	// MissedRollUps is how many periods without a roll-up make a gap.
 	MissedRollUps = 3
-	ShortestGap   = 30 * time.Second
+	// ShortestGap is the least time without a roll-up that is a gap.
+	ShortestGap = 30 * time.Second
 	// catchUp is how long after a gap the cluster may take to report what has happened meanwhile.
 	catchUp = 10 * time.Second
 	// maxGaps bounds the gaps that are told apart.
 	maxGaps = 64
 )
 
-// Contact is when a cluster has reported. Only movedAt is stored: all time before the first roll-up of a process is a gap.
+// Contact is when a cluster has reported. Only MovedAt is stored: all time before the first roll-up of a process is a gap.
 type Contact struct {
 	// HeardAt is the time of the last roll-up, and LapsesAt when a gap begins without another one.
 	HeardAt, LapsesAt time.Time
@@ -43,6 +44,7 @@ func (c *Contact) Heard(now time.Time, patience time.Duration) {
 	c.LapsesAt = c.HeardAt.Add(patience)
 }
 
+// Current reports whether the last roll-up is so recent that no gap has begun.
 func (c *Contact) Current(now time.Time) bool { return !now.After(c.LapsesAt) }
 
 // CaughtUpAt returns from when the cluster's reports cover the last gap.
@@ -68,7 +70,7 @@ func (c *Contact) Deadline(start time.Time, limit time.Duration) time.Time {
 }
 
 // ReportedFor reports whether the cluster has reported for so long since start, and still does. Deadlines that end a machine use it in
-// place of before.
+// place of Before.
 func (s *Scope) ReportedFor(now, start time.Time, limit time.Duration) bool {
 	end := s.Contact.Deadline(start, limit)
 	return !s.Before(now, end) && s.ReportedSince(now, end)

@@ -11,6 +11,7 @@ import (
 )
 
 // Note is a decision or observation for the log.
+// Note logs something about the cluster.
 type Note struct {
 	Cluster  string
 	Subject  string // a machine, an instruction, or empty
@@ -40,6 +41,7 @@ func (s *Scope) Note(subject, why string) {
 // Remark notes something about a machine that keeps its state.
 func (s *Scope) Remark(m *machine.Machine, why string) { s.NoteState(m, m.State, m.State, why) }
 
+// NoteState logs a change of a machine's state.
 func (s *Scope) NoteState(m *machine.Machine, from, to machine.State, why string) {
 	s.Notes = append(s.Notes, Note{Cluster: s.ID, Subject: m.ID, From: from, To: to, Why: why})
 }

@@ -47,9 +47,13 @@ func New(all *Shared, id string) *Scope {
 	return &Scope{Shared: all, ID: id, Pending: Pending{Calls: map[string]bool{}}}
 }
 
-// Store schedules storing the cluster's record, publish publishing its feed, and changed both.
-func (s *Scope) Store()   { s.Pending.Record, s.Touched[s.ID] = true, true }
+// Store schedules storing the cluster's record.
+func (s *Scope) Store() { s.Pending.Record, s.Touched[s.ID] = true, true }
+
+// Publish schedules publishing its feed.
 func (s *Scope) Publish() { s.Pending.Feed, s.Touched[s.ID] = true, true }
+
+// Changed schedules both.
 func (s *Scope) Changed() { s.Store(); s.Publish() }
 
 // Wake schedules a plan for the cluster. The first input sets the time, so that many inputs do not delay it forever.

@@ -14,7 +14,7 @@ import (
 	"github.com/drover-sh/drover/internal/model/devices"
 )
 
-// Hardware is what the offerings say about their devices. Its slices have the order of stock.offerings.
+// Hardware is what the offerings say about their devices. Its slices have the order of Stock.Offerings.
 type Hardware struct {
 	// Described are the providers' templates. An entry is nil if the devices have to be learned.
 	Described []*fleetpb.DeviceTemplate

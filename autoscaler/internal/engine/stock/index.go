@@ -10,7 +10,7 @@ import (
 
 // Index spares the rules a search through thousands of offerings. It is replaced when they change, and never modified.
 type Index struct {
-	// Positions are those in stock.offerings, by name.
+	// Positions are those in Stock.Offerings, by name.
 	Positions map[string]int
 	// Restricted are the offerings that only some clusters may use.
 	Restricted []*provider.Offering
@@ -39,6 +39,7 @@ func newOfferingIndex(offerings []provider.Offering) *Index {
 	return x
 }
 
+// HasGroup reports whether an offering belongs to the node group.
 func (x *Index) HasGroup(name string) bool {
 	return slices.ContainsFunc(x.Groups, func(g *provider.NodeGroup) bool { return g.Name == name })
 }

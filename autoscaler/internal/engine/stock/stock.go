@@ -37,7 +37,7 @@ type Stock struct {
 	used, reserved map[Pool]int32
 	// usedElsewhere is reserved without the claims. held counts the reservations of dispatchers for this replica's clusters.
 	usedElsewhere, held map[Pool]int32
-	// left caches the result of remaining.
+	// left caches the result of Remaining.
 	left []capacity.Offering
 
 	// published is the stock in the clusters' last feeds, and publishAfter is when they may be updated again. PublishAt is when that is
@@ -144,7 +144,7 @@ func (s *Stock) Use(at Pool, n int32) {
 	AddTo(s.used, at, n)
 }
 
-// Hold is use for a reservation.
+// Hold is Use for a reservation.
 func (s *Stock) Hold(at Pool, n int32) {
 	s.left = nil
 	AddTo(s.held, at, n)
@@ -246,6 +246,7 @@ func (s *Stock) Outdated(now time.Time, clusters int, coarse bool) bool {
 	return true
 }
 
+// SortedPools returns the keys of a map, sorted by offering and domain.
 func SortedPools[V any](pools map[Pool]V) []Pool {
 	return slices.SortedFunc(maps.Keys(pools), func(a, b Pool) int {
 		return cmp.Or(cmp.Compare(a.Offering, b.Offering), cmp.Compare(a.Domain, b.Domain))
