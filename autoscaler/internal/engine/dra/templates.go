@@ -103,24 +103,31 @@ func (s *Templates) Update(now time.Time) {
 	s.correct(ofDescribed)
 }
 
-// offered returns the answer for an offering; nil if there is none.
-func (s *Templates) offered(name string) *fleetpb.DeviceSupply {
-	i, found := s.Stock.Index.Positions[name]
-	if !found || len(s.supplies) == 0 {
-		return nil
-	}
-	kind := s.Stock.DeviceHardware().Types[i]
-	return cmp.Or(s.corrected[kind], s.provisional[kind], s.supplies[s.of(i).GetId()])
-}
+// offered returns the answer for a new node of an offering; nil if there is none.
+func (s *Templates) offered(name string) *fleetpb.DeviceSupply { return s.supply(name, nil) }
 
-// supplyOf returns the answer for a machine. While pods wait for it, it also counts with what its offering promises: its drivers may still
-// start. If the pods then stay pending, the planner records a setback. Otherwise it would launch one such machine after the other.
-func (s *Templates) supplyOf(m *machine.Machine) *fleetpb.DeviceSupply {
+// supply returns the answer that plans count on for a machine of an offering. Without a machine, it is that for a new node.
+//
+// A node that may be broken, or whose drivers may still start, does not make a plan refuse a claim:
+//
+//   - If nodes contradict a description, their amounts count, but not their refusals (corrected).
+//   - The same holds for a template from a single node with fewer devices than its offering lists (provisional).
+//   - While pods wait for a machine, it also counts with what its offering promises. If they then stay pending, the planner records a
+//     setback. Otherwise it would launch one such machine after the other.
+func (s *Templates) supply(name string, m *machine.Machine) *fleetpb.DeviceSupply {
+	var expected *fleetpb.DeviceSupply
+	if i, found := s.Stock.Index.Positions[name]; found && len(s.supplies) > 0 {
+		kind := s.Stock.DeviceHardware().Types[i]
+		expected = cmp.Or(s.corrected[kind], s.provisional[kind], s.supplies[s.of(i).GetId()])
+	}
+	if m == nil {
+		return expected
+	}
 	reported := s.demand.Last.Devices()
 	if reported == nil {
 		return nil
 	}
-	own, expected := reported.ByMachine[m.ID], s.offered(m.Offering)
+	own := reported.ByMachine[m.ID]
 	switch {
 	case own == expected, reported.Undescribed.Has(m.ID):
 		return expected
@@ -141,7 +148,10 @@ func (s *Templates) Describe(in *plan.Cluster) {
 			}
 			return s.offered(name)
 		},
-		Machine: func(id string) *fleetpb.DeviceSupply { return s.supplyOf(s.machines.ByID[id]) },
+		Machine: func(id string) *fleetpb.DeviceSupply {
+			m := s.machines.ByID[id]
+			return s.supply(m.Offering, m)
+		},
 	})
 }
 
