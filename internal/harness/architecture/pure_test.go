@@ -77,6 +77,23 @@ func TestPurePackagesDoNoIO(t *testing.T) {
 	}
 }
 
+// The engine handles the messages of the protocol, so it depends on gRPC. Its own code has to be pure all the same.
+func TestTheEngineDoesNoIO(t *testing.T) {
+	for _, p := range list(t, modulePath+"/autoscaler/internal/engine/...") {
+		for _, file := range p.GoFiles {
+			source, err := os.ReadFile(filepath.Join(p.Dir, file))
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, fault := range impurities(t, string(source)) {
+				if !strings.HasSuffix(fault, "imports net/url") { // it only escapes cluster IDs
+					t.Errorf("%s/%s:%s, but the package must be pure", folder(p.ImportPath), file, fault)
+				}
+			}
+		}
+	}
+}
+
 func isPure(importPath string) bool {
 	return anyWithin(folder(importPath), pure) && !anyWithin(folder(importPath), notPure)
 }
