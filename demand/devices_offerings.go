@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/model/devices"
 	"github.com/drover-sh/drover/internal/model/devices/allocation"
 )
 
@@ -51,21 +52,15 @@ func (d Devices) classify(pod *corev1.Pod, facts capacity.Facts) capacity.Decisi
 		return capacity.Decision{Reason: capacity.ReasonResourceClaimInvalid,
 			Message: fmt.Sprintf("the pod's ResourceClaims cannot be evaluated for the devices of an offering: %.500v; correct the claims", failure)}
 	}
+	untolerated := func(t *capacity.Template) (string, *corev1.Taint) {
+		return t.Name, capacity.FirstUntolerated(profile.Tolerations, t.Taints)
+	}
+	hasDevices := func(t *capacity.Template) bool {
+		return len(t.Devices) > 0 && allocation.OfOffering(classes, t.Devices, t.Allocatable).Room(&profile, 1) > 0
+	}
 	return capacity.Decision{Reason: capacity.ReasonNoOfferingHasDevices,
 		Message: "no offering that the pod could use has devices that match its ResourceClaims and requests: " + deviceRequests(profile.Resources) +
-			taintedMatch(classes, all, &profile)}
-}
-
-// taintedMatch names a template that has the devices of a pod, and a taint against it. It is empty if there is none.
-func taintedMatch(classes *allocation.Classes, templates []capacity.Template, p *capacity.Profile) string {
-	for i := range templates {
-		t := &templates[i]
-		taint := capacity.FirstUntolerated(p.Tolerations, t.Taints)
-		if taint != nil && len(t.Devices) > 0 && allocation.OfOffering(classes, t.Devices, t.Allocatable).Room(p, 1) > 0 {
-			return fmt.Sprintf("; %s has such devices, but the pod does not tolerate its taint %s", t.Name, taint.ToString())
-		}
-	}
-	return ""
+			devices.TaintedMatch("the pod does", all, untolerated, hasDevices)}
 }
 
 // classesFor returns nil if the pod can have no devices of a class.

@@ -5,7 +5,6 @@ package dra
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -22,6 +21,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/model/devices"
 	"github.com/drover-sh/drover/internal/model/devices/amounts"
 )
 
@@ -163,24 +163,18 @@ func (s *Templates) Explain(verdicts []plan.Verdict) {
 		if n == nil || v.Reason == "" {
 			continue
 		}
-		if plain := amounts.Explain(v.Reason, &n.Profile, s.demand.Last.Message.GetDevices().GetSupplies()); plain != v.Reason {
-			v.Reason = plain + s.taintedMatch(&n.Profile)
+		p := &n.Profile
+		plain := amounts.Explain(v.Reason, p, s.demand.Last.Message.GetDevices().GetSupplies())
+		if plain == v.Reason {
+			continue
 		}
-	}
-}
-
-// taintedMatch names an offering that serves the claims of a pod, and has a taint against it. It is empty if there is none.
-func (s *Templates) taintedMatch(p *capacity.Profile) string {
-	if p.Devices == nil {
-		return ""
-	}
-	for i := range s.Stock.Offerings {
-		o := &s.Stock.Offerings[i]
-		if taint := capacity.FirstUntolerated(p.Tolerations, o.Taints); taint != nil && offering.MayUse(o, s.ID) && s.offered(o.Name).GetAmounts()[p.Devices.ID] > 0 {
-			return fmt.Sprintf("; %s has such devices, but the pods do not tolerate its taint %s", o.Name, taint.ToString())
+		untolerated := func(o *provider.Offering) (string, *corev1.Taint) {
+			return o.Name, capacity.FirstUntolerated(p.Tolerations, o.Taints)
 		}
+		v.Reason = plain + devices.TaintedMatch("the pods do", s.Stock.Offerings, untolerated, func(o *provider.Offering) bool {
+			return p.Devices != nil && offering.MayUse(o, s.ID) && s.offered(o.Name).GetAmounts()[p.Devices.ID] > 0
+		})
 	}
-	return ""
 }
 
 // BoundNeeds returns the needs for the lower bound of the price. It adds up what offerings list, so it leaves out the devices of
