@@ -11,7 +11,6 @@ import (
 )
 
 // Note is a decision or observation for the log.
-// Note logs something about the cluster.
 type Note struct {
 	Cluster  string
 	Subject  string // a machine, an instruction, or empty
@@ -34,6 +33,7 @@ func (n Note) String() string {
 	return fmt.Sprintf("%s: %s -> %s: %s", head, cmp.Or(n.From, "-"), cmp.Or(n.To, "-"), n.Why)
 }
 
+// Note logs something about the cluster.
 func (s *Scope) Note(subject, why string) {
 	s.Notes = append(s.Notes, Note{Cluster: s.ID, Subject: subject, Why: why})
 }
