@@ -123,13 +123,14 @@ func generate(ctx context.Context, o options, dir string) error {
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(draft)
-	if draft, err = filepath.Abs(draft); err != nil {
+	defer func() { _ = os.RemoveAll(draft) }()
+	absolute, err := filepath.Abs(draft)
+	if err != nil {
 		return err
 	}
 	fmt.Fprintln(os.Stderr, "generating random clusters")
 	test := command(ctx, o.repository, "go", "test", "-vet=off", "-count=1", "-run=^TestWriteRandomClusters$", "./"+simulatePackage)
-	test.Env = append(os.Environ(), "DROVER_WRITE_CLUSTERS="+draft, fmt.Sprint("DROVER_SEEDS=0-", o.random-1), "DROVER_FILES=", "DROVER_CLUSTERS=")
+	test.Env = append(os.Environ(), "DROVER_WRITE_CLUSTERS="+absolute, fmt.Sprint("DROVER_SEEDS=0-", o.random-1), "DROVER_FILES=", "DROVER_CLUSTERS=")
 	if _, err := output(test); err != nil {
 		return err
 	}

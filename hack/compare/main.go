@@ -98,7 +98,7 @@ func compare(ctx context.Context, o options, out io.Writer) (equal bool, err err
 	if err != nil {
 		return false, err
 	}
-	defer os.RemoveAll(scratch)
+	defer func() { _ = os.RemoveAll(scratch) }()
 	sides := [2]*side{}
 	for i := range sides {
 		commit := workTree
