@@ -1,0 +1,150 @@
+package filters
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/capacity/fit"
+)
+
+// TestFitAgreesWithTheFilters demands the same answer for each node, also after pods have come and gone.
+func TestFitAgreesWithTheFilters(t *testing.T) {
+	f, covered := newFilters(t), newCoverage()
+	failed := failures{t: t, fault: f.faultOfFit}
+	for _, seed := range seeds(t) {
+		c := randomCluster(f, seed).clone()
+		newGenerator(seed, 1).disturb(c)
+		var compared []string
+		if !needsNamespaceLabels(c) {
+			failed.check(seed, c)
+			for _, n := range c.nodes {
+				compared = append(compared, n.Name)
+			}
+		}
+		covered.add(f, c, compared)
+	}
+	failed.summarize()
+	covered.check(t)
+}
+
+// disturb lets pods end, and puts some on nodes that no filter has seen, as spec.nodeName does.
+func (g generator) disturb(c *cluster) {
+	for _, p := range c.running {
+		switch {
+		case isDaemon(p):
+		case g.chance(4):
+			p.Status.Phase = corev1.PodSucceeded
+		case g.chance(6):
+			p.Spec.NodeName = pick(g, c.nodes...).Name
+		}
+	}
+}
+
+// needsNamespaceLabels reports whether a term selects namespaces by another label than their name. Package fit leaves that to the scheduler.
+func needsNamespaceLabels(c *cluster) bool {
+	return slices.ContainsFunc(append(slices.Clone(c.running), c.pending), func(p *corev1.Pod) bool {
+		return slices.ContainsFunc(*antiAffinityTerms(p), func(t corev1.PodAffinityTerm) bool {
+			return t.NamespaceSelector != nil && t.NamespaceSelector.MatchLabels["team"] != ""
+		})
+	})
+}
+
+// faultOfFit compares the answers at the start, after each replica that gets a node, and after each of the first pods that leave.
+func (f *filters) faultOfFit(c *cluster) string {
+	m := newFitModel(c)
+	if fault := m.compare(f, c); fault != "" {
+		return fault
+	}
+	if fault := m.compareCounts(f, c); fault != "" {
+		return fault
+	}
+	history := "after"
+	for i := range int(c.replicas) {
+		nodes := f.accepting(c)
+		if len(nodes) == 0 {
+			break
+		}
+		node := nodes[i%len(nodes)]
+		m.nodes[node].Take(&m.pending, 1)
+		c, history = c.withReplicaOn(node), history+" Take on "+node
+		if fault := m.compare(f, c); fault != "" {
+			return history + ": " + fault
+		}
+	}
+	for range c.replicas {
+		i := slices.IndexFunc(c.running, func(p *corev1.Pod) bool { return !isDaemon(p) && p.Status.Phase != corev1.PodSucceeded })
+		if i < 0 {
+			break
+		}
+		leaving, next := c.running[i], *c
+		m.nodes[leaving.Spec.NodeName].Release(new(m.cluster.Pod(leaving)), 1)
+		next.running = slices.Delete(slices.Clone(c.running), i, i+1)
+		c, history = &next, history+" Release of "+leaving.Name
+		if fault := m.compare(f, c); fault != "" {
+			return history + ": " + fault
+		}
+	}
+	return ""
+}
+
+// fitModel is a cluster as package fit has read it.
+type fitModel struct {
+	cluster fit.Cluster
+	nodes   map[string]*fit.Node
+	pending fit.Pod
+}
+
+func newFitModel(c *cluster) *fitModel {
+	m := &fitModel{cluster: fit.Cluster{Daemons: fit.DaemonsOf(c.daemonSets(), len(c.nodes))}, nodes: map[string]*fit.Node{}}
+	var nodes []fit.Node
+	for _, n := range c.nodes {
+		nodes = append(nodes, m.cluster.Node(n, c.podsOn(n.Name)))
+	}
+	for _, n := range fit.Together(nodes) {
+		m.nodes[n.Name] = n
+	}
+	m.pending = m.cluster.Pod(c.pending)
+	return m
+}
+
+// refusal asks all three checks of package fit, as a drain does.
+func (m *fitModel) refusal(n *fit.Node) string {
+	if _, why := n.Fits(&m.pending); why != "" {
+		return why
+	}
+	if !n.MeetsAffinity(&m.pending) {
+		return "affinity"
+	}
+	for _, s := range m.pending.Spread {
+		if s.WhenUnsatisfiable == corev1.DoNotSchedule && !n.SpreadDomains(&m.pending, s, func(string) bool { return false })[n.Labels[s.TopologyKey]] {
+			return "spread by " + s.TopologyKey
+		}
+	}
+	return ""
+}
+
+func (m *fitModel) compare(f *filters, c *cluster) string {
+	refusals := f.refusals(c)
+	for _, n := range c.nodes {
+		if got, want := m.refusal(m.nodes[n.Name]), refusals[n.Name]; (got == "") != (want == "") {
+			return fmt.Sprintf("on %s, fit refuses with %q, and the filters with %q", n.Name, got, want)
+		}
+	}
+	return ""
+}
+
+// compareCounts checks the number that Fits returns. That leaves out spread and affinity.
+func (m *fitModel) compareCounts(f *filters, c *cluster) string {
+	c = c.clone()
+	c.pending.Spec.TopologySpreadConstraints, *affinityTerms(c.pending) = nil, nil
+	for _, n := range c.nodes {
+		got, _ := m.nodes[n.Name].Fits(&m.pending)
+		if want := f.admitted(c, n.Name); min(got, c.replicas) != want {
+			return fmt.Sprintf("on %s, Fits returns %d, and the filters admit %d", n.Name, got, want)
+		}
+	}
+	return ""
+}
