@@ -149,8 +149,9 @@ func (c Cluster) Node(node *corev1.Node, pods []*corev1.Pod) Node {
 	maps.Copy(labels, node.Labels)
 	n := c.New(node.Name, labels, node.Spec.Taints, allocatable)
 	for _, pod := range pods {
-		n.Take(&Pod{capacity.Profile{Resources: capacity.RequestsOf(&pod.Spec), AntiAffinity: capacity.AntiAffinityOf(pod)},
-			c.volumesOf(pod), identityOf(pod)}, 1)
+		who := identityOf(pod)
+		who.terminating = pod.DeletionTimestamp != nil
+		n.Take(&Pod{capacity.Profile{Resources: capacity.RequestsOf(&pod.Spec), AntiAffinity: capacity.AntiAffinityOf(pod)}, c.volumesOf(pod), who}, 1)
 	}
 	if c.Devices != nil {
 		n.Devices = c.Devices(node, pods)

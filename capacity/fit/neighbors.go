@@ -14,26 +14,36 @@ type identity struct {
 	labels        map[string]string
 	repels, joins []term
 	spreads       []corev1.TopologySpreadConstraint
+	// terminating is set only by Cluster.Node. A drain passes a terminating pod to Cluster.Pod in place of its successor.
+	terminating bool
 }
 
-// term is a term of required affinity or anti-affinity.
+// term is a term of required affinity or anti-affinity, or the selector of a spread constraint.
 type term struct {
 	topologyKey string
 	podset.Selector
-	affinity bool
+	kind termKind
 }
+
+type termKind int
+
+const (
+	antiAffinityTerm termKind = iota
+	affinityTerm
+	spreadTerm
+)
 
 func identityOf(pod *corev1.Pod) *identity {
 	who := &identity{namespace: pod.Namespace, labels: pod.Labels, spreads: pod.Spec.TopologySpreadConstraints}
 	if a := pod.Spec.Affinity; a != nil && a.PodAntiAffinity != nil {
 		for _, t := range a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
-			who.repels = append(who.repels, term{t.TopologyKey, podset.OfTerm(&t, &pod.ObjectMeta), false})
+			who.repels = append(who.repels, term{t.TopologyKey, podset.OfTerm(&t, &pod.ObjectMeta), antiAffinityTerm})
 		}
 	}
 	if a := pod.Spec.Affinity; a != nil && a.PodAffinity != nil {
 		terms := a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution
 		for _, t := range terms {
-			who.joins = append(who.joins, term{t.TopologyKey, podset.OfAll(terms, &pod.ObjectMeta), true})
+			who.joins = append(who.joins, term{t.TopologyKey, podset.OfAll(terms, &pod.ObjectMeta), affinityTerm})
 		}
 	}
 	return who
@@ -41,7 +51,7 @@ func identityOf(pod *corev1.Pod) *identity {
 
 // selects leaves terms that depend on the labels of namespaces to the scheduler: in doubt, it lets the pod fit.
 func (t *term) selects(who *identity) bool {
-	if t.affinity {
+	if t.kind == affinityTerm {
 		return t.MaySelect(who.namespace, who.labels)
 	}
 	return t.Selects(who.namespace, nil, who.labels)
@@ -100,7 +110,7 @@ type crowd struct {
 
 type termID struct {
 	topologyKey, set string
-	affinity         bool
+	kind             termKind
 }
 
 // tally counts by domain the pods that a term selects, and those that have the term.
@@ -122,7 +132,7 @@ func gather(nodes []*Node) {
 
 // tally returns the tally of a term. Its selected pods are counted when they are first asked for.
 func (c *crowd) tally(t *term) *tally {
-	key := termID{t.topologyKey, t.Set, t.affinity}
+	key := termID{t.topologyKey, t.Set, t.kind}
 	if c.byTerm[key] == nil {
 		c.byTerm[key] = &tally{term: *t, owners: map[string]int64{}}
 		c.index.Add(c.byTerm[key], t.Selector)
@@ -154,6 +164,9 @@ func (c *crowd) addOwners(n *Node, g guest) {
 }
 
 func (t *tally) add(n *Node, g guest) {
+	if t.kind == spreadTerm && g.terminating {
+		return // the scheduler counts such a pod only for affinity and anti-affinity
+	}
 	if t.selects(g.identity) {
 		if domain, ok := n.domain(t.topologyKey); ok {
 			if t.selected[domain] += g.pods; t.selected[domain] == 0 {

@@ -4,10 +4,13 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
 // TestFitAgreesWithTheFilters demands the same answer for each node, also after pods have come and gone.
@@ -30,6 +33,23 @@ func TestFitAgreesWithTheFilters(t *testing.T) {
 	covered.check(t)
 }
 
+// TestFitAgreesInRareCases has cases that few seeds have, or none.
+func TestFitAgreesInRareCases(t *testing.T) {
+	f := newFilters(t)
+	terminating := func(app string) *builders.PodBuilder { return pod(app).Terminating(time.Unix(1, 0)).Node("n0") }
+	for name, c := range map[string]*cluster{
+		"a terminating pod does not count for a spread": example(pod("web").SpreadConstraint(spreadOf("web")), machine("n0"), machine("n1")).
+			with(terminating("web")),
+		"a terminating pod counts for anti-affinity with the same selector as a spread": example(
+			pod("web").SpreadConstraint(spreadOf("db")).PodAntiAffinity(zone, "app", "db"), machine("n0").Zone("a"), machine("n1").Zone("a")).
+			with(terminating("db")),
+	} {
+		if fault := f.faultOfFit(c); fault != "" {
+			t.Errorf("%s: %s", name, fault)
+		}
+	}
+}
+
 // disturb lets pods end, and puts some on nodes that no filter has seen, as spec.nodeName does.
 func (g generator) disturb(c *cluster) {
 	for _, p := range c.running {
@@ -37,6 +57,8 @@ func (g generator) disturb(c *cluster) {
 		case isDaemon(p):
 		case g.chance(4):
 			p.Status.Phase = corev1.PodSucceeded
+		case g.chance(6):
+			p.DeletionTimestamp = &metav1.Time{Time: time.Unix(1, 0)}
 		case g.chance(6):
 			p.Spec.NodeName = pick(g, c.nodes...).Name
 		}
@@ -75,7 +97,9 @@ func (f *filters) faultOfFit(c *cluster) string {
 		}
 	}
 	for range c.replicas {
-		i := slices.IndexFunc(c.running, func(p *corev1.Pod) bool { return !isDaemon(p) && p.Status.Phase != corev1.PodSucceeded })
+		i := slices.IndexFunc(c.running, func(p *corev1.Pod) bool {
+			return !isDaemon(p) && p.Status.Phase != corev1.PodSucceeded && p.DeletionTimestamp == nil
+		})
 		if i < 0 {
 			break
 		}
