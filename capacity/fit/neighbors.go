@@ -63,11 +63,21 @@ func (n *Node) MeetsAffinity(p *Pod) bool {
 	if p.who == nil || n.crowd == nil {
 		return true
 	}
+	first := n.crowd.isFirst(p.who)
 	for i := range p.who.joins {
 		t := &p.who.joins[i]
 		domain, has := n.domain(t.topologyKey)
-		selected := n.crowd.selected(t)
-		if first := len(selected) == 0 && t.selects(p.who); !has || selected[domain] == 0 && !first {
+		if !has || !first && n.crowd.selected(t)[domain] == 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// isFirst reports whether the pod's affinity selects the pod itself, and no term finds another one. The scheduler places such a pod anywhere.
+func (c *crowd) isFirst(who *identity) bool {
+	for i := range who.joins {
+		if t := &who.joins[i]; len(c.selected(t)) > 0 || !t.selects(who) {
 			return false
 		}
 	}

@@ -43,6 +43,9 @@ func TestFitAgreesInRareCases(t *testing.T) {
 		"a terminating pod counts for anti-affinity with the same selector as a spread": example(
 			pod("web").SpreadConstraint(spreadOf("db")).PodAntiAffinity(zone, "app", "db"), machine("n0").Zone("a"), machine("n1").Zone("a")).
 			with(terminating("db")),
+		"a pod is not the first of its kind if another one's node has only one of the topology keys": example(
+			pod("web").PodAffinity(zone, "app", "web").PodAffinity(generation, "app", "web"),
+			machine("n0").Zone("a"), machine("n1").Zone("a").Label(generation, "5")).with(pod("web").Node("n0")),
 	} {
 		if fault := f.faultOfFit(c); fault != "" {
 			t.Errorf("%s: %s", name, fault)
