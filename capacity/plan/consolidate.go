@@ -32,7 +32,7 @@ func (c consolidation) run(plan *Plan) {
 	defer c.withholdAvoidedSpot()()
 	price, worth, review := 0.0, 0.0, cmp.Or(c.in.Review, &Review{})
 	for _, h := range c.hosts {
-		h.leaving = h.leaving && h.pods == 0 // it is needed again if the demand has grown
+		assign(c.placement, &h.leaving, h.leaving && h.pods == 0) // it is needed again if the demand has grown
 		if !h.onTrial() && !h.prepaid && (h.pods > 0 || !h.reclaiming()) {
 			price += h.cost - c.nodePrice
 			worth += h.worth()
@@ -59,16 +59,16 @@ func (c consolidation) run(plan *Plan) {
 
 // withholdAvoidedSpot takes away the stock of avoided spot pools, and returns the reverse. Pods that moved there would soon be evicted again.
 func (c consolidation) withholdAvoidedSpot() (restore func()) {
-	withheld := map[int]int32{}
+	withheld := map[*pool]int32{}
 	for _, pl := range c.all {
 		if pl.avoided && pl.offering.Spot {
-			withheld[pl.index] = c.stock[pl.index]
-			c.stock[pl.index] = 0
+			withheld[pl] = c.stock[pl.index]
+			c.raiseStock(pl, -withheld[pl])
 		}
 	}
 	return func() {
-		for i, n := range withheld {
-			c.stock[i] += n
+		for pl, n := range withheld {
+			c.raiseStock(pl, n)
 		}
 	}
 }
@@ -84,12 +84,12 @@ func (c consolidation) consolidate(plan *Plan) {
 			continue
 		}
 		if used[h] = h.usedBy(h.worth()); h.lostEnough(used[h]) {
-			h.keeps = 0
+			assign(c.placement, &h.keeps, 0)
 		} else if h.keeps > 0 {
-			h.keeps = max(h.keeps, used[h])
+			assign(c.placement, &h.keeps, max(h.keeps, used[h]))
 		}
 		if len(h.loads) > 1 {
-			h.free.reduce(spareRoom, h.shape.room)
+			c.keepFree(h, spareRoom)
 		}
 		before[h] = h.pods
 	}
@@ -123,7 +123,7 @@ func (c consolidation) consolidate(plan *Plan) {
 	for _, h := range c.hosts {
 		mayGet := complete && !limited && !h.fits && !h.mustWait() && slices.ContainsFunc(moving, func(d *demand) bool { return h.shape.acceptsPods(d) && h.mayHold(d) })
 		if !h.leaving && !h.busy && h.pods > 0 && (mayGet || h.pods > before[h]) {
-			h.keeps = max(h.keeps, used[h], 1)
+			assign(c.placement, &h.keeps, max(h.keeps, used[h], 1))
 		}
 	}
 }
@@ -135,7 +135,7 @@ func (c consolidation) shareSaving(saving float64) (moving []*demand) {
 		cost += h.cost
 	}
 	for _, h := range left {
-		h.saving = max(saving, 0) * h.cost / cost
+		assign(c.placement, &h.saving, max(saving, 0)*h.cost/cost)
 		for id := range c.in.Standing[h.machine.ID] {
 			if d := c.byID[id]; d != nil && !slices.Contains(moving, d) {
 				moving = append(moving, d)
@@ -148,7 +148,7 @@ func (c consolidation) shareSaving(saving float64) (moving []*demand) {
 // setTolls sets what each machine has to save to pay for its evictions.
 func (c consolidation) setTolls() {
 	for _, h := range c.hosts[:len(c.machines)] {
-		h.toll = c.priceOfEvicting(h) / max(h.machine.SavingLasts, time.Second).Hours()
+		assign(c.placement, &h.toll, c.priceOfEvicting(h)/max(h.machine.SavingLasts, time.Second).Hours())
 	}
 }
 
@@ -179,7 +179,7 @@ func (c consolidation) keepReturned() {
 	}
 	for _, h := range c.hosts {
 		if h.state() == MachineReclaiming && h.pods > 0 {
-			h.keeps = 1
+			assign(c.placement, &h.keeps, 1)
 		}
 	}
 }

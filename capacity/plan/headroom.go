@@ -28,10 +28,10 @@ func restoreHeadroom(p *placement, d *demand, places []hostLoad) (lost int32) {
 // withdrawHeadroom removes headroom from machines without pods, if a limit of the cluster keeps pods from getting new nodes
 // and reclaiming these machines frees enough of it. Until the machines are gone, no nodes are launched for headroom.
 func (p *planner) withdrawHeadroom() {
-	p.noNewHeadroom = false
+	assign(p.placement, &p.noNewHeadroom, false)
 	var idle []*host
 	for _, h := range p.hosts {
-		h.noHeadroom = false
+		assign(p.placement, &h.noHeadroom, false)
 		if !h.added() && h.pool != nil && h.pods == 0 && h.keeps == 0 && !h.machine.ReclaimRefused {
 			idle = append(idle, h)
 		}
@@ -49,15 +49,18 @@ func (p *planner) withdrawHeadroom() {
 		return cmp.Or(trueFirst(!hadHeadroom[a], !hadHeadroom[b]), cmp.Compare(b.cost, a.cost))
 	})
 	for _, h := range idle {
+		helps := false
 		for j := range missing {
-			h.noHeadroom = h.noHeadroom || missing[j] > tiny && p.in.Limits[j].returned(h.pool) > 0
+			helps = helps || missing[j] > tiny && p.in.Limits[j].returned(h.pool) > 0
+		}
+		if !helps {
+			continue
 		}
 		for j := range missing {
-			if h.noHeadroom {
-				missing[j] -= p.in.Limits[j].returned(h.pool)
-			}
+			missing[j] -= p.in.Limits[j].returned(h.pool)
 		}
-		p.noNewHeadroom = p.noNewHeadroom || h.noHeadroom
+		assign(p.placement, &h.noHeadroom, true)
+		assign(p.placement, &p.noNewHeadroom, true)
 	}
 }
 

@@ -49,6 +49,11 @@ type host struct {
 	free  vector
 	loads []load
 	pods  int64
+	marks
+}
+
+// marks is what the phases of a plan have decided about a host. They are changed only with the function assign.
+type marks struct {
 	// full and keeps: see Allotment. trial: see Launch.
 	full, trial []*demand
 	keeps       int32
@@ -100,11 +105,16 @@ type hostLoad struct {
 func (h *host) put(d *demand, n int32) {
 	take(h.free, d, n)
 	h.pods += int64(n)
-	if i := slices.IndexFunc(h.loads, func(l load) bool { return l.demand == d }); i < 0 {
+	if i := h.positionOf(d); i < 0 {
 		h.loads = append(h.loads, load{d, n})
 	} else if h.loads[i].pods += n; h.loads[i].pods == 0 {
-		h.loads = slices.Delete(h.loads, i, i+1)
+		h.loads = slices.Delete(h.loads, int(i), int(i)+1)
 	}
+}
+
+// positionOf returns the index of the load of d; -1 if there is none.
+func (h *host) positionOf(d *demand) int32 {
+	return int32(slices.IndexFunc(h.loads, func(l load) bool { return l.demand == d }))
 }
 
 // reclaiming reports whether the machine is or will be reclaimed. It gets pods only if that saves a launch.
@@ -148,6 +158,16 @@ func (h *host) used() (part float64) {
 	for i, room := range h.shape.room {
 		if room > 0 && room < unlimited/2 {
 			part = max(part, 1-float64(h.free[i])/float64(room))
+		}
+	}
+	return part
+}
+
+// usedWith returns what used would return with one more pod of d.
+func (h *host) usedWith(d *demand) (part float64) {
+	for i, room := range h.shape.room {
+		if room > 0 && room < unlimited/2 {
+			part = max(part, 1-float64(h.free[i]-d.request[i])/float64(room))
 		}
 	}
 	return part

@@ -18,7 +18,8 @@ func keepLastPlan(p *placement, plan *Plan) (headroom []hostLoad) {
 	emptied := emptyMachines(p, func(h *host) bool { return h.keeps > 1 && shouldRunPods(h) })
 	for _, h := range p.hosts {
 		if h.leaving && mayMoveTo(p, h, emptied) {
-			h.leaving, plan.NeedsStanding = false, true
+			assign(p, &h.leaving, false)
+			plan.NeedsStanding = true
 		}
 	}
 	// An empty machine is reason enough, as pods would be evicted to it.
@@ -37,7 +38,7 @@ func keepLastPlan(p *placement, plan *Plan) (headroom []hostLoad) {
 	plan.Setbacks = findSetbacks(p)
 	for _, h := range p.hosts {
 		if h.shrunk {
-			h.full = nil
+			assign(p, &h.full, nil)
 		}
 	}
 	return headroom
@@ -49,13 +50,14 @@ func restore(p *placement, h *host, headroom []hostLoad) []hostLoad {
 	last := h.machine.Allotment
 	for _, id := range last.Full {
 		if d := p.byID[id]; d != nil {
-			h.full = append(h.full, d)
+			assign(p, &h.full, append(h.full, d))
 		}
 	}
 	if h.state() == MachineReclaiming {
 		return headroom
 	}
-	h.leaving, h.keeps = last.Leaving && !h.machine.ReclaimRefused, last.Keeps
+	assign(p, &h.leaving, last.Leaving && !h.machine.ReclaimRefused)
+	assign(p, &h.keeps, last.Keeps)
 	loads := make([]load, 0, len(last.Pods))
 	for id, n := range last.Pods {
 		if d := p.byID[id]; d != nil && n > 0 {
@@ -63,7 +65,8 @@ func restore(p *placement, h *host, headroom []hostLoad) []hostLoad {
 		}
 	}
 	slices.SortFunc(loads, byDemand)
-	h.shrunk, h.loads = len(loads) < len(last.Pods), loads[:0] // place writes no entry before the loop has read it
+	assign(p, &h.shrunk, len(loads) < len(last.Pods))
+	assign(p, &h.loads, loads[:0]) // place writes no entry before the loop has read it
 	for _, l := range loads {
 		if l.demand.Headroom > 0 {
 			headroom = append(headroom, hostLoad{h, l})
@@ -111,7 +114,8 @@ func shrinkBy(p *placement, d *demand, spare func(*host) int32) {
 		}
 		h := queues[domain][0]
 		p.place(h, d, -min(excess, limit, spare(h)))
-		if p.set(&h.shrunk); spare(h) > 0 {
+		assign(p, &h.shrunk, true)
+		if spare(h) > 0 {
 			continue
 		}
 		if queues[domain] = queues[domain][1:]; len(queues[domain]) == 0 {

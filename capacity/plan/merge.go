@@ -98,7 +98,7 @@ func (m *merger) apply() {
 			m.p.empty(h)
 			m.p.placeLoads(h, draft.loads)
 		} else {
-			m.p.set(&h.leaving)
+			assign(m.p, &h.leaving, true)
 		}
 	}
 	m.p.exchangeAll(replaced, drafts)

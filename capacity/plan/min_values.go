@@ -120,7 +120,7 @@ func addWithMinValues(p *placement, old *host, loads []load) bool {
 	}
 	if best != nil {
 		h := p.add(best)
-		h.chosen = true
+		assign(p, &h.chosen, true)
 		p.placeLoads(h, loads)
 		return true
 	}

@@ -66,7 +66,7 @@ func (m *mover) moveAll(from *host, loads []load, launch bool) bool {
 	for _, l := range loads {
 		m.place(from, l.demand, -l.pods)
 	}
-	m.set(&from.leaving)
+	assign(m.placement, &from.leaving, true)
 	for _, l := range loads {
 		if l.demand.unit.sameHost {
 			return false
@@ -208,7 +208,7 @@ func (m *mover) exchange(from *host) {
 		m.try(func() bool {
 			h := m.add(pl)
 			m.placeLoads(h, m.empty(from))
-			m.set(&from.leaving)
+			assign(m.placement, &from.leaving, true)
 			return h.cost+minValuesCost(m.placement, h) <= limit
 		})
 	}

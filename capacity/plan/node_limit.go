@@ -69,7 +69,7 @@ func (p *placer) putOnLargerNodes(d *demand, want int32, w where) (placed int32)
 			}
 			p.spendOnPut()
 			p.try(func() bool {
-				p.set(&p.enlarged)
+				assign(p.placement, &p.enlarged, true)
 				p.substitute(i, pl)
 				n := p.put(d, want-placed, w)
 				placed += n

@@ -5,7 +5,7 @@ import (
 )
 
 // placement is the plan while it is made: which hosts there are, which pods they have, and what is left of stock and limits.
-// The steps of planning move pods and nodes only through the methods in this file, so that try can undo it.
+// Only the methods in this file and the function assign change it, so that try can undo every change.
 type placement struct {
 	*problem
 	budget
@@ -23,9 +23,7 @@ type placement struct {
 	noNewHeadroom bool
 	// enlarged: pods have got a place only because nodes were enlarged at a limit.
 	enlarged bool
-	// journal has the changes of the running calls of try, and tries has the index at which each of them begins.
-	journal []change
-	tries   []int
+	journal  journal
 }
 
 // tally is the state of a demand.
@@ -39,13 +37,6 @@ type tally struct {
 type domainOf struct {
 	term
 	value string
-}
-
-// change is pods that were placed on a host or removed, or a host that was bought or returned, or else what revert undoes.
-type change struct {
-	hostLoad
-	bought int32
-	revert func()
 }
 
 // newPlacement returns the cluster's machines without any pods.
@@ -80,48 +71,11 @@ func newPlacement(in *problem) *placement {
 
 func (p *placement) of(d *demand) *tally { return &p.tallies[d.index] }
 
-// try undoes the changes of attempt if it returns false, and returns its result. Calls may be nested. The budget stays spent.
-func (p *placement) try(attempt func() bool) bool {
-	start, hosts := len(p.journal), p.hosts
-	p.tries = append(p.tries, start)
-	ok := attempt()
-	p.tries = p.tries[:len(p.tries)-1]
-	if !ok {
-		for _, c := range slices.Backward(p.journal[start:]) {
-			switch {
-			case c.pods != 0:
-				p.count(c.host, c.demand, -c.pods)
-			case c.bought != 0:
-				p.charge(c.host.pool, -c.bought)
-			default:
-				c.revert()
-			}
-		}
-		p.hosts = hosts
-	}
-	if !ok || len(p.tries) == 0 {
-		p.journal = p.journal[:start]
-	}
-	return ok
-}
-
-// suppose calls look, and then undoes its changes.
-func (p *placement) suppose(look func()) { p.try(func() bool { look(); return false }) }
-
-// tried returns the changes of the innermost running try. Those that place no pods have an empty load.
-func (p *placement) tried() []change { return p.journal[p.tries[len(p.tries)-1]:] }
-
-func (p *placement) record(c change) {
-	if len(p.tries) > 0 {
-		p.journal = append(p.journal, c)
-	}
-}
-
 // place puts n pods of d on a host; a negative n removes them.
 func (p *placement) place(h *host, d *demand, n int32) {
 	if n != 0 {
-		p.count(h, d, n)
 		p.record(change{hostLoad: hostLoad{h, load{d, n}}})
+		p.count(h, d, n)
 	}
 }
 
@@ -163,7 +117,7 @@ func (p *placement) withdraw(u *unit, off func(*host) bool) {
 		for _, d := range u.demands {
 			if n := h.podsOf(d); n > 0 && off(h) {
 				p.place(h, d, -n)
-				p.set(&h.shrunk)
+				assign(p, &h.shrunk, true)
 			}
 		}
 	}
@@ -176,14 +130,6 @@ func (p *placement) giveUp(u *unit) bool {
 	}
 	p.withdraw(u, everyHost)
 	return true
-}
-
-// set sets a flag of a host.
-func (p *placement) set(flag *bool) {
-	if !*flag {
-		*flag = true
-		p.record(change{revert: func() { *flag = false }})
-	}
 }
 
 // buy takes nodes for the hosts from the stock and the limits. With n = -1 it returns them.
@@ -203,10 +149,16 @@ func (p *placement) charge(pl *pool, n int32) {
 }
 
 // raiseLimit adds to what is left of a limit.
-func (p *placement) raiseLimit(j int, amount float64) {
-	before := p.left[j]
-	p.left[j] += amount
-	p.record(change{revert: func() { p.left[j] = before }})
+func (p *placement) raiseLimit(j int, amount float64) { assign(p, &p.left[j], p.left[j]+amount) }
+
+// raiseStock adds to the stock of a pool.
+func (p *placement) raiseStock(pl *pool, n int32) { assign(p, &p.stock[pl.index], p.stock[pl.index]+n) }
+
+// keepFree takes a part of the host's room from the pods that are placed later.
+func (p *placement) keepFree(h *host, part float64) {
+	free := slices.Clone(h.free)
+	free.reduce(part, h.shape.room)
+	assign(p, &h.free, free)
 }
 
 // add adds a node of the pool to the plan.
@@ -219,13 +171,12 @@ func (p *placement) add(pl *pool) *host {
 
 // substitute replaces the added host with index i by a node of another pool, with the same pods.
 func (p *placement) substitute(i int, pl *pool) {
-	entry, old := &p.hosts[i], p.hosts[i]
-	*entry = newHost(pl)
-	(*entry).keeps = old.keeps
-	p.record(change{revert: func() { *entry = old }})
+	old, h := p.hosts[i], newHost(pl)
+	h.keeps = old.keeps
+	assign(p, &p.hosts[i], h)
 	p.buy(-1, old)
-	p.buy(1, *entry)
-	p.placeLoads(*entry, p.empty(old))
+	p.buy(1, h)
+	p.placeLoads(h, p.empty(old))
 }
 
 // exchangeAll replaces added hosts by copies of drafts, which have the same pods in total and are not part of the plan.
@@ -236,7 +187,7 @@ func (p *placement) exchangeAll(replaced, drafts []*host) {
 	p.dropEmpty()
 	for _, draft := range drafts {
 		h := p.add(draft.pool)
-		h.chosen = true
+		assign(p, &h.chosen, true)
 		p.placeLoads(h, draft.loads)
 	}
 }

@@ -137,7 +137,7 @@ func (r rehearsal) evict() (loads []hostLoad, seats []seat) {
 			continue
 		}
 		if h := r.stage.hosts[i]; planned.leaving {
-			r.stage.set(&h.leaving)
+			assign(r.stage, &h.leaving, true)
 			for _, l := range r.stage.empty(h) {
 				loads = append(loads, hostLoad{h, l})
 			}
@@ -181,9 +181,7 @@ func (r rehearsal) run(number int, pods []evicted, seats []seat, skews []*skew, 
 					continue
 				}
 			}
-			s.put(pod.demand, 1)
-			score := fullness*s.used() + random.Next()
-			s.put(pod.demand, -1)
+			score := fullness*s.usedWith(pod.demand) + random.Next()
 			score += r.attraction(s.host, pod.demand, own)
 			if score > most {
 				best, most = s, score

@@ -49,12 +49,12 @@ func markRetiring(p *placer) {
 		return part
 	}
 	sources := rank(p.hosts, func(h *host) bool { return !h.busy && h.pods > 0 && len(h.trial) == 0 }, use, byRank)
+	fits := make([]bool, len(sources))
 	p.suppose(func() {
 		m := newMover(p)
-		for _, h := range sources {
-			h.toll = 0
+		for i, h := range sources {
 			m.vacate(h.host, false)
-			h.retiring, h.fits = h.leaving, h.leaving
+			fits[i] = h.leaving
 		}
 	})
 	// Where pods come and go, the room for the pods of further machines will be there later.
@@ -62,10 +62,13 @@ func markRetiring(p *placer) {
 	for _, h := range sources {
 		left += retiringShare * h.cost
 	}
-	for _, h := range sources {
+	for i, h := range sources {
 		// The taint would outweigh a soft spread, which is worth more than a saving that may never come.
 		spreads := h.has(func(d *demand) bool { return len(d.soft) > 0 })
-		if h.retiring = h.fits || !h.prepaid && (h.worth() < h.cost/sparedFactor || h.cost <= left && !spreads); h.retiring {
+		littleUsed := h.worth() < h.cost/sparedFactor || h.cost <= left && !spreads
+		assign(p.placement, &h.fits, fits[i])
+		assign(p.placement, &h.retiring, h.fits || !h.prepaid && littleUsed)
+		if h.retiring {
 			left -= h.cost
 		}
 	}
@@ -74,8 +77,9 @@ func markRetiring(p *placer) {
 // keepRetiring marks the machines of the last search, except those that pending pods need.
 func keepRetiring(p *placement) {
 	for _, h := range p.hosts[:len(p.machines)] {
-		h.retiring = h.machine.Retiring != nil && !h.has(func(d *demand) bool { return d.Pending > 0 && p.open(h, d) > 0 })
-		h.fits = h.retiring && h.machine.Retiring.Fits
+		needed := func(d *demand) bool { return d.Pending > 0 && p.open(h, d) > 0 }
+		assign(p, &h.retiring, h.machine.Retiring != nil && !h.has(needed))
+		assign(p, &h.fits, h.retiring && h.machine.Retiring.Fits)
 	}
 }
 

@@ -13,7 +13,7 @@ func TestTheRoomTreeFindsTheSameHostAsALinearSearch(t *testing.T) {
 		tree, index, amount := newRoomTree(len(hosts), 2), rapid.IntRange(0, len(hosts)-1), rapid.Int64Range(-2, 9)
 		for range 60 {
 			i := index.Draw(t, "changed")
-			hosts[i] = &host{free: vector{amount.Draw(t, "free"), amount.Draw(t, "free")}, leaving: amount.Draw(t, "leaving") == 5}
+			hosts[i] = &host{free: vector{amount.Draw(t, "free"), amount.Draw(t, "free")}, marks: marks{leaving: amount.Draw(t, "leaving") == 5}}
 			tree.set(i, hosts[i])
 			from, request := index.Draw(t, "from"), vector{max(1, amount.Draw(t, "request")), max(0, amount.Draw(t, "request"))}
 			skipped := slices.IndexFunc(hosts[from:], func(h *host) bool {

@@ -1,6 +1,9 @@
 package plan
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // If pods stay pending where the plan has room, the scheduler has a rule that the planner does not know. This file learns from
 // that, expect.go says what follows for other nodes, and trial.go searches for a pool whose nodes get the pods.
@@ -17,14 +20,17 @@ type setbacks struct {
 	evidence
 }
 
-func (s *setbacks) add(b Setback) Setback {
+// addSetback records a setback of d, and returns it.
+func (p *placement) addSetback(d *demand, b Setback) Setback {
+	s := &p.of(d).setbacks
 	if b.Offering == "" {
-		s.need = &b
-	} else if at := (poolName{b.Offering, b.Domain}); s.pools == nil {
-		s.pools = map[poolName]*Setback{at: &b}
-	} else {
-		s.pools[at] = &b
+		assign(p, &s.need, &b)
+		return b
 	}
+	pools := map[poolName]*Setback{}
+	maps.Copy(pools, s.pools)
+	pools[poolName{b.Offering, b.Domain}] = &b
+	assign(p, &s.pools, pools)
 	return b
 }
 
@@ -48,13 +54,13 @@ func (s *setbacks) failures() (n int) {
 func readSetbacks(p *placement) {
 	for _, b := range p.in.Setbacks {
 		if d := p.byID[b.Need]; d != nil && (b.Offering == "" || p.offered(poolName{b.Offering, b.Domain}) != nil) {
-			p.of(d).add(b)
+			p.addSetback(d, b)
 		}
 	}
 	for _, h := range p.hosts {
 		for _, id := range h.machine.Trial {
 			if d := p.byID[id]; d != nil && d.Pending > 0 && h.state() != MachineReclaiming {
-				h.trial = append(h.trial, d)
+				assign(p, &h.trial, append(h.trial, d))
 			}
 		}
 	}
@@ -75,11 +81,12 @@ func findSetbacks(p *placement) (found []Setback) {
 	}
 	for _, d := range p.demands {
 		s := &p.of(d).setbacks
-		if s.unused = len(misses[d]) > 0; s.unused {
+		assign(p, &s.unused, len(misses[d]) > 0)
+		if s.unused {
 			found = append(found, learn(p, d, misses[d])...)
 		}
 		if s.doubts() {
-			s.evidence = weigh(p, d)
+			assign(p, &s.evidence, weigh(p, d))
 		}
 	}
 	return found
@@ -108,11 +115,12 @@ func findMisses(p *placement) map[*demand][]miss {
 			}
 			// A trial needs no planned pods to show that its pool does not help.
 			if n > 0 || trial && h.podsOf(d) == 0 && d.Pending > awaited[d.index] && p.capacity(h, d) > 0 {
-				h.full, misses[d] = including(h.full, d), append(misses[d], miss{h, trial})
+				assign(p, &h.full, including(h.full, d))
+				misses[d] = append(misses[d], miss{h, trial})
 			} else if p.open(h, d) > 0 || h.podsOf(d) == 0 && awaited[d.index] > 0 {
 				continue // the result is not known yet
 			}
-			h.trial = slices.DeleteFunc(h.trial, func(other *demand) bool { return other == d })
+			assign(p, &h.trial, slices.DeleteFunc(slices.Clone(h.trial), func(other *demand) bool { return other == d }))
 		}
 	}
 	return misses
@@ -174,7 +182,7 @@ func learn(p *placement, d *demand, misses []miss) (added []Setback) {
 		if n := r.podsOf(d); n == 0 || d.unit.gang() {
 			_, suspected := p.portTaken(r.shape, d)
 			b.Closed, failed, port = r.trial || last, true, port || suspected
-			s.first = s.first || !b.Closed
+			assign(p, &s.first, s.first || !b.Closed)
 		} else if b.Pods = n; n < most[r.pool] {
 			continue // other nodes of the pool have more, so the cause is this node
 		}
@@ -186,7 +194,7 @@ func learn(p *placement, d *demand, misses []miss) (added []Setback) {
 	for _, pl := range p.all {
 		b, known := learned[pl]
 		if old := s.pools[pl.poolName]; known && (old == nil || old.Pods != b.Pods || b.Closed && !old.Closed) {
-			added = append(added, s.add(b))
+			added = append(added, p.addSetback(d, b))
 		}
 	}
 	if d.unit.gang() {
@@ -195,7 +203,7 @@ func learn(p *placement, d *demand, misses []miss) (added []Setback) {
 	// Each trial of a gang takes all of its nodes, so it pauses after a few pools.
 	enough := d.unit.gang() && !s.first && len(s.pools) >= maxTrialPools || before/poolsPerPause < s.failures()/poolsPerPause
 	if failed && (s.need == nil || port || enough) {
-		added = append(added, s.add(Setback{Need: d.ID, HostPort: port, Closed: enough}))
+		added = append(added, p.addSetback(d, Setback{Need: d.ID, HostPort: port, Closed: enough}))
 	}
 	return added
 }

@@ -30,11 +30,11 @@ func serveSparing(p *planner) {
 		spared = tooExpensive(p.placer, pending)
 	}
 	for _, h := range spared {
-		h.spared = true
+		assign(p.placement, &h.spared, true)
 	}
 	p.serve()
 	for _, h := range spared {
-		h.spared = false
+		assign(p.placement, &h.spared, false)
 	}
 	if len(spared) > 0 && slices.ContainsFunc(pending, waits) {
 		p.serve()

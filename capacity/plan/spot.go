@@ -98,7 +98,7 @@ func leaveCrowdedPools(p *placement, anyZone bool) (changed bool) {
 			p.substitute(i, pl)
 			changed = true
 		}
-		p.set(&p.hosts[i].spread)
+		assign(p, &p.hosts[i].spread, true)
 		exposure.count(p.hosts[i], 1)
 	}
 	return changed

@@ -52,7 +52,7 @@ func placeSurveyed(p *placement) (planned, beyond []hostLoad) {
 		for _, id := range sorted(pods) {
 			d := p.byID[id]
 			if d == nil {
-				p.set(&h.fixed)
+				assign(p, &h.fixed, true)
 				continue
 			}
 			n := max(0, pods[id])
@@ -90,10 +90,11 @@ func markBusy(p *placement) {
 	// underway has the demands with open places. It is true if these may not be where their pods end up: they have rules, or were refused.
 	underway := map[*demand]bool{}
 	for _, h := range p.hosts {
-		h.busy = !h.active() || h.leaving
+		assign(p, &h.busy, !h.active() || h.leaving)
 		for _, l := range h.loads {
 			if d := l.demand; p.open(h, d) > 0 && (d.Headroom == 0 || d.Pending > 0) && !h.onTrial() {
-				h.busy, underway[d] = true, d.ruled() || len(d.counted) > 0
+				assign(p, &h.busy, true)
+				underway[d] = d.ruled() || len(d.counted) > 0
 			}
 		}
 	}
@@ -105,7 +106,7 @@ func markBusy(p *placement) {
 		}
 	}
 	for _, h := range p.hosts {
-		h.tied = h.has(func(d *demand) bool { return underway[d] })
+		assign(p, &h.tied, h.has(func(d *demand) bool { return underway[d] }))
 	}
 }
 

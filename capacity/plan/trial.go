@@ -35,7 +35,7 @@ func markTrials(p *placer) (added []Setback) {
 		}
 		for _, h := range p.addedHosts() {
 			if h.podsOf(d) > 0 && !h.claimed() {
-				h.trial = append(h.trial, d)
+				assign(p.placement, &h.trial, append(h.trial, d))
 			}
 		}
 		if p.missing(d) == 0 || slices.ContainsFunc(p.hosts, func(h *host) bool { return h.awaits(d) }) {
@@ -45,7 +45,7 @@ func markTrials(p *placer) (added []Setback) {
 			if b.Closed {
 				p.reasons[d.index].why = s.describe(d)
 				if !s.need.Closed {
-					added = append(added, s.add(Setback{Need: d.ID, Closed: true}))
+					added = append(added, p.addSetback(d, Setback{Need: d.ID, Closed: true}))
 				}
 				break
 			}
@@ -163,7 +163,8 @@ func (r *round) extend(most int32) (added int32) {
 			n = 1
 		}
 		for range n {
-			r.add(best.pool).trial = []*demand{r.demand}
+			h := r.add(best.pool)
+			assign(r.placement, &h.trial, []*demand{r.demand})
 		}
 		added, budget = added+n, budget-float64(n)*best.cost
 		for _, trait := range best.traits {

@@ -16,13 +16,13 @@ import (
 func describeState(p *placement) string {
 	anti := maps.Clone(p.inDomain)
 	maps.DeleteFunc(anti, func(_ domainOf, n int32) bool { return n == 0 })
-	text := fmt.Sprintln(p.inZone, p.stock, p.left, anti)
+	text := fmt.Sprintln(p.inZone, p.stock, p.left, anti, p.enlarged)
 	for _, h := range p.hosts {
-		text += fmt.Sprintf("%p %v %d %v %t %t\n", h, h.free, h.pods, h.allotment(), h.leaving, h.shrunk)
+		text += fmt.Sprintf("%p %v %d %v %+v\n", h, h.free, h.pods, h.allotment(), h.marks)
 	}
 	for _, d := range p.demands {
 		for _, zone := range p.zones {
-			text += fmt.Sprintln(p.of(d).placed, p.of(d).counts[corev1.LabelTopologyZone][zone], p.members[d.unit][zone])
+			text += fmt.Sprintln(p.of(d).placed, p.of(d).counts[corev1.LabelTopologyZone][zone], p.members[d.unit][zone], p.of(d).setbacks)
 		}
 	}
 	return text
@@ -46,8 +46,13 @@ func TestAFailedTryChangesNothing(t *testing.T) {
 					func() { p.place(p.add(pl), d, 1) },
 					func() { p.empty(h) },
 					func() { p.withdraw(d.unit, everyHost) },
-					func() { p.set(&h.leaving) },
-					func() { p.raiseLimit(0, 7) },
+					func() { assign(p, &h.leaving, true) },
+					func() { assign(p, &h.keeps, h.keeps+1) },
+					func() { assign(p, &h.full, including(h.full, d)) },
+					func() { p.keepFree(h, spareRoom) },
+					func() { p.addSetback(d, Setback{Offering: pl.offeringName, Domain: pl.domain}) },
+					func() { p.raiseStock(pl, 1) },
+					func() { p.raiseLimit(0, 0.1) },
 					func() { p.dropEmpty() },
 				}
 				if h.added() {
