@@ -10,8 +10,8 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
-// allowed returns how many more pods of d its affinity and anti-affinity allow on the host.
-func (p *placement) allowed(h *host, d *demand) int32 {
+// limitByAntiAffinity returns how many more pods of d anti-affinity allows on the host.
+func (p *placement) limitByAntiAffinity(h *host, d *demand) int32 {
 	n := manyPods
 	for i := range d.avoids {
 		r := &d.avoids[i]
@@ -21,15 +21,17 @@ func (p *placement) allowed(h *host, d *demand) int32 {
 			n = 1
 		}
 	}
+	return n
+}
+
+// joinedAll reports whether the host meets the affinity of d.
+func (p *placement) joinedAll(h *host, d *demand) bool {
 	for i := range d.joins {
 		if !p.joined(h, &d.joins[i]) {
-			return 0
+			return false
 		}
 	}
-	if h.shape.repels(d) {
-		return 0
-	}
-	return n
+	return true
 }
 
 // joined reports whether the host meets a term of affinity.
@@ -127,11 +129,6 @@ func (p *placement) near(h *host, r *rule) (pods int32, applies bool) {
 	return pods, true
 }
 
-// domainTaken reports whether affinity or anti-affinity keeps pods of d off a new node of the shape.
-func (p *placement) domainTaken(sh *shape, d *demand) bool {
-	return p.allowed(&host{node: node{shape: sh}}, d) == 0
-}
-
 // joinAddedHosts makes room for up to want pods of d beside the pods that they have to share a node with, if the plan adds
 // that node: it takes a larger one. It returns how many pods it has placed.
 func (p *placer) joinAddedHosts(d *demand, want int32, w where) (placed int32) {
@@ -140,7 +137,7 @@ func (p *placer) joinAddedHosts(d *demand, want int32, w where) (placed int32) {
 		if h.pods == 0 || !w.allows(h.shape) || !h.shape.acceptsPods(d) {
 			continue
 		}
-		for n := min(want-placed, p.allowed(h, d)); n > 0; n /= 2 {
+		for n := min(want-placed, p.room(h, d, betweenPods)); n > 0; n /= 2 {
 			var pl *pool
 			p.suppose(func() {
 				p.buy(-1, h)
@@ -162,10 +159,11 @@ func (p *placer) joinAddedHosts(d *demand, want int32, w where) (placed int32) {
 func (p *placement) whyApart(d *demand) string {
 	var blocked *host
 	for _, pl := range p.pools {
-		if p.perNode(pl.shape, d, pl.shape.room) == 0 {
+		if p.roomOnNew(pl.shape, d, forEmptyNode) == 0 {
 			continue
 		}
-		if blocked = newHost(pl); p.allowed(blocked, d) > 0 {
+		blocked = newHost(pl)
+		if p.room(blocked, d, betweenPods) > 0 {
 			return ""
 		}
 	}

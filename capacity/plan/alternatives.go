@@ -36,8 +36,8 @@ func (p *problem) relatives(of *pool) []*pool {
 	return list
 }
 
-// holds reports whether a node of the pool is as good for the pods of an added host as that host.
-func holds(p *placement, pl *pool, h *host) bool {
+// mayReplace reports whether a node of the pool is as good for the pods of an added host as that host.
+func mayReplace(p *placement, pl *pool, h *host) bool {
 	return carries(p, pl.shape, h) && p.expectsAll(pl, h) && !h.has(func(d *demand) bool { return pl.shape.match(d) < h.shape.match(d) }) &&
 		(h.keeps == 0 || h.needed().within(pl.shape.room))
 }
@@ -108,7 +108,7 @@ func (o *offer) add(pl *pool) bool {
 			return false
 		}
 	}
-	if o.p.stock[pl.index] <= 0 || slices.Contains(o.pools, pl) || !holds(o.p, pl, o.host) {
+	if o.p.stock[pl.index] <= 0 || slices.Contains(o.pools, pl) || !mayReplace(o.p, pl, o.host) {
 		return false
 	}
 	for j, part := range pl.uses {

@@ -180,7 +180,7 @@ func dropUnwantedChoices(p *placement) {
 		if !h.added() || h.pool.choice == nil || h.pool.choice.wantedBy(h.loads) {
 			continue
 		}
-		if plain := p.all[h.pool.index]; slices.Equal(plain.uses, h.pool.uses) && holds(p, plain, h) {
+		if plain := p.all[h.pool.index]; slices.Equal(plain.uses, h.pool.uses) && mayReplace(p, plain, h) {
 			p.substitute(i, plain)
 		}
 	}

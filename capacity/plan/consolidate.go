@@ -121,7 +121,7 @@ func (c consolidation) consolidate(plan *Plan) {
 	})
 	moving := c.shareSaving(bill - c.bill())
 	for _, h := range c.hosts {
-		mayGet := complete && !limited && !h.fits && !h.mustWait() && slices.ContainsFunc(moving, func(d *demand) bool { return h.shape.acceptsPods(d) && h.mayHold(d) })
+		mayGet := complete && !limited && !h.fits && !h.mustWait() && slices.ContainsFunc(moving, func(d *demand) bool { return c.room(h.withoutSpareRoom(), d, forAnyNode) > 0 })
 		if !h.leaving && !h.busy && h.pods > 0 && (mayGet || h.pods > before[h]) {
 			assign(c.placement, &h.keeps, max(h.keeps, used[h], 1))
 		}
@@ -215,7 +215,7 @@ func (c consolidation) startFromSurvey() bool {
 	}
 	for _, e := range planned { // pods that are pending or being moved keep their places
 		if d := e.demand; d.Pending > 0 || d.Headroom == 0 {
-			c.place(e.host, d, max(0, min(e.pods-e.host.podsOf(d), c.missing(d)-unlocated[d.index], c.capacity(e.host, d))))
+			c.place(e.host, d, max(0, min(e.pods-e.host.podsOf(d), c.missing(d)-unlocated[d.index], c.room(e.host, d, forRunningPods))))
 		}
 	}
 	headroom := slices.DeleteFunc(planned, func(e hostLoad) bool { return e.demand.Headroom == 0 })
@@ -242,15 +242,6 @@ func (h *host) movable() bool {
 // mustWait reports whether the host cannot be reclaimed yet: it is not settled, has a pod that must not move, was refused, or is a trial.
 func (h *host) mustWait() bool {
 	return !h.settled() || h.busy || h.tied || h.fixed || h.machine.ReclaimRefused || len(h.trial) > 0
-}
-
-// mayHold reports whether a pod of d fits next to the host's pods, if the spare room is used too.
-func (h *host) mayHold(d *demand) bool {
-	free := slices.Clone(h.shape.room)
-	for _, l := range h.loads {
-		take(free, l.demand, l.pods)
-	}
-	return fitCount(free, d) > 0
 }
 
 // worth is the least that the host's pods would cost on other nodes. Pods of different demands can share the room that each leaves vacant.

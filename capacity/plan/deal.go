@@ -45,7 +45,7 @@ func newDealer(p *placer, d *demand, w where, use func(*host) bool) *dealer {
 		k.byDomain, k.byHost = k.byDomain[:len(d.spreads)], k.byDomain[len(d.spreads)]
 	}
 	p.visits -= len(p.hosts)
-	hosts := fullestFirst(w.among(p.hosts), func(h *host) bool { return use(h) && w.allows(h.shape) && p.room(h, d) > 0 })
+	hosts := fullestFirst(w.among(p.hosts), func(h *host) bool { return use(h) && w.allows(h.shape) && p.room(h, d, forNewPods) > 0 })
 	for _, reclaiming := range []bool{false, true} {
 		for _, h := range hosts {
 			if h.reclaiming() == reclaiming {
@@ -173,11 +173,10 @@ func (k *dealer) deal(want int32) (placed int32) {
 }
 
 func (k *dealer) roomOn(h *host) int32 {
-	n := k.room(h, k.demand)
-	if k.byHost != nil && n > 0 {
-		n = min(n, k.byHost.slack(k.byHost.on(h)))
+	if k.byHost == nil {
+		return k.room(h, k.demand, forNewPods)
 	}
-	return n
+	return k.room(h, k.demand, forNewPods, k.byHost)
 }
 
 // raiseHostFloor updates the floor by host name, and reports whether it has changed.

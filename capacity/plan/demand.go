@@ -61,12 +61,14 @@ func newDemand(n *capacity.Need, space *resourceSpace, largest vector) *demand {
 	return d
 }
 
-// perNode returns how many pods of d fit on a node with this room that has none yet.
-func (d *demand) perNode(room vector) int32 {
-	if slices.ContainsFunc(d.avoids, func(r rule) bool { return r.self }) {
-		return min(fitCount(room, d), 1)
+// mostOnNode returns how many pods of d their anti-affinity to each other allows on a node.
+func (d *demand) mostOnNode() int32 {
+	for i := range d.avoids {
+		if d.avoids[i].self {
+			return 1
+		}
 	}
-	return fitCount(room, d)
+	return manyPods
 }
 
 // priceOn returns the least cost of a pod on nodes that may replace the host.

@@ -117,7 +117,7 @@ func (p *placement) leastDoubtful(d *demand, options []option) []option {
 // expectedOn returns how many more pods of d the scheduler can be expected to place on the host, if they fit.
 func (p *placement) expectedOn(h *host, d *demand) int32 {
 	s := &p.of(d).setbacks
-	if taken, _ := p.portTaken(h.shape, d); taken || slices.Contains(h.full, d) || s.unused && h.settled() {
+	if slices.Contains(h.full, d) || s.unused && h.settled() {
 		return 0
 	}
 	if len(h.trial) > 0 && d.Pending == 0 {

@@ -16,7 +16,7 @@ func restoreHeadroom(p *placement, d *demand, places []hostLoad) (lost int32) {
 		}
 		n := min(e.pods, p.missing(d))
 		if !e.host.reclaiming() {
-			fit := min(n, p.room(e.host, d))
+			fit := min(n, p.room(e.host, d, forNewPods))
 			p.place(e.host, d, fit)
 			n -= fit
 		}

@@ -117,6 +117,16 @@ func (h *host) positionOf(d *demand) int32 {
 	return int32(slices.IndexFunc(h.loads, func(l load) bool { return l.demand == d }))
 }
 
+// withoutSpareRoom returns a copy of the host that is not part of the plan, and keeps no room free.
+func (h *host) withoutSpareRoom() *host {
+	draft := *h
+	draft.free = slices.Clone(h.shape.room)
+	for _, l := range h.loads {
+		take(draft.free, l.demand, l.pods)
+	}
+	return &draft
+}
+
 // reclaiming reports whether the machine is or will be reclaimed. It gets pods only if that saves a launch.
 func (h *host) reclaiming() bool { return h.leaving || h.state() == MachineReclaiming }
 

@@ -71,7 +71,7 @@ func restore(p *placement, h *host, headroom []hostLoad) []hostLoad {
 		if l.demand.Headroom > 0 {
 			headroom = append(headroom, hostLoad{h, l})
 		} else {
-			p.place(h, l.demand, min(l.pods, p.capacity(h, l.demand)))
+			p.place(h, l.demand, min(l.pods, p.room(h, l.demand, forRunningPods)))
 		}
 	}
 	return headroom

@@ -78,11 +78,15 @@ func (p *placer) listOptions(d *demand, want int32, w where, limit int32) {
 	p.options = p.options[:0]
 	for pl := range launchablePools(p.placement, load{demand: d}) {
 		sh, stock := pl.shape, p.launchable(pl)
-		if pl.tier < w.tier || !sh.acceptsPods(d) || !pl.open(d.Profile.Priority) || !w.allows(sh) || p.domainTaken(sh, d) {
+		if pl.tier < w.tier || !pl.open(d.Profile.Priority) || !w.allows(sh) {
+			continue
+		}
+		room := p.roomOnNew(sh, d, forEmptyNode|betweenPods)
+		if room == 0 {
 			continue
 		}
 		pods, nodes := p.expectedOf(pl, d)
-		per := min(limit, pods, p.perNode(sh, d, sh.room))
+		per := min(limit, pods, room)
 		if per == 0 || nodes == 0 {
 			continue
 		}

@@ -110,7 +110,7 @@ func addWithMinValues(p *placement, old *host, loads []load) bool {
 			if !needed.within(pl.shape.capacity) {
 				continue
 			}
-			if pl = old.pool.choice.apply(pl); p.launchable(pl) > 0 && holds(p, pl, draft) {
+			if pl = old.pool.choice.apply(pl); p.launchable(pl) > 0 && mayReplace(p, pl, draft) {
 				if meetsMinValues(p, pl, draft) {
 					best = pl
 				}

@@ -184,7 +184,7 @@ func (m *mover) moveToFreeRoom(from *host, l load, w where) (rest int32, cost fl
 		if i < len(m.to) { // the remaining hosts were added later
 			h, m.visited = m.to[i].host, append(m.visited, i)
 		}
-		n := min(rest, m.room(h, l.demand))
+		n := min(rest, m.room(h, l.demand, forNewPods))
 		if n == 0 || !h.takesPodsOf(from) || !w.allows(h.shape) {
 			continue
 		}
@@ -292,21 +292,4 @@ func cheapestPool(p *placement, h *host, limit float64) (best *pool) {
 		}
 	}
 	return best
-}
-
-// carries reports whether a new node of the shape has room for the pods of h, and is in the same domains for them.
-func carries(p *placement, sh *shape, h *host) bool {
-	free := slices.Clone(sh.room)
-	differs := func(key string) bool { return sh.labels[key] != h.shape.labels[key] }
-	for _, l := range h.loads {
-		d := l.demand
-		if sh.repels(d) || len(d.joins) > 0 && !slices.Equal(sh.daemons.sets, h.shape.daemons.sets) {
-			return false // other DaemonSets run there
-		}
-		if p.perNode(sh, d, free) < l.pods || sh.together(d.unit) != h.shape.together(d.unit) || slices.ContainsFunc(d.domainKeys, differs) {
-			return false
-		}
-		take(free, d, l.pods)
-	}
-	return true
 }

@@ -48,7 +48,7 @@ func (p *placer) putAtNodeLimit(d *demand, w where) {
 // inStock reports whether a pod of d would get a new node if there were no limits.
 func (p *placement) inStock(d *demand, w where) bool {
 	for pl := range acceptingPools(p.problem, d) {
-		if sh := pl.shape; p.stock[pl.index] > 0 && w.allows(sh) && p.perNode(sh, d, sh.room) > 0 && !p.domainTaken(sh, d) {
+		if sh := pl.shape; p.stock[pl.index] > 0 && w.allows(sh) && p.roomOnNew(sh, d, forEmptyNode|betweenPods) > 0 {
 			return true
 		}
 	}
@@ -82,7 +82,7 @@ func (p *placer) putOnLargerNodes(d *demand, want int32, w where) (placed int32)
 
 // largerPool returns the cheapest pool for the pods of an added host and one more of d; nil if there is none, or if room is not what it lacks.
 func (p *placer) largerPool(h *host, d *demand, w where) (pl *pool) {
-	if h.claimed() || !p.atNodeLimit(h) || !w.allows(h.shape) || p.allowed(h, d) == 0 || p.room(h, d) > 0 {
+	if h.claimed() || !p.atNodeLimit(h) || !w.allows(h.shape) || p.room(h, d, betweenPods) == 0 || p.room(h, d, forNewPods) > 0 {
 		return nil
 	}
 	if !p.enlarging.spend(len(p.pools) + len(h.loads)) {

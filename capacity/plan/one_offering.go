@@ -48,7 +48,7 @@ func splitEvenly(p *placement, hosts []*host, from []*pool) (changed bool) {
 		pools := slices.Repeat([]byte{1}, len(from)) // 1: accepts all pods
 		for _, l := range h.loads {
 			if accepting[l.demand] == nil {
-				accepting[l.demand] = markAccepting(from, l.demand)
+				accepting[l.demand] = markAccepting(p, from, l.demand)
 			}
 			for i, accepts := range accepting[l.demand] {
 				pools[i] &= accepts
@@ -63,10 +63,10 @@ func splitEvenly(p *placement, hosts []*host, from []*pool) (changed bool) {
 }
 
 // markAccepting returns a 1 for each pool whose nodes are free, accept pods of d and have all resources that d requests.
-func markAccepting(pools []*pool, d *demand) []byte {
+func markAccepting(p *placement, pools []*pool, d *demand) []byte {
 	marks := make([]byte, len(pools))
 	for i, pl := range pools {
-		if pl.occupied == nil && pl.shape.acceptsPods(d) && !slices.ContainsFunc(d.dims, func(r int) bool { return pl.shape.room[r] <= 0 }) {
+		if pl.occupied == nil && p.roomOnNew(pl.shape, d, nodeSelection|checkExclusions) > 0 && !slices.ContainsFunc(d.dims, func(r int) bool { return pl.shape.room[r] <= 0 }) {
 			marks[i] = 1
 		}
 	}
@@ -177,7 +177,7 @@ func (s *evenSplit) spreadEvenly(hosts []*host) bool {
 	for _, l := range s.loads {
 		open := slices.Clone(hosts)
 		for left := l.pods; left > 0; {
-			open = slices.DeleteFunc(open, func(h *host) bool { return fitCount(h.free, l.demand) == 0 })
+			open = slices.DeleteFunc(open, func(h *host) bool { return s.room(h, l.demand, checkResources) == 0 })
 			if len(open) == 0 || !s.spend(len(open)) {
 				return false
 			}
@@ -185,7 +185,7 @@ func (s *evenSplit) spreadEvenly(hosts []*host) bool {
 			for range min(len(open), int(left)) {
 				h := open[next%len(open)]
 				next++
-				n := min(part, left, fitCount(h.free, l.demand))
+				n := min(part, left, s.room(h, l.demand, checkResources))
 				h.put(l.demand, n)
 				left -= n
 			}

@@ -192,7 +192,7 @@ func (p *problem) setPrices(tier int) {
 				taken, _ := pl.shape.portUsers(d)
 				return !taken && pl.shape.acceptsPods(d)
 			}
-			if pods := float64(d.perNode(room)); pods > 0 && (d.price == 0 || cost/pods < d.price) && slices.ContainsFunc(rest[:n], usable) {
+			if pods := float64(min(fitCount(room, d), d.mostOnNode())); pods > 0 && (d.price == 0 || cost/pods < d.price) && slices.ContainsFunc(rest[:n], usable) {
 				d.price = cost / pods
 				d.vacant = d.price - cost/float64(fitCount(room, d))
 			}

@@ -114,10 +114,10 @@ func (p *placer) fill(d *demand, want int32, w where, reclaiming bool) (placed i
 		return 0
 	}
 	open := func(h *host) bool {
-		return h.reclaiming() == reclaiming && p.room(h, d) > 0 && h.tier >= w.tier && w.allows(h.shape)
+		return h.reclaiming() == reclaiming && p.room(h, d, forNewPods) > 0 && h.tier >= w.tier && w.allows(h.shape)
 	}
 	for _, h := range fullestFirst(w.among(p.hosts), open) {
-		n := min(want-placed, p.room(h.host, d))
+		n := min(want-placed, p.room(h.host, d, forNewPods))
 		p.place(h.host, d, n)
 		if placed += n; placed == want {
 			break

@@ -106,7 +106,7 @@ func (p *placement) needsRegrouping(d *demand) bool {
 func (p *placement) addsSeveralZones(d *demand) bool {
 	var zones []int
 	return slices.ContainsFunc(p.addedHosts(), func(h *host) bool {
-		if p.perNode(h.shape, d, h.shape.room) > 0 {
+		if p.roomOnNew(h.shape, d, forEmptyNode) > 0 {
 			zones = including(zones, h.zone)
 		}
 		return len(zones) > 1

@@ -119,12 +119,8 @@ func withVolumes(v vector, volumes int32) []int64 {
 }
 
 func (b *batch) accepts(l *lot, sh *shape) bool {
-	d := l.demand
-	if sh.match(d) < max(l.match, accepted) || !l.within.allows(sh) || sh.repels(d) {
-		return false
-	}
-	portTaken, portSuspected := b.portTaken(sh, d)
-	return !portTaken && !portSuspected && fitCount(sh.room, d) > 0
+	const rules = forAnyNode | checkPorts | checkExpectedPorts | checkDaemons
+	return sh.match(l.demand) >= l.match && l.within.allows(sh) && b.roomOnNew(sh, l.demand, rules) > 0
 }
 
 // search returns nodes with the batch's pods that are not part of the plan, and the level that they reach; nil if it finds none.

@@ -170,8 +170,7 @@ func (r rehearsal) run(number int, pods []evicted, seats []seat, skews []*skew, 
 		options := move.Options(pod.Profile.Tolerations)
 		for _, s := range seats {
 			own, reserved := s.open(pods)
-			if reserved && !own || r.stage.capacity(s.host, pod.demand) == 0 || r.stage.allowed(s.host, pod.demand) == 0 ||
-				slackOn(s.host, pod.skews) <= 0 {
+			if reserved && !own || r.stage.room(s.host, pod.demand, forRunningPods|betweenPods|checkSpread, pod.skews...) == 0 {
 				continue
 			}
 			if move.Wish.Nodes {

@@ -76,8 +76,9 @@ type portion struct {
 	left   int32 // pods without a node
 }
 
-func (l *portion) accepts(pl *pool) bool {
-	return pl.tier == l.tier && pl.shape.acceptsPods(l.demand) && l.within.allows(pl.shape)
+// fits reports whether a node that is not part of the plan may get one more pod of the portion.
+func (k *packing) fits(l *portion, h *host) bool {
+	return h.tier == l.tier && k.p.room(h, l.demand, forAnyNode) > 0 && l.within.allows(h.shape)
 }
 
 // maxPortions bounds how many portions are packed together, as the time grows with the square of their number.
@@ -160,11 +161,12 @@ func (k *packing) addKinds() {
 		if pl.occupied != nil {
 			continue
 		}
-		room := slices.Clone(pl.shape.room)
+		draft := newHost(pl)
+		room := draft.free
 		room.reduce(k.spare, room)
 		accepts := make([]bool, len(k.pods))
 		for j, l := range k.pods {
-			accepts[j] = l.accepts(pl) && fitCount(room, l.demand) > 0
+			accepts[j] = k.fits(l, draft)
 		}
 		if last := len(k.kinds) - 1; last >= 0 && k.kinds[last].isLike(pl) && slices.Equal(k.kinds[last].accepts, accepts) {
 			k.kinds[last].pools = append(k.kinds[last].pools, pl)
@@ -286,7 +288,7 @@ func (l *portion) put(h *host, n int32) {
 func (k *packing) fillGaps() {
 	for _, l := range k.pods {
 		for _, h := range k.hosts {
-			if l.left > 0 && l.accepts(h.pool) {
+			if l.left > 0 && k.fits(l, h) {
 				l.put(h, l.left)
 			}
 		}

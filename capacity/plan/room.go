@@ -68,39 +68,6 @@ func (p *placement) launchable(pl *pool) int32 {
 	return n
 }
 
-// room returns how many more pods of d the host may get.
-func (p *placement) room(h *host, d *demand) int32 {
-	n := p.capacity(h, d)
-	if n == 0 || !h.shape.acceptsPods(d) || h.noHeadroom && d.Headroom > 0 || h.spared && d.Pending > 0 {
-		return 0
-	}
-	return min(n, p.allowed(h, d), p.expectedOn(h, d))
-}
-
-// capacity is like room, but for pods that run on the host already. The rules between pods do not apply to these, nor do setbacks.
-func (p *placement) capacity(h *host, d *demand) int32 {
-	n := fitCount(h.free, d)
-	if n == 0 || h.shape.match(d) == rejected {
-		return 0
-	}
-	if h.unschedulable() {
-		running, surveyed := p.in.Standing[h.machine.ID]
-		if !surveyed {
-			running = h.machine.Allotment.Pods
-		}
-		return max(0, min(n, running[d.ID]-h.podsOf(d)))
-	}
-	return n
-}
-
-// perNode returns how many pods of d a new node of the shape may get, if it has this room.
-func (p *placement) perNode(sh *shape, d *demand, room vector) int32 {
-	if taken, _ := p.portTaken(sh, d); taken || !sh.acceptsPods(d) {
-		return 0
-	}
-	return d.perNode(room)
-}
-
 // interchangeable reports whether nothing ties pods of d to certain nodes of a domain, or limits their number on a node.
 func (p *placement) interchangeable(d *demand) bool {
 	return !d.unit.sameHost && !d.tiedToHost && len(d.avoids) == 0 && len(p.of(d).pools)+len(d.Profile.Preferences) == 0

@@ -114,7 +114,7 @@ func findMisses(p *placement) map[*demand][]miss {
 				p.place(h, d, -n)
 			}
 			// A trial needs no planned pods to show that its pool does not help.
-			if n > 0 || trial && h.podsOf(d) == 0 && d.Pending > awaited[d.index] && p.capacity(h, d) > 0 {
+			if n > 0 || trial && h.podsOf(d) == 0 && d.Pending > awaited[d.index] && p.room(h, d, forRunningPods) > 0 {
 				assign(p, &h.full, including(h.full, d))
 				misses[d] = append(misses[d], miss{h, trial})
 			} else if p.open(h, d) > 0 || h.podsOf(d) == 0 && awaited[d.index] > 0 {

@@ -48,12 +48,19 @@ type match int8
 
 const (
 	notComputed match = iota
-	rejected
+	lacksLabels
+	hasTaint
+	lacksTopologyKeys
 	// refused: the scheduler has said that it rejects such nodes. Pods that were bound before may run there.
 	refused
 	accepted
 	preferred
 )
+
+// failed returns the rule that refuses the pods, if there is one.
+func (m match) failed() check { return failedChecks[m] }
+
+var failedChecks = [preferred + 1]check{lacksLabels: checkLabels, hasTaint: checkTaints, lacksTopologyKeys: checkTopologyKeys, refused: checkExclusions}
 
 // shapes creates the shapes of a problem.
 type shapes struct {
@@ -188,10 +195,20 @@ func (sh *shape) subtractDaemons() {
 func (sh *shape) acceptsPods(d *demand) bool { return sh.match(d) >= accepted }
 
 func (sh *shape) match(d *demand) match {
+	if m := sh.matches[d.index]; m != notComputed {
+		return m
+	}
+	return sh.computeMatch(d)
+}
+
+func (sh *shape) computeMatch(d *demand) match {
 	switch m := &sh.matches[d.index]; {
-	case *m != notComputed:
-	case !d.Profile.MatchesLabels(sh.labels) || !capacity.Tolerates(d.Profile.Tolerations, sh.taints) || !sh.hasKeys(d):
-		*m = rejected
+	case !d.Profile.MatchesLabels(sh.labels):
+		*m = lacksLabels
+	case !capacity.Tolerates(d.Profile.Tolerations, sh.taints):
+		*m = hasTaint
+	case !sh.hasKeys(d):
+		*m = lacksTopologyKeys
 	case sh.refuses(d):
 		*m = refused
 	case slices.ContainsFunc(d.Profile.Preferences, func(set []capacity.Requirement) bool { return capacity.MatchesAll(set, sh.labels) }):

@@ -9,7 +9,7 @@ func (m *mover) cheapToSpread(d *demand) bool {
 	price := func(pods int32) float64 {
 		least := maxCost
 		for _, pl := range m.pools {
-			if m.perNode(pl.shape, d, pl.shape.room) >= pods {
+			if m.roomOnNew(pl.shape, d, forEmptyNode) >= pods {
 				least = min(least, pl.cost-m.nodePrice)
 			}
 		}

@@ -62,7 +62,7 @@ func tooExpensive(p *placer, pending []*demand) (hosts []*host) {
 		}
 		most, all, one := sparedBelow(p.problem, h)-h.worth(), 0.0, 0.0
 		for i := 0; i < len(pending) && max(all, one) < most && p.spend(1); i++ {
-			if d := pending[i]; p.room(h, d) > 0 {
+			if d := pending[i]; p.room(h, d, forNewPods) > 0 {
 				all, one = all+float64(d.Pending)*d.priceOn(h), max(one, cheapest(d))
 			}
 		}

@@ -122,7 +122,7 @@ func leastCrowded(p *placement, h *host, demands []*exposed, pools []*pool, anyZ
 			if n > least || n == least && (best == h.pool || pl.price >= best.price) {
 				continue
 			}
-			if pl = h.pool.choice.apply(pl); p.launchable(pl) > 0 && holds(p, pl, h) && priceWithMinValues(p, pl, h) <= worst {
+			if pl = h.pool.choice.apply(pl); p.launchable(pl) > 0 && mayReplace(p, pl, h) && priceWithMinValues(p, pl, h) <= worst {
 				best, least = pl, n
 			}
 		}

@@ -88,7 +88,7 @@ func (k *dealer) whyNoNode(domain label) string {
 		if pl.shape.match(d) == refused {
 			why = ", and the scheduler's filters reject new nodes there"
 		}
-		if k.perNode(pl.shape, d, pl.shape.room) == 0 {
+		if k.roomOnNew(pl.shape, d, forEmptyNode) == 0 {
 			continue
 		}
 		if why = ", and no stock"; k.stock[pl.index] == 0 {

@@ -56,7 +56,7 @@ func placeSurveyed(p *placement) (planned, beyond []hostLoad) {
 				continue
 			}
 			n := max(0, pods[id])
-			fit := min(n, p.capacity(h, d))
+			fit := min(n, p.room(h, d, forRunningPods))
 			if p.place(h, d, fit); n > fit {
 				beyond = append(beyond, hostLoad{h, load{d, n - fit}})
 			}
@@ -72,7 +72,7 @@ func correct(p *placement) {
 	slices.SortStableFunc(planned, func(a, b hostLoad) int { return byDemand(a.load, b.load) })
 	for _, e := range planned {
 		d := e.demand
-		p.place(e.host, d, max(0, min(e.pods-e.host.podsOf(d), p.missing(d), p.capacity(e.host, d))))
+		p.place(e.host, d, max(0, min(e.pods-e.host.podsOf(d), p.missing(d), p.room(e.host, d, forRunningPods))))
 	}
 }
 
@@ -80,7 +80,7 @@ func correct(p *placement) {
 func placeRunning(p *placement, d *demand) {
 	for i := 0; i < len(p.hosts) && len(p.in.Standing) > 0 && p.missing(d) > d.Pending+d.Headroom && !d.unit.gang(); i++ {
 		if h := p.hosts[i]; h.active() && !h.leaving {
-			p.place(h, d, max(0, min(p.in.Standing[h.machine.ID][d.ID]-h.podsOf(d), p.missing(d)-d.Pending, p.capacity(h, d))))
+			p.place(h, d, max(0, min(p.in.Standing[h.machine.ID][d.ID]-h.podsOf(d), p.missing(d)-d.Pending, p.room(h, d, forRunningPods))))
 		}
 	}
 }
@@ -128,7 +128,7 @@ func emptyMachines(p *placement, is func(*host) bool) map[*shape]*host {
 func mayMoveTo(p *placement, h *host, empty map[*shape]*host) bool {
 	for sh, to := range empty {
 		for id := range p.in.Standing[h.machine.ID] {
-			if d := p.byID[id]; d != nil && to.cost >= h.cost && p.perNode(sh, d, sh.room) > 0 {
+			if d := p.byID[id]; d != nil && to.cost >= h.cost && p.roomOnNew(sh, d, forEmptyNode) > 0 {
 				return true
 			}
 		}

@@ -55,7 +55,7 @@ func tierFor(p *placement, h *host, l load) int {
 	}
 	w := d.domainsOf(h, d.domainKeys...)
 	for pl := range launchablePools(p, l) {
-		if pl.tier > tier && p.perNode(pl.shape, d, pl.shape.room) > 0 && w.allows(pl.shape) {
+		if pl.tier > tier && p.roomOnNew(pl.shape, d, forEmptyNode) > 0 && w.allows(pl.shape) {
 			tier = pl.tier
 		}
 	}

@@ -143,7 +143,7 @@ func (p *planner) measure(u *unit, t *trial) {
 	for _, c := range p.tried() {
 		if c.pods != 0 {
 			t.offering = cmp.Or(t.offering, c.host.at().offeringName)
-			t.perNode = max(t.perNode, p.perNode(c.host.shape, c.demand, c.host.shape.room))
+			t.perNode = max(t.perNode, p.roomOnNew(c.host.shape, c.demand, forEmptyNode))
 		}
 		if h := c.host; c.bought != 0 {
 			t.cost += float64(c.bought) * p.priceFor(h.cost, h.shape, h.loads...)

@@ -178,7 +178,7 @@ func (r *round) extend(most int32) (added int32) {
 func (r *round) candidates() (candidates []candidate, lacking map[label]int) {
 	d, s, lacking := r.demand, &r.of(r.demand).setbacks, map[label]int{}
 	for pl := range launchablePools(r.placement, load{demand: d}) {
-		per := r.perNode(pl.shape, d, pl.shape.room)
+		per := r.roomOnNew(pl.shape, d, forEmptyNode)
 		if b := s.pools[pl.poolName]; b != nil {
 			per = min(per, b.Pods)
 		}

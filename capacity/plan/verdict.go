@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"math/bits"
 	"slices"
 	"strings"
@@ -67,69 +68,61 @@ func (s shortage) explain() (why, nearest string) {
 	var best obstacle
 	for i, pl := range s.p.pools {
 		f := s.obstacle(pl)
-		if i == 0 || cmp.Or(cmp.Compare(best.stage, f.stage), cmp.Compare(f.lack, best.lack), cmp.Compare(pl.cost, best.pool.cost)) < 0 {
+		if i == 0 || cmp.Or(cmp.Compare(best.rule, f.rule), cmp.Compare(f.lack, best.lack), cmp.Compare(pl.cost, best.pool.cost)) < 0 {
 			best = f
 		}
 	}
-	if best.stage == stageStock {
+	if best.rule == noStock {
 		best.why = s.outOfStock()
 	}
 	return best.why, best.pool.offeringName
 }
 
-// The checks of an offering, in their order.
-const (
-	stageRequirements = iota
-	stageTaints
-	stageTopology
-	stagePort
-	stageSize
-	stageFilters
-	stageStock
-)
+// noStock is the obstacle of a pool whose nodes admit the pods. It comes after all rules.
+const noStock = check(math.MaxUint16)
 
-// obstacle is the first check that a pool fails, and by how much.
+// obstacle is the first rule that a pool fails, and by how much.
 type obstacle struct {
-	pool  *pool
-	stage int
-	lack  float64
-	why   string
+	pool *pool
+	rule check
+	lack float64
+	why  string
 }
 
 func (s shortage) obstacle(pl *pool) obstacle {
 	d, sh, name := s.d, pl.shape, pl.offeringName
-	if !d.Profile.MatchesLabels(sh.labels) {
+	_, rule := s.p.admits(newHost(pl), d, forAnyNode|checkPorts|checkExpectedPorts)
+	o := obstacle{pool: pl, rule: rule}
+	switch rule {
+	case checkLabels:
 		unmet := slices.DeleteFunc(slices.Clone(d.Profile.Requirements), func(r capacity.Requirement) bool { return r.Matches(sh.labels) })
-		why := fmt.Sprintf("no offering meets the requirements; %s fails %s", name, join(unmet, ", ", capacity.Requirement.String))
-		return obstacle{pl, stageRequirements, float64(len(unmet)), why}
-	}
-	if t := capacity.FirstUntolerated(d.Profile.Tolerations, sh.taints); t != nil {
-		return obstacle{pool: pl, stage: stageTaints, why: fmt.Sprintf("the pods do not tolerate the taint %s of %s", t.ToString(), name)}
-	}
-	if !sh.hasKeys(d) {
-		why := fmt.Sprintf("nodes of %s do not have the topology labels that the pods ask for", name)
+		o.lack = float64(len(unmet))
+		o.why = fmt.Sprintf("no offering meets the requirements; %s fails %s", name, join(unmet, ", ", capacity.Requirement.String))
+	case checkTaints:
+		o.why = fmt.Sprintf("the pods do not tolerate the taint %s of %s", capacity.FirstUntolerated(d.Profile.Tolerations, sh.taints).ToString(), name)
+	case checkTopologyKeys:
+		o.why = fmt.Sprintf("nodes of %s do not have the topology labels that the pods ask for", name)
 		for _, c := range d.spreads {
 			if _, labelled := sh.labels[c.key]; !labelled {
-				why = fmt.Sprintf("the pods spread over %s, and no offering that they could use has this label", c.key)
+				o.why = fmt.Sprintf("the pods spread over %s, and no offering that they could use has this label", c.key)
 			}
 		}
-		return obstacle{pool: pl, stage: stageTopology, why: why}
-	}
-	if taken, suspected := s.p.portTaken(sh, d); taken || suspected {
-		return obstacle{pool: pl, stage: stagePort, why: fmt.Sprintf("a DaemonSet on nodes of %s has a host port that the pods ask for", name)}
-	}
-	if fitCount(sh.room, d) == 0 {
+	case checkPorts, checkExpectedPorts:
+		o.rule = checkPorts
+		o.why = fmt.Sprintf("a DaemonSet on nodes of %s has a host port that the pods ask for", name)
+	case checkResources:
 		return s.tooLarge(pl)
+	case checkExclusions:
+		o.why = fmt.Sprintf("the scheduler's filters reject new nodes of all offerings that fit, such as %s in %s", name, pl.domain)
+	default:
+		o.rule = noStock
 	}
-	if sh.refuses(d) {
-		return obstacle{pool: pl, stage: stageFilters, why: fmt.Sprintf("the scheduler's filters reject new nodes of all offerings that fit, such as %s in %s", name, pl.domain)}
-	}
-	return obstacle{pool: pl, stage: stageStock}
+	return o
 }
 
 // tooLarge returns the obstacle for the resource that an empty node lacks most of.
 func (s shortage) tooLarge(pl *pool) obstacle {
-	d, sh, f := s.d, pl.shape, obstacle{pool: pl, stage: stageSize}
+	d, sh, f := s.d, pl.shape, obstacle{pool: pl, rule: checkResources}
 	for _, i := range d.dims {
 		lack := 1 - float64(max(0, sh.room[i]))/float64(d.request[i])
 		if lack <= f.lack {
@@ -170,7 +163,7 @@ func (c *Cluster) round(n int32) int32 {
 func (s shortage) outOfStock() string {
 	p, d, domains := s.p, s.d, map[string][]string{}
 	for pl := range acceptingPools(p.problem, d) {
-		if !pl.open(d.Profile.Priority) || p.perNode(pl.shape, d, pl.shape.room) == 0 || p.domainTaken(pl.shape, d) {
+		if !pl.open(d.Profile.Priority) || p.roomOnNew(pl.shape, d, forEmptyNode|betweenPods) == 0 {
 			continue
 		}
 		if _, running := p.probing(d, pl); running {

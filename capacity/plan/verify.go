@@ -71,7 +71,7 @@ func verifyTerms(p *placement, d *demand, hosts []*host) {
 		p.place(h, d, -open[i])
 	}
 	for i, h := range slices.Backward(hosts) {
-		p.place(h, d, min(open[i], p.allowed(h, d)))
+		p.place(h, d, min(open[i], p.room(h, d, betweenPods)))
 	}
 }
 

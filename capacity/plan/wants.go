@@ -56,7 +56,7 @@ func wants(p *placement, verdicts []Verdict) []Want {
 func machinesFor(p *placement, u *unit, pl *pool, short map[*demand]int32) (machines, atOnce int32) {
 	var nodes, pods int64
 	for _, d := range u.demands {
-		if per := p.perNode(pl.shape, d, pl.shape.room); per > 0 && short[d] > 0 {
+		if per := p.roomOnNew(pl.shape, d, forEmptyNode); per > 0 && short[d] > 0 {
 			nodes, pods = nodes+int64(ceilDiv(short[d], per)), pods+int64(short[d])
 		}
 	}

@@ -137,7 +137,7 @@ func replaceWidth(p *placer, d *demand, m *Machine, own *host) {
 // putApart places pods on a host that has none of their demand. own, unless it is nil, comes before a launch.
 func putApart(p *placer, d *demand, pods int32, own *host) {
 	for _, h := range fullestFirst(p.hosts, func(h *host) bool { return !h.reclaiming() && h.podsOf(d) == 0 }) {
-		if p.room(h.host, d) > 0 && p.put(d, pods, where{host: h.host}) > 0 {
+		if p.room(h.host, d, forNewPods) > 0 && p.put(d, pods, where{host: h.host}) > 0 {
 			return
 		}
 	}
@@ -184,7 +184,7 @@ func neededBySpreads(p *placement) map[*host]bool {
 			}
 			// A full host has room again during a rollout.
 			running, surveyed := p.in.Standing[h.machine.ID]
-			room := h.mayHold(d) || surveyed && h.podsOf(d) > running[d.ID]
+			room := p.room(h.withoutSpareRoom(), d, forAnyNode) > 0 || surveyed && h.podsOf(d) > running[d.ID]
 			needed[h] = needed[h] || room || h.podsOf(d) > 0
 			if room && !h.leaving && !h.unschedulable() {
 				zones.Insert(h.zone)
