@@ -91,7 +91,8 @@ func (m *merger) apply() {
 			drafts = append(drafts, draft)
 			continue
 		}
-		stay[replaced[i]], replaced = draft, slices.Delete(replaced, i, i+1)
+		stay[replaced[i]] = draft
+		replaced = slices.Delete(replaced, i, i+1)
 	}
 	for _, h := range m.replaced {
 		if draft := stay[h]; draft != nil {
