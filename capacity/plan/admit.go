@@ -20,7 +20,7 @@ const (
 	checkExclusions
 	// checkCordon: an unschedulable node keeps the pods that it runs, and gets no others.
 	checkCordon
-	// checkSetAside: the plan does not keep the machine from pending pods or from headroom.
+	// checkSetAside: the plan does not keep the machine from pending pods or from headroom, and has not returned the node to the stock.
 	checkSetAside
 	// checkOnePerNode allows one pod that has anti-affinity to pods like itself, whatever the other nodes have.
 	checkOnePerNode
@@ -93,7 +93,7 @@ func (p *placement) limitOf(rule check, h *host, d *demand, skews []*skew) int32
 	case checkCordon:
 		return p.limitByCordon(h, d)
 	case checkSetAside:
-		return noneIf(h.noHeadroom && d.Headroom > 0 || h.spared && d.Pending > 0)
+		return noneIf(h.noHeadroom && d.Headroom > 0 || h.spared && d.Pending > 0 || h.returned())
 	case checkOnePerNode:
 		return d.mostOnNode()
 	case checkAntiAffinity:

@@ -138,15 +138,11 @@ func (p *placer) joinAddedHosts(d *demand, want int32, w where) (placed int32) {
 			continue
 		}
 		for n := min(want-placed, p.room(h, d, betweenPods)); n > 0; n /= 2 {
-			var pl *pool
-			p.suppose(func() {
-				p.buy(-1, h)
+			larger := func() *pool {
 				p.place(h, d, n)
-				pl = cheapestPool(p.placement, h, maxCost)
-			})
-			if pl != nil {
-				p.substitute(i, pl)
-				p.place(p.hosts[i], d, n)
+				return cheapestPool(p.placement, h, maxCost)
+			}
+			if p.improve(p.changingPool(i, larger)) {
 				placed += n
 				break
 			}

@@ -181,7 +181,7 @@ func dropUnwantedChoices(p *placement) {
 			continue
 		}
 		if plain := p.all[h.pool.index]; slices.Equal(plain.uses, h.pool.uses) && mayReplace(p, plain, h) {
-			p.substitute(i, plain)
+			p.improve(p.changingPool(i, func() *pool { return plain }))
 		}
 	}
 }

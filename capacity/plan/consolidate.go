@@ -97,11 +97,15 @@ func (c consolidation) consolidate(plan *Plan) {
 	allowed := c.in.Consolidate && !c.in.Held && (!limited || moves > 0)
 	step := c.stepLeft()
 	needsSteps := c.stepCheck(step)
-	c.try(func() bool {
+	whole := func() bool {
 		plan.Wasteful, complete = c.search(math.MaxInt32, (1-c.leastSaving())*c.price())
-		plan.Unfinished = plan.Wasteful && allowed && !limited && needsSteps()
-		return plan.Wasteful && allowed && !limited && !plan.Unfinished
-	})
+		return plan.Wasteful && allowed && !limited
+	}
+	atOnce := func(outcome) bool {
+		plan.Unfinished = needsSteps()
+		return !plan.Unfinished
+	}
+	c.improve(revision{pack: whole, better: atOnce})
 	if plan.Unfinished {
 		limited = true
 		moves = step
@@ -115,9 +119,10 @@ func (c consolidation) consolidate(plan *Plan) {
 		c.search(moves, c.price())
 	}
 	more := minValuesCost(c.placement, c.addedHosts()...)
-	c.try(func() bool {
-		return keepsAllWidths(c.placement, func() bool { return repack(c.placement, spareRoom) }) &&
-			minValuesCost(c.placement, c.addedHosts()...) <= more && newRehearsal(c.placement).succeeds()
+	c.improve(revision{
+		pack:   func() bool { return repack(c.placement, spareRoom) },
+		better: func(outcome) bool { return minValuesCost(c.placement, c.addedHosts()...) <= more },
+		guards: []guard{keepsAllWidths(c.placement), passesRehearsal(c.placement)},
 	})
 	moving := c.shareSaving(bill - c.bill())
 	for _, h := range c.hosts {
@@ -164,7 +169,7 @@ func (c consolidation) repackingSaves() (saves bool) {
 		for _, h := range leastUsed(c.hosts, (*host).movable) {
 			m.vacate(h.host, false)
 		}
-		merge(c.placement, nil, math.MaxInt32, func() bool { return true })
+		merge(c.placement, nil, math.MaxInt32)
 		saves = c.price() <= limit
 	})
 	return saves

@@ -117,6 +117,9 @@ func (h *host) positionOf(d *demand) int32 {
 	return int32(slices.IndexFunc(h.loads, func(l load) bool { return l.demand == d }))
 }
 
+// returned reports whether the plan had added the node, and has given it back to the stock.
+func (h *host) returned() bool { return h.added() && h.leaving }
+
 // withoutSpareRoom returns a copy of the host that is not part of the plan, and keeps no room free.
 func (h *host) withoutSpareRoom() *host {
 	draft := *h

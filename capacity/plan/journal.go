@@ -15,6 +15,8 @@ type journal struct {
 type change struct {
 	// hostLoad are pods that were placed on a host, or removed if their number is negative.
 	hostLoad
+	// first: the host had no pods before.
+	first bool
 	// bought is 1 if the host was taken from the stock, and -1 if it was returned.
 	bought int32
 	// revert undoes any other change.

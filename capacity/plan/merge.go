@@ -9,8 +9,8 @@ import (
 const maxMerged = 128
 
 // merge replaces a set of machines by a cheaper set of new ones for the same pods, if the Review asks for it. It tries the 2, 4, 8 and so on
-// machines that waste most, and takes the set that saves most after its tolls, if works accepts it. Sets that launch at most step nodes come first.
-func merge(p *placement, left groupMoves, step int32, works func() bool) {
+// machines that waste most, and takes the set that saves most after its tolls, if the guards accept it. Sets that launch at most step nodes come first.
+func merge(p *placement, left groupMoves, step int32, guards ...guard) {
 	// The target of an earlier consolidation may have room once its pods have arrived.
 	if p.in.Review == nil || !p.in.Review.Merge || slices.ContainsFunc(p.hosts, func(h *host) bool { return h.busy && h.keeps > 0 && h.pods > 0 }) {
 		return
@@ -26,7 +26,8 @@ func merge(p *placement, left groupMoves, step int32, works func() bool) {
 		if len(m.replaced) <= last || m.dependsOnLuck() {
 			break
 		}
-		if last = len(m.replaced); m.solve() {
+		last = len(m.replaced)
+		if m.solve() {
 			found = append(found, m)
 		}
 	}
@@ -34,7 +35,9 @@ func merge(p *placement, left groupMoves, step int32, works func() bool) {
 		return cmp.Or(cmp.Compare(max(len(a.hosts), int(step)), max(len(b.hosts), int(step))), cmp.Compare(b.gain, a.gain))
 	})
 	for _, m := range found {
-		if p.try(func() bool { return keepsAllWidths(p, func() bool { m.apply(); return works() }) }) {
+		r := m.revision()
+		r.guards = append(slices.Clip(guards), keepsAllWidths(p))
+		if p.improve(r) {
 			return
 		}
 	}
@@ -71,8 +74,8 @@ func (m *merger) dependsOnLuck() bool {
 }
 
 // solve reports whether there are new nodes that pay for the evictions. It compares only the offerings' prices, without Cluster.NodeCost.
-func (m *merger) solve() (found bool) {
-	m.p.suppose(func() { found = m.packing.solve() })
+func (m *merger) solve() bool {
+	found := m.packing.solve() != nil
 	before, toll, least := m.limit-m.p.nodePrice*float64(len(m.replaced)), 0.0, 0.0
 	for _, h := range m.replaced {
 		toll, least = toll+h.toll, least+h.leastShare()*(h.cost-m.p.nodePrice)
@@ -82,8 +85,8 @@ func (m *merger) solve() (found bool) {
 	return found && m.gain > 0 && saving >= least
 }
 
-// apply moves the pods. A machine stays if a new node would be like it and get all of its pods: then it only gets the other pods of that node.
-func (m *merger) apply() {
+// revision moves the pods. A machine stays if a new node would be like it and get all of its pods: then it only gets the other pods of that node.
+func (m *merger) revision() revision {
 	replaced, drafts, stay := slices.Clone(m.replaced), []*host{}, map[*host]*host{}
 	for _, draft := range m.hosts {
 		i := slices.IndexFunc(replaced, func(h *host) bool { return m.becomes(h, draft) })
@@ -94,15 +97,16 @@ func (m *merger) apply() {
 		stay[replaced[i]] = draft
 		replaced = slices.Delete(replaced, i, i+1)
 	}
-	for _, h := range m.replaced {
-		if draft := stay[h]; draft != nil {
-			m.p.empty(h)
-			m.p.placeLoads(h, draft.loads)
-		} else {
-			assign(m.p, &h.leaving, true)
+	return revision{removes: replaced, pack: func() bool {
+		for _, h := range m.replaced {
+			if draft := stay[h]; draft != nil {
+				m.p.empty(h)
+				m.p.placeLoads(h, draft.loads)
+			}
 		}
-	}
-	m.p.exchangeAll(replaced, drafts)
+		m.p.adopt(replaced, drafts)
+		return true
+	}}
 }
 
 // becomes reports whether a machine can take the place of a new node without losing a pod.

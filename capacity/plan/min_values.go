@@ -80,13 +80,14 @@ func meetMinValues(p *placement) (changed bool) {
 		if h.claimed() || meetsMinValues(p, h.pool, h) {
 			continue
 		}
-		changed = p.try(func() bool {
-			p.buy(-1, h)
-			ok := addWithMinValues(p, h, p.empty(h))
-			p.buy(1, h)
+		pack := func() bool {
+			found := addWithMinValues(p, h, p.empty(h))
 			p.dropEmpty()
-			return ok && !verify(p)
-		}) || changed
+			return found
+		}
+		if p.improve(revision{removes: []*host{h}, pack: pack, guards: []guard{breaksNoRule(p)}}) {
+			changed = true
+		}
 	}
 	return changed
 }

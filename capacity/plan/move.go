@@ -41,56 +41,63 @@ func newMover(p *placer) *mover {
 	return m
 }
 
-// vacate moves all pods off a host and marks it as leaving. It does nothing if the pods do not fit on others in the domains
-// that they may use, or if that saves too little. If launch is set, it also adds nodes for them.
-func (m *mover) vacate(from *host, launch bool) {
+// vacate moves all pods off a host, marks it as leaving, and reports whether it has. It does nothing if the pods do not fit on others in
+// the domains that they may use, if that saves too little, or if a guard refuses it. If launch is set, it also adds nodes for them.
+func (m *mover) vacate(from *host, launch bool, guards ...guard) bool {
 	for _, i := range m.visited {
 		m.free.set(i, m.to[i].host)
 	}
 	m.visited = m.visited[:0]
 	if !m.spend(len(from.loads)) {
-		return
+		return false
 	}
 	loads := slices.SortedFunc(slices.Values(from.loads), byDemand)
-	move := func() bool { return m.moveAll(from, loads, launch) }
+	keepsSpreads := keepsWidths
 	if from.added() && len(m.in.Replaced) == 0 {
-		m.try(func() bool { return m.keepsSpread(loads, move) })
-	} else {
-		m.try(func() bool { return keepsWidths(m.placement, loads, move) })
+		keepsSpreads = keepsCheapSpreads
 	}
+	return m.improve(revision{
+		removes: []*host{from},
+		pack:    func() bool { return m.moveAll(from, loads, launch) },
+		better:  func(o outcome) bool { return m.saving(from, loads, o) >= from.leastSaving() },
+		guards:  append([]guard{keepsSpotApart(m.placement, from, loads), keepsSpreads(m.placement, loads)}, guards...),
+	})
 }
 
-// moveAll is vacate, but does not undo a failure.
+// moveAll moves the loads off a host, and reports whether all pods have a place.
 func (m *mover) moveAll(from *host, loads []load, launch bool) bool {
-	before, saved := len(m.hosts), m.priceFor(from.cost, from.shape, loads...)
 	for _, l := range loads {
 		m.place(from, l.demand, -l.pods)
 	}
-	assign(m.placement, &from.leaving, true)
 	for _, l := range loads {
-		if l.demand.unit.sameHost {
-			return false
-		}
 		move := m.move
 		if l.demand.spreadHard() {
 			move = m.moveSpread
 		}
-		rest, cost := move(from, l, launch)
-		if saved -= cost; rest > 0 {
+		if l.demand.unit.sameHost || move(from, l, launch) > 0 {
 			return false
 		}
 	}
-	for _, h := range m.hosts[before:] {
+	return true
+}
+
+// saving returns how much less the loads cost per hour after they have left a host.
+func (m *mover) saving(from *host, loads []load, o outcome) float64 {
+	saved := m.priceFor(from.cost, from.shape, loads...) - totalCost(o.reused())
+	launched := o.launched()
+	for _, h := range launched {
 		saved -= h.cost
 	}
-	return saved >= from.leastSaving() && saved-minValuesCost(m.placement, m.hosts[before:]...) >= from.leastSaving() && !gathers(m.placement, from, loads)
+	return saved - minValuesCost(m.placement, launched...)
 }
 
 // vacateWithSpareNodes is vacate with launches, and with n more nodes like the cheapest of them that has several pods. Each gets one pod.
-func (m *mover) vacateWithSpareNodes(from *host, n int) {
-	m.try(func() bool {
-		before, cost := len(m.hosts), 0.0
-		m.vacate(from, true)
+func (m *mover) vacateWithSpareNodes(from *host, n int, guards ...guard) bool {
+	before := len(m.hosts)
+	pack := func() bool {
+		if !m.vacate(from, true) {
+			return false
+		}
 		for range n {
 			shared := slices.DeleteFunc(slices.Clone(m.hosts[before:]), func(h *host) bool { return h.pods < 2 || m.launchable(h.pool) == 0 })
 			if len(shared) == 0 {
@@ -101,45 +108,39 @@ func (m *mover) vacateWithSpareNodes(from *host, n int) {
 			m.place(h, d, -1)
 			m.place(m.add(h.pool), d, 1)
 		}
-		for _, h := range m.hosts[before:] {
-			cost += h.cost
-		}
-		return cost <= from.cost-from.leastSaving()
-	})
+		return true
+	}
+	saves := func(o outcome) bool { return totalCost(o.launched()) <= from.cost-from.leastSaving() }
+	return m.improve(revision{pack: pack, better: saves, guards: guards})
 }
 
-// move places a load that has left a host. It returns how many pods have no place, and the cost of the existing hosts that had no pods.
-func (m *mover) move(from *host, l load, launch bool) (rest int32, cost float64) {
+// move places a load that has left a host. It returns how many pods have no place.
+func (m *mover) move(from *host, l load, launch bool) (rest int32) {
 	w := l.demand.domainsOf(from)
 	if zone := from.zoneName(); l.demand.wish.Zones && !from.added() && m.of(l.demand).counts[corev1.LabelTopologyZone][zone] == 0 {
 		w = w.with(corev1.LabelTopologyZone, zone) // the scheduler prefers the zone for all of them
 	}
 	w.tier = from.tier
-	if rest, cost = m.moveToFreeRoom(from, l, w); rest > 0 && launch && m.effort > 0 {
+	rest = m.moveToFreeRoom(from, l, w)
+	if rest > 0 && launch && m.effort > 0 {
 		rest -= m.launch(l.demand, rest, w)
 	}
-	return rest, cost
+	return rest
 }
 
 // moveSpread is move for pods with hard spread constraints. A drained node counts for these until it is gone, with no pods. The pods
 // of an added host stay in their domains, as these were chosen for the constraints.
-func (m *mover) moveSpread(from *host, l load, launch bool) (rest int32, cost float64) {
+func (m *mover) moveSpread(from *host, l load, launch bool) (rest int32) {
 	if !m.spend(len(m.hosts)) {
-		return l.pods, 0
+		return l.pods
 	}
-	var empty []*host
 	var keys []string
 	if from.added() {
 		keys = l.demand.domainKeys
 	}
 	w := l.demand.domainsOf(from, keys...)
 	w.tier = from.tier
-	k := newDealer(m.placer, l.demand, w, func(h *host) bool {
-		if h.pods == 0 {
-			empty = append(empty, h)
-		}
-		return h.takesPodsOf(from)
-	})
+	k := newDealer(m.placer, l.demand, w, func(h *host) bool { return h.takesPodsOf(from) })
 	if k.byHost != nil && !from.added() {
 		k.byHost.hosts = append(k.byHost.hosts, from)
 		k.byHost.setFloor()
@@ -151,12 +152,7 @@ func (m *mover) moveSpread(from *host, l load, launch bool) (rest int32, cost fl
 	before := m.of(l.demand).placed
 	k.deal(l.pods)
 	k.launch()
-	for _, h := range empty {
-		if h.pods > 0 {
-			cost += h.cost
-		}
-	}
-	return l.pods - (m.of(l.demand).placed - before), cost
+	return l.pods - (m.of(l.demand).placed - before)
 }
 
 // takesPodsOf reports whether moving pods to the host can save anything. An empty host would be reclaimed, so it has to be cheaper.
@@ -168,9 +164,8 @@ func (h *host) takesPodsOf(from *host) bool {
 	return !h.reclaiming() && !h.busy && (h.pods > 0 || h.cost < from.cost)
 }
 
-// moveToFreeRoom places the load on hosts within w. It returns how many pods have no room, and the cost of the hosts that
-// had no pods, as these would otherwise be reclaimed.
-func (m *mover) moveToFreeRoom(from *host, l load, w where) (rest int32, cost float64) {
+// moveToFreeRoom places the load on hosts within w. It returns how many pods have no room.
+func (m *mover) moveToFreeRoom(from *host, l load, w where) (rest int32) {
 	rest = l.pods
 	for i := 0; rest > 0; i++ {
 		if i < len(m.to) {
@@ -188,30 +183,31 @@ func (m *mover) moveToFreeRoom(from *host, l load, w where) (rest int32, cost fl
 		if n == 0 || !h.takesPodsOf(from) || !w.allows(h.shape) {
 			continue
 		}
-		if h.pods == 0 {
-			cost += h.cost
-		}
 		m.place(h, l.demand, n)
 		rest -= n
 	}
-	return rest, cost
+	return rest
 }
 
 // exchange moves all pods of a host to one cheaper new node, if there is one, and marks it as leaving. This does not change
 // how evenly pods are spread over nodes.
-func (m *mover) exchange(from *host) {
+func (m *mover) exchange(from *host, guards ...guard) bool {
 	if slices.ContainsFunc(from.loads, m.blocksExchange) {
-		return
+		return false
 	}
 	limit := from.cost - from.leastSaving()
-	if pl := cheaperPool(m.placement, from, limit); pl != nil {
-		m.try(func() bool {
-			h := m.add(pl)
-			m.placeLoads(h, m.empty(from))
-			assign(m.placement, &from.leaving, true)
-			return h.cost+minValuesCost(m.placement, h) <= limit
-		})
+	pack := func() bool {
+		pl := cheaperPool(m.placement, from, limit)
+		if pl != nil {
+			m.placeLoads(m.add(pl), m.empty(from))
+		}
+		return pl != nil
 	}
+	saves := func(o outcome) bool {
+		launched := o.launched()
+		return totalCost(launched)+minValuesCost(m.placement, launched...) <= limit
+	}
+	return m.improve(revision{removes: []*host{from}, pack: pack, better: saves, guards: guards})
 }
 
 // blocksExchange reports whether a hard spread by host name keeps the pods from moving to one node. They move one by one, and only the last one
@@ -248,13 +244,8 @@ func downsizeAddedHosts(p *placement) (changed bool) {
 		if !h.added() || h.chosen || h.spread {
 			continue
 		}
-		var pl *pool
-		p.suppose(func() {
-			p.buy(-1, h)
-			pl = cheaperPool(p, h, h.cost)
-		})
-		if pl != nil {
-			p.substitute(i, pl)
+		cheaper := func() *pool { return cheaperPool(p, h, h.cost) }
+		if p.improve(p.changingPool(i, cheaper)) {
 			changed = true
 		}
 	}

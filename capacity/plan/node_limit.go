@@ -38,8 +38,8 @@ func (p *placer) putAtNodeLimit(d *demand, w where) {
 			return
 		}
 		h := hosts[refusals].host
-		replace := func() bool { return p.takePlaceOf(h, d, w) }
-		if !p.try(func() bool { return keepsWidths(p.placement, h.loads, replace) }) {
+		pack := func() bool { return p.takePlaceOf(h, d, w) }
+		if !p.improve(revision{removes: []*host{h}, pack: pack, guards: []guard{keepsWidths(p.placement, h.loads)}}) {
 			refusals++
 		}
 	}
@@ -63,46 +63,49 @@ func (p *placer) putOnLargerNodes(d *demand, want int32, w where) (placed int32)
 	for before := int32(-1); placed > before; {
 		before = placed
 		for i := len(p.machines); i < len(p.hosts) && placed < want; i++ {
-			pl := p.largerPool(p.hosts[i], d, w)
-			if pl == nil {
-				continue
-			}
-			p.spendOnPut()
-			p.try(func() bool {
-				assign(p.placement, &p.enlarged, true)
-				p.substitute(i, pl)
-				n := p.put(d, want-placed, w)
-				placed += n
-				return n > 0
-			})
+			placed += p.enlarge(i, d, want-placed, w)
 		}
 	}
 	return placed
 }
 
-// largerPool returns the cheapest pool for the pods of an added host and one more of d; nil if there is none, or if room is not what it lacks.
-func (p *placer) largerPool(h *host, d *demand, w where) (pl *pool) {
+// enlarge replaces the added host with an index by a larger one, if room is what it lacks for a pod of d. It then places up to want pods, and
+// returns how many.
+func (p *placer) enlarge(i int, d *demand, want int32, w where) (placed int32) {
+	h := p.hosts[i]
 	if h.claimed() || !p.atNodeLimit(h) || !w.allows(h.shape) || p.room(h, d, betweenPods) == 0 || p.room(h, d, forNewPods) > 0 {
-		return nil
+		return 0
 	}
 	if !p.enlarging.spend(len(p.pools) + len(h.loads)) {
-		return nil
+		return 0
 	}
+	pack := func() bool {
+		if !p.substitute(i, largerPool(p.placement, h, d)) {
+			return false
+		}
+		p.spendOnPut()
+		assign(p.placement, &p.enlarged, true)
+		placed = p.put(d, want, w)
+		return true
+	}
+	p.improve(revision{removes: []*host{h}, pack: pack, better: outcome.placesMore})
+	return placed
+}
+
+// largerPool returns the cheapest pool for the pods of a leaving host and one more of d; nil if there is none.
+func largerPool(p *placement, h *host, d *demand) *pool {
 	draft := newHost(h.pool)
 	draft.loads = slices.Clone(h.loads)
 	draft.put(d, 1)
 	draft.tier = 0 // a node of a lower tier is better than none
-	p.suppose(func() {
-		p.buy(-1, h)
-		pl = cheapestPool(p.placement, draft, maxCost)
-	})
+	pl := cheapestPool(p, draft, maxCost)
 	if pl != nil && pl.occupied != nil {
 		return nil
 	}
 	return pl
 }
 
-// takePlaceOf launches a node for d instead of an added host, whose pods get room on the others. It reports whether that has worked.
+// takePlaceOf launches a node for d instead of a leaving host, whose pods get room on the others. It reports whether that has worked.
 func (p *placer) takePlaceOf(h *host, d *demand, w where) bool {
 	loads := p.empty(h)
 	p.dropEmpty()

@@ -101,8 +101,7 @@ func (s *evenSplit) replace(replaced []*host, accepting string) bool {
 	}
 	slices.SortFunc(s.loads, byDemand)
 	s.limit *= 1 + maxPremium
-	s.suppose(func() {
-		s.buy(-1, replaced...)
+	return s.improve(s.replacing(replaced, func() []*host {
 		var pools []*pool // of one offering
 		for i, pl := range s.from {
 			if accepting[i] == 1 && s.launchable(pl) > 0 {
@@ -115,11 +114,8 @@ func (s *evenSplit) replace(replaced []*host, accepting string) bool {
 				pools = pools[:0]
 			}
 		}
-	})
-	if s.best != nil {
-		s.exchangeAll(replaced, s.best)
-	}
-	return s.best != nil
+		return s.best
+	}))
 }
 
 // cheapestOf returns the n cheapest pools, and further ones that cost no more than these.
@@ -158,12 +154,14 @@ func (s *evenSplit) distribute(pools []*pool, most int) {
 
 // drafts returns n hosts, equally many from each pool, or fewer if the stock is too small. They are not part of the plan.
 func (s *evenSplit) drafts(pools []*pool, n int) (hosts []*host) {
-	s.suppose(func() {
+	s.drafting(nil, func() {
 		for last := -1; len(hosts) > last; {
 			last = len(hosts)
 			for _, pl := range pools {
 				if len(hosts) < n && s.launchable(pl) > 0 {
-					hosts = append(hosts, s.add(pl))
+					h := newHost(pl)
+					s.buy(1, h)
+					hosts = append(hosts, h)
 				}
 			}
 		}

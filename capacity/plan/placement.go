@@ -74,7 +74,7 @@ func (p *placement) of(d *demand) *tally { return &p.tallies[d.index] }
 // place puts n pods of d on a host; a negative n removes them.
 func (p *placement) place(h *host, d *demand, n int32) {
 	if n != 0 {
-		p.record(change{hostLoad: hostLoad{h, load{d, n}}})
+		p.record(change{hostLoad: hostLoad{h, load{d, n}}, first: h.pods == 0})
 		p.count(h, d, n)
 	}
 }
@@ -169,19 +169,30 @@ func (p *placement) add(pl *pool) *host {
 	return h
 }
 
-// substitute replaces the added host with index i by a node of another pool, with the same pods.
-func (p *placement) substitute(i int, pl *pool) {
+// leave marks a host as leaving. An added one returns to the stock.
+func (p *placement) leave(h *host) {
+	if h.added() && !h.returned() {
+		p.buy(-1, h)
+	}
+	assign(p, &h.leaving, true)
+}
+
+// substitute puts a new node of the pool in the place of the leaving host with index i, and moves the pods there. It returns false if the pool is nil.
+func (p *placement) substitute(i int, pl *pool) bool {
+	if pl == nil {
+		return false
+	}
 	old, h := p.hosts[i], newHost(pl)
 	h.keeps = old.keeps
 	assign(p, &p.hosts[i], h)
-	p.buy(-1, old)
 	p.buy(1, h)
 	p.placeLoads(h, p.empty(old))
+	return true
 }
 
-// exchangeAll replaces added hosts by copies of drafts, which have the same pods in total and are not part of the plan.
-func (p *placement) exchangeAll(replaced, drafts []*host) {
-	for _, h := range replaced {
+// adopt moves the pods of leaving hosts to new nodes like the drafts, which have the same pods in total and are not part of the plan.
+func (p *placement) adopt(leaving, drafts []*host) {
+	for _, h := range leaving {
 		p.empty(h)
 	}
 	p.dropEmpty()
@@ -204,7 +215,7 @@ func (p *placement) dropEmptyFrom(first int) bool {
 	p.hosts = append(make([]*host, 0, len(before)), before[:first]...)
 	for _, h := range before[first:] {
 		if h.pods == 0 {
-			p.buy(-1, h)
+			p.leave(h)
 		} else {
 			p.hosts = append(p.hosts, h)
 		}

@@ -49,7 +49,7 @@ func Make(offerings []capacity.Offering, cluster *Cluster) Plan {
 	p.lastHeadroom = keepLastPlan(p.placement, &plan)
 	replaceWidths(p.placer)
 	serveSparing(p)
-	if cluster.IgnoresPlans && keepsReplacedWidths(p.placement, func() bool { return useOneOffering(p.placement) }) {
+	if cluster.IgnoresPlans && p.improve(revision{pack: func() bool { return useOneOffering(p.placement) }, guards: []guard{keepsReplacedWidths(p.placement)}}) {
 		p.serve() // the stock has changed
 	}
 	p.shareNodes()

@@ -43,19 +43,27 @@ func (p *placement) regroup() bool {
 	// The check reads the whole plan and rarely fails, so many batches are first checked together.
 	if len(batches) > 1 {
 		changed := false
-		unchecked := func(change func()) bool { change(); return true }
-		if p.keepingRules(func() { changed = p.replaceBatches(batches, effort, unchecked) }) {
+		pass := func() bool {
+			changed = p.replaceBatches(batches, effort, func() []guard { return nil })
+			return true
+		}
+		if p.improve(revision{pack: pass, guards: p.guardsOfRules()}) {
 			return changed
 		}
 	}
-	return p.replaceBatches(batches, effort, p.keepingRules)
+	return p.replaceBatches(batches, effort, p.guardsOfRules)
 }
 
-// replaceBatches replaces each batch by its first proposal that apply keeps.
-func (p *placement) replaceBatches(batches [][]*host, effort int, apply func(change func()) bool) (changed bool) {
+// guardsOfRules returns the guards for a packer that does not know all rules between pods.
+func (p *placement) guardsOfRules() []guard { return []guard{keepsAllWidths(p), keepsAllowedPlaces(p)} }
+
+// replaceBatches replaces each batch by its first proposal that the guards accept.
+func (p *placement) replaceBatches(batches [][]*host, effort int, guards func() []guard) (changed bool) {
 	for _, hosts := range batches {
 		for _, drafts := range newBatch(p, hosts).proposals(effort) {
-			if apply(func() { p.exchangeAll(hosts, drafts) }) {
+			r := p.replacing(hosts, func() []*host { return drafts })
+			r.guards = guards()
+			if p.improve(r) {
 				changed = true
 				break
 			}

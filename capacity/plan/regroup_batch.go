@@ -42,10 +42,7 @@ func newBatch(p *placement, hosts []*host) *batch {
 	b.input.Unguided = p.in.IgnoresPlans
 	b.input.Spare = spareForAnyOrder
 	b.addLots()
-	p.suppose(func() {
-		p.buy(-1, hosts...)
-		b.addTypes()
-	})
+	p.drafting(hosts, b.addTypes)
 	for i := range b.lots {
 		l := &b.lots[i]
 		accepts := make([]bool, len(b.types))

@@ -51,8 +51,7 @@ func (b *batch) mayStrandPods(hosts []*host) (may bool) {
 	if slices.ContainsFunc(b.lots, func(l lot) bool { return l.demand.tiedToHost }) {
 		further = len(hosts) // each remaining pod of a service may need its own
 	}
-	b.suppose(func() {
-		b.buy(-1, b.hosts...)
+	b.drafting(b.hosts, func() {
 		b.buy(1, hosts...)
 		may = slices.ContainsFunc(hosts, func(h *host) bool { return b.leavesFewerNodes(h, further) })
 	})

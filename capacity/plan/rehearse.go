@@ -58,6 +58,11 @@ func newRehearsal(plan *placement) rehearsal {
 	return rehearsal{plan, stage, siblings{sets.New[string](), sets.New[*host]()}}
 }
 
+// passesRehearsal guards that a new rehearsal of the plan succeeds.
+func passesRehearsal(plan *placement) guard {
+	return func(outcome) bool { return newRehearsal(plan).succeeds() }
+}
+
 // succeeds reports whether in every run all pods of the leaving hosts get a node, none an empty one that is no cheaper than its own, and no
 // spread is narrowed.
 func (r rehearsal) succeeds() (ok bool) {

@@ -140,15 +140,8 @@ func (k *packing) include(h *host) {
 }
 
 // replace replaces the included hosts by cheaper ones for the same pods, if there are any.
-func (k *packing) replace() (found bool) {
-	k.p.suppose(func() {
-		k.p.buy(-1, k.replaced...)
-		found = len(k.replaced) > 1 && k.solve()
-	})
-	if found {
-		k.p.exchangeAll(k.replaced, k.hosts)
-	}
-	return found
+func (k *packing) replace() bool {
+	return len(k.replaced) > 1 && k.p.improve(k.p.replacing(k.replaced, k.solve))
 }
 
 // addKinds lists the nodes that can be launched for the pods.
@@ -204,8 +197,17 @@ func (k *packing) dropLosers() {
 // goodEnough: if a node's pods are worth more than this part of its cost, other kinds are not tried.
 const goodEnough = 0.95
 
-// solve reports whether it has found nodes for all pods that cost less than those before. It takes them from the stock.
-func (k *packing) solve() bool {
+// solve returns drafts for all pods that cost less than the nodes before; nil if it finds none.
+func (k *packing) solve() (drafts []*host) {
+	k.p.drafting(nil, func() {
+		if k.buyDrafts() {
+			drafts = k.hosts
+		}
+	})
+	return drafts
+}
+
+func (k *packing) buyDrafts() bool {
 	k.addKinds()
 	if !k.start() {
 		return false

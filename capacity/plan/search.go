@@ -17,16 +17,16 @@ func (c consolidation) search(most int32, limit float64) (saves, complete bool) 
 	// A move into a reservation is worth it in a cluster of any size.
 	price, prepaid := c.price(), c.addedPrepaid()
 	enough := func() bool { return c.price() <= limit || c.price() < price && c.addedPrepaid() > prepaid }
-	complete = c.try(func() bool {
-		c.mergeBeside(most, c.vacateAll, func() bool { return true })
-		saves = enough()
-		return !saves || newRehearsal(c.placement).succeeds()
-	})
-	if !complete {
-		c.mergeBeside(most, c.vacateRehearsed, func() bool { return newRehearsal(c.placement).succeeds() })
-		saves = enough()
+	pass := func() bool {
+		c.mergeBeside(most, c.vacateAll)
+		return true
 	}
-	return saves, complete
+	rehearsed := passesRehearsal(c.placement)
+	complete = c.improve(revision{pack: pass, guards: []guard{func(o outcome) bool { return !enough() || rehearsed(o) }}})
+	if !complete {
+		c.mergeBeside(most, c.vacateRehearsed, rehearsed)
+	}
+	return enough(), complete
 }
 
 // groupMoves is what is left of Cluster.GroupMoves.
@@ -68,14 +68,15 @@ func (c consolidation) addedPrepaid() (n int) {
 
 // mergeBeside vacates up to most machines, and then merges others. A merge cannot be divided, so with a limit it is made only alone,
 // and the caller drains its machines in steps. It is also made alone if the scheduler would mix its pods with the others.
-func (c consolidation) mergeBeside(most int32, vacate func(int32), works func() bool) {
+func (c consolidation) mergeBeside(most int32, vacate func(int32), guards ...guard) {
 	before := c.price()
-	if vacate(most); most == math.MaxInt32 && !c.in.IgnoresPlans || c.price() == before {
+	vacate(most)
+	if most == math.MaxInt32 && !c.in.IgnoresPlans || c.price() == before {
 		step := int32(math.MaxInt32)
 		if most != math.MaxInt32 && c.in.Review != nil {
 			step = cmp.Or(c.in.Review.Step, step)
 		}
-		merge(c.placement, c.movesLeft(most), step, works)
+		merge(c.placement, c.movesLeft(most), step, guards...)
 	}
 }
 
@@ -88,13 +89,13 @@ func (c consolidation) vacateAll(most int32) {
 			if !left.allows(h.host) {
 				continue
 			}
-			if m.vacate(h.host, launch); launch && !h.leaving {
-				m.exchange(h.host)
+			if !m.vacate(h.host, launch) && (!launch || !m.exchange(h.host)) {
+				continue
 			}
-			if left.count(h.host); h.leaving {
-				if most--; most == 0 {
-					return
-				}
+			left.count(h.host)
+			most--
+			if most == 0 {
+				return
 			}
 		}
 	}
@@ -104,13 +105,17 @@ func (c consolidation) vacateAll(most int32) {
 // as the moves may exclude each other.
 func (c consolidation) vacateRehearsed(most int32) {
 	m, r, left := newMover(c.placer), newRehearsal(c.placement), c.movesLeft(most)
-	ways := []func(*host){func(h *host) { m.vacate(h, true) }, m.exchange}
+	rehearsed := func(outcome) bool { return r.succeeds() }
+	ways := []func(*host) bool{
+		func(h *host) bool { return m.vacate(h, true, rehearsed) },
+		func(h *host) bool { return m.exchange(h, rehearsed) },
+	}
 	for spare := 1; spare <= maxSpareNodes; spare++ {
-		ways = append(ways, func(h *host) { m.vacateWithSpareNodes(h, spare) })
+		ways = append(ways, func(h *host) bool { return m.vacateWithSpareNodes(h, spare, rehearsed) })
 	}
 	for _, h := range c.sources(func(h *host) float64 { return h.worth() - h.cost }) {
 		for _, move := range ways {
-			if most > 0 && left.allows(h.host) && c.effort > 0 && m.try(func() bool { move(h.host); return h.leaving && r.succeeds() }) {
+			if most > 0 && left.allows(h.host) && c.effort > 0 && move(h.host) {
 				left.count(h.host)
 				most--
 				break

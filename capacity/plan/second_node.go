@@ -12,7 +12,7 @@ func addSecondNodes(p *placer) {
 	if !p.in.SecondNode {
 		return
 	}
-	p.try(func() bool {
+	pass := func() bool {
 		divided := false
 		for _, d := range p.demands {
 			if startsApart(p.placement, d) {
@@ -20,13 +20,12 @@ func addSecondNodes(p *placer) {
 				divided = divided || moved
 			}
 		}
-		if !divided {
-			return false
+		if divided {
+			downsizeAddedHosts(p.placement)
 		}
-		downsizeAddedHosts(p.placement)
-		broken := verify(p.placement)
-		return !broken
-	})
+		return divided
+	}
+	p.improve(revision{pack: pass, guards: []guard{breaksNoRule(p.placement)}})
 }
 
 // startsApart reports whether all pods of a demand are pending, and more than its rule by host name wants on one node.
@@ -45,12 +44,14 @@ func divide(p *placer, d *demand) bool {
 	if i < 0 || p.hosts[i].podsOf(d) < d.Count || p.hosts[i].active() {
 		return false
 	}
-	first, known := p.hosts[i], len(p.hosts)
-	return p.try(func() bool {
+	first := p.hosts[i]
+	pack := func() bool {
 		p.place(first, d, -d.Count/2)
 		putApart(p, d, p.missing(d), nil)
 		p.put(d, p.missing(d), where{host: first})
-		inferior := slices.ContainsFunc(p.hosts[known:], func(h *host) bool { return h.claimed() || h.tier < first.tier })
-		return p.missing(d) == 0 && first.podsOf(d) < d.Count && !inferior
-	})
+		return p.missing(d) == 0
+	}
+	inferior := func(h *host) bool { return h.claimed() || h.tier < first.tier }
+	wider := func(o outcome) bool { return first.podsOf(d) < d.Count && !slices.ContainsFunc(o.launched(), inferior) }
+	return p.improve(revision{pack: pack, better: wider})
 }

@@ -135,7 +135,7 @@ func (p *planner) reduceCost() (freed bool) {
 	kept := p.effort / 4
 	p.effort -= kept
 	if !p.repacked {
-		freed = keepsReplacedWidths(p.placement, func() bool { return repack(p.placement, 0) })
+		freed = p.improve(revision{pack: func() bool { return repack(p.placement, 0) }, guards: []guard{keepsReplacedWidths(p.placement)}})
 	}
 	p.repacked = true
 	p.effort += kept

@@ -77,9 +77,16 @@ func spreadSpot(p *placement) (changed bool) {
 		return false
 	}
 	// A node in a further zone is a new domain for the spread constraints of other pods.
-	return slices.ContainsFunc([]bool{true, false}, func(anyZone bool) bool {
-		return p.try(func() bool { changed = leaveCrowdedPools(p, anyZone); return !changed || !verify(p) })
-	}) && changed
+	for _, anyZone := range []bool{true, false} {
+		pass := func() bool {
+			changed = leaveCrowdedPools(p, anyZone)
+			return true
+		}
+		if p.improve(revision{pack: pass, guards: []guard{breaksNoRule(p)}}) {
+			return changed
+		}
+	}
+	return false
 }
 
 func mayChangePool(h *host) bool {
@@ -94,9 +101,10 @@ func leaveCrowdedPools(p *placement, anyZone bool) (changed bool) {
 			continue
 		}
 		exposure.count(h, -1)
-		if pl := leastCrowded(p, h, exposure.of(h), pools, anyZone); pl != h.pool {
-			p.substitute(i, pl)
-			changed = true
+		if demands := exposure.of(h); crowding(demands, h.pool) > 0 {
+			worst := (1 + spreadPremium + tiny) * priceWithMinValues(p, h.pool, h)
+			choose := func() *pool { return leastCrowded(p, h, demands, pools, anyZone, worst) }
+			changed = p.improve(p.changingPool(i, choose)) || changed
 		}
 		assign(p, &p.hosts[i].spread, true)
 		exposure.count(p.hosts[i], 1)
@@ -104,35 +112,30 @@ func leaveCrowdedPools(p *placement, anyZone bool) (changed bool) {
 	return changed
 }
 
-// leastCrowded returns the least crowded pool for h within the premium, and of these the cheapest. demands do not count h.
-func leastCrowded(p *placement, h *host, demands []*exposed, pools []*pool, anyZone bool) *pool {
-	best, least := h.pool, crowding(demands, h.pool)
-	if least == 0 {
-		return best
-	}
+// leastCrowded returns the least crowded pool for h within the premium, and of these the cheapest; nil if none is less crowded than its own.
+// demands do not count h. worst is the most that the node may cost because of MinValues.
+func leastCrowded(p *placement, h *host, demands []*exposed, pools []*pool, anyZone bool, worst float64) (best *pool) {
+	least := crowding(demands, h.pool)
 	needed, limit := h.needed(), (1+spreadPremium+tiny)*h.pool.price
-	worst := (1 + spreadPremium + tiny) * priceWithMinValues(p, h.pool, h)
-	p.suppose(func() {
-		p.buy(-1, h)
-		for _, pl := range pools {
-			if pl.price > limit || pl.tier != h.tier || !anyZone && pl.zone != h.zone || !needed.within(pl.shape.capacity) {
-				continue
-			}
-			n := crowding(demands, pl)
-			if n > least || n == least && (best == h.pool || pl.price >= best.price) {
-				continue
-			}
-			if pl = h.pool.choice.apply(pl); p.launchable(pl) > 0 && mayReplace(p, pl, h) && priceWithMinValues(p, pl, h) <= worst {
-				best, least = pl, n
-			}
+	for _, pl := range pools {
+		if pl.price > limit || pl.tier != h.tier || !anyZone && pl.zone != h.zone || !needed.within(pl.shape.capacity) {
+			continue
 		}
-	})
+		n := crowding(demands, pl)
+		if n > least || n == least && (best == nil || pl.price >= best.price) {
+			continue
+		}
+		pl = h.pool.choice.apply(pl)
+		if p.launchable(pl) > 0 && mayReplace(p, pl, h) && priceWithMinValues(p, pl, h) <= worst {
+			best, least = pl, n
+		}
+	}
 	return best
 }
 
-// gathers reports whether a load that has left a spot machine is now on several machines that are all in one other spot pool.
-func gathers(p *placement, from *host, loads []load) bool {
-	return !from.added() && from.spot() && slices.ContainsFunc(loads, func(l load) bool {
+// keepsSpotApart guards that no load that leaves a spot machine is then on several machines that are all in one other spot pool.
+func keepsSpotApart(p *placement, from *host, loads []load) guard {
+	gathered := func(l load) bool {
 		var only *pool
 		nodes := 0
 		for _, h := range p.hosts {
@@ -145,5 +148,6 @@ func gathers(p *placement, from *host, loads []load) bool {
 			only, nodes = h.pool, nodes+1
 		}
 		return nodes > 1
-	})
+	}
+	return func(outcome) bool { return from.added() || !from.spot() || !slices.ContainsFunc(loads, gathered) }
 }

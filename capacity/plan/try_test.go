@@ -56,7 +56,8 @@ func TestAFailedTryChangesNothing(t *testing.T) {
 					func() { p.dropEmpty() },
 				}
 				if h.added() {
-					steps = append(steps, func() { p.substitute(i, pl) }, func() { p.exchangeAll([]*host{h}, []*host{newHost(pl)}) })
+					steps = append(steps, func() { p.improve(p.changingPool(i, func() *pool { return pl })) },
+						func() { p.improve(p.replacing([]*host{h}, func() []*host { return []*host{newHost(pl)} })) })
 				}
 				if depth < 3 {
 					steps = append(steps, slices.Repeat([]func(){func() {

@@ -8,21 +8,22 @@ func verify(p *placement) (changed bool) {
 	return p.ruled && surveyed(p) && removeForbidden(p, func(d *demand) bool { return d.unit.minCount == 0 })
 }
 
-// keepingRules makes a change, unless it narrows a running workload, or the rules then forbid more places of a demand. It reports whether it has.
-// As it only compares, it needs no survey.
-func (p *placement) keepingRules(change func()) bool {
+// breaksNoRule guards that verify finds no forbidden place after pods have moved.
+func breaksNoRule(p *placement) guard {
+	return func(o outcome) bool { return !o.movesPods() || !verify(p) }
+}
+
+// keepsAllowedPlaces guards that the rules forbid no more places of any demand than before. As it only compares, it needs no survey.
+func keepsAllowedPlaces(p *placement) guard {
 	before := p.allowedPlaces()
-	return p.try(func() bool {
-		if !keepsAllWidths(p, func() bool { change(); return true }) {
-			return false
-		}
+	return func(outcome) bool {
 		for i, places := range p.allowedPlaces() {
 			if places < before[i] {
 				return false
 			}
 		}
 		return p.visits > 0 // or else the check is incomplete
-	})
+	}
 }
 
 // allowedPlaces returns how many places the rules allow, by demand.index.

@@ -47,36 +47,34 @@ func widthsOf(p *placement, loads []load) map[*demand]apart.Width {
 	return widths
 }
 
-func narrowed(p *placement, before map[*demand]apart.Width) bool {
-	for d, width := range before {
-		if d.wish.Narrows(width, widthOf(p, d)) {
-			return true
-		}
-	}
-	return false
-}
-
-// keepsWidths calls change, and reports whether it succeeds without narrowing the demand of a load.
-func keepsWidths(p *placement, loads []load, change func() bool) bool {
+// keepsWidths guards that the demand of no load is narrowed.
+func keepsWidths(p *placement, loads []load) guard {
 	before := widthsOf(p, loads)
-	return change() && !narrowed(p, before)
+	return func(outcome) bool {
+		for d, width := range before {
+			if d.wish.Narrows(width, widthOf(p, d)) {
+				return false
+			}
+		}
+		return true
+	}
 }
 
-// keepsAllWidths is keepsWidths for a change that may move any pod.
-func keepsAllWidths(p *placement, change func() bool) bool {
+// keepsAllWidths is keepsWidths for a revision that may move any pod.
+func keepsAllWidths(p *placement) guard {
 	loads := make([]load, len(p.demands))
 	for i, d := range p.demands {
 		loads[i].demand = d
 	}
-	return keepsWidths(p, loads, change)
+	return keepsWidths(p, loads)
 }
 
-// keepsReplacedWidths makes a change of added hosts, unless that undoes replaceWidths. Each plan would then launch a further node in vain.
-func keepsReplacedWidths(p *placement, change func() bool) bool {
+// keepsReplacedWidths guards that a revision of added hosts does not undo replaceWidths. Each plan would then launch a further node in vain.
+func keepsReplacedWidths(p *placement) guard {
 	if len(p.in.Replaced) == 0 {
-		return change()
+		return keepsWidths(p, nil)
 	}
-	return p.try(func() bool { return keepsAllWidths(p, change) })
+	return keepsAllWidths(p)
 }
 
 // replaceWidths places the pods of machines that go, if their demand would otherwise lose a zone or its second node.
@@ -114,7 +112,7 @@ func replaceWidth(p *placer, d *demand, m *Machine, own *host) {
 	if !lacksZone && (hosts > 1 || running.Nodes < 2) {
 		return
 	}
-	p.try(func() bool {
+	pack := func() bool {
 		if p.missing(d) == 0 && surveyed(p.placement) { // other pods have taken the place that the plan had
 			if i := slices.IndexFunc(p.hosts, func(h *host) bool { return p.open(h, d) > 0 }); i >= 0 {
 				p.place(p.hosts[i], d, -1)
@@ -130,8 +128,11 @@ func replaceWidth(p *placer, d *demand, m *Machine, own *host) {
 		} else if pods > 0 {
 			putApart(p, d, pods, own)
 		}
-		return d.wish.Narrows(widthOf(p.placement, d), apart.Width{Zones: zones.Len(), Nodes: hosts})
-	})
+		return true
+	}
+	before := apart.Width{Zones: zones.Len(), Nodes: hosts}
+	wider := func(outcome) bool { return d.wish.Narrows(widthOf(p.placement, d), before) }
+	p.improve(revision{pack: pack, better: wider})
 }
 
 // putApart places pods on a host that has none of their demand. own, unless it is nil, comes before a launch.
