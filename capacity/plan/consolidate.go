@@ -163,12 +163,9 @@ func (c consolidation) repackingSaves() (saves bool) {
 	if c.in.Review == nil || !c.in.Review.Merge {
 		return false
 	}
-	c.suppose(func() {
-		limit, m := (1-minSaving)*c.price(), newMover(c.placer)
-		c.setTolls()
-		for _, h := range leastUsed(c.hosts, (*host).movable) {
-			m.vacate(h.host, false)
-		}
+	limit := (1 - minSaving) * c.price()
+	c.setTolls()
+	c.supposeVacated(leastUsed(c.hosts, (*host).movable), func() {
 		merge(c.placement, nil, math.MaxInt32)
 		saves = c.price() <= limit
 	})

@@ -202,18 +202,6 @@ func (h *host) needed() vector {
 	return v
 }
 
-// allotment returns what the caller stores with the machine.
-func (h *host) allotment() Allotment {
-	a := Allotment{Full: idsOf(h.full), Keeps: h.keeps, Leaving: h.leaving && h.active()}
-	if len(h.loads) > 0 {
-		a.Pods = make(map[string]int32, len(h.loads))
-	}
-	for _, l := range h.loads {
-		a.Pods[l.demand.ID] = l.pods
-	}
-	return a
-}
-
 // ranked is a host with a figure to sort by.
 type ranked struct {
 	*host

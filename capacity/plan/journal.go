@@ -9,6 +9,8 @@ type journal struct {
 	starts []int
 	// limits has placement.left at the start of each running try. Subtracting and adding an amount would leave a rounding error.
 	limits []float64
+	// version counts the changes that were not undone, also outside of a try.
+	version int
 }
 
 // change is one entry of the journal. One of pods, bought and revert is set.
@@ -32,6 +34,7 @@ func (p *placement) try(attempt func() bool) bool {
 	ok := attempt()
 	if !ok {
 		p.undo(j.changes[start:])
+		j.version -= len(j.changes) - start
 		copy(p.left, j.limits[limits:])
 		p.hosts = hosts
 	}
@@ -64,6 +67,13 @@ func (p *placement) undo(changes []change) {
 	}
 }
 
+// changes calls a function, and reports whether it has left any change.
+func (p *placement) changes(call func()) bool {
+	before := p.journal.version
+	call()
+	return p.journal.version != before
+}
+
 // tried returns the changes of the innermost running try. Those that place no pods have an empty load.
 func (p *placement) tried() []change {
 	j := &p.journal
@@ -71,6 +81,7 @@ func (p *placement) tried() []change {
 }
 
 func (p *placement) record(c change) {
+	p.journal.version++
 	if len(p.journal.starts) > 0 {
 		p.journal.changes = append(p.journal.changes, c)
 	}
@@ -82,6 +93,8 @@ func assign[T any](p *placement, field *T, value T) {
 	if len(p.journal.starts) > 0 {
 		before := *field
 		p.record(change{revert: func() { *field = before }})
+	} else {
+		p.journal.version++ // without the cost of a closure
 	}
 	*field = value
 }

@@ -6,8 +6,11 @@ import (
 )
 
 // keepLastPlan gives pods their places of the last plan, and adjusts these to the demand and to what the scheduler has done.
-// It sets Setbacks and NeedsStanding of the plan, and returns where the last plan had headroom, which gets its places later.
-func keepLastPlan(p *placement, plan *Plan) (headroom []hostLoad) {
+// Headroom gets its places later.
+func (p *planner) keepLastPlan() { p.lastHeadroom = restoreAll(p.placement, &p.plan) }
+
+// restoreAll sets Setbacks and NeedsStanding of the plan, and returns where the last plan had headroom.
+func restoreAll(p *placement, plan *Plan) (headroom []hostLoad) {
 	readSetbacks(p)
 	for _, h := range p.hosts {
 		headroom = restore(p, h, headroom)

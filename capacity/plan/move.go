@@ -64,6 +64,17 @@ func (m *mover) vacate(from *host, launch bool, guards ...guard) bool {
 	})
 }
 
+// supposeVacated calls look after the pods of the sources have moved to free room as far as possible, and then undoes it all.
+func (p *placer) supposeVacated(sources []ranked, look func()) {
+	p.suppose(func() {
+		m := newMover(p)
+		for _, h := range sources {
+			m.vacate(h.host, false)
+		}
+		look()
+	})
+}
+
 // moveAll moves the loads off a host, and reports whether all pods have a place.
 func (m *mover) moveAll(from *host, loads []load, launch bool) bool {
 	for _, l := range loads {

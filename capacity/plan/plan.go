@@ -5,12 +5,7 @@
 // is made. Make runs the steps that change it, and a step that may fail uses placement.try.
 package plan
 
-import (
-	"maps"
-	"slices"
-
-	"github.com/drover-sh/drover/capacity"
-)
+import "github.com/drover-sh/drover/capacity"
 
 // Make decides which machines to launch for a cluster and which to reclaim. Domain.Available of the offerings is how many
 // machines the cluster may launch.
@@ -45,69 +40,49 @@ import (
 // fewer members in this demand, because others run on other nodes, all of these need room. A gang that can no longer be
 // completed loses its places, unless a member runs.
 func Make(offerings []capacity.Offering, cluster *Cluster) Plan {
-	p, plan := newPlanner(withNodeLabels(cluster.usable(offerings), cluster)), Plan{Allotments: make(map[string]Allotment, len(cluster.Machines))}
-	p.lastHeadroom = keepLastPlan(p.placement, &plan)
+	p := newPlanner(withNodeLabels(cluster.usable(offerings), cluster))
+	p.keepLastPlan()
+	p.placePods()
+	p.packNewNodes()
+	p.adjustNewNodes()
+	p.markTrials()
+	p.consolidate()
+	p.addSpareTrials()
+	return p.result()
+}
+
+// placePods finds places for the pods that have none, in free room or on new nodes.
+func (p *planner) placePods() {
 	replaceWidths(p.placer)
 	serveSparing(p)
-	if cluster.IgnoresPlans && p.improve(revision{pack: func() bool { return useOneOffering(p.placement) }, guards: []guard{keepsReplacedWidths(p.placement)}}) {
+}
+
+// packNewNodes replaces the new nodes by cheaper ones for the same pods.
+func (p *planner) packNewNodes() {
+	evenly := func() bool { return useOneOffering(p.placement) }
+	if p.in.IgnoresPlans && p.improve(revision{pack: evenly, guards: []guard{keepsReplacedWidths(p.placement)}}) {
 		p.serve() // the stock has changed
 	}
 	p.shareNodes()
+}
+
+// adjustNewNodes replaces new nodes for other reasons than their price.
+func (p *planner) adjustNewNodes() {
 	addSecondNodes(p.placer)
 	dropUnwantedChoices(p.placement)
-	replaced := []bool{meetMinValues(p.placement), spreadSpot(p.placement)}
-	if slices.Contains(replaced, true) && p.allMissing() > 0 {
+	forMinValues := meetMinValues(p.placement)
+	forSpot := spreadSpot(p.placement)
+	if (forMinValues || forSpot) && p.allMissing() > 0 {
 		p.serve() // the replaced nodes have left their stock
 	}
-	plan.Setbacks = append(plan.Setbacks, markTrials(p.placer)...)
-	consolidation{p.placer}.run(&plan)
-	p.dropEmpty() // a consolidation may have moved the pods of an added host
-	if plan.Wasteful {
+}
+
+// consolidate moves running pods if that pays, and marks the machines that retire.
+func (p *planner) consolidate() {
+	consolidation{p.placer}.run(&p.plan)
+	p.dropEmpty() // the pods of an added host may have moved
+	if p.plan.Wasteful {
 		dropUnwantedChoices(p.placement)
 		spreadSpot(p.placement)
 	}
-	addSpareTrials(p.placement)
-	reclaimSurplus(p.placement, &plan)
-	offers := alternatives(p.placement)
-	for _, h := range p.hosts {
-		switch {
-		case h.claimed():
-			claim := *h.pool.occupied
-			claim.Machines = 1
-			plan.Claims = append(plan.Claims, claim)
-		case h.added():
-			plan.Launches = append(plan.Launches, p.launchOf(h, offers[h]))
-		default:
-			plan.Allotments[h.machine.ID] = h.allotment()
-			plan.addTrial(h)
-		}
-	}
-	slices.SortStableFunc(plan.Launches, func(a, b Launch) int { return a.at().compare(b.at()) })
-	// Evicted pods may never come to the machine that was launched for them. Only a survey shows that.
-	awaited := emptyMachines(p.placement, func(h *host) bool { return h.keeps > 0 && h.pods > 0 })
-	plan.NeedsStanding = plan.NeedsStanding || p.needsSurvey || len(awaited) > 0
-	plan.Retiring = retiring(p.placement)
-	plan.Verdicts = verdicts(p.placement, p.reasons)
-	plan.Wants = wants(p.placement, plan.Verdicts)
-	return plan
 }
-
-// launchOf returns the launch of an added host. The offer is nil if there can be no alternatives.
-func (p *planner) launchOf(h *host, o *offer) Launch {
-	launch := Launch{Offering: h.pool.offeringName, Domain: h.pool.domain, Allotment: h.allotment(), Trial: idsOf(h.trial)}
-	if c := h.pool.choice; c != nil {
-		launch.Labels = maps.Clone(c.labels)
-	}
-	if o == nil {
-		return launch
-	}
-	if key := o.lacking(); key != "" {
-		for _, l := range h.loads {
-			p.reasons[l.demand.index].fewValues = key
-		}
-	}
-	launch.Alternatives = o.names()
-	return launch
-}
-
-func (l *Launch) at() poolName { return poolName{l.Offering, l.Domain} }

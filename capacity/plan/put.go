@@ -1,6 +1,9 @@
 package plan
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // placer places pods of one demand at a time.
 type placer struct {
@@ -124,4 +127,41 @@ func (p *placer) fill(d *demand, want int32, w where, reclaiming bool) (placed i
 		}
 	}
 	return placed
+}
+
+// estimate is what one way to place pods would bring.
+type estimate struct {
+	placed int32
+	// price is the cost of the new nodes. cost compares ways: it counts preferences, and subtracts nodes that were replaced by larger ones.
+	price, cost float64
+	// lowest is the lowest tier of a new node.
+	lowest int
+	// offering is that of a host with the pods, and perNode the most pods that such a host can have.
+	offering string
+	perNode  int32
+}
+
+// estimate calls a function that places pods and returns their number, and then undoes it.
+func (p *placer) estimate(place func() int32) estimate {
+	e := estimate{lowest: p.tiers}
+	p.suppose(func() {
+		e.placed = place()
+		changes := p.tried()
+		e.price = totalCost(outcome{changes}.launched())
+		for _, c := range changes {
+			h := c.host
+			if c.pods != 0 {
+				e.offering = cmp.Or(e.offering, h.at().offeringName)
+				e.perNode = max(e.perNode, p.roomOnNew(h.shape, c.demand, forEmptyNode))
+			}
+			if c.bought != 0 {
+				e.cost += float64(c.bought) * p.priceFor(h.cost, h.shape, h.loads...)
+			}
+			if c.bought > 0 && h.pods > 0 {
+				e.offering = h.pool.offeringName
+				e.lowest = min(e.lowest, h.tier)
+			}
+		}
+	})
+	return e
 }

@@ -49,11 +49,12 @@ func markRetiring(p *placer) {
 		return part
 	}
 	sources := rank(p.hosts, func(h *host) bool { return !h.busy && h.pods > 0 && len(h.trial) == 0 }, use, byRank)
+	for _, h := range sources {
+		assign(p.placement, &h.toll, 0) // the pods may also end by themselves
+	}
 	fits := make([]bool, len(sources))
-	p.suppose(func() {
-		m := newMover(p)
+	p.supposeVacated(sources, func() {
 		for i, h := range sources {
-			m.vacate(h.host, false)
 			fits[i] = h.leaving
 		}
 	})

@@ -6,17 +6,17 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
-// planner finds places for the pods that have none, unit by unit.
+// planner runs the phases of a plan. Its methods in this file find places for the pods that have none, unit by unit.
 type planner struct {
 	*placer
+	// plan has what the phases have reported so far. result adds the rest.
+	plan Plan
 	// lastHeadroom is where the last plan had headroom.
 	lastHeadroom []hostLoad
 	// repacked: repack was called for the added nodes.
 	repacked bool
 	// corrected: verify has taken back places. Moving pods to save a node may have caused that, so no more pods are moved.
 	corrected bool
-	// needsSurvey: a gang would move if a survey showed that no member runs.
-	needsSurvey bool
 }
 
 func newPlanner(offerings []capacity.Offering, in *Cluster) *planner {
@@ -46,12 +46,9 @@ func (p *planner) serve() {
 				p.withdrawHeadroom()
 				yielded = true
 			}
-			p.try(func() bool {
-				if p.serveUnit(u); len(p.tried()) > 0 {
-					version++
-				}
-				return true
-			})
+			if p.changes(func() { p.serveUnit(u) }) {
+				version++
+			}
 			servedAt[u] = version
 		}
 		if p.reduceCost() {
@@ -85,22 +82,22 @@ func (p *planner) serveUnit(u *unit) {
 	case len(u.same) > 0:
 		p.placeTogether(u)
 	default:
-		if placed, ok := p.placeRequired(u, where{}, p.lastHeadroom); !ok {
+		if placed, ok := p.placeAtLeast(u, u.required(), where{}, p.lastHeadroom); !ok {
 			p.giveUp(u)
 			p.explain(u, fmt.Sprintf("group needs %d members at once and there is room for %d", u.required(), p.in.round(placed)))
 		}
 	}
 }
 
-// placeRequired places the unit within w, unless fewer members than required have room. Its headroom first returns to the
+// placeAtLeast places the unit within w, unless fewer than least members have room. Its headroom first returns to the
 // given places. It returns how many members have room.
-func (p *planner) placeRequired(u *unit, w where, headroom []hostLoad) (placed int32, ok bool) {
+func (p *planner) placeAtLeast(u *unit, least int32, w where, headroom []hostLoad) (placed int32, ok bool) {
 	ok = p.try(func() bool {
 		for _, d := range u.demands {
 			restoreHeadroom(p.placement, d, headroom)
 		}
 		placed = p.placeAll(u, w)
-		return placed >= u.required()
+		return placed >= least
 	})
 	return placed, ok
 }

@@ -13,18 +13,9 @@ const maxDeals = 32
 func (p *placer) putSpread(d *demand, want int32, w where) (placed int32) {
 	thrifty := false
 	if slices.ContainsFunc(d.spreads, func(s *spread) bool { return !p.geographic[s.key] }) {
-		var pods [2]int32
-		var cost [2]float64
-		for i := range 2 {
-			p.suppose(func() {
-				before := len(p.hosts)
-				pods[i] = p.dealAndLaunch(d, want, w, i == 1)
-				for _, h := range p.hosts[before:] {
-					cost[i] += h.cost
-				}
-			})
-		}
-		thrifty = pods[1] > pods[0] || pods[1] == pods[0] && compareCosts(cost[1], cost[0]) < 0
+		even := p.estimate(func() int32 { return p.dealAndLaunch(d, want, w, false) })
+		cheap := p.estimate(func() int32 { return p.dealAndLaunch(d, want, w, true) })
+		thrifty = cheap.placed > even.placed || cheap.placed == even.placed && compareCosts(cheap.price, even.price) < 0
 	}
 	return p.dealAndLaunch(d, want, w, thrifty)
 }

@@ -17,7 +17,7 @@ func (p *planner) placeTogether(u *unit) {
 		w, known := domains[at]
 		placed, enough := p.placed(u), p.placed(u) >= u.required()
 		if known {
-			placed, enough = p.placeRequired(u, w, nil)
+			placed, enough = p.placeAtLeast(u, u.required(), w, nil)
 		}
 		if enough {
 			if placed < u.total && !p.moveOpenSet(u, domains) {
@@ -52,15 +52,17 @@ func (p *planner) placeTogether(u *unit) {
 // moveOpenSet moves a group without a minimum, of which no member runs, to a domain with room for more of it. The first
 // roll-up may have had only a part of the group, and there may be new offerings.
 func (p *planner) moveOpenSet(u *unit, domains map[string]where) bool {
-	return u.minCount == 0 && !p.runs(u) && p.try(func() bool {
-		placed := p.placed(u)
+	return u.minCount == 0 && !p.runs(u) && p.moveUnit(u, domains, p.placed(u)+1)
+}
+
+// moveUnit moves a unit to its best domain, if that has room for at least least members and the guards accept it.
+func (p *planner) moveUnit(u *unit, domains map[string]where, least int32, guards ...guard) bool {
+	pass := func() bool {
 		p.withdraw(u, everyHost)
 		best := p.bestDomain(u, domains)
-		if best.placed > placed {
-			p.placeAll(u, best.where)
-		}
-		return best.placed > placed
-	})
+		return best.placed >= least && p.placeAll(u, best.where) >= least
+	}
+	return p.improve(revision{pack: pass, guards: guards})
 }
 
 // moveBooked moves a gang that only seems to run to a domain with room for all of it. Requests without pods are not pending either, so only a
@@ -74,15 +76,11 @@ func (p *planner) moveBooked(u *unit, domains map[string]where) bool {
 		}
 		surveyed = surveyed && (known || !h.active() || h.membersOf(u) == 0)
 	}
-	return p.try(func() bool {
-		p.withdraw(u, everyHost)
-		best := p.bestDomain(u, domains)
-		if best.placed < u.total {
-			return false
-		}
-		p.needsSurvey = p.needsSurvey || !surveyed
-		return surveyed && p.placeAll(u, best.where) == u.total
-	})
+	noneRuns := func(outcome) bool {
+		p.plan.NeedsStanding = p.plan.NeedsStanding || !surveyed
+		return surveyed
+	}
+	return p.moveUnit(u, domains, u.total, noneRuns)
 }
 
 // sharedDomains returns the domains that the unit could share, by the values of its topology keys.
@@ -107,23 +105,19 @@ func (p *planner) sharedDomains(u *unit) map[string]where {
 	return domains
 }
 
-// trial is the result of placing a unit in a domain.
-type trial struct {
+// domainChoice is what placing a unit in a domain would bring.
+type domainChoice struct {
 	where
-	placed   int32
-	cost     float64 // of new nodes
-	lowest   int     // tier of new nodes
-	offering string
-	perNode  int32
-	left     int64 // nodes that can still be launched there
+	estimate
+	// left is how many nodes could still be launched there.
+	left int64
 }
 
 // bestDomain tries every domain, and returns the one with room for most of the unit, in the highest tier, at the lowest cost.
 // A unit without a minimum may still grow and cannot move once it runs: if costs are equal, it gets the domain with most remaining stock.
-func (p *planner) bestDomain(u *unit, domains map[string]where) (best trial) {
+func (p *planner) bestDomain(u *unit, domains map[string]where) (best domainChoice) {
 	for i, value := range sorted(domains) {
-		t := trial{where: domains[value], lowest: p.tiers}
-		p.suppose(func() { p.measure(u, &t) })
+		t := p.measure(u, domains[value])
 		if i == 0 || cmp.Or(cmp.Compare(best.placed, t.placed), cmp.Compare(best.lowest, t.lowest), compareCosts(t.cost, best.cost), cmp.Compare(best.left, t.left)) < 0 {
 			best = t
 		}
@@ -137,36 +131,29 @@ func (p *planner) bestDomain(u *unit, domains map[string]where) (best trial) {
 	return best
 }
 
-// measure places the unit in the trial's domain, and fills in the result.
-func (p *planner) measure(u *unit, t *trial) {
-	t.placed = p.placeAll(u, t.where)
-	for _, c := range p.tried() {
-		if c.pods != 0 {
-			t.offering = cmp.Or(t.offering, c.host.at().offeringName)
-			t.perNode = max(t.perNode, p.roomOnNew(c.host.shape, c.demand, forEmptyNode))
+// measure returns what placing the unit in a domain would bring.
+func (p *planner) measure(u *unit, w where) domainChoice {
+	t := domainChoice{where: w}
+	t.estimate = p.estimate(func() int32 {
+		placed := p.placeAll(u, w)
+		for _, pl := range p.pools {
+			if u.minCount == 0 && pl.occupied == nil && w.allows(pl.shape) && slices.ContainsFunc(u.demands, pl.shape.acceptsPods) {
+				t.left += int64(p.launchable(pl))
+			}
 		}
-		if h := c.host; c.bought != 0 {
-			t.cost += float64(c.bought) * p.priceFor(h.cost, h.shape, h.loads...)
-		}
-		if h := c.host; c.bought > 0 && h.pods > 0 {
-			t.offering = h.pool.offeringName
-			t.lowest = min(t.lowest, h.tier)
-		}
-	}
-	for _, pl := range p.pools {
-		if u.minCount == 0 && pl.occupied == nil && t.allows(pl.shape) && slices.ContainsFunc(u.demands, pl.shape.acceptsPods) {
-			t.left += int64(p.launchable(pl))
-		}
-	}
+		return placed
+	})
+	return t
 }
 
 // placeOnOneHost places a unit whose members have to share a node.
 func (p *planner) placeOnOneHost(u *unit) {
 	if h := p.mainHost(u); h != nil {
-		stays := p.try(func() bool {
-			placed := p.placeAll(u, where{host: h})
-			return placed >= u.required() && (placed == u.total || u.minCount == 0 || p.runs(u))
-		})
+		least := u.total
+		if u.minCount == 0 || p.runs(u) {
+			least = u.required()
+		}
+		_, stays := p.placeAtLeast(u, least, where{host: h}, nil)
 		if stays || !p.giveUp(u) {
 			p.explain(u, "the members have to share one node and it is full")
 			return
@@ -181,12 +168,12 @@ func (p *planner) placeOnOneHost(u *unit) {
 // tryHosts places the unit on one existing or new host that has room for at least enough members.
 func (p *planner) tryHosts(u *unit, enough int32) bool {
 	for _, h := range p.hosts {
-		if p.try(func() bool { return p.placeAll(u, where{host: h}) >= enough }) {
+		if _, ok := p.placeAtLeast(u, enough, where{host: h}, nil); ok {
 			return true
 		}
 	}
 	var best *pool
-	cost, placed := 0.0, int32(0)
+	var most estimate
 	loads := make([]load, len(u.demands))
 	for i, d := range u.demands {
 		loads[i].demand = d
@@ -195,13 +182,13 @@ func (p *planner) tryHosts(u *unit, enough int32) bool {
 		if !pl.open(u.priority) {
 			continue
 		}
-		p.suppose(func() {
-			h := p.add(pl)
-			n := p.placeAll(u, where{host: h})
-			if c := p.priceFor(pl.cost, h.shape, h.loads...); n >= enough && (best == nil || n > placed || n == placed && cmp.Or(best.tier-pl.tier, compareCosts(c, cost)) < 0) {
-				best, cost, placed = pl, c, n
-			}
-		})
+		e := p.estimate(func() int32 { return p.placeAll(u, where{host: p.add(pl)}) })
+		if e.placed < enough {
+			continue
+		}
+		if best == nil || cmp.Or(cmp.Compare(most.placed, e.placed), best.tier-pl.tier, compareCosts(e.cost, most.cost)) < 0 {
+			best, most = pl, e
+		}
 	}
 	if best != nil {
 		p.placeAll(u, where{host: p.add(best)})

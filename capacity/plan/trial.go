@@ -26,8 +26,8 @@ const (
 	dearFactor = 10
 )
 
-// markTrials marks the added nodes for pods with a search. If nothing is left to try for some pods, it returns the setback for a pause.
-func markTrials(p *placer) (added []Setback) {
+// markTrials marks the added nodes for pods with a search. If nothing is left to try for some pods, it reports the setback for a pause.
+func (p *planner) markTrials() {
 	for _, d := range p.demands {
 		s := &p.of(d).setbacks
 		if s.need == nil || d.Pending == 0 {
@@ -45,31 +45,12 @@ func markTrials(p *placer) (added []Setback) {
 			if b.Closed {
 				p.reasons[d.index].why = s.describe(d)
 				if !s.need.Closed {
-					added = append(added, p.addSetback(d, Setback{Need: d.ID, Closed: true}))
+					p.plan.Setbacks = append(p.plan.Setbacks, p.addSetback(d, Setback{Need: d.ID, Closed: true}))
 				}
 				break
 			}
 		}
 	}
-	return added
-}
-
-func (p *Plan) addTrial(h *host) {
-	if len(h.trial) == 0 {
-		return
-	}
-	if p.Trials == nil {
-		p.Trials = map[string][]string{}
-	}
-	p.Trials[h.machine.ID] = idsOf(h.trial)
-}
-
-func idsOf(demands []*demand) (ids []string) {
-	for _, d := range demands {
-		ids = append(ids, d.ID)
-	}
-	slices.Sort(ids)
-	return ids
 }
 
 // describe returns the reason for a verdict while the search pauses.
@@ -95,7 +76,7 @@ type round struct {
 }
 
 // addSpareTrials adds the trials without planned pods. They get the stock and the limits that all other nodes have left.
-func addSpareTrials(p *placement) {
+func (p *planner) addSpareTrials() {
 	var rounds []*round
 	left := int32(maxSpareTrials)
 	for _, h := range p.hosts {
@@ -109,7 +90,7 @@ func addSpareTrials(p *placement) {
 			w := pinned(d, h)
 			i := slices.IndexFunc(rounds, func(r *round) bool { return r.demand == d && slices.Equal(r.within.labels, w.labels) })
 			if i < 0 {
-				i, rounds = len(rounds), append(rounds, &round{placement: p, demand: d, within: w})
+				i, rounds = len(rounds), append(rounds, &round{placement: p.placement, demand: d, within: w})
 			}
 			r := rounds[i]
 			r.hosts, r.pods, r.cost = append(r.hosts, h), r.pods+h.podsOf(d), r.cost+h.cost
