@@ -192,6 +192,20 @@ func TestHigherWeightsComeFirst(t *testing.T) {
 	}.run(t)
 }
 
+// The node that is replaced is not launched, so it does not count for the limit.
+func TestAHigherWeightComesFirstAtALimitOfNodes(t *testing.T) {
+	offerings := []capacity.Offering{weighted(cpuOffering("high", 4, 4, 3)), cpuOffering("medium", 8, 8, 3), cpuOffering("large", 16, 16, 3)}
+	needs := []capacity.Need{podsOf("a", 4, 3), podsOf("b", 3, 4)}
+	p := plan.Make(offerings, &plan.Cluster{Needs: needs, Limits: []plan.Limit{{Unit: plan.UnitMachines, Left: 3}}})
+	var got []string
+	for _, l := range p.Launches {
+		got = append(got, l.Offering)
+	}
+	if want := []string{"high", "high", "large"}; !slices.Equal(got, want) {
+		t.Errorf("launches %v, want %v", got, want)
+	}
+}
+
 func TestReservationsComeFirstAndArePackedTightly(t *testing.T) {
 	web, billed := podsOf("web", 8, 2), func() capacity.Offering { return cpuOffering("billed", 16, 1, 9) }
 	reserved := func(cpu int64, stock int32) capacity.Offering {

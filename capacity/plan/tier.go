@@ -65,17 +65,25 @@ func tierFor(p *placement, h *host, l load) int {
 // promoteAddedHosts empties added nodes whose pods can all get nodes of a higher tier. Repacking may have freed stock there, or have given
 // pods that only filled gaps a node of their own.
 func promoteAddedHosts(p *placer) {
-	for _, h := range p.addedHosts() {
-		if h.has(func(d *demand) bool { return !p.interchangeable(d) }) || slices.ContainsFunc(h.loads, func(l load) bool { return tierFor(p.placement, h, l) == h.tier }) {
-			continue
+	promote := func(h *host) bool {
+		for _, l := range p.empty(h) {
+			w := l.demand.domainsOf(h, l.demand.domainKeys...)
+			w.tier = h.tier + 1
+			rest := l.pods - p.fill(l.demand, l.pods, w, false)
+			if p.launch(l.demand, rest, w) < rest {
+				return false
+			}
 		}
-		p.try(func() bool {
-			return !slices.ContainsFunc(p.empty(h), func(l load) bool {
-				w := l.demand.domainsOf(h, l.demand.domainKeys...)
-				w.tier = h.tier + 1
-				rest := l.pods - p.fill(l.demand, l.pods, w, false)
-				return p.launch(l.demand, rest, w) < rest
-			})
-		})
+		return true
 	}
+	for _, h := range p.addedHosts() {
+		if mayBePromoted(p.placement, h) {
+			p.improve(revision{removes: []*host{h}, pack: func() bool { return promote(h) }})
+		}
+	}
+}
+
+func mayBePromoted(p *placement, h *host) bool {
+	stays := func(l load) bool { return !p.interchangeable(l.demand) || tierFor(p, h, l) == h.tier }
+	return h.pods > 0 && !slices.ContainsFunc(h.loads, stays)
 }
