@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/drover-sh/drover/capacity"
-	choices "github.com/drover-sh/drover/internal/model/nodelabels"
+	"github.com/drover-sh/drover/internal/model/nodelabels"
 )
 
 // menu is the Choices that some offerings have in common.
@@ -73,7 +73,7 @@ func (m *menu) choicesFor(of *class, demands []*demand) []*choice {
 	}
 	for _, d := range demands {
 		for _, wanted := range m.wishes(d) {
-			labels, _ := choices.For(of.labels, m.rules, wanted)
+			labels, _ := nodelabels.For(of.labels, m.rules, wanted)
 			if len(labels) == 0 {
 				continue
 			}

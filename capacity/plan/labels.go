@@ -5,14 +5,14 @@ import (
 	"slices"
 
 	"github.com/drover-sh/drover/capacity"
-	implied "github.com/drover-sh/drover/internal/model/nodelabels"
+	"github.com/drover-sh/drover/internal/model/nodelabels"
 	"github.com/drover-sh/drover/internal/model/poollabels"
 )
 
 // withNodeLabels returns the offerings and the cluster with the labels that nodes have beyond those of their offerings: Cluster.Labels, and
 // the implied ones. It modifies neither argument.
 func withNodeLabels(offerings []capacity.Offering, c *Cluster) ([]capacity.Offering, *Cluster) {
-	keys := implied.KeysOf(c.Needs, c.Daemons)
+	keys := nodelabels.KeysOf(c.Needs, c.Daemons)
 	if len(keys)+len(c.Labels) == 0 {
 		return offerings, c
 	}
