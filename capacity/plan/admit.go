@@ -120,9 +120,9 @@ func (p *placement) limitByCordon(h *host, d *demand) int32 {
 	if !h.unschedulable() {
 		return manyPods
 	}
-	running, surveyed := p.in.Standing[h.machine.ID]
+	running, surveyed := h.machine.running, h.machine.surveyed
 	if !surveyed {
-		running = h.machine.Allotment.Pods
+		running = h.machine.planned
 	}
 	return running[d.ID] - h.podsOf(d)
 }
@@ -139,7 +139,7 @@ func (p *placement) roomOnNew(sh *shape, d *demand, rules check) int32 {
 }
 
 // carries reports whether a new node of the shape admits all pods of h, and is in the same domains for them.
-func carries(p *placement, sh *shape, h *host) bool {
+func (p *placement) carries(sh *shape, h *host) bool {
 	draft := host{node: node{shape: sh}, free: slices.Clone(sh.room)}
 	for _, l := range h.loads {
 		if p.room(&draft, l.demand, forEmptyNode|checkDaemons) < l.pods || !sh.sameDomains(h.shape, l.demand) {

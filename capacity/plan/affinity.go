@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -50,12 +49,10 @@ func (p *placement) runningIn(r *rule) sets.Set[string] {
 		return r.running
 	}
 	r.running = sets.New[string]()
-	for _, machines := range [][]Machine{p.in.Machines, p.in.Replaced} {
-		for i := range machines {
-			for d := range r.demands {
-				if value, labelled := machines[i].Labels[r.key]; labelled && p.in.Standing[machines[i].ID][d.ID] > 0 {
-					r.running.Insert(value)
-				}
+	for m := range p.allMachines() {
+		for d := range r.demands {
+			if value, labelled := m.labels[r.key]; labelled && m.running[d.ID] > 0 {
+				r.running.Insert(value)
 			}
 		}
 	}
@@ -97,12 +94,10 @@ func (d *demand) grouped() bool {
 
 // dissolveGroups takes demands out of such a group if a pod of its set runs, or if the group's first node has got none. The group selects a domain
 // with room for all pods. That choice is over then: the pods may run in each domain that has one, and the scheduler places the first.
-func dissolveGroups(demands map[string]*demand, in *Cluster) {
+func dissolveGroups(demands map[string]*demand, tried func(need string) bool) {
 	running := map[string]bool{}
 	begun := func(d *demand) bool {
-		return running[d.Profile.Joins[0].Set] || len(d.Others[d.Profile.Joins[0]]) > 0 ||
-			slices.ContainsFunc(in.Setbacks, func(b Setback) bool { return b.Need == d.ID }) ||
-			slices.ContainsFunc(in.Machines, func(m Machine) bool { return m.Settled && m.Allotment.Pods[d.ID] > 0 })
+		return running[d.Profile.Joins[0].Set] || len(d.Others[d.Profile.Joins[0]]) > 0 || tried(d.ID)
 	}
 	for _, d := range demands {
 		for _, m := range d.Sets {
@@ -127,58 +122,4 @@ func (p *placement) near(h *host, r *rule) (pods int32, applies bool) {
 		return 0, false
 	}
 	return pods, true
-}
-
-// joinAddedHosts makes room for up to want pods of d beside the pods that they have to share a node with, if the plan adds
-// that node: it takes a larger one. It returns how many pods it has placed.
-func (p *placer) joinAddedHosts(d *demand, want int32, w where) (placed int32) {
-	for i := len(p.machines); i < len(p.hosts) && placed < want; i++ {
-		h := p.hosts[i]
-		if h.pods == 0 || !w.allows(h.shape) || !h.shape.acceptsPods(d) {
-			continue
-		}
-		for n := min(want-placed, p.room(h, d, betweenPods)); n > 0; n /= 2 {
-			larger := func() *pool {
-				p.place(h, d, n)
-				return cheapestPool(p.placement, h, maxCost)
-			}
-			if p.improve(p.changingPool(i, larger)) {
-				placed += n
-				break
-			}
-		}
-	}
-	return placed
-}
-
-// whyApart returns which affinity or anti-affinity keeps pods of d off all new nodes that would accept them otherwise; empty if there is none.
-func (p *placement) whyApart(d *demand) string {
-	var blocked *host
-	for _, pl := range p.pools {
-		if p.roomOnNew(pl.shape, d, forEmptyNode) == 0 {
-			continue
-		}
-		blocked = newHost(pl)
-		if p.room(blocked, d, betweenPods) > 0 {
-			return ""
-		}
-	}
-	if blocked == nil {
-		return ""
-	}
-	for i := range d.joins {
-		r := &d.joins[i]
-		if len(r.demands)+len(r.others) == 0 && !slices.ContainsFunc(p.in.Daemons, func(daemon capacity.Daemon) bool { return slices.Contains(daemon.Sets, r.name) }) {
-			return "the affinity of the pods selects no other pod: start the selected pods, or correct the selector"
-		}
-		if joined := p.joined(blocked, r); !joined && r.key == hostnameKey {
-			return "the pods have to run on the node of a pod that their affinity selects, and no such node has room"
-		} else if !joined {
-			return fmt.Sprintf("the pods have to share %s with a pod that their affinity selects, and no new node would", r.key)
-		}
-	}
-	if slices.ContainsFunc(d.Profile.AntiAffinity, func(a capacity.AntiAffinity) bool { return a.TopologyKey != hostnameKey }) && len(d.avoids) == len(d.Profile.AntiAffinity) {
-		return "anti-affinity allows one pod of its set in each domain, and every domain has one"
-	}
-	return "anti-affinity between these pods and others excludes every new node"
 }

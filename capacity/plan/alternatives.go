@@ -9,36 +9,9 @@ const (
 	alternativePremium = 0.2
 )
 
-// family identifies the pools that the provider can launch in place of each other.
-type family struct {
-	interchangeable, domain string
-	tier                    int
-	menu                    *menu
-}
-
-func familyOf(pl *pool) family {
-	return family{pl.offering.Interchangeable, pl.domain, pl.tier, pl.menu}
-}
-
-// relatives returns the pools of a pool's family that are not avoided, the cheapest first.
-func (p *problem) relatives(of *pool) []*pool {
-	f := familyOf(of)
-	list, known := p.families[f]
-	if !known && f.interchangeable != "" {
-		for _, pl := range p.all {
-			if !pl.avoided && pl.occupied == nil && familyOf(pl) == f {
-				list = append(list, pl)
-			}
-		}
-		slices.SortFunc(list, cheapestFirst)
-		p.families[f] = list
-	}
-	return list
-}
-
 // mayReplace reports whether a node of the pool is as good for the pods of an added host as that host.
 func mayReplace(p *placement, pl *pool, h *host) bool {
-	return carries(p, pl.shape, h) && p.expectsAll(pl, h) && !h.has(func(d *demand) bool { return pl.shape.match(d) < h.shape.match(d) }) &&
+	return p.carries(pl.shape, h) && p.expectsAll(pl, h) && !h.has(func(d *demand) bool { return pl.shape.match(d) < h.shape.match(d) }) &&
 		(h.keeps == 0 || h.needed().within(pl.shape.room))
 }
 

@@ -173,15 +173,3 @@ func (c *choice) apply(pl *pool) *pool {
 	}
 	return c.copies[pl]
 }
-
-// dropUnwantedChoices gives added nodes the labels of their offering if the pods that wanted others have got another place.
-func dropUnwantedChoices(p *placement) {
-	for i, h := range p.hosts {
-		if !h.added() || h.pool.choice == nil || h.pool.choice.wantedBy(h.loads) {
-			continue
-		}
-		if plain := p.all[h.pool.index]; slices.Equal(plain.uses, h.pool.uses) && mayReplace(p, plain, h) {
-			p.improve(p.changingPool(i, func() *pool { return plain }))
-		}
-	}
-}

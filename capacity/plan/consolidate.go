@@ -10,9 +10,6 @@ import (
 const (
 	// minSaving is the least part of a cluster's cost that a consolidation has to save.
 	minSaving = 0.05
-	// spareRoom is the part of a machine that a consolidation leaves free if it has several kinds of pods: the scheduler may
-	// place them in another order than planned.
-	spareRoom = 0.05
 	// lostShare is the part of its pods, by cost, that a machine has to lose before pods that a consolidation has moved
 	// there may move again.
 	lostShare = 0.2
@@ -43,8 +40,8 @@ func (c consolidation) run(plan *Plan) {
 		return
 	}
 	plan.NeedsStanding = true
-	if review.Skip || !surveyed(c.placement) || !c.try(c.startFromSurvey) {
-		keepRetiring(c.placement)
+	if review.Skip || !c.surveyed() || !c.try(c.startFromSurvey) {
+		keepRetiring(c.placer)
 		return
 	}
 	effort := min(c.effort, maxSearch)
@@ -83,7 +80,7 @@ func (c consolidation) consolidate(plan *Plan) {
 		if h.busy {
 			continue
 		}
-		if used[h] = h.usedBy(h.worth()); h.lostEnough(used[h]) {
+		if used[h] = usedBy(h, h.worth()); lostEnough(h, used[h]) {
 			assign(c.placement, &h.keeps, 0)
 		} else if h.keeps > 0 {
 			assign(c.placement, &h.keeps, max(h.keeps, used[h]))
@@ -122,11 +119,11 @@ func (c consolidation) consolidate(plan *Plan) {
 	c.improve(revision{
 		pack:   func() bool { return repack(c.placement, spareRoom) },
 		better: func(outcome) bool { return minValuesCost(c.placement, c.addedHosts()...) <= more },
-		guards: []guard{keepsAllWidths(c.placement), passesRehearsal(c.placement)},
+		guards: []guard{c.keepsAllWidths(), passesRehearsal(c.placement)},
 	})
 	moving := c.shareSaving(bill - c.bill())
 	for _, h := range c.hosts {
-		mayGet := complete && !limited && !h.fits && !h.mustWait() && slices.ContainsFunc(moving, func(d *demand) bool { return c.room(h.withoutSpareRoom(), d, forAnyNode) > 0 })
+		mayGet := complete && !limited && !h.fits && !mustWait(h) && slices.ContainsFunc(moving, func(d *demand) bool { return c.room(h.withoutSpareRoom(), d, forAnyNode) > 0 })
 		if !h.leaving && !h.busy && h.pods > 0 && (mayGet || h.pods > before[h]) {
 			assign(c.placement, &h.keeps, max(h.keeps, used[h], 1))
 		}
@@ -141,7 +138,7 @@ func (c consolidation) shareSaving(saving float64) (moving []*demand) {
 	}
 	for _, h := range left {
 		assign(c.placement, &h.saving, max(saving, 0)*h.cost/cost)
-		for id := range c.in.Standing[h.machine.ID] {
+		for id := range h.machine.running {
 			if d := c.byID[id]; d != nil && !slices.Contains(moving, d) {
 				moving = append(moving, d)
 			}
@@ -153,7 +150,7 @@ func (c consolidation) shareSaving(saving float64) (moving []*demand) {
 // setTolls sets what each machine has to save to pay for its evictions.
 func (c consolidation) setTolls() {
 	for _, h := range c.hosts[:len(c.machines)] {
-		assign(c.placement, &h.toll, c.priceOfEvicting(h)/max(h.machine.SavingLasts, time.Second).Hours())
+		assign(c.placement, &h.toll, c.priceOfEvicting(h)/max(c.machineOf(h).SavingLasts, time.Second).Hours())
 	}
 }
 
@@ -165,8 +162,8 @@ func (c consolidation) repackingSaves() (saves bool) {
 	}
 	limit := (1 - minSaving) * c.price()
 	c.setTolls()
-	c.supposeVacated(leastUsed(c.hosts, (*host).movable), func() {
-		merge(c.placement, nil, math.MaxInt32)
+	c.supposeVacated(leastUsed(c.hosts, movable), func() {
+		merge(c.placer, nil, math.MaxInt32)
 		saves = c.price() <= limit
 	})
 	return saves
@@ -175,12 +172,12 @@ func (c consolidation) repackingSaves() (saves bool) {
 // keepReturned marks machines that return to service in the middle of a consolidation, because the scheduler has not packed the pods
 // as planned. They get evicted pods, which must not move again.
 func (c consolidation) keepReturned() {
-	draining := func(h *host) bool { return h.state() == MachineReclaiming && h.pods == 0 }
+	draining := func(h *host) bool { return h.state() == stateReclaiming && h.pods == 0 }
 	if !slices.ContainsFunc(c.hosts, draining) || !slices.ContainsFunc(c.hosts, func(h *host) bool { return h.keeps > 0 }) {
 		return
 	}
 	for _, h := range c.hosts {
-		if h.state() == MachineReclaiming && h.pods > 0 {
+		if h.state() == stateReclaiming && h.pods > 0 {
 			assign(c.placement, &h.keeps, 1)
 		}
 	}
@@ -237,27 +234,17 @@ func (c consolidation) startFromSurvey() bool {
 }
 
 // movable reports whether a consolidation may move the host's pods.
-func (h *host) movable() bool {
-	return !h.mustWait() && h.pods > 0 && h.keeps <= 0 && !h.has((*demand).grouped)
+func movable(h *host) bool {
+	return !mustWait(h) && h.pods > 0 && h.keeps <= 0 && !h.has((*demand).grouped)
 }
 
 // mustWait reports whether the host cannot be reclaimed yet: it is not settled, has a pod that must not move, was refused, or is a trial.
-func (h *host) mustWait() bool {
-	return !h.settled() || h.busy || h.tied || h.fixed || h.machine.ReclaimRefused || len(h.trial) > 0
-}
-
-// worth is the least that the host's pods would cost on other nodes. Pods of different demands can share the room that each leaves vacant.
-func (h *host) worth() (sum float64) {
-	var vacant float64
-	for _, l := range h.loads {
-		sum += float64(l.pods) * (l.demand.priceOn(h) - l.demand.vacant)
-		vacant = max(vacant, float64(l.pods)*l.demand.vacant)
-	}
-	return sum + vacant
+func mustWait(h *host) bool {
+	return !h.settled() || h.busy || h.tied || h.fixed || h.machine.reclaimRefused || len(h.trial) > 0
 }
 
 // usedBy returns the worth of pods in the unit of Allotment.Keeps: thousandths of the host's cost.
-func (h *host) usedBy(worth float64) int32 { return max(1, int32(min(1000*worth/h.cost, 1<<30))) }
+func usedBy(h *host, worth float64) int32 { return max(1, int32(min(1000*worth/h.cost, 1<<30))) }
 
 // lostEnough reports whether the host has lost so many pods that those which a consolidation has moved there may move again.
-func (h *host) lostEnough(used int32) bool { return float64(used) < (1-lostShare)*float64(h.keeps) }
+func lostEnough(h *host, used int32) bool { return float64(used) < (1-lostShare)*float64(h.keeps) }

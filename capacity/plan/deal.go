@@ -40,7 +40,7 @@ type cell struct {
 
 // newDealer returns a dealer for the hosts within w for which use returns true.
 func newDealer(p *placer, d *demand, w where, use func(*host) bool) *dealer {
-	k := &dealer{placer: p, demand: d, within: w, byDomain: newSkews(p.placement, d), byName: map[string]*cell{}, promises: math.MaxInt32}
+	k := &dealer{placer: p, demand: d, within: w, byDomain: p.newSkews(d), byName: map[string]*cell{}, promises: math.MaxInt32}
 	if d.hostSpread != nil {
 		k.byDomain, k.byHost = k.byDomain[:len(d.spreads)], k.byDomain[len(d.spreads)]
 	}
@@ -98,7 +98,7 @@ func (k *dealer) offerPools(want int32, thrifty bool) {
 		}
 		c.stock = saturate(int64(c.stock) + int64(o.per)*int64(k.launchable(o.pool)))
 		for i, v := range c.values {
-			offered[i][v] = offered[i][v] || o.pool.occupied == nil && k.failures(o.pool) == 0
+			offered[i][v] = offered[i][v] || o.pool.occupied == nil && k.in.failures(o.pool) == 0
 		}
 	}
 	for i, s := range k.byDomain {

@@ -35,10 +35,10 @@ func (pl *pool) traits() []label {
 	return traits
 }
 
-func weigh(p *placement, d *demand) evidence {
+func (p *placement) weigh(d *demand) evidence {
 	s, e := &p.of(d).setbacks, evidence{runs: map[poolName]bool{}, suspect: map[label]bool{}, suspects: map[*pool]int{}}
 	for _, h := range p.hosts {
-		if pods, known := p.in.Standing[h.machine.ID]; h.pool != nil && (pods[d.ID] > 0 || !known && h.settled() && h.podsOf(d) > 0) {
+		if pods, known := h.machine.running, h.machine.surveyed; h.pool != nil && (pods[d.ID] > 0 || !known && h.settled() && h.podsOf(d) > 0) {
 			e.runs[h.at()] = true
 		}
 	}
@@ -95,25 +95,6 @@ func (s *setbacks) doubt(pl *pool) int {
 	return doubtUntried + s.suspects[pl]
 }
 
-// leastDoubtful keeps the options that are most likely to get pods of d. Unless pods wait for a search, an untried pool is as good as any.
-func (p *placement) leastDoubtful(d *demand, options []option) []option {
-	s := &p.of(d).setbacks
-	if !s.doubts() {
-		return options
-	}
-	if slices.ContainsFunc(options, func(o option) bool { return !s.dear(o.pool) && s.doubt(o.pool) < doubtFailed }) {
-		options = slices.DeleteFunc(options, func(o option) bool { return s.dear(o.pool) })
-	}
-	least := doubtFailed
-	for _, o := range options {
-		least = min(least, s.doubt(o.pool))
-	}
-	if s.need == nil {
-		least = max(least, doubtUntried)
-	}
-	return slices.DeleteFunc(options, func(o option) bool { return s.doubt(o.pool) > least })
-}
-
 // expectedOn returns how many more pods of d the scheduler can be expected to place on the host, if they fit.
 func (p *placement) expectedOn(h *host, d *demand) int32 {
 	s := &p.of(d).setbacks
@@ -130,7 +111,7 @@ func (p *placement) expectedOn(h *host, d *demand) int32 {
 	case s.need == nil && doubt <= doubtUntried:
 	case h.added() && (h.pods == 0 || h.podsOf(d) > 0):
 	// The scheduler has tried the Ready machines. Other pods' machines would be trials that no search has chosen.
-	case h.state() != MachineInFlight || doubt > doubtMixed:
+	case h.state() != stateInFlight || doubt > doubtMixed:
 		return 0
 	}
 	if b := s.pools[h.at()]; b != nil && (b.Pods > 0 || b.Closed) {
@@ -194,18 +175,6 @@ func (p *placement) probing(d *demand, pl *pool) (probe, running bool) {
 	})
 }
 
-// launchBlocked returns why no node is launched for d; empty if nodes may be launched. During the pause of a search, the closed
-// pools say where. So a pool that was not tried yet may be used as soon as it has stock: see paused.
-func (p *placement) launchBlocked(d *demand) string {
-	if p.noNewHeadroom && d.Headroom > 0 {
-		return "a limit is reached, and pods come first"
-	}
-	if s := &p.of(d).setbacks; s.need != nil && s.need.Closed && (d.unit.gang() || len(s.pools) == 0) {
-		return s.describe(d)
-	}
-	return ""
-}
-
 // waitsByRule reports whether a rule may keep pending pods of d from their places for now: the pods that it counts wait for machines
 // that are not settled, a drained node still counts as a domain, or its terminating pods repel them from its domain.
 // That such pods are pending says nothing about a machine.
@@ -218,21 +187,12 @@ func (p *placement) waitsByRule(d *demand) bool {
 	if len(counted) == 0 && !repelled {
 		return false
 	}
-	drained := 0 // the survey also has the machines that are being replaced or terminated
-	for _, pods := range p.in.Standing {
-		if len(pods) == 0 {
-			drained++
-		}
-	}
 	for _, h := range p.hosts[:len(p.machines)] {
-		if pods, known := p.in.Standing[h.machine.ID]; known && len(pods) == 0 && h.state() != MachineReclaiming {
-			drained--
-		}
 		if !h.settled() && h.has(func(other *demand) bool {
 			return p.open(h, other) > 0 && slices.ContainsFunc(counted, func(r rule) bool { return r.demands[other] })
 		}) {
 			return true
 		}
 	}
-	return drained > 0 && (d.spreadHard() || repelled)
+	return p.drained > 0 && (d.spreadHard() || repelled)
 }

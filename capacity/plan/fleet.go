@@ -147,7 +147,7 @@ func (f *fleet) divide(at poolName, stock int32) (got []int32, forRivals int64) 
 		var claims []claim
 		wanted := f.wanted[at][priority]
 		for i, n := range wanted {
-			claims = append(claims, claim{cluster: f.clusters[i], has: has[i] + got[i], want: n})
+			claims = append(claims, claim{cluster: f.clusters[i].party(), has: has[i] + got[i], want: n})
 		}
 		for _, r := range rivals[priority] {
 			claims = append(claims, r.claim(rivalsGot[r.ID]))
@@ -162,6 +162,10 @@ func (f *fleet) divide(at poolName, stock int32) (got []int32, forRivals int64) 
 		}
 	}
 	return got, forRivals
+}
+
+func (c *Cluster) party() *party {
+	return &party{ID: c.ID, Weight: c.Weight, Guaranteed: c.Guaranteed, ShortSince: c.ShortSince}
 }
 
 // finish repeats plans that together exceed the stock, and those of clusters that are short of machines while some are left.

@@ -32,7 +32,7 @@ func (p *planner) withdrawHeadroom() {
 	var idle []*host
 	for _, h := range p.hosts {
 		assign(p.placement, &h.noHeadroom, false)
-		if !h.added() && h.pool != nil && h.pods == 0 && h.keeps == 0 && !h.machine.ReclaimRefused {
+		if !h.added() && h.pool != nil && h.pods == 0 && h.keeps == 0 && !h.machine.reclaimRefused {
 			idle = append(idle, h)
 		}
 	}
@@ -74,7 +74,7 @@ func (p *planner) beyondLimits(units []*unit, idle []*host) []float64 {
 			}
 		}
 		raised := slices.Clone(p.left)
-		trial := &planner{placer: newPlacer(p.placement), lastHeadroom: p.lastHeadroom} // its reasons are not for the verdicts
+		trial := &planner{placer: newPlacer(p.placement, p.in, p.evictionPrice), lastHeadroom: p.lastHeadroom} // its reasons are not for the verdicts
 		for _, u := range units {
 			trial.serveUnit(u)
 		}

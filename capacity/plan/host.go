@@ -3,11 +3,17 @@ package plan
 import (
 	"cmp"
 	"slices"
+
+	corev1 "k8s.io/api/core/v1"
 )
+
+// spareRoom is the part of a machine that a consolidation leaves free if it has several kinds of pods: the scheduler may place them in
+// another order than planned.
+const spareRoom = 0.05
 
 // node is what does not change about a host.
 type node struct {
-	machine *Machine // nil for a node that this plan adds
+	machine *machine // nil for a node that this plan adds
 	pool    *pool    // nil for a machine whose pool is not offered any more
 	zone    int      // in problem.zones
 	shape   *shape
@@ -27,21 +33,21 @@ func (n *node) at() poolName {
 	if n.added() {
 		return n.pool.poolName
 	}
-	return poolName{n.machine.Offering, n.machine.Domain}
+	return n.machine.at
 }
 
-func (n *node) state() MachineState {
+func (n *node) state() machineState {
 	if n.added() {
-		return MachineInFlight
+		return stateInFlight
 	}
-	return n.machine.State
+	return n.machine.state
 }
 
-func (n *node) active() bool { return n.state() == MachineActive }
+func (n *node) active() bool { return n.state() == stateActive }
 
-func (n *node) unschedulable() bool { return !n.added() && n.machine.Unschedulable }
+func (n *node) unschedulable() bool { return !n.added() && n.machine.unschedulable }
 
-func (n *node) settled() bool { return n.active() && n.machine.Settled }
+func (n *node) settled() bool { return n.active() && n.machine.settled }
 
 // host is a machine, or a node that this plan adds, with the pods that are planned there.
 type host struct {
@@ -131,7 +137,7 @@ func (h *host) withoutSpareRoom() *host {
 }
 
 // reclaiming reports whether the machine is or will be reclaimed. It gets pods only if that saves a launch.
-func (h *host) reclaiming() bool { return h.leaving || h.state() == MachineReclaiming }
+func (h *host) reclaiming() bool { return h.leaving || h.state() == stateReclaiming }
 
 func (h *host) podsOf(d *demand) int32 {
 	for _, l := range h.loads {
@@ -158,7 +164,7 @@ func (h *host) has(is func(*demand) bool) bool {
 
 // awaits reports whether it is still open if the host gets pods of d.
 func (h *host) awaits(d *demand) bool {
-	return slices.Contains(h.trial, d) || !h.settled() && h.podsOf(d) > 0 && (h.added() || !h.machine.Reused)
+	return slices.Contains(h.trial, d) || !h.settled() && h.podsOf(d) > 0 && (h.added() || !h.machine.reused)
 }
 
 // onTrial reports whether the host is there only for pods that the scheduler has refused. Nothing else in the cluster waits for it.
@@ -223,7 +229,7 @@ func rank(hosts []*host, keep func(*host) bool, figure func(*host) float64, comp
 // nodes; the fullest first, so that empty hosts stay empty.
 func fullestFirst(hosts []*host, keep func(*host) bool) []ranked {
 	return rank(hosts, keep, (*host).used, func(a, b ranked) int {
-		return cmp.Or(trueFirst(b.added(), a.added()), trueFirst(b.state() == MachineInFlight, a.state() == MachineInFlight),
+		return cmp.Or(trueFirst(b.added(), a.added()), trueFirst(b.state() == stateInFlight, a.state() == stateInFlight),
 			cmp.Compare(b.rank, a.rank), cmp.Compare(a.shape.key, b.shape.key))
 	})
 }
@@ -238,3 +244,29 @@ func byRank(a, b ranked) int {
 }
 
 func everyHost(*host) bool { return true }
+
+func (n *node) zoneName() string { return n.shape.labels[corev1.LabelTopologyZone] }
+
+// worth is the least that the host's pods would cost on other nodes. Pods of different demands can share the room that each leaves vacant.
+func (h *host) worth() (sum float64) {
+	var vacant float64
+	for _, l := range h.loads {
+		sum += float64(l.pods) * (l.demand.priceOn(h) - l.demand.vacant)
+		vacant = max(vacant, float64(l.pods)*l.demand.vacant)
+	}
+	return sum + vacant
+}
+
+func totalCost(hosts []*host) (sum float64) {
+	for _, h := range hosts {
+		sum += h.cost
+	}
+	return sum
+}
+
+func including[T comparable](list []T, entry T) []T {
+	if slices.Contains(list, entry) {
+		return list
+	}
+	return append(list, entry)
+}

@@ -7,10 +7,10 @@ import (
 
 // keepLastPlan gives pods their places of the last plan, and adjusts these to the demand and to what the scheduler has done.
 // Headroom gets its places later.
-func (p *planner) keepLastPlan() { p.lastHeadroom = restoreAll(p.placement, &p.plan) }
+func (p *planner) keepLastPlan() { p.lastHeadroom = restoreAll(p.placer, &p.plan) }
 
 // restoreAll sets Setbacks and NeedsStanding of the plan, and returns where the last plan had headroom.
-func restoreAll(p *placement, plan *Plan) (headroom []hostLoad) {
+func restoreAll(p *placer, plan *Plan) (headroom []hostLoad) {
 	readSetbacks(p)
 	for _, h := range p.hosts {
 		headroom = restore(p, h, headroom)
@@ -18,30 +18,30 @@ func restoreAll(p *placement, plan *Plan) (headroom []hostLoad) {
 	// Running pods may use the room of headroom.
 	plan.NeedsStanding = len(headroom) > 0 || slices.ContainsFunc(p.hosts, mayDiffer)
 	// A target that has lost its own pods since the consolidation began is reclaimed instead. New machines have keeps of 1.
-	emptied := emptyMachines(p, func(h *host) bool { return h.keeps > 1 && shouldRunPods(h) })
+	emptied := emptyMachines(p.placement, func(h *host) bool { return h.keeps > 1 && shouldRunPods(h) })
 	for _, h := range p.hosts {
-		if h.leaving && mayMoveTo(p, h, emptied) {
-			assign(p, &h.leaving, false)
+		if h.leaving && mayMoveTo(p.placement, h, emptied) {
+			assign(p.placement, &h.leaving, false)
 			plan.NeedsStanding = true
 		}
 	}
 	// An empty machine is reason enough, as pods would be evicted to it.
 	// Rules between pods depend on where each pod runs, so with them the plan always follows the survey.
-	if surveyed(p) && (p.ruled || dependsOnPlaces(p) || plan.NeedsStanding && p.in.Correct || len(emptyMachines(p, shouldRunPods)) > 0) {
-		correct(p)
+	if p.surveyed() && (p.ruled || dependsOnPlaces(p.placement) || plan.NeedsStanding && p.in.Correct || len(emptyMachines(p.placement, shouldRunPods)) > 0) {
+		correct(p.placement)
 	}
 	for _, u := range p.units {
-		keepTogether(p, u)
+		keepTogether(p.placement, u)
 	}
 	for _, d := range p.demands {
-		shrink(p, d)
+		shrink(p.placement, d)
 		placeRunning(p, d)
 	}
-	verify(p)
+	p.verify()
 	plan.Setbacks = findSetbacks(p)
 	for _, h := range p.hosts {
 		if h.shrunk {
-			assign(p, &h.full, nil)
+			assign(p.placement, &h.full, nil)
 		}
 	}
 	return headroom
@@ -49,18 +49,18 @@ func restoreAll(p *placement, plan *Plan) (headroom []hostLoad) {
 
 // restore applies the machine's allotment, except its headroom, which it appends to the list. Pods that no longer fit,
 // because the node is smaller or the rules have changed, get new places later.
-func restore(p *placement, h *host, headroom []hostLoad) []hostLoad {
-	last := h.machine.Allotment
+func restore(p *placer, h *host, headroom []hostLoad) []hostLoad {
+	last := p.machineOf(h).Allotment
 	for _, id := range last.Full {
 		if d := p.byID[id]; d != nil {
-			assign(p, &h.full, append(h.full, d))
+			assign(p.placement, &h.full, append(h.full, d))
 		}
 	}
-	if h.state() == MachineReclaiming {
+	if h.state() == stateReclaiming {
 		return headroom
 	}
-	assign(p, &h.leaving, last.Leaving && !h.machine.ReclaimRefused)
-	assign(p, &h.keeps, last.Keeps)
+	assign(p.placement, &h.leaving, last.Leaving && !h.machine.reclaimRefused)
+	assign(p.placement, &h.keeps, last.Keeps)
 	loads := make([]load, 0, len(last.Pods))
 	for id, n := range last.Pods {
 		if d := p.byID[id]; d != nil && n > 0 {
@@ -68,8 +68,8 @@ func restore(p *placement, h *host, headroom []hostLoad) []hostLoad {
 		}
 	}
 	slices.SortFunc(loads, byDemand)
-	assign(p, &h.shrunk, len(loads) < len(last.Pods))
-	assign(p, &h.loads, loads[:0]) // place writes no entry before the loop has read it
+	assign(p.placement, &h.shrunk, len(loads) < len(last.Pods))
+	assign(p.placement, &h.loads, loads[:0]) // place writes no entry before the loop has read it
 	for _, l := range loads {
 		if l.demand.Headroom > 0 {
 			headroom = append(headroom, hostLoad{h, l})
@@ -92,7 +92,7 @@ func keepTogether(p *placement, u *unit) {
 
 // shrink removes pods that the demand no longer has. If rules depend on where its pods run, it removes the open places first.
 func shrink(p *placement, d *demand) {
-	if p.missing(d) < 0 && p.ruled && surveyed(p) {
+	if p.missing(d) < 0 && p.ruled && p.surveyed() {
 		shrinkBy(p, d, func(h *host) int32 { return p.open(h, d) })
 	}
 	if p.missing(d) < 0 {
@@ -131,7 +131,7 @@ func leastUsefulFirst(a, b ranked) int {
 	if a.added() || b.added() {
 		return trueFirst(a.added(), b.added())
 	}
-	return cmp.Or(trueFirst(!a.active(), !b.active()), cmp.Compare(a.rank, b.rank), cmp.Compare(b.cost, a.cost), cmp.Compare(b.machine.ID, a.machine.ID))
+	return cmp.Or(trueFirst(!a.active(), !b.active()), cmp.Compare(a.rank, b.rank), cmp.Compare(b.cost, a.cost), cmp.Compare(b.machine.id, a.machine.id))
 }
 
 // fullestDomain returns the domain with most pods among those with hosts in their queue, and how many pods it may lose

@@ -76,7 +76,7 @@ func (p *placer) choose(d *demand, want int32, w where, limit int32) (best optio
 // listOptions sets the options, each with the cost of one node.
 func (p *placer) listOptions(d *demand, want int32, w where, limit int32) {
 	p.options = p.options[:0]
-	for pl := range launchablePools(p.placement, load{demand: d}) {
+	for pl := range p.launchablePools(load{demand: d}) {
 		sh, stock := pl.shape, p.launchable(pl)
 		if pl.tier < w.tier || !pl.open(d.Profile.Priority) || !w.allows(sh) {
 			continue
@@ -107,4 +107,44 @@ func (p *placer) listRests() {
 			p.rests = append(slices.DeleteFunc(p.rests, func(r option) bool { return r.per <= o.per && r.cost >= o.cost }), o)
 		}
 	}
+}
+
+// leastDoubtful keeps the options that are most likely to get pods of d. Unless pods wait for a search, an untried pool is as good as any.
+func (p *placer) leastDoubtful(d *demand, options []option) []option {
+	s := &p.of(d).setbacks
+	if !s.doubts() {
+		return options
+	}
+	if slices.ContainsFunc(options, func(o option) bool { return !s.dear(o.pool) && s.doubt(o.pool) < doubtFailed }) {
+		options = slices.DeleteFunc(options, func(o option) bool { return s.dear(o.pool) })
+	}
+	least := doubtFailed
+	for _, o := range options {
+		least = min(least, s.doubt(o.pool))
+	}
+	if s.need == nil {
+		least = max(least, doubtUntried)
+	}
+	return slices.DeleteFunc(options, func(o option) bool { return s.doubt(o.pool) > least })
+}
+
+// launchBlocked returns why no node is launched for d; empty if nodes may be launched. During the pause of a search, the closed
+// pools say where. So a pool that was not tried yet may be used as soon as it has stock: see paused.
+func (p *placer) launchBlocked(d *demand) string {
+	if p.noNewHeadroom && d.Headroom > 0 {
+		return "a limit is reached, and pods come first"
+	}
+	if s := &p.of(d).setbacks; s.need != nil && s.need.Closed && (d.unit.gang() || len(s.pools) == 0) {
+		return whyPaused(s, d)
+	}
+	return ""
+}
+
+// highestTier keeps the options of the highest tier.
+func highestTier(options []option) []option {
+	tier := 0
+	for i := range options {
+		tier = max(tier, options[i].pool.tier)
+	}
+	return slices.DeleteFunc(options, func(o option) bool { return o.pool.tier < tier })
 }

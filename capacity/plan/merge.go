@@ -10,19 +10,19 @@ const maxMerged = 128
 
 // merge replaces a set of machines by a cheaper set of new ones for the same pods, if the Review asks for it. It tries the 2, 4, 8 and so on
 // machines that waste most, and takes the set that saves most after its tolls, if the guards accept it. Sets that launch at most step nodes come first.
-func merge(p *placement, left groupMoves, step int32, guards ...guard) {
+func merge(p *placer, left groupMoves, step int32, guards ...guard) {
 	// The target of an earlier consolidation may have room once its pods have arrived.
 	if p.in.Review == nil || !p.in.Review.Merge || slices.ContainsFunc(p.hosts, func(h *host) bool { return h.busy && h.keeps > 0 && h.pods > 0 }) {
 		return
 	}
 	mergeable := func(h *host) bool {
-		return h.movable() && left.allows(h) && !h.prepaid && h.toll < h.cost/2 &&
+		return movable(h) && left.allows(h) && !h.prepaid && h.toll < h.cost/2 &&
 			!h.has(func(d *demand) bool { return !p.interchangeable(d) || p.of(d).need != nil })
 	}
 	sources := leastUsed(p.hosts, mergeable)
 	var found []merger
 	for size, last := 2, 1; size <= maxMerged && last < len(sources); size *= 2 {
-		m := newMerger(p, sources[:min(size, len(sources))])
+		m := newMerger(p.placement, sources[:min(size, len(sources))])
 		if len(m.replaced) <= last || m.dependsOnLuck() {
 			break
 		}
@@ -36,7 +36,7 @@ func merge(p *placement, left groupMoves, step int32, guards ...guard) {
 	})
 	for _, m := range found {
 		r := m.revision()
-		r.guards = append(slices.Clip(guards), keepsAllWidths(p))
+		r.guards = append(slices.Clip(guards), p.keepsAllWidths())
 		if p.improve(r) {
 			return
 		}
@@ -70,7 +70,7 @@ func (m *merger) dependsOnLuck() bool {
 	for _, l := range m.pods {
 		pods += l.pods
 	}
-	return m.p.in.IgnoresPlans && len(m.pods) > 1 && pods > maxRehearsed
+	return m.p.ignoresPlans && len(m.pods) > 1 && pods > maxRehearsed
 }
 
 // solve reports whether there are new nodes that pay for the evictions. It compares only the offerings' prices, without Cluster.NodeCost.
@@ -78,7 +78,7 @@ func (m *merger) solve() bool {
 	found := m.packing.solve() != nil
 	before, toll, least := m.limit-m.p.nodePrice*float64(len(m.replaced)), 0.0, 0.0
 	for _, h := range m.replaced {
-		toll, least = toll+h.toll, least+h.leastShare()*(h.cost-m.p.nodePrice)
+		toll, least = toll+h.toll, least+leastShare(h)*(h.cost-m.p.nodePrice)
 	}
 	saving := before - m.cost + m.p.nodePrice*float64(len(m.hosts)) - minValuesCost(m.p, m.hosts...)
 	m.gain = saving - toll
@@ -111,6 +111,6 @@ func (m *merger) revision() revision {
 
 // becomes reports whether a machine can take the place of a new node without losing a pod.
 func (m *merger) becomes(h, draft *host) bool {
-	return h.at().offeringName == draft.at().offeringName && h.pool != nil && h.pool.price <= draft.pool.price && carries(m.p, h.shape, draft) &&
+	return h.at().offeringName == draft.at().offeringName && h.pool != nil && h.pool.price <= draft.pool.price && m.p.carries(h.shape, draft) &&
 		!slices.ContainsFunc(h.loads, func(l load) bool { return l.pods > draft.podsOf(l.demand) })
 }

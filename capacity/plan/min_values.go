@@ -85,7 +85,7 @@ func meetMinValues(p *placement) (changed bool) {
 			p.dropEmpty()
 			return found
 		}
-		if p.improve(revision{removes: []*host{h}, pack: pack, guards: []guard{breaksNoRule(p)}}) {
+		if p.improve(revision{removes: []*host{h}, pack: pack, guards: []guard{p.breaksNoRule()}}) {
 			changed = true
 		}
 	}

@@ -11,10 +11,10 @@ import (
 // minExchange is the least part of a machine's cost that has to be saved if new machines replace it.
 const minExchange = 0.1
 
-// leastSaving is how much moving the host's pods has to save per hour.
-func (h *host) leastSaving() float64 { return max(h.leastShare()*h.cost, h.toll) }
+// leastSavingOf is how much moving the host's pods has to save per hour.
+func leastSavingOf(h *host) float64 { return max(leastShare(h)*h.cost, h.toll) }
 
-func (h *host) leastShare() float64 {
+func leastShare(h *host) float64 {
 	if h.spot() && !h.added() {
 		return minSpotExchange
 	}
@@ -52,15 +52,15 @@ func (m *mover) vacate(from *host, launch bool, guards ...guard) bool {
 		return false
 	}
 	loads := slices.SortedFunc(slices.Values(from.loads), byDemand)
-	keepsSpreads := keepsWidths
-	if from.added() && len(m.in.Replaced) == 0 {
-		keepsSpreads = keepsCheapSpreads
+	keepsSpreads := m.keepsWidths
+	if from.added() && len(m.replaced) == 0 {
+		keepsSpreads = m.keepsCheapSpreads
 	}
 	return m.improve(revision{
 		removes: []*host{from},
 		pack:    func() bool { return m.moveAll(from, loads, launch) },
-		better:  func(o outcome) bool { return m.saving(from, loads, o) >= from.leastSaving() },
-		guards:  append([]guard{keepsSpotApart(m.placement, from, loads), keepsSpreads(m.placement, loads)}, guards...),
+		better:  func(o outcome) bool { return m.saving(from, loads, o) >= leastSavingOf(from) },
+		guards:  append([]guard{keepsSpotApart(m.placement, from, loads), keepsSpreads(loads)}, guards...),
 	})
 }
 
@@ -121,7 +121,7 @@ func (m *mover) vacateWithSpareNodes(from *host, n int, guards ...guard) bool {
 		}
 		return true
 	}
-	saves := func(o outcome) bool { return totalCost(o.launched()) <= from.cost-from.leastSaving() }
+	saves := func(o outcome) bool { return totalCost(o.launched()) <= from.cost-leastSavingOf(from) }
 	return m.improve(revision{pack: pack, better: saves, guards: guards})
 }
 
@@ -151,7 +151,7 @@ func (m *mover) moveSpread(from *host, l load, launch bool) (rest int32) {
 	}
 	w := l.demand.domainsOf(from, keys...)
 	w.tier = from.tier
-	k := newDealer(m.placer, l.demand, w, func(h *host) bool { return h.takesPodsOf(from) })
+	k := newDealer(m.placer, l.demand, w, func(h *host) bool { return takesPodsOf(h, from) })
 	if k.byHost != nil && !from.added() {
 		k.byHost.hosts = append(k.byHost.hosts, from)
 		k.byHost.setFloor()
@@ -168,7 +168,7 @@ func (m *mover) moveSpread(from *host, l load, launch bool) (rest int32) {
 
 // takesPodsOf reports whether moving pods to the host can save anything. An empty host would be reclaimed, so it has to be cheaper.
 // Pods do not move to a new node of a lower tier, or from a prepaid node to one that is billed.
-func (h *host) takesPodsOf(from *host) bool {
+func takesPodsOf(h *host, from *host) bool {
 	if h.added() && h.tier < from.tier || from.prepaid && !h.prepaid {
 		return false
 	}
@@ -191,7 +191,7 @@ func (m *mover) moveToFreeRoom(from *host, l load, w where) (rest int32) {
 			h, m.visited = m.to[i].host, append(m.visited, i)
 		}
 		n := min(rest, m.room(h, l.demand, forNewPods))
-		if n == 0 || !h.takesPodsOf(from) || !w.allows(h.shape) {
+		if n == 0 || !takesPodsOf(h, from) || !w.allows(h.shape) {
 			continue
 		}
 		m.place(h, l.demand, n)
@@ -206,7 +206,7 @@ func (m *mover) exchange(from *host, guards ...guard) bool {
 	if slices.ContainsFunc(from.loads, m.blocksExchange) {
 		return false
 	}
-	limit := from.cost - from.leastSaving()
+	limit := from.cost - leastSavingOf(from)
 	pack := func() bool {
 		pl := cheaperPool(m.placement, from, limit)
 		if pl != nil {
@@ -224,43 +224,9 @@ func (m *mover) exchange(from *host, guards ...guard) bool {
 // blocksExchange reports whether a hard spread by host name keeps the pods from moving to one node. They move one by one, and only the last one
 // may wait until the old node is gone. Before that, the new node has all but one, and the old node one.
 func (m *mover) blocksExchange(l load) bool {
-	return slices.ContainsFunc(newSkews(m.placement, l.demand), func(k *skew) bool {
+	return slices.ContainsFunc(m.newSkews(l.demand), func(k *skew) bool {
 		return k.key == hostnameKey && (l.pods-k.least() > k.MaxSkew || !k.HonorTaints && l.pods-2 > k.MaxSkew)
 	})
-}
-
-// movableShare is how full a new node may be for emptyAddedHosts to try it. The pods of fuller nodes rarely fit on others.
-const movableShare = 0.5
-
-// emptyAddedHosts moves the pods of little used new nodes to other hosts. Free room only becomes less, so each node is tried once.
-func emptyAddedHosts(p *placer) {
-	movable := func(h *host) bool { return !h.chosen && h.pods > 0 && h.used() <= movableShare }
-	sources := rank(p.addedHosts(), movable, (*host).used, func(a, b ranked) int {
-		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(b.cost, a.cost), cmp.Compare(a.shape.key, b.shape.key))
-	})
-	if len(sources) == 0 {
-		return
-	}
-	m := newMover(p)
-	for _, h := range sources {
-		if movable(h.host) {
-			m.vacate(h.host, false)
-		}
-	}
-}
-
-// downsizeAddedHosts replaces each new node by a cheaper one for the same pods, if there is one. It reports whether there was any.
-func downsizeAddedHosts(p *placement) (changed bool) {
-	for i, h := range p.hosts {
-		if !h.added() || h.chosen || h.spread {
-			continue
-		}
-		cheaper := func() *pool { return cheaperPool(p, h, h.cost) }
-		if p.improve(p.changingPool(i, cheaper)) {
-			changed = true
-		}
-	}
-	return changed
 }
 
 // cheaperPool returns the pool with the cheapest nodes that can run the pods of h in the same domains; nil if none costs
@@ -282,14 +248,14 @@ func cheapestPool(p *placement, h *host, limit float64) (best *pool) {
 	if !h.added() {
 		tier = p.tiers - 1
 		for _, l := range h.loads {
-			tier = min(tier, tierFor(p, h, l))
+			tier = min(tier, p.tierFor(h, l))
 		}
 	}
-	for pl := range launchablePools(p, h.loads...) {
+	for pl := range p.launchablePools(h.loads...) {
 		if pl.cost > limit || pl.tier < tier || !needed.within(pl.shape.capacity) || !pl.open(priority) {
 			continue
 		}
-		if c := p.priceFor(pl.cost, pl.shape, h.loads...); (pl.tier > tier || c < least || c == least && pl.zone == h.zone && best.zone != h.zone) && carries(p, pl.shape, h) && p.expectsAll(pl, h) {
+		if c := p.priceFor(pl.cost, pl.shape, h.loads...); (pl.tier > tier || c < least || c == least && pl.zone == h.zone && best.zone != h.zone) && p.carries(pl.shape, h) && p.expectsAll(pl, h) {
 			best, least, tier = pl, c, pl.tier
 		}
 	}

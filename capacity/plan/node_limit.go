@@ -5,19 +5,6 @@ import "slices"
 // Nodes are chosen by price, which may spend a limit on the number of machines on small ones. The methods in this file take larger nodes
 // in place of those that the plan adds, for pods that such a limit leaves without a place.
 
-// atNodeLimit reports whether an added host counts for a limit on the number of machines that is used up.
-func (p *placement) atNodeLimit(h *host) bool { return p.leavesFewerNodes(h, 1) }
-
-// leavesFewerNodes reports whether such a limit allows fewer than n further nodes like h. A limit for one offering does not count, as that has one size.
-func (p *placement) leavesFewerNodes(h *host, n int) bool {
-	for j, part := range h.pool.uses {
-		if l := &p.in.Limits[j]; l.Unit == UnitMachines && l.Offering == "" && part > 0 && p.left[j]+tiny < float64(n) {
-			return true
-		}
-	}
-	return false
-}
-
 // maxRefusals is how many hosts may fail to give way to a demand before it gives up.
 const maxRefusals = 3
 
@@ -31,7 +18,7 @@ func (p *placer) putAtNodeLimit(d *demand, w where) {
 	}
 	p.putOnLargerNodes(d, p.missing(d), w)
 	// Pods that no such node accepts need one of their own.
-	mayGiveWay := func(h *host) bool { return p.atNodeLimit(h) && !p.staysAsItIs(h) && h.podsOf(d) == 0 }
+	mayGiveWay := func(h *host) bool { return p.atNodeLimit(h) && !staysAsItIs(p.placement, h) && h.podsOf(d) == 0 }
 	for refusals := 0; refusals < maxRefusals && p.missing(d) > 0 && p.spendOnPut(); {
 		hosts := rank(p.addedHosts(), mayGiveWay, (*host).worth, byRank)
 		if len(hosts) <= refusals {
@@ -39,15 +26,15 @@ func (p *placer) putAtNodeLimit(d *demand, w where) {
 		}
 		h := hosts[refusals].host
 		pack := func() bool { return p.takePlaceOf(h, d, w) }
-		if !p.improve(revision{removes: []*host{h}, pack: pack, guards: []guard{keepsWidths(p.placement, h.loads)}}) {
+		if !p.improve(revision{removes: []*host{h}, pack: pack, guards: []guard{p.keepsWidths(h.loads)}}) {
 			refusals++
 		}
 	}
 }
 
 // inStock reports whether a pod of d would get a new node if there were no limits.
-func (p *placement) inStock(d *demand, w where) bool {
-	for pl := range acceptingPools(p.problem, d) {
+func (p *placer) inStock(d *demand, w where) bool {
+	for pl := range p.acceptingPools(d) {
 		if sh := pl.shape; p.stock[pl.index] > 0 && w.allows(sh) && p.roomOnNew(sh, d, forEmptyNode|betweenPods) > 0 {
 			return true
 		}
@@ -128,7 +115,7 @@ func (p *placer) takePlaceOf(h *host, d *demand, w where) bool {
 }
 
 // limitReached returns the reason for pods of d that the limit with an index keeps from a node.
-func (p *placement) limitReached(j int, d *demand) string {
+func (p *placer) limitReached(j int, d *demand) string {
 	l := &p.in.Limits[j]
 	why := "limit reached: " + l.Text
 	runs := func(n node) bool { return n.active() && n.pool != nil && n.pool.uses[j] > 0 }

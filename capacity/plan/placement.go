@@ -1,8 +1,6 @@
 package plan
 
-import (
-	"slices"
-)
+import "slices"
 
 // placement is the plan while it is made: which hosts there are, which pods they have, and what is left of stock and limits.
 // Only the methods in this file and the function assign change it, so that try can undo every change.
@@ -52,8 +50,8 @@ func newPlacement(in *problem) *placement {
 	for _, pl := range p.all {
 		p.stock = append(p.stock, pl.available)
 	}
-	for _, l := range p.in.Limits {
-		p.left = append(p.left, l.Left)
+	for _, l := range p.limits {
+		p.left = append(p.left, l.left)
 	}
 	for _, d := range p.demands {
 		if len(d.domainKeys) > 0 {

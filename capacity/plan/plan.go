@@ -60,7 +60,7 @@ func (p *planner) placePods() {
 // packNewNodes replaces the new nodes by cheaper ones for the same pods.
 func (p *planner) packNewNodes() {
 	evenly := func() bool { return useOneOffering(p.placement) }
-	if p.in.IgnoresPlans && p.improve(revision{pack: evenly, guards: []guard{keepsReplacedWidths(p.placement)}}) {
+	if p.ignoresPlans && p.improve(revision{pack: evenly, guards: []guard{p.keepsReplacedWidths()}}) {
 		p.serve() // the stock has changed
 	}
 	p.shareNodes()
@@ -84,5 +84,20 @@ func (p *planner) consolidate() {
 	if p.plan.Wasteful {
 		dropUnwantedChoices(p.placement)
 		spreadSpot(p.placement)
+	}
+}
+
+// shareNodes regroups the added hosts. The new ones leave other room, stock and limits, so it repeats that while further pods get a place.
+func (p *planner) shareNodes() {
+	for range attempts {
+		missing := p.allMissing()
+		replaced := regroup(p.placement)
+		if !replaced || missing == 0 {
+			return
+		}
+		p.serve()
+		if p.allMissing() >= missing {
+			return
+		}
 	}
 }

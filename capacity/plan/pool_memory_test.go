@@ -27,7 +27,7 @@ func TestTheSizeOfAPoolDoesNotGrowWithTheLimits(t *testing.T) {
 		return int(stats.HeapAlloc)
 	}
 	before := live()
-	p := newProblem(offerings, in)
+	p := prepare(offerings, in).problem
 	used := live() - before
 	if each := used / len(p.all); each > 256 {
 		t.Errorf("a pool takes %d bytes, want at most 256", each)

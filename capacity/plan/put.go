@@ -1,13 +1,13 @@
 package plan
 
-import (
-	"cmp"
-	"slices"
-)
+import "cmp"
 
-// placer places pods of one demand at a time.
+// placer is a placement together with the input of Make. It places pods of one demand at a time.
 type placer struct {
 	*placement
+	in *Cluster
+	// evictionPrice is that of an ordinary pod.
+	evictionPrice float64
 	// reasons say why pods got no place, by demand.index. They remain if the attempt is undone.
 	reasons []reason
 	// options and rests are buffers of choose.
@@ -23,62 +23,14 @@ type reason struct {
 	fewValues string
 }
 
-func newPlacer(p *placement) *placer {
-	return &placer{placement: p, reasons: make([]reason, len(p.demands)), enlarging: budget{effort: maxEffort / 2}}
+func newPlacer(p *placement, in *Cluster, evictionPrice float64) *placer {
+	return &placer{placement: p, in: in, evictionPrice: evictionPrice, reasons: make([]reason, len(p.demands)), enlarging: budget{effort: maxEffort / 2}}
 }
 
-// budget bounds the time of one plan.
-type budget struct {
-	effort int // how many more needs and hosts may be examined in search of a cheaper plan
-	visits int // how many more hosts and offerings may be examined to place needs
-}
-
-// maxEffort bounds the search for lower costs. Without further search a plan may use more nodes than necessary.
-const maxEffort = 100_000_000
-
-// maxVisits bounds how often the plan of one cluster may examine a host or an offering to place a need. 10,000 shapes of
-// pods on 10,000 machines take far less. Needs that remain then get no place; they have the lowest priority.
-const maxVisits = 1_000_000_000
+// machineOf returns the input for a host that exists or is on its way.
+func (p *placer) machineOf(h *host) *Machine { return &p.in.Machines[h.machine.index] }
 
 const tooManyKinds = "the cluster has too many kinds of pods and machines for one plan; those of higher priority were served first"
-
-// spend subtracts n from the effort. It returns false if nothing was left.
-func (b *budget) spend(n int) bool {
-	if b.effort <= 0 {
-		return false
-	}
-	b.effort -= n
-	return true
-}
-
-// label is a node label.
-type label struct{ key, value string }
-
-// where restricts placement to nodes with all the labels, or to one host.
-type where struct {
-	labels []label
-	host   *host
-	// tier is the lowest one of nodes that are filled or launched.
-	tier int
-}
-
-func (w where) with(key, value string) where {
-	return where{labels: append(slices.Clip(w.labels), label{key, value}), host: w.host, tier: w.tier}
-}
-
-func (w where) allows(sh *shape) bool {
-	return !slices.ContainsFunc(w.labels, func(l label) bool { return sh.labels[l.key] != l.value })
-}
-
-// among returns those of the hosts that w may allow.
-func (w where) among(hosts []*host) []*host {
-	if w.host != nil {
-		return []*host{w.host}
-	}
-	return hosts
-}
-
-func (w where) text() string { return join(w.labels, "/", func(l label) string { return l.value }) }
 
 // put places up to want pods of d within w, and returns how many it has placed. It uses free room first, then machines that
 // are being reclaimed, then new nodes.
@@ -164,4 +116,26 @@ func (p *placer) estimate(place func() int32) estimate {
 		}
 	})
 	return e
+}
+
+// joinAddedHosts makes room for up to want pods of d beside the pods that they have to share a node with, if the plan adds
+// that node: it takes a larger one. It returns how many pods it has placed.
+func (p *placer) joinAddedHosts(d *demand, want int32, w where) (placed int32) {
+	for i := len(p.machines); i < len(p.hosts) && placed < want; i++ {
+		h := p.hosts[i]
+		if h.pods == 0 || !w.allows(h.shape) || !h.shape.acceptsPods(d) {
+			continue
+		}
+		for n := min(want-placed, p.room(h, d, betweenPods)); n > 0; n /= 2 {
+			larger := func() *pool {
+				p.place(h, d, n)
+				return cheapestPool(p.placement, h, maxCost)
+			}
+			if p.improve(p.changingPool(i, larger)) {
+				placed += n
+				break
+			}
+		}
+	}
+	return placed
 }

@@ -10,17 +10,17 @@ import (
 
 // reclaimSurplus adds reclaims for machines without pods, and cancels those on their way. Offerings that the plan launches
 // are not reclaimed at the same time, except machines that a consolidation vacates. Trials stay until their result is known.
-func reclaimSurplus(p *placement, plan *Plan) {
+func reclaimSurplus(p *placer, plan *Plan) {
 	launched := map[string]bool{}
 	chosen := map[poolName]bool{} // the plan has selected certain machines
 	moves := map[poolName]bool{}  // the surplus includes one of them
 	waits := false                // machines that pods will move to are not Ready yet
 	// The machines that were launched for a consolidation stay until it ends, as the scheduler may not pack the last pods as planned.
-	moving := slices.ContainsFunc(p.hosts[:len(p.machines)], func(h *host) bool { return h.reclaiming() && len(p.in.Standing[h.machine.ID]) > 0 })
+	moving := slices.ContainsFunc(p.hosts[:len(p.machines)], func(h *host) bool { return h.reclaiming() && len(h.machine.running) > 0 })
 	awaitsPods := func(h *host) bool { return moving && h.keeps == 1 && h.active() && !h.leaving }
-	empty := emptyMachines(p, func(h *host) bool { return h.pods == 0 && !h.machine.ReclaimRefused && !awaitsPods(h) })
+	empty := emptyMachines(p.placement, func(h *host) bool { return h.pods == 0 && !h.machine.reclaimRefused && !awaitsPods(h) })
 	for _, h := range p.hosts {
-		waits = waits || h.keeps > 0 && h.state() == MachineInFlight
+		waits = waits || h.keeps > 0 && h.state() == stateInFlight
 		if h.added() {
 			// Pods that stay pending may be those that a consolidation has moved.
 			waits = waits || len(h.trial) > 0 || h.has(func(d *demand) bool { return p.of(d).unused })
@@ -30,9 +30,9 @@ func reclaimSurplus(p *placement, plan *Plan) {
 		}
 	}
 	surplus, candidates, active := map[poolName][]string{}, map[poolName][]string{}, map[poolName]int{}
-	watched, saving := witnesses(p), map[poolName]float64{}
+	watched, saving := witnesses(p.placement), map[poolName]float64{}
 	for _, h := range p.hosts[:len(p.machines)] {
-		m, at := h.machine, h.at()
+		m, at := p.machineOf(h), h.at()
 		if len(h.trial) > 0 || watched[h] || h.pods == 0 && awaitsPods(h) {
 			plan.NeedsStanding = true
 			continue
@@ -42,7 +42,7 @@ func reclaimSurplus(p *placement, plan *Plan) {
 		}
 		free := h.pods == 0
 		if free && h.active() {
-			free, plan.NeedsStanding = (h.keeps == 0 || !keepsMovedPods(p.problem, h)) && !evictsUnpaid(p.problem, h), true
+			free, plan.NeedsStanding = (h.keeps == 0 || !keepsMovedPods(p.problem, h)) && !evictsUnpaid(p, h), true
 		}
 		if m.State == MachineInFlight {
 			if free && !p.in.Held {
@@ -50,12 +50,12 @@ func reclaimSurplus(p *placement, plan *Plan) {
 			}
 			continue
 		}
-		if active[at]++; !free && (chosen[at] || h.keeps > 0) || h.leaving && (waits || mayMoveTo(p, h, empty)) {
+		if active[at]++; !free && (chosen[at] || h.keeps > 0) || h.leaving && (waits || mayMoveTo(p.placement, h, empty)) {
 			continue
 		}
 		if candidates[at] = append(candidates[at], m.ID); free {
 			surplus[at], moves[at] = append(surplus[at], m.ID), moves[at] || h.leaving
-			saving[at] += savingOf(p.problem, h)
+			saving[at] += savingOf(p, h)
 		}
 	}
 	for _, at := range slices.SortedFunc(maps.Keys(surplus), poolName.compare) {
@@ -81,18 +81,18 @@ func reclaimSurplus(p *placement, plan *Plan) {
 }
 
 // evictsUnpaid reports whether pods run on a machine without planned pods, although no consolidation has paid for their eviction.
-func evictsUnpaid(p *problem, h *host) bool { return !h.leaving && p.priceOfEvicting(h) > 0 }
+func evictsUnpaid(p *placer, h *host) bool { return !h.leaving && p.priceOfEvicting(h) > 0 }
 
 // targets returns the planned pods of the machines that have a free place for a need whose pods run on one of the sources.
-func targets(p *placement, sources []string) map[string]map[string]int32 {
+func targets(p *placer, sources []string) map[string]map[string]int32 {
 	moving, out := map[string]int32{}, map[string]map[string]int32{}
 	for _, id := range sources {
 		maps.Copy(moving, p.in.Standing[id])
 	}
 	for _, h := range p.hosts[:len(p.machines)] {
-		running := p.in.Standing[h.machine.ID]
+		running := h.machine.running
 		if h.has(func(d *demand) bool { return moving[d.ID] > 0 && h.podsOf(d) > running[d.ID] }) {
-			out[h.machine.ID] = h.allotment().Pods
+			out[h.machine.id] = allotmentOf(h).Pods
 		}
 	}
 	return out
@@ -101,7 +101,7 @@ func targets(p *placement, sources []string) map[string]map[string]int32 {
 // keepsMovedPods reports whether pods that a consolidation has moved to the machine still run there, although the plan has them elsewhere
 // now. They stay until the machine has lost enough of its pods. If it is unknown which pods run there, a later plan decides.
 func keepsMovedPods(p *problem, h *host) bool {
-	pods, known := p.in.Standing[h.machine.ID]
+	pods, known := h.machine.running, h.machine.surveyed
 	worth := 0.0
 	for _, id := range sorted(pods) {
 		d := p.byID[id]
@@ -110,5 +110,5 @@ func keepsMovedPods(p *problem, h *host) bool {
 		}
 		worth += float64(pods[id]) * d.priceOn(h)
 	}
-	return !known || len(pods) > 0 && !h.lostEnough(h.usedBy(worth))
+	return !known || len(pods) > 0 && !lostEnough(h, usedBy(h, worth))
 }

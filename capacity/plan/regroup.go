@@ -18,24 +18,9 @@ const (
 	effortForAllBatches = 12_000_000
 )
 
-// shareNodes regroups the added hosts. The new ones leave other room, stock and limits, so it repeats that while further pods get a place.
-func (p *planner) shareNodes() {
-	for range attempts {
-		missing := p.allMissing()
-		replaced := p.regroup()
-		if !replaced || missing == 0 {
-			return
-		}
-		p.serve()
-		if p.allMissing() >= missing {
-			return
-		}
-	}
-}
-
 // regroup replaces added hosts by others for the same pods that cost less, or keep them further apart. It reports whether it has replaced any.
-func (p *placement) regroup() bool {
-	batches := p.batches()
+func regroup(p *placement) bool {
+	batches := batchesOf(p)
 	if len(batches) == 0 {
 		return false
 	}
@@ -44,21 +29,21 @@ func (p *placement) regroup() bool {
 	if len(batches) > 1 {
 		changed := false
 		pass := func() bool {
-			changed = p.replaceBatches(batches, effort, func() []guard { return nil })
+			changed = replaceBatches(p, batches, effort, func() []guard { return nil })
 			return true
 		}
-		if p.improve(revision{pack: pass, guards: p.guardsOfRules()}) {
+		if p.improve(revision{pack: pass, guards: guardsOfRules(p)}) {
 			return changed
 		}
 	}
-	return p.replaceBatches(batches, effort, p.guardsOfRules)
+	return replaceBatches(p, batches, effort, func() []guard { return guardsOfRules(p) })
 }
 
 // guardsOfRules returns the guards for a packer that does not know all rules between pods.
-func (p *placement) guardsOfRules() []guard { return []guard{keepsAllWidths(p), keepsAllowedPlaces(p)} }
+func guardsOfRules(p *placement) []guard { return []guard{p.keepsAllWidths(), p.keepsAllowedPlaces()} }
 
 // replaceBatches replaces each batch by its first proposal that the guards accept.
-func (p *placement) replaceBatches(batches [][]*host, effort int, guards func() []guard) (changed bool) {
+func replaceBatches(p *placement, batches [][]*host, effort int, guards func() []guard) (changed bool) {
 	for _, hosts := range batches {
 		for _, drafts := range newBatch(p, hosts).proposals(effort) {
 			r := p.replacing(hosts, func() []*host { return drafts })
@@ -72,10 +57,10 @@ func (p *placement) replaceBatches(batches [][]*host, effort int, guards func() 
 	return changed
 }
 
-// batches divides the added hosts that may be replaced. The hosts of a batch have the same tier and choice of labels.
-func (p *placement) batches() (batches [][]*host) {
-	for _, part := range partsOf(slices.DeleteFunc(slices.Clone(p.addedHosts()), p.staysAsItIs)) {
-		hosts, pods := p.worthRegrouping(part)
+// batchesOf divides the added hosts that may be replaced. The hosts of a batch have the same tier and choice of labels.
+func batchesOf(p *placement) (batches [][]*host) {
+	for _, part := range partsOf(slices.DeleteFunc(slices.Clone(p.addedHosts()), func(h *host) bool { return staysAsItIs(p, h) })) {
+		hosts, pods := worthRegrouping(p, part)
 		if len(hosts) == 0 {
 			continue
 		}
@@ -90,7 +75,7 @@ func (p *placement) batches() (batches [][]*host) {
 }
 
 // staysAsItIs reports whether the host was chosen for a reason that the search does not know.
-func (p *placement) staysAsItIs(h *host) bool {
+func staysAsItIs(p *placement, h *host) bool {
 	return h.pods == 0 || h.claimed() || h.has(func(d *demand) bool {
 		_, portSuspected := p.portTaken(h.shape, d)
 		return d.grouped() || d.joinsByHost() || p.of(d).doubts() || portSuspected
@@ -98,20 +83,20 @@ func (p *placement) staysAsItIs(h *host) bool {
 }
 
 // needsRegrouping reports whether repack and useOneOffering leave pods of d on too many nodes, or on too few.
-func (p *placement) needsRegrouping(d *demand) bool {
+func needsRegrouping(p *placement, d *demand) bool {
 	switch {
 	case !p.interchangeable(d) || d.tiedToDomain:
 		return true
 	case len(d.soft) == 0:
 		return false
-	case p.in.IgnoresPlans: // kube-scheduler spreads best over equal nodes, wherever the plan has the pods
-		return p.of(d).placed > 1 && p.domainsWith(d, corev1.LabelTopologyZone) < 2 && !p.addsSeveralZones(d)
+	case p.ignoresPlans: // kube-scheduler spreads best over equal nodes, wherever the plan has the pods
+		return p.of(d).placed > 1 && p.domainsWith(d, corev1.LabelTopologyZone) < 2 && !addsSeveralZones(p, d)
 	}
 	return true
 }
 
 // addsSeveralZones reports whether added hosts in more than one zone could run a pod of d.
-func (p *placement) addsSeveralZones(d *demand) bool {
+func addsSeveralZones(p *placement, d *demand) bool {
 	var zones []int
 	return slices.ContainsFunc(p.addedHosts(), func(h *host) bool {
 		if p.roomOnNew(h.shape, d, forEmptyNode) > 0 {
@@ -125,23 +110,23 @@ func (p *placement) addsSeveralZones(d *demand) bool {
 const fewDemands = 16
 
 // exceedsRepack reports whether the hosts have more demands than that.
-func (p *placement) exceedsRepack(hosts []*host) bool {
+func exceedsRepack(p *placement, hosts []*host) bool {
 	demands := map[*demand]bool{}
 	for _, h := range hosts {
 		for _, l := range h.loads {
 			demands[l.demand] = true
 		}
 	}
-	return len(demands) > fewDemands && !p.in.IgnoresPlans
+	return len(demands) > fewDemands && !p.ignoresPlans
 }
 
 // worthRegrouping returns the hosts that the earlier steps cannot pack well, and the number of their pods. It adds the least used of the
 // others, whose pods can fill gaps.
-func (p *placement) worthRegrouping(part []*host) (hosts []*host, pods int64) {
-	all := p.exceedsRepack(part)
+func worthRegrouping(p *placement, part []*host) (hosts []*host, pods int64) {
+	all := exceedsRepack(p, part)
 	var others []*host
 	for _, h := range part {
-		if all || h.has(p.needsRegrouping) || p.atNodeLimit(h) {
+		if all || h.has(func(d *demand) bool { return needsRegrouping(p, d) }) || p.atNodeLimit(h) {
 			hosts = append(hosts, h)
 			pods += h.pods
 		} else {

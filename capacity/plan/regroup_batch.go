@@ -39,7 +39,7 @@ type lot struct {
 
 func newBatch(p *placement, hosts []*host) *batch {
 	b := &batch{placement: p, hosts: hosts}
-	b.input.Unguided = p.in.IgnoresPlans
+	b.input.Unguided = p.ignoresPlans
 	b.input.Spare = spareForAnyOrder
 	b.addLots()
 	p.drafting(hosts, b.addTypes)
@@ -91,7 +91,7 @@ func (b *batch) addTypes() {
 		loads[i] = l.load
 	}
 	first := b.hosts[0]
-	for pl := range launchablePools(b.placement, loads...) {
+	for pl := range b.launchablePools(loads...) {
 		useful := slices.ContainsFunc(b.lots, func(l lot) bool { return b.accepts(&l, pl.shape) })
 		if useful && pl.occupied == nil && pl.tier == first.tier && pl.choice == first.pool.choice {
 			b.types = append(b.types, pl)

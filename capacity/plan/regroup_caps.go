@@ -10,7 +10,7 @@ import (
 // addCaps translates the rules by host name, and the wish of pods to be apart.
 func (b *batch) addCaps() {
 	footprints := b.footprints()
-	affordable := (1 + b.in.PreferenceShare) * b.withoutNodePrice(b.hosts)
+	affordable := (1 + b.preferenceShare) * b.withoutNodePrice(b.hosts)
 	caps := map[*demand][]nodeset.Cap{}
 	for i, l := range b.lots {
 		d := l.demand

@@ -30,7 +30,7 @@ func (b *batch) proposals(effort int) (proposals [][]*host) {
 
 // widerThan returns the nodes that meet most wishes, and cost at most Cluster.PreferenceShare more than the hosts; nil if none meet more than these.
 func (b *batch) widerThan(hosts []*host, reached nodeset.Level, effort int) []*host {
-	limit := (1 + b.in.PreferenceShare) * b.withoutNodePrice(hosts)
+	limit := (1 + b.preferenceShare) * b.withoutNodePrice(hosts)
 	for _, level := range slices.Backward(b.wishes) {
 		if level <= reached {
 			break
@@ -44,7 +44,7 @@ func (b *batch) widerThan(hosts []*host, reached nodeset.Level, effort int) []*h
 
 // mayStrandPods reports whether a scheduler that ignores plans may fail to place some pods on the hosts, and a limit then leaves too few nodes for them.
 func (b *batch) mayStrandPods(hosts []*host) (may bool) {
-	if !b.in.IgnoresPlans || len(hosts) < 2 || b.lots[0].demand == b.lots[len(b.lots)-1].demand {
+	if !b.ignoresPlans || len(hosts) < 2 || b.lots[0].demand == b.lots[len(b.lots)-1].demand {
 		return false
 	}
 	further := 1
@@ -56,13 +56,6 @@ func (b *batch) mayStrandPods(hosts []*host) (may bool) {
 		may = slices.ContainsFunc(hosts, func(h *host) bool { return b.leavesFewerNodes(h, further) })
 	})
 	return may
-}
-
-func totalCost(hosts []*host) (sum float64) {
-	for _, h := range hosts {
-		sum += h.cost
-	}
-	return sum
 }
 
 // withoutNodePrice is totalCost without the cost of nodes besides their offering's price.

@@ -82,7 +82,7 @@ func (r rehearsal) succeeds() (ok bool) {
 		skews := map[*demand][]*skew{}
 		for _, l := range loads {
 			if skews[l.demand] == nil {
-				skews[l.demand] = newSkews(r.stage, l.demand)
+				skews[l.demand] = r.stage.newSkews(l.demand)
 				all = append(all, skews[l.demand]...)
 			}
 			pods = append(pods, slices.Repeat([]evicted{{l.demand, l.host, skews[l.demand]}}, int(l.pods))...)
@@ -108,7 +108,7 @@ func (r rehearsal) widths() map[*demand]apart.Width {
 			loads = append(loads, h.loads...)
 		}
 	}
-	return widthsOf(r.stage, loads)
+	return r.stage.widthsOf(loads)
 }
 
 // attraction returns the points that a seat gets for a pod. Pods that ask to be apart get none for a plan, as its reservation may have ended
@@ -134,7 +134,7 @@ func (r rehearsal) evict() (loads []hostLoad, seats []seat) {
 	for i, planned := range r.plan.hosts {
 		var places []load
 		if planned.added() {
-			if r.stage.add(planned.pool); !r.plan.in.IgnoresPlans {
+			if r.stage.add(planned.pool); !r.plan.ignoresPlans {
 				places = planned.loads
 			}
 		}

@@ -87,7 +87,7 @@ const maxPortions = 64
 // repack replaces nodes that the plan adds by cheaper ones for the same pods, and leaves the part spare of them free. It
 // reports whether it has replaced any.
 func repack(p *placement, spare float64) (changed bool) {
-	if p.in.IgnoresPlans {
+	if p.ignoresPlans {
 		return false // the scheduler would not place the pods like this
 	}
 	k := &packing{p: p, spare: spare}
@@ -126,7 +126,7 @@ func (k *packing) include(h *host) {
 	for _, l := range h.loads {
 		w, tier := l.demand.domainsOf(h, l.demand.domainKeys...), h.tier
 		if !h.added() {
-			tier = tierFor(k.p, h, l)
+			tier = k.p.tierFor(h, l)
 		}
 		i := slices.IndexFunc(k.pods, func(o *portion) bool {
 			return o.demand == l.demand && o.tier == tier && slices.Equal(o.within.labels, w.labels)
@@ -150,7 +150,7 @@ func (k *packing) addKinds() {
 	for j, l := range k.pods {
 		loads[j].demand = l.demand
 	}
-	for pl := range launchablePools(k.p, loads...) {
+	for pl := range k.p.launchablePools(loads...) {
 		if pl.occupied != nil {
 			continue
 		}

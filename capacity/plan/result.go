@@ -9,18 +9,16 @@ import (
 func (p *planner) result() Plan {
 	plan := p.plan
 	plan.Allotments = make(map[string]Allotment, len(p.machines))
-	reclaimSurplus(p.placement, &plan)
+	reclaimSurplus(p.placer, &plan)
 	offers := alternatives(p.placement)
 	for _, h := range p.hosts {
 		switch {
 		case h.claimed():
-			claim := *h.pool.occupied
-			claim.Machines = 1
-			plan.Claims = append(plan.Claims, claim)
+			plan.Claims = append(plan.Claims, Occupied{Offering: h.pool.offeringName, Domain: h.pool.domain, Priority: h.pool.occupied.priority, Machines: 1})
 		case h.added():
 			plan.Launches = append(plan.Launches, p.launchOf(h, offers[h]))
 		default:
-			plan.Allotments[h.machine.ID] = h.allotment()
+			plan.Allotments[h.machine.id] = allotmentOf(h)
 			plan.addTrial(h)
 		}
 	}
@@ -28,15 +26,15 @@ func (p *planner) result() Plan {
 	// Evicted pods may never come to the machine that was launched for them. Only a survey shows that.
 	awaited := emptyMachines(p.placement, func(h *host) bool { return h.keeps > 0 && h.pods > 0 })
 	plan.NeedsStanding = plan.NeedsStanding || len(awaited) > 0
-	plan.Retiring = retiring(p.placement)
-	plan.Verdicts = verdicts(p.placement, p.reasons)
+	plan.Retiring = retiring(p.placer)
+	plan.Verdicts = verdicts(p.placer, p.reasons)
 	plan.Wants = wants(p.placement, plan.Verdicts)
 	return plan
 }
 
 // launchOf returns the launch of an added host. The offer is nil if there can be no alternatives.
 func (p *planner) launchOf(h *host, o *offer) Launch {
-	launch := Launch{Offering: h.pool.offeringName, Domain: h.pool.domain, Allotment: h.allotment(), Trial: idsOf(h.trial)}
+	launch := Launch{Offering: h.pool.offeringName, Domain: h.pool.domain, Allotment: allotmentOf(h), Trial: idsOf(h.trial)}
 	if c := h.pool.choice; c != nil {
 		launch.Labels = maps.Clone(c.labels)
 	}
@@ -54,8 +52,8 @@ func (p *planner) launchOf(h *host, o *offer) Launch {
 
 func (l *Launch) at() poolName { return poolName{l.Offering, l.Domain} }
 
-// allotment returns what the caller stores with the machine.
-func (h *host) allotment() Allotment {
+// allotmentOf returns what the caller stores with the machine.
+func allotmentOf(h *host) Allotment {
 	a := Allotment{Full: idsOf(h.full), Keeps: h.keeps, Leaving: h.leaving && h.active()}
 	if len(h.loads) > 0 {
 		a.Pods = make(map[string]int32, len(h.loads))
@@ -73,7 +71,7 @@ func (p *Plan) addTrial(h *host) {
 	if p.Trials == nil {
 		p.Trials = map[string][]string{}
 	}
-	p.Trials[h.machine.ID] = idsOf(h.trial)
+	p.Trials[h.machine.id] = idsOf(h.trial)
 }
 
 func idsOf(demands []*demand) (ids []string) {

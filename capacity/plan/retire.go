@@ -1,8 +1,6 @@
 package plan
 
-import (
-	"slices"
-)
+import "slices"
 
 const (
 	// evictionHours is the default price of an eviction, in hours of one core.
@@ -27,10 +25,10 @@ func evictionPrice(core float64, r *Review) float64 {
 }
 
 // priceOfEvicting returns the price of evicting the pods that the survey shows on a machine.
-func (p *problem) priceOfEvicting(h *host) float64 {
-	weight, stated := p.in.EvictionWeights[h.machine.ID]
+func (p *placer) priceOfEvicting(h *host) float64 {
+	weight, stated := p.in.EvictionWeights[h.machine.id]
 	if !stated {
-		for id, n := range p.in.Standing[h.machine.ID] {
+		for id, n := range h.machine.running {
 			if id != "" {
 				weight += float64(n)
 			}
@@ -43,7 +41,7 @@ func (p *problem) priceOfEvicting(h *host) float64 {
 func markRetiring(p *placer) {
 	use := func(h *host) float64 {
 		part := (h.worth() + podBurden*p.nodePrice*float64(h.pods)) / h.cost
-		if h.machine.Retiring != nil {
+		if p.machineOf(h).Retiring != nil {
 			return part - retiringBonus
 		}
 		return part
@@ -76,39 +74,39 @@ func markRetiring(p *placer) {
 }
 
 // keepRetiring marks the machines of the last search, except those that pending pods need.
-func keepRetiring(p *placement) {
+func keepRetiring(p *placer) {
 	for _, h := range p.hosts[:len(p.machines)] {
 		needed := func(d *demand) bool { return d.Pending > 0 && p.open(h, d) > 0 }
-		assign(p, &h.retiring, h.machine.Retiring != nil && !h.has(needed))
-		assign(p, &h.fits, h.retiring && h.machine.Retiring.Fits)
+		assign(p.placement, &h.retiring, p.machineOf(h).Retiring != nil && !h.has(needed))
+		assign(p.placement, &h.fits, h.retiring && p.machineOf(h).Retiring.Fits)
 	}
 }
 
 // retiring returns the Active machines that are marked, or have no planned pods.
-func retiring(p *placement) (out []Retiring) {
-	needed := neededBySpreads(p)
+func retiring(p *placer) (out []Retiring) {
+	needed := neededBySpreads(p.placement)
 	// With a taint on their targets, too, evicted pods could go to the machines that are drained next.
-	queued := slices.ContainsFunc(p.hosts, func(h *host) bool { return h.leaving && h.active() }) && surveyed(p)
+	queued := slices.ContainsFunc(p.hosts, func(h *host) bool { return h.leaving && h.active() }) && p.surveyed()
 	for _, h := range p.hosts[:len(p.machines)] {
-		if h.retires() {
-			out = append(out, Retiring{Machine: h.machine.ID, Saving: savingOf(p.problem, h), Price: p.priceOfEvicting(h), Fits: h.fits || h.pods == 0,
+		if retires(h) {
+			out = append(out, Retiring{Machine: h.machine.id, Saving: savingOf(p, h), Price: p.priceOfEvicting(h), Fits: h.fits || h.pods == 0,
 				Untainted: needed[h] || queued && h.has(func(d *demand) bool { return p.open(h, d) > 0 })})
 		}
 	}
 	return out
 }
 
-func (h *host) retires() bool { return h.active() && (h.pods == 0 || h.retiring) && len(h.trial) == 0 }
+func retires(h *host) bool { return h.active() && (h.pods == 0 || h.retiring) && len(h.trial) == 0 }
 
 // savingOf returns what the cluster costs less without a machine.
-func savingOf(p *problem, h *host) float64 {
+func savingOf(p *placer, h *host) float64 {
 	switch {
 	case h.pods > 0 && !h.fits:
 		return max(0, h.cost-h.worth())
 	case !h.leaving:
 		return h.cost - p.nodePrice
-	case h.machine.Allotment.Leaving && h.machine.Retiring != nil:
-		return h.machine.Retiring.Saving
+	case p.machineOf(h).Allotment.Leaving && p.machineOf(h).Retiring != nil:
+		return p.machineOf(h).Retiring.Saving
 	}
 	return h.saving
 }

@@ -45,5 +45,5 @@ func (p *Plan) stillWaits(earlier Want) bool {
 
 // claim returns the rival's claim, if it has got some machines for a higher priority.
 func (r *Rival) claim(got int32) claim {
-	return claim{cluster: &Cluster{ID: r.ID, Weight: r.Weight, Guaranteed: r.Guaranteed, ShortSince: r.ShortSince}, has: r.Has + got, want: r.Machines}
+	return claim{cluster: &party{ID: r.ID, Weight: r.Weight, Guaranteed: r.Guaranteed, ShortSince: r.ShortSince}, has: r.Has + got, want: r.Machines}
 }

@@ -77,7 +77,7 @@ func (p *placement) interchangeable(d *demand) bool {
 func (p *placement) open(h *host, d *demand) int32 {
 	n := h.podsOf(d)
 	if n > 0 && h.active() && !h.leaving {
-		n -= p.in.Standing[h.machine.ID][d.ID]
+		n -= h.machine.running[d.ID]
 	}
 	return max(n, 0)
 }

@@ -76,7 +76,7 @@ func (r *rules) allSpreads() []*spread {
 // on returns how many pods of the set the host has.
 func (r *rule) on(h *host) (n int32) {
 	if r.key == hostnameKey && !h.added() {
-		n = r.others[h.machine.ID]
+		n = r.others[h.machine.id]
 	}
 	for _, l := range h.loads {
 		if r.demands[l.demand] {

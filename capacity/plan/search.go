@@ -33,14 +33,14 @@ func (c consolidation) search(most int32, limit float64) (saves, complete bool) 
 type groupMoves map[string]int32
 
 func (g groupMoves) allows(h *host) bool {
-	left, limited := g[h.machine.Group]
+	left, limited := g[h.machine.group]
 	return !limited || left > 0
 }
 
 // count subtracts a machine if it is leaving.
 func (g groupMoves) count(h *host) {
-	if h.leaving && g[h.machine.Group] > 0 {
-		g[h.machine.Group]--
+	if h.leaving && g[h.machine.group] > 0 {
+		g[h.machine.group]--
 	}
 }
 
@@ -71,12 +71,12 @@ func (c consolidation) addedPrepaid() (n int) {
 func (c consolidation) mergeBeside(most int32, vacate func(int32), guards ...guard) {
 	before := c.price()
 	vacate(most)
-	if most == math.MaxInt32 && !c.in.IgnoresPlans || c.price() == before {
+	if most == math.MaxInt32 && !c.ignoresPlans || c.price() == before {
 		step := int32(math.MaxInt32)
 		if most != math.MaxInt32 && c.in.Review != nil {
 			step = cmp.Or(c.in.Review.Step, step)
 		}
-		merge(c.placement, c.movesLeft(most), step, guards...)
+		merge(c.placer, c.movesLeft(most), step, guards...)
 	}
 }
 
@@ -126,8 +126,8 @@ func (c consolidation) vacateRehearsed(most int32) {
 
 // sources returns the hosts whose pods may move, sorted by a figure.
 func (c consolidation) sources(figure func(*host) float64) []ranked {
-	movable := func(h *host) bool {
-		return h.movable() && (h.fits || h.worth() <= (1-minSaving)*h.cost) && h.toll < h.cost
+	worthMoving := func(h *host) bool {
+		return movable(h) && (h.fits || h.worth() <= (1-minSaving)*h.cost) && h.toll < h.cost
 	}
-	return rank(c.hosts, movable, figure, byRank)
+	return rank(c.hosts, worthMoving, figure, byRank)
 }

@@ -25,7 +25,7 @@ func addSecondNodes(p *placer) {
 		}
 		return divided
 	}
-	p.improve(revision{pack: pass, guards: []guard{breaksNoRule(p.placement)}})
+	p.improve(revision{pack: pass, guards: []guard{p.breaksNoRule()}})
 }
 
 // startsApart reports whether all pods of a demand are pending, and more than its rule by host name wants on one node.

@@ -20,7 +20,8 @@ type planner struct {
 }
 
 func newPlanner(offerings []capacity.Offering, in *Cluster) *planner {
-	return &planner{placer: newPlacer(newPlacement(newProblem(offerings, in)))}
+	p := prepare(offerings, in)
+	return &planner{placer: newPlacer(newPlacement(p.problem), in, evictionPrice(p.core, in.Review))}
 }
 
 const (
@@ -54,7 +55,7 @@ func (p *planner) serve() {
 		if p.reduceCost() {
 			version++
 		}
-		if version != before && attempt < verifiedAttempts && verify(p.placement) {
+		if version != before && attempt < verifiedAttempts && p.verify() {
 			p.dropEmpty()
 			p.corrected = true
 			version++
@@ -120,26 +121,4 @@ func (p *planner) explain(u *unit, why string) {
 			r.why = why
 		}
 	}
-}
-
-// reduceCost drops added nodes without pods, moves pods that fit on other nodes, and replaces nodes by cheaper ones. It
-// reports whether this has freed any stock.
-func (p *planner) reduceCost() (freed bool) {
-	if len(p.addedHosts()) == 0 {
-		return false
-	}
-	// With many offerings, repack could spend all the effort. regroup and the consolidation need some, too.
-	kept := p.effort / 4
-	p.effort -= kept
-	if !p.repacked {
-		freed = p.improve(revision{pack: func() bool { return repack(p.placement, 0) }, guards: []guard{keepsReplacedWidths(p.placement)}})
-	}
-	p.repacked = true
-	p.effort += kept
-	if !p.corrected {
-		promoteAddedHosts(p.placer)
-		emptyAddedHosts(p.placer)
-	}
-	freed = p.dropEmpty() || freed
-	return downsizeAddedHosts(p.placement) || freed
 }

@@ -1,66 +1,27 @@
 package plan
 
-import (
-	"maps"
-	"slices"
-)
+import "slices"
 
 // If pods stay pending where the plan has room, the scheduler has a rule that the planner does not know. This file learns from
-// that, expect.go says what follows for other nodes, and trial.go searches for a pool whose nodes get the pods.
-
-// setbacks are those of one demand.
-type setbacks struct {
-	// need is set while a pool is searched for its pending pods.
-	need  *Setback
-	pools map[poolName]*Setback
-	// unused: the scheduler has had time to place the pods on every settled machine, and some are still pending.
-	unused bool
-	// first: this plan has found a new machine without pods that was no trial. The pods get nodes of other pools at once.
-	first bool
-	evidence
-}
+// that, the model says what follows for other nodes, and trial.go searches for a pool whose nodes get the pods.
 
 // addSetback records a setback of d, and returns it.
-func (p *placement) addSetback(d *demand, b Setback) Setback {
-	s := &p.of(d).setbacks
-	if b.Offering == "" {
-		assign(p, &s.need, &b)
-		return b
-	}
-	pools := map[poolName]*Setback{}
-	maps.Copy(pools, s.pools)
-	pools[poolName{b.Offering, b.Domain}] = &b
-	assign(p, &s.pools, pools)
+func (p *placer) addSetback(d *demand, b Setback) Setback {
+	p.setSetback(d, poolName{b.Offering, b.Domain}, setback{Pods: b.Pods, Closed: b.Closed, HostPort: b.HostPort, Watch: b.Watch})
 	return b
 }
 
-// doubts reports whether there are any setbacks.
-func (s *setbacks) doubts() bool { return s.need != nil || len(s.pools) > 0 }
-
-// failed reports whether a new node of the pool got no pod.
-func (s *setbacks) failed(at poolName) bool { return s.pools[at] != nil && s.pools[at].Pods == 0 }
-
-// failures returns the number of failed pools.
-func (s *setbacks) failures() (n int) {
-	for at := range s.pools {
-		if s.failed(at) {
-			n++
-		}
-	}
-	return n
-}
-
 // readSetbacks reads the setbacks that earlier plans have found, and the trials for pods that are still pending.
-func readSetbacks(p *placement) {
+func readSetbacks(p *placer) {
 	for _, b := range p.in.Setbacks {
 		if d := p.byID[b.Need]; d != nil && (b.Offering == "" || p.offered(poolName{b.Offering, b.Domain}) != nil) {
 			p.addSetback(d, b)
 		}
 	}
 	for _, h := range p.hosts {
-		for _, id := range h.machine.Trial {
-			if d := p.byID[id]; d != nil && d.Pending > 0 && h.state() != MachineReclaiming {
-				assign(p, &h.trial, append(h.trial, d))
+		for _, id := range p.machineOf(h).Trial {
+			if d := p.byID[id]; d != nil && d.Pending > 0 && h.state() != stateReclaiming {
+				assign(p.placement, &h.trial, append(h.trial, d))
 			}
 		}
 	}
@@ -74,19 +35,19 @@ type miss struct {
 
 // findSetbacks looks for pods that are still pending although the scheduler has had time to place them where the plan has
 // room. It removes them from these machines, and adds and returns setbacks for what to expect of other nodes.
-func findSetbacks(p *placement) (found []Setback) {
+func findSetbacks(p *placer) (found []Setback) {
 	var misses map[*demand][]miss
-	if p.in.Correct && surveyed(p) {
-		misses = findMisses(p)
+	if p.in.Correct && p.surveyed() {
+		misses = findMisses(p.placement)
 	}
 	for _, d := range p.demands {
 		s := &p.of(d).setbacks
-		assign(p, &s.unused, len(misses[d]) > 0)
+		assign(p.placement, &s.unused, len(misses[d]) > 0)
 		if s.unused {
 			found = append(found, learn(p, d, misses[d])...)
 		}
 		if s.doubts() {
-			assign(p, &s.evidence, weigh(p, d))
+			assign(p.placement, &s.evidence, p.weigh(d))
 		}
 	}
 	return found
@@ -105,7 +66,7 @@ func findMisses(p *placement) map[*demand][]miss {
 			demands = including(demands, l.demand)
 		}
 		for _, d := range demands {
-			if skewed[d.index] && p.in.Standing[h.machine.ID][d.ID] > 0 {
+			if skewed[d.index] && h.machine.running[d.ID] > 0 {
 				continue
 			}
 			// Pending pods without any place say nothing about this one, which may be that of a pod that will move.
@@ -154,16 +115,9 @@ func openPlaces(p *placement) (awaited []int32, skewed []bool) {
 	return awaited, skewed
 }
 
-func including[T comparable](list []T, entry T) []T {
-	if slices.Contains(list, entry) {
-		return list
-	}
-	return append(list, entry)
-}
-
 // learn adds setbacks for the pools of the new machines among the misses. An older machine shows nothing about its pool: it
 // may be cordoned, or have pods that the roll-up does not count.
-func learn(p *placement, d *demand, misses []miss) (added []Setback) {
+func learn(p *placer, d *demand, misses []miss) (added []Setback) {
 	s, most := &p.of(d).setbacks, map[*pool]int32{}
 	for _, h := range p.hosts {
 		if h.settled() {
@@ -174,7 +128,7 @@ func learn(p *placement, d *demand, misses []miss) (added []Setback) {
 	last := s.need != nil && !slices.ContainsFunc(p.hosts, func(h *host) bool { return h.awaits(d) })
 	failed, port, learned := false, false, map[*pool]Setback{}
 	for _, r := range misses {
-		if r.pool == nil || r.machine.Reused && !r.trial && !confirmsLimit(p, d, r.host) && !unusedTarget(p, r.host) {
+		if r.pool == nil || r.machine.reused && !r.trial && !confirmsLimit(p.placement, d, r.host) && !unusedTarget(p.placement, r.host) {
 			continue
 		}
 		b := Setback{Need: d.ID, Offering: r.pool.offeringName, Domain: r.pool.domain}
@@ -182,7 +136,7 @@ func learn(p *placement, d *demand, misses []miss) (added []Setback) {
 		if n := r.podsOf(d); n == 0 || d.unit.gang() {
 			_, suspected := p.portTaken(r.shape, d)
 			b.Closed, failed, port = r.trial || last, true, port || suspected
-			assign(p, &s.first, s.first || !b.Closed)
+			assign(p.placement, &s.first, s.first || !b.Closed)
 		} else if b.Pods = n; n < most[r.pool] {
 			continue // other nodes of the pool have more, so the cause is this node
 		}
@@ -211,7 +165,7 @@ func learn(p *placement, d *demand, misses []miss) (added []Setback) {
 // unusedTarget reports whether the machine was launched for a consolidation, and has no pod. It has waited for the drain, but is as good
 // as new. Without a setback, the drain would be withdrawn for the pod that it rejects, and the same consolidation would start again.
 func unusedTarget(p *placement, h *host) bool {
-	return h.keeps == 1 && len(p.in.Standing[h.machine.ID]) == 0
+	return h.keeps == 1 && len(h.machine.running) == 0
 }
 
 // confirmsLimit reports whether the target of a consolidation is full with as many pods as another machine of its pool. Without a

@@ -4,11 +4,20 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"time"
 )
+
+// party is a cluster that takes part. The fields are those of plan.Cluster.
+type party struct {
+	ID         string
+	Weight     float64
+	Guaranteed int32
+	ShortSince time.Time
+}
 
 // claim is what a cluster wants of a scarce stock for pods of one priority.
 type claim struct {
-	cluster *Cluster
+	cluster *party
 	has     int32 // machines that the cluster already has there
 	want    int32 // further machines
 }
@@ -21,19 +30,19 @@ func shareOut(stock int32, claims []claim) []int32 {
 	for i, c := range claims {
 		owed[i].want = max(0, min(c.want, c.cluster.Guaranteed-c.has))
 	}
-	got := fill(stock, owed, func(c *Cluster) float64 { return float64(c.Guaranteed) })
+	got := fill(stock, owed, func(c *party) float64 { return float64(c.Guaranteed) })
 	rest := slices.Clone(claims)
 	for i, n := range got {
 		stock, rest[i].has, rest[i].want = stock-n, rest[i].has+n, rest[i].want-n
 	}
-	for i, n := range fill(stock, rest, (*Cluster).weight) {
+	for i, n := range fill(stock, rest, (*party).weight) {
 		got[i] += n
 	}
 	return got
 }
 
 // fill gives each machine to the cluster that then has the fewest for its weight. Of equal ones, it is the one that has been short for longest.
-func fill(stock int32, claims []claim, weight func(*Cluster) float64) []int32 {
+func fill(stock int32, claims []claim, weight func(*party) float64) []int32 {
 	at := func(level float64) (got []int32, sum int64) {
 		got = make([]int32, len(claims))
 		for i, c := range claims {
@@ -78,7 +87,7 @@ func fill(stock int32, claims []claim, weight func(*Cluster) float64) []int32 {
 	return got
 }
 
-func (c *Cluster) weight() float64 {
+func (c *party) weight() float64 {
 	if c.Weight > 0 {
 		return c.Weight
 	}

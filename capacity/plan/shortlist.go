@@ -69,7 +69,7 @@ func usesOnlyLimitsOf(a, b *pool) bool {
 
 // launchablePools returns the pools with stock that a search for nodes for the loads has to examine. Covered pools are among them if the
 // pool that covers them has run out, or if the scheduler has refused nodes for the pods.
-func launchablePools(p *placement, loads ...load) iter.Seq[*pool] {
+func (p *placement) launchablePools(loads ...load) iter.Seq[*pool] {
 	return func(yield func(*pool) bool) {
 		doubts := slices.ContainsFunc(loads, func(l load) bool { return p.of(l.demand).doubts() })
 		for _, pl := range p.pools {
@@ -93,7 +93,7 @@ func launchablePools(p *placement, loads ...load) iter.Seq[*pool] {
 }
 
 // acceptingPools returns all pools whose labels and taints accept one of the demands, with or without stock. Each has at most one choice.
-func acceptingPools(p *problem, demands ...*demand) iter.Seq[*pool] {
+func (p *problem) acceptingPools(demands ...*demand) iter.Seq[*pool] {
 	return func(yield func(*pool) bool) {
 		seen := make([]bool, len(p.all))
 		for _, pl := range p.pools {
@@ -110,4 +110,31 @@ func acceptingPools(p *problem, demands ...*demand) iter.Seq[*pool] {
 			}
 		}
 	}
+}
+
+// family identifies the pools that the provider can launch in place of each other.
+type family struct {
+	interchangeable, domain string
+	tier                    int
+	menu                    *menu
+}
+
+func familyOf(pl *pool) family {
+	return family{pl.offering.Interchangeable, pl.domain, pl.tier, pl.menu}
+}
+
+// relatives returns the pools of a pool's family that are not avoided, the cheapest first.
+func (p *problem) relatives(of *pool) []*pool {
+	f := familyOf(of)
+	list, known := p.families[f]
+	if !known && f.interchangeable != "" {
+		for _, pl := range p.all {
+			if !pl.avoided && pl.occupied == nil && familyOf(pl) == f {
+				list = append(list, pl)
+			}
+		}
+		slices.SortFunc(list, cheapestFirst)
+		p.families[f] = list
+	}
+	return list
 }

@@ -22,7 +22,7 @@ type skew struct {
 }
 
 // newSkews returns the states of the demand's spreads, in the order of allSpreads.
-func newSkews(p *placement, d *demand) (skews []*skew) {
+func (p *placement) newSkews(d *demand) (skews []*skew) {
 	for _, s := range d.allSpreads() {
 		k := &skew{spread: s, owner: d, pods: make(map[string]int32, len(s.others)), minDomains: int(s.MinDomains)}
 		maps.Copy(k.pods, s.others)
@@ -30,7 +30,7 @@ func newSkews(p *placement, d *demand) (skews []*skew) {
 		counts := false
 		for _, h := range p.hosts {
 			if s.key == hostnameKey && !h.added() && len(k.pods) > 0 {
-				delete(k.pods, h.machine.ID)
+				delete(k.pods, h.machine.id)
 			}
 			if h.shape.class != last {
 				last, counts = h.shape.class, k.counts(h.shape)
@@ -45,7 +45,7 @@ func newSkews(p *placement, d *demand) (skews []*skew) {
 				k.pods[h.shape.labels[s.key]] += pods
 			}
 		}
-		k.addReplaced(p.in)
+		k.addReplaced(p.replaced)
 		k.setFloor()
 		skews = append(skews, k)
 	}
@@ -55,15 +55,15 @@ func newSkews(p *placement, d *demand) (skews []*skew) {
 // addReplaced adds the domains of replaced machines that have pods of the owner. The scheduler counts them until the last pod has left.
 // By host name, a machine counts as the drain sees it at the next eviction, so nodes are launched as the drain advances. If they all existed
 // from the start, each pod would need its own.
-func (k *skew) addReplaced(in *Cluster) {
-	for i := range in.Replaced {
-		m := &in.Replaced[i]
+func (k *skew) addReplaced(replaced []machine) {
+	for i := range replaced {
+		m := &replaced[i]
 		switch {
-		case k.HonorTaints || in.Standing[m.ID][k.owner.ID] == 0:
+		case k.HonorTaints || m.running[k.owner.ID] == 0:
 		case k.key == hostnameKey:
-			k.pods[m.ID] = in.Standing[m.ID][k.owner.ID] - 1
+			k.pods[m.id] = m.running[k.owner.ID] - 1
 		default:
-			k.pods[m.Labels[k.key]] += 0
+			k.pods[m.labels[k.key]] += 0
 		}
 	}
 }

@@ -57,7 +57,7 @@ func tooExpensive(p *placer, pending []*demand) (hosts []*host) {
 		return launches[d]
 	}
 	for _, h := range p.hosts[:len(p.machines)] {
-		if !mayBeSpared(p.problem, h) {
+		if !mayBeSpared(p, h) {
 			continue
 		}
 		most, all, one := sparedBelow(p.problem, h)-h.worth(), 0.0, 0.0
@@ -75,14 +75,14 @@ func tooExpensive(p *placer, pending []*demand) (hosts []*host) {
 
 // sparedBelow returns how little the pods of a machine have to be worth for it to be spared.
 func sparedBelow(p *problem, h *host) float64 {
-	if p.in.Standing[h.machine.ID][""] > 0 {
+	if h.machine.running[""] > 0 {
 		return h.cost / pinnedFactor
 	}
 	return h.cost / sparedFactor
 }
 
 // mayBeSpared reports whether the machine is large, and would not get pending pods anyway.
-func mayBeSpared(p *problem, h *host) bool {
-	return h.machine.Allocatable[corev1.ResourceCPU] >= sparedMilliCPU && !h.prepaid &&
-		(h.state() == MachineReclaiming || h.settled() && !p.in.IgnoresPlans)
+func mayBeSpared(p *placer, h *host) bool {
+	return p.machineOf(h).Allocatable[corev1.ResourceCPU] >= sparedMilliCPU && !h.prepaid &&
+		(h.state() == stateReclaiming || h.settled() && !p.ignoresPlans)
 }

@@ -82,7 +82,7 @@ func spreadSpot(p *placement) (changed bool) {
 			changed = leaveCrowdedPools(p, anyZone)
 			return true
 		}
-		if p.improve(revision{pack: pass, guards: []guard{breaksNoRule(p)}}) {
+		if p.improve(revision{pack: pass, guards: []guard{p.breaksNoRule()}}) {
 			return changed
 		}
 	}

@@ -20,7 +20,7 @@ func (c consolidation) stepLeft() int32 {
 	}
 	left := c.in.Review.Step
 	for _, h := range c.hosts[:len(c.machines)] {
-		if h.reclaiming() && len(c.in.Standing[h.machine.ID]) > 0 {
+		if h.reclaiming() && len(h.machine.running) > 0 {
 			left--
 		}
 	}

@@ -14,7 +14,7 @@ func mayDiffer(h *host) bool {
 // dependsOnPlaces reports whether a wrong guess about where pods run could cause a launch, or narrow a spread. A pod that runs without a place
 // may have changed its need, as when its volume was bound.
 func dependsOnPlaces(p *placement) bool {
-	moving := len(p.in.Replaced) > 0 || slices.ContainsFunc(p.hosts, (*host).reclaiming)
+	moving := len(p.replaced) > 0 || slices.ContainsFunc(p.hosts, (*host).reclaiming)
 	return slices.ContainsFunc(p.hosts, (*host).unschedulable) || slices.ContainsFunc(p.demands, func(d *demand) bool {
 		changed := len(d.Profile.Requirements) > 0 && d.Pending == 0 && d.Headroom == 0 && p.missing(d) > 0 && !d.unit.gang()
 		return changed || d.wish.Nodes && moving
@@ -24,14 +24,6 @@ func dependsOnPlaces(p *placement) bool {
 // shouldRunPods reports whether the plan has pods on the host, and the scheduler has had time to place them.
 func shouldRunPods(h *host) bool {
 	return h.settled() && h.pods > 0 && !h.has(func(d *demand) bool { return d.Pending > 0 })
-}
-
-// surveyed reports whether the pods on each active machine are known.
-func surveyed(p *placement) bool {
-	return !slices.ContainsFunc(p.machines, func(n node) bool {
-		_, known := p.in.Standing[n.machine.ID]
-		return !known && n.active()
-	})
 }
 
 // placeSurveyed replaces the planned places of pods by those where they run, except on machines on their way. It returns the
@@ -48,7 +40,7 @@ func placeSurveyed(p *placement) (planned, beyond []hostLoad) {
 		if !h.active() || h.leaving {
 			continue
 		}
-		pods := p.in.Standing[h.machine.ID]
+		pods := h.machine.running
 		for _, id := range sorted(pods) {
 			d := p.byID[id]
 			if d == nil {
@@ -77,10 +69,10 @@ func correct(p *placement) {
 }
 
 // placeRunning gives pods that run but have no place the one that the survey shows. Any other could keep a machine from being reclaimed.
-func placeRunning(p *placement, d *demand) {
+func placeRunning(p *placer, d *demand) {
 	for i := 0; i < len(p.hosts) && len(p.in.Standing) > 0 && p.missing(d) > d.Pending+d.Headroom && !d.unit.gang(); i++ {
 		if h := p.hosts[i]; h.active() && !h.leaving {
-			p.place(h, d, max(0, min(p.in.Standing[h.machine.ID][d.ID]-h.podsOf(d), p.missing(d)-d.Pending, p.room(h, d, forRunningPods))))
+			p.place(h, d, max(0, min(h.machine.running[d.ID]-h.podsOf(d), p.missing(d)-d.Pending, p.room(h, d, forRunningPods))))
 		}
 	}
 }
@@ -117,7 +109,7 @@ func emptyMachines(p *placement, is func(*host) bool) map[*shape]*host {
 		if !h.active() || h.onTrial() || !is(h) {
 			continue
 		}
-		if pods, known := p.in.Standing[h.machine.ID]; known && len(pods) == 0 && (empty[h.shape] == nil || empty[h.shape].cost < h.cost) {
+		if pods, known := h.machine.running, h.machine.surveyed; known && len(pods) == 0 && (empty[h.shape] == nil || empty[h.shape].cost < h.cost) {
 			empty[h.shape] = h
 		}
 	}
@@ -127,7 +119,7 @@ func emptyMachines(p *placement, is func(*host) bool) map[*shape]*host {
 // mayMoveTo reports whether the scheduler could move a pod of h to one of the empty machines that is no cheaper. That one has to go first.
 func mayMoveTo(p *placement, h *host, empty map[*shape]*host) bool {
 	for sh, to := range empty {
-		for id := range p.in.Standing[h.machine.ID] {
+		for id := range h.machine.running {
 			if d := p.byID[id]; d != nil && to.cost >= h.cost && p.roomOnNew(sh, d, forEmptyNode) > 0 {
 				return true
 			}

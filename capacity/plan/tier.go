@@ -38,52 +38,17 @@ func setTiers(pools []*pool) int {
 	return max(1, len(orders))
 }
 
-// highestTier keeps the options of the highest tier.
-func highestTier(options []option) []option {
-	tier := 0
-	for i := range options {
-		tier = max(tier, options[i].pool.tier)
-	}
-	return slices.DeleteFunc(options, func(o option) bool { return o.pool.tier < tier })
-}
-
 // tierFor returns the tier of a new node that takes over a load of h: the highest one with a node for such pods, and at least that of h.
-func tierFor(p *placement, h *host, l load) int {
+func (p *placement) tierFor(h *host, l load) int {
 	tier, d := h.tier, l.demand
 	if tier == p.tiers-1 || p.of(d).doubts() {
 		return tier
 	}
 	w := d.domainsOf(h, d.domainKeys...)
-	for pl := range launchablePools(p, l) {
+	for pl := range p.launchablePools(l) {
 		if pl.tier > tier && p.roomOnNew(pl.shape, d, forEmptyNode) > 0 && w.allows(pl.shape) {
 			tier = pl.tier
 		}
 	}
 	return tier
-}
-
-// promoteAddedHosts empties added nodes whose pods can all get nodes of a higher tier. Repacking may have freed stock there, or have given
-// pods that only filled gaps a node of their own.
-func promoteAddedHosts(p *placer) {
-	promote := func(h *host) bool {
-		for _, l := range p.empty(h) {
-			w := l.demand.domainsOf(h, l.demand.domainKeys...)
-			w.tier = h.tier + 1
-			rest := l.pods - p.fill(l.demand, l.pods, w, false)
-			if p.launch(l.demand, rest, w) < rest {
-				return false
-			}
-		}
-		return true
-	}
-	for _, h := range p.addedHosts() {
-		if mayBePromoted(p.placement, h) {
-			p.improve(revision{removes: []*host{h}, pack: func() bool { return promote(h) }})
-		}
-	}
-}
-
-func mayBePromoted(p *placement, h *host) bool {
-	stays := func(l load) bool { return !p.interchangeable(l.demand) || tierFor(p, h, l) == h.tier }
-	return h.pods > 0 && !slices.ContainsFunc(h.loads, stays)
 }

@@ -21,7 +21,7 @@ func (p *planner) placeTogether(u *unit) {
 		}
 		if enough {
 			if placed < u.total && !p.moveOpenSet(u, domains) {
-				p.explain(u, fmt.Sprintf("%s has no more room and the members have to share one %s", w.text(), keys))
+				p.explain(u, fmt.Sprintf("%s has no more room and the members have to share one %s", nameOf(w), keys))
 			}
 			return
 		}
@@ -29,7 +29,7 @@ func (p *planner) placeTogether(u *unit) {
 			if p.moveBooked(u, domains) {
 				return
 			}
-			p.explain(u, fmt.Sprintf("needs %d members in one %s; some run in %s, which has room for %d", u.required(), keys, w.text(), p.in.round(placed)))
+			p.explain(u, fmt.Sprintf("needs %d members in one %s; some run in %s, which has room for %d", u.required(), keys, nameOf(w), p.in.round(placed)))
 			return
 		}
 	}
@@ -42,7 +42,7 @@ func (p *planner) placeTogether(u *unit) {
 		if best.perNode == 1 {
 			format = "needs %d nodes in one %s; the largest has %d (offering %s, %s)"
 		}
-		p.explain(u, fmt.Sprintf(format, u.total, keys, p.in.round(best.placed), best.offering, best.text()))
+		p.explain(u, fmt.Sprintf(format, u.total, keys, p.in.round(best.placed), best.offering, nameOf(best.where)))
 	}
 	for _, d := range u.demands {
 		p.reasons[d.index].nearest = best.offering
@@ -70,7 +70,7 @@ func (p *planner) moveUnit(u *unit, domains map[string]where, least int32, guard
 func (p *planner) moveBooked(u *unit, domains map[string]where) bool {
 	surveyed := true
 	for _, h := range p.hosts[:len(p.machines)] {
-		pods, known := p.in.Standing[h.machine.ID]
+		pods, known := h.machine.running, h.machine.surveyed
 		if slices.ContainsFunc(u.demands, func(d *demand) bool { return d.Pending > 0 || pods[d.ID] > 0 }) {
 			return false
 		}
@@ -178,7 +178,7 @@ func (p *planner) tryHosts(u *unit, enough int32) bool {
 	for i, d := range u.demands {
 		loads[i].demand = d
 	}
-	for pl := range launchablePools(p.placement, loads...) {
+	for pl := range p.launchablePools(loads...) {
 		if !pl.open(u.priority) {
 			continue
 		}
@@ -195,3 +195,6 @@ func (p *planner) tryHosts(u *unit, enough int32) bool {
 	}
 	return best != nil
 }
+
+// nameOf returns the name of a domain for a verdict.
+func nameOf(w where) string { return join(w.labels, "/", func(l label) string { return l.value }) }

@@ -20,10 +20,6 @@ const (
 	maxSpareTrials = 64
 	// maxTrialCost bounds the price of the room for all pods in further pools, as a multiple of the price of their planned nodes.
 	maxTrialCost = 32
-	// poolsPerPause is how many pools fail between two pauses of a search.
-	poolsPerPause = 32
-	// dearFactor is the multiple of the pods' usual price above which a node is dear. Before the first pause, dear pools come last.
-	dearFactor = 10
 )
 
 // markTrials marks the added nodes for pods with a search. If nothing is left to try for some pods, it reports the setback for a pause.
@@ -43,7 +39,7 @@ func (p *planner) markTrials() {
 		}
 		for _, b := range s.pools {
 			if b.Closed {
-				p.reasons[d.index].why = s.describe(d)
+				p.reasons[d.index].why = whyPaused(s, d)
 				if !s.need.Closed {
 					p.plan.Setbacks = append(p.plan.Setbacks, p.addSetback(d, Setback{Need: d.ID, Closed: true}))
 				}
@@ -51,17 +47,6 @@ func (p *planner) markTrials() {
 			}
 		}
 	}
-}
-
-// describe returns the reason for a verdict while the search pauses.
-func (s *setbacks) describe(d *demand) string {
-	var tried []string
-	for _, at := range slices.SortedFunc(maps.Keys(s.pools), poolName.compare) {
-		if s.failed(at) {
-			tried = append(tried, at.offeringName+" in "+at.domain)
-		}
-	}
-	return fmt.Sprintf("%d pod(s) stay pending although there was room for them on %s", d.Pending, cmp.Or(firstFew(tried, " "), "new nodes"))
 }
 
 // round is the part of a round for pods of a demand that have to be in the same domains.
@@ -158,7 +143,7 @@ func (r *round) extend(most int32) (added int32) {
 // candidates returns the pools that were not tried yet, and how many of them have each trait that the round lacks.
 func (r *round) candidates() (candidates []candidate, lacking map[label]int) {
 	d, s, lacking := r.demand, &r.of(r.demand).setbacks, map[label]int{}
-	for pl := range launchablePools(r.placement, load{demand: d}) {
+	for pl := range r.launchablePools(load{demand: d}) {
 		per := r.roomOnNew(pl.shape, d, forEmptyNode)
 		if b := s.pools[pl.poolName]; b != nil {
 			per = min(per, b.Pods)
@@ -210,4 +195,15 @@ func witnesses(p *placement) map[*host]bool {
 		kept[h] = true
 	}
 	return kept
+}
+
+// whyPaused returns the reason for a verdict while the search pauses.
+func whyPaused(s *setbacks, d *demand) string {
+	var tried []string
+	for _, at := range slices.SortedFunc(maps.Keys(s.pools), poolName.compare) {
+		if s.failed(at) {
+			tried = append(tried, at.offeringName+" in "+at.domain)
+		}
+	}
+	return fmt.Sprintf("%d pod(s) stay pending although there was room for them on %s", d.Pending, cmp.Or(firstFew(tried, " "), "new nodes"))
 }

@@ -18,7 +18,7 @@ func describeState(p *placement) string {
 	maps.DeleteFunc(anti, func(_ domainOf, n int32) bool { return n == 0 })
 	text := fmt.Sprintln(p.inZone, p.stock, p.left, anti, p.enlarged)
 	for _, h := range p.hosts {
-		text += fmt.Sprintf("%p %v %d %v %+v\n", h, h.free, h.pods, h.allotment(), h.marks)
+		text += fmt.Sprintf("%p %v %d %v %+v\n", h, h.free, h.pods, allotmentOf(h), h.marks)
 	}
 	for _, d := range p.demands {
 		for _, zone := range p.zones {
@@ -35,7 +35,7 @@ func TestAFailedTryChangesNothing(t *testing.T) {
 	c.Needs[1].Profile.AntiAffinity = []capacity.AntiAffinity{{TopologyKey: corev1.LabelTopologyZone, Set: "set"}}
 	c.Needs[2].Profile.Group = &capacity.Group{Name: "group", TopologyKey: corev1.LabelTopologyZone}
 	rapid.Check(t, func(t *rapid.T) {
-		p := newPlacement(newProblem(offerings, c))
+		p := newPlacement(prepare(offerings, c).problem)
 		var change func(depth int)
 		change = func(depth int) {
 			for range rapid.IntRange(1, 8).Draw(t, "changes") {
@@ -50,7 +50,7 @@ func TestAFailedTryChangesNothing(t *testing.T) {
 					func() { assign(p, &h.keeps, h.keeps+1) },
 					func() { assign(p, &h.full, including(h.full, d)) },
 					func() { p.keepFree(h, spareRoom) },
-					func() { p.addSetback(d, Setback{Offering: pl.offeringName, Domain: pl.domain}) },
+					func() { p.setSetback(d, pl.poolName, setback{}) },
 					func() { p.raiseStock(pl, 1) },
 					func() { p.raiseLimit(0, 0.1) },
 					func() { p.dropEmpty() },

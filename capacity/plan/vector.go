@@ -26,36 +26,14 @@ const (
 	unofferedIndex
 )
 
+// resourceSpace numbers the resources.
 type resourceSpace struct {
 	names []corev1.ResourceName
 }
 
-func newResourceSpace(offerings []capacity.Offering, in *Cluster) *resourceSpace {
-	exists := map[corev1.ResourceName]bool{}
-	for i := range offerings {
-		for name := range offerings[i].Allocatable {
-			exists[name] = true
-		}
-	}
-	for _, allocatable := range in.Allocatable {
-		for name := range allocatable {
-			exists[name] = true
-		}
-	}
-	for i := range in.Machines {
-		for name := range in.Machines[i].Allocatable {
-			exists[name] = true
-		}
-	}
-	requested := map[corev1.ResourceName]bool{}
-	for i := range in.Needs {
-		for name, v := range in.Needs[i].Profile.Resources {
-			if v > 0 && exists[name] && name != corev1.ResourcePods {
-				requested[name] = true
-			}
-		}
-	}
-	return &resourceSpace{names: append([]corev1.ResourceName{corev1.ResourcePods, ""}, sorted(requested)...)}
+// spaceOf returns the space with the fixed indexes and further resources.
+func spaceOf(names []corev1.ResourceName) *resourceSpace {
+	return &resourceSpace{names: append([]corev1.ResourceName{corev1.ResourcePods, ""}, names...)}
 }
 
 // request returns what one pod takes of a node, including its place in "pods". It also returns the first requested resource

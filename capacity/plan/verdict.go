@@ -12,14 +12,14 @@ import (
 )
 
 // verdicts returns the verdict for each need of the cluster, sorted by ID.
-func verdicts(p *placement, reasons []reason) []Verdict {
+func verdicts(p *placer, reasons []reason) []Verdict {
 	list, claimed := make([]Verdict, len(p.demands)), make([]int32, len(p.demands))
 	for _, h := range p.hosts {
 		for _, l := range h.loads {
 			switch i := l.demand.index; {
 			case h.claimed():
 				claimed[i] += l.pods
-			case h.state() == MachineInFlight:
+			case h.state() == stateInFlight:
 				list[i].InFlight += l.pods
 			default:
 				list[i].Met += l.pods
@@ -56,7 +56,7 @@ func verdicts(p *placement, reasons []reason) []Verdict {
 
 // shortage explains why no nodes are launched for a demand.
 type shortage struct {
-	p *placement
+	p *placer
 	d *demand
 }
 
@@ -162,7 +162,7 @@ func (c *Cluster) round(n int32) int32 {
 // outOfStock returns why no node can be launched although some offerings fit, with the names of those offerings.
 func (s shortage) outOfStock() string {
 	p, d, domains := s.p, s.d, map[string][]string{}
-	for pl := range acceptingPools(p.problem, d) {
+	for pl := range p.acceptingPools(d) {
 		if !pl.open(d.Profile.Priority) || p.roomOnNew(pl.shape, d, forEmptyNode|betweenPods) == 0 {
 			continue
 		}
@@ -207,4 +207,36 @@ func join[T any](list []T, separator string, text func(T) string) string {
 		texts[i] = text(list[i])
 	}
 	return strings.Join(texts, separator)
+}
+
+// whyApart returns which affinity or anti-affinity keeps pods of d off all new nodes that would accept them otherwise; empty if there is none.
+func (p *placer) whyApart(d *demand) string {
+	var blocked *host
+	for _, pl := range p.pools {
+		if p.roomOnNew(pl.shape, d, forEmptyNode) == 0 {
+			continue
+		}
+		blocked = newHost(pl)
+		if p.room(blocked, d, betweenPods) > 0 {
+			return ""
+		}
+	}
+	if blocked == nil {
+		return ""
+	}
+	for i := range d.joins {
+		r := &d.joins[i]
+		if len(r.demands)+len(r.others) == 0 && !slices.ContainsFunc(p.in.Daemons, func(daemon capacity.Daemon) bool { return slices.Contains(daemon.Sets, r.name) }) {
+			return "the affinity of the pods selects no other pod: start the selected pods, or correct the selector"
+		}
+		if joined := p.joined(blocked, r); !joined && r.key == hostnameKey {
+			return "the pods have to run on the node of a pod that their affinity selects, and no such node has room"
+		} else if !joined {
+			return fmt.Sprintf("the pods have to share %s with a pod that their affinity selects, and no new node would", r.key)
+		}
+	}
+	if slices.ContainsFunc(d.Profile.AntiAffinity, func(a capacity.AntiAffinity) bool { return a.TopologyKey != hostnameKey }) && len(d.avoids) == len(d.Profile.AntiAffinity) {
+		return "anti-affinity allows one pod of its set in each domain, and every domain has one"
+	}
+	return "anti-affinity between these pods and others excludes every new node"
 }

@@ -4,17 +4,17 @@ import "slices"
 
 // verify removes the open places that a rule between pods forbids, and reports whether there were any. A place may have been right when it
 // was made: later pods and nodes change what the rules count, and so does a scheduler that departs from the plan. Gangs keep their places.
-func verify(p *placement) (changed bool) {
-	return p.ruled && surveyed(p) && removeForbidden(p, func(d *demand) bool { return d.unit.minCount == 0 })
+func (p *placement) verify() (changed bool) {
+	return p.ruled && p.surveyed() && removeForbidden(p, func(d *demand) bool { return d.unit.minCount == 0 })
 }
 
 // breaksNoRule guards that verify finds no forbidden place after pods have moved.
-func breaksNoRule(p *placement) guard {
-	return func(o outcome) bool { return !o.movesPods() || !verify(p) }
+func (p *placement) breaksNoRule() guard {
+	return func(o outcome) bool { return !o.movesPods() || !p.verify() }
 }
 
 // keepsAllowedPlaces guards that the rules forbid no more places of any demand than before. As it only compares, it needs no survey.
-func keepsAllowedPlaces(p *placement) guard {
+func (p *placement) keepsAllowedPlaces() guard {
 	before := p.allowedPlaces()
 	return func(outcome) bool {
 		for i, places := range p.allowedPlaces() {
@@ -42,7 +42,7 @@ func removeForbidden(p *placement, checks func(*demand) bool) (changed bool) {
 	places := map[*demand][]*host{} // the least useful first
 	for _, h := range slices.Backward(p.hosts) {
 		for _, l := range h.loads {
-			if d := l.demand; d.ruled() && checks(d) && h.state() != MachineReclaiming && p.open(h, d) > 0 {
+			if d := l.demand; d.ruled() && checks(d) && h.state() != stateReclaiming && p.open(h, d) > 0 {
 				places[d] = append(places[d], h)
 			}
 		}
@@ -83,7 +83,7 @@ func verifySpreads(p *placement, d *demand, hosts []*host) {
 		return
 	}
 	p.visits -= len(p.hosts)
-	skews := newSkews(p, d)
+	skews := p.newSkews(d)
 	for _, h := range hosts {
 		if n := min(p.open(h, d), -slackOn(h, skews)); n > 0 {
 			p.place(h, d, -n)
@@ -98,7 +98,7 @@ func verifySpreads(p *placement, d *demand, hosts []*host) {
 		for _, h := range hosts {
 			p.place(h, d, -p.open(h, d))
 		}
-		skews = newSkews(p, d)
+		skews = p.newSkews(d)
 		return !slices.ContainsFunc(hosts, func(h *host) bool { return slackOn(h, skews) > 0 })
 	})
 }

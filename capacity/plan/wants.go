@@ -32,12 +32,12 @@ func wants(p *placement, verdicts []Verdict) []Want {
 		if !slices.ContainsFunc(u.demands, func(d *demand) bool { return short[d] > 0 }) {
 			continue
 		}
-		for pl := range acceptingPools(p.problem, u.demands...) {
+		for pl := range p.acceptingPools(u.demands...) {
 			if pl.occupied != nil || u.minCount == 0 && p.stock[pl.index] > 0 {
 				continue
 			}
 			machines, atOnce := machinesFor(p, u, pl, short)
-			if machines == 0 || p.stock[pl.index] >= atOnce || !mayLaunch(p.in, pl, atOnce) {
+			if machines == 0 || p.stock[pl.index] >= atOnce || !p.mayLaunch(pl, atOnce) {
 				continue
 			}
 			key := Want{Offering: pl.offeringName, Domain: pl.domain, Priority: u.priority}
@@ -65,14 +65,4 @@ func machinesFor(p *placement, u *unit, pl *pool, short map[*demand]int32) (mach
 		return saturate(nodes), 1
 	}
 	return saturate(nodes), saturate((nodes*lacking + pods - 1) / pods)
-}
-
-// mayLaunch reports whether the cluster could launch n machines of a pool that has them.
-func mayLaunch(c *Cluster, pl *pool, n int32) bool {
-	for i, part := range pl.uses {
-		if part > 0 && c.Limits[i].Left+tiny < part*float64(n) {
-			return false
-		}
-	}
-	return !slices.Contains(c.Closed[pl.offeringName], pl.domain)
 }

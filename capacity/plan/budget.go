@@ -1,0 +1,23 @@
+package plan
+
+// budget bounds the time of one plan.
+type budget struct {
+	effort int // how many more needs and hosts may be examined in search of a cheaper plan
+	visits int // how many more hosts and offerings may be examined to place needs
+}
+
+// maxEffort bounds the search for lower costs. Without further search a plan may use more nodes than necessary.
+const maxEffort = 100_000_000
+
+// maxVisits bounds how often the plan of one cluster may examine a host or an offering to place a need. 10,000 shapes of
+// pods on 10,000 machines take far less. Needs that remain then get no place; they have the lowest priority.
+const maxVisits = 1_000_000_000
+
+// spend subtracts n from the effort. It returns false if nothing was left.
+func (b *budget) spend(n int) bool {
+	if b.effort <= 0 {
+		return false
+	}
+	b.effort -= n
+	return true
+}
