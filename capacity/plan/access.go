@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan/internal/arith"
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
 )
 
 // usable returns the offerings as the cluster sees them: without the barred ones, and with its reserved machines in the stock.
@@ -19,7 +21,7 @@ func (c *Cluster) usable(offerings []capacity.Offering) []capacity.Offering {
 		if reserved := c.Reserved[o.Name]; len(reserved) > 0 {
 			o.Domains = slices.Clone(o.Domains)
 			for i, d := range o.Domains {
-				o.Domains[i].Available = saturate(int64(max(d.Available, 0)) + int64(reserved[d.Name]))
+				o.Domains[i].Available = arith.Saturate(int64(max(d.Available, 0)) + int64(reserved[d.Name]))
 			}
 		}
 		out = append(out, o)
@@ -32,7 +34,7 @@ func (c *Cluster) unreserved(launches []Launch) []Launch {
 	if len(c.Reserved) == 0 {
 		return launches
 	}
-	seen := map[poolName]int32{}
+	seen := map[model.PoolName]int32{}
 	return slices.DeleteFunc(slices.Clone(launches), func(l Launch) bool {
 		seen[l.at()]++
 		return seen[l.at()] <= c.Reserved[l.Offering][l.Domain]

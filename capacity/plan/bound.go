@@ -6,6 +6,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan/internal/arith"
+	"github.com/drover-sh/drover/capacity/plan/internal/linear"
 )
 
 // LowerBound returns a lower bound for the cost of nodes that hold need in total. It assumes that nodes and pods can be
@@ -20,17 +22,17 @@ func LowerBound(offerings []capacity.Offering, need capacity.Resources) float64 
 			largest[name] = max(largest[name], float64(offerings[i].Allocatable[name]))
 		}
 	}
-	names := slices.DeleteFunc(sorted(largest), func(name corev1.ResourceName) bool { return largest[name] == 0 })
+	names := slices.DeleteFunc(arith.SortedKeys(largest), func(name corev1.ResourceName) bool { return largest[name] == 0 })
 	// The variables are the prices of resources. The unit of a resource is what the largest node has.
-	prices, values := newProgram(len(offerings), len(names)), make([]float64, len(names))
+	prices, values := linear.New(len(offerings), len(names)), make([]float64, len(names))
 	for j, name := range names {
 		for i := range offerings {
-			prices.table[i][j] = float64(offerings[i].Allocatable[name]) / largest[name]
+			prices.Table[i][j] = float64(offerings[i].Allocatable[name]) / largest[name]
 		}
 		values[j] = float64(need[name]) / largest[name]
 	}
 	for i := range offerings {
-		prices.table[i][len(names)] = price(offerings[i].Cost)
+		prices.Table[i][len(names)] = arith.Price(offerings[i].Cost)
 	}
-	return prices.maximize(values)
+	return prices.Maximize(values)
 }

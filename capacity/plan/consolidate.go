@@ -5,6 +5,9 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
+	"github.com/drover-sh/drover/capacity/plan/internal/packers"
 )
 
 const (
@@ -28,11 +31,11 @@ func (c consolidation) run(plan *Plan) {
 	c.keepReturned()
 	defer c.withholdAvoidedSpot()()
 	price, worth, review := 0.0, 0.0, cmp.Or(c.in.Review, &Review{})
-	for _, h := range c.hosts {
-		assign(c.placement, &h.leaving, h.leaving && h.pods == 0) // it is needed again if the demand has grown
-		if !h.onTrial() && !h.prepaid && (h.pods > 0 || !h.reclaiming()) {
-			price += h.cost - c.nodePrice
-			worth += h.worth()
+	for _, h := range c.Hosts {
+		model.Assign(c.Placement, &h.Leaving, h.Leaving && h.Pods == 0) // it is needed again if the demand has grown
+		if !h.OnTrial() && !h.Prepaid && (h.Pods > 0 || !h.Reclaiming()) {
+			price += h.Cost - c.NodePrice
+			worth += h.Worth()
 		}
 	}
 	if !review.Resume && price-worth < minSaving*price && (review.Skip || !c.repackingSaves()) {
@@ -40,55 +43,55 @@ func (c consolidation) run(plan *Plan) {
 		return
 	}
 	plan.NeedsStanding = true
-	if review.Skip || !c.surveyed() || !c.try(c.startFromSurvey) {
+	if review.Skip || !c.Surveyed() || !c.Try(c.startFromSurvey) {
 		keepRetiring(c.placer)
 		return
 	}
-	effort := min(c.effort, maxSearch)
-	if markBusy(c.placement); c.in.Review != nil {
-		c.effort = effort
+	effort := min(c.Effort, maxSearch)
+	if markBusy(c.Placement); c.in.Review != nil {
+		c.Effort = effort
 		markRetiring(c.placer)
 	}
-	plan.Reviewed, c.effort = true, effort
+	plan.Reviewed, c.Effort = true, effort
 	c.setTolls()
 	c.consolidate(plan)
 }
 
 // withholdAvoidedSpot takes away the stock of avoided spot pools, and returns the reverse. Pods that moved there would soon be evicted again.
 func (c consolidation) withholdAvoidedSpot() (restore func()) {
-	withheld := map[*pool]int32{}
-	for _, pl := range c.all {
-		if pl.avoided && pl.offering.Spot {
-			withheld[pl] = c.stock[pl.index]
-			c.raiseStock(pl, -withheld[pl])
+	withheld := map[*model.Pool]int32{}
+	for _, pl := range c.AllPools {
+		if pl.Avoided && pl.Offering.Spot {
+			withheld[pl] = c.Stock[pl.Index]
+			c.RaiseStock(pl, -withheld[pl])
 		}
 	}
 	return func() {
 		for pl, n := range withheld {
-			c.raiseStock(pl, n)
+			c.RaiseStock(pl, n)
 		}
 	}
 }
 
 // consolidate moves the pods whose eviction pays.
 func (c consolidation) consolidate(plan *Plan) {
-	before, used, moves := make(map[*host]int64, len(c.hosts)), make(map[*host]int32, len(c.hosts)), cmp.Or(c.in.MaxMoves, int32(len(c.hosts)))
-	for _, h := range c.hosts {
-		if h.leaving {
+	before, used, moves := make(map[*model.Host]int64, len(c.Hosts)), make(map[*model.Host]int32, len(c.Hosts)), cmp.Or(c.in.MaxMoves, int32(len(c.Hosts)))
+	for _, h := range c.Hosts {
+		if h.Leaving {
 			moves--
 		}
-		if h.busy {
+		if h.Busy {
 			continue
 		}
-		if used[h] = usedBy(h, h.worth()); lostEnough(h, used[h]) {
-			assign(c.placement, &h.keeps, 0)
-		} else if h.keeps > 0 {
-			assign(c.placement, &h.keeps, max(h.keeps, used[h]))
+		if used[h] = usedBy(h, h.Worth()); lostEnough(h, used[h]) {
+			model.Assign(c.Placement, &h.Keeps, 0)
+		} else if h.Keeps > 0 {
+			model.Assign(c.Placement, &h.Keeps, max(h.Keeps, used[h]))
 		}
-		if len(h.loads) > 1 {
-			c.keepFree(h, spareRoom)
+		if len(h.Loads) > 1 {
+			c.KeepFree(h, model.SpareRoom)
 		}
-		before[h] = h.pods
+		before[h] = h.Pods
 	}
 	limited, complete, bill := c.in.MaxMoves > 0 || len(c.in.GroupMoves) > 0, false, c.bill()
 	allowed := c.in.Consolidate && !c.in.Held && (!limited || moves > 0)
@@ -98,11 +101,11 @@ func (c consolidation) consolidate(plan *Plan) {
 		plan.Wasteful, complete = c.search(math.MaxInt32, (1-c.leastSaving())*c.price())
 		return plan.Wasteful && allowed && !limited
 	}
-	atOnce := func(outcome) bool {
+	atOnce := func(model.Outcome) bool {
 		plan.Unfinished = needsSteps()
 		return !plan.Unfinished
 	}
-	c.improve(revision{pack: whole, better: atOnce})
+	c.Improve(model.Revision{Pack: whole, Better: atOnce})
 	if plan.Unfinished {
 		limited = true
 		moves = step
@@ -112,34 +115,34 @@ func (c consolidation) consolidate(plan *Plan) {
 		return
 	}
 	if limited {
-		c.effort = maxSearch
+		c.Effort = maxSearch
 		c.search(moves, c.price())
 	}
-	more := minValuesCost(c.placement, c.addedHosts()...)
-	c.improve(revision{
-		pack:   func() bool { return repack(c.placement, spareRoom) },
-		better: func(outcome) bool { return minValuesCost(c.placement, c.addedHosts()...) <= more },
-		guards: []guard{c.keepsAllWidths(), passesRehearsal(c.placement)},
+	more := minValuesCost(c.Placement, c.AddedHosts()...)
+	c.Improve(model.Revision{
+		Pack:   func() bool { return packers.Repack(c.Placement, model.SpareRoom) },
+		Better: func(model.Outcome) bool { return minValuesCost(c.Placement, c.AddedHosts()...) <= more },
+		Guards: []model.Guard{c.KeepsAllWidths(), passesRehearsal(c.Placement)},
 	})
 	moving := c.shareSaving(bill - c.bill())
-	for _, h := range c.hosts {
-		mayGet := complete && !limited && !h.fits && !mustWait(h) && slices.ContainsFunc(moving, func(d *demand) bool { return c.room(h.withoutSpareRoom(), d, forAnyNode) > 0 })
-		if !h.leaving && !h.busy && h.pods > 0 && (mayGet || h.pods > before[h]) {
-			assign(c.placement, &h.keeps, max(h.keeps, used[h], 1))
+	for _, h := range c.Hosts {
+		mayGet := complete && !limited && !h.Fits && !mustWait(h) && slices.ContainsFunc(moving, func(d *model.Demand) bool { return c.Room(h.WithoutSpareRoom(), d, model.ForAnyNode) > 0 })
+		if !h.Leaving && !h.Busy && h.Pods > 0 && (mayGet || h.Pods > before[h]) {
+			model.Assign(c.Placement, &h.Keeps, max(h.Keeps, used[h], 1))
 		}
 	}
 }
 
 // shareSaving divides the saving among the hosts that now leave, by their cost. It returns the demands that they run.
-func (c consolidation) shareSaving(saving float64) (moving []*demand) {
-	left, cost := slices.DeleteFunc(slices.Clone(c.hosts), func(h *host) bool { return !h.leaving || h.busy || h.added() }), 0.0
+func (c consolidation) shareSaving(saving float64) (moving []*model.Demand) {
+	left, cost := slices.DeleteFunc(slices.Clone(c.Hosts), func(h *model.Host) bool { return !h.Leaving || h.Busy || h.Added() }), 0.0
 	for _, h := range left {
-		cost += h.cost
+		cost += h.Cost
 	}
 	for _, h := range left {
-		assign(c.placement, &h.saving, max(saving, 0)*h.cost/cost)
-		for id := range h.machine.running {
-			if d := c.byID[id]; d != nil && !slices.Contains(moving, d) {
+		model.Assign(c.Placement, &h.Saving, max(saving, 0)*h.Cost/cost)
+		for id := range h.Machine.Running {
+			if d := c.ByID[id]; d != nil && !slices.Contains(moving, d) {
 				moving = append(moving, d)
 			}
 		}
@@ -149,8 +152,8 @@ func (c consolidation) shareSaving(saving float64) (moving []*demand) {
 
 // setTolls sets what each machine has to save to pay for its evictions.
 func (c consolidation) setTolls() {
-	for _, h := range c.hosts[:len(c.machines)] {
-		assign(c.placement, &h.toll, c.priceOfEvicting(h)/max(c.machineOf(h).SavingLasts, time.Second).Hours())
+	for _, h := range c.Hosts[:len(c.Machines)] {
+		model.Assign(c.Placement, &h.Toll, c.priceOfEvicting(h)/max(c.machineOf(h).SavingLasts, time.Second).Hours())
 	}
 }
 
@@ -162,7 +165,7 @@ func (c consolidation) repackingSaves() (saves bool) {
 	}
 	limit := (1 - minSaving) * c.price()
 	c.setTolls()
-	c.supposeVacated(leastUsed(c.hosts, movable), func() {
+	c.supposeVacated(model.LeastUsed(c.Hosts, movable), func() {
 		merge(c.placer, nil, math.MaxInt32)
 		saves = c.price() <= limit
 	})
@@ -172,22 +175,22 @@ func (c consolidation) repackingSaves() (saves bool) {
 // keepReturned marks machines that return to service in the middle of a consolidation, because the scheduler has not packed the pods
 // as planned. They get evicted pods, which must not move again.
 func (c consolidation) keepReturned() {
-	draining := func(h *host) bool { return h.state() == stateReclaiming && h.pods == 0 }
-	if !slices.ContainsFunc(c.hosts, draining) || !slices.ContainsFunc(c.hosts, func(h *host) bool { return h.keeps > 0 }) {
+	draining := func(h *model.Host) bool { return h.State() == model.StateReclaiming && h.Pods == 0 }
+	if !slices.ContainsFunc(c.Hosts, draining) || !slices.ContainsFunc(c.Hosts, func(h *model.Host) bool { return h.Keeps > 0 }) {
 		return
 	}
-	for _, h := range c.hosts {
-		if h.state() == stateReclaiming && h.pods > 0 {
-			assign(c.placement, &h.keeps, 1)
+	for _, h := range c.Hosts {
+		if h.State() == model.StateReclaiming && h.Pods > 0 {
+			model.Assign(c.Placement, &h.Keeps, 1)
 		}
 	}
 }
 
 // price is the cost of the machines with pods.
 func (c consolidation) price() (sum float64) {
-	for _, h := range c.hosts {
-		if h.pods > 0 && !h.onTrial() {
-			sum += h.cost
+	for _, h := range c.Hosts {
+		if h.Pods > 0 && !h.OnTrial() {
+			sum += h.Cost
 		}
 	}
 	return sum
@@ -195,9 +198,9 @@ func (c consolidation) price() (sum float64) {
 
 // bill is price without the cost of nodes besides their offering's price.
 func (c consolidation) bill() (sum float64) {
-	for _, h := range c.hosts {
-		if h.pods > 0 && !h.onTrial() {
-			sum += h.cost - c.nodePrice
+	for _, h := range c.Hosts {
+		if h.Pods > 0 && !h.OnTrial() {
+			sum += h.Cost - c.NodePrice
 		}
 	}
 	return sum
@@ -207,26 +210,26 @@ func (c consolidation) bill() (sum float64) {
 // for them get places on other machines, as the next plan would otherwise launch machines for them. It returns false if the
 // places of some pods are unknown.
 func (c consolidation) startFromSurvey() bool {
-	planned, beyond := placeSurveyed(c.placement)
-	unlocated := make([]int32, len(c.demands))
+	planned, beyond := placeSurveyed(c.Placement)
+	unlocated := make([]int32, len(c.Demands))
 	for _, e := range beyond {
-		unlocated[e.demand.index] += e.pods
+		unlocated[e.Demand.Index] += e.Pods
 	}
 	for _, e := range planned { // pods that are pending or being moved keep their places
-		if d := e.demand; d.Pending > 0 || d.Headroom == 0 {
-			c.place(e.host, d, max(0, min(e.pods-e.host.podsOf(d), c.missing(d)-unlocated[d.index], c.room(e.host, d, forRunningPods))))
+		if d := e.Demand; d.Pending > 0 || d.Headroom == 0 {
+			c.Place(e.Host, d, max(0, min(e.Pods-e.Host.PodsOf(d), c.Missing(d)-unlocated[d.Index], c.Room(e.Host, d, model.ForRunningPods))))
 		}
 	}
-	headroom := slices.DeleteFunc(planned, func(e hostLoad) bool { return e.demand.Headroom == 0 })
-	for _, d := range c.demands {
-		shrink(c.placement, d)
+	headroom := slices.DeleteFunc(planned, func(e model.HostLoad) bool { return e.Demand.Headroom == 0 })
+	for _, d := range c.Demands {
+		shrink(c.Placement, d)
 	}
 	for _, e := range beyond {
-		c.fill(e.demand, min(e.pods, c.missing(e.demand)), e.demand.domainsOf(e.host), false)
+		c.fill(e.Demand, min(e.Pods, c.Missing(e.Demand)), e.Demand.DomainsOf(e.Host), false)
 	}
-	for _, d := range c.demands {
-		lost := restoreHeadroom(c.placement, d, headroom)
-		if c.fill(d, lost, where{}, false) < lost || c.missing(d) > d.Pending+d.Headroom {
+	for _, d := range c.Demands {
+		lost := restoreHeadroom(c.Placement, d, headroom)
+		if c.fill(d, lost, model.Where{}, false) < lost || c.Missing(d) > d.Pending+d.Headroom {
 			return false
 		}
 	}
@@ -234,17 +237,19 @@ func (c consolidation) startFromSurvey() bool {
 }
 
 // movable reports whether a consolidation may move the host's pods.
-func movable(h *host) bool {
-	return !mustWait(h) && h.pods > 0 && h.keeps <= 0 && !h.has((*demand).grouped)
+func movable(h *model.Host) bool {
+	return !mustWait(h) && h.Pods > 0 && h.Keeps <= 0 && !h.Has((*model.Demand).Grouped)
 }
 
 // mustWait reports whether the host cannot be reclaimed yet: it is not settled, has a pod that must not move, was refused, or is a trial.
-func mustWait(h *host) bool {
-	return !h.settled() || h.busy || h.tied || h.fixed || h.machine.reclaimRefused || len(h.trial) > 0
+func mustWait(h *model.Host) bool {
+	return !h.Settled() || h.Busy || h.Tied || h.Fixed || h.Machine.ReclaimRefused || len(h.Trial) > 0
 }
 
-// usedBy returns the worth of pods in the unit of Allotment.Keeps: thousandths of the host's cost.
-func usedBy(h *host, worth float64) int32 { return max(1, int32(min(1000*worth/h.cost, 1<<30))) }
+// UsedBy returns the worth of pods in the unit of Allotment.Keeps: thousandths of the host's cost.
+func usedBy(h *model.Host, worth float64) int32 { return max(1, int32(min(1000*worth/h.Cost, 1<<30))) }
 
 // lostEnough reports whether the host has lost so many pods that those which a consolidation has moved there may move again.
-func lostEnough(h *host, used int32) bool { return float64(used) < (1-lostShare)*float64(h.keeps) }
+func lostEnough(h *model.Host, used int32) bool {
+	return float64(used) < (1-lostShare)*float64(h.Keeps)
+}

@@ -6,16 +6,19 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"github.com/drover-sh/drover/capacity/plan/internal/arith"
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
 )
 
 // dealer places pods with hard spread constraints in an order in which the scheduler can bind them.
 type dealer struct {
 	*placer
-	demand *demand
-	within where
+	demand *model.Demand
+	within model.Where
 	// byDomain are the constraints that define the cells. byHost is nil if there is none by host name.
-	byDomain []*skew
-	byHost   *skew
+	byDomain []*model.Skew
+	byHost   *model.Skew
 	cells    []*cell
 	byName   map[string]*cell
 	// thrifty: new nodes are launched in the cheapest cells, even if these are further domains.
@@ -26,10 +29,10 @@ type dealer struct {
 
 // cell is the nodes that are in the same domain for each constraint.
 type cell struct {
-	where
+	model.Where
 	values []string // in the order of dealer.byDomain
 	// hosts have room, in the order in which they get pods. Those before next can get none until a floor rises.
-	hosts []*host
+	hosts []*model.Host
 	next  int
 	// stock is for how many more pods nodes can be launched, and promised for how many they have to be. tier and cost compare cells.
 	stock, promised int32
@@ -39,34 +42,34 @@ type cell struct {
 }
 
 // newDealer returns a dealer for the hosts within w for which use returns true.
-func newDealer(p *placer, d *demand, w where, use func(*host) bool) *dealer {
-	k := &dealer{placer: p, demand: d, within: w, byDomain: p.newSkews(d), byName: map[string]*cell{}, promises: math.MaxInt32}
-	if d.hostSpread != nil {
-		k.byDomain, k.byHost = k.byDomain[:len(d.spreads)], k.byDomain[len(d.spreads)]
+func newDealer(p *placer, d *model.Demand, w model.Where, use func(*model.Host) bool) *dealer {
+	k := &dealer{placer: p, demand: d, within: w, byDomain: p.NewSkews(d), byName: map[string]*cell{}, promises: math.MaxInt32}
+	if d.HostSpread != nil {
+		k.byDomain, k.byHost = k.byDomain[:len(d.Spreads)], k.byDomain[len(d.Spreads)]
 	}
-	p.visits -= len(p.hosts)
-	hosts := fullestFirst(w.among(p.hosts), func(h *host) bool { return use(h) && w.allows(h.shape) && p.room(h, d, forNewPods) > 0 })
+	p.Visits -= len(p.Hosts)
+	hosts := model.FullestFirst(w.Among(p.Hosts), func(h *model.Host) bool { return use(h) && w.Allows(h.Shape) && p.Room(h, d, model.ForNewPods) > 0 })
 	for _, reclaiming := range []bool{false, true} {
 		for _, h := range hosts {
-			if h.reclaiming() == reclaiming {
-				c := k.cell(h.shape)
-				c.hosts = append(c.hosts, h.host)
+			if h.Reclaiming() == reclaiming {
+				c := k.cell(h.Shape)
+				c.hosts = append(c.hosts, h.Host)
 			}
 		}
 	}
 	return k
 }
 
-func (k *dealer) cell(sh *shape) *cell {
+func (k *dealer) cell(sh *model.Shape) *cell {
 	values := make([]string, len(k.byDomain))
 	for i, s := range k.byDomain {
-		values[i] = sh.labels[s.key]
+		values[i] = sh.Labels[s.Key]
 	}
 	name := strings.Join(values, "\x00")
 	if k.byName[name] == nil {
-		c := &cell{where: k.within, values: values}
+		c := &cell{Where: k.within, values: values}
 		for i, s := range k.byDomain {
-			c.where = c.with(s.key, values[i])
+			c.Where = c.With(s.Key, values[i])
 		}
 		k.byName[name], k.cells = c, append(k.cells, c)
 	}
@@ -78,61 +81,61 @@ func (k *dealer) cell(sh *shape) *cell {
 func (k *dealer) offerPools(want int32, thrifty bool) {
 	k.thrifty = thrifty
 	if why := k.launchBlocked(k.demand); why != "" {
-		k.reasons[k.demand.index].why = why
+		k.reasons[k.demand.Index].why = why
 		return
 	}
-	k.visits -= len(k.pools)
+	k.Visits -= len(k.Pools)
 	k.listOptions(k.demand, want, k.within, k.perNewNode(want))
 	share := want
 	for _, s := range k.byDomain {
-		share = ceilDiv(share, max(2, s.MinDomains))
+		share = arith.CeilDiv(share, max(2, s.MinDomains))
 	}
 	offered := make([]map[string]bool, len(k.byDomain))
 	for i := range offered {
 		offered[i] = map[string]bool{}
 	}
 	for _, o := range k.options {
-		c, cost := k.cell(o.pool.shape), o.cost*float64(ceilDiv(share, o.per))
-		if c.stock == 0 || o.pool.tier > c.tier || o.pool.tier == c.tier && cost < c.cost {
-			c.tier, c.cost, c.crowding = o.pool.tier, cost, k.inZone[o.pool.zone]
+		c, cost := k.cell(o.pool.Shape), o.cost*float64(arith.CeilDiv(share, o.per))
+		if c.stock == 0 || o.pool.Tier > c.tier || o.pool.Tier == c.tier && cost < c.cost {
+			c.tier, c.cost, c.crowding = o.pool.Tier, cost, k.InZone[o.pool.Zone]
 		}
-		c.stock = saturate(int64(c.stock) + int64(o.per)*int64(k.launchable(o.pool)))
+		c.stock = arith.Saturate(int64(c.stock) + int64(o.per)*int64(k.Launchable(o.pool)))
 		for i, v := range c.values {
-			offered[i][v] = offered[i][v] || o.pool.occupied == nil && k.in.failures(o.pool) == 0
+			offered[i][v] = offered[i][v] || o.pool.Occupied == nil && k.in.failures(o.pool) == 0
 		}
 	}
 	for i, s := range k.byDomain {
-		all := maps.Clone(s.pods)
+		all := maps.Clone(s.Pods)
 		for v, free := range offered[i] {
 			if free {
 				all[v] += 0
 			}
 		}
-		if k.geographic[s.key] {
-			s.pods = all
+		if k.Geographic[s.Key] {
+			s.Pods = all
 		}
-		s.minDomains = max(s.minDomains, min(2, len(all)))
-		s.setFloor()
+		s.LeastDomains = max(s.LeastDomains, min(2, len(all)))
+		s.SetFloor()
 	}
 }
 
 // perNewNode returns how many of these pods a new node may get, if the hosts with fewest pods get no more.
 func (k *dealer) perNewNode(pods int32) int32 {
 	s := k.byHost
-	if s == nil || !s.self {
-		return manyPods
+	if s == nil || !s.Self {
+		return model.ManyPods
 	}
-	most := saturate(int64(s.least()) + int64(s.MaxSkew))
-	if lacking := s.minDomains - s.domains(); lacking > 0 {
-		most = min(most, max(s.MaxSkew, ceilDiv(pods, int32(lacking))))
+	most := arith.Saturate(int64(s.Least()) + int64(s.MaxSkew))
+	if lacking := s.LeastDomains - s.Domains(); lacking > 0 {
+		most = min(most, max(s.MaxSkew, arith.CeilDiv(pods, int32(lacking))))
 	}
-	return min(most, manyPods)
+	return min(most, model.ManyPods)
 }
 
 // deal places up to want pods on hosts, and returns how many. It promises a pod to a new node only if no host may get it.
 func (k *dealer) deal(want int32) (placed int32) {
-	for left := want; left > 0 && k.visits > 0; {
-		k.visits -= len(k.cells)
+	for left := want; left > 0 && k.Visits > 0; {
+		k.Visits -= len(k.cells)
 		c, h := k.nextHost(false)
 		if c == nil && k.raiseHostFloor() {
 			continue
@@ -152,7 +155,7 @@ func (k *dealer) deal(want int32) (placed int32) {
 		}
 		if h != nil {
 			n = min(n, k.roomOn(h))
-			k.place(h, k.demand, n)
+			k.Place(h, k.demand, n)
 			placed += n
 		} else {
 			n = min(n, c.stock, k.promises)
@@ -160,23 +163,23 @@ func (k *dealer) deal(want int32) (placed int32) {
 		}
 		left -= n
 		for i, s := range k.byDomain {
-			before, known := s.pods[c.values[i]]
-			if s.pods[c.values[i]] = before; s.self {
-				s.pods[c.values[i]] += n
+			before, known := s.Pods[c.values[i]]
+			if s.Pods[c.values[i]] = before; s.Self {
+				s.Pods[c.values[i]] += n
 			}
-			if !known || before == s.floor {
-				s.setFloor()
+			if !known || before == s.Floor {
+				s.SetFloor()
 			}
 		}
 	}
 	return placed
 }
 
-func (k *dealer) roomOn(h *host) int32 {
+func (k *dealer) roomOn(h *model.Host) int32 {
 	if k.byHost == nil {
-		return k.room(h, k.demand, forNewPods)
+		return k.Room(h, k.demand, model.ForNewPods)
 	}
-	return k.room(h, k.demand, forNewPods, k.byHost)
+	return k.Room(h, k.demand, model.ForNewPods, k.byHost)
 }
 
 // raiseHostFloor updates the floor by host name, and reports whether it has changed.
@@ -184,7 +187,7 @@ func (k *dealer) raiseHostFloor() bool {
 	if k.byHost == nil {
 		return false
 	}
-	if k.visits -= len(k.byHost.hosts); !k.byHost.setFloor() {
+	if k.Visits -= len(k.byHost.Hosts); !k.byHost.SetFloor() {
 		return false
 	}
 	for _, c := range k.cells {
@@ -196,8 +199,8 @@ func (k *dealer) raiseHostFloor() bool {
 // state returns whether the constraints by domain allow another pod in the cell, how many pods its domains have, and how many of them are new.
 func (k *dealer) state(c *cell) (allowed bool, pods int64, unknown int) {
 	for i, s := range k.byDomain {
-		n, known := s.pods[c.values[i]]
-		if s.slack(n) <= 0 {
+		n, known := s.Pods[c.values[i]]
+		if s.Slack(n) <= 0 {
 			return false, 0, 0
 		}
 		if pods += int64(n); !known {
@@ -208,17 +211,17 @@ func (k *dealer) state(c *cell) (allowed bool, pods int64, unknown int) {
 }
 
 // nextHost returns a host in the cell with fewest pods; nil if none may get a pod. It returns one that is being reclaimed only if reclaiming is set.
-func (k *dealer) nextHost(reclaiming bool) (best *cell, h *host) {
+func (k *dealer) nextHost(reclaiming bool) (best *cell, h *model.Host) {
 	least := int64(math.MaxInt64)
 	for _, c := range k.cells {
 		for c.next < len(c.hosts) && k.roomOn(c.hosts[c.next]) <= 0 {
 			c.next++
 		}
-		if c.next == len(c.hosts) || c.hosts[c.next].reclaiming() && !reclaiming {
+		if c.next == len(c.hosts) || c.hosts[c.next].Reclaiming() && !reclaiming {
 			continue
 		}
 		allowed, pods, _ := k.state(c)
-		if allowed && (best == nil || cmp.Or(trueFirst(h.added(), c.hosts[c.next].added()), cmp.Compare(pods, least)) < 0) {
+		if allowed && (best == nil || cmp.Or(arith.TrueFirst(h.Added(), c.hosts[c.next].Added()), cmp.Compare(pods, least)) < 0) {
 			best, h, least = c, c.hosts[c.next], pods
 		}
 	}
@@ -234,9 +237,9 @@ func (k *dealer) nextPromise() (best *cell) {
 			continue
 		}
 		if best != nil {
-			order := cmp.Or(cmp.Compare(unknown, fewest), cmp.Compare(pods, least), compareCosts(c.cost, best.cost))
+			order := cmp.Or(cmp.Compare(unknown, fewest), cmp.Compare(pods, least), arith.CompareCosts(c.cost, best.cost))
 			if k.thrifty {
-				order = cmp.Or(compareCosts(c.cost, best.cost), order)
+				order = cmp.Or(arith.CompareCosts(c.cost, best.cost), order)
 			}
 			if cmp.Or(cmp.Compare(best.tier, c.tier), order, cmp.Compare(c.crowding, best.crowding), slices.Compare(c.values, best.values)) > 0 {
 				continue
@@ -265,15 +268,15 @@ func (k *dealer) launch() (complete bool) {
 	limit := k.perNewNode(total)
 	for len(turns) > 0 {
 		turns = slices.DeleteFunc(turns, func(t *turn) bool {
-			if t.nodes == 0 || k.launchable(t.pool) == 0 {
-				k.visits -= len(k.pools)
-				o, ok := k.choose(k.demand, t.left, t.where, limit)
+			if t.nodes == 0 || k.Launchable(t.pool) == 0 {
+				k.Visits -= len(k.Pools)
+				o, ok := k.choose(k.demand, t.left, t.Where, limit)
 				if t.option = o; !ok {
 					return true
 				}
 			}
 			n := min(t.per, t.left)
-			k.place(k.add(t.pool), k.demand, n)
+			k.Place(k.Add(t.pool), k.demand, n)
 			t.nodes, t.left, total = t.nodes-1, t.left-n, total-n
 			return t.left == 0
 		})

@@ -6,6 +6,9 @@ import (
 	"slices"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan/internal/arith"
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
+	"github.com/drover-sh/drover/capacity/plan/internal/shares"
 )
 
 // maxRounds bounds how often Fleet divides the stock again because clusters want other machines than before.
@@ -15,14 +18,14 @@ const maxRounds = 8
 // more machines than available, the stock is divided, and clusters that get less are planned again with their share. The shares of
 // Cluster.Rivals stay unused.
 func Fleet(offerings []capacity.Offering, clusters []*Cluster) []Plan {
-	f := &fleet{offerings: offerings, clusters: clusters, wanted: map[poolName]map[int32][]int32{}, plans: make([]Plan, len(clusters))}
+	f := &fleet{offerings: offerings, clusters: clusters, wanted: map[model.PoolName]map[int32][]int32{}, plans: make([]Plan, len(clusters))}
 	for i, c := range clusters {
-		f.plans[i], f.shares = Make(offerings, c), append(f.shares, map[poolName]int64{})
+		f.plans[i], f.shares = Make(offerings, c), append(f.shares, map[model.PoolName]int64{})
 	}
 	if f.rivals = rivalsOf(clusters, f.plans); len(clusters) == 1 && len(f.rivals) == 0 {
 		return f.plans
 	}
-	f.forRivals = map[poolName]int64{}
+	f.forRivals = map[model.PoolName]int64{}
 	for at, rivals := range f.rivals {
 		for _, r := range rivals {
 			f.forRivals[at] += int64(r.Machines)
@@ -41,20 +44,20 @@ type fleet struct {
 	clusters  []*Cluster
 	plans     []Plan
 	// wanted is the most machines that were wanted in each scarce pool, by priority and cluster.
-	wanted map[poolName]map[int32][]int32
+	wanted map[model.PoolName]map[int32][]int32
 	// shares are how many machines may be launched by each cluster, by scarce pool.
-	shares []map[poolName]int64
+	shares []map[model.PoolName]int64
 	// forRivals is how many machines are left for the rivals of each pool. Until the pool is divided, it is all that they want.
-	rivals    map[poolName][]Rival
-	forRivals map[poolName]int64
+	rivals    map[model.PoolName][]Rival
+	forRivals map[model.PoolName]int64
 }
 
 // left returns what remains of the stock after all plans. It is negative where they want too much.
-func (f *fleet) left() map[poolName]int64 {
-	left := map[poolName]int64{}
+func (f *fleet) left() map[model.PoolName]int64 {
+	left := map[model.PoolName]int64{}
 	for i := range f.offerings {
 		for _, d := range f.offerings[i].Domains {
-			left[poolName{f.offerings[i].Name, d.Name}] = int64(max(d.Available, 0))
+			left[model.PoolName{OfferingName: f.offerings[i].Name, Domain: d.Name}] = int64(max(d.Available, 0))
 		}
 	}
 	for at, n := range f.forRivals {
@@ -83,7 +86,7 @@ func (f *fleet) share() bool {
 		if slices.Max(launches) == 0 {
 			continue
 		}
-		got, forRivals := f.divide(at, saturate(stock+f.forRivals[at]))
+		got, forRivals := f.divide(at, arith.Saturate(stock+f.forRivals[at]))
 		f.forRivals[at] = forRivals
 		for i, n := range got {
 			f.shares[i][at] = int64(n)
@@ -99,7 +102,7 @@ func (f *fleet) share() bool {
 }
 
 // recordWanted updates f.wanted for a cluster's plan, and returns how many machines the plan wants in the pool.
-func (f *fleet) recordWanted(at poolName, i int) (total int32) {
+func (f *fleet) recordWanted(at model.PoolName, i int) (total int32) {
 	priorities := map[string]int32{}
 	for j := range f.clusters[i].Needs {
 		priorities[f.clusters[i].Needs[j].ID] = f.clusters[i].Needs[j].Profile.Priority
@@ -128,11 +131,11 @@ func (f *fleet) recordWanted(at poolName, i int) (total int32) {
 }
 
 // divide divides the stock of a pool, highest priority first. It returns the number of machines by cluster, and that of all rivals.
-func (f *fleet) divide(at poolName, stock int32) (got []int32, forRivals int64) {
+func (f *fleet) divide(at model.PoolName, stock int32) (got []int32, forRivals int64) {
 	got, has := make([]int32, len(f.clusters)), make([]int32, len(f.clusters))
 	for i, c := range f.clusters {
 		for j := range c.Machines {
-			if m := &c.Machines[j]; m.Offering == at.offeringName && m.Domain == at.domain {
+			if m := &c.Machines[j]; m.Offering == at.OfferingName && m.Domain == at.Domain {
 				has[i]++
 			}
 		}
@@ -141,22 +144,22 @@ func (f *fleet) divide(at poolName, stock int32) (got []int32, forRivals int64) 
 	for _, r := range f.rivals[at] {
 		rivals[r.Priority] = append(rivals[r.Priority], r)
 	}
-	priorities := slices.Concat(sorted(f.wanted[at]), sorted(rivals))
+	priorities := slices.Concat(arith.SortedKeys(f.wanted[at]), arith.SortedKeys(rivals))
 	slices.Sort(priorities)
 	for _, priority := range slices.Backward(slices.Compact(priorities)) {
-		var claims []claim
+		var claims []shares.Claim
 		wanted := f.wanted[at][priority]
 		for i, n := range wanted {
-			claims = append(claims, claim{cluster: f.clusters[i].party(), has: has[i] + got[i], want: n})
+			claims = append(claims, shares.Claim{Cluster: f.clusters[i].party(), Has: has[i] + got[i], Want: n})
 		}
 		for _, r := range rivals[priority] {
 			claims = append(claims, r.claim(rivalsGot[r.ID]))
 		}
-		for i, n := range shareOut(stock, claims) {
+		for i, n := range shares.Divide(stock, claims) {
 			if stock -= n; i < len(wanted) {
 				got[i] += n
 			} else {
-				rivalsGot[claims[i].cluster.ID] += n
+				rivalsGot[claims[i].Cluster.ID] += n
 				forRivals += int64(n)
 			}
 		}
@@ -164,8 +167,8 @@ func (f *fleet) divide(at poolName, stock int32) (got []int32, forRivals int64) 
 	return got, forRivals
 }
 
-func (c *Cluster) party() *party {
-	return &party{ID: c.ID, Weight: c.Weight, Guaranteed: c.Guaranteed, ShortSince: c.ShortSince}
+func (c *Cluster) party() *shares.Party {
+	return &shares.Party{ID: c.ID, Weight: c.Weight, Guaranteed: c.Guaranteed, ShortSince: c.ShortSince}
 }
 
 // finish repeats plans that together exceed the stock, and those of clusters that are short of machines while some are left.
@@ -194,13 +197,13 @@ func (f *fleet) finish() (changed bool) {
 }
 
 // withStock returns the offerings with a different stock in the listed pools.
-func withStock(offerings []capacity.Offering, stock map[poolName]int64) []capacity.Offering {
+func withStock(offerings []capacity.Offering, stock map[model.PoolName]int64) []capacity.Offering {
 	offerings = slices.Clone(offerings)
 	for i, o := range offerings {
 		offerings[i].Domains = slices.Clone(o.Domains)
 		for j, d := range o.Domains {
-			if n, listed := stock[poolName{o.Name, d.Name}]; listed {
-				offerings[i].Domains[j].Available = saturate(max(n, 0))
+			if n, listed := stock[model.PoolName{OfferingName: o.Name, Domain: d.Name}]; listed {
+				offerings[i].Domains[j].Available = arith.Saturate(max(n, 0))
 			}
 		}
 	}

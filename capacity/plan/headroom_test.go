@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
 )
 
 func headroomOf(cores int64, n int32) capacity.Need {
@@ -155,7 +156,7 @@ func TestPodsComeBeforeHeadroomWithinALimit(t *testing.T) {
 				test.limit.Left = left
 				for _, m := range c.Machines {
 					i := slices.IndexFunc(offerings, func(o capacity.Offering) bool { return o.Name == m.Offering })
-					test.limit.Left -= test.limit.returned(&pool{offering: &offerings[i]})
+					test.limit.Left -= test.limit.returned(&model.Pool{Offering: &offerings[i]})
 				}
 				c.Limits = []Limit{test.limit}
 				plan := Make(offerings, c)

@@ -3,6 +3,9 @@ package plan
 import (
 	"cmp"
 	"slices"
+
+	"github.com/drover-sh/drover/capacity/plan/internal/arith"
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
 )
 
 // keepLastPlan gives pods their places of the last plan, and adjusts these to the demand and to what the scheduler has done.
@@ -10,38 +13,38 @@ import (
 func (p *planner) keepLastPlan() { p.lastHeadroom = restoreAll(p.placer, &p.plan) }
 
 // restoreAll sets Setbacks and NeedsStanding of the plan, and returns where the last plan had headroom.
-func restoreAll(p *placer, plan *Plan) (headroom []hostLoad) {
+func restoreAll(p *placer, plan *Plan) (headroom []model.HostLoad) {
 	readSetbacks(p)
-	for _, h := range p.hosts {
+	for _, h := range p.Hosts {
 		headroom = restore(p, h, headroom)
 	}
 	// Running pods may use the room of headroom.
-	plan.NeedsStanding = len(headroom) > 0 || slices.ContainsFunc(p.hosts, mayDiffer)
+	plan.NeedsStanding = len(headroom) > 0 || slices.ContainsFunc(p.Hosts, mayDiffer)
 	// A target that has lost its own pods since the consolidation began is reclaimed instead. New machines have keeps of 1.
-	emptied := emptyMachines(p.placement, func(h *host) bool { return h.keeps > 1 && shouldRunPods(h) })
-	for _, h := range p.hosts {
-		if h.leaving && mayMoveTo(p.placement, h, emptied) {
-			assign(p.placement, &h.leaving, false)
+	emptied := emptyMachines(p.Placement, func(h *model.Host) bool { return h.Keeps > 1 && shouldRunPods(h) })
+	for _, h := range p.Hosts {
+		if h.Leaving && mayMoveTo(p.Placement, h, emptied) {
+			model.Assign(p.Placement, &h.Leaving, false)
 			plan.NeedsStanding = true
 		}
 	}
 	// An empty machine is reason enough, as pods would be evicted to it.
 	// Rules between pods depend on where each pod runs, so with them the plan always follows the survey.
-	if p.surveyed() && (p.ruled || dependsOnPlaces(p.placement) || plan.NeedsStanding && p.in.Correct || len(emptyMachines(p.placement, shouldRunPods)) > 0) {
-		correct(p.placement)
+	if p.Surveyed() && (p.Ruled || dependsOnPlaces(p.Placement) || plan.NeedsStanding && p.in.Correct || len(emptyMachines(p.Placement, shouldRunPods)) > 0) {
+		correct(p.Placement)
 	}
-	for _, u := range p.units {
-		keepTogether(p.placement, u)
+	for _, u := range p.Units {
+		keepTogether(p.Placement, u)
 	}
-	for _, d := range p.demands {
-		shrink(p.placement, d)
+	for _, d := range p.Demands {
+		shrink(p.Placement, d)
 		placeRunning(p, d)
 	}
-	p.verify()
+	p.Verify()
 	plan.Setbacks = findSetbacks(p)
-	for _, h := range p.hosts {
-		if h.shrunk {
-			assign(p.placement, &h.full, nil)
+	for _, h := range p.Hosts {
+		if h.Shrunk {
+			model.Assign(p.Placement, &h.Full, nil)
 		}
 	}
 	return headroom
@@ -49,75 +52,75 @@ func restoreAll(p *placer, plan *Plan) (headroom []hostLoad) {
 
 // restore applies the machine's allotment, except its headroom, which it appends to the list. Pods that no longer fit,
 // because the node is smaller or the rules have changed, get new places later.
-func restore(p *placer, h *host, headroom []hostLoad) []hostLoad {
+func restore(p *placer, h *model.Host, headroom []model.HostLoad) []model.HostLoad {
 	last := p.machineOf(h).Allotment
 	for _, id := range last.Full {
-		if d := p.byID[id]; d != nil {
-			assign(p.placement, &h.full, append(h.full, d))
+		if d := p.ByID[id]; d != nil {
+			model.Assign(p.Placement, &h.Full, append(h.Full, d))
 		}
 	}
-	if h.state() == stateReclaiming {
+	if h.State() == model.StateReclaiming {
 		return headroom
 	}
-	assign(p.placement, &h.leaving, last.Leaving && !h.machine.reclaimRefused)
-	assign(p.placement, &h.keeps, last.Keeps)
-	loads := make([]load, 0, len(last.Pods))
+	model.Assign(p.Placement, &h.Leaving, last.Leaving && !h.Machine.ReclaimRefused)
+	model.Assign(p.Placement, &h.Keeps, last.Keeps)
+	loads := make([]model.Load, 0, len(last.Pods))
 	for id, n := range last.Pods {
-		if d := p.byID[id]; d != nil && n > 0 {
-			loads = append(loads, load{d, n})
+		if d := p.ByID[id]; d != nil && n > 0 {
+			loads = append(loads, model.Load{Demand: d, Pods: n})
 		}
 	}
-	slices.SortFunc(loads, byDemand)
-	assign(p.placement, &h.shrunk, len(loads) < len(last.Pods))
-	assign(p.placement, &h.loads, loads[:0]) // place writes no entry before the loop has read it
+	slices.SortFunc(loads, model.ByDemand)
+	model.Assign(p.Placement, &h.Shrunk, len(loads) < len(last.Pods))
+	model.Assign(p.Placement, &h.Loads, loads[:0]) // place writes no entry before the loop has read it
 	for _, l := range loads {
-		if l.demand.Headroom > 0 {
-			headroom = append(headroom, hostLoad{h, l})
+		if l.Demand.Headroom > 0 {
+			headroom = append(headroom, model.HostLoad{Host: h, Load: l})
 		} else {
-			p.place(h, l.demand, min(l.pods, p.room(h, l.demand, forRunningPods)))
+			p.Place(h, l.Demand, min(l.Pods, p.Room(h, l.Demand, model.ForRunningPods)))
 		}
 	}
 	return headroom
 }
 
 // keepTogether keeps a unit that has to share a domain in the domain with most of its members.
-func keepTogether(p *placement, u *unit) {
-	if u.sameHost {
-		main := p.mainHost(u)
-		p.withdraw(u, func(h *host) bool { return h != main })
-	} else if at, n := p.mainDomain(u); n > 0 && n < p.placed(u) {
-		p.withdraw(u, func(h *host) bool { return h.shape.together(u) != at })
+func keepTogether(p *model.Placement, u *model.Unit) {
+	if u.SameHost {
+		main := p.MainHost(u)
+		p.Withdraw(u, func(h *model.Host) bool { return h != main })
+	} else if at, n := p.MainDomain(u); n > 0 && n < p.Placed(u) {
+		p.Withdraw(u, func(h *model.Host) bool { return h.Shape.Together(u) != at })
 	}
 }
 
 // shrink removes pods that the demand no longer has. If rules depend on where its pods run, it removes the open places first.
-func shrink(p *placement, d *demand) {
-	if p.missing(d) < 0 && p.ruled && p.surveyed() {
-		shrinkBy(p, d, func(h *host) int32 { return p.open(h, d) })
+func shrink(p *model.Placement, d *model.Demand) {
+	if p.Missing(d) < 0 && p.Ruled && p.Surveyed() {
+		shrinkBy(p, d, func(h *model.Host) int32 { return p.Open(h, d) })
 	}
-	if p.missing(d) < 0 {
-		shrinkBy(p, d, func(h *host) int32 { return h.podsOf(d) })
+	if p.Missing(d) < 0 {
+		shrinkBy(p, d, func(h *model.Host) int32 { return h.PodsOf(d) })
 	}
 }
 
 // shrinkBy removes spare pods from the least useful machines first, so that whole machines become free: machines on their way
 // before Ready ones, then the emptiest. With a hard spread constraint, the domain with most pods loses pods first.
-func shrinkBy(p *placement, d *demand, spare func(*host) int32) {
-	queues, key := map[string][]*host{}, "" // by domain of the first hard spread constraint
-	if len(d.spreads) > 0 {
-		key = d.spreads[0].key
+func shrinkBy(p *model.Placement, d *model.Demand, spare func(*model.Host) int32) {
+	queues, key := map[string][]*model.Host{}, "" // by domain of the first hard spread constraint
+	if len(d.Spreads) > 0 {
+		key = d.Spreads[0].Key
 	}
-	for _, h := range rank(p.hosts, func(h *host) bool { return spare(h) > 0 }, (*host).used, leastUsefulFirst) {
-		queues[h.shape.labels[key]] = append(queues[h.shape.labels[key]], h.host)
+	for _, h := range model.Rank(p.Hosts, func(h *model.Host) bool { return spare(h) > 0 }, (*model.Host).Used, leastUsefulFirst) {
+		queues[h.Shape.Labels[key]] = append(queues[h.Shape.Labels[key]], h.Host)
 	}
-	for excess := -p.missing(d); excess > 0 && len(queues) > 0; excess = -p.missing(d) {
+	for excess := -p.Missing(d); excess > 0 && len(queues) > 0; excess = -p.Missing(d) {
 		domain, limit := "", excess
 		if key != "" {
-			domain, limit = fullestDomain(p.of(d).counts[key], queues)
+			domain, limit = fullestDomain(p.TallyOf(d).Counts[key], queues)
 		}
 		h := queues[domain][0]
-		p.place(h, d, -min(excess, limit, spare(h)))
-		assign(p, &h.shrunk, true)
+		p.Place(h, d, -min(excess, limit, spare(h)))
+		model.Assign(p, &h.Shrunk, true)
 		if spare(h) > 0 {
 			continue
 		}
@@ -127,18 +130,18 @@ func shrinkBy(p *placement, d *demand, spare func(*host) int32) {
 	}
 }
 
-func leastUsefulFirst(a, b ranked) int {
-	if a.added() || b.added() {
-		return trueFirst(a.added(), b.added())
+func leastUsefulFirst(a, b model.Ranked) int {
+	if a.Added() || b.Added() {
+		return arith.TrueFirst(a.Added(), b.Added())
 	}
-	return cmp.Or(trueFirst(!a.active(), !b.active()), cmp.Compare(a.rank, b.rank), cmp.Compare(b.cost, a.cost), cmp.Compare(b.machine.id, a.machine.id))
+	return cmp.Or(arith.TrueFirst(!a.Active(), !b.Active()), cmp.Compare(a.Figure, b.Figure), cmp.Compare(b.Cost, a.Cost), cmp.Compare(b.Machine.ID, a.Machine.ID))
 }
 
 // fullestDomain returns the domain with most pods among those with hosts in their queue, and how many pods it may lose
 // before another one has more.
-func fullestDomain(counts map[string]int32, queues map[string][]*host) (domain string, limit int32) {
+func fullestDomain(counts map[string]int32, queues map[string][]*model.Host) (domain string, limit int32) {
 	first, second := int32(-1), int32(0)
-	for _, v := range sorted(counts) {
+	for _, v := range arith.SortedKeys(counts) {
 		if n := counts[v]; n > first && len(queues[v]) > 0 {
 			domain, first, second = v, n, max(first, 0)
 		} else {

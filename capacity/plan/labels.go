@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
 	"github.com/drover-sh/drover/internal/model/nodelabels"
 	"github.com/drover-sh/drover/internal/model/poollabels"
 )
@@ -37,9 +38,9 @@ func addReported(o *capacity.Offering, reported map[string]map[string]string) {
 	for _, d := range o.Domains {
 		maps.DeleteFunc(common, func(key, value string) bool { own, has := reported[d.Name][key]; return !has || own != value })
 	}
-	o.Labels, o.Domains = mergeLabels([]map[string]string{o.Labels, common}), slices.Clone(o.Domains)
+	o.Labels, o.Domains = model.MergeLabels([]map[string]string{o.Labels, common}), slices.Clone(o.Domains)
 	for i, d := range o.Domains {
-		o.Domains[i].Labels = mergeLabels([]map[string]string{d.Labels, reported[d.Name]})
+		o.Domains[i].Labels = model.MergeLabels([]map[string]string{d.Labels, reported[d.Name]})
 		maps.DeleteFunc(o.Domains[i].Labels, func(key, _ string) bool { _, has := common[key]; return has })
 	}
 }

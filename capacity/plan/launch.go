@@ -4,11 +4,14 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"github.com/drover-sh/drover/capacity/plan/internal/arith"
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
 )
 
 // option is a pool whose nodes pods could run on.
 type option struct {
-	pool     *pool
+	pool     *model.Pool
 	nodes    int32   // how many nodes to add before choosing again
 	per      int32   // pods on each node
 	cost     float64 // for all wanted pods
@@ -16,15 +19,15 @@ type option struct {
 }
 
 // launch adds nodes for up to want pods of d, and returns how many pods it has placed on them.
-func (p *placer) launch(d *demand, want int32, w where) (placed int32) {
+func (p *placer) launch(d *model.Demand, want int32, w model.Where) (placed int32) {
 	for placed < want {
-		o, ok := p.choose(d, want-placed, w, manyPods)
+		o, ok := p.choose(d, want-placed, w, model.ManyPods)
 		if !ok {
 			break
 		}
 		for range o.nodes {
 			n := min(o.per, want-placed)
-			p.place(p.add(o.pool), d, n)
+			p.Place(p.Add(o.pool), d, n)
 			placed += n
 		}
 	}
@@ -34,9 +37,9 @@ func (p *placer) launch(d *demand, want int32, w where) (placed int32) {
 // choose selects, in the highest tier, the pool with the lowest total cost for want pods of d: that of full nodes, and of the cheapest node for the remaining
 // pods. If costs are equal, it selects the domain with fewest pods of a soft spread constraint, then the zone with fewest nodes, then
 // the largest nodes, then the first by name. A node gets at most limit pods.
-func (p *placer) choose(d *demand, want int32, w where, limit int32) (best option, ok bool) {
+func (p *placer) choose(d *model.Demand, want int32, w model.Where, limit int32) (best option, ok bool) {
 	if why := p.launchBlocked(d); why != "" {
-		p.reasons[d.index].why = why
+		p.reasons[d.Index].why = why
 		return best, false
 	}
 	p.listOptions(d, want, w, limit)
@@ -48,51 +51,51 @@ func (p *placer) choose(d *demand, want int32, w where, limit int32) (best optio
 		if left := want - min(o.per, want)*o.nodes; left > 0 {
 			least := math.Inf(1)
 			for _, r := range p.rests {
-				least = min(least, r.cost*float64(ceilDiv(left, r.per)))
+				least = min(least, r.cost*float64(arith.CeilDiv(left, r.per)))
 			}
 			o.cost += least
 		}
-		o.crowding = int64(p.inZone[o.pool.zone])
-		for _, key := range d.soft {
-			o.crowding += int64(p.of(d).counts[key][o.pool.shape.labels[key]]) << 20
+		o.crowding = int64(p.InZone[o.pool.Zone])
+		for _, key := range d.Soft {
+			o.crowding += int64(p.TallyOf(d).Counts[key][o.pool.Shape.Labels[key]]) << 20
 		}
-		if i == 0 || cmp.Or(compareCosts(o.cost, best.cost), cmp.Compare(o.crowding, best.crowding),
-			cmp.Compare(best.per, o.per), cmp.Compare(o.pool.cost, best.pool.cost)) < 0 {
+		if i == 0 || cmp.Or(arith.CompareCosts(o.cost, best.cost), cmp.Compare(o.crowding, best.crowding),
+			cmp.Compare(best.per, o.per), cmp.Compare(o.pool.Cost, best.pool.Cost)) < 0 {
 			best = *o
 		}
 	}
 	if best.nodes > 1 {
 		alike := int32(0)
 		for _, o := range p.options {
-			if o.per == best.per && compareCosts(o.cost, best.cost) == 0 {
+			if o.per == best.per && arith.CompareCosts(o.cost, best.cost) == 0 {
 				alike++
 			}
 		}
-		best.nodes = ceilDiv(best.nodes, alike)
+		best.nodes = arith.CeilDiv(best.nodes, alike)
 	}
 	return best, len(p.options) > 0
 }
 
 // listOptions sets the options, each with the cost of one node.
-func (p *placer) listOptions(d *demand, want int32, w where, limit int32) {
+func (p *placer) listOptions(d *model.Demand, want int32, w model.Where, limit int32) {
 	p.options = p.options[:0]
-	for pl := range p.launchablePools(load{demand: d}) {
-		sh, stock := pl.shape, p.launchable(pl)
-		if pl.tier < w.tier || !pl.open(d.Profile.Priority) || !w.allows(sh) {
+	for pl := range p.LaunchablePools(model.Load{Demand: d}) {
+		sh, stock := pl.Shape, p.Launchable(pl)
+		if pl.Tier < w.Tier || !pl.Open(d.Profile.Priority) || !w.Allows(sh) {
 			continue
 		}
-		room := p.roomOnNew(sh, d, forEmptyNode|betweenPods)
+		room := p.RoomOnNew(sh, d, model.ForEmptyNode|model.BetweenPods)
 		if room == 0 {
 			continue
 		}
-		pods, nodes := p.expectedOf(pl, d)
+		pods, nodes := p.ExpectedOf(pl, d)
 		per := min(limit, pods, room)
 		if per == 0 || nodes == 0 {
 			continue
 		}
-		o := option{pool: pl, nodes: max(1, min(want/per, stock, nodes)), per: per, cost: p.priceFor(pl.cost, sh, load{demand: d})}
-		if slices.ContainsFunc(d.avoids, func(r rule) bool { return r.self && r.key != hostnameKey }) ||
-			slices.ContainsFunc(d.joins, func(r rule) bool { return r.key == hostnameKey && r.self }) {
+		o := option{pool: pl, nodes: max(1, min(want/per, stock, nodes)), per: per, cost: p.PriceFor(pl.Cost, sh, model.Load{Demand: d})}
+		if slices.ContainsFunc(d.Avoids, func(r model.Rule) bool { return r.Self && r.Key != model.HostnameKey }) ||
+			slices.ContainsFunc(d.Joins, func(r model.Rule) bool { return r.Key == model.HostnameKey && r.Self }) {
 			o.nodes = 1
 		}
 		p.options = append(p.options, o)
@@ -110,31 +113,31 @@ func (p *placer) listRests() {
 }
 
 // leastDoubtful keeps the options that are most likely to get pods of d. Unless pods wait for a search, an untried pool is as good as any.
-func (p *placer) leastDoubtful(d *demand, options []option) []option {
-	s := &p.of(d).setbacks
-	if !s.doubts() {
+func (p *placer) leastDoubtful(d *model.Demand, options []option) []option {
+	s := &p.TallyOf(d).Setbacks
+	if !s.Doubts() {
 		return options
 	}
-	if slices.ContainsFunc(options, func(o option) bool { return !s.dear(o.pool) && s.doubt(o.pool) < doubtFailed }) {
-		options = slices.DeleteFunc(options, func(o option) bool { return s.dear(o.pool) })
+	if slices.ContainsFunc(options, func(o option) bool { return !s.Dear(o.pool) && s.Doubt(o.pool) < model.DoubtFailed }) {
+		options = slices.DeleteFunc(options, func(o option) bool { return s.Dear(o.pool) })
 	}
-	least := doubtFailed
+	least := model.DoubtFailed
 	for _, o := range options {
-		least = min(least, s.doubt(o.pool))
+		least = min(least, s.Doubt(o.pool))
 	}
-	if s.need == nil {
-		least = max(least, doubtUntried)
+	if s.Need == nil {
+		least = max(least, model.DoubtUntried)
 	}
-	return slices.DeleteFunc(options, func(o option) bool { return s.doubt(o.pool) > least })
+	return slices.DeleteFunc(options, func(o option) bool { return s.Doubt(o.pool) > least })
 }
 
 // launchBlocked returns why no node is launched for d; empty if nodes may be launched. During the pause of a search, the closed
 // pools say where. So a pool that was not tried yet may be used as soon as it has stock: see paused.
-func (p *placer) launchBlocked(d *demand) string {
-	if p.noNewHeadroom && d.Headroom > 0 {
+func (p *placer) launchBlocked(d *model.Demand) string {
+	if p.NoNewHeadroom && d.Headroom > 0 {
 		return "a limit is reached, and pods come first"
 	}
-	if s := &p.of(d).setbacks; s.need != nil && s.need.Closed && (d.unit.gang() || len(s.pools) == 0) {
+	if s := &p.TallyOf(d).Setbacks; s.Need != nil && s.Need.Closed && (d.Unit.Gang() || len(s.Pools) == 0) {
 		return whyPaused(s, d)
 	}
 	return ""
@@ -144,7 +147,7 @@ func (p *placer) launchBlocked(d *demand) string {
 func highestTier(options []option) []option {
 	tier := 0
 	for i := range options {
-		tier = max(tier, options[i].pool.tier)
+		tier = max(tier, options[i].pool.Tier)
 	}
-	return slices.DeleteFunc(options, func(o option) bool { return o.pool.tier < tier })
+	return slices.DeleteFunc(options, func(o option) bool { return o.pool.Tier < tier })
 }

@@ -32,9 +32,9 @@ func TestVisitsAreLimited(t *testing.T) {
 	}
 	p := newPlanner([]capacity.Offering{{Name: "small", Allocatable: capacity.Resources{"cpu": 1000}, Cost: 1,
 		Domains: []capacity.Domain{{Name: "a", Available: 1}}}}, large)
-	p.visits = 5000
+	p.Visits = 5000
 	p.serve()
-	first, last := p.reasons[p.byID[large.Needs[99].ID].index].why, p.reasons[p.byID[large.Needs[0].ID].index].why
+	first, last := p.reasons[p.ByID[large.Needs[99].ID].Index].why, p.reasons[p.ByID[large.Needs[0].ID].Index].why
 	if strings.Contains(first, tooManyKinds) || !strings.Contains(last, tooManyKinds) {
 		t.Errorf("the highest priority is short because %q, the lowest because %q", first, last)
 	}
@@ -73,8 +73,8 @@ func TestRepackingLeavesEffortForLaterSteps(t *testing.T) {
 			Domains: []capacity.Domain{{Name: "a", Available: 9}}})
 	}
 	p := newPlanner(offerings, &Cluster{Needs: []capacity.Need{cpuNeedOf(4, 8)}})
-	p.effort = 100
-	if p.serve(); p.effort <= 0 {
-		t.Errorf("the effort that is left is %d, want some", p.effort)
+	p.Effort = 100
+	if p.serve(); p.Effort <= 0 {
+		t.Errorf("the effort that is left is %d, want some", p.Effort)
 	}
 }

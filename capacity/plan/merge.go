@@ -3,6 +3,9 @@ package plan
 import (
 	"cmp"
 	"slices"
+
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
+	"github.com/drover-sh/drover/capacity/plan/internal/packers"
 )
 
 // maxMerged bounds the machines that one merge replaces, as the old and the new ones are paid for at the same time. Later merges take the others.
@@ -10,24 +13,25 @@ const maxMerged = 128
 
 // merge replaces a set of machines by a cheaper set of new ones for the same pods, if the Review asks for it. It tries the 2, 4, 8 and so on
 // machines that waste most, and takes the set that saves most after its tolls, if the guards accept it. Sets that launch at most step nodes come first.
-func merge(p *placer, left groupMoves, step int32, guards ...guard) {
+func merge(p *placer, left groupMoves, step int32, guards ...model.Guard) {
 	// The target of an earlier consolidation may have room once its pods have arrived.
-	if p.in.Review == nil || !p.in.Review.Merge || slices.ContainsFunc(p.hosts, func(h *host) bool { return h.busy && h.keeps > 0 && h.pods > 0 }) {
+	if p.in.Review == nil || !p.in.Review.Merge || slices.ContainsFunc(p.Hosts, func(h *model.Host) bool { return h.Busy && h.Keeps > 0 && h.Pods > 0 }) {
 		return
 	}
-	mergeable := func(h *host) bool {
-		return movable(h) && left.allows(h) && !h.prepaid && h.toll < h.cost/2 &&
-			!h.has(func(d *demand) bool { return !p.interchangeable(d) || p.of(d).need != nil })
+	mergeable := func(h *model.Host) bool {
+		return movable(h) && left.allows(h) && !h.Prepaid && h.Toll < h.Cost/2 &&
+			!h.Has(func(d *model.Demand) bool { return !p.Interchangeable(d) || p.TallyOf(d).Need != nil })
 	}
-	sources := leastUsed(p.hosts, mergeable)
+	sources := model.LeastUsed(p.Hosts, mergeable)
 	var found []merger
 	for size, last := 2, 1; size <= maxMerged && last < len(sources); size *= 2 {
-		m := newMerger(p.placement, sources[:min(size, len(sources))])
-		if len(m.replaced) <= last || m.dependsOnLuck() {
+		k := packers.ForMachines(p.Placement, sources[:min(size, len(sources))])
+		if len(k.Replaced) <= last || dependsOnLuck(p.Placement, k) {
 			break
 		}
-		last = len(m.replaced)
-		if m.solve() {
+		last = len(k.Replaced)
+		m := merger{p: p.Placement, replaced: k.Replaced, hosts: k.Solve()}
+		if m.hosts != nil && m.pays() {
 			found = append(found, m)
 		}
 	}
@@ -36,60 +40,48 @@ func merge(p *placer, left groupMoves, step int32, guards ...guard) {
 	})
 	for _, m := range found {
 		r := m.revision()
-		r.guards = append(slices.Clip(guards), p.keepsAllWidths())
-		if p.improve(r) {
+		r.Guards = append(slices.Clip(guards), p.KeepsAllWidths())
+		if p.Improve(r) {
 			return
 		}
 	}
 }
 
-// merger is the packing of the pods of some machines.
+// merger is a set of machines, and the cheaper new nodes that may replace them.
 type merger struct {
-	*packing
+	p               *model.Placement
+	replaced, hosts []*model.Host
 	// gain is the saving per hour after the tolls.
 	gain float64
 }
 
-// newMerger includes as many of the sources as one packing takes.
-func newMerger(p *placement, sources []ranked) merger {
-	k := &packing{p: p}
-	for _, h := range sources {
-		if len(k.pods) < maxPortions {
-			k.include(h.host)
-		}
-	}
-	if len(k.pods) > 1 {
-		k.spare = spareRoom
-	}
-	return merger{packing: k}
-}
-
 // dependsOnLuck reports whether the scheduler ignores the plan, the pods differ, and they are too many for a rehearsal.
-func (m *merger) dependsOnLuck() bool {
-	pods := int32(0)
-	for _, l := range m.pods {
-		pods += l.pods
+func dependsOnLuck(p *model.Placement, k *packers.Packing) bool {
+	var pods int64
+	for _, h := range k.Replaced {
+		pods += h.Pods
 	}
-	return m.p.ignoresPlans && len(m.pods) > 1 && pods > maxRehearsed
+	return p.IgnoresPlans && k.Mixed() && pods > maxRehearsed
 }
 
-// solve reports whether there are new nodes that pay for the evictions. It compares only the offerings' prices, without Cluster.NodeCost.
-func (m *merger) solve() bool {
-	found := m.packing.solve() != nil
-	before, toll, least := m.limit-m.p.nodePrice*float64(len(m.replaced)), 0.0, 0.0
+// pays reports whether the new nodes pay for the evictions, and sets the gain. It compares only the offerings' prices, without Cluster.NodeCost.
+func (m *merger) pays() bool {
+	var toll, least float64
 	for _, h := range m.replaced {
-		toll, least = toll+h.toll, least+leastShare(h)*(h.cost-m.p.nodePrice)
+		toll += h.Toll
+		least += leastShare(h) * (h.Cost - m.p.NodePrice)
 	}
-	saving := before - m.cost + m.p.nodePrice*float64(len(m.hosts)) - minValuesCost(m.p, m.hosts...)
+	before := model.TotalCost(m.replaced) - m.p.NodePrice*float64(len(m.replaced))
+	saving := before - model.TotalCost(m.hosts) + m.p.NodePrice*float64(len(m.hosts)) - minValuesCost(m.p, m.hosts...)
 	m.gain = saving - toll
-	return found && m.gain > 0 && saving >= least
+	return m.gain > 0 && saving >= least
 }
 
 // revision moves the pods. A machine stays if a new node would be like it and get all of its pods: then it only gets the other pods of that node.
-func (m *merger) revision() revision {
-	replaced, drafts, stay := slices.Clone(m.replaced), []*host{}, map[*host]*host{}
+func (m *merger) revision() model.Revision {
+	replaced, drafts, stay := slices.Clone(m.replaced), []*model.Host{}, map[*model.Host]*model.Host{}
 	for _, draft := range m.hosts {
-		i := slices.IndexFunc(replaced, func(h *host) bool { return m.becomes(h, draft) })
+		i := slices.IndexFunc(replaced, func(h *model.Host) bool { return m.becomes(h, draft) })
 		if i < 0 {
 			drafts = append(drafts, draft)
 			continue
@@ -97,20 +89,20 @@ func (m *merger) revision() revision {
 		stay[replaced[i]] = draft
 		replaced = slices.Delete(replaced, i, i+1)
 	}
-	return revision{removes: replaced, pack: func() bool {
+	return model.Revision{Removes: replaced, Pack: func() bool {
 		for _, h := range m.replaced {
 			if draft := stay[h]; draft != nil {
-				m.p.empty(h)
-				m.p.placeLoads(h, draft.loads)
+				m.p.Empty(h)
+				m.p.PlaceLoads(h, draft.Loads)
 			}
 		}
-		m.p.adopt(replaced, drafts)
+		m.p.Adopt(replaced, drafts)
 		return true
 	}}
 }
 
 // becomes reports whether a machine can take the place of a new node without losing a pod.
-func (m *merger) becomes(h, draft *host) bool {
-	return h.at().offeringName == draft.at().offeringName && h.pool != nil && h.pool.price <= draft.pool.price && m.p.carries(h.shape, draft) &&
-		!slices.ContainsFunc(h.loads, func(l load) bool { return l.pods > draft.podsOf(l.demand) })
+func (m *merger) becomes(h, draft *model.Host) bool {
+	return h.At().OfferingName == draft.At().OfferingName && h.Pool != nil && h.Pool.Price <= draft.Pool.Price && m.p.Carries(h.Shape, draft) &&
+		!slices.ContainsFunc(h.Loads, func(l model.Load) bool { return l.Pods > draft.PodsOf(l.Demand) })
 }

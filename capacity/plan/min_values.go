@@ -1,21 +1,26 @@
 package plan
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/drover-sh/drover/capacity/plan/internal/arith"
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
+)
 
 // addMinValues adds the cheapest alternatives with further values of the labels in MinValues. Dear and crowded pools come last.
 func (o *offer) addMinValues() {
-	least := o.pools[0].offering.MinValues
-	for _, key := range sorted(least) {
+	least := o.pools[0].Offering.MinValues
+	for _, key := range arith.SortedKeys(least) {
 		values := o.values(key)
 		for _, anyPool := range []bool{false, true} {
 			for _, pl := range o.rest {
 				if len(values) >= int(least[key]) || len(o.pools) == maxOffered {
 					break
 				}
-				if !o.needed.within(pl.shape.capacity) || !anyPool && (o.dear(pl) || o.crowded(pl)) {
+				if !o.needed.Within(pl.Shape.Capacity) || !anyPool && (o.dear(pl) || o.crowded(pl)) {
 					continue
 				}
-				if v, has := pl.label(key); has && !values[v] && o.add(pl) {
+				if v, has := pl.Label(key); has && !values[v] && o.add(pl) {
 					values[v] = true
 				}
 			}
@@ -26,7 +31,7 @@ func (o *offer) addMinValues() {
 func (o *offer) values(key string) map[string]bool {
 	values := map[string]bool{}
 	for _, pl := range o.pools {
-		if v, has := pl.label(key); has {
+		if v, has := pl.Label(key); has {
 			values[v] = true
 		}
 	}
@@ -35,8 +40,8 @@ func (o *offer) values(key string) map[string]bool {
 
 // lacking returns the first label with fewer values than MinValues asks for; empty if there is none.
 func (o *offer) lacking() string {
-	least := o.pools[0].offering.MinValues
-	for _, key := range sorted(least) {
+	least := o.pools[0].Offering.MinValues
+	for _, key := range arith.SortedKeys(least) {
 		if len(o.values(key)) < int(least[key]) {
 			return key
 		}
@@ -44,48 +49,48 @@ func (o *offer) lacking() string {
 	return ""
 }
 
-func meetsMinValues(p *placement, pl *pool, h *host) bool {
-	return len(pl.offering.MinValues) == 0 || priceWithMinValues(p, pl, h) < maxCost
+func meetsMinValues(p *model.Placement, pl *model.Pool, h *model.Host) bool {
+	return len(pl.Offering.MinValues) == 0 || priceWithMinValues(p, pl, h) < arith.MaxCost
 }
 
-// priceWithMinValues returns what a node of the pool for the pods of h may cost because of MinValues; maxCost if that is not met.
+// priceWithMinValues returns what a node of the pool for the pods of h may cost because of MinValues; MaxCost if that is not met.
 // A provider may choose any spot alternative, but takes the cheapest of others.
-func priceWithMinValues(p *placement, pl *pool, h *host) float64 {
-	if len(pl.offering.MinValues) == 0 {
-		return pl.price
+func priceWithMinValues(p *model.Placement, pl *model.Pool, h *model.Host) float64 {
+	if len(pl.Offering.MinValues) == 0 {
+		return pl.Price
 	}
-	o := newOffer(p, pl, h, slices.Clone(p.left))
+	o := newOffer(p, pl, h, slices.Clone(p.Left))
 	if o.addMinValues(); o.lacking() != "" {
-		return maxCost
+		return arith.MaxCost
 	}
-	if dearest := slices.MaxFunc(o.pools, cheapestFirst); pl.offering.Spot && o.dear(dearest) {
-		return dearest.price
+	if dearest := slices.MaxFunc(o.pools, model.CheapestFirst); pl.Offering.Spot && o.dear(dearest) {
+		return dearest.Price
 	}
-	return pl.price
+	return pl.Price
 }
 
 // minValuesCost returns how much more than planned the new nodes of a consolidation may cost. If the provider's choice saved nothing, the
 // same consolidation would start again.
-func minValuesCost(p *placement, hosts ...*host) (more float64) {
+func minValuesCost(p *model.Placement, hosts ...*model.Host) (more float64) {
 	for _, h := range hosts {
-		more += priceWithMinValues(p, h.pool, h) - h.pool.price
+		more += priceWithMinValues(p, h.Pool, h) - h.Pool.Price
 	}
 	return more
 }
 
 // meetMinValues replaces added nodes with too few alternatives by nodes in another domain, or by smaller ones. If that does not help, a node
 // stays as it is. It reports whether it has replaced any.
-func meetMinValues(p *placement) (changed bool) {
-	for _, h := range p.addedHosts() {
-		if h.claimed() || meetsMinValues(p, h.pool, h) {
+func meetMinValues(p *model.Placement) (changed bool) {
+	for _, h := range p.AddedHosts() {
+		if h.Claimed() || meetsMinValues(p, h.Pool, h) {
 			continue
 		}
 		pack := func() bool {
-			found := addWithMinValues(p, h, p.empty(h))
-			p.dropEmpty()
+			found := addWithMinValues(p, h, p.Empty(h))
+			p.DropEmpty()
 			return found
 		}
-		if p.improve(revision{removes: []*host{h}, pack: pack, guards: []guard{p.breaksNoRule()}}) {
+		if p.Improve(model.Revision{Removes: []*model.Host{h}, Pack: pack, Guards: []model.Guard{p.BreaksNoRule()}}) {
 			changed = true
 		}
 	}
@@ -93,25 +98,25 @@ func meetMinValues(p *placement) (changed bool) {
 }
 
 // addWithMinValues adds a node like old that meets MinValues for the loads, or else such nodes for each half of them.
-func addWithMinValues(p *placement, old *host, loads []load) bool {
-	draft := newHost(old.pool)
+func addWithMinValues(p *model.Placement, old *model.Host, loads []model.Load) bool {
+	draft := model.NewHost(old.Pool)
 	for _, l := range loads {
-		draft.put(l.demand, l.pods)
+		draft.Put(l.Demand, l.Pods)
 	}
-	if p.visits -= len(p.all); p.visits <= 0 {
+	if p.Visits -= len(p.AllPools); p.Visits <= 0 {
 		return false
 	}
-	var best *pool
-	needed := draft.needed()
-	for _, d := range old.pool.offering.Domains {
-		for _, pl := range p.relatives(p.offered(poolName{old.pool.offeringName, d.Name})) {
-			if pl.price > (1+alternativePremium)*old.pool.price || best != nil && cheapestFirst(pl, best) > 0 {
+	var best *model.Pool
+	needed := draft.Needed()
+	for _, d := range old.Pool.Offering.Domains {
+		for _, pl := range p.Relatives(p.Offered(model.PoolName{OfferingName: old.Pool.OfferingName, Domain: d.Name})) {
+			if pl.Price > (1+alternativePremium)*old.Pool.Price || best != nil && model.CheapestFirst(pl, best) > 0 {
 				break
 			}
-			if !needed.within(pl.shape.capacity) {
+			if !needed.Within(pl.Shape.Capacity) {
 				continue
 			}
-			if pl = old.pool.choice.apply(pl); p.launchable(pl) > 0 && mayReplace(p, pl, draft) {
+			if pl = old.Pool.Choice.Apply(pl); p.Launchable(pl) > 0 && mayReplace(p, pl, draft) {
 				if meetsMinValues(p, pl, draft) {
 					best = pl
 				}
@@ -120,12 +125,12 @@ func addWithMinValues(p *placement, old *host, loads []load) bool {
 		}
 	}
 	if best != nil {
-		h := p.add(best)
-		assign(p, &h.chosen, true)
-		p.placeLoads(h, loads)
+		h := p.Add(best)
+		model.Assign(p, &h.Chosen, true)
+		p.PlaceLoads(h, loads)
 		return true
 	}
-	if draft.pods < 2 || draft.has(func(d *demand) bool { return d.unit.sameHost || d.tiedToHost && len(d.joins) > 0 }) {
+	if draft.Pods < 2 || draft.Has(func(d *model.Demand) bool { return d.Unit.SameHost || d.TiedToHost && len(d.Joins) > 0 }) {
 		return false
 	}
 	first, second := halve(loads)
@@ -133,15 +138,15 @@ func addWithMinValues(p *placement, old *host, loads []load) bool {
 }
 
 // halve divides each load. The halves take turns in getting an odd pod.
-func halve(loads []load) (first, second []load) {
+func halve(loads []model.Load) (first, second []model.Load) {
 	odd := int32(0)
 	for _, l := range loads {
-		n := (l.pods + odd) / 2
-		if odd = (l.pods + odd) % 2; n > 0 {
-			first = append(first, load{l.demand, n})
+		n := (l.Pods + odd) / 2
+		if odd = (l.Pods + odd) % 2; n > 0 {
+			first = append(first, model.Load{Demand: l.Demand, Pods: n})
 		}
-		if n < l.pods {
-			second = append(second, load{l.demand, l.pods - n})
+		if n < l.Pods {
+			second = append(second, model.Load{Demand: l.Demand, Pods: l.Pods - n})
 		}
 	}
 	return first, second

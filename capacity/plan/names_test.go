@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
 )
 
 // A plan stores amounts for every node. Users can invent any number of resource names, so those that no node has are left
@@ -28,7 +29,7 @@ func TestResourcesThatNoNodeHasTakeNoMemory(t *testing.T) {
 		}
 		need(r)
 	}
-	if n := len(newResourceSpace(offerings, c).names); n != 3 {
+	if n := len(newResourceSpace(offerings, c).Names); n != 3 {
 		t.Errorf("nodes are compared by %d resources, want 3", n)
 	}
 	plan := Make(offerings, c)
@@ -58,18 +59,18 @@ func TestTheSearchForACheaperPlanIsBounded(t *testing.T) {
 	}
 	c := &Cluster{ID: "c"}
 	for i := range 2000 {
-		p := capacity.Profile{Resources: capacity.Resources{"cpu": int64(1000 + i)}, AntiAffinity: []capacity.AntiAffinity{{TopologyKey: hostnameKey, Set: "s"}}}
+		p := capacity.Profile{Resources: capacity.Resources{"cpu": int64(1000 + i)}, AntiAffinity: []capacity.AntiAffinity{{TopologyKey: model.HostnameKey, Set: "s"}}}
 		c.Needs = append(c.Needs, capacity.Need{ID: p.ID(), Profile: p, Count: 5, Pending: 5})
 	}
 	p := newPlanner(offerings, c)
-	p.effort = 1000
+	p.Effort = 1000
 	p.serve()
-	if p.effort > 0 || p.effort < -10_000_000 {
-		t.Errorf("effort left: %d, want it spent and not exceeded by far", p.effort)
+	if p.Effort > 0 || p.Effort < -10_000_000 {
+		t.Errorf("effort left: %d, want it spent and not exceeded by far", p.Effort)
 	}
-	for _, d := range p.demands {
-		if p.missing(d) > 0 {
-			t.Fatalf("%d pods of need %s have no place", p.missing(d), d.ID)
+	for _, d := range p.Demands {
+		if p.Missing(d) > 0 {
+			t.Fatalf("%d pods of need %s have no place", p.Missing(d), d.ID)
 		}
 	}
 }

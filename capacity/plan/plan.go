@@ -1,11 +1,16 @@
 // Package plan decides which machines a cluster needs to run its pods at the lowest price. It plans by profile, not by pod,
 // and it has no client, no clock and no randomness.
 //
-// Start reading at Make, then Fleet. A problem is the prepared input, and does not change. A placement is the plan while it
-// is made. Make runs the steps that change it, and a step that may fail uses placement.try.
+// Start reading at Make, which is a list of phases, and then at Fleet. This package has the API and the passes that choose nodes and places.
+// They work on the package internal/model, which has the rules and can undo any change. docs/design/planner.md follows a plan from
+// input to result.
 package plan
 
-import "github.com/drover-sh/drover/capacity"
+import (
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
+	"github.com/drover-sh/drover/capacity/plan/internal/packers"
+)
 
 // Make decides which machines to launch for a cluster and which to reclaim. Domain.Available of the offerings is how many
 // machines the cluster may launch.
@@ -59,8 +64,8 @@ func (p *planner) placePods() {
 
 // packNewNodes replaces the new nodes by cheaper ones for the same pods.
 func (p *planner) packNewNodes() {
-	evenly := func() bool { return useOneOffering(p.placement) }
-	if p.ignoresPlans && p.improve(revision{pack: evenly, guards: []guard{p.keepsReplacedWidths()}}) {
+	evenly := func() bool { return packers.UseOneOffering(p.Placement) }
+	if p.IgnoresPlans && p.Improve(model.Revision{Pack: evenly, Guards: []model.Guard{p.KeepsReplacedWidths()}}) {
 		p.serve() // the stock has changed
 	}
 	p.shareNodes()
@@ -69,10 +74,10 @@ func (p *planner) packNewNodes() {
 // adjustNewNodes replaces new nodes for other reasons than their price.
 func (p *planner) adjustNewNodes() {
 	addSecondNodes(p.placer)
-	dropUnwantedChoices(p.placement)
-	forMinValues := meetMinValues(p.placement)
-	forSpot := spreadSpot(p.placement)
-	if (forMinValues || forSpot) && p.allMissing() > 0 {
+	dropUnwantedChoices(p.Placement)
+	forMinValues := meetMinValues(p.Placement)
+	forSpot := spreadSpot(p.Placement)
+	if (forMinValues || forSpot) && p.AllMissing() > 0 {
 		p.serve() // the replaced nodes have left their stock
 	}
 }
@@ -80,23 +85,23 @@ func (p *planner) adjustNewNodes() {
 // consolidate moves running pods if that pays, and marks the machines that retire.
 func (p *planner) consolidate() {
 	consolidation{p.placer}.run(&p.plan)
-	p.dropEmpty() // the pods of an added host may have moved
+	p.DropEmpty() // the pods of an added host may have moved
 	if p.plan.Wasteful {
-		dropUnwantedChoices(p.placement)
-		spreadSpot(p.placement)
+		dropUnwantedChoices(p.Placement)
+		spreadSpot(p.Placement)
 	}
 }
 
 // shareNodes regroups the added hosts. The new ones leave other room, stock and limits, so it repeats that while further pods get a place.
 func (p *planner) shareNodes() {
 	for range attempts {
-		missing := p.allMissing()
-		replaced := regroup(p.placement)
+		missing := p.AllMissing()
+		replaced := packers.Regroup(p.Placement)
 		if !replaced || missing == 0 {
 			return
 		}
 		p.serve()
-		if p.allMissing() >= missing {
+		if p.AllMissing() >= missing {
 			return
 		}
 	}

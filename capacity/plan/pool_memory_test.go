@@ -27,9 +27,9 @@ func TestTheSizeOfAPoolDoesNotGrowWithTheLimits(t *testing.T) {
 		return int(stats.HeapAlloc)
 	}
 	before := live()
-	p := prepare(offerings, in).problem
+	p := prepare(offerings, in).Problem
 	used := live() - before
-	if each := used / len(p.all); each > 256 {
+	if each := used / len(p.AllPools); each > 256 {
 		t.Errorf("a pool takes %d bytes, want at most 256", each)
 	}
 }

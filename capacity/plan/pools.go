@@ -7,6 +7,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan/internal/arith"
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
 	"github.com/drover-sh/drover/internal/model/poollabels"
 )
 
@@ -21,20 +23,20 @@ const avoidedFactor = 2
 // failingFactor is how many times its price a node counts for each failure in Cluster.Failing.
 const failingFactor = 100
 
-func (c *Cluster) failures(pl *pool) int { return c.Failing[pl.offeringName][pl.domain] }
+func (c *Cluster) failures(pl *model.Pool) int { return c.Failing[pl.OfferingName][pl.Domain] }
 
 // capacityOf returns the resources of an offering's nodes in the cluster.
-func (p preparation) capacityOf(o *capacity.Offering) vector {
+func (p preparation) capacityOf(o *capacity.Offering) model.Vector {
 	if allocatable, differs := p.in.Allocatable[o.Name]; differs {
-		return p.space.capacity(allocatable)
+		return p.Space.Capacity(allocatable)
 	}
-	return p.space.capacity(o.Allocatable)
+	return p.Space.Capacity(o.Allocatable)
 }
 
 // addPools adds the pools without their shapes, and returns the most that any node has of each resource.
-func (p preparation) addPools(offerings []capacity.Offering) (largest vector) {
-	largest = make(vector, len(p.space.names))
-	p.geographic = map[string]bool{corev1.LabelTopologyZone: true}
+func (p preparation) addPools(offerings []capacity.Offering) (largest model.Vector) {
+	largest = make(model.Vector, len(p.Space.Names))
+	p.Geographic = map[string]bool{corev1.LabelTopologyZone: true}
 	dearest, named := 0.0, slices.ContainsFunc(p.in.Needs, func(n capacity.Need) bool { return len(n.Profile.Exclusions) > 0 })
 	for i := range offerings {
 		o := &offerings[i]
@@ -43,43 +45,43 @@ func (p preparation) addPools(offerings []capacity.Offering) (largest vector) {
 			largest[j] = max(largest[j], v)
 		}
 		for _, d := range o.Domains {
-			pl := &pool{poolName: poolName{o.Name, d.Name}, offering: o, domainLabels: d.Labels, named: named, avoided: slices.Contains(avoided, d.Name)}
-			setCost(pl, cmp.Or(d.Cost, o.Cost), p.nodePrice)
-			dearest = max(dearest, pl.cost)
+			pl := &model.Pool{PoolName: model.PoolName{OfferingName: o.Name, Domain: d.Name}, Offering: o, DomainLabels: d.Labels, Named: named, Avoided: slices.Contains(avoided, d.Name)}
+			setCost(pl, cmp.Or(d.Cost, o.Cost), p.NodePrice)
+			dearest = max(dearest, pl.Cost)
 			for key := range poollabels.OfDomain(d) {
-				p.geographic[key] = true
+				p.Geographic[key] = true
 			}
-			pl.zone = p.zoneOf(o.Labels, d.Labels)
-			pl.closed = slices.Contains(closed, d.Name)
-			if !pl.closed {
-				pl.available = max(0, d.Available)
+			pl.Zone = p.ZoneOf(o.Labels, d.Labels)
+			pl.Closed = slices.Contains(closed, d.Name)
+			if !pl.Closed {
+				pl.Available = max(0, d.Available)
 			}
-			pl.uses = p.limitUses.of(pl)
-			p.all = append(p.all, pl)
+			pl.Uses = p.LimitUses.Of(pl)
+			p.AllPools = append(p.AllPools, pl)
 		}
 	}
-	p.tiers = setTiers(p.all)
-	for _, pl := range p.all {
-		pl.machineTier = pl.tier
+	p.Tiers = model.SetTiers(p.AllPools)
+	for _, pl := range p.AllPools {
+		pl.MachineTier = pl.Tier
 		if failures := p.in.failures(pl); failures > 0 {
-			pl.cost *= failingFactor * float64(failures)
-			pl.tier = 0
+			pl.Cost *= failingFactor * float64(failures)
+			pl.Tier = 0
 		}
 	}
-	byName := func(a, b *pool) int { return a.compare(b.poolName) }
-	slices.SortStableFunc(p.all, byName)
+	byName := func(a, b *model.Pool) int { return a.Compare(b.PoolName) }
+	slices.SortStableFunc(p.AllPools, byName)
 	if occupied := p.occupiedPools(dearest); len(occupied) > 0 {
-		p.all = append(p.all, occupied...)
-		slices.SortStableFunc(p.all, byName)
+		p.AllPools = append(p.AllPools, occupied...)
+		slices.SortStableFunc(p.AllPools, byName)
 	}
-	for i, pl := range p.all {
-		pl.index = i
+	for i, pl := range p.AllPools {
+		pl.Index = i
 	}
 	return largest
 }
 
 // occupiedPools returns a pool for each entry of Cluster.Occupied. dearest is the highest cost of a free node.
-func (p preparation) occupiedPools(dearest float64) (pools []*pool) {
+func (p preparation) occupiedPools(dearest float64) (pools []*model.Pool) {
 	occupied := slices.SortedFunc(slices.Values(p.in.Occupied), func(a, b Occupied) int {
 		return cmp.Or(cmp.Compare(a.Priority, b.Priority), cmp.Compare(a.Machines, b.Machines))
 	})
@@ -88,42 +90,42 @@ func (p preparation) occupiedPools(dearest float64) (pools []*pool) {
 		if i == 0 || o.Priority != occupied[i-1].Priority {
 			priorities++
 		}
-		if free := p.offered(poolName{o.Offering, o.Domain}); free != nil && !free.closed {
+		if free := p.Offered(model.PoolName{OfferingName: o.Offering, Domain: o.Domain}); free != nil && !free.Closed {
 			pl := *free
-			pl.occupied = &occupants{priority: o.Priority}
-			pl.available = o.Machines
-			pl.cost += dearest * occupiedFactor * float64(priorities)
-			pl.tier = 0
+			pl.Occupied = &model.Occupants{Priority: o.Priority}
+			pl.Available = o.Machines
+			pl.Cost += dearest * occupiedFactor * float64(priorities)
+			pl.Tier = 0
 			pools = append(pools, &pl)
 		}
 	}
 	return pools
 }
 
-func setCost(pl *pool, cost, nodePrice float64) {
-	pl.price, pl.prepaid = price(cost), isPrepaid(cost, pl.offering.Allocatable)
-	if pl.prepaid {
-		pl.price = cost // price would make all sizes equal
+func setCost(pl *model.Pool, cost, nodePrice float64) {
+	pl.Price, pl.Prepaid = arith.Price(cost), model.IsPrepaid(cost, pl.Offering.Allocatable)
+	if pl.Prepaid {
+		pl.Price = cost // price would make all sizes equal
 	}
-	pl.cost = pl.price + nodePrice
-	if pl.avoided {
-		pl.cost = avoidedFactor*pl.price + nodePrice
+	pl.Cost = pl.Price + nodePrice
+	if pl.Avoided {
+		pl.Cost = avoidedFactor*pl.Price + nodePrice
 	}
 }
 
-// usedBy returns how much of the limit a node of the pool uses.
-func (l *Limit) usedBy(pl *pool) float64 {
+// UsedBy returns how much of the limit a node of the pool uses.
+func (l *Limit) usedBy(pl *model.Pool) float64 {
 	switch {
-	case l.Offering != "" && l.Offering != pl.offering.Name:
+	case l.Offering != "" && l.Offering != pl.Offering.Name:
 		return 0
-	case slices.ContainsFunc(l.Requirements, pl.fails):
+	case slices.ContainsFunc(l.Requirements, pl.Fails):
 		return 0
-	case l.Unit == UnitCapacity && pl.offering.Capacity[l.Resource] > 0:
-		return float64(pl.offering.Capacity[l.Resource])
+	case l.Unit == UnitCapacity && pl.Offering.Capacity[l.Resource] > 0:
+		return float64(pl.Offering.Capacity[l.Resource])
 	case l.Unit == UnitResource, l.Unit == UnitCapacity:
-		return float64(pl.offering.Allocatable[l.Resource])
+		return float64(pl.Offering.Allocatable[l.Resource])
 	case l.Unit == UnitCost:
-		return pl.price
+		return pl.Price
 	}
 	return 1
 }

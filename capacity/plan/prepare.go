@@ -7,35 +7,37 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan/internal/arith"
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
 )
 
 // preparation translates the input of Make to the problem of the model.
 type preparation struct {
-	*problem
+	*model.Problem
 	in *Cluster
 	// core is the corePrice of the offerings.
 	core float64
 }
 
 func prepare(offerings []capacity.Offering, in *Cluster) preparation {
-	p := preparation{problem: newProblem(newResourceSpace(offerings, in), limitsOf(in)), in: in, core: corePrice(offerings)}
-	p.nodePrice = nodePrice(p.core, in)
-	p.ignoresPlans = in.IgnoresPlans
-	p.preferenceShare = in.PreferenceShare
+	p := preparation{Problem: model.NewProblem(newResourceSpace(offerings, in), limitsOf(in)), in: in, core: corePrice(offerings)}
+	p.NodePrice = nodePrice(p.core, in)
+	p.IgnoresPlans = in.IgnoresPlans
+	p.PreferenceShare = in.PreferenceShare
 	largest := p.addPools(offerings)
-	p.addDemands(in.Needs, largest, in.hasTried)
-	shapes := p.listPools(in.Daemons, len(offerings), p.capacityOf)
+	p.AddDemands(in.Needs, largest, in.hasTried)
+	shapes := p.ListPools(in.Daemons, len(offerings), p.capacityOf)
 	p.addMachines(shapes)
-	p.finish(shapes)
+	p.Finish(shapes)
 	return p
 }
 
-func limitsOf(in *Cluster) []limit {
-	limits := make([]limit, len(in.Limits))
+func limitsOf(in *Cluster) []model.Limit {
+	limits := make([]model.Limit, len(in.Limits))
 	for i := range in.Limits {
 		l := &in.Limits[i]
 		// A limit for one offering is for nodes of one size.
-		limits[i] = limit{left: l.Left, ofNodes: l.Unit == UnitMachines && l.Offering == "", usedBy: l.usedBy}
+		limits[i] = model.Limit{Left: l.Left, OfNodes: l.Unit == UnitMachines && l.Offering == "", UsedBy: l.usedBy}
 	}
 	return limits
 }
@@ -46,88 +48,88 @@ func (c *Cluster) hasTried(need string) bool {
 		slices.ContainsFunc(c.Machines, func(m Machine) bool { return m.Settled && m.Allotment.Pods[need] > 0 })
 }
 
-var machineStates = map[MachineState]machineState{MachineActive: stateActive, MachineInFlight: stateInFlight, MachineReclaiming: stateReclaiming}
+var machineStates = map[MachineState]model.MachineState{MachineActive: model.StateActive, MachineInFlight: model.StateInFlight, MachineReclaiming: model.StateReclaiming}
 
 // translate returns the machines with their parts of the survey.
-func (c *Cluster) translate(machines []Machine) []machine {
-	out := make([]machine, len(machines))
+func (c *Cluster) translate(machines []Machine) []model.Machine {
+	out := make([]model.Machine, len(machines))
 	for i := range machines {
 		m := &machines[i]
 		running, surveyed := c.Standing[m.ID]
-		out[i] = machine{
-			index: i, id: m.ID, group: m.Group, at: poolName{m.Offering, m.Domain}, labels: m.Labels, state: machineStates[m.State],
-			settled: m.Settled, reused: m.Reused, unschedulable: m.Unschedulable, reclaimRefused: m.ReclaimRefused,
-			planned: m.Allotment.Pods, running: running, surveyed: surveyed,
+		out[i] = model.Machine{
+			Index: i, ID: m.ID, Group: m.Group, At: model.PoolName{OfferingName: m.Offering, Domain: m.Domain}, Labels: m.Labels, State: machineStates[m.State],
+			Settled: m.Settled, Reused: m.Reused, Unschedulable: m.Unschedulable, ReclaimRefused: m.ReclaimRefused,
+			Planned: m.Allotment.Pods, Running: running, Surveyed: surveyed,
 		}
 	}
 	return out
 }
 
 // countDrained counts the nodes without pods that are going. The survey also has the machines that are being replaced or terminated.
-func (c *Cluster) countDrained(machines []machine) (drained int) {
+func (c *Cluster) countDrained(machines []model.Machine) (drained int) {
 	for _, pods := range c.Standing {
 		if len(pods) == 0 {
 			drained++
 		}
 	}
 	for i := range machines {
-		if m := &machines[i]; m.surveyed && len(m.running) == 0 && m.state != stateReclaiming {
+		if m := &machines[i]; m.Surveyed && len(m.Running) == 0 && m.State != model.StateReclaiming {
 			drained--
 		}
 	}
 	return drained
 }
 
-func (p preparation) addMachines(shapes *shapes) {
+func (p preparation) addMachines(shapes *model.Shapes) {
 	machines := p.in.translate(p.in.Machines)
-	p.replaced = p.in.translate(p.in.Replaced)
-	p.drained = p.in.countDrained(machines)
-	p.machines = make([]node, len(machines))
-	for i := range p.machines {
-		p.machines[i].machine = &machines[i]
+	p.Replaced = p.in.translate(p.in.Replaced)
+	p.Drained = p.in.countDrained(machines)
+	p.Machines = make([]model.Node, len(machines))
+	for i := range p.Machines {
+		p.Machines[i].Machine = &machines[i]
 	}
-	slices.SortStableFunc(p.machines, func(a, b node) int {
-		return cmp.Or(cmp.Compare(a.state(), b.state()), cmp.Compare(a.machine.id, b.machine.id))
+	slices.SortStableFunc(p.Machines, func(a, b model.Node) int {
+		return cmp.Or(cmp.Compare(a.State(), b.State()), cmp.Compare(a.Machine.ID, b.Machine.ID))
 	})
 	var labels []map[string]string
 	name := map[string]string{}
-	for i := range p.machines {
-		n := &p.machines[i]
-		m, capacity := &p.in.Machines[n.machine.index], vector(nil)
-		n.pool, n.zone, labels = p.offered(n.at()), p.zoneOf(m.Labels), labels[:0]
-		n.cost, n.prepaid = p.costOf(m, n.pool), isPrepaid(m.Cost, m.Allocatable)
-		if pl := n.pool; pl != nil {
-			n.tier, n.prepaid, capacity = pl.machineTier, pl.prepaid, pl.shape.capacity
-			labels = pl.menu.without(pl.appendLabels(labels), m.Labels)
+	for i := range p.Machines {
+		n := &p.Machines[i]
+		m, capacity := &p.in.Machines[n.Machine.Index], model.Vector(nil)
+		n.Pool, n.Zone, labels = p.Offered(n.At()), p.ZoneOf(m.Labels), labels[:0]
+		n.Cost, n.Prepaid = p.costOf(m, n.Pool), model.IsPrepaid(m.Cost, m.Allocatable)
+		if pl := n.Pool; pl != nil {
+			n.Tier, n.Prepaid, capacity = pl.MachineTier, pl.Prepaid, pl.Shape.Capacity
+			labels = pl.Menu.Without(pl.AppendLabels(labels), m.Labels)
 		}
 		labels = append(labels, m.Labels)
-		if m.Labels[hostnameKey] == "" {
-			name[hostnameKey] = m.ID
+		if m.Labels[model.HostnameKey] == "" {
+			name[model.HostnameKey] = m.ID
 			labels = append(labels, name)
 		}
-		if len(m.Allocatable) > 0 || n.pool == nil {
-			capacity = p.space.capacity(m.Allocatable)
+		if len(m.Allocatable) > 0 || n.Pool == nil {
+			capacity = p.Space.Capacity(m.Allocatable)
 		}
-		n.shape = shapes.of(m.Taints, capacity, labels...)
+		n.Shape = shapes.Of(m.Taints, capacity, labels...)
 	}
 }
 
 // costOf returns the cost of a machine. If neither it nor a pool has a price, it is estimated from that of a core.
-func (p preparation) costOf(m *Machine, pl *pool) float64 {
+func (p preparation) costOf(m *Machine, pl *model.Pool) float64 {
 	switch {
 	case pl == nil:
-		return price(cmp.Or(m.Cost, p.core*coresOf(m.Allocatable))) + p.nodePrice
-	case pl.offering.Spot || pl.price != price(pl.offering.Cost):
-		return pl.price + p.nodePrice // Machine.Cost may be an earlier price, or that of another domain
+		return arith.Price(cmp.Or(m.Cost, p.core*model.CoresOf(m.Allocatable))) + p.NodePrice
+	case pl.Offering.Spot || pl.Price != arith.Price(pl.Offering.Cost):
+		return pl.Price + p.NodePrice // Machine.Cost may be an earlier price, or that of another domain
 	}
-	return max(price(m.Cost), pl.price+p.nodePrice)
+	return max(arith.Price(m.Cost), pl.Price+p.NodePrice)
 }
 
-// nodePrice returns the cost of a node besides its offering's price; by default corePrice. It covers the
+// NodePrice returns the cost of a node besides its offering's price; by default corePrice. It covers the
 // kubelet, DaemonSets, addresses, image pulls, and the load on the scheduler and the API server.
 func nodePrice(core float64, in *Cluster) float64 {
 	if in.NodeCost != nil {
-		return price(*in.NodeCost)
+		return arith.Price(*in.NodeCost)
 	}
 	return core
 }
@@ -137,8 +139,8 @@ func nodePrice(core float64, in *Cluster) float64 {
 func corePrice(offerings []capacity.Offering) float64 {
 	var prices []float64
 	for i := range offerings {
-		if o := &offerings[i]; coresOf(o.Allocatable) >= 1 && !isPrepaid(o.Cost, o.Allocatable) {
-			prices = append(prices, price(o.Cost)/coresOf(o.Allocatable))
+		if o := &offerings[i]; model.CoresOf(o.Allocatable) >= 1 && !model.IsPrepaid(o.Cost, o.Allocatable) {
+			prices = append(prices, arith.Price(o.Cost)/model.CoresOf(o.Allocatable))
 		}
 	}
 	if len(prices) == 0 {
@@ -148,7 +150,7 @@ func corePrice(offerings []capacity.Offering) float64 {
 	return max(prices[0], prices[(len(prices)-1)/4]*2/3)
 }
 
-func newResourceSpace(offerings []capacity.Offering, in *Cluster) *resourceSpace {
+func newResourceSpace(offerings []capacity.Offering, in *Cluster) *model.ResourceSpace {
 	exists := map[corev1.ResourceName]bool{}
 	for i := range offerings {
 		for name := range offerings[i].Allocatable {
@@ -173,5 +175,5 @@ func newResourceSpace(offerings []capacity.Offering, in *Cluster) *resourceSpace
 			}
 		}
 	}
-	return spaceOf(sorted(requested))
+	return model.SpaceOf(arith.SortedKeys(requested))
 }

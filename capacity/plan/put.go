@@ -1,10 +1,15 @@
 package plan
 
-import "cmp"
+import (
+	"cmp"
+
+	"github.com/drover-sh/drover/capacity/plan/internal/arith"
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
+)
 
 // placer is a placement together with the input of Make. It places pods of one demand at a time.
 type placer struct {
-	*placement
+	*model.Placement
 	in *Cluster
 	// evictionPrice is that of an ordinary pod.
 	evictionPrice float64
@@ -13,7 +18,7 @@ type placer struct {
 	// options and rests are buffers of choose.
 	options, rests []option
 	// enlarging bounds the search for larger nodes at a limit. That search may fail often, and must leave the effort to other steps.
-	enlarging budget
+	enlarging model.Budget
 }
 
 // reason is why a need is short, and the offering that almost fits. Each is empty if it is not known.
@@ -23,57 +28,57 @@ type reason struct {
 	fewValues string
 }
 
-func newPlacer(p *placement, in *Cluster, evictionPrice float64) *placer {
-	return &placer{placement: p, in: in, evictionPrice: evictionPrice, reasons: make([]reason, len(p.demands)), enlarging: budget{effort: maxEffort / 2}}
+func newPlacer(p *model.Placement, in *Cluster, evictionPrice float64) *placer {
+	return &placer{Placement: p, in: in, evictionPrice: evictionPrice, reasons: make([]reason, len(p.Demands)), enlarging: model.Budget{Effort: model.MaxEffort / 2}}
 }
 
 // machineOf returns the input for a host that exists or is on its way.
-func (p *placer) machineOf(h *host) *Machine { return &p.in.Machines[h.machine.index] }
+func (p *placer) machineOf(h *model.Host) *Machine { return &p.in.Machines[h.Machine.Index] }
 
 const tooManyKinds = "the cluster has too many kinds of pods and machines for one plan; those of higher priority were served first"
 
 // put places up to want pods of d within w, and returns how many it has placed. It uses free room first, then machines that
 // are being reclaimed, then new nodes.
-func (p *placer) put(d *demand, want int32, w where) int32 {
+func (p *placer) put(d *model.Demand, want int32, w model.Where) int32 {
 	if want <= 0 {
 		return 0
 	}
-	if p.visits <= 0 {
-		p.reasons[d.index].why = tooManyKinds
+	if p.Visits <= 0 {
+		p.reasons[d.Index].why = tooManyKinds
 		return 0
 	}
-	if p.visits--; w.host == nil {
-		p.visits -= len(p.hosts) + len(p.pools)
+	if p.Visits--; w.Host == nil {
+		p.Visits -= len(p.Hosts) + len(p.Pools)
 	}
 	var n int32
-	if d.spreadHard() {
+	if d.SpreadHard() {
 		n = p.putSpread(d, want, w)
 	} else {
 		n = p.fill(d, want, w, false)
-		if n += p.fill(d, want-n, w, true); w.host == nil {
+		if n += p.fill(d, want-n, w, true); w.Host == nil {
 			n += p.launch(d, want-n, w)
 		}
 	}
-	if n < want && w.host == nil && d.joinsByHost() {
+	if n < want && w.Host == nil && d.JoinsByHost() {
 		n += p.joinAddedHosts(d, want-n, w)
 	}
-	if n < want && p.reasons[d.index].why == "" && d.ruled() {
-		p.reasons[d.index].why = p.whyApart(d)
+	if n < want && p.reasons[d.Index].why == "" && d.Ruled() {
+		p.reasons[d.Index].why = p.whyApart(d)
 	}
 	return n
 }
 
 // fill places pods of d on hosts with free room. If reclaiming is set, it uses machines that are being reclaimed instead.
-func (p *placer) fill(d *demand, want int32, w where, reclaiming bool) (placed int32) {
+func (p *placer) fill(d *model.Demand, want int32, w model.Where, reclaiming bool) (placed int32) {
 	if want <= 0 {
 		return 0
 	}
-	open := func(h *host) bool {
-		return h.reclaiming() == reclaiming && p.room(h, d, forNewPods) > 0 && h.tier >= w.tier && w.allows(h.shape)
+	open := func(h *model.Host) bool {
+		return h.Reclaiming() == reclaiming && p.Room(h, d, model.ForNewPods) > 0 && h.Tier >= w.Tier && w.Allows(h.Shape)
 	}
-	for _, h := range fullestFirst(w.among(p.hosts), open) {
-		n := min(want-placed, p.room(h.host, d, forNewPods))
-		p.place(h.host, d, n)
+	for _, h := range model.FullestFirst(w.Among(p.Hosts), open) {
+		n := min(want-placed, p.Room(h.Host, d, model.ForNewPods))
+		p.Place(h.Host, d, n)
 		if placed += n; placed == want {
 			break
 		}
@@ -95,23 +100,23 @@ type estimate struct {
 
 // estimate calls a function that places pods and returns their number, and then undoes it.
 func (p *placer) estimate(place func() int32) estimate {
-	e := estimate{lowest: p.tiers}
-	p.suppose(func() {
+	e := estimate{lowest: p.Tiers}
+	p.Suppose(func() {
 		e.placed = place()
-		changes := p.tried()
-		e.price = totalCost(outcome{changes}.launched())
+		changes := p.Tried()
+		e.price = model.TotalCost(model.Outcome{Changes: changes}.Launched())
 		for _, c := range changes {
-			h := c.host
-			if c.pods != 0 {
-				e.offering = cmp.Or(e.offering, h.at().offeringName)
-				e.perNode = max(e.perNode, p.roomOnNew(h.shape, c.demand, forEmptyNode))
+			h := c.Host
+			if c.Pods != 0 {
+				e.offering = cmp.Or(e.offering, h.At().OfferingName)
+				e.perNode = max(e.perNode, p.RoomOnNew(h.Shape, c.Demand, model.ForEmptyNode))
 			}
-			if c.bought != 0 {
-				e.cost += float64(c.bought) * p.priceFor(h.cost, h.shape, h.loads...)
+			if c.Bought != 0 {
+				e.cost += float64(c.Bought) * p.PriceFor(h.Cost, h.Shape, h.Loads...)
 			}
-			if c.bought > 0 && h.pods > 0 {
-				e.offering = h.pool.offeringName
-				e.lowest = min(e.lowest, h.tier)
+			if c.Bought > 0 && h.Pods > 0 {
+				e.offering = h.Pool.OfferingName
+				e.lowest = min(e.lowest, h.Tier)
 			}
 		}
 	})
@@ -120,18 +125,18 @@ func (p *placer) estimate(place func() int32) estimate {
 
 // joinAddedHosts makes room for up to want pods of d beside the pods that they have to share a node with, if the plan adds
 // that node: it takes a larger one. It returns how many pods it has placed.
-func (p *placer) joinAddedHosts(d *demand, want int32, w where) (placed int32) {
-	for i := len(p.machines); i < len(p.hosts) && placed < want; i++ {
-		h := p.hosts[i]
-		if h.pods == 0 || !w.allows(h.shape) || !h.shape.acceptsPods(d) {
+func (p *placer) joinAddedHosts(d *model.Demand, want int32, w model.Where) (placed int32) {
+	for i := len(p.Machines); i < len(p.Hosts) && placed < want; i++ {
+		h := p.Hosts[i]
+		if h.Pods == 0 || !w.Allows(h.Shape) || !h.Shape.AcceptsPods(d) {
 			continue
 		}
-		for n := min(want-placed, p.room(h, d, betweenPods)); n > 0; n /= 2 {
-			larger := func() *pool {
-				p.place(h, d, n)
-				return cheapestPool(p.placement, h, maxCost)
+		for n := min(want-placed, p.Room(h, d, model.BetweenPods)); n > 0; n /= 2 {
+			larger := func() *model.Pool {
+				p.Place(h, d, n)
+				return cheapestPool(p.Placement, h, arith.MaxCost)
 			}
-			if p.improve(p.changingPool(i, larger)) {
+			if p.Improve(p.ChangingPool(i, larger)) {
 				placed += n
 				break
 			}

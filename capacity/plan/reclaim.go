@@ -6,43 +6,45 @@ import (
 	"slices"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan/internal/arith"
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
 )
 
 // reclaimSurplus adds reclaims for machines without pods, and cancels those on their way. Offerings that the plan launches
 // are not reclaimed at the same time, except machines that a consolidation vacates. Trials stay until their result is known.
 func reclaimSurplus(p *placer, plan *Plan) {
 	launched := map[string]bool{}
-	chosen := map[poolName]bool{} // the plan has selected certain machines
-	moves := map[poolName]bool{}  // the surplus includes one of them
-	waits := false                // machines that pods will move to are not Ready yet
+	chosen := map[model.PoolName]bool{} // the plan has selected certain machines
+	moves := map[model.PoolName]bool{}  // the surplus includes one of them
+	waits := false                      // machines that pods will move to are not Ready yet
 	// The machines that were launched for a consolidation stay until it ends, as the scheduler may not pack the last pods as planned.
-	moving := slices.ContainsFunc(p.hosts[:len(p.machines)], func(h *host) bool { return h.reclaiming() && len(h.machine.running) > 0 })
-	awaitsPods := func(h *host) bool { return moving && h.keeps == 1 && h.active() && !h.leaving }
-	empty := emptyMachines(p.placement, func(h *host) bool { return h.pods == 0 && !h.machine.reclaimRefused && !awaitsPods(h) })
-	for _, h := range p.hosts {
-		waits = waits || h.keeps > 0 && h.state() == stateInFlight
-		if h.added() {
+	moving := slices.ContainsFunc(p.Hosts[:len(p.Machines)], func(h *model.Host) bool { return h.Reclaiming() && len(h.Machine.Running) > 0 })
+	awaitsPods := func(h *model.Host) bool { return moving && h.Keeps == 1 && h.Active() && !h.Leaving }
+	empty := emptyMachines(p.Placement, func(h *model.Host) bool { return h.Pods == 0 && !h.Machine.ReclaimRefused && !awaitsPods(h) })
+	for _, h := range p.Hosts {
+		waits = waits || h.Keeps > 0 && h.State() == model.StateInFlight
+		if h.Added() {
 			// Pods that stay pending may be those that a consolidation has moved.
-			waits = waits || len(h.trial) > 0 || h.has(func(d *demand) bool { return p.of(d).unused })
-			launched[h.pool.offeringName] = true
-		} else if h.leaving {
-			chosen[h.at()] = true
+			waits = waits || len(h.Trial) > 0 || h.Has(func(d *model.Demand) bool { return p.TallyOf(d).Unused })
+			launched[h.Pool.OfferingName] = true
+		} else if h.Leaving {
+			chosen[h.At()] = true
 		}
 	}
-	surplus, candidates, active := map[poolName][]string{}, map[poolName][]string{}, map[poolName]int{}
-	watched, saving := witnesses(p.placement), map[poolName]float64{}
-	for _, h := range p.hosts[:len(p.machines)] {
-		m, at := p.machineOf(h), h.at()
-		if len(h.trial) > 0 || watched[h] || h.pods == 0 && awaitsPods(h) {
+	surplus, candidates, active := map[model.PoolName][]string{}, map[model.PoolName][]string{}, map[model.PoolName]int{}
+	watched, saving := witnesses(p.Placement), map[model.PoolName]float64{}
+	for _, h := range p.Hosts[:len(p.Machines)] {
+		m, at := p.machineOf(h), h.At()
+		if len(h.Trial) > 0 || watched[h] || h.Pods == 0 && awaitsPods(h) {
 			plan.NeedsStanding = true
 			continue
 		}
-		if launched[m.Offering] && !h.leaving || m.State == MachineReclaiming {
+		if launched[m.Offering] && !h.Leaving || m.State == MachineReclaiming {
 			continue
 		}
-		free := h.pods == 0
-		if free && h.active() {
-			free, plan.NeedsStanding = (h.keeps == 0 || !keepsMovedPods(p.problem, h)) && !evictsUnpaid(p, h), true
+		free := h.Pods == 0
+		if free && h.Active() {
+			free, plan.NeedsStanding = (h.Keeps == 0 || !keepsMovedPods(p.Problem, h)) && !evictsUnpaid(p, h), true
 		}
 		if m.State == MachineInFlight {
 			if free && !p.in.Held {
@@ -50,17 +52,17 @@ func reclaimSurplus(p *placer, plan *Plan) {
 			}
 			continue
 		}
-		if active[at]++; !free && (chosen[at] || h.keeps > 0) || h.leaving && (waits || mayMoveTo(p.placement, h, empty)) {
+		if active[at]++; !free && (chosen[at] || h.Keeps > 0) || h.Leaving && (waits || mayMoveTo(p.Placement, h, empty)) {
 			continue
 		}
 		if candidates[at] = append(candidates[at], m.ID); free {
-			surplus[at], moves[at] = append(surplus[at], m.ID), moves[at] || h.leaving
+			surplus[at], moves[at] = append(surplus[at], m.ID), moves[at] || h.Leaving
 			saving[at] += savingOf(p, h)
 		}
 	}
-	for _, at := range slices.SortedFunc(maps.Keys(surplus), poolName.compare) {
+	for _, at := range slices.SortedFunc(maps.Keys(surplus), model.PoolName.Compare) {
 		set := ReclaimSet{
-			Offering: at.offeringName, Domain: at.domain,
+			Offering: at.OfferingName, Domain: at.Domain,
 			Candidates: candidates[at], Surplus: surplus[at], Count: int32(len(surplus[at])),
 			Reason: fmt.Sprintf("no pod needs %d of %d machines", len(surplus[at]), active[at]), Cause: capacity.RemovalSurplus,
 			Saving: saving[at] / float64(len(surplus[at])),
@@ -81,7 +83,7 @@ func reclaimSurplus(p *placer, plan *Plan) {
 }
 
 // evictsUnpaid reports whether pods run on a machine without planned pods, although no consolidation has paid for their eviction.
-func evictsUnpaid(p *placer, h *host) bool { return !h.leaving && p.priceOfEvicting(h) > 0 }
+func evictsUnpaid(p *placer, h *model.Host) bool { return !h.Leaving && p.priceOfEvicting(h) > 0 }
 
 // targets returns the planned pods of the machines that have a free place for a need whose pods run on one of the sources.
 func targets(p *placer, sources []string) map[string]map[string]int32 {
@@ -89,10 +91,10 @@ func targets(p *placer, sources []string) map[string]map[string]int32 {
 	for _, id := range sources {
 		maps.Copy(moving, p.in.Standing[id])
 	}
-	for _, h := range p.hosts[:len(p.machines)] {
-		running := h.machine.running
-		if h.has(func(d *demand) bool { return moving[d.ID] > 0 && h.podsOf(d) > running[d.ID] }) {
-			out[h.machine.id] = allotmentOf(h).Pods
+	for _, h := range p.Hosts[:len(p.Machines)] {
+		running := h.Machine.Running
+		if h.Has(func(d *model.Demand) bool { return moving[d.ID] > 0 && h.PodsOf(d) > running[d.ID] }) {
+			out[h.Machine.ID] = allotmentOf(h).Pods
 		}
 	}
 	return out
@@ -100,15 +102,15 @@ func targets(p *placer, sources []string) map[string]map[string]int32 {
 
 // keepsMovedPods reports whether pods that a consolidation has moved to the machine still run there, although the plan has them elsewhere
 // now. They stay until the machine has lost enough of its pods. If it is unknown which pods run there, a later plan decides.
-func keepsMovedPods(p *problem, h *host) bool {
-	pods, known := h.machine.running, h.machine.surveyed
+func keepsMovedPods(p *model.Problem, h *model.Host) bool {
+	pods, known := h.Machine.Running, h.Machine.Surveyed
 	worth := 0.0
-	for _, id := range sorted(pods) {
-		d := p.byID[id]
+	for _, id := range arith.SortedKeys(pods) {
+		d := p.ByID[id]
 		if d == nil {
 			return true // the pod must not move
 		}
-		worth += float64(pods[id]) * d.priceOn(h)
+		worth += float64(pods[id]) * d.PriceOn(h)
 	}
 	return !known || len(pods) > 0 && !lostEnough(h, usedBy(h, worth))
 }

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
 )
 
 // running is a settled machine with pods, which costs as much as it has cores.
@@ -162,7 +163,7 @@ func TestSpreadPodsThatStayInTheirDomainShareANewNode(t *testing.T) {
 	c.NodeCost, c.Daemons = new(float64), []capacity.Daemon{{Resources: capacity.Resources{corev1.ResourceCPU: 1000}}}
 	c.Standing["m1"][""] = 1
 	plan := Make(offerings, c)
-	if len(plan.Launches) != 1 || plan.Launches[0].at() != (poolName{"cpu-16", "a"}) {
+	if len(plan.Launches) != 1 || plan.Launches[0].at() != (model.PoolName{OfferingName: "cpu-16", Domain: "a"}) {
 		t.Errorf("launches %v, want one cpu-16 in a", plan.Launches)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
 )
 
 // complementary returns offerings and needs with much CPU or much memory. The plan first adds nodes of two offerings for
@@ -40,22 +41,22 @@ func complementary(kinds int, count int32) ([]capacity.Offering, *Cluster) {
 }
 
 func TestReplacedNodesReturnToTheStock(t *testing.T) {
-	offerings, c := complementary(maxPortions, 3)
+	offerings, c := complementary(64, 3) // as many demands as one linear program takes
 	// The plan adds nodes until there are 200, for one pod.
 	c.Needs = append(c.Needs, capacity.Need{ID: "spread", Count: 1, Pending: 1, Profile: capacity.Profile{Priority: -1,
-		Resources: capacity.Resources{"cpu": 4000}, Spread: []capacity.Spread{{TopologyKey: hostnameKey, MinDomains: 200}}}})
+		Resources: capacity.Resources{"cpu": 4000}, Spread: []capacity.Spread{{TopologyKey: model.HostnameKey, MinDomains: 200}}}})
 	p := newPlanner(offerings, c)
 	p.serve()
 	zones := map[string]int{}
 	left, added := int32(0), int32(0)
-	for _, stock := range p.stock {
+	for _, stock := range p.Stock {
 		left += stock
 	}
-	for _, h := range p.hosts {
-		if h.machine == nil {
+	for _, h := range p.Hosts {
+		if h.Machine == nil {
 			added++
 		}
-		zones[p.zones[h.zone]]++
+		zones[p.Zones[h.Zone]]++
 	}
 	if left+added != 900 {
 		t.Errorf("%d nodes are added and %d are left, want 900 together", added, left)
@@ -72,8 +73,8 @@ func TestCheaperNodesKeepASoftSpread(t *testing.T) {
 	}
 	p := newPlanner(offerings, c)
 	p.serve()
-	for _, d := range p.demands {
-		if pods := p.of(d).counts[corev1.LabelTopologyZone]; pods["a"] != 8 || pods["b"] != 8 || pods["c"] != 8 {
+	for _, d := range p.Demands {
+		if pods := p.TallyOf(d).Counts[corev1.LabelTopologyZone]; pods["a"] != 8 || pods["b"] != 8 || pods["c"] != 8 {
 			t.Errorf("the zones have %v pods, want 8 in each", pods)
 		}
 	}

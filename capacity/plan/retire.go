@@ -1,6 +1,11 @@
 package plan
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/drover-sh/drover/capacity/plan/internal/arith"
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
+)
 
 const (
 	// evictionHours is the default price of an eviction, in hours of one core.
@@ -19,16 +24,16 @@ func evictionPrice(core float64, r *Review) float64 {
 	case r == nil:
 		return 0
 	case r.EvictionPrice != nil:
-		return price(*r.EvictionPrice)
+		return arith.Price(*r.EvictionPrice)
 	}
 	return evictionHours * core
 }
 
 // priceOfEvicting returns the price of evicting the pods that the survey shows on a machine.
-func (p *placer) priceOfEvicting(h *host) float64 {
-	weight, stated := p.in.EvictionWeights[h.machine.id]
+func (p *placer) priceOfEvicting(h *model.Host) float64 {
+	weight, stated := p.in.EvictionWeights[h.Machine.ID]
 	if !stated {
-		for id, n := range h.machine.running {
+		for id, n := range h.Machine.Running {
 			if id != "" {
 				weight += float64(n)
 			}
@@ -39,74 +44,76 @@ func (p *placer) priceOfEvicting(h *host) float64 {
 
 // markRetiring marks machines whose pods fit on the others, the least used first. Pods that must not move count, too, as they may end.
 func markRetiring(p *placer) {
-	use := func(h *host) float64 {
-		part := (h.worth() + podBurden*p.nodePrice*float64(h.pods)) / h.cost
+	use := func(h *model.Host) float64 {
+		part := (h.Worth() + podBurden*p.NodePrice*float64(h.Pods)) / h.Cost
 		if p.machineOf(h).Retiring != nil {
 			return part - retiringBonus
 		}
 		return part
 	}
-	sources := rank(p.hosts, func(h *host) bool { return !h.busy && h.pods > 0 && len(h.trial) == 0 }, use, byRank)
+	sources := model.Rank(p.Hosts, func(h *model.Host) bool { return !h.Busy && h.Pods > 0 && len(h.Trial) == 0 }, use, model.ByRank)
 	for _, h := range sources {
-		assign(p.placement, &h.toll, 0) // the pods may also end by themselves
+		model.Assign(p.Placement, &h.Toll, 0) // the pods may also end by themselves
 	}
 	fits := make([]bool, len(sources))
 	p.supposeVacated(sources, func() {
 		for i, h := range sources {
-			fits[i] = h.leaving
+			fits[i] = h.Leaving
 		}
 	})
 	// Where pods come and go, the room for the pods of further machines will be there later.
 	left := 0.0
 	for _, h := range sources {
-		left += retiringShare * h.cost
+		left += retiringShare * h.Cost
 	}
 	for i, h := range sources {
 		// The taint would outweigh a soft spread, which is worth more than a saving that may never come.
-		spreads := h.has(func(d *demand) bool { return len(d.soft) > 0 })
-		littleUsed := h.worth() < h.cost/sparedFactor || h.cost <= left && !spreads
-		assign(p.placement, &h.fits, fits[i])
-		assign(p.placement, &h.retiring, h.fits || !h.prepaid && littleUsed)
-		if h.retiring {
-			left -= h.cost
+		spreads := h.Has(func(d *model.Demand) bool { return len(d.Soft) > 0 })
+		littleUsed := h.Worth() < h.Cost/sparedFactor || h.Cost <= left && !spreads
+		model.Assign(p.Placement, &h.Fits, fits[i])
+		model.Assign(p.Placement, &h.Retiring, h.Fits || !h.Prepaid && littleUsed)
+		if h.Retiring {
+			left -= h.Cost
 		}
 	}
 }
 
 // keepRetiring marks the machines of the last search, except those that pending pods need.
 func keepRetiring(p *placer) {
-	for _, h := range p.hosts[:len(p.machines)] {
-		needed := func(d *demand) bool { return d.Pending > 0 && p.open(h, d) > 0 }
-		assign(p.placement, &h.retiring, p.machineOf(h).Retiring != nil && !h.has(needed))
-		assign(p.placement, &h.fits, h.retiring && p.machineOf(h).Retiring.Fits)
+	for _, h := range p.Hosts[:len(p.Machines)] {
+		needed := func(d *model.Demand) bool { return d.Pending > 0 && p.Open(h, d) > 0 }
+		model.Assign(p.Placement, &h.Retiring, p.machineOf(h).Retiring != nil && !h.Has(needed))
+		model.Assign(p.Placement, &h.Fits, h.Retiring && p.machineOf(h).Retiring.Fits)
 	}
 }
 
 // retiring returns the Active machines that are marked, or have no planned pods.
 func retiring(p *placer) (out []Retiring) {
-	needed := neededBySpreads(p.placement)
+	needed := neededBySpreads(p.Placement)
 	// With a taint on their targets, too, evicted pods could go to the machines that are drained next.
-	queued := slices.ContainsFunc(p.hosts, func(h *host) bool { return h.leaving && h.active() }) && p.surveyed()
-	for _, h := range p.hosts[:len(p.machines)] {
+	queued := slices.ContainsFunc(p.Hosts, func(h *model.Host) bool { return h.Leaving && h.Active() }) && p.Surveyed()
+	for _, h := range p.Hosts[:len(p.Machines)] {
 		if retires(h) {
-			out = append(out, Retiring{Machine: h.machine.id, Saving: savingOf(p, h), Price: p.priceOfEvicting(h), Fits: h.fits || h.pods == 0,
-				Untainted: needed[h] || queued && h.has(func(d *demand) bool { return p.open(h, d) > 0 })})
+			out = append(out, Retiring{Machine: h.Machine.ID, Saving: savingOf(p, h), Price: p.priceOfEvicting(h), Fits: h.Fits || h.Pods == 0,
+				Untainted: needed[h] || queued && h.Has(func(d *model.Demand) bool { return p.Open(h, d) > 0 })})
 		}
 	}
 	return out
 }
 
-func retires(h *host) bool { return h.active() && (h.pods == 0 || h.retiring) && len(h.trial) == 0 }
+func retires(h *model.Host) bool {
+	return h.Active() && (h.Pods == 0 || h.Retiring) && len(h.Trial) == 0
+}
 
 // savingOf returns what the cluster costs less without a machine.
-func savingOf(p *placer, h *host) float64 {
+func savingOf(p *placer, h *model.Host) float64 {
 	switch {
-	case h.pods > 0 && !h.fits:
-		return max(0, h.cost-h.worth())
-	case !h.leaving:
-		return h.cost - p.nodePrice
+	case h.Pods > 0 && !h.Fits:
+		return max(0, h.Cost-h.Worth())
+	case !h.Leaving:
+		return h.Cost - p.NodePrice
 	case p.machineOf(h).Allotment.Leaving && p.machineOf(h).Retiring != nil:
 		return p.machineOf(h).Retiring.Saving
 	}
-	return h.saving
+	return h.Saving
 }

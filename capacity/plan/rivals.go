@@ -3,6 +3,9 @@ package plan
 import (
 	"slices"
 	"time"
+
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
+	"github.com/drover-sh/drover/capacity/plan/internal/shares"
 )
 
 // Rival is a cluster that waits for machines of a pool. Fleet leaves its share of the pool unused, for a later plan of that cluster.
@@ -21,8 +24,8 @@ type Rival struct {
 }
 
 // rivalsOf returns the rivals by pool, without those whose plan in this call says what they want. plans are made with the whole stock.
-func rivalsOf(clusters []*Cluster, plans []Plan) map[poolName][]Rival {
-	rivals, planned := map[poolName][]Rival{}, map[string]*Plan{}
+func rivalsOf(clusters []*Cluster, plans []Plan) map[model.PoolName][]Rival {
+	rivals, planned := map[model.PoolName][]Rival{}, map[string]*Plan{}
 	if len(clusters) == 0 {
 		return rivals
 	}
@@ -44,6 +47,6 @@ func (p *Plan) stillWaits(earlier Want) bool {
 }
 
 // claim returns the rival's claim, if it has got some machines for a higher priority.
-func (r *Rival) claim(got int32) claim {
-	return claim{cluster: &party{ID: r.ID, Weight: r.Weight, Guaranteed: r.Guaranteed, ShortSince: r.ShortSince}, has: r.Has + got, want: r.Machines}
+func (r *Rival) claim(got int32) shares.Claim {
+	return shares.Claim{Cluster: &shares.Party{ID: r.ID, Weight: r.Weight, Guaranteed: r.Guaranteed, ShortSince: r.ShortSince}, Has: r.Has + got, Want: r.Machines}
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"math"
+
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
 )
 
 // maxSpareNodes is how many more nodes than its pods need may replace a machine, if the scheduler may fail to pack them tightly.
@@ -21,8 +23,8 @@ func (c consolidation) search(most int32, limit float64) (saves, complete bool) 
 		c.mergeBeside(most, c.vacateAll)
 		return true
 	}
-	rehearsed := passesRehearsal(c.placement)
-	complete = c.improve(revision{pack: pass, guards: []guard{func(o outcome) bool { return !enough() || rehearsed(o) }}})
+	rehearsed := passesRehearsal(c.Placement)
+	complete = c.Improve(model.Revision{Pack: pass, Guards: []model.Guard{func(o model.Outcome) bool { return !enough() || rehearsed(o) }}})
 	if !complete {
 		c.mergeBeside(most, c.vacateRehearsed, rehearsed)
 	}
@@ -32,15 +34,15 @@ func (c consolidation) search(most int32, limit float64) (saves, complete bool) 
 // groupMoves is what is left of Cluster.GroupMoves.
 type groupMoves map[string]int32
 
-func (g groupMoves) allows(h *host) bool {
-	left, limited := g[h.machine.group]
+func (g groupMoves) allows(h *model.Host) bool {
+	left, limited := g[h.Machine.Group]
 	return !limited || left > 0
 }
 
 // count subtracts a machine if it is leaving.
-func (g groupMoves) count(h *host) {
-	if h.leaving && g[h.machine.group] > 0 {
-		g[h.machine.group]--
+func (g groupMoves) count(h *model.Host) {
+	if h.Leaving && g[h.Machine.Group] > 0 {
+		g[h.Machine.Group]--
 	}
 }
 
@@ -50,7 +52,7 @@ func (c consolidation) movesLeft(most int32) groupMoves {
 		return nil
 	}
 	left := groupMoves(maps.Clone(c.in.GroupMoves))
-	for _, h := range c.hosts[:len(c.machines)] {
+	for _, h := range c.Hosts[:len(c.Machines)] {
 		left.count(h)
 	}
 	return left
@@ -58,8 +60,8 @@ func (c consolidation) movesLeft(most int32) groupMoves {
 
 // addedPrepaid counts the new prepaid nodes with pods.
 func (c consolidation) addedPrepaid() (n int) {
-	for _, h := range c.hosts[len(c.machines):] {
-		if h.prepaid && h.pods > 0 {
+	for _, h := range c.Hosts[len(c.Machines):] {
+		if h.Prepaid && h.Pods > 0 {
 			n++
 		}
 	}
@@ -68,10 +70,10 @@ func (c consolidation) addedPrepaid() (n int) {
 
 // mergeBeside vacates up to most machines, and then merges others. A merge cannot be divided, so with a limit it is made only alone,
 // and the caller drains its machines in steps. It is also made alone if the scheduler would mix its pods with the others.
-func (c consolidation) mergeBeside(most int32, vacate func(int32), guards ...guard) {
+func (c consolidation) mergeBeside(most int32, vacate func(int32), guards ...model.Guard) {
 	before := c.price()
 	vacate(most)
-	if most == math.MaxInt32 && !c.ignoresPlans || c.price() == before {
+	if most == math.MaxInt32 && !c.IgnoresPlans || c.price() == before {
 		step := int32(math.MaxInt32)
 		if most != math.MaxInt32 && c.in.Review != nil {
 			step = cmp.Or(c.in.Review.Step, step)
@@ -85,14 +87,14 @@ func (c consolidation) mergeBeside(most int32, vacate func(int32), guards ...gua
 func (c consolidation) vacateAll(most int32) {
 	for _, launch := range []bool{false, true} {
 		m, left := newMover(c.placer), c.movesLeft(most)
-		for _, h := range c.sources(func(h *host) float64 { return (h.worth() + h.toll) / h.cost }) {
-			if !left.allows(h.host) {
+		for _, h := range c.sources(func(h *model.Host) float64 { return (h.Worth() + h.Toll) / h.Cost }) {
+			if !left.allows(h.Host) {
 				continue
 			}
-			if !m.vacate(h.host, launch) && (!launch || !m.exchange(h.host)) {
+			if !m.vacate(h.Host, launch) && (!launch || !m.exchange(h.Host)) {
 				continue
 			}
-			left.count(h.host)
+			left.count(h.Host)
 			most--
 			if most == 0 {
 				return
@@ -104,19 +106,19 @@ func (c consolidation) vacateAll(most int32) {
 // vacateRehearsed rehearses the move of each machine together with those before it. It starts with the machines that waste most,
 // as the moves may exclude each other.
 func (c consolidation) vacateRehearsed(most int32) {
-	m, r, left := newMover(c.placer), newRehearsal(c.placement), c.movesLeft(most)
-	rehearsed := func(outcome) bool { return r.succeeds() }
-	ways := []func(*host) bool{
-		func(h *host) bool { return m.vacate(h, true, rehearsed) },
-		func(h *host) bool { return m.exchange(h, rehearsed) },
+	m, r, left := newMover(c.placer), newRehearsal(c.Placement), c.movesLeft(most)
+	rehearsed := func(model.Outcome) bool { return r.succeeds() }
+	ways := []func(*model.Host) bool{
+		func(h *model.Host) bool { return m.vacate(h, true, rehearsed) },
+		func(h *model.Host) bool { return m.exchange(h, rehearsed) },
 	}
 	for spare := 1; spare <= maxSpareNodes; spare++ {
-		ways = append(ways, func(h *host) bool { return m.vacateWithSpareNodes(h, spare, rehearsed) })
+		ways = append(ways, func(h *model.Host) bool { return m.vacateWithSpareNodes(h, spare, rehearsed) })
 	}
-	for _, h := range c.sources(func(h *host) float64 { return h.worth() - h.cost }) {
+	for _, h := range c.sources(func(h *model.Host) float64 { return h.Worth() - h.Cost }) {
 		for _, move := range ways {
-			if most > 0 && left.allows(h.host) && c.effort > 0 && move(h.host) {
-				left.count(h.host)
+			if most > 0 && left.allows(h.Host) && c.Effort > 0 && move(h.Host) {
+				left.count(h.Host)
 				most--
 				break
 			}
@@ -125,9 +127,9 @@ func (c consolidation) vacateRehearsed(most int32) {
 }
 
 // sources returns the hosts whose pods may move, sorted by a figure.
-func (c consolidation) sources(figure func(*host) float64) []ranked {
-	worthMoving := func(h *host) bool {
-		return movable(h) && (h.fits || h.worth() <= (1-minSaving)*h.cost) && h.toll < h.cost
+func (c consolidation) sources(figure func(*model.Host) float64) []model.Ranked {
+	worthMoving := func(h *model.Host) bool {
+		return movable(h) && (h.Fits || h.Worth() <= (1-minSaving)*h.Cost) && h.Toll < h.Cost
 	}
-	return rank(c.hosts, worthMoving, figure, byRank)
+	return model.Rank(c.Hosts, worthMoving, figure, model.ByRank)
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
 )
 
 // addSecondNodes keeps a new service with a rule by host name from starting on a single node. A spread allows that, as the scheduler counts only
@@ -14,44 +15,46 @@ func addSecondNodes(p *placer) {
 	}
 	pass := func() bool {
 		divided := false
-		for _, d := range p.demands {
-			if startsApart(p.placement, d) {
+		for _, d := range p.Demands {
+			if startsApart(p.Placement, d) {
 				moved := divide(p, d)
 				divided = divided || moved
 			}
 		}
 		if divided {
-			downsizeAddedHosts(p.placement)
+			downsizeAddedHosts(p.Placement)
 		}
 		return divided
 	}
-	p.improve(revision{pack: pass, guards: []guard{p.breaksNoRule()}})
+	p.Improve(model.Revision{Pack: pass, Guards: []model.Guard{p.BreaksNoRule()}})
 }
 
 // startsApart reports whether all pods of a demand are pending, and more than its rule by host name wants on one node.
-func startsApart(p *placement, d *demand) bool {
-	if d.Pending < d.Count || d.grouped() || len(d.joins) > 0 || p.of(d).doubts() {
+func startsApart(p *model.Placement, d *model.Demand) bool {
+	if d.Pending < d.Count || d.Grouped() || len(d.Joins) > 0 || p.TallyOf(d).Doubts() {
 		return false
 	}
 	return slices.ContainsFunc(d.Profile.Spread, func(s capacity.Spread) bool {
-		return s.TopologyKey == hostnameKey && d.Count > max(1, s.MaxSkew)
+		return s.TopologyKey == model.HostnameKey && d.Count > max(1, s.MaxSkew)
 	})
 }
 
 // divide moves half of a demand's pods to another host if all are on one that is not Ready yet.
-func divide(p *placer, d *demand) bool {
-	i := slices.IndexFunc(p.hosts, func(h *host) bool { return h.podsOf(d) > 0 })
-	if i < 0 || p.hosts[i].podsOf(d) < d.Count || p.hosts[i].active() {
+func divide(p *placer, d *model.Demand) bool {
+	i := slices.IndexFunc(p.Hosts, func(h *model.Host) bool { return h.PodsOf(d) > 0 })
+	if i < 0 || p.Hosts[i].PodsOf(d) < d.Count || p.Hosts[i].Active() {
 		return false
 	}
-	first := p.hosts[i]
+	first := p.Hosts[i]
 	pack := func() bool {
-		p.place(first, d, -d.Count/2)
-		putApart(p, d, p.missing(d), nil)
-		p.put(d, p.missing(d), where{host: first})
-		return p.missing(d) == 0
+		p.Place(first, d, -d.Count/2)
+		putApart(p, d, p.Missing(d), nil)
+		p.put(d, p.Missing(d), model.Where{Host: first})
+		return p.Missing(d) == 0
 	}
-	inferior := func(h *host) bool { return h.claimed() || h.tier < first.tier }
-	wider := func(o outcome) bool { return first.podsOf(d) < d.Count && !slices.ContainsFunc(o.launched(), inferior) }
-	return p.improve(revision{pack: pack, better: wider})
+	inferior := func(h *model.Host) bool { return h.Claimed() || h.Tier < first.Tier }
+	wider := func(o model.Outcome) bool {
+		return first.PodsOf(d) < d.Count && !slices.ContainsFunc(o.Launched(), inferior)
+	}
+	return p.Improve(model.Revision{Pack: pack, Better: wider})
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
 )
 
 // planner runs the phases of a plan. Its methods in this file find places for the pods that have none, unit by unit.
@@ -12,7 +13,7 @@ type planner struct {
 	// plan has what the phases have reported so far. result adds the rest.
 	plan Plan
 	// lastHeadroom is where the last plan had headroom.
-	lastHeadroom []hostLoad
+	lastHeadroom []model.HostLoad
 	// repacked: repack was called for the added nodes.
 	repacked bool
 	// corrected: verify has taken back places. Moving pods to save a node may have caused that, so no more pods are moved.
@@ -21,7 +22,7 @@ type planner struct {
 
 func newPlanner(offerings []capacity.Offering, in *Cluster) *planner {
 	p := prepare(offerings, in)
-	return &planner{placer: newPlacer(newPlacement(p.problem), in, evictionPrice(p.core, in.Review))}
+	return &planner{placer: newPlacer(model.NewPlacement(p.Problem), in, evictionPrice(p.core, in.Review))}
 }
 
 const (
@@ -36,18 +37,18 @@ const (
 // serve places all units, highest priority first, until no more pods can be placed.
 func (p *planner) serve() {
 	// A unit that came short is tried again only if the placement has changed since.
-	version, servedAt := 0, map[*unit]int{}
+	version, servedAt := 0, map[*model.Unit]int{}
 	for attempt, most, grew := 0, int64(0), false; attempt < attempts || grew; attempt++ {
-		before, yielded := version, attempt > 0 && !p.noNewHeadroom
-		for _, u := range p.units {
-			if at, served := servedAt[u]; p.placed(u) >= u.total || served && at == version {
+		before, yielded := version, attempt > 0 && !p.NoNewHeadroom
+		for _, u := range p.Units {
+			if at, served := servedAt[u]; p.Placed(u) >= u.Total || served && at == version {
 				continue
 			}
-			if u.isHeadroom() && !yielded {
+			if u.IsHeadroom() && !yielded {
 				p.withdrawHeadroom()
 				yielded = true
 			}
-			if p.changes(func() { p.serveUnit(u) }) {
+			if p.Changes(func() { p.serveUnit(u) }) {
 				version++
 			}
 			servedAt[u] = version
@@ -55,8 +56,8 @@ func (p *planner) serve() {
 		if p.reduceCost() {
 			version++
 		}
-		if version != before && attempt < verifiedAttempts && p.verify() {
-			p.dropEmpty()
+		if version != before && attempt < verifiedAttempts && p.Verify() {
+			p.DropEmpty()
 			p.corrected = true
 			version++
 		}
@@ -64,38 +65,38 @@ func (p *planner) serve() {
 			return
 		}
 		placed := int64(0)
-		for _, u := range p.units {
-			placed += int64(p.placed(u))
+		for _, u := range p.Units {
+			placed += int64(p.Placed(u))
 		}
 		most, grew = max(most, placed), placed > most
 	}
 }
 
-func (p *planner) serveUnit(u *unit) {
-	for _, d := range u.demands {
-		p.reasons[d.index] = reason{}
+func (p *planner) serveUnit(u *model.Unit) {
+	for _, d := range u.Demands {
+		p.reasons[d.Index] = reason{}
 	}
-	switch p.visits -= len(p.hosts); {
-	case p.visits <= 0:
+	switch p.Visits -= len(p.Hosts); {
+	case p.Visits <= 0:
 		p.explain(u, tooManyKinds)
-	case u.sameHost:
+	case u.SameHost:
 		p.placeOnOneHost(u)
-	case len(u.same) > 0:
+	case len(u.Same) > 0:
 		p.placeTogether(u)
 	default:
-		if placed, ok := p.placeAtLeast(u, u.required(), where{}, p.lastHeadroom); !ok {
-			p.giveUp(u)
-			p.explain(u, fmt.Sprintf("group needs %d members at once and there is room for %d", u.required(), p.in.round(placed)))
+		if placed, ok := p.placeAtLeast(u, u.Required(), model.Where{}, p.lastHeadroom); !ok {
+			p.GiveUp(u)
+			p.explain(u, fmt.Sprintf("group needs %d members at once and there is room for %d", u.Required(), p.in.round(placed)))
 		}
 	}
 }
 
 // placeAtLeast places the unit within w, unless fewer than least members have room. Its headroom first returns to the
 // given places. It returns how many members have room.
-func (p *planner) placeAtLeast(u *unit, least int32, w where, headroom []hostLoad) (placed int32, ok bool) {
-	ok = p.try(func() bool {
-		for _, d := range u.demands {
-			restoreHeadroom(p.placement, d, headroom)
+func (p *planner) placeAtLeast(u *model.Unit, least int32, w model.Where, headroom []model.HostLoad) (placed int32, ok bool) {
+	ok = p.Try(func() bool {
+		for _, d := range u.Demands {
+			restoreHeadroom(p.Placement, d, headroom)
 		}
 		placed = p.placeAll(u, w)
 		return placed >= least
@@ -104,20 +105,20 @@ func (p *planner) placeAtLeast(u *unit, least int32, w where, headroom []hostLoa
 }
 
 // placeAll places as many of the unit's pods as there is room for within w, and returns how many have a place then.
-func (p *planner) placeAll(u *unit, w where) int32 {
-	for _, d := range u.demands {
-		p.put(d, p.missing(d), w)
+func (p *planner) placeAll(u *model.Unit, w model.Where) int32 {
+	for _, d := range u.Demands {
+		p.put(d, p.Missing(d), w)
 		p.putAtNodeLimit(d, w)
 	}
-	return p.placed(u)
+	return p.Placed(u)
 }
 
 // explain sets the reason of the unit's needs that are short, followed by their own reason if they have one.
-func (p *planner) explain(u *unit, why string) {
-	for _, d := range u.demands {
-		if r := &p.reasons[d.index]; p.missing(d) > 0 && r.why != "" {
+func (p *planner) explain(u *model.Unit, why string) {
+	for _, d := range u.Demands {
+		if r := &p.reasons[d.Index]; p.Missing(d) > 0 && r.why != "" {
 			r.why = why + "; " + r.why
-		} else if p.missing(d) > 0 {
+		} else if p.Missing(d) > 0 {
 			r.why = why
 		}
 	}

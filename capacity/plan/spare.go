@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
 )
 
 // A pod that cannot be moved keeps its node for as long as it runs. So the plugin PlannedNodes keeps it off a large retiring node for a
@@ -22,19 +24,19 @@ const (
 
 // serveSparing is serve, but pending pods get machines that are far too expensive for them only if no node can be launched.
 func serveSparing(p *planner) {
-	pending := slices.DeleteFunc(slices.Clone(p.demands), func(d *demand) bool { return d.Pending == 0 })
-	waits := func(d *demand) bool { return p.missing(d) > 0 }
-	var spared []*host
+	pending := slices.DeleteFunc(slices.Clone(p.Demands), func(d *model.Demand) bool { return d.Pending == 0 })
+	waits := func(d *model.Demand) bool { return p.Missing(d) > 0 }
+	var spared []*model.Host
 	// With Occupied, a launch could take a machine from another cluster.
 	if len(p.in.Occupied) == 0 && slices.ContainsFunc(pending, waits) {
 		spared = tooExpensive(p.placer, pending)
 	}
 	for _, h := range spared {
-		assign(p.placement, &h.spared, true)
+		model.Assign(p.Placement, &h.Spared, true)
 	}
 	p.serve()
 	for _, h := range spared {
-		assign(p.placement, &h.spared, false)
+		model.Assign(p.Placement, &h.Spared, false)
 	}
 	if len(spared) > 0 && slices.ContainsFunc(pending, waits) {
 		p.serve()
@@ -42,31 +44,31 @@ func serveSparing(p *planner) {
 }
 
 // tooExpensive returns the machines that could go, and that cost far more than new nodes for their pods and all pending pods that fit there.
-func tooExpensive(p *placer, pending []*demand) (hosts []*host) {
-	launches := map[*demand]float64{}
-	cheapest := func(d *demand) float64 {
+func tooExpensive(p *placer, pending []*model.Demand) (hosts []*model.Host) {
+	launches := map[*model.Demand]float64{}
+	cheapest := func(d *model.Demand) float64 {
 		if _, known := launches[d]; !known {
 			launches[d] = math.Inf(1)
 			// A new node may not help pods with setbacks.
-			if !p.of(d).doubts() {
-				if o, ok := p.choose(d, 1, where{}, 1); ok {
+			if !p.TallyOf(d).Doubts() {
+				if o, ok := p.choose(d, 1, model.Where{}, 1); ok {
 					launches[d] = o.cost
 				}
 			}
 		}
 		return launches[d]
 	}
-	for _, h := range p.hosts[:len(p.machines)] {
+	for _, h := range p.Hosts[:len(p.Machines)] {
 		if !mayBeSpared(p, h) {
 			continue
 		}
-		most, all, one := sparedBelow(p.problem, h)-h.worth(), 0.0, 0.0
-		for i := 0; i < len(pending) && max(all, one) < most && p.spend(1); i++ {
-			if d := pending[i]; p.room(h, d, forNewPods) > 0 {
-				all, one = all+float64(d.Pending)*d.priceOn(h), max(one, cheapest(d))
+		most, all, one := sparedBelow(p.Problem, h)-h.Worth(), 0.0, 0.0
+		for i := 0; i < len(pending) && max(all, one) < most && p.Spend(1); i++ {
+			if d := pending[i]; p.Room(h, d, model.ForNewPods) > 0 {
+				all, one = all+float64(d.Pending)*d.PriceOn(h), max(one, cheapest(d))
 			}
 		}
-		if one > 0 && max(all, one) < most && p.effort > 0 {
+		if one > 0 && max(all, one) < most && p.Effort > 0 {
 			hosts = append(hosts, h)
 		}
 	}
@@ -74,15 +76,15 @@ func tooExpensive(p *placer, pending []*demand) (hosts []*host) {
 }
 
 // sparedBelow returns how little the pods of a machine have to be worth for it to be spared.
-func sparedBelow(p *problem, h *host) float64 {
-	if h.machine.running[""] > 0 {
-		return h.cost / pinnedFactor
+func sparedBelow(p *model.Problem, h *model.Host) float64 {
+	if h.Machine.Running[""] > 0 {
+		return h.Cost / pinnedFactor
 	}
-	return h.cost / sparedFactor
+	return h.Cost / sparedFactor
 }
 
 // mayBeSpared reports whether the machine is large, and would not get pending pods anyway.
-func mayBeSpared(p *placer, h *host) bool {
-	return p.machineOf(h).Allocatable[corev1.ResourceCPU] >= sparedMilliCPU && !h.prepaid &&
-		(h.state() == stateReclaiming || h.settled() && !p.ignoresPlans)
+func mayBeSpared(p *placer, h *model.Host) bool {
+	return p.machineOf(h).Allocatable[corev1.ResourceCPU] >= sparedMilliCPU && !h.Prepaid &&
+		(h.State() == model.StateReclaiming || h.Settled() && !p.IgnoresPlans)
 }

@@ -1,6 +1,11 @@
 package plan
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/drover-sh/drover/capacity/plan/internal/arith"
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
+)
 
 const (
 	// spreadPremium is how much more a spot node may cost in order to be in another pool than most nodes of its pods.
@@ -23,48 +28,48 @@ type exposed struct {
 // half is how many of the nodes may be in one pool.
 func (e *exposed) half() int32 { return (e.nodes + 1) / 2 }
 
-func newExposure(p *placement) exposure {
-	all := make(exposure, len(p.demands))
-	for _, h := range p.addedHosts() {
-		for _, l := range h.loads {
-			if e := &all[l.demand.index]; h.spot() && e.inPool == nil && l.demand.unit.minCount == 0 {
+func newExposure(p *model.Placement) exposure {
+	all := make(exposure, len(p.Demands))
+	for _, h := range p.AddedHosts() {
+		for _, l := range h.Loads {
+			if e := &all[l.Demand.Index]; h.Spot() && e.inPool == nil && l.Demand.Unit.MinCount == 0 {
 				e.inPool, e.inZone = map[int]int32{}, map[int]int32{}
 			}
 		}
 	}
-	for _, h := range p.hosts {
+	for _, h := range p.Hosts {
 		all.count(h, 1)
 	}
 	return all
 }
 
 // of returns the entries of the host's demands that get new spot nodes.
-func (all exposure) of(h *host) (list []*exposed) {
-	for _, l := range h.loads {
-		if e := &all[l.demand.index]; e.inPool != nil {
+func (all exposure) of(h *model.Host) (list []*exposed) {
+	for _, l := range h.Loads {
+		if e := &all[l.Demand.Index]; e.inPool != nil {
 			list = append(list, e)
 		}
 	}
 	return list
 }
 
-func (all exposure) count(h *host, n int32) {
+func (all exposure) count(h *model.Host, n int32) {
 	for _, e := range all.of(h) {
-		if e.nodes += n; h.spot() {
-			e.inPool[h.pool.index] += n
-			e.inZone[h.pool.zone] += n
+		if e.nodes += n; h.Spot() {
+			e.inPool[h.Pool.Index] += n
+			e.inZone[h.Pool.Zone] += n
 		}
 	}
 }
 
 // crowding is higher the more of the demands would have over half of their nodes in the pool with one more node there. The zone counts, too,
 // as the provider may choose the same alternative for all launches in a zone.
-func crowding(demands []*exposed, pl *pool) (n int) {
+func crowding(demands []*exposed, pl *model.Pool) (n int) {
 	for _, e := range demands {
-		if e.inPool[pl.index] > e.nodes/2 {
+		if e.inPool[pl.Index] > e.nodes/2 {
 			n += 2
 		}
-		if e.inZone[pl.zone] > e.nodes/2 {
+		if e.inZone[pl.Zone] > e.nodes/2 {
 			n++
 		}
 	}
@@ -72,8 +77,8 @@ func crowding(demands []*exposed, pl *pool) (n int) {
 }
 
 // spreadSpot moves added spot nodes out of crowded pools. It reports whether it has moved any.
-func spreadSpot(p *placement) (changed bool) {
-	if !slices.ContainsFunc(p.addedHosts(), mayChangePool) {
+func spreadSpot(p *model.Placement) (changed bool) {
+	if !slices.ContainsFunc(p.AddedHosts(), mayChangePool) {
 		return false
 	}
 	// A node in a further zone is a new domain for the spread constraints of other pods.
@@ -82,51 +87,51 @@ func spreadSpot(p *placement) (changed bool) {
 			changed = leaveCrowdedPools(p, anyZone)
 			return true
 		}
-		if p.improve(revision{pack: pass, guards: []guard{p.breaksNoRule()}}) {
+		if p.Improve(model.Revision{Pack: pass, Guards: []model.Guard{p.BreaksNoRule()}}) {
 			return changed
 		}
 	}
 	return false
 }
 
-func mayChangePool(h *host) bool {
-	return h.added() && h.spot() && !h.claimed() && !h.spread && len(h.trial) == 0 && !h.has(func(d *demand) bool { return d.unit.minCount > 0 })
+func mayChangePool(h *model.Host) bool {
+	return h.Added() && h.Spot() && !h.Claimed() && !h.Spread && len(h.Trial) == 0 && !h.Has(func(d *model.Demand) bool { return d.Unit.MinCount > 0 })
 }
 
-func leaveCrowdedPools(p *placement, anyZone bool) (changed bool) {
+func leaveCrowdedPools(p *model.Placement, anyZone bool) (changed bool) {
 	exposure := newExposure(p)
-	pools := slices.DeleteFunc(slices.Clone(p.all), func(pl *pool) bool { return !pl.offering.Spot || pl.avoided || pl.occupied != nil })
-	for i, h := range p.hosts {
+	pools := slices.DeleteFunc(slices.Clone(p.AllPools), func(pl *model.Pool) bool { return !pl.Offering.Spot || pl.Avoided || pl.Occupied != nil })
+	for i, h := range p.Hosts {
 		if !mayChangePool(h) {
 			continue
 		}
 		exposure.count(h, -1)
-		if demands := exposure.of(h); crowding(demands, h.pool) > 0 {
-			worst := (1 + spreadPremium + tiny) * priceWithMinValues(p, h.pool, h)
-			choose := func() *pool { return leastCrowded(p, h, demands, pools, anyZone, worst) }
-			changed = p.improve(p.changingPool(i, choose)) || changed
+		if demands := exposure.of(h); crowding(demands, h.Pool) > 0 {
+			worst := (1 + spreadPremium + arith.Tiny) * priceWithMinValues(p, h.Pool, h)
+			choose := func() *model.Pool { return leastCrowded(p, h, demands, pools, anyZone, worst) }
+			changed = p.Improve(p.ChangingPool(i, choose)) || changed
 		}
-		assign(p, &p.hosts[i].spread, true)
-		exposure.count(p.hosts[i], 1)
+		model.Assign(p, &p.Hosts[i].Spread, true)
+		exposure.count(p.Hosts[i], 1)
 	}
 	return changed
 }
 
 // leastCrowded returns the least crowded pool for h within the premium, and of these the cheapest; nil if none is less crowded than its own.
 // demands do not count h. worst is the most that the node may cost because of MinValues.
-func leastCrowded(p *placement, h *host, demands []*exposed, pools []*pool, anyZone bool, worst float64) (best *pool) {
-	least := crowding(demands, h.pool)
-	needed, limit := h.needed(), (1+spreadPremium+tiny)*h.pool.price
+func leastCrowded(p *model.Placement, h *model.Host, demands []*exposed, pools []*model.Pool, anyZone bool, worst float64) (best *model.Pool) {
+	least := crowding(demands, h.Pool)
+	needed, limit := h.Needed(), (1+spreadPremium+arith.Tiny)*h.Pool.Price
 	for _, pl := range pools {
-		if pl.price > limit || pl.tier != h.tier || !anyZone && pl.zone != h.zone || !needed.within(pl.shape.capacity) {
+		if pl.Price > limit || pl.Tier != h.Tier || !anyZone && pl.Zone != h.Zone || !needed.Within(pl.Shape.Capacity) {
 			continue
 		}
 		n := crowding(demands, pl)
-		if n > least || n == least && (best == nil || pl.price >= best.price) {
+		if n > least || n == least && (best == nil || pl.Price >= best.Price) {
 			continue
 		}
-		pl = h.pool.choice.apply(pl)
-		if p.launchable(pl) > 0 && mayReplace(p, pl, h) && priceWithMinValues(p, pl, h) <= worst {
+		pl = h.Pool.Choice.Apply(pl)
+		if p.Launchable(pl) > 0 && mayReplace(p, pl, h) && priceWithMinValues(p, pl, h) <= worst {
 			best, least = pl, n
 		}
 	}
@@ -134,20 +139,20 @@ func leastCrowded(p *placement, h *host, demands []*exposed, pools []*pool, anyZ
 }
 
 // keepsSpotApart guards that no load that leaves a spot machine is then on several machines that are all in one other spot pool.
-func keepsSpotApart(p *placement, from *host, loads []load) guard {
-	gathered := func(l load) bool {
-		var only *pool
+func keepsSpotApart(p *model.Placement, from *model.Host, loads []model.Load) model.Guard {
+	gathered := func(l model.Load) bool {
+		var only *model.Pool
 		nodes := 0
-		for _, h := range p.hosts {
-			if h.podsOf(l.demand) == 0 {
+		for _, h := range p.Hosts {
+			if h.PodsOf(l.Demand) == 0 {
 				continue
 			}
-			if h.added() || !h.spot() || h.pool == from.pool || only != nil && h.pool != only {
+			if h.Added() || !h.Spot() || h.Pool == from.Pool || only != nil && h.Pool != only {
 				return false
 			}
-			only, nodes = h.pool, nodes+1
+			only, nodes = h.Pool, nodes+1
 		}
 		return nodes > 1
 	}
-	return func(outcome) bool { return from.added() || !from.spot() || !slices.ContainsFunc(loads, gathered) }
+	return func(model.Outcome) bool { return from.Added() || !from.Spot() || !slices.ContainsFunc(loads, gathered) }
 }

@@ -3,6 +3,9 @@ package plan
 import (
 	"fmt"
 	"slices"
+
+	"github.com/drover-sh/drover/capacity/plan/internal/arith"
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
 )
 
 // maxDeals bounds how often the pods of a demand are dealt again because nodes were added for them.
@@ -10,29 +13,29 @@ const maxDeals = 32
 
 // putSpread is put for pods with hard spread constraints. It deals them one by one, as the scheduler does, and adds nodes for those that are left.
 // New nodes are new domains, and become Ready together. So it deals all pods again, until it needs no more nodes.
-func (p *placer) putSpread(d *demand, want int32, w where) (placed int32) {
+func (p *placer) putSpread(d *model.Demand, want int32, w model.Where) (placed int32) {
 	thrifty := false
-	if slices.ContainsFunc(d.spreads, func(s *spread) bool { return !p.geographic[s.key] }) {
+	if slices.ContainsFunc(d.Spreads, func(s *model.Spread) bool { return !p.Geographic[s.Key] }) {
 		even := p.estimate(func() int32 { return p.dealAndLaunch(d, want, w, false) })
 		cheap := p.estimate(func() int32 { return p.dealAndLaunch(d, want, w, true) })
-		thrifty = cheap.placed > even.placed || cheap.placed == even.placed && compareCosts(cheap.price, even.price) < 0
+		thrifty = cheap.placed > even.placed || cheap.placed == even.placed && arith.CompareCosts(cheap.price, even.price) < 0
 	}
 	return p.dealAndLaunch(d, want, w, thrifty)
 }
 
-func (p *placer) dealAndLaunch(d *demand, want int32, w where, thrifty bool) (placed int32) {
-	before, why, most := len(p.hosts), "", want
+func (p *placer) dealAndLaunch(d *model.Demand, want int32, w model.Where, thrifty bool) (placed int32) {
+	before, why, most := len(p.Hosts), "", want
 	for deals, done := 1, false; !done; deals++ {
-		var added []*host
-		done = p.try(func() bool {
-			k, hosts := newDealer(p, d, w, everyHost), len(p.hosts)
-			if w.host == nil && deals < maxDeals {
+		var added []*model.Host
+		done = p.Try(func() bool {
+			k, hosts := newDealer(p, d, w, model.EveryHost), len(p.Hosts)
+			if w.Host == nil && deals < maxDeals {
 				k.offerPools(want, thrifty)
 			}
 			k.promises = most
 			placed, why = k.deal(want), k.why()
 			promised, complete := most-k.promises, k.launch()
-			if added = slices.Clone(p.hosts[hosts:]); !complete && promised > 1 && len(k.byDomain) > 0 {
+			if added = slices.Clone(p.Hosts[hosts:]); !complete && promised > 1 && len(k.byDomain) > 0 {
 				// Some cells have used up a limit, and their nodes would wait for the others. Fewer pods may get nodes in all cells.
 				added, most = nil, promised/2
 			} else if len(added) == 0 {
@@ -41,11 +44,11 @@ func (p *placer) dealAndLaunch(d *demand, want int32, w where, thrifty bool) (pl
 			return promised == 0
 		})
 		for _, h := range added {
-			p.add(h.pool)
+			p.Add(h.Pool)
 		}
 	}
-	if p.dropEmptyFrom(before); placed < want && why != "" {
-		p.reasons[d.index].why = why
+	if p.DropEmptyFrom(before); placed < want && why != "" {
+		p.reasons[d.Index].why = why
 	}
 	return placed
 }
@@ -54,39 +57,39 @@ func (p *placer) dealAndLaunch(d *demand, want int32, w where, thrifty bool) (pl
 func (k *dealer) why() string {
 	for _, c := range k.cells {
 		for i, s := range k.byDomain {
-			if c.stock == 0 && c.next == len(c.hosts) || s.slack(s.pods[c.values[i]]) > 0 {
+			if c.stock == 0 && c.next == len(c.hosts) || s.Slack(s.Pods[c.values[i]]) > 0 {
 				continue
 			}
-			if s.domains() < int(s.MinDomains) {
-				return fmt.Sprintf("spread over %s wants %d domains and there are %d", s.key, s.MinDomains, s.domains())
+			if s.Domains() < int(s.MinDomains) {
+				return fmt.Sprintf("spread over %s wants %d domains and there are %d", s.Key, s.MinDomains, s.Domains())
 			}
-			values := sorted(s.pods)
-			least := values[slices.IndexFunc(values, func(v string) bool { return s.pods[v] == s.least() })]
-			return fmt.Sprintf("spread over %s with a skew of at most %d: %s has room for %d in total%s", s.key, s.MaxSkew, least,
-				k.in.round(s.least()), k.whyNoNode(label{s.key, least}))
+			values := arith.SortedKeys(s.Pods)
+			least := values[slices.IndexFunc(values, func(v string) bool { return s.Pods[v] == s.Least() })]
+			return fmt.Sprintf("spread over %s with a skew of at most %d: %s has room for %d in total%s", s.Key, s.MaxSkew, least,
+				k.in.round(s.Least()), k.whyNoNode(model.Label{Key: s.Key, Value: least}))
 		}
 	}
 	return ""
 }
 
 // whyNoNode returns the end of a sentence that says why no node is launched in a domain.
-func (k *dealer) whyNoNode(domain label) string {
+func (k *dealer) whyNoNode(domain model.Label) string {
 	why, d := ", and no offering there can run the pods", k.demand
-	for _, pl := range k.pools {
-		if pl.shape.labels[domain.key] != domain.value || pl.occupied != nil {
+	for _, pl := range k.Pools {
+		if pl.Shape.Labels[domain.Key] != domain.Value || pl.Occupied != nil {
 			continue
 		}
-		if pl.shape.match(d) == refused {
+		if pl.Shape.Match(d) == model.Refused {
 			why = ", and the scheduler's filters reject new nodes there"
 		}
-		if k.roomOnNew(pl.shape, d, forEmptyNode) == 0 {
+		if k.RoomOnNew(pl.Shape, d, model.ForEmptyNode) == 0 {
 			continue
 		}
-		if why = ", and no stock"; k.stock[pl.index] == 0 {
+		if why = ", and no stock"; k.Stock[pl.Index] == 0 {
 			continue
 		}
-		for j, part := range pl.uses {
-			if k.left[j]+tiny < part {
+		for j, part := range pl.Uses {
+			if k.Left[j]+arith.Tiny < part {
 				return "; " + k.limitReached(j, d)
 			}
 		}

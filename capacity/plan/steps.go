@@ -1,6 +1,10 @@
 package plan
 
-import "math"
+import (
+	"math"
+
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
+)
 
 // The methods in this file divide a saving into steps, so that its new nodes do not wait idle for the drains.
 
@@ -19,8 +23,8 @@ func (c consolidation) stepLeft() int32 {
 		return math.MaxInt32
 	}
 	left := c.in.Review.Step
-	for _, h := range c.hosts[:len(c.machines)] {
-		if h.reclaiming() && len(h.machine.running) > 0 {
+	for _, h := range c.Hosts[:len(c.Machines)] {
+		if h.Reclaiming() && len(h.Machine.Running) > 0 {
 			left--
 		}
 	}
@@ -30,24 +34,24 @@ func (c consolidation) stepLeft() int32 {
 // stepCheck returns a function that reports whether the moves since this call have to be made in steps. A saving that halves the cost of
 // half-empty machines is made at once: their pods are packed better together, and each delay costs more than the idle nodes.
 func (c consolidation) stepCheck(step int32) func() bool {
-	before := len(c.hosts)
-	fullness := map[*host]float64{}
-	for _, h := range c.hosts {
-		if !h.leaving {
-			fullness[h] = h.used()
+	before := len(c.Hosts)
+	fullness := map[*model.Host]float64{}
+	for _, h := range c.Hosts {
+		if !h.Leaving {
+			fullness[h] = h.Used()
 		}
 	}
 	return func() bool {
 		var vacated, used, launched float64 // costs
-		for _, h := range c.hosts[:before] {
-			if share, stayed := fullness[h]; stayed && h.leaving {
-				vacated += h.cost
-				used += share * h.cost
+		for _, h := range c.Hosts[:before] {
+			if share, stayed := fullness[h]; stayed && h.Leaving {
+				vacated += h.Cost
+				used += share * h.Cost
 			}
 		}
-		for _, h := range c.hosts[before:] {
-			launched += h.cost
+		for _, h := range c.Hosts[before:] {
+			launched += h.Cost
 		}
-		return len(c.hosts)-before > int(step) && max(used, launched) > vacated/2
+		return len(c.Hosts)-before > int(step) && max(used, launched) > vacated/2
 	}
 }

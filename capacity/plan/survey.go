@@ -1,56 +1,61 @@
 package plan
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/drover-sh/drover/capacity/plan/internal/arith"
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
+)
 
 // Cluster.Standing is the survey: the pods on each machine. The functions in this file bring the plan in line with it.
 
 // mayDiffer reports whether other pods than planned may run on the host: pods that are planned there are pending, or the
 // plan has no pods there, which may be a wrong guess about the pods that have ended. The pods of a new machine may have found
 // other room while it was launched.
-func mayDiffer(h *host) bool {
-	return h.active() && (h.pods == 0 && !h.leaving || !h.settled() || h.has(func(d *demand) bool { return d.Pending > 0 }))
+func mayDiffer(h *model.Host) bool {
+	return h.Active() && (h.Pods == 0 && !h.Leaving || !h.Settled() || h.Has(func(d *model.Demand) bool { return d.Pending > 0 }))
 }
 
 // dependsOnPlaces reports whether a wrong guess about where pods run could cause a launch, or narrow a spread. A pod that runs without a place
 // may have changed its need, as when its volume was bound.
-func dependsOnPlaces(p *placement) bool {
-	moving := len(p.replaced) > 0 || slices.ContainsFunc(p.hosts, (*host).reclaiming)
-	return slices.ContainsFunc(p.hosts, (*host).unschedulable) || slices.ContainsFunc(p.demands, func(d *demand) bool {
-		changed := len(d.Profile.Requirements) > 0 && d.Pending == 0 && d.Headroom == 0 && p.missing(d) > 0 && !d.unit.gang()
-		return changed || d.wish.Nodes && moving
+func dependsOnPlaces(p *model.Placement) bool {
+	moving := len(p.Replaced) > 0 || slices.ContainsFunc(p.Hosts, (*model.Host).Reclaiming)
+	return slices.ContainsFunc(p.Hosts, (*model.Host).Unschedulable) || slices.ContainsFunc(p.Demands, func(d *model.Demand) bool {
+		changed := len(d.Profile.Requirements) > 0 && d.Pending == 0 && d.Headroom == 0 && p.Missing(d) > 0 && !d.Unit.Gang()
+		return changed || d.Wish.Nodes && moving
 	})
 }
 
 // shouldRunPods reports whether the plan has pods on the host, and the scheduler has had time to place them.
-func shouldRunPods(h *host) bool {
-	return h.settled() && h.pods > 0 && !h.has(func(d *demand) bool { return d.Pending > 0 })
+func shouldRunPods(h *model.Host) bool {
+	return h.Settled() && h.Pods > 0 && !h.Has(func(d *model.Demand) bool { return d.Pending > 0 })
 }
 
 // placeSurveyed replaces the planned places of pods by those where they run, except on machines on their way. It returns the
 // planned places, and the pods that run where the plan has no room for them, for example because a taint was added.
-func placeSurveyed(p *placement) (planned, beyond []hostLoad) {
-	for _, h := range p.hosts {
-		if h.active() {
-			for _, l := range p.empty(h) {
-				planned = append(planned, hostLoad{h, l})
+func placeSurveyed(p *model.Placement) (planned, beyond []model.HostLoad) {
+	for _, h := range p.Hosts {
+		if h.Active() {
+			for _, l := range p.Empty(h) {
+				planned = append(planned, model.HostLoad{Host: h, Load: l})
 			}
 		}
 	}
-	for _, h := range p.hosts {
-		if !h.active() || h.leaving {
+	for _, h := range p.Hosts {
+		if !h.Active() || h.Leaving {
 			continue
 		}
-		pods := h.machine.running
-		for _, id := range sorted(pods) {
-			d := p.byID[id]
+		pods := h.Machine.Running
+		for _, id := range arith.SortedKeys(pods) {
+			d := p.ByID[id]
 			if d == nil {
-				assign(p, &h.fixed, true)
+				model.Assign(p, &h.Fixed, true)
 				continue
 			}
 			n := max(0, pods[id])
-			fit := min(n, p.room(h, d, forRunningPods))
-			if p.place(h, d, fit); n > fit {
-				beyond = append(beyond, hostLoad{h, load{d, n - fit}})
+			fit := min(n, p.Room(h, d, model.ForRunningPods))
+			if p.Place(h, d, fit); n > fit {
+				beyond = append(beyond, model.HostLoad{Host: h, Load: model.Load{Demand: d, Pods: n - fit}})
 			}
 		}
 	}
@@ -59,68 +64,68 @@ func placeSurveyed(p *placement) (planned, beyond []hostLoad) {
 
 // correct adjusts the plan if the scheduler has placed pods elsewhere. Pods that are pending or have to move keep their
 // places as far as there is room. The others get new places.
-func correct(p *placement) {
+func correct(p *model.Placement) {
 	planned, _ := placeSurveyed(p)
-	slices.SortStableFunc(planned, func(a, b hostLoad) int { return byDemand(a.load, b.load) })
+	slices.SortStableFunc(planned, func(a, b model.HostLoad) int { return model.ByDemand(a.Load, b.Load) })
 	for _, e := range planned {
-		d := e.demand
-		p.place(e.host, d, max(0, min(e.pods-e.host.podsOf(d), p.missing(d), p.room(e.host, d, forRunningPods))))
+		d := e.Demand
+		p.Place(e.Host, d, max(0, min(e.Pods-e.Host.PodsOf(d), p.Missing(d), p.Room(e.Host, d, model.ForRunningPods))))
 	}
 }
 
 // placeRunning gives pods that run but have no place the one that the survey shows. Any other could keep a machine from being reclaimed.
-func placeRunning(p *placer, d *demand) {
-	for i := 0; i < len(p.hosts) && len(p.in.Standing) > 0 && p.missing(d) > d.Pending+d.Headroom && !d.unit.gang(); i++ {
-		if h := p.hosts[i]; h.active() && !h.leaving {
-			p.place(h, d, max(0, min(h.machine.running[d.ID]-h.podsOf(d), p.missing(d)-d.Pending, p.room(h, d, forRunningPods))))
+func placeRunning(p *placer, d *model.Demand) {
+	for i := 0; i < len(p.Hosts) && len(p.in.Standing) > 0 && p.Missing(d) > d.Pending+d.Headroom && !d.Unit.Gang(); i++ {
+		if h := p.Hosts[i]; h.Active() && !h.Leaving {
+			p.Place(h, d, max(0, min(h.Machine.Running[d.ID]-h.PodsOf(d), p.Missing(d)-d.Pending, p.Room(h, d, model.ForRunningPods))))
 		}
 	}
 }
 
 // markBusy marks the hosts that launches, drains and pending pods touch. The plan has to follow the survey.
-func markBusy(p *placement) {
+func markBusy(p *model.Placement) {
 	// underway has the demands with open places. It is true if these may not be where their pods end up: they have rules, or were refused.
-	underway := map[*demand]bool{}
-	for _, h := range p.hosts {
-		assign(p, &h.busy, !h.active() || h.leaving)
-		for _, l := range h.loads {
-			if d := l.demand; p.open(h, d) > 0 && (d.Headroom == 0 || d.Pending > 0) && !h.onTrial() {
-				assign(p, &h.busy, true)
-				underway[d] = d.ruled() || len(d.counted) > 0
+	underway := map[*model.Demand]bool{}
+	for _, h := range p.Hosts {
+		model.Assign(p, &h.Busy, !h.Active() || h.Leaving)
+		for _, l := range h.Loads {
+			if d := l.Demand; p.Open(h, d) > 0 && (d.Headroom == 0 || d.Pending > 0) && !h.OnTrial() {
+				model.Assign(p, &h.Busy, true)
+				underway[d] = d.Ruled() || len(d.Counted) > 0
 			}
 		}
 	}
-	for _, h := range p.hosts {
-		for _, d := range h.full {
+	for _, h := range p.Hosts {
+		for _, d := range h.Full {
 			if _, open := underway[d]; open {
 				underway[d] = true
 			}
 		}
 	}
-	for _, h := range p.hosts {
-		assign(p, &h.tied, h.has(func(d *demand) bool { return underway[d] }))
+	for _, h := range p.Hosts {
+		model.Assign(p, &h.Tied, h.Has(func(d *model.Demand) bool { return underway[d] }))
 	}
 }
 
 // emptyMachines returns, for each shape, the dearest Active machine without pods in the survey for which is returns true.
-func emptyMachines(p *placement, is func(*host) bool) map[*shape]*host {
-	empty := map[*shape]*host{}
-	for _, h := range p.hosts {
-		if !h.active() || h.onTrial() || !is(h) {
+func emptyMachines(p *model.Placement, is func(*model.Host) bool) map[*model.Shape]*model.Host {
+	empty := map[*model.Shape]*model.Host{}
+	for _, h := range p.Hosts {
+		if !h.Active() || h.OnTrial() || !is(h) {
 			continue
 		}
-		if pods, known := h.machine.running, h.machine.surveyed; known && len(pods) == 0 && (empty[h.shape] == nil || empty[h.shape].cost < h.cost) {
-			empty[h.shape] = h
+		if pods, known := h.Machine.Running, h.Machine.Surveyed; known && len(pods) == 0 && (empty[h.Shape] == nil || empty[h.Shape].Cost < h.Cost) {
+			empty[h.Shape] = h
 		}
 	}
 	return empty
 }
 
 // mayMoveTo reports whether the scheduler could move a pod of h to one of the empty machines that is no cheaper. That one has to go first.
-func mayMoveTo(p *placement, h *host, empty map[*shape]*host) bool {
+func mayMoveTo(p *model.Placement, h *model.Host, empty map[*model.Shape]*model.Host) bool {
 	for sh, to := range empty {
-		for id := range h.machine.running {
-			if d := p.byID[id]; d != nil && to.cost >= h.cost && p.roomOnNew(sh, d, forEmptyNode) > 0 {
+		for id := range h.Machine.Running {
+			if d := p.ByID[id]; d != nil && to.Cost >= h.Cost && p.RoomOnNew(sh, d, model.ForEmptyNode) > 0 {
 				return true
 			}
 		}

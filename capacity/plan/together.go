@@ -6,108 +6,110 @@ import (
 	"slices"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan/internal/arith"
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
 )
 
 // placeTogether places a unit whose members have to share the value of one or more topology keys. The unit stays where
 // members have places. A gang moves as a whole if it can be completed only elsewhere and no member runs.
-func (p *planner) placeTogether(u *unit) {
+func (p *planner) placeTogether(u *model.Unit) {
 	domains := p.sharedDomains(u)
-	keys := join(u.same, " and ", func(r capacity.Requirement) string { return r.Key })
-	if at, members := p.mainDomain(u); members > 0 {
+	keys := join(u.Same, " and ", func(r capacity.Requirement) string { return r.Key })
+	if at, members := p.MainDomain(u); members > 0 {
 		w, known := domains[at]
-		placed, enough := p.placed(u), p.placed(u) >= u.required()
+		placed, enough := p.Placed(u), p.Placed(u) >= u.Required()
 		if known {
-			placed, enough = p.placeAtLeast(u, u.required(), w, nil)
+			placed, enough = p.placeAtLeast(u, u.Required(), w, nil)
 		}
 		if enough {
-			if placed < u.total && !p.moveOpenSet(u, domains) {
+			if placed < u.Total && !p.moveOpenSet(u, domains) {
 				p.explain(u, fmt.Sprintf("%s has no more room and the members have to share one %s", nameOf(w), keys))
 			}
 			return
 		}
-		if !p.giveUp(u) {
+		if !p.GiveUp(u) {
 			if p.moveBooked(u, domains) {
 				return
 			}
-			p.explain(u, fmt.Sprintf("needs %d members in one %s; some run in %s, which has room for %d", u.required(), keys, nameOf(w), p.in.round(placed)))
+			p.explain(u, fmt.Sprintf("needs %d members in one %s; some run in %s, which has room for %d", u.Required(), keys, nameOf(w), p.in.round(placed)))
 			return
 		}
 	}
 	best := p.bestDomain(u, domains)
-	if best.placed > 0 && best.placed >= u.required() {
-		p.placeAll(u, best.where)
+	if best.placed > 0 && best.placed >= u.Required() {
+		p.placeAll(u, best.Where)
 	}
-	if best.placed > 0 && best.placed < u.total {
+	if best.placed > 0 && best.placed < u.Total {
 		format := "needs room for %d pods in one %s; the largest has room for %d (offering %s, %s)"
 		if best.perNode == 1 {
 			format = "needs %d nodes in one %s; the largest has %d (offering %s, %s)"
 		}
-		p.explain(u, fmt.Sprintf(format, u.total, keys, p.in.round(best.placed), best.offering, nameOf(best.where)))
+		p.explain(u, fmt.Sprintf(format, u.Total, keys, p.in.round(best.placed), best.offering, nameOf(best.Where)))
 	}
-	for _, d := range u.demands {
-		p.reasons[d.index].nearest = best.offering
+	for _, d := range u.Demands {
+		p.reasons[d.Index].nearest = best.offering
 	}
 }
 
 // moveOpenSet moves a group without a minimum, of which no member runs, to a domain with room for more of it. The first
 // roll-up may have had only a part of the group, and there may be new offerings.
-func (p *planner) moveOpenSet(u *unit, domains map[string]where) bool {
-	return u.minCount == 0 && !p.runs(u) && p.moveUnit(u, domains, p.placed(u)+1)
+func (p *planner) moveOpenSet(u *model.Unit, domains map[string]model.Where) bool {
+	return u.MinCount == 0 && !p.Runs(u) && p.moveUnit(u, domains, p.Placed(u)+1)
 }
 
 // moveUnit moves a unit to its best domain, if that has room for at least least members and the guards accept it.
-func (p *planner) moveUnit(u *unit, domains map[string]where, least int32, guards ...guard) bool {
+func (p *planner) moveUnit(u *model.Unit, domains map[string]model.Where, least int32, guards ...model.Guard) bool {
 	pass := func() bool {
-		p.withdraw(u, everyHost)
+		p.Withdraw(u, model.EveryHost)
 		best := p.bestDomain(u, domains)
-		return best.placed >= least && p.placeAll(u, best.where) >= least
+		return best.placed >= least && p.placeAll(u, best.Where) >= least
 	}
-	return p.improve(revision{pack: pass, guards: guards})
+	return p.Improve(model.Revision{Pack: pass, Guards: guards})
 }
 
 // moveBooked moves a gang that only seems to run to a domain with room for all of it. Requests without pods are not pending either, so only a
 // survey shows that no member runs.
-func (p *planner) moveBooked(u *unit, domains map[string]where) bool {
+func (p *planner) moveBooked(u *model.Unit, domains map[string]model.Where) bool {
 	surveyed := true
-	for _, h := range p.hosts[:len(p.machines)] {
-		pods, known := h.machine.running, h.machine.surveyed
-		if slices.ContainsFunc(u.demands, func(d *demand) bool { return d.Pending > 0 || pods[d.ID] > 0 }) {
+	for _, h := range p.Hosts[:len(p.Machines)] {
+		pods, known := h.Machine.Running, h.Machine.Surveyed
+		if slices.ContainsFunc(u.Demands, func(d *model.Demand) bool { return d.Pending > 0 || pods[d.ID] > 0 }) {
 			return false
 		}
-		surveyed = surveyed && (known || !h.active() || h.membersOf(u) == 0)
+		surveyed = surveyed && (known || !h.Active() || h.MembersOf(u) == 0)
 	}
-	noneRuns := func(outcome) bool {
+	noneRuns := func(model.Outcome) bool {
 		p.plan.NeedsStanding = p.plan.NeedsStanding || !surveyed
 		return surveyed
 	}
-	return p.moveUnit(u, domains, u.total, noneRuns)
+	return p.moveUnit(u, domains, u.Total, noneRuns)
 }
 
 // sharedDomains returns the domains that the unit could share, by the values of its topology keys.
-func (p *planner) sharedDomains(u *unit) map[string]where {
-	domains := map[string]where{}
-	add := func(sh *shape) {
-		value := sh.together(u)
+func (p *planner) sharedDomains(u *model.Unit) map[string]model.Where {
+	domains := map[string]model.Where{}
+	add := func(sh *model.Shape) {
+		value := sh.Together(u)
 		if _, known := domains[value]; known || value == "" ||
-			!slices.ContainsFunc(u.demands, func(d *demand) bool { return d.Count > 0 && sh.acceptsPods(d) }) {
+			!slices.ContainsFunc(u.Demands, func(d *model.Demand) bool { return d.Count > 0 && sh.AcceptsPods(d) }) {
 			return
 		}
-		for _, r := range u.same {
-			domains[value] = domains[value].with(r.Key, sh.labels[r.Key])
+		for _, r := range u.Same {
+			domains[value] = domains[value].With(r.Key, sh.Labels[r.Key])
 		}
 	}
-	for _, h := range p.hosts {
-		add(h.shape)
+	for _, h := range p.Hosts {
+		add(h.Shape)
 	}
-	for _, pl := range p.pools {
-		add(pl.shape)
+	for _, pl := range p.Pools {
+		add(pl.Shape)
 	}
 	return domains
 }
 
 // domainChoice is what placing a unit in a domain would bring.
 type domainChoice struct {
-	where
+	model.Where
 	estimate
 	// left is how many nodes could still be launched there.
 	left int64
@@ -115,30 +117,30 @@ type domainChoice struct {
 
 // bestDomain tries every domain, and returns the one with room for most of the unit, in the highest tier, at the lowest cost.
 // A unit without a minimum may still grow and cannot move once it runs: if costs are equal, it gets the domain with most remaining stock.
-func (p *planner) bestDomain(u *unit, domains map[string]where) (best domainChoice) {
-	for i, value := range sorted(domains) {
+func (p *planner) bestDomain(u *model.Unit, domains map[string]model.Where) (best domainChoice) {
+	for i, value := range arith.SortedKeys(domains) {
 		t := p.measure(u, domains[value])
-		if i == 0 || cmp.Or(cmp.Compare(best.placed, t.placed), cmp.Compare(best.lowest, t.lowest), compareCosts(t.cost, best.cost), cmp.Compare(best.left, t.left)) < 0 {
+		if i == 0 || cmp.Or(cmp.Compare(best.placed, t.placed), cmp.Compare(best.lowest, t.lowest), arith.CompareCosts(t.cost, best.cost), cmp.Compare(best.left, t.left)) < 0 {
 			best = t
 		}
-		if t.placed >= u.total && t.cost == 0 {
+		if t.placed >= u.Total && t.cost == 0 {
 			break
 		}
 	}
-	for _, d := range u.demands {
-		p.reasons[d.index].why = ""
+	for _, d := range u.Demands {
+		p.reasons[d.Index].why = ""
 	}
 	return best
 }
 
 // measure returns what placing the unit in a domain would bring.
-func (p *planner) measure(u *unit, w where) domainChoice {
-	t := domainChoice{where: w}
+func (p *planner) measure(u *model.Unit, w model.Where) domainChoice {
+	t := domainChoice{Where: w}
 	t.estimate = p.estimate(func() int32 {
 		placed := p.placeAll(u, w)
-		for _, pl := range p.pools {
-			if u.minCount == 0 && pl.occupied == nil && w.allows(pl.shape) && slices.ContainsFunc(u.demands, pl.shape.acceptsPods) {
-				t.left += int64(p.launchable(pl))
+		for _, pl := range p.Pools {
+			if u.MinCount == 0 && pl.Occupied == nil && w.Allows(pl.Shape) && slices.ContainsFunc(u.Demands, pl.Shape.AcceptsPods) {
+				t.left += int64(p.Launchable(pl))
 			}
 		}
 		return placed
@@ -147,54 +149,56 @@ func (p *planner) measure(u *unit, w where) domainChoice {
 }
 
 // placeOnOneHost places a unit whose members have to share a node.
-func (p *planner) placeOnOneHost(u *unit) {
-	if h := p.mainHost(u); h != nil {
-		least := u.total
-		if u.minCount == 0 || p.runs(u) {
-			least = u.required()
+func (p *planner) placeOnOneHost(u *model.Unit) {
+	if h := p.MainHost(u); h != nil {
+		least := u.Total
+		if u.MinCount == 0 || p.Runs(u) {
+			least = u.Required()
 		}
-		_, stays := p.placeAtLeast(u, least, where{host: h}, nil)
-		if stays || !p.giveUp(u) {
+		_, stays := p.placeAtLeast(u, least, model.Where{Host: h}, nil)
+		if stays || !p.GiveUp(u) {
 			p.explain(u, "the members have to share one node and it is full")
 			return
 		}
 	}
-	if !p.tryHosts(u, u.total) {
-		p.tryHosts(u, max(1, u.required()))
-		p.explain(u, fmt.Sprintf("needs room for %d pods on one node; no node is large enough", u.total))
+	if !p.tryHosts(u, u.Total) {
+		p.tryHosts(u, max(1, u.Required()))
+		p.explain(u, fmt.Sprintf("needs room for %d pods on one node; no node is large enough", u.Total))
 	}
 }
 
 // tryHosts places the unit on one existing or new host that has room for at least enough members.
-func (p *planner) tryHosts(u *unit, enough int32) bool {
-	for _, h := range p.hosts {
-		if _, ok := p.placeAtLeast(u, enough, where{host: h}, nil); ok {
+func (p *planner) tryHosts(u *model.Unit, enough int32) bool {
+	for _, h := range p.Hosts {
+		if _, ok := p.placeAtLeast(u, enough, model.Where{Host: h}, nil); ok {
 			return true
 		}
 	}
-	var best *pool
+	var best *model.Pool
 	var most estimate
-	loads := make([]load, len(u.demands))
-	for i, d := range u.demands {
-		loads[i].demand = d
+	loads := make([]model.Load, len(u.Demands))
+	for i, d := range u.Demands {
+		loads[i].Demand = d
 	}
-	for pl := range p.launchablePools(loads...) {
-		if !pl.open(u.priority) {
+	for pl := range p.LaunchablePools(loads...) {
+		if !pl.Open(u.Priority) {
 			continue
 		}
-		e := p.estimate(func() int32 { return p.placeAll(u, where{host: p.add(pl)}) })
+		e := p.estimate(func() int32 { return p.placeAll(u, model.Where{Host: p.Add(pl)}) })
 		if e.placed < enough {
 			continue
 		}
-		if best == nil || cmp.Or(cmp.Compare(most.placed, e.placed), best.tier-pl.tier, compareCosts(e.cost, most.cost)) < 0 {
+		if best == nil || cmp.Or(cmp.Compare(most.placed, e.placed), best.Tier-pl.Tier, arith.CompareCosts(e.cost, most.cost)) < 0 {
 			best, most = pl, e
 		}
 	}
 	if best != nil {
-		p.placeAll(u, where{host: p.add(best)})
+		p.placeAll(u, model.Where{Host: p.Add(best)})
 	}
 	return best != nil
 }
 
 // nameOf returns the name of a domain for a verdict.
-func nameOf(w where) string { return join(w.labels, "/", func(l label) string { return l.value }) }
+func nameOf(w model.Where) string {
+	return join(w.Labels, "/", func(l model.Label) string { return l.Value })
+}

@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan/internal/arith"
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
 )
 
 // A search for a pool goes in rounds. The pending pods get places on new nodes of the least doubtful pool, as usual. Beside these,
@@ -24,23 +26,23 @@ const (
 
 // markTrials marks the added nodes for pods with a search. If nothing is left to try for some pods, it reports the setback for a pause.
 func (p *planner) markTrials() {
-	for _, d := range p.demands {
-		s := &p.of(d).setbacks
-		if s.need == nil || d.Pending == 0 {
+	for _, d := range p.Demands {
+		s := &p.TallyOf(d).Setbacks
+		if s.Need == nil || d.Pending == 0 {
 			continue
 		}
-		for _, h := range p.addedHosts() {
-			if h.podsOf(d) > 0 && !h.claimed() {
-				assign(p.placement, &h.trial, append(h.trial, d))
+		for _, h := range p.AddedHosts() {
+			if h.PodsOf(d) > 0 && !h.Claimed() {
+				model.Assign(p.Placement, &h.Trial, append(h.Trial, d))
 			}
 		}
-		if p.missing(d) == 0 || slices.ContainsFunc(p.hosts, func(h *host) bool { return h.awaits(d) }) {
+		if p.Missing(d) == 0 || slices.ContainsFunc(p.Hosts, func(h *model.Host) bool { return h.Awaits(d) }) {
 			continue
 		}
-		for _, b := range s.pools {
+		for _, b := range s.Pools {
 			if b.Closed {
-				p.reasons[d.index].why = whyPaused(s, d)
-				if !s.need.Closed {
+				p.reasons[d.Index].why = whyPaused(s, d)
+				if !s.Need.Closed {
 					p.plan.Setbacks = append(p.plan.Setbacks, p.addSetback(d, Setback{Need: d.ID, Closed: true}))
 				}
 				break
@@ -51,11 +53,11 @@ func (p *planner) markTrials() {
 
 // round is the part of a round for pods of a demand that have to be in the same domains.
 type round struct {
-	*placement
-	demand *demand
-	within where
+	*model.Placement
+	demand *model.Demand
+	within model.Where
 	// hosts are the added nodes with the pods. cost is their price.
-	hosts []*host
+	hosts []*model.Host
 	pods  int32
 	cost  float64
 }
@@ -64,33 +66,33 @@ type round struct {
 func (p *planner) addSpareTrials() {
 	var rounds []*round
 	left := int32(maxSpareTrials)
-	for _, h := range p.hosts {
-		if !h.added() && len(h.trial) > 0 && h.pods == 0 {
+	for _, h := range p.Hosts {
+		if !h.Added() && len(h.Trial) > 0 && h.Pods == 0 {
 			left--
 		}
-		for _, d := range h.trial {
-			if s := &p.of(d).setbacks; !h.added() || d.unit.gang() || len(s.pools) == 0 || s.doubt(h.pool) == doubtNone {
+		for _, d := range h.Trial {
+			if s := &p.TallyOf(d).Setbacks; !h.Added() || d.Unit.Gang() || len(s.Pools) == 0 || s.Doubt(h.Pool) == model.DoubtNone {
 				continue
 			}
 			w := pinned(d, h)
-			i := slices.IndexFunc(rounds, func(r *round) bool { return r.demand == d && slices.Equal(r.within.labels, w.labels) })
+			i := slices.IndexFunc(rounds, func(r *round) bool { return r.demand == d && slices.Equal(r.within.Labels, w.Labels) })
 			if i < 0 {
-				i, rounds = len(rounds), append(rounds, &round{placement: p.placement, demand: d, within: w})
+				i, rounds = len(rounds), append(rounds, &round{Placement: p.Placement, demand: d, within: w})
 			}
 			r := rounds[i]
-			r.hosts, r.pods, r.cost = append(r.hosts, h), r.pods+h.podsOf(d), r.cost+h.cost
+			r.hosts, r.pods, r.cost = append(r.hosts, h), r.pods+h.PodsOf(d), r.cost+h.Cost
 		}
 	}
 	for i, r := range rounds {
-		left -= r.extend(ceilDiv(max(left, 0), int32(len(rounds)-i)))
+		left -= r.extend(arith.CeilDiv(max(left, 0), int32(len(rounds)-i)))
 	}
 }
 
 // pinned returns the domains of h that the known rules for d may depend on.
-func pinned(d *demand, h *host) (w where) {
-	for _, key := range d.domainKeys {
-		if !slices.Contains(d.soft, key) || slices.ContainsFunc(d.spreads, func(s *spread) bool { return s.key == key }) {
-			w = w.with(key, h.shape.labels[key])
+func pinned(d *model.Demand, h *model.Host) (w model.Where) {
+	for _, key := range d.DomainKeys {
+		if !slices.Contains(d.Soft, key) || slices.ContainsFunc(d.Spreads, func(s *model.Spread) bool { return s.Key == key }) {
+			w = w.With(key, h.Shape.Labels[key])
 		}
 	}
 	return w
@@ -98,8 +100,8 @@ func pinned(d *demand, h *host) (w where) {
 
 // candidate is a pool for a trial, with the number of its nodes that have room for all pods of the round.
 type candidate struct {
-	*pool
-	traits []label
+	*model.Pool
+	traits []model.Label
 	nodes  int32
 }
 
@@ -107,7 +109,7 @@ type candidate struct {
 // first, such as a zone or a capacity type, and so do pools in which few and cheap nodes have room for the pods.
 func (r *round) extend(most int32) (added int32) {
 	candidates, lacking := r.candidates()
-	s, budget := &r.of(r.demand).setbacks, maxTrialCost*r.cost
+	s, budget := &r.TallyOf(r.demand).Setbacks, maxTrialCost*r.cost
 	for range maxTrialPools - 1 {
 		best, gain := candidate{}, 0.0
 		for _, c := range candidates {
@@ -115,24 +117,24 @@ func (r *round) extend(most int32) (added int32) {
 			for _, trait := range c.traits {
 				sum += lacking[trait]
 			}
-			g := float64(sum) / (float64(c.nodes)*float64(c.nodes)*c.cost + tiny)
-			better := best.pool == nil || cmp.Or(capacity.CompareBools(s.dear(best.pool), s.dear(c.pool)), cmp.Compare(g, gain)) > 0
-			if sum > 0 && better && r.launchable(c.pool) > 0 {
+			g := float64(sum) / (float64(c.nodes)*float64(c.nodes)*c.Cost + arith.Tiny)
+			better := best.Pool == nil || cmp.Or(capacity.CompareBools(s.Dear(best.Pool), s.Dear(c.Pool)), cmp.Compare(g, gain)) > 0
+			if sum > 0 && better && r.Launchable(c.Pool) > 0 {
 				best, gain = c, g
 			}
 		}
-		if best.pool == nil || added == most {
+		if best.Pool == nil || added == most {
 			break
 		}
-		n := min(best.nodes, r.launchable(best.pool))
-		if !s.first || n > most-added || float64(n)*best.cost > budget {
+		n := min(best.nodes, r.Launchable(best.Pool))
+		if !s.First || n > most-added || float64(n)*best.Cost > budget {
 			n = 1
 		}
 		for range n {
-			h := r.add(best.pool)
-			assign(r.placement, &h.trial, []*demand{r.demand})
+			h := r.Add(best.Pool)
+			model.Assign(r.Placement, &h.Trial, []*model.Demand{r.demand})
 		}
-		added, budget = added+n, budget-float64(n)*best.cost
+		added, budget = added+n, budget-float64(n)*best.Cost
 		for _, trait := range best.traits {
 			delete(lacking, trait)
 		}
@@ -141,31 +143,31 @@ func (r *round) extend(most int32) (added int32) {
 }
 
 // candidates returns the pools that were not tried yet, and how many of them have each trait that the round lacks.
-func (r *round) candidates() (candidates []candidate, lacking map[label]int) {
-	d, s, lacking := r.demand, &r.of(r.demand).setbacks, map[label]int{}
-	for pl := range r.launchablePools(load{demand: d}) {
-		per := r.roomOnNew(pl.shape, d, forEmptyNode)
-		if b := s.pools[pl.poolName]; b != nil {
+func (r *round) candidates() (candidates []candidate, lacking map[model.Label]int) {
+	d, s, lacking := r.demand, &r.TallyOf(r.demand).Setbacks, map[model.Label]int{}
+	for pl := range r.LaunchablePools(model.Load{Demand: d}) {
+		per := r.RoomOnNew(pl.Shape, d, model.ForEmptyNode)
+		if b := s.Pools[pl.PoolName]; b != nil {
 			per = min(per, b.Pods)
 		}
-		if per <= 0 || s.paused(pl) || pl.occupied != nil || !r.within.allows(pl.shape) {
+		if per <= 0 || s.Paused(pl) || pl.Occupied != nil || !r.within.Allows(pl.Shape) {
 			continue
 		}
-		c := candidate{pl, pl.traits(), ceilDiv(r.pods, per)}
-		if d.hostSpread != nil {
+		c := candidate{pl, pl.Traits(), arith.CeilDiv(r.pods, per)}
+		if d.HostSpread != nil {
 			c.nodes = max(c.nodes, int32(len(r.hosts)))
 		}
 		candidates = append(candidates, c)
 		for _, trait := range c.traits {
 			// In the first round, a trait of a failed pool is not worth room for all pods. Later it may help together with others.
-			if !s.first || !s.suspect[trait] {
+			if !s.First || !s.Suspect[trait] {
 				lacking[trait]++
 			}
 		}
 	}
 	// A trait counts as tried only if it has room for all pods.
-	for _, trait := range r.hosts[0].pool.traits() {
-		if !slices.ContainsFunc(r.hosts, func(h *host) bool { return !slices.Contains(h.pool.traits(), trait) }) {
+	for _, trait := range r.hosts[0].Pool.Traits() {
+		if !slices.ContainsFunc(r.hosts, func(h *model.Host) bool { return !slices.Contains(h.Pool.Traits(), trait) }) {
 			delete(lacking, trait)
 		}
 	}
@@ -174,23 +176,23 @@ func (r *round) candidates() (candidates []candidate, lacking map[label]int) {
 
 // witnesses returns an empty machine for each search with Setback.Watch, the cheapest one. They are not reclaimed, unless a
 // consolidation would evict pods to them.
-func witnesses(p *placement) map[*host]bool {
-	cheapest := map[*demand]*host{}
-	for _, h := range p.hosts {
-		if h.leaving {
+func witnesses(p *model.Placement) map[*model.Host]bool {
+	cheapest := map[*model.Demand]*model.Host{}
+	for _, h := range p.Hosts {
+		if h.Leaving {
 			return nil
 		}
-		for _, d := range h.full {
+		for _, d := range h.Full {
 			// An empty machine is a domain without pods, which may keep a spread from all others.
-			if d.spreadHard() && d.Pending < d.Count {
+			if d.SpreadHard() && d.Pending < d.Count {
 				continue
 			}
-			if b := p.of(d).need; b != nil && b.Watch && h.active() && h.pods == 0 && (cheapest[d] == nil || h.cost < cheapest[d].cost) {
+			if b := p.TallyOf(d).Need; b != nil && b.Watch && h.Active() && h.Pods == 0 && (cheapest[d] == nil || h.Cost < cheapest[d].Cost) {
 				cheapest[d] = h
 			}
 		}
 	}
-	kept := map[*host]bool{}
+	kept := map[*model.Host]bool{}
 	for _, h := range cheapest {
 		kept[h] = true
 	}
@@ -198,11 +200,11 @@ func witnesses(p *placement) map[*host]bool {
 }
 
 // whyPaused returns the reason for a verdict while the search pauses.
-func whyPaused(s *setbacks, d *demand) string {
+func whyPaused(s *model.Setbacks, d *model.Demand) string {
 	var tried []string
-	for _, at := range slices.SortedFunc(maps.Keys(s.pools), poolName.compare) {
-		if s.failed(at) {
-			tried = append(tried, at.offeringName+" in "+at.domain)
+	for _, at := range slices.SortedFunc(maps.Keys(s.Pools), model.PoolName.Compare) {
+		if s.Failed(at) {
+			tried = append(tried, at.OfferingName+" in "+at.Domain)
 		}
 	}
 	return fmt.Sprintf("%d pod(s) stay pending although there was room for them on %s", d.Pending, cmp.Or(firstFew(tried, " "), "new nodes"))

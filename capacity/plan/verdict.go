@@ -9,26 +9,28 @@ import (
 	"strings"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan/internal/arith"
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
 )
 
 // verdicts returns the verdict for each need of the cluster, sorted by ID.
 func verdicts(p *placer, reasons []reason) []Verdict {
-	list, claimed := make([]Verdict, len(p.demands)), make([]int32, len(p.demands))
-	for _, h := range p.hosts {
-		for _, l := range h.loads {
-			switch i := l.demand.index; {
-			case h.claimed():
-				claimed[i] += l.pods
-			case h.state() == stateInFlight:
-				list[i].InFlight += l.pods
+	list, claimed := make([]Verdict, len(p.Demands)), make([]int32, len(p.Demands))
+	for _, h := range p.Hosts {
+		for _, l := range h.Loads {
+			switch i := l.Demand.Index; {
+			case h.Claimed():
+				claimed[i] += l.Pods
+			case h.State() == model.StateInFlight:
+				list[i].InFlight += l.Pods
 			default:
-				list[i].Met += l.pods
+				list[i].Met += l.Pods
 			}
 		}
 	}
-	for i, d := range p.demands {
+	for i, d := range p.Demands {
 		v := &list[i]
-		v.NeedID, v.Short = d.ID, p.missing(d)+claimed[i]
+		v.NeedID, v.Short = d.ID, p.Missing(d)+claimed[i]
 		switch {
 		case claimed[i] > 0:
 			v.State, v.Reason = VerdictShort, fmt.Sprintf("%d pods wait for nodes that are still in use", claimed[i])
@@ -37,7 +39,7 @@ func verdicts(p *placer, reasons []reason) []Verdict {
 			v.State, v.Reason, v.Nearest = VerdictShort, cmp.Or(reasons[i].why, why), cmp.Or(reasons[i].nearest, nearest)
 		case v.InFlight > 0:
 			v.State, v.Reason = VerdictInFlight, fmt.Sprintf("%d of %d pods wait for nodes on their way", v.InFlight, d.Count)
-			if p.of(d).need != nil {
+			if p.TallyOf(d).Need != nil {
 				v.Reason += "; earlier nodes did not help, so these are trials"
 			}
 			if key := reasons[i].fewValues; key != "" {
@@ -57,63 +59,63 @@ func verdicts(p *placer, reasons []reason) []Verdict {
 // shortage explains why no nodes are launched for a demand.
 type shortage struct {
 	p *placer
-	d *demand
+	d *model.Demand
 }
 
 // explain returns the reason, and the offering that almost fits: the one that passes most of the checks.
 func (s shortage) explain() (why, nearest string) {
-	if len(s.p.pools) == 0 {
+	if len(s.p.Pools) == 0 {
 		return "there is no offering", ""
 	}
 	var best obstacle
-	for i, pl := range s.p.pools {
+	for i, pl := range s.p.Pools {
 		f := s.obstacle(pl)
-		if i == 0 || cmp.Or(cmp.Compare(best.rule, f.rule), cmp.Compare(f.lack, best.lack), cmp.Compare(pl.cost, best.pool.cost)) < 0 {
+		if i == 0 || cmp.Or(cmp.Compare(best.rule, f.rule), cmp.Compare(f.lack, best.lack), cmp.Compare(pl.Cost, best.pool.Cost)) < 0 {
 			best = f
 		}
 	}
 	if best.rule == noStock {
 		best.why = s.outOfStock()
 	}
-	return best.why, best.pool.offeringName
+	return best.why, best.pool.OfferingName
 }
 
 // noStock is the obstacle of a pool whose nodes admit the pods. It comes after all rules.
-const noStock = check(math.MaxUint16)
+const noStock = model.Check(math.MaxUint16)
 
 // obstacle is the first rule that a pool fails, and by how much.
 type obstacle struct {
-	pool *pool
-	rule check
+	pool *model.Pool
+	rule model.Check
 	lack float64
 	why  string
 }
 
-func (s shortage) obstacle(pl *pool) obstacle {
-	d, sh, name := s.d, pl.shape, pl.offeringName
-	_, rule := s.p.admits(newHost(pl), d, forAnyNode|checkPorts|checkExpectedPorts)
+func (s shortage) obstacle(pl *model.Pool) obstacle {
+	d, sh, name := s.d, pl.Shape, pl.OfferingName
+	_, rule := s.p.Admits(model.NewHost(pl), d, model.ForAnyNode|model.CheckPorts|model.CheckExpectedPorts)
 	o := obstacle{pool: pl, rule: rule}
 	switch rule {
-	case checkLabels:
-		unmet := slices.DeleteFunc(slices.Clone(d.Profile.Requirements), func(r capacity.Requirement) bool { return r.Matches(sh.labels) })
+	case model.CheckLabels:
+		unmet := slices.DeleteFunc(slices.Clone(d.Profile.Requirements), func(r capacity.Requirement) bool { return r.Matches(sh.Labels) })
 		o.lack = float64(len(unmet))
 		o.why = fmt.Sprintf("no offering meets the requirements; %s fails %s", name, join(unmet, ", ", capacity.Requirement.String))
-	case checkTaints:
-		o.why = fmt.Sprintf("the pods do not tolerate the taint %s of %s", capacity.FirstUntolerated(d.Profile.Tolerations, sh.taints).ToString(), name)
-	case checkTopologyKeys:
+	case model.CheckTaints:
+		o.why = fmt.Sprintf("the pods do not tolerate the taint %s of %s", capacity.FirstUntolerated(d.Profile.Tolerations, sh.Taints).ToString(), name)
+	case model.CheckTopologyKeys:
 		o.why = fmt.Sprintf("nodes of %s do not have the topology labels that the pods ask for", name)
-		for _, c := range d.spreads {
-			if _, labelled := sh.labels[c.key]; !labelled {
-				o.why = fmt.Sprintf("the pods spread over %s, and no offering that they could use has this label", c.key)
+		for _, c := range d.Spreads {
+			if _, labelled := sh.Labels[c.Key]; !labelled {
+				o.why = fmt.Sprintf("the pods spread over %s, and no offering that they could use has this label", c.Key)
 			}
 		}
-	case checkPorts, checkExpectedPorts:
-		o.rule = checkPorts
+	case model.CheckPorts, model.CheckExpectedPorts:
+		o.rule = model.CheckPorts
 		o.why = fmt.Sprintf("a DaemonSet on nodes of %s has a host port that the pods ask for", name)
-	case checkResources:
+	case model.CheckResources:
 		return s.tooLarge(pl)
-	case checkExclusions:
-		o.why = fmt.Sprintf("the scheduler's filters reject new nodes of all offerings that fit, such as %s in %s", name, pl.domain)
+	case model.CheckExclusions:
+		o.why = fmt.Sprintf("the scheduler's filters reject new nodes of all offerings that fit, such as %s in %s", name, pl.Domain)
 	default:
 		o.rule = noStock
 	}
@@ -121,24 +123,24 @@ func (s shortage) obstacle(pl *pool) obstacle {
 }
 
 // tooLarge returns the obstacle for the resource that an empty node lacks most of.
-func (s shortage) tooLarge(pl *pool) obstacle {
-	d, sh, f := s.d, pl.shape, obstacle{pool: pl, rule: checkResources}
-	for _, i := range d.dims {
-		lack := 1 - float64(max(0, sh.room[i]))/float64(d.request[i])
+func (s shortage) tooLarge(pl *model.Pool) obstacle {
+	d, sh, f := s.d, pl.Shape, obstacle{pool: pl, rule: model.CheckResources}
+	for _, i := range d.Dims {
+		lack := 1 - float64(max(0, sh.Room[i]))/float64(d.Request[i])
 		if lack <= f.lack {
 			continue
 		}
-		resource := s.p.space.names[i]
-		if i == unofferedIndex {
-			resource = d.unoffered
+		resource := s.p.Space.Names[i]
+		if i == model.UnofferedIndex {
+			resource = d.Unoffered
 		}
 		text := func(v int64) string { return capacity.Resources{resource: v}.Strings()[string(resource)] }
-		if f.lack = lack; sh.capacity[i] >= d.request[i] {
+		if f.lack = lack; sh.Capacity[i] >= d.Request[i] {
 			f.why = fmt.Sprintf("a pod asks for %s of %s; %s has %s but DaemonSets take %s of it",
-				text(d.request[i]), resource, pl.offeringName, text(sh.capacity[i]), text(sh.capacity[i]-sh.room[i]))
+				text(d.Request[i]), resource, pl.OfferingName, text(sh.Capacity[i]), text(sh.Capacity[i]-sh.Room[i]))
 		} else {
 			f.why = fmt.Sprintf("a pod asks for %s of %s; %s, the largest that fits otherwise, has %s",
-				text(d.request[i]), resource, pl.offeringName, cmp.Or(text(sh.capacity[i]), "none"))
+				text(d.Request[i]), resource, pl.OfferingName, cmp.Or(text(sh.Capacity[i]), "none"))
 		}
 	}
 	return f
@@ -162,23 +164,23 @@ func (c *Cluster) round(n int32) int32 {
 // outOfStock returns why no node can be launched although some offerings fit, with the names of those offerings.
 func (s shortage) outOfStock() string {
 	p, d, domains := s.p, s.d, map[string][]string{}
-	for pl := range p.acceptingPools(d) {
-		if !pl.open(d.Profile.Priority) || p.roomOnNew(pl.shape, d, forEmptyNode|betweenPods) == 0 {
+	for pl := range p.AcceptingPools(d) {
+		if !pl.Open(d.Profile.Priority) || p.RoomOnNew(pl.Shape, d, model.ForEmptyNode|model.BetweenPods) == 0 {
 			continue
 		}
-		if _, running := p.probing(d, pl); running {
+		if _, running := p.Probing(d, pl); running {
 			return "earlier nodes did not help: one more is tried before others follow"
 		}
-		for j, part := range pl.uses {
-			if p.stock[pl.index] > 0 && part > 0 && p.left[j]+tiny < part {
+		for j, part := range pl.Uses {
+			if p.Stock[pl.Index] > 0 && part > 0 && p.Left[j]+arith.Tiny < part {
 				return p.limitReached(j, d)
 			}
 		}
-		if pl.occupied == nil {
-			domains[pl.offeringName] = append(domains[pl.offeringName], pl.domain)
+		if pl.Occupied == nil {
+			domains[pl.OfferingName] = append(domains[pl.OfferingName], pl.Domain)
 		}
 	}
-	texts := sorted(domains)
+	texts := arith.SortedKeys(domains)
 	for i, name := range texts[:min(len(texts), listed)] {
 		slices.Sort(domains[name])
 		texts[i] = fmt.Sprintf("%s (%s)", name, firstFew(domains[name], " "))
@@ -210,32 +212,32 @@ func join[T any](list []T, separator string, text func(T) string) string {
 }
 
 // whyApart returns which affinity or anti-affinity keeps pods of d off all new nodes that would accept them otherwise; empty if there is none.
-func (p *placer) whyApart(d *demand) string {
-	var blocked *host
-	for _, pl := range p.pools {
-		if p.roomOnNew(pl.shape, d, forEmptyNode) == 0 {
+func (p *placer) whyApart(d *model.Demand) string {
+	var blocked *model.Host
+	for _, pl := range p.Pools {
+		if p.RoomOnNew(pl.Shape, d, model.ForEmptyNode) == 0 {
 			continue
 		}
-		blocked = newHost(pl)
-		if p.room(blocked, d, betweenPods) > 0 {
+		blocked = model.NewHost(pl)
+		if p.Room(blocked, d, model.BetweenPods) > 0 {
 			return ""
 		}
 	}
 	if blocked == nil {
 		return ""
 	}
-	for i := range d.joins {
-		r := &d.joins[i]
-		if len(r.demands)+len(r.others) == 0 && !slices.ContainsFunc(p.in.Daemons, func(daemon capacity.Daemon) bool { return slices.Contains(daemon.Sets, r.name) }) {
+	for i := range d.Joins {
+		r := &d.Joins[i]
+		if len(r.Demands)+len(r.Others) == 0 && !slices.ContainsFunc(p.in.Daemons, func(daemon capacity.Daemon) bool { return slices.Contains(daemon.Sets, r.Name) }) {
 			return "the affinity of the pods selects no other pod: start the selected pods, or correct the selector"
 		}
-		if joined := p.joined(blocked, r); !joined && r.key == hostnameKey {
+		if joined := p.Joined(blocked, r); !joined && r.Key == model.HostnameKey {
 			return "the pods have to run on the node of a pod that their affinity selects, and no such node has room"
 		} else if !joined {
-			return fmt.Sprintf("the pods have to share %s with a pod that their affinity selects, and no new node would", r.key)
+			return fmt.Sprintf("the pods have to share %s with a pod that their affinity selects, and no new node would", r.Key)
 		}
 	}
-	if slices.ContainsFunc(d.Profile.AntiAffinity, func(a capacity.AntiAffinity) bool { return a.TopologyKey != hostnameKey }) && len(d.avoids) == len(d.Profile.AntiAffinity) {
+	if slices.ContainsFunc(d.Profile.AntiAffinity, func(a capacity.AntiAffinity) bool { return a.TopologyKey != model.HostnameKey }) && len(d.Avoids) == len(d.Profile.AntiAffinity) {
 		return "anti-affinity allows one pod of its set in each domain, and every domain has one"
 	}
 	return "anti-affinity between these pods and others excludes every new node"

@@ -1,0 +1,23 @@
+package model
+
+// Budget bounds the time of one plan.
+type Budget struct {
+	Effort int // how many more needs and hosts may be examined in search of a cheaper plan
+	Visits int // how many more hosts and offerings may be examined to place needs
+}
+
+// MaxEffort bounds the search for lower costs. Without further search a plan may use more nodes than necessary.
+const MaxEffort = 100_000_000
+
+// maxVisits bounds how often the plan of one cluster may examine a host or an offering to place a need. 10,000 shapes of
+// pods on 10,000 machines take far less. Needs that remain then get no place; they have the lowest priority.
+const maxVisits = 1_000_000_000
+
+// Spend subtracts n from the effort. It returns false if nothing was left.
+func (b *Budget) Spend(n int) bool {
+	if b.Effort <= 0 {
+		return false
+	}
+	b.Effort -= n
+	return true
+}

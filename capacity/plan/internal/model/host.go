@@ -1,0 +1,288 @@
+package model
+
+import (
+	"cmp"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/capacity/plan/internal/arith"
+)
+
+// SpareRoom is the part of a machine that a consolidation leaves free if it has several kinds of pods: the scheduler may place them in
+// another order than planned.
+const SpareRoom = 0.05
+
+// Node is what does not change about a host.
+type Node struct {
+	Machine *Machine // nil for a node that this plan adds
+	Pool    *Pool    // nil for a machine whose pool is not offered any more
+	Zone    int      // in problem.zones
+	Shape   *Shape
+	Cost    float64
+	Tier    int
+	Prepaid bool
+}
+
+// Added reports whether this plan launches the node.
+func (n *Node) Added() bool { return n.Machine == nil }
+
+// Spot reports whether the provider may interrupt the node.
+func (n *Node) Spot() bool { return n.Pool != nil && n.Pool.Offering.Spot }
+
+// Claimed reports whether another cluster has to give up the node first.
+func (n *Node) Claimed() bool { return n.Added() && n.Pool.Occupied != nil }
+
+// At returns the node's offering and domain.
+func (n *Node) At() PoolName {
+	if n.Added() {
+		return n.Pool.PoolName
+	}
+	return n.Machine.At
+}
+
+// State returns the machine's state. An added node counts as on its way.
+func (n *Node) State() MachineState {
+	if n.Added() {
+		return StateInFlight
+	}
+	return n.Machine.State
+}
+
+// Active reports whether the node has become Ready, and is not being drained.
+func (n *Node) Active() bool { return n.State() == StateActive }
+
+// Unschedulable reports whether the node is cordoned, or not Ready any more.
+func (n *Node) Unschedulable() bool { return !n.Added() && n.Machine.Unschedulable }
+
+// Settled reports whether the scheduler has had time to place pods on the node.
+func (n *Node) Settled() bool { return n.Active() && n.Machine.Settled }
+
+// Host is a machine, or a node that this plan adds, with the pods that are planned there.
+type Host struct {
+	Node
+	Free  Vector
+	Loads []Load
+	Pods  int64
+	Marks
+}
+
+// Marks is what the phases of a plan have decided about a host. They are changed only with the function assign.
+type Marks struct {
+	// Full and keeps: see Allotment. Trial: see Launch.
+	Full, Trial []*Demand
+	Keeps       int32
+	// Chosen: the offering was selected for many nodes together, and is not replaced.
+	Chosen bool
+	// Spread: spreadSpot has decided about its pool.
+	Spread bool
+	// Shrunk: pods were removed from this machine, so earlier "full" marks are no longer valid.
+	Shrunk bool
+	// Leaving: the machine will be reclaimed, and its pods have places elsewhere.
+	Leaving bool
+	// Fixed: a pod here cannot move.
+	Fixed bool
+	// Spared: pending pods are not placed here, as new nodes for them cost far less.
+	Spared bool
+	// Busy: pods are on their way to the machine or away from it, so a consolidation leaves it alone.
+	Busy bool
+	// Tied: where its pods may go depends on pods that are on their way.
+	Tied bool
+	// Retiring: the machine should run empty. Fits: its pods would fit on others.
+	Retiring, Fits bool
+	// Toll is the price of evicting its pods, divided by the hours for which the Saving is likely to last. Saving is per hour, if it is leaving.
+	Toll, Saving float64
+	// NoHeadroom: headroom is not placed here, as pods need the machine's part of a limit.
+	NoHeadroom bool
+}
+
+// NewHost returns a node of the pool that is not part of the plan yet.
+func NewHost(pl *Pool) *Host {
+	return &Host{Node: Node{Pool: pl, Zone: pl.Zone, Shape: pl.Shape, Cost: pl.Cost, Tier: pl.Tier, Prepaid: pl.Prepaid}, Free: slices.Clone(pl.Shape.Room)}
+}
+
+// Load is a number of pods of one demand.
+type Load struct {
+	Demand *Demand
+	Pods   int32
+}
+
+// ByDemand sorts loads in the order in which their demands are served.
+func ByDemand(a, b Load) int { return cmp.Compare(a.Demand.Index, b.Demand.Index) }
+
+// HostLoad is a load on a host.
+type HostLoad struct {
+	Host *Host
+	Load
+}
+
+// Put adds n pods of d; a negative n removes them. Only placement may call it for a host that is part of the plan.
+func (h *Host) Put(d *Demand, n int32) {
+	Take(h.Free, d, n)
+	h.Pods += int64(n)
+	if i := h.positionOf(d); i < 0 {
+		h.Loads = append(h.Loads, Load{d, n})
+	} else if h.Loads[i].Pods += n; h.Loads[i].Pods == 0 {
+		h.Loads = slices.Delete(h.Loads, int(i), int(i)+1)
+	}
+}
+
+// positionOf returns the index of the load of d; -1 if there is none.
+func (h *Host) positionOf(d *Demand) int32 {
+	return int32(slices.IndexFunc(h.Loads, func(l Load) bool { return l.Demand == d }))
+}
+
+// returned reports whether the plan had added the node, and has given it back to the stock.
+func (h *Host) returned() bool { return h.Added() && h.Leaving }
+
+// WithoutSpareRoom returns a copy of the host that is not part of the plan, and keeps no room free.
+func (h *Host) WithoutSpareRoom() *Host {
+	draft := *h
+	draft.Free = slices.Clone(h.Shape.Room)
+	for _, l := range h.Loads {
+		Take(draft.Free, l.Demand, l.Pods)
+	}
+	return &draft
+}
+
+// Reclaiming reports whether the machine is or will be reclaimed. It gets pods only if that saves a launch.
+func (h *Host) Reclaiming() bool { return h.Leaving || h.State() == StateReclaiming }
+
+// PodsOf returns how many pods of d have a place on the host.
+func (h *Host) PodsOf(d *Demand) int32 {
+	for _, l := range h.Loads {
+		if l.Demand == d {
+			return l.Pods
+		}
+	}
+	return 0
+}
+
+// MembersOf returns how many pods of the unit have a place on the host.
+func (h *Host) MembersOf(u *Unit) (n int64) {
+	for _, l := range h.Loads {
+		if l.Demand.Unit == u {
+			n += int64(l.Pods)
+		}
+	}
+	return n
+}
+
+// Has reports whether the host has pods of a demand for which is returns true.
+func (h *Host) Has(is func(*Demand) bool) bool {
+	return slices.ContainsFunc(h.Loads, func(l Load) bool { return is(l.Demand) })
+}
+
+// Awaits reports whether it is still open if the host gets pods of d.
+func (h *Host) Awaits(d *Demand) bool {
+	return slices.Contains(h.Trial, d) || !h.Settled() && h.PodsOf(d) > 0 && (h.Added() || !h.Machine.Reused)
+}
+
+// OnTrial reports whether the host is there only for pods that the scheduler has refused. Nothing else in the cluster waits for it.
+func (h *Host) OnTrial() bool {
+	return len(h.Trial)+len(h.Full) > 0 && !h.Leaving && !h.Has(func(d *Demand) bool { return !slices.Contains(h.Trial, d) })
+}
+
+// Used returns the used part of the host, from 0 to 1, of the resource that is used most.
+func (h *Host) Used() (part float64) {
+	for i, room := range h.Shape.Room {
+		if room > 0 && room < Unlimited/2 {
+			part = max(part, 1-float64(h.Free[i])/float64(room))
+		}
+	}
+	return part
+}
+
+// UsedWith returns what used would return with one more pod of d.
+func (h *Host) UsedWith(d *Demand) (part float64) {
+	for i, room := range h.Shape.Room {
+		if room > 0 && room < Unlimited/2 {
+			part = max(part, 1-float64(h.Free[i]-d.Request[i])/float64(room))
+		}
+	}
+	return part
+}
+
+// Needed returns the room that another node needs for the host's pods. The target of a consolidation keeps its spare room.
+func (h *Host) Needed() Vector {
+	v := make(Vector, len(h.Free))
+	for _, l := range h.Loads {
+		Take(v, l.Demand, -l.Pods)
+	}
+	for i := range v {
+		if v[i] == 0 {
+			v[i] = -Unlimited // DaemonSets may request more of it than the node has
+		} else if h.Keeps > 0 && len(h.Loads) > 1 {
+			v[i] = min(h.Shape.Room[i], int64(float64(v[i])/(1-SpareRoom)))
+		}
+	}
+	return v
+}
+
+// Ranked is a host with a figure to sort by.
+type Ranked struct {
+	*Host
+	Figure float64
+}
+
+// Rank returns the hosts for which keep returns true, each with its figure, in the order of compare.
+func Rank(hosts []*Host, keep func(*Host) bool, figure func(*Host) float64, compare func(a, b Ranked) int) (list []Ranked) {
+	for _, h := range hosts {
+		if keep(h) {
+			list = append(list, Ranked{h, figure(h)})
+		}
+	}
+	slices.SortStableFunc(list, compare)
+	return list
+}
+
+// FullestFirst returns hosts in the order in which they get pods: Ready machines, then those on their way, then added
+// nodes; the fullest first, so that empty hosts stay empty.
+func FullestFirst(hosts []*Host, keep func(*Host) bool) []Ranked {
+	return Rank(hosts, keep, (*Host).Used, func(a, b Ranked) int {
+		return cmp.Or(arith.TrueFirst(b.Added(), a.Added()), arith.TrueFirst(b.State() == StateInFlight, a.State() == StateInFlight),
+			cmp.Compare(b.Figure, a.Figure), cmp.Compare(a.Shape.Key, b.Shape.Key))
+	})
+}
+
+// LeastUsed returns hosts by the worth of their pods and their toll, compared with their cost.
+func LeastUsed(hosts []*Host, keep func(*Host) bool) []Ranked {
+	return Rank(hosts, keep, func(h *Host) float64 { return (h.Worth() + h.Toll) / h.Cost }, ByRank)
+}
+
+// ByRank sorts hosts by their figure, the lowest first.
+func ByRank(a, b Ranked) int {
+	return cmp.Or(cmp.Compare(a.Figure, b.Figure), cmp.Compare(a.Shape.Key, b.Shape.Key))
+}
+
+// EveryHost is the filter that keeps all hosts.
+func EveryHost(*Host) bool { return true }
+
+// ZoneName returns the node's zone label; empty if it has none.
+func (n *Node) ZoneName() string { return n.Shape.Labels[corev1.LabelTopologyZone] }
+
+// Worth is the least that the host's pods would cost on other nodes. Pods of different demands can share the room that each leaves vacant.
+func (h *Host) Worth() (sum float64) {
+	var vacant float64
+	for _, l := range h.Loads {
+		sum += float64(l.Pods) * (l.Demand.PriceOn(h) - l.Demand.vacant)
+		vacant = max(vacant, float64(l.Pods)*l.Demand.vacant)
+	}
+	return sum + vacant
+}
+
+// TotalCost returns the sum of the hosts' costs.
+func TotalCost(hosts []*Host) (sum float64) {
+	for _, h := range hosts {
+		sum += h.Cost
+	}
+	return sum
+}
+
+// Including appends an entry to a list, unless the list has it.
+func Including[T comparable](list []T, entry T) []T {
+	if slices.Contains(list, entry) {
+		return list
+	}
+	return append(list, entry)
+}

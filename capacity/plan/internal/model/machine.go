@@ -1,0 +1,53 @@
+package model
+
+import (
+	"iter"
+	"slices"
+)
+
+// Machine is what the model knows about a node that exists or is on its way. The fields are those of plan.Machine.
+type Machine struct {
+	// Index is its position in the input.
+	Index                                          int
+	ID, Group                                      string
+	At                                             PoolName
+	Labels                                         map[string]string
+	State                                          MachineState
+	Settled, Reused, Unschedulable, ReclaimRefused bool
+	// Planned are the pods that the last plan had here, and running those of the survey, by need.
+	Planned, Running map[string]int32
+	// Surveyed: running is known.
+	Surveyed bool
+}
+
+// MachineState is the state of a machine. Hosts are sorted in this order.
+type MachineState int8
+
+// The states are those of plan.MachineState.
+const (
+	StateUnknown MachineState = iota
+	StateActive
+	StateInFlight
+	StateReclaiming
+)
+
+// Surveyed reports whether the pods on each active machine are known.
+func (p *Placement) Surveyed() bool {
+	return !slices.ContainsFunc(p.Machines, func(n Node) bool { return n.Active() && !n.Machine.Surveyed })
+}
+
+// AllMachines returns the machines and the replaced ones.
+func (p *Problem) AllMachines() iter.Seq[*Machine] {
+	return func(yield func(*Machine) bool) {
+		for i := range p.Machines {
+			if !yield(p.Machines[i].Machine) {
+				return
+			}
+		}
+		for i := range p.Replaced {
+			if !yield(&p.Replaced[i]) {
+				return
+			}
+		}
+	}
+}

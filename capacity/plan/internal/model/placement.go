@@ -1,0 +1,224 @@
+package model
+
+import "slices"
+
+// Placement is the plan while it is made: which hosts there are, which pods they have, and what is left of stock and limits.
+// Only the methods in this file and the function assign change it, so that try can undo every change.
+type Placement struct {
+	*Problem
+	Budget
+	// Hosts are the cluster's machines, followed by the nodes that this plan adds.
+	Hosts   []*Host
+	InZone  []int32   // number of hosts, by zone
+	Stock   []int32   // by pool.index
+	Left    []float64 // of each of the cluster's limits
+	tallies []Tally   // by demand.index
+	// inDomain counts the pods of each term of a rule in each domain.
+	inDomain map[domainOf]int32
+	// members counts the pods of units that have to share a domain, by shape.together.
+	members map[*Unit]map[string]int32
+	// NoNewHeadroom: no nodes are launched for headroom, as pods need the rest of a limit.
+	NoNewHeadroom bool
+	// Enlarged: pods have got a place only because nodes were enlarged at a limit.
+	Enlarged bool
+	journal  journal
+}
+
+// Tally is the state of a demand.
+type Tally struct {
+	Placed int32
+	// Counts are its pods by topology key and domain.
+	Counts map[string]map[string]int32
+	Setbacks
+}
+
+type domainOf struct {
+	Term
+	value string
+}
+
+// NewPlacement returns the cluster's machines without any pods.
+func NewPlacement(in *Problem) *Placement {
+	p := &Placement{
+		Problem: in, Budget: Budget{Effort: MaxEffort, Visits: maxVisits}, InZone: make([]int32, len(in.Zones)),
+		tallies: make([]Tally, len(in.Demands)), inDomain: map[domainOf]int32{}, members: map[*Unit]map[string]int32{},
+	}
+	for _, n := range p.Machines {
+		p.Hosts = append(p.Hosts, &Host{Node: n, Free: slices.Clone(n.Shape.Room)})
+		p.InZone[n.Zone]++
+	}
+	for _, pl := range p.AllPools {
+		p.Stock = append(p.Stock, pl.Available)
+	}
+	for _, l := range p.limits {
+		p.Left = append(p.Left, l.Left)
+	}
+	for _, d := range p.Demands {
+		if len(d.DomainKeys) > 0 {
+			p.TallyOf(d).Counts = map[string]map[string]int32{}
+		}
+		for _, key := range d.DomainKeys {
+			p.TallyOf(d).Counts[key] = map[string]int32{}
+		}
+		if len(d.Unit.Same) > 0 {
+			p.members[d.Unit] = map[string]int32{}
+		}
+	}
+	return p
+}
+
+// TallyOf returns the state of a demand.
+func (p *Placement) TallyOf(d *Demand) *Tally { return &p.tallies[d.Index] }
+
+// Place puts n pods of d on a host; a negative n removes them.
+func (p *Placement) Place(h *Host, d *Demand, n int32) {
+	if n != 0 {
+		p.record(Change{HostLoad: HostLoad{h, Load{d, n}}, first: h.Pods == 0})
+		p.count(h, d, n)
+	}
+}
+
+func (p *Placement) count(h *Host, d *Demand, n int32) {
+	h.Put(d, n)
+	t := p.TallyOf(d)
+	t.Placed += n
+	for _, key := range d.DomainKeys {
+		t.Counts[key][h.Shape.Labels[key]] += n
+	}
+	for _, t := range d.Counted {
+		if value, labelled := h.Shape.Labels[t.Key]; labelled {
+			p.inDomain[domainOf{t, value}] += n
+		}
+	}
+	if len(d.Unit.Same) > 0 {
+		p.members[d.Unit][h.Shape.Together(d.Unit)] += n
+	}
+}
+
+// Empty removes all pods from a host, and returns them.
+func (p *Placement) Empty(h *Host) []Load {
+	loads := slices.Clone(h.Loads)
+	for _, l := range loads {
+		p.Place(h, l.Demand, -l.Pods)
+	}
+	return loads
+}
+
+// PlaceLoads puts the loads on a host. It checks no rule.
+func (p *Placement) PlaceLoads(h *Host, loads []Load) {
+	for _, l := range loads {
+		p.Place(h, l.Demand, l.Pods)
+	}
+}
+
+// Withdraw removes the unit's members from the hosts for which off returns true.
+func (p *Placement) Withdraw(u *Unit, off func(*Host) bool) {
+	for _, h := range p.Hosts {
+		for _, d := range u.Demands {
+			if n := h.PodsOf(d); n > 0 && off(h) {
+				p.Place(h, d, -n)
+				Assign(p, &h.Shrunk, true)
+			}
+		}
+	}
+}
+
+// GiveUp removes the places of a gang that cannot be completed. It does nothing if a member runs, as its machines are in use.
+func (p *Placement) GiveUp(u *Unit) bool {
+	if p.Placed(u) == 0 || p.Runs(u) {
+		return false
+	}
+	p.Withdraw(u, EveryHost)
+	return true
+}
+
+// Buy takes nodes for the hosts from the stock and the limits. With n = -1 it returns them.
+func (p *Placement) Buy(n int32, hosts ...*Host) {
+	for _, h := range hosts {
+		p.charge(h.Pool, n)
+		p.record(Change{HostLoad: HostLoad{Host: h}, Bought: n})
+	}
+}
+
+func (p *Placement) charge(pl *Pool, n int32) {
+	p.Stock[pl.Index] -= n
+	p.InZone[pl.Zone] += n
+	for j, part := range pl.Uses {
+		p.Left[j] -= float64(n) * part
+	}
+}
+
+// RaiseLimit adds to what is left of a limit.
+func (p *Placement) RaiseLimit(j int, amount float64) { Assign(p, &p.Left[j], p.Left[j]+amount) }
+
+// RaiseStock adds to the stock of a pool.
+func (p *Placement) RaiseStock(pl *Pool, n int32) { Assign(p, &p.Stock[pl.Index], p.Stock[pl.Index]+n) }
+
+// KeepFree takes a part of the host's room from the pods that are placed later.
+func (p *Placement) KeepFree(h *Host, part float64) {
+	free := slices.Clone(h.Free)
+	free.Reduce(part, h.Shape.Room)
+	Assign(p, &h.Free, free)
+}
+
+// Add adds a node of the pool to the plan.
+func (p *Placement) Add(pl *Pool) *Host {
+	h := NewHost(pl)
+	p.Buy(1, h)
+	p.Hosts = append(p.Hosts, h)
+	return h
+}
+
+// leave marks a host as leaving. An added one returns to the stock.
+func (p *Placement) leave(h *Host) {
+	if h.Added() && !h.returned() {
+		p.Buy(-1, h)
+	}
+	Assign(p, &h.Leaving, true)
+}
+
+// Substitute puts a new node of the pool in the place of the leaving host with index i, and moves the pods there. It returns false if the pool is nil.
+func (p *Placement) Substitute(i int, pl *Pool) bool {
+	if pl == nil {
+		return false
+	}
+	old, h := p.Hosts[i], NewHost(pl)
+	h.Keeps = old.Keeps
+	Assign(p, &p.Hosts[i], h)
+	p.Buy(1, h)
+	p.PlaceLoads(h, p.Empty(old))
+	return true
+}
+
+// Adopt moves the pods of leaving hosts to new nodes like the drafts, which have the same pods in total and are not part of the plan.
+func (p *Placement) Adopt(leaving, drafts []*Host) {
+	for _, h := range leaving {
+		p.Empty(h)
+	}
+	p.DropEmpty()
+	for _, draft := range drafts {
+		h := p.Add(draft.Pool)
+		Assign(p, &h.Chosen, true)
+		p.PlaceLoads(h, draft.Loads)
+	}
+}
+
+// DropEmpty returns added hosts without pods to the stock. It reports whether there were any.
+func (p *Placement) DropEmpty() bool { return p.DropEmptyFrom(len(p.Machines)) }
+
+// DropEmptyFrom is DropEmpty for the hosts from an index on.
+func (p *Placement) DropEmptyFrom(first int) bool {
+	if !slices.ContainsFunc(p.Hosts[first:], func(h *Host) bool { return h.Pods == 0 }) {
+		return false
+	}
+	before := p.Hosts // try may return to it
+	p.Hosts = append(make([]*Host, 0, len(before)), before[:first]...)
+	for _, h := range before[first:] {
+		if h.Pods == 0 {
+			p.leave(h)
+		} else {
+			p.Hosts = append(p.Hosts, h)
+		}
+	}
+	return true
+}

@@ -1,0 +1,131 @@
+package model
+
+import (
+	"math"
+	"math/bits"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/capacity"
+)
+
+// Vector has amounts of resources by their index in a ResourceSpace. Resources that no need requests are left out. Those
+// that no node has share one index, so that any number of them costs no memory.
+type Vector []int64
+
+// Unlimited is the amount of a resource that a node does not limit. Calculations with it do not overflow.
+const Unlimited = int64(1) << 50
+
+// ManyPods bounds the pods of one need on one node, to avoid overflows.
+const ManyPods = int32(1) << 24
+
+// Fixed indexes of a ResourceSpace: the number of pods, and resources that no node has.
+const (
+	PodsIndex = iota
+	UnofferedIndex
+)
+
+// ResourceSpace numbers the resources.
+type ResourceSpace struct {
+	Names []corev1.ResourceName
+}
+
+// SpaceOf returns the space with the fixed indexes and further resources.
+func SpaceOf(names []corev1.ResourceName) *ResourceSpace {
+	return &ResourceSpace{Names: append([]corev1.ResourceName{corev1.ResourcePods, ""}, names...)}
+}
+
+// request returns what one pod takes of a node, including its place in "pods". It also returns the first requested resource
+// that no node has.
+func (s *ResourceSpace) request(r capacity.Resources) (v Vector, unoffered corev1.ResourceName) {
+	v = make(Vector, len(s.Names))
+	for name, amount := range r {
+		if amount <= 0 {
+			continue
+		}
+		if i := slices.Index(s.Names, name); i >= 0 && i != UnofferedIndex {
+			v[i] = amount
+		} else if unoffered == "" || name < unoffered {
+			unoffered = name
+		}
+	}
+	v[PodsIndex] = max(1, v[PodsIndex])
+	return v, unoffered
+}
+
+// Capacity returns what a node has. The number of pods is unlimited if the node does not limit it.
+func (s *ResourceSpace) Capacity(r capacity.Resources) Vector {
+	v := make(Vector, len(s.Names))
+	for i, name := range s.Names {
+		if i != UnofferedIndex {
+			v[i] = min(r[name], Unlimited)
+		}
+	}
+	if _, limited := r[corev1.ResourcePods]; !limited {
+		v[PodsIndex] = Unlimited
+	}
+	return v
+}
+
+// Within reports whether v is at most free, for all resources.
+func (v Vector) Within(free Vector) bool {
+	for i := range v {
+		if v[i] > free[i] {
+			return false
+		}
+	}
+	return true
+}
+
+// FitCount returns how many pods of d fit into free, by resources.
+func FitCount(free Vector, d *Demand) int32 {
+	for _, i := range d.Dims {
+		if free[i] < d.Request[i] {
+			return 0 // most hosts are full, and divisions are slow
+		}
+	}
+	n := int64(ManyPods)
+	for _, i := range slices.Backward(d.Dims) { // the number of pods is rarely the limit
+		if high, low := bits.Mul64(uint64(n), uint64(d.Request[i])); high > 0 || low > uint64(free[i]) {
+			n = free[i] / d.Request[i]
+		}
+	}
+	return int32(n)
+}
+
+// subtract subtracts a request. The amounts are capped to avoid an overflow.
+func (v Vector) subtract(request Vector) {
+	for i := range v {
+		v[i] = max(v[i]-min(request[i], Unlimited), -Unlimited)
+	}
+}
+
+// Reduce subtracts a part of another vector.
+func (v Vector) Reduce(part float64, of Vector) {
+	for i := range v {
+		v[i] -= int64(part * float64(of[i]))
+	}
+}
+
+// Take subtracts n pods of d from free; a negative n returns them.
+func Take(free Vector, d *Demand, n int32) {
+	for _, i := range d.Dims {
+		free[i] -= int64(n) * d.Request[i]
+	}
+}
+
+// size returns how much of the largest node one pod takes, of the resource that it takes most of.
+func size(request, largest Vector) float64 {
+	part := 0.0
+	for i := range request {
+		switch {
+		case request[i] == 0 || i == PodsIndex:
+		case largest[i] <= 0:
+			return math.Inf(1)
+		default:
+			part = max(part, float64(request[i])/float64(largest[i]))
+		}
+	}
+	return part
+}
