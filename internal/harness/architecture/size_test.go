@@ -5,20 +5,16 @@ import (
 	"go/parser"
 	"go/token"
 	"path/filepath"
-	"slices"
 	"testing"
 )
 
 // maxSourceFiles limits the files of a package. Tests and generated files do not count.
 const maxSourceFiles = 40
 
-// tooLarge are the packages that may exceed maxSourceFiles.
-var tooLarge = []string{"capacity/plan"}
-
 func TestNoPackageHasTooManyFiles(t *testing.T) {
 	for _, p := range list(t, modulePath+"/...") {
 		own := folder(p.ImportPath)
-		if count := sourceFiles(t, p); count > maxSourceFiles && !slices.Contains(tooLarge, own) {
+		if count := sourceFiles(t, p); count > maxSourceFiles {
 			t.Errorf("%s has %d source files, want at most %d: move a part that needs little of the rest into its own package", own, count, maxSourceFiles)
 		}
 	}
