@@ -25,7 +25,7 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/capacity/wire"
 	"github.com/drover-sh/drover/internal/model/apart"
-	implied "github.com/drover-sh/drover/internal/model/nodelabels"
+	"github.com/drover-sh/drover/internal/model/nodelabels"
 )
 
 // maxFailedShown bounds the failed machines in a feed, the latest first, as an offering may fail for hours.
@@ -48,7 +48,7 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 	for i := range summaries {
 		f.addSummary(&summaries[i])
 	}
-	f.addMachines(c.machines, c.demand, implied.KeysOf(c.demand.Last.Needs, c.demand.Last.Daemons))
+	f.addMachines(c.machines, c.demand, nodelabels.KeysOf(c.demand.Last.Needs, c.demand.Last.Daemons))
 	for _, r := range c.reclaims.all {
 		draining, free := c.reclaims.candidates(now, r)
 		row := &fleetpb.Reclaim{Id: r.ID, Reason: r.Reason, Count: int32(len(draining)), Below: r.below(), Cause: string(r.Cause), Forced: r.Forced,
@@ -194,7 +194,7 @@ var phases = map[machine.State]fleetv1alpha1.UpcomingNodePhase{
 }
 
 // addMachines adds the machines on their way, and those that have failed recently.
-func (f feed) addMachines(s *lifecycle.Machines, d *demand.Demand, keys implied.Keys) {
+func (f feed) addMachines(s *lifecycle.Machines, d *demand.Demand, keys nodelabels.Keys) {
 	var failed []*machine.Machine
 	slowest := failures.SlowestStarts(s.Sorted())
 	for _, m := range s.Sorted() {
@@ -235,7 +235,7 @@ func plannedPods(m *machine.Machine, d *demand.Demand) map[string]int32 {
 	return pods
 }
 
-func (f feed) addMachine(m *machine.Machine, pods map[string]int32, keys implied.Keys) *fleetpb.UpcomingMachine {
+func (f feed) addMachine(m *machine.Machine, pods map[string]int32, keys nodelabels.Keys) *fleetpb.UpcomingMachine {
 	node := catalogue.NodeShape{Labels: keys.Node(m.KnownLabels()), Allocatable: f.devices.Awaited(m), Taints: m.Taints}
 	index := f.shapeFor(m.Offering, node)
 	row := &fleetpb.UpcomingMachine{Id: m.ID, Shape: index, Labels: map[string]string{}, Phase: string(phases[m.State]),

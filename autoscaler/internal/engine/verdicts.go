@@ -16,7 +16,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
-	implied "github.com/drover-sh/drover/internal/model/nodelabels"
+	"github.com/drover-sh/drover/internal/model/nodelabels"
 )
 
 // verdicts are the answers of the last plan to a cluster's needs.
@@ -69,7 +69,7 @@ func (s *verdicts) set(now time.Time, all []plan.Verdict) {
 
 // expectedOfferings returns the offerings by name, with the labels and resources that the planner expects of their nodes.
 func (s *verdicts) expectedOfferings() map[string]*provider.Offering {
-	keys := implied.KeysOf(s.demand.Last.Needs, nil)
+	keys := nodelabels.KeysOf(s.demand.Last.Needs, nil)
 	byName := map[string]*provider.Offering{}
 	for _, o := range s.Offerings() {
 		o = s.corrections.Apply(o)

@@ -24,7 +24,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
-	implied "github.com/drover-sh/drover/internal/model/nodelabels"
+	"github.com/drover-sh/drover/internal/model/nodelabels"
 	"github.com/drover-sh/drover/internal/model/poollabels"
 )
 
@@ -190,7 +190,7 @@ func (s *Corrections) ForPlan(r message.Detailed) (sizes map[string]capacity.Res
 
 // Expected returns the cluster's offerings as a plan for the roll-up sees them. It makes them one at a time, from the current stock.
 func (s *Corrections) Expected(r message.Detailed) iter.Seq[provider.Offering] {
-	keys := implied.KeysOf(r.Needs, r.Daemons)
+	keys := nodelabels.KeysOf(r.Needs, r.Daemons)
 	sizes, _ := s.ForPlan(r)
 	return func(yield func(provider.Offering) bool) {
 		for _, o := range s.Offerings() {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/capacity"
-	implied "github.com/drover-sh/drover/internal/model/nodelabels"
+	"github.com/drover-sh/drover/internal/model/nodelabels"
 )
 
 // daemonPause is the first pause after new machines did not run a DaemonSet either. It is doubled up to maxDaemonFailures times.
@@ -34,7 +34,7 @@ func (t *daemonTrial) examine(now time.Time, d Daemon, machines []*machine.Machi
 		case !t.begun() && m.Replaced.Kind == machine.ReplacedNoRoom && d.pendingOn(m):
 			t.at = now // the replacement began before a restart
 		case t.begun() && m.State == machine.Active && !m.RequestedAt.Before(t.at) &&
-			d.row.RunsOn(implied.KeysOf(nil, []capacity.Daemon{*d.row}).Node(m.KnownLabels()), m.Taints):
+			d.row.RunsOn(nodelabels.KeysOf(nil, []capacity.Daemon{*d.row}).Node(m.KnownLabels()), m.Taints):
 			if t.helped = t.helped || d.runsOn(m); m.Since.After(readyAt) {
 				readyAt = m.Since
 			}

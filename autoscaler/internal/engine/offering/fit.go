@@ -9,7 +9,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
-	choices "github.com/drover-sh/drover/internal/model/nodelabels"
+	"github.com/drover-sh/drover/internal/model/nodelabels"
 )
 
 // TakesPod reports whether a pod fits on a new node of an offering, beside the DaemonSets, in one of the domains that have stock.
@@ -68,7 +68,7 @@ func labelsFor(o *provider.Offering, d capacity.Domain, wanted []capacity.Requir
 		return nil, false
 	}
 	labels = LabelsIn(&o.Offering, d.Name)
-	chosen, found := choices.For(labels, o.Choices, wanted)
+	chosen, found := nodelabels.For(labels, o.Choices, wanted)
 	maps.Copy(labels, chosen)
 	return labels, found
 }
