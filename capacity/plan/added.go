@@ -16,7 +16,7 @@ func (p *planner) reduceCost() (freed bool) {
 	if len(p.AddedHosts()) == 0 {
 		return false
 	}
-	// With many offerings, repack could spend all the effort. regroup and the consolidation need some, too.
+	// With many offerings, Repack could spend all the effort. Regroup and the consolidation need some, too.
 	kept := p.Effort / 4
 	p.Effort -= kept
 	if !p.repacked {

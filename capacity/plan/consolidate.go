@@ -48,7 +48,8 @@ func (c consolidation) run(plan *Plan) {
 		return
 	}
 	effort := min(c.Effort, maxSearch)
-	if markBusy(c.Placement); c.in.Review != nil {
+	markBusy(c.Placement)
+	if c.in.Review != nil {
 		c.Effort = effort
 		markRetiring(c.placer)
 	}
@@ -75,62 +76,104 @@ func (c consolidation) withholdAvoidedSpot() (restore func()) {
 
 // consolidate moves the pods whose eviction pays.
 func (c consolidation) consolidate(plan *Plan) {
-	before, used, moves := make(map[*model.Host]int64, len(c.Hosts)), make(map[*model.Host]int32, len(c.Hosts)), cmp.Or(c.in.MaxMoves, int32(len(c.Hosts)))
+	before := c.prepareTargets()
+	bill := c.bill()
+	moved, exhaustive := c.moveWithinLimits(plan)
+	if !moved {
+		return
+	}
+	c.repackNewNodes()
+	moving := c.shareSaving(bill - c.bill())
 	for _, h := range c.Hosts {
-		if h.Leaving {
-			moves--
+		if h.Leaving || h.Busy || h.Pods == 0 {
+			continue
 		}
+		if h.Pods > before[h].pods || exhaustive && c.mayGetAny(h, moving) {
+			model.Assign(c.Placement, &h.Keeps, max(h.Keeps, before[h].used, 1))
+		}
+	}
+}
+
+// usage is the pods of a host, and their worth in the unit of Allotment.Keeps.
+type usage struct {
+	pods int64
+	used int32
+}
+
+// prepareTargets updates which machines keep their pods, and sets their spare room aside. It returns the usage of the hosts that are not busy.
+func (c consolidation) prepareTargets() map[*model.Host]usage {
+	before := make(map[*model.Host]usage, len(c.Hosts))
+	for _, h := range c.Hosts {
 		if h.Busy {
 			continue
 		}
-		if used[h] = usedBy(h, h.Worth()); lostEnough(h, used[h]) {
+		used := usedBy(h, h.Worth())
+		if lostEnough(h, used) {
 			model.Assign(c.Placement, &h.Keeps, 0)
 		} else if h.Keeps > 0 {
-			model.Assign(c.Placement, &h.Keeps, max(h.Keeps, used[h]))
+			model.Assign(c.Placement, &h.Keeps, max(h.Keeps, used))
 		}
 		if len(h.Loads) > 1 {
 			c.KeepFree(h, model.SpareRoom)
 		}
-		before[h] = h.Pods
+		before[h] = usage{h.Pods, used}
 	}
-	limited, complete, bill := c.in.MaxMoves > 0 || len(c.in.GroupMoves) > 0, false, c.bill()
+	return before
+}
+
+// moveWithinLimits searches for the whole saving, and sets Wasteful and Unfinished of the plan. It then moves as many pods as the limits on
+// moves allow. exhaustive is set if it has made the whole saving, and the search has left out no machine.
+func (c consolidation) moveWithinLimits(plan *Plan) (moved, exhaustive bool) {
+	moves := cmp.Or(c.in.MaxMoves, int32(len(c.Hosts)))
+	for _, h := range c.Hosts {
+		if h.Leaving {
+			moves--
+		}
+	}
+	limited := c.in.MaxMoves > 0 || len(c.in.GroupMoves) > 0
 	allowed := c.in.Consolidate && !c.in.Held && (!limited || moves > 0)
 	step := c.stepLeft()
 	needsSteps := c.stepCheck(step)
 	whole := func() bool {
-		plan.Wasteful, complete = c.search(math.MaxInt32, (1-c.leastSaving())*c.price())
+		plan.Wasteful, exhaustive = c.search(math.MaxInt32, (1-c.leastSaving())*c.price())
 		return plan.Wasteful && allowed && !limited
 	}
 	atOnce := func(model.Outcome) bool {
 		plan.Unfinished = needsSteps()
 		return !plan.Unfinished
 	}
-	c.Improve(model.Revision{Pack: whole, Better: atOnce})
+	if c.Improve(model.Revision{Pack: whole, Better: atOnce}) {
+		return true, exhaustive
+	}
 	if plan.Unfinished {
-		limited = true
 		moves = step
 		allowed = step > 0
 	}
 	if !plan.Wasteful || !allowed {
-		return
+		return false, false
 	}
-	if limited {
-		c.Effort = maxSearch
-		c.search(moves, c.price())
-	}
+	c.Effort = maxSearch
+	c.search(moves, c.price())
+	return true, false
+}
+
+// repackNewNodes replaces the nodes that the moves have added by cheaper ones.
+func (c consolidation) repackNewNodes() {
 	more := minValuesCost(c.Placement, c.AddedHosts()...)
 	c.Improve(model.Revision{
 		Pack:   func() bool { return packers.Repack(c.Placement, model.SpareRoom) },
 		Better: func(model.Outcome) bool { return minValuesCost(c.Placement, c.AddedHosts()...) <= more },
 		Guards: []model.Guard{c.KeepsAllWidths(), passesRehearsal(c.Placement)},
 	})
-	moving := c.shareSaving(bill - c.bill())
-	for _, h := range c.Hosts {
-		mayGet := complete && !limited && !h.Fits && !mustWait(h) && slices.ContainsFunc(moving, func(d *model.Demand) bool { return c.Room(h.WithoutSpareRoom(), d, model.ForAnyNode) > 0 })
-		if !h.Leaving && !h.Busy && h.Pods > 0 && (mayGet || h.Pods > before[h]) {
-			model.Assign(c.Placement, &h.Keeps, max(h.Keeps, used[h], 1))
-		}
+}
+
+// mayGetAny reports whether the scheduler may send one of the moving pods to a machine that stays, whatever the plan says.
+func (c consolidation) mayGetAny(h *model.Host, moving []*model.Demand) bool {
+	if h.Fits || mustWait(h) {
+		return false
 	}
+	whole := h.WithoutSpareRoom()
+	return slices.ContainsFunc(moving, func(d *model.Demand) bool { return c.Room(whole, d, model.ForAnyNode) > 0 })
 }
 
 // shareSaving divides the saving among the hosts that now leave, by their cost. It returns the demands that they run.
@@ -246,7 +289,7 @@ func mustWait(h *model.Host) bool {
 	return !h.Settled() || h.Busy || h.Tied || h.Fixed || h.Machine.ReclaimRefused || len(h.Trial) > 0
 }
 
-// UsedBy returns the worth of pods in the unit of Allotment.Keeps: thousandths of the host's cost.
+// usedBy returns the worth of pods in the unit of Allotment.Keeps: thousandths of the host's cost.
 func usedBy(h *model.Host, worth float64) int32 { return max(1, int32(min(1000*worth/h.Cost, 1<<30))) }
 
 // lostEnough reports whether the host has lost so many pods that those which a consolidation has moved there may move again.

@@ -256,7 +256,9 @@ func cheapestPool(p *model.Placement, h *model.Host, limit float64) (best *model
 		if pl.Cost > limit || pl.Tier < tier || !needed.Within(pl.Shape.Capacity) || !pl.Open(priority) {
 			continue
 		}
-		if c := p.PriceFor(pl.Cost, pl.Shape, h.Loads...); (pl.Tier > tier || c < least || c == least && pl.Zone == h.Zone && best.Zone != h.Zone) && p.Carries(pl.Shape, h) && p.ExpectsAll(pl, h) {
+		c := p.PriceFor(pl.Cost, pl.Shape, h.Loads...)
+		better := pl.Tier > tier || c < least || c == least && pl.Zone == h.Zone && best.Zone != h.Zone
+		if better && p.Carries(pl.Shape, h) && p.ExpectsAll(pl, h) {
 			best, least, tier = pl, c, pl.Tier
 		}
 	}

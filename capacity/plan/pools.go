@@ -113,7 +113,7 @@ func setCost(pl *model.Pool, cost, nodePrice float64) {
 	}
 }
 
-// UsedBy returns how much of the limit a node of the pool uses.
+// usedBy returns how much of the limit a node of the pool uses.
 func (l *Limit) usedBy(pl *model.Pool) float64 {
 	switch {
 	case l.Offering != "" && l.Offering != pl.Offering.Name:

@@ -125,7 +125,7 @@ func (p preparation) costOf(m *Machine, pl *model.Pool) float64 {
 	return max(arith.Price(m.Cost), pl.Price+p.NodePrice)
 }
 
-// NodePrice returns the cost of a node besides its offering's price; by default corePrice. It covers the
+// nodePrice returns the cost of a node besides its offering's price; by default corePrice. It covers the
 // kubelet, DaemonSets, addresses, image pulls, and the load on the scheduler and the API server.
 func nodePrice(core float64, in *Cluster) float64 {
 	if in.NodeCost != nil {

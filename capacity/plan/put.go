@@ -13,7 +13,7 @@ type placer struct {
 	in *Cluster
 	// evictionPrice is that of an ordinary pod.
 	evictionPrice float64
-	// reasons say why pods got no place, by demand.index. They remain if the attempt is undone.
+	// reasons say why pods got no place, by Demand.Index. They remain if the attempt is undone.
 	reasons []reason
 	// options and rests are buffers of choose.
 	options, rests []option

@@ -14,9 +14,9 @@ type planner struct {
 	plan Plan
 	// lastHeadroom is where the last plan had headroom.
 	lastHeadroom []model.HostLoad
-	// repacked: repack was called for the added nodes.
+	// repacked: Repack was called for the added nodes.
 	repacked bool
-	// corrected: verify has taken back places. Moving pods to save a node may have caused that, so no more pods are moved.
+	// corrected: Verify has taken back places. Moving pods to save a node may have caused that, so no more pods are moved.
 	corrected bool
 }
 

@@ -91,7 +91,7 @@ func findMisses(p *model.Placement) map[*model.Demand][]miss {
 	return misses
 }
 
-// openPlaces returns, by demand.index, how many pending pods wait for machines that are not settled: the open places on the others
+// openPlaces returns, by Demand.Index, how many pending pods wait for machines that are not settled: the open places on the others
 // may be those of pods that will move. skewed is set if a settled machine has none of its pods with a spread constraint. That
 // keeps them off other machines, too.
 func openPlaces(p *model.Placement) (awaited []int32, skewed []bool) {

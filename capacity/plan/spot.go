@@ -19,7 +19,7 @@ const (
 // pools would only add to their risk.
 type exposure []exposed
 
-// exposed has the number of a demand's nodes, and that of its spot nodes by pool.index and by zone.
+// exposed has the number of a demand's nodes, and that of its spot nodes by Pool.Index and by zone.
 type exposed struct {
 	nodes          int32
 	inPool, inZone map[int]int32

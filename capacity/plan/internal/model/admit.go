@@ -5,7 +5,7 @@ import "slices"
 // Check is a rule that may keep pods off a node, or a set of such rules.
 type Check uint16
 
-// The rules, in the order in which admits checks them.
+// The rules, in the order in which Admits checks them.
 const (
 	// CheckLabels is the node selector and the required node affinity.
 	CheckLabels Check = 1 << iota
@@ -127,7 +127,7 @@ func (p *Placement) limitByCordon(h *Host, d *Demand) int32 {
 	return running[d.ID] - h.PodsOf(d)
 }
 
-// Room is admits for callers that need only the number.
+// Room is Admits for callers that need only the number.
 func (p *Placement) Room(h *Host, d *Demand, rules Check, skews ...*Skew) int32 {
 	pods, _ := p.Admits(h, d, rules, skews...)
 	return pods

@@ -25,7 +25,7 @@ type Choice struct {
 	name   string
 	Labels map[string]string
 	menu   *Menu
-	wanted []bool // by demand.index
+	wanted []bool // by Demand.Index
 	copies map[*Pool]*Pool
 }
 

@@ -17,7 +17,7 @@ const HostnameKey = corev1.LabelHostname
 // Demand is a Need, prepared for planning.
 type Demand struct {
 	capacity.Need
-	Index     int // in problem.demands
+	Index     int // in Problem.Demands
 	Unit      *Unit
 	Request   Vector
 	Unoffered corev1.ResourceName // a requested resource that no node has
@@ -31,7 +31,7 @@ type Demand struct {
 	Rules
 	// Soft are the topology keys of the soft spread constraints, except the host name. They include the zone if there is any constraint.
 	Soft []string
-	// DomainKeys are the topology keys of soft, of its rules, and of rules that count its pods, each once and without the host name.
+	// DomainKeys are the topology keys of Soft, of its rules, and of rules that count its pods, each once and without the host name.
 	DomainKeys []string
 	Wish       apart.Wish
 }

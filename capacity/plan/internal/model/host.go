@@ -17,7 +17,7 @@ const SpareRoom = 0.05
 type Node struct {
 	Machine *Machine // nil for a node that this plan adds
 	Pool    *Pool    // nil for a machine whose pool is not offered any more
-	Zone    int      // in problem.zones
+	Zone    int      // in Problem.Zones
 	Shape   *Shape
 	Cost    float64
 	Tier    int
@@ -67,18 +67,18 @@ type Host struct {
 	Marks
 }
 
-// Marks is what the phases of a plan have decided about a host. They are changed only with the function assign.
+// Marks is what the phases of a plan have decided about a host. They are changed only with the function Assign.
 type Marks struct {
-	// Full and keeps: see Allotment. Trial: see Launch.
+	// Full and Keeps: see plan.Allotment. Trial: see plan.Launch.
 	Full, Trial []*Demand
 	Keeps       int32
 	// Chosen: the offering was selected for many nodes together, and is not replaced.
 	Chosen bool
-	// Spread: spreadSpot has decided about its pool.
+	// Spread: the pass that spreads spot nodes has decided about its pool.
 	Spread bool
 	// Shrunk: pods were removed from this machine, so earlier "full" marks are no longer valid.
 	Shrunk bool
-	// Leaving: the machine will be reclaimed, and its pods have places elsewhere.
+	// Leaving: its pods have places elsewhere. A machine will be reclaimed, and an added node has returned to the stock.
 	Leaving bool
 	// Fixed: a pod here cannot move.
 	Fixed bool
@@ -90,7 +90,7 @@ type Marks struct {
 	Tied bool
 	// Retiring: the machine should run empty. Fits: its pods would fit on others.
 	Retiring, Fits bool
-	// Toll is the price of evicting its pods, divided by the hours for which the Saving is likely to last. Saving is per hour, if it is leaving.
+	// Toll is the price of evicting its pods, divided by the hours for which the saving is likely to last. Saving is per hour, if it is leaving.
 	Toll, Saving float64
 	// NoHeadroom: headroom is not placed here, as pods need the machine's part of a limit.
 	NoHeadroom bool
@@ -193,7 +193,7 @@ func (h *Host) Used() (part float64) {
 	return part
 }
 
-// UsedWith returns what used would return with one more pod of d.
+// UsedWith returns what Used would return with one more pod of d.
 func (h *Host) UsedWith(d *Demand) (part float64) {
 	for i, room := range h.Shape.Room {
 		if room > 0 && room < Unlimited/2 {

@@ -3,13 +3,13 @@ package model
 import "slices"
 
 // Revision is a change of a plan that may turn out wrong or no better. Each pass that moves pods or replaces nodes describes its change
-// as one, and leaves the decision to improve.
+// as one, and leaves the decision to Improve.
 type Revision struct {
 	// Removes are the hosts that go. They are marked as leaving, and the added ones return to the stock.
 	Removes []*Host
 	// Pack moves their pods to the places that it proposes, and reports whether it has found any. It need not undo anything.
 	Pack func() bool
-	// Better compares the result with the plan before. Without it, any result that pack finds is better.
+	// Better compares the result with the plan before. Without it, any result that Pack finds is better.
 	Better func(Outcome) bool
 	// Guards verify the result, in their order.
 	Guards []Guard

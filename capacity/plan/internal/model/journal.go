@@ -2,14 +2,14 @@ package model
 
 import "slices"
 
-// journal has the changes of a placement that may still be undone. It is empty unless a try is running.
+// journal has the changes of a placement that may still be undone. It is empty unless a Try is running.
 type journal struct {
 	changes []Change
-	// starts has, for each running try, the index of its first change.
+	// starts has, for each running Try, the index of its first change.
 	starts []int
-	// limits has placement.left at the start of each running try. Subtracting and adding an amount would leave a rounding error.
+	// limits has Placement.Left at the start of each running Try. Subtracting and adding an amount would leave a rounding error.
 	limits []float64
-	// version counts the changes that were not undone, also outside of a try.
+	// version counts the changes that were not undone, also outside of a Try.
 	version int
 }
 
@@ -74,7 +74,7 @@ func (p *Placement) Changes(call func()) bool {
 	return p.journal.version != before
 }
 
-// Tried returns the changes of the innermost running try. Those that place no pods have an empty load.
+// Tried returns the changes of the innermost running Try. Those that place no pods have an empty load.
 func (p *Placement) Tried() []Change {
 	j := &p.journal
 	return j.changes[j.starts[len(j.starts)-1]:]
@@ -87,7 +87,7 @@ func (p *Placement) record(c Change) {
 	}
 }
 
-// Assign sets a field of the placement or of one of its hosts, so that try can undo it. A new slice or map must not overwrite
+// Assign sets a field of the placement or of one of its hosts, so that Try can undo it. A new slice or map must not overwrite
 // elements of the old one.
 func Assign[T any](p *Placement, field *T, value T) {
 	if len(p.journal.starts) > 0 {

@@ -16,7 +16,7 @@ type Limit struct {
 	UsedBy func(*Pool) float64
 }
 
-// LimitUses computes pool.uses. Pools with equal amounts share one slice, as each node group adds both limits and pools.
+// LimitUses computes Pool.Uses. Pools with equal amounts share one slice, as each node group adds both limits and pools.
 type LimitUses struct {
 	limits []Limit
 	byHash map[uint64][]float64

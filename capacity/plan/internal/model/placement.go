@@ -3,19 +3,19 @@ package model
 import "slices"
 
 // Placement is the plan while it is made: which hosts there are, which pods they have, and what is left of stock and limits.
-// Only the methods in this file and the function assign change it, so that try can undo every change.
+// Only the methods in this file and the function Assign change it, so that Try can undo every change.
 type Placement struct {
 	*Problem
 	Budget
 	// Hosts are the cluster's machines, followed by the nodes that this plan adds.
 	Hosts   []*Host
 	InZone  []int32   // number of hosts, by zone
-	Stock   []int32   // by pool.index
+	Stock   []int32   // by Pool.Index
 	Left    []float64 // of each of the cluster's limits
-	tallies []Tally   // by demand.index
+	tallies []Tally   // by Demand.Index
 	// inDomain counts the pods of each term of a rule in each domain.
 	inDomain map[domainOf]int32
-	// members counts the pods of units that have to share a domain, by shape.together.
+	// members counts the pods of units that have to share a domain, by Shape.Together.
 	members map[*Unit]map[string]int32
 	// NoNewHeadroom: no nodes are launched for headroom, as pods need the rest of a limit.
 	NoNewHeadroom bool
@@ -211,7 +211,7 @@ func (p *Placement) DropEmptyFrom(first int) bool {
 	if !slices.ContainsFunc(p.Hosts[first:], func(h *Host) bool { return h.Pods == 0 }) {
 		return false
 	}
-	before := p.Hosts // try may return to it
+	before := p.Hosts // Try may return to it
 	p.Hosts = append(make([]*Host, 0, len(before)), before[:first]...)
 	for _, h := range before[first:] {
 		if h.Pods == 0 {

@@ -10,12 +10,12 @@ import (
 // Pool is an offering in one of its domains, from which nodes can be launched. A plan may have 250,000 of them, so its size matters.
 type Pool struct {
 	PoolName
-	Index        int // in problem.all
+	Index        int // in Problem.AllPools
 	Offering     *capacity.Offering
 	DomainLabels map[string]string
-	Zone         int // in problem.zones
+	Zone         int // in Problem.Zones
 	Shape        *Shape
-	// Price is what a node is billed. cost compares new nodes: it includes problem.NodePrice, and is higher if the pool is avoided or occupied.
+	// Price is what a node is billed. Cost compares new nodes: it includes Problem.NodePrice, and is higher if the pool is avoided or occupied.
 	Price, Cost      float64
 	Avoided, Prepaid bool
 	// Closed: the cluster may launch no nodes there now.
@@ -28,7 +28,7 @@ type Pool struct {
 	Tier, MachineTier int
 	// covers are the pools that are not in the shortlist because of this one.
 	covers []*Pool
-	// Menu has the offering's Choices; nil if there are none. choice is set in a copy of the pool whose nodes get other labels.
+	// Menu has the offering's Choices; nil if there are none. Choice is set in a copy of the pool whose nodes get other labels.
 	Menu   *Menu
 	Choice *Choice
 	// Uses is how much of each of the cluster's limits a node uses. Pools share it.

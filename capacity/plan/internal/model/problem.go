@@ -18,10 +18,10 @@ type Problem struct {
 	IgnoresPlans    bool
 	PreferenceShare float64
 	limits          []Limit
-	// AllPools are the Pools, sorted by name. Pools are the shortlist of them, followed by its copies with the labels that pods choose.
+	// AllPools are the pools, sorted by name. Pools are the shortlist of them, followed by its copies with the labels that pods choose.
 	AllPools, Pools []*Pool
 	Tiers           int
-	// families is a cache of relatives.
+	// families is a cache of Relatives.
 	families  map[family][]*Pool
 	LimitUses *LimitUses
 	Machines  []Node // the Active ones first, then those on their way, each sorted by ID
@@ -40,7 +40,7 @@ type Problem struct {
 	Ruled bool
 }
 
-// NewProblem returns a problem without pools. The caller adds these, calls AddDemands and ListPools, adds the machines, and calls finish.
+// NewProblem returns a problem without pools. The caller adds these, calls AddDemands and ListPools, adds the machines, and calls Finish.
 func NewProblem(space *ResourceSpace, limits []Limit) *Problem {
 	return &Problem{Space: space, limits: limits, LimitUses: newLimitUses(limits), families: map[family][]*Pool{}}
 }

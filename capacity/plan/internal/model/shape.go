@@ -24,7 +24,7 @@ type Class struct {
 	// Labels are those of its first node. The other nodes meet the same requirements, and have the same values of topology keys.
 	Labels  map[string]string
 	Taints  []corev1.Taint
-	matches []Match // a cache, by demand.index
+	matches []Match // a cache, by Demand.Index
 	// running and expected are the requests of its DaemonSets.
 	running, expected []Vector
 	// ports are the host ports of its DaemonSets, as sets of anti-affinity. The value is false if the DaemonSet is only Expected.

@@ -8,7 +8,7 @@ func (p *Placement) Verify() (changed bool) {
 	return p.Ruled && p.Surveyed() && removeForbidden(p, func(d *Demand) bool { return d.Unit.MinCount == 0 })
 }
 
-// BreaksNoRule guards that verify finds no forbidden place after pods have moved.
+// BreaksNoRule guards that Verify finds no forbidden place after pods have moved.
 func (p *Placement) BreaksNoRule() Guard {
 	return func(o Outcome) bool { return !o.movesPods() || !p.Verify() }
 }
@@ -26,7 +26,7 @@ func (p *Placement) KeepsAllowedPlaces() Guard {
 	}
 }
 
-// allowedPlaces returns how many places the rules allow, by demand.index.
+// allowedPlaces returns how many places the rules allow, by Demand.Index.
 func (p *Placement) allowedPlaces() (places []int32) {
 	p.Suppose(func() {
 		removeForbidden(p, func(*Demand) bool { return true })
@@ -37,7 +37,7 @@ func (p *Placement) allowedPlaces() (places []int32) {
 	return places
 }
 
-// removeForbidden is verify for the demands for which checks returns true. On a machine without a survey, all places count as open.
+// removeForbidden is Verify for the demands for which checks returns true. On a machine without a survey, all places count as open.
 func removeForbidden(p *Placement, checks func(*Demand) bool) (changed bool) {
 	places := map[*Demand][]*Host{} // the least useful first
 	for _, h := range slices.Backward(p.Hosts) {

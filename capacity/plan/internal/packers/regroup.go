@@ -86,7 +86,7 @@ func StaysAsItIs(p *model.Placement, h *model.Host) bool {
 	})
 }
 
-// needsRegrouping reports whether repack and UseOneOffering leave pods of d on too many nodes, or on too few.
+// needsRegrouping reports whether Repack and UseOneOffering leave pods of d on too many nodes, or on too few.
 func needsRegrouping(p *model.Placement, d *model.Demand) bool {
 	switch {
 	case !p.Interchangeable(d) || d.TiedToDomain:
@@ -110,7 +110,7 @@ func addsSeveralZones(p *model.Placement, d *model.Demand) bool {
 	})
 }
 
-// fewDemands is how many demands repack packs well. It rounds the nodes of each pattern, and has as many patterns as demands.
+// fewDemands is how many demands Repack packs well. It rounds the nodes of each pattern, and has as many patterns as demands.
 const fewDemands = 16
 
 // exceedsRepack reports whether the hosts have more demands than that.
