@@ -1,6 +1,7 @@
 package filters
 
 import (
+	"cmp"
 	"slices"
 	"testing"
 
@@ -39,7 +40,6 @@ type difference struct {
 	name    string
 	places  direction
 	applies func(c *cluster, n *corev1.Node) bool
-	// example shows it on its first node.
 	example *cluster
 }
 
@@ -72,6 +72,19 @@ var differences = []difference{
 			})
 		},
 		example: example(pod("web").PodAntiAffinity(zone, "app", "agent"), machine("n0"), machine("n1"), machine("n2")).withDaemon(agent().Obj()),
+	},
+	{
+		name: "pods with affinity to each other stay on one node, even if it also selects a DaemonSet", places: fewer,
+		applies: func(c *cluster, n *corev1.Node) bool {
+			terms := *affinityTerms(c.pending)
+			byHost := slices.ContainsFunc(terms, func(t corev1.PodAffinityTerm) bool { return t.TopologyKey == host })
+			return byHost && !slices.ContainsFunc(terms, func(t corev1.PodAffinityTerm) bool {
+				selects := selectorOfTerm(c.pending, t)
+				return !selects(c.pending) || !c.selectsDaemonOn(n, selects)
+			})
+		},
+		example: example(pod("agent").HostPort(80).PodAffinity(host, "app", "agent"), machine("n0"), machine("n1"), machine("n2")).
+			withDaemon(agent().Obj()).changed(func(c *cluster) { c.replicas = 2 }),
 	},
 	{
 		name: "a host port on one address does not conflict with that port on all addresses", places: more,
@@ -121,23 +134,19 @@ var differences = []difference{
 
 // TestKnownDifferencesStillExist fails if the planner has learned a case. Delete the case then, so that the random tests check it.
 func TestKnownDifferencesStillExist(t *testing.T) {
-	f := newFilters(t)
-	for _, d := range differences {
-		t.Run(d.name, func(t *testing.T) {
-			n := d.example.nodes[0]
-			c := d.example.withRoomOnlyOn(n.Name)
-			places, err := placesOf(c)
-			if err != nil {
-				t.Fatal(err)
-			}
-			got, admitted := places[n.Name], f.admitted(c, n.Name)
-			if d.places&directionOf(got, admitted) == 0 {
-				t.Errorf("the planner places %d pods, and the filters admit %d", got, admitted)
-			}
-			if !d.applies(c, n) {
-				t.Error("the difference does not apply to its own example")
-			}
-		})
+	f, all := newFilters(t), differences
+	defer func() { differences = all }()
+	fault := func(c *cluster, known ...difference) string {
+		differences = known
+		return cmp.Or(f.faultOnSingleMachines(c), f.faultOfWholePlan(c))
+	}
+	for _, d := range all {
+		if fault(d.example) == "" {
+			t.Errorf("%s: the planner agrees with the filters in the example", d.name)
+		}
+		if other := fault(d.example, d); other != "" {
+			t.Errorf("%s: that does not explain the example: %s", d.name, other)
+		}
 	}
 }
 
