@@ -43,8 +43,11 @@ func writeFiles(t *testing.T, root string, files map[string]string) {
 	}
 }
 
-func TestAWorkTreeIsComparedWithACommit(t *testing.T) {
-	const source = simulatePackage + "/simulate.go"
+const source = simulatePackage + "/simulate.go"
+
+// fakeRepository has one commit, whose simulator refuses the word "invalid".
+func fakeRepository(t *testing.T) options {
+	t.Helper()
 	o := options{repository: t.TempDir(), cache: t.TempDir(), commits: []string{"HEAD"}, jobs: 1, only: regexp.MustCompile(""), timeout: time.Hour}
 	writeFiles(t, o.repository, map[string]string{
 		"go.mod":                            "module fake\n\ngo 1.26",
@@ -61,13 +64,17 @@ func TestAWorkTreeIsComparedWithACommit(t *testing.T) {
 	}
 	// The commit has neither of these.
 	writeFiles(t, o.repository, map[string]string{tracerFile: fakeTracer, "c.yaml": "until: 1h # c", "newer.yaml": "until: 1h # invalid"})
+	return o
+}
 
+func TestAWorkTreeIsComparedWithACommit(t *testing.T) {
+	o := fakeRepository(t)
 	for _, step := range []struct {
 		name, body string
 		equal      bool
 		want       []string
 	}{
-		{"equal", "", true, []string{"left out newer.yaml", "ratio 1.00\n", "0 of 3 inputs differ"}},
+		{"equal", "", true, []string{"left out newer.yaml", "ratio 1.00\n", "0 of 3 inputs differ, 1 left out\n"}},
 		{"changed", `if s == "b" { return "x" }`, false, []string{"DIFFERS b.yaml\n  - b\n  + x\n", "from the cache", "1 of 3 inputs differ"}},
 		{"refused", `if s == "c" { return "invalid" }`, false, []string{"DIFFERS c.yaml", "1 of 3 inputs differ"}},
 		{"crashed", `if s == "a" { panic("bang") }`, false, []string{"DIFFERS a.yaml", "panic: bang", "1 of 3 inputs differ"}},
@@ -80,6 +87,40 @@ func TestAWorkTreeIsComparedWithACommit(t *testing.T) {
 		for _, want := range step.want {
 			if !strings.Contains(out.String(), want) {
 				t.Errorf("%s: %q is not in\n%s", step.name, want, &out)
+			}
+		}
+	}
+}
+
+func TestNoInputOfAlsoIsLeftOutSilently(t *testing.T) {
+	o := fakeRepository(t)
+	o.only = regexp.MustCompile("mine")
+	const good = "until: 1h # good"
+	for _, test := range []struct {
+		name, body string
+		files      map[string]string
+		want       []string
+		wantError  string
+	}{
+		{name: "both sides refuse it", files: map[string]string{"mine.yaml": good, "mine2.yaml": "until: 1h # invalid"},
+			want: []string{"mine2.yaml: in HEAD it is invalid", "0 of 1 inputs differ, 1 left out\n"}, wantError: "both sides refuse"},
+		{name: "only the old side refuses it", body: `if s == "invalid" { return "x" }`,
+			files: map[string]string{"mine.yaml": good, "mine2.yaml": "until: 1h # invalid"}, want: []string{"0 of 1 inputs differ, 1 left out\n"}},
+		{name: "other files", files: map[string]string{"mine.yaml": good, "mine2.yaml": "upto: 1h", "sub/mine3.yml": "kind: Pod", "mine.txt": ""},
+			want: []string{"mine2.yaml: it has no `until`", "mine3.yml: it has no `until`", "0 of 1 inputs differ, 2 left out\n"}},
+		{name: "no scenario", files: map[string]string{"mine.yaml": "upto: 1h"}, wantError: "mine.yaml: it has no `until`"},
+	} {
+		o.also = []string{t.TempDir()}
+		writeFiles(t, o.also[0], test.files)
+		writeFiles(t, o.repository, map[string]string{source: fakeSimulator(test.body)})
+		var out bytes.Buffer
+		_, err := compare(t.Context(), o, &out)
+		if (err != nil) != (test.wantError != "") || !strings.Contains(fmt.Sprint(err), test.wantError) {
+			t.Errorf("%s: got error %v, want %q", test.name, err, test.wantError)
+		}
+		for _, want := range test.want {
+			if !strings.Contains(out.String(), want) {
+				t.Errorf("%s: %q is not in\n%s", test.name, want, &out)
 			}
 		}
 	}

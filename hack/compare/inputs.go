@@ -15,22 +15,34 @@ import (
 )
 
 // input is a scenario. Both sides get the same text.
-type input struct{ name, text string }
+type input struct {
+	name, text string
+	// also is set if the user has added it with -also.
+	also bool
+}
 
-func findInputs(ctx context.Context, o options) ([]input, error) {
-	inputs, err := repositoryInputs(ctx, o.repository)
+// noUntil is why a YAML file is no scenario.
+const noUntil = "it has no `until` with a duration"
+
+// findInputs also returns the YAML files of -also that are no scenarios.
+func findInputs(ctx context.Context, o options) (inputs []input, skipped []string, err error) {
+	inputs, err = repositoryInputs(ctx, o.repository)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	for _, path := range o.also {
-		found, err := inputsBelow(path)
+		found, others, err := inputsBelow(path)
 		if err != nil {
-			return nil, fmt.Errorf("-also: %w", err)
+			return nil, nil, fmt.Errorf("-also: %w", err)
 		}
-		inputs = append(inputs, found...)
+		for _, in := range found {
+			in.also = true
+			inputs = append(inputs, in)
+		}
+		skipped = append(skipped, others...)
 	}
 	random, err := randomInputs(ctx, o)
-	return append(inputs, random...), err
+	return append(inputs, random...), skipped, err
 }
 
 // repositoryInputs returns the scenarios in all files that git does not ignore.
@@ -49,20 +61,27 @@ func repositoryInputs(ctx context.Context, root string) (inputs []input, err err
 	return inputs, nil
 }
 
-// inputsBelow returns the scenarios in a file, or in a directory and its subdirectories.
-func inputsBelow(root string) (inputs []input, err error) {
+// inputsBelow returns the scenarios in a file, or in a directory and its subdirectories. It also returns the other YAML files.
+func inputsBelow(root string) (inputs []input, skipped []string, err error) {
 	err = filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}
 		data, err := os.ReadFile(path) //nolint:gosec // the user has named the directory
-		inputs = append(inputs, scenariosIn(path, string(data))...)
+		found := scenariosIn(path, string(data))
+		if extension := filepath.Ext(path); len(found) == 0 && (extension == ".yaml" || extension == ".yml") {
+			skipped = append(skipped, path)
+		}
+		inputs = append(inputs, found...)
 		return err
 	})
 	if err == nil && len(inputs) == 0 {
 		err = fmt.Errorf("%s has no scenario", root)
+		for _, path := range skipped {
+			err = fmt.Errorf("%w\nleft out %s: %s", err, path, noUntil)
+		}
 	}
-	return inputs, err
+	return inputs, skipped, err
 }
 
 var (
@@ -75,10 +94,10 @@ var (
 func scenariosIn(name, text string) (inputs []input) {
 	switch filepath.Ext(name) {
 	case ".yaml", ".yml", ".json":
-		inputs = []input{{name, text}}
+		inputs = []input{{name: name, text: text}}
 	case ".md":
 		for i, block := range yamlBlock.FindAllStringSubmatch(text, -1) {
-			inputs = append(inputs, input{fmt.Sprintf("%s#%d", name, i+1), block[1]})
+			inputs = append(inputs, input{name: fmt.Sprintf("%s#%d", name, i+1), text: block[1]})
 		}
 	}
 	return slices.DeleteFunc(inputs, func(in input) bool { return !untilField.MatchString(in.text) })
@@ -107,7 +126,7 @@ func randomInputs(ctx context.Context, o options) ([]input, error) {
 			return nil, fmt.Errorf("generating random clusters: %w", err)
 		}
 	}
-	inputs, err := inputsBelow(dir)
+	inputs, _, err := inputsBelow(dir)
 	for i := range inputs {
 		inputs[i].name = "random/" + filepath.Base(inputs[i].name)
 	}

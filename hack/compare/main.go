@@ -25,7 +25,8 @@ import (
 const usage = `Usage: hack/compare.sh [OPTIONS] OLD [NEW]
 
 Compares the simulator's results of the commit OLD with those of the commit NEW, or of the work tree. The inputs are the scenarios in the
-work tree, and random clusters. The exit status is 1 if a result differs, and 2 if the comparison has failed.
+work tree, and random clusters. The exit status is 1 if a result differs, and 2 if the comparison has failed or both sides refuse
+an input of -also.
 
 `
 
@@ -109,11 +110,15 @@ func compare(ctx context.Context, o options, out io.Writer) (equal bool, err err
 			return false, err
 		}
 	}
-	inputs, err := findInputs(ctx, o)
+	inputs, skipped, err := findInputs(ctx, o)
 	if err != nil {
 		return false, err
 	}
 	inputs = slices.DeleteFunc(inputs, func(in input) bool { return !o.only.MatchString(in.name) })
+	skipped = slices.DeleteFunc(skipped, func(name string) bool { return !o.only.MatchString(name) })
+	for _, name := range skipped {
+		fmt.Fprintf(out, "left out %s: %s\n", name, noUntil)
+	}
 	found := len(inputs)
 	if o.quick {
 		inputs = slices.DeleteFunc(inputs, sides[0].isKnownAsSlow)
@@ -127,5 +132,6 @@ func compare(ctx context.Context, o options, out io.Writer) (equal bool, err err
 		return false, err
 	}
 	r := report{out: out, options: o, names: [2]string{sides[0].name, sides[1].name}, dir: filepath.Join(o.repository, "out", "compare", "differences")}
+	r.notRun = len(skipped) + found - len(inputs)
 	return r.write(pairs)
 }

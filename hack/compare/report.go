@@ -26,6 +26,8 @@ type report struct {
 	names [2]string
 	// dir gets the scenario and both traces of each input that differs.
 	dir string
+	// notRun counts the files and inputs that were left out before the simulations.
+	notRun int
 }
 
 // differs also reports a crash on both sides: such an input was not compared.
@@ -38,9 +40,13 @@ func (r report) write(pairs []pair) (equal bool, err error) {
 		return false, err
 	}
 	var compared, different []pair
+	var refused []string
 	for _, p := range pairs {
 		if p.traces[0].Invalid { // a scenario may use a field that is newer than the old side
 			fmt.Fprintf(r.out, "left out %s: in %s it is %s\n", p.name, r.names[0], shorten(strings.ReplaceAll(p.traces[0].Lines[0], "\n", "; "), 0))
+			if p.also && p.traces[1].Invalid {
+				refused = append(refused, p.name)
+			}
 			continue
 		}
 		compared = append(compared, p)
@@ -66,7 +72,10 @@ func (r report) write(pairs []pair) (equal bool, err error) {
 		r.explain(different[0])
 	}
 	r.writeTimes(compared)
-	fmt.Fprintf(r.out, "%d of %d inputs differ\n", len(different), len(compared))
+	fmt.Fprintf(r.out, "%d of %d inputs differ, %d left out\n", len(different), len(compared), r.notRun+len(pairs)-len(compared))
+	if len(refused) > 0 {
+		return false, fmt.Errorf("-also: both sides refuse %s", strings.Join(refused, ", "))
+	}
 	return len(different) == 0, nil
 }
 
