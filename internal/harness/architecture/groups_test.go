@@ -1,6 +1,7 @@
 package architecture
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 )
@@ -12,8 +13,8 @@ type group struct {
 	outside []string
 }
 
-// groups are in order, from the lowest to the highest. A package may import its own group and the lower ones. CONTRIBUTING.md says what
-// belongs in each.
+// groups are in the order of the table in CONTRIBUTING.md, which says what belongs in each. A package may import its own group and the
+// earlier ones.
 var groups = []group{
 	{"internal/base", nil},
 	{"internal/model", []string{"api", "capacity"}},
@@ -38,14 +39,60 @@ func TestEachInternalPackageIsInAGroup(t *testing.T) {
 }
 
 // Unlike TestImportsAreAllowed, this test follows imports through other packages, and no entry of allowedImports can make an exception.
-func TestNoGroupDependsOnAHigherOne(t *testing.T) {
-	for _, p := range list(t, modulePath+"/internal/...") {
-		own := folder(p.ImportPath)
-		at := groupOf(own)
-		for _, dep := range p.Deps {
-			if at >= 0 && within(dep, modulePath) && groupOf(folder(dep)) > at {
-				t.Errorf("%s depends on %s, which is in a higher group", own, folder(dep))
+func TestNoGroupDependsOnALaterOne(t *testing.T) {
+	for _, fault := range importsOfLaterGroups(list(t, modulePath+"/...")) {
+		t.Error(fault)
+	}
+}
+
+func isInLaterGroup(to, own string) bool { return groupOf(own) >= 0 && groupOf(to) > groupOf(own) }
+
+// importsOfLaterGroups reports the first import of each path from a group to a later one.
+func importsOfLaterGroups(packages []goPackage) (faults []string) {
+	imports := map[string][]string{}
+	for _, p := range packages {
+		for _, i := range p.Imports {
+			if within(i, modulePath) {
+				imports[folder(p.ImportPath)] = append(imports[folder(p.ImportPath)], folder(i))
 			}
 		}
 	}
+	const advice = "move the code that it needs to its own or an earlier group, or move the package to a later one (see the table in CONTRIBUTING.md)"
+	for _, p := range packages {
+		own := folder(p.ImportPath)
+		if groupOf(own) < 0 {
+			continue
+		}
+		for _, to := range imports[own] {
+			switch later, found := laterDependency(own, to, imports); {
+			case !found:
+			case later == to:
+				faults = append(faults, fmt.Sprintf("%s imports %s, which is in a later group: %s", own, to, advice))
+			default:
+				faults = append(faults, fmt.Sprintf("%s imports %s, which depends on %s in a later group: %s", own, to, later, advice))
+			}
+		}
+	}
+	return faults
+}
+
+// laterDependency returns the nearest package of a later group that own reaches by importing first. It does not follow the imports of a
+// package in a group, because that package gets its own report.
+func laterDependency(own, first string, imports map[string][]string) (later string, found bool) {
+	reached := []string{first}
+	for at := 0; at < len(reached); at++ {
+		next := reached[at]
+		if isInLaterGroup(next, own) {
+			return next, true
+		}
+		if groupOf(next) >= 0 {
+			continue
+		}
+		for _, to := range imports[next] {
+			if !slices.Contains(reached, to) {
+				reached = append(reached, to)
+			}
+		}
+	}
+	return "", false
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"os/exec"
 	"path/filepath"
@@ -100,38 +101,91 @@ func TestImportsAreAllowed(t *testing.T) {
 		t.Fatalf("go list found only %d packages", len(packages))
 	}
 	for _, p := range packages {
-		own := folder(p.ImportPath)
-		rule, allowed := ruleFor(own)
-		if rule == "" {
-			t.Errorf("%s has no rule: move it into a group of internal/, or add it to allowedImports with the folders that it may import", own)
-			continue
+		for _, fault := range forbiddenImports(p) {
+			t.Error(fault)
 		}
-		check := func(imports []string, extra []string) {
-			for _, i := range imports {
-				if !strings.HasPrefix(i, modulePath) {
-					continue
-				}
-				to := folder(i)
-				switch {
-				case within(to, "cmd"):
-					t.Errorf("%s imports %s: nothing imports cmd", own, to)
-				case within(to, rule), anyWithin(to, allowed), anyWithin(to, extra):
-				default:
-					t.Errorf("%s imports %s: packages of %s may import %v only", own, to, rule, allowed)
-				}
-			}
+	}
+}
+
+func forbiddenImports(p goPackage) (faults []string) {
+	own := folder(p.ImportPath)
+	rule, allowed := ruleFor(own)
+	if rule == "" {
+		return []string{own + " has no rule: move it into a group of internal/, or add it to allowedImports with the folders that it may import"}
+	}
+	limit := fmt.Sprintf("packages of %s may import no other folder", rule)
+	if len(allowed) > 0 {
+		limit = fmt.Sprintf("packages of %s may import only %s", rule, strings.Join(allowed, ", "))
+	}
+	check := func(importer, imported string, extra []string, advice string) {
+		switch to := folder(imported); {
+		case !within(imported, modulePath):
+		case within(to, "cmd"):
+			faults = append(faults, fmt.Sprintf("%s imports %s: nothing imports cmd", importer, to))
+		case !within(to, rule) && !anyWithin(to, allowed) && !anyWithin(to, extra):
+			faults = append(faults, fmt.Sprintf("%s imports %s: %s", importer, to, advice))
 		}
-		check(p.Imports, nil)
-		check(p.TestImports, forTests)
-		check(p.XTestImports, forTests)
+	}
+	for _, i := range p.Imports {
+		if !isInLaterGroup(folder(i), own) { // TestNoGroupDependsOnALaterOne reports the others
+			check(own, i, nil, limit)
+		}
+	}
+	for _, i := range slices.Concat(p.TestImports, p.XTestImports) {
+		check("a test of "+own, i, forTests, limit+"; their tests may also import the list forTests in imports_test.go: "+strings.Join(forTests, ", "))
+	}
+	return faults
+}
+
+func TestAForbiddenImportIsReportedOnce(t *testing.T) {
+	others := []goPackage{
+		importing("internal/base/user", "internal/base/a"),
+		importing("internal/model/labels", "internal/model/names"),
+		importing("capacity", "internal/model/labels"),
+		importing("capacity/b", "capacity/c"),
+		importing("capacity/c", "internal/removal/drain", "internal/removal/brakes"),
+	}
+	for _, test := range []struct {
+		p    goPackage
+		want string
+	}{
+		{importing("internal/base/a", "internal/model/labels"), "internal/base/a imports internal/model/labels, which is in a later group: move"},
+		{importing("internal/model/a", "capacity/b"), "internal/model/a imports capacity/b, which depends on internal/removal/drain"},
+		{importing("internal/base/a", "api/fleet"), "internal/base may import no other folder"},
+		{goPackage{ImportPath: modulePath + "/internal/base/a", TestImports: []string{modulePath + "/internal/harness/chart"}}, "the list forTests"},
+		{goPackage{ImportPath: modulePath + "/internal/base/a", TestImports: []string{modulePath + "/internal/harness/builders"}}, ""},
+		{importing("internal/model/a", "capacity", "internal/base/a"), ""},
+	} {
+		got := append(forbiddenImports(test.p), importsOfLaterGroups(append(others, test.p))...)
+		checkOneFault(t, got, test.want)
+	}
+}
+
+// importing returns a package that imports some folders of the module.
+func importing(own string, folders ...string) goPackage {
+	p := goPackage{ImportPath: modulePath + "/" + own}
+	for _, f := range folders {
+		p.Imports = append(p.Imports, modulePath+"/"+f)
+	}
+	return p
+}
+
+// checkOneFault expects one fault that contains want, or none if want is empty.
+func checkOneFault(t *testing.T, got []string, want string) {
+	t.Helper()
+	if want == "" && len(got) > 0 {
+		t.Errorf("got %q, want no fault", got)
+	}
+	if want != "" && (len(got) != 1 || !strings.Contains(got[0], want)) {
+		t.Errorf("got %q, want one fault with %q", got, want)
 	}
 }
 
 func ruleFor(own string) (rule string, allowed []string) {
 	if at := groupOf(own); at >= 0 {
 		rule, allowed = groups[at].folder, slices.Clone(groups[at].outside)
-		for _, lower := range groups[:at] {
-			allowed = append(allowed, lower.folder)
+		for _, earlier := range groups[:at] {
+			allowed = append(allowed, earlier.folder)
 		}
 	}
 	for r, a := range allowedImports {
