@@ -4,7 +4,8 @@
 // Start reading at Engine, then pass.go and cluster.go. This package makes the passes and acts on their plans: it launches machines (launch.go),
 // removes them (surplus.go, replace.go, reclaims.go, brakes.go), and divides the stock among clusters (contest.go, preempt.go, reservations.go).
 //
-// The packages in its folders never import it. Each uses only packages that are earlier in this list:
+// The packages in its folders never import it. Each uses only packages that are earlier in this list, which a test in
+// internal/harness/architecture reads:
 //
 //   - times, lazymap: functions for times and maps
 //   - offering, stock: what the provider offers, and how much of it is used
