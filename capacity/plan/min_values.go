@@ -90,7 +90,7 @@ func meetMinValues(p *model.Placement) (changed bool) {
 			p.DropEmpty()
 			return found
 		}
-		if p.Improve(model.Revision{Removes: []*model.Host{h}, Pack: pack, Guards: []model.Guard{p.BreaksNoRule()}}) {
+		if p.Improve(model.Revision{Removes: []*model.Host{h}, Pack: pack, Guards: []model.Guard{p.KeepsRulesBetweenPods()}}) {
 			changed = true
 		}
 	}

@@ -90,7 +90,9 @@ func (p *placer) enlarge(i int, d *model.Demand, want int32, w model.Where) (pla
 // largerPool returns the cheapest pool for the pods of a leaving host and one more of d; nil if there is none.
 func largerPool(p *model.Placement, h *model.Host, d *model.Demand) *model.Pool {
 	draft := model.NewHost(h.Pool)
-	draft.Loads = slices.Clone(h.Loads)
+	for _, l := range h.Loads {
+		draft.Put(l.Demand, l.Pods)
+	}
 	draft.Put(d, 1)
 	draft.Tier = 0 // a node of a lower tier is better than none
 	pl := cheapestPool(p, draft, arith.MaxCost)

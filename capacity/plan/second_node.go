@@ -26,7 +26,7 @@ func addSecondNodes(p *placer) {
 		}
 		return divided
 	}
-	p.Improve(model.Revision{Pack: pass, Guards: []model.Guard{p.BreaksNoRule()}})
+	p.Improve(model.Revision{Pack: pass, Guards: []model.Guard{p.KeepsRulesBetweenPods()}})
 }
 
 // startsApart reports whether all pods of a demand are pending, and more than its rule by host name wants on one node.

@@ -87,7 +87,7 @@ func spreadSpot(p *model.Placement) (changed bool) {
 			changed = leaveCrowdedPools(p, anyZone)
 			return true
 		}
-		if p.Improve(model.Revision{Pack: pass, Guards: []model.Guard{p.BreaksNoRule()}}) {
+		if p.Improve(model.Revision{Pack: pass, Guards: []model.Guard{p.KeepsRulesBetweenPods()}}) {
 			return changed
 		}
 	}

@@ -116,8 +116,10 @@ func (s shortage) obstacle(pl *model.Pool) obstacle {
 		return s.tooLarge(pl)
 	case model.CheckExclusions:
 		o.why = fmt.Sprintf("the scheduler's filters reject new nodes of all offerings that fit, such as %s in %s", name, pl.Domain)
-	default:
+	case 0:
 		o.rule = noStock
+	default:
+		o.why = fmt.Sprintf("no offering admits the pods, such as %s", name)
 	}
 	return o
 }

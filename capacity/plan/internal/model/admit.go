@@ -1,6 +1,9 @@
 package model
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+)
 
 // Check is a rule that may keep pods off a node, or a set of such rules.
 type Check uint16
@@ -42,8 +45,8 @@ const (
 	// ForRunningPods is for pods that the scheduler has bound already.
 	ForRunningPods = NodeSelection | CheckResources | CheckCordon
 	// ForNewPods is for pods that the scheduler still has to bind.
-	ForNewPods = ForRunningPods | CheckPorts | CheckExclusions | CheckSetAside | BetweenPods | CheckSetbacks | CheckSpread
-	// ForAnyNode is what holds for all nodes of a shape, wherever the other pods are.
+	ForNewPods = ForRunningPods | ForAnyNode | CheckPorts | CheckSetAside | BetweenPods | CheckSetbacks | CheckSpread
+	// ForAnyNode is what holds on a node, whatever the other nodes have. Improve checks it for each pod that a packer places.
 	ForAnyNode = NodeSelection | CheckExclusions | CheckResources
 	// ForEmptyNode is ForAnyNode for the pods of one demand on a node without others.
 	ForEmptyNode = ForAnyNode | CheckPorts | CheckOnePerNode
@@ -104,8 +107,10 @@ func (p *Placement) limitOf(rule Check, h *Host, d *Demand, skews []*Skew) int32
 		return noneIf(h.Shape.repels(d))
 	case CheckSetbacks:
 		return p.expectedOn(h, d)
-	default:
+	case CheckSpread:
 		return slackOn(h, skews)
+	default:
+		panic(fmt.Sprintf("the rule %b has no limit", rule))
 	}
 }
 

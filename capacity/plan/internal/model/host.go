@@ -65,6 +65,8 @@ type Host struct {
 	Loads []Load
 	Pods  int64
 	Marks
+	// planned: it is part of a placement. Other hosts are drafts.
+	planned bool
 }
 
 // Marks is what the phases of a plan have decided about a host. They are changed only with the function Assign.
@@ -96,7 +98,7 @@ type Marks struct {
 	NoHeadroom bool
 }
 
-// NewHost returns a node of the pool that is not part of the plan yet.
+// NewHost returns a draft: a node of the pool that is not part of the plan.
 func NewHost(pl *Pool) *Host {
 	return &Host{Node: Node{Pool: pl, Zone: pl.Zone, Shape: pl.Shape, Cost: pl.Cost, Tier: pl.Tier, Prepaid: pl.Prepaid}, Free: slices.Clone(pl.Shape.Room)}
 }
@@ -116,28 +118,41 @@ type HostLoad struct {
 	Load
 }
 
-// Put adds n pods of d; a negative n removes them. Only placement may call it for a host that is part of the plan.
+// Put adds n pods of d to a draft; a negative n removes them. For a host of the plan, call Placement.Place.
 func (h *Host) Put(d *Demand, n int32) {
-	Take(h.Free, d, n)
-	h.Pods += int64(n)
-	if i := h.positionOf(d); i < 0 {
-		h.Loads = append(h.Loads, Load{d, n})
-	} else if h.Loads[i].Pods += n; h.Loads[i].Pods == 0 {
-		h.Loads = slices.Delete(h.Loads, int(i), int(i)+1)
+	if h.planned {
+		panic("Put on a host of the plan, which Try could not undo")
 	}
+	h.put(d, n)
 }
 
-// positionOf returns the index of the load of d; -1 if there is none.
-func (h *Host) positionOf(d *Demand) int32 {
-	return int32(slices.IndexFunc(h.Loads, func(l Load) bool { return l.Demand == d }))
+func (h *Host) put(d *Demand, n int32) {
+	Take(h.Free, d, n)
+	h.Pods += int64(n)
+	h.Loads = addLoad(h.Loads, Load{d, n})
+}
+
+// addLoad adds pods to the load of their demand. It deletes a load that has no pods then.
+func addLoad(loads []Load, more Load) []Load {
+	i := slices.IndexFunc(loads, func(l Load) bool { return l.Demand == more.Demand })
+	if i < 0 {
+		return append(loads, more)
+	}
+	loads[i].Pods += more.Pods
+	if loads[i].Pods == 0 {
+		return slices.Delete(loads, i, i+1)
+	}
+	return loads
 }
 
 // returned reports whether the plan had added the node, and has given it back to the stock.
 func (h *Host) returned() bool { return h.Added() && h.Leaving }
 
-// WithoutSpareRoom returns a copy of the host that is not part of the plan, and keeps no room free.
+// WithoutSpareRoom returns a draft with the host's pods that keeps no room free.
 func (h *Host) WithoutSpareRoom() *Host {
 	draft := *h
+	draft.planned = false
+	draft.Loads = slices.Clone(h.Loads)
 	draft.Free = slices.Clone(h.Shape.Room)
 	for _, l := range h.Loads {
 		Take(draft.Free, l.Demand, l.Pods)

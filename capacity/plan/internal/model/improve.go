@@ -18,8 +18,8 @@ type Revision struct {
 // Guard reports whether a revision has kept a rule. One that compares with the plan before has to be created before the revision is made.
 type Guard func(Outcome) bool
 
-// Improve makes a revision if the pods of the removed hosts get other places, the result is better, and all guards accept it. Otherwise it
-// changes nothing. A packer may call it for parts of its own work.
+// Improve makes a revision if the pods of the removed hosts get other places, the result is better and feasible, and all guards accept it.
+// Otherwise it changes nothing. A packer may call it for parts of its own work.
 //
 // Removed hosts that the plan has added stay among the hosts until DropEmpty is called, so that the indexes of the others do not change.
 func (p *Placement) Improve(r Revision) bool {
@@ -32,11 +32,11 @@ func (p *Placement) Improve(r Revision) bool {
 			return false
 		}
 		result := Outcome{p.Tried()}
-		// Guards take more time than the comparison.
+		// The checks take more time than the comparison.
 		if r.Better != nil && !r.Better(result) {
 			return false
 		}
-		return !slices.ContainsFunc(r.Guards, func(keeps Guard) bool { return !keeps(result) })
+		return p.feasible(result) && !slices.ContainsFunc(r.Guards, func(keeps Guard) bool { return !keeps(result) })
 	})
 }
 

@@ -51,6 +51,40 @@ func TestARevisionIsKeptOnlyIfEveryCheckPasses(t *testing.T) {
 	}
 }
 
+func TestAProposalThatIsNotFeasibleIsRefused(t *testing.T) {
+	inZoneA := func(p *capacity.Profile) {
+		p.Requirements = []capacity.Requirement{{Key: zoneKey, Operator: capacity.OperatorIn, Values: []string{"a"}}}
+	}
+	for name, test := range map[string]struct {
+		pods    int32
+		pool    int
+		prepare func(*Placement)
+		kept    bool
+	}{
+		"a node for all pods": {pods: 2, kept: true},
+		"too little room":     {pods: 3},
+		"a wrong zone":        {pods: 2, pool: 1},
+		"no stock":            {pods: 2, prepare: func(p *Placement) { p.RaiseStock(p.Pools[0], -100) }},
+		"a limit":             {pods: 2, prepare: func(p *Placement) { p.RaiseLimit(0, -999.95) }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := cluster{needs: []capacity.Need{need("web", inZoneA)}}.placement()
+			d, hosts := p.Demands[0], []*Host{p.Add(p.Pools[0]), p.Add(p.Pools[0])}
+			draft := NewHost(p.Pools[test.pool])
+			for _, h := range hosts {
+				p.Place(h, d, test.pods)
+				draft.Put(d, test.pods)
+			}
+			if test.prepare != nil {
+				test.prepare(p)
+			}
+			if kept := p.Improve(p.Replacing(hosts, func() []*Host { return []*Host{draft} })); kept != test.kept {
+				t.Errorf("kept: %t, want %t", kept, test.kept)
+			}
+		})
+	}
+}
+
 func TestAnOutcomeTellsNewNodesFromEmptyMachinesThatGetPods(t *testing.T) {
 	p := cluster{needs: []capacity.Need{need("web", nil)}}.placement()
 	d, busy, empty := p.Demands[0], p.Hosts[0], p.Hosts[1]

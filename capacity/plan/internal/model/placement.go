@@ -44,7 +44,7 @@ func NewPlacement(in *Problem) *Placement {
 		tallies: make([]Tally, len(in.Demands)), inDomain: map[domainOf]int32{}, members: map[*Unit]map[string]int32{},
 	}
 	for _, n := range p.Machines {
-		p.Hosts = append(p.Hosts, &Host{Node: n, Free: slices.Clone(n.Shape.Room)})
+		p.Hosts = append(p.Hosts, &Host{Node: n, Free: slices.Clone(n.Shape.Room), planned: true})
 		p.InZone[n.Zone]++
 	}
 	for _, pl := range p.AllPools {
@@ -79,7 +79,7 @@ func (p *Placement) Place(h *Host, d *Demand, n int32) {
 }
 
 func (p *Placement) count(h *Host, d *Demand, n int32) {
-	h.Put(d, n)
+	h.put(d, n)
 	t := p.TallyOf(d)
 	t.Placed += n
 	for _, key := range d.DomainKeys {
@@ -161,10 +161,17 @@ func (p *Placement) KeepFree(h *Host, part float64) {
 	Assign(p, &h.Free, free)
 }
 
+// launch buys a node of the pool. The caller puts it among the hosts.
+func (p *Placement) launch(pl *Pool) *Host {
+	h := NewHost(pl)
+	h.planned = true
+	p.Buy(1, h)
+	return h
+}
+
 // Add adds a node of the pool to the plan.
 func (p *Placement) Add(pl *Pool) *Host {
-	h := NewHost(pl)
-	p.Buy(1, h)
+	h := p.launch(pl)
 	p.Hosts = append(p.Hosts, h)
 	return h
 }
@@ -182,10 +189,9 @@ func (p *Placement) Substitute(i int, pl *Pool) bool {
 	if pl == nil {
 		return false
 	}
-	old, h := p.Hosts[i], NewHost(pl)
+	old, h := p.Hosts[i], p.launch(pl)
 	h.Keeps = old.Keeps
 	Assign(p, &p.Hosts[i], h)
-	p.Buy(1, h)
 	p.PlaceLoads(h, p.Empty(old))
 	return true
 }

@@ -8,8 +8,8 @@ func (p *Placement) Verify() (changed bool) {
 	return p.Ruled && p.Surveyed() && removeForbidden(p, func(d *Demand) bool { return d.Unit.MinCount == 0 })
 }
 
-// BreaksNoRule guards that Verify finds no forbidden place after pods have moved.
-func (p *Placement) BreaksNoRule() Guard {
+// KeepsRulesBetweenPods guards that Verify finds no forbidden place after pods have moved.
+func (p *Placement) KeepsRulesBetweenPods() Guard {
 	return func(o Outcome) bool { return !o.movesPods() || !p.Verify() }
 }
 
