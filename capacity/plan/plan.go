@@ -62,7 +62,7 @@ func (p *planner) placePods() {
 	serveSparing(p)
 }
 
-// packNewNodes replaces the new nodes by cheaper ones for the same pods.
+// packNewNodes replaces the new nodes by a set that suits the scheduler and the pods' rules.
 func (p *planner) packNewNodes() {
 	evenly := func() bool { return packers.UseOneOffering(p.Placement) }
 	if p.IgnoresPlans && p.Improve(model.Revision{Pack: evenly, Guards: []model.Guard{p.KeepsReplacedWidths()}}) {

@@ -54,17 +54,20 @@ func (p *planner) placeTogether(u *model.Unit) {
 // moveOpenSet moves a group without a minimum, of which no member runs, to a domain with room for more of it. The first
 // roll-up may have had only a part of the group, and there may be new offerings.
 func (p *planner) moveOpenSet(u *model.Unit, domains map[string]model.Where) bool {
-	return u.MinCount == 0 && !p.Runs(u) && p.moveUnit(u, domains, p.Placed(u)+1)
+	place := func(w model.Where) bool {
+		p.placeAll(u, w)
+		return true
+	}
+	return u.MinCount == 0 && !p.Runs(u) && p.moveUnit(u, domains, p.Placed(u)+1, place)
 }
 
-// moveUnit moves a unit to its best domain, if that has room for at least least members and the guards accept it.
-func (p *planner) moveUnit(u *model.Unit, domains map[string]model.Where, least int32, guards ...model.Guard) bool {
-	pass := func() bool {
+// moveUnit takes a unit off its hosts, and calls place with its best domain, if that has room for at least least members.
+func (p *planner) moveUnit(u *model.Unit, domains map[string]model.Where, least int32, place func(model.Where) bool) bool {
+	return p.Improve(model.Revision{Pack: func() bool {
 		p.Withdraw(u, model.EveryHost)
 		best := p.bestDomain(u, domains)
-		return best.placed >= least && p.placeAll(u, best.Where) >= least
-	}
-	return p.Improve(model.Revision{Pack: pass, Guards: guards})
+		return best.placed >= least && place(best.Where)
+	}})
 }
 
 // moveBooked moves a gang that only seems to run to a domain with room for all of it. Requests without pods are not pending either, so only a
@@ -78,11 +81,11 @@ func (p *planner) moveBooked(u *model.Unit, domains map[string]model.Where) bool
 		}
 		surveyed = surveyed && (known || !h.Active() || h.MembersOf(u) == 0)
 	}
-	noneRuns := func(model.Outcome) bool {
+	place := func(w model.Where) bool {
 		p.plan.NeedsStanding = p.plan.NeedsStanding || !surveyed
-		return surveyed
+		return surveyed && p.placeAll(u, w) == u.Total
 	}
-	return p.moveUnit(u, domains, u.Total, noneRuns)
+	return p.moveUnit(u, domains, u.Total, place)
 }
 
 // sharedDomains returns the domains that the unit could share, by the values of its topology keys.

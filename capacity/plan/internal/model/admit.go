@@ -53,7 +53,7 @@ const (
 )
 
 // Admits returns how many more pods of d the host may get under a set of rules. If that is none, it also returns the first rule that
-// refuses them. It is the planner's only model of the scheduler's filters, and changes nothing.
+// refuses them. It is the planner's model of the scheduler's filters, and changes nothing.
 //
 // The state of a spread constraint takes a visit of each host to compute, so callers keep it, and pass it as skews.
 func (p *Placement) Admits(h *Host, d *Demand, rules Check, skews ...*Skew) (pods int32, refusedBy Check) {
@@ -138,7 +138,7 @@ func (p *Placement) Room(h *Host, d *Demand, rules Check, skews ...*Skew) int32 
 	return pods
 }
 
-// RoomOnNew is room for a node of the shape that has no pods.
+// RoomOnNew is Room for a node of the shape that has no pods.
 func (p *Placement) RoomOnNew(sh *Shape, d *Demand, rules Check) int32 {
 	return p.Room(&Host{Node: Node{Shape: sh}, Free: sh.Room}, d, rules)
 }

@@ -76,7 +76,9 @@ func (p *Placement) ChangingPool(i int, choose func() *Pool) Revision {
 // they return to the stock afterwards.
 func (p *Placement) Drafting(without []*Host, pack func()) {
 	p.Suppose(func() {
-		p.Buy(-1, without...)
+		for _, h := range without {
+			p.leave(h)
+		}
 		pack()
 	})
 }

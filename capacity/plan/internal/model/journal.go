@@ -25,7 +25,8 @@ type Change struct {
 	revert func()
 }
 
-// Try undoes the changes of attempt if it returns false, and returns its result. Calls may be nested. The budget stays spent.
+// Try undoes the changes of attempt if it returns false, and returns its result. Calls may be nested. The budget stays spent, and a host
+// that was emptied lists its loads in the reverse order afterwards.
 func (p *Placement) Try(attempt func() bool) bool {
 	j := &p.journal
 	start, limits, hosts := len(j.changes), len(j.limits), p.Hosts

@@ -14,9 +14,9 @@ type Machine struct {
 	Labels                                         map[string]string
 	State                                          MachineState
 	Settled, Reused, Unschedulable, ReclaimRefused bool
-	// Planned are the pods that the last plan had here, and running those of the survey, by need.
+	// Planned are the pods that the last plan had here, and Running those of the survey, by need.
 	Planned, Running map[string]int32
-	// Surveyed: running is known.
+	// Surveyed: Running is known.
 	Surveyed bool
 }
 

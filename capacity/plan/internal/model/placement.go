@@ -184,12 +184,13 @@ func (p *Placement) leave(h *Host) {
 	Assign(p, &h.Leaving, true)
 }
 
-// Substitute puts a new node of the pool in the place of the leaving host with index i, and moves the pods there. It returns false if the pool is nil.
+// Substitute puts a new node of the pool in the place of the added host with index i, and moves the pods there. It returns false if the pool is nil.
 func (p *Placement) Substitute(i int, pl *Pool) bool {
 	if pl == nil {
 		return false
 	}
 	old, h := p.Hosts[i], p.launch(pl)
+	p.leave(old)
 	h.Keeps = old.Keeps
 	Assign(p, &p.Hosts[i], h)
 	p.PlaceLoads(h, p.Empty(old))

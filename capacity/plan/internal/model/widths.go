@@ -67,7 +67,8 @@ func (p *Placement) KeepsAllWidths() Guard {
 	return p.KeepsWidths(loads)
 }
 
-// KeepsReplacedWidths guards that a revision of added hosts does not undo replaceWidths. Each plan would then launch a further node in vain.
+// KeepsReplacedWidths guards that a revision of added hosts takes no zone or second node from the pods of replaced machines.
+// Each plan would then launch a further node in vain.
 func (p *Placement) KeepsReplacedWidths() Guard {
 	if len(p.Replaced) == 0 {
 		return p.KeepsWidths(nil)

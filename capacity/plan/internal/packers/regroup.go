@@ -9,7 +9,7 @@ import (
 	"github.com/drover-sh/drover/capacity/plan/internal/model"
 )
 
-// serve launches nodes for one demand at a time. With rules between pods, that gives each pod a small node. The step in this file replaces
+// A plan first launches nodes for one demand at a time. With rules between pods, that gives each pod a small node. The step in this file replaces
 // those nodes by a set that all demands share. See docs/design/sets-of-nodes.md.
 
 const (
