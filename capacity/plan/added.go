@@ -47,15 +47,16 @@ func promoteAddedHosts(p *placer) {
 		return true
 	}
 	for _, h := range p.AddedHosts() {
-		if mayBePromoted(p.Placement, h) {
-			p.Improve(model.Revision{Removes: []*model.Host{h}, Pack: func() bool { return promote(h) }})
+		if h.Pods > 0 && h.Tier < p.Tiers-1 {
+			pack := func() bool { return mayBePromoted(p.Placement, h) && promote(h) }
+			p.Improve(model.Revision{Removes: []*model.Host{h}, Pack: pack})
 		}
 	}
 }
 
 func mayBePromoted(p *model.Placement, h *model.Host) bool {
 	stays := func(l model.Load) bool { return !p.Interchangeable(l.Demand) || p.TierFor(h, l) == h.Tier }
-	return h.Pods > 0 && !slices.ContainsFunc(h.Loads, stays)
+	return !slices.ContainsFunc(h.Loads, stays)
 }
 
 // movableShare is how full a new node may be for emptyAddedHosts to try it. The pods of fuller nodes rarely fit on others.

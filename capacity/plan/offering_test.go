@@ -195,14 +195,16 @@ func TestHigherWeightsComeFirst(t *testing.T) {
 // The node that is replaced is not launched, so it does not count for the limit.
 func TestAHigherWeightComesFirstAtALimitOfNodes(t *testing.T) {
 	offerings := []capacity.Offering{weighted(cpuOffering("high", 4, 4, 3)), cpuOffering("medium", 8, 8, 3), cpuOffering("large", 16, 16, 3)}
-	needs := []capacity.Need{podsOf("a", 4, 3), podsOf("b", 3, 4)}
-	p := plan.Make(offerings, &plan.Cluster{Needs: needs, Limits: []plan.Limit{{Unit: plan.UnitMachines, Left: 3}}})
-	var got []string
-	for _, l := range p.Launches {
-		got = append(got, l.Offering)
-	}
-	if want := []string{"high", "high", "large"}; !slices.Equal(got, want) {
-		t.Errorf("launches %v, want %v", got, want)
+	for limit, want := range map[int32][]string{3: {"high", "high", "large"}, 4: {"high", "high", "high", "large"}} {
+		needs := []capacity.Need{podsOf("a", 4, 3), podsOf("b", limit, 4)}
+		p := plan.Make(offerings, &plan.Cluster{Needs: needs, Limits: []plan.Limit{{Unit: plan.UnitMachines, Left: float64(limit)}}})
+		var got []string
+		for _, l := range p.Launches {
+			got = append(got, l.Offering)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("a limit of %d: launches %v, want %v", limit, got, want)
+		}
 	}
 }
 
