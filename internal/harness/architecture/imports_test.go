@@ -19,6 +19,7 @@ const modulePath = "github.com/drover-sh/drover"
 type goPackage struct {
 	ImportPath   string
 	Dir          string
+	Export       string
 	GoFiles      []string
 	Imports      []string
 	TestImports  []string
@@ -209,7 +210,7 @@ func anyWithin(path string, dirs []string) bool {
 
 func list(t *testing.T, args ...string) []goPackage {
 	t.Helper()
-	out := run(t, repositoryRoot(t), nil, "go", append([]string{"list", "-json=ImportPath,Dir,GoFiles,Imports,TestImports,XTestImports,Deps"}, args...)...)
+	out := run(t, repositoryRoot(t), nil, "go", append([]string{"list", "-json=ImportPath,Dir,Export,GoFiles,Imports,TestImports,XTestImports,Deps"}, args...)...)
 	var packages []goPackage
 	for dec := json.NewDecoder(bytes.NewReader(out)); ; {
 		var p goPackage

@@ -1,0 +1,215 @@
+package architecture
+
+import (
+	"fmt"
+	"go/ast"
+	"go/importer"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"testing"
+)
+
+const planModel = modulePath + "/capacity/plan/internal/model"
+
+var (
+	// passes are the packages that change a placement.
+	passes = []string{modulePath + "/capacity/plan", modulePath + "/capacity/plan/internal/packers"}
+	// journaled are the types of the model whose changes Try has to undo.
+	journaled = []string{"Host", "Marks", "Placement", "Tally", "Setbacks"}
+	// notJournaled are types that a placement points to, but that are no part of it.
+	notJournaled = []string{"Problem", "Demand", "Pool"}
+	// draftWrite is the only exception: largerPool changes a host that is in no placement.
+	draftWrite = regexp.MustCompile(`node_limit\.go:[\d:]+ the write to draft\.Tier `)
+)
+
+// The test sees assignments, ++ and --. It does not see a write by a function such as delete, or through a variable that has got a
+// field's slice, map or address.
+func TestPassesChangeAPlacementOnlyThroughTheJournal(t *testing.T) {
+	c := newTypeChecker(t)
+	for _, p := range list(t, passes...) {
+		var files []*ast.File
+		for _, name := range p.GoFiles {
+			files = append(files, c.parse(t, filepath.Join(p.Dir, name), nil))
+		}
+		for _, write := range c.directWrites(t, p.ImportPath, files...) {
+			if !draftWrite.MatchString(write) {
+				t.Errorf("%s, which Try cannot undo: use model.Assign or a method of the placement", write)
+			}
+		}
+	}
+}
+
+func TestDirectWritesToAPlacementAreFound(t *testing.T) {
+	const source = `package pass
+import "` + planModel + `"
+type alias = model.Host
+type pass struct{ *model.Placement; count int }
+type other struct{ Pods int; Hosts []*model.Host; host *model.Host }
+func _(p *model.Placement, h *model.Host, d *model.Demand, a *alias, s *pass, o *other) { %s }`
+	c := newTypeChecker(t)
+	for statement, want := range map[string]string{
+		"h.Marks = model.Marks{}":              "Host.Marks",
+		"h.Pods++":                             "Host.Pods",
+		"h.Free[0] -= 1":                       "Host.Free",
+		"h.Loads = nil":                        "Host.Loads",
+		"h.Loads[0].Pods--":                    "Host.Loads",
+		"h.Loads[1:][0].Demand = d":            "Host.Loads",
+		"h.Pool = nil":                         "Host.Node",
+		"h.Fixed = true":                       "Marks.Fixed",
+		"h.Full[0] = d":                        "Marks.Full",
+		"*h = model.Host{}":                    "Host",
+		"_, ((*h).Pods) = 1, 2":                "Host.Pods",
+		"for h.Pods = range int64(2) {}":       "Host.Pods",
+		"func() { a.Pods++ }()":                "Host.Pods",
+		"o.host.Pods++":                        "Host.Pods",
+		"p.Hosts[0] = h":                       "Placement.Hosts",
+		"p.Problem = nil":                      "Placement.Problem",
+		"s.Stock[0]--":                         "Placement.Stock",
+		`p.TallyOf(d).Counts["a"]["b"]++`:      "Tally.Counts",
+		"p.TallyOf(d).Pools = nil":             "Setbacks.Pools",
+		"*p.TallyOf(d).Need = model.Setback{}": "Setbacks.Need",
+
+		"p.Effort--":                   "",
+		"s.Budget.Visits = 0":          "",
+		"p.Budget = model.Budget{}":    "",
+		"p.Pools = nil":                "",
+		"p.Problem.Pools[0] = nil":     "",
+		"h.Pool.Index++":               "",
+		"*h.Pool = model.Pool{}":       "",
+		"h.Loads[0].Demand.Index = 1":  "",
+		"h = p.Hosts[0]":               "",
+		"n := h.Pods; n++":             "",
+		"o.Pods++":                     "",
+		"o.Hosts[h.Pods] = h":          "",
+		"s.count++":                    "",
+		"s.Placement = p":              "",
+		"for _, h = range p.Hosts {}":  "",
+		"_ = model.Host{Pods: h.Pods}": "",
+	} {
+		t.Run(statement, func(t *testing.T) {
+			checkOneFault(t, c.directWrites(t, "pass", c.parse(t, "pass.go", fmt.Sprintf(source, statement))), want)
+		})
+	}
+}
+
+// typeChecker checks source code that imports what the passes import.
+type typeChecker struct {
+	positions *token.FileSet
+	config    types.Config
+}
+
+func newTypeChecker(t *testing.T) *typeChecker {
+	t.Helper()
+	exports := map[string]string{}
+	for _, p := range list(t, append([]string{"-export", "-deps"}, passes...)...) {
+		exports[p.ImportPath] = p.Export
+	}
+	positions := token.NewFileSet()
+	open := func(path string) (io.ReadCloser, error) { return os.Open(exports[path]) }
+	return &typeChecker{positions, types.Config{Importer: importer.ForCompiler(positions, "gc", open)}}
+}
+
+func (c *typeChecker) parse(t *testing.T, path string, source any) *ast.File {
+	t.Helper()
+	file, err := parser.ParseFile(c.positions, path, source, parser.SkipObjectResolution)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return file
+}
+
+// directWrites describes each write to a journaled type in the files of a package.
+func (c *typeChecker) directWrites(t *testing.T, importPath string, files ...*ast.File) (writes []string) {
+	t.Helper()
+	info := &types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Selections: map[*ast.SelectorExpr]*types.Selection{}}
+	if _, err := c.config.Check(importPath, c.positions, files, info); err != nil {
+		t.Fatal(err)
+	}
+	for _, file := range files {
+		for node := range ast.Preorder(file) {
+			for _, target := range targetsOf(node) {
+				if part, found := journaledPart(stepsTo(target, info)); found {
+					writes = append(writes, fmt.Sprintf("%s: the write to %s changes model.%s", c.positions.Position(target.Pos()), types.ExprString(target), part))
+				}
+			}
+		}
+	}
+	return writes
+}
+
+func targetsOf(node ast.Node) []ast.Expr {
+	switch statement := node.(type) {
+	case *ast.AssignStmt:
+		return statement.Lhs
+	case *ast.IncDecStmt:
+		return []ast.Expr{statement.X}
+	case *ast.RangeStmt:
+		return []ast.Expr{statement.Key, statement.Value}
+	}
+	return nil
+}
+
+// step leads from a value to one of its fields, or from a pointer to all that it points to.
+type step struct {
+	from types.Type
+	// suffix is the field with a dot before it. It is empty for *pointer.
+	suffix string
+}
+
+// stepsTo returns the steps from a variable or a call to the target, also those through embedded fields.
+func stepsTo(target ast.Expr, info *types.Info) []step {
+	switch e := ast.Unparen(target).(type) {
+	case *ast.IndexExpr:
+		return stepsTo(e.X, info)
+	case *ast.SliceExpr:
+		return stepsTo(e.X, info)
+	case *ast.StarExpr:
+		return append(stepsTo(e.X, info), step{from: info.TypeOf(e.X)})
+	case *ast.SelectorExpr:
+		selection := info.Selections[e]
+		if selection == nil { // a variable of another package
+			return nil
+		}
+		steps := stepsTo(e.X, info)
+		from := selection.Recv()
+		for _, index := range selection.Index() {
+			owner, _ := dereference(from)
+			field := owner.Underlying().(*types.Struct).Field(index)
+			steps = append(steps, step{from, "." + field.Name()})
+			from = field.Type()
+		}
+		return steps
+	}
+	return nil
+}
+
+// journaledPart returns the last field of a journaled type that the steps go through.
+func journaledPart(steps []step) (part string, found bool) {
+	for _, s := range steps {
+		owner, isPointer := dereference(s.from)
+		named, isNamed := types.Unalias(owner).(*types.Named)
+		if !isNamed || named.Obj().Pkg() == nil || named.Obj().Pkg().Path() != planModel {
+			continue
+		}
+		switch name := named.Obj().Name(); {
+		case name+s.suffix == "Placement.Budget", isPointer && slices.Contains(notJournaled, name):
+			return "", false
+		case slices.Contains(journaled, name):
+			part, found = name+s.suffix, true
+		}
+	}
+	return part, found
+}
+
+func dereference(t types.Type) (element types.Type, isPointer bool) {
+	if pointer, is := t.Underlying().(*types.Pointer); is {
+		return pointer.Elem(), true
+	}
+	return t, false
+}
