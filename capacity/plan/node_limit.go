@@ -89,12 +89,13 @@ func (p *placer) enlarge(i int, d *model.Demand, want int32, w model.Where) (pla
 
 // largerPool returns the cheapest pool for the pods of a leaving host and one more of d; nil if there is none.
 func largerPool(p *model.Placement, h *model.Host, d *model.Demand) *model.Pool {
-	draft := model.NewHost(h.Pool)
+	node := h.Node
+	node.Tier = 0 // a node of a lower tier is better than none
+	draft := &model.Host{Node: node, Free: slices.Clone(h.Shape.Room)}
 	for _, l := range h.Loads {
 		draft.Put(l.Demand, l.Pods)
 	}
 	draft.Put(d, 1)
-	draft.Tier = 0 // a node of a lower tier is better than none
 	pl := cheapestPool(p, draft, arith.MaxCost)
 	if pl != nil && pl.Occupied != nil {
 		return nil

@@ -81,7 +81,7 @@ func (s shortage) explain() (why, nearest string) {
 }
 
 // noStock is the obstacle of a pool whose nodes admit the pods. It comes after all rules.
-const noStock = model.Check(math.MaxUint16)
+const noStock = model.Check(math.MaxUint32)
 
 // obstacle is the first rule that a pool fails, and by how much.
 type obstacle struct {

@@ -10,7 +10,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"testing"
 )
@@ -24,8 +23,6 @@ var (
 	journaled = []string{"Host", "Marks", "Placement", "Tally", "Setbacks"}
 	// notJournaled are types that a placement points to, but that are no part of it.
 	notJournaled = []string{"Problem", "Demand", "Pool"}
-	// draftWrite is the only exception: largerPool changes a host that is in no placement.
-	draftWrite = regexp.MustCompile(`node_limit\.go:[\d:]+ the write to draft\.Tier `)
 )
 
 // The test sees assignments, ++ and --. It does not see a write by a function such as delete, or through a variable that has got a
@@ -38,9 +35,7 @@ func TestPassesChangeAPlacementOnlyThroughTheJournal(t *testing.T) {
 			files = append(files, c.parse(t, filepath.Join(p.Dir, name), nil))
 		}
 		for _, write := range c.directWrites(t, p.ImportPath, files...) {
-			if !draftWrite.MatchString(write) {
-				t.Errorf("%s, which Try cannot undo: use model.Assign or a method of the placement", write)
-			}
+			t.Errorf("%s, which Try cannot undo: use model.Assign or a method of the placement", write)
 		}
 	}
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // Check is a rule that may keep pods off a node, or a set of such rules.
-type Check uint16
+type Check uint32
 
 // The rules, in the order in which Admits checks them.
 const (
