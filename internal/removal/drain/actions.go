@@ -47,6 +47,8 @@ type Output struct {
 	Actions []*Action
 	// Reports are for the autoscaler. Later steps repeat those that are still true.
 	Reports []Report
+	// Advice is for the owners of workloads. A workload gets it at most once an hour.
+	Advice []SpreadAdvice
 	// Next is when to step again, even if nothing changes. It is zero if no rule waits for a time.
 	Next time.Time
 }

@@ -41,6 +41,8 @@ type Drainer struct {
 	steerer      steerer
 	// history has the workloads whose pods the running drains have evicted.
 	history map[eviction.Workload]history
+	// advisedAt has the workloads that have recently got a SpreadAdvice.
+	advisedAt map[eviction.Workload]time.Time
 
 	// A pass may pack the whole cluster, so it runs only when it is due. nextPass is zero if none is.
 	lastPass, nextPass time.Time
@@ -55,7 +57,7 @@ type Drainer struct {
 func New(config configv1alpha1.ReclaimConfig, hold time.Duration) *Drainer {
 	return &Drainer{Describe: ResidentOf, config: config, hold: hold, drains: map[string]*drain{}, refusedUntil: map[string]time.Time{},
 		leaving: newLeaving(), restorer: newRestorer(), closer: newCloser(), steerer: steerer{busy: map[string]bool{}},
-		history: map[eviction.Workload]history{}}
+		history: map[eviction.Workload]history{}, advisedAt: map[eviction.Workload]time.Time{}}
 }
 
 // step is one call of Step.

@@ -498,3 +498,55 @@ func TestAnUncordonThatHasFailedIsDecidedAgain(t *testing.T) {
 		}, "5s uncordon a"},
 	})
 }
+
+func TestAWorkloadGetsAdviceAtMostOnceAnHour(t *testing.T) {
+	spreading := func(w *world, node string, pods int) {
+		w.node(node, 4)
+		for i := range pods {
+			w.add(replica(fmt.Sprint(node, i)).Label("app", "web").Spread(corev1.LabelHostname, 1, corev1.DoNotSchedule).Node(node))
+		}
+	}
+	onlyAdvice := func(w *world) {
+		lines := w.lines
+		w.skip()
+		for _, line := range lines {
+			if strings.Contains(line, " advise ") {
+				w.lines = append(w.lines, line)
+			}
+		}
+	}
+	check(t, []rule{
+		{"the drains of further nodes repeat it only after an hour", func(w *world) {
+			for _, node := range []string{"a", "b", "c"} {
+				spreading(w, node, 3)
+				w.send(reclaim("r-"+node, forced, 1, node))
+				w.wait(30 * time.Minute)
+			}
+			onlyAdvice(w)
+		}, "0s advise web: 3 pods on a; 1h0m0s advise web: 3 pods on c"},
+		{"evictions that are tried again do not repeat it", func(w *world) {
+			spreading(w, "a", 3)
+			w.errs["evict-each a"] = errBudget
+			w.send(reclaim("r", forced, 1, "a"))
+			w.wait(5 * time.Minute)
+			onlyAdvice(w)
+		}, "0s advise web: 3 pods on a"},
+		{"a workload with one pod on each node gets none", func(w *world) {
+			spreading(w, "a", 1)
+			spreading(w, "b", 1)
+			w.send(reclaim("r", forced, 2, "a", "b"))
+			onlyAdvice(w)
+		}, ""},
+		{"a drain that ends at its dry run gives none", func(w *world) {
+			spreading(w, "a", 2)
+			w.node("x", 4)
+			w.node("y", 4)
+			w.errs["try a"] = errBudget
+			w.send(reclaim("r", replaced, 1, "a"))
+			if !strings.Contains(strings.Join(w.lines, ";"), "try a") {
+				w.t.Errorf("there was no dry run: %q", w.lines)
+			}
+			onlyAdvice(w)
+		}, ""},
+	})
+}

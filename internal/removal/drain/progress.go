@@ -328,6 +328,7 @@ func (s *step) act(dr *drain, a Action) {
 	if a.Verb == EvictAll || a.Verb == EvictEach {
 		a.Last = dr.inBalancers() && s.endsWith(dr, a.Pods)
 		s.leaving.begin(a.Pods)
+		s.advise(dr, a.Pods)
 	}
 	s.out.Actions = append(s.out.Actions, &a)
 }

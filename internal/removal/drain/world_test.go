@@ -113,6 +113,9 @@ func (w *world) step(results ...*drain.Action) {
 				w.note(line)
 			}
 		}
+		for _, a := range out.Advice {
+			w.note(fmt.Sprintf("advise %s: %d pods on %s", a.Owner.Name, a.Pods, a.Node))
+		}
 		for _, a := range out.Actions {
 			line := keyOf(a)
 			for _, pod := range a.Pods {

@@ -127,6 +127,9 @@ func (s *stepper) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, e
 	for _, r := range out.Reports {
 		s.report(ctx, r)
 	}
+	for _, advice := range out.Advice {
+		s.actor.recordAdvice(advice)
+	}
 	for _, a := range out.Actions {
 		switch a.Verb {
 		case drain.DryRun, drain.EvictAll, drain.EvictEach, drain.Discard:

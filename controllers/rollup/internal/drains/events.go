@@ -18,6 +18,15 @@ func (c *actor) recordEviction(a *drain.Action, pod *corev1.Pod) {
 	c.recorder.Eventf(pod.DeepCopy(), nil, corev1.EventTypeNormal, cause, "Evict", "%s", control.Truncate(note))
 }
 
+// recordAdvice writes an event for the workload, as its pods are about to disappear.
+func (c *actor) recordAdvice(a drain.SpreadAdvice) {
+	note := fmt.Sprintf("Set nodeTaintsPolicy: Honor in the pods' topology spread constraint for %s. "+
+		"Without it, the scheduler still counts a node that is being drained, so each drain can spread the pods over more nodes, which costs more. "+
+		"Node %s is being drained with %d of these pods, and maxSkew %d does not let them all move to one new node",
+		corev1.LabelHostname, a.Node, a.Pods, a.MaxSkew)
+	c.recorder.Eventf(&a.Owner, nil, corev1.EventTypeWarning, "SpreadCountsDrainedNode", "Drain", "%s", control.Truncate(note))
+}
+
 // causeText is the end of a sentence about a removal: its cause, its saving if the autoscaler has sent one, and the autoscaler's reason.
 func causeText(i *drain.Instruction) string {
 	text := "(cause " + string(i.Cause) + ")"
