@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sort"
+	"strings"
 	"testing"
 	"time"
 
@@ -28,8 +29,6 @@ const (
 	churnWarmUp = 10 * time.Second
 	// maxLate is how long after its time an event may have been played.
 	maxLate = 10 * time.Second
-	// predictions is the number of seeds with which the simulator runs the load.
-	predictions = 5
 )
 
 // churnSide is a cluster in the run with churn.
@@ -39,42 +38,81 @@ type churnSide struct {
 	player player
 	meter  *churn.Meter
 	log    *priceLog
+	// figures are the last that were measured.
+	figures churn.Figures
 }
 
-// compareWithChurn plays the same load in the clusters of all sides at the same time, and in the simulator.
-func (p *peers) compareWithChurn(b *testing.B, names []string) {
+// churnScenario returns the scenario of a load, and its file.
+func (p *peers) churnScenario(b *testing.B, load churn.Load) (*simulate.Scenario, []byte) {
+	b.Helper()
 	length := time.Duration(size("DROVER_BENCH_PEERS_MINUTES", 20)) * time.Minute
-	load, err := churn.Load(uint64(size("DROVER_BENCH_PEERS_SEED", 1)), length, comparison.Offerings(p.market), peerNodeStart+churnNotReady)
+	seed := uint64(size("DROVER_BENCH_PEERS_SEED", 1))
+	scenario, err := load.Scenario(seed, length, comparison.Offerings(p.market), peerNodeStart+churnNotReady)
 	if err != nil {
 		b.Fatal(err)
 	}
-	file, err := yaml.Marshal(load)
+	file, err := yaml.Marshal(scenario)
 	if err == nil {
-		err = os.WriteFile(filepath.Join(roundDir(b, "churn"), "scenario.yaml"), file, 0o644)
+		err = os.WriteFile(filepath.Join(roundDir(b, "churn-"+load.Name), "scenario.yaml"), file, 0o644)
 	}
 	if err != nil {
 		b.Fatalf("writing the scenario: %v", err)
 	}
-	predicted := predict(b, file)
+	return scenario, file
+}
+
+// simulateChurn prints the simulator's figures for a load with each scheduler. It starts no cluster.
+func (p *peers) simulateChurn(b *testing.B, load churn.Load) {
+	_, file := p.churnScenario(b, load)
+	for _, side := range []string{churn.Drover, churn.DroverNodePool} {
+		fmt.Printf("# %s, %s\n", load.Name, predict(b, file, side))
+	}
+	b.ReportMetric(0, "ns/op")
+}
+
+// compareWithChurn plays the same load in the clusters of all sides at the same time, and in the simulator.
+func (p *peers) compareWithChurn(b *testing.B, load churn.Load, names []string) {
+	scenario, file := p.churnScenario(b, load)
+	var predictions []prediction
+	for _, name := range names {
+		if strings.HasPrefix(name, churn.Drover) {
+			predictions = append(predictions, predict(b, file, name))
+		}
+	}
 
 	var sides []*churnSide
 	for _, name := range names {
-		r := p.newRound(b, "churn-"+name)
+		r := p.newRound(b, "churn-"+load.Name+"-"+name)
 		defer r.stop()
 		r.start(name, churnNotReady)
-		side := newChurnSide(r, name, load)
+		side := newChurnSide(r, name, scenario)
 		defer side.log.close()
 		sides = append(sides, side)
 	}
 	pause(churnWarmUp)
-	results := playChurn(b, sides, load)
+	// A run is long, so its figures are printed even if it ends early.
+	defer printChurn(load, sides, predictions)
+	playChurn(b, sides, scenario)
+	checkChurn(b, load, sides, predictions)
+}
 
-	printChurn(names, results, predicted)
+// checkChurn prints all ratios, as a benchmark that fails prints no metrics.
+func checkChurn(b *testing.B, load churn.Load, sides []*churnSide, predictions []prediction) {
+	results := map[string]churn.Figures{}
+	for _, s := range sides {
+		results[s.name] = s.figures
+		if s.figures.Unpriced > 0 {
+			b.Errorf("%s: the bill lacks %d nodes whose instance types have no price", s.name, s.figures.Unpriced)
+		}
+	}
 	b.ReportMetric(0, "ns/op")
-	for _, t := range churn.Targets(results, predicted.bill) {
-		b.ReportMetric(t.Ratio(), t.Metric)
-		if !t.Met() {
-			b.Error(t)
+	for _, p := range predictions {
+		for _, t := range load.Targets(p.side, results, p.bill) {
+			fmt.Printf("# %s, %s\n", load.Name, t)
+			b.ReportMetric(t.Ratio(), t.Side+"-"+t.Metric)
+			if !t.Met() {
+				b.Error(t)
+			}
 		}
 	}
 }
@@ -97,25 +135,26 @@ func newChurnSide(r *peerRound, name string, load *simulate.Scenario) *churnSide
 	return s
 }
 
-// measure logs the side's figures, and returns them.
-func (s *churnSide) measure(at time.Duration) churn.Figures {
+// measure updates the side's figures, and logs them.
+func (s *churnSide) measure(at time.Duration) {
 	s.round.alive()
 	s.round.mu.Lock()
 	f := s.meter.Figures(time.Since(s.round.began))
 	s.round.mu.Unlock()
 	s.log.write(fmt.Sprint(at.Seconds()), fmt.Sprint(f.Ready), fmt.Sprint(f.Pending), fmt.Sprint(f.Nodes),
 		fmt.Sprintf("%.3f", f.PricePerHour), fmt.Sprintf("%.4f", f.Bill), fmt.Sprint(f.Launches), fmt.Sprint(f.Evictions))
-	return f
+	s.figures = f
 }
 
-// playChurn plays the events, whose times are whole seconds. It returns the last figures of each side.
-func playChurn(b *testing.B, sides []*churnSide, load *simulate.Scenario) map[string]churn.Figures {
-	results, events, start := map[string]churn.Figures{}, load.Events, time.Now()
+// playChurn plays the events, whose times are whole seconds.
+func playChurn(b *testing.B, sides []*churnSide, load *simulate.Scenario) {
+	events := load.Events
+	start := time.Now()
 	var late time.Duration
 	for at := time.Duration(0); at <= load.Until.Duration; at += time.Second {
 		pause(at - time.Since(start))
 		for _, s := range sides {
-			results[s.name] = s.measure(at)
+			s.measure(at)
 		}
 		due := sort.Search(len(events), func(i int) bool { return events[i].At.Duration > at })
 		inParallel(b, due*len(sides), func(i int) error {
@@ -131,44 +170,59 @@ func playChurn(b *testing.B, sides []*churnSide, load *simulate.Scenario) map[st
 		b.Errorf("events were up to %s late, want at most %s: the machine is too busy for these figures", late.Round(time.Second), maxLate)
 	}
 	fmt.Printf("# churn: %d events in %s, each at most %.1f s late\n", len(load.Events), load.Until.Duration, late.Seconds())
-	return results
 }
 
-// prediction has the means of several simulations, and the range of their bills.
+// simulatedSchedulers has the simulator's name for each scheduler.
+var simulatedSchedulers = map[string]string{corev1.DefaultSchedulerName: "stock", "drover-scheduler": "drover"}
+
+// prediction has the means of several simulations of a side, and the range of their bills.
 type prediction struct {
+	side, scheduler                                   string
+	seeds                                             int
 	bill, lowest, highest, bound, launches, evictions float64
 }
 
-func predict(b *testing.B, file []byte) (p prediction) {
+// predict simulates a scenario with the scheduler of a side.
+func predict(b *testing.B, file []byte, side string) prediction {
+	p := prediction{side: side, scheduler: simulatedSchedulers[peerSides[side].scheduler], seeds: size("DROVER_BENCH_PEERS_SIMULATIONS", 5)}
+	seeds := float64(p.seeds)
 	var bills []float64
-	for seed := range uint64(predictions) {
+	for seed := range uint64(p.seeds) {
 		scenario, err := simulate.Parse(file)
 		if err != nil {
 			b.Fatal(err)
 		}
 		scenario.Seed = seed
+		scenario.Clusters[0].Scheduler = p.scheduler
 		r, err := simulate.Run(b.Context(), scenario)
 		if err != nil {
 			b.Fatal(err)
 		}
 		bills = append(bills, r.CostTotal)
-		p.bill += r.CostTotal / predictions
-		p.bound += r.BoundTotal / predictions
-		p.launches += float64(r.Launches) / predictions
-		p.evictions += float64(r.Evictions) / predictions
+		p.bill += r.CostTotal / seeds
+		p.bound += r.BoundTotal / seeds
+		p.launches += float64(r.Launches) / seeds
+		p.evictions += float64(r.Evictions) / seeds
 	}
 	p.lowest, p.highest = slices.Min(bills), slices.Max(bills)
 	return p
 }
 
-func printChurn(names []string, results map[string]churn.Figures, p prediction) {
-	fmt.Print("\n| churn | bill | evictions | of Jobs | outage | wait, p99 | longest | nodes launched | Job pods finished | pending at the end |\n",
-		"|---|---|---|---|---|---|---|---|---|---|\n")
-	for _, name := range names {
-		f := results[name]
-		fmt.Printf("| %s | $%.3f | %d | %d | %.0f s | %.1f s | %.1f s | %d | %d | %d |\n", name, f.Bill, f.Evictions, f.JobEvictions,
+func (p prediction) String() string {
+	return fmt.Sprintf("%s, simulated with the scheduler %q, mean of %d seeds: $%.3f (%.3f to %.3f), %.1f evictions, %.0f nodes launched, $%.3f without waste",
+		p.side, p.scheduler, p.seeds, p.bill, p.lowest, p.highest, p.evictions, p.launches, p.bound)
+}
+
+func printChurn(load churn.Load, sides []*churnSide, predictions []prediction) {
+	for _, p := range predictions {
+		fmt.Printf("# %s, %s\n", load.Name, p)
+	}
+	fmt.Printf("\n| churn/%s | bill | evictions | of Jobs | outage | wait, p99 | longest | nodes launched | Job pods finished | pending at the end |\n", load.Name)
+	fmt.Println("|---|---|---|---|---|---|---|---|---|---|")
+	for _, s := range sides {
+		f := s.figures
+		fmt.Printf("| %s | $%.3f | %d | %d | %.0f s | %.1f s | %.1f s | %d | %d | %d |\n", s.name, f.Bill, f.Evictions, f.JobEvictions,
 			f.Outage.Seconds(), f.WaitP99.Seconds(), f.WaitMax.Seconds(), f.Launches, f.Succeeded, f.Pending)
 	}
-	fmt.Printf("\nSimulated for drover, mean of %d seeds: $%.3f (%.3f to %.3f), %.0f evictions, %.0f nodes launched. Without waste: $%.3f.\n\n",
-		predictions, p.bill, p.lowest, p.highest, p.evictions, p.launches, p.bound)
+	fmt.Println()
 }

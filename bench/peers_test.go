@@ -30,7 +30,7 @@ const (
 	burstTimeRatio, burstPriceRatio = 0.8, 0.92
 
 	burstSides = "karpenter,drover,drover-karpenter,drover-nodepool,drover-kube-scheduler"
-	churnSides = churn.Karpenter + "," + churn.KarpenterBalanced + "," + churn.Drover
+	churnSides = churn.Karpenter + "," + churn.KarpenterBalanced + "," + churn.Drover + "," + churn.DroverNodePool
 )
 
 // peerZones are the zones of all nodes.
@@ -38,7 +38,8 @@ var peerZones = []string{"test-zone-a", "test-zone-b", "test-zone-c"}
 
 // BenchmarkPeers compares Drover with Karpenter, for the same pods, instance types, prices and start times of nodes. Each side
 // has its own control plane, one after the other. Only the nodes are simulated. `make bench-peers` builds Karpenter and runs the
-// benchmark. It has a part for each of peerCases, one for each burst of pods, one with rules between pods, and one with churn, whose sides run at the same time.
+// benchmark. It has a part for each of peerCases, one for each burst of pods, one with rules between pods, and one for each load with
+// churn (churn/plain and churn/rules), whose sides run at the same time. The part "simulated" runs those loads only in the simulator.
 // docs/reference/benchmarks.md explains the results.
 //
 // Environment variables:
@@ -49,6 +50,7 @@ var peerZones = []string{"test-zone-a", "test-zone-b", "test-zone-c"}
 //   - DROVER_BENCH_PEERS_SETTLE: the seconds for which the price is observed after all pods are bound (default: 60);
 //   - DROVER_BENCH_PEERS_SCALEDOWN: 0 leaves out the second phase, which takes five minutes a round;
 //   - DROVER_BENCH_PEERS_MINUTES, DROVER_BENCH_PEERS_SEED: the length and the seed of the load with churn (defaults: 20 and 1);
+//   - DROVER_BENCH_PEERS_SIMULATIONS: the number of seeds with which the simulator runs that load (default: 5);
 //   - DROVER_BENCH_PEERS_LOGS: a folder that keeps all logs and configurations, and the price over time.
 func BenchmarkPeers(b *testing.B) {
 	root, err := controlplane.RepositoryRoot()
@@ -70,7 +72,16 @@ func BenchmarkPeers(b *testing.B) {
 	}
 	p := &peers{root: root, market: readMarket(b, root), scaleDown: os.Getenv("DROVER_BENCH_PEERS_SCALEDOWN") != "0"}
 	b.Run("rules", func(b *testing.B) { p.compareWithServices(b, sides) })
-	b.Run("churn", func(b *testing.B) { p.compareWithChurn(b, choice("DROVER_BENCH_PEERS_SIDES", churnSides)) })
+	b.Run("churn", func(b *testing.B) {
+		for _, load := range churn.Loads {
+			b.Run(load.Name, func(b *testing.B) { p.compareWithChurn(b, load, choice("DROVER_BENCH_PEERS_SIDES", churnSides)) })
+		}
+	})
+	b.Run("simulated", func(b *testing.B) {
+		for _, load := range churn.Loads {
+			b.Run(load.Name, func(b *testing.B) { p.simulateChurn(b, load) })
+		}
+	})
 	for _, text := range choice("DROVER_BENCH_PEERS_PODS", "500,2000,5000") {
 		pods, err := strconv.Atoi(text)
 		if err != nil || pods < 1 {

@@ -3,6 +3,7 @@ package churn_test
 import (
 	"bytes"
 	"math"
+	"reflect"
 	"slices"
 	"testing"
 	"time"
@@ -16,6 +17,7 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/simulate"
 	"github.com/drover-sh/drover/bench/internal/churn"
+	"github.com/drover-sh/drover/bench/internal/services"
 )
 
 var offerings = []configv1alpha1.Offering{{Name: "large", Cost: 6, Allocatable: map[string]string{"cpu": "16", "memory": "64Gi"},
@@ -23,7 +25,7 @@ var offerings = []configv1alpha1.Offering{{Name: "large", Cost: 6, Allocatable: 
 
 func loadFile(t *testing.T, seed uint64, length time.Duration) []byte {
 	t.Helper()
-	load, err := churn.Load(seed, length, offerings, time.Second)
+	load, err := churn.WithRules.Scenario(seed, length, offerings, time.Second)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,7 +49,7 @@ func TestTheLoadIsAScenarioThatDependsOnlyOnItsSeed(t *testing.T) {
 }
 
 func TestTheLoadRisesAndFalls(t *testing.T) {
-	load, err := churn.Load(1, 20*time.Minute, offerings, time.Second)
+	load, err := churn.Plain.Scenario(1, 20*time.Minute, offerings, time.Second)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,6 +66,38 @@ func TestTheLoadRisesAndFalls(t *testing.T) {
 	}
 	if first < 100 || 2*peak < 3*first || 2*peak < 3*last {
 		t.Errorf("the services have %d, %d and %d pods, want at least 100, and half as many more at the peak", first, peak, last)
+	}
+}
+
+func TestTheLoadsDifferOnlyInTheRulesThatTheServicesGetInTurn(t *testing.T) {
+	want, err := churn.Plain.Scenario(1, 20*time.Minute, offerings, time.Second)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := churn.WithRules.Scenario(1, 20*time.Minute, offerings, time.Second)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if reflect.DeepEqual(got, want) {
+		t.Fatal("the loads are equal")
+	}
+	turn := 0
+	for _, e := range want.Events {
+		if e.Create != nil && e.Create.Kind != "Job" {
+			services.Rules[turn%len(services.Rules)].Constrain(&e.Create.Template.Spec, e.Create.Name)
+			turn++
+		}
+	}
+	if !reflect.DeepEqual(got, want) {
+		t.Error("the load with rules is not the plain one with the rules in turn")
+	}
+}
+
+func TestANodeOfAnUnknownTypeIsReported(t *testing.T) {
+	m := churn.NewMeter(offerings, 0)
+	m.SeeNode(&corev1.Node{}, 0)
+	if f := m.Figures(time.Hour); f.Unpriced != 1 {
+		t.Errorf("got %+v, want one node without a price", f)
 	}
 }
 
@@ -144,27 +178,45 @@ func TestAnOutageLastsFromTheLastEvictionUntilAPodIsReady(t *testing.T) {
 	}
 }
 
+func TestAPodThatIsDeletedWithoutANodeCountsWithItsWait(t *testing.T) {
+	const kind = "ReplicaSet"
+	m := churn.NewMeter(nil, 0)
+	m.SeePod(pod("a", kind), 0)
+	m.SeePod(pod("a", kind, deleted), 40*time.Second)
+	m.LosePod(pod("a", kind, deleted), 45*time.Second)
+	if f := m.Figures(time.Minute); f.Pending != 0 || f.WaitMax != 40*time.Second {
+		t.Errorf("got %+v, want no pending pod, and a wait of 40s", f)
+	}
+}
+
 func TestDroverIsComparedWithTheBetterPeerInEachFigure(t *testing.T) {
 	for _, c := range []struct {
+		load      churn.Load
+		side      string
 		own       churn.Figures
 		predicted float64
 		missed    []string
 	}{
-		{churn.Figures{Bill: 91, Evictions: 10}, 95, nil},
-		{churn.Figures{Bill: 93, Evictions: 0}, 93, []string{"bill-ratio"}},
-		{churn.Figures{Bill: 80, Evictions: 11}, 80, []string{"evictions-ratio"}},
-		{churn.Figures{Bill: 80}, 75, []string{"simulated-bill-ratio"}},
-		{churn.Figures{Bill: 80}, 85, []string{"simulated-bill-ratio"}},
+		{churn.WithRules, churn.Drover, churn.Figures{Bill: 91, Evictions: 10}, 95, nil},
+		{churn.WithRules, churn.Drover, churn.Figures{Bill: 93}, 93, []string{"bill-ratio"}},
+		{churn.WithRules, churn.Drover, churn.Figures{Bill: 80, Evictions: 11}, 80, []string{"evictions-ratio"}},
+		{churn.WithRules, churn.Drover, churn.Figures{Bill: 80}, 75, []string{"simulated-bill-ratio"}},
+		{churn.WithRules, churn.Drover, churn.Figures{Bill: 80}, 85, []string{"simulated-bill-ratio"}},
+		{churn.Plain, churn.Drover, churn.Figures{Bill: 96, Evictions: 10}, 96, nil},
+		{churn.Plain, churn.Drover, churn.Figures{Bill: 98, Evictions: 11}, 98, []string{"bill-ratio", "evictions-ratio"}},
+		{churn.WithRules, churn.DroverNodePool, churn.Figures{Bill: 110, Evictions: 50}, 110, nil},
+		{churn.WithRules, churn.DroverNodePool, churn.Figures{Bill: 110}, 100, []string{"simulated-bill-ratio"}},
 	} {
+		results := map[string]churn.Figures{c.side: c.own,
+			churn.Karpenter: {Bill: 100, Evictions: 90}, churn.KarpenterBalanced: {Bill: 120, Evictions: 30}}
 		var missed []string
-		for _, target := range churn.Targets(map[string]churn.Figures{churn.Drover: c.own,
-			churn.Karpenter: {Bill: 100, Evictions: 90}, churn.KarpenterBalanced: {Bill: 120, Evictions: 30}}, c.predicted) {
+		for _, target := range c.load.Targets(c.side, results, c.predicted) {
 			if !target.Met() {
 				missed = append(missed, target.Metric)
 			}
 		}
 		if !slices.Equal(missed, c.missed) {
-			t.Errorf("%+v, predicted %v: misses %v, want %v", c.own, c.predicted, missed, c.missed)
+			t.Errorf("%s, %s, %+v, predicted %v: misses %v, want %v", c.load.Name, c.side, c.own, c.predicted, missed, c.missed)
 		}
 	}
 }

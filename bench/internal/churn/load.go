@@ -24,6 +24,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/simulate"
+	"github.com/drover-sh/drover/bench/internal/services"
 )
 
 const (
@@ -40,9 +41,26 @@ const (
 	appLabel = "app"
 )
 
-// Load returns a scenario with one cluster, whose load rises and falls once. A node is Ready nodeStart after its launch.
-func Load(seed uint64, length time.Duration, offerings []configv1alpha1.Offering, nodeStart time.Duration) (*simulate.Scenario, error) {
-	g := &generator{random: rand.New(rand.NewPCG(seed, 0)), length: length}
+// Load is a variant of the load. The variants differ only in the rules of their services.
+type Load struct {
+	Name string
+	// rules are given to the services in turn.
+	rules []services.Rule
+	// maxBillRatio is the most that Drover may pay, as a part of the lower bill of Karpenter.
+	maxBillRatio float64
+}
+
+// The variants of the load.
+var (
+	Plain     = Load{Name: "plain", maxBillRatio: 0.97}
+	WithRules = Load{Name: "rules", rules: services.Rules, maxBillRatio: 0.92}
+
+	Loads = []Load{Plain, WithRules}
+)
+
+// Scenario returns a scenario with one cluster, whose load rises and falls once. A node is Ready nodeStart after its launch.
+func (l Load) Scenario(seed uint64, length time.Duration, offerings []configv1alpha1.Offering, nodeStart time.Duration) (*simulate.Scenario, error) {
+	g := &generator{random: rand.New(rand.NewPCG(seed, 0)), length: length, rules: l.rules}
 	g.daemonSet()
 	for i := range scalingServices {
 		name := fmt.Sprint("scaling-", i)
@@ -77,10 +95,13 @@ func Load(seed uint64, length time.Duration, offerings []configv1alpha1.Offering
 }
 
 type generator struct {
-	random  *rand.Rand
-	length  time.Duration
-	objects []any
-	events  []simulate.Event
+	random *rand.Rand
+	length time.Duration
+	rules  []services.Rule
+	// services is the number of Deployments so far.
+	services int
+	objects  []any
+	events   []simulate.Event
 }
 
 func (g *generator) add(at time.Duration, e simulate.Event) {
@@ -118,8 +139,12 @@ func (g *generator) budget(name string) {
 // service adds a Deployment with these replicas in each scalePeriod. Half of the Deployments are rolled out once.
 func (g *generator) service(name string, replicas []int) {
 	milliCores := g.oneOf(100, 250, 250, 500, 500, 1000, 1000, 2000)
-	g.add(0, simulate.Event{Create: &simulate.Workload{Name: name, Replicas: replicas[0],
-		Template: template(name, milliCores, milliCores*g.oneOf(1, 2, 2, 4, 4, 8))}})
+	pods := template(name, milliCores, milliCores*g.oneOf(1, 2, 2, 4, 4, 8))
+	if len(g.rules) > 0 {
+		g.rules[g.services%len(g.rules)].Constrain(&pods.Spec, name)
+	}
+	g.services++
+	g.add(0, simulate.Event{Create: &simulate.Workload{Name: name, Replicas: replicas[0], Template: pods}})
 	offset := g.between(0, scalePeriod)
 	for i := 1; i < len(replicas); i++ {
 		if replicas[i] != replicas[i-1] {

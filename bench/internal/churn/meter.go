@@ -22,7 +22,7 @@ type Meter struct {
 	// ready counts the Ready pods of each workload. down has the services whose last Ready pod was evicted.
 	ready map[string]int
 	down  map[string]bool
-	// waits has the time until each pod was bound.
+	// waits has the time until each pod was bound, or was deleted without a node.
 	waits []time.Duration
 	// sums has the figures that add up, until the time settled.
 	sums    Figures
@@ -42,13 +42,16 @@ type Figures struct {
 	// Bill is the price of each node from its launch until its Node was deleted.
 	Bill     float64
 	Launches int
+	// Unpriced counts the launched nodes whose instance type is not an offering. The bill lacks them.
+	Unpriced int
 	// Evictions counts the pods that were evicted or preempted, or lost their node. JobEvictions is the part of Jobs.
 	Evictions, JobEvictions int
 	// Succeeded counts the pods of Jobs that have finished.
 	Succeeded int
 	// Outage is the time for which services had no Ready pod after an eviction, summed over the services.
 	Outage time.Duration
-	// WaitP99 and WaitMax are times from the creation of a pod until it was bound. A pending pod counts with its time so far.
+	// WaitP99 and WaitMax are times from the creation of a pod until it was bound. A pending pod counts with its time so far, and
+	// one that was deleted without a node with the time until then.
 	WaitP99, WaitMax time.Duration
 }
 
@@ -77,7 +80,10 @@ func (m *Meter) SeeNode(node *corev1.Node, now time.Duration) {
 		return
 	}
 	m.settle(now)
-	price := m.prices[node.Labels[corev1.LabelInstanceTypeStable]]
+	price, priced := m.prices[node.Labels[corev1.LabelInstanceTypeStable]]
+	if !priced {
+		m.sums.Unpriced++
+	}
 	m.nodes[node.Name] = price
 	m.sums.Bill += price * m.nodeStart.Hours()
 	m.sums.Launches++
@@ -118,6 +124,10 @@ func (m *Meter) observe(pod *corev1.Pod, deleted bool, now time.Duration) {
 	}
 	workload, wasReady, succeeded := pod.Labels[appLabel], p.ready, pod.Status.Phase == corev1.PodSucceeded
 	p.ended = deleted || succeeded
+	if p.ended && !p.bound {
+		// Otherwise a scale-down would hide a pod that never found a node for its rules.
+		m.waits = append(m.waits, now-p.created)
+	}
 	p.ready = !p.ended && podutil.IsPodReady(pod)
 	switch {
 	case p.ready && !wasReady:

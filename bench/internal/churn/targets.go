@@ -10,34 +10,42 @@ const (
 	Karpenter         = "karpenter"
 	KarpenterBalanced = "karpenter-balanced"
 	Drover            = "drover"
+	DroverNodePool    = "drover-nodepool"
 )
 
-// Target limits the ratio of a figure to a reference.
+// Target compares a figure of a side with a reference.
 type Target struct {
 	// Metric is the name of the ratio.
-	Metric                        string
-	value, reference, least, most float64
+	Side, Metric     string
+	value, reference float64
+	// limits is nil if the ratio is only reported.
+	limits *limits
 }
 
-// Targets returns those that can be checked with the sides that have run. predicted is the simulator's bill for Drover.
-func Targets(results map[string]Figures, predicted float64) []Target {
-	own, ran := results[Drover]
-	if !ran {
-		return nil
-	}
-	targets := []Target{{Metric: "simulated-bill-ratio", value: predicted, reference: own.Bill, least: 0.95, most: 1.05}}
-	var bills, evictions []float64
+type limits struct{ least, most float64 }
+
+// Targets returns those of one of Drover's sides that can be checked with the sides that have run. predicted is the simulator's bill for
+// that side. Only the side Drover has limits in the comparison with Karpenter.
+func (l Load) Targets(side string, results map[string]Figures, predicted float64) []Target {
+	own := results[side]
+	simulated := Target{Side: side, Metric: "simulated-bill-ratio", value: predicted, reference: own.Bill, limits: &limits{least: 0.95, most: 1.05}}
+	var peerBills, peerEvictions []float64
 	for _, name := range []string{Karpenter, KarpenterBalanced} {
 		if peer, ran := results[name]; ran {
-			bills, evictions = append(bills, peer.Bill), append(evictions, float64(peer.Evictions))
+			peerBills = append(peerBills, peer.Bill)
+			peerEvictions = append(peerEvictions, float64(peer.Evictions))
 		}
 	}
-	if len(bills) == 0 {
-		return targets
+	if len(peerBills) == 0 {
+		return []Target{simulated}
 	}
-	return append(targets,
-		Target{Metric: "bill-ratio", value: own.Bill, reference: slices.Min(bills), most: 0.92},
-		Target{Metric: "evictions-ratio", value: float64(own.Evictions), reference: slices.Min(evictions), most: 1.0 / 3})
+	bill := Target{Side: side, Metric: "bill-ratio", value: own.Bill, reference: slices.Min(peerBills)}
+	evictions := Target{Side: side, Metric: "evictions-ratio", value: float64(own.Evictions), reference: slices.Min(peerEvictions)}
+	if side == Drover {
+		bill.limits = &limits{most: l.maxBillRatio}
+		evictions.limits = &limits{most: 1.0 / 3}
+	}
+	return []Target{bill, evictions, simulated}
 }
 
 // Ratio returns the figure divided by its reference. No evictions beside no evictions are a ratio of 0.
@@ -48,9 +56,18 @@ func (t Target) Ratio() float64 {
 	return t.value / t.reference
 }
 
-// Met reports whether the ratio is within its limits.
-func (t Target) Met() bool { return t.least <= t.Ratio() && t.Ratio() <= t.most }
+// Met reports whether the ratio is within its limits, if it has any.
+func (t Target) Met() bool {
+	if t.limits == nil {
+		return true
+	}
+	return t.limits.least <= t.Ratio() && t.Ratio() <= t.limits.most
+}
 
 func (t Target) String() string {
-	return fmt.Sprintf("%s: %.4g / %.4g = %.3f, want %.3g to %.3g", t.Metric, t.value, t.reference, t.Ratio(), t.least, t.most)
+	ratio := fmt.Sprintf("%s, %s: %.4g / %.4g = %.3f", t.Side, t.Metric, t.value, t.reference, t.Ratio())
+	if t.limits == nil {
+		return ratio
+	}
+	return fmt.Sprintf("%s, want %.3g to %.3g", ratio, t.limits.least, t.limits.most)
 }

@@ -18,6 +18,14 @@ type Rule struct {
 	apply func(*comparison.Pods)
 }
 
+// Constrain gives the rule to a pod of a service. All pods of the service need the label "app" with its name.
+func (r Rule) Constrain(pod *corev1.PodSpec, service string) {
+	pods := comparison.Pods{Name: service}
+	r.apply(&pods)
+	pod.Affinity = pods.Affinity
+	pod.TopologySpreadConstraints = pods.Spread
+}
+
 // Rules are all of them.
 var Rules = []Rule{
 	{"no rule", func(*comparison.Pods) {}},
