@@ -63,7 +63,7 @@ type Cluster struct {
 	Nominations *bool `json:"nominations,omitempty"`
 	// DeletionCosts is whether the manager gives the pods of retiring nodes a low deletion cost. Default: true.
 	DeletionCosts *bool `json:"deletionCosts,omitempty"`
-	// Pods defines how long pods take to start and to stop.
+	// Pods defines how long pods take to be bound, to start and to stop.
 	Pods PodBehaviour `json:"pods,omitzero"`
 	// StaticNodes are nodes that the autoscaler does not own.
 	StaticNodes []StaticNodes `json:"staticNodes,omitempty"`
@@ -75,6 +75,8 @@ type Cluster struct {
 
 // PodBehaviour defines the behaviour of a cluster's pods.
 type PodBehaviour struct {
+	// Bind is the time that the scheduler needs for each pod of a workload that it binds. It tries no other pod meanwhile.
+	Bind metav1.Duration `json:"bind,omitempty"`
 	// Start is the time from the binding of a pod until it is Ready.
 	Start metav1.Duration `json:"start,omitempty"`
 	// Stop is the time from its eviction or deletion until its room is free.

@@ -49,6 +49,10 @@ func (c *cluster) schedule(ctx context.Context) error {
 					return fmt.Errorf("scheduling pod %s: %w", p.Name, err)
 				case name != "":
 					c.bind(p, c.nodes[name])
+					if c.Pods.Bind.Duration > 0 && p.workload != nil {
+						c.pauseAfterBinding()
+						return nil
+					}
 					continue
 				case statuses == nil:
 					c.retry = attempt < maxAttempts
@@ -75,6 +79,14 @@ func (c *cluster) schedule(ctx context.Context) error {
 		}) || c.retry
 	}
 	return nil
+}
+
+// pauseAfterBinding makes a slow scheduler continue with the other pods later.
+func (c *cluster) pauseAfterBinding() {
+	c.trimWaiting()
+	c.retry = true
+	c.stallScheduler(c.Pods.Bind.Duration)
+	c.wakeAfter(c.Pods.Bind.Duration)
 }
 
 // dropDeleted has the remaining pods tried again. Of equal pods only the first has the message of the last attempt, and it may be gone.

@@ -168,6 +168,7 @@ func (v *validator) cluster(path *field.Path, c *Cluster) {
 	v.unique(path.Child("id"), c.ID, "clusters")
 	v.name(path.Child("id"), c.ID, validation.IsDNS1123Subdomain)
 	oneOf(v, path.Child("scheduler"), c.Scheduler, schedulerStock, schedulerDrover)
+	v.duration(path.Child("pods", "bind"), c.Pods.Bind)
 	v.duration(path.Child("pods", "start"), c.Pods.Start)
 	v.duration(path.Child("pods", "stop"), c.Pods.Stop)
 	for i, n := range c.StaticNodes {
