@@ -94,6 +94,7 @@ func (c *cluster) accept(now time.Time, r message.Detailed) error {
 	if err := c.sessions.Admit(now, r, c.demand.Last, now.Sub(c.demand.HeardAt) >= c.Policy.SilentAfter); err != nil {
 		return err
 	}
+	c.demand.MeasureLag(now, r.Standing, &c.machines.Index)
 	c.demand.Update(now, r)
 	// The report that a Node exists may arrive after a roll-up with its pods.
 	for _, m := range c.machines.Sorted() {

@@ -45,6 +45,8 @@ type Demand struct {
 	BoundAt, correctedAt time.Time
 	// dequeuedAt is like BoundAt, but only for needs with pending pods. Pods that are bound at their first attempt show no backlog.
 	dequeuedAt time.Time
+	// lag is what late bindings have shown about the scheduler's backlog.
+	lag lag
 	// pendingSince is since when each need has had pending pods without a break.
 	pendingSince map[string]time.Time
 	// IgnoresPlans is from the last roll-up with pending pods: only those say which scheduler the cluster uses.

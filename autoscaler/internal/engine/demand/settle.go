@@ -50,6 +50,9 @@ func (d *Demand) Settling(now time.Time, m *machine.Machine, untried bool) (sett
 		m.Stalled, m.ResumedAt = false, now
 	}
 	quietAt := times.Earliest(times.Latest(since, m.ResumedAt).Add(busyFactor*d.Policy.SettleTime), times.Latest(d.dequeuedAt, m.ResumedAt).Add(correctDelay))
+	if d.awaits(m) {
+		quietAt = times.Latest(quietAt, d.caughtUpAt(since))
+	}
 	return !d.Before(now, quietAt), reused
 }
 
@@ -99,7 +102,7 @@ func (d *Demand) Standing(now time.Time, all *machine.Index) map[string]map[stri
 }
 
 // maxStall bounds how long a new machine waits for the scheduler to try a pod, if only UntriedNodes says that it has not. That number also
-// counts nodes for which a working scheduler tries no pod.
+// counts nodes for which a working scheduler tries no pod. It also bounds the wait for a scheduler that lags.
 const maxStall = 10 * time.Minute
 
 // Untried returns the Ready machines that were added after the scheduler last tried or bound a pod. That they got no pod shows nothing.

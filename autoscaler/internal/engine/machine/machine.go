@@ -124,7 +124,9 @@ type Machine struct {
 	// Stalled: it would be settled if the scheduler had tried a pod. ResumedAt is when that ended.
 	Stalled   bool
 	ResumedAt time.Time
-	Steady    Steadiness
+	// LostPod: a survey has shown that a pod has left it while pods were pending.
+	LostPod bool
+	Steady  Steadiness
 	// Trial is plan.Machine.Trial.
 	Trial []string
 	// ReadyAt is when its Node first became Ready; zero if that was before the last restart.
