@@ -24,15 +24,17 @@ type machine struct {
 	// expires is the end of the plan; zero until the Node is ready.
 	expires time.Time
 	expired bool
-	// begun: the time of the plan runs, as a pod for it was seen or it has waited until waitsUntil.
-	begun      bool
+	// waitsUntil is until when the plan may wait for further pods; zero until the Node is ready. open is how many places were open at the last check.
 	waitsUntil time.Time
+	open       int
 }
 
 // place has the places of a need on a machine.
 type place struct {
 	machine         *machine
 	planned, placed int
+	// wasPending: a pod of the need was pending before the Node became ready.
+	wasPending bool
 }
 
 func (p *place) open() int { return p.planned - p.placed }

@@ -4,8 +4,8 @@
 // plan has a number of places for each need: pods with the same profile. The plugin sends pods to nodes with a free place for their need, and
 // reserves the resources of free places: other pods cannot use them, unless they have a higher priority.
 //
-// A plan is valid for a limited time after its node became ready and its first pod appeared, and only for pending pods. Without UpcomingNodes,
-// or a permission to read them, the plugin reserves nothing.
+// A plan is valid for a limited time after its node became ready, and only for pending pods. It waits longer for pods that a drain will move.
+// Without UpcomingNodes, or a permission to read them, the plugin reserves nothing.
 //
 // # Extension points
 //

@@ -20,7 +20,7 @@ import (
 //
 // A plan has a number of places for each need. A place is open until a pod of the need is assumed on the node. It can be any pod of the need.
 //
-// machines.go and pods.go apply the events of informers, and this file has the decisions.
+// machines.go and pods.go apply the events of informers, expiry.go ends plans, and this file has the other decisions.
 type plans struct {
 	// reservation is how long a plan is valid after the node became ready.
 	reservation time.Duration
@@ -52,9 +52,6 @@ const (
 	// patience is how long pods are kept off a retiring node unless a machine is launched for them. It is less than the autoscaler's settle
 	// time, after which it would suspect a rule that it does not know.
 	patience = 10 * time.Second
-	// maxWait is how long a plan waits for its first pod. The pods of a consolidation are evicted only when all of its new nodes are
-	// ready, and after a delay.
-	maxWait = 30 * time.Minute
 )
 
 func newPlans(reservation time.Duration) *plans {
@@ -363,37 +360,4 @@ func (c *plans) release(now time.Time) []*corev1.Pod {
 		}
 	}
 	return out
-}
-
-// await postpones the end of a plan until there is a pod for it.
-func (c *plans) await(m *machine, now time.Time) {
-	for id, p := range m.places {
-		m.begun = m.begun || p.placed > 0 || c.needs[needID{profile: id}] != nil || c.needs[needID{profile: id, refused: true}] != nil
-	}
-	if m.expires.IsZero() {
-		return
-	}
-	if m.waitsUntil.IsZero() {
-		m.waitsUntil = now.Add(maxWait)
-	}
-	m.expires, m.begun = now.Add(c.reservation), m.begun || !now.Before(m.waitsUntil)
-}
-
-func (c *plans) expire(now time.Time) {
-	ended := false
-	for id, m := range c.machines {
-		if !m.begun {
-			c.await(m, now)
-		}
-		if m.expires.IsZero() || now.Before(m.expires) {
-			continue
-		}
-		ended = ended || !m.expired
-		if m.expired = true; !m.announced {
-			delete(c.machines, id)
-		}
-	}
-	if ended {
-		c.index()
-	}
 }

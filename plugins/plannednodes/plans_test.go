@@ -56,6 +56,25 @@ func TestPods(t *testing.T) {
 			w.create(small)
 			expect(t, w, "small", "b")
 		}},
+		{"go to their places if they are evicted one by one", func(t *testing.T, w *world) {
+			w.node("a", "8")
+			w.announce("b", small, 2)
+			w.node("b", "2")
+			w.create(small)
+			w.wait(5 * reservation)
+			w.create(cpuPod("later", "1"))
+			w.create(cpuPod("further", "1"))
+			expect(t, w, "small", "b", "later", "b", "further", "a")
+		}},
+		{"do not follow an old plan that was made for pending pods", func(t *testing.T, w *world) {
+			w.create(small)
+			w.announce("b", small, 2)
+			w.node("b", "2")
+			w.node("a", "8")
+			w.wait(2 * reservation)
+			w.create(cpuPod("later", "1"))
+			expect(t, w, "small", "b", "later", "a")
+		}},
 		{"ignore a plan that has waited too long for them", func(t *testing.T, w *world) {
 			w.node("a", "8")
 			w.announce("b", small, 1)
