@@ -91,7 +91,8 @@ func (d *Demand) Standing(now time.Time, all *machine.Index) map[string]map[stri
 	}
 	for _, m := range all.Sorted() {
 		pods, known := survey[m.ID]
-		if known && len(pods) == 0 && (m.State == machine.Reclaiming || m.State == machine.Terminating) && !d.Before(now, m.Since.Add(2*d.Policy.SettleTime)) {
+		drained := known && len(pods) == 0 && (m.State == machine.Reclaiming || m.State == machine.Terminating)
+		if drained && !d.Before(now, times.Latest(m.Since, m.StoppingSince).Add(2*d.Policy.SettleTime)) {
 			if !copied {
 				survey, copied = maps.Clone(survey), true
 			}
