@@ -28,6 +28,7 @@ const (
 // severities has all kinds but the violations of safety rules. A kind that is not listed is harm.
 var severities = map[string]severity{
 	podWaits:         harm,
+	neverSettles:     harm,
 	drainAbandoned:   waste,
 	launchInVain:     waste,
 	moveUseless:      waste,

@@ -4,5 +4,6 @@ package simulate
 
 func init() {
 	randomClusters, serviceClusters, faultyClusters, mostRecords = 30, 4, 2, 1
+	settlingClusters = 1
 	agreement.wastePercent = 100 // the run without the race detector has the same seeds, and enough for a share
 }

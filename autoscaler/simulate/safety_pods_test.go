@@ -97,12 +97,25 @@ func (o *observer) evicted(p *pod) {
 	if len(places) == 0 && !o.expired(p.node) {
 		places = o.placesAfterDrain(p)
 	}
-	o.moving[p.workload] = move{p, o.c.now(), before, p.workload.Replicas, p.workload.rollouts}
+	if getsSuccessor(p) {
+		o.moving[p.workload] = move{p, o.c.now(), before, p.workload.Replicas, p.workload.rollouts}
+	}
 	if len(places) == 0 {
 		o.find("3-placeless", "pod %s is evicted from %s, and fits on no node", p.Name, p.node.Name)
 	} else if !slices.ContainsFunc(places, func(n *node) bool { return !widthWith(p, n).below(before) }) {
 		o.find("4-evicted", "pod %s is evicted from %s, and no node keeps the width %v", p.Name, p.node.Name, before)
 	}
+}
+
+// getsSuccessor reports whether the workload lacks a pod without this one. It does not if it has just been scaled down.
+func getsSuccessor(p *pod) bool {
+	others := 0
+	for _, other := range p.workload.pods {
+		if other != p && runs(other) && other.OwnerReferences[0].Name == p.OwnerReferences[0].Name {
+			others++
+		}
+	}
+	return others < p.workload.Replicas || p.workload.Kind == kindStatefulSet
 }
 
 // checkSuccessors finds evicted pods that have lost their place for longer than a launch takes.

@@ -6,13 +6,14 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/capacity/plan/internal/arith"
 	"github.com/drover-sh/drover/capacity/plan/internal/model"
 	"github.com/drover-sh/drover/capacity/plan/internal/packers"
 )
 
 const (
-	// minSaving is the least part of a cluster's cost that a consolidation has to save.
-	minSaving = 0.05
+	// minWaste is the least part of a machine's cost that its pods have to leave unused for a consolidation to examine it.
+	minWaste = 0.05
 	// lostShare is the part of its pods, by cost, that a machine has to lose before pods that a consolidation has moved
 	// there may move again.
 	lostShare = 0.2
@@ -30,15 +31,11 @@ type consolidation struct{ *placer }
 func (c consolidation) run(plan *Plan) {
 	c.keepReturned()
 	defer c.withholdAvoidedSpot()()
-	price, worth, review := 0.0, 0.0, cmp.Or(c.in.Review, &Review{})
+	review := cmp.Or(c.in.Review, &Review{})
 	for _, h := range c.Hosts {
 		model.Assign(c.Placement, &h.Leaving, h.Leaving && h.Pods == 0) // it is needed again if the demand has grown
-		if !h.OnTrial() && !h.Prepaid && (h.Pods > 0 || !h.Reclaiming()) {
-			price += h.Cost - c.NodePrice
-			worth += h.Worth()
-		}
 	}
-	if !review.Resume && price-worth < minSaving*price && (review.Skip || !c.repackingSaves()) {
+	if !slices.ContainsFunc(c.Hosts, c.wastes) && (review.Skip || !c.repackingSaves()) {
 		plan.Reviewed = !review.Skip
 		return
 	}
@@ -56,6 +53,16 @@ func (c consolidation) run(plan *Plan) {
 	plan.Reviewed, c.Effort = true, effort
 	c.setTolls()
 	c.consolidate(plan)
+}
+
+// wastes reports whether the price of a host is above what its pods would cost on the best nodes.
+func (c consolidation) wastes(h *model.Host) bool {
+	return billed(h) && h.Worth() <= (1-minWaste)*(h.Cost-c.NodePrice)
+}
+
+// billed reports whether a saving could end the cost of the host.
+func billed(h *model.Host) bool {
+	return !h.OnTrial() && !h.Prepaid && (h.Pods > 0 || !h.Reclaiming())
 }
 
 // withholdAvoidedSpot takes away the stock of avoided spot pools, and returns the reverse. Pods that moved there would soon be evicted again.
@@ -135,7 +142,7 @@ func (c consolidation) moveWithinLimits(plan *Plan) (moved, exhaustive bool) {
 	step := c.stepLeft()
 	needsSteps := c.stepCheck(step)
 	whole := func() bool {
-		plan.Wasteful, exhaustive = c.search(math.MaxInt32, (1-c.leastSaving())*c.price())
+		plan.Wasteful, exhaustive = c.search(math.MaxInt32)
 		return plan.Wasteful && allowed && !limited
 	}
 	atOnce := func(model.Outcome) bool {
@@ -153,7 +160,7 @@ func (c consolidation) moveWithinLimits(plan *Plan) (moved, exhaustive bool) {
 		return false, false
 	}
 	c.Effort = maxSearch
-	c.search(moves, c.price())
+	c.search(moves)
 	return true, false
 }
 
@@ -206,11 +213,11 @@ func (c consolidation) repackingSaves() (saves bool) {
 	if c.in.Review == nil || !c.in.Review.Merge {
 		return false
 	}
-	limit := (1 - minSaving) * c.price()
+	before := c.price()
 	c.setTolls()
 	c.supposeVacated(model.LeastUsed(c.Hosts, movable), func() {
-		merge(c.placer, nil, math.MaxInt32)
-		saves = c.price() <= limit
+		merge(mergers(c.placer, nil, math.MaxInt32))
+		saves = arith.CompareCosts(c.price(), before) < 0
 	})
 	return saves
 }

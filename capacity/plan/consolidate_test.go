@@ -74,7 +74,7 @@ func TestConsolidate(t *testing.T) {
 		{rule: "a machine goes once the pods that were moved there are gone", pods: append(slices.Repeat([]int32{8}, 30), 0),
 			surplus: 1, survey: true,
 			change: func(c *Cluster) { c.Machines[30].Allotment = Allotment{Keeps: 125} }},
-		{rule: "or most of them", pods: append(slices.Repeat([]int32{8}, 30), 7, 1), surplus: 1, survey: true,
+		{rule: "or most of them", pods: append(slices.Repeat([]int32{8}, 30), 7, 1), surplus: 1, survey: true, wasteful: true,
 			change: func(c *Cluster) {
 				c.Machines[30].Allotment.Pods[c.Needs[0].ID] = 8
 				c.Machines[31].Allotment = Allotment{Keeps: 250}

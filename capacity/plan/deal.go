@@ -175,6 +175,24 @@ func (k *dealer) deal(want int32) (placed int32) {
 	return placed
 }
 
+// dealAsDrained is deal for the pods of a machine that counts for their spread by host name. They leave one by one, so it counts with those
+// that are still there. The last one may wait until the node is gone.
+func (k *dealer) dealAsDrained(from *model.Host, pods int32) (placed int32) {
+	id := from.Machine.ID
+	for placed < pods {
+		k.byHost.Pods[id] = pods - placed - 1
+		if k.byHost.Pods[id] == 0 {
+			delete(k.byHost.Pods, id)
+		}
+		k.raiseHostFloor()
+		if k.deal(1) == 0 {
+			break
+		}
+		placed++
+	}
+	return placed
+}
+
 func (k *dealer) roomOn(h *model.Host) int32 {
 	if k.byHost == nil {
 		return k.Room(h, k.demand, model.ForNewPods)

@@ -141,7 +141,7 @@ func (m *mover) move(from *model.Host, l model.Load, launch bool) (rest int32) {
 	return rest
 }
 
-// moveSpread is move for pods with hard spread constraints. A drained node counts for these until it is gone, with no pods. The pods
+// moveSpread is move for pods with hard spread constraints. A drained node counts for these until it is gone, unless they honor taints. The pods
 // of an added host stay in their domains, as these were chosen for the constraints.
 func (m *mover) moveSpread(from *model.Host, l model.Load, launch bool) (rest int32) {
 	if !m.Spend(len(m.Hosts)) {
@@ -154,7 +154,11 @@ func (m *mover) moveSpread(from *model.Host, l model.Load, launch bool) (rest in
 	w := l.Demand.DomainsOf(from, keys...)
 	w.Tier = from.Tier
 	k := newDealer(m.placer, l.Demand, w, func(h *model.Host) bool { return takesPodsOf(h, from) })
-	if k.byHost != nil && !from.Added() {
+	counted := k.byHost != nil && !k.byHost.HonorTaints && !from.Added()
+	if counted && k.byHost.Self && !launch {
+		return l.Pods - k.dealAsDrained(from, l.Pods)
+	}
+	if counted {
 		k.byHost.AddHost(from)
 	}
 	// With more pods than the skew by host name, one node would become several. exchange is cheaper.

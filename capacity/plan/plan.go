@@ -60,6 +60,7 @@ func Make(offerings []capacity.Offering, cluster *Cluster) Plan {
 func (p *planner) placePods() {
 	replaceWidths(p.placer)
 	serveSparing(p)
+	p.serveBeforeDrains()
 }
 
 // packNewNodes replaces the new nodes by a set that suits the scheduler and the pods' rules.

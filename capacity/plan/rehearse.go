@@ -112,13 +112,12 @@ func (r rehearsal) widths() map[*model.Demand]apart.Width {
 	return r.stage.WidthsOf(loads)
 }
 
-// attraction returns the points that a seat gets for a pod. Pods that ask to be apart get none for a plan, as its reservation may have ended
-// when their turn comes.
+// attraction returns the points that a seat gets for a pod. A place in the plan of a new node outweighs all other scores.
 func (r rehearsal) attraction(h *model.Host, d *model.Demand, planned bool) float64 {
 	var gain apart.Width
 	switch {
-	case !d.Wish.Nodes && planned:
-		return 100
+	case planned:
+		return 200
 	case d.Wish.Zones && r.stage.TallyOf(d).Counts[corev1.LabelTopologyZone][h.ZoneName()] == 0:
 		gain = apart.Width{Zones: 1, Nodes: 1}
 	case h.PodsOf(d) == 0:

@@ -9,7 +9,7 @@ import (
 
 const (
 	// evictionHours is the default price of an eviction, in hours of one core.
-	evictionHours = 2
+	evictionHours = 3
 	// retiringShare is the part of a cluster, by cost, that retires although its pods may not fit elsewhere yet.
 	retiringShare = 0.5
 	// podBurden is what each pod adds to the use of a machine, as a part of the cost of a node: one with many pods is less likely to run empty.
@@ -63,8 +63,10 @@ func markRetiring(p *placer) {
 	})
 	// Where pods come and go, the room for the pods of further machines will be there later.
 	left := 0.0
-	for _, h := range sources {
-		left += retiringShare * h.Cost
+	if wastesOverall(p) {
+		for _, h := range sources {
+			left += retiringShare * h.Cost
+		}
 	}
 	for i, h := range sources {
 		// The taint would outweigh a soft spread, which is worth more than a saving that may never come.
@@ -76,6 +78,18 @@ func markRetiring(p *placer) {
 			left -= h.Cost
 		}
 	}
+}
+
+// wastesOverall is wastes for the sum of all hosts. One little used machine is no reason to taint half of a cluster.
+func wastesOverall(p *placer) bool {
+	var price, worth float64
+	for _, h := range p.Hosts {
+		if billed(h) {
+			price += h.Cost - p.NodePrice
+			worth += h.Worth()
+		}
+	}
+	return worth <= (1-minWaste)*price
 }
 
 // keepRetiring marks the machines of the last search, except those that pending pods need.

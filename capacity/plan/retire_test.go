@@ -60,3 +60,13 @@ func TestAMachineWithPodsIsNoSurplus(t *testing.T) {
 		t.Errorf("reclaims %+v, want none", p.Reclaims)
 	}
 }
+
+func TestASavingCountsInAClusterOfAnySize(t *testing.T) {
+	plan, _ := reviewed(time.Hour, append([]int32{6, 2}, slices.Repeat([]int32{8}, 100)...)...)
+	if !slices.Equal(surplusOf(plan), []string{"m1"}) {
+		t.Errorf("reclaims %+v, want m1", plan.Reclaims)
+	}
+	if len(plan.Retiring) != 1 {
+		t.Errorf("%d machines retire, want only m1: the others are full", len(plan.Retiring))
+	}
+}

@@ -4,29 +4,33 @@ import (
 	"cmp"
 	"maps"
 	"math"
+	"slices"
 
+	"github.com/drover-sh/drover/capacity/plan/internal/arith"
 	"github.com/drover-sh/drover/capacity/plan/internal/model"
 )
 
 // maxSpareNodes is how many more nodes than its pods need may replace a machine, if the scheduler may fail to pack them tightly.
 const maxSpareNodes = 3
 
+// mergeFirstFactor is how many times more a merge has to gain than vacating, as old and new nodes are paid for while it lasts.
+const mergeFirstFactor = 1.25
+
 // The methods in this file choose the machines that a consolidation vacates.
 
-// search moves the pods off up to most machines, and reports whether the price is then within the limit. If the scheduler may
+// search moves the pods off up to most machines, and reports whether that saves anything. Each move pays for itself. If the scheduler may
 // fail to place the pods, it starts again with vacateRehearsed, which may leave out machines: then complete is false.
-func (c consolidation) search(most int32, limit float64) (saves, complete bool) {
-	// A move into a reservation is worth it in a cluster of any size.
-	price, prepaid := c.price(), c.addedPrepaid()
-	enough := func() bool { return c.price() <= limit || c.price() < price && c.addedPrepaid() > prepaid }
+func (c consolidation) search(most int32) (saves, complete bool) {
+	before := c.price()
+	enough := func() bool { return arith.CompareCosts(c.price(), before) < 0 }
 	pass := func() bool {
-		c.mergeBeside(most, c.vacateAll)
+		c.vacateAndMerge(most, c.vacateAll)
 		return true
 	}
 	rehearsed := passesRehearsal(c.Placement)
 	complete = c.Improve(model.Revision{Pack: pass, Guards: []model.Guard{func(o model.Outcome) bool { return !enough() || rehearsed(o) }}})
 	if !complete {
-		c.mergeBeside(most, c.vacateRehearsed, rehearsed)
+		c.vacateAndMerge(most, c.vacateRehearsed, rehearsed)
 	}
 	return enough(), complete
 }
@@ -58,28 +62,60 @@ func (c consolidation) movesLeft(most int32) groupMoves {
 	return left
 }
 
-// addedPrepaid counts the new prepaid nodes with pods.
-func (c consolidation) addedPrepaid() (n int) {
-	for _, h := range c.Hosts[len(c.Machines):] {
-		if h.Prepaid && h.Pods > 0 {
-			n++
+// vacateAndMerge vacates up to most machines, and merges others. What gains more comes first, as pods move only once.
+//
+// A merge cannot be divided, so with a limit it is made only alone, and the caller drains its machines in steps. It is also made alone if the
+// scheduler would mix its pods with the others.
+func (c consolidation) vacateAndMerge(most int32, vacate func(int32), guards ...model.Guard) {
+	both := most == math.MaxInt32 && !c.IgnoresPlans
+	found := mergers(c.placer, c.movesLeft(most), c.mergeStep(most))
+	if merge(c.betterThan(vacate, found), guards...) {
+		if both {
+			vacate(most)
 		}
+		return
 	}
-	return n
-}
-
-// mergeBeside vacates up to most machines, and then merges others. A merge cannot be divided, so with a limit it is made only alone,
-// and the caller drains its machines in steps. It is also made alone if the scheduler would mix its pods with the others.
-func (c consolidation) mergeBeside(most int32, vacate func(int32), guards ...model.Guard) {
 	before := c.price()
 	vacate(most)
-	if most == math.MaxInt32 && !c.IgnoresPlans || c.price() == before {
-		step := int32(math.MaxInt32)
-		if most != math.MaxInt32 && c.in.Review != nil {
-			step = cmp.Or(c.in.Review.Step, step)
-		}
-		merge(c.placer, c.movesLeft(most), step, guards...)
+	switch {
+	case c.price() == before:
+		merge(found, guards...)
+	case both:
+		merge(mergers(c.placer, nil, math.MaxInt32), guards...)
 	}
+}
+
+// mergeStep returns how many nodes a merge should launch in a search for up to most machines.
+func (c consolidation) mergeStep(most int32) int32 {
+	if most == math.MaxInt32 || c.in.Review == nil {
+		return math.MaxInt32
+	}
+	return cmp.Or(c.in.Review.Step, math.MaxInt32)
+}
+
+// betterThan returns the merges that gain clearly more than vacating any number of machines.
+func (c consolidation) betterThan(vacate func(int32), found []merger) []merger {
+	if len(found) == 0 {
+		return nil
+	}
+	var gain float64
+	before := c.priceWithTolls()
+	c.Suppose(func() {
+		vacate(math.MaxInt32)
+		gain = before - c.priceWithTolls()
+	})
+	return slices.DeleteFunc(slices.Clone(found), func(m merger) bool { return m.gain <= mergeFirstFactor*gain })
+}
+
+// priceWithTolls is price with the tolls of the leaving machines.
+func (c consolidation) priceWithTolls() float64 {
+	sum := c.price()
+	for _, h := range c.Hosts {
+		if h.Leaving {
+			sum += h.Toll
+		}
+	}
+	return sum
 }
 
 // vacateAll starts with the machines whose cost is highest compared with their pods. It first uses only free room, and then also
@@ -129,7 +165,7 @@ func (c consolidation) vacateRehearsed(most int32) {
 // sources returns the hosts whose pods may move, sorted by a figure.
 func (c consolidation) sources(figure func(*model.Host) float64) []model.Ranked {
 	worthMoving := func(h *model.Host) bool {
-		return movable(h) && (h.Fits || h.Worth() <= (1-minSaving)*h.Cost) && h.Toll < h.Cost
+		return movable(h) && (h.Fits || h.Worth() <= (1-minWaste)*h.Cost) && h.Toll < h.Cost
 	}
 	return model.Rank(c.Hosts, worthMoving, figure, model.ByRank)
 }

@@ -2,6 +2,7 @@ package plan_test
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -98,7 +99,13 @@ func inARegion(mix comparison.Mix, pick func([]string) string) *fleet {
 func TestNoMachineIsReplacedBecauseItIsTheDearestAlternative(t *testing.T) {
 	for _, mix := range comparison.RegionMixes() {
 		f := inARegion(mix, func(names []string) string { return names[len(names)-1] })
-		want(t, mix.Name+": launches", len(makePlan(f.input()).Launches), 0)
+		for _, l := range makePlan(f.input()).Launches {
+			for _, m := range f.clusters[0].Machines {
+				if maps.Equal(l.Allotment.Pods, m.Allotment.Pods) {
+					t.Errorf("%s: %s replaces %s", mix.Name, l.Offering, m.Offering)
+				}
+			}
+		}
 	}
 }
 

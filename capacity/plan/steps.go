@@ -8,15 +8,6 @@ import (
 
 // The methods in this file divide a saving into steps, so that its new nodes do not wait idle for the drains.
 
-// leastSaving returns the part of the cluster's cost that the consolidation has to save.
-func (c consolidation) leastSaving() float64 {
-	const anySaving = 1e-6
-	if c.in.Review != nil && c.in.Review.Resume {
-		return anySaving
-	}
-	return minSaving
-}
-
 // stepLeft returns Review.Step without the machines whose pods are still to move.
 func (c consolidation) stepLeft() int32 {
 	if c.in.Review == nil || c.in.Review.Step == 0 {

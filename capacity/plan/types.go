@@ -148,7 +148,7 @@ type Review struct {
 	EvictionPrice *float64
 	// Step is for how many machines at a time a saving launches nodes, as the others would wait idle for the drains; 0: for any number.
 	Step int32
-	// Resume: the last consolidation was Plan.Unfinished, so the rest need not save a share of the cluster's cost by itself.
+	// Resume has no effect: each step of a saving pays for itself.
 	Resume bool
 }
 

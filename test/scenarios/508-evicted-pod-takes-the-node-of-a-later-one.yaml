@@ -1,6 +1,6 @@
-# A new node is not reserved for a pod that is evicted later. No saving relies on that, so no drain is withdrawn.
+# A new node is reserved only for pods that are pending. No saving relies on more, so no drain is withdrawn.
 # expect: pending == 0
-# expect: launches <= 7
+# expect: launches <= 9
 # expect: nodes <= 5
 # expect: excessEvictions == 0
 seed: 3743

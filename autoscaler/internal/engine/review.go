@@ -3,7 +3,6 @@ package engine
 import (
 	"time"
 
-	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -13,6 +12,11 @@ const (
 	// reviewPeriod is the least time between two searches for savings, unless twice consolidationDelay is less. mergePeriod is that for merges.
 	reviewPeriod = time.Minute
 	mergePeriod  = 10 * time.Minute
+	// A cluster grows if growthShare of its machines are new, and at least fewestNew. Savings wait for that to end, for at most longestGrowth:
+	// pods move only once, so an early merge would leave out the later machines for good.
+	growthShare   = 0.1
+	fewestNew     = 3
+	longestGrowth = 10 * time.Minute
 )
 
 var consolidation = removalOf(capacity.RemovalConsolidated)
@@ -27,20 +31,22 @@ type reviews struct {
 	wastefulSince time.Time
 	// needsSurvey: the last search that was due needed one.
 	needsSurvey bool
-	// unfinished: a saving is carried out in steps.
-	unfinished bool
+	// growing: many machines were new at the same time, and some still are.
+	growing bool
 }
 
 // describe sets Review, Consolidate and MaxMoves. With wait, no pods move.
 func (r *reviews) describe(now time.Time, in *plan.Cluster, wait bool) {
 	wasteful := !r.wastefulSince.IsZero()
+	r.followGrowth(in)
+	wait = wait || wasteful && r.growing && r.Before(now, r.wastefulSince.Add(longestGrowth))
 	in.Consolidate = wasteful && !in.Held && !wait && !r.Before(now, r.wastefulSince.Add(r.Policy.ConsolidationDelay))
 	if moves := r.brakes.budget(now, consolidation); moves != unlimited {
 		in.Consolidate, in.MaxMoves = in.Consolidate && moves > 0, moves
 	}
 	next := r.reviewedAt.Add(min(reviewPeriod, 2*r.Policy.ConsolidationDelay))
 	in.Review = &plan.Review{Skip: !in.Consolidate && r.Before(now, next), EvictionPrice: r.Policy.EvictionPrice,
-		Merge: wasteful || now.Sub(r.mergedAt) >= mergePeriod, Step: r.brakes.defaultStep(), Resume: r.unfinished}
+		Merge: wasteful || now.Sub(r.mergedAt) >= mergePeriod, Step: r.brakes.defaultStep()}
 }
 
 // record takes the result of a plan.
@@ -51,9 +57,6 @@ func (r *reviews) record(now time.Time, in *plan.Cluster, p *plan.Plan) {
 	if r.needsSurvey = p.NeedsStanding && (!p.Reviewed || p.Wasteful); !p.Reviewed {
 		return
 	}
-	lastStep := in.Consolidate && p.Wasteful && !in.Held
-	goesOn := r.unfinished && !lastStep && (p.Wasteful || r.brakes.machines.Count(isMoving) > 0)
-	r.unfinished = p.Unfinished || goesOn
 	switch r.reviewedAt = now; {
 	case !p.Wasteful || in.Consolidate:
 		if r.wastefulSince = (time.Time{}); in.Review.Merge {
@@ -65,6 +68,14 @@ func (r *reviews) record(now time.Time, in *plan.Cluster, p *plan.Plan) {
 	}
 }
 
-func isMoving(m *machine.Machine) bool {
-	return m.State == machine.Reclaiming || m.State == machine.Active && m.Allotment.Leaving
+// followGrowth updates growing. A machine is new until the scheduler has had time to fill it, unless it was launched for a saving or a trial.
+func (r *reviews) followGrowth(in *plan.Cluster) {
+	recent := 0
+	for i := range in.Machines {
+		if m := &in.Machines[i]; !m.Settled && !m.Reused && m.Allotment.Keeps == 0 && len(m.Trial) == 0 {
+			recent++
+		}
+	}
+	many := recent >= fewestNew && float64(recent) >= growthShare*float64(len(in.Machines))
+	r.growing = many || r.growing && recent > 0
 }

@@ -25,6 +25,8 @@ const (
 	CheckCordon
 	// CheckSetAside: the plan does not keep the machine from pending pods or from headroom, and has not returned the node to the stock.
 	CheckSetAside
+	// CheckDrain: a machine that returns to service for pending pods keeps the pods that its drain has not evicted yet.
+	CheckDrain
 	// CheckOnePerNode allows one pod that has anti-affinity to pods like itself, whatever the other nodes have.
 	CheckOnePerNode
 	// CheckAntiAffinity includes host ports, and the anti-affinity that other pods have to these.
@@ -45,7 +47,7 @@ const (
 	// ForRunningPods is for pods that the scheduler has bound already.
 	ForRunningPods = NodeSelection | CheckResources | CheckCordon
 	// ForNewPods is for pods that the scheduler still has to bind.
-	ForNewPods = ForRunningPods | ForAnyNode | CheckPorts | CheckSetAside | BetweenPods | CheckSetbacks | CheckSpread
+	ForNewPods = ForRunningPods | ForAnyNode | CheckPorts | CheckSetAside | CheckDrain | BetweenPods | CheckSetbacks | CheckSpread
 	// ForAnyNode is what holds on a node, whatever the other nodes have. Improve checks it for each pod that a packer places.
 	ForAnyNode = NodeSelection | CheckExclusions | CheckResources
 	// ForEmptyNode is ForAnyNode for the pods of one demand on a node without others.
@@ -96,7 +98,9 @@ func (p *Placement) limitOf(rule Check, h *Host, d *Demand, skews []*Skew) int32
 	case CheckCordon:
 		return p.limitByCordon(h, d)
 	case CheckSetAside:
-		return noneIf(h.NoHeadroom && d.Headroom > 0 || h.Spared && d.Pending > 0 || h.returned())
+		return noneIf(h.NoHeadroom && d.Headroom > 0 || h.Spared && d.Pending > 0 || h.returned() || p.BeforeDrains && h.Reclaiming())
+	case CheckDrain:
+		return p.limitByDrain(h, d)
 	case CheckOnePerNode:
 		return d.mostOnNode()
 	case CheckAntiAffinity:
@@ -130,6 +134,24 @@ func (p *Placement) limitByCordon(h *Host, d *Demand) int32 {
 		running = h.Machine.Planned
 	}
 	return running[d.ID] - h.PodsOf(d)
+}
+
+func (p *Placement) limitByDrain(h *Host, d *Demand) int32 {
+	if d.Pending == 0 || h.Added() || !h.Reclaiming() {
+		return ManyPods
+	}
+	free := slices.Clone(h.Shape.Room)
+	for id, pods := range h.Machine.Running {
+		other := p.ByID[id]
+		if other == nil || other == d || pods == 0 {
+			continue
+		}
+		if slices.ContainsFunc(d.Avoids, func(r Rule) bool { return r.Key == HostnameKey && r.Demands[other] }) {
+			return 0
+		}
+		Take(free, other, pods)
+	}
+	return FitCount(free, d) - h.PodsOf(d)
 }
 
 // Room is Admits for callers that need only the number.

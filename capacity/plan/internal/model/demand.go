@@ -26,8 +26,8 @@ type Demand struct {
 	// price is the least cost of one pod. prices has it for the nodes of each tier and higher ones; 0 if there are none.
 	price  float64
 	prices []float64
-	// vacant is the part of price for room that the pods leave to others, as they repel each other.
-	vacant float64
+	// shared is price if the pods did not repel each other.
+	shared float64
 	Rules
 	// Soft are the topology keys of the soft spread constraints, except the host name. They include the zone if there is any constraint.
 	Soft []string
@@ -74,6 +74,9 @@ func (d *Demand) mostOnNode() int32 {
 
 // PriceOn returns the least cost of a pod on nodes that may replace the host.
 func (d *Demand) PriceOn(h *Host) float64 { return cmp.Or(d.prices[h.Tier], d.price) }
+
+// vacant returns the part of a pod's price for room that it leaves to others, as its kind repel each other.
+func (d *Demand) vacant() float64 { return d.price - d.shared }
 
 // DomainsOf returns the domains of h for these topology keys, and those in which pods of d have to stay because of their group.
 func (d *Demand) DomainsOf(h *Host, keys ...string) (w Where) {

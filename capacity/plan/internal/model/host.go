@@ -163,6 +163,11 @@ func (h *Host) WithoutSpareRoom() *Host {
 // Reclaiming reports whether the machine is or will be reclaimed. It gets pods only if that saves a launch.
 func (h *Host) Reclaiming() bool { return h.Leaving || h.State() == StateReclaiming }
 
+// Vacating reports whether the machine still runs pods, and the plan has them all elsewhere.
+func (h *Host) Vacating() bool {
+	return !h.Added() && h.Reclaiming() && h.Pods == 0 && len(h.Machine.Running) > 0
+}
+
 // PodsOf returns how many pods of d have a place on the host.
 func (h *Host) PodsOf(d *Demand) int32 {
 	for _, l := range h.Loads {
@@ -277,13 +282,20 @@ func EveryHost(*Host) bool { return true }
 func (n *Node) ZoneName() string { return n.Shape.Labels[corev1.LabelTopologyZone] }
 
 // Worth is the least that the host's pods would cost on other nodes. Pods of different demands can share the room that each leaves vacant.
-func (h *Host) Worth() (sum float64) {
+func (h *Host) Worth() float64 {
 	var vacant float64
 	for _, l := range h.Loads {
-		sum += float64(l.Pods) * (l.Demand.PriceOn(h) - l.Demand.vacant)
-		vacant = max(vacant, float64(l.Pods)*l.Demand.vacant)
+		vacant = max(vacant, float64(l.Pods)*l.Demand.vacant())
 	}
-	return sum + vacant
+	return h.SharedWorth() + vacant
+}
+
+// SharedWorth is Worth if other pods use all the room that the host's pods leave vacant.
+func (h *Host) SharedWorth() (sum float64) {
+	for _, l := range h.Loads {
+		sum += float64(l.Pods) * (l.Demand.PriceOn(h) - l.Demand.vacant())
+	}
+	return sum
 }
 
 // TotalCost returns the sum of the hosts' costs.
@@ -300,4 +312,12 @@ func Including[T comparable](list []T, entry T) []T {
 		return list
 	}
 	return append(list, entry)
+}
+
+// TotalPods returns how many pods have a place on the hosts.
+func TotalPods(hosts []*Host) (sum int64) {
+	for _, h := range hosts {
+		sum += h.Pods
+	}
+	return sum
 }

@@ -19,6 +19,8 @@ type Placement struct {
 	members map[*Unit]map[string]int32
 	// NoNewHeadroom: no nodes are launched for headroom, as pods need the rest of a limit.
 	NoNewHeadroom bool
+	// BeforeDrains: spreads count the machines that are vacated or replaced as they are now, and these get no pods.
+	BeforeDrains bool
 	// Enlarged: pods have got a place only because nodes were enlarged at a limit.
 	Enlarged bool
 	journal  journal

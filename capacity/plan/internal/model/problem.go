@@ -140,9 +140,17 @@ func (p *Problem) setPrices(tier int) {
 				taken, _ := pl.Shape.portUsers(d)
 				return !taken && pl.Shape.AcceptsPods(d)
 			}
-			if pods := float64(min(FitCount(room, d), d.mostOnNode())); pods > 0 && (d.price == 0 || cost/pods < d.price) && slices.ContainsFunc(rest[:n], usable) {
-				d.price = cost / pods
-				d.vacant = d.price - cost/float64(FitCount(room, d))
+			fitting := FitCount(room, d)
+			if fitting == 0 {
+				continue
+			}
+			alone, shared := cost/float64(min(fitting, d.mostOnNode())), cost/float64(fitting)
+			switch {
+			case d.price > 0 && alone >= d.price && shared >= d.shared, !slices.ContainsFunc(rest[:n], usable):
+			case d.price == 0:
+				d.price, d.shared = alone, shared
+			default:
+				d.price, d.shared = min(d.price, alone), min(d.shared, shared)
 			}
 		}
 		rest = rest[n:]

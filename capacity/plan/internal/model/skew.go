@@ -38,6 +38,8 @@ func (p *Placement) NewSkews(d *Demand) (skews []*Skew) {
 			}
 			// A drained node counts until it is gone. By host name that holds pods back only for a moment, and is worth no launch.
 			switch pods := s.on(h); {
+			case counts && p.BeforeDrains && h.Vacating() && (!s.HonorTaints || h.Active()):
+				k.addRunning(h.Machine, h.Shape.Labels)
 			case !counts || pods == 0 && h.Reclaiming() && (s.Key == HostnameKey || s.HonorTaints || h.Added()):
 			case s.HonorTaints && h.Unschedulable():
 			case s.Key == HostnameKey:
@@ -46,7 +48,7 @@ func (p *Placement) NewSkews(d *Demand) (skews []*Skew) {
 				k.Pods[h.Shape.Labels[s.Key]] += pods
 			}
 		}
-		k.addReplaced(p.Replaced)
+		k.addReplaced(p.Replaced, p.BeforeDrains)
 		k.SetFloor()
 		skews = append(skews, k)
 	}
@@ -56,17 +58,32 @@ func (p *Placement) NewSkews(d *Demand) (skews []*Skew) {
 // addReplaced adds the domains of replaced machines that have pods of the owner. The scheduler counts them until the last pod has left.
 // By host name, a machine counts as the drain sees it at the next eviction, so nodes are launched as the drain advances. If they all existed
 // from the start, each pod would need its own.
-func (k *Skew) addReplaced(replaced []Machine) {
+func (k *Skew) addReplaced(replaced []Machine, beforeDrains bool) {
 	for i := range replaced {
 		m := &replaced[i]
 		switch {
 		case k.HonorTaints || m.Running[k.owner.ID] == 0:
+		case beforeDrains:
+			k.addRunning(m, m.Labels)
 		case k.Key == HostnameKey:
 			k.Pods[m.ID] = m.Running[k.owner.ID] - 1
 		default:
 			k.Pods[m.Labels[k.Key]] += 0
 		}
 	}
+}
+
+// addRunning counts a machine with the owner's pods that run there.
+func (k *Skew) addRunning(m *Machine, labels map[string]string) {
+	domain := labels[k.Key]
+	if k.Key == HostnameKey {
+		domain = m.ID
+	}
+	pods := int32(0)
+	if k.Self {
+		pods = m.Running[k.owner.ID]
+	}
+	k.Pods[domain] += pods
 }
 
 // counts reports whether the constraint counts nodes of the shape. That does not depend on their size.

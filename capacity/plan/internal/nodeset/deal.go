@@ -122,12 +122,13 @@ func (d *dealer) rate(b *bin, lot *Lot) {
 		if request == 0 {
 			continue
 		}
-		left, unit := float64(b.free[r]-request), float64(request)
-		if d.Unguided {
-			unit = float64(d.Types[b.Type].Room[r])
-		}
-		if left < 0 || d.Unguided && len(b.Lots) > 0 && left < math.Floor(d.Spare*unit) {
+		left, room := float64(b.free[r]-request), float64(d.Types[b.Type].Room[r])
+		if left < 0 || len(b.Lots) > 0 && left < d.Spare*room && left < math.Floor(d.Spare*room) {
 			return
+		}
+		unit := float64(request)
+		if d.Unguided {
+			unit = room
 		}
 		if left < least*unit {
 			least = left / unit

@@ -20,7 +20,7 @@ type Problem struct {
 	Quotas []float64
 	// Unguided: the scheduler will not read the result. The pods are then dealt as it would place them.
 	Unguided bool
-	// Spare is the part of a node with several pods that stays free. It applies if Unguided is set.
+	// Spare is the part of a node with several pods that stays free.
 	Spare float64
 	// Shuffles is in how many other orders of the lots the nodes have to hold the pods, too.
 	Shuffles int

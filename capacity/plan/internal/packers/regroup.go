@@ -113,21 +113,21 @@ func addsSeveralZones(p *model.Placement, d *model.Demand) bool {
 // fewDemands is how many demands Repack packs well. It rounds the nodes of each pattern, and has as many patterns as demands.
 const fewDemands = 16
 
-// exceedsRepack reports whether the hosts have more demands than that.
-func exceedsRepack(p *model.Placement, hosts []*model.Host) bool {
+// kindsOfPods counts the demands that have pods on the hosts.
+func kindsOfPods(hosts []*model.Host) int {
 	demands := map[*model.Demand]bool{}
 	for _, h := range hosts {
 		for _, l := range h.Loads {
 			demands[l.Demand] = true
 		}
 	}
-	return len(demands) > fewDemands && !p.IgnoresPlans
+	return len(demands)
 }
 
 // worthRegrouping returns the hosts that the earlier steps cannot pack well, and the number of their pods. It adds the least used of the
 // others, whose pods can fill gaps.
 func worthRegrouping(p *model.Placement, part []*model.Host) (hosts []*model.Host, pods int64) {
-	all := exceedsRepack(p, part)
+	all := kindsOfPods(part) > fewDemands && !p.IgnoresPlans
 	var others []*model.Host
 	for _, h := range part {
 		if all || h.Has(func(d *model.Demand) bool { return needsRegrouping(p, d) }) || p.AtNodeLimit(h) {

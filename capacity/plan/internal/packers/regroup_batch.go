@@ -16,7 +16,7 @@ const (
 	shufflesAtNodeLimit = 16
 )
 
-// batch is added hosts that are replaced together, translated for the package nodeset.
+// batch is hosts that are replaced together, translated for the package nodeset.
 type batch struct {
 	*model.Placement
 	hosts []*model.Host
@@ -36,19 +36,23 @@ type lot struct {
 	within model.Where
 	// match is preferred if the pods have a node that they prefer. They get such a node again.
 	match model.Match
+	// tier is that of its new nodes.
+	tier int
 }
 
 func newBatch(p *model.Placement, hosts []*model.Host) *batch {
 	b := &batch{Placement: p, hosts: hosts}
 	b.input.Unguided = p.IgnoresPlans
-	b.input.Spare = spareForAnyOrder
+	if p.IgnoresPlans {
+		b.input.Spare = spareForAnyOrder
+	}
 	b.addLots()
 	p.Drafting(hosts, b.addTypes)
 	for i := range b.lots {
 		l := &b.lots[i]
 		accepts := make([]bool, len(b.types))
 		for j, pl := range b.types {
-			accepts[j] = b.accepts(l, pl.Shape)
+			accepts[j] = b.accepts(l, pl)
 		}
 		b.input.Lots = append(b.input.Lots, nodeset.Lot{Pods: l.Pods, Request: withVolumes(l.Demand.Request, l.Demand.Volumes), Accepts: accepts})
 	}
@@ -61,9 +65,9 @@ func newBatch(p *model.Placement, hosts []*model.Host) *batch {
 func (b *batch) addLots() {
 	for _, h := range b.hosts {
 		for _, l := range h.Loads {
-			next := lot{l, l.Demand.DomainsOf(h, b.keptKeys(l.Demand)...), h.Shape.Match(l.Demand)}
+			next := lot{l, l.Demand.DomainsOf(h, b.keptKeys(l.Demand)...), h.Shape.Match(l.Demand), tierOfSuccessor(b.Placement, h, l)}
 			i := slices.IndexFunc(b.lots, func(other lot) bool {
-				return other.Demand == next.Demand && other.match == next.match && slices.Equal(other.within.Labels, next.within.Labels)
+				return other.Demand == next.Demand && other.match == next.match && other.tier == next.tier && slices.Equal(other.within.Labels, next.within.Labels)
 			})
 			if i < 0 {
 				b.lots = append(b.lots, next)
@@ -93,8 +97,8 @@ func (b *batch) addTypes() {
 	}
 	first := b.hosts[0]
 	for pl := range b.LaunchablePools(loads...) {
-		useful := slices.ContainsFunc(b.lots, func(l lot) bool { return b.accepts(&l, pl.Shape) })
-		if useful && pl.Occupied == nil && pl.Tier == first.Tier && pl.Choice == first.Pool.Choice {
+		useful := slices.ContainsFunc(b.lots, func(l lot) bool { return b.accepts(&l, pl) })
+		if useful && pl.Occupied == nil && (!first.Added() || pl.Choice == first.Pool.Choice) {
 			b.types = append(b.types, pl)
 		}
 	}
@@ -116,9 +120,10 @@ func withVolumes(v model.Vector, volumes int32) []int64 {
 	return append(slices.Clip(v), int64(min(volumes, volumesPerNode)))
 }
 
-func (b *batch) accepts(l *lot, sh *model.Shape) bool {
+func (b *batch) accepts(l *lot, pl *model.Pool) bool {
 	const rules = model.ForAnyNode | model.CheckPorts | model.CheckExpectedPorts | model.CheckDaemons
-	return sh.Match(l.Demand) >= l.match && l.within.Allows(sh) && b.RoomOnNew(sh, l.Demand, rules) > 0
+	sh := pl.Shape
+	return pl.Tier == l.tier && sh.Match(l.Demand) >= l.match && l.within.Allows(sh) && b.RoomOnNew(sh, l.Demand, rules) > 0
 }
 
 // search returns nodes with the batch's pods that are not part of the plan, and the level that they reach; nil if it finds none.

@@ -147,10 +147,7 @@ func (k *Packing) Mixed() bool { return len(k.pods) > 1 }
 func (k *Packing) include(h *model.Host) {
 	k.Replaced, k.limit = append(k.Replaced, h), k.limit+h.Cost
 	for _, l := range h.Loads {
-		w, tier := l.Demand.DomainsOf(h, l.Demand.DomainKeys...), h.Tier
-		if !h.Added() {
-			tier = k.p.TierFor(h, l)
-		}
+		w, tier := l.Demand.DomainsOf(h, l.Demand.DomainKeys...), tierOfSuccessor(k.p, h, l)
 		i := slices.IndexFunc(k.pods, func(o *portion) bool {
 			return o.demand == l.Demand && o.tier == tier && slices.Equal(o.within.Labels, w.Labels)
 		})
@@ -160,6 +157,14 @@ func (k *Packing) include(h *model.Host) {
 		k.pods[i].pods += l.Pods
 		k.pods[i].left += l.Pods
 	}
+}
+
+// tierOfSuccessor returns the tier of the new nodes for a load of a host that is replaced.
+func tierOfSuccessor(p *model.Placement, h *model.Host, l model.Load) int {
+	if h.Added() {
+		return h.Tier
+	}
+	return p.TierFor(h, l)
 }
 
 // replace replaces the included hosts by cheaper ones for the same pods, if there are any.

@@ -1,8 +1,7 @@
 # 24 pods with a hard spread over hosts start on two nodes, which expire daily. Each replacement spreads them further. Rule 3 lets only the
 # last pod of a node wait, so savings can return to two pods a node.
 # expect: pending == 0
-# expect: costPerHour <= 2.81
-# known fault: costPerHour <= 2.41
+# expect: costPerHour <= 2.41
 # expect: excessEvictions == 0
 # expect: outageSeconds == 0
 # expect: nodesKilled == 0

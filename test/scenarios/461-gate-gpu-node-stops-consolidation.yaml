@@ -1,7 +1,6 @@
-# Three pods keep 64 cores, as the saving of 62 a day is under 5% of a bill that has one full GPU node. It pays for its evictions in
-# minutes, and without the GPU node it is made.
+# Three pods leave 64 cores, although that saves under 5% of a bill that has one full GPU node.
 # expect: pending == 0
-# known fault: costPerHour <= 55.3
+# expect: costPerHour <= 55.3
 # expect: excessEvictions == 0
 # expect: nodesKilled == 0
 seed: 1

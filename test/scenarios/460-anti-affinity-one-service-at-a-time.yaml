@@ -1,6 +1,6 @@
-# Seven services with anti-affinity start five minutes apart. Each pod gets a node, and these are never merged.
+# Seven services with anti-affinity start five minutes apart. Each pod gets a node, and these are merged.
 # expect: pending == 0
-# known fault: costPerHour <= 1.3
+# expect: costPerHour <= 1.3
 # expect: outageSeconds == 0
 # expect: excessEvictions == 0
 # expect: nodesKilled == 0

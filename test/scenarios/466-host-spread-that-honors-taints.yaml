@@ -1,6 +1,6 @@
-# The scheduler does not count a drained node for these pods, but the planner does.
+# The scheduler does not count a drained node for these pods, so they can leave it.
 # expect: pending == 0
-# known fault: nodes <= 2
+# expect: nodes <= 2
 # expect: outageSeconds == 0
 # expect: excessEvictions == 0
 # expect: nodesKilled == 0

@@ -1,7 +1,7 @@
-# Five small pods with a hard spread over hosts keep all four nodes after the other load has gone. A deleted node is no domain, so two nodes
-# satisfy the rule; an evicted pod waits until its old Node is deleted, as in a replacement.
+# Five small pods with a hard spread over hosts leave two of four nodes after the other load has gone. A deleted node is no domain, so an
+# evicted pod waits until its old Node is deleted.
 # expect: pending == 0
-# known fault: nodes <= 2
+# expect: nodes <= 2
 # expect: outageSeconds == 0
 # expect: excessEvictions == 0
 # expect: nodesKilled == 0
