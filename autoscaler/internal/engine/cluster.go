@@ -185,6 +185,7 @@ func (c *cluster) describeMachines(now time.Time, in *plan.Cluster) {
 		next := plan.Machine{ID: m.ID, Offering: m.Offering, Domain: m.Domain, State: state, Labels: m.KnownLabels(),
 			Allocatable: c.machines.Corrections.PlannedSize(m), Taints: m.Taints, Cost: m.Cost, Allotment: m.Allotment, Trial: m.Trial,
 			Settled: m.State == machine.Reclaiming, Unschedulable: c.machines.Evidence.Unschedulable(now, m)}
+		c.outlook.noteKeeps(m)
 		if m.State == machine.Active {
 			next.Settled, next.Reused = c.demand.Settling(now, m, untried[m])
 			next.ReclaimRefused = c.Before(now, m.DoNotMoveUntil) || c.machines.Evidence.Dead(now, m)

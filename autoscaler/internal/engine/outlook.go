@@ -35,8 +35,10 @@ type outlook struct {
 	returnedAt time.Time
 	// changedAt is when a need last grew or shrank.
 	changedAt time.Time
-	needs     map[string]course
-	prunedAt  time.Time
+	// pods is the sum of all needs.
+	pods     int64
+	needs    map[string]course
+	prunedAt time.Time
 }
 
 // course is the number of a need's pods in the last plan, and since when it is below an earlier one.
@@ -54,7 +56,9 @@ func (o *outlook) follow(now time.Time) {
 			o.needs[id] = o.next(now, c, 0)
 		}
 	}
+	o.pods = 0
 	for id, n := range o.demand.Needs {
+		o.pods += int64(n.Count)
 		if c := o.needs[id]; c.pods != n.Count {
 			o.needs[id] = o.next(now, c, n.Count)
 		}
@@ -87,6 +91,15 @@ func (o *outlook) returns(now time.Time, m *machine.Machine) bool {
 	return false
 }
 
+// noteKeeps records the demand for which a consolidation has chosen a machine.
+func (o *outlook) noteKeeps(m *machine.Machine) {
+	if m.Allotment.Keeps == 0 {
+		m.Steady.KeptFor = 0
+	} else if m.Steady.KeptFor == 0 {
+		m.Steady.KeptFor = o.pods
+	}
+}
+
 // describe sets Retiring and SavingLasts of an Active machine, and ends its Keeps after keepsFor.
 func (o *outlook) describe(now time.Time, m *machine.Machine, in *plan.Machine) {
 	in.Retiring = o.retiring.of(m.ID)
@@ -100,12 +113,14 @@ func (o *outlook) describe(now time.Time, m *machine.Machine, in *plan.Machine) 
 		steady /= roomFactor
 	}
 	in.SavingLasts = min(max(steady, now.Sub(o.returnedAt)), longestSaving)
+	// The drains of a consolidation change the demand for a moment, so an early change counts only if it lasts.
+	demandChanged := o.changedAt.Sub(s.KeepsSince) > keepsFor/4 || o.pods != s.KeptFor
 	switch {
 	case m.Allotment.Keeps == 0:
 		s.KeepsSince = time.Time{}
 	case s.KeepsSince.IsZero():
 		s.KeepsSince = now
-	case now.Sub(s.KeepsSince) >= keepsFor && o.changedAt.Sub(s.KeepsSince) > keepsFor/4, now.Sub(s.KeepsSince) >= 2*keepsFor && retires:
+	case now.Sub(s.KeepsSince) >= keepsFor && demandChanged, now.Sub(s.KeepsSince) >= 2*keepsFor && retires:
 		in.Allotment.Keeps = 0
 	}
 }

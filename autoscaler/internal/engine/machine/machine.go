@@ -230,6 +230,8 @@ type Steadiness struct {
 	Retiring bool
 	// KeepsSince is since when its allotment has Keeps.
 	KeepsSince time.Time
+	// KeptFor is how many pods the cluster had when the allotment got Keeps.
+	KeptFor int64
 }
 
 // Priorities of machines that are below those of all pods.
