@@ -170,7 +170,7 @@ func (c consolidation) repackNewNodes() {
 	c.Improve(model.Revision{
 		Pack:   func() bool { return packers.Repack(c.Placement, model.SpareRoom) },
 		Better: func(model.Outcome) bool { return minValuesCost(c.Placement, c.AddedHosts()...) <= more },
-		Guards: []model.Guard{c.KeepsAllWidths(), passesRehearsal(c.Placement)},
+		Guards: []model.Guard{c.KeepsAllWidths(), passesRehearsal(c.Placement, 0)},
 	})
 }
 
@@ -216,7 +216,7 @@ func (c consolidation) repackingSaves() (saves bool) {
 	before := c.price()
 	c.setTolls()
 	c.supposeVacated(model.LeastUsed(c.Hosts, movable), func() {
-		merge(mergers(c.placer, nil, math.MaxInt32))
+		merge(c.mergers(math.MaxInt32), false)
 		saves = arith.CompareCosts(c.price(), before) < 0
 	})
 	return saves

@@ -2,56 +2,98 @@ package plan
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"github.com/drover-sh/drover/capacity/plan/internal/model"
 	"github.com/drover-sh/drover/capacity/plan/internal/packers"
 )
 
-// maxRepacked and maxRegrouped bound the machines that one merge replaces, as the old and the new ones are paid for at the same time. Later
-// merges take the others. Pods with rules run on smaller machines.
 const (
+	// maxRepacked and maxRegrouped bound the machines that one merge replaces, as the old and the new ones are paid for at the same time. Later
+	// merges take the others. Pods with rules run on smaller machines.
 	maxRepacked  = 128
 	maxRegrouped = 256
+	// maxDrainRounds bounds them further, as a multiple of the machines that a budget drains at a time.
+	maxDrainRounds = 16
+	// A merge is also tried without its twins if they are more than fewTwins of its cost, and only without them above mostTwins.
+	fewTwins  = 0.1
+	mostTwins = 0.5
 )
 
-// mergers returns sets of machines that cheaper new nodes could replace, if the Review asks for that. The first has no need to be divided into
-// steps, if there is such a set, and gains most.
-func mergers(p *placer, left groupMoves, step int32) []merger {
+// mergers returns sets of machines that cheaper new nodes could replace, if the Review asks for that. most is how many machines may be drained
+// at a time. Sets whose new nodes would not wait long for the drains come first, and then those that gain most.
+func (c consolidation) mergers(most int32) (found []merger) {
 	// The target of an earlier consolidation may have room once its pods have arrived.
 	awaitsPods := func(h *model.Host) bool { return h.Busy && h.Keeps > 0 && h.Pods > 0 }
-	if p.in.Review == nil || !p.in.Review.Merge || slices.ContainsFunc(p.Hosts, awaitsPods) {
+	if c.in.Review == nil || !c.in.Review.Merge || slices.ContainsFunc(c.Hosts, awaitsPods) {
 		return nil
 	}
-	mergeable := func(h *model.Host) bool { return movable(h) && left.allows(h) && !h.Prepaid && h.Toll < h.Cost/2 }
-	found := append(repacked(p.Placement, mergeable), regrouped(p.Placement, mergeable)...)
+	c.WithOwnEffort(maxSearch, func() { found = c.repacked(most) })
+	c.WithOwnEffort(maxSearch, func() { found = append(found, c.regrouped(most)...) })
+	step := int32(math.MaxInt32)
+	if most != math.MaxInt32 {
+		step = cmp.Or(c.in.Review.Step, step)
+	}
 	slices.SortStableFunc(found, func(a, b merger) int {
 		return cmp.Or(cmp.Compare(a.launchesBeyond(step), b.launchesBeyond(step)), cmp.Compare(b.gain, a.gain))
 	})
 	return found
 }
 
-// merge makes the first of the merges that the guards accept, and reports whether there was one.
-func merge(found []merger, guards ...model.Guard) bool {
+// merge makes the first of the merges that the guards accept, and reports whether there was one. In a rehearsal, misplaced pods may keep
+// machines that cost up to half of its saving: it still pays then, and hardly any set of nodes would suit kube-scheduler in every order.
+func merge(found []merger, rehearse bool) bool {
 	return slices.ContainsFunc(found, func(m merger) bool {
 		r := m.revision()
-		r.Guards = append(slices.Clip(guards), m.p.KeepsAllWidths(), m.p.KeepsAllowedPlaces())
+		r.Guards = []model.Guard{leavesHalfOfLimits(m.p), m.p.KeepsAllWidths(), m.p.KeepsAllowedPlaces()}
+		if rehearse {
+			r.Guards = append(r.Guards, passesRehearsal(m.p, m.saving/2))
+		}
 		return m.p.Improve(r)
 	})
 }
 
+// leavesHalfOfLimits guards that pods that arrive during the drains can still get new nodes.
+func leavesHalfOfLimits(p *model.Placement) model.Guard {
+	before := slices.Clone(p.Left)
+	return func(model.Outcome) bool {
+		for j, left := range p.Left {
+			if left < min(before[j], before[j]/2) {
+				return false
+			}
+		}
+		return true
+	}
+}
+
+// mergeable returns as many of the first machines as may be merged, and as the budgets drain in maxDrainRounds.
+func (c consolidation) mergeable(machines []model.Ranked, most int32) (sources []model.Ranked) {
+	left, taken := c.movesLeft(most), map[string]int{}
+	for _, h := range machines {
+		moves, limited := left[h.Machine.Group]
+		tooMany := len(sources)/maxDrainRounds >= int(most) || limited && taken[h.Machine.Group]/maxDrainRounds >= int(moves)
+		if !tooMany && !h.Prepaid && h.Toll < h.Cost/2 {
+			sources = append(sources, h)
+			taken[h.Machine.Group]++
+		}
+	}
+	return sources
+}
+
 // repacked asks the linear program about the 2, 4, 8 and so on machines that waste most. It knows no rule by host name.
-func repacked(p *model.Placement, mergeable func(*model.Host) bool) (found []merger) {
-	sources := model.LeastUsed(p.Hosts, func(h *model.Host) bool {
-		return mergeable(h) && !h.Has(func(d *model.Demand) bool { return !p.Interchangeable(d) || p.TallyOf(d).Need != nil })
-	})
+func (c consolidation) repacked(most int32) (found []merger) {
+	plain := func(h *model.Host) bool {
+		return movable(h) && !h.Has(func(d *model.Demand) bool { return !c.Interchangeable(d) || c.TallyOf(d).Need != nil })
+	}
+	sources := c.mergeable(model.LeastUsed(c.Hosts, plain), most)
 	for size, last := 2, 1; size <= maxRepacked && last < len(sources); size *= 2 {
-		k := packers.ForMachines(p, sources[:min(size, len(sources))])
-		if len(k.Replaced) <= last || dependsOnLuck(p, k) {
+		k := packers.ForMachines(c.Placement, sources[:min(size, len(sources))])
+		if len(k.Replaced) <= last || dependsOnLuck(c.Placement, k) {
 			break
 		}
 		last = len(k.Replaced)
-		m := merger{p: p, replaced: k.Replaced, hosts: k.Solve()}
+		m := merger{p: c.Placement, replaced: k.Replaced, hosts: k.Solve()}
 		if m.hosts != nil && m.pays() {
 			found = append(found, m)
 		}
@@ -60,27 +102,41 @@ func repacked(p *model.Placement, mergeable func(*model.Host) bool) (found []mer
 }
 
 // regrouped asks the search for a set of nodes about the machines that waste most, then about half of them, and so on.
-func regrouped(p *model.Placement, mergeable func(*model.Host) bool) (found []merger) {
+func (c consolidation) regrouped(most int32) (found []merger) {
+	p := c.Placement
 	used := func(h *model.Host) float64 { return (h.SharedWorth() + h.Toll) / h.Cost }
-	wasteful := func(h *model.Host) bool { return mergeable(h) && used(h) < 1 && !packers.StaysAsItIs(p, h) }
-	set := packers.OneBatch(model.Rank(p.Hosts, wasteful, used, model.ByRank), maxRegrouped)
-	for len(set) > 1 && packers.NeedsRegrouping(p, set) {
-		m := merger{p: p, replaced: set, ruled: true}
-		m.hosts = packers.RegroupMachines(p, set, model.TotalPods(set) <= maxRehearsed)
-		if twins := m.twins(); model.TotalCost(twins) > twinShare*model.TotalCost(m.hosts) {
-			set = slices.DeleteFunc(slices.Clone(set), func(h *model.Host) bool { return slices.Contains(twins, h) })
-			continue
+	wasteful := func(h *model.Host) bool { return movable(h) && used(h) < 1 && !packers.StaysAsItIs(p, h) }
+	sources := c.mergeable(packers.InTurns(model.Rank(c.Hosts, wasteful, used, model.ByRank)), most)
+	for size := maxRegrouped; ; {
+		set := packers.OneBatch(p, sources, size)
+		if len(set) < 2 || !packers.NeedsRegrouping(p, set) {
+			return found
 		}
-		if m.hosts != nil && m.pays() {
-			found = append(found, m)
+		paying, twins := regroup(p, set)
+		found = append(found, paying...)
+		sources = slices.DeleteFunc(sources, func(h model.Ranked) bool { return slices.Contains(twins, h.Host) })
+		size = len(set) / 2
+		if len(twins) > 0 {
+			size = len(set) - len(twins)
 		}
-		set = set[:len(set)/2]
 	}
-	return found
 }
 
-// twinShare is the most of a merge, by cost, that may be spent on twins.
-const twinShare = 0.1
+// regroup returns the merges of a set that pay, and the machines without which it may gain more.
+func regroup(p *model.Placement, set []*model.Host) (paying []merger, twins []*model.Host) {
+	for _, drafts := range packers.RegroupMachines(p, set, model.TotalPods(set) <= maxRehearsed) {
+		m := merger{p: p, replaced: set, hosts: drafts, ruled: packers.HasRules(p, set)}
+		own := m.twins()
+		share := model.TotalCost(own) / model.TotalCost(drafts)
+		if share <= mostTwins && m.pays() {
+			paying = append(paying, m)
+		}
+		if share > fewTwins && twins == nil {
+			twins = own
+		}
+	}
+	return paying, twins
+}
 
 // twins returns the machines that a new node of the same offering would replace, the most used first. Their pods would be evicted for little gain.
 func (m *merger) twins() (twins []*model.Host) {
@@ -99,8 +155,8 @@ func (m *merger) twins() (twins []*model.Host) {
 type merger struct {
 	p               *model.Placement
 	replaced, hosts []*model.Host
-	// gain is the saving per hour after the tolls, with Cluster.NodeCost.
-	gain float64
+	// saving is per hour, after the tolls. gain also counts Cluster.NodeCost.
+	saving, gain float64
 	// ruled: the pods need many nodes even if they are few, so several small merges would save less than this one.
 	ruled bool
 }
@@ -118,7 +174,7 @@ func dependsOnLuck(p *model.Placement, k *packers.Packing) bool {
 	return p.IgnoresPlans && k.Mixed() && model.TotalPods(k.Replaced) > maxRehearsed
 }
 
-// pays reports whether the new nodes pay for the evictions, and sets the gain. It compares only the offerings' prices, without Cluster.NodeCost.
+// pays reports whether the new nodes pay for the evictions, and sets the saving and the gain. It compares only the offerings' prices, without Cluster.NodeCost.
 func (m *merger) pays() bool {
 	var toll, least float64
 	for _, h := range m.replaced {
@@ -127,8 +183,9 @@ func (m *merger) pays() bool {
 	}
 	before := model.TotalCost(m.replaced) - m.p.NodePrice*float64(len(m.replaced))
 	saving := before - model.TotalCost(m.hosts) + m.p.NodePrice*float64(len(m.hosts)) - minValuesCost(m.p, m.hosts...)
-	m.gain = saving - toll + m.p.NodePrice*float64(len(m.replaced)-len(m.hosts))
-	return saving > toll && saving >= least
+	m.saving = saving - toll
+	m.gain = m.saving + m.p.NodePrice*float64(len(m.replaced)-len(m.hosts))
+	return m.saving > 0 && saving >= least
 }
 
 // revision moves the pods. A machine stays if a new node would be like it and get all of its pods: then it only gets the other pods of that node.

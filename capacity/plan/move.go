@@ -208,7 +208,7 @@ func (m *mover) moveToFreeRoom(from *model.Host, l model.Load, w model.Where) (r
 // exchange moves all pods of a host to one cheaper new node, if there is one, and marks it as leaving. This does not change
 // how evenly pods are spread over nodes.
 func (m *mover) exchange(from *model.Host, guards ...model.Guard) bool {
-	if slices.ContainsFunc(from.Loads, m.blocksExchange) {
+	if !m.Spend(len(from.Loads)) || slices.ContainsFunc(from.Loads, m.blocksExchange) {
 		return false
 	}
 	limit := from.Cost - leastSavingOf(from)
@@ -229,6 +229,10 @@ func (m *mover) exchange(from *model.Host, guards ...model.Guard) bool {
 // blocksExchange reports whether a hard spread by host name keeps the pods from moving to one node. They move one by one, and only the last one
 // may wait until the old node is gone. Before that, the new node has all but one, and the old node one.
 func (m *mover) blocksExchange(l model.Load) bool {
+	if l.Demand.HostSpread == nil {
+		return false
+	}
+	m.Spend(len(m.Hosts))
 	return slices.ContainsFunc(m.NewSkews(l.Demand), func(k *model.Skew) bool {
 		return k.Key == model.HostnameKey && (l.Pods-k.Least() > k.MaxSkew || !k.HonorTaints && l.Pods-2 > k.MaxSkew)
 	})

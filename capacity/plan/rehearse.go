@@ -30,6 +30,8 @@ type rehearsal struct {
 	stage *model.Placement
 	// siblings are those of the pod that is being placed.
 	siblings siblings
+	// tolerance is what the machines may cost that stay because one of their pods gets no node.
+	tolerance float64
 }
 
 // evicted is a pod, with the host that it leaves.
@@ -56,16 +58,20 @@ func newRehearsal(plan *model.Placement) rehearsal {
 	for _, d := range stage.Demands {
 		shrink(stage, d)
 	}
-	return rehearsal{plan, stage, siblings{sets.New[string](), sets.New[*model.Host]()}}
+	return rehearsal{plan: plan, stage: stage, siblings: siblings{sets.New[string](), sets.New[*model.Host]()}}
 }
 
 // passesRehearsal guards that a new rehearsal of the plan succeeds.
-func passesRehearsal(plan *model.Placement) model.Guard {
-	return func(model.Outcome) bool { return newRehearsal(plan).succeeds() }
+func passesRehearsal(plan *model.Placement, tolerance float64) model.Guard {
+	return func(model.Outcome) bool {
+		r := newRehearsal(plan)
+		r.tolerance = tolerance
+		return r.succeeds()
+	}
 }
 
-// succeeds reports whether in every run all pods of the leaving hosts get a node, none an empty one that is no cheaper than its own, and no
-// spread is narrowed.
+// succeeds reports whether in every run the pods of the leaving hosts get a node, within the tolerance. None may get an empty one that is no cheaper
+// than its own, and no spread may be narrowed.
 func (r rehearsal) succeeds() (ok bool) {
 	r.stage.Suppose(func() {
 		widths := r.widths()
@@ -202,7 +208,16 @@ func (r rehearsal) run(number int, pods []evicted, seats []seat, skews []*model.
 			failed = 0
 		}
 	}
-	return len(pods) == 0
+	return len(pods) == 0 || r.tolerates(pods)
+}
+
+// tolerates reports whether the machines of some pods may stay.
+func (r rehearsal) tolerates(placeless []evicted) bool {
+	var staying []*model.Host
+	for _, pod := range placeless {
+		staying = model.Including(staying, pod.from)
+	}
+	return model.TotalCost(staying)-r.plan.NodePrice*float64(len(staying)) < r.tolerance
 }
 
 // siblings are the zones and hosts of the other pods of a demand.

@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -24,13 +23,13 @@ func (c consolidation) search(most int32) (saves, complete bool) {
 	before := c.price()
 	enough := func() bool { return arith.CompareCosts(c.price(), before) < 0 }
 	pass := func() bool {
-		c.vacateAndMerge(most, c.vacateAll)
+		c.vacateAndMerge(most, c.vacateAll, false)
 		return true
 	}
-	rehearsed := passesRehearsal(c.Placement)
+	rehearsed := passesRehearsal(c.Placement, 0)
 	complete = c.Improve(model.Revision{Pack: pass, Guards: []model.Guard{func(o model.Outcome) bool { return !enough() || rehearsed(o) }}})
 	if !complete {
-		c.vacateAndMerge(most, c.vacateRehearsed, rehearsed)
+		c.vacateAndMerge(most, c.vacateRehearsed, true)
 	}
 	return enough(), complete
 }
@@ -66,10 +65,10 @@ func (c consolidation) movesLeft(most int32) groupMoves {
 //
 // A merge cannot be divided, so with a limit it is made only alone, and the caller drains its machines in steps. It is also made alone if the
 // scheduler would mix its pods with the others.
-func (c consolidation) vacateAndMerge(most int32, vacate func(int32), guards ...model.Guard) {
+func (c consolidation) vacateAndMerge(most int32, vacate func(int32), rehearse bool) {
 	both := most == math.MaxInt32 && !c.IgnoresPlans
-	found := mergers(c.placer, c.movesLeft(most), c.mergeStep(most))
-	if merge(c.betterThan(vacate, found), guards...) {
+	found := c.mergers(most)
+	if merge(c.betterThan(vacate, found), rehearse) {
 		if both {
 			vacate(most)
 		}
@@ -79,18 +78,10 @@ func (c consolidation) vacateAndMerge(most int32, vacate func(int32), guards ...
 	vacate(most)
 	switch {
 	case c.price() == before:
-		merge(found, guards...)
+		merge(found, rehearse)
 	case both:
-		merge(mergers(c.placer, nil, math.MaxInt32), guards...)
+		merge(c.mergers(most), rehearse)
 	}
-}
-
-// mergeStep returns how many nodes a merge should launch in a search for up to most machines.
-func (c consolidation) mergeStep(most int32) int32 {
-	if most == math.MaxInt32 || c.in.Review == nil {
-		return math.MaxInt32
-	}
-	return cmp.Or(c.in.Review.Step, math.MaxInt32)
 }
 
 // betterThan returns the merges that gain clearly more than vacating any number of machines.
@@ -101,7 +92,7 @@ func (c consolidation) betterThan(vacate func(int32), found []merger) []merger {
 	var gain float64
 	before := c.priceWithTolls()
 	c.Suppose(func() {
-		vacate(math.MaxInt32)
+		c.WithOwnEffort(c.Effort, func() { vacate(math.MaxInt32) })
 		gain = before - c.priceWithTolls()
 	})
 	return slices.DeleteFunc(slices.Clone(found), func(m merger) bool { return m.gain <= mergeFirstFactor*gain })

@@ -99,7 +99,11 @@ func inARegion(mix comparison.Mix, pick func([]string) string) *fleet {
 func TestNoMachineIsReplacedBecauseItIsTheDearestAlternative(t *testing.T) {
 	for _, mix := range comparison.RegionMixes() {
 		f := inARegion(mix, func(names []string) string { return names[len(names)-1] })
-		for _, l := range makePlan(f.input()).Launches {
+		launches := makePlan(f.input()).Launches
+		if len(launches) > 1 { // one may get the pods that do not fit in free room
+			t.Errorf("%s: %d launches", mix.Name, len(launches))
+		}
+		for _, l := range launches {
 			for _, m := range f.clusters[0].Machines {
 				if maps.Equal(l.Allotment.Pods, m.Allotment.Pods) {
 					t.Errorf("%s: %s replaces %s", mix.Name, l.Offering, m.Offering)

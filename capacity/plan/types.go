@@ -148,7 +148,9 @@ type Review struct {
 	EvictionPrice *float64
 	// Step is for how many machines at a time a saving launches nodes, as the others would wait idle for the drains; 0: for any number.
 	Step int32
-	// Resume has no effect: each step of a saving pays for itself.
+	// Resume has no effect.
+	//
+	// Deprecated: each step of a saving pays for itself, so leave it unset.
 	Resume bool
 }
 

@@ -2,7 +2,7 @@
 # expect: offerings.large == 0
 # expect: excessEvictions == 0
 seed: 1
-until: 17m
+until: 20m
 offerings:
 - {name: m-2, allocatable: {cpu: 1900m, memory: 8Gi}, cost: 0.096, domains: &zones [{name: a, stock: 300}, {name: b, stock: 300}, {name: c, stock: 300}]}
 - {name: m-4, allocatable: {cpu: 3900m, memory: 16Gi}, cost: 0.192, domains: *zones}
@@ -48,3 +48,9 @@ events:
     affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: s15}}}]}}}}}}
 - {at: 16m, cluster: c, create: {name: s16, kind: Deployment, replicas: 4, template: {metadata: {labels: {app: s16}}, spec: {containers: *pod,
     affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: s16}}}]}}}}}}
+- {at: 17m, cluster: c, create: {name: s17, kind: Deployment, replicas: 4, template: {metadata: {labels: {app: s17}}, spec: {containers: *pod,
+    affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: s17}}}]}}}}}}
+- {at: 18m, cluster: c, create: {name: s18, kind: Deployment, replicas: 4, template: {metadata: {labels: {app: s18}}, spec: {containers: *pod,
+    affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: s18}}}]}}}}}}
+- {at: 19m, cluster: c, create: {name: s19, kind: Deployment, replicas: 4, template: {metadata: {labels: {app: s19}}, spec: {containers: *pod,
+    affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: s19}}}]}}}}}}

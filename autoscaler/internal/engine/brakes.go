@@ -144,6 +144,29 @@ func budgetSize(now time.Time, s *scope.Scope, budget configv1alpha1.DisruptionB
 	return int32(max(n, 0))
 }
 
+// closesWithin reports whether a scheduled budget of the policy or of a group is about to forbid consolidations.
+func (b *brakes) closesWithin(now time.Time, span time.Duration) bool {
+	closes := func(budget configv1alpha1.DisruptionBudget) bool {
+		if size, _ := intstr.GetScaledValueFromIntOrPercent(&budget.Nodes, 1, true); size > 0 || budget.Schedule == "" {
+			return false
+		}
+		schedule, err := cron.ParseStandard(budget.Schedule)
+		if err != nil {
+			return false
+		}
+		begins := schedule.Next(now.UTC())
+		return !begins.IsZero() && begins.Before(now.Add(span))
+	}
+	for _, members := range b.groups.members {
+		for _, budget := range members[0].NodeGroup.Budgets {
+			if appliesTo(budget, consolidation.Cause) && closes(budget.DisruptionBudget) {
+				return true
+			}
+		}
+	}
+	return slices.ContainsFunc(b.Policy.DisruptionBudgets, closes)
+}
+
 // replacements returns how many removals Policy.MaxReplacements allows.
 func (b *brakes) replacements(r removal.Removal) int32 {
 	if !r.Obeys(removal.Replacements) {

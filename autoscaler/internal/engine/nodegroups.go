@@ -81,12 +81,16 @@ func (s *nodeGroups) size(now time.Time, g *provider.NodeGroup, cause capacity.R
 		}
 	}
 	for _, b := range g.Budgets {
-		if len(b.Causes) == 0 || slices.Contains(b.Causes, cause) {
+		if appliesTo(b, cause) {
 			size = min(size, budgetSize(now, s.Scope, b.DisruptionBudget, total))
 		}
 	}
 	s.sizes[key] = size
 	return size
+}
+
+func appliesTo(b provider.Budget, cause capacity.RemovalCause) bool {
+	return len(b.Causes) == 0 || slices.Contains(b.Causes, cause)
 }
 
 // budget returns how many more removals may start in a group, which may be nil. As in Karpenter, all machines that are being removed or are

@@ -12,11 +12,14 @@ const (
 	// reviewPeriod is the least time between two searches for savings, unless twice consolidationDelay is less. mergePeriod is that for merges.
 	reviewPeriod = time.Minute
 	mergePeriod  = 10 * time.Minute
-	// A cluster grows if growthShare of its machines are new, and at least fewestNew. Savings wait for that to end, for at most longestGrowth:
-	// pods move only once, so an early merge would leave out the later machines for good.
+	// mergeTime is how long the drains of a merge may take. None starts before a budget of 0, which would keep its new nodes empty.
+	mergeTime = 30 * time.Minute
+	// A cluster grows from when growthShare of its machines are new, and at least fewestNew, until restShare are. Savings wait meanwhile, for at
+	// most longestGrowth: pods move only once, so an early merge would leave out the later machines for good.
 	growthShare   = 0.1
+	restShare     = 0.02
 	fewestNew     = 3
-	longestGrowth = 10 * time.Minute
+	longestGrowth = 15 * time.Minute
 )
 
 var consolidation = removalOf(capacity.RemovalConsolidated)
@@ -31,22 +34,23 @@ type reviews struct {
 	wastefulSince time.Time
 	// needsSurvey: the last search that was due needed one.
 	needsSurvey bool
-	// growing: many machines were new at the same time, and some still are.
-	growing bool
+	// growingSince is when many machines were new; zero if few still are.
+	growingSince time.Time
 }
 
 // describe sets Review, Consolidate and MaxMoves. With wait, no pods move.
 func (r *reviews) describe(now time.Time, in *plan.Cluster, wait bool) {
 	wasteful := !r.wastefulSince.IsZero()
-	r.followGrowth(in)
-	wait = wait || wasteful && r.growing && r.Before(now, r.wastefulSince.Add(longestGrowth))
-	in.Consolidate = wasteful && !in.Held && !wait && !r.Before(now, r.wastefulSince.Add(r.Policy.ConsolidationDelay))
+	grows := r.followGrowth(now, in)
+	in.Consolidate = wasteful && !in.Held && !wait && !grows && !r.Before(now, r.wastefulSince.Add(r.Policy.ConsolidationDelay))
 	if moves := r.brakes.budget(now, consolidation); moves != unlimited {
 		in.Consolidate, in.MaxMoves = in.Consolidate && moves > 0, moves
 	}
 	next := r.reviewedAt.Add(min(reviewPeriod, 2*r.Policy.ConsolidationDelay))
-	in.Review = &plan.Review{Skip: !in.Consolidate && r.Before(now, next), EvictionPrice: r.Policy.EvictionPrice,
-		Merge: wasteful || now.Sub(r.mergedAt) >= mergePeriod, Step: r.brakes.defaultStep()}
+	skip := !in.Consolidate && r.Before(now, next)
+	mergeDue := wasteful || now.Sub(r.mergedAt) >= mergePeriod
+	in.Review = &plan.Review{Skip: skip, EvictionPrice: r.Policy.EvictionPrice, Step: r.brakes.defaultStep(),
+		Merge: !skip && mergeDue && !grows && !r.brakes.closesWithin(now, mergeTime)}
 }
 
 // record takes the result of a plan.
@@ -68,14 +72,21 @@ func (r *reviews) record(now time.Time, in *plan.Cluster, p *plan.Plan) {
 	}
 }
 
-// followGrowth updates growing. A machine is new until the scheduler has had time to fill it, unless it was launched for a saving or a trial.
-func (r *reviews) followGrowth(in *plan.Cluster) {
+// followGrowth updates growingSince, and reports whether savings wait. A machine is new until the scheduler has had time to fill it, unless it was
+// launched for a saving or a trial.
+func (r *reviews) followGrowth(now time.Time, in *plan.Cluster) bool {
 	recent := 0
 	for i := range in.Machines {
 		if m := &in.Machines[i]; !m.Settled && !m.Reused && m.Allotment.Keeps == 0 && len(m.Trial) == 0 {
 			recent++
 		}
 	}
-	many := recent >= fewestNew && float64(recent) >= growthShare*float64(len(in.Machines))
-	r.growing = many || r.growing && recent > 0
+	share := float64(recent) / float64(max(1, len(in.Machines)))
+	switch {
+	case share <= restShare:
+		r.growingSince = time.Time{}
+	case r.growingSince.IsZero() && recent >= fewestNew && share >= growthShare:
+		r.growingSince = now
+	}
+	return !r.growingSince.IsZero() && r.Before(now, r.growingSince.Add(longestGrowth))
 }

@@ -21,3 +21,11 @@ func (b *Budget) Spend(n int) bool {
 	b.Effort -= n
 	return true
 }
+
+// WithOwnEffort runs a search with an effort of its own, so that it takes none from the searches that follow.
+func (b *Budget) WithOwnEffort(effort int, search func()) {
+	left := b.Effort
+	b.Effort = effort
+	search()
+	b.Effort = left
+}

@@ -11,9 +11,9 @@ import (
 const (
 	// spareForAnyOrder is the part of each node that stays free if the scheduler ignores plans.
 	spareForAnyOrder = 0.02
-	// spareAtNodeLimit and shufflesAtNodeLimit apply instead if a limit allows no second launch.
-	spareAtNodeLimit    = 0.15
-	shufflesAtNodeLimit = 16
+	// roomySpare and shufflesForAnyOrder apply instead if no pod may be left over, as at a limit that allows no second launch.
+	roomySpare          = 0.15
+	shufflesForAnyOrder = 16
 )
 
 // batch is hosts that are replaced together, translated for the package nodeset.
@@ -146,8 +146,8 @@ func (b *batch) search(level nodeset.Level, effort int) (drafts []*model.Host, r
 // searchRoomy returns nodes that hold the pods in many orders, with much spare room; nil if it finds none.
 func (b *batch) searchRoomy(effort int) []*model.Host {
 	roomy := *b
-	roomy.input.Spare = spareAtNodeLimit
-	roomy.input.Shuffles = shufflesAtNodeLimit
+	roomy.input.Spare = roomySpare
+	roomy.input.Shuffles = shufflesForAnyOrder
 	drafts, _ := roomy.search(nodeset.Required, effort)
 	return drafts
 }
