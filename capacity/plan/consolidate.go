@@ -57,12 +57,8 @@ func (c consolidation) run(plan *Plan) {
 
 // wastes reports whether the price of a host is above what its pods would cost on the best nodes.
 func (c consolidation) wastes(h *model.Host) bool {
-	return billed(h) && h.Worth() <= (1-minWaste)*(h.Cost-c.NodePrice)
-}
-
-// billed reports whether a saving could end the cost of the host.
-func billed(h *model.Host) bool {
-	return !h.OnTrial() && !h.Prepaid && (h.Pods > 0 || !h.Reclaiming())
+	billed := !h.OnTrial() && !h.Prepaid && (h.Pods > 0 || !h.Reclaiming())
+	return billed && h.Worth() <= (1-minWaste)*(h.Cost-c.NodePrice)
 }
 
 // withholdAvoidedSpot takes away the stock of avoided spot pools, and returns the reverse. Pods that moved there would soon be evicted again.

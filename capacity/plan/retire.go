@@ -12,6 +12,8 @@ const (
 	evictionHours = 3
 	// retiringShare is the part of a cluster, by cost, that retires although its pods may not fit elsewhere yet.
 	retiringShare = 0.5
+	// retiringPerWaste bounds that part, as a multiple of what the machines waste.
+	retiringPerWaste = 10
 	// podBurden is what each pod adds to the use of a machine, as a part of the cost of a node: one with many pods is less likely to run empty.
 	podBurden = 0.2
 	// retiringBonus is how much better used a retiring machine has to be than another one to be replaced by it. Pods that were kept away from a
@@ -62,12 +64,7 @@ func markRetiring(p *placer) {
 		}
 	})
 	// Where pods come and go, the room for the pods of further machines will be there later.
-	left := 0.0
-	if wastesOverall(p) {
-		for _, h := range sources {
-			left += retiringShare * h.Cost
-		}
-	}
+	left := retiringBudget(sources)
 	for i, h := range sources {
 		// The taint would outweigh a soft spread, which is worth more than a saving that may never come.
 		spreads := h.Has(func(d *model.Demand) bool { return len(d.Soft) > 0 })
@@ -80,16 +77,14 @@ func markRetiring(p *placer) {
 	}
 }
 
-// wastesOverall is wastes for the sum of all hosts. One little used machine is no reason to taint half of a cluster.
-func wastesOverall(p *placer) bool {
-	var price, worth float64
-	for _, h := range p.Hosts {
-		if billed(h) {
-			price += h.Cost - p.NodePrice
-			worth += h.Worth()
-		}
+// retiringBudget returns how many machines may retire, by cost. One little used machine is no reason to taint half of a large cluster.
+func retiringBudget(machines []model.Ranked) float64 {
+	var cost, waste float64
+	for _, h := range machines {
+		cost += h.Cost
+		waste += max(0, h.Cost-h.Worth())
 	}
-	return worth <= (1-minWaste)*price
+	return min(retiringShare*cost, retiringPerWaste*waste)
 }
 
 // keepRetiring marks the machines of the last search, except those that pending pods need.
