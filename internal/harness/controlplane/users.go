@@ -2,6 +2,7 @@ package controlplane
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -58,8 +59,21 @@ func (cp *ControlPlane) writeKubeconfig(name string, auth *clientcmdapi.AuthInfo
 	if err != nil {
 		return "", fmt.Errorf("kubeconfig %s: %w", path, err)
 	}
-	if err := os.WriteFile(path, data, 0o600); err != nil {
+	if err := replaceFile(path, data); err != nil {
 		return "", fmt.Errorf("kubeconfig %s: %w", path, err)
 	}
 	return path, nil
+}
+
+// replaceFile writes a file in one step, as a program that was started with the same account may be reading it.
+func replaceFile(path string, data []byte) error {
+	file, err := os.CreateTemp(filepath.Dir(path), "kubeconfig-*")
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(data)
+	if err := errors.Join(err, file.Close()); err != nil {
+		return err
+	}
+	return os.Rename(file.Name(), path)
 }
