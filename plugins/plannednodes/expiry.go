@@ -8,20 +8,19 @@ const maxWait = 30 * time.Minute
 
 // expire ends the plans whose time is over.
 func (c *plans) expire(now time.Time) {
-	ended := false
 	for id, m := range c.machines {
 		c.await(m, now)
 		if m.expires.IsZero() || now.Before(m.expires) {
 			continue
 		}
-		ended = ended || !m.expired
-		m.expired = true
+		if !m.expired {
+			m.expired = true
+			c.index.remove(m)
+			c.planChanged()
+		}
 		if !m.announced {
 			delete(c.machines, id)
 		}
-	}
-	if ended {
-		c.index()
 	}
 }
 

@@ -52,9 +52,9 @@ func (m *machine) setPlan(plan map[string]int32) {
 	}
 }
 
-// setMachine handles a new or changed UpcomingNode, and reports whether it is new. Then its Node may already exist: nodes returns all
-// Nodes. It is called with the lock held, so that no later event of the Node is overwritten.
-func (c *plans) setMachine(un *fleetv1alpha1.UpcomingNode, nodes func() []*corev1.Node, now time.Time) (added bool) {
+// setMachine handles a new or changed UpcomingNode, and reports whether it is new. Then its Node may already exist: nodes returns the
+// Nodes with an identity. It is called with the lock held, so that no later event of the Node is overwritten.
+func (c *plans) setMachine(un *fleetv1alpha1.UpcomingNode, nodes func(identity string) []*corev1.Node, now time.Time) (added bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	m := c.machines[un.Name]
@@ -70,23 +70,36 @@ func (c *plans) setMachine(un *fleetv1alpha1.UpcomingNode, nodes func() []*corev
 		c.machines[un.Name] = m
 		added = true
 	}
-	changed := !maps.Equal(m.upcoming.Spec.Plan, un.Spec.Plan)
-	m.upcoming, m.announced = un, true
-	m.setPlan(un.Spec.Plan)
+	c.update(m, un)
 	if at := un.Status.EstimatedReadyTime; at != nil {
 		m.due = at.Time
 	}
 	if added {
-		for _, node := range nodes() {
-			if isNodeOf(node, un) {
+		for _, identity := range machineIdentities(un) {
+			for _, node := range nodes(identity) {
 				c.setNodeOf(m, node, now)
 			}
 		}
 	}
-	if changed {
-		c.index()
-	}
 	return added
+}
+
+// update gives a machine a new version of its UpcomingNode.
+func (c *plans) update(m *machine, un *fleetv1alpha1.UpcomingNode) {
+	m.announced = true
+	if m.expired {
+		m.upcoming = un
+		return
+	}
+	if !maps.Equal(m.upcoming.Spec.Plan, un.Spec.Plan) {
+		c.index.removePlaces(m)
+		m.setPlan(un.Spec.Plan)
+		c.index.addPlaces(m)
+		c.planChanged()
+	}
+	c.index.removeIdentities(m)
+	m.upcoming = un
+	c.index.addIdentities(m)
 }
 
 // deleteMachine handles the deletion of an UpcomingNode: its Node is ready, or was not launched.
@@ -109,27 +122,13 @@ func (c *plans) deleteMachine(id string, now time.Time) {
 func (c *plans) drop(m *machine) {
 	if m != nil {
 		delete(c.machines, m.upcoming.Name)
-		c.index()
+		c.index.remove(m)
+		c.planChanged()
 	}
 }
 
-// index updates byNode and byNeed after a plan was added, changed or removed.
-func (c *plans) index() {
-	c.byNode, c.byNeed = map[string]*machine{}, map[needID][]*place{}
-	for _, m := range c.machines {
-		if m.expired {
-			continue
-		}
-		if m.node != "" {
-			c.byNode[m.node] = m
-		}
-		for id, p := range m.places {
-			if p.planned > 0 {
-				need := needID{profile: id}
-				c.byNeed[need] = append(c.byNeed[need], p)
-			}
-		}
-	}
+// planChanged makes release retry pods after a plan was added, changed or removed.
+func (c *plans) planChanged() {
 	c.roomChanged()
 	c.change()
 }
@@ -139,34 +138,25 @@ func (c *plans) setNode(node *corev1.Node, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.roomChanged()
-	for _, m := range c.machines {
-		if isNodeOf(node, m.upcoming) {
+	for _, identity := range nodeIdentities(node) {
+		for _, m := range c.index.byIdentity[identity] {
 			c.setNodeOf(m, node, now)
-			return
 		}
 	}
 }
 
 func (c *plans) setNodeOf(m *machine, node *corev1.Node, now time.Time) {
-	if m.expired {
-		return
-	}
 	if m.node != node.Name {
+		c.index.byNode.remove(m.node, m)
 		m.node = node.Name
-		c.index()
+		c.index.byNode.add(m.node, m)
+		c.planChanged()
 	}
 	m.ready = takesPods(c.withDevices(node), m.upcoming)
 	if m.ready && m.expires.IsZero() {
 		m.expires = now.Add(c.reservation)
 	}
 	c.change()
-}
-
-// isNodeOf reports whether the node belongs to the machine: by its labels, or by the UpcomingNode's status.
-func isNodeOf(node *corev1.Node, un *fleetv1alpha1.UpcomingNode) bool {
-	return node.Labels[fleetv1alpha1.LabelProvisioned] == un.Name || node.Labels[fleetv1alpha1.LabelMachine] == un.Name ||
-		un.Status.ProviderID != "" && un.Status.ProviderID == node.Spec.ProviderID ||
-		un.Status.NodeRef != nil && un.Status.NodeRef.Name == node.Name
 }
 
 // takesPods reports whether pods can run on the node: it has no other taints than the UpcomingNode, and all of its resources.
@@ -193,5 +183,7 @@ func takesPods(node *corev1.Node, upcoming *fleetv1alpha1.UpcomingNode) bool {
 func (c *plans) deleteNode(name string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.drop(c.byNode[name])
+	for _, m := range slices.Clone(c.index.byNode[name]) {
+		c.drop(m)
+	}
 }

@@ -93,8 +93,14 @@ func (s *Profiles) New(ctx context.Context, obj runtime.Object, handle fwk.Handl
 // Requested and Release.
 func NewPlugin(ctx context.Context, handle fwk.Handle, reservation time.Duration, clock clock.WithTicker) (*PlannedNodes, error) {
 	core := handle.SharedInformerFactory().Core().V1()
+	nodes := core.Nodes().Informer()
+	if nodes.GetIndexer().GetIndexers()[identityIndex] == nil { // the plugin of another profile may have added it
+		if err := nodes.AddIndexers(nodeIndexers()); err != nil {
+			return nil, fmt.Errorf("indexing nodes: %w", err)
+		}
+	}
 	p := &PlannedNodes{
-		handle: handle, plans: newPlans(reservation), pods: core.Pods().Lister(), nodes: core.Nodes().Lister(),
+		handle: handle, plans: newPlans(reservation), pods: core.Pods().Lister(), nodes: nodes.GetIndexer(),
 		clock: clock, logger: klog.LoggerWithName(klog.FromContext(ctx), Name),
 	}
 	namespaces := core.Namespaces().Lister()
@@ -105,13 +111,20 @@ func NewPlugin(ctx context.Context, handle fwk.Handle, reservation time.Duration
 	if _, err := core.Pods().Informer().AddEventHandler(handler(p.setPod, p.deletePod)); err != nil {
 		return nil, fmt.Errorf("watching pods: %w", err)
 	}
-	if _, err := core.Nodes().Informer().AddEventHandler(handler(p.setNode, p.deleteNode)); err != nil {
+	if _, err := nodes.AddEventHandler(handler(p.setNode, p.deleteNode)); err != nil {
 		return nil, fmt.Errorf("watching nodes: %w", err)
 	}
 	if handle.SharedDRAManager() == nil {
 		return p, nil // the scheduler does not watch devices
 	}
 	return p, p.watchDevices(handle.SharedInformerFactory().Resource().V1())
+}
+
+// identityIndex indexes Nodes by their identities.
+const identityIndex = "drover.sh/identities"
+
+func nodeIndexers() cache.Indexers {
+	return cache.Indexers{identityIndex: func(obj any) ([]string, error) { return nodeIdentities(obj.(*corev1.Node)), nil }}
 }
 
 // sliceIndex indexes ResourceSlices by their node.
@@ -141,7 +154,7 @@ func (p *PlannedNodes) watchDevices(resources resourceinformers.Interface) error
 		return demand.NodeWithDevices(node, slices, all)
 	}
 	if _, err := informer.AddEventHandler(handler(func(_, slice *resourcev1.ResourceSlice) {
-		if node, err := p.nodes.Get(ptr.Deref(slice.Spec.NodeName, "")); err == nil {
+		if node, err := corelisters.NewNodeLister(p.nodes).Get(ptr.Deref(slice.Spec.NodeName, "")); err == nil {
 			p.plans.setNode(node, p.clock.Now())
 		}
 	}, func(*resourcev1.ResourceSlice) {})); err != nil {
@@ -166,7 +179,7 @@ type PlannedNodes struct {
 	kinds     kinds
 	evictions eviction.Cluster
 	pods      corelisters.PodLister
-	nodes     corelisters.NodeLister
+	nodes     cache.Indexer // with identityIndex
 	clock     clock.WithTicker
 	logger    klog.Logger
 	stopped   sync.WaitGroup
@@ -233,15 +246,16 @@ func (p *PlannedNodes) activate(pods ...*corev1.Pod) {
 
 // SetMachine handles a new or changed UpcomingNode.
 func (p *PlannedNodes) SetMachine(un *fleetv1alpha1.UpcomingNode) {
-	if p.plans.setMachine(un, p.allNodes, p.clock.Now()) {
+	if p.plans.setMachine(un, p.nodesWith, p.clock.Now()) {
 		p.logger.V(2).Info("Reserving a new node for the pods that it is launched for", "upcomingNode", klog.KObj(un))
 	}
 }
 
-func (p *PlannedNodes) allNodes() []*corev1.Node {
-	nodes, err := p.nodes.List(labels.Everything())
-	if err != nil {
-		return nil // never: the lister reads memory
+func (p *PlannedNodes) nodesWith(identity string) []*corev1.Node {
+	found, _ := p.nodes.ByIndex(identityIndex, identity) // it fails only for an unknown index
+	nodes := make([]*corev1.Node, len(found))
+	for i := range found {
+		nodes[i] = found[i].(*corev1.Node)
 	}
 	return nodes
 }

@@ -20,7 +20,7 @@ import (
 //
 // A plan has a number of places for each need. A place is open until a pod of the need is assumed on the node. It can be any pod of the need.
 //
-// machines.go and pods.go apply the events of informers, expiry.go ends plans, and this file has the other decisions.
+// machines.go and pods.go apply the events of informers, index.go finds plans, expiry.go ends them, and this file has the other decisions.
 type plans struct {
 	// reservation is how long a plan is valid after the node became ready.
 	reservation time.Duration
@@ -31,9 +31,8 @@ type plans struct {
 
 	mu       sync.RWMutex
 	machines map[string]*machine // by id, which is the name of the UpcomingNode
-	byNode   map[string]*machine // with a valid plan, by Node
-	byNeed   map[needID][]*place // of valid plans
-	needs    map[needID]*need    // of pending pods
+	index    index
+	needs    map[needID]*need // of pending pods
 	pods     map[types.UID]*pod
 
 	// probes is how many more times to retry pods because resources became free. probed is when such a pod was last activated or tried.
@@ -60,6 +59,7 @@ func newPlans(reservation time.Duration) *plans {
 		withDevices: func(node *corev1.Node) *corev1.Node { return node },
 		changed:     make(chan struct{}, 1),
 		machines:    map[string]*machine{},
+		index:       newIndex(),
 		needs:       map[needID]*need{},
 		pods:        map[types.UID]*pod{},
 	}
@@ -74,7 +74,7 @@ func (c *plans) change() {
 
 // places returns the number of places that pods of the need can take now. coming: there will be more.
 func (c *plans) places(need needID, now time.Time) (open int, coming bool) {
-	for _, p := range c.byNeed[need] {
+	for _, p := range c.index.byNeed[need] {
 		m := p.machine
 		switch left := p.open(); {
 		case left <= 0:
@@ -126,7 +126,7 @@ func (c *plans) attempt(
 ) (own sets.Set[string], planned bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	p, planned := c.pods[uid], len(c.byNode) > 0
+	p, planned := c.pods[uid], len(c.index.byNode) > 0
 	if p == nil {
 		return nil, planned
 	}
@@ -137,7 +137,7 @@ func (c *plans) attempt(
 	p.wait(failed) // until it is assumed
 	full := false
 	own = sets.New[string]()
-	for _, place := range c.byNeed[p.need.needID] {
+	for _, place := range c.index.byNeed[p.need.needID] {
 		m := place.machine
 		if !m.ready || place.open() <= 0 {
 			continue
@@ -171,7 +171,7 @@ func (c *plans) refuse(p *pod) { c.setNeed(p, needID{p.need.profile, true}, p.ne
 func (c *plans) kept(node string, pod *corev1.Pod) (requests, room capacity.Resources, pods int) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	m := c.byNode[node]
+	m := c.index.machineOn(node)
 	if m == nil {
 		return nil, nil, 0
 	}
@@ -263,7 +263,7 @@ func (c *plans) assign(p *pod, node string) {
 	p.wait(none)
 	p.assumed = true
 	place := (*place)(nil)
-	if m := c.byNode[node]; m != nil {
+	if m := c.index.machineOn(node); m != nil {
 		place = m.places[p.need.profile]
 	}
 	if place != nil && place.open() > 0 {

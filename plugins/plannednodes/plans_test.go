@@ -553,24 +553,3 @@ func TestNodeTakesPods(t *testing.T) {
 		}
 	}
 }
-
-func TestMachineOfNode(t *testing.T) {
-	un := upcoming("m", cpuPod("p", "1"), 1)
-	un.Status.ProviderID = "cloud://1"
-	un.Status.NodeRef = &corev1.LocalObjectReference{Name: "named"}
-	for _, c := range []struct {
-		name string
-		node *builders.NodeBuilder
-		want bool
-	}{
-		{"the provider's label", builders.Node("n").Label(fleetv1alpha1.LabelProvisioned, "m"), true},
-		{"the manager's label", builders.Node("n").Label(fleetv1alpha1.LabelProvisioned, "yes").Machine("m"), true},
-		{"the provider's id", builders.Node("n").ProviderID("cloud://1"), true},
-		{"the name", builders.Node("named"), true},
-		{"nothing", builders.Node("n").ProviderID("cloud://2"), false},
-	} {
-		if got := isNodeOf(c.node.Obj(), un); got != c.want {
-			t.Errorf("a node with %s: %v, want %v", c.name, got, c.want)
-		}
-	}
-}

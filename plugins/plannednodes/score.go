@@ -90,7 +90,7 @@ func (c *plans) openPlaces(uid types.UID) map[string]int {
 	defer c.mu.RUnlock()
 	open := map[string]int{}
 	if p := c.pods[uid]; p != nil && p.need != nil {
-		for _, place := range c.byNeed[needID{profile: p.need.profile}] {
+		for _, place := range c.index.byNeed[needID{profile: p.need.profile}] {
 			open[place.machine.node] += max(0, place.open())
 		}
 	}

@@ -54,12 +54,12 @@ const reservation = time.Minute
 func newWorld() *world {
 	w := &world{
 		clock:  testingclock.NewFakeClock(time.Unix(1_000_000, 0)),
-		nodes:  cache.NewIndexer(cache.MetaNamespaceKeyFunc, cache.Indexers{}),
+		nodes:  cache.NewIndexer(cache.MetaNamespaceKeyFunc, nodeIndexers()),
 		cached: cache.NewIndexer(cache.MetaNamespaceKeyFunc, cache.Indexers{}),
 		infos:  map[string]fwk.NodeInfo{}, pods: map[string]*worldPod{}, refuses: sets.New[string](), gated: sets.New[string](),
 	}
 	w.plugin = &PlannedNodes{
-		handle: w, plans: newPlans(reservation), nodes: corelisters.NewNodeLister(w.nodes), pods: corelisters.NewPodLister(w.cached),
+		handle: w, plans: newPlans(reservation), nodes: w.nodes, pods: corelisters.NewPodLister(w.cached),
 		clock: w.clock, logger: klog.Background(),
 	}
 	return w
@@ -279,7 +279,7 @@ func (w *world) schedule(p *worldPod) {
 			panic(err)
 		}
 		info.AddPodInfo(podInfo)
-		if m := w.plugin.plans.byNode[name]; result != nil && m != nil && m.places[needOf(p.pod)].open() <= 0 {
+		if m := w.plugin.plans.index.machineOn(name); result != nil && m != nil && m.places[needOf(p.pod)].open() <= 0 {
 			w.twice = append(w.twice, p.pod.Name+" on "+name)
 		}
 		w.plugin.Reserve(context.Background(), state, assumed, name)
