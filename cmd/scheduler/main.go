@@ -15,6 +15,7 @@ import (
 	"k8s.io/component-base/version/verflag"
 	"k8s.io/kubernetes/cmd/kube-scheduler/app"
 
+	"github.com/drover-sh/drover/internal/base/memory"
 	"github.com/drover-sh/drover/internal/base/version"
 	"github.com/drover-sh/drover/plugins/capacityrequest"
 	"github.com/drover-sh/drover/plugins/plannednodes"
@@ -47,6 +48,9 @@ func newCommand() *cobra.Command {
 		// The flag is kube-scheduler's, which handles its other values, such as raw.
 		if c.Flag("version").Value.String() == string(verflag.VersionTrue) {
 			_, err := fmt.Fprintln(c.OutOrStdout(), c.Name(), "version", version.Get())
+			return err
+		}
+		if err := memory.Limit(c.Context()); err != nil {
 			return err
 		}
 		err := run(c, args)

@@ -23,6 +23,7 @@ import (
 	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/internal/base/memory"
 	"github.com/drover-sh/drover/internal/base/version"
 )
 
@@ -40,12 +41,19 @@ func (e *ConfigError) Error() string { return e.Err.Error() }
 // Unwrap returns the cause.
 func (e *ConfigError) Unwrap() error { return e.Err }
 
-// Execute runs a command until it ends or receives a signal. After an error the exit code is 1.
+// Execute runs a command until it ends or receives a signal, within the memory of its container. After an error the exit code is 1.
 func Execute(command *cobra.Command) {
-	if err := command.ExecuteContext(ctrl.SetupSignalHandler()); err != nil {
+	if err := execute(ctrl.SetupSignalHandler(), command); err != nil {
 		fmt.Fprintf(os.Stderr, "%s: %v\n", command.Name(), err)
 		os.Exit(1)
 	}
+}
+
+func execute(ctx context.Context, command *cobra.Command) error {
+	if err := memory.Limit(ctx); err != nil {
+		return err
+	}
+	return command.ExecuteContext(ctx)
 }
 
 // Command returns a command that loads config from the file of the flag --config, and calls run with it and the flag --kubeconfig.

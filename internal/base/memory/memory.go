@@ -1,0 +1,54 @@
+// Package memory keeps Go's memory limit below that of the container. Without a limit, the heap grows to twice its live size, whatever
+// the container allows. The package never overrides GOMEMLIMIT. Start reading at Limit.
+package memory
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strconv"
+	"time"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
+)
+
+const (
+	// envContainerLimit has the memory limit of the container in bytes. It counts where the cgroup shows none.
+	envContainerLimit = "CONTAINER_MEMORY_LIMIT"
+	// share is Go's part of the container's limit. The rest is for the program's code.
+	share = 0.85
+	// refreshPeriod is how often the limit is read again, as a pod can be resized while it runs.
+	refreshPeriod = time.Minute
+)
+
+// Limit sets Go's soft limit to 85% of the container's limit, and follows changes until ctx ends. It does nothing if GOMEMLIMIT is set.
+// It is no error if the process has no cgroup, or no limit.
+func Limit(ctx context.Context) error { return limit(ctx, memlimit.FromCgroup, refreshPeriod) }
+
+func limit(ctx context.Context, cgroup memlimit.Provider, period time.Duration) error {
+	if os.Getenv("GOMEMLIMIT") != "" {
+		return nil
+	}
+	fallback, err := fromEnvironment()
+	if err != nil {
+		return err
+	}
+	_, err = memlimit.Set(memlimit.WithRatio(share), memlimit.WithProvider(memlimit.ApplyFallback(cgroup, fallback)),
+		memlimit.WithRefreshInterval(ctx, period))
+	if err != nil {
+		return fmt.Errorf("limiting memory: %w", err)
+	}
+	return nil
+}
+
+func fromEnvironment() (memlimit.Provider, error) {
+	text := os.Getenv(envContainerLimit)
+	if text == "" || text == "0" {
+		return func() (uint64, error) { return 0, memlimit.ErrNoLimit }, nil
+	}
+	bytes, err := strconv.ParseUint(text, 10, 63)
+	if err != nil {
+		return nil, fmt.Errorf("environment variable %s: %q: must be a number of bytes", envContainerLimit, text)
+	}
+	return memlimit.Limit(bytes), nil
+}
