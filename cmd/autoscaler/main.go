@@ -23,6 +23,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider/karpenter"
 	"github.com/drover-sh/drover/autoscaler/provider/kwok"
 	"github.com/drover-sh/drover/autoscaler/replicas"
+	"github.com/drover-sh/drover/internal/base/memory"
 	"github.com/drover-sh/drover/internal/base/version"
 )
 
@@ -40,7 +41,7 @@ restart.`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := limitMemory(); err != nil {
+			if err := memory.Limit(cmd.Context()); err != nil {
 				return err
 			}
 			var config configv1alpha1.AutoscalerConfiguration
