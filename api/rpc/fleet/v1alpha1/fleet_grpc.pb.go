@@ -136,6 +136,118 @@ var InfrastructureAutoscaler_ServiceDesc = grpc.ServiceDesc{
 }
 
 const (
+	RollUpChanges_ApplyChange_FullMethodName = "/fleet.lucy.sh.v1alpha1.RollUpChanges/ApplyChange"
+)
+
+// RollUpChangesClient is the client API for RollUpChanges service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// RollUpChanges receives roll-ups without the part of `standing` that the receiver has already. It is a service of its own, so that a
+// receiver which does not know it answers UNIMPLEMENTED, and cannot take a part of `standing` for the whole.
+type RollUpChangesClient interface {
+	// ApplyChange has the effect and the errors of UpdateClusterNeeds with the complete roll-up. It has no effect and fails with ABORTED
+	// if the receiver lacks the base. After any error, the sender may send the complete roll-up with the same sequence.
+	ApplyChange(ctx context.Context, in *RollUpChange, opts ...grpc.CallOption) (*Acknowledgement, error)
+}
+
+type rollUpChangesClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewRollUpChangesClient(cc grpc.ClientConnInterface) RollUpChangesClient {
+	return &rollUpChangesClient{cc}
+}
+
+func (c *rollUpChangesClient) ApplyChange(ctx context.Context, in *RollUpChange, opts ...grpc.CallOption) (*Acknowledgement, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Acknowledgement)
+	err := c.cc.Invoke(ctx, RollUpChanges_ApplyChange_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// RollUpChangesServer is the server API for RollUpChanges service.
+// All implementations must embed UnimplementedRollUpChangesServer
+// for forward compatibility.
+//
+// RollUpChanges receives roll-ups without the part of `standing` that the receiver has already. It is a service of its own, so that a
+// receiver which does not know it answers UNIMPLEMENTED, and cannot take a part of `standing` for the whole.
+type RollUpChangesServer interface {
+	// ApplyChange has the effect and the errors of UpdateClusterNeeds with the complete roll-up. It has no effect and fails with ABORTED
+	// if the receiver lacks the base. After any error, the sender may send the complete roll-up with the same sequence.
+	ApplyChange(context.Context, *RollUpChange) (*Acknowledgement, error)
+	mustEmbedUnimplementedRollUpChangesServer()
+}
+
+// UnimplementedRollUpChangesServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedRollUpChangesServer struct{}
+
+func (UnimplementedRollUpChangesServer) ApplyChange(context.Context, *RollUpChange) (*Acknowledgement, error) {
+	return nil, status.Error(codes.Unimplemented, "method ApplyChange not implemented")
+}
+func (UnimplementedRollUpChangesServer) mustEmbedUnimplementedRollUpChangesServer() {}
+func (UnimplementedRollUpChangesServer) testEmbeddedByValue()                       {}
+
+// UnsafeRollUpChangesServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to RollUpChangesServer will
+// result in compilation errors.
+type UnsafeRollUpChangesServer interface {
+	mustEmbedUnimplementedRollUpChangesServer()
+}
+
+func RegisterRollUpChangesServer(s grpc.ServiceRegistrar, srv RollUpChangesServer) {
+	// If the following call panics, it indicates UnimplementedRollUpChangesServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&RollUpChanges_ServiceDesc, srv)
+}
+
+func _RollUpChanges_ApplyChange_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RollUpChange)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RollUpChangesServer).ApplyChange(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: RollUpChanges_ApplyChange_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RollUpChangesServer).ApplyChange(ctx, req.(*RollUpChange))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// RollUpChanges_ServiceDesc is the grpc.ServiceDesc for RollUpChanges service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var RollUpChanges_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "fleet.lucy.sh.v1alpha1.RollUpChanges",
+	HandlerType: (*RollUpChangesServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "ApplyChange",
+			Handler:    _RollUpChanges_ApplyChange_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "fleet/v1alpha1/fleet.proto",
+}
+
+const (
 	CapacityFeed_Subscribe_FullMethodName      = "/fleet.lucy.sh.v1alpha1.CapacityFeed/Subscribe"
 	CapacityFeed_ReportMachines_FullMethodName = "/fleet.lucy.sh.v1alpha1.CapacityFeed/ReportMachines"
 )
