@@ -64,14 +64,14 @@ func restore(p *placer, h *model.Host, headroom []model.HostLoad) []model.HostLo
 	}
 	model.Assign(p.Placement, &h.Leaving, last.Leaving && !h.Machine.ReclaimRefused)
 	model.Assign(p.Placement, &h.Keeps, last.Keeps)
-	loads := make([]model.Load, 0, len(last.Pods))
-	for id, n := range last.Pods {
+	loads := make([]model.Load, 0, len(h.Machine.Planned))
+	for id, n := range h.Machine.Planned {
 		if d := p.ByID[id]; d != nil && n > 0 {
 			loads = append(loads, model.Load{Demand: d, Pods: n})
 		}
 	}
 	slices.SortFunc(loads, model.ByDemand)
-	model.Assign(p.Placement, &h.Shrunk, len(loads) < len(last.Pods))
+	model.Assign(p.Placement, &h.Shrunk, len(loads) < len(h.Machine.Planned))
 	model.Assign(p.Placement, &h.Loads, loads[:0]) // place writes no entry before the loop has read it
 	for _, l := range loads {
 		if l.Demand.Headroom > 0 {

@@ -30,7 +30,7 @@ func TestVisitsAreLimited(t *testing.T) {
 		p := capacity.Profile{Resources: capacity.Resources{"cpu": int64(2000 + i)}, Priority: int32(i)}
 		large.Needs = append(large.Needs, capacity.Need{ID: p.ID(), Profile: p, Count: 1})
 	}
-	p := newPlanner([]capacity.Offering{{Name: "small", Allocatable: capacity.Resources{"cpu": 1000}, Cost: 1,
+	p := plannerFor([]capacity.Offering{{Name: "small", Allocatable: capacity.Resources{"cpu": 1000}, Cost: 1,
 		Domains: []capacity.Domain{{Name: "a", Available: 1}}}}, large)
 	p.Visits = 5000
 	p.serve()
@@ -72,9 +72,13 @@ func TestRepackingLeavesEffortForLaterSteps(t *testing.T) {
 		offerings = append(offerings, capacity.Offering{Name: fmt.Sprint("o", i), Allocatable: capacity.Resources{"cpu": 8000 + i}, Cost: 1,
 			Domains: []capacity.Domain{{Name: "a", Available: 9}}})
 	}
-	p := newPlanner(offerings, &Cluster{Needs: []capacity.Need{cpuNeedOf(4, 8)}})
+	p := plannerFor(offerings, &Cluster{Needs: []capacity.Need{cpuNeedOf(4, 8)}})
 	p.Effort = 100
 	if p.serve(); p.Effort <= 0 {
 		t.Errorf("the effort that is left is %d, want some", p.Effort)
 	}
+}
+
+func plannerFor(offerings []capacity.Offering, c *Cluster) *planner {
+	return newPlanner(prepare(offerings, c, c.Needs))
 }

@@ -62,7 +62,7 @@ func TestTheSearchForACheaperPlanIsBounded(t *testing.T) {
 		p := capacity.Profile{Resources: capacity.Resources{"cpu": int64(1000 + i)}, AntiAffinity: []capacity.AntiAffinity{{TopologyKey: model.HostnameKey, Set: "s"}}}
 		c.Needs = append(c.Needs, capacity.Need{ID: p.ID(), Profile: p, Count: 5, Pending: 5})
 	}
-	p := newPlanner(offerings, c)
+	p := plannerFor(offerings, c)
 	p.Effort = 1000
 	p.serve()
 	if p.Effort > 0 || p.Effort < -10_000_000 {

@@ -1,7 +1,7 @@
 // Package plan decides which machines a cluster needs to run its pods at the lowest price. It plans by profile, not by pod,
 // and it has no client, no clock and no randomness.
 //
-// Start reading at Make, which is a list of phases, and then at Fleet. This package has the API and the passes that choose nodes and places.
+// Start reading at Make and its list of phases, and then at Fleet. This package has the API and the passes that choose nodes and places.
 // They work on the package internal/model, which has the rules and can undo any change. docs/design/planner.md follows a plan from
 // input to result.
 package plan
@@ -10,6 +10,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan/internal/model"
 	"github.com/drover-sh/drover/capacity/plan/internal/packers"
+	"github.com/drover-sh/drover/capacity/plan/internal/rest"
 )
 
 // Make decides which machines to launch for a cluster and which to reclaim. Domain.Available of the offerings is how many
@@ -23,6 +24,8 @@ import (
 //
 //   - Plan.Allotments[id] as the Allotment of every machine that exists;
 //   - Launch.Allotment as the Allotment of the machine that it launches.
+//
+// With Plan.Memory as the next Cluster.Memory, a plan of a large cluster takes only the time for the needs that have changed.
 //
 // A machine is Settled if it is Active and its Allotment has not grown for as long as the scheduler may need to place the
 // pods. If pods are still pending although settled machines have room for them, the packing was too tight for the scheduler.
@@ -45,7 +48,38 @@ import (
 // fewer members in this demand, because others run on other nodes, all of these need room. A gang that can no longer be
 // completed loses its places, unless a member runs.
 func Make(offerings []capacity.Offering, cluster *Cluster) Plan {
-	p := newPlanner(withNodeLabels(cluster.usable(offerings), cluster))
+	offerings = cluster.usable(offerings)
+	if last := cluster.usableMemory(); last != nil {
+		if plan, valid := makeFor(offerings, cluster, last); valid {
+			return plan
+		}
+	}
+	plan, _ := makeFor(offerings, cluster, &rest.Memory{})
+	return plan
+}
+
+// makeFor plans the needs that do not rest since the last plan. It returns false if the others have to be planned, too.
+func makeFor(offerings []capacity.Offering, cluster *Cluster, last *rest.Memory) (plan Plan, valid bool) {
+	selection := last.Select(cluster.restInput())
+	offerings, labelled := withNodeLabels(offerings, cluster)
+	problem := prepare(offerings, labelled, selection.Planned())
+	if !selection.Apply(problem.Problem) {
+		return Plan{}, false
+	}
+	p := newPlanner(problem)
+	p.runPhases()
+	untainted, known := p.untainted(selection)
+	if !known {
+		return Plan{}, false
+	}
+	plan = p.result(selection, untainted)
+	if cluster.remembers() {
+		plan.Memory = p.remember(selection, &plan, untainted)
+	}
+	return plan, true
+}
+
+func (p *planner) runPhases() {
 	p.keepLastPlan()
 	p.placePods()
 	p.packNewNodes()
@@ -53,7 +87,6 @@ func Make(offerings []capacity.Offering, cluster *Cluster) Plan {
 	p.markTrials()
 	p.consolidate()
 	p.addSpareTrials()
-	return p.result()
 }
 
 // placePods finds places for the pods that have none, in free room or on new nodes.

@@ -19,13 +19,14 @@ type preparation struct {
 	core float64
 }
 
-func prepare(offerings []capacity.Offering, in *Cluster) preparation {
+// prepare returns the problem with some of the cluster's needs as its demands.
+func prepare(offerings []capacity.Offering, in *Cluster, needs []capacity.Need) preparation {
 	p := preparation{Problem: model.NewProblem(newResourceSpace(offerings, in), limitsOf(in)), in: in, core: corePrice(offerings)}
 	p.NodePrice = nodePrice(p.core, in)
 	p.IgnoresPlans = in.IgnoresPlans
 	p.PreferenceShare = in.PreferenceShare
 	largest := p.addPools(offerings)
-	p.AddDemands(in.Needs, largest, in.hasTried)
+	p.AddDemands(needs, largest, in.hasTried)
 	shapes := p.ListPools(in.Daemons, len(offerings), p.capacityOf)
 	p.addMachines(shapes)
 	p.Finish(shapes)
@@ -59,7 +60,7 @@ func (c *Cluster) translate(machines []Machine) []model.Machine {
 		out[i] = model.Machine{
 			Index: i, ID: m.ID, Group: m.Group, At: model.PoolName{OfferingName: m.Offering, Domain: m.Domain}, Labels: m.Labels, State: machineStates[m.State],
 			Settled: m.Settled, Reused: m.Reused, Unschedulable: m.Unschedulable, ReclaimRefused: m.ReclaimRefused, NoMerge: m.NoMerge,
-			Planned: m.Allotment.Pods, Running: running, Surveyed: surveyed,
+			Planned: m.Allotment.Pods, Running: running, RunningDemands: running, Surveyed: surveyed,
 		}
 	}
 	return out

@@ -94,7 +94,7 @@ func targets(p *placer, sources []string) map[string]map[string]int32 {
 	for _, h := range p.Hosts[:len(p.Machines)] {
 		running := h.Machine.Running
 		if h.Has(func(d *model.Demand) bool { return moving[d.ID] > 0 && h.PodsOf(d) > running[d.ID] }) {
-			out[h.Machine.ID] = allotmentOf(h).Pods
+			out[h.Machine.ID] = p.plannedPods(h)
 		}
 	}
 	return out

@@ -45,7 +45,7 @@ func TestReplacedNodesReturnToTheStock(t *testing.T) {
 	// The plan adds nodes until there are 200, for one pod.
 	c.Needs = append(c.Needs, capacity.Need{ID: "spread", Count: 1, Pending: 1, Profile: capacity.Profile{Priority: -1,
 		Resources: capacity.Resources{"cpu": 4000}, Spread: []capacity.Spread{{TopologyKey: model.HostnameKey, MinDomains: 200}}}})
-	p := newPlanner(offerings, c)
+	p := plannerFor(offerings, c)
 	p.serve()
 	zones := map[string]int{}
 	left, added := int32(0), int32(0)
@@ -71,7 +71,7 @@ func TestCheaperNodesKeepASoftSpread(t *testing.T) {
 	for i := range c.Needs {
 		c.Needs[i].Profile.Spread = []capacity.Spread{{TopologyKey: corev1.LabelTopologyZone, MaxSkew: 1, WhenUnsatisfiable: corev1.ScheduleAnyway}}
 	}
-	p := newPlanner(offerings, c)
+	p := plannerFor(offerings, c)
 	p.serve()
 	for _, d := range p.Demands {
 		if pods := p.TallyOf(d).Counts[corev1.LabelTopologyZone]; pods["a"] != 8 || pods["b"] != 8 || pods["c"] != 8 {

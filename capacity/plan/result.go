@@ -5,10 +5,11 @@ import (
 	"slices"
 
 	"github.com/drover-sh/drover/capacity/plan/internal/model"
+	"github.com/drover-sh/drover/capacity/plan/internal/rest"
 )
 
 // result translates the placement to the Plan. It changes no place.
-func (p *planner) result() Plan {
+func (p *planner) result(selection *rest.Selection, untainted map[string]bool) Plan {
 	plan := p.plan
 	plan.Allotments = make(map[string]Allotment, len(p.Machines))
 	reclaimSurplus(p.placer, &plan)
@@ -20,7 +21,7 @@ func (p *planner) result() Plan {
 		case h.Added():
 			plan.Launches = append(plan.Launches, p.launchOf(h, offers[h]))
 		default:
-			plan.Allotments[h.Machine.ID] = allotmentOf(h)
+			plan.Allotments[h.Machine.ID] = p.allotmentOf(h)
 			plan.addTrial(h)
 		}
 	}
@@ -28,15 +29,15 @@ func (p *planner) result() Plan {
 	// Evicted pods may never come to the machine that was launched for them. Only a survey shows that.
 	awaited := emptyMachines(p.Placement, func(h *model.Host) bool { return h.Keeps > 0 && h.Pods > 0 })
 	plan.NeedsStanding = plan.NeedsStanding || len(awaited) > 0
-	plan.Retiring = retiring(p.placer)
-	plan.Verdicts = verdicts(p.placer, p.reasons)
+	plan.Retiring = retiring(p.placer, untainted)
+	plan.Verdicts = verdicts(p.placer, selection.Resting())
 	plan.Wants = wants(p.Placement, plan.Verdicts)
 	return plan
 }
 
 // launchOf returns the launch of an added host. The offer is nil if there can be no alternatives.
 func (p *planner) launchOf(h *model.Host, o *offer) Launch {
-	launch := Launch{Offering: h.Pool.OfferingName, Domain: h.Pool.Domain, Allotment: allotmentOf(h), Trial: idsOf(h.Trial)}
+	launch := Launch{Offering: h.Pool.OfferingName, Domain: h.Pool.Domain, Allotment: p.allotmentOf(h), Trial: idsOf(h.Trial)}
 	if c := h.Pool.Choice; c != nil {
 		launch.Labels = maps.Clone(c.Labels)
 	}
@@ -57,15 +58,33 @@ func (l *Launch) at() model.PoolName {
 }
 
 // allotmentOf returns what the caller stores with the machine.
-func allotmentOf(h *model.Host) Allotment {
-	a := Allotment{Full: idsOf(h.Full), Keeps: h.Keeps, Leaving: h.Leaving && h.Active()}
-	if len(h.Loads) > 0 {
-		a.Pods = make(map[string]int32, len(h.Loads))
+func (p *placer) allotmentOf(h *model.Host) Allotment {
+	return Allotment{Pods: p.plannedPods(h), Full: idsOf(h.Full), Keeps: h.Keeps, Leaving: h.Leaving && h.Active()}
+}
+
+// plannedPods returns the host's pods by need, with the resting ones. If they are those of the last plan, so is the map.
+func (p *placer) plannedPods(h *model.Host) map[string]int32 {
+	if h.Pods == 0 {
+		return nil
+	}
+	if !h.Added() && hasLoads(h.Machine.Planned, h.Loads) {
+		return p.machineOf(h).Allotment.Pods
+	}
+	pods := make(map[string]int32, len(h.Loads))
+	if h.Resting.Pods > 0 {
+		maps.Copy(pods, p.machineOf(h).Allotment.Pods)
+		for id := range h.Machine.Planned {
+			delete(pods, id)
+		}
 	}
 	for _, l := range h.Loads {
-		a.Pods[l.Demand.ID] = l.Pods
+		pods[l.Demand.ID] = l.Pods
 	}
-	return a
+	return pods
+}
+
+func hasLoads(pods map[string]int32, loads []model.Load) bool {
+	return len(pods) == len(loads) && !slices.ContainsFunc(loads, func(l model.Load) bool { return pods[l.Demand.ID] != l.Pods })
 }
 
 func (p *Plan) addTrial(h *model.Host) {

@@ -97,14 +97,13 @@ func keepRetiring(p *placer) {
 }
 
 // retiring returns the Active machines that are marked, or have no planned pods.
-func retiring(p *placer) (out []Retiring) {
-	needed := neededBySpreads(p.Placement)
+func retiring(p *placer, untainted map[string]bool) (out []Retiring) {
 	// With a taint on their targets, too, evicted pods could go to the machines that are drained next.
 	queued := slices.ContainsFunc(p.Hosts, func(h *model.Host) bool { return h.Leaving && h.Active() }) && p.Surveyed()
 	for _, h := range p.Hosts[:len(p.Machines)] {
 		if retires(h) {
 			out = append(out, Retiring{Machine: h.Machine.ID, Saving: savingOf(p, h), Price: p.priceOfEvicting(h), Fits: h.Fits || h.Pods == 0,
-				Untainted: needed[h] || queued && h.Has(func(d *model.Demand) bool { return p.Open(h, d) > 0 })})
+				Untainted: untainted[h.Machine.ID] || queued && h.Has(func(d *model.Demand) bool { return p.Open(h, d) > 0 })})
 		}
 	}
 	return out

@@ -3,7 +3,6 @@ package plan
 import (
 	"fmt"
 
-	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan/internal/model"
 )
 
@@ -20,9 +19,8 @@ type planner struct {
 	corrected bool
 }
 
-func newPlanner(offerings []capacity.Offering, in *Cluster) *planner {
-	p := prepare(offerings, in)
-	return &planner{placer: newPlacer(model.NewPlacement(p.Problem), in, evictionPrice(p.core, in.Review))}
+func newPlanner(p preparation) *planner {
+	return &planner{placer: newPlacer(model.NewPlacement(p.Problem), p.in, evictionPrice(p.core, p.in.Review))}
 }
 
 const (

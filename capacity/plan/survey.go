@@ -45,7 +45,7 @@ func placeSurveyed(p *model.Placement) (planned, beyond []model.HostLoad) {
 		if !h.Active() || h.Leaving {
 			continue
 		}
-		pods := h.Machine.Running
+		pods := h.Machine.RunningDemands
 		for _, id := range arith.SortedKeys(pods) {
 			d := p.ByID[id]
 			if d == nil {

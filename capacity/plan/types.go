@@ -138,6 +138,9 @@ type Cluster struct {
 	Occupied []Occupied
 	// Rivals are the clusters of the whole fleet that wait for machines. Fleet uses those of its last cluster, which are the latest.
 	Rivals []Rival
+	// Memory is that of an earlier plan of the cluster, usually the last; it may be empty. It need not be stored. It refers to the maps and
+	// slices of that plan and its input, so the caller must not have modified them.
+	Memory Memory `json:"-"`
 }
 
 // Review says how a plan searches for machines whose pods could move.
@@ -290,6 +293,8 @@ type Plan struct {
 	Setbacks []Setback
 	// Retiring are the machines that should get no new pods, sorted by ID.
 	Retiring []Retiring
+	// Memory is for the next Cluster.Memory.
+	Memory Memory `json:"-"`
 }
 
 // Retiring is a machine that should run empty.

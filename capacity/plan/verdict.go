@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"math"
 	"math/bits"
 	"slices"
@@ -13,9 +14,12 @@ import (
 	"github.com/drover-sh/drover/capacity/plan/internal/model"
 )
 
+const allPlaced = "all pods have a place on nodes that are up"
+
 // verdicts returns the verdict for each need of the cluster, sorted by ID.
-func verdicts(p *placer, reasons []reason) []Verdict {
-	list, claimed := make([]Verdict, len(p.Demands)), make([]int32, len(p.Demands))
+func verdicts(p *placer, resting iter.Seq[*capacity.Need]) []Verdict {
+	reasons := p.reasons
+	list, claimed := make([]Verdict, len(p.Demands), len(p.in.Needs)), make([]int32, len(p.Demands))
 	for _, h := range p.Hosts {
 		for _, l := range h.Loads {
 			switch i := l.Demand.Index; {
@@ -49,8 +53,11 @@ func verdicts(p *placer, reasons []reason) []Verdict {
 			v.State, v.Reason = VerdictMet, fmt.Sprintf("%d of %d pods wait for the scheduler, which has room for them on nodes that are up; "+
 				"if it does not bind them, other nodes are launched", d.Pending, d.Count)
 		default:
-			v.State, v.Reason = VerdictMet, "all pods have a place on nodes that are up"
+			v.State, v.Reason = VerdictMet, allPlaced
 		}
+	}
+	for n := range resting {
+		list = append(list, Verdict{NeedID: n.ID, State: VerdictMet, Met: max(n.Count, 0), Reason: allPlaced})
 	}
 	slices.SortFunc(list, func(a, b Verdict) int { return cmp.Compare(a.NeedID, b.NeedID) })
 	return list

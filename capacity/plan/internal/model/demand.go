@@ -17,17 +17,12 @@ const HostnameKey = corev1.LabelHostname
 // Demand is a Need, prepared for planning.
 type Demand struct {
 	capacity.Need
-	Index     int // in Problem.Demands
-	Unit      *Unit
-	Request   Vector
+	Index int // in Problem.Demands
+	Unit  *Unit
+	Footprint
 	Unoffered corev1.ResourceName // a requested resource that no node has
 	Dims      []int               // the indexes of the requested resources
 	Size      float64
-	// price is the least cost of one pod. prices has it for the nodes of each tier and higher ones; 0 if there are none.
-	price  float64
-	prices []float64
-	// shared is price if the pods did not repel each other.
-	shared float64
 	Rules
 	// Soft are the topology keys of the soft spread constraints, except the host name. They include the zone if there is any constraint.
 	Soft []string
@@ -72,11 +67,10 @@ func (d *Demand) mostOnNode() int32 {
 	return ManyPods
 }
 
-// PriceOn returns the least cost of a pod on nodes that may replace the host.
-func (d *Demand) PriceOn(h *Host) float64 { return cmp.Or(d.prices[h.Tier], d.price) }
-
-// vacant returns the part of a pod's price for room that it leaves to others, as its kind repel each other.
-func (d *Demand) vacant() float64 { return d.price - d.shared }
+// HasRules reports whether the demand has or is counted by a required rule between pods, other than a host port.
+func (d *Demand) HasRules() bool {
+	return d.SpreadHard() || len(d.Profile.Joins)+len(d.Profile.Avoids)+len(d.Sets) > 0
+}
 
 // DomainsOf returns the domains of h for these topology keys, and those in which pods of d have to stay because of their group.
 func (d *Demand) DomainsOf(h *Host, keys ...string) (w Where) {

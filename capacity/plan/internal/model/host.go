@@ -22,6 +22,7 @@ type Node struct {
 	Cost    float64
 	Tier    int
 	Prepaid bool
+	Resting Resting
 }
 
 // Added reports whether this plan launches the node.
@@ -153,7 +154,7 @@ func (h *Host) WithoutSpareRoom() *Host {
 	draft := *h
 	draft.planned = false
 	draft.Loads = slices.Clone(h.Loads)
-	draft.Free = slices.Clone(h.Shape.Room)
+	draft.Free = h.roomForDemands()
 	for _, l := range h.Loads {
 		Take(draft.Free, l.Demand, l.Pods)
 	}
@@ -200,7 +201,8 @@ func (h *Host) Awaits(d *Demand) bool {
 
 // OnTrial reports whether the host is there only for pods that the scheduler has refused. Nothing else in the cluster waits for it.
 func (h *Host) OnTrial() bool {
-	return len(h.Trial)+len(h.Full) > 0 && !h.Leaving && !h.Has(func(d *Demand) bool { return !slices.Contains(h.Trial, d) })
+	return len(h.Trial)+len(h.Full) > 0 && !h.Leaving && h.Resting.Pods == 0 &&
+		!h.Has(func(d *Demand) bool { return !slices.Contains(h.Trial, d) })
 }
 
 // Used returns the used part of the host, from 0 to 1, of the resource that is used most.
@@ -283,7 +285,7 @@ func (n *Node) ZoneName() string { return n.Shape.Labels[corev1.LabelTopologyZon
 
 // Worth is the least that the host's pods would cost on other nodes. Pods of different demands can share the room that each leaves vacant.
 func (h *Host) Worth() float64 {
-	var vacant float64
+	vacant := h.Resting.vacant
 	for _, l := range h.Loads {
 		vacant = max(vacant, float64(l.Pods)*l.Demand.vacant())
 	}
@@ -291,7 +293,8 @@ func (h *Host) Worth() float64 {
 }
 
 // SharedWorth is Worth if other pods use all the room that the host's pods leave vacant.
-func (h *Host) SharedWorth() (sum float64) {
+func (h *Host) SharedWorth() float64 {
+	sum := h.Resting.sharedWorth
 	for _, l := range h.Loads {
 		sum += float64(l.Pods) * (l.Demand.PriceOn(h) - l.Demand.vacant())
 	}

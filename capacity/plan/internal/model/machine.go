@@ -15,8 +15,10 @@ type Machine struct {
 	State                                          MachineState
 	Settled, Reused, Unschedulable, ReclaimRefused bool
 	NoMerge                                        bool
-	// Planned are the pods that the last plan had here, and Running those of the survey, by need.
-	Planned, Running map[string]int32
+	// Planned are the pods that the last plan had here, by need, without those of Node.Resting.
+	Planned map[string]int32
+	// Running are the pods of the survey, and RunningDemands is that without those of Node.Resting.
+	Running, RunningDemands map[string]int32
 	// Surveyed: Running is known.
 	Surveyed bool
 }

@@ -39,14 +39,14 @@ type domainOf struct {
 	value string
 }
 
-// NewPlacement returns the cluster's machines without any pods.
+// NewPlacement returns the cluster's machines with only their resting pods.
 func NewPlacement(in *Problem) *Placement {
 	p := &Placement{
 		Problem: in, Budget: Budget{Effort: MaxEffort, Visits: maxVisits}, InZone: make([]int32, len(in.Zones)),
 		tallies: make([]Tally, len(in.Demands)), inDomain: map[domainOf]int32{}, members: map[*Unit]map[string]int32{},
 	}
 	for _, n := range p.Machines {
-		p.Hosts = append(p.Hosts, &Host{Node: n, Free: slices.Clone(n.Shape.Room), planned: true})
+		p.Hosts = append(p.Hosts, &Host{Node: n, Free: n.roomForDemands(), Pods: n.Resting.Pods, planned: true})
 		p.InZone[n.Zone]++
 	}
 	for _, pl := range p.AllPools {

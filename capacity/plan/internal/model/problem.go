@@ -36,8 +36,10 @@ type Problem struct {
 	Zones []string
 	// Geographic has the topology keys of the offerings' domains, such as the zone and the rack, and those of their Choices.
 	Geographic map[string]bool
-	// Ruled: a demand has a required rule between pods, other than a host port.
+	// Ruled: a need has a required rule between pods, other than a host port.
 	Ruled bool
+	// IgnoresExpected: Expected DaemonSets take no room.
+	IgnoresExpected bool
 }
 
 // NewProblem returns a problem without pools. The caller adds these, calls AddDemands and ListPools, adds the machines, and calls Finish.
@@ -63,9 +65,7 @@ func (p *Problem) AddDemands(needs []capacity.Need, largest Vector, tried func(n
 		}
 	}
 	setRules(p.Demands)
-	p.Ruled = slices.ContainsFunc(p.Demands, func(d *Demand) bool {
-		return d.SpreadHard() || len(d.Profile.Joins)+len(d.Profile.Avoids)+len(d.Sets) > 0
-	})
+	p.Ruled = slices.ContainsFunc(p.Demands, (*Demand).HasRules)
 }
 
 // ListPools gives the pools their shapes, and selects those that searches examine. It returns the source of shapes for the machines.
@@ -84,7 +84,8 @@ func (p *Problem) Finish(shapes *Shapes) {
 		shapes.dropIdlePreferences(d)
 	}
 	// Expected DaemonSets make no need impossible, or a user who may create DaemonSets could keep all others from getting nodes.
-	if slices.ContainsFunc(p.Demands, p.excludedByExpected) {
+	p.IgnoresExpected = slices.ContainsFunc(p.Demands, p.excludedByExpected)
+	if p.IgnoresExpected {
 		shapes.ignoreExpected()
 	}
 	for _, d := range p.Demands {

@@ -1,0 +1,110 @@
+// Package rest finds the needs that a plan may leave out. A need rests if all of its pods run where the last plan has them, and nothing
+// about it or its machines has changed since. A plan that does not search for savings would only give these pods the same places again.
+//
+// It never chooses a place. Start reading at Memory.Select, then Selection.Remember.
+package rest
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
+)
+
+// Memory is the input and the result of a plan, as far as the next one compares with them. It is never modified. Its zero value has no need
+// that rests.
+type Memory struct {
+	setting setting
+	// slots numbers the IDs of needs, and needs is indexed by these numbers.
+	slots    map[string]slot
+	needs    []need
+	machines map[string]*record
+	// retiring has the machines that retire, and whether a spread needs them without a taint.
+	retiring map[string]bool
+}
+
+type slot = int32
+
+// need is a need that rests, or the zero value.
+type need struct {
+	*capacity.Need
+	footprint *model.Footprint
+	ruled     bool
+}
+
+// Machine has the parts of a plan.Machine on which the places of running pods depend.
+type Machine struct {
+	ID string
+	// Stays: it is Active, and not leaving.
+	Stays       bool
+	At          model.PoolName
+	Labels      map[string]string
+	Allocatable capacity.Resources
+	Taints      []corev1.Taint
+	// Planned, Running and Surveyed are as in model.Machine.
+	Planned, Running map[string]int32
+	Surveyed         bool
+}
+
+// record is a machine after a plan.
+type record struct {
+	Machine
+	// loads has the planned pods of each need that is planned there or runs there.
+	loads []load
+}
+
+type load struct {
+	slot slot
+	pods int32
+}
+
+// sameNode reports whether two machines differ at most in their pods.
+func (m *Machine) sameNode(o *Machine) bool {
+	return m.At == o.At && m.Surveyed == o.Surveyed && equalMaps(m.Labels, o.Labels) && equalMaps(m.Allocatable, o.Allocatable) &&
+		slices.EqualFunc(m.Taints, o.Taints, sameTaint)
+}
+
+func sameTaint(a, b corev1.Taint) bool {
+	return a.Key == b.Key && a.Value == b.Value && a.Effect == b.Effect
+}
+
+// equalMaps is maps.Equal, but does not read a map that is compared with itself, as most are.
+func equalMaps[M ~map[K]V, K, V comparable](a, b M) bool {
+	return reflect.ValueOf(a).UnsafePointer() == reflect.ValueOf(b).UnsafePointer() || maps.Equal(a, b)
+}
+
+// setting is what the room of all machines and the footprints of all needs depend on.
+type setting struct {
+	resources       []corev1.ResourceName
+	daemons         []capacity.Daemon
+	pools           []pool
+	tiers           int
+	nodePrice       float64
+	ignoresExpected bool
+}
+
+type pool struct {
+	model.PoolName
+	price float64
+	tier  int
+}
+
+func settingOf(p *model.Problem, daemons []capacity.Daemon) setting {
+	s := setting{resources: p.Space.Names, daemons: daemons, nodePrice: p.NodePrice, ignoresExpected: p.IgnoresExpected,
+		tiers: p.Tiers, pools: make([]pool, 0, len(p.AllPools))}
+	for _, pl := range p.AllPools {
+		if pl.Occupied == nil {
+			s.pools = append(s.pools, pool{pl.PoolName, pl.Price, pl.Tier})
+		}
+	}
+	return s
+}
+
+func (s *setting) equal(o *setting) bool {
+	return s.nodePrice == o.nodePrice && s.tiers == o.tiers && s.ignoresExpected == o.ignoresExpected && slices.Equal(s.resources, o.resources) &&
+		slices.Equal(s.pools, o.pools) && reflect.DeepEqual(s.daemons, o.daemons)
+}

@@ -1,0 +1,71 @@
+package plan
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
+	"github.com/drover-sh/drover/capacity/plan/internal/rest"
+)
+
+// Memory lets a plan leave out the needs whose pods run where an earlier plan has them. Only plans with Review.Skip do that.
+type Memory struct{ last *rest.Memory }
+
+// fewestRemembered is the number of machines from which a plan has a Memory. For fewer, a complete plan takes only milliseconds.
+const fewestRemembered = 200
+
+func (c *Cluster) remembers() bool { return c.Review != nil && len(c.Machines) >= fewestRemembered }
+
+// usableMemory returns nil if all needs have to be planned.
+func (c *Cluster) usableMemory() *rest.Memory {
+	if !c.remembers() || !c.Review.Skip {
+		return nil
+	}
+	return c.Memory.last
+}
+
+func (c *Cluster) restInput() rest.Input {
+	in := rest.Input{Needs: c.Needs, Daemons: c.Daemons}
+	if !c.remembers() {
+		return in
+	}
+	in.Machines = make([]rest.Machine, len(c.Machines))
+	for i := range c.Machines {
+		m := &c.Machines[i]
+		running, surveyed := c.Standing[m.ID]
+		in.Machines[i] = rest.Machine{ID: m.ID, Stays: m.State == MachineActive && !m.Allotment.Leaving,
+			At: model.PoolName{OfferingName: m.Offering, Domain: m.Domain}, Labels: m.Labels, Allocatable: m.Allocatable, Taints: m.Taints,
+			Planned: m.Allotment.Pods, Running: running, Surveyed: surveyed}
+		in.Named = append(in.Named, m.Allotment.Full...)
+	}
+	for i := range c.Replaced {
+		in.Named = slices.AppendSeq(in.Named, maps.Keys(c.Standing[c.Replaced[i].ID]))
+	}
+	for _, b := range c.Setbacks {
+		in.Named = append(in.Named, b.Need)
+	}
+	return in
+}
+
+// untainted returns for each retiring machine whether a spread needs it without a taint. That depends on the resting needs, too, so it is not
+// known for a machine that begins to retire.
+func (p *planner) untainted(selection *rest.Selection) (untainted map[string]bool, known bool) {
+	needed, complete := neededBySpreads(p.Placement), selection.Complete()
+	untainted = map[string]bool{}
+	for _, h := range p.Hosts[:len(p.Machines)] {
+		if !retires(h) {
+			continue
+		}
+		before, retired := selection.Untainted(h.Machine.ID)
+		if !complete && !retired {
+			return nil, false
+		}
+		untainted[h.Machine.ID] = needed[h] || !complete && before
+	}
+	return untainted, true
+}
+
+func (p *planner) remember(selection *rest.Selection, plan *Plan, untainted map[string]bool) Memory {
+	planned := func(machine string) map[string]int32 { return plan.Allotments[machine].Pods }
+	return Memory{selection.Remember(p.Placement, rest.Result{Planned: planned, Retiring: untainted})}
+}
