@@ -53,6 +53,8 @@ type cluster struct {
 	catalogue    catalogue.Catalogue
 	// expectedSizes is Allocatable of the plan in progress, without the resources that stand for devices.
 	expectedSizes map[string]capacity.Resources
+	// memory is that of the last plan that was carried out.
+	memory plan.Memory
 	// halted is why nothing is planned, launched, terminated or stored for the cluster: its stored state cannot be read, or
 	// another replica gets the cluster.
 	halted error
@@ -148,6 +150,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	in := &plan.Cluster{ID: c.ID, Held: c.brakes.held != "", HeldReason: c.brakes.held,
 		Closed: c.machines.Backoffs.Closed(now), Limits: limits(now, c.machines, c.demand.Last.Quotas), Setbacks: c.setbacks.Current(now),
 		ShortSince: c.verdicts.shortSince, NodeCost: c.Policy.NodeCostPerHour, PreferenceShare: c.Policy.PreferenceShare, SecondNode: c.Policy.SecondNode}
+	in.Memory = c.memory
 	in.Barred, in.Reserved = c.Barred(), c.reservations.usable()
 	in.Avoided = c.machines.Interruptions.Avoided(now)
 	c.machines.Failing.Describe(now, in, c.machines.Sorted(), c.machines.Backoffs)
@@ -206,6 +209,7 @@ var plannerStates = map[machine.State]plan.MachineState{machine.Requested: plan.
 
 // carryOut carries out the plan for the input of begin.
 func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *plan.Cluster, p *plan.Plan) {
+	c.memory = p.Memory
 	c.reviews.record(now, in, p)
 	if !c.Policy.DryRun {
 		c.launcher.allot(now, p)
@@ -255,6 +259,16 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 		}
 	}
 	c.reclaims.update(now)
+}
+
+// launchAffordable makes the launches of a plan for which there is still stock. The rest of the plan may depend on the others.
+func (c *cluster) launchAffordable(now time.Time, offerings []capacity.Offering, in *plan.Cluster, p *plan.Plan) {
+	if c.Policy.DryRun {
+		return
+	}
+	part := *p
+	part.Launches = affordable(p.Launches, in.Needs, c.reservations.launchable)
+	c.launcher.launch(now, offerings, c.expectedSizes, &part)
 }
 
 // observe processes what the cluster reports about a machine.

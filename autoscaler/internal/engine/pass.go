@@ -15,8 +15,10 @@ type Batch struct {
 	Clusters  []*plan.Cluster
 }
 
-// manyNeeds: clusters with at least this many needs are planned separately, as their plan may take a second.
-const manyNeeds = 1000
+// many is the number of needs or machines from which a cluster is planned separately, as its plan may take a second.
+const many = 1000
+
+func isLarge(c *plan.Cluster) bool { return max(len(c.Needs), len(c.Machines)) >= many }
 
 // MaxDue bounds the clusters in one call of Begin or Finish, as the engine is locked meanwhile.
 const MaxDue = 16
@@ -28,7 +30,7 @@ func (e *Engine) Pass(now time.Time) {
 	}
 }
 
-// Batches calls begin until there is no more, and joins the batches, except clusters with many needs.
+// Batches calls begin until there is no more, and joins the batches, except large clusters.
 func Batches(begin func() (Batch, bool)) (out []Batch) {
 	common := Batch{}
 	for more := true; more; {
@@ -36,7 +38,7 @@ func Batches(begin func() (Batch, bool)) (out []Batch) {
 		next, more = begin()
 		common.Offerings = next.Offerings
 		for _, c := range next.Clusters {
-			if len(c.Needs) < manyNeeds {
+			if !isLarge(c) {
 				common.Clusters = append(common.Clusters, c)
 			} else {
 				out = append(out, Batch{next.Offerings, []*plan.Cluster{c}})
@@ -89,34 +91,43 @@ func (e *Engine) Begin(now time.Time) (b Batch, more bool) {
 	return b, len(e.shared.Agenda.Due) > 0
 }
 
-// Finish carries out the plans of a batch. A plan is dropped and made again if the stock is no longer sufficient, if the
-// cluster has got more machines since, or if it cannot replace machines now.
+// Finish carries out the plans of a batch. If the stock is no longer sufficient, it makes only the launches that are possible, and the cluster
+// is planned again. A plan is dropped and made again if the cluster has got more machines since, or if it cannot replace machines now.
 func (e *Engine) Finish(now time.Time, b Batch, plans []plan.Plan) {
 	for i, in := range b.Clusters {
 		c, p := e.clusters[in.ID], &plans[i]
-		valid := len(c.machines.ByID) <= c.Turn.MachinesAtBegin && c.reservations.affords(p.Launches) &&
-			!c.replacer.postpone(now, in.Needs, p.Verdicts)
-		if c.Turn.Planning = false; c.halted != nil {
+		c.Turn.Planning = false
+		switch {
+		case c.halted != nil:
 			continue
+		case len(c.machines.ByID) > c.Turn.MachinesAtBegin || c.replacer.postpone(now, in.Needs, p.Verdicts):
+			c.Turn.Again = true
+		case !affords(p.Launches, c.reservations.launchable):
+			c.launchAffordable(now, b.Offerings, in, p)
+			c.Turn.Again = true
+		default:
+			e.carryOut(now, c, b.Offerings, in, p)
 		}
-		if valid {
-			before := c.verdicts.shortPriority()
-			c.carryOut(now, b.Offerings, in, p)
-			c.stays.update(now, p)
-			e.claim(now, &c.claims, p.Claims)
-			// The next plan may use machines of other clusters, or those that were left for them.
-			wantsMore := c.verdicts.setWants(now, p.Wants) && in.Guaranteed > 0
-			c.Turn.Again = c.Turn.Again || e.preempts() && (wantsMore || c.verdicts.shortPriority() > before)
-			if len(p.Wants) > 0 && len(in.Rivals) > 0 {
-				c.After(now, prizeTime)
-			}
-			e.shared.Agenda.SetTimer(c.Scope, c.Turn.Deadline)
-		}
-		if c.Turn.Again || !valid {
+		if c.Turn.Again {
 			c.Wake(now)
 		}
 	}
 	e.publishStock(now)
+}
+
+// carryOut carries out a whole plan, with its effects on other clusters.
+func (e *Engine) carryOut(now time.Time, c *cluster, offerings []capacity.Offering, in *plan.Cluster, p *plan.Plan) {
+	before := c.verdicts.shortPriority()
+	c.carryOut(now, offerings, in, p)
+	c.stays.update(now, p)
+	e.claim(now, &c.claims, p.Claims)
+	// The next plan may use machines of other clusters, or those that were left for them.
+	wantsMore := c.verdicts.setWants(now, p.Wants) && in.Guaranteed > 0
+	c.Turn.Again = c.Turn.Again || e.preempts() && (wantsMore || c.verdicts.shortPriority() > before)
+	if len(p.Wants) > 0 && len(in.Rivals) > 0 {
+		c.After(now, prizeTime)
+	}
+	e.shared.Agenda.SetTimer(c.Scope, c.Turn.Deadline)
 }
 
 func (e *Engine) publishStock(now time.Time) {

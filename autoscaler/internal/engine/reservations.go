@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -195,18 +196,12 @@ func (s *reservations) usable() (out map[string]map[string]int32) {
 	return out
 }
 
-// affords reports whether the cluster can make the launches, from its reservations and from the free stock.
-func (s *reservations) affords(launches []plan.Launch) bool {
-	wanted, usable := map[stock.Pool]int32{}, s.usable()
-	for _, l := range launches {
-		wanted[stock.Pool{Offering: l.Offering, Domain: l.Domain}]++
+// launchable returns how many machines of a pool the cluster can launch, from its reservations and from the free stock.
+func (s *reservations) launchable(at stock.Pool) int32 {
+	if s.Offering(at.Offering) == nil {
+		return 0
 	}
-	for at, n := range wanted {
-		if s.Offering(at.Offering) == nil || n-usable[at.Offering][at.Domain] > s.Stock.Free(at) {
-			return false
-		}
-	}
-	return true
+	return int32(min(int64(min(s.held[at], s.Stock.Unused(at)))+int64(s.Stock.Free(at)), math.MaxInt32))
 }
 
 // shared returns what other replicas have to subtract from the stock.

@@ -1,0 +1,119 @@
+package engine
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+// Other clusters may take stock while a plan is made. The functions in this file select the launches that can still be made.
+
+// bundle is launches that are of use only together: those of groups that share nodes, or a single one.
+type bundle struct {
+	launches []plan.Launch
+	priority int32
+}
+
+func poolOf(l *plan.Launch) stock.Pool { return stock.Pool{Offering: l.Offering, Domain: l.Domain} }
+
+func countByPool(launches []plan.Launch) map[stock.Pool]int32 {
+	wanted := map[stock.Pool]int32{}
+	for i := range launches {
+		wanted[poolOf(&launches[i])]++
+	}
+	return wanted
+}
+
+// affords reports whether there are machines for all launches. left returns their number in a pool.
+func affords(launches []plan.Launch, left func(stock.Pool) int32) bool {
+	for at, n := range countByPool(launches) {
+		if n > left(at) {
+			return false
+		}
+	}
+	return true
+}
+
+// affordable returns the bundles for which there are machines, the highest priority first. The next plan finds other places for the rest, so
+// each pool keeps as many machines as those of a higher priority lack. Launches for a consolidation are left out, as they need the whole plan.
+func affordable(launches []plan.Launch, needs []capacity.Need, left func(stock.Pool) int32) (made []plan.Launch) {
+	taken := map[stock.Pool]int32{}
+	var lacking, lackingAbove int32
+	all := bundlesOf(launches, needs)
+	for i, b := range all {
+		if i > 0 && b.priority < all[i-1].priority {
+			lackingAbove = lacking
+		}
+		if slices.ContainsFunc(b.launches, func(l plan.Launch) bool { return l.Allotment.Keeps > 0 }) {
+			continue
+		}
+		if affords(b.launches, func(at stock.Pool) int32 { return left(at) - taken[at] - lackingAbove }) {
+			made = append(made, b.launches...)
+		} else {
+			lacking += int32(len(b.launches))
+		}
+		// A gang that lacks one machine can use the others in the next plan.
+		for at, n := range countByPool(b.launches) {
+			taken[at] += n
+		}
+	}
+	return made
+}
+
+// bundlesOf returns the bundles in the order in which a plan serves their pods: by priority, and then the largest first.
+func bundlesOf(launches []plan.Launch, needs []capacity.Need) []bundle {
+	profiles := make(map[string]capacity.Profile, len(needs))
+	for i := range needs {
+		profiles[needs[i].ID] = needs[i].Profile
+	}
+	all := make([]bundle, len(launches))
+	for i, first := range firstOfBundles(launches, profiles) {
+		b := &all[first]
+		if first == i {
+			b.priority = machine.PriorityNoPods
+		}
+		b.launches = append(b.launches, launches[i])
+		for id := range launches[i].Allotment.Pods {
+			b.priority = max(b.priority, profiles[id].Priority)
+		}
+	}
+	all = slices.DeleteFunc(all, func(b bundle) bool { return len(b.launches) == 0 })
+	slices.SortStableFunc(all, func(a, b bundle) int {
+		return cmp.Or(cmp.Compare(b.priority, a.priority), cmp.Compare(len(b.launches), len(a.launches)))
+	})
+	return all
+}
+
+// firstOfBundles returns for each launch the index of the first one in its bundle.
+func firstOfBundles(launches []plan.Launch, profiles map[string]capacity.Profile) []int {
+	earlier := make([]int, len(launches)) // an earlier launch of the bundle, or the launch itself
+	first := func(i int) int {
+		for earlier[i] != i {
+			i = earlier[i]
+		}
+		return i
+	}
+	ofGroup := map[string]int{}
+	for i := range launches {
+		earlier[i] = i
+		for id := range launches[i].Allotment.Pods {
+			group := profiles[id].Group
+			if group == nil {
+				continue
+			}
+			if other, known := ofGroup[group.Name]; known {
+				a, b := first(other), first(i)
+				earlier[max(a, b)] = min(a, b)
+			}
+			ofGroup[group.Name] = i
+		}
+	}
+	for i := range earlier {
+		earlier[i] = first(i)
+	}
+	return earlier
+}

@@ -1,0 +1,98 @@
+package engine
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+// wholeNodes is a need whose pods take a node each.
+func wholeNodes(id string, pods, priority int32, gang bool) capacity.Need {
+	n := capacity.Need{ID: id, Count: pods, Pending: pods, Profile: capacity.Profile{Resources: capacity.Resources{"cpu": 4000}, Priority: priority}}
+	if gang {
+		n.Profile.Group = &capacity.Group{Name: id, MinCount: pods}
+	}
+	return n
+}
+
+func podsWithMachines(c *cluster) map[string]int32 {
+	pods := map[string]int32{}
+	for _, m := range c.machines.Sorted() {
+		for id, n := range m.Allotment.Pods {
+			pods[id] += n
+		}
+	}
+	return pods
+}
+
+func TestAPlanIsCarriedOutAsFarAsANeighbourHasLeftStock(t *testing.T) {
+	for name, test := range map[string]struct {
+		needs []capacity.Need
+		want  map[string]int32
+	}{
+		"single pods":                 {[]capacity.Need{wholeNodes("web", 20, 0, false)}, map[string]int32{"web": 19}},
+		"the lowest priority waits":   {[]capacity.Need{wholeNodes("a", 10, 0, false), wholeNodes("b", 10, 1, false)}, map[string]int32{"a": 9, "b": 10}},
+		"a gang comes before a pod":   {[]capacity.Need{wholeNodes("a", 10, 0, false), wholeNodes("b", 10, 0, true)}, map[string]int32{"a": 9, "b": 10}},
+		"no part of a gang is bought": {[]capacity.Need{wholeNodes("a", 12, 0, true), wholeNodes("b", 8, 0, true)}, map[string]int32{"a": 12}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			e := newEngine(testPolicy())
+			e.SetOfferings(epoch, []provider.Offering{{Offering: capacity.Offering{Name: "cpu-4", Cost: 1,
+				Allocatable: capacity.Resources{"cpu": 4000}, Domains: []capacity.Domain{{Name: "a", Available: 20}}}}})
+			e.RollUp(epoch, &message.RollUp{Cluster: "east", Needs: test.needs})
+			b, _ := e.Begin(epoch)
+			plans := plan.Fleet(b.Offerings, b.Clusters)
+			e.RollUp(epoch, &message.RollUp{Cluster: "west", Needs: []capacity.Need{wholeNodes("one", 1, 0, false)}})
+			e.Pass(epoch)
+			e.Finish(epoch, b, plans)
+			east := e.clusters["east"]
+			if got := podsWithMachines(east); !maps.Equal(got, test.want) || len(e.clusters["west"].machines.ByID) != 1 {
+				t.Errorf("east has machines for %v, want %v beside one of west", got, test.want)
+			}
+			e.Pass(epoch.Add(time.Second))
+			if got := podsWithMachines(east); !maps.Equal(got, test.want) || east.verdicts.shortSince.IsZero() {
+				t.Errorf("after the next plan it has machines for %v, want %v and a verdict that it is short", got, test.want)
+			}
+		})
+	}
+}
+
+func TestAffordableLaunches(t *testing.T) {
+	needs := []capacity.Need{wholeNodes("high", 1, 9, false), wholeNodes("low", 1, 0, false), wholeNodes("x", 2, 5, true), wholeNodes("y", 2, 5, true)}
+	launch := func(offering string, needs ...string) plan.Launch {
+		l := plan.Launch{Offering: offering, Allotment: plan.Allotment{Pods: map[string]int32{}}}
+		for _, id := range needs {
+			l.Allotment.Pods[id] = 1
+		}
+		return l
+	}
+	target := launch("b", "low")
+	target.Allotment.Keeps = 1
+	for name, test := range map[string]struct {
+		launches []plan.Launch
+		left     map[string]int32
+		want     string
+	}{
+		"a gang in two pools":     {[]plan.Launch{launch("a", "x"), launch("b", "x"), launch("b", "high")}, map[string]int32{"b": 9}, "b[high] "},
+		"gangs that share a node": {[]plan.Launch{launch("a", "x"), launch("b", "y"), launch("b", "x", "y")}, map[string]int32{"b": 9}, ""},
+		"the last machine is kept for a higher priority": {[]plan.Launch{launch("a", "high"), launch("b", "low"), launch("b", "low")},
+			map[string]int32{"b": 2}, "b[low] "},
+		"a consolidation": {[]plan.Launch{launch("a", "low"), target}, map[string]int32{"b": 9}, ""},
+	} {
+		got := ""
+		for _, l := range affordable(test.launches, needs, func(at stock.Pool) int32 { return test.left[at.Offering] }) {
+			got += fmt.Sprint(l.Offering, slices.Sorted(maps.Keys(l.Allotment.Pods)), " ")
+		}
+		if got != test.want {
+			t.Errorf("%s: launched %q, want %q", name, got, test.want)
+		}
+	}
+}
