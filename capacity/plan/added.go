@@ -39,7 +39,7 @@ func promoteAddedHosts(p *placer) {
 		for _, l := range p.Empty(h) {
 			w := l.Demand.DomainsOf(h, l.Demand.DomainKeys...)
 			w.Tier = h.Tier + 1
-			rest := l.Pods - p.fill(l.Demand, l.Pods, w, false)
+			rest := l.Pods - p.fill(l.Demand, l.Pods, w)
 			if p.launch(l.Demand, rest, w) < rest {
 				return false
 			}

@@ -271,11 +271,11 @@ func (c consolidation) startFromSurvey() bool {
 		shrink(c.Placement, d)
 	}
 	for _, e := range beyond {
-		c.fill(e.Demand, min(e.Pods, c.Missing(e.Demand)), e.Demand.DomainsOf(e.Host), false)
+		c.fill(e.Demand, min(e.Pods, c.Missing(e.Demand)), e.Demand.DomainsOf(e.Host))
 	}
 	for _, d := range c.Demands {
 		lost := restoreHeadroom(c.Placement, d, headroom)
-		if c.fill(d, lost, model.Where{}, false) < lost || c.Missing(d) > d.Pending+d.Headroom {
+		if c.fill(d, lost, model.Where{}) < lost || c.Missing(d) > d.Pending+d.Headroom {
 			return false
 		}
 	}

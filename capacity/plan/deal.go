@@ -34,11 +34,21 @@ type cell struct {
 	// hosts have room, in the order in which they get pods. Those before next can get none until a floor rises.
 	hosts []*model.Host
 	next  int
+	// queue has the further hosts. They are added to hosts when they are needed.
+	queue model.Queue
 	// stock is for how many more pods nodes can be launched, and promised for how many they have to be. tier and cost compare cells.
 	stock, promised int32
 	cost            float64
 	tier            int
 	crowding        int32
+}
+
+// hasNext reports whether the cell has a host with the index next. It takes one from the queue if need be.
+func (c *cell) hasNext() bool {
+	if c.next == len(c.hosts) && len(c.queue) > 0 {
+		c.hosts = append(c.hosts, c.queue.Pop())
+	}
+	return c.next < len(c.hosts)
 }
 
 // newDealer returns a dealer for the hosts within w for which use returns true.
@@ -48,14 +58,9 @@ func newDealer(p *placer, d *model.Demand, w model.Where, use func(*model.Host) 
 		k.byDomain, k.byHost = k.byDomain[:len(d.Spreads)], k.byDomain[len(d.Spreads)]
 	}
 	p.Visits -= len(p.Hosts)
-	hosts := model.FullestFirst(w.Among(p.Hosts), func(h *model.Host) bool { return use(h) && w.Allows(h.Shape) && p.Room(h, d, model.ForNewPods) > 0 })
-	for _, reclaiming := range []bool{false, true} {
-		for _, h := range hosts {
-			if h.Reclaiming() == reclaiming {
-				c := k.cell(h.Shape)
-				c.hosts = append(c.hosts, h.Host)
-			}
-		}
+	for _, line := range p.Candidates(d, w, use) {
+		c := k.cell(line.Head.Shape)
+		c.queue = append(c.queue, line)
 	}
 	return k
 }
@@ -232,10 +237,10 @@ func (k *dealer) state(c *cell) (allowed bool, pods int64, unknown int) {
 func (k *dealer) nextHost(reclaiming bool) (best *cell, h *model.Host) {
 	least := int64(math.MaxInt64)
 	for _, c := range k.cells {
-		for c.next < len(c.hosts) && k.roomOn(c.hosts[c.next]) <= 0 {
+		for c.hasNext() && k.roomOn(c.hosts[c.next]) <= 0 {
 			c.next++
 		}
-		if c.next == len(c.hosts) || c.hosts[c.next].Reclaiming() && !reclaiming {
+		if !c.hasNext() || c.hosts[c.next].Reclaiming() && !reclaiming {
 			continue
 		}
 		allowed, pods, _ := k.state(c)

@@ -30,7 +30,7 @@ func (p *planner) serveBeforeDrains() {
 func (p *planner) exchangePlaces(d *model.Demand) bool {
 	placed := p.TallyOf(d).Placed
 	var open []model.HostLoad
-	for _, h := range p.Hosts {
+	for _, h := range p.HostsOf(d) {
 		if n := p.Open(h, d); n > 0 && !h.Reclaiming() {
 			open = append(open, model.HostLoad{Host: h, Load: model.Load{Demand: d, Pods: n}})
 			p.Place(h, d, -n)

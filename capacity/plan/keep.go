@@ -110,7 +110,7 @@ func shrinkBy(p *model.Placement, d *model.Demand, spare func(*model.Host) int32
 	if len(d.Spreads) > 0 {
 		key = d.Spreads[0].Key
 	}
-	for _, h := range model.Rank(p.Hosts, func(h *model.Host) bool { return spare(h) > 0 }, (*model.Host).Used, leastUsefulFirst) {
+	for _, h := range model.Rank(p.HostsOf(d), func(h *model.Host) bool { return spare(h) > 0 }, (*model.Host).Used, leastUsefulFirst) {
 		queues[h.Shape.Labels[key]] = append(queues[h.Shape.Labels[key]], h.Host)
 	}
 	for excess := -p.Missing(d); excess > 0 && len(queues) > 0; excess = -p.Missing(d) {

@@ -144,7 +144,7 @@ func (m *mover) move(from *model.Host, l model.Load, launch bool) (rest int32) {
 // moveSpread is move for pods with hard spread constraints. A drained node counts for these until it is gone, unless they honor taints. The pods
 // of an added host stay in their domains, as these were chosen for the constraints.
 func (m *mover) moveSpread(from *model.Host, l model.Load, launch bool) (rest int32) {
-	if !m.Spend(len(m.Hosts)) {
+	if !m.Spend(1 + m.CountHosts(l.Demand)) {
 		return l.Pods
 	}
 	var keys []string
@@ -185,8 +185,7 @@ func (m *mover) moveToFreeRoom(from *model.Host, l model.Load, w model.Where) (r
 	rest = l.Pods
 	for i := 0; rest > 0; i++ {
 		if i < len(m.to) {
-			next := m.free.Next(i, l.Demand.Request)
-			m.Effort, i = m.Effort-(next-i), next
+			i = m.free.Next(i, l.Demand.Request)
 		}
 		if i == len(m.Hosts) || !m.Spend(1) {
 			break
@@ -232,7 +231,7 @@ func (m *mover) blocksExchange(l model.Load) bool {
 	if l.Demand.HostSpread == nil {
 		return false
 	}
-	m.Spend(len(m.Hosts))
+	m.Spend(1 + m.CountHosts(l.Demand))
 	return slices.ContainsFunc(m.NewSkews(l.Demand), func(k *model.Skew) bool {
 		return k.Key == model.HostnameKey && (l.Pods-k.Least() > k.MaxSkew || !k.HonorTaints && l.Pods-2 > k.MaxSkew)
 	})

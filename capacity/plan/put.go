@@ -54,8 +54,8 @@ func (p *placer) put(d *model.Demand, want int32, w model.Where) int32 {
 	if d.SpreadHard() {
 		n = p.putSpread(d, want, w)
 	} else {
-		n = p.fill(d, want, w, false)
-		if n += p.fill(d, want-n, w, true); w.Host == nil {
+		n = p.fillAmong(d, want, w, model.EveryHost)
+		if w.Host == nil {
 			n += p.launch(d, want-n, w)
 		}
 	}
@@ -68,20 +68,25 @@ func (p *placer) put(d *model.Demand, want int32, w model.Where) int32 {
 	return n
 }
 
-// fill places pods of d on hosts with free room. If reclaiming is set, it uses machines that are being reclaimed instead.
-func (p *placer) fill(d *model.Demand, want int32, w model.Where, reclaiming bool) (placed int32) {
+// fill places pods of d in the free room of hosts that stay.
+func (p *placer) fill(d *model.Demand, want int32, w model.Where) int32 {
+	return p.fillAmong(d, want, w, func(h *model.Host) bool { return !h.Reclaiming() })
+}
+
+// fillAmong is fill for the hosts for which use returns true. Those that are being reclaimed come last.
+func (p *placer) fillAmong(d *model.Demand, want int32, w model.Where, use func(*model.Host) bool) (placed int32) {
 	if want <= 0 {
 		return 0
 	}
-	open := func(h *model.Host) bool {
-		return h.Reclaiming() == reclaiming && p.Room(h, d, model.ForNewPods) > 0 && h.Tier >= w.Tier && w.Allows(h.Shape)
-	}
-	for _, h := range model.FullestFirst(w.Among(p.Hosts), open) {
-		n := min(want-placed, p.Room(h.Host, d, model.ForNewPods))
-		p.Place(h.Host, d, n)
-		if placed += n; placed == want {
+	queue := p.Candidates(d, w, func(h *model.Host) bool { return use(h) && h.Tier >= w.Tier })
+	for placed < want {
+		h := queue.Pop()
+		if h == nil {
 			break
 		}
+		n := min(want-placed, p.Room(h, d, model.ForNewPods))
+		p.Place(h, d, n)
+		placed += n
 	}
 	return placed
 }

@@ -91,10 +91,14 @@ func targets(p *placer, sources []string) map[string]map[string]int32 {
 	for _, id := range sources {
 		maps.Copy(moving, p.in.Standing[id])
 	}
-	for _, h := range p.Hosts[:len(p.Machines)] {
-		running := h.Machine.Running
-		if h.Has(func(d *model.Demand) bool { return moving[d.ID] > 0 && h.PodsOf(d) > running[d.ID] }) {
-			out[h.Machine.ID] = p.plannedPods(h)
+	for id, n := range moving {
+		if n <= 0 || p.ByID[id] == nil {
+			continue
+		}
+		for h, pods := range p.PlacesOf(p.ByID[id]) {
+			if !h.Added() && pods > h.Machine.Running[id] && out[h.Machine.ID] == nil {
+				out[h.Machine.ID] = p.plannedPods(h)
+			}
 		}
 	}
 	return out

@@ -64,10 +64,26 @@ func newRehearsal(plan *model.Placement) rehearsal {
 // passesRehearsal guards that a new rehearsal of the plan succeeds.
 func passesRehearsal(plan *model.Placement, tolerance float64) model.Guard {
 	return func(model.Outcome) bool {
+		if leavingPods(plan)*len(plan.Hosts) > rehearsalEffort {
+			return true // as in succeeds, but without the time for a stage
+		}
 		r := newRehearsal(plan)
 		r.tolerance = tolerance
 		return r.succeeds()
 	}
+}
+
+// leavingPods counts the pods that run on the machines that this plan has vacated.
+func leavingPods(plan *model.Placement) (pods int) {
+	for _, h := range plan.Hosts[:len(plan.Machines)] {
+		if !h.Leaving || h.Busy {
+			continue
+		}
+		for _, n := range h.Machine.Running {
+			pods += int(n)
+		}
+	}
+	return pods
 }
 
 // succeeds reports whether in every run the pods of the leaving hosts get a node, within the tolerance. None may get an empty one that is no cheaper

@@ -41,11 +41,13 @@ func startsApart(p *model.Placement, d *model.Demand) bool {
 
 // divide moves half of a demand's pods to another host if all are on one that is not Ready yet.
 func divide(p *placer, d *model.Demand) bool {
-	i := slices.IndexFunc(p.Hosts, func(h *model.Host) bool { return h.PodsOf(d) > 0 })
-	if i < 0 || p.Hosts[i].PodsOf(d) < d.Count || p.Hosts[i].Active() {
+	if p.CountHosts(d) != 1 {
 		return false
 	}
-	first := p.Hosts[i]
+	first := p.HostsOf(d)[0]
+	if first.PodsOf(d) < d.Count || first.Active() {
+		return false
+	}
 	pack := func() bool {
 		p.Place(first, d, -d.Count/2)
 		putApart(p, d, p.Missing(d), nil)

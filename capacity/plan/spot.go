@@ -143,10 +143,7 @@ func keepsSpotApart(p *model.Placement, from *model.Host, loads []model.Load) mo
 	gathered := func(l model.Load) bool {
 		var only *model.Pool
 		nodes := 0
-		for _, h := range p.Hosts {
-			if h.PodsOf(l.Demand) == 0 {
-				continue
-			}
+		for h := range p.PlacesOf(l.Demand) {
 			if h.Added() || !h.Spot() || h.Pool == from.Pool || only != nil && h.Pool != only {
 				return false
 			}

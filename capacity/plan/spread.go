@@ -57,7 +57,7 @@ func (p *placer) dealAndLaunch(d *model.Demand, want int32, w model.Where, thrif
 func (k *dealer) why() string {
 	for _, c := range k.cells {
 		for i, s := range k.byDomain {
-			if c.stock == 0 && c.next == len(c.hosts) || s.Slack(s.Pods[c.values[i]]) > 0 {
+			if c.stock == 0 && !c.hasNext() || s.Slack(s.Pods[c.values[i]]) > 0 {
 				continue
 			}
 			if s.Domains() < int(s.MinDomains) {

@@ -32,17 +32,23 @@ func shouldRunPods(h *model.Host) bool {
 }
 
 // placeSurveyed replaces the planned places of pods by those where they run, except on machines on their way. It returns the
-// planned places, and the pods that run where the plan has no room for them, for example because a taint was added.
+// planned places of the machines that differ, and the pods that run where the plan has no room for them, for example because a taint was added.
 func placeSurveyed(p *model.Placement) (planned, beyond []model.HostLoad) {
+	var differing []*model.Host
 	for _, h := range p.Hosts {
-		if h.Active() {
+		switch {
+		case !h.Active():
+		case runsAsPlanned(h):
+			h.SortLoadsByID() // as below, since the order breaks ties
+		default:
+			differing = append(differing, h)
 			for _, l := range p.Empty(h) {
 				planned = append(planned, model.HostLoad{Host: h, Load: l})
 			}
 		}
 	}
-	for _, h := range p.Hosts {
-		if !h.Active() || h.Leaving {
+	for _, h := range differing {
+		if h.Leaving {
 			continue
 		}
 		pods := h.Machine.RunningDemands
@@ -60,6 +66,12 @@ func placeSurveyed(p *model.Placement) (planned, beyond []model.HostLoad) {
 		}
 	}
 	return planned, beyond
+}
+
+// runsAsPlanned reports whether the survey shows exactly the pods that the plan has on a machine that stays.
+func runsAsPlanned(h *model.Host) bool {
+	differs := func(l model.Load) bool { return l.Demand.Headroom > 0 || h.Machine.Running[l.Demand.ID] != l.Pods }
+	return !h.Leaving && len(h.Loads) == len(h.Machine.RunningDemands) && !slices.ContainsFunc(h.Loads, differs)
 }
 
 // correct adjusts the plan if the scheduler has placed pods elsewhere. Pods that are pending or have to move keep their

@@ -49,8 +49,9 @@ func replaceWidth(p *placer, d *model.Demand, m *model.Machine, own *model.Host)
 	}
 	pack := func() bool {
 		if p.Missing(d) == 0 && p.Surveyed() { // other pods have taken the place that the plan had
-			if i := slices.IndexFunc(p.Hosts, func(h *model.Host) bool { return p.Open(h, d) > 0 }); i >= 0 {
-				p.Place(p.Hosts[i], d, -1)
+			places := p.HostsOf(d)
+			if i := slices.IndexFunc(places, func(h *model.Host) bool { return p.Open(h, d) > 0 }); i >= 0 {
+				p.Place(places[i], d, -1)
 			}
 		}
 		pods := min(p.Missing(d), m.Running[d.ID])
@@ -99,34 +100,76 @@ func runningWidth(p *model.Placement, d *model.Demand) apart.Width {
 // neededBySpreads returns the retiring hosts that must get no taint, as it outweighs a spread. Without them, new pods of a demand would find
 // room in fewer zones, or on a single node.
 func neededBySpreads(p *model.Placement) map[*model.Host]bool {
-	usable := slices.DeleteFunc(slices.Clone(p.Hosts), func(h *model.Host) bool { return !h.Active() })
-	if !slices.ContainsFunc(usable, retires) {
+	asksToBeApart := func(d *model.Demand) bool { return d.Wish.Nodes }
+	if !slices.ContainsFunc(p.Hosts, retires) || !slices.ContainsFunc(p.Demands, asksToBeApart) {
 		return nil
 	}
-	// Those that stay come first, and then the fullest.
-	slices.SortStableFunc(usable, func(a, b *model.Host) int {
-		return cmp.Or(arith.TrueFirst(retires(b), retires(a)), cmp.Compare(b.Pods, a.Pods))
-	})
+	r := newSpreadRoom(p)
 	needed := map[*model.Host]bool{}
 	for _, d := range p.Demands {
-		if !d.Wish.Nodes {
-			continue
-		}
-		zones, hosts := sets.New[int](), 0
-		for _, h := range usable {
-			widens := hosts < 2 || d.Wish.Zones && !zones.Has(h.Zone)
-			if !widens || !h.Shape.AcceptsPods(d) {
-				continue
-			}
-			// A full host has room again during a rollout.
-			running, surveyed := h.Machine.Running, h.Machine.Surveyed
-			room := p.Room(h.WithoutSpareRoom(), d, model.ForAnyNode) > 0 || surveyed && h.PodsOf(d) > running[d.ID]
-			needed[h] = needed[h] || room || h.PodsOf(d) > 0
-			if room && !h.Leaving && !h.Unschedulable() {
-				zones.Insert(h.Zone)
-				hosts++
-			}
+		if asksToBeApart(d) {
+			r.markNeeded(d, needed)
 		}
 	}
 	return needed
+}
+
+// spreadRoom has the Active hosts in the order in which spreads count on them: those that stay come first, and then the fullest.
+type spreadRoom struct {
+	*model.Placement
+	usable []*model.Host
+	// free is the room of each of them, with its spare room.
+	free []model.Vector
+	// position is the index in usable, by Machine.Index. has is set for the hosts with pods of the demand that is examined.
+	position []int
+	has      []*model.Demand
+	zones    sets.Set[int]
+}
+
+func newSpreadRoom(p *model.Placement) spreadRoom {
+	r := spreadRoom{Placement: p, position: make([]int, len(p.Machines)), zones: sets.New[int]()}
+	r.usable = slices.DeleteFunc(slices.Clone(p.Hosts), func(h *model.Host) bool { return !h.Active() })
+	slices.SortFunc(r.usable, func(a, b *model.Host) int {
+		return cmp.Or(arith.TrueFirst(retires(b), retires(a)), cmp.Compare(b.Pods, a.Pods), model.InPlanOrder(a, b))
+	})
+	r.has = make([]*model.Demand, len(r.usable))
+	r.free = make([]model.Vector, len(r.usable))
+	for i, h := range r.usable {
+		r.free[i] = h.FreeWithSpareRoom()
+		r.position[h.Machine.Index] = i
+		r.zones.Insert(h.Zone)
+	}
+	return r
+}
+
+// markNeeded marks the hosts up to the one with which new pods of d have room on two nodes, and in each zone if they ask for that.
+func (r spreadRoom) markNeeded(d *model.Demand, needed map[*model.Host]bool) {
+	for h := range r.PlacesOf(d) {
+		if h.Active() {
+			r.has[r.position[h.Machine.Index]] = d
+		}
+	}
+	var zones []int
+	hosts := 0
+	for i, h := range r.usable {
+		if r.has[i] != d && model.FitCount(r.free[i], d) == 0 {
+			continue
+		}
+		widens := hosts < 2 || d.Wish.Zones && !slices.Contains(zones, h.Zone)
+		if !widens || !h.Shape.AcceptsPods(d) {
+			continue
+		}
+		if retires(h) {
+			needed[h] = true
+		}
+		// A full host has room again during a rollout.
+		room := model.FitCount(r.free[i], d) > 0 || h.Machine.Surveyed && h.PodsOf(d) > h.Machine.Running[d.ID]
+		if room && !h.Leaving && !h.Unschedulable() {
+			zones = model.Including(zones, h.Zone)
+			hosts++
+		}
+		if hosts >= 2 && (!d.Wish.Zones || len(zones) == r.zones.Len()) {
+			return
+		}
+	}
 }

@@ -18,6 +18,7 @@ const HostnameKey = corev1.LabelHostname
 type Demand struct {
 	capacity.Need
 	Index int // in Problem.Demands
+	byID  int // its position among the demands if they are sorted by ID
 	Unit  *Unit
 	Footprint
 	Unoffered corev1.ResourceName // a requested resource that no node has
@@ -98,8 +99,9 @@ type Unit struct {
 // they have the fewest possible places, then by size, then by ID.
 func newUnits(demands map[string]*Demand) (units []*Unit) {
 	groups := map[string]*Unit{}
-	for _, id := range arith.SortedKeys(demands) {
+	for i, id := range arith.SortedKeys(demands) {
 		d := demands[id]
+		d.byID = i
 		g := d.Profile.Group
 		if g != nil {
 			d.Unit = groups[g.Name]

@@ -189,11 +189,13 @@ func (p *Placement) WaitsByRule(d *Demand) bool {
 	if len(counted) == 0 && !repelled {
 		return false
 	}
-	for _, h := range p.Hosts[:len(p.Machines)] {
-		if !h.Settled() && h.Has(func(other *Demand) bool {
-			return p.Open(h, other) > 0 && slices.ContainsFunc(counted, func(r Rule) bool { return r.Demands[other] })
-		}) {
-			return true
+	for _, r := range counted {
+		for other := range r.Demands {
+			for h := range p.PlacesOf(other) {
+				if !h.Added() && !h.Settled() && p.Open(h, other) > 0 {
+					return true
+				}
+			}
 		}
 	}
 	return p.Drained > 0 && (d.SpreadHard() || repelled)

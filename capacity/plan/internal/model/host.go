@@ -3,10 +3,6 @@ package model
 import (
 	"cmp"
 	"slices"
-
-	corev1 "k8s.io/api/core/v1"
-
-	"github.com/drover-sh/drover/capacity/plan/internal/arith"
 )
 
 // SpareRoom is the part of a machine that a consolidation leaves free if it has several kinds of pods: the scheduler may place them in
@@ -68,6 +64,7 @@ type Host struct {
 	Marks
 	// planned: it is part of a placement. Other hosts are drafts.
 	planned bool
+	entry   entry
 }
 
 // Marks is what the phases of a plan have decided about a host. They are changed only with the function Assign.
@@ -89,6 +86,8 @@ type Marks struct {
 	Spared bool
 	// Busy: pods are on their way to the machine or away from it, so a consolidation leaves it alone.
 	Busy bool
+	// Deferred: this step of a search for savings does not try to vacate the machine.
+	Deferred bool
 	// Tied: where its pods may go depends on pods that are on their way.
 	Tied bool
 	// Retiring: the machine should run empty. Fits: its pods would fit on others.
@@ -108,10 +107,17 @@ func NewHost(pl *Pool) *Host {
 type Load struct {
 	Demand *Demand
 	Pods   int32
+	// slot is the index in Tally.places, for a load in Host.Loads of a placement.
+	slot int32
 }
 
 // ByDemand sorts loads in the order in which their demands are served.
 func ByDemand(a, b Load) int { return cmp.Compare(a.Demand.Index, b.Demand.Index) }
+
+// SortLoadsByID sorts the host's loads by the IDs of their needs.
+func (h *Host) SortLoadsByID() {
+	slices.SortFunc(h.Loads, func(a, b Load) int { return a.Demand.byID - b.Demand.byID })
+}
 
 // HostLoad is a load on a host.
 type HostLoad struct {
@@ -124,13 +130,9 @@ func (h *Host) Put(d *Demand, n int32) {
 	if h.planned {
 		panic("Put on a host of the plan, which Try could not undo")
 	}
-	h.put(d, n)
-}
-
-func (h *Host) put(d *Demand, n int32) {
 	Take(h.Free, d, n)
 	h.Pods += int64(n)
-	h.Loads = addLoad(h.Loads, Load{d, n})
+	h.Loads = addLoad(h.Loads, Load{Demand: d, Pods: n})
 }
 
 // addLoad adds pods to the load of their demand. It deletes a load that has no pods then.
@@ -154,11 +156,17 @@ func (h *Host) WithoutSpareRoom() *Host {
 	draft := *h
 	draft.planned = false
 	draft.Loads = slices.Clone(h.Loads)
-	draft.Free = h.roomForDemands()
-	for _, l := range h.Loads {
-		Take(draft.Free, l.Demand, l.Pods)
-	}
+	draft.Free = h.FreeWithSpareRoom()
 	return &draft
+}
+
+// FreeWithSpareRoom returns what the host's pods leave free, including the room that is set aside.
+func (h *Host) FreeWithSpareRoom() Vector {
+	free := h.roomForDemands()
+	for _, l := range h.Loads {
+		Take(free, l.Demand, l.Pods)
+	}
+	return free
 }
 
 // Reclaiming reports whether the machine is or will be reclaimed. It gets pods only if that saves a launch.
@@ -177,6 +185,16 @@ func (h *Host) PodsOf(d *Demand) int32 {
 		}
 	}
 	return 0
+}
+
+// indexOf returns the index of the demand's load; -1 if it has none.
+func (h *Host) indexOf(d *Demand) int {
+	for i := range h.Loads {
+		if h.Loads[i].Demand == d {
+			return i
+		}
+	}
+	return -1
 }
 
 // MembersOf returns how many pods of the unit have a place on the host.
@@ -262,8 +280,7 @@ func Rank(hosts []*Host, keep func(*Host) bool, figure func(*Host) float64, comp
 // nodes; the fullest first, so that empty hosts stay empty.
 func FullestFirst(hosts []*Host, keep func(*Host) bool) []Ranked {
 	return Rank(hosts, keep, (*Host).Used, func(a, b Ranked) int {
-		return cmp.Or(arith.TrueFirst(b.Added(), a.Added()), arith.TrueFirst(b.State() == StateInFlight, a.State() == StateInFlight),
-			cmp.Compare(b.Figure, a.Figure), cmp.Compare(a.Shape.Key, b.Shape.Key))
+		return cmp.Or(cmp.Compare(a.readiness(), b.readiness()), cmp.Compare(b.Figure, a.Figure), cmp.Compare(a.Shape.Key, b.Shape.Key))
 	})
 }
 
@@ -281,7 +298,7 @@ func ByRank(a, b Ranked) int {
 func EveryHost(*Host) bool { return true }
 
 // ZoneName returns the node's zone label; empty if it has none.
-func (n *Node) ZoneName() string { return n.Shape.Labels[corev1.LabelTopologyZone] }
+func (n *Node) ZoneName() string { return n.Shape.zone }
 
 // Worth is the least that the host's pods would cost on other nodes. Pods of different demands can share the room that each leaves vacant.
 func (h *Host) Worth() float64 {

@@ -46,7 +46,7 @@ func hasPods(h *Host) bool { return h.Pods > 0 }
 func (p *Placement) placesOfPodsOn(hosts []*Host) (places []Load) {
 	for _, h := range hosts {
 		for _, l := range h.Loads {
-			places = append(places, Load{l.Demand, p.TallyOf(l.Demand).Placed})
+			places = append(places, Load{Demand: l.Demand, Pods: p.TallyOf(l.Demand).Placed})
 		}
 	}
 	return places

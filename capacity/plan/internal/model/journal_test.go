@@ -17,7 +17,10 @@ func describeState(p *Placement) string {
 	maps.DeleteFunc(inDomain, func(_ domainOf, n int32) bool { return n == 0 })
 	text := fmt.Sprintln(p.InZone, p.Stock, p.Left, inDomain, p.Enlarged, p.NoNewHeadroom, p.journal.version)
 	for _, h := range p.Hosts {
-		text += fmt.Sprintf("%p %v %d %v %+v\n", h, h.Free, h.Pods, slices.SortedFunc(slices.Values(h.Loads), ByDemand), h.Marks)
+		text += fmt.Sprintf("%p %v %d %+v\n", h, h.Free, h.Pods, h.Marks)
+		for _, l := range slices.SortedFunc(slices.Values(h.Loads), ByDemand) {
+			text += fmt.Sprintln(l.Demand.ID, l.Pods)
+		}
 	}
 	for _, d := range p.Demands {
 		t := p.TallyOf(d)

@@ -24,14 +24,7 @@ type Placement struct {
 	// Enlarged: pods have got a place only because nodes were enlarged at a limit.
 	Enlarged bool
 	journal  journal
-}
-
-// Tally is the state of a demand.
-type Tally struct {
-	Placed int32
-	// Counts are its pods by topology key and domain.
-	Counts map[string]map[string]int32
-	Setbacks
+	index    hostIndex
 }
 
 type domainOf struct {
@@ -43,12 +36,9 @@ type domainOf struct {
 func NewPlacement(in *Problem) *Placement {
 	p := &Placement{
 		Problem: in, Budget: Budget{Effort: MaxEffort, Visits: maxVisits}, InZone: make([]int32, len(in.Zones)),
-		tallies: make([]Tally, len(in.Demands)), inDomain: map[domainOf]int32{}, members: map[*Unit]map[string]int32{},
+		tallies: make([]Tally, len(in.Demands)), inDomain: map[domainOf]int32{}, members: map[*Unit]map[string]int32{}, index: newHostIndex(),
 	}
-	for _, n := range p.Machines {
-		p.Hosts = append(p.Hosts, &Host{Node: n, Free: n.roomForDemands(), Pods: n.Resting.Pods, planned: true})
-		p.InZone[n.Zone]++
-	}
+	p.addMachines()
 	for _, pl := range p.AllPools {
 		p.Stock = append(p.Stock, pl.Available)
 	}
@@ -69,21 +59,46 @@ func NewPlacement(in *Problem) *Placement {
 	return p
 }
 
-// TallyOf returns the state of a demand.
-func (p *Placement) TallyOf(d *Demand) *Tally { return &p.tallies[d.Index] }
+// addMachines allocates the hosts together, as there may be thousands.
+func (p *Placement) addMachines() {
+	hosts := make([]Host, len(p.Machines))
+	p.Hosts = make([]*Host, len(hosts))
+	for i, n := range p.Machines {
+		h := &hosts[i]
+		h.Node, h.Free, h.Pods, h.planned = n, n.roomForDemands(), n.Resting.Pods, true
+		p.index.enter(h)
+		p.setListed(h, true)
+		p.Hosts[i] = h
+		p.InZone[n.Zone]++
+	}
+}
+
+// setListed tells the index whether a host is in Hosts.
+func (p *Placement) setListed(h *Host, listed bool) {
+	Assign(p, &h.entry.listed, listed)
+	p.touch(h)
+}
+
+// touch tells the index that a field of the host was assigned, and again if that is undone.
+func (p *Placement) touch(h *Host) {
+	p.index.touch(h)
+	if len(p.journal.starts) > 0 {
+		p.record(Change{revert: func() { p.index.touch(h) }})
+	}
+}
 
 // Place puts n pods of d on a host; a negative n removes them.
 func (p *Placement) Place(h *Host, d *Demand, n int32) {
 	if n != 0 {
-		p.record(Change{HostLoad: HostLoad{h, Load{d, n}}, first: h.Pods == 0})
+		p.record(Change{HostLoad: HostLoad{h, Load{Demand: d, Pods: n}}, first: h.Pods == 0})
 		p.count(h, d, n)
 	}
 }
 
 func (p *Placement) count(h *Host, d *Demand, n int32) {
-	h.put(d, n)
 	t := p.TallyOf(d)
-	t.Placed += n
+	t.put(h, d, n)
+	p.index.touch(h)
 	for _, key := range d.DomainKeys {
 		t.Counts[key][h.Shape.Labels[key]] += n
 	}
@@ -115,7 +130,7 @@ func (p *Placement) PlaceLoads(h *Host, loads []Load) {
 
 // Withdraw removes the unit's members from the hosts for which off returns true.
 func (p *Placement) Withdraw(u *Unit, off func(*Host) bool) {
-	for _, h := range p.Hosts {
+	for _, h := range p.HostsOf(u.Demands...) {
 		for _, d := range u.Demands {
 			if n := h.PodsOf(d); n > 0 && off(h) {
 				p.Place(h, d, -n)
@@ -157,16 +172,22 @@ func (p *Placement) RaiseLimit(j int, amount float64) { Assign(p, &p.Left[j], p.
 func (p *Placement) RaiseStock(pl *Pool, n int32) { Assign(p, &p.Stock[pl.Index], p.Stock[pl.Index]+n) }
 
 // KeepFree takes a part of the host's room from the pods that are placed later.
-func (p *Placement) KeepFree(h *Host, part float64) {
+func (p *Placement) KeepFree(h *Host, part float64) { p.SetAside(h, part, h.Shape.Room) }
+
+// SetAside is KeepFree for a part of any resources.
+func (p *Placement) SetAside(h *Host, part float64, of Vector) {
 	free := slices.Clone(h.Free)
-	free.Reduce(part, h.Shape.Room)
+	free.Reduce(part, of)
 	Assign(p, &h.Free, free)
+	p.touch(h)
 }
 
 // launch buys a node of the pool. The caller puts it among the hosts.
 func (p *Placement) launch(pl *Pool) *Host {
 	h := NewHost(pl)
 	h.planned = true
+	p.index.enter(h)
+	p.setListed(h, true)
 	p.Buy(1, h)
 	return h
 }
@@ -193,7 +214,8 @@ func (p *Placement) Substitute(i int, pl *Pool) bool {
 	}
 	old, h := p.Hosts[i], p.launch(pl)
 	p.leave(old)
-	h.Keeps = old.Keeps
+	p.setListed(old, false)
+	h.Keeps, h.entry.serial = old.Keeps, old.entry.serial
 	Assign(p, &p.Hosts[i], h)
 	p.PlaceLoads(h, p.Empty(old))
 	return true
@@ -225,6 +247,7 @@ func (p *Placement) DropEmptyFrom(first int) bool {
 	for _, h := range before[first:] {
 		if h.Pods == 0 {
 			p.leave(h)
+			p.setListed(h, false)
 		} else {
 			p.Hosts = append(p.Hosts, h)
 		}

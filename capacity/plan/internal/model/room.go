@@ -34,13 +34,13 @@ func (p *Placement) Placed(u *Unit) int32 {
 // Runs reports whether a member certainly runs: not all are pending, and some have places on Active machines.
 func (p *Placement) Runs(u *Unit) bool {
 	return slices.ContainsFunc(u.Demands, func(d *Demand) bool { return d.Count > d.Pending }) &&
-		slices.ContainsFunc(p.Hosts, func(h *Host) bool { return h.Active() && h.MembersOf(u) > 0 })
+		slices.ContainsFunc(p.HostsOf(u.Demands...), (*Host).Active)
 }
 
 // MainHost returns the host with most members of the unit, or nil if none has a place.
 func (p *Placement) MainHost(u *Unit) (best *Host) {
 	most := int64(0)
-	for _, h := range p.Hosts {
+	for _, h := range p.HostsOf(u.Demands...) {
 		if n := h.MembersOf(u); n > most {
 			best, most = h, n
 		}
@@ -99,10 +99,5 @@ func (p *Placement) DomainsWith(d *Demand, key string) (domains int) {
 // reach returns in how many zones the demand has places, and on how many hosts. Each is at most 2.
 func (p *Placement) reach(d *Demand) (zones, hosts int) {
 	zones = min(2, p.DomainsWith(d, corev1.LabelTopologyZone))
-	for i := 0; i < len(p.Hosts) && zones < 2 && hosts < 2; i++ {
-		if p.Hosts[i].PodsOf(d) > 0 {
-			hosts++
-		}
-	}
-	return zones, max(zones, hosts)
+	return zones, min(2, p.CountHosts(d))
 }

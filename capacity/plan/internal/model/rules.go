@@ -17,6 +17,8 @@ type Rule struct {
 	Self bool
 	// Others are the pods of the set that have no places in the plan, by domain.
 	Others map[string]int32
+	// only is the demand of a set that has exactly one, as most have. Counting its pods needs no map.
+	only *Demand
 	// running is the result of runningIn; nil until then.
 	running sets.Set[string]
 }
@@ -80,6 +82,9 @@ func (r *Rules) allSpreads() []*Spread {
 func (r *Rule) on(h *Host) (n int32) {
 	if r.Key == HostnameKey && !h.Added() {
 		n = r.Others[h.Machine.ID]
+	}
+	if r.only != nil {
+		return n + h.PodsOf(r.only)
 	}
 	for _, l := range h.Loads {
 		if r.Demands[l.Demand] {
@@ -219,7 +224,13 @@ func (b ruleBook) rule(d *Demand, t Term, others map[string]int32) Rule {
 			}
 		}
 	}
-	return Rule{Term: t, Self: t.Demands[d], Others: others}
+	r := Rule{Term: t, Self: t.Demands[d], Others: others}
+	if len(t.Demands) == 1 {
+		for only := range t.Demands {
+			r.only = only
+		}
+	}
+	return r
 }
 
 func (b ruleBook) addSpreads(d *Demand) {

@@ -24,6 +24,7 @@ type Class struct {
 	// Labels are those of its first node. The other nodes meet the same requirements, and have the same values of topology keys.
 	Labels  map[string]string
 	Taints  []corev1.Taint
+	zone    string
 	matches []Match // a cache, by Demand.Index
 	// running and expected are the requests of its DaemonSets.
 	running, expected []Vector
@@ -146,7 +147,7 @@ func (s *Shapes) dropIdlePreferences(d *Demand) {
 }
 
 func (s *Shapes) newClass(labels map[string]string, taints []corev1.Taint) *Class {
-	c := &Class{Labels: labels, Taints: taints, matches: make([]Match, s.demands), ports: map[string]bool{}}
+	c := &Class{Labels: labels, Taints: taints, zone: labels[corev1.LabelTopologyZone], matches: make([]Match, s.demands), ports: map[string]bool{}}
 	for _, d := range s.daemons {
 		if !d.RunsOn(labels, taints) {
 			continue

@@ -14,7 +14,8 @@ import (
 type Skew struct {
 	*Spread
 	owner *Demand
-	// Pods counts the pods in each domain. By host name, it has only the nodes that the autoscaler does not own, and hosts has the others.
+	// Pods counts the pods in each domain. By host name, it has only the nodes that the autoscaler does not own, and Hosts has the others.
+	// Hosts ends early if the pods are too few to reach all of its entries, as further hosts would not change the floor.
 	Pods  map[string]int32
 	Hosts []*Host
 	// Floor is the fewest pods in a domain. As for the scheduler, it is 0 if there are fewer domains than LeastDomains.
@@ -27,26 +28,10 @@ func (p *Placement) NewSkews(d *Demand) (skews []*Skew) {
 	for _, s := range d.allSpreads() {
 		k := &Skew{Spread: s, owner: d, Pods: make(map[string]int32, len(s.Others)), LeastDomains: int(s.MinDomains)}
 		maps.Copy(k.Pods, s.Others)
-		var last *Class
-		counts := false
-		for _, h := range p.Hosts {
-			if s.Key == HostnameKey && !h.Added() && len(k.Pods) > 0 {
-				delete(k.Pods, h.Machine.ID)
-			}
-			if h.Shape.Class != last {
-				last, counts = h.Shape.Class, k.counts(h.Shape)
-			}
-			// A drained node counts until it is gone. By host name that holds pods back only for a moment, and is worth no launch.
-			switch pods := s.on(h); {
-			case counts && p.BeforeDrains && h.Vacating() && (!s.HonorTaints || h.Active()):
-				k.addRunning(h.Machine, h.Shape.Labels)
-			case !counts || pods == 0 && h.Reclaiming() && (s.Key == HostnameKey || s.HonorTaints || h.Added()):
-			case s.HonorTaints && h.Unschedulable():
-			case s.Key == HostnameKey:
-				k.Hosts = append(k.Hosts, h)
-			default:
-				k.Pods[h.Shape.Labels[s.Key]] += pods
-			}
+		if s.Key == HostnameKey {
+			k.addHosts(p)
+		} else {
+			k.addDomains(p)
 		}
 		k.addReplaced(p.Replaced, p.BeforeDrains)
 		k.SetFloor()
@@ -54,6 +39,74 @@ func (p *Placement) NewSkews(d *Demand) (skews []*Skew) {
 	}
 	return skews
 }
+
+// addHosts adds the domains of a constraint by host name.
+func (k *Skew) addHosts(p *Placement) {
+	enough := len(k.Others) + max(1, k.LeastDomains)
+	for d := range k.Demands {
+		enough += int(d.Count) + p.CountHosts(d)
+	}
+	k.Hosts = make([]*Host, 0, min(enough, len(p.Hosts)))
+	var last *Class
+	counts := false
+	for _, h := range p.Hosts {
+		if len(k.Hosts) == enough {
+			return
+		}
+		if !h.Added() && len(k.Pods) > 0 {
+			delete(k.Pods, h.Machine.ID)
+		}
+		if h.Shape.Class != last {
+			last, counts = h.Shape.Class, k.counts(h.Shape)
+		}
+		// A drained node counts until it is gone. By host name that holds pods back only for a moment, and is worth no launch.
+		switch {
+		case !counts:
+		case p.BeforeDrains && k.countsBeforeDrain(h):
+			k.addRunning(h.Machine, h.Shape.Labels)
+		case h.Reclaiming() && k.on(h) == 0, k.ignores(h):
+		default:
+			k.Hosts = append(k.Hosts, h)
+		}
+	}
+}
+
+// addDomains adds the domains of a constraint by another key. The hosts of a class are in the same domain.
+func (k *Skew) addDomains(p *Placement) {
+	shelves := p.index.current()
+	pods := make([]int32, len(shelves))
+	for d := range k.Demands {
+		for h, n := range p.PlacesOf(d) {
+			if !k.ignores(h) {
+				pods[h.entry.shelf.number] += n
+			}
+		}
+	}
+	countsEmpty := func(h *Host) bool { return !k.ignores(h) && (!h.Reclaiming() || !k.HonorTaints && !h.Added()) }
+	for i, s := range shelves {
+		if len(s.hosts) == 0 || !k.counts(s.hosts[0].Shape) {
+			continue
+		}
+		labels := s.hosts[0].Shape.Labels
+		if pods[i] > 0 || slices.ContainsFunc(s.hosts, countsEmpty) {
+			k.Pods[labels[k.Key]] += pods[i]
+		}
+		if !p.BeforeDrains {
+			continue
+		}
+		for _, h := range s.hosts {
+			if k.countsBeforeDrain(h) {
+				k.addRunning(h.Machine, labels)
+			}
+		}
+	}
+}
+
+// ignores reports whether the constraint leaves out the host because of the taint that an unschedulable node has.
+func (k *Skew) ignores(h *Host) bool { return k.HonorTaints && h.Unschedulable() }
+
+// countsBeforeDrain reports whether the host is being vacated, and counts with the pods that still run there.
+func (k *Skew) countsBeforeDrain(h *Host) bool { return h.Vacating() && (!k.HonorTaints || h.Active()) }
 
 // addReplaced adds the domains of replaced machines that have pods of the owner. The scheduler counts them until the last pod has left.
 // By host name, a machine counts as the drain sees it at the next eviction, so nodes are launched as the drain advances. If they all existed
@@ -94,7 +147,7 @@ func (k *Skew) counts(sh *Shape) bool {
 		(k.IgnoreAffinity || d.Profile.MatchesLabels(sh.Labels) || slices.ContainsFunc(d.NodeAffinity, selects))
 }
 
-// Domains returns how many domains the constraint counts.
+// Domains returns how many domains the constraint counts. By host name, it is exact only below LeastDomains.
 func (k *Skew) Domains() int { return len(k.Pods) + len(k.Hosts) }
 
 // AddHost lets a constraint by host name count a further host.
@@ -110,6 +163,9 @@ func (k *Skew) Least() int32 {
 		least = min(least, n)
 	}
 	for _, h := range k.Hosts {
+		if least <= 0 {
+			break
+		}
 		least = min(least, k.on(h))
 	}
 	return least

@@ -22,11 +22,3 @@ func (w Where) With(key, value string) Where {
 func (w Where) Allows(sh *Shape) bool {
 	return !slices.ContainsFunc(w.Labels, func(l Label) bool { return sh.Labels[l.Key] != l.Value })
 }
-
-// Among returns those of the hosts that w may allow.
-func (w Where) Among(hosts []*Host) []*Host {
-	if w.Host != nil {
-		return []*Host{w.Host}
-	}
-	return hosts
-}

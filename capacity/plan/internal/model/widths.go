@@ -18,19 +18,22 @@ func RunsSpread(d *Demand) bool { return d.Wish.Nodes && d.Count > d.Pending+d.H
 // ZonesOf returns the zones in which a demand has places, and on how many hosts.
 func (p *Placement) ZonesOf(d *Demand) (zones sets.Set[string], hosts int) {
 	zones = sets.New[string]()
-	for _, h := range p.Hosts {
-		if h.PodsOf(d) > 0 {
-			zones.Insert(h.ZoneName())
-			hosts++
-		}
+	for h := range p.PlacesOf(d) {
+		zones.Insert(h.ZoneName())
 	}
-	return zones, hosts
+	return zones, p.CountHosts(d)
 }
 
 // WidthOf returns in how many zones and on how many hosts a demand has places.
 func (p *Placement) WidthOf(d *Demand) apart.Width {
-	zones, hosts := p.ZonesOf(d)
-	return apart.Width{Zones: zones.Len(), Nodes: hosts}
+	zones := make([]string, 0, 8)
+	for h := range p.PlacesOf(d) {
+		zones = Including(zones, h.ZoneName())
+		if len(zones) == p.index.zones.Len() {
+			break
+		}
+	}
+	return apart.Width{Zones: len(zones), Nodes: p.CountHosts(d)}
 }
 
 // WidthsOf returns the widths of the loads' demands that have to keep theirs.
@@ -38,7 +41,7 @@ func (p *Placement) WidthsOf(loads []Load) map[*Demand]apart.Width {
 	widths := map[*Demand]apart.Width{}
 	for _, l := range loads {
 		if RunsSpread(l.Demand) {
-			p.Spend(len(p.Hosts))
+			p.Spend(p.CountHosts(l.Demand))
 			widths[l.Demand] = p.WidthOf(l.Demand)
 		}
 	}

@@ -83,15 +83,11 @@ func (b *batch) footprints() map[*model.Demand]*footprint {
 		inBatch[h] = true
 	}
 	b.Spend(len(b.Hosts))
-	for _, h := range b.Hosts {
-		for _, l := range h.Loads {
-			f := all[l.Demand]
-			if f == nil {
-				continue
-			}
+	for d, f := range all {
+		for h, pods := range b.PlacesOf(d) {
 			f.zones = model.Including(f.zones, h.Zone)
 			if inBatch[h] {
-				f.pods += l.Pods
+				f.pods += pods
 				f.hosts++
 			} else {
 				f.otherZones = model.Including(f.otherZones, h.Zone)
