@@ -21,10 +21,10 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/runner"
-	"github.com/drover-sh/drover/autoscaler/internal/server"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/autoscaler/provider/fake"
 	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/model/bounds"
 )
 
 // countingStore counts writes.
@@ -82,7 +82,7 @@ func startLive(t testing.TB, policy Policy, wrap ...func(provider.Interface) pro
 		_ = l.runner.Run(ctx)
 	}()
 	listener := bufconn.Listen(1 << 20)
-	g := grpc.NewServer(grpc.MaxRecvMsgSize(server.MaxMessage))
+	g := grpc.NewServer(grpc.MaxRecvMsgSize(bounds.MaxMessage))
 	NewServer(&Runner{l.runner}, clk, time.Millisecond, time.Minute).Register(g)
 	go func() { _ = g.Serve(listener) }()
 	conn, err := grpc.NewClient("passthrough:///live", grpc.WithTransportCredentials(insecure.NewCredentials()),

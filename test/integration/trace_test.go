@@ -76,7 +76,7 @@ func TestAPodIsTracedFromItsFailureToItsNode(t *testing.T) {
 	waitRunning(t, ns, "web", 1)
 
 	ofPod := []string{"Send roll-up", "Wait for capacity", "Write CapacityRequest"}
-	ofRollUp := []string{"Launch machine", "Plan", "Send roll-up", "fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler/UpdateClusterNeeds"}
+	ofRollUp := []string{"Launch machine", "Plan", "Send roll-up", "fleet.lucy.sh.v1alpha1.RollUpChanges/ApplyChange"}
 	eventually(t, "both traces are complete", func(context.Context) (bool, string) {
 		names, rollUp := c.names(c.traceOf("Wait for capacity"))
 		more, _ := c.names(rollUp)

@@ -12,6 +12,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
+	"github.com/drover-sh/drover/internal/model/change"
 )
 
 // Inbox takes the calls of clusters, and answers each once its effect is stored. The engine's lock guards its maps.
@@ -35,17 +36,36 @@ func newInbox(e *env) *Inbox {
 	return &Inbox{e, NewHub(), newRollUpCache(), map[string][]chan error{}, map[string]bool{}}
 }
 
-// RollUp gives a roll-up to the engine, and returns once it is stored.
+// RollUp gives a complete roll-up to the engine, and returns once it is stored.
 func (in *Inbox) RollUp(ctx context.Context, needs *fleetpb.ClusterCapacityNeeds) error {
+	return in.receive(ctx, needs.GetClusterId(), func(last change.Received) (change.Received, error) { return last.Replace(needs) })
+}
+
+// Change is RollUp for a change. Without its base, it returns change.ErrGap, and the engine learns nothing of the call.
+func (in *Inbox) Change(ctx context.Context, c *fleetpb.RollUpChange) error {
+	return in.receive(ctx, c.GetClusterId(), func(last change.Received) (change.Received, error) { return last.Apply(c) })
+}
+
+// receive gives the engine the roll-up that next makes of the cluster's last one.
+func (in *Inbox) receive(ctx context.Context, cluster string, next func(last change.Received) (change.Received, error)) error {
 	count := func(result string) { in.Metrics.RollUps.WithLabelValues(result).Inc() }
-	digest, err := digestOf(needs)
-	if err == nil && in.cache.repeats(in.clock.Now(), needs, digest) {
+	last, converted := in.cache.last(cluster)
+	received, err := next(last)
+	if errors.Is(err, change.ErrGap) {
+		count("gap")
+		return err
+	}
+	if err != nil {
+		count("invalid")
+		return InvalidError{err}
+	}
+	if received.Repeats(last) && in.cache.repeat(in.clock.Now(), converted, received.Message.GetSequence()) {
 		count("unchanged")
-		in.tellProvider(needs.GetClusterId())
+		in.tellProvider(cluster)
 		return nil
 	}
-	rollUp, invalid := message.RollUpFromProto(needs)
-	if err = errors.Join(invalid, err); err != nil {
+	rollUp, err := message.RollUpAfter(converted, received.Message)
+	if err != nil {
 		count("invalid")
 		return InvalidError{err}
 	}
@@ -56,7 +76,7 @@ func (in *Inbox) RollUp(ctx context.Context, needs *fleetpb.ClusterCapacityNeeds
 		in.cache.drain(in.engine.Seen)
 		ignored = in.engine.Accept(now, rollUp)
 		if ignored == nil {
-			entry = in.cache.enter(rollUp, digest)
+			entry = in.cache.enter(received, rollUp)
 		}
 	})
 	if errors.Is(ignored, demand.ErrOtherSender) {

@@ -27,7 +27,7 @@ func newMetrics(registry prometheus.Registerer, env *env, hub *Hub) *Metrics {
 		return prometheus.NewCounterVec(prometheus.CounterOpts{Namespace: "drover", Subsystem: "autoscaler", Name: name, Help: help}, labels)
 	}
 	m := &Metrics{
-		RollUps: counter("rollups_total", "Roll-ups by result: stored, unchanged, late, refused, invalid, unavailable.", "result"),
+		RollUps: counter("rollups_total", "Roll-ups by result: stored, unchanged, gap, late, refused, invalid, unavailable.", "result"),
 		Reports: counter("machine_reports_total", "Machine reports by result: stored, invalid, unavailable.", "result"),
 		events:  counter("provider_events_total", "Provider events by type.", "type"),
 		lists:   counter("provider_surveys_total", "Listings of the provider's machines by result: ok, error.", "result"),

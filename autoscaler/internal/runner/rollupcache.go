@@ -1,35 +1,18 @@
 package runner
 
 import (
-	"crypto/sha256"
 	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/reflect/protoreflect"
-
-	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
+	"github.com/drover-sh/drover/internal/model/change"
 )
 
-// digest identifies the content of a roll-up without session, sequence and time.
-type digest [sha256.Size]byte
-
-func digestOf(m *fleetpb.ClusterCapacityNeeds) (digest, error) {
-	content := &fleetpb.ClusterCapacityNeeds{}
-	m.ProtoReflect().Range(func(field protoreflect.FieldDescriptor, value protoreflect.Value) bool {
-		content.ProtoReflect().Set(field, value)
-		return true
-	})
-	content.Session, content.Sequence, content.Timestamp = "", 0, nil
-	data, err := proto.MarshalOptions{Deterministic: true}.Marshal(content)
-	return sha256.Sum256(data), err
-}
-
-// rollUpCache recognizes roll-ups that are equal to the stored one, without locking the engine. In a large fleet most
-// roll-ups are, and they must not wait for a planning pass or cause a write.
+// rollUpCache has the last roll-up of each cluster, to which the next one is compared without locking the engine. In a large fleet most
+// roll-ups are equal to the stored one, and they must not wait for a planning pass or cause a write. The others differ in few rows and
+// machines. The cache shares its roll-ups with the engine.
 type rollUpCache struct {
 	mu      sync.Mutex
 	entries map[string]*cachedRollUp
@@ -39,10 +22,10 @@ type rollUpCache struct {
 
 // cachedRollUp is the last roll-up of a cluster that was given to the engine. The next one gets a new entry.
 type cachedRollUp struct {
-	digest   digest
-	session  string
-	sequence uint64
-	stored   atomic.Bool
+	// received has the highest sequence of the roll-up and its repetitions.
+	received  change.Received
+	converted *message.RollUp
+	stored    atomic.Bool
 	// repeatedAt has the repetitions that the engine has not seen. It would take the time between two that it sees for a gap.
 	repeatedAt []time.Time
 }
@@ -51,29 +34,40 @@ func newRollUpCache() *rollUpCache {
 	return &rollUpCache{entries: map[string]*cachedRollUp{}, repeated: map[string]*cachedRollUp{}}
 }
 
-// repeats reports whether an equal roll-up is stored already.
-func (l *rollUpCache) repeats(now time.Time, m *fleetpb.ClusterCapacityNeeds, d digest) bool {
+// last returns the last roll-up of a cluster in both forms; zero values if there is none.
+func (l *rollUpCache) last(cluster string) (change.Received, *message.RollUp) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	e := l.entries[m.GetClusterId()]
-	if e == nil || !e.stored.Load() || e.digest != d || e.session != m.GetSession() {
+	e := l.entries[cluster]
+	if e == nil {
+		return change.Received{}, nil
+	}
+	return e.received, e.converted
+}
+
+// repeat records a repetition of a roll-up. It returns false if that is not stored, or is no longer the last one.
+func (l *rollUpCache) repeat(now time.Time, of *message.RollUp, sequence uint64) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	e := l.entries[of.Cluster]
+	if e == nil || e.converted != of || !e.stored.Load() {
 		return false
 	}
-	e.sequence = max(e.sequence, m.GetSequence())
+	e.received = e.received.WithSequence(max(e.received.Message.GetSequence(), sequence))
 	if n := len(e.repeatedAt); n > 1 && now.Sub(e.repeatedAt[n-2]) < time.Second {
 		e.repeatedAt = e.repeatedAt[:n-1]
 	}
 	e.repeatedAt = append(e.repeatedAt, now)
-	l.repeated[m.GetClusterId()] = e
+	l.repeated[of.Cluster] = e
 	return true
 }
 
 // enter records a roll-up that was given to the engine. The caller holds the engine's lock.
-func (l *rollUpCache) enter(r *message.RollUp, d digest) *cachedRollUp {
+func (l *rollUpCache) enter(received change.Received, converted *message.RollUp) *cachedRollUp {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.entries[r.Cluster] = &cachedRollUp{digest: d, session: r.Session, sequence: r.Sequence}
-	return l.entries[r.Cluster]
+	l.entries[converted.Cluster] = &cachedRollUp{received: received, converted: converted}
+	return l.entries[converted.Cluster]
 }
 
 // forget removes the clusters for which gone returns true.
@@ -90,7 +84,7 @@ func (l *rollUpCache) drain(f func(at time.Time, cluster string, sequence uint64
 	defer l.mu.Unlock()
 	for cluster, e := range l.repeated {
 		for _, at := range e.repeatedAt {
-			f(at, cluster, e.sequence)
+			f(at, cluster, e.received.Message.GetSequence())
 		}
 		e.repeatedAt = nil
 	}

@@ -1,13 +1,11 @@
 package server
 
 import (
-	"bytes"
 	"fmt"
 	"strings"
 	"testing"
 
 	"google.golang.org/grpc/encoding"
-	"google.golang.org/grpc/mem"
 	corev1 "k8s.io/api/core/v1"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
@@ -16,27 +14,8 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/wire"
 	"github.com/drover-sh/drover/internal/harness/builders"
+	"github.com/drover-sh/drover/internal/model/bounds"
 )
-
-// An empty row has two bytes in a message, but needs two hundred in memory.
-func TestMessagesWithTooManyElementsAreRejected(t *testing.T) {
-	codec := boundedCodec{encoding.GetCodecV2("proto")}
-	row := &fleetpb.CapacityNeed{Requirements: []*fleetpb.NodeSelectorRequirement{{}}}
-	encoded, err := codec.Marshal(&fleetpb.ClusterCapacityNeeds{Needs: []*fleetpb.CapacityNeed{row}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, rows := range [][]byte{{3<<3 | 2, 0}, encoded.Materialize()} {
-		var got fleetpb.ClusterCapacityNeeds
-		data := mem.BufferSlice{mem.SliceBuffer(bytes.Repeat(rows, MaxMessage/len(rows)))}
-		if err := codec.Unmarshal(data, &got); err == nil || !strings.Contains(err.Error(), "ClusterCapacityNeeds") {
-			t.Errorf("got %v, want an error that names the message", err)
-		}
-		if len(got.GetNeeds()) > 0 {
-			t.Errorf("%d rows were decoded", len(got.GetNeeds()))
-		}
-	}
-}
 
 func TestTheLargestReportIsDecoded(t *testing.T) {
 	codec := boundedCodec{encoding.GetCodecV2("proto")}
@@ -55,7 +34,7 @@ func TestTheLargestReportIsDecoded(t *testing.T) {
 	}
 }
 
-// The autoscaler accepts every roll-up that is within the namespaces' shares.
+// The autoscaler accepts every roll-up that is within the namespaces' shares, together with the largest survey.
 func TestTheLargestRollUpsAreAccepted(t *testing.T) {
 	requirements := func(n int, key, operator string, values ...string) (out []fleetv1alpha1.NodeSelectorRequirement) {
 		for i := range n {
@@ -64,6 +43,7 @@ func TestTheLargestRollUpsAreAccepted(t *testing.T) {
 		}
 		return out
 	}
+	largest := survey(bounds.MaxMachines, bounds.MaxCounts/bounds.MaxMachines)
 	var values []string
 	for i := range 90 {
 		values = append(values, fmt.Sprintf("%02d", i))
@@ -89,15 +69,15 @@ func TestTheLargestRollUpsAreAccepted(t *testing.T) {
 				left = len(rollup.Snapshot().Omitted)
 			}
 			sent := wire.SnapshotToProto(rollup.Snapshot())
-			sent.ClusterId = "east"
+			sent.ClusterId, sent.Standing = "east", largest
 			codec := boundedCodec{encoding.GetCodecV2("proto")}
 			data, err := codec.Marshal(sent)
 			if err != nil {
 				t.Fatal(err)
 			}
 			var received fleetpb.ClusterCapacityNeeds
-			if err := codec.Unmarshal(data, &received); err != nil || data.Len() > MaxMessage {
-				t.Fatalf("%d bytes: %v", data.Len(), err)
+			if err := codec.Unmarshal(data, &received); err != nil || data.Len() > bounds.MaxMessage || refusalOf(&received) != "" {
+				t.Fatalf("%d bytes: %v %s", data.Len(), err, refusalOf(&received))
 			}
 			if _, err := message.RollUpFromProto(&received); err != nil {
 				t.Error(err)

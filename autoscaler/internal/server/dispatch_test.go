@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -47,6 +48,8 @@ type pair struct {
 	addresses [2]string
 	stores    [2]*breakable
 	metrics   [2]*prometheus.Registry
+	// standIn is an address that gets the forwarded calls, unless it is empty.
+	standIn atomic.Value
 }
 
 // half is a replica of a pair.
@@ -58,7 +61,11 @@ type half struct {
 
 func (h half) owns(cluster string) bool { return (cluster == "west") == (h.index == 1) }
 func (h half) Member() string           { return fmt.Sprint("replica-", h.index) }
-func (h half) Owner(string) string      { return h.pair.addresses[1-h.index] }
+
+func (h half) Owner(string) string {
+	standIn, _ := h.pair.standIn.Load().(string)
+	return cmp.Or(standIn, h.pair.addresses[1-h.index])
+}
 
 func (h half) Owned() ([]replica.Ownership, <-chan struct{}) {
 	return []replica.Ownership{{No: 1, Has: h.owns}}, nil

@@ -18,7 +18,6 @@ import (
 	"go.opentelemetry.io/otel/propagation"
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/health"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/keepalive"
@@ -42,9 +41,6 @@ import (
 const (
 	// maxConnectionAge bounds how long a revoked or expired certificate is accepted: it is checked for each new connection.
 	maxConnectionAge = 30 * time.Minute
-	// MaxMessage bounds a received message. It is larger than capacity's limits allow, so that most larger messages get an
-	// error that names the limit.
-	MaxMessage = 16 << 20
 	// maxHeader bounds the headers of a call.
 	maxHeader = 16 << 10
 	// drainTime is how long open calls may take at a shutdown.
@@ -96,14 +92,13 @@ func Serve(ctx context.Context, cfg *configv1alpha1.AutoscalerConfiguration, con
 		return err
 	}
 
-	var options []grpc.ServerOption
+	options := service.bounded()
 	if cfg.Tracing != nil {
 		options = append(options, grpc.StatsHandler(otelgrpc.NewServerHandler(
 			otelgrpc.WithTracerProvider(traces), otelgrpc.WithPropagators(propagation.TraceContext{}))))
 	}
-	server := grpc.NewServer(append(options, grpc.Creds(creds), grpc.MaxRecvMsgSize(MaxMessage),
+	server := grpc.NewServer(append(options, grpc.Creds(creds),
 		grpc.MaxConcurrentStreams(streams), grpc.InTapHandle(transport.LimitCalls), grpc.MaxHeaderListSize(maxHeader),
-		grpc.ForceServerCodecV2(boundedCodec{encoding.GetCodecV2("proto")}),
 		grpc.ChainUnaryInterceptor(transport.UnaryServerInterceptor),
 		grpc.ChainStreamInterceptor(transport.StreamServerInterceptor),
 		grpc.KeepaliveParams(keepalive.ServerParameters{MaxConnectionAge: maxConnectionAge,
@@ -112,7 +107,7 @@ func Serve(ctx context.Context, cfg *configv1alpha1.AutoscalerConfiguration, con
 	service.Register(server)
 	healthServer := health.NewServer()
 	healthpb.RegisterHealthServer(server, healthServer)
-	for _, service := range []string{fleetpb.InfrastructureAutoscaler_ServiceDesc.ServiceName,
+	for _, service := range []string{fleetpb.InfrastructureAutoscaler_ServiceDesc.ServiceName, fleetpb.RollUpChanges_ServiceDesc.ServiceName,
 		fleetpb.CapacityFeed_ServiceDesc.ServiceName, fleetpb.FleetDispatch_ServiceDesc.ServiceName} {
 		healthServer.SetServingStatus(service, healthpb.HealthCheckResponse_SERVING)
 	}

@@ -15,7 +15,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 	"k8s.io/utils/clock"
 
@@ -24,6 +23,8 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/runner"
+	"github.com/drover-sh/drover/internal/base/compression"
+	"github.com/drover-sh/drover/internal/model/change"
 )
 
 // Server is the gRPC server of a Runner. The interceptors of package transport check for which clusters a caller may make calls.
@@ -54,6 +55,7 @@ func RandomID() string { return strings.ToLower(rand.Text()[:10]) }
 // Register adds the services to r.
 func (s *Server) Register(r grpc.ServiceRegistrar) {
 	fleetpb.RegisterInfrastructureAutoscalerServer(r, s)
+	fleetpb.RegisterRollUpChangesServer(r, changeService{server: s})
 	fleetpb.RegisterCapacityFeedServer(r, s)
 	fleetpb.RegisterFleetDispatchServer(r, s.dispatch)
 }
@@ -65,6 +67,8 @@ func statusOf(err error) error {
 		return nil
 	case errors.As(err, &runner.InvalidError{}):
 		return status.Error(codes.InvalidArgument, err.Error())
+	case errors.Is(err, change.ErrGap):
+		return status.Error(codes.Aborted, err.Error())
 	case errors.Is(err, engine.ErrNoStock):
 		return status.Error(codes.ResourceExhausted, err.Error())
 	case errors.Is(err, engine.ErrUnknownCluster) || errors.Is(err, engine.ErrTooManyReservations) || errors.Is(err, demand.ErrOtherSender):
@@ -73,23 +77,6 @@ func statusOf(err error) error {
 		return status.FromContextError(err).Err()
 	}
 	return status.Error(codes.Unavailable, err.Error())
-}
-
-// UpdateClusterNeeds implements fleetpb.InfrastructureAutoscalerServer.
-func (s *Server) UpdateClusterNeeds(ctx context.Context, in *fleetpb.ClusterCapacityNeeds) (answer *fleetpb.Acknowledgement, err error) {
-	if err := message.CheckClusterID(in.GetClusterId()); err != nil {
-		s.inbox.Metrics.RollUps.WithLabelValues("invalid").Inc()
-		return nil, status.Error(codes.InvalidArgument, err.Error())
-	}
-	if !s.inbox.Replicas.Owns(ctx, in.GetClusterId()) {
-		err = s.others.forward(ctx, in.GetClusterId(), func(ctx context.Context, c *grpc.ClientConn) (err error) {
-			answer, err = fleetpb.NewInfrastructureAutoscalerClient(c).UpdateClusterNeeds(ctx, in)
-			return err
-		})
-	} else if err = statusOf(s.inbox.RollUp(ctx, in)); err == nil {
-		answer = &fleetpb.Acknowledgement{Acknowledged: true}
-	}
-	return answer, err
 }
 
 // ReportMachines implements fleetpb.CapacityFeedServer. It returns once the effect of the report is stored.
@@ -117,6 +104,7 @@ func (s *Server) Subscribe(in *fleetpb.SubscribeRequest, stream grpc.ServerStrea
 	if err := message.CheckClusterID(cluster); err != nil {
 		return status.Error(codes.InvalidArgument, err.Error())
 	}
+	_ = grpc.SetSendCompressor(ctx, compression.Zstd) // it fails for a subscriber without zstd, which gets plain messages
 	if !s.inbox.Replicas.Owns(ctx, cluster) {
 		return s.others.forward(ctx, cluster, func(ctx context.Context, c *grpc.ClientConn) error { return relay(ctx, c, in, stream) })
 	}
@@ -155,9 +143,9 @@ func (s *Server) Subscribe(in *fleetpb.SubscribeRequest, stream grpc.ServerStrea
 	}
 }
 
-// message returns a copy of the state to send now.
+// message returns a shallow copy of the state to send now.
 func (s *Server) message(state *fleetpb.FeedState) *fleetpb.FeedState {
-	m := proto.CloneOf(state)
+	m := change.ShallowCopy(state)
 	m.Session, m.Sequence, m.Timestamp = s.session, uint64(s.clock.Since(s.started)), timestamppb.New(s.clock.Now())
 	return m
 }

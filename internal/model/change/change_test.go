@@ -136,6 +136,7 @@ func TestAnInvalidChangeIsRefusedWithItsField(t *testing.T) {
 	type change = fleetpb.RollUpChange
 	for want, edit := range map[string]func(*change){
 		`rest.session: ""`:          func(c *change) { c.Rest = nil },
+		"base: 2: ":                 func(c *change) { c.Base = 2 },
 		"rest.needs: 1 ":            func(c *change) { c.Rest.Needs = rollUp(1).Needs },
 		"rest.standing: 1 ":         func(c *change) { c.Rest.Standing = rollUp(1, "a").Standing },
 		"needs: 10241 ":             func(c *change) { c.Needs = make([][]byte, bounds.MaxRows+1) },
@@ -177,5 +178,19 @@ func TestChangesCannotAddUpToMoreThanTheLimits(t *testing.T) {
 	err = errors.Join(add(0), add(99, "01"))
 	if err != nil {
 		t.Errorf("a machine that replaces another: %v", err)
+	}
+}
+
+// A program may call the server directly, and use its message again.
+func TestAReceivedRollUpSharesNothingWithTheCompleteMessage(t *testing.T) {
+	m := rollUp(1, "a")
+	m.Nodes, m.Standing[0].EvictionWeight = &fleetpb.NodeStates{}, new(2.0)
+	want, got := proto.CloneOf(m), received(t, m)
+	m.Needs[0].Count++
+	m.Nodes.Managed++
+	m.Standing[0].Pods["web"]++
+	*m.Standing[0].EvictionWeight++
+	if !proto.Equal(got.Message, want) {
+		t.Errorf("got %v, want %v", got.Message, want)
 	}
 }

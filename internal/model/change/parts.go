@@ -15,13 +15,19 @@ import (
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 )
 
-// Rest returns a shallow copy of a roll-up without its rows and its survey.
-func Rest(m *fleetpb.ClusterCapacityNeeds) *fleetpb.ClusterCapacityNeeds {
-	rest := &fleetpb.ClusterCapacityNeeds{}
+// ShallowCopy returns a message that shares its lists, maps and inner messages with m. It has no unknown fields.
+func ShallowCopy[M proto.Message](m M) M {
+	out := m.ProtoReflect().New()
 	m.ProtoReflect().Range(func(field protoreflect.FieldDescriptor, value protoreflect.Value) bool {
-		rest.ProtoReflect().Set(field, value)
+		out.Set(field, value)
 		return true
 	})
+	return out.Interface().(M)
+}
+
+// Rest returns a shallow copy of a roll-up without its rows and its survey.
+func Rest(m *fleetpb.ClusterCapacityNeeds) *fleetpb.ClusterCapacityNeeds {
+	rest := ShallowCopy(m)
 	rest.Needs, rest.Standing = nil, nil
 	return rest
 }

@@ -23,9 +23,9 @@ type Received struct {
 	survey bounds.Survey
 }
 
-// Replace returns the roll-up that follows r, for a complete message. Errors name the field and the value.
+// Replace returns the roll-up that follows r, for a complete message. It shares nothing with m. Errors name the field and the value.
 func (r Received) Replace(m *fleetpb.ClusterCapacityNeeds) (Received, error) {
-	next := Received{Message: Rest(m), survey: bounds.SurveyOf(m.GetStanding())}
+	next := Received{Message: proto.CloneOf(Rest(m)), survey: bounds.SurveyOf(m.GetStanding())}
 	err := next.survey.Check()
 	if err != nil {
 		return Received{}, err
@@ -34,8 +34,9 @@ func (r Received) Replace(m *fleetpb.ClusterCapacityNeeds) (Received, error) {
 	if err != nil {
 		return Received{}, err
 	}
-	for _, i := range next.shareRows(r, encoded) {
-		next.Message.Needs[i] = m.GetNeeds()[i]
+	err = next.setRows(r, encoded)
+	if err != nil {
+		return Received{}, err
 	}
 	known := make(map[string]*fleetpb.MachinePods, len(r.Message.GetStanding()))
 	for _, entry := range r.Message.GetStanding() {
@@ -60,12 +61,9 @@ func (r Received) Apply(c *fleetpb.RollUpChange) (Received, error) {
 	}
 	next := Received{Message: Rest(c.GetRest()), survey: r.survey}
 	next.Message.ClusterId = c.GetClusterId()
-	for _, i := range next.shareRows(r, c.GetNeeds()) {
-		next.Message.Needs[i] = &fleetpb.CapacityNeed{}
-		err = proto.Unmarshal(c.GetNeeds()[i], next.Message.Needs[i])
-		if err != nil {
-			return Received{}, fmt.Errorf("needs[%d]: %.40q: %w", i, c.GetNeeds()[i], err)
-		}
+	err = next.setRows(r, c.GetNeeds())
+	if err != nil {
+		return Received{}, err
 	}
 	next.applySurvey(r.Message.GetStanding(), c)
 	err = next.survey.Check() // changes that are each within the limits may add up to more
@@ -80,6 +78,8 @@ func checkChange(c *fleetpb.RollUpChange) error {
 	switch {
 	case rest.GetSession() == "":
 		return errors.New(`rest.session: "": must not be empty`)
+	case c.GetBase() >= rest.GetSequence():
+		return fmt.Errorf("base: %d: must be less than rest.sequence, which is %d", c.GetBase(), rest.GetSequence())
 	case len(rest.GetNeeds()) > 0:
 		return fmt.Errorf("rest.needs: %d entries: must be empty", len(rest.GetNeeds()))
 	case len(rest.GetStanding()) > 0:
@@ -113,8 +113,8 @@ func (r Received) isBaseOf(c *fleetpb.RollUpChange) bool {
 	return sameSender && c.GetBase() <= m.GetSequence() && m.GetSequence() <= c.GetRest().GetSequence() && Sorted(m.GetStanding())
 }
 
-// shareRows sets the rows that last has with the same bytes. It returns the indexes of the others, which the caller has to set.
-func (r *Received) shareRows(last Received, encoded [][]byte) (missing []int) {
+// setRows decodes the rows, except those that last has with the same bytes.
+func (r *Received) setRows(last Received, encoded [][]byte) error {
 	r.rows = make([]string, len(encoded))
 	r.Message.Needs = make([]*fleetpb.CapacityNeed, len(encoded))
 	index := make(map[string]int, len(last.rows))
@@ -127,10 +127,13 @@ func (r *Received) shareRows(last Received, encoded [][]byte) (missing []int) {
 			r.rows[i], r.Message.Needs[i] = last.rows[at], last.Message.GetNeeds()[at]
 			continue
 		}
-		r.rows[i] = string(row)
-		missing = append(missing, i)
+		r.rows[i], r.Message.Needs[i] = string(row), &fleetpb.CapacityNeed{}
+		err := proto.Unmarshal(row, r.Message.Needs[i])
+		if err != nil {
+			return fmt.Errorf("needs[%d]: %.40q: %w", i, row, err)
+		}
 	}
-	return missing
+	return nil
 }
 
 // applySurvey sets the survey to last with the change. r has the size of last.
@@ -166,9 +169,8 @@ func (r Received) Repeats(last Received) bool {
 
 // WithSequence returns r with another sequence, for a repetition.
 func (r Received) WithSequence(sequence uint64) Received {
-	m := Rest(r.Message)
-	m.Needs, m.Standing, m.Sequence = r.Message.GetNeeds(), r.Message.GetStanding(), sequence
-	r.Message = m
+	r.Message = ShallowCopy(r.Message)
+	r.Message.Sequence = sequence
 	return r
 }
 
@@ -185,16 +187,17 @@ func (n *needIDs) keep(before, after *fleetpb.MachinePods) *fleetpb.MachinePods 
 	if sameEntry(before, after) {
 		return before
 	}
-	if after == nil {
-		return nil
+	kept := &fleetpb.MachinePods{Machine: after.GetMachine(), Pods: n.share(after.GetPods()),
+		Unprotected: after.GetUnprotected(), Jobs: after.GetJobs(), Transient: after.GetTransient(), Local: after.GetLocal()}
+	if after != nil && after.EvictionWeight != nil {
+		kept.EvictionWeight = new(after.GetEvictionWeight())
 	}
-	return &fleetpb.MachinePods{Machine: after.Machine, Pods: n.share(after.Pods), EvictionWeight: after.EvictionWeight,
-		Unprotected: after.Unprotected, Jobs: after.Jobs, Transient: after.Transient, Local: after.Local}
+	return kept
 }
 
 func (n *needIDs) share(pods map[string]int32) map[string]int32 {
 	if len(pods) == 0 {
-		return pods
+		return nil
 	}
 	if n.byID == nil {
 		n.byID = make(map[string]string, len(n.rows))

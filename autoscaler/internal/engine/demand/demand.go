@@ -70,7 +70,7 @@ func New(s *scope.Scope, now time.Time) *Demand {
 func (d *Demand) Update(now time.Time, r message.Detailed) {
 	d.Heard(now, r)
 	last := d.Last
-	same := d.Known && reflect.DeepEqual(last.Needs, r.Needs) && reflect.DeepEqual(last.Daemons, r.Daemons) && reflect.DeepEqual(last.Quotas, r.Quotas) &&
+	same := d.Known && r.SameNeeds(last) && reflect.DeepEqual(last.Daemons, r.Daemons) && reflect.DeepEqual(last.Quotas, r.Quotas) &&
 		proto.Equal(last.Message.GetDevices(), r.Message.GetDevices())
 	// A new sequence without new content need not be stored, as a late message with the same content does no harm.
 	hasNodes := func(r message.Detailed) bool { return r.Message.GetNodes().GetManaged() > 0 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
 )
@@ -31,7 +32,7 @@ func (d *Demand) MeasureLag(now time.Time, survey map[string]map[string]int32, m
 	for _, m := range machines.Sorted() {
 		last, wasSurveyed := d.Last.Standing[m.ID]
 		next, isSurveyed := survey[m.ID]
-		if m.State != machine.Active || !wasSurveyed || !isSurveyed {
+		if m.State != machine.Active || !wasSurveyed || !isSurveyed || message.SamePods(last, next) {
 			continue
 		}
 		if lostPod(last, next) {

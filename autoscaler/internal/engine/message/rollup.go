@@ -1,5 +1,5 @@
 // Package message converts and validates what clusters and dispatchers send: roll-ups, reports about machines, and requests for
-// reservations. It has no state, and never compares a message with what the engine knows. Start reading at RollUpFromProto.
+// reservations. It has no state, and never compares a message with what the engine knows. Start reading at RollUpFromProto, then RollUpAfter.
 package message
 
 import (
@@ -16,7 +16,7 @@ import (
 	"github.com/drover-sh/drover/capacity/wire"
 )
 
-// RollUp is a validated roll-up of a cluster.
+// RollUp is a validated roll-up of a cluster. It must not be modified, as consecutive ones share what has not changed.
 type RollUp struct {
 	Cluster  string
 	Session  string
@@ -71,10 +71,28 @@ func (r Detailed) FromOtherCluster(o Detailed) bool {
 	return own != "" && other != "" && own != other
 }
 
+// SameNeeds reports whether two roll-ups have the same rows. It compares the counts first, as most changes are there.
+func (r Detailed) SameNeeds(o Detailed) bool {
+	if len(r.Needs) != len(o.Needs) {
+		return false
+	}
+	for i := range r.Needs {
+		if r.Needs[i].Count != o.Needs[i].Count || r.Needs[i].Pending != o.Needs[i].Pending {
+			return false
+		}
+	}
+	return reflect.DeepEqual(r.Needs, o.Needs)
+}
+
+// SamePods is maps.Equal for the pods of a machine. It takes no time if two roll-ups share them.
+func SamePods(a, b map[string]int32) bool {
+	return reflect.ValueOf(a).UnsafePointer() == reflect.ValueOf(b).UnsafePointer() || maps.Equal(a, b)
+}
+
 // SameSurvey reports whether two roll-ups say the same about the pods on each machine.
 func (r Detailed) SameSurvey(o Detailed) bool {
-	return reflect.DeepEqual(r.Standing, o.Standing) && maps.Equal(r.EvictionWeights, o.EvictionWeights) && maps.Equal(r.Unprotected, o.Unprotected) &&
-		maps.Equal(r.jobs, o.jobs) && maps.Equal(r.transient, o.transient) && maps.Equal(r.local, o.local)
+	return maps.EqualFunc(r.Standing, o.Standing, SamePods) && maps.Equal(r.EvictionWeights, o.EvictionWeights) &&
+		maps.Equal(r.Unprotected, o.Unprotected) && maps.Equal(r.jobs, o.jobs) && maps.Equal(r.transient, o.transient) && maps.Equal(r.local, o.local)
 }
 
 // UntriedUsable is UntriedUsableNodes of capacity.Snapshot.
@@ -83,8 +101,8 @@ func (r Detailed) UntriedUsable() int32 { return r.Message.GetNodes().GetUntried
 // Pods returns the number of pods in the roll-up.
 func (r Detailed) Pods() int64 {
 	var n int64
-	for _, need := range r.Needs {
-		n += int64(need.Count)
+	for i := range r.Needs {
+		n += int64(r.Needs[i].Count)
 	}
 	return n
 }

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/internal/model/bounds"
 	"github.com/drover-sh/drover/transport"
 )
 
@@ -21,8 +22,6 @@ const (
 	keepaliveTime = 15 * time.Second
 	// keepaliveTimeout is how long the client waits for the response before it reconnects.
 	keepaliveTimeout = 5 * time.Second
-	// maxFeedState bounds the size of a feed message: a few hundred bytes per upcoming machine.
-	maxFeedState = 64 << 20
 )
 
 // Dial implements rollup.Dial.
@@ -40,7 +39,7 @@ func Dial(cfg configv1alpha1.AutoscalerClient, more ...grpc.DialOption) (*grpc.C
 			MinConnectTimeout: 5 * time.Second,
 		}),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: keepaliveTime, Timeout: keepaliveTimeout}),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxFeedState)),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(bounds.MaxFeed)),
 	)...)
 	if err != nil {
 		return nil, fmt.Errorf("autoscaler.address: %q: %w", cfg.Address, err)

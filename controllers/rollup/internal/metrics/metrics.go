@@ -23,6 +23,9 @@ type Metrics struct {
 	CurrentAt prometheus.Gauge
 	LeftOut   prometheus.Gauge
 
+	// SurveyLeftOut is 1 while the survey exceeds a limit.
+	SurveyLeftOut prometheus.Gauge
+
 	// LastSuccess is when the autoscaler last took a roll-up. Unlike CurrentAt, it also grows while the cache is stale.
 	LastSuccess prometheus.Gauge
 
@@ -60,11 +63,12 @@ func New(reg prometheus.Registerer) (*Metrics, error) {
 	}
 	m := &Metrics{
 		Rows:  gauge("rows", "Rows of the last roll-up that the autoscaler took."),
-		Bytes: gauge("bytes", "Size on the wire of the last roll-up that the autoscaler took."),
+		Bytes: gauge("bytes", "Size of the last roll-up that the autoscaler took, as it was sent, before compression."),
 		Sends: counterVec("sends_total", "Roll-ups sent, by result.", "result"),
 		CurrentAt: gauge("demand_timestamp_seconds",
 			"The time up to which the last roll-up that the autoscaler took has the cluster's changes."),
 		LeftOut:          gauge("left_out_objects", "Invalid objects, and namespaces beyond their share, in the last roll-up."),
+		SurveyLeftOut:    gauge("survey_left_out", "1 while roll-ups are sent without the survey, as it exceeds a limit."),
 		LastSuccess:      gauge("last_success_timestamp_seconds", "When the autoscaler last took a roll-up."),
 		Acknowledgements: counterVec("acknowledgements_total", "Writes of phase Acknowledged, by result.", "result"),
 		FeedConnected:    gauge("feed_connected", "1 while the autoscaler's feed is open and has delivered a state."),

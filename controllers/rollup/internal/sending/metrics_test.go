@@ -13,6 +13,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/controllers/rollup/internal/control"
 	"github.com/drover-sh/drover/controllers/rollup/internal/metrics"
+	"github.com/drover-sh/drover/internal/model/change"
 )
 
 func TestLastSuccessIsTheTimeOfTheLastAcknowledgedRollUp(t *testing.T) {
@@ -24,7 +25,8 @@ func TestLastSuccessIsTheTimeOfTheLastAcknowledgedRollUp(t *testing.T) {
 	clock := clocktesting.NewFakeClock(time.Unix(1000, 0))
 	client := &sends{calls: make(chan *fleetpb.ClusterCapacityNeeds, 3), answers: make(chan error, 1)}
 	s := &sender{
-		env: control.Env{Config: testConfig(), Clock: clock, Metrics: m}, session: "s", demand: newDemand(capacity.DemandTotal), client: client,
+		env: control.Env{Config: testConfig(), Clock: clock, Metrics: m}, session: "s", demand: newDemand(capacity.DemandTotal),
+		client:    &change.Sender{Complete: client},
 		currentAt: func() time.Time { return time.Unix(900, 0) }, // a stale cache
 		omissions: &omissions{recorder: events.NewFakeRecorder(100), clock: clock},
 	}

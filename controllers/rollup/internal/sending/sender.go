@@ -23,16 +23,18 @@ import (
 	"github.com/drover-sh/drover/controllers/rollup/internal/connection"
 	"github.com/drover-sh/drover/controllers/rollup/internal/control"
 	"github.com/drover-sh/drover/controllers/rollup/internal/metrics"
+	"github.com/drover-sh/drover/internal/model/bounds"
+	"github.com/drover-sh/drover/internal/model/change"
 	"github.com/drover-sh/drover/tracing"
 )
 
-// sender sends the complete roll-up after changes, debounced, and periodically. At most one send is in flight.
+// sender sends the roll-up after changes, debounced, and periodically. At most one send is in flight.
 type sender struct {
 	// env is not embedded: controller-runtime would take the sender for a cache, and start it on every replica.
 	env     control.Env
 	session string
 	demand  *Demand
-	client  fleetpb.InfrastructureAutoscalerClient
+	client  *change.Sender
 	// acks has the requests to acknowledge.
 	acks      control.Queue[*request]
 	omissions *omissions
@@ -47,6 +49,8 @@ type sender struct {
 	failingSince time.Time
 	// pending is the number of pending pods at the last send.
 	pending int32
+	// surveyLeftOut: the survey of the last roll-up was too large.
+	surveyLeftOut bool
 }
 
 const (
@@ -71,7 +75,7 @@ func Setup(ctx context.Context, env control.Env, conn grpc.ClientConnInterface, 
 		return r.acknowledge(ctx, env.GetClient(), env.Metrics)
 	})
 	return d, errors.Join(err, d.watch(ctx, env.GetCache()), env.AddReadyzCheck("rollup", d.ready), env.Add(&sender{
-		env: env, session: string(uuid.NewUUID()), demand: d, client: fleetpb.NewInfrastructureAutoscalerClient(conn), acks: acks,
+		env: env, session: string(uuid.NewUUID()), demand: d, client: change.NewSender(conn), acks: acks,
 		currentAt: currentAt, tracer: tracer, outage: connection.NewOutage(env.Config.Autoscaler, env.GetLogger().WithName("rollup")),
 		omissions: &omissions{kind: objectLeftOut, recorder: recorder, clock: env.Clock},
 		weights:   omissions{kind: weightIgnored, recorder: recorder, clock: env.Clock},
@@ -136,6 +140,7 @@ func (s *sender) send(ctx context.Context) error {
 	if s.env.Clock.Since(current) > staleAfter {
 		msg.Nodes.Absent, msg.Nodes.NotReady = nil, nil
 	}
+	s.limitSurvey(msg)
 	s.omissions.announce(omitted)
 	s.weights.announce(s.demand.ignoredWeights())
 	s.env.Metrics.LeftOut.Set(float64(len(omitted)))
@@ -146,7 +151,7 @@ func (s *sender) send(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, s.env.Config.RollUp.Timeout.Duration)
 	defer cancel()
 	ctx, traced := s.trace(ctx, included, len(msg.Needs))
-	answer, err := s.client.UpdateClusterNeeds(ctx, msg)
+	answer, sent, err := s.client.Send(ctx, msg)
 	traced(err)
 	if !answer.GetAcknowledged() {
 		err = cmp.Or(err, connection.ErrNotAcknowledged)
@@ -155,7 +160,7 @@ func (s *sender) send(ctx context.Context) error {
 	}
 	s.failures = 0
 	s.env.Metrics.Rows.Set(float64(len(msg.Needs)))
-	s.env.Metrics.Bytes.Set(float64(proto.Size(msg)))
+	s.env.Metrics.Bytes.Set(float64(proto.Size(sent)))
 	s.env.Metrics.CurrentAt.Set(float64(current.UnixNano()) / float64(time.Second))
 	s.env.Metrics.LastSuccess.Set(float64(s.env.Clock.Now().UnixNano()) / float64(time.Second))
 	for _, r := range included {
@@ -164,6 +169,22 @@ func (s *sender) send(ctx context.Context) error {
 		s.acks.Add(r)
 	}
 	return nil
+}
+
+// limitSurvey leaves out a survey for which the autoscaler would refuse the roll-up. It never sends a part, as a machine that is missing
+// from a survey counts as lost.
+func (s *sender) limitSurvey(msg *fleetpb.ClusterCapacityNeeds) {
+	err := bounds.SurveyOf(msg.GetStanding()).Check()
+	if err != nil && !s.surveyLeftOut {
+		s.outage.Log.Error(err, "The survey is too large; roll-ups do not say on which nodes the pods run")
+	}
+	s.surveyLeftOut = err != nil
+	if !s.surveyLeftOut {
+		s.env.Metrics.SurveyLeftOut.Set(0)
+		return
+	}
+	s.env.Metrics.SurveyLeftOut.Set(1)
+	msg.Standing = nil
 }
 
 // trace starts the span of a roll-up if it has traced requests that were not sent before. The caller calls the returned function with the

@@ -24,6 +24,7 @@ import (
 	"github.com/drover-sh/drover/controllers/rollup/internal/metrics"
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/internal/harness/members"
+	"github.com/drover-sh/drover/internal/model/change"
 )
 
 // sends is a fake client. Each call is sent to calls, and returns what the test sends to answers.
@@ -90,7 +91,8 @@ func newSenderTest(t *testing.T) *senderTest {
 		}
 	}}
 	s := &sender{
-		env: control.Env{Config: testConfig(), Clock: st.clock, Metrics: m}, session: "s", demand: st.demand, client: st.sends,
+		env: control.Env{Config: testConfig(), Clock: st.clock, Metrics: m}, session: "s", demand: st.demand,
+		client:    &change.Sender{Complete: st.sends},
 		acks:      control.NewQueue[*request](""),
 		outage:    connection.Outage{Backoff: wait.Backoff{Duration: 2 * time.Second, Factor: 2, Steps: 10, Cap: 8 * time.Second}},
 		currentAt: st.clock.Now,

@@ -1,13 +1,21 @@
 package sending
 
 import (
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/go-logr/logr/funcr"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/testutil"
 	corev1 "k8s.io/api/core/v1"
 
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/controllers/rollup/internal/control"
+	"github.com/drover-sh/drover/controllers/rollup/internal/metrics"
 	"github.com/drover-sh/drover/internal/harness/builders"
+	"github.com/drover-sh/drover/internal/model/bounds"
 )
 
 func TestTheSurveyIsSentUnaskedWhileAPodHasAHardRule(t *testing.T) {
@@ -38,5 +46,27 @@ func TestTheSurveyIsSentUnaskedWhileAPodHasAHardRule(t *testing.T) {
 		if msg, _, _ := d.snapshot(time.Time{}, nil); len(msg.Standing) != step.machines {
 			t.Errorf("after %s the survey has %d machines, want %d", step.event, len(msg.Standing), step.machines)
 		}
+	}
+}
+
+func TestASurveyBeyondItsLimitIsLeftOutAndReported(t *testing.T) {
+	m, err := metrics.New(prometheus.NewRegistry())
+	if err != nil {
+		t.Fatal(err)
+	}
+	var logged []string
+	s := &sender{env: control.Env{Metrics: m}}
+	s.outage.Log = funcr.New(func(_, line string) { logged = append(logged, line) }, funcr.Options{})
+	const limit = bounds.MaxMachines
+	for _, step := range []struct{ machines, sent, gauge, lines int }{{limit, limit, 0, 0}, {limit + 1, 0, 1, 1}, {limit + 2, 0, 1, 1}, {1, 1, 0, 1}} {
+		msg := &fleetpb.ClusterCapacityNeeds{Needs: []*fleetpb.CapacityNeed{{}}, Standing: make([]*fleetpb.MachinePods, step.machines)}
+		s.limitSurvey(msg)
+		gauge := int(testutil.ToFloat64(m.SurveyLeftOut))
+		if len(msg.Needs) != 1 || len(msg.Standing) != step.sent || gauge != step.gauge || len(logged) != step.lines {
+			t.Fatalf("%+v: %d rows, %d machines, gauge %d, log %q", step, len(msg.Needs), len(msg.Standing), gauge, logged)
+		}
+	}
+	if !strings.Contains(logged[0], "standing: 100001 entries") {
+		t.Errorf("the log does not have the field and the value: %s", logged[0])
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/drover-sh/drover/controllers/rollup/internal/control"
 	"github.com/drover-sh/drover/controllers/rollup/internal/metrics"
 	"github.com/drover-sh/drover/internal/harness/builders"
+	"github.com/drover-sh/drover/internal/model/change"
 	"github.com/drover-sh/drover/tracing"
 )
 
@@ -28,7 +29,8 @@ func TestARollUpIsLinkedWithTheTracesOfItsRequests(t *testing.T) {
 		t.Fatal(err)
 	}
 	client := &sends{calls: make(chan *fleetpb.ClusterCapacityNeeds, 3), answers: make(chan error, 1)}
-	s := &sender{env: control.Env{Config: testConfig(), Clock: clock.RealClock{}, Metrics: m}, demand: newDemand(capacity.DemandTotal), client: client,
+	s := &sender{env: control.Env{Config: testConfig(), Clock: clock.RealClock{}, Metrics: m}, demand: newDemand(capacity.DemandTotal),
+		client:    &change.Sender{Complete: client},
 		currentAt: time.Now, acks: control.NewQueue[*request](""), omissions: &omissions{clock: clock.RealClock{}},
 		tracer: sdktrace.NewTracerProvider(sdktrace.WithSpanProcessor(spans)).Tracer("")}
 	for i := range maxTraces + 10 {
