@@ -50,6 +50,7 @@ type cluster struct {
 	replacer     replacer
 	claims       claims
 	attempts     *attempts
+	overtaking   overtaking
 	catalogue    catalogue.Catalogue
 	// expectedSizes is Allocatable of the plan in progress, without the resources that stand for devices.
 	expectedSizes map[string]capacity.Resources

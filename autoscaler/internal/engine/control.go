@@ -37,9 +37,16 @@ func (e Control) Unlistable(now time.Time, id string) {
 	}
 }
 
-// Accept is RollUp with the reason for a roll-up that is ignored. Its sender has to learn of an ErrOtherSender.
+// Accept is RollUp with the reason for a roll-up that is ignored. Its sender has to learn of an ErrOtherSender. The roll-up may overtake
+// a plan in progress: see Awaits.
 func (e Control) Accept(now time.Time, r *message.RollUp) error {
-	return e.cluster(r.Cluster, now).accept(now, message.Detailed{RollUp: r})
+	c := e.cluster(r.Cluster, now)
+	overtakes := c.Turn.Planning && needsMore(c.demand.Needs, r.Needs)
+	err := c.accept(now, message.Detailed{RollUp: r})
+	if err == nil && overtakes {
+		c.overtakeSearch(now)
+	}
+	return err
 }
 
 // Planner returns the engine's planner.
@@ -108,7 +115,7 @@ func (e Control) Refuses(id string) error {
 // FailPlan replaces Finish for a cluster for which the planner has failed. It is planned again after a pause.
 func (e Control) FailPlan(now time.Time, id string) {
 	c := e.clusters[id]
-	c.Turn.Planning = false
+	c.planEnds()
 	c.demand.Block(now, "planning failed for the cluster's needs: see the autoscaler's log")
 	c.Wake(now)
 }

@@ -18,7 +18,8 @@ type Batch struct {
 // many is the number of needs or machines from which a cluster is planned separately, as its plan may take a second.
 const many = 1000
 
-func isLarge(c *plan.Cluster) bool { return max(len(c.Needs), len(c.Machines)) >= many }
+// IsLarge reports whether a cluster is planned separately.
+func IsLarge(c *plan.Cluster) bool { return max(len(c.Needs), len(c.Machines)) >= many }
 
 // MaxDue bounds the clusters in one call of Begin or Finish, as the engine is locked meanwhile.
 const MaxDue = 16
@@ -38,7 +39,7 @@ func Batches(begin func() (Batch, bool)) (out []Batch) {
 		next, more = begin()
 		common.Offerings = next.Offerings
 		for _, c := range next.Clusters {
-			if !isLarge(c) {
+			if !IsLarge(c) {
 				common.Clusters = append(common.Clusters, c)
 			} else {
 				out = append(out, Batch{next.Offerings, []*plan.Cluster{c}})
@@ -79,6 +80,7 @@ func (e *Engine) Begin(now time.Time) (b Batch, more bool) {
 			c.Turn.Planning, c.Turn.MachinesAtBegin, c.Turn.Deadline = true, len(c.machines.ByID), now.Add(replanPeriod)
 			in := c.begin(now)
 			in.SharesStock, in.Occupied = e.sharesStock(c.ID), e.occupied(now, c)
+			c.planBegins(now, in)
 			b.Clusters = append(b.Clusters, in)
 			c.Turn.Again = false
 		}
@@ -96,7 +98,7 @@ func (e *Engine) Begin(now time.Time) (b Batch, more bool) {
 func (e *Engine) Finish(now time.Time, b Batch, plans []plan.Plan) {
 	for i, in := range b.Clusters {
 		c, p := e.clusters[in.ID], &plans[i]
-		c.Turn.Planning = false
+		c.planEnds()
 		switch {
 		case c.halted != nil:
 			continue

@@ -1,15 +1,12 @@
 // Package runner carries out what an engine decides: it plans, stores, acknowledges, publishes and calls the provider. It decides nothing
 // about machines, and knows no transport.
 //
-// Start reading at Runner.Turn, then inbox.go and calls.go.
+// Start reading at Runner.Turn, then inbox.go, plans.go and calls.go.
 package runner
 
 import (
 	"context"
 	"errors"
-	"fmt"
-	"runtime/debug"
-	"slices"
 	"sync"
 	"time"
 
@@ -27,7 +24,6 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/replica"
 	"github.com/drover-sh/drover/autoscaler/internal/store"
 	"github.com/drover-sh/drover/autoscaler/provider"
-	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/tracing"
 )
 
@@ -48,6 +44,7 @@ type Runner struct {
 	running sync.WaitGroup
 
 	shares    *replica.Exchange
+	lanes     lanes
 	writes    chan struct{}
 	restoring sync.Mutex
 	// listing are the clusters with a list in progress that the engine has asked for. The engine's lock guards it.
@@ -102,7 +99,8 @@ func New(e *engine.Engine, s store.Store, p provider.Interface, replicas replica
 	if e != nil { // a caller may want only the metrics
 		env.engine.RequireLists()
 	}
-	r := &Runner{env: env, Inbox: newInbox(env), Store: s, Tracer: noop.Tracer{}, writes: make(chan struct{}, store.Concurrency), listing: map[string]bool{}}
+	r := &Runner{env: env, Inbox: newInbox(env), Store: s, Tracer: noop.Tracer{}, lanes: newLanes(),
+		writes: make(chan struct{}, store.Concurrency), listing: map[string]bool{}}
 	r.Metrics, r.Calls, r.Start = newMetrics(registry, env, r.Hub), newCalls(env, s.Queue(c), r.Restore), r.running.Go
 	r.shares = replica.NewExchange(env.Replicas, c, env.With)
 	r.Note = func(n scope.Note) {
@@ -200,7 +198,7 @@ func (r *Runner) Turn(ctx context.Context) (next time.Time) {
 	})
 	if due {
 		for _, b := range engine.Batches(r.begin) {
-			r.Start(func() { r.plan(b) })
+			r.Start(func() { r.planInTurn(b) })
 		}
 	}
 	var notes []scope.Note
@@ -277,49 +275,6 @@ func (r *Runner) startLists(ctx context.Context) {
 			r.With(func(time.Time, engine.Control) { delete(r.listing, id) })
 		})
 	}
-}
-
-func (r *Runner) begin() (b engine.Batch, more bool) {
-	r.Read(func(now time.Time, e engine.Control) { b, more = e.Begin(now) })
-	return b, more
-}
-
-// plan makes the plans of a batch. If the planner panics, each cluster is planned separately, and those for which it panics
-// again are paused.
-func (r *Runner) plan(b engine.Batch) {
-	started := time.Now()
-	plans, err := r.tryPlan(b)
-	r.Metrics.passes.Observe(time.Since(started).Seconds())
-	switch {
-	case err != nil && len(b.Clusters) > 1:
-		for one := range slices.Chunk(b.Clusters, 1) {
-			r.plan(engine.Batch{Offerings: b.Offerings, Clusters: one})
-		}
-	case err != nil:
-		r.Log.Error(err, "Planning failed; nothing is launched for the cluster", "cluster", b.Clusters[0].ID)
-		r.With(func(now time.Time, e engine.Control) { e.FailPlan(now, b.Clusters[0].ID) })
-	default:
-		for clusters := range slices.Chunk(b.Clusters, engine.MaxDue) {
-			r.With(func(now time.Time, e engine.Control) {
-				for i, c := range clusters {
-					if n := len(plans[i].Launches); n > 0 {
-						tracing.Record(r.Tracer, e.Span(c.ID), "Plan", started, time.Now(), trace.WithAttributes(attribute.Int("drover.launches", n)))
-					}
-				}
-				e.Finish(now, engine.Batch{Offerings: b.Offerings, Clusters: clusters}, plans)
-			})
-			plans = plans[len(clusters):]
-		}
-	}
-}
-
-func (r *Runner) tryPlan(b engine.Batch) (plans []plan.Plan, err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("planning: %v\n%s", p, debug.Stack())
-		}
-	}()
-	return r.engine.Planner()(b.Offerings, b.Clusters), nil
 }
 
 // do stores a cluster's state, and then carries out the rest of the job.

@@ -1,0 +1,111 @@
+package runner
+
+import (
+	"fmt"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"time"
+
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/tracing"
+)
+
+// plansPerCore is how many plans of large clusters without a search run at a time, for each core. With more, they would only take more memory.
+// With one, a small change would wait for the growth of other clusters.
+const plansPerCore = 4
+
+// lanes bound the concurrent plans of large clusters. Searches for savings get half of the cores, so that launches find a free one.
+type lanes struct{ searches, others chan struct{} }
+
+func newLanes() lanes {
+	cores := runtime.GOMAXPROCS(0)
+	return lanes{searches: make(chan struct{}, max(1, cores/2)), others: make(chan struct{}, plansPerCore*cores)}
+}
+
+// enter waits until a batch may be planned. The caller calls leave afterwards.
+func (l lanes) enter(b engine.Batch) (leave func()) {
+	in := b.Clusters[0]
+	if !engine.IsLarge(in) {
+		return func() {}
+	}
+	lane := l.searches
+	if in.Review.Skip {
+		lane = l.others
+	}
+	lane <- struct{}{}
+	return func() { <-lane }
+}
+
+func (r *Runner) begin() (b engine.Batch, more bool) {
+	r.Read(func(now time.Time, e engine.Control) { b, more = e.Begin(now) })
+	return b, more
+}
+
+// planInTurn plans a batch when its lane has room, unless no plan of it is wanted any more by then.
+func (r *Runner) planInTurn(b engine.Batch) {
+	leave := r.lanes.enter(b)
+	defer leave()
+	var wanted bool
+	r.Read(func(_ time.Time, e engine.Control) { wanted = slices.ContainsFunc(b.Clusters, e.Awaits) })
+	if wanted {
+		r.plan(b)
+	}
+}
+
+// plan makes the plans of a batch. If the planner panics, each cluster is planned separately, and those for which it panics
+// again are paused.
+func (r *Runner) plan(b engine.Batch) {
+	started := time.Now()
+	plans, err := r.tryPlan(b)
+	r.Metrics.passes.Observe(time.Since(started).Seconds())
+	switch {
+	case err != nil && len(b.Clusters) > 1:
+		for one := range slices.Chunk(b.Clusters, 1) {
+			r.plan(engine.Batch{Offerings: b.Offerings, Clusters: one})
+		}
+	case err != nil:
+		r.Log.Error(err, "Planning failed; nothing is launched for the cluster", "cluster", b.Clusters[0].ID)
+		r.With(func(now time.Time, e engine.Control) {
+			if e.Awaits(b.Clusters[0]) {
+				e.FailPlan(now, b.Clusters[0].ID)
+			}
+		})
+	default:
+		for clusters := range slices.Chunk(b.Clusters, engine.MaxDue) {
+			r.finish(started, engine.Batch{Offerings: b.Offerings, Clusters: clusters}, plans)
+			plans = plans[len(clusters):]
+		}
+	}
+}
+
+// finish gives the plans that are still wanted to the engine.
+func (r *Runner) finish(started time.Time, b engine.Batch, plans []plan.Plan) {
+	r.With(func(now time.Time, e engine.Control) {
+		wanted := engine.Batch{Offerings: b.Offerings}
+		var theirs []plan.Plan
+		for i, c := range b.Clusters {
+			if !e.Awaits(c) {
+				continue
+			}
+			wanted.Clusters, theirs = append(wanted.Clusters, c), append(theirs, plans[i])
+			if n := len(plans[i].Launches); n > 0 {
+				tracing.Record(r.Tracer, e.Span(c.ID), "Plan", started, time.Now(), trace.WithAttributes(attribute.Int("drover.launches", n)))
+			}
+		}
+		e.Finish(now, wanted, theirs)
+	})
+}
+
+func (r *Runner) tryPlan(b engine.Batch) (plans []plan.Plan, err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("planning: %v\n%s", p, debug.Stack())
+		}
+	}()
+	return r.engine.Planner()(b.Offerings, b.Clusters), nil
+}
