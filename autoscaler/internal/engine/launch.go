@@ -22,6 +22,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/model/sharedmap"
 )
 
 // launcher carries out the part of a plan that adds capacity.
@@ -71,7 +72,7 @@ func (s launcher) awaitRequested(m *machine.Machine) {
 
 // sameAllotment is called for each machine after each plan, so reflect.DeepEqual would take a tenth of the engine's time.
 func sameAllotment(a, b plan.Allotment) bool {
-	return a.Leaving == b.Leaving && a.Keeps == b.Keeps && slices.Equal(a.Full, b.Full) && maps.Equal(a.Pods, b.Pods)
+	return a.Leaving == b.Leaving && a.Keeps == b.Keeps && slices.Equal(a.Full, b.Full) && sharedmap.Equal(a.Pods, b.Pods)
 }
 
 // launch adds new machines. The provider is called after they are stored.

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/model/sharedmap"
 	"github.com/drover-sh/drover/internal/removal/stay"
 )
 
@@ -51,7 +51,7 @@ func (s *nodeGroups) update(now time.Time) {
 		}
 		s.members[m.NodeGroup.Name] = append(s.members[m.NodeGroup.Name], m)
 		s.needsSurvey = s.needsSurvey || s.waitsLonger(m.NodeGroup)
-		if pods, surveyed := s.demand.Last.Standing[m.ID]; !surveyed || m.QuietSince.IsZero() || !maps.Equal(pods, m.QuietPods) {
+		if pods, surveyed := s.demand.Last.Standing[m.ID]; !surveyed || m.QuietSince.IsZero() || !sharedmap.Equal(pods, m.QuietPods) {
 			m.QuietSince, m.QuietPods = now, pods
 		}
 	}

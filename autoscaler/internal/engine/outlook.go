@@ -8,6 +8,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/model/sharedmap"
 )
 
 const (
@@ -36,8 +37,10 @@ type outlook struct {
 	// changedAt is when a need last grew or shrank.
 	changedAt time.Time
 	// pods is the sum of all needs.
-	pods     int64
-	needs    map[string]course
+	pods  int64
+	needs map[string]course
+	// returned has the needs that have returned within longestSaving.
+	returned map[string]bool
 	prunedAt time.Time
 }
 
@@ -67,6 +70,12 @@ func (o *outlook) follow(now time.Time) {
 		o.prunedAt = now
 		maps.DeleteFunc(o.needs, func(_ string, c course) bool { return c.pods == 0 && now.Sub(c.fellAt) > time.Hour })
 	}
+	o.returned = map[string]bool{}
+	for id, c := range o.needs {
+		if !c.returnedAt.IsZero() && now.Sub(c.returnedAt) < longestSaving {
+			o.returned[id] = true
+		}
+	}
 }
 
 func (o *outlook) next(now time.Time, c course, pods int32) course {
@@ -79,16 +88,6 @@ func (o *outlook) next(now time.Time, c course, pods int32) course {
 		c.fellAt = now
 	}
 	return c
-}
-
-// returns reports whether the machine has pods of a need that has lately returned.
-func (o *outlook) returns(now time.Time, m *machine.Machine) bool {
-	for id := range m.Allotment.Pods {
-		if now.Sub(o.needs[id].returnedAt) < longestSaving {
-			return true
-		}
-	}
-	return false
 }
 
 // noteKeeps records the demand for which a consolidation has chosen a machine.
@@ -109,7 +108,7 @@ func (o *outlook) describe(now time.Time, m *machine.Machine, in *plan.Machine) 
 		s.Since, s.Pods = now, pods
 	}
 	steady := now.Sub(s.Since)
-	if s.Retiring = retires; !retires && o.returns(now, m) {
+	if s.Retiring = retires; !retires && sharedmap.Overlap(m.Allotment.Pods, o.returned) {
 		steady /= roomFactor
 	}
 	in.SavingLasts = min(max(steady, now.Sub(o.returnedAt)), longestSaving)

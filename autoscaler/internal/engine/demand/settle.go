@@ -7,6 +7,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
+	"github.com/drover-sh/drover/internal/model/sharedmap"
 )
 
 // A machine is settled when the scheduler has had time to bind the pods that are planned there.
@@ -27,11 +28,9 @@ func (d *Demand) SettleTime(m *machine.Machine) time.Duration {
 // Settling returns Settled and Reused of plan.Machine for an Active machine. untried: the scheduler has tried no pod since it was added.
 func (d *Demand) Settling(now time.Time, m *machine.Machine, untried bool) (settled, reused bool) {
 	since := times.Latest(m.Since, m.GrownAt)
-	if len(d.pendingSince) > 0 {
-		for need, pods := range m.Allotment.Pods {
-			if pods > d.Last.Standing[m.ID][need] {
-				since = times.Latest(since, d.pendingSince[need])
-			}
+	for need := range sharedmap.CommonKeys(m.Allotment.Pods, d.pendingSince) {
+		if m.Allotment.Pods[need] > d.Last.Standing[m.ID][need] {
+			since = times.Latest(since, d.pendingSince[need])
 		}
 	}
 	wait := d.Policy.SettleTime
@@ -58,12 +57,7 @@ func (d *Demand) Settling(now time.Time, m *machine.Machine, untried bool) (sett
 
 // awaits reports whether the machine is a trial, or has had places for pods that are pending.
 func (d *Demand) awaits(m *machine.Machine) bool {
-	for need := range m.Allotment.Pods {
-		if !d.pendingSince[need].IsZero() {
-			return true
-		}
-	}
-	return len(m.Trial)+len(m.Allotment.Full) > 0
+	return len(m.Trial)+len(m.Allotment.Full) > 0 || sharedmap.Overlap(m.Allotment.Pods, d.pendingSince)
 }
 
 // Allot notes that a machine gets other planned pods. More pods start its settle time again, unless an earlier place is still

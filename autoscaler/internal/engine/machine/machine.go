@@ -14,6 +14,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/model/sharedmap"
 )
 
 // State is the state in a machine's life cycle:
@@ -57,10 +58,13 @@ type Machine struct {
 	Since, LaunchedAt    time.Time
 	ProviderID, NodeName string
 	// Message is why it failed or is late.
-	Message   string
+	Message string
+	// Allotment is replaced, never modified: records and plans share its map.
 	Allotment plan.Allotment
+	planned   plannedSum
 	// Learned are the allocatable resources that its Node has reported, or before that, earlier nodes of the cluster.
 	Learned capacity.Resources
+	known   knownResources
 	// NodeLabels are the same for labels, without those that follow from the request. allLabels caches the result of KnownLabels.
 	NodeLabels, allLabels map[string]string
 	// Released: it has failed, and the provider has confirmed that it does not exist.
@@ -135,6 +139,9 @@ type Machine struct {
 	Trace trace.SpanContext
 }
 
+// knownResources caches the result of KnownAllocatable, with the fields from which it was made.
+type knownResources struct{ allocatable, learned, all capacity.Resources }
+
 // Pool returns the pool whose stock it uses.
 func (m *Machine) Pool() stock.Pool { return stock.Pool{Offering: m.Offering, Domain: m.Domain} }
 
@@ -182,15 +189,18 @@ func (m *Machine) Unready(now time.Time) bool {
 }
 
 // KnownAllocatable returns the resources that the node has reported. Those that it has not reported are taken from the offering,
-// as a device plugin may report its devices some time after the node is Ready.
+// as a device plugin may report its devices some time after the node is Ready. The caller must not modify the result.
 func (m *Machine) KnownAllocatable() capacity.Resources {
 	if len(m.Learned) == 0 {
 		return m.Allocatable
 	}
-	out := make(capacity.Resources, len(m.Learned))
-	maps.Copy(out, m.Allocatable)
-	maps.Copy(out, m.Learned)
-	return out
+	if !sharedmap.Same(m.known.allocatable, m.Allocatable) || !sharedmap.Same(m.known.learned, m.Learned) {
+		all := make(capacity.Resources, len(m.Learned))
+		maps.Copy(all, m.Allocatable)
+		maps.Copy(all, m.Learned)
+		m.known = knownResources{m.Allocatable, m.Learned, all}
+	}
+	return m.known.all
 }
 
 // KnownLabels returns the labels of its Node, as far as they are known.
@@ -208,11 +218,20 @@ func (m *Machine) KnownLabels() map[string]string {
 func (m *Machine) SetNodeLabels(own map[string]string) { m.NodeLabels, m.allLabels = own, nil }
 
 // PlannedPods returns how many pods are planned on the machine.
-func (m *Machine) PlannedPods() (n int64) {
-	for _, count := range m.Allotment.Pods {
-		n += int64(count)
+func (m *Machine) PlannedPods() int64 {
+	if !sharedmap.Same(m.planned.pods, m.Allotment.Pods) {
+		m.planned = plannedSum{pods: m.Allotment.Pods}
+		for _, count := range m.Allotment.Pods {
+			m.planned.sum += int64(count)
+		}
 	}
-	return n
+	return m.planned.sum
+}
+
+// plannedSum caches the result of PlannedPods, with the map from which it was made.
+type plannedSum struct {
+	pods map[string]int32
+	sum  int64
 }
 
 // EndsUndrained reports whether the machine is terminated on the assumption that no pod runs there.

@@ -5,7 +5,6 @@
 package rest
 
 import (
-	"maps"
 	"reflect"
 	"slices"
 
@@ -13,6 +12,7 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan/internal/model"
+	"github.com/drover-sh/drover/internal/model/sharedmap"
 )
 
 // Memory is the input and the result of a plan, as far as the next one compares with them. It is never modified. Its zero value has no need
@@ -64,17 +64,12 @@ type load struct {
 
 // sameNode reports whether two machines differ at most in their pods.
 func (m *Machine) sameNode(o *Machine) bool {
-	return m.At == o.At && m.Surveyed == o.Surveyed && equalMaps(m.Labels, o.Labels) && equalMaps(m.Allocatable, o.Allocatable) &&
+	return m.At == o.At && m.Surveyed == o.Surveyed && sharedmap.Equal(m.Labels, o.Labels) && sharedmap.Equal(m.Allocatable, o.Allocatable) &&
 		slices.EqualFunc(m.Taints, o.Taints, sameTaint)
 }
 
 func sameTaint(a, b corev1.Taint) bool {
 	return a.Key == b.Key && a.Value == b.Value && a.Effect == b.Effect
-}
-
-// equalMaps is maps.Equal, but does not read a map that is compared with itself, as most are.
-func equalMaps[M ~map[K]V, K, V comparable](a, b M) bool {
-	return reflect.ValueOf(a).UnsafePointer() == reflect.ValueOf(b).UnsafePointer() || maps.Equal(a, b)
 }
 
 // setting is what the room of all machines and the footprints of all needs depend on.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan/internal/model"
+	"github.com/drover-sh/drover/internal/model/sharedmap"
 )
 
 // Input is a cluster. Nothing in it may be modified later, as the next Memory refers to it.
@@ -100,7 +101,7 @@ func (s *Selection) wakeOnRemoved() {
 
 // wakeChanged wakes the needs whose numbers differ, and reports whether there are none.
 func (s *Selection) wakeChanged(last, next map[string]int32) (same bool) {
-	if equalMaps(last, next) {
+	if sharedmap.Equal(last, next) {
 		return true
 	}
 	for _, pods := range []map[string]int32{last, next} {
