@@ -79,6 +79,11 @@ func (e *Engine) Begin(now time.Time) (b Batch, more bool) {
 		if c := e.clusters[s.ID]; c.halted == nil && !c.awaitsHandover(now) {
 			c.Turn.Planning, c.Turn.MachinesAtBegin, c.Turn.Deadline = true, len(c.machines.ByID), now.Add(replanPeriod)
 			in := c.begin(now)
+			if c.awaitsOmittedSurvey() {
+				c.Turn.Planning, c.Turn.Again = false, false
+				e.shared.Agenda.SetTimer(c.Scope, c.Turn.Deadline)
+				continue
+			}
 			in.SharesStock, in.Occupied = e.sharesStock(c.ID), e.occupied(now, c)
 			c.planBegins(now, in)
 			b.Clusters = append(b.Clusters, in)

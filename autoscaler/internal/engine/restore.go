@@ -119,6 +119,10 @@ func (c *cluster) restore(now time.Time, rec *record.Record) {
 	c.Wake(now)
 }
 
+// awaitsOmittedSurvey reports whether the cluster's last roll-up is a stored one that has lost its survey. A plan would have to guess where
+// the pods run, and could launch machines for pods that have one. So only the rules that depend on time apply until the next roll-up.
+func (c *cluster) awaitsOmittedSurvey() bool { return c.demand.Last.SurveyOmitted() }
+
 func (s *reservations) restore(now time.Time, records []record.Reservation) {
 	for _, stored := range records {
 		r, machines := &reservation{ReservationKey: message.ReservationKey{Dispatcher: stored.Dispatcher, ID: stored.ID}}, map[stock.Pool]int32{}

@@ -40,6 +40,7 @@ type RollUp struct {
 	jobs, transient, local map[string]int32
 	nodes                  *NodeStates
 	devices                *Devices
+	surveyOmitted          bool
 }
 
 // Detailed is a RollUp with the methods that only the engine needs. The names of RollUp itself are public, through an alias.
