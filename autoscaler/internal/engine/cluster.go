@@ -14,6 +14,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/others"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
@@ -52,6 +53,7 @@ type cluster struct {
 	attempts     *attempts
 	overtaking   overtaking
 	catalogue    catalogue.Catalogue
+	indexes      record.Indexes
 	// expectedSizes is Allocatable of the plan in progress, without the resources that stand for devices.
 	expectedSizes map[string]capacity.Resources
 	// memory is that of the last plan that was carried out.

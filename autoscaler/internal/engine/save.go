@@ -12,7 +12,7 @@ import (
 func (c *cluster) record() *record.Record {
 	out := &record.Record{Cluster: c.ID, Grants: slices.Clone(c.brakes.grants), Former: c.sessions.Former,
 		Setbacks: slices.Clone(c.setbacks.All)}
-	record.SetMachines(out, c.machines.Sorted())
+	c.indexes.SetMachines(out, c.machines.Sorted())
 	for _, m := range c.machines.Sorted() {
 		if m.InFlight() && !m.RequestedAt.After(c.Contact.MovedAt) {
 			out.MovedAt = c.Contact.MovedAt

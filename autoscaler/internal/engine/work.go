@@ -19,7 +19,7 @@ import (
 // Work after Done, so that a slow or failing one does not delay others.
 type Work struct {
 	Cluster string
-	// Record and RollUp have to be stored, in this order; nil: unchanged.
+	// Record and RollUp have to be stored, in this order; nil: unchanged. They share maps and lists with the engine, so do not modify them.
 	Record *record.Record
 	RollUp *message.RollUp
 	// Feed: the cluster's feed may have changed.

@@ -1,9 +1,6 @@
 package record
 
 import (
-	"maps"
-	"reflect"
-	"slices"
 	"strings"
 	"time"
 
@@ -11,7 +8,6 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
-	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -61,47 +57,19 @@ type Machine struct {
 	OutageSince time.Time                 `json:"outageSince,omitzero"`
 }
 
-// SetMachines sets Machines, Shapes and NodeLabels of a new record.
-func SetMachines(out *Record, machines []*machine.Machine) {
-	shapes, labels := map[stock.Pool][]int{}, map[[2]string]int{}
-	for _, m := range machines {
-		shape := Shape{m.Offering, m.Domain, m.Labels, m.Allocatable, m.Taints, m.Cost, m.Template}
-		index := -1
-		for _, i := range shapes[m.Pool()] {
-			if reflect.DeepEqual(out.Shapes[i], shape) {
-				index = i
-			}
-		}
-		if index < 0 {
-			index = len(out.Shapes)
-			out.Shapes = append(out.Shapes, shape)
-			shapes[m.Pool()] = append(shapes[m.Pool()], index)
-		}
-		out.Machines = append(out.Machines, Machine{
-			ID: m.ID, Shape: index, State: m.State, Since: m.Since, RequestedAt: m.RequestedAt, LaunchedAt: m.LaunchedAt,
-			ProviderID: m.ProviderID, NodeName: m.NodeName, Message: m.Message, Allotment: m.Allotment, Reclaim: m.Reclaim,
-			Drained: m.Drained, Released: m.Released, Leaving: m.Leaving() && !m.IsReplaced(), Learned: m.Learned,
-			Interrupted: m.Cause == capacity.RemovalInterrupted, Group: m.Group, NodeLabels: out.addLabels(m.NodeLabels, labels),
-			Replaced: m.ReplacedText(), Replacement: m.Replaced, Renewed: m.Renewed, Adopted: m.BeingAdopted(), Retried: m.Retried && m.State == machine.Requested,
-			Found: m.Found && m.InFlight(), Closed: m.Closed, TurnSince: m.TurnSince, OutageSince: m.OutageSince,
-		})
+// storedMachine is the reverse of RestoreMachine.
+func storedMachine(m *machine.Machine, shape int, nodeLabels []int) Machine {
+	return Machine{
+		ID: m.ID, Shape: shape, State: m.State, Since: m.Since, RequestedAt: m.RequestedAt, LaunchedAt: m.LaunchedAt,
+		ProviderID: m.ProviderID, NodeName: m.NodeName, Message: m.Message, Allotment: m.Allotment, Reclaim: m.Reclaim,
+		Drained: m.Drained, Released: m.Released, Leaving: m.Leaving() && !m.IsReplaced(), Learned: m.Learned,
+		Interrupted: m.Cause == capacity.RemovalInterrupted, Group: m.Group, NodeLabels: nodeLabels,
+		Replaced: m.ReplacedText(), Replacement: m.Replaced, Renewed: m.Renewed, Adopted: m.BeingAdopted(), Retried: m.Retried && m.State == machine.Requested,
+		Found: m.Found && m.InFlight(), Closed: m.Closed, TurnSince: m.TurnSince, OutageSince: m.OutageSince,
 	}
 }
 
-// addLabels returns the indexes of the labels in NodeLabels. known has those that were added before.
-func (r *Record) addLabels(labels map[string]string, known map[[2]string]int) (indexes []int) {
-	for _, key := range slices.Sorted(maps.Keys(labels)) {
-		label := [2]string{key, labels[key]}
-		if _, found := known[label]; !found {
-			known[label] = len(r.NodeLabels)
-			r.NodeLabels = append(r.NodeLabels, key+"="+labels[key])
-		}
-		indexes = append(indexes, known[label])
-	}
-	return indexes
-}
-
-// labelsAt is the reverse of addLabels.
+// labelsAt is the reverse of Indexes.addLabels.
 func (r *Record) labelsAt(indexes []int) (labels map[string]string) {
 	for _, i := range indexes {
 		key, value, _ := strings.Cut(r.NodeLabels[i], "=")

@@ -33,6 +33,25 @@ type flatRecord struct {
 
 // UnmarshalJSON reads the record of any release. An unknown version or field is an error, as the next save would lose it.
 func (r *Record) UnmarshalJSON(data []byte) error {
+	var in storedFields
+	err := unmarshalStrict(data, &in)
+	if err != nil || in.Version < 1 || in.Version > recordVersion {
+		return r.unmarshalInSteps(data)
+	}
+	*r = Record(in.fields)
+	return nil
+}
+
+// fields is a Record without its methods.
+type fields Record
+
+type storedFields struct {
+	fields
+	Writer string `json:"writer"` // added by BlobStore
+}
+
+// unmarshalInSteps takes longer, but it also reads the flat form, and its errors say more.
+func (r *Record) unmarshalInSteps(data []byte) error {
 	var head struct {
 		Version int `json:"version"`
 	}
@@ -42,10 +61,8 @@ func (r *Record) UnmarshalJSON(data []byte) error {
 	if head.Version < 1 || head.Version > recordVersion {
 		return fmt.Errorf("version: %d: this program reads versions 1 to %d", head.Version, recordVersion)
 	}
-	type fields Record // without this method
 	var in struct {
-		fields
-		Writer   string `json:"writer"` // added by BlobStore
+		storedFields
 		Machines []struct {
 			Machine
 			Allotment json.RawMessage `json:"allotment"`

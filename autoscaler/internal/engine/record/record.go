@@ -4,7 +4,6 @@
 package record
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
@@ -53,12 +52,16 @@ type Record struct {
 // LowestVersion returns the lowest version that holds a record. It is stored with that one, so that replicas of an earlier release can read it
 // during a rolling upgrade.
 func LowestVersion(r *Record) int {
-	guarded := func(m Machine) bool { return m.Found || !m.TurnSince.IsZero() || !m.OutageSince.IsZero() }
-	typed := func(m Machine) bool { return m.Replacement.Kind != "" || m.Adopted || m.Retried }
+	var guarded, typed bool
+	for i := range r.Machines {
+		m := &r.Machines[i]
+		guarded = guarded || m.Found || !m.TurnSince.IsZero() || !m.OutageSince.IsZero()
+		typed = typed || m.Replacement.Kind != "" || m.Adopted || m.Retried
+	}
 	switch {
-	case len(r.Devices) > 0 || !r.MovedAt.IsZero() || slices.ContainsFunc(r.Machines, guarded):
+	case len(r.Devices) > 0 || !r.MovedAt.IsZero() || guarded:
 		return guardsVersion
-	case slices.ContainsFunc(r.Machines, typed):
+	case typed:
 		return typedVersion
 	case len(r.Corrections)+len(r.NodeLabels) > 0:
 		return 3
@@ -71,7 +74,7 @@ func LowestVersion(r *Record) int {
 // Decode reads and validates the stored record of a cluster.
 func Decode(cluster string, data []byte) (*Record, error) {
 	var r Record
-	if err := json.Unmarshal(data, &r); err != nil {
+	if err := r.UnmarshalJSON(data); err != nil {
 		return nil, err
 	}
 	if r.Cluster != cluster {
