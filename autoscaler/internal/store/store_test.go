@@ -64,7 +64,7 @@ func TestAnEarlierOwnerCannotSave(t *testing.T) {
 	}
 
 	// A write whose response was lost does not count as that of another owner.
-	first.setVersion(stored{recordPrefix, "east", first.version(recordPrefix, "east").version - 1})
+	first.object(recordPrefix, "east").version--
 	save(first, 7, nil)
 	load(second, 7)
 	if saved, err := second.Load(ctx, func(string) bool { return false }); err != nil || len(saved.Records) != 0 {

@@ -1,0 +1,161 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
+)
+
+// Load implements Store. Saved.Corrupt has the clusters with an unreadable object.
+func (s *BlobStore) Load(ctx context.Context, own func(cluster string) bool) (saved engine.Saved, err error) {
+	saved.Corrupt, saved.Own = map[string]error{}, own
+	if saved.RollUps, err = load(ctx, s, rollUpPrefix, own, saved.Corrupt, DecodeRollUp); err != nil {
+		return engine.Saved{}, err
+	}
+	if saved.Records, err = load(ctx, s, recordPrefix, own, saved.Corrupt, record.Decode); err != nil {
+		return engine.Saved{}, err
+	}
+	return saved, nil
+}
+
+func load[T any](ctx context.Context, s *BlobStore, prefix string, own func(string) bool, corrupt map[string]error,
+	decode func(cluster string, data []byte) (T, error)) (out []T, err error) {
+	last, err := s.last(ctx, prefix, own)
+	if err != nil {
+		return nil, err
+	}
+	clusters := slices.Sorted(maps.Keys(last))
+	records, errs := make([]T, len(clusters)), make([]error, len(clusters))
+	var takes errgroup.Group
+	takes.SetLimit(Concurrency)
+	for i, cluster := range clusters {
+		takes.Go(func() error {
+			records[i], errs[i] = takeOver(ctx, s, last[cluster], decode)
+			return nil
+		})
+	}
+	_ = takes.Wait()
+	for i, cluster := range clusters {
+		switch err := errs[i]; {
+		case err == nil:
+			out = append(out, records[i])
+		case !errors.Is(err, ErrLost): // ErrLost: another process owns the cluster
+			corrupt[cluster] = fmt.Errorf("state object %s cannot be read, restore or remove it: %w", last[cluster].key(), err)
+		}
+	}
+	return out, ctx.Err()
+}
+
+// last returns the latest versions with a prefix, by cluster.
+func (s *BlobStore) last(ctx context.Context, prefix string, own func(string) bool) (map[string]stored, error) {
+	last := map[string]stored{}
+	for key, err := range s.state.List(ctx, prefix, 0) {
+		if err != nil {
+			return nil, err
+		}
+		if o, is := parseStored(prefix, key); is && (own == nil || own(o.cluster)) && o.version >= last[o.cluster].version {
+			last[o.cluster] = o
+		}
+	}
+	return last, nil
+}
+
+// takeOver reads the latest version of an object, beginning with a listed one. It returns ErrLost if the object was removed.
+func takeOver[T any](ctx context.Context, s *BlobStore, at stored, decode func(cluster string, data []byte) (T, error)) (T, error) {
+	for {
+		value, err := takeVersion(ctx, s, at, decode)
+		if !errors.Is(err, ErrLost) {
+			return value, err
+		}
+		// The owner has saved a later version.
+		found, err := s.list(ctx, at)
+		if err != nil {
+			return value, err
+		}
+		if len(found.versions) == 0 {
+			return value, ErrLost
+		}
+		at.version = found.latest()
+	}
+}
+
+// takeVersion reads an object. If other processes may use the store, it also saves the object again, so that the process that
+// has saved it before can no longer save the cluster.
+func takeVersion[T any](ctx context.Context, s *BlobStore, at stored, decode func(cluster string, data []byte) (T, error)) (value T, err error) {
+	o := s.object(at.prefix, at.cluster)
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	found, err := s.read(ctx, at)
+	if err != nil {
+		return value, err
+	}
+	value, err = decode(at.cluster, found.text)
+	if err != nil {
+		return value, err
+	}
+	o.stored, o.base = at, found.base
+	o.large = found.base != nil || len(found.text) >= s.largeSize
+	if !s.state.Shared() && at.version == 0 {
+		return value, nil
+	}
+	if found.base == nil {
+		return value, s.commit(ctx, o, found.data, "")
+	}
+	return value, s.writeChanges(ctx, o, found.data)
+}
+
+// version is a version of an object that was read.
+type version struct {
+	// data is the object, and text is the complete record or roll-up. They are the same if base is nil.
+	data, text []byte
+	base       *base
+}
+
+// read returns ErrLost if the version has been replaced or removed.
+func (s *BlobStore) read(ctx context.Context, at stored) (version, error) {
+	data, exists, err := s.state.Read(ctx, at.key())
+	switch {
+	case err != nil:
+		return version{}, err
+	case !exists:
+		return version{}, ErrLost
+	case !changesStart.Match(data):
+		return version{data: data, text: data}, nil
+	}
+	c, err := decodeChanges(data)
+	if err != nil {
+		return version{}, err
+	}
+	baseText, err := s.readBase(ctx, at, c.Base)
+	if err != nil {
+		return version{}, err
+	}
+	text, err := c.apply(baseText)
+	if err != nil {
+		return version{}, err
+	}
+	return version{data: data, text: text, base: newBase(c.Base, baseText)}, nil
+}
+
+// readBase returns ErrLost if the base is missing because the version has been replaced.
+func (s *BlobStore) readBase(ctx context.Context, at stored, name string) ([]byte, error) {
+	text, exists, err := s.state.Read(ctx, at.folder()+name)
+	if err != nil || exists {
+		return text, err
+	}
+	found, err := s.list(ctx, at)
+	if err != nil {
+		return nil, err
+	}
+	if found.latest() > at.version {
+		return nil, ErrLost
+	}
+	return nil, fmt.Errorf("%w: %s", errNoBase, at.folder()+name)
+}
