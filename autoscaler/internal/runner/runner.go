@@ -99,7 +99,7 @@ func New(e *engine.Engine, s store.Store, p provider.Interface, replicas replica
 	if e != nil { // a caller may want only the metrics
 		env.engine.RequireLists()
 	}
-	r := &Runner{env: env, Inbox: newInbox(env), Store: s, Tracer: noop.Tracer{}, lanes: newLanes(),
+	r := &Runner{env: env, Inbox: newInbox(env), Store: store.ForEngine(s), Tracer: noop.Tracer{}, lanes: newLanes(),
 		writes: make(chan struct{}, store.Concurrency), listing: map[string]bool{}}
 	r.Metrics, r.Calls, r.Start = newMetrics(registry, env, r.Hub), newCalls(env, s.Queue(c), r.Restore), r.running.Go
 	r.shares = replica.NewExchange(env.Replicas, c, env.With)
@@ -169,6 +169,9 @@ func (r *Runner) Restore(ctx context.Context) error {
 		change = r.Replicas.Release(now, owned, e)
 		r.dropUnowned()
 	})
+	if s, is := r.Store.(store.Forgetter); is {
+		s.Forget(func(cluster string) bool { return !r.Replicas.Loaded(cluster) })
+	}
 	if change.Empty() {
 		return nil
 	}
