@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/internal/base/times"
 	"github.com/drover-sh/drover/kueue/internal/ledger"
 	"github.com/drover-sh/drover/kueue/internal/marks"
 	"github.com/drover-sh/drover/kueue/internal/room"
@@ -22,7 +23,7 @@ const inTransit = 5 * time.Minute
 
 // collectsFrom returns when the workload has waited long enough to collect. Its creation counts, which a back-off does not change.
 func (w *Workload) collectsFrom() time.Time {
-	return sooner(w.Queued, w.Reserved).Add(w.Config.CollectAfter.Duration)
+	return times.Earliest(w.Queued, w.Reserved).Add(w.Config.CollectAfter.Duration)
 }
 
 // mayCollect reports whether the workload has several pods, which Kueue admits together, and has waited long enough. A single pod

@@ -9,6 +9,7 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/base/times"
 	"github.com/drover-sh/drover/kueue/internal/courses"
 	"github.com/drover-sh/drover/kueue/internal/flavors"
 	"github.com/drover-sh/drover/kueue/internal/workloads"
@@ -49,7 +50,7 @@ func (f *fallback) yields(it *waiter) string {
 		return ""
 	}
 	if t := it.w.Reserved.Add(assembly); t.After(f.world.Now) {
-		f.next = sooner(f.next, t)
+		f.next = times.Earliest(f.next, t)
 	}
 	return family.yields(it, f.cluster, f.world)
 }
@@ -112,7 +113,7 @@ func (f *fallback) consider(it *waiter, a *assessment, class bool) *verdict {
 		v.but = "it is unknown whether flavor " + v.assigned + " has"
 		return v
 	case a.reason == ReasonNoOffering && f.world.Now.Before(f.offeringsKnownAt()):
-		v.but, f.next = "an offering for flavor "+v.assigned+" may be published in a moment", sooner(f.next, f.offeringsKnownAt())
+		v.but, f.next = "an offering for flavor "+v.assigned+" may be published in a moment", times.Earliest(f.next, f.offeringsKnownAt())
 		return v
 	}
 	if a.never && !v.course.Ignored() && !it.w.dispatched {
@@ -128,7 +129,7 @@ func (f *fallback) consider(it *waiter, a *assessment, class bool) *verdict {
 	case targets[0].deferred:
 		v.but = doubtedText
 	case next.After(f.world.Now):
-		v.but, f.next = "the workload has just moved", sooner(f.next, next)
+		v.but, f.next = "the workload has just moved", times.Earliest(f.next, next)
 	default:
 		v.to, v.but, f.leaving[it.w.UID] = targets[0], laterText, true
 		v.byRetry = !class && it.w.strictQueue == ""

@@ -9,6 +9,7 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/base/times"
 	"github.com/drover-sh/drover/kueue/internal/courses"
 	"github.com/drover-sh/drover/kueue/internal/ledger"
 	"github.com/drover-sh/drover/kueue/internal/room"
@@ -61,7 +62,7 @@ func (a *admitted) patient(offered func() bool, now time.Time) bool {
 		return false
 	}
 	if offered() {
-		a.offeredSince = sooner(a.offeredSince, now)
+		a.offeredSince = times.Earliest(a.offeredSince, now)
 	} else {
 		a.offeredSince = time.Time{}
 	}

@@ -113,10 +113,3 @@ func (p *Pass) runLocked(ctx context.Context) (ctrl.Result, error) {
 	}
 	return ctrl.Result{RequeueAfter: max(r.next.Sub(r.now), 10*time.Millisecond)}, nil
 }
-
-func sooner(a, b time.Time) time.Time {
-	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
-		return b
-	}
-	return a
-}

@@ -11,6 +11,7 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/base/times"
 	"github.com/drover-sh/drover/kueue/internal/checks"
 	"github.com/drover-sh/drover/kueue/internal/courses"
 	"github.com/drover-sh/drover/kueue/internal/flavors"
@@ -131,19 +132,19 @@ func (f *fallback) rest(it *item) Decision {
 	if len(targets) == 0 {
 		f.waitsWithoutQuota(it, &reachable)
 	}
-	f.next = sooner(f.next, now.Add(it.w.Config.CheckPeriod.Duration))
+	f.next = times.Earliest(f.next, now.Add(it.w.Config.CheckPeriod.Duration))
 	if it.dormant && len(targets) == 0 {
 		return Decision{Reason: ReasonCapacityShort, options: o.lines("", nil, gateText) + "\n" + dormantText}
 	}
 	if !paused && c.Move == nil { // Kueue is about to give it quota
-		f.next = sooner(f.next, c.Requeued.Add(courses.Transit))
+		f.next = times.Earliest(f.next, c.Requeued.Add(courses.Transit))
 		if len(targets) > 0 {
 			f.keep(targets[0], c.Queue)
 		}
 		return Decision{}
 	}
 	if c.InTransit(now) && !paused {
-		f.next = sooner(f.next, c.Moved.Add(courses.Transit))
+		f.next = times.Earliest(f.next, c.Moved.Add(courses.Transit))
 		if i := slices.IndexFunc(targets, func(o *option) bool { return o.Name() == c.Move.To }); i >= 0 {
 			f.keep(targets[i], c.Queue)
 			return Decision{}
@@ -190,7 +191,7 @@ func (f *fallback) redirect(it *item, c courses.Course, o *options, targets []*o
 		targets[0].hold(f.world, ledger.Waiting)
 		return Decision{Reason: ReasonCapacityShort, options: o.lines("", nil, doubtedText)}
 	case next.After(now) && wanted != "":
-		f.next = sooner(f.next, next)
+		f.next = times.Earliest(f.next, next)
 		return Decision{Reason: ReasonCapacityShort, options: o.lines("", nil, "the workload has just moved")}
 	}
 	d := Decision{State: kueue.CheckStateRetry, Reason: reasonMoving, course: &c}

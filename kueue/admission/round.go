@@ -8,6 +8,7 @@ import (
 
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
+	"github.com/drover-sh/drover/internal/base/times"
 	"github.com/drover-sh/drover/kueue/internal/booking"
 	"github.com/drover-sh/drover/kueue/internal/lag"
 )
@@ -31,7 +32,7 @@ type round struct {
 }
 
 func (r *round) report(errs ...error) { r.errs = append(r.errs, errs...) }
-func (r *round) againAt(t time.Time)  { r.next = sooner(r.next, t) }
+func (r *round) againAt(t time.Time)  { r.next = times.Earliest(r.next, t) }
 
 // read starts a pass.
 func (p *Pass) read(ctx context.Context) (*round, error) {

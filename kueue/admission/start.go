@@ -20,9 +20,6 @@ import (
 
 // This file finds the latest time at which a waiting workload starts.
 
-// startPatience is how long a shown start outlasts passes that do not confirm it.
-const startPatience = time.Minute
-
 // schedule has the future of the nodes for one pass. Each workload adds itself in its turn.
 type schedule struct {
 	*timeline.Timeline
@@ -136,7 +133,7 @@ func (it *waiter) foresee(a *assessment, world World) {
 	protected := a.outlook == launchFirst || a.reason == reasonCollecting || a.reason == reasonPodsTerminating
 	var patience time.Duration
 	if h.protected && protected {
-		patience = startPatience
+		patience = timeline.Patience
 	}
 	h.start.Follow(slot, unknown == "", now, patience)
 	h.protected = protected

@@ -236,7 +236,7 @@ func TestAnOlderWorkloadThatGetsQuotaLaterBreaksNoStart(t *testing.T) {
 		if restart {
 			s.reset()
 		}
-		s.after(2 * startPatience)
+		s.after(2 * timeline.Patience)
 		s.expectStart("shown", shown)
 	}
 	if !s.shown("older").After(shown) {
@@ -320,8 +320,8 @@ func TestBackfill(t *testing.T) {
 					t.Errorf("%s should start: %t; %s", name, want, s.workload(name).Status.AdmissionChecks[0].Message)
 				}
 			}
-			s.after(2 * startPatience)
-			s.after(2 * startPatience)
+			s.after(2 * timeline.Patience)
+			s.after(2 * timeline.Patience)
 			if got := s.shown("gang"); !got.Equal(shown) || got.IsZero() != (test.running == 0) {
 				t.Errorf("the gang was shown %s, and now %s", shown, got)
 			}

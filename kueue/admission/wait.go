@@ -8,6 +8,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/base/backoff"
+	"github.com/drover-sh/drover/internal/base/times"
 	"github.com/drover-sh/drover/kueue/internal/checks"
 	"github.com/drover-sh/drover/kueue/internal/describe"
 	"github.com/drover-sh/drover/kueue/internal/ledger"
@@ -101,14 +102,14 @@ func (it *waiter) suspend(world World, problem string) Decision {
 // next returns when the decision about a Pending workload may change without an event.
 func (it *waiter) next(world World) (next time.Time) {
 	w := &it.w
-	times := []time.Time{world.Now.Add(w.Config.CheckPeriod.Duration), w.Reserved.Add(w.Config.Timeout.Duration), world.hintsCompleteAt(),
+	moments := []time.Time{world.Now.Add(w.Config.CheckPeriod.Duration), w.Reserved.Add(w.Config.Timeout.Duration), world.hintsCompleteAt(),
 		w.collectsFrom(), it.history.start.By}
 	if it.launch.exists || it.history.reason == ReasonProvisioning {
-		times = append(times, it.launchEnds(), it.history.moved.Add(settleAfterFailure), it.history.moved.Add(settle))
+		moments = append(moments, it.launchEnds(), it.history.moved.Add(settleAfterFailure), it.history.moved.Add(settle))
 	}
-	for _, t := range times {
+	for _, t := range moments {
 		if t.After(world.Now) {
-			next = sooner(next, t)
+			next = times.Earliest(next, t)
 		}
 	}
 	return next

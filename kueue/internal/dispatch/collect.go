@@ -29,10 +29,12 @@ func (p *pass) collect(j *Job, options []*option) (best *collection, start strin
 	if len(all) == 0 {
 		return nil, timeline.Unknown("no known stock is large enough")
 	}
-	if best = p.soonest(all, h); best != nil {
+	best = p.soonest(all, h)
+	if best != nil {
 		h.turns.interrupt(p.now)
 		h.firm = !couldCarry(best.pools, p.waiting)
-		if start = h.start.Starts(); !h.firm {
+		start = h.start.Starts()
+		if !h.firm {
 			start = h.start.Unless("an earlier job may take its machines")
 		}
 	} else {
@@ -41,12 +43,12 @@ func (p *pass) collect(j *Job, options []*option) (best *collection, start strin
 			return nil, start
 		}
 	}
-	var lent time.Time
+	var lentUntil time.Time
 	if !j.strict {
-		lent = h.start.Free
+		lentUntil = h.start.Free
 	}
-	best.worker.collect(best.sets, best.pools, lent)
-	p.take(best.worker, best.reserve, lent)
+	best.worker.collect(best.sets, best.pools, lentUntil)
+	p.take(best.worker, best.reserve, lentUntil)
 	for _, from := range best.pools {
 		p.lenders[from.poolName] = best.worker
 	}
@@ -115,10 +117,10 @@ func (o *option) withRoom(pools []*pool) machines {
 	return out
 }
 
-// collect takes room for the pods on the nodes of the pools, and lends it until the time lent. A zero time lends nothing.
-func (w *worker) collect(sets []room.PodSet, pools []*pool, lent time.Time) {
+// collect takes room for the pods on the nodes of the pools. Jobs that end before lentUntil may use it meanwhile.
+func (w *worker) collect(sets []room.PodSet, pools []*pool, lentUntil time.Time) {
 	w.collects = true
-	w.hold(w.nodesIn(pools, sets), room.Holding{PodSets: sets}, lent)
+	w.hold(w.nodesIn(pools, sets), room.Holding{PodSets: sets}, lentUntil)
 }
 
 // wholeStock returns the stock of a pool if all its machines were free. An unknown stock cannot be collected.

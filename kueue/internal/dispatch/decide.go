@@ -210,7 +210,8 @@ func (p *pass) fails(j *Job) bool {
 		h.troubled = time.Time{}
 		return false
 	}
-	if h.troubled = cmp.Or(h.troubled, p.now); p.now.Sub(h.troubled) < patience {
+	h.troubled = cmp.Or(h.troubled, p.now)
+	if p.now.Sub(h.troubled) < patience {
 		return false
 	}
 	at := target{j.cluster, j.flavors}
@@ -327,7 +328,8 @@ func (p *pass) wait(s *step, options []*option) {
 	s.Start = timeline.Unknown("later jobs may overtake it until " + timeline.Format(created.Add(p.CollectAfter)))
 	if p.now.Sub(created) >= p.CollectAfter {
 		var c *collection
-		if c, s.Start = p.collect(s.Job, options); c != nil {
+		c, s.Start = p.collect(s.Job, options)
+		if c != nil {
 			s.Reason, s.Cluster, s.keep, s.reserve = ReasonCollecting, c.worker.name, c.keep(), c.reserve
 			return
 		}
@@ -349,9 +351,9 @@ func (p *pass) available(w *worker, from *pool, end time.Time) int32 {
 	return min(p.free[from.poolName]-p.taken.EndingBy(end).Taken(key, ""), from.limit-w.taken.EndingBy(end).Taken(key, ""))
 }
 
-// take holds machines of the stock and of the worker's limits. Later jobs may borrow them until the time lent, unless that is zero.
-func (p *pass) take(w *worker, taken machines, lent time.Time) {
-	h := ledger.Hold{Stock: taken.stock(), Until: lent}
+// take holds machines of the stock and of the worker's limits. Jobs that end before lentUntil may use them meanwhile.
+func (p *pass) take(w *worker, taken machines, lentUntil time.Time) {
+	h := ledger.Hold{Stock: taken.stock(), Until: lentUntil}
 	p.taken.Add(h)
 	w.taken.Add(h)
 }

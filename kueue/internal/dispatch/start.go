@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/internal/base/times"
 	"github.com/drover-sh/drover/kueue/internal/room"
 	"github.com/drover-sh/drover/kueue/internal/timeline"
 	"github.com/drover-sh/drover/kueue/internal/workloads"
@@ -17,23 +18,14 @@ import (
 const (
 	// returnTime is allowed for an empty node of another cluster to return to the stock.
 	returnTime = 2 * time.Minute
-	// startPatience is how long a shown start outlasts passes that do not confirm it.
-	startPatience = time.Minute
 )
 
 // end returns when the pods of a job that a worker admits at some time are gone at the latest.
 func (j *Job) end(admitted time.Time) (end time.Time) {
 	for _, wl := range j.Workloads {
-		end = later(end, workloads.End(wl, admitted.Add(timeline.Admission)))
+		end = times.Latest(end, workloads.End(wl, admitted.Add(timeline.Admission)))
 	}
 	return end
-}
-
-func later(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
 }
 
 // launchBound returns how long a launch in one of the pools takes at most.
@@ -63,7 +55,7 @@ func (p *pass) startOf(o *option) string {
 func (w *worker) occupy(held room.Placement, launched machines, until time.Time) {
 	for _, name := range room.NodesOf([]room.Placement{held}) {
 		last := w.lastState(name)
-		last.From = later(last.From, until)
+		last.From = times.Latest(last.From, until)
 		w.states[name] = []timeline.State{last}
 	}
 	for _, from := range w.pools {
@@ -148,7 +140,7 @@ func asGoodAsNew(n *fit.Node, from *pool, sets []room.PodSet) bool {
 func (p *pass) soonest(all []*collection, h *history) *collection {
 	var patience time.Duration
 	if h.firm {
-		patience = startPatience
+		patience = timeline.Patience
 	}
 	var best, current *collection
 	var first timeline.Slot
@@ -170,7 +162,7 @@ func (p *pass) soonest(all []*collection, h *history) *collection {
 	}
 	var other timeline.Estimate
 	other.Follow(first, best != nil, p.now, 0)
-	if current != nil && h.start.Made() && (best == nil || h.start.By.Sub(other.By) < startPatience) {
+	if current != nil && h.start.Made() && (best == nil || h.start.By.Sub(other.By) < timeline.Patience) {
 		return current
 	}
 	if h.start = other; best != nil {

@@ -237,11 +237,11 @@ func (w *worker) free(sets []room.PodSet, end time.Time) *room.Room {
 	return w.taken.EndingBy(end).For("", sets).Ready()
 }
 
-// hold takes room on the given nodes for as many pods as fit. Later jobs may borrow it until the time lent, unless that is zero.
-func (w *worker) hold(on *room.Room, h room.Holding, lent time.Time) room.Placement {
+// hold takes room on the given nodes for as many pods as fit. Jobs that end before lentUntil may use it meanwhile.
+func (w *worker) hold(on *room.Room, h room.Holding, lentUntil time.Time) room.Placement {
 	held := []room.Placement{room.Reserve(on, h)}
 	room.Return(held)
-	w.taken.Add(ledger.Hold{Room: held, Until: lent})
+	w.taken.Add(ledger.Hold{Room: held, Until: lentUntil})
 	return held[0]
 }
 

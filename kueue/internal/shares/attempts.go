@@ -9,6 +9,7 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/internal/base/backoff"
+	"github.com/drover-sh/drover/internal/base/times"
 )
 
 const (
@@ -53,7 +54,7 @@ func (a *Attempts) Divide(in Input) Result {
 			a.offers[wl.UID] = offer
 		}
 		if until := offers[wl.UID].until; until.After(now) {
-			next = sooner(next, until)
+			next = times.Earliest(next, until)
 		} else {
 			in.Workloads = append(in.Workloads, wl)
 		}
@@ -66,7 +67,7 @@ func (a *Attempts) Divide(in Input) Result {
 			offer.since = before
 		}
 		offers[wl.UID] = offer
-		next = sooner(next, offer.since.Add(offerTime))
+		next = times.Earliest(next, offer.since.Add(offerTime))
 	}
 	a.offers = offers
 
@@ -78,12 +79,12 @@ func (a *Attempts) Divide(in Input) Result {
 	var due []*kueue.Workload
 	for _, wl := range result.Requeue {
 		if until := a.requeues[wl.UID].until; until.After(now) {
-			next = sooner(next, until)
+			next = times.Earliest(next, until)
 		} else {
 			due = append(due, wl)
 		}
 	}
-	result.Requeue, result.Next = due, sooner(result.Next, next)
+	result.Requeue, result.Next = due, times.Earliest(result.Next, next)
 	return result
 }
 
@@ -93,12 +94,4 @@ func (a *Attempts) Requeued(wl *kueue.Workload, now time.Time) {
 		a.requeues = map[types.UID]attempt{}
 	}
 	a.requeues[wl.UID] = a.requeues[wl.UID].paused(now)
-}
-
-// sooner returns the earlier of two times. A zero time means never.
-func sooner(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
-		return b
-	}
-	return a
 }

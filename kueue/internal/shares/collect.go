@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/internal/base/times"
 	"github.com/drover-sh/drover/kueue/internal/flavors"
 )
 
@@ -31,20 +32,25 @@ func (d *division) letCollect(root *Holder, now time.Time) (next time.Time) {
 		if i < 0 {
 			continue
 		}
-		n, waitsIn := c.needs[i], collected
+		n, hasQuota := c.needs[i], true
 		switch from := c.collectsAt(); {
 		case d.kueueCanHelp(c, n):
-			waitsIn = awaited
+			hasQuota = false
 		case c.state == stuck:
 		case from.IsZero() || !d.fitsWrittenQuota(c, n):
 			continue
 		case from.After(now):
-			next, waitsIn = sooner(next, from), awaited
+			next = times.Earliest(next, from)
+			hasQuota = false
 		default:
 			d.grant(c, n)
 		}
 		for cell := range n.least {
-			waitsIn[cell] = true
+			if hasQuota {
+				collected[cell] = true
+			} else {
+				awaited[cell] = true
+			}
 		}
 	}
 	return next
@@ -71,7 +77,7 @@ func (d *division) letEntitledCollect(root *Holder, now time.Time) (next time.Ti
 			entitled = append(entitled, entitlement{c, c.needs[i]})
 			waits = waits || !c.usesMachines()
 		case c.state != running:
-			next = sooner(next, c.collectsAt())
+			next = times.Earliest(next, c.collectsAt())
 		}
 	}
 	for _, e := range entitled {

@@ -7,6 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
+	"github.com/drover-sh/drover/internal/base/times"
 	"github.com/drover-sh/drover/kueue/internal/flavors"
 	"github.com/drover-sh/drover/kueue/internal/podsets"
 )
@@ -50,7 +51,7 @@ func Divide(in Input) Result {
 	var out Result
 	for _, root := range d.roots {
 		if hasReclaim(root) {
-			out.Next = sooner(out.Next, d.letEntitledCollect(root, in.Now))
+			out.Next = times.Earliest(out.Next, d.letEntitledCollect(root, in.Now))
 		}
 	}
 	for _, c := range d.claims {
@@ -68,7 +69,7 @@ func Divide(in Input) Result {
 	}
 	for _, root := range d.roots {
 		if !hasReclaim(root) {
-			out.Next = sooner(out.Next, d.letCollect(root, in.Now))
+			out.Next = times.Earliest(out.Next, d.letCollect(root, in.Now))
 		}
 	}
 	out.Quotas, out.offered = d.lowered(), d.offered

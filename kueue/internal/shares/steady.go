@@ -5,6 +5,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/drover-sh/drover/internal/base/times"
 	"github.com/drover-sh/drover/kueue/internal/ledger"
 )
 
@@ -37,7 +38,7 @@ func (s Steady) Update(measured map[Cell]Supply, now time.Time) (supply Amounts,
 	supply = Amounts{}
 	for cell, m := range measured {
 		s[cell] = cmp.Or(s[cell], &level{Supply: m})
-		next = sooner(next, s[cell].follow(m, now))
+		next = times.Earliest(next, s[cell].follow(m, now))
 		supply[cell] = s[cell].Total
 	}
 	return supply, next

@@ -12,6 +12,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/internal/base/times"
 	"github.com/drover-sh/drover/internal/model/aliases"
 	"github.com/drover-sh/drover/kueue/internal/booking"
 	"github.com/drover-sh/drover/kueue/internal/checks"
@@ -48,7 +49,7 @@ func Measure(f Fleet, cells []Cell, flavors map[string]*kueue.ResourceFlavor, no
 		}
 		onNodes := freeOn(nodes, flavor, cell.Resource)
 		supply[cell] = Supply{min(onNodes+freeOn(launches, flavor, cell.Resource)+stock, most), onNodes}
-		until = sooner(until, fresh)
+		until = times.Earliest(until, fresh)
 	}
 	return supply, until
 }
@@ -81,7 +82,7 @@ func (f Fleet) stock(flavor *kueue.ResourceFlavor, name corev1.ResourceName, now
 			return 0, time.Time{}, false
 		}
 		known = known || listed
-		until = sooner(until, observed.Add(f.StaleAfter))
+		until = times.Earliest(until, observed.Add(f.StaleAfter))
 		each := min(max(f.New(ac.Name, aliases.Add(t.Labels), t.Taints, t.Room()).Free[name], 0), most)
 		if machines := machinesOf(&ac.Spec); machines > 0 {
 			amount = min(amount+min(each, most/machines)*machines, most)

@@ -33,6 +33,9 @@ type Estimate struct {
 // Made reports whether there is an estimate.
 func (e *Estimate) Made() bool { return !e.By.IsZero() }
 
+// Patience is how long a shown start usually outlasts passes that do not confirm it.
+const Patience = time.Minute
+
 // Follow takes the result of a pass. For a moment, a machine that is launched or returned may be in no list, or in two. So a later start
 // counts only when it has lasted for the patience, and an earlier one after settle. Backfill never relies on a later time than the shown one.
 func (e *Estimate) Follow(slot Slot, found bool, now time.Time, patience time.Duration) {

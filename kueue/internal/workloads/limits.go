@@ -14,6 +14,7 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/base/times"
 	"github.com/drover-sh/drover/kueue/internal/booking"
 	"github.com/drover-sh/drover/kueue/internal/marks"
 	"github.com/drover-sh/drover/kueue/internal/podsets"
@@ -126,28 +127,21 @@ func (e *Ends) States(c *booking.Cluster) map[string][]timeline.State {
 			continue
 		}
 		pods := onNode[n.Name]
-		var times []time.Time
+		var moments []time.Time
 		for _, pod := range pods {
 			if ends[pod].Before(timeline.Never) {
-				times = append(times, ends[pod])
+				moments = append(moments, ends[pod])
 			}
 		}
-		slices.SortFunc(times, time.Time.Compare)
-		times = slices.CompactFunc(times, time.Time.Equal)
+		slices.SortFunc(moments, time.Time.Compare)
+		moments = slices.CompactFunc(moments, time.Time.Equal)
 		own := []timeline.State{{Node: booking.NodeWith(c, n, pods)}}
-		for _, at := range times[max(len(times)-maxStates, 0):] {
+		for _, at := range moments[max(len(moments)-maxStates, 0):] {
 			pods = slices.DeleteFunc(pods, func(pod *corev1.Pod) bool { return !ends[pod].After(at) })
 			// A pod that is due but still there is expected to go at any moment.
-			own = append(own, timeline.State{From: later(at, e.now.Add(time.Second)), Node: booking.NodeWith(c, n, pods)})
+			own = append(own, timeline.State{From: times.Latest(at, e.now.Add(time.Second)), Node: booking.NodeWith(c, n, pods)})
 		}
 		states[n.Name] = own
 	}
 	return states
-}
-
-func later(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
 }

@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
+	"github.com/drover-sh/drover/internal/base/times"
 	"github.com/drover-sh/drover/kueue/internal/courses"
 	"github.com/drover-sh/drover/kueue/internal/lag"
 )
@@ -130,14 +131,14 @@ func (s *Store) RequeueExpired(ctx context.Context, dormant map[types.UID]bool, 
 		case err != nil:
 			continue // deactivated by others
 		case due.After(now):
-			next = sooner(next, due)
+			next = times.Earliest(next, due)
 			continue
 		case wl.DeletionTimestamp != nil, is(kueue.WorkloadQuotaReserved):
 			continue // the release of the quota triggers the next pass
 		case dormant[wl.UID]:
 			continue
 		case s.hasOldTemplates(ctx, wl, now):
-			next = sooner(next, now.Add(TemplatePoll))
+			next = times.Earliest(next, now.Add(TemplatePoll))
 			continue
 		default:
 			after.Spec.Active = ptr.To(true)
@@ -188,12 +189,4 @@ func (s *Store) EndCourses(ctx context.Context, workloads []*kueue.Workload, now
 		}
 	}
 	return errors.Join(errs...)
-}
-
-// sooner returns the earlier of two times. A zero time means never.
-func sooner(a, b time.Time) time.Time {
-	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
-		return b
-	}
-	return a
 }
