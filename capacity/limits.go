@@ -336,3 +336,11 @@ func equalShare(asked map[string]int, total int) int {
 	}
 	return math.MaxInt
 }
+
+// exceed records that n things were shortened for a limit, unless n is 0.
+func (s *Snapshot) exceed(field string, n int, what string, limit int) {
+	if n > 0 {
+		problem := fmt.Sprintf("%d %s: must take at most %d bytes together, and half of that in one namespace", n, what, limit)
+		s.Exceeded = append(s.Exceeded, &FieldError{field, problem})
+	}
+}

@@ -450,3 +450,19 @@ func TestADaemonSetIsExpectedUntilSomeNodesRunIt(t *testing.T) {
 		})
 	}
 }
+
+func TestDaemonSetsBeyondTheLimitAreOmittedAndReported(t *testing.T) {
+	const share = MaxDaemonsSize / minSize / namespaceShare
+	r := NewRollup(DemandTotal)
+	for i := range share + 3 {
+		err := r.UpsertDaemonSet(builders.DaemonSet("system", fmt.Sprint("d", i)).Obj())
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	s := r.Snapshot()
+	if len(s.Daemons) != share {
+		t.Errorf("%d DaemonSets, want %d", len(s.Daemons), share)
+	}
+	checkExceeded(t, s, "daemons: 3 DaemonSets are omitted")
+}

@@ -246,6 +246,8 @@ type Snapshot struct {
 	// Omitted counts, by namespace, the rows that exceeded the namespace's share of MaxNeedsSize. Rows with running pods are
 	// included first, then those with higher priority.
 	Omitted map[string]int
+	// Exceeded has the limits because of which DaemonSets are omitted, or needs say less about rules between pods.
+	Exceeded []*FieldError
 	// UntriedNodes is how many nodes were added since the scheduler last tried a pending pod. It is 0 unless a working scheduler would
 	// try each pending pod again for a new node.
 	UntriedNodes int32
@@ -552,8 +554,9 @@ func (r *Rollup) Version() uint64 {
 
 // Snapshot returns the rows with a count. It shares the profiles' slices and maps with the roll-up, which never changes them.
 func (r *Rollup) Snapshot() Snapshot {
-	daemons, daemonSets := r.daemons.rows(r.nodes)
+	daemons, daemonSets, omitted := r.daemons.rows(r.nodes)
 	s := Snapshot{UntriedNodes: r.attempts.untriedNodes(), UntriedUsableNodes: r.attempts.untriedUsableNodes(), Daemons: daemons}
+	s.exceed("daemons", omitted, "DaemonSets are omitted", MaxDaemonsSize)
 	var rows, sent []*row
 	for _, row := range r.rows {
 		if row.count > 0 {

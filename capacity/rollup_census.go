@@ -60,7 +60,7 @@ func takeCensus(x *podSets, v *views, s *Snapshot, rows []*row, daemonSets []*da
 		}
 		costs.addDaemon(ds.id.namespace, d)
 	}
-	used := costs.withinShares()
+	used, dropped := costs.withinShares()
 	for _, d := range c.daemons {
 		d.Sets = sortedUnique(slices.DeleteFunc(d.Sets, func(set string) bool { return !used.Has(set) }))
 	}
@@ -72,11 +72,14 @@ func takeCensus(x *podSets, v *views, s *Snapshot, rows []*row, daemonSets []*da
 			}
 		}
 	}
-	c.describe(needs, described, all)
+	s.exceed("needs.sets", dropped, "sets are sent without their members", maxMembersSize)
+	s.exceed("needs.elsewhere", c.describe(needs, described, all), "rows are sent without some of their counts", maxCensusSize-maxMembersSize)
+	s.Exceeded = append(s.Exceeded, x.fullNamespaces()...)
 }
 
-// describe completes the needs. all has the memberships of their rows, including those that are not sent.
-func (c *census) describe(needs []*Need, rows []*row, all [][]Membership) {
+// describe completes the needs, and returns how many of them lack counts. all has the memberships of their rows, including those that are
+// not sent.
+func (c *census) describe(needs []*Need, rows []*row, all [][]Membership) (shortened int) {
 	counts, barred := make([]entry, len(rows)), make([]entry, len(rows))
 	// Only a request can name a set without a selector. Such a name can be long, and the planner assumes the membership anyway.
 	assumed := func(m Membership) bool { return c.sets.byID[m.Set] == nil }
@@ -110,7 +113,11 @@ func (c *census) describe(needs []*Need, rows []*row, all [][]Membership) {
 		if !keep[len(needs)+i] {
 			n.Barred = nil
 		}
+		if !keep[i] && counts[i].size > 0 || !keep[len(needs)+i] && barred[i].size > 0 {
+			shortened++
+		}
 	}
+	return shortened
 }
 
 // censusSize estimates the bytes that the census adds to a need, for names of the usual length.

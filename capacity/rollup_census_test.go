@@ -153,6 +153,7 @@ func TestTheCountsOfOneNamespaceAreBounded(t *testing.T) {
 			}
 		}
 	}
+	checkExceeded(t, r.Snapshot(), "needs.elsewhere: ")
 	size, victim := 0, 0
 	for _, need := range r.Snapshot().Needs {
 		if size += censusSize(&need); len(need.Profile.Spread) > 0 {

@@ -163,7 +163,7 @@ func (d *daemons) changePending(affected bool) {
 }
 
 // rows returns what new nodes reserve for DaemonSets, sorted by name, within the share of each namespace. of has the DaemonSet of each row.
-func (d *daemons) rows(nodes map[string]*node) (out []Daemon, of []*daemonSet) {
+func (d *daemons) rows(nodes map[string]*node) (out []Daemon, of []*daemonSet, omitted int) {
 	pending := d.pending.bySet()
 	var rows []Daemon
 	var all []*daemonSet
@@ -181,5 +181,5 @@ func (d *daemons) rows(nodes map[string]*node) (out []Daemon, of []*daemonSet) {
 			out, of = append(out, rows[i]), append(of, all[i])
 		}
 	}
-	return out, of
+	return out, of, len(rows) - len(out)
 }

@@ -43,18 +43,21 @@ func (c setCosts) addDaemon(namespace string, d *Daemon) {
 
 func (c setCosts) of(set string) *entry { return entryOf(c, set, entry{}) }
 
-// withinShares returns the sets that are named and whose members are sent. A namespace loses its largest sets first.
-func (c setCosts) withinShares() sets.Set[string] {
+// withinShares returns the sets that are named and whose members are sent, and how many named ones are not. A namespace loses its
+// largest sets first.
+func (c setCosts) withinShares() (kept sets.Set[string], dropped int) {
 	names := slices.SortedFunc(maps.Keys(c), func(a, b string) int { return cmp.Or(cmp.Compare(c[a].size, c[b].size), cmp.Compare(a, b)) })
 	entries := make([]entry, len(names))
 	for i, set := range names {
 		entries[i] = entry{c[set].size, sortedUnique(c[set].namespaces)}
 	}
-	kept := sets.New[string]()
+	kept = sets.New[string]()
 	for i, keep := range withinShares(entries, maxMembersSize) {
 		if keep {
 			kept.Insert(names[i])
+		} else if len(entries[i].namespaces) > 0 {
+			dropped++
 		}
 	}
-	return kept
+	return kept, dropped
 }

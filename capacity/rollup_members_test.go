@@ -3,6 +3,7 @@ package capacity
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -75,6 +76,9 @@ func TestTheSetsOfAPodAndOfANamespaceAreBounded(t *testing.T) {
 		if got := len(r.sets.byID); got != c.want {
 			t.Errorf("%s: %d sets, want %d", name, got, c.want)
 		}
+		if c.want >= maxWideSets {
+			checkExceeded(t, r.Snapshot(), "selectors: the hard rules of namespace ")
+		}
 		for _, pod := range c.pods {
 			r.DeletePod(types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name})
 		}
@@ -101,6 +105,7 @@ func TestMembersOfASetAreChargedToTheNamespaceThatNamesIt(t *testing.T) {
 		}
 	}
 	s := r.Snapshot()
+	checkExceeded(t, s, "needs.sets: ")
 	members, counted := 0, 0
 	for _, d := range s.Daemons {
 		members += len(d.Sets)
@@ -118,5 +123,12 @@ func TestMembersOfASetAreChargedToTheNamespaceThatNamesIt(t *testing.T) {
 	}
 	if barred := needOf(t, r, ProfileOfPod(pods[1].Obj()).ID()).Barred[host]; !slices.Equal(barred, []string{"m-a"}) {
 		t.Errorf("barred from %v, want m-a: the planner does not know the sets that were left out", barred)
+	}
+}
+
+func checkExceeded(t *testing.T, s Snapshot, prefix string) {
+	t.Helper()
+	if !slices.ContainsFunc(s.Exceeded, func(e *FieldError) bool { return strings.HasPrefix(e.Error(), prefix) }) {
+		t.Errorf("exceeded are %v, want one that begins with %q", s.Exceeded, prefix)
 	}
 }

@@ -1,6 +1,8 @@
 package capacity
 
 import (
+	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -128,6 +130,18 @@ func (x *podSets) hold(namespace string, selectors []podset.Selector) (held []*p
 		held = append(held, s)
 	}
 	return held
+}
+
+// fullNamespaces returns an error for each namespace whose further sets hold leaves out, sorted.
+func (x *podSets) fullNamespaces() (full []*FieldError) {
+	for a, held := range x.held {
+		if len(held) >= a.limit() {
+			problem := fmt.Sprintf("the hard rules of namespace %s have %d selectors of one kind, which is the limit: further ones are ignored", a.namespace, len(held))
+			full = append(full, &FieldError{"selectors", problem})
+		}
+	}
+	slices.SortFunc(full, func(a, b *FieldError) int { return cmp.Compare(a.Problem, b.Problem) })
+	return full
 }
 
 func (x *podSets) release(namespace string, held []*podSet) {

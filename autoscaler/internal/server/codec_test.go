@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -31,6 +32,20 @@ func TestTheLargestReportIsDecoded(t *testing.T) {
 	var received fleetpb.MachineReport
 	if err := codec.Unmarshal(data, &received); err != nil || len(received.Machines) != message.MaxObservations {
 		t.Errorf("decoded %d observations: %v", len(received.Machines), err)
+	}
+}
+
+// A manager sends at most 256 observations in one report.
+func TestTheLargestReportOfAManagerIsAccepted(t *testing.T) {
+	node := &fleetpb.MachineObservation{Id: "m", State: "Ready", Labels: map[string]string{}, Allocatable: map[string]string{}}
+	for i := range message.MaxNodeLabels {
+		node.Labels[fmt.Sprintf("%0317d", i)] = strings.Repeat("v", 63)
+		node.Allocatable[fmt.Sprint("example.com/r", i%message.MaxNodeResources)] = "1"
+	}
+	report := &fleetpb.MachineReport{ClusterId: "east", Machines: slices.Repeat([]*fleetpb.MachineObservation{node}, 256)}
+	_, err := fleetpb.NewCapacityFeedClient(startSingle(t).conn).ReportMachines(t.Context(), report)
+	if err != nil {
+		t.Error(err)
 	}
 }
 

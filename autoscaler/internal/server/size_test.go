@@ -161,7 +161,11 @@ func TestAClusterOf250000PodsIsAcceptedAndOnePodSendsATwentieth(t *testing.T) {
 	s := startSingle(t)
 	sender := change.NewSender(s.conn)
 	send := func() (sent int64) {
-		m := wire.SnapshotToProto(rollup.Snapshot())
+		snapshot := rollup.Snapshot()
+		if len(snapshot.Omitted) > 0 || len(snapshot.Exceeded) > 0 {
+			t.Fatalf("the manager omits %v, and exceeds %v", snapshot.Omitted, snapshot.Exceeded)
+		}
+		m := wire.SnapshotToProto(snapshot)
 		m.ClusterId, m.Session, m.Sequence, m.Standing = "east", "s", uint64(pods), wire.SurveyToProto(rollup.SurveyAt(time.Now()))
 		_, _, err := sender.Send(t.Context(), m)
 		if err != nil {

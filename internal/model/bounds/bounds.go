@@ -58,19 +58,28 @@ func (s *Survey) count(entry *fleetpb.MachinePods, sign int) {
 	}
 }
 
-// Check returns an error with the field and the value if the survey exceeds a limit.
-func (s Survey) Check() error {
+// Exceeded returns the first limit that the survey exceeds; nil if there is none.
+func (s Survey) Exceeded() *capacity.FieldError {
 	switch {
 	case s.machines > MaxMachines:
 		return tooMany("standing", s.machines, MaxMachines)
 	case s.counts > MaxCounts:
 		return tooMany("standing.pods", s.counts, MaxCounts)
 	case s.idBytes > MaxIDBytes:
-		return fmt.Errorf("standing: ids of %d bytes: must be at most %d", s.idBytes, MaxIDBytes)
+		return &capacity.FieldError{Field: "standing", Problem: fmt.Sprintf("ids of %d bytes: must be at most %d", s.idBytes, MaxIDBytes)}
 	}
 	return nil
 }
 
-func tooMany(field string, n, limit int) error {
-	return fmt.Errorf("%s: %d entries: must be at most %d", field, n, limit)
+// Check is Exceeded as an error.
+func (s Survey) Check() error {
+	exceeded := s.Exceeded()
+	if exceeded != nil {
+		return exceeded
+	}
+	return nil
+}
+
+func tooMany(field string, n, limit int) *capacity.FieldError {
+	return &capacity.FieldError{Field: field, Problem: fmt.Sprintf("%d entries: must be at most %d", n, limit)}
 }

@@ -23,8 +23,8 @@ type Metrics struct {
 	CurrentAt prometheus.Gauge
 	LeftOut   prometheus.Gauge
 
-	// SurveyLeftOut is 1 while the survey exceeds a limit.
-	SurveyLeftOut prometheus.Gauge
+	// ExceededLimits counts the fields of the last roll-up that were shortened or left out.
+	ExceededLimits prometheus.Gauge
 
 	// LastSuccess is when the autoscaler last took a roll-up. Unlike CurrentAt, it also grows while the cache is stale.
 	LastSuccess prometheus.Gauge
@@ -68,7 +68,7 @@ func New(reg prometheus.Registerer) (*Metrics, error) {
 		CurrentAt: gauge("demand_timestamp_seconds",
 			"The time up to which the last roll-up that the autoscaler took has the cluster's changes."),
 		LeftOut:          gauge("left_out_objects", "Invalid objects, and namespaces beyond their share, in the last roll-up."),
-		SurveyLeftOut:    gauge("survey_left_out", "1 while roll-ups are sent without the survey, as it exceeds a limit."),
+		ExceededLimits:   gauge("exceeded_limits", "Fields of the last roll-up that were shortened or left out because of their size. The log names them."),
 		LastSuccess:      gauge("last_success_timestamp_seconds", "When the autoscaler last took a roll-up."),
 		Acknowledgements: counterVec("acknowledgements_total", "Writes of phase Acknowledged, by result.", "result"),
 		FeedConnected:    gauge("feed_connected", "1 while the autoscaler's feed is open and has delivered a state."),

@@ -217,9 +217,10 @@ func (d *Demand) SetQuotas(quotas []capacity.Quota) {
 	}
 }
 
-// snapshot returns the roll-up, the unacknowledged requests in it, and the objects that it omits. unplanned are the schedulers that do not
-// read the plans of UpcomingNodes.
-func (d *Demand) snapshot(now time.Time, unplanned []string) (msg *fleetpb.ClusterCapacityNeeds, included []*request, omitted []omission) {
+// snapshot returns the roll-up, the unacknowledged requests in it, the objects that it omits, and the other limits that it exceeds.
+// unplanned are the schedulers that do not read the plans of UpcomingNodes.
+func (d *Demand) snapshot(now time.Time, unplanned []string) (msg *fleetpb.ClusterCapacityNeeds, included []*request, omitted []omission,
+	exceeded []*capacity.FieldError) {
 	d.mu.Lock()
 	snapshot := d.rollup.Snapshot()
 	snapshot.Quotas = d.quotas
@@ -243,5 +244,5 @@ func (d *Demand) snapshot(now time.Time, unplanned []string) (msg *fleetpb.Clust
 	msg.ClusterUid = string(clusterUID)
 	msg.Nodes = states
 	msg.Nodes.Untried = snapshot.UntriedUsableNodes
-	return msg, included, omitted
+	return msg, included, omitted, snapshot.Exceeded
 }

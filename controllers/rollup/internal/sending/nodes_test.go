@@ -62,7 +62,7 @@ func TestTheDemandOfAPodWhileItsNodeIsSeenLate(t *testing.T) {
 			for _, step := range steps {
 				events[step.event]()
 				got := absent
-				if msg, _, _ := d.snapshot(time.Time{}, nil); len(msg.Needs) > 0 {
+				if msg, _, _, _ := d.snapshot(time.Time{}, nil); len(msg.Needs) > 0 {
 					got = fmt.Sprintf("%d pod, %d pending", msg.Needs[0].Count, msg.Needs[0].Pending)
 				}
 				if got != step.want {

@@ -30,7 +30,7 @@ func TestOmittedObjectsGetAnEvent(t *testing.T) {
 	recorder := events.NewFakeRecorder(1000)
 	o := &omissions{kind: objectLeftOut, recorder: recorder, clock: clock}
 	send := func() (*fleetpb.ClusterCapacityNeeds, []string) {
-		snapshot, _, left := d.snapshot(time.Time{}, nil)
+		snapshot, _, left, _ := d.snapshot(time.Time{}, nil)
 		o.announce(left)
 		return snapshot, takeEvents(recorder)
 	}
@@ -92,7 +92,7 @@ func TestANamespaceBeyondItsShareGetsAnEvent(t *testing.T) {
 	for i := range shapes {
 		d.see(builders.CapacityRequest("attacker", fmt.Sprint("cr-", i)).Requests("memory", fmt.Sprint(1+i)).Obj())
 	}
-	snapshot, included, left := d.snapshot(time.Time{}, nil)
+	snapshot, included, left, _ := d.snapshot(time.Time{}, nil)
 	if len(included) != len(snapshot.Needs) || len(included) == shapes {
 		t.Errorf("%d requests would be acknowledged, of %d that are sent", len(included), len(snapshot.Needs))
 	}

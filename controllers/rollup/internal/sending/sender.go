@@ -16,14 +16,13 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/uuid"
 
-	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/controllers/rollup/internal/connection"
 	"github.com/drover-sh/drover/controllers/rollup/internal/control"
 	"github.com/drover-sh/drover/controllers/rollup/internal/metrics"
-	"github.com/drover-sh/drover/internal/model/bounds"
 	"github.com/drover-sh/drover/internal/model/change"
 	"github.com/drover-sh/drover/tracing"
 )
@@ -49,8 +48,8 @@ type sender struct {
 	failingSince time.Time
 	// pending is the number of pending pods at the last send.
 	pending int32
-	// surveyLeftOut: the survey of the last roll-up was too large.
-	surveyLeftOut bool
+	// exceeded are the fields that exceeded their limit in the last roll-up.
+	exceeded sets.Set[string]
 }
 
 const (
@@ -136,11 +135,11 @@ func (s *sender) awaitBurst(ctx context.Context, pause time.Duration) {
 
 func (s *sender) send(ctx context.Context) error {
 	current := s.currentAt()
-	msg, included, omitted := s.demand.snapshot(s.env.Clock.Now(), s.env.Config.Nominations.SchedulerNames)
+	msg, included, omitted, exceeded := s.demand.snapshot(s.env.Clock.Now(), s.env.Config.Nominations.SchedulerNames)
 	if s.env.Clock.Since(current) > staleAfter {
 		msg.Nodes.Absent, msg.Nodes.NotReady = nil, nil
 	}
-	s.limitSurvey(msg)
+	s.showExceeded(append(exceeded, limitSurvey(msg)...))
 	s.omissions.announce(omitted)
 	s.weights.announce(s.demand.ignoredWeights())
 	s.env.Metrics.LeftOut.Set(float64(len(omitted)))
@@ -169,22 +168,6 @@ func (s *sender) send(ctx context.Context) error {
 		s.acks.Add(r)
 	}
 	return nil
-}
-
-// limitSurvey leaves out a survey for which the autoscaler would refuse the roll-up. It never sends a part, as a machine that is missing
-// from a survey counts as lost.
-func (s *sender) limitSurvey(msg *fleetpb.ClusterCapacityNeeds) {
-	err := bounds.SurveyOf(msg.GetStanding()).Check()
-	if err != nil && !s.surveyLeftOut {
-		s.outage.Log.Error(err, "The survey is too large; roll-ups do not say on which nodes the pods run")
-	}
-	s.surveyLeftOut = err != nil
-	if !s.surveyLeftOut {
-		s.env.Metrics.SurveyLeftOut.Set(0)
-		return
-	}
-	s.env.Metrics.SurveyLeftOut.Set(1)
-	msg.Standing = nil
 }
 
 // trace starts the span of a roll-up if it has traced requests that were not sent before. The caller calls the returned function with the

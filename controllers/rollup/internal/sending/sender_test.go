@@ -306,7 +306,7 @@ func TestSnapshotHasTheUnacknowledgedRequests(t *testing.T) {
 	for _, cr := range []*fleetv1alpha1.CapacityRequest{pending, done, orphan} {
 		d.see(cr)
 	}
-	snapshot, included, _ := d.snapshot(time.Time{}, nil)
+	snapshot, included, _, _ := d.snapshot(time.Time{}, nil)
 	if len(snapshot.Needs) != 1 || snapshot.Needs[0].Count != 2 {
 		t.Errorf("needs are %v, want one row of two", snapshot.Needs)
 	}
@@ -317,7 +317,7 @@ func TestSnapshotHasTheUnacknowledgedRequests(t *testing.T) {
 	acknowledged.Status.Phase = fleetv1alpha1.CapacityRequestAcknowledged
 	d.see(acknowledged)
 	d.lose(orphan)
-	if _, included, _ := d.snapshot(time.Time{}, nil); len(included) != 0 || len(d.unacknowledged) != 0 {
+	if _, included, _, _ := d.snapshot(time.Time{}, nil); len(included) != 0 || len(d.unacknowledged) != 0 {
 		t.Errorf("to acknowledge are %v, want none", included)
 	}
 }

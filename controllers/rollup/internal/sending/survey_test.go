@@ -43,7 +43,7 @@ func TestTheSurveyIsSentUnaskedWhileAPodHasAHardRule(t *testing.T) {
 		default:
 			t.Errorf("no roll-up follows %s", step.event)
 		}
-		if msg, _, _ := d.snapshot(time.Time{}, nil); len(msg.Standing) != step.machines {
+		if msg, _, _, _ := d.snapshot(time.Time{}, nil); len(msg.Standing) != step.machines {
 			t.Errorf("after %s the survey has %d machines, want %d", step.event, len(msg.Standing), step.machines)
 		}
 	}
@@ -60,8 +60,8 @@ func TestASurveyBeyondItsLimitIsLeftOutAndReported(t *testing.T) {
 	const limit = bounds.MaxMachines
 	for _, step := range []struct{ machines, sent, gauge, lines int }{{limit, limit, 0, 0}, {limit + 1, 0, 1, 1}, {limit + 2, 0, 1, 1}, {1, 1, 0, 1}} {
 		msg := &fleetpb.ClusterCapacityNeeds{Needs: []*fleetpb.CapacityNeed{{}}, Standing: make([]*fleetpb.MachinePods, step.machines)}
-		s.limitSurvey(msg)
-		gauge := int(testutil.ToFloat64(m.SurveyLeftOut))
+		s.showExceeded(limitSurvey(msg))
+		gauge := int(testutil.ToFloat64(m.ExceededLimits))
 		if len(msg.Needs) != 1 || len(msg.Standing) != step.sent || gauge != step.gauge || len(logged) != step.lines {
 			t.Fatalf("%+v: %d rows, %d machines, gauge %d, log %q", step, len(msg.Needs), len(msg.Standing), gauge, logged)
 		}
