@@ -207,6 +207,22 @@ bench-peers: control-plane binaries $(BIN)/machines/karpenter ## Compare with Ka
 bench-gangs: control-plane binaries ## Compare Drover's MultiKueue dispatcher with Kueue's own, for 200 gangs; takes 40 minutes
 	$(GO) test -run '^$$' -bench 'Gangs$$' -benchtime 1x -timeout 60m ./bench
 
+# The program that bench-scale measures. It is built in the work tree, and with the same source in the tree of the last release.
+SUBJECT := bench/scale/internal/subject
+
+.PHONY: bench-scale
+bench-scale: $(BIN)/scale/release ## Large clusters and fleets, beside the last release; at most 15 minutes, or less with PART, NODES and CLUSTERS
+	$(BUILD) -o $(BIN)/scale/today ./$(SUBJECT)
+	$(BUILD) -o $(BIN)/scale/driver ./bench/scale
+	@$(BIN)/scale/driver -release $< -today $(BIN)/scale/today $(addprefix -parts=,$(PART)) $(addprefix -nodes=,$(NODES)) \
+		$(addprefix -clusters=,$(CLUSTERS)) $(addprefix -period=,$(PERIOD)) $(addprefix -limit=,$(LIMIT))
+
+$(BIN)/scale/release: hack/released $(wildcard $(SUBJECT)/*.go $(SUBJECT)/*/*.go)
+	@echo "building the autoscaler of the last release"
+	@tree=$$(mktemp -d) && trap 'rm -rf "$$tree"' EXIT && git archive -o "$$tree/tar" $$(cat hack/released) && tar -xf "$$tree/tar" -C "$$tree" && \
+		rm -rf "$$tree/$(SUBJECT)" && mkdir -p "$$tree/$(SUBJECT)" && cp -R $(SUBJECT)/. "$$tree/$(SUBJECT)" && \
+		cd "$$tree" && $(BUILD) -o $@ ./$(SUBJECT)
+
 .PHONY: bench-plans
 bench-plans: $(BIN)/machines/plans ## Compare the nodes that Drover and Karpenter launch for the same pods; takes a minute
 	DROVER_BENCH_KARPENTER_PLANS=$< $(GO) test -run '^$$' -bench Plans -benchtime 1x ./bench/comparison

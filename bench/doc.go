@@ -28,6 +28,8 @@
 //
 // BenchmarkSimulator measures the price of a pod and the engine's CPU time in a cluster with ten times the services. It needs no cluster.
 //
+// The command in bench/scale measures large clusters and fleets, beside the last release: `make bench-scale`.
+//
 // BenchmarkGangs compares Drover's MultiKueue dispatcher with Kueue's own: `make bench-gangs`.
 //
 // BenchmarkPeers compares Drover with Karpenter and takes hours: `make bench-peers`. docs/reference/benchmarks.md explains the results.

@@ -1,0 +1,109 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"slices"
+	"time"
+
+	"github.com/drover-sh/drover/bench/scale/internal/load"
+)
+
+// releaseClusters is the most that the release gets.
+const releaseClusters = 8
+
+// fleet measures many large clusters on one autoscaler. Of ten changes of a cluster, one is a pod that needs a launch, and the next one
+// binds it. The others are pods that start on nodes with room.
+func (b *bench) fleet(ctx context.Context) (*table, error) {
+	starts := slices.Repeat([]load.Change{load.PodStarts}, cycle-2)
+	cycles := int(timeLeft(ctx)/b.period)/cycle + 1
+	changes := slices.Concat([]load.Change{load.PodStarts}, starts,
+		slices.Repeat(slices.Concat([]load.Change{load.PodWaits, load.PodGetsNode}, starts), cycles))
+	l := fleetLoad{script: load.Running(load.OfNodes(b.nodes)).Script(changes...), perConnection: 1, subscribes: true, joining: 3}
+	t := newTable(fmt.Sprintf("Clusters of %d nodes and %d pods, each with a change every %s:", len(l.script.Machines), l.script.Pods, b.period),
+		"version", "clusters that change, of all", "to launch: p50, p99", "launches", "to acknowledgement: p50, p99", "cores: autoscaler, benchmark",
+		"peak resident memory", "backlog", "recovery after kill -9")
+
+	l.clusters = min(b.clusters, releaseClusters)
+	limited, cancel := context.WithTimeout(ctx, max(timeLeft(ctx)/4, 13*b.period))
+	defer cancel()
+	if err := b.measureFleet(limited, b.release, l, t); err != nil {
+		log.Printf("the release's fleet has ended early: %v", err)
+	}
+	l.clusters = b.clusters
+	return t, b.measureFleet(ctx, b.today, l, t)
+}
+
+// measureFleet adds a row for each round. After a backlog, it bisects the number of clusters that change, while there is time.
+func (b *bench) measureFleet(ctx context.Context, version side, l fleetLoad, t *table) error {
+	budget := timeLeft(ctx)
+	f, err := b.startFleet(ctx, version, l, budget*2/5)
+	if err != nil {
+		return err
+	}
+	defer f.stop()
+	// A round includes the pause before it, and the wait for its last launches. A quarter of the time is for the recovery.
+	needed := (measuredPeriods+3)*b.period + budget/4
+	search := bisection{tooMany: len(f.managers) + 1}
+	for n := len(f.managers); n > 0; n = search.next() {
+		f.activate(0)
+		f.awaitCalm(2*b.period, 1)
+		r, err := f.measure(n, measuredPeriods)
+		if err != nil {
+			return err
+		}
+		row := []string{version.name, fmt.Sprint(n, " of ", l.clusters), percentiles(r.launches), fmt.Sprint(len(r.launches)),
+			percentiles(r.acknowledgements), r.cores(), mebibytes(f.peakMemory()), r.backlog(b.period), ""}
+		log.Println(row)
+		t.add(row...)
+		search.record(n, !r.hasBacklog(b.period), row)
+		if timeLeft(ctx) < needed {
+			break
+		}
+	}
+	search.bestRow[len(search.bestRow)-1], err = f.describeRecovery(search.best, timeLeft(ctx)-time.Second)
+	return err
+}
+
+func (f *runningFleet) describeRecovery(n int, limit time.Duration) (string, error) {
+	took, recovered, recoverErr := f.recover(n, limit)
+	surplus, err := f.surplusLaunches()
+	if err := errors.Join(recoverErr, err); err != nil {
+		return "failed", err
+	}
+	text := duration(took)
+	if !recovered {
+		text = "over " + text
+	}
+	return fmt.Sprintf("%s, at %s; %d surplus launches", text, mebibytes(f.peakMemory()), surplus), nil
+}
+
+// bisection searches for the most clusters without a backlog.
+type bisection struct {
+	// enough is the most that had no backlog, and tooMany the fewest that had one.
+	enough, tooMany int
+	// best is enough, or tooMany if all had a backlog. bestRow has its results.
+	best    int
+	bestRow []string
+}
+
+func (s *bisection) record(n int, keptUp bool, row []string) {
+	if keptUp {
+		s.enough = n
+	} else {
+		s.tooMany = n
+	}
+	if keptUp || s.enough == 0 {
+		s.best, s.bestRow = n, row
+	}
+}
+
+// next returns the number to try; 0 if the result is known within a tenth.
+func (s *bisection) next() int {
+	if s.tooMany-s.enough <= max(1, s.tooMany/10) {
+		return 0
+	}
+	return (s.enough + s.tooMany) / 2
+}

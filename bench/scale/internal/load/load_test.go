@@ -1,0 +1,106 @@
+package load
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler"
+	"github.com/drover-sh/drover/bench/scale/internal/subject/files"
+	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/model/change"
+)
+
+func overTheWire[M proto.Message](t *testing.T, sent, received M) M {
+	t.Helper()
+	if err := proto.Unmarshal(encode(sent), received); err != nil {
+		t.Fatal(err)
+	}
+	return received
+}
+
+// The receiver gets the first roll-up complete and the others as changes, as from a manager.
+func TestAReplayArrivesAsTheRollUpsOfTheCluster(t *testing.T) {
+	changes := []Change{PodStarts, PodStarts, PodWaits, PodGetsNode, None, PodStarts}
+	original, script := Running(OfNodes(100)), Running(OfNodes(100)).Script(changes...)
+	replay := script.Replay("east")
+	replay.AddNode("a-new", true)
+	var encoder change.Encoder
+	first := replay.RollUp()
+	encoder.Encode(first)
+	received, err := change.Received{}.Replace(overTheWire(t, first, &fleetpb.ClusterCapacityNeeds{}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, c := range changes {
+		original.apply(c)
+		want := original.rollUp()
+		want.ClusterId, want.ClusterUid, want.Session, want.Sequence = "east", "east", "east", uint64(i+2)
+		for at, entry := range want.Standing {
+			entry.Machine = files.MachineID("east", entry.Machine)
+			if at == len(script.Machines) {
+				entry.Machine = "a-new"
+			}
+		}
+		slices.SortFunc(want.Standing, func(a, b *fleetpb.MachinePods) int { return cmp.Compare(a.Machine, b.Machine) })
+
+		replay.Advance()
+		encoder.Answered(&fleetpb.Acknowledgement{Acknowledged: true, AcceptsChanges: true})
+		received, err = received.Apply(overTheWire(t, encoder.Encode(replay.RollUp()), &fleetpb.RollUpChange{}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !proto.Equal(received.Message, want) {
+			t.Fatalf("the roll-up after change %d differs from the cluster's", i)
+		}
+	}
+}
+
+func TestAPodWaitsForItsNode(t *testing.T) {
+	replay := Running(OfNodes(10)).Script(PodWaits, PodGetsNode).Replay("east")
+	got := []Change{replay.Advance(), replay.Advance()}
+	replay.AddNode("other", false)
+	got = append(got, replay.Advance())
+	replay.AddNode("new", true)
+	got = append(got, replay.Advance(), replay.Advance())
+	if want := []Change{PodWaits, None, None, PodGetsNode, None}; !slices.Equal(got, want) {
+		t.Errorf("got the changes %v, want %v", got, want)
+	}
+}
+
+func TestOnlyAPodThatWaitsNeedsALaunch(t *testing.T) {
+	script := Running(OfNodes(100)).Script(PodStarts, PodWaits)
+	offerings, err := files.Offerings(Offerings())
+	if err != nil {
+		t.Fatal(err)
+	}
+	record := &autoscaler.Record{}
+	if err := json.Unmarshal(script.Record("east"), record); err != nil {
+		t.Fatal(err)
+	}
+	now := time.Now()
+	engine := autoscaler.NewEngine(autoscaler.PolicyFrom(configv1alpha1.PolicyConfig{}), plan.Fleet, autoscaler.RandomID)
+	engine.SetOfferings(now, offerings)
+	engine.Restore(now, autoscaler.Saved{Records: []*autoscaler.Record{record}})
+	replay := script.Replay("east")
+	for i, want := range []int{0, 0, 1} {
+		rollUp, err := autoscaler.RollUpFromProto(overTheWire(t, replay.RollUp(), &fleetpb.ClusterCapacityNeeds{}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		engine.RollUp(now, rollUp)
+		now = now.Add(time.Second)
+		engine.Pass(now)
+		machines := engine.Feed(now, "east").Machines
+		if len(machines) != want || want > 0 && machines[0].Plan[script.LargeNeed] != 1 {
+			t.Fatalf("roll-up %d has caused the machines %v, want %d for the large pod", i, machines, want)
+		}
+		replay.Advance()
+	}
+}

@@ -1,0 +1,82 @@
+// Command subject is the program that the benchmark measures. The Makefile builds it twice: in the work tree, and in the tree of the last
+// release. So it uses only that release's public API.
+//
+//	subject serve FILE   runs the autoscaler for a files.Server, until it is killed
+//	subject plan FILE    runs a files.Scenario, and prints files.Plans
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	_ "net/http/pprof" // /debug/pprof
+	"os"
+	"runtime"
+
+	"golang.org/x/sync/errgroup"
+	"k8s.io/klog/v2"
+
+	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler"
+	"github.com/drover-sh/drover/bench/scale/internal/subject/files"
+)
+
+func main() {
+	if err := run(os.Args[1:]); err != nil {
+		fmt.Fprintln(os.Stderr, "subject:", err)
+		os.Exit(1)
+	}
+}
+
+func run(args []string) error {
+	commands := map[string]func(path string) error{"serve": serve, "plan": printPlans}
+	if len(args) != 2 || commands[args[0]] == nil {
+		return errors.New("usage: subject serve|plan FILE")
+	}
+	return commands[args[0]](args[1])
+}
+
+func serve(path string) error {
+	var in files.Server
+	if err := files.Read(path, &in); err != nil {
+		return err
+	}
+	cloud, err := openCloud(&in)
+	if err != nil {
+		return err
+	}
+	config := &configv1alpha1.AutoscalerConfiguration{ListenAddress: in.Address, HealthProbeBindAddress: "0", MetricsBindAddress: "0",
+		State: "file://" + in.State, Policy: in.Policy}
+	config.TLS.Insecure = true
+	config.Default()
+	http.HandleFunc("/heap", serveHeap)
+	debug := &http.Server{Addr: in.DebugAddress}
+	group, ctx := errgroup.WithContext(context.Background())
+	context.AfterFunc(ctx, func() { _ = debug.Close() })
+	group.Go(debug.ListenAndServe)
+	group.Go(func() error { return autoscaler.Serve(ctx, config, path, cloud, nil, klog.Background()) })
+	return group.Wait()
+}
+
+// serveHeap answers with the bytes of the live heap.
+func serveHeap(w http.ResponseWriter, _ *http.Request) {
+	runtime.GC()
+	runtime.GC() // the first one leaves the content of pools
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	fmt.Fprintln(w, stats.HeapAlloc)
+}
+
+func printPlans(path string) error {
+	var scenario files.Scenario
+	if err := files.Read(path, &scenario); err != nil {
+		return err
+	}
+	plans, err := play(&scenario)
+	if err != nil {
+		return err
+	}
+	return json.NewEncoder(os.Stdout).Encode(plans)
+}

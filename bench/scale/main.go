@@ -1,0 +1,116 @@
+// Command scale measures what large clusters, and many of them, cost the autoscaler: in the work tree, and in the last release. It prints
+// Markdown tables. `make bench-scale` builds and runs it, and docs/reference/benchmarks.md explains the results. It needs Linux, talks only
+// to the loopback interface, and ends by itself.
+//
+// Start reading at parts. server.go runs an autoscaler, and manager.go plays one cluster for it.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"log"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// bench has the settings of a run.
+type bench struct {
+	release, today  side
+	nodes, clusters int
+	// period is the time between two roll-ups of a cluster.
+	period time.Duration
+}
+
+// side is one version of the program in internal/subject.
+type side struct{ name, program string }
+
+func (b *bench) sides() []side { return []side{b.release, b.today} }
+
+// part is a measurement. It returns its table also with an error, which says that the work tree has failed a requirement or could not be measured.
+type part struct {
+	name string
+	run  func(*bench, context.Context) (*table, error)
+}
+
+// parts are in the order in which they run. The fleet gets the time that the others leave.
+var parts = []part{
+	{"change", (*bench).change},
+	{"size", (*bench).size},
+	{"large", (*bench).large},
+	{"small", (*bench).small},
+	{"fleet", (*bench).fleet},
+}
+
+func main() {
+	b := &bench{release: side{name: "release"}, today: side{name: "today"}}
+	flag.StringVar(&b.release.program, "release", "", "internal/subject, built in the tree of the last release")
+	flag.StringVar(&b.today.program, "today", "", "internal/subject, built in the work tree")
+	flag.IntVar(&b.nodes, "nodes", 5000, "nodes of a cluster")
+	flag.IntVar(&b.clusters, "clusters", 200, "clusters of the fleet")
+	flag.DurationVar(&b.period, "period", 10*time.Second, "time between two roll-ups of a cluster")
+	names := flag.String("parts", "", "comma-separated list of change, size, large, small and fleet; empty: all")
+	limit := flag.Duration("limit", 14*time.Minute+30*time.Second, "time limit of the whole run")
+	flag.Parse()
+	log.SetFlags(log.Ltime)
+	if err := b.run(*names, *limit); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func (b *bench) run(names string, limit time.Duration) error {
+	selected, err := selectParts(names)
+	if err := errors.Join(err, b.validate()); err != nil {
+		return err
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	var errs []error
+	for _, p := range selected {
+		if ctx.Err() != nil {
+			return errors.Join(append(errs, fmt.Errorf("before part %s: %w", p.name, ctx.Err()))...)
+		}
+		log.Println("part", p.name)
+		result, err := p.run(b, ctx)
+		fmt.Println(result)
+		if err != nil {
+			errs = append(errs, fmt.Errorf("part %s: %w", p.name, err))
+		}
+	}
+	log.Println("done")
+	return errors.Join(errs...)
+}
+
+func (b *bench) validate() error {
+	switch {
+	case b.release.program == "" || b.today.program == "":
+		return errors.New("-release and -today are required: use make bench-scale")
+	case b.nodes < 10:
+		return fmt.Errorf("-nodes: %d: must be at least 10", b.nodes)
+	case b.clusters < 1:
+		return fmt.Errorf("-clusters: %d: must be positive", b.clusters)
+	case b.period < time.Second:
+		return fmt.Errorf("-period: %s: must be at least 1s", b.period)
+	}
+	return nil
+}
+
+func selectParts(names string) ([]part, error) {
+	if names == "" {
+		return parts, nil
+	}
+	wanted := strings.Split(names, ",")
+	for _, name := range wanted {
+		if !slices.ContainsFunc(parts, func(p part) bool { return p.name == name }) {
+			return nil, fmt.Errorf("-parts: %q: must be change, size, large, small or fleet", name)
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(parts), func(p part) bool { return !slices.Contains(wanted, p.name) }), nil
+}
