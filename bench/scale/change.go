@@ -30,7 +30,7 @@ type changeCost struct {
 
 // change measures one cluster that sends a roll-up in each period. Each case has an autoscaler of its own, and all run at the same time.
 func (b *bench) change(ctx context.Context) (*table, error) {
-	const periods = leadIn + measuredPeriods
+	const periods = leadIn + measuredPeriods + 2 // the changes may begin a period early
 	cluster := load.Running(load.OfNodes(b.nodes))
 	cases := []struct {
 		name   string

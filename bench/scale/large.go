@@ -25,7 +25,8 @@ const (
 
 // eagerPolicy lets a consolidation begin within largeLimit. With the default price of evictions, a saving pays only hours after the start
 // of the autoscaler.
-var eagerPolicy = configv1alpha1.PolicyConfig{EvictionPrice: new(0.0), ConsolidationDelay: &metav1.Duration{Duration: 5 * time.Second}}
+var eagerPolicy = configv1alpha1.PolicyConfig{EvictionPrice: new(0.0), ConsolidationDelay: &metav1.Duration{Duration: 5 * time.Second},
+	SettleTime: &metav1.Duration{Duration: 15 * time.Second}}
 
 // outcome is what a large cluster has got. The times count from its first roll-up, except launch, which counts from the pending pod.
 type outcome struct {

@@ -28,7 +28,11 @@ type bench struct {
 }
 
 // side is one version of the program in internal/subject.
-type side struct{ name, program string }
+type side struct {
+	name, program string
+	// planLimit is the CPU time after which a measurement of plans is given up. The release would search for minutes.
+	planLimit time.Duration
+}
 
 func (b *bench) sides() []side { return []side{b.release, b.today} }
 
@@ -48,7 +52,7 @@ var parts = []part{
 }
 
 func main() {
-	b := &bench{release: side{name: "release"}, today: side{name: "today"}}
+	b := &bench{release: side{name: "release", planLimit: 30 * time.Second}, today: side{name: "today", planLimit: 90 * time.Second}}
 	flag.StringVar(&b.release.program, "release", "", "internal/subject, built in the tree of the last release")
 	flag.StringVar(&b.today.program, "today", "", "internal/subject, built in the work tree")
 	flag.IntVar(&b.nodes, "nodes", 5000, "nodes of a cluster")

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -15,35 +17,31 @@ import (
 	"github.com/drover-sh/drover/bench/scale/internal/subject/files"
 )
 
-const (
-	// planLimit is the CPU time after which a measurement of plans is given up.
-	planLimit = 30 * time.Second
-	// searchTime is the virtual time that a search for savings has. The periodic plan comes after it.
-	searchTime = 9 * time.Minute
-)
+// searchPause is longer than the time between two steps of a search for savings, and shorter than that between two periodic plans.
+const searchPause = 2 * time.Minute
 
-// sizeCases are in the order of scenarios.
-var sizeCases = []string{"first plan", "growth by 20%", "search for savings"}
+// sizeCase is a scenario with a name.
+type sizeCase struct {
+	name     string
+	scenario files.Scenario
+}
 
 // size measures the engine's passes in virtual time, for a cluster and for a tenth of it. The two versions run at the same time.
 func (b *bench) size(ctx context.Context) (*table, error) {
 	small, large := b.nodes/10, b.nodes
 	t := newTable("CPU time of the engine and the planner:", "case", "version", fmt.Sprint(small, " nodes"), fmt.Sprint(large, " nodes"), "ratio",
 		"passes", "longest pass", "launches")
-	smallOnes, err := scenarios(load.OfNodes(small))
-	if err != nil {
+	smallCases, smallErr := sizeCases(load.OfNodes(small))
+	largeCases, largeErr := sizeCases(load.OfNodes(large))
+	if err := errors.Join(smallErr, largeErr); err != nil {
 		return t, err
 	}
-	largeOnes, err := scenarios(load.OfNodes(large))
-	if err != nil {
-		return t, err
-	}
-	for i, name := range sizeCases {
-		ofSmall, err := b.planOnBothSides(ctx, smallOnes[i])
+	for i, c := range largeCases {
+		ofSmall, err := b.planOnBothSides(ctx, smallCases[i].scenario)
 		if err != nil {
 			return t, err
 		}
-		ofLarge, err := b.planOnBothSides(ctx, largeOnes[i])
+		ofLarge, err := b.planOnBothSides(ctx, c.scenario)
 		if err != nil {
 			return t, err
 		}
@@ -53,71 +51,74 @@ func (b *bench) size(ctx context.Context) (*table, error) {
 			if !l.GivenUp {
 				details = []string{fmt.Sprint(l.Passes), duration(l.Longest), fmt.Sprint(l.Launches)}
 			}
-			t.add(append([]string{name, version.name, planTime(s), planTime(l), ratio(l.CPU.Seconds(), s.CPU.Seconds())}, details...)...)
+			t.add(append([]string{c.name, version.name, version.planTime(s), version.planTime(l), ratio(l.CPU.Seconds(), s.CPU.Seconds())}, details...)...)
 		}
 	}
 	return t, nil
 }
 
-func planTime(p files.Plans) string {
+func (s side) planTime(p files.Plans) string {
 	if p.GivenUp {
-		return "over " + duration(planLimit)
+		return "over " + duration(s.planLimit)
 	}
 	return duration(p.CPU)
 }
 
-// scenarios returns one for each of sizeCases.
-func scenarios(size load.Size) ([]files.Scenario, error) {
-	cluster := load.Running(size)
-	steady, growing := cluster.Script(load.PodStarts), cluster.Script(load.ServicesGrow)
-	scripts := []*load.Script{load.Empty(size).Script(load.ServicesStart), growing, steady}
-	// The first search comes with the first plan. A saving pays only if the cluster has been as it is for long.
-	timings := []files.Step{{For: time.Second}, {After: 10 * time.Second, For: time.Second}, {After: 24 * time.Hour, For: searchTime}}
-	var all []files.Scenario
-	for i, script := range scripts {
-		replay := script.Replay(clusterID(0))
-		before, err := proto.Marshal(replay.RollUp())
-		if err != nil {
-			return nil, err
-		}
-		replay.Advance()
-		measured := timings[i]
-		measured.RollUp, err = proto.Marshal(replay.RollUp())
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, files.Scenario{Offerings: load.Offerings(), Record: script.Record(clusterID(0)), Limit: planLimit,
-			// The default rate of launches would cut the large plans short. Nobody drains nodes here.
-			Policy: configv1alpha1.PolicyConfig{Limits: []configv1alpha1.Limit{{LaunchesPerMinute: 1_000_000}}, DisableReclaim: true},
-			WarmUp: []files.Step{{RollUp: before, For: 5 * time.Second}}, Measured: measured})
-	}
-	return all, nil
+func sizeCases(size load.Size) ([]sizeCase, error) {
+	starting, startErr := growth(load.Empty(size).Script(load.ServicesStart))
+	script := load.Running(size).Script(load.ServicesGrow)
+	growing, growErr := growth(script)
+	searching, searchErr := search(script)
+	return []sizeCase{{"first plan", starting}, {"growth by 20%", growing}, {"search for savings", searching}}, errors.Join(startErr, growErr, searchErr)
+}
+
+// growth measures the plan for the first change of a script.
+func growth(script *load.Script) (files.Scenario, error) {
+	replay := script.Replay(clusterID(0))
+	before, beforeErr := proto.Marshal(replay.RollUp())
+	replay.Advance()
+	after, afterErr := proto.Marshal(replay.RollUp())
+	s := newScenario(script)
+	s.WarmUp = []files.Step{{RollUp: before, Quiet: 5 * time.Second}}
+	s.Measured = files.Step{RollUp: after, After: 5 * time.Second, Quiet: time.Second / 2}
+	return s, errors.Join(beforeErr, afterErr)
+}
+
+// search measures all steps of a search at the start of a script. The engine is a day old, so savings are expected to last that long.
+// There is no warm-up, as that would begin the search.
+func search(script *load.Script) (files.Scenario, error) {
+	rollUp, err := proto.Marshal(script.Replay(clusterID(0)).RollUp())
+	s := newScenario(script)
+	s.Measured = files.Step{RollUp: rollUp, After: 24 * time.Hour, Quiet: searchPause}
+	return s, err
+}
+
+func newScenario(script *load.Script) files.Scenario {
+	// The default rate of launches would cut the large plans short. Nobody drains nodes here.
+	policy := configv1alpha1.PolicyConfig{Limits: []configv1alpha1.Limit{{LaunchesPerMinute: 1_000_000}}, DisableReclaim: true}
+	return files.Scenario{Policy: policy, Offerings: load.Offerings(), Record: script.Record(clusterID(0))}
 }
 
 func (b *bench) planOnBothSides(ctx context.Context, scenario files.Scenario) ([]files.Plans, error) {
-	file, err := os.CreateTemp("", "drover-scale-*.json")
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = os.Remove(file.Name()) }()
-	defer file.Close()
-	if err := json.NewEncoder(file).Encode(scenario); err != nil {
-		return nil, err
-	}
 	return together(
-		func() (files.Plans, error) { return plan(ctx, b.release, file.Name()) },
-		func() (files.Plans, error) { return plan(ctx, b.today, file.Name()) })
+		func() (files.Plans, error) { return b.release.plan(ctx, scenario) },
+		func() (files.Plans, error) { return b.today.plan(ctx, scenario) })
 }
 
-func plan(ctx context.Context, version side, file string) (plans files.Plans, err error) {
-	ctx, cancel := context.WithTimeout(ctx, 4*planLimit) // the warm-up has no limit of its own
+func (s side) plan(ctx context.Context, scenario files.Scenario) (plans files.Plans, err error) {
+	scenario.Limit = s.planLimit
+	in, err := json.Marshal(scenario)
+	if err != nil {
+		return plans, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, calmLimit+2*s.planLimit) // the warm-up has no limit of its own
 	defer cancel()
-	cmd := exec.CommandContext(ctx, version.program, "plan", file)
+	cmd := exec.CommandContext(ctx, s.program, "plan", "/dev/stdin")
 	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=100", "GOMEMLIMIT=off")
-	cmd.Stderr = os.Stderr
+	cmd.Stdin, cmd.Stderr = bytes.NewReader(in), os.Stderr
 	out, err := cmd.Output()
 	if err != nil {
-		return plans, fmt.Errorf("planning (%s): %w", version.name, err)
+		return plans, fmt.Errorf("planning (%s): %w", s.name, err)
 	}
 	err = json.Unmarshal(out, &plans)
 	return plans, err

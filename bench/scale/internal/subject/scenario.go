@@ -77,14 +77,13 @@ func decode(data []byte) (*autoscaler.RollUp, error) {
 	return autoscaler.RollUpFromProto(message)
 }
 
-// run delivers a roll-up, and makes the passes that are due until the end of the step.
+// run delivers a roll-up, and makes the passes that are due until the engine is quiet.
 func (p *player) run(step files.Step, rollUp *autoscaler.RollUp) files.Plans {
 	p.now = p.now.Add(step.After)
-	end := p.now.Add(step.For)
 	p.engine.RollUp(p.now, rollUp)
 	var plans files.Plans
 	launched := map[string]bool{}
-	for due := p.engine.PassDue(); !due.IsZero() && due.Before(end); due = p.engine.PassDue() {
+	for due := p.engine.PassDue(); !due.IsZero() && due.Sub(p.now) < step.Quiet; due = p.engine.PassDue() {
 		p.now = p.now.Add(max(due.Sub(p.now), time.Millisecond))
 		p.engine.Seen(p.now, rollUp.Cluster, rollUp.Sequence)
 		before := cpuTime()
@@ -96,7 +95,6 @@ func (p *player) run(step files.Step, rollUp *autoscaler.RollUp) files.Plans {
 		p.finishWork(launched)
 	}
 	plans.Launches = len(launched)
-	p.now = end
 	return plans
 }
 

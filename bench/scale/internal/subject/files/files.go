@@ -53,10 +53,10 @@ type Scenario struct {
 	Limit time.Duration
 }
 
-// Step is an encoded roll-up that arrives After the previous step. The step includes the plans that are due For some time.
+// Step is an encoded roll-up that arrives After the previous step. The step ends when the engine has nothing to do for Quiet.
 type Step struct {
-	RollUp     []byte
-	After, For time.Duration
+	RollUp       []byte
+	After, Quiet time.Duration
 }
 
 // Plans is the result of a Scenario.
