@@ -77,9 +77,11 @@ func TestAPodIsTracedFromItsFailureToItsNode(t *testing.T) {
 
 	ofPod := []string{"Send roll-up", "Wait for capacity", "Write CapacityRequest"}
 	ofRollUp := []string{"Launch machine", "Plan", "Send roll-up", "fleet.lucy.sh.v1alpha1.RollUpChanges/ApplyChange"}
+	// The pod may be in the manager's first roll-up, which is complete.
+	ofFirst := []string{"Launch machine", "Plan", "Send roll-up", "fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler/UpdateClusterNeeds"}
 	eventually(t, "both traces are complete", func(context.Context) (bool, string) {
 		names, rollUp := c.names(c.traceOf("Wait for capacity"))
 		more, _ := c.names(rollUp)
-		return slices.Equal(names, ofPod) && slices.Equal(more, ofRollUp), fmt.Sprint(names, more)
+		return slices.Equal(names, ofPod) && (slices.Equal(more, ofRollUp) || slices.Equal(more, ofFirst)), fmt.Sprint(names, more)
 	})
 }

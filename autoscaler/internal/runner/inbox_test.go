@@ -54,7 +54,7 @@ func TestTheEngineGetsTheCompleteRollUpWhateverTheNetworkDoes(t *testing.T) {
 				n.send(sender, m)
 			}
 			for r, m := range n.given {
-				checkEqual(t, r, m) // no later roll-up has modified it
+				n.checkEqual(r, m) // no later roll-up has modified it
 			}
 		})
 	}
@@ -169,7 +169,7 @@ func (n *network) deliver(m proto.Message) (err error) {
 	}
 	if after != nil {
 		n.given[after] = n.sent[held.Message.GetSequence()]
-		checkEqual(n.t, after, n.given[after])
+		n.checkEqual(after, n.given[after])
 	}
 	if before != nil && after != before {
 		n.checkShared(before, after)
@@ -178,7 +178,8 @@ func (n *network) deliver(m proto.Message) (err error) {
 }
 
 // checkEqual ignores the sequence, which the engine raises for repetitions.
-func checkEqual(t *testing.T, r *message.RollUp, complete *fleetpb.ClusterCapacityNeeds) {
+func (n *network) checkEqual(r *message.RollUp, complete *fleetpb.ClusterCapacityNeeds) {
+	t := n.t
 	t.Helper()
 	complete = proto.CloneOf(complete)
 	complete.Sequence = r.Message.GetSequence()
@@ -186,7 +187,8 @@ func checkEqual(t *testing.T, r *message.RollUp, complete *fleetpb.ClusterCapaci
 	if err != nil || !proto.Equal(r.Message, complete) {
 		t.Fatalf("error %v\n got %v\nwant %v", err, r.Message, complete)
 	}
-	got := *r
+	var got message.RollUp
+	n.runner.Read(func(time.Time, engine.Control) { got = *r })
 	got.Message, got.Sequence = want.Message, want.Sequence
 	if !reflect.DeepEqual(&got, want) {
 		t.Fatalf("\n got %+v\nwant %+v", got, *want)
