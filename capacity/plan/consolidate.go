@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -17,8 +18,7 @@ const (
 	// lostShare is the part of its pods, by cost, that a machine has to lose before pods that a consolidation has moved
 	// there may move again.
 	lostShare = 0.2
-	// maxSearch bounds how many hosts a consolidation examines, as every plan repeats the search. The next consolidation
-	// continues where it ends.
+	// maxSearch bounds how many hosts a search examines, unless Review.MaxLoads bounds it.
 	maxSearch = 10_000_000
 )
 
@@ -35,8 +35,11 @@ func (c consolidation) run(plan *Plan) {
 	for _, h := range c.Hosts {
 		model.Assign(c.Placement, &h.Leaving, h.Leaving && h.Pods == 0) // it is needed again if the demand has grown
 	}
+	plan.Memory.search = c.in.Memory.search
 	if !slices.ContainsFunc(c.Hosts, c.wastes) && (review.Skip || !c.repackingSaves()) {
-		plan.Reviewed = !review.Skip
+		if !review.Skip {
+			plan.Reviewed, plan.Memory.search = true, laps{}
+		}
 		return
 	}
 	plan.NeedsStanding = true
@@ -46,13 +49,19 @@ func (c consolidation) run(plan *Plan) {
 	}
 	effort := min(c.Effort, maxSearch)
 	markBusy(c.Placement)
+	next := laps{retiring: model.Lap{Completed: true}}
 	if c.in.Review != nil {
 		c.Effort = effort
-		markRetiring(c.placer)
+		next.retiring = markRetiring(c.placer)
 	}
 	plan.Reviewed, c.Effort = true, effort
 	c.setTolls()
-	c.consolidate(plan)
+	next.moving = c.consolidate(plan)
+	plan.SearchContinues = !next.retiring.Completed || !next.moving.Completed
+	if !plan.SearchContinues {
+		next = laps{}
+	}
+	plan.Memory.search = next
 }
 
 // wastes reports whether the price of a host is above what its pods would cost on the best nodes.
@@ -77,16 +86,22 @@ func (c consolidation) withholdAvoidedSpot() (restore func()) {
 	}
 }
 
-// consolidate moves the pods whose eviction pays.
-func (c consolidation) consolidate(plan *Plan) {
+// consolidate moves the pods whose eviction pays. Machines whose pods may not move yet stay in the next step of the lap that it returns.
+func (c consolidation) consolidate(plan *Plan) model.Lap {
 	before := c.prepareTargets()
 	bill := c.bill()
-	moved, exhaustive := c.moveWithinLimits(plan)
-	if !moved {
-		return
+	step := c.deferSources()
+	found := c.moveWithinLimits(plan, step)
+	maps.DeleteFunc(found.vacated, func(h *model.Host, _ bool) bool { return h.Leaving })
+	if found.moved {
+		c.repackNewNodes()
+		c.keepTargets(before, c.shareSaving(bill-c.bill()), found.exhaustive && step.Whole)
 	}
-	c.repackNewNodes()
-	moving := c.shareSaving(bill - c.bill())
+	return step.Next(found.vacated)
+}
+
+// keepTargets marks the machines that get moved pods. After an exhaustive search, it also marks those that may get one.
+func (c consolidation) keepTargets(before map[*model.Host]usage, moving []*model.Demand, exhaustive bool) {
 	for _, h := range c.Hosts {
 		if h.Leaving || h.Busy || h.Pods == 0 {
 			continue
@@ -124,9 +139,17 @@ func (c consolidation) prepareTargets() map[*model.Host]usage {
 	return before
 }
 
+// finding is the result of moveWithinLimits.
+type finding struct {
+	// vacated are the machines that the whole saving removes.
+	vacated map[*model.Host]bool
+	// moved: pods have moved. exhaustive: the whole saving was made, and the search has left out no machine.
+	moved, exhaustive bool
+}
+
 // moveWithinLimits searches for the whole saving, and sets Wasteful and Unfinished of the plan. It then moves as many pods as the limits on
-// moves allow. exhaustive is set if it has made the whole saving, and the search has left out no machine.
-func (c consolidation) moveWithinLimits(plan *Plan) (moved, exhaustive bool) {
+// moves allow.
+func (c consolidation) moveWithinLimits(plan *Plan, sources model.Step) (found finding) {
 	moves := cmp.Or(c.in.MaxMoves, int32(len(c.Hosts)))
 	for _, h := range c.Hosts {
 		if h.Leaving {
@@ -138,26 +161,32 @@ func (c consolidation) moveWithinLimits(plan *Plan) (moved, exhaustive bool) {
 	step := c.stepLeft()
 	needsSteps := c.stepCheck(step)
 	whole := func() bool {
-		plan.Wasteful, exhaustive = c.search(math.MaxInt32)
+		plan.Wasteful, found.exhaustive = c.search(math.MaxInt32)
+		if plan.Wasteful {
+			found.vacated = sources.Taken()
+			maps.DeleteFunc(found.vacated, func(h *model.Host, _ bool) bool { return !h.Leaving })
+		}
 		return plan.Wasteful && allowed && !limited
 	}
 	atOnce := func(model.Outcome) bool {
 		plan.Unfinished = needsSteps()
 		return !plan.Unfinished
 	}
-	if c.Improve(model.Revision{Pack: whole, Better: atOnce}) {
-		return true, exhaustive
+	c.Effort = effortFor(sources, c.Effort)
+	found.moved = c.Improve(model.Revision{Pack: whole, Better: atOnce})
+	if found.moved {
+		return found
 	}
 	if plan.Unfinished {
 		moves = step
 		allowed = step > 0
 	}
-	if !plan.Wasteful || !allowed {
-		return false, false
+	found.moved, found.exhaustive = plan.Wasteful && allowed, false
+	if found.moved {
+		c.Effort = effortFor(sources, maxSearch)
+		c.search(moves)
 	}
-	c.Effort = maxSearch
-	c.search(moves)
-	return true, false
+	return found
 }
 
 // repackNewNodes replaces the nodes that the moves have added by cheaper ones.
@@ -185,10 +214,12 @@ func (c consolidation) shareSaving(saving float64) (moving []*model.Demand) {
 	for _, h := range left {
 		cost += h.Cost
 	}
+	listed := make([]bool, len(c.Demands))
 	for _, h := range left {
 		model.Assign(c.Placement, &h.Saving, max(saving, 0)*h.Cost/cost)
 		for id := range h.Machine.Running {
-			if d := c.ByID[id]; d != nil && !slices.Contains(moving, d) {
+			if d := c.ByID[id]; d != nil && !listed[d.Index] {
+				listed[d.Index] = true
 				moving = append(moving, d)
 			}
 		}
@@ -211,7 +242,7 @@ func (c consolidation) repackingSaves() (saves bool) {
 	}
 	before := c.price()
 	c.setTolls()
-	c.supposeVacated(model.LeastUsed(c.Hosts, movable), func() {
+	c.supposeVacated(nil, model.Lap{}.Step(model.LeastUsed(c.Hosts, movable), c.in.Review.MaxLoads).Hosts, func() {
 		merge(c.mergers(math.MaxInt32), false)
 		saves = arith.CompareCosts(c.price(), before) < 0
 	})

@@ -8,8 +8,12 @@ import (
 	"github.com/drover-sh/drover/capacity/plan/internal/rest"
 )
 
-// Memory lets a plan leave out the needs whose pods run where an earlier plan has them. Only plans with Review.Skip do that.
-type Memory struct{ last *rest.Memory }
+// Memory lets a plan leave out the needs whose pods run where an earlier plan has them. Only plans with Review.Skip do that. It also has
+// the position of a search for savings that takes several plans.
+type Memory struct {
+	last   *rest.Memory
+	search laps
+}
 
 // fewestRemembered is the number of machines from which a plan has a Memory. For fewer, a complete plan takes only milliseconds.
 const fewestRemembered = 200
@@ -65,7 +69,7 @@ func (p *planner) untainted(selection *rest.Selection) (untainted map[string]boo
 	return untainted, true
 }
 
-func (p *planner) remember(selection *rest.Selection, plan *Plan, untainted map[string]bool) Memory {
+func (p *planner) remember(selection *rest.Selection, plan *Plan, untainted map[string]bool) *rest.Memory {
 	planned := func(machine string) map[string]int32 { return plan.Allotments[machine].Pods }
-	return Memory{selection.Remember(p.Placement, rest.Result{Planned: planned, Retiring: untainted})}
+	return selection.Remember(p.Placement, rest.Result{Planned: planned, Retiring: untainted})
 }

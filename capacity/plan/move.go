@@ -66,15 +66,42 @@ func (m *mover) vacate(from *model.Host, launch bool, guards ...model.Guard) boo
 	})
 }
 
-// supposeVacated calls look after the pods of the sources have moved to free room as far as possible, and then undoes it all.
-func (p *placer) supposeVacated(sources []model.Ranked, look func()) {
+// supposeVacated calls look after the pods of the sources have moved to free room as far as possible, and then undoes it all. They do not get
+// the room for the pods of the earlier machines.
+func (p *placer) supposeVacated(earlier []*model.Host, sources []model.Ranked, look func()) {
 	p.Suppose(func() {
+		for _, h := range earlier {
+			model.Assign(p.Placement, &h.Leaving, true)
+		}
 		m := newMover(p)
+		for _, h := range earlier {
+			m.setRoomAside(h)
+		}
 		for _, h := range sources {
 			m.vacate(h.Host, false)
 		}
 		look()
 	})
+}
+
+// setRoomAside takes the resources of a host's pods from the hosts that would get one of them. It is an estimate that takes far less time than
+// a move: it divides pods, and ignores the rules between them.
+func (m *mover) setRoomAside(from *model.Host) {
+	d := slices.MinFunc(from.Loads, model.ByDemand).Demand
+	needed := make(model.Vector, len(from.Free))
+	for _, l := range from.Loads {
+		model.Take(needed, l.Demand, -l.Pods)
+	}
+	left := 1.0
+	for i := m.free.Next(0, d.Request); i < len(m.to) && left > 0; i = m.free.Next(i+1, d.Request) {
+		h := m.to[i].Host
+		if takesPodsOf(h, from) && h.Shape.AcceptsPods(d) {
+			part := min(left, needed.PartWithin(h.Free))
+			m.SetAside(h, part, needed)
+			m.free.Set(i, h)
+			left -= part
+		}
+	}
 }
 
 // moveAll moves the loads off a host, and reports whether all pods have a place.

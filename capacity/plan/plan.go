@@ -74,7 +74,7 @@ func makeFor(offerings []capacity.Offering, cluster *Cluster, last *rest.Memory)
 	}
 	plan = p.result(selection, untainted)
 	if cluster.remembers() {
-		plan.Memory = p.remember(selection, &plan, untainted)
+		plan.Memory.last = p.remember(selection, &plan, untainted)
 	}
 	return plan, true
 }

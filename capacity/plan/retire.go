@@ -45,7 +45,8 @@ func (p *placer) priceOfEvicting(h *model.Host) float64 {
 }
 
 // markRetiring marks machines whose pods fit on the others, the least used first. Pods that must not move count, too, as they may end.
-func markRetiring(p *placer) {
+// It returns the lap after its step.
+func markRetiring(p *placer) model.Lap {
 	use := func(h *model.Host) float64 {
 		part := (h.Worth() + podBurden*p.NodePrice*float64(h.Pods)) / h.Cost
 		if p.machineOf(h).Retiring != nil {
@@ -57,12 +58,8 @@ func markRetiring(p *placer) {
 	for _, h := range sources {
 		model.Assign(p.Placement, &h.Toll, 0) // the pods may also end by themselves
 	}
-	fits := make([]bool, len(sources))
-	p.supposeVacated(sources, func() {
-		for i, h := range sources {
-			fits[i] = h.Leaving
-		}
-	})
+	step := p.in.Memory.search.retiring.Step(sources, p.in.Review.MaxLoads)
+	fits := fitting(p, sources, step)
 	// Where pods come and go, the room for the pods of further machines will be there later.
 	left := retiringBudget(sources)
 	for i, h := range sources {
@@ -75,6 +72,27 @@ func markRetiring(p *placer) {
 			left -= h.Cost
 		}
 	}
+	return step.Next(nil)
+}
+
+// fitting returns for each source whether its pods fit on the others. For those outside of the step, it returns the earlier result.
+func fitting(p *placer, sources []model.Ranked, step model.Step) []bool {
+	fits, taken := make([]bool, len(sources)), step.Taken()
+	var earlier []*model.Host // they have the first claim to the free room
+	for i, h := range sources {
+		last := p.machineOf(h.Host).Retiring
+		fits[i] = !taken[h.Host] && last != nil && last.Fits
+		if fits[i] && p.in.Memory.search.retiring.Examined(h.Host) {
+			earlier = append(earlier, h.Host)
+		}
+	}
+	p.Effort = effortFor(step, p.Effort)
+	p.supposeVacated(earlier, step.Hosts, func() {
+		for i, h := range sources {
+			fits[i] = fits[i] || h.Leaving
+		}
+	})
+	return fits
 }
 
 // retiringBudget returns how many machines may retire, by cost. One little used machine is no reason to taint half of a large cluster.

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -33,6 +34,33 @@ func (c consolidation) search(most int32) (saves, complete bool) {
 	}
 	return enough(), complete
 }
+
+// laps is the position of a search that Review.MaxLoads divides among several plans. Each question has its own lap, as a machine may retire
+// long before it pays to move its pods.
+type laps struct{ retiring, moving model.Lap }
+
+// deferSources selects the machines that this plan tries to vacate, and marks the others.
+func (c consolidation) deferSources() model.Step {
+	all := c.sources(usedWithToll)
+	step := c.in.Memory.search.moving.Step(all, cmp.Or(c.in.Review, &Review{}).MaxLoads)
+	taken := step.Taken()
+	for _, h := range all {
+		model.Assign(c.Placement, &h.Deferred, !taken[h.Host])
+	}
+	return step
+}
+
+// effortFor returns the effort for a step. The size of a part of a lap bounds its time, and the effort must last for its last machine.
+func effortFor(step model.Step, forWhole int) int {
+	if step.Whole {
+		return forWhole
+	}
+	return model.MaxEffort
+}
+
+func deferred(h *model.Host) bool { return h.Deferred }
+
+func usedWithToll(h *model.Host) float64 { return (h.Worth() + h.Toll) / h.Cost }
 
 // groupMoves is what is left of Cluster.GroupMoves.
 type groupMoves map[string]int32
@@ -79,7 +107,7 @@ func (c consolidation) vacateAndMerge(most int32, vacate func(int32), rehearse b
 	switch {
 	case c.price() == before:
 		merge(found, rehearse)
-	case both:
+	case both && !slices.ContainsFunc(c.Hosts, deferred): // later steps may vacate those machines without a launch
 		merge(c.mergers(most), rehearse)
 	}
 }
@@ -114,7 +142,7 @@ func (c consolidation) priceWithTolls() float64 {
 func (c consolidation) vacateAll(most int32) {
 	for _, launch := range []bool{false, true} {
 		m, left := newMover(c.placer), c.movesLeft(most)
-		for _, h := range c.sources(func(h *model.Host) float64 { return (h.Worth() + h.Toll) / h.Cost }) {
+		for _, h := range c.sources(usedWithToll) {
 			if !left.allows(h.Host) {
 				continue
 			}
@@ -156,7 +184,7 @@ func (c consolidation) vacateRehearsed(most int32) {
 // sources returns the hosts whose pods may move, sorted by a figure.
 func (c consolidation) sources(figure func(*model.Host) float64) []model.Ranked {
 	worthMoving := func(h *model.Host) bool {
-		return movable(h) && (h.Fits || h.Worth() <= (1-minWaste)*h.Cost) && h.Toll < h.Cost
+		return !h.Deferred && movable(h) && (h.Fits || h.Worth() <= (1-minWaste)*h.Cost) && h.Toll < h.Cost
 	}
 	return model.Rank(c.Hosts, worthMoving, figure, model.ByRank)
 }

@@ -153,6 +153,9 @@ type Review struct {
 	EvictionPrice *float64
 	// Step is for how many machines at a time a saving launches nodes, as the others would wait idle for the drains; 0: for any number.
 	Step int32
+	// MaxLoads divides the search among several plans. Each examines machines until they have so many entries in their Allotment.Pods, and
+	// the next one goes on from its Memory. 0: each plan examines all machines.
+	MaxLoads int
 	// Resume has no effect.
 	//
 	// Deprecated: each step of a saving pays for itself, so leave it unset.
@@ -289,6 +292,8 @@ type Plan struct {
 	Unfinished bool
 	// Reviewed: the search for savings has not been skipped, and did not lack Standing.
 	Reviewed bool
+	// SearchContinues: Review.MaxLoads has left machines to the next search.
+	SearchContinues bool
 	// Setbacks are the new setbacks.
 	Setbacks []Setback
 	// Retiring are the machines that should get no new pods, sorted by ID.

@@ -19,6 +19,7 @@
 //   - daemons: machines without room for a DaemonSet
 //   - others: pods that are left to another autoscaler
 //   - idle: how long idle machines are kept
+//   - pace: when a large cluster is searched for savings
 //   - catalogue: the offerings in a feed
 package engine
 

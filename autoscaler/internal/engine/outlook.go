@@ -7,13 +7,14 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/pace"
 	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/internal/model/sharedmap"
 )
 
 const (
 	// longestSaving is the most that a saving is expected to last.
-	longestSaving = 24 * time.Hour
+	longestSaving = pace.LongestSaving
 	// shortestDip is how long a need has to be smaller for its growth to count as a return. Pods that are replaced are missing for less.
 	shortestDip = time.Minute
 	// steadyShare is the part of its pods that a machine may gain or lose and still count as unchanged.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/pace"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -22,6 +23,8 @@ const (
 	restShare     = 0.02
 	fewestNew     = 3
 	longestGrowth = 15 * time.Minute
+	// stepLoads is Review.MaxLoads. A cluster with more loads is searched in steps.
+	stepLoads = 5000
 )
 
 var consolidation = removalOf(capacity.RemovalConsolidated)
@@ -38,6 +41,8 @@ type reviews struct {
 	needsSurvey bool
 	// growingSince is when many machines were new; zero if few still are.
 	growingSince time.Time
+	// pace can skip further searches of a cluster that takes several steps.
+	pace pace.Pace
 }
 
 // describe sets Review, Consolidate and MaxMoves. With wait, no pods move.
@@ -48,16 +53,25 @@ func (r *reviews) describe(now time.Time, in *plan.Cluster, wait bool) {
 	if moves := r.brakes.budget(now, consolidation); moves != unlimited {
 		in.Consolidate, in.MaxMoves = in.Consolidate && moves > 0, moves
 	}
-	next := r.reviewedAt.Add(min(reviewPeriod, 2*r.Policy.ConsolidationDelay))
-	skip := !in.Consolidate && r.Before(now, next)
+	skip := !in.Consolidate && r.Before(now, r.reviewedAt.Add(r.period()))
+	in.Review = &plan.Review{EvictionPrice: r.Policy.EvictionPrice, Step: r.brakes.defaultStep(), MaxLoads: stepLoads}
+	if large := r.pace.Begin(in); large && !skip {
+		skip = r.Before(now, r.pace.WaitsUntil(now, in, r.Stock.Remaining()))
+		in.Consolidate = in.Consolidate && !skip
+	}
 	mergeDue := wasteful || now.Sub(r.mergedAt) >= mergePeriod
 	closes := slices.ContainsFunc(r.Policy.DisruptionBudgets, func(b configv1alpha1.DisruptionBudget) bool { return endsMerges(now, b) })
-	in.Review = &plan.Review{Skip: skip, EvictionPrice: r.Policy.EvictionPrice, Step: r.brakes.defaultStep(),
-		Merge: !skip && mergeDue && !grows && !closes}
+	in.Review.Skip = skip
+	in.Review.Merge = !skip && mergeDue && !grows && !closes
 }
+
+func (r *reviews) period() time.Duration { return min(reviewPeriod, 2*r.Policy.ConsolidationDelay) }
 
 // record takes the result of a plan.
 func (r *reviews) record(now time.Time, in *plan.Cluster, p *plan.Plan) {
+	if r.pace.Record(now, in, p) {
+		r.After(now, r.period())
+	}
 	if in.Review.Skip {
 		return
 	}

@@ -78,6 +78,17 @@ func (v Vector) Within(free Vector) bool {
 	return true
 }
 
+// PartWithin returns the largest part of v, from 0 to 1, that is at most free.
+func (v Vector) PartWithin(free Vector) float64 {
+	part := 1.0
+	for i := range v {
+		if v[i] > 0 {
+			part = min(part, float64(max(free[i], 0))/float64(v[i]))
+		}
+	}
+	return part
+}
+
 // FitCount returns how many pods of d fit into free, by resources.
 func FitCount(free Vector, d *Demand) int32 {
 	for _, i := range d.Dims {
