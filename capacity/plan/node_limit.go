@@ -19,7 +19,7 @@ func (p *placer) putAtNodeLimit(d *model.Demand, w model.Where) {
 	if p.Missing(d) <= 0 || w.Host != nil || d.Headroom > 0 || p.TallyOf(d).Doubts() {
 		return
 	}
-	if !slices.ContainsFunc(p.AddedHosts(), p.AtNodeLimit) || !p.inStock(d, w) {
+	if !p.NodeLimitReached() || !slices.ContainsFunc(p.AddedHosts(), p.AtNodeLimit) || !p.inStock(d, w) {
 		return
 	}
 	p.putOnLargerNodes(d, p.Missing(d), w)

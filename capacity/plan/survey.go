@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/drover-sh/drover/capacity/plan/internal/arith"
@@ -32,14 +33,17 @@ func shouldRunPods(h *model.Host) bool {
 }
 
 // placeSurveyed replaces the planned places of pods by those where they run, except on machines on their way. It returns the
-// planned places of the machines that differ, and the pods that run where the plan has no room for them, for example because a taint was added.
+// planned places that it has removed, and the pods that run where the plan has no room for them, for example because a taint was added.
 func placeSurveyed(p *model.Placement) (planned, beyond []model.HostLoad) {
 	var differing []*model.Host
 	for _, h := range p.Hosts {
 		switch {
 		case !h.Active():
-		case runsAsPlanned(h):
+		case !h.Leaving && h.MatchesSurvey():
 			h.SortLoadsByID() // as below, since the order breaks ties
+		case !h.Leaving && plansAllRunning(h):
+			planned = append(planned, removeOpenPlaces(p, h)...)
+			h.SortLoadsByID()
 		default:
 			differing = append(differing, h)
 			for _, l := range p.Empty(h) {
@@ -68,17 +72,45 @@ func placeSurveyed(p *model.Placement) (planned, beyond []model.HostLoad) {
 	return planned, beyond
 }
 
-// runsAsPlanned reports whether the survey shows exactly the pods that the plan has on a machine that stays.
-func runsAsPlanned(h *model.Host) bool {
-	differs := func(l model.Load) bool { return l.Demand.Headroom > 0 || h.Machine.Running[l.Demand.ID] != l.Pods }
-	return !h.Leaving && len(h.Loads) == len(h.Machine.RunningDemands) && !slices.ContainsFunc(h.Loads, differs)
+// plansAllRunning reports whether each pod that runs on a machine has a place there.
+func plansAllRunning(h *model.Host) bool {
+	running := h.Machine.RunningDemands
+	others := len(running)
+	if _, fixed := running[""]; fixed {
+		others--
+	}
+	for _, l := range h.Loads {
+		if n := running[l.Demand.ID]; n > 0 && n <= l.Pods && l.Demand.Headroom == 0 {
+			others--
+		}
+	}
+	return others == 0
+}
+
+// removeOpenPlaces is a faster placeSurveyed for such a machine.
+func removeOpenPlaces(p *model.Placement, h *model.Host) (planned []model.HostLoad) {
+	running := h.Machine.RunningDemands
+	if _, fixed := running[""]; fixed {
+		model.Assign(p, &h.Fixed, true)
+	}
+	for _, l := range h.Loads {
+		if l.Pods > running[l.Demand.ID] {
+			planned = append(planned, model.HostLoad{Host: h, Load: l})
+		}
+	}
+	for _, e := range planned {
+		p.Place(h, e.Demand, running[e.Demand.ID]-e.Pods)
+	}
+	return planned
 }
 
 // correct adjusts the plan if the scheduler has placed pods elsewhere. Pods that are pending or have to move keep their
 // places as far as there is room. The others get new places.
 func correct(p *model.Placement) {
 	planned, _ := placeSurveyed(p)
-	slices.SortStableFunc(planned, func(a, b model.HostLoad) int { return model.ByDemand(a.Load, b.Load) })
+	slices.SortFunc(planned, func(a, b model.HostLoad) int {
+		return cmp.Or(model.ByDemand(a.Load, b.Load), model.InPlanOrder(a.Host, b.Host))
+	})
 	for _, e := range planned {
 		d := e.Demand
 		p.Place(e.Host, d, max(0, min(e.Pods-e.Host.PodsOf(d), p.Missing(d), p.Room(e.Host, d, model.ForRunningPods))))
@@ -101,7 +133,7 @@ func markBusy(p *model.Placement) {
 	for _, h := range p.Hosts {
 		model.Assign(p, &h.Busy, !h.Active() || h.Leaving)
 		for _, l := range h.Loads {
-			if d := l.Demand; p.Open(h, d) > 0 && (d.Headroom == 0 || d.Pending > 0) && !h.OnTrial() {
+			if d := l.Demand; h.OpenOf(l) > 0 && (d.Headroom == 0 || d.Pending > 0) && !h.OnTrial() {
 				model.Assign(p, &h.Busy, true)
 				underway[d] = d.Ruled() || len(d.Counted) > 0
 			}

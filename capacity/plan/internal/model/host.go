@@ -65,6 +65,8 @@ type Host struct {
 	// planned: it is part of a placement. Other hosts are drafts.
 	planned bool
 	entry   entry
+	// asSurveyed: MatchesSurvey has returned true, and no pod was placed or removed since.
+	asSurveyed bool
 }
 
 // Marks is what the phases of a plan have decided about a host. They are changed only with the function Assign.
@@ -114,6 +116,16 @@ type Load struct {
 // ByDemand sorts loads in the order in which their demands are served.
 func ByDemand(a, b Load) int { return cmp.Compare(a.Demand.Index, b.Demand.Index) }
 
+// MatchesSurvey reports whether the survey shows exactly the pods that have places on a machine.
+func (h *Host) MatchesSurvey() bool {
+	if !h.asSurveyed {
+		running := h.Machine.RunningDemands
+		differs := func(l Load) bool { return l.Demand.Headroom > 0 || running[l.Demand.ID] != l.Pods }
+		h.asSurveyed = len(h.Loads) == len(running) && !slices.ContainsFunc(h.Loads, differs)
+	}
+	return h.asSurveyed
+}
+
 // SortLoadsByID sorts the host's loads by the IDs of their needs.
 func (h *Host) SortLoadsByID() {
 	slices.SortFunc(h.Loads, func(a, b Load) int { return a.Demand.byID - b.Demand.byID })
@@ -154,7 +166,7 @@ func (h *Host) returned() bool { return h.Added() && h.Leaving }
 // WithoutSpareRoom returns a draft with the host's pods that keeps no room free.
 func (h *Host) WithoutSpareRoom() *Host {
 	draft := *h
-	draft.planned = false
+	draft.planned, draft.asSurveyed = false, false
 	draft.Loads = slices.Clone(h.Loads)
 	draft.Free = h.FreeWithSpareRoom()
 	return &draft
@@ -263,16 +275,18 @@ func (h *Host) Needed() Vector {
 type Ranked struct {
 	*Host
 	Figure float64
+	// position breaks ties. A stable sort would take twice as long.
+	position int
 }
 
 // Rank returns the hosts for which keep returns true, each with its figure, in the order of compare.
 func Rank(hosts []*Host, keep func(*Host) bool, figure func(*Host) float64, compare func(a, b Ranked) int) (list []Ranked) {
 	for _, h := range hosts {
 		if keep(h) {
-			list = append(list, Ranked{h, figure(h)})
+			list = append(list, Ranked{h, figure(h), len(list)})
 		}
 	}
-	slices.SortStableFunc(list, compare)
+	slices.SortFunc(list, func(a, b Ranked) int { return cmp.Or(compare(a, b), a.position-b.position) })
 	return list
 }
 

@@ -43,6 +43,16 @@ func (u *LimitUses) Of(pl *Pool) []float64 {
 	return uses
 }
 
+// NodeLimitReached reports whether any limit on the number of machines is used up.
+func (p *Placement) NodeLimitReached() bool {
+	for j, left := range p.Left {
+		if p.limits[j].OfNodes && left+arith.Tiny < 1 {
+			return true
+		}
+	}
+	return false
+}
+
 // AtNodeLimit reports whether an added host counts for a limit on the number of machines that is used up.
 func (p *Placement) AtNodeLimit(h *Host) bool { return p.LeavesFewerNodes(h, 1) }
 

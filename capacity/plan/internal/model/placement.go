@@ -13,7 +13,7 @@ type Placement struct {
 	Stock   []int32   // by Pool.Index
 	Left    []float64 // of each of the cluster's limits
 	tallies []Tally   // by Demand.Index
-	// inDomain counts the pods of each term of a rule in each domain.
+	// inDomain counts the pods of each term of affinity or anti-affinity in each domain.
 	inDomain map[domainOf]int32
 	// members counts the pods of units that have to share a domain, by Shape.Together.
 	members map[*Unit]map[string]int32
@@ -46,6 +46,7 @@ func NewPlacement(in *Problem) *Placement {
 		p.Left = append(p.Left, l.Left)
 	}
 	for _, d := range p.Demands {
+		p.TallyOf(d).places = make([]place, 0, min(int(d.Count-d.Pending), len(p.Hosts), usualHosts))
 		if len(d.DomainKeys) > 0 {
 			p.TallyOf(d).Counts = map[string]map[string]int32{}
 		}
@@ -102,7 +103,7 @@ func (p *Placement) count(h *Host, d *Demand, n int32) {
 	for _, key := range d.DomainKeys {
 		t.Counts[key][h.Shape.Labels[key]] += n
 	}
-	for _, t := range d.Counted {
+	for _, t := range d.near {
 		if value, labelled := h.Shape.Labels[t.Key]; labelled {
 			p.inDomain[domainOf{t, value}] += n
 		}

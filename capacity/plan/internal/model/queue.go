@@ -113,21 +113,43 @@ func (s *shelf) sort() {
 
 func (s *shelf) move(h *Host) {
 	width := len(h.Free)
-	if h.entry.shelved {
-		i, _ := slices.BinarySearchFunc(s.hosts, h, compareEntries)
-		if h.entry.listed && slices.Equal(s.free[i*width:(i+1)*width], h.Free) { // the change was undone
-			h.entry.changed = false
-			return
+	if !h.entry.shelved {
+		h.refreshEntry()
+		if h.entry.listed {
+			i := s.indexOf(h)
+			s.hosts, s.free = slices.Insert(s.hosts, i, h), slices.Insert(s.free, i*width, h.Free...)
 		}
-		s.hosts = slices.Delete(s.hosts, i, i+1)
-		s.free = slices.Delete(s.free, i*width, (i+1)*width)
+		return
 	}
+	from := s.indexOf(h)
 	h.refreshEntry()
-	if h.entry.listed {
-		i, _ := slices.BinarySearchFunc(s.hosts, h, compareEntries)
-		s.hosts = slices.Insert(s.hosts, i, h)
-		s.free = slices.Insert(s.free, i*width, h.Free...)
+	if !h.entry.listed {
+		s.hosts, s.free = slices.Delete(s.hosts, from, from+1), slices.Delete(s.free, from*width, (from+1)*width)
+		return
 	}
+	// Most hosts move by a few entries, so only those in between are shifted.
+	to := from
+	if from > 0 && compareEntries(h, s.hosts[from-1]) < 0 {
+		to, _ = slices.BinarySearchFunc(s.hosts[:from], h, compareEntries)
+		s.shift(to, from, 1, width)
+	} else if from+1 < len(s.hosts) && compareEntries(h, s.hosts[from+1]) > 0 {
+		passed, _ := slices.BinarySearchFunc(s.hosts[from+1:], h, compareEntries)
+		to += passed
+		s.shift(from+1, to+1, -1, width)
+	}
+	s.hosts[to] = h
+	copy(s.free[to*width:], h.Free)
+}
+
+func (s *shelf) indexOf(h *Host) int {
+	i, _ := slices.BinarySearchFunc(s.hosts, h, compareEntries)
+	return i
+}
+
+// shift copies the entries from start to end to the indexes that differ by an offset.
+func (s *shelf) shift(start, end, offset, width int) {
+	copy(s.hosts[start+offset:], s.hosts[start:end])
+	copy(s.free[(start+offset)*width:], s.free[start*width:end*width])
 }
 
 func (h *Host) refreshEntry() {

@@ -79,11 +79,20 @@ func (p *Placement) Interchangeable(d *Demand) bool {
 
 // Open returns how many places of d on the host have no pod yet. The survey has to be complete.
 func (p *Placement) Open(h *Host, d *Demand) int32 {
-	n := h.PodsOf(d)
-	if n > 0 && h.Active() && !h.Leaving {
-		n -= h.Machine.Running[d.ID]
+	return h.OpenOf(Load{Demand: d, Pods: h.PodsOf(d)})
+}
+
+// OpenOf is Placement.Open for one of the host's loads.
+func (h *Host) OpenOf(l Load) int32 {
+	switch {
+	case l.Pods <= 0:
+		return 0
+	case !h.Active() || h.Leaving:
+		return l.Pods
+	case h.asSurveyed:
+		return 0
 	}
-	return max(n, 0)
+	return max(l.Pods-h.Machine.Running[l.Demand.ID], 0)
 }
 
 // DomainsWith returns in how many domains of one of its topology keys the demand has places.

@@ -51,8 +51,10 @@ type Rules struct {
 	Avoids, Joins []Rule
 	// within are the sets that have all of its pending pods.
 	within []string
-	// Counted are the terms of avoids and joins by domain, of any demand, that count its pods.
+	// Counted are the terms of rules by domain, of any demand, that count its pods.
 	Counted []Term
+	// near are those of them that are no spreads. A spread has its own counts.
+	near []Term
 	// TiedToHost: a rule by host name limits or counts its pods. TiedToDomain: a rule by another topology key does.
 	TiedToHost, TiedToDomain bool
 	// onlyProvenDaemons: anti-affinity does not apply to Expected DaemonSets, as it would leave no pool.
@@ -136,9 +138,25 @@ func setRules(demands []*Demand) {
 		b.addSpreads(d)
 		b.addTerms(d, selectedBy[i])
 	}
+	setNear(demands)
 	for _, d := range demands {
 		slices.Sort(d.DomainKeys)
 		d.DomainKeys = slices.Compact(d.DomainKeys)
+	}
+}
+
+func setNear(demands []*Demand) {
+	known := map[Term]bool{}
+	for _, d := range demands {
+		for _, r := range slices.Concat(d.Avoids, d.Joins) {
+			if r.Key == HostnameKey || known[r.Term] {
+				continue
+			}
+			known[r.Term] = true
+			for other := range r.Demands {
+				other.near = append(other.near, r.Term)
+			}
+		}
 	}
 }
 

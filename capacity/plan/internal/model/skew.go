@@ -76,9 +76,9 @@ func (k *Skew) addDomains(p *Placement) {
 	shelves := p.index.current()
 	pods := make([]int32, len(shelves))
 	for d := range k.Demands {
-		for h, n := range p.PlacesOf(d) {
-			if !k.ignores(h) {
-				pods[h.entry.shelf.number] += n
+		for _, e := range p.TallyOf(d).places {
+			if !k.ignores(e.host) {
+				pods[e.shelf] += e.pods
 			}
 		}
 	}

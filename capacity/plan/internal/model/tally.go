@@ -15,9 +15,14 @@ type Tally struct {
 	Setbacks
 }
 
+// usualHosts bounds the entries of Tally.places that are allocated in advance.
+const usualHosts = 256
+
 type place struct {
 	host *Host
 	pods int32
+	// shelf is the number of the host's shelf. Reading the host itself would often miss the processor's cache.
+	shelf int32
 }
 
 // TallyOf returns the state of a demand.
@@ -53,10 +58,11 @@ func (t *Tally) put(h *Host, d *Demand, n int32) {
 	t.Placed += n
 	Take(h.Free, d, n)
 	h.Pods += int64(n)
+	h.asSurveyed = false
 	i := h.indexOf(d)
 	if i < 0 {
 		h.Loads = append(h.Loads, Load{Demand: d, Pods: n, slot: int32(len(t.places))})
-		t.places = append(t.places, place{h, n})
+		t.places = append(t.places, place{h, n, int32(h.entry.shelf.number)})
 		return
 	}
 	l := &h.Loads[i]

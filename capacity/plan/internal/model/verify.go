@@ -42,7 +42,7 @@ func removeForbidden(p *Placement, checks func(*Demand) bool) (changed bool) {
 	places := map[*Demand][]*Host{} // the least useful first
 	for _, h := range slices.Backward(p.Hosts) {
 		for _, l := range h.Loads {
-			if d := l.Demand; d.Ruled() && checks(d) && h.State() != StateReclaiming && p.Open(h, d) > 0 {
+			if d := l.Demand; d.Ruled() && checks(d) && h.State() != StateReclaiming && h.OpenOf(l) > 0 {
 				places[d] = append(places[d], h)
 			}
 		}

@@ -85,11 +85,15 @@ func (m *Memory) addLoads(r *record, h *model.Host, slots []slot) {
 	if _, fixed := running[""]; fixed {
 		unplanned--
 	}
+	asSurveyed := h.MatchesSurvey() // usually known already
 	r.loads = slices.Grow(r.loads, len(h.Loads))
 	for _, l := range h.Loads {
 		at := slots[l.Demand.Index]
 		r.loads = append(r.loads, load{at, l.Pods})
-		pods, runs := running[l.Demand.ID]
+		pods, runs := l.Pods, true
+		if !asSurveyed {
+			pods, runs = running[l.Demand.ID]
+		}
 		if runs {
 			unplanned--
 		}
