@@ -80,7 +80,7 @@ func plansAllRunning(h *model.Host) bool {
 		others--
 	}
 	for _, l := range h.Loads {
-		if n := running[l.Demand.ID]; n > 0 && n <= l.Pods && l.Demand.Headroom == 0 {
+		if n := l.Running(); n > 0 && n <= l.Pods && l.Demand.Headroom == 0 {
 			others--
 		}
 	}
@@ -89,17 +89,16 @@ func plansAllRunning(h *model.Host) bool {
 
 // removeOpenPlaces is a faster placeSurveyed for such a machine.
 func removeOpenPlaces(p *model.Placement, h *model.Host) (planned []model.HostLoad) {
-	running := h.Machine.RunningDemands
-	if _, fixed := running[""]; fixed {
+	if _, fixed := h.Machine.RunningDemands[""]; fixed {
 		model.Assign(p, &h.Fixed, true)
 	}
 	for _, l := range h.Loads {
-		if l.Pods > running[l.Demand.ID] {
+		if l.Pods > l.Running() {
 			planned = append(planned, model.HostLoad{Host: h, Load: l})
 		}
 	}
 	for _, e := range planned {
-		p.Place(h, e.Demand, running[e.Demand.ID]-e.Pods)
+		p.Place(h, e.Demand, e.Running()-e.Pods)
 	}
 	return planned
 }

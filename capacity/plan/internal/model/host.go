@@ -65,8 +65,6 @@ type Host struct {
 	// planned: it is part of a placement. Other hosts are drafts.
 	planned bool
 	entry   entry
-	// asSurveyed: MatchesSurvey has returned true, and no pod was placed or removed since.
-	asSurveyed bool
 }
 
 // Marks is what the phases of a plan have decided about a host. They are changed only with the function Assign.
@@ -109,21 +107,20 @@ func NewHost(pl *Pool) *Host {
 type Load struct {
 	Demand *Demand
 	Pods   int32
-	// slot is the index in Tally.places, for a load in Host.Loads of a placement.
-	slot int32
+	// For a load in Host.Loads of a placement, slot is its index in Tally.places, and running its pods in the survey.
+	slot, running int32
 }
+
+// Running returns how many pods of the demand the survey shows on the host. The load has to be from Host.Loads of a placement.
+func (l Load) Running() int32 { return l.running }
 
 // ByDemand sorts loads in the order in which their demands are served.
 func ByDemand(a, b Load) int { return cmp.Compare(a.Demand.Index, b.Demand.Index) }
 
 // MatchesSurvey reports whether the survey shows exactly the pods that have places on a machine.
 func (h *Host) MatchesSurvey() bool {
-	if !h.asSurveyed {
-		running := h.Machine.RunningDemands
-		differs := func(l Load) bool { return l.Demand.Headroom > 0 || running[l.Demand.ID] != l.Pods }
-		h.asSurveyed = len(h.Loads) == len(running) && !slices.ContainsFunc(h.Loads, differs)
-	}
-	return h.asSurveyed
+	differs := func(l Load) bool { return l.running != l.Pods || l.Demand.Headroom > 0 }
+	return len(h.Loads) == len(h.Machine.RunningDemands) && !slices.ContainsFunc(h.Loads, differs)
 }
 
 // SortLoadsByID sorts the host's loads by the IDs of their needs.
@@ -166,7 +163,7 @@ func (h *Host) returned() bool { return h.Added() && h.Leaving }
 // WithoutSpareRoom returns a draft with the host's pods that keeps no room free.
 func (h *Host) WithoutSpareRoom() *Host {
 	draft := *h
-	draft.planned, draft.asSurveyed = false, false
+	draft.planned = false
 	draft.Loads = slices.Clone(h.Loads)
 	draft.Free = h.FreeWithSpareRoom()
 	return &draft

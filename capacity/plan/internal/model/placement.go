@@ -77,14 +77,14 @@ func (p *Placement) addMachines() {
 // setListed tells the index whether a host is in Hosts.
 func (p *Placement) setListed(h *Host, listed bool) {
 	Assign(p, &h.entry.listed, listed)
-	p.touch(h)
+	p.notify((*hostIndex).relist, h)
 }
 
-// touch tells the index that a field of the host was assigned, and again if that is undone.
-func (p *Placement) touch(h *Host) {
-	p.index.touch(h)
+// notify tells the index that a field of the host was assigned, and again if that is undone.
+func (p *Placement) notify(note func(*hostIndex, *Host), h *Host) {
+	note(&p.index, h)
 	if len(p.journal.starts) > 0 {
-		p.record(Change{revert: func() { p.index.touch(h) }})
+		p.record(Change{revert: func() { note(&p.index, h) }})
 	}
 }
 
@@ -180,7 +180,7 @@ func (p *Placement) SetAside(h *Host, part float64, of Vector) {
 	free := slices.Clone(h.Free)
 	free.Reduce(part, of)
 	Assign(p, &h.Free, free)
-	p.touch(h)
+	p.notify((*hostIndex).touch, h)
 }
 
 // launch buys a node of the pool. The caller puts it among the hosts.

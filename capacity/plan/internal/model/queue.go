@@ -18,7 +18,9 @@ type hostIndex struct {
 	byClass map[*Class]*shelf
 	// changed are the hosts whose entries may be out of date.
 	changed []*Host
-	entered int
+	// relisted: one of them may have entered or left Placement.Hosts.
+	relisted bool
+	entered  int
 	// zones are those of all hosts that were entered.
 	zones sets.Set[string]
 }
@@ -61,12 +63,18 @@ func (x *hostIndex) enter(h *Host) {
 	x.entered++
 }
 
-// touch notes that the host's free room has changed, or whether it is listed.
+// touch notes that the host's free room has changed.
 func (x *hostIndex) touch(h *Host) {
 	if !h.entry.changed {
 		h.entry.changed = true
 		x.changed = append(x.changed, h)
 	}
+}
+
+// relist is touch for a host that enters or leaves Placement.Hosts.
+func (x *hostIndex) relist(h *Host) {
+	x.relisted = true
+	x.touch(h)
 }
 
 // current returns the shelves after it has updated them.
@@ -78,7 +86,15 @@ func (x *hostIndex) current() []*shelf {
 	for _, h := range x.changed {
 		h.entry.shelf.update()
 	}
-	x.changed = x.changed[:0]
+	x.changed, x.relisted = x.changed[:0], false
+	return x.shelves
+}
+
+// members is current for a caller that needs neither the order of the hosts nor their room.
+func (x *hostIndex) members() []*shelf {
+	if x.relisted {
+		return x.current()
+	}
 	return x.shelves
 }
 

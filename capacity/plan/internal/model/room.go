@@ -79,20 +79,18 @@ func (p *Placement) Interchangeable(d *Demand) bool {
 
 // Open returns how many places of d on the host have no pod yet. The survey has to be complete.
 func (p *Placement) Open(h *Host, d *Demand) int32 {
-	return h.OpenOf(Load{Demand: d, Pods: h.PodsOf(d)})
+	if i := h.indexOf(d); i >= 0 {
+		return h.OpenOf(h.Loads[i])
+	}
+	return 0
 }
 
 // OpenOf is Placement.Open for one of the host's loads.
 func (h *Host) OpenOf(l Load) int32 {
-	switch {
-	case l.Pods <= 0:
-		return 0
-	case !h.Active() || h.Leaving:
-		return l.Pods
-	case h.asSurveyed:
-		return 0
+	if h.Active() && !h.Leaving {
+		return max(l.Pods-l.running, 0)
 	}
-	return max(l.Pods-h.Machine.Running[l.Demand.ID], 0)
+	return max(l.Pods, 0)
 }
 
 // DomainsWith returns in how many domains of one of its topology keys the demand has places.

@@ -73,7 +73,7 @@ func (k *Skew) addHosts(p *Placement) {
 
 // addDomains adds the domains of a constraint by another key. The hosts of a class are in the same domain.
 func (k *Skew) addDomains(p *Placement) {
-	shelves := p.index.current()
+	shelves := p.index.members()
 	pods := make([]int32, len(shelves))
 	for d := range k.Demands {
 		for _, e := range p.TallyOf(d).places {

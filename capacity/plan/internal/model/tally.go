@@ -58,10 +58,13 @@ func (t *Tally) put(h *Host, d *Demand, n int32) {
 	t.Placed += n
 	Take(h.Free, d, n)
 	h.Pods += int64(n)
-	h.asSurveyed = false
 	i := h.indexOf(d)
 	if i < 0 {
-		h.Loads = append(h.Loads, Load{Demand: d, Pods: n, slot: int32(len(t.places))})
+		l := Load{Demand: d, Pods: n, slot: int32(len(t.places))}
+		if !h.Added() {
+			l.running = h.Machine.Running[d.ID]
+		}
+		h.Loads = append(h.Loads, l)
 		t.places = append(t.places, place{h, n, int32(h.entry.shelf.number)})
 		return
 	}

@@ -92,6 +92,9 @@ func (b *batch) footprints() map[*model.Demand]*footprint {
 			} else {
 				f.otherZones = model.Including(f.otherZones, h.Zone)
 			}
+			if len(f.otherZones) > 1 {
+				break // it needs no caps
+			}
 		}
 	}
 	return all

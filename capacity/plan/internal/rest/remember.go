@@ -85,7 +85,7 @@ func (m *Memory) addLoads(r *record, h *model.Host, slots []slot) {
 	if _, fixed := running[""]; fixed {
 		unplanned--
 	}
-	asSurveyed := h.MatchesSurvey() // usually known already
+	asSurveyed := h.MatchesSurvey()
 	r.loads = slices.Grow(r.loads, len(h.Loads))
 	for _, l := range h.Loads {
 		at := slots[l.Demand.Index]

@@ -1,0 +1,169 @@
+package engine
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+// searched is an engine with a cluster whose search takes three steps. Each machine has one pod of each of 70 services, and is 30% empty.
+type searched struct {
+	*Engine
+	now      time.Time
+	rollUp   message.RollUp
+	offering capacity.Offering
+	// last is the last plan, and steps counts those that have searched.
+	last  plan.Plan
+	steps int
+}
+
+const (
+	searchedServices = 70
+	searchedMachines = 3 * stepLoads / searchedServices * 9 / 10
+)
+
+// newSearched returns the cluster after its first plan. If pinned is set, each machine has a pod that must not move.
+func newSearched(pinned bool) *searched {
+	s := &searched{now: epoch, rollUp: message.RollUp{Cluster: "east", Standing: map[string]map[string]int32{}}}
+	size := capacity.Resources{"cpu": 100_000}
+	s.offering = capacity.Offering{Name: "large", Cost: 100, Allocatable: size, Domains: []capacity.Domain{{Name: "a", Available: 1000}}}
+	pods := map[string]int32{}
+	for i := range searchedServices {
+		n := capacity.Need{ID: fmt.Sprint("s", i), Count: searchedMachines, Profile: capacity.Profile{Resources: capacity.Resources{"cpu": 1000}}}
+		s.rollUp.Needs, pods[n.ID] = append(s.rollUp.Needs, n), 1
+	}
+	stored := &record.Record{Cluster: "east", Shapes: []record.Shape{{Offering: "large", Domain: "a", Allocatable: size, Cost: 100}}}
+	for i := range searchedMachines {
+		id, since := fmt.Sprint("m", i), epoch.Add(-48*time.Hour)
+		stored.Machines = append(stored.Machines, record.Machine{ID: id, NodeName: id, State: machine.Active, Since: since, Allotment: plan.Allotment{Pods: maps.Clone(pods)}})
+		s.rollUp.Standing[id] = maps.Clone(pods)
+		if pinned {
+			s.rollUp.Standing[id][""] = 1
+		}
+	}
+	s.Engine = New(testPolicy(), s.makePlan, func() string { return fmt.Sprint(len(s.shared.Owner)) })
+	s.SetOfferings(s.now, []provider.Offering{{Offering: s.offering}})
+	s.Restore(s.now, Saved{Records: []*record.Record{stored}})
+	s.run(time.Second)
+	return s
+}
+
+func (s *searched) makePlan(offerings []capacity.Offering, clusters []*plan.Cluster) []plan.Plan {
+	plans := plan.Fleet(offerings, clusters)
+	s.last = plans[0]
+	if s.last.Reviewed {
+		s.steps++
+	}
+	return plans
+}
+
+// run sends a roll-up every ten seconds, and makes the passes that are due. It returns the number of steps.
+func (s *searched) run(d time.Duration) (steps int) {
+	before := s.steps
+	for end := s.now.Add(d); s.now.Before(end); {
+		s.RollUp(s.now, new(s.rollUp))
+		next := s.now.Add(min(10*time.Second, end.Sub(s.now)))
+		for due := s.PassDue(); !due.IsZero() && due.Before(next); due = s.PassDue() {
+			s.now = slices.MaxFunc([]time.Time{s.now, due}, time.Time.Compare)
+			s.Pass(s.now)
+		}
+		s.now = next
+	}
+	return s.steps - before
+}
+
+// age lets time pass without plans.
+func (s *searched) age(d time.Duration) { s.now = s.now.Add(d) }
+
+// addPod adds a pending pod that needs a node of its own.
+func (s *searched) addPod() {
+	id := fmt.Sprint("new", len(s.rollUp.Needs))
+	s.rollUp.Needs = append(slices.Clip(s.rollUp.Needs), capacity.Need{ID: id, Count: 1, Pending: 1, Profile: capacity.Profile{Resources: capacity.Resources{"cpu": 90_000}}})
+}
+
+func TestTheSearchOfALargeClusterTakesAStepEachMinute(t *testing.T) {
+	s := newSearched(true)
+	for minute := range 2 {
+		if got := s.run(time.Minute + time.Second); got != 1 || s.last.SearchContinues != (minute == 0) {
+			t.Errorf("%d steps in minute %d after the first one, and the search continues: %t", got, minute+1, s.last.SearchContinues)
+		}
+	}
+}
+
+func TestTheSearchRestsWhileNothingChanges(t *testing.T) {
+	for change, test := range map[string]struct {
+		apply func(*searched)
+		steps int
+	}{
+		"none":         {func(*searched) {}, 0},
+		"a day passes": {func(s *searched) { s.age(longestSaving) }, 3},
+		"a pod ends": {func(s *searched) {
+			s.rollUp.Needs, s.rollUp.Standing = slices.Clone(s.rollUp.Needs), maps.Clone(s.rollUp.Standing)
+			s.rollUp.Needs[1].Count--
+			s.rollUp.Standing["m0"] = maps.Clone(s.rollUp.Standing["m0"])
+			delete(s.rollUp.Standing["m0"], "s1")
+		}, 3},
+		"a price changes": {func(s *searched) {
+			s.offering.Cost++
+			s.SetOfferings(s.now, []provider.Offering{{Offering: s.offering}})
+		}, 3},
+	} {
+		t.Run(change, func(t *testing.T) {
+			s := newSearched(true)
+			s.run(5 * time.Minute)
+			s.age(longestSaving)
+			if got := s.run(5 * time.Minute); got != 3 {
+				t.Fatalf("the round has %d steps, want 3", got)
+			}
+			s.run(mergePeriod)
+			test.apply(s)
+			if got := s.run(time.Hour); got != test.steps {
+				t.Errorf("%d steps in the next hour, want %d", got, test.steps)
+			}
+		})
+	}
+}
+
+func TestNewPodsComeBeforeAStep(t *testing.T) {
+	s := newSearched(true)
+	s.age(2 * time.Minute)
+	s.addPod()
+	if steps := s.run(time.Second / 2); steps != 0 || len(s.last.Launches) != 1 {
+		t.Errorf("%d steps and %d launches, want only the launch", steps, len(s.last.Launches))
+	}
+	if steps := s.run(2 * time.Second); steps != 1 {
+		t.Errorf("%d steps after the launch, want 1", steps)
+	}
+}
+
+func TestASteadyFlowOfNewPodsDoesNotPreventSteps(t *testing.T) {
+	s, steps := newSearched(true), 0
+	for range 20 {
+		s.age(20 * time.Second)
+		s.addPod()
+		steps += s.run(time.Second / 2)
+	}
+	if steps != 2 {
+		t.Errorf("%d steps in seven minutes in which each plan has new pods, want 2", steps)
+	}
+}
+
+func TestALargeClusterThatIsThirtyPercentEmptyIsConsolidated(t *testing.T) {
+	s := newSearched(false)
+	s.age(longestSaving)
+	s.run(2 * time.Minute)
+	feed := s.Feed(s.now, "east")
+	leaving := s.clusters["east"].machines.Count(func(m *machine.Machine) bool { return m.Allotment.Leaving })
+	if len(feed.Reclaims) == 0 || leaving < searchedMachines/5 {
+		t.Errorf("%d of %d machines are leaving, with the instructions %v; want at least a fifth", leaving, searchedMachines, feed.Reclaims)
+	}
+}
