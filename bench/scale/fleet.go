@@ -33,13 +33,20 @@ func (b *bench) fleet(ctx context.Context) (*table, error) {
 		log.Printf("the release's fleet has ended early: %v", err)
 	}
 	l.clusters = b.clusters
-	return t, b.measureFleet(ctx, b.today, l, t)
+	err := b.measureFleet(ctx, b.today, l, t)
+	for errors.Is(err, errMemory) && l.clusters > 1 {
+		log.Print(err)
+		t.add(b.today.name, fmt.Sprint(l.clusters), "", "", "", "", errMemory.Error(), "", "")
+		l.clusters /= 2
+		err = b.measureFleet(ctx, b.today, l, t)
+	}
+	return t, err
 }
 
 // measureFleet adds a row for each round. After a backlog, it bisects the number of clusters that change, while there is time.
 func (b *bench) measureFleet(ctx context.Context, version side, l fleetLoad, t *table) error {
 	budget := timeLeft(ctx)
-	f, err := b.startFleet(ctx, version, l, budget*2/5)
+	f, err := b.startFleet(ctx, version, l, budget/2)
 	if err != nil {
 		return err
 	}

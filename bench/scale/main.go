@@ -58,7 +58,7 @@ func main() {
 	flag.IntVar(&b.nodes, "nodes", 5000, "nodes of a cluster")
 	flag.IntVar(&b.clusters, "clusters", 200, "clusters of the fleet")
 	flag.DurationVar(&b.period, "period", 10*time.Second, "time between two roll-ups of a cluster")
-	names := flag.String("parts", "", "comma-separated list of change, size, large, small and fleet; empty: all")
+	names := flag.String("parts", "change,size,large,fleet", "comma-separated list of change, size, large, small and fleet")
 	limit := flag.Duration("limit", 14*time.Minute+30*time.Second, "time limit of the whole run")
 	flag.Parse()
 	log.SetFlags(log.Ltime)
@@ -107,9 +107,6 @@ func (b *bench) validate() error {
 }
 
 func selectParts(names string) ([]part, error) {
-	if names == "" {
-		return parts, nil
-	}
 	wanted := strings.Split(names, ",")
 	for _, name := range wanted {
 		if !slices.ContainsFunc(parts, func(p part) bool { return p.name == name }) {

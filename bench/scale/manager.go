@@ -87,8 +87,10 @@ type call struct {
 func clusterID(index int) string { return fmt.Sprintf("c%05d", index) }
 
 func newManager(s *server, conn *grpc.ClientConn, cluster string, script *load.Script, period time.Duration) *manager {
-	return &manager{server: s, cluster: cluster, period: period, largeNeed: script.LargeNeed, replay: script.Replay(cluster),
+	m := &manager{server: s, cluster: cluster, period: period, largeNeed: script.LargeNeed, replay: script.Replay(cluster),
 		sender: change.NewSender(conn), feed: fleetpb.NewCapacityFeedClient(conn), seen: map[string]bool{}}
+	m.setMode(repeating)
+	return m
 }
 
 func (m *manager) setMode(to mode) { m.mode.Store(int32(to)) }

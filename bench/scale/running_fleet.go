@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -79,7 +80,8 @@ func (f *runningFleet) join(ids []string, l fleetLoad, by time.Time) error {
 		f.managers = append(f.managers, m)
 		joining.Go(func() error { return joinOne(m, l.subscribes, epoch.Add(phase(i, f.period))) })
 	}
-	if err := errors.Join(joining.Wait(), f.err()); err != nil {
+	err := joining.Wait()
+	if err := cmp.Or(f.err(), err); err != nil { // the end of the server is the cause of other errors
 		return err
 	}
 	if len(f.managers) == 0 {

@@ -32,6 +32,8 @@ const (
 	serverName = "autoscaler"
 )
 
+var errMemory = errors.New("out of memory")
+
 // server is an autoscaler in a process of its own, with a directory as its store.
 type server struct {
 	side     side
@@ -156,7 +158,7 @@ func (s *server) check() error {
 	status, _ := own.NewStatus()
 	s.peak = max(s.peak, status.VmHWM)
 	if s.peak > containerMemory {
-		return fmt.Errorf("the autoscaler takes more than %s", mebibytes(containerMemory))
+		return fmt.Errorf("%w: the autoscaler takes more than %s", errMemory, mebibytes(containerMemory))
 	}
 	return checkMachine()
 }
@@ -171,7 +173,7 @@ func checkMachine() error {
 		return err
 	}
 	if available := memory.MemAvailableBytes; available != nil && *available < reservedMemory {
-		return fmt.Errorf("the machine has less than %s of memory left", mebibytes(reservedMemory))
+		return fmt.Errorf("%w: the machine has less than %s left", errMemory, mebibytes(reservedMemory))
 	}
 	return nil
 }
