@@ -1,6 +1,7 @@
 package autoscaler
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -101,5 +102,18 @@ func TestAMachineThatAReleaseHasAdoptedIsNotTerminatedForBeingLate(t *testing.T)
 	w.want("east", states{Launched: 1})
 	if got := w.existing(); !slices.Equal(got, want) {
 		t.Errorf("the cloud has %v, want %v", got, want)
+	}
+}
+
+func TestARefusedLaunchIsRepeatedWithoutTheQueue(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.CopyFS(filepath.Join(dir, "v1"), os.DirFS(filepath.Join(fixtures, "cc418e07", "situations", "retried", "v1"))); err != nil {
+		t.Fatal(err)
+	}
+	w := resume(t, bucketWith(t, dir), small(9))
+	refused, _ := w.situation()
+	w.advance(time.Minute)
+	if got := w.existing(); !slices.Equal(got, []string{refused}) {
+		t.Errorf("the cloud has %v, want %s\n%s", got, refused, strings.Join(w.notes, "\n"))
 	}
 }

@@ -10,6 +10,9 @@ import (
 
 // Compare implements Engine.Survey. It returns how many machines had no record.
 func (s *Machines) Compare(now, started time.Time, instances []provider.Instance) (found int64) {
+	if !s.Handover.everListed {
+		s.repeatRefusedLaunches()
+	}
 	s.Handover.Listed(now, started, s.Scope)
 	listed := make(map[string]bool, len(instances))
 	for _, instance := range instances {
@@ -54,6 +57,15 @@ func (s *Machines) Compare(now, started time.Time, instances []provider.Instance
 		}
 	}
 	return found
+}
+
+// repeatRefusedLaunches repeats the launch calls that the provider has refused an earlier process. That one's queue may be lost.
+func (s *Machines) repeatRefusedLaunches() {
+	for _, m := range s.Sorted() {
+		if m.State == machine.Requested && m.Retried {
+			s.Call(m)
+		}
+	}
 }
 
 // follow takes what the list says about a machine.
