@@ -15,6 +15,9 @@ import (
 
 // Load implements Store. Saved.Corrupt has the clusters with an unreadable object.
 func (s *BlobStore) Load(ctx context.Context, own func(cluster string) bool) (saved engine.Saved, err error) {
+	if err := s.checkComplete(ctx); err != nil {
+		return engine.Saved{}, err
+	}
 	saved.Corrupt, saved.Own = map[string]error{}, own
 	if saved.RollUps, err = load(ctx, s, rollUpPrefix, own, saved.Corrupt, DecodeRollUp); err != nil {
 		return engine.Saved{}, err
