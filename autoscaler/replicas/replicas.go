@@ -1,18 +1,23 @@
-// Package replicas makes the replicas of the autoscaler members of a WatchGroup, which divides the clusters between them. The group has no
-// resources: the hash of a cluster's id is its Virtual Node.
+// Package replicas decides which replica of the autoscaler owns a cluster. With sharding, the replicas are members of a WatchGroup without
+// resources: the hash of a cluster's id is its Virtual Node. With a standby, the holder of a Lease owns all clusters.
 //
 // Start reading at Join.
 package replicas
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"os"
 
 	"github.com/prometheus/client_golang/prometheus"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	coordinationclient "k8s.io/client-go/kubernetes/typed/coordination/v1"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
+	"k8s.io/client-go/tools/leaderelection/resourcelock"
+	"k8s.io/utils/clock"
 	ctrl "sigs.k8s.io/controller-runtime"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
@@ -31,29 +36,73 @@ type member struct {
 // Member implements autoscaler.Replicas.
 func (m member) Member() string { return m.Name() }
 
-// Join returns a member of the configured WatchGroup, or nil if sharding is off. Errors name the field.
+// Join returns a member of the configured WatchGroup or a candidate for the Lease; nil if sharding and standby are off. Errors name the field.
 func Join(cfg *configv1alpha1.AutoscalerConfiguration) (autoscaler.Replicas, error) {
-	s := cfg.Sharding
-	if !s.Enabled {
-		return nil, nil
+	switch {
+	case cfg.Sharding.Enabled:
+		return joinGroup(cfg.Sharding, cfg.ListenAddress)
+	case cfg.Standby.Enabled:
+		return joinElection(cfg.Standby, cfg.ListenAddress)
 	}
-	var config *rest.Config
-	var err error
-	if s.Kubeconfig == "" {
-		config, err = rest.InClusterConfig()
-	} else {
-		config, err = clientcmd.BuildConfigFromFlags("", s.Kubeconfig)
+	return nil, nil
+}
+
+func restConfig(kubeconfig string) (*rest.Config, error) {
+	if kubeconfig == "" {
+		return rest.InClusterConfig()
 	}
+	return clientcmd.BuildConfigFromFlags("", kubeconfig)
+}
+
+// ownAddress returns where other replicas reach this one.
+func ownAddress(configured, listenAddress string) (string, error) {
+	if configured != "" {
+		return configured, nil
+	}
+	host := os.Getenv("POD_IP")
+	_, port, err := net.SplitHostPort(listenAddress)
+	if err != nil || host == "" {
+		return "", errors.New(`"": required where the variable POD_IP is not set`)
+	}
+	return net.JoinHostPort(host, port), nil
+}
+
+func joinElection(s configv1alpha1.AutoscalerStandby, listenAddress string) (autoscaler.Replicas, error) {
+	config, err := restConfig(s.Kubeconfig)
+	if err != nil {
+		return nil, fmt.Errorf("standby.kubeconfig: %q: %w", s.Kubeconfig, err)
+	}
+	address, err := ownAddress(s.Address, listenAddress)
+	if err != nil {
+		return nil, fmt.Errorf("standby.address: %w", err)
+	}
+	pod := membership.Options{Namespace: s.Namespace}.WithDefaults()
+	if pod.Namespace == "" {
+		return nil, errors.New(`standby.namespace: "": required outside of a pod`)
+	}
+	config.QPS = -1                               // retryPeriod sets the rate
+	config.Timeout = s.RenewDeadline.Duration / 2 // so that a renewal is tried again after a request without an answer
+	client, err := coordinationclient.NewForConfig(rest.AddUserAgent(config, "drover-autoscaler"))
+	if err != nil {
+		return nil, fmt.Errorf("standby.kubeconfig: %q: %w", s.Kubeconfig, err)
+	}
+	lock := &resourcelock.LeaseLock{LeaseMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: s.Lease}, Client: client,
+		LockConfig: resourcelock.ResourceLockConfig{Identity: pod.Member + "@" + address}}
+	e, err := newElection(lock, s, clock.RealClock{})
+	if err != nil {
+		return nil, fmt.Errorf("standby: %w", err)
+	}
+	return e, nil
+}
+
+func joinGroup(s configv1alpha1.AutoscalerSharding, listenAddress string) (autoscaler.Replicas, error) {
+	config, err := restConfig(s.Kubeconfig)
 	if err != nil {
 		return nil, fmt.Errorf("sharding.kubeconfig: %q: %w", s.Kubeconfig, err)
 	}
-	if s.Address == "" {
-		_, port, err := net.SplitHostPort(cfg.ListenAddress)
-		if host := os.Getenv("POD_IP"); err == nil && host != "" {
-			s.Address = net.JoinHostPort(host, port)
-		} else {
-			return nil, fmt.Errorf(`sharding.address: "": required where the variable POD_IP is not set`)
-		}
+	s.Address, err = ownAddress(s.Address, listenAddress)
+	if err != nil {
+		return nil, fmt.Errorf("sharding.address: %w", err)
 	}
 	m, err := membership.New(membership.Options{
 		WatchGroup: s.WatchGroup, Namespace: s.Namespace, Member: s.Member, Address: s.Address, LeaveTimeout: s.LeaveTimeout.Duration,

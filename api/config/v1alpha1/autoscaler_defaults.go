@@ -30,6 +30,10 @@ func (c *AutoscalerConfiguration) Default() {
 	setDefault(&c.State, "file:///var/lib/drover")
 	setDefault(&c.Sharding.WatchGroup, "drover-autoscaler")
 	setDuration(&c.Sharding.LeaveTimeout, defaultLeaveTimeout)
+	setDefault(&c.Standby.Lease, "drover-autoscaler")
+	setDuration(&c.Standby.LeaseDuration, 15*time.Second)
+	setDuration(&c.Standby.RenewDeadline, 10*time.Second)
+	setDuration(&c.Standby.RetryPeriod, 2*time.Second)
 	if k := c.Provider.KWOK; k != nil {
 		setDuration(&k.LaunchLatency, 0)
 		setDuration(&k.RegisterLatency, 0)
@@ -87,6 +91,8 @@ func (c *AutoscalerConfiguration) Validate() field.ErrorList {
 		bindAddress(field.NewPath("healthProbeBindAddress"), c.HealthProbeBindAddress),
 		bindAddress(field.NewPath("metricsBindAddress"), c.MetricsBindAddress),
 		c.validateState(field.NewPath("state")),
+		c.validatePreviousState(field.NewPath("previousState")),
+		c.validateStandby(field.NewPath("standby")),
 		c.Sharding.validate(field.NewPath("sharding")),
 		c.Provider.validate(field.NewPath("provider")),
 		c.Policy.Validate(field.NewPath("policy")),
@@ -115,29 +121,80 @@ func validateDispatchers(path *field.Path, rights []DispatcherRight) (errs field
 }
 
 func (c *AutoscalerConfiguration) validateState(path *field.Path) field.ErrorList {
-	u, err := url.Parse(c.State)
+	u, errs := parseState(path, c.State)
 	switch {
-	case err != nil:
-		return field.ErrorList{field.Invalid(path, c.State, "must be a gocloud.dev/blob URL: "+err.Error())}
-	case u.Scheme == "" || u.Scheme == "file" && !filepath.IsAbs(u.Path):
-		return field.ErrorList{field.Invalid(path, c.State, "must be a gocloud.dev/blob URL such as file:///var/lib/drover")}
-	case c.Sharding.Enabled && (u.Scheme == "file" || u.Scheme == "mem"):
+	case len(errs) > 0 || u.Scheme != "file" && u.Scheme != "mem":
+		return errs
+	case c.Sharding.Enabled:
 		return field.ErrorList{field.Invalid(path, c.State,
 			"must be object storage that all replicas use, such as s3://bucket, where sharding.enabled is true")}
+	case c.Standby.Enabled:
+		return field.ErrorList{field.Invalid(path, c.State,
+			"must be a state that all replicas use, such as kubernetes://fleet-system/autoscaler, where standby.enabled is true")}
 	}
 	return nil
+}
+
+func (c *AutoscalerConfiguration) validatePreviousState(path *field.Path) field.ErrorList {
+	if c.PreviousState == "" {
+		return nil
+	}
+	_, errs := parseState(path, c.PreviousState)
+	if c.PreviousState == c.State {
+		errs = append(errs, field.Invalid(path, c.PreviousState, "must differ from state"))
+	}
+	if c.Sharding.Enabled || c.Standby.Enabled {
+		errs = append(errs, field.Invalid(path, c.PreviousState,
+			"must be empty where sharding.enabled or standby.enabled is true: first move the state with a single replica"))
+	}
+	return errs
+}
+
+func parseState(path *field.Path, state string) (*url.URL, field.ErrorList) {
+	u, err := url.Parse(state)
+	switch {
+	case err != nil:
+		return nil, field.ErrorList{field.Invalid(path, state, "must be a gocloud.dev/blob URL: "+err.Error())}
+	case u.Scheme == "" || u.Scheme == "file" && !filepath.IsAbs(u.Path):
+		return nil, field.ErrorList{field.Invalid(path, state, "must be a gocloud.dev/blob URL such as file:///var/lib/drover")}
+	}
+	return u, nil
+}
+
+func (c *AutoscalerConfiguration) validateStandby(path *field.Path) field.ErrorList {
+	s := &c.Standby
+	if !s.Enabled {
+		return nil
+	}
+	times := LeaderElectionConfig{LeaseDuration: s.LeaseDuration, RenewDeadline: s.RenewDeadline, RetryPeriod: s.RetryPeriod}
+	errs := slices.Concat(
+		times.validate(path),
+		check(path.Child("lease"), s.Lease, validation.IsDNS1123Subdomain),
+		replicaAddress(path.Child("address"), s.Address))
+	if d := s.LeaseDuration; d != nil && d.Duration%time.Second != 0 {
+		errs = append(errs, field.Invalid(path.Child("leaseDuration"), d.Duration.String(), "must be whole seconds, as in a Lease"))
+	}
+	if c.Sharding.Enabled {
+		errs = append(errs, field.Invalid(path.Child("enabled"), true, "must be false where sharding.enabled is true: shards take over from each other"))
+	}
+	return errs
 }
 
 func (s *AutoscalerSharding) validate(path *field.Path) field.ErrorList {
 	if !s.Enabled {
 		return nil
 	}
-	errs := append(atLeast(path.Child("leaveTimeout"), s.LeaveTimeout, time.Second),
-		check(path.Child("watchGroup"), s.WatchGroup, validation.IsDNS1123Label)...)
-	if s.Address != "" && (strings.HasPrefix(s.Address, ":") || len(hostPort(path, s.Address)) > 0) {
-		errs = append(errs, field.Invalid(path.Child("address"), s.Address, "must be host:port, where other replicas reach this one"))
+	return slices.Concat(
+		atLeast(path.Child("leaveTimeout"), s.LeaveTimeout, time.Second),
+		check(path.Child("watchGroup"), s.WatchGroup, validation.IsDNS1123Label),
+		replicaAddress(path.Child("address"), s.Address))
+}
+
+func replicaAddress(path *field.Path, address string) field.ErrorList {
+	if address != "" && (strings.HasPrefix(address, ":") || len(hostPort(path, address)) > 0) {
+		return field.ErrorList{field.Invalid(path, address, "must be host:port, where other replicas reach this one")}
 	}
-	return errs
+	return nil
 }
 
 func (p *ProviderConfig) validate(path *field.Path) (errs field.ErrorList) {

@@ -28,6 +28,13 @@ func TestAutoscalerDefaults(t *testing.T) {
 
 func TestAutoscalerErrorsNameFieldAndValue(t *testing.T) {
 	for _, test := range []struct{ name, old, new, want string }{
+		{"a standby with a directory", "tls:", "standby: {enabled: true}\ntls:", `state: Invalid value: "file:///var/lib/drover"`},
+		{"a standby with shards", "tls:", "state: s3://b\nstandby: {enabled: true}\nsharding: {enabled: true}\ntls:", "standby.enabled: Invalid value: true"},
+		{"a Lease that ends too early", "tls:", "state: s3://b\nstandby: {enabled: true, leaseDuration: 5s}\ntls:", `standby.leaseDuration: Invalid value: "5s"`},
+		{"a fraction of a second", "tls:", "state: s3://b\nstandby: {enabled: true, leaseDuration: 10.5s}\ntls:", `standby.leaseDuration: Invalid value: "10.5s"`},
+		{"a move with a standby", "tls:", "state: s3://b\npreviousState: s3://a\nstandby: {enabled: true}\ntls:", `previousState: Invalid value: "s3://a"`},
+		{"a move to the same place", "tls:", "previousState: file:///var/lib/drover\ntls:", "must differ from state"},
+		{"a move from a path", "tls:", "previousState: /old\ntls:", `previousState: Invalid value: "/old"`},
 		{"no TLS", "tls: {insecure: true}", "", "tls.certFile"},
 		{"no client CA", "insecure: true", "certFile: a.crt, keyFile: a.key", "tls.clientCAFile: Required value"},
 		{"trust domain", "insecure: true", "certFile: a.crt, keyFile: a.key, clientCAFile: ca.crt, trustDomain: a/b",

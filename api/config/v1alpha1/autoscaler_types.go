@@ -19,8 +19,13 @@ type AutoscalerConfiguration struct {
 	HealthProbeBindAddress string `json:"healthProbeBindAddress,omitempty"`
 	MetricsBindAddress     string `json:"metricsBindAddress,omitempty"`
 
-	// State is a gocloud.dev/blob URL. Machines and the last roll-ups are stored there. Default file:///var/lib/drover.
+	// State is a gocloud.dev/blob URL, or kubernetes://<namespace>/<name> for the API server. Machines and the last roll-ups are stored
+	// there. Default file:///var/lib/drover.
 	State string `json:"state,omitempty"`
+	// PreviousState is a URL like State. At its start, the autoscaler moves the state from there to State. Default: none.
+	PreviousState string `json:"previousState,omitempty"`
+	// Standby lets several replicas elect one that serves all clusters.
+	Standby AutoscalerStandby `json:"standby,omitempty"`
 	// Sharding lets several replicas share the clusters.
 	Sharding AutoscalerSharding `json:"sharding,omitempty"`
 
@@ -41,7 +46,8 @@ type DispatcherRight struct {
 	Clusters []string `json:"clusters,omitempty"`
 }
 
-// AutoscalerSharding makes the replicas members of a WatchGroup, which divides the clusters among them. It requires a state in object storage.
+// AutoscalerSharding makes the replicas members of a WatchGroup, which divides the clusters among them. It requires a state in object storage
+// or in the API server.
 type AutoscalerSharding struct {
 	// Enabled requires the WatchGroup and the coordinator. Default false: one replica serves all clusters.
 	Enabled bool `json:"enabled,omitempty"`
@@ -57,6 +63,27 @@ type AutoscalerSharding struct {
 	Address string `json:"address,omitempty"`
 	// LeaveTimeout is how long a stopping replica continues to serve its clusters while others take them over. Default 10s.
 	LeaveTimeout *metav1.Duration `json:"leaveTimeout,omitempty"`
+}
+
+// AutoscalerStandby makes the replicas elect a leader with a Lease. The others forward calls to it. It requires a state in the API server or
+// in object storage.
+type AutoscalerStandby struct {
+	// Enabled turns the election on. Default false.
+	Enabled bool `json:"enabled,omitempty"`
+	// Lease is the name of the Lease. Default drover-autoscaler.
+	Lease string `json:"lease,omitempty"`
+	// Namespace of the Lease. Default: the Pod's namespace.
+	Namespace string `json:"namespace,omitempty"`
+	// Kubeconfig file of the cluster with the Lease; empty: the in-cluster configuration.
+	Kubeconfig string `json:"kubeconfig,omitempty"`
+	// Address is the host:port at which other replicas reach this one. Default: $POD_IP and the port of listenAddress.
+	Address string `json:"address,omitempty"`
+	// LeaseDuration is how long after the last renewal a standby takes over. Default 15s.
+	LeaseDuration *metav1.Duration `json:"leaseDuration,omitempty"`
+	// RenewDeadline is how long the leader tries to renew the Lease before it ends. Default 10s.
+	RenewDeadline *metav1.Duration `json:"renewDeadline,omitempty"`
+	// RetryPeriod is how often the Lease is renewed or read. Default 2s.
+	RetryPeriod *metav1.Duration `json:"retryPeriod,omitempty"`
 }
 
 // FeedConfig configures when the autoscaler sends the feed to a cluster.

@@ -21,9 +21,9 @@ import (
 )
 
 // Replicas divides the clusters among several autoscalers with one state store, so that each cluster has one owner at a
-// time. Package autoscaler/replicas implements it with a WatchGroup. Without it, one autoscaler owns all clusters.
+// time. Package autoscaler/replicas implements it with a WatchGroup, and with a Lease. Without it, one autoscaler owns all clusters.
 type Replicas interface {
-	// Member returns the unique name of the replica.
+	// Member returns the unique name of the replica. It is empty if only one replica works at a time, so that no shares are exchanged.
 	Member() string
 	// Register registers the metrics of the group.
 	Register(registry prometheus.Registerer) error
