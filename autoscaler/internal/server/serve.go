@@ -64,11 +64,22 @@ func Serve(ctx context.Context, cfg *configv1alpha1.AutoscalerConfiguration, con
 		return wrong("state", err)
 	}
 	defer func() { _ = state.Close() }()
+	if cfg.PreviousState != "" {
+		moved, err := state.MoveFrom(ctx, cfg.PreviousState)
+		if err != nil {
+			return wrong("previousState", err)
+		}
+		log.Info("Moved the previous state", "objects", moved)
+	}
+	var saves store.Store = state
+	if cfg.Standby.Enabled {
+		saves = leaderStore{store.EngineStore{BlobStore: state}}
+	}
 
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), version.Metric())
 	clk := clock.RealClock{}
-	r := runner.New(engine.New(scope.PolicyFrom(cfg.Policy), plan.Fleet, RandomID), state, p, replicas, clk, log, registry)
+	r := runner.New(engine.New(scope.PolicyFrom(cfg.Policy), plan.Fleet, RandomID), saves, p, replicas, clk, log, registry)
 	traces, err := tracingprovider.New(ctx, "drover-autoscaler", cfg.Tracing)
 	if err != nil {
 		return wrong("tracing", err)
@@ -126,7 +137,12 @@ func Serve(ctx context.Context, cfg *configv1alpha1.AutoscalerConfiguration, con
 		defer ended()
 		return r.Replicas.Run(stopping)
 	})
-	group.Go(func() error { return r.Run(ctx) })
+	group.Go(func() error {
+		if cfg.Standby.Enabled {
+			return runAsLeader(ctx, r)
+		}
+		return r.Run(ctx)
+	})
 	group.Go(func() error { return server.Serve(listener) })
 	group.Go(func() error {
 		<-ctx.Done()

@@ -1,0 +1,38 @@
+package server
+
+import (
+	"context"
+
+	"gocloud.dev/blob/memblob"
+	"k8s.io/utils/clock"
+
+	"github.com/drover-sh/drover/autoscaler/internal/runner"
+	"github.com/drover-sh/drover/autoscaler/internal/store"
+	"github.com/drover-sh/drover/internal/base/blobstore"
+	_ "github.com/drover-sh/drover/internal/base/blobstore/kubeblob" // kubernetes:// URLs of the state
+	"github.com/drover-sh/drover/queue"
+)
+
+// leaderStore is the store of a replica with a standby. Its queue of provider calls is in memory: the next leader derives the calls from the
+// records and its first list of the machines. This saves most requests to the store, and a former leader cannot take a key from the next one.
+type leaderStore struct{ store.EngineStore }
+
+// Queue implements store.Store.
+func (leaderStore) Queue(c clock.Clock) *queue.Queue {
+	return queue.In(blobstore.New(memblob.OpenBucket(nil)), c)
+}
+
+// runAsLeader runs the runner and its provider from the election on. Until then the replica only forwards calls.
+func runAsLeader(ctx context.Context, r *runner.Runner) error {
+	for {
+		owned, changed := r.Replicas.Owned()
+		if len(owned) > 0 {
+			return r.Run(ctx)
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-changed:
+		}
+	}
+}
