@@ -5,6 +5,8 @@
 // In the end, the test checks how long each cluster had no replica that plans for it, and that each machine was launched once and
 // is in the stored state.
 //
+// standby_test.go does the same for a leader with a standby, whose state is in the API server, and moves a state there and back.
+//
 // DROVER_CHAOS_SEED is the seed of the faults. After a failure, the test prints it and keeps the logs.
 //
 // Start reading at TestThreeReplicas.

@@ -34,11 +34,7 @@ func newManager(f *autoscalers.Fleet, cluster string) *manager {
 func (m *manager) run(ctx context.Context) {
 	at := len(m.cluster)
 	for sequence := uint64(1); ctx.Err() == nil; sequence++ {
-		call, cancel := context.WithTimeout(ctx, time.Second)
-		_, err := m.replicas[at%len(m.replicas)].UpdateClusterNeeds(call, &fleetpb.ClusterCapacityNeeds{ClusterId: m.cluster, Session: "s",
-			Sequence: sequence, Needs: []*fleetpb.CapacityNeed{{Resources: map[string]string{"cpu": "4", "pods": "1"}, Count: m.demand.Load()}}})
-		cancel()
-		if err == nil {
+		if m.send(ctx, at%len(m.replicas), sequence) == nil {
 			m.mu.Lock()
 			m.answers = append(m.answers, time.Now())
 			m.mu.Unlock()
@@ -50,6 +46,15 @@ func (m *manager) run(ctx context.Context) {
 		case <-time.After(100 * time.Millisecond):
 		}
 	}
+}
+
+// send sends one roll-up to a replica.
+func (m *manager) send(ctx context.Context, replica int, sequence uint64) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	_, err := m.replicas[replica].UpdateClusterNeeds(ctx, &fleetpb.ClusterCapacityNeeds{ClusterId: m.cluster, Session: "s",
+		Sequence: sequence, Needs: []*fleetpb.CapacityNeed{{Resources: map[string]string{"cpu": "4", "pods": "1"}, Count: m.demand.Load()}}})
+	return err
 }
 
 func (m *manager) last() time.Time {

@@ -89,7 +89,7 @@ func TestThreeReplicas(t *testing.T) {
 				from.Format(time.StampMilli), stalled)
 		}
 	}
-	compare(t, f, managers)
+	compare(t, f, f.State, managers)
 }
 
 // served returns an error until each cluster has had a response since a time.
@@ -119,7 +119,7 @@ func complete(cloud *autoscalers.Cloud, managers []*manager) error {
 }
 
 // compare checks the launched and the stored machines. The demand has only increased.
-func compare(t *testing.T, f *autoscalers.Fleet, managers []*manager) {
+func compare(t *testing.T, f *autoscalers.Fleet, state string, managers []*manager) {
 	t.Helper()
 	f.Stop()
 	want := 0
@@ -133,7 +133,7 @@ func compare(t *testing.T, f *autoscalers.Fleet, managers []*manager) {
 	if launched := len(f.Cloud.Launched()); launched != want || len(exists) != want {
 		t.Errorf("%d machines were launched and %d exist, want %d", launched, len(exists), want)
 	}
-	store, err := autoscaler.OpenStore(t.Context(), f.State)
+	store, err := autoscaler.OpenStore(t.Context(), state)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,7 +2,9 @@ package autoscalers
 
 import (
 	"context"
+	"errors"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -18,7 +20,22 @@ import (
 // Cloud is the simulated cloud of all replicas. It records all launches.
 type Cloud struct {
 	*fake.Cloud
+	// Refuses makes it refuse all launch calls.
+	Refuses atomic.Bool
 	address string
+}
+
+// refusingProvider is the provider of a Cloud.
+type refusingProvider struct {
+	provider.Interface
+	cloud *Cloud
+}
+
+func (p refusingProvider) Launch(ctx context.Context, requests ...provider.Request) error {
+	if p.cloud.Refuses.Load() {
+		return errors.New("the cloud refuses all launches")
+	}
+	return p.Interface.Launch(ctx, requests...)
 }
 
 func startCloud(ctx context.Context) (*Cloud, error) {
@@ -33,11 +50,12 @@ func startCloud(ctx context.Context) (*Cloud, error) {
 		return nil, err
 	}
 	server, p := grpc.NewServer(), cloud.Provider()
-	sink := providergrpc.Register(server, p)
+	out := &Cloud{Cloud: cloud, address: listener.Addr().String()}
+	sink := providergrpc.Register(server, refusingProvider{p, out})
 	go func() { _ = server.Serve(listener) }()
 	go func() {
 		_ = p.Run(ctx, sink)
 		server.Stop()
 	}()
-	return &Cloud{cloud, listener.Addr().String()}, nil
+	return out, nil
 }

@@ -1,5 +1,5 @@
-// Package autoscalers starts replicas of the autoscaler for tests and benchmarks, with the coordinator, a WatchGroup, object storage and a simulated
-// cloud. Each replica is a process of the test binary: see Main. Start reading at Start.
+// Package autoscalers starts replicas of the autoscaler for tests and benchmarks, with a control plane and a simulated cloud. Each replica is a
+// process of the test binary: see Main. Start reading at Start for shards, and at StartWithStandby for a leader with standbys.
 package autoscalers
 
 import (
@@ -41,7 +41,7 @@ const (
 // Fleet has the replicas and what they depend on.
 type Fleet struct {
 	Cloud *Cloud
-	// State is the URL of the bucket with the state.
+	// State is the URL of the state that the replicas share.
 	State    string
 	Replicas []*Replica
 
@@ -53,10 +53,10 @@ type Fleet struct {
 	group    *process.Group
 }
 
-// Start starts everything but the replicas, until the test ends. StartReplica starts those. clusters is the number of clusters that they serve.
-func Start(t testing.TB, clusters int) *Fleet {
+// startCommon starts the control plane and the cloud.
+func startCommon(t testing.TB, clusters int) *Fleet {
 	t.Helper()
-	f := &Fleet{t: t, clusters: clusters, State: objectstore.Bucket(t)}
+	f := &Fleet{t: t, clusters: clusters}
 	var err error
 	if f.dir, err = os.MkdirTemp("", "drover-replicas-"); err != nil {
 		t.Fatal(err)
@@ -95,19 +95,29 @@ func Start(t testing.TB, clusters int) *Fleet {
 		t.Fatal(err)
 	}
 	f.writeCertificates()
+	f.must(f.client.Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}}))
+	return f
+}
 
-	d := func(d time.Duration) *metav1.Duration { return &metav1.Duration{Duration: d} }
-	for _, obj := range []client.Object{
-		&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}},
-		&lbv1alpha1.WatchGroup{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: groupName}, Spec: lbv1alpha1.WatchGroupSpec{
-			VirtualNodes: virtualNodes, NewcomerGrace: d(time.Second),
-			Lease: lbv1alpha1.LeaseParameters{LeaseDuration: d(LeaseDuration), RenewDeadline: d(LeaseDuration / 2),
-				RetryPeriod: d(500 * time.Millisecond), RequestTimeout: d(2 * time.Second)}}},
-	} {
-		if err := f.client.Create(t.Context(), obj); err != nil {
-			t.Fatal(err)
-		}
+func (f *Fleet) must(err error) {
+	f.t.Helper()
+	if err != nil {
+		f.t.Fatal(err)
 	}
+}
+
+// Start starts the coordinator, a WatchGroup and object storage, until the test ends. StartReplica starts the shards. clusters is the number
+// of clusters that they serve.
+func Start(t testing.TB, clusters int) *Fleet {
+	t.Helper()
+	state := objectstore.Bucket(t)
+	f := startCommon(t, clusters)
+	f.State = state
+	d := func(d time.Duration) *metav1.Duration { return &metav1.Duration{Duration: d} }
+	f.must(f.client.Create(t.Context(), &lbv1alpha1.WatchGroup{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: groupName},
+		Spec: lbv1alpha1.WatchGroupSpec{VirtualNodes: virtualNodes, NewcomerGrace: d(time.Second),
+			Lease: lbv1alpha1.LeaseParameters{LeaseDuration: d(LeaseDuration), RenewDeadline: d(LeaseDuration / 2),
+				RetryPeriod: d(500 * time.Millisecond), RequestTimeout: d(2 * time.Second)}}}))
 	f.write("coordinator.yaml", `apiVersion: config.drover.sh/v1alpha1
 kind: CoordinatorConfiguration
 metricsBindAddress: "0"

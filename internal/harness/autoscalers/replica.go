@@ -23,82 +23,82 @@ type Replica struct {
 	Name string
 	// Address at which clusters and other replicas reach it.
 	Address string
-	usage   string
+	// listen, usage and cloud are addresses, and kubeconfig is a file.
+	listen, usage, cloud, kubeconfig string
+
 	links   []*link.Link
 	spec    process.Spec
 	process *process.Process
 }
 
-// StartReplica starts another replica.
+// StartReplica starts another shard.
 func (f *Fleet) StartReplica(name string) *Replica {
 	f.t.Helper()
-	r := &Replica{Name: name}
-	viaLink := func(target string) string {
-		l, err := link.New(target)
-		if err != nil {
-			f.t.Fatal(err)
-		}
-		f.t.Cleanup(l.Close)
-		r.links = append(r.links, l)
-		return l.Address()
-	}
-	port, err := process.FreePort()
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	usage, err := process.FreePort()
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	listen := fmt.Sprintf("127.0.0.1:%d", port)
-	r.usage = fmt.Sprintf("127.0.0.1:%d", usage)
-	r.Address = viaLink(listen)
+	r := f.newReplica(name, f.cp.Kubeconfig())
+	state, err := url.Parse(f.State)
+	f.must(err)
+	query := state.Query()
+	storage, err := url.Parse(query.Get("endpoint"))
+	f.must(err)
+	query.Set("endpoint", "http://"+f.viaLink(r, storage.Host))
+	state.RawQuery = query.Encode()
+	f.run(r, fmt.Sprintf("state: %q\nsharding: {enabled: true, namespace: %s, kubeconfig: %q, member: %s, address: %q, leaveTimeout: 5s}",
+		state, namespace, r.kubeconfig, name, r.Address))
+	return r
+}
 
+// newReplica adds a replica that has the rights of a kubeconfig file, and does not start it.
+func (f *Fleet) newReplica(name, rights string) *Replica {
+	f.t.Helper()
+	r := &Replica{Name: name, listen: f.freeAddress(), usage: f.freeAddress(), kubeconfig: f.path(name + ".kubeconfig")}
+	r.Address = f.viaLink(r, r.listen)
+	r.cloud = f.viaLink(r, f.Cloud.address)
 	api, err := url.Parse(f.cp.Config().Host)
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	kubeconfig, err := clientcmd.LoadFromFile(f.cp.Kubeconfig())
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	apiLink := viaLink(api.Host)
+	f.must(err)
+	kubeconfig, err := clientcmd.LoadFromFile(rights)
+	f.must(err)
+	apiLink := f.viaLink(r, api.Host)
 	for _, cluster := range kubeconfig.Clusters {
 		cluster.Server = "https://" + apiLink
 	}
-	if err := clientcmd.WriteToFile(*kubeconfig, f.path(name+".kubeconfig")); err != nil {
-		f.t.Fatal(err)
-	}
+	f.must(clientcmd.WriteToFile(*kubeconfig, r.kubeconfig))
+	f.Replicas = append(f.Replicas, r)
+	return r
+}
 
-	state, err := url.Parse(f.State)
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	query := state.Query()
-	storage, err := url.Parse(query.Get("endpoint"))
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	query.Set("endpoint", "http://"+viaLink(storage.Host))
-	state.RawQuery = query.Encode()
+func (f *Fleet) freeAddress() string {
+	f.t.Helper()
+	port, err := process.FreePort()
+	f.must(err)
+	return fmt.Sprintf("127.0.0.1:%d", port)
+}
 
-	f.write(name+".yaml", fmt.Sprintf(`apiVersion: config.drover.sh/v1alpha1
+// viaLink returns the address of a new link of the replica to target.
+func (f *Fleet) viaLink(r *Replica, target string) string {
+	f.t.Helper()
+	l, err := link.New(target)
+	f.must(err)
+	f.t.Cleanup(l.Close)
+	r.links = append(r.links, l)
+	return l.Address()
+}
+
+// run starts the process of a replica, with some more fields in its configuration.
+func (f *Fleet) run(r *Replica, fields string) {
+	f.t.Helper()
+	f.write(r.Name+".yaml", fmt.Sprintf(`apiVersion: config.drover.sh/v1alpha1
 kind: AutoscalerConfiguration
 listenAddress: %q
 healthProbeBindAddress: "0"
 metricsBindAddress: "0"
 tls: {certFile: %q, keyFile: %q, clientCAFile: %q}
-state: %q
-sharding: {enabled: true, namespace: %s, kubeconfig: %q, member: %s, address: %q, leaveTimeout: 5s}
 provider: {grpc: {address: %q, tls: {insecure: true}}}
 policy: {surveyPeriod: 5s}
-`, listen, f.path("autoscaler.crt"), f.path("autoscaler.key"), f.path("ca.crt"), state, namespace, f.path(name+".kubeconfig"), name, r.Address,
-		viaLink(f.Cloud.address)))
-	r.spec = f.command("autoscaler", name, f.path(name+".yaml"))
+%s
+`, r.listen, f.path("autoscaler.crt"), f.path("autoscaler.key"), f.path("ca.crt"), r.cloud, fields))
+	r.spec = f.command("autoscaler", r.Name, f.path(r.Name+".yaml"))
 	r.spec.Env = append(r.spec.Env, usageVariable+"="+r.usage)
 	f.startProcess(r)
-	f.Replicas = append(f.Replicas, r)
-	return r
 }
 
 // command returns the command that runs this test binary in a role: see Main.
@@ -122,34 +122,37 @@ func (f *Fleet) startProcess(r *Replica) {
 // Faults are the arguments of InjectFault. Each ends the process, or lasts until its Lease has expired.
 var Faults = []string{"kill", "pause", "partition", "restart"}
 
-// InjectFault causes a fault of a replica, and repairs it.
+// InjectFault causes a fault of a shard, and repairs it.
 func (f *Fleet) InjectFault(r *Replica, fault string) {
+	f.t.Helper()
+	f.during(r, fault, func() {
+		if fault != "restart" { // it has handed its clusters over before it ended
+			f.waitForTakeover(r)
+		}
+	})
+	if fault == "kill" || fault == "restart" {
+		f.startProcess(r)
+	}
+}
+
+// during causes one of Faults, and calls wait. After that, a suspended process continues and cut links work again.
+func (f *Fleet) during(r *Replica, fault string, wait func()) {
 	f.t.Helper()
 	switch fault {
 	case "kill":
-		if err := r.process.Kill(); err != nil {
-			f.t.Fatal(err)
-		}
-		f.waitForTakeover(r)
-		f.startProcess(r)
+		f.must(r.process.Kill())
 	case "restart":
-		if err := r.process.Stop(waitTimeout); err != nil {
-			f.t.Errorf("stopping %s: %v", r.Name, err)
-		}
-		f.startProcess(r)
+		f.StopReplica(r)
 	case "pause":
 		f.signal(r, syscall.SIGSTOP)
-		f.waitForTakeover(r)
-		f.signal(r, syscall.SIGCONT)
+		defer f.signal(r, syscall.SIGCONT)
 	case "partition":
 		for _, l := range r.links {
 			l.Cut()
-		}
-		f.waitForTakeover(r)
-		for _, l := range r.links {
-			l.Heal()
+			defer l.Heal()
 		}
 	}
+	wait()
 }
 
 func (f *Fleet) signal(r *Replica, s syscall.Signal) {
