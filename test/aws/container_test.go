@@ -3,6 +3,7 @@ package aws
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path"
 	"path/filepath"
@@ -68,6 +69,7 @@ func (k *kubelet) overrides(pod *corev1.Pod, kubeconfig string) (flags []string,
 		fields["autoscaler.address"], fields["autoscaler.tls.serverName"] = grpc, "drover-autoscaler."+pod.Namespace+".svc"
 	case "drover-autoscaler":
 		fields["listenAddress"], fields["provider.karpenter.kubeconfig"] = grpc, kubeconfig
+		fields["standby.kubeconfig"], fields["standby.address"] = kubeconfig, grpc
 		if !isJob(pod) {
 			flags = nil
 		}
@@ -126,6 +128,11 @@ func editConfig(file string, paths *strings.Replacer, fields map[string]any) err
 	for field, value := range fields {
 		if err := unstructured.SetNestedField(config, value, strings.Split(field, ".")...); err != nil {
 			return err
+		}
+	}
+	for _, field := range []string{"state", "previousState"} {
+		if state, _ := config[field].(string); strings.HasPrefix(state, "kubernetes://") {
+			config[field] = fmt.Sprint(state, "?kubeconfig=", fields["standby.kubeconfig"])
 		}
 	}
 	if data, err = yaml.Marshal(config); err != nil {

@@ -92,11 +92,13 @@ func quotaSurvivesTheManager(n *tenant) {
 	n.awaitLowered("queue", 4)
 	n.awaitQuota(cohort, 2, true)
 
-	const refusal = "kueue.enabled: must be true while the quota of ClusterQueue"
-	_, err := chart.Helm(n.t.Context(), "template", "drover", chart.Dir, "--dry-run=server", "--is-upgrade", "--kubeconfig", env.cp.Kubeconfig(),
-		"--api-versions", kueue.SchemeGroupVersion.String(), "--set", "autoscaler.storage=EmptyDir")
-	if !strings.Contains(fmt.Sprint(err), refusal) {
-		n.t.Errorf("the chart without kueue.enabled: got error %v, want one with %q", err, refusal)
+	for _, off := range []string{"kueue.enabled", "manager.enabled"} {
+		refusal := off + ": must be true while the quota of ClusterQueue"
+		_, err := chart.Helm(n.t.Context(), "template", "drover", chart.Dir, "--dry-run=server", "--is-upgrade", "--kubeconfig", env.cp.Kubeconfig(),
+			"--api-versions", kueue.SchemeGroupVersion.String(), "--set", "autoscaler.storage=EmptyDir,kueue.enabled=true,"+off+"=false")
+		if !strings.Contains(fmt.Sprint(err), refusal) {
+			n.t.Errorf("the chart without %s: got error %v, want one with %q", off, err, refusal)
+		}
 	}
 
 	if err := n.fleet.running["manager"].Kill(); err != nil {

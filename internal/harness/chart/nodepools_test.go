@@ -49,20 +49,26 @@ func (c *cluster) wantClaim(when, values string, want bool) {
 	}
 }
 
-// The chart reads the cluster for these decisions, so they share one API server.
-func TestReleaseWithNodePools(t *testing.T) {
-	c := startCluster(t)
-	c.refuses(nodePoolMode, "First install Karpenter")
+// installKarpenter creates Karpenter's CRDs and testdata/nodepools.yaml.
+func (c *cluster) installKarpenter() {
+	c.t.Helper()
 	root, err := controlplane.RepositoryRoot()
 	c.check(err)
 	_, crds, err := machines.KarpenterModule(root)
 	c.check(err)
 	c.check(c.kubectl("create", "-f", strings.Join(crds, ",")))
 	c.until("Karpenter's objects exist", func(context.Context) string { return message(c.kubectl("apply", "-f", "testdata/nodepools.yaml")) })
+}
+
+// The chart reads the cluster for these decisions, so they share one API server.
+func TestReleaseWithNodePools(t *testing.T) {
+	c := startCluster(t)
+	c.refuses(nodePoolMode, "First install Karpenter")
+	c.installKarpenter()
 	c.refuses(nodePoolMode, "karpenter.nodePools.namespace: kube-system: must be karpenter")
 
 	const values = nodePoolMode + "karpenter.nodePools.namespace=karpenter,"
-	checkChoiceOfVolume(c, values)
+	checkChoiceOfVolume(c, values+"autoscaler.standby=false,")
 	c.helm("install", "drover", Dir, "--set", values+"autoscaler.storage=EmptyDir")
 	c.wantClaim("after an installation without a claim", values, false)
 	c.refuses(values+"autoscaler.volumeClaim.storageClassName=gp2", "kubectl delete statefulset")

@@ -1,4 +1,4 @@
-# A new pod finds the machines in the state or at the provider, so the only replica may be evicted.
+# A new pod finds the machines in the state or at the provider, so the only replica may be evicted. Of several, one at a time may.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

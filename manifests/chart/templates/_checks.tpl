@@ -66,21 +66,52 @@
 {{- fail "autoscaler.config.state: required where autoscaler.sharded is true: a bucket, such as s3://name?region=eu-west-1" }}
 {{- end }}
 {{- if and (gt (int $values.autoscaler.replicas) 1) (not $values.autoscaler.sharded) }}
-{{- fail (printf "autoscaler.replicas: %v: must be 0 or 1 where autoscaler.sharded is false" $values.autoscaler.replicas) }}
+{{- fail (printf "autoscaler.replicas: %v: must be 0 or 1 where autoscaler.sharded is false. For a second pod that takes over, set autoscaler.standby=true" $values.autoscaler.replicas) }}
+{{- end }}
+{{- end }}
+
+{{- define "drover.check.standby" }}
+{{- $values := .Values.autoscaler }}
+{{- $standby := include "drover.standby" . }}
+{{- $config := include "drover.config" (list . "autoscaler") | fromYaml }}
+{{- $installed := include "drover.installedConfig" . | fromYaml }}
+{{- $procedure := "see \"Add a standby\" in docs/guides/upgrade.md" }}
+{{- if hasKey (default dict $values.config.standby) "enabled" }}
+{{- fail "autoscaler.config.standby.enabled: must not be set: set autoscaler.standby, which also gives the rights for it" }}
+{{- end }}
+{{- if and $standby $values.sharded }}
+{{- fail "autoscaler.standby: must not be true where autoscaler.sharded is true: shards take over from each other" }}
+{{- end }}
+{{- if and (or $standby $values.sharded) $config.previousState }}
+{{- fail (printf "autoscaler.config.previousState: %v: must be empty with a standby or with shards. First move the state with one pod: %s" $config.previousState $procedure) }}
+{{- end }}
+{{- if and $standby (include "drover.usesDirectory" .) }}
+{{- fail (printf "autoscaler.config.state: %v: must be in the API server or in a bucket where the autoscaler has a standby: %s" $config.state $procedure) }}
+{{- end }}
+{{- $hasClaim := lookup "v1" "PersistentVolumeClaim" .Values.namespace "state-drover-autoscaler-0" }}
+{{- if and $standby $hasClaim (hasPrefix "file:" (toString $installed.state)) }}
+{{- fail (printf "autoscaler.standby: true, but the state is still in the volume claim. First move it: %s" $procedure) }}
+{{- end }}
+{{- $leavesAPIServer := and (hasPrefix "kubernetes:" (toString $installed.state)) (not (include "drover.stateInAPIServer" .)) }}
+{{- if and $values.enabled $leavesAPIServer }}
+{{- fail (printf "autoscaler.config.state: %v: the state is in %s, and would be lost. Set autoscaler.config.state to that to keep it there, or autoscaler.config.previousState to move it" $config.state $installed.state) }}
 {{- end }}
 {{- end }}
 
 {{- define "drover.check.storage" }}
 {{- if .Values.autoscaler.enabled }}
-{{- with .Values.autoscaler.config.state }}
-{{- if not (or (include "drover.bucket" $) (and (regexMatch "^(file|mem):" (toString .)) (not $.Values.autoscaler.sharded))) }}
-{{- fail (printf "autoscaler.config.state: %v: must begin with s3://, gs:// or azblob://, or with file:// where autoscaler.sharded is false" .) }}
+{{- $ownNamespace := printf "kubernetes://%s/" .Values.namespace }}
+{{- range $field, $state := pick .Values.autoscaler.config "state" "previousState" }}
+{{- $shared := or (regexMatch "^(s3|gs|azblob)://" (toString $state)) (hasPrefix $ownNamespace (toString $state)) }}
+{{- $local := and (regexMatch "^(file|mem):" (toString $state)) (not $.Values.autoscaler.sharded) }}
+{{- if and $state (not $shared) (not $local) }}
+{{- fail (printf "autoscaler.config.%s: %v: must begin with s3://, gs://, azblob:// or %s, or with file:// where autoscaler.sharded is false" $field $state $ownNamespace) }}
 {{- end }}
 {{- end }}
 {{- $storage := include "drover.storage" . }}
 {{- with lookup "apps/v1" "StatefulSet" .Values.namespace "drover-autoscaler" }}
-{{- if ne (empty .spec.volumeClaimTemplates) (eq $storage "EmptyDir") }}
-{{- fail (printf "autoscaler.storage: these values need %s, but the volume claims of a StatefulSet cannot change. First run: kubectl delete statefulset -n %s drover-autoscaler" $storage $.Values.namespace) }}
+{{- if ne (empty .spec.volumeClaimTemplates) (ne $storage "VolumeClaim") }}
+{{- fail (printf "autoscaler.storage: these values need the volume %s, but the volume claims of a StatefulSet cannot change. First run: kubectl delete statefulset -n %s drover-autoscaler" $storage $.Values.namespace) }}
 {{- end }}
 {{- else }}
 {{- $named := pick (default dict .Values.autoscaler.volumeClaim) "storageClassName" "volumeName" "selector" }}
@@ -91,15 +122,16 @@
 {{- end }}
 {{- end }}
 
-{{/* Only the upgrade that turns Kueue off reads its objects, so that a broken Kueue stops no other one. */}}
+{{/* Only the upgrade that turns Kueue or the manager off reads its objects, so that a broken Kueue stops no other one. */}}
 {{- define "drover.check.kueue" }}
-{{- $off := and .Values.manager.enabled (not .Values.kueue.enabled) (not .Values.kueue.dispatcher) }}
+{{- $off := or (not .Values.manager.enabled) (not (or .Values.kueue.enabled .Values.kueue.dispatcher)) }}
+{{- $value := ternary "kueue.enabled" "manager.enabled" .Values.manager.enabled }}
 {{- if and $off (.Capabilities.APIVersions.Has "kueue.x-k8s.io/v1beta2") (lookup "rbac.authorization.k8s.io/v1" "ClusterRole" "" "drover-manager-kueue") }}
 {{- range $kind := list "ClusterQueue" "Cohort" }}
 {{- range (lookup "kueue.x-k8s.io/v1beta2" $kind "" "").items }}
 {{- $annotations := default dict .metadata.annotations }}
 {{- if or (eq (get $annotations "fleet.lucy.sh/quota-follows-stock") "true") (hasKey $annotations "fleet.lucy.sh/written-quota") }}
-{{- fail (printf "kueue.enabled: must be true while the quota of %s %s follows the stock, or it could stay lowered. Remove its annotation fleet.lucy.sh/quota-follows-stock, and wait until fleet.lucy.sh/written-quota is gone" $kind .metadata.name) }}
+{{- fail (printf "%s: must be true while the quota of %s %s follows the stock, or it could stay lowered. Remove its annotation fleet.lucy.sh/quota-follows-stock, and wait until fleet.lucy.sh/written-quota is gone" $value $kind .metadata.name) }}
 {{- end }}
 {{- end }}
 {{- end }}

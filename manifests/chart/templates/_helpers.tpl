@@ -41,6 +41,10 @@ clusters get theirs from the autoscaler's cluster. */}}
 {{- end -}}
 {{- if eq $name "autoscaler" -}}
 {{- $_ := set $config "sharding" (dict "enabled" $values.autoscaler.sharded) -}}
+{{- if include "drover.standby" $root -}}
+{{- $_ := set $config "standby" (dict "enabled" true) -}}
+{{- $_ := set $config "state" (printf "kubernetes://%s/autoscaler" $values.namespace) -}}
+{{- end -}}
 {{- $file := $config.provider.kwok.offeringsFile -}}
 {{- if $values.clusterapi.enabled -}}
 {{- $_ := set $config "provider" (dict "clusterapi" (dict "offeringsFile" $file "clusters" $values.clusterapi.clusters)) -}}

@@ -48,12 +48,48 @@ drover-scheduler. An annotation remembers that, so that these pods still get nod
 {{- if and .Values.karpenter.enabled (not (include "drover.nodePools" .)) (dig "fence" true .Values.karpenter) }}true{{ end -}}
 {{- end -}}
 
-{{/* drover.storage returns the kind of the autoscaler's volume: VolumeClaim or EmptyDir. */}}
+{{/* drover.installedConfig returns the configuration of the autoscaler that is installed; empty if Helm finds none. Unlike the StatefulSet,
+users never have to delete it. */}}
+{{- define "drover.installedConfig" -}}
+{{- dig "data" "autoscaler.yaml" "" (lookup "v1" "ConfigMap" .Values.namespace "drover-autoscaler-config") -}}
+{{- end -}}
+
+{{/* drover.standby returns whether the autoscaler has a standby. Without a cluster, a new installation looks like an existing one, whose
+volume claim has to stay. */}}
+{{- define "drover.standby" -}}
+{{- $values := .Values.autoscaler -}}
+{{- $choice := toString (dig "standby" "Auto" $values) -}}
+{{- $choseVolume := or $values.volumeClaim (ne (dig "storage" "Auto" $values) "Auto") -}}
+{{- $installed := include "drover.installedConfig" . -}}
+{{- if not $values.enabled -}}
+{{- else if ne $choice "Auto" -}}
+{{- if eq $choice "true" }}true{{ end -}}
+{{- else if $values.sharded -}}
+{{- else if $installed -}}
+{{- if dig "standby" "enabled" false (fromYaml $installed) }}true{{ end -}}
+{{- else if or $choseVolume $values.config.state $values.config.previousState -}}
+{{- else if and (include "drover.nodePools" .) (include "drover.live" .) -}}
+{{- $earlier := or (lookup "apps/v1" "StatefulSet" .Values.namespace "drover-autoscaler") (lookup "v1" "PersistentVolumeClaim" .Values.namespace "state-drover-autoscaler-0") -}}
+{{- $hasCRD := or .Values.crds.install (.Capabilities.APIVersions.Has "state.drover.sh/v1alpha1") -}}
+{{- if and $hasCRD (not $earlier) }}true{{ end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* drover.stateInAPIServer returns whether the autoscaler needs the rights for StateObjects. */}}
+{{- define "drover.stateInAPIServer" -}}
+{{- $config := include "drover.config" (list . "autoscaler") | fromYaml -}}
+{{- if or (hasPrefix "kubernetes://" (toString $config.state)) (hasPrefix "kubernetes://" (toString $config.previousState)) }}true{{ end -}}
+{{- end -}}
+
+{{/* drover.storage returns the kind of the autoscaler's volume: VolumeClaim, EmptyDir or None. Pods with a standby have none, so they cannot
+start with a configuration that gives each its own directory. */}}
 {{- define "drover.storage" -}}
 {{- $values := .Values.autoscaler -}}
 {{- $installed := lookup "apps/v1" "StatefulSet" .Values.namespace "drover-autoscaler" -}}
 {{- if $values.sharded -}}
 EmptyDir
+{{- else if include "drover.standby" . -}}
+None
 {{- else if ne (dig "storage" "Auto" $values) "Auto" -}}
 {{ $values.storage }}
 {{- else if $values.volumeClaim -}}
@@ -62,16 +98,24 @@ VolumeClaim
 {{ ternary "EmptyDir" "VolumeClaim" (empty $installed.spec.volumeClaimTemplates) }}
 {{- else if not (include "drover.live" .) -}}
 VolumeClaim
-{{- else if and (not (include "drover.bucket" .)) (include "drover.claimBinds" .) -}}
+{{- else if and (include "drover.usesDirectory" .) (include "drover.claimBinds" .) -}}
 VolumeClaim
 {{- else -}}
 EmptyDir
 {{- end -}}
 {{- end -}}
 
-{{/* drover.bucket returns the scheme of the autoscaler's state, such as s3, if the state is in a bucket. */}}
+{{/* drover.usesDirectory returns whether the autoscaler's state is in its volume, or is moved from there. */}}
+{{- define "drover.usesDirectory" -}}
+{{- $config := include "drover.config" (list . "autoscaler") | fromYaml -}}
+{{- range list (default "file:" $config.state) $config.previousState }}{{ if regexMatch "^(file|mem):" (toString .) }}true{{ break }}{{ end }}{{ end -}}
+{{- end -}}
+
+{{/* drover.bucket returns the scheme of the bucket, such as s3, in which the autoscaler's state is or from which it is moved. */}}
 {{- define "drover.bucket" -}}
-{{- regexFind "^(s3|gs|azblob)://" (toString .Values.autoscaler.config.state) | trimSuffix "://" -}}
+{{- $scheme := "^(s3|gs|azblob)://" -}}
+{{- $config := .Values.autoscaler.config -}}
+{{- or (regexFind $scheme (toString $config.state)) (regexFind $scheme (toString $config.previousState)) | trimSuffix "://" -}}
 {{- end -}}
 
 {{/* drover.claimBinds returns whether the autoscaler gets a volume without naming a StorageClass. */}}

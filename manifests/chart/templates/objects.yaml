@@ -1,6 +1,6 @@
 {{- /* Installs the files in the folder of each enabled part. */}}
 {{- $values := .Values }}
-{{- range list "version" "components" "storage" "karpenter" "kueue" }}{{ include (print "drover.check." .) $ }}{{ end }}
+{{- range list "version" "components" "standby" "storage" "karpenter" "kueue" }}{{ include (print "drover.check." .) $ }}{{ end }}
 {{- $kwok := and $values.autoscaler.enabled (not (or $values.karpenter.enabled $values.clusterapi.enabled)) }}
 {{- $devices := false }}
 {{- range $values.autoscaler.offerings }}{{ $devices = or $devices .devices }}{{ end }}
@@ -19,6 +19,9 @@
   "nodepools" (include "drover.nodePools" .)
   "clusterapi" (and $values.autoscaler.enabled $values.clusterapi.enabled)
   "sharded-autoscaler" (and $values.autoscaler.enabled $values.autoscaler.sharded)
+  "standby" (include "drover.standby" .)
+  "autoscaler-replicas" (or (include "drover.standby" .) (and $values.autoscaler.enabled $values.autoscaler.sharded))
+  "autoscaler-state" (and $values.autoscaler.enabled (include "drover.stateInAPIServer" .))
   "coordinator" $values.coordinator.enabled
   "certificates" (eq (include "drover.issuer" .) "SelfSigned")
   "cert-manager" (eq (include "drover.issuer" .) "CertManager")

@@ -43,7 +43,11 @@
 {{- with dig "serviceAccount" "annotations" dict $values }}{{/* A pod gets its cloud identity when it is created. */}}
 {{- $_ := set $template.metadata.annotations "drover.sh/identity" (toJson . | sha256sum) }}
 {{- end }}
-{{- if eq (include "drover.storage" $) "EmptyDir" }}
+{{- $storage := include "drover.storage" $ }}
+{{- if eq $storage "None" }}
+{{- $_ := unset $workload.spec "volumeClaimTemplates" }}
+{{- $_ := set $container "volumeMounts" (without $container.volumeMounts (dict "name" "state" "mountPath" "/var/lib/drover")) }}
+{{- else if eq $storage "EmptyDir" }}
 {{- $_ := unset $workload.spec "volumeClaimTemplates" }}
 {{- $_ := set $template.spec "volumes" (append $template.spec.volumes (dict "name" "state" "emptyDir" dict)) }}
 {{- else }}
@@ -78,6 +82,9 @@
 {{- if and (hasKey $values "config") (not (hasKey $programOfHook $name)) }}
 {{- $config := include "drover.config" (list $ $name) }}
 {{- $_ := set $workload.spec "replicas" $values.replicas }}
+{{- if and (eq $name "autoscaler") $values.replicas (include "drover.standby" $) }}
+{{- $_ := set $workload.spec "replicas" (add1 $values.replicas) }}
+{{- end }}
 {{- $_ := set $template.metadata.annotations "drover.sh/config" (sha256sum $config) }}
 ---
 apiVersion: v1

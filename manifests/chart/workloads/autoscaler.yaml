@@ -45,7 +45,7 @@ spec:
         imagePullPolicy: IfNotPresent
         args:
         - --config=/etc/drover/autoscaler.yaml
-        # Name and address of the replica, if autoscaler.sharded is true.
+        # Name and address of the replica, for autoscaler.sharded and autoscaler.standby.
         env:
         - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
         - {name: POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
