@@ -186,6 +186,21 @@ func TestTheNextSaveReplacesADeletedBase(t *testing.T) {
 	})
 }
 
+// A list has several pages, so it may show the base of a later owner but not that owner's version.
+func TestASaveKeepsTheBaseOfALaterOwner(t *testing.T) {
+	b := new(meter).bucket(t).Bucket
+	c, s := newCluster(1, 20, 20, 1), smallStore(b)
+	saveWork(t, s, c)
+	abandoned, later := recordPrefix+"east/"+newBaseName(2), recordPrefix+"east/"+newBaseName(4)
+	if err := errors.Join(b.Write(t.Context(), abandoned, nil), b.Write(t.Context(), later, nil)); err != nil {
+		t.Fatal(err)
+	}
+	saveWork(t, s, c)
+	if all := keys(t, b); slices.Contains(all, abandoned) || !slices.Contains(all, later) {
+		t.Errorf("got the objects %v, want %s but not %s", all, later, abandoned)
+	}
+}
+
 func TestACallerMayModifyWhatItHasSaved(t *testing.T) {
 	eachBucket(t, "", func(t *testing.T, b *blobstore.Bucket) {
 		c, s := newCluster(1, 20, 20, 1), smallStore(b)

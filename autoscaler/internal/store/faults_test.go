@@ -177,6 +177,9 @@ func (h *history) takeOver() {
 }
 
 func (h *history) saveSeveral(p *process) {
+	if h.t.Failed() { // a takeover has failed, so p may be the process that is being interrupted
+		return
+	}
 	for range h.random.IntN(5) {
 		_ = h.save(p)
 	}
