@@ -63,7 +63,11 @@ func Serve(ctx context.Context, cfg *configv1alpha1.AutoscalerConfiguration, con
 	if err != nil {
 		return wrong("state", err)
 	}
-	defer func() { _ = state.Close() }()
+	defer func() {
+		if err := state.Close(); err != nil {
+			log.Error(err, "Closing the state store; no state is lost, but an earlier release may be unable to read it")
+		}
+	}()
 	if cfg.PreviousState != "" {
 		moved, err := state.MoveFrom(ctx, cfg.PreviousState)
 		if err != nil {
