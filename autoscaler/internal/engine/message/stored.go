@@ -1,18 +1,13 @@
 package message
 
 import (
-	"google.golang.org/protobuf/reflect/protoreflect"
-
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/model/change"
 )
 
 // WithoutSurvey returns the part of Message that is stored. It shares its rows with Message.
 func (r Detailed) WithoutSurvey() *fleetpb.ClusterCapacityNeeds {
-	out := &fleetpb.ClusterCapacityNeeds{}
-	r.Message.ProtoReflect().Range(func(field protoreflect.FieldDescriptor, value protoreflect.Value) bool {
-		out.ProtoReflect().Set(field, value)
-		return true
-	})
+	out := change.ShallowCopy(r.Message)
 	out.Standing = nil
 	return out
 }
