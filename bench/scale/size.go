@@ -30,7 +30,7 @@ type sizeCase struct {
 func (b *bench) size(ctx context.Context) (*table, error) {
 	small, large := b.nodes/10, b.nodes
 	t := newTable("CPU time of the engine and the planner:", "case", "version", fmt.Sprint(small, " nodes"), fmt.Sprint(large, " nodes"), "ratio",
-		"passes", "longest pass", "launches")
+		"longest pass", "launches", "searching plans", "found a saving")
 	smallCases, smallErr := sizeCases(load.OfNodes(small))
 	largeCases, largeErr := sizeCases(load.OfNodes(large))
 	if err := errors.Join(smallErr, largeErr); err != nil {
@@ -47,9 +47,9 @@ func (b *bench) size(ctx context.Context) (*table, error) {
 		}
 		for j, version := range b.sides() {
 			s, l := ofSmall[j], ofLarge[j]
-			details := []string{"", "", ""}
+			details := []string{"", "", "", ""}
 			if !l.GivenUp {
-				details = []string{fmt.Sprint(l.Passes), duration(l.Longest), fmt.Sprint(l.Launches)}
+				details = []string{duration(l.Longest), fmt.Sprint(l.Launches), fmt.Sprint(l.Searches), fmt.Sprint(l.Wasteful)}
 			}
 			t.add(append([]string{c.name, version.name, version.planTime(s), version.planTime(l), ratio(l.CPU.Seconds(), s.CPU.Seconds())}, details...)...)
 		}

@@ -12,6 +12,7 @@ import (
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler"
 	"github.com/drover-sh/drover/bench/scale/internal/subject/files"
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
@@ -19,6 +20,8 @@ import (
 type player struct {
 	engine *autoscaler.Engine
 	now    time.Time
+	// plans are those of the current step.
+	plans files.Plans
 }
 
 func play(scenario *files.Scenario) (files.Plans, error) {
@@ -56,7 +59,8 @@ func newPlayer(scenario *files.Scenario) (*player, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &player{engine: autoscaler.NewEngine(autoscaler.PolicyFrom(scenario.Policy), plan.Fleet, autoscaler.RandomID), now: time.Now()}
+	p := &player{now: time.Now()}
+	p.engine = autoscaler.NewEngine(autoscaler.PolicyFrom(scenario.Policy), p.plan, autoscaler.RandomID)
 	p.engine.SetOfferings(p.now, offerings)
 	if len(scenario.Record) == 0 {
 		return p, nil
@@ -81,7 +85,7 @@ func decode(data []byte) (*autoscaler.RollUp, error) {
 func (p *player) run(step files.Step, rollUp *autoscaler.RollUp) files.Plans {
 	p.now = p.now.Add(step.After)
 	p.engine.RollUp(p.now, rollUp)
-	var plans files.Plans
+	p.plans = files.Plans{}
 	launched := map[string]bool{}
 	for due := p.engine.PassDue(); !due.IsZero() && due.Sub(p.now) < step.Quiet; due = p.engine.PassDue() {
 		p.now = p.now.Add(max(due.Sub(p.now), time.Millisecond))
@@ -89,12 +93,25 @@ func (p *player) run(step files.Step, rollUp *autoscaler.RollUp) files.Plans {
 		before := cpuTime()
 		p.engine.Pass(p.now)
 		took := cpuTime() - before
-		plans.CPU += took
-		plans.Longest = max(plans.Longest, took)
-		plans.Passes++
+		p.plans.CPU += took
+		p.plans.Longest = max(p.plans.Longest, took)
 		p.finishWork(launched)
 	}
-	plans.Launches = len(launched)
+	p.plans.Launches = len(launched)
+	return p.plans
+}
+
+// plan is the engine's planner. It notes the searches for savings. It hides their results, as a search stops at its first saving
+// until the pods may move.
+func (p *player) plan(offerings []capacity.Offering, clusters []*plan.Cluster) []plan.Plan {
+	plans := plan.Fleet(offerings, clusters)
+	for i := range plans {
+		if plans[i].Reviewed {
+			p.plans.Searches++
+		}
+		p.plans.Wasteful = p.plans.Wasteful || plans[i].Wasteful
+		plans[i].Wasteful = false
+	}
 	return plans
 }
 

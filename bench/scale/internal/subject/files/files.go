@@ -64,8 +64,11 @@ type Plans struct {
 	// GivenUp: the step has reached the limit. The other fields are not set then.
 	GivenUp bool
 	// CPU is the time of all passes, and Longest that of one.
-	CPU, Longest     time.Duration
-	Passes, Launches int
+	CPU, Longest time.Duration
+	Launches     int
+	// Searches is how many plans have searched for savings. Wasteful: one has found a saving.
+	Searches int
+	Wasteful bool
 }
 
 // Write writes a value as JSON.
