@@ -202,10 +202,12 @@ func (b *bench) create(objects ...client.Object) {
 	}
 }
 
+const nodePoolValues = "karpenter.enabled=true,karpenter.nodePools.enabled=true,autoscaler.config.provider.karpenter.nodePools.pricePeriod=1s"
+
 // install installs or upgrades the chart for NodePools, and waits for Drover. values are as for --set.
 func (b *bench) install(values ...string) {
 	b.t.Helper()
-	values = append([]string{"karpenter.enabled=true,karpenter.nodePools.enabled=true,autoscaler.config.provider.karpenter.nodePools.pricePeriod=1s"}, values...)
+	values = append([]string{nodePoolValues}, values...)
 	b.must("helm", "upgrade", "--install", "drover", chart.Dir, "--set", strings.Join(values, ","))
 	b.awaitDrover()
 }
