@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
-	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/base/times"
 )
 
 // slowFactor is how many times longer than those of another machine the pods of a machine have to run for it to be closed last.

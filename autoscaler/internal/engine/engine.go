@@ -7,7 +7,7 @@
 // The packages in its folders never import it. Each uses only packages that are earlier in this list, which a test in
 // internal/harness/architecture reads:
 //
-//   - times, lazymap: functions for times and maps
+//   - lazymap: a function for maps
 //   - offering, stock: what the provider offers, and how much of it is used
 //   - machine: what is known about a machine
 //   - message, record: the forms in which state is received and stored

@@ -6,7 +6,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
-	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
+	"github.com/drover-sh/drover/internal/base/times"
 )
 
 // examine updates the machine.DueState of a machine.

@@ -12,8 +12,8 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
-	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/base/times"
 )
 
 // Saved is the content of a state store.

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
-	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
-	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/base/times"
+	"github.com/drover-sh/drover/internal/model/sharedmap"
 )
 
 // lag is a late binding. It shows that the scheduler has a backlog, so a short pause does not mean that it has tried all pods.
@@ -32,7 +32,7 @@ func (d *Demand) MeasureLag(now time.Time, survey map[string]map[string]int32, m
 	for _, m := range machines.Sorted() {
 		last, wasSurveyed := d.Last.Standing[m.ID]
 		next, isSurveyed := survey[m.ID]
-		if m.State != machine.Active || !wasSurveyed || !isSurveyed || message.SamePods(last, next) {
+		if m.State != machine.Active || !wasSurveyed || !isSurveyed || sharedmap.Equal(last, next) {
 			continue
 		}
 		if lostPod(last, next) {

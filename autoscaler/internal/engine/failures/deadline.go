@@ -5,7 +5,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
-	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
+	"github.com/drover-sh/drover/internal/base/times"
 )
 
 // Lateness has, by startKey, how often in a row machines have missed their deadline. It is not stored.

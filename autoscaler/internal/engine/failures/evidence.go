@@ -8,7 +8,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
-	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
+	"github.com/drover-sh/drover/internal/base/times"
 )
 
 // Silence is no evidence: a machine is terminated only after its drain, or while its cluster reports that it has no working Node.

@@ -3,7 +3,7 @@ package machine
 import (
 	"time"
 
-	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
+	"github.com/drover-sh/drover/internal/base/times"
 )
 
 // Closure is whether a machine is closed, so that it gets no new pods.

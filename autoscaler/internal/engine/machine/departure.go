@@ -3,8 +3,8 @@ package machine
 import (
 	"time"
 
-	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/base/times"
 )
 
 // Departure is why a machine leaves, and how far it has got. It is zero while the machine stays.

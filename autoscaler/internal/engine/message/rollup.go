@@ -14,6 +14,7 @@ import (
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/wire"
+	"github.com/drover-sh/drover/internal/model/sharedmap"
 )
 
 // RollUp is a validated roll-up of a cluster. It must not be modified, as consecutive ones share what has not changed.
@@ -85,14 +86,9 @@ func (r Detailed) SameNeeds(o Detailed) bool {
 	return reflect.DeepEqual(r.Needs, o.Needs)
 }
 
-// SamePods is maps.Equal for the pods of a machine. It takes no time if two roll-ups share them.
-func SamePods(a, b map[string]int32) bool {
-	return reflect.ValueOf(a).UnsafePointer() == reflect.ValueOf(b).UnsafePointer() || maps.Equal(a, b)
-}
-
 // SameSurvey reports whether two roll-ups say the same about the pods on each machine.
 func (r Detailed) SameSurvey(o Detailed) bool {
-	return maps.EqualFunc(r.Standing, o.Standing, SamePods) && maps.Equal(r.EvictionWeights, o.EvictionWeights) &&
+	return maps.EqualFunc(r.Standing, o.Standing, sharedmap.Equal) && maps.Equal(r.EvictionWeights, o.EvictionWeights) &&
 		maps.Equal(r.Unprotected, o.Unprotected) && maps.Equal(r.jobs, o.jobs) && maps.Equal(r.transient, o.transient) && maps.Equal(r.local, o.local)
 }
 

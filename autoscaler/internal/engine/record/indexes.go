@@ -8,6 +8,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
+	"github.com/drover-sh/drover/internal/model/sharedmap"
 )
 
 // Indexes gives each shape and each label of a Node the same index in successive records of a cluster. Otherwise a machine in a new pool
@@ -80,7 +81,7 @@ func (x *Indexes) addLabels(m *machine.Machine) []int {
 		return nil
 	}
 	last := x.labelled[m.ID]
-	if last == nil || !sameMap(last.labels, m.NodeLabels) {
+	if last == nil || !sharedmap.Equal(last.labels, m.NodeLabels) {
 		last = &labelledMachine{}
 		for _, key := range slices.Sorted(maps.Keys(m.NodeLabels)) {
 			last.indexes = append(last.indexes, x.labels.use(key+"="+m.NodeLabels[key]))

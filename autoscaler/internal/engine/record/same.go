@@ -1,13 +1,12 @@
 package record
 
 import (
-	"maps"
-	"reflect"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/model/sharedmap"
 )
 
 // These functions are called for each machine at each save, so they do not use reflect.DeepEqual. A test checks that they compare every field.
@@ -15,7 +14,7 @@ import (
 // SameShape reports whether two shapes are equal.
 func SameShape(a, b *Shape) bool {
 	return a.Offering == b.Offering && a.Domain == b.Domain && a.Cost == b.Cost && a.Template == b.Template &&
-		sameMap(a.Labels, b.Labels) && sameMap(a.Allocatable, b.Allocatable) && slices.EqualFunc(a.Taints, b.Taints, sameTaint)
+		sharedmap.Equal(a.Labels, b.Labels) && sharedmap.Equal(a.Allocatable, b.Allocatable) && slices.EqualFunc(a.Taints, b.Taints, sameTaint)
 }
 
 func sameTaint(a, b corev1.Taint) bool {
@@ -31,14 +30,9 @@ func SameMachine(a, b *Machine) bool {
 	sameFlags := a.Drained == b.Drained && a.Released == b.Released && a.Leaving == b.Leaving && a.Interrupted == b.Interrupted &&
 		a.Renewed == b.Renewed && a.Adopted == b.Adopted && a.Retried == b.Retried && a.Found == b.Found && a.Closed == b.Closed
 	return sameTexts && sameTimes && sameFlags && a.Shape == b.Shape && slices.Equal(a.NodeLabels, b.NodeLabels) &&
-		sameMap(a.Learned, b.Learned) && sameAllotment(&a.Allotment, &b.Allotment)
+		sharedmap.Equal(a.Learned, b.Learned) && sameAllotment(&a.Allotment, &b.Allotment)
 }
 
 func sameAllotment(a, b *plan.Allotment) bool {
-	return a.Leaving == b.Leaving && a.Keeps == b.Keeps && slices.Equal(a.Full, b.Full) && sameMap(a.Pods, b.Pods)
-}
-
-// sameMap is maps.Equal, but it does not read a map that is compared with itself.
-func sameMap[M ~map[K]V, K, V comparable](a, b M) bool {
-	return reflect.ValueOf(a).UnsafePointer() == reflect.ValueOf(b).UnsafePointer() || maps.Equal(a, b)
+	return a.Leaving == b.Leaving && a.Keeps == b.Keeps && slices.Equal(a.Full, b.Full) && sharedmap.Equal(a.Pods, b.Pods)
 }

@@ -3,7 +3,7 @@ package scope
 import (
 	"time"
 
-	"github.com/drover-sh/drover/autoscaler/internal/engine/times"
+	"github.com/drover-sh/drover/internal/base/times"
 )
 
 const (
