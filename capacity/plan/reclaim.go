@@ -91,14 +91,10 @@ func targets(p *placer, sources []string) map[string]map[string]int32 {
 	for _, id := range sources {
 		maps.Copy(moving, p.in.Standing[id])
 	}
-	for id, n := range moving {
-		if n <= 0 || p.ByID[id] == nil {
-			continue
-		}
-		for h, pods := range p.PlacesOf(p.ByID[id]) {
-			if !h.Added() && pods > h.Machine.Running[id] && out[h.Machine.ID] == nil {
-				out[h.Machine.ID] = p.plannedPods(h)
-			}
+	awaited := func(l model.Load) bool { return l.Pods > l.Running() && moving[l.Demand.ID] > 0 }
+	for _, h := range p.Hosts[:len(p.Machines)] {
+		if slices.ContainsFunc(h.Loads, awaited) {
+			out[h.Machine.ID] = p.plannedPods(h)
 		}
 	}
 	return out
