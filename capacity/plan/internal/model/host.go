@@ -233,13 +233,21 @@ func (h *Host) OnTrial() bool {
 }
 
 // Used returns the used part of the host, from 0 to 1, of the resource that is used most.
-func (h *Host) Used() (part float64) {
+func (h *Host) Used() float64 {
+	part, _ := h.mostUsed()
+	return part
+}
+
+func (h *Host) mostUsed() (part float64, resource int) {
 	for i, room := range h.Shape.Room {
-		if room > 0 && room < Unlimited/2 {
-			part = max(part, 1-float64(h.Free[i])/float64(room))
+		if room <= 0 || room >= Unlimited/2 {
+			continue
+		}
+		if used := 1 - float64(h.Free[i])/float64(room); used > part {
+			part, resource = used, i
 		}
 	}
-	return part
+	return part, resource
 }
 
 // UsedWith returns what Used would return with one more pod of d.

@@ -3,6 +3,7 @@ package model
 import (
 	"cmp"
 	"slices"
+	"sort"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
@@ -31,6 +32,8 @@ type shelf struct {
 	hosts  []*Host
 	// free has Host.Free of one host after the other, as that is much faster to search.
 	free []int64
+	// largest has for each resource the most room of a host that has been fullest in that resource; 0 if there was none.
+	largest Vector
 	// changed is its part of hostIndex.changed during an update.
 	changed []*Host
 }
@@ -54,7 +57,7 @@ func newHostIndex() hostIndex {
 func (x *hostIndex) enter(h *Host) {
 	s := x.byClass[h.Shape.Class]
 	if s == nil {
-		s = &shelf{number: len(x.shelves)}
+		s = &shelf{number: len(x.shelves), largest: make(Vector, len(h.Free))}
 		x.byClass[h.Shape.Class] = s
 		x.shelves = append(x.shelves, s)
 		x.zones.Insert(h.ZoneName())
@@ -169,7 +172,11 @@ func (s *shelf) shift(start, end, offset, width int) {
 }
 
 func (h *Host) refreshEntry() {
-	h.entry.used = h.Used()
+	used, r := h.mostUsed()
+	if largest := h.entry.shelf.largest; used > 0 {
+		largest[r] = max(largest[r], h.Shape.Room[r])
+	}
+	h.entry.used = used
 	h.entry.shelved = h.entry.listed
 	h.entry.changed = false
 }
@@ -231,7 +238,7 @@ func (p *Placement) Candidates(d *Demand, w Where, use func(*Host) bool) (q Queu
 		if len(s.hosts) == 0 || !s.hosts[0].Shape.AcceptsPods(d) || !w.Allows(s.hosts[0].Shape) {
 			continue
 		}
-		line := Line{shelf: s, demand: d, admits: admits}
+		line := Line{shelf: s, demand: d, admits: admits, next: s.countTooFull(d)}
 		if line.advance() {
 			q = append(q, new(line))
 		}
@@ -266,6 +273,24 @@ func (l *Line) advance() bool {
 	}
 	l.Head, l.last = l.last[0], l.last[1:]
 	return true
+}
+
+// countTooFull returns how many of the first hosts lack the resource that they use most for a pod of d. It may miss some.
+func (s *shelf) countTooFull(d *Demand) int {
+	if s.largest == nil { // the shelf of a single host is not part of the index
+		return 0
+	}
+	most := 0.0
+	for r, room := range s.largest {
+		switch {
+		case room == 0:
+		case d.Request[r] == 0:
+			return 0
+		default:
+			most = max(most, 1-float64(d.Request[r])/float64(room))
+		}
+	}
+	return sort.Search(len(s.hosts), func(i int) bool { return s.hosts[i].readiness() > 0 || s.hosts[i].entry.used <= most+arith.Tiny })
 }
 
 // nextWith returns the first index from i on of a host that may have the resources for a pod of d, or else the number of hosts.

@@ -63,16 +63,20 @@ func newBatch(p *model.Placement, hosts []*model.Host) *batch {
 
 // addLots lists the pods, the largest first. The lots of a demand follow each other.
 func (b *batch) addLots() {
+	ofDemand := map[*model.Demand][]int{} // indexes in b.lots
 	for _, h := range b.hosts {
 		for _, l := range h.Loads {
 			next := lot{l, l.Demand.DomainsOf(h, b.keptKeys(l.Demand)...), h.Shape.Match(l.Demand), tierOfSuccessor(b.Placement, h, l)}
-			i := slices.IndexFunc(b.lots, func(other lot) bool {
-				return other.Demand == next.Demand && other.match == next.match && other.tier == next.tier && slices.Equal(other.within.Labels, next.within.Labels)
+			known := ofDemand[l.Demand]
+			i := slices.IndexFunc(known, func(at int) bool {
+				other := &b.lots[at]
+				return other.match == next.match && other.tier == next.tier && slices.Equal(other.within.Labels, next.within.Labels)
 			})
 			if i < 0 {
+				ofDemand[l.Demand] = append(known, len(b.lots))
 				b.lots = append(b.lots, next)
 			} else {
-				b.lots[i].Pods += l.Pods
+				b.lots[known[i]].Pods += l.Pods
 			}
 		}
 	}
