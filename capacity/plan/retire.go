@@ -34,8 +34,9 @@ func evictionPrice(core float64, r *Review) float64 {
 // priceOfEvicting returns the price of evicting the pods that the survey shows on a machine.
 func (p *placer) priceOfEvicting(h *model.Host) float64 {
 	weight, stated := p.in.EvictionWeights[h.Machine.ID]
-	if !stated {
-		for id, n := range h.Machine.Running {
+	if !stated && h.Machine.Surveyed {
+		weight = float64(h.Resting.Pods)
+		for id, n := range h.Machine.RunningDemands {
 			if id != "" {
 				weight += float64(n)
 			}

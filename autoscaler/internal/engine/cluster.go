@@ -100,14 +100,27 @@ func (c *cluster) accept(now time.Time, r message.Detailed) error {
 		return err
 	}
 	c.demand.MeasureLag(now, r.Standing, &c.machines.Index)
-	c.demand.Update(now, r)
+	var delay time.Duration
+	if !c.busy() {
+		delay = c.demand.RoutineDelay(r)
+	}
+	c.demand.Update(now, r, delay)
 	// The report that a Node exists may arrive after a roll-up with its pods.
 	for _, m := range c.machines.Sorted() {
-		if _, exists := r.Standing[m.ID]; exists {
+		if m.InFlight() && r.Surveys(m.ID) {
 			c.machines.Registered(now, m)
 		}
 	}
 	return nil
+}
+
+// busy reports whether pods wait for places that the last plan has given them, or machines are being drained. A running pod may take the room for that.
+func (c *cluster) busy() bool {
+	waits := func(v plan.Verdict) bool {
+		n := c.demand.Needs[v.NeedID]
+		return v.InFlight > 0 || n != nil && n.Pending > v.Short
+	}
+	return len(c.reclaims.all) > 0 || slices.ContainsFunc(c.verdicts.all, waits)
 }
 
 // awaitsHandover reports whether the cluster cannot be planned now. If so, it sets the time at which it is planned anyway.
@@ -180,6 +193,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 // describeMachines sets Machines and Replaced.
 func (c *cluster) describeMachines(now time.Time, in *plan.Cluster) {
 	untried, slowest := c.demand.Untried(&c.machines.Index), failures.SlowestStarts(c.machines.Sorted())
+	in.Machines = slices.Grow(in.Machines, len(c.machines.ByID))
 	for _, m := range c.machines.Sorted() {
 		if m.Up() && m.Cause == capacity.RemovalReplaced {
 			in.Replaced = append(in.Replaced, plan.Machine{ID: m.ID, Labels: m.KnownLabels()})

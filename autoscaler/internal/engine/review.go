@@ -24,7 +24,7 @@ const (
 	fewestNew     = 3
 	longestGrowth = 15 * time.Minute
 	// stepLoads is Review.MaxLoads. A cluster with more loads is searched in steps.
-	stepLoads = 5000
+	stepLoads = 10_000
 )
 
 var consolidation = removalOf(capacity.RemovalConsolidated)
@@ -53,9 +53,10 @@ func (r *reviews) describe(now time.Time, in *plan.Cluster, wait bool) {
 	if moves := r.brakes.budget(now, consolidation); moves != unlimited {
 		in.Consolidate, in.MaxMoves = in.Consolidate && moves > 0, moves
 	}
-	skip := !in.Consolidate && r.Before(now, r.reviewedAt.Add(r.period()))
 	in.Review = &plan.Review{EvictionPrice: r.Policy.EvictionPrice, Step: r.brakes.defaultStep(), MaxLoads: stepLoads}
-	if large := r.pace.Begin(in); large && !skip {
+	large := r.pace.Begin(in)
+	skip := !in.Consolidate && r.Before(now, r.reviewedAt.Add(r.period()))
+	if large && !skip {
 		skip = r.Before(now, r.pace.WaitsUntil(now, in, r.Stock.Remaining()))
 		in.Consolidate = in.Consolidate && !skip
 	}
@@ -65,7 +66,9 @@ func (r *reviews) describe(now time.Time, in *plan.Cluster, wait bool) {
 	in.Review.Merge = !skip && mergeDue && !grows && !closes
 }
 
-func (r *reviews) period() time.Duration { return min(reviewPeriod, 2*r.Policy.ConsolidationDelay) }
+func (r *reviews) period() time.Duration {
+	return max(min(reviewPeriod, 2*r.Policy.ConsolidationDelay), r.pace.Pause())
+}
 
 // record takes the result of a plan.
 func (r *reviews) record(now time.Time, in *plan.Cluster, p *plan.Plan) {

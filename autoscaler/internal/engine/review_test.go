@@ -9,6 +9,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/pace"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -165,5 +166,21 @@ func TestALargeClusterThatIsThirtyPercentEmptyIsConsolidated(t *testing.T) {
 	leaving := s.clusters["east"].machines.Count(func(m *machine.Machine) bool { return m.Allotment.Leaving })
 	if len(feed.Reclaims) == 0 || leaving < searchedMachines/5 {
 		t.Errorf("%d of %d machines are leaving, with the instructions %v; want at least a fifth", leaving, searchedMachines, feed.Reclaims)
+	}
+}
+
+func TestThePauseBetweenStepsGrowsWithTheCluster(t *testing.T) {
+	var p pace.Pace
+	pods := map[string]int32{}
+	for i := range 30 {
+		pods[fmt.Sprint(i)] = 1
+	}
+	in := &plan.Cluster{Review: &plan.Review{MaxLoads: stepLoads}, Machines: slices.Repeat([]plan.Machine{{Allotment: plan.Allotment{Pods: pods}}}, 5000)}
+	for saves, want := range map[bool]time.Duration{false: 150 * time.Second, true: 0} {
+		p.Begin(in)
+		p.Record(epoch, in, &plan.Plan{Reviewed: true, Wasteful: saves})
+		if got := p.Pause(); got != want {
+			t.Errorf("the pause after a step with Wasteful %t is %s, want %s", saves, got, want)
+		}
 	}
 }

@@ -66,12 +66,13 @@ func New(s *scope.Scope, now time.Time) *Demand {
 	return &Demand{Scope: s, Last: message.Detailed{RollUp: &message.RollUp{}}, HeardAt: now}
 }
 
-// Update takes a roll-up that is accepted.
-func (d *Demand) Update(now time.Time, r message.Detailed) {
+// Update takes a roll-up that is accepted. The plan for a change of the needs or the survey follows after the delay at the latest.
+func (d *Demand) Update(now time.Time, r message.Detailed, delay time.Duration) {
 	d.Heard(now, r)
 	last := d.Last
-	same := d.Known && r.SameNeeds(last) && reflect.DeepEqual(last.Daemons, r.Daemons) && reflect.DeepEqual(last.Quotas, r.Quotas) &&
+	sameSetting := d.Known && reflect.DeepEqual(last.Daemons, r.Daemons) && reflect.DeepEqual(last.Quotas, r.Quotas) &&
 		proto.Equal(last.Message.GetDevices(), r.Message.GetDevices())
+	same := sameSetting && r.SameNeeds(last)
 	// A new sequence without new content need not be stored, as a late message with the same content does no harm.
 	hasNodes := func(r message.Detailed) bool { return r.Message.GetNodes().GetManaged() > 0 }
 	if !same || last.Session != r.Session || hasNodes(last) != hasNodes(r) {
@@ -96,8 +97,11 @@ func (d *Demand) Update(now time.Time, r message.Detailed) {
 		d.planned = last.Needs
 	}
 	tried := r.UntriedNodes < last.UntriedNodes || r.UntriedUsable() < last.UntriedUsable()
-	if !same || !d.Reported || last.Session != r.Session || tried || !r.SameSurvey(last) || !r.Nodes().SameRoom(last.Nodes()) {
+	switch {
+	case !sameSetting || !d.Reported || last.Session != r.Session || tried || !r.Nodes().SameRoom(last.Nodes()):
 		d.Wake(now)
+	case !same || !r.SameSurvey(last):
+		d.WakeWithin(now, delay)
 	}
 	if slices.ContainsFunc(r.Needs, func(n capacity.Need) bool { return n.Pending > 0 }) {
 		d.IgnoresPlans = r.Message.GetIgnoresPlans()

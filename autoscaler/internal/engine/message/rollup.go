@@ -86,6 +86,12 @@ func (r Detailed) SameNeeds(o Detailed) bool {
 	return reflect.DeepEqual(r.Needs, o.Needs)
 }
 
+// Surveys reports whether the survey has a machine.
+func (r Detailed) Surveys(machine string) bool {
+	_, has := r.Standing[machine]
+	return has
+}
+
 // SameSurvey reports whether two roll-ups say the same about the pods on each machine.
 func (r Detailed) SameSurvey(o Detailed) bool {
 	return maps.EqualFunc(r.Standing, o.Standing, sharedmap.Equal) && maps.Equal(r.EvictionWeights, o.EvictionWeights) &&

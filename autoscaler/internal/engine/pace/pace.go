@@ -15,6 +15,9 @@ const (
 	// afterLaunch is the pause before a step that has given way to new pods. It gives way for at most longestDelay.
 	afterLaunch  = time.Second
 	longestDelay = 2 * time.Minute
+	// pausePerLoad is the pause after a step that has found no saving. Each step includes a complete plan, so this bounds the share of a core that
+	// the search takes, whatever the size of the cluster.
+	pausePerLoad = time.Millisecond
 	// restDivisor divides the time for which savings are expected to last, to give the length of a rest. Tolls fall only as that time grows.
 	restDivisor = 4
 )
@@ -23,6 +26,9 @@ const (
 type Pace struct {
 	// large: the search takes several steps.
 	large bool
+	loads int
+	// saves: the last step has found a saving.
+	saves bool
 	// planning are the needs with pending pods in the plan in progress, and planned those in the last plan that was carried out.
 	planning, planned map[string]pods
 	// delayedSince is since when a step has given way to new pods; zero if none has.
@@ -45,17 +51,25 @@ type round struct {
 
 // Begin takes the input of a plan, and reports whether the cluster has more loads than a step.
 func (p *Pace) Begin(in *plan.Cluster) (large bool) {
-	loads := 0
+	p.loads = 0
 	for i := range in.Machines {
-		loads += len(in.Machines[i].Allotment.Pods)
+		p.loads += len(in.Machines[i].Allotment.Pods)
 	}
-	p.large, p.planning = loads > in.Review.MaxLoads, map[string]pods{}
+	p.large, p.planning = p.loads > in.Review.MaxLoads, map[string]pods{}
 	for i := range in.Needs {
 		if n := &in.Needs[i]; n.Pending > 0 {
 			p.planning[n.ID] = pods{n.Count, n.Pending}
 		}
 	}
 	return p.large
+}
+
+// Pause returns the least time between two steps that the size of the cluster calls for.
+func (p *Pace) Pause() time.Duration {
+	if !p.large || p.saves {
+		return 0
+	}
+	return time.Duration(p.loads) * pausePerLoad
 }
 
 // WaitsUntil returns the time before which a step that is due should not be taken. It is not after now if the plan should take it.
@@ -107,6 +121,7 @@ func (p *Pace) Record(now time.Time, in *plan.Cluster, result *plan.Plan) (furth
 	if !result.Reviewed {
 		return false
 	}
+	p.saves = result.Wasteful
 	p.round.begun, p.round.merged = true, p.round.merged || in.Review.Merge
 	if result.SearchContinues {
 		return !result.Wasteful || in.Consolidate // or else the search waits until the pods may move

@@ -70,6 +70,18 @@ func (s *Scope) Wake(now time.Time) {
 	}
 }
 
+// WakeWithin schedules a plan that may wait for the delay, so that later inputs share it.
+func (s *Scope) WakeWithin(now time.Time, delay time.Duration) {
+	switch at := now.Add(delay); {
+	case delay == 0:
+		s.Wake(now)
+	case s.Turn.Planning:
+		s.Before(now, at)
+	case !s.Turn.Due:
+		s.Agenda.SetTimer(s, times.Earliest(s.Turn.Timer, at))
+	}
+}
+
 // Before reports whether it is too early for something that is due at t. If so, the cluster is planned again at t. Rules compare times only
 // with it, so the cluster's next deadline is the earliest time that one of them waits for.
 func (s *Scope) Before(now, t time.Time) bool {

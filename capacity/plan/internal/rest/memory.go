@@ -68,6 +68,10 @@ func (m *Machine) sameNode(o *Machine) bool {
 		slices.EqualFunc(m.Taints, o.Taints, sameTaint)
 }
 
+func (m *Machine) sharesMaps(o *Machine) bool {
+	return sharedmap.Same(m.Planned, o.Planned) && sharedmap.Same(m.Running, o.Running)
+}
+
 func sameTaint(a, b corev1.Taint) bool {
 	return a.Key == b.Key && a.Value == b.Value && a.Effect == b.Effect
 }

@@ -81,6 +81,9 @@ func (s *Selection) compareMachines() {
 		samePlan := s.wakeChanged(last.Planned, m.Planned)
 		samePods := s.wakeChanged(last.Running, m.Running)
 		s.records[i], s.same[i] = last, sameNode && samePlan && samePods
+		if s.same[i] && !m.sharesMaps(&last.Machine) {
+			s.records[i] = &record{*m, last.loads} // so that the next comparison is fast, and the old maps are freed
+		}
 	}
 	if found < len(s.last.machines) {
 		s.wakeOnRemoved()
@@ -88,12 +91,12 @@ func (s *Selection) compareMachines() {
 }
 
 func (s *Selection) wakeOnRemoved() {
-	present := make(map[*record]bool, len(s.records))
-	for _, r := range s.records {
-		present[r] = true
+	present := make(map[string]bool, len(s.in.Machines))
+	for i := range s.in.Machines {
+		present[s.in.Machines[i].ID] = true
 	}
-	for _, r := range s.last.machines {
-		if !present[r] {
+	for id, r := range s.last.machines {
+		if !present[id] {
 			s.wakeAll(r)
 		}
 	}
