@@ -181,7 +181,8 @@ func (c consolidation) moveWithinLimits(plan *Plan, sources model.Step) (found f
 		moves = step
 		allowed = step > 0
 	}
-	found.moved, found.exhaustive = plan.Wasteful && allowed, false
+	found.moved = plan.Wasteful && allowed
+	found.exhaustive = false
 	if found.moved {
 		c.Effort = effortFor(sources, maxSearch)
 		c.search(moves)

@@ -15,6 +15,9 @@ type Memory struct {
 	search laps
 }
 
+// Equal returns true, so that go-cmp compares plans without their memories.
+func (Memory) Equal(Memory) bool { return true }
+
 // fewestRemembered is the number of machines from which a plan has a Memory. For fewer, a complete plan takes only milliseconds.
 const fewestRemembered = 200
 

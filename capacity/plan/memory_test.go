@@ -159,13 +159,48 @@ func (c *livedIn) evict(machine string, again bool) {
 	}
 }
 
+// hasRoom reports whether a further pod of a need fits beside those that run on a machine.
+func (c *livedIn) hasRoom(m *Machine, more capacity.Need) bool {
+	used := capacity.Resources{"pods": 1}.Add(more.Profile.Resources)
+	for _, d := range c.Daemons {
+		used = used.Add(d.Resources).Add(capacity.Resources{"pods": 1})
+	}
+	for _, n := range c.Needs {
+		for range c.running[m.ID][n.ID] {
+			used = used.Add(n.Profile.Resources).Add(capacity.Resources{"pods": 1})
+		}
+	}
+	return !slices.ContainsFunc(arith.SortedKeys(used), func(name corev1.ResourceName) bool { return used[name] > m.Allocatable[name] })
+}
+
+// addRoom adds a need without pods.
+func (c *livedIn) addRoom(headroom int32) {
+	c.Needs = append(slices.Clip(c.Needs), capacity.Need{ID: c.name("r"), Count: 3, Headroom: headroom,
+		Profile: capacity.Profile{Resources: capacity.Resources{"cpu": 700}}})
+}
+
 // change makes a random change, and returns its name.
 func (c *livedIn) change() string {
 	at := c.Intn(len(c.Machines))
 	m, need := &c.Machines[at], c.Needs[1+c.Intn(len(c.Needs)-1)]
 	running, registered := c.running[m.ID]
 	changes := map[string]func(){
-		"nothing":        func() {},
+		"nothing": func() {},
+		"started pod": func() {
+			if m.State == MachineActive && need.Headroom == 0 && c.hasRoom(m, need) {
+				c.count(need.ID, m.ID, 1)
+			}
+		},
+		"bound elsewhere": func() {
+			for _, n := range c.Needs {
+				if n.Pending > 0 && m.State == MachineActive && c.hasRoom(m, n) {
+					c.count(n.ID, "", -1)
+					c.count(n.ID, m.ID, 1)
+				}
+			}
+		},
+		"request":        func() { c.addRoom(0) },
+		"headroom":       func() { c.addRoom(3) },
 		"pending pods":   func() { c.count(need.ID, "", 1+c.Int31n(5)) },
 		"new service":    c.addService,
 		"some bindings":  func() { c.bind(0.5) },
@@ -227,7 +262,7 @@ func TestAPlanWithMemoryEqualsACompleteOne(t *testing.T) {
 		seeds = 6
 	}
 	// Untainted follows the resting needs only in a complete plan.
-	same := cmp.Options{cmpopts.IgnoreFields(Plan{}, "Memory"), cmpopts.IgnoreFields(Retiring{}, "Untainted"), cmpopts.EquateApprox(1e-9, 1e-9), cmpopts.EquateEmpty()}
+	same := cmp.Options{cmpopts.IgnoreFields(Retiring{}, "Untainted"), cmpopts.EquateApprox(1e-9, 1e-9), cmpopts.EquateEmpty()}
 	plans, partial := 0, 0
 	for seed := range int64(seeds) {
 		c := newLivedIn(seed)

@@ -62,12 +62,13 @@ func (p *placer) allotmentOf(h *model.Host) Allotment {
 	return Allotment{Pods: p.plannedPods(h), Full: idsOf(h.Full), Keeps: h.Keeps, Leaving: h.Leaving && h.Active()}
 }
 
-// plannedPods returns the host's pods by need, with the resting ones. If they are those of the last plan, so is the map.
+// plannedPods returns the host's pods by need, with the resting ones. With a Memory, it returns the map of the last plan if
+// they have not changed.
 func (p *placer) plannedPods(h *model.Host) map[string]int32 {
 	if h.Pods == 0 {
 		return nil
 	}
-	if !h.Added() && hasLoads(h.Machine.Planned, h.Loads) {
+	if p.in.Memory.last != nil && !h.Added() && hasLoads(h.Machine.Planned, h.Loads) {
 		return p.machineOf(h).Allotment.Pods
 	}
 	pods := make(map[string]int32, len(h.Loads))

@@ -279,7 +279,8 @@ type Plan struct {
 	Cancel []string
 	// Withheld are the reclaims that a Held cluster would have. They must not be carried out, only shown with their reason.
 	Withheld []ReclaimSet
-	// Allotments is the new Machine.Allotment of every machine that existed, by machine id.
+	// Allotments is the new Machine.Allotment of every machine that existed, by machine id. If the cluster had a Memory, they may share
+	// their maps with the cluster.
 	Allotments map[string]Allotment
 	// Trials is the new Machine.Trial, by machine ID.
 	Trials   map[string][]string

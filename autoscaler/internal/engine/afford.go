@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/capacity"
@@ -40,10 +42,15 @@ func affords(launches []plan.Launch, left func(stock.Pool) int32) bool {
 
 // affordable returns the bundles for which there are machines, the highest priority first. The next plan finds other places for the rest, so
 // each pool keeps as many machines as those of a higher priority lack. Launches for a consolidation are left out, as they need the whole plan.
-func affordable(launches []plan.Launch, needs []capacity.Need, left func(stock.Pool) int32) (made []plan.Launch) {
+func affordable(launches []plan.Launch, needs []capacity.Need, left func(stock.Pool) int32) []plan.Launch {
+	profiles := make(map[string]capacity.Profile, len(needs))
+	for i := range needs {
+		profiles[needs[i].ID] = needs[i].Profile
+	}
+	var made, refused []bundle
 	taken := map[stock.Pool]int32{}
 	var lacking, lackingAbove int32
-	all := bundlesOf(launches, needs)
+	all := bundlesOf(launches, profiles)
 	for i, b := range all {
 		if i > 0 && b.priority < all[i-1].priority {
 			lackingAbove = lacking
@@ -52,8 +59,9 @@ func affordable(launches []plan.Launch, needs []capacity.Need, left func(stock.P
 			continue
 		}
 		if affords(b.launches, func(at stock.Pool) int32 { return left(at) - taken[at] - lackingAbove }) {
-			made = append(made, b.launches...)
+			made = append(made, b)
 		} else {
+			refused = append(refused, b)
 			lacking += int32(len(b.launches))
 		}
 		// A gang that lacks one machine can use the others in the next plan.
@@ -61,15 +69,52 @@ func affordable(launches []plan.Launch, needs []capacity.Need, left func(stock.P
 			taken[at] += n
 		}
 	}
-	return made
+	return withoutDependents(made, refused, profiles)
+}
+
+// withoutDependents returns the launches of the bundles, except those whose pods could not start without the refused ones. A hard spread over
+// domains loses as many pods in each domain as were refused, and pods with an affinity wait for the next plan.
+func withoutDependents(made, refused []bundle, profiles map[string]capacity.Profile) (launches []plan.Launch) {
+	type needIn struct{ need, domain string }
+	lacking, held := map[string]int32{}, map[needIn]int32{}
+	for _, b := range refused {
+		for _, l := range b.launches {
+			for id, pods := range l.Allotment.Pods {
+				lacking[id] += pods
+			}
+		}
+	}
+	depends := func(l plan.Launch) bool {
+		for id := range l.Allotment.Pods {
+			p := profiles[id]
+			follows := len(p.Joins) > 0 && p.Group == nil
+			skews := slices.ContainsFunc(p.Spread, isHardOverDomains) && held[needIn{id, l.Domain}] < lacking[id]
+			if follows || skews {
+				return true
+			}
+		}
+		return false
+	}
+	for _, b := range made {
+		if !slices.ContainsFunc(b.launches, depends) {
+			launches = append(launches, b.launches...)
+			continue
+		}
+		for _, l := range b.launches {
+			for id, pods := range l.Allotment.Pods {
+				held[needIn{id, l.Domain}] += pods
+			}
+		}
+	}
+	return launches
+}
+
+func isHardOverDomains(s capacity.Spread) bool {
+	return s.WhenUnsatisfiable != corev1.ScheduleAnyway && s.TopologyKey != corev1.LabelHostname
 }
 
 // bundlesOf returns the bundles in the order in which a plan serves their pods: by priority, and then the largest first.
-func bundlesOf(launches []plan.Launch, needs []capacity.Need) []bundle {
-	profiles := make(map[string]capacity.Profile, len(needs))
-	for i := range needs {
-		profiles[needs[i].ID] = needs[i].Profile
-	}
+func bundlesOf(launches []plan.Launch, profiles map[string]capacity.Profile) []bundle {
 	all := make([]bundle, len(launches))
 	for i, first := range firstOfBundles(launches, profiles) {
 		b := &all[first]

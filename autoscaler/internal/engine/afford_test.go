@@ -7,6 +7,9 @@ import (
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -94,5 +97,31 @@ func TestAffordableLaunches(t *testing.T) {
 		if got != test.want {
 			t.Errorf("%s: launched %q, want %q", name, got, test.want)
 		}
+	}
+}
+
+func TestAHardSpreadGetsNoMachinesThatItCannotUse(t *testing.T) {
+	e := newEngine(testPolicy())
+	o := capacity.Offering{Name: "cpu-4", Cost: 1, Allocatable: capacity.Resources{"cpu": 4000}}
+	for zone, n := range map[string]int32{"a": 10, "b": 100, "c": 100} {
+		o.Domains = append(o.Domains, capacity.Domain{Name: zone, Available: n, Labels: map[string]string{corev1.LabelTopologyZone: zone}})
+	}
+	e.SetOfferings(epoch, []provider.Offering{{Offering: o}})
+	web, other := wholeNodes("web", 30, 0, false), wholeNodes("other", 8, 0, false)
+	web.Profile.Spread = []capacity.Spread{{TopologyKey: corev1.LabelTopologyZone, MaxSkew: 1, WhenUnsatisfiable: corev1.DoNotSchedule}}
+	other.Profile.Requirements = []capacity.Requirement{{Key: corev1.LabelTopologyZone, Operator: capacity.OperatorIn, Values: []string{"a"}}}
+	e.RollUp(epoch, &message.RollUp{Cluster: "east", Needs: []capacity.Need{web}})
+	b, _ := e.Begin(epoch)
+	plans := plan.Fleet(b.Offerings, b.Clusters)
+	e.RollUp(epoch, &message.RollUp{Cluster: "west", Needs: []capacity.Need{other}})
+	e.Pass(epoch)
+	e.Finish(epoch, b, plans)
+	east := e.clusters["east"]
+	if got := len(east.machines.ByID); got < 4 || got > 8 {
+		t.Errorf("%d machines at once, want at least two in each zone that has stock to spare, and at most the 8 that the spread can use", got)
+	}
+	e.Pass(epoch.Add(time.Second))
+	if got := east.machines.Count((*machine.Machine).InFlight); got != 8 || len(east.machines.ByID) != 8 {
+		t.Errorf("%d of %d machines are on their way after the next plan, want 8 and no other", got, len(east.machines.ByID))
 	}
 }

@@ -51,11 +51,12 @@ type cluster struct {
 	replacer     replacer
 	claims       claims
 	attempts     *attempts
-	overtaking   overtaking
 	catalogue    catalogue.Catalogue
 	indexes      record.Indexes
 	// expectedSizes is Allocatable of the plan in progress, without the resources that stand for devices.
 	expectedSizes map[string]capacity.Resources
+	// inPlan is the input of the last plan that has begun, until it ends.
+	inPlan *plan.Cluster
 	// memory is that of the last plan that was carried out.
 	memory plan.Memory
 	// halted is why nothing is planned, launched, terminated or stored for the cluster: its stored state cannot be read, or
@@ -100,11 +101,7 @@ func (c *cluster) accept(now time.Time, r message.Detailed) error {
 		return err
 	}
 	c.demand.MeasureLag(now, r.Standing, &c.machines.Index)
-	var delay time.Duration
-	if !c.busy() {
-		delay = c.demand.RoutineDelay(r)
-	}
-	c.demand.Update(now, r, delay)
+	c.demand.Update(now, r, c.busy())
 	// The report that a Node exists may arrive after a roll-up with its pods.
 	for _, m := range c.machines.Sorted() {
 		if m.InFlight() && r.Surveys(m.ID) {
@@ -114,11 +111,10 @@ func (c *cluster) accept(now time.Time, r message.Detailed) error {
 	return nil
 }
 
-// busy reports whether pods wait for places that the last plan has given them, or machines are being drained. A running pod may take the room for that.
+// busy reports whether the last plan has places that no pod has taken yet, or machines are being drained. A pod that starts may take that room.
 func (c *cluster) busy() bool {
 	waits := func(v plan.Verdict) bool {
-		n := c.demand.Needs[v.NeedID]
-		return v.InFlight > 0 || n != nil && n.Pending > v.Short
+		return v.InFlight > 0 || c.demand.Unlocated(v.NeedID) > v.Short
 	}
 	return len(c.reclaims.all) > 0 || slices.ContainsFunc(c.verdicts.all, waits)
 }
@@ -181,12 +177,12 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	c.describeMachines(now, in)
 	c.others.LeaveOut(now, in)
 	c.replacer.daemons.Describe(in)
-	c.reviews.describe(now, in, c.replacer.daemons.Underway(now))
 	c.groups.describe(now, in)
 	c.devices.AssumeCliques(now, in)
 	c.expectedSizes = in.Allocatable
 	c.devices.Describe(in)
 	c.learning.Describe(now, in)
+	c.reviews.describe(now, in, c.replacer.daemons.Underway(now))
 	return in
 }
 

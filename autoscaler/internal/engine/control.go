@@ -37,17 +37,22 @@ func (e Control) Unlistable(now time.Time, id string) {
 	}
 }
 
-// Accept is RollUp with the reason for a roll-up that is ignored. Its sender has to learn of an ErrOtherSender. The roll-up may overtake
-// a plan in progress: see Awaits.
+// Accept is RollUp with the reason for a roll-up that is ignored. Its sender has to learn of an ErrOtherSender.
 func (e Control) Accept(now time.Time, r *message.RollUp) error {
-	c := e.cluster(r.Cluster, now)
-	overtakes := c.Turn.Planning && needsMore(c.demand.Needs, r.Needs)
-	err := c.accept(now, message.Detailed{RollUp: r})
-	if err == nil && overtakes {
-		c.overtakeSearch(now)
-	}
-	return err
+	return e.cluster(r.Cluster, now).accept(now, message.Detailed{RollUp: r})
 }
+
+// LetSearchesYield lets any input end a plan that only takes a step of a large cluster's search for savings. The caller has to call Awaits.
+func (e Control) LetSearchesYield() { e.shared.SearchesYield = true }
+
+// Awaits reports whether the plan for an input of Begin is still wanted. If not, it must not be passed to Finish or FailPlan.
+func (e Control) Awaits(in *plan.Cluster) bool {
+	c := e.clusters[in.ID]
+	return c != nil && c.Turn.Planning && c.inPlan == in
+}
+
+// Yields reports whether the plan for an input of Begin ends at the next input. No launch waits for such a plan.
+func (e Control) Yields(in *plan.Cluster) bool { return e.Awaits(in) && e.clusters[in.ID].Turn.Yields }
 
 // Planner returns the engine's planner.
 func (e Control) Planner() Planner { return e.plan }

@@ -80,14 +80,16 @@ func (e *Engine) Begin(now time.Time) (b Batch, more bool) {
 			c.Turn.Planning, c.Turn.MachinesAtBegin, c.Turn.Deadline = true, len(c.machines.ByID), now.Add(replanPeriod)
 			in := c.begin(now)
 			if c.awaitsOmittedSurvey() {
-				c.Turn.Planning, c.Turn.Again = false, false
+				c.planEnds()
+				c.Turn.Again, c.Turn.Woken = false, false
 				e.shared.Agenda.SetTimer(c.Scope, c.Turn.Deadline)
 				continue
 			}
 			in.SharesStock, in.Occupied = e.sharesStock(c.ID), e.occupied(now, c)
-			c.planBegins(now, in)
+			c.inPlan = in
+			c.Turn.Yields = e.shared.SearchesYield && c.reviews.yields(now, in)
 			b.Clusters = append(b.Clusters, in)
-			c.Turn.Again = false
+			c.Turn.Again, c.Turn.Woken = false, false
 		}
 	}
 	rivals := e.contest.rivals(now)
@@ -121,6 +123,9 @@ func (e *Engine) Finish(now time.Time, b Batch, plans []plan.Plan) {
 	}
 	e.publishStock(now)
 }
+
+// planEnds records that the plan in progress is finished, or has failed.
+func (c *cluster) planEnds() { c.inPlan, c.Turn.Planning, c.Turn.Yields = nil, false, false }
 
 // carryOut carries out a whole plan, with its effects on other clusters.
 func (e *Engine) carryOut(now time.Time, c *cluster, offerings []capacity.Offering, in *plan.Cluster, p *plan.Plan) {

@@ -54,16 +54,23 @@ func (r *reviews) describe(now time.Time, in *plan.Cluster, wait bool) {
 		in.Consolidate, in.MaxMoves = in.Consolidate && moves > 0, moves
 	}
 	in.Review = &plan.Review{EvictionPrice: r.Policy.EvictionPrice, Step: r.brakes.defaultStep(), MaxLoads: stepLoads}
-	large := r.pace.Begin(in)
+	r.pace.Begin(in, IsLarge(in))
 	skip := !in.Consolidate && r.Before(now, r.reviewedAt.Add(r.period()))
-	if large && !skip {
-		skip = r.Before(now, r.pace.WaitsUntil(now, in, r.Stock.Remaining()))
+	if skip {
+		r.pace.NotDue()
+	} else {
+		skip = r.Before(now, r.pace.WaitsUntil(now, in, r.Stock.Remaining(), r.Turn.Woken))
 		in.Consolidate = in.Consolidate && !skip
 	}
 	mergeDue := wasteful || now.Sub(r.mergedAt) >= mergePeriod
 	closes := slices.ContainsFunc(r.Policy.DisruptionBudgets, func(b configv1alpha1.DisruptionBudget) bool { return endsMerges(now, b) })
 	in.Review.Skip = skip
 	in.Review.Merge = !skip && mergeDue && !grows && !closes
+}
+
+// yields reports whether a plan is made only for a step that can be taken later.
+func (r *reviews) yields(now time.Time, in *plan.Cluster) bool {
+	return !in.Review.Skip && r.pace.MayWait(now)
 }
 
 func (r *reviews) period() time.Duration {

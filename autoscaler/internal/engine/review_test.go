@@ -52,9 +52,10 @@ func newSearched(pinned bool) *searched {
 		}
 	}
 	s.Engine = New(testPolicy(), s.makePlan, func() string { return fmt.Sprint(len(s.shared.Owner)) })
+	Control{s.Engine}.LetSearchesYield()
 	s.SetOfferings(s.now, []provider.Offering{{Offering: s.offering}})
 	s.Restore(s.now, Saved{Records: []*record.Record{stored}})
-	s.run(time.Second)
+	s.run(2 * time.Second)
 	return s
 }
 
@@ -120,7 +121,7 @@ func TestTheSearchRestsWhileNothingChanges(t *testing.T) {
 	} {
 		t.Run(change, func(t *testing.T) {
 			s := newSearched(true)
-			s.run(5 * time.Minute)
+			s.run(6 * time.Minute)
 			s.age(longestSaving)
 			if got := s.run(5 * time.Minute); got != 3 {
 				t.Fatalf("the round has %d steps, want 3", got)
@@ -177,10 +178,82 @@ func TestThePauseBetweenStepsGrowsWithTheCluster(t *testing.T) {
 	}
 	in := &plan.Cluster{Review: &plan.Review{MaxLoads: stepLoads}, Machines: slices.Repeat([]plan.Machine{{Allotment: plan.Allotment{Pods: pods}}}, 5000)}
 	for saves, want := range map[bool]time.Duration{false: 150 * time.Second, true: 0} {
-		p.Begin(in)
+		p.Begin(in, true)
 		p.Record(epoch, in, &plan.Plan{Reviewed: true, Wasteful: saves})
 		if got := p.Pause(); got != want {
 			t.Errorf("the pause after a step with Wasteful %t is %s, want %s", saves, got, want)
 		}
+	}
+}
+
+func TestARequestWithoutPodsComesBeforeAStep(t *testing.T) {
+	s := newSearched(true)
+	s.age(2 * time.Minute)
+	s.addPod()
+	s.rollUp.Needs[len(s.rollUp.Needs)-1].Pending = 0
+	if steps := s.run(time.Second / 2); steps != 0 || len(s.last.Launches) != 1 {
+		t.Errorf("%d steps and %d launches, want only the launch", steps, len(s.last.Launches))
+	}
+}
+
+// beginStep makes the passes that are due until one takes a step, and returns the input of that plan.
+func (s *searched) beginStep() *plan.Cluster {
+	for {
+		s.now = slices.MaxFunc([]time.Time{s.now, s.PassDue()}, time.Time.Compare)
+		s.RollUp(s.now, new(s.rollUp))
+		b, _ := s.Begin(s.now)
+		if len(b.Clusters) > 0 && !b.Clusters[0].Review.Skip {
+			return b.Clusters[0]
+		}
+		s.Finish(s.now, b, plan.Fleet(b.Offerings, b.Clusters))
+	}
+}
+
+func TestAPodThatArrivesDuringAStepGetsItsLaunchFirst(t *testing.T) {
+	s := newSearched(true)
+	e, step := Control{s.Engine}, s.beginStep()
+	s.changePods("m0", 1)
+	s.RollUp(s.now, new(s.rollUp))
+	if !e.Yields(step) {
+		t.Fatal("the step does not yield, or a routine change has ended it")
+	}
+	s.addPod()
+	if steps := s.run(time.Second / 2); e.Awaits(step) || steps != 0 || len(s.last.Launches) != 1 {
+		t.Errorf("the step is awaited: %t; %d steps and %d launches follow, want only the launch", e.Awaits(step), steps, len(s.last.Launches))
+	}
+	if steps := s.run(2 * time.Second); steps != 1 {
+		t.Errorf("%d steps after the launch, want the one that has given way", steps)
+	}
+}
+
+func TestAStepThatHasGivenWayForTwoMinutesIsFinished(t *testing.T) {
+	s := newSearched(true)
+	e := Control{s.Engine}
+	s.beginStep()
+	s.age(2 * time.Minute)
+	s.addPod()
+	step := s.beginStep()
+	s.addPod()
+	s.RollUp(s.now, new(s.rollUp))
+	if e.Yields(step) || !e.Awaits(step) {
+		t.Error("the step has given way again")
+	}
+}
+
+func TestAChangedNodePoolEndsARest(t *testing.T) {
+	s := newSearched(false)
+	offer := func(onlyEmpty bool) {
+		s.SetOfferings(s.now, []provider.Offering{{Offering: s.offering, NodeGroup: &provider.NodeGroup{Name: "pool", OnlyEmpty: onlyEmpty}}})
+	}
+	offer(true)
+	s.run(5 * time.Minute)
+	for range 2 {
+		s.age(longestSaving)
+		s.run(15 * time.Minute)
+	}
+	offer(false)
+	s.run(5 * time.Minute)
+	if s.clusters["east"].machines.Count(func(m *machine.Machine) bool { return m.Allotment.Leaving }) == 0 {
+		t.Error("no machine leaves")
 	}
 }

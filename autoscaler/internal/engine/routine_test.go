@@ -36,6 +36,7 @@ func TestOnlyThePlanForARoutineChangeWaits(t *testing.T) {
 			add(capacity.Need{ID: "huge", Count: 1, Pending: 1, Profile: capacity.Profile{Resources: capacity.Resources{"cpu": 999_000}}}), starts, true},
 		"a pod starts while another waits for its node": {(*searched).addPod, starts, false},
 		"a pod starts in a cluster with headroom":       {add(capacity.Need{ID: "room", Count: 1, Headroom: 1}), starts, false},
+		"a pod starts while a request has a place":      {add(capacity.Need{ID: "job", Count: 1}), starts, false},
 		"a pod is pending":                              {nothing, (*searched).addPod, false},
 		"a request has no pod":                          {nothing, func(s *searched) { s.changePods("", 1) }, false},
 		"a pod is pending again": {nothing, func(s *searched) {

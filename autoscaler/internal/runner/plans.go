@@ -15,11 +15,11 @@ import (
 	"github.com/drover-sh/drover/tracing"
 )
 
-// plansPerCore is how many plans of large clusters without a search run at a time, for each core. With more, they would only take more memory.
+// plansPerCore is how many plans of large clusters run at a time, for each core. With more, they would only take more memory.
 // With one, a small change would wait for the growth of other clusters.
 const plansPerCore = 4
 
-// lanes bound the concurrent plans of large clusters. Searches for savings get half of the cores, so that launches find a free one.
+// lanes bound the concurrent plans of large clusters. Steps of searches that yield get half of the cores, so that launches find a free one.
 type lanes struct{ searches, others chan struct{} }
 
 func newLanes() lanes {
@@ -27,18 +27,15 @@ func newLanes() lanes {
 	return lanes{searches: make(chan struct{}, max(1, cores/2)), others: make(chan struct{}, plansPerCore*cores)}
 }
 
-// enter waits until a batch may be planned. The caller calls leave afterwards.
-func (l lanes) enter(b engine.Batch) (leave func()) {
-	in := b.Clusters[0]
-	if !engine.IsLarge(in) {
-		return func() {}
+// of returns the lane of a batch; nil if it needs none.
+func (l lanes) of(b engine.Batch, e engine.Control) chan struct{} {
+	switch in := b.Clusters[0]; {
+	case !engine.IsLarge(in):
+		return nil
+	case e.Yields(in):
+		return l.searches
 	}
-	lane := l.searches
-	if in.Review.Skip {
-		lane = l.others
-	}
-	lane <- struct{}{}
-	return func() { <-lane }
+	return l.others
 }
 
 func (r *Runner) begin() (b engine.Batch, more bool) {
@@ -48,8 +45,12 @@ func (r *Runner) begin() (b engine.Batch, more bool) {
 
 // planInTurn plans a batch when its lane has room, unless no plan of it is wanted any more by then.
 func (r *Runner) planInTurn(b engine.Batch) {
-	leave := r.lanes.enter(b)
-	defer leave()
+	var lane chan struct{}
+	r.Read(func(_ time.Time, e engine.Control) { lane = r.lanes.of(b, e) })
+	if lane != nil {
+		lane <- struct{}{}
+		defer func() { <-lane }()
+	}
 	var wanted bool
 	r.Read(func(_ time.Time, e engine.Control) { wanted = slices.ContainsFunc(b.Clusters, e.Awaits) })
 	if wanted {

@@ -98,6 +98,7 @@ func New(e *engine.Engine, s store.Store, p provider.Interface, replicas replica
 	env := &env{Log: log, Replicas: replica.NewTable(replicas, log), provider: p, clock: c, kick: make(chan struct{}, 1), engine: engine.Control{Engine: e}}
 	if e != nil { // a caller may want only the metrics
 		env.engine.RequireLists()
+		env.engine.LetSearchesYield()
 	}
 	r := &Runner{env: env, Inbox: newInbox(env), Store: store.ForEngine(s), Tracer: noop.Tracer{}, lanes: newLanes(),
 		writes: make(chan struct{}, store.Concurrency), listing: map[string]bool{}}

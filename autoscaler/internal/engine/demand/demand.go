@@ -35,6 +35,8 @@ type Demand struct {
 	Last  message.Detailed
 	Needs map[string]*capacity.Need
 	Known bool
+	// located is how many pods of each need the survey has.
+	located map[string]int32
 	// planned are the needs for which the machines' plans were made, if the needs have changed since.
 	planned []capacity.Need
 	history demandHistory
@@ -66,8 +68,8 @@ func New(s *scope.Scope, now time.Time) *Demand {
 	return &Demand{Scope: s, Last: message.Detailed{RollUp: &message.RollUp{}}, HeardAt: now}
 }
 
-// Update takes a roll-up that is accepted. The plan for a change of the needs or the survey follows after the delay at the latest.
-func (d *Demand) Update(now time.Time, r message.Detailed, delay time.Duration) {
+// Update takes a roll-up that is accepted. If the cluster is busy, no change is routine.
+func (d *Demand) Update(now time.Time, r message.Detailed, busy bool) {
 	d.Heard(now, r)
 	last := d.Last
 	sameSetting := d.Known && reflect.DeepEqual(last.Daemons, r.Daemons) && reflect.DeepEqual(last.Quotas, r.Quotas) &&
@@ -97,15 +99,20 @@ func (d *Demand) Update(now time.Time, r message.Detailed, delay time.Duration) 
 		d.planned = last.Needs
 	}
 	tried := r.UntriedNodes < last.UntriedNodes || r.UntriedUsable() < last.UntriedUsable()
+	change := compareSurveys(last.Standing, r.Standing)
 	switch {
 	case !sameSetting || !d.Reported || last.Session != r.Session || tried || !r.Nodes().SameRoom(last.Nodes()):
 		d.Wake(now)
-	case !same || !r.SameSurvey(last):
-		d.WakeWithin(now, delay)
+	case same && r.SameSurvey(last):
+	case busy:
+		d.Wake(now)
+	default:
+		d.WakeWithin(now, d.routineDelay(r, change))
 	}
 	if slices.ContainsFunc(r.Needs, func(n capacity.Need) bool { return n.Pending > 0 }) {
 		d.IgnoresPlans = r.Message.GetIgnoresPlans()
 	}
+	d.follow(change)
 	d.set(now, r)
 	d.Reported = true
 }
@@ -126,6 +133,7 @@ func (d *Demand) set(now time.Time, r message.Detailed) {
 
 // Restore takes a stored roll-up.
 func (d *Demand) Restore(now time.Time, r message.Detailed) {
+	d.follow(compareSurveys(d.Last.Standing, r.Standing))
 	d.set(now, r)
 	d.IgnoresPlans = r.Message.GetIgnoresPlans()
 }

@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/internal/model/sharedmap"
 )
@@ -18,61 +19,92 @@ const (
 	longestDelay  = 30 * time.Second
 )
 
-// RoutineDelay returns how long the plan for the changes of the needs and the survey may wait. It has to be called before Update.
-func (d *Demand) RoutineDelay(r message.Detailed) time.Duration {
-	if len(r.Standing) < fewestDelayed || !d.onlyRunningPodsChange(r) {
+// surveyChange is the difference between two surveys.
+type surveyChange struct {
+	// gained is how many more pods of each need the later one has.
+	gained    map[string]int32
+	sameNodes bool
+}
+
+func compareSurveys(last, next map[string]map[string]int32) surveyChange {
+	c, common := surveyChange{gained: map[string]int32{}}, 0
+	for machine, pods := range next {
+		before, known := last[machine]
+		if known {
+			common++
+		}
+		if !sharedmap.Equal(before, pods) {
+			c.add(pods, 1)
+			c.add(before, -1)
+		}
+	}
+	if common < len(last) {
+		c.removeGone(last, next)
+	}
+	c.sameNodes = common == len(last) && common == len(next)
+	return c
+}
+
+func (c surveyChange) removeGone(last, next map[string]map[string]int32) {
+	for machine, pods := range last {
+		if _, stays := next[machine]; !stays {
+			c.add(pods, -1)
+		}
+	}
+}
+
+func (c surveyChange) add(pods map[string]int32, sign int32) {
+	for id, n := range pods {
+		if id != "" {
+			c.gained[id] += sign * n
+		}
+	}
+}
+
+// follow updates located.
+func (d *Demand) follow(c surveyChange) {
+	for id, n := range c.gained {
+		lazymap.Put(&d.located, id, d.located[id]+n)
+		if d.located[id] == 0 {
+			delete(d.located, id)
+		}
+	}
+}
+
+// Unlocated returns how many pods of a need the survey lacks: pending pods, requests without pods, and headroom.
+func (d *Demand) Unlocated(id string) int32 {
+	n := d.Needs[id]
+	if n == nil {
+		return 0
+	}
+	return max(n.Count-d.located[id], n.Pending)
+}
+
+// routineDelay returns how long the plan for the changes of the needs and the survey may wait.
+func (d *Demand) routineDelay(r message.Detailed, c surveyChange) time.Duration {
+	if len(r.Standing) < fewestDelayed || !c.sameNodes || !d.onlyRunningPodsChange(r, c) {
 		return 0
 	}
 	return min(time.Duration(len(r.Standing))*delayPerNode, longestDelay)
 }
 
-// onlyRunningPodsChange reports whether the survey accounts for each pod that a need gains or loses. Running pods may take the room of
-// headroom, so with headroom it is false.
-func (d *Demand) onlyRunningPodsChange(r message.Detailed) bool {
-	gained, sameNodes := gainedPods(d.Last.Standing, r.Standing)
-	if !sameNodes {
-		return false
-	}
-	for i := range d.Last.Needs {
-		n := &d.Last.Needs[i]
-		gained[n.ID] += n.Count
-	}
-	pending := 0
+// onlyRunningPodsChange reports whether the survey has all pods of each need, except those of unchanged needs that it has lacked before.
+func (d *Demand) onlyRunningPodsChange(r message.Detailed, c surveyChange) bool {
+	waiting := 0
 	for i := range r.Needs {
 		n := &r.Needs[i]
-		if n.Headroom > 0 || n.Pending > 0 && !reflect.DeepEqual(n, d.Needs[n.ID]) {
-			return false
-		}
-		if n.Pending > 0 {
-			pending++
-		}
-		gained[n.ID] -= n.Count
-	}
-	for id, unexplained := range gained {
-		if id != "" && unexplained != 0 {
-			return false
-		}
-	}
-	return pending == len(d.pendingSince)
-}
-
-// gainedPods returns how many more pods of each need a survey has than the last one, unless they have different nodes.
-func gainedPods(last, next map[string]map[string]int32) (gained map[string]int32, sameNodes bool) {
-	gained = map[string]int32{}
-	for machine, pods := range next {
-		before, known := last[machine]
-		if !known {
-			return nil, false
-		}
-		if sharedmap.Equal(before, pods) {
+		if n.Pending == 0 && n.Count <= d.located[n.ID]+c.gained[n.ID] {
 			continue
 		}
-		for id, n := range pods {
-			gained[id] += n
+		if c.gained[n.ID] != 0 || !reflect.DeepEqual(n, d.Needs[n.ID]) {
+			return false
 		}
-		for id, n := range before {
-			gained[id] -= n
+		waiting++
+	}
+	for i := range d.Last.Needs {
+		if n := &d.Last.Needs[i]; n.Pending > 0 || n.Count > d.located[n.ID] {
+			waiting--
 		}
 	}
-	return gained, len(last) == len(next)
+	return waiting == 0
 }

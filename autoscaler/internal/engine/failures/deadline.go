@@ -1,6 +1,7 @@
 package failures
 
 import (
+	"slices"
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
@@ -47,6 +48,9 @@ func (l Lateness) Punctual(m *machine.Machine) {
 // SlowestStarts returns the longest time that an Active machine may have taken to become Ready, by offering.
 func SlowestStarts(machines []*machine.Machine) map[string]time.Duration {
 	slowest := map[string]time.Duration{}
+	if !slices.ContainsFunc(machines, (*machine.Machine).InFlight) {
+		return slowest // it is read only for machines on their way
+	}
 	for _, m := range machines {
 		if m.State == machine.Active {
 			slowest[m.Offering] = max(slowest[m.Offering], times.Earliest(m.ReadyAt, m.Since).Sub(m.RequestedAt))

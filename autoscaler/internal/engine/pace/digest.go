@@ -63,7 +63,14 @@ func (d *digest) addMachine(in *plan.Cluster, m *plan.Machine) {
 		running += maphash.String(seed, need) * uint64(n)
 	}
 	add(d, "pods", amount[uint64]{of: m.ID, n: running})
-	add(d, "state", amount[[3]bool]{m.ID, string(m.State), [3]bool{m.Settled, m.ReclaimRefused, m.Unschedulable}})
+	add(d, "state", amount[[4]bool]{m.ID, string(m.State), [4]bool{m.Settled, m.ReclaimRefused, m.Unschedulable, m.NoMerge}})
+	d.addResources("allocatable", m.ID, m.Allocatable)
+	for key, value := range m.Labels {
+		add(d, "label", [3]string{m.ID, key, value})
+	}
+	for _, t := range m.Taints {
+		add(d, "taint", [4]string{m.ID, t.Key, t.Value, string(t.Effect)})
+	}
 	add(d, "figures", amount[[3]float64]{of: m.ID, n: [3]float64{m.Cost, float64(m.Allotment.Keeps), in.EvictionWeights[m.ID]}})
 }
 

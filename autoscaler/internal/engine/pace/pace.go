@@ -1,5 +1,5 @@
-// Package pace decides when the search for savings of a large cluster takes its next step: after the launches for new pods, and not while
-// the result would be the same. It never delays the search of a cluster that takes only one step. Start reading at Pace.
+// Package pace decides when the search for savings of a large cluster takes its next step: in a plan of its own, so that no launch
+// waits for it, and not while the result would be the same. It never delays the search of a small cluster. Start reading at Pace.
 package pace
 
 import (
@@ -12,34 +12,30 @@ import (
 const (
 	// LongestSaving is the most that a saving is expected to last.
 	LongestSaving = 24 * time.Hour
-	// afterLaunch is the pause before a step that has given way to new pods. It gives way for at most longestDelay.
-	afterLaunch  = time.Second
+	// quiet is for how long a cluster has to have no input before a step. A step waits for that for at most longestDelay.
+	quiet        = time.Second
 	longestDelay = 2 * time.Minute
 	// pausePerLoad is the pause after a step that has found no saving. Each step includes a complete plan, so this bounds the share of a core that
 	// the search takes, whatever the size of the cluster.
 	pausePerLoad = time.Millisecond
-	// restDivisor divides the time for which savings are expected to last, to give the length of a rest. Tolls fall only as that time grows.
+	// restDivisor divides the time for which savings are expected to last, to give the length of a rest. Evictions begin to pay only as that time grows.
 	restDivisor = 4
 )
 
 // Pace follows the plans of one cluster. Call Begin for each plan, and Record for each that is carried out.
 type Pace struct {
-	// large: the search takes several steps.
+	// large: the search takes several steps, or a plan takes long even without it.
 	large bool
 	loads int
 	// saves: the last step has found a saving.
 	saves bool
-	// planning are the needs with pending pods in the plan in progress, and planned those in the last plan that was carried out.
-	planning, planned map[string]pods
-	// delayedSince is since when a step has given way to new pods; zero if none has.
-	delayedSince time.Time
+	// dueSince is since when a step is due, and stepAt when it is taken if no input comes first. Both are zero if none is due.
+	dueSince, stepAt time.Time
 	// digest is that of the cluster when a step was last due.
 	digest     uint64
 	round      round
 	restsUntil time.Time
 }
-
-type pods struct{ count, pending int32 }
 
 // round is the steps that examine each machine once.
 type round struct {
@@ -49,19 +45,13 @@ type round struct {
 	savingLasts time.Duration
 }
 
-// Begin takes the input of a plan, and reports whether the cluster has more loads than a step.
-func (p *Pace) Begin(in *plan.Cluster) (large bool) {
+// Begin takes the input of a plan. A cluster with more loads than a step is large in any case.
+func (p *Pace) Begin(in *plan.Cluster, large bool) {
 	p.loads = 0
 	for i := range in.Machines {
 		p.loads += len(in.Machines[i].Allotment.Pods)
 	}
-	p.large, p.planning = p.loads > in.Review.MaxLoads, map[string]pods{}
-	for i := range in.Needs {
-		if n := &in.Needs[i]; n.Pending > 0 {
-			p.planning[n.ID] = pods{n.Count, n.Pending}
-		}
-	}
-	return p.large
+	p.large = large || p.loads > in.Review.MaxLoads
 }
 
 // Pause returns the least time between two steps that the size of the cluster calls for.
@@ -72,33 +62,40 @@ func (p *Pace) Pause() time.Duration {
 	return time.Duration(p.loads) * pausePerLoad
 }
 
-// WaitsUntil returns the time before which a step that is due should not be taken. It is not after now if the plan should take it.
-func (p *Pace) WaitsUntil(now time.Time, in *plan.Cluster, offerings []capacity.Offering) time.Time {
-	if p.hasNewPods() {
-		if p.delayedSince.IsZero() {
-			p.delayedSince = now
+// NotDue records that no step is due.
+func (p *Pace) NotDue() { p.dueSince, p.stepAt = time.Time{}, time.Time{} }
+
+// WaitsUntil returns the time before which a step that is due should not be taken. It is not after now if the plan should take it. That is
+// never the first plan after the step became due, as its cause may be a launch. woken: there was an input since the last plan.
+func (p *Pace) WaitsUntil(now time.Time, in *plan.Cluster, offerings []capacity.Offering, woken bool) time.Time {
+	switch {
+	case !p.large:
+		p.NotDue()
+	case p.dueSince.IsZero():
+		p.followChanges(in, offerings)
+		if now.Before(p.restsUntil) {
+			return p.restsUntil
 		}
-		if now.Sub(p.delayedSince) < longestDelay {
-			return now.Add(afterLaunch)
-		}
+		p.dueSince, p.stepAt = now, now.Add(quiet)
+	case !p.MayWait(now):
+		p.stepAt = now
+	case woken:
+		p.stepAt = now.Add(quiet)
 	}
+	return p.stepAt
+}
+
+// MayWait reports whether the step that is due may still give way to other plans.
+func (p *Pace) MayWait(now time.Time) bool { return p.large && now.Sub(p.dueSince) < longestDelay }
+
+// followChanges ends a rest if the cluster has changed.
+func (p *Pace) followChanges(in *plan.Cluster, offerings []capacity.Offering) {
 	if digest := digestOf(in, offerings); digest != p.digest {
 		p.digest, p.restsUntil, p.round.changed = digest, time.Time{}, p.round.begun
 	}
 	if !p.round.begun {
 		p.round.savingLasts = shortestSaving(in.Machines)
 	}
-	return p.restsUntil
-}
-
-// hasNewPods reports whether pods are pending that no plan has seen. The others have a place, or cannot get one.
-func (p *Pace) hasNewPods() bool {
-	for id, now := range p.planning {
-		if before := p.planned[id]; now.count > before.count || now.pending > before.pending {
-			return true
-		}
-	}
-	return false
 }
 
 func shortestSaving(machines []plan.Machine) time.Duration {
@@ -113,11 +110,10 @@ func shortestSaving(machines []plan.Machine) time.Duration {
 
 // Record takes the result of a plan. It reports whether a further step should follow, even if nothing else causes a plan.
 func (p *Pace) Record(now time.Time, in *plan.Cluster, result *plan.Plan) (further bool) {
-	p.planned = p.planning
 	if in.Review.Skip {
 		return false
 	}
-	p.delayedSince = time.Time{}
+	p.NotDue()
 	if !result.Reviewed {
 		return false
 	}

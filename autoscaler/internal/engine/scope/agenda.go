@@ -25,7 +25,9 @@ type Agenda struct {
 type Turn struct {
 	// Due: it is in Agenda.Due. Planning: it is between Begin and Finish. Again: there was an input since Begin.
 	Due, Planning, Again bool
-	MachinesAtBegin      int
+	// Woken: there was an input since the last plan began. Yields: an input ends the plan in progress.
+	Woken, Yields   bool
+	MachinesAtBegin int
 	// Deadline is the earliest time that a rule has waited for since Begin, and Timer the time for which it is in Agenda.Timers.
 	Deadline, Timer time.Time
 }
@@ -58,7 +60,7 @@ func (a *Agenda) Take(now time.Time, n int) (due []*Scope) {
 		}
 	}
 	for len(a.Timers) > 0 && !a.Timers[0].Turn.Timer.After(now) {
-		a.Timers[0].Wake(now)
+		a.Timers[0].schedule(now)
 		a.SetTimer(a.Timers[0], time.Time{})
 	}
 	n = min(n, len(a.Due))

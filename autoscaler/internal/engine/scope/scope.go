@@ -21,6 +21,8 @@ type Shared struct {
 	Unlisted map[string]bool
 	// ListsFirst: no cluster is planned before its machines were listed.
 	ListsFirst bool
+	// SearchesYield: the caller of Finish leaves out the plans that an input has ended.
+	SearchesYield bool
 	// Owner has the cluster of each machine. Tombstones are machines that no longer exist, so that a delayed list does not add them again.
 	Owner      map[string]string
 	Tombstones map[string]time.Time
@@ -58,6 +60,15 @@ func (s *Scope) Changed() { s.Store(); s.Publish() }
 
 // Wake schedules a plan for the cluster. The first input sets the time, so that many inputs do not delay it forever.
 func (s *Scope) Wake(now time.Time) {
+	s.Turn.Woken = true
+	s.schedule(now)
+}
+
+// schedule is Wake, also for a timer.
+func (s *Scope) schedule(now time.Time) {
+	if s.Turn.Yields {
+		s.Turn.Planning, s.Turn.Yields, s.Turn.Woken = false, false, true
+	}
 	if s.Turn.Planning {
 		s.Turn.Again = true
 		return
