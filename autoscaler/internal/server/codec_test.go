@@ -1,12 +1,15 @@
 package server
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
-	"google.golang.org/grpc/encoding"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	corev1 "k8s.io/api/core/v1"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
@@ -19,7 +22,7 @@ import (
 )
 
 func TestTheLargestReportIsDecoded(t *testing.T) {
-	codec := boundedCodec{encoding.GetCodecV2("proto")}
+	codec := newBoundedCodec()
 	report := &fleetpb.MachineReport{}
 	for i := range message.MaxObservations {
 		report.Machines = append(report.Machines, &fleetpb.MachineObservation{Id: fmt.Sprint(i),
@@ -85,7 +88,7 @@ func TestTheLargestRollUpsAreAccepted(t *testing.T) {
 			}
 			sent := wire.SnapshotToProto(rollup.Snapshot())
 			sent.ClusterId, sent.Standing = "east", largest
-			codec := boundedCodec{encoding.GetCodecV2("proto")}
+			codec := newBoundedCodec()
 			data, err := codec.Marshal(sent)
 			if err != nil {
 				t.Fatal(err)
@@ -98,5 +101,31 @@ func TestTheLargestRollUpsAreAccepted(t *testing.T) {
 				t.Error(err)
 			}
 		})
+	}
+}
+
+func TestALargeMessageIsRefusedForNowIfManyWait(t *testing.T) {
+	codec := newBoundedCodec()
+	call := func(size int) error {
+		data, err := codec.Marshal(&fleetpb.ClusterCapacityNeeds{Session: strings.Repeat("s", size)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var received fleetpb.ClusterCapacityNeeds
+		if err := codec.Unmarshal(data, &received); err != nil {
+			t.Fatal(err)
+		}
+		_, err = (&Server{}).refuseUndecoded(t.Context(), &received, nil, func(context.Context, any) (any, error) { return nil, nil })
+		return err
+	}
+	for range cap(codec.admitted) {
+		codec.admitted <- struct{}{}
+	}
+	if large, small := call(largeMessage), call(largeMessage/2); status.Code(large) != codes.Unavailable || small != nil {
+		t.Errorf("a large message gets %v and a smaller one %v, want only the first to be retried", large, small)
+	}
+	<-codec.admitted
+	if err := errors.Join(call(largeMessage), call(largeMessage)); err != nil {
+		t.Errorf("with room for one more: %v", err)
 	}
 }

@@ -20,7 +20,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/stats"
 	"google.golang.org/grpc/status"
@@ -249,7 +248,7 @@ func TestAMessageBeyondALimitIsRefusedWithItsFieldAndValue(t *testing.T) {
 // An empty row has two bytes in a message, but needs hundreds in memory.
 func TestDecodingAMessageTakesBoundedMemory(t *testing.T) {
 	const limit = 256 << 20
-	codec := boundedCodec{encoding.GetCodecV2("proto")}
+	codec := newBoundedCodec()
 	// A map with one entry is the element that takes the most memory.
 	domains := &fleetpb.DomainPods{Pods: map[string]int32{"a": 1}}
 	costly := &fleetpb.ClusterCapacityNeeds{Standing: survey(bounds.MaxMachines, bounds.MaxCounts/bounds.MaxMachines),

@@ -84,6 +84,17 @@ func TestARollUpIsCompleteUnlessTheReceiverAcceptsChanges(t *testing.T) {
 	}
 }
 
+func TestACompleteRollUpWithoutAnAnswerIsTheNextBase(t *testing.T) {
+	for want, e := range map[uint64]*Encoder{2: after(rollUp(1, "a")), 0: {}} { // the second has not heard that changes are accepted
+		e.Encode(rollUp(2, "a"))
+		e.Answered(nil)
+		e.AssumeArrival()
+		if got := e.Encode(rollUp(3, "a")).GetBase(); got != want {
+			t.Errorf("the base is %d, want %d", got, want)
+		}
+	}
+}
+
 // A new field of MachinePods has to be added to sameEntry and keep.
 func TestEachFieldOfAMachineIsAChange(t *testing.T) {
 	fields := (&fleetpb.MachinePods{}).ProtoReflect().Descriptor().Fields()

@@ -16,6 +16,8 @@ type Encoder struct {
 	last *fleetpb.ClusterCapacityNeeds
 	// base is nil while the next roll-up has to be complete.
 	base *base
+	// accepted: the last acknowledgement accepts changes.
+	accepted bool
 }
 
 // base is the last acknowledged roll-up.
@@ -63,7 +65,15 @@ func (e *Encoder) Encode(m *fleetpb.ClusterCapacityNeeds) *fleetpb.RollUpChange 
 // a call, the next change has the same base.
 func (e *Encoder) Answered(answer *fleetpb.Acknowledgement) {
 	e.base = nil
-	if answer.GetAcknowledged() && answer.GetAcceptsChanges() && e.last.GetSession() != "" && Sorted(e.last.GetStanding()) {
+	if answer.GetAcknowledged() {
+		e.accepted = answer.GetAcceptsChanges()
+		e.AssumeArrival()
+	}
+}
+
+// AssumeArrival makes the last roll-up the base, if the receiver accepts changes. If it has not arrived, the next change meets a gap.
+func (e *Encoder) AssumeArrival() {
+	if e.accepted && e.last.GetSession() != "" && Sorted(e.last.GetStanding()) {
 		e.base = &base{sequence: e.last.GetSequence(), touched: sets.New[string]()}
 	}
 }

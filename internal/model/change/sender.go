@@ -36,11 +36,18 @@ func (s *Sender) Send(ctx context.Context, m *fleetpb.ClusterCapacityNeeds) (ans
 			s.encoder.Answered(answer)
 			return answer, c, nil
 		}
-		if ctx.Err() != nil || status.Code(err) == codes.DeadlineExceeded {
+		if timedOut(ctx, err) {
 			return answer, c, err
 		}
 	}
 	answer, err = s.Complete.UpdateClusterNeeds(ctx, m)
 	s.encoder.Answered(answer)
+	if err != nil && timedOut(ctx, err) { // a busy receiver takes it all the same
+		s.encoder.AssumeArrival()
+	}
 	return answer, m, err
+}
+
+func timedOut(ctx context.Context, err error) bool {
+	return ctx.Err() != nil || status.Code(err) == codes.DeadlineExceeded
 }
