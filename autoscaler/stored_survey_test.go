@@ -52,6 +52,15 @@ func TestNothingIsPlannedWithAStoredRollUpThatHasLostItsSurvey(t *testing.T) {
 	}
 }
 
+// A manager without rules between pods sends a survey only while the feed asks for one.
+func TestTheFeedAsksForTheOmittedSurvey(t *testing.T) {
+	w, _ := restartWithOmittedSurvey(t)
+	w.advance(5 * time.Second)
+	if !w.feed("east").GetSurvey() {
+		t.Error("the feed asks for no survey")
+	}
+}
+
 func TestTheFirstRollUpEndsTheWaitForTheSurvey(t *testing.T) {
 	w, _ := restartWithOmittedSurvey(t)
 	var surveyed []int

@@ -47,6 +47,7 @@ func (e *Engine) Restore(now time.Time, saved Saved) {
 		if !skip[r.Cluster] {
 			c := e.cluster(r.Cluster, now)
 			c.demand.Restore(now, message.Detailed{RollUp: r})
+			c.demand.Survey = c.awaitsOmittedSurvey() // or else the next roll-up may have none either
 			c.Publish()
 			c.Wake(now)
 		}
