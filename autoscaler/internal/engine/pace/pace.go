@@ -27,8 +27,8 @@ type Pace struct {
 	// large: the search takes several steps, or a plan takes long even without it.
 	large bool
 	loads int
-	// saves: the last step has found a saving.
-	saves bool
+	// pause is the least time after the last step.
+	pause time.Duration
 	// dueSince is since when a step is due, and stepAt when it is taken if no input comes first. Both are zero if none is due.
 	dueSince, stepAt time.Time
 	// digest is that of the cluster when a step was last due.
@@ -55,12 +55,7 @@ func (p *Pace) Begin(in *plan.Cluster, large bool) {
 }
 
 // Pause returns the least time between two steps that the size of the cluster calls for.
-func (p *Pace) Pause() time.Duration {
-	if !p.large || p.saves {
-		return 0
-	}
-	return time.Duration(p.loads) * pausePerLoad
-}
+func (p *Pace) Pause() time.Duration { return p.pause }
 
 // NotDue records that no step is due.
 func (p *Pace) NotDue() { p.dueSince, p.stepAt = time.Time{}, time.Time{} }
@@ -117,7 +112,10 @@ func (p *Pace) Record(now time.Time, in *plan.Cluster, result *plan.Plan) (furth
 	if !result.Reviewed {
 		return false
 	}
-	p.saves = result.Wasteful
+	p.pause = 0
+	if p.large && !result.Wasteful {
+		p.pause = time.Duration(p.loads) * pausePerLoad
+	}
 	p.round.begun, p.round.merged = true, p.round.merged || in.Review.Merge
 	if result.SearchContinues {
 		return !result.Wasteful || in.Consolidate // or else the search waits until the pods may move
