@@ -94,7 +94,7 @@ func search(script *load.Script) (files.Scenario, error) {
 }
 
 func newScenario(script *load.Script) files.Scenario {
-	// The default rate of launches would cut the large plans short. Nobody drains nodes here.
+	// The default rate of launches would cut the large plans short. The benchmark drains no nodes.
 	policy := configv1alpha1.PolicyConfig{Limits: []configv1alpha1.Limit{{LaunchesPerMinute: 1_000_000}}, DisableReclaim: true}
 	return files.Scenario{Policy: policy, Offerings: load.Offerings(), Record: script.Record(clusterID(0))}
 }

@@ -69,7 +69,7 @@ var allowedImports = map[string][]string{
 	"controllers/backstop":                    {"demand", "capacity", "sharding", "api", "controllers/sharded", "internal/model"},
 	"controllers/rollup":                      {"demand", "capacity", "api", "controllers/sharded", "transport", "tracing", "internal/base", "internal/model", "internal/removal", "internal/scheduling"},
 	"autoscaler":                              {"capacity", "sharding", "api", "transport", "tracing", "queue", "internal/base", "internal/model", "internal/removal"},
-	"autoscaler/internal/engine":              {"autoscaler/provider", "capacity", "api", "internal/model", "internal/removal"},
+	"autoscaler/internal/engine":              {"autoscaler/provider", "capacity", "api", "internal/base/times", "internal/model", "internal/removal"},
 	"autoscaler/internal/store":               {"autoscaler/internal/engine", "capacity", "api", "queue", "internal/base", "internal/model"},
 	"autoscaler/internal/replica":             {"autoscaler/internal/engine", "autoscaler/internal/store", "sharding"},
 	"autoscaler/internal/runner":              {"autoscaler/internal/engine", "autoscaler/internal/store", "autoscaler/internal/replica", "autoscaler/provider", "capacity", "sharding", "api", "queue", "tracing", "internal/model"},

@@ -162,7 +162,7 @@ func newMachines(count int) []Machine {
 	return slices.Grow([]Machine(nil), count)[:count]
 }
 
-// Recycle lets a later record use the memory of one that nobody uses any more.
+// Recycle lets a later record use the memory of one that is no longer in use.
 func Recycle(r *Record) {
 	machines := r.Machines
 	r.Machines = nil
