@@ -46,8 +46,8 @@ kueue:
 autoscaler:
   enabled: true
   replicas: 1 # 0 stops it
-  # true adds a second pod that takes over, and keeps the state in the API server. Auto does that in a new installation with NodePools, if Helm
-  # can read the cluster, and changes no existing one: see docs/guides/install.md.
+  # true adds a second pod that takes over, and keeps the state in the API server. Auto does that in a new installation with NodePools and an
+  # issuer of certificates, if Helm can read the cluster. It changes no existing one: see docs/guides/install.md.
   standby: Auto
   sharded: false # several replicas share the clusters; requires the coordinator and a bucket, see docs/guides/fleet.md
   credentials: "" # a Secret with environment variables for the bucket, such as AWS_ACCESS_KEY_ID

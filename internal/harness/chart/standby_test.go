@@ -100,6 +100,14 @@ func TestOnlyANewInstallationGetsAStandbyByItself(t *testing.T) {
 	c.check(err)
 	const values = nodePoolMode + "karpenter.nodePools.namespace=karpenter,"
 
+	for choice, want := range map[string]bool{"": true, "certificates.issuer=None": false, "certificates.issuer=None,autoscaler.standby=true": true} {
+		out, err := Helm(t.Context(), "install", "drover", Dir, "--dry-run=server", "--kubeconfig", c.plane.Kubeconfig(), "--set", values+choice)
+		c.check(err)
+		if got := strings.Contains(out, "The autoscaler has a standby"); got != want {
+			t.Errorf("a new installation with %q has a standby: %v, want %v", choice, got, want)
+		}
+	}
+
 	c.helm("install", "drover", releasedChart(c), "--set", values)
 	c.until("the claim exists", func(ctx context.Context) string {
 		_, err := c.clients.CoreV1().PersistentVolumeClaims(system).Get(ctx, "state-drover-autoscaler-0", metav1.GetOptions{})

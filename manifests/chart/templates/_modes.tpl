@@ -54,25 +54,38 @@ users never have to delete it. */}}
 {{- dig "data" "autoscaler.yaml" "" (lookup "v1" "ConfigMap" .Values.namespace "drover-autoscaler-config") -}}
 {{- end -}}
 
-{{/* drover.standby returns whether the autoscaler has a standby. Without a cluster, a new installation looks like an existing one, whose
-volume claim has to stay. */}}
+{{/* drover.standby returns whether the autoscaler has a standby. With Auto, an existing installation keeps what it has. */}}
 {{- define "drover.standby" -}}
 {{- $values := .Values.autoscaler -}}
 {{- $choice := toString (dig "standby" "Auto" $values) -}}
-{{- $choseVolume := or $values.volumeClaim (ne (dig "storage" "Auto" $values) "Auto") -}}
+{{- $standby := eq $choice "true" -}}
+{{- if and $values.enabled (eq $choice "Auto") (not $values.sharded) -}}
 {{- $installed := include "drover.installedConfig" . -}}
-{{- if not $values.enabled -}}
-{{- else if ne $choice "Auto" -}}
-{{- if eq $choice "true" }}true{{ end -}}
-{{- else if $values.sharded -}}
-{{- else if $installed -}}
-{{- if dig "standby" "enabled" false (fromYaml $installed) }}true{{ end -}}
-{{- else if or $choseVolume $values.config.state $values.config.previousState -}}
-{{- else if and (include "drover.nodePools" .) (include "drover.live" .) -}}
+{{- if $installed -}}
+{{- $standby = dig "standby" "enabled" false (fromYaml $installed) -}}
+{{- else -}}
+{{- $standby = and (include "drover.standbySuitsValues" .) (include "drover.standbySuitsCluster" .) -}}
+{{- end -}}
+{{- end -}}
+{{- if and $values.enabled $standby }}true{{ end -}}
+{{- end -}}
+
+{{/* drover.standbySuitsValues returns whether a new installation with these values gets a standby by default. A certificate of the user's own
+may lack what replicas need to call each other. */}}
+{{- define "drover.standbySuitsValues" -}}
+{{- $values := .Values.autoscaler -}}
+{{- $choseVolume := or $values.volumeClaim (ne (dig "storage" "Auto" $values) "Auto") -}}
+{{- $choseState := or $values.config.state $values.config.previousState -}}
+{{- $ownCertificates := eq .Values.certificates.issuer "None" -}}
+{{- if and (include "drover.nodePools" .) (not (or $choseVolume $choseState $ownCertificates)) }}true{{ end -}}
+{{- end -}}
+
+{{/* drover.standbySuitsCluster returns whether the cluster can store StateObjects, and has no state in a volume. Without a cluster, a new
+installation looks like an existing one, whose volume claim has to stay. */}}
+{{- define "drover.standbySuitsCluster" -}}
 {{- $earlier := or (lookup "apps/v1" "StatefulSet" .Values.namespace "drover-autoscaler") (lookup "v1" "PersistentVolumeClaim" .Values.namespace "state-drover-autoscaler-0") -}}
 {{- $hasCRD := or .Values.crds.install (.Capabilities.APIVersions.Has "state.drover.sh/v1alpha1") -}}
-{{- if and $hasCRD (not $earlier) }}true{{ end -}}
-{{- end -}}
+{{- if and (include "drover.live" .) $hasCRD (not $earlier) }}true{{ end -}}
 {{- end -}}
 
 {{/* drover.stateInAPIServer returns whether the autoscaler needs the rights for StateObjects. */}}
