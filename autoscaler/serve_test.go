@@ -249,7 +249,7 @@ func TestServeWithMutualTLS(t *testing.T) {
 
 func TestServeErrorsNameTheField(t *testing.T) {
 	dir := t.TempDir()
-	cfg := &configv1alpha1.AutoscalerConfiguration{TLS: configv1alpha1.ServerTLS{Insecure: true}}
+	cfg := &configv1alpha1.AutoscalerConfiguration{TLS: configv1alpha1.ServerTLS{Insecure: true}, HealthProbeBindAddress: "0"}
 	cfg.Default()
 	for _, test := range []struct {
 		change func()

@@ -3,6 +3,7 @@ package replicas
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -142,7 +143,7 @@ func TestTheStateMovesToTheAPIServerAndBack(t *testing.T) {
 	for i, step := range []struct {
 		name  string
 		start func()
-		// unused is the state that has to be empty after the step.
+		// unused is the state that has only the traces of a move after the step.
 		unused string
 	}{
 		{"the installation", func() { f.RunAlone(r, volume, "") }, f.State},
@@ -167,7 +168,11 @@ func TestTheStateMovesToTheAPIServerAndBack(t *testing.T) {
 		want := map[string]string{}
 		if step.unused == volume {
 			want["other"] = "a file of the user"
+			want["drover-moved-to"] = r.State()
+		} else if i > 0 {
+			want["drover-moved-to"] = volume
 		}
+		maps.DeleteFunc(left, func(_, content string) bool { return strings.Contains(content, "the state was moved") })
 		if diff := cmp.Diff(want, left); err != nil || diff != "" {
 			t.Fatalf("after %s, the other place has (-want +got): %s, %v", step.name, diff, err)
 		}

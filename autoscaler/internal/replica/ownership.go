@@ -7,6 +7,7 @@ package replica
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -79,6 +80,10 @@ type Table struct {
 	// loaded are the ownerships whose clusters are loaded, except the clusters in reload.
 	loaded []Ownership
 	reload map[string]bool
+	// incomplete: in the last load, a request for a cluster has failed.
+	incomplete bool
+	// failure is the error of the last load by Follow.
+	failure error
 }
 
 // NewTable returns an empty table. Without replicas, the autoscaler owns all clusters.
@@ -139,23 +144,50 @@ func (t *Table) Work(ctx context.Context, cluster string, f func(context.Context
 	return err
 }
 
-// followRetry is the pause before clusters are loaded again, after a failure or while earlier work for them is in progress.
-const followRetry = 100 * time.Millisecond
+// LoadError returns why the replica has loaded none of its clusters. It returns nil before the first attempt.
+func (t *Table) LoadError() error {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	if t.failure == nil || len(t.loaded) > 0 {
+		return nil
+	}
+	return fmt.Errorf("loading the state: %w", t.failure)
+}
 
-// Follow calls restore whenever the clusters of the replica change.
+// Ready is that of Replicas, and also returns LoadError.
+func (t *Table) Ready() error { return errors.Join(t.Replicas.Ready(), t.LoadError()) }
+
+const (
+	// followRetry is the pause before clusters are loaded again, after a failure or while earlier work for them is in progress.
+	followRetry = 100 * time.Millisecond
+	// maxFollowRetry bounds the pause, which doubles with each further failure.
+	maxFollowRetry = 3 * time.Second
+)
+
+// Follow calls restore whenever the clusters of the replica change, and after a failed request.
 func (t *Table) Follow(ctx context.Context, c clock.Clock, restore func(context.Context) error) error {
+	pause := followRetry
 	for ctx.Err() == nil {
 		_, changed := t.Owned()
 		err := restore(ctx)
 		if err != nil && ctx.Err() == nil {
 			t.log.Error(err, "Loading the state of clusters, will retry")
 		}
-		var retry <-chan time.Time
-		t.mu.RLock()
-		if err != nil || len(t.reload) > 0 {
-			retry = c.After(followRetry)
+		t.mu.Lock()
+		t.failure = err
+		failed := err != nil || t.incomplete
+		waiting := len(t.reload) > 0
+		t.mu.Unlock()
+		if !failed {
+			pause = followRetry
 		}
-		t.mu.RUnlock()
+		var retry <-chan time.Time
+		if failed || waiting {
+			retry = c.After(pause)
+		}
+		if failed {
+			pause = min(2*pause, maxFollowRetry)
+		}
 		select {
 		case <-ctx.Done():
 		case <-changed:
@@ -211,13 +243,17 @@ func (t *Table) Release(now time.Time, owned []Ownership, e engine.Control) Chan
 			delete(t.reload, id)
 		}
 	}
+	if c.Empty() {
+		t.incomplete = false
+	}
 	return c
 }
 
-// Add records that the clusters of a change are loaded.
-func (t *Table) Add(c Change) {
+// Add records that the clusters of a change are loaded. unread has the errors of those that the engine holds.
+func (t *Table) Add(c Change, unread map[string]error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.incomplete = slices.ContainsFunc(slices.Collect(maps.Values(unread)), func(err error) bool { return errors.Is(err, store.ErrNotLoaded) })
 	t.loaded = append(t.loaded, c.gained...)
 	maps.DeleteFunc(t.reload, func(id string, _ bool) bool { return c.again[id] })
 }

@@ -185,7 +185,7 @@ func (r *Runner) Restore(ctx context.Context) error {
 	}
 	r.With(func(now time.Time, e engine.Control) {
 		e.Restore(now, saved)
-		r.Replicas.Add(change)
+		r.Replicas.Add(change, saved.Corrupt)
 		r.Dispatcher.Wake()
 	})
 	return nil

@@ -59,6 +59,12 @@ func Serve(ctx context.Context, cfg *configv1alpha1.AutoscalerConfiguration, con
 	if err != nil {
 		return fmt.Errorf("configuration file %s: %w", configPath, err)
 	}
+	// A move or a load may take longer than the liveness probe waits.
+	probes, err := startProbes(cfg.HealthProbeBindAddress)
+	if err != nil {
+		return wrong("healthProbeBindAddress", err)
+	}
+	defer probes.stop()
 	state, err := store.Open(ctx, cfg.State)
 	if err != nil {
 		return wrong("state", err)
@@ -77,6 +83,10 @@ func Serve(ctx context.Context, cfg *configv1alpha1.AutoscalerConfiguration, con
 	}
 	var saves store.Store = state
 	if cfg.Standby.Enabled {
+		// Only the leader loads the state. A replica that could not must not be elected, or become ready.
+		if err := state.Check(ctx); err != nil {
+			return wrong("state", err)
+		}
 		saves = leaderStore{store.EngineStore{BlobStore: state}}
 	}
 
@@ -143,7 +153,7 @@ func Serve(ctx context.Context, cfg *configv1alpha1.AutoscalerConfiguration, con
 	})
 	group.Go(func() error {
 		if cfg.Standby.Enabled {
-			return runAsLeader(ctx, r)
+			return runAsLeader(ctx, r, cfg.Standby.RenewDeadline.Duration)
 		}
 		return r.Run(ctx)
 	})
@@ -157,24 +167,11 @@ func Serve(ctx context.Context, cfg *configv1alpha1.AutoscalerConfiguration, con
 		return nil
 	})
 	group.Go(func() error { return watchPolicy(ctx, configPath, clk, log, r.SetPolicy) })
-	probes, metrics := http.NewServeMux(), http.NewServeMux()
-	probes.Handle("/healthz", probe(func() error { return nil }))
-	probes.Handle("/readyz", probe(r.Replicas.Ready))
+	probes.setReady(r.Replicas.Ready)
+	metrics := http.NewServeMux()
 	metrics.Handle("/metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
-	group.Go(func() error { return serveHTTP(ctx, "healthProbeBindAddress", cfg.HealthProbeBindAddress, probes) })
 	group.Go(func() error { return serveHTTP(ctx, "metricsBindAddress", cfg.MetricsBindAddress, metrics) })
 	return group.Wait()
-}
-
-// probe answers with the result of check.
-func probe(check func() error) http.HandlerFunc {
-	return func(w http.ResponseWriter, _ *http.Request) {
-		if err := check(); err != nil {
-			http.Error(w, err.Error(), http.StatusServiceUnavailable)
-			return
-		}
-		_, _ = w.Write([]byte("ok\n"))
-	}
 }
 
 func serveHTTP(ctx context.Context, field, address string, handler http.Handler) error {

@@ -2,8 +2,10 @@ package server
 
 import (
 	"context"
+	"time"
 
 	"gocloud.dev/blob/memblob"
+	"golang.org/x/sync/errgroup"
 	"k8s.io/utils/clock"
 
 	"github.com/drover-sh/drover/autoscaler/internal/runner"
@@ -23,11 +25,11 @@ func (leaderStore) Queue(c clock.Clock) *queue.Queue {
 }
 
 // runAsLeader runs the runner and its provider from the election on. Until then the replica only forwards calls.
-func runAsLeader(ctx context.Context, r *runner.Runner) error {
+func runAsLeader(ctx context.Context, r *runner.Runner, patience time.Duration) error {
 	for {
 		owned, changed := r.Replicas.Owned()
 		if len(owned) > 0 {
-			return r.Run(ctx)
+			return lead(ctx, r, patience)
 		}
 		select {
 		case <-ctx.Done():
@@ -35,4 +37,23 @@ func runAsLeader(ctx context.Context, r *runner.Runner) error {
 		case <-changed:
 		}
 	}
+}
+
+// lead runs the runner. It returns an error if the state still cannot be loaded after some time, so that the replica gives up the Lease.
+func lead(ctx context.Context, r *runner.Runner, patience time.Duration) error {
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error { return r.Run(ctx) })
+	group.Go(func() error {
+		for {
+			select {
+			case <-ctx.Done():
+				return nil
+			case <-time.After(patience):
+			}
+			if err := r.Replicas.LoadError(); err != nil {
+				return err
+			}
+		}
+	})
+	return group.Wait()
 }

@@ -11,11 +11,33 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
+	"github.com/drover-sh/drover/internal/base/blobstore"
 )
 
-// Load implements Store. Saved.Corrupt has the clusters with an unreadable object.
+// ErrNotLoaded is wrapped by the errors in Saved.Corrupt that are failed requests, and say nothing about the content of the state.
+var ErrNotLoaded = errors.New("a request has failed, and will be repeated")
+
+// checkKey is the object that Check creates and deletes.
+const checkKey = "drover-check"
+
+// Check returns an error if the store cannot be loaded or saved. Unlike Load, it takes no cluster from another process.
+func (s *BlobStore) Check(ctx context.Context) error {
+	if err := s.checkWhole(ctx); err != nil {
+		return err
+	}
+	if _, err := s.last(ctx, recordPrefix, nil); err != nil {
+		return err
+	}
+	err := s.state.Create(ctx, checkKey, []byte("{}"))
+	if err != nil && !errors.Is(err, blobstore.ErrExists) { // ErrExists: another process checks at the same time
+		return err
+	}
+	return s.state.Delete(ctx, checkKey)
+}
+
+// Load implements Store. Saved.Corrupt has the clusters with a damaged object or a failed request.
 func (s *BlobStore) Load(ctx context.Context, own func(cluster string) bool) (saved engine.Saved, err error) {
-	if err := s.checkComplete(ctx); err != nil {
+	if err := s.checkWhole(ctx); err != nil {
 		return engine.Saved{}, err
 	}
 	saved.Corrupt, saved.Own = map[string]error{}, own
@@ -49,8 +71,11 @@ func load[T any](ctx context.Context, s *BlobStore, prefix string, own func(stri
 		switch err := errs[i]; {
 		case err == nil:
 			out = append(out, records[i])
-		case !errors.Is(err, ErrLost): // ErrLost: another process owns the cluster
+		case errors.Is(err, ErrLost): // another process owns the cluster
+		case errors.Is(err, errNoBase), errors.As(err, new(blobstore.DamagedError)):
 			corrupt[cluster] = fmt.Errorf("state object %s cannot be read, restore or remove it: %w", last[cluster].key(), err)
+		default:
+			corrupt[cluster] = fmt.Errorf("loading the state object %s: %w: %w", last[cluster].key(), ErrNotLoaded, err)
 		}
 	}
 	return out, ctx.Err()
@@ -101,7 +126,7 @@ func takeVersion[T any](ctx context.Context, s *BlobStore, at stored, decode fun
 	}
 	value, err = decode(at.cluster, found.text)
 	if err != nil {
-		return value, err
+		return value, blobstore.DamagedError{Err: err}
 	}
 	o.stored, o.base = at, found.base
 	o.large = found.base != nil || len(found.text) >= s.largeSize
@@ -134,7 +159,7 @@ func (s *BlobStore) read(ctx context.Context, at stored) (version, error) {
 	}
 	c, err := decodeChanges(data)
 	if err != nil {
-		return version{}, err
+		return version{}, blobstore.DamagedError{Err: err}
 	}
 	baseText, err := s.readBase(ctx, at, c.Base)
 	if err != nil {
@@ -142,7 +167,7 @@ func (s *BlobStore) read(ctx context.Context, at stored) (version, error) {
 	}
 	text, err := c.apply(baseText)
 	if err != nil {
-		return version{}, err
+		return version{}, blobstore.DamagedError{Err: err}
 	}
 	return version{data: data, text: text, base: newBase(c.Base, baseText)}, nil
 }

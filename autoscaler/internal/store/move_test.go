@@ -5,20 +5,52 @@ import (
 	"testing"
 
 	"gocloud.dev/blob/memblob"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
 )
 
 func TestAStateThatIsOnlyPartlyMovedIsNotLoaded(t *testing.T) {
 	target := New(memblob.OpenBucket(nil))
-	if err := target.bucket.Write(t.Context(), "drover-move-in-progress", nil); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := target.Load(t.Context(), nil); err == nil || !strings.Contains(err.Error(), "Set previousState again") {
+	must(0, target.bucket.Write(t.Context(), "drover-move-in-progress", []byte("mem://")))
+	if _, err := target.Load(t.Context(), nil); err == nil || !strings.Contains(err.Error(), `Set previousState to "mem://" again`) {
 		t.Errorf("got the error %v, want one that says how to complete the move", err)
 	}
-	if _, err := target.MoveFrom(t.Context(), "mem://"); err != nil {
-		t.Fatal(err)
-	}
+	must(target.MoveFrom(t.Context(), "mem://"))
 	if _, err := target.Load(t.Context(), nil); err != nil {
 		t.Errorf("after the move: %v", err)
 	}
+}
+
+func TestARollbackAfterAMoveDoesNotStartWithoutTheState(t *testing.T) {
+	ctx, old, next := t.Context(), "file://"+t.TempDir(), "file://"+t.TempDir()
+	with := func(address string, f func(*BlobStore)) {
+		s := must(Open(ctx, address))
+		f(s)
+		must(0, s.Close())
+	}
+	c := newCluster(1, 5, 3, 10)
+	moveFrom := func(address string) func(*BlobStore) {
+		return func(s *BlobStore) {
+			must(s.MoveFrom(ctx, address))
+			saved := must(s.Load(ctx, nil))
+			if len(saved.Corrupt) > 0 || len(saved.Records) != 1 || recordText(t, saved.Records[0]) != recordText(t, c.record()) {
+				t.Fatalf("after the move from %s: %d records, or another one: %v", address, len(saved.Records), saved.Corrupt)
+			}
+		}
+	}
+	with(old, func(s *BlobStore) { must(0, s.SaveRecord(ctx, c.record())) })
+	with(next, moveFrom(old))
+	with(old, func(s *BlobStore) {
+		if _, err := s.Load(ctx, nil); err == nil || !strings.Contains(err.Error(), `previousState to "`+next) {
+			t.Errorf("got the error %v, want one that says how to move the state back", err)
+		}
+		// Releases load without a look at the marks.
+		held := map[string]error{}
+		must(load(ctx, s, recordPrefix, nil, held, record.Decode))
+		if err := held["east"]; err == nil || !strings.Contains(err.Error(), "the state was moved") {
+			t.Errorf("a release gets the error %v for the cluster, want one that says that the state was moved", err)
+		}
+	})
+	with(next, moveFrom(old))
+	with(old, moveFrom(next))
 }

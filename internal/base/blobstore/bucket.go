@@ -28,10 +28,18 @@ import (
 // ErrExists is wrapped by the error of Create if the object exists with other content.
 var ErrExists = errors.New("the object exists")
 
+// DamagedError is about the content of an object. Unlike after a failed request, another attempt does not help.
+type DamagedError struct{ Err error }
+
+func (e DamagedError) Error() string { return e.Err.Error() }
+func (e DamagedError) Unwrap() error { return e.Err }
+
 // Bucket is a bucket, or its objects whose keys have a prefix. In a directory, a key is the path of a file.
 type Bucket struct {
 	bucket *blob.Bucket
-	prefix string
+	// address is the URL that was opened; empty after New.
+	address string
+	prefix  string
 	// directory is nil for object storage.
 	directory *directory
 	// lossy: writes are not synced to the disk.
@@ -64,6 +72,7 @@ func Open(ctx context.Context, address string) (*Bucket, error) {
 		return nil, fmt.Errorf("opening bucket %q: %w", address, err)
 	}
 	out := New(b)
+	out.address = address
 	if u.Scheme == "file" {
 		if out.directory, err = openDirectory(filepath.FromSlash(u.Path), (*os.File).Sync); err != nil {
 			_ = b.Close()

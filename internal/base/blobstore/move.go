@@ -1,94 +1,186 @@
 package blobstore
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
+	"k8s.io/apimachinery/pkg/util/sets"
 )
 
-var (
-	// ErrOccupied is wrapped by the error of Move if both buckets have objects of their own.
-	ErrOccupied = errors.New("both have objects")
-	// ErrMoving is the error of CheckNoMove.
-	ErrMoving = errors.New("a move to it is not complete, as it has the object " + movingKey)
-)
+// ErrOccupied is wrapped by the error of Move if both buckets have objects of their own.
+var ErrOccupied = errors.New("both have objects")
 
-const (
-	// movingKey is an object in the target of a move. It says that the other objects there are copies from the source.
-	movingKey = "drover-move-in-progress"
-	// moveConcurrency bounds the concurrent requests of a move.
-	moveConcurrency = 16
-)
+// moveConcurrency bounds the concurrent requests of a move.
+const moveConcurrency = 16
 
-// Move moves the objects in some folders to a bucket that has none there, and returns their number. No other process may write to either
-// bucket. It deletes nothing before everything is copied. After an error or a crash, another call completes the move.
-func Move(ctx context.Context, from, to *Bucket, folders []string) (int, error) {
-	keys, err := from.keysIn(ctx, folders)
+// Layout says which objects a move takes, and what it leaves.
+type Layout struct {
+	// Folders have the objects.
+	Folders []string
+	// The objects for which Leaves returns true stay in the source, with Placeholder as their content. They stop programs that do not call CheckWhole.
+	Leaves      func(key string) bool
+	Placeholder []byte
+}
+
+// Move moves objects to a bucket that has none of its own, and returns their number. No other process may write to either bucket. At any time,
+// CheckWhole accepts at most one of them, and that one has all objects. After an error or a crash, another call completes the move.
+func Move(ctx context.Context, from, to *Bucket, layout Layout) (int, error) {
+	source, err := inspect(ctx, from, layout)
 	if err != nil {
 		return 0, err
 	}
-	if len(keys) > 0 {
-		if err := to.beginMove(ctx, folders); err != nil {
-			return 0, err
-		}
-	}
-	if err := forEach(ctx, keys, func(ctx context.Context, key string) error { return from.copyTo(ctx, to, key) }); err != nil {
-		return 0, err
-	}
-	if err := forEach(ctx, keys, from.Delete); err != nil {
-		return 0, err
-	}
-	return len(keys), to.Delete(ctx, movingKey)
-}
-
-// beginMove marks the bucket as the target of a move, unless it has objects of its own.
-func (b *Bucket) beginMove(ctx context.Context, folders []string) error {
-	begun, err := b.Exists(ctx, movingKey)
-	if err != nil || begun {
-		return err
-	}
-	own, err := b.keysIn(ctx, folders)
+	target, err := inspect(ctx, to, layout)
 	if err != nil {
+		return 0, err
+	}
+	m := move{Layout: layout, source: source, target: target}
+	switch {
+	case source.movingFrom.exists:
+		return 0, source.err()
+	case source.movedTo.names(to) && target.movingFrom.names(from):
+		return len(source.keys), m.finish(ctx)
+	case source.movedTo.exists:
+		return 0, m.checkDone()
+	case m.nothingToMove():
+		return 0, nil
+	case target.movingFrom.exists && !target.movingFrom.names(from):
+		return 0, target.err()
+	case !target.movingFrom.exists && target.own != "":
+		return 0, fmt.Errorf("%w, and the target has %s", ErrOccupied, target.own)
+	}
+	if err := m.copy(ctx); err != nil {
+		return 0, err
+	}
+	return len(source.keys), m.finish(ctx)
+}
+
+type move struct {
+	Layout
+	source, target side
+}
+
+// nothingToMove reports whether the source is empty, and the target has objects or knows that they are in a third place. Otherwise even an
+// empty source is moved, as the target may get objects later.
+func (m move) nothingToMove() bool {
+	elsewhere := m.target.movedTo.exists && !m.target.movedTo.names(m.source.bucket)
+	return len(m.source.keys) == 0 && (m.target.own != "" || elsewhere)
+}
+
+// checkDone returns an error unless the target can go on after an earlier move of the source. Its URL may have changed since.
+func (m move) checkDone() error {
+	inUse := m.target.own != "" && !m.target.movingFrom.exists
+	if !inUse && !m.source.movedTo.names(m.target.bucket) {
+		return m.source.err()
+	}
+	if m.source.own != "" {
+		return fmt.Errorf("%w: the source has got %s after its move, and is not moved again while it has %s", ErrOccupied, m.source.own, movedKey)
+	}
+	return nil
+}
+
+// copy makes the target equal to the source, and then marks the source as moved. The source may have been used since an earlier attempt.
+func (m move) copy(ctx context.Context) error {
+	from, to := m.source.bucket, m.target.bucket
+	if err := to.Write(ctx, movingKey, []byte(from.address)); err != nil {
 		return err
 	}
-	if len(own) > 0 {
-		return fmt.Errorf("%w, and the target has %s", ErrOccupied, own[0])
+	if err := to.Delete(ctx, movedKey); err != nil {
+		return err
 	}
-	return b.Write(ctx, movingKey, nil)
+	if err := forEach(ctx, m.source.keys, m.copyObject); err != nil {
+		return err
+	}
+	stale := sets.New(m.target.keys...).Delete(m.source.keys...)
+	if err := forEach(ctx, stale.UnsortedList(), to.Delete); err != nil {
+		return err
+	}
+	return from.Write(ctx, movedKey, []byte(to.address))
 }
 
-// CheckNoMove returns ErrMoving if the bucket is the target of a move that is not complete.
-func (b *Bucket) CheckNoMove(ctx context.Context) error {
-	begun, err := b.Exists(ctx, movingKey)
-	if begun {
-		return ErrMoving
-	}
-	return err
-}
-
-func (b *Bucket) keysIn(ctx context.Context, folders []string) (keys []string, err error) {
-	for _, folder := range folders {
-		for key, err := range b.List(ctx, folder, 0) {
-			if err != nil {
-				return nil, err
-			}
-			keys = append(keys, key)
-		}
-	}
-	return keys, nil
-}
-
-func (b *Bucket) copyTo(ctx context.Context, to *Bucket, key string) error {
-	data, exists, err := b.Read(ctx, key)
+func (m move) copyObject(ctx context.Context, key string) error {
+	data, exists, err := m.source.bucket.Read(ctx, key)
 	if err != nil {
 		return err
 	}
 	if !exists {
 		return fmt.Errorf("another process has deleted the object %s", key)
 	}
-	return to.Write(ctx, key, data)
+	if _, listed := slices.BinarySearch(m.target.keys, key); listed {
+		copied, err := m.target.bucket.has(ctx, key, data)
+		if err != nil || copied {
+			return err
+		}
+	}
+	return m.target.bucket.Write(ctx, key, data)
+}
+
+// finish clears the source, and then opens the target for use.
+func (m move) finish(ctx context.Context) error {
+	err := forEach(ctx, m.source.keys, func(ctx context.Context, key string) error {
+		if m.Leaves(key) {
+			return m.source.bucket.Write(ctx, key, m.Placeholder)
+		}
+		return m.source.bucket.Delete(ctx, key)
+	})
+	if err != nil {
+		return err
+	}
+	return m.target.bucket.Delete(ctx, movingKey)
+}
+
+// side is what the source or the target has when Move begins.
+type side struct {
+	marks
+	bucket *Bucket
+	// keys are sorted.
+	keys []string
+	// own is one key that is not left over from a move; empty if there is none.
+	own string
+}
+
+func inspect(ctx context.Context, b *Bucket, layout Layout) (s side, err error) {
+	s.bucket = b
+	s.marks, err = b.readMarks(ctx)
+	if err != nil {
+		return side{}, err
+	}
+	for _, folder := range layout.Folders {
+		for key, err := range b.List(ctx, folder, 0) {
+			if err != nil {
+				return side{}, err
+			}
+			s.keys = append(s.keys, key)
+		}
+	}
+	slices.Sort(s.keys)
+	s.own, err = s.findOwn(ctx, layout)
+	return s, err
+}
+
+func (s side) findOwn(ctx context.Context, layout Layout) (string, error) {
+	for _, key := range s.keys {
+		if s.err() == nil {
+			return key, nil
+		}
+		if !layout.Leaves(key) { // a program that a placeholder stops may still write others
+			continue
+		}
+		placeholder, err := s.bucket.has(ctx, key, layout.Placeholder)
+		if err != nil || !placeholder {
+			return key, err
+		}
+	}
+	return "", nil
+}
+
+// has reports whether an object has this content.
+func (b *Bucket) has(ctx context.Context, key string, content []byte) (bool, error) {
+	data, exists, err := b.Read(ctx, key)
+	return exists && bytes.Equal(data, content), err
 }
 
 func forEach(ctx context.Context, keys []string, f func(ctx context.Context, key string) error) error {

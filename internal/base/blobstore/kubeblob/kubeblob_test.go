@@ -280,8 +280,8 @@ func testDamage(t *testing.T, open opens) {
 	} {
 		must(t, p.Write(t.Context(), "key", large(1)))
 		must(t, damage(t.Context()))
-		if _, _, err := p.Read(t.Context(), "key"); !strings.Contains(fmt.Sprint(err), want) {
-			t.Errorf("got the error %v, want one with %q", err, want)
+		if _, _, err := p.Read(t.Context(), "key"); !strings.Contains(fmt.Sprint(err), want) || !errors.As(err, new(blobstore.DamagedError)) {
+			t.Errorf("got the error %v, want a DamagedError with %q", err, want)
 		}
 	}
 }

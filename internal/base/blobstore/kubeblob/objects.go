@@ -16,6 +16,8 @@ import (
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/metadata"
 	"k8s.io/client-go/rest"
+
+	"github.com/drover-sh/drover/internal/base/blobstore"
 )
 
 // errMissing is the error for an object that does not exist.
@@ -97,7 +99,7 @@ func (o *objects) read(ctx context.Context, key string) ([]byte, error) {
 			return nil, translate(err, name)
 		}
 		if head.GetResourceVersion() == incomplete {
-			return nil, fmt.Errorf("%s %s lacks one of its parts %v", kind, name, partsOf(head))
+			return nil, blobstore.DamagedError{Err: fmt.Errorf("%s %s lacks one of its parts %v", kind, name, partsOf(head))}
 		}
 		data, err := o.readParts(ctx, head)
 		if !errors.Is(err, errMissing) {
@@ -116,7 +118,11 @@ func (o *objects) readParts(ctx context.Context, head *unstructured.Unstructured
 		}
 		all = append(all, part)
 	}
-	return decode(all)
+	data, err := decode(all)
+	if err != nil {
+		return nil, blobstore.DamagedError{Err: err}
+	}
+	return data, nil
 }
 
 // commit writes a head, and returns it as it is stored.

@@ -1,0 +1,164 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/go-logr/logr"
+	"github.com/prometheus/client_golang/prometheus"
+	"gocloud.dev/blob"
+	"gocloud.dev/blob/memblob"
+	"k8s.io/utils/clock"
+
+	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
+	"github.com/drover-sh/drover/autoscaler/internal/replica"
+	"github.com/drover-sh/drover/autoscaler/internal/runner"
+	"github.com/drover-sh/drover/autoscaler/internal/store"
+	"github.com/drover-sh/drover/autoscaler/provider/fake"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+func loopbackConfig(state string) *configv1alpha1.AutoscalerConfiguration {
+	cfg := &configv1alpha1.AutoscalerConfiguration{State: state, TLS: configv1alpha1.ServerTLS{Insecure: true},
+		ListenAddress: "127.0.0.1:0", HealthProbeBindAddress: "0", MetricsBindAddress: "0"}
+	cfg.Default()
+	return cfg
+}
+
+// neverElected is a standby. It ends Serve when its election begins.
+type neverElected struct{ replica.Replicas }
+
+func (neverElected) Owned() ([]replica.Ownership, <-chan struct{}) { return nil, nil }
+func (neverElected) Run(context.Context) error                     { return errors.New("the election has begun") }
+
+func TestAReplicaThatCannotUseTheStateEndsBeforeTheElection(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "drover-move-in-progress"), []byte("mem://"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	cfg := loopbackConfig("file://" + dir)
+	cfg.Standby.Enabled = true
+	standby := neverElected{replica.NewTable(nil, logr.Discard())}
+	err := Serve(t.Context(), cfg, "", fake.NewCloud(clock.RealClock{}).Provider(), standby, logr.Discard())
+	if err == nil || !strings.Contains(err.Error(), "previousState") {
+		t.Errorf("got the error %v, want one about the move", err)
+	}
+}
+
+// probingOpener opens the source of a move. It fails with the answers to the probes at the URL's host.
+type probingOpener struct{}
+
+func init() { blob.DefaultURLMux().RegisterBucket("probing", probingOpener{}) }
+
+func (probingOpener) OpenBucketURL(_ context.Context, u *url.URL) (*blob.Bucket, error) {
+	var answers []string
+	for _, path := range []string{"/healthz", "/readyz"} {
+		response, err := http.Get("http://" + u.Host + path)
+		if err != nil {
+			return nil, err
+		}
+		_ = response.Body.Close()
+		answers = append(answers, path, response.Status)
+	}
+	return nil, errors.New(strings.Join(answers, " "))
+}
+
+func TestDuringAMoveTheProcessIsAliveAndNotReady(t *testing.T) {
+	free, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = free.Close()
+	cfg := loopbackConfig("mem://")
+	cfg.HealthProbeBindAddress = free.Addr().String()
+	cfg.PreviousState = "probing://" + cfg.HealthProbeBindAddress
+	err = Serve(t.Context(), cfg, "", fake.NewCloud(clock.RealClock{}).Provider(), nil, logr.Discard())
+	if want := "/healthz 200 OK /readyz 503"; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want %s", err, want)
+	}
+}
+
+// scriptedStore answers each load with a function of its number.
+type scriptedStore struct {
+	store.Store
+	loads int
+	load  func(number int) (engine.Saved, error)
+}
+
+func (s *scriptedStore) Load(context.Context, func(string) bool) (engine.Saved, error) {
+	s.loads++
+	return s.load(s.loads)
+}
+
+// startLeader has to be called in a bubble of synctest. The channel gets the result of the leader.
+func startLeader(t *testing.T, s *scriptedStore) (*runner.Runner, <-chan error) {
+	s.Store = store.New(memblob.OpenBucket(nil))
+	e := engine.New(scope.PolicyFrom(loopbackConfig("mem://").Policy), plan.Fleet, RandomID)
+	r := runner.New(e, s, fake.NewCloud(clock.RealClock{}).Provider(), nil, clock.RealClock{}, logr.Discard(), prometheus.NewRegistry())
+	ended := make(chan error, 1)
+	go func() { ended <- runAsLeader(t.Context(), r, 10*time.Second) }()
+	synctest.Wait()
+	return r, ended
+}
+
+func TestALeaderThatCannotLoadIsNotReadyAndEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		forbidden := errors.New("forbidden")
+		s := &scriptedStore{load: func(int) (engine.Saved, error) { return engine.Saved{}, forbidden }}
+		r, ended := startLeader(t, s)
+		if err := r.Replicas.Ready(); !errors.Is(err, forbidden) {
+			t.Errorf("the readiness is %v, want the error of the load", err)
+		}
+		select {
+		case err := <-ended:
+			if !errors.Is(err, forbidden) || s.loads > 10 {
+				t.Errorf("it ended with %v after %d loads, want the error of the load after at most 10", err, s.loads)
+			}
+		case <-time.After(time.Minute):
+			t.Error("it still leads")
+		}
+	})
+}
+
+func TestALeaderRepeatsFailedRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, ended := startLeader(t, &scriptedStore{load: func(number int) (engine.Saved, error) {
+			switch number {
+			case 1:
+				return engine.Saved{}, errors.New("too many requests")
+			case 2, 3:
+				return engine.Saved{Corrupt: map[string]error{"east": store.ErrNotLoaded}}, nil
+			}
+			return engine.Saved{}, nil
+		}})
+		for _, step := range []struct {
+			after time.Duration
+			held  bool
+		}{{150 * time.Millisecond, true}, {time.Second, false}, {time.Minute, false}} {
+			select {
+			case err := <-ended:
+				t.Fatalf("it ended with %v", err)
+			case <-time.After(step.after):
+			}
+			r.Read(func(_ time.Time, e engine.Control) {
+				if err := e.Refuses("east"); (err != nil) != step.held {
+					t.Errorf("after a further %v, the cluster has the error %v", step.after, err)
+				}
+			})
+			if err := r.Replicas.Ready(); err != nil || !r.Replicas.Loaded("west") {
+				t.Errorf("after a further %v, other clusters are not served: %v", step.after, err)
+			}
+		}
+	})
+}
