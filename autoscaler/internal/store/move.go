@@ -27,7 +27,7 @@ func isRecordOrRollUp(key string) bool {
 // MoveFrom moves the state at another URL into the store, which must have none of its own unless that state is empty or moved. It returns the
 // number of objects. No other process may use either state.
 func (s *BlobStore) MoveFrom(ctx context.Context, address string) (int, error) {
-	previous, err := blobstore.Open(ctx, address)
+	previous, err := blobstore.OpenExisting(ctx, address)
 	if err != nil {
 		return 0, err
 	}

@@ -1,12 +1,14 @@
 package store
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
 	"gocloud.dev/blob/memblob"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
+	"github.com/drover-sh/drover/io/fs"
 )
 
 func TestAStateThatIsOnlyPartlyMovedIsNotLoaded(t *testing.T) {
@@ -53,4 +55,15 @@ func TestARollbackAfterAMoveDoesNotStartWithoutTheState(t *testing.T) {
 	})
 	with(next, moveFrom(old))
 	with(old, moveFrom(next))
+}
+
+func TestAMoveFromADirectoryThatDoesNotExistFails(t *testing.T) {
+	s, err := Open(t.Context(), "file://"+t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = s.Close() })
+	if _, err := s.MoveFrom(t.Context(), "file://"+t.TempDir()+"/typo"); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("got %v, want an error for the missing directory", err)
+	}
 }

@@ -82,6 +82,18 @@ func Open(ctx context.Context, address string) (*Bucket, error) {
 	return out, nil
 }
 
+// OpenExisting is Open, but does not create a directory.
+func OpenExisting(ctx context.Context, address string) (*Bucket, error) {
+	u, err := url.Parse(address)
+	if err == nil && u.Scheme == "file" {
+		_, err = os.Stat(filepath.FromSlash(u.Path))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("opening bucket %q: %w", address, err)
+	}
+	return Open(ctx, address)
+}
+
 // Close closes the bucket and unlocks its directory.
 func (b *Bucket) Close() error { return errors.Join(b.bucket.Close(), b.directory.close()) }
 
