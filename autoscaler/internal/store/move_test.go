@@ -2,13 +2,13 @@ package store
 
 import (
 	"errors"
+	"io/fs"
 	"strings"
 	"testing"
 
 	"gocloud.dev/blob/memblob"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
-	"github.com/drover-sh/drover/io/fs"
 )
 
 func TestAStateThatIsOnlyPartlyMovedIsNotLoaded(t *testing.T) {
