@@ -18,7 +18,7 @@ import (
 )
 
 // searchPause is longer than the time between two steps of a search for savings, and shorter than that between two periodic plans.
-const searchPause = 2 * time.Minute
+const searchPause = 4 * time.Minute
 
 // sizeCase is a scenario with a name.
 type sizeCase struct {

@@ -176,12 +176,16 @@ func TestThePauseBetweenStepsGrowsWithTheCluster(t *testing.T) {
 	for i := range 30 {
 		pods[fmt.Sprint(i)] = 1
 	}
-	in := &plan.Cluster{Review: &plan.Review{MaxLoads: stepLoads}, Machines: slices.Repeat([]plan.Machine{{Allotment: plan.Allotment{Pods: pods}}}, 5000)}
-	for saves, want := range map[bool]time.Duration{false: 150 * time.Second, true: 0} {
+	for _, test := range []struct {
+		settled, saves bool
+		want           time.Duration
+	}{{true, false, 150 * time.Second}, {true, true, 0}, {false, false, 0}} {
+		machines := slices.Repeat([]plan.Machine{{Settled: test.settled, Allotment: plan.Allotment{Pods: pods}}}, 5000)
+		in := &plan.Cluster{Review: &plan.Review{MaxLoads: stepLoads}, Machines: machines}
 		p.Begin(in, true)
-		p.Record(epoch, in, &plan.Plan{Reviewed: true, Wasteful: saves})
-		if got := p.Pause(); got != want {
-			t.Errorf("the pause after a step with Wasteful %t is %s, want %s", saves, got, want)
+		p.Record(epoch, in, &plan.Plan{Reviewed: true, Wasteful: test.saves})
+		if got := p.Pause(); got != test.want {
+			t.Errorf("%+v: the pause is %s", test, got)
 		}
 	}
 }

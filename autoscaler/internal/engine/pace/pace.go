@@ -26,7 +26,8 @@ const (
 type Pace struct {
 	// large: the search takes several steps, or a plan takes long even without it.
 	large bool
-	loads int
+	// settledLoads are the loads of the machines that a step could examine.
+	settledLoads int
 	// pause is the least time after the last step.
 	pause time.Duration
 	// dueSince is since when a step is due, and stepAt when it is taken if no input comes first. Both are zero if none is due.
@@ -47,11 +48,16 @@ type round struct {
 
 // Begin takes the input of a plan. A cluster with more loads than a step is large in any case.
 func (p *Pace) Begin(in *plan.Cluster, large bool) {
-	p.loads = 0
+	loads := 0
+	p.settledLoads = 0
 	for i := range in.Machines {
-		p.loads += len(in.Machines[i].Allotment.Pods)
+		m := &in.Machines[i]
+		loads += len(m.Allotment.Pods)
+		if m.Settled {
+			p.settledLoads += len(m.Allotment.Pods)
+		}
 	}
-	p.large = large || p.loads > in.Review.MaxLoads
+	p.large = large || loads > in.Review.MaxLoads
 }
 
 // Pause returns the least time between two steps that the size of the cluster calls for.
@@ -114,7 +120,7 @@ func (p *Pace) Record(now time.Time, in *plan.Cluster, result *plan.Plan) (furth
 	}
 	p.pause = 0
 	if p.large && !result.Wasteful {
-		p.pause = time.Duration(p.loads) * pausePerLoad
+		p.pause = time.Duration(p.settledLoads) * pausePerLoad
 	}
 	p.round.begun, p.round.merged = true, p.round.merged || in.Review.Merge
 	if result.SearchContinues {
