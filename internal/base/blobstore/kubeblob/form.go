@@ -40,10 +40,10 @@ const (
 	// annotationWrite identifies the write, in its head and its parts. annotationParts is the number of a head's parts.
 	annotationWrite = "state.drover.sh/write"
 	annotationParts = "state.drover.sh/parts"
-
-	// pieceSize keeps an object below 1 MiB in base64. etcd accepts 1.5 MiB by default.
-	pieceSize = 720 << 10
 )
+
+// pieceSize keeps an object below 1 MiB in base64. etcd accepts 1.5 MiB by default. Only tests change it.
+var pieceSize = 720 << 10
 
 func hash(text string) string {
 	sum := sha256.Sum256([]byte(text))
