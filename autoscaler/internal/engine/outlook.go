@@ -109,7 +109,8 @@ func (o *outlook) describe(now time.Time, m *machine.Machine, in *plan.Machine) 
 		s.Since, s.Pods = now, pods
 	}
 	steady := now.Sub(s.Since)
-	if s.Retiring = retires; !retires && sharedmap.Overlap(m.Allotment.Pods, o.returned) {
+	s.Retiring = retires
+	if !retires && sharedmap.Overlap(m.Allotment.Pods, o.returned) {
 		steady /= roomFactor
 	}
 	in.SavingLasts = min(max(steady, now.Sub(o.returnedAt)), longestSaving)
