@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"gocloud.dev/blob/memblob"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -65,9 +66,10 @@ func TestFailedWritesAffectOnlyTheirCluster(t *testing.T) {
 }
 
 func TestOnlyRollUpsThatAreNotStoredFail(t *testing.T) {
-	l := startLive(t, fastPolicy())
+	bucket := memblob.OpenBucket(nil)
+	t.Cleanup(func() { _ = bucket.Close() })
 	broken := "east"
-	l.runner.Store = brokenFor{l.runner.Store, &broken}
+	l := startLiveOn(t, brokenFor{NewStore(bucket), &broken}, fastPolicy())
 	if _, err := l.needs.UpdateClusterNeeds(t.Context(), needMessage(2)); status.Code(err) != codes.Unavailable ||
 		!strings.Contains(err.Error(), errNoSpace.Error()) {
 		t.Errorf("got %v, want Unavailable with the reason", err)

@@ -63,7 +63,13 @@ type live struct {
 func startLive(t testing.TB, policy Policy, wrap ...func(provider.Interface) provider.Interface) *live {
 	t.Helper()
 	bucket := memblob.OpenBucket(nil)
-	l := &live{store: &countingStore{Store: NewStore(bucket)}}
+	t.Cleanup(func() { _ = bucket.Close() })
+	return startLiveOn(t, NewStore(bucket), policy, wrap...)
+}
+
+func startLiveOn(t testing.TB, store Store, policy Policy, wrap ...func(provider.Interface) provider.Interface) *live {
+	t.Helper()
+	l := &live{store: &countingStore{Store: store}}
 	clk := clock.RealClock{}
 	cloud := fake.NewCloud(clk, small(100))
 	e := NewEngine(policy, plan.Fleet, RandomID)
@@ -95,7 +101,6 @@ func startLive(t testing.TB, policy Policy, wrap ...func(provider.Interface) pro
 		cancel()
 		<-done
 		g.Stop()
-		_ = bucket.Close()
 	})
 	l.needs, l.feed = fleetpb.NewInfrastructureAutoscalerClient(conn), fleetpb.NewCapacityFeedClient(conn)
 	return l
