@@ -48,11 +48,13 @@ func (e Control) LetSearchesYield() { e.shared.SearchesYield = true }
 // Awaits reports whether the plan for an input of Begin is still wanted. If not, it must not be passed to Finish or FailPlan.
 func (e Control) Awaits(in *plan.Cluster) bool {
 	c := e.clusters[in.ID]
-	return c != nil && c.Turn.Planning && c.inPlan == in
+	return c != nil && c.Turn.Phase.Begun() && c.inPlan == in
 }
 
 // Yields reports whether the plan for an input of Begin ends at the next input. No launch waits for such a plan.
-func (e Control) Yields(in *plan.Cluster) bool { return e.Awaits(in) && e.clusters[in.ID].Turn.Yields }
+func (e Control) Yields(in *plan.Cluster) bool {
+	return e.Awaits(in) && e.clusters[in.ID].Turn.Phase == scope.Yielding
+}
 
 // Planner returns the engine's planner.
 func (e Control) Planner() Planner { return e.plan }

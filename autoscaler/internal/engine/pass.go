@@ -7,6 +7,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/internal/base/times"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 )
 
 // Batch is the input of one call of the planner: clusters, and the stock that they share.
@@ -76,20 +77,8 @@ func (e *Engine) Begin(now time.Time) (b Batch, more bool) {
 		e.publishStock(now)
 	}
 	for _, s := range e.shared.Agenda.Take(now, MaxDue) {
-		if c := e.clusters[s.ID]; c.halted == nil && !c.awaitsHandover(now) {
-			c.Turn.Planning, c.Turn.MachinesAtBegin, c.Turn.Deadline = true, len(c.machines.ByID), now.Add(replanPeriod)
-			in := c.begin(now)
-			if c.awaitsOmittedSurvey() {
-				c.planEnds()
-				c.Turn.Again, c.Turn.Woken = false, false
-				e.shared.Agenda.SetTimer(c.Scope, c.Turn.Deadline)
-				continue
-			}
-			in.SharesStock, in.Occupied = e.sharesStock(c.ID), e.occupied(now, c)
-			c.inPlan = in
-			c.Turn.Yields = e.shared.SearchesYield && c.reviews.yields(now, in)
+		if in := e.beginPlan(now, e.clusters[s.ID]); in != nil {
 			b.Clusters = append(b.Clusters, in)
-			c.Turn.Again, c.Turn.Woken = false, false
 		}
 	}
 	rivals := e.contest.rivals(now)
@@ -100,24 +89,47 @@ func (e *Engine) Begin(now time.Time) (b Batch, more bool) {
 	return b, len(e.shared.Agenda.Due) > 0
 }
 
+// beginPlan returns the input for the plan of a cluster that is due; nil if it cannot be planned now.
+func (e *Engine) beginPlan(now time.Time, c *cluster) *plan.Cluster {
+	if c.halted != nil || c.awaitsHandover(now) {
+		return nil
+	}
+	c.Turn.Phase, c.Turn.MachinesAtBegin, c.Turn.Deadline = scope.Planning, len(c.machines.ByID), now.Add(replanPeriod)
+	in := c.begin(now)
+	// The input has what begin has changed.
+	c.Turn.Phase, c.Turn.Woken = scope.Planning, false
+	if c.awaitsOmittedSurvey() {
+		c.planEnds()
+		e.shared.Agenda.SetTimer(c.Scope, c.Turn.Deadline)
+		return nil
+	}
+	in.SharesStock, in.Occupied = e.sharesStock(c.ID), e.occupied(now, c)
+	c.inPlan = in
+	if e.shared.SearchesYield && c.reviews.yields(now, in) {
+		c.Turn.Phase = scope.Yielding
+	}
+	return in
+}
+
 // Finish carries out the plans of a batch. If the stock is no longer sufficient, it makes only the launches that are possible, and the cluster
 // is planned again. A plan is dropped and made again if the cluster has got more machines since, or if it cannot replace machines now.
 func (e *Engine) Finish(now time.Time, b Batch, plans []plan.Plan) {
 	for i, in := range b.Clusters {
 		c, p := e.clusters[in.ID], &plans[i]
+		again := c.Turn.Phase == scope.Outdated
 		c.planEnds()
 		switch {
 		case c.halted != nil:
 			continue
 		case len(c.machines.ByID) > c.Turn.MachinesAtBegin || c.replacer.postpone(now, in.Needs, p.Verdicts):
-			c.Turn.Again = true
+			again = true
 		case !affords(p.Launches, c.reservations.launchable):
 			c.launchAffordable(now, b.Offerings, in, p)
-			c.Turn.Again = true
+			again = true
 		default:
 			e.carryOut(now, c, b.Offerings, in, p)
 		}
-		if c.Turn.Again {
+		if again {
 			c.Wake(now)
 		}
 	}
@@ -125,7 +137,12 @@ func (e *Engine) Finish(now time.Time, b Batch, plans []plan.Plan) {
 }
 
 // planEnds records that the plan in progress is finished, or has failed.
-func (c *cluster) planEnds() { c.inPlan, c.Turn.Planning, c.Turn.Yields = nil, false, false }
+func (c *cluster) planEnds() {
+	c.inPlan = nil
+	if c.Turn.Phase.Begun() {
+		c.Turn.Phase = scope.Idle
+	}
+}
 
 // carryOut carries out a whole plan, with its effects on other clusters.
 func (e *Engine) carryOut(now time.Time, c *cluster, offerings []capacity.Offering, in *plan.Cluster, p *plan.Plan) {
@@ -135,7 +152,9 @@ func (e *Engine) carryOut(now time.Time, c *cluster, offerings []capacity.Offeri
 	e.claim(now, &c.claims, p.Claims)
 	// The next plan may use machines of other clusters, or those that were left for them.
 	wantsMore := c.verdicts.setWants(now, p.Wants) && in.Guaranteed > 0
-	c.Turn.Again = c.Turn.Again || e.preempts() && (wantsMore || c.verdicts.shortPriority() > before)
+	if e.preempts() && (wantsMore || c.verdicts.shortPriority() > before) {
+		c.Wake(now)
+	}
 	if len(p.Wants) > 0 && len(in.Rivals) > 0 {
 		c.After(now, prizeTime)
 	}

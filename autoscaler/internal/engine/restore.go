@@ -144,7 +144,7 @@ func (e *Engine) Forget(now time.Time, id string) bool {
 	if c == nil {
 		return true
 	}
-	if c.halted = ErrNotOwned; c.Pending.Working || c.Turn.Planning {
+	if c.halted = ErrNotOwned; c.Pending.Working || c.Turn.Phase.Begun() {
 		return false
 	}
 	e.ownToForeign(now, c)

@@ -92,7 +92,7 @@ func (d *Demand) Update(now time.Time, r message.Detailed, busy bool) {
 	}
 	if r.Trace.IsSampled() {
 		d.trace, d.spans = r.Trace, 0
-	} else if !d.Turn.Due && !d.Turn.Planning {
+	} else if d.Turn.Phase == scope.Idle {
 		d.trace = trace.SpanContext{}
 	}
 	if !same && d.planned == nil {

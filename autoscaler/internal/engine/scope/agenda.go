@@ -21,12 +21,31 @@ type Agenda struct {
 	freed bool
 }
 
+// Phase is how far a cluster's next plan has got.
+type Phase int8
+
+// The last three phases are between Begin and Finish.
+const (
+	// Idle: the cluster waits for an input or its timer.
+	Idle Phase = iota
+	// Due: it is in Agenda.Due.
+	Due
+	// Planning: there was no input since Begin.
+	Planning
+	// Yielding is Planning for a plan that the next input ends.
+	Yielding
+	// Outdated: there was an input since Begin, so another plan follows.
+	Outdated
+)
+
+// Begun reports whether a plan is in progress.
+func (p Phase) Begun() bool { return p >= Planning }
+
 // Turn is a cluster's part of the agenda.
 type Turn struct {
-	// Due: it is in Agenda.Due. Planning: it is between Begin and Finish. Again: there was an input since Begin.
-	Due, Planning, Again bool
-	// Woken: there was an input since the last plan began. Yields: an input ends the plan in progress.
-	Woken, Yields   bool
+	Phase Phase
+	// Woken: there was an input since the last plan began.
+	Woken           bool
 	MachinesAtBegin int
 	// Deadline is the earliest time that a rule has waited for since Begin, and Timer the time for which it is in Agenda.Timers.
 	Deadline, Timer time.Time
@@ -68,7 +87,7 @@ func (a *Agenda) Take(now time.Time, n int) (due []*Scope) {
 		a.Due, a.PassAt = nil, time.Time{}
 	}
 	for _, s := range due {
-		s.Turn.Due = false
+		s.Turn.Phase = Idle
 	}
 	return due
 }

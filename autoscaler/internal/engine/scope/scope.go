@@ -66,15 +66,16 @@ func (s *Scope) Wake(now time.Time) {
 
 // schedule is Wake, also for a timer.
 func (s *Scope) schedule(now time.Time) {
-	if s.Turn.Yields {
-		s.Turn.Planning, s.Turn.Yields, s.Turn.Woken = false, false, true
-	}
-	if s.Turn.Planning {
-		s.Turn.Again = true
+	switch s.Turn.Phase {
+	case Planning, Outdated:
+		s.Turn.Phase = Outdated
 		return
-	}
-	if !s.Turn.Due {
-		s.Turn.Due, s.Agenda.Due = true, append(s.Agenda.Due, s)
+	case Yielding:
+		s.Turn.Woken = true
+		fallthrough
+	case Idle:
+		s.Turn.Phase, s.Agenda.Due = Due, append(s.Agenda.Due, s)
+	case Due:
 	}
 	if s.Agenda.PassAt.IsZero() {
 		s.Agenda.PassAt = now.Add(s.Policy.PassDebounce)
@@ -86,9 +87,9 @@ func (s *Scope) WakeWithin(now time.Time, delay time.Duration) {
 	switch at := now.Add(delay); {
 	case delay == 0:
 		s.Wake(now)
-	case s.Turn.Planning:
+	case s.Turn.Phase.Begun():
 		s.Before(now, at)
-	case !s.Turn.Due:
+	case s.Turn.Phase == Idle:
 		s.Agenda.SetTimer(s, times.Earliest(s.Turn.Timer, at))
 	}
 }
