@@ -87,7 +87,7 @@ func newCluster(all *scope.Shared, contest *contest, id string, now time.Time) *
 		reserved: c.reservations}
 	c.retiring = &retiring{Scope: s, machines: c.machines, flapping: c.flapping, reserved: c.reservations}
 	c.reviews = &reviews{Scope: s, brakes: c.brakes, mergedAt: now}
-	c.outlook = &outlook{demand: c.demand, retiring: c.retiring, needs: map[string]course{}}
+	c.outlook = &outlook{demand: c.demand, needs: map[string]course{}}
 	c.replacer = replacer{s, c.demand, c.machines, c.reclaims, c.brakes, daemons.New(s, c.demand, index, c.machines.Corrections),
 		renewals{c.demand, c.machines, map[stock.Pool]gap{}}, closing{s, c.demand, c.machines, c.brakes},
 		&repairs{Scope: s, machines: c.machines, brakes: c.brakes}}

@@ -38,13 +38,13 @@ type launcher struct {
 
 // allot stores the planned pods of each machine.
 func (s launcher) allot(now time.Time, p *plan.Plan) {
-	for id, next := range p.Allotments {
-		m := s.machines.ByID[id]
-		if m == nil {
+	for _, m := range s.machines.Sorted() {
+		next, planned := p.Allotments[m.ID]
+		if !planned {
 			continue
 		}
-		m.Trial = p.Trials[id]
-		if running := s.demand.Last.Standing[id]; len(running) > 0 && sharedmap.Equal(running, next.Pods) {
+		m.Trial = p.Trials[m.ID]
+		if running, _ := s.demand.PodsOn(m); len(running) > 0 && sharedmap.Equal(running, next.Pods) {
 			next.Pods = running // one map for both saves a fifth of the cluster's memory
 		}
 		if sameAllotment(m.Allotment, next) {

@@ -51,7 +51,7 @@ func (s *nodeGroups) update(now time.Time) {
 		}
 		s.members[m.NodeGroup.Name] = append(s.members[m.NodeGroup.Name], m)
 		s.needsSurvey = s.needsSurvey || s.waitsLonger(m.NodeGroup)
-		if pods, surveyed := s.demand.Last.Standing[m.ID]; !surveyed || m.QuietSince.IsZero() || !sharedmap.Equal(pods, m.QuietPods) {
+		if pods, surveyed := s.demand.PodsOn(m); !surveyed || m.QuietSince.IsZero() || !sharedmap.Equal(pods, m.QuietPods) {
 			m.QuietSince, m.QuietPods = now, pods
 		}
 	}
@@ -150,7 +150,7 @@ func (s *nodeGroups) queue(set plan.ReclaimSet, n int32) {
 }
 
 func (s *nodeGroups) empty(m *machine.Machine) bool {
-	pods, surveyed := s.demand.Last.Standing[m.ID]
+	pods, surveyed := s.demand.PodsOn(m)
 	return surveyed && len(pods) == 0
 }
 

@@ -31,8 +31,7 @@ const (
 // if that is longer, the time since demand that had fallen last returned. So a machine never wastes much more than the eviction of its pods
 // would have cost. The outlook is not stored, so a restart counts as a return.
 type outlook struct {
-	demand   *demand.Demand
-	retiring *retiring
+	demand *demand.Demand
 	// returnedAt is zero if no demand has returned.
 	returnedAt time.Time
 	// changedAt is when a need last grew or shrank.
@@ -102,7 +101,7 @@ func (o *outlook) noteKeeps(m *machine.Machine) {
 
 // describe sets Retiring and SavingLasts of an Active machine, and ends its Keeps after keepsFor.
 func (o *outlook) describe(now time.Time, m *machine.Machine, in *plan.Machine) {
-	in.Retiring = o.retiring.of(m.ID)
+	in.Retiring = m.Retiring
 	s, pods, retires := &m.Steady, m.PlannedPods(), in.Retiring != nil && in.Retiring.Fits
 	changed := math.Abs(float64(pods-s.Pods)) > steadyShare*float64(s.Pods)
 	if s.Since.IsZero() || changed || retires && !s.Retiring {

@@ -13,7 +13,7 @@ import (
 func TestHowLongASavingLasts(t *testing.T) {
 	start, m := time.Unix(1e9, 0), &machine.Machine{}
 	m.ID = "m"
-	o := &outlook{demand: &demand.Demand{}, retiring: &retiring{}, needs: map[string]course{}}
+	o := &outlook{demand: &demand.Demand{}, needs: map[string]course{}}
 	for _, step := range []struct {
 		rule          string
 		at            time.Duration
@@ -32,7 +32,7 @@ func TestHowLongASavingLasts(t *testing.T) {
 		{"the machine is running empty", 4 * time.Hour, 14, 5, true, 0},
 	} {
 		o.demand.Needs = map[string]*capacity.Need{"web": {Count: step.need}}
-		m.Allotment.Pods, o.retiring.all = map[string]int32{"web": step.machine}, []plan.Retiring{{Machine: "m", Fits: step.fits}}
+		m.Allotment.Pods, m.Retiring = map[string]int32{"web": step.machine}, &plan.Retiring{Fits: step.fits}
 		var in plan.Machine
 		o.follow(start.Add(step.at))
 		if o.describe(start.Add(step.at), m, &in); in.SavingLasts != step.want {

@@ -18,8 +18,11 @@ func markPartial(d *demand.Demand, machines *lifecycle.Machines, verdicts []plan
 	}
 	waits := map[string]bool{}
 	for _, v := range verdicts {
+		if v.State == plan.VerdictMet {
+			continue
+		}
 		if n := d.Needs[v.NeedID]; n != nil {
-			waits[n.ID] = v.State != plan.VerdictMet && (n.Pending == 0 || n.Pending == n.Count)
+			waits[n.ID] = n.Pending == 0 || n.Pending == n.Count
 		}
 	}
 	for _, m := range machines.Sorted() {

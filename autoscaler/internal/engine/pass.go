@@ -4,10 +4,10 @@ import (
 	"maps"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/internal/base/times"
-	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 )
 
 // Batch is the input of one call of the planner: clusters, and the stock that they share.

@@ -48,7 +48,7 @@ func (s replacer) due(now time.Time, m *machine.Machine, lacksRoom bool) (why ma
 
 // heldByPods reports whether the survey shows pods that forbid a replacement.
 func (s replacer) heldByPods(m *machine.Machine, kind machine.ReplacementKind) bool {
-	if _, surveyed := s.demand.Last.Standing[m.ID]; !surveyed || kind == machine.ReplacedOutdated && m.Grace.Granted {
+	if _, surveyed := s.demand.PodsOn(m); !surveyed || kind == machine.ReplacedOutdated && m.Grace.Granted {
 		return false
 	}
 	return !s.demand.Unprotected(m) || m.SparesJobs(kind) && s.demand.Last.Jobs()[m.ID] > 0
@@ -56,7 +56,7 @@ func (s replacer) heldByPods(m *machine.Machine, kind machine.ReplacementKind) b
 
 // knowsPods reports whether heldByPods can be trusted. Without it, a new machine would be paid for while the cluster refuses the drain.
 func (s replacer) knowsPods(now time.Time, m *machine.Machine, kind machine.ReplacementKind) bool {
-	_, surveyed := s.demand.Last.Standing[m.ID]
+	_, surveyed := s.demand.PodsOn(m)
 	if s.demand.Last.Nodes() == nil { // that sender may never send a survey
 		return surveyed || kind != machine.ReplacedOutdated
 	}

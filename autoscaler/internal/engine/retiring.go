@@ -2,7 +2,6 @@ package engine
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/failures"
@@ -26,60 +25,62 @@ type retiring struct {
 
 // set takes the machines of a plan, except those that are never consolidated, and the empty ones that reservations keep: the scheduler would turn their pods away.
 func (r *retiring) set(now time.Time, machines []plan.Retiring) {
-	spared := map[stock.Pool]int{}
-	machines = slices.DeleteFunc(slices.Clone(machines), func(e plan.Retiring) bool {
-		m := r.machines.ByID[e.Machine]
-		if m != nil && m.NodeGroup != nil && m.NodeGroup.NeverConsolidate {
-			return true
-		}
-		if m == nil || m.PlannedPods() > 0 {
-			return false
-		}
-		kept, _ := r.reserved.kept(m.Pool())
-		spared[m.Pool()]++
-		return spared[m.Pool()] <= kept
-	})
-	for i := range machines {
-		machines[i].Untainted = r.untainted(now, machines[i])
-	}
 	last := r.all
-	if r.all = machines; slices.Equal(last, machines) {
+	for _, m := range r.machines.Sorted() {
+		m.Retiring = nil
+	}
+	r.all = make([]plan.Retiring, 0, len(machines)) // the machines point into it, so it must not grow
+	spared := map[stock.Pool]int{}
+	for _, e := range machines {
+		m := r.machines.ByID[e.Machine]
+		if m != nil && r.spares(m, spared) {
+			continue
+		}
+		r.all = append(r.all, e)
+		if m != nil {
+			m.Retiring = &r.all[len(r.all)-1]
+			m.Retiring.Untainted = e.Untainted || r.Before(now, m.SpreadsUntil)
+		}
+	}
+	if slices.Equal(last, r.all) {
 		return
 	}
 	r.Publish()
 	for _, was := range last {
-		if m, is := r.machines.ByID[was.Machine], r.of(was.Machine); was.Fits && m != nil && m.State == machine.Active && (is == nil || !is.Fits) {
+		if !was.Fits {
+			continue
+		}
+		if m := r.machines.ByID[was.Machine]; m != nil && m.State == machine.Active && (m.Retiring == nil || !m.Retiring.Fits) {
 			r.flapping.Used(now, m.Pool(), 1) // the demand is back
 		}
 	}
 }
 
+// spares reports whether a machine must not retire. empty counts the empty machines of each pool.
+func (r *retiring) spares(m *machine.Machine, empty map[stock.Pool]int) bool {
+	if m.NodeGroup != nil && m.NodeGroup.NeverConsolidate {
+		return true
+	}
+	if m.PlannedPods() > 0 {
+		return false
+	}
+	kept, _ := r.reserved.kept(m.Pool())
+	empty[m.Pool()]++
+	return empty[m.Pool()] <= kept
+}
+
 // spreadsFor outlasts a rollout with the strategy Recreate, during which a workload has no pods.
 const spreadsFor = 5 * time.Minute
-
-// untainted reports whether the plan needs the machine without a taint, or a spread has lately.
-func (r *retiring) untainted(now time.Time, e plan.Retiring) bool {
-	m := r.machines.ByID[e.Machine]
-	return e.Untainted || m != nil && r.Before(now, m.SpreadsUntil)
-}
 
 // rememberSpreads delays new taints if a need that asks to be apart has just gone. before are the needs of the last plan.
 func (r *retiring) rememberSpreads(now time.Time, before []capacity.Need, needs map[string]*capacity.Need) {
 	for i := range before {
 		if n := &before[i]; needs[n.ID] == nil && apart.WishOf(n.Profile.Spread, n.Profile.AntiAffinity).Nodes {
 			for _, m := range r.machines.Sorted() {
-				if last := r.of(m.ID); m.Allotment.Pods[n.ID] > 0 || last == nil || last.Untainted {
+				if m.Allotment.Pods[n.ID] > 0 || m.Retiring == nil || m.Retiring.Untainted {
 					m.SpreadsUntil = now.Add(spreadsFor)
 				}
 			}
 		}
 	}
-}
-
-// of returns the entry of a machine; nil if it does not retire.
-func (r *retiring) of(id string) *plan.Retiring {
-	if i, found := slices.BinarySearchFunc(r.all, id, func(e plan.Retiring, id string) int { return strings.Compare(e.Machine, id) }); found {
-		return &r.all[i]
-	}
-	return nil
 }

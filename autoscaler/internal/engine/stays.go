@@ -49,12 +49,8 @@ type machineStay struct {
 func (s *stays) update(now time.Time, p *plan.Plan) {
 	s.spare = s.match(p.Reclaims)
 	// A brake of the whole cluster is shown only on the machines that it keeps. Otherwise each restart would cause two writes for each Node.
-	unneeded := make(map[string]bool, len(p.Retiring))
-	for _, r := range p.Retiring {
-		unneeded[r.Machine] = true
-	}
+	retiring := p.Retiring // sorted like the machines
 	noBudget, groupBudget := s.brakes.budget(now, surplusRemoval) == 0, s.brakes.groups.budgets(now)
-	headroom := slices.ContainsFunc(s.demand.Last.Needs, func(n capacity.Need) bool { return n.Headroom > 0 })
 	noDefaultBudget := s.brakes.defaultBudget(now) == 0
 	var all []machineStay
 	for _, m := range s.machines.Sorted() {
@@ -68,14 +64,18 @@ func (s *stays) update(now time.Time, p *plan.Plan) {
 		} else if m.Held || m.Due() && m.Refusals > 0 { // not for all that are due: a new template would cause a write for each Node
 			all = append(all, machineStay{m.ID, stay.Stay{Reason: stay.Outdated, Message: m.DueFor.Detail}})
 		}
+		for len(retiring) > 0 && retiring[0].Machine < m.ID {
+			retiring = retiring[1:]
+		}
+		unneeded := len(retiring) > 0 && retiring[0].Machine == m.ID
 		waits := noBudget || noDefaultBudget && m.Allotment.Leaving && s.brakes.hasDefaultBudget(m, consolidation)
-		if brake, applies := s.brake(now, m, unneeded[m.ID], waits, groupBudget(m, s.brakes.groups.savingCause(m)) == 0); applies {
+		if brake, applies := s.brake(now, m, unneeded, waits, groupBudget(m, s.brakes.groups.savingCause(m)) == 0); applies {
 			all = append(all, machineStay{m.ID, brake})
 		}
 		if s.demand.Last.Devices() != nil && dra.Learns(m) {
 			all = append(all, machineStay{m.ID, stay.Stay{Reason: stay.Learning}})
 		}
-		if headroom && s.demand.NeedOf(m.Allotment.Pods, func(n *capacity.Need) bool { return n.Headroom > 0 }) != nil {
+		if s.demand.HasHeadroom && s.demand.NeedOf(m.Allotment.Pods, func(n *capacity.Need) bool { return n.Headroom > 0 }) != nil {
 			all = append(all, machineStay{m.ID, stay.Stay{Reason: stay.Headroom}})
 		}
 	}

@@ -35,6 +35,10 @@ type Demand struct {
 	Last  message.Detailed
 	Needs map[string]*capacity.Need
 	Known bool
+	// HasHeadroom: a need has some.
+	HasHeadroom bool
+	// rollUps counts the values of Last.
+	rollUps uint64
 	// located is how many pods of each need the survey has.
 	located map[string]int32
 	// planned are the needs for which the machines' plans were made, if the needs have changed since.
@@ -109,21 +113,24 @@ func (d *Demand) Update(now time.Time, r message.Detailed, busy bool) {
 	default:
 		d.WakeWithin(now, d.routineDelay(r, change))
 	}
-	if slices.ContainsFunc(r.Needs, func(n capacity.Need) bool { return n.Pending > 0 }) {
-		d.IgnoresPlans = r.Message.GetIgnoresPlans()
-	}
 	d.follow(change)
 	d.set(now, r)
+	if d.HasPending() {
+		d.IgnoresPlans = r.Message.GetIgnoresPlans()
+	}
 	d.Reported = true
 }
 
 // set replaces the last roll-up.
 func (d *Demand) set(now time.Time, r message.Detailed) {
 	d.Last, d.Known, d.Needs = r, true, make(map[string]*capacity.Need, len(r.Needs))
+	d.rollUps++
+	d.HasHeadroom = false
 	pendingSince := map[string]time.Time{}
 	for i := range r.Needs {
 		n := &r.Needs[i]
-		if d.Needs[n.ID] = n; n.Pending > 0 {
+		d.Needs[n.ID], d.HasHeadroom = n, d.HasHeadroom || n.Headroom > 0
+		if n.Pending > 0 {
 			pendingSince[n.ID] = times.Earliest(d.pendingSince[n.ID], now)
 		}
 	}
@@ -138,6 +145,15 @@ func (d *Demand) Restore(now time.Time, r message.Detailed) {
 	d.IgnoresPlans = r.Message.GetIgnoresPlans()
 }
 
+// PodsOn returns the pods of a machine in the last survey, and whether that has the machine. Each pass asks that several times for each machine.
+func (d *Demand) PodsOn(m *machine.Machine) (pods map[string]int32, surveyed bool) {
+	if m.Surveyed.RollUp != d.rollUps {
+		pods, surveyed = d.Last.Standing[m.ID]
+		m.Surveyed = machine.Surveyed{RollUp: d.rollUps, Pods: pods, Listed: surveyed}
+	}
+	return m.Surveyed.Pods, m.Surveyed.Listed
+}
+
 // RanEmpty reports whether pods may have run on a machine, and the survey shows that none does any more.
 func (d *Demand) RanEmpty(m *machine.Machine) bool {
 	return m.Cause == capacity.RemovalSurplus && d.Last.Standing != nil && len(d.Last.Standing[m.ID]) == 0 && d.BoundAt.After(m.ReadyAt)
@@ -145,7 +161,7 @@ func (d *Demand) RanEmpty(m *machine.Machine) bool {
 
 // HasPods reports whether pods run on a machine. Without a survey, the plan has to tell.
 func (d *Demand) HasPods(m *machine.Machine) bool {
-	if pods, surveyed := d.Last.Standing[m.ID]; surveyed {
+	if pods, surveyed := d.PodsOn(m); surveyed {
 		return len(pods) > 0
 	}
 	return m.Allotment.Leaving || len(m.Allotment.Pods) > 0
@@ -153,7 +169,7 @@ func (d *Demand) HasPods(m *machine.Machine) bool {
 
 // Unprotected reports whether the survey shows that no pod forbids to replace a machine.
 func (d *Demand) Unprotected(m *machine.Machine) bool {
-	pods, surveyed := d.Last.Standing[m.ID]
+	pods, surveyed := d.PodsOn(m)
 	return surveyed && pods[""] <= d.Last.Unprotected[m.ID]
 }
 
@@ -218,12 +234,15 @@ func (d *Demand) nextCorrection() time.Time {
 	if d.Last.Message.GetIgnoresPlans() && d.correctedAt.Before(d.BoundAt) {
 		return d.correctedAt.Add(correctDelay)
 	}
-	if len(d.pendingSince) == 0 {
+	if !d.HasPending() {
 		return d.BoundAt.Add(correctDelay)
 	}
 	// Pods that the scheduler does not bind must not wait until it has nothing else to do.
 	return times.Earliest(d.dequeuedAt.Add(correctDelay), times.Latest(d.correctedAt, d.firstPending()).Add(busyFactor*d.Policy.SettleTime))
 }
+
+// HasPending reports whether any pod is pending.
+func (d *Demand) HasPending() bool { return len(d.pendingSince) > 0 }
 
 // firstPending returns since when the cluster has had pending pods.
 func (d *Demand) firstPending() (since time.Time) {

@@ -22,7 +22,7 @@ type lag struct {
 // MeasureLag compares the next survey with the last one, so it has to be called before Update. It does not use the plan, which
 // changes often while a scheduler lags. A machine that has lost a pod shows nothing: its room may have become free only now.
 func (d *Demand) MeasureLag(now time.Time, survey map[string]map[string]int32, machines *machine.Index) {
-	if len(d.pendingSince) == 0 {
+	if !d.HasPending() {
 		return
 	}
 	var newest time.Time
@@ -30,7 +30,7 @@ func (d *Demand) MeasureLag(now time.Time, survey map[string]map[string]int32, m
 		newest = times.Latest(newest, m.ReadyAt)
 	}
 	for _, m := range machines.Sorted() {
-		last, wasSurveyed := d.Last.Standing[m.ID]
+		last, wasSurveyed := d.PodsOn(m)
 		next, isSurveyed := survey[m.ID]
 		if m.State != machine.Active || !wasSurveyed || !isSurveyed || sharedmap.Equal(last, next) {
 			continue

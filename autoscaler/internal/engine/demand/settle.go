@@ -63,7 +63,7 @@ func (d *Demand) awaits(m *machine.Machine) bool {
 // Allot notes that a machine gets other planned pods. More pods start its settle time again, unless an earlier place is still
 // unused: otherwise a steady flow of other pods would keep a pending one waiting for ever.
 func (d *Demand) Allot(now time.Time, m *machine.Machine, next map[string]int32) {
-	running, known := d.Last.Standing[m.ID]
+	running, known := d.PodsOn(m)
 	grown, unused := false, false
 	for need, pods := range next {
 		last := m.Allotment.Pods[need]
@@ -80,7 +80,7 @@ func (d *Demand) Allot(now time.Time, m *machine.Machine, next map[string]int32)
 // expects that. So the survey leaves out drained nodes that linger, for example because their pods take long to stop.
 func (d *Demand) Standing(now time.Time, all *machine.Index) map[string]map[string]int32 {
 	survey, copied := d.Last.Standing, false
-	if len(d.pendingSince) == 0 {
+	if !d.HasPending() {
 		return survey
 	}
 	for _, m := range all.Sorted() {

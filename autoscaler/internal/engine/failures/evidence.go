@@ -69,7 +69,7 @@ func (e Evidence) MissesNodes(now time.Time, machines []*machine.Machine) bool {
 
 // Vanished reports whether a survey of all Nodes lacks that of a machine. No manager reports a Node that was deleted while none ran.
 func (e Evidence) Vanished(m *machine.Machine) bool {
-	_, surveyed := e.demand.Last.Standing[m.ID]
+	_, surveyed := e.demand.PodsOn(m)
 	return !surveyed && e.expected(m) && len(e.demand.Last.Standing) == e.managed()
 }
 

@@ -86,16 +86,19 @@ func (s Failing) Work(now time.Time, m *machine.Machine) {
 // Update adds the zones whose Nodes are all dead, and removes old failures.
 func (s Failing) Update(now time.Time, machines []*machine.Machine, e Evidence) {
 	maps.DeleteFunc(s.of, func(_ Area, f failure) bool { return now.Sub(f.until()) >= failingMemory })
-	alive := map[Area]bool{}
+	dead := map[Area]bool{}
 	for _, m := range machines {
-		if zone := AreasOfMachine(m)[0]; m.Up() {
-			alive[zone] = alive[zone] || !e.Dead(now, m)
+		if e.Dead(now, m) {
+			dead[AreasOfMachine(m)[0]] = true
 		}
 	}
-	for zone, lives := range alive {
-		if !lives {
-			s.of[zone] = failure{max(s.of[zone].times, 1), now, true}
+	for _, m := range machines {
+		if len(dead) > 0 && m.Up() && !e.Dead(now, m) {
+			delete(dead, AreasOfMachine(m)[0])
 		}
+	}
+	for zone := range dead {
+		s.of[zone] = failure{max(s.of[zone].times, 1), now, true}
 	}
 }
 

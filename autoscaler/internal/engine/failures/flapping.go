@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
@@ -63,17 +64,19 @@ func (u *Flapping) Delay(at stock.Pool) time.Duration {
 func (u *Flapping) Remember(now time.Time, verdicts []plan.Verdict) {
 	short := map[string]int32{}
 	for i := range verdicts {
-		short[verdicts[i].NeedID] = verdicts[i].Short
-	}
-	last := u.peaks
-	u.peaks = make(map[string]peak, len(u.demand.Needs))
-	for id, n := range u.demand.Needs {
-		met := n.Count - short[id]
-		if p := last[id]; p.pods > met && now.Sub(p.at) < flappingWindow {
-			u.peaks[id] = p
-		} else {
-			u.peaks[id] = peak{met, now}
+		if v := &verdicts[i]; v.Short != 0 {
+			short[v.NeedID] = v.Short
 		}
+	}
+	for i := range u.demand.Last.Needs {
+		n := &u.demand.Last.Needs[i]
+		met := n.Count - short[n.ID]
+		if p := u.peaks[n.ID]; p.pods <= met || now.Sub(p.at) >= flappingWindow {
+			lazymap.Put(&u.peaks, n.ID, peak{met, now})
+		}
+	}
+	if len(u.peaks) > len(u.demand.Needs) {
+		maps.DeleteFunc(u.peaks, func(id string, _ peak) bool { return u.demand.Needs[id] == nil })
 	}
 }
 

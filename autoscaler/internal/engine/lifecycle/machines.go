@@ -186,7 +186,7 @@ func (s *Machines) startedLate(now time.Time, m *machine.Machine) bool {
 
 // prove counts such a machine as a failure if it gets no pod. Its taint may also be a permanent one that its pods tolerate.
 func (s *Machines) prove(now time.Time, m *machine.Machine) {
-	switch pods, surveyed := s.demand.Last.Standing[m.ID]; {
+	switch pods, surveyed := s.demand.PodsOn(m); {
 	case len(pods) > 0:
 		m.Unproven = false
 		s.Failing.Work(now, m)

@@ -5,6 +5,7 @@ package machine
 import (
 	"maps"
 	"math"
+	"slices"
 	"time"
 
 	"go.opentelemetry.io/otel/trace"
@@ -45,6 +46,14 @@ const (
 // States are all states of a machine.
 var States = []State{Requested, Launched, Registered, Active, Reclaiming, Terminating, Failed}
 
+// Interned returns the constant that is equal to a decoded state. Comparing that reads no further memory, which matters in loops over all machines.
+func (s State) Interned() State {
+	if i := slices.Index(States, s); i >= 0 {
+		return States[i]
+	}
+	return s
+}
+
 // Machine is the state of a machine. The package record says which fields are stored.
 type Machine struct {
 	provider.Request
@@ -62,6 +71,10 @@ type Machine struct {
 	// Allotment is replaced, never modified: records and plans share its map.
 	Allotment plan.Allotment
 	planned   plannedSum
+	// Surveyed caches the result of Demand.PodsOn.
+	Surveyed Surveyed
+	// Retiring is its entry in the last plan; nil if it does not retire. It is never modified.
+	Retiring *plan.Retiring
 	// Learned are the allocatable resources that its Node has reported, or before that, earlier nodes of the cluster.
 	Learned capacity.Resources
 	known   knownResources
@@ -137,6 +150,13 @@ type Machine struct {
 	ReadyAt time.Time
 	// Trace is that of the roll-up for which it was requested, if there is one.
 	Trace trace.SpanContext
+}
+
+// Surveyed is a machine's entry in the survey of a roll-up, which has a number.
+type Surveyed struct {
+	RollUp uint64
+	Pods   map[string]int32
+	Listed bool
 }
 
 // knownResources caches the result of KnownAllocatable, with the fields from which it was made.

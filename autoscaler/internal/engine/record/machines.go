@@ -96,7 +96,7 @@ func (r *Machine) machine(now time.Time, shape Shape) *machine.Machine {
 		Request: provider.Request{Ref: provider.Ref{ID: r.ID}, Offering: shape.Offering, Domain: shape.Domain, Labels: shape.Labels,
 			Allocatable: shape.Allocatable, Taints: shape.Taints, RequestedAt: times.NotAfter(now, r.RequestedAt), Template: shape.Template, Group: r.Group},
 		Departure: machine.Departure{CausedAt: now, Replaced: r.Replacement, Renewed: r.Renewed, Reclaim: r.Reclaim, Drained: r.Drained},
-		Cost:      shape.Cost, State: r.State, Since: times.NotAfter(now, r.Since), LaunchedAt: times.NotAfter(now, r.LaunchedAt), ProviderID: r.ProviderID,
+		Cost:      shape.Cost, State: r.State.Interned(), Since: times.NotAfter(now, r.Since), LaunchedAt: times.NotAfter(now, r.LaunchedAt), ProviderID: r.ProviderID,
 		NodeName: r.NodeName, Message: r.Message, Allotment: r.Allotment, Released: r.Released, Learned: r.Learned, GrownAt: now, Offered: true,
 		Adopted: r.Adopted, Retried: r.Retried, Found: r.Found, Closure: machine.Closure{Closed: r.Closed, TurnSince: times.NotAfter(now, r.TurnSince)},
 		OutageSince: times.NotAfter(now, r.OutageSince),

@@ -29,7 +29,7 @@ const prefix = "~devices/"
 // A need is made of units: its claims, and single devices that its containers request. Each kind of node has an amount of each unit, and limits
 // that several units share. All of these become resources.
 func Apply(in *plan.Cluster, offerings []capacity.Offering, supplies Supplies) {
-	if !slices.ContainsFunc(in.Needs, func(n capacity.Need) bool { return hasDevices(&n.Profile) }) {
+	if !anyHasDevices(in.Needs) {
 		return
 	}
 	t := newTable(in.Needs)
@@ -65,6 +65,15 @@ func Apply(in *plan.Cluster, offerings []capacity.Offering, supplies Supplies) {
 		}
 	}
 	in.Allocatable = corrected
+}
+
+func anyHasDevices(needs []capacity.Need) bool {
+	for i := range needs {
+		if hasDevices(&needs[i].Profile) {
+			return true
+		}
+	}
+	return false
 }
 
 func hasDevices(p *capacity.Profile) bool {
