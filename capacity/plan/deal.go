@@ -21,6 +21,8 @@ type dealer struct {
 	byHost   *model.Skew
 	cells    []*cell
 	byName   map[string]*cell
+	// byClass caches the result of cell, as hundreds of pools have few classes.
+	byClass map[*model.Class]*cell
 	// thrifty: new nodes are launched in the cheapest cells, even if these are further domains.
 	thrifty bool
 	// promises is how many more pods may be promised to new nodes.
@@ -53,7 +55,8 @@ func (c *cell) hasNext() bool {
 
 // newDealer returns a dealer for the hosts within w for which use returns true.
 func newDealer(p *placer, d *model.Demand, w model.Where, use func(*model.Host) bool) *dealer {
-	k := &dealer{placer: p, demand: d, within: w, byDomain: p.NewSkews(d), byName: map[string]*cell{}, promises: math.MaxInt32}
+	k := &dealer{placer: p, demand: d, within: w, byDomain: p.NewSkews(d), byName: map[string]*cell{}, byClass: map[*model.Class]*cell{},
+		promises: math.MaxInt32}
 	if d.HostSpread != nil {
 		k.byDomain, k.byHost = k.byDomain[:len(d.Spreads)], k.byDomain[len(d.Spreads)]
 	}
@@ -66,6 +69,9 @@ func newDealer(p *placer, d *model.Demand, w model.Where, use func(*model.Host) 
 }
 
 func (k *dealer) cell(sh *model.Shape) *cell {
+	if c := k.byClass[sh.Class]; c != nil {
+		return c
+	}
 	values := make([]string, len(k.byDomain))
 	for i, s := range k.byDomain {
 		values[i] = sh.Labels[s.Key]
@@ -78,6 +84,7 @@ func (k *dealer) cell(sh *model.Shape) *cell {
 		}
 		k.byName[name], k.cells = c, append(k.cells, c)
 	}
+	k.byClass[sh.Class] = k.byName[name]
 	return k.byName[name]
 }
 

@@ -64,7 +64,7 @@ func restore(p *placer, h *model.Host, headroom []model.HostLoad) []model.HostLo
 	}
 	model.Assign(p.Placement, &h.Leaving, last.Leaving && !h.Machine.ReclaimRefused)
 	model.Assign(p.Placement, &h.Keeps, last.Keeps)
-	loads := make([]model.Load, 0, len(h.Machine.Planned))
+	loads := make([]model.Load, 0, len(h.Machine.Planned)+len(h.Machine.Planned)/8) // a search moves pods here
 	for id, n := range h.Machine.Planned {
 		if d := p.ByID[id]; d != nil && n > 0 {
 			loads = append(loads, model.Load{Demand: d, Pods: n})

@@ -54,25 +54,26 @@ func (c *Cluster) restInput() rest.Input {
 	return in
 }
 
-// untainted returns for each retiring machine whether a spread needs it without a taint. That depends on the resting needs, too, so it is not
-// known for a machine that begins to retire.
-func (p *planner) untainted(selection *rest.Selection) (untainted map[string]bool, known bool) {
+// taints returns for each machine whether it retires with a taint, by Machine.Index. That depends on the spreads of resting needs, too, so it is
+// not known for a machine that begins to retire.
+func (p *planner) taints(selection *rest.Selection) (taints []rest.Taint, known bool) {
 	needed, complete := neededBySpreads(p.Placement), selection.Complete()
-	untainted = map[string]bool{}
+	taints = make([]rest.Taint, len(p.Machines))
 	for _, h := range p.Hosts[:len(p.Machines)] {
-		if !retires(h) {
-			continue
-		}
-		before, retired := selection.Untainted(h.Machine.ID)
-		if !complete && !retired {
+		switch i := h.Machine.Index; {
+		case !retires(h):
+		case !complete && selection.LastTaint(i) == rest.NotRetiring:
 			return nil, false
+		case needed[h] || !complete && selection.LastTaint(i) == rest.Untainted:
+			taints[i] = rest.Untainted
+		default:
+			taints[i] = rest.Tainted
 		}
-		untainted[h.Machine.ID] = needed[h] || !complete && before
 	}
-	return untainted, true
+	return taints, true
 }
 
-func (p *planner) remember(selection *rest.Selection, plan *Plan, untainted map[string]bool) *rest.Memory {
+func (p *planner) remember(selection *rest.Selection, plan *Plan, taints []rest.Taint) *rest.Memory {
 	planned := func(machine string) map[string]int32 { return plan.Allotments[machine].Pods }
-	return selection.Remember(p.Placement, rest.Result{Planned: planned, Retiring: untainted})
+	return selection.Remember(p.Placement, rest.Result{Planned: planned, Taints: taints})
 }

@@ -68,13 +68,13 @@ func makeFor(offerings []capacity.Offering, cluster *Cluster, last *rest.Memory)
 	}
 	p := newPlanner(problem)
 	p.runPhases()
-	untainted, known := p.untainted(selection)
+	taints, known := p.taints(selection)
 	if !known {
 		return Plan{}, false
 	}
-	plan = p.result(selection, untainted)
+	plan = p.result(selection, taints)
 	if cluster.remembers() {
-		plan.Memory.last = p.remember(selection, &plan, untainted)
+		plan.Memory.last = p.remember(selection, &plan, taints)
 	}
 	return plan, true
 }

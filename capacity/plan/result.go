@@ -9,7 +9,7 @@ import (
 )
 
 // result translates the placement to the Plan. It changes no place.
-func (p *planner) result(selection *rest.Selection, untainted map[string]bool) Plan {
+func (p *planner) result(selection *rest.Selection, taints []rest.Taint) Plan {
 	plan := p.plan
 	plan.Allotments = make(map[string]Allotment, len(p.Machines))
 	reclaimSurplus(p.placer, &plan)
@@ -29,7 +29,7 @@ func (p *planner) result(selection *rest.Selection, untainted map[string]bool) P
 	// Evicted pods may never come to the machine that was launched for them. Only a survey shows that.
 	awaited := emptyMachines(p.Placement, func(h *model.Host) bool { return h.Keeps > 0 && h.Pods > 0 })
 	plan.NeedsStanding = plan.NeedsStanding || len(awaited) > 0
-	plan.Retiring = retiring(p.placer, untainted)
+	plan.Retiring = retiring(p.placer, taints)
 	plan.Verdicts = verdicts(p.placer, selection.Resting())
 	plan.Wants = wants(p.Placement, plan.Verdicts)
 	return plan

@@ -5,6 +5,7 @@ import (
 
 	"github.com/drover-sh/drover/capacity/plan/internal/arith"
 	"github.com/drover-sh/drover/capacity/plan/internal/model"
+	"github.com/drover-sh/drover/capacity/plan/internal/rest"
 )
 
 const (
@@ -116,13 +117,20 @@ func keepRetiring(p *placer) {
 }
 
 // retiring returns the Active machines that are marked, or have no planned pods.
-func retiring(p *placer, untainted map[string]bool) (out []Retiring) {
+func retiring(p *placer, taints []rest.Taint) (out []Retiring) {
 	// With a taint on their targets, too, evicted pods could go to the machines that are drained next.
 	queued := slices.ContainsFunc(p.Hosts, func(h *model.Host) bool { return h.Leaving && h.Active() }) && p.Surveyed()
+	count := 0
+	for _, taint := range taints {
+		if taint != rest.NotRetiring {
+			count++
+		}
+	}
+	out = slices.Grow(out, count)
 	for _, h := range p.Hosts[:len(p.Machines)] {
 		if retires(h) {
 			out = append(out, Retiring{Machine: h.Machine.ID, Saving: savingOf(p, h), Price: p.priceOfEvicting(h), Fits: h.Fits || h.Pods == 0,
-				Untainted: untainted[h.Machine.ID] || queued && h.Has(func(d *model.Demand) bool { return p.Open(h, d) > 0 })})
+				Untainted: taints[h.Machine.Index] == rest.Untainted || queued && h.Has(func(d *model.Demand) bool { return p.Open(h, d) > 0 })})
 		}
 	}
 	return out

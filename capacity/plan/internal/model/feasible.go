@@ -40,7 +40,8 @@ func (p *Placement) admitsGains(h *Host, gains []Load) bool {
 	if len(gains) == 0 {
 		return true
 	}
-	draft := h.WithoutSpareRoom()
+	draft := &p.draft
+	h.copyWithoutSpareRoom(draft)
 	for _, l := range gains {
 		draft.Put(l.Demand, -l.Pods)
 	}

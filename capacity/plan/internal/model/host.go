@@ -162,16 +162,24 @@ func (h *Host) returned() bool { return h.Added() && h.Leaving }
 
 // WithoutSpareRoom returns a draft with the host's pods that keeps no room free.
 func (h *Host) WithoutSpareRoom() *Host {
-	draft := *h
+	draft := &Host{}
+	h.copyWithoutSpareRoom(draft)
+	return draft
+}
+
+// copyWithoutSpareRoom is WithoutSpareRoom into the memory of an earlier draft.
+func (h *Host) copyWithoutSpareRoom(draft *Host) {
+	loads, free := draft.Loads, draft.Free
+	*draft = *h
 	draft.planned = false
-	draft.Loads = slices.Clone(h.Loads)
-	draft.Free = h.FreeWithSpareRoom()
-	return &draft
+	draft.Loads, draft.Free = append(loads[:0], h.Loads...), h.freeWithSpareRoom(free)
 }
 
 // FreeWithSpareRoom returns what the host's pods leave free, including the room that is set aside.
-func (h *Host) FreeWithSpareRoom() Vector {
-	free := h.roomForDemands()
+func (h *Host) FreeWithSpareRoom() Vector { return h.freeWithSpareRoom(nil) }
+
+func (h *Host) freeWithSpareRoom(buffer Vector) Vector {
+	free := h.roomForDemands(buffer)
 	for _, l := range h.Loads {
 		Take(free, l.Demand, l.Pods)
 	}

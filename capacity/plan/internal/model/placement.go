@@ -25,6 +25,8 @@ type Placement struct {
 	Enlarged bool
 	journal  journal
 	index    hostIndex
+	// draft is the memory that admitsGains uses for each host.
+	draft Host
 }
 
 type domainOf struct {
@@ -64,9 +66,12 @@ func NewPlacement(in *Problem) *Placement {
 func (p *Placement) addMachines() {
 	hosts := make([]Host, len(p.Machines))
 	p.Hosts = make([]*Host, len(hosts))
-	for i, n := range p.Machines {
-		h := &hosts[i]
-		h.Node, h.Free, h.Pods, h.planned = n, n.roomForDemands(), n.Resting.Pods, true
+	width := len(p.Space.Names)
+	free := make(Vector, len(hosts)*width)
+	for i := range p.Machines {
+		h, n := &hosts[i], &p.Machines[i]
+		h.Node, h.Pods, h.planned = *n, n.Resting.Pods, true
+		h.Free = n.roomForDemands(free[i*width : i*width : (i+1)*width])
 		p.index.enter(h)
 		p.setListed(h, true)
 		p.Hosts[i] = h

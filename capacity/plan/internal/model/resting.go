@@ -43,10 +43,9 @@ func (n *Node) AddResting(f *Footprint, pods int32) {
 	r.vacant = max(r.vacant, float64(pods)*f.vacant())
 }
 
-// roomForDemands returns the node's room without that of its resting pods.
-func (n *Node) roomForDemands() Vector {
-	room := make(Vector, len(n.Shape.Room))
-	copy(room, n.Shape.Room)
+// roomForDemands returns the node's room without that of its resting pods. It uses the buffer, which may be nil.
+func (n *Node) roomForDemands(buffer Vector) Vector {
+	room := append(buffer[:0], n.Shape.Room...)
 	for i, amount := range n.Resting.Taken {
 		room[i] -= amount
 	}

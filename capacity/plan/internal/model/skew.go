@@ -46,7 +46,7 @@ func (k *Skew) addHosts(p *Placement) {
 	for d := range k.Demands {
 		enough += int(d.Count) + p.CountHosts(d)
 	}
-	k.Hosts = make([]*Host, 0, min(enough, len(p.Hosts)))
+	k.Hosts = make([]*Host, 0, min(enough, len(p.Hosts))+1) // one for AddHost
 	var last *Class
 	counts := false
 	for _, h := range p.Hosts {

@@ -20,12 +20,22 @@ import (
 type Memory struct {
 	setting setting
 	// slots numbers the IDs of needs, and needs is indexed by these numbers.
-	slots    map[string]slot
-	needs    []need
-	machines map[string]*record
-	// retiring has the machines that retire, and whether a spread needs them without a taint.
-	retiring map[string]bool
+	slots map[string]slot
+	needs []need
+	// machines and taints are in the order of the input.
+	machines []*record
+	taints   []Taint
 }
+
+// Taint is whether a machine retires, and if so, whether it gets a taint.
+type Taint int8
+
+// A spread needs an Untainted machine, although it retires.
+const (
+	NotRetiring Taint = iota
+	Tainted
+	Untainted
+)
 
 type slot = int32
 

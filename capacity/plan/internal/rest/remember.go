@@ -11,14 +11,14 @@ import (
 type Result struct {
 	// Planned returns all planned pods of a machine.
 	Planned func(machine string) map[string]int32
-	// Retiring has the machines that retire, and whether a spread needs them without a taint.
-	Retiring map[string]bool
+	// Taints is in the order of the input's machines.
+	Taints []Taint
 }
 
 // Remember returns the memory of the plan for the selection.
 func (s *Selection) Remember(p *model.Placement, result Result) *Memory {
-	next := &Memory{setting: settingOf(p.Problem, s.in.Daemons), slots: map[string]slot{}, machines: make(map[string]*record, len(p.Machines)),
-		retiring: result.Retiring}
+	next := &Memory{setting: settingOf(p.Problem, s.in.Daemons), slots: map[string]slot{}, machines: make([]*record, len(p.Machines)),
+		taints: result.Taints}
 	if !s.Complete() {
 		next.slots, next.needs = maps.Clone(s.last.slots), slices.Clone(s.needs)
 	}
@@ -31,13 +31,13 @@ func (s *Selection) Remember(p *model.Placement, result Result) *Memory {
 	for _, h := range p.Hosts[:len(p.Machines)] {
 		m := h.Machine
 		if s.same[m.Index] && h.Resting.Pods > 0 && len(m.Planned)+len(m.RunningDemands)+len(h.Loads) == 0 {
-			next.machines[m.ID] = s.records[m.Index]
+			next.machines[m.Index] = s.records[m.Index]
 			continue
 		}
 		r := &record{Machine: s.in.Machines[m.Index], loads: s.restingLoads(m.Index)}
 		r.Stays, r.Planned = h.Active() && !h.Leaving, result.Planned(m.ID)
 		next.addLoads(r, h, slots)
-		next.machines[m.ID] = r
+		next.machines[m.Index] = r
 	}
 	return next
 }

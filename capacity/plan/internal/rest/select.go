@@ -2,7 +2,6 @@ package rest
 
 import (
 	"iter"
-	"reflect"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -30,11 +29,14 @@ type Selection struct {
 	// records has the last record of each machine of the input; nil if it has none. same is set if nothing about it has changed.
 	records []*record
 	same    []bool
+	// taints is Memory.taints for the input.
+	taints []Taint
 }
 
 // Select compares an input with the last plan.
 func (m *Memory) Select(in Input) *Selection {
-	s := &Selection{in: in, last: m, needs: make([]need, len(m.needs)), records: make([]*record, len(in.Machines)), same: make([]bool, len(in.Machines))}
+	s := &Selection{in: in, last: m, needs: make([]need, len(m.needs)), records: make([]*record, len(in.Machines)), same: make([]bool, len(in.Machines)),
+		taints: make([]Taint, len(in.Machines))}
 	if len(m.needs) == 0 {
 		return s
 	}
@@ -56,7 +58,7 @@ func (s *Selection) compareNeeds() {
 			continue
 		}
 		s.needs[at] = need{}
-		if last := s.last.needs[at]; last.Need == n || last.Need != nil && reflect.DeepEqual(last.Need, n) {
+		if last := s.last.needs[at]; sharedmap.DeepEqual(last.Need, n) {
 			s.needs[at] = need{n, last.footprint, last.ruled}
 		}
 	}
@@ -64,16 +66,17 @@ func (s *Selection) compareNeeds() {
 
 // compareMachines wakes the needs whose pods or machines have changed.
 func (s *Selection) compareMachines() {
-	found := 0
+	f, found := finder{records: s.last.machines}, make([]bool, len(s.last.machines))
 	for i := range s.in.Machines {
 		m := &s.in.Machines[i]
-		last := s.last.machines[m.ID]
-		if last == nil {
+		at, known := f.find(m.ID)
+		if !known {
 			s.wakeChanged(nil, m.Planned)
 			s.wakeChanged(nil, m.Running)
 			continue
 		}
-		found++
+		last := s.last.machines[at]
+		found[at], s.taints[i] = true, s.last.taints[at]
 		sameNode := m.Stays && last.Stays && m.sameNode(&last.Machine)
 		if !sameNode {
 			s.wakeAll(last)
@@ -85,21 +88,39 @@ func (s *Selection) compareMachines() {
 			s.records[i] = &record{*m, last.loads} // so that the next comparison is fast, and the old maps are freed
 		}
 	}
-	if found < len(s.last.machines) {
-		s.wakeOnRemoved()
-	}
-}
-
-func (s *Selection) wakeOnRemoved() {
-	present := make(map[string]bool, len(s.in.Machines))
-	for i := range s.in.Machines {
-		present[s.in.Machines[i].ID] = true
-	}
-	for id, r := range s.last.machines {
-		if !present[id] {
+	for at, r := range s.last.machines {
+		if !found[at] {
 			s.wakeAll(r)
 		}
 	}
+}
+
+// finder finds records by ID. It needs no map while it is asked in their order, as it usually is.
+type finder struct {
+	records []*record
+	next    int
+	byID    map[string]int
+}
+
+func (f *finder) find(id string) (at int, known bool) {
+	at, known = f.next, f.next < len(f.records) && f.records[f.next].ID == id
+	if !known {
+		at, known = f.index()[id]
+	}
+	if known {
+		f.next = at + 1
+	}
+	return at, known
+}
+
+func (f *finder) index() map[string]int {
+	if f.byID == nil {
+		f.byID = make(map[string]int, len(f.records))
+		for at, r := range f.records {
+			f.byID[r.ID] = at
+		}
+	}
+	return f.byID
 }
 
 // wakeChanged wakes the needs whose numbers differ, and reports whether there are none.
@@ -276,9 +297,5 @@ func (s *Selection) withoutResting(pods map[string]int32) map[string]int32 {
 	return out
 }
 
-// Untainted returns whether a spread of a resting need may need a retiring machine without a taint. known is false if the machine did not
-// retire in the last plan.
-func (s *Selection) Untainted(machine string) (untainted, known bool) {
-	untainted, known = s.last.retiring[machine]
-	return untainted, known
-}
+// LastTaint returns what the last plan has decided about the machine with an index.
+func (s *Selection) LastTaint(machine int) Taint { return s.taints[machine] }
