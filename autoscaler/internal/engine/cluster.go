@@ -14,6 +14,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/others"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/pace"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
@@ -64,9 +65,9 @@ type cluster struct {
 	halted error
 }
 
-func newCluster(all *scope.Shared, contest *contest, id string, now time.Time) *cluster {
-	s := scope.New(all, id)
-	c := &cluster{Scope: s, contest: contest, demand: demand.New(s, now), claims: claims{claimant: id}, attempts: &attempts{Scope: s}}
+func (e *Engine) newCluster(id string, now time.Time) *cluster {
+	s := scope.New(e.shared, id)
+	c := &cluster{Scope: s, contest: e.contest, demand: demand.New(s, now), claims: claims{claimant: id}, attempts: &attempts{Scope: s}}
 	c.sessions = &demand.Sessions{Scope: s}
 	c.flapping = failures.NewFlapping(s, c.demand)
 	c.machines = lifecycle.New(s, c.demand, c.flapping)
@@ -74,7 +75,7 @@ func newCluster(all *scope.Shared, contest *contest, id string, now time.Time) *
 	c.devices = dra.NewTemplates(s, c.demand, index)
 	c.learning = dra.NewLearning(c.devices)
 	c.reservations = &reservations{Scope: s, held: map[stock.Pool]int32{}, announced: map[*message.Reservation]map[stock.Pool]int32{}}
-	c.keeping = idle.NewKeeping(s, index, contest.othersWant)
+	c.keeping = idle.NewKeeping(s, index, e.contest.othersWant)
 	c.setbacks = failures.NewSetbacks(s, c.demand, index)
 	c.verdicts = &verdicts{Scope: s, demand: c.demand, setbacks: c.setbacks, backoffs: c.machines.Backoffs, failing: c.machines.Failing,
 		corrections: c.machines.Corrections}
@@ -86,7 +87,7 @@ func newCluster(all *scope.Shared, contest *contest, id string, now time.Time) *
 	c.surplus = &surplus{Scope: s, flapping: c.flapping, keeping: c.keeping, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes,
 		reserved: c.reservations}
 	c.retiring = &retiring{Scope: s, machines: c.machines, flapping: c.flapping, reserved: c.reservations}
-	c.reviews = &reviews{Scope: s, brakes: c.brakes, mergedAt: now}
+	c.reviews = &reviews{Scope: s, brakes: c.brakes, mergedAt: now, pace: pace.New(e.steps)}
 	c.outlook = &outlook{demand: c.demand, needs: map[string]course{}}
 	c.replacer = replacer{s, c.demand, c.machines, c.reclaims, c.brakes, daemons.New(s, c.demand, index, c.machines.Corrections),
 		renewals{c.demand, c.machines, map[stock.Pool]gap{}}, closing{s, c.demand, c.machines, c.brakes},
@@ -136,6 +137,7 @@ func (c *cluster) awaitsHandover(now time.Time) bool {
 
 // begin applies the rules that depend only on time, and returns the input for the planner.
 func (c *cluster) begin(now time.Time) *plan.Cluster {
+	c.Turn.Slack = c.slack()
 	planned := c.demand.TakePlanned()
 	c.retiring.rememberSpreads(now, planned, c.demand.Needs)
 	carryPlans(planned, c.demand.Last.Needs, c.machines)
@@ -184,6 +186,16 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	c.learning.Describe(now, in)
 	c.reviews.describe(now, in, c.replacer.daemons.Underway(now))
 	return in
+}
+
+// slack returns Turn.Slack. It is 0 while pods are pending, or machines are to be drained.
+func (c *cluster) slack() time.Duration {
+	delay := demand.RoutineDelay(len(c.machines.ByID))
+	departs := func(m *machine.Machine) bool { return m.Leaving() || m.Allotment.Leaving }
+	if delay == 0 || c.demand.HasPending() || len(c.reclaims.all) > 0 || slices.ContainsFunc(c.machines.Sorted(), departs) {
+		return 0
+	}
+	return delay
 }
 
 // describeMachines sets Machines and Replaced.

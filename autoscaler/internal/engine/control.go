@@ -45,6 +45,9 @@ func (e Control) Accept(now time.Time, r *message.RollUp) error {
 // LetSearchesYield lets any input end a plan that only takes a step of a large cluster's search for savings. The caller has to call Awaits.
 func (e Control) LetSearchesYield() { e.shared.SearchesYield = true }
 
+// SpaceSteps spaces the steps of all large clusters' searches for savings, so that they take a bounded share of so many cores.
+func (e Control) SpaceSteps(cores int) { e.steps.Cores = cores }
+
 // Awaits reports whether the plan for an input of Begin is still wanted. If not, it must not be passed to Finish or FailPlan.
 func (e Control) Awaits(in *plan.Cluster) bool {
 	c := e.clusters[in.ID]

@@ -31,6 +31,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/catalogue"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/pace"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -48,6 +49,7 @@ type Engine struct {
 	outbox
 	*preemption
 	contest  *contest
+	steps    *pace.Schedule
 	outlines catalogue.CommonOutlines
 	plan     Planner
 	clusters map[string]*cluster
@@ -62,14 +64,14 @@ func New(policy scope.Policy, planner Planner, newID func() string) *Engine {
 	clusters := map[string]*cluster{}
 	others := map[string]*foreign{}
 	return &Engine{shared: s, outbox: outbox{s.Touched, clusters}, preemption: &preemption{fleet: s, own: clusters, foreign: others},
-		contest: &contest{fleet: s, own: clusters, foreign: others}, plan: planner, clusters: clusters}
+		contest: &contest{fleet: s, own: clusters, foreign: others}, steps: &pace.Schedule{}, plan: planner, clusters: clusters}
 }
 
 // cluster returns the cluster with this ID, and adds it if it is new.
 func (e *Engine) cluster(id string, now time.Time) *cluster {
 	c := e.clusters[id]
 	if c == nil {
-		c = newCluster(e.shared, e.contest, id, now)
+		c = e.newCluster(id, now)
 		e.clusters[id] = c
 		c.Publish()
 		e.foreignToOwn(c)

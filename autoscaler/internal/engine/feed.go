@@ -36,7 +36,7 @@ const maxFailedShown = 100
 func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 	c := e.clusters[clusterID]
 	if c == nil {
-		c = newCluster(e.shared, e.contest, clusterID, now)
+		c = e.newCluster(clusterID, now)
 	}
 	out := &fleetpb.FeedState{ClusterId: clusterID, Survey: c.demand.Survey, Staying: c.stays.rows(), Closed: c.replacer.closing.ids()}
 	f := feed{c.Scope, out, c.reservations.usable(), c.machines.Backoffs.Closed(now), e.sharesStock(clusterID), map[string][]listedShape{}, c.devices}

@@ -23,8 +23,6 @@ const (
 	restShare     = 0.02
 	fewestNew     = 3
 	longestGrowth = 15 * time.Minute
-	// stepLoads is Review.MaxLoads. A cluster with more loads is searched in steps.
-	stepLoads = 10_000
 )
 
 var consolidation = removalOf(capacity.RemovalConsolidated)
@@ -53,8 +51,8 @@ func (r *reviews) describe(now time.Time, in *plan.Cluster, wait bool) {
 	if moves := r.brakes.budget(now, consolidation); moves != unlimited {
 		in.Consolidate, in.MaxMoves = in.Consolidate && moves > 0, moves
 	}
-	in.Review = &plan.Review{EvictionPrice: r.Policy.EvictionPrice, Step: r.brakes.defaultStep(), MaxLoads: stepLoads}
-	r.pace.Begin(in, IsLarge(in))
+	in.Review = &plan.Review{EvictionPrice: r.Policy.EvictionPrice, Step: r.brakes.defaultStep()}
+	in.Review.MaxLoads = r.pace.Begin(in, IsLarge(in))
 	skip := !in.Consolidate && r.Before(now, r.reviewedAt.Add(r.period()))
 	if skip {
 		r.pace.NotDue()

@@ -29,7 +29,7 @@ type searched struct {
 
 const (
 	searchedServices = 70
-	searchedMachines = 3 * stepLoads / searchedServices * 9 / 10
+	searchedMachines = 3 * pace.FewestLoads / searchedServices * 9 / 10
 )
 
 // newSearched returns the cluster after its first plan. If pinned is set, each machine has a pod that must not move.
@@ -172,16 +172,11 @@ func TestALargeClusterThatIsThirtyPercentEmptyIsConsolidated(t *testing.T) {
 
 func TestThePauseBetweenStepsGrowsWithTheCluster(t *testing.T) {
 	var p pace.Pace
-	pods := map[string]int32{}
-	for i := range 30 {
-		pods[fmt.Sprint(i)] = 1
-	}
 	for _, test := range []struct {
 		settled, saves bool
 		want           time.Duration
-	}{{true, false, 150 * time.Second}, {true, true, 0}, {false, false, 0}} {
-		machines := slices.Repeat([]plan.Machine{{Settled: test.settled, Allotment: plan.Allotment{Pods: pods}}}, 5000)
-		in := &plan.Cluster{Review: &plan.Review{MaxLoads: stepLoads}, Machines: machines}
+	}{{true, false, 225 * time.Second}, {true, true, 0}, {false, false, 0}} {
+		in := loaded(5000, test.settled)
 		p.Begin(in, true)
 		p.Record(epoch, in, &plan.Plan{Reviewed: true, Wasteful: test.saves})
 		if got := p.Pause(); got != test.want {
@@ -259,5 +254,43 @@ func TestAChangedNodePoolEndsARest(t *testing.T) {
 	s.run(5 * time.Minute)
 	if s.clusters["east"].machines.Count(func(m *machine.Machine) bool { return m.Allotment.Leaving }) == 0 {
 		t.Error("no machine leaves")
+	}
+}
+
+// loaded returns the input of a plan with 30 loads on each machine.
+func loaded(machines int, settled bool) *plan.Cluster {
+	pods := map[string]int32{}
+	for i := range 30 {
+		pods[fmt.Sprint(i)] = 1
+	}
+	return &plan.Cluster{Review: &plan.Review{}, Machines: slices.Repeat([]plan.Machine{{Settled: settled, Allotment: plan.Allotment{Pods: pods}}}, machines)}
+}
+
+func TestARoundHasFourStepsUnlessTheyWouldBeVerySmallOrLarge(t *testing.T) {
+	for machines, want := range map[int]int{300: 1, 1000: 3, 2000: 4, 5000: 4, 10_000: 6} {
+		var p pace.Pace
+		size := p.Begin(loaded(machines, true), false)
+		if got := (30*machines + size - 1) / size; got != want {
+			t.Errorf("%d machines take %d steps of %d loads, want %d", machines, got, size, want)
+		}
+	}
+}
+
+func TestTheStepsOfAFleetTakeTurns(t *testing.T) {
+	schedule, in := &pace.Schedule{Cores: 2}, loaded(5000, true)
+	var last pace.Pace
+	var at time.Time
+	for i := range 200 {
+		last = pace.New(schedule)
+		last.Begin(in, true)
+		at = last.WaitsUntil(epoch, &plan.Cluster{Review: in.Review}, nil, false)
+		if want := max(time.Second, time.Duration(i)*1200*time.Millisecond); at.Sub(epoch) != want {
+			t.Fatalf("the step of cluster %d is taken after %s, want %s", i, at.Sub(epoch), want)
+		}
+	}
+	// The wait for other clusters is no reason to let a launch wait.
+	pod := at.Add(-30 * time.Second)
+	if got := last.WaitsUntil(pod, in, nil, true); !got.Equal(at) || !last.MayWait(at.Add(time.Minute)) {
+		t.Errorf("after a new pod the step is taken at %s, want at %s, and it has to yield", got, at)
 	}
 }

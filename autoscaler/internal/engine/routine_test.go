@@ -6,6 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
+	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 )
 
@@ -81,5 +84,90 @@ func TestARoutineChangeDuringAPlanGetsTheNextOne(t *testing.T) {
 	s.run(3 * time.Second)
 	if got := s.last.Verdicts[1]; got.Met != searchedMachines+1 {
 		t.Errorf("the verdict is %v, want one with the new pod", got)
+	}
+}
+
+// launch adds a pending pod, and returns the machine that is requested for it.
+func (s *searched) launch(t *testing.T) *machine.Machine {
+	t.Helper()
+	s.addPod()
+	s.run(10 * time.Second)
+	machines := s.clusters["east"].machines.Sorted()
+	i := slices.IndexFunc(machines, func(m *machine.Machine) bool { return m.State == machine.Requested })
+	if i < 0 {
+		t.Fatal("no machine is requested")
+	}
+	return machines[i]
+}
+
+func TestOnlyTheProgressOfALaunchThatNobodyAwaitsSharesAPlan(t *testing.T) {
+	launched := func(s *searched, m *machine.Machine) {
+		s.Event(s.now, provider.Event{Type: provider.Launched, Ref: m.Ref})
+	}
+	report := func(state string) func(*searched, *machine.Machine) {
+		return func(s *searched, m *machine.Machine) {
+			s.Report(s.now, "east", []message.Observation{{ID: m.ID, State: state}})
+		}
+	}
+	for name, test := range map[string]struct {
+		progress func(*searched, *machine.Machine)
+		waits    bool
+	}{
+		"it is launched":    {launched, true},
+		"its Node exists":   {report(message.ObservedRegistered), true},
+		"its Node is Ready": {report(message.ObservedReady), false},
+		"its launch fails": {func(s *searched, m *machine.Machine) {
+			s.Event(s.now, provider.Event{Type: provider.LaunchFailed, Ref: m.Ref})
+		}, false},
+		"it is the first after a failure in its pool": {func(s *searched, m *machine.Machine) {
+			s.clusters["east"].machines.Backoffs.Fail(s.now.Add(-time.Hour), m, "no stock")
+			launched(s, m)
+		}, false},
+		"other pods are short of nodes": {func(s *searched, m *machine.Machine) {
+			s.addPod()
+			s.rollUp.Needs[len(s.rollUp.Needs)-1].Profile.Resources["cpu"] = 999_000
+			s.run(time.Second)
+			launched(s, m)
+		}, false},
+		"it is the first in a failing zone": {func(s *searched, m *machine.Machine) {
+			s.clusters["east"].machines.Failing.Fail(s.now, m)
+			launched(s, m)
+		}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSearched(true)
+			test.progress(s, s.launch(t))
+			want := s.shared.Policy.PassDebounce
+			if test.waits {
+				want = (searchedMachines + 1) * 5 * time.Millisecond
+			}
+			if got := s.PassDue().Sub(s.now); got != want {
+				t.Errorf("the plan is due after %s, want %s", got, want)
+			}
+			if work, _ := s.Ready(s.now); len(work) != 1 || !work[0].Feed || work[0].Record == nil {
+				t.Errorf("the work is %v, want the record and the feed at once", work)
+			}
+		})
+	}
+}
+
+func TestTheTimerOfANewMachineIsLateOnlyIfNoPodIsPending(t *testing.T) {
+	for _, pending := range []bool{false, true} {
+		s := newSearched(true)
+		s.run(5 * time.Second)
+		m := s.launch(t)
+		s.Report(s.now, "east", []message.Observation{{ID: m.ID, State: message.ObservedReady}})
+		readyAt, need := s.now, len(s.rollUp.Needs)-1
+		s.rollUp.Needs, s.rollUp.Standing = slices.Clone(s.rollUp.Needs), maps.Clone(s.rollUp.Standing)
+		s.rollUp.Standing[m.ID] = nil
+		want := s.clusters["east"].demand.SettleTime(m)
+		if !pending {
+			s.rollUp.Needs[need].Pending, s.rollUp.Standing[m.ID] = 0, map[string]int32{s.rollUp.Needs[need].ID: 1}
+			want = 2*time.Second + (searchedMachines+1)*5*time.Millisecond // the plan is corrected 2 s after the binding
+		}
+		s.run(time.Second)
+		if got := s.PassDue().Sub(readyAt); got != want {
+			t.Errorf("a pod is pending: %t; the next plan is due %s after the Node became Ready, want %s", pending, got, want)
+		}
 	}
 }

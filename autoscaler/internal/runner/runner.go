@@ -7,6 +7,7 @@ package runner
 import (
 	"context"
 	"errors"
+	"runtime"
 	"sync"
 	"time"
 
@@ -116,6 +117,7 @@ func New(e *engine.Engine, s store.Store, p provider.Interface, replicas replica
 
 // Run works until ctx ends.
 func (r *Runner) Run(ctx context.Context) error {
+	r.Read(func(_ time.Time, e engine.Control) { e.SpaceSteps(runtime.GOMAXPROCS(0)) })
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return r.provider.Run(ctx, r.Event) })
 	group.Go(func() error { return r.turns(ctx) })

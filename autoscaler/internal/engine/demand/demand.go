@@ -259,7 +259,7 @@ func (d *Demand) SetSurvey(now time.Time, survey bool) {
 		d.Publish()
 	}
 	if survey {
-		d.Before(now, d.nextCorrection())
+		d.BeforeRoutine(now, d.nextCorrection())
 	}
 }
 

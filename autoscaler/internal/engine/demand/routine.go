@@ -82,10 +82,19 @@ func (d *Demand) Unlocated(id string) int32 {
 
 // routineDelay returns how long the plan for the changes of the needs and the survey may wait.
 func (d *Demand) routineDelay(r message.Detailed, c surveyChange) time.Duration {
-	if len(r.Standing) < fewestDelayed || !c.sameNodes || !d.onlyRunningPodsChange(r, c) {
+	delay := RoutineDelay(len(r.Standing))
+	if delay == 0 || !c.sameNodes || !d.onlyRunningPodsChange(r, c) {
 		return 0
 	}
-	return min(time.Duration(len(r.Standing))*delayPerNode, longestDelay)
+	return delay
+}
+
+// RoutineDelay returns how long a plan that nobody waits for may be delayed in a cluster with so many nodes.
+func RoutineDelay(nodes int) time.Duration {
+	if nodes < fewestDelayed {
+		return 0
+	}
+	return min(time.Duration(nodes)*delayPerNode, longestDelay)
 }
 
 // onlyRunningPodsChange reports whether the survey has all pods of each need, except those of unchanged needs that it has lacked before.

@@ -38,7 +38,7 @@ func (d *Demand) Settling(now time.Time, m *machine.Machine, untried bool) (sett
 	if reused = since.After(m.ReadyAt.Add(wait)); !reused && d.awaits(m) {
 		wait = d.SettleTime(m)
 	}
-	if d.Before(now, since.Add(wait)) {
+	if d.BeforeRoutine(now, since.Add(wait)) {
 		return false, reused
 	}
 	if untried && d.awaits(m) && (d.Last.UntriedUsable() > 0 || d.Before(now, m.ReadyAt.Add(maxStall))) {
@@ -52,7 +52,7 @@ func (d *Demand) Settling(now time.Time, m *machine.Machine, untried bool) (sett
 	if d.awaits(m) {
 		quietAt = times.Latest(quietAt, d.caughtUpAt(since))
 	}
-	return !d.Before(now, quietAt), reused
+	return !d.BeforeRoutine(now, quietAt), reused
 }
 
 // awaits reports whether the machine is a trial, or has had places for pods that are pending.

@@ -7,6 +7,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/failures"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
@@ -72,6 +74,7 @@ func (s *Machines) Registered(now time.Time, m *machine.Machine) {
 
 // advance moves a machine on its way to a state in which it exists.
 func (s *Machines) advance(now time.Time, m *machine.Machine, to machine.State, why string) {
+	delay := s.progressDelay(m, to)
 	if m.LaunchedAt.IsZero() {
 		m.LaunchedAt = now
 		s.Backoffs.Launched(m)
@@ -82,7 +85,18 @@ func (s *Machines) advance(now time.Time, m *machine.Machine, to machine.State, 
 		!slices.ContainsFunc(s.In(m.Pool()), func(other *machine.Machine) bool { return other != m && other.State == machine.Requested })) {
 		s.Backoffs.End(m.Pool())
 	}
-	s.Enter(now, m, to, why)
+	s.enterWithin(now, m, to, why, delay)
+}
+
+// progressDelay returns how long the plan may wait after a machine has advanced. Until its Node is Ready, the plan would be the same,
+// unless other launches wait for the result of this one.
+func (s *Machines) progressDelay(m *machine.Machine, to machine.State) time.Duration {
+	tried := len(s.Backoffs.Covering(m.Pool())) > 0 || len(s.Failing.Among(failures.AreasOfMachine(m))) > 0
+	short := s.Agenda.Short[s.ID] != nil // a limit no longer counts the machine's alternatives
+	if to == machine.Active || tried || short || m.BeingAdopted() {
+		return 0
+	}
+	return demand.RoutineDelay(len(s.ByID))
 }
 
 // FailedPrefix is the prefix of the message of a failed launch.

@@ -75,12 +75,18 @@ func (s *Machines) Updated(now time.Time) {
 
 // Enter changes the state of a machine, and notes why.
 func (s *Machines) Enter(now time.Time, m *machine.Machine, to machine.State, why string) {
+	s.enterWithin(now, m, to, why, 0)
+}
+
+// enterWithin is Enter with a plan that may wait for the delay.
+func (s *Machines) enterWithin(now time.Time, m *machine.Machine, to machine.State, why string, delay time.Duration) {
 	s.NoteState(m, m.State, to, why)
 	if note := &s.Notes[len(s.Notes)-1]; m.InFlight() && !m.Unplanned && (to == machine.Active || to == machine.Failed) {
 		note.Took, note.Trace = now.Sub(m.RequestedAt), m.Trace
 	}
 	m.State, m.Since = to, now
-	s.Updated(now)
+	s.Changed()
+	s.WakeWithin(now, delay)
 }
 
 // Call schedules the provider call that the machine's state requires, after the state is stored.

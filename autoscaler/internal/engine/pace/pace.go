@@ -7,6 +7,7 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/base/times"
 )
 
 const (
@@ -17,20 +18,26 @@ const (
 	longestDelay = 2 * time.Minute
 	// pausePerLoad is the pause after a step that has found no saving. Each step includes a complete plan, so this bounds the share of a core that
 	// the search takes, whatever the size of the cluster.
-	pausePerLoad = time.Millisecond
+	pausePerLoad = 1500 * time.Microsecond
+	// A step has from FewestLoads to mostLoads, and a round has stepsPerRound if that allows it. With more steps, most of the time would go into
+	// their complete plans.
+	FewestLoads   = 10_000
+	mostLoads     = 50_000
+	stepsPerRound = 4
 	// restDivisor divides the time for which savings are expected to last, to give the length of a rest. Evictions begin to pay only as that time grows.
 	restDivisor = 4
 )
 
 // Pace follows the plans of one cluster. Call Begin for each plan, and Record for each that is carried out.
 type Pace struct {
+	schedule *Schedule
 	// large: the search takes several steps, or a plan takes long even without it.
 	large bool
-	// settledLoads are the loads of the machines that a step could examine.
-	settledLoads int
+	// loads are those of all machines, and settledLoads those of the machines that a step could examine.
+	loads, settledLoads int
 	// pause is the least time after the last step.
 	pause time.Duration
-	// dueSince is since when a step is due, and stepAt when it is taken if no input comes first. Both are zero if none is due.
+	// dueSince is the time that the schedule has given the next step, and stepAt when it is taken if no input comes first. Both are zero if none is due.
 	dueSince, stepAt time.Time
 	// digest is that of the cluster when a step was last due.
 	digest     uint64
@@ -46,18 +53,21 @@ type round struct {
 	savingLasts time.Duration
 }
 
-// Begin takes the input of a plan. A cluster with more loads than a step is large in any case.
-func (p *Pace) Begin(in *plan.Cluster, large bool) {
-	loads := 0
-	p.settledLoads = 0
+// New returns the pace of a cluster that shares a schedule with others.
+func New(schedule *Schedule) Pace { return Pace{schedule: schedule} }
+
+// Begin takes the input of a plan, and returns its Review.MaxLoads. A cluster that takes several steps is large in any case.
+func (p *Pace) Begin(in *plan.Cluster, large bool) (maxLoads int) {
+	p.loads, p.settledLoads = 0, 0
 	for i := range in.Machines {
 		m := &in.Machines[i]
-		loads += len(m.Allotment.Pods)
+		p.loads += len(m.Allotment.Pods)
 		if m.Settled {
 			p.settledLoads += len(m.Allotment.Pods)
 		}
 	}
-	p.large = large || loads > in.Review.MaxLoads
+	p.large = large || p.loads > FewestLoads
+	return min(max(p.loads/stepsPerRound+1, FewestLoads), mostLoads)
 }
 
 // Pause returns the least time between two steps that the size of the cluster calls for.
@@ -77,11 +87,12 @@ func (p *Pace) WaitsUntil(now time.Time, in *plan.Cluster, offerings []capacity.
 		if now.Before(p.restsUntil) {
 			return p.restsUntil
 		}
-		p.dueSince, p.stepAt = now, now.Add(quiet)
+		p.dueSince = p.schedule.book(now, p.loads)
+		p.stepAt = times.Latest(p.dueSince, now.Add(quiet))
 	case !p.MayWait(now):
 		p.stepAt = now
 	case woken:
-		p.stepAt = now.Add(quiet)
+		p.stepAt = times.Latest(p.dueSince, now.Add(quiet))
 	}
 	return p.stepAt
 }

@@ -47,6 +47,8 @@ type Turn struct {
 	// Woken: there was an input since the last plan began.
 	Woken           bool
 	MachinesAtBegin int
+	// Slack is how long after its time the plan for BeforeRoutine may be made.
+	Slack time.Duration
 	// Deadline is the earliest time that a rule has waited for since Begin, and Timer the time for which it is in Agenda.Timers.
 	Deadline, Timer time.Time
 }

@@ -104,6 +104,11 @@ func (s *Scope) Before(now, t time.Time) bool {
 	return true
 }
 
+// BeforeRoutine is Before for something that nobody waits for. Its plan may be later by Turn.Slack, so that it is shared with other causes.
+func (s *Scope) BeforeRoutine(now, t time.Time) bool {
+	return now.Before(t) && s.Before(now, t.Add(s.Turn.Slack))
+}
+
 // After starts a pause during a pass, and returns its end. The cluster is planned again then.
 func (s *Scope) After(now time.Time, pause time.Duration) time.Time {
 	s.Before(now, now.Add(pause))
