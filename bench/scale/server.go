@@ -20,11 +20,12 @@ import (
 	"github.com/drover-sh/drover/bench/scale/internal/load"
 	"github.com/drover-sh/drover/bench/scale/internal/subject/files"
 	"github.com/drover-sh/drover/controllers/rollup"
+	"github.com/drover-sh/drover/internal/base/memory"
 	"github.com/drover-sh/drover/internal/harness/process"
 )
 
 const (
-	// containerMemory is the resident memory at which an autoscaler is killed. Go's limit is 85% of it, as in a pod.
+	// containerMemory is the resident memory at which an autoscaler is killed. Go's limit follows from it, as in a pod.
 	containerMemory = 12 << 30
 	// reservedMemory is the least that has to stay available on the machine.
 	reservedMemory = 2 << 30
@@ -120,7 +121,7 @@ func (s *server) restart() error {
 		}
 	}
 	started, err := s.group.Start(process.Spec{Name: serverName, Path: s.side.program, Args: []string{"serve", s.settingsFile()},
-		Env: []string{"GOMAXPROCS=2", "GOGC=100", fmt.Sprint("GOMEMLIMIT=", containerMemory/100*85)}})
+		Env: []string{"GOMAXPROCS=2", "GOGC=100", fmt.Sprint("GOMEMLIMIT=", memory.Soft(containerMemory))}})
 	if err != nil {
 		return err
 	}

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/drover-sh/drover/capacity/plan/internal/arith"
 	"github.com/drover-sh/drover/capacity/plan/internal/model"
@@ -21,8 +20,6 @@ type dealer struct {
 	byHost   *model.Skew
 	cells    []*cell
 	byName   map[string]*cell
-	// byClass caches the result of cell, as hundreds of pools have few classes.
-	byClass map[*model.Class]*cell
 	// thrifty: new nodes are launched in the cheapest cells, even if these are further domains.
 	thrifty bool
 	// promises is how many more pods may be promised to new nodes.
@@ -55,8 +52,7 @@ func (c *cell) hasNext() bool {
 
 // newDealer returns a dealer for the hosts within w for which use returns true.
 func newDealer(p *placer, d *model.Demand, w model.Where, use func(*model.Host) bool) *dealer {
-	k := &dealer{placer: p, demand: d, within: w, byDomain: p.NewSkews(d), byName: map[string]*cell{}, byClass: map[*model.Class]*cell{},
-		promises: math.MaxInt32}
+	k := &dealer{placer: p, demand: d, within: w, byDomain: p.NewSkews(d), byName: map[string]*cell{}, promises: math.MaxInt32}
 	if d.HostSpread != nil {
 		k.byDomain, k.byHost = k.byDomain[:len(d.Spreads)], k.byDomain[len(d.Spreads)]
 	}
@@ -69,23 +65,20 @@ func newDealer(p *placer, d *model.Demand, w model.Where, use func(*model.Host) 
 }
 
 func (k *dealer) cell(sh *model.Shape) *cell {
-	if c := k.byClass[sh.Class]; c != nil {
+	name := make([]byte, 0, 64) // most cells exist, and this allocates nothing for them
+	for _, s := range k.byDomain {
+		name = append(append(name, sh.Labels[s.Key]...), 0)
+	}
+	if c := k.byName[string(name)]; c != nil {
 		return c
 	}
-	values := make([]string, len(k.byDomain))
+	c := &cell{Where: k.within, values: make([]string, len(k.byDomain))}
 	for i, s := range k.byDomain {
-		values[i] = sh.Labels[s.Key]
+		c.values[i] = sh.Labels[s.Key]
+		c.Where = c.With(s.Key, c.values[i])
 	}
-	name := strings.Join(values, "\x00")
-	if k.byName[name] == nil {
-		c := &cell{Where: k.within, values: values}
-		for i, s := range k.byDomain {
-			c.Where = c.With(s.Key, values[i])
-		}
-		k.byName[name], k.cells = c, append(k.cells, c)
-	}
-	k.byClass[sh.Class] = k.byName[name]
-	return k.byName[name]
+	k.byName[string(name)], k.cells = c, append(k.cells, c)
+	return c
 }
 
 // offerPools lets the dealer promise pods to new nodes. The scheduler counts only domains with a node. But a constraint is there to

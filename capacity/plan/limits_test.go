@@ -80,5 +80,5 @@ func TestRepackingLeavesEffortForLaterSteps(t *testing.T) {
 }
 
 func plannerFor(offerings []capacity.Offering, c *Cluster) *planner {
-	return newPlanner(prepare(offerings, c, c.Needs))
+	return newPlanner(prepare(offerings, c, c.translate(c.Machines), c.Needs))
 }

@@ -31,7 +31,8 @@ func (c *Cluster) usableMemory() *rest.Memory {
 	return c.Memory.last
 }
 
-func (c *Cluster) restInput() rest.Input {
+// restInput takes the result of translate for the cluster's machines.
+func (c *Cluster) restInput(translated []model.Machine) rest.Input {
 	in := rest.Input{Needs: c.Needs, Daemons: c.Daemons}
 	if !c.remembers() {
 		return in
@@ -39,10 +40,9 @@ func (c *Cluster) restInput() rest.Input {
 	in.Machines = make([]rest.Machine, len(c.Machines))
 	for i := range c.Machines {
 		m := &c.Machines[i]
-		running, surveyed := c.Standing[m.ID]
 		in.Machines[i] = rest.Machine{ID: m.ID, Stays: m.State == MachineActive && !m.Allotment.Leaving,
 			At: model.PoolName{OfferingName: m.Offering, Domain: m.Domain}, Labels: m.Labels, Allocatable: m.Allocatable, Taints: m.Taints,
-			Planned: m.Allotment.Pods, Running: running, Surveyed: surveyed}
+			Planned: m.Allotment.Pods, Running: translated[i].Running, Surveyed: translated[i].Surveyed}
 		in.Named = append(in.Named, m.Allotment.Full...)
 	}
 	for i := range c.Replaced {

@@ -271,7 +271,7 @@ func TestAPlanWithMemoryEqualsACompleteOne(t *testing.T) {
 			c.Review = &Review{Skip: step%20 != 19}
 			in := c.input()
 			got := Make(c.offerings, in)
-			if last := in.usableMemory(); last != nil && len(last.Select(in.restInput()).Planned()) < len(in.Needs)/2 {
+			if last := in.usableMemory(); last != nil && len(last.Select(in.restInput(in.translate(in.Machines))).Planned()) < len(in.Needs)/2 {
 				partial++
 			}
 			plans++
@@ -294,7 +294,7 @@ func TestOnlyChangedAndRelatedNeedsArePlanned(t *testing.T) {
 	c.Review = &Review{Skip: true}
 	planned := func() (ids []string) {
 		in := c.input()
-		for _, n := range in.usableMemory().Select(in.restInput()).Planned() {
+		for _, n := range in.usableMemory().Select(in.restInput(in.translate(in.Machines))).Planned() {
 			ids = append(ids, n.ID)
 		}
 		return ids

@@ -60,9 +60,10 @@ func Make(offerings []capacity.Offering, cluster *Cluster) Plan {
 
 // makeFor plans the needs that do not rest since the last plan. It returns false if the others have to be planned, too.
 func makeFor(offerings []capacity.Offering, cluster *Cluster, last *rest.Memory) (plan Plan, valid bool) {
-	selection := last.Select(cluster.restInput())
 	offerings, labelled := withNodeLabels(offerings, cluster)
-	problem := prepare(offerings, labelled, selection.Planned())
+	machines := labelled.translate(labelled.Machines)
+	selection := last.Select(cluster.restInput(machines))
+	problem := prepare(offerings, labelled, machines, selection.Planned())
 	if !selection.Apply(problem.Problem) {
 		return Plan{}, false
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan/internal/arith"
 	"github.com/drover-sh/drover/capacity/plan/internal/model"
+	"github.com/drover-sh/drover/internal/model/sharedmap"
 )
 
 // preparation translates the input of Make to the problem of the model.
@@ -19,8 +20,8 @@ type preparation struct {
 	core float64
 }
 
-// prepare returns the problem with some of the cluster's needs as its demands.
-func prepare(offerings []capacity.Offering, in *Cluster, needs []capacity.Need) preparation {
+// prepare returns the problem with some of the cluster's needs as its demands. machines is the result of translate.
+func prepare(offerings []capacity.Offering, in *Cluster, machines []model.Machine, needs []capacity.Need) preparation {
 	p := preparation{Problem: model.NewProblem(newResourceSpace(offerings, in), limitsOf(in)), in: in, core: corePrice(offerings)}
 	p.NodePrice = nodePrice(p.core, in)
 	p.IgnoresPlans = in.IgnoresPlans
@@ -28,7 +29,7 @@ func prepare(offerings []capacity.Offering, in *Cluster, needs []capacity.Need) 
 	largest := p.addPools(offerings)
 	p.AddDemands(needs, largest, in.hasTried)
 	shapes := p.ListPools(in.Daemons, len(offerings), p.capacityOf)
-	p.addMachines(shapes)
+	p.addMachines(machines, shapes)
 	p.Finish(shapes)
 	return p
 }
@@ -81,8 +82,7 @@ func (c *Cluster) countDrained(machines []model.Machine) (drained int) {
 	return drained
 }
 
-func (p preparation) addMachines(shapes *model.Shapes) {
-	machines := p.in.translate(p.in.Machines)
+func (p preparation) addMachines(machines []model.Machine, shapes *model.Shapes) {
 	p.Replaced = p.in.translate(p.in.Replaced)
 	p.Drained = p.in.countDrained(machines)
 	p.Machines = make([]model.Node, len(machines))
@@ -164,6 +164,9 @@ func newResourceSpace(offerings []capacity.Offering, in *Cluster) *model.Resourc
 		}
 	}
 	for i := range in.Machines {
+		if i > 0 && sharedmap.Same(in.Machines[i].Allocatable, in.Machines[i-1].Allocatable) {
+			continue
+		}
 		for name := range in.Machines[i].Allocatable {
 			exists[name] = true
 		}

@@ -67,15 +67,29 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 			out.Reclaims = append(out.Reclaims, row)
 		}
 	}
-	for _, r := range c.retiring.all {
-		if r.Untainted {
-			continue
+	out.Retiring, out.Verdicts = retiringRows(c.retiring.all), verdictRows(c.verdicts.all)
+	return out
+}
+
+// retiringRows and verdictRows allocate the rows together, as there may be thousands.
+func retiringRows(all []plan.Retiring) (out []*fleetpb.RetiringMachine) {
+	rows := make([]fleetpb.RetiringMachine, len(all))
+	for i, r := range all {
+		if !r.Untainted {
+			rows[i] = fleetpb.RetiringMachine{Id: r.Machine, SavingPerHour: r.Saving, EvictionPrice: r.Price}
+			out = append(out, &rows[i])
 		}
-		out.Retiring = append(out.Retiring, &fleetpb.RetiringMachine{Id: r.Machine, SavingPerHour: r.Saving, EvictionPrice: r.Price})
 	}
-	for _, v := range c.verdicts.all {
-		out.Verdicts = append(out.Verdicts, &fleetpb.Verdict{NeedId: v.NeedID, State: string(v.State), Met: v.Met,
-			InFlight: v.InFlight, Short: v.Short, Reason: v.Reason, NearestOffering: v.Nearest})
+	return out
+}
+
+func verdictRows(all []plan.Verdict) (out []*fleetpb.Verdict) {
+	rows := make([]fleetpb.Verdict, len(all))
+	out = slices.Grow(out, len(all))
+	for i, v := range all {
+		rows[i] = fleetpb.Verdict{NeedId: v.NeedID, State: string(v.State), Met: v.Met, InFlight: v.InFlight, Short: v.Short, Reason: v.Reason,
+			NearestOffering: v.Nearest}
+		out = append(out, &rows[i])
 	}
 	return out
 }

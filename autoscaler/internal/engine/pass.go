@@ -72,6 +72,7 @@ const (
 // Begin returns clusters to plan now, and whether there are more. The engine may get other inputs while the plans are made.
 // Pass the plans to Finish.
 func (e *Engine) Begin(now time.Time) (b Batch, more bool) {
+	e.steps.PassBegins(now, e.PassDue())
 	maps.DeleteFunc(e.shared.Tombstones, func(_ string, at time.Time) bool { return now.Sub(at) >= tombstoneLife })
 	if at := e.shared.Stock.PublishAt; !at.IsZero() && !now.Before(at) {
 		e.publishStock(now)

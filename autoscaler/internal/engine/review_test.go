@@ -294,3 +294,18 @@ func TestTheStepsOfAFleetTakeTurns(t *testing.T) {
 		t.Errorf("after a new pod the step is taken at %s, want at %s, and it has to yield", got, at)
 	}
 }
+
+func TestAStepGivesWayToAnOverloadForAQuarterOfAnHour(t *testing.T) {
+	for late, want := range map[time.Duration]time.Duration{100 * time.Millisecond: time.Second, time.Second: 15 * time.Minute} {
+		schedule, in := &pace.Schedule{Cores: 2}, loaded(400, true)
+		p, now := pace.New(schedule), epoch
+		p.Begin(in, true)
+		for at := p.WaitsUntil(now, in, nil, false); at.After(now); at = p.WaitsUntil(now, in, nil, false) {
+			now = at
+			schedule.PassBegins(now, now.Add(-late))
+		}
+		if got := now.Sub(epoch); got < want || got > want+10*time.Second {
+			t.Errorf("each pass is late by %s: the step is taken after %s, want %s", late, got, want)
+		}
+	}
+}

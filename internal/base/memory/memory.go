@@ -15,13 +15,18 @@ import (
 const (
 	// envContainerLimit has the memory limit of the container in bytes. It counts where the cgroup shows none.
 	envContainerLimit = "CONTAINER_MEMORY_LIMIT"
-	// share is Go's part of the container's limit. The rest is for the program's code.
-	share = 0.85
 	// refreshPeriod is how often the limit is read again, as a pod can be resized while it runs.
 	refreshPeriod = time.Minute
 )
 
-// Limit sets Go's soft limit to 85% of the container's limit, and follows changes until ctx ends. It does nothing if GOMEMLIMIT is set.
+// Soft returns Go's soft limit in a container. The rest is for the program's code, and for what Go takes beyond the limit: 1 GiB, but from 5% to 15%
+// of the container's limit. Near its limit the garbage collector runs far more often, so a large container must not leave more unused.
+func Soft(container uint64) uint64 {
+	percent := container / 100
+	return container - min(max(1<<30, 5*percent), 15*percent)
+}
+
+// Limit sets Go's soft limit for the container's limit, and follows changes until ctx ends. It does nothing if GOMEMLIMIT is set.
 // It is no error if the process has no cgroup, or no limit.
 func Limit(ctx context.Context) error { return limit(ctx, memlimit.FromCgroup, refreshPeriod) }
 
@@ -33,8 +38,11 @@ func limit(ctx context.Context, cgroup memlimit.Provider, period time.Duration) 
 	if err != nil {
 		return err
 	}
-	_, err = memlimit.Set(memlimit.WithRatio(share), memlimit.WithProvider(memlimit.ApplyFallback(cgroup, fallback)),
-		memlimit.WithRefreshInterval(ctx, period))
+	soft := func() (uint64, error) {
+		container, err := memlimit.ApplyFallback(cgroup, fallback)()
+		return Soft(container), err
+	}
+	_, err = memlimit.Set(memlimit.WithRatio(1), memlimit.WithProvider(soft), memlimit.WithRefreshInterval(ctx, period))
 	if err != nil {
 		return fmt.Errorf("limiting memory: %w", err)
 	}

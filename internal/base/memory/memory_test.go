@@ -34,6 +34,8 @@ func TestGoStaysBelowTheMemoryLimitOfTheContainer(t *testing.T) {
 		wantErr        string
 	}{
 		{name: "a cgroup with a limit", cgroup: memlimit.Limit(gigabyte), want: 850_000_000},
+		{name: "a large container", cgroup: memlimit.Limit(12 << 30), want: 11 << 30},
+		{name: "a very large one", cgroup: memlimit.Limit(100 * gigabyte), want: 95 * gigabyte},
 		{name: "GOMEMLIMIT wins", cgroup: memlimit.Limit(gigabyte), container: "1000000000", own: "2GiB", want: unchanged},
 		{name: "a cgroup without a limit", cgroup: failing(memlimit.ErrNoLimit), want: unchanged},
 		{name: "no cgroup", cgroup: failing(memlimit.ErrNoCgroup), want: unchanged},

@@ -14,20 +14,20 @@ func (s *Machines) Compare(now, started time.Time, instances []provider.Instance
 		s.repeatRefusedLaunches()
 	}
 	s.Handover.Listed(now, started, s.Scope)
-	listed := make(map[string]bool, len(instances))
-	for _, instance := range instances {
-		listed[instance.ID] = true
-		m, unrecorded := s.ByID[instance.ID], machine.Machine{Request: instance.Request, ProviderID: instance.ProviderID, NodeName: instance.NodeName}
+	listed := make(map[*machine.Machine]bool, len(instances))
+	for i := range instances {
+		instance := &instances[i]
+		m := s.ByID[instance.ID]
 		switch {
 		case m == nil && !s.Tombstones[instance.ID].IsZero():
 			// It was terminated. Either the list is old, or the machine exists again.
-			m = new(unrecorded)
+			m = unrecorded(instance)
 			m.NodeGone = true
 			s.Add(m)
 			s.Terminate(now, m, "it was terminated before and is listed again")
 		case m == nil && started.Before(s.Handover.releasedAt): // it may be released since, and another list follows
 		case m == nil && s.Owner[instance.ID] == "":
-			m = new(unrecorded)
+			m = unrecorded(instance)
 			s.adopt(now, m, instance.Launched)
 			s.follow(now, started, m, instance)
 			found++
@@ -43,20 +43,25 @@ func (s *Machines) Compare(now, started time.Time, instances []provider.Instance
 		default:
 			s.follow(now, started, m, instance)
 		}
+		listed[m] = true
 	}
 	// If most machines are missing, the provider may have lost its state temporarily. Replacing all machines would launch them twice.
 	expected := func(m *machine.Machine) bool { return m.Up() && m.Since.Before(started) }
-	lost := s.Count(func(m *machine.Machine) bool { return expected(m) && !listed[m.ID] })
+	lost := s.Count(func(m *machine.Machine) bool { return expected(m) && !listed[m] })
 	if s.listIncomplete = !s.listIncomplete && lost > 1 && 2*lost > s.Count(expected); s.listIncomplete {
 		s.Note("", "most machines are missing in the provider's list: they count as lost if they are missing in the next one too")
 		return found
 	}
 	for _, m := range s.Sorted() {
-		if !listed[m.ID] {
+		if !listed[m] {
 			s.missing(now, started, m)
 		}
 	}
 	return found
+}
+
+func unrecorded(instance *provider.Instance) *machine.Machine {
+	return &machine.Machine{Request: instance.Request, ProviderID: instance.ProviderID, NodeName: instance.NodeName}
 }
 
 // repeatRefusedLaunches repeats the launch calls that the provider has refused an earlier process. That one's queue may be lost.
@@ -69,7 +74,7 @@ func (s *Machines) repeatRefusedLaunches() {
 }
 
 // follow takes what the list says about a machine.
-func (s *Machines) follow(now, started time.Time, m *machine.Machine, instance provider.Instance) {
+func (s *Machines) follow(now, started time.Time, m *machine.Machine, instance *provider.Instance) {
 	if !instance.Launched {
 		return
 	}

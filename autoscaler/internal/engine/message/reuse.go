@@ -27,15 +27,19 @@ func reuse(last *RollUp, in *fleetpb.ClusterCapacityNeeds) (r *RollUp, ok bool) 
 	if !reusable(last, in) {
 		return nil, false
 	}
-	known := make(map[*fleetpb.CapacityNeed]*capacity.Need, len(last.Needs))
+	positions := make(map[*fleetpb.CapacityNeed]int, len(last.Needs))
 	for i, row := range last.Message.GetNeeds() {
-		known[row] = &last.Needs[i]
+		positions[row] = i
 	}
-	news := change.Rest(in)
-	for _, row := range in.GetNeeds() {
-		if known[row] == nil {
-			news.Needs = append(news.Needs, row)
+	// from has the index of each row in last; -1 if it is new.
+	news, from := change.Rest(in), make([]int, len(in.GetNeeds()))
+	for i, row := range in.GetNeeds() {
+		at, known := positions[row]
+		delete(positions, row)
+		if !known {
+			at, news.Needs = -1, append(news.Needs, row)
 		}
+		from[i] = at
 	}
 	var outdated []string
 	for before, after := range change.Pairs(last.Message.GetStanding(), in.GetStanding()) {
@@ -53,17 +57,36 @@ func reuse(last *RollUp, in *fleetpb.ClusterCapacityNeeds) (r *RollUp, ok bool) 
 	r.Message = in
 	r.addSurvey(last, outdated)
 	if slices.Equal(in.GetNeeds(), last.Message.GetNeeds()) {
-		r.Needs = last.Needs
+		r.Needs, r.size = last.Needs, last.size
 		return r, true
 	}
-	for i, row := range news.Needs {
-		known[row] = &r.Needs[i]
+	added, dropped := r.Needs, sets.New[string]()
+	r.Needs = joined(last.Needs, added, from)
+	r.size += last.size
+	for _, at := range positions {
+		r.size -= last.Needs[at].Profile.Size()
+		dropped.Insert(last.Needs[at].ID)
 	}
-	r.Needs = slices.Grow([]capacity.Need(nil), len(in.GetNeeds()))
-	for _, row := range in.GetNeeds() {
-		r.Needs = append(r.Needs, *known[row])
+	newID := slices.ContainsFunc(added, func(n capacity.Need) bool { return !dropped.Has(n.ID) })
+	return r, r.size <= capacity.MaxNeedsSize && Detailed{r}.Pods() <= maxPods && (!newID || distinct(r.Needs))
+}
+
+// joined returns the needs of last with the indexes in from, and the next of added for each -1.
+func joined(last, added []capacity.Need, from []int) []capacity.Need {
+	out := slices.Grow([]capacity.Need(nil), len(from))
+	for len(from) > 0 {
+		run := 1
+		if from[0] < 0 {
+			out, added = append(out, added[0]), added[1:]
+		} else {
+			for run < len(from) && from[run] == from[0]+run {
+				run++
+			}
+			out = append(out, last[from[0]:from[0]+run]...)
+		}
+		from = from[run:]
 	}
-	return r, validTogether(r)
+	return out
 }
 
 func reusable(last *RollUp, in *fleetpb.ClusterCapacityNeeds) bool {
@@ -75,14 +98,13 @@ func reusable(last *RollUp, in *fleetpb.ClusterCapacityNeeds) bool {
 	return sameVersion && change.Sorted(last.Message.GetStanding()) && change.Sorted(in.GetStanding())
 }
 
-// validTogether reports whether rows that are each valid have different IDs, and are within the limits of a cluster.
-func validTogether(r *RollUp) bool {
-	ids, size := make(sets.Set[string], len(r.Needs)), 0
-	for i := range r.Needs {
-		ids.Insert(r.Needs[i].ID)
-		size += r.Needs[i].Profile.Size()
+// distinct reports whether the needs have different IDs.
+func distinct(needs []capacity.Need) bool {
+	ids := make(sets.Set[string], len(needs))
+	for i := range needs {
+		ids.Insert(needs[i].ID)
 	}
-	return len(ids) == len(r.Needs) && size <= capacity.MaxNeedsSize && Detailed{r}.Pods() <= maxPods
+	return len(ids) == len(needs)
 }
 
 // addSurvey adds the machines of last to the survey, except the outdated ones.

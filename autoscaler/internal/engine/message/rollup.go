@@ -42,6 +42,8 @@ type RollUp struct {
 	nodes                  *NodeStates
 	devices                *Devices
 	surveyOmitted          bool
+	// size is the sum of Profile.Size of the needs.
+	size int
 }
 
 // Detailed is a RollUp with the methods that only the engine needs. The names of RollUp itself are public, through an alias.
@@ -157,6 +159,9 @@ func RollUpFromProto(in *fleetpb.ClusterCapacityNeeds) (*RollUp, error) {
 		jobs: survey.Jobs, transient: survey.Transient, local: survey.Local, nodes: nodes, devices: devices}
 	if pods := (Detailed{r}).Pods(); pods > maxPods {
 		return nil, fmt.Errorf("needs: %d pods in total: must be at most %d", pods, maxPods)
+	}
+	for i := range r.Needs {
+		r.size += r.Needs[i].Profile.Size()
 	}
 	return r, nil
 }

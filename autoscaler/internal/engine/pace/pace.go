@@ -16,6 +16,8 @@ const (
 	// quiet is for how long a cluster has to have no input before a step. A step waits for that for at most longestDelay.
 	quiet        = time.Second
 	longestDelay = 2 * time.Minute
+	// longestOverload is for how long a step gives way to the plans of other clusters.
+	longestOverload = 15 * time.Minute
 	// pausePerLoad is the pause after a step that has found no saving. Each step includes a complete plan, so this bounds the share of a core that
 	// the search takes, whatever the size of the cluster.
 	pausePerLoad = 1500 * time.Microsecond
@@ -39,6 +41,8 @@ type Pace struct {
 	pause time.Duration
 	// dueSince is the time that the schedule has given the next step, and stepAt when it is taken if no input comes first. Both are zero if none is due.
 	dueSince, stepAt time.Time
+	// bookedAt is when the step first got a time.
+	bookedAt time.Time
 	// digest is that of the cluster when a step was last due.
 	digest     uint64
 	round      round
@@ -74,7 +78,7 @@ func (p *Pace) Begin(in *plan.Cluster, large bool) (maxLoads int) {
 func (p *Pace) Pause() time.Duration { return p.pause }
 
 // NotDue records that no step is due.
-func (p *Pace) NotDue() { p.dueSince, p.stepAt = time.Time{}, time.Time{} }
+func (p *Pace) NotDue() { p.bookedAt, p.dueSince, p.stepAt = time.Time{}, time.Time{}, time.Time{} }
 
 // WaitsUntil returns the time before which a step that is due should not be taken. It is not after now if the plan should take it. That is
 // never the first plan after the step became due, as its cause may be a launch. woken: there was an input since the last plan.
@@ -82,12 +86,13 @@ func (p *Pace) WaitsUntil(now time.Time, in *plan.Cluster, offerings []capacity.
 	switch {
 	case !p.large:
 		p.NotDue()
-	case p.dueSince.IsZero():
+	case p.dueSince.IsZero(), p.schedule.cancels(now, p.dueSince) && now.Sub(p.bookedAt) < longestOverload:
 		p.followChanges(in, offerings)
 		if now.Before(p.restsUntil) {
+			p.NotDue()
 			return p.restsUntil
 		}
-		p.dueSince = p.schedule.book(now, p.loads)
+		p.bookedAt, p.dueSince = times.Earliest(p.bookedAt, now), p.schedule.book(now, p.loads)
 		p.stepAt = times.Latest(p.dueSince, now.Add(quiet))
 	case !p.MayWait(now):
 		p.stepAt = now

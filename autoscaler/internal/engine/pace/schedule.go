@@ -6,8 +6,13 @@ import (
 	"github.com/drover-sh/drover/internal/base/times"
 )
 
-// timePerLoad is about five times the CPU time of a step, for each load of its cluster.
-const timePerLoad = 16 * time.Microsecond
+const (
+	// timePerLoad is about five times the CPU time of a step, for each load of its cluster.
+	timePerLoad = 16 * time.Microsecond
+	// A pass that begins late by overloadDelay shows that the cores are in use. No step is taken for overloadPause then.
+	overloadDelay = 500 * time.Millisecond
+	overloadPause = 10 * time.Second
+)
 
 // Schedule gives the steps of all clusters their times, in the order in which they become due. So the steps take a bounded share of the cores,
 // whatever the number of clusters, and none waits for a core with an input that gets old.
@@ -16,6 +21,20 @@ type Schedule struct {
 	Cores int
 	// freeAt is the earliest time for the next step.
 	freeAt time.Time
+	// overloadedUntil is the end of the last overloadPause.
+	overloadedUntil time.Time
+}
+
+// PassBegins records when a pass begins that was due at a time.
+func (s *Schedule) PassBegins(now, due time.Time) {
+	if s.Cores > 0 && !due.IsZero() && now.Sub(due) >= overloadDelay {
+		s.overloadedUntil = now.Add(overloadPause)
+	}
+}
+
+// cancels reports whether a step that has the time at needs a new one.
+func (s *Schedule) cancels(now, at time.Time) bool {
+	return !now.Before(at) && now.Before(s.overloadedUntil)
 }
 
 // book returns the time for a step of a cluster with so many loads.
@@ -23,7 +42,7 @@ func (s *Schedule) book(now time.Time, loads int) time.Time {
 	if s.Cores == 0 {
 		return now
 	}
-	at := times.Latest(now, s.freeAt)
+	at := times.Latest(times.Latest(now, s.freeAt), s.overloadedUntil)
 	s.freeAt = at.Add(time.Duration(loads) * timePerLoad / time.Duration(s.Cores))
 	return at
 }
