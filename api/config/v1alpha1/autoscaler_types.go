@@ -25,7 +25,7 @@ type AutoscalerConfiguration struct {
 	// PreviousState is a URL like State. At its start, the autoscaler moves the state from there to State. Default: none.
 	PreviousState string `json:"previousState,omitempty"`
 	// Standby lets several replicas elect one that serves all clusters.
-	Standby AutoscalerStandby `json:"standby,omitempty"`
+	Standby AutoscalerStandby `json:"standby,omitzero"`
 	// Sharding lets several replicas share the clusters.
 	Sharding AutoscalerSharding `json:"sharding,omitempty"`
 
