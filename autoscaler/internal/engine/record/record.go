@@ -96,6 +96,7 @@ func Decode(cluster string, data []byte) (*Record, error) {
 			return nil, fmt.Errorf("machines[%d].state: %q: not a state", i, m.State)
 		}
 	}
+	r.shareNeedIDs()
 	for i, t := range r.DeviceTemplates {
 		if t == nil || t.ID == "" {
 			return nil, fmt.Errorf(`deviceTemplates[%d].id: "": must not be empty`, i)
@@ -109,4 +110,21 @@ func Decode(cluster string, data []byte) (*Record, error) {
 		}
 	}
 	return &r, nil
+}
+
+// shareNeedIDs gives all allotments one string for each need. Otherwise there is one for each machine and need, and after a restart these
+// would be half of the objects that the garbage collector has to visit.
+func (r *Record) shareNeedIDs() {
+	ids := map[string]string{}
+	for i := range r.Machines {
+		pods := r.Machines[i].Allotment.Pods
+		for id, n := range pods {
+			shared, known := ids[id]
+			if known {
+				pods[shared] = n // this replaces the key, too
+			} else {
+				ids[id] = id
+			}
+		}
+	}
 }
