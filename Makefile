@@ -215,7 +215,7 @@ bench-scale: $(BIN)/scale/release ## Large clusters and fleets, beside the last 
 	$(BUILD) -o $(BIN)/scale/today ./$(SUBJECT)
 	$(BUILD) -o $(BIN)/scale/driver ./bench/scale
 	@$(BIN)/scale/driver -release $< -today $(BIN)/scale/today $(addprefix -parts=,$(PART)) $(addprefix -nodes=,$(NODES)) \
-		$(addprefix -clusters=,$(CLUSTERS)) $(addprefix -period=,$(PERIOD)) $(addprefix -limit=,$(LIMIT))
+		$(addprefix -clusters=,$(CLUSTERS)) $(addprefix -period=,$(PERIOD)) $(addprefix -periods=,$(PERIODS)) $(addprefix -limit=,$(LIMIT))
 
 $(BIN)/scale/release: hack/released $(wildcard $(SUBJECT)/*.go $(SUBJECT)/*/*.go)
 	@echo "building the autoscaler of the last release"

@@ -14,7 +14,7 @@ import (
 const (
 	// leadIn is how many periods with changes come before a measurement, so that it has their timers instead of those of its own last ones.
 	leadIn = 2
-	// measuredPeriods cover one search for savings, and two lists of the machines.
+	// measuredPeriods cover one search for savings of the release, and two lists of the machines.
 	measuredPeriods = 6
 	// calmLimit is how long the first plans of one cluster may take.
 	calmLimit = 45 * time.Second
@@ -30,15 +30,15 @@ type changeCost struct {
 
 // change measures one cluster that sends a roll-up in each period. Each case has an autoscaler of its own, and all run at the same time.
 func (b *bench) change(ctx context.Context) (*table, error) {
-	const periods = leadIn + measuredPeriods + 2 // the changes may begin a period early
+	changes := leadIn + b.periods + 2 // the changes may begin a period early
 	cluster := load.Running(load.OfNodes(b.nodes))
 	cases := []struct {
 		name   string
 		script *load.Script
 	}{
 		{"no change, for each period", cluster.Script()},
-		{"a pod starts", cluster.Script(slices.Repeat([]load.Change{load.PodStarts}, periods)...)},
-		{"a pod gets a new node", cluster.Script(slices.Repeat([]load.Change{load.PodWaits, load.PodGetsNode}, periods/2)...)},
+		{"a pod starts", cluster.Script(slices.Repeat([]load.Change{load.PodStarts}, changes)...)},
+		{"a pod gets a new node", cluster.Script(slices.Repeat([]load.Change{load.PodWaits, load.PodGetsNode}, changes/2)...)},
 	}
 	first := cases[0].script
 	t := newTable(fmt.Sprintf("One cluster of %d nodes and %d pods:", len(first.Machines), first.Pods), "case", "figure", "release", "today", "ratio")
@@ -58,6 +58,9 @@ func (b *bench) change(ctx context.Context) (*table, error) {
 			t.add(c.name, figure, format(release), format(today), ratio(release, today))
 		}
 		add("CPU time", seconds, release.cpu, today.cpu)
+		if idle := costs[:2]; i == 1 {
+			add("CPU time beyond that of no change", seconds, release.cpu-idle[0].cpu, today.cpu-idle[1].cpu)
+		}
 		add("roll-ups and reports", decimalBytes, release.received, today.received)
 		add("feed", decimalBytes, release.sent, today.sent)
 		add("stored", decimalBytes, release.stored, today.stored)
@@ -86,7 +89,7 @@ func (b *bench) measureChanges(ctx context.Context, version side, script *load.S
 
 	m.setMode(changing)
 	start := m.nextAfter(first).Add(leadIn*b.period - b.period/20) // just before a roll-up
-	measured := window{start, start.Add(measuredPeriods * b.period)}
+	measured := window{start, start.Add(time.Duration(b.periods) * b.period)}
 	sleep(s.ctx, time.Until(start))
 	used, usageErr := s.usageDuring(time.Until(measured.end))
 	heap, heapErr := s.heap()
@@ -94,7 +97,7 @@ func (b *bench) measureChanges(ctx context.Context, version side, script *load.S
 		return changeCost{}, fmt.Errorf("%s: %w", version.name, err)
 	}
 
-	n := float64(measuredPeriods)
+	n := float64(b.periods)
 	m.with(func(h *history) {
 		if len(h.changes) > 0 {
 			n = float64(max(1, measured.count(h.changes)))

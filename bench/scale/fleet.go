@@ -29,22 +29,22 @@ func (b *bench) fleet(ctx context.Context) (*table, error) {
 	l.clusters = min(b.clusters, releaseClusters)
 	limited, cancel := context.WithTimeout(ctx, max(timeLeft(ctx)/4, 13*b.period))
 	defer cancel()
-	if err := b.measureFleet(limited, b.release, l, t); err != nil {
+	if err := b.measureFleet(limited, b.release, l, measuredPeriods, t); err != nil {
 		log.Printf("the release's fleet has ended early: %v", err)
 	}
 	l.clusters = b.clusters
-	err := b.measureFleet(ctx, b.today, l, t)
+	err := b.measureFleet(ctx, b.today, l, b.periods, t)
 	for errors.Is(err, errMemory) && l.clusters > 1 {
 		log.Print(err)
 		t.add(b.today.name, fmt.Sprint(l.clusters), "", "", "", "", errMemory.Error(), "", "")
 		l.clusters /= 2
-		err = b.measureFleet(ctx, b.today, l, t)
+		err = b.measureFleet(ctx, b.today, l, b.periods, t)
 	}
 	return t, err
 }
 
 // measureFleet adds a row for each round. After a backlog, it bisects the number of clusters that change, while there is time.
-func (b *bench) measureFleet(ctx context.Context, version side, l fleetLoad, t *table) error {
+func (b *bench) measureFleet(ctx context.Context, version side, l fleetLoad, periods int, t *table) error {
 	budget := timeLeft(ctx)
 	f, err := b.startFleet(ctx, version, l, budget/2)
 	if err != nil {
@@ -52,12 +52,12 @@ func (b *bench) measureFleet(ctx context.Context, version side, l fleetLoad, t *
 	}
 	defer f.stop()
 	// A round includes the pause before it, and the wait for its last launches. A quarter of the time is for the recovery.
-	needed := (measuredPeriods+3)*b.period + budget/4
+	needed := time.Duration(periods+3)*b.period + budget/4
 	search := bisection{tooMany: len(f.managers) + 1}
 	for n := len(f.managers); n > 0; n = search.next() {
 		f.activate(0)
 		f.awaitCalm(2*b.period, 1)
-		r, err := f.measure(n, measuredPeriods)
+		r, err := f.measure(n, periods)
 		if err != nil {
 			return err
 		}

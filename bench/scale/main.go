@@ -25,6 +25,8 @@ type bench struct {
 	nodes, clusters int
 	// period is the time between two roll-ups of a cluster.
 	period time.Duration
+	// periods is the length of a measurement in the parts change and fleet.
+	periods int
 }
 
 // side is one version of the program in internal/subject.
@@ -58,6 +60,7 @@ func main() {
 	flag.IntVar(&b.nodes, "nodes", 5000, "nodes of a cluster")
 	flag.IntVar(&b.clusters, "clusters", 200, "clusters of the fleet")
 	flag.DurationVar(&b.period, "period", 10*time.Second, "time between two roll-ups of a cluster")
+	flag.IntVar(&b.periods, "periods", measuredPeriods, "length of a measurement in the parts change and fleet")
 	names := flag.String("parts", "change,size,large,fleet", "comma-separated list of change, size, large, small and fleet")
 	limit := flag.Duration("limit", 14*time.Minute+30*time.Second, "time limit of the whole run")
 	flag.Parse()
@@ -100,6 +103,8 @@ func (b *bench) validate() error {
 		return fmt.Errorf("-nodes: %d: must be at least 10", b.nodes)
 	case b.clusters < 1:
 		return fmt.Errorf("-clusters: %d: must be positive", b.clusters)
+	case b.periods < 2:
+		return fmt.Errorf("-periods: %d: must be at least 2", b.periods)
 	case b.period < time.Second:
 		return fmt.Errorf("-period: %s: must be at least 1s", b.period)
 	}
