@@ -50,12 +50,16 @@ func (c consolidation) deferSources() model.Step {
 	return step
 }
 
-// effortFor returns the effort for a step. The size of a part of a lap bounds its time, and the effort must last for its last machine.
+// loadsPerEffort is for how many loads model.MaxEffort lasts.
+const loadsPerEffort = 10_000
+
+// effortFor returns the effort for a step. If a bound on its loads has selected it, or allows many, that bounds its time, and the effort must
+// last for its last machine.
 func effortFor(step model.Step, forWhole int) int {
-	if step.Whole {
+	if step.Whole && step.Loads <= loadsPerEffort {
 		return forWhole
 	}
-	return model.MaxEffort
+	return model.MaxEffort * max(1, step.Loads/loadsPerEffort)
 }
 
 func deferred(h *model.Host) bool { return h.Deferred }

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan/internal/model"
 )
 
 // stepwise is a cluster whose search takes several plans.
@@ -199,5 +200,21 @@ func TestAClusterThatIsThirtyPercentEmptyIsConsolidatedInSteps(t *testing.T) {
 	// Each machine keeps a twentieth free, so 74 are needed.
 	if len(s.Machines) > 76 {
 		t.Errorf("%d of 100 machines are left, want at most 76", len(s.Machines))
+	}
+}
+
+func TestTheEffortOfAStepGrowsWithItsLoads(t *testing.T) {
+	host := model.Ranked{Host: &model.Host{Node: model.Node{Machine: &model.Machine{}}, Loads: make([]model.Load, 30)}}
+	for _, test := range []struct{ machines, maxLoads, want int }{
+		{300, 10_000, maxSearch},
+		{5000, 0, maxSearch},
+		{5000, 1000, model.MaxEffort},
+		{1200, 37_500, 3 * model.MaxEffort}, // all candidates fit into the step
+		{5000, 50_000, 5 * model.MaxEffort},
+	} {
+		step := model.Lap{}.Step(slices.Repeat([]model.Ranked{host}, test.machines), test.maxLoads)
+		if got := effortFor(step, maxSearch); got != test.want {
+			t.Errorf("%+v: the effort is %d", test, got)
+		}
 	}
 }

@@ -188,11 +188,11 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	return in
 }
 
-// slack returns Turn.Slack. It is 0 while pods are pending, or machines are to be drained.
+// slack returns Turn.Slack. It is 0 while there are pending pods, requests or headroom, or machines are to be drained.
 func (c *cluster) slack() time.Duration {
 	delay := demand.RoutineDelay(len(c.machines.ByID))
 	departs := func(m *machine.Machine) bool { return m.Leaving() || m.Allotment.Leaving }
-	if delay == 0 || c.demand.HasPending() || len(c.reclaims.all) > 0 || slices.ContainsFunc(c.machines.Sorted(), departs) {
+	if delay == 0 || !c.demand.LocatesAll() || len(c.reclaims.all) > 0 || slices.ContainsFunc(c.machines.Sorted(), departs) {
 		return 0
 	}
 	return delay

@@ -159,7 +159,7 @@ func (e *Engine) carryOut(now time.Time, c *cluster, offerings []capacity.Offeri
 	if len(p.Wants) > 0 && len(in.Rivals) > 0 {
 		c.After(now, prizeTime)
 	}
-	e.shared.Agenda.SetTimer(c.Scope, c.Turn.Deadline)
+	e.shared.Agenda.SetTimer(c.Scope, times.Latest(now, c.Turn.Deadline)) // a long plan does not make the next one late
 }
 
 func (e *Engine) publishStock(now time.Time) {

@@ -22,9 +22,9 @@ type searched struct {
 	now      time.Time
 	rollUp   message.RollUp
 	offering capacity.Offering
-	// last is the last plan, and steps counts those that have searched.
-	last  plan.Plan
-	steps int
+	// last is the last plan, and steps counts those that have searched, and corrections those with Cluster.Correct.
+	last               plan.Plan
+	steps, corrections int
 }
 
 const (
@@ -34,16 +34,20 @@ const (
 
 // newSearched returns the cluster after its first plan. If pinned is set, each machine has a pod that must not move.
 func newSearched(pinned bool) *searched {
+	return newSearchedOf(searchedMachines, searchedServices, pinned)
+}
+
+func newSearchedOf(machines, services int, pinned bool) *searched {
 	s := &searched{now: epoch, rollUp: message.RollUp{Cluster: "east", Standing: map[string]map[string]int32{}}}
 	size := capacity.Resources{"cpu": 100_000}
-	s.offering = capacity.Offering{Name: "large", Cost: 100, Allocatable: size, Domains: []capacity.Domain{{Name: "a", Available: 1000}}}
+	s.offering = capacity.Offering{Name: "large", Cost: 100, Allocatable: size, Domains: []capacity.Domain{{Name: "a", Available: 10_000}}}
 	pods := map[string]int32{}
-	for i := range searchedServices {
-		n := capacity.Need{ID: fmt.Sprint("s", i), Count: searchedMachines, Profile: capacity.Profile{Resources: capacity.Resources{"cpu": 1000}}}
+	for i := range services {
+		n := capacity.Need{ID: fmt.Sprint("s", i), Count: int32(machines), Profile: capacity.Profile{Resources: capacity.Resources{"cpu": 1000}}}
 		s.rollUp.Needs, pods[n.ID] = append(s.rollUp.Needs, n), 1
 	}
 	stored := &record.Record{Cluster: "east", Shapes: []record.Shape{{Offering: "large", Domain: "a", Allocatable: size, Cost: 100}}}
-	for i := range searchedMachines {
+	for i := range machines {
 		id, since := fmt.Sprint("m", i), epoch.Add(-48*time.Hour)
 		stored.Machines = append(stored.Machines, record.Machine{ID: id, NodeName: id, State: machine.Active, Since: since, Allotment: plan.Allotment{Pods: maps.Clone(pods)}})
 		s.rollUp.Standing[id] = maps.Clone(pods)
@@ -64,6 +68,9 @@ func (s *searched) makePlan(offerings []capacity.Offering, clusters []*plan.Clus
 	s.last = plans[0]
 	if s.last.Reviewed {
 		s.steps++
+	}
+	if clusters[0].Correct {
+		s.corrections++
 	}
 	return plans
 }
@@ -287,6 +294,11 @@ func TestTheStepsOfAFleetTakeTurns(t *testing.T) {
 		if want := max(time.Second, time.Duration(i)*1200*time.Millisecond); at.Sub(epoch) != want {
 			t.Fatalf("the step of cluster %d is taken after %s, want %s", i, at.Sub(epoch), want)
 		}
+	}
+	moving := pace.New(schedule)
+	moving.Begin(in, true)
+	if got := moving.WaitsUntil(epoch, &plan.Cluster{Review: in.Review, Consolidate: true}, nil, false); got.Sub(epoch) != time.Second {
+		t.Errorf("a step that moves pods is taken after %s, want 1s", got.Sub(epoch))
 	}
 	// The wait for other clusters is no reason to let a launch wait.
 	pod := at.Add(-30 * time.Second)

@@ -129,6 +129,12 @@ func TestOnlyTheProgressOfALaunchThatNobodyAwaitsSharesAPlan(t *testing.T) {
 			s.run(time.Second)
 			launched(s, m)
 		}, false},
+		"a plan was in progress": {func(s *searched, m *machine.Machine) {
+			s.wakeAll(s.now)
+			b, _ := s.Begin(s.now)
+			launched(s, m)
+			s.Finish(s.now, b, s.makePlan(b.Offerings, b.Clusters))
+		}, false},
 		"it is the first in a failing zone": {func(s *searched, m *machine.Machine) {
 			s.clusters["east"].machines.Failing.Fail(s.now, m)
 			launched(s, m)
@@ -154,7 +160,7 @@ func TestOnlyTheProgressOfALaunchThatNobodyAwaitsSharesAPlan(t *testing.T) {
 func TestTheTimerOfANewMachineIsLateOnlyIfNoPodIsPending(t *testing.T) {
 	for _, pending := range []bool{false, true} {
 		s := newSearched(true)
-		s.run(5 * time.Second)
+		s.run(65 * time.Second) // the other machines are settled, and the next step is a minute away
 		m := s.launch(t)
 		s.Report(s.now, "east", []message.Observation{{ID: m.ID, State: message.ObservedReady}})
 		readyAt, need := s.now, len(s.rollUp.Needs)-1
@@ -163,11 +169,28 @@ func TestTheTimerOfANewMachineIsLateOnlyIfNoPodIsPending(t *testing.T) {
 		want := s.clusters["east"].demand.SettleTime(m)
 		if !pending {
 			s.rollUp.Needs[need].Pending, s.rollUp.Standing[m.ID] = 0, map[string]int32{s.rollUp.Needs[need].ID: 1}
-			want = 2*time.Second + (searchedMachines+1)*5*time.Millisecond // the plan is corrected 2 s after the binding
+			want = s.shared.Policy.SettleTime + (searchedMachines+1)*5*time.Millisecond
 		}
-		s.run(time.Second)
+		s.run(3 * time.Second) // with the correction after the binding
 		if got := s.PassDue().Sub(readyAt); got != want {
 			t.Errorf("a pod is pending: %t; the next plan is due %s after the Node became Ready, want %s", pending, got, want)
+		}
+	}
+}
+
+// The slack of 3,800 machines is 19 s. If it counted from the last binding, each plan would come 1 s after another one.
+func TestSteadyBindingsDoNotPreventCorrections(t *testing.T) {
+	for name, needs := range map[string][]capacity.Need{"without headroom": nil, "with headroom": {{ID: "room", Count: 1, Headroom: 1}}} {
+		s := newSearchedOf(3800, 2, true)
+		s.rollUp.Needs = append(s.rollUp.Needs, needs...)
+		s.run(10 * time.Second)
+		before := s.corrections
+		for range 12 {
+			s.changePods("m0", 1)
+			s.run(10 * time.Second)
+		}
+		if got := s.corrections - before; got < 3 {
+			t.Errorf("%s: %d plans in two minutes have followed the survey, want at least 3", name, got)
 		}
 	}
 }

@@ -2,11 +2,9 @@
 package sharedmap
 
 import (
-	"bytes"
 	"iter"
 	"maps"
 	"reflect"
-	"unsafe"
 )
 
 // Same reports whether two values are one map.
@@ -18,13 +16,6 @@ func Same[M ~map[K]V, K comparable, V any](a, b M) bool {
 func Equal[M ~map[K]V, K, V comparable](a, b M) bool {
 	return Same(a, b) || maps.Equal(a, b)
 }
-
-// DeepEqual is reflect.DeepEqual, but many times as fast if one value is a shallow copy of the other.
-func DeepEqual[T any](a, b *T) bool {
-	return a == b || a != nil && b != nil && (bytes.Equal(bytesOf(a), bytesOf(b)) || reflect.DeepEqual(a, b))
-}
-
-func bytesOf[T any](v *T) []byte { return unsafe.Slice((*byte)(unsafe.Pointer(v)), unsafe.Sizeof(*v)) }
 
 // CommonKeys returns the keys that both maps have, in any order. It takes the time for the smaller one.
 func CommonKeys[K comparable, A, B any](a map[K]A, b map[K]B) iter.Seq[K] {

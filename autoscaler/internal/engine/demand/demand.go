@@ -115,7 +115,7 @@ func (d *Demand) Update(now time.Time, r message.Detailed, busy bool) {
 	}
 	d.follow(change)
 	d.set(now, r)
-	if d.HasPending() {
+	if d.hasPending() {
 		d.IgnoresPlans = r.Message.GetIgnoresPlans()
 	}
 	d.Reported = true
@@ -234,15 +234,15 @@ func (d *Demand) nextCorrection() time.Time {
 	if d.Last.Message.GetIgnoresPlans() && d.correctedAt.Before(d.BoundAt) {
 		return d.correctedAt.Add(correctDelay)
 	}
-	if !d.HasPending() {
+	if !d.hasPending() {
 		return d.BoundAt.Add(correctDelay)
 	}
 	// Pods that the scheduler does not bind must not wait until it has nothing else to do.
 	return times.Earliest(d.dequeuedAt.Add(correctDelay), times.Latest(d.correctedAt, d.firstPending()).Add(busyFactor*d.Policy.SettleTime))
 }
 
-// HasPending reports whether any pod is pending.
-func (d *Demand) HasPending() bool { return len(d.pendingSince) > 0 }
+// hasPending reports whether any pod is pending.
+func (d *Demand) hasPending() bool { return len(d.pendingSince) > 0 }
 
 // firstPending returns since when the cluster has had pending pods.
 func (d *Demand) firstPending() (since time.Time) {
@@ -258,8 +258,9 @@ func (d *Demand) SetSurvey(now time.Time, survey bool) {
 		d.Survey = survey
 		d.Publish()
 	}
-	if survey {
-		d.BeforeRoutine(now, d.nextCorrection())
+	// Each binding moves the next correction, so the slack counts from the last one.
+	if next := d.nextCorrection(); survey && now.Before(next) {
+		d.Before(now, times.Latest(next, d.correctedAt.Add(d.Turn.Slack)))
 	}
 }
 

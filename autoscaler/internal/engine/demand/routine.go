@@ -80,6 +80,16 @@ func (d *Demand) Unlocated(id string) int32 {
 	return max(n.Count-d.located[id], n.Pending)
 }
 
+// LocatesAll reports whether the survey has all pods of all needs, so that none waits for a place.
+func (d *Demand) LocatesAll() bool {
+	for i := range d.Last.Needs {
+		if n := &d.Last.Needs[i]; n.Pending > 0 || n.Count > d.located[n.ID] {
+			return false
+		}
+	}
+	return true
+}
+
 // routineDelay returns how long the plan for the changes of the needs and the survey may wait.
 func (d *Demand) routineDelay(r message.Detailed, c surveyChange) time.Duration {
 	delay := RoutineDelay(len(r.Standing))

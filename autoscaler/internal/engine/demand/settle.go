@@ -80,7 +80,7 @@ func (d *Demand) Allot(now time.Time, m *machine.Machine, next map[string]int32)
 // expects that. So the survey leaves out drained nodes that linger, for example because their pods take long to stop.
 func (d *Demand) Standing(now time.Time, all *machine.Index) map[string]map[string]int32 {
 	survey, copied := d.Last.Standing, false
-	if !d.HasPending() {
+	if !d.hasPending() {
 		return survey
 	}
 	for _, m := range all.Sorted() {

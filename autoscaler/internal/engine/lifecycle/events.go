@@ -12,6 +12,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 )
@@ -92,8 +93,9 @@ func (s *Machines) advance(now time.Time, m *machine.Machine, to machine.State, 
 // unless other launches wait for the result of this one.
 func (s *Machines) progressDelay(m *machine.Machine, to machine.State) time.Duration {
 	tried := len(s.Backoffs.Covering(m.Pool())) > 0 || len(s.Failing.Among(failures.AreasOfMachine(m))) > 0
-	short := s.Agenda.Short[s.ID] != nil // a limit no longer counts the machine's alternatives
-	if to == machine.Active || tried || short || m.BeingAdopted() {
+	// A limit no longer counts the machine's alternatives.
+	mayBeShort := s.Agenda.Short[s.ID] != nil || s.Turn.Phase == scope.Planning
+	if to == machine.Active || tried || mayBeShort || m.BeingAdopted() {
 		return 0
 	}
 	return demand.RoutineDelay(len(s.ByID))

@@ -37,12 +37,16 @@ func (s *Schedule) cancels(now, at time.Time) bool {
 	return !now.Before(at) && now.Before(s.overloadedUntil)
 }
 
-// book returns the time for a step of a cluster with so many loads.
-func (s *Schedule) book(now time.Time, loads int) time.Time {
+// book returns the time for a step of a cluster with so many loads. One that makes a saving goes before those that only search.
+func (s *Schedule) book(now time.Time, loads int, moves bool) time.Time {
 	if s.Cores == 0 {
 		return now
 	}
-	at := times.Latest(times.Latest(now, s.freeAt), s.overloadedUntil)
-	s.freeAt = at.Add(time.Duration(loads) * timePerLoad / time.Duration(s.Cores))
-	return at
+	earliest := times.Latest(now, s.overloadedUntil)
+	inTurn := times.Latest(earliest, s.freeAt)
+	s.freeAt = inTurn.Add(time.Duration(loads) * timePerLoad / time.Duration(s.Cores))
+	if moves {
+		return earliest
+	}
+	return inTurn
 }

@@ -2,6 +2,9 @@ package record
 
 import (
 	"fmt"
+	"maps"
+	"reflect"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -29,5 +32,22 @@ func TestARecordThatCannotBeReadWholeIsRefused(t *testing.T) {
 				t.Errorf("%s: got the error %v, want one with %s", test.name, err, part)
 			}
 		}
+	}
+}
+
+func TestDecodedAllotmentsShareTheIDsOfNeeds(t *testing.T) {
+	const stored = `{"id":"%s","shape":0,"state":"Active","since":"2026-01-01T00:00:00Z","allotment":{"pods":{"web":1}}}`
+	r, err := Decode("east", fmt.Appendf(nil, `{"version":1,"cluster":"east","shapes":[{"offering":"o","domain":"d"}],"machines":[`+stored+","+stored+"]}", "a", "b"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	texts := map[uintptr]int{}
+	for _, m := range r.Machines {
+		for id := range m.Allotment.Pods {
+			texts[reflect.ValueOf(id).Pointer()]++
+		}
+	}
+	if got := slices.Collect(maps.Values(texts)); !slices.Equal(got, []int{2}) {
+		t.Errorf("the strings are used %v times, want one that is used twice", got)
 	}
 }

@@ -19,7 +19,9 @@ type Step struct {
 	Hosts []Ranked
 	// Whole: it leaves out no machine. last: it leaves out only those that the lap has examined.
 	Whole, last bool
-	lap         Lap
+	// Loads are those of its machines; 0 if there is no bound on them.
+	Loads int
+	lap   Lap
 }
 
 // Step returns the first machines that the lap has not examined, until they have a number of loads. Machines that have shrunk since they
@@ -30,7 +32,7 @@ func (l Lap) Step(machines []Ranked, loads int) Step {
 		total += len(h.Loads)
 	}
 	if loads <= 0 || total <= loads {
-		return Step{Hosts: machines, Whole: true, last: true, lap: l}
+		return Step{Hosts: machines, Whole: true, last: true, Loads: min(total, max(loads, 0)), lap: l}
 	}
 	s, again := Step{last: true, lap: l}, loads/2
 	for _, h := range machines {
@@ -46,6 +48,7 @@ func (l Lap) Step(machines []Ranked, loads int) Step {
 			continue
 		}
 		s.Hosts = append(s.Hosts, h)
+		s.Loads += len(h.Loads)
 		loads -= len(h.Loads)
 	}
 	return s

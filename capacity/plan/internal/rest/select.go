@@ -2,6 +2,7 @@ package rest
 
 import (
 	"iter"
+	"reflect"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -58,7 +59,7 @@ func (s *Selection) compareNeeds() {
 			continue
 		}
 		s.needs[at] = need{}
-		if last := s.last.needs[at]; sharedmap.DeepEqual(last.Need, n) {
+		if last := s.last.needs[at]; last.Need == n || last.Need != nil && reflect.DeepEqual(last.Need, n) {
 			s.needs[at] = need{n, last.footprint, last.ruled}
 		}
 	}
