@@ -129,7 +129,8 @@ func (d *Demand) set(now time.Time, r message.Detailed) {
 	pendingSince := map[string]time.Time{}
 	for i := range r.Needs {
 		n := &r.Needs[i]
-		d.Needs[n.ID], d.HasHeadroom = n, d.HasHeadroom || n.Headroom > 0
+		d.Needs[n.ID] = n
+		d.HasHeadroom = d.HasHeadroom || n.Headroom > 0
 		if n.Pending > 0 {
 			pendingSince[n.ID] = times.Earliest(d.pendingSince[n.ID], now)
 		}

@@ -99,7 +99,7 @@ func (d *Demand) routineDelay(r message.Detailed, c surveyChange) time.Duration 
 	return delay
 }
 
-// RoutineDelay returns how long a plan that nobody waits for may be delayed in a cluster with so many nodes.
+// RoutineDelay returns how long the plan for a routine change may be delayed, for a number of nodes.
 func RoutineDelay(nodes int) time.Duration {
 	if nodes < fewestDelayed {
 		return 0

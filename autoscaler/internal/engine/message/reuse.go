@@ -37,7 +37,8 @@ func reuse(last *RollUp, in *fleetpb.ClusterCapacityNeeds) (r *RollUp, ok bool) 
 		at, known := positions[row]
 		delete(positions, row)
 		if !known {
-			at, news.Needs = -1, append(news.Needs, row)
+			at = -1
+			news.Needs = append(news.Needs, row)
 		}
 		from[i] = at
 	}

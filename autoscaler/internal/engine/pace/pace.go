@@ -92,7 +92,8 @@ func (p *Pace) WaitsUntil(now time.Time, in *plan.Cluster, offerings []capacity.
 			p.NotDue()
 			return p.restsUntil
 		}
-		p.bookedAt, p.dueSince = times.Earliest(p.bookedAt, now), p.schedule.book(now, p.loads, in.Consolidate)
+		p.bookedAt = times.Earliest(p.bookedAt, now)
+		p.dueSince = p.schedule.book(now, p.loads, in.Consolidate)
 		p.stepAt = times.Latest(p.dueSince, now.Add(quiet))
 	case !p.MayWait(now):
 		p.stepAt = now

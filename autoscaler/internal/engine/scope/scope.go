@@ -104,7 +104,7 @@ func (s *Scope) Before(now, t time.Time) bool {
 	return true
 }
 
-// BeforeRoutine is Before for something that nobody waits for. Its plan may be later by Turn.Slack, so that it is shared with other causes.
+// BeforeRoutine is Before, but the plan may be made up to Turn.Slack after t. An earlier plan for another cause can then take its place.
 func (s *Scope) BeforeRoutine(now, t time.Time) bool {
 	return now.Before(t) && s.Before(now, t.Add(s.Turn.Slack))
 }
