@@ -19,6 +19,8 @@ import (
 const (
 	// templateLife is how long a learned template stays after the last node of its type. Drivers and their configuration change.
 	templateLife = 7 * 24 * time.Hour
+	// publishTime is how long a driver may take from its first ResourceSlice to the last one.
+	publishTime = 5 * time.Second
 	// maxLearnedTemplates bounds the different templates that a cluster teaches, and maxLearnedTypes the types that have one.
 	maxLearnedTemplates, maxLearnedTypes = 64, 1024
 )
@@ -37,7 +39,7 @@ type witness struct {
 }
 
 // witnesses returns the newest machines with devices of each type: for offerings that describe their devices, and for the others.
-func (s *Templates) witnesses() (ofDescribed, ofOthers map[string][]witness) {
+func (s *Templates) witnesses(now time.Time) (ofDescribed, ofOthers map[string][]witness) {
 	reported := s.demand.Last.Devices()
 	if reported == nil || len(reported.ByMachine) == 0 {
 		return nil, nil
@@ -48,7 +50,7 @@ func (s *Templates) witnesses() (ofDescribed, ofOthers map[string][]witness) {
 	for _, m := range slices.SortedStableFunc(slices.Values(s.machines.Sorted()), newestFirst) {
 		i, offered := s.Stock.Index.Positions[m.Offering]
 		t := reported.ByMachine[m.ID].GetTemplate()
-		if !offered || t == nil || !m.Up() {
+		if !offered || t == nil || !m.Up() || s.mayPublishMore(now, witness{m, t}, s.of(i)) {
 			continue
 		}
 		newest := ofOthers
@@ -62,6 +64,13 @@ func (s *Templates) witnesses() (ofDescribed, ofOthers map[string][]witness) {
 		}
 	}
 	return ofDescribed, ofOthers
+}
+
+// mayPublishMore reports whether a machine with fewer devices than expected has only just become Ready. Its first device makes it so, and a driver
+// publishes its ResourceSlices one by one. The wait ends before a plan would take the machine's pending pods for a setback.
+func (s *Templates) mayPublishMore(now time.Time, w witness, expected *fleetpb.DeviceTemplate) bool {
+	fewer := w.template.GetDevices() < expected.GetDevices()
+	return fewer && s.Before(now, w.ReadyAt.Add(min(publishTime, s.demand.SettleTime(w.Machine))))
 }
 
 // agree reports whether enough machines have the same devices.

@@ -89,7 +89,7 @@ func (s *Templates) Rows() []*fleetpb.DeviceTemplate {
 // Update learns from the last roll-up, and forgets what is old.
 func (s *Templates) Update(now time.Time) {
 	reported := s.demand.Last.Devices()
-	ofDescribed, ofOthers := s.witnesses()
+	ofDescribed, ofOthers := s.witnesses(now)
 	for _, kind := range slices.Sorted(maps.Keys(ofOthers)) {
 		s.teach(now, kind, ofOthers[kind])
 	}

@@ -1,0 +1,65 @@
+package dra
+
+import (
+	"testing"
+	"time"
+
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
+)
+
+const gpus = "gpu.example.com/count"
+
+// gpuCluster has two machines of an offering without a description, and has learned that it has four devices.
+func gpuCluster(t *testing.T, now time.Time) *Templates {
+	t.Helper()
+	shared := scope.NewShared(scope.Policy{SettleTime: 30 * time.Second}, nil)
+	shared.Stock.Set([]provider.Offering{{Offering: capacity.Offering{Name: "gpu", Cost: 1, Allocatable: capacity.Resources{"cpu": 1000},
+		Domains: []capacity.Domain{{Name: "a", Available: 10}}}}})
+	own := scope.New(shared, "east")
+	s := NewTemplates(own, demand.New(own, now), &machine.Index{})
+	for _, id := range []string{"a", "b"} {
+		s.machines.Insert(&machine.Machine{Request: provider.Request{Ref: provider.Ref{ID: id}, Offering: "gpu", Domain: "a"}, State: machine.Active})
+	}
+	s.report(t, now, "four", 4)
+	return s
+}
+
+// report gives both machines a number of devices, and returns how many a plan expects on a new node.
+func (s *Templates) report(t *testing.T, now time.Time, template string, count int32) int64 {
+	t.Helper()
+	supply := &fleetpb.DeviceSupply{Template: &fleetpb.DeviceTemplate{Id: template, Devices: count, Pools: []byte(template)},
+		Machines: []string{"a", "b"}, Amounts: map[string]int64{gpus: int64(count)}}
+	r, err := message.RollUpFromProto(&fleetpb.ClusterCapacityNeeds{ClusterId: "east", Devices: &fleetpb.ClusterDevices{Supplies: []*fleetpb.DeviceSupply{supply}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.demand.Update(now, message.Detailed{RollUp: r}, false)
+	s.Update(now)
+	return s.offered("gpu").GetAmounts()[gpus]
+}
+
+func TestNewNodesHaveTimeToPublishAllOfTheirDevices(t *testing.T) {
+	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	for _, test := range []struct {
+		age     time.Duration
+		devices int32
+		want    int64
+	}{{time.Second, 2, 4}, {publishTime, 2, 2}, {time.Second, 8, 8}} {
+		s := gpuCluster(t, now.Add(-time.Hour))
+		for _, m := range s.machines.Sorted() {
+			m.RequestedAt, m.ReadyAt = now.Add(-time.Minute), now.Add(-test.age)
+		}
+		if got := s.report(t, now, "other", test.devices); got != test.want {
+			t.Errorf("two nodes have %d devices %s after they became Ready: plans count with %d, want %d", test.devices, test.age, got, test.want)
+		}
+		if waits := test.want != int64(test.devices); waits && !s.Turn.Deadline.Equal(now.Add(publishTime-test.age)) {
+			t.Errorf("the next plan is due at %s, want it at the end of the wait", s.Turn.Deadline)
+		}
+	}
+}
