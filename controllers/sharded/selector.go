@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
+	"github.com/drover-sh/drover/controllers/membership"
 	"github.com/drover-sh/drover/sharding"
 	"github.com/drover-sh/drover/sharding/wire"
 )
@@ -119,22 +120,32 @@ func (m byHash) query(vns sharding.Set) (query, error) {
 // An API server without support for shard selectors, or with the feature gate off, ignores them and sends all
 // objects. That only costs traffic, and is reported to the operator.
 
-// probe checks whether the API server supports shard selectors, with one that selects nothing.
-func (lw *listWatch) probe(ctx context.Context) {
+// probe checks whether the API server supports shard selectors, with one that selects nothing. It returns false if the request has failed.
+func (lw *listWatch) probe(ctx context.Context) bool {
 	hash, ok := lw.kind.caches.mapping.(byHash)
 	if !ok {
-		return
+		return true
 	}
 	list, nothing := lw.kind.newList(), query{}
 	nothing.shard, _ = hash.ranges.Selector(nil)
 	if err := lw.source.List(ctx, list, nothing.options(metav1.ListOptions{Limit: 1})); err != nil {
-		return // the next watch probes again
+		return false
 	}
 	lw.kind.caches.Do(func(m *sharding.Member) {
 		if ctx.Err() == nil {
 			lw.unfiltered(m, meta.LenList(list) > 0)
 		}
 	})
+	return true
+}
+
+// probeAgain repeats a probe that has failed, until ctx ends. The watch after it may reach a server that has just started, and last for an hour.
+func (lw *listWatch) probeAgain(ctx context.Context) {
+	for delay := membership.Longer(0); membership.Sleep(ctx, delay); delay = membership.Longer(delay) {
+		if lw.probe(ctx) {
+			return
+		}
+	}
 }
 
 // sawObject reports an object in vn that the API server has sent.

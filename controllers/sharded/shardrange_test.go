@@ -180,6 +180,39 @@ func TestShardRangeOnAServerThatDoesNotFilter(t *testing.T) {
 	w.check()
 }
 
+// After a restart of the API server, the probe may be too early, and the watch that follows it just late enough.
+func TestAFailedProbeIsRepeatedDuringTheWatch(t *testing.T) {
+	w := newWorldOn(t, members.Shared(t), byNamespace)
+	w.users(1, 1)
+	a := w.join("a", nil)
+	w.reconciled(1, 1)
+	w.unfiltered(true, a)
+	isProbe := func(r *http.Request) bool { return r.URL.Query().Get("limit") == "1" }
+	a.gate.Fail(func(r *http.Request) *http.Response { // like a server that filters
+		if !isProbe(r) {
+			return nil
+		}
+		answer := members.Status(r, http.StatusOK, "")
+		answer.Body = io.NopCloser(strings.NewReader("{}"))
+		return answer
+	})
+	a.gate.EndWatches()
+	w.unfiltered(false, a)
+
+	var watched sync.Map
+	a.gate.Fail(func(r *http.Request) *http.Response {
+		if r.URL.Query().Get("watch") != "" {
+			watched.Store(r.URL.Path, true)
+		}
+		if _, started := watched.Load(r.URL.Path); isProbe(r) && !started {
+			return members.Status(r, http.StatusServiceUnavailable, string(metav1.StatusReasonServiceUnavailable))
+		}
+		return nil
+	})
+	a.gate.EndWatches()
+	w.unfiltered(true, a)
+}
+
 // The selector that a list reports is compared with the requested one. Otherwise objects could be missing.
 func TestAListWithAnotherSelectorIsRefused(t *testing.T) {
 	w := newWorldOn(t, members.Shared(t), byNamespace)

@@ -153,9 +153,13 @@ func (lw *listWatch) watch(ctx context.Context, w sharding.Watch) {
 	}
 	from := w.From
 	for delay := time.Duration(0); membership.Sleep(ctx, delay); {
-		lw.probe(ctx)
+		probing, stopProbing := context.WithCancel(ctx)
+		if !lw.probe(probing) {
+			go lw.probeAgain(probing)
+		}
 		began := from
 		err := lw.follow(ctx, w, q, &from)
+		stopProbing()
 		switch {
 		case ctx.Err() != nil:
 			return
