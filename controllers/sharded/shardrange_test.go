@@ -184,8 +184,12 @@ func TestShardRangeOnAServerThatDoesNotFilter(t *testing.T) {
 func TestAFailedProbeIsRepeatedDuringTheWatch(t *testing.T) {
 	w := newWorldOn(t, members.Shared(t), byNamespace)
 	w.users(1, 1)
+	// A probe shows nothing for a resource without objects.
+	if err := w.Client.Create(t.Context(), &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: w.Namespace, Name: "other"}}); err != nil {
+		t.Fatal(err)
+	}
 	a := w.join("a", nil)
-	w.reconciled(1, 1)
+	w.shared(a)
 	w.unfiltered(true, a)
 	isProbe := func(r *http.Request) bool { return r.URL.Query().Get("limit") == "1" }
 	a.gate.Fail(func(r *http.Request) *http.Response { // like a server that filters
@@ -196,20 +200,38 @@ func TestAFailedProbeIsRepeatedDuringTheWatch(t *testing.T) {
 		answer.Body = io.NopCloser(strings.NewReader("{}"))
 		return answer
 	})
-	a.gate.EndWatches()
-	w.unfiltered(false, a)
+	// A watch that is being opened is not ended, so this is repeated.
+	endWatchesUntil := func(what string, done func() bool) {
+		eventually(t, what, func() error {
+			if done() {
+				return nil
+			}
+			a.gate.EndWatches()
+			return errors.New("not yet")
+		})
+	}
+	endWatchesUntil("the server seems to filter", func() bool { return len(w.Slice("a").Status.Unfiltered) == 0 })
 
-	var watched sync.Map
+	var mu sync.Mutex
+	refused, started := map[string]bool{}, map[string]bool{} // by path
 	a.gate.Fail(func(r *http.Request) *http.Response {
+		mu.Lock()
+		defer mu.Unlock()
+		path := r.URL.Path
 		if r.URL.Query().Get("watch") != "" {
-			watched.Store(r.URL.Path, true)
+			started[path] = refused[path]
 		}
-		if _, started := watched.Load(r.URL.Path); isProbe(r) && !started {
-			return members.Status(r, http.StatusServiceUnavailable, string(metav1.StatusReasonServiceUnavailable))
+		if !isProbe(r) || started[path] {
+			return nil
 		}
-		return nil
+		refused[path] = true
+		return members.Status(r, http.StatusServiceUnavailable, string(metav1.StatusReasonServiceUnavailable))
 	})
-	a.gate.EndWatches()
+	endWatchesUntil("each resource has had a failed probe", func() bool {
+		mu.Lock()
+		defer mu.Unlock()
+		return len(refused) == len(w.Spec.Resources)
+	})
 	w.unfiltered(true, a)
 }
 
