@@ -321,3 +321,18 @@ func TestAStepGivesWayToAnOverloadForAQuarterOfAnHour(t *testing.T) {
 		}
 	}
 }
+
+func TestStepsThatMovePodsDoNotPutOffTheOthers(t *testing.T) {
+	schedule, in := &pace.Schedule{Cores: 2}, loaded(5000, true)
+	waitsUntil := func(moves bool) time.Time {
+		p := pace.New(schedule)
+		p.Begin(in, true)
+		return p.WaitsUntil(epoch, &plan.Cluster{Review: in.Review, Consolidate: moves}, nil, false)
+	}
+	for range 100 {
+		waitsUntil(true)
+	}
+	if got := waitsUntil(false).Sub(epoch); got != time.Second {
+		t.Errorf("a step that only searches is taken after %s, want 1s", got)
+	}
+}

@@ -37,16 +37,14 @@ func (s *Schedule) cancels(now, at time.Time) bool {
 	return !now.Before(at) && now.Before(s.overloadedUntil)
 }
 
-// book returns the time for a step of a cluster with so many loads. One that makes a saving goes before those that only search.
+// book returns the time for a step of a cluster with so many loads. One that moves pods takes no turn. In an overload it asks again after each
+// overloadPause, and would put off all other steps for hours.
 func (s *Schedule) book(now time.Time, loads int, moves bool) time.Time {
-	if s.Cores == 0 {
-		return now
-	}
 	earliest := times.Latest(now, s.overloadedUntil)
-	inTurn := times.Latest(earliest, s.freeAt)
-	s.freeAt = inTurn.Add(time.Duration(loads) * timePerLoad / time.Duration(s.Cores))
-	if moves {
+	if s.Cores == 0 || moves {
 		return earliest
 	}
-	return inTurn
+	at := times.Latest(earliest, s.freeAt)
+	s.freeAt = at.Add(time.Duration(loads) * timePerLoad / time.Duration(s.Cores))
+	return at
 }
