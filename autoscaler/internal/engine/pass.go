@@ -95,7 +95,9 @@ func (e *Engine) beginPlan(now time.Time, c *cluster) *plan.Cluster {
 	if c.halted != nil || c.awaitsHandover(now) {
 		return nil
 	}
-	c.Turn.Phase, c.Turn.MachinesAtBegin, c.Turn.Deadline = scope.Planning, len(c.machines.ByID), now.Add(replanPeriod)
+	c.Turn.Phase = scope.Planning
+	c.Turn.MachinesAtBegin = len(c.machines.ByID)
+	c.Turn.Deadline = now.Add(replanPeriod)
 	in := c.begin(now)
 	// The input has what begin has changed.
 	c.Turn.Phase, c.Turn.Woken = scope.Planning, false

@@ -144,7 +144,8 @@ func (e *Engine) Forget(now time.Time, id string) bool {
 	if c == nil {
 		return true
 	}
-	if c.halted = ErrNotOwned; c.Pending.Working || c.Turn.Phase.Begun() {
+	c.halted = ErrNotOwned
+	if c.Pending.Working || c.Turn.Phase.Begun() {
 		return false
 	}
 	e.ownToForeign(now, c)

@@ -69,7 +69,8 @@ func reuse(last *RollUp, in *fleetpb.ClusterCapacityNeeds) (r *RollUp, ok bool) 
 		dropped.Insert(last.Needs[at].ID)
 	}
 	newID := slices.ContainsFunc(added, func(n capacity.Need) bool { return !dropped.Has(n.ID) })
-	return r, r.size <= capacity.MaxNeedsSize && Detailed{r}.Pods() <= maxPods && (!newID || distinct(r.Needs))
+	withinLimits := r.size <= capacity.MaxNeedsSize && Detailed{r}.Pods() <= maxPods
+	return r, withinLimits && (!newID || distinct(r.Needs))
 }
 
 // joined returns the needs of last with the indexes in from, and the next of added for each -1.
