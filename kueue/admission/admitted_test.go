@@ -238,3 +238,44 @@ func TestAJobWithManyCompletionsKeepsItsMachine(t *testing.T) {
 		t.Errorf("other holders see %v (%v), want the lost pod", held, err)
 	}
 }
+
+// The machine of a lost node returns to the stock, and is launched again at once. Passes may see the launch before the higher count.
+func TestTheReplacementOfALostNodeKeepsItsStockWhileTheCountLags(t *testing.T) {
+	for _, order := range orders("count", "count", "upcoming") {
+		for _, seen := range []bool{true, false} {
+			t.Run(fmt.Sprint(order, ", a pass sees the loss: ", seen), func(t *testing.T) {
+				l, pods := running(t, reservedFor("gang", 2, 0))
+				l.submit(reservedFor("later", 1, 0))
+				l.remove(h100("n1"))
+				l.remove(pods[0])
+				if seen {
+					l.pass()
+				}
+				var count int32
+				events := map[string]func(){
+					"count":    func() { count = 1 - count; l.count(count) },
+					"upcoming": func() { l.launch("gang", 1, fleetv1alpha1.UpcomingNodeProvisioning, "rack", "a") },
+				}
+				for _, name := range order {
+					events[name]()
+					l.pass()
+					l.is("later", ReasonCapacityShort, 0, keepsQuota)
+				}
+				l.count(1)
+				l.after(settle)
+				l.is("later", ReasonCapacityPromised, 0, keepsQuota)
+			})
+		}
+	}
+}
+
+func TestTheLaunchOfPromisedNodesDelaysNoWorkload(t *testing.T) {
+	l := newTimeline(t, defaultSpec, exact, 3, reservedFor("first", 2, 0))
+	l.pass()
+	l.admit("first")
+	l.pass()
+	l.launch("first", 2, fleetv1alpha1.UpcomingNodeProvisioning)
+	l.count(1)
+	l.submit(reservedFor("later", 1, 0))
+	l.is("later", ReasonCapacityPromised, 0, keepsQuota)
+}

@@ -104,8 +104,9 @@ func (h *holder) holdAll() {
 		h.holdRoom(vacated)
 	}
 	h.holdRoom(h.view.Ready)
-	h.holdRoom(h.view.Upcoming)
-	h.holdStock()
+	upcoming := h.holdRoom(h.view.Upcoming)
+	beyond := h.holdStock()
+	h.world.taken.Replace(h.w.Key, beyond, upcoming)
 	h.holdRoom(vacated)
 	h.holdRoom(h.view.Launched)
 }
@@ -120,9 +121,10 @@ func (h *holder) fits(free *room.Room) bool {
 	return p.Complete()
 }
 
-func (h *holder) holdRoom(where func() *room.Room) {
+// holdRoom puts pods on the nodes of a room, and returns where.
+func (h *holder) holdRoom(where func() *room.Room) []room.Placement {
 	if h.done() {
-		return
+		return nil
 	}
 	free := where()
 	held := []room.Placement{free.Place(h.left)}
@@ -136,10 +138,11 @@ func (h *holder) holdRoom(where func() *room.Room) {
 	}
 	room.Return(held)
 	h.world.taken.Add(ledger.Hold{Kind: ledger.Promised, Priority: h.w.podPriority, Room: held})
+	return held
 }
 
-// holdStock puts pods on the promised nodes, and then on others of the stock, which the autoscaler launches for them.
-func (h *holder) holdStock() {
+// holdStock puts pods on the promised nodes, and then on others of the stock, which the autoscaler launches for them. It returns these others.
+func (h *holder) holdStock() ledger.Stock {
 	beyond := ledger.Stock{}
 	if !h.done() {
 		promise, _ := h.world.Ledger.book.Get(h.w.Key)
@@ -152,7 +155,7 @@ func (h *holder) holdStock() {
 		}
 		h.world.taken.Add(ledger.Hold{Kind: ledger.Promised, Stock: beyond, Opened: s.opened()})
 	}
-	h.world.taken.Launch(h.w.Key, beyond, true)
+	return beyond
 }
 
 func (h *holder) takeFrom(s *stock, which func(*Hint) bool) {

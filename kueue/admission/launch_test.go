@@ -81,17 +81,22 @@ func (l *fleetOverTime) restart() { l.Pass = newPass(l.t, l.client, l.clock, boo
 // ready adds Ready nodes with these keys and values of labels.
 func (l *fleetOverTime) ready(count int, labels ...string) {
 	for range count {
-		l.nodes++
-		n := h100(fmt.Sprint("n", l.nodes))
-		for i := 0; i < len(labels); i += 2 {
-			n.Labels[labels[i]] = labels[i+1]
-		}
-		l.create(n)
+		l.create(l.nextNode(labels))
 	}
 }
 
+// nextNode returns a node with a new name, and with labels that are given as keys and values.
+func (l *fleetOverTime) nextNode(labels []string) *corev1.Node {
+	l.nodes++
+	n := h100(fmt.Sprint("n", l.nodes))
+	for pair := range slices.Chunk(labels, 2) {
+		n.Labels[pair[0]] = pair[1]
+	}
+	return n
+}
+
 // launch adds UpcomingNodes that are planned for the requests of a workload.
-func (l *fleetOverTime) launch(workload string, count int, phase fleetv1alpha1.UpcomingNodePhase) {
+func (l *fleetOverTime) launch(workload string, count int, phase fleetv1alpha1.UpcomingNodePhase, labels ...string) {
 	l.t.Helper()
 	plan := map[string]int32{"need-of-" + workload: 1}
 	for _, cr := range l.requests() {
@@ -102,8 +107,7 @@ func (l *fleetOverTime) launch(workload string, count int, phase fleetv1alpha1.U
 		}
 	}
 	for range count {
-		l.nodes++
-		n := h100(fmt.Sprint("n", l.nodes))
+		n := l.nextNode(labels)
 		l.create(&fleetv1alpha1.UpcomingNode{
 			ObjectMeta: metav1.ObjectMeta{Namespace: "fleet-system", Name: n.Name}, Status: fleetv1alpha1.UpcomingNodeStatus{Phase: phase},
 			Spec: fleetv1alpha1.UpcomingNodeSpec{Labels: n.Labels, Resources: fleetv1alpha1.ResourceList(n.Status.Allocatable), Plan: plan},

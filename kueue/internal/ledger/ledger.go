@@ -35,6 +35,8 @@ type account struct {
 	count  int32 // the hint's last count
 	fallen int32 // by how much the count has decreased
 	coming int32 // new nodes of the hint on their way to this cluster
+	// unpromised are the nodes that the last Observe has added to coming, beyond those that are promised.
+	unpromised int32
 }
 
 // New returns an empty ledger.
@@ -121,6 +123,7 @@ func (l *Ledger) Observe(counts Stock, upcoming map[string]string) (gone bool) {
 		a := cmp.Or(l.accounts[hint], &account{count: count})
 		a.fallen += max(0, a.count-count)
 		a.count = count
+		a.unpromised = 0
 		accounts[hint] = a
 		delete(l.accounts, hint)
 	}
@@ -128,6 +131,7 @@ func (l *Ledger) Observe(counts Stock, upcoming map[string]string) (gone bool) {
 	for node, hint := range upcoming {
 		if _, known := l.upcoming[node]; l.upcoming != nil && !known && accounts[hint] != nil {
 			accounts[hint].coming++
+			accounts[hint].unpromised++
 		}
 	}
 	l.accounts = accounts
@@ -140,7 +144,13 @@ func (l *Ledger) Observe(counts Stock, upcoming map[string]string) (gone bool) {
 
 // reduce assigns the changes of a hint to promises. An UpcomingNode does not show its workload, so the oldest promise comes first.
 func (l *Ledger) reduce(hint string, a *account) {
-	for _, p := range l.owed(hint) {
+	owed := l.owed(hint)
+	beyond := a.coming
+	for _, p := range owed {
+		beyond -= p.Nodes[hint]
+	}
+	a.unpromised = min(a.unpromised, max(0, beyond))
+	for _, p := range owed {
 		n := min(a.fallen, a.coming, p.Nodes[hint])
 		a.fallen -= n
 		a.coming -= n
