@@ -9,6 +9,7 @@ linters:
   enable:
     - bodyclose
     - copyloopvar
+    - depguard
     - errorlint
     - misspell
     - nolintlint
@@ -17,6 +18,12 @@ linters:
     - usestdlibvars
     - wastedassign
   settings:
+    depguard:
+      rules:
+        all:
+          deny:
+            - pkg: github.com/go-logr/logr/testr
+              desc: a manager still logs after Start has returned; k8s.io/klog/v2/ktesting stops with the test
     nolintlint:
       require-explanation: true
       require-specific: true

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/go-logr/logr/testr"
 	corev1 "k8s.io/api/core/v1"
 	resourcev1 "k8s.io/api/resource/v1"
 	storagev1 "k8s.io/api/storage/v1"
@@ -18,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
+	"k8s.io/klog/v2/ktesting"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	ctrlconfig "sigs.k8s.io/controller-runtime/pkg/config"
@@ -105,7 +105,7 @@ func startCached(t *testing.T, change func(*Options)) (_ client.Client, cached c
 	skip := true
 	mgr, err := ctrl.NewManager(apiServer, ctrl.Options{
 		Scheme:     c.Scheme(),
-		Logger:     testr.New(t),
+		Logger:     ktesting.NewLogger(t, ktesting.NewConfig(ktesting.Verbosity(0))),
 		Metrics:    metricsserver.Options{BindAddress: "0"},
 		Controller: ctrlconfig.Controller{SkipNameValidation: &skip, UsePriorityQueue: new(false)},
 	})

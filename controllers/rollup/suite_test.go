@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
-	"github.com/go-logr/logr/testr"
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
 	grpcbackoff "google.golang.org/grpc/backoff"
@@ -27,6 +26,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
+	"k8s.io/klog/v2/ktesting"
 	"k8s.io/utils/ptr"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -234,7 +234,7 @@ func startManagerAs(t *testing.T, conn *grpc.ClientConn, config *configv1alpha1.
 	restConfig.Wrap(w.wrap)
 	log := logr.Discard()
 	if os.Getenv("VERBOSE") != "" {
-		log = testr.New(t)
+		log = ktesting.NewLogger(t, ktesting.NewConfig(ktesting.Verbosity(0)))
 	}
 	options := ctrl.Options{
 		Scheme:     testScheme(),

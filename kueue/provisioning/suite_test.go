@@ -13,13 +13,13 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
-	"github.com/go-logr/logr/testr"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/wait"
 	autoscalingv1 "k8s.io/autoscaler/cluster-autoscaler/apis/provisioningrequest/autoscaling.x-k8s.io/v1"
+	"k8s.io/klog/v2/ktesting"
 	"k8s.io/utils/clock"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -153,7 +153,7 @@ func newWorld(t *testing.T, opts Options) *world {
 // serve runs a manager with the class until the test ends or kill is called.
 func (w *world) serve(opts Options) {
 	w.t.Helper()
-	mgr, err := newManager(testr.New(w.t))
+	mgr, err := newManager(ktesting.NewLogger(w.t, ktesting.NewConfig(ktesting.Verbosity(0))))
 	if err != nil {
 		w.t.Fatal(err)
 	}

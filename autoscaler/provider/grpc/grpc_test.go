@@ -11,13 +11,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/go-logr/logr/testr"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/test/bufconn"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/klog/v2/ktesting"
 	"k8s.io/utils/clock"
 
 	pb "github.com/drover-sh/drover/api/rpc/provider/v1alpha1"
@@ -50,7 +50,7 @@ func remote(t *testing.T, cloud *fake.Cloud) *Provider {
 		ctx, cancel := context.WithCancel(context.Background())
 		t.Cleanup(cancel)
 		go func() { _ = p.Run(ctx, sink) }()
-	}), testr.New(t))
+	}), ktesting.NewLogger(t, ktesting.DefaultConfig))
 }
 
 var small = provider.Offering{InstanceType: "s1", Availability: "Low", Template: "v2", Templates: map[string]string{"west": "v3"}, Offering: capacity.Offering{Name: "small", Cost: 1.5,
@@ -107,7 +107,7 @@ type said struct {
 }
 
 func (s *said) connect(t *testing.T) *providertest.Process {
-	return providertest.Start(t, New(serve(t, func(server grpc.ServiceRegistrar) { s.send = Register(server, s) }), testr.New(t)))
+	return providertest.Start(t, New(serve(t, func(server grpc.ServiceRegistrar) { s.send = Register(server, s) }), ktesting.NewLogger(t, ktesting.DefaultConfig)))
 }
 
 func (s *said) Launch(_ context.Context, r ...provider.Request) error {
@@ -284,7 +284,7 @@ func (misled) Watch(_ *pb.WatchRequest, stream grpc.ServerStreamingServer[pb.Eve
 }
 
 func TestTheFirstEventHasToBeInventoryChanged(t *testing.T) {
-	p := New(serve(t, func(server grpc.ServiceRegistrar) { pb.RegisterProviderServer(server, misled{}) }), testr.New(t))
+	p := New(serve(t, func(server grpc.ServiceRegistrar) { pb.RegisterProviderServer(server, misled{}) }), ktesting.NewLogger(t, ktesting.DefaultConfig))
 	err := p.watch(t.Context(), func(e provider.Event) { t.Errorf("got %+v", e) })
 	wantError(t, err, `type: "Launched": the first event must be InventoryChanged`)
 }
@@ -292,7 +292,7 @@ func TestTheFirstEventHasToBeInventoryChanged(t *testing.T) {
 // A lost stream is reopened. A slow one is closed instead of losing events, and the next one starts with InventoryChanged.
 func TestASlowStreamIsClosed(t *testing.T) {
 	var send func(provider.Event)
-	p := New(serve(t, func(server grpc.ServiceRegistrar) { send = Register(server, &said{}) }), testr.New(t))
+	p := New(serve(t, func(server grpc.ServiceRegistrar) { send = Register(server, &said{}) }), ktesting.NewLogger(t, ktesting.DefaultConfig))
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var opened atomic.Int32
