@@ -279,3 +279,61 @@ func TestTheLaunchOfPromisedNodesDelaysNoWorkload(t *testing.T) {
 	l.submit(reservedFor("later", 1, 0))
 	l.is("later", ReasonCapacityPromised, 0, keepsQuota)
 }
+
+// replacing returns a fleetOverTime in which a running gang has lost a node, and no pass has seen its replacement yet.
+func replacing(t *testing.T) *fleetOverTime {
+	t.Helper()
+	l, pods := running(t, reservedFor("gang", 2, 0))
+	l.remove(h100("n1"))
+	l.remove(pods[0])
+	l.launch("gang", 1, fleetv1alpha1.UpcomingNodeProvisioning, "rack", "a")
+	return l
+}
+
+func TestAReplacementKeepsItsStockFromAWorkloadThatArrivesAfterIt(t *testing.T) {
+	l := replacing(t)
+	l.pass()
+	l.after(settle - time.Second)
+	l.count(1)
+	l.submit(reservedFor("later", 1, 0))
+	l.expect("later", kueue.CheckStatePending, doubtedText)
+	l.after(time.Second)
+	l.is("later", ReasonCapacityPromised, 0, keepsQuota)
+}
+
+func TestAReplacementKeepsItsStockBesideAPromise(t *testing.T) {
+	l, pods := running(t, reservedFor("gang", 2, 0))
+	l.count(1)
+	l.submit(reservedFor("promised", 1, 0))
+	l.admit("promised")
+	l.submit(reservedFor("later", 1, 0))
+	l.remove(h100("n1"))
+	l.remove(pods[0])
+	l.launch("gang", 1, fleetv1alpha1.UpcomingNodeProvisioning, "rack", "a")
+	l.count(2)
+	l.pass()
+	l.expect("later", kueue.CheckStatePending, doubtedText)
+}
+
+func TestOtherLaunchesDoNotProlongTheDoubtOfAReplacement(t *testing.T) {
+	l := replacing(t)
+	l.count(1)
+	l.submit(reservedFor("later", 1, 0))
+	l.after(settle - time.Second)
+	l.launch("service", 1, fleetv1alpha1.UpcomingNodeProvisioning, "rack", "a")
+	l.pass()
+	l.after(time.Second)
+	l.is("later", ReasonCapacityPromised, 0, keepsQuota)
+}
+
+func TestAReplacementPutsOnlyOneNodeInDoubt(t *testing.T) {
+	l, pods := running(t, reservedFor("gang", 2, 0))
+	l.remove(h100("n1"))
+	l.remove(pods[0])
+	l.count(1)
+	l.submit(reservedFor("later", 1, 0))
+	l.launch("gang", 1, fleetv1alpha1.UpcomingNodeProvisioning, "rack", "a")
+	l.count(2)
+	l.pass()
+	l.is("later", ReasonCapacityPromised, 0, keepsQuota)
+}

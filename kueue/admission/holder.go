@@ -49,6 +49,7 @@ func (r *round) holdAdmitted(world World) {
 			contest(&a.w, world)
 		}
 		h := newHolder(&a.w, a.lacking, world)
+		h.replaces = a.wasComplete || !a.holds
 		if a.holds || a.patient(h.hasAny, r.now) {
 			h.holdAll()
 		}
@@ -76,6 +77,8 @@ type holder struct {
 	view  ledger.View
 	// left are the pods that have got nothing yet.
 	left []room.PodSet
+	// replaces: the pods replace lost ones, so no promise has their nodes.
+	replaces bool
 }
 
 func newHolder(w *Workload, sets []room.PodSet, world World) *holder {
@@ -105,8 +108,10 @@ func (h *holder) holdAll() {
 	}
 	h.holdRoom(h.view.Ready)
 	upcoming := h.holdRoom(h.view.Upcoming)
-	beyond := h.holdStock()
-	h.world.taken.Replace(h.w.Key, beyond, upcoming)
+	if h.replaces {
+		h.world.taken.Replacements(h.w.Key, room.NodesOf(upcoming))
+	}
+	h.world.taken.Launch(h.w.Key, h.holdStock(), true)
 	h.holdRoom(vacated)
 	h.holdRoom(h.view.Launched)
 }

@@ -104,6 +104,7 @@ func (r *round) followPromises() {
 	if r.ledger.Observe(r.cluster.hints, others) {
 		r.shrunk = r.now
 	}
+	r.ledger.book.DateUpcoming(r.now)
 	for _, it := range r.queue.passed {
 		if it.holds {
 			r.againAt(it.until())

@@ -1,10 +1,6 @@
 package ledger
 
-import (
-	"time"
-
-	"github.com/drover-sh/drover/kueue/internal/room"
-)
+import "time"
 
 // Settle is how long stock is in doubt after a launch has used it. A count, UpcomingNodes and Nodes are separate objects, so a pass may see
 // the nodes of a launch before the lower count. A lower count is no proof either: another launch or another cluster may have caused it.
@@ -20,48 +16,50 @@ type doubt struct {
 // Launch records the stock that an owner's launch still needs. If the launch goes on, what it needs less than in the last pass is in doubt.
 // A launch without a call in a pass has ended, and leaves its stock to others at once.
 func (s *Snapshot) Launch(owner string, needs Stock, goesOn bool) {
-	used := s.need(owner, needs)
-	if goesOn {
-		s.settle(used)
-	}
-}
-
-// Replace is Launch for pods of an admitted workload, some of which have room on upcoming nodes. New ones among these nodes are in doubt
-// even if no pass has seen their stock: the autoscaler launches the machine of a lost node as soon as it is back, and the count that
-// includes it may arrive later.
-func (s *Snapshot) Replace(owner string, needs Stock, upcoming []room.Placement) {
-	used := s.need(owner, needs)
-	arrived := Stock{}
-	for _, node := range room.NodesOf(upcoming) {
-		hint := s.ledger.upcoming[node]
-		if a := s.ledger.accounts[hint]; a != nil && a.unpromised > 0 {
-			a.unpromised--
-			arrived[hint]++
-			used[hint] = max(used[hint], arrived[hint])
-		}
-	}
-	s.settle(used)
-}
-
-// need records the stock that an owner needs, and returns what it needs less than in the last pass.
-func (s *Snapshot) need(owner string, needs Stock) (used Stock) {
 	s.ledger.launches[owner] = needs
-	used = Stock{}
+	if !goesOn {
+		return
+	}
 	for hint, before := range s.lastLaunches[owner] {
-		if before > needs[hint] {
-			used[hint] = before - needs[hint]
+		if used := before - needs[hint]; used > 0 {
+			s.keepInDoubt(doubt{hint, used, s.now.Add(Settle)})
 		}
 	}
-	return used
 }
 
-// settle puts stock in doubt for Settle.
-func (s *Snapshot) settle(used Stock) {
-	for hint, nodes := range used {
-		d := doubt{hint, nodes, s.now.Add(Settle)}
-		s.ledger.doubts = append(s.ledger.doubts, d)
-		s.Doubt(d.hint, d.nodes, d.until)
+// DateUpcoming records when the upcoming nodes of the last Observe were first seen.
+func (l *Ledger) DateUpcoming(now time.Time) {
+	settles := make(map[string]time.Time, len(l.upcoming))
+	for node := range l.upcoming {
+		settles[node] = now.Add(Settle)
+		if at, known := l.settles[node]; known {
+			settles[node] = at
+		}
 	}
+	l.settles = settles
+}
+
+// Replacements puts the stock of new upcoming nodes in doubt, on which an owner replaces lost pods. Call it before Launch. No pass may have
+// seen that stock: the autoscaler launches the machine of a lost node as soon as it is back, and the count that includes it may arrive later.
+func (s *Snapshot) Replacements(owner string, nodes []string) {
+	for _, node := range nodes {
+		until := s.ledger.settles[node]
+		if !s.now.Before(until) {
+			continue
+		}
+		s.ledger.settles[node] = time.Time{}
+		hint := s.ledger.upcoming[node]
+		s.keepInDoubt(doubt{hint, 1, until})
+		if last := s.lastLaunches[owner]; last[hint] > 0 {
+			last[hint]-- // or Launch would count the node again
+		}
+	}
+}
+
+// keepInDoubt adds a doubt to this pass and to later ones.
+func (s *Snapshot) keepInDoubt(d doubt) {
+	s.ledger.doubts = append(s.ledger.doubts, d)
+	s.Doubt(d.hint, d.nodes, d.until)
 }
 
 // Doubt puts nodes of a hint in doubt for the rest of the pass. until is when that is expected to end.

@@ -28,6 +28,8 @@ type Ledger struct {
 	// launches is the stock that each owner has last needed for a launch, and doubts what they have stopped needing.
 	launches map[string]Stock
 	doubts   []doubt
+	// settles is when each upcoming node has been known for Settle; zero if its stock was put in doubt already.
+	settles map[string]time.Time
 }
 
 // account has the changes of a hint that were not assigned to a promise yet.
@@ -35,8 +37,6 @@ type account struct {
 	count  int32 // the hint's last count
 	fallen int32 // by how much the count has decreased
 	coming int32 // new nodes of the hint on their way to this cluster
-	// unpromised are the nodes that the last Observe has added to coming, beyond those that are promised.
-	unpromised int32
 }
 
 // New returns an empty ledger.
@@ -123,7 +123,6 @@ func (l *Ledger) Observe(counts Stock, upcoming map[string]string) (gone bool) {
 		a := cmp.Or(l.accounts[hint], &account{count: count})
 		a.fallen += max(0, a.count-count)
 		a.count = count
-		a.unpromised = 0
 		accounts[hint] = a
 		delete(l.accounts, hint)
 	}
@@ -131,7 +130,6 @@ func (l *Ledger) Observe(counts Stock, upcoming map[string]string) (gone bool) {
 	for node, hint := range upcoming {
 		if _, known := l.upcoming[node]; l.upcoming != nil && !known && accounts[hint] != nil {
 			accounts[hint].coming++
-			accounts[hint].unpromised++
 		}
 	}
 	l.accounts = accounts
@@ -144,13 +142,7 @@ func (l *Ledger) Observe(counts Stock, upcoming map[string]string) (gone bool) {
 
 // reduce assigns the changes of a hint to promises. An UpcomingNode does not show its workload, so the oldest promise comes first.
 func (l *Ledger) reduce(hint string, a *account) {
-	owed := l.owed(hint)
-	beyond := a.coming
-	for _, p := range owed {
-		beyond -= p.Nodes[hint]
-	}
-	a.unpromised = min(a.unpromised, max(0, beyond))
-	for _, p := range owed {
+	for _, p := range l.owed(hint) {
 		n := min(a.fallen, a.coming, p.Nodes[hint])
 		a.fallen -= n
 		a.coming -= n
