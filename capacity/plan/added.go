@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/drover-sh/drover/capacity/plan/internal/alternatives"
 	"github.com/drover-sh/drover/capacity/plan/internal/model"
 	"github.com/drover-sh/drover/capacity/plan/internal/packers"
 )
@@ -99,7 +100,7 @@ func dropUnwantedChoices(p *model.Placement) {
 		if !h.Added() || h.Pool.Choice == nil || h.Pool.Choice.WantedBy(h.Loads) {
 			continue
 		}
-		if plain := p.AllPools[h.Pool.Index]; slices.Equal(plain.Uses, h.Pool.Uses) && mayReplace(p, plain, h) {
+		if plain := p.AllPools[h.Pool.Index]; slices.Equal(plain.Uses, h.Pool.Uses) && alternatives.MayReplace(p, plain, h) {
 			p.Improve(p.ChangingPool(i, func() *model.Pool { return plain }))
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/capacity/plan/internal/alternatives"
 	"github.com/drover-sh/drover/capacity/plan/internal/arith"
 	"github.com/drover-sh/drover/capacity/plan/internal/model"
 	"github.com/drover-sh/drover/capacity/plan/internal/packers"
@@ -192,10 +193,10 @@ func (c consolidation) moveWithinLimits(plan *Plan, sources model.Step) (found f
 
 // repackNewNodes replaces the nodes that the moves have added by cheaper ones.
 func (c consolidation) repackNewNodes() {
-	more := minValuesCost(c.Placement, c.AddedHosts()...)
+	more := alternatives.MinValuesCost(c.Placement, c.AddedHosts()...)
 	c.Improve(model.Revision{
 		Pack:   func() bool { return packers.Repack(c.Placement, model.SpareRoom) },
-		Better: func(model.Outcome) bool { return minValuesCost(c.Placement, c.AddedHosts()...) <= more },
+		Better: func(model.Outcome) bool { return alternatives.MinValuesCost(c.Placement, c.AddedHosts()...) <= more },
 		Guards: []model.Guard{c.KeepsAllWidths(), passesRehearsal(c.Placement, 0)},
 	})
 }

@@ -209,15 +209,3 @@ func withStock(offerings []capacity.Offering, stock map[model.PoolName]int64) []
 	}
 	return offerings
 }
-
-// unreserved returns the launches that need the shared stock, as the cluster's reserved machines do not cover them.
-func (c *Cluster) unreserved(launches []Launch) []Launch {
-	if len(c.Reserved) == 0 {
-		return launches
-	}
-	seen := map[model.PoolName]int32{}
-	return slices.DeleteFunc(slices.Clone(launches), func(l Launch) bool {
-		seen[l.at()]++
-		return seen[l.at()] <= c.Reserved[l.Offering][l.Domain]
-	})
-}

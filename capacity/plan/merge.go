@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/drover-sh/drover/capacity/plan/internal/alternatives"
 	"github.com/drover-sh/drover/capacity/plan/internal/model"
 	"github.com/drover-sh/drover/capacity/plan/internal/packers"
 )
@@ -182,7 +183,7 @@ func (m *merger) pays() bool {
 		least += leastShare(h) * (h.Cost - m.p.NodePrice)
 	}
 	before := model.TotalCost(m.replaced) - m.p.NodePrice*float64(len(m.replaced))
-	saving := before - model.TotalCost(m.hosts) + m.p.NodePrice*float64(len(m.hosts)) - minValuesCost(m.p, m.hosts...)
+	saving := before - model.TotalCost(m.hosts) + m.p.NodePrice*float64(len(m.hosts)) - alternatives.MinValuesCost(m.p, m.hosts...)
 	m.saving = saving - toll
 	m.gain = m.saving + m.p.NodePrice*float64(len(m.replaced)-len(m.hosts))
 	return m.saving > 0 && saving >= least

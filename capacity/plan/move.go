@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/drover-sh/drover/capacity/plan/internal/alternatives"
 	"github.com/drover-sh/drover/capacity/plan/internal/model"
 )
 
@@ -18,7 +19,7 @@ func leastSavingOf(h *model.Host) float64 { return max(leastShare(h)*h.Cost, h.T
 
 func leastShare(h *model.Host) float64 {
 	if h.Spot() && !h.Added() {
-		return minSpotExchange
+		return alternatives.MinSpotExchange
 	}
 	return minExchange
 }
@@ -62,7 +63,7 @@ func (m *mover) vacate(from *model.Host, launch bool, guards ...model.Guard) boo
 		Removes: []*model.Host{from},
 		Pack:    func() bool { return m.moveAll(from, loads, launch) },
 		Better:  func(o model.Outcome) bool { return m.saving(from, loads, o) >= leastSavingOf(from) },
-		Guards:  append([]model.Guard{keepsSpotApart(m.Placement, from, loads), keepsSpreads(loads)}, guards...),
+		Guards:  append([]model.Guard{alternatives.KeepsSpotApart(m.Placement, from, loads), keepsSpreads(loads)}, guards...),
 	})
 }
 
@@ -128,7 +129,7 @@ func (m *mover) saving(from *model.Host, loads []model.Load, o model.Outcome) fl
 	for _, h := range launched {
 		saved -= h.Cost
 	}
-	return saved - minValuesCost(m.Placement, launched...)
+	return saved - alternatives.MinValuesCost(m.Placement, launched...)
 }
 
 // vacateWithSpareNodes is vacate with launches, and with n more nodes like the cheapest of them that has several pods. Each gets one pod.
@@ -247,7 +248,7 @@ func (m *mover) exchange(from *model.Host, guards ...model.Guard) bool {
 	}
 	saves := func(o model.Outcome) bool {
 		launched := o.Launched()
-		return model.TotalCost(launched)+minValuesCost(m.Placement, launched...) <= limit
+		return model.TotalCost(launched)+alternatives.MinValuesCost(m.Placement, launched...) <= limit
 	}
 	return m.Improve(model.Revision{Removes: []*model.Host{from}, Pack: pack, Better: saves, Guards: guards})
 }

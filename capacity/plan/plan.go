@@ -8,6 +8,7 @@ package plan
 
 import (
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan/internal/alternatives"
 	"github.com/drover-sh/drover/capacity/plan/internal/model"
 	"github.com/drover-sh/drover/capacity/plan/internal/packers"
 	"github.com/drover-sh/drover/capacity/plan/internal/rest"
@@ -110,8 +111,8 @@ func (p *planner) packNewNodes() {
 func (p *planner) adjustNewNodes() {
 	addSecondNodes(p.placer)
 	dropUnwantedChoices(p.Placement)
-	forMinValues := meetMinValues(p.Placement)
-	forSpot := spreadSpot(p.Placement)
+	forMinValues := alternatives.MeetMinValues(p.Placement)
+	forSpot := alternatives.SpreadSpot(p.Placement)
 	if (forMinValues || forSpot) && p.AllMissing() > 0 {
 		p.serve() // the replaced nodes have left their stock
 	}
@@ -123,7 +124,7 @@ func (p *planner) consolidate() {
 	p.DropEmpty() // the pods of an added host may have moved
 	if p.plan.Wasteful {
 		dropUnwantedChoices(p.Placement)
-		spreadSpot(p.Placement)
+		alternatives.SpreadSpot(p.Placement)
 	}
 }
 

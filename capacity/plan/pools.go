@@ -129,24 +129,3 @@ func (l *Limit) usedBy(pl *model.Pool) float64 {
 	}
 	return 1
 }
-
-// usable returns the offerings as the cluster sees them: without the barred ones, and with its reserved machines in the stock.
-func (c *Cluster) usable(offerings []capacity.Offering) []capacity.Offering {
-	if len(c.Barred)+len(c.Reserved) == 0 {
-		return offerings
-	}
-	out := make([]capacity.Offering, 0, len(offerings))
-	for _, o := range offerings {
-		if slices.Contains(c.Barred, o.Name) {
-			continue
-		}
-		if reserved := c.Reserved[o.Name]; len(reserved) > 0 {
-			o.Domains = slices.Clone(o.Domains)
-			for i, d := range o.Domains {
-				o.Domains[i].Available = arith.Saturate(int64(max(d.Available, 0)) + int64(reserved[d.Name]))
-			}
-		}
-		out = append(out, o)
-	}
-	return out
-}

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/drover-sh/drover/capacity/plan/internal/alternatives"
 	"github.com/drover-sh/drover/capacity/plan/internal/model"
 	"github.com/drover-sh/drover/capacity/plan/internal/rest"
 )
@@ -13,7 +14,7 @@ func (p *planner) result(selection *rest.Selection, taints []rest.Taint) Plan {
 	plan := p.plan
 	plan.Allotments = make(map[string]Allotment, len(p.Machines))
 	reclaimSurplus(p.placer, &plan)
-	offers := alternatives(p.Placement)
+	offers := alternatives.Offers(p.Placement)
 	for _, h := range p.Hosts {
 		switch {
 		case h.Claimed():
@@ -36,7 +37,7 @@ func (p *planner) result(selection *rest.Selection, taints []rest.Taint) Plan {
 }
 
 // launchOf returns the launch of an added host. The offer is nil if there can be no alternatives.
-func (p *planner) launchOf(h *model.Host, o *offer) Launch {
+func (p *planner) launchOf(h *model.Host, o *alternatives.Offer) Launch {
 	launch := Launch{Offering: h.Pool.OfferingName, Domain: h.Pool.Domain, Allotment: p.allotmentOf(h), Trial: idsOf(h.Trial)}
 	if c := h.Pool.Choice; c != nil {
 		launch.Labels = maps.Clone(c.Labels)
@@ -44,12 +45,12 @@ func (p *planner) launchOf(h *model.Host, o *offer) Launch {
 	if o == nil {
 		return launch
 	}
-	if key := o.lacking(); key != "" {
+	if key := o.Lacking(); key != "" {
 		for _, l := range h.Loads {
 			p.reasons[l.Demand.Index].fewValues = key
 		}
 	}
-	launch.Alternatives = o.names()
+	launch.Alternatives = o.Names()
 	return launch
 }
 

@@ -1,4 +1,6 @@
-package plan
+// Package alternatives makes new nodes depend less on one pool. It lists the other offerings that a provider may launch for a node, meets
+// MinValues, and spreads spot nodes over pools. It never changes a machine that exists. Start reading at Offers.
+package alternatives
 
 import (
 	"slices"
@@ -14,14 +16,14 @@ const (
 	alternativePremium = 0.2
 )
 
-// mayReplace reports whether a node of the pool is as good for the pods of an added host as that host.
-func mayReplace(p *model.Placement, pl *model.Pool, h *model.Host) bool {
+// MayReplace reports whether a node of the pool is as good for the pods of an added host as that host.
+func MayReplace(p *model.Placement, pl *model.Pool, h *model.Host) bool {
 	return p.Carries(pl.Shape, h) && p.ExpectsAll(pl, h) && !h.Has(func(d *model.Demand) bool { return pl.Shape.Match(d) < h.Shape.Match(d) }) &&
 		(h.Keeps == 0 || h.Needed().Within(pl.Shape.Room))
 }
 
-// offer collects the alternatives for an added host.
-type offer struct {
+// Offer collects the alternatives for an added host.
+type Offer struct {
 	p      *model.Placement
 	host   *model.Host
 	needed model.Vector
@@ -33,15 +35,15 @@ type offer struct {
 	confined []*exposed
 }
 
-func newOffer(p *model.Placement, pl *model.Pool, h *model.Host, left []float64) *offer {
-	return &offer{p: p, host: h, needed: h.Needed(), pools: []*model.Pool{pl}, rest: p.Relatives(pl), uses: slices.Clone(pl.Uses), left: left}
+func newOffer(p *model.Placement, pl *model.Pool, h *model.Host, left []float64) *Offer {
+	return &Offer{p: p, host: h, needed: h.Needed(), pools: []*model.Pool{pl}, rest: p.Relatives(pl), uses: slices.Clone(pl.Uses), left: left}
 }
 
-// alternatives returns the offers of the added hosts. Whichever pools the provider chooses, the limits hold. Trials test their own pool.
-func alternatives(p *model.Placement) map[*model.Host]*offer {
-	var open []*offer
+// Offers returns the offers of the added hosts. Whichever pools the provider chooses, the limits hold. Trials test their own pool.
+func Offers(p *model.Placement) map[*model.Host]*Offer {
+	var open []*Offer
 	var exposure exposure
-	offers, left := map[*model.Host]*offer{}, slices.Clone(p.Left)
+	offers, left := map[*model.Host]*Offer{}, slices.Clone(p.Left)
 	for _, h := range p.AddedHosts() {
 		if h.Pool.Offering.Interchangeable == "" || h.Claimed() || len(h.Trial) > 0 {
 			continue
@@ -56,13 +58,13 @@ func alternatives(p *model.Placement) map[*model.Host]*offer {
 	}
 	// The hosts take turns, as they compete for limits and for pools.
 	for len(open) > 0 {
-		open = slices.DeleteFunc(open, func(o *offer) bool { return !o.next() })
+		open = slices.DeleteFunc(open, func(o *Offer) bool { return !o.next() })
 	}
 	return offers
 }
 
 // next adds the cheapest further alternative, and reports whether there is one.
-func (o *offer) next() bool {
+func (o *Offer) next() bool {
 	for ; len(o.rest) > 0 && len(o.pools) < maxOffered && !o.dear(o.rest[0]); o.rest = o.rest[1:] {
 		if pl := o.rest[0]; o.needed.Within(pl.Shape.Capacity) && !o.crowded(pl) && o.add(pl) {
 			return true
@@ -71,24 +73,24 @@ func (o *offer) next() bool {
 	return false
 }
 
-func (o *offer) dear(pl *model.Pool) bool {
+func (o *Offer) dear(pl *model.Pool) bool {
 	return pl.Price > (1+alternativePremium+arith.Tiny)*o.pools[0].Price
 }
 
 // crowded reports whether the provider could put more than half of the nodes of a confined demand into the pool.
-func (o *offer) crowded(pl *model.Pool) bool {
+func (o *Offer) crowded(pl *model.Pool) bool {
 	return slices.ContainsFunc(o.confined, func(e *exposed) bool { return e.inPool[pl.Index] >= e.half() })
 }
 
 // add adds a relative if it can be launched and holds the pods, and reports whether it did.
-func (o *offer) add(pl *model.Pool) bool {
+func (o *Offer) add(pl *model.Pool) bool {
 	pl = o.pools[0].Choice.Apply(pl)
 	for j, part := range pl.Uses {
 		if part-o.uses[j] > max(o.left[j], 0)+arith.Tiny {
 			return false
 		}
 	}
-	if o.p.Stock[pl.Index] <= 0 || slices.Contains(o.pools, pl) || !mayReplace(o.p, pl, o.host) {
+	if o.p.Stock[pl.Index] <= 0 || slices.Contains(o.pools, pl) || !MayReplace(o.p, pl, o.host) {
 		return false
 	}
 	for j, part := range pl.Uses {
@@ -101,8 +103,8 @@ func (o *offer) add(pl *model.Pool) bool {
 	return true
 }
 
-// names returns the offerings of the alternatives, the cheapest first.
-func (o *offer) names() (names []string) {
+// Names returns the offerings of the alternatives, the cheapest first.
+func (o *Offer) Names() (names []string) {
 	for _, pl := range slices.SortedFunc(slices.Values(o.pools[1:]), model.CheapestFirst) {
 		names = append(names, pl.OfferingName)
 	}

@@ -1,4 +1,4 @@
-package plan
+package alternatives
 
 import (
 	"slices"
@@ -10,9 +10,9 @@ import (
 const (
 	// spreadPremium is how much more a spot node may cost in order to be in another pool than most nodes of its pods.
 	spreadPremium = 0.15
-	// minSpotExchange is minExchange for a spot machine. It is more than spreadPremium and alternativePremium together add to a price, so
-	// a consolidation undoes neither.
-	minSpotExchange = 1.0 / 3
+	// MinSpotExchange is the least part of a spot machine's cost that has to be saved if new machines replace it. It is more than
+	// spreadPremium and alternativePremium together add to a price, so a consolidation undoes neither.
+	MinSpotExchange = 1.0 / 3
 )
 
 // exposure counts the nodes of each demand that one interruption may take. Gangs are left out: they fail with any of their nodes, so more
@@ -76,8 +76,8 @@ func crowding(demands []*exposed, pl *model.Pool) (n int) {
 	return n
 }
 
-// spreadSpot moves added spot nodes out of crowded pools. It reports whether it has moved any.
-func spreadSpot(p *model.Placement) (changed bool) {
+// SpreadSpot moves added spot nodes out of crowded pools. It reports whether it has moved any.
+func SpreadSpot(p *model.Placement) (changed bool) {
 	if !slices.ContainsFunc(p.AddedHosts(), mayChangePool) {
 		return false
 	}
@@ -131,15 +131,15 @@ func leastCrowded(p *model.Placement, h *model.Host, demands []*exposed, pools [
 			continue
 		}
 		pl = h.Pool.Choice.Apply(pl)
-		if p.Launchable(pl) > 0 && mayReplace(p, pl, h) && priceWithMinValues(p, pl, h) <= worst {
+		if p.Launchable(pl) > 0 && MayReplace(p, pl, h) && priceWithMinValues(p, pl, h) <= worst {
 			best, least = pl, n
 		}
 	}
 	return best
 }
 
-// keepsSpotApart guards that no load that leaves a spot machine is then on several machines that are all in one other spot pool.
-func keepsSpotApart(p *model.Placement, from *model.Host, loads []model.Load) model.Guard {
+// KeepsSpotApart guards that no load that leaves a spot machine is then on several machines that are all in one other spot pool.
+func KeepsSpotApart(p *model.Placement, from *model.Host, loads []model.Load) model.Guard {
 	gathered := func(l model.Load) bool {
 		var only *model.Pool
 		nodes := 0

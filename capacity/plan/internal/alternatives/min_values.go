@@ -1,4 +1,4 @@
-package plan
+package alternatives
 
 import (
 	"slices"
@@ -8,7 +8,7 @@ import (
 )
 
 // addMinValues adds the cheapest alternatives with further values of the labels in MinValues. Dear and crowded pools come last.
-func (o *offer) addMinValues() {
+func (o *Offer) addMinValues() {
 	least := o.pools[0].Offering.MinValues
 	for _, key := range arith.SortedKeys(least) {
 		values := o.values(key)
@@ -28,7 +28,7 @@ func (o *offer) addMinValues() {
 	}
 }
 
-func (o *offer) values(key string) map[string]bool {
+func (o *Offer) values(key string) map[string]bool {
 	values := map[string]bool{}
 	for _, pl := range o.pools {
 		if v, has := pl.Label(key); has {
@@ -38,8 +38,8 @@ func (o *offer) values(key string) map[string]bool {
 	return values
 }
 
-// lacking returns the first label with fewer values than MinValues asks for; empty if there is none.
-func (o *offer) lacking() string {
+// Lacking returns the first label with fewer values than MinValues asks for; empty if there is none.
+func (o *Offer) Lacking() string {
 	least := o.pools[0].Offering.MinValues
 	for _, key := range arith.SortedKeys(least) {
 		if len(o.values(key)) < int(least[key]) {
@@ -60,7 +60,7 @@ func priceWithMinValues(p *model.Placement, pl *model.Pool, h *model.Host) float
 		return pl.Price
 	}
 	o := newOffer(p, pl, h, slices.Clone(p.Left))
-	if o.addMinValues(); o.lacking() != "" {
+	if o.addMinValues(); o.Lacking() != "" {
 		return arith.MaxCost
 	}
 	if dearest := slices.MaxFunc(o.pools, model.CheapestFirst); pl.Offering.Spot && o.dear(dearest) {
@@ -69,18 +69,18 @@ func priceWithMinValues(p *model.Placement, pl *model.Pool, h *model.Host) float
 	return pl.Price
 }
 
-// minValuesCost returns how much more than planned the new nodes of a consolidation may cost. If the provider's choice saved nothing, the
+// MinValuesCost returns how much more than planned the new nodes of a consolidation may cost. If the provider's choice saved nothing, the
 // same consolidation would start again.
-func minValuesCost(p *model.Placement, hosts ...*model.Host) (more float64) {
+func MinValuesCost(p *model.Placement, hosts ...*model.Host) (more float64) {
 	for _, h := range hosts {
 		more += priceWithMinValues(p, h.Pool, h) - h.Pool.Price
 	}
 	return more
 }
 
-// meetMinValues replaces added nodes with too few alternatives by nodes in another domain, or by smaller ones. If that does not help, a node
+// MeetMinValues replaces added nodes with too few alternatives by nodes in another domain, or by smaller ones. If that does not help, a node
 // stays as it is. It reports whether it has replaced any.
-func meetMinValues(p *model.Placement) (changed bool) {
+func MeetMinValues(p *model.Placement) (changed bool) {
 	for _, h := range p.AddedHosts() {
 		if h.Claimed() || meetsMinValues(p, h.Pool, h) {
 			continue
@@ -116,7 +116,7 @@ func addWithMinValues(p *model.Placement, old *model.Host, loads []model.Load) b
 			if !needed.Within(pl.Shape.Capacity) {
 				continue
 			}
-			if pl = old.Pool.Choice.Apply(pl); p.Launchable(pl) > 0 && mayReplace(p, pl, draft) {
+			if pl = old.Pool.Choice.Apply(pl); p.Launchable(pl) > 0 && MayReplace(p, pl, draft) {
 				if meetsMinValues(p, pl, draft) {
 					best = pl
 				}
