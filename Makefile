@@ -66,10 +66,7 @@ E2E := ./test/integration ./test/chaos ./test/replicas ./test/aws ./playground
 CONCURRENT := queue internal/base/blobstore demand transport autoscaler $(wildcard controllers/*) internal/harness/process internal/harness/link \
 	internal/app/manager internal/app/coordinator internal/app/kubectl kueue/admission kueue/dispatcher kueue/internal kueue/provisioning kueue/quota plugins examples
 RACE = $(call packages,$(CONCURRENT:%=./%/...))
-# With WITHOUT_RACE_PACKAGES=1, `make test` leaves these to `make test-race`. The exceptions are the packages with a race_test.go: they
-# try fewer cases under the race detector.
-RACE_ONLY = $(foreach dir,$(RACE),$(if $(wildcard $(dir)/race_test.go),,$(dir)))
-PACKAGES  = $(filter-out $(E2E) $(if $(WITHOUT_RACE_PACKAGES),$(RACE_ONLY)),$(ALL))
+PACKAGES = $(filter-out $(E2E),$(ALL))
 STORY := ^TestStory$$/^training$$
 
 CLUSTER := control-plane binaries helm $(TOOLS)/gotestsum
@@ -77,14 +74,10 @@ CLUSTER := control-plane binaries helm $(TOOLS)/gotestsum
 .PHONY: programs
 programs: $(CLUSTER) promtool objectstore machines ## Build all programs that tests need
 
-# Only a hash counts, as a name like HEAD would move on to commits that have not passed.
-PASSED = $(shell grep -m 1 -oE '^[0-9a-f]{7,}' .ci/passed || echo '.ci/passed has no hash of a commit' >&2)
-BASE   = $(or $(SINCE),$(PASSED))
+BASE = $(or $(SINCE),$(shell .ci/baseline check))
 
-.PHONY: passed affected check test-short
-passed:
-	@echo '$(PASSED)'
-affected: ## List the packages that the changes since .ci/passed, or since SINCE, can affect, and why
+.PHONY: affected check test-short
+affected: ## List the packages that `make check` selects, and why
 	@$(GO) run ./hack/affected -why -- '$(BASE)'
 check: ## Before a commit: the affected tests that need no cluster, and the linter
 	@unset AFFECTED && $(MAKE) --no-print-directory -k SINCE='$(BASE)' test-short test-images test-compat lint
@@ -109,11 +102,12 @@ test-compat: $(if $(call affected,./hack/compat),tools) $(TOOLS)/gotestsum
 	@$(call suite,./hack/compat)
 
 # The suites of test-e2e, the longest first. Each has its own control planes. They mostly wait, so JOBS of them run at a time.
-SUITES := suite-playground suite-chaos suite-stories suite-rest suite-kueue suite-kinds suite-adoption suite-replicas
+SUITES := suite-repeated suite-playground suite-chaos suite-stories suite-rest suite-kueue suite-kinds suite-adoption suite-replicas
 JOBS   ?= 3
 KUEUE   := Kueue
 KINDS   := ^TestKueueKinds$$|^TestShardedManagers$$
 STORIES := ^TestStory|^TestKill$$
+REPEATED := ^TestRepeatedStories$$
 
 .PHONY: test-e2e $(SUITES)
 test-e2e: $(CLUSTER) objectstore machines ## The suites with whole clusters
@@ -127,7 +121,9 @@ suite-stories: $(CLUSTER)
 suite-rest: $(CLUSTER)
 	@$(call suite,./test/integration,-timeout 20m -skip '$(KUEUE)|$(KINDS)|$(STORIES)')
 suite-playground: $(CLUSTER) objectstore machines
-	@$(call suite,./playground,-timeout 40m)
+	@$(call suite,./playground,-timeout 20m -skip '$(REPEATED)')
+suite-repeated: $(CLUSTER) machines
+	@$(call suite,./playground,-timeout 40m -run '$(REPEATED)')
 suite-chaos: $(CLUSTER)
 	@$(call suite,./test/chaos,-timeout 40m)
 suite-replicas: $(CLUSTER) objectstore
@@ -155,7 +151,7 @@ test-old-karpenter: $(CLUSTER) $(BIN)/machines/aws ## The main test of test-aws 
 		$(GOTEST) -timeout 20m -run '^TestATeamSwitchesAndKeepsItsNodePools$$' ./test/aws
 
 .PHONY: test-rules
-test-rules: ## Show that the property test fails without the enforcement of each safety rule; .ci/run does not call it
+test-rules: ## Show that the property test fails without the enforcement of each safety rule
 	hack/rules.sh
 
 # The oldest version of Kubernetes that the chart accepts. .ci/run does not test it.
@@ -282,9 +278,9 @@ images: $(TOOLS)/images ## Build container images into out/images, and push them
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 
 .PHONY: release test-release
-release: $(TOOLS)/images $(TOOLS)/helm ## Write all files of a release (VERSION=v0.4.0) into out/release, and push its images to PUSH if given
+release: $(TOOLS)/images $(TOOLS)/helm ## Write all files of a release (VERSION=v0.5.0) into out/release, and push its images to PUSH if given
 	@hack/release.sh '$(VERSION)' '$(PLATFORMS)' '$(PUSH)'
-test-release: control-plane $(TOOLS)/helm $(TOOLS)/kind ## Install the files of a release (VERSION=v0.4.0) on kind; .ci/run does not call it
+test-release: control-plane $(TOOLS)/helm $(TOOLS)/kind ## Install the files of a release (VERSION=v0.5.0) on kind; .ci/run does not call it
 	@hack/kind/release.sh '$(VERSION)'
 
 .PHONY: helm

@@ -107,34 +107,42 @@ func TestConfigurationsAreValid(t *testing.T) {
 	}
 }
 
-// TestStories plays the stories of `make demo`, those about nodes with the real controllers of Karpenter and Cluster API.
-func TestStories(t *testing.T) {
+func TestStoryFleet(t *testing.T) {
+	play(t, "kwok", []string{"fleet"}, "west got 2 nodes from playground, whose pods have a lower priority")
+}
+
+// TestRepeatedStories plays the stories whose subjects test/integration and test/chaos also test. Those about nodes have the real
+// controllers of Karpenter and Cluster API.
+func TestRepeatedStories(t *testing.T) {
 	for _, test := range []struct {
 		provider string
 		stories  []string
 		want     []string
 	}{
-		{"kwok", []string{"scale-from-zero", "kueue", "kueue-fallback", "kueue-priority", "sharding", "fleet"}, []string{"needs 4 × 8 nvidia.com/gpu in flavor story-h100; 1 available",
-			"considered flavor a100: needs 4 × 8 nvidia.com/gpu", "4 pods running in the second flavor", "low was preempted once",
-			"west got 2 nodes from playground, whose pods have a lower priority"}},
+		{"kwok", []string{"scale-from-zero", "kueue", "kueue-fallback", "kueue-priority", "sharding"}, []string{"needs 4 × 8 nvidia.com/gpu in flavor story-h100; 1 available",
+			"considered flavor a100: needs 4 × 8 nvidia.com/gpu", "4 pods running in the second flavor", "low was preempted once"}},
 		{"karpenter", []string{"training", "packing", "withdrawal", "stockout"}, []string{"64 nodes: 64 in rack-1a-07", "10 pods running on 10 nodes",
 			"The autoscaler cannot serve 8 pods"}},
 		{"clusterapi", []string{"training", "packing", "withdrawal", "stockout"}, []string{"64 nodes: 64 in rack-1a-07"}},
 	} {
-		t.Run(test.provider, func(t *testing.T) {
-			stories, err := FindStories(test.stories...)
-			if err != nil {
-				t.Fatal(err)
-			}
-			text := output(t, func(c *Console) { err = Play(t.Context(), c, stories, test.provider) })
-			if err != nil {
-				t.Errorf("%v\n%s", err, text)
-			}
-			for _, want := range test.want {
-				if !strings.Contains(text, want) {
-					t.Errorf("the output does not contain %q:\n%s", want, text)
-				}
-			}
-		})
+		t.Run(test.provider, func(t *testing.T) { play(t, test.provider, test.stories, test.want...) })
+	}
+}
+
+// play plays stories, and expects some texts in their output.
+func play(t *testing.T, provider string, names []string, wanted ...string) {
+	t.Helper()
+	stories, err := FindStories(names...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := output(t, func(c *Console) { err = Play(t.Context(), c, stories, provider) })
+	if err != nil {
+		t.Errorf("%v\n%s", err, text)
+	}
+	for _, want := range wanted {
+		if !strings.Contains(text, want) {
+			t.Errorf("the output does not contain %q:\n%s", want, text)
+		}
 	}
 }

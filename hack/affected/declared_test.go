@@ -41,7 +41,7 @@ func TestChangesOfDroverSelectTheirTests(t *testing.T) {
 		"hack/machines/go.mod":                {"test/aws autoscaler/provider/clusterapi hack/machines/aws", library},
 		"hack/controlplane/programs/go.mod":   {fleet + " " + library + " autoscaler/provider/kwok", "capacity/plan"},
 		"docs/guides/eks.md":                  {"test/docs test/aws", library + " test/integration"},
-		".ci/passed":                          {"", fleet + " " + library},
+		"LICENSE":                             {"", fleet + " " + library},
 		"Makefile":                            {fleet + " " + library + " hack/compat", ""},
 	} {
 		affected := all.affectedBy([]string{file})

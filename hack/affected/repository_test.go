@@ -14,24 +14,41 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func TestEachKindOfChangeSinceTheCommitCounts(t *testing.T) {
+// scratch is a repository for one test.
+type scratch struct {
+	repository
+	t *testing.T
+}
+
+func newScratch(t *testing.T) scratch {
 	// In a hook of git, these would name the developer's own repository.
 	for _, name := range []string{"GIT_DIR", "GIT_INDEX_FILE", "GIT_WORK_TREE"} {
 		t.Setenv(name, "")
 		must(t, os.Unsetenv(name))
 	}
 	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
-	repo := repository{t.TempDir()}
-	git := func(command string) {
-		_, err := repo.git(strings.Fields("-c user.name=test -c user.email=test@example.com " + command)...)
-		must(t, err)
-	}
-	write := func(file, text string) {
-		file = filepath.Join(repo.root, file)
-		must(t, os.MkdirAll(filepath.Dir(file), 0o750))
-		must(t, os.WriteFile(file, []byte(text), 0o600))
-	}
-	git("init")
+	s := scratch{repository{t.TempDir()}, t}
+	s.mustGit("init --initial-branch=main")
+	return s
+}
+
+func (s scratch) mustGit(command string) string {
+	s.t.Helper()
+	out, err := s.git(strings.Fields("-c user.name=test -c user.email=test@example.com " + command)...)
+	must(s.t, err)
+	return strings.TrimSpace(out)
+}
+
+func (s scratch) write(file, text string) {
+	s.t.Helper()
+	file = filepath.Join(s.root, file)
+	must(s.t, os.MkdirAll(filepath.Dir(file), 0o750))
+	must(s.t, os.WriteFile(file, []byte(text), 0o700))
+}
+
+func TestEachKindOfChangeSinceTheCommitCounts(t *testing.T) {
+	repo := newScratch(t)
+	git, write := repo.mustGit, repo.write
 	for _, dir := range []string{"committed", "deleted", "edited", "from", "same", "to"} {
 		write(dir+"/a.go", "package p")
 		write(dir+"/b.go", "package p // "+dir)
