@@ -14,7 +14,8 @@ import (
 
 // TestKueueIsNeverWorseOff tests that the check and the class strand no job, follow Kueue's priorities and order, and serve running gangs first.
 func TestKueueIsNeverWorseOff(t *testing.T) {
-	startSharedCluster(t).runTenants(map[string]func(*tenant){
+	c := startSharedCluster(t)
+	c.runTenants(map[string]func(*tenant){
 		"pinned": lostPodMovesToAnotherOffering,
 		"volume": jobRunsInTheZoneOfItsVolume,
 		"taints": jobStaysOffTaintedNodesThatItDoesNotNeed,
@@ -29,9 +30,9 @@ func TestKueueIsNeverWorseOff(t *testing.T) {
 		"one-stock": checkAndClassShareOneOrder,
 
 		"member":    runningGangGetsTheMachineThatComesBack,
-		"hot-swap":  evictedGangIsAdmittedAgainFirst,
 		"preferred": gangGetsTheRackThatItPrefers,
 	})
+	c.runTenants(map[string]func(*tenant){"hot-swap": evictedGangIsAdmittedAgainFirst}) // alone, as it may restart Kueue
 }
 
 // TestKueueWithoutFailFast has a Kueue that waits for the replacement of a node, and does not evict the gang.
@@ -206,7 +207,7 @@ func evictedGangIsAdmittedAgainFirst(n *tenant) {
 	n.awaitWaiting("later")
 
 	n.loseNode(s.nodeOf("gang"))
-	n.await("all pods of gang run again", func(s tenantState) bool {
+	n.awaitReplacement("gang", func(s tenantState) bool {
 		if slices.Contains(s.admissions, "later") {
 			n.t.Fatalf("the waiting job has got the machines of the gang:%s", s)
 		}
@@ -231,6 +232,7 @@ func drainedNodeIsReplacedInItsRack(n *tenant) {
 	n.kubectl("drain", drained, "--ignore-daemonsets", "--timeout="+waitTimeout.String())
 	n.await("the Job has replaced the evicted pod", func(s tenantState) bool { return len(s.podsNotIn(before)) > 0 })
 	n.loseNode(drained)
+	n.awaitReplacement("gang", func(s tenantState) bool { return s.runsCompletely("gang") })
 	after := n.awaitAdmissions("gang")
 	n.expectPodsBy(after, "gang", fleetv1alpha1.LabelRack, before.podsBy("gang", fleetv1alpha1.LabelRack))
 	if gone := before.podsNotIn(after); len(gone) != 1 {

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	schedulingv1 "k8s.io/api/scheduling/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -36,6 +37,8 @@ type sharedCluster struct {
 	// The keys are the names of the tenants.
 	offerings  map[string][]configv1alpha1.Offering
 	admissions map[string][]string // names of Jobs, in the order of their admissions
+	// admitted has each Workload as it was at its last admission.
+	admitted map[types.UID]*kueue.Workload
 }
 
 // tenant is a namespace with queues and offerings that no other one uses.
@@ -52,6 +55,7 @@ func startSharedCluster(t *testing.T) *sharedCluster {
 		kueueCluster: startKueueWithout(t).in(t, "kueue-tenants"),
 		offerings:    map[string][]configv1alpha1.Offering{},
 		admissions:   map[string][]string{},
+		admitted:     map[types.UID]*kueue.Workload{},
 	}
 	c.createForTest(
 		&schedulingv1.PriorityClass{ObjectMeta: metav1.ObjectMeta{Name: urgentClass}, Value: 1000},
@@ -70,6 +74,13 @@ func (c *sharedCluster) recordAdmission(before, after any) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.admissions[wl.Namespace] = append(c.admissions[wl.Namespace], wl.OwnerReferences[0].Name)
+	c.admitted[wl.UID] = wl
+}
+
+func (c *sharedCluster) lastAdmissionOf(wl *kueue.Workload) *kueue.Workload {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return orEmpty(c.admitted[wl.UID])
 }
 
 func (c *sharedCluster) admissionsOf(tenant string) []string {

@@ -1,0 +1,82 @@
+package integration
+
+import (
+	"slices"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/resourceversion"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+)
+
+// Kueue 0.19.2 has a fault. If a Workload changes while the second pass admits it, Kueue queues that copy, which is not admitted yet, and
+// retries it for as long as it does not fit. The queue has one entry for each Workload, so Kueue then replaces none of its lost nodes.
+
+// retriesOldCopy reports whether an event shows that fault: after the admission, a second pass has failed for a copy from before it.
+// admitted is the first version of the Workload that was admitted. Events are in the same etcd, so their versions are in one order with its.
+func retriesOldCopy(event corev1.Event, admitted *kueue.Workload) bool {
+	if event.Reason != "SecondPassFailed" || event.InvolvedObject.UID != admitted.UID {
+		return false
+	}
+	return isOlder(event.InvolvedObject.ResourceVersion, admitted.ResourceVersion) && isOlder(admitted.ResourceVersion, event.ResourceVersion)
+}
+
+func isOlder(version, than string) bool {
+	order, err := resourceversion.CompareResourceVersion(version, than)
+	return err == nil && order < 0
+}
+
+// awaitReplacement is await for a job that has lost a node. If that fault keeps Kueue from replacing the node, it restarts Kueue once, as
+// the reference advises. So no other tenant may run. The wanted state is required in either case.
+func (n *tenant) awaitReplacement(job string, wanted func(tenantState) bool) tenantState {
+	n.t.Helper()
+	what := "all pods of " + job + " run again"
+	s := n.await(what, func(s tenantState) bool { return wanted(s) || n.blockedByOldCopy(s.workloads[job]) })
+	if wanted(s) {
+		return s
+	}
+	n.t.Logf("restarting Kueue, which retries an old copy of the workload of %s:%s", job, s)
+	if err := kueueManager.Restart(n.t.Context()); err != nil {
+		n.t.Fatal(err)
+	}
+	return n.await(what, wanted)
+}
+
+func (n *tenant) blockedByOldCopy(wl *kueue.Workload) bool {
+	n.t.Helper()
+	if !is(wl, kueue.WorkloadAdmitted) || len(wl.Status.UnhealthyNodes) == 0 {
+		return false
+	}
+	var events corev1.EventList
+	if err := n.client.List(n.t.Context(), &events, client.InNamespace(n.ns)); err != nil {
+		n.t.Fatal(err)
+	}
+	admitted := n.cluster.lastAdmissionOf(wl)
+	return slices.ContainsFunc(events.Items, func(e corev1.Event) bool { return retriesOldCopy(e, admitted) })
+}
+
+func TestOnlyTheRetryOfAnOldCopyIsTheKnownFaultOfKueue(t *testing.T) {
+	admitted := &kueue.Workload{ObjectMeta: metav1.ObjectMeta{UID: "gang", ResourceVersion: "100"}}
+	fault := corev1.Event{
+		ObjectMeta: metav1.ObjectMeta{ResourceVersion: "120"}, Reason: "SecondPassFailed",
+		InvolvedObject: corev1.ObjectReference{UID: "gang", ResourceVersion: "95"},
+	}
+	if !retriesOldCopy(fault, admitted) {
+		t.Error("the fault is not recognised")
+	}
+	for name, change := range map[string]func(*corev1.Event){
+		"a pass that failed before the admission": func(e *corev1.Event) { e.ResourceVersion = "98" },
+		"a pass that finds no replacement":        func(e *corev1.Event) { e.InvolvedObject.ResourceVersion = "110" },
+		"a copy of unknown age":                   func(e *corev1.Event) { e.InvolvedObject.ResourceVersion = "" },
+		"another workload":                        func(e *corev1.Event) { e.InvolvedObject.UID = "later" },
+		"another reason":                          func(e *corev1.Event) { e.Reason = "Pending" },
+	} {
+		event := fault
+		change(&event)
+		if retriesOldCopy(event, admitted) {
+			t.Errorf("%s counts as the fault", name)
+		}
+	}
+}
