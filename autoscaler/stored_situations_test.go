@@ -1,6 +1,7 @@
 package autoscaler
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/internal/model/devices"
 )
 
 // situation is a machine's state with the fields that version 4 of the record adds.
@@ -115,5 +117,48 @@ func TestARefusedLaunchIsRepeatedWithoutTheQueue(t *testing.T) {
 	w.advance(time.Minute)
 	if got := w.existing(); !slices.Equal(got, []string{refused}) {
 		t.Errorf("the cloud has %v, want %s\n%s", got, refused, strings.Join(w.notes, "\n"))
+	}
+}
+
+// situationOfVersion5 returns a store with a state of release b2a0407a.
+func situationOfVersion5(t *testing.T, name string) *BlobStore {
+	t.Helper()
+	return bucketWith(t, filepath.Join(fixtures, "b2a0407a", "situations", name))
+}
+
+func hasLearnedOneGPU(r *Record) bool {
+	if len(r.Devices) != 1 || len(r.DeviceTemplates) != 1 {
+		return false
+	}
+	pools, err := devices.Unpack(r.DeviceTemplates[0].Packed)
+	return err == nil && len(pools) == 1 && pools[0].Driver == "gpu.example.com" && len(pools[0].Devices) == 1
+}
+
+func TestTheSituationsOfVersion5AreKept(t *testing.T) {
+	// The release has written all times in its first ten minutes.
+	early := func(at time.Time) bool { return at.After(epoch) && at.Before(epoch.Add(10*time.Minute)) }
+	for name, kept := range map[string]func(*Record) bool{
+		"found":         func(r *Record) bool { return r.Machines[0].Found },
+		"closed":        func(r *Record) bool { return r.Machines[0].Closed && early(r.Machines[0].TurnSince) },
+		"outage":        func(r *Record) bool { return early(r.Machines[0].OutageSince) },
+		"other-cluster": func(r *Record) bool { return early(r.MovedAt) },
+		"devices":       hasLearnedOneGPU,
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, testPolicy())
+			w.store = situationOfVersion5(t, name)
+			w.clock.Step(time.Hour)
+			for _, when := range []string{"as it is loaded", "after a save and a restart"} {
+				w.start()
+				record := w.engine().Record("east")
+				if !kept(record) {
+					text, _ := json.Marshal(record)
+					t.Errorf("the record %s lacks the situation: %s", when, text)
+				}
+				if err := w.store.SaveRecord(t.Context(), record); err != nil {
+					t.Fatal(err)
+				}
+			}
+		})
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -150,21 +151,33 @@ func eventually(t *testing.T, check func() error) {
 	}
 }
 
+// emptyObject returns today's type for an object. StateObject has no Go type.
+func (c *cluster) emptyObject(t *testing.T, stored *unstructured.Unstructured) client.Object {
+	if stored.GetKind() == "StateObject" {
+		return stored.NewEmptyInstance().(client.Object)
+	}
+	typed, err := c.Scheme().New(stored.GroupVersionKind())
+	must(t, err)
+	return typed.(client.Object)
+}
+
 // A program reads each object into today's type, and writes it back.
 func (c *cluster) objectsKeepEveryValue(t *testing.T) {
 	kinds := map[string]bool{}
 	for _, stored := range c.stored {
 		kinds[stored.GetKind()] = true
-		typed, err := c.Scheme().New(stored.GroupVersionKind())
-		must(t, err)
-		o := typed.(client.Object)
+		o := c.emptyObject(t, stored)
 		must(t, c.Get(t.Context(), client.ObjectKeyFromObject(stored), o))
 		o.SetAnnotations(map[string]string{"example.com/written": "again"})
 		must(t, c.Update(t.Context(), o))
 		if stored.Object["status"] != nil {
 			must(t, c.Status().Update(t.Context(), o))
 		}
-		if diff := lost(t, map[string]any{"spec": stored.Object["spec"], "status": stored.Object["status"]}, o); len(diff) > 0 {
+		content := maps.Clone(stored.Object)
+		for _, field := range []string{"apiVersion", "kind", "metadata"} {
+			delete(content, field)
+		}
+		if diff := lost(t, content, o); len(diff) > 0 {
 			t.Errorf("%s %s: %v", stored.GetKind(), client.ObjectKeyFromObject(stored), diff)
 		}
 	}

@@ -1,3 +1,3 @@
 // Package stored tests that today's programs read what the releases have stored or accepted: configuration files, objects of the CRDs,
-// and Nodes. The packages autoscaler, queue and kueue/admission read the other fixtures in testdata. README.md says how they are made.
+// Nodes, and marks. Packages in autoscaler, queue and kueue read the other fixtures in testdata. README.md says how they are made.
 package stored

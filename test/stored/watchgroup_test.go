@@ -11,6 +11,8 @@ import (
 
 	"github.com/go-logr/logr"
 	"github.com/prometheus/client_golang/prometheus"
+	appsv1 "k8s.io/api/apps/v1"
+	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	networkingv1 "k8s.io/api/networking/v1"
@@ -20,6 +22,7 @@ import (
 	storagev1 "k8s.io/api/storage/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -37,6 +40,11 @@ func (c *cluster) coordinatorLabelsTheSameObjects(t *testing.T) {
 	service := &corev1.Service{Spec: corev1.ServiceSpec{ClusterIP: corev1.ClusterIPNone}}
 	template := &corev1.PodTemplate{}
 	template.Template.Spec.Containers = []corev1.Container{{Name: "any", Image: "any"}}
+	template.Template.Labels = map[string]string{"app": "any"}
+	controller := &corev1.ReplicationController{Spec: corev1.ReplicationControllerSpec{Replicas: new(int32(0)), Template: &template.Template}}
+	ingress := &networkingv1.Ingress{Spec: networkingv1.IngressSpec{Rules: []networkingv1.IngressRule{{Host: "example.com"}}}}
+	scaler := &autoscalingv2.HorizontalPodAutoscaler{Spec: autoscalingv2.HorizontalPodAutoscalerSpec{MaxReplicas: 1,
+		ScaleTargetRef: autoscalingv2.CrossVersionObjectReference{APIVersion: "apps/v1", Kind: "Deployment", Name: "any"}}}
 	tests := []struct {
 		release, group string
 		kind           client.Object
@@ -65,6 +73,12 @@ func (c *cluster) coordinatorLabelsTheSameObjects(t *testing.T) {
 		{"cc418e07", "group-policy", template, []string{annotated}},
 		{"cc418e07", "ranges", nil, nil},
 		{"cc418e07", "keys", nil, nil},
+		{"b2a0407a", "default", &appsv1.ControllerRevision{Data: runtime.RawExtension{Raw: []byte("{}")}}, []string{plain, annotated}},
+		{"b2a0407a", "annotated", ingress, []string{annotated}},
+		{"b2a0407a", "annotated", scaler, nil},
+		{"b2a0407a", "group-policy", controller, []string{annotated}},
+		{"b2a0407a", "ranges", nil, nil},
+		{"b2a0407a", "keys", nil, nil},
 	}
 	want := map[client.Object]bool{}
 	for _, test := range tests {
@@ -183,6 +197,10 @@ func (c *cluster) editsKeepThePolicy(t *testing.T) {
 		{"server-side apply", "cc418e07", "default", serverSide, "policies All."},
 		{"replace", "cc418e07", "annotated", replace, "policies Annotated Owned."},
 		{"replace", "cc418e07", "group-policy", replace, "policies Annotated."},
+		{"apply", "b2a0407a", "default", apply, "policies All."},
+		{"server-side apply", "b2a0407a", "default", serverSide, "policies All."},
+		{"replace", "b2a0407a", "annotated", replace, "policies Annotated Owned."},
+		{"replace", "b2a0407a", "group-policy", replace, "policies Annotated."},
 		{"add a resource", "b39c076", "default", spec(`{"resources":[{"resource":"configmaps"},{"resource":"pods"}]}`), "policies Annotated Annotated."},
 		{"select all", "b39c076", "default", spec(`{"optIn":"All"}`), "policies All."},
 		{"repeat the policy", "b39c076", "default", spec(`{"resources":[{"resource":"configmaps","optIn":"Annotated"}]}`), "policies Annotated."},

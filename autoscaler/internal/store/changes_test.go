@@ -79,7 +79,7 @@ func TestTheNextProcessGoesOnWithTheBase(t *testing.T) {
 	}
 }
 
-// readAsRelease reads the state as the releases do: they take the latest version of each object for a complete one.
+// readAsRelease reads the state as the releases up to cc418e07 do: they take the latest version of each object for a complete one.
 func readAsRelease(t *testing.T, b *blobstore.Bucket) (recordErr, rollUpErr error) {
 	t.Helper()
 	read := func(prefix string) []byte {
@@ -252,7 +252,7 @@ func TestChangesCanBeCopiedBetweenABucketAndADirectory(t *testing.T) {
 
 // The fixture has a record and a roll-up in the form changes, and their complete texts.
 func TestAChangeOfTheFormOfChangesNeedsANewVersion(t *testing.T) {
-	const fixture = "../../../test/stored/testdata/version-5/changes"
+	const fixture = fixtures + "/b2a0407a/changes"
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS(fixture)); err != nil {
 		t.Fatal(err)

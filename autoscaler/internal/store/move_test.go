@@ -46,7 +46,7 @@ func TestARollbackAfterAMoveDoesNotStartWithoutTheState(t *testing.T) {
 		if _, err := s.Load(ctx, nil); err == nil || !strings.Contains(err.Error(), `previousState to "`+next) {
 			t.Errorf("got the error %v, want one that says how to move the state back", err)
 		}
-		// Releases load without a look at the marks.
+		// Releases up to cc418e07 load without a look at the marks.
 		held := map[string]error{}
 		must(load(ctx, s, recordPrefix, nil, held, record.Decode))
 		if err := held["east"]; err == nil || !strings.Contains(err.Error(), "the state was moved") {

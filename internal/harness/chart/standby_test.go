@@ -76,20 +76,53 @@ func (c *cluster) follow(section string, layouts ...layout) {
 	}
 }
 
-// releasedChart returns an archive of the chart of the last release.
-func releasedChart(c *cluster) string {
+// beforeStandby is the last release whose chart has no standby.
+const beforeStandby = "cc418e07e292bc00d0938cfaf5c0760f5dfa4f8b"
+
+// lastRelease returns the commit in hack/released.
+func lastRelease(c *cluster) string {
 	c.t.Helper()
 	root, err := controlplane.RepositoryRoot()
 	c.check(err)
 	commit, err := os.ReadFile(filepath.Join(root, "hack/released"))
 	c.check(err)
+	return strings.TrimSpace(string(commit))
+}
+
+// chartOf returns an archive of the chart of a commit.
+func chartOf(c *cluster, commit string) string {
+	c.t.Helper()
+	root, err := controlplane.RepositoryRoot()
+	c.check(err)
 	archive := filepath.Join(c.t.TempDir(), "chart.tgz")
 	out, err := exec.CommandContext(c.t.Context(), "git", "-C", root, "archive", "--prefix=drover/", "--output", archive,
-		strings.TrimSpace(string(commit))+":"+Dir).CombinedOutput()
+		commit+":"+Dir).CombinedOutput()
 	if err != nil {
-		c.t.Fatalf("reading the released chart: %v: %s", err, out)
+		c.t.Fatalf("reading the chart of %s: %v: %s", commit, err, out)
 	}
 	return archive
+}
+
+// upgradesKeep upgrades to today's chart with the stored values, and then with the given ones.
+func (c *cluster) upgradesKeep(values string, want layout) {
+	c.t.Helper()
+	for _, flags := range []string{"--reuse-values", "--set=" + values} {
+		c.helm("upgrade", "drover", Dir, flags)
+		c.wantLayout("after an upgrade with "+flags, want)
+	}
+}
+
+func (c *cluster) uninstallAndWait() {
+	c.t.Helper()
+	c.helm("uninstall", "drover", "--no-hooks")
+	c.until("the namespace is gone", func(ctx context.Context) string {
+		var namespaces corev1.NamespaceList
+		err := c.client.List(ctx, &namespaces)
+		if slices.ContainsFunc(namespaces.Items, func(n corev1.Namespace) bool { return n.Name == system }) {
+			return "it exists"
+		}
+		return message(err)
+	})
 }
 
 func TestOnlyANewInstallationGetsAStandbyByItself(t *testing.T) {
@@ -108,29 +141,22 @@ func TestOnlyANewInstallationGetsAStandbyByItself(t *testing.T) {
 		}
 	}
 
-	c.helm("install", "drover", releasedChart(c), "--set", values)
+	c.helm("install", "drover", chartOf(c, beforeStandby), "--set", values)
 	c.until("the claim exists", func(ctx context.Context) string {
 		_, err := c.clients.CoreV1().PersistentVolumeClaims(system).Get(ctx, "state-drover-autoscaler-0", metav1.GetOptions{})
 		return message(err)
 	})
-	for _, flags := range []string{"--reuse-values", "--set=" + values} {
-		c.helm("upgrade", "drover", Dir, flags)
-		c.wantLayout("after an upgrade with "+flags, alone)
-	}
+	c.upgradesKeep(values, alone)
 	c.refuses(values+"autoscaler.standby=true", "the state is still in the volume claim")
 	c.follow("Add a standby", layout{Pods: 1, Claim: true, State: inAPIServer, PreviousState: inVolume, MayStore: true}, withStandby)
 	c.refuses(values+"autoscaler.standby=false", "the state is in "+inAPIServer+", and would be lost")
 	c.follow("Remove the standby", layout{Pods: 1, Claim: true, State: inVolume, PreviousState: inAPIServer, MayStore: true}, alone)
 
-	c.helm("uninstall", "drover", "--no-hooks")
-	c.until("the namespace is gone", func(ctx context.Context) string {
-		var namespaces corev1.NamespaceList
-		err := c.client.List(ctx, &namespaces)
-		if slices.ContainsFunc(namespaces.Items, func(n corev1.Namespace) bool { return n.Name == system }) {
-			return "it exists"
-		}
-		return message(err)
-	})
+	c.uninstallAndWait()
+	c.helm("install", "drover", chartOf(c, lastRelease(c)), "--set", values)
+	c.upgradesKeep(values, withStandby)
+
+	c.uninstallAndWait()
 	c.helm("install", "drover", Dir, "--set", values)
 	c.wantLayout("after a new installation", withStandby)
 	c.check(c.kubectl("delete", "statefulset", "-n", system, "drover-autoscaler"))

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"testing"
+	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
@@ -16,7 +17,7 @@ import (
 const fixtures = "../../../../test/stored/testdata"
 
 // releaseOfVersion names the fixture with every field for each version of the record.
-var releaseOfVersion = map[int]string{1: "afa68fa", 2: "version-2", 3: "bd2cd162", 4: "cc418e07", 5: "version-5"}
+var releaseOfVersion = map[int]string{1: "afa68fa", 2: "version-2", 3: "bd2cd162", 4: "cc418e07", 5: "b2a0407a"}
 
 // The fixtures have a value in every field. So a field that is added is empty after decoding, and any other change shows in the encoding.
 func TestAChangeOfTheStoredFormNeedsANewVersion(t *testing.T) {
@@ -68,4 +69,48 @@ func emptyFields(path string, v reflect.Value) (empty []string) {
 		}
 	}
 	return empty
+}
+
+// A field that is not compared would not be saved when it changes. The fixture has a value in every field.
+func TestEveryFieldIsCompared(t *testing.T) {
+	data, err := os.ReadFile(filepath.Join(fixtures, releaseOfVersion[record.Version], "record.json"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var a, b record.Record
+	for _, r := range []*record.Record{&a, &b} {
+		if err := json.Unmarshal(data, r); err != nil {
+			t.Fatal(err)
+		}
+	}
+	same := func() bool {
+		return record.SameShape(&a.Shapes[0], &b.Shapes[0]) && record.SameMachine(&a.Machines[0], &b.Machines[0])
+	}
+	if !same() {
+		t.Fatal("equal records differ")
+	}
+	check := func(path string) {
+		if same() {
+			t.Errorf("%s is not compared", path)
+		}
+	}
+	clearEachField("Shape", reflect.ValueOf(&b.Shapes[0]).Elem(), check)
+	clearEachField("Machine", reflect.ValueOf(&b.Machines[0]).Elem(), check)
+}
+
+// clearEachField calls check while one field at a time has its zero value.
+func clearEachField(path string, v reflect.Value, check func(path string)) {
+	switch {
+	case v.Kind() == reflect.Slice:
+		clearEachField(path, v.Index(0), check)
+	case v.Kind() == reflect.Struct && v.Type() != reflect.TypeFor[time.Time]():
+		for i := range v.NumField() {
+			clearEachField(path+"."+v.Type().Field(i).Name, v.Field(i), check)
+		}
+	default:
+		before := reflect.ValueOf(v.Interface())
+		v.SetZero()
+		check(path)
+		v.Set(before)
+	}
 }

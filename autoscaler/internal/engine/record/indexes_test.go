@@ -1,10 +1,8 @@
 package record
 
 import (
-	"encoding/json"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"reflect"
 	"slices"
 	"testing"
@@ -62,49 +60,5 @@ func TestIndexesKeepTheirMeaningAndOtherMachinesKeepTheirForm(t *testing.T) {
 	x.SetMachines(r, machines)
 	if got := LowestVersion(r); got != 1 {
 		t.Errorf("without labels of Nodes, the record has version %d and the labels %q", got, r.NodeLabels)
-	}
-}
-
-// A field that is not compared would not be saved when it changes. The fixture has a value in every field.
-func TestEveryFieldIsCompared(t *testing.T) {
-	data, err := os.ReadFile(fmt.Sprintf("../../../../test/stored/testdata/version-%d/record.json", recordVersion))
-	if err != nil {
-		t.Fatal(err)
-	}
-	var a, b Record
-	for _, r := range []*Record{&a, &b} {
-		if err := json.Unmarshal(data, r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	same := func() bool {
-		return SameShape(&a.Shapes[0], &b.Shapes[0]) && SameMachine(&a.Machines[0], &b.Machines[0])
-	}
-	if !same() {
-		t.Fatal("equal records differ")
-	}
-	check := func(path string) {
-		if same() {
-			t.Errorf("%s is not compared", path)
-		}
-	}
-	clearEachField("Shape", reflect.ValueOf(&b.Shapes[0]).Elem(), check)
-	clearEachField("Machine", reflect.ValueOf(&b.Machines[0]).Elem(), check)
-}
-
-// clearEachField calls check while one field at a time has its zero value.
-func clearEachField(path string, v reflect.Value, check func(path string)) {
-	switch {
-	case v.Kind() == reflect.Slice:
-		clearEachField(path, v.Index(0), check)
-	case v.Kind() == reflect.Struct && v.Type() != reflect.TypeFor[time.Time]():
-		for i := range v.NumField() {
-			clearEachField(path+"."+v.Type().Field(i).Name, v.Field(i), check)
-		}
-	default:
-		before := reflect.ValueOf(v.Interface())
-		v.SetZero()
-		check(path)
-		v.Set(before)
 	}
 }
