@@ -14,7 +14,7 @@ import (
 const (
 	// leadIn is how many periods with changes come before a measurement, so that it has their timers instead of those of its own last ones.
 	leadIn = 2
-	// measuredPeriods cover one search for savings of the release, and two lists of the machines.
+	// measuredPeriods cover one search for savings, and two lists of the machines.
 	measuredPeriods = 6
 	// calmLimit is how long the first plans of one cluster may take.
 	calmLimit = 45 * time.Second

@@ -32,7 +32,7 @@ type bench struct {
 // side is one version of the program in internal/subject.
 type side struct {
 	name, program string
-	// planLimit is the CPU time after which a measurement of plans is given up. The release would search for minutes.
+	// planLimit is the CPU time after which a measurement of plans is given up.
 	planLimit time.Duration
 }
 
