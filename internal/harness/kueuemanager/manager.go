@@ -67,7 +67,7 @@ type Manager struct {
 	group   *process.Group
 	process *process.Process
 	cluster Cluster
-	options Options
+	options *Options
 }
 
 // Start installs Kueue's CRDs, that of ProvisioningRequest, and Kueue's webhooks, starts Kueue and waits until it is ready. It may be called again for
@@ -90,7 +90,7 @@ func Start(ctx context.Context, cluster Cluster, o Options) (_ *Manager, err err
 	if err != nil {
 		return nil, fmt.Errorf("kueuemanager: %w", err)
 	}
-	m := &Manager{group: group, cluster: cluster, options: o}
+	m := &Manager{group: group, cluster: cluster, options: &o}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, m.Stop())
@@ -205,7 +205,7 @@ func (m *Manager) Restart(ctx context.Context) error {
 	if err := m.Stop(); err != nil {
 		return err
 	}
-	restarted, err := Start(ctx, m.cluster, m.options)
+	restarted, err := Start(ctx, m.cluster, *m.options)
 	if err != nil {
 		return err
 	}
