@@ -13,7 +13,7 @@ import (
 // <cluster>.json. In object storage each save creates a new object <cluster>/<version>.json and deletes the previous one. An
 // object is created only if its name does not exist, so if two processes save the same version, one fails.
 //
-// A large one has only changes, and refers to <cluster>/base-<version>-<random>.json. No release takes a base for the cluster's state.
+// A large one has only changes, and refers to <cluster>/base-<version>-<random>.json. No release up to cc418e07 takes a base for the cluster's state.
 const (
 	rollUpPrefix = "v1/rollups/"
 	recordPrefix = "v1/machines/"

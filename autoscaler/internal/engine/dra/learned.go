@@ -70,6 +70,9 @@ func (s *Templates) witnesses(now time.Time) (ofDescribed, ofOthers map[string][
 // publishes its ResourceSlices one by one. The wait ends before a plan would take the machine's pending pods for a setback.
 func (s *Templates) mayPublishMore(now time.Time, w witness, expected *fleetpb.DeviceTemplate) bool {
 	fewer := w.template.GetDevices() < expected.GetDevices()
+	if expected == nil {
+		fewer = s.lacksListed(s.Offering(w.Offering), s.demand.Last.Devices().ByMachine[w.ID])
+	}
 	return fewer && s.Before(now, w.ReadyAt.Add(min(publishTime, s.demand.SettleTime(w.Machine))))
 }
 

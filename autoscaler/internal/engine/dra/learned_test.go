@@ -11,6 +11,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
 )
 
 const gpus = "gpu.example.com/count"
@@ -18,15 +19,20 @@ const gpus = "gpu.example.com/count"
 // gpuCluster has two machines of an offering without a description, and has learned that it has four devices.
 func gpuCluster(t *testing.T, now time.Time) *Templates {
 	t.Helper()
+	s := newCluster(now, capacity.Resources{"cpu": 1000})
+	s.report(t, now, "four", 4)
+	return s
+}
+
+func newCluster(now time.Time, listed capacity.Resources) *Templates {
 	shared := scope.NewShared(scope.Policy{SettleTime: 30 * time.Second}, nil)
-	shared.Stock.Set([]provider.Offering{{Offering: capacity.Offering{Name: "gpu", Cost: 1, Allocatable: capacity.Resources{"cpu": 1000},
+	shared.Stock.Set([]provider.Offering{{Offering: capacity.Offering{Name: "gpu", Cost: 1, Allocatable: listed,
 		Domains: []capacity.Domain{{Name: "a", Available: 10}}}}})
 	own := scope.New(shared, "east")
 	s := NewTemplates(own, demand.New(own, now), &machine.Index{})
 	for _, id := range []string{"a", "b"} {
 		s.machines.Insert(&machine.Machine{Request: provider.Request{Ref: provider.Ref{ID: id}, Offering: "gpu", Domain: "a"}, State: machine.Active})
 	}
-	s.report(t, now, "four", 4)
 	return s
 }
 
@@ -35,7 +41,8 @@ func (s *Templates) report(t *testing.T, now time.Time, template string, count i
 	t.Helper()
 	supply := &fleetpb.DeviceSupply{Template: &fleetpb.DeviceTemplate{Id: template, Devices: count, Pools: []byte(template)},
 		Machines: []string{"a", "b"}, Amounts: map[string]int64{gpus: int64(count)}}
-	r, err := message.RollUpFromProto(&fleetpb.ClusterCapacityNeeds{ClusterId: "east", Devices: &fleetpb.ClusterDevices{Supplies: []*fleetpb.DeviceSupply{supply}}})
+	r, err := message.RollUpFromProto(&fleetpb.ClusterCapacityNeeds{ClusterId: "east", Devices: &fleetpb.ClusterDevices{Supplies: []*fleetpb.DeviceSupply{supply},
+		Classes: []*fleetpb.DeviceClass{{Resource: gpus, Name: "gpu.example.com"}}}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -60,6 +67,26 @@ func TestNewNodesHaveTimeToPublishAllOfTheirDevices(t *testing.T) {
 		}
 		if waits := test.want != int64(test.devices); waits && !s.Turn.Deadline.Equal(now.Add(publishTime-test.age)) {
 			t.Errorf("the next plan is due at %s, want it at the end of the wait", s.Turn.Deadline)
+		}
+	}
+}
+
+func TestTheFirstNodesHaveTimeToPublishTheDevicesThatTheirOfferingLists(t *testing.T) {
+	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	for _, test := range []struct {
+		age     time.Duration
+		devices int32
+		want    int64
+	}{{time.Second, 1, 0}, {publishTime, 1, 1}, {time.Second, 4, 4}} {
+		s := newCluster(now, capacity.Resources{gpus: 4})
+		for _, m := range s.machines.Sorted() {
+			m.ReadyAt = now.Add(-test.age)
+		}
+		if got := s.report(t, now, "first", test.devices); got != test.want {
+			t.Errorf("%d of 4 devices after %s: plans count with %d, want %d", test.devices, test.age, got, test.want)
+		}
+		if !NewLearning(s).mayShowMore(&plan.Machine{ID: "a", Offering: "gpu"}, &capacity.DeviceClaims{ID: gpus}) {
+			t.Errorf("%d of 4 devices after %s: a further node is launched to learn them", test.devices, test.age)
 		}
 	}
 }

@@ -213,6 +213,9 @@ func (s *Learning) prospectOf(now time.Time, index int, claims *capacity.DeviceC
 // mayShowMore reports whether a machine can still show something about claims. It cannot if its own devices have an answer, and the
 // template of its type is only provisional.
 func (s *Learning) mayShowMore(m *plan.Machine, claims *capacity.DeviceClaims) bool {
+	if s.templates.offered(m.Offering) == nil { // it has not taught its devices yet
+		return true
+	}
 	_, own := s.demand.Last.Devices().ByMachine[m.ID].GetAmounts()[claims.ID]
 	_, ofType := s.templates.offered(m.Offering).GetAmounts()[claims.ID]
 	return !own || ofType
