@@ -1,6 +1,6 @@
 version: "2"
 run:
-  timeout: 45m # in .ci/run it gets only the time that tests leave
+  timeout: 75m # in .ci/run it gets only the time that tests leave
   modules-download-mode: readonly
 linters:
   default: standard

@@ -20,7 +20,7 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-const alwaysRun = "test test-race lint verify"
+const alwaysRun = "test lint verify"
 
 type pipeline struct{ scratch }
 
@@ -30,13 +30,14 @@ func newPipeline(t *testing.T) pipeline {
 	must(t, os.CopyFS(filepath.Join(p.root, ".ci"), os.DirFS("../../.ci")))
 	self, err := os.Executable()
 	must(t, err)
-	p.write(".ci/suites", "suite-a ./a fixed\nsuite-b ./b\n")
+	p.write(".ci/suites", "suite-a ./a fixed\nsuite-b ./b 10\n")
 	p.write(".gitignore", "/fake/")
-	p.write("fake/make", "#!/bin/sh\n"+`echo "$1$SINCE$AFFECTED$TESTFLAGS" >> fake/targets; [ "$1" != "$FAILS" ]`)
+	p.write("fake/make", "#!/bin/sh\n"+`echo "$1${SINCE:+@$SINCE}$AFFECTED$TESTFLAGS" >> fake/targets; [ "$1" != "$FAILS" ]`)
 	p.write("fake/go", "#!/bin/sh\n"+`[ "$1" = run ] || exec echo go1; shift 2; AS_PROGRAM=1 exec '`+self+`' "$@"`)
 	t.Setenv("PATH", filepath.Join(p.root, "fake")+":"+os.Getenv("PATH"))
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	t.Setenv("SINCE", "")
+	t.Setenv("MINUTES", "")
 	p.commit("a/a.go", "package a")
 	p.commit("b/b.go", "package b")
 	return p
@@ -67,7 +68,7 @@ func (p pipeline) expect(command, targets string) {
 	noted, err := os.ReadFile(filepath.Join(p.root, "fake/targets"))
 	must(p.t, err)
 	got := slices.Sorted(strings.FieldsSeq(string(noted)))
-	got = slices.DeleteFunc(got, func(target string) bool { return target == "programs" || strings.HasPrefix(target, "build-") })
+	got = slices.DeleteFunc(got, func(target string) bool { return target == "programs" })
 	want := slices.Sorted(strings.FieldsSeq(alwaysRun + " " + targets))
 	if !slices.Equal(got, want) {
 		p.t.Fatalf("%s runs %v, want %v\n%s", command, got, want, out)
@@ -128,6 +129,23 @@ func TestAllSuitesRunIfTheSelectionIsInDoubt(t *testing.T) {
 			p.expect("SINCE=HEAD~ .ci/run", "suite-a suite-b")
 		})
 	}
+}
+
+func TestASuiteThatMightNotEndInTimeRunsNextTime(t *testing.T) {
+	p := newPipeline(t)
+	p.expect("MINUTES=5 .ci/run --all", "suite-a suite-b suite-repeated test-next test-rules")
+	p.commit("go.mod", "module changed")
+	p.expect("MINUTES=5 .ci/run | grep 'suite-b *POSTPONED'", "suite-a")
+	p.expect(".ci/run", "suite-b")
+}
+
+func TestTheRaceDetectorGetsItsBaseline(t *testing.T) {
+	p := newPipeline(t)
+	passed := p.commit(".ci/suites", "test-race any 10\n")
+	p.expect("SINCE=HEAD .ci/run", "test-race@HEAD")
+	p.expect(".ci/run", "test-race")
+	p.commit("a/a.go", "package a // changed")
+	p.expect(".ci/run", "test-race@"+passed)
 }
 
 func TestCheckComparesWithTheLastPassOrTheMergeBase(t *testing.T) {
