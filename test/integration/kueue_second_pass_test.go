@@ -17,10 +17,14 @@ import (
 // retriesOldCopy reports whether an event shows that fault: after the admission, a second pass has failed for a copy from before it.
 // admitted is the first version of the Workload that was admitted. Events are in the same etcd, so their versions are in one order with its.
 func retriesOldCopy(event corev1.Event, admitted *kueue.Workload) bool {
-	if event.Reason != "SecondPassFailed" || event.InvolvedObject.UID != admitted.UID {
+	if !isFailedPass(event, admitted) {
 		return false
 	}
 	return isOlder(event.InvolvedObject.ResourceVersion, admitted.ResourceVersion) && isOlder(admitted.ResourceVersion, event.ResourceVersion)
+}
+
+func isFailedPass(event corev1.Event, wl *kueue.Workload) bool {
+	return event.Reason == "SecondPassFailed" && event.InvolvedObject.UID == wl.UID
 }
 
 func isOlder(version, than string) bool {
@@ -54,7 +58,11 @@ func (n *tenant) blockedByOldCopy(wl *kueue.Workload) bool {
 		n.t.Fatal(err)
 	}
 	admitted := n.cluster.lastAdmissionOf(wl)
-	return slices.ContainsFunc(events.Items, func(e corev1.Event) bool { return retriesOldCopy(e, admitted) })
+	old := func(e corev1.Event) bool { return retriesOldCopy(e, admitted) }
+	newer := func(e corev1.Event) bool {
+		return isFailedPass(e, admitted) && isOlder(admitted.ResourceVersion, e.InvolvedObject.ResourceVersion)
+	}
+	return slices.ContainsFunc(events.Items, old) && !slices.ContainsFunc(events.Items, newer)
 }
 
 func TestOnlyTheRetryOfAnOldCopyIsTheKnownFaultOfKueue(t *testing.T) {
