@@ -32,7 +32,7 @@ func newPipeline(t *testing.T) pipeline {
 	must(t, err)
 	p.write(".ci/suites", "suite-a ./a fixed\nsuite-b ./b 10\n")
 	p.write(".gitignore", "/fake/")
-	p.write("fake/make", "#!/bin/sh\n"+`echo "$1${SINCE:+@$SINCE}$AFFECTED$TESTFLAGS" >> fake/targets; [ "$1" != "$FAILS" ]`)
+	p.write("fake/make", "#!/bin/sh\n"+`echo "$1${SINCE:+@$SINCE}$AFFECTED$TESTFLAGS$GOFLAGS" >> fake/targets; [ "$1" != "$FAILS" ]`)
 	p.write("fake/go", "#!/bin/sh\n"+`[ "$1" = run ] || exec echo go1; shift 2; AS_PROGRAM=1 exec '`+self+`' "$@"`)
 	t.Setenv("PATH", filepath.Join(p.root, "fake")+":"+os.Getenv("PATH"))
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
@@ -78,7 +78,7 @@ func (p pipeline) expect(command, targets string) {
 func TestCIFailsForAFaultOfTheProductWhateverTheBaseline(t *testing.T) {
 	p := newPipeline(t)
 	for target := range strings.FieldsSeq(alwaysRun) {
-		p.expect("! SINCE=HEAD AFFECTED=./a TESTFLAGS=-short FAILS="+target+" .ci/run", "")
+		p.expect("! SINCE=HEAD AFFECTED=./a TESTFLAGS=-short GOFLAGS=-short FAILS="+target+" .ci/run", "")
 	}
 }
 
@@ -118,7 +118,7 @@ func TestAllRunsEverythingAndAFailureCancelsAPass(t *testing.T) {
 	const everything = "suite-a suite-b suite-repeated test-next test-rules"
 	p.expect(".ci/run --all", everything)
 	p.expect("! SINCE=HEAD FAILS=suite-b .ci/run --all", everything)
-	p.expect(".ci/run", "suite-b")
+	p.expect("SINCE=HEAD MINUTES=1 .ci/run", "suite-b")
 }
 
 func TestAllSuitesRunIfTheSelectionIsInDoubt(t *testing.T) {
@@ -136,7 +136,15 @@ func TestASuiteThatMightNotEndInTimeRunsNextTime(t *testing.T) {
 	p.expect("MINUTES=5 .ci/run --all", "suite-a suite-b suite-repeated test-next test-rules")
 	p.commit("go.mod", "module changed")
 	p.expect("MINUTES=5 .ci/run | grep 'suite-b *POSTPONED'", "suite-a")
-	p.expect(".ci/run", "suite-b")
+	p.expect("SINCE=HEAD .ci/run", "suite-b")
+}
+
+func TestAPostponedSuiteGoesFirst(t *testing.T) {
+	p := newPipeline(t)
+	p.commit(".ci/suites", "suite-a ./a 1\ntest-b ./b 1000\n")
+	p.expect("SINCE=HEAD~ .ci/run", "suite-a")
+	p.commit("go.mod", "module changed")
+	p.expect("MINUTES=2000 .ci/run && tail -n 1 fake/targets | grep suite-a", "test-b suite-a")
 }
 
 func TestTheRaceDetectorGetsItsBaseline(t *testing.T) {
