@@ -44,6 +44,8 @@ type pod struct {
 	hopeless bool
 	// requested: it has a CapacityRequest.
 	requested bool
+	// crashes: it does not become Ready.
+	crashes bool
 }
 
 // pod returns the pod of that name; nil if there is none.
@@ -58,7 +60,7 @@ func (c *cluster) newPod(w *workload, r *revision, name string) *pod {
 		object.Name = string(object.UID)
 	}
 	object.CreationTimestamp = metav1.NewTime(c.now())
-	p := &pod{Pod: &object, workload: w, revision: r, created: c.now()}
+	p := &pod{Pod: &object, workload: w, revision: r, created: c.now(), crashes: w != nil && c.faults.has(podsCrash)}
 	c.pods[client.ObjectKeyFromObject(p)] = p
 	makeDeviceClaims(c.objects, p)
 	makeVolumeClaims(c.objects, p)
@@ -127,9 +129,10 @@ func (c *cluster) bind(p *pod, n *node) {
 	useDeviceClaims(c.objects, p, c.scheduler.allocated)
 	c.scheduler.allocated = nil
 	c.enter(p, starting)
+	readyAtOnce := c.Pods.Start.Duration == 0 && !p.crashes
 	c.change(p, func(pod *corev1.Pod) {
 		pod.Spec.NodeName, pod.Status.Phase, pod.Status.StartTime = n.Name, corev1.PodRunning, ptr.To(metav1.NewTime(c.now()))
-		pod.Status.Conditions = c.conditions(c.Pods.Start.Duration == 0)
+		pod.Status.Conditions = c.conditions(readyAtOnce)
 	})
 	must(c.scheduler.cache.AddPod(c.scheduler.logger, p.Pod))
 	provisionVolumes(c.objects, c.rollup, p)
@@ -142,7 +145,7 @@ func (c *cluster) bind(p *pod, n *node) {
 			c.watch.bound(p)
 		}
 	}
-	if c.Pods.Start.Duration == 0 {
+	if readyAtOnce {
 		c.enter(p, ready)
 		return
 	}
@@ -150,7 +153,7 @@ func (c *cluster) bind(p *pod, n *node) {
 }
 
 func (c *cluster) finishStart(p *pod) {
-	if p.phase == starting && !p.node.dead() {
+	if p.phase == starting && !p.node.dead() && !p.crashes {
 		c.enter(p, ready)
 		c.change(p, func(pod *corev1.Pod) { pod.Status.Conditions = c.conditions(true) })
 	}

@@ -24,7 +24,7 @@ type property struct {
 	vainPercent float64
 }
 
-var properties = []*property{&agreement, &guarantee, &deviceGuarantee, &safety, &settling}
+var properties = []*property{&agreement, &guarantee, &deviceGuarantee, &safety, &settling, &succession}
 
 // verdict is what a property has found in one cluster.
 type verdict struct {
@@ -201,6 +201,9 @@ func TestWriteRandomClusters(t *testing.T) {
 		t.Skip("only hack/compare runs it")
 	}
 	for _, p := range properties {
+		if p == &succession { // v0.4.0 does not know its faults
+			continue
+		}
 		for seed, file := range p.clusters(t, 1) {
 			if err := os.WriteFile(filepath.Join(dir, p.name+"-"+seed+".yaml"), []byte(file), 0o600); err != nil {
 				t.Fatal(err)

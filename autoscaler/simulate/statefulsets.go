@@ -25,6 +25,7 @@ func newStatefulSet(w *workload) *statefulSet {
 		ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace(), Name: w.Name},
 		Spec:       appsv1.StatefulSetSpec{Replicas: &w.replicas, Selector: &metav1.LabelSelector{MatchLabels: w.Template.Labels}},
 	}}
+	s.object.Spec.PodManagementPolicy = w.PodManagementPolicy
 	w.store(s.object)
 	return s
 }
@@ -60,7 +61,7 @@ func (s *statefulSet) sync() {
 // create creates the pod of an ordinal and its missing claims, unless a pod of an earlier StatefulSet still has its name.
 func (s *statefulSet) create(ordinal int, hash string) {
 	c, name := s.w.c, fmt.Sprintf("%s-%d", s.w.Name, ordinal)
-	if c.pod(types.NamespacedName{Namespace: s.object.Namespace, Name: name}) != nil {
+	if c.faults.has(podsRefused) || c.pod(types.NamespacedName{Namespace: s.object.Namespace, Name: name}) != nil {
 		return
 	}
 	for _, template := range s.w.VolumeClaimTemplates {

@@ -113,6 +113,20 @@ func (ws *workloads) sync() {
 	ws.c.dropDeleted()
 }
 
+// resume creates and starts the pods that a fault has held up.
+func (ws *workloads) resume() {
+	for _, name := range slices.Sorted(maps.Keys(ws.byName)) {
+		w := ws.byName[name]
+		w.touch()
+		for _, p := range w.pods {
+			if p.crashes && !ws.c.faults.has(podsCrash) {
+				p.crashes = false
+				ws.c.finishStart(p)
+			}
+		}
+	}
+}
+
 // store stores an object that owns pods of the workload.
 func (w *workload) store(object client.Object) {
 	w.objects = append(w.objects, object)
@@ -206,7 +220,9 @@ func (w *workload) scale(r *revision, replicas int) {
 		}
 	}
 	for range replicas - len(own) {
-		w.c.newPod(w, r, "")
+		if !w.c.faults.has(podsRefused) {
+			w.c.newPod(w, r, "")
+		}
 	}
 	if len(own) <= replicas {
 		return

@@ -67,17 +67,7 @@ func TestAnOutageTerminatesNoReadyNode(t *testing.T) {
 // A cheaper offering replaces all nodes. There is no PodDisruptionBudget, and no budget for nodes. The nodes are full: one with free room
 // could be planned to get an evicted pod, and would then stay for at least an hour.
 func TestASavingIsAsCarefulAsARollout(t *testing.T) {
-	offering := func(name string, cost int) string {
-		return fmt.Sprintf("- {name: %s, allocatable: {cpu: \"4\"}, cost: %d, domains: [{name: a, stock: 10}]}\n", name, cost)
-	}
-	dear := "apiVersion: config.drover.sh/v1alpha1\nkind: OfferingList\nofferings:\n" + offering("dear", 10_000) // the saving pays for any eviction
-	f := startFleet(t, fleetOptions{offerings: dear, autoscaler: func(c *configv1alpha1.AutoscalerConfiguration) {
-		c.Policy.SurveyPeriod = of(time.Second) // these durations only save time
-		c.Policy.ConsolidationDelay = of(time.Second)
-		c.Policy.KeptBackoff = of(time.Second)
-	}, manager: func(c *configv1alpha1.ManagerConfiguration) {
-		c.Reclaim.EvictionRetry = of(300 * time.Millisecond)
-	}})
+	f := startDearFleet(t)
 	ns := namespace(t, "saving")
 	web := slowDeployment(t, ns, "web", 8, requests("cpu", "1"))
 	hosts := hostsOf(waitRunning(t, ns, "web", 8))
@@ -99,13 +89,9 @@ func TestASavingIsAsCarefulAsARollout(t *testing.T) {
 	readyWeb.rangeUntil(t, 8)
 	readyQuorum.rangeUntil(t, 4)
 
-	f.setOfferings(t, dear+offering("cheap", 1000))
+	f.setOfferings(t, dearOffering+cheapOffering)
 	for left := len(hosts) - 1; left >= 0; left-- {
-		eventually(t, fmt.Sprintf("at most %d dear nodes are left", left), func(ctx context.Context) (bool, string) {
-			found, failure := nodes(ctx)
-			kinds := valuesOf(found, corev1.LabelInstanceTypeStable)
-			return failure == "" && kinds["dear"] <= left, fmt.Sprint(kinds, failure)
-		})
+		waitDearNodes(t, left)
 	}
 	if least, _ := readyWeb.rangeUntil(t, 8); least < 6 {
 		t.Errorf("the Deployment had %d of 8 Ready pods, but its maxUnavailable is 25%%", least)

@@ -1,6 +1,7 @@
 package eviction
 
 import (
+	"cmp"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -20,8 +21,20 @@ type Rollout struct {
 	MinReady time.Duration
 	// Template is nil if the object is unknown.
 	Template *corev1.PodSpec
+	// Ordered: a pod is created only while all pods with lower ordinals are available.
+	Ordered bool
 
 	maxUnavailable intstr.IntOrString
+}
+
+// Precedes reports whether one pod has to be available before another is created. Their names differ only in the ordinal.
+func (r Rollout) Precedes(first, second *corev1.Pod) bool {
+	return r.Ordered && cmp.Or(cmp.Compare(len(first.Name), len(second.Name)), cmp.Compare(first.Name, second.Name)) < 0
+}
+
+// ReadyLongEnough reports whether a Ready pod has been so for MinReady.
+func (r Rollout) ReadyLongEnough(pod *corev1.Pod, now time.Time) bool {
+	return r.MinReady == 0 || now.Sub(ReadySince(pod)) >= r.MinReady
 }
 
 // MaxUnavailable returns how many of so many replicas may be unavailable. It is at least one.
@@ -44,6 +57,7 @@ func (c Cluster) RolloutOf(w Workload) (r Rollout) {
 	case w.Kind == kindStatefulSet && c.StatefulSet != nil:
 		if s := c.StatefulSet(w.Namespace, w.Name); s != nil {
 			r.read(s.Spec.Replicas, s.Spec.MinReadySeconds, &s.Spec.Template)
+			r.Ordered = s.Spec.PodManagementPolicy != appsv1.ParallelPodManagement
 		}
 	case w.Kind == kindReplicaSet && c.ReplicaSet != nil:
 		if s := c.ReplicaSet(w.Namespace, w.Name); s != nil {
@@ -98,11 +112,17 @@ func (c Cluster) BudgetOf(pod *corev1.Pod) *policyv1.PodDisruptionBudget {
 		return nil
 	}
 	for _, b := range c.Budgets(pod.Namespace) {
-		if selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector); err == nil && selector.Matches(labels.Set(pod.Labels)) {
+		if Selects(b, pod) {
 			return b
 		}
 	}
 	return nil
+}
+
+// Selects reports whether a budget selects a pod of its namespace.
+func Selects(b *policyv1.PodDisruptionBudget, pod *corev1.Pod) bool {
+	selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector)
+	return err == nil && selector.Matches(labels.Set(pod.Labels))
 }
 
 // ReadySince returns when the pod's condition Ready last changed.

@@ -12,8 +12,9 @@ import (
 )
 
 // View reads the cluster. Lists may be in any order, and a step changes neither them nor their objects. Each step calls Tainted, Closed, Steered,
-// Released and Evictions, which must be cheap. The other methods are called only if there is an instruction, or a node that is tainted or
-// to be closed. The last three are called only in a pass, before evictions, and once in RetryPeriod for closed nodes.
+// Released and Evictions, which must be cheap. The other methods are called only if there is an instruction, a node that is tainted or
+// to be closed, or an evicted pod without a successor.
+// The last three are called only in a pass, before evictions, and once in RetryPeriod for closed nodes.
 type View interface {
 	// Tainted returns the nodes whose ReclaimOf is not empty.
 	Tainted() []*corev1.Node
@@ -49,6 +50,8 @@ type Output struct {
 	Reports []Report
 	// Advice is for the owners of workloads. A workload gets it at most once an hour.
 	Advice []SpreadAdvice
+	// Pauses are for them, too.
+	Pauses []Pause
 	// Next is when to step again, even if nothing changes. It is zero if no rule waits for a time.
 	Next time.Time
 }

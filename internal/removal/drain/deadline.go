@@ -36,8 +36,8 @@ func (w *workloads) stalled(dr *drain) bool {
 		}
 		workload := eviction.WorkloadOf(pod)
 		advancedAt = latest(advancedAt, w.s.history[workload].evictedAt)
-		limit := w.startLimit(pod)
-		if limit > deadline && slices.ContainsFunc(w.podsOf(workload), func(other *corev1.Pod) bool { return w.starts(other, dr, limit) }) {
+		limit := w.startLimit(pod) + w.cluster.RolloutOf(workload).MinReady
+		if limit > deadline && slices.ContainsFunc(w.podsOf(workload), func(other *corev1.Pod) bool { return w.starts(other, dr.node.Name, limit) }) {
 			deadline = limit
 		}
 	}
@@ -56,9 +56,9 @@ func (w *workloads) startLimit(pod *corev1.Pod) time.Duration {
 	return limit
 }
 
-// starts reports whether a pod that is younger than the limit is starting on another node than the drain's, or has only just become Ready.
-func (w *workloads) starts(pod *corev1.Pod, dr *drain, limit time.Duration) bool {
-	if pod.Spec.NodeName == "" || pod.Spec.NodeName == dr.node.Name {
+// starts reports whether a pod that is younger than the limit is starting on another node than the drained one, or has only just become Ready.
+func (w *workloads) starts(pod *corev1.Pod, drained string, limit time.Duration) bool {
+	if pod.Spec.NodeName == "" || pod.Spec.NodeName == drained {
 		return false
 	}
 	if terminating(pod) { // its successor may start only afterwards

@@ -40,7 +40,8 @@ type Drainer struct {
 	closer       closer
 	steerer      steerer
 	// history has the workloads whose pods the running drains have evicted.
-	history map[eviction.Workload]history
+	history     map[eviction.Workload]history
+	successions map[eviction.Workload]*succession
 	// advisedAt has the workloads that have recently got a SpreadAdvice.
 	advisedAt map[eviction.Workload]time.Time
 
@@ -57,7 +58,7 @@ type Drainer struct {
 func New(config configv1alpha1.ReclaimConfig, hold time.Duration) *Drainer {
 	return &Drainer{Describe: ResidentOf, config: config, hold: hold, drains: map[string]*drain{}, refusedUntil: map[string]time.Time{},
 		leaving: newLeaving(), restorer: newRestorer(), closer: newCloser(), steerer: steerer{busy: map[string]bool{}},
-		history: map[eviction.Workload]history{}, advisedAt: map[eviction.Workload]time.Time{}}
+		history: map[eviction.Workload]history{}, successions: map[eviction.Workload]*succession{}, advisedAt: map[eviction.Workload]time.Time{}}
 }
 
 // step is one call of Step.
@@ -76,7 +77,7 @@ type step struct {
 // Further calls are cheap.
 func (d *Drainer) Step(now time.Time, feed Feed, view View, done []*Action) Output {
 	s := &step{Drainer: d, now: now, view: view}
-	s.workloads = workloads{s: s, cluster: view.Evictions(), pods: map[eviction.Workload][]*corev1.Pod{}}
+	s.workloads = workloads{s: s, cluster: view.Evictions(), pods: map[eviction.Workload][]*corev1.Pod{}, outcomes: map[eviction.Workload]outcome{}}
 	if !reflect.DeepEqual(feed.Instructions, d.feed.Instructions) || !maps.Equal(feed.Terminating, d.feed.Terminating) {
 		s.passIn(0)
 	}
@@ -97,6 +98,7 @@ func (d *Drainer) Step(now time.Time, feed Feed, view View, done []*Action) Outp
 	maps.DeleteFunc(d.history, func(_ eviction.Workload, h history) bool {
 		return now.Sub(h.neededAt) > leavingFor+d.config.EvictionRetry.Duration
 	})
+	s.workloads.forgetSuccessions()
 	for _, dr := range drains {
 		if !dr.listed {
 			s.withdraw(dr)

@@ -13,6 +13,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/internal/model/apart"
+	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
 // places decides which pods may be evicted now, during one step. A pod needs a place whatever nodes the scheduler chooses for the other
@@ -61,8 +62,23 @@ func newPlaces(s *step) *places {
 				p.admitted.Insert(nameOf(pod))
 			}
 		}
+		dr.gone = slices.DeleteFunc(dr.gone, s.workloads.recreated)
+		for _, pod := range sortedPods(dr.gone) {
+			awaited := ResidentOf(pod, p.pass.fit(), s.now)
+			awaited.complete(pod, s.workloads.cluster)
+			p.add(p.moverOf(from, awaited, wait{}))
+		}
 	}
 	return p
+}
+
+// recreated reports whether a pod that is gone needs no place any more. A StatefulSet creates its successor only now, with the same name.
+func (w *workloads) recreated(pod *corev1.Pod) bool {
+	workload := eviction.WorkloadOf(pod)
+	if workload.Replicated() || !w.outcomeOf(workload).lacksPods {
+		return true
+	}
+	return slices.ContainsFunc(w.podsOf(workload), func(other *corev1.Pod) bool { return other.Name == pod.Name })
 }
 
 // pause returns how long drains wait for the next places. Building them reads all pods, so in a large cluster several drains share them.

@@ -40,6 +40,8 @@ type drain struct {
 	node  *corev1.Node
 	// pods are those that still have to leave.
 	pods []*corev1.Pod
+	// gone are pods that have left, and whose successors may not exist yet.
+	gone []*corev1.Pod
 	// instruction is the last one that listed the node. listed: it still does.
 	instruction *Instruction
 	listed      bool
@@ -60,6 +62,9 @@ type drain struct {
 	exclusions int
 	// aloneSince has the pods that wait for their controller to create a second pod, with the start of the wait.
 	aloneSince map[types.UID]time.Time
+	// pausedSince has the current pauses, and announced those that were reported.
+	pausedSince map[Pause]time.Time
+	announced   []Pause
 
 	startedAt      time.Time // when the phase became evicting
 	advancedAt     time.Time // the same, or when a pod last left the node
@@ -74,6 +79,8 @@ type drain struct {
 func (dr *drain) update(node *corev1.Node, pods []*corev1.Pod, instructions []*Instruction, now time.Time) {
 	if len(pods) < len(dr.pods) {
 		dr.advancedAt = now
+		remains := func(pod *corev1.Pod) bool { return slices.ContainsFunc(pods, same(pod)) }
+		dr.gone = append(dr.gone, slices.DeleteFunc(slices.Clone(dr.pods), remains)...)
 	}
 	at := slices.IndexFunc(instructions, func(i *Instruction) bool { return i.ID == dr.instruction.ID && i.Lists(machineOf(node)) })
 	if dr.node, dr.pods, dr.listed = node, pods, at >= 0; !dr.listed {
@@ -149,6 +156,7 @@ func (s *step) advance(dr *drain, writing bool) {
 	if dr.phase == evicting {
 		s.remember(dr.pods, false)
 		next = s.workloads.turnOf(dr)
+		s.announce(dr, next.paused)
 	}
 	if refusal := cmp.Or(next.refusal, s.obstacle(dr, next)); refusal != "" {
 		s.refuse(dr.node, s.config.DrainDeadline.Duration)
@@ -208,6 +216,8 @@ func (s *step) obstacle(dr *drain, next turn) string {
 	case next.waits != nil && dr.evictErr == nil:
 		return fmt.Sprintf("pod %s is the last Ready pod of its workload, and no successor became Ready within %s", nameOf(next.waits),
 			s.now.Sub(dr.advancedAt).Truncate(deadline))
+	case len(next.paused) > 0 && dr.evictErr == nil:
+		return next.paused[0].String()
 	case next.held != nil && dr.evictErr == nil:
 		return fmt.Sprintf("the workload of pod %s has had too few available pods for %s", nameOf(next.held), deadline)
 	case !capacity.IsReady(dr.node) && len(dr.running()) == 0:
@@ -226,7 +236,10 @@ func (s *step) evict(dr *drain, next turn) {
 	}
 	// A budget that needs one pod refuses the dry run until the successor is Ready.
 	exempt := func(pod *corev1.Pod) bool {
-		return dr.hooked(pod) || next.awaitsSuccessor(pod) && eviction.NeedsOnePod(s.workloads.cluster.BudgetOf(pod))
+		if dr.hooked(pod) || slices.ContainsFunc(next.blocked, same(pod)) {
+			return true
+		}
+		return next.awaitsSuccessor(pod) && eviction.NeedsOnePod(s.workloads.cluster.BudgetOf(pod))
 	}
 	untried := func(pod *corev1.Pod) bool { return !exempt(pod) && !slices.ContainsFunc(dr.allowed, same(pod)) }
 	due := next.evict
@@ -265,6 +278,7 @@ func (s *step) evictPlaced(dr *drain, next turn) {
 			s.nextPlaces = s.now.Add(s.places.pause())
 		}
 		pods, dr.placeless = s.places.admit(dr.node.Name, pods)
+		s.workloads.expectSuccessors(pods)
 		if s.places.queued.Has(dr.node.Name) { // drains take turns
 			dr.advancedAt = latest(dr.advancedAt, s.steerer.advancedAt)
 		}

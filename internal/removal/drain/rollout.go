@@ -1,9 +1,11 @@
 package drain
 
 import (
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/utils/ptr"
 
 	"github.com/drover-sh/drover/internal/model/eviction"
@@ -21,33 +23,66 @@ type history struct {
 type allowance struct {
 	*workloads
 	drain *drain
-	left  map[eviction.Workload]int
+	left  map[limit]int
+	// taken has the workloads that lose a pod in this turn.
+	taken  map[eviction.Workload]bool
+	paused []paused
 }
 
-// take reports whether a workload can spare a Ready pod, and counts it as gone. Each eviction of Drover's own choice passes here. With a
-// PodDisruptionBudget, the API server decides, unless a webhook answers before it.
-func (a allowance) take(pod *corev1.Pod, workload eviction.Workload) bool {
-	if a.cluster.HasBudget(pod) && !a.drain.hooked(pod) {
+// limit is the budget of a workload, or its rollout strategy.
+type limit struct {
+	workload eviction.Workload
+	byBudget bool
+}
+
+// take reports whether a workload can spare a Ready pod, and counts it as gone. Each eviction of Drover's own choice passes here. Until a
+// successor is available, only one pod goes. tied: the pod shares a volume with others, so its successor needs their eviction.
+func (a *allowance) take(pod *corev1.Pod, workload eviction.Workload, tied bool) bool {
+	if !a.dependable(pod) {
 		return true
 	}
-	rollout := a.cluster.RolloutOf(workload)
-	if _, known := a.left[workload]; !known {
-		a.left[workload] = a.spare(workload, rollout)
+	if tied {
+		return a.takeFromLimit(pod, workload)
 	}
-	switch {
-	case !a.dependable(pod):
-		return true
-	case !a.available(pod, rollout): // it is not counted, as after an eviction that has failed
-		return a.left[workload] >= 0
-	case a.left[workload] <= 0:
+	why := a.pauses(a.drain, pod, workload)
+	if why != "" {
+		a.paused = append(a.paused, paused{pod, why})
 		return false
 	}
-	a.left[workload]--
+	if a.taken[workload] && a.outcomeOf(workload).successors == 0 {
+		return false
+	}
+	spared := a.takeFromLimit(pod, workload)
+	if spared {
+		a.taken[workload] = true
+	}
+	return spared
+}
+
+// takeFromLimit applies the pod's budget. The API server checks none if a webhook answers before it.
+func (a *allowance) takeFromLimit(pod *corev1.Pod, workload eviction.Workload) bool {
+	rollout, budget := a.cluster.RolloutOf(workload), a.cluster.BudgetOf(pod)
+	l := limit{workload, budget != nil && !a.drain.hooked(pod)}
+	_, known := a.left[l]
+	switch {
+	case known:
+	case l.byBudget:
+		a.left[l] = a.spareInBudget(budget, workload, rollout)
+	default:
+		a.left[l] = a.spare(workload, rollout)
+	}
+	switch {
+	case !a.available(pod, rollout) && !l.byBudget: // it is not counted, as after an eviction that has failed
+		return a.left[l] >= 0
+	case a.left[l] <= 0:
+		return false
+	}
+	a.left[l]--
 	return true
 }
 
 // spare returns how many available pods a workload has beyond those that its rollout would keep.
-func (a allowance) spare(workload eviction.Workload, rollout eviction.Rollout) int {
+func (a *allowance) spare(workload eviction.Workload, rollout eviction.Rollout) int {
 	living, stopping, available := 0, 0, 0
 	for _, pod := range a.podsOf(workload) {
 		// A ReplicaSet has replaced a pod that is leaving. Other controllers may wait until it is gone.
@@ -68,8 +103,51 @@ func (a allowance) spare(workload eviction.Workload, rollout eviction.Rollout) i
 	return available - replicas + rollout.MaxUnavailable(replicas)
 }
 
-func (a allowance) available(pod *corev1.Pod, rollout eviction.Rollout) bool {
-	return a.dependable(pod) && !a.s.leaving.has(pod, a.s.now) && (rollout.MinReady == 0 || a.s.now.Sub(eviction.ReadySince(pod)) >= rollout.MinReady)
+// spareInBudget returns how many evictions a budget would allow if it knew minReadySeconds. Where that makes no difference, the API server decides.
+func (a *allowance) spareInBudget(budget *policyv1.PodDisruptionBudget, workload eviction.Workload, rollout eviction.Rollout) int {
+	pods := a.podsOf(workload)
+	young, evicted := 0, 0
+	for _, pod := range pods {
+		switch {
+		case !eviction.IsReady(pod):
+		case a.s.leaving.evicted(pod, a.s.now):
+			evicted++
+		case !rollout.ReadyLongEnough(pod, a.s.now):
+			young++
+		}
+	}
+	if young == 0 {
+		return len(pods)
+	}
+	return int(budget.Status.DisruptionsAllowed) - young - evicted
+}
+
+func (w *workloads) available(pod *corev1.Pod, rollout eviction.Rollout) bool {
+	return w.dependable(pod) && !w.s.leaving.has(pod, w.s.now) && rollout.ReadyLongEnough(pod, w.s.now)
+}
+
+func (w *workloads) broken(pod *corev1.Pod) bool {
+	at := eviction.BrokenAt(pod)
+	return !at.IsZero() && !w.s.now.Before(at)
+}
+
+// unblocking returns the candidates that are not Ready and have used up the budget of Ready pods on the node, and those Ready pods. The API server
+// may evict the first, and their successors then free the budget.
+func (w *workloads) unblocking(candidates, onNode []*corev1.Pod) (first, blocked []*corev1.Pod) {
+	for _, pod := range slices.DeleteFunc(slices.Clone(candidates), eviction.IsReady) {
+		budget := w.cluster.BudgetOf(pod)
+		if budget == nil || budget.Status.DisruptionsAllowed > 0 {
+			continue
+		}
+		ready := slices.DeleteFunc(slices.Clone(onNode), func(other *corev1.Pod) bool {
+			return !eviction.IsReady(other) || other.Namespace != pod.Namespace || !eviction.Selects(budget, other)
+		})
+		if len(ready) > 0 {
+			first = append(first, pod)
+			blocked = append(blocked, ready...)
+		}
+	}
+	return first, blocked
 }
 
 // degraded reports whether broken replicas leave a workload no pod to spare. The node's other pods would move in vain.
@@ -77,7 +155,7 @@ func (w *workloads) degraded(pod *corev1.Pod, workload eviction.Workload) bool {
 	pods := w.podsOf(workload)
 	health := eviction.Health{Rollout: w.cluster.RolloutOf(workload), Budget: w.cluster.BudgetOf(pod), Pods: len(pods)}
 	for _, other := range pods {
-		if at := eviction.BrokenAt(other); !at.IsZero() && !w.s.now.Before(at) {
+		if w.broken(other) {
 			health.AddBroken(other.Spec.NodeName)
 		}
 	}

@@ -23,7 +23,7 @@ func withBudget(w *world) {
 
 // withDeployment gives the world the Deployment web, with so many Ready pods on node a.
 func withDeployment(w *world, replicas int32) *appsv1.Deployment {
-	d := &appsv1.Deployment{Spec: appsv1.DeploymentSpec{Replicas: &replicas}}
+	d := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: "web"}, Spec: appsv1.DeploymentSpec{Replicas: &replicas}}
 	w.cluster.Deployment = func(string, string) *appsv1.Deployment { return d }
 	w.node("a", 16)
 	w.node("x", 16)
@@ -58,6 +58,9 @@ func TestADrainIsAsCarefulAsARollout(t *testing.T) {
 			w := newWorld(t)
 			test.change(w, withDeployment(w, 8))
 			w.send(reclaim("r", surplus, 1, "a"))
+			delete(w.pods, "a0") // the first pod goes alone
+			w.add(deployed("x0").Node("x"))
+			w.skip()
 			w.wait(20 * time.Second)
 			evicted := sets.New[string]()
 			for _, line := range w.lines {
@@ -163,7 +166,7 @@ func TestANodeLeavesTheLoadBalancersBeforeItsLastEvictions(t *testing.T) {
 			w.add(deployed("x0").Node("x"))
 			w.notesExclusions = true
 			w.send(reclaim("r", surplus, 1, "a"))
-		}, "0s cordon a a0; 0s Draining a; 0s try a a0 a1; 0s evict a a0 a1; 0s exclude a"},
+		}, "0s cordon a a0; 0s Draining a; 0s try a a0 a1; 0s evict a a0; 0s try a a1; 0s evict a a1; 0s exclude a"},
 	})
 }
 

@@ -75,6 +75,10 @@ type turn struct {
 	waits *corev1.Pod
 	// held is one of those that their workload cannot spare yet; nil if there is none.
 	held *corev1.Pod
+	// paused are those among them that might not be replaced.
+	paused []paused
+	// blocked have a budget that allows their eviction only after that of the pods in evict.
+	blocked []*corev1.Pod
 	// refusal is why the drain has to be given up.
 	refusal string
 }
@@ -85,9 +89,10 @@ func (t turn) awaitsSuccessor(pod *corev1.Pod) bool {
 
 // workloads answers questions about the other pods of a pod's workload, during one step.
 type workloads struct {
-	s       *step
-	cluster eviction.Cluster
-	pods    map[eviction.Workload][]*corev1.Pod
+	s        *step
+	cluster  eviction.Cluster
+	pods     map[eviction.Workload][]*corev1.Pod
+	outcomes map[eviction.Workload]outcome
 }
 
 func (w *workloads) podsOf(workload eviction.Workload) []*corev1.Pod {
@@ -111,8 +116,14 @@ func (w *workloads) stays(i *Instruction, pods []*corev1.Pod, started bool) stri
 		if terminating(pod) || terms.Protection != "" { // the brake Protection has the second
 			continue
 		}
-		if !started && i.Obeys(removal.Rollout) && terms.Serves() && w.degraded(pod, terms.Workload) {
-			return fmt.Sprintf("the workload of pod %s has too few available pods", nameOf(pod))
+		if !started && i.Obeys(removal.Rollout) {
+			if terms.Serves() && w.degraded(pod, terms.Workload) {
+				return fmt.Sprintf("the workload of pod %s has too few available pods", nameOf(pod))
+			}
+			why := w.overdue(pod, &terms)
+			if why != "" {
+				return paused{pod, why}.String()
+			}
 		}
 		if applies := i.Obeys(removal.Stay) || i.SparesJobs && terms.MustComplete(w.cluster); !applies {
 			continue
@@ -135,16 +146,24 @@ func (w *workloads) turnOf(dr *drain) (t turn) {
 		return turn{evict: pods}
 	}
 	going, waiting, followsOthers := map[types.UID]bool{}, map[eviction.Workload]bool{}, false
-	spare := allowance{w, dr, map[eviction.Workload]int{}}
-	for _, pod := range pods {
+	spare := allowance{workloads: w, drain: dr, left: map[limit]int{}, taken: map[eviction.Workload]bool{}}
+	for _, pod := range dr.inOrder(pods) {
 		terms := eviction.Of(pod)
+		why := w.outOfOrder(pod, &terms, going)
+		if why != "" {
+			t.held = pod
+			t.paused = append(t.paused, paused{pod, why})
+			continue
+		}
 		if !terms.Serves() {
 			going[pod.UID] = true
 			continue
 		}
 		siblings := w.siblings(pod, &terms)
-		if witness := w.witness(siblings, going); witness != nil {
-			if !spare.take(pod, terms.Workload) {
+		tied := len(siblings) < len(w.podsOf(terms.Workload))-1 // pods that share a volume can only move together
+		witness := w.witness(siblings, w.cluster.RolloutOf(terms.Workload), going)
+		if witness != nil {
+			if !spare.take(pod, terms.Workload, tied) {
 				t.held = pod
 				continue
 			}
@@ -154,12 +173,16 @@ func (w *workloads) turnOf(dr *drain) (t turn) {
 			}
 			continue
 		}
-		tied := len(siblings) < len(w.podsOf(terms.Workload))-1 // pods that share a volume can only move together
-		going[pod.UID] = w.last(dr, pod, siblings, before, &t) && (tied || spare.take(pod, terms.Workload))
+		going[pod.UID] = w.last(dr, pod, siblings, before, &t) && (tied || spare.take(pod, terms.Workload, tied))
 		if !going[pod.UID] {
 			t.waits, waiting[terms.Workload] = pod, true
 			followsOthers = followsOthers || hasPodAffinity(pod) // its successor may need them on their new nodes
 		}
+	}
+	t.paused = append(t.paused, spare.paused...)
+	first, blocked := w.unblocking(slices.DeleteFunc(slices.Clone(pods), func(pod *corev1.Pod) bool { return !going[pod.UID] }), pods)
+	if len(first) > 0 {
+		return turn{evict: first, blocked: blocked, held: blocked[0], refusal: t.refusal}
 	}
 	t.evict = slices.DeleteFunc(pods, func(pod *corev1.Pod) bool {
 		return !going[pod.UID] || t.waits != nil && !followsOthers && !waiting[eviction.WorkloadOf(pod)]
@@ -169,11 +192,27 @@ func (w *workloads) turnOf(dr *drain) (t turn) {
 	return t
 }
 
-// witness returns a sibling that stays Ready as far as the Drainer knows, if possible on a node that is not drained; nil if there is none.
-func (w *workloads) witness(siblings []*corev1.Pod, going map[types.UID]bool) (found *corev1.Pod) {
+// inOrder returns the pods that are not Ready, then those that a webhook holds, and then the others.
+func (dr *drain) inOrder(pods []*corev1.Pod) []*corev1.Pod {
+	var unready, hooked, others []*corev1.Pod
+	for _, pod := range pods {
+		switch {
+		case !eviction.IsReady(pod):
+			unready = append(unready, pod)
+		case dr.hooked(pod):
+			hooked = append(hooked, pod)
+		default:
+			others = append(others, pod)
+		}
+	}
+	return slices.Concat(unready, hooked, others)
+}
+
+// witness returns a sibling that stays available as far as the Drainer knows, if possible on a node that is not drained; nil if there is none.
+func (w *workloads) witness(siblings []*corev1.Pod, rollout eviction.Rollout, going map[types.UID]bool) (found *corev1.Pod) {
 	for _, pod := range siblings {
 		switch dr := w.s.drains[pod.Spec.NodeName]; {
-		case going[pod.UID] || w.s.leaving.has(pod, w.s.now) || !w.dependable(pod):
+		case going[pod.UID] || !w.available(pod, rollout):
 		case dr == nil:
 			return pod
 		case !dr.listed || dr.instruction.Obeys(removal.Successor):

@@ -312,10 +312,11 @@ func TestPodsThatStayUnlessTheNodeHasToGo(t *testing.T) {
 func TestAnEvictionNamesThePodsThatItReliesOn(t *testing.T) {
 	w := newWorld(t)
 	withBudget(w)
-	serving(w, ready(replica("a1")), ready(replica("a2")))
+	serving(w, ready(replica("a0")), ready(replica("a1")), ready(replica("a2")))
+	w.send(reclaim("r", surplus, 1, "a"))
 	w.add(ready(replica("x1")).Node("x"))
 	w.slow["evict a"] = true
-	w.send(reclaim("r", surplus, 1, "a"))
+	w.step()
 	if a := w.running[0]; len(a.Pods) != 2 || len(a.Witnesses) != 1 || a.Witnesses[0].Name != "x1" {
 		t.Errorf("%d pods are evicted with the witnesses %v, want 2 and x1", len(a.Pods), a.Witnesses)
 	}

@@ -116,6 +116,9 @@ func (w *world) step(results ...*drain.Action) {
 		for _, a := range out.Advice {
 			w.note(fmt.Sprintf("advise %s: %d pods on %s", a.Owner.Name, a.Pods, a.Node))
 		}
+		for _, p := range out.Pauses {
+			w.note(fmt.Sprintf("pause %s: %s", p.Owner.Name, p.Reason))
+		}
 		for _, a := range out.Actions {
 			line := keyOf(a)
 			for _, pod := range a.Pods {

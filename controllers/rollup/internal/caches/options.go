@@ -75,7 +75,7 @@ func strip(obj any) (any, error) {
 	case *appsv1.StatefulSet:
 		o.Labels, o.Status = nil, appsv1.StatefulSetStatus{}
 		o.Spec = appsv1.StatefulSetSpec{Replicas: o.Spec.Replicas, Ordinals: o.Spec.Ordinals, MinReadySeconds: o.Spec.MinReadySeconds,
-			Template: onlyRequests(&o.Spec.Template.Spec)}
+			PodManagementPolicy: o.Spec.PodManagementPolicy, Template: onlyRequests(&o.Spec.Template.Spec)}
 	case *appsv1.ReplicaSet:
 		o.Labels, o.Status = nil, appsv1.ReplicaSetStatus{}
 		o.Spec = appsv1.ReplicaSetSpec{Replicas: o.Spec.Replicas, MinReadySeconds: o.Spec.MinReadySeconds, Template: onlyRequests(&o.Spec.Template.Spec)}

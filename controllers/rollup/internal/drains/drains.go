@@ -130,6 +130,9 @@ func (s *stepper) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, e
 	for _, advice := range out.Advice {
 		s.actor.recordAdvice(advice)
 	}
+	for _, pause := range out.Pauses {
+		s.actor.recordPause(pause)
+	}
 	for _, a := range out.Actions {
 		switch a.Verb {
 		case drain.DryRun, drain.EvictAll, drain.EvictEach, drain.Discard:

@@ -27,6 +27,11 @@ func (c *actor) recordAdvice(a drain.SpreadAdvice) {
 	c.recorder.Eventf(&a.Owner, nil, corev1.EventTypeWarning, "SpreadCountsDrainedNode", "Drain", "%s", control.Truncate(note))
 }
 
+func (c *actor) recordPause(p drain.Pause) {
+	note := fmt.Sprintf("The drain of node %s evicts no further pod of this workload for now: %s", p.Node, p.Reason)
+	c.recorder.Eventf(&p.Owner, nil, corev1.EventTypeNormal, "EvictionsPaused", "Drain", "%s", control.Truncate(note))
+}
+
 // causeText is the end of a sentence about a removal: its cause, its saving if the autoscaler has sent one, and the autoscaler's reason.
 func causeText(i *drain.Instruction) string {
 	text := "(cause " + string(i.Cause) + ")"

@@ -1,6 +1,6 @@
 # property: guarantee
 # finding: EMPTY
-seed: 424
+seed: 4
 until: 35m
 offerings:
 - {name: m8, instanceType: m8, cost: 0.3840, allocatable: {cpu: 7920m, memory: 28800Mi, pods: '58'}, labels: {capacity-type: on-demand}, domains: [{name: a, stock: 200}, {name: b, stock: 200}, {name: c, stock: 200}]}

@@ -1,0 +1,58 @@
+package simulate
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+)
+
+var succession = property{name: "succession", generate: randomUncooperativeCluster, judge: judgeSuccession}
+
+// TestNoWorkloadLosesASecondPodWithoutASuccessor replaces all nodes of random clusters in which new pods are refused, or crash.
+func TestNoWorkloadLosesASecondPodWithoutASuccessor(t *testing.T) {
+	t.Parallel()
+	succession.check(t, faultyClusters/4)
+}
+
+func randomUncooperativeCluster(seed uint64) string {
+	g := &generator{Rand: rand.New(rand.NewPCG(seed, 7))} //nolint:gosec // the clusters have to be reproducible
+	g.line("seed: %d\nuntil: 6h", seed)
+	g.line("policy: {evictionPrice: 1000}") // no drain runs when the fault begins
+	g.line("offerings: [{name: m, template: old, cost: 0.4, allocatable: {cpu: '8', memory: 32Gi}, domains: [{name: a, stock: 99}, {name: b, stock: 99}]}]")
+	g.line("clusters: [{id: c, scheduler: %s, pods: {start: %s, stop: 10s}}]", []string{schedulerStock, schedulerDrover}[seed%2], pick(g.Rand, "5s", "2m"))
+	g.line("events:")
+	for i := range 2 + g.IntN(3) {
+		selector := fmt.Sprintf("{matchLabels: {app: w%d}}", i)
+		kind := pick(g.Rand, kindDeployment, kindDeployment, kindStatefulSet, kindStatefulSet+", podManagementPolicy: Parallel")
+		g.line("- {cluster: c, create: {name: w%d, kind: %s, replicas: %d, template: {metadata: {labels: {app: w%[1]d}}, spec: {%[4]s}}}}",
+			i, kind, 1+g.IntN(10), join("%s", containersOf(pick(g.Rand, 250, 1000, 2000)), chartRules(g, selector)))
+		if g.chance(70) {
+			g.line("- {cluster: c, apply: {apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: w%d}, spec: {selector: %s, %s}}}",
+				i, selector, pick(g.Rand, "maxUnavailable: 50%", "minAvailable: 1"))
+		}
+	}
+	g.line("- {at: 60m, cluster: c, fault: {kind: %s, for: 3h}}", pick(g.Rand, podFaults...))
+	g.line("- {at: 61m, offering: m, template: new}")
+	return g.String()
+}
+
+func judgeSuccession(ctx context.Context, scenario *Scenario) (v verdict, err error) {
+	lost := sets.New[*workload]()
+	result, err := runWith(ctx, scenario, watch{evicted: func(p *pod) {
+		faults := p.workload.c.faults
+		if p.phase != ready || !faults.has(podsRefused) && !faults.has(podsCrash) {
+			return
+		}
+		if lost.Has(p.workload) {
+			v.findings = append(v.findings, finding{"2-unreplaced", fmt.Sprintf("pod %s is evicted, although the first has no successor", p.Name)})
+		}
+		lost.Insert(p.workload)
+	}})
+	if err != nil {
+		return verdict{}, err
+	}
+	return verdict{findings: append(v.findings, harmIn(result)...), figures: result.Figures}, nil
+}
