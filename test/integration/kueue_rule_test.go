@@ -14,8 +14,7 @@ import (
 
 // TestKueueIsNeverWorseOff tests that the check and the class strand no job, follow Kueue's priorities and order, and serve running gangs first.
 func TestKueueIsNeverWorseOff(t *testing.T) {
-	c := startSharedCluster(t)
-	c.runTenants(map[string]func(*tenant){
+	startSharedCluster(t).runTenants(map[string]func(*tenant){
 		"pinned": lostPodMovesToAnotherOffering,
 		"volume": jobRunsInTheZoneOfItsVolume,
 		"taints": jobStaysOffTaintedNodesThatItDoesNotNeed,
@@ -30,9 +29,9 @@ func TestKueueIsNeverWorseOff(t *testing.T) {
 		"one-stock": checkAndClassShareOneOrder,
 
 		"member":    runningGangGetsTheMachineThatComesBack,
+		"hot-swap":  despiteOldCopies(evictedGangIsAdmittedAgainFirst),
 		"preferred": gangGetsTheRackThatItPrefers,
 	})
-	c.runTenants(map[string]func(*tenant){"hot-swap": evictedGangIsAdmittedAgainFirst}) // alone, as it may restart Kueue
 }
 
 // TestKueueWithoutFailFast has a Kueue that waits for the replacement of a node, and does not evict the gang.
@@ -51,7 +50,7 @@ func TestKueueWithoutFailFast(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	startSharedCluster(t).runTenants(map[string]func(*tenant){"hot-swap-drained": drainedNodeIsReplacedInItsRack})
+	startSharedCluster(t).runTenants(map[string]func(*tenant){"hot-swap-drained": despiteOldCopies(drainedNodeIsReplacedInItsRack)})
 }
 
 func lostPodMovesToAnotherOffering(n *tenant) {

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -32,20 +33,31 @@ func isOlder(version, than string) bool {
 	return err == nil && order < 0
 }
 
-// awaitReplacement is await for a job that has lost a node. If that fault keeps Kueue from replacing the node, it restarts Kueue once, as
-// the reference advises. So no other tenant may run. The wanted state is required in either case.
-func (n *tenant) awaitReplacement(job string, wanted func(tenantState) bool) tenantState {
+// despiteOldCopies repeats a case as a new tenant if that fault has ended it. One attempt has to pass, and any other failure fails the test.
+func despiteOldCopies(play func(*tenant)) func(*tenant) {
+	const attempts = 8
+	return func(n *tenant) {
+		for i := range attempts {
+			var blocked bool
+			n.t.Run(fmt.Sprint("attempt-", i), func(t *testing.T) {
+				defer func() { blocked = t.Skipped() }()
+				play(n.cluster.newTenant(t, fmt.Sprint(n.ns, "-", i)))
+			})
+			if !blocked {
+				return
+			}
+		}
+		n.t.Errorf("Kueue has retried an old copy in all %d attempts: find out what changes the Workload during its admission", attempts)
+	}
+}
+
+// awaitReplacement is await for a job that has lost a node, within despiteOldCopies.
+func (n *tenant) awaitReplacement(job string, wanted func(tenantState) bool) {
 	n.t.Helper()
-	what := "all pods of " + job + " run again"
-	s := n.await(what, func(s tenantState) bool { return wanted(s) || n.blockedByOldCopy(s.workloads[job]) })
-	if wanted(s) {
-		return s
+	s := n.await("all pods of "+job+" run again", func(s tenantState) bool { return wanted(s) || n.blockedByOldCopy(s.workloads[job]) })
+	if !wanted(s) {
+		n.t.Skipf("the case is repeated, as Kueue retries an old copy of the workload of %s:%s", job, s)
 	}
-	n.t.Logf("restarting Kueue, which retries an old copy of the workload of %s:%s", job, s)
-	if err := kueueManager.Restart(n.t.Context()); err != nil {
-		n.t.Fatal(err)
-	}
-	return n.await(what, wanted)
 }
 
 func (n *tenant) blockedByOldCopy(wl *kueue.Workload) bool {

@@ -13,7 +13,7 @@ func TestDeprecatedLogFileIsInTheDirectoryLogs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := &Manager{group: group, options: &Options{Dir: dir}}
+	m := &Manager{group: group, dir: dir}
 	if got, want := m.LogFile(), filepath.Join(dir, "logs", "kueue.log"); got != want {
 		t.Errorf("LogFile: %s, want %s", got, want)
 	}

@@ -66,8 +66,7 @@ type Options struct {
 type Manager struct {
 	group   *process.Group
 	process *process.Process
-	cluster Cluster
-	options *Options
+	dir     string
 }
 
 // Start installs Kueue's CRDs, that of ProvisioningRequest, and Kueue's webhooks, starts Kueue and waits until it is ready. It may be called again for
@@ -90,7 +89,7 @@ func Start(ctx context.Context, cluster Cluster, o Options) (_ *Manager, err err
 	if err != nil {
 		return nil, fmt.Errorf("kueuemanager: %w", err)
 	}
-	m := &Manager{group: group, cluster: cluster, options: &o}
+	m := &Manager{group: group, dir: o.Dir}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, m.Stop())
@@ -176,7 +175,7 @@ func configuration(o Options, certDir string, port, health int) map[string]any {
 
 // Stop stops Kueue and waits until it has ended. Its objects stay in the cluster. It may be called again.
 func (m *Manager) Stop() error {
-	return errors.Join(m.group.Stop(stopGrace), os.RemoveAll(filepath.Join(m.options.Dir, "certs")))
+	return errors.Join(m.group.Stop(stopGrace), os.RemoveAll(filepath.Join(m.dir, "certs")))
 }
 
 // Uninstall removes Kueue's webhooks, also those in its CRDs: without a running Kueue they block requests. The CRDs and their objects stay.
@@ -198,19 +197,6 @@ func Uninstall(ctx context.Context, cluster Cluster) error {
 		err = errors.Join(err, client.IgnoreNotFound(c.Patch(ctx, crd, noConversion)))
 	}
 	return err
-}
-
-// Restart stops Kueue, and starts it with the same options.
-func (m *Manager) Restart(ctx context.Context) error {
-	if err := m.Stop(); err != nil {
-		return err
-	}
-	restarted, err := Start(ctx, m.cluster, *m.options)
-	if err != nil {
-		return err
-	}
-	*m = *restarted
-	return nil
 }
 
 // Kill simulates a crash of Kueue.
