@@ -66,6 +66,8 @@ type operator struct {
 	// standing is what its roll-ups say about where pods run.
 	standing map[string]map[string]int32
 	silent   bool
+	// states describes its Nodes; nil: it does not, like a manager of an early release.
+	states func() *fleetpb.NodeStates
 	// nodes has the Ready nodes, and drain the draining nodes, by machine.
 	nodes map[string]bool
 	drain map[string]string
@@ -258,6 +260,9 @@ func (o *operator) message() *fleetpb.ClusterCapacityNeeds {
 	o.sequence++
 	m := wire.SnapshotToProto(capacity.Snapshot{Needs: o.needs, Quotas: o.quotas, Daemons: o.daemons})
 	m.Standing = wire.StandingToProto(o.standing)
+	if o.states != nil {
+		m.Nodes = o.states()
+	}
 	m.ClusterId, m.Session, m.Sequence = o.id, "operator-of-"+o.id, o.sequence
 	return m
 }

@@ -84,7 +84,10 @@ func TestAStoredRollUpThatHadNoSurveyIsPlannedAtOnce(t *testing.T) {
 	w.decide()
 	w.start()
 	w.advance(5 * time.Second)
+	w.want("east", states{Requested: 2})
+	w.send("east")
+	w.advance(time.Second)
 	if got := w.cloud.Launched(); len(got) != 2 {
-		t.Errorf("launched %v, want 2 machines without another roll-up", got)
+		t.Errorf("launched %v, want 2 machines once a roll-up has confirmed the demand", got)
 	}
 }

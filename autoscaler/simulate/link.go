@@ -66,7 +66,8 @@ func (l *link) sendFeed() {
 func (l *link) beat() {
 	m := l.c.manager
 	l.sendFeed()
-	if m.heard && l.served == m.session && len(m.upcoming) == 0 {
+	changing := len(m.upcoming) + len(l.c.feed.GetTerminating()) + len(l.c.drains.tainted)
+	if m.heard && l.served == m.session && changing == 0 {
 		l.carry(func() { l.runner.engine.Seen(l.c.now(), l.c.ID, 0) }, func() {})
 	} else {
 		m.heard = false
@@ -127,7 +128,7 @@ func (l *link) addSender(f *Fault) {
 		}
 		message := rollUpOf(l.c, l.feed)
 		if f.Kind == secondCluster {
-			message = &fleetpb.ClusterCapacityNeeds{ClusterId: l.c.ID, ClusterUid: session, Nodes: nodeStatesOf(nil, l.feed)}
+			message = &fleetpb.ClusterCapacityNeeds{ClusterId: l.c.ID, ClusterUid: session, Nodes: nodeStatesOf(l.c, nil, l.feed)}
 		}
 		sequence++
 		message.Session, message.Sequence, message.Period = session, sequence, durationpb.New(l.runner.heartbeat)

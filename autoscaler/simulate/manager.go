@@ -169,7 +169,7 @@ func rollUpOf(c *cluster, feed *fleetpb.FeedState) *fleetpb.ClusterCapacityNeeds
 	message.ClusterId, message.ClusterUid = c.ID, c.ID
 	message.Devices = c.supplies(snapshot.Needs, feed)
 	message.IgnoresPlans = c.scheduler.planned == nil && len(c.waiting) > 0
-	message.Nodes = nodeStatesOf(c.drains.Nodes(), feed)
+	message.Nodes = nodeStatesOf(c, c.drains.Nodes(), feed)
 	message.Nodes.Untried = snapshot.UntriedUsableNodes
 	if feed.GetSurvey() || c.rollup.NeedsSurvey() {
 		message.Standing = wire.SurveyToProto(c.rollup.SurveyAt(c.now()))
@@ -178,10 +178,17 @@ func rollUpOf(c *cluster, feed *fleetpb.FeedState) *fleetpb.ClusterCapacityNeeds
 }
 
 // nodeStatesOf relies on the simulated cloud, which labels each Node with its machine.
-func nodeStatesOf(nodes []*corev1.Node, feed *fleetpb.FeedState) *fleetpb.NodeStates {
-	var upcoming []nodestates.Upcoming
-	for _, m := range feed.GetMachines() {
-		upcoming = append(upcoming, nodestates.Upcoming{ID: m.GetId()})
+func nodeStatesOf(c *cluster, nodes []*corev1.Node, feed *fleetpb.FeedState) *fleetpb.NodeStates {
+	view := nodestates.Cluster{
+		Nodes:     slices.Values(nodes),
+		MachineOf: func(node *corev1.Node) string { return c.nodes[node.Name].machine },
+		HasPods:   func(node *corev1.Node) bool { return !c.nodes[node.Name].empty() },
 	}
-	return nodestates.Of(slices.Values(nodes), nil, upcoming, func(*corev1.Node) string { return "" })
+	for _, m := range feed.GetMachines() {
+		view.Listed = append(view.Listed, nodestates.Listed{ID: m.GetId()})
+	}
+	for _, id := range feed.GetTerminating() {
+		view.Listed = append(view.Listed, nodestates.Listed{ID: id})
+	}
+	return view.States()
 }

@@ -56,6 +56,8 @@ type cluster struct {
 	indexes      record.Indexes
 	// expectedSizes is Allocatable of the plan in progress, without the resources that stand for devices.
 	expectedSizes map[string]capacity.Resources
+	// current: the plan in progress is for a roll-up that this process has received, and the cluster is not silent.
+	current bool
 	// inPlan is the input of the last plan that has begun, until it ends.
 	inPlan *plan.Cluster
 	// memory is that of the last plan that was carried out.
@@ -144,6 +146,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	if c.demand.FallsSilent(now) {
 		c.replacer.cancel("the cluster is silent")
 	}
+	c.current = c.demand.Reported && !c.demand.Silent
 	c.groups.update(now)
 	c.machines.Expire(now)
 	c.machines.Reprice()
@@ -253,6 +256,7 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 		c.machines.Count(func(m *machine.Machine) bool { return m.Unproven }) > 0
 	if !c.Policy.DryRun {
 		c.launcher.launch(now, offerings, c.expectedSizes, p)
+		c.machines.RecheckLaunches(c.current)
 		markPartial(c.demand, c.machines, p.Verdicts)
 		c.flapping.Remember(now, p.Verdicts)
 		if !c.brakes.stop(surplusRemoval) && !c.launcher.cancel(now, p.Cancel) {
@@ -275,15 +279,23 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 	}
 	c.reclaims.update(now)
 	c.replacer.instruct(now)
+	c.terminateDrained(now)
+	c.reclaims.update(now)
+}
+
+func (c *cluster) terminateDrained(now time.Time) {
 	for _, m := range c.machines.Sorted() {
-		if m.State == machine.Reclaiming && m.Drained && !c.brakes.stop(removalOf(m.Cause)) {
+		switch {
+		case m.State != machine.Reclaiming || !m.Drained:
+		case c.brakes.stop(removalOf(m.Cause)):
+			m.Delay(now)
+		default:
 			c.machines.Terminate(now, m, "drained")
 			if !c.setbacks.Tried(m) {
 				c.flapping.Removed(now, m)
 			}
 		}
 	}
-	c.reclaims.update(now)
 }
 
 // launchAffordable makes the launches of a plan for which there is still stock. The rest of the plan may depend on the others.
@@ -294,6 +306,7 @@ func (c *cluster) launchAffordable(now time.Time, offerings []capacity.Offering,
 	part := *p
 	part.Launches = affordable(p.Launches, in.Needs, c.reservations.launchable)
 	c.launcher.launch(now, offerings, c.expectedSizes, &part)
+	c.machines.RecheckLaunches(c.current)
 }
 
 // observe processes what the cluster reports about a machine.

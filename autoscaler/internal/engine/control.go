@@ -152,6 +152,8 @@ type Status struct {
 	// Overdue counts the machines that have to be replaced, and Closed those of them that are closed. OverdueSince is the earliest time at which one became due.
 	Overdue, Closed int
 	OverdueSince    time.Time
+	// UnmatchedNodes counts the Ready Nodes of the provider that belong to no machine.
+	UnmatchedNodes int
 	// RepairsHeld: too many Nodes are not Ready.
 	RepairsHeld bool
 	// CostPerHour is that of all machines that exist or are requested, at the current prices.
@@ -167,7 +169,7 @@ func (e Control) Status(id string) Status {
 	c := e.clusters[id]
 	s := Status{Machines: map[machine.State]int{}, Pods: map[plan.VerdictState]int64{}, Held: c.brakes.held != "", Silent: c.demand.Silent,
 		Halted: c.halted != nil, Reclaims: c.reclaims.wanted(), Needs: c.devices.BoundNeeds(), Barred: c.Barred(),
-		RepairsHeld: c.replacer.repairs.held, Closed: len(c.replacer.closing.ids())}
+		RepairsHeld: c.replacer.repairs.held, Closed: len(c.replacer.closing.ids()), UnmatchedNodes: c.machines.Evidence.UnmatchedNodes()}
 	for _, m := range c.machines.Sorted() {
 		s.Machines[m.State]++
 		if m.Due() {

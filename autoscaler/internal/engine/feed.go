@@ -4,6 +4,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"sync"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -210,6 +211,7 @@ var phases = map[machine.State]fleetv1alpha1.UpcomingNodePhase{
 // addMachines adds the machines on their way, and those that have failed recently.
 func (f feed) addMachines(s *lifecycle.Machines, d *demand.Demand, keys nodelabels.Keys) {
 	var failed []*machine.Machine
+	inService := sync.OnceValue(s.HostsInService)
 	slowest := failures.SlowestStarts(s.Sorted())
 	for _, m := range s.Sorted() {
 		if m.State == machine.Terminating {
@@ -217,7 +219,11 @@ func (f feed) addMachines(s *lifecycle.Machines, d *demand.Demand, keys nodelabe
 		} else if m.State == machine.Failed {
 			failed = append(failed, m)
 		} else if _, shown := phases[m.State]; shown {
-			f.addMachine(m, plannedPods(m, d), keys).StartupDeadline = startupDeadline(m, s.Late.Limit(s.Scope, m, slowest))
+			row := f.addMachine(m, plannedPods(m, d), keys)
+			row.StartupDeadline = startupDeadline(m, s.Late.Limit(s.Scope, m, slowest))
+			if m.Host() != "" && inService().Has(m.Host()) { // the manager would give it the Node of the other machine
+				row.NodeName, row.ProviderId = "", ""
+			}
 		}
 	}
 	slices.SortStableFunc(failed, func(a, b *machine.Machine) int { return b.Since.Compare(a.Since) })

@@ -127,7 +127,7 @@ func (o outbox) Launch(cluster, offering, domain string) Call {
 	machines := c.machines.In(stock.Pool{Offering: offering, Domain: domain})
 	for _, m := range machines {
 		group := cmp.Or(m.Group, m.ID)
-		wanted[group] = wanted[group] || m.InFlight() && !m.BeingAdopted() && m.AcceptedAt.IsZero()
+		wanted[group] = wanted[group] || m.InFlight() && !m.BeingAdopted() && m.AcceptedAt.IsZero() && m.LaunchCheck == machine.LaunchNeeded
 		unstored[group] = unstored[group] || c.Pending.Calls[m.ID] || c.Pending.Storing[m.ID]
 	}
 	for _, m := range machines {

@@ -57,7 +57,7 @@ const maxStockSeries = 500
 // gaugeSet has the gauges of one scrape.
 type gaugeSet struct {
 	machines, pods, held, silent, halted, reclaims, available, feeds *prometheus.GaugeVec
-	overdue, overdueFor, closed, repairsHeld                         *prometheus.GaugeVec
+	overdue, overdueFor, closed, repairsHeld, unmatched              *prometheus.GaugeVec
 	cost, bound, reserved                                            *prometheus.GaugeVec
 	all                                                              []*prometheus.GaugeVec
 }
@@ -77,6 +77,7 @@ func newGaugeSet() (v gaugeSet) {
 	v.overdueFor = gauge("longest_overdue_seconds", "The longest time for which one of them has had to be replaced.", "cluster")
 	v.closed = gauge("closed_machines", "Machines that get no new pods, so that they can be replaced.", "cluster")
 	v.repairsHeld = gauge("cluster_repairs_held", "1 while more Nodes are not Ready than may be replaced at a time, and until they are repaired.", "cluster")
+	v.unmatched = gauge("unmatched_nodes", "Ready Nodes with the provider's label that match no machine.", "cluster")
 	v.cost = gauge("cost_per_hour", "The price of the cluster's machines, those on their way included.", "cluster")
 	v.bound = gauge("cost_bound_per_hour", "The least that the cluster's pods could cost, if nodes and pods could be divided.", "cluster")
 	v.available = gauge("offering_available", "Machines of an offering that can still be launched, by domain.", "offering", "domain")
@@ -115,6 +116,7 @@ func (g gauges) Collect(ch chan<- prometheus.Metric) {
 			v.overdueFor.WithLabelValues(id).Set(now.Sub(cmp.Or(s.OverdueSince, now)).Seconds())
 			v.closed.WithLabelValues(id).Set(float64(s.Closed))
 			v.repairsHeld.WithLabelValues(id).Set(one[s.RepairsHeld])
+			v.unmatched.WithLabelValues(id).Set(float64(s.UnmatchedNodes))
 			v.cost.WithLabelValues(id).Set(s.CostPerHour)
 			e.Dispatch().Reserved(id, func(offering, domain string, n int32) {
 				v.reserved.WithLabelValues(id, offering, domain).Set(float64(n))

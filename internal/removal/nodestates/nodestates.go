@@ -1,5 +1,5 @@
-// Package nodestates tells the autoscaler which machines have no working Node. The manager and the simulator both use it. It reads no cluster
-// itself, and never calls a machine absent that one of the Nodes might belong to. Start reading at Of.
+// Package nodestates tells the autoscaler what it has to know of a Node before it terminates a machine. The manager and the simulator both
+// use it. It reads no cluster itself. Start reading at Cluster.States.
 package nodestates
 
 import (
@@ -7,6 +7,7 @@ import (
 	"iter"
 	"slices"
 
+	"google.golang.org/protobuf/types/known/timestamppb"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
@@ -16,41 +17,99 @@ import (
 	"github.com/drover-sh/drover/internal/removal/drain"
 )
 
-// Upcoming is a machine of the feed.
-type Upcoming struct {
-	ID string
-	// Launched: the feed has what identifies its Node.
-	Launched bool
+// Listed is a machine of the feed: one that is on its way, has failed, or is being terminated.
+type Listed struct {
+	ID, NodeName string
+	// Unnamed: it is on its way, and the feed lacks what identifies its Node.
+	Unnamed bool
 }
 
-// Of describes the Nodes. ownerOf returns the machine of a Node without its label; empty if that is unknown.
-func Of(nodes iter.Seq[*corev1.Node], late LateTaints, upcoming []Upcoming, ownerOf func(*corev1.Node) string) *fleetpb.NodeStates {
-	out, present, unidentified := &fleetpb.NodeStates{}, sets.New[string](), false
-	for node := range nodes {
-		managed := capacity.IsManaged(node.Labels)
-		if managed {
-			out.Managed++
-		}
-		machine := cmp.Or(node.Labels[fleetv1alpha1.LabelMachine], ownerOf(node))
+// Cluster is a manager's view of the Nodes.
+type Cluster struct {
+	Nodes  iter.Seq[*corev1.Node]
+	Late   LateTaints
+	Listed []Listed
+	// MachineOf returns the machine of a Node; empty if that is unknown.
+	MachineOf func(*corev1.Node) string
+	// HasPods reports whether a drain would have to evict pods from a Node.
+	HasPods func(*corev1.Node) bool
+}
+
+// States describes the Nodes.
+func (c Cluster) States() *fleetpb.NodeStates {
+	out := &fleetpb.NodeStates{Ready: &fleetpb.ReadyNodes{}}
+	present := sets.New[string]()
+	// named has the Ready Nodes with the name that a listed machine expects.
+	named := map[string]*corev1.Node{}
+	for _, m := range c.Listed {
+		named[m.NodeName] = nil
+	}
+	for node := range c.Nodes {
+		machine := c.MachineOf(node)
 		present.Insert(machine)
-		switch {
-		case machine == "":
-			unidentified = unidentified || managed && capacity.IsReady(node)
-		case !capacity.IsReady(node):
-			out.NotReady = append(out.NotReady, machine)
-		case cordoned(node), len(late[node.Name]) > 0:
-			out.Cordoned = append(out.Cordoned, machine)
+		c.add(out, node, machine)
+		if _, expected := named[node.Name]; expected && machine != "" && capacity.IsReady(node) {
+			named[node.Name] = node
 		}
 	}
-	for _, m := range upcoming {
-		if !present.Has(m.ID) && (m.Launched || !unidentified) {
+	anyUnmatched := len(out.Ready.Unmatched) > 0
+	for _, m := range c.Listed {
+		if present.Has(m.ID) {
+			continue
+		}
+		if m.Unnamed && anyUnmatched {
+			out.Ready.Unnamed = append(out.Ready.Unnamed, m.ID)
+		} else {
 			out.Absent = append(out.Absent, m.ID)
 		}
+		if node := named[m.NodeName]; node != nil { // its label may be that of the host's previous machine
+			out.Ready.Unmatched = append(out.Ready.Unmatched, unmatched(node))
+			delete(named, m.NodeName)
+		}
 	}
-	slices.Sort(out.Absent)
-	slices.Sort(out.NotReady)
-	slices.Sort(out.Cordoned)
+	for _, list := range [][]string{out.Absent, out.NotReady, out.Cordoned, out.Ready.Drained, out.Ready.Draining, out.Ready.Unnamed} {
+		slices.Sort(list)
+	}
+	slices.SortFunc(out.Ready.Unmatched, func(a, b *fleetpb.UnmatchedNode) int { return cmp.Compare(a.GetName(), b.GetName()) })
 	return out
+}
+
+func (c Cluster) add(out *fleetpb.NodeStates, node *corev1.Node, machine string) {
+	managed := capacity.IsManaged(node.Labels)
+	if managed {
+		out.Managed++
+	}
+	switch {
+	case machine == "":
+		if managed && capacity.IsReady(node) {
+			out.Ready.Unmatched = append(out.Ready.Unmatched, unmatched(node))
+		}
+		return
+	case !capacity.IsReady(node):
+		out.NotReady = append(out.NotReady, machine)
+		return
+	case drain.ReclaimOf(node) == "":
+		out.Ready.InService++
+	case c.HasPods(node):
+		out.Ready.Draining = append(out.Ready.Draining, machine)
+	default:
+		out.Ready.Drained = append(out.Ready.Drained, machine)
+	}
+	if cordoned(node) || len(c.Late[node.Name]) > 0 {
+		out.Cordoned = append(out.Cordoned, machine)
+	}
+}
+
+func unmatched(node *corev1.Node) *fleetpb.UnmatchedNode {
+	return &fleetpb.UnmatchedNode{Name: node.Name, ProviderId: node.Spec.ProviderID, CreationTime: timestamppb.New(node.CreationTimestamp.Time),
+		Provisioned: node.Labels[fleetv1alpha1.LabelProvisioned], Zone: node.Labels[corev1.LabelTopologyZone],
+		InstanceType: node.Labels[corev1.LabelInstanceTypeStable]}
+}
+
+// Retract removes what could let a machine end, for a view that is too old.
+func Retract(states *fleetpb.NodeStates) {
+	states.Absent, states.NotReady = nil, nil
+	states.Ready.Drained, states.Ready.Unnamed = nil, nil
 }
 
 func cordoned(node *corev1.Node) bool {

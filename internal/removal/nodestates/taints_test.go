@@ -28,7 +28,9 @@ func TestANodeThatIsTaintedInServiceCountsAsCordoned(t *testing.T) {
 		versions := []*corev1.Node{clean, tainted, tainted, clean}
 		for i, node := range versions[1:] {
 			late.Update(versions[i], node, clean.CreationTimestamp.Add(c.age))
-			got := Of(slices.Values([]*corev1.Node{node}), late, nil, func(*corev1.Node) string { return "" }).GetCordoned()
+			view := Cluster{Nodes: slices.Values([]*corev1.Node{node}), Late: late, MachineOf: (*corev1.Node).GetName,
+				HasPods: func(*corev1.Node) bool { return false }}
+			got := view.States().GetCordoned()
 			if (len(got) > 0) != (c.want && node == tainted) {
 				t.Errorf("%s: after change %d, %v are cordoned", name, i, got)
 			}

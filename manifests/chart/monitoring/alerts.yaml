@@ -94,6 +94,14 @@ groups:
       summary: A node that has to be replaced is still in service.
       description: A node of cluster {{ $labels.cluster }} has been expired or outdated for {{ $value | humanizeDuration }}.
       runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#drovernodeoverdue
+  - alert: DroverNodeUnmatched
+    expr: max by (cluster) (drover_autoscaler_unmatched_nodes) > 0
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: A Ready Node matches no machine.
+      description: Cluster {{ $labels.cluster }} has {{ $value }} Nodes with Drover's label that are never drained or replaced.
+      runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#drovernodeunmatched
   - alert: DroverRepairsHeld
     expr: max by (cluster) (drover_autoscaler_cluster_repairs_held) == 1
     for: 10m

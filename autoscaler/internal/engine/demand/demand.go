@@ -242,6 +242,11 @@ func (d *Demand) nextCorrection() time.Time {
 	return times.Earliest(d.dequeuedAt.Add(correctDelay), times.Latest(d.correctedAt, d.firstPending()).Add(busyFactor*d.Policy.SettleTime))
 }
 
+// PendingFor returns for how long a need had had pending pods without a break, at the last roll-up.
+func (d *Demand) PendingFor(id string) time.Duration {
+	return d.HeardAt.Sub(cmp.Or(d.pendingSince[id], d.HeardAt))
+}
+
 // hasPending reports whether any pod is pending.
 func (d *Demand) hasPending() bool { return len(d.pendingSince) > 0 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
@@ -16,11 +17,14 @@ import (
 // Evidence says what the cluster's reports show about the Nodes of machines.
 type Evidence struct {
 	*scope.Scope
-	demand *demand.Demand
+	demand   *demand.Demand
+	machines *machine.Index
 }
 
 // NewEvidence returns the evidence in the roll-ups of a cluster.
-func NewEvidence(s *scope.Scope, d *demand.Demand) Evidence { return Evidence{s, d} }
+func NewEvidence(s *scope.Scope, d *demand.Demand, machines *machine.Index) Evidence {
+	return Evidence{s, d, machines}
+}
 
 // DownFor reports whether the cluster has reported for so long since start, and reports now that the machine has no Ready Node.
 func (e Evidence) DownFor(now time.Time, m *machine.Machine, start time.Time, limit time.Duration) bool {
@@ -84,13 +88,31 @@ func (e Evidence) DiedInService(m *machine.Machine) bool {
 	return last.Nodes() != nil && last.Nodes().NotReady.Has(m.ID) && len(last.Standing[m.ID]) > 0
 }
 
-// MayEnd reports whether the provider may be called to terminate a machine. Each call passes here. If one is delayed, the Node may become
-// Ready meanwhile, so the cluster has to have reported since.
+// MayEnd reports whether the provider may be called to terminate a machine. Each call passes here. While one is delayed, the Node may become
+// Ready or get pods, so a later roll-up has to confirm the decision.
 func (e Evidence) MayEnd(m *machine.Machine) bool {
-	if !m.EndsUndrained() || m.DelayedAt.IsZero() {
+	nodes := e.demand.Last.Nodes()
+	switch {
+	case e.PossibleNode(m).Name != "":
+		return false
+	case !m.Revocable():
 		return true
+	case m.Recovered || !e.heardSinceDelay(m):
+		return false
 	}
-	return !m.Recovered && e.Contact.HeardAt.After(m.DelayedAt) && !e.Contact.HeardAt.Before(e.Contact.CaughtUpAt())
+	return e.ready() == nil || nodes.ConfirmsDown(m.ID) || nodes.Drained.Has(m.ID)
+}
+
+func (e Evidence) heardSinceDelay(m *machine.Machine) bool {
+	return e.Contact.HeardAt.After(m.DelayedAt) && !e.Contact.HeardAt.Before(e.Contact.CaughtUpAt())
+}
+
+// ready returns nil if the manager is of an earlier release.
+func (e Evidence) ready() *fleetpb.ReadyNodes { return e.demand.Last.Message.GetNodes().GetReady() }
+
+// HasPodsAgain reports whether pods are on a Ready Node with the taint of its drain, while its termination is delayed.
+func (e Evidence) HasPodsAgain(m *machine.Machine) bool {
+	return m.Revocable() && e.heardSinceDelay(m) && e.ready() != nil && e.demand.Last.Nodes().Draining.Has(m.ID)
 }
 
 // Dead reports whether the Node of a machine in service is not Ready. Observations and roll-ups can overtake each other, so both have to say that.

@@ -20,6 +20,9 @@ import (
 // Observe processes what the cluster reports about a machine's Node.
 func (s *Machines) Observe(now time.Time, m *machine.Machine, o message.Observation) {
 	m.Recovered = o.State == message.ObservedReady && m.Ending()
+	if m.Recovered && m.AcceptedAt.IsZero() { // the call waits for the store, or in the queue
+		m.Delay(now)
+	}
 	if m.Recovered && m.Revocable() {
 		s.revoke(now, m, "its Node is Ready")
 	}

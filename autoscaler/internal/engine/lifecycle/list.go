@@ -25,6 +25,7 @@ func (s *Machines) Compare(now, started time.Time, instances []provider.Instance
 			m.NodeGone = true
 			s.Add(m)
 			s.Terminate(now, m, "it was terminated before and is listed again")
+			m.Delay(now)
 		case m == nil && started.Before(s.Handover.releasedAt): // it may be released since, and another list follows
 		case m == nil && s.Owner[instance.ID] == "":
 			m = unrecorded(instance)
@@ -36,6 +37,9 @@ func (s *Machines) Compare(now, started time.Time, instances []provider.Instance
 		case m.Ending():
 			if instance.Launched {
 				s.launched(now, m, instance.ProviderID, instance.NodeName)
+			}
+			if m.Ending() {
+				s.recheckTermination(now, m)
 			}
 			if m.Ending() {
 				s.Call(m)
@@ -101,6 +105,10 @@ func (s *Machines) missing(now, started time.Time, m *machine.Machine) {
 		s.RemoveDeleted(now, m, "the provider no longer lists it")
 	case m.State == machine.Failed && accepted:
 		s.release(now, m)
+	case m.State == machine.Terminating && !m.LaunchedAt.IsZero() && m.Since.Before(started) && !s.Evidence.MayEnd(m):
+		s.remove(now, m, "the provider no longer lists it")
+	case m.InFlight() && m.LaunchCheck == machine.LaunchUnneeded && m.Since.Before(started):
+		s.remove(now, m, "it is not needed any more, and the provider does not list it")
 	case m.State == machine.Requested && m.Retried:
 	case m.State == machine.Requested && !m.AcceptedAt.IsZero() && !m.AcceptedAt.After(started) && s.Backoffs.FailedBeside(m):
 		s.Terminate(now, m, "another launch there has failed, and the provider does not list this one")

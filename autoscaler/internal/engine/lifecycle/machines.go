@@ -38,9 +38,10 @@ type Machines struct {
 
 // New returns the state of a cluster without machines.
 func New(s *scope.Scope, d *demand.Demand, flapping *failures.Flapping) *Machines {
-	return &Machines{Scope: s, demand: d, flapping: flapping, Backoffs: failures.NewBackoffs(s), Late: failures.Lateness{},
-		Interruptions: failures.NewInterruptions(s), Corrections: &corrections.Corrections{Scope: s},
-		Evidence: failures.NewEvidence(s, d), Failing: failures.NewFailing(s)}
+	machines := &Machines{Scope: s, demand: d, flapping: flapping, Backoffs: failures.NewBackoffs(s), Late: failures.Lateness{},
+		Interruptions: failures.NewInterruptions(s), Corrections: &corrections.Corrections{Scope: s}, Failing: failures.NewFailing(s)}
+	machines.Evidence = failures.NewEvidence(s, d, &machines.Index)
+	return machines
 }
 
 // Add adds a machine to the cluster, and takes its stock.
@@ -110,14 +111,6 @@ func (s *Machines) fail(now time.Time, m *machine.Machine, why string) {
 	s.Call(m)
 }
 
-// revoke takes back a termination that has not reached the provider, as pods may run on the machine by now.
-func (s *Machines) revoke(now time.Time, m *machine.Machine, why string) {
-	m.Departure, m.Message = machine.Departure{}, ""
-	m.DelayedAt, m.Recovered = time.Time{}, false
-	m.AcceptedAt, m.LaunchedAt = now, now
-	s.Enter(now, m, machine.Launched, "it is not terminated: "+why)
-}
-
 // Leave records that a machine has to be replaced.
 func (s *Machines) Leave(now time.Time, m *machine.Machine, cause capacity.RemovalCause, why string) {
 	m.Cause, m.CausedAt = cause, now
@@ -175,10 +168,10 @@ func (s *Machines) expireStart(now time.Time, m *machine.Machine, slowest map[st
 			s.Enter(now, m, machine.Active, "its Node is too old to be starting, and counts as one that is no longer Ready")
 		}
 	case m.State == machine.Requested:
-		if limit = s.Policy.RegistrationDeadline; s.Evidence.DownFor(now, m, m.RequestedAt, limit) {
+		if limit = s.Policy.RegistrationDeadline; s.Evidence.DownFor(now, m, m.RequestedAt, limit) && !s.servesUnmatched(m) {
 			s.fail(now, m, fmt.Sprintf("the provider has not launched it within %s", limit))
 		}
-	case m.State == machine.Launched && s.Evidence.DownFor(now, m, m.LaunchedAt, limit):
+	case m.State == machine.Launched && s.Evidence.DownFor(now, m, m.LaunchedAt, limit) && !s.servesUnmatched(m):
 		s.failLate(now, m, fmt.Sprintf("no Ready node within %s of its launch", limit))
 	case m.State == machine.Registered && s.Evidence.DownFor(now, m, m.Since, 2*limit):
 		s.failLate(now, m, fmt.Sprintf("no Ready node within %s of its registration", 2*limit))

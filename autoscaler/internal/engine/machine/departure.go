@@ -19,6 +19,8 @@ type Departure struct {
 	// Reclaim is the ID of the instruction for which it is drained. Drained: the cluster has reported the end of the drain.
 	Reclaim string
 	Drained bool
+	// DelayedAt is when its termination was last held back, or failed to reach the provider; zero if it has reached it since.
+	DelayedAt time.Time
 	// RanEmpty: its pods had ended before the cluster selected it.
 	RanEmpty bool
 	// WasEmpty: it had no pods when the cluster selected it.

@@ -3,6 +3,7 @@
 package machine
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -89,9 +90,8 @@ type Machine struct {
 	// Retried: the provider has not accepted its last launch call, which the queue repeats.
 	Retried bool
 	// NodeGone: it is terminated because its Node was deleted.
-	NodeGone bool
-	// DelayedAt is when its termination last failed to reach the provider; zero if it has reached it since.
-	DelayedAt time.Time
+	NodeGone    bool
+	LaunchCheck LaunchCheck
 	// Recovered: its Node was reported as Ready while it was being terminated.
 	Recovered bool
 	// Probe: it was launched into a failing area.
@@ -152,6 +152,18 @@ type Machine struct {
 	Trace trace.SpanContext
 }
 
+// LaunchCheck says whether the provider may be called to launch a machine that was stored, or whose call has failed.
+type LaunchCheck int8
+
+// Results of the check.
+const (
+	LaunchNeeded LaunchCheck = iota
+	// LaunchUnchecked: there was no plan for a current roll-up yet.
+	LaunchUnchecked
+	// LaunchUnneeded: such a plan has no use for it.
+	LaunchUnneeded
+)
+
 // Surveyed is a machine's entry in the survey of a roll-up, which has a number.
 type Surveyed struct {
 	RollUp uint64
@@ -164,6 +176,9 @@ type knownResources struct{ allocatable, learned, all capacity.Resources }
 
 // Pool returns the pool whose stock it uses.
 func (m *Machine) Pool() stock.Pool { return stock.Pool{Offering: m.Offering, Domain: m.Domain} }
+
+// Host returns what identifies its Node; empty if that is unknown.
+func (m *Machine) Host() string { return cmp.Or(m.ProviderID, m.NodeName) }
 
 // GroupName is empty for a machine without a node group.
 func (m *Machine) GroupName() string {
@@ -192,7 +207,7 @@ func (m *Machine) Ending() bool { return m.State == Terminating || m.State == Fa
 
 // Delay records that a call for the machine has not reached the provider.
 func (m *Machine) Delay(now time.Time) {
-	if m.Ending() {
+	if m.Ending() || m.Drained {
 		m.DelayedAt = now
 	}
 }
@@ -254,13 +269,8 @@ type plannedSum struct {
 	sum  int64
 }
 
-// EndsUndrained reports whether the machine is terminated on the assumption that no pod runs there.
-func (m *Machine) EndsUndrained() bool {
-	return m.Ending() && !m.Drained && !m.InGracePeriod() && !m.NodeGone
-}
-
-// Revocable reports whether such a termination is delayed, and can still be taken back.
-func (m *Machine) Revocable() bool { return m.EndsUndrained() && !m.DelayedAt.IsZero() }
+// Revocable reports whether its termination is delayed, and can still be taken back. That does not apply to the user's deadline.
+func (m *Machine) Revocable() bool { return m.Ending() && !m.InGracePeriod() && !m.DelayedAt.IsZero() }
 
 // Steadiness is since when a machine has had about these pods, and has retired or not.
 type Steadiness struct {

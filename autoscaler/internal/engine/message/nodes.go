@@ -14,9 +14,20 @@ const maxListedNodes = 100_000
 // NodeStates is a validated fleetpb.NodeStates. It is nil for a manager of an earlier release.
 type NodeStates struct {
 	Absent, NotReady, Cordoned sets.Set[string]
+	// Drained and Draining are empty unless the message has ReadyNodes.
+	Drained, Draining sets.Set[string]
 }
 
 func nodeStatesFromProto(in *fleetpb.NodeStates) (*NodeStates, error) {
+	ready := in.GetReady()
+	if n := max(len(ready.GetDrained()), len(ready.GetDraining()), len(ready.GetUnnamed()), len(ready.GetUnmatched())); n > maxListedNodes {
+		return nil, fmt.Errorf("nodes.ready: a list of %d entries: must have at most %d", n, maxListedNodes)
+	}
+	for i, node := range ready.GetUnmatched() {
+		if err := checkText("name", node.GetName(), maxNodeName); err != nil {
+			return nil, fmt.Errorf("nodes.ready.unmatched[%d].%w", i, err)
+		}
+	}
 	if n := max(len(in.GetAbsent()), len(in.GetNotReady()), len(in.GetCordoned())); n > maxListedNodes {
 		return nil, fmt.Errorf("nodes: a list of %d machines: must have at most %d", n, maxListedNodes)
 	}
@@ -28,7 +39,8 @@ func nodeStatesFromProto(in *fleetpb.NodeStates) (*NodeStates, error) {
 	}
 	var out *NodeStates
 	if in != nil {
-		out = &NodeStates{sets.New(in.GetAbsent()...), sets.New(in.GetNotReady()...), sets.New(in.GetCordoned()...)}
+		out = &NodeStates{Absent: sets.New(in.GetAbsent()...).Insert(ready.GetUnnamed()...), NotReady: sets.New(in.GetNotReady()...),
+			Cordoned: sets.New(in.GetCordoned()...), Drained: sets.New(ready.GetDrained()...), Draining: sets.New(ready.GetDraining()...)}
 	}
 	return out, nil
 }

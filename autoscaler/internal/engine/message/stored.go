@@ -1,6 +1,8 @@
 package message
 
 import (
+	"google.golang.org/protobuf/proto"
+
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/model/change"
 )
@@ -9,6 +11,10 @@ import (
 func (r Detailed) WithoutSurvey() *fleetpb.ClusterCapacityNeeds {
 	out := change.ShallowCopy(r.Message)
 	out.Standing = nil
+	if out.GetNodes().GetReady() != nil { // only a current roll-up is evidence
+		out.Nodes = proto.CloneOf(out.GetNodes())
+		out.Nodes.Ready = nil
+	}
 	return out
 }
 

@@ -105,6 +105,9 @@ func (r *Machine) machine(now time.Time, shape Shape) *machine.Machine {
 		m.Outdated = m.Replaced.Detail
 	}
 	m.Delay(now)
+	if m.InFlight() {
+		m.LaunchCheck = machine.LaunchUnchecked
+	}
 	m.Unplanned = m.BeingAdopted()
 	switch {
 	case r.Interrupted:

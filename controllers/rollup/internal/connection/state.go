@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/validation"
@@ -60,29 +59,6 @@ type Machine struct {
 	StartupDeadline time.Time
 }
 
-// Owns reports whether an unlabelled node belongs to the machine: by the provider ID, or by the name if either has no provider ID.
-func (m *Machine) Owns(node *corev1.Node) bool {
-	switch {
-	case m == nil || node.DeletionTimestamp != nil:
-		return false
-	case node.Spec.ProviderID != "" && m.Status.ProviderID != "":
-		return node.Spec.ProviderID == m.Status.ProviderID
-	}
-	return node.Name == m.NodeName
-}
-
-// OwnerOf returns the id of the machine that an unlabelled node belongs to; empty if there is none, or no state yet.
-func (s *State) OwnerOf(node *corev1.Node) string {
-	if s != nil {
-		for _, m := range []*Machine{s.byProviderID[node.Spec.ProviderID], s.byNodeName[node.Name]} {
-			if m.Owns(node) {
-				return m.ID
-			}
-		}
-	}
-	return ""
-}
-
 // PhaseOrder ranks phases: the phase of an UpcomingNode never goes back. Ready and Failed are both final.
 var PhaseOrder = map[fleetv1alpha1.UpcomingNodePhase]int{
 	fleetv1alpha1.UpcomingNodeProvisioning: 1,
@@ -119,7 +95,7 @@ func NewState(msg *fleetpb.FeedState, before *State, now time.Time) (s *State, p
 		known, err := machineFromProto(m, msg.GetShapes())
 		check("machines", i, m.GetId(), err)
 		if known = cmp.Or(known, before.Machines[m.GetId()]); known != nil {
-			s.Machines[known.ID], s.byProviderID[known.Status.ProviderID], s.byNodeName[known.NodeName] = known, known, known
+			s.add(known)
 		}
 	}
 	pools := map[string][]byte{}

@@ -53,7 +53,7 @@ func (r *machineReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ct
 	}
 	id := req.Name
 	m := state.Machines[id]
-	node, err := FindNode(ctx, r.client, r.reports, id, m)
+	node, err := FindNode(ctx, r.client, r.reports, state, id)
 	if err != nil {
 		return ctrl.Result{}, err
 	}
@@ -238,22 +238,23 @@ func (r *machineReconciler) setStatus(status *fleetv1alpha1.UpcomingNodeStatus, 
 	status.Message = m.Status.Message
 }
 
-// FindNode finds the machine's Node by its label; if the label was removed, by the last report; and if the feed lists the machine, by its
-// provider ID or node name. m is nil if it does not. The result is nil if there is no Node.
-func FindNode(ctx context.Context, c client.Reader, reports *connection.Reporter, id string, m *connection.Machine) (*corev1.Node, error) {
-	m = cmp.Or(m, &connection.Machine{})
+// FindNode finds the machine's Node by its label; if the label was removed, by the last report; and if the feed lists the machine, by what
+// the provider has said. The result is nil if there is no Node.
+func FindNode(ctx context.Context, c client.Reader, reports *connection.Reporter, state *connection.State, id string) (*corev1.Node, error) {
+	m := cmp.Or(state.Machines[id], &connection.Machine{})
 	reported := ""
 	if last := reports.Latest(id); last.GetState() != connection.Gone {
 		reported = last.GetNodeName()
 	}
-	for _, by := range []client.MatchingFields{{indexMachine: id}, {indexName: reported}, {indexProviderID: m.Status.ProviderID}, {indexName: m.NodeName}} {
+	searches := []client.MatchingFields{{indexMachine: id}, {indexName: reported}, {indexProviderID: m.Status.ProviderID}, {indexName: m.NodeName}}
+	for _, by := range searches {
 		var nodes corev1.NodeList
 		if err := c.List(ctx, &nodes, by); err != nil {
 			return nil, fmt.Errorf("looking for the node of machine %s: %w", id, err)
 		}
 		for i := range nodes.Items {
 			node := &nodes.Items[i]
-			if label := node.Labels[fleetv1alpha1.LabelMachine]; label == id || label == "" && (node.Name == reported || m.Owns(node)) {
+			if machine := state.MachineOf(node); machine == id || machine == "" && node.Name == reported {
 				return node, nil
 			}
 		}

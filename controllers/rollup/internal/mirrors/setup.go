@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"reflect"
 
 	corev1 "k8s.io/api/core/v1"
@@ -60,7 +61,7 @@ func setupMachines(ctx context.Context, env control.Env, feed *connection.Feed, 
 	machineOf := func(node client.Object) string { return node.GetLabels()[fleetv1alpha1.LabelMachine] }
 	onUpcoming := func(un client.Object) { keys.Enqueue(un.GetName()) }
 	onNode := func(node client.Object) {
-		keys.Enqueue(cmp.Or(machineOf(node), feed.Current().OwnerOf(node.(*corev1.Node))))
+		keys.Enqueue(feed.Current().MachineOf(node.(*corev1.Node)))
 	}
 	reports.OnAcknowledged = keys.Enqueue
 	feed.OnChange(func(c connection.Change) {
@@ -69,6 +70,9 @@ func setupMachines(ctx context.Context, env control.Env, feed *connection.Feed, 
 			caches.Each(env, &fleetv1alpha1.UpcomingNodeList{}, onUpcoming)
 		}
 		enqueueChanged(keys, c.Machines, c.Before.Machines)
+		if !maps.Equal(c.Drains.Terminating, c.Before.Drains.Terminating) { // a machine may wait for the Node of one that has ended
+			enqueueChanged(keys, c.Machines, nil)
+		}
 		phases := map[fleetv1alpha1.UpcomingNodePhase]int{}
 		for _, m := range c.Machines {
 			phases[m.Status.Phase]++
@@ -95,7 +99,9 @@ func setupMachines(ctx context.Context, env control.Env, feed *connection.Feed, 
 		}))
 	}
 	return errors.Join(
-		caches.AddIndex[client.Object](ctx, env, &corev1.Node{}, indexMachine, machineOf),
+		caches.AddIndex(ctx, env, &corev1.Node{}, indexMachine, func(node *corev1.Node) string {
+			return cmp.Or(machineOf(node), node.Labels[fleetv1alpha1.LabelProvisioned])
+		}),
 		caches.AddIndex(ctx, env, &corev1.Node{}, indexProviderID, func(node *corev1.Node) string { return node.Spec.ProviderID }),
 		caches.AddIndex(ctx, env, &corev1.Node{}, indexName, (*corev1.Node).GetName),
 		b.Complete(&machineReconciler{client: env.GetClient(), devices: env.Devices, state: feed.Current, reports: reports, clock: env.Clock,

@@ -152,7 +152,7 @@ func (r *reconciler) nodes(ctx context.Context, state *connection.State, now tim
 		if state.Machines[id] == nil && m.droppedAt.IsZero() {
 			m.droppedAt = now
 		}
-		node, err := mirrors.FindNode(ctx, r.client, r.reports, id, m.Machine)
+		node, err := mirrors.FindNode(ctx, r.client, r.reports, state, id)
 		if err != nil {
 			return nil, err
 		}

@@ -35,6 +35,7 @@ import (
 // Demand keeps the roll-up up to date from informer events. It runs on every replica, so that a new leader can send at once.
 type Demand struct {
 	devices caches.Devices
+	hasPods func(*corev1.Node) bool
 
 	mu     sync.Mutex
 	rollup *capacity.Rollup
@@ -235,7 +236,7 @@ func (d *Demand) snapshot(now time.Time, unplanned []string) (msg *fleetpb.Clust
 		}
 	}
 	omitted = d.omitted(snapshot.Omitted)
-	states, clusterUID := d.nodes.states(d.feed), d.clusterUID
+	states, clusterUID := d.nodes.states(d.feed, d.hasPods), d.clusterUID
 	offered, machines := d.feed.DeviceTemplates, d.hardwareByMachine()
 	d.mu.Unlock()
 	msg = wire.SnapshotToProto(snapshot)

@@ -1,7 +1,9 @@
 package sending
 
 import (
+	"context"
 	"maps"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -15,6 +17,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/controllers/rollup/internal/caches"
 	"github.com/drover-sh/drover/controllers/rollup/internal/connection"
+	"github.com/drover-sh/drover/internal/removal/drain"
 	"github.com/drover-sh/drover/internal/removal/nodestates"
 )
 
@@ -55,7 +58,7 @@ func (n nodes) upsert(node *corev1.Node, state *connection.State) (pods []any) {
 		n.givenBack.Insert(node.Name)
 	}
 	n.seen[node.Name] = node
-	if !capacity.IsManaged(node.Labels) && !n.givenBack.Has(node.Name) && (n.launched.Has(node.Name) || state.OwnerOf(node) != "") {
+	if !capacity.IsManaged(node.Labels) && !n.givenBack.Has(node.Name) && (n.launched.Has(node.Name) || state.MachineOf(node) != "") {
 		n.launched.Insert(node.Name)
 		node = node.DeepCopy()
 		metav1.SetMetaDataLabel(&node.ObjectMeta, fleetv1alpha1.LabelProvisioned, "")
@@ -70,7 +73,7 @@ func (n nodes) upsert(node *corev1.Node, state *connection.State) (pods []any) {
 // identify finds the Nodes of machines that the feed lists for the first time.
 func (n nodes) identify(state *connection.State) {
 	for name, node := range n.seen {
-		if !capacity.IsManaged(node.Labels) && !n.launched.Has(name) && state.OwnerOf(node) != "" {
+		if !capacity.IsManaged(node.Labels) && !n.launched.Has(name) && state.MachineOf(node) != "" {
 			n.upsert(node, state)
 		}
 	}
@@ -84,10 +87,21 @@ func (n nodes) delete(key types.NamespacedName) {
 	n.rollup.DeleteNode(key.Name)
 }
 
-func (n nodes) states(feed *connection.State) *fleetpb.NodeStates {
-	var upcoming []nodestates.Upcoming
+func (n nodes) states(feed *connection.State, hasPods func(*corev1.Node) bool) *fleetpb.NodeStates {
+	view := nodestates.Cluster{Nodes: maps.Values(n.seen), Late: n.late, MachineOf: feed.MachineOf, HasPods: hasPods}
 	for id, m := range feed.Machines {
-		upcoming = append(upcoming, nodestates.Upcoming{ID: id, Launched: m.NodeName != "" || m.Status.ProviderID != ""})
+		view.Listed = append(view.Listed, nodestates.Listed{ID: id, NodeName: m.NodeName, Unnamed: m.NodeName == "" && m.Status.ProviderID == ""})
 	}
-	return nodestates.Of(maps.Values(n.seen), n.late, upcoming, feed.OwnerOf)
+	for id := range feed.Drains.Terminating {
+		view.Listed = append(view.Listed, nodestates.Listed{ID: id})
+	}
+	return view.States()
+}
+
+// hasPodsIn returns nodestates.Cluster.HasPods for a cache. In doubt, a Node has pods.
+func hasPodsIn(ctx context.Context, cache client.Reader) func(*corev1.Node) bool {
+	return func(node *corev1.Node) bool {
+		pods, err := caches.PodsOn(ctx, cache, node.Name)
+		return err != nil || slices.ContainsFunc(pods, drain.Evictable)
+	}
 }

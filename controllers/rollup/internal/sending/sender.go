@@ -24,6 +24,7 @@ import (
 	"github.com/drover-sh/drover/controllers/rollup/internal/control"
 	"github.com/drover-sh/drover/controllers/rollup/internal/metrics"
 	"github.com/drover-sh/drover/internal/model/change"
+	"github.com/drover-sh/drover/internal/removal/nodestates"
 	"github.com/drover-sh/drover/tracing"
 )
 
@@ -68,6 +69,7 @@ func Setup(ctx context.Context, env control.Env, conn grpc.ClientConnInterface, 
 	currentAt func() time.Time) (*Demand, error) {
 	d, acks := newDemand(env.Config.Demand), control.NewQueue[*request]("acknowledge")
 	d.devices = env.Devices
+	d.hasPods = hasPodsIn(context.WithoutCancel(ctx), env.GetClient())
 	recorder := env.GetEventRecorder(control.EventSource)
 	feed.OnChange(d.onFeed)
 	err := acks.AddWorkers(env, int(env.Config.RollUp.AcknowledgeConcurrency), func(ctx context.Context, r *request) error {
@@ -137,7 +139,7 @@ func (s *sender) send(ctx context.Context) error {
 	current := s.currentAt()
 	msg, included, omitted, exceeded := s.demand.snapshot(s.env.Clock.Now(), s.env.Config.Nominations.SchedulerNames)
 	if s.env.Clock.Since(current) > staleAfter {
-		msg.Nodes.Absent, msg.Nodes.NotReady = nil, nil
+		nodestates.Retract(msg.Nodes)
 	}
 	s.showExceeded(append(exceeded, limitSurvey(msg)...))
 	s.omissions.announce(omitted)

@@ -1,0 +1,87 @@
+package lifecycle
+
+import (
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/failures"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/capacity"
+)
+
+// A call may reach the provider long after its decision: the store or the provider has failed, or the state is from a backup. This file
+// compares such decisions with what the cluster reports now.
+
+// recheckTermination is for a machine that the provider still lists.
+func (s *Machines) recheckTermination(now time.Time, m *machine.Machine) {
+	switch node := s.Evidence.PossibleNode(m); {
+	case s.Evidence.HasPodsAgain(m):
+		s.revoke(now, m, "its Node has pods")
+	case node.Name == "" || !m.AcceptedAt.IsZero():
+	case node.Likely && !s.HostsInService().Has(m.Host()):
+		s.revoke(now, m, node.String())
+	default:
+		m.Delay(now)
+		s.explainUnmatched(m, node)
+	}
+}
+
+// revoke takes back a termination that has not reached the provider, as pods may run on the machine by now.
+func (s *Machines) revoke(now time.Time, m *machine.Machine, why string) {
+	m.Departure, m.Message = machine.Departure{}, ""
+	m.Recovered, m.NodeGone = false, false
+	m.AcceptedAt, m.LaunchedAt = now, now
+	delete(s.Tombstones, m.ID)
+	s.Enter(now, m, machine.Launched, "it is not terminated: "+why)
+}
+
+// HostsInService returns the provider IDs and the node names of the machines that are up.
+func (s *Machines) HostsInService() sets.Set[string] {
+	hosts := sets.New[string]()
+	for _, m := range s.Sorted() {
+		if m.Up() {
+			hosts.Insert(m.ProviderID, m.NodeName)
+		}
+	}
+	return hosts.Delete("")
+}
+
+// servesUnmatched reports whether a machine that has missed its deadline seems to run its pods under an unmatched Node. It remains capacity
+// then, as the next one would do the same.
+func (s *Machines) servesUnmatched(m *machine.Machine) bool {
+	node := s.Evidence.PossibleNode(m)
+	waits := func(n *capacity.Need) bool { return s.demand.PendingFor(n.ID) >= s.Policy.RegistrationDeadline }
+	if node.Name == "" || !node.Likely && s.demand.NeedOf(m.Allotment.Pods, waits) != nil {
+		return false
+	}
+	s.explainUnmatched(m, node)
+	return true
+}
+
+func (s *Machines) explainUnmatched(m *machine.Machine, node failures.PossibleNode) {
+	if text := "it is not terminated: " + node.String(); m.Message != text {
+		m.Message = text
+		s.Remark(m, text)
+		s.Changed()
+	}
+}
+
+// RecheckLaunches follows a plan. current: it was made for a roll-up that this process has received, from a cluster that is not silent.
+func (s *Machines) RecheckLaunches(current bool) {
+	for _, m := range s.Sorted() {
+		switch {
+		case !m.InFlight() || !m.AcceptedAt.IsZero() && m.LaunchCheck == machine.LaunchNeeded:
+		case !current:
+			m.LaunchCheck = machine.LaunchUnchecked
+		case m.LaunchCheck == machine.LaunchNeeded && !m.Retried && s.Pending.NotBefore.IsZero(): // its call is not late
+		case m.PlannedPods() == 0 && len(m.Trial) == 0:
+			m.LaunchCheck = machine.LaunchUnneeded
+		case m.LaunchCheck != machine.LaunchNeeded:
+			m.LaunchCheck = machine.LaunchNeeded
+			if m.State == machine.Requested { // the next list shows whether a launched one exists
+				s.Call(m)
+			}
+		}
+	}
+}
