@@ -132,12 +132,14 @@ func (p *placer) leastDoubtful(d *model.Demand, options []option) []option {
 }
 
 // launchBlocked returns why no node is launched for d; empty if nodes may be launched. During the pause of a search, the closed
-// pools say where. So a pool that was not tried yet may be used as soon as it has stock: see paused.
+// pools say where. So a pool that was not tried yet may be used as soon as it has stock.
 func (p *placer) launchBlocked(d *model.Demand) string {
 	if p.NoNewHeadroom && d.Headroom > 0 {
 		return "a limit is reached, and pods come first"
 	}
-	if s := &p.TallyOf(d).Setbacks; s.Need != nil && s.Need.Closed && (d.Unit.Gang() || len(s.Pools) == 0) {
+	s := &p.TallyOf(d).Setbacks
+	paused := p.Missing(d) <= d.Pending && slices.Contains(p.in.Paused, d.ID)
+	if paused || s.Need != nil && s.Need.Closed && (d.Unit.Gang() || len(s.Pools) == 0) {
 		return whyPaused(s, d)
 	}
 	return ""

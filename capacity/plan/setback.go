@@ -148,7 +148,6 @@ func learn(p *placer, d *model.Demand, misses []miss) (added []Setback) {
 			learned[r.Pool] = b
 		}
 	}
-	before := s.Failures()
 	for _, pl := range p.AllPools {
 		b, known := learned[pl]
 		if old := s.Pools[pl.PoolName]; known && (old == nil || old.Pods != b.Pods || b.Closed && !old.Closed) {
@@ -159,7 +158,7 @@ func learn(p *placer, d *model.Demand, misses []miss) (added []Setback) {
 		p.GiveUp(d.Unit)
 	}
 	// Each trial of a gang takes all of its nodes, so it pauses after a few pools.
-	enough := d.Unit.Gang() && !s.First && len(s.Pools) >= maxTrialPools || before/model.PoolsPerPause < s.Failures()/model.PoolsPerPause
+	enough := d.Unit.Gang() && !s.First && len(s.Pools) >= maxTrialPools
 	if failed && (s.Need == nil || port || enough) {
 		added = append(added, p.addSetback(d, Setback{Need: d.ID, HostPort: port, Closed: enough}))
 	}

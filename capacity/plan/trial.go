@@ -60,12 +60,15 @@ type round struct {
 	hosts []*model.Host
 	pods  int32
 	cost  float64
+	// spare has the room that is left on the trials without planned pods, if the scheduler accepts them. All rounds share it.
+	spare map[*model.Host]model.Vector
 }
 
 // addSpareTrials adds the trials without planned pods. They get the stock and the limits that all other nodes have left.
 func (p *planner) addSpareTrials() {
 	var rounds []*round
 	left := int32(maxSpareTrials)
+	spare := map[*model.Host]model.Vector{}
 	for _, h := range p.Hosts {
 		if !h.Added() && len(h.Trial) > 0 && h.Pods == 0 {
 			left--
@@ -77,7 +80,7 @@ func (p *planner) addSpareTrials() {
 			w := pinned(d, h)
 			i := slices.IndexFunc(rounds, func(r *round) bool { return r.demand == d && slices.Equal(r.within.Labels, w.Labels) })
 			if i < 0 {
-				i, rounds = len(rounds), append(rounds, &round{Placement: p.Placement, demand: d, within: w})
+				i, rounds = len(rounds), append(rounds, &round{Placement: p.Placement, demand: d, within: w, spare: spare})
 			}
 			r := rounds[i]
 			r.hosts, r.pods, r.cost = append(r.hosts, h), r.pods+h.PodsOf(d), r.cost+h.Cost
@@ -103,6 +106,8 @@ type candidate struct {
 	*model.Pool
 	traits []model.Label
 	nodes  int32
+	// shared is a trial of an earlier round that also has that room; nil if there is none.
+	shared *model.Host
 }
 
 // extend adds up to most nodes in pools with the traits that the round lacks, and returns how many. Traits that many pools have come
@@ -118,13 +123,21 @@ func (r *round) extend(most int32) (added int32) {
 				sum += lacking[trait]
 			}
 			g := float64(sum) / (float64(c.nodes)*float64(c.nodes)*c.Cost + arith.Tiny)
-			better := best.Pool == nil || cmp.Or(capacity.CompareBools(s.Dear(best.Pool), s.Dear(c.Pool)), cmp.Compare(g, gain)) > 0
-			if sum > 0 && better && r.Launchable(c.Pool) > 0 {
+			better := best.Pool == nil || cmp.Or(capacity.CompareBools(s.Dear(best.Pool), s.Dear(c.Pool)),
+				capacity.CompareBools(c.shared != nil, best.shared != nil), cmp.Compare(g, gain)) > 0
+			if sum > 0 && better && (c.shared != nil || r.Launchable(c.Pool) > 0 && added < most) {
 				best, gain = c, g
 			}
 		}
-		if best.Pool == nil || added == most {
+		if best.Pool == nil {
 			break
+		}
+		for _, trait := range best.traits {
+			delete(lacking, trait)
+		}
+		if best.shared != nil {
+			r.try(best.shared)
+			continue
 		}
 		n := min(best.nodes, r.Launchable(best.Pool))
 		if !s.First || n > most-added || float64(n)*best.Cost > budget {
@@ -132,28 +145,46 @@ func (r *round) extend(most int32) (added int32) {
 		}
 		for range n {
 			h := r.Add(best.Pool)
-			model.Assign(r.Placement, &h.Trial, []*model.Demand{r.demand})
+			r.spare[h] = slices.Clone(h.Free)
+			r.try(h)
 		}
 		added, budget = added+n, budget-float64(n)*best.Cost
-		for _, trait := range best.traits {
-			delete(lacking, trait)
-		}
 	}
 	return added
+}
+
+// try makes a host a trial of the round.
+func (r *round) try(h *model.Host) {
+	model.Assign(r.Placement, &h.Trial, append(h.Trial, r.demand))
+	model.Take(r.spare[h], r.demand, r.pods)
+}
+
+// sharedTrials returns a trial of each pool that has room for all pods of the round. Pods with rules may keep others off their node, so they
+// share none.
+func (r *round) sharedTrials() map[*model.Pool]*model.Host {
+	shared := map[*model.Pool]*model.Host{}
+	for _, h := range r.AddedHosts() {
+		free, isSpare := r.spare[h]
+		if isSpare && !r.demand.Ruled() && !h.Trial[0].Ruled() && !slices.Contains(h.Trial, r.demand) && model.FitCount(free, r.demand) >= r.pods {
+			shared[h.Pool] = h
+		}
+	}
+	return shared
 }
 
 // candidates returns the pools that were not tried yet, and how many of them have each trait that the round lacks.
 func (r *round) candidates() (candidates []candidate, lacking map[model.Label]int) {
 	d, s, lacking := r.demand, &r.TallyOf(r.demand).Setbacks, map[model.Label]int{}
+	shared := r.sharedTrials()
 	for pl := range r.LaunchablePools(model.Load{Demand: d}) {
 		per := r.RoomOnNew(pl.Shape, d, model.ForEmptyNode)
 		if b := s.Pools[pl.PoolName]; b != nil {
 			per = min(per, b.Pods)
 		}
-		if per <= 0 || s.Paused(pl) || pl.Occupied != nil || !r.within.Allows(pl.Shape) {
+		if per <= 0 || pl.Occupied != nil || !r.within.Allows(pl.Shape) {
 			continue
 		}
-		c := candidate{pl, pl.Traits(), arith.CeilDiv(r.pods, per)}
+		c := candidate{pl, pl.Traits(), arith.CeilDiv(r.pods, per), shared[pl]}
 		if d.HostSpread != nil {
 			c.nodes = max(c.nodes, int32(len(r.hosts)))
 		}

@@ -119,6 +119,8 @@ type Cluster struct {
 	Limits []Limit
 	// Setbacks that earlier plans have returned. The caller sets Closed, for a pause that becomes longer each time.
 	Setbacks []Setback
+	// Paused are the IDs of needs for whose pending pods nothing is launched.
+	Paused []string
 	// Weight is the cluster's weight when scarce stock is divided. 0 is treated as 1.
 	Weight float64
 	// Guaranteed is how many machines of each scarce pool it gets before other clusters get more for the same priority.

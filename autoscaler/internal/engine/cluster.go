@@ -38,6 +38,7 @@ type cluster struct {
 	room         room
 	keeping      *idle.Keeping
 	setbacks     *failures.Setbacks
+	unused       *failures.Unused
 	verdicts     *verdicts
 	launcher     launcher
 	reclaims     *reclaims
@@ -79,9 +80,10 @@ func (e *Engine) newCluster(id string, now time.Time) *cluster {
 	c.reservations = &reservations{Scope: s, held: map[stock.Pool]int32{}, announced: map[*message.Reservation]map[stock.Pool]int32{}}
 	c.keeping = idle.NewKeeping(s, index, e.contest.othersWant)
 	c.setbacks = failures.NewSetbacks(s, c.demand, index)
+	c.unused = failures.NewUnused(s, c.demand, index)
 	c.verdicts = &verdicts{Scope: s, demand: c.demand, setbacks: c.setbacks, backoffs: c.machines.Backoffs, failing: c.machines.Failing,
-		corrections: c.machines.Corrections}
-	c.launcher = launcher{s, c.demand, c.flapping, c.machines, c.keeping, c.setbacks, c.reservations}
+		corrections: c.machines.Corrections, unused: c.unused}
+	c.launcher = launcher{s, c.demand, c.flapping, c.machines, c.keeping, c.setbacks, c.unused, c.reservations}
 	c.reclaims = &reclaims{Scope: s, demand: c.demand, machines: c.machines}
 	c.groups = &nodeGroups{Scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims}
 	c.brakes = &brakes{Scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims, groups: c.groups}
@@ -94,7 +96,7 @@ func (e *Engine) newCluster(id string, now time.Time) *cluster {
 	c.replacer = replacer{s, c.demand, c.machines, c.reclaims, c.brakes, daemons.New(s, c.demand, index, c.machines.Corrections),
 		renewals{c.demand, c.machines, map[stock.Pool]gap{}}, closing{s, c.demand, c.machines, c.brakes},
 		&repairs{Scope: s, machines: c.machines, brakes: c.brakes}}
-	c.stays = &stays{Scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes, surplus: c.surplus}
+	c.stays = &stays{Scope: s, demand: c.demand, machines: c.machines, reclaims: c.reclaims, brakes: c.brakes, surplus: c.surplus, unused: c.unused}
 	return c
 }
 
@@ -180,6 +182,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 		in.IgnoresPlans, in.Correct, in.EvictionWeights = c.demand.IgnoresPlans, c.demand.Corrects(now), r.EvictionWeights
 	}
 	c.describeMachines(now, in)
+	c.unused.Describe(now, in)
 	c.others.LeaveOut(now, in)
 	c.replacer.daemons.Describe(in)
 	c.groups.describe(now, in)

@@ -154,6 +154,8 @@ type Status struct {
 	OverdueSince    time.Time
 	// UnmatchedNodes counts the Ready Nodes of the provider that belong to no machine.
 	UnmatchedNodes int
+	// UnusedNodes counts against the budget for nodes without a pod. Slowed counts the needs and machines whose launches pause because of it.
+	UnusedNodes, Slowed int
 	// RepairsHeld: too many Nodes are not Ready.
 	RepairsHeld bool
 	// CostPerHour is that of all machines that exist or are requested, at the current prices.
@@ -169,7 +171,8 @@ func (e Control) Status(id string) Status {
 	c := e.clusters[id]
 	s := Status{Machines: map[machine.State]int{}, Pods: map[plan.VerdictState]int64{}, Held: c.brakes.held != "", Silent: c.demand.Silent,
 		Halted: c.halted != nil, Reclaims: c.reclaims.wanted(), Needs: c.devices.BoundNeeds(), Barred: c.Barred(),
-		RepairsHeld: c.replacer.repairs.held, Closed: len(c.replacer.closing.ids()), UnmatchedNodes: c.machines.Evidence.UnmatchedNodes()}
+		RepairsHeld: c.replacer.repairs.held, Closed: len(c.replacer.closing.ids()), UnmatchedNodes: c.machines.Evidence.UnmatchedNodes(),
+		UnusedNodes: c.unused.Nodes(), Slowed: c.unused.Slowed(c.demand.HeardAt)}
 	for _, m := range c.machines.Sorted() {
 		s.Machines[m.State]++
 		if m.Due() {

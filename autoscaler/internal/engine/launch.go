@@ -33,6 +33,7 @@ type launcher struct {
 	machines     *lifecycle.Machines
 	keeping      *idle.Keeping
 	setbacks     *failures.Setbacks
+	unused       *failures.Unused
 	reservations *reservations
 }
 
@@ -136,6 +137,7 @@ func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected 
 			s.After(now, launchWindow)
 		}
 	}
+	s.unused.Launched(now, slices.Concat(slices.Collect(maps.Values(launched))...))
 	s.reservations.launched(now, launched)
 }
 

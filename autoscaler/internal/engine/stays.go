@@ -10,6 +10,7 @@ import (
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/dra"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/failures"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
@@ -29,6 +30,7 @@ type stays struct {
 	reclaims *reclaims
 	brakes   *brakes
 	surplus  *surplus
+	unused   *failures.Unused
 	all      []machineStay
 	// spare has the surplus machines of the last plan.
 	spare map[string]spareMachine
@@ -104,6 +106,8 @@ func (s *stays) brake(now time.Time, m *machine.Machine, unneeded, noBudget, noG
 		return stay.Stay{Reason: stay.Hold, Message: s.brakes.held}, true
 	case kept && (unneeded || m.NodeGroup.NeverConsolidate || m.NodeGroup.OnlyEmpty):
 		return rule, true
+	case now.Before(s.unused.KeptUntil(m)):
+		return stay.Stay{Reason: stay.Unused, Until: refusedUntil}, true
 	case now.Before(refusedUntil):
 		return stay.Stay{Reason: stay.Refusal, Until: refusedUntil}, true
 	case spare.instructed:

@@ -16,6 +16,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/base/times"
 	"github.com/drover-sh/drover/internal/model/nodelabels"
 )
 
@@ -24,6 +25,7 @@ type verdicts struct {
 	*scope.Scope
 	demand      *demand.Demand
 	setbacks    *failures.Setbacks
+	unused      *failures.Unused
 	backoffs    failures.Backoffs
 	failing     failures.Failing
 	corrections *corrections.Corrections
@@ -48,7 +50,7 @@ func (s *verdicts) set(now time.Time, all []plan.Verdict) {
 		v := &all[i]
 		if v.Short > 0 {
 			usable := func(a failures.Area) bool { return failures.MayRunIn(a, s.demand.Needs[v.NeedID], expected()) }
-			reasons := []string{v.Reason, s.setbacks.NextTry(now, v.NeedID), s.preempted, s.backoffs.Describe(now, v.Nearest, usable), s.failing.Reason(usable)}
+			reasons := []string{v.Reason, s.nextTry(now, v.NeedID), s.preempted, s.backoffs.Describe(now, v.Nearest, usable), s.failing.Reason(usable)}
 			v.Reason = strings.Join(slices.DeleteFunc(reasons, func(r string) bool { return r == "" }), "; ")
 		}
 		if s.Policy.DryRun {
@@ -65,6 +67,15 @@ func (s *verdicts) set(now time.Time, all []plan.Verdict) {
 		s.all = all
 		s.Publish()
 	}
+}
+
+// nextTry describes when another node is launched for a need that the last ones have not helped.
+func (s *verdicts) nextTry(now time.Time, need string) string {
+	until := times.Latest(s.setbacks.PausedUntil(need), s.unused.PausedUntil(need))
+	if !now.Before(until) {
+		return ""
+	}
+	return "another node is tried after " + until.UTC().Format(time.TimeOnly) + " UTC"
 }
 
 // expectedOfferings returns the offerings by name, with the labels and resources that the planner expects of their nodes.

@@ -58,7 +58,7 @@ const maxStockSeries = 500
 type gaugeSet struct {
 	machines, pods, held, silent, halted, reclaims, available, feeds *prometheus.GaugeVec
 	overdue, overdueFor, closed, repairsHeld, unmatched              *prometheus.GaugeVec
-	cost, bound, reserved                                            *prometheus.GaugeVec
+	cost, bound, reserved, unused, slowed                            *prometheus.GaugeVec
 	all                                                              []*prometheus.GaugeVec
 }
 
@@ -78,6 +78,8 @@ func newGaugeSet() (v gaugeSet) {
 	v.closed = gauge("closed_machines", "Machines that get no new pods, so that they can be replaced.", "cluster")
 	v.repairsHeld = gauge("cluster_repairs_held", "1 while more Nodes are not Ready than may be replaced at a time, and until they are repaired.", "cluster")
 	v.unmatched = gauge("unmatched_nodes", "Ready Nodes with the provider's label that match no machine.", "cluster")
+	v.unused = gauge("unused_nodes", "Nodes of the last day that were launched for pods, and got none.", "cluster")
+	v.slowed = gauge("slowed_launches", "Needs and machines for whose pods nothing is launched for now, as too many nodes were unused.", "cluster")
 	v.cost = gauge("cost_per_hour", "The price of the cluster's machines, those on their way included.", "cluster")
 	v.bound = gauge("cost_bound_per_hour", "The least that the cluster's pods could cost, if nodes and pods could be divided.", "cluster")
 	v.available = gauge("offering_available", "Machines of an offering that can still be launched, by domain.", "offering", "domain")
@@ -117,6 +119,8 @@ func (g gauges) Collect(ch chan<- prometheus.Metric) {
 			v.closed.WithLabelValues(id).Set(float64(s.Closed))
 			v.repairsHeld.WithLabelValues(id).Set(one[s.RepairsHeld])
 			v.unmatched.WithLabelValues(id).Set(float64(s.UnmatchedNodes))
+			v.unused.WithLabelValues(id).Set(float64(s.UnusedNodes))
+			v.slowed.WithLabelValues(id).Set(float64(s.Slowed))
 			v.cost.WithLabelValues(id).Set(s.CostPerHour)
 			e.Dispatch().Reserved(id, func(offering, domain string, n int32) {
 				v.reserved.WithLabelValues(id, offering, domain).Set(float64(n))

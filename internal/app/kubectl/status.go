@@ -11,10 +11,12 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/duration"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	loadbalancev1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/removal/stay"
 )
 
 // Status has the demand of a cluster, and the nodes that Drover launches for it.
@@ -28,6 +30,8 @@ type Status struct {
 	Machines   []Machines  `json:"machines"`
 	Shortfalls []Shortfall `json:"shortfalls"`
 	Offerings  []Offering  `json:"offerings"`
+	// Slowed has the workloads, and the nodes as node/NAME, for whose pods launches pause because too many new nodes got no pod.
+	Slowed []string `json:"slowedLaunches,omitempty"`
 	// Groups are the WatchGroups.
 	Groups []Group `json:"groups"`
 	// Unread are the kinds that the user may not read. The output lacks them.
@@ -99,7 +103,7 @@ type Group struct {
 
 func (s *survey) status() *Status {
 	out := &Status{Demand: []Demand{}, Machines: []Machines{}, Shortfalls: []Shortfall{}, Offerings: []Offering{}, Groups: []Group{},
-		Cost: costOf(s.objects, s.needs), Evictions: evictionsOf(s.objects, s.now), Unread: s.forbidden(), now: s.now}
+		Cost: costOf(s.objects, s.needs), Evictions: evictionsOf(s.objects, s.now), Slowed: s.slowedLaunches(), Unread: s.forbidden(), now: s.now}
 	for i := range s.needs {
 		n := &s.needs[i]
 		row := Demand{Need: n.ID, Pods: n.Count, Pending: n.Pending, Requests: n.Profile.Resources.Strings(), Workloads: s.workloads[n.ID]}
@@ -150,6 +154,22 @@ func (s *survey) status() *Status {
 	return out
 }
 
+func (s *survey) slowedLaunches() []string {
+	slowed := sets.New[string]()
+	for i := range s.needs {
+		if n := &s.needs[i]; n.Pending > 0 && slices.Contains(s.slowed, n.ID) {
+			slowed.Insert(s.workloads[n.ID]...)
+		}
+	}
+	for _, node := range all[*corev1.Node](s.objects) {
+		stays, _ := stay.Of(node, s.now) // the command why reports an invalid annotation
+		if slices.ContainsFunc(stays, func(s stay.Stay) bool { return s.Reason == stay.Unused }) {
+			slowed.Insert("node/" + node.Name)
+		}
+	}
+	return sets.List(slowed)
+}
+
 // addMachine expects machines in the order of their expected time.
 func (s *Status) addMachine(m Machines) {
 	for i := range s.Machines {
@@ -166,6 +186,9 @@ func (s *Status) print(out io.Writer) {
 		fmt.Fprintf(out, "You may not read %s. The output lacks them.\n\n", strings.Join(s.Unread, ", "))
 	}
 	printCost(out, s.Cost, s.Evictions)
+	if len(s.Slowed) > 0 {
+		fmt.Fprintf(out, "Launches are slowed down for %s: too many new nodes got no pod.\n\n", firstOf(s.Slowed, 3))
+	}
 	section := func(title, none, head string, n int, row func(i int) string) {
 		if n == 0 {
 			fmt.Fprintf(out, "%s: %s\n\n", title, none)

@@ -38,7 +38,9 @@ type survey struct {
 	// workloads, and the reason why the autoscaler has too few nodes, by need.
 	workloads map[string][]string
 	short     map[string]string
-	upcoming  []*fleetv1alpha1.UpcomingNode
+	// slowed has the needs whose launches pause.
+	slowed   []string
+	upcoming []*fleetv1alpha1.UpcomingNode
 }
 
 func newSurvey(o *objects, clock clock.PassiveClock) *survey {
@@ -127,6 +129,9 @@ func (s *survey) readVerdicts(requests map[types.NamespacedName]string) {
 	for need, event := range last {
 		if event.Reason == "CapacityShort" {
 			s.short[need], _, _ = strings.Cut(event.Message, "; the scheduler says: ")
+		}
+		if event.Action == "SlowDown" {
+			s.slowed = append(s.slowed, need)
 		}
 	}
 }

@@ -152,6 +152,8 @@ func (a *nodeAnswer) explainBrake(s stay.Stay) {
 		a.remedy("Wait for other drains or the end of the budget's schedule, or raise policy.disruptionBudgets.")
 	case stay.Refusal:
 		a.add("brake", "The manager has refused to drain it, so the autoscaler moves no pods off it%s.", until)
+	case stay.Unused:
+		a.add("brake", "A node that was launched for its pods got none, like too many others. The autoscaler moves no pods off it%s.", until)
 	case stay.Headroom:
 		if len(a.pods) == 0 {
 			a.add("brake", "It is kept as headroom, for pods to come.")

@@ -34,6 +34,8 @@ const (
 	Leaving Reason = "Leaving"
 	// Group means that a rule of the machine's node group, such as a NodePool, keeps it. The message names both.
 	Group Reason = "Group"
+	// Unused means that a node for the machine's pods got none, beyond the cluster's budget for that.
+	Unused Reason = "Unused"
 	// Outdated means that the machine has to be replaced, and that this has not begun.
 	Outdated Reason = "Outdated"
 )

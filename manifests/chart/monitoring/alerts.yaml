@@ -102,6 +102,14 @@ groups:
       summary: A Ready Node matches no machine.
       description: Cluster {{ $labels.cluster }} has {{ $value }} Nodes with Drover's label that are never drained or replaced.
       runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#drovernodeunmatched
+  - alert: DroverLaunchesUnused
+    expr: max by (cluster) (drover_autoscaler_slowed_launches) > 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: New nodes get no pods, so launches are slowed down.
+      description: In cluster {{ $labels.cluster }}, launches for {{ $value }} needs or nodes pause.
+      runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverlaunchesunused
   - alert: DroverRepairsHeld
     expr: max by (cluster) (drover_autoscaler_cluster_repairs_held) == 1
     for: 10m

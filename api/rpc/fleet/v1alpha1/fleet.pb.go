@@ -2611,7 +2611,8 @@ type StayingMachine struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// A brake: Disabled | Hold | Delay | Rate | Budget | Refusal. Or Headroom: the plan keeps room free there. Or Leaving: the machine is
-	// going to be removed when the machines for its pods are Ready. Or Learning: its devices are awaited. Receivers have to accept other values.
+	// going to be removed when the machines for its pods are Ready. Or Learning: its devices are awaited. Or Unused: a node for its pods got
+	// none. Receivers have to accept other values.
 	Reason string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
 	// Details for people.
 	Message string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
@@ -3146,8 +3147,10 @@ type Verdict struct {
 	Reason   string                 `protobuf:"bytes,6,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The offering that came closest, when short.
 	NearestOffering string `protobuf:"bytes,7,opt,name=nearest_offering,json=nearestOffering,proto3" json:"nearest_offering,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Launches for the need pause, as too many new nodes of the cluster got no pod.
+	Slowed        bool `protobuf:"varint,8,opt,name=slowed,proto3" json:"slowed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Verdict) Reset() {
@@ -3227,6 +3230,13 @@ func (x *Verdict) GetNearestOffering() string {
 		return x.NearestOffering
 	}
 	return ""
+}
+
+func (x *Verdict) GetSlowed() bool {
+	if x != nil {
+		return x.Slowed
+	}
+	return false
 }
 
 type MachineReport struct {
@@ -3739,7 +3749,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	" \x01(\x01R\rsavingPerHour\x12\x1f\n" +
 	"\vspares_jobs\x18\v \x01(\bR\n" +
 	"sparesJobsB\b\n" +
-	"\x06_belowJ\x04\b\x05\x10\x06\"\xc0\x01\n" +
+	"\x06_belowJ\x04\b\x05\x10\x06\"\xd8\x01\n" +
 	"\aVerdict\x12\x17\n" +
 	"\aneed_id\x18\x01 \x01(\tR\x06needId\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x10\n" +
@@ -3747,7 +3757,8 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\tin_flight\x18\x04 \x01(\x05R\binFlight\x12\x14\n" +
 	"\x05short\x18\x05 \x01(\x05R\x05short\x12\x16\n" +
 	"\x06reason\x18\x06 \x01(\tR\x06reason\x12)\n" +
-	"\x10nearest_offering\x18\a \x01(\tR\x0fnearestOffering\"v\n" +
+	"\x10nearest_offering\x18\a \x01(\tR\x0fnearestOffering\x12\x16\n" +
+	"\x06slowed\x18\b \x01(\bR\x06slowed\"v\n" +
 	"\rMachineReport\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12F\n" +

@@ -1,7 +1,7 @@
 // Package failures remembers what has gone wrong in a cluster, so that plans avoid it. It never launches or terminates a machine.
 //
 // Start reading at Backoffs, for launches that the provider refuses. Failing and Lateness are for machines that do not become Ready,
-// Setbacks for nodes that get no pods, Interruptions for spot pools, and Flapping for reclaims that were in vain. Evidence says whether the
+// Setbacks and Unused for nodes that get no pods, Interruptions for spot pools, and Flapping for reclaims that were in vain. Evidence says whether the
 // cluster's reports prove that a Node is down.
 package failures
 

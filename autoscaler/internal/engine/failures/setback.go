@@ -133,14 +133,14 @@ func (s *Setbacks) resume(search *record.Setback) {
 	s.Store()
 }
 
-// NextTry describes when another node is launched for a need that the last ones have not helped.
-func (s *Setbacks) NextTry(now time.Time, need string) string {
+// PausedUntil returns the end of the last pause of a need's search; zero if there is none.
+func (s *Setbacks) PausedUntil(need string) time.Time {
 	for _, b := range s.All {
-		if b.Need == need && isSearch(b) && now.Before(b.Until) {
-			return "another node is tried after " + b.Until.UTC().Format(time.TimeOnly) + " UTC"
+		if b.Need == need && isSearch(b) {
+			return b.Until
 		}
 	}
-	return ""
+	return time.Time{}
 }
 
 // Add stores the setbacks of a plan, after its allotments.

@@ -15,7 +15,7 @@ type Evidence struct {
 	Suspect map[Label]bool
 	// suspects is a cache of how many of these a pool has.
 	suspects map[*Pool]int
-	// long: PoolsPerPause pools have failed, or more.
+	// long: cheapPools pools have failed, or more.
 	long bool
 	// price is that of the cheapest node that got no pod, or the least price of the pending pods if that is more.
 	price float64
@@ -57,18 +57,13 @@ func (p *Placement) Weigh(d *Demand) Evidence {
 			delete(e.Suspect, trait)
 		}
 	}
-	e.long, e.price = s.Failures() >= PoolsPerPause, max(cheapest, float64(d.Pending)*d.price)
+	e.long, e.price = s.Failures() >= cheapPools, max(cheapest, float64(d.Pending)*d.price)
 	return e
 }
 
 // Dear reports whether a search puts the pool off because of its price.
 func (s *Setbacks) Dear(pl *Pool) bool {
 	return s.Need != nil && !s.long && !s.runs[pl.PoolName] && pl.Cost > dearFactor*s.price
-}
-
-// Paused reports whether the pool has to wait for the end of a pause. Unless many pools have failed, only the closed ones do.
-func (s *Setbacks) Paused(pl *Pool) bool {
-	return s.Need != nil && s.Need.Closed && s.long && !s.runs[pl.PoolName]
 }
 
 // How doubtful it is that a new node of a pool gets pods. Each suspect trait adds one to DoubtUntried.
@@ -127,9 +122,6 @@ func (p *Placement) ExpectedOf(pl *Pool, d *Demand) (pods, nodes int32) {
 	s, pods := &p.TallyOf(d).Setbacks, int32(math.MaxInt32)
 	if b := s.Pools[pl.PoolName]; b != nil && (b.Pods > 0 || b.Closed) {
 		pods = max(b.Pods, 0)
-	}
-	if s.Paused(pl) {
-		return 0, 0
 	}
 	if pods == 0 || d.Pending == 0 && len(s.runs) > 0 && s.Doubt(pl) > DoubtUntried {
 		return 0, 0 // no pod is evicted for a trial

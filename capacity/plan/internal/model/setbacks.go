@@ -3,9 +3,9 @@ package model
 import "maps"
 
 const (
-	// PoolsPerPause is how many pools fail between two pauses of a search.
-	PoolsPerPause = 32
-	// dearFactor is the multiple of the pods' usual price above which a node is dear. Before the first pause, dear pools come last.
+	// cheapPools is how many pools have to fail before dear ones no longer come last.
+	cheapPools = 32
+	// dearFactor is the multiple of the pods' usual price above which a node is dear.
 	dearFactor = 10
 )
 

@@ -73,6 +73,7 @@ type Verdict struct {
 	State           plan.VerdictState
 	Short           int32
 	Reason, Nearest string
+	Slowed          bool
 }
 
 // NewState validates a message. problems are the errors of invalid entries, which are ignored. If the previous state has a valid entry of
@@ -114,7 +115,7 @@ func NewState(msg *fleetpb.FeedState, before *State, now time.Time) (s *State, p
 		}
 	}
 	for _, v := range msg.GetVerdicts() {
-		s.Verdicts[v.GetNeedId()] = Verdict{plan.VerdictState(v.GetState()), v.GetShort(), v.GetReason(), v.GetNearestOffering()}
+		s.Verdicts[v.GetNeedId()] = Verdict{plan.VerdictState(v.GetState()), v.GetShort(), v.GetReason(), v.GetNearestOffering(), v.GetSlowed()}
 	}
 	return s, problems
 }

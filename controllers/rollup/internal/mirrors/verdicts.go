@@ -39,10 +39,10 @@ type verdicts struct {
 }
 
 type shownVerdict struct {
-	verdict   connection.Verdict
-	short     bool // at the last event
-	announced time.Time
-	on        client.ObjectKey // the request with the event; empty if the need had no request
+	verdict       connection.Verdict
+	short, slowed bool // at the last event
+	announced     time.Time
+	on            client.ObjectKey // the request with the event; empty if the need had no request
 }
 
 // show logs and announces the changes of a new state.
@@ -58,9 +58,10 @@ func (v *verdicts) show(ctx context.Context, state *connection.State) {
 		}
 		short := now.State == plan.VerdictShort
 		since := v.clock.Since(shown.announced)
-		if since >= minEventInterval && (short != shown.short || short && (since >= repeatShort || v.isGone(ctx, shown.on))) {
+		differs := short != shown.short || now.Slowed != shown.slowed
+		if since >= minEventInterval && (differs || short && (since >= repeatShort || v.isGone(ctx, shown.on))) {
 			changed[id] = shown
-			shown.short, shown.announced = short, v.clock.Now()
+			shown.short, shown.slowed, shown.announced = short, now.Slowed, v.clock.Now()
 		}
 		v.shown[id] = shown
 	}
@@ -111,7 +112,11 @@ func (v *verdicts) announce(ctx context.Context, changed map[string]*shownVerdic
 		if message := v.schedulerMessage(ctx, cr); message != "" {
 			note += "; the scheduler says: " + message
 		}
-		v.recorder.Eventf(cr.DeepCopy(), nil, corev1.EventTypeWarning, "CapacityShort", "Plan", "%s", control.Truncate(note))
+		action := "Plan"
+		if now.Slowed {
+			action = "SlowDown"
+		}
+		v.recorder.Eventf(cr.DeepCopy(), nil, corev1.EventTypeWarning, "CapacityShort", action, "%s", control.Truncate(note))
 	}
 }
 

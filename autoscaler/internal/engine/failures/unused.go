@@ -1,0 +1,235 @@
+package failures
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
+	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/base/times"
+	"github.com/drover-sh/drover/internal/model/sharedmap"
+)
+
+const (
+	// A cluster's budget is leastBudget nodes without a pod in budgetPeriod, or one for each nodesPerUnused machines if that is more.
+	leastBudget    = 32
+	nodesPerUnused = 10
+	budgetPeriod   = 24 * time.Hour
+	// pauseFactor is by how much each pause is longer than the last.
+	pauseFactor = 3
+	// freeRounds is how many rounds of launches pods get without a pause if none is a round of trials.
+	freeRounds = 3
+)
+
+// Unused counts the new nodes that have got no pod, whatever the cause. Beyond the cluster's budget, it slows down further launches for the
+// same pending pods, or for the pods of the same machine. It is not stored, so each restart grants a new budget.
+type Unused struct {
+	*scope.Scope
+	demand   *demand.Demand
+	machines *machine.Index
+	// launches has the machines that have had no pod so far, by ID.
+	launches map[string]*launch
+	// counted has the time at which each machine of the last budgetPeriod turned out to be unused.
+	counted map[string]time.Time
+	// needs has the launches for the pending pods of each need, and sources those for the pods of each machine.
+	needs, sources map[string]*series
+}
+
+// NewUnused returns the state of a cluster with its whole budget.
+func NewUnused(s *scope.Scope, d *demand.Demand, machines *machine.Index) *Unused {
+	return &Unused{Scope: s, demand: d, machines: machines, launches: map[string]*launch{}, counted: map[string]time.Time{},
+		needs: map[string]*series{}, sources: map[string]*series{}}
+}
+
+// launch is what a machine was launched for. Its series may have ended since.
+type launch struct {
+	needs, sources map[string]*series
+	trial, unused  bool
+}
+
+// series is the launches for one purpose since the last one that was of use.
+type series struct {
+	// rounds counts the times that they were in vain. Machines that were launched together count once, at failedAt.
+	rounds   int
+	failedAt time.Time
+	// tried: one of the rounds had trials.
+	tried bool
+	// pending is the fewest pending pods since the last launch. Further ones are other pods.
+	pending     int32
+	lastPause   time.Duration
+	pausedUntil time.Time
+	// excepted: there was a launch during this pause.
+	excepted bool
+}
+
+func (s *series) fail(now time.Time, m *machine.Machine, trial bool) {
+	s.tried = s.tried || trial
+	if !m.RequestedAt.Before(s.failedAt) {
+		s.rounds++
+		s.failedAt = now
+	}
+}
+
+// pause begins a pause, unless one is in progress.
+func (s *series) pause(now time.Time) {
+	if !now.Before(s.pausedUntil) {
+		s.lastPause = min(max(pauseFactor*s.lastPause, retryFirst), retryMax)
+		s.pausedUntil = now.Add(s.lastPause)
+		s.excepted = false
+	}
+}
+
+// Launched records new machines. Those for headroom and for requests without pods have no purpose that counts.
+func (u *Unused) Launched(now time.Time, machines []*machine.Machine) {
+	leaving := slices.DeleteFunc(slices.Clone(u.machines.Sorted()), func(m *machine.Machine) bool {
+		return !m.AwaitsReplacement() && !m.Allotment.Leaving
+	})
+	for _, m := range machines {
+		l := &launch{needs: map[string]*series{}, sources: map[string]*series{}, trial: len(m.Trial) > 0}
+		for _, id := range slices.AppendSeq(slices.Clone(m.Trial), maps.Keys(m.Allotment.Pods)) {
+			if n := u.demand.Needs[id]; n != nil && n.Pending > 0 {
+				s := continued(u.needs, id)
+				s.pending, s.excepted = n.Pending, now.Before(s.pausedUntil)
+				l.needs[id] = s
+			}
+		}
+		for _, source := range leaving {
+			if sharedmap.Overlap(m.Allotment.Pods, u.demand.Last.Standing[source.ID]) {
+				l.sources[source.ID] = continued(u.sources, source.ID)
+			}
+		}
+		if len(l.needs)+len(l.sources) > 0 {
+			u.launches[m.ID] = l
+		}
+	}
+}
+
+func continued(all map[string]*series, id string) *series {
+	all[id] = cmp.Or(all[id], &series{})
+	return all[id]
+}
+
+// Describe looks at the outcome of the launches, and adds the pauses for pending pods to the input of a plan.
+func (u *Unused) Describe(now time.Time, in *plan.Cluster) {
+	u.prune(now)
+	var failed []*launch
+	for i := 0; i < len(in.Machines) && len(u.launches) > 0; i++ {
+		id := in.Machines[i].ID
+		if l := u.launches[id]; l != nil && u.examine(now, u.machines.ByID[id], l, in.Machines[i].Settled) {
+			failed = append(failed, l)
+		}
+	}
+	if len(u.counted) >= u.budget() {
+		for _, l := range failed {
+			u.slowDown(now, l)
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(u.needs)) {
+		if u.Before(now, u.PausedUntil(id)) {
+			in.Paused = append(in.Paused, id)
+		}
+	}
+}
+
+func (u *Unused) budget() int { return max(leastBudget, len(u.machines.ByID)/nodesPerUnused) }
+
+// prune ends the series whose pods run, or whose machine is gone.
+func (u *Unused) prune(now time.Time) {
+	maps.DeleteFunc(u.counted, func(_ string, at time.Time) bool { return now.Sub(at) >= budgetPeriod })
+	maps.DeleteFunc(u.launches, func(id string, _ *launch) bool { return u.machines.ByID[id] == nil })
+	maps.DeleteFunc(u.sources, func(id string, _ *series) bool { return u.machines.ByID[id] == nil })
+	for id, s := range u.needs {
+		if n := u.demand.Needs[id]; n == nil || n.Pending == 0 {
+			delete(u.needs, id)
+		} else {
+			s.pending = min(s.pending, n.Pending)
+		}
+	}
+}
+
+// examine reports whether a machine has just turned out to be unused: the scheduler has had its time, or the machine is reclaimed.
+func (u *Unused) examine(now time.Time, m *machine.Machine, l *launch, settled bool) bool {
+	pods, surveyed := u.demand.PodsOn(m)
+	if len(pods) > 0 {
+		u.used(m, l, pods)
+		return false
+	}
+	maps.DeleteFunc(l.needs, func(id string, s *series) bool { return u.needs[id] != s })
+	maps.DeleteFunc(l.sources, func(id string, s *series) bool { return u.sources[id] != s })
+	rejected := settled && len(l.needs) > 0 && len(l.sources) == 0
+	givenUp := m.State == machine.Reclaiming && (l.trial || len(l.sources) > 0)
+	if l.unused || !surveyed || !rejected && !givenUp {
+		return false
+	}
+	l.unused = true
+	u.counted[m.ID] = now
+	for _, s := range l.needs {
+		s.fail(now, m, l.trial)
+	}
+	return true
+}
+
+func (u *Unused) used(m *machine.Machine, l *launch, pods map[string]int32) {
+	delete(u.launches, m.ID)
+	delete(u.counted, m.ID)
+	for id := range l.needs {
+		if pods[id] > 0 {
+			delete(u.needs, id)
+		}
+	}
+	for id := range l.sources {
+		delete(u.sources, id)
+	}
+}
+
+// slowDown pauses what would repeat a launch. The first round of trials is no repetition, and the user's grace period is a deadline.
+func (u *Unused) slowDown(now time.Time, l *launch) {
+	for _, s := range l.needs {
+		if s.tried || s.rounds >= freeRounds {
+			s.pause(now)
+		}
+	}
+	for id, s := range l.sources {
+		if m := u.machines.ByID[id]; m.State == machine.Active && !m.Grace.Granted {
+			s.pause(now)
+			m.DoNotMoveUntil = times.Latest(m.DoNotMoveUntil, s.pausedUntil)
+		}
+	}
+}
+
+// PausedUntil returns until when nothing is launched for the pending pods of a need. Further pods of the need do not wait, except that they
+// get only one launch in each pause if no pod of the need runs.
+func (u *Unused) PausedUntil(need string) time.Time {
+	s, n := u.needs[need], u.demand.Needs[need]
+	if s == nil || n == nil || n.Pending > s.pending && (!s.excepted || u.demand.Running(need) > 0) {
+		return time.Time{}
+	}
+	return s.pausedUntil
+}
+
+// KeptUntil returns until when nothing is launched for the pods of a machine.
+func (u *Unused) KeptUntil(m *machine.Machine) time.Time {
+	if s := u.sources[m.ID]; s != nil {
+		return s.pausedUntil
+	}
+	return time.Time{}
+}
+
+// Slowed counts the needs and the machines that are in a pause.
+func (u *Unused) Slowed(now time.Time) (n int) {
+	for _, all := range []map[string]*series{u.needs, u.sources} {
+		for _, s := range all {
+			if now.Before(s.pausedUntil) {
+				n++
+			}
+		}
+	}
+	return n
+}
+
+// Nodes returns how many count against the budget.
+func (u *Unused) Nodes() int { return len(u.counted) }
