@@ -63,7 +63,11 @@ func TestAnUnmatchedNodeProtectsTheMachinesThatCouldBeIt(t *testing.T) {
 				t.Errorf("%d Nodes count for the alert, want 1", got)
 			}
 			unmatched = nil
-			w.advance(2 * time.Minute)
+			w.advance(5 * time.Minute)
+			if test.stays && !slices.Contains(w.existing(), id) {
+				t.Error("the machine has ended although the Node may become Ready again")
+			}
+			w.advance(8 * time.Minute)
 			if slices.Contains(w.existing(), id) {
 				t.Error("the machine has outlasted the Node")
 			}

@@ -37,7 +37,8 @@ const (
 // IsManaged defines which nodes are managed. In mode Total, a request that is owned by a Pod counts while the pod
 // exists, has not ended, is not terminating, and has no node or a managed one. A request without such an owner counts until it is deleted.
 // A bound pod without a request counts with its own profile while its node is managed. Mirror pods and DaemonSet pods never count.
-// A bound pod counts with the zones of its volumes, and with its requests after an in-place resize.
+// A bound pod counts with the zones of its volumes, and with its requests after an in-place resize. A pod whose volume is being
+// provisioned counts as bound to the node that the scheduler has chosen.
 // The pod of a StatefulSet that is evicted from a reclaimed node counts until it is gone. A pod that is about to take over a request of
 // its booking counts only by that request.
 //
@@ -71,6 +72,7 @@ type Rollup struct {
 	evictions    evictions
 	bookings     bookings
 	running      running
+	provisioning provisioning
 	// surveyEpoch changes with everything that may affect the survey of any node.
 	surveyEpoch uint64
 	// podsWithRules is the count of all rows that have a hard rule between pods.
@@ -170,7 +172,7 @@ type pod struct {
 	owner                 *owner
 	ofNode                bool  // a mirror or DaemonSet pod
 	row                   *row  // nil if ofNode, or if the profile is invalid
-	node                  *node // nil while unbound
+	node                  *node // nil while unbound; but see provisioning
 	ended                 bool  // terminal, released, or terminating; but see awaitsReplacement
 	terminal, terminating bool
 	wish                  apart.Wish
@@ -180,7 +182,7 @@ type pod struct {
 	protected             time.Time // see ProtectedUntil
 	labels                map[string]string
 	scheduler             string
-	volumes               int32 // see ownVolumes
+	ephemeralVolumes      int32
 	bookings              []bookingID
 	// see schedulingState
 	waits, unschedulable    bool
@@ -191,6 +193,8 @@ type pod struct {
 	// granted are its requests if it may have been resized. runningRow is its last result of running.rowOf.
 	granted    Resources
 	runningRow *row
+	// awaitedClaims are its claims until it is bound.
+	awaitedClaims []string
 	member
 }
 
@@ -216,9 +220,11 @@ type node struct {
 	survey *nodeSurvey
 	// room is the result of free. It is nil after such a change, too.
 	room Resources
+	// holdsTemplates: its pods would also fit if those that have shrunk had the size of their templates. It is valid while sized is set.
+	holdsTemplates, sized bool
 }
 
-func (n *node) invalidate() { n.survey, n.room = nil, nil }
+func (n *node) invalidate() { n.survey, n.room, n.sized = nil, nil, false }
 
 func (n *node) managed() bool { return n != nil && IsManaged(n.labels) }
 
@@ -258,19 +264,20 @@ type Snapshot struct {
 // NewRollup returns an empty roll-up.
 func NewRollup(mode DemandMode) *Rollup {
 	r := &Rollup{
-		mode:      mode,
-		evictions: newEvictions(),
-		running:   newRunning(),
-		bookings:  bookings{counter[bookingID]{}, map[bookingID]sets.Set[*pod]{}},
-		attempts:  attempts{pods: counter[attempt]{}, restricted: sets.New[*node]()},
-		rows:      map[string]*row{},
-		requests:  map[types.NamespacedName]*request{},
-		pods:      map[types.NamespacedName]*pod{},
-		byUID:     map[objectID]*owner{},
-		nodes:     map[string]*node{},
-		quotas:    map[string]sets.Set[string]{},
-		budgets:   map[types.NamespacedName]*policyv1.PodDisruptionBudget{},
-		headroom:  map[types.NamespacedName]*headroom{}, headroomPods: counter[string]{},
+		mode:         mode,
+		evictions:    newEvictions(),
+		running:      newRunning(),
+		provisioning: provisioning{map[types.NamespacedName]string{}, podsBy[types.NamespacedName]{}},
+		bookings:     bookings{counter[bookingID]{}, map[bookingID]sets.Set[*pod]{}},
+		attempts:     attempts{pods: counter[attempt]{}, restricted: sets.New[*node]()},
+		rows:         map[string]*row{},
+		requests:     map[types.NamespacedName]*request{},
+		pods:         map[types.NamespacedName]*pod{},
+		byUID:        map[objectID]*owner{},
+		nodes:        map[string]*node{},
+		quotas:       map[string]sets.Set[string]{},
+		budgets:      map[types.NamespacedName]*policyv1.PodDisruptionBudget{},
+		headroom:     map[types.NamespacedName]*headroom{}, headroomPods: counter[string]{},
 		daemons: daemons{byName: map[types.NamespacedName]*daemonSet{}, byID: map[objectID]*daemonSet{}, pending: pendingDaemons{}},
 	}
 	r.sets, r.views = newPodSets(r.pods), views{nodes: r.nodes, byID: map[string]*view{}}
@@ -367,7 +374,7 @@ func (r *Rollup) UpsertPod(p *corev1.Pod) error {
 	if IsDaemonPod(p) {
 		known.daemonSet = objectID{p.Namespace, metav1.GetControllerOfNoCopy(p).UID}
 	}
-	known.volumes = ownVolumes(p)
+	known.ephemeralVolumes = int32(len(eviction.EphemeralClaims(p)))
 	rules := rulesOf(p)
 	r.sets.update(known, p.Labels, &rules)
 	known.waits, known.unschedulable = schedulingState(p)
@@ -395,7 +402,7 @@ func (r *Rollup) UpsertPod(p *corev1.Pod) error {
 	}
 	r.running.add(known, p)
 	r.bookings.join(known, bookingsOf(p))
-	r.bind(known, p.Spec.NodeName)
+	r.bind(known, r.provisioning.follow(known, p))
 	r.recount(known.owner)
 	r.release(old)
 	return err
@@ -415,6 +422,7 @@ func (r *Rollup) DeletePod(key types.NamespacedName) {
 	r.list(&p.listed, listing{})
 	r.attempts.count(p, false)
 	r.bind(p, "")
+	r.provisioning.setClaims(p, nil)
 	r.running.remove(p)
 	r.running.setRow(r, p, nil)
 	r.evictions.forgetOutage(p)
@@ -554,6 +562,7 @@ func (r *Rollup) Version() uint64 {
 
 // Snapshot returns the rows with a count. It shares the profiles' slices and maps with the roll-up, which never changes them.
 func (r *Rollup) Snapshot() Snapshot {
+	r.sizeShrunkPods()
 	daemons, daemonSets, omitted := r.daemons.rows(r.nodes)
 	s := Snapshot{UntriedNodes: r.attempts.untriedNodes(), UntriedUsableNodes: r.attempts.untriedUsableNodes(), Daemons: daemons}
 	s.exceed("daemons", omitted, "DaemonSets are omitted", MaxDaemonsSize)
@@ -604,7 +613,24 @@ func (w *row) need() Need {
 	if p.Group != nil {
 		p = p.WithMinCount(highest(w.minCounts)).WithSame()
 	}
-	return Need{ID: w.id, Profile: p, Count: w.count, Pending: w.pending, Headroom: w.headroom, Volumes: highest(w.volumes)}
+	return Need{ID: w.id, Profile: p, Count: w.count, Pending: w.pending, Headroom: w.headroom, Volumes: w.usualVolumes()}
+}
+
+// usualVolumes returns the most volumes of a pod. Volumes are no part of a profile, so it is 0 if few of the pods to place have any. It is
+// also 0 for pods that have to share a node.
+func (w *row) usualVolumes() int32 {
+	const oneIn = 4
+	pods := cmp.Or(w.pending, w.count)
+	for _, q := range w.queues {
+		pods -= q.counted.pods // their volumes are not counted
+	}
+	for _, n := range w.volumes {
+		pods -= oneIn * n
+	}
+	if pods > 0 || eviction.TiedToNode(w.profile.Group) {
+		return 0
+	}
+	return highest(w.volumes)
 }
 
 // Counted reports whether the last Snapshot included the request.

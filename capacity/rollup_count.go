@@ -2,7 +2,6 @@ package capacity
 
 import (
 	"cmp"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -28,7 +27,7 @@ func (r *Rollup) recount(o *owner) {
 				podless: p == nil || found}
 		}
 		if p != nil {
-			counted.volumes = p.volumes
+			counted.volumes = r.ownVolumes(p)
 		}
 		r.count(&req.counted, counted)
 		found = found || req.counted.row != nil
@@ -49,11 +48,11 @@ func (r *Rollup) recount(o *owner) {
 		listed = listing{row: p.row, queue: p.queue(), unschedulable: p.unschedulable, unrequested: !requested}
 	case p.node.managed() && total && !requested:
 		// A pod does not know how many members its gang needs.
-		counted = contribution{row: cmp.Or(running, p.row), namespace: p.key.Namespace, pods: 1, volumes: p.volumes}
+		counted = contribution{row: cmp.Or(running, p.row), namespace: p.key.Namespace, pods: 1, volumes: r.ownVolumes(p)}
 	}
 	r.count(&p.counted, counted)
 	r.list(&p.listed, listed)
-	r.attempts.count(p, lives && requested)
+	r.attempts.count(p, lives && requested && p.node == nil)
 	at := p.currentPresence()
 	if at != p.presence && r.NeedsSurvey() {
 		r.version++
@@ -61,16 +60,9 @@ func (r *Rollup) recount(o *owner) {
 	r.sets.place(p, at)
 }
 
-// ownVolumes counts the claims that are named after the pod, as those of a StatefulSet and ephemeral ones are. Replicas share their other claims,
-// so a node attaches these only once.
-func ownVolumes(p *corev1.Pod) (n int32) {
-	for i := range p.Spec.Volumes {
-		v := &p.Spec.Volumes[i]
-		if v.Ephemeral != nil || v.PersistentVolumeClaim != nil && strings.Contains(v.PersistentVolumeClaim.ClaimName, p.Name) {
-			n++
-		}
-	}
-	return n
+// ownVolumes counts the claims that only one node can use. Replicas share their other claims, so a node attaches these only once.
+func (r *Rollup) ownVolumes(p *pod) int32 {
+	return p.ephemeralVolumes + int32(p.terms.ExclusiveClaims(r.evictions.cluster))
 }
 
 func (p *pod) queue() queue { return queue{p.key.Namespace, p.scheduler} }

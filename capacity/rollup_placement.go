@@ -126,6 +126,8 @@ func (r *Rollup) surveyNode(n *node, inFuture func(time.Time) bool, blocked func
 		weight := p.terms.Weight(r.evictions.cluster)
 		steps, s.weighed = steps+int64(math.Round(weight*weightSteps)), s.weighed || weight != eviction.OrdinaryWeight
 		switch {
+		case len(p.awaitedClaims) > 0:
+			s.pods[""]++
 		case counted == nil || p.terms.Protection != "" || n.doNotDrain || blocked(p) || pinned || eviction.TiedToNode(counted.profile.Group):
 			s.pods[""]++
 			if p.terms.EndsByItself() && !n.doNotDrain {
@@ -134,7 +136,7 @@ func (r *Rollup) surveyNode(n *node, inFuture func(time.Time) bool, blocked func
 		case inFuture(p.protected):
 			s.pods[""]++
 			s.transient++
-		case r.evictions.stays(p) || r.running.shrunk(p) || unsteerable.Has(p):
+		case r.evictions.stays(p) || r.running.shrunk(p) && !n.holdsTemplates || unsteerable.Has(p):
 			s.pods[""]++
 			s.unprotected++
 			if p.terms.MustComplete(r.evictions.cluster) {
@@ -213,14 +215,21 @@ func (r *Rollup) recountAll(pods sets.Set[*pod]) {
 	}
 }
 
-// UpsertVolumeClaim adds or updates a PersistentVolumeClaim. It reads only the access modes. Unknown claims count as ReadWriteOnce.
+// UpsertVolumeClaim adds or updates a PersistentVolumeClaim. It reads the access modes and the selected node. Unknown claims count as ReadWriteOnce.
 func (r *Rollup) UpsertVolumeClaim(c *corev1.PersistentVolumeClaim) {
-	r.reconsiderIf(r.evictions.store.SetClaim(types.NamespacedName{Namespace: c.Namespace, Name: c.Name}, c))
+	r.setClaim(types.NamespacedName{Namespace: c.Namespace, Name: c.Name}, c)
 }
 
 // DeleteVolumeClaim removes a PersistentVolumeClaim if it is known.
-func (r *Rollup) DeleteVolumeClaim(key types.NamespacedName) {
-	r.reconsiderIf(r.evictions.store.SetClaim(key, nil))
+func (r *Rollup) DeleteVolumeClaim(key types.NamespacedName) { r.setClaim(key, nil) }
+
+func (r *Rollup) setClaim(key types.NamespacedName, c *corev1.PersistentVolumeClaim) {
+	changed := r.evictions.store.SetClaim(key, c)
+	r.reconsiderIf(changed)
+	if changed {
+		r.recountAll(r.running.users[key])
+	}
+	r.setChosenNode(key, eviction.ChosenNode(c))
 }
 
 // reconsiderIf is for an object that may have changed the terms on which the pods of any node may be evicted.

@@ -128,8 +128,35 @@ func (s *running) shrunk(p *pod) bool {
 	return p.granted != nil && !eviction.Resize(p.granted, s.templates[p.terms.Workload]).Fits(p.granted)
 }
 
+// sizeShrunkPods updates node.holdsTemplates. Such pods count with their larger size, so that a plan can move them. On another node that
+// would cause a launch for pods that run.
+func (r *Rollup) sizeShrunkPods() {
+	if len(r.running.resized) == 0 {
+		return
+	}
+	for _, n := range r.nodes {
+		if n.sized {
+			continue
+		}
+		shrunk := sets.New[*pod]()
+		var growth Resources
+		for _, p := range n.pods {
+			if !p.ended && p.row != nil && r.running.shrunk(p) {
+				shrunk.Insert(p)
+				own := p.row.profile.Resources
+				growth = growth.Add(eviction.Resize(own, own, p.granted, r.running.templates[p.terms.Workload]).Sub(own))
+			}
+		}
+		if holds := shrunk.Len() > 0 && growth.Fits(n.free()); holds != n.holdsTemplates {
+			n.holdsTemplates = holds
+			r.recountAll(shrunk)
+		}
+		n.sized = true
+	}
+}
+
 // rowOf acquires the row of a bound pod. It returns nil if that is the row of its request, or its own without a request. Members of a gang keep
-// their row, so that the gang stays one need. On a cordoned node, a resized pod stands for its successor.
+// their row, so that the gang stays one need. On a cordoned node, or one with the room, a resized pod stands for its successor.
 func (s *running) rowOf(r *Rollup, o *owner) *row {
 	p := o.pod
 	if p == nil || !p.node.managed() || p.ended || r.mode != DemandTotal || p.granted == nil && len(p.terms.Claims()) == 0 {
@@ -145,7 +172,7 @@ func (s *running) rowOf(r *Rollup, o *owner) *row {
 	profile := base.profile.WithVolumes(slices.DeleteFunc(s.volumesOf(p), p.node.isLocal))
 	switch {
 	case p.granted == nil:
-	case p.node.cordoned:
+	case p.node.cordoned || p.node.holdsTemplates:
 		profile.Resources = eviction.Resize(profile.Resources, p.granted, s.templates[p.terms.Workload])
 	default:
 		profile.Resources = eviction.Resize(profile.Resources, p.granted)

@@ -1,6 +1,7 @@
 package capacity_test
 
 import (
+	"errors"
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -52,6 +53,8 @@ func TestARunningPodCountsWithItsVolumeAndItsRealRequests(t *testing.T) {
 		{"a local volume", volume(corev1.LabelHostname), counted{4000, 0, 1}},
 		{"no volume", func() { r.DeleteVolume("pv") }, counted{4000, 0, 0}},
 		{"smaller than its template", resize("1", "1"), counted{1000, 0, 1}},
+		{"with room for its template", func() { node.Status.Allocatable = builders.Resources("cpu", "4") }, counted{4000, 0, 0}},
+		{"without that room", func() { node.Status.Allocatable = builders.Resources("cpu", "3") }, counted{1000, 0, 1}},
 		{"on a cordoned node", func() { node.Spec.Unschedulable = true }, counted{4000, 0, 1}},
 	} {
 		step.change()
@@ -63,6 +66,27 @@ func TestARunningPodCountsWithItsVolumeAndItsRealRequests(t *testing.T) {
 		p := needs[0].Profile
 		if got := (counted{p.Resources[corev1.ResourceCPU], len(p.Requirements), r.Standing()["m"][""]}); got != step.want {
 			t.Errorf("%s: got %+v, want %+v", step.name, got, step.want)
+		}
+	}
+}
+
+func TestAPodThatWaitsForItsVolumeCountsOnTheChosenNode(t *testing.T) {
+	r := capacity.NewRollup(capacity.DemandTotal)
+	r.UpsertNode(builders.Node("n").Machine("m").Obj())
+	pod := builders.Pod("ns", "db").Requests("cpu", "1").Owner("ReplicaSet", "db").Claim("data").Obj()
+	if err := errors.Join(r.UpsertPod(pod), r.UpsertRequest(builders.CapacityRequest("ns", "db").Requests("cpu", "1").For(pod).Obj())); err != nil {
+		t.Fatal(err)
+	}
+	for _, step := range []struct {
+		node, volume string
+		pending      int32
+	}{{"", "", 1}, {"n", "", 0}, {"", "", 1}, {"n", "", 0}, {"n", "pv", 1}} {
+		claim := &corev1.PersistentVolumeClaim{Spec: corev1.PersistentVolumeClaimSpec{VolumeName: step.volume}}
+		claim.Namespace, claim.Name, claim.Annotations = "ns", "data", map[string]string{"volume.kubernetes.io/selected-node": step.node}
+		r.UpsertVolumeClaim(claim)
+		need := r.Snapshot().Needs[0]
+		if staying := r.Standing()["m"][""]; need.Count != 1 || need.Volumes != 1 || need.Pending != step.pending || staying != 1-step.pending {
+			t.Errorf("%+v: got %+v, and %d pods that keep the node", step, need, staying)
 		}
 	}
 }

@@ -36,6 +36,8 @@ status=0
 without 1-killed $engine/failures/evidence.go DownFor '!e.Before(now, start.Add(limit))'
 without 2-excess internal/removal/drain/rollout.go take true
 without 546 internal/removal/drain/succession.go pauses '""'          # the successor before further evictions
+without 548 $engine/failures/unused.go slowDown ''                  # the budget for unused nodes
+without TestADelayedTerminationNeedsANodeThatIsStillDrained $engine/failures/evidence.go MayEnd true
 without 2-budget $engine/brakes_default.go hasDefaultBudget false
 without 3-placeless internal/removal/drain/spread.go forbids '""'
 without 4-evicted internal/removal/drain/width.go refuses '""'

@@ -145,6 +145,9 @@ func (cl *cloud) register(m *machine, b *NodeBehaviour) {
 		// A device plugin adds these resources when it has started. A node with pools has a DRA driver instead.
 		maps.DeleteFunc(n.Status.Allocatable, func(name corev1.ResourceName, _ resource.Quantity) bool { return strings.Contains(string(name), "/") })
 		cl.later(m, b.Usable.Duration, func() {
+			if len(b.Labels) > 0 {
+				c.manager.repeat(n)
+			}
 			c.changeNode(n, func(node *corev1.Node) {
 				if len(pools) > 0 {
 					c.publish(n, devices.Slices(pools, node.Name)...)

@@ -285,6 +285,12 @@ func (c *cluster) storeNode(n *node) {
 // removeNode removes a node. Its pods end at once.
 func (c *cluster) removeNode(n *node) {
 	c.daemons.forget(n)
+	for _, p := range c.waiting {
+		if p.chosen == n {
+			p.unreserve()
+			c.endProvisioning(p)
+		}
+	}
 	for _, p := range slices.Clone(n.pods) {
 		c.removePod(p)
 	}

@@ -29,19 +29,21 @@ const (
 	secondCluster   = "secondCluster"
 	podsRefused     = "podsRefused"
 	podsCrash       = "podsCrash"
+	volumesLate     = "volumesLate"
+	nodesOpened     = "nodesOpened"
 )
 
 var (
 	fleetFaults   = []string{autoscalerDown, stateLost, stateUnwritable, providerFails, providerSilent, zoneDown}
 	clusterFaults = []string{managerDown, linkDown, messagesLate, messagesLost, nodesNotReady, nodesCordoned, secondManager, secondCluster}
-	// podFaults need a cluster, too.
-	podFaults = []string{podsRefused, podsCrash}
+	// uncooperative faults need a cluster, too. In them, it does not do what Drover expects.
+	uncooperative = []string{podsRefused, podsCrash, volumesLate, nodesOpened}
 )
 
 func (v *validator) fault(event *field.Path, e *Event) {
 	f, path := e.Fault, event.Child("fault")
-	oneOf(v, path.Child("kind"), f.Kind, slices.Concat(fleetFaults, clusterFaults, podFaults)...)
-	v.require(e.Cluster != "" || !slices.Contains(slices.Concat(clusterFaults, podFaults), f.Kind), event.Child("cluster"), e.Cluster, "is required for "+f.Kind)
+	oneOf(v, path.Child("kind"), f.Kind, slices.Concat(fleetFaults, clusterFaults, uncooperative)...)
+	v.require(e.Cluster != "" || !slices.Contains(slices.Concat(clusterFaults, uncooperative), f.Kind), event.Child("cluster"), e.Cluster, "is required for "+f.Kind)
 	v.require(e.Cluster == "" || !slices.Contains(fleetFaults, f.Kind), event.Child("cluster"), e.Cluster, "must be left out: "+f.Kind+" affects all clusters")
 	v.duration(path.Child("for"), f.For)
 	v.require(f.Kind != stateLost || f.For.Duration == 0, path.Child("for"), f.For.Duration.String(), "is not for "+stateLost)
@@ -110,6 +112,10 @@ func (s *simulation) damage(ctx context.Context, c *cluster, f *Fault) (repairs 
 		s.runner.links[c.ID].addSender(f)
 	case podsRefused, podsCrash:
 		return []func(){c.workloads.resume}
+	case volumesLate:
+		return []func(){c.resumeProvisioner}
+	case nodesOpened:
+		openNodes(c, f)
 	case zoneDown:
 		for _, id := range slices.Sorted(maps.Keys(s.clusters)) {
 			for _, n := range s.clusters[id].sortedNodes() {

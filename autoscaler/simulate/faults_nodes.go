@@ -6,6 +6,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/drover-sh/drover/internal/removal/drain"
 )
 
 // unreachableToleration is how long Kubernetes leaves a pod on an unreachable node by default.
@@ -26,6 +28,22 @@ func cordon(c *cluster, n *node) (undo func()) {
 			c.changeNode(n, func(node *corev1.Node) { node.Spec.Unschedulable = false })
 		}
 	}
+}
+
+// openNodes acts as an administrator who looks at the cluster once a minute, and opens the nodes that Drover has cordoned.
+func openNodes(c *cluster, f *Fault) {
+	if !slices.Contains(c.faults, f) {
+		return
+	}
+	for _, n := range c.sortedNodes() {
+		if drain.ReclaimOf(n.Node) != "" {
+			delete(c.drains.tainted, n.Name)
+			c.changeNode(n, drain.MarkUncordoned)
+			c.manager.repeat(n)
+			c.manager.heard = false
+		}
+	}
+	c.agenda.after(time.Minute, func() { openNodes(c, f) })
 }
 
 func (n *node) dead() bool { return n.outages > 0 }

@@ -170,6 +170,7 @@ func rollUpOf(c *cluster, feed *fleetpb.FeedState) *fleetpb.ClusterCapacityNeeds
 	message.Devices = c.supplies(snapshot.Needs, feed)
 	message.IgnoresPlans = c.scheduler.planned == nil && len(c.waiting) > 0
 	message.Nodes = nodeStatesOf(c, c.drains.Nodes(), feed)
+	message.Nodes.Ready.AttachDriver, message.Nodes.Ready.AttachLimits = attachLimitsOf(c.objects).ByInstanceType(slices.Values(c.drains.Nodes()))
 	message.Nodes.Untried = snapshot.UntriedUsableNodes
 	if feed.GetSurvey() || c.rollup.NeedsSurvey() {
 		message.Standing = wire.SurveyToProto(c.rollup.SurveyAt(c.now()))

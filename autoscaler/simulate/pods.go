@@ -46,6 +46,10 @@ type pod struct {
 	requested bool
 	// crashes: it does not become Ready.
 	crashes bool
+	// chosen is the node on which it waits for a volume, before it is bound.
+	chosen *node
+	// unreserve tells the scheduler that it will not be bound there.
+	unreserve func()
 }
 
 // pod returns the pod of that name; nil if there is none.
@@ -218,6 +222,7 @@ func (c *cluster) removePod(p *pod) {
 	if p.phase == gone {
 		return
 	}
+	c.endProvisioning(p)
 	c.enter(p, gone)
 	key := client.ObjectKeyFromObject(p)
 	delete(c.pods, key)

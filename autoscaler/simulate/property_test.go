@@ -24,7 +24,7 @@ type property struct {
 	vainPercent float64
 }
 
-var properties = []*property{&agreement, &guarantee, &deviceGuarantee, &safety, &settling, &succession}
+var properties = []*property{&agreement, &guarantee, &deviceGuarantee, &safety, &settling, &succession, &outcomes}
 
 // verdict is what a property has found in one cluster.
 type verdict struct {
@@ -201,7 +201,7 @@ func TestWriteRandomClusters(t *testing.T) {
 		t.Skip("only hack/compare runs it")
 	}
 	for _, p := range properties {
-		if p == &succession { // v0.4.0 does not know its faults
+		if p == &succession || p == &outcomes { // v0.4.0 does not know their faults
 			continue
 		}
 		for seed, file := range p.clusters(t, 1) {

@@ -37,6 +37,7 @@ type observer struct {
 	// firstBoundAt is when each workload got its first node.
 	firstBoundAt map[*workload]time.Time
 	closures     closureLog
+	outcomes     outcomeLog
 }
 
 type nodeLog struct {
@@ -49,7 +50,7 @@ type nodeLog struct {
 
 func newObserver(ctx context.Context) *observer {
 	return &observer{referee: referee{ctx: ctx}, seen: map[*node]*nodeLog{}, usedAt: map[int]time.Time{}, deadSince: map[string]time.Time{},
-		moving: map[*workload]move{}, firstBoundAt: map[*workload]time.Time{}}
+		moving: map[*workload]move{}, firstBoundAt: map[*workload]time.Time{}, outcomes: outcomeLog{movedAt: map[*workload]time.Time{}}}
 }
 
 func (o *observer) watch() watch { return watch{step: o.step, evicted: o.evicted, bound: o.bound} }
@@ -85,6 +86,7 @@ func (o *observer) step(s *simulation) {
 	o.checkClosures()
 	o.checkZones()
 	o.checkSuccessors()
+	o.checkOutcomes(s)
 }
 
 func isDraining(n *node) bool { return hasTaint(n, fleetv1alpha1.TaintReclaiming) }

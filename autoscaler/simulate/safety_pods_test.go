@@ -90,6 +90,7 @@ func (o *observer) evicted(p *pod) {
 	if p.Annotations[fleetv1alpha1.AnnotationReleased] != "" { // its successor exists already
 		return
 	}
+	o.checkLoss(p)
 	before, places := widthWith(p, p.node), o.placesOf(p)
 	first := cmp.Or(o.seen[p.node].widths[p.workload], before)
 	o.seen[p.node].widths[p.workload] = first
@@ -138,6 +139,7 @@ func (m move) succeededBy(p *pod) bool {
 }
 
 func (o *observer) bound(p *pod) {
+	o.outcomes.trials.Delete(p.node.machine)
 	w, after := p.workload, widthWith(p, p.node)
 	if o.firstBoundAt[w].IsZero() {
 		o.firstBoundAt[w] = o.c.now()

@@ -173,7 +173,8 @@ type Interrupt struct {
 // Fault is a failure of Drover, of the provider or of nodes.
 type Fault struct {
 	// Kind is one of autoscalerDown, stateLost, stateUnwritable, providerFails, providerSilent and zoneDown. With a cluster, it is one of
-	// managerDown, linkDown, messagesLate, messagesLost, nodesNotReady, nodesCordoned, secondManager, secondCluster, podsRefused and podsCrash.
+	// managerDown, linkDown, messagesLate, messagesLost, nodesNotReady, nodesCordoned, secondManager, secondCluster, podsRefused, podsCrash,
+	// volumesLate and nodesOpened.
 	Kind string `json:"kind"`
 	// For is how long it lasts. Default: until the end.
 	For metav1.Duration `json:"for,omitzero"`

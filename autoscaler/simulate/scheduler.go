@@ -165,6 +165,12 @@ func (s *scheduler) place(ctx context.Context, pod *corev1.Pod) (node string, st
 	return node, nil, s.devices.Reserve(ctx, state, pod, node).AsError()
 }
 
+func (s *scheduler) unreserve(ctx context.Context, pod *corev1.Pod, node string) {
+	if s.planned != nil {
+		s.planned.Unreserve(ctx, nil, pod, node)
+	}
+}
+
 // errFilter ends an attempt although other nodes may be feasible, as in kube-scheduler. A selector of a claim can cause it.
 var errFilter = errors.New("a filter has failed")
 

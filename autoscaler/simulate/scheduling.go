@@ -34,7 +34,7 @@ func (c *cluster) schedule(ctx context.Context) error {
 		// Pods of a revision are equal: if one fails, do not try the others, unless they are nominated.
 		failed, messages := map[*revision]capacity.Decision{}, map[*revision]string{}
 		for _, p := range slices.Concat(c.daemons.pending(), c.waiting) {
-			if c.scheduler.held(ctx, p.Pod) {
+			if p.chosen != nil || c.scheduler.held(ctx, p.Pod) {
 				continue
 			}
 			decision, known := failed[p.revision]
@@ -47,6 +47,9 @@ func (c *cluster) schedule(ctx context.Context) error {
 					continue
 				case err != nil:
 					return fmt.Errorf("scheduling pod %s: %w", p.Name, err)
+				case name != "" && c.volumeIsLate(p):
+					c.beginProvisioning(ctx, p, c.nodes[name])
+					continue
 				case name != "":
 					c.bind(p, c.nodes[name])
 					if c.Pods.Bind.Duration > 0 && p.workload != nil {

@@ -34,7 +34,7 @@ func randomUncooperativeCluster(seed uint64) string {
 				i, selector, pick(g.Rand, "maxUnavailable: 50%", "minAvailable: 1"))
 		}
 	}
-	g.line("- {at: 60m, cluster: c, fault: {kind: %s, for: 3h}}", pick(g.Rand, podFaults...))
+	g.line("- {at: 60m, cluster: c, fault: {kind: %s, for: 3h}}", pick(g.Rand, podsRefused, podsCrash))
 	g.line("- {at: 61m, offering: m, template: new}")
 	return g.String()
 }

@@ -24,6 +24,23 @@ func csiNodeOf(n *node) *storagev1.CSINode {
 	return csi
 }
 
+func attachLimitsOf(o *objects) volumes.Limits {
+	limits, nodes := volumes.NewLimits(), list[*storagev1.CSINode](o)
+	if len(nodes) == 0 {
+		return limits
+	}
+	for _, n := range nodes {
+		limits.SetNode(n)
+	}
+	for _, v := range list[*corev1.PersistentVolume](o) {
+		limits.SeeVolume(v)
+	}
+	for _, claim := range list[*corev1.PersistentVolumeClaim](o) {
+		limits.SetClaim(claim)
+	}
+	return limits
+}
+
 // makeVolumeClaims creates the claims of the pod's ephemeral volumes.
 func makeVolumeClaims(o *objects, p *pod) {
 	for i := range p.Spec.Volumes {

@@ -20,6 +20,9 @@ type option struct {
 
 // launch adds nodes for up to want pods of d, and returns how many pods it has placed on them.
 func (p *placer) launch(d *model.Demand, want int32, w model.Where) (placed int32) {
+	if paused := p.TallyOf(d).Paused; paused > 0 && p.Missing(d) > paused && !d.Unit.Gang() {
+		want = min(want, p.Missing(d)-paused)
+	}
 	for placed < want {
 		o, ok := p.choose(d, want-placed, w, model.ManyPods)
 		if !ok {
@@ -137,9 +140,7 @@ func (p *placer) launchBlocked(d *model.Demand) string {
 	if p.NoNewHeadroom && d.Headroom > 0 {
 		return "a limit is reached, and pods come first"
 	}
-	s := &p.TallyOf(d).Setbacks
-	paused := p.Missing(d) <= d.Pending && slices.Contains(p.in.Paused, d.ID)
-	if paused || s.Need != nil && s.Need.Closed && (d.Unit.Gang() || len(s.Pools) == 0) {
+	if s := &p.TallyOf(d).Setbacks; s.Need != nil && s.Need.Closed && (d.Unit.Gang() || len(s.Pools) == 0) {
 		return whyPaused(s, d)
 	}
 	return ""

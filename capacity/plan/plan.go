@@ -50,6 +50,16 @@ import (
 // completed loses its places, unless a member runs.
 func Make(offerings []capacity.Offering, cluster *Cluster) Plan {
 	offerings = cluster.usable(offerings)
+	plan := makeOnce(offerings, cluster)
+	if confined := confinedToItsZones(offerings, cluster, &plan); confined != nil {
+		if second := makeOnce(offerings, confined); servesMore(&second, &plan) {
+			return second
+		}
+	}
+	return plan
+}
+
+func makeOnce(offerings []capacity.Offering, cluster *Cluster) Plan {
 	if last := cluster.usableMemory(); last != nil {
 		if plan, valid := makeFor(offerings, cluster, last); valid {
 			return plan

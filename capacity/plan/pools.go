@@ -52,6 +52,7 @@ func (p preparation) addPools(offerings []capacity.Offering) (largest model.Vect
 				p.Geographic[key] = true
 			}
 			pl.Zone = p.ZoneOf(o.Labels, d.Labels)
+			pl.Unpaused = slices.Contains(p.in.Unpaused[o.Name], d.Name)
 			pl.Closed = slices.Contains(closed, d.Name)
 			if !pl.Closed {
 				pl.Available = max(0, d.Available)

@@ -17,6 +17,11 @@ func (p *placer) addSetback(d *model.Demand, b Setback) Setback {
 
 // readSetbacks reads the setbacks that earlier plans have found, and the trials for pods that are still pending.
 func readSetbacks(p *placer) {
+	for id, pods := range p.in.Paused {
+		if d := p.ByID[id]; d != nil {
+			model.Assign(p.Placement, &p.TallyOf(d).Paused, pods)
+		}
+	}
 	for _, b := range p.in.Setbacks {
 		if d := p.ByID[b.Need]; d != nil && (b.Offering == "" || p.Offered(model.PoolName{OfferingName: b.Offering, Domain: b.Domain}) != nil) {
 			p.addSetback(d, b)

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/drover-sh/drover/capacity/plan/internal/arith"
@@ -129,12 +130,17 @@ func placeRunning(p *placer, d *model.Demand) {
 func markBusy(p *model.Placement) {
 	// underway has the demands with open places. It is true if these may not be where their pods end up: they have rules, or were refused.
 	underway := map[*model.Demand]bool{}
+	// repelled has the demands whose pods would keep a pending pod off its new node, if they got there first.
+	repelled := map[*model.Demand]bool{}
 	for _, h := range p.Hosts {
 		model.Assign(p, &h.Busy, !h.Active() || h.Leaving)
 		for _, l := range h.Loads {
 			if d := l.Demand; h.OpenOf(l) > 0 && (d.Headroom == 0 || d.Pending > 0) && !h.OnTrial() {
 				model.Assign(p, &h.Busy, true)
 				underway[d] = d.Ruled() || len(d.Counted) > 0
+				if d.Pending > 0 && !h.Active() {
+					markRepelled(d, repelled)
+				}
 			}
 		}
 	}
@@ -146,7 +152,13 @@ func markBusy(p *model.Placement) {
 		}
 	}
 	for _, h := range p.Hosts {
-		model.Assign(p, &h.Tied, h.Has(func(d *model.Demand) bool { return underway[d] }))
+		model.Assign(p, &h.Tied, h.Has(func(d *model.Demand) bool { return underway[d] || repelled[d] }))
+	}
+}
+
+func markRepelled(d *model.Demand, repelled map[*model.Demand]bool) {
+	for _, rule := range d.Avoids {
+		maps.Copy(repelled, rule.Demands)
 	}
 }
 

@@ -28,6 +28,9 @@ const (
 func (p *planner) markTrials() {
 	for _, d := range p.Demands {
 		s := &p.TallyOf(d).Setbacks
+		if s.Paused > 0 && p.Missing(d) > 0 {
+			p.reasons[d.Index].why = whyPaused(s, d)
+		}
 		if s.Need == nil || d.Pending == 0 {
 			continue
 		}
@@ -74,7 +77,7 @@ func (p *planner) addSpareTrials() {
 			left--
 		}
 		for _, d := range h.Trial {
-			if s := &p.TallyOf(d).Setbacks; !h.Added() || d.Unit.Gang() || len(s.Pools) == 0 || s.Doubt(h.Pool) == model.DoubtNone {
+			if s := &p.TallyOf(d).Setbacks; !h.Added() || d.Unit.Gang() || len(s.Pools) == 0 || s.Paused >= d.Pending || s.Doubt(h.Pool) == model.DoubtNone {
 				continue
 			}
 			w := pinned(d, h)

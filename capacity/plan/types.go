@@ -119,8 +119,10 @@ type Cluster struct {
 	Limits []Limit
 	// Setbacks that earlier plans have returned. The caller sets Closed, for a pause that becomes longer each time.
 	Setbacks []Setback
-	// Paused are the IDs of needs for whose pending pods nothing is launched.
-	Paused []string
+	// Paused has, by need, for how many of its pending pods nothing is launched.
+	Paused map[string]int32
+	// Unpaused lists the domains to which Paused does not apply unless the need has a setback there, by offering.
+	Unpaused map[string][]string
 	// Weight is the cluster's weight when scarce stock is divided. 0 is treated as 1.
 	Weight float64
 	// Guaranteed is how many machines of each scarce pool it gets before other clusters get more for the same priority.

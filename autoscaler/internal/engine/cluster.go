@@ -144,6 +144,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	c.Turn.Slack = c.slack()
 	planned := c.demand.TakePlanned()
 	c.retiring.rememberSpreads(now, planned, c.demand.Needs)
+	c.setbacks.Inherit(planned)
 	carryPlans(planned, c.demand.Last.Needs, c.machines)
 	if c.demand.FallsSilent(now) {
 		c.replacer.cancel("the cluster is silent")
@@ -190,6 +191,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	c.expectedSizes = in.Allocatable
 	c.devices.Describe(in)
 	c.learning.Describe(now, in)
+	c.machines.Corrections.LimitVolumes(in, c.demand.Last)
 	c.reviews.describe(now, in, c.replacer.daemons.Underway(now))
 	return in
 }
@@ -309,7 +311,9 @@ func (c *cluster) launchAffordable(now time.Time, offerings []capacity.Offering,
 	part := *p
 	part.Launches = affordable(p.Launches, in.Needs, c.reservations.launchable)
 	c.launcher.launch(now, offerings, c.expectedSizes, &part)
-	c.machines.RecheckLaunches(c.current)
+	if !c.current { // only a whole plan confirms a launch
+		c.machines.RecheckLaunches(false)
+	}
 }
 
 // observe processes what the cluster reports about a machine.

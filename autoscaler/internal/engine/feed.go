@@ -57,6 +57,10 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 		if m := c.machines.ByID[r.Machine]; m != nil && m.Cause == capacity.RemovalReplaced {
 			row.SparesJobs = m.SparesJobs(m.Replaced.Kind)
 		}
+		if r.fromPlan() && r.Want == 0 && !slices.ContainsFunc(draining, func(m *machine.Machine) bool { return !m.IsReplaced() }) {
+			row.Cause, row.SparesJobs = string(capacity.RemovalReplaced), true // they have become due, and the plans treat them so
+		}
+		row.OnlyEmpty = r.onlyEmpty
 		if r.Want > 0 {
 			row.Count += min(r.Want, int32(len(free)))
 			draining = append(draining, free...)
@@ -224,9 +228,7 @@ func (f feed) addMachines(s *lifecycle.Machines, d *demand.Demand, keys nodelabe
 		} else if _, shown := phases[m.State]; shown {
 			row := f.addMachine(m, plannedPods(m, d), keys)
 			row.StartupDeadline = startupDeadline(m, s.Late.Limit(s.Scope, m, slowest))
-			if m.Host() != "" && inService().Has(m.Host()) { // the manager would give it the Node of the other machine
-				row.NodeName, row.ProviderId = "", ""
-			}
+			row.OwnsHost = m.State != machine.Requested && !inService().HasAny(m.ProviderID, m.NodeName)
 		}
 	}
 	slices.SortStableFunc(failed, func(a, b *machine.Machine) int { return b.Since.Compare(a.Since) })

@@ -137,7 +137,7 @@ func (s launcher) launch(now time.Time, offerings []capacity.Offering, expected 
 			s.After(now, launchWindow)
 		}
 	}
-	s.unused.Launched(now, slices.Concat(slices.Collect(maps.Values(launched))...))
+	s.unused.Launched(slices.Concat(slices.Collect(maps.Values(launched))...))
 	s.reservations.launched(now, launched)
 }
 

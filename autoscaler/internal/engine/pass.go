@@ -124,7 +124,7 @@ func (e *Engine) Finish(now time.Time, b Batch, plans []plan.Plan) {
 		switch {
 		case c.halted != nil:
 			continue
-		case len(c.machines.ByID) > c.Turn.MachinesAtBegin || c.replacer.postpone(now, in.Needs, p.Verdicts):
+		case len(c.machines.ByID) > c.Turn.MachinesAtBegin || c.replacer.postpone(now, in.Needs, p.Verdicts) || c.replacer.postponeNarrowing(now, p):
 			again = true
 		case !affords(p.Launches, c.reservations.launchable):
 			c.launchAffordable(now, b.Offerings, in, p)

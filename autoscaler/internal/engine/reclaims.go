@@ -42,6 +42,8 @@ type instruction struct {
 	exempt int32
 	// free are the machines that the cluster could select after the last pass.
 	free []*machine.Machine
+	// onlyEmpty: the survey had no pods on them. An instruction may reach the cluster long after that.
+	onlyEmpty bool
 }
 
 // fromPlan reports whether the instruction is for the surplus of a plan.
@@ -100,8 +102,12 @@ func (s *reclaims) remove(matches func(*instruction) bool) {
 func (s *reclaims) update(now time.Time) {
 	s.remove(func(r *instruction) bool {
 		draining, free := s.candidates(now, r)
-		if r.Want > 0 && !slices.Equal(free, r.free) {
-			r.free = free
+		onlyEmpty := r.onlyEmpty
+		if len(s.demand.Last.Standing) > 0 {
+			onlyEmpty = r.fromPlan() && !slices.ContainsFunc(free, s.demand.HasPods)
+		}
+		if r.Want > 0 && (!slices.Equal(free, r.free) || onlyEmpty != r.onlyEmpty) {
+			r.free, r.onlyEmpty = free, onlyEmpty
 			s.Publish()
 		}
 		return len(draining) == 0 && (r.Want == 0 || len(free) == 0)

@@ -180,6 +180,7 @@ func (s *surplus) adjust(now time.Time, at stock.Pool, set plan.ReclaimSet) []ti
 	s.flapping.Used(now, at, len(s.ages[at])-spare)
 	s.keeping.SetIdle(now, at, s.idle(set))
 	ages := resized(s.ages[at], spare, now)
+	budgeted := max(r.Want-r.exempt, 0)
 	r.exempt = 0
 	for _, m := range free {
 		if !s.brakes.hasDefaultBudget(m, r.Removal) {
@@ -187,7 +188,8 @@ func (s *surplus) adjust(now time.Time, at stock.Pool, set plan.ReclaimSet) []ti
 		}
 	}
 	reserved, _ := s.reserved.kept(at)
-	if most := max(spare-reserved, 0); int(r.Want) > most {
+	// Candidates that have got pods have to pass the default budget.
+	if most := min(max(spare-reserved, 0), int(budgeted+r.exempt)); int(r.Want) > most {
 		r.Want = int32(most)
 		s.Changed()
 	}

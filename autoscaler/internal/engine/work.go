@@ -185,7 +185,7 @@ func (o outbox) Accepted(now time.Time, call Call, err error) {
 			m.Delay(now)
 		default:
 			m.AcceptedAt = times.Earliest(m.AcceptedAt, now)
-			m.DelayedAt = time.Time{}
+			m.DelayedAt, m.Final = time.Time{}, m.Drained && m.Ending()
 		}
 		m.Retried = call.Launch && err != nil
 		if call.Launch && m.Message != message {

@@ -24,6 +24,7 @@ import (
 	"github.com/drover-sh/drover/demand/podgroups"
 	"github.com/drover-sh/drover/demand/read"
 	"github.com/drover-sh/drover/internal/cloud/nodepool"
+	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
 // Plan compares the nodes of a cluster with those that Drover would launch for the same pods.
@@ -300,6 +301,10 @@ func (c *comparison) addPod(pod *corev1.Pod, node *corev1.Node) error {
 	}
 	free := unbound(pod)
 	profile := c.judge.Profile(free).WithRequirements(extra...).WithRequirements(c.sameHardware(pod, node)...)
+	if eviction.MayBeResized(pod) {
+		template := c.objects.forEvictions().RolloutOf(eviction.WorkloadOf(pod)).Template
+		profile.Resources = eviction.Resize(profile.Resources, profile.Resources, capacity.RequestsOf(cmp.Or(template, &pod.Spec)))
+	}
 	if g, members := profile.Group, c.members[podgroups.KeyOf(pod)]; pod.Spec.NodeName == "" && g != nil && members < g.MinCount {
 		c.addUnplaced(1, []string{workloadOf(pod)}, fmt.Sprintf("the gang %s starts with %d pods, and has %d", g.Name, g.MinCount, members))
 		return nil

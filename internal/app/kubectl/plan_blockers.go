@@ -119,7 +119,7 @@ func (s *blockerSearch) otherReason(pod *corev1.Pod) (why, remedy string) {
 	case s.survey.protects(pod):
 		return "belongs to a workload that has no pod to spare", "Get more pods of the workload Ready, or relax its PodDisruptionBudget."
 	case eviction.MayBeResized(pod):
-		return "was resized to less than its template requests", "Lower the requests in the template."
+		return "was resized to less than its template requests, and its node has no room for that", "Lower the requests in the template."
 	}
 	return "has a spread that a move could narrow", remedySpread
 }

@@ -63,7 +63,8 @@ status: {phase: Bound}`)
 		"ReadWriteMany":                 {objects: []string{withClaim, volume, claim("ReadWriteMany")}},
 		"unread claim":                  {objects: []string{withClaim}, forbid: "PersistentVolumeClaim", want: "was not read"},
 		"local volume without its pod":  {objects: []string{single, local}, want: "needs its local volume"},
-		"resized":                       {objects: []string{pod("ReplicaSet", "generation: 2", ""), larger}, want: "was resized"},
+		"resized":                       {objects: []string{pod("ReplicaSet", "generation: 2", ""), larger}},
+		"resized beyond its node":       {objects: []string{pod("ReplicaSet", "generation: 2", ""), strings.Replace(larger, `"2"`, `"20"`, 1)}, want: "was resized"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			objects := append(slices.Clone(tc.objects), yamlNode("a", tc.node))

@@ -58,6 +58,7 @@ func newSurvey(o *objects, clock clock.PassiveClock) *survey {
 	for _, set := range all[*appsv1.DaemonSet](o) {
 		_ = s.rollup.UpsertDaemonSet(set)
 	}
+	each(o, s.rollup.UpsertVolumeClaim)
 	requests := map[types.NamespacedName]string{}
 	for _, request := range all[*fleetv1alpha1.CapacityRequest](o) {
 		_ = s.rollup.UpsertRequest(request)
@@ -104,6 +105,12 @@ func needOfRequest(request *fleetv1alpha1.CapacityRequest) string {
 
 func (s *survey) needOf(pod *corev1.Pod) string {
 	return s.rollup.CurrentNeedOf(client.ObjectKeyFromObject(pod))
+}
+
+// hasNode reports whether the scheduler has chosen a node for the pod.
+func (o *objects) hasNode(pod *corev1.Pod) bool {
+	_, chosen := o.forEvictions().Provisioning(pod)
+	return pod.Spec.NodeName != "" || chosen != ""
 }
 
 func (s *survey) addWorkload(need, workload string) {

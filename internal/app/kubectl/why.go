@@ -178,6 +178,11 @@ func (s *survey) explainPod(w *Why, pod *corev1.Pod) {
 		return
 	}
 	w.add("pod", "%s has waited for a node for %s.", pod.Name, s.since(pod.CreationTimestamp.Time))
+	if claim, node := s.forEvictions().Provisioning(pod); claim != "" {
+		w.add("scheduler", "It has chosen node %s, and waits for the volume of the claim %s. No other node would help.", node, claim)
+		w.add("remedy", "See what the provisioner says: kubectl describe pvc -n %s %s", pod.Namespace, claim)
+		return
+	}
 	condition, gates := scheduled(pod), pod.Spec.SchedulingGates
 	switch {
 	case len(gates) > 0:
@@ -228,7 +233,7 @@ func (s *survey) explainRequest(w *Why, request *fleetv1alpha1.CapacityRequest) 
 	}
 	w.add("request", "%s was written %s ago, and the autoscaler has received it.", request.Name, s.since(request.CreationTimestamp.Time))
 	pod := s.podOf(request)
-	if pod != nil && pod.Spec.NodeName != "" {
+	if pod != nil && s.hasNode(pod) {
 		s.explainPod(w, pod)
 		return
 	}

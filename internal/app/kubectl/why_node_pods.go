@@ -41,23 +41,7 @@ type podRules struct {
 func newPodRules(o *objects, now time.Time) *podRules {
 	r := &podRules{now: now, budgets: all[*policyv1.PodDisruptionBudget](o), serving: map[eviction.Workload]int{}}
 	r.claims = sharedClaimsOf(all[*corev1.Pod](o))
-	r.cluster = eviction.Cluster{
-		Namespace: func(name string) *corev1.Namespace { return find[*corev1.Namespace](o, "", name) },
-		Deployment: func(namespace, name string) *appsv1.Deployment {
-			return find[*appsv1.Deployment](o, namespace, name)
-		},
-		StatefulSet: func(namespace, name string) *appsv1.StatefulSet {
-			return find[*appsv1.StatefulSet](o, namespace, name)
-		},
-		Volumes: func() []*corev1.PersistentVolume { return all[*corev1.PersistentVolume](o) },
-		Volume:  func(name string) *corev1.PersistentVolume { return find[*corev1.PersistentVolume](o, "", name) },
-		Claim: func(namespace, name string) *corev1.PersistentVolumeClaim {
-			if o.unread[reflect.TypeFor[*corev1.PersistentVolumeClaim]()] != nil { // do not blame a claim that may be shared
-				return &corev1.PersistentVolumeClaim{Spec: corev1.PersistentVolumeClaimSpec{AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteMany}}}
-			}
-			return find[*corev1.PersistentVolumeClaim](o, namespace, name)
-		},
-	}
+	r.cluster = o.forEvictions()
 	for _, pod := range all[*corev1.Pod](o) {
 		if p := eviction.Of(pod); p.Serves() {
 			r.serving[p.Workload]++
@@ -191,4 +175,24 @@ func values[T any, P interface {
 		out = append(out, *object)
 	}
 	return out
+}
+
+func (o *objects) forEvictions() eviction.Cluster {
+	return eviction.Cluster{
+		Namespace: func(name string) *corev1.Namespace { return find[*corev1.Namespace](o, "", name) },
+		Deployment: func(namespace, name string) *appsv1.Deployment {
+			return find[*appsv1.Deployment](o, namespace, name)
+		},
+		StatefulSet: func(namespace, name string) *appsv1.StatefulSet {
+			return find[*appsv1.StatefulSet](o, namespace, name)
+		},
+		Volumes: func() []*corev1.PersistentVolume { return all[*corev1.PersistentVolume](o) },
+		Volume:  func(name string) *corev1.PersistentVolume { return find[*corev1.PersistentVolume](o, "", name) },
+		Claim: func(namespace, name string) *corev1.PersistentVolumeClaim {
+			if o.unread[reflect.TypeFor[*corev1.PersistentVolumeClaim]()] != nil { // do not blame a claim that may be shared
+				return &corev1.PersistentVolumeClaim{Spec: corev1.PersistentVolumeClaimSpec{AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteMany}}}
+			}
+			return find[*corev1.PersistentVolumeClaim](o, namespace, name)
+		},
+	}
 }

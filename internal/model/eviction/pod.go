@@ -107,6 +107,16 @@ func (p *Pod) MustComplete(c Cluster) bool { return p.EndsByItself() && p.losesW
 // Claims returns the names of the PersistentVolumeClaims that a successor would use, too.
 func (p *Pod) Claims() []string { return p.claims }
 
+// ExclusiveClaims counts those that only one node can use.
+func (p *Pod) ExclusiveClaims(c Cluster) (n int) {
+	for _, name := range p.claims {
+		if !shared(c.Claim(p.Workload.Namespace, name)) {
+			n++
+		}
+	}
+	return n
+}
+
 // HeldByVolume is the part of Stays for the pods of a ReplicaSet with a claim that only one node can use. They all name that claim, so
 // none can start on another node until all have stopped. It is empty for a caller that cannot read claims.
 func (p *Pod) HeldByVolume(c Cluster) string {

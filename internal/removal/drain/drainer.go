@@ -70,6 +70,8 @@ type step struct {
 	workloads workloads
 	// places is nil until a pod is about to be evicted.
 	places *places
+	// expected has, by node, the unbound pods that wait for a volume there. It is nil until it is needed.
+	expected map[string][]*corev1.Pod
 }
 
 // Step takes the actions that have ended, and decides what to do. Call it when the feed, a tainted node or one of its pods has changed,

@@ -70,6 +70,8 @@ type Instruction struct {
 	Stated bool
 	// SparesJobs: a pod that runs to completion keeps its node.
 	SparesJobs bool
+	// OnlyEmpty: no candidate is chosen that has pods.
+	OnlyEmpty bool
 	// Reason is for people.
 	Reason string
 	// Saving is for people, too: what the cluster costs less per hour for each node that is removed.

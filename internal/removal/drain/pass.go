@@ -1,6 +1,7 @@
 package drain
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"sync"
@@ -53,7 +54,7 @@ func newPass(s *step) *pass {
 		}
 	}
 	for _, pod := range evictablePods(unbound) {
-		if waitsForRoom(pod, s.now) {
+		if waitsForRoom(pod, s.now) && s.awaitsVolume(pod) == "" {
 			pending := ResidentOf(pod, p.fit(), s.now)
 			pending.complete(pod, s.workloads.cluster)
 			pending.Pending = true
@@ -67,6 +68,7 @@ func newPass(s *step) *pass {
 func (p *pass) describe(pod *corev1.Pod, in fit.Cluster, now time.Time) Resident {
 	r := p.s.Describe(pod, in, now)
 	r.complete(pod, p.s.workloads.cluster)
+	r.Unmovable = cmp.Or(r.Unmovable, p.s.awaitsVolume(pod))
 	return r
 }
 
@@ -78,7 +80,8 @@ func (p *pass) host(node *corev1.Node) *Host {
 		if sets := p.withoutRoom[node.Name]; sets != nil {
 			in.Daemons = slices.DeleteFunc(slices.Clone(in.Daemons), func(d fit.Daemon) bool { return slices.Contains(sets, d.UID) })
 		}
-		h = hostOf(p.s.view.WithDevices(node), sortedPods(p.s.view.PodsOn(node.Name)), in, p.s.now, p.describe)
+		pods := append(sortedPods(p.s.view.PodsOn(node.Name)), p.s.expectedOn(node.Name)...)
+		h = hostOf(p.s.view.WithDevices(node), pods, in, p.s.now, p.describe)
 		for _, instruction := range p.s.feed.Instructions {
 			if target, planned := instruction.Targets[h.Machine]; planned {
 				h.target = target
@@ -152,6 +155,11 @@ func (p *pass) fulfil(instruction *Instruction) {
 	}
 }
 
+// hasGotPods reports whether a node has pods that a survey counts.
+func (p *pass) hasGotPods(node *corev1.Node) bool {
+	return slices.ContainsFunc(p.s.view.PodsOn(node.Name), func(pod *corev1.Pod) bool { return Evictable(pod) && !terminating(pod) && !Released(pod) })
+}
+
 // cordon chooses count of the free candidates.
 func (p *pass) cordon(instruction *Instruction, free []*corev1.Node, count int) {
 	candidates := make([]*Host, len(free))
@@ -159,6 +167,9 @@ func (p *pass) cordon(instruction *Instruction, free []*corev1.Node, count int) 
 		candidates[i] = p.host(node)
 		candidates[i].instruction, candidates[i].Below = instruction, instruction.Below
 		candidates[i].stays = func() string {
+			if instruction.OnlyEmpty && p.hasGotPods(node) {
+				return "it was to go as an empty node, and has got pods"
+			}
 			if why := p.s.steerer.needs(node.Name); why != "" && instruction.Obeys(removal.Rollout) {
 				return why
 			}

@@ -193,6 +193,9 @@ func (s *step) obstacle(dr *drain, next turn) string {
 				return fmt.Sprintf("pod %s/%s %s", pod.Namespace, pod.Name, reason)
 			}
 		}
+		if reason := s.lateChoice(dr); reason != "" {
+			return reason
+		}
 	}
 	if reason := s.workloads.stays(dr.instruction, dr.pods, true); reason != "" {
 		return reason

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
@@ -92,6 +93,15 @@ func TestAnEvictedPodHasAPlace(t *testing.T) {
 			w.skipDryRuns()
 		}, "0s cordon a a0; 0s Draining a; 0s evict a a0; 15m0s uncordon a; 15m0s Kept a: pod ns/a1 fits on no other node: 1 are closed to pods"},
 	})
+}
+
+func TestANodeThatWasToGoEmptyKeepsItsNewPods(t *testing.T) {
+	check(t, []rule{{"although they fit elsewhere", func(w *world) {
+		withDeployment(w, 2)
+		instruction := reclaim("r", surplus, 1, "a")
+		instruction.OnlyEmpty = true
+		w.send(instruction)
+	}, "0s Kept a: it was to go as an empty node, and has got pods"}})
 }
 
 func TestTheEndOfADrain(t *testing.T) {
@@ -190,4 +200,28 @@ func TestADrainGoesOnAfterItsReplicaSetIsScaledDown(t *testing.T) {
 	if got := w.reported["a"]; got != "Drained a" {
 		t.Errorf("the last report is %q, want that the node is drained", got)
 	}
+}
+
+func TestAPodThatWaitsForItsVolumeKeepsTheChosenNode(t *testing.T) {
+	choose := func(w *world) {
+		w.cluster.Claim = func(string, string) *corev1.PersistentVolumeClaim {
+			return &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{"volume.kubernetes.io/selected-node": "a"}}}
+		}
+		w.add(builders.Pod("ns", "db").Owner("StatefulSet", "db").Claim("data"))
+	}
+	const kept = "Kept a: pod ns/db waits there for the volume of its claim data"
+	check(t, []rule{
+		{"before the cordon", func(w *world) {
+			w.node("a", 1)
+			choose(w)
+			w.send(reclaim("r", surplus, 1, "a"))
+		}, "0s " + kept},
+		{"just after it", func(w *world) {
+			w.node("a", 1)
+			w.send(reclaim("r", surplus, 1, "a"))
+			w.skip()
+			choose(w)
+			w.step()
+		}, "0s uncordon a; 0s " + kept},
+	})
 }

@@ -36,12 +36,15 @@ type outcome struct {
 	successors, unreplaced int
 	// lacksPods: fewer pods exist than the workload wants. That also shows after a restart.
 	lacksPods bool
+	// failedOn has the nodes of the broken pods that are newer than all available ones. A restart does not hide them either.
+	failedOn []string
 }
 
 // Reasons for a pause.
 const (
 	notCreated   = "its controller has not created all replicas, and a quota or an admission policy may forbid them"
 	notAvailable = "the successor of an evicted pod is not available"
+	notWorking   = "its newest pods do not become Ready"
 )
 
 // Pause tells the owner of a workload why a drain evicts no more of its pods.
@@ -104,6 +107,7 @@ func (w *workloads) outcomeOf(workload eviction.Workload) outcome {
 		}
 	}
 	o.lacksPods = existing < ptr.Deref(rollout.Replicas, 0)
+	o.failedOn = w.failedOn(workload, available)
 	if series != nil {
 		o.successors = available.Difference(series.earlier).Len()
 		gone := sets.KeySet(series.evicted).Difference(available).Len() // an eviction may have failed
@@ -113,6 +117,26 @@ func (w *workloads) outcomeOf(workload eviction.Workload) outcome {
 	}
 	w.outcomes[workload] = o
 	return o
+}
+
+func (w *workloads) failedOn(workload eviction.Workload, available sets.Set[types.UID]) (nodes []string) {
+	var newest time.Time
+	for _, pod := range w.podsOf(workload) {
+		if available.Has(pod.UID) {
+			newest = latest(newest, pod.CreationTimestamp.Time)
+		}
+	}
+	for _, pod := range w.podsOf(workload) {
+		if pod.Spec.NodeName != "" && !terminating(pod) && pod.CreationTimestamp.After(newest) && w.broken(pod) {
+			nodes = append(nodes, pod.Spec.NodeName)
+		}
+	}
+	return nodes
+}
+
+// newPodsFail reports whether several of them are on other nodes than this one, whose drain would replace its own. One may be a chance.
+func (o outcome) newPodsFail(node string) bool {
+	return len(slices.DeleteFunc(slices.Clone(o.failedOn), func(other string) bool { return other == node })) > 1
 }
 
 // forgetSuccessions removes those that no drain needs, and that lack no successor.
@@ -133,6 +157,9 @@ func (w *workloads) pauses(dr *drain, pod *corev1.Pod, workload eviction.Workloa
 	o := w.outcomeOf(workload)
 	if o.lacksPods {
 		return notCreated
+	}
+	if o.newPodsFail(pod.Spec.NodeName) {
+		return notWorking
 	}
 	if o.unreplaced <= 0 {
 		return ""
@@ -169,6 +196,8 @@ func (w *workloads) overdue(pod *corev1.Pod, terms *eviction.Pod) string {
 	switch o := w.outcomeOf(terms.Workload); {
 	case o.lacksPods && !rollout.Ordered: // an ordered set may wait for a pod that the drain would replace
 		why = notCreated
+	case o.newPodsFail(pod.Spec.NodeName):
+		why = notWorking
 	case o.unreplaced > 0 && w.s.now.Sub(w.s.successions[terms.Workload].lastAt) >= w.s.config.DrainDeadline.Duration:
 		why = notAvailable
 	default:

@@ -90,7 +90,7 @@ func (c Cluster) add(out *fleetpb.NodeStates, node *corev1.Node, machine string)
 		return
 	case drain.ReclaimOf(node) == "":
 		out.Ready.InService++
-	case c.HasPods(node):
+	case node.DeletionTimestamp == nil && c.HasPods(node):
 		out.Ready.Draining = append(out.Ready.Draining, machine)
 	default:
 		out.Ready.Drained = append(out.Ready.Drained, machine)

@@ -771,7 +771,10 @@ type ReadyNodes struct {
 	// The Nodes whose machine is unknown. No machine that may be one of them is terminated.
 	Unmatched []*UnmatchedNode `protobuf:"bytes,4,rep,name=unmatched,proto3" json:"unmatched,omitempty"`
 	// The machines that `absent` leaves out because there are such Nodes, and the feed has neither their node_name nor their provider_id.
-	Unnamed       []string `protobuf:"bytes,5,rep,name=unnamed,proto3" json:"unnamed,omitempty"`
+	Unnamed []string `protobuf:"bytes,5,rep,name=unnamed,proto3" json:"unnamed,omitempty"`
+	// How many volumes a node attaches, by instance type: the lowest limit in their CSINodes for attach_driver, which has most claims.
+	AttachLimits  map[string]int32 `protobuf:"bytes,6,rep,name=attach_limits,json=attachLimits,proto3" json:"attach_limits,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	AttachDriver  string           `protobuf:"bytes,7,opt,name=attach_driver,json=attachDriver,proto3" json:"attach_driver,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -839,6 +842,20 @@ func (x *ReadyNodes) GetUnnamed() []string {
 		return x.Unnamed
 	}
 	return nil
+}
+
+func (x *ReadyNodes) GetAttachLimits() map[string]int32 {
+	if x != nil {
+		return x.AttachLimits
+	}
+	return nil
+}
+
+func (x *ReadyNodes) GetAttachDriver() string {
+	if x != nil {
+		return x.AttachDriver
+	}
+	return ""
 }
 
 type UnmatchedNode struct {
@@ -1141,7 +1158,8 @@ type CapacityNeed struct {
 	Barred []*Domains `protobuf:"bytes,20,rep,name=barred,proto3" json:"barred,omitempty"`
 	// The nodes that the hard spreads count, if volumes or devices make `requirements` narrower than the pods' own node affinity.
 	NodeAffinity []*RequirementSet `protobuf:"bytes,21,rep,name=node_affinity,json=nodeAffinity,proto3" json:"node_affinity,omitempty"`
-	// The most persistent volumes that one of the pods has for itself. A node attaches only a limited number.
+	// The most persistent volumes that one of the pods has for itself. A node attaches only a limited number. It is 0 if
+	// fewer than a quarter of the pods have any.
 	Volumes       int32         `protobuf:"varint,22,opt,name=volumes,proto3" json:"volumes,omitempty"`
 	Devices       *DeviceClaims `protobuf:"bytes,23,opt,name=devices,proto3" json:"devices,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2761,8 +2779,10 @@ type UpcomingMachine struct {
 	// Until then, a Ready node with other taints than the shape's, or without one of its devices, is still starting. The operator waits at
 	// least five minutes after the node has become Ready.
 	StartupDeadline *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=startup_deadline,json=startupDeadline,proto3" json:"startup_deadline,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// No machine in service has its node_name or its provider_id. So a Node with these is its own, even with the label of an earlier machine.
+	OwnsHost      bool `protobuf:"varint,12,opt,name=owns_host,json=ownsHost,proto3" json:"owns_host,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *UpcomingMachine) Reset() {
@@ -2870,6 +2890,13 @@ func (x *UpcomingMachine) GetStartupDeadline() *timestamppb.Timestamp {
 		return x.StartupDeadline
 	}
 	return nil
+}
+
+func (x *UpcomingMachine) GetOwnsHost() bool {
+	if x != nil {
+		return x.OwnsHost
+	}
+	return false
 }
 
 type Offering struct {
@@ -3031,7 +3058,9 @@ type Reclaim struct {
 	// What the cluster costs less per hour for each machine that is removed, after the cost of new machines. Only for Surplus and Consolidated.
 	SavingPerHour float64 `protobuf:"fixed64,10,opt,name=saving_per_hour,json=savingPerHour,proto3" json:"saving_per_hour,omitempty"`
 	// For a replacement without a deadline: a pod that runs to completion keeps its machine.
-	SparesJobs    bool `protobuf:"varint,11,opt,name=spares_jobs,json=sparesJobs,proto3" json:"spares_jobs,omitempty"`
+	SparesJobs bool `protobuf:"varint,11,opt,name=spares_jobs,json=sparesJobs,proto3" json:"spares_jobs,omitempty"`
+	// The candidates were empty in the last survey. The operator chooses none that has got pods since.
+	OnlyEmpty     bool `protobuf:"varint,12,opt,name=only_empty,json=onlyEmpty,proto3" json:"only_empty,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3132,6 +3161,13 @@ func (x *Reclaim) GetSavingPerHour() float64 {
 func (x *Reclaim) GetSparesJobs() bool {
 	if x != nil {
 		return x.SparesJobs
+	}
+	return false
+}
+
+func (x *Reclaim) GetOnlyEmpty() bool {
+	if x != nil {
+		return x.OnlyEmpty
 	}
 	return false
 }
@@ -3506,7 +3542,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\bcordoned\x18\x03 \x03(\tR\bcordoned\x12\x18\n" +
 	"\amanaged\x18\x04 \x01(\x05R\amanaged\x12\x18\n" +
 	"\auntried\x18\x05 \x01(\x05R\auntried\x128\n" +
-	"\x05ready\x18\x06 \x01(\v2\".fleet.lucy.sh.v1alpha1.ReadyNodesR\x05ready\"\xc0\x01\n" +
+	"\x05ready\x18\x06 \x01(\v2\".fleet.lucy.sh.v1alpha1.ReadyNodesR\x05ready\"\x81\x03\n" +
 	"\n" +
 	"ReadyNodes\x12\x18\n" +
 	"\adrained\x18\x01 \x03(\tR\adrained\x12\x1a\n" +
@@ -3514,7 +3550,12 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\n" +
 	"in_service\x18\x03 \x01(\x05R\tinService\x12C\n" +
 	"\tunmatched\x18\x04 \x03(\v2%.fleet.lucy.sh.v1alpha1.UnmatchedNodeR\tunmatched\x12\x18\n" +
-	"\aunnamed\x18\x05 \x03(\tR\aunnamed\"\xe0\x01\n" +
+	"\aunnamed\x18\x05 \x03(\tR\aunnamed\x12Y\n" +
+	"\rattach_limits\x18\x06 \x03(\v24.fleet.lucy.sh.v1alpha1.ReadyNodes.AttachLimitsEntryR\fattachLimits\x12#\n" +
+	"\rattach_driver\x18\a \x01(\tR\fattachDriver\x1a?\n" +
+	"\x11AttachLimitsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"\xe0\x01\n" +
 	"\rUnmatchedNode\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1f\n" +
 	"\vprovider_id\x18\x02 \x01(\tR\n" +
@@ -3697,7 +3738,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a<\n" +
 	"\x0eResourcesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x96\x05\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb3\x05\n" +
 	"\x0fUpcomingMachine\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05shape\x18\x02 \x01(\x05R\x05shape\x12K\n" +
@@ -3711,7 +3752,8 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\amessage\x18\t \x01(\tR\amessage\x12E\n" +
 	"\x04plan\x18\n" +
 	" \x03(\v21.fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntryR\x04plan\x12E\n" +
-	"\x10startup_deadline\x18\v \x01(\v2\x1a.google.protobuf.TimestampR\x0fstartupDeadline\x1a9\n" +
+	"\x10startup_deadline\x18\v \x01(\v2\x1a.google.protobuf.TimestampR\x0fstartupDeadline\x12\x1b\n" +
+	"\towns_host\x18\f \x01(\bR\bownsHost\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a7\n" +
@@ -3733,7 +3775,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	" \x01(\x05R\n" +
 	"summarizes\x12'\n" +
 	"\x0foptional_labels\x18\v \x03(\tR\x0eoptionalLabels\x12'\n" +
-	"\x0fdevice_template\x18\f \x01(\tR\x0edeviceTemplate\"\xc8\x02\n" +
+	"\x0fdevice_template\x18\f \x01(\tR\x0edeviceTemplate\"\xe7\x02\n" +
 	"\aReclaim\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1e\n" +
 	"\n" +
@@ -3748,7 +3790,9 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x0fsaving_per_hour\x18\n" +
 	" \x01(\x01R\rsavingPerHour\x12\x1f\n" +
 	"\vspares_jobs\x18\v \x01(\bR\n" +
-	"sparesJobsB\b\n" +
+	"sparesJobs\x12\x1d\n" +
+	"\n" +
+	"only_empty\x18\f \x01(\bR\tonlyEmptyB\b\n" +
 	"\x06_belowJ\x04\b\x05\x10\x06\"\xd8\x01\n" +
 	"\aVerdict\x12\x17\n" +
 	"\aneed_id\x18\x01 \x01(\tR\x06needId\x12\x14\n" +
@@ -3800,7 +3844,7 @@ func file_fleet_v1alpha1_fleet_proto_rawDescGZIP() []byte {
 	return file_fleet_v1alpha1_fleet_proto_rawDescData
 }
 
-var file_fleet_v1alpha1_fleet_proto_msgTypes = make([]protoimpl.MessageInfo, 60)
+var file_fleet_v1alpha1_fleet_proto_msgTypes = make([]protoimpl.MessageInfo, 61)
 var file_fleet_v1alpha1_fleet_proto_goTypes = []any{
 	(*RollUpChange)(nil),            // 0: fleet.lucy.sh.v1alpha1.RollUpChange
 	(*ClusterCapacityNeeds)(nil),    // 1: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
@@ -3848,33 +3892,34 @@ var file_fleet_v1alpha1_fleet_proto_goTypes = []any{
 	nil,                             // 43: fleet.lucy.sh.v1alpha1.DeviceSupply.ErrorsEntry
 	nil,                             // 44: fleet.lucy.sh.v1alpha1.DeviceLimit.UsesEntry
 	nil,                             // 45: fleet.lucy.sh.v1alpha1.DeviceClaims.CountsEntry
-	nil,                             // 46: fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
-	nil,                             // 47: fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
-	nil,                             // 48: fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
-	nil,                             // 49: fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
-	nil,                             // 50: fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
-	nil,                             // 51: fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
-	nil,                             // 52: fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
-	nil,                             // 53: fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
-	nil,                             // 54: fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
-	nil,                             // 55: fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
-	nil,                             // 56: fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
-	nil,                             // 57: fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
-	nil,                             // 58: fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
-	nil,                             // 59: fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
-	(*timestamppb.Timestamp)(nil),   // 60: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),     // 61: google.protobuf.Duration
+	nil,                             // 46: fleet.lucy.sh.v1alpha1.ReadyNodes.AttachLimitsEntry
+	nil,                             // 47: fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
+	nil,                             // 48: fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
+	nil,                             // 49: fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
+	nil,                             // 50: fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
+	nil,                             // 51: fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
+	nil,                             // 52: fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
+	nil,                             // 53: fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
+	nil,                             // 54: fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
+	nil,                             // 55: fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
+	nil,                             // 56: fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
+	nil,                             // 57: fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
+	nil,                             // 58: fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
+	nil,                             // 59: fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
+	nil,                             // 60: fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
+	(*timestamppb.Timestamp)(nil),   // 61: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),     // 62: google.protobuf.Duration
 }
 var file_fleet_v1alpha1_fleet_proto_depIdxs = []int32{
 	1,  // 0: fleet.lucy.sh.v1alpha1.RollUpChange.rest:type_name -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
 	12, // 1: fleet.lucy.sh.v1alpha1.RollUpChange.changed:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
-	60, // 2: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.timestamp:type_name -> google.protobuf.Timestamp
+	61, // 2: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.timestamp:type_name -> google.protobuf.Timestamp
 	13, // 3: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.needs:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed
 	28, // 4: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.daemons:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead
 	12, // 5: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.standing:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
 	11, // 6: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.quotas:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota
 	8,  // 7: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.nodes:type_name -> fleet.lucy.sh.v1alpha1.NodeStates
-	61, // 8: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.period:type_name -> google.protobuf.Duration
+	62, // 8: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.period:type_name -> google.protobuf.Duration
 	2,  // 9: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.devices:type_name -> fleet.lucy.sh.v1alpha1.ClusterDevices
 	3,  // 10: fleet.lucy.sh.v1alpha1.ClusterDevices.supplies:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
 	5,  // 11: fleet.lucy.sh.v1alpha1.ClusterDevices.classes:type_name -> fleet.lucy.sh.v1alpha1.DeviceClass
@@ -3886,78 +3931,79 @@ var file_fleet_v1alpha1_fleet_proto_depIdxs = []int32{
 	45, // 17: fleet.lucy.sh.v1alpha1.DeviceClaims.counts:type_name -> fleet.lucy.sh.v1alpha1.DeviceClaims.CountsEntry
 	9,  // 18: fleet.lucy.sh.v1alpha1.NodeStates.ready:type_name -> fleet.lucy.sh.v1alpha1.ReadyNodes
 	10, // 19: fleet.lucy.sh.v1alpha1.ReadyNodes.unmatched:type_name -> fleet.lucy.sh.v1alpha1.UnmatchedNode
-	60, // 20: fleet.lucy.sh.v1alpha1.UnmatchedNode.creation_time:type_name -> google.protobuf.Timestamp
-	21, // 21: fleet.lucy.sh.v1alpha1.CapacityQuota.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	46, // 22: fleet.lucy.sh.v1alpha1.CapacityQuota.limits:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
-	47, // 23: fleet.lucy.sh.v1alpha1.CapacityQuota.used:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
-	48, // 24: fleet.lucy.sh.v1alpha1.MachinePods.pods:type_name -> fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
-	21, // 25: fleet.lucy.sh.v1alpha1.CapacityNeed.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	49, // 26: fleet.lucy.sh.v1alpha1.CapacityNeed.resources:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
-	20, // 27: fleet.lucy.sh.v1alpha1.CapacityNeed.spread:type_name -> fleet.lucy.sh.v1alpha1.TopologySpread
-	24, // 28: fleet.lucy.sh.v1alpha1.CapacityNeed.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
-	26, // 29: fleet.lucy.sh.v1alpha1.CapacityNeed.group:type_name -> fleet.lucy.sh.v1alpha1.Group
-	27, // 30: fleet.lucy.sh.v1alpha1.CapacityNeed.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
-	23, // 31: fleet.lucy.sh.v1alpha1.CapacityNeed.alternatives:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	19, // 32: fleet.lucy.sh.v1alpha1.CapacityNeed.elsewhere:type_name -> fleet.lucy.sh.v1alpha1.DomainPods
-	23, // 33: fleet.lucy.sh.v1alpha1.CapacityNeed.preferences:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	14, // 34: fleet.lucy.sh.v1alpha1.CapacityNeed.joins:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	14, // 35: fleet.lucy.sh.v1alpha1.CapacityNeed.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	15, // 36: fleet.lucy.sh.v1alpha1.CapacityNeed.exclusions:type_name -> fleet.lucy.sh.v1alpha1.Exclusion
-	16, // 37: fleet.lucy.sh.v1alpha1.CapacityNeed.sets:type_name -> fleet.lucy.sh.v1alpha1.Membership
-	17, // 38: fleet.lucy.sh.v1alpha1.CapacityNeed.others:type_name -> fleet.lucy.sh.v1alpha1.TermPods
-	18, // 39: fleet.lucy.sh.v1alpha1.CapacityNeed.barred:type_name -> fleet.lucy.sh.v1alpha1.Domains
-	23, // 40: fleet.lucy.sh.v1alpha1.CapacityNeed.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	7,  // 41: fleet.lucy.sh.v1alpha1.CapacityNeed.devices:type_name -> fleet.lucy.sh.v1alpha1.DeviceClaims
-	21, // 42: fleet.lucy.sh.v1alpha1.Exclusion.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	14, // 43: fleet.lucy.sh.v1alpha1.TermPods.term:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	50, // 44: fleet.lucy.sh.v1alpha1.TermPods.pods:type_name -> fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
-	51, // 45: fleet.lucy.sh.v1alpha1.DomainPods.pods:type_name -> fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
-	21, // 46: fleet.lucy.sh.v1alpha1.RequirementSet.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	23, // 47: fleet.lucy.sh.v1alpha1.DaemonOverhead.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	24, // 48: fleet.lucy.sh.v1alpha1.DaemonOverhead.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
-	52, // 49: fleet.lucy.sh.v1alpha1.DaemonOverhead.resources:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
-	27, // 50: fleet.lucy.sh.v1alpha1.DaemonOverhead.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
-	14, // 51: fleet.lucy.sh.v1alpha1.DaemonOverhead.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	29, // 52: fleet.lucy.sh.v1alpha1.DaemonOverhead.pending:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon
-	53, // 53: fleet.lucy.sh.v1alpha1.PendingDaemon.resources:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
-	27, // 54: fleet.lucy.sh.v1alpha1.PendingDaemon.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
-	60, // 55: fleet.lucy.sh.v1alpha1.FeedState.timestamp:type_name -> google.protobuf.Timestamp
-	34, // 56: fleet.lucy.sh.v1alpha1.FeedState.shapes:type_name -> fleet.lucy.sh.v1alpha1.NodeShape
-	35, // 57: fleet.lucy.sh.v1alpha1.FeedState.machines:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine
-	36, // 58: fleet.lucy.sh.v1alpha1.FeedState.offerings:type_name -> fleet.lucy.sh.v1alpha1.Offering
-	37, // 59: fleet.lucy.sh.v1alpha1.FeedState.reclaims:type_name -> fleet.lucy.sh.v1alpha1.Reclaim
-	38, // 60: fleet.lucy.sh.v1alpha1.FeedState.verdicts:type_name -> fleet.lucy.sh.v1alpha1.Verdict
-	32, // 61: fleet.lucy.sh.v1alpha1.FeedState.retiring:type_name -> fleet.lucy.sh.v1alpha1.RetiringMachine
-	33, // 62: fleet.lucy.sh.v1alpha1.FeedState.staying:type_name -> fleet.lucy.sh.v1alpha1.StayingMachine
-	6,  // 63: fleet.lucy.sh.v1alpha1.FeedState.device_templates:type_name -> fleet.lucy.sh.v1alpha1.DeviceTemplate
-	60, // 64: fleet.lucy.sh.v1alpha1.StayingMachine.until:type_name -> google.protobuf.Timestamp
-	54, // 65: fleet.lucy.sh.v1alpha1.NodeShape.labels:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
-	55, // 66: fleet.lucy.sh.v1alpha1.NodeShape.resources:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
-	25, // 67: fleet.lucy.sh.v1alpha1.NodeShape.taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
-	56, // 68: fleet.lucy.sh.v1alpha1.UpcomingMachine.labels:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
-	60, // 69: fleet.lucy.sh.v1alpha1.UpcomingMachine.provisioning_start_time:type_name -> google.protobuf.Timestamp
-	60, // 70: fleet.lucy.sh.v1alpha1.UpcomingMachine.estimated_ready_time:type_name -> google.protobuf.Timestamp
-	57, // 71: fleet.lucy.sh.v1alpha1.UpcomingMachine.plan:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
-	60, // 72: fleet.lucy.sh.v1alpha1.UpcomingMachine.startup_deadline:type_name -> google.protobuf.Timestamp
-	21, // 73: fleet.lucy.sh.v1alpha1.Offering.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	61, // 74: fleet.lucy.sh.v1alpha1.Offering.estimated_provisioning_time:type_name -> google.protobuf.Duration
-	12, // 75: fleet.lucy.sh.v1alpha1.Reclaim.targets:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
-	40, // 76: fleet.lucy.sh.v1alpha1.MachineReport.machines:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation
-	58, // 77: fleet.lucy.sh.v1alpha1.MachineObservation.allocatable:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
-	59, // 78: fleet.lucy.sh.v1alpha1.MachineObservation.labels:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
-	1,  // 79: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:input_type -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
-	0,  // 80: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyChange:input_type -> fleet.lucy.sh.v1alpha1.RollUpChange
-	30, // 81: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:input_type -> fleet.lucy.sh.v1alpha1.SubscribeRequest
-	39, // 82: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:input_type -> fleet.lucy.sh.v1alpha1.MachineReport
-	22, // 83: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
-	22, // 84: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyChange:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
-	31, // 85: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:output_type -> fleet.lucy.sh.v1alpha1.FeedState
-	41, // 86: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:output_type -> fleet.lucy.sh.v1alpha1.MachineReportAck
-	83, // [83:87] is the sub-list for method output_type
-	79, // [79:83] is the sub-list for method input_type
-	79, // [79:79] is the sub-list for extension type_name
-	79, // [79:79] is the sub-list for extension extendee
-	0,  // [0:79] is the sub-list for field type_name
+	46, // 20: fleet.lucy.sh.v1alpha1.ReadyNodes.attach_limits:type_name -> fleet.lucy.sh.v1alpha1.ReadyNodes.AttachLimitsEntry
+	61, // 21: fleet.lucy.sh.v1alpha1.UnmatchedNode.creation_time:type_name -> google.protobuf.Timestamp
+	21, // 22: fleet.lucy.sh.v1alpha1.CapacityQuota.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	47, // 23: fleet.lucy.sh.v1alpha1.CapacityQuota.limits:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
+	48, // 24: fleet.lucy.sh.v1alpha1.CapacityQuota.used:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
+	49, // 25: fleet.lucy.sh.v1alpha1.MachinePods.pods:type_name -> fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
+	21, // 26: fleet.lucy.sh.v1alpha1.CapacityNeed.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	50, // 27: fleet.lucy.sh.v1alpha1.CapacityNeed.resources:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
+	20, // 28: fleet.lucy.sh.v1alpha1.CapacityNeed.spread:type_name -> fleet.lucy.sh.v1alpha1.TopologySpread
+	24, // 29: fleet.lucy.sh.v1alpha1.CapacityNeed.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
+	26, // 30: fleet.lucy.sh.v1alpha1.CapacityNeed.group:type_name -> fleet.lucy.sh.v1alpha1.Group
+	27, // 31: fleet.lucy.sh.v1alpha1.CapacityNeed.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
+	23, // 32: fleet.lucy.sh.v1alpha1.CapacityNeed.alternatives:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	19, // 33: fleet.lucy.sh.v1alpha1.CapacityNeed.elsewhere:type_name -> fleet.lucy.sh.v1alpha1.DomainPods
+	23, // 34: fleet.lucy.sh.v1alpha1.CapacityNeed.preferences:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	14, // 35: fleet.lucy.sh.v1alpha1.CapacityNeed.joins:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	14, // 36: fleet.lucy.sh.v1alpha1.CapacityNeed.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	15, // 37: fleet.lucy.sh.v1alpha1.CapacityNeed.exclusions:type_name -> fleet.lucy.sh.v1alpha1.Exclusion
+	16, // 38: fleet.lucy.sh.v1alpha1.CapacityNeed.sets:type_name -> fleet.lucy.sh.v1alpha1.Membership
+	17, // 39: fleet.lucy.sh.v1alpha1.CapacityNeed.others:type_name -> fleet.lucy.sh.v1alpha1.TermPods
+	18, // 40: fleet.lucy.sh.v1alpha1.CapacityNeed.barred:type_name -> fleet.lucy.sh.v1alpha1.Domains
+	23, // 41: fleet.lucy.sh.v1alpha1.CapacityNeed.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	7,  // 42: fleet.lucy.sh.v1alpha1.CapacityNeed.devices:type_name -> fleet.lucy.sh.v1alpha1.DeviceClaims
+	21, // 43: fleet.lucy.sh.v1alpha1.Exclusion.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	14, // 44: fleet.lucy.sh.v1alpha1.TermPods.term:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	51, // 45: fleet.lucy.sh.v1alpha1.TermPods.pods:type_name -> fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
+	52, // 46: fleet.lucy.sh.v1alpha1.DomainPods.pods:type_name -> fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
+	21, // 47: fleet.lucy.sh.v1alpha1.RequirementSet.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	23, // 48: fleet.lucy.sh.v1alpha1.DaemonOverhead.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	24, // 49: fleet.lucy.sh.v1alpha1.DaemonOverhead.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
+	53, // 50: fleet.lucy.sh.v1alpha1.DaemonOverhead.resources:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
+	27, // 51: fleet.lucy.sh.v1alpha1.DaemonOverhead.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
+	14, // 52: fleet.lucy.sh.v1alpha1.DaemonOverhead.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	29, // 53: fleet.lucy.sh.v1alpha1.DaemonOverhead.pending:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon
+	54, // 54: fleet.lucy.sh.v1alpha1.PendingDaemon.resources:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
+	27, // 55: fleet.lucy.sh.v1alpha1.PendingDaemon.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
+	61, // 56: fleet.lucy.sh.v1alpha1.FeedState.timestamp:type_name -> google.protobuf.Timestamp
+	34, // 57: fleet.lucy.sh.v1alpha1.FeedState.shapes:type_name -> fleet.lucy.sh.v1alpha1.NodeShape
+	35, // 58: fleet.lucy.sh.v1alpha1.FeedState.machines:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine
+	36, // 59: fleet.lucy.sh.v1alpha1.FeedState.offerings:type_name -> fleet.lucy.sh.v1alpha1.Offering
+	37, // 60: fleet.lucy.sh.v1alpha1.FeedState.reclaims:type_name -> fleet.lucy.sh.v1alpha1.Reclaim
+	38, // 61: fleet.lucy.sh.v1alpha1.FeedState.verdicts:type_name -> fleet.lucy.sh.v1alpha1.Verdict
+	32, // 62: fleet.lucy.sh.v1alpha1.FeedState.retiring:type_name -> fleet.lucy.sh.v1alpha1.RetiringMachine
+	33, // 63: fleet.lucy.sh.v1alpha1.FeedState.staying:type_name -> fleet.lucy.sh.v1alpha1.StayingMachine
+	6,  // 64: fleet.lucy.sh.v1alpha1.FeedState.device_templates:type_name -> fleet.lucy.sh.v1alpha1.DeviceTemplate
+	61, // 65: fleet.lucy.sh.v1alpha1.StayingMachine.until:type_name -> google.protobuf.Timestamp
+	55, // 66: fleet.lucy.sh.v1alpha1.NodeShape.labels:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
+	56, // 67: fleet.lucy.sh.v1alpha1.NodeShape.resources:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
+	25, // 68: fleet.lucy.sh.v1alpha1.NodeShape.taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
+	57, // 69: fleet.lucy.sh.v1alpha1.UpcomingMachine.labels:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
+	61, // 70: fleet.lucy.sh.v1alpha1.UpcomingMachine.provisioning_start_time:type_name -> google.protobuf.Timestamp
+	61, // 71: fleet.lucy.sh.v1alpha1.UpcomingMachine.estimated_ready_time:type_name -> google.protobuf.Timestamp
+	58, // 72: fleet.lucy.sh.v1alpha1.UpcomingMachine.plan:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
+	61, // 73: fleet.lucy.sh.v1alpha1.UpcomingMachine.startup_deadline:type_name -> google.protobuf.Timestamp
+	21, // 74: fleet.lucy.sh.v1alpha1.Offering.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	62, // 75: fleet.lucy.sh.v1alpha1.Offering.estimated_provisioning_time:type_name -> google.protobuf.Duration
+	12, // 76: fleet.lucy.sh.v1alpha1.Reclaim.targets:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
+	40, // 77: fleet.lucy.sh.v1alpha1.MachineReport.machines:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation
+	59, // 78: fleet.lucy.sh.v1alpha1.MachineObservation.allocatable:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
+	60, // 79: fleet.lucy.sh.v1alpha1.MachineObservation.labels:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
+	1,  // 80: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:input_type -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
+	0,  // 81: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyChange:input_type -> fleet.lucy.sh.v1alpha1.RollUpChange
+	30, // 82: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:input_type -> fleet.lucy.sh.v1alpha1.SubscribeRequest
+	39, // 83: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:input_type -> fleet.lucy.sh.v1alpha1.MachineReport
+	22, // 84: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
+	22, // 85: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyChange:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
+	31, // 86: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:output_type -> fleet.lucy.sh.v1alpha1.FeedState
+	41, // 87: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:output_type -> fleet.lucy.sh.v1alpha1.MachineReportAck
+	84, // [84:88] is the sub-list for method output_type
+	80, // [80:84] is the sub-list for method input_type
+	80, // [80:80] is the sub-list for extension type_name
+	80, // [80:80] is the sub-list for extension extendee
+	0,  // [0:80] is the sub-list for field type_name
 }
 
 func init() { file_fleet_v1alpha1_fleet_proto_init() }
@@ -3973,7 +4019,7 @@ func file_fleet_v1alpha1_fleet_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fleet_v1alpha1_fleet_proto_rawDesc), len(file_fleet_v1alpha1_fleet_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   60,
+			NumMessages:   61,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

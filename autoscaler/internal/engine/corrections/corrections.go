@@ -49,6 +49,9 @@ type Corrections struct {
 	// The next update is due at dueAt, or when the stock has another version than stockVersion.
 	dueAt        time.Time
 	stockVersion int
+	// attachLimits has the last reported limit of each instance type for attachDriver. It is not stored.
+	attachLimits map[string]int32
+	attachDriver string
 }
 
 // Report records the resources and labels of a Ready Node. It returns whether they have changed.

@@ -32,6 +32,9 @@ type Pending struct {
 	demand      *demand.Demand
 	machines    *machine.Index
 	corrections *corrections.Corrections
+	// late has the late labels by key, and rows the rows of the roll-up with them.
+	late map[string]*lateLabel
+	rows []capacity.Daemon
 	// waits has an entry for each row of the roll-up with pending pods, by the ID of such a pod.
 	waits map[string]*daemonWait
 	// current has those of the rows whose turn it is.
@@ -89,7 +92,9 @@ func (d Daemon) runsOn(m *machine.Machine) bool {
 
 // Update reads the last roll-up.
 func (s *Pending) Update(now time.Time) {
-	rows, last, equal := s.demand.Last.Daemons, s.waits, map[string]int{}
+	s.learnLabels(now, s.demand.Last.Daemons)
+	s.rows = s.withLateLabels(s.demand.Last.Daemons)
+	rows, last, equal := s.rows, s.waits, map[string]int{}
 	s.waits, s.current = map[string]*daemonWait{}, nil
 	for i, row := range rows {
 		pending := row.Pending != nil
@@ -97,7 +102,7 @@ func (s *Pending) Update(now time.Time) {
 			continue
 		}
 		row.Pending = cmp.Or(row.Pending, &capacity.PendingDaemon{Resources: row.Resources, AntiAffinity: row.AntiAffinity})
-		id := capacity.Profile{Alternatives: row.NodeAffinity, Tolerations: row.Tolerations, Resources: row.Pending.Resources,
+		id := capacity.Profile{Alternatives: s.demand.Last.Daemons[i].NodeAffinity, Tolerations: row.Tolerations, Resources: row.Pending.Resources,
 			AntiAffinity: row.Pending.AntiAffinity}.ID()
 		equal[id]++ // DaemonSets may be equal
 		id += "+" + strconv.Itoa(equal[id])
@@ -114,7 +119,7 @@ func (s *Pending) Update(now time.Time) {
 	for i := range s.current {
 		d := &s.current[i]
 		if d.possible {
-			if in := roomInputOf(s.demand.Last, d.index, s.corrections); !reflect.DeepEqual(in, d.roomInput) {
+			if in := roomInputOf(s.demand.Last, rows, d.index, s.corrections); !reflect.DeepEqual(in, d.roomInput) {
 				d.lastRoom, d.roomInput = newDaemonRoom(rows, d.index, s.corrections.Expected(s.demand.Last)), in
 			}
 			d.room = d.lastRoom

@@ -35,10 +35,10 @@ type roomInput struct {
 	avoids map[string]bool
 }
 
-func roomInputOf(r message.Detailed, index int, c *corrections.Corrections) roomInput {
-	in := roomInput{index, c.Stock.Version, c.Version, r.Daemons, make(map[string]bool, len(r.Needs))}
+func roomInputOf(r message.Detailed, rows []capacity.Daemon, index int, c *corrections.Corrections) roomInput {
+	in := roomInput{index, c.Stock.Version, c.Version, rows, make(map[string]bool, len(r.Needs))}
 	for i := range r.Needs {
-		in.avoids[r.Needs[i].ID] = avoid(&r.Daemons[index], &r.Needs[i])
+		in.avoids[r.Needs[i].ID] = avoid(&rows[index], &r.Needs[i])
 	}
 	return in
 }
@@ -131,13 +131,16 @@ const (
 // Describe replaces each row with pending pods in the planner's input by one for each kind of node. With a single row, either new nodes would
 // be too small again, or the planner would launch nodes for pods that it wrongly takes to have no room where they run.
 func (s *Pending) Describe(in *plan.Cluster) {
-	if len(s.current) == 0 || len(in.Daemons) == 0 {
+	if len(s.current)+len(s.late) == 0 || len(in.Daemons) == 0 {
 		return
 	}
-	in.Daemons = slices.Clone(in.Daemons)
+	in.Daemons = slices.Clone(s.rows)
 	for i := range in.Machines {
 		labels := make(map[string]string, len(in.Machines[i].Labels)+len(s.current))
 		maps.Copy(labels, in.Machines[i].Labels)
+		if in.Machines[i].State != plan.MachineInFlight {
+			labels[readyKey] = ""
+		}
 		in.Machines[i].Labels = labels
 	}
 	replacing := s.machines.Count(func(m *machine.Machine) bool { return m.Replaced.Kind == machine.ReplacedNoRoom && m.Up() }) > 0

@@ -9,6 +9,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
@@ -99,6 +100,35 @@ func (s *Setbacks) prune() {
 		n := s.demand.Needs[b.Need]
 		return n == nil || isSearch(b) && n.Pending == 0 || isFailure(b) && passed[record.Setback{Need: b.Need, Offering: b.Offering, Domain: b.Domain}]
 	})
+}
+
+// Inherit gives the failed pools of earlier needs to the needs that their pods have since their volumes were bound.
+func (s *Setbacks) Inherit(before []capacity.Need) {
+	if len(s.All) == 0 || len(before) == 0 {
+		return
+	}
+	kindOf := func(n *capacity.Need) string {
+		p := n.Profile
+		p.Requirements, p.Alternatives = nil, nil
+		return p.ID()
+	}
+	earlier := map[string]*capacity.Need{}
+	for i := range before {
+		earlier[before[i].ID] = &before[i]
+	}
+	for i := range s.demand.Last.Needs {
+		n := &s.demand.Last.Needs[i]
+		if earlier[n.ID] != nil || n.Volumes == 0 || n.Pending > 0 {
+			continue
+		}
+		for _, b := range s.All {
+			if from := earlier[b.Need]; isFailure(b) && from != nil && from.Pending > 0 && kindOf(from) == kindOf(n) {
+				b.Need = n.ID
+				s.All = append(s.All, b)
+				s.Store()
+			}
+		}
+	}
 }
 
 // forget removes all that was learned about the needs.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
@@ -29,8 +30,18 @@ func (n PossibleNode) String() string {
 	return "the Ready Node " + n.Name + " matches no machine, and may be its Node"
 }
 
-// PossibleNode returns the best of the unmatched Nodes for a machine without a Node.
+// PossibleNode returns the best of the unmatched Nodes for a machine without a Node. One that has protected it for long may be not Ready for as
+// long as any other.
 func (e Evidence) PossibleNode(m *machine.Machine) PossibleNode {
+	node := e.ReadyPossibleNode(m)
+	if last := m.Unmatched; node.Name == "" && last.Name != "" && e.Contact.HeardAt.Before(e.Contact.Deadline(last.At, e.Policy.UnreadyAfter)) {
+		return PossibleNode{Name: last.Name}
+	}
+	return node
+}
+
+// ReadyPossibleNode is PossibleNode among those of the last roll-up.
+func (e Evidence) ReadyPossibleNode(m *machine.Machine) PossibleNode {
 	nodes := e.ready().GetUnmatched()
 	if len(nodes) == 0 || m.Drained && !m.Revocable() || m.InGracePeriod() || e.demand.Last.Nodes().NotReady.Has(m.ID) {
 		return PossibleNode{}
@@ -43,9 +54,13 @@ func (e Evidence) PossibleNode(m *machine.Machine) PossibleNode {
 	if hadNode := m.NodeGone || m.Cause != "" && m.State == machine.Terminating; hadNode {
 		return PossibleNode{}
 	}
+	taken := sets.New[string]()
+	for _, other := range e.machines.Sorted() {
+		taken.Insert(other.ID, other.NodeName, other.ProviderID)
+	}
+	taken.Delete("")
 	for _, node := range nodes {
-		namesOther := func(other *machine.Machine) bool { return names(node, other) }
-		if e.resembles(node, m) && !slices.ContainsFunc(e.machines.Sorted(), namesOther) {
+		if !taken.HasAny(node.GetName(), node.GetProviderId(), node.GetProvisioned()) && e.resembles(node, m) {
 			return PossibleNode{Name: node.GetName()}
 		}
 	}

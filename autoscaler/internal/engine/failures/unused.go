@@ -2,11 +2,13 @@ package failures
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -23,6 +25,8 @@ const (
 	pauseFactor = 3
 	// freeRounds is how many rounds of launches pods get without a pause if none is a round of trials.
 	freeRounds = 3
+	// roundsInPause is how many rounds further pods of the same need get during each pause.
+	roundsInPause = 2
 )
 
 // Unused counts the new nodes that have got no pod, whatever the cause. Beyond the cluster's budget, it slows down further launches for the
@@ -37,6 +41,7 @@ type Unused struct {
 	counted map[string]time.Time
 	// needs has the launches for the pending pods of each need, and sources those for the pods of each machine.
 	needs, sources map[string]*series
+	missed         missedPools
 }
 
 // NewUnused returns the state of a cluster with its whole budget.
@@ -48,7 +53,9 @@ func NewUnused(s *scope.Scope, d *demand.Demand, machines *machine.Index) *Unuse
 // launch is what a machine was launched for. Its series may have ended since.
 type launch struct {
 	needs, sources map[string]*series
-	trial, unused  bool
+	// pending has the pending pods of its needs at the launch.
+	pending       map[string]int32
+	trial, unused bool
 }
 
 // series is the launches for one purpose since the last one that was of use.
@@ -58,12 +65,12 @@ type series struct {
 	failedAt time.Time
 	// tried: one of the rounds had trials.
 	tried bool
-	// pending is the fewest pending pods since the last launch. Further ones are other pods.
+	// pending is how many of the pods that the last round has not helped may still wait. Further ones are other pods.
 	pending     int32
 	lastPause   time.Duration
 	pausedUntil time.Time
-	// excepted: there was a launch during this pause.
-	excepted bool
+	// pausedAfter is the value of rounds at the start of the pause.
+	pausedAfter int
 }
 
 func (s *series) fail(now time.Time, m *machine.Machine, trial bool) {
@@ -75,26 +82,25 @@ func (s *series) fail(now time.Time, m *machine.Machine, trial bool) {
 }
 
 // pause begins a pause, unless one is in progress.
-func (s *series) pause(now time.Time) {
+func (u *Unused) pause(now time.Time, s *series, id string) {
 	if !now.Before(s.pausedUntil) {
 		s.lastPause = min(max(pauseFactor*s.lastPause, retryFirst), retryMax)
 		s.pausedUntil = now.Add(s.lastPause)
-		s.excepted = false
+		s.pausedAfter = s.rounds
+		u.Note("", fmt.Sprintf("launches for the pods of %s pause for %s: %d nodes of the last day got no pod", id, s.lastPause, len(u.counted)))
 	}
 }
 
 // Launched records new machines. Those for headroom and for requests without pods have no purpose that counts.
-func (u *Unused) Launched(now time.Time, machines []*machine.Machine) {
+func (u *Unused) Launched(machines []*machine.Machine) {
 	leaving := slices.DeleteFunc(slices.Clone(u.machines.Sorted()), func(m *machine.Machine) bool {
 		return !m.AwaitsReplacement() && !m.Allotment.Leaving
 	})
 	for _, m := range machines {
-		l := &launch{needs: map[string]*series{}, sources: map[string]*series{}, trial: len(m.Trial) > 0}
+		l := &launch{needs: map[string]*series{}, sources: map[string]*series{}, pending: map[string]int32{}, trial: len(m.Trial) > 0}
 		for _, id := range slices.AppendSeq(slices.Clone(m.Trial), maps.Keys(m.Allotment.Pods)) {
 			if n := u.demand.Needs[id]; n != nil && n.Pending > 0 {
-				s := continued(u.needs, id)
-				s.pending, s.excepted = n.Pending, now.Before(s.pausedUntil)
-				l.needs[id] = s
+				l.needs[id], l.pending[id] = continued(u.needs, id), n.Pending
 			}
 		}
 		for _, source := range leaving {
@@ -128,11 +134,21 @@ func (u *Unused) Describe(now time.Time, in *plan.Cluster) {
 			u.slowDown(now, l)
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(u.needs)) {
-		if u.Before(now, u.PausedUntil(id)) {
-			in.Paused = append(in.Paused, id)
+	for id, s := range u.needs {
+		switch {
+		case !u.Before(now, s.pausedUntil):
+		case s.rounds < s.pausedAfter+roundsInPause:
+			lazymap.Put(&in.Paused, id, s.pending)
+		default:
+			lazymap.Put(&in.Paused, id, u.demand.Needs[id].Pending)
 		}
 	}
+	if !slices.ContainsFunc(slices.Collect(maps.Values(u.needs)), func(s *series) bool { return s.rounds > 0 }) {
+		u.missed = nil
+		return
+	}
+	u.missed.update(u.Stock.Remaining(), in.Closed)
+	in.Unpaused = u.missed.byOffering()
 }
 
 func (u *Unused) budget() int { return max(leastBudget, len(u.machines.ByID)/nodesPerUnused) }
@@ -154,28 +170,35 @@ func (u *Unused) prune(now time.Time) {
 // examine reports whether a machine has just turned out to be unused: the scheduler has had its time, or the machine is reclaimed.
 func (u *Unused) examine(now time.Time, m *machine.Machine, l *launch, settled bool) bool {
 	pods, surveyed := u.demand.PodsOn(m)
-	if len(pods) > 0 {
-		u.used(m, l, pods)
-		return false
-	}
+	u.endSeries(l, pods)
 	maps.DeleteFunc(l.needs, func(id string, s *series) bool { return u.needs[id] != s })
 	maps.DeleteFunc(l.sources, func(id string, s *series) bool { return u.sources[id] != s })
-	rejected := settled && len(l.needs) > 0 && len(l.sources) == 0
+	// kube-scheduler sends other pods to any empty node, so they do not show that a trial was of use.
+	if len(pods) > 0 && (!l.trial || len(l.needs) == 0) {
+		delete(u.launches, m.ID)
+		delete(u.counted, m.ID)
+		return false
+	}
+	rejected := settled && len(l.needs) > 0 && (l.trial || len(l.sources) == 0)
 	givenUp := m.State == machine.Reclaiming && (l.trial || len(l.sources) > 0)
 	if l.unused || !surveyed || !rejected && !givenUp {
 		return false
 	}
 	l.unused = true
 	u.counted[m.ID] = now
-	for _, s := range l.needs {
+	u.missed.tried(m.Pool())
+	for id, s := range l.needs {
 		s.fail(now, m, l.trial)
+		s.pending = min(l.pending[id], u.demand.Needs[id].Pending)
 	}
 	return true
 }
 
-func (u *Unused) used(m *machine.Machine, l *launch, pods map[string]int32) {
-	delete(u.launches, m.ID)
-	delete(u.counted, m.ID)
+// endSeries ends those that the pods of a machine have served.
+func (u *Unused) endSeries(l *launch, pods map[string]int32) {
+	if len(pods) == 0 {
+		return
+	}
 	for id := range l.needs {
 		if pods[id] > 0 {
 			delete(u.needs, id)
@@ -186,37 +209,35 @@ func (u *Unused) used(m *machine.Machine, l *launch, pods map[string]int32) {
 	}
 }
 
-// slowDown pauses what would repeat a launch. The first round of trials is no repetition, and the user's grace period is a deadline.
+// slowDown pauses what would repeat a launch. The first round of trials is no repetition, and no pause delays the user's deadlines.
 func (u *Unused) slowDown(now time.Time, l *launch) {
-	for _, s := range l.needs {
-		if s.tried || s.rounds >= freeRounds {
-			s.pause(now)
+	for _, id := range slices.Sorted(maps.Keys(l.needs)) {
+		if s := l.needs[id]; s.tried || s.rounds >= freeRounds {
+			u.pause(now, s, id)
 		}
 	}
-	for id, s := range l.sources {
-		if m := u.machines.ByID[id]; m.State == machine.Active && !m.Grace.Granted {
-			s.pause(now)
+	for _, id := range slices.Sorted(maps.Keys(l.sources)) {
+		if s, m := l.sources[id], u.machines.ByID[id]; m.State == machine.Active && !m.Grace.Granted {
+			u.pause(now, s, id)
+			if expiry := m.RequestedAt.Add(u.Policy.ExpireAfter); expiry.After(now) {
+				s.pausedUntil = times.Earliest(s.pausedUntil, expiry)
+			}
 			m.DoNotMoveUntil = times.Latest(m.DoNotMoveUntil, s.pausedUntil)
 		}
 	}
 }
 
-// PausedUntil returns until when nothing is launched for the pending pods of a need. Further pods of the need do not wait, except that they
-// get only one launch in each pause if no pod of the need runs.
-func (u *Unused) PausedUntil(need string) time.Time {
-	s, n := u.needs[need], u.demand.Needs[need]
-	if s == nil || n == nil || n.Pending > s.pending && (!s.excepted || u.demand.Running(need) > 0) {
+// PausedUntil returns until when nothing is launched for the pending pods of a need.
+func (u *Unused) PausedUntil(need string) time.Time { return u.needs[need].until() }
+
+// KeptUntil is the same for the pods of a machine.
+func (u *Unused) KeptUntil(m *machine.Machine) time.Time { return u.sources[m.ID].until() }
+
+func (s *series) until() time.Time {
+	if s == nil {
 		return time.Time{}
 	}
 	return s.pausedUntil
-}
-
-// KeptUntil returns until when nothing is launched for the pods of a machine.
-func (u *Unused) KeptUntil(m *machine.Machine) time.Time {
-	if s := u.sources[m.ID]; s != nil {
-		return s.pausedUntil
-	}
-	return time.Time{}
 }
 
 // Slowed counts the needs and the machines that are in a pause.

@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/corrections"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/failures"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
@@ -53,11 +54,13 @@ func (s *Machines) Observe(now time.Time, m *machine.Machine, o message.Observat
 			m.Drained = false
 			s.Updated(now)
 		}
+		labels := len(m.NodeLabels)
 		if (m.InFlight() || m.Up()) && s.Corrections.Report(m, o) {
+			m.Relabelled = m.Relabelled || m.Up() && len(m.NodeLabels) > labels && now.Sub(m.Since) >= corrections.LabelTime
 			s.Updated(now)
 		}
 		if m.InFlight() {
-			m.Message, m.ReadyAt = "", now
+			m.Message, m.ReadyAt, m.Unmatched = "", now, machine.Sighting{}
 			if now.Sub(m.RequestedAt) < s.Policy.RegistrationDeadline {
 				s.Late.Punctual(m)
 			}

@@ -22,7 +22,7 @@ func (s *Machines) Compare(now, started time.Time, instances []provider.Instance
 		case m == nil && !s.Tombstones[instance.ID].IsZero():
 			// It was terminated. Either the list is old, or the machine exists again.
 			m = unrecorded(instance)
-			m.NodeGone = true
+			m.NodeGone, m.LaunchedAt = true, now
 			s.Add(m)
 			s.Terminate(now, m, "it was terminated before and is listed again")
 			m.Delay(now)
@@ -100,12 +100,13 @@ func (s *Machines) follow(now, started time.Time, m *machine.Machine, instance *
 // before. So after a restart the call is repeated once.
 func (s *Machines) missing(now, started time.Time, m *machine.Machine) {
 	accepted := !m.AcceptedAt.IsZero() && m.AcceptedAt.Before(started)
+	wouldBeListed := !m.LaunchedAt.IsZero() || started.Sub(m.Since) > s.Policy.RegistrationDeadline
 	switch {
 	case m.State == machine.Terminating && accepted:
 		s.RemoveDeleted(now, m, "the provider no longer lists it")
 	case m.State == machine.Failed && accepted:
 		s.release(now, m)
-	case m.State == machine.Terminating && !m.LaunchedAt.IsZero() && m.Since.Before(started) && !s.Evidence.MayEnd(m):
+	case m.State == machine.Terminating && wouldBeListed && m.Since.Before(started) && !s.Evidence.MayEnd(m):
 		s.remove(now, m, "the provider no longer lists it")
 	case m.InFlight() && m.LaunchCheck == machine.LaunchUnneeded && m.Since.Before(started):
 		s.remove(now, m, "it is not needed any more, and the provider does not list it")

@@ -168,10 +168,10 @@ func (s *Machines) expireStart(now time.Time, m *machine.Machine, slowest map[st
 			s.Enter(now, m, machine.Active, "its Node is too old to be starting, and counts as one that is no longer Ready")
 		}
 	case m.State == machine.Requested:
-		if limit = s.Policy.RegistrationDeadline; s.Evidence.DownFor(now, m, m.RequestedAt, limit) && !s.servesUnmatched(m) {
+		if limit = s.Policy.RegistrationDeadline; s.Evidence.DownFor(now, m, m.RequestedAt, limit) && !s.servesUnmatched(now, m) {
 			s.fail(now, m, fmt.Sprintf("the provider has not launched it within %s", limit))
 		}
-	case m.State == machine.Launched && s.Evidence.DownFor(now, m, m.LaunchedAt, limit) && !s.servesUnmatched(m):
+	case m.State == machine.Launched && s.Evidence.DownFor(now, m, m.LaunchedAt, limit) && !s.servesUnmatched(now, m):
 		s.failLate(now, m, fmt.Sprintf("no Ready node within %s of its launch", limit))
 	case m.State == machine.Registered && s.Evidence.DownFor(now, m, m.Since, 2*limit):
 		s.failLate(now, m, fmt.Sprintf("no Ready node within %s of its registration", 2*limit))

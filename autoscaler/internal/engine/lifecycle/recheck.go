@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"slices"
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -19,17 +20,18 @@ func (s *Machines) recheckTermination(now time.Time, m *machine.Machine) {
 	case s.Evidence.HasPodsAgain(m):
 		s.revoke(now, m, "its Node has pods")
 	case node.Name == "" || !m.AcceptedAt.IsZero():
-	case node.Likely && !s.HostsInService().Has(m.Host()):
+	case node.Likely && !s.HostsInService().HasAny(m.ProviderID, m.NodeName):
 		s.revoke(now, m, node.String())
 	default:
 		m.Delay(now)
-		s.explainUnmatched(m, node)
+		s.noteUnmatched(m, node)
 	}
 }
 
 // revoke takes back a termination that has not reached the provider, as pods may run on the machine by now.
 func (s *Machines) revoke(now time.Time, m *machine.Machine, why string) {
-	m.Departure, m.Message = machine.Departure{}, ""
+	m.Cancel()
+	m.Message = ""
 	m.Recovered, m.NodeGone = false, false
 	m.AcceptedAt, m.LaunchedAt = now, now
 	delete(s.Tombstones, m.ID)
@@ -49,17 +51,28 @@ func (s *Machines) HostsInService() sets.Set[string] {
 
 // servesUnmatched reports whether a machine that has missed its deadline seems to run its pods under an unmatched Node. It remains capacity
 // then, as the next one would do the same.
-func (s *Machines) servesUnmatched(m *machine.Machine) bool {
+func (s *Machines) servesUnmatched(now time.Time, m *machine.Machine) bool {
 	node := s.Evidence.PossibleNode(m)
-	waits := func(n *capacity.Need) bool { return s.demand.PendingFor(n.ID) >= s.Policy.RegistrationDeadline }
+	waits := func(n *capacity.Need) bool {
+		moves := func(from *machine.Machine) bool {
+			return (from.Leaving() || from.Allotment.Leaving || from.Due()) && s.demand.Last.Standing[from.ID][n.ID] > 0
+		}
+		return s.demand.PendingFor(n.ID) >= s.Policy.RegistrationDeadline || slices.ContainsFunc(s.Sorted(), moves)
+	}
 	if node.Name == "" || !node.Likely && s.demand.NeedOf(m.Allotment.Pods, waits) != nil {
 		return false
 	}
-	s.explainUnmatched(m, node)
+	s.noteUnmatched(m, node)
+	s.After(now, machine.ReportPeriod)
 	return true
 }
 
-func (s *Machines) explainUnmatched(m *machine.Machine, node failures.PossibleNode) {
+// noteUnmatched records that a Node protects the machine.
+func (s *Machines) noteUnmatched(m *machine.Machine, node failures.PossibleNode) {
+	heardAt := s.Contact.HeardAt
+	if heardAt.Sub(m.RequestedAt) >= s.Policy.RegistrationDeadline && s.Evidence.ReadyPossibleNode(m) == node {
+		m.Unmatched = machine.Sighting{Name: node.Name, At: heardAt}
+	}
 	if text := "it is not terminated: " + node.String(); m.Message != text {
 		m.Message = text
 		s.Remark(m, text)

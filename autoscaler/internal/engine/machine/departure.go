@@ -21,6 +21,8 @@ type Departure struct {
 	Drained bool
 	// DelayedAt is when its termination was last held back, or failed to reach the provider; zero if it has reached it since.
 	DelayedAt time.Time
+	// Final: the provider has accepted its termination after the drain. Further calls only repeat that.
+	Final bool
 	// RanEmpty: its pods had ended before the cluster selected it.
 	RanEmpty bool
 	// WasEmpty: it had no pods when the cluster selected it.

@@ -3,7 +3,6 @@
 package machine
 
 import (
-	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -81,6 +80,8 @@ type Machine struct {
 	known   knownResources
 	// NodeLabels are the same for labels, without those that follow from the request. allLabels caches the result of KnownLabels.
 	NodeLabels, allLabels map[string]string
+	// Relabelled: its Node has got a label long after its start, so probably from a person.
+	Relabelled bool
 	// Released: it has failed, and the provider has confirmed that it does not exist.
 	Released bool
 	// Adopted: it had a Node before it had a record.
@@ -92,6 +93,8 @@ type Machine struct {
 	// NodeGone: it is terminated because its Node was deleted.
 	NodeGone    bool
 	LaunchCheck LaunchCheck
+	// Unmatched is the last Ready Node that has kept it beyond its deadline.
+	Unmatched Sighting
 	// Recovered: its Node was reported as Ready while it was being terminated.
 	Recovered bool
 	// Probe: it was launched into a failing area.
@@ -152,6 +155,12 @@ type Machine struct {
 	Trace trace.SpanContext
 }
 
+// Sighting is the name of a Node, and when a roll-up had it.
+type Sighting struct {
+	Name string
+	At   time.Time
+}
+
 // LaunchCheck says whether the provider may be called to launch a machine that was stored, or whose call has failed.
 type LaunchCheck int8
 
@@ -176,9 +185,6 @@ type knownResources struct{ allocatable, learned, all capacity.Resources }
 
 // Pool returns the pool whose stock it uses.
 func (m *Machine) Pool() stock.Pool { return stock.Pool{Offering: m.Offering, Domain: m.Domain} }
-
-// Host returns what identifies its Node; empty if that is unknown.
-func (m *Machine) Host() string { return cmp.Or(m.ProviderID, m.NodeName) }
 
 // GroupName is empty for a machine without a node group.
 func (m *Machine) GroupName() string {
@@ -270,7 +276,9 @@ type plannedSum struct {
 }
 
 // Revocable reports whether its termination is delayed, and can still be taken back. That does not apply to the user's deadline.
-func (m *Machine) Revocable() bool { return m.Ending() && !m.InGracePeriod() && !m.DelayedAt.IsZero() }
+func (m *Machine) Revocable() bool {
+	return m.Ending() && !m.InGracePeriod() && !m.Final && !m.DelayedAt.IsZero()
+}
 
 // Steadiness is since when a machine has had about these pods, and has retired or not.
 type Steadiness struct {

@@ -2,6 +2,7 @@ package message
 
 import (
 	"fmt"
+	"maps"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
@@ -16,12 +17,18 @@ type NodeStates struct {
 	Absent, NotReady, Cordoned sets.Set[string]
 	// Drained and Draining are empty unless the message has ReadyNodes.
 	Drained, Draining sets.Set[string]
+	AttachLimits      map[string]int32
 }
 
 func nodeStatesFromProto(in *fleetpb.NodeStates) (*NodeStates, error) {
 	ready := in.GetReady()
 	if n := max(len(ready.GetDrained()), len(ready.GetDraining()), len(ready.GetUnnamed()), len(ready.GetUnmatched())); n > maxListedNodes {
 		return nil, fmt.Errorf("nodes.ready: a list of %d entries: must have at most %d", n, maxListedNodes)
+	}
+	for name, limit := range ready.GetAttachLimits() {
+		if limit <= 0 {
+			return nil, fmt.Errorf("nodes.ready.attach_limits[%.63q]: %d: must be positive", name, limit)
+		}
 	}
 	for i, node := range ready.GetUnmatched() {
 		if err := checkText("name", node.GetName(), maxNodeName); err != nil {
@@ -40,7 +47,8 @@ func nodeStatesFromProto(in *fleetpb.NodeStates) (*NodeStates, error) {
 	var out *NodeStates
 	if in != nil {
 		out = &NodeStates{Absent: sets.New(in.GetAbsent()...).Insert(ready.GetUnnamed()...), NotReady: sets.New(in.GetNotReady()...),
-			Cordoned: sets.New(in.GetCordoned()...), Drained: sets.New(ready.GetDrained()...), Draining: sets.New(ready.GetDraining()...)}
+			Cordoned: sets.New(in.GetCordoned()...), Drained: sets.New(ready.GetDrained()...), Draining: sets.New(ready.GetDraining()...),
+			AttachLimits: ready.GetAttachLimits()}
 	}
 	return out, nil
 }
@@ -55,5 +63,5 @@ func (n *NodeStates) SameRoom(o *NodeStates) bool {
 	if n == nil || o == nil {
 		return n == o
 	}
-	return n.NotReady.Equal(o.NotReady) && n.Cordoned.Equal(o.Cordoned)
+	return n.NotReady.Equal(o.NotReady) && n.Cordoned.Equal(o.Cordoned) && maps.Equal(n.AttachLimits, o.AttachLimits)
 }

@@ -123,6 +123,9 @@ func (p *Placement) ExpectedOf(pl *Pool, d *Demand) (pods, nodes int32) {
 	if b := s.Pools[pl.PoolName]; b != nil && (b.Pods > 0 || b.Closed) {
 		pods = max(b.Pods, 0)
 	}
+	if s.Paused > 0 && p.Missing(d) <= s.Paused && (!pl.Unpaused || s.Pools[pl.PoolName] != nil) {
+		return 0, 0
+	}
 	if pods == 0 || d.Pending == 0 && len(s.runs) > 0 && s.Doubt(pl) > DoubtUntried {
 		return 0, 0 // no pod is evicted for a trial
 	}

@@ -10,6 +10,8 @@ import (
 // Pool is an offering in one of its domains, from which nodes can be launched. A plan may have 250,000 of them, so its size matters.
 type Pool struct {
 	PoolName
+	// Unpaused: Setbacks.Paused applies to it only after it has had a setback.
+	Unpaused     bool
 	Index        int // in Problem.AllPools
 	Offering     *capacity.Offering
 	DomainLabels map[string]string

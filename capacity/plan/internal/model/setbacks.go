@@ -20,6 +20,8 @@ type Setbacks struct {
 	// Need is set while a pool is searched for its pending pods.
 	Need  *Setback
 	Pools map[PoolName]*Setback
+	// Paused is for how many of its pods nothing is launched.
+	Paused int32
 	// Unused: the scheduler has had time to place the pods on every settled machine, and some are still pending.
 	Unused bool
 	// First: this plan has found a new machine without pods that was no trial. The pods get nodes of other pools at once.

@@ -58,5 +58,5 @@ func (s *State) MachineOf(node *corev1.Node) string {
 // succeeds reports whether a machine may take over the Node of another one, as a host does that is switched on again.
 func (s *State) succeeds(m *Machine, previous string) bool {
 	ended := !s.Drains.Terminating[previous] && (s.Machines[previous] == nil || s.Machines[previous].failed())
-	return ended && !m.failed() && m.Status.Phase != fleetv1alpha1.UpcomingNodeProvisioning
+	return ended && m.ownsHost
 }

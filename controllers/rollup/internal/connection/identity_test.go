@@ -11,7 +11,7 @@ import (
 
 func TestTheMachineOfANode(t *testing.T) {
 	row := func(id, phase, host string) *fleetpb.UpcomingMachine {
-		return &fleetpb.UpcomingMachine{Id: id, Phase: phase, NodeName: host, ProviderId: "metal://" + host}
+		return &fleetpb.UpcomingMachine{Id: id, Phase: phase, NodeName: host, ProviderId: "metal://" + host, OwnsHost: phase == "Launched"}
 	}
 	state, problems := NewState(&fleetpb.FeedState{Shapes: []*fleetpb.NodeShape{{}}, Terminating: []string{"ending"},
 		Machines: []*fleetpb.UpcomingMachine{row("new", "Launched", "a"), row("failed", "Failed", "a"), row("late", "Failed", "b")}}, nil, time.Time{})

@@ -57,6 +57,7 @@ type Machine struct {
 	Status       fleetv1alpha1.UpcomingNodeStatus
 	// StartupDeadline is until when its node may wait for drivers and startup taints.
 	StartupDeadline time.Time
+	ownsHost        bool
 }
 
 // PhaseOrder ranks phases: the phase of an UpcomingNode never goes back. Ready and Failed are both final.
@@ -172,7 +173,7 @@ func machineFromProto(m *fleetpb.UpcomingMachine, shapes []*fleetpb.NodeShape) (
 	return &Machine{ID: m.GetId(), NodeName: m.GetNodeName(), Spec: spec, Status: fleetv1alpha1.UpcomingNodeStatus{
 		Phase: phase, ProviderID: m.GetProviderId(), Message: control.Truncate(m.GetMessage()),
 		ProvisioningStartTime: timeOf(m.GetProvisioningStartTime()), EstimatedReadyTime: timeOf(m.GetEstimatedReadyTime()),
-	}, StartupDeadline: m.GetStartupDeadline().AsTime()}, nil
+	}, StartupDeadline: m.GetStartupDeadline().AsTime(), ownsHost: m.GetOwnsHost()}, nil
 }
 
 // timeOf returns a time in whole seconds, as Kubernetes stores it: fractions would always differ from the stored object.

@@ -59,7 +59,8 @@ func (v *verdicts) show(ctx context.Context, state *connection.State) {
 		short := now.State == plan.VerdictShort
 		since := v.clock.Since(shown.announced)
 		differs := short != shown.short || now.Slowed != shown.slowed
-		if since >= minEventInterval && (differs || short && (since >= repeatShort || v.isGone(ctx, shown.on))) {
+		pauseBegins := now.Slowed && !shown.slowed
+		if pauseBegins || since >= minEventInterval && (differs || short && (since >= repeatShort || v.isGone(ctx, shown.on))) {
 			changed[id] = shown
 			shown.short, shown.slowed, shown.announced = short, now.Slowed, v.clock.Now()
 		}

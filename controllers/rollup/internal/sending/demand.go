@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"reflect"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	resourcev1 "k8s.io/api/resource/v1"
+	storagev1 "k8s.io/api/storage/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	toolscache "k8s.io/client-go/tools/cache"
@@ -37,9 +39,10 @@ type Demand struct {
 	devices caches.Devices
 	hasPods func(*corev1.Node) bool
 
-	mu     sync.Mutex
-	rollup *capacity.Rollup
-	nodes  nodes
+	mu           sync.Mutex
+	rollup       *capacity.Rollup
+	nodes        nodes
+	attachLimits volumes.Limits
 	// hardware has the devices of the nodes that have any, by name.
 	hardware map[string]*allocation.Hardware
 	quotas   []capacity.Quota
@@ -62,6 +65,7 @@ type Demand struct {
 func newDemand(mode capacity.DemandMode) *Demand {
 	rollup := capacity.NewRollup(mode)
 	return &Demand{rollup: rollup, nodes: newNodes(rollup), hardware: map[string]*allocation.Hardware{}, feed: &connection.State{},
+		attachLimits:   volumes.NewLimits(),
 		unacknowledged: map[types.NamespacedName]*request{},
 		invalid:        map[types.UID]omission{}, invalidWeights: map[types.UID]omission{}, changed: make(chan struct{}, 1)}
 }
@@ -76,10 +80,11 @@ func (d *Demand) watch(ctx context.Context, informers cache.Informers) error {
 		&corev1.Namespace{}:              follow(d, d.upsertNamespace, func(key types.NamespacedName) { r.DeleteNamespace(key.Name) }),
 		&corev1.ResourceQuota{}:          follow(d, r.UpsertQuota, r.DeleteQuota),
 		&policyv1.PodDisruptionBudget{}:  follow(d, r.UpsertBudget, r.DeleteBudget),
-		&corev1.PersistentVolumeClaim{}:  follow(d, r.UpsertVolumeClaim, r.DeleteVolumeClaim),
+		&corev1.PersistentVolumeClaim{}:  follow(d, d.upsertVolumeClaim, d.deleteVolumeClaim),
 		&appsv1.Deployment{}:             follow(d, r.UpsertDeployment, r.DeleteDeployment),
 		&appsv1.StatefulSet{}:            follow(d, r.UpsertStatefulSet, r.DeleteStatefulSet),
 		&corev1.PersistentVolume{}:       follow(d, d.upsertVolume, func(key types.NamespacedName) { r.DeleteVolume(key.Name) }),
+		&storagev1.CSINode{}:             follow(d, d.attachLimits.SetNode, func(key types.NamespacedName) { d.attachLimits.DeleteNode(key.Name) }),
 		&appsv1.DaemonSet{}:              follow(d, d.upsertDaemonSet, r.DeleteDaemonSet),
 	}
 	if d.devices.Reader != nil {
@@ -158,7 +163,20 @@ func (d *Demand) upsertNamespace(ns *corev1.Namespace) {
 	}
 }
 
-func (d *Demand) upsertVolume(v *corev1.PersistentVolume) { volumes.Upsert(d.rollup, v) }
+func (d *Demand) upsertVolume(v *corev1.PersistentVolume) {
+	volumes.Upsert(d.rollup, v)
+	d.attachLimits.SeeVolume(v)
+}
+
+func (d *Demand) upsertVolumeClaim(c *corev1.PersistentVolumeClaim) {
+	d.rollup.UpsertVolumeClaim(c)
+	d.attachLimits.SetClaim(c)
+}
+
+func (d *Demand) deleteVolumeClaim(key types.NamespacedName) {
+	d.rollup.DeleteVolumeClaim(key)
+	d.attachLimits.DeleteClaim(key)
+}
 
 func (d *Demand) upsertNode(node *corev1.Node) {
 	if last := d.nodes.seen[node.Name]; last != nil {
@@ -237,6 +255,7 @@ func (d *Demand) snapshot(now time.Time, unplanned []string) (msg *fleetpb.Clust
 	}
 	omitted = d.omitted(snapshot.Omitted)
 	states, clusterUID := d.nodes.states(d.feed, d.hasPods), d.clusterUID
+	states.Ready.AttachDriver, states.Ready.AttachLimits = d.attachLimits.ByInstanceType(maps.Values(d.nodes.seen))
 	offered, machines := d.feed.DeviceTemplates, d.hardwareByMachine()
 	d.mu.Unlock()
 	msg = wire.SnapshotToProto(snapshot)

@@ -53,6 +53,7 @@ func FeedFromProto(msg *fleetpb.FeedState) (feed drain.Feed, problems []error) {
 			ID: r.GetId(), Candidates: slices.Compact(slices.Sorted(slices.Values(r.GetCandidates()))), Count: int(max(r.GetCount(), 0)),
 			Removal: actual, Stated: actual == stated, Reason: r.GetReason(), Saving: saving, Below: r.Below, Targets: targets,
 			SparesJobs: r.GetSparesJobs(),
+			OnlyEmpty:  r.GetOnlyEmpty(),
 		})
 	}
 	slices.SortFunc(feed.Instructions, func(a, b *drain.Instruction) int { return cmp.Compare(a.ID, b.ID) })

@@ -1,0 +1,69 @@
+package autoscaler
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/intstr"
+)
+
+// surveyAll lets the operator's roll-ups have a survey, in which each of these machines has one pod and all others have none.
+func surveyAll(w *world, withPod []string) {
+	o := w.operator("east")
+	w.onTurn = func() {
+		o.standing = map[string]map[string]int32{}
+		for id := range o.nodes {
+			o.standing[id] = map[string]int32{}
+		}
+		for _, id := range withPod {
+			o.standing[id] = map[string]int32{o.needs[0].ID: 1}
+		}
+	}
+}
+
+// In nine minutes, each machine gets three attempts within the budget, and one beyond it.
+func TestReplacementsInVainSlowDownBeyondTheBudget(t *testing.T) {
+	for name, test := range map[string]struct{ machines, launches, slowed int }{"within": {4, 4 + 3*4, 0}, "beyond": {40, 40 + 40, 40}} {
+		t.Run(name, func(t *testing.T) {
+			policy := testPolicy()
+			policy.ExpireAfter, policy.MaxReplacements = 20*time.Minute, intstr.FromString("100%")
+			policy.RegistrationDeadline = 2 * time.Minute
+			w := newWorld(t, policy, small(200))
+			w.active("east", int32(test.machines))
+			old := w.existing()
+			surveyAll(w, old)
+			w.operator("east").refuse = func(machine string) string {
+				if slices.Contains(old, machine) {
+					return "a reason that the autoscaler does not know"
+				}
+				return ""
+			}
+			w.advance(29 * time.Minute)
+			launches, slowed := len(w.cloud.Launched()), w.engine().Status("east").Slowed
+			if launches != test.launches || slowed != test.slowed {
+				t.Errorf("got %d launches and %d pauses, want %d and %d", launches, slowed, test.launches, test.slowed)
+			}
+		})
+	}
+}
+
+func TestHeadroomAndBookingsAreNotUnused(t *testing.T) {
+	for name, headroom := range map[string]int32{"headroom": 40, "bookings": 0} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, testPolicy(), small(200))
+			w.operator("east").booked = true
+			surveyAll(w, nil)
+			need := cpuNeed(10, 40)
+			need.Headroom = headroom
+			w.demand("east", need)
+			w.advance(5 * time.Minute)
+			w.want("east", states{Active: 40})
+			w.demand("east")
+			w.advance(5 * time.Minute)
+			if got := w.engine().Status("east"); len(got.Machines) > 0 || got.UnusedNodes > 0 {
+				t.Errorf("got the machines %v and %d unused ones, want none", got.Machines, got.UnusedNodes)
+			}
+		})
+	}
+}
