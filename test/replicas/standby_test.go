@@ -140,6 +140,19 @@ func TestTheStateMovesToTheAPIServerAndBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	managers := []*manager{newManager(f, autoscalers.ClusterID(0)), newManager(f, autoscalers.ClusterID(1))}
+	sequence := uint64(0)
+	send := func(m *manager) {
+		sequence++
+		f.Eventually("the roll-up is stored", func(ctx context.Context) error { return m.send(ctx, 0, sequence) })
+	}
+	// The plan has to come from the state. Its launches wait for a roll-up.
+	awaitStoredLaunches := func() {
+		for _, m := range managers {
+			awaitPlanned(f, r, m)
+			send(m)
+		}
+		awaitMachines(f, managers)
+	}
 	for i, step := range []struct {
 		name  string
 		start func()
@@ -155,12 +168,12 @@ func TestTheStateMovesToTheAPIServerAndBack(t *testing.T) {
 		f.Cloud.Refuses.Store(false)
 		step.start()
 		if i > 0 {
-			awaitMachines(f, managers)
+			awaitStoredLaunches()
 		}
 		f.Cloud.Refuses.Store(true)
 		for _, m := range managers {
 			m.demand.Add(2)
-			f.Eventually("the roll-up is stored", func(ctx context.Context) error { return m.send(ctx, 0, uint64(i+1)) })
+			send(m)
 			awaitPlanned(f, r, m)
 		}
 		f.StopReplica(r)
@@ -179,7 +192,7 @@ func TestTheStateMovesToTheAPIServerAndBack(t *testing.T) {
 	}
 	f.Cloud.Refuses.Store(false)
 	f.RunAlone(r, volume, "")
-	awaitMachines(f, managers)
+	awaitStoredLaunches()
 	compare(t, f, volume, managers)
 }
 
