@@ -59,6 +59,8 @@ type outcomeLog struct {
 	trials sets.Set[string]
 	// triedAt is when each rejected workload last got trials, if the budget was used up by then.
 	triedAt map[string]time.Time
+	// missed has the zones that have been down. Their pools are tried during a pause.
+	missed []string
 	// read is the length of the timeline at the last step.
 	read int
 }
@@ -70,6 +72,11 @@ func (o *observer) checkOutcomes(s *simulation) {
 	}
 	if l.engine != s.runner.engine {
 		l.engine, l.unused, l.trials, l.triedAt = s.runner.engine, 0, sets.New[string](), map[string]time.Time{}
+	}
+	for _, f := range o.cloud.faults {
+		if f.Kind == zoneDown && !slices.Contains(l.missed, f.Zone) {
+			l.missed = append(l.missed, f.Zone)
+		}
 	}
 	for _, d := range s.runner.timeline[l.read:] {
 		o.checkLaunch(d)
@@ -123,6 +130,9 @@ func (o *observer) checkLaunch(d Decision) {
 	}
 	for _, match := range rejectedTrial.FindAllStringSubmatch(d.Why, -1) {
 		l.trials.Insert(machine)
+		if slices.ContainsFunc(l.missed, func(zone string) bool { return strings.HasSuffix(d.Why, " in "+zone) }) {
+			continue
+		}
 		if gap := o.since(l.triedAt[match[1]]); gap > shortestRound && gap < pause {
 			o.find("5-unused", "%s gets trials again after %s, although %d got no pod", match[1], gap, l.unused)
 		}

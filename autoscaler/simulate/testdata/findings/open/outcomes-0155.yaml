@@ -1,0 +1,54 @@
+# property: outcomes
+# finding: 3-stranded
+seed: 155
+until: 220m
+policy: {replacement: {expireAfter: 60m}, evictionPrice: 0.001}
+offerings:
+- {name: m4, template: old, cost: 0.184, allocatable: {cpu: '4', memory: 16Gi}, domains: [{name: a, stock: 200}, {name: b, stock: 200}]}
+- {name: m8, template: old, cost: 0.361, allocatable: {cpu: '8', memory: 32Gi}, domains: [{name: a, stock: 200}, {name: b, stock: 200}]}
+- {name: m16, template: old, cost: 0.789, allocatable: {cpu: '16', memory: 64Gi}, domains: [{name: a, stock: 200}, {name: b, stock: 200}]}
+nodes: [{offering: '', rejects: {class: rejected}, launch: 18s, register: 30s, usable: 15s, startupTaints: [{key: starting, effect: NoSchedule}]}]
+clusters:
+- {id: c, scheduler: drover, pods: {start: 4m, stop: 90s}, objects: [{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: disk}, provisioner: disk, volumeBindingMode: WaitForFirstConsumer}]}
+events:
+- {at: 3m, cluster: c, create: {name: w0, kind: StatefulSet, replicas: 1, podManagementPolicy: Parallel, volumeClaimTemplates: [{metadata: {name: data}, spec: {storageClassName: disk, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}], template: {metadata: {labels: {app: w0}}, spec: {containers: [{name: c, resources: {requests: {cpu: 500m, memory: 1000Mi}}}], topologySpreadConstraints: [{topologyKey: topology.kubernetes.io/zone, maxSkew: 1, whenUnsatisfiable: DoNotSchedule, labelSelector: {matchLabels: {app: w0}}}]}}}}
+- {at: 0s, cluster: c, apply: {apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: w0}, spec: {selector: {matchLabels: {app: w0}}, maxUnavailable: 0}}}
+- {at: 43m, cluster: c, scale: {name: w0, replicas: 2}}
+- {at: 8m, cluster: c, create: {name: w1, kind: StatefulSet, replicas: 5, volumeClaimTemplates: [{metadata: {name: data}, spec: {storageClassName: disk, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}], template: {metadata: {labels: {app: w1}}, spec: {containers: [{name: c, resources: {requests: {cpu: 3000m, memory: 6000Mi}}}]}}}}
+- {at: 28m, cluster: c, rollout: {name: w1}}
+- {at: 35m, cluster: c, scale: {name: w1, replicas: 3}}
+- {at: 5m, cluster: c, create: {name: w2, kind: Job, replicas: 3, duration: 80m, template: {metadata: {labels: {app: w2}}, spec: {containers: [{name: c, resources: {requests: {cpu: 2000m, memory: 4000Mi}}}]}}}}
+- {at: 3m, cluster: c, create: {name: w3, kind: StatefulSet, replicas: 2, volumeClaimTemplates: [{metadata: {name: data}, spec: {storageClassName: disk, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}], template: {metadata: {labels: {app: w3}}, spec: {containers: [{name: c, resources: {requests: {cpu: 500m, memory: 1000Mi}}}], affinity: {podAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: topology.kubernetes.io/zone, labelSelector: {matchLabels: {app: w2}}}]}}}}}}
+- {at: 31m, cluster: c, scale: {name: w3, replicas: 3}}
+- {at: 57m, cluster: c, rollout: {name: w3}}
+- {at: 1m, cluster: c, create: {name: w4, kind: Job, replicas: 3, duration: 24m, template: {metadata: {labels: {app: w4}}, spec: {containers: [{name: c, resources: {requests: {cpu: 2000m, memory: 4000Mi}}}]}}}}
+- {at: 8m, cluster: c, create: {name: w5, kind: StatefulSet, replicas: 1, podManagementPolicy: Parallel, volumeClaimTemplates: [{metadata: {name: data}, spec: {storageClassName: disk, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}], template: {metadata: {labels: {app: w5}}, spec: {containers: [{name: c, resources: {requests: {cpu: 250m, memory: 500Mi}}}], topologySpreadConstraints: [{topologyKey: kubernetes.io/hostname, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: {app: w5}}}]}}}}
+- {at: 0s, cluster: c, apply: {apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: w5}, spec: {selector: {matchLabels: {app: w5}}, maxUnavailable: 0}}}
+- {at: 58m, cluster: c, scale: {name: w5, replicas: 1}}
+- {at: 51m, offering: m4, template: new}
+- {at: 51m, offering: m8, template: new}
+- {at: 51m, offering: m16, template: new}
+- {at: 21m, cluster: c, apply: {apiVersion: apps/v1, kind: DaemonSet, metadata: {name: agent}, spec: {template: {spec: {containers: [{name: c, resources: {requests: {cpu: 100m, memory: 200Mi}}}]}}}}}
+- {at: 1729s, cluster: c, fault: {kind: messagesLate, for: 45s, delay: 90s}}
+- {at: 120s, fault: {kind: stateUnwritable, for: 12m}}
+- {at: 500s, fault: {kind: stateUnwritable, for: 12m}}
+- {at: 262s, fault: {kind: autoscalerDown, for: 25m}}
+- {at: 2447s, cluster: c, fault: {kind: nodesOpened, for: 4m}}
+- {at: 2147s, fault: {kind: providerFails, for: 15m}}
+- {at: 831s, cluster: c, fault: {kind: podsRefused, for: 15m}}
+- {at: 8m, cluster: c, create: {name: rejected0, template: {metadata: {labels: {class: rejected}}, spec: {containers: [{name: c, resources: {requests: {cpu: 2100m, memory: 4200Mi}}}]}}}}
+- {at: 90m, cluster: c, delete: {name: rejected0}}
+- {at: 7m, cluster: c, create: {name: rejected1, template: {metadata: {labels: {class: rejected}}, spec: {containers: [{name: c, resources: {requests: {cpu: 2200m, memory: 4400Mi}}}]}}}}
+- {at: 90m, cluster: c, delete: {name: rejected1}}
+- {at: 2m, cluster: c, create: {name: rejected2, template: {metadata: {labels: {class: rejected}}, spec: {containers: [{name: c, resources: {requests: {cpu: 2300m, memory: 4600Mi}}}]}}}}
+- {at: 90m, cluster: c, delete: {name: rejected2}}
+- {at: 5m, cluster: c, create: {name: rejected3, template: {metadata: {labels: {class: rejected}}, spec: {containers: [{name: c, resources: {requests: {cpu: 2400m, memory: 4800Mi}}}]}}}}
+- {at: 90m, cluster: c, delete: {name: rejected3}}
+- {at: 8m, cluster: c, create: {name: rejected4, template: {metadata: {labels: {class: rejected}}, spec: {containers: [{name: c, resources: {requests: {cpu: 2500m, memory: 5000Mi}}}]}}}}
+- {at: 90m, cluster: c, delete: {name: rejected4}}
+- {at: 8m, cluster: c, create: {name: rejected5, template: {metadata: {labels: {class: rejected}}, spec: {containers: [{name: c, resources: {requests: {cpu: 2600m, memory: 5200Mi}}}]}}}}
+- {at: 90m, cluster: c, delete: {name: rejected5}}
+- {at: 4m, cluster: c, create: {name: rejected6, template: {metadata: {labels: {class: rejected}}, spec: {containers: [{name: c, resources: {requests: {cpu: 2700m, memory: 5400Mi}}}]}}}}
+- {at: 90m, cluster: c, delete: {name: rejected6}}
+- {at: 6m, cluster: c, create: {name: rejected7, template: {metadata: {labels: {class: rejected}}, spec: {containers: [{name: c, resources: {requests: {cpu: 2800m, memory: 5600Mi}}}]}}}}
+- {at: 90m, cluster: c, delete: {name: rejected7}}
