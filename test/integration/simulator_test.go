@@ -99,11 +99,12 @@ type replay struct {
 	ns        string
 	offerings []configv1alpha1.Offering
 	pods      map[string]int // by workload
+	podStart  time.Duration
 }
 
 func startReplay(t *testing.T, scenario *simulate.Scenario) *replay {
 	t.Helper()
-	r := &replay{pods: map[string]int{}}
+	r := &replay{pods: map[string]int{}, podStart: scenario.Clusters[0].Pods.Start.Duration}
 	for i := range scenario.Offerings {
 		r.offerings = append(r.offerings, *scenario.Offerings[i].DeepCopy())
 	}
@@ -145,6 +146,7 @@ func (r *replay) play(t *testing.T, e simulate.Event) {
 	switch {
 	case e.Create != nil:
 		template := e.Create.Template.DeepCopy()
+		metav1.SetMetaDataAnnotation(&template.ObjectMeta, "playground.drover.sh/start-for", r.podStart.String())
 		template.Spec.SchedulerName = "drover-scheduler"
 		create(t, &appsv1.Deployment{
 			ObjectMeta: metav1.ObjectMeta{Namespace: r.ns, Name: e.Create.Name},

@@ -18,7 +18,7 @@ nodes:
 clusters:
 - id: cluster-1
   scheduler: drover
-  pods: {start: 500ms} # about what kwok and the disruption controller take
+  pods: {start: 3s} # if successors were Ready at once, the budget would delay an eviction only by chance
   objects:
   - apiVersion: policy/v1
     kind: PodDisruptionBudget
