@@ -6,6 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/utils/ptr"
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/model/eviction"
@@ -80,12 +81,26 @@ func latest(a, b time.Time) time.Time {
 // detachWithin bounds the wait for the volumes of an empty node. After six minutes, Kubernetes detaches them by force.
 const detachWithin = 6 * time.Minute
 
-// detaching reports whether the volumes of evicted pods are still attached to an empty node. If its machine were terminated now, the pods
-// would wait for them until it is gone.
+// detaching reports whether an empty node still has to release the volumes or devices of evicted pods. If its machine were terminated now,
+// their successors would wait until its Node is gone.
 func (w *workloads) detaching(dr *drain) bool {
 	if dr.instruction.Forced || !capacity.IsReady(dr.node) {
 		return false
 	}
+	if !w.holdsVolumes(dr) && !slices.ContainsFunc(w.s.view.PodsOn(dr.node.Name), awaitsKubelet) {
+		return false
+	}
+	dr.detachingSince = earliest(dr.detachingSince, w.s.now)
+	return !w.s.reached(dr.detachingSince.Add(detachWithin))
+}
+
+// awaitsKubelet reports whether the containers of a deleted pod have stopped, but its kubelet has not removed it. That ends its grace
+// period, also if a finalizer keeps the pod.
+func awaitsKubelet(pod *corev1.Pod) bool {
+	return capacity.IsTerminal(pod) && ptr.Deref(pod.DeletionGracePeriodSeconds, 0) > 0
+}
+
+func (w *workloads) holdsVolumes(dr *drain) bool {
 	attached := sets.New(w.s.view.Attached(dr.node.Name)...)
 	if attached.Len() == 0 {
 		return false
@@ -97,6 +112,5 @@ func (w *workloads) detaching(dr *drain) bool {
 			}
 		}
 	}
-	dr.detachingSince = earliest(dr.detachingSince, w.s.now)
-	return attached.Len() > 0 && !w.s.reached(dr.detachingSince.Add(detachWithin))
+	return attached.Len() > 0
 }

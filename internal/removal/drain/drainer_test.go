@@ -353,7 +353,12 @@ func TestAnInstructionIsWithdrawn(t *testing.T) {
 			w.send()
 			w.wait(time.Hour)
 		}, "1m10s uncordon a"},
-		{"so is an empty node after a restart", func(w *world) {
+		{"but not if its host has returned as a new machine", func(w *world) {
+			drained(w)
+			w.feed.Upcoming = map[string]bool{"a": true}
+			w.send()
+		}, "10s uncordon a"},
+		{"an empty node is also held after a restart", func(w *world) {
 			drained(w)
 			w.drainer = nil
 			w.send()

@@ -316,12 +316,12 @@ func (s *step) confirm(dr *drain) {
 }
 
 // withdraw uncordons a node that its instruction does not list. If the node may have been reported as drained, it is held for a while,
-// as its machine may be terminating.
+// as its machine may be terminating. That is not so if its host has returned as a new machine.
 func (s *step) withdraw(dr *drain) {
 	if dr.withdrawnAt.IsZero() {
 		dr.withdrawnAt = s.now
 	}
-	held := len(dr.pods) == 0 && (dr.phase == drained || dr.phase == found)
+	held := len(dr.pods) == 0 && (dr.phase == drained || dr.phase == found) && !s.feed.Upcoming[machineOf(dr.node)]
 	if !held || s.reached(dr.withdrawnAt.Add(s.hold)) {
 		s.uncordon(dr, "")
 	}

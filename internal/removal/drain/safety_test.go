@@ -122,6 +122,20 @@ func TestTheEndOfADrain(t *testing.T) {
 			w.skip()
 			w.wait(time.Hour)
 		}, "6m0s confirm a; 6m0s Drained a"},
+		{"waits until the kubelet has removed a pod whose containers have stopped", func(w *world) {
+			w.lingers = true
+			draining(w, surplus)
+			for _, pod := range w.pods {
+				pod.Status.Phase, pod.DeletionGracePeriodSeconds = corev1.PodSucceeded, new(int64(30))
+			}
+			w.skip()
+			w.step()
+			w.wait(time.Minute)
+			for _, pod := range w.pods {
+				pod.DeletionGracePeriodSeconds = new(int64(0)) // only a finalizer keeps it
+			}
+			w.wait(time.Minute)
+		}, "1m5s confirm a; 1m5s Drained a"},
 		{"waits for a grace period that is longer than the deadline", func(w *world) {
 			w.lingers = true
 			draining(w, surplus)
