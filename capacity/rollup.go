@@ -175,6 +175,7 @@ type pod struct {
 	node                  *node // nil while unbound; but see provisioning
 	ended                 bool  // terminal, released, or terminating; but see awaitsReplacement
 	terminal, terminating bool
+	controlled            bool // it has a controller
 	wish                  apart.Wish
 	daemonSet             objectID // the DaemonSet that controls it, if any
 	terms                 eviction.Pod
@@ -227,6 +228,8 @@ type node struct {
 func (n *node) invalidate() { n.survey, n.room, n.sized = nil, nil, false }
 
 func (n *node) managed() bool { return n != nil && IsManaged(n.labels) }
+
+func (n *node) lost() bool { return n.managed() && !n.known }
 
 func (n *node) static() bool { return n.known && !n.managed() }
 
@@ -374,6 +377,7 @@ func (r *Rollup) UpsertPod(p *corev1.Pod) error {
 	if IsDaemonPod(p) {
 		known.daemonSet = objectID{p.Namespace, metav1.GetControllerOfNoCopy(p).UID}
 	}
+	known.controlled = metav1.GetControllerOfNoCopy(p) != nil
 	known.ephemeralVolumes = int32(len(eviction.EphemeralClaims(p)))
 	rules := rulesOf(p)
 	r.sets.update(known, p.Labels, &rules)
@@ -465,15 +469,27 @@ func (r *Rollup) DeleteNode(name string) {
 	}
 }
 
+// LoseNode is DeleteNode for a node that was deleted from its cluster. Kubernetes deletes its pods about a minute later, and only then do their
+// controllers replace them. So if the node was managed, pods with a controller count until they are gone, which a count from scratch would not show.
+func (r *Rollup) LoseNode(name string) {
+	n := r.nodes[name]
+	if !n.managed() {
+		r.DeleteNode(name)
+		return
+	}
+	r.setNode(n, false, map[string]string{fleetv1alpha1.LabelProvisioned: ""}, nil)
+	r.dropNode(n)
+}
+
 func (r *Rollup) setNode(n *node, known bool, labels map[string]string, taints []corev1.Taint) {
-	managed, static := n.managed(), n.static()
+	managed, static, lost := n.managed(), n.static(), n.lost()
 	changed := n.known != known || !maps.Equal(n.labels, labels) || !slices.EqualFunc(n.taints, taints, sameTaint)
 	r.attempts.nodes += int32(CompareBools(known, n.known))
 	n.known, n.labels, n.taints = known, labels, taints
 	r.attempts.setNode(n, changed)
 	n.draining = n.managed() && slices.ContainsFunc(taints, func(t corev1.Taint) bool { return t.Key == fleetv1alpha1.TaintReclaiming })
 	r.daemons.changePending(changed && len(r.daemons.pending) > 0)
-	if managed != n.managed() {
+	if managed != n.managed() || lost != n.lost() {
 		for _, p := range n.pods {
 			r.recount(p.owner)
 		}

@@ -12,7 +12,7 @@ import (
 
 func (r *Rollup) recount(o *owner) {
 	p := o.pod
-	lives := p != nil && !p.ended && (r.mode != DemandTotal || !r.bookings.standFor(p))
+	lives := p != nil && p.needsRoom() && (r.mode != DemandTotal || !r.bookings.standFor(p))
 	running := r.running.rowOf(r, o)
 	defer r.running.setRow(r, p, running)
 	found := false // the request that stands for the pod
@@ -64,6 +64,9 @@ func (r *Rollup) recount(o *owner) {
 func (r *Rollup) ownVolumes(p *pod) int32 {
 	return p.ephemeralVolumes + int32(p.terms.ExclusiveClaims(r.evictions.cluster))
 }
+
+// needsRoom reports whether the pod has not ended, or stands for the successor that it gets after its node was lost.
+func (p *pod) needsRoom() bool { return !p.ended && (p.controlled || !p.node.lost()) }
 
 func (p *pod) queue() queue { return queue{p.key.Namespace, p.scheduler} }
 

@@ -273,6 +273,27 @@ func TestPodsCountOnceTheirNodeIsManaged(t *testing.T) {
 	expectTally(t, r, map[string]string{})
 }
 
+func TestThePodsOfALostNodeCountIfTheyWillBeReplaced(t *testing.T) {
+	r := NewRollup(DemandTotal)
+	r.UpsertNode(builders.Node("n").Machine("m").Obj())
+	r.UpsertNode(builders.Node("static").Obj())
+	replica := web("replica").Owner("ReplicaSet", "web").Node("n").Obj()
+	bare := web("bare").Node("n").Obj()
+	bare.OwnerReferences = nil
+	r.UpsertPod(replica)
+	r.UpsertPod(bare)
+	r.UpsertPod(web("elsewhere").Owner("ReplicaSet", "web").Node("static").Obj())
+	r.LoseNode("n")
+	r.LoseNode("static")
+	r.LoseNode("unknown")
+	expectTally(t, r, map[string]string{"1 CPU": "1, 0 pending"})
+	if machines := r.Standing(); len(machines) > 0 {
+		t.Errorf("the survey has %v", machines)
+	}
+	r.DeletePod(types.NamespacedName{Namespace: replica.Namespace, Name: replica.Name})
+	expectTally(t, r, map[string]string{})
+}
+
 func TestAResizedPodCountsWithItsNewSize(t *testing.T) {
 	r := NewRollup(DemandTotal)
 	r.UpsertNode(builders.Node("n").Machine("m").Obj())

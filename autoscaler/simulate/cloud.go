@@ -200,7 +200,7 @@ func (cl *cloud) carryOut(call autoscaler.Call) error {
 			continue
 		}
 		c := cl.clusters[r.Cluster]
-		if n := c.nodes[r.ID]; n != nil && !n.dead() && !n.empty() {
+		if n := c.nodes[r.ID]; n != nil && !n.dead() && !n.crashed && !n.empty() {
 			c.record(func(f *figures) { f.NodesKilled++ })
 		}
 		cl.terminate(r.Ref)
@@ -226,7 +226,7 @@ func (cl *cloud) terminate(ref provider.Ref) {
 			}
 		})
 	}
-	if n := c.nodes[ref.ID]; n != nil {
+	if n := c.nodes[ref.ID]; n != nil && !n.crashed {
 		if n.drained {
 			c.record(func(f *figures) { f.Reclaims++; f.act(cl.agenda.now) })
 		}

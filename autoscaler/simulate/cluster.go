@@ -90,6 +90,8 @@ type node struct {
 	// outages counts the faults that make it unreachable. reportedAt is when the manager last said so.
 	outages    int
 	reportedAt time.Time
+	// crashed: its machine has ended, and only the manager deletes it.
+	crashed bool
 	// expiresAt is when it is older than the policy allows; zero: never.
 	expiresAt time.Time
 }
@@ -282,7 +284,7 @@ func (c *cluster) storeNode(n *node) {
 	c.reschedule()
 }
 
-// removeNode removes a node. Its pods end at once.
+// removeNode removes a node. The pods of workloads stay until Kubernetes collects them.
 func (c *cluster) removeNode(n *node) {
 	c.daemons.forget(n)
 	for _, p := range c.waiting {
@@ -292,20 +294,26 @@ func (c *cluster) removeNode(n *node) {
 		}
 	}
 	for _, p := range slices.Clone(n.pods) {
-		c.removePod(p)
+		if p.workload == nil {
+			c.removePod(p)
+			continue
+		}
+		losePod(c, p)
+		c.agenda.after(orphanedFor, func() { c.removePod(p) })
 	}
 	delete(c.nodes, n.Name)
 	delete(c.manager.changed, n.Name)
 	if n.dead() {
 		c.manager.heard = false
 	}
+	n.outages++ // no kubelet starts or stops its pods
 	c.objects.remove(n.Node)
 	c.objects.remove(csiNodeOf(n))
 	for _, slice := range n.devices {
 		c.objects.remove(slice)
 	}
 	must(c.scheduler.cache.RemoveNode(c.scheduler.logger, n.Node))
-	c.rollup.DeleteNode(n.Name)
+	c.rollup.LoseNode(n.Name)
 	c.reschedule()
 }
 

@@ -31,6 +31,7 @@ const (
 	podsCrash       = "podsCrash"
 	volumesLate     = "volumesLate"
 	nodesOpened     = "nodesOpened"
+	machinesDie     = "machinesDie"
 )
 
 var (
@@ -42,11 +43,12 @@ var (
 
 func (v *validator) fault(event *field.Path, e *Event) {
 	f, path := e.Fault, event.Child("fault")
-	oneOf(v, path.Child("kind"), f.Kind, slices.Concat(fleetFaults, clusterFaults, uncooperative)...)
-	v.require(e.Cluster != "" || !slices.Contains(slices.Concat(clusterFaults, uncooperative), f.Kind), event.Child("cluster"), e.Cluster, "is required for "+f.Kind)
+	ofCluster := slices.Concat(clusterFaults, uncooperative, []string{machinesDie})
+	oneOf(v, path.Child("kind"), f.Kind, slices.Concat(fleetFaults, ofCluster)...)
+	v.require(e.Cluster != "" || !slices.Contains(ofCluster, f.Kind), event.Child("cluster"), e.Cluster, "is required for "+f.Kind)
 	v.require(e.Cluster == "" || !slices.Contains(fleetFaults, f.Kind), event.Child("cluster"), e.Cluster, "must be left out: "+f.Kind+" affects all clusters")
 	v.duration(path.Child("for"), f.For)
-	v.require(f.Kind != stateLost || f.For.Duration == 0, path.Child("for"), f.For.Duration.String(), "is not for "+stateLost)
+	v.require(f.Kind != stateLost && f.Kind != machinesDie || f.For.Duration == 0, path.Child("for"), f.For.Duration.String(), "is not for "+f.Kind)
 	parameter := func(name string, value any, set, valid bool, rule string, kinds ...string) {
 		if slices.Contains(kinds, f.Kind) {
 			v.require(valid, path.Child(name), value, rule)
@@ -55,7 +57,7 @@ func (v *validator) fault(event *field.Path, e *Event) {
 		}
 	}
 	parameter("zone", f.Zone, f.Zone != "", v.offers("", f.Zone) && zoneOf(f.Zone) == f.Zone, "must be a zone of the offerings", zoneDown)
-	parameter("count", f.Count, f.Count != 0, f.Count > 0, "must be positive", nodesNotReady, nodesCordoned)
+	parameter("count", f.Count, f.Count != 0, f.Count > 0, "must be positive", nodesNotReady, nodesCordoned, machinesDie)
 	parameter("delay", f.Delay.Duration.String(), f.Delay.Duration != 0, f.Delay.Duration > 0, "must be positive", messagesLate)
 	parameter("percent", f.Percent, f.Percent != 0, f.Percent > 0 && f.Percent <= 100, "must be from 1 to 100", messagesLost)
 }
@@ -127,6 +129,10 @@ func (s *simulation) damage(ctx context.Context, c *cluster, f *Fault) (repairs 
 	case nodesNotReady:
 		for _, n := range randomNodes(c, f.Count) {
 			repairs = append(repairs, cutOff(c, n))
+		}
+	case machinesDie:
+		for _, n := range randomNodes(c, f.Count) {
+			s.cloud.crash(c, n)
 		}
 	case nodesCordoned:
 		for _, n := range randomNodes(c, f.Count) {

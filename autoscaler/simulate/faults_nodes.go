@@ -7,11 +7,30 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/internal/removal/drain"
 )
 
 // unreachableToleration is how long Kubernetes leaves a pod on an unreachable node by default.
 const unreachableToleration = 5 * time.Minute
+
+const (
+	// nodeMonitorGrace is how long a Node stays Ready after its kubelet's last heartbeat.
+	nodeMonitorGrace = 50 * time.Second
+	// orphanedFor is how long the pods of a deleted Node stay. Kubernetes looks for them every 20 seconds, and then waits for 40.
+	orphanedFor = 50 * time.Second
+)
+
+// crash ends a machine without notice. No cloud controller deletes its Node.
+func (cl *cloud) crash(c *cluster, n *node) {
+	n.crashed = true
+	cl.terminate(provider.Ref{ID: n.machine, Cluster: c.ID})
+	c.agenda.after(nodeMonitorGrace, func() {
+		if c.nodes[n.Name] == n {
+			cutOff(c, n)
+		}
+	})
+}
 
 // randomNodes returns up to n of the autoscaler's nodes that are in service.
 func randomNodes(c *cluster, n int) []*node {

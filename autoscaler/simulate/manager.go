@@ -70,6 +70,11 @@ func (m *manager) receive(feed *fleetpb.FeedState) {
 		return a.GetId() == b.GetId()
 	})
 	m.c.feed = feed
+	for _, id := range feed.GetEnded() {
+		if n := m.c.nodes[id]; n != nil && n.dead() {
+			m.c.removeNode(n)
+		}
+	}
 	m.c.drains.receive(feed)
 	m.c.marks.marker.Receive(retirewire.MachinesFromProto(feed))
 	before := m.upcoming

@@ -174,13 +174,13 @@ type Interrupt struct {
 type Fault struct {
 	// Kind is one of autoscalerDown, stateLost, stateUnwritable, providerFails, providerSilent and zoneDown. With a cluster, it is one of
 	// managerDown, linkDown, messagesLate, messagesLost, nodesNotReady, nodesCordoned, secondManager, secondCluster, podsRefused, podsCrash,
-	// volumesLate and nodesOpened.
+	// volumesLate, nodesOpened and machinesDie.
 	Kind string `json:"kind"`
 	// For is how long it lasts. Default: until the end.
 	For metav1.Duration `json:"for,omitzero"`
 	// Zone is for zoneDown.
 	Zone string `json:"zone,omitempty"`
-	// Count is the number of nodes, for nodesNotReady and nodesCordoned.
+	// Count is the number of nodes, for nodesNotReady, nodesCordoned and machinesDie.
 	Count int `json:"count,omitempty"`
 	// Delay is the longest one, for messagesLate.
 	Delay metav1.Duration `json:"delay,omitzero"`

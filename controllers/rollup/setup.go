@@ -27,6 +27,7 @@ import (
 	"github.com/drover-sh/drover/controllers/rollup/internal/connection"
 	"github.com/drover-sh/drover/controllers/rollup/internal/control"
 	"github.com/drover-sh/drover/controllers/rollup/internal/drains"
+	"github.com/drover-sh/drover/controllers/rollup/internal/ended"
 	"github.com/drover-sh/drover/controllers/rollup/internal/marks"
 	"github.com/drover-sh/drover/controllers/rollup/internal/metrics"
 	"github.com/drover-sh/drover/controllers/rollup/internal/mirrors"
@@ -98,6 +99,7 @@ func Setup(ctx context.Context, mgr manager.Manager, opts Options) (err error) {
 		marks.Setup(ctx, env, feed),
 		nominations.Setup(ctx, env, feed, reports, demand),
 		stays.Setup(env, feed),
+		ended.Setup(env, feed),
 		buffers.Setup(env, feed, demand),
 		mirrors.Setup(ctx, env, feed, reports, demand),
 	)

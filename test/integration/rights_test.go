@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	authenticationv1 "k8s.io/api/authentication/v1"
 	authorizationv1 "k8s.io/api/authorization/v1"
@@ -15,11 +16,13 @@ import (
 	rbacv1 "k8s.io/api/rbac/v1"
 	resourcev1 "k8s.io/api/resource/v1"
 	storagev1 "k8s.io/api/storage/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 )
 
@@ -296,8 +299,18 @@ func awaitScraper(ctx context.Context) error {
 // playEverything uses all functions of the programs once: requests by the plugin and the back-stop, a pod that no node could
 // help, launches, a drain with an eviction, and metrics.
 func playEverything(t *testing.T) {
-	f := startFleet(t, fleetOptions{})
+	f := startFleet(t, fleetOptions{autoscaler: func(c *configv1alpha1.AutoscalerConfiguration) {
+		c.Policy.SurveyPeriod = &metav1.Duration{Duration: 2 * time.Second} // only to save time
+	}})
 	ns := namespace(t, "everything")
+	dead := provisioned("of-an-ended-machine")
+	dead.Labels[fleetv1alpha1.LabelMachine] = dead.Name
+	dead.Labels[fleetv1alpha1.LabelProvisioned] = "" // otherwise the simulated provider would list it
+	created(t, dead)
+	eventually(t, "the manager deletes the Node of a machine that does not exist", func(ctx context.Context) (bool, string) {
+		err := env.client.Get(ctx, client.ObjectKeyFromObject(dead), dead)
+		return apierrors.IsNotFound(err), fmt.Sprint(err, dead.Status.Conditions)
+	})
 
 	trainer := job(t, ns, "trainer", 2, requests("nvidia.com/gpu", "8"), tolerateGPU)
 	waitRunning(t, ns, "trainer", 2) // from zero: the back-stop

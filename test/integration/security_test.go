@@ -367,6 +367,19 @@ func owner() metav1.OwnerReference {
 	return metav1.OwnerReference{APIVersion: "v1", Kind: "Namespace", Name: "default", UID: "none"}
 }
 
+// The manager's ServiceAccount can delete only nodes of the provider that are not Ready.
+func TestSecurityManagerDeletesOnlyItsDeadNodes(t *testing.T) {
+	const policy = "drover-manager-node-deletions"
+	manager := as(t, system, "drover-manager")
+	refused(t, "deleting a node of the cluster's own", policy, manager.Delete(t.Context(), ownNode(t, "not-to-delete")))
+	ready := provisioned("ready")
+	ready.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}
+	refused(t, "deleting a Ready node", policy, manager.Delete(t.Context(), created(t, ready)))
+	if err := manager.Delete(t.Context(), created(t, provisioned("dead"))); err != nil {
+		t.Error(err)
+	}
+}
+
 // noExecute is the manager's taint with an effect that deletes pods without an eviction.
 func noExecute() corev1.Taint {
 	return corev1.Taint{Key: fleetv1alpha1.TaintReclaiming, Effect: corev1.TaintEffectNoExecute}

@@ -113,6 +113,7 @@ func (c *cluster) accept(now time.Time, r message.Detailed) error {
 			c.machines.Registered(now, m)
 		}
 	}
+	c.machines.UpdateEnded()
 	return nil
 }
 
@@ -152,6 +153,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	c.current = c.demand.Reported && !c.demand.Silent
 	c.groups.update(now)
 	c.machines.Expire(now)
+	c.machines.UpdateEnded()
 	c.machines.Reprice()
 	c.machines.Corrections.Update(now, c.machines.Sorted())
 	c.devices.Update(now)

@@ -41,6 +41,7 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 	}
 	out := &fleetpb.FeedState{ClusterId: clusterID, Survey: c.demand.Survey, Staying: c.stays.rows(), Closed: c.replacer.closing.ids()}
 	f := feed{c.Scope, out, c.reservations.usable(), c.machines.Backoffs.Closed(now), e.sharesStock(clusterID), map[string][]listedShape{}, c.devices}
+	out.Ended = c.machines.Ended()
 	out.DeviceTemplates = c.devices.Rows()
 	single, summaries := c.catalogue.Rows(c.machines.Corrections, c.machines.Sorted())
 	for _, i := range single {

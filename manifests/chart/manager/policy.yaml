@@ -65,6 +65,42 @@ spec:
   policyName: drover-manager-nodes
   validationActions: [Deny]
 ---
+# The manager's role allows it to delete all nodes. This policy restricts it to nodes of the autoscaler's provider that are not Ready.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: drover-manager-node-deletions
+  labels:
+    app.kubernetes.io/part-of: drover
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+    - apiGroups: [""]
+      apiVersions: ["*"]
+      resources: [nodes]
+      operations: [DELETE]
+  matchConditions:
+  - name: is-the-manager
+    expression: request.userInfo.username == 'system:serviceaccount:fleet-system:drover-manager'
+  validations:
+  - expression: "'fleet.lucy.sh/provisioned' in oldObject.metadata.?labels.orValue({})"
+    message: the manager may delete only nodes with the label fleet.lucy.sh/provisioned, which their provider sets
+    reason: Forbidden
+  - expression: "!oldObject.?status.?conditions.orValue([]).exists(c, c.type == 'Ready' && c.status == 'True')"
+    message: the manager may not delete a node that is Ready
+    reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: drover-manager-node-deletions
+  labels:
+    app.kubernetes.io/part-of: drover
+spec:
+  policyName: drover-manager-node-deletions
+  validationActions: [Deny]
+---
 # Refuses the manager's evictions in kube-system: nodes with such pods, except those of DaemonSets, are not reclaimed. To allow these evictions, run
 # kubectl label namespace kube-system fleet.lucy.sh/allow-eviction=true
 apiVersion: admissionregistration.k8s.io/v1

@@ -19,6 +19,14 @@ rules:
   - ""
   resources:
   - nodes
+  verbs:
+  - delete
+  - list
+  - patch
+  - watch
+- apiGroups:
+  - ""
+  resources:
   - pods
   verbs:
   - list

@@ -2421,8 +2421,10 @@ type FeedState struct {
 	Closed []string `protobuf:"bytes,14,rep,name=closed,proto3" json:"closed,omitempty"`
 	// The templates of all offerings, sorted by id. The cluster answers each with a DeviceSupply.
 	DeviceTemplates []*DeviceTemplate `protobuf:"bytes,15,rep,name=device_templates,json=deviceTemplates,proto3" json:"device_templates,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The machines of NodeStates.not_ready that no longer exist, sorted. The cluster deletes their Nodes once the kubelets are silent.
+	Ended         []string `protobuf:"bytes,16,rep,name=ended,proto3" json:"ended,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FeedState) Reset() {
@@ -2556,6 +2558,13 @@ func (x *FeedState) GetClosed() []string {
 func (x *FeedState) GetDeviceTemplates() []*DeviceTemplate {
 	if x != nil {
 		return x.DeviceTemplates
+	}
+	return nil
+}
+
+func (x *FeedState) GetEnded() []string {
+	if x != nil {
+		return x.Ended
 	}
 	return nil
 }
@@ -3701,7 +3710,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"1\n" +
 	"\x10SubscribeRequest\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\x80\x06\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\x96\x06\n" +
 	"\tFeedState\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x18\n" +
@@ -3719,7 +3728,8 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\bretiring\x18\f \x03(\v2'.fleet.lucy.sh.v1alpha1.RetiringMachineR\bretiring\x12@\n" +
 	"\astaying\x18\r \x03(\v2&.fleet.lucy.sh.v1alpha1.StayingMachineR\astaying\x12\x16\n" +
 	"\x06closed\x18\x0e \x03(\tR\x06closed\x12Q\n" +
-	"\x10device_templates\x18\x0f \x03(\v2&.fleet.lucy.sh.v1alpha1.DeviceTemplateR\x0fdeviceTemplates\"p\n" +
+	"\x10device_templates\x18\x0f \x03(\v2&.fleet.lucy.sh.v1alpha1.DeviceTemplateR\x0fdeviceTemplates\x12\x14\n" +
+	"\x05ended\x18\x10 \x03(\tR\x05ended\"p\n" +
 	"\x0fRetiringMachine\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12&\n" +
 	"\x0fsaving_per_hour\x18\x02 \x01(\x01R\rsavingPerHour\x12%\n" +

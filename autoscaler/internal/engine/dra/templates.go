@@ -131,10 +131,15 @@ func (s *Templates) supply(name string, m *machine.Machine) *fleetpb.DeviceSuppl
 	switch {
 	case own == expected, reported.Undescribed.Has(m.ID):
 		return expected
-	case !m.Up(), len(m.Trial) > 0, s.demand.NeedOf(m.Allotment.Pods, func(n *capacity.Need) bool { return n.Pending > 0 }) != nil:
+	case own == nil && s.unreported(m), !m.Up(), len(m.Trial) > 0, s.demand.NeedOf(m.Allotment.Pods, func(n *capacity.Need) bool { return n.Pending > 0 }) != nil:
 		return amounts.Most(own, expected)
 	}
 	return own
+}
+
+// unreported reports whether the last roll-up may be older than the report that the machine is Ready, which the manager sends first.
+func (s *Templates) unreported(m *machine.Machine) bool {
+	return s.Contact.HeardAt.Before(m.ReadyAt.Add(machine.ReportPeriod))
 }
 
 // Describe replaces the claims in the planner's input by amounts.

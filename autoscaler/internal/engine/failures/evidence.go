@@ -115,6 +115,16 @@ func (e Evidence) HasPodsAgain(m *machine.Machine) bool {
 	return m.Revocable() && e.heardSinceDelay(m) && e.ready() != nil && e.demand.Last.Nodes().Draining.Has(m.ID)
 }
 
+// InService reports whether a machine has a Ready Node without the taint of a drain, while its termination is delayed.
+func (e Evidence) InService(m *machine.Machine) bool {
+	return m.Revocable() && e.heardSinceDelay(m) && e.ready() != nil && e.inService(m)
+}
+
+func (e Evidence) inService(m *machine.Machine) bool {
+	nodes := e.demand.Last.Nodes()
+	return !nodes.ConfirmsDown(m.ID) && !nodes.Drained.Has(m.ID) && !nodes.Draining.Has(m.ID)
+}
+
 // Dead reports whether the Node of a machine in service is not Ready. Observations and roll-ups can overtake each other, so both have to say that.
 func (e Evidence) Dead(now time.Time, m *machine.Machine) bool {
 	return m.Unready(now) && e.demand.Last.Nodes().ConfirmsDown(m.ID)

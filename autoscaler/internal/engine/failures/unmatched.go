@@ -100,9 +100,5 @@ func (e Evidence) UnmatchedNodes() (n int) {
 			n++
 		}
 	}
-	nodes := e.demand.Last.Nodes()
-	inService := e.machines.Count(func(m *machine.Machine) bool {
-		return !nodes.ConfirmsDown(m.ID) && !nodes.Drained.Has(m.ID) && !nodes.Draining.Has(m.ID)
-	})
-	return max(n, int(e.ready().GetInService())-inService)
+	return max(n, int(e.ready().GetInService())-e.machines.Count(e.inService))
 }

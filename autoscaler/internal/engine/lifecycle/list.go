@@ -14,6 +14,8 @@ func (s *Machines) Compare(now, started time.Time, instances []provider.Instance
 		s.repeatRefusedLaunches()
 	}
 	s.Handover.Listed(now, started, s.Scope)
+	s.countUnlisted(instances)
+	defer s.UpdateEnded()
 	listed := make(map[*machine.Machine]bool, len(instances))
 	for i := range instances {
 		instance := &instances[i]

@@ -6,6 +6,7 @@ package lifecycle
 import (
 	"fmt"
 	"maps"
+	"strings"
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/corrections"
@@ -17,6 +18,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/internal/base/times"
+	"github.com/drover-sh/drover/internal/model/kubeletlabels"
 )
 
 // Machines are the machines of a cluster. Only its methods change their states.
@@ -34,6 +36,7 @@ type Machines struct {
 	Corrections   *corrections.Corrections
 	// listIncomplete: most machines were missing in the provider's last list.
 	listIncomplete bool
+	ended          ended
 }
 
 // New returns the state of a cluster without machines.
@@ -172,10 +175,19 @@ func (s *Machines) expireStart(now time.Time, m *machine.Machine, slowest map[st
 			s.fail(now, m, fmt.Sprintf("the provider has not launched it within %s", limit))
 		}
 	case m.State == machine.Launched && s.Evidence.DownFor(now, m, m.LaunchedAt, limit) && !s.servesUnmatched(now, m):
-		s.failLate(now, m, fmt.Sprintf("no Ready node within %s of its launch", limit))
+		s.failLate(now, m, fmt.Sprintf("no Ready node within %s of its launch%s", limit, refusedLabels(m)))
 	case m.State == machine.Registered && s.Evidence.DownFor(now, m, m.Since, 2*limit):
 		s.failLate(now, m, fmt.Sprintf("no Ready node within %s of its registration", 2*limit))
 	}
+}
+
+// refusedLabels names a likely reason why a machine has no Node. Karpenter, which launches the members of node groups, sets such labels later.
+func refusedLabels(m *machine.Machine) string {
+	keys := kubeletlabels.Refused(m.Labels)
+	if len(keys) == 0 || m.NodeGroup != nil {
+		return ""
+	}
+	return "; a kubelet does not start if it is given the label " + strings.Join(keys, " or ")
 }
 
 // startedLate reports whether a machine has been Registered for so long that the manager may have stopped to wait for its startup taints and devices.

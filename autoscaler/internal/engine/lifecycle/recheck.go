@@ -19,6 +19,8 @@ func (s *Machines) recheckTermination(now time.Time, m *machine.Machine) {
 	switch node := s.Evidence.PossibleNode(m); {
 	case s.Evidence.HasPodsAgain(m):
 		s.revoke(now, m, "its Node has pods")
+	case !s.Tombstones[m.ID].IsZero() && s.Evidence.InService(m):
+		s.revoke(now, m, "the provider was wrong about its end, and its Node is in service")
 	case node.Name == "" || !m.AcceptedAt.IsZero():
 	case node.Likely && !s.HostsInService().HasAny(m.ProviderID, m.NodeName):
 		s.revoke(now, m, node.String())

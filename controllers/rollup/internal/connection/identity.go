@@ -1,6 +1,8 @@
 package connection
 
 import (
+	"slices"
+
 	corev1 "k8s.io/api/core/v1"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
@@ -49,10 +51,28 @@ func (s *State) MachineOf(node *corev1.Node) string {
 	if s == nil {
 		return labelled
 	}
-	if m := s.match(node); m != nil && (labelled == "" || s.succeeds(m, labelled) && capacity.IsReady(node)) {
+	if m := s.match(node); m != nil && (labelled == "" || s.succeeds(m, labelled) && m.hasStarted(node)) {
 		return m.ID
 	}
+	// The kubelet of a cancelled launch may still register. Without a machine, its Node would never be deleted.
+	if id := node.Labels[fleetv1alpha1.LabelProvisioned]; labelled == "" && s.Drains.Terminating[id] && !capacity.IsReady(node) {
+		return id
+	}
 	return labelled
+}
+
+// hasStarted reports whether a Node has been reported as Ready since the machine was requested. It stays Ready for a while after its host is off.
+func (m *Machine) hasStarted(node *corev1.Node) bool {
+	return slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
+		old := !c.LastHeartbeatTime.IsZero() && c.LastHeartbeatTime.Before(m.Status.ProvisioningStartTime)
+		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue && !old
+	})
+}
+
+// Awaits reports whether a machine on its way is going to use a Node.
+func (s *State) Awaits(node *corev1.Node) bool {
+	m := s.match(node)
+	return m != nil && !m.failed()
 }
 
 // succeeds reports whether a machine may take over the Node of another one, as a host does that is switched on again.

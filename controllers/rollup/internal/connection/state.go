@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
@@ -45,6 +46,8 @@ type State struct {
 	Retiring map[string]retire.Figures
 	// Stays has the value of stay.Annotation for each machine that has one.
 	Stays map[string]string
+	// Ended has the machines that no longer exist, and still have a Node.
+	Ended sets.Set[string]
 	// Survey is set if the autoscaler wants to know the pods on each machine.
 	Survey     bool
 	ReceivedAt time.Time
@@ -87,6 +90,7 @@ func NewState(msg *fleetpb.FeedState, before *State, now time.Time) (s *State, p
 		Retiring: retirewire.MachinesFromProto(msg), Survey: msg.GetSurvey(), ReceivedAt: now,
 	}
 	s.Drains, problems = drainwire.FeedFromProto(msg)
+	s.Ended = sets.New(msg.GetEnded()...).Delete("")
 	s.Stays = staysFromProto(msg.GetStaying())
 	check := func(kind string, index int, name string, err error) {
 		if err != nil {

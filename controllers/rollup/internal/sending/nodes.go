@@ -84,7 +84,7 @@ func (n nodes) delete(key types.NamespacedName) {
 	delete(n.seen, key.Name)
 	n.launched.Delete(key.Name)
 	n.givenBack.Delete(key.Name)
-	n.rollup.DeleteNode(key.Name)
+	n.rollup.LoseNode(key.Name)
 }
 
 func (n nodes) states(feed *connection.State, hasPods func(*corev1.Node) bool) *fleetpb.NodeStates {
