@@ -176,11 +176,14 @@ type Interface interface {
 	// machines of a group; if one cannot be launched, LaunchFailed is sent for each of them.
 	//
 	// When the machine's Node registers, it must have the labels and taints of the request, and the label fleet.lucy.sh/provisioned
-	// (v1alpha1.LabelProvisioned) with any value: the cluster's manager may label and drain only nodes with this label.
+	// (v1alpha1.LabelProvisioned) with any value: the cluster's manager may label and drain only nodes with this label. With the machine's
+	// ID as its value it also identifies the Node; requests over gRPC have it so. A kubelet does not start with most labels of kubernetes.io,
+	// such as roles: set these after the registration.
 	Launch(ctx context.Context, requests ...Request) error
 
 	// Terminate ends a machine in any state. It is idempotent. A Terminated event follows even if the machine does not
-	// exist. The caller has drained the node.
+	// exist. The caller has drained the node, unless that is not Ready or has never registered. The pods of DaemonSets still run, and
+	// get SIGTERM only if the machine is shut down. If the Node remains, the cluster's manager deletes it.
 	Terminate(ctx context.Context, ref Ref) error
 
 	// List returns the machines of a cluster, including those that are being launched. It includes a machine from its

@@ -1,5 +1,6 @@
-// Command provider is a complete provider to start from. Its machines are entries in a file. Replace these by calls to your
-// infrastructure. provider.proto has the rules for a provider, and docs/guides/providers.md has a test.
+// Command provider is a complete provider to start from. Its machines are entries in a file. Call your infrastructure in
+// pool.work, and in pool.List to find machines that have died.
+// provider.proto has the rules for a provider, and docs/guides/providers.md has a test.
 package main
 
 import (
@@ -8,7 +9,6 @@ import (
 	"encoding/json"
 	"errors"
 	"flag"
-	"fmt"
 	"io/fs"
 	"log"
 	"net"
@@ -79,6 +79,10 @@ type machine struct {
 	Message string
 	// Announce: the last event must be sent, possibly for a second time.
 	Announce bool
+	// Ending: it has to be terminated. It is listed, and uses stock, until that is done.
+	Ending bool
+	// busy: a worker has it.
+	busy bool
 }
 
 func (m *machine) exists() bool { return m.State == "" || m.State == provider.Launched }
@@ -131,24 +135,23 @@ func (p *pool) Launch(_ context.Context, requests ...provider.Request) error {
 
 // refusal returns the reason why a group cannot be launched, or "".
 func (p *pool) refusal(group []provider.Request) string {
-	domain, used := offering.Domains[0], 0
+	var used int32
 	for _, m := range p.machines {
 		if m.exists() {
 			used++
 		}
 	}
-	if r := group[0]; r.Offering != offering.Name || r.Domain != domain.Name {
-		return fmt.Sprintf("%s is not offered in %s", r.Offering, r.Domain)
-	} else if used+len(group) > int(domain.Available) {
-		return fmt.Sprintf("%d of %d machines are in use", used, domain.Available)
-	}
-	return ""
+	return provider.Refusal([]provider.Offering{offering}, &group[0], used, int32(len(group)))
 }
 
-// Terminate terminates a machine. It also stores unknown ids, because their launch request may arrive later.
+// Terminate marks a machine for Run. It also stores unknown ids, because their launch request may arrive later.
 func (p *pool) Terminate(_ context.Context, ref provider.Ref) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if m := p.machines[ref.ID]; m != nil && m.exists() {
+		m.Ending = true
+		return p.save()
+	}
 	p.machines[ref.ID] = &machine{Request: provider.Request{Ref: ref}, State: provider.Terminated, Since: time.Now(), Announce: true}
 	return p.save()
 }
@@ -171,14 +174,15 @@ func (p *pool) Offerings(context.Context) ([]provider.Offering, error) {
 	return []provider.Offering{offering}, nil
 }
 
-// Run completes launches. It saves each change before it sends the event.
+// Run starts a worker for each launch and termination. It saves each change before it sends the event.
 func (p *pool) Run(ctx context.Context, sink func(provider.Event)) error {
 	for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
 		p.mu.Lock()
 		var changed []*machine
 		for id, m := range p.machines {
-			if m.State == "" && time.Since(m.Since) >= p.latency {
-				m.State, m.Announce = provider.Launched, true
+			if !m.busy && (m.State == "" || m.Ending && m.exists()) {
+				m.busy = true
+				go p.work(m, m.Ending)
 			}
 			if m.Announce {
 				changed = append(changed, m)
@@ -196,4 +200,19 @@ func (p *pool) Run(ctx context.Context, sink func(provider.Event)) error {
 		p.mu.Unlock()
 	}
 	return ctx.Err()
+}
+
+// work launches or terminates a machine. It holds no lock meanwhile, as calls have to be answered within five seconds. After a restart it runs
+// again, so it has to find the machine by its ID.
+func (p *pool) work(m *machine, terminate bool) {
+	result := provider.Terminated
+	if !terminate {
+		// Start a kubelet here, with m.Labels in --node-labels, m.Taints in --register-with-taints, and --provider-id=example://ID.
+		time.Sleep(p.latency)
+		result = provider.Launched
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	m.State, m.Since = result, time.Now()
+	m.Announce, m.busy = true, false
 }

@@ -212,6 +212,7 @@ func TestNoMachineIsLostWhenKilled(t *testing.T) {
 			until(t, func() bool { return p.Launch(t.Context(), r) == nil })
 			if want = append(want, r.ID); len(want) > 4 {
 				until(t, func() bool { return p.Terminate(t.Context(), provider.Ref{ID: want[0], Cluster: "east"}) == nil })
+				until(t, func() bool { return !slices.Contains(e.existing(t), want[0]) })
 				want = want[1:]
 			}
 		}

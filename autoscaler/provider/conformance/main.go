@@ -15,6 +15,7 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/klog/v2"
 
@@ -41,6 +42,9 @@ func main() {
 	flag.StringVar(&s.Domain, "domain", "", "domain to launch it in; empty: any")
 	most := flag.Int("machines", 20, "how many machines may be launched; the suite launches all that the domain has")
 	restart := flag.String("restart", "", "shell command that restarts the provider; empty: where the suite restarts it, only the connection is new")
+	var node nodeCheck
+	flag.StringVar(&node.kubeconfig, "kubeconfig", "", "kubeconfig of the cluster, to check the Node of a machine; empty: no Node is checked")
+	flag.DurationVar(&node.timeout, "node-timeout", 10*time.Minute, "how long that Node may take to become Ready")
 	testing.Init()
 	if err := flag.Set("test.v", "true"); err != nil {
 		log.Fatal(err)
@@ -68,7 +72,8 @@ func main() {
 		return ids
 	}
 	testing.Main(regexp.MatchString, []testing.InternalTest{{Name: "Conformance", F: func(t *testing.T) {
-		choose(t, &s, *most)
+		request := choose(t, &s, *most)
+		t.Run("the Node of a machine is as requested", func(t *testing.T) { node.run(t, s, request) })
 		providertest.Run(t, func(t *testing.T, faults providertest.Faults) providertest.Subject {
 			if faults.LaunchFailure != "" {
 				t.Skip("left out: launches cannot be made to fail from here")
@@ -95,8 +100,8 @@ func connect(t *testing.T, config *configv1alpha1.GRPCProvider, cluster string) 
 	return p
 }
 
-// choose completes the subject with an offering and a domain of the provider.
-func choose(t *testing.T, s *providertest.Subject, most int) {
+// choose completes the subject with an offering and a domain of the provider, and returns a request for it without an ID.
+func choose(t *testing.T, s *providertest.Subject, most int) provider.Request {
 	t.Helper()
 	p := providertest.Start(t, s.New(t))
 	defer p.Stop()
@@ -110,10 +115,13 @@ func choose(t *testing.T, s *providertest.Subject, most int) {
 		for _, d := range o.Domains {
 			if d.Available >= 2 && int(d.Available) <= most && (s.Offering == "" || s.Offering == o.Name) && (s.Domain == "" || s.Domain == d.Name) {
 				s.Offering, s.Domain, s.Stock, s.Allocatable = o.Name, d.Name, int(d.Available), o.Allocatable
-				return
+				s.Labels = labels.Merge(o.Labels, d.Labels)
+				return provider.Request{Ref: provider.Ref{Cluster: s.Cluster}, Offering: o.Name, Domain: d.Name, Labels: s.Labels, Taints: o.Taints,
+					Allocatable: o.Allocatable, Template: o.TemplateFor(s.Cluster)}
 			}
 			found = append(found, fmt.Sprintf("%d of %s in %s", d.Available, o.Name, d.Name))
 		}
 	}
 	t.Fatalf("-offering %q -domain %q -machines %d: no domain has from 2 to %d machines; offered: %q", s.Offering, s.Domain, most, most, found)
+	return provider.Request{}
 }

@@ -15,10 +15,12 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/utils/clock"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	pb "github.com/drover-sh/drover/api/rpc/provider/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/transport"
@@ -189,6 +191,7 @@ func split(requests []provider.Request, limit int) (calls []*pb.LaunchRequest) {
 	requests = slices.SortedStableFunc(slices.Values(requests), func(a, b provider.Request) int { return cmp.Compare(a.Group, b.Group) })
 	size := limit
 	for i, r := range requests {
+		r.Labels = labels.Merge(labels.Set{fleetv1alpha1.LabelProvisioned: r.ID}, r.Labels)
 		machine := machineTo(r)
 		if size >= limit && (i == 0 || r.Group == "" || r.Group != requests[i-1].Group) {
 			calls, size = append(calls, &pb.LaunchRequest{}), 0

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"reflect"
 	"strings"
@@ -131,8 +132,11 @@ func TestAllFieldsAreConverted(t *testing.T) {
 	s := &said{offerings: []provider.Offering{small},
 		instances: []provider.Instance{{Request: request, Launched: true, ProviderID: "p", NodeName: "n", Interrupted: true}}}
 	p := s.connect(t)
-	if err := p.Launch(t.Context(), request); err != nil || !reflect.DeepEqual(s.launched, []provider.Request{request}) {
-		t.Errorf("launched %+v, %v, want %+v", s.launched, err, request)
+	labelled := request
+	labelled.Labels = maps.Clone(request.Labels)
+	labelled.Labels["fleet.lucy.sh/provisioned"] = request.ID
+	if err := p.Launch(t.Context(), request); err != nil || !reflect.DeepEqual(s.launched, []provider.Request{labelled}) {
+		t.Errorf("launched %+v, %v, want %+v", s.launched, err, labelled)
 	}
 	if err := p.Terminate(t.Context(), request.Ref); err != nil || s.ended != request.Ref {
 		t.Errorf("ended %+v, %v, want %+v", s.ended, err, request.Ref)

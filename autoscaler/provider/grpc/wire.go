@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	pb "github.com/drover-sh/drover/api/rpc/provider/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -71,6 +72,9 @@ func requestsFrom(in []*pb.Machine) (out []provider.Request, err error) {
 func instancesFrom(cluster string, in []*pb.Instance) (out []provider.Instance, errs error) {
 	for i, m := range in {
 		request, err := requestFrom(m.GetMachine())
+		if request.Labels[fleetv1alpha1.LabelProvisioned] == request.ID { // Launch has added it
+			delete(request.Labels, fleetv1alpha1.LabelProvisioned)
+		}
 		if request.Cluster != cluster {
 			err = fmt.Errorf("cluster: %q: the list is that of %q", request.Cluster, cluster)
 		}

@@ -128,7 +128,7 @@ func (p *Process) eventually(what string, holds func() bool) {
 	p.t.Helper()
 	done := func(context.Context) (bool, error) { return holds(), nil }
 	if wait.PollUntilContextTimeout(context.Background(), 20*time.Millisecond, patience, true, done) != nil {
-		p.t.Fatalf("not within %s: %s", patience, what)
+		p.t.Fatalf("not within %s: %s; events: %+v", patience, what, p.Events())
 	}
 }
 

@@ -55,12 +55,21 @@ type ProviderClient interface {
 	// Of machines with the same group, which are always in the same call, all are launched or none: if one cannot be launched, each of them gets the
 	// event LaunchFailed.
 	//
-	// The Node registers with the labels and taints of the request, and with the label fleet.lucy.sh/provisioned, which may have any value.
+	// The Node registers with the labels and taints of the request. It needs the label fleet.lucy.sh/provisioned, with any value. Requests have it
+	// with the machine's id, except those of v0.4.0 and earlier. A kubelet does not start with most labels of kubernetes.io and k8s.io, such as
+	// node-role.kubernetes.io/worker: set these after the registration.
+	//
+	// A Node belongs to a machine if it has the id in that label, or its provider_id (kubelet --provider-id), or its node_name while either has no
+	// provider id. A host that keeps its name may return to its old Node as a new machine. It then has to keep its provider id, too.
 	//
 	// A call has about 1 MiB at most, unless one group needs more.
 	Launch(ctx context.Context, in *LaunchRequest, opts ...grpc.CallOption) (*LaunchResponse, error)
 	// Terminate ends a machine, also while it is being launched. It is idempotent. The event Terminated follows each call, also if there is no such
-	// machine. The Node has been drained before.
+	// machine. The Node has been drained before, unless it is not Ready or has never registered. The pods of DaemonSets still run, and get SIGTERM
+	// only if the machine is shut down.
+	//
+	// The provider need not delete the Node. Drover does that when the machine has ended and its kubelet is silent, and StatefulSets then replace their
+	// pods. So list a machine, and send no event Terminated, for as long as it may run.
 	Terminate(ctx context.Context, in *TerminateRequest, opts ...grpc.CallOption) (*TerminateResponse, error)
 	// List returns all machines of a cluster, also those that are being launched. A machine that is missing here is taken for lost, and replaced:
 	// if the provider does not know all machines at the moment, it answers with UNAVAILABLE. After the event Terminated or LaunchFailed a machine is
@@ -155,12 +164,21 @@ type ProviderServer interface {
 	// Of machines with the same group, which are always in the same call, all are launched or none: if one cannot be launched, each of them gets the
 	// event LaunchFailed.
 	//
-	// The Node registers with the labels and taints of the request, and with the label fleet.lucy.sh/provisioned, which may have any value.
+	// The Node registers with the labels and taints of the request. It needs the label fleet.lucy.sh/provisioned, with any value. Requests have it
+	// with the machine's id, except those of v0.4.0 and earlier. A kubelet does not start with most labels of kubernetes.io and k8s.io, such as
+	// node-role.kubernetes.io/worker: set these after the registration.
+	//
+	// A Node belongs to a machine if it has the id in that label, or its provider_id (kubelet --provider-id), or its node_name while either has no
+	// provider id. A host that keeps its name may return to its old Node as a new machine. It then has to keep its provider id, too.
 	//
 	// A call has about 1 MiB at most, unless one group needs more.
 	Launch(context.Context, *LaunchRequest) (*LaunchResponse, error)
 	// Terminate ends a machine, also while it is being launched. It is idempotent. The event Terminated follows each call, also if there is no such
-	// machine. The Node has been drained before.
+	// machine. The Node has been drained before, unless it is not Ready or has never registered. The pods of DaemonSets still run, and get SIGTERM
+	// only if the machine is shut down.
+	//
+	// The provider need not delete the Node. Drover does that when the machine has ended and its kubelet is silent, and StatefulSets then replace their
+	// pods. So list a machine, and send no event Terminated, for as long as it may run.
 	Terminate(context.Context, *TerminateRequest) (*TerminateResponse, error)
 	// List returns all machines of a cluster, also those that are being launched. A machine that is missing here is taken for lost, and replaced:
 	// if the provider does not know all machines at the moment, it answers with UNAVAILABLE. After the event Terminated or LaunchFailed a machine is
