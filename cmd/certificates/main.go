@@ -64,7 +64,7 @@ func command() *cobra.Command {
 	cmd.Flags().StringVar(&probes, "health-probe-bind-address", ":8081", "host:port of /healthz and /readyz")
 	cmd.PersistentFlags().StringVar(&namespace, "namespace", "fleet-system", "namespace of the Secrets")
 	version.AddFlag(cmd)
-	cmd.AddCommand(filesCommand(&namespace))
+	cmd.AddCommand(filesCommand(&namespace), providerCommand(&namespace))
 	return cmd
 }
 

@@ -110,6 +110,11 @@ clusterapi:
   enabled: false
   clusters: [] # such as {id: east, namespace: default, name: east-1}, with namespace and name of the Cluster object
 
+# Launches nodes with a provider that runs elsewhere, such as drover-provider-command: see docs/guides/own-machines.md. That has the offerings.
+grpc:
+  address: "" # host:port
+  caConfigMap: "" # a ConfigMap whose key ca.crt has the CA of the provider's certificate; empty: Drover's own CA
+
 # Assigns objects to the replicas of sharded controllers: see docs/guides/sharding.md.
 coordinator:
   enabled: false

@@ -46,7 +46,14 @@ clusters get theirs from the autoscaler's cluster. */}}
 {{- $_ := set $config "state" (printf "kubernetes://%s/autoscaler" $values.namespace) -}}
 {{- end -}}
 {{- $file := $config.provider.kwok.offeringsFile -}}
-{{- if $values.clusterapi.enabled -}}
+{{- if ($values.grpc).address -}}
+{{- if or $values.karpenter.enabled $values.clusterapi.enabled -}}
+{{- fail (printf "grpc.address %q: must be empty with karpenter.enabled or clusterapi.enabled" $values.grpc.address) -}}
+{{- end -}}
+{{- $tls := pick $config.tls "certFile" "keyFile" -}}
+{{- $_ := set $tls "caFile" (ternary $config.tls.clientCAFile "/etc/drover-provider-ca/ca.crt" (empty $values.grpc.caConfigMap)) -}}
+{{- $_ := set $config "provider" (dict "grpc" (dict "address" $values.grpc.address "tls" $tls)) -}}
+{{- else if $values.clusterapi.enabled -}}
 {{- $_ := set $config "provider" (dict "clusterapi" (dict "offeringsFile" $file "clusters" $values.clusterapi.clusters)) -}}
 {{- else if include "drover.nodePools" $root -}}
 {{- $_ := set $config "policy" (dict "secondNode" true) -}}

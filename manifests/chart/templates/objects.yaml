@@ -1,7 +1,7 @@
 {{- /* Installs the files in the folder of each enabled part. */}}
 {{- $values := .Values }}
 {{- range list "version" "components" "standby" "storage" "karpenter" "kueue" }}{{ include (print "drover.check." .) $ }}{{ end }}
-{{- $kwok := and $values.autoscaler.enabled (not (or $values.karpenter.enabled $values.clusterapi.enabled)) }}
+{{- $kwok := and $values.autoscaler.enabled (not (or $values.karpenter.enabled $values.clusterapi.enabled ($values.grpc).address)) }}
 {{- $devices := false }}
 {{- range $values.autoscaler.offerings }}{{ $devices = or $devices .devices }}{{ end }}
 {{- $parts := dict

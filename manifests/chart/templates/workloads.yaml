@@ -53,6 +53,10 @@
 {{- else }}
 {{- $_ := mustMergeOverwrite (index $workload.spec.volumeClaimTemplates 0).spec (deepCopy $values.volumeClaim) }}
 {{- end }}
+{{- with ($.Values.grpc).caConfigMap }}
+{{- $_ := set $container "volumeMounts" (append $container.volumeMounts (dict "name" "provider-ca" "mountPath" "/etc/drover-provider-ca" "readOnly" true)) }}
+{{- $_ := set $template.spec "volumes" (append $template.spec.volumes (dict "name" "provider-ca" "configMap" (dict "name" .))) }}
+{{- end }}
 {{- with $values.credentials }}
 {{- $_ := set $container "envFrom" (list (dict "secretRef" (dict "name" .))) }}
 {{- end }}
