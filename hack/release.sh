@@ -52,11 +52,18 @@ manifests() {
 archives() {
 	ldflags="-s -w $(hack/ldflags.sh "$version")"
 	cp LICENSE "$work"
+	mkdir "$work/examples"
+	cp -R examples/machines "$work/examples"
 	for platform in $platforms; do
 		os=${platform%/*} arch=${platform#*/}
 		echo "building drover-autoscaler for $platform"
 		GOOS=$os GOARCH=$arch go build -ldflags="$ldflags" -o "$work/drover-autoscaler" ./cmd/autoscaler
 		tar -czf "$files/drover-autoscaler_${os}_$arch.tar.gz" -C "$work" drover-autoscaler LICENSE
+		echo "building drover-provider-command for $platform"
+		for program in provider-command certificates; do
+			GOOS=$os GOARCH=$arch go build -ldflags="$ldflags" -o "$work/drover-$program" "./cmd/$program"
+		done
+		tar -czf "$files/drover-provider-command_${os}_$arch.tar.gz" -C "$work" drover-provider-command drover-certificates examples LICENSE
 	done
 	echo "building kubectl-drover for $platforms"
 	VERSION=$version PLATFORMS=$platforms hack/krew.sh "$files" > /dev/null

@@ -62,6 +62,7 @@ var ownPrograms = []program{
 	{name: "drover-autoscaler", pkg: "./cmd/autoscaler", incremental: true, weight: 20},
 	{name: "drover-coordinator", pkg: "./cmd/coordinator", incremental: true, weight: 10},
 	{name: "drover-certificates", pkg: "./cmd/certificates", incremental: true, weight: 5},
+	{name: "drover-provider-command", pkg: "./cmd/provider-command", incremental: true, weight: 5},
 	{name: "kubectl-drover", pkg: "./cmd/kubectl-drover", incremental: true, weight: 10},
 	{name: "parentchild", pkg: "./examples/parentchild", incremental: true, weight: 5},
 	{name: "playground", pkg: "./cmd/playground", incremental: true, weight: 20},

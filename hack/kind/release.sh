@@ -27,7 +27,7 @@ unpack() {
 	mkdir "$work/bin"
 	sha256sum --check checksums.txt
 	grep -F "sha256: $(sha256sum "kubectl-drover_linux_$arch.tar.gz" | cut -d' ' -f1)" drover.yaml
-	for program in kubectl-drover drover-autoscaler; do
+	for program in kubectl-drover drover-autoscaler drover-provider-command; do
 		tar -xzf "${program}_linux_$arch.tar.gz" -C "$work/bin" $program
 		$program --version | grep -F "version $version,"
 	done

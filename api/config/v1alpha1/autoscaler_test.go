@@ -108,6 +108,13 @@ offerings:
   domains: [{name: a/r1, stock: 4}]
 `
 
+func TestAQuantityOfAnOfferingNeedsNoQuotes(t *testing.T) {
+	var l OfferingList
+	if err := Decode([]byte(strings.Replace(offeringFile, `"8"`, "7.5", 1)), &l); err != nil || l.Offerings[0].Allocatable["cpu"] != "7.5" {
+		t.Errorf("got %+v and %v", l.Offerings, err)
+	}
+}
+
 func TestOfferingDefaults(t *testing.T) {
 	var l OfferingList
 	if err := Decode([]byte(offeringFile), &l); err != nil {

@@ -88,9 +88,20 @@ func (*OfferingList) convert(file object, from origins) (errs field.ErrorList) {
 	for i, item := range listOf(file["offerings"]) {
 		if offering, is := item.(object); is {
 			errs = append(errs, convertOffering(field.NewPath("offerings").Index(i), offering, from)...)
+			quoteNumbers(offering["allocatable"])
 		}
 	}
 	return errs
+}
+
+// quoteNumbers allows quantities without quotes, as in a pod.
+func quoteNumbers(value any) {
+	quantities, _ := value.(object)
+	for name, quantity := range quantities {
+		if number, is := quantity.(json.Number); is {
+			quantities[name] = number.String()
+		}
+	}
 }
 
 // listOf returns nil if the value is not a list.

@@ -1,0 +1,54 @@
+package ledger
+
+import (
+	"errors"
+	"time"
+
+	"github.com/drover-sh/drover/autoscaler/provider"
+)
+
+// Job has the commands that have to run for a machine. With both, the first removes what an interrupted launch has left.
+type Job struct {
+	provider.Request
+	NodeName          string
+	Terminate, Launch bool
+}
+
+// ErrNoStock is the result of a launch that has found no machine, and has changed nothing.
+var ErrNoStock = errors.New("insufficient capacity")
+
+// Jobs returns the jobs to start, so that at most limit launches and limit terminations run. A machine has one job at a time.
+func (l *Ledger) Jobs(limit int) (jobs []Job) {
+	running := map[Phase]int{}
+	for _, m := range l.machines {
+		if m.busy {
+			running[m.Phase]++
+		}
+	}
+	for _, m := range l.Machines() {
+		if !m.due || m.busy || !l.listed[m.Request.Cluster] || running[m.Phase] >= limit {
+			continue
+		}
+		jobs = append(jobs, Job{Request: m.Request, NodeName: m.NodeName, Terminate: !m.untouched, Launch: m.Phase == Launching})
+		running[m.Phase]++
+		m.busy = true
+		m.untouched, m.due = false, false
+	}
+	return jobs
+}
+
+// Done takes the result of a job.
+func (l *Ledger) Done(now time.Time, job Job, err error) {
+	m := l.machines[job.ID]
+	m.busy, m.doneAt = false, now
+	m.terminated = !job.Launch && err == nil
+	m.missingSince = time.Time{}
+	switch {
+	case m.Phase != Launching:
+	case err == nil:
+		l.enter(now, m, Started)
+	default:
+		m.untouched = errors.Is(err, ErrNoStock)
+		l.fail(now, m, err.Error())
+	}
+}

@@ -1,0 +1,92 @@
+package ledger
+
+import (
+	"slices"
+	"time"
+
+	"github.com/drover-sh/drover/autoscaler/provider"
+)
+
+// rememberedFor is how long an ended machine is kept. No request is that late.
+const rememberedFor = 24 * time.Hour
+
+// Compare takes the machines of a cluster that exist according to a list command, by ID. started is when that command began.
+func (l *Ledger) Compare(now, started time.Time, cluster string, listed map[string]provider.Instance) {
+	l.listed[cluster] = true
+	for id, instance := range listed {
+		if l.machines[id] == nil { // the state was lost
+			l.machines[id] = &Machine{Request: instance.Request, Phase: Started, Since: now}
+		}
+	}
+	lost := 0
+	for id, m := range l.machines {
+		if _, exists := listed[id]; !exists && m.Request.Cluster == cluster && m.Phase == Running {
+			lost++
+		}
+	}
+	for _, m := range l.Machines() {
+		switch instance, exists := listed[m.Request.ID]; {
+		case m.Request.Cluster != cluster || m.busy || started.Before(m.doneAt):
+		case exists:
+			l.found(now, m, instance)
+		default:
+			l.missing(now, m, lost == 1)
+		}
+	}
+	unlisted := func(m *Machine) bool { return m.NodeName == "" }
+	for _, m := range l.Machines() {
+		if m.Phase == Started && !slices.ContainsFunc(l.startingWith(m), unlisted) {
+			l.enter(now, m, Running)
+		}
+	}
+}
+
+func (l *Ledger) found(now time.Time, m *Machine, instance provider.Instance) {
+	m.NodeName, m.ProviderID = instance.NodeName, instance.ProviderID
+	m.untouched = false
+	m.missingSince = time.Time{}
+	if m.Request.Offering == "" {
+		m.Request = instance.Request
+	}
+	switch m.Phase {
+	case Launching: // an earlier process has launched it
+		l.enter(now, m, Started)
+	case Ending:
+		m.due = m.due || now.Sub(m.doneAt) >= l.period
+	case Ended: // pods may run there, so the autoscaler has to decide
+		m.Failure = ""
+		l.enter(now, m, Running)
+	}
+}
+
+// missing never ends a machine by a command unless that was asked for: a wrong list must not switch hosts off. So a Started one is left to
+// the autoscaler's deadline, which looks at its Node. alone: no other running machine is missing.
+func (l *Ledger) missing(now time.Time, m *Machine, alone bool) {
+	if m.missingSince.IsZero() {
+		m.missingSince = now
+	}
+	confirmed := now.Sub(m.missingSince) >= l.period
+	switch {
+	case m.Phase == Ending && !m.due && (m.terminated || confirmed):
+		l.enter(now, m, Ended)
+	case m.Phase == Running && confirmed && alone:
+		l.enter(now, m, Ended)
+		l.events[len(l.events)-1].Message = "the list command no longer shows it"
+	case m.Phase == Running && confirmed:
+		m.Phase, m.Since = Ended, now // without an event, which the autoscaler would trust more than a list
+	case m.Phase == Launching && confirmed: // its launch was interrupted
+		m.due = true
+	case m.Phase == Ended && now.Sub(m.Since) >= rememberedFor:
+		delete(l.machines, m.Request.ID)
+	}
+}
+
+// Unlisted returns the machines of a cluster that the last list lacks, although their launch has succeeded.
+func (l *Ledger) Unlisted(cluster string) (ids []string) {
+	for _, m := range l.Machines() {
+		if m.Request.Cluster == cluster && m.Phase == Started && !m.missingSince.IsZero() {
+			ids = append(ids, m.Request.ID)
+		}
+	}
+	return ids
+}
