@@ -187,9 +187,17 @@ test-race: control-plane binaries objectstore machines $(TOOLS)/gotestsum build-
 # KIND_TESTS selects tests, as for -run.
 KIND_TESTS ?= .
 
-.PHONY: test-kind
-test-kind: $(CLUSTER) $(TOOLS)/kind $(TOOLS)/images ## Install on a kind cluster, and run the integration tests there
+KIND := $(CLUSTER) $(TOOLS)/kind $(TOOLS)/images
+
+.PHONY: test-kind test-installed test-nodes demo-kind
+test-kind: $(KIND) ## All tests on kind: test-installed, then test-nodes
+	@$(MAKE) --no-print-directory -k -j 1 $(addprefix -o ,$^) test-installed test-nodes
+test-installed: $(KIND) ## Install on a kind cluster, and run the integration tests there
 	@$(if $(call affected,./test/integration),DROVER_PROGRAMS_BUILT=1 hack/kind/test.sh -run '$(KIND_TESTS)',$(NOT_AFFECTED))
+test-nodes: $(KIND) ## Launch real nodes for a kind cluster, with drover-provider-command
+	@$(if $(call affected,./test/nodes),hack/kind/nodes.sh '$(KIND_TESTS)',$(NOT_AFFECTED))
+demo-kind: $(KIND) ## Play a story with real nodes, which are containers; KEEP=1 keeps the cluster
+	@hack/kind/nodes.sh '^TestKubeletsFromZero$$'
 
 .PHONY: bench
 bench: control-plane binaries ## Benchmarks; figures are ratios measured in one run

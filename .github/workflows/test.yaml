@@ -31,4 +31,4 @@ jobs:
     - if: matrix.target != 'test-kind'
       run: make ${{ matrix.target }}
     - if: matrix.target == 'test-kind'
-      run: sudo env "PATH=$PATH" make test-kind KIND_TESTS=^TestRelease # only root can enter the network of a node
+      run: sudo env "PATH=$PATH" make test-kind KIND_TESTS='^TestRelease|^TestKubelets' # only root can enter the network of a node

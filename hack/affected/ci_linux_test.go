@@ -181,7 +181,7 @@ func TestCIKnowsEachSuiteOfTheMakefileAndItsPackage(t *testing.T) {
 	table, err := os.ReadFile("../../.ci/suites")
 	must(t, err)
 	rows := strings.Join(strings.Fields(string(table)), " ") + " "
-	rules := regexp.MustCompile(`(?m)^(suite-[\w-]+|test-aws|test-kind):.*\n\t.*?(\./[\w/]+)`).FindAllStringSubmatch(string(makefile), -1)
+	rules := regexp.MustCompile(`(?m)^(suite-[\w-]+|test-aws|test-installed|test-nodes):.*\n\t.*?(\./[\w/]+)`).FindAllStringSubmatch(string(makefile), -1)
 	rules = slices.DeleteFunc(rules, func(rule []string) bool { return rule[1] == "suite-repeated" })
 	for _, rule := range rules {
 		if !strings.Contains(rows, rule[1]+" "+rule[2]+" ") {

@@ -2,16 +2,18 @@ package main
 
 // programs are the main packages that `make binaries` builds.
 var programs = []string{"cmd/scheduler", "cmd/manager", "cmd/autoscaler", "cmd/coordinator", "cmd/certificates", "cmd/kubectl-drover",
-	"cmd/playground", "examples/parentchild"}
+	"cmd/provider-command", "cmd/playground", "examples/parentchild"}
 
 // declared has the inputs that the source of a package does not show: the programs that it starts, and the files from which its tools are
 // built. TestStartedProgramsAreDeclared finds missing programs.
 var declared = map[string]inputs{
-	"bench":                       {packages: programs},
-	"playground":                  {packages: programs},
-	"test/aws":                    {packages: programs},
-	"test/docs":                   {packages: programs},
-	"test/integration":            {packages: programs, paths: []string{"hack/kind", "hack/tools/images", "hack/released"}},
+	"bench":            {packages: programs},
+	"playground":       {packages: programs},
+	"test/aws":         {packages: programs},
+	"test/docs":        {packages: programs},
+	"test/integration": {packages: programs, paths: []string{"hack/kind", "hack/tools/images", "hack/released"}},
+	"test/nodes": {packages: append([]string{"autoscaler/provider/conformance", "test/nodes/workload"}, programs...),
+		paths: []string{"hack/kind", "hack/tools/images", "hack/helm", "examples/machines"}},
 	"test/adoption":               {packages: []string{"cmd/coordinator"}},
 	"test/chaos":                  {packages: []string{"cmd/coordinator", "examples/parentchild"}},
 	"internal/harness/multikueue": {packages: programs},

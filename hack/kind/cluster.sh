@@ -1,13 +1,15 @@
 #!/bin/sh
-# Creates and deletes the kind cluster `drover`, with two workers. Needs docker or podman; without either, it installs podman from Debian.
-# Its kubeconfig is bin/kind/kubeconfig; for `run` it is bin/kind/inside.kubeconfig.
+# Creates and deletes the kind cluster `drover`, with two workers unless WORKERS is none. Needs docker or podman; without either, it
+# installs podman from Debian. Its kubeconfig is bin/kind/kubeconfig; for `run` it is bin/kind/inside.kubeconfig.
 # usage: cluster.sh up | down | load ARCHIVE...
 #        cluster.sh image PROGRAM PATH      loads localhost/PROGRAM:test, with a program of bin/control-plane at that path
 #        cluster.sh exec NODE COMMAND...    runs a command in the container of a node
+#        cluster.sh env COMMAND...          runs a command here, with the variables for the engine and the cluster
 #        cluster.sh run COMMAND...          runs a command here, but in the network of the control plane's node
 set -eu
 cd "$(dirname "$0")/../.."
 dir=$PWD/bin/kind nodes="drover-control-plane drover-worker drover-worker2"
+[ "${WORKERS-}" != none ] || nodes=drover-control-plane
 export PATH=$dir:$PWD/bin/tools:$PWD/bin/control-plane:$PATH KUBECONFIG=$dir/kubeconfig
 
 # install PROGRAM PACKAGE... installs Debian's packages where the program is missing.
@@ -22,9 +24,9 @@ else
 	install podman podman iptables
 	# Nodes find each other by name, by one plugin or the other.
 	[ -e /usr/lib/podman/netavark ] || [ -e /usr/lib/cni/dnsname ] || install dnsname golang-github-containernetworking-plugin-dnsname
-	export KIND_EXPERIMENTAL_PROVIDER=podman
 	[ "$(ulimit -Hn)" = unlimited ] || [ "$(ulimit -Hn)" -ge 1048576 ] || { install runc runc; export CONTAINERS_CONF=$PWD/hack/kind/containers.conf; }
 fi
+export KIND_EXPERIMENTAL_PROVIDER=$engine
 
 create() {
 	down
@@ -39,7 +41,11 @@ create() {
 }
 
 down() {
-	$engine kill $nodes > /dev/null 2>&1 || true # otherwise the engine waits until they have shut down
+	machines=$($engine ps --all --quiet --filter label=drover.sh/control-plane=drover-control-plane) # of examples/machines/kind
+	for container in $nodes $machines; do
+		$engine kill "$container" > /dev/null 2>&1 || true # otherwise the engine waits until it has shut down
+	done
+	[ -z "$machines" ] || $engine rm --force --volumes $machines > /dev/null
 	kind delete cluster --name drover
 }
 
@@ -48,6 +54,7 @@ up() {
 	cp test/integration/testdata/audit-policy.yaml "$dir/audit/policy.yaml"
 	: > "$dir/audit/audit.log"
 	sed "s#DIR/#$dir/#" hack/kind/cluster.yaml > "$dir/cluster.yaml"
+	[ "${WORKERS-}" != none ] || sed -i '/^- role: worker/,+1d' "$dir/cluster.yaml"
 	version=$(go list -m -f '{{.Version}}' k8s.io/kubernetes)
 	if ! $engine image inspect "localhost/kindnode:$version" > /dev/null 2>&1; then
 		# The image that kind v0.33.0 names for this minor version.
@@ -87,6 +94,7 @@ exec)
 	shift
 	exec $engine exec "$@"
 	;;
+env) exec "$@" ;;
 run)
 	shift
 	exec nsenter --net="/proc/$($engine inspect --format '{{.State.Pid}}' drover-control-plane)/ns/net" "$@"
