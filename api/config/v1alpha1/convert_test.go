@@ -35,7 +35,7 @@ func TestErrorsOfTheEarlierFormNameTheFieldAsItIsWritten(t *testing.T) {
 		`domains: [{zone: z, count: 1, stock: 2}]`:                       {`domains[0].zone: Invalid value: "z"`, "domains[0].stock"},
 		`allocatable: {cpu: "1"}, domains: [{name: z, count: 7}]`:        {"domains[0].count: Invalid value: 7", "allocatable"},
 		`taints: ["a:NoSchedule", {key: b, effect: NoSchedule}]`:         {`taints[0]: Invalid value: "a:NoSchedule"`, "taints[1]"},
-		domains + `resources: {cpu: 8}`:                                  {`offerings[0].resources.cpu: Invalid value: 8`},
+		domains + `resources: {cpu: true}`:                               {`offerings[0].resources.cpu: Invalid value: true`},
 		resources + domains + `provisioningTime: 2min`:                   {`offerings[0].provisioningTime: Invalid value: "2min"`},
 		resources + domains + `labels: {spot: true}`:                     {`offerings[0].labels.spot: Invalid value: true`},
 		resources + `taints: [{k=v: NoSchedule}]`:                        {"taints[0] (map[k=v:NoSchedule])"},
