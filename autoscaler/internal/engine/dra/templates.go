@@ -131,7 +131,9 @@ func (s *Templates) supply(name string, m *machine.Machine) *fleetpb.DeviceSuppl
 	switch {
 	case own == expected, reported.Undescribed.Has(m.ID):
 		return expected
-	case own == nil && s.unreported(m), !m.Up(), len(m.Trial) > 0, s.demand.NeedOf(m.Allotment.Pods, func(n *capacity.Need) bool { return n.Pending > 0 }) != nil:
+	case own == nil && s.unreported(m):
+		return amounts.Most(nil, expected)
+	case !m.Up(), len(m.Trial) > 0, s.demand.NeedOf(m.Allotment.Pods, func(n *capacity.Need) bool { return n.Pending > 0 }) != nil:
 		return amounts.Most(own, expected)
 	}
 	return own

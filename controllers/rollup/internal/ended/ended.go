@@ -32,12 +32,12 @@ func Setup(env control.Env, feed *connection.Feed) error {
 			keys.Enqueue(node.GetName())
 		}
 	}
+	// Only a new state of the feed starts a deletion. When a Node changes, the last state may be old.
 	feed.OnChange(func(c connection.Change) {
 		if len(c.Ended) > 0 {
 			caches.Each(env, &corev1.NodeList{}, onNode)
 		}
 	})
-	// A change of a Node is no reason: the feed may be old, and the host may have returned meanwhile.
 	r := &reconciler{client: env.GetClient(), state: feed.Current, recorder: env.GetEventRecorder(control.EventSource)}
 	return keys.AddWorkers(env, 1, r.delete)
 }
