@@ -4,53 +4,32 @@ package simulate
 // little of the package as it can.
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
+
+	"github.com/drover-sh/drover/internal/harness/traces"
 )
 
-// TestServeTraces is the simulator of hack/compare. For each path of a scenario on standard input, it prints one JSON object.
+// TestServeTraces is a simulator of hack/compare.
 func TestServeTraces(t *testing.T) {
-	if os.Getenv("DROVER_SERVE_TRACES") == "" {
-		t.Skip("only hack/compare runs it")
-	}
-	out := json.NewEncoder(os.Stdout)
-	for paths := bufio.NewScanner(os.Stdin); paths.Scan(); {
-		data, err := os.ReadFile(paths.Text())
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := out.Encode(traceOf(t.Context(), data)); err != nil {
-			t.Fatal(err)
-		}
-	}
+	traces.Serve(t, func(scenario []byte) traces.Trace { return traceOf(t.Context(), scenario) })
 }
 
-// trace is all that has happened in a scenario.
-type trace struct {
-	Lines []string
-	// Invalid is set if Parse refuses the scenario.
-	Invalid bool
-	CPU     time.Duration
-}
-
-func traceOf(ctx context.Context, data []byte) trace {
+func traceOf(ctx context.Context, data []byte) traces.Trace {
 	scenario, err := Parse(data)
 	if err != nil {
-		return trace{Lines: []string{"invalid: " + err.Error()}, Invalid: true}
+		return traces.Trace{Lines: []string{"invalid: " + err.Error()}, Invalid: true}
 	}
 	r := &tracer{feeds: map[string]uint64{}, lastFeeds: map[string][]string{}}
-	start := cpuTime()
+	start := traces.CPUTime()
 	result, err := runWith(ctx, scenario, watch{evicted: r.logger("evicted from"), bound: r.logger("bound to"), step: r.step})
-	got := trace{CPU: cpuTime() - start}
+	got := traces.Trace{CPU: traces.CPUTime() - start}
 	for _, format := range r.events {
 		got.Lines = append(got.Lines, format()...)
 	}
@@ -145,10 +124,4 @@ func fieldLines(prefix string, object any) (lines []string) {
 		}
 	}
 	return lines
-}
-
-func cpuTime() time.Duration {
-	var usage syscall.Rusage
-	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // it fails only for invalid arguments
-	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }

@@ -63,7 +63,7 @@ func fakeRepository(t *testing.T) options {
 		}
 	}
 	// The commit has neither of these.
-	writeFiles(t, o.repository, map[string]string{tracerFile: fakeTracer, "c.yaml": "until: 1h # c", "newer.yaml": "until: 1h # invalid"})
+	writeFiles(t, o.repository, map[string]string{simulatePackage + "/trace_test.go": fakeTracer, "c.yaml": "until: 1h # c", "newer.yaml": "until: 1h # invalid"})
 	return o
 }
 
@@ -89,6 +89,22 @@ func TestAWorkTreeIsComparedWithACommit(t *testing.T) {
 				t.Errorf("%s: %q is not in\n%s", step.name, want, &out)
 			}
 		}
+	}
+}
+
+func TestEachLoadRunsInItsOwnTracer(t *testing.T) {
+	o := fakeRepository(t)
+	o.loads = 1
+	o.only = regexp.MustCompile("^(a.yaml|kueue/)")
+	// The commit has neither package.
+	writeFiles(t, o.repository, map[string]string{
+		kueueTracer.folder + "/trace_test.go": fakeTracer, kueueTracer.folder + "/site_test.go": fakeSimulator(""),
+		dispatcherTracer.folder + "/trace_test.go": fakeTracer, dispatcherTracer.folder + "/helpers_test.go": fakeSimulator(`s = "invalid"`),
+	})
+	var out bytes.Buffer
+	_, err := compare(t.Context(), o, &out)
+	if err != nil || !strings.Contains(out.String(), "left out kueue/dispatcher-0000") || !strings.Contains(out.String(), "0 of 4 inputs differ") {
+		t.Errorf("got error %v, and\n%s", err, &out)
 	}
 }
 

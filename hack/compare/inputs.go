@@ -14,9 +14,10 @@ import (
 	"strings"
 )
 
-// input is a scenario. Both sides get the same text.
+// input is a scenario, or names a random load. Both sides get the same text.
 type input struct {
 	name, text string
+	tracer     *tracer
 	// also is set if the user has added it with -also.
 	also bool
 }
@@ -42,7 +43,7 @@ func findInputs(ctx context.Context, o options) (inputs []input, skipped []strin
 		skipped = append(skipped, others...)
 	}
 	random, err := randomInputs(ctx, o)
-	return append(inputs, random...), skipped, err
+	return slices.Concat(inputs, random, randomLoads(o.loads)), skipped, err
 }
 
 // repositoryInputs returns the scenarios in all files that git does not ignore.
@@ -94,10 +95,10 @@ var (
 func scenariosIn(name, text string) (inputs []input) {
 	switch filepath.Ext(name) {
 	case ".yaml", ".yml", ".json":
-		inputs = []input{{name: name, text: text}}
+		inputs = []input{{name: name, text: text, tracer: autoscalerTracer}}
 	case ".md":
 		for i, block := range yamlBlock.FindAllStringSubmatch(text, -1) {
-			inputs = append(inputs, input{name: fmt.Sprintf("%s#%d", name, i+1), text: block[1]})
+			inputs = append(inputs, input{name: fmt.Sprintf("%s#%d", name, i+1), text: block[1], tracer: autoscalerTracer})
 		}
 	}
 	return slices.DeleteFunc(inputs, func(in input) bool { return !untilField.MatchString(in.text) })
@@ -108,7 +109,7 @@ func randomInputs(ctx context.Context, o options) ([]input, error) {
 	if o.random == 0 {
 		return nil, nil
 	}
-	tests, err := testFiles(o.repository)
+	tests, err := autoscalerTracer.testsIn(o.repository)
 	if err != nil {
 		return nil, err
 	}

@@ -1,7 +1,7 @@
 // Command compare runs the same scenarios in the simulators of two commits, and shows where the results differ. hack/compare.sh starts it.
 //
 // A result is a trace: each decision, binding and eviction, each change of a feed with its verdicts, and the figures at the end.
-// autoscaler/simulate/trace_test.go writes it. The work tree's version of that file is compiled into both commits.
+// For a load of Kueue, it has each write of the check, the class and the quota controller, or each decision of the dispatcher.
 //
 // Start reading at compare.
 package main
@@ -25,8 +25,8 @@ import (
 const usage = `Usage: hack/compare.sh [OPTIONS] OLD [NEW]
 
 Compares the simulator's results of the commit OLD with those of the commit NEW, or of the work tree. The inputs are the scenarios in the
-work tree, and random clusters. The exit status is 1 if a result differs, and 2 if the comparison has failed or both sides refuse
-an input of -also.
+work tree, random clusters, and random loads for Kueue (-only ^kueue/). The exit status is 1 if a result differs, and 2 if the
+comparison has failed or both sides refuse an input of -also.
 
 `
 
@@ -36,12 +36,12 @@ const quickLimit = 200 * time.Millisecond
 type options struct {
 	repository, cache string
 	// commits are the old one and, unless the work tree is the new side, the new one.
-	commits      []string
-	also         []string
-	random, jobs int
-	only         *regexp.Regexp
-	quick, fresh bool
-	timeout      time.Duration
+	commits             []string
+	also                []string
+	random, loads, jobs int
+	only                *regexp.Regexp
+	quick, fresh        bool
+	timeout             time.Duration
 }
 
 func main() {
@@ -74,6 +74,7 @@ func parseOptions() options {
 		return err
 	})
 	flag.IntVar(&o.random, "random", 75, "number of seeds for each kind of random cluster")
+	flag.IntVar(&o.loads, "loads", 25, "number of seeds for each kind of random load for Kueue")
 	flag.IntVar(&o.jobs, "jobs", runtime.GOMAXPROCS(0), "number of simulations at a time")
 	flag.BoolVar(&o.quick, "quick", false, fmt.Sprintf("leave out the inputs that took OLD more than %s of CPU time", quickLimit))
 	flag.BoolVar(&o.fresh, "fresh", false, "run both sides in turn instead of using the cache, for a fair ratio of CPU times")
@@ -87,7 +88,7 @@ func parseOptions() options {
 		o.commits = append(o.commits, flag.Arg(0))
 		_ = flag.CommandLine.Parse(flag.Args()[1:]) // it exits on an error
 	}
-	if len(o.commits) < 1 || len(o.commits) > 2 || o.random < 0 || o.jobs < 1 {
+	if len(o.commits) < 1 || len(o.commits) > 2 || o.random < 0 || o.loads < 0 || o.jobs < 1 {
 		flag.Usage()
 		os.Exit(2)
 	}

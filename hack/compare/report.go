@@ -98,12 +98,15 @@ func (r report) save(p pair) error {
 }
 
 func (r report) explain(p pair) {
-	again := slices.Concat([]string{"hack/compare.sh"}, r.options.commits, []string{fmt.Sprintf("-random %d", r.options.random)})
+	again := slices.Concat([]string{"hack/compare.sh"}, r.options.commits, []string{fmt.Sprintf("-random %d -loads %d", r.options.random, r.options.loads)})
 	for _, path := range r.options.also {
 		again = append(again, fmt.Sprintf("-also '%s'", path))
 	}
-	fmt.Fprintf(r.out, "\nTo look at the first:\n  diff %[1]s.old %[1]s.new\n  go run ./cmd/autoscaler simulate -f %[1]s.yaml\n  %s -only '^%s$'\n\n",
-		r.stemOf(p), strings.Join(again, " "), regexp.QuoteMeta(p.name))
+	fmt.Fprintf(r.out, "\nTo look at the first:\n  diff %[1]s.old %[1]s.new\n", r.stemOf(p))
+	if p.tracer == autoscalerTracer {
+		fmt.Fprintf(r.out, "  go run ./cmd/autoscaler simulate -f %s.yaml\n", r.stemOf(p))
+	}
+	fmt.Fprintf(r.out, "  %s -only '^%s$'\n\n", strings.Join(again, " "), regexp.QuoteMeta(p.name))
 }
 
 func (r report) writeTimes(pairs []pair) {

@@ -60,6 +60,7 @@ type simulator struct {
 	// file passes the input to the process.
 	file string
 
+	tracer  *tracer
 	process *exec.Cmd
 	stdin   io.Writer
 	stdout  *bufio.Reader
@@ -71,6 +72,10 @@ func (s *simulator) traceOf(ctx context.Context, in input) (trace, error) {
 		if t, found := s.side.load(in); found {
 			return t, nil
 		}
+	}
+	if s.tracer != in.tracer {
+		s.stop()
+		s.tracer = in.tracer
 	}
 	if s.process == nil {
 		if err := s.start(ctx); err != nil {
@@ -88,7 +93,7 @@ func (s *simulator) traceOf(ctx context.Context, in input) (trace, error) {
 }
 
 func (s *simulator) start(ctx context.Context) error {
-	program, err := s.side.program()
+	program, err := s.side.programs[s.tracer]()
 	if err != nil {
 		return err
 	}

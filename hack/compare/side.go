@@ -9,20 +9,15 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"sync"
 	"time"
 )
 
-const (
-	simulatePackage = "autoscaler/simulate"
-	tracerFile      = simulatePackage + "/trace_test.go"
-	// workTree is the name of the side that is no commit. No name of a commit has a space.
-	workTree = "work tree"
-)
+// workTree is the name of the side that is no commit. No name of a commit has a space.
+const workTree = "work tree"
 
-// trace is the result of one simulation, as tracerFile prints it.
+// trace is the result of one simulation, as a tracer prints it.
 type trace struct {
 	Lines []string
 	// Invalid is set if the simulator refuses the scenario.
@@ -37,10 +32,10 @@ type trace struct {
 // side is a commit or the work tree.
 type side struct {
 	name string
-	// cache is the directory with its traces. The work tree has none.
-	cache string
-	// program builds the simulator when it is first needed, and returns its path.
-	program func() (string, error)
+	// cache has the directory with the traces of each tracer. The work tree has none.
+	cache map[*tracer]string
+	// programs build a tracer when it is first needed, and return its path.
+	programs map[*tracer]func() (string, error)
 }
 
 func newSide(ctx context.Context, o options, commit, scratch string) (*side, error) {
@@ -48,35 +43,37 @@ func newSide(ctx context.Context, o options, commit, scratch string) (*side, err
 	if err != nil {
 		return nil, err
 	}
-	tracerPath := filepath.Join(root, tracerFile)
-	tracer, err := os.ReadFile(tracerPath)
-	if err != nil {
-		return nil, err
-	}
-	s := &side{name: commit}
+	s := &side{name: commit, cache: map[*tracer]string{}, programs: map[*tracer]func() (string, error){}}
+	source := func() (string, error) { return root, nil }
 	if commit != workTree {
 		id, err := output(command(ctx, root, "git", "rev-parse", "--verify", "--end-of-options", commit+"^{commit}"))
 		if err != nil {
 			return nil, fmt.Errorf("%q is no commit: %w", commit, err)
 		}
 		commit = strings.TrimSpace(id)
-		s.cache = filepath.Join(o.cache, commit+"-"+hash(string(tracer), runtime.Version(), runtime.GOARCH))
+		source = sync.OnceValues(func() (string, error) {
+			dir := filepath.Join(scratch, "source")
+			return dir, export(ctx, root, commit, dir)
+		})
 	}
-	s.program = sync.OnceValues(func() (string, error) {
-		fmt.Fprintln(os.Stderr, "building the simulator:", s.name)
-		source := root
-		if err := os.MkdirAll(scratch, 0o750); err != nil {
-			return "", err
+	for _, t := range tracers {
+		version, err := t.versionIn(root)
+		if err != nil {
+			return nil, err
 		}
 		if commit != workTree {
-			source = filepath.Join(scratch, "source")
-			if err := export(ctx, root, commit, source); err != nil {
+			s.cache[t] = filepath.Join(o.cache, commit+"-"+version)
+		}
+		s.programs[t] = sync.OnceValues(func() (string, error) {
+			fmt.Fprintf(os.Stderr, "building %s: %s\n", t.folder, s.name)
+			dir, err := source()
+			if err != nil {
 				return "", err
 			}
-		}
-		return build(ctx, source, tracerPath, scratch)
-	})
-	return s, nil
+			return t.build(ctx, root, dir, filepath.Join(scratch, filepath.Base(t.folder)))
+		})
+	}
+	return s, os.MkdirAll(scratch, 0o750)
 }
 
 // export writes the files of a commit to a new directory.
@@ -91,13 +88,14 @@ func export(ctx context.Context, root, commit, dir string) error {
 	return err
 }
 
-// build compiles the simulator in source, with the tracer as its only test file.
-func build(ctx context.Context, source, tracer, scratch string) (program string, err error) {
+// build compiles the package in source into a program, with the tracer's files of the work tree at root as its only tests.
+func (t *tracer) build(ctx context.Context, root, source, program string) (string, error) {
 	// The go command matches an overlay with the real paths of files.
-	if source, err = filepath.EvalSymlinks(source); err != nil {
+	source, err := filepath.EvalSymlinks(source)
+	if err != nil {
 		return "", err
 	}
-	tests, err := testFiles(source)
+	tests, err := t.testsIn(source)
 	if err != nil {
 		return "", err
 	}
@@ -105,29 +103,33 @@ func build(ctx context.Context, source, tracer, scratch string) (program string,
 	for _, path := range tests {
 		replace[path] = "" // deletes it
 	}
-	replace[filepath.Join(source, tracerFile)] = tracer
+	for _, path := range t.pathsIn(root) {
+		replace[filepath.Join(source, path)] = filepath.Join(root, path)
+	}
 	data, err := json.Marshal(map[string]any{"Replace": replace})
 	if err != nil {
 		return "", err
 	}
-	overlay, program := filepath.Join(scratch, "overlay.json"), filepath.Join(scratch, "simulator")
+	overlay := program + ".json"
 	if err := os.WriteFile(overlay, data, 0o600); err != nil {
 		return "", err
 	}
 	// With -trimpath, all directories share the build cache.
-	_, err = output(command(ctx, source, "go", "test", "-c", "-trimpath", "-vet=off", "-ldflags=-s -w", "-overlay", overlay, "-o", program, "./"+simulatePackage))
+	_, err = output(command(ctx, source, "go", "test", "-c", "-trimpath", "-vet=off", "-ldflags=-s -w", "-overlay", overlay, "-o", program, "./"+t.folder))
 	return program, err
 }
 
-func testFiles(root string) ([]string, error) {
-	return filepath.Glob(filepath.Join(root, simulatePackage, "*_test.go"))
+func (t *tracer) testsIn(root string) ([]string, error) {
+	return filepath.Glob(filepath.Join(root, t.folder, "*_test.go"))
 }
 
-func (s *side) pathOf(in input) string { return filepath.Join(s.cache, hash(in.text)+".json.gz") }
+func (s *side) pathOf(in input) string {
+	return filepath.Join(s.cache[in.tracer], hash(in.text)+".json.gz")
+}
 
 // load returns a trace from the cache. A damaged file counts as missing.
 func (s *side) load(in input) (t trace, found bool) {
-	if s.cache == "" {
+	if s.cache[in.tracer] == "" {
 		return trace{}, false
 	}
 	file, err := os.Open(s.pathOf(in))
@@ -145,13 +147,13 @@ func (s *side) load(in input) (t trace, found bool) {
 
 // save puts a trace into the cache. It leaves out a crash, which the machine may have caused.
 func (s *side) save(in input, t trace) error {
-	if s.cache == "" || t.crashed {
+	if s.cache[in.tracer] == "" || t.crashed {
 		return nil
 	}
-	if err := os.MkdirAll(s.cache, 0o750); err != nil {
+	if err := os.MkdirAll(s.cache[in.tracer], 0o750); err != nil {
 		return err
 	}
-	draft, err := os.CreateTemp(s.cache, "draft-")
+	draft, err := os.CreateTemp(s.cache[in.tracer], "draft-")
 	if err != nil {
 		return err
 	}

@@ -36,6 +36,11 @@ type simulation struct {
 	kept map[string]kept
 	// idle is the time of empty nodes and of reserved machines that gangs have collected.
 	idle time.Duration
+	// late is by how many ticks the workers' reports are late. reports has those on their way, by cluster.
+	late    int
+	reports map[string][]*fleetpb.RoomReport
+	// decided gets the result of each pass; it may be nil.
+	decided func([]Release, []Decision)
 }
 
 type machine struct {
@@ -57,6 +62,8 @@ type simulatedJob struct {
 	// cluster is where it is sent, and nodes select its rack there.
 	cluster string
 	nodes   labels.Set
+	// short: that worker has too few machines for it.
+	short bool
 	// shown are the starts that it was shown, and collected is whether it has collected with one.
 	shown     []time.Time
 	collected bool
@@ -65,7 +72,7 @@ type simulatedJob struct {
 
 // newSimulation has the stock of BenchmarkGangs.
 func newSimulation(t *testing.T) *simulation {
-	s := &simulation{fleet: newFleet(t), jobs: map[string]*simulatedJob{}, kept: map[string]kept{}}
+	s := &simulation{fleet: newFleet(t), jobs: map[string]*simulatedJob{}, kept: map[string]kept{}, reports: map[string][]*fleetpb.RoomReport{}}
 	s.offer("h100-east", "r1", 16, launchTime, 30, "east")
 	s.offer("h100-west", "r2", 8, launchTime, 31, "west")
 	s.views["west"].Pools[0].Total = 8
@@ -106,7 +113,7 @@ func (s *simulation) add(g gangload.Gang) {
 func (s *simulation) advance(j *simulatedJob) {
 	own := slices.DeleteFunc(slices.Clone(s.machines), func(m *machine) bool { return m.job != j })
 	switch {
-	case j.cluster == "":
+	case j.cluster == "" || j.short:
 	case len(own) == 0:
 		s.launch(j)
 	case j.started.IsZero() && !slices.ContainsFunc(own, func(m *machine) bool { return m.ready.After(s.now) }):
@@ -116,9 +123,7 @@ func (s *simulation) advance(j *simulatedJob) {
 			metav1.Condition{Type: kueue.WorkloadPodsReady, Status: metav1.ConditionTrue},
 			metav1.Condition{Type: kueue.WorkloadAdmitted, Status: metav1.ConditionTrue, LastTransitionTime: metav1.NewTime(s.now)})
 	case !j.started.IsZero() && (s.now.Sub(j.started) >= j.Run || !s.now.Before(workloads.End(j.workload, s.now))):
-		for _, m := range own {
-			m.job, m.emptySince = nil, s.now
-		}
+		s.vacate(j)
 		s.workloads = slices.DeleteFunc(s.workloads, func(wl *kueue.Workload) bool { return wl == j.workload })
 	}
 }
@@ -140,8 +145,20 @@ func (s *simulation) launch(j *simulatedJob) {
 			left--
 		}
 	}
-	if left != 0 {
+	if left != 0 && s.late == 0 {
 		s.t.Fatalf("%s was sent to %s, where it lacks %d machines", j.Name, j.cluster, left)
+	}
+	j.short = left != 0 // the report had nodes that are gone
+	if j.short {
+		s.vacate(j)
+	}
+}
+
+func (s *simulation) vacate(j *simulatedJob) {
+	for _, m := range s.machines {
+		if m.job == j {
+			m.job, m.emptySince = nil, s.now
+		}
 	}
 }
 
@@ -191,17 +208,21 @@ func (s *simulation) report() {
 			}
 			nodes = append(nodes, node)
 		}
+		v.Room = &fleetpb.RoomReport{Complete: true, Queues: v.Room.Queues}
 		v.Room.Nodes, _ = Nodes(nodes, states, nil)
-		v.Room.Workloads = nil
 		for _, wl := range s.workloads {
 			if j := s.jobs[wl.Name]; j.cluster == cluster {
 				state := StateAdmitted
-				if j.started.IsZero() {
+				if j.short {
+					state = StateShort
+				} else if j.started.IsZero() {
 					state = StateWaiting
 				}
 				v.Room.Workloads = append(v.Room.Workloads, &fleetpb.WorkerWorkload{Name: nameOf(wl), Uid: wl.Name, State: state})
 			}
 		}
+		s.reports[cluster] = append(s.reports[cluster], v.Room)[max(len(s.reports[cluster])-s.late, 0):]
+		v.Room = s.reports[cluster][0]
 	}
 }
 
@@ -211,6 +232,9 @@ func (s *simulation) dispatch() {
 		j.strict = s.strict
 	}
 	releases, decisions := s.dispatcher.Decide(s.now, jobs, s.views)
+	if s.decided != nil {
+		s.decided(releases, decisions)
+	}
 	s.carryOut(releases, decisions)
 	for _, r := range releases {
 		delete(s.kept, r.ID)
@@ -220,6 +244,7 @@ func (s *simulation) dispatch() {
 		if d.Reserve != nil {
 			s.kept[j.Name] = kept{d.Cluster, d.Keep}
 		}
+		j.cluster, j.short = "", false
 		if d.Reason == ReasonDispatched {
 			j.cluster, j.nodes = d.Cluster, d.Nodes
 		}
