@@ -49,10 +49,18 @@ func (p provisioner) provision(ctx context.Context, it *waiter, a *assessment, w
 	if a.outlook != roomOnNodes {
 		booking.Narrow(b, world.taken.For(w.strictQueue, b.PodSets).Ready())
 	}
-	if err := errors.Join(p.releaseSpare(ctx, it.item), b.Write(ctx, p.client)); err != nil {
-		return wait(w, world, ReasonProvisioning, need+err.Error()), err
+	err := errors.Join(p.releaseSpare(ctx, it.item), b.Write(ctx, p.client))
+	if err != nil {
+		it.history.refusal = refusal{err.Error(), it.refusal.times + 1}
 	}
-	it.keep(a, world)
+	it.surprised = (err != nil) != (it.refusal.times > 0)
+	if it.refusal.times <= 1 {
+		it.keep(a, world)
+	}
+	if it.refusal.times > 0 {
+		it.start = ""
+		return wait(w, world, ReasonProvisioning, need+it.refusal.text), err
+	}
 	_, _, acknowledged := b.Count()
 	taken := fmt.Sprintf("the autoscaler has acknowledged %d of %d requests", acknowledged, a.wanted)
 	if a.outlook != roomOnNodes {
@@ -63,7 +71,7 @@ func (p provisioner) provision(ctx context.Context, it *waiter, a *assessment, w
 		if a.outlook == noCapacity || !it.standing(a) {
 			why += "; " + strings.TrimPrefix(a.text, need)
 		}
-		return it.wait(a, world, true, why), nil
+		return it.wait(a, world, true, why), err
 	}
 	names := room.NodesOf(a.room)
 	// Until the autoscaler has acknowledged the demand, it may reclaim these nodes as surplus.
@@ -73,9 +81,9 @@ func (p provisioner) provision(ctx context.Context, it *waiter, a *assessment, w
 	}) {
 		why := need + "Ready nodes have room, and " + taken
 		if !it.standing(a) && !world.Now.Before(it.launchEnds()) {
-			return retry(w, world, reasonLaunchTimeout, why, w.Config.LaunchTimeout.Duration), nil
+			return retry(w, world, reasonLaunchTimeout, why, w.Config.LaunchTimeout.Duration), err
 		}
-		return it.wait(&assessment{reason: ReasonProvisioning}, world, true, why), nil
+		return it.wait(&assessment{reason: ReasonProvisioning}, world, true, why), err
 	}
 	nodes := strings.Join(names[:min(len(names), 5)], ", ")
 	if len(names) > 5 {
@@ -84,7 +92,7 @@ func (p provisioner) provision(ctx context.Context, it *waiter, a *assessment, w
 	return Decision{
 		State: kueue.CheckStateReady, Reason: ReasonNodesReady, Updates: a.updates,
 		Message: fmt.Sprintf("%d nodes are Ready and have room: %s", len(names), nodes),
-	}, nil
+	}, err
 }
 
 // withdraw deletes the requests of a workload that still has its quota.

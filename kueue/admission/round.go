@@ -152,8 +152,14 @@ func (r *round) decideAll(ctx context.Context) error {
 
 // serveCheck decides about a workload of the check, and writes the state.
 func (r *round) serveCheck(ctx context.Context, f *fallback, it *waiter) {
+	it.refusal, it.history.refusal = it.history.refusal, refusal{}
 	d, err := r.decide(ctx, f, it)
 	r.report(err)
+	if it.surprised {
+		r.remember(it, d.Reason)
+		r.againAt(r.now)
+		return
+	}
 	if parentOf(it.object) != "" && d.State == kueue.CheckStateReady && !it.w.Running {
 		if err := r.workloads.UpdateParent(ctx, it.object, it.check, d.Updates, r.now); err != nil {
 			r.report(lag.IgnoreStale(err))
@@ -194,9 +200,7 @@ func (r *round) decide(ctx context.Context, f *fallback, it *waiter) (d Decision
 		} else {
 			d, err = act(ctx, nodes, it, a, world)
 			d = v.stay(d, world.Now)
-			if err == nil {
-				d.start = it.start
-			}
+			d.start = it.start
 		}
 		if d.Reason == ReasonTooManyPods && parentOf(it.object) != "" || a.never && f.neverRuns(it, false) {
 			err = errors.Join(err, r.rejectParent(ctx, it, d))

@@ -51,6 +51,13 @@ type history struct {
 	launched time.Time
 	// backfills: it has got capacity that an earlier workload lends.
 	backfills bool
+	refusal   refusal
+}
+
+// refusal is the error with which the workload's requests were not written, in so many passes in a row.
+type refusal struct {
+	text  string
+	times int
 }
 
 // keeps reports whether the workload keeps nodes even without a launch.
@@ -103,6 +110,9 @@ type waiter struct {
 	yields bool
 	// start describes when it starts; empty if it need not wait.
 	start string
+	// refusal is that of the last pass. surprised: the write of this pass has had another outcome.
+	refusal   refusal
+	surprised bool
 }
 
 // waitersOf returns the waiting workloads of a queue in the order of decision.
