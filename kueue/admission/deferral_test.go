@@ -262,3 +262,18 @@ func TestAPassFollowsTheDoubtThatALaunchOfTheClassCauses(t *testing.T) {
 		t.Errorf("the next pass comes after %s, expected %s", again, rest)
 	}
 }
+
+func TestAWorkloadIsNotDeferredWhileItsCheckIsInactive(t *testing.T) {
+	r := newFlavorRig(t, hintMode, 2, 0, 0)
+	r.justLaunched("a")
+	r.submit("late", 1)
+	r.settle("late")
+	r.expect("late", kueue.CheckStatePending, doubtedText)
+	if err := r.client.Delete(t.Context(), theCheck(hintMode, 0)[0]); err != nil {
+		t.Fatal(err)
+	}
+	r.pass()
+	if held, err := r.held(t.Context(), r.inCluster()); err != nil || len(held) != 1 {
+		t.Errorf("the check holds %+v (%v), want only the pods of the gang", held, err)
+	}
+}

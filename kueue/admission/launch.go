@@ -76,11 +76,10 @@ func (it *waiter) assessLaunch(world World) assessment {
 func (it *waiter) pursue(a *assessment, world World) {
 	if a.afterwards != nil {
 		*a = *a.afterwards
-		it.history.deferred = false
 		return
 	}
 	a.deferred = it.defers(a, world)
-	it.history.deferred = a.deferred
+	it.deferred = a.deferred
 	it.recordLaunch(a, world)
 	collects := it.history.reason == reasonCollecting
 	if a.deferred {

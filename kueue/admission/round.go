@@ -175,6 +175,7 @@ func (r *round) serveCheck(ctx context.Context, f *fallback, it *waiter) {
 
 func (r *round) remember(it *waiter, reason string) {
 	r.histories[it.w.Key] = it.history
+	it.history.deferred = it.deferred
 	if it.history.reason != reason {
 		it.history.reason = reason
 		it.history.since = r.now

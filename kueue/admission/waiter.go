@@ -113,6 +113,8 @@ type waiter struct {
 	// refusal is that of the last pass. surprised: the write of this pass has had another outcome.
 	refusal   refusal
 	surprised bool
+	// deferred is that of this pass.
+	deferred bool
 }
 
 // waitersOf returns the waiting workloads of a queue in the order of decision.
