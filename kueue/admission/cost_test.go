@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/testutil"
 	corev1 "k8s.io/api/core/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -26,7 +27,6 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/kueue/internal/booking"
-	"github.com/drover-sh/drover/kueue/internal/workloads"
 )
 
 // plainCache is a client that costs what a manager's cache costs. The fake client encodes every object that it lists, which would hide the
@@ -59,9 +59,7 @@ func (c *plainCache) List(_ context.Context, list client.ObjectList, opts ...cli
 	var o client.ListOptions
 	o.ApplyOptions(opts)
 	if o.FieldSelector != nil {
-		if _, byCheck := o.FieldSelector.RequiresExactMatch(workloads.IndexCheck); !byCheck {
-			return nil // the other indexes select workloads that were sent back or moved
-		}
+		return nil // the index selects workloads that were sent back or moved
 	}
 	var items []runtime.Object
 	for _, item := range c.objects[reflect.ValueOf(list).Elem().FieldByName("Items").Type().Elem().Name()] {
@@ -156,8 +154,9 @@ func crowdedPass(b *testing.B, waiting, nodes int, launches bool) *Pass {
 	}
 	timePass(b, p)
 	timePass(b, p)
-	if len(p.histories) != waiting || len(p.ledger.Keys()) != waiting/2 || launches == (len(c.objects["CapacityRequest"]) == 0) {
-		b.Fatalf("%d workloads wait with %d requests, and %d have a promise", len(p.histories), len(c.objects["CapacityRequest"]), len(p.ledger.Keys()))
+	pending := int(testutil.ToFloat64(metrics.Waiting))
+	if pending != waiting || len(p.memory.Ledger.Keys()) != waiting/2 || launches == (len(c.objects["CapacityRequest"]) == 0) {
+		b.Fatalf("%d workloads wait with %d requests, and %d have a promise", pending, len(c.objects["CapacityRequest"]), len(p.memory.Ledger.Keys()))
 	}
 	return p
 }

@@ -47,5 +47,5 @@ func (l *Ledger) Admitted(key string) {
 func (p *Pass) PromisedNodes() map[string]int32 {
 	p.claims.Lock()
 	defer p.claims.Unlock()
-	return p.ledger.Totals()
+	return p.memory.Ledger.Totals()
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/ledger"
 )
 
 // A NodeShape is still a node of the World.
@@ -49,8 +50,8 @@ func TestDeprecatedPromisedNodesAreACopyOfTheTotals(t *testing.T) {
 	if got := p.PromisedNodes(); len(got) != 0 {
 		t.Errorf("without promises: %v", got)
 	}
-	p.ledger.Promise(Promise{Key: "first", Nodes: map[string]int32{"a": 1, "b": 4}})
-	p.ledger.Promise(Promise{Key: "second", Nodes: map[string]int32{"a": 2}})
+	p.memory.Ledger.Promise(ledger.Promise{Key: "first", Nodes: map[string]int32{"a": 1, "b": 4}})
+	p.memory.Ledger.Promise(ledger.Promise{Key: "second", Nodes: map[string]int32{"a": 2}})
 	clear(p.PromisedNodes())
 	if got, want := p.PromisedNodes(), map[string]int32{"a": 3, "b": 4}; !maps.Equal(got, want) {
 		t.Errorf("promised nodes: %v, want %v", got, want)

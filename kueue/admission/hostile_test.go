@@ -70,7 +70,7 @@ func TestGatedPodsCount(t *testing.T) {
 		d.create(pod)
 	}
 	d.pass()
-	if got := d.ledger.Totals(); len(got) != 0 {
+	if got := d.memory.Ledger.Totals(); len(got) != 0 {
 		t.Errorf("%v is still promised although all pods run", got)
 	}
 }

@@ -456,7 +456,7 @@ func TestAMissingConfigurationLosesNothing(t *testing.T) {
 	for range 2 {
 		l.after(time.Minute)
 		l.is("gang", checks.ReasonBadParameters, 3, keepsQuota)
-		if got := l.ledger.Totals()["gpu-h100"]; got != 2 {
+		if got := l.memory.Ledger.Totals()["gpu-h100"]; got != 2 {
 			t.Errorf("%d nodes are promised, expected 2", got)
 		}
 		l.restart()

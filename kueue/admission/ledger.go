@@ -1,10 +1,10 @@
 package admission
 
 import (
-	"slices"
 	"time"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/kueue/internal/assess"
 	"github.com/drover-sh/drover/kueue/internal/ledger"
 )
 
@@ -55,17 +55,5 @@ func (l *Ledger) Totals() map[string]int32 { return l.book.Totals() }
 // Observe processes the current hints and the nodes on their way. If nodes of a hint are on their way and its count has
 // decreased, it reduces the admitted promises on the hint, the oldest first. It reports whether a hint was deleted.
 func (l *Ledger) Observe(hints []Hint, upcoming []fleetv1alpha1.UpcomingNode) (gone bool) {
-	counts := ledger.Stock{}
-	for i := range hints {
-		counts[hints[i].Name] = hints[i].Count
-	}
-	hintOf := make(map[string]string, len(upcoming))
-	for i := range upcoming {
-		u := &upcoming[i]
-		hintOf[u.Name] = ""
-		if j := slices.IndexFunc(hints, func(h Hint) bool { return !h.Template.Summary && h.Template.Yields(u.Spec.Labels) }); j >= 0 {
-			hintOf[u.Name] = hints[j].Name
-		}
-	}
-	return l.book.Observe(counts, hintOf)
+	return assess.Observe(&l.book, internalHints(hints), upcoming)
 }

@@ -2,6 +2,9 @@ package admission
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/kueue/internal/ledger"
 )
 
 // Metrics of the check. Their names begin with drover_kueue_.
@@ -37,19 +40,17 @@ func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 	return m, nil
 }
 
-func (m *Metrics) show(ledger *Ledger, hints []Hint, waiting []*item) {
-	m.Promises.Set(float64(len(ledger.Keys())))
+func (m *Metrics) show(promises *ledger.Ledger, hints []fleetv1alpha1.AvailableCapacity, waiting map[string]int) {
+	m.Promises.Set(float64(len(promises.Keys())))
 	m.Promised.Reset()
 	for i := range hints {
 		m.Promised.WithLabelValues(hints[i].Name).Set(0)
 	}
-	for name, n := range ledger.Totals() {
+	for name, n := range promises.Totals() {
 		m.Promised.WithLabelValues(name).Set(float64(n))
 	}
 	m.Waiting.Reset()
-	for _, it := range waiting {
-		if it.request == nil {
-			m.Waiting.WithLabelValues(it.check).Inc()
-		}
+	for check, n := range waiting {
+		m.Waiting.WithLabelValues(check).Set(float64(n))
 	}
 }

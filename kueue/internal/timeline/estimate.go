@@ -2,7 +2,6 @@ package timeline
 
 import (
 	"cmp"
-	"strings"
 	"time"
 )
 
@@ -67,17 +66,12 @@ func since(before time.Time, holds bool, now time.Time) time.Time {
 	return cmp.Or(before, now)
 }
 
-// Firm reports whether a message has a result of Starts.
-func Firm(message string) bool { return strings.Contains(message, startsBy) }
-
-const startsBy = "it starts by "
-
 // Line begins the line of the condition CapacityChosen that has a result of Starts or Unknown.
 const Line = "start: "
 
 // Starts describes the estimate.
 func (e *Estimate) Starts() string {
-	return startsBy + Format(e.By) + " unless a higher priority arrives"
+	return "it starts by " + Format(e.By) + " unless a higher priority arrives"
 }
 
 // Unless describes a start that other workloads can delay.

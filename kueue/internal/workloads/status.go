@@ -47,6 +47,16 @@ func ConsumedBy(wl *kueue.Workload) (*kueue.AdmissionCheckState, string) {
 	return nil, ""
 }
 
+// StateOf returns the state of a check; nil if the workload has none.
+func StateOf(wl *kueue.Workload, check string) *kueue.AdmissionCheckState {
+	for i := range wl.Status.AdmissionChecks {
+		if state := &wl.Status.AdmissionChecks[i]; string(state.Name) == check {
+			return state
+		}
+	}
+	return nil
+}
+
 // IsRetried reports whether the check's state is Retry.
 func IsRetried(wl *kueue.Workload, check string) bool {
 	return slices.ContainsFunc(wl.Status.AdmissionChecks, func(s kueue.AdmissionCheckState) bool {

@@ -1,0 +1,40 @@
+package assess
+
+import (
+	"maps"
+	"time"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/kueue/internal/ledger"
+)
+
+// World is the fleet as one workload finds it in its turn.
+type World struct {
+	Hints []Hint
+	// Shrunk is when a hint was last deleted; zero: never.
+	Shrunk time.Time
+	// Nodes are the existing nodes. They are used only to avoid a wrong rejection.
+	Nodes []capacity.Template
+	Now   time.Time
+	// Random returns numbers in [0, 1) for jitter.
+	Random func() float64
+	// Taken has the nodes, and what earlier workloads of the pass hold.
+	Taken *ledger.Snapshot
+	// Emptied has only the pods that last, and WithoutJobs all that are restarted for ever.
+	Emptied, WithoutJobs *Forecast
+	// wary: stock that is in doubt counts as taken.
+	wary bool
+}
+
+// Matching returns the hints with nodes on which the pods of a set could run, whatever their size.
+func (w *World) Matching(set *PodSet) []*Hint { return newStock(nil, *w).matching(set) }
+
+// DependsOnDoubted reports whether the assessment holds only if the counts are up to date.
+func DependsOnDoubted(w *Workload, a *Result, world World, launched bool) bool {
+	if a.Lacks() || len(a.Nodes) == 0 || world.Taken.Settled().IsZero() {
+		return false
+	}
+	world.wary = true
+	without := WithLaunch(w, world, launched)
+	return without.Outlook != a.Outlook || !maps.Equal(without.Nodes, a.Nodes)
+}

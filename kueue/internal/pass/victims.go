@@ -1,0 +1,78 @@
+package pass
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/kueue/internal/assess"
+	"github.com/drover-sh/drover/kueue/internal/flavors"
+	"github.com/drover-sh/drover/kueue/internal/ledger"
+	"github.com/drover-sh/drover/kueue/internal/podsets"
+	"github.com/drover-sh/drover/kueue/internal/workloads"
+)
+
+// readPriority sets the priority of the workload's pods, and its victims.
+func (c *cluster) readPriority(w *assess.Workload, sets []podsets.Set, queue string) {
+	w.PodPriority = math.MaxInt32
+	allPreempt := true
+	var hasTopology, delayed bool
+	for i := range sets {
+		if !w.PodSets[i].Concerned {
+			continue
+		}
+		priority, preempts := c.priorities.Of(&sets[i].Template.Spec)
+		w.PodPriority = min(w.PodPriority, priority)
+		allPreempt = allPreempt && preempts
+		hasTopology = hasTopology || c.hasTopology(sets[i].Assignment)
+		delayed = delayed || ptr.Deref(sets[i].Assignment.DelayedTopologyRequest, "") == kueue.DelayedTopologyRequestStatePending
+	}
+	// With Topology Aware Scheduling, pods start only where Kueue has found room. It preempts for that when it assigns the nodes.
+	switch {
+	case delayed && c.queues[queue] != nil && flavors.PreemptsWithin(&c.queues[queue].Spec):
+		w.Victims = ledger.Victims{By: ledger.Kueue, Below: w.Priority, Queue: queue}
+	case allPreempt && !hasTopology && len(w.Concerned()) > 0:
+		w.Victims = ledger.Victims{By: ledger.Scheduler, Below: w.PodPriority}
+	}
+}
+
+func (c *cluster) isVictim(pod *corev1.Pod, of ledger.Victims) bool {
+	if of.By != ledger.Kueue {
+		return of.By == ledger.Scheduler && ptr.Deref(pod.Spec.Priority, 0) < of.Below
+	}
+	wl := c.workloadByName()[types.NamespacedName{Namespace: pod.Namespace, Name: pod.Annotations[kueue.WorkloadAnnotation]}]
+	return wl != nil && wl.Status.Admission != nil && string(wl.Status.Admission.ClusterQueue) == of.Queue && ptr.Deref(wl.Spec.Priority, 0) < of.Below
+}
+
+// vacated implements ledger.Nodes.Vacated.
+func (c *cluster) vacated(victims ledger.Victims, now time.Time) []*fit.Node {
+	leaves := func(pod *corev1.Pod) bool {
+		switch {
+		case pod.Spec.NodeName == "" || capacity.IsTerminal(pod) || capacity.IsDaemonPod(pod) || capacity.IsMirrorPod(pod):
+			return false
+		case pod.DeletionTimestamp != nil:
+			return now.Before(pod.DeletionTimestamp.Add(workloads.Overdue))
+		}
+		return c.isVictim(pod, victims)
+	}
+	if !slices.ContainsFunc(c.Pods, leaves) {
+		return nil
+	}
+	return c.readyWith(func(pod *corev1.Pod) bool { return !leaves(pod) })
+}
+
+func (c *cluster) hasTopology(a *kueue.PodSetAssignment) bool {
+	for _, name := range a.Flavors {
+		if flavor := c.flavors[string(name)]; flavor != nil && flavor.Spec.TopologyName != nil {
+			return true
+		}
+	}
+	return false
+}

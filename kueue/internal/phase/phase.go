@@ -1,0 +1,163 @@
+// Package phase has the phases of a workload at the admission check and the ProvisioningRequest class, and the table of their transitions.
+// Package pass finds the events, and acts on the phase. docs/design/a-workload-in-the-check.md follows a workload through both.
+//
+// To see why a workload waits, find its phase below by the reason of its condition fleet.lucy.sh/CapacityChosen. Then read the rows of
+// the table that start from that phase. Names such as launchTimeout are fields of the CapacityCheckConfig.
+package phase
+
+import "slices"
+
+// Phase is what a workload waits for.
+type Phase int
+
+// A workload with quota is in one of these phases. To keep capacity means that workloads after it in the order do not get it.
+const (
+	// New has just got its quota. Its condition is missing, or older than QuotaReserved.
+	New Phase = iota
+	// Suspended waits until the check has its parameters. A launch goes on. Reason BadParametersRef.
+	Suspended
+	// Waiting has no capacity, and keeps none, except from later workloads of its StrictFIFO queue. Reason CapacityShort, NoOffering,
+	// HintsStale, VolumeUnusable, DeviceClassMissing or NoOfferingHasDevices. Mode Provision and the class request nodes all the same.
+	Waiting
+	// Deferred would have capacity if a count is up to date, and keeps it. Reason CapacityShort, "another launch may just have used".
+	Deferred
+	// Launching has CapacityRequests, and waits until their nodes are Ready. It keeps them and the stock. Reason Provisioning.
+	Launching
+	// Stuck has a launch that gets no more nodes. It keeps those that it has, as the stock may come back. Reason CapacityShort or
+	// HintsStale, "the autoscaler has acknowledged".
+	Stuck
+	// TimedOut has given up its launch. If it keeps its quota, it begins no other for launchTimeout. Reason LaunchTimeout.
+	TimedOut
+	// Collecting waits for running pods to end, and keeps all capacity that becomes free. Reason Collecting.
+	Collecting
+	// CollectingDeferred is Deferred, and goes on collecting meanwhile. Reason Collecting, "another launch may just have used".
+	CollectingDeferred
+	// Vacating waits for terminating pods, and keeps their room. Reason PodsTerminating.
+	Vacating
+	// Preempting needs no free room. With the check it passes at once, and with the class after the autoscaler's acknowledgement. Reason
+	// Preempting.
+	Preempting
+	// Yielding is a variant of a concurrent admission that leaves the nodes to another. Reason OtherVariant, or one of Waiting.
+	Yielding
+	// Leaving waits for Kueue to take its quota, and keeps capacity in other flavors. Reason MovingToFlavor.
+	Leaving
+	// Unfit can never run, so the check is Rejected and Kueue deactivates it. A variant, a growing elastic job and a workload of the class
+	// wait instead. Reason PodTooLarge, TooManyPods or NotAtomic.
+	Unfit
+	// Passed has the condition True. Its pods without a node get capacity before all workloads that wait.
+	Passed
+)
+
+// A workload that the check has sent back has no quota, and is in one of these phases. Its condition says what each flavor lacks.
+const (
+	// BackingOff has spec.active: false until the time in its annotation fleet.lucy.sh/queued-again-at.
+	BackingOff Phase = iota + Passed + 1
+	// Dormant stays inactive beyond that time: "it stays inactive until the known stock can carry it".
+	Dormant
+	// Moving waits for quota in the flavors to which it is restricted. It keeps their capacity for 30 s.
+	Moving
+	// Queued waits for quota in any flavor. It keeps the capacity that there is for 30 s after its back-off.
+	Queued
+)
+
+// Event is something that is true of a workload in a pass. The table describes each.
+type Event int
+
+// The values of Event.
+const (
+	NeedsNoCapacity Event = iota
+	CheckInactive
+	OtherVariantLeads
+	BetterFlavors
+	CanPreempt
+	PodsAreLeaving
+	StockInDoubt
+	TurnToCollect
+	NeverFits
+	LaunchTooLong
+	CapacityCertain
+	CapacityPossible
+	LaunchStalled
+	NoCapacity
+	RequestsRefused
+	NodesReady
+	TimeIsUp
+	Hopeless
+	BackoffOver
+	NoFlavorHasCapacity
+	QuotaReleased
+	QuotaReserved
+)
+
+// pending are the phases in which the state of the check may be Pending. Leaving, Unfit and Passed are among them, as their write may fail.
+var pending = []Phase{New, Suspended, Waiting, Deferred, Launching, Stuck, TimedOut, Collecting, CollectingDeferred, Vacating, Preempting,
+	Yielding, Leaving, Unfit, Passed}
+
+// transitions is in the order of precedence: of the events that are true, the first with a row for the phase applies.
+var transitions = []struct {
+	from []Phase
+	on   Event
+	to   Phase
+}{
+	// Each pass examines each pending workload anew, and applies one of these rows.
+	{pending, NeedsNoCapacity, Passed},     // it runs already, or uses no flavor of the check
+	{pending, CheckInactive, Suspended},    // the CapacityCheckConfig is missing
+	{pending, OtherVariantLeads, Yielding}, // that one has its nodes, or comes first in the queue's order of flavors
+	{pending, BetterFlavors, Leaving},      // it has no capacity here, and other flavors have some, or are better for collecting
+	{pending, CanPreempt, Preempting},      // it has no capacity, and fits only without pods of a lower priority
+	{pending, PodsAreLeaving, Vacating},    // it has no capacity, and fits when the terminating pods are gone
+	{[]Phase{Collecting, CollectingDeferred}, StockInDoubt, CollectingDeferred},
+	{except(Launching), StockInDoubt, Deferred}, // it needs machines that a launch may have used
+	{pending, TurnToCollect, Collecting},        // it has no capacity, would fit when running pods end, and is older than collectAfter
+	{pending, NeverFits, Unfit},
+	{pending, LaunchTooLong, TimedOut},     // launchTimeout has passed since its first request
+	{pending, CapacityCertain, Passed},     // in mode Hint and without a launch: Ready nodes or the counts prove it
+	{pending, CapacityPossible, Launching}, // any other capacity
+	{pending, LaunchStalled, Stuck},        // it has a launch, and the stock has run out or the autoscaler launches no more for 5 s
+	{pending, NoCapacity, Waiting},
+
+	// These may follow in the same pass.
+	{[]Phase{Waiting, Stuck, Collecting}, RequestsRefused, Launching}, // the API server refuses its CapacityRequests: see the message
+	{[]Phase{Launching, Preempting}, NodesReady, Passed},              // they have room, and the autoscaler knows any requests
+	// The time is up when it has had its quota for timeout, and in TimedOut at once. A launch prevents that, unless it is refused or of mode
+	// Provision. A variant and a growing elastic job never back off. With the class, the ProvisioningRequest fails instead.
+	{[]Phase{Suspended, Waiting, Launching, TimedOut}, TimeIsUp, BackingOff},
+
+	// These are stored in the Workload, so a pass reads their results.
+	{[]Phase{BackingOff, Dormant, Moving}, BetterFlavors, Moving}, // a flavor has got capacity, which also ends a back-off early
+	{[]Phase{BackingOff, Dormant}, Hopeless, Dormant},             // Kueue would preempt for it, and all nodes and the stock are too few
+	{[]Phase{BackingOff, Dormant}, BackoffOver, Queued},
+	{[]Phase{Moving}, NoFlavorHasCapacity, Queued}, // or it has got no quota there within timeout
+	{[]Phase{Leaving}, QuotaReleased, Moving},
+	{pending, QuotaReleased, Queued}, // Kueue has evicted it
+	{[]Phase{Moving, Queued}, QuotaReserved, New},
+}
+
+func except(p Phase) []Phase {
+	return slices.DeleteFunc(slices.Clone(pending), func(other Phase) bool { return other == p })
+}
+
+// After returns the phase that follows if the events are true. It is the same phase if the table has no row for them.
+func (p Phase) After(events ...Event) Phase {
+	for _, t := range transitions {
+		if slices.Contains(events, t.on) && slices.Contains(t.from, p) {
+			return t.to
+		}
+	}
+	return p
+}
+
+// HasQuota reports whether Kueue has reserved quota for the workload.
+func (p Phase) HasQuota() bool { return p <= Passed }
+
+// Inactive reports whether the check has deactivated the workload for a back-off.
+func (p Phase) Inactive() bool { return p == BackingOff || p == Dormant }
+
+// Collects reports whether the workload keeps all capacity that becomes free.
+func (p Phase) Collects() bool { return p == Collecting || p == CollectingDeferred }
+
+// Defers reports whether the workload waits for the end of a doubt about the stock. Its requests stay as they are.
+func (p Phase) Defers() bool { return p == Deferred || p == CollectingDeferred }
+
+// KeepsNodes reports whether the workload keeps nodes even without a launch.
+func (p Phase) KeepsNodes() bool { return p.Collects() || p.Defers() || p == Vacating }
