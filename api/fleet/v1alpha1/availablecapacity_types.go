@@ -81,6 +81,15 @@ type AvailableCapacitySpec struct {
 	// NodeTemplate has labels and taints of the nodes that Requirements do not contain.
 	// +optional
 	NodeTemplate NodeTemplate `json:"nodeTemplate,omitempty"`
+	// Position says which launches have lowered AvailableCount: those of all UpcomingNodes up to this position. It advances with each launch
+	// of the offering in this cluster, and not with every message. Without it, a count is taken to include a launch after five seconds.
+	// +optional
+	Position *FeedPosition `json:"position,omitempty"`
+	// NamesHash identifies the list of offerings at Position, so that a reader can see whether it has all of their objects. It has the first
+	// 16 hexadecimal digits of the SHA-256 of their sorted names, joined by commas.
+	// +optional
+	// +kubebuilder:validation:MaxLength=64
+	NamesHash string `json:"namesHash,omitempty"`
 }
 
 // NodeTemplate has the fields of a node that the scheduler evaluates.
@@ -102,6 +111,10 @@ type AvailableCapacityStatus struct {
 	// ObservedTime is when the autoscaler last confirmed the hint.
 	// +optional
 	ObservedTime *metav1.Time `json:"observedTime,omitempty"`
+	// Terminating is how many machines of this cluster were on their way back to the stock at ObservedTime, in all offerings.
+	// +optional
+	// +kubebuilder:validation:Minimum=0
+	Terminating *int32 `json:"terminating,omitempty"`
 }
 
 // AvailableCapacity is an eventually consistent hint that nodes could be provisioned. The admission check for Kueue uses it.

@@ -11,8 +11,9 @@ import (
 // World is the fleet as one workload finds it in its turn.
 type World struct {
 	Hints []Hint
-	// Shrunk is when a hint was last deleted; zero: never.
-	Shrunk time.Time
+	// Incomplete: the hints with positions show that one of their list is missing. Shrunk is when another hint was last deleted; zero: never.
+	Incomplete bool
+	Shrunk     time.Time
 	// Nodes are the existing nodes. They are used only to avoid a wrong rejection.
 	Nodes []capacity.Template
 	Now   time.Time
@@ -31,7 +32,7 @@ func (w *World) Matching(set *PodSet) []*Hint { return newStock(nil, *w).matchin
 
 // DependsOnDoubted reports whether the assessment holds only if the counts are up to date.
 func DependsOnDoubted(w *Workload, a *Result, world World, launched bool) bool {
-	if a.Lacks() || len(a.Nodes) == 0 || world.Taken.Settled().IsZero() {
+	if a.Lacks() || len(a.Nodes) == 0 || !world.Taken.HasDoubts() {
 		return false
 	}
 	world.wary = true

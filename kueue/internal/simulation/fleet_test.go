@@ -33,8 +33,9 @@ type offering struct {
 	boot, termination time.Duration
 
 	soldOutUntil time.Time
-	// counted is the message of the feed with its last launch.
+	// counted is the message of the feed with its last launch, and arrival when its last node has become Ready.
 	counted int
+	arrival time.Time
 }
 
 type machineState int
@@ -140,6 +141,7 @@ func (s *site) autoscale() {
 		switch {
 		case m.state == launched && time.Since(m.since) >= m.offering.boot:
 			m.state, m.since = ready, time.Now()
+			m.offering.arrival = time.Now()
 			s.put(m.node())
 		case m.state == ready && used[m.id] > 0:
 			m.since = time.Now()

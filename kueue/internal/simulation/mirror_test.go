@@ -1,13 +1,18 @@
 package simulation
 
 import (
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/builders"
@@ -59,11 +64,14 @@ func (s *site) mirrorOffering(o *offering) {
 	ac.Spec.SupportsAtomicProvisioning = o.atomic
 	ac.Spec.EstimatedProvisioningTime = &metav1.Duration{Duration: o.boot}
 	s.count(o, &ac.Spec)
+	s.addFields(&ac.Spec, `{"position": {"session": "%d", "sequence": %d}, "namesHash": %q}`, s.fleet.session, o.counted, s.namesHash())
 	if old, exists := s.live.versionOf(ac).(*fleetv1alpha1.AvailableCapacity); exists {
 		ac.ObjectMeta, ac.Status = old.ObjectMeta, *old.Status.DeepCopy()
 	}
-	if ac.Status.ObservedTime == nil || time.Since(ac.Status.ObservedTime.Time) >= confirmPeriod {
+	if ac.Status.ObservedTime == nil || time.Since(ac.Status.ObservedTime.Time) >= confirmPeriod || o.arrival.Equal(time.Now()) {
 		ac.Status.ObservedTime = new(metav1.Now())
+		leaving := slices.DeleteFunc(slices.Clone(s.fleet.machines), func(m *machine) bool { return m.state != terminating })
+		s.addFields(&ac.Status, `{"terminating": %d}`, len(leaving))
 	}
 	s.ensure(ac)
 }
@@ -93,6 +101,7 @@ func (s *site) mirrorMachine(m *machine) {
 	u := builders.UpcomingNode(m.id).Resources(gpu, strconv.Itoa(gpusPerNode), "pods", "110").Phase(fleetv1alpha1.UpcomingNodeLaunched).Obj()
 	u.Spec.Labels = map[string]string{labelType: m.offering.name, fleetv1alpha1.LabelRack: rackName(m.rack)}
 	u.Spec.Plan = m.plan
+	s.addFields(&u.Spec, `{"position": {"session": "%d", "sequence": %d}}`, s.fleet.session, m.listed)
 	if m.state == failed {
 		u.Status.Phase = fleetv1alpha1.UpcomingNodeFailed
 	}
@@ -100,4 +109,19 @@ func (s *site) mirrorMachine(m *machine) {
 		u.ObjectMeta = old.ObjectMeta
 	}
 	s.ensure(u)
+}
+
+// addFields sets the fields for the order of the feed. They are JSON, as a commit that hack/compare builds may not have them.
+func (s *site) addFields(to any, format string, args ...any) {
+	if !s.unordered {
+		utilruntime.Must(json.Unmarshal(fmt.Appendf(nil, format, args...), to))
+	}
+}
+
+func (s *site) namesHash() string {
+	var names []string
+	for _, o := range s.offerings {
+		names = append(names, o.name)
+	}
+	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(strings.Join(names, ","))))
 }

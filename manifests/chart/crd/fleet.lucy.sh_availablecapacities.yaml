@@ -90,6 +90,12 @@ spec:
                 description: EstimatedProvisioningTime is the time from the launch
                   of a node until it is Ready.
                 type: string
+              namesHash:
+                description: |-
+                  NamesHash identifies the list of offerings at Position, so that a reader can see whether it has all of their objects. It has the first
+                  16 hexadecimal digits of the SHA-256 of their sorted names, joined by commas.
+                maxLength: 64
+                type: string
               nodeTemplate:
                 description: NodeTemplate has labels and taints of the nodes that
                   Requirements do not contain.
@@ -144,6 +150,26 @@ spec:
                   type: string
                 type: array
                 x-kubernetes-list-type: atomic
+              position:
+                description: |-
+                  Position says which launches have lowered AvailableCount: those of all UpcomingNodes up to this position. It advances with each launch
+                  of the offering in this cluster, and not with every message. Without it, a count is taken to include a launch after five seconds.
+                properties:
+                  sequence:
+                    description: Sequence is the number of the message.
+                    format: int64
+                    minimum: 0
+                    type: integer
+                  session:
+                    description: Session identifies the process that numbers the messages.
+                      Positions of different sessions cannot be compared.
+                    maxLength: 64
+                    minLength: 1
+                    type: string
+                required:
+                - sequence
+                - session
+                type: object
               requirements:
                 description: Requirements that the nodes' labels will meet.
                 items:
@@ -247,6 +273,12 @@ spec:
                   hint.
                 format: date-time
                 type: string
+              terminating:
+                description: Terminating is how many machines of this cluster were
+                  on their way back to the stock at ObservedTime, in all offerings.
+                format: int32
+                minimum: 0
+                type: integer
             type: object
         required:
         - spec

@@ -79,6 +79,26 @@ spec:
                   pods. The scheduler plugin PlannedNodes reserves the node's room for them.
                 maxProperties: 1024
                 type: object
+              position:
+                description: Position is that of the first message with the launch.
+                  An AvailableCapacity with an earlier one still counts the machine
+                  as available.
+                properties:
+                  sequence:
+                    description: Sequence is the number of the message.
+                    format: int64
+                    minimum: 0
+                    type: integer
+                  session:
+                    description: Session identifies the process that numbers the messages.
+                      Positions of different sessions cannot be compared.
+                    maxLength: 64
+                    minLength: 1
+                    type: string
+                required:
+                - sequence
+                - session
+                type: object
               resources:
                 additionalProperties:
                   anyOf:

@@ -5,6 +5,7 @@ package connection
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +16,7 @@ import (
 	"k8s.io/utils/clock"
 	"k8s.io/utils/lru"
 
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/controllers/rollup/internal/control"
 	"github.com/drover-sh/drover/controllers/rollup/internal/metrics"
@@ -34,6 +36,8 @@ type Feed struct {
 	// sequences has the last sequence number of each recent session. session is the latest one.
 	sequences *lru.Cache
 	session   string
+	// position is that of the last state.
+	position fleetv1alpha1.FeedPosition
 }
 
 // Change is a new state of the feed.
@@ -55,7 +59,8 @@ const (
 func Setup(env control.Env, conn grpc.ClientConnInterface) (*Feed, *Reporter, error) {
 	client, config, log := fleetpb.NewCapacityFeedClient(conn), env.Config, env.GetLogger()
 	f := &Feed{clusterID: config.ClusterID, client: client, clock: env.Clock, metrics: env.Metrics,
-		outage: NewOutage(config.Autoscaler, log.WithName("feed")), sequences: lru.New(maxSessions)}
+		outage: NewOutage(config.Autoscaler, log.WithName("feed")), sequences: lru.New(maxSessions),
+		position: fleetv1alpha1.FeedPosition{Session: rand.Text()}}
 	r := &Reporter{clusterID: config.ClusterID, client: client, clock: env.Clock, metrics: env.Metrics,
 		outage: NewOutage(config.Autoscaler, log.WithName("reports")), timeout: config.RollUp.Timeout.Duration, wake: make(chan struct{}, 1)}
 	f.OnChange(func(c Change) {
@@ -128,6 +133,8 @@ func (f *Feed) apply(msg *fleetpb.FeedState) bool {
 		f.metrics.FeedInvalid.Inc()
 		f.outage.Log.Error(problem, "Ignoring an invalid entry of the feed", "sequence", msg.GetSequence())
 	}
+	f.position.Sequence++
+	state.SetPositions(f.position, f.Current())
 	change := Change{State: state, NewSession: newSession, Before: f.state.Swap(state)}
 	f.metrics.FeedStates.WithLabelValues("applied").Inc()
 	if newSession {

@@ -34,9 +34,11 @@ func (r *hintReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.
 		wait, err := r.hints.sync(ctx, req.Name, hint, wanted{remove: true})
 		return ctrl.Result{RequeueAfter: wait}, err
 	}
-	// This is the time of the last message: it does not advance while the autoscaler is unavailable.
+	// This is the time of the last message: it does not advance while the autoscaler is unavailable. A reader that has not seen the
+	// UpcomingNode of a new Node waits for a confirmation, so one follows at once.
 	due := func() bool {
-		return hint.Status.ObservedTime == nil || state.ReceivedAt.Sub(hint.Status.ObservedTime.Time) >= refreshHint
+		last := hint.Status.ObservedTime
+		return last == nil || state.ReceivedAt.Sub(last.Time) >= refreshHint || state.Arrivals[req.Name].After(last.Time)
 	}
 	wait, err := r.hints.sync(ctx, req.Name, hint, wanted{
 		create: true,
@@ -48,6 +50,7 @@ func (r *hintReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.
 		status: func() {
 			if due() {
 				hint.Status.ObservedTime = &metav1.Time{Time: state.ReceivedAt.Truncate(time.Second)}
+				hint.Status.Terminating = new(int32(len(state.Drains.Terminating)))
 			}
 		},
 	})

@@ -48,6 +48,11 @@ func Setup(ctx context.Context, env control.Env, feed *connection.Feed, reports 
 			caches.Each(env, &fleetv1alpha1.AvailableCapacityList{}, onHint)
 		}
 		enqueueChanged(hintKeys, c.Offerings, c.Before.Offerings)
+		for name, at := range c.Arrivals {
+			if at.After(c.Before.Arrivals[name]) {
+				hintKeys.Enqueue(name)
+			}
+		}
 		demand.Use(func(rollup *capacity.Rollup) { countVerdicts(env.Metrics, c.State, rollup) })
 		v.show(context.Background(), c.State)
 	})

@@ -1,0 +1,94 @@
+package connection
+
+import (
+	"cmp"
+	"maps"
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/model/positions"
+)
+
+// This file keeps the order of the feed in its objects. The manager numbers the messages itself, so that another autoscaler process
+// causes no writes.
+
+// SetPositions gives the machines and the offerings of a new state their positions. An entry keeps its position where it can, as each change
+// is a write. before may be nil.
+func (s *State) SetPositions(at fleetv1alpha1.FeedPosition, before *State) {
+	before = cmp.Or(before, &State{})
+	names := slices.Sorted(maps.Keys(s.Offerings))
+	s.namesHash = positions.NamesHash(names)
+	advance := func(name string) { s.Offerings[name].Position, s.Offerings[name].NamesHash = &at, s.namesHash }
+
+	s.Arrivals = map[string]time.Time{}
+	for i, name := range names {
+		spec, last := *s.Offerings[name], before.Offerings[name] // a copy, as an invalid entry is that of the last state
+		s.Offerings[name] = &spec
+		s.Arrivals[name] = before.Arrivals[name]
+		// One object is enough to show that the list has changed.
+		if last == nil || !sameLabels(last, &spec) || i == 0 && s.namesHash != before.namesHash {
+			advance(name)
+		} else {
+			spec.Position, spec.NamesHash = last.Position, last.NamesHash
+		}
+	}
+
+	offerings := sync.OnceValue(s.offerings)
+	for _, m := range s.numberMachines(&at, before) {
+		sources, _ := positions.Sources(offerings(), m.Spec.Labels)
+		for _, o := range sources {
+			if !positions.Includes(s.Offerings[o.Name].Position, m.Spec.Position) {
+				advance(o.Name)
+			}
+		}
+	}
+	for id, m := range before.Machines {
+		if s.Machines[id] == nil && !m.failed() {
+			s.noteArrival(positions.Matching(offerings(), m.Spec.Labels))
+		}
+	}
+}
+
+// numberMachines gives each machine the position of its first message. It returns those that are new, or have new labels.
+func (s *State) numberMachines(at *fleetv1alpha1.FeedPosition, before *State) (changed []*Machine) {
+	for id, m := range s.Machines {
+		last := before.Machines[id]
+		if last == nil {
+			m.Spec.Position = at
+		} else if last != m {
+			m.Spec.Position = last.Spec.Position
+		}
+		if last == nil || !maps.Equal(last.Spec.Labels, m.Spec.Labels) {
+			changed = append(changed, m)
+		}
+	}
+	return changed
+}
+
+func (s *State) noteArrival(sources []positions.Offering) {
+	for _, o := range sources {
+		if o.Spec.Stock != fleetv1alpha1.StockUnknown {
+			s.Arrivals[o.Name] = s.ReceivedAt.Truncate(time.Second)
+		}
+	}
+}
+
+func (s *State) offerings() (all []positions.Offering) {
+	for name, spec := range s.Offerings {
+		ac := &fleetv1alpha1.AvailableCapacity{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: *spec}
+		all = append(all, positions.Offering{AvailableCapacity: ac, Template: capacity.TemplateOf(ac)})
+	}
+	return all
+}
+
+// sameLabels reports whether two versions of an offering match the same machines.
+func sameLabels(a, b *fleetv1alpha1.AvailableCapacitySpec) bool {
+	return maps.Equal(a.NodeTemplate.Labels, b.NodeTemplate.Labels) && slices.Equal(a.OptionalLabels, b.OptionalLabels) &&
+		reflect.DeepEqual(a.Requirements, b.Requirements)
+}
