@@ -105,7 +105,7 @@ func TestAGangStillPausesIfNodesOfAnotherClusterNeverReturn(t *testing.T) {
 		after        time.Duration
 		reason, says string
 	}{
-		{5 * time.Minute, ReasonCollecting, "it starts by"}, {5 * time.Minute, ReasonCollecting, "unknown"}, {time.Hour, ReasonNoCapacity, "unknown"},
+		{5 * time.Minute, ReasonCollecting, "it starts by"}, {8 * time.Minute, ReasonCollecting, "unknown"}, {time.Hour, ReasonNoCapacity, "unknown"},
 	} {
 		f.now = f.now.Add(step.after)
 		releases, decisions := f.decide()

@@ -16,13 +16,13 @@ func TestSteadyFollowsOnlyChangesThatLast(t *testing.T) {
 		"only the part that has lasted": {{1, 7, 4, 8, 6}, {4, 5, 4, 8, 6}, {6, 5, 4, 7, 9}, {9, 5, 4, 5, 0}},
 		"a short step on the way":       {{1, 7, 4, 8, 6}, {2, 5, 4, 8, 6}, {7, 5, 4, 5, 0}},
 		"a short way back":              {{1, 5, 4, 8, 6}, {3, 7, 4, 8, 6}, {4, 5, 4, 8, 6}, {6, 5, 4, 7, 9}},
-		"a lost node":                   {{1, 7, 3, 8, 61}, {60, 7, 3, 8, 61}, {61, 7, 3, 7, 0}},
-		"a lost node that returns":      {{1, 7, 3, 8, 61}, {30, 8, 3, 8, 0}},
+		"a lost node":                   {{1, 7, 3, 8, 301}, {300, 7, 3, 8, 301}, {301, 7, 3, 7, 0}},
+		"a lost node that returns":      {{1, 7, 3, 8, 301}, {30, 8, 3, 8, 0}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			steady := Steady{}
 			for _, s := range append([]step{{0, 8, 4, 8, 0}}, steps...) {
-				supply, due := steady.Update(map[Cell]Supply{gpus: {s.total, s.onNodes}}, now.Add(time.Duration(s.at)*time.Second))
+				supply, due := steady.Update(map[Cell]Supply{gpus: {Total: s.total, OnNodes: s.onNodes}}, now.Add(time.Duration(s.at)*time.Second))
 				var next int64
 				if !due.IsZero() {
 					next = int64(due.Sub(now) / time.Second)

@@ -23,6 +23,8 @@ const (
 	// labelType has the name of a node's offering, which is also that of its flavor.
 	labelType = "type"
 
+	annotationFollows = "fleet.lucy.sh/quota-follows-stock"
+
 	// A queue has the name of its admission check.
 	ofCheck = "check"
 	ofClass = "class"
@@ -68,7 +70,7 @@ func randomLoad(kind string, seed uint64) *load {
 	l.queue.Spec.QueueingStrategy = oneOf(random, kueue.BestEffortFIFO, kueue.BestEffortFIFO, kueue.BestEffortFIFO, kueue.StrictFIFO)
 	l.queue.Spec.Preemption = oneOf(random, nil, &kueue.ClusterQueuePreemption{WithinClusterQueue: kueue.PreemptionPolicyLowerPriority})
 	if kind == "quota" {
-		l.queue.Annotations = map[string]string{"fleet.lucy.sh/quota-follows-stock": "true"}
+		l.queue.Annotations = map[string]string{annotationFollows: "true"}
 	}
 	for _, watched := range []string{"Workload", "CapacityRequest", "ProvisioningRequest", "UpcomingNode", "Node", "Pod"} {
 		l.lag[watched] = seconds(random, 0, 0, 0, 1, 3)
