@@ -11,7 +11,7 @@ import (
 // World is the fleet as one workload finds it in its turn.
 type World struct {
 	Hints []Hint
-	// Incomplete: the hints with positions show that one of their list is missing. Shrunk is when another hint was last deleted; zero: never.
+	// Incomplete: an offering of the feed has no hint yet. Shrunk is when a hint was last deleted; zero: never.
 	Incomplete bool
 	Shrunk     time.Time
 	// Nodes are the existing nodes. They are used only to avoid a wrong rejection.

@@ -114,17 +114,18 @@ func (c *comparison) addNode(n *corev1.Node) {
 	}
 }
 
-// Complete reports whether the objects with positions are those that the newest of them was listed with. They are written one by one.
+// Complete reports whether each offering of the feed has a confirmed object. The manager writes them one by one, and the newest has the
+// hash of all names.
 func Complete(available []fleetv1alpha1.AvailableCapacity) bool {
 	var names, withOthers []string
 	var newest *fleetv1alpha1.AvailableCapacitySpec
 	for i := range available {
 		ac := &available[i]
 		withOthers = append(withOthers, ac.Name) // the manager leaves a name to another writer that has it
-		if ac.Spec.Position == nil || ac.Spec.NamesHash == "" || ac.DeletionTimestamp != nil {
+		if ac.Spec.Position == nil || ac.Labels[fleetv1alpha1.LabelManagedBy] != fleetv1alpha1.ManagedByManager || ac.DeletionTimestamp != nil {
 			continue
 		}
-		if newest != nil && !positions.Comparable(newest.Position, ac.Spec.Position) {
+		if ac.Status.ObservedTime == nil || newest != nil && !positions.Comparable(newest.Position, ac.Spec.Position) {
 			return false
 		}
 		names = append(names, ac.Name)

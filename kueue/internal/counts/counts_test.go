@@ -27,6 +27,7 @@ func count(name, at string, confirmed int64, list ...string) fleetv1alpha1.Avail
 	ac := builders.AvailableCapacity(name, 4).Label("type", "gpu").Obj()
 	ac.Spec.Position, ac.Spec.NamesHash = position(at), positions.NamesHash(list)
 	ac.Status.ObservedTime = new(second(confirmed))
+	ac.Labels = map[string]string{fleetv1alpha1.LabelManagedBy: fleetv1alpha1.ManagedByManager}
 	return *ac
 }
 
@@ -75,12 +76,17 @@ func TestWhichLaunchesACountLacks(t *testing.T) {
 
 func TestWhetherTheListOfOfferingsIsComplete(t *testing.T) {
 	type list = []fleetv1alpha1.AvailableCapacity
+	unconfirmed, copied := count("y", "a1", 0, "x", "y"), count("copy", "b1", 0, "x")
+	unconfirmed.Status.ObservedTime = nil
+	copied.Labels = nil
 	for name, test := range map[string]struct {
 		seen list
 		want bool
 	}{
 		"all are there":               {list{count("y", "a1", 0, "x", "y"), count("x", "a1", 0, "x", "y")}, true},
 		"one is missing":              {list{count("x", "a1", 0, "x", "y")}, false},
+		"one has no status yet":       {list{count("x", "a1", 0, "x", "y"), unconfirmed}, false},
+		"a user has copied one":       {list{count("x", "a1", 0, "x"), copied}, true},
 		"one was added":               {list{count("x", "a1", 0, "x"), count("y", "a2", 0, "x", "y")}, true},
 		"one is to be replaced":       {list{count("x", "a2", 0, "x", "z"), count("y", "a1", 0, "x", "y")}, false},
 		"a new manager rewrites them": {list{count("x", "a9", 0, "x", "y"), count("y", "b1", 0, "x", "y", "z")}, false},

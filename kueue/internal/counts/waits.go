@@ -7,15 +7,15 @@ import (
 	"github.com/drover-sh/drover/internal/base/times"
 )
 
-// Settle is how long objects without a common order may disagree: the counts of a writer that gives no positions, and Nodes, which
-// kubelets write.
+// Settle is how long objects without a common order may disagree: the counts of a writer that gives no positions, the Nodes that
+// kubelets write, and the offerings of a provider.
 const Settle = 5 * time.Second
 
 // ReturnTime is the longest that a machine needs from the end of its node until it is in the stock.
 const ReturnTime = 5 * time.Minute
 
-// ReturnsBy returns until when a machine is expected in the stock, if its node was missed at some time. That ends early at a later time at
-// which no machine was on its way back. accounted is the last such time; zero: none is known.
+// ReturnsBy returns until when a machine is expected in the stock. missed is when its node was first missing. accounted is a result of
+// Accounted: if that is later, the machine is in the count already, or another cluster has it.
 func ReturnsBy(missed, accounted time.Time) time.Time {
 	if accounted.After(missed.Add(Settle)) { // the autoscaler has heard of the node by then
 		return times.Earliest(accounted, missed.Add(ReturnTime))

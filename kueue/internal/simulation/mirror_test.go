@@ -61,6 +61,7 @@ func (s *site) mirrorOffering(o *offering) {
 	}
 	ac := builders.AvailableCapacity(o.name, 0).Label(labelType, o.name).Requires(fleetv1alpha1.LabelRack, corev1.NodeSelectorOpIn, racks...).
 		Resources(gpu, strconv.Itoa(gpusPerNode), "pods", "110").Obj()
+	ac.Labels = map[string]string{fleetv1alpha1.LabelManagedBy: fleetv1alpha1.ManagedByManager}
 	ac.Spec.SupportsAtomicProvisioning = o.atomic
 	ac.Spec.EstimatedProvisioningTime = &metav1.Duration{Duration: o.boot}
 	s.count(o, &ac.Spec)
