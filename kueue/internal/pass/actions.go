@@ -34,6 +34,8 @@ type (
 		Booking *booking.Booking
 		// Spare are deleted first, so that no pod counts twice.
 		Spare map[string]*fleetv1alpha1.CapacityRequest
+		// DryRun only tests whether a refusal has ended. Later workloads may have got the stock.
+		DryRun bool
 	}
 	// RequestSpare writes spare requests.
 	RequestSpare struct{ Booking *booking.Booking }

@@ -80,6 +80,7 @@ const (
 	LaunchStalled
 	NoCapacity
 	RequestsRefused
+	RefusalEnded
 	NodesReady
 	TimeIsUp
 	Hopeless
@@ -118,6 +119,7 @@ var transitions = []struct {
 
 	// These may follow in the same pass.
 	{[]Phase{Waiting, Stuck, Collecting}, RequestsRefused, Launching}, // the API server refuses its CapacityRequests: see the message
+	{[]Phase{Launching}, RefusalEnded, Waiting},                       // it has kept nothing since the second refusal
 	{[]Phase{Launching, Preempting}, NodesReady, Passed},              // they have room, and the autoscaler knows any requests
 	// The time is up when it has had its quota for timeout, and in TimedOut at once. A launch prevents that, unless it is refused or of mode
 	// Provision. A variant and a growing elastic job never back off. With the class, the ProvisioningRequest fails instead.

@@ -172,13 +172,13 @@ func (c *connection) selects(o *client.ListOptions, item client.Object) bool {
 	return o.LabelSelector == nil || o.LabelSelector.Matches(labels.Set(item.GetLabels()))
 }
 
-func (c *connection) Create(_ context.Context, o client.Object, _ ...client.CreateOption) error {
+func (c *connection) Create(_ context.Context, o client.Object, opts ...client.CreateOption) error {
 	c.writing.Lock()
 	defer c.writing.Unlock()
 	if c.server.live.versionOf(o) != nil {
 		return apierrors.NewAlreadyExists(schema.GroupResource{}, o.GetName())
 	}
-	if err := c.admit(o); err != nil {
+	if err := c.admit(o); err != nil || slices.Contains(opts, client.CreateOption(client.DryRunAll)) {
 		return err
 	}
 	c.server.put(o)
@@ -194,7 +194,10 @@ func (c *connection) Patch(_ context.Context, o client.Object, _ client.Patch, _
 	})
 }
 
-func (c *connection) Delete(_ context.Context, o client.Object, _ ...client.DeleteOption) error {
+func (c *connection) Delete(_ context.Context, o client.Object, opts ...client.DeleteOption) error {
+	if slices.Contains(opts, client.DeleteOption(client.DryRunAll)) {
+		return nil
+	}
 	return c.ifUnchanged(o, func(old client.Object) {
 		c.server.remove(old)
 		c.wrote(old, nil)
