@@ -24,17 +24,25 @@ func (s *State) SetPositions(at fleetv1alpha1.FeedPosition, before *State) {
 	before = cmp.Or(before, &State{})
 	names := slices.Sorted(maps.Keys(s.Offerings))
 	s.namesHash = positions.NamesHash(names)
-	advance := func(name string) { s.Offerings[name].Position, s.Offerings[name].NamesHash = &at, s.namesHash }
+	s.invalid = map[string]bool{}
+	advance := func(name string) {
+		if !s.invalid[name] {
+			s.Offerings[name].Position, s.Offerings[name].NamesHash = &at, s.namesHash
+		}
+	}
 
 	s.Arrivals = map[string]time.Time{}
-	for i, name := range names {
-		spec, last := *s.Offerings[name], before.Offerings[name] // a copy, as an invalid entry is that of the last state
-		s.Offerings[name] = &spec
+	listChanged := s.namesHash != before.namesHash
+	for _, name := range names {
+		spec, last := s.Offerings[name], before.Offerings[name]
 		s.Arrivals[name] = before.Arrivals[name]
-		// One object is enough to show that the list has changed.
-		if last == nil || !sameLabels(last, &spec) || i == 0 && s.namesHash != before.namesHash {
+		switch {
+		case spec == last:
+			s.invalid[name] = true
+		case last == nil, before.invalid[name], !sameLabels(last, spec), listChanged:
 			advance(name)
-		} else {
+			listChanged = false // one object is enough to show that
+		default:
 			spec.Position, spec.NamesHash = last.Position, last.NamesHash
 		}
 	}

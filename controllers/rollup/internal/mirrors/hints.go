@@ -66,5 +66,8 @@ func differsOnlyInFigures(written fleetv1alpha1.AvailableCapacitySpec, spec *fle
 	if written.Cost = spec.Cost; spec.Stock == fleetv1alpha1.StockUnknown && min(written.AvailableCount, spec.AvailableCount) >= ampleCount {
 		written.AvailableCount = spec.AvailableCount
 	}
+	if written.Position == nil { // an earlier CRD drops both fields
+		written.Position, written.NamesHash = spec.Position, spec.NamesHash
+	}
 	return apiequality.Semantic.DeepEqual(&written, spec)
 }

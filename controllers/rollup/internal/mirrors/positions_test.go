@@ -77,3 +77,28 @@ func TestACountIsRewrittenForItsLaunchesAndNotForEachMessage(t *testing.T) {
 		t.Errorf("a machine of message 4 has the position %v", at)
 	}
 }
+
+func TestTheOldCountOfAnInvalidOfferingIncludesNoNewLaunch(t *testing.T) {
+	var before *connection.State
+	launch := []*fleetpb.UpcomingMachine{machineAt("m", "Launched")}
+	for i, step := range []struct {
+		availability string
+		machines     []*fleetpb.UpcomingMachine
+		want         int64
+	}{{"High", nil, 0}, {"invalid", launch, 0}, {"High", launch, 2}} {
+		offerings := []*fleetpb.Offering{{Name: "a", Availability: step.availability}}
+		state, _ := connection.NewState(&fleetpb.FeedState{Shapes: shapes(), Offerings: offerings, Machines: step.machines}, before, time.Time{})
+		state.SetPositions(fleetv1alpha1.FeedPosition{Session: "s", Sequence: int64(i)}, before)
+		if got := state.Offerings["a"].Position.Sequence; got != step.want {
+			t.Errorf("message %d: the position is %d, want %d", i, got, step.want)
+		}
+		before = state
+	}
+}
+
+func TestAPositionThatAnEarlierCRDDropsCausesNoEarlyWrite(t *testing.T) {
+	wanted := fleetv1alpha1.AvailableCapacitySpec{Cost: 1, Position: &fleetv1alpha1.FeedPosition{Session: "s"}, NamesHash: "hash"}
+	if !differsOnlyInFigures(fleetv1alpha1.AvailableCapacitySpec{}, &wanted) {
+		t.Error("a new price is written at once")
+	}
+}
