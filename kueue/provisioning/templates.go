@@ -26,7 +26,7 @@ type templates struct {
 	used bool
 }
 
-// templatesOf returns those that an earlier pass has read in vain, or else reads them.
+// templatesOf returns those that an earlier pass has read and not used, or else reads them.
 func (r *Reconciler) templatesOf(ctx context.Context, pr *autoscalingv1.ProvisioningRequest) templates {
 	if specs := r.unused[pr.UID]; specs != nil {
 		return templates{specs: specs}

@@ -128,7 +128,7 @@ func isOld(it *item, now time.Time) bool {
 	return collector(&it.w).Eligible(now) || it.course.Turn != nil
 }
 
-// StrictQueue returns the name of a ClusterQueue if it is StrictFIFO.
+// strictQueue returns the name of a ClusterQueue if it is StrictFIFO.
 func (c *cluster) strictQueue(name string) string {
 	if cq := c.queues[name]; cq != nil && cq.Spec.QueueingStrategy == kueue.StrictFIFO {
 		return name

@@ -49,7 +49,7 @@ func (t *turn) examine() (events []phase.Event) {
 	found(phase.CanPreempt, a.Afterwards != nil && a.Afterwards.Reason == assess.ReasonPreempting)
 	found(phase.PodsAreLeaving, a.Afterwards != nil && a.Afterwards.Reason == assess.ReasonPodsTerminating)
 	found(phase.StockInDoubt, t.defers(a, t.world))
-	found(phase.TurnToCollect, t.canCollect(a, t.world))
+	found(phase.CanCollect, t.canCollect(a, t.world))
 	found(phase.NeverFits, a.Outlook == assess.Never)
 	found(phase.LaunchTooLong, a.Reason == assess.ReasonLaunchTimeout)
 	found(phase.CapacityCertain, a.Outlook >= assess.CertainStock && !t.launch.exists() && !t.standing(a))

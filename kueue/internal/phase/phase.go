@@ -2,7 +2,10 @@
 // Package pass finds the events, and acts on the phase. docs/design/a-workload-in-the-check.md follows a workload through both.
 //
 // To see why a workload waits, find its phase below by the reason of its condition fleet.lucy.sh/CapacityChosen. Then read the rows of
-// the table that start from that phase. Names such as launchTimeout are fields of the CapacityCheckConfig.
+// the table that start from that phase. timeout (10m), launchTimeout (10m) and collectAfter (5m) are fields of the CapacityCheckConfig.
+//
+// In mode Provision and with the class, requests are standing: they exist whatever the stock is. Such a workload is Waiting instead of
+// Stuck, and launchTimeout does not end its launch. Variants, growing elastic jobs and gangs without an atomic offering are excepted.
 package phase
 
 import "slices"
@@ -17,9 +20,10 @@ const (
 	// Suspended waits until the check has its parameters. A launch goes on. Reason BadParametersRef.
 	Suspended
 	// Waiting has no capacity, and keeps none, except from later workloads of its StrictFIFO queue. Reason CapacityShort, NoOffering,
-	// HintsStale, VolumeUnusable, DeviceClassMissing or NoOfferingHasDevices. Mode Provision and the class request nodes all the same.
+	// HintsStale, VolumeUnusable, DeviceClassMissing or NoOfferingHasDevices.
 	Waiting
 	// Deferred would have capacity if a count is up to date, and keeps it. Reason CapacityShort, "another launch may just have used".
+	// That ends with the next count, or after 5 s if the count has no position.
 	Deferred
 	// Launching has CapacityRequests, and waits until their nodes are Ready. It keeps them and the stock. Reason Provisioning.
 	Launching
@@ -28,7 +32,8 @@ const (
 	Stuck
 	// TimedOut has given up its launch. If it keeps its quota, it begins no other for launchTimeout. Reason LaunchTimeout.
 	TimedOut
-	// Collecting waits for running pods to end, and keeps all capacity that becomes free. Reason Collecting.
+	// Collecting waits for running pods to end, and keeps all capacity that becomes free. Reason Collecting. If its start is unknown, that
+	// ends after six hours, which double with each back-off. It is Waiting then, and its time is up. A single pod needs a known start.
 	Collecting
 	// CollectingDeferred is Deferred, and goes on collecting meanwhile. Reason Collecting, "another launch may just have used".
 	CollectingDeferred
@@ -72,7 +77,7 @@ const (
 	CanPreempt
 	PodsAreLeaving
 	StockInDoubt
-	TurnToCollect
+	CanCollect
 	NeverFits
 	LaunchTooLong
 	CapacityCertain
@@ -109,7 +114,7 @@ var transitions = []struct {
 	{pending, PodsAreLeaving, Vacating},    // it has no capacity, and fits when the terminating pods are gone
 	{[]Phase{Collecting, CollectingDeferred}, StockInDoubt, CollectingDeferred},
 	{except(Launching), StockInDoubt, Deferred}, // it needs machines that a launch may have used
-	{pending, TurnToCollect, Collecting},        // it has no capacity, would fit when running pods end, and is older than collectAfter
+	{pending, CanCollect, Collecting},           // it has no capacity, would fit when running pods end, and is older than collectAfter
 	{pending, NeverFits, Unfit},
 	{pending, LaunchTooLong, TimedOut},     // launchTimeout has passed since its first request
 	{pending, CapacityCertain, Passed},     // in mode Hint and without a launch: Ready nodes or the counts prove it
@@ -121,11 +126,12 @@ var transitions = []struct {
 	{[]Phase{Waiting, Stuck, Collecting}, RequestsRefused, Launching}, // the API server refuses its CapacityRequests: see the message
 	{[]Phase{Launching}, RefusalEnded, Waiting},                       // it has kept nothing since the second refusal
 	{[]Phase{Launching, Preempting}, NodesReady, Passed},              // they have room, and the autoscaler knows any requests
-	// The time is up when it has had its quota for timeout, and in TimedOut at once. A launch prevents that, unless it is refused or of mode
-	// Provision. A variant and a growing elastic job never back off. With the class, the ProvisioningRequest fails instead.
+	// The time is up when it has had its quota for timeout, and in TimedOut at once. A launch prevents that, unless it is refused or
+	// standing. A standing one still gets launchTimeout if timeout is 0s, or if it began when the workload could collect.
+	// A variant and a growing elastic job never back off. With the class, the ProvisioningRequest fails instead.
 	{[]Phase{Suspended, Waiting, Launching, TimedOut}, TimeIsUp, BackingOff},
 
-	// These are stored in the Workload, so a pass reads their results.
+	// These are writes to the Workload, by Kueue or by the check. A pass does not look them up: it reads the phase from the Workload.
 	{[]Phase{BackingOff, Dormant, Moving}, BetterFlavors, Moving}, // a flavor has got capacity, which also ends a back-off early
 	{[]Phase{BackingOff, Dormant}, Hopeless, Dormant},             // Kueue would preempt for it, and all nodes and the stock are too few
 	{[]Phase{BackingOff, Dormant}, BackoffOver, Queued},
