@@ -54,7 +54,10 @@ func (r *hintReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.
 			}
 		},
 	})
-	return ctrl.Result{RequeueAfter: cmp.Or(wait, refreshHint)}, err
+	if err != nil {
+		return ctrl.Result{}, err
+	}
+	return ctrl.Result{RequeueAfter: cmp.Or(wait, refreshHint)}, nil
 }
 
 // ampleCount is more nodes than a cluster can have.
