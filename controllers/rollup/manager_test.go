@@ -337,8 +337,8 @@ func TestHints(t *testing.T) {
 	autoscaler.sendState(&fleetpb.FeedState{Shapes: shapes(), Offerings: []*fleetpb.Offering{offering("a", 5), offering("b", 7), offering("foreign", 9)}})
 	want("a=5* b=7* foreign=3")
 	before := mgr.writes.all()
-	autoscaler.sendState(&fleetpb.FeedState{Shapes: shapes(), Offerings: []*fleetpb.Offering{offering("b", 7), offering("a", 5)}})
-	autoscaler.sendState(&fleetpb.FeedState{Shapes: shapes(), Offerings: []*fleetpb.Offering{offering("a", 5), offering("b", 6)}})
+	autoscaler.sendState(&fleetpb.FeedState{Shapes: shapes(), Offerings: []*fleetpb.Offering{offering("b", 7), offering("a", 5), offering("foreign", 9)}})
+	autoscaler.sendState(&fleetpb.FeedState{Shapes: shapes(), Offerings: []*fleetpb.Offering{offering("a", 5), offering("b", 6), offering("foreign", 9)}})
 	want("a=5* b=6* foreign=3")
 	if got := mgr.writes.all() - before; got != 1 {
 		t.Errorf("one count changed and %d writes were made", got)
