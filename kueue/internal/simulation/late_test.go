@@ -15,7 +15,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 )
 
-// lateCounts returns a load whose counts arrive a minute late. No machine is lost or lent, no pod preempts, and each needs a whole node.
+// lateCounts returns a load whose counts arrive a minute late. All machines stay available, no pod preempts, and each needs a whole node.
 // So the admitted workloads fit unless a machine was promised twice.
 func lateCounts(seed uint64) *load {
 	l := randomLoad([]string{ofCheck, ofCheck, ofClass}[seed%3], seed)
