@@ -58,9 +58,6 @@ func (c *plainCache) Get(_ context.Context, key client.ObjectKey, o client.Objec
 func (c *plainCache) List(_ context.Context, list client.ObjectList, opts ...client.ListOption) error {
 	var o client.ListOptions
 	o.ApplyOptions(opts)
-	if o.FieldSelector != nil {
-		return nil // the index selects workloads that were sent back or moved
-	}
 	var items []runtime.Object
 	for _, item := range c.objects[reflect.ValueOf(list).Elem().FieldByName("Items").Type().Elem().Name()] {
 		switch {

@@ -26,8 +26,9 @@ func TestWorkloadsDeactivatedByOthersStayInactive(t *testing.T) {
 	if ptr.Deref(wl.Spec.Active, true) || wl.Annotations[workloads.AnnotationQueuedAgain] == "" {
 		t.Fatal("not sent back")
 	}
-	// A user runs kubectl patch active=true.
+	// A user runs kubectl patch active=true, and Kueue gives it new quota.
 	d.update(wl, func() { wl.Spec.Active = ptr.To(true) })
+	d.changeStatus("w", func(s *kueue.WorkloadStatus) { s.Conditions[0].LastTransitionTime.Time = now })
 	d.pass()
 	// An hour later it is rejected, or stopped by an administrator, and Kueue releases the quota.
 	d.clock.SetTime(now.Add(time.Hour))

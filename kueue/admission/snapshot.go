@@ -27,7 +27,6 @@ func (p *Pass) snapshot(ctx context.Context, in *booking.Cluster) (s *pass.Snaps
 		Cluster: in, Now: p.clock.Now(), Random: p.random,
 		Flavors: flavorList.Items, Queues: queues.Items, PriorityClasses: priorities.Items, References: booking.ReferencesOf(p.client),
 	}
-	var names []string
 	for i := range all.Items {
 		switch object := &all.Items[i]; object.Spec.ControllerName {
 		case kueue.ProvisioningRequestControllerName:
@@ -38,13 +37,9 @@ func (p *Pass) snapshot(ctx context.Context, in *booking.Cluster) (s *pass.Snaps
 				return nil, err
 			}
 			s.Checks = append(s.Checks, check)
-			names = append(names, object.Name)
 		}
 	}
-	if s.Workloads, err = p.workloads.All(ctx, names); err != nil {
-		return nil, err
-	}
-	s.SentBack, err = p.workloads.SentBack(ctx)
+	s.Workloads, err = p.workloads.All(ctx)
 	return s, err
 }
 
