@@ -6,6 +6,7 @@ import (
 	"io"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/cli-runtime/pkg/genericclioptions"
@@ -25,6 +26,8 @@ type cluster interface {
 	reader() (client.Reader, error)
 	// watch returns a client that reads from a cache, which is updated until the context ends.
 	watch(ctx context.Context) (client.Reader, error)
+	// mapper resolves the names of types, including short names.
+	mapper() (meta.RESTMapper, error)
 	// metrics reads those of a pod through the API server.
 	metrics(ctx context.Context, pod *corev1.Pod, port int32) (io.ReadCloser, error)
 }
@@ -56,6 +59,8 @@ func (s *server) reader() (client.Reader, error) {
 	c, err := client.New(config, client.Options{Scheme: scheme})
 	return &eventFilter{c}, err
 }
+
+func (s *server) mapper() (meta.RESTMapper, error) { return s.flags.ToRESTMapper() }
 
 func (s *server) metrics(ctx context.Context, pod *corev1.Pod, port int32) (io.ReadCloser, error) {
 	config, err := s.flags.ToRESTConfig()

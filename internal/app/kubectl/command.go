@@ -103,8 +103,12 @@ func (c *command) why() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			mapper, err := c.cluster.mapper()
+			if err != nil {
+				return err
+			}
 			kinds := append(droverKinds(), &kueue.WorkloadList{})
-			explain := func(s *survey) (*Why, error) { return s.explain(namespace, args[0]) }
+			explain := func(s *survey) (*Why, error) { return s.explain(namespace, parseTarget(args[0], mapper)) }
 			if name, isNode := nodeNamed(args[0]); isNode {
 				kinds, explain = nodeKinds(), func(s *survey) (*Why, error) { return explainNode(s, name) }
 			}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -16,11 +17,15 @@ import (
 	"github.com/cockroachdb/datadriven"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
 	"k8s.io/cli-runtime/pkg/genericclioptions"
+	discoveryfake "k8s.io/client-go/discovery/fake"
+	"k8s.io/client-go/restmapper"
+	clienttesting "k8s.io/client-go/testing"
 	clocktesting "k8s.io/utils/clock/testing"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
@@ -89,6 +94,24 @@ type testCluster struct {
 
 func (c *testCluster) reader() (client.Reader, error)               { return c, nil }
 func (c *testCluster) watch(context.Context) (client.Reader, error) { return c, nil }
+
+// mapper is that of kubectl, for an API server with a few kinds.
+func (c *testCluster) mapper() (meta.RESTMapper, error) {
+	discovery := &discoveryfake.FakeDiscovery{Fake: &clienttesting.Fake{}}
+	serve := func(groupVersion, kind string, short ...string) {
+		resource := metav1.APIResource{Name: strings.ToLower(kind) + "s", Kind: kind, ShortNames: short, Namespaced: true}
+		discovery.Resources = append(discovery.Resources, &metav1.APIResourceList{GroupVersion: groupVersion, APIResources: []metav1.APIResource{resource}})
+	}
+	serve("apps/v1", "Deployment", "deploy")
+	serve("batch/v1", "Job")
+	serve("batch.volcano.sh/v1alpha1", "Job", "vcjob")
+	serve("cert-manager.io/v1", "CertificateRequest", "cr")
+	serve("kueue.x-k8s.io/v1beta2", "Workload", "kwl")
+	serve("leaderworkerset.x-k8s.io/v1", "LeaderWorkerSet", "lws")
+	groups, err := restmapper.GetAPIGroupResources(discovery)
+	slices.SortFunc(groups, func(a, b *restmapper.APIGroupResources) int { return strings.Compare(a.Group.Name, b.Group.Name) })
+	return restmapper.NewShortcutExpander(restmapper.NewDiscoveryRESTMapper(groups), discovery, nil), err
+}
 
 func (c *testCluster) metrics(_ context.Context, pod *corev1.Pod, port int32) (io.ReadCloser, error) {
 	return os.Open(fmt.Sprintf("%s.%d", pod.Name, port))

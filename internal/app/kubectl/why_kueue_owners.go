@@ -1,0 +1,89 @@
+package kubectl
+
+import (
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+)
+
+// Annotations of the Workload of a LeaderWorkerSet or StatefulSet. Its copy in a MultiKueue worker has them, but no owner reference.
+const (
+	annotationOwnerKind = "kueue.x-k8s.io/job-owner-gvk"
+	annotationOwnerName = "kueue.x-k8s.io/job-owner-name"
+)
+
+// workloadKeys are the annotations or labels in which a pod names its Workload.
+var workloadKeys = []string{"kueue.x-k8s.io/prebuilt-workload-name", "kueue.x-k8s.io/pod-group-name", kueue.WorkloadAnnotation}
+
+// ownersOfWorkload returns what a workload was made for. LeaderWorkerSets, StatefulSets and the pods of a group are not its controllers.
+func ownersOfWorkload(workload *kueue.Workload) (owners []reference) {
+	for i := range workload.OwnerReferences {
+		owners = append(owners, referenceTo(&workload.OwnerReferences[i]))
+	}
+	if apiVersion, kind, found := strings.Cut(workload.Annotations[annotationOwnerKind], ", Kind="); found {
+		owners = append(owners, reference{schema.FromAPIVersionAndKind(apiVersion, kind).GroupKind(), workload.Annotations[annotationOwnerName]})
+	}
+	return owners
+}
+
+func isVariant(workload *kueue.Workload) bool {
+	owner := metav1.GetControllerOfNoCopy(workload)
+	return owner != nil && owner.Kind == workloadKind.Kind
+}
+
+func isGatedByKueue(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(pod.Spec.SchedulingGates, func(g corev1.PodSchedulingGate) bool { return strings.HasPrefix(g.Name, "kueue.x-k8s.io/") })
+}
+
+// workloadIndex has the workloads of a namespace, without variants.
+type workloadIndex struct {
+	sorted  []*kueue.Workload
+	byName  map[string]*kueue.Workload
+	byOwner map[types.UID][]*kueue.Workload
+}
+
+func indexWorkloads(o *objects, namespace string) *workloadIndex {
+	index := &workloadIndex{byName: map[string]*kueue.Workload{}, byOwner: map[types.UID][]*kueue.Workload{}}
+	for _, workload := range allIn[*kueue.Workload](o, namespace) {
+		if isVariant(workload) {
+			continue
+		}
+		index.sorted = append(index.sorted, workload)
+		index.byName[workload.Name] = workload
+		for _, owner := range workload.OwnerReferences {
+			index.byOwner[owner.UID] = append(index.byOwner[owner.UID], workload)
+		}
+	}
+	return index
+}
+
+// currentFor returns the current one among the workloads with the same controller, such as the slices of an elastic job.
+func (x *workloadIndex) currentFor(workload *kueue.Workload) *kueue.Workload {
+	if job := metav1.GetControllerOfNoCopy(workload); job != nil {
+		return current(x.byOwner[job.UID])
+	}
+	return workload
+}
+
+// ofPod returns the current workload of a pod, or nil.
+func (x *workloadIndex) ofPod(pod *corev1.Pod) *kueue.Workload {
+	if owned := x.byOwner[pod.UID]; len(owned) > 0 {
+		return current(owned)
+	}
+	for _, key := range workloadKeys {
+		for _, name := range []string{pod.Annotations[key], pod.Labels[key]} {
+			if workload := x.byName[name]; workload != nil {
+				return x.currentFor(workload)
+			}
+		}
+	}
+	if job := metav1.GetControllerOfNoCopy(pod); job != nil && len(x.byOwner[job.UID]) > 0 {
+		return current(x.byOwner[job.UID])
+	}
+	return nil
+}
