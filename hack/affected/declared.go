@@ -34,4 +34,4 @@ var alwaysAffected = []string{"hack/affected", "internal/harness/architecture", 
 // outsideBuilds are files and directories that have no effect on how tests are built and run. Like Markdown files, they affect only the
 // packages that name them. `make verify` checks some of them, and is never left out.
 var outsideBuilds = []string{"docs", "LICENSE", "buf.yaml", "buf.gen.yaml", "hack/verify.sh", "hack/rules.sh", "hack/krew.sh",
-	"hack/servers.sh", "hack/release.sh", ".github"}
+	"hack/servers.sh", "hack/kuberay.sh", "hack/release.sh", ".github"}
