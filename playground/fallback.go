@@ -20,7 +20,7 @@ func kueueFallback(s *StoryRun) {
 			return false
 		}
 		chosen := apimeta.FindStatusCondition(w.Workloads[0].Status.Conditions, fleetv1alpha1.ConditionCapacityChosen)
-		return chosen != nil && strings.Count(chosen.Message, "0 available") == 2
+		return chosen != nil && strings.Count(chosen.Message, "no machine is left to launch") == 2
 	})
 	s.Step("Kueue has assigned the flavor h100, which is sold out, like a100")
 	s.Drover("why", "job/train")

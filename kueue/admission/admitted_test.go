@@ -92,7 +92,7 @@ func TestARunningJobGetsTheNextMachine(t *testing.T) {
 			l.count(1)
 			l.pass()
 			l.after(c.kept - time.Second)
-			l.expect("later", kueue.CheckStatePending, "1 nodes are promised to others")
+			l.expect("later", kueue.CheckStatePending, "other workloads have reserved 1 machine")
 			l.remove(l.workload("later"))
 			l.after(time.Second)
 			l.submit(reservedFor("last", 1, 0))

@@ -200,3 +200,40 @@ func TestAWorkloadCollectsOnlyWhatItLacks(t *testing.T) {
 		l.is(wl.Name, reason, 0, keepsQuota)
 	}
 }
+
+func TestAGangDoesNotWaitForAServiceOfItsQueue(t *testing.T) {
+	for _, c := range []struct {
+		kind    string
+		restart corev1.RestartPolicy
+		limit   *int32
+		want    string
+	}{
+		{"Pod", corev1.RestartPolicyAlways, nil, ReasonCapacityShort},
+		{"LeaderWorkerSet", corev1.RestartPolicyAlways, nil, ReasonCapacityShort},
+		{"RayService", corev1.RestartPolicyNever, nil, ReasonCapacityShort},
+		{"RayCluster", corev1.RestartPolicyAlways, new(int32(3600)), reasonCollecting},
+		{"RayJob", corev1.RestartPolicyAlways, nil, reasonCollecting},
+	} {
+		t.Run(c.kind, func(t *testing.T) {
+			l := newTimeline(t, defaultSpec, exact, 3)
+			l.ready(1)
+			model := reservedFor("model", 1, 0)
+			model.OwnerReferences = []metav1.OwnerReference{{Kind: c.kind, UID: "owner"}}
+			model.Spec.MaximumExecutionTimeSeconds = c.limit
+			podSpec(model).RestartPolicy = c.restart
+			l.submit(model)
+			l.admit("model")
+			l.submit(reservedFor("gang", 4, 0))
+			l.after(collectAfter)
+			l.is("gang", c.want, 0, keepsQuota)
+
+			pod := l.podOf("model", "model", "n1")
+			pod.Spec.RestartPolicy = c.restart
+			l.create(pod)
+			l.nodes = 0 // the UpcomingNode of n1 is late
+			l.launch("model", 1, fleetv1alpha1.UpcomingNodeLaunched)
+			l.after(time.Second)
+			l.is("gang", c.want, 0, keepsQuota)
+		})
+	}
+}

@@ -214,7 +214,7 @@ func TestADeferredWorkloadsOwnLaunchIsNoStockOut(t *testing.T) {
 		l.expect("late", kueue.CheckStatePending, doubtedText)
 	}
 	l.after(settle)
-	l.expect("late", kueue.CheckStatePending, "0 available")
+	l.expect("late", kueue.CheckStatePending, "no machine is left to launch")
 }
 
 func TestADeferredGangGoesOnCollecting(t *testing.T) {

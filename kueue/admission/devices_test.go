@@ -114,7 +114,7 @@ func TestAWorkloadLaunchesANodeWithUnknownDevicesAndWaitsForItsDriver(t *testing
 
 				l.publish("n1", c.pools)
 				l.pass()
-				l.expect("w", kueue.CheckStateReady, "1 nodes are Ready and have room: n1")
+				l.expect("w", kueue.CheckStateReady, "1 node is Ready and has room: n1")
 			})
 		}
 	}
@@ -184,7 +184,7 @@ func TestDevicesRejectAWorkloadOnlyIfTheOfferingListsTooFew(t *testing.T) {
 		"a container asks for a class":     {workload: requests("deviceclass.resource.kubernetes.io/h100", "1"), reason: reasonNoDevices},
 		"the template has that class":      {workload: requests("deviceclass.resource.kubernetes.io/h100", "1"), pools: dratest.GPUs("H100"), reason: ReasonCapacityPromised},
 		"more GPUs than an offering lists": {workload: requests("nvidia.com/gpu", "9"), pools: dratest.GPUs("H100"), reason: ReasonPodTooLarge},
-		"a resource of no class":           {workload: requests("example.com/fpga", "1"), reason: ReasonPodTooLarge},
+		"a resource of no class":           {workload: requests("example.com/fpga", "1"), reason: ReasonCapacityShort},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := withDriver(t, defaultSpec, 9)
@@ -243,7 +243,7 @@ func TestPodsTakeOverRequestsThatWereWrittenWithoutClaims(t *testing.T) {
 	l.readyWithoutDriver("n")
 	l.publish("n", dratest.GPUs("H100"))
 	l.pass()
-	l.expect("w", kueue.CheckStateReady, "have room")
+	l.expect("w", kueue.CheckStateReady, "has room")
 	l.admit("w")
 	pod := l.podOf("w", "p", "")
 	pod.Spec.ResourceClaims = podSpec(l.workload("w")).ResourceClaims
@@ -254,5 +254,25 @@ func TestPodsTakeOverRequestsThatWereWrittenWithoutClaims(t *testing.T) {
 		if owner := cr.OwnerReferences[0].Name; owner != "p" || cr.Spec.Devices != nil {
 			t.Errorf("the request belongs to %s and has the claims %v, expected the same request for pod p", owner, cr.Spec.Devices)
 		}
+	}
+}
+
+func TestTheSchedulerPreemptsForCPUsAndNotForClaims(t *testing.T) {
+	for pods, want := range map[int32]string{7: reasonPreempting, 8: ReasonCapacityShort} {
+		l := withDriver(t, defaultSpec, 0)
+		l.create(priorityClasses()...)
+		l.describe(dratest.GPUs("H100"))
+		l.readyWithoutDriver("n")
+		l.publish("n", dratest.GPUs("H100"))
+		slice := devices.Slices(dratest.GPUs("H100"), "n")[0].Spec
+		claim := &resourcev1.ResourceClaim{ObjectMeta: metav1.ObjectMeta{Namespace: "low", Name: "gpu"}, Spec: dratest.Template("", "", anH100).Spec.Spec}
+		claim.Status.Allocation = &resourcev1.AllocationResult{Devices: resourcev1.DeviceAllocationResult{Results: []resourcev1.DeviceRequestAllocationResult{
+			{Request: claim.Spec.Devices.Requests[0].Name, Driver: slice.Driver, Pool: slice.Pool.Name, Device: slice.Devices[0].Name},
+		}}}
+		low := builders.Pod("low", "low").Requests("cpu", "96").Node("n").Obj()
+		low.Spec.ResourceClaims = []corev1.PodResourceClaim{{Name: "gpu", ResourceClaimName: &claim.Name}}
+		l.create(claim, low)
+		l.submit(changed(l.claiming("w", pods, anH100), podsOfClass("urgent")))
+		l.is("w", want, 0, keepsQuota)
 	}
 }

@@ -170,7 +170,7 @@ func TestNoRejectionAfterAHintWasDeleted(t *testing.T) {
 	}
 	d.create(reservedFor("w", 1, time.Second))
 	d.pass()
-	d.expect("w", kueue.CheckStatePending, "0 available")
+	d.expect("w", kueue.CheckStatePending, "no offering has nodes that are large enough")
 	d.clock.SetTime(now.Add(10 * time.Second))
 	d.pass()
 	d.expect("w", kueue.CheckStateRejected, "gpu-small")

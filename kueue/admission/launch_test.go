@@ -359,7 +359,7 @@ func TestTwoLaunchesDoNotCountOnTheSameStock(t *testing.T) {
 		l.pass()
 		l.is("a", ReasonProvisioning, 3, keepsQuota)
 		l.is("b", ReasonCapacityShort, 0, keepsQuota)
-		l.expect("urgent", kueue.CheckStatePending, "2 available, High (3 nodes are promised to others)")
+		l.expect("urgent", kueue.CheckStatePending, "for only 2 pods (other workloads have reserved 3 machines)")
 		l.restart()
 	}
 }
@@ -389,7 +389,7 @@ func TestALaunchDoesNotReduceAPromise(t *testing.T) {
 	l.launch("gang", 3, fleetv1alpha1.UpcomingNodeLaunched)
 	l.create(reservedFor("late", 1, 0))
 	l.pass()
-	l.expect("late", kueue.CheckStatePending, "0 available, Medium (2 nodes are promised to others)")
+	l.expect("late", kueue.CheckStatePending, "no machine is left to launch (other workloads have reserved 2 machines)")
 }
 
 func TestADispatchedWorkloadComesFirst(t *testing.T) {

@@ -39,8 +39,11 @@ func (p *Pass) snapshot(ctx context.Context, in *booking.Cluster) (s *pass.Snaps
 			s.Checks = append(s.Checks, check)
 		}
 	}
-	s.Workloads, err = p.workloads.All(ctx)
-	return s, err
+	if s.Workloads, err = p.workloads.All(ctx); err != nil {
+		return nil, err
+	}
+	s.Stages = p.stages.Read(ctx, p.live, s.Workloads, s.Now)
+	return s, nil
 }
 
 // read returns the whole input of a pass. The class is nil if it does not run.

@@ -180,8 +180,8 @@ func TestAWaitingWorkloadShowsWhenItStarts(t *testing.T) {
 	s.after(5 * time.Minute)
 	s.expectStart("first", first)
 	s.expectStart("second", first.Add(timeline.Admission+10*time.Minute+grace+launchAndMargin-30*time.Second))
-	s.expect("third", kueue.CheckStatePending, "its start is unknown, as the time limits of the pods before it do not free enough room")
-	s.expect("huge", kueue.CheckStatePending, "its start is unknown, as the nodes and the free stock are too few")
+	s.expect("third", kueue.CheckStatePending, "its start is unknown, as a job before it has no time limit")
+	s.expect("huge", kueue.CheckStatePending, "its start is unknown, as it would not fit even if all running jobs ended")
 
 	version := s.workload("first").ResourceVersion
 	s.reset()
@@ -196,7 +196,7 @@ func TestAWaitingWorkloadShowsWhenItStarts(t *testing.T) {
 }
 
 func TestASinglePodCollectsOnlyForAKnownStart(t *testing.T) {
-	for limit, want := range map[time.Duration]string{time.Hour: "it starts by", 0: "the time limits of the pods before it do not free enough room"} {
+	for limit, want := range map[time.Duration]string{time.Hour: "it starts by", 0: "it waits for jobs without a time limit"} {
 		s := newSite(t, 1, kueue.BestEffortFIFO)
 		s.submit("half", 1, 4, limit)
 		s.submit("whole", 1, 8, 0)
@@ -386,4 +386,40 @@ func TestBackfillDelaysNoGangBeyondTheTimeShownToIt(t *testing.T) {
 	if t.Logf("%d workloads were shown a start, and %d jobs were backfilled", promised, backfilled); promised == 0 || backfilled == 0 {
 		t.Error("the cases do not test backfill")
 	}
+}
+
+// The pods before it are slow to stop.
+func TestAWorkloadKeepsItsPlaceWhileItsStartIsUnknown(t *testing.T) {
+	for name, c := range map[string]struct {
+		machines  int32
+		meanwhile func(*site)
+	}{"a gang": {4, func(*site) {}}, "a restart": {4, (*site).reset}, "a single pod": {1, func(*site) {}}} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t, c.machines, kueue.BestEffortFIFO)
+			s.submit("slow", 1, 4, 10*time.Minute)
+			s.submit("first", c.machines, 8, time.Hour)
+			s.after(collectAfter)
+			s.submit("long", 1, 4, time.Hour)
+			for range 20 {
+				s.after(30 * time.Second)
+				c.meanwhile(s)
+			}
+			s.expect("first", kueue.CheckStatePending, "its start is unknown")
+			s.end("slow")
+			s.after(0)
+			s.expect("first", kueue.CheckStateReady, "")
+			s.expect("long", kueue.CheckStatePending, "")
+		})
+	}
+}
+
+func TestAWorkloadOnBusyNodesWithoutAnOfferingIsShownItsStart(t *testing.T) {
+	s := newSite(t, 1, kueue.BestEffortFIFO)
+	s.submit("busy", 1, 8, time.Hour)
+	other := theHint(0)
+	s.update(other, func() { other.Spec.Requirements[0].Values = []string{"other"} })
+	s.submit("w", 1, 8, 0)
+	s.expect("w", kueue.CheckStatePending, "no node has room for a pod, and no offering matches")
+	s.after(collectAfter)
+	s.expect("w", kueue.CheckStatePending, "it starts by")
 }

@@ -354,7 +354,7 @@ func TestRoomPromisedByTheAdmissionCheckIsNotBooked(t *testing.T) {
 	w.acknowledge(1)
 	w.eventually("the booking waits for room", func(ctx context.Context) (string, error) {
 		c := w.hasCondition("train", autoscalingv1.Provisioned, no, ReasonWaiting)
-		if c.Message != "Ready nodes have room for 0 of 1 pods" {
+		if c.Message != "Ready nodes have room for 0 of 1 pod" {
 			return c.Message, nil
 		}
 		return "", nil
@@ -390,7 +390,7 @@ func TestConsumedBookingHoldsTheRoomOfPodsWithoutANode(t *testing.T) {
 	w.fleetNode("b", "r1", "1", true) // has the booking looked at
 	w.eventually("the second booking waits", func(ctx context.Context) (string, error) {
 		c := w.hasCondition("second", autoscalingv1.Provisioned, no, ReasonWaiting)
-		if c.Message != "Ready nodes have room for 0 of 1 pods" {
+		if c.Message != "Ready nodes have room for 0 of 1 pod" {
 			return c.Message, nil
 		}
 		return "", nil

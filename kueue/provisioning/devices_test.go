@@ -25,7 +25,7 @@ func TestTheAllocatorSaysWhetherARequestIsProvisioned(t *testing.T) {
 	}{
 		"shares that fill the node": {dratest.Share("20Gi"), 32, metav1.ConditionTrue, "on 1 Ready node"},
 		"one share more":            {dratest.Share("20Gi"), 33, metav1.ConditionFalse, "room for 32 of 33 pods"},
-		"another model":             {dratest.One(dratest.GPUClass, dratest.Is("model", "A100")), 1, metav1.ConditionFalse, "room for 0 of 1 pods"},
+		"another model":             {dratest.One(dratest.GPUClass, dratest.Is("model", "A100")), 1, metav1.ConditionFalse, "room for 0 of 1 pod"},
 		"a selector that fails":     {dratest.One(dratest.GPUClass, dratest.Is("colour", "green")), 1, metav1.ConditionFalse, "no such key: colour"},
 	} {
 		t.Run(name, func(t *testing.T) {

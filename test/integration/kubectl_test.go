@@ -95,9 +95,9 @@ Groups: no scaled-out controller
 Job kubectl-kueue/train
   kueue      Workload job-train-ID has waited in queue queue for TIME.
   quota      Quota reserved in ClusterQueue kubectl-kueue
-  check      kubectl-kueue is Pending: needs 4 × 8 nvidia.com/gpu in flavor h100; 1 available, High; its start is unknown, as the nodes and the free stock are too few; next check in 40 s
-  considered flavor h100: needs 4 × 8 nvidia.com/gpu in flavor h100; 1 available, High; next check in 40 s
-  start      its start is unknown, as the nodes and the free stock are too few
+  check      kubectl-kueue is Pending: needs 4 × 8 nvidia.com/gpu in flavor h100; no node has room for a pod, and machines can be launched for only 1 pod; its start is unknown, as it would not fit even if all running jobs ended; next check in 40 s
+  considered flavor h100: needs 4 × 8 nvidia.com/gpu in flavor h100; no node has room for a pod, and machines can be launched for only 1 pod; next check in 40 s
+  start      its start is unknown, as it would not fit even if all running jobs ended
 `, "why", "job/train", "-n", k.ns)
 	})
 }

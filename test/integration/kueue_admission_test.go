@@ -29,7 +29,7 @@ func TestKueueAdmitsWorkloadsThatHaveNodes(t *testing.T) {
 	}
 	// Kueue chooses the first six, because it orders by whole seconds. From here on all have quota, and Drover's order applies.
 	in, wls := k.admitted(6, 10)
-	const want = "needs 4 × 8 nvidia.com/gpu in flavor gpu-h100; 1 available, High"
+	const want = "needs 4 × 8 nvidia.com/gpu in flavor gpu-h100; no node has room for a pod, and machines can be launched for only 1 pod"
 	var waiting []string
 	for name, wl := range wls {
 		if slices.Contains(in, name) {

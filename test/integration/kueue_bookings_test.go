@@ -103,7 +103,7 @@ func TestKueueBookings(t *testing.T) {
 		// Its pods have no node yet, so the room is still reserved after the restart.
 		k.job("late", 1, "8")
 		k.acknowledge(1)
-		k.untilMessage("late", "Ready nodes have room for 0 of 1 pods")
+		k.untilMessage("late", "Ready nodes have room for 0 of 1 pod")
 		k.untilRequests("Pod", 2)
 		k.untilRequests("ProvisioningRequest", 1)
 	})

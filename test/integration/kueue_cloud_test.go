@@ -78,7 +78,7 @@ func TestKueueLaunchesFirst(t *testing.T) {
 		k := in(t, "scarce", config)
 		k.job("train", 3, "8", onFleet, gang)
 		k.untilMessage("train", "Ready nodes have room for 2 of 3 pods")
-		k.untilEvent("CapacityShort", "0 available")
+		k.untilEvent("CapacityShort", "no machine is left to launch")
 		if err := k.client.Delete(t.Context(), &fleetv1alpha1.CapacityCheckConfig{ObjectMeta: metav1.ObjectMeta{Name: k.ns}}); err != nil {
 			t.Fatal(err)
 		}

@@ -28,7 +28,7 @@ func TestKueuePromisesNoMachineThatALateCountShows(t *testing.T) {
 	k.job("too-large", 5, "8", onFleet)
 	eventually(t, "the count is confirmed", func(ctx context.Context) (bool, string) {
 		wls, _ := k.workloads(ctx)
-		return strings.Contains(summary(wls), "4 available"), summary(wls)
+		return strings.Contains(summary(wls), "for only 4 pods"), summary(wls)
 	})
 	setWriter("other")
 	defer setWriter(fleetv1alpha1.ManagedByManager)

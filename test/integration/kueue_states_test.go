@@ -43,7 +43,7 @@ func TestKueueStates(t *testing.T) {
 			ac.Spec.SupportsAtomicProvisioning, ac.Spec.AvailableCount = true, 1
 		})
 		k.job("waits", 2, "8", gang)
-		k.untilMessage("waits", "1 available")
+		k.untilMessage("waits", "for only 1 pod")
 		k.changeHint("gpu", func(ac *fleetv1alpha1.AvailableCapacity) { ac.Spec.AvailableCount = 2 })
 		k.untilAdmitted("waits")
 		k.promises("gpu", 2)
@@ -81,7 +81,7 @@ func TestKueueStates(t *testing.T) {
 		k.job("train", 2, "4", func(j *batchv1.Job) {
 			j.Spec.Template.Spec.ResourceClaims = []corev1.PodResourceClaim{{Name: "more", ResourceClaimTemplateName: &four.Name}}
 		})
-		k.untilMessage("train", "needs 2 × 8 nvidia.com/gpu in flavor gpu; 1 available")
+		k.untilMessage("train", "needs 2 × 8 nvidia.com/gpu in flavor gpu; no node has room for a pod, and machines can be launched for only 1 pod")
 		k.hint("gpu", 2)
 		k.untilAdmitted("train")
 	})
@@ -93,7 +93,7 @@ func TestKueueStates(t *testing.T) {
 		k.job("train", 8, "8", func(j *batchv1.Job) {
 			j.Annotations = map[string]string{"kueue.x-k8s.io/job-min-parallelism": "2"}
 		})
-		k.untilMessage("train", "needs 4 × 8 nvidia.com/gpu in flavor gpu; 3 available")
+		k.untilMessage("train", "needs 4 × 8 nvidia.com/gpu in flavor gpu; no node has room for a pod, and machines can be launched for only 3 pods")
 		k.hint("gpu", 4)
 		k.untilAdmitted("train")
 		k.promises("gpu", 4)
@@ -108,7 +108,7 @@ func TestKueueStates(t *testing.T) {
 		k.queue(fleetv1alpha1.CapacityCheckConfigSpec{CheckPeriod: of(time.Second)}, "16", "gpu-a", "gpu-b")
 		k.plainWorkload("pair", 2, 2)
 		k.untilPlain("pair", "waits for its second flavor", func(wl *kueue.Workload) bool {
-			return strings.Contains(wl.Status.AdmissionChecks[0].Message, "needs 2 × 8 nvidia.com/gpu in flavor gpu-b; 1 available")
+			return strings.Contains(wl.Status.AdmissionChecks[0].Message, "needs 2 × 8 nvidia.com/gpu in flavor gpu-b; no node has room")
 		})
 		k.promises("gpu-a", 0) // there is no partial reservation
 		k.hint("gpu-b", 2)
@@ -135,7 +135,7 @@ func TestKueueStates(t *testing.T) {
 		k.untilAdmitted("runs")
 		k.promises("gpu", 2)
 		k.job("waits", 2, "8")
-		k.untilMessage("waits", "0 available")
+		k.untilMessage("waits", "no machine is left to launch")
 		k.changeQueue(func(cq *kueue.ClusterQueue) { cq.Spec.AdmissionChecksStrategy = nil })
 		if err := k.client.Delete(t.Context(), &kueue.AdmissionCheck{ObjectMeta: metav1.ObjectMeta{Name: k.ns}}); err != nil {
 			t.Fatal(err)
@@ -159,7 +159,7 @@ func TestKueueStates(t *testing.T) {
 			wls, err := k.workloads(ctx)
 			return err == nil && is(wls["train"], kueue.WorkloadQuotaReserved), summary(wls)
 		})
-		k.untilMessage("train", "needs 2 × 8 nvidia.com/gpu in flavor gpu; hints are stale, last confirmed at ")
+		k.untilMessage("train", "needs 2 × 8 nvidia.com/gpu in flavor gpu; the autoscaler has not confirmed its stock since ")
 		k.configure(func(c *fleetv1alpha1.CapacityCheckConfigSpec) { c.OnStale = fleetv1alpha1.StaleFailOpen })
 		k.untilAdmitted("train")
 		k.untilEvent("HintsStaleFailOpen", "admitted without checking capacity")
@@ -178,7 +178,7 @@ func TestKueueStates(t *testing.T) {
 		k.job("first", 1, "8")
 		k.untilAdmitted("first")
 		k.job("second", 1, "8")
-		k.untilMessage("second", "needs 1 × 8 nvidia.com/gpu in flavor gpu; 0 available")
+		k.untilMessage("second", "needs 1 × 8 nvidia.com/gpu in flavor gpu; no node has room for a pod, and no machine is left to launch")
 		k.fleet.kill("manager")
 		k.hint("gpu", 1) // the node stays reserved for the first workload, also after a restart
 		k.untilAdmitted("second")
@@ -221,7 +221,7 @@ func TestKueueStates(t *testing.T) {
 		k.fleet.kill("manager")
 		// The pods have no node yet, so their nodes are still reserved after the restart.
 		k.job("late", 1, "8")
-		k.untilMessage("late", "Ready nodes have room for 0 of 1 pods")
+		k.untilMessage("late", "Ready nodes have room for 0 of 1 pod")
 		k.untilRequests("Pod", 2)
 		k.untilRequests("Workload", 1)
 		w.Stop()

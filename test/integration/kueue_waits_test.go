@@ -148,7 +148,7 @@ func TestKueueWaits(t *testing.T) {
 		k.availability("gpu", "Low")
 		k.untilHintsAreSeen()
 		k.job("waits", 1, "8")
-		k.untilMessage("waits", "5 available, Low, which is below High")
+		k.untilMessage("waits", "is Low, and the check's minAvailability is High")
 		k.configure(func(c *fleetv1alpha1.CapacityCheckConfigSpec) { c.MinAvailability = "Low" })
 		k.untilAdmitted("waits")
 		k.promises("gpu", 1)

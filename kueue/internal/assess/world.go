@@ -14,15 +14,15 @@ type World struct {
 	// Incomplete: an offering of the feed has no hint yet. Shrunk is when a hint was last deleted; zero: never.
 	Incomplete bool
 	Shrunk     time.Time
-	// Nodes are the existing nodes. They are used only to avoid a wrong rejection.
+	// Nodes are the existing nodes, with their unhealthy devices. They are used only to avoid a wrong rejection.
 	Nodes []capacity.Template
 	Now   time.Time
 	// Random returns numbers in [0, 1) for jitter.
 	Random func() float64
 	// Taken has the nodes, and what earlier workloads of the pass hold.
 	Taken *ledger.Snapshot
-	// Emptied has only the pods that last, and WithoutJobs all that are restarted for ever.
-	Emptied, WithoutJobs *Forecast
+	// Emptied has only the pods of services.
+	Emptied *Forecast
 	// wary: stock that is in doubt counts as taken.
 	wary bool
 }

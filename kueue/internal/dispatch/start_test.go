@@ -91,7 +91,7 @@ func TestAGangLendsNothingWhileItsStartIsUnknown(t *testing.T) {
 	f.busy("east", "r1", 9, f.now.Add(time.Hour))
 	limit(f.submit("short", 1), time.Minute)
 	_, decisions := f.decide()
-	mentions(t, decisions[0].Start, "the time limits of the pods before it do not free enough room")
+	mentions(t, decisions[0].Start, "a job before it has no time limit")
 	f.expect("large: Collecting, 6 h100/r1 for east", "short: NoCapacity")
 }
 

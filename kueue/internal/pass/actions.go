@@ -13,6 +13,8 @@ import (
 
 // Result is the output of a pass.
 type Result struct {
+	// Revoked has to be written first, by key, as the chains give that capacity to others. A key that fails goes to Memory.NotRevoked.
+	Revoked map[string]SetStatus
 	// Chains are carried out in this order. A chain ends at its first action that fails; the others go on.
 	Chains [][]Action
 	// Next is when a decision may change without an event; zero: never.

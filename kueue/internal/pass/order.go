@@ -40,6 +40,10 @@ const (
 	reservedByDispatcher
 	launchUnderWay
 	lostANode
+	// awaitsNoCheck: only capacity keeps it from starting.
+	awaitsNoCheck
+	// notRevoked: an approval would start it at once, whatever the pass decides.
+	notRevoked
 )
 
 // age is the result of isOld.
@@ -57,6 +61,15 @@ func (a *rank) compare(b *rank) int {
 
 func (c *cluster) rankOf(it *waiter, waiting []*item) rank {
 	r := rank{priority: it.w.Priority, firmSince: cmp.Or(it.history.firmSince, timeline.Never), age: young}
+	if it.w.StrictQueue != "" {
+		r.firmSince = timeline.Never
+	}
+	if c.Now.Before(it.history.irrevocableUntil) {
+		r.claims |= notRevoked
+	}
+	if it.w.Awaits == "" {
+		r.claims |= awaitsNoCheck
+	}
 	if resumes(&it.w, c.Now) {
 		r.claims |= lostANode
 	}
@@ -96,7 +109,7 @@ func contest(w *assess.Workload, world assess.World) {
 
 // resumes reports whether the workload comes first because a lost node has interrupted it. That lasts for the time of one launch.
 func resumes(w *assess.Workload, now time.Time) bool {
-	return w.Interrupted && now.Before(w.Reserved.Add(w.Config.LaunchTimeout.Duration))
+	return w.Interrupted && w.Awaits == "" && now.Before(w.Reserved.Add(w.Config.LaunchTimeout.Duration))
 }
 
 // yieldsTo reports whether a workload that Kueue has preempted comes last, because one of a queue that reclaims has had quota for longer.
@@ -139,7 +152,7 @@ func (c *cluster) strictQueue(name string) string {
 // blockQueue closes the nodes that a workload of a StrictFIFO queue waits for to the later workloads of that queue, and reports whether it has.
 // One that would not fit even when the running jobs have ended blocks nothing.
 func blockQueue(check string, w *assess.Workload, fit *collect.Fit, a *assess.Result, world assess.World) bool {
-	if w.StrictQueue == "" || w.HasPods || a.Outlook == assess.Never || a.Outlook >= assess.CertainStock {
+	if w.StrictQueue == "" || w.Awaits != "" || w.HasPods || a.Outlook == assess.Never || a.Outlook >= assess.CertainStock {
 		return false
 	}
 	if a.Outlook == assess.LaunchFirst {
@@ -152,7 +165,7 @@ func blockQueue(check string, w *assess.Workload, fit *collect.Fit, a *assess.Re
 			return false
 		}
 	}
-	if a.Lacks() && world.WithoutJobs.Of(check, w).Suffices(a) {
+	if a.Lacks() && world.Emptied.Of(check, w).Suffices(a) {
 		fit.Confirm(collect.WithStock, world.Now)
 	}
 	if !fit.Holds(world.Now) {

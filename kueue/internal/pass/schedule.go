@@ -25,7 +25,7 @@ type schedule struct {
 
 // newSchedule returns the schedule with the workloads that have passed.
 func (r *round) newSchedule() *schedule {
-	s := &schedule{cluster: r.cluster, ends: workloads.EndsOf(r.cluster.Workloads, r.now)}
+	s := &schedule{cluster: r.cluster, ends: r.cluster.owners().Ends(r.now)}
 	for _, check := range r.cluster.Checks {
 		s.launchTimeout = max(s.launchTimeout, check.Config.LaunchTimeout.Duration)
 	}

@@ -12,7 +12,6 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/kueue/internal/assess"
-	"github.com/drover-sh/drover/kueue/internal/collect"
 	"github.com/drover-sh/drover/kueue/internal/phase"
 )
 
@@ -35,16 +34,12 @@ func TestARestartReadsAFirmStartInEachStoredForm(t *testing.T) {
 	}
 }
 
-func TestAFirmStartIsStoredOnlyWhileTheWorkloadCollects(t *testing.T) {
-	wl := &kueue.Workload{}
-	chosen := metav1.Condition{Type: fleetv1alpha1.ConditionCapacityChosen, Reason: reasonCollecting, LastTransitionTime: metav1.NewTime(now)}
-	setConditions(wl, chosen, shownStart{protection: collect.Protected})
-	if !hasFirmStart(wl, &chosen) {
-		t.Errorf("no firm start is read from %v", wl.Status.Conditions)
-	}
-	chosen.Reason = assess.ReasonNodesReady
-	setConditions(wl, chosen, shownStart{})
-	if len(wl.Status.Conditions) != 1 {
-		t.Errorf("a workload that has passed has %v", wl.Status.Conditions)
+func TestAFirmStartIsStoredUntilTheWorkloadPasses(t *testing.T) {
+	for status, want := range map[metav1.ConditionStatus]time.Time{metav1.ConditionFalse: now, metav1.ConditionTrue: {}} {
+		wl := &kueue.Workload{}
+		setConditions(wl, metav1.Condition{Type: fleetv1alpha1.ConditionCapacityChosen, Status: status}, shownStart{firmSince: now})
+		if got := historyOf(&item{object: wl}, now.Add(time.Hour)).firmSince; !got.Equal(want) {
+			t.Errorf("a firm start since %s is read from %v", got, wl.Status.Conditions)
+		}
 	}
 }

@@ -46,6 +46,7 @@ func (t *turn) examine() (events []phase.Event) {
 		}
 	}
 	found(phase.BetterFlavors, t.verdict.moves())
+	found(phase.OtherCheckPending, t.awaitsOtherCheck())
 	found(phase.CanPreempt, a.Afterwards != nil && a.Afterwards.Reason == assess.ReasonPreempting)
 	found(phase.PodsAreLeaving, a.Afterwards != nil && a.Afterwards.Reason == assess.ReasonPodsTerminating)
 	found(phase.StockInDoubt, t.defers(a, t.world))
@@ -75,7 +76,7 @@ func (t *turn) pursue() {
 	}
 	if t.phase.Defers() {
 		a.Reason = assess.ReasonCapacityShort
-		a.Text = assess.Needs(t.w.Concerned()[0]) + doubtedText
+		a.Text = t.w.Needs() + doubtedText
 	}
 	if t.phase.Collects() {
 		a.Reason = reasonCollecting

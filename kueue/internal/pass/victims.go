@@ -13,6 +13,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/kueue/internal/assess"
+	"github.com/drover-sh/drover/kueue/internal/booking"
 	"github.com/drover-sh/drover/kueue/internal/flavors"
 	"github.com/drover-sh/drover/kueue/internal/ledger"
 	"github.com/drover-sh/drover/kueue/internal/podsets"
@@ -31,7 +32,7 @@ func (c *cluster) readPriority(w *assess.Workload, sets []podsets.Set, queue str
 		priority, preempts := c.priorities.Of(&sets[i].Template.Spec)
 		w.PodPriority = min(w.PodPriority, priority)
 		allPreempt = allPreempt && preempts
-		hasTopology = hasTopology || c.hasTopology(sets[i].Assignment)
+		hasTopology = hasTopology || w.PodSets[i].PlacedByKueue
 		delayed = delayed || ptr.Deref(sets[i].Assignment.DelayedTopologyRequest, "") == kueue.DelayedTopologyRequestStatePending
 	}
 	// With Topology Aware Scheduling, pods start only where Kueue has found room. It preempts for that when it assigns the nodes.
@@ -53,19 +54,29 @@ func (c *cluster) isVictim(pod *corev1.Pod, of ledger.Victims) bool {
 
 // vacated implements ledger.Nodes.Vacated.
 func (c *cluster) vacated(victims ledger.Victims, now time.Time) []*fit.Node {
-	leaves := func(pod *corev1.Pod) bool {
-		switch {
-		case pod.Spec.NodeName == "" || capacity.IsTerminal(pod) || capacity.IsDaemonPod(pod) || capacity.IsMirrorPod(pod):
-			return false
-		case pod.DeletionTimestamp != nil:
-			return now.Before(pod.DeletionTimestamp.Add(workloads.Overdue))
-		}
-		return c.isVictim(pod, victims)
-	}
-	if !slices.ContainsFunc(c.Pods, leaves) {
+	if !slices.ContainsFunc(c.Pods, func(pod *corev1.Pod) bool { return c.leaves(pod, victims, now) }) {
 		return nil
 	}
-	return c.readyWith(func(pod *corev1.Pod) bool { return !leaves(pod) })
+	nodes := c.readyWith(func(pod *corev1.Pod) bool { return !c.leaves(pod, victims, now) })
+	if victims.By != ledger.Scheduler || booking.Classes(c.Cluster) == nil {
+		return nodes
+	}
+	// The scheduler does not preempt for the devices of ResourceClaims, so the victims keep theirs.
+	for i, before := range c.readyWith(func(pod *corev1.Pod) bool { return !c.leaves(pod, ledger.Victims{}, now) }) {
+		nodes[i].Devices = before.Devices
+	}
+	return nodes
+}
+
+// leaves reports whether a pod is terminating, or is one of the victims.
+func (c *cluster) leaves(pod *corev1.Pod, victims ledger.Victims, now time.Time) bool {
+	switch {
+	case pod.Spec.NodeName == "" || capacity.IsTerminal(pod) || capacity.IsDaemonPod(pod) || capacity.IsMirrorPod(pod):
+		return false
+	case pod.DeletionTimestamp != nil:
+		return now.Before(pod.DeletionTimestamp.Add(workloads.Overdue))
+	}
+	return c.isVictim(pod, victims)
 }
 
 func (c *cluster) hasTopology(a *kueue.PodSetAssignment) bool {

@@ -46,7 +46,7 @@ func waitersOf(c *cluster, waiting []*item, histories map[string]*history) []*wa
 		w.rank = c.rankOf(w, waiting)
 		out = append(out, w)
 		if isAway(c, it, c.Now) {
-			ofCollector := rank{claims: noVictim, priority: it.w.Priority, firmSince: timeline.Never, age: old}
+			ofCollector := rank{claims: noVictim | awaitsNoCheck, priority: it.w.Priority, firmSince: timeline.Never, age: old}
 			out = append(out, &waiter{item: it, role: standIn, rank: ofCollector, history: &history{}})
 		}
 	}

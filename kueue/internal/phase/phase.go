@@ -19,6 +19,9 @@ const (
 	New Phase = iota
 	// Suspended waits until the check has its parameters. A launch goes on. Reason BadParametersRef.
 	Suspended
+	// Awaiting waits for another check, such as an approval, and keeps nothing from workloads that do not. The check is Ready while capacity is
+	// left over. Reason OtherCheck.
+	Awaiting
 	// Waiting has no capacity, and keeps none, except from later workloads of its StrictFIFO queue. Reason CapacityShort, NoOffering,
 	// HintsStale, VolumeUnusable, DeviceClassMissing or NoOfferingHasDevices.
 	Waiting
@@ -74,6 +77,7 @@ const (
 	CheckInactive
 	OtherVariantLeads
 	BetterFlavors
+	OtherCheckPending
 	CanPreempt
 	PodsAreLeaving
 	StockInDoubt
@@ -96,8 +100,8 @@ const (
 )
 
 // pending are the phases in which the state of the check may be Pending. Leaving, Unfit and Passed are among them, as their write may fail.
-var pending = []Phase{New, Suspended, Waiting, Deferred, Launching, Stuck, TimedOut, Collecting, CollectingDeferred, Vacating, Preempting,
-	Yielding, Leaving, Unfit, Passed}
+var pending = []Phase{New, Suspended, Awaiting, Waiting, Deferred, Launching, Stuck, TimedOut, Collecting, CollectingDeferred, Vacating,
+	Preempting, Yielding, Leaving, Unfit, Passed}
 
 // transitions is in the order of precedence: of the events that are true, the first with a row for the phase applies.
 var transitions = []struct {
@@ -110,11 +114,12 @@ var transitions = []struct {
 	{pending, CheckInactive, Suspended},    // the CapacityCheckConfig is missing
 	{pending, OtherVariantLeads, Yielding}, // that one has its nodes, or comes first in the queue's order of flavors
 	{pending, BetterFlavors, Leaving},      // it has no capacity here, and other flavors have some, or are better for collecting
+	{pending, OtherCheckPending, Awaiting}, // with the class, only until its timeout
 	{pending, CanPreempt, Preempting},      // it has no capacity, and fits only without pods of a lower priority
 	{pending, PodsAreLeaving, Vacating},    // it has no capacity, and fits when the terminating pods are gone
 	{[]Phase{Collecting, CollectingDeferred}, StockInDoubt, CollectingDeferred},
 	{except(Launching), StockInDoubt, Deferred}, // it needs machines that a launch may have used
-	{pending, CanCollect, Collecting},           // it has no capacity, would fit when running pods end, and is older than collectAfter
+	{pending, CanCollect, Collecting},           // it has no capacity, would fit when running jobs end, and is older than collectAfter
 	{pending, NeverFits, Unfit},
 	{pending, LaunchTooLong, TimedOut},     // launchTimeout has passed since its first request
 	{pending, CapacityCertain, Passed},     // in mode Hint and without a launch: Ready nodes or the counts prove it
@@ -128,7 +133,8 @@ var transitions = []struct {
 	{[]Phase{Launching, Preempting}, NodesReady, Passed},              // they have room, and the autoscaler knows any requests
 	// The time is up when it has had its quota for timeout, and in TimedOut at once. A launch prevents that, unless it is refused or
 	// standing. A standing one still gets launchTimeout if timeout is 0s, or if it began when the workload could collect.
-	// A variant and a growing elastic job never back off. With the class, the ProvisioningRequest fails instead.
+	// A variant and a growing elastic job never back off, and a workload with an approval only if it is larger than the stock.
+	// With the class, the ProvisioningRequest fails instead.
 	{[]Phase{Suspended, Waiting, Launching, TimedOut}, TimeIsUp, BackingOff},
 
 	// These are writes to the Workload, by Kueue or by the check. A pass does not look them up: it reads the phase from the Workload.

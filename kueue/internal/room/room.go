@@ -89,8 +89,8 @@ func (p *Placement) GiveBack() {
 	p.taken, p.Nodes = nil, nil
 }
 
-// place takes room for as many pods as possible.
-func (r *Room) place(sets []PodSet) Placement {
+// placeInOrder takes room for as many pods as possible.
+func (r *Room) placeInOrder(sets []PodSet) Placement {
 	p := Placement{}
 	// Groups that have to share a domain come first, as they have the fewest possible places.
 	for _, g := range groupsOf(sets) {
@@ -128,7 +128,7 @@ func Reserve(r *Room, h Holding) (held Placement) {
 	} else if p := r.Place(h.PodSets); p.Complete() {
 		return p
 	}
-	for _, g := range groupsOf(h.PodSets) {
+	for _, g := range groupsOf(byPlaces(nodes, h.PodSets)) {
 		shares, _ := fill(nodes, g.sets)
 		held.taken = append(held.taken, shares...)
 	}
@@ -150,18 +150,8 @@ func giveBack(shares []Share) {
 	}
 }
 
-// fill places as many pods as possible on the nodes, and returns the taken room.
+// fill places as many pods as possible on the nodes, in the order of the sets, and returns the taken room.
 func fill(nodes []*fit.Node, sets []PodSet) (shares []Share, placed int32) {
-	sets = slices.Clone(sets)
-	places := func(s PodSet) (n int64) {
-		for _, node := range nodes {
-			room, _ := node.Fits(&fit.Pod{Profile: s.Profile})
-			n += int64(room)
-		}
-		return n
-	}
-	// Place the set with the fewest possible places first.
-	slices.SortStableFunc(sets, func(a, b PodSet) int { return cmp.Compare(places(a), places(b)) })
 	for i := range sets {
 		pod, left := &fit.Pod{Profile: sets[i].Profile}, sets[i].Count
 		type place struct {

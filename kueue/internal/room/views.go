@@ -62,7 +62,7 @@ func BestDomain(r *Room, key string, sets []PodSet, accept func(value string) bo
 	var most int32
 	nodes = &Room{}
 	for _, v := range slices.Sorted(maps.Keys(domains)) {
-		shares, placed := fill(domains[v], sets)
+		shares, placed := fill(domains[v], byPlaces(domains[v], sets))
 		giveBack(shares)
 		if placed > most && accept(v) {
 			most, value, nodes.nodes = placed, v, domains[v]

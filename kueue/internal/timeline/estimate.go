@@ -80,7 +80,7 @@ func (e *Estimate) Unless(others string) string {
 }
 
 // NoSlot is why a start is unknown if Earliest has found none.
-const NoSlot = "the time limits of the pods before it do not free enough room within a week"
+const NoSlot = "a job before it has no time limit, is slow to stop, or may run for over a week"
 
 // Unknown describes that no start can be shown.
 func Unknown(why string) string { return "its start is unknown, as " + why }

@@ -18,6 +18,9 @@ const (
 	ReasonPodsTerminating = "PodsTerminating"
 )
 
+// ReasonOtherCheck is that of a workload that keeps no machines, as it waits for another check.
+const ReasonOtherCheck = "OtherCheck"
+
 // Reserved reports whether a workload may be written to: it has quota, and is not evicted, finished or inactive.
 func Reserved(wl *kueue.Workload) bool {
 	is := func(condition string) bool { return apimeta.IsStatusConditionTrue(wl.Status.Conditions, condition) }

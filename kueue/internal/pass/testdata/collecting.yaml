@@ -24,11 +24,11 @@
   conditions:
   - {type: fleet.lucy.sh/FirmStart, status: "True", reason: TimeLimits, lastTransitionTime: "2026-03-01T12:05:00Z"}
   - {type: fleet.lucy.sh/CapacityChosen, status: "False", reason: Collecting, lastTransitionTime: "2026-03-01T12:05:00Z", message: other words}
-- form: FirmStart is False, whatever the message says
-  firm: false
+- form: the start is unknown for the moment
+  firm: true
   conditions:
   - {type: fleet.lucy.sh/FirmStart, status: "False", reason: StartUnknown, lastTransitionTime: "2026-03-01T12:05:00Z"}
-  - {type: fleet.lucy.sh/CapacityChosen, status: "False", reason: Collecting, lastTransitionTime: "2026-03-01T12:05:00Z", message: it starts by noon}
+  - {type: fleet.lucy.sh/CapacityChosen, status: "False", reason: Collecting, lastTransitionTime: "2026-03-01T12:09:00Z", message: other words}
 - form: FirmStart was left over during a rollback to v0.4.0
   firm: false
   conditions:
