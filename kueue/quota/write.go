@@ -9,7 +9,6 @@ import (
 
 	"gomodules.xyz/jsonpatch/v2"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/equality"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
@@ -58,14 +57,14 @@ func (f *follower) setQuotas(ctx context.Context, cached, written client.Object,
 	if err := f.live.Get(ctx, client.ObjectKeyFromObject(cached), live); err != nil {
 		return fmt.Errorf("reading %s: %w", what, err)
 	}
-	if live.GetGeneration() != cached.GetGeneration() || !sameNumbers(live, cached) {
+	if live.GetGeneration() != cached.GetGeneration() || !shares.SameNumbers(live, cached) {
 		return nil // the cache is behind, and its update causes the next pass
 	}
 	wanted, err := shares.Written(live)
 	if err != nil {
 		return fmt.Errorf("reading %s: %w", what, err)
 	}
-	if sameNumbers(wanted, written) {
+	if shares.SameNumbers(wanted, written) {
 		wanted = shares.Lower(wanted, quotas)
 	}
 	changes := shares.Changes(live, wanted)
@@ -73,14 +72,11 @@ func (f *follower) setQuotas(ctx context.Context, cached, written client.Object,
 		return fmt.Errorf("writing the quota of %s: %w", what, err)
 	}
 	if len(changes) > 0 {
+		f.objects[cached.GetUID()].rival.Wrote(wanted, f.clock.Now())
+		clear(f.requeued)
 		f.recorder.Eventf(wanted, nil, corev1.EventTypeNormal, "QuotaChanged", "FollowStock", "changed %.900s", strings.Join(changes, ", "))
 	}
 	return nil
-}
-
-// sameNumbers reports whether two versions of an object have the same quotas, and the same written ones.
-func sameNumbers(a, b client.Object) bool {
-	return equality.Semantic.DeepEqual(shares.GroupsOf(a), shares.GroupsOf(b)) && shares.SameRecord(a, b)
 }
 
 // patch writes only the fields that differ, so that those of a later version of Kueue stay. It fails if the object has changed.

@@ -16,7 +16,7 @@ import (
 
 var (
 	now  = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
-	gpus = Cell{"h100", "nvidia.com/gpu"}
+	gpus = Cell{Flavor: "h100", Resource: "nvidia.com/gpu"}
 )
 
 func count(n int64) *resource.Quantity { return resource.NewQuantity(n, resource.DecimalSI) }
@@ -85,7 +85,14 @@ func preempts(h *Holder) {
 	h.queue().Preemption.WithinClusterQueue = kueue.PreemptionPolicyLowerPriority
 }
 func reclaims(h *Holder) { h.queue().Preemption.ReclaimWithinCohort = kueue.PreemptionPolicyAny }
-func collects(h *Holder) { h.CollectAfter = new(5 * time.Minute) }
+
+// fallsBack adds a flavor whose supply is unknown.
+func fallsBack(h *Holder) {
+	cloud := groups(512)[0].Flavors[0]
+	cloud.Name = "cloud"
+	group := &h.queue().ResourceGroups[0]
+	group.Flavors = append(group.Flavors, cloud)
+}
 
 type workloadOption func(*kueue.Workload)
 
@@ -147,7 +154,7 @@ func aged(age time.Duration) workloadOption {
 // inputOf gives each queue a LocalQueue with its name.
 func inputOf(supply int64, holders []*Holder, workloads []*kueue.Workload) Input {
 	out := Input{
-		Holders: holders, Workloads: workloads, Supply: Amounts{gpus: supply}, Now: now,
+		Holders: holders, Workloads: workloads, Supply: Amounts{gpus: supply},
 		Flavors: map[string]*kueue.ResourceFlavor{"h100": {}}, LocalQueues: map[types.NamespacedName]kueue.ClusterQueueReference{},
 	}
 	for _, h := range holders {

@@ -6,9 +6,12 @@ import (
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/kueue/internal/booking"
 	"github.com/drover-sh/drover/kueue/internal/podsets"
 	"github.com/drover-sh/drover/kueue/internal/workloads"
 )
@@ -25,7 +28,6 @@ type divideCase struct {
 	// want has the numbers of each holder, in order.
 	want    string
 	requeue []string
-	next    time.Duration
 }
 
 func runDivide(t *testing.T, cases map[string]divideCase) {
@@ -44,13 +46,6 @@ func runDivide(t *testing.T, cases map[string]divideCase) {
 			}
 			if !slices.Equal(requeue, test.requeue) {
 				t.Errorf("%v are queued again, want %v", requeue, test.requeue)
-			}
-			var next time.Duration
-			if !result.Next.IsZero() {
-				next = result.Next.Sub(now)
-			}
-			if next != test.next {
-				t.Errorf("the next pass is after %s, want %s", next, test.next)
 			}
 		})
 	}
@@ -87,55 +82,61 @@ func TestTheSupplyIsDividedAsWritten(t *testing.T) {
 func TestAnUnknownSupplyLowersNothing(t *testing.T) {
 	input := inputOf(0, holders{queue("a", 64)}, jobs{job("j", "a", 8, lacksMachines)})
 	input.Supply = nil
-	if result := Divide(input); len(result.Quotas)+len(result.Requeue) > 0 {
+	if result := Divide(input); len(result.Quotas[input.Holders[0]])+len(result.Requeue) > 0 {
 		t.Errorf("got %+v, want nothing", result)
 	}
 }
 
-func TestALowerQuotaKeepsNoWorkloadWaiting(t *testing.T) {
+func TestTheQuotaForAQueuedWorkload(t *testing.T) {
 	all := in("all")
+	claims := func(wl *kueue.Workload) {
+		wl.Spec.PodSets[0].Template.Spec.ResourceClaims = []corev1.PodResourceClaim{{Name: "gpu"}}
+	}
 	grows := func(wl *kueue.Workload) { wl.Annotations = map[string]string{podsets.AnnotationReplaces: "ns/old"} }
 	runDivide(t, map[string]divideCase{
-		"it gets the free machines of another tree": {supply: 8, holders: holders{queue("a", 8), queue("b", 8)}, jobs: jobs{job("j", "a", 7)}, want: "7 4"},
+		"it gets the free machines of another tree": {supply: 8, holders: holders{queue("a", 8), queue("b", 8)}, jobs: jobs{job("j", "a", 7)}, want: "7 1"},
 		"it gets none that another tree uses": {
-			supply: 8, holders: holders{queue("a", 8), queue("b", 8)}, jobs: jobs{job("j", "a", 3), job("r", "b", 6, runs)}, want: "2 4",
+			supply: 8, holders: holders{queue("a", 8), queue("b", 8)}, jobs: jobs{job("j", "a", 3), job("r", "b", 6, runs)}, want: "2 5",
 		},
 		"it gets no more than is written": {supply: 8, holders: holders{queue("a", 6), queue("b", 10)}, jobs: jobs{job("j", "a", 7)}, want: "3 5"},
 		"an inactive one gets nothing":    {supply: 8, holders: holders{queue("a", 8), queue("b", 8)}, jobs: jobs{job("j", "a", 7, inactive)}, want: "4 4"},
 		"it borrows without a change":     {supply: 8, holders: holders{queue("a", 8, all), queue("b", 8, all)}, jobs: jobs{job("j", "a", 7)}, want: "4 4"},
-		"it may not borrow": {
-			supply: 8, holders: holders{queue("a", 8, all, borrows(0)), queue("b", 8, all)}, jobs: jobs{job("j", "a", 7)}, want: "7 6",
+		"a borrowing limit holds": {
+			supply: 8, holders: holders{queue("a", 8, all, borrows(0)), queue("b", 8, all)}, jobs: jobs{job("j", "a", 7)}, want: "4 4",
 		},
 		"a workload without machines holds the quota": {
-			supply: 4, holders: holders{queue("a", 64)}, jobs: jobs{job("large", "a", 8, lacksMachines), job("j", "a", 2)}, want: "10",
+			supply: 4, holders: holders{queue("a", 64)}, jobs: jobs{job("large", "a", 8, lacksMachines), job("j", "a", 2)}, want: "4", requeue: []string{"large"},
 		},
-		"partial admission gets all free machines": {
-			supply: 6, holders: holders{queue("a", 8), queue("b", 8)}, jobs: jobs{job("j", "a", 8, atLeast(2))}, want: "6 3",
+		"partial admission gets the free machines if its share is too small": {
+			supply: 6, holders: holders{queue("a", 8), queue("b", 8)}, jobs: jobs{job("j", "a", 8, atLeast(4))}, want: "6 0",
 		},
 		"an elastic job needs only its growth": {
-			supply: 6, holders: holders{queue("a", 8), queue("b", 8)}, jobs: jobs{job("old", "a", 3, runs), job("new", "a", 5, grows)}, want: "5 3",
+			supply: 6, holders: holders{queue("a", 8), queue("b", 8)}, jobs: jobs{job("old", "a", 3, runs), job("new", "a", 5, grows)}, want: "5 1",
 		},
 		"StrictFIFO holds up a later one": {
 			supply: 8, holders: holders{queue("a", 16, strict), queue("b", 16)},
 			jobs: jobs{job("r", "a", 2, runs), job("first", "a", 7, aged(time.Minute)), job("second", "a", 5)}, want: "4 4",
 		},
 		"one that is too large reaches the check in a StrictFIFO queue": {
-			supply: 4, holders: holders{queue("a", 64, strict)}, jobs: jobs{job("large", "a", 8)}, want: "8",
+			supply: 4, holders: holders{queue("a", 64, strict)}, jobs: jobs{job("large", "a", 8)}, want: "12",
 		},
 		"Kueue preempts for it only within the nominal quota": {
 			supply: 6, holders: holders{queue("a", 4, all, preempts), queue("b", 4, all)},
-			jobs: jobs{job("low", "a", 4, runs), job("r", "b", 2, runs), job("high", "a", 4, urgent)}, want: "4 3",
+			jobs: jobs{job("low", "a", 4, runs), job("r", "b", 2, runs), job("high", "a", 4, urgent)}, want: "3 3",
+		},
+		"its pods have claims": {
+			supply: 4, holders: holders{queue("a", 64)}, jobs: jobs{job("low", "a", 4, runs), job("high", "a", 3, urgentPods, claims)}, want: "4",
 		},
 		"its pods can preempt, and Kueue cannot": {
 			supply: 4, holders: holders{queue("a", 64)}, jobs: jobs{job("low", "a", 4, runs), job("high", "a", 3, urgentPods)}, want: "7",
 		},
 		"its pods can preempt, and it is larger than the share of its queue": {
 			supply: 6, holders: holders{queue("a", 16, all, preempts), queue("b", 16, all)},
-			jobs: jobs{job("low", "a", 3, runs), job("high", "a", 6, urgent, urgentPods)}, want: "5 4",
+			jobs: jobs{job("low", "a", 3, runs), job("high", "a", 6, urgent, urgentPods)}, want: "3 3",
 		},
 		"its pods can preempt, and Kueue does not for one that borrows": {
 			supply: 4, holders: holders{queue("a", 8, all, reclaims), queue("b", 8, all)},
-			jobs: jobs{job("low", "b", 4, runs), job("high", "a", 4, urgentPods)}, want: "4 4",
+			jobs: jobs{job("low", "b", 4, runs), job("high", "a", 4, urgentPods)}, want: "2 2",
 		},
 	})
 }
@@ -154,10 +155,13 @@ func TestKueuePreemptsOnlyForMachines(t *testing.T) {
 	})
 }
 
-func TestAWorkloadIsQueuedAgainIfKueueCanHelpIt(t *testing.T) {
+func TestAWorkloadIsQueuedAgainIfItWouldGetNoQuotaNow(t *testing.T) {
 	all := in("all")
 	low, high := job("low", "a", 4, runs), job("high", "a", 4, urgent, lacksMachines)
 	again := []string{"high"}
+	approved := func(wl *kueue.Workload) {
+		wl.Status.AdmissionChecks = []kueue.AdmissionCheckState{{State: kueue.CheckStateReady}}
+	}
 	restarted := func(ago time.Duration) workloadOption {
 		return func(wl *kueue.Workload) {
 			runs(wl)
@@ -178,49 +182,102 @@ func TestAWorkloadIsQueuedAgainIfKueueCanHelpIt(t *testing.T) {
 		"not if its victim has got the machines back": {
 			supply: 4, holders: holders{queue("a", 64, preempts)}, jobs: jobs{job("low", "a", 4, restarted(0)), high}, want: "4",
 		},
-		"not without a policy":        {supply: 4, holders: holders{queue("a", 64)}, jobs: jobs{low, high}, want: "4"},
-		"not with the same priority":  {supply: 4, holders: holders{queue("a", 64, preempts)}, jobs: jobs{low, job("j", "a", 4, lacksMachines)}, want: "4"},
-		"not if it is too large":      {supply: 4, holders: holders{queue("a", 64, preempts)}, jobs: jobs{low, job("j", "a", 5, urgent, lacksMachines)}, want: "4"},
-		"not before it is checked":    {supply: 4, holders: holders{queue("a", 64, preempts)}, jobs: jobs{low, job("j", "a", 4, urgent, hasQuota)}, want: "4"},
-		"not with the written quota":  {supply: 8, holders: holders{queue("a", 8, preempts)}, jobs: jobs{low, high}, want: "8"},
-		"not while it gets its nodes": {supply: 4, holders: holders{queue("a", 64, preempts)}, jobs: jobs{low, job("j", "a", 4, urgent, waitsFor(workloads.ReasonProvisioning))}, want: "4"},
+		"without a policy":              {supply: 4, holders: holders{queue("a", 64)}, jobs: jobs{low, high}, want: "4", requeue: again},
+		"not with an approval":          {supply: 4, holders: holders{queue("a", 64)}, jobs: jobs{low, job("j", "a", 4, lacksMachines, approved)}, want: "4"},
+		"not within the supply":         {supply: 8, holders: holders{queue("a", 64)}, jobs: jobs{low, high}, want: "8"},
+		"not if the quota rises for it": {supply: 3, holders: holders{queue("a", 64, strict)}, jobs: jobs{high}, want: "7"},
+		"not before it is checked":      {supply: 4, holders: holders{queue("a", 64, preempts)}, jobs: jobs{low, job("j", "a", 4, urgent, hasQuota)}, want: "4"},
+		"not with the written quota":    {supply: 8, holders: holders{queue("a", 8, preempts)}, jobs: jobs{low, high}, want: "8"},
+		"not while it gets its nodes":   {supply: 4, holders: holders{queue("a", 64, preempts)}, jobs: jobs{low, job("j", "a", 4, urgent, waitsFor(workloads.ReasonProvisioning))}, want: "4"},
 	})
 }
 
-func TestAnOldGangGetsQuotaToCollect(t *testing.T) {
+// Quota beyond the stock would make Kueue preempt too many, and would decide before Fair Sharing does.
+func TestNoWorkloadGetsQuotaToWait(t *testing.T) {
 	all, old := in("all"), aged(time.Hour)
 	limited := func(wl *kueue.Workload) { wl.Spec.MaximumExecutionTimeSeconds = new(int32(60)) }
-	small, gang := job("small", "a", 2, runs), job("gang", "a", 4, old)
 	runDivide(t, map[string]divideCase{
-		"it is old":               {supply: 4, holders: holders{queue("a", 64, collects)}, jobs: jobs{small, gang}, want: "6"},
-		"it is young":             {supply: 4, holders: holders{queue("a", 64, collects)}, jobs: jobs{small, job("gang", "a", 4, aged(time.Minute))}, want: "4", next: 4 * time.Minute},
-		"only the first one does": {supply: 4, holders: holders{queue("a", 64, collects)}, jobs: jobs{small, gang, job("next", "a", 3, old)}, want: "6"},
-		"the queue has no check":  {supply: 4, holders: holders{queue("a", 64)}, jobs: jobs{small, gang}, want: "4"},
-		"it is too large":         {supply: 3, holders: holders{queue("a", 64, collects)}, jobs: jobs{small, gang}, want: "3"},
-		"Kueue preempts for it":   {supply: 4, holders: holders{queue("a", 64, collects, preempts)}, jobs: jobs{small, job("gang", "a", 4, old, urgent)}, want: "4"},
-		"the next one has a time limit": {
-			supply: 4, holders: holders{queue("a", 64, collects)}, jobs: jobs{small, gang, job("next", "a", 3, old, limited)}, want: "9",
+		"an old gang": {
+			supply: 8, holders: holders{queue("a", 8, all, preempts), queue("b", 8, all, preempts)},
+			jobs: jobs{job("r", "a", 4, runs), job("low", "b", 4, runs), job("gang", "a", 3, old), job("high", "b", 1, urgent, urgentPods)}, want: "4 4",
 		},
-		"not in a cohort": {
-			supply: 4, holders: holders{queue("a", 64, all, collects)}, jobs: jobs{small, gang, job("next", "a", 3, old, limited)}, want: "6",
-		},
-		"queues reclaim, and it is larger than its written quota": {
-			supply: 4, holders: holders{queue("a", 3, all, collects), queue("b", 3, all, reclaims)}, jobs: jobs{small, gang}, want: "2 2",
-		},
-		"queues reclaim, and only the written quota is large enough": {
-			supply: 4, holders: holders{queue("a", 4, all, collects), queue("b", 4, all, reclaims)}, jobs: jobs{job("r", "b", 2, runs), gang}, want: "4 3",
-		},
-		"and while it runs": {
-			supply: 4, holders: holders{queue("a", 4, all, collects, reclaims), queue("b", 4, all, reclaims)},
-			jobs: jobs{job("gang", "a", 4, old, runs), job("later", "b", 1, lacksMachines)}, want: "4 3",
-		},
-		"but not if it has started without a wait": {
-			supply: 4, holders: holders{queue("a", 4, all, collects, reclaims), queue("b", 4, all, reclaims)},
-			jobs: jobs{job("gang", "a", 4, runs), job("later", "b", 1, lacksMachines)}, want: "2 2", requeue: []string{"later"},
-		},
-		"that quota stays while it collects": {
-			supply: 4, holders: holders{queue("a", 4, all, collects), queue("b", 4, all, reclaims)},
-			jobs: jobs{job("r", "b", 2, runs), job("gang", "a", 4, old, lacksMachines)}, want: "4 3",
+		"jobs with time limits": {
+			supply: 2, holders: holders{queue("a", 64)}, jobs: jobs{job("r", "a", 2, runs), job("x", "a", 1, old, limited), job("y", "a", 1, old, limited)}, want: "2",
 		},
 	})
+}
+
+func TestAnUnusedShareMovesUntilItsQueueNeedsIt(t *testing.T) {
+	stopped := func(wl *kueue.Workload) {
+		addCondition(wl, kueue.WorkloadQuotaReserved, metav1.ConditionFalse, kueue.WorkloadInadmissible)
+	}
+	runDivide(t, map[string]divideCase{
+		"before Kueue takes another flavor": {supply: 4, holders: holders{queue("a", 4, fallsBack), queue("b", 4, fallsBack)}, want: "4 4"},
+		"and then only to one": {
+			supply: 4, holders: holders{queue("a", 4, fallsBack), queue("b", 4, fallsBack)}, jobs: jobs{job("j", "a", 3, hasQuota)}, want: "4 1",
+		},
+		"both need more than their shares": {
+			supply: 4, holders: holders{queue("a", 4), queue("b", 4)}, jobs: jobs{job("x", "a", 3), job("y", "b", 3, aged(time.Hour))}, want: "1 3",
+		},
+		"it returns as jobs end": {
+			supply: 8, holders: holders{queue("a", 8), queue("b", 8)}, jobs: jobs{job("r", "a", 7, runs), job("x", "a", 1, aged(time.Hour)), job("y", "b", 4)}, want: "4 1",
+		},
+		"one job at a time where Kueue preempts": {
+			supply: 8, holders: holders{queue("a", 8, preempts), queue("b", 8)}, jobs: jobs{job("r", "a", 7, runs), job("x", "a", 1), job("y", "b", 4)}, want: "6 1",
+		},
+		"and not by a preemption": {
+			supply: 8, holders: holders{queue("a", 8, preempts), queue("b", 8)}, jobs: jobs{job("r", "a", 7, runs), job("x", "a", 1, urgent), job("y", "b", 4)}, want: "7 1",
+		},
+		"a workload without its approval keeps none": {
+			supply: 8, holders: holders{queue("a", 8), queue("b", 8)}, jobs: jobs{job("x", "a", 8, waitsFor(workloads.ReasonOtherCheck)), job("y", "b", 6)}, want: "2 6",
+		},
+		"nor does one of a stopped LocalQueue": {
+			supply: 8, holders: holders{queue("a", 8), queue("b", 8)}, jobs: jobs{job("x", "a", 3, stopped), job("y", "b", 7)}, want: "1 7",
+		},
+	})
+}
+
+// There are four machines with 8 GPUs, 64 CPUs and network cards each, and four without the GPUs.
+func TestATeamGetsTheCPUsOfItsGPUs(t *testing.T) {
+	withCPUs := func(ac *fleetv1alpha1.AvailableCapacity) {
+		ac.Spec.Resources[corev1.ResourceCPU] = *count(64)
+		ac.Spec.Resources["rdma/card"] = *count(4)
+	}
+	noGPUs := func(ac *fleetv1alpha1.AvailableCapacity) { delete(ac.Spec.Resources, gpus.Resource) }
+	fleet := Fleet{StaleAfter: staleAfter, Cluster: &booking.Cluster{
+		Available: []fleetv1alpha1.AvailableCapacity{hint("h100", 4, withCPUs), hint("cpu", 4, withCPUs, noGPUs)}, Nodes: func() []*corev1.Node { return nil },
+	}}
+	for _, test := range []struct {
+		flavor kueue.ResourceFlavorReference
+		// quotas has the GPUs and CPUs of each team.
+		quotas [][2]int64
+		want   string
+	}{
+		{"h100", [][2]int64{{16, 256}, {16, 10000}}, "128 128"},
+		{"h100", [][2]int64{{16, 100}, {16, 10000}}, "100 156"},
+		{"h100", [][2]int64{{48, 1000}, {16, 10000}}, "192 64"},
+		{"any", [][2]int64{{16, 128}, {16, 128}, {0, 10000}}, "128 128 256"},
+		{"any", [][2]int64{{16, 3000}, {16, 1000}}, "384 128"},
+	} {
+		input := Input{Flavors: map[string]*kueue.ResourceFlavor{"h100": flavorsByKind["h100"], "any": {}}}
+		for _, q := range test.quotas {
+			h := queue("team", q[0], in("all"))
+			h.queue().ResourceGroups = append(h.queue().ResourceGroups, kueue.ResourceGroup{
+				Flavors: []kueue.FlavorQuotas{{Name: test.flavor, Resources: []kueue.ResourceQuota{
+					{Name: corev1.ResourceCPU, NominalQuota: *count(q[1])}, {Name: "rdma/card", NominalQuota: *count(q[0] * q[1] / 200)},
+				}}},
+			})
+			input.Holders = append(input.Holders, h)
+		}
+		measured, _ := Measure(fleet, input.Cells(), input.Flavors, now)
+		input.Supply, _ = Steady{}.Update(measured, now)
+		result := Divide(input)
+		var got []string
+		for _, h := range input.Holders {
+			got = append(got, GroupsOf(Lower(h.Object, result.Quotas[h]))[1].Flavors[0].Resources[0].NominalQuota.String())
+		}
+		if strings.Join(got, " ") != test.want {
+			t.Errorf("%+v: the CPUs are %v", test, got)
+		}
+	}
 }

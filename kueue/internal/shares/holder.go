@@ -1,24 +1,20 @@
 package shares
 
 import (
-	"time"
+	"cmp"
 
-	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 )
 
 // Holder is a ClusterQueue or a Cohort.
 type Holder struct {
-	// Object has the administrator's numbers. It is nil for a cohort that is only named.
+	// Object has the administrator's numbers.
 	Object  client.Object
 	Follows bool
-	// CollectAfter is that of a queue's check for capacity; nil if it has none.
-	CollectAfter *time.Duration
-
-	quotas   map[Cell]Quota
-	parent   *Holder
-	children []*Holder
+	// written are its nominal quotas.
+	written Amounts
+	tree    *tree
 }
 
 // queue returns the spec of a ClusterQueue, and an empty one for a cohort.
@@ -29,65 +25,35 @@ func (h *Holder) queue() *kueue.ClusterQueueSpec {
 	return &kueue.ClusterQueueSpec{}
 }
 
-func (h *Holder) preemption() kueue.ClusterQueuePreemption {
-	return ptr.Deref(h.queue().Preemption, kueue.ClusterQueuePreemption{})
-}
-
-// preemptsToBorrow reports whether Kueue also preempts for a workload that needs more than the queue's own quota.
-func (h *Holder) preemptsToBorrow() bool {
-	return ptr.Deref(h.preemption().BorrowWithinCohort, kueue.BorrowWithinCohort{}).Policy == kueue.BorrowWithinCohortPolicyLowerPriority
-}
-
-func (h *Holder) root() *Holder {
-	for h.parent != nil {
-		h = h.parent
+func (h *Holder) parent() string {
+	if cohort, is := h.Object.(*kueue.Cohort); is {
+		return string(cohort.Spec.ParentName)
 	}
-	return h
+	return string(h.queue().CohortName)
 }
 
-// members returns the holder and all below it.
-func (h *Holder) members() []*Holder {
-	all := []*Holder{h}
-	for _, child := range h.children {
-		all = append(all, child.members()...)
-	}
-	return all
-}
-
-// Cells returns the cells in which the holder has quota.
-func (h *Holder) Cells() (cells []Cell) {
-	eachQuota(h.Object, func(cell Cell, _ *kueue.ResourceQuota) { cells = append(cells, cell) })
-	return cells
-}
-
-// link reads the quotas of the holders, joins them to trees, and returns the roots. It cuts a cycle: Kueue admits nothing in it.
-func link(holders []*Holder) (roots []*Holder) {
-	cohorts := map[kueue.CohortReference]*Holder{}
+// link reads the quotas of the holders, and joins them to trees.
+func link(holders []*Holder) (trees []*tree) {
+	parents := map[string]string{} // of cohorts
 	for _, h := range holders {
-		h.parent, h.children, h.quotas = nil, nil, map[Cell]Quota{}
-		eachQuota(h.Object, func(cell Cell, q *kueue.ResourceQuota) {
-			h.quotas[cell] = Quota{cell.amount(q.NominalQuota), cell.limit(q.LendingLimit), cell.limit(q.BorrowingLimit)}
-		})
 		if _, is := h.Object.(*kueue.Cohort); is {
-			cohorts[kueue.CohortReference(h.Object.GetName())] = h
+			parents[h.Object.GetName()] = h.parent()
 		}
 	}
+	byRoot := map[string]*tree{}
 	for _, h := range holders {
-		name := h.queue().CohortName
-		if cohort, is := h.Object.(*kueue.Cohort); is {
-			name = cohort.Spec.ParentName
+		root := h.parent()
+		if _, is := h.Object.(*kueue.Cohort); is {
+			root = h.Object.GetName()
 		}
-		if name != "" && cohorts[name] == nil {
-			cohorts[name] = &Holder{}
-			roots = append(roots, cohorts[name])
+		for range parents { // this also ends in a cycle, in which Kueue admits nothing
+			root = cmp.Or(parents[root], root)
 		}
-		parent := cohorts[name]
-		if parent == nil || parent.root() == h {
-			roots = append(roots, h)
-			continue
+		if root == "" || byRoot[root] == nil {
+			byRoot[root] = &tree{written: Amounts{}, share: Amounts{}, ceiling: Amounts{}, reserved: Amounts{}, used: Amounts{}, due: Amounts{}}
+			trees = append(trees, byRoot[root])
 		}
-		h.parent = parent
-		parent.children = append(parent.children, h)
+		byRoot[root].add(h)
 	}
-	return roots
+	return trees
 }

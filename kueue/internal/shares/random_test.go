@@ -32,7 +32,7 @@ func randomHolders(r *rand.Rand) (all holders, queues []string) {
 	for i := range 1 + r.IntN(4) {
 		name, nominal := fmt.Sprint("q", i), r.Int64N(24)
 		own := options(nominal, "", "top", "top", "team", "named")
-		for _, option := range []holderOption{preempts, reclaims, collects, strict} {
+		for _, option := range []holderOption{preempts, reclaims, strict} {
 			if r.IntN(4) == 0 {
 				own = append(own, option)
 			}
@@ -113,7 +113,7 @@ func faultOf(h *Holder, lowered client.Object) string {
 }
 
 func TestRandomClusters(t *testing.T) {
-	const seeds = 5000
+	const seeds = 20000
 	carried := 0
 	for seed := range uint64(seeds) {
 		r := rand.New(rand.NewPCG(seed, 0))
@@ -126,32 +126,40 @@ func TestRandomClusters(t *testing.T) {
 		free := supply
 		var others jobs
 		for i := range r.IntN(5) {
-			name, pods, state := queues[r.IntN(len(queues))], 1+r.Int32N(10), lacksMachines
-			if int64(pods) > written.available(name) {
+			name, pods := queues[r.IntN(len(queues))], 1+r.Int32N(10)
+			if int64(pods) > min(free, written.available(name)) {
 				continue
 			}
-			if int64(pods) <= free && r.IntN(4) > 0 {
-				state = runs
-				free -= int64(pods)
-			}
+			free -= int64(pods)
 			written.used[name] += int64(pods)
-			others = append(others, job(fmt.Sprint("other-", i), name, pods, state))
+			others = append(others, job(fmt.Sprint("other-", i), name, pods, runs))
 		}
 		name, pods := queues[r.IntN(len(queues))], 1+r.Int64N(12)
 		result := Divide(inputOf(supply, all, append(others, job("new", name, int32(pods), aged(time.Duration(r.IntN(10))*time.Minute)))))
 
 		lowered := kueueModel{used: written.used}
 		var changes []string
+		var granted int64
+		// Limits hold as with a fixed quota. Policies allow more quota than supply.
+		var limits, policies bool
 		for _, h := range all {
 			object := Lower(h.Object, result.Quotas[h])
 			lowered.objects = append(lowered.objects, object)
 			parent, quota := written.find(object.GetName())
 			changes = append(changes, fmt.Sprintf("%s in %q, borrows %v: %s to %s", object.GetName(), parent, quota.BorrowingLimit, numbers(h.Object), numbers(object)))
+			limits = limits || quota.BorrowingLimit != nil || quota.LendingLimit != nil
+			policies = policies || h.tree.preempts || h.queue().QueueingStrategy == kueue.StrictFIFO
+			if h.Follows {
+				granted += quotaIn(object).NominalQuota.Value()
+			}
 			if fault := faultOf(h, object); fault != "" {
 				t.Fatalf("seed %d: %s: %s", seed, changes[len(changes)-1], fault)
 			}
 		}
-		if pods > free || pods > written.available(name) {
+		if granted > supply && !policies {
+			t.Fatalf("seed %d: %d are granted of %d\n%s", seed, granted, supply, strings.Join(changes, "\n"))
+		}
+		if limits || pods > free || pods > written.available(name) {
 			continue
 		}
 		carried++
@@ -160,7 +168,7 @@ func TestRandomClusters(t *testing.T) {
 				seed, pods, name, free, supply, written.used, strings.Join(changes, "\n"))
 		}
 	}
-	if carried < seeds/4 {
+	if carried < seeds/16 {
 		t.Errorf("only %d of %d workloads have machines and written quota", carried, seeds)
 	}
 }

@@ -75,7 +75,7 @@ func eachQuota(object client.Object, visit func(Cell, *kueue.ResourceQuota)) {
 	for _, group := range GroupsOf(object) {
 		for _, flavor := range group.Flavors {
 			for i := range flavor.Resources {
-				visit(Cell{string(flavor.Name), flavor.Resources[i].Name}, &flavor.Resources[i])
+				visit(Cell{Flavor: string(flavor.Name), Resource: flavor.Resources[i].Name}, &flavor.Resources[i])
 			}
 		}
 	}
@@ -182,8 +182,8 @@ func lower(field *resource.Quantity, to resource.Quantity) *number {
 	return n
 }
 
-// SameRecord reports whether two objects record the same numbers.
-func SameRecord(a, b client.Object) bool {
+// SameNumbers reports whether two versions of an object have the same quotas, and the same written ones.
+func SameNumbers(a, b client.Object) bool {
 	numbers := func(object client.Object) (r record, exists bool) {
 		text, exists := object.GetAnnotations()[AnnotationWritten]
 		_ = json.Unmarshal([]byte(text), &r) // Written reports an error
@@ -191,7 +191,7 @@ func SameRecord(a, b client.Object) bool {
 	}
 	x, inA := numbers(a)
 	y, inB := numbers(b)
-	return inA == inB && equality.Semantic.DeepEqual(x.Quotas, y.Quotas)
+	return sameGroups(a, b) && inA == inB && equality.Semantic.DeepEqual(x.Quotas, y.Quotas)
 }
 
 // Changes describes the numbers that differ between two versions of an object with the same resource groups.

@@ -110,7 +110,7 @@ func TestVersion1IsReadAndWritten(t *testing.T) {
 	if diff := cmp.Diff(want, Changes(stored, written)); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
-	memory := Cell{"h100", corev1.ResourceMemory}
+	memory := Cell{Flavor: "h100", Resource: corev1.ResourceMemory}
 	again := Lower(written, map[Cell]Quota{
 		gpus:   {Nominal: 32, Lending: new(int64(8))},
 		memory: {Nominal: memory.amount(GroupsOf(stored)[0].Flavors[0].Resources[1].NominalQuota)},

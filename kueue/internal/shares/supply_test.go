@@ -1,17 +1,24 @@
 package shares
 
 import (
+	"errors"
 	"math"
 	"testing"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
+	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/builders"
+	"github.com/drover-sh/drover/internal/model/devices"
 	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/dra/dratest"
 	"github.com/drover-sh/drover/kueue/internal/podsets"
 )
 
@@ -73,7 +80,7 @@ func TestMeasureCountsTheStock(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := Fleet{Cluster: &booking.Cluster{Available: test.hints, Nodes: func() []*corev1.Node { return nil }}, StaleAfter: staleAfter}
-			supply, until := Measure(f, []Cell{gpus, {"no such flavor", gpus.Resource}}, flavorsByKind, now)
+			supply, until := Measure(f, []Cell{gpus, {Flavor: "no such flavor", Resource: gpus.Resource}}, flavorsByKind, now)
 			if test.want == unknown {
 				if len(supply) > 0 || !until.IsZero() {
 					t.Errorf("got %v until %s, want no supply", supply, until)
@@ -132,5 +139,46 @@ func TestMeasureCountsWhatKueueCanUseOfANode(t *testing.T) {
 				t.Errorf("got %+v, want %+v", supply[gpus], want)
 			}
 		})
+	}
+}
+
+func TestMeasureCountsTheDevicesOfMappedClasses(t *testing.T) {
+	described := func(ac *fleetv1alpha1.AvailableCapacity) {
+		ac.Spec.NodeTemplate.Devices = dratest.Pack(t, dratest.GPUs("H100")).Packed
+	}
+	cell := Cell{Flavor: "h100", Resource: "example.com/gpu"}
+	for name, test := range map[string]struct {
+		mapping string
+		hint    fleetv1alpha1.AvailableCapacity
+		want    int64
+		invalid bool
+	}{
+		"the stock, a launch and a node": {"example.com/gpu=" + dratest.GPUClass, hint("h100", 2, described), 32, false},
+		"unknown devices":                {"example.com/gpu=" + dratest.GPUClass, hint("h100", 2), 0, false},
+		"no mapping":                     {"", hint("h100", 2, described), 0, false},
+		"no such class":                  {"example.com/gpu=other", hint("h100", 2, described), 0, true},
+	} {
+		scheme := runtime.NewScheme()
+		utilruntime.Must(errors.Join(clientgoscheme.AddToScheme(scheme), fleetv1alpha1.AddToScheme(scheme)))
+		launch := upcoming(fleetv1alpha1.UpcomingNodeProvisioning, "")[0]
+		launch.Spec.Resources = nil
+		objects := fake.NewClientBuilder().WithScheme(scheme).WithObjects(&test.hint, &launch,
+			builders.Node("n").Label("kind", "h100").Ready().Obj(), devices.Slices(dratest.GPUs("H100"), "n")[0])
+		for _, class := range dratest.Classes() {
+			objects.WithObjects(class)
+		}
+		reader := objects.Build()
+		cluster, err := booking.ReadCluster(t.Context(), reader, "", booking.DevicesOf(reader), booking.NewClaims())
+		if err != nil {
+			t.Fatal(err)
+		}
+		flavor := flavorsByKind["h100"].DeepCopy()
+		flavor.Name, flavor.Annotations = "h100", map[string]string{AnnotationDeviceClasses: test.mapping}
+		classes, err := DeviceClassesOf(flavor, booking.DeviceClasses(cluster))
+		fleet := Fleet{Cluster: cluster, StaleAfter: staleAfter, Classes: map[string]DeviceClasses{"h100": classes}}
+		supply, _ := Measure(fleet, []Cell{cell}, map[string]*kueue.ResourceFlavor{"h100": flavor}, now)
+		if got, known := supply[cell]; got.Total != test.want || known != (test.want > 0) || (err != nil) != test.invalid {
+			t.Errorf("%s: got %v and the error %v, want %d", name, supply, err, test.want)
+		}
 	}
 }

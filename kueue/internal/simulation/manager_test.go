@@ -43,6 +43,11 @@ type process struct {
 	controllers  []*controller
 }
 
+// emptyCache is read only for the fields of later versions of Kueue.
+type emptyCache struct{ cache.Cache }
+
+func (emptyCache) List(context.Context, client.ObjectList, ...client.ListOption) error { return nil }
+
 type controller struct {
 	reconcile.Reconciler
 	// due is when it has asked to be called again; zero: never.
@@ -51,7 +56,7 @@ type controller struct {
 
 func (p *process) GetClient() client.Client                     { return p.cached }
 func (p *process) GetAPIReader() client.Reader                  { return p.live }
-func (p *process) GetCache() cache.Cache                        { return nil }
+func (p *process) GetCache() cache.Cache                        { return emptyCache{} }
 func (p *process) GetScheme() *runtime.Scheme                   { return scheme }
 func (p *process) GetLogger() logr.Logger                       { return logr.Discard() }
 func (p *process) GetFieldIndexer() client.FieldIndexer         { return p }

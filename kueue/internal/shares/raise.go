@@ -1,0 +1,89 @@
+package shares
+
+import (
+	"slices"
+
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+)
+
+// raise adds quota beyond the supply, and returns for which workloads. There are two kinds, and both need quota to reach the check:
+//
+//   - One that is larger than the supply would hold up its StrictFIFO queue for ever. The check sets it aside after its timeout.
+//   - One whose pods can preempt, where Kueue cannot. The scheduler sees them only after the admission.
+func (d *division) raise() map[*claim]bool {
+	raised := map[*claim]bool{}
+	for _, c := range slices.Concat(d.stuck, d.next) {
+		tooLarge := !slices.ContainsFunc(c.needs, func(n need) bool { return d.fits(n.least, d.Supply.of) })
+		blocks := tooLarge && c.queue.queue().QueueingStrategy == kueue.StrictFIFO
+		if !blocks && !d.onlySchedulerMayPreempt(c) {
+			continue
+		}
+		t := c.queue.tree
+		i := slices.IndexFunc(c.needs, func(n need) bool {
+			written := d.fits(n.least, func(cell Cell) int64 { return t.written[cell] - t.used[cell] })
+			return written && (blocks || d.fits(n.least, func(cell Cell) int64 { return d.free[cell] + d.victimsOf(c).ofScheduler[cell] }))
+		})
+		if i < 0 {
+			continue
+		}
+		for cell, amount := range c.needs[i].least {
+			unused := d.totalOf(t.followers, cell) - t.used[cell]
+			if blocks {
+				unused = min(unused, 0) // that stays for the others
+			} else {
+				d.free[cell] -= amount
+			}
+			d.addQuota(c.queue, cell, amount-unused)
+			t.used[cell] += amount
+			t.reserved[cell] += amount
+		}
+		raised[c] = true
+	}
+	return raised
+}
+
+// onlySchedulerMayPreempt reports whether a workload lacks machines, and has victims only by the priority of its pods.
+func (d *division) onlySchedulerMayPreempt(c *claim) bool {
+	return c.podsPreempt && !slices.ContainsFunc(c.needs, func(n need) bool { return d.fits(n.least, d.free.of) }) &&
+		len(d.victimsOf(c).ofScheduler) > 0 && len(d.victimsOf(c).ofKueue) == 0
+}
+
+// victims are the workloads that Kueue may preempt for another, and the quota of those whose pods have a lower priority.
+type victims struct {
+	ofKueue     []*claim
+	ofScheduler Amounts
+}
+
+// preemptor is equal for workloads with the same victims.
+type preemptor struct {
+	queue                 *Holder
+	priority, podPriority int32
+}
+
+func (d *division) victimsOf(c *claim) *victims {
+	key := preemptor{c.queue, c.priority(), c.podPriority}
+	if d.victims[key] != nil {
+		return d.victims[key]
+	}
+	v := &victims{ofScheduler: Amounts{}}
+	for _, other := range d.running {
+		if c.mayPreempt(other) {
+			v.ofKueue = append(v.ofKueue, other)
+		}
+		if other.podPriority < c.podPriority {
+			v.ofScheduler.add(other.needs[0].all, 1)
+		}
+	}
+	d.victims[key] = v
+	return v
+}
+
+// addQuota raises the quota of a queue up to the written one, and then those from which it can borrow.
+func (d *division) addQuota(queue *Holder, cell Cell, amount int64) {
+	for _, h := range slices.Concat([]*Holder{queue}, queue.tree.followers) {
+		if nominal, lowered := d.nominal[h][cell]; lowered && amount > 0 {
+			d.nominal[h][cell] = min(nominal+amount, h.written[cell])
+			amount -= d.nominal[h][cell] - nominal
+		}
+	}
+}
