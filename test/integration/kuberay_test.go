@@ -32,7 +32,7 @@ offerings:
   labels: {pool: ray}
   allocatable: {cpu: "64", memory: 512Gi, nvidia.com/gpu: "8"}
   cost: 30
-  domains: [{name: a, stock: 8}]
+  domains: [{name: a, stock: 4}]
 - name: cpu
   labels: {pool: ray}
   allocatable: {cpu: "16", memory: 64Gi}
@@ -48,7 +48,7 @@ func TestKubeRay(t *testing.T) {
 		t.Skip("needs the KubeRay operator: make test-kuberay")
 	}
 	startKubeRay(t, operator)
-	restartKueueForRay(t)
+	restartKueue(t, "ray", kueuemanager.Options{Frameworks: []string{"batch/job", "ray.io/rayjob", "ray.io/raycluster"}})
 	k := startKueueWithout(t).in(t, "kuberay")
 	k.fleet.setOfferings(t, rayOfferings)
 	k.rayQueue()
@@ -103,23 +103,6 @@ func startKubeRay(t *testing.T, operator string) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-}
-
-func restartKueueForRay(t *testing.T) {
-	t.Helper()
-	err := stopKueue()
-	if err != nil {
-		t.Fatal(err)
-	}
-	options := kueuemanager.Options{Dir: filepath.Join(env.dir, "kueue-ray"), Frameworks: []string{"batch/job", "ray.io/rayjob", "ray.io/raycluster"}}
-	if kueueManager, err = kueuemanager.Start(t.Context(), env.cp, options); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := stopKueue(); err != nil {
-			t.Error(err)
-		}
-	})
 }
 
 // rayQueue creates a queue with one flavor for both offerings.

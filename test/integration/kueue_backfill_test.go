@@ -17,7 +17,7 @@ func limitedTo(d time.Duration) jobOption {
 
 // A gang of four collects. Two nodes are free, and the others have a job with a limit of an hour.
 func TestKueueBackfill(t *testing.T) {
-	play := func(soldOut, follows bool) func(*tenant) {
+	play := func(soldOut bool) func(*tenant) {
 		return func(n *tenant) {
 			offering := gpuOffering("gpu", 30, stocks{"a": 4})
 			if soldOut {
@@ -26,11 +26,6 @@ func TestKueueBackfill(t *testing.T) {
 			}
 			n.offer(offering)
 			n.addQueue("queue", n.newCheck(fleetv1alpha1.CapacityCheckConfigSpec{CollectAfter: of(time.Second)}))
-			if follows {
-				if out, err := kubectl(n.t.Context(), "annotate", "clusterqueue", n.ns+"-queue", "fleet.lucy.sh/quota-follows-stock=true"); err != nil {
-					n.t.Fatalf("%v\n%s", err, out)
-				}
-			}
 			n.addJob("endless", 2)
 			n.awaitAdmissions("endless")
 			n.addJob("limited", 2, limitedTo(time.Hour))
@@ -42,7 +37,7 @@ func TestKueueBackfill(t *testing.T) {
 				})
 			}
 			n.addJob("gang", 4)
-			says("gang", "it collects nodes as they become free; its start is unknown, as the time limits of the pods before it do not free enough room")
+			says("gang", "it collects nodes as they become free; its start is unknown, as a job before it has no time limit")
 			n.endJob("endless")
 			says("gang", "it starts by ")
 
@@ -55,10 +50,5 @@ func TestKueueBackfill(t *testing.T) {
 			n.awaitAdmissions("endless", "limited", "short", "gang")
 		}
 	}
-	startSharedCluster(t).runTenants(map[string]func(*tenant){
-		"backfill-known":         play(false, false),
-		"backfill-known-follows": play(false, true),
-		"backfill-cloud":         play(true, false),
-		"backfill-cloud-follows": play(true, true),
-	})
+	startSharedCluster(t).runTenants(map[string]func(*tenant){"backfill-known": play(false), "backfill-cloud": play(true)})
 }

@@ -115,6 +115,24 @@ func runKueue(t *testing.T, gates ...string) {
 	}
 }
 
+// restartKueue runs a Kueue with other options until the test ends.
+func restartKueue(t *testing.T, name string, options kueuemanager.Options) {
+	t.Helper()
+	err := stopKueue()
+	if err != nil {
+		t.Fatal(err)
+	}
+	options.Dir = filepath.Join(env.dir, "kueue-"+name)
+	if kueueManager, err = kueuemanager.Start(t.Context(), env.cp, options); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := stopKueue(); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 // stopKueue stops Kueue, if it runs, and removes its webhooks.
 func stopKueue() error {
 	if kueueManager == nil {
@@ -242,6 +260,10 @@ func (k *kueueCluster) hint(name string, nodes int32) {
 // job creates a Job with n pods of eight GPUs.
 func (k *kueueCluster) job(name string, pods int32, gpus string, change ...func(*batchv1.Job)) {
 	k.t.Helper()
+	k.create(k.newJob(name, pods, gpus, change...))
+}
+
+func (k *kueueCluster) newJob(name string, pods int32, gpus string, change ...func(*batchv1.Job)) *batchv1.Job {
 	job := &batchv1.Job{
 		ObjectMeta: metav1.ObjectMeta{Namespace: k.ns, Name: name, Labels: map[string]string{queueLabel: "queue"}},
 		Spec: batchv1.JobSpec{
@@ -257,7 +279,7 @@ func (k *kueueCluster) job(name string, pods int32, gpus string, change ...func(
 	for _, c := range change {
 		c(job)
 	}
-	k.create(job)
+	return job
 }
 
 // workloads returns the workloads by the name of their Job.

@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
+	"testing"
 
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/harness/kueuemanager"
 )
 
 // offeringsOf returns an offerings file with an offering for each case.
@@ -142,4 +144,25 @@ func (s kindState) String() string {
 		return fmt.Sprint(cr.OwnerReferences[0].Kind, " ", cr.Spec.Group)
 	})
 	return fmt.Sprintf("nodes %v, pods %v, requests %v%s", s.nodesByRack(), pods, requests, summary(wls))
+}
+
+// startJobControllers runs those of JobSet and LeaderWorkerSet until the test ends. Kueue has to start after them.
+func startJobControllers(t *testing.T) *kueuemanager.Jobs {
+	t.Helper()
+	if err := stopKueue(); err != nil {
+		t.Fatal(err)
+	}
+	jobs, err := kueuemanager.StartJobs(t.Context(), env.cp, filepath.Join(env.dir, "jobs-"+t.Name()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		ctx, cancel := cleanupContext()
+		defer cancel()
+		if err := jobs.Stop(ctx); err != nil {
+			t.Error(err)
+		}
+	})
+
+	return jobs
 }

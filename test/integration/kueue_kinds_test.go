@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -56,21 +55,7 @@ var (
 
 // TestKueueKinds runs each kind of job with Kueue, the real controllers of JobSet and LeaderWorkerSet, the scheduler and the autoscaler.
 func TestKueueKinds(t *testing.T) {
-	if err := stopKueue(); err != nil {
-		t.Fatal(err)
-	}
-	jobs, err := kueuemanager.StartJobs(t.Context(), env.cp, filepath.Join(env.dir, "jobs"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		ctx, cancel := cleanupContext()
-		defer cancel()
-		if err := jobs.Stop(ctx); err != nil {
-			t.Error(err)
-		}
-	})
-
+	jobs := startJobControllers(t)
 	t.Run("Kueue places the pods", func(t *testing.T) {
 		runKinds(t, kueuemanager.Options{Frameworks: jobs.Frameworks}, []kindCase{
 			{name: "lws-class", by: byClass, file: "lws.yaml", racks: racksForGroup, expect: placedIn(nodesOfGroup)},
@@ -78,6 +63,7 @@ func TestKueueKinds(t *testing.T) {
 			{name: "zone-class", by: byClass, file: "jobset-zone.yaml", racks: racksForZone, expect: placedIn(nodesOfZone)},
 			{name: "trainjob-class", by: byClass, file: "trainjob.yaml", racks: racksForSlices, expect: admittedTo(nodesOfSlices)},
 			{name: "elastic-class", by: byClass, pods: 2, racks: "a/r1: 7", expect: growsByTheClass},
+			{name: "stages-hint", by: byHint, file: "jobset-stages.yaml", racks: "a/r1: 4", expect: runsInStages},
 			{name: "ray-hint", by: byHint, file: "ray.yaml", racks: "a/r1: 5", expect: rayGrows},
 			{name: "elastic-hint", by: byHint, pods: 12, racks: "a/r1: 20", expect: growsAndKeepsItsPods(12)},
 			{name: "elastic-provision", by: byProvision, pods: 2, racks: "a/r1: 7", expect: growsAndKeepsItsPods(2)},
@@ -105,16 +91,7 @@ var withoutTopology = map[string]bool{
 
 // runKinds starts Kueue and the fleet, submits the jobs of all cases, and then checks one after the other.
 func runKinds(t *testing.T, o kueuemanager.Options, cases []kindCase) {
-	var err error
-	o.Dir = filepath.Join(env.dir, "kueue-"+cases[0].name)
-	if kueueManager, err = kueuemanager.Start(t.Context(), env.cp, o); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := stopKueue(); err != nil {
-			t.Error(err)
-		}
-	})
+	restartKueue(t, cases[0].name, o)
 	all := startKueueWithout(t)
 	all.fleet.setOfferings(t, offeringsOf(cases))
 	for _, c := range cases {
@@ -188,6 +165,13 @@ func admittedToZone(k *kueueCluster) {
 	})
 }
 
+func runsInStages(k *kueueCluster) {
+	for _, pod := range k.until("the first stage runs", func(s kindState) bool { return len(s.running()) == 4 }).running() {
+		k.kubectl("patch", "pod", pod.Name, "--subresource=status", "--type=merge", "-p", `{"status":{"phase":"Succeeded"}}`)
+	}
+	k.until("the second stage runs", func(s kindState) bool { return len(s.running()) == 1 })
+}
+
 // growsAndKeepsItsPods is for an elastic Job of n pods.
 func growsAndKeepsItsPods(n int) func(k *kueueCluster) {
 	return func(k *kueueCluster) {
@@ -253,7 +237,7 @@ func rayGrows(k *kueueCluster) {
 	k.untilCheckSays("3 × ray-hint")
 	k.until("it is admitted", func(s kindState) bool { return is(s.current(), kueue.WorkloadAdmitted) })
 	scale(5)
-	k.untilCheckSays("needs 3 × 8 nvidia.com/gpu in flavor ray-hint; 2 available")
+	k.untilCheckSays("needs 3 × 8 nvidia.com/gpu in flavor ray-hint; no node has room for a pod, and machines can be launched for only 2 pods")
 	k.configure(func(c *fleetv1alpha1.CapacityCheckConfigSpec) { c.Timeout, c.CheckPeriod = of(0), of(time.Second) })
 	k.untilCheckSays("it keeps its quota and waits")
 	scale(4)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -34,8 +35,10 @@ func TestKueueQuotaFollowsStock(t *testing.T) {
 		"quota-elastic":   elasticJobGoesOnWithoutItsGrowth,
 		"quota-in-vain":   jobLargerThanTheStockPreemptsNothing,
 		"quota-scheduler": urgentPodsPreemptInAQueueThatDoesNot,
+		"quota-reserved":  jobGetsTheUnusedShareOfItsFirstFlavor,
 		"quota-strict":    jobLargerThanTheStockBlocksNoStrictQueue,
 
+		"quota-gitops":      restoredQuotaIsLeftAlone,
 		"quota-edit":        editedQuotaReturnsAtOptOut,
 		"quota-client-side": func(n *tenant) { appliedQuotaIsTheAdministrators(n, "apply") },
 		"quota-server-side": func(n *tenant) { appliedQuotaIsTheAdministrators(n, "apply", "--server-side", "--force-conflicts") },
@@ -46,7 +49,8 @@ func TestKueueQuotaFollowsStock(t *testing.T) {
 		cases["quota-partial-"+name] = func(n *tenant) { jobStartsWithThePodsThatHaveMachines(n, stock) }
 	}
 	c.runTenants(cases)
-	// This one stops the manager.
+	// These change a CRD, and stop the manager.
+	c.runTenants(map[string]func(*tenant){"quota-effective": overriddenQuotaIsLeftAlone})
 	c.runTenants(map[string]func(*tenant){"quota-uninstall": quotaSurvivesTheManager})
 }
 
@@ -115,13 +119,15 @@ func (n *tenant) addFollower(kind stockKind, nodes int32, options ...queueOption
 	}
 }
 
-// expectPreemptions leaves out the evictions by which a workload without machines returns its quota.
+// expectPreemptions counts those of the jobs with a prefix. It leaves out the evictions by which a workload without machines returns its quota.
 func (n *tenant) expectPreemptions(s tenantState, job string, want int32) {
 	n.t.Helper()
 	var got int32
-	for _, e := range ptr.Deref(s.workloads[job].Status.SchedulingStats, kueue.SchedulingStats{}).Evictions {
-		if e.Reason == kueue.WorkloadEvictedByPreemption {
-			got += e.Count
+	for name, wl := range s.workloads {
+		for _, e := range ptr.Deref(wl.Status.SchedulingStats, kueue.SchedulingStats{}).Evictions {
+			if e.Reason == kueue.WorkloadEvictedByPreemption && strings.HasPrefix(name, job) {
+				got += e.Count
+			}
 		}
 	}
 	if got != want {
@@ -234,4 +240,16 @@ func jobLargerThanTheStockBlocksNoStrictQueue(n *tenant) {
 	n.await("large is queued", func(s tenantState) bool { return s.workloads["large"] != nil })
 	n.addJob("small", 1)
 	n.awaitAdmissions("small")
+}
+
+func jobGetsTheUnusedShareOfItsFirstFlavor(n *tenant) {
+	n.offer(gpuOffering("reserved", 1, stocks{spotZone: 4}), gpuOffering("demand", 30, stocks{demandZone: 50}))
+	options := []queueOption{n.newDefaultCheck(), n.flavorsByZone()}
+	n.addQueue("queue", options...)
+	n.addQueue("other", options...)
+	n.followStock("queue", "other")
+	n.awaitLowered("other", 4)
+	n.addJob("train", 3)
+	n.expectPodsBy(n.awaitRunning("train"), "train", corev1.LabelTopologyZone, map[string]int{spotZone: 3})
+	n.awaitLowered("other", 1)
 }

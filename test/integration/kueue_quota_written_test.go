@@ -64,6 +64,42 @@ func appliedQuotaIsTheAdministrators(n *tenant, command ...string) {
 	n.awaitWritten("queue", 2)
 }
 
+func restoredQuotaIsLeftAlone(n *tenant) {
+	n.addFollower(knownStock, 2)
+	for range 3 {
+		n.awaitLowered("queue", 2)
+		n.changeQueue("queue", func(cq *kueue.ClusterQueueSpec) {
+			quotaOfNodes(ampleNodes)(cq, nil)
+		})
+	}
+	n.awaitNotice("another writer keeps restoring")
+	n.awaitWritten("queue", ampleNodes)
+}
+
+// The CRD of Kueue 0.19 lacks the field.
+func overriddenQuotaIsLeftAlone(n *tenant) {
+	n.addFollower(knownStock, 2)
+	const field = "/spec/versions/1/schema/openAPIV3Schema/properties/status/properties/effectiveQuotas"
+	n.kubectl("patch", "crd", "clusterqueues.kueue.x-k8s.io", "--type=json", "-p", "[{op: add, path: "+field+", value: {type: object}}]")
+	// The API server takes a moment to use the schema, and this Kueue drops the field when it writes the status.
+	eventually(n.t, "the queue is restored", func(ctx context.Context) (bool, string) {
+		queue := n.clusterQueue("queue")
+		err := n.client.Status().Patch(ctx, queue, client.RawPatch(types.MergePatchType, []byte(`{"status":{"effectiveQuotas":{}}}`)))
+		return err == nil && queue.Annotations[writtenAnnotation] == "", fmt.Sprint(err)
+	})
+	n.awaitNotice("status.effectiveQuotas")
+}
+
+// awaitNotice waits for an Event that says why the queue is not lowered.
+func (n *tenant) awaitNotice(why string) {
+	n.t.Helper()
+	eventually(n.t, "an Event says "+why, func(ctx context.Context) (bool, string) {
+		var all corev1.EventList
+		err := n.client.List(ctx, &all, client.MatchingFields{"reason": "QuotaNotLowered", "involvedObject.name": n.clusterQueue("queue").Name})
+		return len(all.Items) > 0 && strings.Contains(all.Items[0].Message, why), fmt.Sprint(all.Items, err)
+	})
+}
+
 // addFollowingCohort creates the tenant's Cohort, with quota in a flavor.
 func (k *kueueCluster) addFollowingCohort(flavor string, nodes int64) *kueue.Cohort {
 	k.t.Helper()

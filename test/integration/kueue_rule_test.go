@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -36,20 +35,7 @@ func TestKueueIsNeverWorseOff(t *testing.T) {
 
 // TestKueueWithoutFailFast has a Kueue that waits for the replacement of a node, and does not evict the gang.
 func TestKueueWithoutFailFast(t *testing.T) {
-	stop := func() {
-		if err := stopKueue(); err != nil {
-			t.Fatal(err)
-		}
-	}
-	stop()
-	t.Cleanup(stop)
-	var err error
-	kueueManager, err = kueuemanager.Start(t.Context(), env.cp, kueuemanager.Options{
-		Dir: filepath.Join(env.dir, "kueue-without-fail-fast"), FeatureGates: map[string]bool{"TASFailedNodeReplacementFailFast": false},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	restartKueue(t, "without-fail-fast", kueuemanager.Options{FeatureGates: map[string]bool{"TASFailedNodeReplacementFailFast": false}})
 	startSharedCluster(t).runTenants(map[string]func(*tenant){"hot-swap-drained": despiteOldCopies(drainedNodeIsReplacedInItsRack)})
 }
 

@@ -140,6 +140,19 @@ func (n *tenant) followStock(queues ...string) {
 	}
 }
 
+func (n *tenant) changeQueue(name string, change func(*kueue.ClusterQueueSpec)) {
+	n.t.Helper()
+	cq := n.clusterQueue(name)
+	if err := n.client.Get(n.t.Context(), client.ObjectKeyFromObject(cq), cq); err != nil {
+		n.t.Fatal(err)
+	}
+	before := cq.DeepCopy()
+	change(&cq.Spec)
+	if err := n.client.Patch(n.t.Context(), cq, client.MergeFrom(before)); err != nil {
+		n.t.Fatal(err)
+	}
+}
+
 func quotaOfNodes(nodes int32) queueOption {
 	return func(cq *kueue.ClusterQueueSpec, _ *kueue.ResourceFlavorSpec) {
 		cq.ResourceGroups[0].Flavors[0].Resources[0].NominalQuota = *resource.NewQuantity(int64(nodes)*gpusPerNode, resource.DecimalSI)
@@ -178,9 +191,9 @@ func (n *tenant) newAdmissionCheck(name string, spec kueue.AdmissionCheckSpec) q
 	n.t.Helper()
 	n.create(&kueue.AdmissionCheck{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: spec})
 	return func(cq *kueue.ClusterQueueSpec, _ *kueue.ResourceFlavorSpec) {
-		cq.AdmissionChecksStrategy = &kueue.AdmissionChecksStrategy{
-			AdmissionChecks: []kueue.AdmissionCheckStrategyRule{{Name: kueue.AdmissionCheckReference(name)}},
-		}
+		strategy := cmp.Or(cq.AdmissionChecksStrategy, &kueue.AdmissionChecksStrategy{})
+		strategy.AdmissionChecks = append(strategy.AdmissionChecks, kueue.AdmissionCheckStrategyRule{Name: kueue.AdmissionCheckReference(name)})
+		cq.AdmissionChecksStrategy = strategy
 	}
 }
 
@@ -269,15 +282,32 @@ func prefersRack(j *batchv1.Job) {
 	j.Spec.Template.Annotations = map[string]string{kueue.PodSetPreferredTopologyAnnotation: fleetv1alpha1.LabelRack}
 }
 
-// endJob deletes a Job. It also deletes the Workload, as the garbage collector finds a new CRD only after up to 30 seconds.
+// endJob deletes a Job or a JobSet. It also deletes the Workload, as the garbage collector finds a new CRD only after up to 30 seconds.
 func (n *tenant) endJob(name string) {
 	n.t.Helper()
-	n.remove(name)
-	if wl := n.state().workloads[name]; wl != nil {
+	wl := n.state().workloads[name]
+	if wl != nil && wl.OwnerReferences[0].Kind == "JobSet" {
+		n.kubectl("delete", "jobset", name, "--wait=false")
+	} else {
+		n.remove(name)
+	}
+	if wl != nil {
 		if err := n.client.Delete(n.t.Context(), wl); client.IgnoreNotFound(err) != nil {
 			n.t.Fatal(err)
 		}
 	}
+}
+
+// endJobs waits until the jobs are gone.
+func (n *tenant) endJobs(names []string) {
+	n.t.Helper()
+	for _, name := range names {
+		n.endJob(name)
+	}
+	n.await("all jobs are gone", func(s tenantState) bool {
+		services := len(s.running("service"))
+		return len(s.workloads) == services && len(s.pods) == services
+	})
 }
 
 // loseNode deletes a node. It also deletes its pods, which Kubernetes would do about a minute later.

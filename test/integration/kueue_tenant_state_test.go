@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -52,7 +53,7 @@ func (n *tenant) state() tenantState {
 func (s tenantState) running(job string) (pods []corev1.Pod) {
 	for _, pod := range s.pods {
 		runs := pod.Status.Phase == corev1.PodRunning && pod.DeletionTimestamp == nil
-		if runs && pod.Labels[batchv1.JobNameLabel] == job && s.nodes[pod.Spec.NodeName] != nil {
+		if runs && cmp.Or(pod.Labels["jobset.sigs.k8s.io/jobset-name"], pod.Labels[batchv1.JobNameLabel]) == job && s.nodes[pod.Spec.NodeName] != nil {
 			pods = append(pods, pod)
 		}
 	}
@@ -65,7 +66,11 @@ func (s tenantState) runsCompletely(job string) bool {
 	if !is(wl, kueue.WorkloadAdmitted) || is(wl, kueue.WorkloadEvicted) {
 		return false
 	}
-	return len(s.running(job)) == int(wl.Spec.PodSets[0].Count)
+	pods := 0
+	for _, set := range wl.Spec.PodSets {
+		pods += int(set.Count)
+	}
+	return len(s.running(job)) == pods
 }
 
 // nodeOf returns one of the nodes of a running job.

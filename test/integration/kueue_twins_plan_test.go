@@ -53,6 +53,8 @@ type twinJob struct {
 	volumeZone string
 	// inOtherQueue is for the second queue of a cohort.
 	inOtherQueue bool
+	// hasHead makes it a JobSet with a further pod.
+	hasHead bool
 }
 
 func oneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
@@ -130,6 +132,9 @@ func newTwinJob(r *rand.Rand, name, volumeZone string, stock stocks) twinJob {
 // urgentRunsAtOnce reports whether it is certain that, without the check, the urgent job runs before any job ends.
 func (p twinPlan) urgentRunsAtOnce(round twinRound) bool {
 	jobs := append(slices.Clone(round.residents), round.urgent)
+	if p.follows {
+		p.quota = round.stockAfterLoss.total()
+	}
 	var gpus int32
 	wholeNodes := true
 	for _, j := range jobs {

@@ -22,6 +22,7 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/harness/kueuemanager"
 )
 
 // twinSeedsEnv has a seed, or a range like 1-10. The flag -parallel says how many run at the same time.
@@ -29,22 +30,32 @@ const twinSeedsEnv = "DROVER_TWIN_SEEDS"
 
 // TestKueueTwins gives the same random jobs to two equal queues with equal stock, of which one has the check. A job whose pods all run at
 // once without the check has to do so with it. By the seed, each queue is two in a cohort, and the quota with the check follows the stock.
+// The quota without the check is then written to equal the stock. Each seed also plays the twins of playMixedTwins.
 //
 // Which of two competing jobs starts first is a race on both sides. So a round has two parts. In the first, one thing happens at a time
 // and no job ends: jobs start, a node is lost, and an urgent job preempts. In the second, jobs compete, each side ends a job when it has
 // run there, and only the sets of these jobs are compared.
 func TestKueueTwins(t *testing.T) {
 	first, last := twinSeeds(t)
+	restartKueue(t, "twins", kueuemanager.Options{
+		Frameworks: append(startJobControllers(t).Frameworks, "pod"), FeatureGates: map[string]bool{"ConcurrentAdmission": true},
+		Configuration: map[string]any{"fairSharing": map[string]any{"preemptionStrategies": []string{"LessThanOrEqualToFinalShare", "LessThanInitialShare"}}},
+	})
 	cluster := startSharedCluster(t)
+	t.Cleanup(cluster.removeJobs)
 	skipJobBackoffs(t)
 	for seed := first; seed <= last; seed++ {
 		t.Run(fmt.Sprint("seed-", seed), func(t *testing.T) {
 			t.Parallel()
-			w := newTwins(t, cluster, seed)
+			w := newTwins(t, cluster, fmt.Sprint("twin-", seed), newTwinPlan(seed), func(*tenant) []queueOption { return nil })
 			for _, round := range w.plan.rounds {
 				w.playInTurn(round)
-				w.playBurst(round)
+				w.playBurst(append(round.residents, round.urgent), round.burst, func(j twinJob) bool { return j.pods <= j.maxPods(round.stockAfterLoss) })
 			}
+		})
+		t.Run(fmt.Sprint("mixed-", seed), func(t *testing.T) {
+			t.Parallel()
+			playMixedTwins(t, cluster, seed)
 		})
 	}
 }
@@ -69,25 +80,22 @@ type twins struct {
 	plan           twinPlan
 	plain, checked *tenant
 	// stock is what each side has now.
-	stock stocks
+	stock  stocks
+	queues []string
 }
 
-func newTwins(t *testing.T, cluster *sharedCluster, seed uint64) *twins {
-	w := &twins{
-		t: t, plan: newTwinPlan(seed),
-		plain:   cluster.newTenant(t, fmt.Sprintf("twin-%d-plain", seed)),
-		checked: cluster.newTenant(t, fmt.Sprintf("twin-%d-checked", seed)),
-	}
-	t.Logf("%s=%d: %s", twinSeedsEnv, seed, w.plan)
+func newTwins(t *testing.T, cluster *sharedCluster, name string, plan twinPlan, options func(*tenant) []queueOption) *twins {
+	w := &twins{t: t, plan: plan, plain: cluster.newTenant(t, name+"-plain"), checked: cluster.newTenant(t, name+"-checked")}
+	t.Log(w.plan)
 	// A job that is too large may hold up others until its timeout.
 	config := fleetv1alpha1.CapacityCheckConfigSpec{Timeout: of(5 * time.Second), BackoffBase: of(5 * time.Second), BackoffMax: of(10 * time.Second)}
 	if w.plan.collects {
 		config.CollectAfter = of(time.Second)
 	}
-	w.addQueues(w.plain)
-	queues := w.addQueues(w.checked, w.checked.newCheck(config))
+	w.addQueues(w.plain, options(w.plain))
+	w.queues = w.addQueues(w.checked, append(options(w.checked), w.checked.newCheck(config)))
 	if w.plan.follows {
-		w.checked.followStock(queues...)
+		w.checked.followStock(w.queues...)
 	}
 	for _, side := range w.sides() {
 		side.addVolume(spotZone)
@@ -97,7 +105,8 @@ func newTwins(t *testing.T, cluster *sharedCluster, seed uint64) *twins {
 }
 
 // addQueues returns the names of the queues.
-func (w *twins) addQueues(side *tenant, options ...queueOption) []string {
+func (w *twins) addQueues(side *tenant, last []queueOption) []string {
+	options := []queueOption{quotaOfNodes(w.plan.quota)}
 	if w.plan.strict {
 		options = append(options, strictFIFO)
 	}
@@ -105,16 +114,17 @@ func (w *twins) addQueues(side *tenant, options ...queueOption) []string {
 		options = append(options, preempting)
 	}
 	if !w.plan.cohort {
-		side.addQueue("queue", append(options, quotaOfNodes(w.plan.quota))...)
+		side.addQueue("queue", append(options, last...)...)
 		return []string{"queue"}
 	}
-	options = append(options, side.inCohort)
+	options = append(options, side.inCohort, func(cq *kueue.ClusterQueueSpec, _ *kueue.ResourceFlavorSpec) {
+		cq.ResourceGroups[0].Flavors[0].Resources[0].NominalQuota.Set(int64(w.plan.quota) * gpusPerNode / 2)
+	})
 	if w.plan.preempts {
 		options = append(options, reclaiming(kueue.PreemptionPolicyLowerPriority))
 	}
-	other := w.plan.quota / 2
-	side.addQueue("queue", append(options, quotaOfNodes(w.plan.quota-other))...)
-	side.addQueue("other", append(options, quotaOfNodes(other))...)
+	side.addQueue("queue", append(options, last...)...)
+	side.addQueue("other", append(options, last...)...)
 	return []string{"queue", "other"}
 }
 
@@ -137,24 +147,24 @@ func (w *twins) playInTurn(round twinRound) {
 
 // playBurst does not wait for the side without the check, where jobs with a part of their pods may block each other forever. It waits until
 // all jobs that could run there have run with the check. If they do not, it fails only for those that have really run without it.
-func (w *twins) playBurst(round twinRound) {
-	for _, j := range round.burst {
+func (w *twins) playBurst(earlier, burst []twinJob, fits func(twinJob) bool) {
+	for _, j := range burst {
 		w.submit(j)
 	}
 	all, possible := sets.New[string](), sets.New[string]()
-	for _, j := range round.jobs() {
+	for _, j := range slices.Concat(earlier, burst) {
 		all.Insert(j.name)
-		if j.pods <= j.maxPods(round.stockAfterLoss) {
+		if fits(j) {
 			possible.Insert(j.name)
 		}
 	}
 	for _, side := range w.sides() {
-		side.await("all jobs are queued", func(s tenantState) bool { return sets.KeySet(s.workloads).Equal(all) })
+		side.await("all jobs are queued", func(s tenantState) bool { return sets.KeySet(s.workloads).IsSuperset(all) })
 	}
 
 	ran := map[*tenant]sets.Set[string]{w.plain: {}, w.checked: {}}
 	for !ran[w.checked].IsSuperset(possible) {
-		if !w.endNextJobs(ran) {
+		if !w.endNextJobs(all, ran) {
 			w.t.Logf("%v fit in the stock, but do not start with the check:%s", sets.List(possible.Difference(ran[w.checked])), w.checked.state())
 			break
 		}
@@ -165,22 +175,19 @@ func (w *twins) playBurst(round twinRound) {
 	w.t.Logf("of %d jobs, %d have run without the check and %d with it", all.Len(), ran[w.plain].Len(), ran[w.checked].Len())
 
 	for _, side := range w.sides() {
-		for job := range all.Difference(ran[side]) {
-			side.endJob(job)
-		}
-		side.await("all jobs are gone", func(s tenantState) bool { return len(s.workloads) == 0 && len(s.pods) == 0 })
+		side.endJobs(sets.List(all.Difference(ran[side])))
 	}
 }
 
 // endNextJobs waits until more jobs run completely on any side, ends them there, and adds them to ran. It reports whether there were any.
-func (w *twins) endNextJobs(ran map[*tenant]sets.Set[string]) bool {
+func (w *twins) endNextJobs(all sets.Set[string], ran map[*tenant]sets.Set[string]) bool {
 	ctx, cancel := context.WithTimeout(w.t.Context(), waitTimeout)
 	defer cancel()
 	_, ok := poll(ctx, func(context.Context) (bool, string) {
 		ended := false
 		for _, side := range w.sides() {
 			s := side.state()
-			for job := range s.workloads {
+			for job := range all {
 				if s.runsCompletely(job) && !ran[side].Has(job) {
 					side.endJob(job)
 					ran[side].Insert(job)
@@ -207,8 +214,26 @@ func (w *twins) setStock(stock stocks) {
 		return
 	}
 	w.stock = stock
+	forHeads := gpuOffering("cpu", 1, stocks{spotZone: 100, demandZone: 100})
+	forHeads.Allocatable = map[string]string{"cpu": "16", "memory": "64Gi"}
 	for _, side := range w.sides() {
-		side.offer(gpuOffering("spot", 10, stocks{spotZone: stock[spotZone]}), gpuOffering("demand", 30, stocks{demandZone: stock[demandZone]}))
+		side.offer(gpuOffering("spot", 10, stocks{spotZone: stock[spotZone]}), gpuOffering("demand", 30, stocks{demandZone: stock[demandZone]}), forHeads)
+	}
+	if w.plan.follows {
+		for _, name := range w.queues {
+			w.plain.changeQueue(name, w.writeStock)
+		}
+	}
+}
+
+// writeStock gives a queue its part of the stock as its quota.
+func (w *twins) writeStock(cq *kueue.ClusterQueueSpec) {
+	for _, flavor := range cq.ResourceGroups[0].Flavors {
+		nodes, ofZone := w.stock[strings.TrimPrefix(string(flavor.Name), w.plain.ns+"-")]
+		if !ofZone {
+			nodes = w.stock.total()
+		}
+		flavor.Resources[0].NominalQuota.Set(int64(nodes) * gpusPerNode / int64(len(w.queues)))
 	}
 }
 
@@ -241,7 +266,11 @@ func (w *twins) submit(j twinJob) {
 		options = append(options, volumeIn(j.volumeZone))
 	}
 	for _, side := range w.sides() {
-		side.addJob(j.name, j.pods, options...)
+		if j.hasHead {
+			side.addJobWithHead(j.name, j.pods, j.gpus, options...)
+		} else {
+			side.addJob(j.name, j.pods, options...)
+		}
 	}
 }
 
