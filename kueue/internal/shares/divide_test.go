@@ -92,6 +92,9 @@ func TestTheQuotaForAQueuedWorkload(t *testing.T) {
 	claims := func(wl *kueue.Workload) {
 		wl.Spec.PodSets[0].Template.Spec.ResourceClaims = []corev1.PodResourceClaim{{Name: "gpu"}}
 	}
+	variant := func(wl *kueue.Workload) {
+		wl.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(&kueue.Workload{}, kueue.SchemeGroupVersion.WithKind("Workload"))}
+	}
 	grows := func(wl *kueue.Workload) { wl.Annotations = map[string]string{podsets.AnnotationReplaces: "ns/old"} }
 	runDivide(t, map[string]divideCase{
 		"it gets the free machines of another tree": {supply: 8, holders: holders{queue("a", 8), queue("b", 8)}, jobs: jobs{job("j", "a", 7)}, want: "7 1"},
@@ -123,6 +126,9 @@ func TestTheQuotaForAQueuedWorkload(t *testing.T) {
 		"Kueue preempts for it only within the nominal quota": {
 			supply: 6, holders: holders{queue("a", 4, all, preempts), queue("b", 4, all)},
 			jobs: jobs{job("low", "a", 4, runs), job("r", "b", 2, runs), job("high", "a", 4, urgent)}, want: "3 3",
+		},
+		"a job that runs holds quota for another variant": {
+			supply: 4, holders: holders{queue("a", 64)}, jobs: jobs{job("x", "a", 2, variant, runs), job("y", "a", 2, variant, lacksMachines)}, want: "6",
 		},
 		"its pods have claims": {
 			supply: 4, holders: holders{queue("a", 64)}, jobs: jobs{job("low", "a", 4, runs), job("high", "a", 3, urgentPods, claims)}, want: "4",

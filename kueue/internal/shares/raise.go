@@ -42,6 +42,16 @@ func (d *division) raise() map[*claim]bool {
 	return raised
 }
 
+// refundOutrun adds the quota that outrun variants hold. Otherwise a job would count twice, and machines would stay idle.
+func (d *division) refundOutrun() {
+	for _, c := range d.outrun {
+		c.queue.tree.reserved.add(c.needs[0].all, 1)
+		for cell, amount := range c.needs[0].all {
+			d.addQuota(c.queue, cell, amount)
+		}
+	}
+}
+
 // onlySchedulerMayPreempt reports whether a workload lacks machines, and has victims only by the priority of its pods.
 func (d *division) onlySchedulerMayPreempt(c *claim) bool {
 	return c.podsPreempt && !slices.ContainsFunc(c.needs, func(n need) bool { return d.fits(n.least, d.free.of) }) &&
