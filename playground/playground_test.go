@@ -120,7 +120,7 @@ func TestRepeatedStories(t *testing.T) {
 		want     []string
 	}{
 		{"kwok", []string{"scale-from-zero", "kueue", "kueue-fallback", "kueue-priority", "sharding"}, []string{"needs 4 × 8 nvidia.com/gpu in flavor story-h100; ",
-"machines can be launched for only 1 pod",
+			"machines can be launched for only 1 pod",
 			"considered flavor a100: needs 4 × 8 nvidia.com/gpu", "4 pods running in the second flavor", "low was preempted once"}},
 		{"karpenter", []string{"training", "packing", "withdrawal", "stockout"}, []string{"64 nodes: 64 in rack-1a-07", "10 pods running on 10 nodes",
 			"The autoscaler cannot serve 8 pods"}},

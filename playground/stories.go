@@ -152,8 +152,8 @@ func kueueAdmission(s *StoryRun) {
 	s.Await("2 admitted workloads", func(w *Snapshot) bool { return len(w.Workloads) == 3 && w.Admitted() == 2 })
 	s.AwaitRunning(8)
 	w := s.Await("the third workload waits for 4 nodes, of which 1 is available", func(w *Snapshot) bool {
-return strings.Contains(pendingMessage(w), "for only 1 pod")
-})
+		return strings.Contains(pendingMessage(w), "for only 1 pod")
+	})
 	s.Kubectl("get", "workloads.kueue.x-k8s.io")
 	s.Step("the third workload waits: %s", pendingMessage(w))
 	s.SetRacks(0, 13, 0)
