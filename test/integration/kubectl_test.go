@@ -14,6 +14,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/base/times"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
 )
 
@@ -95,9 +96,9 @@ Groups: no scaled-out controller
 Job kubectl-kueue/train
   kueue      Workload job-train-ID has waited in queue queue for TIME.
   quota      Quota reserved in ClusterQueue kubectl-kueue
-  check      kubectl-kueue is Pending: needs 4 × 8 nvidia.com/gpu in flavor h100; no node has room for a pod, and machines can be launched for only 1 pod; its start is unknown, as it would not fit even if all running jobs ended; next check in 40 s
+  check      kubectl-kueue is Pending: needs 4 × 8 nvidia.com/gpu in flavor h100; no node has room for a pod, and machines can be launched for only 1 pod; its start is unknown, as the present nodes and stock are too few, even if only services kept running; next check in 40 s
   considered flavor h100: needs 4 × 8 nvidia.com/gpu in flavor h100; no node has room for a pod, and machines can be launched for only 1 pod; next check in 40 s
-  start      its start is unknown, as it would not fit even if all running jobs ended
+  start      its start is unknown, as the present nodes and stock are too few, even if only services kept running
 `, "why", "job/train", "-n", k.ns)
 	})
 }

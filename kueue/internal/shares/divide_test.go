@@ -130,6 +130,9 @@ func TestTheQuotaForAQueuedWorkload(t *testing.T) {
 		"a job that runs holds quota for another variant": {
 			supply: 4, holders: holders{queue("a", 64)}, jobs: jobs{job("x", "a", 2, variant, runs), job("y", "a", 2, variant, lacksMachines)}, want: "6",
 		},
+		"one that is too large waits for its approval": {
+			supply: 4, holders: holders{queue("a", 64, strict)}, jobs: jobs{job("large", "a", 8, waitsFor(workloads.ReasonOtherCheck))}, want: "12",
+		},
 		"its pods have claims": {
 			supply: 4, holders: holders{queue("a", 64)}, jobs: jobs{job("low", "a", 4, runs), job("high", "a", 3, urgentPods, claims)}, want: "4",
 		},
@@ -214,6 +217,7 @@ func TestNoWorkloadGetsQuotaToWait(t *testing.T) {
 }
 
 func TestAnUnusedShareMovesUntilItsQueueNeedsIt(t *testing.T) {
+	serves := func(wl *kueue.Workload) { wl.Spec.PodSets[0].Template.Spec.RestartPolicy = corev1.RestartPolicyAlways }
 	stopped := func(wl *kueue.Workload) {
 		addCondition(wl, kueue.WorkloadQuotaReserved, metav1.ConditionFalse, kueue.WorkloadInadmissible)
 	}
@@ -225,6 +229,7 @@ func TestAnUnusedShareMovesUntilItsQueueNeedsIt(t *testing.T) {
 		"both need more than their shares": {
 			supply: 4, holders: holders{queue("a", 4), queue("b", 4)}, jobs: jobs{job("x", "a", 3), job("y", "b", 3, aged(time.Hour))}, want: "1 3",
 		},
+		"not to a service": {supply: 4, holders: holders{queue("a", 4), queue("b", 4)}, jobs: jobs{job("s", "a", 3, serves)}, want: "2 2"},
 		"it returns as jobs end": {
 			supply: 8, holders: holders{queue("a", 8), queue("b", 8)}, jobs: jobs{job("r", "a", 7, runs), job("x", "a", 1, aged(time.Hour)), job("y", "b", 4)}, want: "4 1",
 		},
@@ -262,6 +267,7 @@ func TestATeamGetsTheCPUsOfItsGPUs(t *testing.T) {
 		{"h100", [][2]int64{{16, 256}, {16, 10000}}, "128 128"},
 		{"h100", [][2]int64{{16, 100}, {16, 10000}}, "100 156"},
 		{"h100", [][2]int64{{48, 1000}, {16, 10000}}, "192 64"},
+		{"h100", [][2]int64{{64, 384}, {0, 128}}, "192 64"},
 		{"any", [][2]int64{{16, 128}, {16, 128}, {0, 10000}}, "128 128 256"},
 		{"any", [][2]int64{{16, 3000}, {16, 1000}}, "384 128"},
 	} {

@@ -12,7 +12,7 @@ import (
 //   - One whose pods can preempt, where Kueue cannot. The scheduler sees them only after the admission.
 func (d *division) raise() map[*claim]bool {
 	raised := map[*claim]bool{}
-	for _, c := range slices.Concat(d.stuck, d.next) {
+	for _, c := range slices.Concat(d.stuck, d.unapproved, d.next) {
 		tooLarge := !slices.ContainsFunc(c.needs, func(n need) bool { return d.fits(n.least, d.Supply.of) })
 		blocks := tooLarge && c.queue.queue().QueueingStrategy == kueue.StrictFIFO
 		if !blocks && !d.onlySchedulerMayPreempt(c) {
