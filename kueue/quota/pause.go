@@ -15,7 +15,7 @@ import (
 	"github.com/drover-sh/drover/kueue/internal/shares"
 )
 
-// pause leaves the written numbers to the followers whose quota somebody else sets, and says so in Events. It returns their probes.
+// pause leaves the written numbers to the followers whose quota another program sets, and writes Events for them. It returns their probes.
 func (f *follower) pause(ctx context.Context, in *input, now time.Time) (probes map[*shares.Holder]map[shares.Cell]shares.Quota, err error) {
 	overridden, err := f.readOverridden(ctx)
 	if err != nil {
