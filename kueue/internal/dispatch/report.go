@@ -20,6 +20,7 @@ import (
 	"github.com/drover-sh/drover/capacity/wire"
 	"github.com/drover-sh/drover/kueue/internal/flavors"
 	"github.com/drover-sh/drover/kueue/internal/timeline"
+	"github.com/drover-sh/drover/kueue/internal/workloads"
 )
 
 // maxRows and maxText keep a report within the autoscaler's limit.
@@ -156,7 +157,8 @@ func stateOf(wl *kueue.Workload, launching string) (state, message string) {
 		return StateShort, cmp.Or(message, "the workload was deactivated")
 	case quota.Status != metav1.ConditionTrue:
 		return StateQueued, quota.Message
-	case chosen != nil && chosen.Status == metav1.ConditionFalse && chosen.Reason != launching && chosen.Reason != flavors.ReasonMoving:
+	case chosen != nil && chosen.Status == metav1.ConditionFalse &&
+		!slices.Contains([]string{launching, flavors.ReasonMoving, workloads.ReasonOtherCheck}, chosen.Reason):
 		return StateShort, message
 	}
 	return StateWaiting, ""

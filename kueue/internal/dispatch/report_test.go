@@ -40,6 +40,7 @@ func TestStateOfACopy(t *testing.T) {
 		{conditions: []metav1.Condition{{Type: quota.Type, Status: metav1.ConditionFalse, Message: "no quota"}}, state: StateQueued, message: "no quota"},
 		{conditions: []metav1.Condition{quota}, state: StateWaiting},
 		{conditions: []metav1.Condition{quota, check("Provisioning")}, state: StateWaiting},
+		{conditions: []metav1.Condition{quota, check("OtherCheck")}, state: StateWaiting},
 		{conditions: []metav1.Condition{quota, check("MovingToFlavor")}, state: StateWaiting},
 		{conditions: []metav1.Condition{quota, check("CapacityShort")}, state: StateShort, message: "of the check"},
 		{inactive: true, state: StateShort, message: "of the check"},
