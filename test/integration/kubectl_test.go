@@ -14,7 +14,6 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/base/times"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
 )
 
