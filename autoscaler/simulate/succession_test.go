@@ -14,7 +14,7 @@ var succession = property{name: "succession", generate: randomUncooperativeClust
 // TestNoWorkloadLosesASecondPodWithoutASuccessor replaces all nodes of random clusters in which new pods are refused, or crash.
 func TestNoWorkloadLosesASecondPodWithoutASuccessor(t *testing.T) {
 	t.Parallel()
-	succession.check(t, faultyClusters/4)
+	succession.check(t, max(faultyClusters/4, 1))
 }
 
 func randomUncooperativeCluster(seed uint64) string {
