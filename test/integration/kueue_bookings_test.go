@@ -31,7 +31,7 @@ func TestKueueBookings(t *testing.T) {
 
 	t.Run("an unused booking expires, and Kueue retries", func(t *testing.T) {
 		k := all.in(t, "kueue-expired")
-		k.bookingQueue(1, "open-later")
+		k.bookingQueue(1, "unanswered")
 		k.machine("gpu-1")
 		k.job("train", 1, "8", parameter(provisioning.ParameterBooking, "8"))
 		k.acknowledge(1)
@@ -39,7 +39,7 @@ func TestKueueBookings(t *testing.T) {
 		k.untilRequest(1, autoscalingv1.BookingExpired, provisioning.ReasonExpired)
 		k.untilRequest(2, autoscalingv1.Accepted, provisioning.ReasonAccepted)
 		k.untilRequests("ProvisioningRequest", 1) // the one of the first attempt is deleted
-		k.answer("train", "open-later", kueue.CheckStateReady, nil)
+		k.kubectl("patch", "clusterqueue", k.ns, "--type=json", "-p", `[{"op":"remove","path":"/spec/admissionChecksStrategy/admissionChecks/1"}]`)
 		k.acknowledge(1)
 		k.untilAdmitted("train")
 		k.untilRequests("Pod", 1)
@@ -59,7 +59,7 @@ func TestKueueBookings(t *testing.T) {
 
 	t.Run("a booking whose node is lost is revoked, and Kueue deactivates the workload", func(t *testing.T) {
 		k := all.in(t, "kueue-revoked")
-		k.bookingQueue(1, "open-later")
+		k.bookingQueue(1, "unanswered")
 		k.machine("gpu-1")
 		k.job("train", 1, "8")
 		k.acknowledge(1)
@@ -110,13 +110,19 @@ func TestKueueBookings(t *testing.T) {
 }
 
 // bookingQueue creates a queue with Kueue's check for ProvisioningRequests of Drover's class and so many retries, and with other
-// checks whose state the test sets.
+// checks for a class that never answers. They prevent the admission, and Drover does not wait for them.
 func (k *kueueCluster) bookingQueue(attempts int32, others ...string) {
 	k.t.Helper()
 	k.bookings = recordBookings(k)
 	checks := []kueue.AdmissionCheckStrategyRule{{Name: kueue.AdmissionCheckReference(k.ns)}}
 	for _, name := range others {
-		k.byHand(name)
+		k.create(
+			&kueue.ProvisioningRequestConfig{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: kueue.ProvisioningRequestConfigSpec{ProvisioningClassName: "other.example.com"}},
+			&kueue.AdmissionCheck{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: kueue.AdmissionCheckSpec{
+				ControllerName: kueue.ProvisioningRequestControllerName,
+				Parameters:     &kueue.AdmissionCheckParametersReference{APIGroup: kueue.SchemeGroupVersion.Group, Kind: "ProvisioningRequestConfig", Name: name},
+			}},
+		)
 		checks = append(checks, kueue.AdmissionCheckStrategyRule{Name: kueue.AdmissionCheckReference(name)})
 	}
 	k.create(
