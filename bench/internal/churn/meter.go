@@ -10,6 +10,7 @@ import (
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/bench/internal/workloads"
 )
 
 // Meter adds up the figures of one cluster from the watch events of its pods and nodes. It leaves out the pods of DaemonSets. Times are
@@ -122,7 +123,7 @@ func (m *Meter) observe(pod *corev1.Pod, deleted bool, now time.Duration) {
 	if !p.bound && pod.Spec.NodeName != "" {
 		p.bound, m.waits = true, append(m.waits, now-p.created)
 	}
-	workload, wasReady, succeeded := pod.Labels[appLabel], p.ready, pod.Status.Phase == corev1.PodSucceeded
+	workload, wasReady, succeeded := pod.Labels[workloads.AppLabel], p.ready, pod.Status.Phase == corev1.PodSucceeded
 	p.ended = deleted || succeeded
 	if p.ended && !p.bound {
 		// Otherwise a scale-down would hide a pod that never found a node for its rules.
