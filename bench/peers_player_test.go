@@ -67,10 +67,8 @@ func (p player) patch(ctx context.Context, deployment, patch string) error {
 func (p player) create(ctx context.Context, w *simulate.Workload) (err error) {
 	meta, replicas, template := metav1.ObjectMeta{Name: w.Name}, ptr.To(int32(w.Replicas)), *w.Template.DeepCopy()
 	template.Spec.SchedulerName = p.scheduler
-	template.Annotations = map[string]string{
-		controlplane.StartForAnnotation: p.cluster.Pods.Start.Duration.String(),
-		controlplane.StopForAnnotation:  p.cluster.Pods.Stop.Duration.String(),
-	}
+	metav1.SetMetaDataAnnotation(&template.ObjectMeta, controlplane.StartForAnnotation, p.cluster.Pods.Start.Duration.String())
+	metav1.SetMetaDataAnnotation(&template.ObjectMeta, controlplane.StopForAnnotation, p.cluster.Pods.Stop.Duration.String())
 	if w.Kind != "Job" {
 		_, err = p.client.AppsV1().Deployments(namespace).Create(ctx, &appsv1.Deployment{ObjectMeta: meta, Spec: appsv1.DeploymentSpec{
 			Replicas: replicas, Selector: &metav1.LabelSelector{MatchLabels: template.Labels}, Template: template,

@@ -93,6 +93,22 @@ func TestTheLoadsDifferOnlyInTheRulesThatTheServicesGetInTurn(t *testing.T) {
 	}
 }
 
+func TestOnlyJobsAreProtectedFromEvictions(t *testing.T) {
+	load, err := churn.Plain.Scenario(1, 20*time.Minute, offerings, time.Second)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, e := range load.Events {
+		if e.Create == nil {
+			continue
+		}
+		protected := e.Create.Template.Annotations["karpenter.sh/do-not-disrupt"] == "true"
+		if want := e.Create.Kind == "Job"; protected != want {
+			t.Errorf("%s: protected is %t, want %t", e.Create.Name, protected, want)
+		}
+	}
+}
+
 func TestANodeOfAnUnknownTypeIsReported(t *testing.T) {
 	m := churn.NewMeter(offerings, 0)
 	m.SeeNode(&corev1.Node{}, 0)

@@ -18,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/drover-sh/drover/autoscaler/simulate"
+	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
 // Builder collects the objects and events of one cluster. It leaves out events at or after Length.
@@ -61,9 +62,10 @@ func (b *Builder) Rollout(name string, at time.Duration) {
 	b.add(at, simulate.Event{Rollout: &simulate.Name{Name: name}})
 }
 
-// Job adds a Job.
+// Job adds one whose pods must not be evicted, so that no autoscaler saves money by ending them.
 func (b *Builder) Job(name string, pods corev1.PodTemplateSpec, replicas int, at, duration time.Duration) {
 	job := &simulate.Workload{Name: name, Kind: "Job", Replicas: replicas, Duration: metav1.Duration{Duration: duration}, Template: pods}
+	metav1.SetMetaDataAnnotation(&job.Template.ObjectMeta, eviction.AnnotationDoNotDisrupt, "true")
 	b.add(at, simulate.Event{Create: job})
 }
 
