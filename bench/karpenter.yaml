@@ -1,4 +1,4 @@
-# What BenchmarkPeers gives to Karpenter.
+# What BenchmarkPeers gives to Karpenter. The churn overrides spec.disruption: see peers_settings_test.go.
 apiVersion: karpenter.kwok.sh/v1alpha1
 kind: KWOKNodeClass
 metadata:

@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"slices"
 	"sort"
-	"strings"
 	"testing"
 	"time"
 
@@ -33,7 +32,7 @@ const (
 
 // churnSide is a cluster in the run with churn.
 type churnSide struct {
-	name   string
+	churn.Side
 	round  *peerRound
 	player player
 	meter  *churn.Meter
@@ -61,31 +60,27 @@ func (p *peers) churnScenario(b *testing.B, load churn.Load) (*simulate.Scenario
 	return scenario, file
 }
 
-// simulateChurn prints the simulator's figures for a load with each scheduler. It starts no cluster.
-func (p *peers) simulateChurn(b *testing.B, load churn.Load) {
+// simulateChurn prints the simulator's figures for a load with each of Drover's sides. It starts no cluster.
+func (p *peers) simulateChurn(b *testing.B, load churn.Load, chosen []churn.Side) {
 	_, file := p.churnScenario(b, load)
-	for _, side := range []string{churn.Drover, churn.DroverNodePool} {
-		fmt.Printf("# %s, %s\n", load.Name, predict(b, file, side))
+	for _, predicted := range predictAll(b, file, chosen) {
+		fmt.Printf("# %s, %s\n", load.Name, predicted)
 	}
 	b.ReportMetric(0, "ns/op")
 }
 
 // compareWithChurn plays the same load in the clusters of all sides at the same time, and in the simulator.
-func (p *peers) compareWithChurn(b *testing.B, load churn.Load, names []string) {
+func (p *peers) compareWithChurn(b *testing.B, load churn.Load, chosen []churn.Side) {
 	scenario, file := p.churnScenario(b, load)
-	var predictions []prediction
-	for _, name := range names {
-		if strings.HasPrefix(name, churn.Drover) {
-			predictions = append(predictions, predict(b, file, name))
-		}
-	}
+	predictions := predictAll(b, file, chosen)
 
 	var sides []*churnSide
-	for _, name := range names {
-		r := p.newRound(b, "churn-"+load.Name+"-"+name)
+	for _, c := range chosen {
+		r := p.newRound(b, fmt.Sprintf("churn-%s-%s-%s", load.Name, c.Name, c.Settings))
 		defer r.stop()
-		r.start(name, churnNotReady)
-		side := newChurnSide(r, name, scenario)
+		r.settings = churnSettings(c)
+		r.start(c.Name, churnNotReady)
+		side := newChurnSide(r, c, scenario)
 		defer side.log.close()
 		sides = append(sides, side)
 	}
@@ -98,18 +93,22 @@ func (p *peers) compareWithChurn(b *testing.B, load churn.Load, names []string) 
 
 // checkChurn prints all ratios, as a benchmark that fails prints no metrics.
 func checkChurn(b *testing.B, load churn.Load, sides []*churnSide, predictions []prediction) {
-	results := map[string]churn.Figures{}
+	results := map[churn.Side]churn.Figures{}
 	for _, s := range sides {
-		results[s.name] = s.figures
+		results[s.Side] = s.figures
+		harmed := s.figures.JobEvictions > 0 || s.figures.Outage > 0
+		if s.IsDrover() && harmed {
+			b.Errorf("%s: %d evictions of Jobs and an outage of %s, want none", s.Side, s.figures.JobEvictions, s.figures.Outage)
+		}
 		if s.figures.Unpriced > 0 {
-			b.Errorf("%s: the bill lacks %d nodes whose instance types have no price", s.name, s.figures.Unpriced)
+			b.Errorf("%s: the bill lacks %d nodes whose instance types have no price", s.Side, s.figures.Unpriced)
 		}
 	}
 	b.ReportMetric(0, "ns/op")
 	for _, p := range predictions {
-		for _, t := range load.Targets(p.side, results, p.bill) {
+		for _, t := range churn.Targets(p.side, results, p.bill) {
 			fmt.Printf("# %s, %s\n", load.Name, t)
-			b.ReportMetric(t.Ratio(), t.Side+"-"+t.Metric)
+			b.ReportMetric(t.Ratio(), fmt.Sprintf("%s-%s-%s", t.Side.Name, t.Side.Settings, t.Metric))
 			if !t.Met() {
 				b.Error(t)
 			}
@@ -117,10 +116,10 @@ func checkChurn(b *testing.B, load churn.Load, sides []*churnSide, predictions [
 	}
 }
 
-func newChurnSide(r *peerRound, name string, load *simulate.Scenario) *churnSide {
+func newChurnSide(r *peerRound, side churn.Side, load *simulate.Scenario) *churnSide {
 	r.b.Helper()
-	s := &churnSide{name: name, round: r, meter: churn.NewMeter(load.Offerings, peerNodeStart),
-		player: player{client: r.client, scheduler: peerSides[name].scheduler, cluster: load.Clusters[0]}}
+	s := &churnSide{Side: side, round: r, meter: churn.NewMeter(load.Offerings, peerNodeStart),
+		player: player{client: r.client, scheduler: peerSides[side.Name].scheduler, cluster: load.Clusters[0]}}
 	factory := informers.NewSharedInformerFactoryWithOptions(r.client, 0, informers.WithTransform(withoutManagedFields))
 	r.follow(factory.Core().V1().Pods().Informer(),
 		func(o any) { s.meter.SeePod(o.(*corev1.Pod), time.Since(r.began)) },
@@ -129,7 +128,7 @@ func newChurnSide(r *peerRound, name string, load *simulate.Scenario) *churnSide
 		func(o any) { s.meter.SeeNode(o.(*corev1.Node), time.Since(r.began)) },
 		func(o any) { s.meter.LoseNode(o.(*corev1.Node), time.Since(r.began)) })
 	if err := s.player.createObjects(r.b.Context()); err != nil {
-		r.b.Fatalf("%s: %v", name, err)
+		r.b.Fatalf("%s: %v", side, err)
 	}
 	s.log = r.openPriceLog("second", "ready", "pending", "nodes", "price", "bill", "launched", "evictions")
 	return s
@@ -160,7 +159,7 @@ func playChurn(b *testing.B, sides []*churnSide, load *simulate.Scenario) {
 		inParallel(b, due*len(sides), func(i int) error {
 			side := sides[i%len(sides)]
 			if err := side.player.play(b.Context(), &events[i/len(sides)]); err != nil {
-				return fmt.Errorf("%s, event at %s: %w", side.name, at, err)
+				return fmt.Errorf("%s, event at %s: %w", side.Side, at, err)
 			}
 			return nil
 		})
@@ -177,14 +176,25 @@ var simulatedSchedulers = map[string]string{corev1.DefaultSchedulerName: "stock"
 
 // prediction has the means of several simulations of a side, and the range of their bills.
 type prediction struct {
-	side, scheduler                                   string
+	side                                              churn.Side
+	scheduler                                         string
 	seeds                                             int
 	bill, lowest, highest, bound, launches, evictions float64
 }
 
-// predict simulates a scenario with the scheduler of a side.
-func predict(b *testing.B, file []byte, side string) prediction {
-	p := prediction{side: side, scheduler: simulatedSchedulers[peerSides[side].scheduler], seeds: size("DROVER_BENCH_PEERS_SIMULATIONS", 5)}
+func predictAll(b *testing.B, file []byte, sides []churn.Side) []prediction {
+	var predictions []prediction
+	for _, side := range sides {
+		if side.IsDrover() {
+			predictions = append(predictions, predict(b, file, side))
+		}
+	}
+	return predictions
+}
+
+// predict simulates a scenario with the scheduler and the policy of a side.
+func predict(b *testing.B, file []byte, side churn.Side) prediction {
+	p := prediction{side: side, scheduler: simulatedSchedulers[peerSides[side.Name].scheduler], seeds: size("DROVER_BENCH_PEERS_SIMULATIONS", 5)}
 	seeds := float64(p.seeds)
 	var bills []float64
 	for seed := range uint64(p.seeds) {
@@ -193,6 +203,7 @@ func predict(b *testing.B, file []byte, side string) prediction {
 			b.Fatal(err)
 		}
 		scenario.Seed = seed
+		scenario.Policy = simulatedPolicy(side)
 		scenario.Clusters[0].Scheduler = p.scheduler
 		r, err := simulate.Run(b.Context(), scenario)
 		if err != nil {
@@ -221,7 +232,7 @@ func printChurn(load churn.Load, sides []*churnSide, predictions []prediction) {
 	fmt.Println("|---|---|---|---|---|---|---|---|---|---|")
 	for _, s := range sides {
 		f := s.figures
-		fmt.Printf("| %s | $%.3f | %d | %d | %.0f s | %.1f s | %.1f s | %d | %d | %d |\n", s.name, f.Bill, f.Evictions, f.JobEvictions,
+		fmt.Printf("| %s | $%.3f | %d | %d | %.0f s | %.1f s | %.1f s | %d | %d | %d |\n", s.Side, f.Bill, f.Evictions, f.JobEvictions,
 			f.Outage.Seconds(), f.WaitP99.Seconds(), f.WaitMax.Seconds(), f.Launches, f.Succeeded, f.Pending)
 	}
 	fmt.Println()

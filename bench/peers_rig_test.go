@@ -49,6 +49,8 @@ type peerRound struct {
 	running map[string]*process.Process
 	began   time.Time
 
+	settings peerSettings
+
 	watching     context.Context
 	stopWatching context.CancelFunc
 

@@ -3,6 +3,7 @@ package bench
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -47,12 +48,12 @@ type peerSide struct {
 var peerSides = map[string]peerSide{
 	"karpenter": {corev1.DefaultSchedulerName, karpenterCRDs, func(r *peerRound) {
 		r.startKubeScheduler()
-		r.startKarpenter("bench/karpenter.yaml")
+		r.startKarpenterWithNodePool()
 	}},
 	"karpenter-balanced": {corev1.DefaultSchedulerName, karpenterCRDs, func(r *peerRound) {
 		r.startKubeScheduler()
-		r.startKarpenter("bench/karpenter.yaml")
-		r.setConsolidationPolicy("Balanced")
+		r.startKarpenterWithNodePool()
+		r.patchNodePool(`{"spec":{"disruption":{"consolidationPolicy":"Balanced"}}}`)
 	}},
 	"drover": {"drover-scheduler", droverCRDs, func(r *peerRound) {
 		r.startDrover(simulated)
@@ -71,7 +72,7 @@ var peerSides = map[string]peerSide{
 	// The side karpenter, after Drover has taken its NodePool over.
 	"drover-nodepool": {corev1.DefaultSchedulerName, bothCRDs, func(r *peerRound) {
 		r.startKubeScheduler()
-		r.startKarpenter("bench/karpenter.yaml")
+		r.startKarpenterWithNodePool()
 		r.startDrover(func(p *configv1alpha1.ProviderConfig) {
 			launchedByKarpenter(p)
 			p.Karpenter.NodePools = &configv1alpha1.KarpenterNodePools{Names: []string{"default"}}
@@ -131,30 +132,38 @@ func launchedByKarpenter(p *configv1alpha1.ProviderConfig) {
 	p.KWOK = nil
 }
 
-// startKarpenter creates the objects of a file, and starts Karpenter with its defaults, but without leader election.
+// startKarpenter creates the objects of a file, and starts Karpenter with the settings of the round, and without leader election.
 func (r *peerRound) startKarpenter(objects string) {
 	r.b.Helper()
 	r.create(filepath.Join(r.peers.root, objects))
 	metrics, health := r.port(), r.port()
 	r.launch(process.Spec{
 		Name: "karpenter", Path: filepath.Join(r.peers.root, karpenterProgram),
-		Env: []string{"KUBECONFIG=" + r.cp.Kubeconfig(), "SYSTEM_NAMESPACE=" + metav1.NamespaceSystem,
-			"INSTANCE_TYPES_FILE_PATH=" + r.peers.marketFile},
+		Env: append([]string{"KUBECONFIG=" + r.cp.Kubeconfig(), "SYSTEM_NAMESPACE=" + metav1.NamespaceSystem,
+			"INSTANCE_TYPES_FILE_PATH=" + r.peers.marketFile}, r.settings.karpenterEnv...),
 		Args: []string{
 			"--disable-leader-election=true", fmt.Sprint("--metrics-port=", metrics), fmt.Sprint("--health-probe-port=", health),
 		},
 	}, fmt.Sprintf("http://127.0.0.1:%d/readyz", health))
 }
 
-// setConsolidationPolicy changes the NodePool of bench/karpenter.yaml.
-func (r *peerRound) setConsolidationPolicy(policy string) {
+func (r *peerRound) startKarpenterWithNodePool() {
 	r.b.Helper()
-	patch := fmt.Appendf(nil, `{"spec":{"disruption":{"consolidationPolicy":%q}}}`, policy)
-	err := r.client.Discovery().RESTClient().Patch(types.MergePatchType).AbsPath("/apis/karpenter.sh/v1/nodepools/default").
-		Param("fieldValidation", metav1.FieldValidationStrict).Body(patch).Do(r.b.Context()).Error()
-	if err != nil {
-		r.b.Fatalf("setting consolidationPolicy %s: %v", policy, err)
+	r.startKarpenter("bench/karpenter.yaml")
+	if r.settings.nodePoolPatch != "" {
+		r.patchNodePool(r.settings.nodePoolPatch)
 	}
+}
+
+// patchNodePool changes the NodePool of bench/karpenter.yaml, and writes the result beside the logs.
+func (r *peerRound) patchNodePool(patch string) {
+	r.b.Helper()
+	patched, err := r.client.Discovery().RESTClient().Patch(types.MergePatchType).AbsPath("/apis/karpenter.sh/v1/nodepools/default").
+		Param("fieldValidation", metav1.FieldValidationStrict).Body([]byte(patch)).Do(r.b.Context()).Raw()
+	if err != nil {
+		r.b.Fatalf("patching the NodePool with %s: %v", patch, err)
+	}
+	r.write("nodepool.yaml", json.RawMessage(patched))
 }
 
 // startDrover starts the autoscaler and the manager with the configuration of manifests/, and for pods of kube-scheduler too.
@@ -179,6 +188,9 @@ func (r *peerRound) startDrover(machines func(*configv1alpha1.ProviderConfig)) {
 	})
 	provider.Clusters[0].Kubeconfig = r.cp.Kubeconfig()
 	machines(&autoscaler.Provider)
+	if r.settings.droverPolicy != nil {
+		autoscaler.Policy = *r.settings.droverPolicy
+	}
 
 	var manager configv1alpha1.ManagerConfiguration
 	r.installed("manifests/chart/config/manager.yaml", &manager)

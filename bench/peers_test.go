@@ -6,6 +6,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -44,7 +45,8 @@ var peerZones = []string{"test-zone-a", "test-zone-b", "test-zone-c"}
 //
 // Environment variables:
 //
-//   - DROVER_BENCH_PEERS_SIDES: names of peerSides (default: burstSides, and churnSides for the part with churn);
+//   - DROVER_BENCH_PEERS_SIDES: names of peerSides (default: burstSides, and churnSides for the part with churn). The churn runs a side
+//     with all of its settings, unless the name ends in /defaults or /thrifty. The other parts ignore that ending;
 //   - DROVER_BENCH_PEERS_PODS: numbers of pods (default: 500,2000,5000);
 //   - DROVER_BENCH_PEERS_ROUNDS (default: 3);
 //   - DROVER_BENCH_PEERS_SETTLE: the seconds for which the price is observed after all pods are bound (default: 60);
@@ -60,12 +62,7 @@ func BenchmarkPeers(b *testing.B) {
 	if _, err := os.Stat(filepath.Join(root, karpenterProgram)); errors.Is(err, os.ErrNotExist) {
 		b.Skipf("%s is not built: run `make bench-peers`", karpenterProgram)
 	}
-	sides := choice("DROVER_BENCH_PEERS_SIDES", burstSides)
-	for _, name := range sides {
-		if peerSides[name].start == nil {
-			b.Fatalf("DROVER_BENCH_PEERS_SIDES: %q is not a side", name)
-		}
-	}
+	sides := chosenNames(b, burstSides)
 	ctrllog.SetLogger(logr.Discard())
 	for _, c := range peerCases {
 		b.Run("case="+c.name, func(b *testing.B) { c.compare(b, root, sides) })
@@ -74,12 +71,12 @@ func BenchmarkPeers(b *testing.B) {
 	b.Run("rules", func(b *testing.B) { p.compareWithServices(b, sides) })
 	b.Run("churn", func(b *testing.B) {
 		for _, load := range churn.Loads {
-			b.Run(load.Name, func(b *testing.B) { p.compareWithChurn(b, load, choice("DROVER_BENCH_PEERS_SIDES", churnSides)) })
+			b.Run(load.Name, func(b *testing.B) { p.compareWithChurn(b, load, chosenSides(b, churnSides)) })
 		}
 	})
 	b.Run("simulated", func(b *testing.B) {
 		for _, load := range churn.Loads {
-			b.Run(load.Name, func(b *testing.B) { p.simulateChurn(b, load) })
+			b.Run(load.Name, func(b *testing.B) { p.simulateChurn(b, load, chosenSides(b, churnSides)) })
 		}
 	})
 	for _, text := range choice("DROVER_BENCH_PEERS_PODS", "500,2000,5000") {
@@ -102,6 +99,31 @@ func BenchmarkPeers(b *testing.B) {
 			checkRatio(b, "drover", priceColumn, burstPriceRatio, results)
 		})
 	}
+}
+
+func chosenSides(b *testing.B, otherwise string) []churn.Side {
+	b.Helper()
+	sides, err := churn.ParseSides(choice("DROVER_BENCH_PEERS_SIDES", otherwise))
+	if err != nil {
+		b.Fatalf("DROVER_BENCH_PEERS_SIDES: %v", err)
+	}
+	for _, side := range sides {
+		if peerSides[side.Name].start == nil {
+			b.Fatalf("DROVER_BENCH_PEERS_SIDES: %q is not a side", side.Name)
+		}
+	}
+	return sides
+}
+
+func chosenNames(b *testing.B, otherwise string) []string {
+	b.Helper()
+	var names []string
+	for _, side := range chosenSides(b, otherwise) {
+		if !slices.Contains(names, side.Name) {
+			names = append(names, side.Name)
+		}
+	}
+	return names
 }
 
 func choice(variable, otherwise string) []string {

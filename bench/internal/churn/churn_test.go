@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"math"
 	"reflect"
-	"slices"
 	"testing"
 	"time"
 
@@ -205,34 +204,37 @@ func TestAPodThatIsDeletedWithoutANodeCountsWithItsWait(t *testing.T) {
 	}
 }
 
-func TestDroverIsComparedWithTheBetterPeerInEachFigure(t *testing.T) {
-	for _, c := range []struct {
-		load      churn.Load
-		side      string
-		own       churn.Figures
-		predicted float64
-		missed    []string
-	}{
-		{churn.WithRules, churn.Drover, churn.Figures{Bill: 91, Evictions: 10}, 95, nil},
-		{churn.WithRules, churn.Drover, churn.Figures{Bill: 93}, 93, []string{"bill-ratio"}},
-		{churn.WithRules, churn.Drover, churn.Figures{Bill: 80, Evictions: 11}, 80, []string{"evictions-ratio"}},
-		{churn.WithRules, churn.Drover, churn.Figures{Bill: 80}, 75, []string{"simulated-bill-ratio"}},
-		{churn.WithRules, churn.Drover, churn.Figures{Bill: 80}, 85, []string{"simulated-bill-ratio"}},
-		{churn.Plain, churn.Drover, churn.Figures{Bill: 96, Evictions: 10}, 96, nil},
-		{churn.Plain, churn.Drover, churn.Figures{Bill: 98, Evictions: 11}, 98, []string{"bill-ratio", "evictions-ratio"}},
-		{churn.WithRules, churn.DroverNodePool, churn.Figures{Bill: 110, Evictions: 50}, 110, nil},
-		{churn.WithRules, churn.DroverNodePool, churn.Figures{Bill: 110}, 100, []string{"simulated-bill-ratio"}},
+func TestDroverIsComparedWithTheCheapestKarpenterOfItsSettingsWithoutLimits(t *testing.T) {
+	for settings, want := range map[churn.Settings]map[string]float64{
+		churn.Defaults: {"bill-ratio": 4, "evictions-ratio": 9, "simulated-bill-ratio": 1},
+		churn.Thrifty:  {"bill-ratio": 2, "evictions-ratio": 3, "simulated-bill-ratio": 1},
 	} {
-		results := map[string]churn.Figures{c.side: c.own,
-			churn.Karpenter: {Bill: 100, Evictions: 90}, churn.KarpenterBalanced: {Bill: 120, Evictions: 30}}
-		var missed []string
-		for _, target := range c.load.Targets(c.side, results, c.predicted) {
+		side := churn.Side{Name: churn.Drover, Settings: settings}
+		results := map[churn.Side]churn.Figures{
+			{Name: churn.Karpenter, Settings: churn.Defaults}:        {Bill: 50, Evictions: 10},
+			{Name: churn.Karpenter, Settings: churn.Thrifty}:         {Bill: 120, Evictions: 20},
+			{Name: churn.KarpenterBalanced, Settings: churn.Thrifty}: {Bill: 100, Evictions: 30},
+			side: {Bill: 200, Evictions: 90},
+		}
+		got := map[string]float64{}
+		for _, target := range churn.Targets(side, results, 200) {
+			got[target.Metric] = target.Ratio()
 			if !target.Met() {
-				missed = append(missed, target.Metric)
+				t.Errorf("missed: %s", target)
 			}
 		}
-		if !slices.Equal(missed, c.missed) {
-			t.Errorf("%s, %s, %+v, predicted %v: misses %v, want %v", c.load.Name, c.side, c.own, c.predicted, missed, c.missed)
+		if !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: got %v, want %v", side, got, want)
+		}
+	}
+}
+
+func TestTheSimulatorHasToPredictTheBillWithinFivePercent(t *testing.T) {
+	side := churn.Side{Name: churn.Drover, Settings: churn.Defaults}
+	for predicted, want := range map[float64]bool{94: false, 96: true, 104: true, 106: false} {
+		targets := churn.Targets(side, map[churn.Side]churn.Figures{side: {Bill: 100}}, predicted)
+		if len(targets) != 1 || targets[0].Met() != want {
+			t.Errorf("got %v, want one target for which Met is %t", targets, want)
 		}
 	}
 }

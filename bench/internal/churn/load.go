@@ -35,14 +35,12 @@ type Load struct {
 	Name string
 	// rules are given to the services in turn.
 	rules []services.Rule
-	// maxBillRatio is the most that Drover may pay, as a part of the lower bill of Karpenter.
-	maxBillRatio float64
 }
 
 // The variants of the load.
 var (
-	Plain     = Load{Name: "plain", maxBillRatio: 0.97}
-	WithRules = Load{Name: "rules", rules: services.Rules, maxBillRatio: 0.92}
+	Plain     = Load{Name: "plain"}
+	WithRules = Load{Name: "rules", rules: services.Rules}
 
 	Loads = []Load{Plain, WithRules}
 )

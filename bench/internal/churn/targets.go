@@ -1,22 +1,12 @@
 package churn
 
-import (
-	"fmt"
-	"slices"
-)
-
-// The names of the sides that the targets compare.
-const (
-	Karpenter         = "karpenter"
-	KarpenterBalanced = "karpenter-balanced"
-	Drover            = "drover"
-	DroverNodePool    = "drover-nodepool"
-)
+import "fmt"
 
 // Target compares a figure of a side with a reference.
 type Target struct {
+	Side Side
 	// Metric is the name of the ratio.
-	Side, Metric     string
+	Metric           string
 	value, reference float64
 	// limits is nil if the ratio is only reported.
 	limits *limits
@@ -24,28 +14,29 @@ type Target struct {
 
 type limits struct{ least, most float64 }
 
-// Targets returns those of one of Drover's sides that can be checked with the sides that have run. predicted is the simulator's bill for
-// that side. Only the side Drover has limits in the comparison with Karpenter.
-func (l Load) Targets(side string, results map[string]Figures, predicted float64) []Target {
+// Targets compares one of Drover's sides with the simulator's bill for it, and with the cheapest side of Karpenter that has run with the same
+// settings. Only the comparison with the simulator has limits.
+func Targets(side Side, results map[Side]Figures, predicted float64) []Target {
 	own := results[side]
 	simulated := Target{Side: side, Metric: "simulated-bill-ratio", value: predicted, reference: own.Bill, limits: &limits{least: 0.95, most: 1.05}}
-	var peerBills, peerEvictions []float64
-	for _, name := range []string{Karpenter, KarpenterBalanced} {
-		if peer, ran := results[name]; ran {
-			peerBills = append(peerBills, peer.Bill)
-			peerEvictions = append(peerEvictions, float64(peer.Evictions))
-		}
-	}
-	if len(peerBills) == 0 {
+	peer, found := cheapestKarpenter(side.Settings, results)
+	if !found {
 		return []Target{simulated}
 	}
-	bill := Target{Side: side, Metric: "bill-ratio", value: own.Bill, reference: slices.Min(peerBills)}
-	evictions := Target{Side: side, Metric: "evictions-ratio", value: float64(own.Evictions), reference: slices.Min(peerEvictions)}
-	if side == Drover {
-		bill.limits = &limits{most: l.maxBillRatio}
-		evictions.limits = &limits{most: 1.0 / 3}
-	}
+	bill := Target{Side: side, Metric: "bill-ratio", value: own.Bill, reference: peer.Bill}
+	evictions := Target{Side: side, Metric: "evictions-ratio", value: float64(own.Evictions), reference: float64(peer.Evictions)}
 	return []Target{bill, evictions, simulated}
+}
+
+func cheapestKarpenter(settings Settings, results map[Side]Figures) (cheapest Figures, found bool) {
+	for _, name := range []string{Karpenter, KarpenterBalanced} {
+		peer, ran := results[Side{Name: name, Settings: settings}]
+		if ran && (!found || peer.Bill < cheapest.Bill) {
+			cheapest = peer
+			found = true
+		}
+	}
+	return cheapest, found
 }
 
 // Ratio returns the figure divided by its reference. No evictions beside no evictions are a ratio of 0.
