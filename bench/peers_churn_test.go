@@ -16,6 +16,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/simulate"
 	"github.com/drover-sh/drover/bench/comparison"
 	"github.com/drover-sh/drover/bench/internal/churn"
+	"github.com/drover-sh/drover/bench/internal/plot"
 )
 
 const (
@@ -88,7 +89,19 @@ func (p *peers) compareWithChurn(b *testing.B, load churn.Load, chosen []churn.S
 	// A run is long, so its figures are printed even if it ends early.
 	defer printChurn(load, sides, predictions)
 	playChurn(b, sides, scenario)
+	p.saveChurn(b, load, scenario.Until.Duration, sides)
 	checkChurn(b, load, sides, predictions)
+}
+
+// saveChurn writes the figures for `make bench-plot`.
+func (p *peers) saveChurn(b *testing.B, load churn.Load, length time.Duration, sides []*churnSide) {
+	run := plot.Run{Load: load.Name, Minutes: length.Minutes()}
+	for _, s := range sides {
+		run.Points = append(run.Points, plot.Point{Side: s.Side, Bill: s.figures.Bill, Evictions: s.figures.Evictions})
+	}
+	if err := run.Save(filepath.Join(p.root, plot.Dir)); err != nil {
+		b.Errorf("saving the figures: %v", err)
+	}
 }
 
 // checkChurn prints all ratios, as a benchmark that fails prints no metrics.
