@@ -28,6 +28,8 @@
 //
 // BenchmarkSimulator measures the price of a pod and the engine's CPU time in a cluster with ten times the services. It needs no cluster.
 //
+// BenchmarkDay compares the bill of a simulated working day with its lower bound: `make bench-day`. It needs no cluster.
+//
 // The command in bench/scale measures large clusters and fleets, beside the last release: `make bench-scale`.
 //
 // BenchmarkGangs compares Drover's MultiKueue dispatcher with Kueue's own: `make bench-gangs`.

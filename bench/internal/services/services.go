@@ -26,24 +26,27 @@ func (r Rule) Constrain(pod *corev1.PodSpec, service string) {
 	pod.TopologySpreadConstraints = pods.Spread
 }
 
-// Rules are all of them.
-var Rules = []Rule{
-	{"no rule", func(*comparison.Pods) {}},
-	{"a preference that all nodes meet", preferLinux},
-	{"anti-affinity by host", func(p *comparison.Pods) {
+// The rules that a service can have.
+var (
+	NoRule       = Rule{"no rule", func(*comparison.Pods) {}}
+	PreferLinux  = Rule{"a preference that all nodes meet", preferLinux}
+	AntiAffinity = Rule{"anti-affinity by host", func(p *comparison.Pods) {
 		p.Affinity = &corev1.Affinity{PodAntiAffinity: &corev1.PodAntiAffinity{
 			RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{byHost(p)},
 		}}
-	}},
-	{"preferred anti-affinity by host", func(p *comparison.Pods) {
+	}}
+	SoftAntiAffinity = Rule{"preferred anti-affinity by host", func(p *comparison.Pods) {
 		p.Affinity = &corev1.Affinity{PodAntiAffinity: &corev1.PodAntiAffinity{
 			PreferredDuringSchedulingIgnoredDuringExecution: []corev1.WeightedPodAffinityTerm{{Weight: 1, PodAffinityTerm: byHost(p)}},
 		}}
-	}},
-	{"spread by zone", spread(corev1.DoNotSchedule, corev1.LabelTopologyZone)},
-	{"spread by zone and host", spread(corev1.DoNotSchedule, corev1.LabelTopologyZone, corev1.LabelHostname)},
-	{"soft spread by zone and host", spread(corev1.ScheduleAnyway, corev1.LabelTopologyZone, corev1.LabelHostname)},
-}
+	}}
+	ZoneSpread        = Rule{"spread by zone", spread(corev1.DoNotSchedule, corev1.LabelTopologyZone)}
+	ZoneAndHostSpread = Rule{"spread by zone and host", spread(corev1.DoNotSchedule, corev1.LabelTopologyZone, corev1.LabelHostname)}
+	SoftSpread        = Rule{"soft spread by zone and host", spread(corev1.ScheduleAnyway, corev1.LabelTopologyZone, corev1.LabelHostname)}
+)
+
+// Rules are all of them.
+var Rules = []Rule{NoRule, PreferLinux, AntiAffinity, SoftAntiAffinity, ZoneSpread, ZoneAndHostSpread, SoftSpread}
 
 // Draw returns services with 2 to 12 replicas of 0.1 to 2 cores. They get the rules in turn. Equal seeds give equal sizes.
 func Draw(count int, seed uint64, rules ...Rule) []comparison.Pods {

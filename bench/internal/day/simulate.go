@@ -1,0 +1,37 @@
+package day
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/drover-sh/drover/autoscaler/simulate"
+)
+
+// Scheduler places the pods of a day.
+type Scheduler struct {
+	Name        string
+	simulatedAs string
+	// maxBillRatio is the limit for Summary.BillRatio.
+	maxBillRatio float64
+}
+
+// The schedulers with which a day is simulated.
+var (
+	DroverScheduler = Scheduler{Name: "drover-scheduler", simulatedAs: "drover", maxBillRatio: 1.20}
+	KubeScheduler   = Scheduler{Name: "kube-scheduler", simulatedAs: "stock", maxBillRatio: 1.30}
+
+	Schedulers = []Scheduler{DroverScheduler, KubeScheduler}
+)
+
+// Simulate runs the day of a seed.
+func Simulate(ctx context.Context, seed uint64, scheduler Scheduler) (*simulate.Result, error) {
+	scenario, err := Scenario(seed, scheduler)
+	if err != nil {
+		return nil, fmt.Errorf("generating the day of seed %d: %w", seed, err)
+	}
+	result, err := simulate.Run(ctx, scenario)
+	if err != nil {
+		return nil, fmt.Errorf("simulating the day of seed %d with %s: %w", seed, scheduler.Name, err)
+	}
+	return result, nil
+}
