@@ -29,6 +29,8 @@ const (
 	churnWarmUp = 10 * time.Second
 	// maxLate is how long after its time an event may have been played.
 	maxLate = 10 * time.Second
+	// abortLate is the lateness at which a run ends at once.
+	abortLate = time.Minute
 )
 
 // churnSide is a cluster in the run with churn.
@@ -177,6 +179,9 @@ func playChurn(b *testing.B, sides []*churnSide, load *simulate.Scenario) {
 			return nil
 		})
 		events, late = events[due:], max(late, time.Since(start)-at)
+		if late > abortLate {
+			b.Fatalf("the events at %s were %s late: select fewer sides with DROVER_BENCH_PEERS_SIDES", at, late.Round(time.Second))
+		}
 	}
 	if late > maxLate {
 		b.Errorf("events were up to %s late, want at most %s: the machine is too busy for these figures", late.Round(time.Second), maxLate)
