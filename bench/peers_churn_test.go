@@ -44,12 +44,13 @@ type churnSide struct {
 	figures churn.Figures
 }
 
+func churnSeed() uint64 { return uint64(size("DROVER_BENCH_PEERS_SEED", 1)) }
+
 // churnScenario returns the scenario of a load, and its file.
 func (p *peers) churnScenario(b *testing.B, load churn.Load) (*simulate.Scenario, []byte) {
 	b.Helper()
 	length := time.Duration(size("DROVER_BENCH_PEERS_MINUTES", 20)) * time.Minute
-	seed := uint64(size("DROVER_BENCH_PEERS_SEED", 1))
-	scenario, err := load.Scenario(seed, length, comparison.Offerings(p.market), peerNodeStart+churnNotReady)
+	scenario, err := load.Scenario(churnSeed(), length, comparison.Offerings(p.market), peerNodeStart+churnNotReady)
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -97,7 +98,7 @@ func (p *peers) compareWithChurn(b *testing.B, load churn.Load, chosen []churn.S
 
 // saveChurn writes the figures for `make bench-plot`.
 func (p *peers) saveChurn(b *testing.B, load churn.Load, length time.Duration, sides []*churnSide) {
-	run := plot.Run{Load: load.Name, Minutes: length.Minutes()}
+	run := plot.Run{Load: load.Name, Seed: churnSeed(), Minutes: length.Minutes()}
 	for _, s := range sides {
 		run.Points = append(run.Points, plot.Point{Side: s.Side, Bill: s.figures.Bill, Evictions: s.figures.Evictions})
 	}

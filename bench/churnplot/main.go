@@ -1,4 +1,4 @@
-// Command churnplot draws the bills of the churn against its evictions, from the figures that the last run of each load has saved.
+// Command churnplot draws the bills of the churn against its evictions, from the figures that its runs have saved.
 package main
 
 import (

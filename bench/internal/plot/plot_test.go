@@ -15,18 +15,29 @@ var (
 	calm  = Point{Side: churn.Side{Name: churn.Drover, Settings: churn.Defaults}, Bill: 4}
 )
 
-func TestOnlyTheLastRunOfEachLoadIsKept(t *testing.T) {
-	dir := t.TempDir()
-	plain := Run{Load: "plain", Minutes: 20, Points: []Point{cheap}}
-	rules := Run{Load: "rules", Minutes: 20, Points: []Point{calm}}
-	for _, run := range []Run{{Load: "rules", Minutes: 2}, rules, plain} {
-		if err := run.Save(dir); err != nil {
-			t.Fatal(err)
+func TestARunKeepsOnlyOtherSidesOfTheSameLoadSeedAndLength(t *testing.T) {
+	later := Run{Load: "rules", Points: []Point{calm}}
+	others := []Point{cheap}
+	for name, c := range map[string]struct {
+		earlier Run
+		want    []Run
+	}{
+		"another side":   {Run{Load: "rules", Points: others}, []Run{{Load: "rules", Points: []Point{cheap, calm}}}},
+		"the same side":  {Run{Load: "rules", Points: []Point{{Side: calm.Side}}}, []Run{later}},
+		"another seed":   {Run{Load: "rules", Seed: 2, Points: others}, []Run{later}},
+		"another length": {Run{Load: "rules", Minutes: 2, Points: others}, []Run{later}},
+		"another load":   {Run{Load: "plain", Points: others}, []Run{{Load: "plain", Points: others}, later}},
+	} {
+		dir := t.TempDir()
+		for _, run := range []Run{c.earlier, later} {
+			if err := run.Save(dir); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	got, err := ReadRuns(dir)
-	if want := []Run{plain, rules}; err != nil || !reflect.DeepEqual(got, want) {
-		t.Errorf("got %v and error %v, want %v", got, err, want)
+		got, err := ReadRuns(dir)
+		if err != nil || !reflect.DeepEqual(got, c.want) {
+			t.Errorf("%s: got %v and error %v, want %v", name, got, err, c.want)
+		}
 	}
 }
 

@@ -5,9 +5,11 @@ package plot
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/drover-sh/drover/bench/internal/churn"
 )
@@ -18,6 +20,7 @@ const Dir = "out/churn"
 // Run has the figures of one load.
 type Run struct {
 	Load    string
+	Seed    uint64
 	Minutes float64
 	Points  []Point
 }
@@ -29,8 +32,18 @@ type Point struct {
 	Evictions int
 }
 
-// Save replaces the file of the run's load in a directory.
+// Save writes the file of the run's load in a directory. It keeps the other sides of earlier runs with the same seed and length, so that a
+// small machine can run a few sides at a time.
 func (r Run) Save(dir string) error {
+	path := filepath.Join(dir, r.Load+".json")
+	earlier, err := readRun(path)
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	if earlier.Seed == r.Seed && earlier.Minutes == r.Minutes {
+		others := slices.DeleteFunc(earlier.Points, r.hasSideOf)
+		r.Points = slices.Concat(others, r.Points)
+	}
 	data, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {
 		return fmt.Errorf("encoding the figures of %s: %w", r.Load, err)
@@ -38,7 +51,11 @@ func (r Run) Save(dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(dir, r.Load+".json"), data, 0o644)
+	return os.WriteFile(path, data, 0o644)
+}
+
+func (r Run) hasSideOf(other Point) bool {
+	return slices.ContainsFunc(r.Points, func(p Point) bool { return p.Side == other.Side })
 }
 
 // ReadRuns returns the saved runs in the order of their names.
@@ -49,13 +66,22 @@ func ReadRuns(dir string) ([]Run, error) {
 	}
 	runs := make([]Run, len(paths))
 	for i, path := range paths {
-		data, err := os.ReadFile(path)
+		runs[i], err = readRun(path)
 		if err != nil {
 			return nil, err
 		}
-		if err := json.Unmarshal(data, &runs[i]); err != nil {
-			return nil, fmt.Errorf("reading %s: %w", path, err)
-		}
 	}
 	return runs, nil
+}
+
+func readRun(path string) (Run, error) {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return Run{}, err
+	}
+	var run Run
+	if err := json.Unmarshal(data, &run); err != nil {
+		return Run{}, fmt.Errorf("reading %s: %w", path, err)
+	}
+	return run, nil
 }
