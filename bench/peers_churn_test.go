@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sort"
 	"testing"
 	"time"
 
@@ -27,6 +26,8 @@ const (
 	churnNotReady = 3 * time.Second
 	// churnWarmUp lets the programs that were started last fill their caches and connect.
 	churnWarmUp = 10 * time.Second
+	// churnOffset keeps the bursts of the sides apart. Together they would overload the machine.
+	churnOffset = 32 * time.Second
 	// maxLate is how long after its time an event may have been played.
 	maxLate = 10 * time.Second
 	// abortLate is the lateness at which a run ends at once.
@@ -40,6 +41,8 @@ type churnSide struct {
 	player player
 	meter  *churn.Meter
 	log    *priceLog
+	// played is the number of events so far.
+	played int
 	// figures are the last that were measured.
 	figures churn.Figures
 }
@@ -161,25 +164,42 @@ func (s *churnSide) measure(at time.Duration) {
 	s.figures = f
 }
 
-// playChurn plays the events, whose times are whole seconds.
+// advance measures the side at a time of its load, and returns the events that have become due.
+func (s *churnSide) advance(load *simulate.Scenario, at time.Duration) (due []dueEvent) {
+	if at < 0 || at > load.Until.Duration {
+		return nil
+	}
+	s.measure(at)
+	for ; s.played < len(load.Events) && load.Events[s.played].At.Duration <= at; s.played++ {
+		due = append(due, dueEvent{s, &load.Events[s.played]})
+	}
+	return due
+}
+
+type dueEvent struct {
+	side  *churnSide
+	event *simulate.Event
+}
+
+// playChurn plays the events, whose times are whole seconds. Each side begins churnOffset after the one before it.
 func playChurn(b *testing.B, sides []*churnSide, load *simulate.Scenario) {
-	events := load.Events
 	start := time.Now()
+	end := load.Until.Duration + time.Duration(len(sides)-1)*churnOffset
 	var late time.Duration
-	for at := time.Duration(0); at <= load.Until.Duration; at += time.Second {
+	for at := time.Duration(0); at <= end; at += time.Second {
 		pause(at - time.Since(start))
-		for _, s := range sides {
-			s.measure(at)
+		var due []dueEvent
+		for i, s := range sides {
+			due = append(due, s.advance(load, at-time.Duration(i)*churnOffset)...)
 		}
-		due := sort.Search(len(events), func(i int) bool { return events[i].At.Duration > at })
-		inParallel(b, due*len(sides), func(i int) error {
-			side := sides[i%len(sides)]
-			if err := side.player.play(b.Context(), &events[i/len(sides)]); err != nil {
-				return fmt.Errorf("%s, event at %s: %w", side.Side, at, err)
+		inParallel(b, len(due), func(i int) error {
+			side, event := due[i].side, due[i].event
+			if err := side.player.play(b.Context(), event); err != nil {
+				return fmt.Errorf("%s, event at %s: %w", side.Side, event.At.Duration, err)
 			}
 			return nil
 		})
-		events, late = events[due:], max(late, time.Since(start)-at)
+		late = max(late, time.Since(start)-at)
 		if late > abortLate {
 			b.Fatalf("the events at %s were %s late: select fewer sides with DROVER_BENCH_PEERS_SIDES", at, late.Round(time.Second))
 		}
