@@ -18,11 +18,12 @@ type peerSettings struct {
 	droverPolicy  *configv1alpha1.PolicyConfig
 }
 
+// thriftyPolicy is that of "Lower the bill" in docs/guides/operations.md.
 func thriftyPolicy() *configv1alpha1.PolicyConfig {
 	return &configv1alpha1.PolicyConfig{
 		ConsolidationDelay: &metav1.Duration{Duration: 10 * time.Second},
 		DisruptionBudgets:  budgetOf("100%"),
-		EvictionPrice:      new(0.0005),
+		EvictionPrice:      new(0.00015), // a hundredth of the default
 	}
 }
 

@@ -63,7 +63,7 @@ func (s Summary) Check(scheduler Scheduler) error {
 		errs = append(errs, fmt.Errorf("the bill is %.3f times the bound, want at most %.2f", s.BillRatio, scheduler.maxBillRatio))
 	}
 	if s.Evictions > maxEvictions {
-		errs = append(errs, fmt.Errorf("%.1f evictions in a day, want at most %d", s.Evictions, maxEvictions))
+		errs = append(errs, fmt.Errorf("%.1f evictions in a day on average, want at most %d", s.Evictions, maxEvictions))
 	}
 	if s.Harm != (Harm{}) {
 		errs = append(errs, fmt.Errorf("%s, want no harm", s.Harm))
