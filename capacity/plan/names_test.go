@@ -65,6 +65,7 @@ func TestTheSearchForACheaperPlanIsBounded(t *testing.T) {
 	p := plannerFor(offerings, c)
 	p.Effort = 1000
 	p.serve()
+	p.packNewNodes()
 	if p.Effort > 0 || p.Effort < -10_000_000 {
 		t.Errorf("effort left: %d, want it spent and not exceeded by far", p.Effort)
 	}

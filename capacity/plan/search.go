@@ -4,35 +4,50 @@ import (
 	"cmp"
 	"maps"
 	"math"
-	"slices"
 
 	"github.com/drover-sh/drover/capacity/plan/internal/arith"
 	"github.com/drover-sh/drover/capacity/plan/internal/model"
 )
 
-// maxSpareNodes is how many more nodes than its pods need may replace a machine, if the scheduler may fail to pack them tightly.
-const maxSpareNodes = 3
+// The methods in this file choose the machines that a consolidation examines, and how many it may vacate.
 
-// mergeFirstFactor is how many times more a merge has to gain than vacating, as old and new nodes are paid for while it lasts.
-const mergeFirstFactor = 1.25
+// allowance is how many machines a search may vacate.
+type allowance struct {
+	most int32
+	// scarce: the budgets do not last for the whole saving.
+	scarce bool
+	// savings are those of its moves.
+	savings map[*model.Host]float64
+}
 
-// The methods in this file choose the machines that a consolidation vacates.
+var anyNumber = allowance{most: math.MaxInt32}
 
-// search moves the pods off up to most machines, and reports whether that saves anything. Each move pays for itself. If the scheduler may
-// fail to place the pods, it starts again with vacateRehearsed, which may leave out machines: then complete is false.
-func (c consolidation) search(most int32) (saves, complete bool) {
+// search moves the pods off machines, and reports whether that saves anything. Each move pays for itself. If the scheduler may
+// fail to place the pods, it starts again with a rehearsal of each move, which may leave out machines: then complete is false.
+func (c consolidation) search(a allowance) (saves, complete bool) {
 	before := c.price()
 	enough := func() bool { return arith.CompareCosts(c.price(), before) < 0 }
 	pass := func() bool {
-		c.vacateAndMerge(most, c.vacateAll, false)
+		walk{consolidation: c, allowance: a}.run()
 		return true
 	}
 	rehearsed := passesRehearsal(c.Placement, 0)
 	complete = c.Improve(model.Revision{Pack: pass, Guards: []model.Guard{func(o model.Outcome) bool { return !enough() || rehearsed(o) }}})
 	if !complete {
-		c.vacateAndMerge(most, c.vacateRehearsed, true)
+		walk{consolidation: c, allowance: a, rehearsed: true}.run()
 	}
 	return enough(), complete
+}
+
+// allowanceFor returns the allowance of up to most machines, if the whole saving has these moves.
+func (c consolidation) allowanceFor(savings map[*model.Host]float64, most int32) allowance {
+	a := allowance{most: most, scarce: len(savings) > int(most), savings: savings}
+	left := c.movesLeft(most)
+	for h := range savings {
+		a.scarce = a.scarce || !left.allows(h)
+		left.count(h)
+	}
+	return a
 }
 
 // laps is the position of a search that Review.MaxLoads divides among several plans. Each question has its own lap, as a machine may retire
@@ -62,10 +77,6 @@ func effortFor(step model.Step, forWhole int) int {
 	return model.MaxEffort * max(1, step.Loads/loadsPerEffort)
 }
 
-func deferred(h *model.Host) bool { return h.Deferred }
-
-func usedWithToll(h *model.Host) float64 { return (h.Worth() + h.Toll) / h.Cost }
-
 // groupMoves is what is left of Cluster.GroupMoves.
 type groupMoves map[string]int32
 
@@ -74,9 +85,9 @@ func (g groupMoves) allows(h *model.Host) bool {
 	return !limited || left > 0
 }
 
-// count subtracts a machine if it is leaving.
+// count subtracts a machine.
 func (g groupMoves) count(h *model.Host) {
-	if h.Leaving && g[h.Machine.Group] > 0 {
+	if g[h.Machine.Group] > 0 {
 		g[h.Machine.Group]--
 	}
 }
@@ -88,46 +99,11 @@ func (c consolidation) movesLeft(most int32) groupMoves {
 	}
 	left := groupMoves(maps.Clone(c.in.GroupMoves))
 	for _, h := range c.Hosts[:len(c.Machines)] {
-		left.count(h)
+		if h.Leaving {
+			left.count(h)
+		}
 	}
 	return left
-}
-
-// vacateAndMerge vacates up to most machines, and merges others. What gains more comes first, as pods move only once.
-//
-// A merge cannot be divided, so with a limit it is made only alone, and the caller drains its machines in steps. It is also made alone if the
-// scheduler would mix its pods with the others.
-func (c consolidation) vacateAndMerge(most int32, vacate func(int32), rehearse bool) {
-	both := most == math.MaxInt32 && !c.IgnoresPlans
-	found := c.mergers(most)
-	if merge(c.betterThan(vacate, found), rehearse) {
-		if both {
-			vacate(most)
-		}
-		return
-	}
-	before := c.price()
-	vacate(most)
-	switch {
-	case c.price() == before:
-		merge(found, rehearse)
-	case both && !slices.ContainsFunc(c.Hosts, deferred): // later steps may vacate those machines without a launch
-		merge(c.mergers(most), rehearse)
-	}
-}
-
-// betterThan returns the merges that gain clearly more than vacating any number of machines.
-func (c consolidation) betterThan(vacate func(int32), found []merger) []merger {
-	if len(found) == 0 {
-		return nil
-	}
-	var gain float64
-	before := c.priceWithTolls()
-	c.Suppose(func() {
-		c.WithOwnEffort(c.Effort, func() { vacate(math.MaxInt32) })
-		gain = before - c.priceWithTolls()
-	})
-	return slices.DeleteFunc(slices.Clone(found), func(m merger) bool { return m.gain <= mergeFirstFactor*gain })
 }
 
 // priceWithTolls is price with the tolls of the leaving machines.
@@ -139,50 +115,6 @@ func (c consolidation) priceWithTolls() float64 {
 		}
 	}
 	return sum
-}
-
-// vacateAll starts with the machines whose cost is highest compared with their pods. It first uses only free room, and then also
-// new machines that are cheaper.
-func (c consolidation) vacateAll(most int32) {
-	for _, launch := range []bool{false, true} {
-		m, left := newMover(c.placer), c.movesLeft(most)
-		for _, h := range c.sources(usedWithToll) {
-			if !left.allows(h.Host) {
-				continue
-			}
-			if !m.vacate(h.Host, launch) && (!launch || !m.exchange(h.Host)) {
-				continue
-			}
-			left.count(h.Host)
-			most--
-			if most == 0 {
-				return
-			}
-		}
-	}
-}
-
-// vacateRehearsed rehearses the move of each machine together with those before it. It starts with the machines that waste most,
-// as the moves may exclude each other.
-func (c consolidation) vacateRehearsed(most int32) {
-	m, r, left := newMover(c.placer), newRehearsal(c.Placement), c.movesLeft(most)
-	rehearsed := func(model.Outcome) bool { return r.succeeds() }
-	ways := []func(*model.Host) bool{
-		func(h *model.Host) bool { return m.vacate(h, true, rehearsed) },
-		func(h *model.Host) bool { return m.exchange(h, rehearsed) },
-	}
-	for spare := 1; spare <= maxSpareNodes; spare++ {
-		ways = append(ways, func(h *model.Host) bool { return m.vacateWithSpareNodes(h, spare, rehearsed) })
-	}
-	for _, h := range c.sources(func(h *model.Host) float64 { return h.Worth() - h.Cost }) {
-		for _, move := range ways {
-			if most > 0 && left.allows(h.Host) && c.Effort > 0 && move(h.Host) {
-				left.count(h.Host)
-				most--
-				break
-			}
-		}
-	}
 }
 
 // sources returns the hosts whose pods may move, sorted by a figure.

@@ -161,7 +161,7 @@ func TestTheEffortOfAStepDoesNotGrowWithTheCluster(t *testing.T) {
 		c := consolidation{p.placer}
 		c.deferSources()
 		before := p.Effort
-		c.vacateAll(int32(machines))
+		(&walk{consolidation: c, allowance: anyNumber}).vacateSingly()
 		return before - p.Effort
 	}
 	small, large, whole := effort(100, 140), effort(1000, 140), effort(1000, 0)

@@ -60,3 +60,12 @@ func divide(p *placer, d *model.Demand) bool {
 	}
 	return p.Improve(model.Revision{Pack: pack, Better: wider})
 }
+
+// downsizeAddedHosts replaces each new node by a cheaper one for the same pods, if there is one.
+func downsizeAddedHosts(p *model.Placement) {
+	for i, h := range p.Hosts {
+		if h.Added() && !h.Chosen {
+			p.Improve(p.ChangingPool(i, func() *model.Pool { return cheaperPool(p, h, h.Cost) }))
+		}
+	}
+}

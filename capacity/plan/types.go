@@ -134,6 +134,9 @@ type Cluster struct {
 	NodeCost *float64
 	// PreferenceShare is how much more a node may cost if pods prefer it, as a part of the price.
 	PreferenceShare float64
+	// Growth is how many further pods each need may soon have, by ID. No node is launched for them, but free room for them makes a node
+	// worth more.
+	Growth map[string]float64
 	// SecondNode: new pods with a rule by host name get at least two nodes, also if that costs more.
 	SecondNode bool
 	// SharesStock: other clusters use the offerings too. Verdicts then contain only rounded numbers of free nodes.

@@ -242,7 +242,7 @@ type PolicyConfig struct {
 	// EvictionPrice is what the eviction of one pod counts as, in the currency of the offerings. Pods are moved only if the saving pays for that
 	// in the time for which it is likely to last. A higher value leads to fewer evictions and a higher bill. Also with 0, a saving has to be at
 	// least a tenth of the price of the nodes that go.
-	// Default: the price of one core, as above, for three hours.
+	// Default: the price of one core, as above, for one hour.
 	EvictionPrice *float64 `json:"evictionPrice,omitempty"`
 	// PreferenceShare is how much more a node may cost if it matches the pods' preferred node affinity. Default 0.05, which is 5%. With 0 the
 	// preference decides only between nodes of the same price.

@@ -125,9 +125,7 @@ func addWithMinValues(p *model.Placement, old *model.Host, loads []model.Load) b
 		}
 	}
 	if best != nil {
-		h := p.Add(best)
-		model.Assign(p, &h.Chosen, true)
-		p.PlaceLoads(h, loads)
+		p.PlaceLoads(p.Add(best), loads)
 		return true
 	}
 	if draft.Pods < 2 || draft.Has(func(d *model.Demand) bool { return d.Unit.SameHost || d.TiedToHost && len(d.Joins) > 0 }) {

@@ -151,5 +151,5 @@ func KeepsSpotApart(p *model.Placement, from *model.Host, loads []model.Load) mo
 		}
 		return nodes > 1
 	}
-	return func(model.Outcome) bool { return from.Added() || !from.Spot() || !slices.ContainsFunc(loads, gathered) }
+	return func(model.Outcome) bool { return !from.Spot() || !slices.ContainsFunc(loads, gathered) }
 }

@@ -74,6 +74,8 @@ type Marks struct {
 	Keeps       int32
 	// Chosen: the offering was selected for many nodes together, and is not replaced.
 	Chosen bool
+	// ForLater is the free room for which the offering was selected.
+	ForLater Vector
 	// Spread: the pass that spreads spot nodes has decided about its pool.
 	Spread bool
 	// Shrunk: pods were removed from this machine, so earlier "full" marks are no longer valid.
@@ -101,6 +103,15 @@ type Marks struct {
 // NewHost returns a draft: a node of the pool that is not part of the plan.
 func NewHost(pl *Pool) *Host {
 	return &Host{Node: Node{Pool: pl, Zone: pl.Zone, Shape: pl.Shape, Cost: pl.Cost, Tier: pl.Tier, Prepaid: pl.Prepaid}, Free: slices.Clone(pl.Shape.Room)}
+}
+
+// DraftIn returns a draft of the pool with the host's pods, whether they fit or not.
+func (h *Host) DraftIn(pl *Pool) *Host {
+	draft := NewHost(pl)
+	for _, l := range h.Loads {
+		draft.Put(l.Demand, l.Pods)
+	}
+	return draft
 }
 
 // Load is a number of pods of one demand.
@@ -268,9 +279,10 @@ func (h *Host) UsedWith(d *Demand) (part float64) {
 	return part
 }
 
-// Needed returns the room that another node needs for the host's pods. The target of a consolidation keeps its spare room.
+// Needed returns the room that another node needs for the host's pods, and ForLater. The target of a consolidation keeps its spare room.
 func (h *Host) Needed() Vector {
 	v := make(Vector, len(h.Free))
+	copy(v, h.ForLater)
 	for _, l := range h.Loads {
 		Take(v, l.Demand, -l.Pods)
 	}

@@ -221,7 +221,7 @@ func (p *Placement) Substitute(i int, pl *Pool) bool {
 	old, h := p.Hosts[i], p.launch(pl)
 	p.leave(old)
 	p.setListed(old, false)
-	h.Keeps, h.entry.serial = old.Keeps, old.entry.serial
+	h.Keeps, h.ForLater, h.entry.serial = old.Keeps, old.ForLater, old.entry.serial
 	Assign(p, &p.Hosts[i], h)
 	p.PlaceLoads(h, p.Empty(old))
 	return true

@@ -14,10 +14,15 @@ type Problem struct {
 	Space *ResourceSpace
 	// NodePrice is added to the cost of each node.
 	NodePrice float64
-	// IgnoresPlans and PreferenceShare are those of plan.Cluster.
+	// IgnoresPlans, PreferenceShare and Growth are those of plan.Cluster.
 	IgnoresPlans    bool
 	PreferenceShare float64
+	Growth          map[string]float64
 	limits          []Limit
+	// RestingNeeds are set only if there is Growth.
+	RestingNeeds []RestingNeed
+	// later is a cache of laterOn.
+	later map[classInTier]laterPods
 	// AllPools are the pools, sorted by name. Pools are the shortlist of them, followed by its copies with the labels that pods choose.
 	AllPools, Pools []*Pool
 	Tiers           int
@@ -44,7 +49,7 @@ type Problem struct {
 
 // NewProblem returns a problem without pools. The caller adds these, calls AddDemands and ListPools, adds the machines, and calls Finish.
 func NewProblem(space *ResourceSpace, limits []Limit) *Problem {
-	return &Problem{Space: space, limits: limits, LimitUses: newLimitUses(limits), families: map[family][]*Pool{}}
+	return &Problem{Space: space, limits: limits, LimitUses: newLimitUses(limits), families: map[family][]*Pool{}, later: map[classInTier]laterPods{}}
 }
 
 // AddDemands adds the needs with their rules. largest is the most that any node has of each resource. tried reports whether the scheduler has

@@ -4,8 +4,6 @@ import (
 	"math"
 	"slices"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/drover-sh/drover/capacity/plan/internal/arith"
 )
 
@@ -101,10 +99,4 @@ func (p *Placement) DomainsWith(d *Demand, key string) (domains int) {
 		}
 	}
 	return domains
-}
-
-// reach returns in how many zones the demand has places, and on how many hosts. Each is at most 2.
-func (p *Placement) reach(d *Demand) (zones, hosts int) {
-	zones = min(2, p.DomainsWith(d, corev1.LabelTopologyZone))
-	return zones, min(2, p.CountHosts(d))
 }

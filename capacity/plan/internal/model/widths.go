@@ -1,11 +1,8 @@
 package model
 
 import (
-	"slices"
-
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/drover-sh/drover/capacity/plan/internal/arith"
 	"github.com/drover-sh/drover/internal/model/apart"
 )
 
@@ -77,40 +74,4 @@ func (p *Placement) KeepsReplacedWidths() Guard {
 		return p.KeepsWidths(nil)
 	}
 	return p.KeepsAllWidths()
-}
-
-// While a plan saves nodes, pods with a soft spread constraint keep a second node and zone that cost no more than Cluster.PreferenceShare.
-
-// cheapToSpread reports whether two nodes for all pods of d would cost at most PreferenceShare more than one.
-func (p *Placement) cheapToSpread(d *Demand) bool {
-	price := func(pods int32) float64 {
-		least := arith.MaxCost
-		for _, pl := range p.Pools {
-			if p.RoomOnNew(pl.Shape, d, ForEmptyNode) >= pods {
-				least = min(least, pl.Cost-p.NodePrice)
-			}
-		}
-		return least
-	}
-	p.Spend(len(p.Pools))
-	return d.Count > 1 && price(d.Count/2)+price(d.Count-d.Count/2) <= (1+p.PreferenceShare)*price(d.Count)+arith.Tiny
-}
-
-// KeepsCheapSpreads guards that pods of the loads do not lose a second zone or node that they can have cheaply.
-func (p *Placement) KeepsCheapSpreads(loads []Load) Guard {
-	before := map[*Demand]int{}
-	for _, l := range loads {
-		if d := l.Demand; len(d.Soft) > 0 {
-			zones, hosts := p.reach(d)
-			before[d] = zones + hosts
-		}
-	}
-	narrowed := func(l Load) bool {
-		if before[l.Demand] <= 2 {
-			return false
-		}
-		zones, hosts := p.reach(l.Demand)
-		return zones+hosts < before[l.Demand] && p.cheapToSpread(l.Demand)
-	}
-	return func(Outcome) bool { return !slices.ContainsFunc(loads, narrowed) }
 }

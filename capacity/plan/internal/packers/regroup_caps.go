@@ -13,11 +13,11 @@ import (
 func (b *batch) addCaps() {
 	footprints := b.footprints()
 	affordable := (1 + b.PreferenceShare) * b.withoutNodePrice(b.hosts)
-	caps := map[*model.Demand][]nodeset.Cap{}
+	caps, forSpot := map[*model.Demand][]nodeset.Cap{}, b.spotCaps()
 	for i, l := range b.lots {
 		d := l.Demand
 		if _, known := caps[d]; !known {
-			caps[d] = b.ruleCaps(d)
+			caps[d] = append(b.ruleCaps(d), forSpot[d]...)
 			if f := footprints[d]; f != nil {
 				caps[d] = append(caps[d], b.widthCaps(d, f, affordable)...)
 			}
@@ -58,6 +58,23 @@ func (b *batch) ruleCaps(d *model.Demand) (caps []nodeset.Cap) {
 	}
 	if s := d.HostSpread; s != nil {
 		caps = append(caps, nodeset.Cap{Counter: b.counterOf(s.PodSet), OnNode: s.MaxSkew})
+	}
+	return caps
+}
+
+// spotCaps translates model.SpotLimits, if running pods may get spot nodes. A cap holds for the nodes of other types, too.
+func (b *batch) spotCaps() map[*model.Demand][]nodeset.Cap {
+	if b.hosts[0].Added() || !slices.ContainsFunc(b.types, func(pl *model.Pool) bool { return pl.Offering.Spot }) {
+		return nil
+	}
+	limits, caps := b.SpotLimits(), map[*model.Demand][]nodeset.Cap{}
+	all := &model.PodSet{Demands: map[*model.Demand]bool{}}
+	for _, l := range b.lots {
+		if d := l.Demand; !all.Demands[d] {
+			all.Demands[d] = true
+			own := &model.PodSet{Demands: map[*model.Demand]bool{d: true}}
+			caps[d] = []nodeset.Cap{{Counter: b.counterOf(all), OnNode: limits.All}, {Counter: b.counterOf(own), OnNode: limits.Of[d.Index]}}
+		}
 	}
 	return caps
 }

@@ -264,6 +264,11 @@ func (s *Selection) Apply(p *model.Problem) bool {
 	for i := range p.Machines {
 		s.describe(&p.Machines[i])
 	}
+	for _, n := range s.needs {
+		if n.Need != nil && len(p.Growth) > 0 {
+			p.RestingNeeds = append(p.RestingNeeds, model.RestingNeed{Need: n.Need, Footprint: n.footprint})
+		}
+	}
 	return true
 }
 
