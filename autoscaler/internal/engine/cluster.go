@@ -178,6 +178,8 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	c.machines.Failing.Describe(now, in, c.machines.Sorted(), c.machines.Backoffs)
 	in.Allocatable, in.Labels = c.machines.Corrections.ForPlan(c.demand.Last)
 	c.outlook.follow(now)
+	c.outlook.trend.noteUnmovable(c.demand.Last.Standing, c.demand.Needs)
+	in.Growth = c.outlook.trend.growth()
 	share := c.ShareOf(c.ID)
 	in.Weight, in.Guaranteed = share.Weight, share.Guaranteed
 	if r := c.demand.Last; c.demand.Known && c.demand.Blocked(now) == "" {

@@ -144,7 +144,7 @@ func (s *surplus) reclaim(now time.Time, p *plan.Plan) {
 	}
 	ages := map[stock.Pool][]time.Time{}
 	s.ends = map[stock.Pool][]time.Time{}
-	for _, at := range s.refusedLast(wanted) {
+	for _, at := range s.byGain(wanted) {
 		if left := s.adjust(now, at, wanted[at]); len(left) > 0 {
 			ages[at] = left
 		}
@@ -152,8 +152,9 @@ func (s *surplus) reclaim(now time.Time, p *plan.Plan) {
 	s.ages = ages
 }
 
-// refusedLast returns the pools in the order in which they get the budget. Machines that cannot be drained must not take turns in using it.
-func (s *surplus) refusedLast(sets map[stock.Pool]plan.ReclaimSet) []stock.Pool {
+// byGain returns the pools in the order in which they get the budget: the largest saving first. But machines that cannot be drained come
+// last, or they would take turns in using it.
+func (s *surplus) byGain(sets map[stock.Pool]plan.ReclaimSet) []stock.Pool {
 	fewest := map[stock.Pool]int{}
 	for at, set := range sets {
 		for i, id := range set.Surplus {
@@ -162,7 +163,9 @@ func (s *surplus) refusedLast(sets map[stock.Pool]plan.ReclaimSet) []stock.Pool 
 			}
 		}
 	}
-	return slices.SortedStableFunc(slices.Values(stock.SortedPools(sets)), func(a, b stock.Pool) int { return cmp.Compare(fewest[a], fewest[b]) })
+	return slices.SortedStableFunc(slices.Values(stock.SortedPools(sets)), func(a, b stock.Pool) int {
+		return cmp.Or(cmp.Compare(fewest[a], fewest[b]), cmp.Compare(sets[b].Saving, sets[a].Saving))
+	})
 }
 
 // adjust reduces the instruction of a pool to the surplus of the plan, and increases it as far as the brakes allow. It returns the new ages.

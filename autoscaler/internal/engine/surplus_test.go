@@ -18,7 +18,7 @@ func TestPoolsWithRefusedDrainsGetTheBudgetLast(t *testing.T) {
 		s.machines.ByID[id] = m
 	}
 	a, b, c := stock.Pool{Offering: "m", Domain: "a"}, stock.Pool{Offering: "m", Domain: "b"}, stock.Pool{Offering: "m", Domain: "c"}
-	got := s.refusedLast(map[stock.Pool]plan.ReclaimSet{a: {Surplus: []string{"a"}}, b: {Surplus: []string{"b"}}, c: {Surplus: []string{"c1", "c2"}}})
+	got := s.byGain(map[stock.Pool]plan.ReclaimSet{a: {Surplus: []string{"a"}}, b: {Surplus: []string{"b"}}, c: {Surplus: []string{"c1", "c2"}}})
 	if want := []stock.Pool{c, b, a}; !slices.Equal(got, want) {
 		t.Errorf("the order is %v, want %v", got, want)
 	}

@@ -289,6 +289,8 @@ type Steadiness struct {
 	KeepsSince time.Time
 	// KeptFor is how many pods the cluster had when the allotment got Keeps.
 	KeptFor int64
+	// Most is the highest number of pods that it has had.
+	Most int64
 }
 
 // Priorities of machines that are below those of all pods.
