@@ -1,5 +1,6 @@
 # A node that is refused for one instruction is not drained for another before the autoscaler has the report.
 # property: safety
+# finding: 4-tainted
 seed: 3418
 until: 220m
 policy: {replacement: {expireAfter: 80m}, evictionPrice: 0.001}
