@@ -109,11 +109,16 @@ func (p twinPlan) newRound(r *rand.Rand, name string) twinRound {
 	round.urgent = newTwinJob(r, name+"-urgent", oneOf(r, "", "", spotZone, demandZone), stock)
 	round.urgent.priority = oneOf(r, podPriority, podPriority, workloadPriority)
 
+	// A job above the quota never reaches the check. With StrictFIFO it holds up the jobs behind it for ever, and Kueue orders those of
+	// one second by their UIDs, which differ between the twins.
+	quota := p.quota
+	if p.follows && p.strict {
+		quota = stock.total()
+	}
 	for i := range 4 {
 		j := newTwinJob(r, fmt.Sprint(name, "-burst-", i), oneOf(r, "", "", spotZone, demandZone), stock)
 		j.priority = oneOf(r, noPriority, noPriority, podPriority, workloadPriority)
-		// A job above the quota would never reach the check.
-		if r.IntN(5) == 0 && j.usableNodes(stock) < p.quota {
+		if r.IntN(5) == 0 && j.usableNodes(stock) < quota {
 			j.gpus = gpusPerNode
 			j.pods = j.usableNodes(stock) + 1
 		}
