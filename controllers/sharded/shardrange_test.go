@@ -200,7 +200,6 @@ func TestAFailedProbeIsRepeatedDuringTheWatch(t *testing.T) {
 		answer.Body = io.NopCloser(strings.NewReader("{}"))
 		return answer
 	})
-	// A watch that is being opened is not ended, so this is repeated.
 	endWatchesUntil := func(what string, done func() bool) {
 		eventually(t, what, func() error {
 			if done() {

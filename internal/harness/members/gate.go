@@ -21,6 +21,8 @@ type Gate struct {
 	queries, writes []url.Values
 	fault           func(*http.Request) *http.Response
 	bodies          map[io.Closer]bool // of open watches
+	// ends counts the calls of EndWatches.
+	ends int
 }
 
 var groupPath = regexp.MustCompile(`/(configmaps|secrets)(/|$)`)
@@ -29,7 +31,7 @@ var groupPath = regexp.MustCompile(`/(configmaps|secrets)(/|$)`)
 func (g *Gate) Wrap(next http.RoundTripper) http.RoundTripper {
 	return roundTripper(func(r *http.Request) (*http.Response, error) {
 		g.mu.Lock()
-		cut, fault := g.cut, g.fault
+		cut, fault, ends := g.cut, g.fault, g.ends
 		q := r.URL.Query()
 		sharded := strings.Contains(q.Get("labelSelector"), sharding.LabelVirtualNode) || q.Get("shardSelector") != ""
 		if sharded {
@@ -60,7 +62,11 @@ func (g *Gate) Wrap(next http.RoundTripper) http.RoundTripper {
 				g.bodies = make(map[io.Closer]bool)
 			}
 			g.bodies[body] = true
+			ended := g.ends != ends
 			g.mu.Unlock()
+			if ended {
+				_ = body.Close()
+			}
 		}
 		return answer, err
 	})
@@ -106,11 +112,12 @@ func (g *Gate) Fail(fault func(*http.Request) *http.Response) {
 	g.fault = fault
 }
 
-// EndWatches closes all open watches.
+// EndWatches closes all open watches, and those that are being opened.
 func (g *Gate) EndWatches() {
 	g.mu.Lock()
 	open := g.bodies
 	g.bodies = nil
+	g.ends++
 	g.mu.Unlock()
 	for b := range open {
 		_ = b.Close()
