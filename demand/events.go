@@ -22,6 +22,9 @@ const ReasonRequestInvalid = "CapacityRequestInvalid"
 // ReasonOverQuota is the reason of the event if a ResourceQuota does not allow the CapacityRequest.
 const ReasonOverQuota = "CapacityRequestOverQuota"
 
+// reasonRequestForbidden is the reason of the event if a policy or a missing right forbids the CapacityRequest.
+const reasonRequestForbidden = "CapacityRequestForbidden"
+
 const maxEventNote = 1024 // the API server's limit
 
 // Events writes warnings about pods. It is no error if the event exists.

@@ -144,13 +144,19 @@ func (w *Writer) failed(
 		return ResultGone, nil
 	case apierrors.IsInvalid(err), apierrors.IsBadRequest(err), apierrors.IsRequestEntityTooLargeError(err):
 		w.opts.Logger.Error(err, "The API server rejected the CapacityRequest", "capacityRequest", klog.KObj(request))
-		note := fmt.Sprintf("the API server refuses CapacityRequest %s: %v", request.Name, err)
-		if err := w.warn(ctx, pod, ReasonRequestInvalid, note); err != nil {
-			w.opts.Logger.Error(err, "Writing an event", "pod", klog.KObj(pod))
-		}
+		w.warnOfRefusal(ctx, pod, ReasonRequestInvalid, request, err)
 		return ResultInvalid, nil
+	case apierrors.IsForbidden(err):
+		w.warnOfRefusal(ctx, pod, reasonRequestForbidden, request, err)
 	}
 	return "", fmt.Errorf("%s CapacityRequest %s/%s: %w", verb, request.Namespace, request.Name, err)
+}
+
+func (w *Writer) warnOfRefusal(ctx context.Context, pod *corev1.Pod, reason string, request *fleetv1alpha1.CapacityRequest, refusal error) {
+	note := fmt.Sprintf("the API server refuses CapacityRequest %s: %v", request.Name, refusal)
+	if err := w.warn(ctx, pod, reason, note); err != nil {
+		w.opts.Logger.Error(err, "Writing an event", "pod", klog.KObj(pod))
+	}
 }
 
 // warn writes an event about the pod, once per reason. After an error it has to be called again.

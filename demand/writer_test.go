@@ -273,7 +273,7 @@ func TestErrors(t *testing.T) {
 	}{
 		{name: "a server error is tried again", err: apierrors.NewInternalError(errors.New("etcd")), written: true, tracked: 1},
 		{name: "a timeout is tried again", err: context.DeadlineExceeded, written: true, tracked: 1},
-		{name: "a missing right is tried again", err: apierrors.NewForbidden(resourceName, "x", nil), written: true, tracked: 1},
+		{name: "a missing right is tried again", err: apierrors.NewForbidden(resourceName, "x", nil), written: true, tracked: 1, warnings: 1},
 		{name: "a missing CRD is tried again", err: crdMissing, written: true, tracked: 1},
 		{name: "a terminating namespace drops the pod", err: terminating},
 		{

@@ -13,7 +13,6 @@ package backstop
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"go.opentelemetry.io/otel/trace"
@@ -27,11 +26,11 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/controllers/sharded"
 	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/demand/podgroups"
 	"github.com/drover-sh/drover/demand/read"
+	"github.com/drover-sh/drover/internal/scheduling/pending"
 )
 
 // source is demand.Options.Source.
@@ -162,12 +161,7 @@ func delayOf(c configv1alpha1.BackstopConfig) time.Duration {
 
 // servesFor returns whether the back-stop is responsible for a pod.
 func servesFor(c configv1alpha1.BackstopConfig) func(*corev1.Pod) bool {
-	names, namespaces := c.SchedulerNames, c.Namespaces
-	return func(pod *corev1.Pod) bool {
-		return (len(names) == 0 || slices.Contains(names, pod.Spec.SchedulerName)) &&
-			(len(namespaces) == 0 || slices.Contains(namespaces, pod.Namespace)) &&
-			!capacity.IsMirrorPod(pod)
-	}
+	return func(pod *corev1.Pod) bool { return pending.Selected(c, pod) }
 }
 
 func pendingIn(reader client.Reader) func(*corev1.Pod) bool {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/scheduling/pending"
 )
 
 // +kubebuilder:rbac:groups="",resources=pods;nodes;persistentvolumeclaims;persistentvolumes,verbs=list;watch
@@ -94,17 +95,10 @@ func (r *Reconciler) again() time.Duration { return max(recheck, r.Delay) }
 
 // waitsSince returns since when the pod has been unschedulable, or its node missing; false if it is neither.
 func waitsSince(pod *corev1.Pod) (time.Time, bool) {
-	if pod.DeletionTimestamp != nil || len(pod.Spec.SchedulingGates) > 0 || capacity.IsTerminal(pod) {
-		return time.Time{}, false
+	if c := pending.Unschedulable(pod); c != nil {
+		return c.LastTransitionTime.Time, true
 	}
-	if pod.Spec.NodeName != "" {
-		return pod.CreationTimestamp.Time, unstarted(pod)
-	}
-	c := scheduled(pod)
-	if c == nil || c.Status != corev1.ConditionFalse || c.Reason != corev1.PodReasonUnschedulable {
-		return time.Time{}, false
-	}
-	return c.LastTransitionTime.Time, true
+	return pod.CreationTimestamp.Time, pod.Spec.NodeName != "" && pod.DeletionTimestamp == nil && !capacity.IsTerminal(pod) && unstarted(pod)
 }
 
 // unstarted reports whether a pod with a node was created with spec.nodeName and no kubelet has started it. A binding and the kubelet both
@@ -126,7 +120,7 @@ func scheduled(pod *corev1.Pod) *corev1.PodCondition {
 // predicate selects the pods to reconcile. It also removes bound and deleted pods from the writer. Reconcile cannot do that, as it gets
 // only the name of a deleted pod, not the UID.
 func (r *Reconciler) predicate() predicate.Predicate {
-	pending := func(obj client.Object) bool {
+	selected := func(obj client.Object) bool {
 		pod, ok := obj.(*corev1.Pod)
 		if !ok {
 			return false
@@ -138,12 +132,12 @@ func (r *Reconciler) predicate() predicate.Predicate {
 		return waits && r.Serves(pod)
 	}
 	return predicate.Funcs{
-		CreateFunc: func(e event.CreateEvent) bool { return pending(e.Object) },
-		UpdateFunc: func(e event.UpdateEvent) bool { return pending(e.ObjectNew) },
+		CreateFunc: func(e event.CreateEvent) bool { return selected(e.Object) },
+		UpdateFunc: func(e event.UpdateEvent) bool { return selected(e.ObjectNew) },
 		DeleteFunc: func(e event.DeleteEvent) bool {
 			r.Writer.Forget(e.Object.GetUID())
 			return false
 		},
-		GenericFunc: func(e event.GenericEvent) bool { return pending(e.Object) },
+		GenericFunc: func(e event.GenericEvent) bool { return selected(e.Object) },
 	}
 }

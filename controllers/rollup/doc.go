@@ -7,6 +7,7 @@
 //   - mirrors writes UpcomingNodes and AvailableCapacity, and labels the Nodes of machines.
 //   - nominations nominates pods for the nodes that are launched for them.
 //   - drains drains the nodes that the autoscaler reclaims.
+//   - nodepools lets Karpenter launch nodes while Drover does not serve the pods.
 //
 // Each message replaces the previous one completely, so nothing is queued while the autoscaler is down. State that has to survive a
 // restart is stored in Nodes: the machine's id in a label, a drain in a taint.

@@ -31,6 +31,7 @@ import (
 	"github.com/drover-sh/drover/controllers/rollup/internal/marks"
 	"github.com/drover-sh/drover/controllers/rollup/internal/metrics"
 	"github.com/drover-sh/drover/controllers/rollup/internal/mirrors"
+	"github.com/drover-sh/drover/controllers/rollup/internal/nodepools"
 	"github.com/drover-sh/drover/controllers/rollup/internal/nominations"
 	"github.com/drover-sh/drover/controllers/rollup/internal/sending"
 	"github.com/drover-sh/drover/controllers/rollup/internal/stays"
@@ -79,11 +80,19 @@ func Setup(ctx context.Context, mgr manager.Manager, opts Options) (err error) {
 	if opts.CurrentAt == nil {
 		opts.CurrentAt = env.Clock.Now
 	}
-	if env.Metrics, err = NewMetrics(cmp.Or[prometheus.Registerer](opts.Registerer, ctrlmetrics.Registry)); err != nil {
+	registry := cmp.Or[prometheus.Registerer](opts.Registerer, ctrlmetrics.Registry)
+	if env.Metrics, err = NewMetrics(registry); err != nil {
 		return fmt.Errorf("registering metrics: %w", err)
 	}
 	if env.Devices, err = caches.NewDevices(ctx, mgr); err != nil {
 		return err
+	}
+	var pools *nodepools.Fallback
+	if env.Config.NodePoolFallback {
+		if pools, err = nodepools.Setup(env, opts.Conn, registry); err != nil {
+			return fmt.Errorf("setting up the fallback to Karpenter: %w", err)
+		}
+		opts.Conn = pools.Conn
 	}
 	feed, reports, err := connection.Setup(env, opts.Conn)
 	if err != nil {
@@ -93,7 +102,11 @@ func Setup(ctx context.Context, mgr manager.Manager, opts Options) (err error) {
 	if err != nil {
 		return err
 	}
+	if pools != nil {
+		err = pools.FollowPods(feed, demand)
+	}
 	return errors.Join(
+		err,
 		caches.AddIndex(ctx, mgr, &corev1.Pod{}, caches.IndexPodNode, caches.NodeOf),
 		drains.Setup(ctx, env, feed, reports, cmp.Or(opts.HoldDrained, drain.DefaultHold)),
 		marks.Setup(ctx, env, feed),

@@ -23,8 +23,8 @@ type ManagerConfiguration struct {
 	Sharding    ShardingConfig   `json:"sharding,omitempty"`
 	// Tracing records traces of the pods for which the back-stop writes requests, and continues the scheduler's traces. Default: off.
 	Tracing *TracingConfig `json:"tracing,omitempty"`
-	// NodePoolFallback lets Karpenter launch the nodes of NodePools that are taken over while the autoscaler is away. The autoscaler needs
-	// provider.karpenter.nodePools.fallback.
+	// NodePoolFallback lets Karpenter launch the nodes of NodePools that are taken over while Drover does not serve the pods. The
+	// autoscaler needs provider.karpenter.nodePools.fallback. It has no effect in a cluster without such NodePools.
 	NodePoolFallback bool `json:"nodePoolFallback,omitempty"`
 }
 

@@ -75,6 +75,7 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 	}
 	out.Retiring, out.Verdicts = retiringRows(c.retiring.all), verdictRows(c.verdicts.all)
 	for _, v := range out.Verdicts {
+		v.Unplanned = c.verdicts.unplanned
 		v.Slowed = v.Short > 0 && now.Before(c.unused.PausedUntil(v.NeedId))
 	}
 	return out

@@ -34,13 +34,17 @@ type verdicts struct {
 	// shortSince is when the cluster became short of machines. preempted describes what it has given up for other clusters.
 	shortSince time.Time
 	preempted  string
+	// unplanned: the demand was blocked, so that all only has the reason for that.
+	unplanned bool
 }
 
 func isShort(v plan.Verdict) bool { return v.Short > 0 }
 
 // set stores the verdicts. If a need is short, it adds reasons that the planner does not know, such as failed launches.
 func (s *verdicts) set(now time.Time, all []plan.Verdict) {
-	if reason := s.demand.Blocked(now); reason != "" {
+	reason := s.demand.Blocked(now)
+	s.unplanned = reason != ""
+	if s.unplanned {
 		for _, need := range s.demand.Last.Needs {
 			all = append(all, plan.Verdict{NeedID: need.ID, State: plan.VerdictShort, Short: need.Count, Reason: reason})
 		}

@@ -92,6 +92,9 @@ func Serve(ctx context.Context, cfg *configv1alpha1.AutoscalerConfiguration, con
 
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), version.Metric())
+	if with, has := p.(interface{ Metrics() prometheus.Collector }); has {
+		registry.MustRegister(with.Metrics())
+	}
 	clk := clock.RealClock{}
 	r := runner.New(engine.New(scope.PolicyFrom(cfg.Policy), plan.Fleet, RandomID), saves, p, replicas, clk, log, registry)
 	traces, err := tracingprovider.New(ctx, "drover-autoscaler", cfg.Tracing)

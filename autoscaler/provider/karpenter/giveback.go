@@ -24,7 +24,7 @@ func GiveBack(ctx context.Context, kubeconfig string, log logr.Logger) error {
 	return giveBack(ctx, kubeconfig, nil, log)
 }
 
-// Uninstall is GiveBack for an autoscaler that is about to be deleted, and has its Lease in that namespace. That autoscaler then takes no
+// Uninstall is GiveBack for an autoscaler that is about to be deleted, and has its Lease in that namespace. Its replicas then take no
 // NodePool over for ten minutes, even if a tool restores the label.
 func Uninstall(ctx context.Context, kubeconfig, namespace string, log logr.Logger) error {
 	lease, err := openLease(kubeconfig, namespace, clock.RealClock{}.Now())
@@ -81,7 +81,7 @@ func (g *giver) step(ctx context.Context) (done bool, err error) {
 	}
 	given := map[string]move{}
 	for name, pool := range allPools {
-		if !wasTaken(pool) && (label(pool, fleetv1alpha1.LabelManaged) != "true" || g.labelled.Has(name)) {
+		if !fallback.Taken(pool) && (label(pool, fleetv1alpha1.LabelManaged) != "true" || g.labelled.Has(name)) {
 			given[name] = toKarpenter
 			continue
 		}

@@ -11,7 +11,8 @@ import (
 	"github.com/drover-sh/drover/internal/cloud/fallback"
 )
 
-// heartbeat renews the Lease while the autoscaler stores the manager's roll-ups. Only the passes use it, except for served.
+// heartbeat renews the Lease while the autoscaler stores the manager's roll-ups, and the manager finds no unserved pods.
+// Only the passes use it, except for served.
 type heartbeat struct {
 	// lease is nil if none is configured.
 	lease *fallback.Lease
@@ -44,7 +45,7 @@ func (h *heartbeat) beat(ctx context.Context, now time.Time) {
 	}
 	h.readAt = now
 	h.failure = h.lease.Read(ctx, now)
-	if h.failure != nil || h.stuck || !h.served.Load() {
+	if h.failure != nil || h.stuck || h.lease.Unserved() != "" || !h.served.Load() {
 		return
 	}
 	h.failure = h.lease.Renew(ctx, now, h.after)
@@ -64,6 +65,8 @@ func (h *heartbeat) facts(now time.Time) fallback.Facts {
 	case !h.lease.Expired(now):
 	case h.failure != nil:
 		f.Urgent = h.failure.Error()
+	case h.lease.Unserved() != "":
+		f.Urgent = h.lease.Unserved()
 	default:
 		f.Urgent = "drover-manager or drover-autoscaler has not worked for " + h.after.String() + "; see their logs"
 	}

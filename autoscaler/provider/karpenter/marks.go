@@ -20,6 +20,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/cloud/fallback"
 	"github.com/drover-sh/drover/internal/cloud/nodepool"
 	"github.com/drover-sh/drover/internal/removal/drain"
 )
@@ -64,13 +65,10 @@ func isDrovers(key, _ string) bool {
 	return strings.HasPrefix(key, fleetv1alpha1.GroupVersion.Group+"/")
 }
 
-// unmark undoes mark, and removes the labels and annotations that Drover has added since. A Node that is protected from Drover stays
-// protected from Karpenter, which knows only its own annotation.
+// unmark undoes mark, and removes the labels and annotations that Drover has added since.
 func unmark(object *unstructured.Unstructured) error {
+	fallback.AllowDisruption(object)
 	labels, annotations := object.GetLabels(), object.GetAnnotations()
-	if _, ours := annotations[fleetv1alpha1.AnnotationTakenOver]; ours && annotations[capacity.AnnotationNoScaleDown] != "true" {
-		delete(annotations, capacity.AnnotationDoNotDisrupt)
-	}
 	maps.DeleteFunc(labels, isDrovers)
 	maps.DeleteFunc(annotations, isDrovers)
 	object.SetLabels(labels)

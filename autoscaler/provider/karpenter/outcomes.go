@@ -6,6 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/autoscaler/provider/objects"
 )
@@ -30,6 +32,9 @@ func (p pooledProvider) RollUpStored(cluster string) {
 		p.kind.heartbeat.served.Store(true)
 	}
 }
+
+// Metrics implements an optional method that the autoscaler calls.
+func (p pooledProvider) Metrics() prometheus.Collector { return &p.kind.status }
 
 var (
 	// soldOut matches the failures after which Karpenter would get no machine either. It would also launch parts of gangs.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/cloud/fallback"
 	"github.com/drover-sh/drover/internal/cloud/nodepool"
 )
 
@@ -32,6 +33,7 @@ type pooled struct {
 	narrow    sync.Map
 	heartbeat heartbeat
 	outcomes  outcomes
+	status    fallback.Status
 }
 
 type poolView struct {

@@ -28,7 +28,7 @@ func (t *takeover) report(now time.Time) (out []notice) {
 		switch {
 		case s.wanted && !s.taken && s.kept != "":
 			add(corev1.EventTypeWarning, "NotTakenOver", "Karpenter keeps the NodePool: %s", s.kept)
-		case !s.taken && wasTaken(s.object) && s.failure == nil:
+		case !s.taken && fallback.Taken(s.object) && s.failure == nil:
 			add(corev1.EventTypeNormal, "GivenBack", "Karpenter launches and removes the NodePool's nodes again")
 		case s.fallback.Reason != "" && s.action == fallback.None:
 			add(corev1.EventTypeWarning, fallback.EventReason, fallback.EventFormat, s.fallback.Reason)
@@ -37,7 +37,7 @@ func (t *takeover) report(now time.Time) (out []notice) {
 		case s.supply.active:
 			add(corev1.EventTypeNormal, "TakenOver", "Drover launches and removes the NodePool's nodes. To protect a Node, annotate it with %s=true",
 				capacity.AnnotationNoScaleDown)
-		case s.failure != nil && (s.taken || wasTaken(s.object)):
+		case s.failure != nil && (s.taken || fallback.Taken(s.object)):
 			add(corev1.EventTypeWarning, reasonHandoverFailed, "%v", s.failure)
 		}
 		if s.taken && now.Sub(s.limitLostAt) < repeatAfter {

@@ -15,7 +15,7 @@ func TestTheMarksOfANodePoolKeepTheirForm(t *testing.T) {
 		"metadata": map[string]any{"annotations": map[string]any{"fleet.lucy.sh/taken-over": "2026-04-14T10:30:00Z"}},
 		"spec":     map[string]any{"limits": map[string]any{"fleet.lucy.sh/taken-over": "-1"}},
 	}}
-	if !wasTaken(stored) || handedOver(stored, takenAt) || !handedOver(stored, takenAt.Add(handover)) {
+	if !fallback.Taken(stored) || handedOver(stored, takenAt) || !handedOver(stored, takenAt.Add(handover)) {
 		t.Errorf("the NodePool does not count as taken over at %s", takenAt)
 	}
 	written := &unstructured.Unstructured{}

@@ -32,7 +32,7 @@ func (s *poolState) obstacle() string { return cmp.Or(s.supply.closed, s.dryRun.
 
 // chooseSide decides whether the NodePool is taken over, and whether it has Drover's limit. veto is why it must not be taken over.
 func (s *poolState) chooseSide(now time.Time, facts fallback.Facts, veto string) {
-	facts.Blocked, facts.Marked = fallback.Blocked(s.object), wasTaken(s.object)
+	facts.Blocked, facts.Marked = fallback.Blocked(s.object), fallback.Taken(s.object)
 	facts.Obstacle, facts.Starting = s.obstacle(), now.Sub(s.startingAt) < launchGap
 	s.kept = cmp.Or(veto, facts.Obstacle, facts.Urgent)
 	// Karpenter is not blocked before Drover can launch. It gets the NodePool back if Drover knows no offerings after a restart.

@@ -72,6 +72,7 @@ func (t *takeover) pass(ctx context.Context) error {
 		return err
 	}
 	t.kind.nodes.Store(&allNodes)
+	t.kind.status.Set(slices.Collect(maps.Values(allPools)))
 	counts, next := countClaims(allClaims, now), map[string]*poolState{}
 	for name, object := range allPools {
 		next[name], err = t.read(ctx, object, counts[name], overlays)
@@ -87,10 +88,6 @@ func (t *takeover) pass(ctx context.Context) error {
 	return errors.Join(err, t.kind.heartbeat.failure, t.notices.post(ctx, t.report(now)))
 }
 
-func wasTaken(pool *unstructured.Unstructured) bool {
-	return fallback.Blocked(pool) || annotation(pool, fleetv1alpha1.AnnotationTakenOver) != ""
-}
-
 // read returns the state of a NodePool with its current offerings. It fails only if something is not listed yet.
 func (t *takeover) read(ctx context.Context, object *unstructured.Unstructured, count census, overlays byName) (*poolState, error) {
 	s := &poolState{}
@@ -103,7 +100,7 @@ func (t *takeover) read(ctx context.Context, object *unstructured.Unstructured, 
 	if err != nil { // Karpenter keeps it, or gets it back
 		return &poolState{poolView: poolView{object: object}, wanted: s.wanted, kept: err.Error()}, nil
 	}
-	if s.wanted && wasTaken(object) && parsed.Class.Group == groupAWS && t.types.prices.expected() {
+	if s.wanted && fallback.Taken(object) && parsed.Class.Group == groupAWS && t.types.prices.expected() {
 		return nil, fmt.Errorf("prices: %w", errNotListed) // without offerings, the NodePool would be given back
 	}
 	source := t.keptTypes
@@ -166,7 +163,7 @@ func (t *takeover) decide(pools map[string]*poolState, counts map[string]census,
 		facts.Urgent = cmp.Or(facts.Urgent, repairs[name])
 		veto := s.support.reason()
 		if t.kind.heartbeat.givenBack(now) {
-			veto = "Drover is being uninstalled. If it is not, restart drover-autoscaler"
+			veto = "Drover is being uninstalled. If it is not, wait ten minutes, or restart drover-manager and drover-autoscaler"
 		}
 		s.update(now, counts[name], facts, veto)
 	}
@@ -180,7 +177,7 @@ func (t *takeover) write(ctx context.Context, allClaims, allNodes byName) (err e
 		s := t.pools[name]
 		var change func(*unstructured.Unstructured) error
 		switch {
-		case !s.taken && wasTaken(s.object):
+		case !s.taken && fallback.Taken(s.object):
 			change = unblock
 		case s.action == fallback.Block:
 			change = func(o *unstructured.Unstructured) error { return block(o, t.kind.clock.Now()) }
@@ -200,7 +197,7 @@ func (t *takeover) write(ctx context.Context, allClaims, allNodes byName) (err e
 			moves[name] = toKarpenter
 		case fallback.Blocked(s.object):
 			moves[name] = toDrover
-		case wasTaken(s.object):
+		case fallback.Taken(s.object):
 			moves[name] = toDroverOnceStarted
 		}
 	}

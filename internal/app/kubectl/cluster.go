@@ -74,13 +74,13 @@ func (s *server) metrics(ctx context.Context, pod *corev1.Pod, port int32) (io.R
 	return core.Pods(pod.Namespace).ProxyGet("", pod.Name, fmt.Sprint(port), "metrics", nil).Stream(ctx)
 }
 
-// eventFilter lists only the events of Drover's manager.
+// eventFilter lists only the events of Drover's manager, unless the caller selects others.
 type eventFilter struct{ client.Reader }
 
 // List implements client.Reader.
 func (f *eventFilter) List(ctx context.Context, list client.ObjectList, opts ...client.ListOption) error {
 	if _, events := list.(*corev1.EventList); events {
-		opts = append(opts, managerEvents)
+		opts = append([]client.ListOption{managerEvents}, opts...)
 	}
 	return f.Reader.List(ctx, list, opts...)
 }

@@ -121,6 +121,7 @@ func (c *command) why() *cobra.Command {
 				return err
 			}
 			w.addLoweredQuota(cmd.Context(), reader)
+			w.addOutages(cmd.Context(), reader)
 			if unread := o.forbidden(); len(unread) > 0 {
 				w.add("rights", "You may not read %s. The output lacks them.", strings.Join(unread, ", "))
 			}

@@ -4,7 +4,6 @@ package manager
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -104,13 +103,6 @@ func build(ctx context.Context, restConfig *rest.Config, config *configv1alpha1.
 	}
 	if err := mgr.AddReadyzCheck("sharding", group.Ready); err != nil {
 		return nil, fmt.Errorf("adding the readiness check: %w", err)
-	}
-	if config.NodePoolFallback {
-		guard := &rightsGuard{ClientConnInterface: conn, client: mgr.GetClient()}
-		conn = guard
-		if err := errors.Join(mgr.Add(guard), setupFallback(mgr, config.Namespace)); err != nil {
-			return nil, fmt.Errorf("setting up the fallback to Karpenter: %w", err)
-		}
 	}
 	if err := rollup.Setup(ctx, mgr, rollup.Options{Config: config, Conn: conn, Tracer: traces.rollUps,
 		CurrentAt: watches.CurrentAt}); err != nil {

@@ -1,6 +1,6 @@
 // Package unmark stops the manager and removes its marks from Nodes and pods, before Drover is uninstalled. It also restores the quotas of
-// Kueue that the manager has lowered. It never removes what a user has set, nor the labels that say which machine a Node is. This file has
-// the decisions, and remover.go the I/O. Start reading at Remover.Run.
+// Kueue that the manager has lowered, and unblocks Karpenter. It never removes what a user has set, nor the labels that say which machine a
+// Node is. This file has the decisions, and remover.go the I/O. Start reading at Remover.Run.
 package unmark
 
 import (
@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/cloud/fallback"
 	"github.com/drover-sh/drover/internal/removal/drain"
 	"github.com/drover-sh/drover/internal/removal/retire"
 	"github.com/drover-sh/drover/internal/removal/stay"
@@ -36,6 +37,7 @@ func mayRun(pod *corev1.Pod, now time.Time) bool {
 func unmarkedNode(node *corev1.Node) *corev1.Node {
 	node = retire.NodeWrite{Node: node}.Result()
 	drain.MarkUnsteered(node)
+	fallback.AllowDisruption(node)
 	delete(node.Annotations, stay.Annotation)
 	if node.DeletionTimestamp == nil { // otherwise new pods would end with the machine
 		drain.MarkUncordoned(node)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/go-logr/logr"
@@ -14,13 +15,16 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/util/workqueue"
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/drover-sh/drover/internal/cloud/fallback"
 	"github.com/drover-sh/drover/kueue/quota"
 )
 
@@ -45,6 +49,9 @@ type Remover struct {
 	Namespace string
 	// TerminationWait is how long drained nodes stay cordoned, so that no pod starts on a machine that is being terminated.
 	TerminationWait time.Duration
+
+	// unmarked has the names of the nodes that were written. An autoscaler annotates those of its NodePools again, until it has given them back.
+	unmarked sync.Map
 }
 
 // Run stops the manager, which would put the marks back, and then removes them. It needs neither a manager nor an autoscaler, and can be
@@ -58,9 +65,10 @@ func (r *Remover) Run(ctx context.Context) error {
 	stopped := r.Clock.Now()
 	failures := 0
 	for ctx.Err() == nil {
+		limitErr := r.liftLimits(ctx)
 		unlisted, quotaErr := quota.Restore(ctx, r.Client)
 		skipped, err := r.pass(ctx, r.Clock.Since(stopped) < r.TerminationWait)
-		err = errors.Join(err, quotaErr)
+		err = errors.Join(err, limitErr, quotaErr)
 		switch {
 		case len(skipped) > 0:
 			r.Log.Info("Waiting for the autoscaler to terminate drained nodes", "nodes", skipped)
@@ -102,6 +110,26 @@ func (r *Remover) stopManager(ctx context.Context) error {
 		r.Log.Info("Waiting for the manager to stop", "pod", pods.Items[i].Name)
 		r.Clock.Sleep(pause)
 	}
+}
+
+// liftLimits lets Karpenter launch nodes for all NodePools, in place of the stopped manager. After a rollback, no other hook does that.
+func (r *Remover) liftLimits(ctx context.Context) error {
+	pools := fallback.NewList()
+	if err := r.Client.List(ctx, pools); meta.IsNoMatchError(err) || apierrors.IsNotFound(err) {
+		return nil
+	} else if err != nil {
+		return fmt.Errorf("listing NodePools: %w", err)
+	}
+	return forEach(ctx, pools.Items, func(ctx context.Context, pool unstructured.Unstructured) error {
+		if !fallback.Blocked(&pool) {
+			return nil
+		}
+		if err := r.Client.Patch(ctx, &pool, client.RawPatch(types.MergePatchType, []byte(fallback.LiftPatch))); err != nil {
+			return fmt.Errorf("removing the limit of NodePool %s: %w", pool.GetName(), err)
+		}
+		r.Log.Info("Removed the limit of a NodePool", "nodePool", pool.GetName())
+		return nil
+	})
 }
 
 // pass tries once to unmark each object. It returns the drained nodes that it has skipped.
@@ -157,12 +185,13 @@ func forEach[T any](ctx context.Context, objects []T, do func(context.Context, T
 
 func (r *Remover) unmarkNode(ctx context.Context, read *corev1.Node) error {
 	node := unmarkedNode(read)
-	if equality.Semantic.DeepEqual(read, node) {
+	if _, done := r.unmarked.Load(read.Name); done || equality.Semantic.DeepEqual(read, node) {
 		return nil
 	}
 	if err := r.Client.Patch(ctx, node, changeOf(read)); err != nil {
 		return fmt.Errorf("removing the marks of node %s: %w", read.Name, err)
 	}
+	r.unmarked.Store(read.Name, nil)
 	r.Log.Info("Removed the marks of a node", "node", read.Name)
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus/testutil"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -119,8 +120,22 @@ func TestAnUninstallationDoesNotBindTheNextInstallation(t *testing.T) {
 	must(t, NewLease(client, noon).GiveBack(t.Context(), noon))
 	must(t, running.Read(t.Context(), noon))
 	must(t, next.Read(t.Context(), noon))
+	if !next.GivenBack(noon) || next.GivenBack(noon.Add(givenBackFor)) {
+		t.Error("a standby that takes over does not honour the uninstallation, or does so for ever")
+	}
+	newManager, _ := newWatchdog(client)
+	must(t, newManager.check(t.Context()))
+	must(t, running.Read(t.Context(), noon))
+	must(t, next.Read(t.Context(), noon))
 	if !running.GivenBack(noon) || running.GivenBack(noon.Add(givenBackFor)) || next.GivenBack(noon) {
 		t.Errorf("it was seen at %v by the running autoscaler, and at %v by the next", running.givenBackAt, next.givenBackAt)
+	}
+
+	must(t, NewLease(client, noon).GiveBack(t.Context(), noon))
+	must(t, newManager.check(t.Context()))
+	must(t, next.Read(t.Context(), noon))
+	if !next.GivenBack(noon) {
+		t.Error("a running manager has withdrawn its own uninstallation")
 	}
 }
 
@@ -130,12 +145,34 @@ func TestARestartInAFallbackWaitsForStartingNodes(t *testing.T) {
 	}
 }
 
-func TestTheWatchdogLiftsALimitOnceForEachExpiry(t *testing.T) {
+func blockedPool() *unstructured.Unstructured {
 	pool := &unstructured.Unstructured{Object: map[string]any{"spec": map[string]any{"limits": map[string]any{limit: "-1"}}}}
 	pool.SetGroupVersionKind(NodePools.GroupVersion().WithKind("NodePool"))
 	pool.SetName("p")
-	leases, clock := newLeases(), clocktesting.NewFakeClock(noon)
-	w := &Watchdog{Lease: NewLease(leases, noon), Client: dynamicfake.NewSimpleDynamicClient(runtime.NewScheme(), pool), Recorder: &events.FakeRecorder{}, Clock: clock}
+	pool.SetAnnotations(map[string]string{limit: "2026-01-01T11:00:00Z"})
+	return pool
+}
+
+func newWatchdog(leases Leases) (*Watchdog, *clocktesting.FakeClock) {
+	clock := clocktesting.NewFakeClock(noon)
+	client := dynamicfake.NewSimpleDynamicClient(runtime.NewScheme(), blockedPool())
+	return &Watchdog{Lease: NewLease(leases, noon), Client: client, Recorder: &events.FakeRecorder{}, Clock: clock}, clock
+}
+
+func TestTheMetricShowsAFallback(t *testing.T) {
+	w, clock := newWatchdog(newLeases())
+	clock.Step(time.Minute)
+	for _, want := range []float64{0, 1} {
+		must(t, w.check(t.Context()))
+		if got := testutil.ToFloat64(&w.Status); got != want {
+			t.Errorf("got %v, want %v", got, want)
+		}
+	}
+}
+
+func TestTheWatchdogLiftsLimitsWhileTheLeaseIsExpired(t *testing.T) {
+	pool, leases := blockedPool(), newLeases()
+	w, clock := newWatchdog(leases)
 	expect := func(when string, after time.Duration, blocked bool) {
 		_, err := w.Client.Resource(NodePools).Update(t.Context(), pool, metav1.UpdateOptions{})
 		must(t, err)
@@ -153,4 +190,5 @@ func TestTheWatchdogLiftsALimitOnceForEachExpiry(t *testing.T) {
 	must(t, NewLease(leases, noon).Renew(t.Context(), clock.Now(), time.Minute))
 	expect("after a renewal", 0, true)
 	expect("after the next expiry", time.Minute, false)
+	expect("after the NodePool was restored with its limit", time.Hour, false)
 }

@@ -1,6 +1,6 @@
 // Package fallback lets Karpenter launch nodes again while Drover cannot. The autoscaler renews a Lease for as long as it stores the manager's
-// roll-ups and follows the NodePools. Both programs read the Lease, and either one removes Drover's limit from the NodePools when it expires.
-// The package sets no limit. Start reading at Lease, and at Watchdog for the manager.
+// roll-ups and follows the NodePools, and the manager finds no unserved pods. Both programs read the Lease, and either one removes Drover's
+// limit from the NodePools when it expires. The package sets no limit. Start reading at Lease, and at Watchdog for the manager.
 package fallback
 
 import (
@@ -21,6 +21,8 @@ const (
 	DefaultAfter = time.Minute
 	// annotationGivenBack has the time at which an uninstallation last asked for all NodePools.
 	annotationGivenBack = "fleet.lucy.sh/given-back"
+	// annotationUnserved describes pods that wait without a verdict. The Lease is not renewed while it is set.
+	annotationUnserved = "fleet.lucy.sh/unserved"
 	// givenBackFor is longer than the hooks of an uninstallation take.
 	givenBackFor = 10 * time.Minute
 	// calmAfter is how long Drover has to work until earlier failures no longer count.
@@ -95,13 +97,41 @@ func (l *Lease) Renew(ctx context.Context, now time.Time, duration time.Duration
 	return l.write(ctx, next, now)
 }
 
-// GiveBack asks the autoscalers that are running to take no NodePool over. One that starts later ignores it, as after a new installation.
+// GiveBack asks the autoscalers to take no NodePool over.
 func (l *Lease) GiveBack(ctx context.Context, now time.Time) error {
 	if err := l.Read(ctx, now); err != nil {
 		return err
 	}
+	return l.annotate(ctx, now, annotationGivenBack, now.UTC().Format(time.RFC3339))
+}
+
+// Reinstall withdraws GiveBack from the autoscalers that have started after it. An uninstallation stops the manager, so one that starts calls this.
+func (l *Lease) Reinstall(ctx context.Context, now time.Time) error {
+	return l.annotate(ctx, now, annotationGivenBack, "")
+}
+
+// SetUnserved describes pods that Drover does not serve; an empty text means that there are none. It adds no description to a Lease that has
+// expired for another reason.
+func (l *Lease) SetUnserved(ctx context.Context, now time.Time, text string) error {
+	if text != "" && (!l.exists() || l.Expired(now)) {
+		return nil
+	}
+	return l.annotate(ctx, now, annotationUnserved, text)
+}
+
+// Unserved returns the text of SetUnserved. While there is one, the Lease must not be renewed.
+func (l *Lease) Unserved() string { return l.object.Annotations[annotationUnserved] }
+
+// annotate removes the annotation if the value is empty.
+func (l *Lease) annotate(ctx context.Context, now time.Time, key, value string) error {
+	if l.object.Annotations[key] == value {
+		return nil
+	}
 	next := l.object.DeepCopy()
-	metav1.SetMetaDataAnnotation(&next.ObjectMeta, annotationGivenBack, now.UTC().Format(time.RFC3339))
+	metav1.SetMetaDataAnnotation(&next.ObjectMeta, key, value)
+	if value == "" {
+		delete(next.Annotations, key)
+	}
 	return l.write(ctx, next, now)
 }
 
@@ -118,6 +148,8 @@ func (l *Lease) write(ctx context.Context, next *coordinationv1.Lease, now time.
 	l.observe(next, now)
 	return nil
 }
+
+func (l *Lease) exists() bool { return l.object.Name != "" }
 
 func (l *Lease) duration() time.Duration {
 	if seconds := l.object.Spec.LeaseDurationSeconds; seconds != nil {
@@ -143,7 +175,10 @@ func (l *Lease) Steady() bool {
 }
 
 // GivenBack reports whether another process has called GiveBack lately.
-func (l *Lease) GivenBack(now time.Time) bool { return now.Sub(l.givenBackAt) < givenBackFor }
+func (l *Lease) GivenBack(now time.Time) bool {
+	stated, err := time.Parse(time.RFC3339, l.object.Annotations[annotationGivenBack])
+	return now.Sub(l.givenBackAt) < givenBackFor || err == nil && now.Sub(stated).Abs() < givenBackFor
+}
 
 // wait returns how long Drover waits after so many failures in a row.
 func wait(first time.Duration, failures int) time.Duration {

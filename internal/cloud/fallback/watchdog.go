@@ -1,6 +1,7 @@
 package fallback
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,15 +9,13 @@ import (
 
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/tools/events"
 	"k8s.io/utils/clock"
-
-	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 )
 
 // The Event on a NodePool that has fallen back. Its message ends with the reason.
@@ -28,17 +27,7 @@ const (
 const (
 	watchPeriod  = 5 * time.Second
 	watchTimeout = 15 * time.Second
-	limit        = fleetv1alpha1.AnnotationTakenOver
 )
-
-// NodePools is their resource.
-var NodePools = schema.GroupVersionResource{Group: "karpenter.sh", Version: "v1", Resource: "nodepools"}
-
-// Blocked reports whether Karpenter is kept from launching nodes for a NodePool.
-func Blocked(pool *unstructured.Unstructured) bool {
-	_, found, _ := unstructured.NestedFieldNoCopy(pool.Object, "spec", "limits", limit)
-	return found
-}
 
 // Watchdog removes Drover's limit from all NodePools when the Lease expires. It runs in the manager, and needs no cache.
 type Watchdog struct {
@@ -47,8 +36,12 @@ type Watchdog struct {
 	Recorder events.EventRecorder
 	Clock    clock.Clock
 	Log      logr.Logger
-	// handled is the renewal whose expiry has been handled. An autoscaler that keeps no Lease sets the limit again, and needs it to stay.
-	handled time.Time
+	// Status has the NodePools of the last check.
+	Status Status
+	// liftedWithoutLease: an autoscaler that keeps no Lease sets the limit again, and needs it to stay.
+	liftedWithoutLease bool
+	// installed: Lease.Reinstall has succeeded.
+	installed bool
 }
 
 // Start runs until ctx ends.
@@ -71,34 +64,48 @@ func (w *Watchdog) NeedLeaderElection() bool { return false }
 func (w *Watchdog) check(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, watchTimeout)
 	defer cancel()
+	list, err := w.Client.Resource(NodePools).List(ctx, metav1.ListOptions{})
+	if apierrors.IsNotFound(err) { // Karpenter is not installed
+		w.Status.Set(nil)
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("listing NodePools: %w", err)
+	}
+	var pools []*unstructured.Unstructured
+	for i := range list.Items {
+		pools = append(pools, &list.Items[i])
+	}
+	w.Status.Set(pools)
 	now := w.Clock.Now()
 	if err := w.Lease.Read(ctx, now); err != nil {
 		return err
 	}
-	if !w.Lease.Expired(now) || w.handled.Equal(w.Lease.renewedAt) {
+	if !w.installed {
+		err = w.Lease.Reinstall(ctx, now)
+		w.installed = err == nil
+	}
+	return errors.Join(err, w.handleExpiry(ctx, now, pools))
+}
+
+func (w *Watchdog) handleExpiry(ctx context.Context, now time.Time, pools []*unstructured.Unstructured) (err error) {
+	if !w.Lease.Expired(now) || w.liftedWithoutLease && !w.Lease.exists() {
 		return nil
 	}
-	pools, err := w.Client.Resource(NodePools).List(ctx, metav1.ListOptions{})
-	if err != nil {
-		return fmt.Errorf("listing NodePools: %w", err)
-	}
-	for i := range pools.Items {
-		if pool := &pools.Items[i]; Blocked(pool) {
+	for _, pool := range pools {
+		if Blocked(pool) {
 			err = errors.Join(err, w.lift(ctx, pool))
 		}
 	}
-	if err == nil {
-		w.handled = w.Lease.renewedAt
-	}
+	w.liftedWithoutLease = err == nil && !w.Lease.exists()
 	return err
 }
 
 func (w *Watchdog) lift(ctx context.Context, pool *unstructured.Unstructured) error {
-	patch := fmt.Appendf(nil, `{"spec": {"limits": {%q: null}}}`, limit)
-	if _, err := w.Client.Resource(NodePools).Patch(ctx, pool.GetName(), types.MergePatchType, patch, metav1.PatchOptions{}); err != nil {
+	if _, err := w.Client.Resource(NodePools).Patch(ctx, pool.GetName(), types.MergePatchType, []byte(LiftPatch), metav1.PatchOptions{}); err != nil {
 		return fmt.Errorf("removing the limit %s from NodePool %s: %w", limit, pool.GetName(), err)
 	}
-	reason := fmt.Sprintf("drover-autoscaler has not renewed the Lease %s for %s", LeaseName, w.Lease.duration())
+	reason := cmp.Or(w.Lease.Unserved(), fmt.Sprintf("drover-autoscaler has not renewed the Lease %s for %s", LeaseName, w.Lease.duration()))
 	w.Log.Info("Karpenter launches the nodes for now", "nodePool", pool.GetName(), "reason", reason)
 	w.Recorder.Eventf(pool, nil, corev1.EventTypeWarning, EventReason, "RemoveLimit", EventFormat, reason)
 	return nil

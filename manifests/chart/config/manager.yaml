@@ -10,5 +10,6 @@ autoscaler:
     keyFile: /etc/drover-tls/tls.key
 backstop:
   schedulerNames: [drover-scheduler] # no nodes are launched for pods of other schedulers
+nodePoolFallback: true # also without karpenter.nodePools.enabled, which may have been true before
 metricsBindAddress: ":8443"
 healthProbeBindAddress: ":8081"

@@ -20,6 +20,22 @@ groups:
       summary: The autoscaler does not receive the current demand of the cluster.
       description: No roll-up with current data has reached the autoscaler for 3 minutes. Pods that need new nodes stay pending.
       runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverdemandnotsent
+  - alert: DroverFellBack
+    expr: max by (nodepool) (drover_nodepool_fallback) > 0
+    for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: Karpenter launches the nodes of a NodePool that Drover has taken over.
+      description: NodePool {{ $labels.nodepool }} has fallen back. Its pods get nodes, but the nodes with Drover's marks are not consolidated.
+      runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverfellback
+  - alert: DroverPodsWithoutRequest
+    expr: max by (treatment) (drover_rollup_pods_without_request{treatment!="counted"}) > 0
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: Pods get nodes neither from Drover nor from Karpenter.
+      description: '{{ $value }} pods that need a node of a NodePool have no CapacityRequest, as they are {{ $labels.treatment }}.'
+      runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverpodswithoutrequest
   - alert: DroverFeedDisconnected
     expr: max(drover_rollup_feed_connected) == 0
     for: 5m

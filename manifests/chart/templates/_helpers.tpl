@@ -34,7 +34,6 @@ clusters get theirs from the autoscaler's cluster. */}}
 {{- $_ := set $config "sharding" (dict "enabled" $values.manager.sharded) -}}
 {{- if include "drover.nodePools" $root -}}
 {{- $_ := set $config.backstop "schedulerNames" list -}}{{/* all schedulers, as for Karpenter */}}
-{{- $_ := set $config "nodePoolFallback" $values.autoscaler.enabled -}}
 {{- else if include "drover.servesKubeScheduler" $root -}}
 {{- $_ := set $config.backstop "schedulerNames" (list "default-scheduler" "drover-scheduler") -}}
 {{- end -}}

@@ -6,10 +6,12 @@
 {{- if and (dig "nodePools" "enabled" false $values) (not $values.enabled) }}
 {{- fail "karpenter.enabled: must be true where karpenter.nodePools.enabled is true" }}
 {{- end }}
-{{- if and .Release.IsUpgrade (not (include "drover.nodePools" .)) ($apis.Has "karpenter.sh/v1/NodePool") }}
+{{- /* After a rollback, no autoscaler reads the label any more. */}}
+{{- $takesOver := dig "provider" "karpenter" "nodePools" nil (include "drover.installedConfig" . | fromYaml) }}
+{{- if and .Release.IsUpgrade (or $takesOver (not .Values.manager.enabled)) (not (include "drover.nodePools" .)) ($apis.Has "karpenter.sh/v1/NodePool") }}
 {{- range (lookup "karpenter.sh/v1" "NodePool" "" "").items }}
 {{- if or (hasKey (default dict .metadata.annotations) "fleet.lucy.sh/taken-over") (hasKey (default dict .spec.limits) "fleet.lucy.sh/taken-over") }}
-{{- fail (printf "karpenter.nodePools.enabled: must be true while NodePool %[1]s is taken over: nobody would launch its nodes. First run: kubectl label nodepool %[1]s fleet.lucy.sh/managed=false --overwrite" .metadata.name) }}
+{{- fail (printf "karpenter.nodePools.enabled: must be true while NodePool %[1]s is taken over: its Nodes would keep Drover's marks. First run: kubectl label nodepool %[1]s fleet.lucy.sh/managed=false --overwrite. After a rollback, run instead: drover-autoscaler give-back" .metadata.name) }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -1,4 +1,5 @@
-# Stops the manager, and removes its marks from nodes and pods. It is the last hook, so that the others have run if it fails.
+# Stops the manager, and removes its marks from nodes and pods. The hooks work in any order. With Helm this is the last one, so that the
+# others have run if it fails.
 apiVersion: batch/v1
 kind: Job
 metadata:

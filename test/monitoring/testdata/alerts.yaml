@@ -12,6 +12,8 @@ tests:
   - {series: 'drover_rollup_feed_connected{instance="b"}', values: 0x120}
   - {series: 'drover_rollup_need_verdict{state="Short"}', values: 0x30 2x20 0x70}
   - {series: 'drover_rollup_need_verdict{state="InFlight"}', values: 2x120}
+  - {series: 'drover_nodepool_fallback{nodepool="general"}', values: 0x30 1 0x90}
+  - {series: 'drover_rollup_pods_without_request{treatment="counted"}', values: 1x120}
   - {series: drover_rollup_left_out_objects, values: 0x30 1x5 0x90}
   - {series: 'drover_rollup_evictions_total{result="refused"}', values: 0x30 9x90}
   - {series: 'drover_rollup_evictions_total{result="evicted"}', values: 0+1x120}
@@ -41,6 +43,8 @@ tests:
   - {series: 'drover_rollup_demand_timestamp_seconds{instance="b"}', values: 0x120}
   - {series: 'drover_rollup_feed_connected{instance="a"}', values: 0x120}
   - {series: 'drover_rollup_need_verdict{state="Short"}', values: 2x120}
+  - {series: 'drover_nodepool_fallback{nodepool="general"}', values: 1x120}
+  - {series: 'drover_rollup_pods_without_request{treatment="over_quota"}', values: 1x120}
   - {series: drover_rollup_left_out_objects, values: 1x120}
   - {series: 'drover_rollup_evictions_total{result="refused"}', values: 0+5x120}
   - {series: 'drover_autoscaler_machines{cluster="east",state="Failed"}', values: 1x120}
@@ -62,6 +66,8 @@ tests:
     exp_samples:
     - {value: 1, labels: 'ALERTS{alertname="DroverRequestsQueued",alertstate="firing",severity="warning",source="scheduler"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverDemandNotSent",alertstate="firing",severity="critical"}'}
+    - {value: 1, labels: 'ALERTS{alertname="DroverFellBack",alertstate="firing",severity="warning",nodepool="general"}'}
+    - {value: 1, labels: 'ALERTS{alertname="DroverPodsWithoutRequest",alertstate="firing",severity="warning",treatment="over_quota"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverFeedDisconnected",alertstate="firing",severity="warning"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverCapacityShort",alertstate="firing",severity="warning"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverObjectsLeftOut",alertstate="firing",severity="warning"}'}

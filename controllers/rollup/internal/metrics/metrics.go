@@ -43,6 +43,8 @@ type Metrics struct {
 	EvictedPods   *prometheus.CounterVec // cause
 	Nominations   *prometheus.CounterVec // result: success, conflict, error
 
+	PodsWithoutRequest *prometheus.GaugeVec // treatment
+
 	DeletionCostWrites    *prometheus.CounterVec // change: set, update, remove; result: success, conflict, error
 	DeletionCostsDeferred prometheus.Gauge
 }
@@ -82,6 +84,8 @@ func New(reg prometheus.Registerer) (*Metrics, error) {
 		Evictions:     counterVec("evictions_total", "Evictions asked for: evicted, refused, gone or error.", "result"),
 		EvictedPods:   counterVec("evicted_pods_total", "Pods that were evicted, by the cause of their node's removal.", "cause"),
 		Nominations:   counterVec("nominations_total", "Writes of status.nominatedNodeName of pods: success, conflict or error.", "result"),
+		PodsWithoutRequest: gaugeVec("pods_without_request",
+			"While NodePools are taken over, pods that need a node and have no CapacityRequest: counted, over_quota or excluded.", "treatment"),
 		DeletionCostWrites: counterVec("deletion_cost_writes_total",
 			"Writes that set, update or remove the deletion cost of a pod: success, conflict or error.", "change", "result"),
 		DeletionCostsDeferred: gauge("deletion_cost_writes_deferred", "Writes of deletion costs that wait for their budget."),

@@ -58,6 +58,9 @@ type Demand struct {
 	// hasSynced has a function per kind; see cache.ResourceEventHandlerRegistration.
 	hasSynced []func() bool
 
+	// asked is the result of Asked.
+	asked map[string]int32
+
 	// changed holds one token after a change of the roll-up.
 	changed chan struct{}
 }
@@ -233,6 +236,25 @@ func (d *Demand) SetQuotas(quotas []capacity.Quota) {
 	if !reflect.DeepEqual(d.quotas, quotas) {
 		d.quotas = quotas
 		d.signal()
+	}
+}
+
+// Asked returns the count of each need with pending pods, in the last roll-up; none if the autoscaler has not taken it.
+// The caller must not change it.
+func (d *Demand) Asked() map[string]int32 {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.asked
+}
+
+func (d *Demand) setAsked(msg *fleetpb.ClusterCapacityNeeds) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.asked = map[string]int32{}
+	for _, need := range msg.GetNeeds() {
+		if need.GetPending() > 0 {
+			d.asked[need.GetId()] = need.GetCount()
+		}
 	}
 }
 

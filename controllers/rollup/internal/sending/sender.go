@@ -157,9 +157,11 @@ func (s *sender) send(ctx context.Context) error {
 	if !answer.GetAcknowledged() {
 		err = cmp.Or(err, connection.ErrNotAcknowledged)
 		s.showFailure(err, included)
+		s.demand.setAsked(nil)
 		return fmt.Errorf("sending roll-up %d of %d rows: %w", s.sequence, len(msg.Needs), err)
 	}
 	s.failures = 0
+	s.demand.setAsked(msg)
 	s.env.Metrics.Rows.Set(float64(len(msg.Needs)))
 	s.env.Metrics.Bytes.Set(float64(proto.Size(sent)))
 	s.env.Metrics.CurrentAt.Set(float64(current.UnixNano()) / float64(time.Second))

@@ -1,0 +1,68 @@
+package kubectl
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/demand/read"
+	"github.com/drover-sh/drover/internal/cloud/fallback"
+)
+
+// addOutages says if the request of a waiting pod is refused, and which NodePools have fallen back to Karpenter. It leaves out what it cannot
+// read: most clusters have no NodePools, and most users no rights for them.
+func (w *Why) addOutages(ctx context.Context, reader client.Reader) {
+	if w.waiting == nil {
+		return
+	}
+	list := fallback.NewList()
+	_ = reader.List(ctx, list)
+	pools := read.Pointers(list.Items)
+	if w.unrequested > 0 {
+		w.explainRefusal(readLastEvent(ctx, reader, w.waiting, "CapacityRequest"), slices.ContainsFunc(pools, fallback.Taken))
+	}
+	for _, pool := range pools {
+		if !fallback.Taken(pool) || fallback.Blocked(pool) {
+			continue
+		}
+		reason := "no recent event says why"
+		if event := readLastEvent(ctx, reader, pool, fallback.EventReason); event != nil {
+			reason = strings.TrimPrefix(event.Message, fmt.Sprintf(fallback.EventFormat, ""))
+		}
+		w.add("fallback", "Karpenter launches the nodes of NodePool %s for now: %s.", pool.GetName(), reason)
+	}
+}
+
+// explainRefusal replaces the guess why a pod has no request. event may be nil.
+func (w *Why) explainRefusal(event *corev1.Event, takenOver bool) {
+	if event == nil {
+		return
+	}
+	says := fmt.Sprintf("A new node would help, but there is no request: %s.", event.Message)
+	if takenOver && event.Reason != demand.ReasonOverQuota {
+		says += " As NodePools are taken over, Drover counts the pod without one."
+	}
+	w.Chain[w.unrequested].Says = says
+}
+
+// readLastEvent returns the latest event of an object whose reason starts with prefix; nil if none can be read.
+func readLastEvent(ctx context.Context, reader client.Reader, object client.Object, prefix string) (last *corev1.Event) {
+	namespace := object.GetNamespace()
+	if namespace == "" {
+		namespace = metav1.NamespaceDefault
+	}
+	var events corev1.EventList
+	_ = reader.List(ctx, &events, client.InNamespace(namespace), client.MatchingFields{"involvedObject.uid": string(object.GetUID())})
+	for _, event := range read.Pointers(events.Items) {
+		if strings.HasPrefix(event.Reason, prefix) && (last == nil || timeOf(event).After(timeOf(last))) {
+			last = event
+		}
+	}
+	return last
+}
