@@ -81,6 +81,17 @@ func (p *PolicyConfig) Default() {
 	setPointer(&p.Replacement.MaxNodes, intstr.FromString("10%"))
 	setDuration(&p.Replacement.ExpireAfter, 0)
 	setDuration(&p.Replacement.UnreadyAfter, 10*time.Minute)
+	unquoteNumber(p.Replacement.MaxNodes)
+	for i := range p.DisruptionBudgets {
+		unquoteNumber(&p.DisruptionBudgets[i].Nodes)
+	}
+}
+
+// unquoteNumber allows "1" for 1, as in the budgets of Karpenter's NodePools.
+func unquoteNumber(nodes *intstr.IntOrString) {
+	if parsed := intstr.Parse(nodes.StrVal); nodes.Type == intstr.String && parsed.Type == intstr.Int {
+		*nodes = parsed
+	}
 }
 
 // Validate implements Configuration.

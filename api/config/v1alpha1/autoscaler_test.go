@@ -3,6 +3,8 @@ package v1alpha1
 import (
 	"strings"
 	"testing"
+
+	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
 const autoscalerFile = `
@@ -23,6 +25,24 @@ func TestAutoscalerDefaults(t *testing.T) {
 	if c.ListenAddress != ":9443" || c.State != "file:///var/lib/drover" || c.Policy.MaxReclaimsPerMinute != 100 ||
 		c.Policy.CollapseHold.Duration.String() != "1m0s" || c.Feed.Period.Duration.String() != "10s" {
 		t.Errorf("defaults are not as documented: %+v", c)
+	}
+}
+
+func TestANumberOfNodesMayBeQuoted(t *testing.T) {
+	for text, want := range map[string]intstr.IntOrString{
+		`1`:     intstr.FromInt32(1),
+		`"1"`:   intstr.FromInt32(1),
+		`"0"`:   intstr.FromInt32(0),
+		`"10%"`: intstr.FromString("10%"),
+	} {
+		var c AutoscalerConfiguration
+		policy := "policy: {disruptionBudgets: [{nodes: " + text + "}], replacement: {maxNodes: " + text + "}}"
+		if err := Decode([]byte(autoscalerFile+policy), &c); err != nil {
+			t.Fatalf("%s: %v", text, err)
+		}
+		if c.Policy.DisruptionBudgets[0].Nodes != want || *c.Policy.Replacement.MaxNodes != want {
+			t.Errorf("%s: got %#v and %#v, want %#v", text, c.Policy.DisruptionBudgets[0].Nodes, *c.Policy.Replacement.MaxNodes, want)
+		}
 	}
 }
 
