@@ -70,16 +70,18 @@ func TestOnlyPodsThatDroverShouldServeCauseAFallback(t *testing.T) {
 
 	b.kubectl("create", "namespace", "team")
 	b.kubectl("create", "quota", "none", "-n", "team", "--hard=count/capacityrequests.fleet.lucy.sh=0")
+	const none = `{"count/capacityrequests.fleet.lucy.sh": "0"}` // no controller writes the status here
+	b.kubectl("patch", "quota", "none", "-n", "team", "--subresource=status", "-p", `{"status": {"hard": `+none+`, "used": `+none+`}}`)
 	b.deploy(1, alone("scarce"))
 	b.deploy(1, app("hopeless", "cpu", "1000"))
-	b.kubectl("wait", "-n", "team", "quota/none", "--for=jsonpath={.status.used.*}=0", "--timeout="+waitTimeout.String())
 	b.deploy(1, builders.Pod("team", "limited").Scheduler(corev1.DefaultSchedulerName).Label("app", "limited").Requests("cpu", "1").
 		NodeSelector(corev1.LabelTopologyZone, zoneB))
 	b.awaitWhy("team", "limited", "exceeded quota")
 
 	b.apply(teamPolicy)
 	b.eventually("the policy is in force", func() error {
-		const request = `{"apiVersion": "fleet.lucy.sh/v1alpha1", "kind": "CapacityRequest", "metadata": {"name": "r"}, "spec": {"resources": {"cpu": "1"}}}`
+		const request = `{"apiVersion": "fleet.lucy.sh/v1alpha1", "kind": "CapacityRequest", "metadata": {"name": "r"},
+			"spec": {"resources": {"requests": {"cpu": "1"}}}}`
 		_, err := b.command(request, "kubectl", "create", "--dry-run=server", "-f", "-")
 		return unless(err != nil && strings.Contains(err.Error(), "needs a team"), "got %v", err)
 	})
@@ -96,16 +98,19 @@ func TestOnlyPodsThatDroverShouldServeCauseAFallback(t *testing.T) {
 	}
 
 	// A rollback that fails half-way leaves this configuration. Both programs are Ready.
+	b.changeEC2(func(e *machines.EC2) { e.HoldBoots = true })
 	config := b.kubectl("get", "configmap", "-n", droverNamespace, "drover-manager-config", "-o=json")
 	b.apply(strings.Replace(config, "schedulerNames: []", "schedulerNames: [drover-scheduler]", 1))
 	b.kubectl("delete", "pods", "-n", droverNamespace, "-l", "app.kubernetes.io/name=drover-manager")
-	b.awaitWhy("default", "hopeless", "NodePool web for now")
+	b.awaitWhy("team", "limited", "NodePool web for now: pods of kube-scheduler are pending")
+	b.eventually("the metric shows the fallback", func() error {
+		metrics, err := b.kubelet.get("drover-autoscaler", "metrics", "/metrics")
+		return errors.Join(err, unless(strings.Contains(metrics, `drover_nodepool_fallback{nodepool="web"} 1`), "it does not"))
+	})
+	b.changeEC2(func(e *machines.EC2) { e.HoldBoots = false })
 	if l := b.awaitLaunches("limited", 1)[0]; !b.plannedByKarpenter(l) {
 		t.Errorf("got %v, want a node from Karpenter", l)
 	}
-	b.awaitEvent("web", "backstop.schedulerNames")
-	metrics, err := b.kubelet.get("drover-autoscaler", "metrics", "/metrics")
-	b.check(errors.Join(err, unless(strings.Contains(metrics, `drover_nodepool_fallback{nodepool="web"} 1`), "the metrics are:\n%s", metrics)))
 }
 
 // A revert in Git has the same effect: the earlier objects are applied without a check or a hook.
