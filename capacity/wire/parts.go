@@ -3,6 +3,7 @@ package wire
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -12,7 +13,7 @@ import (
 
 // each converts each element of a list. It returns nil for an empty list.
 func each[A, B any](in []A, translate func(A) B) []B {
-	var out []B
+	out := slices.Grow([]B(nil), len(in))
 	for _, a := range in {
 		out = append(out, translate(a))
 	}

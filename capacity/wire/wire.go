@@ -170,6 +170,7 @@ func SnapshotFromProto(in *pb.ClusterCapacityNeeds) (capacity.Snapshot, error) {
 		return capacity.Snapshot{}, fmt.Errorf("untried_nodes: %d: must not be negative", s.UntriedNodes)
 	}
 	at := map[string]int{}
+	split := map[int]bool{}
 	size := 0
 	for i, row := range in.GetNeeds() {
 		need, err := NeedFromProto(row)
@@ -196,7 +197,11 @@ func SnapshotFromProto(in *pb.ClusterCapacityNeeds) (capacity.Snapshot, error) {
 		known.Count, known.Pending = sum(known.Count, need.Count), sum(known.Pending, need.Pending)
 		known.Headroom = sum(known.Headroom, need.Headroom)
 		known.Volumes = max(known.Volumes, need.Volumes)
-		known.Sets = addedUp(append(known.Sets, need.Sets...))
+		known.Sets = append(known.Sets, need.Sets...)
+		split[first] = true
+	}
+	for i := range split {
+		s.Needs[i].Sets = addedUp(s.Needs[i].Sets)
 	}
 	size = 0
 	for i, row := range in.GetDaemons() {
