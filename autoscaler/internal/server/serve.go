@@ -120,12 +120,12 @@ func Serve(ctx context.Context, cfg *configv1alpha1.AutoscalerConfiguration, con
 		return err
 	}
 
-	options := service.bounded()
+	var options []grpc.ServerOption
 	if cfg.Tracing != nil {
 		options = append(options, grpc.StatsHandler(otelgrpc.NewServerHandler(
 			otelgrpc.WithTracerProvider(traces), otelgrpc.WithPropagators(propagation.TraceContext{}))))
 	}
-	server := grpc.NewServer(append(options, grpc.Creds(creds),
+	server := service.bounded(append(options, grpc.Creds(creds),
 		grpc.MaxConcurrentStreams(streams), grpc.InTapHandle(transport.LimitCalls), grpc.MaxHeaderListSize(maxHeader),
 		grpc.ChainUnaryInterceptor(transport.UnaryServerInterceptor),
 		grpc.ChainStreamInterceptor(transport.StreamServerInterceptor),

@@ -1,11 +1,9 @@
 package server
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"net"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -20,7 +18,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/stats"
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/test/bufconn"
@@ -46,13 +43,15 @@ import (
 	"github.com/drover-sh/drover/internal/model/change"
 )
 
-// single is an autoscaler with the codec and the limits of Serve, and a connection to it. Its clock stands still, so it makes no plan.
+// single is an autoscaler with the limits of Serve, and a connection to it. Its clock stands still, so it makes no plan.
 type single struct {
 	store.Store
 	runner *runner.Runner
 	conn   *grpc.ClientConn
 	saved  atomic.Pointer[message.RollUp]
 	bytes  byteCounter
+
+	services map[string]grpc.ServiceInfo
 }
 
 func (s *single) SaveRollUp(_ context.Context, r *message.RollUp) error {
@@ -86,8 +85,9 @@ func newSingle(t *testing.T) *single {
 		t.Fatal(err)
 	}
 	service, listener := New(s.runner, clk, 0, time.Minute, nil), bufconn.Listen(1<<20)
-	g := grpc.NewServer(service.bounded()...)
+	g := service.bounded()
 	service.Register(g)
+	s.services = g.GetServiceInfo()
 	go func() { _ = g.Serve(listener) }()
 	s.conn = must(grpc.NewClient("passthrough:///single", grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithStatsHandler(&s.bytes),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(bounds.MaxFeed)),
@@ -210,6 +210,10 @@ func TestAMessageBeyondALimitIsRefusedWithItsFieldAndValue(t *testing.T) {
 	must(sender.Complete.UpdateClusterNeeds(t.Context(), first))
 	type needs = fleetpb.ClusterCapacityNeeds
 	manyValues := &fleetpb.CapacityNeed{Requirements: []*fleetpb.NodeSelectorRequirement{{Values: make([]string, bounds.MaxElements)}}}
+	var longIDs []*fleetpb.MachinePods
+	for i := range bounds.MaxIDBytes/bounds.MaxText + 1 {
+		longIDs = append(longIDs, &fleetpb.MachinePods{Machine: fmt.Sprintf("%0*d", bounds.MaxText, i)})
+	}
 	cases := []struct {
 		m    *needs
 		want string
@@ -219,7 +223,7 @@ func TestAMessageBeyondALimitIsRefusedWithItsFieldAndValue(t *testing.T) {
 		{&needs{Needs: []*fleetpb.CapacityNeed{manyValues}}, "needs: 500001 of the 500001 list items and map entries"},
 		{&needs{Standing: survey(bounds.MaxMachines+1, 0)}, ": 100001 entries: must be at most 100000"},
 		{&needs{Standing: survey(501, 1000)}, "standing.pods: 501000 entries: must be at most 500000"},
-		{&needs{Standing: []*fleetpb.MachinePods{{Machine: strings.Repeat("m", bounds.MaxIDBytes+1)}}}, "standing: ids of 16777217 bytes"},
+		{&needs{Standing: longIDs}, "standing: ids of 17039360 bytes"},
 	}
 	for _, c := range cases {
 		c.m.ClusterId, c.m.Session, c.m.Sequence = "east", "s", 2
@@ -245,32 +249,15 @@ func TestAMessageBeyondALimitIsRefusedWithItsFieldAndValue(t *testing.T) {
 	}
 }
 
-// An empty row has two bytes in a message, but needs hundreds in memory.
 func TestDecodingAMessageTakesBoundedMemory(t *testing.T) {
 	const limit = 256 << 20
-	codec := newBoundedCodec()
 	// A map with one entry is the element that takes the most memory.
 	domains := &fleetpb.DomainPods{Pods: map[string]int32{"a": 1}}
 	costly := &fleetpb.ClusterCapacityNeeds{Standing: survey(bounds.MaxMachines, bounds.MaxCounts/bounds.MaxMachines),
 		Needs: []*fleetpb.CapacityNeed{{Elsewhere: slices.Repeat([]*fleetpb.DomainPods{domains}, bounds.MaxElements/2)}}}
-	emptyRow := []byte{3<<3 | 2, 0}
-	for name, c := range map[string]struct {
-		data    []byte
-		decoded bool
-	}{
-		"at all limits":      {must(proto.Marshal(costly)), true},
-		"too small to check": {bytes.Repeat(emptyRow, bounds.MaxUnchecked/2), true},
-		"empty rows":         {bytes.Repeat(emptyRow, 1<<20), false},
-	} {
-		var before, after runtime.MemStats
-		var got fleetpb.ClusterCapacityNeeds
-		runtime.ReadMemStats(&before)
-		err := codec.Unmarshal(mem.BufferSlice{mem.SliceBuffer(c.data)}, &got)
-		runtime.ReadMemStats(&after)
-		took := after.TotalAlloc - before.TotalAlloc
-		t.Logf("%s: %d MiB", name, took>>20)
-		if err != nil || took > limit || c.decoded != (len(got.GetNeeds()) > 0) || c.decoded != (refusalOf(&got) == "") {
-			t.Errorf("%s: %d rows, error %v, refusal %q", name, len(got.GetNeeds()), err, refusalOf(&got))
-		}
+	data := must(proto.Marshal(costly))
+	took := allocated(func() { countAndDecode(t, data, &fleetpb.ClusterCapacityNeeds{}) })
+	if took > limit {
+		t.Errorf("a message at all limits takes %d MiB", took>>20)
 	}
 }

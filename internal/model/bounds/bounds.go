@@ -16,7 +16,14 @@ const (
 	// MaxFeed bounds the bytes of a message of the feed, after decompression.
 	MaxFeed = 64 << 20
 	// MaxElements bounds the list items and map entries of a message at all depths, besides those with a limit of their own.
+	// It also bounds the nested messages that are no list items.
 	MaxElements = 500_000
+	// MaxDepth bounds the nesting of messages, as a FreeRoom can contain another.
+	MaxDepth = 16
+	// MaxText bounds the bytes of a string or a map entry. An error that quotes one takes many times its size.
+	MaxText = 256 << 10
+	// MaxStreamRequest bounds the bytes of a message that a client sends on a stream.
+	MaxStreamRequest = 512 << 10
 
 	// MaxRows bounds the rows of a roll-up, each of which counts as 1 KiB or more.
 	MaxRows = capacity.MaxNeedsSize >> 10

@@ -2,21 +2,19 @@ package bounds
 
 import (
 	"fmt"
-	"iter"
 
-	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
-
-	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 )
 
-// ownLimits has the fields that do not count towards MaxElements: those with large elements, and those of the survey.
-var ownLimits = []struct {
+type ownLimit struct {
 	field protoreflect.FullName
 	// path names the field in errors.
 	path  string
 	limit int
-}{
+}
+
+// ownLimits has the fields that do not count towards MaxElements: those with large elements, and those of the survey.
+var ownLimits = [...]ownLimit{
 	{"fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.needs", "needs", MaxRows},
 	{"fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.daemons", "daemons", MaxDaemons},
 	{"fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.standing", "standing", MaxMachines},
@@ -28,90 +26,89 @@ var ownLimits = []struct {
 // encodedRows is a field of bytes that the receiver decodes later.
 const encodedRows protoreflect.FullName = "fleet.lucy.sh.v1alpha1.RollUpChange.needs"
 
-// MaxUnchecked is the size up to which a message needs no CheckEncoded. An element has two bytes or more, so such a message cannot take
-// more memory than one within the limits.
-const MaxUnchecked = 512 << 10
+// The bytes of memory that a receiver needs to decode, copy and convert the parts of a message, roughly.
+const (
+	memoryPerByte    = 4
+	memoryPerElement = 128
+	memoryPerMessage = 512
+)
 
-// CheckEncoded returns an error with the field and the value if an encoded message has too many elements. An element of two bytes takes a
-// hundred times as much memory when it is decoded. Malformed parts are ignored, as the decoder rejects them.
-func CheckEncoded(message protoreflect.MessageDescriptor, data []byte) error {
-	c := counts{}
-	byField := make([]int, message.Fields().Len())
-	for field, value := range fieldsOf(message, data) {
-		byField[field.Index()] += c.add(field, value)
-	}
-	for _, own := range ownLimits {
-		if c[own.field] > own.limit {
-			return tooMany(own.path, c[own.field], own.limit)
+// CheckEncoded returns an error with the field and the value if an encoded message exceeds a limit. Otherwise it estimates the bytes of
+// memory that its receiver needs: an element of two bytes can take hundreds. Malformed parts are ignored, as the decoder rejects them.
+func CheckEncoded(message protoreflect.MessageDescriptor, data []byte) (memory int64, err error) {
+	var c counts
+	var largest *field
+	byField := map[*field]int{}
+	l := layoutOf(message)
+	for unread := data; len(unread) > 0; {
+		f, value, rest := l.next(unread)
+		unread = rest
+		before := c.elements
+		if err := c.add(f, value, 1); err != nil {
+			return 0, err
+		}
+		if c.elements > before {
+			byField[f] += c.elements - before
+			if f != largest && byField[f] > byField[largest] {
+				largest = f
+			}
 		}
 	}
-	total, largest := 0, 0
-	for i, n := range byField {
-		total += n
-		if n > byField[largest] {
-			largest = i
+	all := c.elements
+	for i, own := range ownLimits {
+		if c.own[i] > own.limit {
+			return 0, tooMany(own.path, c.own[i], own.limit)
 		}
+		all += c.own[i]
 	}
-	if total > MaxElements {
-		return fmt.Errorf("%s: %d of the %d list items and map entries of the %s: must be at most %d together",
-			message.Fields().Get(largest).Name(), byField[largest], total, message.Name(), MaxElements)
+	if c.elements > MaxElements {
+		return 0, fmt.Errorf("%s: %d of the %d list items and map entries of the %s: must be at most %d together",
+			largest.name, byField[largest], c.elements, message.Name(), MaxElements)
+	}
+	if c.singles > MaxElements {
+		return 0, fmt.Errorf("%s: %d nested messages that are no list items: must be at most %d", message.Name(), c.singles, MaxElements)
+	}
+	return memoryPerByte*int64(len(data)) + memoryPerElement*int64(all) + memoryPerMessage*int64(c.messages), nil
+}
+
+// counts has the parts of a message at all depths.
+type counts struct {
+	// own has the list items and map entries of the fields in ownLimits, and elements those of all other fields.
+	own      [len(ownLimits)]int
+	elements int
+	// messages has all nested messages, and singles those that are no list items.
+	messages, singles int
+}
+
+// add counts one value of a field with all that it contains.
+func (c *counts) add(f *field, value []byte, depth int) error {
+	switch {
+	case f == nil: // the decoder only copies an unknown field
+		return nil
+	case f.text && len(value) > MaxText:
+		return fmt.Errorf("%s: a text of %d bytes: must be at most %d", f.name, len(value), MaxText)
+	case f.hasOwnLimit:
+		c.own[f.own]++
+	case f.packed:
+		c.elements += max(1, len(value))
+	case f.repeated:
+		c.elements++
+	case f.content != nil:
+		c.singles++
+	}
+	if f.content == nil {
+		return nil
+	}
+	if depth > MaxDepth {
+		return fmt.Errorf("%s: a message at depth %d: must be at most %d", f.name, depth, MaxDepth)
+	}
+	c.messages++
+	for len(value) > 0 {
+		inner, content, rest := f.content.next(value)
+		if err := c.add(inner, content, depth+1); err != nil {
+			return fmt.Errorf("%s.%w", f.name, err)
+		}
+		value = rest
 	}
 	return nil
-}
-
-// counts has the elements of the fields in ownLimits.
-type counts map[protoreflect.FullName]int
-
-// add counts one value of a field with all that it contains. It returns how many elements count towards MaxElements.
-func (c counts) add(field protoreflect.FieldDescriptor, value []byte) (elements int) {
-	if hasOwnLimit(field) {
-		c[field.FullName()]++
-	} else if field.Cardinality() == protoreflect.Repeated {
-		elements++
-	}
-	content := field.Message()
-	if field.FullName() == encodedRows {
-		content = (*fleetpb.CapacityNeed)(nil).ProtoReflect().Descriptor()
-	}
-	if content == nil || field.IsMap() && field.MapValue().Message() == nil {
-		return elements
-	}
-	for inner, value := range fieldsOf(content, value) {
-		elements += c.add(inner, value)
-	}
-	return elements
-}
-
-func hasOwnLimit(field protoreflect.FieldDescriptor) bool {
-	name := field.FullName()
-	for i := range ownLimits {
-		if ownLimits[i].field == name {
-			return true
-		}
-	}
-	return false
-}
-
-// fieldsOf returns the known fields of an encoded message that have a length: messages, map entries, strings and bytes.
-func fieldsOf(message protoreflect.MessageDescriptor, data []byte) iter.Seq2[protoreflect.FieldDescriptor, []byte] {
-	return func(yield func(protoreflect.FieldDescriptor, []byte) bool) {
-		for len(data) > 0 {
-			number, kind, tag := protowire.ConsumeTag(data)
-			if tag < 0 {
-				return
-			}
-			size := protowire.ConsumeFieldValue(number, kind, data[tag:])
-			if size < 0 {
-				return
-			}
-			field := message.Fields().ByNumber(number)
-			if field != nil && kind == protowire.BytesType {
-				value, _ := protowire.ConsumeBytes(data[tag:])
-				if !yield(field, value) {
-					return
-				}
-			}
-			data = data[tag+size:]
-		}
-	}
 }

@@ -1,15 +1,12 @@
 package server
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 	corev1 "k8s.io/api/core/v1"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
@@ -21,21 +18,24 @@ import (
 	"github.com/drover-sh/drover/internal/model/bounds"
 )
 
+// countAndDecode decodes a message that has to be within the limits.
+func countAndDecode(t *testing.T, data []byte, into proto.Message) {
+	t.Helper()
+	if _, err := bounds.CheckEncoded(into.ProtoReflect().Descriptor(), data); err != nil || len(data) > bounds.MaxMessage {
+		t.Fatalf("%d bytes: %v", len(data), err)
+	}
+	if err := proto.Unmarshal(data, into); err != nil {
+		t.Fatal(err)
+	}
+}
+
 func TestTheLargestReportIsDecoded(t *testing.T) {
-	codec := newBoundedCodec()
 	report := &fleetpb.MachineReport{}
 	for i := range message.MaxObservations {
 		report.Machines = append(report.Machines, &fleetpb.MachineObservation{Id: fmt.Sprint(i),
 			Allocatable: map[string]string{"cpu": "1", "memory": "1Gi", "pods": "1", "nvidia.com/gpu": "8"}})
 	}
-	data, err := codec.Marshal(report)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var received fleetpb.MachineReport
-	if err := codec.Unmarshal(data, &received); err != nil || len(received.Machines) != message.MaxObservations {
-		t.Errorf("decoded %d observations: %v", len(received.Machines), err)
-	}
+	countAndDecode(t, must(proto.Marshal(report)), &fleetpb.MachineReport{})
 }
 
 // A manager sends at most 256 observations in one report.
@@ -88,44 +88,11 @@ func TestTheLargestRollUpsAreAccepted(t *testing.T) {
 			}
 			sent := wire.SnapshotToProto(rollup.Snapshot())
 			sent.ClusterId, sent.Standing = "east", largest
-			codec := newBoundedCodec()
-			data, err := codec.Marshal(sent)
-			if err != nil {
-				t.Fatal(err)
-			}
 			var received fleetpb.ClusterCapacityNeeds
-			if err := codec.Unmarshal(data, &received); err != nil || data.Len() > bounds.MaxMessage || refusalOf(&received) != "" {
-				t.Fatalf("%d bytes: %v %s", data.Len(), err, refusalOf(&received))
-			}
+			countAndDecode(t, must(proto.Marshal(sent)), &received)
 			if _, err := message.RollUpFromProto(&received); err != nil {
 				t.Error(err)
 			}
 		})
-	}
-}
-
-func TestALargeMessageIsRefusedForNowIfManyWait(t *testing.T) {
-	codec := newBoundedCodec()
-	call := func(size int) error {
-		data, err := codec.Marshal(&fleetpb.ClusterCapacityNeeds{Session: strings.Repeat("s", size)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		var received fleetpb.ClusterCapacityNeeds
-		if err := codec.Unmarshal(data, &received); err != nil {
-			t.Fatal(err)
-		}
-		_, err = (&Server{}).refuseUndecoded(t.Context(), &received, nil, func(context.Context, any) (any, error) { return nil, nil })
-		return err
-	}
-	for range cap(codec.admitted) {
-		codec.admitted <- struct{}{}
-	}
-	if large, small := call(largeMessage), call(largeMessage/2); status.Code(large) != codes.Unavailable || small != nil {
-		t.Errorf("a large message gets %v and a smaller one %v, want only the first to be retried", large, small)
-	}
-	<-codec.admitted
-	if err := errors.Join(call(largeMessage), call(largeMessage)); err != nil {
-		t.Errorf("with room for one more: %v", err)
 	}
 }
