@@ -24,6 +24,7 @@ import (
 	"github.com/drover-sh/drover/internal/app/command"
 	"github.com/drover-sh/drover/internal/app/component"
 	"github.com/drover-sh/drover/internal/base/version"
+	"github.com/drover-sh/drover/internal/model/intake"
 	"github.com/drover-sh/drover/transport"
 )
 
@@ -83,7 +84,7 @@ func serve(ctx context.Context, config command.Config, listen string, tls config
 	if err != nil {
 		return fmt.Errorf("--listen %q: %w", listen, err)
 	}
-	server := grpc.NewServer(grpc.Creds(logged{creds}))
+	server := intake.NewServer(intake.Hooks{}, grpc.Creds(logged{creds}))
 	sink := providergrpc.Register(server, p)
 	healthpb.RegisterHealthServer(server, health.NewServer())
 	reflection.Register(server)

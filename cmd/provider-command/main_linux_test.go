@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
@@ -22,6 +23,7 @@ import (
 	providergrpc "github.com/drover-sh/drover/autoscaler/provider/grpc"
 	"github.com/drover-sh/drover/autoscaler/provider/providertest"
 	"github.com/drover-sh/drover/internal/harness/process"
+	"github.com/drover-sh/drover/internal/model/bounds"
 )
 
 const (
@@ -117,6 +119,15 @@ func (r *rack) write(t *testing.T, name, content string) {
 
 func request(id string) provider.Request {
 	return provider.Request{Ref: provider.Ref{ID: id, Cluster: "east"}, Offering: "small", Domain: "a"}
+}
+
+func TestALaunchIsCountedBeforeItIsDecoded(t *testing.T) {
+	r := request("m")
+	r.Taints = make([]corev1.Taint, bounds.MaxElements)
+	err := newRack(t).restart(t).Launch(t.Context(), r)
+	if err == nil || !strings.Contains(err.Error(), "list items and map entries of the LaunchRequest") {
+		t.Errorf("got %v, want an error with the count", err)
+	}
 }
 
 func TestConformance(t *testing.T) {
