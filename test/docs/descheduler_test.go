@@ -1,0 +1,61 @@
+package docs
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/yaml"
+
+	"github.com/drover-sh/drover/internal/harness/pages"
+)
+
+// Only the manager taints nodes with running pods, and its admission policy has all taints that it may set.
+func TestTheDeschedulerIsToldToIgnoreEveryTaintOfDrover(t *testing.T) {
+	root, _ := pagesOf(t)
+	policy, err := os.ReadFile(filepath.Join(root, "manifests/chart/manager/policy.yaml"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := []string{corev1.TaintNodeUnschedulable} // Kubernetes adds it for a cordon
+	for _, match := range regexp.MustCompile(`'([^']+)': '(?:NoSchedule|PreferNoSchedule|NoExecute)'`).FindAllSubmatch(policy, -1) {
+		want = append(want, string(match[1]))
+	}
+	got := excludedTaints(t, filepath.Join(root, "docs/guides/descheduler.md"))
+	slices.Sort(got)
+	slices.Sort(want)
+	if !slices.Equal(got, want) {
+		t.Errorf("the guide excludes %q, want %q", got, want)
+	}
+}
+
+// excludedTaints reads the values for the descheduler's chart from the first block of a page.
+func excludedTaints(t *testing.T, page string) (keys []string) {
+	blocks, err := pages.Blocks(page)
+	if err != nil || len(blocks) == 0 {
+		t.Fatalf("%d blocks: %v", len(blocks), err)
+	}
+	type plugin struct {
+		Name string
+		Args struct{ ExcludedTaints []string }
+	}
+	var values struct {
+		DeschedulerPolicy struct {
+			Profiles []struct{ PluginConfig []plugin }
+		}
+	}
+	if err := yaml.Unmarshal([]byte(blocks[0].Text), &values); err != nil {
+		t.Fatal(err)
+	}
+	for _, profile := range values.DeschedulerPolicy.Profiles {
+		for _, p := range profile.PluginConfig {
+			if p.Name == "RemovePodsViolatingNodeTaints" {
+				keys = append(keys, p.Args.ExcludedTaints...)
+			}
+		}
+	}
+	return keys
+}
