@@ -25,9 +25,11 @@ import (
 	"github.com/drover-sh/drover/autoscaler/replicas"
 	"github.com/drover-sh/drover/internal/base/memory"
 	"github.com/drover-sh/drover/internal/base/version"
+	"github.com/drover-sh/drover/internal/model/intake"
 )
 
 func main() {
+	intake.LimitDecompression()
 	var configFile string
 	command := &cobra.Command{
 		Use:   "drover-autoscaler --config FILE",

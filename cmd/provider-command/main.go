@@ -28,7 +28,10 @@ import (
 	"github.com/drover-sh/drover/transport"
 )
 
-func main() { component.Execute(newCommand()) }
+func main() {
+	intake.LimitDecompression()
+	component.Execute(newCommand())
+}
 
 func newCommand() *cobra.Command {
 	var config command.Config

@@ -25,8 +25,11 @@ import (
 	"github.com/drover-sh/drover/internal/base/compression"
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/internal/model/bounds"
+	"github.com/drover-sh/drover/internal/model/intake"
 	"github.com/drover-sh/drover/transport"
 )
+
+func init() { intake.LimitDecompression() }
 
 const (
 	updateNeeds    = fleetpb.InfrastructureAutoscaler_UpdateClusterNeeds_FullMethodName

@@ -13,8 +13,9 @@ import (
 // does that before the server sees the call.
 const maxDecompressing = 2
 
-// gRPC has one list of compressors for the process. It has gzip in any program that can export traces.
-func init() {
+// LimitDecompression has to be called once, before gRPC is used. It replaces the compressors of the whole process, after which gzip.SetLevel
+// panics. So only a program may call it, and no library. gRPC has gzip in any program that can export traces.
+func LimitDecompression() {
 	turns := make(chan struct{}, maxDecompressing)
 	for _, name := range []string{compression.Zstd, gzip.Name} {
 		encoding.RegisterCompressor(limitedCompressor{encoding.GetCompressor(name), turns})
