@@ -5,7 +5,9 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
@@ -25,6 +27,18 @@ func (s *survey) podOf(request *fleetv1alpha1.CapacityRequest) *corev1.Pod {
 		}
 	}
 	return nil
+}
+
+// explainUnacknowledged quotes the error of the roll-ups, if the manager has written one to the request.
+func (s *survey) explainUnacknowledged(w *Why, request *fleetv1alpha1.CapacityRequest) {
+	age := s.since(request.CreationTimestamp.Time)
+	accepted := meta.FindStatusCondition(ptr.Deref(request.Status.Conditions, nil), fleetv1alpha1.ConditionAccepted)
+	if accepted == nil || accepted.Status != metav1.ConditionFalse {
+		w.add("request", "%s was written %s ago. The autoscaler has not received it yet.", request.Name, age)
+		return
+	}
+	w.add("request", "%s was written %s ago. The autoscaler has not accepted it.", request.Name, age)
+	w.add("roll-up", "It has failed with %s: %s", accepted.Reason, accepted.Message)
 }
 
 // explainRoom explains a request for which no node is being launched. No object says on which node the autoscaler keeps its room, so this
