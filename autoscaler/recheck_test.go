@@ -1,6 +1,7 @@
 package autoscaler
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -146,6 +147,49 @@ func TestAnOldBackupLaunchesOnlyWhatIsStillNeeded(t *testing.T) {
 			if got := w.cloud.Launched(); len(got) != 1 {
 				t.Errorf("launched %v, want one machine", got)
 			}
+		})
+	}
+}
+
+// ignoresRepeats is a provider that does nothing for an ID that it has launched before.
+type ignoresRepeats struct {
+	provider.Interface
+	cloud *fake.Cloud
+}
+
+func (p ignoresRepeats) Launch(ctx context.Context, requests ...provider.Request) error {
+	repeated := func(r provider.Request) bool { return slices.Contains(p.cloud.Launched(), r.ID) }
+	return p.Interface.Launch(ctx, slices.DeleteFunc(slices.Clone(requests), repeated)...)
+}
+
+// No provider launches a terminated machine again.
+func TestPodsDoNotWaitForAStoredLaunchWhoseMachineHasEnded(t *testing.T) {
+	for name, test := range map[string]struct {
+		age    time.Duration
+		silent bool
+	}{"the provider says so": {4 * time.Minute, false}, "the provider says nothing": {15 * time.Minute, true}} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, testPolicy(), small(20))
+			w.cloud.Latency = 10 * time.Second
+			w.demand("east", cpuNeed(10, 2))
+			w.advance(5 * time.Second)
+			w.want("east", states{Requested: 2})
+			backup := w.engine().Record("east")
+			w.advance(20 * time.Second)
+			w.demand("east")
+			w.advance(test.age)
+			w.want("east", states{})
+
+			if err := w.store.SaveRecord(t.Context(), backup); err != nil {
+				t.Fatal(err)
+			}
+			if test.silent {
+				w.wrap = func(p provider.Interface) provider.Interface { return ignoresRepeats{p, w.cloud} }
+			}
+			w.start()
+			w.demand("east", cpuNeed(10, 2))
+			w.advance(20 * time.Second)
+			w.want("east", states{Active: 2})
 		})
 	}
 }

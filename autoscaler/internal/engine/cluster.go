@@ -106,7 +106,11 @@ func (c *cluster) accept(now time.Time, r message.Detailed) error {
 		return err
 	}
 	c.demand.MeasureLag(now, r.Standing, &c.machines.Index)
+	first := !c.demand.Reported
 	c.demand.Update(now, r, c.busy())
+	if first {
+		c.recheckStored(now)
+	}
 	// The report that a Node exists may arrive after a roll-up with its pods.
 	for _, m := range c.machines.Sorted() {
 		if m.InFlight() && r.Surveys(m.ID) {
@@ -151,6 +155,9 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 		c.replacer.cancel("the cluster is silent")
 	}
 	c.current = c.demand.Reported && !c.demand.Silent
+	if c.current {
+		c.machines.DropStalePlans()
+	}
 	c.groups.update(now)
 	c.machines.Expire(now)
 	c.machines.UpdateEnded()

@@ -61,7 +61,8 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 		if r.fromPlan() && r.Want == 0 && !slices.ContainsFunc(draining, func(m *machine.Machine) bool { return !m.IsReplaced() }) {
 			row.Cause, row.SparesJobs = string(capacity.RemovalReplaced), true // they have become due, and the plans treat them so
 		}
-		row.OnlyEmpty = r.onlyEmpty
+		// A stored drain goes on if its Node has the taint, but must not begin again on one that has got pods.
+		row.OnlyEmpty = r.onlyEmpty || r.fromPlan() && !c.demand.Reported
 		if r.Want > 0 {
 			row.Count += min(r.Want, int32(len(free)))
 			draining = append(draining, free...)

@@ -102,6 +102,7 @@ func (c *cluster) restore(now time.Time, rec *record.Record) {
 			continue // which cluster gets the machines is not stored, and it claims them again
 		} else {
 			r.targets = targets
+			r.Want = 0 // the surplus may be in use by now, so only a new plan lets the cluster select more machines
 		}
 		c.reclaims.all = append(c.reclaims.all, r)
 	}
@@ -118,6 +119,15 @@ func (c *cluster) restore(now time.Time, rec *record.Record) {
 	}
 	c.Publish()
 	c.Wake(now)
+}
+
+// recheckStored follows the first roll-up. The state may be from a backup, with drains that were cancelled long ago.
+func (c *cluster) recheckStored(now time.Time) {
+	for _, m := range c.machines.Sorted() {
+		if m.State == machine.Reclaiming && m.Cause != capacity.RemovalInterrupted && c.machines.Evidence.NotDraining(m) {
+			c.reclaims.withdraw(now, m, "the cluster does not drain it any more")
+		}
+	}
 }
 
 // awaitsOmittedSurvey reports whether the cluster's last roll-up is a stored one that has lost its survey. A plan would have to guess where

@@ -117,8 +117,11 @@ func (e Evidence) HasPodsAgain(m *machine.Machine) bool {
 
 // InService reports whether a machine has a Ready Node without the taint of a drain, while its termination is delayed.
 func (e Evidence) InService(m *machine.Machine) bool {
-	return m.Revocable() && e.heardSinceDelay(m) && e.ready() != nil && e.inService(m)
+	return m.Revocable() && e.heardSinceDelay(m) && e.NotDraining(m)
 }
+
+// NotDraining reports whether the last roll-up shows that a machine's Node is neither down nor has the taint of a drain.
+func (e Evidence) NotDraining(m *machine.Machine) bool { return e.ready() != nil && e.inService(m) }
 
 func (e Evidence) inService(m *machine.Machine) bool {
 	nodes := e.demand.Last.Nodes()

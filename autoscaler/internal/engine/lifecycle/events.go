@@ -131,6 +131,8 @@ func (s *Machines) Event(now time.Time, m *machine.Machine, e provider.Event) {
 		s.Handover.ListFirst(now, s.Scope) // the event may be late
 	case e.Type == provider.Terminated && m.State == machine.Failed:
 		s.release(now, m)
+	case e.Type == provider.Terminated && m.OnlyStored():
+		s.remove(now, m, "it has ended since its launch was stored")
 	case e.Type == provider.Terminated && m.State != machine.Requested: // otherwise the event is about an earlier attempt
 		s.RemoveDeleted(now, m, "the provider says that it is gone")
 	}

@@ -81,6 +81,7 @@ func (s *Machines) repeatRefusedLaunches() {
 
 // follow takes what the list says about a machine.
 func (s *Machines) follow(now, started time.Time, m *machine.Machine, instance *provider.Instance) {
+	m.Listed = true
 	if !instance.Launched {
 		return
 	}
@@ -113,6 +114,8 @@ func (s *Machines) missing(now, started time.Time, m *machine.Machine) {
 	case m.InFlight() && m.LaunchCheck == machine.LaunchUnneeded && m.Since.Before(started):
 		s.remove(now, m, "it is not needed any more, and the provider does not list it")
 	case m.State == machine.Requested && m.Retried:
+	case m.OnlyStored() && wouldBeListed && m.AcceptedAt.IsZero():
+		s.remove(now, m, "its stored launch is old, and the provider does not list it")
 	case m.State == machine.Requested && !m.AcceptedAt.IsZero() && !m.AcceptedAt.After(started) && s.Backoffs.FailedBeside(m):
 		s.Terminate(now, m, "another launch there has failed, and the provider does not list this one")
 	case m.Since.Before(started) && (m.Up() || m.BeingAdopted() || accepted && m.State != machine.Requested):

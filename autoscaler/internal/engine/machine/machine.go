@@ -93,6 +93,8 @@ type Machine struct {
 	// NodeGone: it is terminated because its Node was deleted.
 	NodeGone    bool
 	LaunchCheck LaunchCheck
+	// Loaded: it is from the stored state. Listed: a list of the provider has had it since the load.
+	Loaded, Listed bool
 	// Unmatched is the last Ready Node that has kept it beyond its deadline.
 	Unmatched Sighting
 	// Recovered: its Node was reported as Ready while it was being terminated.
@@ -217,6 +219,10 @@ func (m *Machine) Delay(now time.Time) {
 		m.DelayedAt = now
 	}
 }
+
+// OnlyStored reports whether nothing but the stored state knows of the machine's launch. If that is from a backup, the machine may have
+// ended since, and no provider launches its ID again.
+func (m *Machine) OnlyStored() bool { return m.State == Requested && m.Loaded && !m.Listed }
 
 // UsesStock reports whether it uses the stock of its pool.
 func (m *Machine) UsesStock() bool { return m.State != Failed || !m.Released }

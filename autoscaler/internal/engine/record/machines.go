@@ -99,7 +99,7 @@ func (r *Machine) machine(now time.Time, shape Shape) *machine.Machine {
 		Cost:      shape.Cost, State: r.State.Interned(), Since: times.NotAfter(now, r.Since), LaunchedAt: times.NotAfter(now, r.LaunchedAt), ProviderID: r.ProviderID,
 		NodeName: r.NodeName, Message: r.Message, Allotment: r.Allotment, Released: r.Released, Learned: r.Learned, GrownAt: now, Offered: true,
 		Adopted: r.Adopted, Retried: r.Retried, Found: r.Found, Closure: machine.Closure{Closed: r.Closed, TurnSince: times.NotAfter(now, r.TurnSince)},
-		OutageSince: times.NotAfter(now, r.OutageSince),
+		OutageSince: times.NotAfter(now, r.OutageSince), Loaded: true,
 	}
 	if m.ReplacedAsOutdated() {
 		m.Outdated = m.Replaced.Detail
