@@ -54,6 +54,8 @@ type (
 	Store = store.Store
 	// BlobStore is a Store in a directory or in object storage.
 	BlobStore = store.BlobStore
+	// StateMaintenance backs up, restores and repairs the state of a BlobStore.
+	StateMaintenance = store.Maintenance
 	// Replicas divides the clusters among several autoscalers.
 	Replicas = replica.Replicas
 	// Ownership is a set of clusters that a replica has owned since the same time.
@@ -108,6 +110,11 @@ func RollUpFromProto(in *fleetpb.ClusterCapacityNeeds) (*RollUp, error) {
 // OpenStore opens the store at a gocloud.dev/blob URL. Only one process can use a directory at a time.
 func OpenStore(ctx context.Context, address string) (*BlobStore, error) {
 	return store.Open(ctx, address)
+}
+
+// OpenStateMaintenance opens the state at a URL like that of OpenStore. An autoscaler may be using it.
+func OpenStateMaintenance(ctx context.Context, address string) (*StateMaintenance, error) {
+	return store.OpenMaintenance(ctx, address)
 }
 
 // NewStore returns a store in bucket.

@@ -69,7 +69,7 @@ restart.`,
 		panic(err)
 	}
 	version.AddFlag(command)
-	command.AddCommand(newSimulate(), newOfferings(), newGiveBack())
+	command.AddCommand(newSimulate(), newOfferings(), newGiveBack(), newState())
 	if err := command.Execute(); err != nil {
 		fmt.Fprintln(os.Stderr, "drover-autoscaler:", err)
 		os.Exit(1)

@@ -41,6 +41,7 @@ func (s *BlobStore) commit(ctx context.Context, o *object, data []byte, baseName
 
 // replaceFile replaces an object in a directory.
 func (s *BlobStore) replaceFile(ctx context.Context, o *object, data []byte) (folder, error) {
+	loaded := o.version
 	o.version = 0
 	if err := s.state.Write(ctx, o.key(), data); err != nil {
 		return folder{}, err
@@ -49,7 +50,10 @@ func (s *BlobStore) replaceFile(ctx context.Context, o *object, data []byte) (fo
 	if err != nil {
 		return folder{}, err
 	}
-	// These were copied from object storage. The highest one counts as long as it exists, so it is deleted last.
+	if found.latest() > loaded { // Restore has added it
+		return folder{}, fmt.Errorf("cluster %q: %w", o.cluster, ErrLost)
+	}
+	// These were restored, or copied from object storage. The highest one counts as long as it exists, so it is deleted last.
 	for _, version := range found.versions {
 		if err := s.state.Delete(ctx, version.key()); err != nil {
 			return folder{}, err

@@ -72,13 +72,24 @@ func load[T any](ctx context.Context, s *BlobStore, prefix string, own func(stri
 		case err == nil:
 			out = append(out, records[i])
 		case errors.Is(err, ErrLost): // another process owns the cluster
-		case errors.Is(err, errNoBase), errors.As(err, new(blobstore.DamagedError)):
-			corrupt[cluster] = fmt.Errorf("state object %s cannot be read, restore or remove it: %w", last[cluster].key(), err)
+		case isDamage(err):
+			corrupt[cluster] = damageError(last[cluster], err)
 		default:
 			corrupt[cluster] = fmt.Errorf("loading the state object %s: %w: %w", last[cluster].key(), ErrNotLoaded, err)
 		}
 	}
 	return out, ctx.Err()
+}
+
+// isDamage reports whether an error is about the content of an object.
+func isDamage(err error) bool {
+	return errors.Is(err, errNoBase) || errors.As(err, new(blobstore.DamagedError))
+}
+
+// damageError has the advice before the cause, as the condition of a CapacityRequest cuts off a long text.
+func damageError(o stored, err error) error {
+	return fmt.Errorf(`state object %s cannot be read, restore or remove it with "drover-autoscaler state" (docs/guides/operations.md#backups): %w`,
+		o.key(), err)
 }
 
 // last returns the latest versions with a prefix, by cluster.

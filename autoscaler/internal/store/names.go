@@ -11,7 +11,8 @@ import (
 
 // The store has one roll-up and one record for each cluster. In a directory, which only one process uses, these are
 // <cluster>.json. In object storage each save creates a new object <cluster>/<version>.json and deletes the previous one. An
-// object is created only if its name does not exist, so if two processes save the same version, one fails.
+// object is created only if its name does not exist, so if two processes save the same version, one fails. Restore adds such a version
+// to a directory, too.
 //
 // A large one has only changes, and refers to <cluster>/base-<version>-<random>.json. No release up to cc418e07 takes a base for the cluster's state.
 const (
@@ -29,10 +30,13 @@ type stored struct {
 
 func (o stored) key() string {
 	if o.version == 0 {
-		return o.prefix + url.PathEscape(o.cluster) + objectSuffix
+		return o.fileName()
 	}
 	return fmt.Sprintf("%s%012d%s", o.folder(), o.version, objectSuffix)
 }
+
+// fileName is the key without a version.
+func (o stored) fileName() string { return o.prefix + url.PathEscape(o.cluster) + objectSuffix }
 
 // folder has the versions and the bases of the object.
 func (o stored) folder() string { return o.prefix + url.PathEscape(o.cluster) + "/" }

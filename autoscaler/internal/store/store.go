@@ -1,6 +1,7 @@
 // Package store saves the state of the autoscaler in a directory or in object storage. It never decides what to save.
 //
 // Start reading at Store, then BlobStore.write and BlobStore.commit. docs/design/stored-changes.md has the reasons for the stored forms.
+// The commands of an operator, which run beside the autoscaler, begin at Maintenance.
 package store
 
 import (

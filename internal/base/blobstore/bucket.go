@@ -53,6 +53,17 @@ func New(b *blob.Bucket) *Bucket { return &Bucket{bucket: b, timeout: 10 * time.
 
 // Open opens a gocloud.dev/blob URL. The directory of a file URL is created if it does not exist, and locked until Close.
 func Open(ctx context.Context, address string) (*Bucket, error) {
+	return open(ctx, address, openDirectory)
+}
+
+// OpenUnlocked is Open without the lock of a directory. The caller must not write keys that the holder of the lock writes.
+func OpenUnlocked(ctx context.Context, address string) (*Bucket, error) {
+	return open(ctx, address, func(root string, fsync func(*os.File) error) (*directory, error) {
+		return &directory{root: root, sync: fsync}, nil
+	})
+}
+
+func open(ctx context.Context, address string, openDirectory func(string, func(*os.File) error) (*directory, error)) (*Bucket, error) {
 	u, err := url.Parse(address)
 	if err != nil {
 		return nil, fmt.Errorf("opening bucket %q: %w", address, err)

@@ -22,6 +22,7 @@ const lockFile = ".lock"
 // only within the process whether an object exists.
 type directory struct {
 	root string
+	// lock is nil after OpenUnlocked.
 	lock *os.File
 	// sync is (*os.File).Sync, except in tests.
 	sync func(*os.File) error
@@ -48,7 +49,7 @@ func openDirectory(root string, fsync func(*os.File) error) (*directory, error) 
 }
 
 func (d *directory) close() error {
-	if d == nil {
+	if d == nil || d.lock == nil {
 		return nil
 	}
 	return d.lock.Close()
