@@ -259,6 +259,9 @@ func build(t *testing.T, root, dir, pkg string) string {
 }
 
 func help(path string, args []string) error {
+	if end := slices.Index(args, "--"); end >= 0 { // after it, --help is no flag, and kubectl exec would run
+		args = args[:end]
+	}
 	out, err := exec.Command(path, append(slices.Clone(args), "--help")...).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("%w\n%s", err, out)
