@@ -32,11 +32,20 @@ func (s *sender) showFailure(err error, requests []*request) {
 	condition := &metav1.Condition{Type: fleetv1alpha1.ConditionAccepted, Status: metav1.ConditionFalse, LastTransitionTime: metav1.NewTime(now),
 		Reason: cmp.Or(reason, "AutoscalerUnavailable"), Message: control.Truncate(status.Convert(err).Message())}
 	for _, r := range requests {
-		if last := r.refusal.Load(); !r.sent && (last == nil || last.Reason != condition.Reason) {
+		if !r.sent && outdates(condition, r.refusal.Load()) {
 			r.refusal.Store(condition)
 			s.acks.Add(r)
 		}
 	}
+}
+
+// outdates reports whether a condition replaces the last one, which may be nil. The message of an error may differ with each call, so it
+// alone causes a write only once in unavailableAfter.
+func outdates(next, last *metav1.Condition) bool {
+	if last == nil || last.Reason != next.Reason {
+		return true
+	}
+	return last.Message != next.Message && next.LastTransitionTime.Sub(last.LastTransitionTime.Time) >= unavailableAfter
 }
 
 var refusalReasons = map[codes.Code]string{
