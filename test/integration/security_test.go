@@ -537,13 +537,14 @@ func TestSecurityPoliciesFitTheManifests(t *testing.T) {
 	for _, a := range kindOf[corev1.ServiceAccount](t, objects, "ServiceAccount") {
 		accounts["request.userInfo.username == 'system:serviceaccount:"+a.Namespace+":"+a.Name+"'"] = true
 	}
+	unknown := func(condition string) bool { return !accounts[condition] }
 	policies := kindOf[admissionregistrationv1.ValidatingAdmissionPolicy](t, objects, "ValidatingAdmissionPolicy")
 	if len(policies) == 0 {
 		t.Error("no policy is part of the default installation")
 	}
 	for _, p := range policies {
 		// A policy without a condition would apply to all users.
-		if c := p.Spec.MatchConditions; len(c) > 1 || len(c) == 1 && !accounts[c[0].Expression] {
+		if c := p.Spec.MatchConditions; len(c) > 1 || len(c) == 1 && slices.ContainsFunc(strings.Split(c[0].Expression, " || "), unknown) {
 			t.Errorf("%s has the conditions %v, which name no ServiceAccount of the manifests", p.Name, p.Spec.MatchConditions)
 		}
 		if ptr.Deref(p.Spec.FailurePolicy, "") != admissionregistrationv1.Fail {

@@ -75,8 +75,8 @@ spec:
   matchConditions:
   - name: is-the-manager
     expression: >-
-      request.userInfo.username in
-      ['system:serviceaccount:fleet-system:drover-manager', 'system:serviceaccount:fleet-system:drover-remove-marks']
+      request.userInfo.username == 'system:serviceaccount:fleet-system:drover-manager' ||
+      request.userInfo.username == 'system:serviceaccount:fleet-system:drover-remove-marks'
   variables:
   - name: parts
     expression: >-
