@@ -193,3 +193,27 @@ func TestPodsDoNotWaitForAStoredLaunchWhoseMachineHasEnded(t *testing.T) {
 		})
 	}
 }
+
+func TestADrainThatHasBegunDuringAnOutageGoesOn(t *testing.T) {
+	for _, begun := range []bool{true, false} {
+		w := newWorld(t, testPolicy(), small(1))
+		var draining []string
+		o := reportNodes(w, func(s *fleetpb.NodeStates) { s.Ready.Draining = draining })
+		w.active("east", 1)
+		o.mute = true
+		w.demand("east")
+		w.advance(5 * time.Minute)
+		if len(w.feed("east").Reclaims) != 1 {
+			t.Fatalf("the feed is %s", w.describeFeed("east"))
+		}
+		if begun {
+			draining = w.existing()
+		}
+		w.start()
+		w.demand("east")
+		w.advance(time.Second)
+		if goesOn := len(w.feed("east").Reclaims) == 1; goesOn != begun {
+			t.Errorf("begun %t: the feed is %s", begun, w.describeFeed("east"))
+		}
+	}
+}

@@ -81,6 +81,8 @@ type operator struct {
 	booked bool
 	// slow: it does not finish drains.
 	slow bool
+	// mute: it reports nothing about reclaims.
+	mute bool
 	// drainedAt records when it gave each machine back.
 	drainedAt []time.Time
 }
@@ -401,6 +403,9 @@ func (w *world) act(o *operator) {
 }
 
 func (w *world) answer(o *operator, r *fleetpb.Reclaim) {
+	if o.mute {
+		return
+	}
 	under := int32(0)
 	for _, id := range r.Candidates {
 		if o.drain[id] == r.Id {

@@ -156,7 +156,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	}
 	c.current = c.demand.Reported && !c.demand.Silent
 	if c.current {
-		c.machines.DropStalePlans()
+		c.machines.DropStalePlans(now)
 	}
 	c.groups.update(now)
 	c.machines.Expire(now)

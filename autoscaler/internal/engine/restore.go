@@ -102,7 +102,6 @@ func (c *cluster) restore(now time.Time, rec *record.Record) {
 			continue // which cluster gets the machines is not stored, and it claims them again
 		} else {
 			r.targets = targets
-			r.Want = 0 // the surplus may be in use by now, so only a new plan lets the cluster select more machines
 		}
 		c.reclaims.all = append(c.reclaims.all, r)
 	}
@@ -127,6 +126,16 @@ func (c *cluster) recheckStored(now time.Time) {
 		if m.State == machine.Reclaiming && m.Cause != capacity.RemovalInterrupted && c.machines.Evidence.NotDraining(m) {
 			c.reclaims.withdraw(now, m, "the cluster does not drain it any more")
 		}
+	}
+	// The surplus may be in use by now. Drains that have begun meanwhile go on, and only a new plan lets the cluster select more machines.
+	nodes := c.demand.Last.Nodes()
+	for _, r := range c.reclaims.all {
+		if !r.fromPlan() || r.Want == 0 {
+			continue
+		}
+		begun := c.machines.Count(func(m *machine.Machine) bool { return r.covers(m) && (nodes.Draining.Has(m.ID) || nodes.Drained.Has(m.ID)) })
+		r.Want = min(r.Want, int32(begun))
+		c.Changed()
 	}
 }
 

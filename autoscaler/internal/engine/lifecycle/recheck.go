@@ -9,7 +9,6 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/failures"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/capacity/plan"
 )
 
 // A call may reach the provider long after its decision: the store or the provider has failed, or the state is from a backup. This file
@@ -84,18 +83,20 @@ func (s *Machines) noteUnmatched(m *machine.Machine, node failures.PossibleNode)
 }
 
 // DropStalePlans precedes the plan that checks the delayed launches. The planner leaves pods where they were planned, although they may run
-// elsewhere by now. So a machine that the provider does not list keeps its planned pods only if that many are pending.
-func (s *Machines) DropStalePlans() {
+// elsewhere by now. So an old stored launch that the provider does not list keeps its planned pods only if that many are pending.
+// A recent one is from a restart, and may be for a consolidation or for requests without pods.
+func (s *Machines) DropStalePlans(now time.Time) {
 	planned := map[string]int32{}
 	for _, m := range s.Sorted() {
-		if !m.InFlight() || m.LaunchCheck != machine.LaunchUnchecked || m.Listed {
+		old := m.Loaded && now.Sub(m.Since) >= s.Policy.RegistrationDeadline
+		if !old || !m.InFlight() || m.LaunchCheck != machine.LaunchUnchecked || m.Listed {
 			continue
 		}
 		for id, pods := range m.Allotment.Pods {
 			planned[id] += pods
 		}
 		if s.demand.NeedOf(m.Allotment.Pods, func(n *capacity.Need) bool { return planned[n.ID] > n.Pending }) != nil {
-			m.Allotment = plan.Allotment{}
+			m.Allotment.Pods = nil
 			s.Changed()
 		}
 	}
