@@ -6,6 +6,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/drover-sh/drover/internal/cloud/fallback"
 )
 
 // The marks have the form of release b2a0407a. Do not edit them: users have such NodePools.
