@@ -290,7 +290,7 @@ func TestAFailedPlanAffectsOnlyItsCluster(t *testing.T) {
 	w.demand("west", cpuNeed(10, 2))
 	w.advance(10 * time.Minute)
 	w.want("west", states{Active: 2})
-	if v := w.feed("east").Verdicts; len(v) != 1 || !strings.Contains(v[0].Reason, "planning failed") || !v[0].Unplanned {
+	if v := w.feed("east").Verdicts; len(v) != 1 || !strings.Contains(v[0].Reason, "planning failed") || !v[0].Stalled {
 		t.Errorf("the verdicts are %v", v)
 	}
 }

@@ -130,13 +130,17 @@ func (e Control) FailPlan(now time.Time, id string) {
 	c.Wake(now)
 }
 
-// Repeat adds a call to the cluster's next Work, after a pause.
-func (e Control) Repeat(now time.Time, call Call) {
+// Repeat adds a call that could not be stored to the cluster's next Work, after a pause.
+func (e Control) Repeat(now time.Time, call Call, err error) {
 	for _, r := range call.Requests {
 		if c, m := e.find(r.Ref); m != nil {
 			c.Pending.NotBefore = now.Add(storeRetry)
 			m.Delay(now)
 			c.machines.Call(m)
+			if m.State == machine.Requested && !m.Retried {
+				m.Retried, m.Message = true, "the launch cannot be queued: "+err.Error()
+				c.Publish()
+			}
 		}
 	}
 }

@@ -75,11 +75,25 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 		}
 	}
 	out.Retiring, out.Verdicts = retiringRows(c.retiring.all), verdictRows(c.verdicts.all)
+	stalled := c.needsOfFailedCalls()
 	for _, v := range out.Verdicts {
-		v.Unplanned = c.verdicts.unplanned
+		v.Stalled = c.verdicts.unplanned || stalled[v.NeedId]
 		v.Slowed = v.Short > 0 && now.Before(c.unused.PausedUntil(v.NeedId))
 	}
 	return out
+}
+
+// needsOfFailedCalls returns the needs with a launch that the provider has not got.
+func (c *cluster) needsOfFailedCalls() map[string]bool {
+	needs := map[string]bool{}
+	for _, m := range c.machines.Sorted() {
+		if m.State == machine.Requested && m.Retried {
+			for id := range m.Allotment.Pods {
+				needs[id] = true
+			}
+		}
+	}
+	return needs
 }
 
 // retiringRows and verdictRows allocate the rows together, as there may be thousands.

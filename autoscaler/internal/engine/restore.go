@@ -133,7 +133,9 @@ func (c *cluster) recheckStored(now time.Time) {
 		if !r.fromPlan() || r.Want == 0 {
 			continue
 		}
-		begun := c.machines.Count(func(m *machine.Machine) bool { return r.covers(m) && (nodes.Draining.Has(m.ID) || nodes.Drained.Has(m.ID)) })
+		begun := c.machines.Count(func(m *machine.Machine) bool {
+			return r.covers(m) && (nodes.Draining.Has(m.ID) || nodes.Drained.Has(m.ID))
+		})
 		r.Want = min(r.Want, int32(begun))
 		c.Changed()
 	}

@@ -69,7 +69,8 @@ func (c *Calls) enqueue(ctx context.Context, calls []engine.Call) {
 		adds.Go(func() error {
 			if err := c.Dispatcher.Queue.Add(ctx, queue.Item{Key: keyOf(call), Priority: queue.High}); err != nil {
 				c.Log.Error(err, "Queuing a provider call", "key", keyOf(call))
-				c.With(func(now time.Time, e engine.Control) { e.Repeat(now, call) })
+				c.Metrics.storeErrors.Inc()
+				c.With(func(now time.Time, e engine.Control) { e.Repeat(now, call, err) })
 			}
 			return nil
 		})

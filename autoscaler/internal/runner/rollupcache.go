@@ -70,6 +70,15 @@ func (l *rollUpCache) enter(received change.Received, converted *message.RollUp)
 	return l.entries[converted.Cluster]
 }
 
+// distrust makes the cluster's next roll-up wait for a save, also if it repeats the last one. So its sender learns of a store that fails.
+func (l *rollUpCache) distrust(cluster string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if e := l.entries[cluster]; e != nil {
+		e.stored.Store(false)
+	}
+}
+
 // forget removes the clusters for which gone returns true.
 func (l *rollUpCache) forget(gone func(cluster string) bool) {
 	l.mu.Lock()

@@ -289,6 +289,7 @@ func (r *Runner) do(ctx context.Context, j job) {
 	answer(j.waiters, err)
 	if err != nil {
 		r.Metrics.storeErrors.Inc()
+		r.cache.distrust(j.Cluster)
 	} else if j.feed != nil {
 		r.Hub.Publish(j.feed)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -41,14 +42,27 @@ func (w *Why) addOutages(ctx context.Context, reader client.Reader) {
 
 // explainRefusal replaces the guess why a pod has no request. event may be nil.
 func (w *Why) explainRefusal(event *corev1.Event, takenOver bool) {
-	if event == nil {
-		return
+	const counted = " As NodePools are taken over, Drover counts the pod without one, if backstop selects it."
+	says := &w.Chain[w.unrequested].Says
+	switch {
+	case event != nil:
+		*says = fmt.Sprintf("A new node would help, but there is no request: %s.", event.Message)
+		if takenOver && event.Reason != demand.ReasonOverQuota {
+			*says += counted
+		}
+	case takenOver:
+		*says = "A new node would help, but there is no request. If writing it has failed, the log of drover-manager has the error." + counted
 	}
-	says := fmt.Sprintf("A new node would help, but there is no request: %s.", event.Message)
-	if takenOver && event.Reason != demand.ReasonOverQuota {
-		says += " As NodePools are taken over, Drover counts the pod without one."
+}
+
+// failedRollUpAfter returns the latest event with the error of a roll-up; nil if there is none after that time.
+func (s *survey) failedRollUpAfter(at time.Time) (last *corev1.Event) {
+	for _, event := range all[*corev1.Event](s.objects) {
+		if event.Reason == "RollUpFailed" && timeOf(event).After(at) {
+			last, at = event, timeOf(event)
+		}
 	}
-	w.Chain[w.unrequested].Says = says
+	return last
 }
 
 // readLastEvent returns the latest event of an object whose reason starts with prefix; nil if none can be read.

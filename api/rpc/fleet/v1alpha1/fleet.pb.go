@@ -3194,8 +3194,8 @@ type Verdict struct {
 	NearestOffering string `protobuf:"bytes,7,opt,name=nearest_offering,json=nearestOffering,proto3" json:"nearest_offering,omitempty"`
 	// Launches for the need pause, as too many new nodes of the cluster got no pod.
 	Slowed bool `protobuf:"varint,8,opt,name=slowed,proto3" json:"slowed,omitempty"`
-	// The autoscaler could make no plan, so the verdict says nothing about capacity.
-	Unplanned     bool `protobuf:"varint,9,opt,name=unplanned,proto3" json:"unplanned,omitempty"`
+	// The autoscaler does not serve the need, whatever capacity there is: it could make no plan, or could not hand a launch to its provider.
+	Stalled       bool `protobuf:"varint,9,opt,name=stalled,proto3" json:"stalled,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3286,9 +3286,9 @@ func (x *Verdict) GetSlowed() bool {
 	return false
 }
 
-func (x *Verdict) GetUnplanned() bool {
+func (x *Verdict) GetStalled() bool {
 	if x != nil {
-		return x.Unplanned
+		return x.Stalled
 	}
 	return false
 }
@@ -3812,7 +3812,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"sparesJobs\x12\x1d\n" +
 	"\n" +
 	"only_empty\x18\f \x01(\bR\tonlyEmptyB\b\n" +
-	"\x06_belowJ\x04\b\x05\x10\x06\"\xf6\x01\n" +
+	"\x06_belowJ\x04\b\x05\x10\x06\"\xf2\x01\n" +
 	"\aVerdict\x12\x17\n" +
 	"\aneed_id\x18\x01 \x01(\tR\x06needId\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x10\n" +
@@ -3821,8 +3821,8 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x05short\x18\x05 \x01(\x05R\x05short\x12\x16\n" +
 	"\x06reason\x18\x06 \x01(\tR\x06reason\x12)\n" +
 	"\x10nearest_offering\x18\a \x01(\tR\x0fnearestOffering\x12\x16\n" +
-	"\x06slowed\x18\b \x01(\bR\x06slowed\x12\x1c\n" +
-	"\tunplanned\x18\t \x01(\bR\tunplanned\"v\n" +
+	"\x06slowed\x18\b \x01(\bR\x06slowed\x12\x18\n" +
+	"\astalled\x18\t \x01(\bR\astalled\"v\n" +
 	"\rMachineReport\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12F\n" +

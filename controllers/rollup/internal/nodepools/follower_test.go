@@ -211,7 +211,7 @@ func TestPodsThatTheBackstopExcludes(t *testing.T) {
 }
 
 func TestPodsWithoutAVerdictAreUnserved(t *testing.T) {
-	const missing = "no verdict"
+	const missing = "nor a verdict"
 	for name, test := range map[string]struct {
 		verdict *fleetpb.Verdict
 		reason  string
@@ -221,7 +221,7 @@ func TestPodsWithoutAVerdictAreUnserved(t *testing.T) {
 		"no feed":                  {nil, missing},
 		"only another need":        {&fleetpb.Verdict{NeedId: "shop", Met: 3}, missing},
 		"only the pod that runs":   {&fleetpb.Verdict{NeedId: "web", Met: 1}, missing},
-		"a failure of the planner": {&fleetpb.Verdict{NeedId: "web", Short: 3, Unplanned: true}, missing},
+		"a failure of the planner": {&fleetpb.Verdict{NeedId: "web", Short: 3, Stalled: true}, missing},
 	} {
 		c := newCluster(t)
 		c.counts = map[string]int32{"web": 3}
@@ -247,7 +247,7 @@ func TestVerdictsMayLagBehindAGrowingNeed(t *testing.T) {
 		c.expect("while it grows", 0, "")
 	}
 	c.run(patience)
-	c.expect("when the verdicts have stopped", 0, "no verdict")
+	c.expect("when the verdicts have stopped", 0, "nor a verdict")
 	c.taken = false
 	c.run(checkPeriod)
 	c.expect("without NodePools", 0, "")

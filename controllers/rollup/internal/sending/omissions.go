@@ -35,6 +35,7 @@ type omissionKind struct{ reason, message string }
 
 var (
 	objectLeftOut = omissionKind{"CapacityNotRequested", "Left out of the cluster's demand"}
+	rollUpFailed  = omissionKind{"RollUpFailed", "The autoscaler takes no roll-ups"}
 	weightIgnored = omissionKind{"InvalidEvictionWeight", "Ignored"}
 )
 

@@ -31,6 +31,9 @@ func (s *sender) showFailure(err error, requests []*request) {
 	}
 	condition := &metav1.Condition{Type: fleetv1alpha1.ConditionAccepted, Status: metav1.ConditionFalse, LastTransitionTime: metav1.NewTime(now),
 		Reason: cmp.Or(reason, "AutoscalerUnavailable"), Message: control.Truncate(status.Convert(err).Message())}
+	if s.lastSent != nil && len(s.failed.announced) == 0 { // it may have been acknowledged just before its launch could not be stored
+		s.failed.announce([]omission{{s.lastSent.object, condition.Message}})
+	}
 	for _, r := range requests {
 		if !r.sent && outdates(condition, r.refusal.Load()) {
 			r.refusal.Store(condition)

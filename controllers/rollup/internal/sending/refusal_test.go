@@ -6,8 +6,10 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"k8s.io/client-go/tools/events"
 	clocktesting "k8s.io/utils/clock/testing"
 
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/controllers/rollup/internal/control"
 )
 
@@ -15,6 +17,9 @@ func TestARequestShowsTheErrorThatFollowsAnOutage(t *testing.T) {
 	clock := clocktesting.NewFakeClock(time.Now())
 	s := &sender{env: control.Env{Clock: clock}, acks: control.NewQueue[*request]("")}
 	defer s.acks.ShutDown()
+	recorder := events.NewFakeRecorder(10)
+	s.failed = omissions{kind: rollUpFailed, recorder: recorder, clock: clock}
+	s.lastSent = &request{object: &fleetv1alpha1.CapacityRequest{}}
 	r := &request{}
 	s.showFailure(status.Error(codes.Unavailable, "no connection"), []*request{r})
 	for _, step := range []struct {
@@ -30,5 +35,8 @@ func TestARequestShowsTheErrorThatFollowsAnOutage(t *testing.T) {
 		if got := r.refusal.Load().Message; got != step.want {
 			t.Errorf("got %q, want %+v", got, step)
 		}
+	}
+	if len(recorder.Events) != 1 {
+		t.Errorf("the acknowledged request has %d events, want one", len(recorder.Events))
 	}
 }

@@ -39,6 +39,7 @@ type sender struct {
 	acks      control.Queue[*request]
 	omissions *omissions
 	weights   omissions
+	failed    omissions
 	currentAt func() time.Time
 	outage    connection.Outage
 	tracer    trace.Tracer
@@ -47,6 +48,8 @@ type sender struct {
 	// failures counts the sends in a row that have failed, since failingSince.
 	failures     int
 	failingSince time.Time
+	// lastSent is a request of the last roll-up that had new ones.
+	lastSent *request
 	// pending is the number of pending pods at the last send.
 	pending int32
 	// exceeded are the fields that exceeded their limit in the last roll-up.
@@ -79,6 +82,7 @@ func Setup(ctx context.Context, env control.Env, conn grpc.ClientConnInterface, 
 		env: env, session: string(uuid.NewUUID()), demand: d, client: change.NewSender(conn), acks: acks,
 		currentAt: currentAt, tracer: tracer, outage: connection.NewOutage(env.Config.Autoscaler, env.GetLogger().WithName("rollup")),
 		omissions: &omissions{kind: objectLeftOut, recorder: recorder, clock: env.Clock},
+		failed:    omissions{kind: rollUpFailed, recorder: recorder, clock: env.Clock},
 		weights:   omissions{kind: weightIgnored, recorder: recorder, clock: env.Clock},
 	}))
 }
@@ -161,13 +165,14 @@ func (s *sender) send(ctx context.Context) error {
 		return fmt.Errorf("sending roll-up %d of %d rows: %w", s.sequence, len(msg.Needs), err)
 	}
 	s.failures = 0
+	s.failed.announce(nil)
 	s.demand.setAsked(msg)
 	s.env.Metrics.Rows.Set(float64(len(msg.Needs)))
 	s.env.Metrics.Bytes.Set(float64(proto.Size(sent)))
 	s.env.Metrics.CurrentAt.Set(float64(current.UnixNano()) / float64(time.Second))
 	s.env.Metrics.LastSuccess.Set(float64(s.env.Clock.Now().UnixNano()) / float64(time.Second))
 	for _, r := range included {
-		r.sent = true
+		r.sent, s.lastSent = true, r
 		r.refusal.Store(nil)
 		s.acks.Add(r)
 	}
