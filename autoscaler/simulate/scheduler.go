@@ -88,7 +88,7 @@ func newScheduler(ctx context.Context, name string, o *objects, random *rand.Ran
 		return nil, fmt.Errorf("reading the configuration of scheduler %s: %w", name, err)
 	}
 	registry, profile := plugins.NewInTreeRegistry(), &config.Profiles[0]
-	s := &scheduler{cache: internalcache.New(ctx, nil, false), snapshot: internalcache.NewEmptySnapshot(), random: random,
+	s := &scheduler{cache: newCache(ctx), snapshot: internalcache.NewEmptySnapshot(), random: random,
 		logger: klog.FromContext(ctx), percentage: int(ptr.Deref(cmp.Or(profile.PercentageOfNodesToScore, config.PercentageOfNodesToScore), 0))}
 	tracker, err := resourceslicetracker.StartTracker(ctx, resourceslicetracker.Options{SliceInformer: o.factory.Resource().V1().ResourceSlices()})
 	if err != nil {
