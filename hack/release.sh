@@ -40,10 +40,14 @@ chart() {
 }
 
 # kubectl would run the hooks for uninstalling at once. A volume claim would never bind in a cluster without a default StorageClass.
+render() {
+	bin/tools/helm template drover "$files/drover-${version#v}.tgz" --no-hooks --kube-version "$1" --set autoscaler.storage=EmptyDir
+}
+
 manifests() {
-	kubernetes=$(go list -m -f '{{.Version}}' k8s.io/kubernetes)
-	bin/tools/helm template drover "$files/drover-${version#v}.tgz" --no-hooks --kube-version "$kubernetes" \
-		--set autoscaler.storage=EmptyDir > "$files/install.yaml"
+	render "$(go list -m -f '{{.Version}}' k8s.io/kubernetes)" > "$files/install.yaml"
+	read -r next _ < hack/next
+	render "$next" > "$files/install-${next%.*}.yaml"
 	image=${registry:+$registry/}drover-manager:$version
 	grep -qF "image: $image" "$files/install.yaml" || refuse "the packaged chart does not name the image $image: check image in values.yaml"
 	cp manifests/examples/pod.yaml "$files"

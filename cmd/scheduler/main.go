@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
+	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	"k8s.io/component-base/cli"
 	"k8s.io/component-base/metrics/legacyregistry"
 	_ "k8s.io/component-base/metrics/prometheus/clientgo" // metrics of the API client
@@ -17,6 +19,7 @@ import (
 
 	"github.com/drover-sh/drover/internal/base/memory"
 	"github.com/drover-sh/drover/internal/base/version"
+	"github.com/drover-sh/drover/internal/scheduling/gates"
 	"github.com/drover-sh/drover/plugins/capacityrequest"
 	"github.com/drover-sh/drover/plugins/plannednodes"
 	"github.com/drover-sh/drover/plugins/untriedfirst"
@@ -26,6 +29,7 @@ import (
 func init() { legacyregistry.Registerer().MustRegister(version.Metric()) }
 
 func main() {
+	utilruntime.Must(gates.Prepare(utilfeature.DefaultMutableFeatureGate))
 	os.Exit(cli.Run(newCommand()))
 }
 
@@ -53,7 +57,10 @@ func newCommand() *cobra.Command {
 		if err := memory.Limit(c.Context()); err != nil {
 			return err
 		}
-		err := run(c, args)
+		err := setGates(c)
+		if err == nil {
+			err = run(c, args)
+		}
 		// Errors of kube-scheduler about its configuration do not name the file.
 		if file := configFile(); err != nil && file != "" && !strings.Contains(err.Error(), file) {
 			return fmt.Errorf("running with configuration file %s: %w", file, err)

@@ -297,6 +297,24 @@ func TestRequestForPodThatFitsOnNoNode(t *testing.T) {
 	})
 }
 
+// This API server has neither PodGroups nor DeviceTaintRules.
+func TestGatesWithoutTheirAPIsDoNotStopScheduling(t *testing.T) {
+	c, ns := newClient(t)
+	addNode(t, c, "only", "2")
+	p := startScheduler(t, configFile(t, "manifests/chart/config/scheduler.yaml"),
+		"--feature-gates=GenericWorkload=true,GangScheduling=true,WorkloadAwarePreemption=true,DRADeviceTaintRules=true")
+	defer p.stop(t)
+	plain := pod(ns, "plain", "1")
+	create(t, c, plain)
+	eventually(t, p, "the pod is bound", func(ctx context.Context) (bool, error) {
+		err := c.Get(ctx, client.ObjectKeyFromObject(plain), plain)
+		return plain.Spec.NodeName == "only", err
+	})
+	if want := `gate="GenericWorkload" api="scheduling.k8s.io/v1alpha2"`; !strings.Contains(p.out.String(), want) {
+		t.Errorf("the log lacks %s", want)
+	}
+}
+
 func TestRequestsOfAGangHaveOneGroup(t *testing.T) {
 	c, ns := newClient(t)
 	addNode(t, c, "static", "2")

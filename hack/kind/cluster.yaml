@@ -1,7 +1,7 @@
 kind: Cluster
 apiVersion: kind.x-k8s.io/v1alpha4
-featureGates: {GenericWorkload: true}
-runtimeConfig: {scheduling.k8s.io/v1alpha2: "true"}
+featureGates: {GenericWorkload: true, TopologyAwareWorkloadScheduling: true, DRADeviceTaintRules: true}
+runtimeConfig: {scheduling.k8s.io/v1alpha2: "true", resource.k8s.io/v1beta2: "true"}
 nodes: # cluster.sh fills in DIR
 - role: control-plane
   extraMounts:

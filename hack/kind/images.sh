@@ -8,7 +8,8 @@ cd "$(dirname "$0")/../.."
 root=$PWD arch=$(go env GOARCH)
 
 current() {
-	bin/tools/images -arch "$arch" -tag current -dir bin/kind/current >&2
+	# The cluster has the version in go.mod, and a second scheduler would compile Kubernetes again.
+	bin/tools/images -next "" -arch "$arch" -tag current -dir bin/kind/current >&2
 	echo "$root/bin/kind/current/drover-$arch.tar"
 }
 

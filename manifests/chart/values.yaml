@@ -18,6 +18,8 @@ pod: {}
 scheduler:
   enabled: true # before Kubernetes 1.36 it is left out, and Drover serves the pods of the cluster's kube-scheduler: see docs/reference/versions.md
   allowVersionSkew: false # installs it before 1.36, too, although Kubernetes does not support a scheduler that is newer than the API server
+  version: Auto # of Kubernetes that it is built for: 1.36 or 1.37. Auto follows the cluster, but keeps 1.36 for Coscheduling
+  featureGates: {} # such as DRAWorkloadResourceClaims: true. Those for PodGroups and DeviceTaintRules are on if the cluster has their API
   replicas: 2
   resources: {}
   config: {}

@@ -23,6 +23,8 @@
 // From Kubernetes 1.37 on, it calls PodGroupPostFilter instead, once per group, if fewer members fit than the minimum. The back-stop
 // handles members beyond the minimum.
 //
+// Without these gates the scheduler ignores the group, and the plugin writes a warning about each member.
+//
 // # Topology of a gang
 //
 // The autoscaler launches the nodes of a group with a topologyKey in one domain. The scheduler needs a required pod affinity between the
@@ -46,6 +48,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
+	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	corelisters "k8s.io/client-go/listers/core/v1"
 	"k8s.io/client-go/tools/cache"
 	"k8s.io/component-base/metrics/legacyregistry"
@@ -60,6 +63,7 @@ import (
 	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/demand/podgroups"
 	"github.com/drover-sh/drover/internal/scheduling/exclusions"
+	"github.com/drover-sh/drover/internal/scheduling/gates"
 	"github.com/drover-sh/drover/tracing/provider"
 )
 
@@ -135,7 +139,7 @@ func newFromArgs(
 		p.asking.OfferingsChanged()
 		p.writer.Recheck()
 	})
-	p, err = newPlugin(args, handle, dependencies{
+	with := dependencies{
 		requests:  demand.NewRequests(client),
 		written:   written,
 		events:    events,
@@ -144,9 +148,15 @@ func newFromArgs(
 		tracer:    traces.Tracer(Name),
 		clock:     clock.RealClock{},
 		logger:    logger,
-	})
-	if err != nil {
+	}
+	if p, err = newPlugin(args, handle, with); err != nil {
 		return nil, err
+	}
+	if *args.Events {
+		ignored := ignoredGroups{dependencies: with, profile: handle.ProfileName(), honoured: gates.PodGroupsOf(utilfeature.DefaultMutableFeatureGate)}
+		if _, err := handle.SharedInformerFactory().Core().V1().Pods().Informer().AddEventHandler(ignored.handler(ctx)); err != nil {
+			return nil, fmt.Errorf("watching pods: %w", err)
+		}
 	}
 	run := []func(context.Context){groups.Run, offers.run, func(ctx context.Context) {
 		<-ctx.Done()

@@ -12,10 +12,12 @@ import (
 	"testing"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/client-go/discovery"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	sigsyaml "sigs.k8s.io/yaml"
@@ -48,6 +50,8 @@ type fleet struct {
 	chart         []*unstructured.Unstructured
 	offeringsFile string
 	grpcPort      int
+	// scheduler is the program that the chart chooses for the cluster's version.
+	scheduler string
 	// The keys are names of processes: the name of the program, with a suffix if there are several processes.
 	args    map[string][]string
 	ready   map[string]string // health URLs
@@ -109,7 +113,7 @@ func newFleet(t *testing.T, o fleetOptions) *fleet {
 		t.Fatal(err)
 	}
 	f := &fleet{
-		t: t, dir: dir, group: group,
+		t: t, dir: dir, group: group, scheduler: "scheduler",
 		args: map[string][]string{}, ready: map[string]string{}, metrics: map[string]string{},
 		running: map[string]*process.Process{},
 	}
@@ -126,7 +130,7 @@ func newFleet(t *testing.T, o fleetOptions) *fleet {
 	if o.offerings == "" {
 		o.offerings = defaultOfferings
 	}
-	if f.chart, err = chart.Render(t.Context(), o.values); err != nil {
+	if f.chart, err = chart.Render(t.Context(), o.values, clusterFlags(t)...); err != nil {
 		t.Fatal(err)
 	}
 	f.offeringsFile = f.write("offerings.yaml", o.offerings)
@@ -134,6 +138,16 @@ func newFleet(t *testing.T, o fleetOptions) *fleet {
 	f.configureManager("manager", o.manager)
 	f.configureScheduler()
 	return f
+}
+
+// clusterFlags tell `helm template` what it would find in the cluster.
+func clusterFlags(t *testing.T) []string {
+	t.Helper()
+	version, err := discovery.NewDiscoveryClientForConfigOrDie(env.cp.Config()).ServerVersion()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return []string{"--kube-version=" + version.GitVersion, "--api-versions=" + env.apis.PodGroups + "/PodGroup"}
 }
 
 func (f *fleet) write(name, content string) string {
@@ -259,6 +273,15 @@ func (f *fleet) configureScheduler() {
 		"--bind-address=127.0.0.1",
 		fmt.Sprintf("--secure-port=%d", port),
 	}
+	for _, d := range kindOf[appsv1.Deployment](f.t, f.chart, "Deployment") {
+		if d.Name == "drover-scheduler" {
+			container := d.Spec.Template.Spec.Containers[0]
+			f.args["scheduler"] = append(f.args["scheduler"], container.Args[1:]...) // the first is --config
+			if len(container.Command) > 0 {
+				f.scheduler = strings.TrimPrefix(container.Command[0], "/drover-")
+			}
+		}
+	}
 	f.ready["scheduler"] = "https://" + address(port) + "/readyz"
 	f.metrics["scheduler"] = "https://" + address(port) + "/metrics"
 }
@@ -274,6 +297,9 @@ func (f *fleet) start(name string) {
 func (f *fleet) launch(name string) {
 	f.t.Helper()
 	built, _, _ := strings.Cut(name, "-")
+	if built == "scheduler" {
+		built = f.scheduler
+	}
 	// The name of a member is that of its pod.
 	p, err := f.group.Start(process.Spec{Name: name, Path: program(f.t, built), Args: f.args[name], Env: []string{"POD_NAME=" + name}})
 	if err != nil {

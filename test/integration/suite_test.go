@@ -53,6 +53,7 @@ var env struct {
 	given   bool          // the cluster of -kubeconfig is used
 	client  client.Client // with the administrator's rights
 	kubectl string
+	apis    controlplane.OptionalAPIs
 }
 
 func TestMain(m *testing.M) {
@@ -97,16 +98,20 @@ func runSuite(m *testing.M) (code int, err error) {
 	if err != nil {
 		return 0, err
 	}
+	if env.apis, err = controlplane.FindOptionalAPIs(ctx); err != nil {
+		return 0, err
+	}
 	kubeconfig := flag.Lookup("kubeconfig").Value.String()
 	env.given = kubeconfig != ""
 	env.cp, err = controlplane.Start(ctx, controlplane.Options{
 		Cluster: kubeconfig,
 		Dir:     filepath.Join(env.dir, "control-plane"), ControllerManager: true, KWOK: true,
 		// The manifests contain Drover's own CRDs. These are for optional kinds that Drover watches if they exist.
-		CRDPaths: []string{podGroups, filepath.Join(env.root, "controllers", "rollup", "testdata", "autoscaling.yaml")},
+		CRDPaths:              []string{podGroups, filepath.Join(env.root, "controllers", "rollup", "testdata", "autoscaling.yaml")},
+		ControllerManagerArgs: []string{"--feature-gates=" + env.apis.FeatureGates},
 		APIServerArgs: map[string][]string{
-			"feature-gates":  {"GenericWorkload=true"},
-			"runtime-config": {"scheduling.k8s.io/v1alpha2=true"},
+			"feature-gates":  {env.apis.FeatureGates},
+			"runtime-config": {env.apis.RuntimeConfig},
 
 			"audit-policy-file": {policy},
 			"audit-log-path":    {auditLog()},

@@ -16,6 +16,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 )
 
+const sbomSuffix = ".spdx.json"
+
 // file is a file in a layer or an archive, without time and owner.
 type file struct {
 	name string
@@ -36,40 +38,46 @@ func writeTar(w io.Writer, files ...file) error {
 	return t.Close()
 }
 
-// imageOf returns the image and the SBOM of a program.
-func imageOf(path, arch string) (v1.Image, []byte, error) {
-	binary, err := os.ReadFile(path)
-	if err != nil {
-		return nil, nil, err
-	}
-	program := filepath.Base(path)
-	sbom, err := sbomOf(program, binary)
-	if err != nil {
-		return nil, nil, err
+// imageOf returns an image with the programs, of which the first is the entry point. It writes the SBOM of each beside it.
+func imageOf(arch string, paths ...string) (v1.Image, error) {
+	var files []file
+	for _, path := range paths {
+		binary, err := os.ReadFile(path)
+		if err != nil {
+			return nil, err
+		}
+		program := filepath.Base(path)
+		sbom, err := sbomOf(program, binary)
+		if err != nil {
+			return nil, err
+		}
+		if err := os.WriteFile(path+sbomSuffix, sbom, 0o644); err != nil {
+			return nil, err
+		}
+		files = append(files, file{program, 0o755, binary}, file{program + sbomSuffix, 0o644, sbom})
 	}
 	var content bytes.Buffer
-	if err := writeTar(&content, file{program, 0o755, binary}, file{program + ".spdx.json", 0o644, sbom}); err != nil {
-		return nil, nil, err
+	if err := writeTar(&content, files...); err != nil {
+		return nil, err
 	}
 	layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) {
 		return io.NopCloser(bytes.NewReader(content.Bytes())), nil
 	}, tarball.WithMediaType(types.OCILayer))
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	image, err := mutate.AppendLayers(mutate.MediaType(empty.Image, types.OCIManifestSchema1), layer)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	config, err := image.ConfigFile()
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	config = config.DeepCopy()
 	config.OS, config.Architecture = "linux", arch
-	config.Config = v1.Config{User: "65532:65532", Entrypoint: []string{"/" + program}, WorkingDir: "/"}
-	image, err = mutate.ConfigFile(mutate.ConfigMediaType(image, types.OCIConfigJSON), config)
-	return image, sbom, err
+	config.Config = v1.Config{User: "65532:65532", Entrypoint: []string{"/" + files[0].name}, WorkingDir: "/"}
+	return mutate.ConfigFile(mutate.ConfigMediaType(image, types.OCIConfigJSON), config)
 }
 
 // indexOf returns the index of a program's images for several architectures.

@@ -41,7 +41,11 @@ func program(t *testing.T) string {
 
 func image(t *testing.T, path, arch string) (v1.Image, []byte) {
 	t.Helper()
-	image, sbom, err := imageOf(path, arch)
+	image, err := imageOf(arch, path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	sbom, err := os.ReadFile(path + sbomSuffix)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,6 +93,39 @@ func TestArchiveContainsProgramAndSBOM(t *testing.T) {
 	}
 	if len(files) != 2 || files["drover-manager"] != 0o755 || files["drover-manager.spdx.json"] != 0o644 {
 		t.Errorf("files %v", files)
+	}
+}
+
+func TestTheSchedulersImageHasOneForEachVersion(t *testing.T) {
+	next, err := readVersions("../../next")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var paths []string
+	for _, b := range binariesOf("scheduler", next) {
+		path := filepath.Join(t.TempDir(), b.name)
+		if err := os.Rename(program(t), path); err != nil {
+			t.Fatal(err)
+		}
+		paths = append(paths, path)
+	}
+	built, err := imageOf("amd64", paths...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if config, err := built.ConfigFile(); err != nil || !slices.Equal(config.Config.Entrypoint, []string{"/drover-scheduler"}) {
+		t.Errorf("configuration %+v, %v", config, err)
+	}
+	content := mutate.Extract(built)
+	defer content.Close()
+	var got []string
+	r := tar.NewReader(content)
+	for h, err := r.Next(); err == nil; h, err = r.Next() {
+		got = append(got, h.Name)
+	}
+	want := []string{"drover-scheduler", "drover-scheduler.spdx.json", "drover-scheduler-1.37", "drover-scheduler-1.37.spdx.json"}
+	if !slices.Equal(got, want) {
+		t.Errorf("files %q, want %q", got, want)
 	}
 }
 

@@ -1,4 +1,5 @@
 // Command images builds a container image for each of Drover's programs, without a container engine. An image has only the static program and its SBOM.
+// That of the scheduler has a second program, for the next minor version of Kubernetes, so that mirrors need no other name.
 // The same commit and Go version result in the same images.
 //
 //	images                                        # out/images/drover-amd64.tar and drover-arm64.tar, for docker load and others
@@ -34,35 +35,41 @@ func main() {
 	push := flag.String("push", "", "registry and path to push the images to; empty: do not push")
 	tag := flag.String("tag", latest, "tag of the images; except for latest, also the version that the programs print")
 	arch := flag.String("arch", strings.Join(architectures, ","), "architectures of the images")
+	next := flag.String("next", "hack/next", "file with the versions for a second scheduler; empty: none, so the images are only for the version in go.mod")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	if err := run(ctx, *dir, *push, *tag, strings.Split(*arch, ","), os.Stdout); err != nil {
+	if err := run(ctx, *dir, *push, *tag, *next, strings.Split(*arch, ","), os.Stdout); err != nil {
 		fmt.Fprintln(os.Stderr, "images:", err)
 		os.Exit(1)
 	}
 }
 
-func run(ctx context.Context, dir, push, tag string, architectures []string, out io.Writer) error {
+func run(ctx context.Context, dir, push, tag, nextFile string, architectures []string, out io.Writer) error {
 	ldflags, err := linkerFlags(ctx, tag)
 	if err != nil {
 		return err
+	}
+	next, err := readVersions(nextFile)
+	if err != nil {
+		return fmt.Errorf("-next: %w", err)
 	}
 	byProgram := map[string][]v1.Image{}
 	for _, arch := range architectures {
 		var images []tagged
 		for _, program := range programs {
-			binary := filepath.Join(dir, arch, "drover-"+program)
-			fmt.Fprintln(out, binary)
-			if err := build(ctx, "./cmd/"+program, binary, arch, ldflags); err != nil {
-				return err
+			var paths []string
+			for _, b := range binariesOf(program, next) {
+				path := filepath.Join(dir, arch, b.name)
+				fmt.Fprintln(out, path)
+				if err := b.build(ctx, path, arch, ldflags); err != nil {
+					return err
+				}
+				paths = append(paths, path)
 			}
-			image, sbom, err := imageOf(binary, arch)
+			image, err := imageOf(arch, paths...)
 			if err != nil {
-				return fmt.Errorf("%s: %w", binary, err)
-			}
-			if err := os.WriteFile(binary+".spdx.json", sbom, 0o644); err != nil {
-				return err
+				return fmt.Errorf("%s: %w", paths[0], err)
 			}
 			images = append(images, tagged{Image: image, tag: "drover-" + program + ":" + tag})
 			byProgram[program] = append(byProgram[program], image)
@@ -117,16 +124,4 @@ func linkerFlags(ctx context.Context, tag string) (string, error) {
 		return "", fmt.Errorf("running hack/ldflags.sh for -tag: %w\n%s", err, stderr.String())
 	}
 	return "-s -w " + strings.TrimSpace(string(out)), nil
-}
-
-// build builds a static program that does not depend on where it is built. The compiler's flags are those of the Makefile, so
-// that both use the same build cache.
-func build(ctx context.Context, pkg, path, arch, ldflags string) error {
-	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-gcflags=all=-dwarf=false", "-tags=disable_grpc_modules",
-		"-ldflags="+ldflags, "-o", path, pkg)
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS=linux", "GOARCH="+arch, "GOAMD64=v1", "GOARM64=v8.0", "GOFLAGS=")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("building %s for %s: %w\n%s", pkg, arch, err, out)
-	}
-	return nil
 }

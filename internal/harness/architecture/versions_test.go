@@ -32,8 +32,11 @@ func TestVersionsPageIsUpToDate(t *testing.T) {
 			t.Errorf("the page has no row that begins with %q, followed by clusters of version %s or none", row, minor)
 		}
 	}
-	next := regexp.MustCompile(`(?m)^NEXT := (.+)$`).FindStringSubmatch(read("Makefile"))
-	if next == nil || !strings.Contains(page, "hack/kubernetes.sh "+next[1]+" build") {
-		t.Errorf("the page does not build for the versions in the Makefile, %q", next)
+	next := strings.TrimSpace(read("hack/next"))
+	if !strings.Contains(page, "hack/kubernetes.sh "+next+" build") {
+		t.Errorf("the page does not build for the versions in hack/next, %q", next)
+	}
+	if minor := regexp.MustCompile(`^1\.\d+`).FindString(next); !strings.Contains(read("manifests/chart/templates/_scheduler.tpl"), "\n"+minor+"\n") {
+		t.Errorf("the chart never chooses the scheduler for %s, which is in hack/next", minor)
 	}
 }

@@ -1,6 +1,7 @@
 package controlplane
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
@@ -11,13 +12,16 @@ import (
 // builtEnv is set by the Makefile after it has built Drover's programs. Tests that run at the same time then do not build them again.
 const builtEnv = "DROVER_PROGRAMS_BUILT"
 
+// dirEnv names another directory than bin, with programs that are built for another version of Kubernetes.
+const dirEnv = "DROVER_PROGRAMS"
+
 // Program returns the path of one of Drover's programs in bin, such as drover-manager. The first call brings all of them up to date.
 func Program(name string) (string, error) {
 	bin, err := buildPrograms()
 	if err != nil {
 		return "", err
 	}
-	path := filepath.Join(bin, name)
+	path := filepath.Join(cmp.Or(os.Getenv(dirEnv), bin), name)
 	if _, err := os.Stat(path); err != nil {
 		return "", fmt.Errorf("program %s: %w", name, err)
 	}

@@ -5,6 +5,15 @@
 {{- if semverCompare "<1.34.0-0" $version }}
 {{- fail (printf "Kubernetes %s: Drover needs 1.34 or newer, which serves resource.k8s.io/v1. With `helm template`, set --kube-version to the version of your cluster" $version) }}
 {{- end }}
+{{- $schedulerVersion := include "drover.schedulerVersion" . }}
+{{- if and .Values.scheduler.enabled (ne $schedulerVersion "1.36") }}
+{{- if include "drover.coscheduling" . }}
+{{- fail (printf "scheduler.version: %s: must be Auto or 1.36 with Coscheduling, which has no release for later versions" $schedulerVersion) }}
+{{- end }}
+{{- if and (semverCompare (printf "<%s.0-0" $schedulerVersion) $version) (not .Values.scheduler.allowVersionSkew) }}
+{{- fail (printf "scheduler.version: %s: must not be newer than the cluster (%s). With `helm template`, pass --kube-version" $schedulerVersion $version) }}
+{{- end }}
+{{- end }}
 {{- if include "drover.schedulerTooNew" . }}
 {{- $reason := printf "drover-scheduler is kube-scheduler 1.36, which must not be newer than the cluster (%s)" $version }}
 {{- if .Values.scheduler.enabled }}

@@ -21,6 +21,9 @@ clusters get theirs from the autoscaler's cluster. */}}
 {{- $text = print $text "\n" (include "drover.file" (list $root "config/vnaffinity.yaml")) -}}
 {{- end -}}
 {{- $config := fromYaml $text -}}
+{{- if and (eq $name "scheduler") (ne (include "drover.schedulerVersion" $root) "1.36") -}}
+{{- range $config.profiles }}{{ $_ := mustMerge .plugins ($root.Files.Get "config/podgroups.yaml" | fromYaml) }}{{ end -}}
+{{- end -}}
 {{- if eq $name "manager" -}}
 {{- $_ := set $config "kueue" (dict "enabled" (or $values.kueue.enabled (not (empty $values.kueue.dispatcher)))) -}}
 {{- if $values.kueue.dispatcher -}}

@@ -16,14 +16,6 @@ have are read with dig: after `helm upgrade --reuse-values` they are missing. */
 {{- if and (include "drover.before136" .) (not .Values.scheduler.allowVersionSkew) }}true{{ end -}}
 {{- end -}}
 
-{{/* drover.schedulerWarning returns a warning if drover-scheduler is more than one minor version older than the cluster. It is installed
-anyway, because pods that name it would stay pending without it. */}}
-{{- define "drover.schedulerWarning" -}}
-{{- if and .Values.scheduler.enabled (semverCompare ">=1.38.0-0" .Capabilities.KubeVersion.Version) -}}
-drover-scheduler supports Kubernetes 1.36 and 1.37, and this is {{ .Capabilities.KubeVersion.Version }}. See "Kubernetes 1.38 and newer" in docs/reference/versions.md.
-{{- end -}}
-{{- end -}}
-
 {{/* drover.servesKubeScheduler returns whether Drover serves the pods of kube-scheduler because the cluster is, or was, too old for
 drover-scheduler. An annotation remembers that, so that these pods still get nodes after an upgrade of the cluster. */}}
 {{- define "drover.servesKubeScheduler" -}}

@@ -70,8 +70,17 @@
 {{- $_ := set $container "args" (append $container.args (print "--dispatcher=" $.Values.clusterID)) }}
 {{- end }}
 {{- end }}
-{{- if and (eq $name "scheduler") (include "drover.schedulerWarning" $) }}{{/* `helm template` prints no notes. */}}
-{{- $_ := set $workload.metadata "annotations" (dict "drover.sh/warning" (include "drover.schedulerWarning" $)) }}
+{{- if eq $name "scheduler" }}
+{{- $version := include "drover.schedulerVersion" $ }}
+{{- if ne $version "1.36" }}{{/* That one is the image's entry point. */}}
+{{- $_ := set $container "command" (list (print "/drover-scheduler-" $version)) }}
+{{- end }}
+{{- with include "drover.schedulerGates" $ }}
+{{- $_ := set $container "args" (append $container.args (print "--feature-gates=" .)) }}
+{{- end }}
+{{- with include "drover.schedulerWarning" $ }}{{/* `helm template` prints no notes. */}}
+{{- $_ := set $workload.metadata "annotations" (dict "drover.sh/warning" .) }}
+{{- end }}
 {{- end }}
 {{- if and (eq $name "manager") (include "drover.servesKubeScheduler" $) }}
 {{- $_ := set $workload.metadata "annotations" (dict "drover.sh/serves-kube-scheduler" "true") }}

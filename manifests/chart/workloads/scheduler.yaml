@@ -43,6 +43,11 @@ spec:
         ports:
         - name: metrics
           containerPort: 10259
+        # It listens only after the API server has answered. Restarts during an outage would add their back-off to it.
+        startupProbe:
+          httpGet: {path: /livez, port: metrics, scheme: HTTPS}
+          periodSeconds: 2
+          failureThreshold: 1800
         livenessProbe:
           httpGet: {path: /livez, port: metrics, scheme: HTTPS}
           initialDelaySeconds: 10

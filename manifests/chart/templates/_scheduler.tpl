@@ -1,0 +1,59 @@
+{{/* Decisions about drover-scheduler that depend on the version and the APIs of the cluster. */}}
+
+{{/* drover.coscheduling returns whether a profile enables the plugin Coscheduling, which only the scheduler for 1.36 has. */}}
+{{- define "drover.coscheduling" -}}
+{{- $found := false -}}
+{{- range .Values.scheduler.config.profiles -}}
+{{- range .plugins }}{{ range (default dict .).enabled }}{{ if eq (toString .name) "Coscheduling" }}{{ $found = true }}{{ end }}{{ end }}{{ end -}}
+{{- end -}}
+{{- if $found }}true{{ end -}}
+{{- end -}}
+
+{{/* drover.schedulerVersion returns the minor version of Kubernetes whose scheduler runs. */}}
+{{- define "drover.schedulerVersion" -}}
+{{- $choice := toString (dig "version" "Auto" .Values.scheduler) -}}
+{{- if ne $choice "Auto" -}}
+{{ $choice }}
+{{- else if or (semverCompare "<1.37.0-0" .Capabilities.KubeVersion.Version) (include "drover.coscheduling" .) -}}
+1.36
+{{- else -}}
+1.37
+{{- end -}}
+{{- end -}}
+
+{{/* drover.podGroups returns the version of the scheduler that reads the cluster's own PodGroups; empty if Helm finds no such API. */}}
+{{- define "drover.podGroups" -}}
+{{- range $version, $api := dict "1.36" "scheduling.k8s.io/v1alpha2" "1.37" "scheduling.k8s.io/v1beta1" -}}
+{{- if $.Capabilities.APIVersions.Has (print $api "/PodGroup") }}{{ $version }}{{ break }}{{ end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* drover.schedulerGates returns the value of --feature-gates. The scheduler adds the gates for gangs and topology, and turns off those
+whose API it cannot list. It does so only at its start: a change of GenericWorkload here restarts it. */}}
+{{- define "drover.schedulerGates" -}}
+{{- $version := include "drover.schedulerVersion" . -}}
+{{- $gates := deepCopy (default dict .Values.scheduler.featureGates) -}}
+{{- if and (eq (include "drover.podGroups" .) $version) (not (hasKey $gates "GenericWorkload")) -}}
+{{- $_ := set $gates "GenericWorkload" true -}}
+{{- end -}}
+{{- if ne $version "1.36" -}}{{/* These are now part of GenericWorkload, and an unknown gate stops the scheduler. */}}
+{{- $gates = omit $gates "GangScheduling" "WorkloadAwarePreemption" -}}
+{{- end -}}
+{{- $pairs := list -}}
+{{- range $name, $on := $gates }}{{ $pairs = append $pairs (printf "%s=%t" $name $on) }}{{ end -}}
+{{- join "," $pairs -}}
+{{- end -}}
+
+{{/* drover.schedulerWarning returns a warning if drover-scheduler is older than the cluster. It is installed anyway, because pods that name
+it would stay pending without it. */}}
+{{- define "drover.schedulerWarning" -}}
+{{- $version := include "drover.schedulerVersion" . -}}
+{{- $cluster := .Capabilities.KubeVersion.Version -}}
+{{- $behind := sub (semver $cluster).Minor (semver $version).Minor -}}
+{{- if not .Values.scheduler.enabled -}}
+{{- else if gt $behind 1 -}}
+drover-scheduler {{ $version }} supports Kubernetes {{ $version }} and the next version, and this is {{ $cluster }}. See docs/reference/versions.md.
+{{- else if and (eq $behind 1) (eq $version "1.36") -}}
+drover-scheduler stays at 1.36{{ if include "drover.coscheduling" . }} for Coscheduling{{ end }}, so it ignores the PodGroups and DeviceTaintRules of Kubernetes {{ $cluster }}. See docs/reference/versions.md.
+{{- end -}}
+{{- end -}}
