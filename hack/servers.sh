@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Puts kube-apiserver, kube-controller-manager and kube-scheduler of a version of Kubernetes into a directory. They come from conda-forge if
-# micromamba is installed, and are compiled otherwise.
+# Puts kube-apiserver, kube-controller-manager and kube-scheduler of an older version of Kubernetes into a directory. They come from
+# conda-forge if micromamba is installed, and are compiled otherwise.
 #
 #   hack/servers.sh 1.34.3 bin/kubernetes-1.34.3
 set -euo pipefail

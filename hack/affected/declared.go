@@ -24,7 +24,7 @@ var declared = map[string]inputs{
 	"internal/harness/machines":           {paths: []string{"hack/machines"}},
 	"internal/harness/objectstore/server": {paths: []string{"hack/objectstore"}},
 	"autoscaler/provider/kwok":            {paths: []string{"hack/controlplane"}},
-	"plugins/capacityrequest":             {paths: []string{"hack/kubernetes.sh"}},
+	"hack/tools/images":                   {paths: []string{"hack/next"}},
 	"test/monitoring":                     {paths: []string{"hack/prometheus"}},
 }
 
@@ -34,4 +34,5 @@ var alwaysAffected = []string{"hack/affected", "internal/harness/architecture", 
 // outsideBuilds are files and directories that have no effect on how tests are built and run. Like Markdown files, they affect only the
 // packages that name them. `make verify` checks some of them, and is never left out.
 var outsideBuilds = []string{"docs", "LICENSE", "buf.yaml", "buf.gen.yaml", "hack/verify.sh", "hack/rules.sh", "hack/krew.sh",
+	"hack/kubernetes.sh", "hack/programs.sh",
 	"hack/servers.sh", "hack/kuberay.sh", "hack/release.sh", ".github"}

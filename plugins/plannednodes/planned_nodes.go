@@ -39,11 +39,13 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
+	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	resourceinformers "k8s.io/client-go/informers/resource/v1"
 	corelisters "k8s.io/client-go/listers/core/v1"
 	"k8s.io/client-go/tools/cache"
 	"k8s.io/klog/v2"
 	fwk "k8s.io/kube-scheduler/framework"
+	"k8s.io/kubernetes/pkg/features"
 	"k8s.io/utils/clock"
 	"k8s.io/utils/ptr"
 
@@ -103,6 +105,7 @@ func NewPlugin(ctx context.Context, handle fwk.Handle, reservation time.Duration
 		handle: handle, plans: newPlans(reservation), pods: core.Pods().Lister(), nodes: nodes.GetIndexer(),
 		clock: clock, logger: klog.LoggerWithName(klog.FromContext(ctx), Name),
 	}
+	p.plans.groupCycles = utilfeature.DefaultFeatureGate.Enabled(features.GenericWorkload)
 	namespaces := core.Namespaces().Lister()
 	p.evictions.Namespace = func(name string) *corev1.Namespace {
 		namespace, _ := namespaces.Get(name) // nil if it is not known

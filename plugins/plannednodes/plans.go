@@ -28,6 +28,8 @@ type plans struct {
 	changed chan struct{}
 	// withDevices adds the devices of a node to its allocatable resources.
 	withDevices func(*corev1.Node) *corev1.Node
+	// groupCycles: the scheduler tries all pods of a PodGroup of Kubernetes in one cycle.
+	groupCycles bool
 
 	mu       sync.RWMutex
 	machines map[string]*machine // by id, which is the name of the UpcomingNode
@@ -135,6 +137,9 @@ func (c *plans) attempt(
 		c.refuse(p) // it did not fit on the nodes of the last attempt
 	}
 	p.wait(failed) // until it is assumed
+	if p.need.inGroupCycle {
+		return nil, planned
+	}
 	full := false
 	own = sets.New[string]()
 	for _, place := range c.index.byNeed[p.need.needID] {
@@ -269,7 +274,7 @@ func (c *plans) assign(p *pod, node string) {
 	if place != nil && place.open() > 0 {
 		p.on = place
 		place.placed++
-	} else if len(p.need.waiting) > 0 {
+	} else if len(p.need.waiting) > 0 && !p.need.inGroupCycle {
 		p.need.foundRoom = true
 		c.change()
 	}
@@ -315,6 +320,9 @@ func (c *plans) release(now time.Time) []*corev1.Pod {
 	var out []*corev1.Pod
 	for _, n := range c.needs {
 		open, coming := c.places(n.needID, now)
+		if n.inGroupCycle {
+			open = 0
+		}
 		if n.deferred && !n.lapsed && !coming && now.Sub(n.deferredAt) >= patience {
 			n.lapsed, n.foundRoom = true, true
 		}

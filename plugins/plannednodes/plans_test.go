@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
@@ -102,6 +103,25 @@ func TestPods(t *testing.T) {
 			}
 			w.wait(reservation)
 			expect(t, w, "small", "a")
+		}},
+		{"of a PodGroup keep their places, but are not retried for them until the group fits", func(t *testing.T, w *world) {
+			plans := w.plugin.plans
+			plans.groupCycles = true
+			first, second := cpuPod("first", "8").SchedulingGroup("g"), cpuPod("second", "8").SchedulingGroup("g")
+			w.ignore(first)
+			w.ignore(second)
+			w.announce("a", first, 1)
+			w.node("a", "8")
+			noNode := func(string, capacity.Resources) (*corev1.Node, bool) { return nil, false }
+			plans.attempt(first.Obj().UID, noNode)
+			plans.assume(first.Obj().UID, "a")
+			plans.attempt(second.Obj().UID, noNode)
+			plans.unassume(first.Obj().UID)
+			if retried := plans.release(w.clock.Now()); len(retried) > 0 {
+				t.Errorf("%s is activated at once", retried[0].Name)
+			}
+			w.create(small)
+			expect(t, w, "small", "pending")
 		}},
 		{"use resources that are reserved for lower priorities", func(t *testing.T, w *world) {
 			w.ignore(elsewhere)

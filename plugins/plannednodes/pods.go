@@ -25,6 +25,9 @@ type need struct {
 	requests capacity.Resources
 	// grouped: the pods are members of one group.
 	grouped bool
+	// inGroupCycle: one attempt tries all members, in each domain, and frees their places again unless enough fit. So their places are
+	// reserved, but a free one neither restricts nor activates them: that would retry the group without a pause until its last node is ready.
+	inGroupCycle bool
 	// followsOthers: a node may refuse the pods only until other pods have their nodes.
 	followsOthers bool
 
@@ -172,6 +175,7 @@ func (c *plans) setNeed(p *pod, id needID, grouped bool) {
 		p.need = &need{
 			needID: id, priority: corev1helpers.PodPriority(p.pod), requests: capacity.RequestsOf(&p.pod.Spec), followsOthers: followsOthers(p.pod),
 			grouped: grouped, pods: map[types.UID]*pod{}, waiting: map[types.UID]*pod{}, failed: map[types.UID]*pod{},
+			inGroupCycle: c.groupCycles && p.pod.Spec.SchedulingGroup != nil,
 		}
 	}
 	if !p.assumed {

@@ -315,11 +315,10 @@ func (cp *ControlPlane) startControllerManager(ctx context.Context) error {
 			"--use-service-account-credentials=true",
 			"--service-account-private-key-file=" + key,
 			"--root-ca-file=" + ca,
-			// Without controllers that need a cloud, kubelets or a network. The node lifecycle controller removes the not-ready taint of Ready
+			// Without controllers that need kubelets or a network. The node lifecycle controller removes the not-ready taint of Ready
 			// nodes.
 			"--controllers=" + strings.Join([]string{
-				"*", "-node-ipam-controller", "-node-route-controller", "-service-lb-controller",
-				"-cloud-node-lifecycle-controller", "-persistentvolume-attach-detach-controller",
+				"*", "-node-ipam-controller", "-persistentvolume-attach-detach-controller",
 				"-certificatesigningrequest-approving-controller", "-certificatesigningrequest-cleaner-controller",
 				"-certificatesigningrequest-signing-controller", "-horizontal-pod-autoscaler-controller",
 				"-endpoints-controller", "-endpointslice-mirroring-controller", "-ttl-controller",

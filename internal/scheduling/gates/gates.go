@@ -107,7 +107,7 @@ func valuesFor(gate featuregate.MutableVersionedFeatureGate, missing sets.Set[fe
 
 // PodGroups says which parts of Kubernetes' own PodGroups a scheduler honours.
 type PodGroups struct {
-	// Together: the pods of a group are scheduled in one cycle.
+	// Together: the pods of a group are scheduled in one cycle. The others depend on it.
 	Together bool
 	MinCount bool
 	Topology bool
